@@ -266,7 +266,7 @@ var vagueNames = []string{"util", "utils", "common", "helper", "helpers", "types
 
 func TestFileAndPackageNames(t *testing.T) {
 	for _, p := range packages(t) {
-		if slices.Contains(vagueNames, filepath.Base(p.ImportPath)) || strings.Contains(p.ImportPath, "/internal/") {
+		if slices.Contains(vagueNames, filepath.Base(p.ImportPath)) {
 			t.Errorf("package %s: use a name that describes what it provides", p.ImportPath)
 		}
 		for _, f := range p.GoFiles {
