@@ -249,9 +249,3 @@ func (s *Server) matching(r *Request) []object {
 	}
 	return items
 }
-
-func (s *Server) list(r *Request) (*http.Response, error) {
-	list := r.render(object{"metadata": object{"resourceVersion": strconv.FormatInt(s.version, 10)}})
-	list["kind"], list["items"] = list["kind"].(string)+"List", s.matching(r)
-	return Reply(http.StatusOK, list), nil
-}
