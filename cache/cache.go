@@ -9,6 +9,7 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"net/http"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -104,6 +105,9 @@ func newCache(config *rest.Config, opts Options) (*informerCache, error) {
 	}
 	if c.config.UserAgent == "" {
 		c.config.UserAgent = rest.DefaultKubernetesUserAgent()
+	}
+	if strings.Contains(c.config.ContentType+c.config.AcceptContentTypes, runtime.ContentTypeCBOR) {
+		c.config.ContentType, c.config.AcceptContentTypes = "", "" // the cache decodes protobuf and JSON
 	}
 	var err error
 	if c.http == nil {

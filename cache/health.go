@@ -5,26 +5,23 @@ package cache
 
 import (
 	"context"
+	"errors"
 	"sync"
 	"time"
 
 	"github.com/go-logr/logr"
-	"k8s.io/apimachinery/pkg/runtime"
-	"k8s.io/apimachinery/pkg/util/wait"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	toolscache "k8s.io/client-go/tools/cache"
 )
 
-// health tracks whether the lists and watches of an informer work, and delays its retries while they do not.
+// health tracks whether the lists and watches of an informer work, and reports it if they do not.
 type health struct {
-	handler   toolscache.WatchErrorHandlerWithContext // the user's, or nil
-	reflector *toolscache.Reflector                   // an argument of that handler; it has the name of the kind
-	log       logr.Logger
-	wake      chan struct{} // ends a delay
+	handler toolscache.WatchErrorHandlerWithContext // the user's, or nil
+	log     logr.Logger
 
 	mu          sync.Mutex
 	err         error         // the latest failure; nil after a watch has worked since
 	changed     chan struct{} // closed and replaced at each failure
-	backoff     wait.Backoff
 	logged      string        // the text of the latest failure in the log
 	logAgain    time.Time     // when the same text may be logged again
 	logInterval time.Duration // between the latest entry and logAgain
@@ -33,51 +30,48 @@ type health struct {
 // maxLogInterval is the longest time between two log entries for a failure that persists.
 const maxLogInterval = 5 * time.Minute
 
-func newHealth(c *informerCache, example runtime.Object, kind string) *health {
-	h := &health{
-		handler: c.watchErrorHandler, log: c.log.WithValues("kind", kind),
-		wake: make(chan struct{}, 1), changed: make(chan struct{}), backoff: newBackoff(),
-	}
-	if h.handler != nil {
-		h.reflector = toolscache.NewReflectorWithOptions(&toolscache.ListWatch{}, example, nil, toolscache.ReflectorOptions{Name: "wherry/cache", TypeDescription: kind})
-	}
-	return h
-}
-
-// newBackoff returns the delays between attempts. They are short, because only an attempt shows that the server is back or
-// that a permission was granted.
-func newBackoff() wait.Backoff {
-	return wait.Backoff{Duration: time.Second, Factor: 2, Jitter: 0.5, Steps: 4, Cap: 6 * time.Second}
+func newHealth(c *informerCache, kind string) *health {
+	return &health{handler: c.watchErrorHandler, log: c.log.WithValues("kind", kind), changed: make(chan struct{})}
 }
 
 // succeeded is called when a watch has lasted for minWatch. A successful list is not enough: the watch after it may fail.
 func (h *health) succeeded() {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	if h.err != nil {
-		h.err, h.backoff, h.logged = nil, newBackoff(), ""
+	h.err, h.logged = nil, ""
+}
+
+// reflectorFailed is the reflector's error handler. client-go's default would delay the errors of all informers of the
+// process together.
+func (h *health) reflectorFailed(ctx context.Context, reflector *toolscache.Reflector, err error) {
+	if h.handler == nil || ctx.Err() != nil {
+		h.failed(ctx, err)
+		return
+	}
+	h.handler(ctx, reflector, err)
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	h.record(err)
+}
+
+// failed records and logs an error, unless the informer is stopped.
+func (h *health) failed(ctx context.Context, err error) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	if ctx.Err() == nil && h.record(err) {
+		h.logError(err)
 	}
 }
 
-// failed records and reports an error, and wakes the reads that wait for the informer.
-func (h *health) failed(ctx context.Context, err error) {
-	if ctx.Err() != nil {
-		return // the informer is stopped
-	}
-	if h.handler != nil {
-		h.handler(ctx, h.reflector, err)
-	}
+// record reports whether an error is a failure, and if so wakes the reads that wait for the informer. The caller holds mu.
+func (h *health) record(err error) bool {
 	if isExpired(err) {
-		return // normal after a long interruption; the reflector lists again
+		return false // normal after a long interruption; the reflector lists again
 	}
-	h.mu.Lock()
-	defer h.mu.Unlock()
 	h.err = err
 	close(h.changed)
 	h.changed = make(chan struct{})
-	if h.handler == nil {
-		h.logError(err)
-	}
+	return true
 }
 
 // logError logs a new error at once, and the same error again at growing intervals. The caller holds mu.
@@ -92,36 +86,24 @@ func (h *health) logError(err error) {
 		h.logInterval = min(2*h.logInterval, maxLogInterval)
 	}
 	h.logAgain = now.Add(h.logInterval)
-	h.log.Error(err, "The cache of a kind cannot be filled or kept up to date, will keep trying")
+	h.log.Error(err, "The cache of a kind cannot be filled or kept up to date, will keep trying", "advice", advice(err))
 }
 
-// pause waits before the next attempt, until the delay is over, tryNow is called or ctx is done.
-func (h *health) pause(ctx context.Context) {
-	h.mu.Lock()
-	timer := time.NewTimer(h.backoff.Step())
-	h.mu.Unlock()
-	defer timer.Stop()
-	select {
-	case <-ctx.Done():
-	case <-h.wake:
-	case <-timer.C:
+// advice says what to do about a failure of an informer.
+func advice(err error) string {
+	switch {
+	case errors.As(err, new(transformError)):
+		return "correct the transform or the object"
+	case apierrors.IsForbidden(err):
+		return "allow list and watch of the kind in the program's role, or add the kind to client.CacheOptions.DisableFor"
+	case apierrors.IsMethodNotSupported(err):
+		return "the server cannot list or watch the kind: add it to client.CacheOptions.DisableFor"
+	case apierrors.IsNotFound(err):
+		return "install the kind, or call RemoveInformer"
+	case apierrors.IsBadRequest(err):
+		return "check the selectors in cache.Options"
 	}
-}
-
-// attemptStarts is called before each attempt. It discards earlier calls of tryNow, because this attempt is what they asked for.
-func (h *health) attemptStarts() {
-	select {
-	case <-h.wake:
-	default:
-	}
-}
-
-// tryNow ends the current call of pause, if there is one, or else the next.
-func (h *health) tryNow() {
-	select {
-	case h.wake <- struct{}{}:
-	default:
-	}
+	return "if this persists, check the API server and the connection to it"
 }
 
 // latest returns the latest failure, nil while watches work, and a channel that is closed at the next failure.

@@ -5,6 +5,7 @@ package cache
 
 import (
 	"context"
+	"errors"
 	"time"
 
 	"k8s.io/apimachinery/pkg/api/meta"
@@ -22,6 +23,9 @@ import (
 
 // maxSyncWait is how long a read or GetInformer waits, at most, until an informer has listed the objects.
 const maxSyncWait = 2 * time.Minute
+
+// maxRefusalWait is how long a read waits for the server to repeat a refusal. After that it waits for the informer.
+const maxRefusalWait = 2 * time.Second
 
 // maxLiveGets is how many objects, written with an unknown outcome, a List reads from the API server one by one. If there
 // are more, it reads the whole list from there.
@@ -56,9 +60,7 @@ func (c *informerCache) newInformerOf(example runtime.Object, gvk schema.GroupVe
 			ResyncPeriod: c.spread(sc.syncPeriod), Indexers: indexers, ObjectDescription: gvk.String(),
 		})
 	}
-	// lister.health has reported the error already. client-go's default handler would delay the errors of all informers of the
-	// process together.
-	if err := i.shared.SetWatchErrorHandlerWithContext(func(context.Context, *toolscache.Reflector, error) {}); err != nil {
+	if err := i.shared.SetWatchErrorHandlerWithContext(i.lister.health.reflectorFailed); err != nil {
 		return nil, err
 	}
 	i.index = newIndexer(i.shared.GetIndexer(), gvk)
@@ -121,8 +123,12 @@ func (i *informer) waitForSync(ctx context.Context, stopped <-chan struct{}) err
 	}
 	limit := time.NewTimer(maxSyncWait)
 	defer limit.Stop()
-	_, changed := i.lister.health.latest()
-	i.lister.health.tryNow()
+	earlier, changed := i.lister.health.latest()
+	if i.refusesList(earlier) {
+		if err := i.askAgain(ctx, earlier); i.refusesList(err) {
+			return err
+		}
+	}
 	for {
 		select {
 		case <-i.synced:
@@ -135,11 +141,27 @@ func (i *informer) waitForSync(ctx context.Context, stopped <-chan struct{}) err
 			return timeoutError(ctx, i.gvk, i.lister.health.latestError())
 		case <-changed:
 			var err error
-			if err, changed = i.lister.health.latest(); isRefusal(err) {
+			if err, changed = i.lister.health.latest(); i.refusesList(err) {
 				return err
 			}
 		}
 	}
+}
+
+// refusesList reports whether err is a refusal that keeps the store from being filled. After the first list it can only be
+// about the watch, and the store is about to be ready.
+func (i *informer) refusesList(err error) bool { return isRefusal(err) && i.counts.lists.Load() == 0 }
+
+// askAgain returns what the server says now to a list that it has refused. A permission may have been granted since, and
+// the reflector's next attempt may be a minute away.
+func (i *informer) askAgain(ctx context.Context, refusal error) error {
+	if errors.As(refusal, new(transformError)) {
+		return refusal // only a whole list would show whether it works
+	}
+	ctx, cancel := context.WithTimeout(ctx, maxRefusalWait)
+	defer cancel()
+	_, err := i.lister.list(ctx, i.lister.namespace, metav1.ListOptions{Limit: 1})
+	return err
 }
 
 // recordWrite records the outcome of a write that began at the given time.

@@ -206,7 +206,7 @@ func TestTransformThatFails(t *testing.T) {
 					t.Errorf("%s: the log says\n%s", name, all)
 				}
 				failing.Store(false)
-				time.Sleep(15 * time.Second)
+				time.Sleep(maxBackoff)
 				r.want(r.list(), "[a/bad a/good]")
 				r.want(lastError(informer), nil)
 			})
@@ -214,7 +214,7 @@ func TestTransformThatFails(t *testing.T) {
 	}
 }
 
-// If a server or proxy ends every watch at once, that is reported, and changes arrive within seconds.
+// If a server or proxy ends every watch at once, that is reported, and changes arrive with each retry.
 func TestWatchesThatEndAtOnce(t *testing.T) {
 	within(t, func(t *testing.T) {
 		lines := logged()
@@ -234,11 +234,11 @@ func TestWatchesThatEndAtOnce(t *testing.T) {
 		r.want(strings.Contains(lines(), "ends each watch"), true)
 		for i := range 20 {
 			r.server.Put(configMap("a", fmt.Sprintf("m%02d", i)))
-			time.Sleep(4 * time.Second)
+			time.Sleep(maxBackoff)
 			r.want(len(r.list()), i+1)
 		}
 		r.server.Intercept(nil)
-		time.Sleep(5 * time.Second)
+		time.Sleep(maxBackoff)
 		r.server.Put(configMap("a", "last"))
 		synctest.Wait()
 		r.want(lastError(informer), nil)
@@ -255,12 +255,11 @@ func TestWatchErrorHandler(t *testing.T) {
 		r.server.Refuse("configmaps", servertest.Failure(403, metav1.StatusReasonForbidden, "no rights"))
 		_ = r.client.List(t.Context(), &corev1.ConfigMapList{})
 		synctest.Wait()
-		// If the read begins after the first failure, it triggers a retry.
-		r.want(len(errs) > 0 && apierrors.IsForbidden(errs[0]), true)
+		r.want(len(errs) == 1 && apierrors.IsForbidden(errs[0]), true)
 	})
 }
 
-// When a server is available again after a long time, the cache is up to date within seconds.
+// When a server is available again after a long time, the cache is up to date after the next retry.
 func TestServerAvailableAgain(t *testing.T) {
 	within(t, func(t *testing.T) {
 		r := start(t, cache.Options{})
@@ -272,7 +271,7 @@ func TestServerAvailableAgain(t *testing.T) {
 		time.Sleep(time.Hour)
 		r.server.Intercept(nil)
 		r.server.Put(configMap("a", "m"))
-		time.Sleep(15 * time.Second)
+		time.Sleep(maxBackoff)
 		r.want(r.list(), "[a/m]")
 	})
 }
@@ -292,7 +291,7 @@ func TestKindUninstalledAndInstalledAgain(t *testing.T) {
 			}
 		}
 		r.server.Put(configMap("a", "again"))
-		time.Sleep(time.Minute)
+		time.Sleep(maxBackoff)
 		r.want(lastError(informer), nil)
 		r.want(r.list(), "[a/again]")
 	})

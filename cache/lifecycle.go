@@ -49,7 +49,7 @@ func (c *informerCache) Start(ctx context.Context) error {
 	select {
 	case <-ended:
 	case <-time.After(handlerStopLimit):
-		c.log.Info("The cache ends although an event handler is still running", "waited", handlerStopLimit.String())
+		c.log.Info("The cache ends although an event handler is still running, or an informer waits to retry", "waited", handlerStopLimit.String())
 	}
 	return nil
 }

@@ -5,7 +5,6 @@ package cache
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"reflect"
 	"slices"
@@ -21,6 +20,7 @@ import (
 	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/apimachinery/pkg/runtime/schema"
 	"k8s.io/apimachinery/pkg/runtime/serializer"
+	utilnet "k8s.io/apimachinery/pkg/util/net"
 	"k8s.io/apimachinery/pkg/watch"
 	"k8s.io/client-go/rest"
 
@@ -28,8 +28,8 @@ import (
 	"github.com/wherry-dev/wherry/client/apiutil"
 )
 
-// listWatch sends the lists and watches of one informer. It retries by itself, because the delays of client-go's reflector
-// grow to a minute and cannot be interrupted, and it keeps the latest error for reads that wait.
+// listWatch sends the lists and watches of one informer. Each call sends one request and passes its result on: client-go's
+// reflector decides when to retry, resume or list again.
 type listWatch struct {
 	gvk      schema.GroupVersionKind
 	resource string
@@ -38,6 +38,7 @@ type listWatch struct {
 	scope     *scope
 	client    rest.Interface
 	metadata  bool         // request metadata only
+	onlyJSON  bool         // the objects cannot be read from protobuf
 	packed    *packed.Kind // what packed objects decode into, nil if objects are stored decoded
 	newItem   func() runtime.Object
 	health    *health
@@ -47,9 +48,9 @@ type listWatch struct {
 }
 
 const (
-	// minWatch is how long a watch must last to count as working. If the server ends one sooner, it is kept open towards the
-	// reflector until then. Otherwise the reflector would list everything again, after a growing delay.
-	minWatch = 1500 * time.Millisecond
+	// listPageSize is the number of objects in a page of the reflector's lists. Its own 500 is meant for rare cases, while
+	// our first list always has pages.
+	listPageSize = 5000
 
 	// metadataItems and metadataList are Accept headers for metadata: in protobuf or else in JSON.
 	metadataItems = "application/vnd.kubernetes.protobuf;as=PartialObjectMetadata;g=meta.k8s.io;v=v1," +
@@ -62,7 +63,6 @@ var (
 	optionsGV      = schema.GroupVersion{Version: "v1"}
 	metadataScheme = newMetadataScheme()
 	optionsCodec   = runtime.NewParameterCodec(metadataScheme)
-	errWatchEnds   = errors.New("the API server, or a proxy before it, ends each watch at once: changes arrive late")
 )
 
 // newMetadataScheme returns a scheme with the list options, the metadata types and the types of watch events.
@@ -79,7 +79,8 @@ func newMetadataScheme() *runtime.Scheme {
 func (c *informerCache) newListWatch(example runtime.Object, gvk schema.GroupVersionKind, mapping *meta.RESTMapping, sc *scope, n *counts) (*listWatch, error) {
 	form := apiutil.FormOf(example)
 	lw := &listWatch{gvk: gvk, resource: mapping.Resource.Resource, scope: sc, metadata: form == apiutil.Metadata, counts: n}
-	lw.health = newHealth(c, example, gvk.String())
+	lw.health = newHealth(c, gvk.String())
+	lw.onlyJSON = form == apiutil.Unstructured || form == apiutil.Typed && c.config.ContentType == "" && !apiutil.SpeaksProtobuf(gvk)
 	if mapping.Scope.Name() == meta.RESTScopeNameNamespace {
 		lw.namespace = sc.namespace
 	}
@@ -112,75 +113,52 @@ func newLike(example runtime.Object, gvk schema.GroupVersionKind) runtime.Object
 	return obj
 }
 
-// listAll lists the scope for the reflector, and retries until it succeeds. The first list requests the latest state: with
-// resourceVersion "0", a server may answer with a state from before this process's own writes.
+// listAll lists the scope, or a page of it, for the reflector.
 func (lw *listWatch) listAll(ctx context.Context, opts metav1.ListOptions) (runtime.Object, error) {
 	if opts.ResourceVersion == "0" {
+		// With "0", a server may answer with a state from before this process's own writes. Streamed lists ask for the
+		// latest state too.
 		opts.ResourceVersion = ""
 	}
-	var list *internalversion.List
-	err := lw.retry(ctx, func() (err error) {
-		list, err = lw.list(ctx, lw.namespace, opts)
-		return err
-	}, func(err error) bool { // for these, the reflector lists again without a version
-		return isExpired(err) || apierrors.HasStatusCause(err, metav1.CauseTypeResourceVersionTooLarge)
-	})
+	if opts.ResourceVersion != "" {
+		// After a first list with pages, the reflector adds a limit to its last version. That asks for exactly the old state.
+		opts.Limit = 0
+	} else if opts.Limit > 0 {
+		opts.Limit = listPageSize
+	}
+	list, err := lw.list(ctx, lw.namespace, opts)
 	if err != nil {
 		return nil, err
 	}
-	lw.counts.lists.Add(1)
+	if list.Continue == "" {
+		lw.counts.lists.Add(1)
+	}
 	return list, nil
 }
 
-// watch opens a watch of the scope for the reflector, and retries until the server accepts or refuses it. After a refusal
-// the reflector lists, and that reports the reason.
+// watch opens a watch of the scope for the reflector.
 func (lw *listWatch) watch(ctx context.Context, opts metav1.ListOptions) (watch.Interface, error) {
 	streamsList := opts.SendInitialEvents != nil
 	opts.Watch = true
 	opts.AllowWatchBookmarks = lw.scope.bookmarks || streamsList // a bookmark marks the end of a streamed list
-	var w watch.Interface
-	err := lw.retry(ctx, func() (err error) {
-		req := lw.request(lw.namespace, opts)
-		if opts.TimeoutSeconds != nil {
-			req.Timeout(time.Duration(*opts.TimeoutSeconds) * time.Second)
-		}
-		if lw.metadata {
-			req.SetHeader("Accept", metadataItems)
-		}
-		w, err = req.Watch(ctx)
-		return err
-	}, func(err error) bool { return isExpired(err) || isRefusal(err) })
+	req := lw.request(lw.namespace, opts)
+	if opts.TimeoutSeconds != nil {
+		req.Timeout(time.Duration(*opts.TimeoutSeconds) * time.Second)
+	}
+	if lw.metadata {
+		req.SetHeader("Accept", metadataItems)
+	}
+	w, err := req.Watch(ctx)
 	if err != nil {
-		if !streamsList && ctx.Err() == nil {
-			lw.health.failed(ctx, err)
+		if utilnet.IsConnectionRefused(err) || apierrors.IsTooManyRequests(err) {
+			lw.health.failed(ctx, err) // the reflector retries these without reporting them
 		}
 		return nil, err
 	}
-	if streamsList {
-		lw.counts.lists.Add(1)
-	}
-	return lw.startForwarding(ctx, w), nil
+	return lw.forward(ctx, w, streamsList), nil
 }
 
 func isExpired(err error) bool { return apierrors.IsResourceExpired(err) || apierrors.IsGone(err) }
-
-// retry repeats a request until it succeeds, ctx is done, or it fails with an error that the reflector has to handle.
-func (lw *listWatch) retry(ctx context.Context, request func() error, forReflector func(error) bool) error {
-	for {
-		lw.health.attemptStarts()
-		err := request()
-		switch {
-		case err == nil:
-			return nil
-		case ctx.Err() != nil:
-			return ctx.Err()
-		case forReflector(err):
-			return err
-		}
-		lw.health.failed(ctx, err)
-		lw.health.pause(ctx)
-	}
-}
 
 // request returns a list or watch request for the scope in a namespace.
 func (lw *listWatch) request(namespace string, opts metav1.ListOptions) *rest.Request {
@@ -195,10 +173,14 @@ func (lw *listWatch) request(namespace string, opts metav1.ListOptions) *rest.Re
 	if lw.scope.shard != nil {
 		opts.ShardSelector = lw.scope.shard.String()
 	}
-	return lw.client.Get().
+	req := lw.client.Get().
 		NamespaceIfScoped(namespace, namespace != "").
 		Resource(lw.resource).
 		SpecificallyVersionedParams(&opts, optionsCodec, optionsGV)
+	if lw.onlyJSON {
+		req.SetHeader("Accept", runtime.ContentTypeJSON) // client-go's feature gates may make CBOR the default
+	}
+	return req
 }
 
 // list sends one list request. The objects it returns are ready to be stored.
@@ -256,80 +238,4 @@ func (lw *listWatch) transform(in runtime.Object) (runtime.Object, error) {
 		kind.SetGroupVersionKind(lw.gvk)
 	}
 	return obj, nil
-}
-
-// startForwarding forwards the events of a new watch in a goroutine, which ends with the watch.
-func (lw *listWatch) startForwarding(ctx context.Context, source watch.Interface) watch.Interface {
-	events := make(chan watch.Event)
-	w := watch.NewProxyWatcher(events)
-	go func() {
-		defer close(events)
-		defer source.Stop()
-		lw.forward(ctx, source.ResultChan(), events, w.StopChan())
-	}()
-	return w
-}
-
-// forward forwards events until the watch ends or is stopped.
-func (lw *listWatch) forward(ctx context.Context, source <-chan watch.Event, events chan<- watch.Event, stopped <-chan struct{}) {
-	opened := time.Now()
-	timer := time.AfterFunc(minWatch, func() {
-		lw.shortWatches.Store(0)
-		lw.health.succeeded()
-	})
-	defer timer.Stop()
-	for event := range source {
-		event, err := lw.prepareEvent(event)
-		if ctx.Err() != nil { // err, if any, is only a consequence
-			<-stopped
-			return
-		}
-		if err != nil {
-			if lasted := !timer.Stop(); lasted && !isRefusal(err) {
-				return // the connection broke: the reflector resumes the watch
-			}
-			lw.health.failed(ctx, err)
-			lw.health.pause(ctx)
-		}
-		select {
-		case events <- event:
-		case <-stopped:
-			return
-		}
-	}
-	if !timer.Stop() {
-		return // it lasted for minWatch
-	}
-	select {
-	case <-stopped:
-	case <-time.After(minWatch - time.Since(opened)):
-		if lw.shortWatches.Add(1) > 1 {
-			lw.health.failed(ctx, errWatchEnds)
-		}
-	}
-}
-
-// prepareEvent prepares the object of an event. If that fails, it returns an event that says the watch has expired, so that
-// the reflector lists again. Otherwise the object would still be missing when the transform works again.
-func (lw *listWatch) prepareEvent(event watch.Event) (watch.Event, error) {
-	switch event.Type {
-	case watch.Bookmark:
-		return event, nil
-	case watch.Error:
-		if err := apierrors.FromObject(event.Object); !isExpired(err) {
-			return event, err
-		}
-		return event, nil
-	}
-	if !inShard(lw.scope.shard, event.Object) {
-		event.Type = watch.Bookmark // the reflector then uses only the object's version
-		return event, nil
-	}
-	obj, err := lw.prepare(event.Object)
-	if err != nil {
-		expired := apierrors.NewResourceExpired(err.Error()).Status()
-		return watch.Event{Type: watch.Error, Object: &expired}, err
-	}
-	event.Object = obj
-	return event, nil
 }

@@ -58,8 +58,8 @@ type Options struct {
 	// DefaultTransform changes each object before it is stored.
 	DefaultTransform toolscache.TransformFunc
 
-	// DefaultWatchErrorHandler is called after each failed list and watch, before the retry. It must not block. Nil means that
-	// failures are logged.
+	// DefaultWatchErrorHandler is called by client-go's reflector when a list or a watch request has failed, before it lists
+	// again. It must not block. Failures that it is not called for, such as a watch whose connection is refused, are logged.
 	DefaultWatchErrorHandler toolscache.WatchErrorHandlerWithContext
 
 	// DefaultUnsafeDisableDeepCopy makes reads return the cached objects instead of copies. The caller must not change them:

@@ -113,8 +113,8 @@ func TestForbiddenKind(t *testing.T) {
 		r.want(apierrors.IsForbidden(lastError(informer)), true)
 		r.want(time.Since(began), time.Duration(0))
 		r.server.Refuse("configmaps", nil)
-		r.want(r.list(), "[a/m]")
-		r.want(time.Since(began), time.Duration(0))
+		r.want(r.list(), "[a/m]") // waits for the reflector's next attempt
+		r.want(time.Since(began) < 2*time.Second, true)
 		time.Sleep(2 * time.Second)
 		r.want(lastError(informer), nil)
 	})

@@ -41,7 +41,7 @@ const (
 	maxRequests = 3000
 
 	// maxLag is how long it may take, after the connection works again, until reads show the current state.
-	maxLag = 15 * time.Second
+	maxLag = maxBackoff
 )
 
 var (
@@ -155,6 +155,9 @@ func (s *simulation) disturb() {
 
 func (s *simulation) endDisturbances() {
 	s.log("all disturbances end")
+	if s.readsRefused || s.transformFails.Load() {
+		s.retriedBy = time.Now().Add(maxBackoff)
+	}
 	s.readsRefused = false
 	s.transformFails.Store(false)
 	s.shortWatches.Store(false)
@@ -306,7 +309,7 @@ func (s *simulation) serveRead(r *servertest.Request, serve func() (*http.Respon
 		return res, err
 	}
 	streams := r.Query.Get("sendInitialEvents") != ""
-	if streams || r.Query.Get("limit") == "500" || r.Verb == servertest.List && r.Query.Get("resourceVersion") != "" {
+	if streams || r.Query.Get("limit") == "5000" || r.Verb == servertest.List && r.Query.Get("resourceVersion") != "" {
 		// This is a list of an informer. Live reads of the cache have none of these parameters.
 		s.relisted.Store(s.server.Version())
 	}
@@ -400,7 +403,7 @@ func (s *simulation) read(form apiutil.Form, what string, f func(context.Context
 	switch {
 	case err != nil && ctx.Err() != nil && !apierrors.IsTimeout(err):
 		s.fail("%s %s timed out, but apierrors.IsTimeout is false for its error: %v", form, what, err)
-	case err != nil && (s.readsRefused || s.transformFails.Load()):
+	case err != nil && (s.readsRefused || s.transformFails.Load() || !s.synced[form] && began.Before(s.retriedBy)):
 		s.log("%s %s: %v", form, what, err)
 	case err != nil:
 		s.fail("%s %s: %v", form, what, err)

@@ -90,6 +90,7 @@ type simulation struct {
 	requests       atomic.Int64
 	relisted       atomic.Int64 // the server's version at the last list of either informer
 	readsRefused   bool
+	retriedBy      time.Time   // when informers whose first list has failed have tried again
 	finishing      bool        // there are no more writes
 	transformFails atomic.Bool // the cache's transform fails
 	shortWatches   atomic.Bool // watches end as soon as they begin

@@ -1,0 +1,194 @@
+// SPDX-FileCopyrightText: The Wherry Authors
+// SPDX-License-Identifier: Apache-2.0
+
+package cache_test
+
+import (
+	"fmt"
+	"io"
+	"net/http"
+	"strings"
+	"testing"
+	"time"
+
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+	"k8s.io/apimachinery/pkg/runtime"
+	"k8s.io/client-go/features"
+	featuretesting "k8s.io/client-go/features/testing"
+
+	"github.com/wherry-dev/wherry/cache"
+	"github.com/wherry-dev/wherry/client"
+	"github.com/wherry-dev/wherry/client/servertest"
+)
+
+type serveFunc = func() (*http.Response, error)
+
+// maxBackoff is the longest delay of client-go's reflector, and some time for the requests after it.
+const maxBackoff = 65 * time.Second
+
+const (
+	internalErrorEvent = `{"type":"ERROR","object":{"apiVersion":"v1","kind":"Status","status":"Failure","reason":"InternalError","code":500}}`
+	addedEvent         = `{"type":"ADDED","object":{"apiVersion":"v1","kind":"ConfigMap","metadata":{"namespace":"a","name":"m","resourceVersion":"11"}}}`
+)
+
+func streamsList(req *servertest.Request) bool { return req.Query.Has("sendInitialEvents") }
+
+// slowEvents is the body of a watch that sends one event after each pause, and then ends.
+type slowEvents struct {
+	pause  time.Duration
+	events []string
+	closed chan struct{}
+}
+
+func watchWith(pause time.Duration, events ...string) (*http.Response, error) {
+	answer := servertest.Reply(http.StatusOK, nil)
+	answer.Body = &slowEvents{pause, events, make(chan struct{})}
+	return answer, nil
+}
+
+func (s *slowEvents) Read(p []byte) (int, error) {
+	if len(s.events) == 0 {
+		return 0, io.EOF
+	}
+	select {
+	case <-s.closed:
+		return 0, io.EOF
+	case <-time.After(s.pause):
+	}
+	n := copy(p, s.events[0])
+	s.events = s.events[1:]
+	return n, nil
+}
+
+func (s *slowEvents) Close() error {
+	close(s.closed)
+	return nil
+}
+
+// After a first list with several pages, the reflector asks for its last version with a limit. A server answers that with
+// exactly the old state, from which it cannot watch after a restart.
+func TestRestartAfterPagedList(t *testing.T) {
+	for _, objects := range []int{501, 5001} {
+		within(t, func(t *testing.T) {
+			r := start(t, cache.Options{})
+			r.server.RefuseInitialEvents()
+			for n := range objects {
+				r.server.Put(configMap("a", fmt.Sprint("m", n)))
+			}
+			r.want(len(r.list()), objects)
+			time.Sleep(5 * time.Second)
+			r.server.Put(object(widgetKind, "a", "other"))
+			r.server.Expire("configmaps")
+			r.server.Forget()
+			r.server.Put(configMap("a", "new"))
+			time.Sleep(2 * time.Second)
+			r.want(r.get("a", "new") != nil, true)
+			r.want(r.server.Count("LIST"), 1)
+		})
+	}
+}
+
+func TestStreamedListFallsBack(t *testing.T) {
+	modified := strings.Replace(addedEvent, "ADDED", "MODIFIED", 1)
+	for name, c := range map[string]struct {
+		answer serveFunc
+		takes  time.Duration
+	}{
+		"status 500": {func() (*http.Response, error) {
+			return nil, servertest.Failure(500, metav1.StatusReasonInternalError, "out of order")
+		}, 0},
+		"error event":        {func() (*http.Response, error) { return watchWith(2*time.Second, internalErrorEvent) }, 2 * time.Second},
+		"no bookmark, ends":  {func() (*http.Response, error) { return watchWith(2*time.Second, addedEvent) }, 2 * time.Second},
+		"no bookmark, quiet": {func() (*http.Response, error) { return watchWith(time.Hour, addedEvent) }, 10 * time.Second},
+		"no bookmark, busy": {func() (*http.Response, error) {
+			return watchWith(4*time.Second, addedEvent, addedEvent, modified, addedEvent, modified, addedEvent)
+		}, 18 * time.Second},
+	} {
+		t.Run(name, func(t *testing.T) {
+			within(t, func(t *testing.T) {
+				lines := logged()
+				r := start(t, cache.Options{}, configMap("a", "m"))
+				r.server.Intercept(func(req *servertest.Request, serve serveFunc) (*http.Response, error) {
+					if streamsList(req) {
+						return c.answer()
+					}
+					return serve()
+				})
+				began := time.Now()
+				r.want(r.list(), "[a/m]")
+				r.want(time.Since(began), c.takes)
+				r.want(lines(), "")
+			})
+		})
+	}
+}
+
+func TestErrorEventInResumedWatch(t *testing.T) {
+	within(t, func(t *testing.T) {
+		r := start(t, cache.Options{})
+		r.list()
+		time.Sleep(5 * time.Second)
+		r.server.Intercept(func(req *servertest.Request, serve serveFunc) (*http.Response, error) {
+			if req.Verb == servertest.Watch && !streamsList(req) {
+				return watchWith(2*time.Second, internalErrorEvent)
+			}
+			return serve()
+		})
+		r.server.Cut("configmaps")
+		r.server.Put(configMap("a", "m"))
+		time.Sleep(4 * time.Second)
+		r.want(r.list(), "[a/m]")
+	})
+}
+
+// The cache decodes JSON and protobuf, so it asks for nothing else, however client-go is configured.
+func TestCBOREnabled(t *testing.T) {
+	featuretesting.SetFeatureDuringTest(t, features.ClientsAllowCBOR, true)
+	featuretesting.SetFeatureDuringTest(t, features.ClientsPreferCBOR, true)
+	type typedWidget struct{ metav1.PartialObjectMetadata }
+	scheme := runtime.NewScheme()
+	scheme.AddKnownTypeWithName(widgetKind, &typedWidget{})
+	for _, contentType := range []string{"", runtime.ContentTypeCBOR} {
+		for _, obj := range []client.Object{&typedWidget{}, &unstructured.Unstructured{}, &metav1.PartialObjectMetadata{}} {
+			within(t, func(t *testing.T) {
+				r := &rig{T: t, server: servertest.New()}
+				r.server.RefuseInitialEvents()
+				r.server.Put(object(widgetKind, "a", "w"))
+				config := r.server.Config()
+				config.ContentType = contentType
+				var err error
+				r.cache, err = cache.New(config, cache.Options{Scheme: scheme, Mapper: r.server.Mapper()})
+				r.must(err)
+				r.start()
+				obj.GetObjectKind().SetGroupVersionKind(widgetKind)
+				r.must(r.cache.Get(t.Context(), key("a", "w"), obj, client.UnsafeDisableDeepCopy))
+				for _, req := range r.server.Requests() {
+					if accept := req.Header.Get("Accept"); strings.Contains(accept, "cbor") {
+						t.Errorf("%T, content type %q: %s accepts %s", obj, contentType, req, accept)
+					}
+				}
+			})
+		}
+	}
+}
+
+func TestListWithoutWatchPermission(t *testing.T) {
+	for range 100 { // the refusal of the watch races with the first read
+		within(t, func(t *testing.T) {
+			lines := logged()
+			r := start(t, cache.Options{}, configMap("a", "m"))
+			r.server.Intercept(func(req *servertest.Request, serve serveFunc) (*http.Response, error) {
+				if req.Verb == servertest.Watch {
+					return nil, servertest.Failure(403, metav1.StatusReasonForbidden, "cannot watch")
+				}
+				return serve()
+			})
+			r.want(r.list(), "[a/m]")
+			r.server.Put(configMap("a", "n"))
+			time.Sleep(2 * time.Second)
+			r.want(r.list(), "[a/m a/n]")
+			r.want(strings.Contains(lines(), "allow list and watch"), true)
+		})
+	}
+}
