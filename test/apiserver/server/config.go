@@ -8,6 +8,7 @@ import (
 	"time"
 
 	core "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/apimachinery/pkg/util/sets"
 	"k8s.io/apimachinery/pkg/util/wait"
 	"k8s.io/apiserver/pkg/authentication/authenticatorfactory"
@@ -46,19 +47,16 @@ const (
 
 // config creates the configuration of the three servers, with our steps or with those of kube-apiserver.
 func (p *parts) config() (*app.Config, error) {
+	build := p.generic
 	if p.options.Stock {
-		config, err := app.NewConfig(p.flags)
-		if err != nil {
-			return nil, fmt.Errorf("configure the server: %w", err)
-		}
-		p.admitAdmin(config.KubeAPIs.ControlPlane.Generic)
-		config.ApiExtensions.GenericConfig.Authentication = config.KubeAPIs.ControlPlane.Generic.Authentication
-		config.Aggregator.GenericConfig.Authentication = config.KubeAPIs.ControlPlane.Generic.Authentication
-		return config, nil
+		build = p.stockGeneric
 	}
-	generic, shared, storage, err := p.generic()
+	generic, shared, storage, err := build()
 	if err != nil {
 		return nil, fmt.Errorf("configure the server: %w", err)
+	}
+	if err := guardEgress(generic, shared); err != nil {
+		return nil, fmt.Errorf("configure connections into the cluster: %w", err)
 	}
 	kube, resolver, initializers, err := app.CreateKubeAPIServerConfig(p.flags, generic, shared, storage)
 	if err != nil {
@@ -78,6 +76,18 @@ func (p *parts) config() (*app.Config, error) {
 		return nil, fmt.Errorf("configure aggregation: %w", err)
 	}
 	return &app.Config{Options: p.flags, KubeAPIs: kube, ApiExtensions: ext, Aggregator: agg}, nil
+}
+
+// stockGeneric creates the configuration that the three servers share, with kube-apiserver's function.
+func (p *parts) stockGeneric() (*genericapiserver.Config, informers.SharedInformerFactory, *serverstorage.DefaultStorageFactory, error) {
+	c, shared, storage, err := controlplaneapiserver.BuildGenericConfig(p.flags.CompletedOptions,
+		[]*runtime.Scheme{legacyscheme.Scheme, extensions.Scheme, aggregatorscheme.Scheme},
+		controlplane.DefaultAPIResourceConfigSource(), generatedopenapi.GetOpenAPIDefinitions, p.informer)
+	if err != nil {
+		return nil, nil, nil, err
+	}
+	p.admitAdmin(c)
+	return c, shared, storage, nil
 }
 
 // generic creates the configuration that the three servers share. It differs from kube-apiserver's function in one point: the

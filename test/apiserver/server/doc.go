@@ -13,6 +13,9 @@
 // access is disabled. It also runs three controllers of Kubernetes unless they are disabled: they delete terminating namespaces,
 // collect garbage, and create default service accounts.
 //
+// The addresses of Services, pods and nodes are simulated, and the server refuses to connect to them. It reaches a webhook by its
+// URL, and an aggregated API by a Service of type ExternalName.
+//
 // # Version
 //
 // The version that the server reports is set when a program is linked. The file LDFLAGS in the folder of this module contains the

@@ -1,0 +1,34 @@
+// SPDX-FileCopyrightText: The Wherry Authors
+// SPDX-License-Identifier: Apache-2.0
+
+package server
+
+import (
+	utilnet "k8s.io/apimachinery/pkg/util/net"
+	genericapiserver "k8s.io/apiserver/pkg/server"
+	"k8s.io/apiserver/pkg/server/egressselector"
+	"k8s.io/client-go/informers"
+
+	"github.com/wherry-dev/wherry/test/apiserver/internal/egress"
+)
+
+// guardEgress sets the dialer that kube-apiserver uses for Services, pods and nodes. Routes from the flag
+// egress-selector-config-file have priority: one for the cluster says that its network exists.
+func guardEgress(c *genericapiserver.Config, shared informers.SharedInformerFactory) error {
+	dialers := map[egressselector.EgressType]utilnet.DialFunc{
+		egressselector.Cluster: egress.Guard(shared.Core().V1().Services().Lister()),
+	}
+	if c.EgressSelector != nil {
+		for _, target := range []egressselector.EgressType{egressselector.Cluster, egressselector.ControlPlane, egressselector.Etcd} {
+			dial, err := c.EgressSelector.Lookup(target.AsNetworkContext())
+			if err != nil {
+				return err
+			}
+			if dial != nil {
+				dialers[target] = dial
+			}
+		}
+	}
+	c.EgressSelector = egressselector.NewEgressSelectorWithMap(dialers)
+	return nil
+}
