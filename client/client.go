@@ -8,6 +8,7 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
+	"slices"
 	"strings"
 
 	"github.com/go-logr/logr"
@@ -46,6 +47,11 @@ type Options struct {
 	// Log receives the API server's warnings about calls whose context has no logger. It is not used if the
 	// config has a warning handler.
 	Log logr.Logger
+
+	// Gates are asked before every write and can refuse it.
+	//
+	// Deprecated: Use a WriteObserver to learn of writes, and package interceptor to refuse them.
+	Gates []WriteGate
 }
 
 // CacheOptions configure reads from a cache.
@@ -115,7 +121,7 @@ func newClient(config *rest.Config, options Options) (*client, error) {
 	if options.Cache == nil || options.Cache.Reader == nil {
 		return c, nil
 	}
-	c.cache = options.Cache.Reader
+	c.cache = withKindReaders(options.Cache.Reader, c.scheme)
 	c.cacheUnstructured = options.Cache.Unstructured
 	c.uncachedGVKs = make(map[schema.GroupVersionKind]struct{}, len(options.Cache.DisableFor))
 	for _, obj := range options.Cache.DisableFor {
@@ -126,11 +132,14 @@ func newClient(config *rest.Config, options Options) (*client, error) {
 		c.uncachedGVKs[kind] = struct{}{}
 	}
 	if on := options.Cache.EnableReadYourWritesConsistency; on != nil && *on {
-		observer, ok := c.cache.(WriteObserver)
-		if !ok {
-			return nil, fmt.Errorf("create client: EnableReadYourWritesConsistency requires a cache that implements WriteObserver, %T does not", c.cache)
+		switch cache := options.Cache.Reader.(type) {
+		case WriteObserver:
+			sender.observer = cache
+		case WriteGate:
+			sender.gates = append(sender.gates, cache)
+		default:
+			return nil, fmt.Errorf("create client: EnableReadYourWritesConsistency requires a cache that implements WriteObserver, %T does not", cache)
 		}
-		sender.observer = observer
 	}
 	return c, nil
 }
@@ -170,6 +179,7 @@ func newRequestSender(config *rest.Config, options Options) (*requestSender, Opt
 	return &requestSender{
 		transport:  transport,
 		resources:  &resourceCache{mapper: options.Mapper, newLimiter: transport.newLimiter},
+		gates:      slices.Clone(options.Gates),
 		noProtobuf: watcher.noProtobuf(),
 		watcher:    watcher,
 	}, options, nil

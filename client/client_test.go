@@ -205,3 +205,21 @@ func TestWriteObserver(t *testing.T) {
 		t.Errorf("the observer was notified of a read: %v", err)
 	}
 }
+
+// The observer learns what a deletion selects and what the server answered.
+func TestObservedDeletions(t *testing.T) {
+	s, o := newServer(t), &testObserver{}
+	c := s.client(o.observed())
+	deleted := object(200, &corev1.PodList{Items: []corev1.Pod{*pod("p")}})
+	s.respond("DELETE /api/v1/namespaces/a/pods", deleted)
+	if err := c.DeleteAllOf(t.Context(), &corev1.Pod{}, InNamespace("a"), MatchingLabels{"l": "1"}); err != nil {
+		t.Fatal(err)
+	}
+	if got := o.outcomes[0]; o.begun[0].List.LabelSelector.String() != "l=1" || got.StatusCode != 200 || got.ContentType != jsonType || string(got.Body) != string(deleted.body) {
+		t.Errorf("%+v, %+v", o.begun[0], got)
+	}
+	err := c.Delete(t.Context(), pod("p"), Preconditions(*metav1.NewUIDPreconditions("other")))
+	if w := o.begun[1]; !apierrors.IsNotFound(err) || w.UID != "other" || w.List != nil || o.outcomes[1].StatusCode != 404 {
+		t.Errorf("%v, %+v, %+v", err, w, o.outcomes[1])
+	}
+}

@@ -36,6 +36,7 @@ func (f *formClient) newRequest(action string, verb Verb, kind schema.GroupVersi
 func (f *formClient) decodeInto(req *request, obj Object, kind schema.GroupVersionKind) *codec {
 	codec := codecFor(obj, kind, f.sender.noProtobuf)
 	req.into, req.intoKind, req.accept = obj, kind, codec.accept
+	req.form = apiutil.FormOf(obj)
 	return codec
 }
 

@@ -8,6 +8,9 @@ import (
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/runtime/schema"
+	"k8s.io/apimachinery/pkg/types"
+
+	"github.com/wherry-dev/wherry/client/apiutil"
 )
 
 // WriteObserver is notified of every write of a client. A cache that implements it can support
@@ -41,16 +44,23 @@ type Write struct {
 	Verb Verb
 	// GroupVersionKind is the kind of the object, even if SubResource is set.
 	GroupVersionKind schema.GroupVersionKind
+	// Form is the form of the object that receives the response or, in a deletion, of the caller's object.
+	Form apiutil.Form
 	// SubResource is empty if the object itself is written.
 	SubResource string
 	// Namespace is empty for cluster-scoped kinds.
 	Namespace string
 	// Name is empty for Create with generateName and for DeleteAllOf.
 	Name string
+	// UID is that of a deletion's precondition, or else of the caller's object. It is often empty, and always
+	// when an object is created or applied.
+	UID types.UID
 	// DryRun is set if the server will not store the write.
 	DryRun bool
 	// DisableReadYourWrites is set if the call has the option DisableReadYourWritesConsistency.
 	DisableReadYourWrites bool
+	// List is what a DeleteAllOf selects, and nil for other verbs. It must not be changed.
+	List *ListOptions
 }
 
 // Outcome is the result of a write.
@@ -65,11 +75,19 @@ type Outcome struct {
 	// Object is the metadata of the object in the response. It is nil if the response contains none, for
 	// example a Status or a list. It must not be changed, and not be used after the function has returned.
 	Object metav1.Object
+	// StatusCode is the HTTP status of the response, or 0 if there is none.
+	StatusCode int
+	// ContentType is the media type of the response.
+	ContentType string
+	// Body is the response as it came: an object, a list or a Status. DeleteAllOf asks for JSON. It may be kept, but
+	// must not be changed.
+	Body []byte
 }
 
 // newOutcome returns the outcome of a write for the observer.
 func newOutcome(req *request, resource *resource, last attempt, maybeDone bool) Outcome {
 	o := Outcome{Err: last.err, Sent: maybeDone || !isNotSent(last.err)}
+	o.StatusCode, o.ContentType, o.Body = last.response.code, last.response.contentType, last.response.body
 	if o.Err == nil && last.response.failed() {
 		o.Err = responseError(req, resource, last)
 	}

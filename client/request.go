@@ -15,6 +15,7 @@ import (
 	"k8s.io/apimachinery/pkg/conversion/queryparams"
 	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/apimachinery/pkg/runtime/schema"
+	"k8s.io/apimachinery/pkg/types"
 	"k8s.io/client-go/rest"
 
 	"github.com/wherry-dev/wherry/client/apiutil"
@@ -43,6 +44,8 @@ type request struct {
 	// intoConfig is used instead of into by Apply.
 	intoConfig runtime.ApplyConfiguration
 	// For the WriteObserver.
+	uid                   types.UID
+	list                  *ListOptions
 	dryRun                bool
 	disableReadYourWrites bool
 }
@@ -81,6 +84,7 @@ type requestSender struct {
 	transport *transport
 	resources *resourceCache
 	observer  WriteObserver // nil if there is none
+	gates     []WriteGate
 	// noProtobuf is set if the config asks for a content type other than protobuf.
 	noProtobuf bool
 	watcher    watcher
@@ -116,18 +120,22 @@ func (s *requestSender) do(ctx context.Context, req *request) error {
 
 // write sends a write and notifies the observers before it returns.
 func (s *requestSender) write(ctx context.Context, req *request, resource *resource) error {
+	write := req.describe(resource)
+	ctx, ended, err := passGates(ctx, s.gates, write)
+	if err != nil {
+		return fmt.Errorf("%s: refused before it was sent: %w", req, err)
+	}
 	ofContext, _ := ctx.Value(WriteObserverKey{}).(WriteObserver)
-	var ended []func(Outcome)
 	for _, observer := range []WriteObserver{s.observer, ofContext} {
 		if observer == nil {
 			continue
 		}
-		if f := observer.ObserveWrite(req.describe(resource)); f != nil {
+		if f := observer.ObserveWrite(write); f != nil {
 			ended = append(ended, f)
 		}
 	}
 	last, maybeDone := s.transport.send(ctx, req, resource)
-	err := s.finish(req, resource, last)
+	err = s.finish(req, resource, last)
 	if len(ended) > 0 {
 		outcome := newOutcome(req, resource, last, maybeDone)
 		for _, f := range ended {
@@ -201,9 +209,12 @@ func (r *request) describe(resource *resource) Write {
 	return Write{
 		Verb:                  r.verb,
 		GroupVersionKind:      resource.kind,
+		Form:                  r.form,
 		SubResource:           r.subResource,
 		Namespace:             r.namespace,
 		Name:                  r.name,
+		UID:                   r.uid,
+		List:                  r.list,
 		DryRun:                r.dryRun,
 		DisableReadYourWrites: r.disableReadYourWrites,
 	}

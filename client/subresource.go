@@ -41,7 +41,7 @@ func (s *subResourceClient) newRequest(action string, verb Verb, parent, body Ob
 		}
 	}
 	req := form.newRequest(action, verb, kind, ObjectKeyFromObject(parent))
-	req.subResource = s.name
+	req.subResource, req.uid = s.name, parent.GetUID()
 	if s.name == "" {
 		return nil, nil, nil, fmt.Errorf("%s: the subresource name is empty", req)
 	}

@@ -38,7 +38,7 @@ func (c *client) Update(ctx context.Context, obj Object, opts ...UpdateOption) e
 	}
 	options := new(UpdateOptions).ApplyOptions(opts)
 	req := form.newRequest("update", VerbUpdate, kind, ObjectKeyFromObject(obj))
-	req.disableReadYourWrites = options.DisableReadYourWritesConsistency
+	req.uid, req.disableReadYourWrites = obj.GetUID(), options.DisableReadYourWritesConsistency
 	codec := form.decodeInto(req, obj, kind)
 	raw := options.AsUpdateOptions()
 	req.query, req.dryRun = encodeQuery(raw), len(raw.DryRun) > 0
@@ -53,7 +53,7 @@ func (c *client) Patch(ctx context.Context, obj Object, patch Patch, opts ...Pat
 	}
 	options := new(PatchOptions).ApplyOptions(opts)
 	req := form.newRequest("patch", VerbPatch, kind, ObjectKeyFromObject(obj))
-	req.disableReadYourWrites = options.DisableReadYourWritesConsistency
+	req.uid, req.disableReadYourWrites = obj.GetUID(), options.DisableReadYourWritesConsistency
 	form.decodeInto(req, obj, kind)
 	return form.patch(ctx, req, obj, patch, options.AsPatchOptions())
 }
@@ -78,7 +78,7 @@ func (c *client) Delete(ctx context.Context, obj Object, opts ...DeleteOption) e
 	}
 	options := new(DeleteOptions).ApplyOptions(opts)
 	req := form.newRequest("delete", VerbDelete, kind, ObjectKeyFromObject(obj))
-	req.disableReadYourWrites = options.DisableReadYourWritesConsistency
+	req.uid, req.disableReadYourWrites = obj.GetUID(), options.DisableReadYourWritesConsistency
 	if apiutil.FormOf(obj) == apiutil.Typed { // the response may hold the object, and protobuf is faster to decode
 		req.accept = codecFor(obj, kind, form.sender.noProtobuf).accept
 	}
@@ -94,7 +94,7 @@ func (c *client) DeleteAllOf(ctx context.Context, obj Object, opts ...DeleteAllO
 	options := new(DeleteAllOfOptions).ApplyOptions(opts)
 	req := form.newRequest("delete all of", VerbDeleteAllOf, kind, ObjectKey{Namespace: options.ListOptions.Namespace})
 	req.collection, req.disableReadYourWrites = true, options.DeleteOptions.DisableReadYourWritesConsistency
-	req.query = encodeQuery(options.AsListOptions())
+	req.query, req.list = encodeQuery(options.AsListOptions()), &options.ListOptions
 	return form.delete(ctx, req, options.AsDeleteOptions())
 }
 
@@ -129,7 +129,7 @@ func (f *formClient) apply(ctx context.Context, req *request, body *applyBody, o
 		return fmt.Errorf("%s: server-side apply requires a field manager: pass client.FieldOwner, or set Options.FieldOwner of the client", req)
 	}
 	req.body, req.bodyType, req.accept = body.data, string(types.ApplyPatchType), jsonType
-	req.intoConfig = body.config
+	req.intoConfig, req.form = body.config, apiutil.FormOf(body.config)
 	return f.sender.do(ctx, req)
 }
 
@@ -138,6 +138,9 @@ var deleteOptionsKind = schema.GroupVersionKind{Version: "v1", Kind: "DeleteOpti
 
 func (f *formClient) delete(ctx context.Context, req *request, options *metav1.DeleteOptions) error {
 	req.dryRun = len(options.DryRun) > 0
+	if options.Preconditions != nil && options.Preconditions.UID != nil {
+		req.uid = *options.Preconditions.UID
+	}
 	var err error
 	if req.body, err = encodeJSON(options, deleteOptionsKind); err != nil {
 		return fmt.Errorf("%s: %w", req, err)
