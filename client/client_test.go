@@ -189,13 +189,13 @@ func TestWriteObserver(t *testing.T) {
 		t.Fatal(err)
 	}
 	answered := "p@" + pod("p").ResourceVersion
-	if o.begun[0].Verb != VerbCreate || o.begun[0].Name != "" || o.outcomes[0].Err != nil || !o.outcomes[0].Sent || o.object != answered {
+	if o.begun[0].Verb != VerbCreate || o.begun[0].Name != "" || o.begun[0].Object != obj || o.outcomes[0].Err != nil || !o.outcomes[0].Sent || o.object != answered {
 		t.Errorf("a create: %+v, %+v, %q", o.begun, o.outcomes, o.object)
 	}
 	if err := c.Delete(t.Context(), obj, DisableReadYourWritesConsistency); err != nil {
 		t.Fatal(err)
 	}
-	if o.begun[1].Name != "p" || !o.begun[1].DisableReadYourWrites || o.object != answered {
+	if o.begun[1].Name != "p" || o.begun[1].Object != nil || !o.begun[1].DisableReadYourWrites || o.object != answered {
 		t.Errorf("a delete: %+v, %q", o.begun[1], o.object)
 	}
 	if err := c.Delete(t.Context(), pod("q")); !apierrors.IsConflict(err) || o.outcomes[2].Err == nil || o.outcomes[2].Unknown {

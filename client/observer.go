@@ -61,6 +61,9 @@ type Write struct {
 	DisableReadYourWrites bool
 	// List is what a DeleteAllOf selects, and nil for other verbs. It must not be changed.
 	List *ListOptions
+	// Object is the caller's object in a Create, and nil for other verbs and for subresources. It must not be
+	// changed, and not be used after ObserveWrite has returned.
+	Object metav1.Object
 }
 
 // Outcome is the result of a write.

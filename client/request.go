@@ -46,6 +46,7 @@ type request struct {
 	// For the WriteObserver.
 	uid                   types.UID
 	list                  *ListOptions
+	created               Object
 	dryRun                bool
 	disableReadYourWrites bool
 }
@@ -215,6 +216,7 @@ func (r *request) describe(resource *resource) Write {
 		Name:                  r.name,
 		UID:                   r.uid,
 		List:                  r.list,
+		Object:                r.created,
 		DryRun:                r.dryRun,
 		DisableReadYourWrites: r.disableReadYourWrites,
 	}

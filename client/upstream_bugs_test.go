@@ -26,8 +26,8 @@ func TestWriteInEveryForm(t *testing.T) {
 		_ = c.Delete(t.Context(), obj) // the server has no such pod
 		_ = c.Status().Patch(t.Context(), obj, RawPatch("application/merge-patch+json", []byte(`{}`)))
 		kind := corev1.SchemeGroupVersion.WithKind("Pod")
-		want := []Write{{Verb: VerbDelete, GroupVersionKind: kind, Namespace: "a", Name: "p"},
-			{Verb: VerbPatch, GroupVersionKind: kind, SubResource: "status", Namespace: "a", Name: "p"}}
+		want := []Write{{Verb: VerbDelete, Form: apiutil.FormOf(obj), GroupVersionKind: kind, Namespace: "a", Name: "p"},
+			{Verb: VerbPatch, Form: apiutil.FormOf(obj), GroupVersionKind: kind, SubResource: "status", Namespace: "a", Name: "p"}}
 		if !slices.Equal(o.begun, want) {
 			t.Errorf("%s: %+v", form, o.begun)
 		}

@@ -23,7 +23,7 @@ func (c *client) Create(ctx context.Context, obj Object, opts ...CreateOption) e
 	}
 	options := new(CreateOptions).ApplyOptions(opts)
 	req := form.newRequest("create", VerbCreate, kind, ObjectKeyFromObject(obj))
-	req.disableReadYourWrites = options.DisableReadYourWritesConsistency
+	req.created, req.disableReadYourWrites = obj, options.DisableReadYourWritesConsistency
 	codec := form.decodeInto(req, obj, kind)
 	raw := options.AsCreateOptions()
 	req.query, req.dryRun = encodeQuery(raw), len(raw.DryRun) > 0
