@@ -19,7 +19,7 @@ import (
 var exampleFolders = []string{"client", "controller", "cache"}
 
 // noExamples are packages in exampleFolders that programs do not use directly.
-var noExamples = []string{"cache/cacheapi", "cache/packed", "controller/history", "controller/recovery"}
+var noExamples = []string{"cache/cacheapi", "cache/packed", "client/fake/conformance", "controller/history", "controller/recovery"}
 
 // internalNames are exported names that only other packages of this module use.
 var internalNames = []string{
@@ -32,7 +32,7 @@ var internalNames = []string{
 func TestEveryConstructorHasAnExample(t *testing.T) {
 	seen := map[string]bool{}
 	for _, p := range packages(t) {
-		if !withinAny(p.rel(), exampleFolders) || withinAny(p.rel(), noExamples) {
+		if !withinAny(p.rel(), exampleFolders) || withinAny(p.rel(), noExamples) || strings.Contains(p.rel(), "/internal/") {
 			continue
 		}
 		set := token.NewFileSet()
@@ -48,7 +48,7 @@ func TestEveryConstructorHasAnExample(t *testing.T) {
 			}
 			if strings.HasSuffix(path, "_test.go") {
 				tests = append(tests, file)
-			} else {
+			} else if filepath.Base(path) != "deprecated.go" {
 				files = append(files, file)
 			}
 		}

@@ -21,13 +21,14 @@ import (
 	"k8s.io/apimachinery/pkg/runtime"
 
 	"github.com/wherry-dev/wherry/client"
+	"github.com/wherry-dev/wherry/client/fake/conformance"
 	"github.com/wherry-dev/wherry/test/envtest"
 )
 
 // record makes the test write the server's responses instead of comparing them.
 var record = flag.Bool("record", false, "write the server's answers to testdata")
 
-const answersFile = "testdata/answers.json"
+const answersFile = "../../client/fake/conformance/testdata/answers.json"
 
 // together is the number of cases that run in parallel.
 const maxParallel = 4
@@ -36,7 +37,7 @@ const maxParallel = 4
 func newServer(t *testing.T) client.WithWatch {
 	t.Helper()
 	crd := &apiextensionsv1.CustomResourceDefinition{}
-	if err := runtime.DefaultUnstructuredConverter.FromUnstructured(WidgetDefinition().Object, crd); err != nil {
+	if err := runtime.DefaultUnstructuredConverter.FromUnstructured(conformance.WidgetDefinition().Object, crd); err != nil {
 		t.Fatal(err)
 	}
 	env := &envtest.Environment{ControlPlaneStartTimeout: 2 * time.Minute, CRDs: []*apiextensionsv1.CustomResourceDefinition{crd}}
@@ -61,28 +62,28 @@ func newServer(t *testing.T) client.WithWatch {
 
 // TestServer runs all cases on the server and compares its responses with the stored ones.
 func TestServer(t *testing.T) {
-	kept, err := Recorded()
+	kept, err := conformance.Kept()
 	if err != nil {
 		t.Fatal(err)
 	}
 	server := newServer(t)
 	var mu sync.Mutex
-	answers := map[string][]Step{}
+	answers := map[string][]conformance.Step{}
 	slots := make(chan struct{}, maxParallel)
 	t.Run("cases", func(t *testing.T) {
-		for _, c := range Cases() {
+		for _, c := range conformance.Cases() {
 			t.Run(c.Name, func(t *testing.T) {
 				t.Parallel()
 				slots <- struct{}{}
 				defer func() { <-slots }()
-				got := Play(t, server, c)
+				got := conformance.Play(t, server, c)
 				mu.Lock()
 				answers[c.Name] = got
 				mu.Unlock()
 				if *record {
 					return
 				}
-				for _, line := range Diff(kept[c.Name], got) {
+				for _, line := range conformance.Diff(kept[c.Name], got) {
 					t.Errorf("the server's response differs from the stored one (record it again with -record and check the changes): %s", line)
 				}
 			})
@@ -94,7 +95,7 @@ func TestServer(t *testing.T) {
 }
 
 // write writes each case on a line of its own, so that changes are readable in a diff.
-func write(t *testing.T, answers map[string][]Step) {
+func write(t *testing.T, answers map[string][]conformance.Step) {
 	t.Helper()
 	var out bytes.Buffer
 	before := "{\n"

@@ -56,7 +56,7 @@ func updateCases() []Case {
 			Case{"update/" + f.name + "/while terminating", answersCreated, func(r *Run) {
 				obj := f.make(r, "a", "x")
 				obj.SetFinalizers([]string{"example.com/f", "example.com/g"})
-				r.Prepare(obj)
+				r.Made(obj)
 				r.Hide("metadata.managedFields")
 				_ = r.Delete(obj)
 				_ = r.Get(obj)
@@ -73,7 +73,7 @@ func updateCases() []Case {
 			Case{"update/" + f.name + "/new finalizer while terminating", fake.Validation | answersCreated, func(r *Run) {
 				obj := f.make(r, "a", "x")
 				obj.SetFinalizers([]string{"example.com/f"})
-				r.Prepare(obj)
+				r.Made(obj)
 				r.Hide("metadata.managedFields")
 				_ = r.Delete(obj)
 				_ = r.Get(obj)
@@ -136,7 +136,7 @@ func unversionedCases() []Case {
 			Case{"unversioned update/" + name, answersCreated, func(r *Run) {
 				r.Hide("spec", "status", "metadata.managedFields", "metadata.labels", "metadata.annotations", "volumeBindingMode", "reclaimPolicy", "preemptionPolicy", "globalDefault", "ports", "template", "endpoints", "type")
 				obj := unversionedKinds[name](r)
-				r.Prepare(obj)
+				r.Made(obj)
 				fresh := obj.DeepCopyObject().(client.Object)
 				fresh.SetResourceVersion("")
 				fresh.SetAnnotations(map[string]string{"x": "y"})

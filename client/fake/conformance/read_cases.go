@@ -17,7 +17,7 @@ func readCases() []Case {
 	for _, f := range writeForms {
 		cases = append(cases,
 			Case{"get/" + f.name, answersCreated, func(r *Run) {
-				r.Prepare(f.make(r, "a", "x"))
+				r.Made(f.make(r, "a", "x"))
 				r.Hide("metadata.managedFields")
 				_ = r.Get(f.make(r, "a", "x"))
 				_ = r.Get(f.make(r, "b", "x"))
@@ -26,13 +26,13 @@ func readCases() []Case {
 			Case{"get/" + f.name + "/metadata", answersCreated, func(r *Run) {
 				obj := f.make(r, "a", "x")
 				obj.SetLabels(map[string]string{"x": "y"})
-				r.Prepare(obj)
+				r.Made(obj)
 				r.Hide("metadata.managedFields")
 				_ = r.Get(metadata(obj, f.gvk))
 				_ = r.Get(metadata(f.make(r, "a", "no"), f.gvk))
 			}},
 			Case{"get/" + f.name + "/into a used object", answersCreated, func(r *Run) {
-				r.Prepare(f.make(r, "a", "x"))
+				r.Made(f.make(r, "a", "x"))
 				r.Hide("metadata.managedFields")
 				used := f.make(r, "a", "x")
 				used.SetLabels(map[string]string{"left": "over"})
@@ -66,7 +66,7 @@ func scopeCases() []Case {
 		{"scope/get", answersCreated, func(r *Run) {
 			r.Hide("metadata.managedFields", "metadata.labels")
 			obj := role(r, "", "cr1")
-			r.Prepare(obj)
+			r.Made(obj)
 			defer func() { _ = r.Delete(obj) }()
 			for _, ns := range []string{"", "a", "b"} {
 				_ = r.Get(role(r, ns, "cr1"))
@@ -81,7 +81,7 @@ func scopeCases() []Case {
 		{"scope/list", answersCreated, func(r *Run) {
 			r.Hide("metadata.managedFields", "metadata.labels")
 			obj := role(r, "", "cr1")
-			r.Prepare(obj)
+			r.Made(obj)
 			defer func() { _ = r.Delete(obj) }()
 			for _, ns := range []string{"", "a"} {
 				_ = r.List(&rbacv1.ClusterRoleList{}, client.InNamespace(r.namespace(ns)), client.MatchingLabels{"t": r.id})

@@ -25,7 +25,7 @@ func binding(p *corev1.Pod, node string) *corev1.Binding {
 var subresourceCases = []Case{
 	{"scale/get", answersCreated, func(r *Run) {
 		rs := r.replicaSet("x", 2)
-		r.Prepare(rs)
+		r.Made(rs)
 		_ = r.GetSub("scale", rs, &autoscalingv1.Scale{})
 		u := &unstructured.Unstructured{}
 		u.SetGroupVersionKind(autoscalingv1.SchemeGroupVersion.WithKind("Scale"))
@@ -34,7 +34,7 @@ var subresourceCases = []Case{
 	}},
 	{"scale/update", answersCreated, func(r *Run) {
 		rs := r.replicaSet("x", 2)
-		r.Prepare(rs)
+		r.Made(rs)
 		scale := &autoscalingv1.Scale{}
 		_ = r.GetSub("scale", rs, scale)
 		scale.Spec.Replicas = 5
@@ -49,7 +49,7 @@ var subresourceCases = []Case{
 	}},
 	{"scale/patch", answersCreated, func(r *Run) {
 		rs := r.replicaSet("x", 2)
-		r.Prepare(rs)
+		r.Made(rs)
 		r.Hide("metadata.managedFields")
 		scale := &autoscalingv1.Scale{}
 		err := r.C.SubResource("scale").Patch(r.ctx, rs, merge(`{"spec":{"replicas":7}}`), client.WithSubResourceBody(scale))
@@ -58,22 +58,22 @@ var subresourceCases = []Case{
 	}},
 	{"scale/of a kind without", 0, func(r *Run) {
 		c := r.configMap("a", "x")
-		r.Prepare(c)
+		r.Made(c)
 		_ = r.GetSub("scale", c, &autoscalingv1.Scale{})
 	}},
 	{"token", answersCreated, func(r *Run) {
 		sa := &corev1.ServiceAccount{ObjectMeta: r.meta("a", "robot")}
 		request := &authenticationv1.TokenRequest{}
 		_ = r.CreateSub("token", sa, request)
-		r.Prepare(sa)
+		r.Made(sa)
 		err := r.C.SubResource("token").Create(r.ctx, sa, request)
-		r.Record("failed", err != nil)
-		r.Record("has a token", request.Status.Token != "")
-		r.Record("has an end", !request.Status.ExpirationTimestamp.IsZero())
+		r.Say("failed", err != nil)
+		r.Say("has a token", request.Status.Token != "")
+		r.Say("has an end", !request.Status.ExpirationTimestamp.IsZero())
 	}},
 	{"status/get", answersCreated, func(r *Run) {
 		w := r.widget("a", "x")
-		r.Prepare(w)
+		r.Made(w)
 		r.Hide("metadata.managedFields")
 		into := NewWidget()
 		_ = r.GetSub("status", w, into)

@@ -116,7 +116,7 @@ var statusCases = []Case{
 	}},
 	{"status/of a kind without", 0, func(r *Run) {
 		c := r.configMap("a", "x")
-		r.Prepare(c)
+		r.Made(c)
 		_ = r.UpdateStatus(c)
 		_ = r.PatchStatus(c, merge(`{}`))
 	}},

@@ -36,7 +36,7 @@ func watchCases() []Case {
 				life(r)
 				mark := r.configMap("b", "mark")
 				mark.Labels = map[string]string{"app": "x"}
-				r.Prepare(mark)
+				r.Made(mark)
 				r.Events(w, 1)
 			}},
 		)
@@ -50,7 +50,7 @@ var watchExtras = []Case{
 		for _, n := range []string{"one", "two"} {
 			c := r.configMap("a", n)
 			c.Labels = map[string]string{"app": "x"}
-			r.Prepare(c)
+			r.Made(c)
 		}
 		w := r.Watch(&corev1.ConfigMapList{}, client.InNamespace(r.Name("a")), client.MatchingLabels{"app": "x"})
 		r.Events(w, 2)
@@ -58,8 +58,8 @@ var watchExtras = []Case{
 	{"watch/goes on from a version", answersCreated, func(r *Run) {
 		r.Hide("metadata.managedFields")
 		first := r.widget("a", "first")
-		r.Prepare(first)
-		r.Prepare(r.widget("a", "second"))
+		r.Made(first)
+		r.Made(r.widget("a", "second"))
 		_ = r.Delete(first)
 		w := r.Watch(unstructuredList(WidgetKind), client.InNamespace(r.Name("a")),
 			&client.ListOptions{Raw: &metav1.ListOptions{ResourceVersion: first.GetResourceVersion()}})
@@ -67,7 +67,7 @@ var watchExtras = []Case{
 	}},
 	{"watch/streams a list", answersCreated, func(r *Run) {
 		r.Hide("metadata.managedFields", "metadata.resourceVersion")
-		r.Prepare(r.widget("a", "first"))
+		r.Made(r.widget("a", "first"))
 		w := r.Watch(unstructuredList(WidgetKind), client.InNamespace(r.Name("a")), &client.ListOptions{Raw: &metav1.ListOptions{
 			SendInitialEvents: ptr.To(true), ResourceVersionMatch: metav1.ResourceVersionMatchNotOlderThan, AllowWatchBookmarks: true}})
 		r.Events(w, 2)
@@ -77,7 +77,7 @@ var watchExtras = []Case{
 		w := r.Watch(unstructuredList(WidgetKind), client.InNamespace(r.Name("a")))
 		obj := r.widget("a", "x")
 		obj.SetFinalizers([]string{"example.com/f"})
-		r.Prepare(obj)
+		r.Made(obj)
 		_ = r.Delete(obj)
 		_ = r.Patch(obj, merge(`{"metadata":{"finalizers":null}}`))
 		r.Events(w, 3)
@@ -88,7 +88,7 @@ var watchExtras = []Case{
 func life(r *Run) {
 	c := r.configMap("a", "c")
 	c.Labels = map[string]string{"app": "x"}
-	r.Prepare(c)
+	r.Made(c)
 	for _, change := range []func(){
 		func() { c.Data["a"] = "changed" },
 		func() { c.Labels = nil },

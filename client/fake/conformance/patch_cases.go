@@ -41,7 +41,7 @@ func patchCases() []Case {
 			Case{"patch/" + f.name + "/last finalizer", answersCreated, func(r *Run) {
 				obj := f.make(r, "a", "x")
 				obj.SetFinalizers([]string{"example.com/f"})
-				r.Prepare(obj)
+				r.Made(obj)
 				r.Hide("metadata.managedFields")
 				_ = r.Delete(obj)
 				_ = r.Patch(obj, merge(`{"metadata":{"finalizers":null}}`))
@@ -131,7 +131,7 @@ func contentPatch(o client.Object, configMap, widget string) client.Patch {
 func listPatchCases() []Case {
 	begin := func(r *Run) *appsv1.ReplicaSet {
 		rs := r.replicaSet("x", 1)
-		r.Prepare(rs)
+		r.Made(rs)
 		r.hide = []string{"metadata.managedFields"}
 		return rs
 	}
@@ -140,7 +140,7 @@ func listPatchCases() []Case {
 		for _, c := range rs.Spec.Template.Spec.Containers {
 			all = append(all, c.Name+"="+c.Image)
 		}
-		r.Record("containers", all)
+		r.Say("containers", all)
 	}
 	patches := map[string]client.Patch{
 		"strategic, add":    strategic(`{"spec":{"template":{"spec":{"containers":[{"name":"d","image":"j"}]}}}}`),
@@ -154,8 +154,8 @@ func listPatchCases() []Case {
 		cases = append(cases, Case{"patch/list/" + name, answersCreated, func(r *Run) {
 			rs := begin(r)
 			err := r.C.Patch(r.ctx, rs, patches[name])
-			r.Record("generation", rs.Generation)
-			r.Record("error", err != nil)
+			r.Say("generation", rs.Generation)
+			r.Say("error", err != nil)
 			containers(r, rs)
 		}})
 	}
@@ -166,7 +166,7 @@ func listPatchCases() []Case {
 		owned := r.configMap("a", "x")
 		owned.Finalizers = []string{"example.com/keep"}
 		owned.OwnerReferences = []metav1.OwnerReference{owner("one")}
-		r.Prepare(owned)
+		r.Made(owned)
 		r.Hide("metadata.managedFields", "metadata.deletionTimestamp", "metadata.deletionGracePeriodSeconds", "metadata.resourceVersion")
 		other := owned.DeepCopy()
 		other.OwnerReferences = []metav1.OwnerReference{owner("two")}

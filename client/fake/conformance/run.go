@@ -94,7 +94,7 @@ func (r *Run) note(do string, err error, answer runtime.Object) error {
 }
 
 // Say records a fact.
-func (r *Run) Record(what string, fact any) {
+func (r *Run) Say(what string, fact any) {
 	r.steps = append(r.steps, Step{Do: what, Answer: r.mask.value(r.t, fact)})
 }
 
@@ -155,7 +155,7 @@ func (r *Run) UpdateSub(name string, obj, sub client.Object) error {
 }
 
 // Made creates an object that the case needs, without recording it.
-func (r *Run) Prepare(obj client.Object) {
+func (r *Run) Made(obj client.Object) {
 	r.t.Helper()
 	if err := r.C.Create(r.ctx, obj); err != nil {
 		r.t.Fatalf("prepare the case: %v", err)

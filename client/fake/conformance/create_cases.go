@@ -31,16 +31,16 @@ func createCases() []Case {
 		}
 		cases = append(cases,
 			Case{"create/" + f.name + "/exists", 0, func(r *Run) {
-				r.Prepare(f.make(r, "a", "x"))
+				r.Made(f.make(r, "a", "x"))
 				_ = r.Create(f.make(r, "a", "x"))
 				_ = r.Create(f.make(r, "a", "x"), client.DryRunAll)
 			}},
 			Case{"create/" + f.name + "/terminating namespace", fake.Namespaces | answersCreated, func(r *Run) {
 				ns := &corev1.Namespace{ObjectMeta: metav1.ObjectMeta{Name: r.Name("bye")}}
-				r.Prepare(ns)
+				r.Made(ns)
 				keep := f.make(r, "bye", "keep")
 				keep.SetFinalizers([]string{"example.com/f"})
-				r.Prepare(keep)
+				r.Made(keep)
 				if err := r.C.Delete(r.ctx, ns); err != nil {
 					r.t.Fatal(err)
 				}
@@ -123,10 +123,10 @@ var createExtras = []Case{
 		w.Object["spec"] = map[string]any{"big": int64(9007199254740993), "extra": map[string]any{"f": 1.5, "n": int64(-9007199254740993)}}
 		_ = r.Create(w, client.FieldOwner("case"))
 		big, _, _ := unstructured.NestedInt64(w.Object, "spec", "big")
-		r.Record("exactly", big == 9007199254740993)
+		r.Say("exactly", big == 9007199254740993)
 		_ = r.Patch(w, merge(`{"metadata":{"labels":{"x":"y"}}}`), client.FieldOwner("case"))
 		big, _, _ = unstructured.NestedInt64(w.Object, "spec", "big")
-		r.Record("exactly", big == 9007199254740993)
+		r.Say("exactly", big == 9007199254740993)
 	}},
 	{"create/metadata form", 0, func(r *Run) {
 		_ = r.Create(metadata(r.configMap("a", "x"), configMapKind))
@@ -143,6 +143,6 @@ var createExtras = []Case{
 			_ = r.Create(o, client.FieldOwner("case"))
 			seen[o.UID] = true
 		}
-		r.Record("UIDs", len(seen))
+		r.Say("UIDs", len(seen))
 	}},
 }

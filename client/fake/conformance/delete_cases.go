@@ -19,7 +19,7 @@ func deleteCases() []Case {
 		begin := func(r *Run, finalizers ...string) client.Object {
 			obj := f.make(r, "a", "x")
 			obj.SetFinalizers(finalizers)
-			r.Prepare(obj)
+			r.Made(obj)
 			r.Hide("metadata.managedFields")
 			_ = r.Get(obj)
 			return obj
@@ -55,7 +55,7 @@ func deleteCases() []Case {
 				first := obj.GetUID()
 				_ = r.Delete(obj)
 				again := f.make(r, "a", "x")
-				r.Prepare(again)
+				r.Made(again)
 				_ = r.Delete(again, client.Preconditions{UID: &first})
 				stale := f.make(r, "a", "x")
 				stale.SetUID(first)
@@ -93,11 +93,11 @@ func deleteAllCases() []Case {
 			if o.name == "k2" {
 				c.Finalizers = []string{"example.com/f"}
 			}
-			r.Prepare(c)
+			r.Made(c)
 			w := r.widget(o.ns, o.name)
 			w.SetLabels(c.Labels)
 			w.SetFinalizers(c.Finalizers)
-			r.Prepare(w)
+			r.Made(w)
 		}
 		r.Hide("metadata.managedFields", "metadata.labels.run")
 	}
@@ -182,7 +182,7 @@ var podCases = []Case{
 		p := r.pod("p")
 		p.Spec.NodeName = "n1"
 		p.Finalizers = []string{"example.com/f"}
-		r.Prepare(p)
+		r.Made(p)
 		r.Hide("metadata.managedFields", "metadata.generation")
 		_ = r.Delete(p)
 		_ = r.Get(p)
@@ -201,7 +201,7 @@ var podCases = []Case{
 		p := r.preparedPod("p", "", "")
 		_ = r.CreateSub("binding", p, binding(p, "n1"))
 		_ = r.Get(p)
-		r.Record("node", p.Spec.NodeName)
+		r.Say("node", p.Spec.NodeName)
 		_ = r.CreateSub("binding", p, binding(p, "n2"))
 		_ = r.Delete(p, client.GracePeriodSeconds(0))
 	}},
@@ -211,7 +211,7 @@ var podCases = []Case{
 func (r *Run) preparedPod(name, node string, phase corev1.PodPhase) *corev1.Pod {
 	p := r.pod(name)
 	p.Spec.NodeName = node
-	r.Prepare(p)
+	r.Made(p)
 	r.Hide("metadata.managedFields", "metadata.generation")
 	if phase != "" {
 		p.Status.Phase = phase

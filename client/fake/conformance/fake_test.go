@@ -43,7 +43,7 @@ func allowed(name, line string) bool {
 
 // TestFakeAnswersLikeTheServer runs all cases with all optional behaviours.
 func TestFakeAnswersLikeTheServer(t *testing.T) {
-	kept, err := Recorded()
+	kept, err := Kept()
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -52,7 +52,7 @@ func TestFakeAnswersLikeTheServer(t *testing.T) {
 			t.Run(c.Name, func(t *testing.T) {
 				want, ok := kept[c.Name]
 				if !ok {
-					t.Fatal("there are no responses of the server: record them with `go test ./conformance -record`")
+					t.Fatal("there are no responses of the server: record them with `go -C test test ./conformance -record`")
 				}
 				for _, line := range Diff(want, Play(t, newFake(fake.AllBehaviours), c)) {
 					if !allowed(c.Name, line) {
@@ -71,7 +71,7 @@ func TestFakeAnswersLikeTheServer(t *testing.T) {
 
 // TestEachCaseNeedsWhatItSays runs each case with only the optional behaviours that it needs.
 func TestEachCaseNeedsWhatItSays(t *testing.T) {
-	kept, err := Recorded()
+	kept, err := Kept()
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -103,7 +103,7 @@ func TestCases(t *testing.T) {
 
 // TestDesignNamesCasesThatExist checks the cases in the fake client's DESIGN.md.
 func TestDesignNamesCasesThatExist(t *testing.T) {
-	design, err := os.ReadFile("../../client/fake/DESIGN.md")
+	design, err := os.ReadFile("../DESIGN.md")
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -15,8 +15,8 @@ import (
 //go:embed testdata/answers.json
 var answers []byte
 
-// Recorded returns the stored responses of the server by the names of the cases.
-func Recorded() (map[string][]Step, error) {
+// Kept returns the stored responses of the server by the names of the cases.
+func Kept() (map[string][]Step, error) {
 	kept := map[string][]Step{}
 	if err := json.Unmarshal(answers, &kept); err != nil {
 		return nil, fmt.Errorf("read the stored responses: %w", err)

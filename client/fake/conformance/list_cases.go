@@ -88,7 +88,7 @@ var listExtras = []Case{
 		w := &unstructured.UnstructuredList{}
 		w.SetGroupVersionKind(WidgetKind.GroupVersion().WithKind("WidgetList"))
 		_ = r.C.List(r.ctx, w, client.InNamespace(r.Name("a")), client.Limit(1))
-		r.Record("remaining", w.GetRemainingItemCount())
+		r.Say("remaining", w.GetRemainingItemCount())
 	}},
 	{"list/unknown kind", fake.Validation, func(r *Run) {
 		w := &unstructured.UnstructuredList{}
@@ -103,7 +103,7 @@ var listExtras = []Case{
 		for _, n := range []string{"n1", "n2"} {
 			p := r.pod("on-" + n)
 			p.Spec.NodeName = n
-			r.Prepare(p)
+			r.Made(p)
 		}
 		_ = r.List(&corev1.PodList{}, client.InNamespace(r.Name("a")), client.MatchingFields{"spec.nodeName": "n1"})
 	}},
@@ -119,10 +119,10 @@ func (r *Run) tiers() {
 		if o.tier != "" {
 			c.Labels["tier"] = o.tier
 		}
-		r.Prepare(c)
+		r.Made(c)
 		w := r.widget(o.ns, o.name)
 		w.SetLabels(c.Labels)
-		r.Prepare(w)
+		r.Made(w)
 	}
 	r.Hide("metadata.managedFields", "metadata.labels.run")
 }

@@ -183,7 +183,7 @@ var applyExtras = []Case{
 		other := of(container("d", "j"))
 		_ = r.Apply(other, you)
 		list, _, _ := unstructured.NestedSlice(other.Object, "spec", "template", "spec", "containers")
-		r.Record("containers", len(list))
+		r.Say("containers", len(list))
 		_ = r.Apply(of(container("c", "other")), you)
 	}},
 }
