@@ -55,6 +55,17 @@ var kindMetrics = []kindMetric{
 		prometheus.CounterValue, func(i *informer, _ []any) float64 { return float64(i.counts.decoded.total.Load()) }, false},
 	{describe("unconfirmed_writes", "Own writes that the cache may not contain yet."), prometheus.GaugeValue,
 		func(i *informer, _ []any) float64 { return float64(i.writes.count.Load()) }, false},
+	{describe("fetches_total", "Deprecated: use wherry_cache_live_reads_total, which has the same value."), prometheus.CounterValue,
+		func(i *informer, _ []any) float64 { return float64(i.counts.live.Load()) }, false},
+	{describe("overlay_keys", "Deprecated: use wherry_cache_unconfirmed_writes, which has the same value."), prometheus.GaugeValue,
+		func(i *informer, _ []any) float64 { return float64(i.writes.count.Load()) }, false},
+	{describe("stuck", "1 while the watch is so far behind own writes that reads of them go to the API server."), prometheus.GaugeValue,
+		func(i *informer, _ []any) float64 {
+			if i.writes.late.Load() && !i.writes.isEmpty() {
+				return 1
+			}
+			return 0
+		}, true},
 }
 
 // runningCaches collects the metrics of all running caches. It is registered when the first one is started.

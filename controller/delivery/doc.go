@@ -3,9 +3,9 @@
 
 // Package delivery passes the events of a source through its predicates and
 // its event handler to the controller's queue, and records why each key was
-// added.
+// added. Programs rarely need this package: sources use it.
 //
 // Panics in user code are recovered: a predicate that panics lets its event
-// through, and a handler that panics loses the event. Package fault counts and
-// logs both.
+// through, and a handler that panics loses the event. Package recovery counts
+// and logs both.
 package delivery

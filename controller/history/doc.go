@@ -2,7 +2,8 @@
 // SPDX-License-Identifier: Apache-2.0
 
 // Package history records why a controller reconciled its objects and what it
-// wrote, and finds objects that are reconciled in a loop.
+// wrote, and finds objects that are reconciled in a loop. Programs rarely need
+// this package: controllers use it.
 //
 // A Recorder records every reconcile if the controller is shown on the debug
 // page. Otherwise it only counts reconciles, and records those of objects that

@@ -3,7 +3,8 @@
 
 // Package recovery records errors in user code that the controller recovered
 // from: a predicate that panicked, a rate limiter that returned a negative
-// delay, a negative RequeueAfter.
+// delay, a negative RequeueAfter. Programs rarely need this package:
+// controllers use it.
 //
 // Every fault is counted in wherry_contained_faults_total. Only the first one
 // of each kind in each controller is logged, with the controller and the key,

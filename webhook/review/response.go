@@ -21,13 +21,20 @@ func Write(w http.ResponseWriter, log logr.Logger, status int, review any) {
 		http.Error(w, "the response could not be encoded", http.StatusInternalServerError)
 		return
 	}
+	send(w, log, status, body)
+}
+
+// send sends a JSON body, and reports whether it could be written.
+func send(w http.ResponseWriter, log logr.Logger, status int, body []byte) bool {
 	header := w.Header()
 	header.Set("Content-Type", "application/json")
 	header.Set("Content-Length", strconv.Itoa(len(body)))
 	w.WriteHeader(status)
 	if _, err := w.Write(body); err != nil {
 		log.V(1).Info("The caller did not read the response", "error", err.Error())
+		return false
 	}
+	return true
 }
 
 // CodeOf returns the HTTP status for an error of Read or Unmarshal.

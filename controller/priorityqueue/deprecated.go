@@ -1,0 +1,28 @@
+// SPDX-FileCopyrightText: The Wherry Authors
+// SPDX-License-Identifier: Apache-2.0
+
+package priorityqueue
+
+import "k8s.io/apimachinery/pkg/types"
+
+// Because sets the cause of the following adds.
+//
+// Deprecated: Use [Traced.SetCause].
+func (t *Traced[T]) Because(source string, e Event, object types.NamespacedName) {
+	t.SetCause(source, e, object)
+}
+
+// Next finishes the last key and takes the next one. The zero Taken finishes
+// nothing.
+//
+// Deprecated: Use Finish and Take.
+func (t *Traced[T]) Next(last Taken[T]) (next Taken[T], shutdown bool) {
+	// A user's queue may have its own, and only that knows its zero Taken.
+	if q, ok := t.Causal.(interface {
+		Next(Taken[T]) (Taken[T], bool)
+	}); ok {
+		return q.Next(last)
+	}
+	t.Finish(last)
+	return t.Take()
+}

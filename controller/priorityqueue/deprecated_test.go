@@ -1,0 +1,35 @@
+// SPDX-FileCopyrightText: The Wherry Authors
+// SPDX-License-Identifier: Apache-2.0
+
+package priorityqueue_test
+
+import (
+	"testing"
+	"testing/synctest"
+
+	"k8s.io/apimachinery/pkg/types"
+
+	"github.com/wherry-dev/wherry/controller/priorityqueue"
+)
+
+func TestBecauseAndNext(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		q := priorityqueue.Trace(priorityqueue.New[string](t.Name()).(priorityqueue.Causal[string]), true)
+		defer q.ShutDown()
+		var last priorityqueue.Taken[string]
+		var event priorityqueue.Event
+		// The key can only be taken again if Next has finished it.
+		for _, source := range []string{"pods", "nodes"} {
+			q.Because(source, event, types.NamespacedName{Name: "a"})
+			q.Add("key")
+			last, _ = q.Next(last)
+			if causes, _ := last.Causes(); last.Key != "key" || len(causes) != 1 || causes[0].Source != source || causes[0].Object.Name != "a" {
+				t.Errorf("got %q because of %+v, want the source %s", last.Key, causes, source)
+			}
+		}
+		q.ShutDown()
+		if _, shutdown := q.Next(last); !shutdown {
+			t.Error("Next does not report the shutdown")
+		}
+	})
+}
