@@ -153,6 +153,10 @@ func newRequestSender(config *rest.Config, options Options) (*requestSender, Opt
 	if config.UserAgent == "" {
 		config.UserAgent = rest.DefaultKubernetesUserAgent()
 	}
+	config.WarningHandlerWithContext = warningHandler(config)
+	if options.Log.GetSink() != nil {
+		config.WarningHandlerWithContext = warningsWithLogger{config.WarningHandlerWithContext, options.Log}
+	}
 	var err error
 	if options.HTTPClient == nil {
 		if options.HTTPClient, err = rest.HTTPClientFor(config); err != nil {
@@ -167,18 +171,12 @@ func newRequestSender(config *rest.Config, options Options) (*requestSender, Opt
 			return nil, options, err
 		}
 	}
-	transport, err := newTransport(config, options.HTTPClient)
-	if err != nil {
-		return nil, options, err
+	if _, _, err := rest.DefaultServerUrlFor(config); err != nil {
+		return nil, options, fmt.Errorf("invalid host %q in the config: %w", config.Host, err)
 	}
-	if options.Log.GetSink() != nil {
-		transport.warn = warningsWithLogger{transport.warn, options.Log}
-	}
-	config.GroupVersion, config.APIPath, config.WarningHandlerWithContext = &schema.GroupVersion{}, "", transport.warn
 	watcher := watcher{config: config, httpClient: options.HTTPClient, scheme: options.Scheme}
 	return &requestSender{
-		transport:  transport,
-		resources:  &resourceCache{mapper: options.Mapper, newLimiter: transport.newLimiter},
+		resources:  newResourceCache(config, options.HTTPClient, options.Mapper),
 		gates:      slices.Clone(options.Gates),
 		noProtobuf: watcher.noProtobuf(),
 		watcher:    watcher,

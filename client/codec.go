@@ -198,7 +198,7 @@ func statusFrom(a response, envelope *runtime.Unknown) *metav1.Status {
 			return nil
 		}
 		return status
-	case a.failed(), bytes.HasPrefix(a.body, statusKindJSON):
+	case bytes.HasPrefix(a.body, statusKindJSON):
 		if utiljson.Unmarshal(a.body, status) != nil || status.Kind != "Status" || status.APIVersion != "v1" {
 			return nil
 		}

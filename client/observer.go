@@ -4,8 +4,6 @@
 package client
 
 import (
-	"net/http"
-
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/runtime/schema"
 	"k8s.io/apimachinery/pkg/types"
@@ -83,21 +81,18 @@ type Outcome struct {
 	// ContentType is the media type of the response.
 	ContentType string
 	// Body is the response as it came: an object, a list or a Status. DeleteAllOf asks for JSON. It may be kept, but
-	// must not be changed.
+	// must not be changed. It is empty for a failure in a format that is not the API's, such as a proxy's page.
 	Body []byte
 }
 
 // newOutcome returns the outcome of a write for the observer.
-func newOutcome(req *request, resource *resource, last attempt, maybeDone bool) Outcome {
-	o := Outcome{Err: last.err, Sent: maybeDone || !isNotSent(last.err)}
-	o.StatusCode, o.ContentType, o.Body = last.response.code, last.response.contentType, last.response.body
-	if o.Err == nil && last.response.failed() {
-		o.Err = responseError(req, resource, last)
+func newOutcome(req *request, last *result) Outcome {
+	o := Outcome{
+		Err: last.err, Sent: last.sent,
+		StatusCode: last.response.code, ContentType: last.response.contentType, Body: last.response.body,
 	}
 	if o.Err != nil {
-		code := last.response.code
-		inconclusive := code == 0 || code == http.StatusRequestTimeout || code >= http.StatusInternalServerError
-		o.Unknown = o.Sent && (maybeDone || inconclusive || req.verb == VerbDeleteAllOf) // DeleteAllOf may have deleted some objects
+		o.Unknown = last.maybeDone || last.sent && req.verb == VerbDeleteAllOf // DeleteAllOf may have deleted some objects
 		return o
 	}
 	o.Object = req.writtenObject(last.response)

@@ -9,6 +9,7 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
+	"net/url"
 	"strings"
 
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
@@ -34,7 +35,7 @@ type request struct {
 	subResource string
 	// collection is set for requests about many objects. They have no name, and need no namespace.
 	collection bool
-	query      string
+	query      url.Values
 	body       []byte
 	bodyType   string
 	accept     string
@@ -68,8 +69,6 @@ type response struct {
 	body        []byte
 }
 
-func (r response) failed() bool { return r.code < http.StatusOK || r.code > http.StatusPartialContent }
-
 // isStatus reports whether the response holds a Status instead of an object.
 func (r response) isStatus() bool {
 	if isProtobuf(r.body) {
@@ -82,7 +81,6 @@ func (r response) isStatus() bool {
 // requestSender sends all requests of a client. It looks up the resource, sends the request, decodes the
 // response and notifies the observer of writes.
 type requestSender struct {
-	transport *transport
 	resources *resourceCache
 	observer  WriteObserver // nil if there is none
 	gates     []WriteGate
@@ -92,18 +90,18 @@ type requestSender struct {
 }
 
 // encodeQuery encodes an options struct of meta/v1 as a URL query.
-func encodeQuery(options any) string {
+func encodeQuery(options any) url.Values {
 	values, err := queryparams.Convert(options)
 	if err != nil {
 		panic(err) // options is not a pointer to a struct: a bug in this package
 	}
-	return values.Encode()
+	return values
 }
 
 // do sends a request and decodes the response into the request's target.
 func (s *requestSender) do(ctx context.Context, req *request) error {
 	if ctx.Err() != nil {
-		return fmt.Errorf("%s: %w", req, contextError(ctx))
+		return fmt.Errorf("%s: %w", req, explain(ctx, ctx.Err()))
 	}
 	resource, err := s.resources.find(ctx, req.kind)
 	if err != nil {
@@ -115,8 +113,7 @@ func (s *requestSender) do(ctx context.Context, req *request) error {
 	if req.verb != "" {
 		return s.write(ctx, req, resource)
 	}
-	last, _ := s.transport.send(ctx, req, resource)
-	return s.finish(req, resource, last)
+	return s.finish(req, resource, send(ctx, req, resource))
 }
 
 // write sends a write and notifies the observers before it returns.
@@ -135,10 +132,10 @@ func (s *requestSender) write(ctx context.Context, req *request, resource *resou
 			ended = append(ended, f)
 		}
 	}
-	last, maybeDone := s.transport.send(ctx, req, resource)
+	last := send(ctx, req, resource)
 	err = s.finish(req, resource, last)
 	if len(ended) > 0 {
-		outcome := newOutcome(req, resource, last, maybeDone)
+		outcome := newOutcome(req, last)
 		for _, f := range ended {
 			f(outcome)
 		}
@@ -147,12 +144,12 @@ func (s *requestSender) write(ctx context.Context, req *request, resource *resou
 }
 
 // finish decodes the last response into the request's target, or returns it as an error.
-func (s *requestSender) finish(req *request, resource *resource, last attempt) error {
+func (s *requestSender) finish(req *request, resource *resource, last *result) error {
+	if status, answered := last.err.(*apierrors.StatusError); answered {
+		return s.addHint(req, resource, status)
+	}
 	if last.err != nil {
 		return fmt.Errorf("%s: %w", req, last.err)
-	}
-	if last.response.failed() {
-		return s.addHint(req, resource, responseError(req, resource, last))
 	}
 	var err error
 	switch {
@@ -166,13 +163,6 @@ func (s *requestSender) finish(req *request, resource *resource, last attempt) e
 	}
 	return nil
 }
-
-// notSentError marks errors of requests that cannot have reached the server.
-type notSentError struct{ error }
-
-func (e notSentError) Unwrap() error { return e.error }
-
-func isNotSent(err error) bool { return errors.As(err, new(notSentError)) }
 
 // validate checks the path of a request. Without this, a request for one object with an empty name would become
 // a request for all objects.
@@ -242,7 +232,7 @@ func (r *request) String() string {
 // so that type assertions still work.
 func (s *requestSender) addHint(req *request, resource *resource, err *apierrors.StatusError) error {
 	if apierrors.IsNotFound(err) && !namesAnObject(err) {
-		s.resources.forget(req.kind)
+		s.resources.doubt(resource)
 	}
 	if req.verb == VerbDeleteAllOf && (apierrors.IsNotFound(err) || apierrors.IsMethodNotSupported(err)) {
 		hint := "the server cannot delete collections of this kind: list the objects and delete each one"

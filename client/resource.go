@@ -6,12 +6,14 @@ package client
 import (
 	"context"
 	"fmt"
-	"strings"
+	"net/http"
 	"sync"
+	"sync/atomic"
 
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	"k8s.io/apimachinery/pkg/api/meta"
 	"k8s.io/apimachinery/pkg/runtime/schema"
-	"k8s.io/client-go/util/flowcontrol"
+	"k8s.io/client-go/rest"
 )
 
 // A resource describes the API resource that serves a kind.
@@ -20,16 +22,26 @@ type resource struct {
 	prefix     string // path of the group and version, such as /apis/apps/v1
 	name       string // plural name, such as deployments
 	namespaced bool
-	limiter    flowcontrol.RateLimiter // nil means no limit
+	// client has the resource's rate limiter.
+	client *rest.RESTClient
+	// doubted is set if the kind must be looked up again.
+	doubted atomic.Bool
 }
 
 // resourceCache remembers the resource of each kind that a client has used, because that is faster than asking
 // the mapper. It has at most one entry per kind of the server.
 type resourceCache struct {
-	mapper meta.RESTMapper
-	// newLimiter creates the rate limiter of a resource. Nil means no limit.
-	newLimiter func() flowcontrol.RateLimiter
+	mapper     meta.RESTMapper
+	config     *rest.Config
+	httpClient *http.Client
 	known      sync.Map // schema.GroupVersionKind → *resource
+}
+
+func newResourceCache(config *rest.Config, httpClient *http.Client, mapper meta.RESTMapper) *resourceCache {
+	config = rest.CopyConfig(config)
+	// The REST clients decode only failures. Each request brings its own content types and its encoded body.
+	config.ContentType, config.NegotiatedSerializer = jsonType, metaSerializer()
+	return &resourceCache{mapper: mapper, config: config, httpClient: recordAttempts(httpClient)}
 }
 
 // contextMapper is a RESTMapper whose lookups can be cancelled. apiutil.NewDynamicRESTMapper returns one.
@@ -46,13 +58,28 @@ func (r *resourceCache) mapping(ctx context.Context, kind schema.GroupVersionKin
 
 // find returns the resource that serves a kind. It may send a request.
 func (r *resourceCache) find(ctx context.Context, kind schema.GroupVersionKind) (*resource, error) {
-	if found, ok := r.known.Load(kind); ok {
-		return found.(*resource), nil
+	stored, _ := r.known.Load(kind)
+	old, known := stored.(*resource)
+	if known && !old.doubted.Load() {
+		return old, nil
 	}
 	mapping, err := r.mapping(ctx, kind)
-	if err != nil {
+	switch {
+	case err == nil:
+		return r.add(kind, mapping, old)
+	case !known:
 		return nil, fmt.Errorf("find the API resource of %s: %w", kind, err)
+	case meta.IsNoMatchError(err): // the objects went with their kind, and code that cleans up ignores only NotFound
+		gone := apierrors.NewGenericServerResponse(http.StatusNotFound, http.MethodGet, schema.GroupResource{}, "", "", 0, false)
+		return nil, fmt.Errorf("%w: %w", gone, err)
+	default: // the resource may work although discovery does not
+		old.doubted.Store(false)
+		return old, nil
 	}
+}
+
+// add remembers the resource of a kind in place of old, which may be nil.
+func (r *resourceCache) add(kind schema.GroupVersionKind, mapping *meta.RESTMapping, old *resource) (*resource, error) {
 	found := &resource{
 		kind:       kind,
 		name:       mapping.Resource.Resource,
@@ -62,38 +89,44 @@ func (r *resourceCache) find(ctx context.Context, kind schema.GroupVersionKind) 
 	if mapping.Resource.Group == "" {
 		found.prefix = "/api/" + mapping.Resource.Version
 	}
-	if r.newLimiter != nil {
-		found.limiter = r.newLimiter()
+	if old != nil {
+		found.client = old.client // a 404 must not refill the rate limiter
+		r.known.Store(kind, found)
+		return found, nil
+	}
+	config := rest.CopyConfig(r.config)
+	config.GroupVersion = new(kind.GroupVersion())
+	var err error
+	if found.client, err = rest.RESTClientForConfigAndClient(config, r.httpClient); err != nil {
+		return nil, fmt.Errorf("create the REST client of %s: %w", kind, err)
 	}
 	kept, _ := r.known.LoadOrStore(kind, found)
 	return kept.(*resource), nil
 }
 
-// forget removes a kind after the server has answered that it does not serve it. The kind may be gone, or have
-// come back with another resource name or scope.
-func (r *resourceCache) forget(kind schema.GroupVersionKind) {
-	r.known.Delete(kind)
+// doubt has a kind looked up again, after the server has answered that it does not serve its resource. The kind may
+// be gone, or have come back with another resource name or scope.
+func (r *resourceCache) doubt(missing *resource) {
 	meta.MaybeResetRESTMapper(r.mapper)
+	missing.doubted.Store(true)
 }
 
-// path returns the URL path of a request.
-func (r *resource) path(req *request) string {
-	var b strings.Builder
-	b.Grow(len(r.prefix) + len("/namespaces/") + len(req.namespace) + len(r.name) + len(req.name) + len(req.subResource) + 3)
-	b.WriteString(r.prefix)
-	if r.namespaced && req.namespace != "" {
-		b.WriteString("/namespaces/")
-		b.WriteString(req.namespace)
-	}
-	b.WriteByte('/')
-	b.WriteString(r.name)
+// restRequest returns req as a request of a REST client. req must have been validated.
+func (r *resource) restRequest(client rest.Interface, req *request) *rest.Request {
+	out := client.Verb(req.method).AbsPath(r.prefix).NamespaceIfScoped(req.namespace, r.namespaced).Resource(r.name)
 	if req.name != "" && (req.verb != VerbCreate || req.subResource != "") { // the name of a new object is only in the body
-		b.WriteByte('/')
-		b.WriteString(req.name)
+		out.Name(req.name)
 	}
 	if req.subResource != "" {
-		b.WriteByte('/')
-		b.WriteString(req.subResource)
+		out.SubResource(req.subResource)
 	}
-	return b.String()
+	for name, values := range req.query {
+		for _, value := range values {
+			out.Param(name, value)
+		}
+	}
+	if req.body != nil {
+		out.SetHeader("Content-Type", req.bodyType).Body(req.body)
+	}
+	return out.SetHeader("Accept", req.accept)
 }

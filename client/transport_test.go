@@ -23,6 +23,7 @@ import (
 	"github.com/go-logr/logr/funcr"
 	corev1 "k8s.io/api/core/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	"k8s.io/apimachinery/pkg/api/meta"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/runtime/schema"
 	"k8s.io/client-go/rest"
@@ -68,7 +69,7 @@ func TestRetryAfter(t *testing.T) {
 		}
 		s.respondInOrder("GET "+podPath, retryReply(429, "1"))
 		err := c.Get(t.Context(), ObjectKeyFromObject(obj), obj)
-		if !apierrors.IsTooManyRequests(err) || len(s.takeRequests()) != maxAttempts {
+		if !apierrors.IsTooManyRequests(err) || len(s.takeRequests()) != 11 {
 			t.Errorf("got %v", err)
 		}
 		ctx, cancel := context.WithTimeout(t.Context(), 1500*time.Millisecond)
@@ -106,6 +107,11 @@ func TestOutcomes(t *testing.T) {
 			"no permission":          {[]*reply{failure(403, metav1.StatusReasonForbidden, "x")}, nil, true, false},
 			"success as a Status":    {[]*reply{object(200, &metav1.Status{TypeMeta: metav1.TypeMeta{Kind: "Status", APIVersion: "v1"}, Status: "Success"})}, nil, true, false},
 			"success with an object": {[]*reply{object(200, pod("p"))}, nil, true, false},
+			"not found":              {[]*reply{failure(404, metav1.StatusReasonNotFound, "x")}, nil, true, false},
+			"invalid":                {[]*reply{failure(422, metav1.StatusReasonInvalid, "x")}, nil, true, false},
+			"wrong media type":       {[]*reply{textReply(415)}, nil, true, false},
+			"request timeout":        {[]*reply{textReply(408)}, nil, true, true},
+			"success cut off":        {[]*reply{{code: 200, header: http.Header{}, stream: io.NopCloser(brokenReader{})}}, nil, true, true},
 			"redirect":               {[]*reply{{code: 304, header: http.Header{}}}, nil, true, false},
 		} {
 			s, o := newServer(t), &testObserver{}
@@ -259,49 +265,154 @@ func TestContextEndsWhileThrottled(t *testing.T) {
 				err = nil
 			}
 		}
-		if !errors.Is(err, reason) || !errors.Is(err, context.Canceled) || !strings.Contains(err.Error(), "rate limit") {
+		if !errors.Is(err, reason) || !errors.Is(err, context.Canceled) {
 			t.Errorf("got %v", err)
 		}
 	})
 }
 
+// Each resource has the config's rate limit, even if the server does not serve it.
 func TestLimits(t *testing.T) {
-	for name, test := range map[string]struct {
-		config rest.Config
-		limit  float32 // 0 means none
-	}{
-		"default":  {rest.Config{}, rest.DefaultQPS},
-		"switched": {rest.Config{QPS: -1}, 0},
-		"figures":  {rest.Config{QPS: 50, Burst: 100}, 50},
-		"own":      {rest.Config{QPS: 1, RateLimiter: flowcontrol.NewTokenBucketRateLimiter(77, 1)}, 77},
-	} {
-		make := limiterFunc(&test.config)
-		switch {
-		case test.limit == 0 && make != nil:
-			t.Errorf("%s: limited", name)
-		case test.limit != 0 && (make == nil || make().QPS() != test.limit):
-			t.Errorf("%s: not limited to %v", name, test.limit)
-		}
-	}
 	synctest.Test(t, func(t *testing.T) {
-		s := newServer(t)
-		s.respond("GET "+podPath, protobuf(200, pod("p")))
-		config := s.config()
-		config.QPS, config.Burst = 1, 1
-		c, err := New(config, Options{})
+		for name, test := range map[string]struct {
+			config rest.Config
+			reply  *reply
+			want   time.Duration
+		}{
+			"default":      {rest.Config{}, protobuf(200, pod("p")), time.Second},
+			"switched off": {rest.Config{QPS: -1}, protobuf(200, pod("p")), 0},
+			"figures":      {rest.Config{QPS: 1, Burst: 5}, protobuf(200, pod("p")), 10 * time.Second},
+			"not served":   {rest.Config{QPS: 1, Burst: 5}, textReply(404), 10 * time.Second},
+			"own":          {rest.Config{QPS: 1, RateLimiter: flowcontrol.NewTokenBucketRateLimiter(2, 1)}, protobuf(200, pod("p")), 7 * time.Second},
+		} {
+			s := newServer(t)
+			s.respond("GET "+podPath, test.reply)
+			test.config.Host, test.config.Transport = s.config().Host, s
+			c, err := New(&test.config, Options{Mapper: s.client(Options{}).RESTMapper()})
+			if err != nil {
+				t.Fatal(err)
+			}
+			start := time.Now()
+			for range 15 {
+				if err := c.Get(t.Context(), ObjectKey{Namespace: "a", Name: "p"}, &corev1.Pod{}); IgnoreNotFound(err) != nil {
+					t.Fatal(err)
+				}
+			}
+			if took := time.Since(start).Round(time.Millisecond); took != test.want {
+				t.Errorf("%s: 15 requests took %v, want %v", name, took, test.want)
+			}
+		}
+	})
+}
+
+func textReply(code int) *reply {
+	return &reply{code: code, header: http.Header{"Content-Type": {"text/plain"}}, body: []byte(http.StatusText(code))}
+}
+
+// The config's timeout covers all attempts and the waits between them.
+func TestTimeoutCoversRetries(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		for code, unknown := range map[int]bool{429: false, 503: true} {
+			s, o := newServer(t), &testObserver{}
+			s.respond("PUT "+podPath, retryReply(code, "8"))
+			config := s.config()
+			config.Timeout, config.QPS = 2*time.Second, -1
+			c, err := New(config, o.observed())
+			if err != nil {
+				t.Fatal(err)
+			}
+			start := time.Now()
+			err = c.Update(t.Context(), pod("p"))
+			if took := time.Since(start); took != config.Timeout || !errors.Is(err, context.DeadlineExceeded) {
+				t.Fatalf("%d: %v after %v", code, err, took)
+			}
+			if got, query := o.outcomes[0], s.lastRequest().query; !got.Sent || got.Unknown != unknown || query != "timeout=2s" {
+				t.Errorf("%d: %+v with the query %q", code, got, query)
+			}
+		}
+	})
+}
+
+// A write may have happened even if its last attempt did not reach the server.
+func TestServerStopsBetweenAttempts(t *testing.T) {
+	s, o := newServer(t), &testObserver{}
+	s.respond("PUT "+podPath, retryReply(504, "0"))
+	config, stopped := s.config(), false
+	config.Transport = roundTripper(func(r *http.Request) (*http.Response, error) {
+		if r.Method == http.MethodPut {
+			if stopped {
+				return nil, &net.OpError{Op: "dial", Err: syscall.ECONNREFUSED}
+			}
+			stopped = true
+		}
+		return s.RoundTrip(r)
+	})
+	c, err := New(config, o.observed())
+	if err != nil {
+		t.Fatal(err)
+	}
+	err = c.Update(t.Context(), pod("p"))
+	if got := o.outcomes[0]; !errors.Is(err, syscall.ECONNREFUSED) || !got.Sent || !got.Unknown || got.StatusCode != 0 {
+		t.Errorf("%v, %+v", err, got)
+	}
+}
+
+// Behind a gateway, the host has a path.
+func TestHostWithPath(t *testing.T) {
+	s := newServer(t)
+	c, err := NewWithWatch(&rest.Config{Host: "https://server.test/clusters/one", Transport: roundTripper(func(r *http.Request) (*http.Response, error) {
+		r = r.Clone(r.Context())
+		var found bool
+		if r.URL.Path, found = strings.CutPrefix(r.URL.Path, "/clusters/one"); !found {
+			t.Errorf("sent %s", r.URL)
+		}
+		return s.RoundTrip(r)
+	})}, Options{})
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, form := range []string{"typed", "unstructured", "metadata"} {
+		list := listInForm(form, corev1.SchemeGroupVersion.WithKind("Pod"))
+		if err := c.List(t.Context(), list); err != nil {
+			t.Fatal(err)
+		}
+		events, err := c.Watch(t.Context(), list)
 		if err != nil {
 			t.Fatal(err)
 		}
-		start := time.Now()
-		for range 3 {
-			if err := c.Get(t.Context(), ObjectKey{Namespace: "a", Name: "p"}, &corev1.Pod{}); err != nil {
-				t.Fatal(err)
-			}
+		events.Stop()
+	}
+}
+
+// A stray 404 does not make a kind depend on discovery.
+func TestKindSurvivesFailedDiscovery(t *testing.T) {
+	s := newServer(t)
+	c, obj := s.client(Options{}), pod("p")
+	s.respondInOrder("GET "+podPath, textReply(404), protobuf(200, obj))
+	if err := c.Get(t.Context(), ObjectKeyFromObject(obj), obj); !apierrors.IsNotFound(err) {
+		t.Fatal(err)
+	}
+	for _, path := range []string{"/api", "/api/v1", "/apis"} {
+		s.respond("GET "+path, textReply(503))
+	}
+	if err := c.Get(t.Context(), ObjectKeyFromObject(obj), obj); err != nil {
+		t.Error(err)
+	}
+}
+
+// The objects of a removed kind stay NotFound, so that a finalizer that deletes them ends.
+func TestRemovedKind(t *testing.T) {
+	s := newServer(t)
+	c, obj := s.client(Options{}), inForm(t, "unstructured", widgetKind)
+	if err := c.Create(t.Context(), obj); err != nil {
+		t.Fatal(err)
+	}
+	s.Uninstall("widgets")
+	for i := range 3 {
+		if err := c.Delete(t.Context(), obj); !apierrors.IsNotFound(err) || meta.IsNoMatchError(err) != (i > 0) {
+			t.Errorf("call %d: %v", i, err)
 		}
-		if took := time.Since(start); took != 2*time.Second {
-			t.Errorf("3 requests at 1 a second took %v", took)
-		}
-	})
+	}
 }
 
 type warningRecorder struct{ texts []string }

@@ -9,6 +9,7 @@ import (
 	"fmt"
 	"net/http"
 	"reflect"
+	"sync"
 
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	"k8s.io/apimachinery/pkg/api/meta"
@@ -56,7 +57,7 @@ func (f *formClient) watch(ctx context.Context, item schema.GroupVersionKind, li
 		return nil, fmt.Errorf("%s: %w", req, err)
 	}
 	req.accept = accept
-	events, err := client.Get().RequestURI(resource.path(req)+"?"+req.query).SetHeader("Accept", req.accept).Watch(ctx)
+	events, err := resource.restRequest(client, req).Watch(ctx)
 	if status := (*apierrors.StatusError)(nil); errors.As(err, &status) {
 		return nil, f.sender.addHint(req, resource, status)
 	}
@@ -69,13 +70,14 @@ func (f *formClient) watch(ctx context.Context, item schema.GroupVersionKind, li
 // restClient returns a REST client for watches of a kind in a form, and their Accept header.
 func (w *watcher) restClient(form apiutil.Form, item schema.GroupVersionKind, list ObjectList) (rest.Interface, string, error) {
 	cfg := rest.CopyConfig(w.config)
+	cfg.GroupVersion, cfg.ContentType = new(item.GroupVersion()), jsonType
 	accept := jsonType
 	switch form {
 	case apiutil.Unstructured:
 		client, err := apiutil.RESTClientForGVK(item, true, true, cfg, serializer.CodecFactory{}, w.httpClient)
 		return client, accept, err
 	case apiutil.Metadata:
-		cfg.NegotiatedSerializer = kindSerializer{serializer.NewCodecFactory(newMetadataScheme()).WithoutConversion(), item}
+		cfg.NegotiatedSerializer = kindSerializer{metaSerializer(), item}
 		accept = metadataCodec.accept
 	default:
 		obj, err := newItem(list)
@@ -110,12 +112,13 @@ func newItem(list ObjectList) (runtime.Object, error) {
 	return obj, nil
 }
 
-func newMetadataScheme() *runtime.Scheme {
+// metaSerializer decodes Status and metadata objects.
+var metaSerializer = sync.OnceValue(func() runtime.NegotiatedSerializer {
 	s := runtime.NewScheme()
 	metav1.AddToGroupVersion(s, schema.GroupVersion{Version: "v1"})
 	_ = metav1.AddMetaToScheme(s) // fails only if a type is registered twice
-	return s
-}
+	return serializer.NewCodecFactory(s).WithoutConversion()
+})
 
 // kindSerializer sets the requested kind on decoded metadata objects, in place of "PartialObjectMetadata".
 type kindSerializer struct {

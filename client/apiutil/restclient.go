@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"net/http"
 	"reflect"
+	"strings"
 	"sync"
 
 	"k8s.io/apimachinery/pkg/runtime"
@@ -47,6 +48,8 @@ func SpeaksProtobuf(kind schema.GroupVersionKind) bool {
 // or config has a content type. Otherwise it uses JSON. Responses are decoded without conversion, with codecs
 // or, if isUnstructured is set, as unstructured objects. The target is set to its zero value first.
 //
+// CBOR replaces JSON as client-go's feature gates and config say, for typed objects only if codecs support it.
+//
 // config is copied; httpClient is required.
 func RESTClientForGVK(
 	kind schema.GroupVersionKind,
@@ -70,8 +73,23 @@ func RESTClientForGVK(
 	if cfg.ContentType == "" && !forceDisableProtoBuf && SpeaksProtobuf(kind) {
 		cfg.ContentType = runtime.ContentTypeProtobuf
 	}
+	avoidUnsupportedCBOR(cfg, codecs)
 	cfg.NegotiatedSerializer = zeroingSerializer{serializer.WithoutConversionCodecFactory{CodecFactory: codecs}}
 	return rest.RESTClientForConfigAndClient(cfg, httpClient)
+}
+
+// avoidUnsupportedCBOR keeps a client from asking for CBOR that its codecs cannot decode. With the feature gate
+// ClientsPreferCBOR, an empty content type means CBOR.
+func avoidUnsupportedCBOR(cfg *rest.Config, codecs serializer.CodecFactory) {
+	if _, supported := runtime.SerializerInfoForMediaType(codecs.SupportedMediaTypes(), runtime.ContentTypeCBOR); supported {
+		return
+	}
+	if cfg.ContentType == "" || cfg.ContentType == runtime.ContentTypeCBOR {
+		cfg.ContentType = runtime.ContentTypeJSON
+	}
+	if strings.Contains(cfg.AcceptContentTypes, runtime.ContentTypeCBOR) {
+		cfg.AcceptContentTypes = ""
+	}
 }
 
 // apiPath returns the first segment of a group's URL path.
