@@ -164,8 +164,7 @@ func TestKindIsLookedUpAgainAfter404(t *testing.T) {
 		t.Fatal(err)
 	}
 	// The CRD was created again, cluster-scoped and with another resource name.
-	s.respond("GET /apis", discoveryReply(`{"items":[{"metadata":{"name":"example.com"},"versions":[{"version":"v1","resources":[
-		{"resource":"gadgets","responseKind":{"kind":"Widget"},"scope":"Cluster","singularResource":"gadget"}]}]}]}`))
+	s.respond("GET /apis/example.com/v1", object(200, metav1.APIResourceList{APIResources: []metav1.APIResource{{Name: "gadgets", Kind: "Widget"}}}))
 	s.respond("GET /apis/example.com/v1/gadgets/w", object(200, map[string]any{"apiVersion": "example.com/v1", "kind": "Widget", "metadata": map[string]any{"name": "w"}}))
 	obj.SetGroupVersionKind(widgetKind)
 	if err := c.Get(t.Context(), ObjectKey{Namespace: "a", Name: "w"}, obj); err != nil || obj.GetName() != "w" {

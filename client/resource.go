@@ -49,6 +49,11 @@ type contextMapper interface {
 	RESTMappingWithContext(ctx context.Context, kind schema.GroupKind, versions ...string) (*meta.RESTMapping, error)
 }
 
+// versionResetter is a RESTMapper that can be reset for one version. apiutil.NewDynamicRESTMapper returns one.
+type versionResetter interface {
+	ResetVersion(gv schema.GroupVersion)
+}
+
 func (r *resourceCache) mapping(ctx context.Context, kind schema.GroupVersionKind) (*meta.RESTMapping, error) {
 	if m, ok := r.mapper.(contextMapper); ok {
 		return m.RESTMappingWithContext(ctx, kind.GroupKind(), kind.Version)
@@ -107,7 +112,11 @@ func (r *resourceCache) add(kind schema.GroupVersionKind, mapping *meta.RESTMapp
 // doubt has a kind looked up again, after the server has answered that it does not serve its resource. The kind may
 // be gone, or have come back with another resource name or scope.
 func (r *resourceCache) doubt(missing *resource) {
-	meta.MaybeResetRESTMapper(r.mapper)
+	if m, ok := r.mapper.(versionResetter); ok {
+		m.ResetVersion(missing.kind.GroupVersion())
+	} else {
+		meta.MaybeResetRESTMapper(r.mapper)
+	}
 	missing.doubted.Store(true)
 }
 

@@ -58,14 +58,6 @@ func newServer(t testing.TB) *server {
 	return s
 }
 
-func discoveryReply(body string) *reply {
-	return &reply{
-		code:   http.StatusOK,
-		header: http.Header{"Content-Type": {"application/json;g=apidiscovery.k8s.io;v=v2;as=APIGroupDiscoveryList"}},
-		body:   []byte(body),
-	}
-}
-
 // respond sets the response to a request.
 func (s *server) respond(request string, r *reply) {
 	s.responses[request] = func(*http.Request, []byte) *reply { return r }

@@ -252,7 +252,7 @@ func TestContextEndsWhileThrottled(t *testing.T) {
 		s := newServer(t)
 		config := s.config()
 		config.RateLimiter = flowcontrol.NewTokenBucketRateLimiter(0.01, 1)
-		c, err := New(config, Options{})
+		c, err := New(config, Options{Mapper: s.client(Options{}).RESTMapper()})
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -4,6 +4,7 @@
 package apiutil
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -14,10 +15,10 @@ import (
 	"slices"
 	"sort"
 	"strings"
-	"sync"
 	"time"
 
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	"k8s.io/apimachinery/pkg/api/meta"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/runtime/schema"
 	"k8s.io/apimachinery/pkg/runtime/serializer"
@@ -29,11 +30,14 @@ import (
 const acceptAggregated = "application/json;g=apidiscovery.k8s.io;v=v2;as=APIGroupDiscoveryList," +
 	"application/json;g=apidiscovery.k8s.io;v=v2beta1;as=APIGroupDiscoveryList,application/json"
 
-// maxDiscoveryFetches limits the number of concurrent requests to a server without aggregated discovery.
-const maxDiscoveryFetches = 8
-
-// discoveryTimeout limits the time for all requests of one discovery.
-const discoveryTimeout = 32 * time.Second
+const (
+	// corePath and namedPath are the roots of the core group and of all others.
+	corePath, namedPath = "/api", "/apis"
+	// discoveryTimeout limits a request with its retries, unless the HTTP client or the config has a timeout.
+	discoveryTimeout = 32 * time.Second
+	// discoveryBurst is the burst of the rate limiter, unless the config has one.
+	discoveryBurst = 300
+)
 
 // ErrResourceDiscoveryFailed reports API groups whose resources could not be discovered, with the error of each
 // version. The usual cause is an extension API server that is down. Other groups are not affected. It is
@@ -49,11 +53,15 @@ func (e *ErrResourceDiscoveryFailed) Error() string {
 	return "unable to retrieve the complete list of server APIs: " + strings.Join(parts, ", ")
 }
 
-// Unwrap returns the errors in the order of Error.
+// Unwrap returns the errors in the order of Error. A NotFound error becomes a NoMatch error: it is not about an object.
 func (e *ErrResourceDiscoveryFailed) Unwrap() []error {
 	errs := make([]error, 0, len(*e))
 	for _, gv := range e.versions() {
-		errs = append(errs, (*e)[gv])
+		cause := (*e)[gv]
+		if apierrors.IsNotFound(cause) {
+			cause = &meta.NoResourceMatchError{PartialResource: gv.WithResource("")}
+		}
+		errs = append(errs, cause)
 	}
 	return errs
 }
@@ -71,19 +79,6 @@ var errStale = errors.New("discovery is stale: the extension API server of this 
 type resource struct {
 	name, singular, kind string
 	namespaced           bool
-}
-
-// A version is a version of an API group. err is set if its resources are unknown.
-type version struct {
-	name      string
-	resources []resource
-	err       error
-}
-
-// A group is an API group of the server. The preferred version comes first.
-type group struct {
-	name     string
-	versions []version
 }
 
 // groupDocument contains the fields that are used of an aggregated discovery document.
@@ -108,13 +103,16 @@ type groupDocument struct {
 }
 
 // discovery reads the API resources of the server.
-type discovery struct{ client rest.Interface }
+type discovery struct {
+	client  rest.Interface
+	timeout time.Duration
+}
 
 func newDiscovery(config *rest.Config, httpClient *http.Client) (*discovery, error) {
 	cfg := rest.CopyConfig(config)
 	cfg.GroupVersion, cfg.APIPath = &schema.GroupVersion{}, ""
 	cfg.ContentType, cfg.AcceptContentTypes = "application/json", ""
-	cfg.QPS, cfg.RateLimiter = -1, nil // lookups must not wait for a rate limiter; maxDiscoveryFetches limits the requests
+	cfg.Burst = cmp.Or(cfg.Burst, discoveryBurst)
 	cfg.NegotiatedSerializer = serializer.NewCodecFactory(newMetaScheme()).WithoutConversion()
 	if cfg.UserAgent == "" {
 		cfg.UserAgent = rest.DefaultKubernetesUserAgent()
@@ -123,46 +121,35 @@ func newDiscovery(config *rest.Config, httpClient *http.Client) (*discovery, err
 	if err != nil {
 		return nil, err
 	}
-	return &discovery{client: client}, nil
+	return &discovery{client: client, timeout: cmp.Or(max(httpClient.Timeout, 0), max(cfg.Timeout, 0), discoveryTimeout)}, nil
 }
 
-// groups returns all API groups. It takes two requests, or more without aggregated discovery.
-func (d *discovery) groups(ctx context.Context) ([]group, error) {
-	ctx, cancel := context.WithTimeout(ctx, discoveryTimeout)
-	defer cancel()
-	roots := [...]string{"/api", "/apis"}
-	var found [len(roots)][]group
-	var errs [len(roots)]error
-	var wait sync.WaitGroup
-	for i, root := range roots {
-		wait.Go(func() { found[i], errs[i] = d.root(ctx, root) })
-	}
-	wait.Wait()
-	if err := errors.Join(errs[:]...); err != nil {
-		return nil, err
-	}
-	return slices.Concat(found[:]...), nil
-}
-
-// root reads the groups under /api or /apis. A missing path has no groups: a server without the core group has
-// no /api.
-func (d *discovery) root(ctx context.Context, path string) ([]group, error) {
+// root returns the versions under /api or /apis, the preferred one of each group first. They have their kinds if
+// the document is aggregated.
+func (d *discovery) root(ctx context.Context, path string) (listed []version, aggregated bool, err error) {
 	body, contentType, err := d.get(ctx, path, acceptAggregated)
+	aggregated = isAggregated(contentType)
 	switch {
-	case apierrors.IsNotFound(err):
-		return nil, nil
+	case apierrors.IsNotFound(err) && path == corePath: // an extension API server has no core group
+		return nil, false, nil
+	case apierrors.IsNotFound(err): // not wrapped, or the caller of a client would take its object for gone
+		return nil, false, fmt.Errorf("%w (%s: %v)", errNoGroups, path, err)
 	case err != nil:
-		return nil, fmt.Errorf("discover API resources under %s: %w", path, err)
-	case isAggregated(contentType):
-		return parseGroups(path, body)
-	case path == "/api":
-		return d.coreGroup(ctx, body)
+		return nil, false, fmt.Errorf("discover API resources under %s: %w", path, err)
+	case aggregated:
+		listed, err = parseAggregated(body)
 	default:
-		return d.namedGroups(ctx, body)
+		listed, err = parseVersions(body)
 	}
+	if err != nil {
+		return nil, false, fmt.Errorf("decode the API groups under %s: %w", path, err)
+	}
+	return listed, aggregated, nil
 }
 
 func (d *discovery) get(ctx context.Context, path, accept string) ([]byte, string, error) {
+	ctx, cancel := context.WithTimeout(ctx, d.timeout)
+	defer cancel()
 	var contentType string
 	result := d.client.Get().AbsPath(path).SetHeader("Accept", accept).Do(ctx).ContentType(&contentType)
 	if err := result.Error(); err != nil {
@@ -177,92 +164,67 @@ func isAggregated(contentType string) bool {
 	return err == nil && params["g"] == "apidiscovery.k8s.io" && params["as"] == "APIGroupDiscoveryList"
 }
 
-func parseGroups(path string, body []byte) ([]group, error) {
+func parseAggregated(body []byte) ([]version, error) {
 	var doc groupDocument
 	if err := json.Unmarshal(body, &doc); err != nil {
-		return nil, fmt.Errorf("decode the API resources under %s: %w", path, err)
+		return nil, err
 	}
-	groups := make([]group, 0, len(doc.Items))
+	var listed []version
 	for _, item := range doc.Items {
-		g := group{name: item.Metadata.Name}
 		for _, v := range item.Versions {
-			out := version{name: v.Version}
-			if v.Freshness == "Stale" {
-				out.err = errStale
-			}
+			var resources []resource
 			for _, r := range v.Resources {
 				if r.ResponseKind == nil || r.ResponseKind.Kind == "" {
 					continue // a resource that only has subresources has no kind
 				}
-				out.resources = append(out.resources, resource{
+				resources = append(resources, resource{
 					name: r.Resource, singular: r.SingularResource,
 					kind: r.ResponseKind.Kind, namespaced: r.Scope == "Namespaced",
 				})
 			}
-			g.versions = append(g.versions, out)
+			gv := schema.GroupVersion{Group: item.Metadata.Name, Version: v.Version}
+			listed = append(listed, version{name: gv, kinds: newKinds(gv, resources), stale: v.Freshness == "Stale"})
 		}
-		groups = append(groups, g)
 	}
-	return groups, nil
+	return listed, nil
 }
 
-// coreGroup decodes the older document of /api and reads the versions in it.
-func (d *discovery) coreGroup(ctx context.Context, body []byte) ([]group, error) {
-	var versions metav1.APIVersions
-	if err := json.Unmarshal(body, &versions); err != nil {
-		return nil, fmt.Errorf("decode the versions of the core API group: %w", err)
+// parseVersions decodes the older documents, which have no resources.
+func parseVersions(body []byte) ([]version, error) {
+	var doc struct {
+		Versions []string          `json:"versions"` // under /api
+		Groups   []metav1.APIGroup `json:"groups"`   // under /apis
 	}
-	g := group{}
-	for _, v := range versions.Versions {
-		g.versions = append(g.versions, version{name: v})
+	if err := json.Unmarshal(body, &doc); err != nil {
+		return nil, err
 	}
-	d.fillVersions(ctx, []group{g})
-	return []group{g}, nil
-}
-
-// namedGroups decodes the older document of /apis and reads all versions in it.
-func (d *discovery) namedGroups(ctx context.Context, body []byte) ([]group, error) {
-	var list metav1.APIGroupList
-	if err := json.Unmarshal(body, &list); err != nil {
-		return nil, fmt.Errorf("decode the list of API groups: %w", err)
+	var listed []version
+	for _, name := range doc.Versions {
+		listed = append(listed, version{name: schema.GroupVersion{Version: name}, unread: true})
 	}
-	groups := make([]group, 0, len(list.Groups))
-	for _, item := range list.Groups {
-		g := group{name: item.Name}
-		for _, v := range item.Versions {
-			if v.Version == item.PreferredVersion.Version {
-				g.versions = append([]version{{name: v.Version}}, g.versions...)
-				continue
+	for _, g := range doc.Groups {
+		first := len(listed)
+		for _, v := range g.Versions {
+			at := len(listed)
+			if v.Version == g.PreferredVersion.Version {
+				at = first
 			}
-			g.versions = append(g.versions, version{name: v.Version})
-		}
-		groups = append(groups, g)
-	}
-	d.fillVersions(ctx, groups)
-	return groups, nil
-}
-
-// fillVersions reads the resources of each version, a few at a time. If a version fails, its err is set.
-func (d *discovery) fillVersions(ctx context.Context, groups []group) {
-	slots := make(chan struct{}, maxDiscoveryFetches)
-	var wait sync.WaitGroup
-	for _, g := range groups {
-		for i := range g.versions {
-			wait.Go(func() {
-				slots <- struct{}{}
-				defer func() { <-slots }()
-				v := &g.versions[i]
-				v.resources, v.err = d.version(ctx, schema.GroupVersion{Group: g.name, Version: v.name})
-			})
+			listed = slices.Insert(listed, at, version{name: schema.GroupVersion{Group: g.Name, Version: v.Version}, unread: true})
 		}
 	}
-	wait.Wait()
+	return listed, nil
 }
 
-func (d *discovery) version(ctx context.Context, gv schema.GroupVersion) ([]resource, error) {
-	body, _, err := d.get(ctx, apiPath(gv.Group)+"/"+gv.String(), "application/json")
+func versionPath(gv schema.GroupVersion) string { return apiPath(gv.Group) + "/" + gv.String() }
+
+// version returns the kinds of a version, or nil if the server does not have it.
+func (d *discovery) version(ctx context.Context, gv schema.GroupVersion) (*kinds, error) {
+	if len(rest.IsValidPathSegmentName(gv.Group))+len(rest.IsValidPathSegmentName(gv.Version)) > 0 {
+		return nil, nil // the path would be that of something else
+	}
+	body, _, err := d.get(ctx, versionPath(gv), "application/json")
 	if apierrors.IsNotFound(err) {
-		return nil, nil // it was removed between the two requests
+		return nil, nil
 	}
 	if err != nil {
 		return nil, err
@@ -271,6 +233,9 @@ func (d *discovery) version(ctx context.Context, gv schema.GroupVersion) ([]reso
 	if err := json.Unmarshal(body, &list); err != nil {
 		return nil, err
 	}
+	if list.Kind != "" && list.Kind != "APIResourceList" {
+		return nil, fmt.Errorf("the server sent a %s instead of a list of resources", list.Kind)
+	}
 	resources := make([]resource, 0, len(list.APIResources))
 	for _, r := range list.APIResources {
 		if strings.Contains(r.Name, "/") {
@@ -278,5 +243,5 @@ func (d *discovery) version(ctx context.Context, gv schema.GroupVersion) ([]reso
 		}
 		resources = append(resources, resource{name: r.Name, singular: r.SingularName, kind: r.Kind, namespaced: r.Namespaced})
 	}
-	return resources, nil
+	return newKinds(gv, resources), nil
 }

@@ -167,7 +167,7 @@ func TestMapperMissingKinds(t *testing.T) {
 			}
 			wait.Wait()
 			// The first discovery may have started before the other lookups, which then share a second one.
-			if looks := len(s.Requests()) / 2; looks > 2 {
+			if looks := len(s.Requests()); looks > 2 {
 				t.Errorf("%d discoveries for 50 concurrent lookups, with the server error %v", looks, down)
 			}
 		}
@@ -203,7 +203,7 @@ func TestMapperServerChanges(t *testing.T) {
 		if _, err := m.RESTMapping(widgetKind, "v1"); err != nil {
 			t.Fatal(err)
 		}
-		// The lookup of a new version runs the discovery, which also removes the old version.
+		// The lookup of a new version makes the mapper ask again for the old one.
 		s.Uninstall("widgets")
 		s.Install(widgets("v2", "widgets", true))
 		if mapping, err := m.RESTMapping(widgetKind, "v2"); err != nil || mapping.Scope.Name() != meta.RESTScopeNameRoot {
@@ -212,7 +212,7 @@ func TestMapperServerChanges(t *testing.T) {
 		if _, err := m.RESTMapping(widgetKind, "v1"); !meta.IsNoMatchError(err) {
 			t.Errorf("v1: %v", err)
 		}
-		// A kind gets another resource name. The client calls Reset after a 404.
+		// A kind gets another resource name.
 		s.Uninstall("widgets")
 		s.Install(widgets("v2", "gadgets", false))
 		m.Reset()
@@ -248,7 +248,8 @@ func TestMapperUnavailableGroups(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := newDiscoveryServer()
 		document(s, "application/json;g=apidiscovery.k8s.io;v=v2;as=APIGroupDiscoveryList", map[string]string{
-			"/apis": `{"items":[{"metadata":{"name":"metrics.k8s.io"},"versions":[{"version":"v1beta1","freshness":"Stale"}]}]}`,
+			"/apis":                        `{"items":[{"metadata":{"name":"metrics.k8s.io"},"versions":[{"version":"v1beta1","freshness":"Stale"}]}]}`,
+			"/apis/metrics.k8s.io/v1beta1": "down",
 		})
 		m := newMapper(t, s)
 		if _, err := m.RESTMapping(podKind, "v1"); err != nil {
@@ -256,7 +257,7 @@ func TestMapperUnavailableGroups(t *testing.T) {
 		}
 		_, err := m.RESTMapping(schema.GroupKind{Group: "metrics.k8s.io", Kind: "NodeMetrics"}, "v1beta1")
 		var failed *ErrResourceDiscoveryFailed
-		if !errors.As(err, &failed) || meta.IsNoMatchError(err) || !errors.Is(err, errStale) {
+		if !errors.As(err, &failed) || meta.IsNoMatchError(err) || !strings.Contains(err.Error(), "no endpoints") {
 			t.Errorf("got %v", err)
 		}
 		if _, err := m.RESTMapping(widgetKind, "v1"); !meta.IsNoMatchError(err) {

@@ -95,9 +95,9 @@ func avoidUnsupportedCBOR(cfg *rest.Config, codecs serializer.CodecFactory) {
 // apiPath returns the first segment of a group's URL path.
 func apiPath(group string) string {
 	if group == "" {
-		return "/api"
+		return corePath
 	}
-	return "/apis"
+	return namedPath
 }
 
 // zeroingSerializer sets the target of a decoder to its zero value, so that no old field survives.

@@ -67,10 +67,10 @@ func (s *Server) find(r *Request) (schema.GroupVersionKind, error) {
 
 var errNoSuchPath = Failure(http.StatusNotFound, metav1.StatusReasonNotFound, "the server could not find the requested resource")
 
-// discover returns an aggregated discovery document. The caller must hold the lock.
+// discover returns an aggregated discovery document, or that of one version. The caller must hold the lock.
 func (s *Server) discover(r *Request) (*http.Response, error) {
 	if r.Path != "/api" && r.Path != "/apis" {
-		return nil, errNoSuchPath
+		return s.discoverVersion(r.Path)
 	}
 	list := discoveryv2.APIGroupDiscoveryList{TypeMeta: metav1.TypeMeta{APIVersion: "apidiscovery.k8s.io/v2", Kind: "APIGroupDiscoveryList"}}
 	for _, known := range s.resources {
@@ -87,6 +87,27 @@ func (s *Server) discover(r *Request) (*http.Response, error) {
 	res := Reply(http.StatusOK, list)
 	res.Header.Set("Content-Type", "application/json;g=apidiscovery.k8s.io;v=v2;as=APIGroupDiscoveryList")
 	return res, nil
+}
+
+// discoverVersion returns the resources under a path such as /apis/apps/v1. The caller must hold the lock.
+func (s *Server) discoverVersion(path string) (*http.Response, error) {
+	list := metav1.APIResourceList{TypeMeta: metav1.TypeMeta{APIVersion: "v1", Kind: "APIResourceList"}}
+	for _, r := range s.resources {
+		root, version := "/apis/", r.Kind.GroupVersion().String()
+		if r.Kind.Group == "" {
+			root = "/api/"
+		}
+		if path == root+version {
+			list.GroupVersion = version
+			list.APIResources = append(list.APIResources, metav1.APIResource{
+				Name: r.Name, SingularName: strings.ToLower(r.Kind.Kind), Kind: r.Kind.Kind, Namespaced: !r.ClusterScoped,
+			})
+		}
+	}
+	if len(list.APIResources) == 0 {
+		return nil, errNoSuchPath
+	}
+	return Reply(http.StatusOK, list), nil
 }
 
 func addResource(group *discoveryv2.APIGroupDiscovery, r Resource) {

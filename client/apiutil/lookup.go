@@ -1,0 +1,226 @@
+// SPDX-FileCopyrightText: The Wherry Authors
+// SPDX-License-Identifier: Apache-2.0
+
+package apiutil
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"sync"
+
+	"golang.org/x/sync/errgroup"
+	"k8s.io/apimachinery/pkg/api/meta"
+	"k8s.io/apimachinery/pkg/runtime/schema"
+)
+
+// maxDiscoveryFetches limits the concurrent requests of one lookup.
+const maxDiscoveryFetches = 8
+
+// anyNamedGroup is the group of a query for all groups under /apis.
+const anyNamedGroup = "*"
+
+// errNoGroups is the error of a server that lists no groups, which proves nothing about a kind.
+var errNoGroups = errors.New("the server lists no API groups: check that the kubeconfig has the address of an API server")
+
+// A query says where a lookup can find a match.
+type query struct {
+	group    string
+	versions []string // none means all
+}
+
+func newQuery(group string, versions ...string) query {
+	if slices.Contains(versions, "") {
+		versions = nil
+	}
+	return query{group, versions}
+}
+
+func (q query) covers(gv schema.GroupVersion) bool {
+	inGroup := gv.Group == q.group || q.group == anyNamedGroup && gv.Group != ""
+	return inGroup && (len(q.versions) == 0 || slices.Contains(q.versions, gv.Version))
+}
+
+// exact reports whether the query names the documents to read. Otherwise only the root knows them.
+func (q query) exact() bool { return len(q.versions) > 0 && q.group != anyNamedGroup }
+
+// readIn reports whether a catalog has read all that the query covers.
+func (q query) readIn(c *catalog) bool {
+	return c.hasRoot(apiPath(q.group)) && !slices.ContainsFunc(c.unread, q.covers)
+}
+
+// lookup calls find with the current catalog and, if it finds nothing, again after asking the server.
+func lookup[T any](ctx context.Context, m *lazyMapper, q query, find func(*catalog) (T, error)) (T, error) {
+	if known := m.current.Load(); q.readIn(known) {
+		if found, err := find(known); !meta.IsNoMatchError(err) {
+			return found, err
+		}
+	}
+	r := refresh{mapper: m, query: q, since: m.requests.Load(), answered: func() bool {
+		c := m.current.Load()
+		_, err := find(c)
+		return q.readIn(c) && !meta.IsNoMatchError(err)
+	}}
+	failure := r.run(ctx)
+	found, err := find(m.current.Load())
+	switch {
+	case failure == nil:
+		return found, err
+	case err == nil: // what was known serves again, so that not every lookup waits for a server that is down
+		m.mark(q.covers, false)
+		return found, nil
+	default: // the kind may exist, but callers take a NoMatch error as proof that it does not
+		return found, failure
+	}
+}
+
+// A refresh reads the documents that one lookup needs.
+type refresh struct {
+	mapper *lazyMapper
+	query  query
+	// since is the number of the last request before the lookup. Its answer, and older ones, may lack a new kind.
+	since int64
+	// answered reports whether the lookup needs no more requests.
+	answered func() bool
+}
+
+// run returns nil if the catalog answers the lookup, or proves that there is no match.
+func (r *refresh) run(ctx context.Context) error {
+	if err := r.readRoots(ctx); err != nil || r.answered() {
+		return err
+	}
+	before, names := r.mapper.current.Load(), r.versionsToRead()
+	failed := r.readVersions(ctx, names)
+	// One stray 404 must not remove a version that the aggregated document still has.
+	path := apiPath(r.query.group)
+	if err := r.readRoot(ctx, path, func() bool {
+		c := r.mapper.current.Load()
+		removed := func(gv schema.GroupVersion) bool { return before.byName[gv] != nil && c.byName[gv] == nil }
+		return c.roots[path].aggregated && c.roots[path].request <= r.since && slices.ContainsFunc(names, removed)
+	}); err != nil {
+		return err
+	}
+	c := r.mapper.current.Load()
+	for _, v := range c.versions {
+		if v.stale && r.query.covers(v.name) && failed[v.name] == nil {
+			failed[v.name] = errStale
+		}
+	}
+	switch {
+	case len(failed) > 0:
+		return fmt.Errorf("discover API resources: %w", &failed)
+	case len(c.versions) == 0:
+		return errNoGroups
+	}
+	return nil
+}
+
+// readRoots reads the root of the query if necessary. The first lookup reads the other one too: with aggregated
+// discovery, later lookups then work without the server.
+func (r *refresh) readRoots(ctx context.Context) error {
+	current := &r.mapper.current
+	own, other := corePath, namedPath
+	if r.query.group != "" {
+		own, other = other, own
+	}
+	if len(current.Load().roots) == 0 {
+		var wait sync.WaitGroup
+		defer wait.Wait()
+		wait.Go(func() {
+			_ = r.readRoot(ctx, other, func() bool { return !current.Load().hasRoot(other) }) // a lookup that needs it tries again
+		})
+	}
+	return r.readRoot(ctx, own, func() bool {
+		last := current.Load().roots[own].request
+		return last == 0 || last <= r.since && !r.query.exact() && !r.answered()
+	})
+}
+
+func (r *refresh) readRoot(ctx context.Context, path string, needed func() bool) error {
+	return r.share(ctx, path, needed, func(request int64) error {
+		listed, aggregated, err := r.mapper.discovery.root(ctx, path)
+		if err == nil {
+			r.mapper.update(func(c *catalog) *catalog { return c.withRoot(path, root{request, aggregated}, listed) })
+		}
+		return err
+	})
+}
+
+// versionsToRead returns the versions of the query that the server has not reported on during the lookup.
+func (r *refresh) versionsToRead() []schema.GroupVersion {
+	c := r.mapper.current.Load()
+	var names []schema.GroupVersion
+	for _, v := range c.versions {
+		if r.query.covers(v.name) && v.request <= r.since {
+			names = append(names, v.name)
+		}
+	}
+	if listing := c.roots[apiPath(r.query.group)]; !r.query.exact() || listing.aggregated && listing.request > r.since {
+		return names
+	}
+	for _, name := range r.query.versions {
+		if gv := (schema.GroupVersion{Group: r.query.group, Version: name}); c.byName[gv] == nil {
+			names = append(names, gv)
+		}
+	}
+	return names
+}
+
+// readVersions reads the documents of versions, a few at a time, and returns the failures.
+func (r *refresh) readVersions(ctx context.Context, names []schema.GroupVersion) ErrResourceDiscoveryFailed {
+	errs := make([]error, len(names))
+	var reads errgroup.Group
+	reads.SetLimit(maxDiscoveryFetches)
+	for i, gv := range names {
+		// Among several versions, a match in one does not settle which is the best.
+		needed := func() bool { return len(names) > 1 || !r.answered() }
+		reads.Go(func() error {
+			errs[i] = r.share(ctx, versionPath(gv), needed, func(request int64) error {
+				found, err := r.mapper.discovery.version(ctx, gv)
+				if err == nil {
+					r.mapper.update(func(c *catalog) *catalog { return c.withVersion(version{name: gv, kinds: found, request: request}) })
+				}
+				return err
+			})
+			return nil
+		})
+	}
+	_ = reads.Wait() // the errors are in errs
+	failed := ErrResourceDiscoveryFailed{}
+	for i, err := range errs {
+		if err != nil {
+			failed[names[i]] = err
+		}
+	}
+	return failed
+}
+
+// share reads a document if that is needed, one lookup at a time. If another lookup has sent a request for it since
+// this one began, it returns that result instead.
+func (r *refresh) share(ctx context.Context, path string, needed func() bool, read func(request int64) error) error {
+	if !needed() {
+		return nil
+	}
+	line, leave := r.mapper.join(path)
+	defer leave()
+	select {
+	case line.turn <- struct{}{}:
+		defer func() { <-line.turn }()
+	case <-ctx.Done():
+		return fmt.Errorf("wait for %s: %w", path, context.Cause(ctx))
+	}
+	switch {
+	case !needed():
+		return nil
+	case line.request > r.since:
+		return line.err
+	}
+	request := r.mapper.requests.Add(1)
+	err := read(request)
+	if cause := context.Cause(ctx); err != nil && cause != nil {
+		return fmt.Errorf("%w: %w", cause, err) // not shared: other callers may have more time
+	}
+	line.request, line.err = request, err
+	return err
+}
