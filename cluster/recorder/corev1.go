@@ -10,24 +10,18 @@ import (
 	"strings"
 	"time"
 
+	"github.com/go-logr/logr"
 	corev1 "k8s.io/api/core/v1"
-	apierrors "k8s.io/apimachinery/pkg/api/errors"
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/runtime"
-	"k8s.io/apimachinery/pkg/types"
 	"k8s.io/apimachinery/pkg/util/validation"
+	"k8s.io/client-go/rest"
 	"k8s.io/client-go/tools/record"
-	"k8s.io/client-go/tools/record/util"
-
-	"github.com/wherry-dev/wherry/client"
 )
 
 // coreRecorder records core/v1 events of one component.
 type coreRecorder struct {
 	recorders *Recorders
 	source    corev1.EventSource
-	// broadcaster records the events instead, if Options.EventBroadcaster is set.
-	broadcaster record.EventRecorder
 }
 
 var _ record.EventRecorder = (*coreRecorder)(nil)
@@ -57,75 +51,97 @@ func (r *coreRecorder) record(object runtime.Object, annotations map[string]stri
 		return
 	}
 	r.recorders.logEvent(ref, eventtype, reason, "", message)
-	if r.broadcaster != nil {
-		r.broadcaster.AnnotatedEventf(ref, annotations, eventtype, reason, "%s", message)
-		return
-	}
-	now := time.Now()
-	event := &corev1.Event{
-		ObjectMeta: metav1.ObjectMeta{
-			Namespace: namespaceFor(ref), Name: eventName(ref, now), Annotations: maps.Clone(annotations),
-		},
-		InvolvedObject: *ref, Reason: reason, Message: message, Type: eventtype, Count: 1,
-		FirstTimestamp: metav1.NewTime(now), LastTimestamp: metav1.NewTime(now),
-		Source: r.source, ReportingController: r.source.Component,
-	}
-	r.recorders.queue.add(r.recorders.core.job(event))
+	r.recorders.whileRunning(func() {
+		// It gets a reference instead of the object, because the default scheme does not contain k8s.io/api.
+		recorder := r.recorders.core.broadcaster.NewRecorder(r.recorders.scheme, r.source).WithLogger(r.recorders.log)
+		recorder.AnnotatedEventf(ref, maps.Clone(annotations), eventtype, reason, "%s", message)
+	})
 }
 
-// eventName returns a unique name for an event. It contains the object's name if that is valid in the name of
-// an event; "system:node", for example, is not.
-func eventName(ref *corev1.ObjectReference, now time.Time) string {
-	return util.GenerateEventName(truncate(ref.Name, 200), now.UnixNano())
-}
+// endMarker is the object of the last event in the queue, which is not sent. A broadcaster has no other way to
+// tell that its queue is empty.
+var endMarker = corev1.ObjectReference{Kind: "end of the queue"}
 
-// coreSender sends core/v1 events. It uses client-go's correlator: repeated events are counted, events that
-// differ only in their message are combined after the tenth, and there is a rate limit per object.
+// coreSender is the sink of client-go's broadcaster, which queues, counts, combines, limits and retries core/v1
+// events.
 type coreSender struct {
-	client     client.Client
-	correlator *record.EventCorrelator
+	api         endpoint
+	broadcaster record.EventBroadcaster // that of the program, or nil before start
+	ctx         context.Context         // of the requests
+	flushed     chan struct{}           // closed when endMarker has arrived
+	stalled     chan time.Time          // has the time at which the last request failed, if it got no answer
 }
 
-func newCoreSender(c client.Client) *coreSender {
-	return &coreSender{c, record.NewEventCorrelatorWithOptions(record.CorrelatorOptions{SpamKeyFunc: spamKey})}
+var _ record.EventSink = (*coreSender)(nil)
+
+// start sends events until ctx ends or stop is called. stop waits for the queued ones.
+func (s *coreSender) start(ctx context.Context, log logr.Logger) (stop func()) {
+	s.ctx, s.flushed, s.stalled = ctx, make(chan struct{}), make(chan time.Time, 1)
+	if s.broadcaster != nil {
+		// Its other watchers must not see endMarker. It goes on with its queue until the program shuts it down.
+		s.ctx = context.WithoutCancel(ctx)
+		return s.broadcaster.StartRecordingToSink(s).Stop
+	}
+	s.broadcaster = record.NewBroadcaster(record.WithContext(logr.NewContext(context.Background(), log)), record.WithSleepDuration(retryAfter))
+	s.broadcaster.StartRecordingToSink(s)
+	return func() {
+		s.flush()
+		s.broadcaster.Shutdown()
+	}
 }
 
-// job returns a job that creates an event or updates the count of an older one. Only the first attempt counts
-// the event.
-func (s *coreSender) job(event *corev1.Event) job {
-	var counted *record.EventCorrelateResult
-	return func(ctx context.Context) error {
-		if counted == nil {
-			var err error
-			if counted, err = s.correlator.EventCorrelate(event); err != nil {
-				return err
+// flush waits until the queue is empty, unless the server cannot be reached.
+func (s *coreSender) flush() {
+	s.broadcaster.NewRecorder(nil, corev1.EventSource{}).Event(&endMarker, corev1.EventTypeNormal, "", "")
+	for {
+		select {
+		case <-s.flushed:
+			return
+		case <-s.ctx.Done():
+			return
+		case at := <-s.stalled:
+			if time.Since(at) <= retryAfter {
+				return
 			}
 		}
-		if counted.Skip {
-			return nil
-		}
-		return s.send(ctx, counted)
 	}
 }
 
-func (s *coreSender) send(ctx context.Context, counted *record.EventCorrelateResult) error {
-	event := counted.Event.DeepCopy()
+// Create creates an event.
+func (s *coreSender) Create(event *corev1.Event) (*corev1.Event, error) {
+	if event.InvolvedObject == endMarker {
+		close(s.flushed)
+		return event, nil
+	}
+	return s.send(*event, func(e *corev1.Event) rest.Result { return s.api.create(s.ctx, e) })
+}
+
+// Update replaces an event.
+func (s *coreSender) Update(event *corev1.Event) (*corev1.Event, error) {
+	return s.send(*event, func(e *corev1.Event) rest.Result { return s.api.update(s.ctx, e) })
+}
+
+// Patch patches an event.
+func (s *coreSender) Patch(event *corev1.Event, data []byte) (*corev1.Event, error) {
+	return s.send(*event, func(e *corev1.Event) rest.Result { return s.api.patch(s.ctx, e, data) })
+}
+
+// send does not wrap errors, because the broadcaster decides by their type.
+func (s *coreSender) send(event corev1.Event, request func(*corev1.Event) rest.Result) (*corev1.Event, error) {
+	select {
+	case <-s.stalled:
+	default:
+	}
 	event.Name = validName(event.Name)
-	var err error
-	if event.Count > 1 {
-		err = s.client.Patch(ctx, event, client.RawPatch(types.StrategicMergePatchType, counted.Patch))
+	stored := &corev1.Event{}
+	err := request(&event).Into(stored)
+	if unanswered(err) {
+		select {
+		case s.stalled <- time.Now():
+		default:
+		}
 	}
-	if event.Count == 1 || apierrors.IsNotFound(err) { // new, or the server has deleted it
-		event.ResourceVersion = ""
-		err = s.client.Create(ctx, event)
-	}
-	switch {
-	case apierrors.IsAlreadyExists(err):
-		return nil // an earlier attempt succeeded
-	case err == nil:
-		s.correlator.UpdateState(event)
-	}
-	return err
+	return stored, err
 }
 
 // validName returns a valid name for an event. The correlator names combined events after the object and the
@@ -134,38 +150,5 @@ func validName(name string) string {
 	if len(validation.IsDNS1123Subdomain(name)) == 0 {
 		return name
 	}
-	return "event" + name[strings.LastIndexByte(name, '.'):]
-}
-
-// sink sends the events of Options.EventBroadcaster.
-type sink struct{ sender *coreSender }
-
-var _ record.EventSink = (*sink)(nil)
-
-func sinkContext() (context.Context, context.CancelFunc) {
-	return context.WithTimeout(context.Background(), sendLimit)
-}
-
-// Create creates an event.
-func (s *sink) Create(event *corev1.Event) (*corev1.Event, error) {
-	ctx, cancel := sinkContext()
-	defer cancel()
-	out := event.DeepCopy()
-	return out, s.sender.client.Create(ctx, out)
-}
-
-// Update replaces an event.
-func (s *sink) Update(event *corev1.Event) (*corev1.Event, error) {
-	ctx, cancel := sinkContext()
-	defer cancel()
-	out := event.DeepCopy()
-	return out, s.sender.client.Update(ctx, out)
-}
-
-// Patch patches an event.
-func (s *sink) Patch(event *corev1.Event, data []byte) (*corev1.Event, error) {
-	ctx, cancel := sinkContext()
-	defer cancel()
-	out := event.DeepCopy()
-	return out, s.sender.client.Patch(ctx, out, client.RawPatch(types.StrategicMergePatchType, data))
+	return "event." + name[strings.LastIndexByte(name, '.')+1:]
 }

@@ -7,6 +7,6 @@
 // older core/v1 API. The program's role needs the permissions create and patch for events in the API group it
 // uses.
 //
-// Recording never blocks and returns no errors: events are added to a bounded queue, which one goroutine sends.
-// Repeated events are counted instead of created again, and there is a rate limit per object.
+// Recording never blocks and returns no errors. Events are sent in the background by client-go's rules: repeated
+// events are counted instead of created again, and core/v1 events have a rate limit per object.
 package recorder

@@ -124,7 +124,7 @@ func TestSeriesEnds(t *testing.T) {
 	withRecorders(t, s, func(t *testing.T, r *Recorders) {
 		rec := r.GetEventRecorder("web")
 		rec.Eventf(pod("p"), nil, corev1.EventTypeNormal, "Scaled", "Scale", "once")
-		time.Sleep(seriesEnd + time.Second)
+		time.Sleep(2*seriesEnd + time.Second)
 		rec.Eventf(pod("p"), nil, corev1.EventTypeNormal, "Scaled", "Scale", "again")
 		synctest.Wait()
 	})
@@ -133,7 +133,7 @@ func TestSeriesEnds(t *testing.T) {
 	}
 }
 
-func TestRateLimitPerObject(t *testing.T) {
+func TestOnlyCoreEventsHaveARateLimit(t *testing.T) {
 	for _, core := range []bool{false, true} {
 		s := servertest.New()
 		withRecorders(t, s, func(t *testing.T, r *Recorders) {
@@ -151,8 +151,12 @@ func TestRateLimitPerObject(t *testing.T) {
 			record("p", corev1.EventTypeWarning, "R")
 			synctest.Wait()
 		})
-		if got := s.Count("POST"); got != spamBurst+2 {
-			t.Errorf("core %v: %d events were sent, want %d for one object, its warning and 1 for the other object", core, got, spamBurst)
+		want := 200
+		if core {
+			want = 25
+		}
+		if got := s.Count("POST"); got != want+2 {
+			t.Errorf("core %v: %d events were sent, want %d for one object, its warning and 1 for the other object", core, got, want)
 		}
 	}
 }
@@ -216,12 +220,12 @@ func TestEventNames(t *testing.T) {
 	}
 }
 
-// If the server has deleted the first event, a repetition is created with the total count.
+// If the server does not have the first event, a repetition is created with the total count.
 func TestDeletedEventIsCreatedAgain(t *testing.T) {
 	for _, core := range []bool{false, true} {
 		s := failing(func(n int) int {
-			if n == 2 {
-				return 404
+			if n == 1 {
+				return 403
 			}
 			return 0
 		})
@@ -260,20 +264,12 @@ func TestRejectedEventsAreNotRetried(t *testing.T) {
 	}
 }
 
-func TestOutageIsRetried(t *testing.T) {
-	s := failing(func(n int) int {
-		if n < 3 {
-			return 503
-		}
-		return 0
-	})
-	withRecorders(t, s, func(t *testing.T, r *Recorders) {
-		r.GetEventRecorder("web").Eventf(pod("p"), nil, corev1.EventTypeNormal, "R", "Act", "m")
-		time.Sleep(time.Minute)
-		if got := s.Count("POST"); got != 3 {
-			t.Errorf("%d requests, want 3", got)
-		}
-	})
+func TestRetriesEnd(t *testing.T) {
+	c := scenario{record: aboutPods(1), fault: outage(0, time.Hour, errUnreachable), wait: time.Hour}
+	_, got := c.run(t, ours, false)
+	if _, want := c.run(t, theirs, false); got != want {
+		t.Errorf("%d requests, client-go sends %d", got, want)
+	}
 }
 
 func TestFlushAndLateEvents(t *testing.T) {
@@ -295,14 +291,22 @@ func TestFlushAndLateEvents(t *testing.T) {
 	}
 }
 
-func TestQueueIsBounded(t *testing.T) {
-	q := newQueue(logr.Discard())
-	for range queueSize + 10 {
-		q.add(func(context.Context) error { return nil })
-	}
-	if len(q.jobs) != queueSize || q.dropped != 10 {
-		t.Errorf("%d queued, %d dropped", len(q.jobs), q.dropped)
-	}
+func TestPendingEventsAreBounded(t *testing.T) {
+	s := servertest.New()
+	s.Intercept(func(r *servertest.Request, _ func() (*http.Response, error)) (*http.Response, error) {
+		<-r.HTTP.Context().Done()
+		return nil, r.HTTP.Context().Err()
+	})
+	withRecorders(t, s, func(t *testing.T, r *Recorders) {
+		r.series.pending = maxPending - 3
+		for i := range 10 {
+			r.GetEventRecorder("web").Eventf(pod(fmt.Sprint(i)), nil, corev1.EventTypeNormal, "R", "Act", "m")
+		}
+		synctest.Wait()
+		if got := s.Count("POST"); got != 3 || r.series.dropped != 7 || len(r.series.active) != 3 {
+			t.Errorf("%d sent, %d dropped, %d remembered", got, r.series.dropped, len(r.series.active))
+		}
+	})
 }
 
 func TestBadEvents(t *testing.T) {
@@ -366,4 +370,78 @@ func TestEventBroadcaster(t *testing.T) {
 		done.Wait()
 		b.Shutdown()
 	})
+}
+
+// The clock does not advance between these events, as can happen with a coarse one.
+func TestSimultaneousEventsAreAllStored(t *testing.T) {
+	s := servertest.New()
+	withRecorders(t, s, func(t *testing.T, r *Recorders) {
+		for i := range 5 {
+			r.GetEventRecorder("web").Eventf(pod("p"), pod(fmt.Sprint(i)), corev1.EventTypeNormal, "R", "Act", "m")
+		}
+		synctest.Wait()
+		if got := len(storedEvents(t, s, false)); got != 5 {
+			t.Errorf("%d events are stored, want 5", got)
+		}
+	})
+}
+
+func TestUnusualReferences(t *testing.T) {
+	s := servertest.New()
+	withRecorders(t, s, func(t *testing.T, r *Recorders) {
+		rec := r.GetEventRecorder("web")
+		rec.Eventf(pod("p"), (*corev1.Pod)(nil), corev1.EventTypeNormal, "RelatedIsNil", "Act", "m")
+		rec.Eventf(pod("q"), &metav1.PartialObjectMetadata{}, corev1.EventTypeNormal, "RelatedHasNoKind", "Act", "m")
+		rec.Eventf(&corev1.PodList{}, nil, corev1.EventTypeNormal, "List", "Act", "m")
+		synctest.Wait()
+		if got := storedEvents(t, s, false); len(got) != 3 {
+			t.Errorf("want 3 events: %s", got)
+		}
+	})
+}
+
+func TestStop(t *testing.T) {
+	for name, c := range map[string]struct {
+		delay  time.Duration
+		err    error
+		limit  time.Duration
+		stored bool
+	}{
+		"healthy":     {stored: true},
+		"slow":        {delay: time.Second, limit: 4 * time.Second, stored: true},
+		"hanging":     {delay: time.Hour, limit: flushLimit},
+		"unreachable": {err: errUnreachable},
+	} {
+		for _, core := range []bool{false, true} {
+			synctest.Test(t, func(t *testing.T) {
+				s, began := servertest.New(), time.Now()
+				s.Intercept(func(r *servertest.Request, serve func() (*http.Response, error)) (*http.Response, error) {
+					if c.err != nil {
+						return nil, c.err
+					}
+					select {
+					case <-time.After(c.delay):
+						return serve()
+					case <-r.HTTP.Context().Done():
+						return nil, r.HTTP.Context().Err()
+					}
+				})
+				ctx, cancel := context.WithCancel(t.Context())
+				v1, coreV1, run := ours(ctx, t, s)
+				for range 3 {
+					if core {
+						coreV1.Event(pod("p"), corev1.EventTypeNormal, "R", "m")
+					} else {
+						v1.Eventf(pod("p"), nil, corev1.EventTypeNormal, "R", "Act", "m")
+					}
+				}
+				cancel()
+				run()
+				got := storedEvents(t, s, core)
+				if took := time.Since(began); took > c.limit || c.stored != (len(got) == 1 && strings.Contains(got[0], `"count":3`)) {
+					t.Errorf("%s, core %v: stopped after %s with %s", name, core, took, got)
+				}
+			})
+		}
+	}
 }

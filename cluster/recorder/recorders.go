@@ -4,29 +4,33 @@
 package recorder
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"net/http"
 	"os"
 	"strings"
+	"sync"
+	"time"
 	"unicode/utf8"
 
 	"github.com/go-logr/logr"
 	corev1 "k8s.io/api/core/v1"
 	eventsv1 "k8s.io/api/events/v1"
-	"k8s.io/apimachinery/pkg/api/meta"
 	"k8s.io/apimachinery/pkg/runtime"
-	"k8s.io/apimachinery/pkg/runtime/schema"
 	"k8s.io/client-go/rest"
 	"k8s.io/client-go/tools/record"
+	"k8s.io/client-go/tools/reference"
 
-	"github.com/wherry-dev/wherry/client"
 	"github.com/wherry-dev/wherry/client/apiutil"
 )
 
 const (
 	maxInstance = 128  // characters of reportingInstance, a limit of the API
 	maxNote     = 1024 // bytes of a note, a limit of the API
+
+	// flushLimit limits the time to send the remaining events when the program stops.
+	flushLimit = 5 * time.Second
 )
 
 // Options are the options of New.
@@ -37,27 +41,33 @@ type Options struct {
 	Scheme *runtime.Scheme
 	// Log receives every event at V(1), and errors about events that could not be sent.
 	Log logr.Logger
-	// EventBroadcaster, if set, receives the core/v1 events instead of the recorders' own queue.
+	// EventBroadcaster, if set, receives the core/v1 events instead of the recorders' own broadcaster.
 	EventBroadcaster record.EventBroadcaster
 }
 
-// Recorders is a Provider. Events are queued until Run is called, and while the API server is not available. If
-// the queue is full, further events are dropped and a log line reports their number.
+// Recorders is a Provider. It sends events from when the first one is recorded until Run returns.
 type Recorders struct {
-	scheme      *runtime.Scheme
-	log         logr.Logger
-	broadcaster record.EventBroadcaster
-	host        string
-	queue       *queue
-	core        *coreSender
-	series      *seriesSender
+	scheme *runtime.Scheme
+	log    logr.Logger
+	host   string
+	core   *coreSender
+	series *seriesSender
+	shared bool // the broadcaster is the program's
+
+	mu      sync.Mutex
+	senders *senders // guarded by mu: nil until they are needed
+	stopped bool     // guarded by mu
 }
+
+// senders stops the two senders.
+type senders struct{ cancel, stopCore, stopSeries func() }
 
 var _ Provider = (*Recorders)(nil)
 
-// New returns recorders that send events to the API server in config. It sends no requests before Run.
+// New returns recorders that send events to the API server in config. It sends no request. Call Run,
+// which ends the goroutines that the first event starts.
 func New(config *rest.Config, options Options) (*Recorders, error) {
-	r := &Recorders{scheme: options.Scheme, log: options.Log, broadcaster: options.EventBroadcaster}
+	r := &Recorders{scheme: options.Scheme, log: options.Log, shared: options.EventBroadcaster != nil}
 	if r.scheme == nil {
 		r.scheme = apiutil.DefaultScheme()
 	}
@@ -65,40 +75,50 @@ func New(config *rest.Config, options Options) (*Recorders, error) {
 	if r.host, err = os.Hostname(); err != nil {
 		return nil, fmt.Errorf("create event recorders: %w", err)
 	}
-	core, err := clientFor(config, options.HTTPClient, &corev1.Event{}, r.scheme)
+	core, err := newEndpoint(config, options.HTTPClient, "/api", corev1.SchemeGroupVersion, &corev1.Event{})
 	if err != nil {
 		return nil, fmt.Errorf("create event recorders: %w", err)
 	}
-	events, err := clientFor(config, options.HTTPClient, &eventsv1.Event{}, r.scheme)
+	events, err := newEndpoint(config, options.HTTPClient, "/apis", eventsv1.SchemeGroupVersion, &eventsv1.Event{})
 	if err != nil {
 		return nil, fmt.Errorf("create event recorders: %w", err)
 	}
-	r.queue = newQueue(r.log)
-	r.core, r.series = newCoreSender(core), newSeriesSender(events)
+	r.core, r.series = &coreSender{api: core, broadcaster: options.EventBroadcaster}, &seriesSender{api: events, log: r.log}
 	return r, nil
 }
 
-// clientFor returns a client for one of the two event types. Its RESTMapper is fixed, so it needs no discovery.
-func clientFor(config *rest.Config, httpClient *http.Client, event client.Object, scheme *runtime.Scheme) (client.Client, error) {
-	gvk, err := apiutil.GVKForObject(event, scheme)
-	if err != nil {
-		// The program's scheme need not contain events, but the default scheme knows them.
-		if gvk, err = apiutil.GVKForObject(event, nil); err != nil {
-			return nil, err
-		}
+// whileRunning starts the senders if necessary and calls send, unless they have been stopped.
+func (r *Recorders) whileRunning(send func()) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if r.stopped {
+		r.log.V(1).Info("Dropped an event that was recorded after shutdown")
+		return
 	}
-	mapper := meta.NewDefaultRESTMapper([]schema.GroupVersion{gvk.GroupVersion()})
-	mapper.Add(gvk, meta.RESTScopeNamespace)
-	return client.New(config, client.Options{HTTPClient: httpClient, Scheme: apiutil.SchemeFor(event, gvk, scheme), Mapper: mapper})
+	if r.senders == nil {
+		ctx, cancel := context.WithCancel(context.Background())
+		r.senders = &senders{cancel, r.core.start(ctx, r.log), r.series.start(ctx)}
+	}
+	send()
 }
 
-// Run sends events until ctx is done, and then the queued ones within a time limit. It may be called once.
+// Run sends events until ctx is done, and then the remaining ones within a time limit. It may be called once.
 func (r *Recorders) Run(ctx context.Context) {
-	if r.broadcaster != nil {
-		watch := r.broadcaster.StartRecordingToSink(&sink{r.core})
-		defer watch.Stop()
+	if r.shared {
+		r.whileRunning(func() {}) // the program can record with its broadcaster directly
 	}
-	r.queue.run(ctx, r.series)
+	<-ctx.Done()
+	r.mu.Lock()
+	s := r.senders
+	r.senders, r.stopped = nil, true
+	r.mu.Unlock()
+	if s == nil {
+		return
+	}
+	defer s.cancel()
+	defer time.AfterFunc(flushLimit, s.cancel).Stop()
+	s.stopSeries()
+	s.stopCore()
 }
 
 // GetEventRecorder returns a recorder for events.k8s.io/v1 events.
@@ -108,12 +128,7 @@ func (r *Recorders) GetEventRecorder(name string) EventRecorder {
 
 // GetEventRecorderFor returns a recorder for core/v1 events.
 func (r *Recorders) GetEventRecorderFor(name string) record.EventRecorder {
-	source := corev1.EventSource{Component: name, Host: r.host}
-	if r.broadcaster != nil {
-		// coreRecorder passes a reference instead of the object, because the default scheme does not contain k8s.io/api.
-		return &coreRecorder{r, source, r.broadcaster.NewRecorder(r.scheme, source)}
-	}
-	return &coreRecorder{r, source, nil}
+	return &coreRecorder{r, corev1.EventSource{Component: name}}
 }
 
 // instance returns the reportingInstance of this process.
@@ -132,25 +147,26 @@ func truncate(s string, n int) string {
 
 // reference returns a reference to an object. If obj is a reference itself, it returns a copy.
 func (r *Recorders) reference(obj runtime.Object) (*corev1.ObjectReference, error) {
-	if ref, ok := obj.(*corev1.ObjectReference); ok && ref != nil {
+	if apiutil.IsNil(obj) {
+		return nil, apiutil.ErrNilObject
+	}
+	if ref, ok := obj.(*corev1.ObjectReference); ok {
 		return ref.DeepCopy(), nil
 	}
-	gvk, err := apiutil.GVKForObject(obj, r.scheme)
-	if runtime.IsNotRegisteredError(err) && obj.GetObjectKind().GroupVersionKind().Kind != "" {
-		gvk, err = obj.GetObjectKind().GroupVersionKind(), nil // the object contains its kind
+	// The default scheme does not contain k8s.io/api, and an object may name only a part of its kind.
+	scheme := r.scheme
+	gvk, unknown := apiutil.GVKForObject(obj, scheme)
+	if unknown == nil {
+		scheme = apiutil.SchemeFor(obj, gvk, scheme)
 	}
+	ref, err := reference.GetReference(scheme, obj)
 	if err != nil {
-		return nil, err
+		return nil, cmp.Or(unknown, err)
 	}
-	m, err := meta.Accessor(obj)
-	if err != nil {
-		return nil, err
+	if unknown == nil && (ref.APIVersion == "" || ref.Kind == "") {
+		ref.APIVersion, ref.Kind = gvk.ToAPIVersionAndKind()
 	}
-	apiVersion, kind := gvk.ToAPIVersionAndKind()
-	return &corev1.ObjectReference{
-		APIVersion: apiVersion, Kind: kind, Namespace: m.GetNamespace(), Name: m.GetName(),
-		UID: m.GetUID(), ResourceVersion: m.GetResourceVersion(),
-	}, nil
+	return ref, nil
 }
 
 // namespaceFor returns the namespace for an event about an object.
