@@ -16,9 +16,12 @@ import (
 	"github.com/wherry-dev/wherry/manager/metrics"
 )
 
-// releaseTimeout is how long releasing the lease can delay the end of the
-// process.
-const releaseTimeout = 5 * time.Second
+// lostError reads exactly like leaderelection.ErrLost, because programs compare
+// the text. It wraps the error with the reason.
+type lostError struct{ reason error }
+
+func (lostError) Error() string   { return leaderelection.ErrLost.Error() }
+func (e lostError) Unwrap() error { return e.reason }
 
 var masterStatus = prometheus.NewGaugeVec(prometheus.GaugeOpts{
 	Name: "leader_election_master_status",
@@ -97,7 +100,10 @@ func (e *election) runTerm(runCtx, holdCtx context.Context, l *lifecycle, base c
 	}
 	e.lost = true
 	if !e.standDown {
-		l.runnableFailed(err)
+		l.log.Error(err, "Lost the leadership, stopping the manager. If the API server is often slow, increase LeaseDuration and RenewDeadline")
+		// The runnables get LeaseDuration - RenewDeadline to stop, which must be what is left of the lease.
+		e.timing.RenewDeadline = max(e.timing.RenewDeadline, e.timing.LeaseDuration-max(0, time.Until(term.Expires())))
+		l.runnableFailed(lostError{err})
 		return false
 	}
 	l.log.Info("Lost the leadership, stopping the runnables that need it", "error", err.Error())
@@ -129,9 +135,7 @@ func (e *election) stop(allStopped bool) {
 	if !e.release || e.lost || !allStopped || inFlight > 0 {
 		return
 	}
-	ctx, cancel := context.WithTimeout(context.Background(), releaseTimeout)
-	defer cancel()
-	if err := e.elector.Release(ctx); err != nil {
+	if err := e.elector.Release(context.Background()); err != nil {
 		e.log.Error(err, "Could not release the lease")
 	}
 }

@@ -122,21 +122,26 @@ func TestLostLeaseStopsManager(t *testing.T) {
 		board, j := &fake.Board{}, &eventLog{}
 		lock := board.Lock("a")
 		e := electionOn(t, lock, true)
-		l := newLifecycle(logr.Discard(), background, 30*time.Second, e)
+		logger, logged := logTo()
+		l := newLifecycle(logger, background, 30*time.Second, e)
 		w := &writer{testRunnable: &testRunnable{"writer", j, 0}, until: time.Now().Add(time.Minute)}
 		mustAdd(t, l, w, replicaRunnable{&testRunnable{"other", j, 0}})
 		r := startLifecycle(t, l)
 		<-l.elected
 		time.Sleep(20 * time.Second)
-		lock.Fail(errors.New("partition"))
+		partition := errors.New("partition")
+		lock.Fail(partition)
 		cut := time.Now()
 		record, _ := board.Record()
 		err := <-r.ended
-		if !errors.Is(err, leaderelection.ErrLost) || !strings.HasPrefix(err.Error(), "leader election lost: ") {
+		if !errors.Is(err, leaderelection.ErrLost) || !errors.Is(err, partition) || err.Error() != "leader election lost" {
 			t.Errorf("ended with: %v", err)
 		}
+		if !strings.Contains(logged(), "partition") {
+			t.Errorf("the log does not have the reason:\n%s", logged())
+		}
 		// The writer does not stop, so the manager waits until another process can become the leader.
-		within(t, "ended", time.Since(record.RenewTime), 15*time.Second, 15*time.Second+time.Second)
+		within(t, "ended", time.Since(record.RenewTime), 15*time.Second, 15*time.Second)
 		if time.Since(cut) > 16*time.Second {
 			t.Errorf("ended %s after the cut", time.Since(cut))
 		}
@@ -150,6 +155,38 @@ func TestLostLeaseStopsManager(t *testing.T) {
 		}
 		if got := lock.Events(); strings.Join(got, ",") != "became leader,stopped leading" {
 			t.Errorf("events: %q", got)
+		}
+	})
+}
+
+// slowLock needs a while for each update.
+type slowLock struct {
+	leaderelection.Lock
+	delay time.Duration
+}
+
+func (l slowLock) Update(ctx context.Context, r leaderelection.Record) error {
+	select {
+	case <-time.After(l.delay):
+		return l.Lock.Update(ctx, r)
+	case <-ctx.Done():
+		return ctx.Err()
+	}
+}
+
+// A release may take until RenewDeadline, as in client-go.
+func TestSlowRelease(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		board := &fake.Board{}
+		l := newLifecycle(logr.Discard(), background, 30*time.Second, electionOn(t, slowLock{board.Lock("a"), 6 * time.Second}, true))
+		r := startLifecycle(t, l)
+		<-l.elected
+		r.cancel()
+		if err := <-r.ended; err != nil {
+			t.Error(err)
+		}
+		if now, _ := board.Record(); now.HolderIdentity != "" {
+			t.Errorf("not released: %+v", now)
 		}
 	})
 }
@@ -170,7 +207,7 @@ func TestStandDown(t *testing.T) {
 				t.Errorf("round %d: status %g while leading", i, got)
 			}
 			lock.Fail(errors.New("partition"))
-			time.Sleep(14 * time.Second)
+			time.Sleep(15 * time.Second)
 			if j.count("stop leader") != i+1 || j.has("stop other") || j.has("cold warm") {
 				t.Errorf("round %d, after the loss:\n%s", i, j)
 			}
@@ -222,7 +259,7 @@ func TestStopDuringStandDown(t *testing.T) {
 		r := startLifecycle(t, l)
 		<-l.elected
 		lock.Fail(errors.New("partition"))
-		time.Sleep(12 * time.Second)
+		time.Sleep(13 * time.Second)
 		r.cancel()
 		if err := <-r.ended; err != nil {
 			t.Error(err)

@@ -14,6 +14,7 @@ import (
 
 	"github.com/go-logr/logr"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	"k8s.io/apimachinery/pkg/util/wait"
 )
 
 // ErrLost is returned by [Elector.Hold] when the leadership was lost.
@@ -26,8 +27,8 @@ const (
 	// expiryJitter does the same, as a part of RetryPeriod, for requests after
 	// a lease has expired.
 	expiryJitter = 0.1
-	// maxReleaseTries is how often Release tries again after a conflict.
-	maxReleaseTries = 3
+	// releasePeriod is the least time between two attempts to release the lease.
+	releasePeriod = 50 * time.Millisecond
 )
 
 // Timing has the durations of an election. LeaseDuration must be greater than
@@ -35,8 +36,8 @@ const (
 type Timing struct {
 	// LeaseDuration is how long others wait after the last renewal.
 	LeaseDuration time.Duration
-	// RenewDeadline is how long the leader continues without a successful
-	// renewal.
+	// RenewDeadline is how long the leader tries to renew the lease before it
+	// gives up. New writes wait while the last renewal is older than this.
 	RenewDeadline time.Duration
 	// RetryPeriod is the time between two attempts.
 	RetryPeriod time.Duration
@@ -68,10 +69,12 @@ type Elector struct {
 	timing Timing
 	log    logr.Logger
 
-	observed     *Record   // the record as last read or written; nil at first
-	observedAt   time.Time // when observed last changed; the holder's lease is measured from here
-	writeSentAt  time.Time // when the last write was sent; the term is measured from here
-	loggedHolder string    // the holder last logged
+	observed     *Record     // the record as last read or written; nil at first
+	observedAt   time.Time   // when observed last changed; the holder's lease is measured from here
+	writeSentAt  time.Time   // when the last write was sent; the term is measured from here
+	loggedHolder string      // the holder last logged
+	watched      bool        // the last record that was read had SeenAt
+	unconfirmed  []time.Time // when the failed updates since the last successful one were sent
 
 	holder atomic.Pointer[string] // of observed, for Leader
 }
@@ -103,7 +106,8 @@ func (e *Elector) Leader() (identity string, self bool) {
 func (e *Elector) Campaign(ctx context.Context) (*Term, error) {
 	e.log.Info("Waiting to become the leader", "identity", e.lock.Identity())
 	for {
-		led, err := e.tryAcquireOrRenew(ctx, e.timing.RenewDeadline)
+		led, err := e.tryAcquireOrRenew(ctx, nil)
+		e.unconfirmed = nil
 		if led {
 			e.log.Info("Became the leader", "identity", e.lock.Identity())
 			e.lock.RecordEvent("became leader")
@@ -123,43 +127,51 @@ func (e *Elector) Campaign(ctx context.Context) (*Term, error) {
 // until it expires or is ended. If the leadership is lost first, Hold ends the
 // term and returns an error for which errors.Is(err, ErrLost) is true.
 func (e *Elector) Hold(ctx context.Context, t *Term) error {
-	var last error
-	for {
-		pause := time.NewTimer(e.timing.RetryPeriod)
-		select {
-		case <-ctx.Done():
-			pause.Stop()
-			return nil
-		case <-t.Over():
-			pause.Stop()
-			return e.lostError(last)
-		case <-pause.C:
-		}
-		led, err := e.tryAcquireOrRenew(ctx, t.remaining())
-		switch {
-		case ctx.Err() != nil:
-			return nil
-		case led:
-			last = nil
-			if !t.renew(e.writeSentAt) {
-				return e.lostError(errors.New("the lease was renewed too late"))
-			}
-		case err == nil:
-			t.End()
-			return e.lostError(fmt.Errorf("%s is the leader", e.observed.HolderIdentity))
-		default:
-			last = err
-			e.log.Info("Could not renew the lease, will retry", "error", err.Error())
+	defer e.lock.RecordEvent("stopped leading")
+	holding, cancel := context.WithCancel(ctx)
+	defer cancel()
+	defer context.AfterFunc(t.active, cancel)()
+	var err error
+	for err == nil {
+		if err = e.renew(holding, t); err == nil {
+			err = sleep(holding, e.timing.RetryPeriod)
 		}
 	}
+	if ctx.Err() != nil {
+		return nil
+	}
+	if errors.Is(err, context.Canceled) {
+		err = cmp.Or(context.Cause(t.active), err)
+	}
+	t.End()
+	return fmt.Errorf("%w: %w", ErrLost, err)
 }
 
-func (e *Elector) lostError(why error) error {
-	e.lock.RecordEvent("stopped leading")
-	if why == nil {
-		return ErrLost
+// renew renews the lease once, with client-go's schedule: an attempt is due each
+// RetryPeriod, however long the last one took, for RenewDeadline from now.
+func (e *Elector) renew(ctx context.Context, t *Term) error {
+	var failure error
+	err := wait.PollUntilContextTimeout(ctx, e.timing.RetryPeriod, e.timing.RenewDeadline, true, func(attempt context.Context) (bool, error) {
+		led, err := e.tryAcquireOrRenew(attempt, t)
+		switch {
+		case led && t.renew(e.writeSentAt):
+			return true, nil
+		case led:
+			return false, errors.New("the lease was renewed too late")
+		case err == nil:
+			return false, fmt.Errorf("%s is the leader", e.observed.HolderIdentity)
+		case attempt.Err() == nil:
+			e.log.Error(err, "Could not renew the lease, will retry")
+			failure = err
+		case failure == nil:
+			failure = err
+		}
+		return false, nil
+	})
+	if wait.Interrupted(err) {
+		return cmp.Or(failure, err)
 	}
-	return fmt.Errorf("%w: %w", ErrLost, why)
+	return err
 }
 
 // Release releases the lease, so that another process does not have to wait
@@ -167,52 +179,44 @@ func (e *Elector) lostError(why error) error {
 // that none of its writes is running. If another process has the lease, Release
 // does nothing.
 func (e *Elector) Release(ctx context.Context) error {
-	ctx, cancel := context.WithTimeout(ctx, e.timing.RenewDeadline)
-	defer cancel()
-	var err error
-	for range maxReleaseTries {
-		var found *Record
-		if found, err = e.lock.Get(ctx); err != nil {
-			break
+	err := wait.PollUntilContextTimeout(ctx, releasePeriod, e.timing.RenewDeadline, true, func(ctx context.Context) (bool, error) {
+		if err := e.tryRelease(ctx); !apierrors.IsConflict(err) {
+			return true, err
 		}
-		if found.HolderIdentity != e.lock.Identity() {
-			return nil
-		}
-		now := time.Now()
-		released := *found
-		released.HolderIdentity, released.LeaseDurationSeconds = "", 1
-		released.AcquireTime, released.RenewTime = now, now
-		if err = e.lock.Update(ctx, released); err == nil {
-			e.observe(&released)
-			e.log.Info("Released the lease")
-			e.lock.RecordEvent("stopped leading")
-			return nil
-		}
-		if !apierrors.IsConflict(err) {
-			break
-		}
+		return false, nil
+	})
+	if err != nil && !apierrors.IsNotFound(err) {
+		return fmt.Errorf("release lease %s: %w", e.lock.Describe(), err)
 	}
-	if apierrors.IsNotFound(err) {
-		return nil
+	return nil
+}
+
+func (e *Elector) tryRelease(ctx context.Context) error {
+	found, err := e.lock.Get(ctx)
+	if err != nil || found.HolderIdentity != e.lock.Identity() {
+		return err
 	}
-	return fmt.Errorf("release lease %s: %w", e.lock.Describe(), err)
+	now := time.Now()
+	released := *found
+	released.HolderIdentity, released.LeaseDurationSeconds = "", 1
+	released.AcquireTime, released.RenewTime = now, now
+	if err := e.lock.Update(ctx, released); err != nil {
+		return err
+	}
+	e.observe(&released)
+	e.log.Info("Released the lease")
+	return nil
 }
 
 // tryAcquireOrRenew returns true if this process is the leader now, and false
 // without an error if another process is. After an error it can be unknown who
-// is the leader; the next attempt finds out.
-func (e *Elector) tryAcquireOrRenew(ctx context.Context, limit time.Duration) (leading bool, err error) {
-	ctx, cancel := context.WithTimeout(ctx, limit)
-	defer cancel()
-	if e.isLeader() {
-		// No need to read the record unless someone else has changed it.
-		if err := e.update(ctx); err == nil {
-			return true, nil
-		} else if !apierrors.IsConflict(err) && !apierrors.IsNotFound(err) {
-			return false, fmt.Errorf("update lease %s: %w", e.lock.Describe(), err)
-		}
+// is the leader; the next attempt finds out. t is the current term, or nil.
+func (e *Elector) tryAcquireOrRenew(ctx context.Context, t *Term) (leading bool, err error) {
+	// The leader reads the record only if its update fails.
+	if e.isLeader() && e.remainingLease() > 0 && e.update(ctx) == nil {
+		return true, nil
 	}
-	found, err := e.lock.Get(ctx)
+	found, err := e.get(ctx)
 	if apierrors.IsNotFound(err) {
 		return e.create(ctx)
 	}
@@ -220,6 +224,9 @@ func (e *Elector) tryAcquireOrRenew(ctx context.Context, limit time.Duration) (l
 		return false, fmt.Errorf("read lease %s: %w", e.lock.Describe(), err)
 	}
 	e.observe(found)
+	if sent, ok := e.confirmedBy(found); ok && t != nil {
+		t.renew(sent)
+	}
 	if !e.isLeader() && e.remainingLease() > 0 {
 		return false, nil
 	}
@@ -233,7 +240,28 @@ func (e *Elector) tryAcquireOrRenew(ctx context.Context, limit time.Duration) (l
 	return true, nil
 }
 
+// confirmedBy returns when r was sent, if it is from an update that seemed to
+// fail. Such an update has extended the lease.
+func (e *Elector) confirmedBy(r *Record) (sent time.Time, ok bool) {
+	for _, sent := range e.unconfirmed {
+		if r.HolderIdentity == e.lock.Identity() && r.RenewTime.UnixMicro() == sent.UnixMicro() {
+			return sent, true
+		}
+	}
+	return time.Time{}, false
+}
+
+// get reads the record. Like create and update, it has a time limit for locks
+// that have none.
+func (e *Elector) get(ctx context.Context) (*Record, error) {
+	ctx, cancel := context.WithTimeout(ctx, e.timing.RenewDeadline)
+	defer cancel()
+	return e.lock.Get(ctx)
+}
+
 func (e *Elector) create(ctx context.Context) (bool, error) {
+	ctx, cancel := context.WithTimeout(ctx, e.timing.RenewDeadline)
+	defer cancel()
 	e.writeSentAt = time.Now()
 	r := Record{HolderIdentity: e.lock.Identity(), LeaseDurationSeconds: e.leaseSeconds(), AcquireTime: e.writeSentAt, RenewTime: e.writeSentAt}
 	if err := e.lock.Create(ctx, r); err != nil {
@@ -245,6 +273,8 @@ func (e *Elector) create(ctx context.Context) (bool, error) {
 
 // update writes the record with this process as the leader.
 func (e *Elector) update(ctx context.Context) error {
+	ctx, cancel := context.WithTimeout(ctx, e.timing.RenewDeadline)
+	defer cancel()
 	r := *e.observed
 	r.SeenAt = time.Time{}
 	e.writeSentAt = time.Now()
@@ -255,8 +285,10 @@ func (e *Elector) update(ctx context.Context) error {
 		r.LeaderTransitions++
 	}
 	if err := e.lock.Update(ctx, r); err != nil {
+		e.unconfirmed = append(e.unconfirmed, e.writeSentAt)
 		return err
 	}
+	e.unconfirmed = nil
 	e.observe(&r)
 	return nil
 }
@@ -268,6 +300,7 @@ func (e *Elector) leaseSeconds() int {
 }
 
 func (e *Elector) observe(r *Record) {
+	e.watched = !r.SeenAt.IsZero()
 	if e.observed == nil || !e.observed.same(*r) {
 		e.observed, e.observedAt = r, cmp.Or(r.SeenAt, time.Now())
 		e.holder.Store(&r.HolderIdentity)
@@ -288,19 +321,16 @@ func (e *Elector) remainingLease() time.Duration {
 		return 0
 	}
 	d := time.Duration(e.observed.LeaseDurationSeconds) * time.Second
-	if d <= 0 {
-		d = e.timing.LeaseDuration
-	}
 	return max(0, time.Until(e.observedAt.Add(d)))
 }
 
 // retryDelay returns how long to wait after an attempt that ended with err, at
 // most until the observed lease expires. If the leader has stopped renewing the
-// lease, attempts are more frequent: a process that has watched the lease for
-// longer may delete it.
+// lease, attempts are more frequent with a lock that sets SeenAt, as those of
+// shards do: a process that has watched the lease for longer may delete it.
 func (e *Elector) retryDelay(err error) time.Duration {
 	p := withJitter(e.timing.RetryPeriod, rand.Float64())
-	if err == nil && time.Since(e.observedAt) > 2*p {
+	if err == nil && e.watched && time.Since(e.observedAt) > 2*p {
 		p /= 4
 	}
 	if left := e.remainingLease(); left > 0 {
@@ -312,8 +342,12 @@ func (e *Elector) retryDelay(err error) time.Duration {
 // logWaiting logs why this process is not the leader: every error, and each new
 // leader once.
 func (e *Elector) logWaiting(err error) {
+	if apierrors.IsConflict(err) || apierrors.IsAlreadyExists(err) {
+		e.log.Info("Another process was quicker to write the lease, will retry")
+		return
+	}
 	if err != nil {
-		e.log.Info("Could not acquire the lease, will retry", "error", err.Error())
+		e.log.Error(err, "Could not acquire the lease, will retry")
 		return
 	}
 	if holder := e.observed.HolderIdentity; holder != e.loggedHolder {

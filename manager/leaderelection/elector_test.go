@@ -193,7 +193,7 @@ func TestHoldRenews(t *testing.T) {
 			t.Fatal(err)
 		}
 		last, writes := b.state()
-		if n := len(writes); n < 28 || n > 31 {
+		if n := len(writes); n < 28 || n > 32 {
 			t.Errorf("%d writes in a minute, want one each 2 s", n)
 		}
 		want := Record{HolderIdentity: "a", LeaseDurationSeconds: 15, AcquireTime: start, RenewTime: last.RenewTime}
@@ -206,7 +206,7 @@ func TestHoldRenews(t *testing.T) {
 		if term.End() != 0 {
 			t.Error("writes under way")
 		}
-		if len(l.events) != 1 || l.events[0] != "became leader" {
+		if !slices.Equal(l.events, []string{"became leader", "stopped leading"}) {
 			t.Errorf("events: %q", l.events)
 		}
 	})
@@ -358,14 +358,15 @@ func TestLeaseDeletedWhileAcquiring(t *testing.T) {
 	})
 }
 
-// TestLeaseDeletedAfterLeaderFailed checks that a candidate soon notices that the lease of a dead leader was deleted.
+// TestLeaseDeletedAfterLeaderFailed checks that a candidate for a shard soon notices that the lease of a dead leader was deleted.
 func TestLeaseDeletedAfterLeaderFailed(t *testing.T) {
 	for after := 8 * time.Second; after < 15*time.Second; after += time.Second {
 		t.Run(after.String(), func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				b := &testBoard{record: &Record{HolderIdentity: "z", LeaseDurationSeconds: 15, RenewTime: time.Now()}, version: 1}
-				e, _ := candidate(t, b, "a")
+				e, l := candidate(t, b, "a")
 				began := time.Now()
+				e.lock = &seenLock{l, began}
 				time.AfterFunc(after, func() {
 					b.mu.Lock()
 					defer b.mu.Unlock()
@@ -425,7 +426,7 @@ func TestTermUsesMonotonicClock(t *testing.T) {
 	if !monotonic(term.renewed) {
 		t.Errorf("the term began at %v", term.renewed)
 	}
-	led, err := e.tryAcquireOrRenew(t.Context(), time.Second)
+	led, err := e.tryAcquireOrRenew(t.Context(), term)
 	if err != nil || !led || !term.renew(e.writeSentAt) {
 		t.Fatalf("not renewed: %v", err)
 	}
@@ -550,8 +551,8 @@ func TestTermStartsWhenWriteIsSent(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if left := term.remaining(); left != 6*time.Second {
-			t.Errorf("%s left of the term, want 6s", left)
+		if left := time.Until(term.Expires()); left != 11*time.Second {
+			t.Errorf("%s left of the term, want 11s", left)
 		}
 		term.End()
 	})

@@ -31,7 +31,6 @@ type leaseLock struct {
 	namespace, name string
 	identity        string
 	labels          map[string]string
-	timeout         time.Duration // of one request
 	recorder        eventRecorder // can be nil
 
 	mu sync.Mutex
@@ -52,12 +51,13 @@ var leaseCodecs = sync.OnceValue(func() serializer.CodecFactory {
 
 // newLeaseClient creates the REST client of a lock. It does not use a fence,
 // because the lease is released after the fence has been closed.
-func newLeaseClient(config *rest.Config) (rest.Interface, error) {
+func newLeaseClient(config *rest.Config, timeout time.Duration) (rest.Interface, error) {
 	c := rest.CopyConfig(config)
 	gv := coordinationv1.SchemeGroupVersion
 	c.GroupVersion, c.APIPath = &gv, "/apis"
 	// There are few renewals. If they had to wait for other requests of the process, the lease could be lost.
 	c.RateLimiter, c.QPS = nil, -1
+	c.Timeout = timeout // replaces that of the program, with which a slow server could cost the lease
 	c.ContentType, c.AcceptContentTypes = runtime.ContentTypeJSON, runtime.ContentTypeJSON
 	c.NegotiatedSerializer = leaseCodecs().WithoutConversion()
 	return rest.RESTClientFor(c)
@@ -67,8 +67,6 @@ func (l *leaseLock) Identity() string { return l.identity }
 func (l *leaseLock) Describe() string { return l.namespace + "/" + l.name }
 
 func (l *leaseLock) Get(ctx context.Context) (*Record, error) {
-	ctx, cancel := context.WithTimeout(ctx, l.timeout)
-	defer cancel()
 	lease := &coordinationv1.Lease{}
 	err := l.client.Get().Namespace(l.namespace).Resource("leases").Name(l.name).Do(ctx).Into(lease)
 	if err != nil {
@@ -100,8 +98,6 @@ func (l *leaseLock) Update(ctx context.Context, record Record) error {
 }
 
 func (l *leaseLock) write(ctx context.Context, req *rest.Request, lease *coordinationv1.Lease) error {
-	ctx, cancel := context.WithTimeout(ctx, l.timeout)
-	defer cancel()
 	answer := &coordinationv1.Lease{}
 	if err := req.Body(lease).Do(ctx).Into(answer); err != nil {
 		return err

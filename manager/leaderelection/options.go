@@ -4,6 +4,7 @@
 package leaderelection
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -74,19 +75,15 @@ func NewResourceLock(config *rest.Config, recorderProvider recorder.Provider, op
 	if err != nil {
 		return nil, fmt.Errorf("leader election: %w", err)
 	}
-	client, err := newLeaseClient(rest.AddUserAgent(rest.CopyConfig(config), "leader-election"))
+	timeout := max(time.Second, cmp.Or(options.RenewDeadline, 10*time.Second)/2)
+	client, err := newLeaseClient(rest.AddUserAgent(rest.CopyConfig(config), "leader-election"), timeout)
 	if err != nil {
 		return nil, fmt.Errorf("leader election: create a client: %w", err)
-	}
-	deadline := options.RenewDeadline
-	if deadline == 0 {
-		deadline = 10 * time.Second
 	}
 	lock := &leaseLock{
 		client: client, namespace: namespace, name: options.LeaderElectionID,
 		identity: host + "_" + uuid.NewString(),
 		labels:   options.LeaderLabels,
-		timeout:  max(time.Second, deadline/2),
 	}
 	if recorderProvider != nil {
 		lock.recorder = recorderProvider.GetEventRecorderFor(lock.identity)

@@ -18,40 +18,50 @@ var ErrTermOver = errors.New("this process is no longer the leader")
 // Term is a period of leadership. It is measured with the monotonic clock from
 // the time at which the last successful renewal was sent. Other processes see
 // the renewal later, so they wait at least as long as this process assumes.
-// Writes can begin until RenewDeadline after that time, and running writes are
-// cancelled after LeaseDuration.
+// Writes can begin until RenewDeadline after that time, which leaves them time
+// to finish. Later ones wait for the next renewal. After LeaseDuration the term
+// ends at the latest, and running writes are cancelled.
 //
 // A term that has ended cannot continue. All methods are safe for concurrent
-// use and do not block.
+// use.
 type Term struct {
 	renewDeadline, leaseDuration time.Duration
 
-	over         chan struct{}   // closed when no more writes can begin
-	writeContext context.Context // ends when running writes are cancelled
-	cancelWrites context.CancelCauseFunc
-	renewTimer   *time.Timer // fires RenewDeadline after renewed
-	leaseTimer   *time.Timer // fires LeaseDuration after renewed
-	mu           sync.Mutex
-	renewed      time.Time // guarded by mu: when the last successful renewal was sent
-	endErr       error     // guarded by mu: why the term has ended; set when over is closed
-	inFlight     int       // guarded by mu: number of running writes
+	active      context.Context         // ends with the term; its cause says why
+	end         context.CancelCauseFunc // called with mu held
+	lease       context.Context         // ends when the lease expires
+	expire      context.CancelCauseFunc
+	leaseTimer  *time.Timer // fires LeaseDuration after renewed
+	mu          sync.Mutex
+	renewed     time.Time     // guarded by mu: when the last successful renewal was sent
+	nextRenewal chan struct{} // guarded by mu: closed and replaced when renewed changes
+	inFlight    int           // guarded by mu: number of running writes
 }
 
 // newTerm starts a term. sent is when the request that acquired the lease was
 // sent.
 func newTerm(sent time.Time, renewDeadline, leaseDuration time.Duration) *Term {
-	t := &Term{renewDeadline: renewDeadline, leaseDuration: leaseDuration, over: make(chan struct{}), renewed: sent}
-	t.writeContext, t.cancelWrites = context.WithCancelCause(context.Background())
-	// The callbacks can run at once and use the timers, so hold the lock.
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	t.renewTimer = time.AfterFunc(time.Until(sent.Add(renewDeadline)), t.onRenewDeadline)
-	t.leaseTimer = time.AfterFunc(time.Until(sent.Add(leaseDuration)), t.onLeaseExpired)
+	t := &Term{renewDeadline: renewDeadline, leaseDuration: leaseDuration, renewed: sent, nextRenewal: make(chan struct{})}
+	t.active, t.end = context.WithCancelCause(context.Background())
+	t.lease, t.expire = context.WithCancelCause(context.Background())
+	t.leaseTimer = time.AfterFunc(time.Until(sent.Add(leaseDuration)), func() {
+		t.mu.Lock()
+		defer t.mu.Unlock()
+		_ = t.checkLocked()
+	})
 	return t
 }
 
+// Expires returns the time from which another process can be the leader, unless
+// the lease is renewed or released before.
+func (t *Term) Expires() time.Time {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	return t.renewed.Add(t.leaseDuration)
+}
+
 // Over returns a channel that is closed when the term ends.
-func (t *Term) Over() <-chan struct{} { return t.over }
+func (t *Term) Over() <-chan struct{} { return t.active.Done() }
 
 // renew extends the term. It returns false if the term has already ended.
 func (t *Term) renew(sent time.Time) bool {
@@ -61,7 +71,8 @@ func (t *Term) renew(sent time.Time) bool {
 		return false
 	}
 	t.renewed = sent
-	t.renewTimer.Reset(time.Until(sent.Add(t.renewDeadline)))
+	close(t.nextRenewal)
+	t.nextRenewal = make(chan struct{})
 	t.leaseTimer.Reset(time.Until(sent.Add(t.leaseDuration)))
 	return true
 }
@@ -70,15 +81,18 @@ func (t *Term) renew(sent time.Time) bool {
 // the returned context, which is cancelled with the cause [ErrTermOver] when
 // the lease expires, and call done when it has finished. Otherwise Begin
 // returns an error for which errors.Is(err, ErrTermOver) is true.
+//
+// If the last renewal is older than RenewDeadline, Begin waits for the next one
+// or the end of the term. If ctx ends first, it returns the error of ctx.
 func (t *Term) Begin(ctx context.Context) (writing context.Context, done func(), err error) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	if err := t.checkLocked(); err != nil {
+	if err := t.awaitRenewalLocked(ctx); err != nil {
 		return nil, nil, err
 	}
 	t.inFlight++
 	writing, cancel := context.WithCancelCause(ctx)
-	unhook := context.AfterFunc(t.writeContext, func() { cancel(context.Cause(t.writeContext)) })
+	unhook := context.AfterFunc(t.lease, func() { cancel(context.Cause(t.lease)) })
 	return writing, sync.OnceFunc(func() {
 		unhook()
 		cancel(nil)
@@ -88,40 +102,34 @@ func (t *Term) Begin(ctx context.Context) (writing context.Context, done func(),
 	}), nil
 }
 
-// checkLocked returns an error if no write can begin. It also checks the time,
+// awaitRenewalLocked returns nil as soon as a write can begin. t.mu must be
+// held, and is released while it waits.
+func (t *Term) awaitRenewalLocked(ctx context.Context) error {
+	for t.checkLocked() == nil && time.Since(t.renewed) >= t.renewDeadline {
+		if err := ctx.Err(); err != nil {
+			return fmt.Errorf("wait for the renewal of the leader's lease: %w", err)
+		}
+		renewal := t.nextRenewal
+		t.mu.Unlock()
+		select {
+		case <-renewal:
+		case <-t.active.Done():
+		case <-ctx.Done():
+		}
+		t.mu.Lock()
+	}
+	return context.Cause(t.active)
+}
+
+// checkLocked returns an error if the term has ended. It also checks the time,
 // because the timer can be late. t.mu must be held.
 func (t *Term) checkLocked() error {
-	if t.endErr != nil {
-		return t.endErr
+	if time.Since(t.renewed) >= t.leaseDuration {
+		expired := fmt.Errorf("%w: the lease has expired", ErrTermOver)
+		t.end(expired)
+		t.expire(expired)
 	}
-	if since := time.Since(t.renewed); since >= t.renewDeadline {
-		t.endLocked(fmt.Errorf("%w: the lease was last renewed %s ago", ErrTermOver, since.Round(time.Millisecond)))
-	}
-	return t.endErr
-}
-
-// endLocked ends the term, which must not have ended. t.mu must be held.
-func (t *Term) endLocked(why error) {
-	t.endErr = why
-	t.renewTimer.Stop()
-	close(t.over)
-}
-
-// onRenewDeadline is called by renewTimer. The term may have been renewed in
-// the meantime.
-func (t *Term) onRenewDeadline() {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	_ = t.checkLocked()
-}
-
-func (t *Term) onLeaseExpired() {
-	t.mu.Lock()
-	since := time.Since(t.renewed)
-	t.mu.Unlock()
-	if since >= t.leaseDuration {
-		t.cancelWrites(fmt.Errorf("%w: the lease has expired", ErrTermOver))
-	}
+	return context.Cause(t.active)
 }
 
 // End ends the term, so that no more writes can begin. It returns the number of
@@ -130,9 +138,7 @@ func (t *Term) onLeaseExpired() {
 func (t *Term) End() (underWay int) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	if t.endErr == nil {
-		t.endLocked(fmt.Errorf("%w: it has stepped down", ErrTermOver))
-	}
+	t.end(fmt.Errorf("%w: it has stepped down", ErrTermOver))
 	if t.inFlight == 0 {
 		t.leaseTimer.Stop()
 	}
@@ -151,12 +157,4 @@ func NewContext(ctx context.Context, t *Term) context.Context {
 func FromContext(ctx context.Context) *Term {
 	t, _ := ctx.Value(termKey{}).(*Term)
 	return t
-}
-
-// remaining returns how long writes can begin without another renewal. A
-// renewal must not take longer.
-func (t *Term) remaining() time.Duration {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	return time.Until(t.renewed.Add(t.renewDeadline))
 }

@@ -28,22 +28,22 @@ func TestTermBounds(t *testing.T) {
 		}
 		defer done()
 		time.Sleep(time.Nanosecond)
-		if _, _, err := term.Begin(t.Context()); !errors.Is(err, ErrTermOver) {
+		impatient, cancel := context.WithTimeout(t.Context(), 5*time.Second-time.Nanosecond)
+		defer cancel()
+		if _, _, err := term.Begin(impatient); !errors.Is(err, context.DeadlineExceeded) {
 			t.Errorf("a write at the deadline: %v", err)
 		}
-		select {
-		case <-term.Over():
-		default:
-			t.Error("not over at the deadline")
-		}
-		if term.renew(time.Now()) {
-			t.Error("renewed when over")
-		}
-		time.Sleep(5*time.Second - time.Nanosecond)
 		if writing.Err() != nil {
 			t.Error("the write was cut before the lease expired")
 		}
-		time.Sleep(time.Nanosecond)
+		if _, _, err := term.Begin(t.Context()); !errors.Is(err, ErrTermOver) {
+			t.Errorf("a write that waited in vain: %v", err)
+		}
+		<-term.Over()
+		within(t, "over", time.Since(term.renewed), 15*time.Second, 15*time.Second)
+		if term.renew(time.Now()) {
+			t.Error("renewed when over")
+		}
 		synctest.Wait()
 		if writing.Err() == nil || !errors.Is(context.Cause(writing), ErrTermOver) {
 			t.Errorf("the write was not cut: %v", context.Cause(writing))
@@ -51,6 +51,22 @@ func TestTermBounds(t *testing.T) {
 		if n := term.End(); n != 1 {
 			t.Errorf("%d writes under way, want 1", n)
 		}
+	})
+}
+
+func TestWritesWaitForALateRenewal(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		f, began := &Fence{}, time.Now()
+		term := newTerm(began, 10*time.Second, 15*time.Second)
+		defer term.End()
+		f.Guard(term)
+		time.AfterFunc(12*time.Second, func() { term.renew(began.Add(time.Second)) }) // too old itself
+		time.AfterFunc(13*time.Second, func() { term.renew(time.Now()) })
+		time.Sleep(11 * time.Second)
+		if err := send(t, t.Context(), f.Wrap(&wire{}), "POST", "/api/v1/namespaces/n/pods"); err != nil {
+			t.Error(err)
+		}
+		within(t, "sent", time.Since(began), 13*time.Second, 13*time.Second)
 	})
 }
 
