@@ -75,7 +75,7 @@ type Set struct {
 // Start stops what it has started and returns the cause. The config is copied.
 func Start(ctx context.Context, config *rest.Config, names ...string) (*Set, error) {
 	for _, name := range names {
-		if table[name] == nil {
+		if startFunc(name) == nil {
 			return nil, fmt.Errorf("there is no controller %q: %s are", name, strings.Join(Names(), ", "))
 		}
 	}
@@ -92,7 +92,7 @@ func Start(ctx context.Context, config *rest.Config, names ...string) (*Set, err
 	s.shared = informers.NewSharedInformerFactoryWithOptions(client, 0, informers.WithTransform(DropManagedFields))
 	release := context.AfterFunc(ctx, s.cancel)
 	for _, name := range names {
-		if err = table[name](s); err != nil {
+		if err = startFunc(name)(s); err != nil {
 			err = fmt.Errorf("start the controller %s: %w", name, err)
 			break
 		}

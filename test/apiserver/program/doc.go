@@ -5,6 +5,7 @@
 //
 //	apiserver [flags]                         run the server
 //	apiserver [flags] exec -- COMMAND ARGS    run the server while COMMAND runs with KUBECONFIG, and return its exit status
+//	apiserver check --data-dir DIR            report whether a folder is damaged, and change nothing
 //	apiserver repair --data-dir DIR           repair a folder with a damaged log: go back to the state before the damage
 //	apiserver controllers --only NAME,...     run controllers of Kubernetes for the server in --kubeconfig FILE
 //

@@ -38,8 +38,9 @@ type commandLine struct {
 	without    list
 	apiserver  list
 	only       list
+	to         string
 
-	command string   // "", exec, repair, controllers, version
+	command string   // "", exec, check, repair, controllers, version
 	args    []string // the command for exec
 }
 
@@ -86,6 +87,7 @@ func parse(args []string) (*commandLine, error) {
 		c.set.BoolVar(&c.etcd, "etcd", false, "store in an etcd in this process; needs --stock --storage memory")
 	}
 	c.set.IntVar(&c.verbosity, "v", -1, "write logs of Kubernetes up to this `level` to standard error")
+	c.set.Func("to", "of repair: write to this new `folder` and leave the damaged one untouched", c.setTo)
 	c.set.Var(&c.only, "only", "of controllers: the `names`, separated by commas: "+strings.Join(controllers.Names(), ", "))
 
 	rest, err := c.flags(args)
@@ -109,7 +111,7 @@ func parse(args []string) (*commandLine, error) {
 			return c, errors.New("--ready-json cannot be used with exec: the command uses standard output")
 		}
 		return c, nil
-	case "repair", "controllers", "version":
+	case "check", "repair", "controllers", "version":
 		if rest, err = c.flags(rest); err != nil {
 			return c, err
 		}
@@ -118,7 +120,16 @@ func parse(args []string) (*commandLine, error) {
 		}
 		return c, nil
 	}
-	return c, fmt.Errorf("unknown command %q: use exec, repair, controllers or version", c.command)
+	return c, fmt.Errorf("unknown command %q: use exec, check, repair, controllers or version", c.command)
+}
+
+// setTo refuses an empty value, as from a variable that is not set: repair would change the folder that is to stay untouched.
+func (c *commandLine) setTo(folder string) error {
+	if folder == "" {
+		return errors.New("name a new folder")
+	}
+	c.to = folder
+	return nil
 }
 
 func (c *commandLine) flags(args []string) ([]string, error) {
@@ -165,6 +176,7 @@ const usage = `Runs a real Kubernetes API server in one process, without etcd, o
 
   apiserver [flags]                         run the server
   apiserver [flags] exec -- COMMAND ARGS    run the server while COMMAND runs with KUBECONFIG, and return its exit status
+  apiserver check --data-dir DIR            report whether a folder is damaged, and change nothing
   apiserver repair --data-dir DIR           repair a folder with a damaged log: go back to the state before the damage
   apiserver controllers --only NAME,...     run controllers of Kubernetes for the server in --kubeconfig FILE
   apiserver version                         print the version of Kubernetes

@@ -19,6 +19,9 @@ func repair(c *commandLine) int {
 	if _, err := os.Stat(dir); err != nil {
 		return complain(exitError, fmt.Errorf("repair: %w", err))
 	}
+	if c.to != "" {
+		return repairTo(dir, c.to)
+	}
 	s, err := file.Open(file.Options{Dir: dir, Repair: true})
 	if err != nil {
 		return complain(exitError, err)

@@ -40,6 +40,8 @@ func Main(args []string) int {
 	case "version":
 		fmt.Println(version.Get().GitVersion)
 		return 0
+	case "check":
+		return check(c)
 	case "repair":
 		return repair(c)
 	case "controllers":

@@ -176,7 +176,16 @@ func (r *frameReader) checkZeroes() error {
 // hasLaterFrame reports whether buf contains a valid frame that was written after revision rev. buf is the rest of a file,
 // starting with invalid data. A later frame proves that this data was once a durable frame, because the store waits for each
 // frame to be durable before it writes the next. An object may contain a copy of an old frame, but not of a later one.
-func hasLaterFrame(buf []byte, seed uint32, rev int64) bool {
+func hasLaterFrame(buf []byte, seed uint32, rev int64) (found bool) {
+	scanFrames(buf, seed, func(f frame) bool {
+		found = f.rev > rev || f.rev == rev && f.kind != frameWrites
+		return !found
+	})
+	return found
+}
+
+// scanFrames calls yield for each valid frame in buf, whatever is between them, until yield returns false.
+func scanFrames(buf []byte, seed uint32, yield func(frame) bool) {
 	for at := 0; at+frameHeaderSize <= len(buf); at++ {
 		if buf[at] != byte(frameMagic&0xff) {
 			continue
@@ -189,10 +198,9 @@ func hasLaterFrame(buf []byte, seed uint32, rev int64) bool {
 		if err != nil {
 			continue
 		}
-		if f.rev > rev || f.rev == rev && f.kind != frameWrites {
-			return true
+		if !yield(f) {
+			return
 		}
 		at += int(size) - 1
 	}
-	return false
 }

@@ -4,6 +4,7 @@
 package file
 
 import (
+	"errors"
 	"fmt"
 	"time"
 
@@ -105,6 +106,20 @@ type Options struct {
 	FS FS
 	// Clock is used for expiry and for the age of events. Nil means the real time.
 	Clock clock.PassiveClock
+
+	// ReadOnly opens what can be read of a store, also of a corrupt one, refuses all writes and changes no file.
+	//
+	// Deprecated: Open a copy of the folder, with Repair if it is corrupt.
+	ReadOnly bool
+	// NoSharing decodes an object for each reader of a list or watch.
+	//
+	// Deprecated: Copy an object before changing it.
+	NoSharing bool
+	// Check makes Open and Close fail if the store is inconsistent, or a reader has changed a shared object. It keeps all
+	// shared objects in memory.
+	//
+	// Deprecated: Only tests of the store itself need it.
+	Check bool
 }
 
 func (o Options) withDefaults() (Options, error) {
@@ -113,6 +128,8 @@ func (o Options) withDefaults() (Options, error) {
 		return o, fmt.Errorf("unknown mode %d", int(o.Mode))
 	case o.Mode == Memory && o.Dir != "":
 		return o, fmt.Errorf("mode memory does not use a folder, but Dir is %q", o.Dir)
+	case o.ReadOnly && (o.Mode == Memory || o.Repair):
+		return o, errors.New("a store in mode memory or with Repair cannot be read-only: leave out ReadOnly")
 	case o.Mode != Memory && o.Dir == "":
 		return o, fmt.Errorf("mode %s needs a folder: set Dir", o.Mode)
 	}

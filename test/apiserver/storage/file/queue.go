@@ -5,6 +5,7 @@ package file
 
 import (
 	"context"
+	"errors"
 	"sync"
 )
 
@@ -58,6 +59,9 @@ func (q *queue) close() {
 
 // do runs the request and fills in its result.
 func (s *Store) do(r *request) error {
+	if s.opts.ReadOnly {
+		return apiError(errors.Join(ErrReadOnly, s.Failure()))
+	}
 	q := &s.queue
 	q.mu.Lock()
 	if q.closed {

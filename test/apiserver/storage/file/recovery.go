@@ -16,6 +16,9 @@ import (
 
 // openFolder locks the data folder and loads the store from its files, or creates a new store.
 func (s *Store) openFolder() (err error) {
+	if s.opts.ReadOnly {
+		return s.readFolder()
+	}
 	fs, dir := s.opts.FS, s.opts.Dir
 	if err := fs.MkdirAll(dir); err != nil {
 		return fmt.Errorf("data folder: %w", err)
@@ -125,12 +128,13 @@ func (r *recovery) replay() error {
 			return &CorruptError{File: r.path(segmentName(segments[i-1] + 1)), Reason: "this part of the log is missing"}
 		}
 		last := i == len(segments)-1
-		file, err := r.fs.Open(r.path(segmentName(segments[i])), last)
+		write := last && !r.store.opts.ReadOnly
+		file, err := r.fs.Open(r.path(segmentName(segments[i])), write)
 		if err != nil {
 			return err
 		}
 		err = r.replaySegment(file, segments[i], i > first, last)
-		if err != nil || !last {
+		if err != nil || !write {
 			file.Close()
 		}
 		if err != nil {
@@ -178,7 +182,7 @@ func (r *recovery) replaySegment(file File, seq uint64, follows, last bool) erro
 	}
 	l.lastSum = fr.previous
 	l.sinceSnapshot += end - fileHeaderSize
-	if !last {
+	if !last || r.store.opts.ReadOnly {
 		return nil
 	}
 	if err := rewrite(file, lastWritten, end); err != nil {
@@ -215,6 +219,9 @@ func (r *recovery) removeIncompleteWrite(file File, name string, at, size int64,
 		return &CorruptError{File: name, Offset: at, Reason: cause.Error() + ", and valid records follow it"}
 	}
 	r.store.note("%s ends with an incomplete write at byte %d. It was never acknowledged and is ignored", name, at)
+	if r.store.opts.ReadOnly {
+		return nil
+	}
 	return file.Truncate(at)
 }
 

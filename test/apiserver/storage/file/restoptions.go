@@ -19,9 +19,13 @@ import (
 // RESTOptionsGetter makes registries store their objects in a [Store]. All other options, such as codec, storage version,
 // prefix and encryption, come from the API server's own getter.
 type RESTOptionsGetter struct {
-	inner generic.RESTOptionsGetter
-	store *Store
+	inner          generic.RESTOptionsGetter
+	store          *Store
+	*customWatches // a pointer, so that the struct is comparable
+}
 
+// customWatches has the function that ends the watches of each custom resource.
+type customWatches struct {
 	mu         sync.Mutex // guards endWatches
 	endWatches map[schema.GroupVersionKind]context.CancelFunc
 }
@@ -30,7 +34,8 @@ var _ generic.RESTOptionsGetter = (*RESTOptionsGetter)(nil)
 
 // NewRESTOptionsGetter wraps the getter of an API server.
 func NewRESTOptionsGetter(inner generic.RESTOptionsGetter, s *Store) *RESTOptionsGetter {
-	return &RESTOptionsGetter{inner: inner, store: s, endWatches: make(map[schema.GroupVersionKind]context.CancelFunc)}
+	watches := &customWatches{endWatches: make(map[schema.GroupVersionKind]context.CancelFunc)}
+	return &RESTOptionsGetter{inner: inner, store: s, customWatches: watches}
 }
 
 // GetRESTOptions returns the options of the wrapped getter, with storage in the store and without a watch cache.
@@ -64,6 +69,9 @@ func (r *RESTOptionsGetter) decorate(config *storagebackend.ConfigForResource, r
 //
 // The server destroys the old Storage a second later. Until then, its watches would show objects without the new fields.
 func (r *RESTOptionsGetter) replace(st *Storage) {
+	if st.opts.NewFunc == nil {
+		return
+	}
 	kind := st.opts.NewFunc().GetObjectKind().GroupVersionKind()
 	if kind.Empty() {
 		return

@@ -23,6 +23,7 @@ type Store struct {
 	subscriptions subscriptions
 
 	listed  recentObjects
+	shared  sharedCopies // empty without Options.Check
 	queue   queue
 	log     *log // nil in Memory mode
 	lock    io.Closer
@@ -67,7 +68,13 @@ func Open(o Options) (*Store, error) {
 		}
 	}
 	s.index = s.nextIndex.clone()
-	s.spawn(s.expire)
+	if err := s.verifyIfAsked(); err != nil {
+		s.closeFiles()
+		return nil, fmt.Errorf("open store: %w", err)
+	}
+	if !o.ReadOnly {
+		s.spawn(s.expire)
+	}
 	return s, nil
 }
 
@@ -101,8 +108,11 @@ func (s *Store) Close() error {
 		s.stop()
 		s.spawning.Unlock()
 		s.work.Wait()
-		if s.log != nil {
+		if s.log != nil && !s.opts.ReadOnly {
 			s.err = s.log.close(s.Failure() == nil, s.rev, s.now().UnixNano())
+		}
+		if s.err == nil {
+			s.err = s.verifyIfAsked()
 		}
 		if s.lock != nil {
 			if err := s.lock.Close(); s.err == nil {

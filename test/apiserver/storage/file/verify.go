@@ -6,6 +6,10 @@ package file
 import (
 	"errors"
 	"fmt"
+	"reflect"
+	"sync"
+
+	"k8s.io/apimachinery/pkg/runtime"
 )
 
 // verify checks that a store is consistent.
@@ -34,6 +38,7 @@ func (s *Store) verify() error {
 		bad("the index counts %d bytes and has %d", s.index.bytes, bytes)
 	}
 	s.verifyHistory(bad)
+	s.shared.verify(bad)
 	return errors.Join(errs...)
 }
 
@@ -66,6 +71,33 @@ func (s *Store) verifyHistory(bad func(string, ...any)) {
 	for key, v := range latest {
 		if s.index.get(key) != v {
 			bad("the index does not have the last version of %q", key)
+		}
+	}
+}
+
+// sharedCopies has a copy of each object that readers have shared, to find those that a reader has changed.
+type sharedCopies struct {
+	mu      sync.Mutex
+	objects []sharedCopy
+}
+
+type sharedCopy struct {
+	key              string
+	shared, original runtime.Object
+}
+
+func (c *sharedCopies) add(key string, shared runtime.Object) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.objects = append(c.objects, sharedCopy{key, shared, shared.DeepCopyObject()})
+}
+
+func (c *sharedCopies) verify(bad func(string, ...any)) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	for _, o := range c.objects {
+		if !reflect.DeepEqual(o.shared, o.original) {
+			bad("a reader changed the shared object %s", o.key)
 		}
 	}
 }

@@ -1,0 +1,20 @@
+// SPDX-FileCopyrightText: The Wherry Authors
+// SPDX-License-Identifier: Apache-2.0
+
+package controllers
+
+// Garbage is another name of the garbage collector.
+//
+// Deprecated: Use [GarbageCollector].
+const Garbage = "garbage"
+
+// deprecatedNames are names that Start accepts and Names does not return.
+var deprecatedNames = map[string]string{Garbage: GarbageCollector, "namespaces": Namespaces, "serviceaccounts": ServiceAccounts}
+
+// startFunc returns the function that starts a controller, or nil if the name is unknown.
+func startFunc(name string) func(*Set) error {
+	if current, ok := deprecatedNames[name]; ok {
+		name = current
+	}
+	return table[name]
+}

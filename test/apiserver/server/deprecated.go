@@ -1,0 +1,31 @@
+// SPDX-FileCopyrightText: The Wherry Authors
+// SPDX-License-Identifier: Apache-2.0
+
+package server
+
+import (
+	"cmp"
+
+	"github.com/wherry-dev/wherry/test/apiserver/controllers"
+)
+
+var deprecatedNames = map[string]string{
+	"garbage": controllers.GarbageCollector, "namespaces": controllers.Namespaces, "serviceaccounts": controllers.ServiceAccounts,
+}
+
+// without returns the controllers to leave out, also those of deprecated fields and names.
+func (o Options) without() (names []string) {
+	for _, name := range o.Without {
+		names = append(names, cmp.Or(deprecatedNames[name], name))
+	}
+	if o.NoNamespaceDeleter {
+		names = append(names, controllers.Namespaces)
+	}
+	if o.NoGarbageCollector {
+		names = append(names, controllers.GarbageCollector)
+	}
+	if o.NoServiceAccounts {
+		names = append(names, controllers.ServiceAccounts)
+	}
+	return names
+}
