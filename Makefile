@@ -13,9 +13,11 @@ API    := test/apiparity/controller-runtime.txt
 
 OURS   := -mod=mod -modfile=$(CURDIR)/bin/ours.mod
 
+MODULES := . test test/apiserver test/apiparity test/bench compat examples/operator examples/greeter examples/tracing test/release
+
 .DEFAULT_GOAL := help
 
-.PHONY: help run run-shards new migrate test test-all race fuzz soak bench bench-build figures bench-storage behaviour api compat apiserver prebuilt release lint tidy
+.PHONY: help run run-shards new migrate test test-long test-all test-stock race fuzz soak bench bench-build figures bench-storage behaviour api compat apiserver prebuilt release lint tidy
 
 help: ## Say what each target does.
 	@awk -F':.*## ' '/^[a-z-]+:.*## /{printf "  make %-14s %s\n", $$1, $$2}' $(MAKEFILE_LIST)
@@ -46,15 +48,46 @@ migrate: bin/operator ## Move the controller-runtime operator in DIR to Wherry; 
 bin/operator:
 	@go -C test/release build -o $(CURDIR)/bin/operator ./operator
 
-test: ours.mod ## The tests that find most, of every module (5 minutes on 2 cores once the API server is built); PKG=./cache RUN=TestName for some.
+test: ours.mod ## The tests that find most, of every module (5 to 16 minutes on 2 cores once the API server is built); PKG=./cache RUN=TestName for some.
 	@cd test && go run ./suite -run '$(value RUN)' $(PKG)
 
-test-all: ours.mod ## Every test in full, as CI runs them (25 minutes on 2 cores once the API server is built); PKG and RUN as above.
+test-long: ours.mod ## What make test leaves out: long forms, the race detector and the released API. CI runs both.
+	@cd test && go run ./suite -long -run '$(value RUN)' $(PKG)
+
+test-all: ours.mod ## Every test in full (20 minutes or more on 2 cores once the API server is built); PKG and RUN as above.
 	@cd test && go run ./suite -all -run '$(value RUN)' $(PKG)
+
+test-stock: ## Test on stock kube-apiserver and etcd: those in the folder WHERRY_STOCK, or 1.29 and 1.34 from micromamba (5 minutes); RUN as above.
+	@cd test && go run ./stock -run '$(value RUN)' $(PKG)
+
+# Deprecated: use make test-all with PKG.
+.PHONY: test-root test-store test-test test-server test-bench test-compat test-examples test-operator test-release
+IN_FULL      = cd test && go run ./suite -all
+RACE_SERVER := ./storage/...
+test-root:
+	go test -race ./...
+test-store:
+	cd test/apiserver && go test -race -timeout 20m $(RACE_SERVER)
+test-test:
+	@$(IN_FULL) ./test/...
+test-server: apiserver
+	cd test/apiserver && WHERRY_APISERVER=$(SERVER) go test -timeout 20m $$(go list ./... | grep -v /storage/)
+test-bench: apiserver ours.mod
+	cd test/bench && WHERRY_APISERVER=$(SERVER) go test -timeout 20m ./...
+	cd test/bench && WHERRY_APISERVER=$(SERVER) go test $(OURS) ./behaviour
+test-compat:
+	@$(IN_FULL) ./test/apiparity ./compat/...
+test-examples:
+	@$(IN_FULL) ./examples/greeter/...
+test-operator:
+	@$(IN_FULL) ./examples/operator/...
+	@$(IN_FULL) -run 'TestScaffoldIsGenerated|TestNewOperators' ./test/release/...
+test-release:
+	@$(IN_FULL) ./test/release/...
 
 race: ## Root module and storage engine, five times over with the race detector.
 	go test -race -count=5 ./...
-	cd test/apiserver && go test -race -count=5 -timeout 60m ./storage/...
+	cd test/apiserver && go test -race -count=5 -timeout 60m $(RACE_SERVER)
 
 FUZZTIME ?= 1m
 
@@ -97,7 +130,7 @@ ours.mod:
 	@go mod edit -replace sigs.k8s.io/controller-runtime=../../compat bin/ours.mod
 
 api: ## Compare our exported API with controller-runtime's, package by package; fail on a gap that is no listed exception.
-	@cd test/apiparity && go test ./... >/dev/null && go run . check -exceptions exceptions.txt $(CURDIR)/$(API) $(CURDIR) $(CURDIR)/test
+	@cd test/apiparity && go test . >/dev/null && go run . check -exceptions exceptions.txt $(CURDIR)/$(API) $(CURDIR) $(CURDIR)/test
 
 compat: ## Generate the aliases of compat from the packages that they point to.
 	@cd test/apiparity && go run . alias $(CURDIR)/$(API) $(CURDIR) $(CURDIR)/test $(CURDIR)/compat
@@ -118,25 +151,19 @@ release: ## Tag all modules at VERSION, such as v0.1.0, on a commit beside the b
 # Its exit status is 3 when it found something; any other means that it could not look, as without its data.
 GOVULNCHECK = golang.org/x/vuln/cmd/govulncheck@v1.1.4
 
-lint: ## gofmt and vet over every module, also for macOS and Windows; known vulnerabilities of the root module.
+# The systems to vet for beside this one.
+CROSS = darwin windows
+
+lint: ## gofmt, golangci-lint on new files, and vet, also for macOS and Windows (not with CROSS=); known vulnerabilities (not with GOVULNCHECK=).
 	@test -z "$$(gofmt -l .)" || { gofmt -l . ; echo "run gofmt -w on these" ; exit 1 ; }
-	go vet ./...
-	GOOS=darwin go vet ./...
-	GOOS=windows go vet ./...
-	cd test && go vet ./...
-	cd test && GOOS=darwin go vet ./envtest/...
-	cd test && GOOS=windows go vet ./envtest/...
-	cd test/apiserver && go vet ./...
-	cd test/apiparity && go vet ./...
-	cd test/bench && go vet ./...
-	cd compat && go vet ./...
-	cd examples/operator && go vet ./...
-	cd examples/greeter && go vet ./...
-	cd examples/tracing && go vet ./...
-	cd test/release && go vet ./...
+	@bash .ci/lint
+	@for m in $(MODULES); do echo "go vet in $$m" && go -C $$m vet ./... || exit 1; done
+	@$(foreach os,$(CROSS),echo "go vet for $(os)" && GOOS=$(os) go vet ./... && GOOS=$(os) go -C test vet ./envtest/... &&) true
+ifneq ($(GOVULNCHECK),)
 	@GOBIN=$(CURDIR)/bin go install $(GOVULNCHECK) || { echo "vulnerabilities: not checked, govulncheck cannot be had" ; exit 0 ; } ; \
 		$(CURDIR)/bin/govulncheck ./... ; status=$$? ; \
 		case $$status in 0) ;; 3) exit 3 ;; *) echo "vulnerabilities: not checked, see above" ;; esac
+endif
 
 tidy: ## go mod tidy in every module.
-	@for m in . test test/apiserver test/apiparity test/bench compat examples/operator examples/greeter examples/tracing test/release test/release/testdata/memo; do (cd $$m && go mod tidy) || exit 1; done
+	@for m in $(MODULES) test/release/testdata/memo; do (cd $$m && go mod tidy) || exit 1; done

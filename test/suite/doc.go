@@ -2,10 +2,12 @@
 // SPDX-License-Identifier: Apache-2.0
 
 // Command suite runs the tests of all modules. It prints the output of go test, and the name of the running test if there is no
-// output for some time. At the end, it prints the failed tests and the command to run each of them alone.
+// output for some time; in a terminal, that is one line that is updated. At the end, it prints the failed tests and the command to
+// run each of them alone.
 //
 //	suite                      the short form of the tests, as in make test
+//	suite -long                what the short form leaves out, as in make test-long
 //	suite -all                 all tests, as in make test-all
-//	suite [-all] [-run TEST] PACKAGE...
+//	suite [-long | -all] [-run TEST] PACKAGE...
 //	                           only these packages, such as ./cache
 package main

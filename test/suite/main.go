@@ -14,15 +14,24 @@ import (
 	"time"
 
 	"github.com/wherry-dev/wherry/test/envtest/program"
+	"github.com/wherry-dev/wherry/test/internal/progress"
 )
 
 func main() {
 	all := flag.Bool("all", false, "run every test in full")
+	long := flag.Bool("long", false, "run what the short form leaves out")
 	run := flag.String("run", "", "run only the tests that match this `pattern`, as go test -run does")
 	flag.Parse()
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt)
 	defer stop()
-	if err := runSuite(ctx, *all, *run, flag.Args()); err != nil {
+	m := shortMode
+	switch {
+	case *all:
+		m = fullMode
+	case *long:
+		m = longMode
+	}
+	if err := runSuite(ctx, m, *run, flag.Args()); err != nil {
 		fmt.Fprintln(os.Stderr, err)
 		os.Exit(1)
 	}
@@ -31,7 +40,7 @@ func main() {
 // errFailed is returned if tests failed. The report has already printed them.
 var errFailed = errors.New("FAIL")
 
-func runSuite(ctx context.Context, all bool, pattern string, packages []string) error {
+func runSuite(ctx context.Context, m mode, pattern string, packages []string) error {
 	root, err := filepath.Abs("..")
 	if err != nil {
 		return err
@@ -39,18 +48,17 @@ func runSuite(ctx context.Context, all bool, pattern string, packages []string) 
 	if _, err := os.Stat(filepath.Join(root, "test", "suite", "main.go")); err != nil {
 		return errors.New("run this in the folder test of a checkout, or use make test")
 	}
-	steps := shortPlan
-	if all {
-		steps = fullPlan
-	}
+	steps := m.plan
 	if len(packages) > 0 {
 		if steps, err = selectSteps(steps, root, packages); err != nil {
 			return err
 		}
 	} else {
-		fmt.Println(announcement(all))
+		fmt.Println(m.announcement, "The API server is built first if it is not there: 5 to 16 minutes more.")
 	}
-	server, err := program.Find(ctx, os.Stdout)
+	out := progress.New(os.Stdout)
+	defer out.Clear()
+	server, err := program.Find(ctx, out)
 	if err != nil {
 		return err
 	}
@@ -58,8 +66,12 @@ func runSuite(ctx context.Context, all bool, pattern string, packages []string) 
 		return err
 	}
 	begun := time.Now()
-	r := newReport(os.Stdout, all)
+	r := newReport(out, m.all)
+	if out.Terminal() {
+		r.silence, r.stderr = 0, out
+	}
 	for _, s := range steps {
+		s.flags = append([]string{"-vet=" + m.vet}, s.flags...)
 		if err := s.run(ctx, root, pattern, r); err != nil {
 			return err
 		}
@@ -71,11 +83,17 @@ func runSuite(ctx context.Context, all bool, pattern string, packages []string) 
 	return nil
 }
 
-// announcement returns what a whole run does and how long it takes.
-func announcement(all bool) string {
-	const server = "The API server is built first if it is not there: about 5 minutes more."
-	if all {
-		return "Running every test in full: about 25 minutes on 2 cores. " + server
-	}
-	return "Running the short form of the tests: about 5 minutes on 2 cores; make test-all runs everything. " + server
+// mode is a way to run the suite.
+type mode struct {
+	plan         []step
+	all          bool   // without -short
+	vet          string // the value of go test -vet
+	announcement string // what a whole run does and how long it takes
 }
+
+var (
+	shortMode = mode{shortPlan, false, "off", "Running the short form of the tests: 5 to 16 minutes on 2 cores; make test-all runs everything."}
+	// CI vets in make lint.
+	longMode = mode{longPlan, true, "off", "Running what make test leaves out: 15 minutes or more on 2 cores."}
+	fullMode = mode{fullPlan, true, "all", "Running every test in full: 20 minutes or more on 2 cores."}
+)

@@ -19,19 +19,35 @@ var onWherry = []string{"-mod=mod", "-modfile=../../bin/ours.mod"}
 
 // shortPlan is what make test runs: the most important tests of each module.
 //
-// Only the cache is tested with the race detector, because compiling everything again would take longer than the tests. The tests
-// of the API server program are not included: linking them takes a minute, and the integration tests use the program too.
+// It has nothing that would compile client-go again: neither the race detector, nor examples/tracing, which needs other versions of
+// its dependencies. The tests of the API server program are not included: linking them takes a minute, and the integration tests use
+// the program too.
 var shortPlan = []step{
-	{name: "Root module", dir: ".", packages: []string{".", "./client/...", "./cluster/...", "./controller/...", "./examples/...", "./manager/...", "./webhook/..."}},
-	{name: "Cache, with the race detector", dir: ".", flags: []string{"-race"}, packages: []string{"./cache/..."}},
+	{name: "Root module", dir: ".", packages: everything},
 	{name: "Integration tests", dir: "test", flags: waiting, packages: append([]string{"./envtest"}, everything...)}, // the slowest first
 	{name: "Storage of the API server", dir: "test/apiserver", packages: []string{"./storage/...", "./facade", "./identity", "./nodes", "./private"}},
 	{name: "First operator of the README", dir: "examples/greeter", packages: everything},
-	{name: "Tracing with OpenTelemetry", dir: "examples/tracing", packages: everything},
 	{name: "Scaffold of an operator", dir: "examples/operator", packages: everything},
 	{name: "Behaviour cases", dir: "test/bench", flags: onWherry, packages: []string{"./behaviour"}},
 	{name: "Import paths of controller-runtime", dir: "compat", packages: everything},
-	{name: "Exported API", dir: "test/apiparity", packages: everything},
+	{name: "Exported API", dir: "test/apiparity", flags: uncached, packages: []string{"."}},
+	{name: "Releases", dir: "test/release", packages: everything},
+}
+
+// longPlan is what make test-long runs, and CI after make test: the packages that shortPlan lacks, and those to which the long form
+// or the race detector adds something.
+var longPlan = []step{
+	{name: "Released API", dir: "test/apiparity", flags: uncached, packages: []string{"./released"}},
+	{name: "Root module, with the race detector", dir: ".", flags: []string{"-race"},
+		packages: []string{"./cache/...", "./client/...", "./cluster/...", "./controller/...", "./examples/...", "./manager/...", "./webhook/..."}},
+	{name: "Integration tests, with the race detector", dir: "test", flags: append(waiting, "-race"),
+		packages: []string{"./fault", "./replicaset", "./manager", "./cache", "./controller", "./debugpage", "./webhook"}}, // the slowest first
+	{name: "API server, and the long form of its storage", dir: "test/apiserver", flags: []string{noSimulation}, packages: []string{"./program", "./storage/file"}},
+	{name: "Storage, with the race detector", dir: "test/apiserver", flags: []string{"-race", "-short", noSimulation}, packages: []string{"./storage/file"}},
+	{name: "Tracing with OpenTelemetry", dir: "examples/tracing", packages: everything},
+	{name: "First operator of the README, with every fault", dir: "examples/greeter", flags: onlyFaults, packages: everything},
+	{name: "Scaffold of an operator, with every fault", dir: "examples/operator", flags: onlyFaults, packages: everything},
+	{name: "Behaviour cases, on controller-runtime, and both libraries side by side", dir: "test/bench", flags: waiting, packages: everything},
 	{name: "Releases", dir: "test/release", packages: everything},
 }
 
@@ -47,12 +63,21 @@ var fullPlan = []step{
 	{name: "Behaviour cases, on controller-runtime, and both libraries side by side", dir: "test/bench", packages: everything},
 	{name: "Behaviour cases, on Wherry", dir: "test/bench", flags: onWherry, packages: []string{"./behaviour"}},
 	{name: "Import paths of controller-runtime", dir: "compat", packages: everything},
-	{name: "Exported API", dir: "test/apiparity", packages: everything},
+	{name: "Exported API", dir: "test/apiparity", flags: uncached, packages: everything},
 	{name: "Releases", dir: "test/release", packages: everything},
 }
 
 // waiting runs the tests of more packages in parallel than there are processors, because they often wait for servers.
 var waiting = []string{"-p=4"}
+
+// uncached is for tests that read the code through go list: go test does not notice that their results are outdated.
+var uncached = []string{"-count=1"}
+
+// onlyFaults selects the one test of an example that has a long form.
+var onlyFaults = []string{"-run=^TestFaults$"}
+
+// noSimulation leaves out a test that does the same in each run. make soak runs it with new seeds.
+const noSimulation = "-skip=^TestSimulatedCrashes$"
 
 // everything matches all packages of a module.
 var everything = []string{"./..."}

@@ -7,6 +7,8 @@ import (
 	"io/fs"
 	"os"
 	"path"
+	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -16,7 +18,8 @@ const root = "../.."
 
 // TestPlansAreComplete checks that the plans contain each package with tests.
 func TestPlansAreComplete(t *testing.T) {
-	onlyInFull := []string{"test/apiserver/program", "test/bench", "test/bench/manager"}
+	onlyInFull := []string{"test/apiserver/program", "test/bench", "test/bench/failures", "test/bench/manager", "test/bench/stock",
+		"examples/tracing", "test/apiparity/released"}
 	seen := map[string]bool{}
 	err := fs.WalkDir(os.DirFS(root), ".", func(name string, d fs.DirEntry, err error) error {
 		if err != nil {
@@ -40,6 +43,9 @@ func TestPlansAreComplete(t *testing.T) {
 		if !in(fullPlan) {
 			t.Errorf("make test-all does not test %s", folder)
 		}
+		if !in(longPlan) && (!in(shortPlan) || hasLongForm(t, folder)) {
+			t.Errorf("CI does not run all tests of %s: add it to longPlan", folder)
+		}
 		if listed := slices.Contains(onlyInFull, folder); in(shortPlan) == listed {
 			t.Errorf("%s is in make test: %v, in the list of packages that are not: %v", folder, in(shortPlan), listed)
 		}
@@ -53,9 +59,24 @@ func TestPlansAreComplete(t *testing.T) {
 	}
 }
 
+// hasLongForm reports whether the tests in a folder do more without -short.
+func hasLongForm(t *testing.T, folder string) bool {
+	names, err := filepath.Glob(filepath.Join(root, folder, "*_test.go"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	return slices.ContainsFunc(names, func(name string) bool {
+		text, err := os.ReadFile(name)
+		if err != nil {
+			t.Fatal(err)
+		}
+		return regexp.MustCompile(`testing\.Short\(\)|fault\.Explore\(`).Match(text)
+	})
+}
+
 func TestSelectSteps(t *testing.T) {
 	for _, c := range []struct{ pattern, dir, pkg, flag string }{
-		{"./cache", ".", "./cache", "-race"},
+		{"./cache", ".", "./cache", ""},
 		{"client/...", ".", "./client/...", ""},
 		{"./test/cache/", "test", "./cache", ""},
 		{"./test/apiserver/program", "test/apiserver", "./program", ""},

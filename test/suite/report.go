@@ -8,9 +8,12 @@ import (
 	"fmt"
 	"io"
 	"maps"
+	"os"
 	"slices"
 	"strings"
 	"time"
+
+	"github.com/wherry-dev/wherry/test/internal/progress"
 )
 
 // event is a line of the output of go test -json; see go doc test2json.
@@ -28,7 +31,9 @@ type testID struct{ Package, Test string }
 // report prints the output of go test as without -json, and collects the failures.
 type report struct {
 	out      io.Writer
-	printed  time.Time // the time of the last output
+	stderr   io.Writer     // for go test itself
+	silence  time.Duration // the time without output after which the suite prints what is running
+	printed  time.Time     // the time of the last output
 	all      bool
 	output   map[testID][]string  // of tests that are still running
 	running  map[testID]time.Time // start times
@@ -38,7 +43,7 @@ type report struct {
 }
 
 func newReport(out io.Writer, all bool) *report {
-	return &report{out: out, all: all, output: map[testID][]string{}, running: map[testID]time.Time{}}
+	return &report{out: out, stderr: os.Stderr, silence: 10 * time.Second, all: all, output: map[testID][]string{}, running: map[testID]time.Time{}}
 }
 
 // add processes an event of a step.
@@ -137,11 +142,11 @@ func (r *report) printRunning(s step) {
 	}
 	switch {
 	case latest.Package == "":
-		r.printf("... building the tests of %s\n", s.name)
+		r.printf(progress.Prefix+"building the tests of %s\n", s.name)
 	case latest.Test == "":
-		r.printf("... running the tests of %s\n", s.folder(latest.Package))
+		r.printf(progress.Prefix+"running the tests of %s\n", s.folder(latest.Package))
 	default:
-		r.printf("... running %s of %s for %s\n", latest.Test, s.folder(latest.Package), time.Since(r.running[latest]).Round(time.Second))
+		r.printf(progress.Prefix+"running %s of %s for %s\n", latest.Test, s.folder(latest.Package), time.Since(r.running[latest]).Round(time.Second))
 	}
 }
 

@@ -17,9 +17,6 @@ import (
 	"time"
 )
 
-// silence is the time without output after which the suite prints what is running.
-const silence = 10 * time.Second
-
 // step is a call of go test.
 type step struct {
 	name     string   // describes the tests
@@ -40,11 +37,12 @@ func (s step) folder(pkg string) string {
 // run runs the step and reports its events. It returns an error if go test could not run.
 func (s step) run(ctx context.Context, root, pattern string, r *report) error {
 	r.printf("\n%s\n", s.name)
+	begun := time.Now()
 	args := append([]string{"test", "-json"}, s.flags...)
 	if r.all {
-		args = append(args, "-vet=all", "-timeout=20m")
+		args = append(args, "-timeout=20m")
 	} else {
-		args = append(args, "-vet=off", "-short")
+		args = append(args, "-short")
 	}
 	if pattern != "" {
 		args = append(args, "-run", pattern)
@@ -53,7 +51,7 @@ func (s step) run(ctx context.Context, root, pattern string, r *report) error {
 	cmd.Dir = filepath.Join(root, s.dir)
 	// Without this, each program with the race detector waits for a second at its end.
 	cmd.Env = append(os.Environ(), "GORACE=atexit_sleep_ms=50")
-	cmd.Stderr = os.Stderr
+	cmd.Stderr = r.stderr
 	// After an interrupt, go test stops its tests, which stop their servers.
 	cmd.Cancel = func() error { return cmd.Process.Signal(os.Interrupt) }
 	cmd.WaitDelay = 30 * time.Second
@@ -75,6 +73,7 @@ func (s step) run(ctx context.Context, root, pattern string, r *report) error {
 	if err != nil && len(r.failures) == failures {
 		return fmt.Errorf("go test in %s: %w", s.dir, err)
 	}
+	r.printf("took %s\n", time.Since(begun).Round(time.Second))
 	return nil
 }
 
@@ -109,7 +108,7 @@ func (s step) follow(events <-chan event, r *report) {
 			}
 			r.add(s, e)
 		case <-tick.C:
-			if time.Since(r.printed) >= silence {
+			if time.Since(r.printed) >= r.silence {
 				r.printRunning(s)
 			}
 		}

@@ -1,0 +1,17 @@
+# The settings of .ci/lint, which picks the findings in new files from the output.
+version: "2"
+linters:
+  default: standard
+issues:
+  max-issues-per-linter: 0
+  max-same-issues: 0
+run:
+  timeout: 30m
+  allow-serial-runners: true
+output:
+  show-stats: false
+  formats:
+    text:
+      path: stdout
+      print-issued-lines: false
+      colors: false
