@@ -34,7 +34,8 @@ const (
 	// corePath and namedPath are the roots of the core group and of all others.
 	corePath, namedPath = "/api", "/apis"
 	// discoveryTimeout limits a request with its retries, unless the HTTP client or the config has a timeout.
-	discoveryTimeout = 32 * time.Second
+	// It is above the minute after which an API server gives up, so it cuts off no answer that can still come.
+	discoveryTimeout = 70 * time.Second
 	// discoveryBurst is the burst of the rate limiter, unless the config has one.
 	discoveryBurst = 300
 )

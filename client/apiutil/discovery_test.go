@@ -148,7 +148,7 @@ func TestLookupAsksOnlyForItsGroup(t *testing.T) {
 		}
 		want := []string{"/api /apis", "", "", widgetsV1, "/apis/absent.io/v1", "/apis", ""}
 		if !s.aggregated {
-			want[0], want[1] = "/api /apis "+widgetsV1, "/apis "+widgetsV1+" "+widgetsV2
+			want[0], want[1] = "/api /apis "+widgetsV1, widgetsV1+" "+widgetsV2
 		}
 		if !slices.Equal(got, want) {
 			t.Errorf("asked for %q, want %q", got, want)
@@ -183,7 +183,7 @@ func TestDiscoveryTimeout(t *testing.T) {
 			a.delay += 50 * time.Second
 			s.set(a, path)
 		}
-		s.want("v1/pods", 100*time.Second, podKind, "v1")
+		s.want("v1/pods", 150*time.Second, podKind, "v1")
 		s.want("failure", time.Minute, schema.GroupKind{Group: "hangs.io", Kind: "Thing"}, "v1")
 	})
 }
@@ -228,8 +228,7 @@ func TestMissingRoots(t *testing.T) {
 		pod, widget string
 	}{
 		{answer{code: 404}, []string{"/api", "/api/v1"}, "no match", "v2/widgets"},
-		{answer{code: 403}, []string{"/api"}, "failure", "v2/widgets"},
-		{answer{code: 404}, []string{"/apis"}, "v1/pods", "failure"},
+		{answer{code: 403}, []string{"/api"}, "failure", "failure"},
 		{answer{body: "{}"}, []string{"/api", "/apis"}, "failure", "failure"},
 	} {
 		onBothServers(t, rest.Config{}, func(_ *testing.T, s *script) {
@@ -337,5 +336,30 @@ func TestStray404KeepsListedVersion(t *testing.T) {
 		s.set(answer{code: 404}, "/api/v1")
 		s.ResetVersion(schema.GroupVersion{Version: "v1"})
 		s.want("v1/pods", 0, podKind, "v1")
+	})
+}
+
+// A server that is down gets one request per lookup, and a 404 for /apis says nothing about a kind or an object.
+func TestFailedFirstLookup(t *testing.T) {
+	onBothServers(t, rest.Config{}, func(t *testing.T, s *script) {
+		core := s.answers["/api"]
+		s.set(answer{code: 503}, "/api", "/apis")
+		if asked := s.want("failure", 0, widgetKind, "v1"); asked != "/api" {
+			t.Errorf("asked for %s", asked)
+		}
+		core.delay = 59 * time.Second // an API server takes up to a minute
+		s.set(core, "/api")
+		s.set(answer{code: 404}, "/apis")
+		s.want("failure", core.delay, widgetKind, "v1")
+	})
+}
+
+func TestNewPreferredVersion(t *testing.T) {
+	onBothServers(t, rest.Config{}, func(_ *testing.T, s *script) {
+		s.want("v2/widgets", 0, widgetKind)
+		s.set(answer{body: widgetList}, "/apis/example.com/v3")
+		s.set(aggregatedGroup("example.com", `{"version":"v3",`+widgetItems+`},{"version":"v2",`+widgetItems+`}`), "/apis")
+		s.want("v3/widgets", 0, widgetKind, "v3")
+		s.want("v3/widgets", 0, widgetKind)
 	})
 }

@@ -7,8 +7,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
-	"sync"
 
 	"golang.org/x/sync/errgroup"
 	"k8s.io/apimachinery/pkg/api/meta"
@@ -87,19 +87,49 @@ type refresh struct {
 
 // run returns nil if the catalog answers the lookup, or proves that there is no match.
 func (r *refresh) run(ctx context.Context) error {
-	if err := r.readRoots(ctx); err != nil || r.answered() {
+	current := &r.mapper.current
+	// The first lookup reads both roots: with aggregated discovery, later lookups then work without the server.
+	for _, path := range []string{corePath, namedPath} {
+		if err := r.readRoot(ctx, path, func() bool { return !current.Load().hasRoot(path) }); err != nil {
+			return err
+		}
+	}
+	before, failed := current.Load(), ErrResourceDiscoveryFailed{}
+	if !r.startsAtRoot(before) {
+		failed = r.readVersions(ctx, r.versionsToRead(nil))
+	}
+	if err := r.readRoot(ctx, apiPath(r.query.group), func() bool { return r.needsRoot(before) }); err != nil {
 		return err
 	}
-	before, names := r.mapper.current.Load(), r.versionsToRead()
-	failed := r.readVersions(ctx, names)
-	// One stray 404 must not remove a version that the aggregated document still has.
-	path := apiPath(r.query.group)
-	if err := r.readRoot(ctx, path, func() bool {
-		c := r.mapper.current.Load()
-		removed := func(gv schema.GroupVersion) bool { return before.byName[gv] != nil && c.byName[gv] == nil }
-		return c.roots[path].aggregated && c.roots[path].request <= r.since && slices.ContainsFunc(names, removed)
-	}); err != nil {
-		return err
+	if !r.query.exact() {
+		maps.Copy(failed, r.readVersions(ctx, r.versionsToRead(failed)))
+	}
+	return r.failure(failed)
+}
+
+// startsAtRoot reports whether to read the root before any version: for all groups it saves requests, and in a group
+// that has changed it tells the preferred version.
+func (r *refresh) startsAtRoot(c *catalog) bool {
+	changed := func(v version) bool { return v.unread && v.kinds != nil && r.query.covers(v.name) }
+	return r.query.group == anyNamedGroup || !r.query.exact() && slices.ContainsFunc(c.versions, changed)
+}
+
+// needsRoot reports whether the root must be read again: to find new versions, or because one stray 404 must not
+// remove a version that the aggregated document still has.
+func (r *refresh) needsRoot(before *catalog) bool {
+	c := r.mapper.current.Load()
+	last := c.roots[apiPath(r.query.group)]
+	if last.request > r.since || r.answered() {
+		return false
+	}
+	removed := func(v version) bool { return r.query.covers(v.name) && c.byName[v.name] == nil }
+	return !r.query.exact() || last.aggregated && slices.ContainsFunc(before.versions, removed)
+}
+
+// failure returns why the catalog may lack a match, or nil. It adds the stale versions to failed.
+func (r *refresh) failure(failed ErrResourceDiscoveryFailed) error {
+	if r.answered() {
+		return nil
 	}
 	c := r.mapper.current.Load()
 	for _, v := range c.versions {
@@ -116,27 +146,6 @@ func (r *refresh) run(ctx context.Context) error {
 	return nil
 }
 
-// readRoots reads the root of the query if necessary. The first lookup reads the other one too: with aggregated
-// discovery, later lookups then work without the server.
-func (r *refresh) readRoots(ctx context.Context) error {
-	current := &r.mapper.current
-	own, other := corePath, namedPath
-	if r.query.group != "" {
-		own, other = other, own
-	}
-	if len(current.Load().roots) == 0 {
-		var wait sync.WaitGroup
-		defer wait.Wait()
-		wait.Go(func() {
-			_ = r.readRoot(ctx, other, func() bool { return !current.Load().hasRoot(other) }) // a lookup that needs it tries again
-		})
-	}
-	return r.readRoot(ctx, own, func() bool {
-		last := current.Load().roots[own].request
-		return last == 0 || last <= r.since && !r.query.exact() && !r.answered()
-	})
-}
-
 func (r *refresh) readRoot(ctx context.Context, path string, needed func() bool) error {
 	return r.share(ctx, path, needed, func(request int64) error {
 		listed, aggregated, err := r.mapper.discovery.root(ctx, path)
@@ -147,12 +156,16 @@ func (r *refresh) readRoot(ctx context.Context, path string, needed func() bool)
 	})
 }
 
-// versionsToRead returns the versions of the query that the server has not reported on during the lookup.
-func (r *refresh) versionsToRead() []schema.GroupVersion {
+// versionsToRead returns the versions of the query that the server has not reported on during the lookup,
+// except those that failed.
+func (r *refresh) versionsToRead(failed ErrResourceDiscoveryFailed) []schema.GroupVersion {
+	if r.answered() {
+		return nil
+	}
 	c := r.mapper.current.Load()
 	var names []schema.GroupVersion
 	for _, v := range c.versions {
-		if r.query.covers(v.name) && v.request <= r.since {
+		if r.query.covers(v.name) && v.request <= r.since && failed[v.name] == nil {
 			names = append(names, v.name)
 		}
 	}

@@ -288,7 +288,7 @@ func TestMapperWithoutAggregatedDiscovery(t *testing.T) {
 	if mapping, err := m.RESTMapping(widgetKind); err != nil || mapping.Resource.Version != "v2" {
 		t.Errorf("widget: %v, %v", mapping, err)
 	}
-	if asked := s.Requests(); len(asked) != 6 {
+	if asked := s.Requests(); len(asked) != 5 {
 		t.Errorf("requests %v", asked)
 	}
 	_, err := m.RESTMapping(schema.GroupKind{Group: "broken.io", Kind: "Thing"}, "v1")
