@@ -41,6 +41,8 @@ type version struct {
 	request int64
 	// unread is set if a lookup must ask the server first. kinds then serves only if that fails.
 	unread bool
+	// unlisted is set if only its own document has told of the version, and no root.
+	unlisted bool
 	// stale is set if the server could not reach the extension API server of the version.
 	stale bool
 }
@@ -119,6 +121,7 @@ func (c *catalog) withRoot(path string, r root, listed []version) *catalog {
 				listed = append(listed, old)
 			}
 		case newer || !r.aggregated:
+			old.unlisted = false
 			listed[i] = old
 		case listed[i].stale && old.kinds != nil:
 			listed[i].kinds = old.kinds
@@ -140,10 +143,12 @@ func (c *catalog) withVersion(v version) *catalog {
 	case i < 0 && v.kinds == nil, i >= 0 && c.versions[i].request > v.request:
 		return c
 	case i < 0: // a new version may have replaced the others, or be preferred to them
+		v.unlisted = true
 		return newCatalog(c.roots, append(c.marked(query{group: v.name.Group}.covers, true), v))
 	case v.kinds == nil:
 		return newCatalog(c.roots, slices.Concat(c.versions[:i], c.versions[i+1:]))
 	default:
+		v.unlisted = c.versions[i].unlisted
 		return newCatalog(c.roots, slices.Concat(c.versions[:i], []version{v}, c.versions[i+1:]))
 	}
 }

@@ -247,7 +247,7 @@ func TestStaleVersions(t *testing.T) {
 		s.want("no match", 0, absentKind, "v1")   // another version is not affected
 		s.want("v2/widgets", 0, widgetKind, "v2") // the version answers before the root says so
 		s.set(answer{code: 503}, widgetsV2)
-		s.want("failure", 0, absentKind) // reads the root again
+		s.want("no match", 0, schema.GroupKind{Group: "absent.io", Kind: "Absent"}) // reads the root again
 		s.want("v2/widgets", 0, widgetKind, "v2")
 		s.want("v1/widgets", 0, widgetKind)
 	})
@@ -268,11 +268,11 @@ func TestSlowRootDoesNotReplaceNewerVersion(t *testing.T) {
 	onBothServers(t, rest.Config{}, func(_ *testing.T, s *script) {
 		s.want("v1/widgets", 0, widgetKind, "v1")
 		slow := s.answers["/apis"]
-		slow.delay = time.Second
+		slow.delay = newVersionsTimeout / 2
 		s.set(slow, "/apis")
 		var wait sync.WaitGroup
 		defer wait.Wait()
-		wait.Go(func() { s.want("v1/late", time.Second, absentKind) })
+		wait.Go(func() { s.want("v1/late", slow.delay, absentKind) })
 		synctest.Wait()
 		s.set(answer{body: `{"resources":[{"name":"late","kind":"Absent"}]}`}, widgetsV1)
 		s.want("v1/late", 0, absentKind, "v1")
@@ -361,5 +361,16 @@ func TestNewPreferredVersion(t *testing.T) {
 		s.set(aggregatedGroup("example.com", `{"version":"v3",`+widgetItems+`},{"version":"v2",`+widgetItems+`}`), "/apis")
 		s.want("v3/widgets", 0, widgetKind, "v3")
 		s.want("v3/widgets", 0, widgetKind)
+	})
+}
+
+// A lookup without a version finds new versions of a known group, but does not depend on the root.
+func TestKindInNewVersion(t *testing.T) {
+	onBothServers(t, rest.Config{}, func(_ *testing.T, s *script) {
+		s.want("v2/widgets", 0, widgetKind)
+		s.set(answer{delay: time.Hour}, "/apis")
+		s.want("no match", newVersionsTimeout, absentKind)
+		s.set(aggregatedGroup("example.com", `{"version":"v3","resources":[{"resource":"late","responseKind":{"kind":"Absent"}}]}`), "/apis")
+		s.want("v3/late", 0, absentKind)
 	})
 }

@@ -7,8 +7,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"maps"
 	"slices"
+	"time"
 
 	"golang.org/x/sync/errgroup"
 	"k8s.io/apimachinery/pkg/api/meta"
@@ -17,6 +17,9 @@ import (
 
 // maxDiscoveryFetches limits the concurrent requests of one lookup.
 const maxDiscoveryFetches = 8
+
+// newVersionsTimeout limits the search for new versions of a group whose known versions all lack a kind.
+const newVersionsTimeout = time.Second
 
 // anyNamedGroup is the group of a query for all groups under /apis.
 const anyNamedGroup = "*"
@@ -95,14 +98,23 @@ func (r *refresh) run(ctx context.Context) error {
 		}
 	}
 	before, failed := current.Load(), ErrResourceDiscoveryFailed{}
+	var known []schema.GroupVersion
 	if !r.startsAtRoot(before) {
-		failed = r.readVersions(ctx, r.versionsToRead(nil))
+		known = r.versionsToRead()
+		if failed = r.readVersions(ctx, known); len(failed) > 0 {
+			return r.failure(failed)
+		}
 	}
-	if err := r.readRoot(ctx, apiPath(r.query.group), func() bool { return r.needsRoot(before) }); err != nil {
+	path, needed := apiPath(r.query.group), func() bool { return r.needsRoot(before) }
+	if len(known) > 0 && !r.lostVersion(before) {
+		brief, cancel := context.WithTimeout(ctx, newVersionsTimeout)
+		defer cancel()
+		_ = r.readRoot(brief, path, needed) // without the root, the answers of the known versions stand
+	} else if err := r.readRoot(ctx, path, needed); err != nil {
 		return err
 	}
 	if !r.query.exact() {
-		maps.Copy(failed, r.readVersions(ctx, r.versionsToRead(failed)))
+		failed = r.readVersions(ctx, r.versionsToRead())
 	}
 	return r.failure(failed)
 }
@@ -110,7 +122,7 @@ func (r *refresh) run(ctx context.Context) error {
 // startsAtRoot reports whether to read the root before any version: for all groups it saves requests, and in a group
 // that has changed it tells the preferred version.
 func (r *refresh) startsAtRoot(c *catalog) bool {
-	changed := func(v version) bool { return v.unread && v.kinds != nil && r.query.covers(v.name) }
+	changed := func(v version) bool { return (v.unlisted || v.unread && v.kinds != nil) && r.query.covers(v.name) }
 	return r.query.group == anyNamedGroup || !r.query.exact() && slices.ContainsFunc(c.versions, changed)
 }
 
@@ -122,8 +134,13 @@ func (r *refresh) needsRoot(before *catalog) bool {
 	if last.request > r.since || r.answered() {
 		return false
 	}
-	removed := func(v version) bool { return r.query.covers(v.name) && c.byName[v.name] == nil }
-	return !r.query.exact() || last.aggregated && slices.ContainsFunc(before.versions, removed)
+	return !r.query.exact() || last.aggregated && r.lostVersion(before)
+}
+
+// lostVersion reports whether a version of the query was removed since an earlier catalog.
+func (r *refresh) lostVersion(before *catalog) bool {
+	c := r.mapper.current.Load()
+	return slices.ContainsFunc(before.versions, func(v version) bool { return r.query.covers(v.name) && c.byName[v.name] == nil })
 }
 
 // failure returns why the catalog may lack a match, or nil. It adds the stale versions to failed.
@@ -156,16 +173,15 @@ func (r *refresh) readRoot(ctx context.Context, path string, needed func() bool)
 	})
 }
 
-// versionsToRead returns the versions of the query that the server has not reported on during the lookup,
-// except those that failed.
-func (r *refresh) versionsToRead(failed ErrResourceDiscoveryFailed) []schema.GroupVersion {
+// versionsToRead returns the versions of the query that the server has not reported on during the lookup.
+func (r *refresh) versionsToRead() []schema.GroupVersion {
 	if r.answered() {
 		return nil
 	}
 	c := r.mapper.current.Load()
 	var names []schema.GroupVersion
 	for _, v := range c.versions {
-		if r.query.covers(v.name) && v.request <= r.since && failed[v.name] == nil {
+		if r.query.covers(v.name) && v.request <= r.since {
 			names = append(names, v.name)
 		}
 	}
