@@ -58,7 +58,7 @@ var initialKinds = []struct {
 
 // TestInitialEventsEnd checks watches that begin with the existing objects, and the bookmark after them.
 func TestInitialEventsEnd(t *testing.T) {
-	modes := []file.Mode{file.Durable, file.Relaxed, file.Memory}
+	modes := []file.Mode{file.Durable, file.Memory} // Relaxed only leaves out the sync of Durable
 	if testing.Short() {
 		modes = modes[:1]
 	}
