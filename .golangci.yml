@@ -2,6 +2,11 @@
 version: "2"
 linters:
   default: standard
+  exclusions:
+    rules:
+      # Deprecated code and its tests may use deprecated names.
+      - path: deprecated(_test)?\.go$
+        text: SA1019
 issues:
   max-issues-per-linter: 0
   max-same-issues: 0

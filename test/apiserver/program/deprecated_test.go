@@ -72,7 +72,7 @@ func TestDeprecatedControllerNames(t *testing.T) {
 	for name, leaveOut := range map[string]func(*server.Options){
 		"names": func(o *server.Options) { o.Without = names },
 		"fields": func(o *server.Options) {
-			o.NoGarbageCollector, o.NoNamespaceDeleter, o.NoServiceAccounts = true, true, true //nolint:staticcheck // they are under test
+			o.NoGarbageCollector, o.NoNamespaceDeleter, o.NoServiceAccounts = true, true, true
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
