@@ -9,7 +9,8 @@
 //
 //   - reaches a goal of the workload more than a second later, or never,
 //   - ends while controller-runtime goes on with a valid lease, or
-//   - sends more than twice the requests, apart from the small live reads of its cache.
+//   - sends more than twice the requests, apart from the small live reads of its cache and what it sends while
+//     controller-runtime is stuck in a request without a time limit.
 //
 // Both libraries wait for random times. So a script that shows a difference is repeated with other jitter, and the difference
 // counts only if Wherry's best run is worse than controller-runtime's worst. In similar scripts it must seldom be the other

@@ -76,7 +76,7 @@ func (n *network) RoundTrip(req *http.Request) (*http.Response, error) {
 	n.outcome.sending(r)
 	resp, err := n.exchange(r)
 	n.outcome.answered(r)
-	if r.class() == writes && (err != nil && err != errRefused || err == nil && resp.StatusCode >= 500) {
+	if r.class() == writes && leavesDoubt(resp, err) {
 		n.inDoubt.Store(true)
 	}
 	if err != nil {
@@ -85,6 +85,14 @@ func (n *network) RoundTrip(req *http.Request) (*http.Response, error) {
 	}
 	r.note(strconv.Itoa(resp.StatusCode))
 	return resp, nil
+}
+
+// leavesDoubt reports whether a client cannot tell from the result of a write if it was stored.
+func leavesDoubt(resp *http.Response, err error) bool {
+	if err != nil {
+		return err != errRefused
+	}
+	return resp.StatusCode >= 500 || resp.StatusCode == http.StatusRequestTimeout
 }
 
 func (n *network) exchange(r *request) (*http.Response, error) {

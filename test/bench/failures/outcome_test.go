@@ -14,8 +14,8 @@ import (
 // leaseDuration is the default of both libraries.
 const leaseDuration = 15 * time.Second
 
-// discoveryPatience is how long a request for discovery must take to count as stuck. controller-runtime waits without a limit.
-const discoveryPatience = 40 * time.Second
+// patience is how long a request must take to count as stuck, for the classes in which only Wherry has a time limit.
+var patience = map[class]time.Duration{rootDiscovery: 40 * time.Second, groupDiscovery: 40 * time.Second, eventWrites: 2 * time.Minute}
 
 // An outcome is what one run of one library did.
 type outcome struct {
@@ -30,7 +30,7 @@ type outcome struct {
 	liveReads int                      // small reads that are not among the requests: at most one for each pollPeriod
 	ended     time.Duration            // when the manager or its lease ended, or else length
 	lease     *time.Timer              // fires when the lease ends
-	stuck     []period                 // in which a request for discovery was stuck
+	stuck     []period                 // in which a request was stuck
 	log       []logLine
 }
 
@@ -113,8 +113,8 @@ func (o *outcome) sending(r *request) {
 func (o *outcome) answered(r *request) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	if p := (period{r.sent + slack, o.now()}); r.resource == "" && p.until-r.sent > discoveryPatience {
-		o.stuck = append(o.stuck, p)
+	if limit, ok := patience[r.class()]; ok && o.now()-r.sent > limit {
+		o.stuck = append(o.stuck, period{r.sent + slack, o.now()})
 	}
 }
 
@@ -128,9 +128,11 @@ func (o *outcome) reached(goal string) time.Duration {
 
 // requestsBeside counts the requests at the times when another run had not ended and was not stuck.
 func (o *outcome) requestsBeside(other *outcome) int {
-	n := o.requestsBefore(other.ended)
-	for _, p := range other.stuck {
-		n -= o.requestsBefore(p.until) - o.requestsBefore(p.from)
+	n := 0
+	for _, at := range o.requests[:o.requestsBefore(other.ended)] {
+		if !slices.ContainsFunc(other.stuck, func(p period) bool { return p.from <= at && at < p.until }) {
+			n++
+		}
 	}
 	return n
 }
