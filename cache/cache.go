@@ -11,7 +11,6 @@ import (
 	"net/http"
 	"strings"
 	"sync"
-	"sync/atomic"
 	"time"
 
 	"github.com/go-logr/logr"
@@ -79,7 +78,6 @@ type informerCache struct {
 	newInformer       func(toolscache.ListerWatcher, runtime.Object, time.Duration, toolscache.Indexers) toolscache.SharedIndexInformer // nil for client-go's
 	stopUnusedAfter   time.Duration
 	log               logr.Logger
-	clock             atomic.Uint64 // see unconfirmedWrites
 
 	mu      sync.RWMutex
 	kinds   map[kindKey]*kind
@@ -184,11 +182,11 @@ func (c *informerCache) keyOf(obj runtime.Object) (kindKey, error) {
 }
 
 // findKind returns a kind if it is cached, or nil. If metadata is requested but not cached, it returns the typed kind, which
-// has the metadata too.
+// has the metadata too, unless their settings differ.
 func (c *informerCache) findKind(key kindKey) *kind {
 	c.mu.RLock()
 	defer c.mu.RUnlock()
-	if k := c.kinds[key]; k != nil || key.form != apiutil.Metadata {
+	if k := c.kinds[key]; k != nil || key.form != apiutil.Metadata || c.settings.separatesMetadata(key.gvk) {
 		return k
 	}
 	return c.kinds[kindKey{key.gvk, apiutil.Typed}]
@@ -302,28 +300,4 @@ func (c *informerCache) RemoveInformer(_ context.Context, obj client.Object) err
 		c.removeKind(key, nil)
 	}
 	return err
-}
-
-// ObserveWrite makes reads wait for the writes of a client.
-func (c *informerCache) ObserveWrite(write client.Write) func(client.Outcome) {
-	if write.DryRun || write.DisableReadYourWrites {
-		return nil
-	}
-	began := c.clock.Add(1)
-	return func(o client.Outcome) {
-		if !o.Sent || o.Err != nil && !o.Unknown {
-			return // nothing was written
-		}
-		c.mu.RLock()
-		defer c.mu.RUnlock()
-		for key, k := range c.kinds {
-			if key.gvk.GroupKind() != write.GroupVersionKind.GroupKind() {
-				continue
-			}
-			informers, _ := k.informersFor(write.Namespace) // none if the namespace is not cached: the error does not matter
-			for _, i := range informers {
-				i.recordWrite(&write, &o, began)
-			}
-		}
-	}
 }

@@ -46,6 +46,23 @@ func decodeList(body []byte, contentType string, newItem func() runtime.Object) 
 	return list, nil
 }
 
+// decodeObject decodes an answer with a single object, in protobuf or JSON.
+func decodeObject(body []byte, into runtime.Object) error {
+	envelope, isProtobuf := bytes.CutPrefix(body, []byte(protobufPrefix))
+	if !isProtobuf {
+		return decodeItem(body, into)
+	}
+	message, ok := into.(interface{ Unmarshal([]byte) error })
+	if !ok {
+		return fmt.Errorf("the server answered in protobuf, which %T does not read", into)
+	}
+	var unknown runtime.Unknown
+	if err := unknown.Unmarshal(envelope); err != nil {
+		return err
+	}
+	return message.Unmarshal(unknown.Raw)
+}
+
 func decodeItem(data []byte, into runtime.Object) error {
 	u, ok := into.(*unstructured.Unstructured)
 	if !ok {

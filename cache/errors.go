@@ -41,6 +41,8 @@ var (
 	errStopped = errors.New("the informer was stopped")
 	// errWaitedTooLong ends a wait for an informer after maxSyncWait.
 	errWaitedTooLong = errors.New("the informer has not listed the objects in time")
+	// errBehindOwnWrite is why a read of a filled cache waits.
+	errBehindOwnWrite = errors.New("the watch has not brought an own write; client.DisableReadYourWritesConsistency reads without it")
 )
 
 // transformError is the error of a user's transform that failed or returned an object of another type.
@@ -81,10 +83,10 @@ func isRefusal(err error) bool {
 }
 
 // timeoutError returns the error of a wait that ended because ctx is done or its own limit was reached. apierrors.IsTimeout
-// is true for it, and errors.Is finds the context's error. last is the reason why the informer is not up to date, or nil.
-func timeoutError(ctx context.Context, gvk schema.GroupVersionKind, last error) error {
+// is true for it, and errors.Is finds the context's error. reasons say why the informer is not up to date, or are nil.
+func timeoutError(ctx context.Context, gvk schema.GroupVersionKind, reasons ...error) error {
 	err := fmt.Errorf("%w: %w", apierrors.NewTimeoutError("stopped waiting for the cache of "+gvk.String(), 0), cmp.Or(ctx.Err(), errWaitedTooLong))
-	for _, why := range []error{context.Cause(ctx), last} {
+	for _, why := range append([]error{context.Cause(ctx)}, reasons...) {
 		if why != nil && !errors.Is(err, why) {
 			err = fmt.Errorf("%w: %w", err, why)
 		}

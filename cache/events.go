@@ -31,17 +31,18 @@ var (
 // forwarder passes the events of one watch to the reflector, with their objects prepared for the store. It holds back
 // nothing, so the reflector alone decides whether to resume the watch or to list again.
 type forwarder struct {
-	lw      *listWatch
-	source  <-chan watch.Event
-	events  chan<- watch.Event
-	stopped <-chan struct{} // closed when the reflector stops reading
+	lw       *listWatch
+	source   <-chan watch.Event
+	events   chan<- watch.Event
+	stopped  <-chan struct{} // closed when the reflector stops reading
+	restored <-chan struct{} // closed when the server is found to be restored from a backup
 }
 
 // forward returns the watch that the reflector reads instead of source. Its goroutine ends when either of them does.
-func (lw *listWatch) forward(ctx context.Context, source watch.Interface, streamsList bool) watch.Interface {
+func (lw *listWatch) forward(ctx context.Context, source watch.Interface, streamsList bool, restored <-chan struct{}) watch.Interface {
 	events := make(chan watch.Event)
 	w := watch.NewProxyWatcher(events)
-	f := &forwarder{lw: lw, source: source.ResultChan(), events: events, stopped: w.StopChan()}
+	f := &forwarder{lw: lw, source: source.ResultChan(), events: events, stopped: w.StopChan(), restored: restored}
 	go func() {
 		if !streamsList || f.list(ctx) {
 			f.changes(ctx)
@@ -97,6 +98,9 @@ func (f *forwarder) changes(ctx context.Context) {
 	for {
 		select {
 		case <-f.stopped:
+			return
+		case <-f.restored:
+			f.send(ctx, watch.Event{Type: watch.Error, Object: errRestored.ErrStatus.DeepCopy()})
 			return
 		case event, open := <-f.source:
 			if !open {

@@ -9,7 +9,7 @@ import "github.com/wherry-dev/wherry/client"
 func UnconfirmedWrites(c Cache) (n int) {
 	for _, k := range c.(*informerCache).allKinds() {
 		for _, i := range k.informers {
-			n += int(i.writes.count.Load())
+			n += i.writes.Len()
 		}
 	}
 	return n

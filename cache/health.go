@@ -49,6 +49,11 @@ func (h *health) reflectorFailed(ctx context.Context, reflector *toolscache.Refl
 		return
 	}
 	h.handler(ctx, reflector, err)
+	h.failedQuietly(err)
+}
+
+// failedQuietly records an error that need not be logged.
+func (h *health) failedQuietly(err error) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	h.record(err)

@@ -42,10 +42,16 @@ type indexer struct {
 	mu        sync.Mutex
 	functions map[string]toolscache.IndexFunc // the user's functions, by name of the index
 	labels    map[string]bool                 // label keys; true if there is an index
+	sizes     map[bucket]int                  // of buckets with more than fewCandidates objects
+
+	cursors cursors
 }
 
 func newIndexer(inner toolscache.Indexer, gvk schema.GroupVersionKind) *indexer {
-	return &indexer{Indexer: inner, gvk: gvk, functions: map[string]toolscache.IndexFunc{}, labels: map[string]bool{}}
+	return &indexer{
+		Indexer: inner, gvk: gvk, functions: map[string]toolscache.IndexFunc{}, labels: map[string]bool{},
+		sizes: map[bucket]int{}, cursors: cursors{byQuery: map[string]*cursor{}},
+	}
 }
 
 // AddIndexers adds all indexes, or none if it fails.
@@ -159,48 +165,19 @@ func (x *indexer) indexLabel(key string) bool {
 	return x.labels[key]
 }
 
-// find returns the objects that a query selects, in no particular order. It reads the store only once, so all objects are as
-// they were at one moment.
+// find returns the objects that a query selects, in no particular order. All are as they were at one moment. If the query
+// has a limit, it may leave out those after the first one beyond it.
 func (x *indexer) find(q *query) ([]item, error) {
+	if q.after != "" && q.limit > 0 {
+		if found, ok := x.nextPage(q); ok {
+			return found, nil
+		}
+	}
 	candidates, rest, err := x.candidates(q)
 	if err != nil {
 		return nil, err
 	}
 	return x.filter(candidates, rest)
-}
-
-// candidates uses the best index to find the objects that a query may select. rest is the part of the query that must still
-// be checked for each of them.
-func (x *indexer) candidates(q *query) (found []any, rest *query, err error) {
-	for n, t := range q.fields {
-		name, function := x.function(q, t.field)
-		if function == nil {
-			continue
-		}
-		if failed, err := x.ByIndex(name, "/"+indexFailed); err != nil || len(failed) > 0 {
-			return failed, q, err // filter calls the function again and returns its error
-		}
-		if !t.not {
-			rest := *q
-			rest.fields = slices.Delete(slices.Clone(q.fields), n, n+1)
-			found, err = x.ByIndex(name, q.namespace+"/"+t.value)
-			return found, &rest, err
-		}
-	}
-	if q.labels != nil {
-		requirements, _ := q.labels.Requirements()
-		for _, r := range requirements {
-			if value, exact := q.labels.RequiresExactMatch(r.Key()); exact && value != "" && x.indexLabel(r.Key()) {
-				found, err = x.ByIndex(labelIndex+r.Key(), q.namespace+"/"+value)
-				return found, q, err
-			}
-		}
-	}
-	if q.namespace != metav1.NamespaceAll {
-		found, err = x.ByIndex(toolscache.NamespaceIndex, q.namespace)
-		return found, q, err
-	}
-	return x.List(), q, nil
 }
 
 // filter returns those objects that a query selects.
@@ -218,7 +195,7 @@ func (x *indexer) filter(objects []any, q *query) ([]item, error) {
 		if selected, err := x.matchesFields(obj, key, q); err != nil {
 			return nil, err
 		} else if selected {
-			found = append(found, item{key, obj})
+			found = append(found, item{key: key, object: obj})
 		}
 	}
 	return found, nil

@@ -21,6 +21,7 @@ import (
 	"k8s.io/apimachinery/pkg/sharding"
 	toolscache "k8s.io/client-go/tools/cache"
 
+	"github.com/wherry-dev/wherry/cache/internal/ownwrites"
 	"github.com/wherry-dev/wherry/client"
 	"github.com/wherry-dev/wherry/client/apiutil"
 )
@@ -92,6 +93,7 @@ func (k *kind) run(ctx context.Context) {
 	var work sync.WaitGroup
 	for _, i := range k.informers {
 		work.Go(func() { i.shared.RunWithContext(ctx) })
+		work.Go(func() { i.keepUp(ctx) })
 	}
 	work.Go(func() {
 		for _, i := range k.informers {
@@ -150,7 +152,7 @@ func (k *kind) get(ctx context.Context, key client.ObjectKey, out client.Object,
 		return err
 	}
 	i.counts.reads.Add(1)
-	if i.writes.isEmpty() {
+	if i.writes.Len() == 0 || key.Name == "" || k.namespaced && key.Namespace == "" { // no object has such a key
 		return i.reader.Get(ctx, key, out, opts...)
 	}
 	var o client.GetOptions
@@ -158,11 +160,17 @@ func (k *kind) get(ctx context.Context, key client.ObjectKey, out client.Object,
 	if o.DisableReadYourWritesConsistency {
 		return i.reader.Get(ctx, key, out, opts...)
 	}
-	obj, err := i.get(ctx, i.reader.storeKey(key))
+	if !k.namespaced {
+		key.Namespace = ""
+	}
+	found, err := i.read(ctx, ownwrites.One(key.Namespace, key.Name), nil)
 	if err != nil {
 		return err
 	}
-	return i.reader.copyOut(obj, key, out, o.UnsafeDisableDeepCopy)
+	if len(found) == 0 {
+		return i.reader.copyOut(nil, key, out, nil)
+	}
+	return i.reader.copyOut(found[0].object, key, out, o.UnsafeDisableDeepCopy)
 }
 
 // list reads all objects that the options select, from all informers that may have some.
@@ -182,17 +190,17 @@ func (k *kind) list(ctx context.Context, out client.ObjectList, o *client.ListOp
 			return err
 		}
 		var more []item
-		if o.DisableReadYourWritesConsistency || i.writes.isEmpty() {
+		if o.DisableReadYourWritesConsistency || i.writes.Len() == 0 {
 			more, err = i.index.find(q)
 		} else {
-			more, err = i.find(ctx, q)
+			more, err = i.read(ctx, i.selectionOf(q), q)
 		}
 		if err != nil {
 			return err
 		}
-		found = append(found, more...)
+		found = append(found, i.reader.markShared(more, o.UnsafeDisableDeepCopy)...)
 	}
-	return informers[0].reader.copyListOut(found, q, out, o.UnsafeDisableDeepCopy)
+	return informers[0].reader.copyListOut(found, q, out)
 }
 
 // addIndexers adds indexes to all informers, or to none.

@@ -54,7 +54,7 @@ func (c *informerCache) Start(ctx context.Context) error {
 	return nil
 }
 
-// maintain forgets own writes that the stores contain, and stops unused informers, at intervals until ctx is done.
+// maintain drops what lists have remembered, and stops unused informers, at intervals until ctx is done.
 func (c *informerCache) maintain(ctx context.Context) {
 	tick := time.NewTicker(maintenanceInterval)
 	defer tick.Stop()
@@ -66,7 +66,7 @@ func (c *informerCache) maintain(ctx context.Context) {
 		}
 		for _, k := range c.allKinds() {
 			for _, i := range k.informers {
-				i.forgetConfirmedWrites(ctx)
+				i.index.forgetHints()
 				if i.counts.decoded.tooMany() {
 					c.log.Info("Reads without a copy decode many objects of this kind; cache.ByObject{Packed: new(false)} keeps them decoded, for more memory", "kind", k.gvk.String())
 				}
@@ -75,6 +75,16 @@ func (c *informerCache) maintain(ctx context.Context) {
 				c.log.V(1).Info("An informer that nobody used is stopped", "kind", k.gvk.String(), "after", c.stopUnusedAfter.String())
 				c.removeKind(k.kindKey, k)
 			}
+		}
+	}
+}
+
+// checkVersions has every informer compare its version with the server's. One of them has noticed a restore, but the others
+// may be kept in another storage.
+func (c *informerCache) checkVersions() {
+	for _, k := range c.allKinds() {
+		for _, i := range k.informers {
+			i.lister.askForVersion()
 		}
 	}
 }

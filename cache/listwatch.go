@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"reflect"
 	"slices"
+	"strings"
 	"sync/atomic"
 	"time"
 
@@ -16,7 +17,6 @@ import (
 	"k8s.io/apimachinery/pkg/apis/meta/internalversion"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
-	"k8s.io/apimachinery/pkg/fields"
 	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/apimachinery/pkg/runtime/schema"
 	"k8s.io/apimachinery/pkg/runtime/serializer"
@@ -45,6 +45,13 @@ type listWatch struct {
 	counts    *counts
 	// shortWatches is the number of watches in a row that ended before minWatch.
 	shortWatches atomic.Int32
+	// latestListed is the version of the last list that asked for the latest state.
+	latestListed atomic.Pointer[string]
+	// changesLabels is set once the transform has changed a label. The server cannot apply the selectors of reads then.
+	changesLabels atomic.Bool
+
+	restore       *restoreState
+	versionWanted chan struct{} // see askForVersion
 }
 
 const (
@@ -79,6 +86,7 @@ func newMetadataScheme() *runtime.Scheme {
 func (c *informerCache) newListWatch(example runtime.Object, gvk schema.GroupVersionKind, mapping *meta.RESTMapping, sc *scope, n *counts) (*listWatch, error) {
 	form := apiutil.FormOf(example)
 	lw := &listWatch{gvk: gvk, resource: mapping.Resource.Resource, scope: sc, metadata: form == apiutil.Metadata, counts: n}
+	lw.versionWanted = make(chan struct{}, 1)
 	lw.health = newHealth(c, gvk.String())
 	lw.onlyJSON = form == apiutil.Unstructured || form == apiutil.Typed && c.config.ContentType == "" && !apiutil.SpeaksProtobuf(gvk)
 	if mapping.Scope.Name() == meta.RESTScopeNameNamespace {
@@ -115,9 +123,10 @@ func newLike(example runtime.Object, gvk schema.GroupVersionKind) runtime.Object
 
 // listAll lists the scope, or a page of it, for the reflector.
 func (lw *listWatch) listAll(ctx context.Context, opts metav1.ListOptions) (runtime.Object, error) {
-	if opts.ResourceVersion == "0" {
+	if latest := lw.latestListed.Load(); opts.ResourceVersion == "0" || latest != nil && *latest == opts.ResourceVersion {
 		// With "0", a server may answer with a state from before this process's own writes. Streamed lists ask for the
-		// latest state too.
+		// latest state too. Its version is etcd's, which the watch cache of an older server reaches only with the kind's next
+		// event. Until then, a list with that version would wait in vain.
 		opts.ResourceVersion = ""
 	}
 	if opts.ResourceVersion != "" {
@@ -126,9 +135,15 @@ func (lw *listWatch) listAll(ctx context.Context, opts metav1.ListOptions) (runt
 	} else if opts.Limit > 0 {
 		opts.Limit = listPageSize
 	}
+	if _, err := lw.restore.admit(opts.ResourceVersion == "" && opts.Continue == ""); err != nil {
+		return nil, err
+	}
 	list, err := lw.list(ctx, lw.namespace, opts)
 	if err != nil {
 		return nil, err
+	}
+	if opts.ResourceVersion == "" {
+		lw.latestListed.Store(new(list.ResourceVersion))
 	}
 	if list.Continue == "" {
 		lw.counts.lists.Add(1)
@@ -139,6 +154,10 @@ func (lw *listWatch) listAll(ctx context.Context, opts metav1.ListOptions) (runt
 // watch opens a watch of the scope for the reflector.
 func (lw *listWatch) watch(ctx context.Context, opts metav1.ListOptions) (watch.Interface, error) {
 	streamsList := opts.SendInitialEvents != nil
+	restored, err := lw.restore.admit(opts.ResourceVersion == "" && streamsList)
+	if err != nil {
+		return nil, err
+	}
 	opts.Watch = true
 	opts.AllowWatchBookmarks = lw.scope.bookmarks || streamsList // a bookmark marks the end of a streamed list
 	req := lw.request(lw.namespace, opts)
@@ -155,7 +174,19 @@ func (lw *listWatch) watch(ctx context.Context, opts metav1.ListOptions) (watch.
 		}
 		return nil, err
 	}
-	return lw.forward(ctx, w, streamsList), nil
+	if !streamsList && utilnet.IsConnectionRefused(lw.health.latestError()) {
+		// The server was down, as it is for a restore, and the reflector resumes its watch. After other failures it lists.
+		lw.askForVersion()
+	}
+	return lw.forward(ctx, w, streamsList, restored), nil
+}
+
+// askForVersion has the informer ask for the server's latest version soon. It does not wait.
+func (lw *listWatch) askForVersion() {
+	select {
+	case lw.versionWanted <- struct{}{}:
+	default:
+	}
 }
 
 func isExpired(err error) bool { return apierrors.IsResourceExpired(err) || apierrors.IsGone(err) }
@@ -163,13 +194,13 @@ func isExpired(err error) bool { return apierrors.IsResourceExpired(err) || apie
 // request returns a list or watch request for the scope in a namespace.
 func (lw *listWatch) request(namespace string, opts metav1.ListOptions) *rest.Request {
 	if !lw.scope.label.Empty() {
-		opts.LabelSelector = lw.scope.label.String()
+		opts.LabelSelector = strings.Trim(lw.scope.label.String()+","+opts.LabelSelector, ",")
 	}
-	field := lw.scope.field
-	if opts.FieldSelector != "" { // selects one object by name
-		field = fields.AndSelectors(field, fields.ParseSelectorOrDie(opts.FieldSelector))
+	if scoped := lw.scope.field.String(); opts.FieldSelector == "" {
+		opts.FieldSelector = scoped
+	} else if scoped != "" {
+		opts.FieldSelector += "," + scoped
 	}
-	opts.FieldSelector = field.String()
 	if lw.scope.shard != nil {
 		opts.ShardSelector = lw.scope.shard.String()
 	}
@@ -209,33 +240,4 @@ func (lw *listWatch) list(ctx context.Context, namespace string, opts metav1.Lis
 		}
 	}
 	return list, nil
-}
-
-// prepare turns an object from the server into what is stored. It is called for every object that enters the store and for
-// every result of a live read.
-func (lw *listWatch) prepare(in runtime.Object) (runtime.Object, error) {
-	if o, ok := in.(*packed.Object); ok {
-		return lw.preparePacked(o)
-	}
-	return lw.transform(in)
-}
-
-// transform applies the user's transform, if there is one, and sets the kind.
-func (lw *listWatch) transform(in runtime.Object) (runtime.Object, error) {
-	var out any = in
-	if lw.scope.transform != nil {
-		key := keyOf(in)
-		var err error
-		if out, err = lw.scope.transform(in); err == nil && reflect.TypeOf(out) != reflect.TypeOf(in) {
-			err = fmt.Errorf("it returned a %T for a %T", out, in)
-		}
-		if err != nil {
-			return nil, transformError{fmt.Errorf("the cache's transform failed for %s %s: %w", lw.gvk.Kind, key, err)}
-		}
-	}
-	obj := out.(runtime.Object)
-	if kind := obj.GetObjectKind(); kind.GroupVersionKind() != lw.gvk {
-		kind.SetGroupVersionKind(lw.gvk)
-	}
-	return obj, nil
 }

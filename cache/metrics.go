@@ -20,6 +20,7 @@ const sampleSize = 32
 type counts struct {
 	reads, live, lists atomic.Uint64
 	lastEvent          atomic.Int64 // unix nanoseconds
+	lateSince          atomic.Int64 // the same: when a read first waited in vain since the last event, or 0
 	decoded            decodeCounter
 }
 
@@ -54,14 +55,14 @@ var kindMetrics = []kindMetric{
 	{describe("unpacked_objects_total", "Packed objects that were decoded for reads without a copy. If there are many, set Packed to false for the kind."),
 		prometheus.CounterValue, func(i *informer, _ []any) float64 { return float64(i.counts.decoded.total.Load()) }, false},
 	{describe("unconfirmed_writes", "Own writes that the cache may not contain yet."), prometheus.GaugeValue,
-		func(i *informer, _ []any) float64 { return float64(i.writes.count.Load()) }, false},
+		func(i *informer, _ []any) float64 { return float64(i.writes.Len()) }, false},
 	{describe("fetches_total", "Deprecated: use wherry_cache_live_reads_total, which has the same value."), prometheus.CounterValue,
 		func(i *informer, _ []any) float64 { return float64(i.counts.live.Load()) }, false},
 	{describe("overlay_keys", "Deprecated: use wherry_cache_unconfirmed_writes, which has the same value."), prometheus.GaugeValue,
-		func(i *informer, _ []any) float64 { return float64(i.writes.count.Load()) }, false},
+		func(i *informer, _ []any) float64 { return float64(i.writes.Len()) }, false},
 	{describe("stuck", "1 while the watch is so far behind own writes that reads of them go to the API server."), prometheus.GaugeValue,
 		func(i *informer, _ []any) float64 {
-			if i.writes.late.Load() && !i.writes.isEmpty() {
+			if i.isLate() {
 				return 1
 			}
 			return 0

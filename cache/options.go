@@ -55,7 +55,8 @@ type Options struct {
 	DefaultLabelSelector labels.Selector
 	DefaultFieldSelector fields.Selector
 
-	// DefaultTransform changes each object before it is stored.
+	// DefaultTransform changes each object before it is stored. Its namespace, name and resourceVersion are always kept. It may
+	// be called concurrently.
 	DefaultTransform toolscache.TransformFunc
 
 	// DefaultWatchErrorHandler is called by client-go's reflector when a list or a watch request has failed, before it lists

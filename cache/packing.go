@@ -27,7 +27,7 @@ func (c *informerCache) packs(example runtime.Object, gvk schema.GroupVersionKin
 	}
 	_, readsProtobuf := example.(interface{ Unmarshal([]byte) error })
 	sendsProtobuf := apiutil.SpeaksProtobuf(gvk) && (c.config.ContentType == "" || c.config.ContentType == runtime.ContentTypeProtobuf)
-	return form == apiutil.Typed && readsProtobuf && sendsProtobuf && c.newInformer == nil && !sc.share && (sc.transform == nil || stripsManagedFields(sc.transform))
+	return form == apiutil.Typed && readsProtobuf && sendsProtobuf && c.newInformer == nil && !sc.share && !sc.hasOwnTransform()
 }
 
 // stripsManagedFields reports whether a transform is the one of TransformStripManagedFields, for which packed objects need

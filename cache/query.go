@@ -42,7 +42,10 @@ type fieldTerm struct {
 type item struct {
 	key    string
 	object any
+	share  bool // the caller gets the object itself instead of a copy
 }
+
+func (it item) name() string { return it.key[strings.IndexByte(it.key, '/')+1:] }
 
 // query converts list options. It fails if there is no index on a field, or if the continue token is invalid.
 func (r *CacheReader) query(o *client.ListOptions, form apiutil.Form) (*query, error) {

@@ -64,7 +64,7 @@ func (r *CacheReader) List(_ context.Context, out client.ObjectList, opts ...cli
 	if err != nil {
 		return err
 	}
-	return r.copyListOut(found, q, out, o.UnsafeDisableDeepCopy)
+	return r.copyListOut(r.markShared(found, o.UnsafeDisableDeepCopy), q, out)
 }
 
 // storeKey returns the key of an object in the indexer.
@@ -89,8 +89,16 @@ func (r *CacheReader) shares(option *bool) bool {
 	return option != nil && *option || option == nil && r.disableDeepCopy
 }
 
+// markShared notes in the items of this reader whether they are shared. A List may have items of several readers.
+func (r *CacheReader) markShared(found []item, option *bool) []item {
+	for i := range found {
+		found[i].share = r.shares(option)
+	}
+	return found
+}
+
 // copyListOut sets the items of the caller's list to copies of the objects found, up to the query's limit.
-func (r *CacheReader) copyListOut(found []item, q *query, out client.ObjectList, share *bool) error {
+func (r *CacheReader) copyListOut(found []item, q *query, out client.ObjectList) error {
 	found, next := page(found, q)
 	itemsPtr, err := meta.GetItemsPtr(out)
 	if err != nil {
@@ -105,7 +113,7 @@ func (r *CacheReader) copyListOut(found []item, q *query, out client.ObjectList,
 		} else {
 			target = target.Addr()
 		}
-		if err := r.copyTo(target, found[i].object, r.shares(share)); err != nil {
+		if err := r.copyTo(target, found[i].object, found[i].share); err != nil {
 			return err
 		}
 	}

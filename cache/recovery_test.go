@@ -77,6 +77,7 @@ func TestRestartAfterPagedList(t *testing.T) {
 				r.server.Put(configMap("a", fmt.Sprint("m", n)))
 			}
 			r.want(len(r.list()), objects)
+			r.server.Put(configMap("a", "m0"))
 			time.Sleep(5 * time.Second)
 			r.server.Put(object(widgetKind, "a", "other"))
 			r.server.Expire("configmaps")
@@ -87,6 +88,23 @@ func TestRestartAfterPagedList(t *testing.T) {
 			r.want(r.server.Count("LIST"), 1)
 		})
 	}
+}
+
+// The watch cache of an older server stays behind etcd while a kind has no events, and refuses lists with etcd's version.
+func TestListAgainWithoutEvents(t *testing.T) {
+	within(t, func(t *testing.T) {
+		r := start(t, cache.Options{}, configMap("a", "m"))
+		r.server.RefuseInitialEvents()
+		r.list()
+		time.Sleep(5 * time.Second)
+		r.server.Put(object(widgetKind, "a", "other"))
+		r.server.Expire("configmaps")
+		time.Sleep(5 * time.Second)
+		r.want(r.server.Count("LIST"), 2)
+		for _, req := range r.server.Requests() {
+			r.want(req.Verb == servertest.List && req.Query.Has("resourceVersion"), false)
+		}
+	})
 }
 
 func TestStreamedListFallsBack(t *testing.T) {

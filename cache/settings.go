@@ -83,6 +83,13 @@ func (s *settings) byObject(gvk schema.GroupVersionKind, form apiutil.Form) ByOb
 	return ByObject{}
 }
 
+// separatesMetadata reports whether the metadata of a kind has settings that the typed objects would not apply.
+func (s *settings) separatesMetadata(gvk schema.GroupVersionKind) bool {
+	by, own := s.byKind[gvk][apiutil.Metadata]
+	_, typed := s.byKind[gvk][apiutil.Typed]
+	return own && (typed || by.Transform != nil)
+}
+
 // check returns an error if Namespaces is set for a kind that is not namespaced. It ignores kinds that are not installed.
 func (s *settings) check(mapper meta.RESTMapper) error {
 	for gvk, forms := range s.byKind {

@@ -309,8 +309,8 @@ func (s *simulation) serveRead(r *servertest.Request, serve func() (*http.Respon
 		return res, err
 	}
 	streams := r.Query.Get("sendInitialEvents") != ""
-	if streams || r.Query.Get("limit") == "5000" || r.Verb == servertest.List && r.Query.Get("resourceVersion") != "" {
-		// This is a list of an informer. Live reads of the cache have none of these parameters.
+	if limit := r.Query.Get("limit"); streams || r.Verb == servertest.List && limit != "1" && r.HTTP.Context().Value(readKey{}) == nil {
+		// This is a list of an informer: no live read, and no request for the server's version.
 		s.relisted.Store(s.server.Version())
 	}
 	if r.Verb == servertest.Watch && !streams && s.shortWatches.Load() {
@@ -407,7 +407,7 @@ func (s *simulation) read(form apiutil.Form, what string, f func(context.Context
 		s.log("%s %s: %v", form, what, err)
 	case err != nil:
 		s.fail("%s %s: %v", form, what, err)
-	case s.synced[form] && took > maxWait:
+	case s.synced[form] && took > maxWait && !s.readsRefused: // if its request fails, a read waits on for the event
 		s.fail("%s %s took %v", form, what, took)
 	default:
 		s.synced[form] = true

@@ -90,7 +90,7 @@ func TestReadWaitsForItsEvent(t *testing.T) {
 		r.want(time.Since(began), 30*time.Millisecond)
 		r.want(r.server.Count(""), 0)
 
-		// If the event does not arrive, one read waits for 100 ms. After that, reads go to the server until an event arrives.
+		// If the event does not arrive, one read waits for 100 ms. The answers of the server serve later reads too.
 		r.server.Hold("configmaps")
 		r.must(r.client.Patch(t.Context(), cm("a", "m"), merge(`{"data":{"n":"3"}}`)))
 		for range 3 {
@@ -99,18 +99,18 @@ func TestReadWaitsForItsEvent(t *testing.T) {
 			r.want(r.list(), "[a/m a/other]")
 		}
 		r.want(time.Since(began), time.Duration(0))
-		r.want(r.server.Count("LIST configmaps"), 6)
+		r.want(r.server.Count("LIST configmaps"), 2)
 		r.server.Release("configmaps")
 		synctest.Wait()
 		r.list()
-		r.want(r.server.Count("LIST configmaps"), 6)
+		r.want(r.server.Count("LIST configmaps"), 2)
 
-		// After an event, reads wait again.
+		// Those answers are too old for the next write.
 		r.server.Hold("configmaps")
 		r.must(r.client.Patch(t.Context(), cm("a", "m"), merge(`{"data":{"n":"4"}}`)))
 		time.AfterFunc(30*time.Millisecond, func() { r.server.Release("configmaps") })
 		r.want(r.get("a", "m").Data["n"], "4")
-		r.want(r.server.Count("LIST configmaps"), 6)
+		r.want(r.server.Count("LIST configmaps"), 2)
 		r.wantAllConfirmed()
 	})
 }

@@ -10,8 +10,6 @@ import (
 	"slices"
 	"strconv"
 	"strings"
-
-	apierrors "k8s.io/apimachinery/pkg/api/errors"
 )
 
 // list serves a list request. As on a real server, all pages show the state at the first one, a limit together with a
@@ -34,9 +32,6 @@ func (s *Server) list(r *Request) (*http.Response, error) {
 		if key > after && r.matches(o) {
 			keys = append(keys, key)
 		}
-	}
-	if after != "" && version < s.oldest-1 {
-		return nil, apierrors.NewResourceExpired("the continue token is too old")
 	}
 	slices.Sort(keys)
 	metadata := object{"resourceVersion": strconv.FormatInt(version, 10)}

@@ -1,0 +1,123 @@
+// SPDX-FileCopyrightText: The Wherry Authors
+// SPDX-License-Identifier: Apache-2.0
+
+package ownwrites
+
+import (
+	"sync/atomic"
+	"time"
+
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/util/resourceversion"
+)
+
+// Claim is what a fact says about its selection.
+type Claim int
+
+const (
+	// Written says that a write left exactly the fact's objects: one, or none.
+	Written Claim = iota
+	// Listed says that a live read found exactly the fact's objects.
+	Listed
+	// Deleting says that the fact's object was deleted after the version that it has there. It is gone or terminating.
+	Deleting
+	// Unknown says that any selected object may have changed.
+	Unknown
+	// MaybeCreated says that there may be a new object whose name nobody knows. Only lists can miss it.
+	MaybeCreated
+)
+
+// Object is an object of a fact. Only its version is compared.
+type Object interface{ GetResourceVersion() string }
+
+// Fact is something that the process knows about the server. Its fields must not change once it is recorded.
+type Fact struct {
+	Selection
+	Claim   Claim
+	Objects map[string]Object // by the store's key
+	// Unclear is set if a store that is up to date may still fail to agree with the fact. A live read settles that.
+	Unclear bool
+
+	version    atomic.Pointer[string] // set once
+	replacedBy atomic.Pointer[Fact]   // the live read that has taken the fact's place
+	recorded   time.Time
+	written    time.Time // of the latest write that led to the fact
+}
+
+// Version returns a resourceVersion from which on every state of the server includes the fact, or "" while none is known.
+// The answer to a deletion has none.
+func (f *Fact) Version() string {
+	if v := f.version.Load(); v != nil {
+		return *v
+	}
+	return ""
+}
+
+func (f *Fact) learnVersion(version string) {
+	if version != "" {
+		f.version.CompareAndSwap(nil, &version)
+	}
+}
+
+// Replaced reports whether a live read has taken the fact's place.
+func (f *Fact) Replaced() bool { return f.replacedBy.Load() != nil }
+
+// replaces reports whether f says what has become of all objects of an older fact.
+func (f *Fact) replaces(old *Fact) bool {
+	if !f.covers(old.Selection) {
+		return false
+	}
+	for key := range old.Objects {
+		if f.Labels != nil && f.Objects[key] == nil {
+			return false // it has other labels now, but so it may have had before the older fact
+		}
+	}
+	return true
+}
+
+// IsKnown reports whether the fact says what its objects are.
+func (f *Fact) IsKnown() bool { return f.Claim != Unknown && f.Claim != MaybeCreated }
+
+// openAt returns the fact that a snapshot of the given version must agree with: f or its replacement. It returns nil if the
+// snapshot is new enough.
+func (f *Fact) openAt(version string) *Fact {
+	for !AtLeast(version, f.Version()) {
+		next := f.replacedBy.Load()
+		if next == nil {
+			return f
+		}
+		f = next
+	}
+	return nil
+}
+
+// agrees reports whether the object under a key, nil if there is none, is as the fact says. version is the snapshot's.
+func (f *Fact) agrees(key string, got metav1.Object, version string) bool {
+	want, exists := f.Objects[key]
+	switch {
+	case !exists:
+		return got == nil || !f.has(got)
+	case f.Claim == Deleting && got == nil:
+		return AtLeast(version, want.GetResourceVersion()) // else the object has not arrived yet
+	case got == nil:
+		return false
+	case f.Claim == Deleting:
+		return Older(want.GetResourceVersion(), got.GetResourceVersion()) && got.GetDeletionTimestamp() != nil
+	}
+	return got.GetResourceVersion() != "" && got.GetResourceVersion() == want.GetResourceVersion()
+}
+
+// AtLeast reports whether both resourceVersions are numbers, and the first is the same as the other or newer.
+func AtLeast(version, other string) bool {
+	if version == "" || other == "" {
+		return false // common, and the comparison would allocate an error
+	}
+	order, err := resourceversion.CompareResourceVersion(version, other)
+	return err == nil && order >= 0
+}
+
+// Older reports whether both resourceVersions are numbers, and the first is older than the other.
+func Older(version, other string) bool { return version != other && AtLeast(other, version) }
+
+// IsNumber reports whether a resourceVersion can be ordered. Those of some aggregated API servers cannot.
+func IsNumber(version string) bool { return AtLeast(version, version) }

@@ -1,0 +1,196 @@
+// SPDX-FileCopyrightText: The Wherry Authors
+// SPDX-License-Identifier: Apache-2.0
+
+package ownwrites
+
+import (
+	"slices"
+	"sync"
+	"sync/atomic"
+	"time"
+)
+
+const (
+	// maxListAge is how long the result of a live read may answer other reads.
+	maxListAge = time.Minute
+
+	// maxUnorderedAge is how long after a write its facts are kept if versions are not numbers. The store cannot be seen to
+	// reach such a version.
+	maxUnorderedAge = 5 * time.Minute
+)
+
+// Ledger holds the facts that the store of one informer has not reached. It is safe for concurrent use.
+type Ledger struct {
+	storeVersion func() string
+	count        atomic.Int32
+
+	mu      sync.Mutex
+	facts   map[string][]*Fact // by Selection.Key
+	changed chan struct{}      // nil while nobody has asked for it
+}
+
+// NewLedger returns an empty ledger. storeVersion returns the resourceVersion that the store has reached, or "".
+func NewLedger(storeVersion func() string) *Ledger {
+	return &Ledger{storeVersion: storeVersion, facts: map[string][]*Fact{}}
+}
+
+// Len returns the number of facts. It is a single atomic load.
+func (l *Ledger) Len() int { return int(l.count.Load()) }
+
+// Pending returns the facts that concern a selection.
+func (l *Ledger) Pending(s Selection) Pending {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	p := Pending{selection: s}
+	add := func(facts []*Fact) {
+		for _, f := range facts {
+			if f.overlaps(s) && (f.Claim != MaybeCreated || s.key == "") {
+				p.facts = append(p.facts, f)
+			}
+		}
+	}
+	if s.key != "" {
+		add(l.facts[s.key])
+		add(l.facts[""])
+		return p
+	}
+	for _, facts := range l.facts {
+		add(facts)
+	}
+	return p
+}
+
+// RecordWrite records what a write has left, with the object's version or "". before was taken before the write was sent;
+// its facts about the same single object are replaced.
+func (l *Ledger) RecordWrite(f *Fact, version string, before Pending) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	f.written = time.Now()
+	l.add(f, version)
+	for _, old := range before.facts {
+		if f.key != "" && old.key == f.key {
+			old.learnVersion(version) // for the reads that have taken it
+			l.remove(old)
+		}
+	}
+}
+
+// RecordList records the result of a live read of before's selection, which was taken before the request was sent. version
+// is that of the answer.
+func (l *Ledger) RecordList(objects map[string]Object, version string, before Pending) *Fact {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	f := &Fact{Selection: before.selection, Claim: Listed, Objects: objects}
+	l.add(f, version)
+	before.LearnVersion(version)
+	for _, old := range before.facts {
+		if old.written.After(f.written) {
+			f.written = old.written
+		}
+		if f.replaces(old) {
+			old.replacedBy.Store(f)
+			l.remove(old)
+		}
+	}
+	l.wake()
+	return f
+}
+
+// Lists returns recent live reads that have all objects of a selection and are not older than the store. A read may try
+// them as its [Snapshot].
+func (l *Ledger) Lists(s Selection) []*Fact {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	candidates, version := slices.Clone(l.facts[""]), l.storeVersion()
+	if s.key != "" {
+		candidates = append(candidates, l.facts[s.key]...)
+	}
+	return slices.DeleteFunc(candidates, func(f *Fact) bool {
+		return f.Claim != Listed || !AtLeast(f.Version(), version) || time.Since(f.recorded) > maxListAge || !f.covers(s)
+	})
+}
+
+// Changed returns a channel that is closed when a read that was behind should look again.
+func (l *Ledger) Changed() <-chan struct{} {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if l.changed == nil {
+		l.changed = make(chan struct{})
+	}
+	return l.changed
+}
+
+// Event is called after the store has applied an event, with the key and version of its object.
+func (l *Ledger) Event(key, objectVersion string) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	version := l.storeVersion()
+	reached := func(f *Fact) bool { return AtLeast(version, f.Version()) }
+	l.removeIf("", reached)
+	l.removeIf(key, func(f *Fact) bool {
+		obj := f.Objects[key]
+		return reached(f) || f.Claim != Deleting && obj != nil && objectVersion != "" && obj.GetResourceVersion() == objectVersion
+	})
+	l.wake()
+}
+
+// Prune removes all facts that the store has reached. It must be called regularly, because not every fact has an event.
+func (l *Ledger) Prune() {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	version := l.storeVersion()
+	for key := range l.facts {
+		l.removeIf(key, func(f *Fact) bool {
+			unordered := !IsNumber(version) || f.Version() != "" && !IsNumber(f.Version())
+			return AtLeast(version, f.Version()) || unordered && time.Since(f.written) > maxUnorderedAge
+		})
+	}
+	l.wake()
+}
+
+// Reset is for a server that has lost data. It replaces all facts by one: that anything may have changed. The store must
+// report no version until it has been filled again.
+func (l *Ledger) Reset() {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	all := &Fact{Claim: Unknown, written: time.Now()}
+	l.add(all, "")
+	for key := range l.facts {
+		l.removeIf(key, func(f *Fact) bool { return f != all })
+	}
+	l.wake()
+}
+
+// The caller of the following methods holds mu.
+
+// add counts the fact before it looks at the store, so that no event is missed by those who check Len first.
+func (l *Ledger) add(f *Fact, version string) {
+	f.recorded = time.Now()
+	f.learnVersion(version)
+	l.facts[f.key] = append(l.facts[f.key], f)
+	l.count.Add(1)
+	if AtLeast(l.storeVersion(), version) {
+		l.remove(f)
+		l.wake()
+	}
+}
+
+func (l *Ledger) remove(f *Fact) { l.removeIf(f.key, func(other *Fact) bool { return other == f }) }
+
+func (l *Ledger) removeIf(key string, matches func(*Fact) bool) {
+	before := len(l.facts[key])
+	rest := slices.DeleteFunc(l.facts[key], matches)
+	if len(rest) == 0 {
+		delete(l.facts, key)
+	} else {
+		l.facts[key] = rest
+	}
+	l.count.Add(int32(len(rest) - before))
+}
+
+func (l *Ledger) wake() {
+	if l.changed != nil {
+		close(l.changed)
+		l.changed = nil
+	}
+}

@@ -1,0 +1,102 @@
+// SPDX-FileCopyrightText: The Wherry Authors
+// SPDX-License-Identifier: Apache-2.0
+
+package ownwrites
+
+import (
+	"slices"
+
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+)
+
+// Pending holds the facts that concerned a selection when a read or write began.
+type Pending struct {
+	selection Selection
+	facts     []*Fact
+}
+
+// Snapshot is a state of the server as one read sees it: the store, or the result of a live read. It may move on between
+// calls, but never back.
+type Snapshot interface {
+	// Version returns the resourceVersion that the snapshot has reached, or "" if that is unknown.
+	Version() string
+	// Get returns the object under a key, or nil.
+	Get(key string) metav1.Object
+	// Read performs the read, and returns its objects by key.
+	Read() map[string]metav1.Object
+	// MaySelect reports whether the read may return an object of a fact. In doubt, it does.
+	MaySelect(key string, obj Object) bool
+}
+
+// IsEmpty reports whether there are no facts, so that the store is good enough.
+func (p Pending) IsEmpty() bool { return len(p.facts) == 0 }
+
+// Behind returns facts that a read of the snapshot would contradict, not always all of them. If there are none, it has
+// called Read once, and that result may be used.
+func (p Pending) Behind(s Snapshot) []*Fact {
+	version := s.Version() // first, so that no object is older
+	var open, behind []*Fact
+	var last *Fact // one list replaces many facts
+	for _, f := range p.facts {
+		if f = f.openAt(version); f == nil || f == last || f.key == "" && slices.Contains(open, f) {
+			continue
+		}
+		if open, last = append(open, f), f; !f.IsKnown() || p.lacks(s, version, f) {
+			behind = append(behind, f)
+		}
+	}
+	if len(behind) > 0 {
+		return behind
+	}
+	// There may be thousands of deleted objects. They are looked up in the result, not in the store.
+	found := s.Read()
+	return slices.DeleteFunc(open, func(f *Fact) bool { return !contradicts(found, version, f) })
+}
+
+// lacks reports whether the snapshot lacks an object of the fact that the read may have to return.
+func (p Pending) lacks(s Snapshot, version string, f *Fact) bool {
+	if key := p.selection.key; key != "" {
+		return f.Objects[key] != nil && !f.agrees(key, s.Get(key), version)
+	}
+	for key, obj := range f.Objects {
+		if !f.agrees(key, s.Get(key), version) && s.MaySelect(key, obj) {
+			return true
+		}
+	}
+	return false
+}
+
+// contradicts reports whether a result has an object that was changed or deleted according to the fact.
+func contradicts(found map[string]metav1.Object, version string, f *Fact) bool {
+	if f.key != "" {
+		return found[f.key] != nil && !f.agrees(f.key, found[f.key], version)
+	}
+	for key, obj := range found {
+		if !f.agrees(key, obj, version) {
+			return true
+		}
+	}
+	return false
+}
+
+// Newest returns the newest of the given version and those of the facts. A server whose latest state is older has lost data.
+func (p Pending) Newest(version string) string {
+	for _, f := range p.facts {
+		if Older(version, f.Version()) {
+			version = f.Version()
+		}
+	}
+	return version
+}
+
+// LacksVersions reports whether a fact has no version, so that the store cannot reach it.
+func (p Pending) LacksVersions() bool {
+	return slices.ContainsFunc(p.facts, func(f *Fact) bool { return f.Version() == "" })
+}
+
+// LearnVersion gives a version to the facts without one. It must be the server's latest at some time after p was taken.
+func (p Pending) LearnVersion(version string) {
+	for _, f := range p.facts {
+		f.learnVersion(version)
+	}
+}

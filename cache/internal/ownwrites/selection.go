@@ -1,0 +1,48 @@
+// SPDX-FileCopyrightText: The Wherry Authors
+// SPDX-License-Identifier: Apache-2.0
+
+package ownwrites
+
+import (
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/labels"
+)
+
+// Selection is a set of objects that an API server can select. Fields that are not set select everything.
+type Selection struct {
+	Namespace, Name string
+	Labels          labels.Selector
+
+	key string
+}
+
+// One selects a single object. The namespace is empty for a kind without namespaces.
+func One(namespace, name string) Selection {
+	s := Selection{Namespace: namespace, Name: name, key: name}
+	if namespace != "" {
+		s.key = namespace + "/" + name
+	}
+	return s
+}
+
+// Key returns the store's key for a selection that [One] made, and "" for all others.
+func (s Selection) Key() string { return s.key }
+
+// overlaps reports whether an object can be in both selections at some time. Labels can change, so they do not count.
+func (s Selection) overlaps(other Selection) bool {
+	agree := func(a, b string) bool { return a == b || a == "" || b == "" }
+	return agree(s.Namespace, other.Namespace) && agree(s.Name, other.Name)
+}
+
+// covers reports whether s certainly has all objects of other.
+func (s Selection) covers(other Selection) bool {
+	return s.hasName(other.Namespace, other.Name) && (s.Labels == nil || other.Labels != nil && s.Labels.String() == other.Labels.String())
+}
+
+func (s Selection) hasName(namespace, name string) bool {
+	return (s.Namespace == "" || s.Namespace == namespace) && (s.Name == "" || s.Name == name)
+}
+
+func (s Selection) has(obj metav1.Object) bool {
+	return s.hasName(obj.GetNamespace(), obj.GetName()) && (s.Labels == nil || s.Labels.Matches(labels.Set(obj.GetLabels())))
+}

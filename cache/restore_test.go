@@ -1,0 +1,103 @@
+// SPDX-FileCopyrightText: The Wherry Authors
+// SPDX-License-Identifier: Apache-2.0
+
+package cache_test
+
+import (
+	"bytes"
+	"fmt"
+	"io"
+	"net"
+	"net/http"
+	"strconv"
+	"strings"
+	"syscall"
+	"testing"
+	"time"
+
+	corev1 "k8s.io/api/core/v1"
+
+	"github.com/wherry-dev/wherry/cache"
+	"github.com/wherry-dev/wherry/client/servertest"
+)
+
+// restoreFrom sends all later requests to a server with an older state. Like a real one, it accepts a watch from a version
+// that it has not reached, and sends nothing.
+func (r *rig) restoreFrom(backup *servertest.Server) {
+	r.server.Intercept(func(req *servertest.Request, _ serveFunc) (*http.Response, error) {
+		if from, _ := strconv.ParseInt(req.Query.Get("resourceVersion"), 10, 64); from > backup.Version() {
+			return watchWith(time.Hour, internalErrorEvent)
+		}
+		req.HTTP.Body = io.NopCloser(bytes.NewReader(req.Body))
+		return backup.RoundTrip(req.HTTP)
+	})
+	r.server.Cut("configmaps")
+	r.server.Cut("pods")
+}
+
+func TestServerRestoredFromBackup(t *testing.T) {
+	for name, restore := range map[string]func(r *rig, backup *servertest.Server){
+		"create and read": func(r *rig, backup *servertest.Server) {
+			r.restoreFrom(backup)
+			r.must(r.client.Create(r.Context(), cm("a", "new")))
+			for range 2 {
+				r.want(r.get("a", "new") != nil, true)
+				r.want(r.list(), "[a/kept a/new]")
+			}
+			r.must(r.client.Delete(r.Context(), cm("a", "new")))
+		},
+		"patch": func(r *rig, backup *servertest.Server) {
+			r.restoreFrom(backup)
+			r.must(r.client.Patch(r.Context(), cm("a", "kept"), merge(`{"data":{"n":"1"}}`)))
+		},
+		"no write": func(r *rig, backup *servertest.Server) {
+			r.server.Refuse("configmaps", &net.OpError{Op: "dial", Err: syscall.ECONNREFUSED})
+			r.server.Cut("configmaps")
+			time.Sleep(time.Second / 2)
+			r.restoreFrom(backup)
+		},
+	} {
+		for _, streams := range []bool{true, false} {
+			t.Run(fmt.Sprint(name, ", streamed lists ", streams), func(t *testing.T) {
+				within(t, func(t *testing.T) {
+					lines, backup := logged(), servertest.New()
+					backup.Put(configMap("a", "kept"))
+					if !streams {
+						backup.RefuseInitialEvents()
+					}
+					r := start(t, cache.Options{}, configMap("a", "kept"))
+					for range 20 {
+						r.server.Put(configMap("a", "lost"))
+					}
+					r.server.Put(object(corev1.SchemeGroupVersion.WithKind("Pod"), "a", "lost"))
+					var pods eventLog
+					r.handle(r.informer(&corev1.Pod{}), pods.handler())
+					r.want(r.list(), "[a/kept a/lost]")
+					time.Sleep(5 * time.Second)
+
+					restore(r, backup)
+					time.Sleep(20 * time.Second)
+					backup.Put(configMap("a", "later"))
+					r.want(pods.take(), "[initial lost missed the deletion of lost]")
+					r.server.Forget()
+					r.want(r.list(), "[a/kept a/later]")
+					r.want(r.server.Count(""), 0)
+					r.want(strings.Count(lines(), "restored from a backup"), 2)
+				})
+			})
+		}
+	}
+}
+
+// A write that changes nothing returns an old version, which is no sign of a restore.
+func TestUnchangedObjectIsNoRestore(t *testing.T) {
+	within(t, func(t *testing.T) {
+		r := start(t, cache.Options{DefaultLabelSelector: selector("x=1")}, threeMaps...)
+		r.list()
+		r.must(r.client.Patch(t.Context(), cm("a", "m1"), merge(`{}`)), r.client.Patch(t.Context(), cm("a", "m2"), merge(`{}`)))
+		r.server.Forget()
+		r.want(r.list(), "[a/m1]")
+		time.Sleep(time.Minute)
+		r.want(r.server.Count(""), 0)
+	})
+}
