@@ -21,6 +21,9 @@ const (
 	// maxStreamPause is how long a streamed list may bring no further object. A server that does not know streamed lists
 	// takes the request for an ordinary watch, and never marks the end.
 	maxStreamPause = 10 * time.Second
+
+	// maxCutLists is how many streamed lists in a row may be closed before their end. Such a server may close them all.
+	maxCutLists = 5
 )
 
 var (
@@ -70,10 +73,13 @@ func (f *forwarder) list(ctx context.Context) bool {
 		case next, open := <-f.source:
 			if open {
 				event = next
+			} else if f.lw.cutLists.Add(1) < maxCutLists {
+				return false // the reflector streams the list again
 			}
 		}
 		last := endsList(event)
 		if last {
+			f.lw.cutLists.Store(0)
 			f.lw.counts.lists.Add(1)
 		}
 		// Any other event comes after the objects of the list. From then on, a busy kind must not extend the wait.

@@ -45,6 +45,8 @@ type listWatch struct {
 	counts    *counts
 	// shortWatches is the number of watches in a row that ended before minWatch.
 	shortWatches atomic.Int32
+	// cutLists is the number of streamed lists in a row that were closed before their end.
+	cutLists atomic.Int32
 	// latestListed is the version of the last list that asked for the latest state.
 	latestListed atomic.Pointer[string]
 	// changesLabels is set once the transform has changed a label. The server cannot apply the selectors of reads then.

@@ -117,7 +117,7 @@ func TestStreamedListFallsBack(t *testing.T) {
 			return nil, servertest.Failure(500, metav1.StatusReasonInternalError, "out of order")
 		}, 0},
 		"error event":        {func() (*http.Response, error) { return watchWith(2*time.Second, internalErrorEvent) }, 2 * time.Second},
-		"no bookmark, ends":  {func() (*http.Response, error) { return watchWith(2*time.Second, addedEvent) }, 2 * time.Second},
+		"no bookmark, ends":  {func() (*http.Response, error) { return watchWith(2*time.Second, addedEvent) }, 10 * time.Second},
 		"no bookmark, quiet": {func() (*http.Response, error) { return watchWith(time.Hour, addedEvent) }, 10 * time.Second},
 		"no bookmark, busy": {func() (*http.Response, error) {
 			return watchWith(4*time.Second, addedEvent, addedEvent, modified, addedEvent, modified, addedEvent)
