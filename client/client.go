@@ -18,6 +18,7 @@ import (
 	"k8s.io/client-go/rest"
 
 	"github.com/wherry-dev/wherry/client/apiutil"
+	"github.com/wherry-dev/wherry/internal/embedded"
 )
 
 // Options are the options of New. With the zero value, the client reads from and writes to the API server.
@@ -67,7 +68,7 @@ type CacheOptions struct {
 	Unstructured bool
 
 	// EnableReadYourWritesConsistency makes cached reads include the client's own writes, even before the cache
-	// has received their events. It requires a Reader that implements WriteObserver. Nil means off; a manager
+	// has received their events. It requires a Reader that is or embeds a WriteObserver. Nil means off; a manager
 	// turns it on.
 	EnableReadYourWritesConsistency *bool
 }
@@ -138,7 +139,10 @@ func newClient(config *rest.Config, options Options) (*client, error) {
 		case WriteGate:
 			sender.gates = append(sender.gates, cache)
 		default:
-			return nil, fmt.Errorf("create client: EnableReadYourWritesConsistency requires a cache that implements WriteObserver, %T does not", cache)
+			var found bool
+			if sender.observer, found = embedded.Find[WriteObserver](cache); !found {
+				return nil, fmt.Errorf("create client: EnableReadYourWritesConsistency requires a cache that implements WriteObserver, %T does not", cache)
+			}
 		}
 	}
 	return c, nil

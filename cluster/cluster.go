@@ -18,6 +18,7 @@ import (
 	"github.com/wherry-dev/wherry/cache"
 	"github.com/wherry-dev/wherry/client"
 	"github.com/wherry-dev/wherry/cluster/recorder"
+	"github.com/wherry-dev/wherry/internal/embedded"
 )
 
 // Cluster provides the clients, cache and event recorders of one Kubernetes cluster. All methods are safe for
@@ -108,10 +109,11 @@ func newCluster(original *rest.Config, o *Options) (*cluster, error) {
 	if c.cache, err = o.NewCache(config, c.cacheOptions(o)); err != nil {
 		return nil, err
 	}
-	if c.client, err = o.NewClient(config, c.clientOptions(o)); err != nil {
+	cached := c.clientOptions(o)
+	if c.client, err = o.NewClient(config, cached); err != nil {
 		return nil, err
 	}
-	uncached := c.clientOptions(o)
+	uncached := cached
 	uncached.Cache = nil
 	if c.apiReader, err = client.New(config, uncached); err != nil {
 		return nil, err
@@ -157,9 +159,15 @@ func (c *cluster) clientOptions(o *Options) client.Options {
 	if reads.Reader == nil {
 		reads.Reader = c.cache
 	}
-	if _, observes := reads.Reader.(client.WriteObserver); observes && reads.EnableReadYourWritesConsistency == nil {
-		on := true
-		reads.EnableReadYourWritesConsistency = &on
+	_, observes := embedded.Find[client.WriteObserver](reads.Reader)
+	_, gates := reads.Reader.(client.WriteGate)
+	switch {
+	case reads.EnableReadYourWritesConsistency != nil:
+	case observes || gates:
+		reads.EnableReadYourWritesConsistency = new(true)
+	default:
+		o.Logger.Info("Cached reads may lack the client's own writes, because the cache is not told of them", "cache", fmt.Sprintf("%T", reads.Reader),
+			"advice", "embed cache.Cache in that type, implement client.WriteObserver, or set EnableReadYourWritesConsistency to false")
 	}
 	out.Cache = &reads
 	return out
