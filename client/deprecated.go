@@ -61,7 +61,8 @@ type KindReader interface {
 
 // withKindReaders returns cache or, if it is a KindReader, a Reader that passes each read to the reader of its kind.
 func withKindReaders(cache Reader, scheme *runtime.Scheme) Reader {
-	if source, ok := cache.(KindReader); ok {
+	_, current := cache.(WriteObserver) // such as the informer cache, which is faster without the detour
+	if source, ok := cache.(KindReader); ok && !current {
 		return &kindReaders{source: source, scheme: scheme, known: map[kindAndForm]Reader{}}
 	}
 	return cache
