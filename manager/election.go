@@ -7,7 +7,7 @@ import (
 	"context"
 	"fmt"
 	"strings"
-	"time"
+	"sync/atomic"
 
 	"github.com/go-logr/logr"
 	"github.com/prometheus/client_golang/prometheus"
@@ -38,15 +38,14 @@ type election struct {
 	name      string // of the lease, for the metric
 	log       logr.Logger
 	elector   *leaderelection.Elector
-	timing    leaderelection.Timing
 	fence     *leaderelection.Fence
 	release   bool // release the lease when the manager stops
 	standDown bool // try again after the lease was lost, instead of ending the process
 
-	cancelHold context.CancelFunc   // stops renewing the lease; nil before start
-	done       chan struct{}        // closed when the goroutine of start has returned
-	term       *leaderelection.Term // the last one; written by that goroutine, read after done is closed
-	lost       bool                 // whether the last term was lost; likewise
+	cancelHold context.CancelFunc                  // stops renewing the lease; nil before start
+	done       chan struct{}                       // closed when the goroutine of start has returned
+	term       atomic.Pointer[leaderelection.Term] // the last one
+	lost       bool                                // whether it was lost; written by that goroutine, read after done is closed
 }
 
 // newElection returns an error if the timing is invalid.
@@ -55,7 +54,7 @@ func newElection(name string, lock leaderelection.Lock, timing leaderelection.Ti
 	if err != nil {
 		return nil, err
 	}
-	return &election{name: name, log: log, elector: elector, timing: timing, fence: &leaderelection.Fence{}}, nil
+	return &election{name: name, log: log, elector: elector, fence: &leaderelection.Fence{}}, nil
 }
 
 // start starts the election in a goroutine. stop waits for it. runCtx ends when
@@ -79,7 +78,8 @@ func (e *election) runTerm(runCtx, holdCtx context.Context, l *lifecycle, base c
 	if err != nil {
 		return false // runCtx ended
 	}
-	e.term, e.lost = term, false
+	e.term.Store(term)
+	e.lost = false
 	if !e.standDown {
 		e.fence.Guard(term)
 	}
@@ -101,8 +101,6 @@ func (e *election) runTerm(runCtx, holdCtx context.Context, l *lifecycle, base c
 	e.lost = true
 	if !e.standDown {
 		l.log.Error(err, "Lost the leadership, stopping the manager. If the API server is often slow, increase LeaseDuration and RenewDeadline")
-		// The runnables get LeaseDuration - RenewDeadline to stop, which must be what is left of the lease.
-		e.timing.RenewDeadline = max(e.timing.RenewDeadline, e.timing.LeaseDuration-max(0, time.Until(term.Expires())))
 		l.runnableFailed(lostError{err})
 		return false
 	}
@@ -128,10 +126,11 @@ func (e *election) stop(allStopped bool) {
 	}
 	e.cancelHold()
 	<-e.done
-	if e.term == nil {
+	term := e.term.Load()
+	if term == nil {
 		return
 	}
-	inFlight := e.term.End()
+	inFlight := term.End()
 	if !e.release || e.lost || !allStopped || inFlight > 0 {
 		return
 	}

@@ -176,10 +176,10 @@ func (l *lifecycle) stop(cause error) error {
 // gracePeriod returns how long this stop can take. After a lost lease, that is
 // until another process can become the leader.
 func (l *lifecycle) gracePeriod(cause error) time.Duration {
-	if l.election == nil || !errors.Is(cause, leaderelection.ErrLost) {
+	if l.election == nil || l.election.term.Load() == nil || !errors.Is(cause, leaderelection.ErrLost) {
 		return l.grace
 	}
-	left := l.election.timing.LeaseDuration - l.election.timing.RenewDeadline
+	left := max(0, time.Until(l.election.term.Load().Expires()))
 	if l.grace < 0 {
 		return left
 	}

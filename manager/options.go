@@ -114,8 +114,8 @@ type Options struct {
 	// before they take over. Default: 15 s.
 	LeaseDuration *time.Duration
 
-	// RenewDeadline is how long the leader continues without a successful
-	// renewal. Default: 10 s.
+	// RenewDeadline is how long the leader tries to renew the lease before it
+	// gives up. New writes wait while the last renewal is older. Default: 10 s.
 	RenewDeadline *time.Duration
 
 	// RetryPeriod is the time between attempts to acquire or renew the lease.
