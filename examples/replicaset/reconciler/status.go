@@ -42,7 +42,10 @@ func observe(rs *appsv1.ReplicaSet, running []corev1.Pod, leaving int32, failure
 	status = *rs.Status.DeepCopy()
 	status.ObservedGeneration = rs.Generation
 	status.Replicas = int32(len(running))
-	status.TerminatingReplicas = &leaving
+	// Servers before 1.35 drop this field. Writing a zero to them would look like a change in every reconcile.
+	if leaving > 0 || rs.Status.TerminatingReplicas != nil || rs.Status.ObservedGeneration == 0 {
+		status.TerminatingReplicas = &leaving
+	}
 	status.ReadyReplicas, status.FullyLabeledReplicas, status.AvailableReplicas = 0, 0, 0
 	template := labels.SelectorFromSet(rs.Spec.Template.Labels)
 	for i := range running {
