@@ -25,6 +25,7 @@ import (
 	"path/filepath"
 
 	"github.com/wherry-dev/wherry/test/envtest/program"
+	"github.com/wherry-dev/wherry/test/internal/progress"
 )
 
 func main() {
@@ -42,19 +43,21 @@ func main() {
 }
 
 func build(ctx context.Context, target, prebuilt string, platforms []string) (string, error) {
+	out := progress.New(os.Stderr)
+	defer out.Clear()
 	switch {
 	case prebuilt != "" && target != "":
 		return "", errors.New("-o and -prebuilt exclude each other")
 	case prebuilt != "":
-		return program.BuildFor(ctx, prebuilt, platforms, os.Stderr)
+		return program.BuildFor(ctx, prebuilt, platforms, out)
 	case len(platforms) > 0:
 		return "", fmt.Errorf("%s is an argument for -prebuilt only", platforms[0])
 	case target == "":
-		return program.Find(ctx, os.Stderr)
+		return program.Find(ctx, out)
 	}
 	target, err := filepath.Abs(target)
 	if err != nil {
 		return "", err
 	}
-	return target, program.Build(ctx, target, os.Stderr)
+	return target, program.Build(ctx, target, out)
 }
