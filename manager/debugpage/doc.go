@@ -10,5 +10,5 @@
 //
 // Browsers get HTML, other clients plain text that fits 100 columns, and
 // ?format=json returns the same as JSON. The page has names of objects and
-// fields, but no values.
+// fields, but no values. The manager serves it; programs rarely need this package.
 package debugpage
