@@ -107,6 +107,7 @@ type APIServer struct {
 	ownURL, ownAuthn bool
 	admin            *rest.Config
 	run              *process
+	users            *certificates // of a real kube-apiserver, or nil
 }
 
 // Configure returns the flags of kube-apiserver, which can be changed before Start. Other flags keep their defaults. The embedded
@@ -306,7 +307,7 @@ func (s *APIServer) startBinary(path string) error {
 	if s.EtcdURL == nil {
 		return fmt.Errorf("%s needs an etcd: set APIServer.EtcdURL, or start it by ControlPlane.Start", path)
 	}
-	if err := s.prepare(func() (Authn, error) { return newCertificates() }); err != nil {
+	if err := s.prepare(s.certificateAuthn); err != nil {
 		return err
 	}
 	dir, err := s.workDir()
@@ -341,6 +342,15 @@ func (s *APIServer) startBinary(path string) error {
 	}
 	healthy := func(ctx context.Context) error { return probe(ctx, trusting, s.SecureServing.URL("https", "/healthz")) }
 	return s.run.await(healthy, orDefault(s.StartTimeout, defaultTimeout))
+}
+
+// certificateAuthn returns the Authn of a real kube-apiserver. It is the same for every start, so that users stay valid.
+func (s *APIServer) certificateAuthn() (Authn, error) {
+	var err error
+	if s.users == nil {
+		s.users, err = newCertificates()
+	}
+	return s.users, err
 }
 
 // binaryFlags returns the default flags of a real kube-apiserver.

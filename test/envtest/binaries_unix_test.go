@@ -246,6 +246,23 @@ func TestBinaries(t *testing.T) {
 	}
 }
 
+func TestUsersOfBinariesSurviveARestart(t *testing.T) {
+	folder, _ := binaries(t, "etcd", "kube-apiserver")
+	env := &envtest.Environment{BinaryAssetsDirectory: folder}
+	server := env.ControlPlane.GetAPIServer()
+	server.CertDir = t.TempDir()
+	cfg := start(t, env)
+	if err := server.Stop(); err != nil {
+		t.Fatal(err)
+	}
+	if err := server.Start(); err != nil {
+		t.Fatal(err)
+	}
+	if _, err := clientset(t, cfg).CoreV1().Secrets("").List(t.Context(), metav1.ListOptions{}); err != nil {
+		t.Error(err)
+	}
+}
+
 // flagsAndEnd checks the arguments of etcd and kube-apiserver, and that Stop cleans up.
 func flagsAndEnd(t *testing.T, env *envtest.Environment, notes string) {
 	t.Helper()
