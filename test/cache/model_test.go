@@ -123,6 +123,7 @@ func TestModel(t *testing.T) {
 	}
 	t.Logf("seed %d: repeat with -args -seed %d", n, n)
 	env := &envtest.Environment{ControlPlaneStartTimeout: startLimit, ControlPlane: envtest.ControlPlane{Etcd: &envtest.Etcd{DataDir: t.TempDir()}}}
+	env.ControlPlane.GetAPIServer().CertDir = t.TempDir() // a stock server keeps its certificate there
 	cfg, err := env.Start()
 	must(t, err)
 	t.Cleanup(func() { _ = env.Stop() })

@@ -47,13 +47,14 @@ func newFixture(t *testing.T, namespace, markerNamespace string, live client.Cli
 	return f
 }
 
-// createNamespace creates a namespace and waits for its default service account, which pods need.
+// createNamespace creates a namespace and its default service account, which pods need and a stock server does not create.
 func (f *fixture) createNamespace(name string) {
 	f.Helper()
 	f.create(&corev1.Namespace{ObjectMeta: metav1.ObjectMeta{Name: name}})
-	f.eventually(func() error {
-		return f.live.Get(f.Context(), client.ObjectKey{Namespace: name, Name: "default"}, &corev1.ServiceAccount{})
-	})
+	account := &corev1.ServiceAccount{ObjectMeta: metav1.ObjectMeta{Namespace: name, Name: "default"}}
+	if err := client.IgnoreAlreadyExists(f.live.Create(f.Context(), account)); err != nil {
+		f.Fatal(err)
+	}
 }
 
 // create creates an object.

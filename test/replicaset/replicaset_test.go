@@ -66,7 +66,7 @@ type cluster struct {
 // newCluster starts an API server and the example's controller, until the test ends.
 func newCluster(t *testing.T) *cluster {
 	c := &cluster{T: t, env: &envtest.Environment{ControlPlaneStartTimeout: startLimit, ControlPlane: envtest.ControlPlane{
-		APIServer: &envtest.APIServer{},
+		APIServer: &envtest.APIServer{CertDir: t.TempDir()},
 		Etcd:      &envtest.Etcd{DataDir: t.TempDir()},
 	}}}
 	cfg, err := c.env.Start()

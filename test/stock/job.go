@@ -1,0 +1,103 @@
+// SPDX-FileCopyrightText: The Wherry Authors
+// SPDX-License-Identifier: Apache-2.0
+
+package main
+
+import (
+	"context"
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"time"
+)
+
+const (
+	// jobsAtOnce is more than a small machine has processors, because tests mostly wait.
+	jobsAtOnce = 4
+	// silence is the time without output after which the progress is printed.
+	silence = 30 * time.Second
+)
+
+// build compiles the tests into the folder work, once for all releases.
+func (s suite) build(ctx context.Context, work string) (program string, err error) {
+	fmt.Printf("building test/%s\n", s.dir)
+	program = filepath.Join(work, filepath.Base(s.dir)+".test")
+	cmd := exec.CommandContext(ctx, "go", "test", "-c", "-vet=off", "-ldflags=-s -w", "-o", program)
+	cmd.Dir, cmd.Stdout, cmd.Stderr = s.dir, os.Stdout, os.Stderr
+	if err := cmd.Run(); err != nil {
+		return "", fmt.Errorf("build the tests of test/%s: %w", s.dir, err)
+	}
+	return program, nil
+}
+
+// job is one suite on one release.
+type job struct {
+	suite
+	release
+	program string
+	pattern string // selects tests
+}
+
+// result is the outcome of a job.
+type result struct {
+	job
+	output string
+	took   time.Duration
+	err    error
+}
+
+func (j job) run(ctx context.Context) result {
+	var skip []string
+	for _, o := range j.omissions(j.minor) {
+		skip = append(skip, "^"+strings.ReplaceAll(regexp.QuoteMeta(o.name), "/", "$/^")+"$")
+	}
+	cmd := exec.CommandContext(ctx, j.program, "-test.v", "-test.short", "-test.timeout=15m", "-test.parallel=12",
+		"-test.run="+j.pattern, "-test.skip="+strings.Join(skip, "|"))
+	cmd.Dir, cmd.Env = j.dir, append(os.Environ(), j.environment()...)
+	cmd.WaitDelay = 10 * time.Second // for programs that a test has left running
+	begun := time.Now()
+	output, err := cmd.CombinedOutput()
+	return result{job: j, output: string(output), took: time.Since(begun).Round(time.Second), err: err}
+}
+
+// noteworthy matches what is printed of a job that passed: skipped tests with their reasons, and comparisons.
+var noteworthy = regexp.MustCompile(`(?m)^(.*_test\.go:\d+: .*\n)? *--- SKIP.*|^.* with controller-runtime$`)
+
+func (r result) print() {
+	if r.err != nil {
+		fmt.Printf("%sFAIL  1.%d  test/%s  %s: %v\n", r.output, r.minor, r.dir, r.took, r.err)
+	} else {
+		fmt.Printf("ok    1.%d  test/%s  %s\n", r.minor, r.dir, r.took)
+		for _, lines := range noteworthy.FindAllString(r.output, -1) {
+			fmt.Println(lines)
+		}
+	}
+	for _, o := range r.omissions(r.minor) {
+		fmt.Printf("    left out: %s: %s\n", o.name, o.reason)
+	}
+}
+
+// runJobs runs the jobs and prints their results. It returns the number of passed tests, and a command for each failed job.
+func runJobs(ctx context.Context, jobs []job) (passed int, failures []string) {
+	results := make(chan result)
+	for started, ended := 0, 0; ended < len(jobs); {
+		for ; started < min(len(jobs), ended+jobsAtOnce); started++ {
+			go func(j job) { results <- j.run(ctx) }(jobs[started])
+		}
+		select {
+		case r := <-results:
+			ended++
+			r.print()
+			passed += strings.Count(r.output, "--- PASS")
+			if r.err != nil {
+				failures = append(failures, fmt.Sprintf("make test-stock %s=%s PKG=./test/%s", envFolders, r.folder, r.dir))
+			}
+		case <-time.After(silence):
+			fmt.Printf("... %d of %d packages have ended\n", ended, len(jobs))
+		}
+	}
+	return passed, failures
+}

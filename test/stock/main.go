@@ -1,0 +1,80 @@
+// SPDX-FileCopyrightText: The Wherry Authors
+// SPDX-License-Identifier: Apache-2.0
+
+// Command stock is what make test-stock runs: the short integration tests and the scenarios of test/bench/stock, on real
+// kube-apiserver and etcd programs. It takes them from the folder in WHERRY_STOCK, or from several folders that are separated as in
+// PATH. Without that variable it installs the tested versions with micromamba.
+//
+//	go run ./stock [-run pattern] [./test/cache ...]
+package main
+
+import (
+	"context"
+	"errors"
+	"flag"
+	"fmt"
+	"os"
+	"os/signal"
+	"slices"
+	"strings"
+	"syscall"
+	"time"
+)
+
+func main() {
+	pattern := flag.String("run", "", "run only the tests that match this `pattern`, as go test -run does")
+	flag.Parse()
+	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
+	defer stop()
+	if err := run(ctx, *pattern, flag.Args()); err != nil {
+		fmt.Fprintln(os.Stderr, err)
+		os.Exit(1)
+	}
+}
+
+func run(ctx context.Context, pattern string, packages []string) (err error) {
+	if _, err := os.Stat("stock/main.go"); err != nil {
+		return errors.New("run this in the folder test of a checkout, or use make test-stock")
+	}
+	selected, err := selectSuites(packages)
+	if err != nil {
+		return err
+	}
+	work, err := os.MkdirTemp("", "wherry-stock-")
+	if err != nil {
+		return err
+	}
+	defer func() { err = errors.Join(err, os.RemoveAll(work)) }()
+	begun := time.Now()
+	releases, err := findReleases(ctx, work)
+	if err != nil {
+		return err
+	}
+	if len(packages) == 0 {
+		for _, o := range omittedSuites {
+			fmt.Printf("left out: test/%s: %s\n", o.name, o.reason)
+		}
+	}
+	var jobs []job
+	for _, s := range selected {
+		program, err := s.build(ctx, work)
+		if err != nil {
+			return err
+		}
+		for _, r := range releases {
+			jobs = append(jobs, job{suite: s, release: r, program: program, pattern: pattern})
+		}
+	}
+	passed, failures := runJobs(ctx, jobs)
+	fmt.Printf("\n%d tests and cases passed in %s.\n", passed, time.Since(begun).Round(time.Second))
+	switch {
+	case ctx.Err() != nil:
+		return errors.New("interrupted")
+	case len(failures) > 0:
+		slices.Sort(failures)
+		return fmt.Errorf("FAIL. To run each failed package alone:\n  %s", strings.Join(failures, "\n  "))
+	case passed == 0:
+		return fmt.Errorf("no test for a stock server matches %q", pattern)
+	}
+	return nil
+}

@@ -1,0 +1,129 @@
+// SPDX-FileCopyrightText: The Wherry Authors
+// SPDX-License-Identifier: Apache-2.0
+
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"time"
+
+	"github.com/wherry-dev/wherry/test/envtest/program"
+)
+
+const (
+	// envFolders is the variable with the folders of the programs.
+	envFolders = "WHERRY_STOCK"
+	// installLimit is the time limit for installing one version.
+	installLimit = 10 * time.Minute
+
+	howToGet = "set " + envFolders + " to a folder with kube-apiserver and etcd, such as the one that `setup-envtest use -p path 1.34` " +
+		"prints; or leave it unset and install micromamba, which gets them from conda-forge"
+)
+
+// testedVersions are the versions of Kubernetes that are installed if no folder is named.
+var testedVersions = []string{"1.29", "1.34"}
+
+// launcher starts kube-apiserver for every suite. It moves the addresses that envtest leaves elsewhere to loopback, because a stock
+// server dials ClusterIPs. Without the last flag, a server with open watches takes a minute to stop.
+const launcher = `#!/bin/sh
+export GOGC=300 # a start takes less CPU time
+exec "$KUBEBUILDER_ASSETS/kube-apiserver" "$@" --advertise-address=127.0.0.1 --endpoint-reconciler-type=none \
+	--service-cluster-ip-range=127.1.0.0/24 --shutdown-send-retry-after=true
+`
+
+// release is a kube-apiserver with its etcd.
+type release struct {
+	folder   string
+	minor    int    // 29 for Kubernetes 1.29
+	launcher string // the path of the script
+}
+
+// environment returns the variables that make envtest start this release and nothing else.
+func (r release) environment() []string {
+	return []string{
+		program.Env + "=", "USE_EXISTING_CLUSTER=", "TEST_ASSET_ETCD=",
+		"KUBEBUILDER_ASSETS=" + r.folder, "TEST_ASSET_KUBE_APISERVER=" + r.launcher,
+		// kube-apiserver cannot ask an old etcd for its progress, and fails a watch without a version unless it learns it in 3 s.
+		"ETCD_EXPERIMENTAL_WATCH_PROGRESS_NOTIFY_INTERVAL=1s",
+		"WHERRY_STOCK_SCENARIOS=true",
+	}
+}
+
+// findReleases returns the releases to test, and writes their launcher to the folder work.
+func findReleases(ctx context.Context, work string) ([]release, error) {
+	folders := filepath.SplitList(os.Getenv(envFolders))
+	if len(folders) == 0 {
+		for _, version := range testedVersions {
+			folder, err := install(ctx, version)
+			if err != nil {
+				return nil, fmt.Errorf("install Kubernetes %s: %w: %s", version, err, howToGet)
+			}
+			folders = append(folders, folder)
+		}
+	}
+	script := filepath.Join(work, "kube-apiserver")
+	var releases []release
+	for _, folder := range folders {
+		if !filepath.IsAbs(folder) {
+			folder = filepath.Join("..", folder) // make runs in the root of the repository
+		}
+		folder, err := filepath.Abs(folder)
+		if err != nil {
+			return nil, err
+		}
+		minor, err := minorVersion(ctx, folder)
+		if err != nil {
+			return nil, fmt.Errorf("%w: %s", err, howToGet)
+		}
+		fmt.Printf("Kubernetes 1.%d is in %s\n", minor, folder)
+		releases = append(releases, release{folder: folder, minor: minor, launcher: script})
+	}
+	return releases, os.WriteFile(script, []byte(launcher), 0o700)
+}
+
+// minorVersion checks that a folder has both programs, and returns the version of its kube-apiserver.
+func minorVersion(ctx context.Context, folder string) (minor int, err error) {
+	if _, err := exec.LookPath(filepath.Join(folder, "etcd")); err != nil {
+		return 0, err
+	}
+	ctx, cancel := context.WithTimeout(ctx, time.Minute)
+	defer cancel()
+	cmd := exec.CommandContext(ctx, filepath.Join(folder, "kube-apiserver"), "--version")
+	out, err := cmd.Output()
+	if err != nil {
+		return 0, fmt.Errorf("%s: %w", cmd, err)
+	}
+	if _, err := fmt.Sscanf(string(out), "Kubernetes v1.%d", &minor); err != nil {
+		return 0, fmt.Errorf("%s prints %q, which is no version of Kubernetes", cmd, out)
+	}
+	return minor, nil
+}
+
+// install returns the folder of a version in the user's cache, after installing it if necessary.
+func install(ctx context.Context, version string) (string, error) {
+	cache, err := os.UserCacheDir()
+	if err != nil {
+		return "", err
+	}
+	prefix := filepath.Join(cache, "wherry-stock", version)
+	folder := filepath.Join(prefix, "bin")
+	if _, err := minorVersion(ctx, folder); err == nil {
+		return folder, nil
+	}
+	micromamba, err := exec.LookPath("micromamba")
+	if err := errors.Join(err, ctx.Err()); err != nil {
+		return "", err
+	}
+	fmt.Printf("Installing Kubernetes %s and etcd from conda-forge into %s\n", version, prefix)
+	ctx, cancel := context.WithTimeout(ctx, installLimit)
+	defer cancel()
+	cmd := exec.CommandContext(ctx, micromamba, "create", "--yes", "--quiet", "--prefix", prefix,
+		"--override-channels", "--channel", "conda-forge", "kubernetes-server="+version, "etcd=3.4")
+	cmd.Stdout, cmd.Stderr = os.Stdout, os.Stderr
+	return folder, cmd.Run()
+}
