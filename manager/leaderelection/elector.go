@@ -69,12 +69,12 @@ type Elector struct {
 	timing Timing
 	log    logr.Logger
 
-	observed     *Record     // the record as last read or written; nil at first
-	observedAt   time.Time   // when observed last changed; the holder's lease is measured from here
-	writeSentAt  time.Time   // when the last write was sent; the term is measured from here
-	loggedHolder string      // the holder last logged
-	watched      bool        // the last record that was read had SeenAt
-	unconfirmed  []time.Time // when the failed updates since the last successful one were sent
+	observed     *Record      // the record as last read or written; nil at first
+	observedAt   time.Time    // when observed last changed; the holder's lease is measured from here
+	writeSentAt  time.Time    // when the last write was sent; the term is measured from here
+	loggedHolder string       // the holder last logged
+	watched      bool         // the last record that was read had SeenAt
+	unconfirmed  *[]time.Time // when the failed updates since the last successful one were sent; a pointer keeps Elector comparable
 
 	holder atomic.Pointer[string] // of observed, for Leader
 }
@@ -87,7 +87,7 @@ func NewElector(lock Lock, timing Timing, log logr.Logger) (*Elector, error) {
 	if lock.Identity() == "" {
 		return nil, errors.New("leader election: the lock has no identity")
 	}
-	return &Elector{lock: lock, timing: timing, log: log.WithValues("lock", lock.Describe())}, nil
+	return &Elector{lock: lock, timing: timing, log: log.WithValues("lock", lock.Describe()), unconfirmed: new([]time.Time)}, nil
 }
 
 // Leader returns the identity of the leader, as last observed, and whether it is
@@ -107,7 +107,7 @@ func (e *Elector) Campaign(ctx context.Context) (*Term, error) {
 	e.log.Info("Waiting to become the leader", "identity", e.lock.Identity())
 	for {
 		led, err := e.tryAcquireOrRenew(ctx, nil)
-		e.unconfirmed = nil
+		*e.unconfirmed = nil
 		if led {
 			e.log.Info("Became the leader", "identity", e.lock.Identity())
 			e.lock.RecordEvent("became leader")
@@ -243,7 +243,7 @@ func (e *Elector) tryAcquireOrRenew(ctx context.Context, t *Term) (leading bool,
 // confirmedBy returns when r was sent, if it is from an update that seemed to
 // fail. Such an update has extended the lease.
 func (e *Elector) confirmedBy(r *Record) (sent time.Time, ok bool) {
-	for _, sent := range e.unconfirmed {
+	for _, sent := range *e.unconfirmed {
 		if r.HolderIdentity == e.lock.Identity() && r.RenewTime.UnixMicro() == sent.UnixMicro() {
 			return sent, true
 		}
@@ -285,10 +285,10 @@ func (e *Elector) update(ctx context.Context) error {
 		r.LeaderTransitions++
 	}
 	if err := e.lock.Update(ctx, r); err != nil {
-		e.unconfirmed = append(e.unconfirmed, e.writeSentAt)
+		*e.unconfirmed = append(*e.unconfirmed, e.writeSentAt)
 		return err
 	}
-	e.unconfirmed = nil
+	*e.unconfirmed = nil
 	e.observe(&r)
 	return nil
 }
