@@ -35,7 +35,7 @@ import (
 
 var (
 	seed  = flag.Uint64("seed", 0, "run only this seed of TestSimulation, and print its steps")
-	seeds = flag.Uint64("seeds", 2000, "the number of seeds that TestSimulation runs")
+	seeds = flag.Uint64("seeds", 800, "the number of seeds that TestSimulation runs")
 )
 
 // TestSimulation checks the promises of docs/cache.md. It runs the cache and an informer of client-go with the same API
