@@ -8,12 +8,14 @@ import (
 	"path"
 	"slices"
 	"strings"
+	"sync"
 )
 
 // suite is a package with tests.
 type suite struct {
 	dir     string // relative to the folder test
 	omitted []omission
+	ports   *sync.Mutex // is held while a suite with fixed ports runs; nil for the others
 }
 
 // omission is a suite, test or subtest that cannot run on a stock server.
@@ -52,7 +54,7 @@ var suites = []suite{
 		{name: "TestTerminatingNamespace", reason: needsDeletion},
 	}},
 	{dir: "manager"},
-	{dir: "examples", omitted: []omission{
+	{dir: "examples", ports: &sync.Mutex{}, omitted: []omission{
 		{name: "TestReplicaSetInACluster", reason: needsCluster},
 		{name: "TestReplicaSetRefusesARival", reason: needsCluster},
 	}},
