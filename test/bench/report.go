@@ -122,21 +122,17 @@ func insertInto(page, table string) error {
 // table returns all results as a Markdown table.
 func table(results []result) string {
 	var b strings.Builder
-	b.WriteString("| row | figure | Wherry | controller-runtime | ratio | target | |\n|---|---|--:|--:|--:|--:|---|\n")
+	b.WriteString("| row | figure | Wherry | controller-runtime | ratio |\n|---|---|--:|--:|--:|\n")
 	for _, r := range results {
 		figure := string(r.Unit)
 		if !r.Exact {
 			figure += " (" + r.Unit.kind() + ")"
 		}
-		target := ""
-		if r.Target > 0 {
-			target = fmt.Sprintf("%.2f", r.Target)
-		}
 		if r.Missing != "" {
-			fmt.Fprintf(&b, "| %s | %s | | | | %s | %s |\n", r.Name, figure, target, r.Missing)
+			fmt.Fprintf(&b, "| %s | %s | | | %s |\n", r.Name, figure, r.Missing)
 			continue
 		}
-		fmt.Fprintf(&b, "| %s | %s | %s | %s | **%.2f** | %s | %s |\n", r.Name, figure, short(r.Ours), short(r.Theirs), r.Ratio, target, r.verdict())
+		fmt.Fprintf(&b, "| %s | %s | %s | %s | **%.2f** |\n", r.Name, figure, short(r.Ours), short(r.Theirs), r.Ratio)
 	}
 	return b.String()
 }

@@ -22,12 +22,12 @@ var sampleResults = []result{
 }
 
 func TestTable(t *testing.T) {
-	want := `| row | figure | Wherry | controller-runtime | ratio | target | |
-|---|---|--:|--:|--:|--:|---|
-| cache: Get | B/op | 7700 | 9000 | **0.86** | 0.86 | hit |
-| queue: <distinct> | CPU/op (timed) | 1.25 | 5.00 | **0.25** | 0.20 | miss |
-| queue: slow | p99 us (timed) | 30.0 | 10.0 | **3.00** |  |  |
-| cache: List | instr/op | | | | 0.50 | not measured: valgrind is not installed |
+	want := `| row | figure | Wherry | controller-runtime | ratio |
+|---|---|--:|--:|--:|
+| cache: Get | B/op | 7700 | 9000 | **0.86** |
+| queue: <distinct> | CPU/op (timed) | 1.25 | 5.00 | **0.25** |
+| queue: slow | p99 us (timed) | 30.0 | 10.0 | **3.00** |
+| cache: List | instr/op | | | not measured: valgrind is not installed |
 `
 	if got := table(sampleResults); got != want {
 		t.Errorf("got\n%s\nwant\n%s", got, want)

@@ -100,7 +100,7 @@ func TestCases(t *testing.T) {
 }
 
 // TestRecorded checks that the recorded outcomes are complete, that there is a reason for each difference, and that README.md shows
-// them.
+// the differences.
 func TestRecorded(t *testing.T) {
 	all, k := allCases(t), readOutcomes(t)
 	if len(all) < minCases {
@@ -141,18 +141,12 @@ func table(all map[string]testCase, k outcomes) string {
 	fmt.Fprintf(&b, `# Behaviour of both libraries
 
 Written by `+"`make behaviour`"+`; do not edit. %d cases run on controller-runtime v0.25 and on Wherry.
-Both behave alike in %d. The first table contains the others, with the reason for each difference.
+Both behave alike in %d: [outcomes.json](outcomes.json) has those. The table contains the others, with the reason for each difference.
 `, len(all), len(all)-differ)
 	fmt.Fprintf(&b, "\n## Where they differ\n\n| case | controller-runtime v0.25 | Wherry | why |\n|---|---|---|---|\n")
 	for _, name := range slices.Sorted(maps.Keys(all)) {
 		if c := all[name]; c.why != "" {
 			fmt.Fprintf(&b, "| %s | %s | %s | %s |\n", cell(name), cell(k[name]["controller-runtime"]), cell(k[name]["wherry"]), cell(c.why))
-		}
-	}
-	fmt.Fprintf(&b, "\n## Where they agree\n\n| case | both |\n|---|---|\n")
-	for _, name := range slices.Sorted(maps.Keys(all)) {
-		if all[name].why == "" {
-			fmt.Fprintf(&b, "| %s | %s |\n", cell(name), cell(k[name]["wherry"]))
 		}
 	}
 	return b.String()

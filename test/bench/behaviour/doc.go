@@ -11,7 +11,7 @@
 //
 //	replace sigs.k8s.io/controller-runtime => ../../compat
 //
-// A case records what it observes. outcomes.json contains these outcomes for both libraries, and README.md shows them in a table. A
+// A case records what it observes. outcomes.json contains these outcomes for both libraries, and README.md shows the differences. A
 // test fails if an outcome has changed, if the libraries differ and the case gives no reason, or if it gives a reason and they
 // agree. make behaviour records the outcomes again.
 package behaviour
