@@ -50,11 +50,14 @@ func (r *consistentRead) fallBack(ctx context.Context, behind []*ownwrites.Fact)
 
 func (r *consistentRead) askServer(ctx context.Context, behind []*ownwrites.Fact) readResult {
 	downloadAt := time.Now().Add(maxDownloadWait)
-	if !slices.ContainsFunc(behind, func(f *ownwrites.Fact) bool { return !f.IsKnown() }) { // else no event may be on its way
+	// No event is near if another read has waited in vain since the last one, and none may come for an unknown outcome.
+	if r.i.counts.lateSince.Load() == 0 && !slices.ContainsFunc(behind, func(f *ownwrites.Fact) bool { return !f.IsKnown() }) {
 		if err := sleep(ctx, maxEventWait); err != nil {
 			return readResult{err: err}
 		}
-		r.i.counts.lateSince.CompareAndSwap(0, time.Now().UnixNano())
+		if slices.ContainsFunc(behind, func(f *ownwrites.Fact) bool { return !f.Unclear && ownwrites.IsNumber(f.Version()) }) {
+			r.i.counts.lateSince.CompareAndSwap(0, time.Now().UnixNano())
+		}
 	}
 	if r.q == nil {
 		return r.tryOrAsk(ctx, r.selection)

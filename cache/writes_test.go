@@ -93,19 +93,19 @@ func TestReadWaitsForItsEvent(t *testing.T) {
 		// If the event does not arrive, one read waits for 100 ms. The answers of the server serve later reads too.
 		r.server.Hold("configmaps")
 		r.must(r.client.Patch(t.Context(), cm("a", "m"), merge(`{"data":{"n":"3"}}`)))
+		began = time.Now()
 		for range 3 {
-			began = time.Now()
 			r.want(r.get("a", "m").Data["n"], "3")
 			r.want(r.list(), "[a/m a/other]")
 		}
-		r.want(time.Since(began), time.Duration(0))
+		r.want(time.Since(began), 100*time.Millisecond)
 		r.want(r.server.Count("LIST configmaps"), 2)
 		r.server.Release("configmaps")
 		synctest.Wait()
 		r.list()
 		r.want(r.server.Count("LIST configmaps"), 2)
 
-		// Those answers are too old for the next write.
+		// After an event, reads wait again.
 		r.server.Hold("configmaps")
 		r.must(r.client.Patch(t.Context(), cm("a", "m"), merge(`{"data":{"n":"4"}}`)))
 		time.AfterFunc(30*time.Millisecond, func() { r.server.Release("configmaps") })

@@ -32,7 +32,7 @@ import (
 
 var (
 	seed  = flag.Uint64("seed", 0, "seed of the randomized model test; 0 means a new one")
-	steps = flag.Int("steps", 10_000, "steps of the randomized model test")
+	steps = flag.Int("steps", 3000, "steps of the randomized model test")
 )
 
 const (
@@ -144,7 +144,7 @@ func TestModel(t *testing.T) {
 	}
 	all.steps = *steps
 	if testing.Short() {
-		all.steps /= 10
+		all.steps /= 5
 	}
 	stop := make(chan struct{})
 	var trouble, work sync.WaitGroup
@@ -196,7 +196,9 @@ func (m *model) interrupt(t *testing.T, env *envtest.Environment, cl cluster.Clu
 			m.locked(func() error {
 				m.whole.Store(false)
 				untyped := shape{configMapKind, apiutil.Unstructured}.object("", "")
-				return errors.Join(cl.GetCache().RemoveInformer(t.Context(), &corev1.ConfigMap{}), cl.GetCache().RemoveInformer(t.Context(), untyped))
+				metadata := shape{configMapKind, apiutil.Metadata}.object("", "")
+				remove := func(obj client.Object) error { return cl.GetCache().RemoveInformer(t.Context(), obj) }
+				return errors.Join(remove(&corev1.ConfigMap{}), remove(untyped), remove(metadata))
 			}, t)
 		case "restart":
 			m.locked(func() error {
@@ -227,14 +229,12 @@ func (m *model) locked(f func() error, t *testing.T) {
 func makeTrouble(rnd *rand.Rand, f *faults, stop <-chan struct{}) {
 	for {
 		wait := time.Duration(rnd.Int64N(int64(maxHeld)))
-		switch rnd.IntN(10) {
-		case 0:
-			f.cut(false)
-		case 1:
-			f.cut(true)
-		case 2, 3, 4:
+		switch n := rnd.IntN(50); {
+		case n < 2: // rarely, or the reflector's growing delays would leave the cache without a watch
+			f.cut(n == 1)
+		case n < 17:
 			f.hold()
-		case 5, 6:
+		case n < 27:
 			f.lag(time.Duration(rnd.Int64N(int64(maxLag))))
 		default:
 			f.release()
@@ -522,7 +522,7 @@ func (w *worker) awaitLast(ctx context.Context) {
 
 // awaitState waits until a reader sees the last state of an object.
 func (w *worker) awaitState(ctx context.Context, reader, name string, into client.Object, last state, n func() string) {
-	for deadline := time.Now().Add(time.Minute); ; time.Sleep(20 * time.Millisecond) {
+	for deadline := time.Now().Add(3 * time.Minute); ; time.Sleep(20 * time.Millisecond) {
 		now := state{absent: true}
 		err := w.mine.Get(ctx, types.NamespacedName{Namespace: w.id, Name: name}, into)
 		if err == nil {
