@@ -233,6 +233,9 @@ func (r *request) String() string {
 func (s *requestSender) addHint(req *request, resource *resource, err *apierrors.StatusError) error {
 	if apierrors.IsNotFound(err) && !namesAnObject(err) {
 		s.resources.doubt(resource)
+		if resource.noMatch != nil { // the objects went with their kind, and code that cleans up ignores only NotFound
+			return fmt.Errorf("%s: %w: %w", req, err, resource.noMatch)
+		}
 	}
 	if req.verb == VerbDeleteAllOf && (apierrors.IsNotFound(err) || apierrors.IsMethodNotSupported(err)) {
 		hint := "the server cannot delete collections of this kind: list the objects and delete each one"

@@ -9,8 +9,8 @@ import (
 	"net/http"
 	"sync"
 	"sync/atomic"
+	"time"
 
-	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	"k8s.io/apimachinery/pkg/api/meta"
 	"k8s.io/apimachinery/pkg/runtime/schema"
 	"k8s.io/client-go/rest"
@@ -26,7 +26,12 @@ type resource struct {
 	client *rest.RESTClient
 	// doubted is set if the kind must be looked up again.
 	doubted atomic.Bool
+	// noMatch is the mapper's error if that lookup has not found the kind.
+	noMatch error
 }
+
+// maxDoubt is how long a request waits for discovery although the resource of its kind is known.
+const maxDoubt = time.Second
 
 // resourceCache remembers the resource of each kind that a client has used, because that is faster than asking
 // the mapper. It has at most one entry per kind of the server.
@@ -68,19 +73,25 @@ func (r *resourceCache) find(ctx context.Context, kind schema.GroupVersionKind) 
 	if known && !old.doubted.Load() {
 		return old, nil
 	}
+	if known {
+		var cancel context.CancelFunc
+		ctx, cancel = context.WithTimeout(ctx, maxDoubt)
+		defer cancel()
+	}
 	mapping, err := r.mapping(ctx, kind)
 	switch {
 	case err == nil:
 		return r.add(kind, mapping, old)
 	case !known:
 		return nil, fmt.Errorf("find the API resource of %s: %w", kind, err)
-	case meta.IsNoMatchError(err): // the objects went with their kind, and code that cleans up ignores only NotFound
-		gone := apierrors.NewGenericServerResponse(http.StatusNotFound, http.MethodGet, schema.GroupResource{}, "", "", 0, false)
-		return nil, fmt.Errorf("%w: %w", gone, err)
-	default: // the resource may work although discovery does not
-		old.doubted.Store(false)
-		return old, nil
 	}
+	// The resource may work although discovery does not.
+	kept := &resource{kind: kind, prefix: old.prefix, name: old.name, namespaced: old.namespaced, client: old.client}
+	if meta.IsNoMatchError(err) {
+		kept.noMatch = err
+	}
+	r.known.Store(kind, kept)
+	return kept, nil
 }
 
 // add remembers the resource of a kind in place of old, which may be nil.
