@@ -14,6 +14,7 @@ import (
 
 	"k8s.io/client-go/rest"
 	"k8s.io/client-go/tools/clientcmd"
+	"k8s.io/client-go/util/homedir"
 )
 
 // noThrottling is a QPS value that turns off client-side rate limiting. The API server limits its clients
@@ -168,8 +169,14 @@ func exists(path string) bool {
 	return !errors.Is(err, fs.ErrNotExist) // an unreadable file exists; loading it returns the error
 }
 
+// defaultHomeFile is the value of clientcmd.RecommendedHomeFile unless the program has set it.
+var defaultHomeFile = filepath.Join(homedir.HomeDir(), clientcmd.RecommendedHomeDir, clientcmd.RecommendedFileName)
+
 // homeFile returns the path of the kubeconfig in the home directory. The file may not exist.
 func homeFile() string {
+	if clientcmd.RecommendedHomeFile != defaultHomeFile {
+		return clientcmd.RecommendedHomeFile
+	}
 	home, err := os.UserHomeDir()
 	if err != nil {
 		u, err := user.Current() // the variable is not set in some containers
