@@ -4,9 +4,12 @@
 package wherry_test
 
 import (
+	"cmp"
+	"fmt"
 	"io/fs"
 	"os"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"testing"
 )
@@ -49,6 +52,16 @@ func normalize(text string) string {
 func sources(t *testing.T) []string {
 	t.Helper()
 	var all []string
+	for _, text := range readAll(t, ".go") {
+		all = append(all, normalize(text))
+	}
+	return all
+}
+
+// readAll returns the files of all modules that have this extension, by path.
+func readAll(t *testing.T, ext string) map[string]string {
+	t.Helper()
+	all := map[string]string{}
 	err := filepath.WalkDir(".", func(path string, d fs.DirEntry, err error) error {
 		if err != nil {
 			return err
@@ -56,11 +69,11 @@ func sources(t *testing.T) []string {
 		if d.IsDir() && (strings.HasPrefix(d.Name(), ".") && path != "." || d.Name() == "bin") {
 			return fs.SkipDir
 		}
-		if filepath.Ext(path) != ".go" {
+		if filepath.Ext(path) != ext {
 			return nil
 		}
 		b, err := os.ReadFile(path)
-		all = append(all, normalize(string(b)))
+		all[path] = string(b)
 		return err
 	})
 	if err != nil {
@@ -130,22 +143,37 @@ func TestLengthOfPages(t *testing.T) {
 	}
 }
 
-// TestLinks checks that linked files exist.
+var (
+	link        = regexp.MustCompile(`\]\(([^)#:\s]*)(?:#([^)]+))?\)`) // not with a scheme
+	heading     = regexp.MustCompile(`(?m)^#+ (.+)$`)
+	notInAnchor = regexp.MustCompile(`[^a-z0-9_ -]`)
+)
+
+// checkLink returns an error if the file, or the heading with this anchor in it, does not exist.
+func checkLink(file, anchor string) error {
+	if anchor == "" {
+		_, err := os.Stat(file)
+		return err
+	}
+	text, err := os.ReadFile(file)
+	if err != nil {
+		return err
+	}
+	for _, m := range heading.FindAllStringSubmatch(string(text), -1) {
+		if strings.ReplaceAll(notInAnchor.ReplaceAllString(strings.ToLower(m[1]), ""), " ", "-") == anchor {
+			return nil
+		}
+	}
+	return fmt.Errorf("%s has no heading for #%s", file, anchor)
+}
+
+// TestLinks checks that the files and headings exist that any Markdown file links to.
 func TestLinks(t *testing.T) {
 	seen := 0
-	for _, page := range pages(t) {
-		b, err := os.ReadFile(page)
-		if err != nil {
-			t.Fatal(err)
-		}
-		for i, part := range strings.Split(string(b), "](") {
-			target, _, ok := strings.Cut(part, ")")
-			if i == 0 || !ok || strings.Contains(target, "://") || strings.HasPrefix(target, "#") {
-				continue
-			}
+	for page, text := range readAll(t, ".md") {
+		for _, m := range link.FindAllStringSubmatch(text, -1) {
 			seen++
-			target, _, _ = strings.Cut(target, "#")
-			if _, err := os.Stat(filepath.Join(filepath.Dir(page), target)); err != nil {
+			if err := checkLink(filepath.Join(filepath.Dir(page), cmp.Or(m[1], filepath.Base(page))), m[2]); err != nil {
 				t.Errorf("%s: %v", page, err)
 			}
 		}
