@@ -101,7 +101,7 @@ func (f *forwarder) changes(ctx context.Context) {
 		f.lw.health.succeeded()
 	})
 	defer works.Stop()
-	for {
+	for empty := true; ; empty = false {
 		select {
 		case <-f.stopped:
 			return
@@ -110,7 +110,7 @@ func (f *forwarder) changes(ctx context.Context) {
 			return
 		case event, open := <-f.source:
 			if !open {
-				if works.Stop() && f.lw.shortWatches.Add(1) > 1 {
+				if works.Stop() && empty && f.lw.shortWatches.Add(1) > 1 {
 					f.lw.health.failed(ctx, errWatchEnds)
 				}
 				return

@@ -5,10 +5,12 @@ package cache_test
 
 import (
 	"fmt"
+	"io"
 	"net/http"
 	"strings"
 	"sync"
 	"testing"
+	"testing/iotest"
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
@@ -18,6 +20,7 @@ import (
 
 	"github.com/wherry-dev/wherry/cache"
 	"github.com/wherry-dev/wherry/client"
+	"github.com/wherry-dev/wherry/client/log"
 	"github.com/wherry-dev/wherry/client/servertest"
 )
 
@@ -212,4 +215,22 @@ func TestLiveReadThatFails(t *testing.T) {
 			})
 		})
 	}
+}
+
+// client-go logs an error when a request is cancelled during its answer. For a live read, that is normal.
+func TestOvertakenLiveReadIsNotLogged(t *testing.T) {
+	within(t, func(t *testing.T) {
+		r, tr := startCrowded(t, cache.Options{}, 0)
+		tr.delayEvents(time.Second)
+		r.must(r.client.Create(t.Context(), cm("a", "new")))
+		r.server.Intercept(func(req *servertest.Request, _ serveFunc) (*http.Response, error) {
+			<-req.HTTP.Context().Done()
+			answer := servertest.Reply(http.StatusOK, nil)
+			answer.Body = io.NopCloser(iotest.ErrReader(req.HTTP.Context().Err()))
+			return answer, nil
+		})
+		lines := logged()
+		r.must(r.client.Get(log.IntoContext(t.Context(), log.Log), key("a", "new"), cm("", "")))
+		r.want(lines(), "")
+	})
 }

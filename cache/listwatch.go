@@ -43,7 +43,7 @@ type listWatch struct {
 	newItem   func() runtime.Object
 	health    *health
 	counts    *counts
-	// shortWatches is the number of watches in a row that ended before minWatch.
+	// shortWatches is the number of watches in a row that ended before minWatch, without an event.
 	shortWatches atomic.Int32
 	// cutLists is the number of streamed lists in a row that were closed before their end.
 	cutLists atomic.Int32

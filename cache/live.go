@@ -10,6 +10,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/go-logr/logr"
 	"golang.org/x/time/rate"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/fields"
@@ -111,7 +112,8 @@ func (i *informer) readLive(ctx context.Context, s ownwrites.Selection) (*ownwri
 
 // readPage adds the objects of one answer to a map.
 func (i *informer) readPage(ctx context.Context, namespace string, opts metav1.ListOptions, into map[string]ownwrites.Object) (metav1.ListMeta, error) {
-	ctx, cancel := context.WithTimeout(ctx, maxLiveWait)
+	// client-go would log an error for each request that an event has made needless. Real failures are returned.
+	ctx, cancel := context.WithTimeout(logr.NewContext(ctx, logr.Discard()), maxLiveWait)
 	defer cancel()
 	i.counts.live.Add(1)
 	list, err := i.lister.list(ctx, namespace, opts)

@@ -210,3 +210,19 @@ func TestListWithoutWatchPermission(t *testing.T) {
 		})
 	}
 }
+
+// In a burst, a server closes watches that fall behind. That is no failure as long as they bring events.
+func TestShortWatchesWithEvents(t *testing.T) {
+	within(t, func(t *testing.T) {
+		lines := logged()
+		r := start(t, cache.Options{})
+		r.list()
+		for n := range 5 {
+			r.server.Put(configMap("a", fmt.Sprint("m", n)))
+			time.Sleep(100 * time.Millisecond)
+			r.server.Cut("configmaps")
+		}
+		r.want(len(r.list()), 5)
+		r.want(lines(), "")
+	})
+}
