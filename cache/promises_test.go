@@ -180,3 +180,23 @@ func TestLaterPagesShowOwnWrites(t *testing.T) {
 		})
 	}
 }
+
+// A server removes a pod in two steps even without a grace period. The state in between is over when DeleteAllOf returns.
+func TestDeleteAllOfInTwoSteps(t *testing.T) {
+	within(t, func(t *testing.T) {
+		r := startWithoutEvents(t, cache.Options{}, configMap("a", "m"))
+		m := r.get("a", "m")
+		r.server.Intercept(func(*servertest.Request, serveFunc) (*http.Response, error) {
+			answer := servertest.Reply(http.StatusOK, corev1.ConfigMapList{TypeMeta: metav1.TypeMeta{Kind: "ConfigMapList"}, Items: []corev1.ConfigMap{*m}})
+			m.DeletionTimestamp, m.DeletionGracePeriodSeconds = new(metav1.Now()), new(int64(0))
+			r.server.Put(m)
+			r.server.Remove("configmaps", "a", "m")
+			r.server.Intercept(nil)
+			return answer, nil
+		})
+		r.must(r.client.DeleteAllOf(t.Context(), cm("", ""), client.InNamespace("a")))
+		r.server.Advance("configmaps")
+		synctest.Wait()
+		r.want(r.list(), "[]")
+	})
+}

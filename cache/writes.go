@@ -13,6 +13,7 @@ import (
 	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/apimachinery/pkg/runtime/schema"
 	utiljson "k8s.io/apimachinery/pkg/util/json"
+	"k8s.io/utils/ptr"
 
 	"github.com/wherry-dev/wherry/cache/internal/ownwrites"
 	"github.com/wherry-dev/wherry/client"
@@ -118,7 +119,7 @@ func (w *ownWrite) factAbout(one ownwrites.Selection) (fact *ownwrites.Fact, ver
 	switch {
 	case (deletion || terminating) && w.write.GroupVersionKind.GroupKind() == namespaceKind:
 		return unknown, "" // its finalizers are in the spec, which the outcome does not have
-	case deletion && !terminating, terminating && len(obj.GetFinalizers()) == 0 && !hasGracePeriod(obj):
+	case (deletion || terminating) && !ownwrites.Lingers(obj):
 		return deleted, "" // the answer shows the object as it was before
 	case obj.GetResourceVersion() == "":
 		return unknown, ""
@@ -140,11 +141,6 @@ func (w *ownWrite) factAbout(one ownwrites.Selection) (fact *ownwrites.Fact, ver
 	return fact, version
 }
 
-func hasGracePeriod(obj metav1.Object) bool {
-	grace := obj.GetDeletionGracePeriodSeconds()
-	return grace != nil && *grace > 0
-}
-
 // recordDeleteAllOf records a fact for each object of the answer, which shows them as they were before.
 func (w *ownWrite) recordDeleteAllOf() {
 	var answer metav1.PartialObjectMetadataList
@@ -157,7 +153,7 @@ func (w *ownWrite) recordDeleteAllOf() {
 		fact, version := &ownwrites.Fact{Selection: ownwrites.One(obj.Namespace, obj.Name), Unclear: true}, ""
 		switch {
 		case w.visibility(obj) == hidden:
-		case obj.DeletionTimestamp != nil && len(obj.Finalizers) > 0 && !hasGracePeriod(obj): // nothing was left to do
+		case ownwrites.Lingers(obj) && ptr.Deref(obj.DeletionGracePeriodSeconds, 0) == 0: // nothing was left to do
 			fact.Objects, version = map[string]ownwrites.Object{fact.Key(): w.written(obj)}, obj.ResourceVersion
 		default:
 			fact.Objects, fact.Claim = map[string]ownwrites.Object{fact.Key(): w.written(obj)}, ownwrites.Deleting

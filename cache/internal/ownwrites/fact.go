@@ -102,9 +102,16 @@ func (f *Fact) agrees(key string, got metav1.Object, version string) bool {
 	case got == nil:
 		return false
 	case f.Claim == Deleting:
-		return Older(want.GetResourceVersion(), got.GetResourceVersion()) && got.GetDeletionTimestamp() != nil
+		return Older(want.GetResourceVersion(), got.GetResourceVersion()) && Lingers(got)
 	}
 	return got.GetResourceVersion() != "" && got.GetResourceVersion() == want.GetResourceVersion()
+}
+
+// Lingers reports whether a deleted object stays, for a finalizer or a grace period. Without either, the server removes it
+// before it answers, although a watch may show it as terminating first.
+func Lingers(obj metav1.Object) bool {
+	grace := obj.GetDeletionGracePeriodSeconds()
+	return obj.GetDeletionTimestamp() != nil && (len(obj.GetFinalizers()) > 0 || grace != nil && *grace > 0)
 }
 
 // AtLeast reports whether both resourceVersions are numbers, and the first is the same as the other or newer.
