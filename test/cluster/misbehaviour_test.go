@@ -19,7 +19,7 @@ import (
 	"github.com/wherry-dev/wherry/client"
 )
 
-// The table of docs/testing.md, as users see it.
+// The table of docs/simulated-cluster.md, as users see it.
 func TestMisbehaviour(t *testing.T) {
 	ns := namespace(t)
 	waits := func(reason string) func(corev1.ContainerStatus) bool {

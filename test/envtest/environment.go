@@ -98,7 +98,7 @@ type Environment struct {
 
 	// Cluster has the embedded server run a small cluster: the scheduler, Kubernetes'
 	// own controllers and a simulated node. Pods become ready, Deployments available,
-	// and volume claims bound. See docs/testing.md for how to make them misbehave.
+	// and volume claims bound. See docs/simulated-cluster.md for how to make them misbehave.
 	// An existing cluster is used as it is. controller-runtime has nothing like it.
 	Cluster bool
 

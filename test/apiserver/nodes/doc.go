@@ -5,5 +5,5 @@
 // container. Pods that the scheduler puts on a node get an address, become Running and Ready, complete if a Job owns
 // them, and go away when they are deleted.
 //
-// The annotation wherry.dev/simulate on a pod or node asks for misbehaviour. docs/testing.md has the table of its values.
+// The annotation wherry.dev/simulate on a pod or node asks for misbehaviour. docs/simulated-cluster.md has the table of its values.
 package nodes
