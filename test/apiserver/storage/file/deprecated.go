@@ -109,7 +109,8 @@ type Report struct {
 	Snapshots       int      // files
 	Notes           []string // damage that needs no action
 	Problems        []string // what is corrupt
-	// DroppedWrites is the number of complete writes after the damage, which Repair has left out.
+	// DroppedWrites is the number of complete writes after the damage, which Repair has left out. It is a lower bound, even
+	// if it is 0: writes in a damaged or missing part cannot be counted. Notes says if there is such a part.
 	DroppedWrites int
 }
 
@@ -131,7 +132,7 @@ func Check(dir string) (Report, error) {
 		case s.rev-rev >= repairGap:
 			r.Notes = append(r.Notes, "a file from before a repair is damaged, and is not needed")
 		default:
-			r.Problems = append(r.Problems, err.Error())
+			r.Problems = append(r.Problems, describeDamage(err))
 		}
 	}
 	add(s.rev, s.Failure())
@@ -184,11 +185,15 @@ func checkSegment(name string) (int64, error) {
 	return head.rev, &CorruptError{File: name, Offset: r.offset, Reason: err.Error()}
 }
 
-// Repair writes the state that the store in dir had before its damage to the folder out, which must not contain a store. If
-// writes are lost, the new revision is above all of them. Watches have to start again. Nothing in dir is changed.
+// Repair writes the state that the store in dir had before its damage to the folder out, which must be outside dir and must
+// not contain a store. If writes are lost, the new revision is above all of them. Watches have to start again. Nothing in dir
+// is changed.
 //
 // Deprecated: Open a copy of the folder with Options.Repair.
 func Repair(dir, out string) (Report, error) {
+	if out == "" {
+		return Report{}, errors.New("repair: name a new folder")
+	}
 	s, files, err := inspect(dir)
 	if err != nil {
 		return Report{}, fmt.Errorf("repair: %w", err)
@@ -196,13 +201,13 @@ func Repair(dir, out string) (Report, error) {
 	defer func() { _ = s.Close() }() // it has written nothing
 	rev, dropped := s.rev, 0
 	if damage, ok := errors.AsType[*CorruptError](s.Failure()); ok {
-		s.note("%s is corrupt at byte %d: %s. What was written later is left out", damage.File, damage.Offset, damage.Reason)
+		s.note("%s. An unknown number of writes is lost there, and what was written later is left out", describeDamage(damage))
 		if rev, dropped, err = s.lostWrites(files); err != nil {
 			return Report{}, fmt.Errorf("repair: %w", err)
 		}
 		rev += repairGap
 	}
-	if err := s.writeCopy(out, rev); err != nil {
+	if err := s.copyTo(filepath.Clean(out), rev); err != nil {
 		return Report{}, fmt.Errorf("repair: %w", err)
 	}
 	r, err := Check(out)
@@ -228,7 +233,11 @@ func (s *Store) lostWrites(files files) (last int64, count int, err error) {
 		if err := errors.Join(err, f.Close()); err != nil {
 			return 0, 0, err
 		}
-		scanFrames(data, s.log.id.seed(), func(f frame) bool {
+		id := s.log.id
+		if id == (storeID{}) && len(data) >= fileHeaderSize {
+			id = storeID(data[16:32]) // no header was loaded, but this part of one may be intact
+		}
+		scanFrames(data, id.seed(), func(f frame) bool {
 			if f.kind == frameWrites && f.rev > s.rev {
 				last, count = max(last, f.rev+int64(f.count)-1), count+int(f.count)
 			}
@@ -236,6 +245,46 @@ func (s *Store) lostWrites(files files) (last int64, count int, err error) {
 		})
 	}
 	return last, count, nil
+}
+
+// copyTo calls writeCopy if dir is a place for a new store. After an error it leaves no empty folder that it has created.
+func (s *Store) copyTo(dir string, rev int64) error {
+	var missing []string
+	existing := dir
+	for ; existing != filepath.Dir(existing); existing = filepath.Dir(existing) {
+		if _, err := os.Lstat(existing); err == nil {
+			break
+		}
+		missing = append(missing, existing)
+	}
+	if within(existing, s.opts.Dir) {
+		return fmt.Errorf("%s would change the data folder %s: name a new folder outside it", dir, s.opts.Dir)
+	}
+	err := s.writeCopy(dir, rev)
+	if err != nil {
+		for _, name := range missing {
+			_ = os.Remove(name)
+		}
+	}
+	return err
+}
+
+// within reports whether the folder path is dir or is below it. It lets the system resolve "..", because of symbolic links.
+func within(path, dir string) bool {
+	target, err := os.Stat(dir)
+	if err != nil {
+		return false
+	}
+	for child := os.FileInfo(nil); ; path += string(filepath.Separator) + ".." {
+		info, err := os.Stat(path)
+		if err != nil || os.SameFile(info, child) {
+			return false
+		}
+		if os.SameFile(info, target) {
+			return true
+		}
+		child = info
+	}
 }
 
 // writeCopy creates a store in dir with the content of s, at revision rev and without history.

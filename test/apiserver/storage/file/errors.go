@@ -52,8 +52,16 @@ type CorruptError struct {
 }
 
 func (e *CorruptError) Error() string {
-	return fmt.Sprintf("%s is corrupt at byte %d: %s. Nothing was changed. To go on with the state before the damage, run: "+
-		"apiserver repair --data-dir %s", e.File, e.Offset, e.Reason, filepath.Dir(e.File))
+	return fmt.Sprintf("%s. Nothing was changed. To go on with the state before the damage, run: "+
+		"apiserver repair --data-dir %s", describeDamage(e), filepath.Dir(e.File))
+}
+
+// describeDamage returns the text of an error. Of a CorruptError it returns only what is damaged, without the remedy.
+func describeDamage(err error) string {
+	if e, ok := errors.AsType[*CorruptError](err); ok {
+		return fmt.Sprintf("%s is corrupt at byte %d: %s", e.File, e.Offset, e.Reason)
+	}
+	return err.Error()
 }
 
 // FormatError says that a file was written in a format that this program does not know.

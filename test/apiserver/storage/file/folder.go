@@ -4,6 +4,7 @@
 package file
 
 import (
+	"errors"
 	"fmt"
 	"path/filepath"
 	"slices"
@@ -60,8 +61,11 @@ func listFiles(fs FS, dir string) (files, error) {
 	return f, err
 }
 
-// firstSegment returns the index of the segment that contains the first write after revision rev.
+// firstSegment returns the index of the segment that contains the first write after revision rev. It passes over damaged
+// headers, so that the segments before them can be read: whoever reads on from the result finds the damage.
 func (f *files) firstSegment(fs FS, dir string, rev int64) (int, error) {
+	damage := &CorruptError{File: filepath.Join(dir, segmentName(1)),
+		Reason: fmt.Sprintf("the part of the log that follows revision %d is missing", rev)}
 	for i := len(f.segments) - 1; i >= 0; i-- {
 		name := filepath.Join(dir, segmentName(f.segments[i]))
 		file, err := fs.Open(name, false)
@@ -70,6 +74,10 @@ func (f *files) firstSegment(fs FS, dir string, rev int64) (int, error) {
 		}
 		head, err := readFileHeader(file, name, segmentMagic)
 		file.Close()
+		if corrupt, ok := errors.AsType[*CorruptError](err); ok {
+			damage = corrupt
+			continue
+		}
 		if err != nil {
 			return 0, err
 		}
@@ -77,6 +85,5 @@ func (f *files) firstSegment(fs FS, dir string, rev int64) (int, error) {
 			return i, nil
 		}
 	}
-	return 0, &CorruptError{File: filepath.Join(dir, segmentName(1)),
-		Reason: fmt.Sprintf("the part of the log that follows revision %d is missing", rev)}
+	return 0, damage
 }

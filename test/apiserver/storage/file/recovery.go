@@ -109,7 +109,7 @@ func (r *recovery) loadSnapshot() error {
 		if errors.As(err, &format) {
 			return err
 		}
-		s.note("snapshot %s cannot be read, an older one is used: %v", name, err)
+		s.note("snapshot %s cannot be read, an older one is used: %s", name, describeDamage(err))
 		s.nextIndex = newIndex()
 		s.expiry.heap = nil
 	}

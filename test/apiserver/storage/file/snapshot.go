@@ -217,6 +217,9 @@ func (j *snapshotJob) removeOld() error {
 		}
 	}
 	first, err := files.firstSegment(fs, dir, int64(files.snapshots[old]))
+	if _, corrupt := errors.AsType[*CorruptError](err); corrupt {
+		return nil // as after a repair: the damaged segments go with a later snapshot
+	}
 	if err != nil {
 		return err
 	}
