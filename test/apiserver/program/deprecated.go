@@ -4,7 +4,7 @@
 package program
 
 import (
-	"errors"
+	"cmp"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -16,7 +16,7 @@ import (
 
 // check reports whether a data folder is damaged, and changes nothing in it.
 func check(c *commandLine) int {
-	dir, err := c.dir()
+	dir, err := c.storeDir()
 	if err != nil {
 		return complain(exitError, err)
 	}
@@ -24,28 +24,41 @@ func check(c *commandLine) int {
 	if err != nil {
 		return complain(exitError, err)
 	}
+	_, damage, err := readCredentials(dir)
+	if damage != "" {
+		r.Problems = append(r.Problems, damage)
+	}
 	printReport(r)
 	if len(r.Problems) > 0 {
 		return complain(exitError, fmt.Errorf("%s is damaged: apiserver repair --data-dir %s --to NEW saves what can be saved", dir, dir))
 	}
+	if err != nil {
+		return complain(exitError, err)
+	}
 	return 0
 }
 
-// repairTo writes what can be read of a data folder to a new one, with the same credentials.
+// repairTo writes what can be read of a data folder to a new one, with the same credentials if they are sound.
 func repairTo(dir, to string) int {
-	credentials, err := private.ReadFile(filepath.Join(dir, identity.FileName))
-	if err != nil && !errors.Is(err, os.ErrNotExist) {
-		fmt.Println("note: the new folder gets new credentials:", err)
+	if _, err := os.Lstat(filepath.Join(to, identity.FileName)); err == nil {
+		return complain(exitError, fmt.Errorf("repair: folder %s holds an %s already: name a new one", to, identity.FileName))
 	}
-	if err := private.Dir(to); err != nil {
-		return complain(exitError, err)
+	// A missing folder is left to Repair, which creates it only when it has something to write.
+	if _, err := os.Lstat(to); err == nil {
+		if err := private.Dir(to); err != nil {
+			return complain(exitError, err)
+		}
 	}
+	credentials, damage, unusable := readCredentials(dir)
 	r, err := file.Repair(dir, to)
 	if err == nil && len(credentials) > 0 {
 		err = private.WriteFile(filepath.Join(to, identity.FileName), credentials)
 	}
 	if err != nil {
 		return complain(exitError, err)
+	}
+	if unusable != nil {
+		r.Notes = append(r.Notes, "the new folder gets new credentials: "+cmp.Or(damage, unusable.Error()))
 	}
 	printReport(r)
 	return 0

@@ -15,7 +15,9 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/wherry-dev/wherry/test/apiserver/controllers"
+	"github.com/wherry-dev/wherry/test/apiserver/identity"
 	"github.com/wherry-dev/wherry/test/apiserver/server"
+	"github.com/wherry-dev/wherry/test/apiserver/storage/file"
 )
 
 func TestCheckAndRepair(t *testing.T) {
@@ -102,5 +104,61 @@ func TestDeprecatedControllerNames(t *testing.T) {
 			defer set.Stop()
 			eventually(t, 15*time.Second, func() string { return differs(true) })
 		})
+	}
+}
+
+// soundFolder returns a data folder with an empty store and credentials.
+func soundFolder(t *testing.T) string {
+	dir := t.TempDir()
+	s, err := file.Open(file.Options{Dir: dir})
+	must(t, err)
+	_, err = identity.Open(dir)
+	must(t, err, s.Close())
+	return dir
+}
+
+func TestCheckAndRepairRefuse(t *testing.T) {
+	dir, empty, taken := soundFolder(t), t.TempDir(), t.TempDir()
+	theirs, inside, fresh := filepath.Join(taken, identity.FileName), filepath.Join(dir, "new"), filepath.Join(t.TempDir(), "new")
+	must(t, os.WriteFile(theirs, []byte("theirs"), 0o600))
+	refused(t, 1, []string{"repair", "--data-dir", dir, "--to", taken}, identity.FileName)
+	if data, err := os.ReadFile(theirs); string(data) != "theirs" {
+		t.Errorf("other credentials were overwritten (%v)", err)
+	}
+	refused(t, 1, []string{"repair", "--data-dir", dir, "--to", inside}, "outside")
+	refused(t, 2, []string{"check", "--data-dir", dir, "--to", fresh}, "--to", "repair")
+	refused(t, 1, []string{"check", "--data-dir", empty}, "no store")
+	refused(t, 1, []string{"repair", "--data-dir", empty, "--to", fresh}, "no store")
+	refused(t, 1, []string{"repair", "--data-dir", empty}, "no store")
+	s, err := file.Open(file.Options{Dir: dir})
+	must(t, err)
+	refused(t, 1, []string{"repair", "--data-dir", dir, "--to", fresh}, "in use")
+	must(t, s.Close())
+	for _, path := range []string{inside, fresh} {
+		if _, err := os.Stat(path); !os.IsNotExist(err) {
+			t.Errorf("%s was left behind (%v)", path, err)
+		}
+	}
+}
+
+func TestCheckAndRepairJunk(t *testing.T) {
+	for _, name := range []string{identity.FileName, "log-0000000000000001"} {
+		dir, saved := soundFolder(t), filepath.Join(t.TempDir(), "saved")
+		path := filepath.Join(dir, name)
+		must(t, os.WriteFile(path, []byte("junk"), 0o600))
+		out, err := command(t, "check", "--data-dir", dir).CombinedOutput()
+		if text := string(out); err == nil || !strings.Contains(text, "problem: "+path) ||
+			strings.Count(text, "apiserver repair") != 1 || !strings.Contains(text, "--to NEW") {
+			t.Errorf("check: %s, %v; want the damage and one remedy", out, err)
+		}
+		if out, err := command(t, "repair", "--data-dir", dir, "--to", saved).Output(); err != nil || !strings.Contains(string(out), path) {
+			t.Errorf("repair: %s, %v; want a note on %s", out, err, name)
+		}
+		if _, err := identity.Open(saved); err != nil {
+			t.Error(err)
+		}
+		if name == identity.FileName {
+			refused(t, 1, []string{"repair", "--data-dir", dir}, path, "remove it")
+		}
 	}
 }

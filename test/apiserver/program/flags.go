@@ -91,9 +91,17 @@ func parse(args []string) (*commandLine, error) {
 	c.set.Var(&c.only, "only", "of controllers: the `names`, separated by commas: "+strings.Join(controllers.Names(), ", "))
 
 	rest, err := c.flags(args)
-	if err != nil || len(rest) == 0 {
-		return c, err
+	if err == nil && len(rest) > 0 {
+		err = c.parseCommand(rest)
 	}
+	if err == nil && c.to != "" && c.command != "repair" {
+		err = errors.New("--to can only be used with repair")
+	}
+	return c, err
+}
+
+// parseCommand reads the command and what follows it.
+func (c *commandLine) parseCommand(rest []string) (err error) {
 	c.command, rest = rest[0], rest[1:]
 	switch c.command {
 	case "exec":
@@ -102,25 +110,25 @@ func parse(args []string) (*commandLine, error) {
 		}
 		c.args = rest
 		if len(rest) == 0 {
-			return c, errors.New("exec needs a command: apiserver [flags] exec -- COMMAND ARGS")
+			return errors.New("exec needs a command: apiserver [flags] exec -- COMMAND ARGS")
 		}
 		if c.stdinEOF {
-			return c, errors.New("--exit-on-stdin-eof cannot be used with exec: the command uses standard input")
+			return errors.New("--exit-on-stdin-eof cannot be used with exec: the command uses standard input")
 		}
 		if c.readyJSON {
-			return c, errors.New("--ready-json cannot be used with exec: the command uses standard output")
+			return errors.New("--ready-json cannot be used with exec: the command uses standard output")
 		}
-		return c, nil
+		return nil
 	case "check", "repair", "controllers", "version":
 		if rest, err = c.flags(rest); err != nil {
-			return c, err
+			return err
 		}
 		if len(rest) > 0 {
-			return c, fmt.Errorf("%s takes no argument %q", c.command, rest[0])
+			return fmt.Errorf("%s takes no argument %q", c.command, rest[0])
 		}
-		return c, nil
+		return nil
 	}
-	return c, fmt.Errorf("unknown command %q: use exec, check, repair, controllers or version", c.command)
+	return fmt.Errorf("unknown command %q: use exec, check, repair, controllers or version", c.command)
 }
 
 // setTo refuses an empty value, as from a variable that is not set: repair would change the folder that is to stay untouched.
