@@ -109,20 +109,20 @@ func deleteAllCases() []Case {
 	}
 	needs := answersCreated | fake.Namespaces
 	return []Case{
-		{"delete all/no namespace", needs, func(r *Run) {
+		{"delete all/CL-1 (1): no namespace", needs, func(r *Run) {
 			begin(r)
 			_ = r.DeleteAllOf(&corev1.ConfigMap{}, client.MatchingLabels{"run": r.id, "l": "1"})
 			left(r)
 		}},
-		{"delete all/no namespace, custom kind", needs, func(r *Run) {
+		{"delete all/CL-1 (2): no namespace, custom kind", needs, func(r *Run) {
 			begin(r)
 			_ = r.DeleteAllOf(NewWidget(), client.MatchingLabels{"run": r.id, "l": "1"})
 			left(r)
 		}},
-		{"delete all/namespaces", needs, func(r *Run) {
+		{"delete all/CL-1 (3): namespaces", needs, func(r *Run) {
 			_ = r.DeleteAllOf(&corev1.Namespace{}, client.MatchingLabels{"run": r.id})
 		}},
-		{"delete all/in a namespace", answersCreated, func(r *Run) {
+		{"delete all/CL-1 (4): in a namespace", answersCreated, func(r *Run) {
 			begin(r)
 			_ = r.DeleteAllOf(&corev1.ConfigMap{}, client.InNamespace(r.Name("a")), client.MatchingLabels{"run": r.id, "l": "1"})
 			_ = r.DeleteAllOf(NewWidget(), client.InNamespace(r.Name("a")), client.MatchingLabels{"run": r.id, "l": "1"})
@@ -146,7 +146,7 @@ func deleteAllCases() []Case {
 
 // podCases are about the graceful deletion of pods.
 var podCases = []Case{
-	{"pod/scheduled", answersCreated | fake.GracefulPods, func(r *Run) {
+	{"pod/FK-6: scheduled", answersCreated | fake.GracefulPods, func(r *Run) {
 		w := r.Watch(&corev1.PodList{}, client.InNamespace(r.Name("a")))
 		p := r.preparedPod("p1", "n1", "")
 		_ = r.Delete(p)
@@ -157,12 +157,12 @@ var podCases = []Case{
 		_ = r.Get(p)
 		r.Events(w, 4)
 	}},
-	{"pod/not scheduled", answersCreated | fake.GracefulPods, func(r *Run) {
+	{"pod/FK-6: not scheduled", answersCreated | fake.GracefulPods, func(r *Run) {
 		p := r.preparedPod("p2", "", "")
 		_ = r.Delete(p)
 		_ = r.Get(p)
 	}},
-	{"pod/ended", answersCreated | fake.GracefulPods, func(r *Run) {
+	{"pod/FK-6: ended", answersCreated | fake.GracefulPods, func(r *Run) {
 		p := r.preparedPod("p3", "n1", corev1.PodSucceeded)
 		_ = r.Delete(p)
 		_ = r.Get(p)

@@ -14,7 +14,7 @@ import (
 
 // statusCases check what writes to an object and to its status change.
 var statusCases = []Case{
-	{"status/update, then status", answersCreated, func(r *Run) {
+	{"status/CL-2 A: update, then status", answersCreated, func(r *Run) {
 		w := r.preparedWidget()
 		ready(w)
 		w.SetFinalizers([]string{"example.com/f"})
@@ -22,7 +22,7 @@ var statusCases = []Case{
 		_ = r.UpdateStatus(w, owner)
 		_ = r.Get(r.widget("a", "w"))
 	}},
-	{"status/patch, then status", answersCreated, func(r *Run) {
+	{"status/CL-2 B: patch, then status", answersCreated, func(r *Run) {
 		w := r.preparedWidget()
 		before := w.DeepCopy()
 		ready(w)
@@ -31,14 +31,14 @@ var statusCases = []Case{
 		_ = r.UpdateStatus(w, owner)
 		_ = r.Get(r.widget("a", "w"))
 	}},
-	{"status/patch of the status only", answersCreated, func(r *Run) {
+	{"status/CL-2 C: patch of the status only", answersCreated, func(r *Run) {
 		w := r.preparedWidget()
 		before := w.DeepCopy()
 		ready(w)
 		_ = r.Patch(w, client.MergeFrom(before), owner)
 		_ = r.Get(r.widget("a", "w"))
 	}},
-	{"status/status saved and put back", answersCreated, func(r *Run) {
+	{"status/CL-2 D: status saved and put back", answersCreated, func(r *Run) {
 		w := r.preparedWidget()
 		w.SetFinalizers([]string{"example.com/f"})
 		_ = r.Update(w, owner)
