@@ -111,6 +111,7 @@ func TestDesignNamesCasesThatExist(t *testing.T) {
 	if !ok {
 		t.Fatal("DESIGN.md has no table of defects")
 	}
+	table, _, _ = strings.Cut(table, "\n#")
 	for _, name := range regexp.MustCompile("`([a-z A-Z]+/[^`]+)`").FindAllStringSubmatch(table, -1) {
 		found := slices.ContainsFunc(Cases(), func(c Case) bool {
 			match, _ := path.Match(name[1], c.Name)
