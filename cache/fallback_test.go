@@ -234,3 +234,24 @@ func TestOvertakenLiveReadIsNotLogged(t *testing.T) {
 		r.want(lines(), "")
 	})
 }
+
+// A webhook may refuse one object after others are deleted, and do so in every reconcile.
+func TestRefusedDeleteAllOf(t *testing.T) {
+	for _, lag := range []time.Duration{0, time.Second} {
+		within(t, func(t *testing.T) {
+			r, tr := startCrowded(t, cache.Options{}, 200)
+			r.must(r.client.Create(t.Context(), cmOn("goes", "n1")), r.client.Create(t.Context(), cmOn("stays", "n1")))
+			time.Sleep(time.Second)
+			tr.delayEvents(lag)
+			r.server.Intercept(func(*servertest.Request, serveFunc) (*http.Response, error) {
+				r.server.Intercept(tr.intercept)
+				r.server.Remove("configmaps", "a", "goes")
+				r.server.Put(object(widgetKind, "a", "other"))
+				return nil, servertest.Failure(403, metav1.StatusReasonForbidden, "denied")
+			})
+			r.want(apierrors.IsForbidden(r.client.DeleteAllOf(t.Context(), cm("", ""), client.InNamespace("a"), client.MatchingLabels{"node": "n1"})), true)
+			r.want(r.list(client.MatchingFields{"node": "n1"}), "[a/stays]")
+			r.want(tr.objects.Load(), 1)
+		})
+	}
+}

@@ -4,6 +4,7 @@
 package cache
 
 import (
+	"net/http"
 	"slices"
 	"strings"
 	"sync"
@@ -145,7 +146,7 @@ func (w *ownWrite) factAbout(one ownwrites.Selection) (fact *ownwrites.Fact, ver
 func (w *ownWrite) recordDeleteAllOf() {
 	var answer metav1.PartialObjectMetadataList
 	if w.outcome.Err != nil || utiljson.Unmarshal(w.outcome.Body, &answer) != nil || !strings.HasSuffix(answer.Kind, "List") {
-		w.i.writes.RecordWrite(&ownwrites.Fact{Selection: ownwrites.Selection{Namespace: w.write.Namespace}, Claim: ownwrites.Unknown}, "", w.pending)
+		w.i.writes.RecordWrite(w.unknownDeletions(), "", w.pending)
 		return
 	}
 	for n := range answer.Items {
@@ -160,6 +161,19 @@ func (w *ownWrite) recordDeleteAllOf() {
 		}
 		w.i.writes.RecordWrite(fact, version, w.pending)
 	}
+}
+
+// unknownDeletions returns the fact for a DeleteAllOf that may have deleted any number of its objects.
+func (w *ownWrite) unknownDeletions() *ownwrites.Fact {
+	fact := &ownwrites.Fact{Selection: ownwrites.Selection{Namespace: w.write.Namespace}, Claim: ownwrites.Unknown}
+	// A refusal may recur in every reconcile, so it must be cheap. The price is that its labels do not cover an object that
+	// others have given them just before.
+	answered := w.outcome.StatusCode != 0 && w.outcome.StatusCode != http.StatusGatewayTimeout
+	if list := w.write.List; answered && list != nil && list.LabelSelector != nil && !w.i.lister.changesLabels.Load() {
+		fact.Labels = forServer(list.LabelSelector)
+		fact.Unclear = fact.Labels != nil
+	}
+	return fact
 }
 
 // answersWithObject reports whether the answer is the object itself. That of scale, for example, lacks the labels.
