@@ -17,7 +17,7 @@ MODULES := . test test/apiserver test/apiparity test/bench compat examples/opera
 
 .DEFAULT_GOAL := help
 
-.PHONY: help run run-shards new migrate test test-long test-all test-stock race fuzz soak bench bench-build figures bench-storage behaviour api compat apiserver prebuilt release lint tidy
+.PHONY: help run run-shards new migrate test test-long test-all test-stock race fuzz soak soak-faults bench bench-build figures bench-storage behaviour api compat apiserver prebuilt release lint tidy
 
 help: ## Say what each target does.
 	@awk -F':.*## ' '/^[a-z-]+:.*## /{printf "  make %-14s %s\n", $$1, $$2}' $(MAKEFILE_LIST)
@@ -101,6 +101,10 @@ SOAK ?= 1h
 
 soak: ## Simulate crashes of the storage engine for as long as SOAK says, each time with new seeds (1h).
 	cd test/apiserver && go test -count=1 -timeout 0 -v -run TestSimulatedCrashes ./storage/file -simulation.time=$(SOAK)
+
+soak-faults: apiserver ## Try every fault on the explorer's correct controllers, and compare with controller-runtime under 3,000 seeds (10 minutes).
+	cd test && WHERRY_APISERVER=$(SERVER) go test -count=1 -timeout 1h -v -run TestCorpus ./fault -plans 0
+	cd test/bench && go test -count=1 -timeout 1h ./failures -seeds 3000
 
 # The files that show the results. Results of rows that are not measured stay.
 PAGES   = -table $(CURDIR)/docs/figures.md -readme $(CURDIR)/README.md -chart $(CURDIR)/docs/bench.svg

@@ -5,6 +5,7 @@ package fault
 
 import (
 	"context"
+	"flag"
 	"fmt"
 	"os"
 	"slices"
@@ -31,6 +32,8 @@ type specimen struct {
 	elects       bool // a leader
 	wrong, right func(ctrl.Manager) error
 }
+
+var plansForRight = flag.Int("plans", 8, "how many plans TestCorpus tries on each controller without a bug; 0 means all")
 
 var corpus = slices.Concat(crashes, answers, events)
 
@@ -105,8 +108,8 @@ func (s specimen) explore(t *testing.T, setup func(ctrl.Manager) error, enough i
 	t.Helper()
 	options := ctrl.Options{Scheme: scheme, LeaderElection: s.elects, LeaderElectionID: "corpus", LeaderElectionNamespace: "default"}
 	scenario := Scenario{Options: options, Setup: setup, Steps: s.steps}
-	if testing.Short() && enough == 0 {
-		scenario.Plans = 8
+	if enough == 0 {
+		scenario.Plans = *plansForRight
 	}
 	r, err := explore(t.Context(), env, scenario, os.Getenv(planVariable), enough)
 	if err != nil {
