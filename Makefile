@@ -13,7 +13,7 @@ API    := test/apiparity/controller-runtime.txt
 
 OURS   := -mod=mod -modfile=$(CURDIR)/bin/ours.mod
 
-MODULES := . test test/apiserver test/apiparity test/bench compat examples/operator examples/greeter examples/tracing test/release
+MODULES := . cmd/wherry test test/apiserver test/apiparity test/bench compat examples/operator examples/greeter examples/tracing test/release
 
 .DEFAULT_GOAL := help
 

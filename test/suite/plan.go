@@ -31,6 +31,7 @@ var shortPlan = []step{
 	{name: "Behaviour cases", dir: "test/bench", flags: onWherry, packages: []string{"./behaviour"}},
 	{name: "Import paths of controller-runtime", dir: "compat", packages: everything},
 	{name: "Exported API", dir: "test/apiparity", flags: uncached, packages: []string{"."}},
+	{name: "The wherry command", dir: "cmd/wherry", packages: everything},
 	{name: "Releases", dir: "test/release", packages: everything},
 }
 
@@ -48,6 +49,7 @@ var longPlan = []step{
 	{name: "First operator of the README, with every fault", dir: "examples/greeter", flags: onlyFaults, packages: everything},
 	{name: "Scaffold of an operator, with every fault", dir: "examples/operator", flags: onlyFaults, packages: everything},
 	{name: "Behaviour cases, on controller-runtime, and both libraries side by side", dir: "test/bench", flags: waiting, packages: everything},
+	{name: "The wherry command", dir: "cmd/wherry", packages: everything},
 	{name: "Releases", dir: "test/release", packages: everything},
 }
 
@@ -64,6 +66,7 @@ var fullPlan = []step{
 	{name: "Behaviour cases, on Wherry", dir: "test/bench", flags: onWherry, packages: []string{"./behaviour"}},
 	{name: "Import paths of controller-runtime", dir: "compat", packages: everything},
 	{name: "Exported API", dir: "test/apiparity", flags: uncached, packages: everything},
+	{name: "The wherry command", dir: "cmd/wherry", packages: everything},
 	{name: "Releases", dir: "test/release", packages: everything},
 }
 
