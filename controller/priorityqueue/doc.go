@@ -12,7 +12,7 @@
 // Ready keys are ordered by priority (highest first) and, within a priority,
 // by arrival. Adding a key that is already queued keeps the higher priority
 // and the earlier due time. A key whose priority is raised goes to the end of
-// the new priority.
+// the new priority. A key that is added while a worker has it keeps its place.
 //
 // Low priorities do not starve. Once the oldest ready key has waited for
 // AgeAfter, one of every AgeShare calls of Get returns the oldest key,

@@ -12,7 +12,7 @@ type state uint8
 const (
 	notQueued state = iota
 	waiting         // in the heap
-	ready           // in the list of its level, or waiting for Done
+	ready           // in the list of its level
 )
 
 // entry is the queue's record of a key. It exists while the key is queued or in
@@ -21,10 +21,8 @@ type entry[T comparable] struct {
 	key      T
 	priority int
 
-	// links[levelLink] is used by the list of the level and, once a worker has
-	// the key, by the list of keys in flight. links[ageLink] is used by the
-	// list of all ready entries, oldest first.
-	links [2]links[T]
+	// links has a pair for each list: of the level, byAge and inFlight.
+	links [3]links[T]
 
 	state    state
 	inFlight bool
@@ -45,6 +43,7 @@ type links[T comparable] struct{ next, prev *entry[T] }
 const (
 	levelLink = iota
 	ageLink
+	flightLink
 )
 
 // list is a doubly linked list of entries. link selects which of an entry's
@@ -80,8 +79,17 @@ func (l *list[T]) remove(e *entry[T]) {
 	links.next, links.prev = nil, nil
 }
 
-// level holds the ready entries of one priority, in order of arrival. depth
-// also counts the entries that wait for Done.
+// firstIdle returns the first entry that no worker has, or nil. It passes at
+// most one entry for each worker.
+func (l *list[T]) firstIdle() *entry[T] {
+	e := l.head
+	for e != nil && e.inFlight {
+		e = e.links[l.link].next
+	}
+	return e
+}
+
+// level holds the ready entries of one priority, in order of arrival.
 type level[T comparable] struct {
 	priority int
 	ready    list[T]
@@ -100,11 +108,11 @@ func (ls levels[T]) find(p int) int {
 	return sort.Search(len(ls), func(i int) bool { return ls[i].priority >= p })
 }
 
-// highest returns the highest level with an available entry, or nil.
-func (ls levels[T]) highest() *level[T] {
+// firstIdle returns the first idle entry of the highest level that has one, or nil.
+func (ls levels[T]) firstIdle() *entry[T] {
 	for i := len(ls) - 1; i >= 0; i-- {
-		if ls[i].ready.head != nil {
-			return ls[i]
+		if e := ls[i].ready.firstIdle(); e != nil {
+			return e
 		}
 	}
 	return nil

@@ -37,7 +37,7 @@ func findInconsistency[T comparable](q *queue[T]) error {
 		if e.state == notQueued && !e.inFlight {
 			return fmt.Errorf("%v is neither queued nor in flight", key)
 		}
-		lined := e.state == ready && !e.inFlight
+		lined := e.state == ready
 		if inLevels[e] != lined || inAge[e] != lined {
 			return fmt.Errorf("%v: state %d, in flight %t, but in the list of its level %t and in byAge %t", key, e.state, e.inFlight, inLevels[e], inAge[e])
 		}
@@ -89,11 +89,7 @@ func checkLevels[T comparable](q *queue[T]) (map[*entry[T]]bool, error) {
 			all[e] = true
 		}
 	}
-	parked := 0
-	for e := q.inFlight.head; e != nil; e = e.links[levelLink].next {
-		parked++
-	}
-	if empty > maxEmptyLevels+parked {
+	if empty > maxEmptyLevels {
 		return nil, fmt.Errorf("%d empty levels are kept", empty)
 	}
 	return all, nil

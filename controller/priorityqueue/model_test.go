@@ -135,8 +135,7 @@ func (m *model) get(now time.Time) (key, priority int, ok bool) {
 func (m *model) done(key int) {
 	delete(m.inFlight, key)
 	if i := m.find(key); i != nil && i.due.IsZero() {
-		m.seq++
-		i.blocked, i.order, i.age = false, m.seq, m.seq
+		i.blocked = false
 	}
 }
 
@@ -213,8 +212,8 @@ func take(t *testing.T, q *queue[int], m *model, inHand map[int]Taken[int], step
 	if !ok {
 		q.mu.Lock()
 		defer q.mu.Unlock()
-		if q.promote(q.now()); q.byAge.head != nil {
-			t.Fatalf("step %d: %d is ready, want nothing", step, q.byAge.head.key)
+		if q.promote(q.now()); q.byAge.firstIdle() != nil {
+			t.Fatalf("step %d: %d is ready, want nothing", step, q.byAge.firstIdle().key)
 		}
 		return
 	}

@@ -62,7 +62,7 @@ type queue[T comparable] struct {
 	nReady        int // ready entries, including those that wait for Done
 	skippedOldest int // calls of Get since the oldest ready entry was returned
 	levels        levels[T]
-	byAge         list[T] // ready entries that Get can return, oldest first
+	byAge         list[T] // ready entries, oldest first
 	inFlight      list[T] // entries that a worker has, oldest first
 	delayed       delayHeap[T]
 	timer         queueTimer
@@ -76,7 +76,7 @@ func newQueue[T comparable](limiter workqueue.TypedRateLimiter[T], m *queueMetri
 		epoch:    time.Now(),
 		entries:  map[T]*entry[T]{},
 		byAge:    list[T]{link: ageLink},
-		inFlight: list[T]{link: levelLink},
+		inFlight: list[T]{link: flightLink},
 	}
 	q.work.L, q.drained.L = &q.mu, &q.mu
 	return q
@@ -183,24 +183,18 @@ func (q *queue[T]) addReady(e *entry[T], priority int, now int64) {
 }
 
 // makeReady marks the entry as ready and counts it. If a worker still has the
-// key, the entry is enqueued by Done.
+// key, the entry takes its place, but Get passes it over until Done.
 func (q *queue[T]) makeReady(e *entry[T], since int64) {
 	e.state, e.readySince = ready, since
 	e.level = q.levelFor(e.priority)
 	e.level.depth.Inc()
 	q.metrics.adds.Inc()
 	q.nReady++
-	if !e.inFlight {
-		q.enqueue(e)
-	}
-}
-
-// enqueue makes the entry available to the next call of Get.
-func (q *queue[T]) enqueue(e *entry[T]) {
-	e.level = q.levelFor(e.priority)
 	e.level.ready.pushBack(e)
 	q.byAge.pushBack(e)
-	q.work.Signal()
+	if !e.inFlight {
+		q.work.Signal()
+	}
 }
 
 // raisePriority moves a ready entry to the end of a higher priority. Its place
@@ -210,10 +204,8 @@ func (q *queue[T]) raisePriority(e *entry[T], priority int) {
 	e.priority, e.level = priority, q.levelFor(priority)
 	from.depth.Dec()
 	e.level.depth.Inc()
-	if !e.inFlight {
-		from.ready.remove(e)
-		e.level.ready.pushBack(e)
-	}
+	from.ready.remove(e)
+	e.level.ready.pushBack(e)
 	q.dropIfEmpty(from)
 }
 
@@ -287,11 +279,11 @@ func (q *queue[T]) takeLocked(now int64) (t Taken[T], waited int64, ok bool) {
 // next chooses the entry to return: normally the first one of the highest
 // priority, but from time to time the oldest one.
 func (q *queue[T]) next(now int64) *entry[T] {
-	oldest := q.byAge.head
+	oldest := q.byAge.firstIdle()
 	if oldest == nil {
 		return nil
 	}
-	e := q.levels.highest().ready.head
+	e := q.levels.firstIdle()
 	if e != oldest {
 		q.skippedOldest++
 		if q.skippedOldest >= AgeShare && now-oldest.readySince >= int64(AgeAfter) {
@@ -346,7 +338,7 @@ func (q *queue[T]) finishLocked(e *entry[T]) {
 	e.inFlight = false
 	switch e.state {
 	case ready:
-		q.enqueue(e)
+		q.work.Signal()
 	case notQueued:
 		q.deleteEntry(e)
 	}

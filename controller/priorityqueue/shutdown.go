@@ -76,7 +76,7 @@ func (q *queue[T]) stopLocked() {
 		}
 	}
 	q.entries = map[T]*entry[T]{}
-	for e := q.inFlight.head; e != nil; e = e.links[levelLink].next {
+	for e := q.inFlight.head; e != nil; e = e.links[flightLink].next {
 		e.state, e.level = notQueued, nil
 		q.entries[e.key] = e
 	}

@@ -78,7 +78,7 @@ func (q *queue[T]) updateRunningMetrics(now int64) {
 		return
 	}
 	var total, longest float64
-	for e := q.inFlight.head; e != nil; e = e.links[levelLink].next {
+	for e := q.inFlight.head; e != nil; e = e.links[flightLink].next {
 		d := seconds(now - e.startedAt)
 		total += d
 		longest = max(longest, d)

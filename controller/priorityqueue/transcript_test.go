@@ -210,7 +210,7 @@ func (s *session) add(args []string) []string {
 // get prints the next key, or that Get would block.
 func (s *session) get() []string {
 	s.q.mu.Lock()
-	blocks := s.q.phase == running && s.q.byAge.head == nil
+	blocks := s.q.phase == running && s.q.byAge.firstIdle() == nil
 	s.q.mu.Unlock()
 	if blocks {
 		return []string{"(blocks)"}
