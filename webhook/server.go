@@ -144,7 +144,7 @@ func (s *DefaultServer) StartedChecker() healthz.Checker {
 		case s.state == ended:
 			return errors.New("the webhook server has stopped")
 		default:
-			return errors.New("the webhook server has not been started yet")
+			return errors.New("webhook server has not been started yet") // programs match this text
 		}
 	}
 }

@@ -50,7 +50,7 @@ func TestServerStartAndStop(t *testing.T) {
 		s, ca := devServer(t)
 		m := newMemoryNetwork()
 		check := s.StartedChecker()
-		if err := check(nil); err == nil || !strings.Contains(err.Error(), "not been started") {
+		if err := check(nil); err == nil || err.Error() != "webhook server has not been started yet" {
 			t.Errorf("before the start: %v", err)
 		}
 		s.Register("/early", say("early"))

@@ -10,6 +10,7 @@ import (
 
 	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/apimachinery/pkg/runtime/schema"
+	"k8s.io/apimachinery/pkg/runtime/serializer"
 	"k8s.io/apimachinery/pkg/util/json"
 
 	"github.com/wherry-dev/wherry/client/apiutil"
@@ -43,9 +44,11 @@ func (d *decoder) Decode(req Request, into runtime.Object) error {
 	return d.DecodeRaw(req.Object, into)
 }
 
+// DecodeRaw has the error texts of controller-runtime and apimachinery, because
+// programs match them.
 func (d *decoder) DecodeRaw(raw runtime.RawExtension, into runtime.Object) error {
 	if len(raw.Raw) == 0 {
-		return errors.New("there is no object to decode")
+		return errors.New("there is no content to decode")
 	}
 	if apiutil.IsNil(into) {
 		return fmt.Errorf("decode into a %T: %w", into, apiutil.ErrNilObject)
@@ -57,14 +60,12 @@ func (d *decoder) DecodeRaw(raw runtime.RawExtension, into runtime.Object) error
 		if err = json.Unmarshal(raw.Raw, &content); err == nil {
 			into.(runtime.Unstructured).SetUnstructuredContent(content)
 		}
-	} else {
-		err = json.Unmarshal(raw.Raw, into)
+	} else if err = json.Unmarshal(raw.Raw, into); err != nil && json.Unmarshal(raw.Raw, &runtime.TypeMeta{}) != nil {
+		// It is not an object in JSON. Tests also pass YAML.
+		err = runtime.DecodeInto(serializer.NewCodecFactory(d.scheme).UniversalDeserializer(), raw.Raw, into)
 	}
-	if err != nil {
-		return fmt.Errorf("decode into a %T: %w", into, err)
-	}
-	if form != apiutil.Typed {
-		return nil
+	if err != nil || form != apiutil.Typed {
+		return err
 	}
 	return d.checkKind(into)
 }
@@ -85,7 +86,7 @@ func (d *decoder) checkKind(obj runtime.Object) error {
 		kinds = []schema.GroupVersionKind{own}
 	}
 	if !slices.Contains(kinds, kind) {
-		return fmt.Errorf("cannot decode a %s into %T, which is a %s", kind, obj, kinds[0])
+		return fmt.Errorf("unable to decode %s into %T", kind, obj)
 	}
 	return nil
 }

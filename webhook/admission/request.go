@@ -29,5 +29,5 @@ func RequestFromContext(ctx context.Context) (Request, error) {
 	if req, ok := ctx.Value(requestKey{}).(Request); ok {
 		return req, nil
 	}
-	return Request{}, errors.New("the context contains no admission request")
+	return Request{}, errors.New("admission.Request not found in context") // programs match this text
 }

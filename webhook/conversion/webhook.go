@@ -73,6 +73,10 @@ func (wh *webhook) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 }
 
 func read(w http.ResponseWriter, r *http.Request) (*conversionReview, error) {
+	if r.Header.Get("Content-Type") == "" { // tests leave it out, because controller-runtime does not check it here
+		header := http.Header{"Content-Type": {"application/json"}, "Content-Encoding": r.Header.Values("Content-Encoding")}
+		r = &http.Request{Header: header, Body: r.Body, ContentLength: r.ContentLength}
+	}
 	body, err := review.Read(w, r, maxBody)
 	if err != nil {
 		return nil, err

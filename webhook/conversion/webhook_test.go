@@ -191,6 +191,7 @@ func TestInvalidRequests(t *testing.T) {
 		"other kind":      {strings.Replace(good, "ConversionReview", "AdmissionReview", 1), nil, 400},
 		"8 MiB":           {review("v1", "example.com/v2", `{"x":"`+strings.Repeat("x", 8<<20)+`"}`), nil, 413},
 		"content type":    {good, []string{"Content-Type", "application/yaml"}, 415},
+		"no content type": {good, []string{"Content-Type", ""}, 200},
 		"encoded":         {good, []string{"Content-Encoding", "gzip"}, 415},
 		"good":            {good, nil, 200},
 	}

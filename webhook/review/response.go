@@ -12,8 +12,8 @@ import (
 	"github.com/go-logr/logr"
 )
 
-// Write sends the review as JSON with the given status. If it cannot be
-// encoded, the status is 500. Errors are logged.
+// Write sends the review as a line of JSON with the given status. If it cannot
+// be encoded, the status is 500. Errors are logged.
 func Write(w http.ResponseWriter, log logr.Logger, status int, review any) {
 	body, err := json.Marshal(review)
 	if err != nil {
@@ -21,7 +21,7 @@ func Write(w http.ResponseWriter, log logr.Logger, status int, review any) {
 		http.Error(w, "the response could not be encoded", http.StatusInternalServerError)
 		return
 	}
-	send(w, log, status, body)
+	send(w, log, status, append(body, '\n'))
 }
 
 // send sends a JSON body, and reports whether it could be written.

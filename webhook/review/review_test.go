@@ -52,6 +52,14 @@ func TestLimitIsExact(t *testing.T) {
 	}
 }
 
+func TestWriteEndsWithANewline(t *testing.T) {
+	rec := httptest.NewRecorder()
+	review.Write(rec, logr.Discard(), 200, struct{}{})
+	if length := rec.Header().Get("Content-Length"); rec.Body.String() != "{}\n" || length != "3" {
+		t.Errorf("got %q with the length %s", rec.Body, length)
+	}
+}
+
 func TestWriteOfNoJSON(t *testing.T) {
 	rec := httptest.NewRecorder()
 	review.Write(rec, logr.Discard(), 200, func() {})
