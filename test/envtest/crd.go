@@ -46,7 +46,7 @@ type CRDInstallOptions struct {
 	// ErrorIfPathMissing makes a missing path an error. Otherwise it is ignored.
 	ErrorIfPathMissing bool
 
-	// MaxTime is the time limit until the CRDs are served. The default is 10 s.
+	// MaxTime is the time limit until the CRDs are served. Each is checked at least once. The default is 10 s.
 	MaxTime time.Duration
 
 	// PollInterval is the time between two checks. The default is 100 ms.
@@ -146,7 +146,7 @@ func WaitForCRDs(config *rest.Config, crds []*apiextensionsv1.CustomResourceDefi
 	ctx, cancel := context.WithTimeout(context.Background(), limit)
 	defer cancel()
 	for _, crd := range crds {
-		err := poll(ctx, orDefault(options.PollInterval, defaultPollInterval), func() error { return served(ctx, config, c, crd) })
+		err := pollServer(ctx, orDefault(options.PollInterval, defaultPollInterval), func(ctx context.Context) error { return served(ctx, config, c, crd) })
 		if err != nil {
 			return fmt.Errorf("CRD %s is not served after %v: %w", nameOf(crd), limit, err)
 		}
@@ -176,12 +176,14 @@ func served(ctx context.Context, config *rest.Config, c client.Client, crd *apie
 	if !established {
 		return errors.New("it is not established")
 	}
-	for _, version := range stored.Spec.Versions {
-		if !version.Served {
+	checked := map[string]bool{}
+	for _, version := range slices.Concat(stored.Spec.Versions, crd.Spec.Versions) {
+		if !version.Served || checked[version.Name] {
 			continue
 		}
+		checked[version.Name] = true
 		if err := discovered(ctx, config, stored.Spec.Group, version.Name, stored.Spec.Names.Plural); err != nil {
-			return err
+			return fmt.Errorf("version %s: %w", version.Name, err)
 		}
 	}
 	return nil

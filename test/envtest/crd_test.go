@@ -11,6 +11,7 @@ import (
 	"testing"
 	"time"
 
+	admissionregistrationv1 "k8s.io/api/admissionregistration/v1"
 	apiextensionsv1 "k8s.io/apiextensions-apiserver/pkg/apis/apiextensions/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
@@ -127,6 +128,19 @@ func TestCRDsAreUsableAtOnce(t *testing.T) {
 	if err := envtest.WaitForCRDs(cfg, []*apiextensionsv1.CustomResourceDefinition{nameless}, envtest.CRDInstallOptions{MaxTime: time.Second}); err != nil {
 		t.Errorf("a CRD without a name: %v", err)
 	}
+	short := envtest.CRDInstallOptions{MaxTime: time.Nanosecond}
+	if err := envtest.WaitForCRDs(cfg, append(crds, nameless), short); err != nil {
+		t.Errorf("served CRDs, and less time than a request takes: %v", err)
+	}
+	nameless.Spec.Versions[0].Name = "v2"
+	if err := envtest.WaitForCRDs(cfg, append(crds, nameless), short); err == nil || !strings.Contains(err.Error(), "version v2") {
+		t.Errorf("a version that the server lacks: %v", err)
+	}
+	hooks := envtest.WebhookInstallOptions{MaxTime: time.Nanosecond, LocalServingCAData: []byte("unused"),
+		MutatingWebhooks: []*admissionregistrationv1.MutatingWebhookConfiguration{{ObjectMeta: metav1.ObjectMeta{Name: "empty"}}}}
+	if err := hooks.Install(cfg); err != nil {
+		t.Errorf("webhooks, and less time than a request takes: %v", err)
+	}
 	if err := envtest.UninstallCRDs(cfg, envtest.CRDInstallOptions{Paths: []string{dir}}); err != nil {
 		t.Error(err)
 	}
@@ -150,7 +164,7 @@ func TestCRDErrors(t *testing.T) {
 	}{
 		{"a folder that is missing", envtest.Environment{CRDDirectoryPaths: []string{absent}, ErrorIfCRDPathMissing: true}, []string{"CRD path", "absent", "test's own folder"}},
 		{"the same by options", envtest.Environment{CRDInstallOptions: envtest.CRDInstallOptions{Paths: []string{absent}, ErrorIfPathMissing: true}}, []string{"CRD path", "absent"}},
-		{"a CRD that is not valid", envtest.Environment{CRDDirectoryPaths: []string{folder(t, map[string]string{"w.yaml": strings.ReplaceAll(widgetCRD, "type: integer", "type: numberish")})}}, []string{"CRD widgets.example.com", "numberish"}},
+		{"a CRD that is not valid", envtest.Environment{CRDDirectoryPaths: []string{folder(t, map[string]string{"w.yaml": strings.ReplaceAll(widgetCRD, "type: integer", "type: numberish")})}}, []string{"unable to install CRDs onto control plane", "CRD widgets.example.com", "numberish"}},
 		{"a CRD of another name", envtest.Environment{CRDDirectoryPaths: []string{folder(t, map[string]string{"w.yaml": strings.ReplaceAll(widgetCRD, "name: widgets.example.com", "name: things.example.com")})}}, []string{"CRD things.example.com", "metadata.name"}},
 		{"a CRD without a schema", envtest.Environment{CRDs: []*apiextensionsv1.CustomResourceDefinition{{ObjectMeta: metav1.ObjectMeta{Name: "x.example.com"}}}}, []string{"CRD x.example.com", "spec.group"}},
 		{"two kinds of one name", envtest.Environment{CRDDirectoryPaths: []string{folder(t, map[string]string{"a.yaml": widgetCRD, "b.yaml": strings.ReplaceAll(widgetCRD, "widgets", "things")})}, CRDInstallOptions: envtest.CRDInstallOptions{MaxTime: namesTaken}}, []string{"CRD things.example.com", "names are taken"}},

@@ -246,7 +246,7 @@ func (e *Environment) startControlPlane() error {
 	}
 	plane.assets = e.BinaryAssetsDirectory
 	if err := plane.Start(); err != nil {
-		return err
+		return fmt.Errorf("unable to start control plane itself: %w", err) // programs match this text
 	}
 	admin, err := plane.AddUser(User{Name: "admin", Groups: []string{mastersGroup}}, &rest.Config{QPS: testQPS, Burst: testBurst})
 	if err != nil {
@@ -294,7 +294,7 @@ func (e *Environment) install() error {
 	o.WebhookOptions = e.WebhookInstallOptions
 	var err error
 	if e.CRDs, err = InstallCRDs(e.Config, *o); err != nil {
-		return err
+		return fmt.Errorf("unable to install CRDs onto control plane: %w", err) // programs match this text
 	}
 	o.CRDs = e.CRDs
 	return e.WebhookInstallOptions.Install(e.Config)

@@ -33,7 +33,7 @@ func TestStartErrors(t *testing.T) {
 	}{
 		{"no such program", filepath.Join(t.TempDir(), "absent"), "", late, []string{program.Env, "absent", "unset it"}},
 		{"a folder", t.TempDir(), "", late, []string{program.Env, "folder"}},
-		{"not a ready line", self, "garbage", late, []string{"ready line", "hello"}},
+		{"not a ready line", self, "garbage", late, []string{"unable to start control plane", "ready line", "hello"}},
 		{"never ready", self, "mute", soon, []string{"not ready within LIMIT and used "}},
 		{"never ready, and says why in the end", self, "late", soon, []string{"not ready within LIMIT", "waiting for storage"}},
 		{"never ready, never stops", self, "stuck", soon, []string{"not ready within LIMIT", "never mind", "killed"}},

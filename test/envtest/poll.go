@@ -32,3 +32,13 @@ func poll(ctx context.Context, interval time.Duration, try func() error) error {
 		}
 	}
 }
+
+// pollServer is poll for checks that the end of ctx must not cut off: a limit can be shorter than one request. Each check has
+// requestTimeout.
+func pollServer(ctx context.Context, interval time.Duration, check func(context.Context) error) error {
+	return poll(ctx, interval, func() error {
+		ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), requestTimeout)
+		defer cancel()
+		return check(ctx)
+	})
+}

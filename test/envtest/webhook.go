@@ -285,8 +285,8 @@ func WaitForWebhooks(config *rest.Config, mutatingWebhooks []*admissionregistrat
 	ctx, cancel := context.WithTimeout(context.Background(), orDefault(options.MaxTime, defaultMaxTime))
 	defer cancel()
 	for _, w := range emptyWebhooks(mutatingWebhooks, validatingWebhooks) {
-		get := func() error { return c.Get(ctx, client.ObjectKeyFromObject(w), w) }
-		if err := poll(ctx, orDefault(options.PollInterval, defaultPollInterval), get); err != nil {
+		get := func(ctx context.Context) error { return c.Get(ctx, client.ObjectKeyFromObject(w), w) }
+		if err := pollServer(ctx, orDefault(options.PollInterval, defaultPollInterval), get); err != nil {
 			return fmt.Errorf("webhooks %s are not installed: %w", w.GetName(), err)
 		}
 	}
