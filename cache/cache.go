@@ -78,6 +78,7 @@ type informerCache struct {
 	newInformer       func(toolscache.ListerWatcher, runtime.Object, time.Duration, toolscache.Indexers) toolscache.SharedIndexInformer // nil for client-go's
 	stopUnusedAfter   time.Duration
 	log               logr.Logger
+	advised           sync.Map // the advice that readError has logged
 
 	mu      sync.RWMutex
 	kinds   map[kindKey]*kind
@@ -138,7 +139,10 @@ func (c *informerCache) Get(ctx context.Context, key client.ObjectKey, obj clien
 	if err != nil {
 		return err
 	}
-	return k.get(ctx, key, obj, opts)
+	if err = k.get(ctx, key, obj, opts); err != nil {
+		return c.readError(err, "get: "+key.String())
+	}
+	return nil
 }
 
 // List reads the objects that opts select into list.
@@ -149,7 +153,7 @@ func (c *informerCache) List(ctx context.Context, list client.ObjectList, opts .
 	}
 	var o client.ListOptions
 	o.ApplyOptions(opts)
-	return k.list(ctx, list, &o)
+	return c.readError(k.list(ctx, list, &o), "list: "+o.Namespace)
 }
 
 // kindToRead returns the kind for a read into an object or a list. If it is not cached yet, kindToRead starts its informers.
@@ -274,8 +278,14 @@ func (c *informerCache) getInformer(ctx context.Context, key kindKey, obj runtim
 		}
 	default:
 	}
-	return &kindInformer{kind: k, form: key.form}, nil
+	if len(k.informers) == 1 {
+		return sharedInformer{kindInformer{k, key.form}, clientGoInformer{k.informers[0].shared}, c}, nil
+	}
+	return kindInformer{k, key.form}, nil
 }
+
+// NeedLeaderElection returns false: a manager runs its caches in every replica.
+func (*informerCache) NeedLeaderElection() bool { return false }
 
 // IndexField adds an index. It does not wait until the kind's objects are listed.
 func (c *informerCache) IndexField(_ context.Context, obj client.Object, field string, values client.IndexerFunc) error {
@@ -290,7 +300,7 @@ func (c *informerCache) IndexField(_ context.Context, obj client.Object, field s
 	if err != nil {
 		return err
 	}
-	return k.addIndexers(toolscache.Indexers{fieldIndexes(key.form, field)[0]: fieldFunction(key, values)})
+	return kindInformer{k, key.form}.AddIndexers(toolscache.Indexers{fieldIndex + field: fieldFunction(values)})
 }
 
 // RemoveInformer stops the informer of obj's kind and removes it from the cache.

@@ -58,7 +58,7 @@ func (x *indexer) indexError(q *query) error {
 		if function == nil {
 			continue
 		}
-		failed, err := x.ByIndex(name, q.namespace+"/"+indexFailed)
+		failed, err := x.ByIndex(name, inNamespace(q.namespace, indexFailed))
 		if err == nil {
 			_, err = x.filter(failed, q) // it calls the function again
 		}
@@ -77,7 +77,7 @@ func (x *indexer) buckets(q *query) iter.Seq2[bucket, *query] {
 			if name, function := x.function(q, t.field); function != nil && !t.not {
 				rest := *q
 				rest.fields = slices.Delete(slices.Clone(q.fields), n, n+1)
-				if !yield(bucket{name, q.namespace + "/" + t.value}, &rest) {
+				if !yield(bucket{name, inNamespace(q.namespace, t.value)}, &rest) {
 					return
 				}
 			}
@@ -88,7 +88,7 @@ func (x *indexer) buckets(q *query) iter.Seq2[bucket, *query] {
 		requirements, _ := q.labels.Requirements()
 		for _, r := range requirements {
 			value, exact := q.labels.RequiresExactMatch(r.Key())
-			if exact && value != "" && x.indexLabel(r.Key()) && !yield(bucket{labelIndex + r.Key(), q.namespace + "/" + value}, q) {
+			if exact && value != "" && x.indexLabel(r.Key()) && !yield(bucket{labelIndex + r.Key(), inNamespace(q.namespace, value)}, q) {
 				return
 			}
 		}

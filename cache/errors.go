@@ -50,12 +50,41 @@ type transformError struct{ error }
 
 func (e transformError) Unwrap() error { return e.error }
 
+// fixedError has a text that programs written for controller-runtime match, so its advice goes to the log.
+type fixedError struct{ text, advice string }
+
+func (e fixedError) Error() string { return e.text }
+
+const unknownNamespaceText = "unknown namespace for the cache"
+
 // unknownNamespace returns the error of a read in a namespace that is not cached. It is not a NotFound error, because then a
 // caller might create an object that exists.
-func unknownNamespace(gvk schema.GroupVersionKind, ns string, cached []string) error {
+func unknownNamespace(gvk schema.GroupVersionKind, cached []string) error {
 	slices.Sort(cached)
-	return fmt.Errorf("unknown namespace %q for the cache: %s is cached in %s only; add the namespace to DefaultNamespaces or ByObject, or read with the API reader",
-		ns, gvk, strings.Join(cached, ", "))
+	return fixedError{unknownNamespaceText, fmt.Sprintf("%s is cached in %s only; add the namespace to DefaultNamespaces or ByObject, or read with the API reader",
+		gvk, strings.Join(cached, ", "))}
+}
+
+// noIndex returns the error of a List by a field that has no index.
+func noIndex(gvk schema.GroupVersionKind, field string) error {
+	return fixedError{"Index with name " + fieldIndex + field + " does not exist",
+		fmt.Sprintf("%s has no index on field %q; register it with IndexField before use", gvk, field)}
+}
+
+// readError returns the error that the caller of a read gets. It logs the advice of a fixedError, but only once: some programs
+// expect such errors.
+func (c *informerCache) readError(err error, read string) error {
+	fixed, ok := errors.AsType[fixedError](err)
+	if !ok {
+		return err
+	}
+	if fixed.text == unknownNamespaceText {
+		err = fmt.Errorf("unable to %s because of %w", read, err)
+	}
+	if _, logged := c.advised.LoadOrStore(fixed.advice, true); !logged {
+		c.log.Info("The cache cannot answer a read", "error", err.Error(), "advice", fixed.advice)
+	}
+	return err
 }
 
 // otherShard returns the error of a read in a namespace that is in another shard. It is not a NotFound error, for the same

@@ -6,6 +6,7 @@ package cache
 import (
 	"errors"
 	"fmt"
+	"strings"
 	"sync"
 	"time"
 
@@ -18,7 +19,8 @@ import (
 	"github.com/wherry-dev/wherry/client/log"
 )
 
-// kindInformer is the Informer that GetInformer returns. It adds handlers to every SharedIndexInformer of the kind.
+// kindInformer is the Informer that GetInformer returns. It adds handlers to every SharedIndexInformer of the kind. It is
+// used by value, so that two results for one kind are equal.
 type kindInformer struct {
 	kind *kind
 	form apiutil.Form // in which handlers get the objects
@@ -30,21 +32,21 @@ var (
 )
 
 // AddEventHandler adds a handler.
-func (k *kindInformer) AddEventHandler(h toolscache.ResourceEventHandler) (toolscache.ResourceEventHandlerRegistration, error) {
+func (k kindInformer) AddEventHandler(h toolscache.ResourceEventHandler) (toolscache.ResourceEventHandlerRegistration, error) {
 	return k.AddEventHandlerWithOptions(h, toolscache.HandlerOptions{})
 }
 
 // AddEventHandlerWithResyncPeriod adds a handler with a resync period of its own.
-func (k *kindInformer) AddEventHandlerWithResyncPeriod(h toolscache.ResourceEventHandler, period time.Duration) (toolscache.ResourceEventHandlerRegistration, error) {
+func (k kindInformer) AddEventHandlerWithResyncPeriod(h toolscache.ResourceEventHandler, period time.Duration) (toolscache.ResourceEventHandlerRegistration, error) {
 	return k.AddEventHandlerWithOptions(h, toolscache.HandlerOptions{ResyncPeriod: &period})
 }
 
 // AddEventHandlerWithOptions adds a handler.
-func (k *kindInformer) AddEventHandlerWithOptions(h toolscache.ResourceEventHandler, opts toolscache.HandlerOptions) (toolscache.ResourceEventHandlerRegistration, error) {
+func (k kindInformer) AddEventHandlerWithOptions(h toolscache.ResourceEventHandler, opts toolscache.HandlerOptions) (toolscache.ResourceEventHandlerRegistration, error) {
 	if apiutil.IsNil(h) {
 		return nil, errors.New("the event handler is nil")
 	}
-	wrapped := &handler{user: h, kind: k.kind, toMetadata: k.form == apiutil.Metadata && k.kind.form != k.form}
+	wrapped := &handler{user: h, of: k}
 	if m, ok := h.(cacheapi.MetadataHandler); ok {
 		wrapped.takesPacked = m.ReadsMetadataOnly()
 	}
@@ -63,7 +65,7 @@ func (k *kindInformer) AddEventHandlerWithOptions(h toolscache.ResourceEventHand
 }
 
 // RemoveEventHandler removes a handler. An event that is being delivered may still arrive.
-func (k *kindInformer) RemoveEventHandler(handle toolscache.ResourceEventHandlerRegistration) error {
+func (k kindInformer) RemoveEventHandler(handle toolscache.ResourceEventHandlerRegistration) error {
 	r, ok := handle.(*registration)
 	if !ok || r.kind != k.kind {
 		return fmt.Errorf("the handler was not added to this informer of %s", k.kind.gvk)
@@ -80,29 +82,74 @@ func (k *kindInformer) RemoveEventHandler(handle toolscache.ResourceEventHandler
 }
 
 // AddIndexers adds indexes over the stored objects.
-func (k *kindInformer) AddIndexers(indexers toolscache.Indexers) error {
-	return k.kind.addIndexers(indexers)
+func (k kindInformer) AddIndexers(indexers toolscache.Indexers) error {
+	converting := toolscache.Indexers{}
+	for name, function := range indexers {
+		converting[k.indexName(name)] = func(stored any) ([]string, error) {
+			obj, err := k.convert(stored)
+			if err != nil {
+				return nil, err
+			}
+			values, err := function(obj)
+			if strings.HasPrefix(name, fieldIndex) {
+				values = withoutNamespace(values)
+			}
+			return values, err
+		}
+	}
+	return k.kind.addIndexers(converting)
+}
+
+// indexName returns the name that a user's index has in the store.
+func (k kindInformer) indexName(name string) string {
+	if k.form == apiutil.Metadata && name != toolscache.NamespaceIndex {
+		return metadataIndex + name
+	}
+	return name
+}
+
+// borrowed reports whether the user requested metadata, but the informers store whole objects.
+func (k kindInformer) borrowed() bool { return k.form != k.kind.form }
+
+// convert returns a stored object in the form that the user requested.
+func (k kindInformer) convert(stored any) (any, error) {
+	if k.borrowed() {
+		return metadataOf(stored, k.kind.gvk)
+	}
+	return unpacked(stored)
+}
+
+// convertOrLog is convert for callers that cannot fail. If the object cannot be decoded, it logs that and returns nil; reads of
+// the object fail with the same error.
+func (k kindInformer) convertOrLog(stored any) any {
+	obj, err := k.convert(stored)
+	if err != nil {
+		log.Log.WithName("cache").Error(err, "An object is left out because it cannot be decoded", "kind", k.kind.gvk.String())
+		return nil
+	}
+	return obj
 }
 
 // HasSynced reports whether all objects have been listed once.
-func (k *kindInformer) HasSynced() bool { return toolscache.IsDone(k.HasSyncedChecker()) }
+func (k kindInformer) HasSynced() bool { return toolscache.IsDone(k.HasSyncedChecker()) }
 
 // HasSyncedChecker returns a checker that is done when all objects have been listed once.
-func (k *kindInformer) HasSyncedChecker() toolscache.DoneChecker {
-	return checker{"informer of " + k.kind.gvk.String(), k.kind.synced}
-}
+func (k kindInformer) HasSyncedChecker() toolscache.DoneChecker { return k }
+
+// Name and Done implement toolscache.DoneChecker.
+func (k kindInformer) Name() string          { return "informer of " + k.kind.gvk.String() }
+func (k kindInformer) Done() <-chan struct{} { return k.kind.synced }
 
 // IsStopped reports whether the informer has ended.
-func (k *kindInformer) IsStopped() bool { return k.kind.isStopped() }
+func (k kindInformer) IsStopped() bool { return k.kind.isStopped() }
 
 // LastError returns why the informer is not up to date, or nil.
-func (k *kindInformer) LastError() error { return k.kind.latestError() }
+func (k kindInformer) LastError() error { return k.kind.latestError() }
 
 // handler calls a user's handler for the events of all informers of a kind, one at a time.
 type handler struct {
 	user        toolscache.ResourceEventHandler
-	kind        *kind
-	toMetadata  bool       // the user requested metadata, but the informer stores whole objects
+	of          kindInformer
 	takesPacked bool       // the user reads only metadata, so objects need not be decoded
 	mu          sync.Mutex // each informer calls it from a goroutine of its own
 }
@@ -147,24 +194,12 @@ func (h *handler) OnDelete(obj any) {
 	}
 }
 
-// convert returns a stored object in the form that the user requested. If it cannot be decoded, convert logs that and returns
-// nil; reads of the object fail with the same error.
+// convert returns a stored object as the user's handler gets it, or nil if it cannot be decoded.
 func (h *handler) convert(stored any) any {
-	var converted any
-	var err error
-	switch {
-	case h.takesPacked:
+	if h.takesPacked {
 		return stored
-	case h.toMetadata:
-		converted, err = metadataOf(stored, h.kind.gvk)
-	default:
-		converted, err = unpacked(stored)
 	}
-	if err != nil {
-		log.Log.WithName("cache").Error(err, "An event was dropped because its object cannot be decoded", "kind", h.kind.gvk.String())
-		return nil
-	}
-	return converted
+	return h.of.convertOrLog(stored)
 }
 
 func uidOf(obj any) types.UID {
@@ -211,6 +246,10 @@ func (r *registration) HasSynced() bool { return toolscache.IsDone(r.synced) }
 
 // HasSyncedChecker returns a checker that is done when the handler has been called for all objects of the first list.
 func (r *registration) HasSyncedChecker() toolscache.DoneChecker { return r.synced }
+
+// Name and Done implement toolscache.DoneChecker.
+func (r *registration) Name() string          { return r.synced.Name() }
+func (r *registration) Done() <-chan struct{} { return r.synced.Done() }
 
 // checker is a DoneChecker over a channel.
 type checker struct {

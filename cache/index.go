@@ -4,6 +4,7 @@
 package cache
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"slices"
@@ -19,12 +20,14 @@ import (
 	"github.com/wherry-dev/wherry/client/apiutil"
 )
 
-// Prefixes of the names of indexes. Metadata has field indexes of its own: the index functions of a typed informer get typed
+// Prefixes of the names of indexes. Metadata has indexes of its own: the index functions of a typed informer get typed
 // objects or metadata, depending on the form for which they were registered.
 const (
 	fieldIndex         = "field:"
-	metadataFieldIndex = "metadata-field:"
-	labelIndex         = "label:"
+	ownIndex           = "wherry:"
+	metadataIndex      = ownIndex + "metadata:"
+	metadataFieldIndex = metadataIndex + fieldIndex
+	labelIndex         = ownIndex + "label:"
 )
 
 // maxLabelIndexes limits the memory of label indexes. Selectors for labels without an index check each object.
@@ -60,23 +63,36 @@ func (x *indexer) AddIndexers(more toolscache.Indexers) error {
 	defer x.mu.Unlock()
 	safe := toolscache.Indexers{}
 	for name, function := range more {
+		field, isField := strings.CutPrefix(strings.TrimPrefix(name, metadataIndex), fieldIndex)
 		if x.functions[name] != nil {
-			field := strings.TrimPrefix(strings.TrimPrefix(name, metadataFieldIndex), fieldIndex)
 			return fmt.Errorf("indexer conflict: %s has an index on field %q already; register it once, under a name of its own", x.gvk, field)
 		}
-		safe[name] = withNamespace(func(obj any) []string {
+		values := func(obj any) []string {
 			values, err := callIndex(function, obj)
 			if err != nil {
 				return []string{indexFailed}
 			}
 			return values
-		})
+		}
+		safe[name] = func(obj any) ([]string, error) { return values(obj), nil }
+		if isField {
+			safe[name] = withNamespace(values)
+		}
 	}
 	if err := x.Indexer.AddIndexers(safe); err != nil {
 		return err
 	}
 	maps.Copy(x.functions, more)
 	return nil
+}
+
+// GetIndexers returns a copy, because a List may add an index at any time.
+func (x *indexer) GetIndexers() toolscache.Indexers {
+	x.cursors.reading.Lock()
+	defer x.cursors.reading.Unlock()
+	x.mu.Lock()
+	defer x.mu.Unlock()
+	return maps.Clone(x.Indexer.GetIndexers())
 }
 
 // callIndex calls a user's index function with the decoded object, and turns a panic into an error.
@@ -92,8 +108,26 @@ func callIndex(function toolscache.IndexFunc, obj any) (values []string, err err
 	return function(obj)
 }
 
-// withNamespace returns an index function with two values for each one of values: "namespace/value" for lists in a namespace
-// and "/value" for lists in all.
+// inNamespace returns what an index of fields or labels holds for a value in a namespace, or in all. Programs that use
+// ByIndex know this format from controller-runtime.
+func inNamespace(namespace, value string) string {
+	return cmp.Or(namespace, "__all_namespaces") + "/" + value
+}
+
+// withoutNamespace returns the plain values, if a user's function has returned them in the format of inNamespace.
+func withoutNamespace(values []string) (plain []string) {
+	for _, value := range values {
+		if value, ok := strings.CutPrefix(value, inNamespace(AllNamespaces, "")); ok {
+			plain = append(plain, value)
+		}
+	}
+	if plain == nil {
+		return values
+	}
+	return plain
+}
+
+// withNamespace returns an index function with two values for each one of values: for lists in a namespace and in all.
 func withNamespace(values func(any) []string) toolscache.IndexFunc {
 	return func(obj any) ([]string, error) {
 		namespace := ""
@@ -102,9 +136,9 @@ func withNamespace(values func(any) []string) toolscache.IndexFunc {
 		}
 		var out []string
 		for _, value := range values(obj) {
-			out = append(out, "/"+value)
+			out = append(out, inNamespace(AllNamespaces, value))
 			if namespace != "" {
-				out = append(out, namespace+"/"+value)
+				out = append(out, inNamespace(namespace, value))
 			}
 		}
 		return out, nil
@@ -112,18 +146,11 @@ func withNamespace(values func(any) []string) toolscache.IndexFunc {
 }
 
 // fieldFunction returns the index function for an IndexerFunc that was given to IndexField.
-func fieldFunction(key kindKey, values client.IndexerFunc) toolscache.IndexFunc {
+func fieldFunction(values client.IndexerFunc) toolscache.IndexFunc {
 	return func(in any) ([]string, error) {
 		obj, ok := in.(client.Object)
 		if !ok {
 			return nil, fmt.Errorf("%T is not a client.Object", in)
-		}
-		if key.form == apiutil.Metadata && apiutil.FormOf(in) != key.form {
-			only, err := metadataOf(obj, key.gvk)
-			if err != nil {
-				return nil, err
-			}
-			obj = only
 		}
 		return values(obj), nil
 	}

@@ -73,7 +73,7 @@ func TestIndexes(t *testing.T) {
 				r.want(listed(client.MatchingFields{"any": "any", "node": "n2"}), "[a/p2 b/p4]")
 
 				err = r.client.List(t.Context(), list, client.MatchingFields{"nothing": "x"}, client.InNamespace("a"))
-				if err == nil || !strings.Contains(err.Error(), "nothing") || !strings.Contains(err.Error(), "IndexField") || !strings.Contains(err.Error(), `"a"`) {
+				if err == nil || !strings.Contains(err.Error(), "nothing") {
 					t.Fatalf("a list without an index: %v", err)
 				}
 			})

@@ -126,7 +126,7 @@ func (k *kind) informersFor(namespace string) ([]*informer, error) {
 		return i, nil
 	}
 	if k.otherNamespaces == nil {
-		return nil, unknownNamespace(k.gvk, namespace, slices.Collect(maps.Keys(k.byNamespace)))
+		return nil, unknownNamespace(k.gvk, slices.Collect(maps.Keys(k.byNamespace)))
 	}
 	return k.otherNamespaces, nil
 }

@@ -62,7 +62,7 @@ func (r *CacheReader) query(o *client.ListOptions, form apiutil.Form) (*query, e
 	for _, t := range q.fields {
 		builtin := t.field == metav1.ObjectNameField || t.field == namespaceField
 		if _, function := r.indexer.function(q, t.field); function == nil && !builtin {
-			return nil, r.noIndex(t.field, o)
+			return nil, noIndex(r.groupVersionKind, t.field)
 		}
 	}
 	if o.Continue == "" {
@@ -71,15 +71,6 @@ func (r *CacheReader) query(o *client.ListOptions, form apiutil.Form) (*query, e
 	var err error
 	q.after, err = readContinue(o.Continue)
 	return q, err
-}
-
-func (r *CacheReader) noIndex(field string, o *client.ListOptions) error {
-	where := "all namespaces"
-	if o.Namespace != "" {
-		where = fmt.Sprintf("namespace %q", o.Namespace)
-	}
-	return fmt.Errorf("list %s in %s from the cache by field selector %q: there is no index on field %q; register it with IndexField before use",
-		r.groupVersionKind, where, o.FieldSelector, field)
 }
 
 // selects reports whether an object matches the query, except for its field selector, which matchesFields checks.

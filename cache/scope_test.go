@@ -97,7 +97,7 @@ func TestNamespaceNotCached(t *testing.T) {
 			for _, err := range []error{
 				r.client.Get(t.Context(), key("b", "m3"), obj), r.client.List(t.Context(), list, client.InNamespace("b")),
 			} {
-				if err == nil || apierrors.IsNotFound(err) || !strings.Contains(err.Error(), `"b"`) || !strings.Contains(err.Error(), "ConfigMap") {
+				if err == nil || apierrors.IsNotFound(err) || !strings.Contains(err.Error(), "unknown namespace") {
 					t.Errorf("got %v", err)
 				}
 			}
