@@ -27,7 +27,7 @@ const module = "github.com/wherry-dev/wherry"
 var layers = []string{"client", "cache", "cluster", "webhook", "manager", "controller"}
 
 // leaves may be imported from every layer. They import only client/log.
-var leaves = []string{"manager/metrics", "manager/healthz", "internal/embedded"}
+var leaves = []string{"manager/metrics", "manager/healthz", "internal/embedded", "internal/manifest", "internal/printable", "internal/routing", "internal/writes"}
 
 // testPackages are helpers for tests, and adapters. They may import everything, and only tests import them.
 var testPackages = []string{
@@ -68,6 +68,7 @@ var allowed = map[string]string{
 	"github.com/go-logr/zapr":              "logr over zap",
 	"go.uber.org/zap":                      "the logger behind client/log/zap",
 	"github.com/prometheus/client_golang":  "metrics",
+	"golang.org/x/text":                    "in client-go's graph; decodes UTF-16 manifests, as in kubectl",
 	"golang.org/x/sync":                    "errgroup, singleflight",
 	"github.com/go-logr/logr":              "part of our API",
 	"gomodules.xyz/jsonpatch/v2":           "part of our API (admission.Response)",
