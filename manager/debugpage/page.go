@@ -4,13 +4,12 @@
 package debugpage
 
 import (
-	"cmp"
 	"encoding/json"
 	"fmt"
 	"net/http"
-	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/wherry-dev/wherry/cache"
@@ -35,6 +34,7 @@ type Leader struct {
 type Overview struct {
 	Process
 	Controllers []Controller `json:"controllers"`
+	Shards      []Shard      `json:"shards,omitempty"`
 }
 
 // Reporter is a controller that is shown on a page.
@@ -43,6 +43,7 @@ type Reporter interface{ State() Controller }
 // Page serves the page. Its methods are safe for concurrent use.
 type Page struct {
 	process func() Process
+	shards  atomic.Pointer[func() []Shard]
 
 	mu        sync.Mutex
 	reporters map[Reporter]bool
@@ -50,7 +51,22 @@ type Page struct {
 
 // New returns a page without controllers. process is called for each request.
 func New(process func() Process) *Page {
+	hasPages.Store(true)
 	return &Page{process: process, reporters: map[Reporter]bool{}}
+}
+
+var (
+	shared   = &Page{process: func() Process { return Process{} }, reporters: map[Reporter]bool{}}
+	hasPages atomic.Bool
+)
+
+// Shared returns the page of controllers without a manager, which all pages of
+// the process show. It is nil until New has been called.
+func Shared() *Page {
+	if !hasPages.Load() {
+		return nil
+	}
+	return shared
 }
 
 // Show adds a controller to the page or removes it. It does nothing if p is nil.
@@ -63,17 +79,6 @@ func (p *Page) Show(r Reporter, shown bool) {
 	if delete(p.reporters, r); shown {
 		p.reporters[r] = true
 	}
-}
-
-func (p *Page) controllers() []Controller {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	all := make([]Controller, 0, len(p.reporters))
-	for r := range p.reporters {
-		all = append(all, r.State())
-	}
-	slices.SortFunc(all, func(a, b Controller) int { return cmp.Compare(a.Name, b.Name) })
-	return all
 }
 
 // ServeHTTP implements http.Handler.
@@ -104,13 +109,12 @@ func (p *Page) ServeHTTP(w http.ResponseWriter, req *http.Request) {
 func (p *Page) find(req *http.Request) (data any, view *document, err error) {
 	path := strings.Trim(strings.TrimPrefix(req.URL.Path, strings.TrimSuffix(Path, "/")), "/")
 	now, sort := time.Now(), req.URL.Query().Get("sort")
-	controllers := p.controllers()
+	all := p.overview()
 	if path == "" {
-		o := Overview{Process: p.process(), Controllers: controllers}
-		return o, o.view(now, sort), nil
+		return all, all.view(now, sort), nil
 	}
 	var names []string
-	for _, c := range controllers {
+	for _, c := range all.Controllers {
 		names = append(names, c.Name)
 		if path == c.Name {
 			return c, c.view(now, sort), nil

@@ -136,3 +136,40 @@ func TestNotFound(t *testing.T) {
 		}
 	}
 }
+
+// words returns the text of a page with single spaces between its words.
+func words(page http.Handler, path string) string {
+	return strings.Join(strings.Fields(get(page, path, "*/*").Body.String()), " ")
+}
+
+func contains(t *testing.T, got string, wants ...string) {
+	t.Helper()
+	for _, want := range wants {
+		if !strings.Contains(got, want) {
+			t.Errorf("the page lacks %q:\n%s", want, got)
+		}
+	}
+}
+
+// pageOf returns a page with the controller "a", and 3 pods in its cache.
+func pageOf(objects ...debugpage.Object) *debugpage.Page {
+	page := debugpage.New(func() debugpage.Process {
+		return debugpage.Process{Cache: []cache.KindContents{{Kind: "Pod", Form: "typed", Synced: true, Objects: 3, Bytes: 1400}}}
+	})
+	page.Show(&reporter{debugpage.Controller{Name: "a", Workers: 1, Ready: map[int]int{0: 2}, Objects: objects}}, true)
+	return page
+}
+
+func TestShards(t *testing.T) {
+	page := debugpage.New(func() debugpage.Process { return debugpage.Process{} })
+	page.ShowShards(func() []debugpage.Shard {
+		return []debugpage.Shard{
+			{Number: 0, Owner: "one", Self: true, Page: pageOf(debugpage.Object{Name: "x/web"})},
+			{Number: 1, Owner: "two"},
+			{Number: 2, Owner: "one", Self: true, Page: pageOf(debugpage.Object{Name: "y/web"})},
+			{Number: 3},
+		}
+	})
+	contains(t, words(page, ""), "one (this process) 0, 2 two 1 nobody 3", "0 of 2 workers", "4 ready", "x/web y/web", "Pod 6 ")
+	contains(t, words(page, "a/y/web"), "a y/web State")
+}

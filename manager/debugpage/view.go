@@ -36,6 +36,9 @@ func (o *Overview) view(now time.Time, sort string) *document {
 	for _, c := range o.Controllers {
 		d.sections = append(d.sections, c.section(now, sort, topObjects))
 	}
+	if len(o.Shards) > 0 {
+		d.sections = append(d.sections, shardSection(o.Shards))
+	}
 	d.sections = append(d.sections, cacheSection(now, o.Cache))
 	return d
 }
