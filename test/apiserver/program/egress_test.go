@@ -90,7 +90,7 @@ func TestSimulatedAddressesAreNotDialed(t *testing.T) {
 				o.Flags = []string{"disable-admission-plugins=ServiceAccount", "service-cluster-ip-range=198.51.100.0/24"}
 				o.Stock = stock
 			}).Config()
-			n := network{t, config, clientFor(t, config), int32(own.Addr().(*net.TCPAddr).Port)}
+			n := network{t, config, clientFor(t, config), int32(own.Addr().(*net.TCPAddr).Port), nil}
 
 			n.addPod("local", "127.0.0.1")
 			n.callKubelet("local", dialed)
@@ -115,7 +115,8 @@ type network struct {
 	t      *testing.T
 	config *rest.Config
 	client *kubernetes.Clientset
-	port   int32 // of the Services
+	port   int32  // of the Services
+	ca     []byte // of the webhooks
 }
 
 func (n network) await(want string, answer func() string) {
@@ -189,8 +190,9 @@ func (n network) callKubelet(pod, want string) {
 func (n network) callAdmission(service, want string) {
 	meta := metav1.ObjectMeta{Name: service, Labels: map[string]string{"service": service}}
 	hooks := &registration.ValidatingWebhookConfiguration{ObjectMeta: meta, Webhooks: []registration.ValidatingWebhook{{
-		Name:           "hook.example.com",
-		ClientConfig:   registration.WebhookClientConfig{Service: &registration.ServiceReference{Namespace: "default", Name: service, Port: &n.port}},
+		Name: "hook.example.com",
+		ClientConfig: registration.WebhookClientConfig{CABundle: n.ca,
+			Service: &registration.ServiceReference{Namespace: "default", Name: service, Port: &n.port, Path: new("/admit")}},
 		ObjectSelector: &metav1.LabelSelector{MatchLabels: meta.Labels},
 		Rules: []registration.RuleWithOperations{{Operations: []registration.OperationType{registration.Create},
 			Rule: registration.Rule{APIGroups: []string{""}, APIVersions: []string{"v1"}, Resources: []string{"configmaps"}}}},
@@ -210,7 +212,8 @@ func (n network) callConversion(service, want string) {
 	v2.Name, crd.Spec.Versions[0].Storage = "v2", false
 	crd.Spec.Versions = append(crd.Spec.Versions, v2)
 	crd.Spec.Conversion = &crds.CustomResourceConversion{Strategy: crds.WebhookConverter, Webhook: &crds.WebhookConversion{
-		ClientConfig:             &crds.WebhookClientConfig{Service: &crds.ServiceReference{Namespace: "default", Name: service, Port: &n.port}},
+		ClientConfig: &crds.WebhookClientConfig{CABundle: n.ca,
+			Service: &crds.ServiceReference{Namespace: "default", Name: service, Port: &n.port, Path: new("/convert")}},
 		ConversionReviewVersions: []string{"v1"},
 	}}
 	must(n.t, second(crdclient.NewForConfigOrDie(n.config).ApiextensionsV1().CustomResourceDefinitions().Create(n.t.Context(), crd, metav1.CreateOptions{})))

@@ -35,6 +35,7 @@ type commandLine struct {
 	verbosity  int
 	cluster    bool
 	nodes      list
+	services   list
 	without    list
 	apiserver  list
 	only       list
@@ -80,6 +81,7 @@ func parse(args []string) (*commandLine, error) {
 	c.set.BoolVar(&c.detach, "detach", false, "continue to run when the program that started this one ends")
 	c.set.BoolVar(&c.cluster, "cluster", false, "run a small cluster with a scheduler, all controllers and simulated nodes, so that pods run")
 	c.set.Var(&c.nodes, "node", "of --cluster: make the `node` name[,cpu=8][,memory=32Gi][,pods=110][,label=value]...; may be given more than once (default one for 10,000 pods)")
+	c.set.Var(&c.services, "service", "call the webhooks of a `service` on 127.0.0.1: namespace/name[:port]=port; may be given more than once")
 	c.set.Var(&c.without, "without", "leave out controllers by `name`, separated by commas: "+strings.Join(controllers.Names(), ", ")+", or "+server.AllControllers)
 	c.set.Var(&c.apiserver, "apiserver-flag", "hand `name=value` to kube-apiserver; may be given more than once")
 	c.set.BoolVar(&c.stock, "stock", false, "configure the server like kube-apiserver, which is slower; for comparisons")
@@ -177,7 +179,7 @@ func (c *commandLine) options() (server.Options, error) {
 		return server.Options{}, err
 	}
 	return server.Options{DataDir: dir, Storage: mode, Port: c.port, Flags: c.apiserver.values, Without: c.without.values,
-		Cluster: c.cluster, Nodes: c.nodes.values, Stock: c.stock, Etcd: c.etcd}, nil
+		Cluster: c.cluster, Nodes: c.nodes.values, Services: c.services.values, Stock: c.stock, Etcd: c.etcd}, nil
 }
 
 const usage = `Runs a real Kubernetes API server in one process, without etcd, on the loopback interface.

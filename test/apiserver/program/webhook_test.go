@@ -28,8 +28,7 @@ import (
 
 // webhooks serves an admission webhook that refuses objects with the name "bad", and a conversion webhook between v1 with
 // spec.colour and v2 with spec.paint.
-func webhooks(t *testing.T) (url string, ca []byte) {
-	t.Helper()
+func webhooks() http.Handler {
 	routes := http.NewServeMux()
 	routes.HandleFunc("/admit", func(w http.ResponseWriter, r *http.Request) {
 		var review admission.AdmissionReview
@@ -65,15 +64,15 @@ func webhooks(t *testing.T) (url string, ca []byte) {
 		}
 		_ = json.NewEncoder(w).Encode(review)
 	})
-	s := httptest.NewTLSServer(routes)
-	t.Cleanup(s.Close)
-	return s.URL, pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: s.Certificate().Raw})
+	return routes
 }
 
 func TestWebhooks(t *testing.T) {
 	s := serve(t)
 	c := clientFor(t, s.Config())
-	url, ca := webhooks(t)
+	hooks := httptest.NewTLSServer(webhooks())
+	t.Cleanup(hooks.Close)
+	url, ca := hooks.URL, pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: hooks.Certificate().Raw})
 	admit, convert := url+"/admit", url+"/convert"
 	none := registration.SideEffectClassNone
 	_, err := c.AdmissionregistrationV1().ValidatingWebhookConfigurations().Create(t.Context(), &registration.ValidatingWebhookConfiguration{

@@ -55,7 +55,7 @@ func (p *parts) config() (*app.Config, error) {
 	if err != nil {
 		return nil, fmt.Errorf("configure the server: %w", err)
 	}
-	if err := guardEgress(generic, shared); err != nil {
+	if err := guardEgress(generic, shared, p.options.Services); err != nil {
 		return nil, fmt.Errorf("configure connections into the cluster: %w", err)
 	}
 	kube, resolver, initializers, err := app.CreateKubeAPIServerConfig(p.flags, generic, shared, storage)

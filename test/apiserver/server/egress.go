@@ -13,10 +13,15 @@ import (
 )
 
 // guardEgress sets the dialer that kube-apiserver uses for Services, pods and nodes. Routes from the flag
-// egress-selector-config-file have priority: one for the cluster says that its network exists.
-func guardEgress(c *genericapiserver.Config, shared informers.SharedInformerFactory) error {
+// egress-selector-config-file have priority: one for the cluster says that its network exists. Options.Services comes first.
+func guardEgress(c *genericapiserver.Config, shared informers.SharedInformerFactory, mapped []string) error {
+	routes, err := egress.ParseRoutes(mapped)
+	if err != nil {
+		return err
+	}
+	services := shared.Core().V1().Services().Lister()
 	dialers := map[egressselector.EgressType]utilnet.DialFunc{
-		egressselector.Cluster: egress.Guard(shared.Core().V1().Services().Lister()),
+		egressselector.Cluster: egress.Guard(services),
 	}
 	if c.EgressSelector != nil {
 		for _, target := range []egressselector.EgressType{egressselector.Cluster, egressselector.ControlPlane, egressselector.Etcd} {
@@ -29,6 +34,7 @@ func guardEgress(c *genericapiserver.Config, shared informers.SharedInformerFact
 			}
 		}
 	}
+	dialers[egressselector.Cluster] = routes.Dialer(services, dialers[egressselector.Cluster])
 	c.EgressSelector = egressselector.NewEgressSelectorWithMap(dialers)
 	return nil
 }

@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"github.com/wherry-dev/wherry/test/apiserver/controllers"
+	"github.com/wherry-dev/wherry/test/apiserver/internal/egress"
 	"github.com/wherry-dev/wherry/test/apiserver/nodes"
 	"github.com/wherry-dev/wherry/test/apiserver/storage/file"
 )
@@ -38,6 +39,11 @@ type Options struct {
 	Cluster bool
 	// Nodes are nodes to create if they do not exist, in the format of nodes.Parse. The default is one node for 10,000 pods.
 	Nodes []string
+
+	// Services maps Services to ports on 127.0.0.1, as "namespace/name=9443", or "namespace/name:443=9443" for one port of a
+	// Service. The server calls webhooks of the Service there, and checks their certificate for name.namespace.svc. The Service
+	// must exist by then and have a ClusterIP.
+	Services []string
 
 	// Stock configures the server like the command kube-apiserver, including its start-up hooks. It is slower by several seconds,
 	// and is used for comparisons.
@@ -85,6 +91,9 @@ func (o Options) validate() error {
 		}
 	}
 	if _, err := nodes.Parse(o.Nodes); err != nil {
+		return err
+	}
+	if _, err := egress.ParseRoutes(o.Services); err != nil {
 		return err
 	}
 	for _, f := range o.Flags {

@@ -21,7 +21,8 @@ import (
 	listers "k8s.io/client-go/listers/core/v1"
 )
 
-const advice = "give a webhook a clientConfig.url, as envtest's WebhookInstallOptions do; give an aggregated API a Service of " +
+const advice = "map a webhook's Service to a local port with --service namespace/name=port, or give the webhook a " +
+	"clientConfig.url, as envtest's WebhookInstallOptions do; give an aggregated API a Service of " +
 	"type ExternalName that names localhost; use a real cluster for logs, exec, port-forward and proxies"
 
 // Dial makes the connections that a guard allows. Tests replace it before they call Guard or start a server.
@@ -35,7 +36,8 @@ func Guard(services listers.ServiceLister) utilnet.DialFunc {
 		// A dialer does not learn what the proxy would be asked for.
 		if slices.Contains(proxies, address) {
 			return nil, fmt.Errorf("the embedded API server does not send requests for Services, pods and nodes to the proxy %s, "+
-				"because their addresses are simulated: list a real host in NO_PROXY; %s", address, advice)
+				"because their addresses are simulated: list a real host in NO_PROXY, and for --service also .svc and the "+
+				"range of ClusterIPs (by default 10.0.0.0/24); %s", address, advice)
 		}
 		host, _, err := net.SplitHostPort(address)
 		if err != nil {

@@ -1,0 +1,76 @@
+// SPDX-FileCopyrightText: The Wherry Authors
+// SPDX-License-Identifier: Apache-2.0
+
+package egress
+
+import (
+	"context"
+	"fmt"
+	"net"
+	"slices"
+	"strconv"
+	"strings"
+
+	utilnet "k8s.io/apimachinery/pkg/util/net"
+	"k8s.io/apimachinery/pkg/util/validation"
+	listers "k8s.io/client-go/listers/core/v1"
+)
+
+// Routes maps ports of Services to ports on 127.0.0.1.
+type Routes map[servicePort]int
+
+type servicePort struct {
+	namespace, name string
+	port            int // zero for all ports without a route of their own
+}
+
+// ParseRoutes reads texts such as "system/webhooks=9443" and "system/webhooks:443=9443".
+func ParseRoutes(texts []string) (Routes, error) {
+	routes := Routes{}
+	for _, text := range texts {
+		service, target, _ := strings.Cut(text, "=")
+		service, port, hasPort := strings.Cut(service, ":")
+		namespace, name, _ := strings.Cut(service, "/")
+		from, to := servicePort{namespace, name, parsePort(port)}, parsePort(target)
+		switch {
+		case len(validation.IsDNS1123Label(namespace))+len(validation.IsDNS1123Label(name)) > 0, hasPort && from.port == 0:
+			return nil, fmt.Errorf("service %q is not of the form namespace/name[:port]=port, such as system/webhooks=9443", text)
+		case to == 0:
+			return nil, fmt.Errorf("service %q: name a port from 1 to 65535 after \"=\"; the host is always 127.0.0.1", text)
+		case routes[from] != 0 && routes[from] != to:
+			return nil, fmt.Errorf("service %q is also mapped to port %d: leave one of them out", text, routes[from])
+		}
+		routes[from] = to
+	}
+	return routes, nil
+}
+
+// parsePort returns zero if the text is no port.
+func parsePort(text string) int {
+	port, err := strconv.ParseUint(text, 10, 16)
+	if err != nil {
+		return 0
+	}
+	return int(port)
+}
+
+// Dialer returns a dialer that connects to 127.0.0.1 for the ClusterIP of a Service with a route, and leaves other addresses to
+// next. Like kube-proxy it works below TLS, so certificates are still checked for the name of the Service.
+func (r Routes) Dialer(services listers.ServiceLister, next utilnet.DialFunc) utilnet.DialFunc {
+	dial := Dial
+	return func(ctx context.Context, network, address string) (net.Conn, error) {
+		host, port, err := net.SplitHostPort(address)
+		if err != nil {
+			return nil, err
+		}
+		for _, wanted := range []int{parsePort(port), 0} {
+			for from, to := range r {
+				service, err := services.Services(from.namespace).Get(from.name)
+				if err == nil && from.port == wanted && slices.Contains(service.Spec.ClusterIPs, host) {
+					return dial(ctx, network, net.JoinHostPort("127.0.0.1", strconv.Itoa(to)))
+				}
+			}
+		}
+		return next(ctx, network, address)
+	}
+}
