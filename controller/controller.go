@@ -14,6 +14,8 @@ import (
 	"github.com/wherry-dev/wherry/controller/history"
 	"github.com/wherry-dev/wherry/controller/reconcile"
 	"github.com/wherry-dev/wherry/controller/source"
+	"github.com/wherry-dev/wherry/internal/embedded"
+	"github.com/wherry-dev/wherry/internal/routing"
 	"github.com/wherry-dev/wherry/manager"
 )
 
@@ -58,6 +60,9 @@ func NewTyped[request comparable](name string, mgr manager.Manager, options Type
 	c, err := newController(name, options)
 	if err != nil {
 		return nil, err
+	}
+	if shard, ok := embedded.Find[routing.Shard](mgr); ok {
+		c.router = shard.NewRouter(name)
 	}
 	if options.SkipNameValidation == nil || !*options.SkipNameValidation {
 		c.claim = func() (release func(), err error) { return claimName(mgr, name) }

@@ -20,6 +20,7 @@ import (
 	"github.com/wherry-dev/wherry/controller/reconcile"
 	"github.com/wherry-dev/wherry/controller/recovery"
 	"github.com/wherry-dev/wherry/controller/source"
+	"github.com/wherry-dev/wherry/internal/routing"
 	"github.com/wherry-dev/wherry/manager/debugpage"
 )
 
@@ -32,6 +33,7 @@ type controller[request comparable] struct {
 	outcomes   outcomes
 	history    *history.Recorder[request]
 	page       *debugpage.Page // shows history; nil if there is none
+	router     routing.Router  // nil unless the manager is that of a shard
 	reconciler reconcile.TypedReconciler[request]
 
 	mu      sync.Mutex
@@ -77,6 +79,11 @@ func (c *controller[request]) Watch(src source.TypedSource[request]) error {
 	}
 	if v, ok := src.(interface{ Validate() error }); ok {
 		if err := v.Validate(); err != nil {
+			return fmt.Errorf("controller %q: %w", c.name, err)
+		}
+	}
+	if w := routing.WatchOf(src); w != nil && c.router != nil {
+		if err := c.router.Add(w); err != nil {
 			return fmt.Errorf("controller %q: %w", c.name, err)
 		}
 	}
@@ -169,7 +176,12 @@ func (c *controller[request]) beginRun(ctx context.Context) *run[request] {
 	c.page.Show(c.history, true) // again, after a stop
 	ctx = history.IntoContext(recovery.IntoContext(log.IntoContext(ctx, c.log), r.faults), c.history)
 	r.ctx, r.cancel = context.WithCancel(ctx)
-	r.startSources = sync.OnceValue(func() error { return c.startAllSources(r) })
+	once, turn := sync.OnceValue(func() error { return c.startAllSources(r) }), make(chan struct{}, 1)
+	r.startSources = func() error {
+		turn <- struct{}{} // while a goroutine waits in a sync.Once, the time of testing/synctest stands still
+		defer func() { <-turn }()
+		return once()
+	}
 	context.AfterFunc(r.ctx, r.queue.ShutDown)
 	c.current = r
 	return r
@@ -260,7 +272,11 @@ func (c *controller[request]) startAndSync(ctx context.Context, r *run[request],
 // startSource starts a source and adds it to the run.
 func (c *controller[request]) startSource(r *run[request], src source.TypedSource[request]) (source.Run, error) {
 	c.log.Info("Starting EventSource", "source", fmt.Sprintf("%v", src))
-	run, err := source.StartRun(r.ctx, src, r.queue)
+	ctx := r.ctx
+	if w := routing.WatchOf(src); w != nil && c.router != nil {
+		ctx = c.router.Context(ctx, w)
+	}
+	run, err := source.StartRun(ctx, src, r.queue)
 	if err != nil {
 		return nil, err
 	}

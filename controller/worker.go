@@ -68,8 +68,10 @@ func (c *controller[request]) worker(ctx context.Context, r *run[request]) {
 		r.workers.Go(func() { c.worker(ctx, r) })
 	}()
 	for !shutdown {
-		rc = c.newReconcileContext(ctx, taken)
-		c.reconcileKey(r, rc)
+		if c.owns(ctx, r, taken) {
+			rc = c.newReconcileContext(ctx, taken)
+			c.reconcileKey(r, rc)
+		}
 		r.keys.done(taken)
 		taken, shutdown = r.keys.take()
 	}

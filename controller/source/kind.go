@@ -23,6 +23,7 @@ import (
 	"github.com/wherry-dev/wherry/controller/handler"
 	"github.com/wherry-dev/wherry/controller/predicate"
 	"github.com/wherry-dev/wherry/controller/reconcile"
+	"github.com/wherry-dev/wherry/internal/routing"
 )
 
 // Kind delivers the events of all objects of obj's kind in the cache. The
@@ -48,6 +49,8 @@ func TypedKind[object client.Object, request comparable](
 	predicates ...predicate.TypedPredicate[object],
 ) TypedSyncingSource[request] {
 	k := &baseSource[request]{name: fmt.Sprintf("kind source: %T", obj)}
+	_, reconciled := any(h).(*handler.TypedEnqueueRequestForObject[object])
+	k.watched = &routing.Watch{Source: k.name, Cache: from, Object: obj, Reconciled: reconciled}
 	k.validate = func() error {
 		switch {
 		case apiutil.IsNil(obj):

@@ -9,6 +9,8 @@ import (
 	"sync/atomic"
 
 	"k8s.io/client-go/util/workqueue"
+
+	"github.com/wherry-dev/wherry/internal/routing"
 )
 
 // Run is one start of a source.
@@ -75,10 +77,14 @@ type baseSource[request comparable] struct {
 	name     string
 	validate func() error
 	start    func(context.Context, workqueue.TypedRateLimitingInterface[request]) (Run, error)
+	watched  *routing.Watch // nil unless it watches a kind
 	latest   atomic.Pointer[Run]
 }
 
 func (r *baseSource[request]) String() string { return r.name }
+
+// Watched tells the manager of a shard what the source watches.
+func (r *baseSource[request]) Watched() *routing.Watch { return r.watched }
 
 // Validate returns an error if the source was created with invalid arguments.
 func (r *baseSource[request]) Validate() error {

@@ -11,6 +11,7 @@ import (
 	"k8s.io/client-go/util/workqueue"
 
 	"github.com/wherry-dev/wherry/client/apiutil"
+	"github.com/wherry-dev/wherry/internal/routing"
 )
 
 // Until returns a source that delivers the events of src until ctx ends. Then
@@ -26,6 +27,7 @@ import (
 func Until[request comparable](ctx context.Context, src TypedSource[request]) TypedSyncingSource[request] {
 	u := &until[request]{ctx: ctx}
 	u.name = fmt.Sprintf("%v (until its context ends)", src)
+	u.watched = routing.WatchOf(src)
 	u.validate = func() error {
 		switch {
 		case apiutil.IsNil(ctx):

@@ -1,0 +1,38 @@
+// SPDX-FileCopyrightText: The Wherry Authors
+// SPDX-License-Identifier: Apache-2.0
+
+package controller
+
+import (
+	"context"
+
+	"github.com/wherry-dev/wherry/controller/priorityqueue"
+	"github.com/wherry-dev/wherry/controller/reconcile"
+)
+
+// owns reports whether to reconcile a key. In the manager of a shard, keys of other shards are dropped, and a key whose
+// shard cannot be found out is queued again.
+func (c *controller[request]) owns(ctx context.Context, r *run[request], taken priorityqueue.Taken[request]) bool {
+	if c.router == nil {
+		return true
+	}
+	req, ok := any(taken.Key).(reconcile.Request)
+	if !ok {
+		return true
+	}
+	var sources []string
+	causes, _ := taken.Causes()
+	for _, cause := range causes {
+		if cause.Event != priorityqueue.Requeued && cause.Event != priorityqueue.Retried {
+			sources = append(sources, cause.Source)
+		}
+	}
+	owned, err := c.router.Owns(ctx, req.NamespacedName, sources)
+	if err != nil && ctx.Err() == nil {
+		c.log.Error(err, "Cannot find out which shard has an object, will retry", "namespace", req.Namespace, "name", req.Name)
+		r.queue.AddRateLimited(taken.Key)
+	} else if !owned {
+		r.queue.Forget(taken.Key)
+	}
+	return owned && err == nil
+}
