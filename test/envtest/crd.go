@@ -19,6 +19,7 @@ import (
 	"k8s.io/client-go/rest"
 
 	"github.com/wherry-dev/wherry/client"
+	"github.com/wherry-dev/wherry/internal/manifest"
 )
 
 const (
@@ -37,7 +38,7 @@ type CRDInstallOptions struct {
 	Scheme *runtime.Scheme
 
 	// Paths are files with CRDs, or folders with such files (.yaml, .yml, .json). Other objects in the files are ignored, and so
-	// are subfolders.
+	// are subfolders and patches for kustomize. A path without CRDs is logged.
 	Paths []string
 
 	// CRDs are CRDs to install in addition to those in Paths. InstallCRDs sets it to all installed CRDs.
@@ -234,22 +235,19 @@ func UninstallCRDs(config *rest.Config, options CRDInstallOptions) error {
 	return nil
 }
 
-// readCRDs reads the CRDs from all paths.
+// readCRDs reads the CRDs from all paths. One without a group or kind is a patch for kustomize.
 func readCRDs(paths []string, mustExist bool) ([]*apiextensionsv1.CustomResourceDefinition, error) {
-	documents, err := readManifests("CRD", paths, mustExist)
-	if err != nil {
-		return nil, err
-	}
 	var all []*apiextensionsv1.CustomResourceDefinition
-	for _, d := range documents {
+	err := readManifests("CRD", apiextensionsv1.SchemeGroupVersion, paths, mustExist, func(d manifest.Document) (bool, error) {
 		if d.Kind != "CustomResourceDefinition" {
-			continue
+			return false, nil
 		}
 		crd := &apiextensionsv1.CustomResourceDefinition{}
-		if err := d.into(crd, apiextensionsv1.SchemeGroupVersion.String()); err != nil {
-			return nil, err
+		if err := d.Into(crd); err != nil || crd.Spec.Group == "" || crd.Spec.Names.Kind == "" {
+			return false, err
 		}
 		all = append(all, crd)
-	}
-	return all, nil
+		return true, nil
+	})
+	return all, err
 }

@@ -19,6 +19,7 @@ import (
 	"k8s.io/client-go/rest"
 
 	"github.com/wherry-dev/wherry/client"
+	"github.com/wherry-dev/wherry/internal/manifest"
 )
 
 // WebhookInstallOptions contains the webhook configurations to install, and the address at which this process serves the webhooks.
@@ -26,7 +27,7 @@ import (
 // server of the manager under test.
 type WebhookInstallOptions struct {
 	// Paths are files with webhook configurations, or folders with such files (.yaml, .yml, .json). Other objects in the files are
-	// ignored, and so are subfolders.
+	// ignored, and so are subfolders and patches for kustomize. A path without configurations is logged.
 	Paths []string
 
 	// MutatingWebhooks and ValidatingWebhooks are configurations to install in addition to those in Paths. PrepWithoutInstalling
@@ -176,40 +177,40 @@ func (o *WebhookInstallOptions) certify() error {
 	return nil
 }
 
-// read adds the configurations in Paths. They replace others with the same name.
+// read adds the configurations in Paths. They replace others with the same name, unless they call nothing: such a one is a patch
+// for kustomize.
 func (o *WebhookInstallOptions) read() error {
-	documents, err := readManifests("webhook", o.Paths, !o.IgnoreErrorIfPathMissing)
-	if err != nil {
-		return err
-	}
-	version := admissionregistrationv1.SchemeGroupVersion.String()
-	for _, d := range documents {
+	calls := func(c admissionregistrationv1.WebhookClientConfig) bool { return c.URL != nil || c.Service != nil }
+	return readManifests("webhook", admissionregistrationv1.SchemeGroupVersion, o.Paths, !o.IgnoreErrorIfPathMissing, func(d manifest.Document) (bool, error) {
 		switch d.Kind {
 		case "MutatingWebhookConfiguration":
 			c := &admissionregistrationv1.MutatingWebhookConfiguration{}
-			if err := d.into(c, version); err != nil {
-				return err
+			if err := d.Into(c); err != nil {
+				return false, err
 			}
-			o.MutatingWebhooks = put(o.MutatingWebhooks, c)
+			complete := slices.ContainsFunc(c.Webhooks, func(w admissionregistrationv1.MutatingWebhook) bool { return calls(w.ClientConfig) })
+			return put(&o.MutatingWebhooks, c, complete), nil
 		case "ValidatingWebhookConfiguration":
 			c := &admissionregistrationv1.ValidatingWebhookConfiguration{}
-			if err := d.into(c, version); err != nil {
-				return err
+			if err := d.Into(c); err != nil {
+				return false, err
 			}
-			o.ValidatingWebhooks = put(o.ValidatingWebhooks, c)
+			complete := slices.ContainsFunc(c.Webhooks, func(w admissionregistrationv1.ValidatingWebhook) bool { return calls(w.ClientConfig) })
+			return put(&o.ValidatingWebhooks, c, complete), nil
 		}
-	}
-	return nil
+		return false, nil
+	})
 }
 
-// put adds obj to a list, or replaces the object with its name.
-func put[T client.Object](list []T, obj T) []T {
-	list = slices.Clone(list)
-	if i := slices.IndexFunc(list, func(o T) bool { return o.GetName() == obj.GetName() }); i >= 0 {
-		list[i] = obj
-		return list
+// put sets list to a copy with obj, and reports whether it did. If obj's name is taken, it does so only with replace.
+func put[T client.Object](list *[]T, obj T, replace bool) bool {
+	i := slices.IndexFunc(*list, func(o T) bool { return o.GetName() == obj.GetName() })
+	if i < 0 {
+		*list = append(slices.Clip(*list), obj)
+	} else if replace {
+		*list = slices.Replace(slices.Clone(*list), i, i+1, obj)
 	}
-	return append(list, obj)
+	return i < 0 || replace
 }
 
 // Install prepares the configurations if necessary, creates or updates them, and waits until the server has them.

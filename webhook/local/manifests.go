@@ -5,19 +5,14 @@ package local
 
 import (
 	"crypto/tls"
-	"encoding/json"
 	"errors"
 	"fmt"
-	"io"
 	"net"
-	"os"
 
 	admissionregistrationv1 "k8s.io/api/admissionregistration/v1"
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
-	"k8s.io/apimachinery/pkg/runtime"
-	"k8s.io/apimachinery/pkg/util/yaml"
 
 	"github.com/wherry-dev/wherry/client"
+	"github.com/wherry-dev/wherry/internal/manifest"
 	"github.com/wherry-dev/wherry/webhook"
 )
 
@@ -53,22 +48,12 @@ func New(manifests string) (*Webhooks, error) {
 
 // readConfigurations returns the webhook configurations in a file. It fails if there are none, or other objects.
 func readConfigurations(name string) (all []client.Object, err error) {
-	file, err := os.Open(name)
+	documents, err := manifest.Read(name)
 	if err != nil {
 		return nil, err
 	}
-	defer file.Close()
-	for documents := yaml.NewYAMLOrJSONDecoder(file, 4096); ; {
-		var document runtime.RawExtension
-		if err := documents.Decode(&document); errors.Is(err, io.EOF) {
-			break
-		} else if err != nil {
-			return nil, err
-		}
-		if len(document.Raw) == 0 {
-			continue
-		}
-		configuration, err := decodeConfiguration(document.Raw)
+	for _, document := range documents {
+		configuration, err := decodeConfiguration(document)
 		if err != nil {
 			return nil, err
 		}
@@ -80,19 +65,15 @@ func readConfigurations(name string) (all []client.Object, err error) {
 	return all, nil
 }
 
-func decodeConfiguration(data []byte) (client.Object, error) {
-	var head metav1.TypeMeta
-	if err := json.Unmarshal(data, &head); err != nil {
-		return nil, err
-	}
+func decodeConfiguration(d manifest.Document) (client.Object, error) {
 	var configuration client.Object
-	switch head.GroupVersionKind() {
+	switch d.GroupVersionKind() {
 	case admissionregistrationv1.SchemeGroupVersion.WithKind("MutatingWebhookConfiguration"):
 		configuration = &admissionregistrationv1.MutatingWebhookConfiguration{}
 	case admissionregistrationv1.SchemeGroupVersion.WithKind("ValidatingWebhookConfiguration"):
 		configuration = &admissionregistrationv1.ValidatingWebhookConfiguration{}
 	default:
-		return nil, fmt.Errorf("%s %q is not a webhook configuration of admissionregistration.k8s.io/v1", head.APIVersion, head.Kind)
+		return nil, fmt.Errorf("%s %q is not a webhook configuration of admissionregistration.k8s.io/v1", d.APIVersion, d.Kind)
 	}
-	return configuration, json.Unmarshal(data, configuration)
+	return configuration, d.Into(configuration)
 }

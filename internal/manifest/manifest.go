@@ -1,0 +1,141 @@
+// SPDX-FileCopyrightText: The Wherry Authors
+// SPDX-License-Identifier: Apache-2.0
+
+package manifest
+
+import (
+	"bytes"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"golang.org/x/text/encoding/unicode"
+	"golang.org/x/text/transform"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/runtime"
+	utiljson "k8s.io/apimachinery/pkg/util/json"
+	utilyaml "k8s.io/apimachinery/pkg/util/yaml"
+
+	"github.com/wherry-dev/wherry/client/log"
+)
+
+var logger = log.Log.WithName("manifests")
+
+// Document is a document of a file, or an item of a list in it. Its kind is
+// empty if it is not a Kubernetes object.
+type Document struct {
+	metav1.TypeMeta
+	File string
+	raw  []byte // JSON
+}
+
+// Read returns the documents of a file, or of the files in a folder that end in
+// .yaml, .yml or .json, in any case. Those are read in the order of their names.
+// Subfolders and empty documents are left out.
+func Read(path string) ([]Document, error) {
+	if info, err := os.Stat(path); err != nil || !info.IsDir() {
+		return readFile(path)
+	}
+	entries, err := os.ReadDir(path)
+	if err != nil {
+		return nil, err
+	}
+	var all []Document
+	for _, entry := range entries {
+		extension := strings.ToLower(filepath.Ext(entry.Name()))
+		if entry.IsDir() || !slices.Contains([]string{".yaml", ".yml", ".json"}, extension) {
+			continue
+		}
+		documents, err := readFile(filepath.Join(path, entry.Name()))
+		if err != nil && strings.HasSuffix(entry.Name(), extension) {
+			return nil, err
+		} else if err != nil { // kubectl accepts this folder, because it skips X.YAML
+			logger.Error(err, "Ignoring a file")
+		}
+		all = append(all, documents...)
+	}
+	return all, nil
+}
+
+// lineEnds makes the decoder see each separator: it looks only after "\n".
+// Joined files have byte order marks at the start of a line.
+var lineEnds = strings.NewReplacer("\r\n\uFEFF", "\n", "\n\uFEFF", "\n", "\r\n", "\n", "\r", "\n")
+
+func readFile(file string) ([]Document, error) {
+	content, err := os.ReadFile(file)
+	if err != nil {
+		return nil, err
+	}
+	content, _, err = transform.Bytes(unicode.BOMOverride(unicode.UTF8.NewDecoder()), content)
+	if err != nil || bytes.IndexByte(content, 0) >= 0 {
+		return nil, fmt.Errorf("%s has an unknown encoding; save it as UTF-8", file)
+	}
+	text := lineEnds.Replace(string(content))
+	decoder := utilyaml.NewYAMLOrJSONDecoder(strings.NewReader(text), 4096)
+	var all []Document
+	for count := 0; ; {
+		var raw runtime.RawExtension
+		switch err := decoder.Decode(&raw); {
+		case errors.Is(err, io.EOF):
+			if strings.Count("\n"+text, "\nkind:") > count {
+				logger.Info("A document has several kinds, and only one counts; separate objects with ---", "file", file)
+			}
+			return all, nil
+		case err != nil:
+			return nil, fmt.Errorf("%s: document %d: %w", file, count+1, err)
+		case len(raw.Raw) > 0:
+			count++
+			all = append(all, Document{File: file, raw: raw.Raw}.flatten()...)
+		}
+	}
+}
+
+// flatten returns d with its kind or, if it is a list, its items.
+func (d Document) flatten() (all []Document) {
+	head := struct {
+		*metav1.TypeMeta
+		Items []json.RawMessage
+	}{TypeMeta: &d.TypeMeta}
+	if json.Unmarshal(d.raw, &head) != nil || head.Items == nil || !strings.HasSuffix(d.Kind, "List") {
+		return []Document{d}
+	}
+	d.Kind = strings.TrimSuffix(d.Kind, "List") // in a list from a server, the items have no kind
+	for _, d.raw = range head.Items {
+		all = append(all, d.flatten()...)
+	}
+	return all
+}
+
+// Into decodes d into an empty object. It does not check the kind.
+func (d Document) Into(obj runtime.Object) error {
+	// Encoding it again turns 1.0 into 1, which an integer field takes.
+	var content map[string]any
+	if err := utiljson.Unmarshal(d.raw, &content); err != nil {
+		return fmt.Errorf("%s: a %s: %w", d.File, d.Kind, err)
+	}
+	raw, err := json.Marshal(content)
+	if err != nil {
+		return err
+	}
+	if bytes.ContainsRune(raw, '\uFFFD') {
+		logger.Info("An object has characters that could not be read; save the file as UTF-8", "file", d.File, "kind", d.Kind)
+	}
+	strict := json.NewDecoder(bytes.NewReader(raw))
+	strict.DisallowUnknownFields()
+	if err := strict.Decode(obj); err != nil {
+		// Only the decoder for YAML takes a number for a string, but it does not take all JSON.
+		if json.Unmarshal(raw, obj) != nil {
+			if err := utilyaml.Unmarshal(raw, obj); err != nil {
+				return fmt.Errorf("%s: a %s: %w", d.File, d.Kind, err)
+			}
+		}
+		logger.Info("Ignoring a mistake for which kubectl would refuse an object", "file", d.File, "kind", d.Kind, "mistake", err.Error())
+	}
+	obj.GetObjectKind().SetGroupVersionKind(d.GroupVersionKind())
+	return nil
+}
