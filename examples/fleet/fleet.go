@@ -6,10 +6,11 @@ package main
 import (
 	"bytes"
 	"context"
+	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
-	"strings"
+	"regexp"
 	"sync"
 	"time"
 
@@ -110,7 +111,10 @@ func (f *fleet) update(ctx context.Context) error {
 	return nil
 }
 
-// read returns the kubeconfigs in the folder by file name.
+// ignored matches the files that a mounted Secret has for itself, and the backups of editors and other tools.
+var ignored = regexp.MustCompile(`(?i)^[.#]|~$|\.(bak|lock|old|orig|rej|save|swp|tmp)$`)
+
+// read returns the kubeconfigs in the folder by file name. If a file exists but cannot be read, its cluster stays as it is.
 func (f *fleet) read() (map[string][]byte, error) {
 	files, err := os.ReadDir(f.folder)
 	if err != nil {
@@ -118,12 +122,19 @@ func (f *fleet) read() (map[string][]byte, error) {
 	}
 	found := map[string][]byte{}
 	for _, file := range files {
-		if file.IsDir() || strings.HasPrefix(file.Name(), ".") { // a mounted Secret has some for itself
+		name, path := file.Name(), filepath.Join(f.folder, file.Name())
+		if info, err := os.Stat(path); ignored.MatchString(name) || err == nil && !info.Mode().IsRegular() {
 			continue
 		}
-		if found[file.Name()], err = os.ReadFile(filepath.Join(f.folder, file.Name())); err != nil {
-			return nil, err
+		kubeconfig, err := os.ReadFile(path)
+		if err != nil {
+			f.log.Error(err, "Cannot read a kubeconfig, will retry", "cluster", name)
+			if f.members[name] == nil || errors.Is(err, os.ErrNotExist) {
+				continue
+			}
+			kubeconfig = f.members[name].kubeconfig
 		}
+		found[name] = kubeconfig
 	}
 	return found, nil
 }

@@ -142,6 +142,43 @@ func TestClustersComeAndGo(t *testing.T) {
 	})
 }
 
+// TestOtherFiles checks that the other entries of a folder neither join nor keep a cluster from joining.
+func TestOtherFiles(t *testing.T) {
+	folder := t.TempDir()
+	synctest.Test(t, func(t *testing.T) {
+		w := &world{t, folder, map[string]*servertest.Server{}}
+		link := func(name, target string) {
+			if err := os.Symlink(target, filepath.Join(folder, name)); err != nil {
+				t.Fatal(err)
+			}
+		}
+		w.addServer("a")
+		w.addServer("old")
+		w.write("..data", "a")
+		link("prod.yaml", "..data") // as in a mounted Secret
+		link("dangling", "nowhere")
+		link("folder", ".")
+		for _, name := range []string{"prod.yaml~", "#prod.yaml#", ".prod.yaml.swp", "prod.yaml.BAK", "prod.yaml.orig"} {
+			w.write(name, "old")
+		}
+		defer w.start()()
+		w.wantInfo("a", "default", "prod.yaml")
+		w.wantInfo("old", "default", "")
+
+		synctest.Wait() // the fleet must not look between the next two steps
+		w.remove("..data")
+		link("..data", "..data")     // cannot be read, so the cluster stays
+		time.Sleep(2 * pollInterval) // until the fleet has seen it
+		w.addNamespace("a", "unreadable")
+		w.wantInfo("a", "unreadable", "prod.yaml")
+
+		w.remove("..data")
+		time.Sleep(2 * pollInterval) // until the fleet has seen it
+		w.addNamespace("a", "gone")
+		w.wantInfo("a", "gone", "")
+	})
+}
+
 // TestIdleClusters measures what a cluster costs in which nothing happens.
 func TestIdleClusters(t *testing.T) {
 	const clusters, maxGoroutines, maxBytes = 100, 60, 600 << 10

@@ -3,7 +3,8 @@
 
 // Command fleet runs one controller for many clusters. A folder has their
 // kubeconfigs, one file for each cluster; it can be a mounted Secret. Clusters
-// join and leave while the program runs: add, change or remove a file.
+// join and leave while the program runs: add, change or remove a file. Hidden
+// files and backups, such as prod.yaml~ and prod.yaml.bak, are ignored.
 //
 // The controller writes the name of the cluster into each namespace, as the
 // ConfigMap "cluster-info".
@@ -15,8 +16,10 @@ import (
 	"flag"
 	"fmt"
 	"os"
+	"path/filepath"
 	"time"
 
+	"k8s.io/client-go/rest"
 	"k8s.io/client-go/tools/clientcmd"
 
 	ctrl "github.com/wherry-dev/wherry"
@@ -52,10 +55,28 @@ func run(ctx context.Context, folder, metrics string, elect bool) error {
 	if err != nil {
 		return err
 	}
-	if err := setup(mgr, &fleet{folder: folder, connect: clientcmd.RESTConfigFromKubeConfig}); err != nil {
+	if err := setup(mgr, &fleet{folder: folder, connect: kubeconfigsIn(folder)}); err != nil {
 		return err
 	}
 	return mgr.Start(ctx)
+}
+
+// kubeconfigsIn returns a function that decodes the kubeconfigs of a folder. As for kubectl, the paths in them are relative to it.
+func kubeconfigsIn(folder string) func([]byte) (*rest.Config, error) {
+	return func(kubeconfig []byte) (*rest.Config, error) {
+		config, err := clientcmd.Load(kubeconfig)
+		if err != nil {
+			return nil, err
+		}
+		base, err := filepath.Abs(folder)
+		if err != nil {
+			return nil, err
+		}
+		if err := clientcmd.ResolveConfigPaths(config, base); err != nil {
+			return nil, err
+		}
+		return clientcmd.NewDefaultClientConfig(*config, &clientcmd.ConfigOverrides{}).ClientConfig()
+	}
 }
 
 // setup adds the controller and the fleet to mgr.
