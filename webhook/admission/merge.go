@@ -14,9 +14,6 @@ import (
 // type does not know are kept, and empty fields that it adds or omits are not
 // changed.
 func merge(original, before, after any) any {
-	if reflect.DeepEqual(before, after) {
-		return original
-	}
 	switch after := after.(type) {
 	case map[string]any:
 		original, isObject := original.(map[string]any)
@@ -30,6 +27,10 @@ func merge(original, before, after any) any {
 		if isList && wasList && len(original) == len(before) {
 			return mergeLists(original, before, after)
 		}
+	}
+	// Comparing any earlier would read each value once for each level above it.
+	if reflect.DeepEqual(before, after) {
+		return original
 	}
 	return after
 }
@@ -55,27 +56,28 @@ func mergeObjects(original, before, after map[string]any) map[string]any {
 }
 
 // mergeLists finds the old item for each new one by its name or by its
-// position.
+// position. Items of one name are paired in their order.
 func mergeLists(original, before, after []any) []any {
-	byName := map[string]int{}
+	byName := map[string][]int{}
 	for i, item := range before {
-		if name := nameOf(item); name != "" {
-			byName[name] = i
-		}
+		byName[nameOf(item)] = append(byName[nameOf(item)], i)
 	}
 	merged := make([]any, len(after))
 	fromEnd := len(before) - len(after)
 	for i, item := range after {
-		named, known := byName[nameOf(item)]
+		name, named := nameOf(item), -1
+		if left := byName[name]; name != "" && len(left) > 0 {
+			named, byName[name] = left[0], left[1:]
+		}
 		switch {
+		case fromEnd == 0 && (name == "" || name == nameOf(before[i])):
+			merged[i] = merge(original[i], before[i], item)
 		case i < len(before) && reflect.DeepEqual(before[i], item):
 			merged[i] = original[i]
 		case i+fromEnd >= 0 && reflect.DeepEqual(before[i+fromEnd], item):
 			merged[i] = original[i+fromEnd]
-		case known:
+		case named >= 0:
 			merged[i] = merge(original[named], before[named], item)
-		case len(before) == len(after) && nameOf(item) == "":
-			merged[i] = merge(original[i], before[i], item)
 		default:
 			merged[i] = item
 		}

@@ -47,7 +47,7 @@ func exactNumbers(value any) any {
 // deterministic.
 func diff(from, to any) []jsonpatch.Operation {
 	var d differ
-	d.values("", from, to)
+	d.values(make([]byte, 0, maxPath), from, to)
 	return d.operations
 }
 
@@ -64,35 +64,41 @@ func diffTexts(from, to []byte) ([]jsonpatch.Operation, error) {
 	return diff(original, current), nil
 }
 
+// maxPath is the length of a path past which a changed value is replaced as a
+// whole. Each operation repeats its path, so a long key above many changes
+// would make the size of the patch quadratic.
+const maxPath = 512
+
+// differ collects operations. The paths that its methods pass down share one
+// buffer.
 type differ struct{ operations []jsonpatch.Operation }
 
-func (d *differ) add(operation, path string, value any) {
-	d.operations = append(d.operations, jsonpatch.NewOperation(operation, path, value))
+func (d *differ) add(operation string, path []byte, value any) {
+	d.operations = append(d.operations, jsonpatch.NewOperation(operation, string(path), value))
 }
 
-func (d *differ) values(path string, from, to any) {
-	if reflect.DeepEqual(from, to) {
-		return
-	}
+func (d *differ) values(path []byte, from, to any) {
 	switch to := to.(type) {
 	case map[string]any:
-		if from, ok := from.(map[string]any); ok {
+		if from, ok := from.(map[string]any); ok && len(path) <= maxPath {
 			d.objects(path, from, to)
 			return
 		}
 	case []any:
-		if from, ok := from.([]any); ok {
+		if from, ok := from.([]any); ok && len(path) <= maxPath {
 			d.lists(path, from, to)
 			return
 		}
 	}
-	d.add("replace", path, to)
+	if !reflect.DeepEqual(from, to) {
+		d.add("replace", path, to)
+	}
 }
 
 var pointerEscapes = strings.NewReplacer("~", "~0", "/", "~1")
 
-func (d *differ) objects(path string, from, to map[string]any) {
-	below := func(key string) string { return path + "/" + pointerEscapes.Replace(key) }
+func (d *differ) objects(path []byte, from, to map[string]any) {
+	below := func(key string) []byte { return append(append(path, '/'), pointerEscapes.Replace(key)...) }
 	for _, key := range slices.Sorted(maps.Keys(to)) {
 		if old, ok := from[key]; ok {
 			d.values(below(key), old, to[key])
@@ -111,25 +117,25 @@ func (d *differ) objects(path string, from, to map[string]any) {
 // with the item of the same name, so that inserting an item needs only one
 // operation. After each step, the patched list contains to[:i+1] and the rest
 // of from.
-func (d *differ) lists(path string, from, to []any) {
+func (d *differ) lists(path []byte, from, to []any) {
+	at := func(i int) []byte { return strconv.AppendInt(append(path, '/'), int64(i), 10) }
 	stays := map[string]bool{}
 	for _, item := range to {
 		stays[nameOf(item)] = true
 	}
 	for i, item := range to {
-		at := path + "/" + strconv.Itoa(i)
 		for len(from) > 0 && !stays[nameOf(from[0])] {
-			d.add("remove", at, nil)
+			d.add("remove", at(i), nil)
 			from = from[1:]
 		}
 		if len(from) > 0 && nameOf(from[0]) == nameOf(item) {
-			d.values(at, from[0], item)
+			d.values(at(i), from[0], item)
 			from = from[1:]
 		} else {
-			d.add("add", at, item)
+			d.add("add", at(i), item)
 		}
 	}
 	for range from {
-		d.add("remove", path+"/"+strconv.Itoa(len(to)), nil)
+		d.add("remove", at(len(to)), nil)
 	}
 }

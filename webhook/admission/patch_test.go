@@ -42,6 +42,7 @@ func TestMergeAndDiff(t *testing.T) {
 		"named in another order":         {`[{"name":"a"},{"name":"b"}]`, `[{"name":"a"},{"name":"b"}]`, `[{"name":"b"},{"name":"a"}]`, `add /0 {"name":"b"}; remove /2`},
 		"named moves with what is in it": {`[{"name":"a","x":1},{"name":"b","x":2}]`, `[{"name":"a"},{"name":"b"}]`, `[{"name":"b"},{"name":"a"}]`, `add /0 {"name":"b","x":2}; remove /2`},
 		"one name twice":                 {`[{"name":"a","x":1},{"name":"a","x":2}]`, `[{"name":"a"},{"name":"a"}]`, `[{"name":"a"},{"name":"a"},{"name":"b"}]`, `add /2 {"name":"b"}`},
+		"one name twice, both changed":   {`[{"name":"a","x":1},{"name":"a","x":2}]`, `[{"name":"a"},{"name":"a"}]`, `[{"name":"a","n":1},{"name":"a","n":1}]`, `add /0/n 1; add /1/n 1`},
 		"placed, added in front":         {`[1,2]`, `[1,2]`, `[0,1,2]`, `replace /0 0; replace /1 1; add /2 2`},
 		"placed, removed inside":         {`[1,2,3,4]`, `[1,2,3,4]`, `[1,4]`, `replace /1 4; remove /2; remove /2`},
 		"placed, item changed":           {`[{"a":1,"x":1},{"a":2,"x":2}]`, `[{"a":1},{"a":2}]`, `[{"a":1},{"a":3}]`, `replace /1/a 3`},
@@ -110,6 +111,15 @@ func checkDiff(t *testing.T, original, after []byte) {
 	}
 	if !reflect.DeepEqual(parsed(t, string(got)), parsed(t, string(after))) {
 		t.Fatalf("%s\nto %s\ngot %s\nby %v", original, after, got, operations)
+	}
+}
+
+func TestDiffBelowALongPath(t *testing.T) {
+	key := strings.Repeat("k/", 1000)
+	document := func(n int) []byte { return fmt.Appendf(nil, `{"a":{%q:[1,%d]},"b":{%[1]q:[1]}}`, key, n) }
+	checkDiff(t, document(1), document(2))
+	if operations, err := diffTexts(document(1), document(2)); err != nil || len(operations) != 1 {
+		t.Errorf("got %d operations, %v", len(operations), err)
 	}
 }
 

@@ -4,6 +4,7 @@
 package admission
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -18,6 +19,7 @@ import (
 
 	"github.com/wherry-dev/wherry/client/log"
 	"github.com/wherry-dev/wherry/webhook/admission/metrics"
+	"github.com/wherry-dev/wherry/webhook/internal/limits"
 	"github.com/wherry-dev/wherry/webhook/review"
 )
 
@@ -59,7 +61,8 @@ func (wh *Webhook) WithRecoverPanic(recoverPanic bool) *Webhook {
 	return wh
 }
 
-// Handle calls the Handler and completes its response.
+// Handle calls the Handler and completes its response. It denies a request with
+// an object of more than 256 levels, 250,000 values or 50,000 objects in lists.
 func (wh *Webhook) Handle(ctx context.Context, req Request) (response Response) {
 	if wh.RecoverPanic == nil || *wh.RecoverPanic {
 		defer func() {
@@ -73,7 +76,13 @@ func (wh *Webhook) Handle(ctx context.Context, req Request) (response Response) 
 		}()
 	}
 	logger := wh.logger(&req)
-	response = wh.Handler.Handle(log.IntoContext(NewContextWithRequest(ctx, req), logger), req)
+	if err := cmp.Or(limits.Check("the object", req.Object.Raw, 1), limits.Check("the old object", req.OldObject.Raw, 1)); err != nil {
+		// Not an HTTP error: under failurePolicy Ignore, that would admit the object unchecked.
+		logger.Error(err, "Denied a request without calling the handler")
+		response = Errored(http.StatusRequestEntityTooLarge, err)
+	} else {
+		response = wh.Handler.Handle(log.IntoContext(NewContextWithRequest(ctx, req), logger), req)
+	}
 	if err := response.Complete(req); err != nil {
 		logger.Error(err, "Cannot encode the patches of the response")
 		response = Errored(http.StatusInternalServerError, errors.New("cannot encode the response"))

@@ -14,6 +14,7 @@ import (
 	authenticationv1 "k8s.io/api/authentication/v1"
 
 	"github.com/wherry-dev/wherry/client/log"
+	"github.com/wherry-dev/wherry/webhook/internal/limits"
 	"github.com/wherry-dev/wherry/webhook/review"
 )
 
@@ -78,6 +79,9 @@ func read(w http.ResponseWriter, r *http.Request) (Request, error) {
 	body, err := review.Read(w, r, maxBody)
 	if err != nil {
 		return req, err
+	}
+	if err := limits.Check("the review", body, 1); err != nil {
+		return req, &review.Refusal{Code: http.StatusRequestEntityTooLarge, Reason: err.Error()}
 	}
 	if err := review.Unmarshal(body, &req.TokenReview, authenticationv1.GroupName, "TokenReview", "v1", "v1beta1"); err != nil {
 		return req, err

@@ -72,6 +72,7 @@ func TestAnswers(t *testing.T) {
 		"other kind":      {`{"apiVersion":"v1","kind":"Pod"}`, 400, false, "Pod"},
 		"no JSON":         {"{", 400, false, "decode"},
 		"empty":           {"", 400, false, "empty"},
+		"too many items":  {`{"metadata":{"managedFields":[` + strings.Repeat("{},", 50_000) + `{}]}}`, 413, false, "50000 objects"},
 		"2 MiB":           {review("v1", strings.Repeat("x", 2<<20)), 413, false, "larger than 1048576 bytes"},
 	}
 	for name, test := range tests {

@@ -20,6 +20,7 @@ import (
 	"github.com/wherry-dev/wherry/client/apiutil"
 	"github.com/wherry-dev/wherry/client/log"
 	"github.com/wherry-dev/wherry/webhook/conversion/metrics"
+	"github.com/wherry-dev/wherry/webhook/internal/limits"
 	"github.com/wherry-dev/wherry/webhook/review"
 )
 
@@ -27,6 +28,8 @@ const (
 	// maxBody is the maximal size of a review. The API server sends one object
 	// at a time when it reads its storage, and accepts objects of up to 3 MiB.
 	maxBody = 7 << 20
+	// maxFullObjects is how many objects at the limits make a review too large.
+	maxFullObjects = 4
 	// maxReported is how many failed objects are listed in a response.
 	maxReported = 10
 )
@@ -80,6 +83,9 @@ func read(w http.ResponseWriter, r *http.Request) (*conversionReview, error) {
 	body, err := review.Read(w, r, maxBody)
 	if err != nil {
 		return nil, err
+	}
+	if err := limits.Check("the review", body, maxFullObjects); err != nil {
+		return nil, &review.Refusal{Code: http.StatusRequestEntityTooLarge, Reason: err.Error()}
 	}
 	incoming := &conversionReview{}
 	if err := review.Unmarshal(body, incoming, reviewGroup, "ConversionReview", "v1", "v1beta1"); err != nil {
@@ -144,6 +150,9 @@ func (wh *webhook) convertOne(ctx context.Context, logger logr.Logger, object ru
 			err = errPanic
 		}
 	}()
+	if err := limits.Check("it", object.Raw, 1); err != nil {
+		return converted, err
+	}
 	src, kind, err := wh.decoder.Decode(object.Raw)
 	switch {
 	case err != nil:

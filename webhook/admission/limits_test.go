@@ -1,0 +1,99 @@
+// SPDX-FileCopyrightText: The Wherry Authors
+// SPDX-License-Identifier: Apache-2.0
+
+package admission_test
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"net/http"
+	"strings"
+	"testing"
+
+	"gomodules.xyz/jsonpatch/v2"
+	admissionv1 "k8s.io/api/admission/v1"
+	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+
+	"github.com/wherry-dev/wherry/webhook/admission"
+)
+
+func listOf(item string, n int) string { return "[" + strings.Repeat(item+",", n-1) + item + "]" }
+
+func nested(levels int, value string) string {
+	return strings.Repeat(`{"a":[`, levels/2) + value + strings.Repeat("]}", levels/2)
+}
+
+// TestLimits checks that an object past a limit is denied. An HTTP error would admit it under failurePolicy Ignore.
+func TestLimits(t *testing.T) {
+	hook := &admission.Webhook{Handler: admission.HandlerFunc(func(context.Context, admission.Request) admission.Response {
+		return admission.Allowed("")
+	})}
+	for says, req := range map[string]admissionv1.AdmissionRequest{
+		"the object has more than 256 levels":                 {UID: "u", Object: raw(nested(4000, "1"))},
+		"the old object has more than 50000 objects in lists": {UID: "u", OldObject: raw(listOf("{}", 50_001))},
+	} {
+		answer := ask(t, hook, req)
+		if answer.Allowed || answer.UID != "u" || answer.Result.Code != http.StatusRequestEntityTooLarge || !strings.Contains(answer.Result.Message, says) {
+			t.Errorf("got %+v, want a denial with %q", answer, says)
+		}
+	}
+	largest := raw(nested(256, "1"))
+	if answer := ask(t, hook, admissionv1.AdmissionRequest{Object: largest, OldObject: largest}); !answer.Allowed {
+		t.Errorf("at the limit: %+v", answer)
+	}
+}
+
+// changeTo returns a defaulter that replaces the content of each object.
+func changeTo(text string) *admission.Webhook {
+	return admission.WithDefaulter(nil, defaultWith[*unstructured.Unstructured](func(_ context.Context, u *unstructured.Unstructured) error {
+		u.Object = nil
+		return json.Unmarshal([]byte(text), &u.Object)
+	}))
+}
+
+// hardShapes make documents whose size grows with n, and whose leaves are value.
+var hardShapes = map[string]func(n int, value string) string{
+	"deep": nested,
+	"long key": func(n int, value string) string {
+		return fmt.Sprintf(`{%q:%s}`, strings.Repeat("k", 40*n), listOf(value, n))
+	},
+}
+
+// TestPatchesAreLinear counts allocations and bytes, which do not depend on the speed of the machine.
+func TestPatchesAreLinear(t *testing.T) {
+	for name, shape := range hardShapes {
+		cost := func(n int) (allocations float64, size int) {
+			hook, req := changeTo(shape(n, "2")), admission.Request{}
+			req.Object = raw(shape(n, "1"))
+			allocations = testing.AllocsPerRun(3, func() { size = len(hook.Handle(t.Context(), req).Patch) })
+			return allocations, size
+		}
+		few, small := cost(32)
+		many, large := cost(8 * 32)
+		if large == 0 || many > 12*few || large > 12*small {
+			t.Errorf("%s, 8 times the size: %v allocations instead of %v, a patch of %d bytes instead of %d", name, many, few, large, small)
+		}
+	}
+}
+
+// BenchmarkHardPatches compares with the library that controller-runtime uses.
+func BenchmarkHardPatches(b *testing.B) {
+	for name, shape := range hardShapes {
+		for _, n := range []int{1000, 4000} {
+			from, to := []byte(shape(n, "1")), []byte(shape(n, "2"))
+			b.Run(fmt.Sprint(name, "/", n, "/wherry"), func(b *testing.B) {
+				for b.Loop() {
+					admission.PatchResponseFromRaw(from, to)
+				}
+			})
+			b.Run(fmt.Sprint(name, "/", n, "/jsonpatch"), func(b *testing.B) {
+				for b.Loop() {
+					if _, err := jsonpatch.CreatePatch(from, to); err != nil {
+						b.Fatal(err)
+					}
+				}
+			})
+		}
+	}
+}

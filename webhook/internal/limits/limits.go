@@ -1,0 +1,56 @@
+// SPDX-FileCopyrightText: The Wherry Authors
+// SPDX-License-Identifier: Apache-2.0
+
+package limits
+
+import "fmt"
+
+// The limits for one object. In the 1.5 MiB that etcd stores, they leave about
+// 6 bytes for a value and 30 for an object in a list.
+const (
+	maxLevels = 256
+	maxValues = 250_000 // fields and list items
+	maxItems  = 50_000  // objects in lists, and nulls, which decode to the same structs
+)
+
+// Check returns an error if text exceeds the limits for so many objects. The
+// error begins with what. Check does not validate text, and stops at the first
+// byte past a limit.
+func Check(what string, text []byte, objects int) error {
+	exceeded := func(limit int, of string) error {
+		return fmt.Errorf("%s has more than %d %s, which is the limit of this webhook; split it, or keep the data in a string", what, limit, of)
+	}
+	var level, values, items int
+	var previous byte
+	for i := 0; i < len(text); i++ {
+		c := text[i]
+		if c <= ' ' {
+			continue
+		}
+		if (previous == ',' || previous == '[' || previous == '{') && c != ']' && c != '}' {
+			if values++; values > objects*maxValues {
+				return exceeded(objects*maxValues, "values")
+			}
+			if c == '{' || c == 'n' { // a field would begin with a quote
+				if items++; items > objects*maxItems {
+					return exceeded(objects*maxItems, "objects in lists")
+				}
+			}
+		}
+		switch previous = c; c {
+		case '"':
+			for i++; i < len(text) && text[i] != '"'; i++ {
+				if text[i] == '\\' {
+					i++
+				}
+			}
+		case '{', '[':
+			if level++; level > objects*maxLevels {
+				return exceeded(objects*maxLevels, "levels")
+			}
+		case '}', ']':
+			level--
+		}
+	}
+	return nil
+}

@@ -1,0 +1,47 @@
+// SPDX-FileCopyrightText: The Wherry Authors
+// SPDX-License-Identifier: Apache-2.0
+
+package limits
+
+import (
+	"strings"
+	"testing"
+)
+
+func TestLimitsAreExact(t *testing.T) {
+	repeated := func(open, item, end string) func(int) string {
+		return func(n int) string { return open + strings.Repeat(item+",", n-1) + item + end }
+	}
+	for _, c := range []struct {
+		text  func(n int) string
+		limit int
+		says  string
+	}{
+		{func(n int) string { return strings.Repeat("[", n) + strings.Repeat("]", n) }, maxLevels, "levels"},
+		{func(n int) string { return strings.Repeat(`{"}\\":`, n) + "1" + strings.Repeat("}", n) }, maxLevels, "levels"},
+		{repeated("[", "\n { }", "]"), maxItems, "objects in lists"},
+		{repeated("[", "null", "]"), maxItems, "objects in lists"},
+		{repeated("[", "[]", "]"), maxValues, "values"},
+		{repeated("[", `"\",{"`, "]"), maxValues, "values"},
+		{repeated("{", `"f":{}`, "}"), maxValues, "values"}, // as in managedFields
+	} {
+		if err := Check("it", []byte(c.text(c.limit)), 1); err != nil {
+			t.Errorf("%s at the limit: %v", c.text(2), err)
+		}
+		past := []byte(c.text(c.limit + 1))
+		if err := Check("it", past, 1); err == nil || !strings.Contains(err.Error(), c.says) {
+			t.Errorf("%s past the limit: %v", c.text(2), err)
+		}
+		if err := Check("it", past, 2); err != nil {
+			t.Errorf("%s as two objects: %v", c.text(2), err)
+		}
+	}
+}
+
+func TestInvalidJSONIsLeftToTheDecoder(t *testing.T) {
+	for _, text := range []string{"", `"`, `"\`, "]]", ","} {
+		if err := Check("it", []byte(text), 1); err != nil {
+			t.Errorf("%q: %v", text, err)
+		}
+	}
+}
