@@ -15,6 +15,7 @@ import (
 	"github.com/go-logr/logr"
 	admissionv1 "k8s.io/api/admission/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	utilruntime "k8s.io/apimachinery/pkg/util/runtime"
 	"k8s.io/klog/v2"
 
 	"github.com/wherry-dev/wherry/client/log"
@@ -70,6 +71,9 @@ func (wh *Webhook) Handle(ctx context.Context, req Request) (response Response) 
 				metrics.WebhookPanics.WithLabelValues().Inc()
 				wh.logger(nil).Error(fmt.Errorf("panic: %v", r), "Observed a panic in an admission webhook",
 					"requestID", req.UID, "stack", string(debug.Stack()))
+				for _, report := range utilruntime.PanicHandlers {
+					report(log.IntoContext(ctx, logr.Discard()), r) // the default one would log it again
+				}
 				response = Errored(http.StatusInternalServerError, errPanic)
 				response.UID = req.UID
 			}

@@ -21,6 +21,7 @@ import (
 	"gomodules.xyz/jsonpatch/v2"
 	admissionv1 "k8s.io/api/admission/v1"
 	authenticationv1 "k8s.io/api/authentication/v1"
+	utilruntime "k8s.io/apimachinery/pkg/util/runtime"
 
 	"github.com/wherry-dev/wherry/client/log"
 	managermetrics "github.com/wherry-dev/wherry/manager/metrics"
@@ -124,6 +125,9 @@ func TestReviewVersions(t *testing.T) {
 }
 
 func TestPanics(t *testing.T) {
+	reported, handlers := 0, utilruntime.PanicHandlers
+	utilruntime.PanicHandlers = append(handlers, func(context.Context, any) { reported++ })
+	defer func() { utilruntime.PanicHandlers = handlers }()
 	var lines []string
 	log.SetLogger(logr.Discard())
 	logger := funcr.New(func(_, args string) { lines = append(lines, args) }, funcr.Options{})
@@ -143,8 +147,8 @@ func TestPanics(t *testing.T) {
 	if all := strings.Join(lines, "\n"); !strings.Contains(all, "panic: secret") || !strings.Contains(all, "webhook_test.go") {
 		t.Errorf("the log must have panic and stack: %s", all)
 	}
-	if got := counted(t, "controller_runtime_webhook_panics_total") - before; got != 1 {
-		t.Errorf("counted %v panics", got)
+	if got := counted(t, "controller_runtime_webhook_panics_total") - before; got != 1 || reported != 1 {
+		t.Errorf("counted %v panics, reported %d", got, reported)
 	}
 
 	defer func() {

@@ -16,6 +16,7 @@ import (
 	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/apimachinery/pkg/runtime/schema"
 	"k8s.io/apimachinery/pkg/util/json"
+	utilruntime "k8s.io/apimachinery/pkg/util/runtime"
 
 	"github.com/wherry-dev/wherry/client/apiutil"
 	"github.com/wherry-dev/wherry/client/log"
@@ -147,6 +148,9 @@ func (wh *webhook) convertOne(ctx context.Context, logger logr.Logger, object ru
 		if r := recover(); r != nil {
 			metrics.WebhookPanics.WithLabelValues().Inc()
 			logger.Error(fmt.Errorf("panic: %v", r), "Observed a panic in a converter", "object", describe(object.Raw), "stack", string(debug.Stack()))
+			for _, report := range utilruntime.PanicHandlers {
+				report(log.IntoContext(ctx, logr.Discard()), r) // the default one would log it again
+			}
 			err = errPanic
 		}
 	}()

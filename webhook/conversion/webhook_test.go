@@ -16,6 +16,7 @@ import (
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/runtime"
+	utilruntime "k8s.io/apimachinery/pkg/util/runtime"
 
 	"github.com/wherry-dev/wherry/manager/metrics"
 	"github.com/wherry-dev/wherry/webhook/conversion"
@@ -151,14 +152,17 @@ func TestManyFailures(t *testing.T) {
 }
 
 func TestConverterPanics(t *testing.T) {
+	reported, handlers := 0, utilruntime.PanicHandlers
+	utilruntime.PanicHandlers = append(handlers, func(context.Context, any) { reported++ })
+	defer func() { utilruntime.PanicHandlers = handlers }()
 	before := panics(t)
 	r := convert(t, conversion.NewWebhookHandler(gadgets(), nil), review("v1", "example.com/v2", one("v2", "millis", 1), one("v1", "seconds", -2)))
 	m := r.Response.Result.Message
 	if !strings.Contains(m, "object 2 of 2") || strings.Contains(m, "secret") {
 		t.Errorf("got %q", m)
 	}
-	if got := panics(t) - before; got != 1 {
-		t.Errorf("counted %v panics", got)
+	if got := panics(t) - before; got != 1 || reported != 1 {
+		t.Errorf("counted %v panics, reported %d", got, reported)
 	}
 }
 
