@@ -95,13 +95,13 @@ func readFile(file string) ([]Document, error) {
 	}
 }
 
-// flatten returns d with its kind or, if it is a list, its items.
+// flatten returns d with its kind or, if it has items, those.
 func (d Document) flatten() (all []Document) {
 	head := struct {
 		*metav1.TypeMeta
 		Items []json.RawMessage
 	}{TypeMeta: &d.TypeMeta}
-	if json.Unmarshal(d.raw, &head) != nil || head.Items == nil || !strings.HasSuffix(d.Kind, "List") {
+	if json.Unmarshal(d.raw, &head) != nil || head.Items == nil {
 		return []Document{d}
 	}
 	d.Kind = strings.TrimSuffix(d.Kind, "List") // in a list from a server, the items have no kind

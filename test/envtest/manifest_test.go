@@ -134,6 +134,7 @@ func TestManifestVariants(t *testing.T) {
 			"JSON with escapes":     strings.NewReplacer("/", `\/`, "🚣", `\ud83d\udea3`).Replace(jsonA + jsonB),
 			"JSON with decimals":    strings.Replace(jsonA, ":20", ":20.0", 1) + strings.Replace(jsonB, ":20", ":2e1", 1),
 			"List":                  list("v1", "List", jsonA+","+jsonB),
+			"LIST":                  list("v1", "LIST", jsonA+","+jsonB),
 			"List in a List":        list("v1", "List", jsonA+","+list("v1", "List", jsonB)),
 			"List from the server":  list(version, kind+"List", strings.ReplaceAll(jsonA+","+jsonB, head, "")),
 		} {
