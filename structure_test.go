@@ -69,6 +69,7 @@ var allowed = map[string]string{
 	"go.uber.org/zap":                      "the logger behind client/log/zap",
 	"github.com/prometheus/client_golang":  "metrics",
 	"golang.org/x/text":                    "in client-go's graph; decodes UTF-16 manifests, as in kubectl",
+	"github.com/klauspost/compress":        "in client_golang's graph; cached objects take a quarter of the memory",
 	"golang.org/x/sync":                    "errgroup, singleflight",
 	"github.com/go-logr/logr":              "part of our API",
 	"gomodules.xyz/jsonpatch/v2":           "part of our API (admission.Response)",

@@ -37,7 +37,7 @@ func stripsManagedFields(transform toolscache.TransformFunc) bool {
 }
 
 // preparePacked is prepare for packed objects.
-func (lw *listWatch) preparePacked(in *packed.Object) (runtime.Object, error) {
+func (lw *listWatch) preparePacked(in *packed.Object) (*packed.Object, error) {
 	in.Kind = lw.packed
 	switch {
 	case lw.scope.transform == nil:

@@ -19,7 +19,11 @@ import (
 // every result of a live read.
 func (lw *listWatch) prepare(in runtime.Object) (runtime.Object, error) {
 	if o, ok := in.(*packed.Object); ok {
-		return lw.preparePacked(o)
+		o, err := lw.preparePacked(o)
+		if err != nil {
+			return nil, err
+		}
+		return o.Compressed(), nil
 	}
 	return lw.transform(in)
 }

@@ -4,17 +4,13 @@
 package packed
 
 import (
-	"fmt"
 	"testing"
 
 	corev1 "k8s.io/api/core/v1"
 )
 
 func BenchmarkDecodeInto(b *testing.B) {
-	o := &Object{}
-	for i := range 3 { // the last shares its field sets
-		o = sent(podKind, pod(fmt.Sprint("p", i)), false)
-	}
+	o := compressed(sent(podKind, pod("p"), false))
 	out := &corev1.Pod{}
 	b.ReportAllocs()
 	for b.Loop() {

@@ -40,10 +40,13 @@ func FuzzJSON(f *testing.F) {
 }
 
 func checkDecoding(t *testing.T, data []byte, fill func(*Object, []byte) error, decode func(*corev1.Pod) error) {
-	for range 3 { // field sets are shared from the third time on
+	for _, compress := range []bool{false, true} {
 		o := &Object{Kind: podKind}
 		if fill(o, data) != nil {
 			return
+		}
+		if compress {
+			o = compressed(o)
 		}
 		want, got := &corev1.Pod{}, &corev1.Pod{}
 		wantErr, err := decode(want), o.DecodeInto(got)

@@ -4,57 +4,11 @@
 package packed
 
 import (
-	"bytes"
 	"encoding/json"
 	"slices"
 
 	"google.golang.org/protobuf/encoding/protowire"
 )
-
-// minSharedSize is the minimum size of a field set that objects share. Sharing smaller ones would save no memory.
-const minSharedSize = 64
-
-// fieldSet returns the span of the field set in an entry of managedFields. ok is false if it is shorter than minSharedSize.
-func fieldSet(data []byte, entry span) (set span, ok bool) {
-	_ = eachField(data, entry, func(number int, fields span) bool {
-		if number == entryFields {
-			_ = eachField(data, fields, func(number int, raw span) bool {
-				if number == fieldsRaw {
-					set = raw
-				}
-				return true
-			})
-		}
-		return true
-	})
-	return set, set.to-set.from >= minSharedSize
-}
-
-// The JSON before and after a field set in a custom resource. API servers sort the keys.
-var (
-	beforeFields = []byte(`"fieldsV1":`)
-	afterFields  = []byte(`,"manager":`)
-)
-
-// fieldSetsInJSON returns the spans of the field sets in an object. If it mistakes other text for one, that does no harm: any
-// text can be shared.
-func fieldSetsInJSON(data []byte) (sets []span) {
-	for at := 0; ; {
-		from := bytes.Index(data[at:], beforeFields)
-		if from < 0 {
-			return sets
-		}
-		at += from + len(beforeFields)
-		size := bytes.Index(data[at:], afterFields)
-		if size < 0 {
-			return sets
-		}
-		if size >= minSharedSize {
-			sets = append(sets, span{at, at + size})
-		}
-		at += size
-	}
-}
 
 // DropManagedFields returns the object without its managedFields.
 func (o *Object) DropManagedFields() (*Object, error) {

@@ -17,17 +17,16 @@ func (o *Object) GetNamespace() string       { return o.namespace }
 func (o *Object) GetName() string            { return o.name }
 func (o *Object) GetResourceVersion() string { return o.version }
 
-// eachMetadataField calls do for each field of the metadata. If shared parts are left out of data, it stops at the first
-// managedFields, because the sizes in data no longer fit from there on.
+// eachMetadataField calls do for each field of the metadata that is not compressed, which includes the UID and the labels.
 func (o *Object) eachMetadataField(do func(number int, value []byte)) {
 	meta, err := metadataIn(o.data, o.Size()-len(o.data))
 	if err != nil {
 		return // Unmarshal has reported it
 	}
+	if o.dictionary != nil {
+		meta.to = o.plain
+	}
 	_ = eachField(o.data, meta, func(number int, value span) bool {
-		if number == metaManagedFields && len(o.sharedParts) > 0 {
-			return false
-		}
 		do(number, value.of(o.data))
 		return true
 	})
@@ -51,13 +50,15 @@ func (o *Object) GetOwnerReferences() (owners []metav1.OwnerReference) {
 	if o.isJSON() {
 		return o.metadata().OwnerReferences
 	}
-	o.eachMetadataField(func(number int, value []byte) {
-		if number == metaOwners {
+	_ = o.withFullData(func(data []byte) error {
+		meta, _ := metadataIn(data, 0) // Unmarshal has reported its error
+		return eachField(data, meta, func(number int, value span) bool {
 			var owner metav1.OwnerReference
-			if owner.Unmarshal(value) == nil {
+			if number == metaOwners && owner.Unmarshal(value.of(data)) == nil {
 				owners = append(owners, owner)
 			}
-		}
+			return true
+		})
 	})
 	return owners
 }

@@ -4,13 +4,16 @@
 package packed
 
 import (
+	"bytes"
 	"encoding/json"
 	"errors"
 	"fmt"
 	"reflect"
 	"sync"
+	"unique"
 	"weak"
 
+	"github.com/klauspost/compress/s2"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/apimachinery/pkg/runtime"
@@ -37,17 +40,13 @@ type Object struct {
 
 	namespace, name, version string // copies, which do not keep data in memory
 
-	data        []byte
-	sharedParts []sharedPart // left out of data, because other objects have them too
+	data []byte
+	// If there is a dictionary, data is compressed with it after the first plain bytes.
+	dictionary *s2.Dict
+	plain      int
 
 	mu      sync.Mutex
 	decoded weak.Pointer[decoded] // the latest result of Decoded
-}
-
-// sharedPart is a part of an object that it shares with others, and its offset in the full data.
-type sharedPart struct {
-	at   int
-	text string
 }
 
 type decoded struct{ object runtime.Object }
@@ -55,11 +54,6 @@ type decoded struct{ object runtime.Object }
 var (
 	_ runtime.Object = (*Object)(nil)
 	_ metav1.Object  = (*Object)(nil)
-
-	// namespaces and fieldSets have the strings that objects share. A field set is the list of fields in an entry of
-	// managedFields. It is a large part of most objects, and equal for objects that are written by the same programs.
-	namespaces = newInternTable(64)
-	fieldSets  = newInternTable(4 << 10)
 )
 
 // Of packs an ordinary object. Fields that its Go type does not have are lost.
@@ -81,7 +75,7 @@ func Of(kind *Kind, obj runtime.Object) (*Object, error) {
 
 // Reset empties the object.
 func (o *Object) Reset() {
-	o.Kind, o.namespace, o.name, o.version, o.data, o.sharedParts = nil, "", "", "", nil, nil
+	o.Kind, o.namespace, o.name, o.version, o.data, o.dictionary = nil, "", "", "", nil, nil
 	o.decoded = weak.Pointer[decoded]{}
 }
 
@@ -92,22 +86,14 @@ func (o *Object) Unmarshal(data []byte) error {
 	if err != nil {
 		return err
 	}
-	var sets []span
 	err = eachField(data, meta, func(number int, at span) bool {
 		switch value := at.of(data); number {
 		case metaNamespace:
-			o.namespace = namespaces.intern(value)
+			o.namespace = unique.Make(string(value)).Value()
 		case metaName:
 			o.name = string(value)
 		case metaVersion:
 			o.version = string(value)
-		case metaManagedFields:
-			if set, ok := fieldSet(data, at); ok {
-				sets = append(sets, set)
-			}
-		}
-		if number < metaManagedFields {
-			sets = nil // eachMetadataField could not read fields that follow a shared part
 		}
 		return true
 	})
@@ -122,7 +108,7 @@ func (o *Object) Unmarshal(data []byte) error {
 	if repeated {
 		return errNoMetadata
 	}
-	o.setData(data, sets)
+	o.data = bytes.Clone(data)
 	return err
 }
 
@@ -132,56 +118,9 @@ func (o *Object) UnmarshalJSON(data []byte) error {
 	if err != nil {
 		return err
 	}
-	o.namespace, o.name, o.version = namespaces.intern([]byte(m.Namespace)), m.Name, m.ResourceVersion
-	o.setData(data, fieldSetsInJSON(data))
+	o.namespace, o.name, o.version = unique.Make(m.Namespace).Value(), m.Name, m.ResourceVersion
+	o.data = bytes.Clone(data)
 	return nil
-}
-
-// setData copies data, but leaves out the field sets that other objects have too.
-func (o *Object) setData(data []byte, sets []span) {
-	size := len(data)
-	for _, set := range sets {
-		if text, ok := fieldSets.lookup(set.of(data)); ok {
-			o.sharedParts = append(o.sharedParts, sharedPart{set.from, text})
-			size -= len(text)
-		}
-	}
-	o.data = make([]byte, 0, size)
-	from := 0
-	for _, part := range o.sharedParts {
-		o.data = append(o.data, data[from:part.at]...)
-		from = part.at + len(part.text)
-	}
-	o.data = append(o.data, data[from:]...)
-}
-
-// buffers are used by withFullData for objects with shared parts.
-var buffers = sync.Pool{New: func() any { return new([]byte) }}
-
-// withFullData calls do with the object as it was sent. do must not change or keep data.
-func (o *Object) withFullData(do func(data []byte) error) error {
-	if len(o.sharedParts) == 0 {
-		return do(o.data)
-	}
-	buffer := buffers.Get().(*[]byte)
-	defer buffers.Put(buffer)
-	out, rest := (*buffer)[:0], o.data
-	for _, part := range o.sharedParts {
-		n := part.at - len(out)
-		out = append(append(out, rest[:n]...), part.text...)
-		rest = rest[n:]
-	}
-	*buffer = append(out, rest...)
-	return do(*buffer)
-}
-
-// Size returns the length of the object as it was sent.
-func (o *Object) Size() int {
-	size := len(o.data)
-	for _, part := range o.sharedParts {
-		size += len(part.text)
-	}
-	return size
 }
 
 // isJSON reports whether data is JSON. Protobuf never begins with a brace.

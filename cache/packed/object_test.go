@@ -93,8 +93,7 @@ func same(t *testing.T, o *Object, want apiruntime.Object) {
 	}
 }
 
-// TestEveryKind packs objects of all Kubernetes kinds. It packs each one three times, because field sets are shared from the
-// second time on.
+// TestEveryKind packs objects of all Kubernetes kinds.
 func TestEveryKind(t *testing.T) {
 	tested := 0
 	for gvk, goType := range scheme.Scheme.AllKnownTypes() {
@@ -105,13 +104,14 @@ func TestEveryKind(t *testing.T) {
 		}
 		tested++
 		kind := &Kind{gvk, reflect.TypeOf(obj)}
-		for i := range 3 {
+		for i := range 2 {
 			full := metadata(fmt.Sprint("name", i))
 			m.SetName(full.Name)
 			reflect.ValueOf(obj).Elem().FieldByName("ObjectMeta").Set(reflect.ValueOf(full))
 			obj.GetObjectKind().SetGroupVersionKind(gvk)
 			for _, asJSON := range []bool{false, true} {
 				same(t, sent(kind, obj, asJSON), obj)
+				same(t, compressed(sent(kind, obj, asJSON)), obj)
 			}
 			same(t, must(Of(kind, obj)), obj)
 		}
@@ -121,28 +121,34 @@ func TestEveryKind(t *testing.T) {
 	}
 }
 
-// Equal field sets of several objects are stored once, and the objects are still complete.
-func TestSharedFieldSets(t *testing.T) {
+// compressed compresses an object, also if it is the first of its kind.
+func compressed(o *Object) *Object {
+	for range 1000 {
+		if less := o.Compressed(); less != o {
+			return less
+		}
+	}
+	return o
+}
+
+func TestCompressed(t *testing.T) {
 	for _, asJSON := range []bool{false, true} {
-		last := &Object{}
-		for i := range 3 {
-			last = sent(podKind, pod(fmt.Sprint("p", i)), false)
-			if asJSON { // a custom resource, whose keys are sorted
-				var tree map[string]any
-				if err := json.Unmarshal(must(json.Marshal(pod(fmt.Sprint("p", i)))), &tree); err != nil {
-					t.Fatal(err)
-				}
-				last = sent(podKind, &noKind{unstructured.Unstructured{Object: tree}}, true)
+		compressed(sent(podKind, pod("first"), asJSON))
+		for _, note := range []int{0, 100 << 10} { // the dictionary serves only the first 64 kB
+			p := pod("other")
+			p.Annotations["note"] = strings.Repeat("x", note)
+			whole := sent(podKind, p, asJSON)
+			less := whole.Compressed()
+			if len(less.data) > len(whole.data)/2 || less.Size() != len(whole.data) {
+				t.Errorf("JSON %v: %d bytes became %d, with a Size of %d", asJSON, len(whole.data), len(less.data), less.Size())
 			}
+			same(t, less, p)
 		}
-		sets := 0
-		for _, c := range last.sharedParts {
-			sets += len(c.text)
-		}
-		if len(last.sharedParts) != 2 || len(last.data)+sets != last.Size() {
-			t.Errorf("JSON %v: the third pod shares %d field sets, want 2; %d bytes and %d shared make %d", asJSON, len(last.sharedParts), len(last.data), sets, last.Size())
-		}
-		same(t, last, pod("p2"))
+	}
+	secrets := &Kind{corev1.SchemeGroupVersion.WithKind("Secret"), reflect.TypeFor[*corev1.Secret]()}
+	secret := sent(secrets, &corev1.Secret{ObjectMeta: metadata("s")}, false)
+	if compressed(secret) != secret || dictionaries.samples[dictionaryKey{kind: secrets.GroupVersionKind}] != nil {
+		t.Error("a Secret went into a dictionary")
 	}
 }
 
@@ -150,9 +156,9 @@ func TestDropManagedFields(t *testing.T) {
 	want := pod("p")
 	want.ManagedFields = nil
 	for _, asJSON := range []bool{false, true} {
-		for range 3 {
-			same(t, must(sent(podKind, pod("p"), asJSON).DropManagedFields()), want)
-		}
+		o := sent(podKind, pod("p"), asJSON)
+		same(t, must(o.DropManagedFields()), want)
+		same(t, must(compressed(o).DropManagedFields()), want)
 	}
 }
 

@@ -22,9 +22,6 @@ const (
 	metaOwners        = 13
 	metaManagedFields = 17
 
-	entryFields = 7 // fieldsV1, in an entry of managedFields
-	fieldsRaw   = 1 // in fieldsV1
-
 	labelKey   = 1
 	labelValue = 2
 )
@@ -62,8 +59,8 @@ func eachField(data []byte, message span, do func(number int, value span) bool) 
 // errNoMetadata is returned for data that is not an API object.
 var errNoMetadata = errors.New("the protobuf of an API object must begin with its metadata and have it once")
 
-// metadataIn returns the span of the metadata in an object in protobuf. omitted is the number of bytes that were left out of
-// data; all of them belong to the metadata.
+// metadataIn returns the span of the metadata in an object in protobuf. omitted is the number of bytes by which data is
+// shorter than the object, because it is compressed.
 func metadataIn(data []byte, omitted int) (span, error) {
 	number, kind, tag := protowire.ConsumeTag(data)
 	if tag < 0 || number != objectMetadata || kind != protowire.BytesType {
@@ -74,5 +71,5 @@ func metadataIn(data []byte, omitted int) (span, error) {
 	if prefix < 0 || length > uint64(len(data)+omitted-from) {
 		return span{}, io.ErrUnexpectedEOF
 	}
-	return span{from, from + int(length) - omitted}, nil
+	return span{from, from + int(length)}, nil
 }
