@@ -10,6 +10,7 @@ import (
 	"net/http"
 	"sync"
 
+	"github.com/go-logr/logr"
 	"k8s.io/apimachinery/pkg/api/meta"
 	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/client-go/rest"
@@ -65,6 +66,9 @@ type Cluster interface {
 
 // New returns a cluster. It sends no requests unless the cache's options require it. config is copied.
 func New(config *rest.Config, opts ...Option) (Cluster, error) {
+	if config == nil {
+		return nil, errors.New("must specify Config") // tests compare the text
+	}
 	var options Options
 	for _, opt := range opts {
 		opt(&options)
@@ -79,6 +83,7 @@ func New(config *rest.Config, opts ...Option) (Cluster, error) {
 // cluster is the default implementation of Cluster.
 type cluster struct {
 	config    *rest.Config
+	log       logr.Logger
 	http      *http.Client
 	scheme    *runtime.Scheme
 	mapper    meta.RESTMapper
@@ -91,9 +96,6 @@ type cluster struct {
 var _ recorder.Provider = (*cluster)(nil)
 
 func newCluster(original *rest.Config, o *Options) (*cluster, error) {
-	if original == nil {
-		return nil, errors.New("the config is nil: load one with config.GetConfig")
-	}
 	config := rest.CopyConfig(original)
 	if config.UserAgent == "" { // the HTTP client sends it, so it must be set first
 		config.UserAgent = rest.DefaultKubernetesUserAgent()
@@ -101,7 +103,7 @@ func newCluster(original *rest.Config, o *Options) (*cluster, error) {
 	if err := o.setDefaults(config); err != nil {
 		return nil, err
 	}
-	c := &cluster{config: config, http: o.HTTPClient, scheme: o.Scheme}
+	c := &cluster{config: rest.CopyConfig(original), log: o.Logger, http: o.HTTPClient, scheme: o.Scheme}
 	var err error
 	if c.mapper, err = o.MapperProvider(config, c.http); err != nil {
 		return nil, fmt.Errorf("create RESTMapper: %w", err)
@@ -187,6 +189,7 @@ func (c *cluster) Start(ctx context.Context) error {
 
 func (c *cluster) GetHTTPClient() *http.Client          { return c.http }
 func (c *cluster) GetConfig() *rest.Config              { return c.config }
+func (c *cluster) GetLogger() logr.Logger               { return c.log }
 func (c *cluster) GetCache() cache.Cache                { return c.cache }
 func (c *cluster) GetScheme() *runtime.Scheme           { return c.scheme }
 func (c *cluster) GetClient() client.Client             { return c.client }

@@ -44,8 +44,15 @@ func (g *group) add(r Runnable) error {
 		return fmt.Errorf("runnable %s not added: %w", runnableName(r), errManagerStopped)
 	}
 	g.members = append(g.members, r)
-	if g.ctx != nil {
-		g.launch(r)
+	if g.ctx == nil {
+		return nil
+	}
+	g.launch(r)
+	if g.stage == stageCaches { // no stage waits for it, but a cache of the user's may count on the call
+		g.launch(RunnableFunc(func(ctx context.Context) error {
+			_ = waitForCache(ctx, r) // fails only when the manager stops
+			return nil
+		}))
 	}
 	return nil
 }

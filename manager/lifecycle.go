@@ -18,7 +18,7 @@ import (
 )
 
 // errAlreadyStarted is returned by a second Start.
-var errAlreadyStarted = errors.New("manager: Start was already called; create a new manager to run again")
+var errAlreadyStarted = errors.New("manager already started; create a new manager to run again")
 
 // lifecycle starts and stops all runnables of a manager, in stages.
 type lifecycle struct {
@@ -168,7 +168,8 @@ func (l *lifecycle) stop(cause error) error {
 		}
 	}
 	if len(late) > 0 && grace != 0 && !errors.Is(cause, leaderelection.ErrLost) {
-		return fmt.Errorf("manager: these runnables did not stop within the GracefulShutdownTimeout of %s: %s: %w", grace, strings.Join(late, ", "), context.DeadlineExceeded)
+		return fmt.Errorf("failed waiting for all runnables to end within grace period of %s: %w; still running after the GracefulShutdownTimeout: %s",
+			grace, context.DeadlineExceeded, strings.Join(late, ", "))
 	}
 	return nil
 }

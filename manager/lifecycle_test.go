@@ -350,7 +350,7 @@ func TestGracePeriod(t *testing.T) {
 	}{
 		{"nothing takes time", 30 * time.Second, 0, 0, ""},
 		{"in time", 30 * time.Second, 20 * time.Second, 20 * time.Second, ""},
-		{"too slow", 30 * time.Second, forever, 30 * time.Second, "did not stop within the GracefulShutdownTimeout of 30s: slow (others)"},
+		{"too slow", 30 * time.Second, forever, 30 * time.Second, "of 30s: context deadline exceeded; still running after the GracefulShutdownTimeout: slow (others)"},
 		{"no grace", 0, forever, 0, ""},
 		{"no limit", -1, forever, forever, ""},
 	} {

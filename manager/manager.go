@@ -4,6 +4,7 @@
 package manager
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -102,7 +103,7 @@ var _ Manager = (*controllerManager)(nil)
 // options afterwards.
 func New(config *rest.Config, options Options) (Manager, error) {
 	if config == nil {
-		return nil, errors.New("manager: config is nil")
+		return nil, errors.New("must specify Config") // tests compare the text
 	}
 	options.setDefaults()
 	if options.LivenessEndpointName == options.ReadinessEndpointName {
@@ -154,16 +155,15 @@ func New(config *rest.Config, options Options) (Manager, error) {
 // requests pass the fence.
 func newCluster(config *rest.Config, o *Options, fence *leaderelection.Fence) (cluster.Cluster, error) {
 	config = rest.CopyConfig(config)
-	if config.UserAgent == "" { // must be set before the HTTP client is created
-		config.UserAgent = rest.DefaultKubernetesUserAgent()
-	}
 	if o.LeaderElection {
 		config.Wrap(fence.Wrap)
 		if own := o.Client.HTTPClient; own != nil {
 			o.Client.HTTPClient = withFence(own, fence)
 		}
 	}
-	httpClient, err := rest.HTTPClientFor(config)
+	withAgent := rest.CopyConfig(config) // GetConfig leaves the default to whoever makes a client from it
+	withAgent.UserAgent = cmp.Or(config.UserAgent, rest.DefaultKubernetesUserAgent())
+	httpClient, err := rest.HTTPClientFor(withAgent)
 	if err != nil {
 		return nil, fmt.Errorf("manager: %w", err)
 	}

@@ -26,6 +26,12 @@ import (
 	"github.com/wherry-dev/wherry/manager"
 )
 
+// Tests of operators compare these texts.
+var (
+	errNoManager    = errors.New("must provide a non-nil Manager")
+	errNoReconciler = errors.New("must provide a non-nil Reconciler")
+)
+
 // Builder creates a Controller.
 type Builder = TypedBuilder[reconcile.Request]
 
@@ -174,13 +180,13 @@ func (blder *TypedBuilder[request]) Complete(r reconcile.TypedReconciler[request
 // Build is Complete, and returns the controller.
 func (blder *TypedBuilder[request]) Build(r reconcile.TypedReconciler[request]) (controller.TypedController[request], error) {
 	if apiutil.IsNil(r) {
-		blder.addError("the reconciler is nil")
+		blder.errs = append(blder.errs, errNoReconciler)
 	}
 	if !apiutil.IsNil(blder.options.Reconciler) {
 		blder.addError("the options given to WithOptions have a Reconciler; pass it only to Complete or Build")
 	}
 	if apiutil.IsNil(blder.mgr) {
-		blder.addError("the manager is nil")
+		blder.errs = append(blder.errs, errNoManager)
 		return nil, blder.err()
 	}
 	kind, err := blder.forKind()
@@ -215,6 +221,8 @@ func (blder *TypedBuilder[request]) err() error {
 		return nil
 	case len(blder.errs) == 1 && runtime.IsNotRegisteredError(blder.errs[0]):
 		return blder.errs[0] // not wrapped: runtime.IsNotRegisteredError does not unwrap
+	case len(blder.errs) == 1 && (blder.errs[0] == errNoManager || blder.errs[0] == errNoReconciler):
+		return blder.errs[0]
 	}
 	what := "controller"
 	if blder.name != "" {

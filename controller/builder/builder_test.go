@@ -336,8 +336,8 @@ func TestInvalidBuilder(t *testing.T) {
 		"owner of a handler": {func(b *Builder) error {
 			return b.Named("c").Watches(&corev1.Pod{}, handler.EnqueueRequestForOwner(runtime.NewScheme(), nil, &unknown{})).Complete(nop)
 		}, []string{"unknown"}},
-		"nil reconciler": {func(b *Builder) error { return b.For(&appsv1.ReplicaSet{}).Complete(nil) }, []string{"reconciler is nil"}},
-		"nil function":   {func(b *Builder) error { return b.For(&appsv1.ReplicaSet{}).Complete(reconcile.Func(nil)) }, []string{"reconciler is nil"}},
+		"nil reconciler": {func(b *Builder) error { return b.For(&appsv1.ReplicaSet{}).Complete(nil) }, []string{"non-nil Reconciler"}},
+		"nil function":   {func(b *Builder) error { return b.For(&appsv1.ReplicaSet{}).Complete(reconcile.Func(nil)) }, []string{"non-nil Reconciler"}},
 		"two reconcilers": {func(b *Builder) error {
 			return b.For(&appsv1.ReplicaSet{}).WithOptions(controller.Options{Reconciler: nop}).Complete(nop)
 		}, []string{"WithOptions", "Reconciler"}},
@@ -353,7 +353,7 @@ func TestInvalidBuilder(t *testing.T) {
 		"bad options": {func(b *Builder) error {
 			return b.For(&appsv1.ReplicaSet{}).WithOptions(controller.Options{CacheSyncTimeout: -1}).Complete(nop)
 		}, []string{"CacheSyncTimeout"}},
-		"everything at once": {func(b *Builder) error { return b.For(nil).For(nil).Owns(nil).Complete(nil) }, []string{"twice", "For is nil", "Owns is nil", "reconciler is nil"}},
+		"everything at once": {func(b *Builder) error { return b.For(nil).For(nil).Owns(nil).Complete(nil) }, []string{"twice", "For is nil", "Owns is nil", "non-nil Reconciler"}},
 		"the same name twice": {func(b *Builder) error {
 			b.mgr.(*fakeManager).config = config.Controller{}
 			return errors.Join(b.Named("c").For(&appsv1.ReplicaSet{}).Complete(nop), ControllerManagedBy(b.mgr).Named("c").For(&corev1.Pod{}).Complete(nop))
@@ -374,7 +374,7 @@ func TestInvalidBuilder(t *testing.T) {
 	if err := ControllerManagedBy(newFakeManager(t)).For(&unknown{}).Complete(nop); !runtime.IsNotRegisteredError(err) {
 		t.Errorf("unknown kind: %v", err)
 	}
-	if err := ControllerManagedBy(nil).For(&appsv1.ReplicaSet{}).Complete(nop); err == nil || !strings.Contains(err.Error(), "manager is nil") {
+	if err := ControllerManagedBy(nil).For(&appsv1.ReplicaSet{}).Complete(nop); err == nil || !strings.Contains(err.Error(), "non-nil Manager") {
 		t.Errorf("no manager: %v", err)
 	}
 }

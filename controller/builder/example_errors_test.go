@@ -23,5 +23,5 @@ func ExampleControllerManagedBy_errors() {
 	fmt.Println(err)
 	// Output:
 	// controller "pods": For is called twice; a controller reconciles one kind
-	// the manager is nil
+	// must provide a non-nil Manager
 }
