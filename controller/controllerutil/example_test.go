@@ -46,7 +46,7 @@ func ExampleSetControllerReference() {
 	fmt.Println(controllerutil.SetControllerReference(api, pod, scheme))
 	// Output:
 	// <nil>
-	// object default/web-1 is already owned by its controller ReplicaSet "web"
+	// Object default/web-1 is already owned by another ReplicaSet controller web
 }
 
 // If the status has changed, it is patched separately.

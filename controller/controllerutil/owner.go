@@ -22,7 +22,7 @@ type AlreadyOwnedError struct {
 }
 
 func (e *AlreadyOwnedError) Error() string {
-	return fmt.Sprintf("object %s/%s is already owned by its controller %s %q", e.Object.GetNamespace(), e.Object.GetName(), e.Owner.Kind, e.Owner.Name)
+	return fmt.Sprintf("Object %s/%s is already owned by another %s controller %s", e.Object.GetNamespace(), e.Object.GetName(), e.Owner.Kind, e.Owner.Name)
 }
 
 // OwnerReferenceOption changes an owner reference before it is set.
@@ -118,7 +118,7 @@ func HasOwnerReference(ownerRefs []metav1.OwnerReference, obj client.Object, sch
 }
 
 // referenceTo returns the reference from object to owner, or an error if owner
-// is not allowed to own the object.
+// is not allowed to own the object. Programs match the texts of these errors.
 func referenceTo(owner, object metav1.Object, scheme *runtime.Scheme) (metav1.OwnerReference, error) {
 	ref, err := ownerReference(owner, scheme)
 	if err != nil {
@@ -126,9 +126,9 @@ func referenceTo(owner, object metav1.Object, scheme *runtime.Scheme) (metav1.Ow
 	}
 	if ns := owner.GetNamespace(); ns != "" && ns != object.GetNamespace() {
 		if object.GetNamespace() == "" {
-			return ref, fmt.Errorf("%s %q in namespace %q cannot own the cluster-scoped object %q", ref.Kind, ref.Name, ns, object.GetName())
+			return ref, fmt.Errorf("cluster-scoped resource must not have a namespace-scoped owner, owner's namespace %s", ns)
 		}
-		return ref, fmt.Errorf("%s %q in namespace %q cannot own object %q in namespace %q", ref.Kind, ref.Name, ns, object.GetName(), object.GetNamespace())
+		return ref, fmt.Errorf("cross-namespace owner references are disallowed, owner's namespace %s, obj's namespace %s", ns, object.GetNamespace())
 	}
 	return ref, nil
 }

@@ -5,9 +5,10 @@ package finalizer
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"sync"
+
+	utilerrors "k8s.io/apimachinery/pkg/util/errors"
 
 	"github.com/wherry-dev/wherry/client"
 	"github.com/wherry-dev/wherry/client/apiutil"
@@ -98,10 +99,18 @@ func (f *finalizers) Finalize(ctx context.Context, obj client.Object) (Result, e
 		all.Updated = all.Updated || r.Updated
 		all.StatusUpdated = all.StatusUpdated || r.StatusUpdated
 		if err != nil {
-			errs = append(errs, fmt.Errorf("finalizer %q: %w", e.key, err))
+			errs = append(errs, fmt.Errorf("finalizer %q failed: %w", e.key, err))
 			continue
 		}
 		all.Updated = controllerutil.RemoveFinalizer(obj, e.key) || all.Updated
 	}
-	return all, errors.Join(errs...)
+	if len(errs) == 0 {
+		return all, nil
+	}
+	return all, failures{utilerrors.NewAggregate(errs)}
 }
+
+// failures is an Aggregate that also works with errors.As.
+type failures struct{ utilerrors.Aggregate }
+
+func (f failures) Unwrap() []error { return f.Errors() }

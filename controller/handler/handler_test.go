@@ -244,6 +244,7 @@ func TestOwner(t *testing.T) {
 		ref("apps/v1beta2", "ReplicaSet", "owns", false),
 		ref("apps/v1", "Deployment", "kind", false),
 		ref("example.com/v1", "ReplicaSet", "group", false),
+		ref("apps/v1/x", "ReplicaSet", "malformed", false),
 		ref("v1", "Node", "node", false),
 		ref("v1", "ReplicaSet", "core", false),
 	)
@@ -285,7 +286,7 @@ func TestOwnerScope(t *testing.T) {
 	if err := Prepare(h); !errors.Is(err, m.err) {
 		t.Errorf("Prepare: %v, want the mapper's error", err)
 	}
-	wantQueued(t, "unresolved", runHandler(t, func(ctx context.Context, q queue) { h.Create(ctx, event.CreateEvent{Object: p}, q) }), "/r@0", "a/r@0")
+	wantQueued(t, "unresolved", runHandler(t, func(ctx context.Context, q queue) { h.Create(ctx, event.CreateEvent{Object: p}, q) }), "a/r@0")
 	m.err, m.asked = nil, 0
 	for range 3 {
 		if err := Prepare(h); err != nil {

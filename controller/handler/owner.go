@@ -6,7 +6,7 @@ package handler
 import (
 	"context"
 	"fmt"
-	"strings"
+	"slices"
 	"sync"
 
 	"k8s.io/apimachinery/pkg/api/meta"
@@ -141,14 +141,13 @@ func (o *enqueueOwner[object]) enqueue(ctx context.Context, q workqueue.TypedRat
 				continue
 			}
 			req := reconcile.Request{NamespacedName: types.NamespacedName{Name: ref.Name}}
-			if err != nil { // an unnecessary request does no harm, a missing one does
-				log.FromContext(ctx).Error(err, "Could not find out whether the owner is namespaced; queued it with and without a namespace", "kind", ref.Kind, "name", ref.Name)
-				enqueue(q, low, req)
+			if err != nil { // reads of a cluster-scoped owner ignore the namespace
+				log.FromContext(ctx).Error(err, "Could not find out whether the owner is namespaced; queued it with the namespace of its object", "kind", ref.Kind, "name", ref.Name)
 			}
 			if namespaced || err != nil {
 				req.Namespace = obj.GetNamespace()
 			}
-			if contains(seen[:n], req) {
+			if slices.Contains(seen[:n], req) {
 				continue
 			}
 			if n < len(seen) {
@@ -160,26 +159,14 @@ func (o *enqueueOwner[object]) enqueue(ctx context.Context, q workqueue.TypedRat
 	}
 }
 
-func contains(reqs []reconcile.Request, req reconcile.Request) bool {
-	for i := range reqs {
-		if reqs[i] == req {
-			return true
-		}
-	}
-	return false
-}
-
 // matches compares the group and kind, but not the version: references are not
 // updated when an owner gets a new version.
 func (o *enqueueOwner[object]) matches(ref metav1.OwnerReference) bool {
 	if ref.Kind != o.owner.Kind || o.isController && (ref.Controller == nil || !*ref.Controller) {
 		return false
 	}
-	group, _, found := strings.Cut(ref.APIVersion, "/")
-	if !found {
-		group = ""
-	}
-	return group == o.owner.Group
+	gv, err := schema.ParseGroupVersion(ref.APIVersion)
+	return err == nil && gv.Group == o.owner.Group
 }
 
 // ownerIsNamespaced reports whether the owner's kind is namespaced. Sources of
