@@ -25,5 +25,5 @@ func ExampleNewServer() {
 	}
 	// Pass it as manager.Options.WebhookServer, and use its check for readiness.
 	fmt.Println(server.StartedChecker()(nil))
-	// Output: the webhook server has not been started yet
+	// Output: webhook server has not been started yet
 }
