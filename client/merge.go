@@ -28,6 +28,17 @@ func mergeDiff(before, after []byte, _ Object) ([]byte, error) {
 	return append(patch, '}'), nil
 }
 
+// sortKeys sorts the keys of all objects in a patch, because tests compare its bytes. Numbers stay as they are written.
+func sortKeys(patch []byte) ([]byte, error) {
+	decoder := json.NewDecoder(bytes.NewReader(patch))
+	decoder.UseNumber()
+	var document map[string]any
+	if err := decoder.Decode(&document); err != nil {
+		return nil, err
+	}
+	return json.Marshal(document)
+}
+
 // patchCapacity is the initial capacity of a patch. Most patches fit.
 const patchCapacity = 512
 
@@ -139,6 +150,11 @@ func (m *members) position(key []byte) int {
 		return -1
 	}
 	return slices.IndexFunc(m.list, func(f member) bool { return bytes.Equal(f.key, key) })
+}
+
+// sorted returns the fields in the order of their keys.
+func (m *members) sorted() []member {
+	return slices.SortedFunc(slices.Values(m.list), func(a, b member) int { return bytes.Compare(a.key, b.key) })
 }
 
 // add adds a field. If the key already exists, the new value replaces the old one.

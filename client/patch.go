@@ -115,5 +115,9 @@ func (p *diffPatch) Data(obj Object) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	return p.diff(before, after, obj)
+	patch, err := p.diff(before, after, obj)
+	if err != nil {
+		return nil, err
+	}
+	return sortKeys(patch)
 }

@@ -122,7 +122,7 @@ func appendRetainKeys(patch, object []byte) ([]byte, error) {
 	end := len(patch)
 	patch = append(appendKey(patch, []byte(`"$retainKeys"`)), '[')
 	inner := len(patch)
-	for _, field := range wanted.list {
+	for _, field := range wanted.sorted() {
 		if !bytes.Equal(field.value, jsonNull) {
 			patch = append(appendComma(patch), field.key...)
 		}
@@ -148,6 +148,7 @@ func appendPrimitiveList(patch, key, before, after []byte) ([]byte, error) {
 		return append(appendKey(patch, key), after...), nil
 	}
 	patch = appendMissing(patch, key, wanted, old)
+	slices.SortFunc(old, bytes.Compare)
 	patch = appendMissing(patch, directive("$deleteFromPrimitiveList/", key), old, wanted)
 	if len(wanted) > 0 {
 		patch = append(appendKey(patch, directive("$setElementOrder/", key)), after...)
@@ -251,7 +252,7 @@ func (f patchField) appendElements(patch []byte, old, wanted *members) ([]byte, 
 			}
 		}
 	}
-	for i, element := range old.list {
+	for i, element := range old.sorted() {
 		if wanted.find(element.key, i) == nil {
 			patch = append(f.appendMergeKey(patch, element), `,"$patch":"delete"}`...)
 		}

@@ -83,7 +83,7 @@ func TestStrategicDiff(t *testing.T) {
 			`{"spec":{"strategy":{"type":"Recreate","rollingUpdate":null,"$retainKeys":["type"]}}}`},
 		"no field stays": {&appsv1.Deployment{}, `{"spec":{"strategy":{"type":"Recreate"}}}`, `{"spec":{"strategy":{}}}`, `{"spec":{"strategy":{"type":null}}}`},
 		"fields that stay in an element": {&corev1.Pod{}, `{"spec":{"volumes":[{"name":"a","emptyDir":{}}]}}`, `{"spec":{"volumes":[{"name":"a","hostPath":{"path":"/"}}]}}`,
-			`{"spec":{"volumes":[{"name":"a","emptyDir":null,"hostPath":{"path":"/"},"$retainKeys":["name","hostPath"]}],"$setElementOrder/volumes":[{"name":"a"}]}}`},
+			`{"spec":{"volumes":[{"name":"a","emptyDir":null,"hostPath":{"path":"/"},"$retainKeys":["hostPath","name"]}],"$setElementOrder/volumes":[{"name":"a"}]}}`},
 		"object that is replaced": {&policyv1.PodDisruptionBudget{}, `{"spec":{"selector":{"matchLabels":{"a":"1","b":"2"}}}}`, `{"spec":{"selector":{"matchLabels":{"a":"1"}}}}`,
 			`{"spec":{"selector":{"matchLabels":{"a":"1"}}}}`},
 		"merge key twice": {&corev1.Service{}, `{"spec":{"ports":[{"port":53,"protocol":"TCP"},{"port":53,"protocol":"UDP"}]}}`, `{"spec":{"ports":[{"port":53,"protocol":"TCP"},{"port":53,"protocol":"UDP","name":"dns"}]}}`,
@@ -174,7 +174,7 @@ func FuzzStrategicDiff(f *testing.F) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			if got, want := sorted(exact(t, patch)), sorted(exact(t, theirs)); !reflect.DeepEqual(got, want) {
+			if patch, err = sortKeys(patch); err != nil || string(patch) != string(theirs) {
 				t.Fatalf("%T: %s to %s: got %s, want %s", is, before, after, patch, theirs)
 			}
 		}
@@ -203,32 +203,6 @@ func tidy(value any) any {
 		for i, element := range value {
 			value[i] = tidy(element)
 		}
-	}
-	return value
-}
-
-// sorted sorts the parts of a patch whose order has no meaning: fields to keep and elements to delete.
-func sorted(value any) any {
-	text := func(v any) string { return fmt.Sprint(v) }
-	switch value := value.(type) {
-	case map[string]any:
-		for key, field := range value {
-			value[key] = sorted(field)
-			if names, ok := field.([]any); ok && (key == "$retainKeys" || strings.HasPrefix(key, "$delete")) {
-				slices.SortFunc(names, func(a, b any) int { return cmp.Compare(text(a), text(b)) })
-			}
-		}
-	case []any:
-		gone := func(v any) bool { m, ok := v.(map[string]any); return ok && m["$patch"] == "delete" }
-		for i, element := range value {
-			value[i] = sorted(element)
-		}
-		slices.SortStableFunc(value, func(a, b any) int {
-			if gone(a) && gone(b) {
-				return cmp.Compare(text(a), text(b))
-			}
-			return 0
-		})
 	}
 	return value
 }
