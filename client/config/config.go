@@ -21,6 +21,9 @@ import (
 // itself, with API Priority and Fairness.
 const noThrottling = -1
 
+// noConfig is how client-go says that there is no kubeconfig. Programs match it.
+const noConfig = "invalid configuration: no configuration has been provided"
+
 // exitFailed is the exit status of GetConfigOrDie.
 const exitFailed = 1
 
@@ -97,14 +100,14 @@ func (e environment) config(context string) (*rest.Config, error) {
 	if home == "" {
 		home = "~/.kube/config"
 	}
-	return nil, fmt.Errorf("no kubeconfig found: pass --%s, set %s or create %s (not running in a pod: %w)",
+	return nil, fmt.Errorf(noConfig+": pass --%s, set %s or create %s (not running in a pod: %w)",
 		KubeconfigFlagName, clientcmd.RecommendedConfigPathEnvVar, home, inClusterErr)
 }
 
 func (e environment) fromFlag(context string) (*rest.Config, error) {
 	origin := "--" + KubeconfigFlagName
 	if !exists(e.flag) {
-		return nil, notFound(e.flag, origin)
+		return nil, notFound(e.flag, "kubeconfig from "+origin)
 	}
 	return load(&clientcmd.ClientConfigLoadingRules{ExplicitPath: e.flag}, context, e.flag, origin)
 }
@@ -121,7 +124,7 @@ func (e environment) fromEnv(context string) (*rest.Config, error) {
 		found = found || exists(f)
 	}
 	if !found {
-		return nil, notFound(e.env, clientcmd.RecommendedConfigPathEnvVar)
+		return nil, notFound(e.env, noConfig+": kubeconfig from "+clientcmd.RecommendedConfigPathEnvVar)
 	}
 	return load(rules, context, e.env, clientcmd.RecommendedConfigPathEnvVar)
 }
@@ -139,14 +142,14 @@ func load(rules *clientcmd.ClientConfigLoadingRules, context, path, origin strin
 	}
 	text := strings.Join(strings.Fields(err.Error()), " ") // clientcmd's errors can have several lines
 	if clientcmd.IsEmptyConfig(err) {
-		text = "no cluster is selected: check that the file is not empty and that its current-context exists"
+		text = noConfig + ": no cluster is selected: check that the file is not empty and that its current-context exists"
 	}
 	return nil, &loadError{path: path, origin: origin, text: text, cause: err}
 }
 
 // notFound returns a *fs.PathError itself, because os.IsNotExist does not unwrap.
-func notFound(path, origin string) error {
-	return &fs.PathError{Op: "kubeconfig from " + origin + " (correct or remove the setting): open", Path: path, Err: fs.ErrNotExist}
+func notFound(path, what string) error {
+	return &fs.PathError{Op: what + " (correct or remove the setting): open", Path: path, Err: fs.ErrNotExist}
 }
 
 // loadError is the error of an invalid kubeconfig, on one line.
@@ -177,8 +180,8 @@ func homeFile() string {
 	if clientcmd.RecommendedHomeFile != defaultHomeFile {
 		return clientcmd.RecommendedHomeFile
 	}
-	home, err := os.UserHomeDir()
-	if err != nil {
+	home := homedir.HomeDir()
+	if home == "" {
 		u, err := user.Current() // the variable is not set in some containers
 		if err != nil {
 			return ""

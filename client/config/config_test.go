@@ -133,7 +133,10 @@ func TestFlagIsRegisteredOnImport(t *testing.T) {
 
 // The value of a flag that was registered by someone else is read when it is needed, not when it is found.
 func TestRegisterFlags(t *testing.T) {
-	t.Cleanup(func() { RegisterFlags(nil) })
+	t.Cleanup(func() {
+		registered.path = ""
+		RegisterFlags(nil)
+	})
 	theirs := flag.NewFlagSet("", flag.ContinueOnError)
 	path := theirs.String(KubeconfigFlagName, "", "theirs")
 	RegisterFlags(theirs)

@@ -8,7 +8,8 @@
 //  1. the file given by the flag --kubeconfig,
 //  2. the files listed in the environment variable KUBECONFIG, merged,
 //  3. the service account of the pod that the program runs in,
-//  4. the file .kube/config in the user's home directory.
+//  4. the file .kube/config in the user's home directory, or
+//     clientcmd.RecommendedHomeFile if the program has set it.
 //
 // If the flag or the variable is set and the file does not exist, that is an error. The search does not
 // continue, because the program would then connect to another cluster than intended.

@@ -15,6 +15,7 @@ const KubeconfigFlagName = "kubeconfig"
 var registered struct {
 	sync.Mutex
 	flag *flag.Flag
+	path string // the value of every flag that RegisterFlags has defined, whichever set is parsed
 }
 
 // The package documentation explains why the flag is registered on import.
@@ -28,11 +29,11 @@ func RegisterFlags(fs *flag.FlagSet) {
 	if fs == nil {
 		fs = flag.CommandLine
 	}
-	if fs.Lookup(KubeconfigFlagName) == nil {
-		fs.String(KubeconfigFlagName, "", "Path to a kubeconfig file. Only required outside of a cluster.")
-	}
 	registered.Lock()
 	defer registered.Unlock()
+	if fs.Lookup(KubeconfigFlagName) == nil {
+		fs.StringVar(&registered.path, KubeconfigFlagName, "", "Path to a kubeconfig file. Only required outside of a cluster.")
+	}
 	registered.flag = fs.Lookup(KubeconfigFlagName)
 }
 
