@@ -82,3 +82,33 @@ func decodeApplyConfiguration(response response, config runtime.ApplyConfigurati
 	apiutil.Zero(config)
 	return utiljson.Unmarshal(response.body, config)
 }
+
+// updateFrom updates the configuration with the response of its subresource. One of another kind, such as a Scale, gives
+// only its resourceVersion, and the fields of its spec that the configuration's Go type has.
+func (b *applyBody) updateFrom(subresource runtime.ApplyConfiguration) error {
+	got, err := newApplyBody(subresource)
+	if err != nil {
+		return err
+	}
+	if got.kind == b.kind {
+		return decodeApplyConfiguration(response{body: got.data}, b.config)
+	}
+	var shared struct {
+		Metadata struct {
+			ResourceVersion string `json:"resourceVersion"`
+		} `json:"metadata"`
+		Spec json.RawMessage `json:"spec,omitempty"`
+	}
+	if err := json.Unmarshal(got.data, &shared); err != nil {
+		return err
+	}
+	if wrapped, ok := b.config.(*unstructuredApplyConfiguration); ok {
+		wrapped.SetResourceVersion(shared.Metadata.ResourceVersion)
+		return nil
+	}
+	data, err := json.Marshal(shared)
+	if err != nil {
+		return err
+	}
+	return json.Unmarshal(data, b.config)
+}

@@ -59,10 +59,10 @@ func TestBadInput(t *testing.T) {
 		"two kinds, with TypeMeta": {twice, func(c WithWatch) error {
 			return c.Get(ctx, ObjectKey{Namespace: "a", Name: "w"}, &widget{TypeMeta: metav1.TypeMeta{APIVersion: "example.com/v1", Kind: "Widget"}})
 		}, apierrors.IsNotFound, ""},
-		"no kind": {nil, func(c WithWatch) error { return c.Create(ctx, &unstructured.Unstructured{}) }, runtime.IsMissingKind, "SetGroupVersionKind"},
+		"no kind": {nil, func(c WithWatch) error { return c.Create(ctx, &unstructured.Unstructured{}) }, runtime.IsMissingKind, "has no kind"},
 		"no version": {nil, func(c WithWatch) error {
 			return c.Create(ctx, &metav1.PartialObjectMetadata{TypeMeta: metav1.TypeMeta{Kind: "Pod"}})
-		}, runtime.IsMissingVersion, "SetGroupVersionKind"},
+		}, runtime.IsMissingVersion, "has no version"},
 		"unknown to the server": {nil, func(c WithWatch) error { return c.Delete(ctx, unknown) }, meta.IsNoMatchError, "nowhere.io"},
 		"no name to get":        {nil, func(c WithWatch) error { return c.Get(ctx, ObjectKey{Namespace: "a"}, &corev1.Pod{}) }, nil, "set the name"},
 		"no name to update":     {nil, func(c WithWatch) error { return c.Update(ctx, named("a", "")) }, nil, "set the name"},
@@ -90,7 +90,7 @@ func TestBadInput(t *testing.T) {
 		"optimistic lock without a version": {nil, func(c WithWatch) error {
 			return c.Patch(ctx, named("a", "p"), MergeFromWithOptions(named("a", "p"), MergeFromWithOptimisticLock{}))
 		}, nil, "no resourceVersion"},
-		"unknown to watch":     {nil, func(c WithWatch) error { _, err := c.Watch(ctx, &unstructured.UnstructuredList{}); return err }, runtime.IsMissingKind, "UnstructuredList"},
+		"unknown to watch":     {nil, func(c WithWatch) error { _, err := c.Watch(ctx, &unstructured.UnstructuredList{}); return err }, runtime.IsMissingKind, "has no kind"},
 		"finalizer, no object": {nil, func(c WithWatch) error { return AddFinalizer(ctx, c, nil, (*corev1.Pod)(nil), "f") }, isNilObject, "finalizer"},
 		"finalizer, not read":  {nil, func(c WithWatch) error { return AddFinalizer(ctx, c, nil, named("a", "p"), "f") }, nil, "read it first"},
 	} {
@@ -110,9 +110,11 @@ func TestBadInput(t *testing.T) {
 func isNilObject(err error) bool { return errors.Is(err, apiutil.ErrNilObject) }
 
 func TestBadOptions(t *testing.T) {
+	if _, err := New(nil, Options{}); err == nil || !strings.Contains(err.Error(), "non-nil rest.Config") {
+		t.Errorf("no config: %v", err)
+	}
 	for name, make := range map[string]func() error{
-		"no config": func() error { _, err := New(nil, Options{}); return err },
-		"bad host":  func() error { _, err := New(&rest.Config{Host: "https://%zz"}, Options{}); return err },
+		"bad host": func() error { _, err := New(&rest.Config{Host: "https://%zz"}, Options{}); return err },
 		"bad certificate": func() error {
 			_, err := New(&rest.Config{Host: "https://x", TLSClientConfig: rest.TLSClientConfig{CAFile: "/does/not/exist"}}, Options{})
 			return err

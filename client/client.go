@@ -108,6 +108,9 @@ type client struct {
 var _ WithWatch = (*client)(nil)
 
 func newClient(config *rest.Config, options Options) (*client, error) {
+	if config == nil {
+		return nil, errors.New("must provide non-nil rest.Config to client.New") // tests compare the text
+	}
 	sender, options, err := newRequestSender(config, options)
 	if err != nil {
 		return nil, fmt.Errorf("create client: %w", err)
@@ -150,9 +153,6 @@ func newClient(config *rest.Config, options Options) (*client, error) {
 
 // newRequestSender sets the defaults of options and creates the request sender that all forms share.
 func newRequestSender(config *rest.Config, options Options) (*requestSender, Options, error) {
-	if config == nil {
-		return nil, options, errors.New("the config is nil: load one with config.GetConfig")
-	}
 	config = rest.CopyConfig(config)
 	if config.UserAgent == "" {
 		config.UserAgent = rest.DefaultKubernetesUserAgent()

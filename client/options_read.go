@@ -133,8 +133,10 @@ func (o *ListOptions) AsListOptions() *metav1.ListOptions {
 	if o.selectsNothing() {
 		raw.LabelSelector, raw.FieldSelector = nothingSelector, ""
 	}
-	set(&raw.Limit, o.Limit)
-	set(&raw.Continue, o.Continue)
+	if !raw.Watch { // a watch has no pages
+		set(&raw.Limit, o.Limit)
+		set(&raw.Continue, o.Continue)
+	}
 	return raw
 }
 

@@ -98,7 +98,7 @@ func (s *subResourceClient) Patch(ctx context.Context, obj Object, patch Patch, 
 	return form.patch(ctx, req, body, patch, options.AsPatchOptions())
 }
 
-// Apply sends an apply configuration to the subresource.
+// Apply sends an apply configuration to the subresource. The response updates both config and a separate body.
 func (s *subResourceClient) Apply(ctx context.Context, config runtime.ApplyConfiguration, opts ...SubResourceApplyOption) error {
 	options := new(SubResourceApplyOptions).ApplyOpts(opts)
 	action := fmt.Sprintf("apply %s of", s.name)
@@ -118,7 +118,10 @@ func (s *subResourceClient) Apply(ctx context.Context, config runtime.ApplyConfi
 	if s.name == "" {
 		return fmt.Errorf("%s: the subresource name is empty", req)
 	}
-	return form.apply(ctx, req, body, options.AsPatchOptions())
+	if err := form.apply(ctx, req, body, options.AsPatchOptions()); err != nil || body == parent {
+		return err
+	}
+	return parent.updateFrom(body.config)
 }
 
 // withParentKey returns body with the name and namespace of obj where body has none: the server requires them

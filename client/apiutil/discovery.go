@@ -136,7 +136,7 @@ func (d *discovery) root(ctx context.Context, path string) (listed []version, ag
 	case apierrors.IsNotFound(err): // not wrapped, or the caller of a client would take its object for gone
 		return nil, false, fmt.Errorf("%w (%s: %v)", errNoGroups, path, err)
 	case err != nil:
-		return nil, false, fmt.Errorf("discover API resources under %s: %w", path, err)
+		return nil, false, fmt.Errorf("failed to get server groups: %w", err) // programs match the text
 	case aggregated:
 		listed, err = parseAggregated(body)
 	default:

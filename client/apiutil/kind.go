@@ -61,9 +61,9 @@ func declaredKind(obj runtime.Object) (schema.GroupVersionKind, error) {
 	kind := obj.GetObjectKind().GroupVersionKind()
 	switch {
 	case kind.Kind == "":
-		return schema.GroupVersionKind{}, runtime.NewMissingKindErr(fmt.Sprintf("%T: call SetGroupVersionKind", obj))
+		return schema.GroupVersionKind{}, runtime.NewMissingKindErr("unstructured object has no kind")
 	case kind.Version == "":
-		return schema.GroupVersionKind{}, runtime.NewMissingVersionErr(fmt.Sprintf("%T: call SetGroupVersionKind", obj))
+		return schema.GroupVersionKind{}, runtime.NewMissingVersionErr("unstructured object has no version")
 	}
 	return kind, nil
 }
@@ -98,7 +98,7 @@ func IsObjectNamespaced(obj runtime.Object, scheme *runtime.Scheme, mapper meta.
 func IsGVKNamespaced(kind schema.GroupVersionKind, mapper meta.RESTMapper) (bool, error) {
 	mapping, err := mapper.RESTMapping(kind.GroupKind(), kind.Version)
 	if err != nil {
-		return false, fmt.Errorf("get the scope of %s: %w", kind, err)
+		return false, fmt.Errorf("failed to get restmapping: %w", err) // programs match the text
 	}
 	switch name := mapping.Scope.Name(); name {
 	case meta.RESTScopeNameNamespace:

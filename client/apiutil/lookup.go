@@ -156,7 +156,7 @@ func (r *refresh) failure(failed ErrResourceDiscoveryFailed) error {
 	}
 	switch {
 	case len(failed) > 0:
-		return fmt.Errorf("discover API resources: %w", &failed)
+		return fmt.Errorf("failed to get API group resources: %w", &failed) // programs match the text
 	case len(c.versions) == 0:
 		return errNoGroups
 	}

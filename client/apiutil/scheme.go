@@ -4,7 +4,6 @@
 package apiutil
 
 import (
-	"fmt"
 	"reflect"
 	"strings"
 	"sync"
@@ -13,6 +12,8 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/apimachinery/pkg/runtime/schema"
+
+	"github.com/wherry-dev/wherry/client/log"
 )
 
 var (
@@ -25,6 +26,9 @@ var (
 	// one entry per API type that the program uses.
 	apiTypes    sync.Map // reflect.Type → schema.GroupVersionKind
 	kindSchemes sync.Map // typeAndKind → *runtime.Scheme
+
+	// advised has the unregistered types that were logged.
+	advised sync.Map
 )
 
 // DefaultScheme returns the scheme that is used everywhere in this module if none is given. There is one per
@@ -68,9 +72,10 @@ func unregisteredKind(obj runtime.Object, scheme *runtime.Scheme, err error) (sc
 			return kind, nil
 		}
 	}
-	// runtime.IsNotRegisteredError does not unwrap, so the hint can only be added to the name of the scheme.
-	hint := fmt.Sprintf("%s: call AddToScheme of package %s", scheme.Name(), t.PkgPath())
-	return schema.GroupVersionKind{}, runtime.NewNotRegisteredErrForType(hint, t)
+	if _, again := advised.LoadOrStore(t, true); !again { // in the log, because tests compare the error's text
+		log.Log.Info("A type is not in the scheme; to use it, call AddToScheme of its package", "type", t.Name(), "package", t.PkgPath())
+	}
+	return schema.GroupVersionKind{}, err
 }
 
 // SchemeFor returns a scheme that can decode objects of the given kind into the Go type of obj: scheme itself

@@ -8,16 +8,29 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/go-logr/logr/funcr"
 	"k8s.io/apimachinery/pkg/runtime"
 	clientgoscheme "k8s.io/client-go/kubernetes/scheme"
+
+	"github.com/wherry-dev/wherry/client/log"
 )
 
 type unregistered struct{ runtime.Object }
 
 func TestUnregisteredTypeError(t *testing.T) {
-	_, err := GVKForObject(&unregistered{}, nil)
-	if !runtime.IsNotRegisteredError(err) || !strings.Contains(err.Error(), "call AddToScheme of package github.com/wherry-dev/wherry/client/apiutil") {
-		t.Errorf("got %v", err)
+	advised.Clear()
+	var lines []string
+	original := log.Log
+	t.Cleanup(func() { log.Log = original })
+	log.Log = funcr.New(func(_, line string) { lines = append(lines, line) }, funcr.Options{})
+	_, _, want := DefaultScheme().ObjectKinds(&unregistered{})
+	for range 2 {
+		if _, err := GVKForObject(&unregistered{}, nil); !runtime.IsNotRegisteredError(err) || err.Error() != want.Error() {
+			t.Errorf("got %v, want %v", err, want)
+		}
+	}
+	if len(lines) != 1 || !strings.Contains(lines[0], "AddToScheme") || !strings.Contains(lines[0], "wherry/client/apiutil") {
+		t.Errorf("logged %q, want the advice once", lines)
 	}
 }
 

@@ -45,7 +45,10 @@ func (c *fakeClient) apply(ctx context.Context, subresource string, config, body
 	if err != nil {
 		return err
 	}
-	return fillConfig(w.k, stored, body)
+	if subresource == "" {
+		return fillConfig(w.k, stored, config)
+	}
+	return errors.Join(fillConfig(w.k, stored, config), fillConfig(w.k, stored, body))
 }
 
 // objectOf returns an object with the kind and key in an apply configuration.

@@ -168,7 +168,7 @@ func (f *ClientBuilder) Build() client.WithWatch {
 		}
 	}
 	if f.funcs != nil {
-		return &intercepted{WithWatch: interceptor.NewClient(c, *f.funcs), fake: c}
+		return interceptor.NewClient(c, *f.funcs)
 	}
 	return c
 }
@@ -236,20 +236,14 @@ func (c *fakeClient) preload(obj runtime.Object) error {
 	return nil
 }
 
-// intercepted is a client with interceptor functions and the original client.
-type intercepted struct {
-	client.WithWatch
-	fake *fakeClient
-}
-
 // AddIndex adds an index to a client of this package, like WithIndex. It returns an error for other clients, or
 // if the field already has an index.
 func AddIndex(c client.Client, obj runtime.Object, field string, extractValue client.IndexerFunc) error {
 	switch c := c.(type) {
 	case *fakeClient:
 		return c.indexes.add(obj, field, extractValue)
-	case *intercepted:
-		return c.fake.indexes.add(obj, field, extractValue)
+	case interface{ Unwrap() client.WithWatch }:
+		return AddIndex(c.Unwrap(), obj, field, extractValue)
 	}
 	return fmt.Errorf("add index on field %q: %T is not a fake client", field, c)
 }

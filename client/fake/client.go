@@ -168,7 +168,7 @@ func (c *fakeClient) patch(ctx context.Context, subresource string, obj, body cl
 	if err := w.setOptions("PatchOptions", o.DryRun, o.FieldManager); err != nil {
 		return err
 	}
-	p, err := c.newPatchRequest(patch, body, o)
+	p, err := c.newPatchRequest(w, patch, body, o)
 	if err != nil {
 		return err
 	}
@@ -176,9 +176,13 @@ func (c *fakeClient) patch(ctx context.Context, subresource string, obj, body cl
 	return c.finishWrite(w, stored, err, body)
 }
 
-func (c *fakeClient) newPatchRequest(patch client.Patch, obj client.Object, o *metav1.PatchOptions) (patchRequest, error) {
+func (c *fakeClient) newPatchRequest(w *write, patch client.Patch, obj client.Object, o *metav1.PatchOptions) (patchRequest, error) {
 	data, err := patch.Data(obj)
 	if err != nil {
+		// An object that was never stored has no resourceVersion for a lock, but its absence is what tests ask for.
+		if _, absent := c.e.get(w.k, w.key); absent != nil && patch.Type() != types.ApplyPatchType {
+			err = absent
+		}
 		return patchRequest{}, err
 	}
 	p := patchRequest{kind: patch.Type(), data: data, force: o.Force != nil && *o.Force}

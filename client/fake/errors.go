@@ -16,8 +16,9 @@ import (
 )
 
 var (
-	errModified     = errors.New("the object has been modified; please apply your changes to the latest version and try again")
-	versionOnCreate = "resourceVersion should not be set on objects to be created"
+	// Tests match the words of controller-runtime's fake client, and the code that they test those of the server.
+	errModified     = errors.New("object was modified: the object has been modified; please apply your changes to the latest version and try again")
+	versionOnCreate = "resourceVersion can not be set for Create requests"
 )
 
 func (k *kind) notFound(name string) error { return apierrors.NewNotFound(k.resource(), name) }

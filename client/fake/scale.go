@@ -193,7 +193,7 @@ func (e *engine) patchScale(w *write, p patchRequest) (*autoscalingv1.Scale, err
 var scaleKind = &kind{gvk: autoscalingv1.SchemeGroupVersion.WithKind("Scale")}
 
 // applyScale applies a scale. It converts the scale to an apply of spec.replicas.
-func (e *engine) applyScale(w *write, body runtime.ApplyConfiguration, o *metav1.PatchOptions) error {
+func (e *engine) applyScale(w *write, parent, body runtime.ApplyConfiguration, o *metav1.PatchOptions) error {
 	data, err := json.Marshal(body)
 	if err != nil {
 		return err
@@ -218,6 +218,9 @@ func (e *engine) applyScale(w *write, body runtime.ApplyConfiguration, o *metav1
 	}
 	scale, err := scaleOf(stored)
 	if err != nil {
+		return err
+	}
+	if err := fillConfig(w.k, stored, parent); err != nil {
 		return err
 	}
 	content, err := json.Marshal(scale)

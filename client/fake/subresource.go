@@ -122,7 +122,7 @@ func (s *subresourceClient) Patch(ctx context.Context, obj client.Object, patch 
 	if err := w.setOptions("PatchOptions", raw.DryRun, raw.FieldManager); err != nil {
 		return err
 	}
-	p, err := s.c.newPatchRequest(patch, body, raw)
+	p, err := s.c.newPatchRequest(w, patch, body, raw)
 	if err != nil {
 		return err
 	}
@@ -158,7 +158,7 @@ func (s *subresourceClient) Apply(ctx context.Context, config runtime.ApplyConfi
 	if err := w.setOptions("PatchOptions", raw.DryRun, raw.FieldManager); err != nil {
 		return err
 	}
-	return s.c.e.applyScale(w, body, raw)
+	return s.c.e.applyScale(w, config, body, raw)
 }
 
 // newWrite returns a write to a subresource, or an error if the kind does not have it.

@@ -59,6 +59,9 @@ type interceptor struct {
 	funcs Funcs
 }
 
+// Unwrap returns the intercepted client.
+func (c *interceptor) Unwrap() client.WithWatch { return c.WithWatch }
+
 func (c *interceptor) Get(ctx context.Context, key client.ObjectKey, obj client.Object, opts ...client.GetOption) error {
 	if c.funcs.Get != nil {
 		return c.funcs.Get(ctx, c.WithWatch, key, obj, opts...)
