@@ -21,7 +21,8 @@
 //
 // BuildFor fills such a place. A program is used only if it was built from the very
 // source that a build would use, so a changed working tree is always built. A wrong
-// checksum is an error; anything else that keeps a program from being downloaded
+// checksum is an error. After a server's error or a broken connection the download
+// is tried again, for 15 s; anything else that keeps a program from being downloaded
 // is reported, and the program is built. WHERRY_PREBUILT=off always builds. A
 // working tree downloads nothing unless WHERRY_PREBUILT is set.
 //

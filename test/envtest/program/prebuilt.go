@@ -13,8 +13,10 @@ import (
 	"fmt"
 	"io"
 	"net/http"
+	"net/url"
 	"os"
 	"path/filepath"
+	"regexp"
 	"runtime"
 	"strings"
 	"time"
@@ -66,17 +68,27 @@ func (s source) prebuilt() (*prebuilt, error) {
 		return nil, err
 	}
 	if strings.HasPrefix(place, "https://") || strings.HasPrefix(place, "http://") {
+		// The parser's error would quote the password.
+		if u, err := url.Parse(place); err != nil || strings.Contains(u.RawQuery+u.Fragment, "@") {
+			return nil, fmt.Errorf("%s=%s is not an address: correct it, and write special characters of a password with %%", EnvPrebuilt, redact(place))
+		}
 		url := strings.TrimSuffix(place, "/") + "/" + id
 		// A connection that is kept open would be a leaked goroutine to some tests.
 		transport := &http.Transport{Proxy: http.ProxyFromEnvironment, DisableKeepAlives: true}
-		return &prebuilt{address: url, url: url, client: &http.Client{Transport: transport}}, nil
+		return &prebuilt{address: redact(url), url: url, client: &http.Client{Transport: transport}}, nil
 	}
 	if !filepath.IsAbs(place) {
-		return nil, fmt.Errorf("%s=%s is neither an http or https address nor an absolute path: correct it, or set it to off to have the API server program built", EnvPrebuilt, place)
+		return nil, fmt.Errorf("%s=%s is neither an http or https address nor an absolute path: correct it, or set it to off to have the API server program built", EnvPrebuilt, redact(place))
 	}
 	folder := filepath.Join(place, id)
 	return &prebuilt{address: folder, url: "file://", client: &http.Client{Transport: http.NewFileTransportFS(os.DirFS(folder))}}, nil
 }
+
+// credentials matches a user and a password, also in a malformed address.
+var credentials = regexp.MustCompile(`(?s)^(\w+://)?.*@`)
+
+// redact returns an address for messages. The user is hidden too: it can be a token.
+func redact(address string) string { return credentials.ReplaceAllString(address, "${1}xxxxx@") }
 
 // downloadProgram downloads the program that was built elsewhere from this source
 // into the file target. If it cannot be had it reports why to progress and returns
@@ -148,8 +160,8 @@ func unpack(packed []byte, target string) error {
 	return errors.Join(err, out.Close())
 }
 
-// read returns a file of the folder. It fails if nothing arrives for stallLimit.
-func (p *prebuilt) read(ctx context.Context, name string, progress io.Writer) (content []byte, err error) {
+// readOnce returns a file of the folder. It fails if nothing arrives for stallLimit.
+func (p *prebuilt) readOnce(ctx context.Context, name string, progress io.Writer) (content []byte, err error) {
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
 	defer func() {
@@ -160,7 +172,7 @@ func (p *prebuilt) read(ctx context.Context, name string, progress io.Writer) (c
 			err = fmt.Errorf("%s/%s: %w", p.address, name, err)
 		}
 	}()
-	stalled := time.AfterFunc(stallLimit, func() { cancel(fmt.Errorf("nothing was received for %v", stallLimit)) })
+	stalled := time.AfterFunc(stallLimit, func() { cancel(errStalled) })
 	defer stalled.Stop()
 	req, err := http.NewRequestWithContext(ctx, http.MethodGet, p.url+"/"+name, nil)
 	if err != nil {
@@ -173,7 +185,7 @@ func (p *prebuilt) read(ctx context.Context, name string, progress io.Writer) (c
 	}
 	defer resp.Body.Close()
 	if resp.StatusCode != http.StatusOK {
-		return nil, errors.New(resp.Status)
+		return nil, statusError(resp.StatusCode)
 	}
 	return io.ReadAll(&download{Reader: resp.Body, stalled: stalled, told: time.Now(), progress: progress})
 }

@@ -116,15 +116,9 @@ func TestNothingToDownload(t *testing.T) {
 		"a program that is not listed": {instead(checksums, func(w http.ResponseWriter, _ *http.Request) {
 			fmt.Fprintln(w, "12ab  something-else")
 		}), "does not list " + program},
-		"a server that fails": {instead(program, func(w http.ResponseWriter, _ *http.Request) {
-			w.WriteHeader(http.StatusBadGateway)
-		}), "502"},
-		"an interrupted download": {instead(program, func(w http.ResponseWriter, _ *http.Request) {
-			w.Header().Set("Content-Length", "1000000")
-			fmt.Fprint(w, "the beginning")
-			_ = http.NewResponseController(w).Flush() // fails if the client is gone, which is no matter
-			panic(http.ErrAbortHandler)
-		}), program + ": unexpected EOF"},
+		"a server that refuses": {instead(program, func(w http.ResponseWriter, _ *http.Request) {
+			w.WriteHeader(http.StatusForbidden)
+		}), "403"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			serve(t, c.handler)

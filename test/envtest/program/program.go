@@ -25,7 +25,7 @@ const BuildCommand = "go run " + self + "/envtest/build"
 // else one in a folder of its own, which it fills first if the program is missing
 // or its source has changed. In a checkout of this repository that is
 // bin/apiserver, made from the module beside this one. Elsewhere it is in the
-// user's cache folder, made from module test/apiserver in this package's Version.
+// user's cache folder, made from module test/apiserver in this package's version.
 //
 // To make the program means to download it from where EnvPrebuilt says, and to
 // build it only if it is not there. Find reports to progress what it does. It holds

@@ -373,3 +373,22 @@ func TestHere(t *testing.T) {
 		t.Errorf("source %+v: %v", s, err)
 	}
 }
+
+func TestVersionOf(t *testing.T) {
+	const commit = "20261201101010-0123456789ab"
+	vendor := filepath.Join(t.TempDir(), "vendor")
+	if err := os.Mkdir(vendor, 0o755); err != nil {
+		t.Fatal(err)
+	}
+	write(t, vendor, map[string]string{"modules.txt": "# " + self + " v0.0.0-00010101000000-000000000000 => " + self + " v0.0.0-" + commit + "\n"})
+	for folder, want := range map[string]string{
+		"/go/pkg/mod/" + self + "@" + Version:       Version,
+		"/go/pkg/mod/" + self + "@v0.0.0-" + commit: "v0.0.0-" + commit,
+		self + "@v0.1.1-0." + commit:                "v0.0.0-" + commit, // with -trimpath
+		vendor + "/" + self:                         "v0.0.0-" + commit,
+	} {
+		if got := versionOf(folder + "/envtest/program/source.go"); got != want {
+			t.Errorf("%s: got %s, want %s", folder, got, want)
+		}
+	}
+}

@@ -43,7 +43,7 @@ func here() source {
 	_, file, _, _ := runtime.Caller(0) // test/envtest/program/source.go, or no path at all with -trimpath
 	folder := filepath.Join(filepath.Dir(file), "..", "..", "apiserver")
 	if _, err := os.Stat(filepath.Join(folder, "go.mod")); err != nil || !filepath.IsAbs(folder) {
-		return source{version: Version}
+		return source{version: versionOf(file)}
 	}
 	// make apiserver puts it there too.
 	return source{folder: folder, bin: filepath.Join(folder, "..", "..", "bin")}
