@@ -1,5 +1,6 @@
 # Wherry: two commands matter to a newcomer, `make run` and `make test`.
 # Each module builds by itself, so no workspace file may reach in.
+USERS_GOWORK := $(GOWORK)
 export GOWORK := off
 # Tests share the machine with builds: a server may take long to start and to stop, which is no failure.
 export KUBEBUILDER_CONTROLPLANE_START_TIMEOUT ?= 2m
@@ -41,8 +42,12 @@ run-shards: apiserver ## The same with three replicas of the example, which shar
 new: bin/operator ## Write a new operator, such as MODULE=github.com/you/backup GROUP=storage.example.com KIND=Backup DIR=../backup.
 	@bin/operator new -module "$$MODULE" -group "$$GROUP" -kind "$$KIND" -dir "$$DIR"
 
-migrate: bin/operator ## Move the controller-runtime operator in DIR to Wherry; UNDO=1 restores its go.mod and go.sum.
-	@bin/operator migrate -dir "$$DIR" $(if $(UNDO),-undo)
+migrate: bin/wherry ## Move the controller-runtime operator in DIR to Wherry; UNDO=1 goes back.
+	@GOWORK='$(USERS_GOWORK)' bin/wherry migrate $(if $(UNDO),--undo) -- "$$DIR"
+
+.PHONY: bin/wherry
+bin/wherry:
+	@go -C cmd/wherry build -o '$(CURDIR)/bin/wherry' .
 
 .PHONY: bin/operator
 bin/operator:

@@ -12,30 +12,88 @@ package main
 import (
 	"context"
 	"fmt"
+	"io"
 	"os"
 	"os/signal"
+	"runtime"
+	"strings"
 	"syscall"
 
 	"github.com/spf13/cobra"
+
+	"github.com/wherry-dev/wherry/cmd/wherry/internal/origin"
 )
 
 func main() {
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
-	err := rootCommand().ExecuteContext(ctx)
-	stop()
-	if err != nil {
+	context.AfterFunc(ctx, stop) // a second signal ends the program at once
+	if err := rootCommand(os.Stdout).ExecuteContext(ctx); err != nil {
 		fmt.Fprintln(os.Stderr, "error:", err)
 		os.Exit(1)
 	}
 }
 
-func rootCommand() *cobra.Command {
+func rootCommand(out io.Writer) *cobra.Command {
 	root := &cobra.Command{
 		Use:           "wherry",
 		Short:         "Write, migrate and run Kubernetes operators",
 		SilenceErrors: true,
 		SilenceUsage:  true,
 	}
+	root.SetOut(out)
 	root.AddCommand(projectCommands()...)
+	root.AddCommand(migrateCommand(), pinCommand(), clusterCommand(), versionCommand())
+	root.InitDefaultCompletionCmd()
+	root.SetFlagErrorFunc(usageError)
+	checkUsage(root)
 	return root
+}
+
+// checkUsage makes wrong arguments of cmd and its subcommands an error of one line. By itself, cobra answers an unknown subcommand
+// below the top with help and success.
+func checkUsage(cmd *cobra.Command) {
+	if !cmd.Runnable() {
+		cmd.Args, cmd.SuggestionsMinimumDistance = noSubcommand, 2
+		cmd.RunE = func(cmd *cobra.Command, _ []string) error { return cmd.Help() }
+	}
+	if check := cmd.Args; check != nil {
+		cmd.Args = func(cmd *cobra.Command, args []string) error { return usageError(cmd, check(cmd, args)) }
+	}
+	for _, sub := range cmd.Commands() {
+		checkUsage(sub)
+	}
+}
+
+func noSubcommand(cmd *cobra.Command, args []string) error {
+	if len(args) == 0 {
+		return nil
+	}
+	if similar := cmd.SuggestionsFor(args[0]); len(similar) > 0 {
+		return fmt.Errorf("unknown command %q (did you mean %s?)", args[0], strings.Join(similar, " or "))
+	}
+	return fmt.Errorf("unknown command %q", args[0])
+}
+
+func usageError(cmd *cobra.Command, err error) error {
+	if err == nil {
+		return nil
+	}
+	return fmt.Errorf("%w; see '%s --help'", err, cmd.CommandPath())
+}
+
+func versionCommand() *cobra.Command {
+	return &cobra.Command{
+		Use:               "version",
+		Short:             "Print the version of Wherry that projects get",
+		Args:              cobra.NoArgs,
+		ValidArgsFunction: cobra.NoFileCompletions,
+		RunE: func(cmd *cobra.Command, _ []string) error {
+			o, err := origin.Find()
+			if err != nil {
+				return err
+			}
+			_, err = fmt.Fprintf(cmd.OutOrStdout(), "Wherry: %s\nAPI: controller-runtime %s\nGo: %s %s/%s\n", o, origin.API, runtime.Version(), runtime.GOOS, runtime.GOARCH)
+			return err
+		},
+	}
 }

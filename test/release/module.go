@@ -31,6 +31,7 @@ var modules = []module{
 	{folder: "test/apiserver", path: root + "/test/apiserver"},
 	{folder: "compat", path: root + "/compat", dropIn: true},
 	{folder: "examples/operator", path: root + "/examples/operator"},
+	{folder: "cmd/wherry", path: root + "/cmd/wherry"},
 }
 
 // dropIn is the replacement of controller-runtime.

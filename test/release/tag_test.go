@@ -62,7 +62,7 @@ func TestTag(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	for _, name := range []string{version, "test/" + version, "test/apiserver/" + version, "compat/v0.25.19807", "examples/operator/" + version} {
+	for _, name := range []string{version, "test/" + version, "test/apiserver/" + version, "compat/v0.25.19807", "examples/operator/" + version, "cmd/wherry/" + version} {
 		parent, err := git(ctx, repo, "rev-parse", "refs/tags/"+name+"^")
 		if err != nil || parent != head {
 			t.Errorf("tag %s: parent %s, %v; want %s", name, parent, err, head)

@@ -16,6 +16,7 @@ import (
 	"flag"
 	"fmt"
 	"os"
+	"os/exec"
 	"os/signal"
 	"path/filepath"
 	"runtime"
@@ -25,7 +26,9 @@ func main() {
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt)
 	defer stop()
 	if err := run(ctx, os.Args[1:]); err != nil {
-		fmt.Fprintln(os.Stderr, err)
+		if _, told := errors.AsType[*exec.ExitError](err); !told {
+			fmt.Fprintln(os.Stderr, err)
+		}
 		os.Exit(1)
 	}
 }
@@ -55,12 +58,23 @@ func run(ctx context.Context, args []string) error {
 		if err := flags.Parse(args); err != nil {
 			return err
 		}
-		if *undo {
-			return restore(os.Stdout, *dir)
-		}
-		return migrate(ctx, os.Stdout, checkout, *dir)
+		return forward(ctx, checkout, "migrate", fmt.Sprint("--undo=", *undo), "--", *dir)
 	}
 	return errors.New("usage: operator new | operator migrate; see make help")
+}
+
+// forward builds the wherry command of the checkout, and runs it.
+func forward(ctx context.Context, checkout string, args ...string) error {
+	bin := filepath.Join(checkout, "bin") + string(filepath.Separator)
+	build := exec.CommandContext(ctx, "go", "-C", filepath.Join(checkout, "cmd", "wherry"), "build", "-buildvcs=false", "-o", bin, ".")
+	build.Env, build.Stderr = append(os.Environ(), "GOWORK=off"), os.Stderr
+	if err := build.Run(); err != nil {
+		return err
+	}
+	// It gets Ctrl-C from the terminal too, and must not be killed while it cleans up.
+	cmd := exec.Command(bin+"wherry", args...)
+	cmd.Stdout, cmd.Stderr = os.Stdout, os.Stderr
+	return cmd.Run()
 }
 
 // checkoutFolder returns the root of the checkout that this program was compiled from.

@@ -13,7 +13,7 @@ import (
 	"golang.org/x/mod/module"
 )
 
-// unreleased is required of a module that a checkout replaces. compat requires the same.
+// unreleased is required of a module that a checkout replaces.
 const unreleased = "v0.1.0"
 
 // Pin makes mod, the go.mod of a project in the absolute folder dir, use this Wherry instead of any other: it requires the modules

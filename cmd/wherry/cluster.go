@@ -1,0 +1,136 @@
+// SPDX-FileCopyrightText: The Wherry Authors
+// SPDX-License-Identifier: Apache-2.0
+
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"runtime"
+	"slices"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"github.com/wherry-dev/wherry/cmd/wherry/internal/origin"
+	"github.com/wherry-dev/wherry/cmd/wherry/internal/tool"
+)
+
+// serverFlags are handed to the server, which checks their values.
+var serverFlags = []struct{ name, usage string }{
+	{"data-dir", "`folder` with the data (default .wherry)"},
+	{"kubeconfig", "`file` to write the kubeconfig to (default kubeconfig in the data folder)"},
+	{"storage", "`mode`: durable, relaxed (no waiting for the disk) or memory (default durable)"},
+	{"port", "`port` on 127.0.0.1 (default a free one)"},
+	{"without", "`names` of Kubernetes' controllers to leave out, separated by commas"},
+	{"node", "simulate the `node` name[,cpu=8][,memory=32Gi][,pods=110][,label=value]; may be repeated"},
+	{"service", "call the webhooks of a `service` on 127.0.0.1: namespace/name[:port]=port; may be repeated"},
+	{"apiserver-flag", "hand `name=value` to kube-apiserver; may be repeated"},
+	{"v", "print the logs of Kubernetes up to this `level`"},
+}
+
+func clusterCommand() *cobra.Command {
+	flags := []string{"--cluster"}
+	cmd := &cobra.Command{
+		Use:   "cluster [flags] [-- COMMAND [ARG...]]",
+		Short: "Run a small cluster on this machine",
+		Long: `Run a real API server with Kubernetes' scheduler and controllers, and nodes that simulate
+their pods, until Ctrl-C. With COMMAND, run that with KUBECONFIG set, stop when it ends,
+and exit with its status.
+
+The server is downloaded or built once for each version. WHERRY_APISERVER names a
+program to use instead, and WHERRY_PREBUILT another place to download from.`,
+		Example: "  wherry cluster\n  wherry cluster --storage memory -- kubectl get nodes\n  wherry cluster --without replicaset -- replicaset --sample",
+		Args: func(cmd *cobra.Command, args []string) error {
+			if len(args) > 0 && cmd.ArgsLenAtDash() != 0 {
+				return fmt.Errorf("write -- before the command %q", args[0])
+			}
+			return nil
+		},
+		RunE: func(cmd *cobra.Command, args []string) error {
+			server, err := findServer(cmd.Context(), cmd.ErrOrStderr())
+			if err != nil {
+				return err
+			}
+			if len(args) > 0 {
+				flags = slices.Concat(flags, []string{"exec", "--"}, args)
+			}
+			return fmt.Errorf("run %s: %w", server, become(server, flags))
+		},
+	}
+	for _, f := range serverFlags {
+		cmd.Flags().Func(f.name, f.usage, func(value string) error {
+			flags = append(flags, "--"+f.name+"="+value)
+			return nil
+		})
+	}
+	return cmd
+}
+
+// findServer returns the path of the server that envtest uses. This module cannot import the package that gets it, so it runs
+// that package's program.
+func findServer(ctx context.Context, progress io.Writer) (string, error) {
+	if path := os.Getenv("WHERRY_APISERVER"); path != "" {
+		if _, err := os.Stat(path); err != nil {
+			return "", fmt.Errorf("WHERRY_APISERVER: %w; name an existing program, or unset it", err)
+		}
+		return path, nil
+	}
+	o, err := origin.Find()
+	if err != nil {
+		return "", err
+	}
+	cache, err := os.UserCacheDir()
+	if err != nil {
+		return "", fmt.Errorf("no folder for the server: %w", err)
+	}
+	// Only Windows needs the suffix.
+	finder := filepath.Join(cache, "wherry", o.Version, "find-apiserver.exe")
+	if o.Checkout != "" {
+		finder = filepath.Join(o.Checkout, "bin", filepath.Base(finder))
+	}
+	if _, err := os.Stat(finder); err != nil || o.Checkout != "" {
+		_, _ = fmt.Fprintln(progress, "looking for the API server program of Wherry", o)
+		if err := buildFinder(ctx, o, finder); err != nil {
+			return "", err
+		}
+	}
+	cmd := exec.CommandContext(ctx, finder)
+	cmd.Stderr = progress
+	cmd.Cancel = func() error { return cmd.Process.Signal(os.Interrupt) } // so that it stops its compiler
+	path, err := cmd.Output()
+	if err != nil {
+		return "", fmt.Errorf("get the API server program: %w", err)
+	}
+	return strings.TrimSpace(string(path)), nil
+}
+
+// buildFinder compiles test/envtest/build into target, in an empty project.
+func buildFinder(ctx context.Context, o origin.Origin, target string) (err error) {
+	if err := os.MkdirAll(filepath.Dir(target), 0o755); err != nil {
+		return err
+	}
+	dir, err := os.MkdirTemp(filepath.Dir(target), "find-")
+	if err != nil {
+		return err
+	}
+	defer func() { err = errors.Join(err, os.RemoveAll(dir)) }()
+	if _, err := tool.Run(ctx, dir, "go", "mod", "init", "finder"); err != nil {
+		return err
+	}
+	if err := o.PinFile(dir); err != nil {
+		return err
+	}
+	fresh := filepath.Join(dir, filepath.Base(target))
+	cmd := tool.Command(ctx, dir, "go", "build", "-o", fresh, origin.Test+"/envtest/build")
+	cmd.Env = append(cmd.Env, "GOFLAGS=-mod=mod -buildvcs=false", "GOOS="+runtime.GOOS, "GOARCH="+runtime.GOARCH)
+	if _, err := tool.Output(cmd); err != nil {
+		return err
+	}
+	return os.Rename(fresh, target)
+}

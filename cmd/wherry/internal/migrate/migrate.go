@@ -1,0 +1,153 @@
+// SPDX-FileCopyrightText: The Wherry Authors
+// SPDX-License-Identifier: Apache-2.0
+
+// Package migrate moves a Go module from controller-runtime to Wherry, to another Wherry, and back.
+//
+// It changes go.mod, go.sum, the go line of go.work and the vendor folder, all or none. It never changes code: it lists the places.
+package migrate
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"slices"
+
+	"golang.org/x/mod/modfile"
+
+	"github.com/wherry-dev/wherry/cmd/wherry/internal/origin"
+)
+
+// Run makes the module in dir use Wherry instead of controller-runtime, compiles it, and prints what else to change. If it does
+// not compile, that is an error, and it stays migrated. Run may be repeated.
+func Run(ctx context.Context, out io.Writer, to origin.Origin, dir string) error {
+	p, err := open(ctx, out, dir)
+	if err != nil {
+		return err
+	}
+	version := required(p.mod, origin.ControllerRuntime)
+	if version == "" {
+		return fmt.Errorf("%s does not require %s: there is nothing to migrate", p.path("go.mod"), origin.ControllerRuntime)
+	}
+	if err := p.checkKept(); err != nil {
+		return err
+	}
+	if err := p.workspace.checkReplacements(); err != nil {
+		return err
+	}
+	code, err := inspect(p.dir, to.Checkout != "")
+	if err != nil {
+		return err
+	}
+	if err := p.atomically(func() error { return p.migrate(ctx, to) }); err != nil {
+		p.list(editsSince(version))
+		return err
+	}
+	p.say("%s uses Wherry %s instead of controller-runtime %s.", p.dir, to, version)
+	p.say("To go back: wherry migrate --undo %s (or make migrate with UNDO=1). It needs go.mod%s, go.sum%[2]s and %s.", p.dir, kept, recordFile)
+	p.say("Compiling the operator and its tests. The first time this takes minutes.")
+	complaints := p.compile(ctx)
+	if ctx.Err() != nil {
+		return fmt.Errorf("migrated, but not compiled: %w", context.Cause(ctx))
+	}
+	if complaints == "" {
+		p.say("It builds.")
+		p.list(slices.Concat(p.todo, code.findings))
+		return nil
+	}
+	p.say("It does not build yet:\n\n%s", complaints)
+	p.list(slices.Concat(editsSince(version), code.edits, explain(complaints, p.mod), p.todo, code.findings))
+	return errors.New("the operator does not build yet: edit the places above, then repeat this command")
+}
+
+// Pin makes the module in dir, which uses Wherry, use this one.
+func Pin(ctx context.Context, out io.Writer, to origin.Origin, dir string) error {
+	p, err := open(ctx, out, dir)
+	if err != nil {
+		return err
+	}
+	if !usesWherry(p.mod) && required(p.mod, origin.Root) == "" {
+		return fmt.Errorf("%s does not use Wherry: run wherry migrate", p.dir)
+	}
+	err = p.atomically(func() error {
+		if exists(p.path(recordFile)) { // undo must not take these changes for the user's
+			return p.migrate(ctx, to)
+		}
+		return p.withVendor(ctx, func() error { return p.use(ctx, to) })
+	})
+	if err != nil {
+		return err
+	}
+	p.say("%s uses Wherry %s.", p.dir, to)
+	p.list(p.todo)
+	return nil
+}
+
+// migrate is use with a record for Undo.
+func (p *project) migrate(ctx context.Context, to origin.Origin) error {
+	r, err := p.beginRecord(ctx)
+	if err != nil {
+		return err
+	}
+	before, untouched := directives(p.mod), r.Fingerprint == p.fingerprint()
+	return p.withVendor(ctx, func() error {
+		if err := p.use(ctx, to); err != nil {
+			return err
+		}
+		r.add(before, directives(p.mod))
+		if r.Fingerprint = ""; untouched {
+			r.Fingerprint = p.fingerprint()
+		}
+		return r.write(p.path(recordFile))
+	})
+}
+
+// use makes go.mod, go.sum and go.work fit a Wherry.
+func (p *project) use(ctx context.Context, to origin.Origin) error {
+	p.say("Updating go.mod and go.sum. This may download modules.")
+	kubernetes, err := kubernetesOf(ctx, to)
+	if err != nil {
+		return err
+	}
+	if former := directives(p.mod)["replace "+origin.ControllerRuntime].Value; former != "" && !usesWherry(p.mod) {
+		p.todo = append(p.todo, "go.mod: controller-runtime was replaced by "+former+": check whether you need changes that only it has")
+	}
+	// Only other versions need the checksums that tidy adds.
+	again := usesWherry(p.mod) && (to.Checkout != "" || required(p.mod, origin.Root) == to.Version)
+	if err := to.Pin(p.mod, p.dir); err != nil {
+		return err
+	}
+	update := p.tidy
+	if again {
+		update = p.complete
+	}
+	// An update can bring in further modules of Kubernetes, at the version that some library asks for.
+	for first := true; first || len(behind(p.mod, kubernetes)) > 0; first = false {
+		if err := raise(p.mod, kubernetes); err != nil {
+			return err
+		}
+		if err := update(ctx); err != nil {
+			return err
+		}
+		update = p.complete // it removes nothing, so the loop ends
+	}
+	p.todo = slices.Concat(p.todo, heldBack("go.mod", p.mod.Replace, kubernetes), p.workspace.findings(kubernetes))
+	return p.workspace.setGo(p.workspace.goVersion(), p.mod)
+}
+
+// required returns the version of a module that mod requires, or "".
+func required(mod *modfile.File, path string) string {
+	for _, r := range mod.Require {
+		if r.Mod.Path == path {
+			return r.Mod.Version
+		}
+	}
+	return ""
+}
+
+// usesWherry reports whether mod has the replace lines of a migration.
+func usesWherry(mod *modfile.File) bool {
+	return slices.ContainsFunc(mod.Replace, func(r *modfile.Replace) bool {
+		return r.Old.Path == origin.Root || r.New.Path == origin.Root+"/compat"
+	})
+}

@@ -1,0 +1,214 @@
+// SPDX-FileCopyrightText: The Wherry Authors
+// SPDX-License-Identifier: Apache-2.0
+
+package migrate
+
+import (
+	"bytes"
+	"context"
+	"crypto/sha256"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"maps"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"golang.org/x/mod/modfile"
+
+	"github.com/wherry-dev/wherry/cmd/wherry/internal/origin"
+	"github.com/wherry-dev/wherry/cmd/wherry/internal/tool"
+)
+
+const (
+	// kept is the suffix under which go.mod and go.sum are kept as they were.
+	kept       = ".orig"
+	recordFile = "go.mod.undo"
+)
+
+// record tells the changes of a migration from later ones of the user.
+type record struct {
+	Changes map[string]change `json:"changes"`
+	// Fingerprint is that of go.mod and go.sum if only migrations have changed them: then the kept copies lack nothing.
+	Fingerprint string `json:"fingerprint,omitempty"`
+	// WorkspaceGo is the former go line of go.work.
+	WorkspaceGo string `json:"workspaceGo,omitempty"`
+}
+
+type change struct {
+	From directive `json:"from,omitzero"`
+	To   directive `json:"to,omitzero"`
+}
+
+// add records one more run of a migration.
+func (r *record) add(before, after map[string]directive) {
+	keys := slices.Concat(pins, slices.Collect(maps.Keys(before)), slices.Collect(maps.Keys(after)))
+	slices.Sort(keys)
+	for _, key := range slices.Compact(keys) {
+		c, pin := change{From: before[key], To: after[key]}, slices.Contains(pins, key)
+		if c.From == c.To && !pin {
+			continue
+		}
+		if earlier, ok := r.Changes[key]; ok && (pin || earlier.To == c.From) {
+			c.From = earlier.From
+			if pin { // other comments on it are the user's
+				c.To.Above, c.To.Beside = earlier.To.Above, earlier.To.Beside
+			}
+		}
+		r.Changes[key] = c
+	}
+}
+
+// revert takes back each change to a line that the user has not changed since, and the pins in any case.
+func (r *record) revert(mod *modfile.File) error {
+	current := directives(mod)
+	for _, key := range slices.Sorted(maps.Keys(r.Changes)) {
+		c, has := r.Changes[key], current[key]
+		back := c.From
+		if has != c.To {
+			if !slices.Contains(pins, key) && (has.Value != c.To.Value || back.Value == "") {
+				continue
+			}
+			back.Above, back.Beside = has.Above, has.Beside
+		}
+		if note := strings.TrimSpace(has.Above + "\n" + strings.TrimSuffix(has.Beside, "// indirect")); back.Value == "" && note != "" {
+			mod.AddComment(note) // the user's words outlive the line
+		}
+		if err := set(mod, key, back); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (r *record) write(name string) error {
+	text, err := json.MarshalIndent(r, "", "\t")
+	if err != nil {
+		return err
+	}
+	return os.WriteFile(name, append(text, '\n'), 0o644)
+}
+
+func (p *project) fingerprint() string {
+	// atomically has found both readable or absent.
+	mod, _ := content(p.path("go.mod"))
+	sum, _ := content(p.path("go.sum"))
+	return fmt.Sprintf("%x", sha256.Sum256(append(mod, sum...)))
+}
+
+// migrated reports whether there is a migration to take back.
+func (p *project) migrated() bool {
+	return usesWherry(p.mod) && (exists(p.path(recordFile)) || exists(p.path("go.mod"+kept)))
+}
+
+// checkKept refuses to write the copies over other files of their names, such as those of a merge.
+func (p *project) checkKept() error {
+	for _, name := range []string{"go.mod", "go.sum"} {
+		text, err1 := content(p.path(name))
+		other, err2 := content(p.path(name + kept))
+		if err := errors.Join(err1, err2); err != nil {
+			return err
+		}
+		if other != nil && !bytes.Equal(text, other) && !p.migrated() {
+			return fmt.Errorf("%s is where a migration keeps its copy of %s: move it away first", p.path(name+kept), name)
+		}
+	}
+	return nil
+}
+
+// beginRecord returns the record of earlier runs. In the first one it makes the copies.
+func (p *project) beginRecord(ctx context.Context) (*record, error) {
+	if p.migrated() {
+		return p.readRecord(ctx)
+	}
+	for _, name := range []string{"go.sum", "go.mod"} { // go.mod last: it shows that both are kept
+		if err := copyContent(p.path(name), p.path(name+kept)); err != nil {
+			return nil, err
+		}
+	}
+	return &record{Changes: map[string]change{}, Fingerprint: p.fingerprint(), WorkspaceGo: p.workspace.goVersion()}, nil
+}
+
+func (p *project) readRecord(ctx context.Context) (*record, error) {
+	text, err := content(p.path(recordFile))
+	if err != nil {
+		return nil, err
+	}
+	if text == nil {
+		return p.deriveRecord(ctx)
+	}
+	var r record
+	if err := json.Unmarshal(text, &r); err != nil || len(r.Changes) == 0 {
+		return nil, fmt.Errorf("%s is damaged: remove it, go.mod%s is enough", p.path(recordFile), kept)
+	}
+	return &r, nil
+}
+
+// deriveRecord is for a migration that left only the copies, as the first make migrate did. It repeats that one on the side.
+func (p *project) deriveRecord(ctx context.Context) (*record, error) {
+	mod, err := readMod(p.path("go.mod" + kept))
+	if err != nil {
+		return nil, err
+	}
+	before, lines := directives(mod), statements(mod)
+	for _, r := range p.mod.Replace {
+		if slices.Contains([]string{origin.ControllerRuntime, origin.Root, origin.Test}, r.Old.Path) {
+			if err := mod.AddReplace(r.Old.Path, "", r.New.Path, r.New.Version); err != nil {
+				return nil, err
+			}
+		}
+	}
+	p.say("Finding out what the migration has changed. This may download modules.")
+	if tidied, err := p.tidyAside(ctx, mod); err == nil {
+		mod = tidied
+	} else {
+		p.todo = append(p.todo, fmt.Sprintf("go.mod: check its versions. Those that the migration raised cannot be told from yours, and stay: %v", err))
+	}
+	r := &record{Changes: map[string]change{}}
+	r.add(before, directives(mod))
+	// A new direct requirement is for an import that the user has added.
+	maps.DeleteFunc(r.Changes, func(key string, c change) bool {
+		return strings.HasPrefix(key, "require ") && c.From.Value == "" && c.To.Beside == "" && !slices.Contains(pins, key)
+	})
+	reverted, err := readMod(p.path("go.mod"))
+	if err != nil {
+		return nil, err
+	}
+	if err := r.revert(reverted); err != nil {
+		return nil, err
+	}
+	if slices.Equal(statements(reverted), lines) {
+		r.Fingerprint, p.todo = p.fingerprint(), nil
+	}
+	return r, ctx.Err()
+}
+
+// tidyAside returns what go mod tidy would make of mod, if that were the project's.
+func (p *project) tidyAside(ctx context.Context, mod *modfile.File) (*modfile.File, error) {
+	dir, err := os.MkdirTemp("", "wherry-undo-")
+	if err != nil {
+		return nil, err
+	}
+	defer func() { _ = os.RemoveAll(dir) }() // what is left only takes room
+	name := filepath.Join(dir, "go.mod")
+	if err := errors.Join(writeMod(name, mod), copyContent(p.path("go.sum"), filepath.Join(dir, "go.sum"))); err != nil {
+		return nil, err
+	}
+	if _, err := tool.Run(ctx, p.dir, "go", "mod", "tidy", "-modfile", name); err != nil {
+		return nil, err
+	}
+	return readMod(name)
+}
+
+// statements returns the lines and comments of mod, regardless of their order and of how requirements are grouped.
+func statements(mod *modfile.File) (all []string) {
+	for line := range strings.Lines(string(modfile.Format(mod.Syntax))) {
+		if line = strings.Trim(strings.TrimPrefix(strings.TrimPrefix(line, "require "), "replace "), "() \t\n"); line != "" {
+			all = append(all, line)
+		}
+	}
+	slices.Sort(all)
+	return all
+}

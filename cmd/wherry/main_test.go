@@ -1,0 +1,40 @@
+// SPDX-FileCopyrightText: The Wherry Authors
+// SPDX-License-Identifier: Apache-2.0
+
+package main
+
+import (
+	"strings"
+	"testing"
+)
+
+func TestCommandLine(t *testing.T) {
+	t.Setenv("WHERRY_APISERVER", "/nowhere")
+	for _, c := range []struct{ line, prints, fails string }{
+		{line: "", prints: "Available Commands"},
+		{line: "help migrate", prints: "--undo"},
+		{line: "cluster -h", prints: "--data-dir folder"},
+		{line: "version", prints: "Wherry: from "},
+		{line: "completion bash", prints: "__start_wherry"},
+		{line: "__complete mi", prints: "migrate\t"},
+		{line: "__complete cluster --wi", prints: "--without\t"},
+		{line: "migrat", fails: `unknown command "migrat" (did you mean migrate?); see 'wherry --help'`},
+		{line: "completion csh", fails: "see 'wherry completion --help'"},
+		{line: "version --x", fails: "unknown flag: --x; see 'wherry version --help'"},
+		{line: "migrate", fails: "DIR is missing"},
+		{line: "migrate a b", fails: "see 'wherry migrate --help'"},
+		{line: "migrate internal", fails: "not the folder of a Go module"},
+		{line: "cluster kubectl", fails: "write -- before"},
+		{line: "cluster -- kubectl", fails: "WHERRY_APISERVER"},
+	} {
+		var out strings.Builder
+		root := rootCommand(&out)
+		root.SetErr(&out)
+		root.SetArgs(strings.Fields(c.line))
+		err := root.ExecuteContext(t.Context())
+		if (err != nil) != (c.fails != "") || !strings.Contains(out.String(), c.prints) ||
+			err != nil && (!strings.Contains(err.Error(), c.fails) || strings.Contains(err.Error(), "\n") || out.Len() > 0) {
+			t.Errorf("%+v: %v\n%s", c, err, &out)
+		}
+	}
+}

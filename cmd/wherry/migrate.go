@@ -1,0 +1,69 @@
+// SPDX-FileCopyrightText: The Wherry Authors
+// SPDX-License-Identifier: Apache-2.0
+
+package main
+
+import (
+	"github.com/spf13/cobra"
+
+	"github.com/wherry-dev/wherry/cmd/wherry/internal/migrate"
+	"github.com/wherry-dev/wherry/cmd/wherry/internal/origin"
+)
+
+var folders = cobra.FixedCompletions(nil, cobra.ShellCompDirectiveFilterDirs)
+
+func migrateCommand() *cobra.Command {
+	var undo bool
+	cmd := &cobra.Command{
+		Use:   "migrate DIR",
+		Short: "Move an operator from controller-runtime to Wherry, or back",
+		Long: `Make the Go module in DIR and its libraries use Wherry instead of controller-runtime.
+
+It changes go.mod, go.sum, vendor and the go line of go.work, and raises all modules of
+Kubernetes together. Then it compiles the operator. Your code is not changed: for
+controller-runtime v0.22 and later, each place that needs an edit is listed, and the
+exit status is 1 until the operator builds.`,
+		Example:           "  wherry migrate .\n  wherry migrate . --undo",
+		Args:              cobra.MaximumNArgs(1),
+		ValidArgsFunction: folders,
+		RunE: func(cmd *cobra.Command, args []string) error {
+			dir := firstOr(args, "")
+			if undo {
+				return migrate.Undo(cmd.Context(), cmd.OutOrStdout(), dir)
+			}
+			o, err := origin.Find()
+			if err != nil {
+				return err
+			}
+			return migrate.Run(cmd.Context(), cmd.OutOrStdout(), o, dir)
+		},
+	}
+	cmd.Flags().BoolVar(&undo, "undo", false, "go back to controller-runtime, and keep your later edits")
+	return cmd
+}
+
+func pinCommand() *cobra.Command {
+	return &cobra.Command{
+		Use:   "pin [DIR]",
+		Short: "Make a project use the Wherry of this command",
+		Long: `Make the project in DIR, or in the current folder, use the Wherry that 'wherry version'
+prints. This upgrades a project, or frees it from a checkout.`,
+		Example:           "  " + origin.PinCommand,
+		Args:              cobra.MaximumNArgs(1),
+		ValidArgsFunction: folders,
+		RunE: func(cmd *cobra.Command, args []string) error {
+			o, err := origin.Find()
+			if err != nil {
+				return err
+			}
+			return migrate.Pin(cmd.Context(), cmd.OutOrStdout(), o, firstOr(args, "."))
+		},
+	}
+}
+
+func firstOr(args []string, otherwise string) string {
+	if len(args) == 0 {
+		return otherwise
+	}
+	return args[0]
+}
