@@ -6,8 +6,8 @@ require (
 	github.com/go-logr/logr v1.4.3
 	github.com/onsi/gomega v1.39.0
 	github.com/prometheus/client_golang v1.24.0
-	github.com/wherry-dev/wherry v0.1.0
-	github.com/wherry-dev/wherry/test v0.1.0
+	github.com/wherry-dev/wherry v0.0.0-00010101000000-000000000000
+	github.com/wherry-dev/wherry/test v0.0.0-00010101000000-000000000000
 	go.uber.org/zap v1.28.0
 	gomodules.xyz/jsonpatch/v2 v2.5.0
 	k8s.io/api v0.37.3
