@@ -73,6 +73,7 @@ type informerCache struct {
 	mapper            meta.RESTMapper
 	settings          *settings
 	shard             func(schema.GroupVersionKind, bool) (sharding.Selector, error) // nil for all objects
+	through           *readThrough                                                   // nil if all kinds are cached
 	strict            bool
 	watchErrorHandler toolscache.WatchErrorHandlerWithContext
 	newInformer       func(toolscache.ListerWatcher, runtime.Object, time.Duration, toolscache.Indexers) toolscache.SharedIndexInformer // nil for client-go's
@@ -140,7 +141,7 @@ func (c *informerCache) Get(ctx context.Context, key client.ObjectKey, obj clien
 		return err
 	}
 	if err = k.get(ctx, key, obj, opts); err != nil {
-		return c.readError(err, "get: "+key.String())
+		return c.readError(k.checkMissing(ctx, key, err), "get: "+key.String())
 	}
 	return nil
 }
@@ -153,6 +154,12 @@ func (c *informerCache) List(ctx context.Context, list client.ObjectList, opts .
 	}
 	var o client.ListOptions
 	o.ApplyOptions(opts)
+	if err := c.through.borrowIndexes(ctx, k, list, &o); err != nil {
+		return err
+	}
+	if observer, ok := k.shard.(shardObserver); ok {
+		observer.Listed(ctx, o.Namespace)
+	}
 	return c.readError(k.list(ctx, list, &o), "list: "+o.Namespace)
 }
 
@@ -175,6 +182,9 @@ func (c *informerCache) kindToRead(target runtime.Object, isList bool) (*kind, e
 	}
 	if c.strict {
 		return nil, &ErrResourceNotCached{GVK: key.gvk}
+	}
+	if c.through != nil {
+		return c.kindThrough(key, target)
 	}
 	return c.ensureKind(key, target)
 }
@@ -202,6 +212,21 @@ func (c *informerCache) ensureKind(key kindKey, target runtime.Object) (*kind, e
 	if k := c.findKind(key); k != nil {
 		return k, nil
 	}
+	made, err := c.makeKind(key, target)
+	if err != nil {
+		return nil, err
+	}
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if k := c.kinds[key]; k != nil {
+		return k, nil
+	}
+	c.kinds[key] = made
+	return made, c.startKind(made)
+}
+
+// makeKind returns a new kind, which the cache does not know yet.
+func (c *informerCache) makeKind(key kindKey, target runtime.Object) (*kind, error) {
 	mapping, err := c.mapper.RESTMapping(key.gvk.GroupKind(), key.gvk.Version)
 	if err != nil {
 		return nil, fmt.Errorf("cache %s: %w", key.gvk, err)
@@ -214,13 +239,7 @@ func (c *informerCache) ensureKind(key kindKey, target runtime.Object) (*kind, e
 	if err != nil {
 		return nil, fmt.Errorf("cache %s: %w", key.gvk, err)
 	}
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	if k := c.kinds[key]; k != nil {
-		return k, nil
-	}
-	c.kinds[key] = made
-	return made, c.startKind(made)
+	return made, nil
 }
 
 // startKind runs a kind if the cache is started. The caller holds mu.

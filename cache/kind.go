@@ -36,9 +36,11 @@ type kindKey struct {
 // others if these are cached.
 type kind struct {
 	kindKey
+	mapping    *meta.RESTMapping
+	uncached   bool // its informers do not run, see ReadThrough
 	namespaced bool
 	shard      sharding.Selector // nil for all objects
-	informers  []*informer
+	informers  []*informer       // none if all its namespaces are in other shards
 	// byNamespace has the informers of those namespaces that have their own, one each. otherNamespaces has the one for all
 	// others; it is empty if those are not cached.
 	byNamespace     map[string][]*informer
@@ -61,7 +63,7 @@ type kind struct {
 // newKind makes the informers of a kind. example is an empty object of the kind in the form to be cached. No request is sent.
 func (c *informerCache) newKind(key kindKey, example runtime.Object, mapping *meta.RESTMapping) (*kind, error) {
 	k := &kind{
-		kindKey: key, namespaced: mapping.Scope.Name() == meta.RESTScopeNameNamespace, byNamespace: map[string][]*informer{},
+		kindKey: key, mapping: mapping, namespaced: mapping.Scope.Name() == meta.RESTScopeNameNamespace, byNamespace: map[string][]*informer{},
 		synced: make(chan struct{}), stopped: make(chan struct{}),
 	}
 	k.stop = sync.OnceFunc(func() { close(k.stopped) })
@@ -70,6 +72,9 @@ func (c *informerCache) newKind(key kindKey, example runtime.Object, mapping *me
 		return nil, err
 	}
 	for _, sc := range c.settings.scopes(key.gvk, key.form, k.namespaced) {
+		if sc.namespace != AllNamespaces && !hasNamespace(k.shard, sc.namespace) {
+			continue
+		}
 		sc.shard = k.shard
 		i, err := c.newInformerOf(example, key.gvk, mapping, sc)
 		if err != nil {
@@ -133,6 +138,9 @@ func (k *kind) informersFor(namespace string) ([]*informer, error) {
 
 // waitForSync waits until the informers have listed their objects.
 func (k *kind) waitForSync(ctx context.Context, informers []*informer) error {
+	if k.uncached {
+		return nil
+	}
 	for _, i := range informers {
 		if err := i.waitForSync(ctx, k.stopped); err != nil {
 			return fmt.Errorf("cache %s: %w", k.gvk, err)
@@ -141,29 +149,39 @@ func (k *kind) waitForSync(ctx context.Context, informers []*informer) error {
 	return nil
 }
 
+// canExist reports whether an object can have a key.
+func (k *kind) canExist(key client.ObjectKey) bool {
+	return key.Name != "" && (!k.namespaced || key.Namespace != "")
+}
+
 // get reads one object. It waits until the objects are listed.
 func (k *kind) get(ctx context.Context, key client.ObjectKey, out client.Object, opts []client.GetOption) error {
 	informers, err := k.informersFor(key.Namespace)
 	if err != nil {
 		return err
 	}
-	i := informers[0]
-	if err := i.waitForSync(ctx, k.stopped); err != nil {
+	if len(informers) == 0 { // the key has no namespace
+		return (&CacheReader{groupVersionKind: k.gvk}).copyOut(nil, key, out, nil)
+	}
+	i, read := informers[0], (*informer).read
+	if k.uncached {
+		read = (*informer).readUncached
+	} else if err := i.waitForSync(ctx, k.stopped); err != nil {
 		return err
 	}
 	i.counts.reads.Add(1)
-	if i.writes.Len() == 0 || key.Name == "" || k.namespaced && key.Namespace == "" { // no object has such a key
+	if i.writes.Len() == 0 && !k.uncached || !k.canExist(key) {
 		return i.reader.Get(ctx, key, out, opts...)
 	}
 	var o client.GetOptions
 	o.ApplyOptions(opts)
-	if o.DisableReadYourWritesConsistency {
+	if o.DisableReadYourWritesConsistency && !k.uncached {
 		return i.reader.Get(ctx, key, out, opts...)
 	}
 	if !k.namespaced {
 		key.Namespace = ""
 	}
-	found, err := i.read(ctx, ownwrites.One(key.Namespace, key.Name), nil)
+	found, err := read(i, ctx, ownwrites.One(key.Namespace, key.Name), nil)
 	if err != nil {
 		return err
 	}
@@ -182,6 +200,9 @@ func (k *kind) list(ctx context.Context, out client.ObjectList, o *client.ListOp
 	if err := k.waitForSync(ctx, informers); err != nil {
 		return err
 	}
+	if len(informers) == 0 {
+		return new(CacheReader).copyListOut(nil, &query{}, out)
+	}
 	var found []item
 	var q *query
 	for _, i := range informers {
@@ -190,7 +211,9 @@ func (k *kind) list(ctx context.Context, out client.ObjectList, o *client.ListOp
 			return err
 		}
 		var more []item
-		if o.DisableReadYourWritesConsistency || i.writes.Len() == 0 {
+		if k.uncached {
+			more, err = i.readUncached(ctx, i.selectionOf(q), q)
+		} else if o.DisableReadYourWritesConsistency || i.writes.Len() == 0 {
 			more, err = i.index.find(q)
 		} else {
 			more, err = i.read(ctx, i.selectionOf(q), q)

@@ -88,6 +88,19 @@ func (l *liveLimits) waitToDownload(ctx context.Context) (release func(), err er
 func (i *informer) readLive(ctx context.Context, s ownwrites.Selection) (*ownwrites.Fact, error) {
 	before, objects := i.writes.Pending(s), map[string]ownwrites.Object{}
 	checkRestore := i.expectVersion(before)
+	if s.Key() == "" {
+		defer func() { i.live.pay(len(objects)) }()
+	}
+	version, err := i.readPages(ctx, s, objects)
+	if err != nil {
+		return nil, fmt.Errorf("the cache of %s lacks an own write, and the API server does not answer instead: %w", i.gvk, err)
+	}
+	checkRestore(version)
+	return i.writes.RecordList(objects, version, before), nil
+}
+
+// readPages adds the objects of a selection to a map, and returns the version of the answer.
+func (i *informer) readPages(ctx context.Context, s ownwrites.Selection, into map[string]ownwrites.Object) (string, error) {
 	opts := metav1.ListOptions{Limit: livePageSize}
 	if s.Name != "" {
 		opts.FieldSelector = fields.OneTermEqualSelector(metav1.ObjectNameField, s.Name).String()
@@ -95,17 +108,10 @@ func (i *informer) readLive(ctx context.Context, s ownwrites.Selection) (*ownwri
 	if s.Labels != nil {
 		opts.LabelSelector = s.Labels.String()
 	}
-	if s.Key() == "" {
-		defer func() { i.live.pay(len(objects)) }()
-	}
 	for {
-		page, err := i.readPage(ctx, cmp.Or(s.Namespace, i.lister.namespace), opts, objects)
-		if err != nil {
-			return nil, fmt.Errorf("the cache of %s lacks an own write, and the API server does not answer instead: %w", i.gvk, err)
-		}
-		if opts.Continue = page.Continue; opts.Continue == "" {
-			checkRestore(page.ResourceVersion)
-			return i.writes.RecordList(objects, page.ResourceVersion, before), nil
+		page, err := i.readPage(ctx, cmp.Or(s.Namespace, i.lister.namespace), opts, into)
+		if opts.Continue = page.Continue; err != nil || opts.Continue == "" {
+			return page.ResourceVersion, err
 		}
 	}
 }

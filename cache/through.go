@@ -1,0 +1,84 @@
+// SPDX-FileCopyrightText: The Wherry Authors
+// SPDX-License-Identifier: Apache-2.0
+
+package cache
+
+import (
+	"context"
+	"fmt"
+	"sync"
+
+	"k8s.io/apimachinery/pkg/runtime"
+	"k8s.io/apimachinery/pkg/runtime/schema"
+	toolscache "k8s.io/client-go/tools/cache"
+
+	"github.com/wherry-dev/wherry/cache/internal/ownwrites"
+	"github.com/wherry-dev/wherry/client"
+	"github.com/wherry-dev/wherry/client/apiutil"
+	"github.com/wherry-dev/wherry/internal/embedded"
+)
+
+// readThrough has the kinds that a cache reads from the API server.
+type readThrough struct {
+	uncached func(kind schema.GroupKind, namespaced bool) bool
+	indexes  func(context.Context) (Cache, error)
+	kinds    sync.Map // a *kind by its kindKey; they are never run
+}
+
+// ReadThrough is for the outer manager of package manager/shards, which calls it before Start. Reads start no informer for
+// uncached kinds, but get the same result from the API server. A List that lacks an index takes it from another cache.
+func (c *informerCache) ReadThrough(uncached func(kind schema.GroupKind, namespaced bool) bool, indexes func(context.Context) (Cache, error)) {
+	c.through = &readThrough{uncached: uncached, indexes: indexes}
+}
+
+// kindThrough is ensureKind for reads after ReadThrough.
+func (c *informerCache) kindThrough(key kindKey, target runtime.Object) (*kind, error) {
+	known, ok := c.through.kinds.Load(key)
+	if !ok {
+		k, err := c.makeKind(key, target)
+		if err != nil {
+			return nil, err
+		}
+		if k.uncached = c.through.uncached(key.gvk.GroupKind(), k.namespaced); !k.uncached {
+			return c.ensureKind(key, target)
+		}
+		known, _ = c.through.kinds.LoadOrStore(key, k)
+	}
+	return known.(*kind), nil
+}
+
+// borrowIndexes adds the indexes that a List needs, as far as the other cache has them.
+func (t *readThrough) borrowIndexes(ctx context.Context, k *kind, list client.ObjectList, o *client.ListOptions) error {
+	if t == nil || o.FieldSelector == nil || len(k.informers) == 0 {
+		return nil
+	}
+	form := apiutil.FormOf(list)
+	if _, err := k.informers[len(k.informers)-1].reader.query(o, form); err == nil { // the last to get an index
+		return nil
+	}
+	wrapped, err := t.indexes(ctx)
+	other, ok := embedded.Find[*informerCache](wrapped)
+	if !ok {
+		return err
+	}
+	if from := other.findKind(kindKey{k.gvk, form}); from != nil {
+		for _, term := range o.FieldSelector.Requirements() {
+			if name, function := from.informers[0].index.function(&query{form: form}, term.Field); function != nil {
+				_ = k.addIndexers(toolscache.Indexers{name: function}) // it may have this one already
+			}
+		}
+	}
+	return nil
+}
+
+// readUncached is read for an informer that does not run.
+func (i *informer) readUncached(ctx context.Context, s ownwrites.Selection, q *query) ([]item, error) {
+	if i.scope.hasOwnTransform() {
+		s.Labels = nil // it may change them
+	}
+	objects := map[string]ownwrites.Object{}
+	if _, err := i.readPages(ctx, s, objects); err != nil {
+		return nil, fmt.Errorf("read %s from the API server: %w", i.gvk, err)
+	}
+	return (&consistentRead{i: i, q: q, selection: s}).findIn(&ownwrites.Fact{Objects: objects})
+}
