@@ -7,6 +7,7 @@ import (
 	"context"
 	"fmt"
 	"strings"
+	"sync"
 	"sync/atomic"
 
 	"github.com/go-logr/logr"
@@ -85,16 +86,23 @@ func (e *election) runTerm(runCtx, holdCtx context.Context, l *lifecycle, base c
 	}
 	masterStatus.WithLabelValues(e.name).Set(1)
 	defer masterStatus.WithLabelValues(e.name).Set(0)
-	select {
-	case <-l.elected:
-	default:
-		close(l.elected)
-	}
 	elected := l.groups[stageElected]
-	if elected.start(leaderelection.NewContext(base, term), runCtx) != nil {
-		return false // the group was closed: the manager is stopping
-	}
+	leading, stopLeading := context.WithCancel(runCtx)
+	var starting sync.WaitGroup
+	starting.Go(func() { // beside the renewals, because it can take seconds
+		if l.catchUp(leading); leading.Err() != nil {
+			return
+		}
+		select {
+		case <-l.elected:
+		default:
+			close(l.elected)
+		}
+		_ = elected.start(leaderelection.NewContext(base, term), runCtx) // it fails only if the manager is stopping
+	})
 	err = e.elector.Hold(holdCtx, term)
+	stopLeading()
+	starting.Wait()
 	if err == nil {
 		return false
 	}

@@ -23,7 +23,7 @@ import (
 	"github.com/wherry-dev/wherry/manager"
 )
 
-// lists counts the lists of a manager. A warm standby does not list anything when it is elected.
+// lists counts the lists of a manager. A warm standby lists only metadata when it is elected.
 type lists struct {
 	next  http.RoundTripper
 	count *atomic.Int64
@@ -32,7 +32,8 @@ type lists struct {
 func (l *lists) RoundTrip(req *http.Request) (*http.Response, error) {
 	// A watch that starts with the existing objects is also a list.
 	watch, streamed := req.URL.Query().Get("watch") != "", req.URL.Query().Get("sendInitialEvents") != ""
-	if req.Method == http.MethodGet && strings.HasSuffix(req.URL.Path, "/configmaps") && (!watch || streamed) {
+	if req.Method == http.MethodGet && strings.HasSuffix(req.URL.Path, "/configmaps") && (!watch || streamed) &&
+		!strings.Contains(req.Header.Get("Accept"), "PartialObjectMetadata") {
 		l.count.Add(1)
 	}
 	return l.next.RoundTrip(req)
