@@ -94,7 +94,7 @@ func NewResourceLock(config *rest.Config, recorderProvider recorder.Provider, op
 func podNamespace() (string, error) {
 	b, err := os.ReadFile(namespaceFile)
 	if errors.Is(err, fs.ErrNotExist) {
-		return "", fmt.Errorf("leader election: set LeaderElectionNamespace, because the process is not running in a cluster (there is no %s)", namespaceFile)
+		return "", fmt.Errorf("unable to find leader election namespace: not running in-cluster, please specify LeaderElectionNamespace (without %s, the options must set LeaderElectionNamespace)", namespaceFile)
 	}
 	if err != nil {
 		return "", fmt.Errorf("leader election: find the namespace: %w", err)
