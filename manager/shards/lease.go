@@ -8,6 +8,8 @@ import (
 	"fmt"
 	"strconv"
 	"strings"
+	"sync"
+	"sync/atomic"
 	"time"
 
 	coordinationv1 "k8s.io/api/coordination/v1"
@@ -15,6 +17,7 @@ import (
 	"k8s.io/apimachinery/pkg/api/meta"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/runtime"
+	"k8s.io/apimachinery/pkg/types"
 	"k8s.io/client-go/rest"
 	"k8s.io/utils/ptr"
 
@@ -28,8 +31,8 @@ const (
 	shardLabel    = "shards.wherry.dev/shard"    // the number of the shard; leases of replicas do not have it
 )
 
-// leases gives access to the leases of an operator. It is not safe for
-// concurrent use.
+// leases gives access to the leases of an operator. One goroutine may call
+// survey while others call renew.
 type leases struct {
 	client      client.Client
 	namespace   string
@@ -38,8 +41,15 @@ type leases struct {
 	replica     string // identity of this replica
 	leaseName   string // of this replica
 	lasts       time.Duration
-	seen        map[string]sighting // by name
-	unsupported bool                // the API server does not filter by shard
+	renewed     atomic.Pointer[renewal] // the last one of this replica's lease
+	seen        map[string]sighting     // by name
+	unsupported bool                    // the API server does not filter by shard
+}
+
+// renewal is a successful renewal of the lease of this replica.
+type renewal struct {
+	uid  types.UID
+	sent time.Time
 }
 
 // sighting is when this process first saw a renewal of a lease.
@@ -49,10 +59,29 @@ type sighting struct {
 	at      time.Time
 }
 
+// next returns the sighting of a lease that was just read.
+func (s sighting) next(lease *coordinationv1.Lease) sighting {
+	now := sighting{ptr.Deref(lease.Spec.HolderIdentity, ""), ptr.Deref(lease.Spec.RenewTime, metav1.MicroTime{}).Time, time.Now()}
+	if s.holder == now.holder && s.renewed.Equal(now.renewed) {
+		return s
+	}
+	return now
+}
+
+// end returns when the lease expires. As in leader election, only the local
+// clock counts, and only from when the lease was last seen to change.
+func (s sighting) end(lease *coordinationv1.Lease) time.Time {
+	return s.at.Add(time.Duration(ptr.Deref(lease.Spec.LeaseDurationSeconds, 0)) * time.Second)
+}
+
+// seconds rounds up, so that others never wait less than this process assumes.
+func seconds(d time.Duration) int32 { return int32((d + time.Second - 1) / time.Second) }
+
 // newLeaseClient returns a client that can only be used for leases.
-func newLeaseClient(config *rest.Config) (client.Client, error) {
+func newLeaseClient(config *rest.Config, timeout time.Duration) (client.Client, error) {
 	config = rest.CopyConfig(config)
 	config.RateLimiter, config.QPS = nil, -1 // renewals must not wait for other requests
+	config.Timeout = timeout
 	scheme, mapper := runtime.NewScheme(), meta.NewDefaultRESTMapper(nil)
 	if err := coordinationv1.AddToScheme(scheme); err != nil {
 		return nil, err
@@ -67,20 +96,22 @@ func (l *leases) labels() map[string]string {
 
 // renew renews the lease of this replica, or creates it.
 func (l *leases) renew(ctx context.Context) error {
+	sent := time.Now()
 	made := &coordinationv1.Lease{
 		ObjectMeta: metav1.ObjectMeta{Namespace: l.namespace, Name: l.leaseName, Labels: l.labels()},
 		Spec: coordinationv1.LeaseSpec{
-			HolderIdentity: &l.replica, RenewTime: &metav1.MicroTime{Time: time.Now()},
-			LeaseDurationSeconds: ptr.To(int32((l.lasts + time.Second - 1) / time.Second)),
+			HolderIdentity: &l.replica, RenewTime: &metav1.MicroTime{Time: sent},
+			LeaseDurationSeconds: new(seconds(l.lasts)),
 		},
 	}
-	err := l.client.Patch(ctx, made.DeepCopy(), client.MergeFrom(&coordinationv1.Lease{}))
+	err := l.client.Patch(ctx, made, client.MergeFrom(&coordinationv1.Lease{}))
 	if apierrors.IsNotFound(err) {
 		err = l.client.Create(ctx, made)
 	}
 	if err != nil {
 		return fmt.Errorf("renew the lease of this replica: %w", err)
 	}
+	l.renewed.Store(&renewal{made.UID, sent})
 	return nil
 }
 
@@ -97,16 +128,17 @@ type survey struct {
 	// conflict is a replica that divides the objects into another number of
 	// shards, if this one must wait for it.
 	conflict string
-	// validUntil is how long other replicas wait for this one, even if it does
-	// not renew its lease again. It is zero if there is a conflict.
-	validUntil time.Time
-	expires    time.Time           // when to read the leases again at the latest, because one may have expired
-	seen       map[string]sighting // by the name of the lease
+	leader   string              // a replica without shards, if this one must wait for it
+	own      types.UID           // of the lease of this replica; empty if it has none
+	expires  time.Time           // when to read the leases again at the latest, because one may have expired
+	seen     map[string]sighting // by the name of the lease
 }
 
-// survey reads all leases. It deletes those that have expired, so that others
-// can take over at once.
-func (l *leases) survey(ctx context.Context) (*survey, error) {
+// admits reports whether this replica may run shards.
+func (s *survey) admits() bool { return s.own != "" && s.conflict == "" && s.leader == "" }
+
+// list returns the leases of all replicas and shards.
+func (l *leases) list(ctx context.Context) (*coordinationv1.LeaseList, error) {
 	var list coordinationv1.LeaseList
 	everything := fmt.Sprintf("shardRange(%s, '%s', '%s')", byUID, firstHash(0, 1), firstHash(1, 1))
 	err := l.client.List(ctx, &list, client.InNamespace(l.namespace), client.MatchingLabels{operatorLabel: l.operator},
@@ -114,40 +146,68 @@ func (l *leases) survey(ctx context.Context) (*survey, error) {
 	if err != nil {
 		return nil, fmt.Errorf("list the leases: %w", err)
 	}
+	return &list, nil
+}
+
+// survey reads all leases. It deletes those that have expired, so that others
+// can take over at once.
+func (l *leases) survey(ctx context.Context) (*survey, error) {
+	list, err := l.list(ctx)
+	if err != nil {
+		return nil, err
+	}
 	l.unsupported = list.ShardInfo == nil
-	var valid []*coordinationv1.Lease
+	var own types.UID
+	var valid, expired []*coordinationv1.Lease
 	expires := time.Now().Add(l.lasts)
 	seen := map[string]sighting{}
 	for i := range list.Items {
 		lease := &list.Items[i]
-		s := sighting{ptr.Deref(lease.Spec.HolderIdentity, ""), ptr.Deref(lease.Spec.RenewTime, metav1.MicroTime{}).Time, time.Now()}
-		if before := l.seen[lease.Name]; before.holder == s.holder && before.renewed.Equal(s.renewed) {
-			s = before
-		}
+		s := l.seen[lease.Name].next(lease)
 		seen[lease.Name] = s
-		// As in leader election, only the local clock counts, and only from when the lease was last seen to change.
-		end := s.at.Add(time.Duration(ptr.Deref(lease.Spec.LeaseDurationSeconds, 0)) * time.Second)
+		end := s.end(lease)
 		switch {
 		case s.holder == "": // released
+		case lease.Name == l.leaseName:
+			valid, own = append(valid, lease), lease.UID
 		case time.Now().Before(end):
 			valid = append(valid, lease)
 			if end.Before(expires) {
 				expires = end
 			}
 		default:
-			unchanged := client.Preconditions{UID: &lease.UID, ResourceVersion: &lease.ResourceVersion}
-			err := l.client.Delete(ctx, lease, unchanged)
-			if apierrors.IsConflict(err) { // it was just renewed, or taken over
-				valid = append(valid, lease)
-			} else if client.IgnoreNotFound(err) != nil {
-				return nil, fmt.Errorf("delete the expired lease %s: %w", lease.Name, err)
-			}
+			expired = append(expired, lease)
 		}
 	}
 	l.seen = seen
-	found := l.evaluate(valid)
-	found.seen, found.expires = seen, expires
+	renewed, err := l.remove(ctx, expired)
+	if err != nil {
+		return nil, err
+	}
+	found := l.evaluate(append(valid, renewed...))
+	found.seen, found.expires, found.own = seen, expires, own
 	return found, nil
+}
+
+// remove deletes leases, all at once because the server may be slow. It returns
+// those that were just renewed or taken over.
+func (l *leases) remove(ctx context.Context, expired []*coordinationv1.Lease) (renewed []*coordinationv1.Lease, _ error) {
+	var requests sync.WaitGroup
+	errs := make([]error, len(expired))
+	for i, lease := range expired {
+		requests.Go(func() {
+			errs[i] = l.client.Delete(ctx, lease, client.Preconditions{UID: &lease.UID, ResourceVersion: &lease.ResourceVersion})
+		})
+	}
+	requests.Wait()
+	for i, err := range errs {
+		if apierrors.IsConflict(err) {
+			renewed = append(renewed, expired[i])
+		} else if client.IgnoreNotFound(err) != nil {
+			return nil, fmt.Errorf("delete the expired lease %s: %w", expired[i].Name, err)
+		}
+	}
+	return renewed, nil
 }
 
 // evaluate returns what the valid leases say.

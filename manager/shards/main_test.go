@@ -132,18 +132,21 @@ func ownersOf(namespace string, leases []*coordinationv1.Lease) (replicas []stri
 	hash, _ := strconv.ParseUint(sharding.HashField(namespace), 16, 64)
 	for _, l := range leases {
 		count, _ := strconv.ParseUint(l.Labels["shards.wherry.dev/count"], 10, 64)
-		if shard, _ := bits.Mul64(hash, count); l.Labels["shards.wherry.dev/shard"] == fmt.Sprint(shard) {
+		if shard, _ := bits.Mul64(hash, count); l.Name == lease || l.Labels["shards.wherry.dev/shard"] == fmt.Sprint(shard) {
 			replicas = append(replicas, replicaOf(l))
 		}
 	}
 	return replicas
 }
 
-// leases returns the leases of shards that have a holder and have not expired.
+// leases returns the leases of shards and of a plain leader that have a holder and have not expired.
 func (w *world) leases() (valid []*coordinationv1.Lease) {
-	for i := range 16 {
+	for i := range 17 {
 		l := &coordinationv1.Lease{ObjectMeta: metav1.ObjectMeta{Namespace: "default", Name: fmt.Sprintf("%s-shard-%d", lease, i)}}
-		if w.server.Load(l) && replicaOf(l) != "" && time.Since(l.Spec.RenewTime.Time) < lasts {
+		if i == 16 {
+			l.Name = lease
+		}
+		if w.server.Load(l) && replicaOf(l) != "" && replicaOf(l) != "shards.wherry.dev" && time.Since(l.Spec.RenewTime.Time) < lasts {
 			valid = append(valid, l)
 		}
 	}
@@ -170,8 +173,9 @@ func (w *world) cachesOf(process string) []client.Reader {
 
 // process is a replica of the operator, with a connection that can fail.
 type process struct {
+	manager.Manager
 	name  string
-	count int // of shards
+	count int // of shards; 0 for plain leader election
 	link  *link
 	stop  context.CancelFunc
 	ended chan struct{}
@@ -188,7 +192,6 @@ func (w *world) start(name string, count int, change ...func(*manager.Options, *
 		Metrics: metricsserver.Options{BindAddress: "0"}, LeaderElectionID: lease, LeaderElectionNamespace: "default",
 		MapperProvider: func(*rest.Config, *http.Client) (meta.RESTMapper, error) { return w.server.Mapper(), nil },
 	}
-	options.Controller.EnableWarmup = ptr.To(false) // it waits with a sync.Once, during which synctest's time does not advance
 	sharding := shards.Options{Count: count, Setup: func(m manager.Manager) error {
 		w.mu.Lock()
 		w.caches[name] = append(w.caches[name], m.GetCache())
@@ -198,7 +201,8 @@ func (w *world) start(name string, count int, change ...func(*manager.Options, *
 	for _, c := range change {
 		c(&options, &sharding)
 	}
-	m, err := shards.NewManager(config, options, sharding)
+	m, err := newManager(config, options, sharding)
+	p.Manager = m
 	if err != nil {
 		w.Fatal(err)
 	}
@@ -209,6 +213,19 @@ func (w *world) start(name string, count int, change ...func(*manager.Options, *
 		p.err = m.Start(ctx)
 	}()
 	return p
+}
+
+// newManager returns a manager with plain leader election if there are no shards.
+func newManager(config *rest.Config, o manager.Options, sharding shards.Options) (manager.Manager, error) {
+	if sharding.Count > 0 {
+		return shards.NewManager(config, o, sharding)
+	}
+	o.LeaderElection, o.LeaderElectionReleaseOnCancel, o.Controller.EnableWarmup = true, true, new(true)
+	m, err := manager.New(config, o)
+	if err != nil {
+		return nil, err
+	}
+	return m, sharding.Setup(m)
 }
 
 // end stops replicas and waits for them.
@@ -248,6 +265,7 @@ const (
 	up        state = iota
 	cut             // requests fail, and watches end
 	leasesCut       // only requests for leases fail: the process goes on until its leases end
+	leaderCut       // only requests for the lease of the leader fail
 	frozen          // the process does nothing
 )
 
@@ -323,7 +341,8 @@ func (c *connection) RoundTrip(req *http.Request) (*http.Response, error) {
 	case <-time.After(time.Duration(rand.IntN(50)) * time.Millisecond):
 	case <-ctx.Done():
 	}
-	if alive.Err() != nil || ctx.Err() != nil || c.is(leasesCut) && strings.Contains(req.URL.Path, "/leases") {
+	if alive.Err() != nil || ctx.Err() != nil || c.is(leasesCut) && strings.Contains(req.URL.Path, "/leases") ||
+		c.is(leaderCut) && strings.HasSuffix(req.URL.Path, "/"+lease) {
 		done()
 		if req.Body != nil {
 			_ = req.Body.Close()

@@ -23,19 +23,26 @@ type Options struct {
 	// stopped.
 	Count int
 
+	// MaxPerReplica limits the shards, and so the memory, of this replica. Shards
+	// for which no replica has room are not reconciled; the log and the metric
+	// wherry_shards_unowned report them. Default: no limit.
+	MaxPerReplica int
+
 	// Setup adds the controllers of one shard to its manager. Required. It is
 	// called each time this process takes over a shard, with a new manager, so
-	// it must create new reconcilers. Calls are not concurrent. An error ends
-	// the process's manager. Webhooks and health checks do not belong here, but
-	// to the manager that NewManager returns.
+	// it must create new reconcilers. Some managers are never started: they
+	// only show which watches and indexes there are. Calls are not concurrent.
+	// An error ends the process's manager. Webhooks and health checks do not
+	// belong here, but to the manager that NewManager returns.
 	Setup func(manager.Manager) error
 
 	// ByUID lists kinds that are divided by UID instead of namespace. A kind
-	// without namespaces must be in ByUID or in Whole.
+	// without namespaces must be in ByUID or in Whole. Other kinds that their
+	// controllers watch are cached as if they were in Whole.
 	ByUID []client.Object
 
-	// Whole lists kinds of which each shard caches all objects. Controllers may
-	// read them, but must not reconcile them: all shards would do the same work.
+	// Whole lists kinds of which each shard caches all objects. Each object is
+	// still reconciled by one shard, according to its namespace or else its name.
 	Whole []client.Object
 }
 
@@ -43,6 +50,8 @@ func (o *Options) validate(m *manager.Options) error {
 	switch {
 	case o.Count < 1:
 		return fmt.Errorf("Count is %d: set the number of shards", o.Count)
+	case o.MaxPerReplica < 0:
+		return fmt.Errorf("MaxPerReplica is %d: set a number of shards, or 0 for no limit", o.MaxPerReplica)
 	case o.Setup == nil:
 		return errors.New("Setup is nil: set the function that adds the controllers")
 	case m.LeaderElectionID == "":
@@ -60,10 +69,16 @@ func (o *Options) validate(m *manager.Options) error {
 // owner. The manager also serves metrics, health probes and webhooks. options
 // apply to it and to the managers of all shards. Leader election is always on
 // for shards. Runnables that are added to the returned manager run in every
-// replica, and its client caches the objects of all shards that it reads.
+// replica. Its client sees the objects of all shards, with the indexes of Setup:
+// it reads divided kinds from the API server, unless the manager itself watches
+// or indexes them.
+//
+// No shard runs while a manager without shards is the leader with the same
+// LeaderElectionID, and none becomes the leader while a shard runs.
 //
 // If a shard's manager fails, Start returns its error, but not if only the lease
-// was lost: then another replica takes over the shard, or this one does again.
+// was lost or the shard did not stop in time for a move: then another replica
+// takes over the shard, or this one does again.
 func NewManager(config *rest.Config, options manager.Options, sharding Options) (manager.Manager, error) {
 	if config == nil {
 		return nil, errors.New("shards: config is nil")

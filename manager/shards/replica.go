@@ -4,6 +4,7 @@
 package shards
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -23,7 +24,9 @@ import (
 	"k8s.io/client-go/rest"
 	"k8s.io/utils/ptr"
 
+	"github.com/wherry-dev/wherry/client"
 	"github.com/wherry-dev/wherry/client/apiutil"
+	"github.com/wherry-dev/wherry/internal/embedded"
 	"github.com/wherry-dev/wherry/manager"
 	"github.com/wherry-dev/wherry/manager/leaderelection"
 	metricsserver "github.com/wherry-dev/wherry/manager/metrics/server"
@@ -42,21 +45,25 @@ type replica struct {
 	timing      leaderelection.Timing
 	fields      map[schema.GroupKind]string // see Options.fieldsOf
 	log         logr.Logger
-	settingUp   sync.Mutex             // held while Setup is called
 	latest      atomic.Pointer[survey] // for the locks of the shards
+	leases      *leases
+	leader      *leaderLease
+	status      status
+
+	settingUp chan struct{}             // full while Setup is called; guards the next two
+	widened   map[schema.GroupKind]bool // see part.widen
+	template  *part                     // see indexes
 
 	// The rest is used only by the goroutine of Start.
-	leases   *leases
-	running  map[int]*shard
-	started  int    // how many shards were started
-	conflict string // the latest survey.conflict
-	told     bool   // whether the log says that the server does not filter
+	running map[int]*shard
+	started int // how many shards were started
 }
 
 // shard is a shard that runs in this process, or waits here for its lease.
 type shard struct {
 	cancel context.CancelFunc
 	done   chan struct{} // closed when its manager has stopped
+	moved  bool          // it was stopped while the replica goes on
 	err    error         // the error of the manager; set before done is closed
 }
 
@@ -66,6 +73,7 @@ func newReplica(config *rest.Config, o manager.Options, sharding Options) (*repl
 	o.RetryPeriod = ptr.To(ptr.Deref(o.RetryPeriod, 2*time.Second))
 	r := &replica{
 		config: config, leaseConfig: config, sharding: sharding, running: map[int]*shard{},
+		settingUp: make(chan struct{}, 1), widened: map[schema.GroupKind]bool{},
 		timing: leaderelection.Timing{LeaseDuration: *o.LeaseDuration, RenewDeadline: *o.RenewDeadline, RetryPeriod: *o.RetryPeriod},
 	}
 	if err := r.timing.Validate(); err != nil {
@@ -111,16 +119,26 @@ func (r *replica) openLeases() error {
 		return err
 	}
 	r.leases.namespace, _, _ = strings.Cut(lock.Describe(), "/") // the default is the namespace of the pod
-	r.leases.client, err = newLeaseClient(r.leaseConfig)
+	r.leases.client, err = newLeaseClient(r.leaseConfig, max(time.Second, r.timing.RenewDeadline/2))
+	r.leader = &leaderLease{
+		client: r.leases.client, key: client.ObjectKey{Namespace: r.leases.namespace, Name: r.leases.operator},
+		labels: r.options.LeaderElectionLabels, timing: r.timing,
+	}
 	return err
 }
 
 // shareWith makes the managers of shards use the logger, the scheme and the
-// RESTMapper of the outer manager.
+// RESTMapper of the outer manager, which in turn shows them on its debug page,
+// and does not cache their objects.
 func (r *replica) shareWith(outer manager.Manager) {
 	r.log = outer.GetLogger().WithName("shards")
 	r.options.Logger, r.options.Scheme = outer.GetLogger(), outer.GetScheme()
 	r.options.MapperProvider = func(*rest.Config, *http.Client) (meta.RESTMapper, error) { return outer.GetRESTMapper(), nil }
+	if c, ok := embedded.Find[throughReader](outer.GetCache()); ok {
+		c.ReadThrough(r.divides, r.indexes)
+	}
+	r.status.page = outer.GetControllerOptions().DebugPage
+	r.status.page.ShowShards(r.describe)
 }
 
 // NeedLeaderElection returns false: every replica runs shards.
@@ -133,70 +151,71 @@ func (r *replica) String() string { return "shards" }
 func (r *replica) Start(ctx context.Context) error {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	for ctx.Err() == nil {
-		if err := r.removeEnded(); err != nil {
-			cancel()
-			return errors.Join(err, r.stop())
+	// A goroutine of its own, so that slow surveys do not cost the lease.
+	var renewing sync.WaitGroup
+	pause := r.renew(ctx)
+	renewing.Go(func() {
+		for sleep(ctx, pause) {
+			pause = r.renew(ctx)
 		}
-		pause := r.timing.RetryPeriod
-		found, err := r.balance(ctx)
-		if err != nil || found.conflict != "" {
-			pause /= 4 // until this ends, perhaps nobody owns the objects
-		}
-		if err == nil {
-			pause = min(pause, time.Until(found.expires))
-		} else if ctx.Err() == nil {
-			r.log.Info("Cannot read or renew the leases of replicas, will retry", "error", err.Error())
-		}
-		select {
-		case <-ctx.Done():
-		case <-time.After(pause):
-		}
+	})
+	var err error
+	for err == nil && sleep(ctx, r.round(ctx)) {
+		err = r.removeEnded()
 	}
-	return r.stop()
+	cancel()
+	renewing.Wait()
+	return errors.Join(err, r.stop())
+}
+
+// renew renews the lease of this replica, and returns when to do so again.
+func (r *replica) renew(ctx context.Context) time.Duration {
+	began := time.Now()
+	if err := r.leases.renew(ctx); err != nil {
+		return r.retry(ctx, err)
+	}
+	return r.timing.RetryPeriod - time.Since(began)
+}
+
+// retry logs an error, if there is one, and returns a short pause: until the
+// next attempt, perhaps nobody owns the objects.
+func (r *replica) retry(ctx context.Context, err error) time.Duration {
+	if err != nil && ctx.Err() == nil {
+		r.log.Info("Cannot read or renew the leases of replicas, will retry", "error", err.Error())
+	}
+	return r.timing.RetryPeriod / 4
+}
+
+// round reads the leases and acts on them. It returns when to do so again.
+func (r *replica) round(ctx context.Context) time.Duration {
+	began := time.Now()
+	found, surveyErr := r.leases.survey(ctx)
+	leader, err := r.leader.hold(ctx) // after the survey, see leaderLease.release
+	if err := errors.Join(surveyErr, err); err != nil {
+		return r.retry(ctx, err)
+	}
+	found.leader = leader
+	r.latest.Store(found)
+	r.report(found)
+	r.balance(ctx, found)
+	if !found.admits() {
+		return min(r.retry(ctx, nil), time.Until(found.expires))
+	}
+	return min(r.timing.RetryPeriod-time.Since(began), time.Until(found.expires))
 }
 
 // balance starts the shards that this replica should have, and stops others. A
 // replica starts a shard before the former owner has stopped it: the shard's
 // manager fills its cache and then waits for the lease.
-func (r *replica) balance(ctx context.Context) (*survey, error) {
-	limited, cancel := context.WithTimeout(ctx, r.timing.RenewDeadline/2)
-	defer cancel()
-	began := time.Now()
-	if err := r.leases.renew(limited); err != nil {
-		return nil, err
-	}
-	found, err := r.leases.survey(limited)
-	if err != nil {
-		return nil, err
-	}
-	if found.conflict == "" {
-		found.validUntil = began.Add(r.leases.lasts)
-	}
-	r.latest.Store(found)
-	r.report(found)
-	owners := assign(found.holders, found.replicas)
-	for i, owner := range owners {
-		wanted := owner == r.leases.replica && found.conflict == ""
+func (r *replica) balance(ctx context.Context, found *survey) {
+	for i, owner := range assign(found.holders, found.replicas) {
+		wanted := owner == r.leases.replica && found.admits()
 		if s := r.running[i]; s != nil && !wanted {
+			s.moved = true
 			s.cancel()
-		} else if s == nil && wanted {
+		} else if s == nil && wanted && len(r.running) < cmp.Or(r.sharding.MaxPerReplica, r.sharding.Count) {
 			r.start(ctx, i)
 		}
-	}
-	return found, nil
-}
-
-// report logs what the user should know about the leases and the server.
-func (r *replica) report(found *survey) {
-	if found.conflict != r.conflict && found.conflict != "" {
-		r.log.Info("Waiting until replicas with another number of shards have stopped", "shards", r.sharding.Count, "replica", found.conflict)
-	}
-	r.conflict = found.conflict
-	if r.leases.unsupported && !r.told {
-		r.told = true
-		r.log.Info("The API server cannot filter by shard (Kubernetes 1.36 can, with the feature gate ShardedListAndWatch). " +
-			"Each shard receives all objects and keeps its own: this saves memory, but neither network traffic nor the CPU time for decoding")
 	}
 }
 
@@ -213,36 +232,24 @@ func (r *replica) start(ctx context.Context, index int) {
 	go func() {
 		defer close(s.done)
 		defer cancel()
-		m, err := r.newManager(index, holder)
-		if err == nil {
-			err = m.Start(ctx)
-		}
+		err := r.run(ctx, index, holder)
 		if err != nil {
 			s.err = fmt.Errorf("shard %d: %w", index, err)
 		}
 	}()
 }
 
-// newManager returns the manager of a shard with the user's controllers.
-func (r *replica) newManager(shard int, holder string) (manager.Manager, error) {
-	lock, err := r.lockOf(shard, holder)
+// run runs the manager of a shard until it has stopped.
+func (r *replica) run(ctx context.Context, shard int, holder string) error {
+	r.settingUp <- struct{}{}
+	p, err := r.setUp(shard, r.sharding.Count, holder)
+	<-r.settingUp
 	if err != nil {
-		return nil, err
+		return err
 	}
-	o := r.options
-	o.LeaderElectionID, o.LeaderElectionResourceLockInterface = r.leaseName(shard), lock
-	o.Logger = o.Logger.WithValues("shard", shard)
-	o.Cache.Shard = r.selectorOf(shard)
-	m, err := manager.New(r.config, o)
-	if err != nil {
-		return nil, err
-	}
-	r.settingUp.Lock()
-	defer r.settingUp.Unlock()
-	if err := r.sharding.Setup(m); err != nil {
-		return nil, fmt.Errorf("set up the controllers: %w", err)
-	}
-	return m, nil
+	r.status.parts.Store(shard, p)
+	defer r.status.parts.Delete(shard)
+	return p.Start(ctx)
 }
 
 func (r *replica) leaseName(shard int) string {
@@ -259,11 +266,11 @@ func (r *replica) lockOf(shard int, holder string) (leaderelection.Lock, error) 
 		LeaderElectionNamespace: r.options.LeaderElectionNamespace, LeaderElectionID: r.leaseName(shard),
 		RenewDeadline: r.timing.RenewDeadline, LeaderLabels: labels,
 	})
-	return &shardLock{lock, holder, r.leaseName(shard), &r.latest}, err
+	return &shardLock{Lock: lock, identity: holder, name: r.leaseName(shard), replica: r}, err
 }
 
 // removeEnded forgets the shards whose managers have stopped. It returns their
-// errors, except that a lease was lost.
+// errors, except that a lease was lost or that a shard was slow to move.
 func (r *replica) removeEnded() error {
 	var failed []error
 	for i, s := range r.running {
@@ -272,6 +279,8 @@ func (r *replica) removeEnded() error {
 			delete(r.running, i)
 			if errors.Is(s.err, leaderelection.ErrLost) {
 				r.log.Info("Lost a shard", "shard", i, "error", s.err.Error())
+			} else if s.moved && errors.Is(s.err, context.DeadlineExceeded) {
+				r.log.Error(s.err, "Gave up a shard that did not stop in time. Its client cannot write, and the next owner waits until its lease expires", "shard", i)
 			} else if s.err != nil {
 				failed = append(failed, s.err)
 			}
@@ -292,6 +301,12 @@ func (r *replica) stop() error {
 	for _, s := range r.running {
 		<-s.done
 	}
+	ctx, cancel = context.WithTimeout(context.Background(), releaseTimeout)
+	defer cancel()
+	if err := r.leader.release(ctx, r.leases); err != nil {
+		r.log.Error(err, "Could not release the lease of the leader")
+	}
+	unowned.DeleteLabelValues(r.leases.operator)
 	return r.removeEnded()
 }
 

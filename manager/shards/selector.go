@@ -4,9 +4,11 @@
 package shards
 
 import (
+	"cmp"
 	"fmt"
 	"math/bits"
 
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/apimachinery/pkg/runtime/schema"
 	"k8s.io/apimachinery/pkg/sharding"
@@ -43,22 +45,37 @@ func (o *Options) fieldsOf(scheme *runtime.Scheme) (map[schema.GroupKind]string,
 	return fields, nil
 }
 
-// selectorOf returns the function that selects the objects of a shard.
-func (r *replica) selectorOf(shard int) func(schema.GroupVersionKind, bool) (sharding.Selector, error) {
-	return func(kind schema.GroupVersionKind, namespaced bool) (sharding.Selector, error) {
-		field, listed := r.fields[kind.GroupKind()]
-		switch {
-		case listed && field == notDivided:
-			return nil, nil
-		case !listed && !namespaced:
-			return nil, fmt.Errorf("%s has no namespaces: list it in ByUID of shards.Options if the operator reconciles it, or in Whole if it only reads it", kind.Kind)
-		case !listed:
-			field = byNamespace
-		}
-		return sharding.NewSelector(sharding.ShardRangeRequirement{
-			Key: field, Start: firstHash(shard, r.sharding.Count), End: firstHash(shard+1, r.sharding.Count),
-		}), nil
+// divides reports whether the options divide a kind among the shards.
+func (r *replica) divides(kind schema.GroupKind, namespaced bool) bool {
+	field, listed := r.fields[kind]
+	return field == byUID || !listed && namespaced
+}
+
+// selectorOf returns which objects of a kind the shard caches, nil for all.
+func (p *part) selectorOf(gvk schema.GroupVersionKind, namespaced bool) (sharding.Selector, error) {
+	kind := gvk.GroupKind()
+	field, listed := p.replica.fields[kind]
+	if !listed && !namespaced {
+		return nil, fmt.Errorf("%s has no namespaces: list it in ByUID of shards.Options if the operator reconciles it, or in Whole if it only reads it", kind.Kind)
 	}
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.cached[kind] = layout{namespaced, p.replica.divides(kind, namespaced) && !p.widened[kind]}
+	if !p.cached[kind].divided {
+		return nil, nil
+	}
+	return &dividedKind{p.hashes(cmp.Or(field, byNamespace)), p, gvk, field == byUID}, nil
+}
+
+// hashes selects the shard's range of hashes of a field.
+func (p *part) hashes(field string) sharding.Selector {
+	return sharding.NewSelector(sharding.ShardRangeRequirement{Key: field, Start: firstHash(p.number, p.count), End: firstHash(p.number+1, p.count)})
+}
+
+// has reports whether a field of an object has a hash of this shard.
+func (p *part) has(field string, obj metav1.ObjectMeta) bool {
+	in, _ := p.hashes(field).Matches(&metav1.PartialObjectMetadata{ObjectMeta: obj}) // it fails only for other fields
+	return in
 }
 
 // firstHash returns the first hash of a shard in the format of the API server.

@@ -234,6 +234,7 @@ func TestInvalidOptions(t *testing.T) {
 		o  shards.Options
 	}{
 		"Count is 0":                {lease, shards.Options{Setup: setup}},
+		"MaxPerReplica is -1":       {lease, shards.Options{Count: 1, MaxPerReplica: -1, Setup: setup}},
 		"Setup is nil":              {lease, shards.Options{Count: 1}},
 		"LeaderElectionID is empty": {"", shards.Options{Count: 1, Setup: setup}},
 		"also the value of a label": {"a/b", shards.Options{Count: 1, Setup: setup}},

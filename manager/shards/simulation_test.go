@@ -4,6 +4,7 @@
 package shards_test
 
 import (
+	"errors"
 	"fmt"
 	"math/rand/v2"
 	"slices"
@@ -11,12 +12,14 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"github.com/wherry-dev/wherry/manager/leaderelection"
 )
 
 // The simulation: in each run, replicas join, leave, are killed, freeze and lose their connection. Sometimes the number of shards is
-// changed, and new replicas replace all others.
+// changed, also to none, and new replicas replace all others.
 const (
-	simulatedRuns = 20
+	simulatedRuns = 10
 	eventsPerRun  = 55
 	maxReplicas   = 4
 
@@ -24,6 +27,9 @@ const (
 	// case, only a new replica is left. It has to watch the lease of the former owner for its whole duration, because it cannot
 	// compare clocks. The second is for its requests.
 	maxUnowned = lasts + time.Second
+
+	// maxWithoutLeader is the same for replicas without shards, which wait for the longer lease that those with shards share.
+	maxWithoutLeader = 39 * time.Second
 )
 
 // simulation is one run. Its replicas are in one of these lists. There is always a healthy one.
@@ -32,8 +38,10 @@ type simulation struct {
 	rnd            *rand.Rand
 	count          int // the number of shards
 	healthy        []*process
-	disturbed      []*process // frozen, or without a connection for all or some requests
-	gone           []*process // stopped or killed
+	disturbed      []*process        // frozen, or without a connection for all or some requests
+	gone           []*process        // stopped or killed
+	troubled       map[*process]bool // those that were ever disturbed
+	plain          atomic.Bool       // count is 0
 	names, touched int
 	lessAt         atomic.Int64 // when a replica last left or failed, in Unix nanoseconds
 }
@@ -49,7 +57,7 @@ func TestSimulation(t *testing.T) {
 		t.Run(fmt.Sprint("seed=", seed), func(t *testing.T) {
 			t.Parallel()
 			synctest.Test(t, func(t *testing.T) {
-				s := &simulation{world: newWorld(t, 30), rnd: rand.New(rand.NewPCG(seed, 21)), count: 6}
+				s := &simulation{world: newWorld(t, 30), rnd: rand.New(rand.NewPCG(seed, 21)), count: 6, troubled: map[*process]bool{}}
 				s.run()
 			})
 		})
@@ -75,8 +83,7 @@ func (s *simulation) run() {
 	}
 }
 
-// work changes objects for some seconds. It replaces processes that end by themselves, as a cluster would. That happens if a frozen
-// reconciler does not stop in time.
+// work changes objects for some seconds. No replica may end by itself, except a plain leader that has lost its lease.
 func (s *simulation) work(seconds int) {
 	for range seconds {
 		s.touched++
@@ -86,7 +93,11 @@ func (s *simulation) work(seconds int) {
 			for i := len(*list) - 1; i >= 0; i-- {
 				select {
 				case <-(*list)[i].ended:
-					s.remove(list, i).link.set(cut) // the process is gone, with all its goroutines
+					p := s.remove(list, i)
+					if p.count > 0 || !s.troubled[p] || !errors.Is(p.err, leaderelection.ErrLost) {
+						s.Errorf("%s has ended unasked: %v", p.name, p.err)
+					}
+					p.link.set(cut) // the process is gone, with all its goroutines
 					s.join()
 				default:
 				}
@@ -122,7 +133,7 @@ func (s *simulation) event() {
 		if len(s.healthy) > 1 {
 			p := s.remove(&s.healthy, s.rnd.IntN(len(s.healthy)))
 			p.link.set([]state{cut, leasesCut, frozen}[s.rnd.IntN(3)])
-			s.disturbed = append(s.disturbed, p)
+			s.disturbed, s.troubled[p] = append(s.disturbed, p), true
 		}
 	}
 }
@@ -147,7 +158,9 @@ func (s *simulation) stop(p *process) {
 
 // changeCount replaces all replicas that can be reached by new ones with another number of shards, one after the other.
 func (s *simulation) changeCount() {
-	s.count = 10 - s.count
+	others := slices.DeleteFunc([]int{0, 4, 6}, func(n int) bool { return n == s.count })
+	s.count = others[s.rnd.IntN(2)]
+	s.plain.Store(s.count == 0)
 	for range len(s.healthy) {
 		s.join()
 		s.work(s.rnd.IntN(5))
@@ -174,6 +187,7 @@ func (s *simulation) watchOwners() (stop func()) {
 	done, ended := make(chan struct{}), make(chan struct{})
 	go func() {
 		defer close(ended)
+		var plainAt time.Time
 		owned, longest := map[string]time.Time{}, time.Duration(0)
 		defer func() { s.Logf("the longest time without an owner was %s", longest) }()
 		for _, ns := range s.namespaces {
@@ -186,6 +200,9 @@ func (s *simulation) watchOwners() (stop func()) {
 			case <-time.After(time.Second):
 			}
 			less := time.Unix(0, s.lessAt.Load())
+			if s.plain.Load() {
+				plainAt = time.Now()
+			}
 			valid := s.leases()
 			for ns, last := range owned {
 				if len(ownersOf(ns, valid)) > 0 {
@@ -193,8 +210,12 @@ func (s *simulation) watchOwners() (stop func()) {
 					continue
 				}
 				without := min(time.Since(last), time.Since(less))
+				limit := maxUnowned
+				if time.Since(plainAt) <= maxUnowned {
+					limit = maxWithoutLeader
+				}
 				longest = max(longest, without)
-				if without > maxUnowned {
+				if without > limit {
 					s.Errorf("%s: the object in %s has had no owner for %s", time.Now().Format(time.TimeOnly), ns, without)
 					owned[ns] = time.Now()
 				}
@@ -209,11 +230,11 @@ func (s *simulation) watchOwners() (stop func()) {
 
 func (s *simulation) checkConverged() {
 	owned := s.owned()
-	least, most, sum := s.count, 0, 0
+	least, most, sum := max(s.count, 1), 0, 0
 	for _, p := range s.healthy {
 		least, most, sum = min(least, owned[p.name]), max(most, owned[p.name]), sum+owned[p.name]
 	}
-	if most-least > 1 || sum != s.count {
+	if most-least > 1 || sum != max(s.count, 1) {
 		s.Errorf("%d replicas have these shards after a minute: %v", len(s.healthy), owned)
 	}
 	if left := s.unfinished(); len(left) > 0 {

@@ -1,0 +1,214 @@
+// SPDX-FileCopyrightText: The Wherry Authors
+// SPDX-License-Identifier: Apache-2.0
+
+package shards
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"hash/crc32"
+	"slices"
+	"sync"
+	"time"
+
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/runtime/schema"
+
+	"github.com/wherry-dev/wherry/client"
+	"github.com/wherry-dev/wherry/client/apiutil"
+	"github.com/wherry-dev/wherry/internal/embedded"
+	"github.com/wherry-dev/wherry/internal/routing"
+)
+
+// forgetAfter is how long a shard remembers the names of objects in other shards. It hears nothing of their deletion.
+const forgetAfter = 10 * time.Minute
+
+// router implements routing.Router.
+type router struct {
+	part       *part
+	controller string
+
+	mu      sync.Mutex
+	watches []*watch // only appended to
+}
+
+// watch is a kind that a controller watches in the cache of its shard.
+type watch struct {
+	*routing.Watch
+	router *router
+	gvk    schema.GroupVersionKind
+
+	turn   chan struct{}             // full while the next two are used
+	others map[client.ObjectKey]bool // objects of other shards; without a name, a namespace whose objects were listed
+	since  time.Time
+}
+
+// NewRouter implements routing.Shard.
+func (p *part) NewRouter(controller string) routing.Router {
+	return &router{part: p, controller: controller}
+}
+
+// newWatch returns nil for a watch of another cache, or of an unknown type, which its source reports.
+func (r *router) newWatch(w *routing.Watch) *watch {
+	own, _ := embedded.Find[throughReader](r.part.GetCache())
+	used, _ := embedded.Find[throughReader](w.Cache)
+	gvk, err := apiutil.GVKForObject(w.Object, r.part.GetScheme())
+	if used != own || err != nil {
+		return nil
+	}
+	return &watch{Watch: w, router: r, gvk: gvk, turn: make(chan struct{}, 1)}
+}
+
+func (r *router) Context(ctx context.Context, source *routing.Watch) context.Context {
+	if w := r.newWatch(source); w != nil {
+		return context.WithValue(ctx, handlerKey{}, w)
+	}
+	return ctx
+}
+
+func (r *router) Add(source *routing.Watch) error {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	w := r.newWatch(source)
+	if w == nil || slices.ContainsFunc(r.watches, func(o *watch) bool { return o.gvk == w.gvk && o.Source == w.Source && o.Reconciled == w.Reconciled }) {
+		return nil
+	}
+	for _, other := range r.watches {
+		if err := errors.Join(r.connect(other, w), r.connect(w, other)); err != nil {
+			return err
+		}
+	}
+	r.watches = append(r.watches, w)
+	return nil
+}
+
+// connect makes the events of a related kind reach the shards of a reconciled kind.
+func (r *router) connect(reconciled, related *watch) error {
+	replica, parent, child := r.part.replica, reconciled.gvk.GroupKind(), related.gvk.GroupKind()
+	field, listed := replica.fields[child]
+	if !reconciled.Reconciled || related.Reconciled || parent == child || listed && field == notDivided || !listed && reconciled.byNamespace() {
+		return nil
+	}
+	if listed || !r.part.widen(child) {
+		return fmt.Errorf("a %s can be in another shard than the %s that it concerns: list %[1]s in Whole of shards.Options, and not in ByUID", child.Kind, parent.Kind)
+	}
+	replica.status.tell("widen "+child.Kind, 0, func() {
+		replica.log.Info("Each shard caches all objects of a kind, because they concern objects that are not divided by namespace", "kind", child.Kind, "reconciled", parent.Kind)
+	})
+	return nil
+}
+
+// byNamespace reports whether the namespace of an object decides which shard reconciles it.
+func (w *watch) byNamespace() bool {
+	p := w.router.part
+	if field, listed := p.replica.fields[w.gvk.GroupKind()]; !listed || field == byUID {
+		return !listed
+	}
+	namespaced, err := apiutil.IsGVKNamespaced(w.gvk, p.GetRESTMapper())
+	return namespaced && err == nil // in doubt, caching more is correct
+}
+
+func (r *router) Owns(ctx context.Context, key client.ObjectKey, sources []string) (bool, error) {
+	r.mu.Lock()
+	watches := r.watches
+	r.mu.Unlock()
+	replica, w := r.part.replica, r.kindOf(key, watches)
+	if w == nil {
+		replica.status.tell("unknown "+r.controller, 0, func() {
+			replica.log.Info("Every shard that gets a request of this controller reconciles it, because its kind is unknown. Name it with For", "controller", r.controller)
+		})
+		return true, nil
+	}
+	if owned, err := w.owns(ctx, key, sources); owned || err != nil {
+		return owned, err
+	}
+	for _, source := range sources {
+		if i := slices.IndexFunc(watches, func(o *watch) bool { return o.Source == source && o != w }); i < 0 && source != w.Source {
+			replica.status.tell("source "+r.controller, 0, func() {
+				replica.log.Info("Requests for other shards are dropped, so this source must send its events to every shard", "controller", r.controller, "source", source)
+			})
+		} else if i >= 0 && r.part.layoutOf(watches[i].gvk.GroupKind()).divided {
+			watches[i].reportLoss()
+		}
+	}
+	return false, nil
+}
+
+// kindOf returns the watch of the kind that a key names, or nil. A controller may reconcile one kind with namespaces and
+// one without. Reads of the latter ignore a namespace in the key.
+func (r *router) kindOf(key client.ObjectKey, watches []*watch) (found *watch) {
+	for _, w := range watches {
+		switch namespaced := r.part.layoutOf(w.gvk.GroupKind()).namespaced; {
+		case !w.Reconciled:
+		case namespaced == (key.Namespace != ""):
+			return w
+		case !namespaced && found == nil:
+			found = w
+		}
+	}
+	return found
+}
+
+func (w *watch) owns(ctx context.Context, key client.ObjectKey, sources []string) (bool, error) {
+	p, kind := w.router.part, w.gvk.GroupKind()
+	if !p.layoutOf(kind).namespaced {
+		key.Namespace = ""
+	}
+	switch {
+	case p.replica.fields[kind] == byUID:
+		return w.ownsByUID(ctx, key, slices.ContainsFunc(sources, func(s string) bool { return s != w.Source }))
+	case key.Namespace == "":
+		return crc32.ChecksumIEEE([]byte(key.Name))%uint32(p.count) == uint32(p.number), nil
+	}
+	return p.has(byNamespace, metav1.ObjectMeta{Namespace: key.Namespace}), nil
+}
+
+// ownsByUID is true for an object of the shard, and for one that is gone and not known to have been in another. related
+// says that another kind has queued the key. Many keys of other shards will follow then, so it asks for all at once.
+func (w *watch) ownsByUID(ctx context.Context, key client.ObjectKey, related bool) (bool, error) {
+	p := w.router.part
+	err := p.GetCache().Get(context.WithValue(ctx, cacheOnlyKey{}, true), key, w.Object.DeepCopyObject().(client.Object))
+	w.turn <- struct{}{}
+	defer func() { <-w.turn }()
+	if !apierrors.IsNotFound(err) {
+		delete(w.others, key)
+		return err == nil, err
+	}
+	if time.Since(w.since) > forgetAfter {
+		w.others, w.since = map[client.ObjectKey]bool{}, time.Now()
+	}
+	if w.others[key] {
+		return false, nil
+	}
+	ask := client.ObjectKey{Namespace: key.Namespace}
+	single := !related || w.others[ask]
+	if single { // other workers need not wait for this answer
+		ask = key
+		<-w.turn
+	}
+	others, err := p.elsewhere(ctx, w.gvk, ask)
+	if single {
+		w.turn <- struct{}{}
+	} else {
+		others = append(others, ask)
+	}
+	if err != nil {
+		return false, err
+	}
+	for _, other := range others {
+		w.others[other] = true
+	}
+	return !w.others[key], nil
+}
+
+// reportLoss logs that events of a divided kind concern objects of other shards. It does not end the replica, because
+// one object could then stop the work on all.
+func (w *watch) reportLoss() {
+	r, controller := w.router.part.replica, w.router.controller
+	r.status.tell("loss "+controller+" "+w.gvk.Kind, time.Minute, func() {
+		r.log.Error(fmt.Errorf("only one shard gets the events of a %s, but their handler looks for objects of all: list %[1]s in Whole of shards.Options", w.gvk.Kind),
+			"Objects of other shards are not reconciled", "controller", controller)
+	})
+}
