@@ -1,0 +1,11 @@
+// SPDX-FileCopyrightText: The Wherry Authors
+// SPDX-License-Identifier: Apache-2.0
+
+// Package operatortest tests a project that wherry new wrote as it ships.
+//
+// Start applies what make render prints to the embedded cluster. It builds ./cmd and runs it as a local process, with the
+// arguments, variables and service account of the container "manager". Only its addresses differ, and its metrics need no
+// authorization. The API server reaches its webhooks by their Service, and checks their certificate. Volumes are not mounted.
+//
+// What the operator expects in a cluster, such as the CRDs of others, goes into test/prerequisites/*.yaml.
+package operatortest

@@ -1,0 +1,67 @@
+// SPDX-FileCopyrightText: The Wherry Authors
+// SPDX-License-Identifier: Apache-2.0
+
+package rehearsal
+
+import (
+	"context"
+	"fmt"
+	"slices"
+
+	admissionv1 "k8s.io/api/admissionregistration/v1"
+	rbacv1 "k8s.io/api/rbac/v1"
+	apiextensionsv1 "k8s.io/apiextensions-apiserver/pkg/apis/apiextensions/v1"
+	"k8s.io/apimachinery/pkg/api/meta"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+	"k8s.io/apimachinery/pkg/runtime/schema"
+
+	"github.com/wherry-dev/wherry/client"
+)
+
+// install applies the manifests. Those of an earlier run are updated.
+func (r *Rehearsal) install(ctx context.Context) error {
+	strict := client.WithFieldValidation(r.admin, metav1.FieldValidationStrict)
+	byTurn := func(a, b *unstructured.Unstructured) int { return turn(a) - turn(b) }
+	for _, object := range slices.SortedStableFunc(slices.Values(r.manifests.objects), byTurn) {
+		err := strict.Apply(ctx, client.ApplyConfigurationFromUnstructured(object.DeepCopy()), client.FieldOwner("operatortest"), client.ForceOwnership)
+		if meta.IsNoMatchError(err) {
+			err = fmt.Errorf("%w: put its CRD into test/prerequisites", err)
+		}
+		if err == nil && object.GetKind() == crdKind {
+			err = r.Wait(ctx, func(context.Context) error { return r.served(object) })
+		}
+		if err != nil {
+			return fmt.Errorf("apply %s: %w", describe(object), err)
+		}
+	}
+	return nil
+}
+
+// turn orders objects. Roles are early, so that the server enforces them when the operator starts. Webhooks are last, because nobody
+// answers them yet.
+func turn(object *unstructured.Unstructured) int {
+	switch gvk := object.GroupVersionKind(); {
+	case gvk.Kind == "Namespace":
+		return 0
+	case gvk.Group == rbacv1.GroupName:
+		return 1
+	case gvk.Kind == crdKind:
+		return 2
+	case gvk.Group == admissionv1.GroupName:
+		return 4
+	}
+	return 3
+}
+
+// served returns nil when discovery has the kind of a CRD.
+func (r *Rehearsal) served(crd *unstructured.Unstructured) error {
+	spec := as[apiextensionsv1.CustomResourceDefinition](crd).Spec
+	for _, version := range spec.Versions {
+		_, err := r.admin.RESTMapper().RESTMapping(schema.GroupKind{Group: spec.Group, Kind: spec.Names.Kind}, version.Name)
+		if err != nil && version.Served {
+			return err
+		}
+	}
+	return nil
+}

@@ -1,0 +1,155 @@
+// SPDX-FileCopyrightText: The Wherry Authors
+// SPDX-License-Identifier: Apache-2.0
+
+package rehearsal
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	admissionv1 "k8s.io/api/admissionregistration/v1"
+	appsv1 "k8s.io/api/apps/v1"
+	corev1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+	"k8s.io/apimachinery/pkg/labels"
+	"k8s.io/apimachinery/pkg/runtime"
+	"k8s.io/apimachinery/pkg/util/yaml"
+)
+
+const crdKind = "CustomResourceDefinition"
+
+// manifests are the objects that ship, and what they say about the operator.
+type manifests struct {
+	objects            []*unstructured.Unstructured
+	namespace, account string
+	labels             labels.Set
+	container          corev1.Container
+	services           []string // NAMESPACE/NAME of those that select the operator
+}
+
+// render returns the manifests of a project, with its prerequisites.
+func render(ctx context.Context, dir string) (*manifests, error) {
+	text, err := output(ctx, dir, "make", "--silent", "--no-print-directory", "render")
+	if err != nil {
+		return nil, err
+	}
+	names, _ := fs.Glob(os.DirFS(filepath.Clean(dir)), "test/prerequisites/*.yaml") // fails only for a bad pattern
+	for _, name := range names {
+		more, err := os.ReadFile(filepath.Join(dir, name))
+		if err != nil {
+			return nil, err
+		}
+		text = slices.Concat(text, []byte("\n---\n"), more)
+	}
+	return parse(text)
+}
+
+// output runs a command in dir.
+func output(ctx context.Context, dir, name string, args ...string) ([]byte, error) {
+	var complaint strings.Builder
+	cmd := exec.CommandContext(ctx, name, args...)
+	cmd.Dir, cmd.Stderr = dir, &complaint
+	cmd.Env = append(cmd.Environ(), "MAKEFLAGS=")
+	text, err := cmd.Output()
+	if err != nil {
+		return nil, fmt.Errorf("%s in %s: %w\n%s", strings.Join(cmd.Args, " "), dir, err, &complaint)
+	}
+	return text, nil
+}
+
+func parse(text []byte) (*manifests, error) {
+	m := &manifests{}
+	for decoder := yaml.NewYAMLToJSONDecoder(bytes.NewReader(text)); ; {
+		var object *unstructured.Unstructured
+		if err := decoder.Decode(&object); errors.Is(err, io.EOF) {
+			break
+		} else if err != nil {
+			return nil, fmt.Errorf("read the manifests: %w", err)
+		}
+		if object != nil {
+			m.objects = append(m.objects, object)
+		}
+	}
+	if err := m.findOperator(); err != nil {
+		return nil, err
+	}
+	return m, m.findServices()
+}
+
+// as returns those fields of an object that T has. Wrong ones are left to the API server, which explains them better.
+func as[T any](object *unstructured.Unstructured) (typed T) {
+	_ = runtime.DefaultUnstructuredConverter.FromUnstructured(object.Object, &typed)
+	return typed
+}
+
+func (m *manifests) findOperator() error {
+	for _, object := range m.objects {
+		if object.GroupVersionKind() != appsv1.SchemeGroupVersion.WithKind("Deployment") {
+			continue
+		}
+		pod := as[appsv1.Deployment](object).Spec.Template
+		for _, c := range pod.Spec.Containers {
+			if c.Name == "manager" {
+				m.namespace, m.account = object.GetNamespace(), cmp.Or(pod.Spec.ServiceAccountName, "default")
+				m.labels, m.container = pod.Labels, c
+				return nil
+			}
+		}
+	}
+	return errors.New(`the manifests have no valid Deployment with a container "manager": see make render`)
+}
+
+// findServices also checks that each webhook would reach the operator in a real cluster.
+func (m *manifests) findServices() error {
+	for _, object := range m.objects {
+		if object.GetKind() != "Service" || object.GetNamespace() != m.namespace {
+			continue
+		}
+		if selector := as[corev1.Service](object).Spec.Selector; len(selector) > 0 && labels.SelectorFromSet(selector).Matches(m.labels) {
+			m.services = append(m.services, m.namespace+"/"+object.GetName())
+		}
+	}
+	for _, object := range m.objects {
+		for _, hook := range serviceHooks(object) {
+			if service := hook.Service.Namespace + "/" + hook.Service.Name; !slices.Contains(m.services, service) {
+				return fmt.Errorf("%s calls the Service %s, which is missing or does not select the operator's pods: see config/webhook", describe(object), service)
+			}
+		}
+	}
+	return nil
+}
+
+// serviceHooks returns those webhooks of a configuration or a CRD that call a Service.
+func serviceHooks(object *unstructured.Unstructured) (all []admissionv1.WebhookClientConfig) {
+	if object.GetKind() != crdKind && object.GroupVersionKind().Group != admissionv1.GroupName {
+		return nil
+	}
+	fields := as[struct {
+		Webhooks []admissionv1.ValidatingWebhook `json:"webhooks"`
+		Spec     struct {
+			Conversion struct {
+				Webhook admissionv1.ValidatingWebhook `json:"webhook"` // has the same clientConfig
+			} `json:"conversion"`
+		} `json:"spec"`
+	}](object)
+	for _, hook := range append(fields.Webhooks, fields.Spec.Conversion.Webhook) {
+		if hook.ClientConfig.Service != nil {
+			all = append(all, hook.ClientConfig)
+		}
+	}
+	return all
+}
+
+func describe(object *unstructured.Unstructured) string {
+	return object.GetKind() + " " + object.GetName()
+}

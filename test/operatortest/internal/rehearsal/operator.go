@@ -1,0 +1,169 @@
+// SPDX-FileCopyrightText: The Wherry Authors
+// SPDX-License-Identifier: Apache-2.0
+
+package rehearsal
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"io/fs"
+	"net/http"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"regexp"
+	"runtime"
+	"slices"
+	"strings"
+	"sync"
+
+	authenticationv1 "k8s.io/api/authentication/v1"
+	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/client-go/tools/clientcmd"
+	clientcmdapi "k8s.io/client-go/tools/clientcmd/api"
+
+	"github.com/wherry-dev/wherry/client"
+)
+
+const tokenSeconds int64 = 365 * 24 * 60 * 60
+
+// building lets parallel tests share one program.
+var building sync.Mutex
+
+// executable returns the operator's path in the project. It stays there, so that it is linked only after a change.
+func executable() string {
+	if runtime.GOOS == "windows" {
+		return `bin\manager.exe`
+	}
+	return "bin/manager"
+}
+
+func (r *Rehearsal) build(ctx context.Context) error {
+	building.Lock()
+	defer building.Unlock()
+	if _, err := output(ctx, r.options.Dir, "go", "build", "-buildvcs=false", "-o", executable(), "./cmd"); err != nil {
+		return err
+	}
+	// go test reuses a result until something changes in a folder that the test process itself has read.
+	return fs.WalkDir(os.DirFS(filepath.Clean(r.options.Dir)), ".", func(name string, entry fs.DirEntry, err error) error {
+		if err == nil && entry.IsDir() && name != "." && strings.HasPrefix(entry.Name(), ".") {
+			return fs.SkipDir
+		}
+		return nil
+	})
+}
+
+func (r *Rehearsal) startOperator(ctx context.Context) error {
+	kubeconfig := filepath.Join(r.temp, "kubeconfig")
+	err := r.writeKubeconfig(ctx, kubeconfig)
+	if err != nil {
+		return fmt.Errorf("get a token for the operator: %w", err)
+	}
+	args, env := r.commandLine()
+	cmd := exec.Command(executable(), slices.Concat(args, r.options.Args, []string{
+		"--webhook-host=127.0.0.1", "--webhook-port=" + r.ports.webhooks,
+		"--health-probe-bind-address=127.0.0.1:" + r.ports.probes,
+		"--metrics-bind-address=127.0.0.1:" + r.ports.metrics, "--metrics-secure=false",
+	})...)
+	cmd.Dir, cmd.Stdout, cmd.Stderr = r.options.Dir, r.options.Log, r.options.Log
+	cmd.Env = slices.Concat(cmd.Environ(), env, []string{"KUBECONFIG=" + kubeconfig})
+	r.operator, err = launch("the operator", cmd, r.fail)
+	return err
+}
+
+// commandLine returns the arguments and variables of the container.
+func (r *Rehearsal) commandLine() (args, env []string) {
+	m := r.manifests
+	fields := map[string]string{"metadata.namespace": m.namespace, "metadata.name": m.container.Name, "spec.serviceAccountName": m.account}
+	references := []string{"$$", "$"}
+	for _, v := range m.container.Env {
+		value := strings.NewReplacer(references...).Replace(v.Value)
+		if from := v.ValueFrom; from != nil {
+			if from.FieldRef == nil || fields[from.FieldRef.FieldPath] == "" {
+				_, _ = fmt.Fprintf(r.options.Log, "The operator gets %s from your environment, not from its valueFrom.\n", v.Name)
+				value = os.Getenv(v.Name)
+			} else {
+				value = fields[from.FieldRef.FieldPath]
+			}
+		}
+		env, references = append(env, v.Name+"="+value), append(references, "$("+v.Name+")", value)
+	}
+	for _, arg := range m.container.Args {
+		args = append(args, strings.NewReplacer(references...).Replace(arg))
+	}
+	return args, env
+}
+
+func (r *Rehearsal) writeKubeconfig(ctx context.Context, file string) error {
+	account := &corev1.ServiceAccount{ObjectMeta: metav1.ObjectMeta{Namespace: r.manifests.namespace, Name: r.manifests.account}}
+	token := &authenticationv1.TokenRequest{Spec: authenticationv1.TokenRequestSpec{ExpirationSeconds: new(tokenSeconds)}}
+	if err := r.admin.SubResource("token").Create(ctx, account, token); err != nil {
+		return err
+	}
+	const name = "operator"
+	return clientcmd.WriteToFile(clientcmdapi.Config{
+		Clusters:       map[string]*clientcmdapi.Cluster{name: {Server: r.Config.Host, CertificateAuthorityData: r.Config.CAData}},
+		AuthInfos:      map[string]*clientcmdapi.AuthInfo{name: {Token: token.Status.Token}},
+		Contexts:       map[string]*clientcmdapi.Context{name: {Cluster: name, AuthInfo: name, Namespace: account.Namespace}},
+		CurrentContext: name,
+	}, file)
+}
+
+// withoutWorkers matches the metric of a controller that waits for leadership or for its caches.
+var withoutWorkers = regexp.MustCompile(`(?m)^controller_runtime_max_concurrent_reconciles\{controller=(".*")\} 0$`)
+
+func (r *Rehearsal) waitForOperator(ctx context.Context) error {
+	err := r.Wait(ctx, func(ctx context.Context) error {
+		if _, err := get(ctx, r.ports.probes, "/readyz"); err != nil {
+			return fmt.Errorf("the operator is not ready: %w", err)
+		}
+		metrics, err := get(ctx, r.ports.metrics, "/metrics")
+		if waiting := withoutWorkers.FindSubmatch(metrics); waiting != nil {
+			return fmt.Errorf("the controller %s has not started: is each kind that it watches in config/crd/kustomization.yaml or test/prerequisites?", waiting[1])
+		}
+		return err
+	})
+	if err != nil {
+		return err
+	}
+	return r.checkTrust(ctx)
+}
+
+// checkTrust returns an error for a webhook without a CA. An operator is ready only after it has written them.
+func (r *Rehearsal) checkTrust(ctx context.Context) error {
+	for _, object := range r.manifests.objects {
+		if len(serviceHooks(object)) == 0 {
+			continue
+		}
+		object = object.DeepCopy()
+		if err := r.admin.Get(ctx, client.ObjectKeyFromObject(object), object); err != nil {
+			return err
+		}
+		for _, hook := range serviceHooks(object) {
+			if len(hook.CABundle) == 0 {
+				return fmt.Errorf("the operator is ready, but %s has no caBundle: name it and its Service %s in the certs.Options of cmd/main.go", describe(object), hook.Service.Name)
+			}
+		}
+	}
+	return nil
+}
+
+func get(ctx context.Context, port, path string) ([]byte, error) {
+	request, err := http.NewRequestWithContext(ctx, http.MethodGet, "http://127.0.0.1:"+port+path, nil)
+	if err != nil {
+		return nil, err
+	}
+	request.Close = true
+	response, err := http.DefaultClient.Do(request)
+	if err != nil {
+		return nil, err
+	}
+	defer func() { _ = response.Body.Close() }()
+	body, err := io.ReadAll(response.Body)
+	if response.StatusCode != http.StatusOK {
+		return nil, fmt.Errorf("%s answers %s: %s", path, response.Status, body)
+	}
+	return body, err
+}

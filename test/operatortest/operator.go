@@ -1,0 +1,93 @@
+// SPDX-FileCopyrightText: The Wherry Authors
+// SPDX-License-Identifier: Apache-2.0
+
+package operatortest
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"testing"
+
+	"k8s.io/apimachinery/pkg/api/meta"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/runtime"
+	"k8s.io/client-go/rest"
+
+	"github.com/wherry-dev/wherry/client"
+	"github.com/wherry-dev/wherry/test/operatortest/internal/rehearsal"
+)
+
+// Options say what Start runs.
+type Options struct {
+	// Dir is the folder of the project, with its Makefile.
+	Dir string
+	// Args are added to the arguments of the operator.
+	Args []string
+	// Scheme has the types that the test uses. The default is that of client.New.
+	Scheme *runtime.Scheme
+}
+
+// Operator is a running operator in a cluster of its own.
+type Operator struct {
+	// Client has all permissions and no cache. A field that the CRD lacks is an error.
+	client.Client
+	// Config is that of Client.
+	Config *rest.Config
+
+	running *rehearsal.Rehearsal
+}
+
+// Start returns when the operator is ready and every controller has started. Everything is stopped at the end of the test.
+//
+// The test fails if the operator exits, or sends a request that its roles forbid. The message has the marker that permits it.
+func Start(t testing.TB, options Options) *Operator {
+	t.Helper()
+	running, err := rehearsal.Start(t.Context(), rehearsal.Options{Dir: options.Dir, Args: options.Args, Log: t.Output()})
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() {
+		if err := running.Stop(); err != nil {
+			t.Error(err)
+		}
+	})
+	admin, err := client.New(running.Config, client.Options{Scheme: options.Scheme})
+	if err != nil {
+		t.Fatal(err)
+	}
+	return &Operator{Client: client.WithFieldValidation(admin, metav1.FieldValidationStrict), Config: running.Config, running: running}
+}
+
+// Eventually calls check until it returns nil. It ends the test after two minutes, and at once if the operator has failed.
+func (o *Operator) Eventually(t testing.TB, check func() error) {
+	t.Helper()
+	if err := o.running.Wait(t.Context(), func(context.Context) error { return check() }); err != nil {
+		t.Fatal(err)
+	}
+}
+
+// WaitForCondition reads obj until a condition, such as "Ready", is true and not of an older generation. It fails as Eventually does.
+func (o *Operator) WaitForCondition(t testing.TB, obj client.Object, conditionType string) {
+	t.Helper()
+	o.Eventually(t, func() error {
+		if err := o.Get(t.Context(), client.ObjectKeyFromObject(obj), obj); err != nil {
+			return err
+		}
+		text, err := json.Marshal(obj)
+		if err != nil {
+			return err
+		}
+		var fields struct {
+			Status struct{ Conditions []metav1.Condition }
+		}
+		if err := json.Unmarshal(text, &fields); err != nil {
+			return err
+		}
+		c := meta.FindStatusCondition(fields.Status.Conditions, conditionType)
+		if c == nil || c.Status != metav1.ConditionTrue || c.ObservedGeneration != 0 && c.ObservedGeneration < obj.GetGeneration() {
+			return fmt.Errorf("%s is not %s in generation %d: %+v", obj.GetName(), conditionType, obj.GetGeneration(), fields.Status)
+		}
+		return nil
+	})
+}

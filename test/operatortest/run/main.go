@@ -1,0 +1,44 @@
+// SPDX-FileCopyrightText: The Wherry Authors
+// SPDX-License-Identifier: Apache-2.0
+
+// Command run runs the project in the current folder as package operatortest does, until it is interrupted. Its arguments are added
+// to those of the operator. The data of the cluster stays in .wherry.
+package main
+
+import (
+	"context"
+	"fmt"
+	"os"
+	"os/signal"
+	"path/filepath"
+	"syscall"
+
+	"github.com/wherry-dev/wherry/test/operatortest/internal/rehearsal"
+)
+
+func main() {
+	if err := run(); err != nil {
+		fmt.Fprintln(os.Stderr, "error:", err)
+		os.Exit(1)
+	}
+}
+
+func run() error {
+	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM, syscall.SIGHUP)
+	defer stop()
+	data, err := filepath.Abs(".wherry")
+	if err != nil {
+		return err
+	}
+	fmt.Println("Building the operator and starting its cluster.")
+	running, err := rehearsal.Start(ctx, rehearsal.Options{Dir: ".", DataDir: data, Args: os.Args[1:], Log: os.Stderr})
+	if err != nil {
+		return err
+	}
+	fmt.Printf("Try in another terminal: export KUBECONFIG=%q; kubectl apply -k config/samples\n", filepath.Join(data, "kubeconfig"))
+	select {
+	case <-ctx.Done():
+	case <-running.Failed():
+	}
+	return running.Stop()
+}
