@@ -6,25 +6,22 @@ package wherry_test
 import (
 	"bytes"
 	"io/fs"
-	"maps"
 	"os"
 	"path/filepath"
 	"regexp"
 	"slices"
 	"strings"
 	"testing"
-
-	"sigs.k8s.io/yaml"
 )
 
-// scaffold is the operator that make new copies.
+// scaffold is the operator that wherry new writes.
 const scaffold = "examples/operator"
 
 // Limits for the size of the scaffold.
 const (
-	maxScaffoldFiles        = 22
-	maxScaffoldWrittenLines = 960 // without generated files
-	maxScaffoldLines        = 1500
+	maxScaffoldFiles        = 39
+	maxScaffoldWrittenLines = 1150 // without generated files
+	maxScaffoldLines        = 1750
 )
 
 // generatedFiles are the scaffold's files that go mod tidy and controller-gen write.
@@ -74,48 +71,6 @@ func TestScaffoldCanBeCopied(t *testing.T) {
 	}
 }
 
-// TestScaffoldManifestsFit checks what kustomize does not: every manifest is listed in kustomization.yaml, and the names in
-// the certificate and the webhooks match its prefix and namespace.
-func TestScaffoldManifestsFit(t *testing.T) {
-	var k struct {
-		Namespace, NamePrefix string
-		Resources             []string
-		Patches               []struct{ Patch string }
-	}
-	parse := func(text string, into any) {
-		t.Helper()
-		if err := yaml.Unmarshal([]byte(text), into); err != nil {
-			t.Fatal(err)
-		}
-	}
-	manifests := map[string]string{}
-	walkScaffold(t, func(path string, content []byte) {
-		if name, is := strings.CutPrefix(filepath.ToSlash(path), scaffold+"/config/"); is && !strings.HasPrefix(name, "samples/") {
-			manifests[name] = string(content)
-		}
-	})
-	parse(manifests["kustomization.yaml"], &k)
-	delete(manifests, "kustomization.yaml")
-	if want := slices.Sorted(maps.Keys(manifests)); !slices.Equal(slices.Sorted(slices.Values(k.Resources)), want) {
-		t.Errorf("kustomization.yaml lists %v, the files are %v", k.Resources, want)
-	}
-	var cert struct {
-		Spec struct {
-			IssuerRef struct{ Name string }
-			DNSNames  []string
-		}
-	}
-	text := manifests["manager/manager.yaml"]
-	parse(text[strings.LastIndex(text, "\n---\n")+1:], &cert)
-	host := k.NamePrefix + "webhook-service." + k.Namespace + ".svc"
-	if !slices.Equal(cert.Spec.DNSNames, []string{host}) || cert.Spec.IssuerRef.Name != k.NamePrefix+"selfsigned-issuer" {
-		t.Errorf("the certificate is %+v, want the host %s", cert, host)
-	}
-	if from := "inject-ca-from: " + k.Namespace + "/" + k.NamePrefix + "serving-cert}"; len(k.Patches) != 1 || !strings.Contains(k.Patches[0].Patch, from) {
-		t.Errorf("patches %v, want one with %s", k.Patches, from)
-	}
-}
-
 // walkScaffold calls visit for each file of the scaffold, except what make writes there.
 func walkScaffold(t *testing.T, visit func(path string, content []byte)) {
 	t.Helper()
@@ -124,7 +79,7 @@ func walkScaffold(t *testing.T, visit func(path string, content []byte)) {
 			return err
 		}
 		if d.IsDir() {
-			if d.Name() == "bin" || d.Name() == ".wherry" {
+			if d.Name() == "bin" || d.Name() == "dist" || d.Name() == ".wherry" {
 				return fs.SkipDir
 			}
 			return nil

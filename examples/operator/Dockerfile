@@ -1,5 +1,12 @@
-# make docker-build compiles bin/manager first: go.mod may name modules in folders that a container does not see.
+# Go compiles for every architecture on the builder's own, so nothing is emulated.
+FROM --platform=$BUILDPLATFORM golang:1.26 AS build
+ARG TARGETARCH
+WORKDIR /src
+COPY . .
+RUN --mount=type=cache,target=/go/pkg/mod --mount=type=cache,target=/root/.cache/go-build \
+    CGO_ENABLED=0 GOARCH=$TARGETARCH go build -trimpath -ldflags=-s -o /manager ./cmd
+
 FROM gcr.io/distroless/static:nonroot
-COPY bin/manager /manager
+COPY --from=build /manager /manager
 USER 65532:65532
 ENTRYPOINT ["/manager"]

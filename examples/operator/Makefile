@@ -1,35 +1,66 @@
-# All tools are Go modules with fixed versions. kubectl is needed for run, install and deploy.
-CONTROLLER_GEN := go run sigs.k8s.io/controller-tools/cmd/controller-gen@v0.23.0
+IMG       ?= controller:latest
+CONFIG    ?= config/default
+PLATFORMS ?= linux/amd64,linux/arm64
+
+# Go compiles these tools when they are first used. kubectl has kustomize built in.
+CONTROLLER_GEN ?= go run sigs.k8s.io/controller-tools/cmd/controller-gen@v0.23.0
+KUBEBUILDER    ?= go run sigs.k8s.io/kubebuilder/v4@v4.16.0
+GOLANGCI_LINT  ?= go run github.com/golangci/golangci-lint/v2/cmd/golangci-lint@v2.12.2
+RENDER         ?= $(if $(shell command -v kubectl),kubectl kustomize,go run sigs.k8s.io/kustomize/kustomize/v5@v5.8.1 build) $(CONFIG)
 APISERVER      := go run github.com/wherry-dev/wherry/test/envtest/build
-IMG            ?= controller:latest
+
+# A container reaches neither private modules nor those in other folders, so it gets a copy.
+WITH_VENDOR := test -d vendor || { trap 'rm -rf vendor' EXIT; trap 'exit 1' INT TERM; go mod vendor; } &&
 
 .DEFAULT_GOAL := help
-.PHONY: help generate manifests test run docker-build install deploy
+.PHONY: help generate manifests render test lint run docker-build docker-buildx build-installer chart install deploy undeploy
 
 help: ## List the targets.
-	@awk -F':.*## ' '/^[a-z-]+:.*## /{printf "  make %-13s %s\n", $$1, $$2}' $(MAKEFILE_LIST)
+	@awk -F':.*## ' '/^[a-z-]+:.*## /{printf "  make %-16s %s\n", $$1, $$2}' $(MAKEFILE_LIST)
 
-generate: ## Write deepcopy functions, CRDs, roles and webhook manifests. Run it after each change of a type or a +kubebuilder marker.
-	$(CONTROLLER_GEN) object rbac:roleName=manager-role crd webhook paths=./... output:crd:artifacts:config=config/crd/bases
+generate: ## Write deepcopy functions, CRDs, roles and webhook manifests from the types and +kubebuilder markers.
+	$(CONTROLLER_GEN) object:headerFile=hack/boilerplate.go.txt rbac:roleName=manager-role crd webhook paths=./... output:crd:artifacts:config=config/crd/bases
 manifests: generate # kubebuilder's name for it
 
-test: ## Vet and test, on a real API server. It is built first if it is missing, which takes minutes.
+render: ## Print the manifests of CONFIG with the image IMG. The tests, make run and the installer all use them.
+	@all=$$($(RENDER)) && printf '%s\n' "$$all" | sed 's|image: controller:latest|image: $(IMG)|'
+
+test: generate ## Vet and test, on a real API server. It is built first if it is missing, which takes minutes.
 	go vet ./...
 	@$(APISERVER) >/dev/null
-	go test -short ./... # without -short, TestFaults tries every fault, which takes a minute
+	go test -short -count=1 ./... # without -short, TestFaults tries every fault, which takes a minute
 
-run: ## Run the operator with its webhooks on a small cluster of its own until Ctrl-C. The data stays in .wherry.
-	@go build -o bin/manager ./cmd
-	@server=$$($(APISERVER)) && exec $$server --cluster --data-dir .wherry exec -- sh -c 'kubectl apply -f config/crd/bases && \
-		echo "Try in another terminal: export KUBECONFIG=$(CURDIR)/.wherry/kubeconfig; kubectl apply -f config/samples" && \
-		exec bin/manager --webhook-manifests=config/webhook/manifests.yaml --health-probe-bind-address=0 --pprof-bind-address=127.0.0.1:0'
+lint: ## Run golangci-lint.
+	$(GOLANGCI_LINT) run
+
+run: generate ## Run the operator under its role on a small cluster until Ctrl-C, with more flags in ARGS. The data stays in .wherry.
+	@go build -o bin/run github.com/wherry-dev/wherry/test/operatortest/run
+	@exec bin/run --pprof-bind-address=127.0.0.1:0 $(ARGS)
 
 docker-build: ## Build the image IMG. GOARCH chooses another architecture.
-	CGO_ENABLED=0 GOOS=linux go build -trimpath -ldflags=-s -o bin/manager ./cmd
-	docker build --platform linux/$$(go env GOARCH) -t $(IMG) .
+	$(WITH_VENDOR) docker build --platform linux/$$(go env GOARCH) -t $(IMG) .
 
-install: ## Install the CRDs into the cluster of your kubeconfig.
+docker-buildx: ## Build the image IMG for all PLATFORMS, and push it.
+	$(WITH_VENDOR) docker buildx build --platform $(PLATFORMS) --push -t $(IMG) .
+
+build-installer: generate ## Write dist/install.yaml, for kubectl apply.
+	@mkdir -p dist
+	@$(MAKE) --no-print-directory render >dist/install.yaml
+
+# kubebuilder works in a folder of its own, because it also edits the Makefile and the workflows.
+# The names must not depend on the Helm release, because cmd/main.go has them too.
+chart: build-installer ## Replace dist/chart with a Helm chart of the installer.
+	@rm -rf bin/chart && mkdir -p bin/chart && cp PROJECT Makefile dist/install.yaml bin/chart
+	cd bin/chart && $(KUBEBUILDER) edit --plugins helm/v2-alpha --manifests install.yaml
+	@rm -rf dist/chart && cp -R bin/chart/dist/chart dist
+	@grep -q cert-manager.io dist/install.yaml || sed '/^certManager:/,/enabled:/s/true/false/' bin/chart/dist/chart/values.yaml >dist/chart/values.yaml
+	@echo 'fullnameOverride: "operator" # the operator finds its webhooks by this name' >>dist/chart/values.yaml
+
+install: generate ## Install the CRDs, without conversion webhooks, into the cluster of your kubeconfig.
 	kubectl apply -f config/crd/bases
 
-deploy: ## Deploy the image IMG to the cluster of your kubeconfig, which needs cert-manager.
-	kubectl kustomize config | sed 's|image: controller:latest|image: $(IMG)|' | kubectl apply -f -
+deploy: build-installer ## Deploy the image IMG to the cluster of your kubeconfig.
+	kubectl apply --server-side -f dist/install.yaml
+
+undeploy: ## Delete the operator from that cluster, with its CRDs and all their objects.
+	@all=$$($(RENDER)) && printf '%s\n' "$$all" | kubectl delete --ignore-not-found --timeout=5m -f -

@@ -21,9 +21,10 @@ import (
 	"github.com/wherry-dev/wherry/manager/healthz"
 	"github.com/wherry-dev/wherry/manager/metrics/filters"
 	"github.com/wherry-dev/wherry/webhook"
+	"github.com/wherry-dev/wherry/webhook/certs"
 	"github.com/wherry-dev/wherry/webhook/local"
 
-	"github.com/wherry-dev/wherry/examples/operator/api/v1alpha1"
+	webv1alpha1 "github.com/wherry-dev/wherry/examples/operator/api/v1alpha1"
 	"github.com/wherry-dev/wherry/examples/operator/internal/controller"
 	webhookv1alpha1 "github.com/wherry-dev/wherry/examples/operator/internal/webhook/v1alpha1"
 	// +kubebuilder:scaffold:imports
@@ -38,7 +39,7 @@ var (
 func init() {
 	utilruntime.Must(admissionregistrationv1.AddToScheme(scheme)) // for --webhook-manifests
 	utilruntime.Must(appsv1.AddToScheme(scheme))
-	utilruntime.Must(v1alpha1.AddToScheme(scheme))
+	utilruntime.Must(webv1alpha1.AddToScheme(scheme))
 	// +kubebuilder:scaffold:scheme
 }
 
@@ -48,6 +49,25 @@ func init() {
 // +kubebuilder:rbac:groups=authentication.k8s.io,resources=tokenreviews,verbs=create
 // +kubebuilder:rbac:groups=authorization.k8s.io,resources=subjectaccessreviews,verbs=create
 
+// certificate says who must trust the certificate that the operator makes for its webhooks. The names have the prefix of config/default.
+var certificate = certs.Options{
+	Namespace:                       os.Getenv("POD_NAMESPACE"),
+	Service:                         "operator-webhook-service",
+	MutatingWebhookConfigurations:   []string{"operator-defaulting"},
+	ValidatingWebhookConfigurations: []string{"operator-validation"},
+	CustomResourceDefinitions:       []string{
+		// +kubebuilder:scaffold:conversions
+	},
+}
+
+// +kubebuilder:webhookconfiguration:mutating=true,name=defaulting
+// +kubebuilder:webhookconfiguration:mutating=false,name=validation
+// +kubebuilder:rbac:groups="",resources=secrets,namespace=system,verbs=create
+// +kubebuilder:rbac:groups="",resources=secrets,namespace=system,resourceNames=operator-webhook-cert,verbs=get;update
+// +kubebuilder:rbac:groups=admissionregistration.k8s.io,resources=mutatingwebhookconfigurations,resourceNames=operator-defaulting,verbs=get;patch
+// +kubebuilder:rbac:groups=admissionregistration.k8s.io,resources=validatingwebhookconfigurations,resourceNames=operator-validation,verbs=get;patch
+// +kubebuilder:scaffold:certificate
+
 func main() {
 	if err := run(ctrl.SetupSignalHandler(), os.Args[1:]); err != nil {
 		setupLog.Error(err, "The operator stopped")
@@ -55,7 +75,7 @@ func main() {
 	}
 }
 
-// run runs the operator until ctx ends, and returns when everything has stopped. The test calls it as main does.
+// run runs the operator until ctx ends, and returns when everything has stopped.
 func run(ctx context.Context, args []string) error {
 	mgr, err := newManager(args)
 	if err != nil {
@@ -70,12 +90,12 @@ func run(ctx context.Context, args []string) error {
 	if err := webhookv1alpha1.SetupWebsiteWebhookWithManager(mgr); err != nil {
 		return err
 	}
+	if err := mgr.AddReadyzCheck("webhooks", mgr.GetWebhookServer().StartedChecker()); err != nil {
+		return err
+	}
 	// +kubebuilder:scaffold:builder
 
-	if err := errors.Join(
-		mgr.AddHealthzCheck("healthz", healthz.Ping),
-		mgr.AddReadyzCheck("readyz", mgr.GetWebhookServer().StartedChecker()),
-	); err != nil {
+	if err := errors.Join(mgr.AddHealthzCheck("healthz", healthz.Ping), mgr.AddReadyzCheck("readyz", healthz.Ping)); err != nil {
 		return err
 	}
 	return mgr.Start(ctx)
@@ -91,9 +111,11 @@ func newManager(args []string) (ctrl.Manager, error) {
 	flags.StringVar(&options.Metrics.CertDir, "metrics-cert-path", "", "The folder of the metrics certificate. Default: a self-signed one.")
 	flags.StringVar(&options.Metrics.CertName, "metrics-cert-name", "tls.crt", "The file of the metrics certificate.")
 	flags.StringVar(&options.Metrics.KeyName, "metrics-cert-key", "tls.key", "The file of the metrics key.")
+	flags.StringVar(&certificate.Secret, "webhook-cert-secret", "", "Without --webhook-cert-path: make the webhook certificate, and keep it in this Secret.")
 	flags.StringVar(&hooks.CertDir, "webhook-cert-path", "", "The folder of the webhook certificate.")
 	flags.StringVar(&hooks.CertName, "webhook-cert-name", "tls.crt", "The file of the webhook certificate.")
 	flags.StringVar(&hooks.KeyName, "webhook-cert-key", "tls.key", "The file of the webhook key.")
+	flags.StringVar(&hooks.Host, "webhook-host", "", "The IP address of the webhooks. Default: all.")
 	flags.IntVar(&hooks.Port, "webhook-port", 9443, "The port of the webhooks; -1 turns them off.")
 	flags.StringVar(&manifests, "webhook-manifests", "", "For development: a file of webhook configurations. An API server on this machine "+
 		"calls the webhooks here while the operator runs. Needs no certificate and no port.")
@@ -101,7 +123,7 @@ func newManager(args []string) (ctrl.Manager, error) {
 	flags.StringVar(&options.HealthProbeBindAddress, "health-probe-bind-address", ":8081", "The address of /healthz and /readyz; 0 turns them off.")
 	flags.StringVar(&options.PprofBindAddress, "pprof-bind-address", "0", "The address of profiles and /debug/controllers/; 0 turns them off.")
 	flags.BoolVar(&options.LeaderElection, "leader-elect", false, "Let only one replica reconcile at a time.")
-	flags.StringVar(&options.LeaderElectionNamespace, "leader-elect-namespace", "", "The namespace of the lease. Default: the pod's.")
+	flags.StringVar(&options.LeaderElectionNamespace, "leader-elect-namespace", os.Getenv("POD_NAMESPACE"), "The namespace of the lease. Default: the pod's.")
 	logs.BindFlags(flags)
 	ctrl.RegisterFlags(flags) // --kubeconfig
 	if err := flags.Parse(args); err != nil {
@@ -122,6 +144,11 @@ func newManager(args []string) (ctrl.Manager, error) {
 	}
 	if manifests == "" {
 		options.WebhookServer = webhook.NewServer(hooks)
+		if certificate.Secret != "" && hooks.CertDir == "" {
+			if options.WebhookServer, err = certs.NewServer(cfg, hooks, certificate); err != nil {
+				return nil, err
+			}
+		}
 		return ctrl.NewManager(cfg, options)
 	}
 	development, err := local.New(manifests)

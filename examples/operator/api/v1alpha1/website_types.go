@@ -57,7 +57,7 @@ type Website struct {
 
 // +kubebuilder:object:root=true
 
-// WebsiteList is a list of Websites.
+// WebsiteList is a list of Website objects.
 type WebsiteList struct {
 	metav1.TypeMeta `json:",inline"`
 	metav1.ListMeta `json:"metadata,omitzero"`

@@ -1,0 +1,139 @@
+// SPDX-FileCopyrightText: The Wherry Authors
+// SPDX-License-Identifier: Apache-2.0
+
+package scaffold
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"io"
+	"slices"
+	"strings"
+
+	"sigs.k8s.io/kubebuilder/v4/pkg/model/resource"
+)
+
+// An Addition changes a project in memory.
+type Addition func(*project) error
+
+// Add makes an addition to the project that dir is in, and generates its manifests. If it fails, the files are as they were.
+func Add(ctx context.Context, out io.Writer, dir string, add Addition) error {
+	p, err := open(dir)
+	if err != nil {
+		return err
+	}
+	if err := cmp.Or(add(p), checkTools("go", "make")); err != nil {
+		return err
+	}
+	names, err := p.changedFiles()
+	if err != nil {
+		return err
+	}
+	before, err := takeSnapshot(p.dir, names)
+	if err != nil {
+		return err
+	}
+	_, _ = fmt.Fprintln(out, "Generating the manifests.")
+	if err = p.flush(); err == nil {
+		err = p.generate(ctx)
+	}
+	if err != nil {
+		if failed := before.restore(); failed != nil {
+			return fmt.Errorf("%w\nand not all files could be put back: %w", err, failed)
+		}
+		return fmt.Errorf("nothing was added: %w", err)
+	}
+	_, err = fmt.Fprintf(out, "Wrote:\n  %s\nTry next: make test\n", strings.Join(names, "\n  "))
+	return err
+}
+
+// Kind adds a kind with its controller. An empty version means that of the first kind.
+func Kind(kind, version string, namespaced bool) Addition {
+	return func(p *project) error {
+		gvk := p.resources[0].GVK
+		gvk.Kind, gvk.Version = kind, cmp.Or(version, gvk.Version)
+		if err := cmp.Or(checkKind(kind), checkVersion(gvk.Version)); err != nil {
+			return err
+		}
+		r := newResource(gvk, namespaced)
+		for _, other := range p.resources {
+			if strings.EqualFold(other.Kind, kind) || other.Plural == r.Plural {
+				return fmt.Errorf("the project has the kind %s (%s) already: choose another name, or run wherry add version", other.Kind, other.Plural)
+			}
+		}
+		v := p.values(r)
+		if err := p.addPackage(v); err != nil {
+			return err
+		}
+		if err := p.render(v, "kind", "controller"); err != nil {
+			return err
+		}
+		return p.record(r)
+	}
+}
+
+// newResource returns the entry in PROJECT of a kind with a controller.
+func newResource(gvk resource.GVK, namespaced bool) resource.Resource {
+	return resource.Resource{
+		GVK: gvk, Plural: resource.RegularPlural(gvk.Kind),
+		API:         &resource.API{CRDVersion: "v1", Namespaced: namespaced},
+		Controllers: &resource.Controllers{{Name: strings.ToLower(gvk.Kind)}},
+	}
+}
+
+// addPackage adds the package of an API version if it is missing.
+func (p *project) addPackage(v values) error {
+	if p.has("api/" + v.Version + "/groupversion_info.go") {
+		return nil
+	}
+	return p.render(v, "package")
+}
+
+// Webhook adds defaulting and validation to a kind. The API server calls them for all of its versions.
+func Webhook(kind string) Addition {
+	return func(p *project) error {
+		r, err := p.hub(kind)
+		if err != nil {
+			return err
+		}
+		if r.HasDefaultingWebhook() || r.HasValidationWebhook() {
+			return fmt.Errorf("%s has webhooks already: edit them in internal/webhook/%s", kind, r.Version)
+		}
+		return p.addWebhook(r, p.values(r))
+	}
+}
+
+func (p *project) addWebhook(r resource.Resource, v values) error {
+	if err := p.render(v, "webhook"); err != nil {
+		return err
+	}
+	if err := p.serveWebhooks(v); err != nil {
+		return err
+	}
+	r.Webhooks = &resource.Webhooks{WebhookVersion: "v1", Defaulting: true, Validation: true}
+	return p.record(r)
+}
+
+// serveWebhooks gives the operator a Service, a port and a certificate, if this is its first webhook.
+func (p *project) serveWebhooks(v values) error {
+	if slices.ContainsFunc(p.resources, func(r resource.Resource) bool { return r.Webhooks != nil && !r.Webhooks.IsEmpty() }) {
+		return nil
+	}
+	const name = "config/default/kustomization.yaml"
+	content, err := p.files.ReadFile(name)
+	if err != nil {
+		return err
+	}
+	text := strings.ReplaceAll(string(content), "\r\n", "\n")
+	for _, off := range []string{"#- ../webhook", "#- path: manager_webhook_patch.yaml\n#  target:\n#    kind: Deployment"} {
+		on := strings.ReplaceAll(off, "#", "")
+		if text = strings.Replace(text, off, on, 1); !strings.Contains(text, "\n"+on) {
+			return fmt.Errorf("%s lacks %q, which webhooks need: put it back", name, on)
+		}
+	}
+	if err := p.write(name, []byte(text)); err != nil {
+		return err
+	}
+	return p.render(v, "serving")
+}

@@ -1,0 +1,75 @@
+// SPDX-FileCopyrightText: The Wherry Authors
+// SPDX-License-Identifier: Apache-2.0
+
+package scaffold
+
+import (
+	"flag"
+	"io"
+	"net"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/wherry-dev/wherry/cmd/wherry/internal/tool"
+)
+
+var shipping = flag.Bool("shipping", false, "run TestShipping")
+
+// TestShipping gives a project to the real kubectl, helm and kubebuilder.
+func TestShipping(t *testing.T) {
+	if !*shipping {
+		t.Skip("needs -shipping, and kubectl and helm in PATH; it compiles kubebuilder and takes minutes")
+	}
+	must(t, checkTools("kubectl", "helm"))
+	dir := t.TempDir()
+	run := func(t *testing.T, name string, args ...string) string {
+		t.Helper()
+		out, err := tool.Run(t.Context(), dir, name, args...)
+		t.Log(out)
+		must(t, err)
+		return out
+	}
+	must(t, New(t.Context(), io.Discard, checkout(t), dir, backup))
+	for _, add := range []Addition{Kind("Restore", "", true), Webhook("Restore"), Version("Restore", "v1")} {
+		must(t, Add(t.Context(), io.Discard, dir, add))
+	}
+	// The versions must differ, or they would need no webhook.
+	edit(t, dir, "api/v1/restore_conversion.go", "return copyFields(hub, obj)", `defer func() { obj.Spec.Description += " in v1" }(); return copyFields(hub, obj)`)
+	run(t, "make", "chart")
+	run(t, "helm", "lint", "dist/chart")
+	run(t, "go", "build", "-o", "bin/manager", "./cmd")
+	server := run(t, "go", "run", "github.com/wherry-dev/wherry/test/envtest/build")
+	script, err := filepath.Abs("testdata/ship.sh")
+	must(t, err)
+
+	for _, c := range []struct{ name, namespace, install, remove string }{
+		{"installer", "backup-system", "make deploy", "make undeploy"},
+		{"chart", "other", "helm upgrade --install any dist/chart -n other --create-namespace --wait", "helm uninstall any -n other"},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			t.Setenv("NO_PROXY", ".svc,10.0.0.0/24")
+			listener, err := net.Listen("tcp", "127.0.0.1:0")
+			must(t, err)
+			_, port, _ := net.SplitHostPort(listener.Addr().String())
+			must(t, listener.Close())
+			run(t, server, "--storage=memory", "--cluster", "--service="+c.namespace+"/backup-webhook-service="+port,
+				"exec", "--", "sh", script, c.namespace, port, c.install, c.remove)
+		})
+	}
+
+	t.Run("kubebuilder", func(t *testing.T) {
+		edit(t, dir, "Makefile", "\nhelp:", "\nkubebuilder:\n\t$(KUBEBUILDER) $(ARGS) 2>&1\nhelp:")
+		for _, args := range []string{
+			"create api --group storage --version v1 --kind Vault --resource --controller",
+			"create webhook --group storage --version v1 --kind Vault --defaulting --programmatic-validation",
+			"edit --plugins helm/v2-alpha",
+		} {
+			if said := run(t, "make", "kubebuilder", "ARGS="+args); strings.Contains(said, "ERRO") {
+				t.Errorf("kubebuilder %s reports an error", args)
+			}
+		}
+		must(t, Add(t.Context(), io.Discard, dir, Version("Vault", "v2")))
+		run(t, "go", "test", "-vet=off", "-run=TestVaultConversion", "./test/e2e")
+	})
+}

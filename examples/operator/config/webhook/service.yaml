@@ -1,0 +1,6 @@
+apiVersion: v1
+kind: Service
+metadata: {name: webhook-service, namespace: system}
+spec:
+  selector: {app.kubernetes.io/name: "operator", control-plane: controller-manager}
+  ports: [{port: 443, targetPort: webhook-server}]
