@@ -7,6 +7,7 @@ import (
 	"context"
 	"io"
 	"net/http"
+	"sync"
 	"time"
 )
 
@@ -19,11 +20,14 @@ const writeLimit = time.Second
 // Writes are not cancelled: the server might complete them later, and a deletion could remove an object that Restore has restored
 // in the meantime.
 type ending struct {
-	ctx  context.Context
-	next http.RoundTripper
+	ctx     context.Context
+	next    http.RoundTripper
+	sending *sync.RWMutex // each request holds it for reading until it has a response
 }
 
 func (e ending) RoundTrip(r *http.Request) (*http.Response, error) {
+	e.sending.RLock()
+	defer e.sending.RUnlock()
 	if e.ctx.Err() != nil {
 		return nil, context.Cause(e.ctx)
 	}

@@ -45,15 +45,18 @@ var table = map[string]func(*Set) error{
 	Deployments:      startDeployments,
 	Jobs:             startJobs,
 
-	"cronjob":                 startCronJobs,
-	"statefulset":             startStatefulSets,
-	"daemonset":               startDaemonSets,
-	"endpointslice":           startEndpoints,
-	"disruption":              startDisruptions,
-	"nodelifecycle":           startNodeLifecycle,
-	"persistentvolume-binder": startVolumes,
-	"scheduler":               startScheduler,
-	"kubelet":                 startKubelets, // simulated: see package nodes
+	"cronjob":                   startCronJobs,
+	"statefulset":               startStatefulSets,
+	"daemonset":                 startDaemonSets,
+	"endpointslice":             startEndpoints,
+	"disruption":                startDisruptions,
+	"nodelifecycle":             startNodeLifecycle,
+	"persistentvolume-binder":   startVolumes,
+	"persistentvolume-expander": startExpander,
+	"ephemeral-volume":          startEphemeralVolumes,
+	"service":                   startLoadBalancers,
+	"scheduler":                 startScheduler,
+	"kubelet":                   startKubelets, // simulated: see package nodes
 }
 
 // Names returns the names of all controllers, sorted.
@@ -67,6 +70,7 @@ type Set struct {
 	client  kubernetes.Interface
 	shared  informers.SharedInformerFactory
 	running sync.WaitGroup
+	sending sync.RWMutex  // see ending
 	started chan struct{} // closed when the informers are started
 }
 
@@ -83,7 +87,7 @@ func Start(ctx context.Context, config *rest.Config, names ...string) (*Set, err
 	s.ctx, s.cancel = context.WithCancel(context.WithoutCancel(ctx))
 	s.config.QPS = -1 // the server has its own flow control
 	s.config.UserAgent = ManagerName
-	s.config.Wrap(func(next http.RoundTripper) http.RoundTripper { return ending{s.ctx, next} })
+	s.config.Wrap(func(next http.RoundTripper) http.RoundTripper { return ending{s.ctx, next, &s.sending} })
 	client, err := kubernetes.NewForConfig(s.config)
 	if err != nil {
 		return nil, fmt.Errorf("make the controllers' client: %w", err)
@@ -156,4 +160,7 @@ func (s *Set) Stop() {
 	s.cancel()
 	s.running.Wait()
 	s.shared.Shutdown()
+	// The controller of load balancers does not wait for its workers, whose last write could undo a Restore.
+	s.sending.Lock()
+	defer s.sending.Unlock()
 }

@@ -9,12 +9,18 @@ import (
 
 	core "k8s.io/api/core/v1"
 	storage "k8s.io/api/storage/v1"
+	"k8s.io/apimachinery/pkg/api/resource"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	storagehelpers "k8s.io/component-helpers/storage/volume"
+	csitranslation "k8s.io/csi-translation-lib"
 	"k8s.io/klog/v2"
+	"k8s.io/kubernetes/pkg/controller/volume/ephemeral"
+	"k8s.io/kubernetes/pkg/controller/volume/expand"
 	"k8s.io/kubernetes/pkg/controller/volume/persistentvolume"
 	"k8s.io/kubernetes/pkg/controller/volume/pvcprotection"
 	"k8s.io/kubernetes/pkg/controller/volume/pvprotection"
 	"k8s.io/kubernetes/pkg/volume"
+	"k8s.io/kubernetes/pkg/volume/csimigration"
 )
 
 const (
@@ -28,7 +34,7 @@ const (
 func StorageClass() *storage.StorageClass {
 	return &storage.StorageClass{
 		ObjectMeta:  metav1.ObjectMeta{Name: "standard", Annotations: map[string]string{"storageclass.kubernetes.io/is-default-class": "true"}},
-		Provisioner: provisioner,
+		Provisioner: provisioner, AllowVolumeExpansion: new(true),
 	}
 }
 
@@ -51,16 +57,42 @@ func startVolumes(s *Set) error {
 	)
 }
 
-// simulated is a volume plugin that stores nothing. The binder calls no method of the interface but those below.
+// startExpander grows the volumes of the provisioner when their claims ask for more.
+func startExpander(s *Set) error {
+	names := csitranslation.New()
+	c, err := expand.NewExpandController(s.ctx, s.client, s.shared.Core().V1().PersistentVolumeClaims(),
+		[]volume.VolumePlugin{simulated{}}, names, csimigration.NewPluginManager(names))
+	if err != nil {
+		return err
+	}
+	s.running.Go(func() { c.Run(s.ctx) })
+	return nil
+}
+
+// startEphemeralVolumes creates the claims for ephemeral volumes of pods.
+func startEphemeralVolumes(s *Set) error {
+	c := s.shared.Core().V1()
+	return s.run(ephemeral.NewController(s.ctx, s.client, c.Pods(), c.PersistentVolumeClaims()))
+}
+
+// simulated is a volume plugin that stores nothing. The controllers call no method of the interface but those below.
 type simulated struct{ volume.VolumePlugin }
 
 func (simulated) Init(volume.VolumeHost) error                                 { return nil }
 func (simulated) GetPluginName() string                                        { return provisioner }
-func (simulated) CanSupport(*volume.Spec) bool                                 { return false } // volumes are found by the plugin's name
+func (simulated) RequiresFSResize() bool                                       { return false }
 func (simulated) SupportsMountOption() bool                                    { return true }
 func (simulated) NewDeleter(klog.Logger, *volume.Spec) (volume.Deleter, error) { return deleter{}, nil }
 func (simulated) NewProvisioner(_ klog.Logger, o volume.VolumeOptions) (volume.Provisioner, error) {
 	return provision(o), nil
+}
+
+func (simulated) CanSupport(s *volume.Spec) bool {
+	return s.PersistentVolume != nil && s.PersistentVolume.Annotations[storagehelpers.AnnDynamicallyProvisioned] == provisioner
+}
+
+func (simulated) ExpandVolumeDevice(_ *volume.Spec, size, _ resource.Quantity) (resource.Quantity, error) {
+	return size, nil
 }
 
 type provision volume.VolumeOptions
