@@ -45,7 +45,7 @@ func fill(t testing.TB, c *kubernetes.Clientset, name string, replicas int32) ti
 
 func TestClustersComeAndGo(t *testing.T) {
 	goroutines := 0
-	for round := range 20 {
+	for round := range 7 { // enough to notice one goroutine more in each
 		begun := time.Now()
 		s := serve(t, withCluster)
 		c := clientFor(t, s.Config())
