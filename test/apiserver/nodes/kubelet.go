@@ -23,15 +23,13 @@ import (
 	"k8s.io/client-go/tools/cache"
 	"k8s.io/client-go/tools/record"
 	"k8s.io/client-go/util/workqueue"
-	podutil "k8s.io/kubernetes/pkg/api/v1/pod"
 	"k8s.io/kubernetes/pkg/controller"
 	nodeutil "k8s.io/kubernetes/pkg/controller/util/node"
 )
 
 const (
 	byAddress = "address"
-	// orphanLimit is how long a pod may be on a node that is not there: the node may have been created a moment ago.
-	orphanLimit = time.Second
+	byAwaited = "awaited"
 )
 
 // Kubelets simulates the kubelet of every node there is. Make it with New.
@@ -43,13 +41,14 @@ type Kubelets struct {
 	queue   workqueue.TypedRateLimitingInterface[cache.ObjectName] // nodes are those without a namespace
 	last    atomic.Uint32                                          // the address that was given out last
 	events  record.EventRecorder                                   // set by Run
+	history nodeHistory
 }
 
 // New makes the kubelets. The clients should bear the names of kubelet and kube-controller-manager. The caller starts the
 // informers.
 func New(kubelet, manager kubernetes.Interface, shared informers.SharedInformerFactory) (*Kubelets, error) {
 	k := &Kubelets{
-		kubelet: kubelet, manager: manager,
+		kubelet: kubelet, manager: manager, history: nodeHistory{last: map[string]*core.Node{}},
 		pods: shared.Core().V1().Pods().Informer(), nodes: shared.Core().V1().Nodes().Informer(),
 		queue: workqueue.NewTypedRateLimitingQueue(workqueue.NewTypedItemExponentialFailureRateLimiter[cache.ObjectName](5*time.Millisecond, time.Second)),
 	}
@@ -61,31 +60,47 @@ func New(kubelet, manager kubernetes.Interface, shared informers.SharedInformerF
 		AddFunc: func(o any) { k.enqueue(o); k.enqueuePods(o) },
 		UpdateFunc: func(old, o any) {
 			k.enqueue(o)
-			if was, is := old.(*core.Node), o.(*core.Node); was.Annotations[Annotation] != is.Annotations[Annotation] || address(was) != address(is) {
+			if was, is := old.(*core.Node), o.(*core.Node); was.Annotations[Annotation] != is.Annotations[Annotation] || address(was) != address(is) ||
+				outOfService(was) != outOfService(is) {
 				k.enqueuePods(o)
 			}
 		},
-		DeleteFunc: k.enqueuePods,
+		DeleteFunc: func(o any) { k.enqueue(o); k.enqueuePods(o) },
 	})
+	v1 := shared.Core().V1()
+	for _, needed := range []cache.SharedIndexInformer{v1.Secrets().Informer(), v1.ConfigMaps().Informer(), v1.PersistentVolumeClaims().Informer()} {
+		if _, err := needed.AddEventHandler(cache.ResourceEventHandlerFuncs{
+			AddFunc:    func(o any) { k.enqueueIndexed(byAwaited, o) },
+			UpdateFunc: func(_, o any) { k.enqueueIndexed(byAwaited, o) },
+		}); err != nil {
+			return nil, err
+		}
+	}
 	return k, errors.Join(podErr, nodeErr, controller.AddPodNodeNameIndexer(k.pods),
 		k.pods.AddIndexers(cache.Indexers{byAddress: func(o any) ([]string, error) { return []string{o.(*core.Pod).Status.PodIP}, nil }}),
+		k.pods.AddIndexers(cache.Indexers{byAwaited: func(o any) ([]string, error) { return awaited(o.(*core.Pod)), nil }}),
 		k.nodes.AddIndexers(cache.Indexers{byAddress: func(o any) ([]string, error) { return []string{address(o.(*core.Node))}, nil }}))
 }
 
 func (k *Kubelets) enqueue(o any) {
-	if pod, ok := o.(*core.Pod); ok && pod.Spec.NodeName == "" {
+	if pod, ok := o.(*core.Pod); ok && pod.Spec.NodeName == "" && pod.DeletionTimestamp == nil {
 		return
 	}
-	k.queue.Add(cache.MetaObjectToName(o.(metav1.Object)))
+	if name, err := cache.DeletionHandlingObjectToName(o); err == nil {
+		k.queue.Add(name)
+	}
 }
 
 // enqueuePods adds all pods of a node to the queue.
-func (k *Kubelets) enqueuePods(o any) {
+func (k *Kubelets) enqueuePods(o any) { k.enqueueIndexed(controller.PodNodeNameKeyIndex, o) }
+
+// enqueueIndexed adds the pods to the queue that an index has under the key of an object.
+func (k *Kubelets) enqueueIndexed(index string, o any) {
 	name, err := cache.DeletionHandlingObjectToName(o)
 	if err != nil {
 		return
 	}
-	pods, _ := k.pods.GetIndexer().ByIndex(controller.PodNodeNameKeyIndex, name.Name) // the index is there since New
+	pods, _ := k.pods.GetIndexer().ByIndex(index, name.String()) // the index is there since New
 	for _, pod := range pods {
 		k.enqueue(pod)
 	}
@@ -126,6 +141,7 @@ func (k *Kubelets) handle(ctx context.Context, name cache.ObjectName) {
 	}
 	o, exists, _ := store.GetByKey(name.String()) // it has no error to return
 	if !exists {
+		k.history.forget(name.String())
 		k.queue.Forget(name)
 		return
 	}
@@ -156,6 +172,9 @@ func (k *Kubelets) syncNode(ctx context.Context, o any) (time.Duration, error) {
 		gone = false
 		delete(n.Annotations, Annotation)
 	}
+	if !gone && !k.history.follow(n) {
+		return 0, nil // the event of our own write is still to come
+	}
 	switch {
 	case gone:
 		client = k.manager
@@ -176,27 +195,44 @@ func (k *Kubelets) syncNode(ctx context.Context, o any) (time.Duration, error) {
 		}
 		n.ObjectMeta = written.ObjectMeta
 	}
-	if equality.Semantic.DeepEqual(old.Status, n.Status) {
-		return c.next, nil
+	if !equality.Semantic.DeepEqual(old.Status, n.Status) {
+		var err error
+		if n, err = client.CoreV1().Nodes().UpdateStatus(ctx, n, metav1.UpdateOptions{}); err != nil {
+			return 0, err
+		}
 	}
-	_, err := client.CoreV1().Nodes().UpdateStatus(ctx, n, metav1.UpdateOptions{})
-	return c.next, err
+	if !gone {
+		k.history.remember(n)
+	}
+	return c.next, nil
 }
 
 // syncPod writes what the kubelet of the pod's node would report, and returns when to check again if that is known.
 func (k *Kubelets) syncPod(ctx context.Context, o any) (time.Duration, error) {
 	pod := o.(*core.Pod)
+	if pod.Spec.NodeName == "" {
+		if pod.DeletionTimestamp == nil {
+			return 0, nil // it has replaced the pod for which its name was queued
+		}
+		return 0, k.collect(ctx, pod)
+	}
 	found, exists, _ := k.nodes.GetStore().GetByKey(pod.Spec.NodeName)
 	if !exists {
 		return k.removeOrphan(ctx, pod)
 	}
 	node := found.(*core.Node)
 	if wanted, _ := parseBehaviours(node, unreachable); wanted != nil {
+		if pod.DeletionTimestamp != nil && outOfService(node) {
+			return 0, k.collect(ctx, pod)
+		}
 		return 0, k.markNotReady(ctx, pod)
 	}
 	host := address(node)
 	if host == "" {
 		return 0, nil // the node is being registered; its pods follow
+	}
+	if admitted, err := k.admit(ctx, pod, node); !admitted {
+		return 0, err
 	}
 	ip := pod.Status.PodIP
 	if pod.Spec.HostNetwork {
@@ -204,46 +240,24 @@ func (k *Kubelets) syncPod(ctx context.Context, o any) (time.Duration, error) {
 	} else if ip == "" {
 		ip = k.address()
 	}
-	simulation := simulate(pod, time.Now())
+	needs := &references{ctx: ctx, client: k.kubelet.CoreV1(), pod: pod}
+	simulation := simulate(pod, needs, time.Now())
 	status, stopped := simulation.status(host, ip)
+	if needs.failed != nil {
+		return 0, needs.failed
+	}
 	if !equality.Semantic.DeepEqual(&pod.Status, status) {
 		if err := updateStatus(ctx, k.kubelet, pod, status); err != nil {
 			return 0, err
 		}
-		if why := waiting(status); why.Message != "" && why != waiting(&pod.Status) {
-			k.events.Event(pod, core.EventTypeWarning, why.Reason, why.Message)
-		}
+	}
+	for _, w := range simulation.warnings {
+		k.events.Event(pod, core.EventTypeWarning, w.reason, w.message)
 	}
 	if stopped {
 		return 0, remove(ctx, k.kubelet, pod)
 	}
 	return simulation.next, nil
-}
-
-// removeOrphan removes a pod whose node is not there, as kube-controller-manager does.
-func (k *Kubelets) removeOrphan(ctx context.Context, pod *core.Pod) (time.Duration, error) {
-	c := clock{now: time.Now()}
-	since := pod.CreationTimestamp
-	if _, bound := podutil.GetPodCondition(&pod.Status, core.PodScheduled); bound != nil && since.Before(&bound.LastTransitionTime) {
-		since = bound.LastTransitionTime
-	}
-	if !c.passed(since, orphanLimit) {
-		return c.next, nil
-	}
-	return 0, remove(ctx, k.manager, pod)
-}
-
-// markNotReady marks a pod whose node does not answer as not ready, as kube-controller-manager does.
-func (k *Kubelets) markNotReady(ctx context.Context, pod *core.Pod) error {
-	status := pod.Status.DeepCopy()
-	_, ready := podutil.GetPodCondition(status, core.PodReady)
-	if ready == nil || ready.Status != core.ConditionTrue {
-		return nil
-	}
-	lost := *ready
-	lost.Status, lost.Reason = core.ConditionFalse, "NodeNotReady"
-	podutil.UpdatePodCondition(status, &lost)
-	return updateStatus(ctx, k.manager, pod, status)
 }
 
 func updateStatus(ctx context.Context, c kubernetes.Interface, pod *core.Pod, status *core.PodStatus) error {

@@ -76,16 +76,23 @@ func set(n *core.Node, setting string) error {
 	return nil
 }
 
-// Register completes a node's labels and status as its kubelet does: it is ready then. What is set stays.
+// Register completes a node's labels and status as its kubelet does: it is ready then. What is set stays, but no more
+// than the capacity is allocatable.
 func Register(n *core.Node, now metav1.Time) {
 	labels := map[string]string{core.LabelHostname: n.Name, core.LabelOSStable: "linux", core.LabelArchStable: "amd64"}
 	maps.Copy(labels, n.Labels)
 	n.Labels = labels
 	s := &n.Status
 	sizes := capacity()
+	maps.Copy(sizes, s.Allocatable)
 	maps.Copy(sizes, s.Capacity)
-	s.Capacity = sizes
-	s.Allocatable = maps.Clone(sizes)
+	s.Capacity = maps.Clone(sizes)
+	for name, size := range s.Allocatable {
+		if size.Cmp(sizes[name]) < 0 {
+			sizes[name] = size
+		}
+	}
+	s.Allocatable = sizes
 	s.NodeInfo = core.NodeSystemInfo{
 		MachineID: n.Name, SystemUUID: n.Name, BootID: n.Name, OperatingSystem: "linux", Architecture: "amd64",
 		KernelVersion: "simulated", OSImage: "simulated", ContainerRuntimeVersion: "simulated://", KubeletVersion: version.Get().GitVersion,

@@ -17,7 +17,7 @@ func life(t *testing.T, pod *core.Pod, long time.Duration) (waits []time.Duratio
 	t.Helper()
 	now, end := time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC), time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC).Add(long)
 	for now.Before(end) {
-		l := simulate(pod, now)
+		l := simulate(pod, &references{pod: pod}, now)
 		status, gone := l.status("10.0.0.1", "10.0.0.2")
 		pod.Status = *status
 		if gone || l.next == 0 {
@@ -30,7 +30,7 @@ func life(t *testing.T, pod *core.Pod, long time.Duration) (waits []time.Duratio
 }
 
 func newPod(simulate string, change ...func(*core.Pod)) *core.Pod {
-	p := &core.Pod{Spec: core.PodSpec{RestartPolicy: core.RestartPolicyAlways, Containers: []core.Container{{Name: "a"}, {Name: "b"}}}}
+	p := &core.Pod{Spec: core.PodSpec{RestartPolicy: core.RestartPolicyAlways, Containers: []core.Container{{Name: "a", Image: "i"}, {Name: "b", Image: "i"}}}}
 	if simulate != "" {
 		p.Annotations = map[string]string{Annotation: simulate}
 	}
@@ -71,7 +71,7 @@ func TestStatus(t *testing.T) {
 		"of a Job":            {newPod("", func(p *core.Pod) { p.OwnerReferences, p.Spec.RestartPolicy = job, core.RestartPolicyNever }), core.PodSucceeded, false, 0, false},
 		"of a Job that takes": {newPod("complete:9s", func(p *core.Pod) { p.OwnerReferences, p.Spec.RestartPolicy = job, core.RestartPolicyNever }), core.PodSucceeded, false, 10 * time.Second, false},
 		"init container": {newPod("", func(p *core.Pod) {
-			p.Spec.InitContainers = []core.Container{{Name: "i"}, {Name: "s", RestartPolicy: &always}}
+			p.Spec.InitContainers = []core.Container{{Name: "i", Image: "i"}, {Name: "s", Image: "i", RestartPolicy: &always}}
 		}), core.PodRunning, true, 0, false},
 		"readiness gate":        {newPod("", func(p *core.Pod) { p.Spec.ReadinessGates = []core.PodReadinessGate{{ConditionType: "x/y"}} }), core.PodRunning, false, 0, false},
 		"late":                  {newPod("image-pull-error:4s,not-ready:9s"), core.PodRunning, true, 15 * time.Second, false},
