@@ -20,6 +20,8 @@ type KindContents struct {
 	Bytes     int       `json:"bytes"` // estimated from a sample
 	LastEvent time.Time `json:"lastEvent,omitzero"`
 	Error     string    `json:"error,omitempty"` // why the objects are not up to date
+
+	SkippedWrites uint64 `json:"skippedWrites,omitempty"` // see client.CacheOptions.SkipUnchangedWrites
 }
 
 // Contents describes what the cache holds, sorted by kind.
@@ -30,6 +32,7 @@ func (c *informerCache) Contents() []KindContents {
 		for _, i := range k.informers {
 			objects := i.index.List()
 			one.Objects += len(objects)
+			one.SkippedWrites += i.counts.skipped.Load()
 			one.Bytes += int(estimateSize(objects))
 			if at := i.counts.lastEvent.Load(); at > 0 && time.Unix(0, at).After(one.LastEvent) {
 				one.LastEvent = time.Unix(0, at)

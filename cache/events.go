@@ -96,6 +96,8 @@ func (f *forwarder) list(ctx context.Context) bool {
 
 // changes forwards events until the watch ends, and records whether it works.
 func (f *forwarder) changes(ctx context.Context) {
+	f.lw.counts.watches.Add(1)
+	defer f.lw.counts.watches.Add(-1)
 	works := time.AfterFunc(minWatch, func() {
 		f.lw.shortWatches.Store(0)
 		f.lw.health.succeeded()

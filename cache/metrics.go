@@ -19,6 +19,8 @@ const sampleSize = 32
 // counts holds the counters of an informer, for its metrics.
 type counts struct {
 	reads, live, lists atomic.Uint64
+	skipped            atomic.Uint64
+	watches            atomic.Int32 // that are open and past their list
 	lastEvent          atomic.Int64 // unix nanoseconds
 	lateSince          atomic.Int64 // the same: when a read first waited in vain since the last event, or 0
 	decoded            decodeCounter
@@ -52,6 +54,8 @@ var kindMetrics = []kindMetric{
 		func(i *informer, _ []any) float64 { return float64(i.counts.reads.Load()) }, false},
 	{describe("live_reads_total", "Requests to the API server because the cache lacked an own write."), prometheus.CounterValue,
 		func(i *informer, _ []any) float64 { return float64(i.counts.live.Load()) }, false},
+	{describe("skipped_writes_total", "Writes that the cache has answered, because they would change nothing."), prometheus.CounterValue,
+		func(i *informer, _ []any) float64 { return float64(i.counts.skipped.Load()) }, false},
 	{describe("unpacked_objects_total", "Packed objects that were decoded for reads without a copy. If there are many, set Packed to false for the kind."),
 		prometheus.CounterValue, func(i *informer, _ []any) float64 { return float64(i.counts.decoded.total.Load()) }, false},
 	{describe("unconfirmed_writes", "Own writes that the cache may not contain yet."), prometheus.GaugeValue,

@@ -71,6 +71,11 @@ type CacheOptions struct {
 	// has received their events. It requires a Reader that is or embeds a WriteObserver. Nil means off; a manager
 	// turns it on.
 	EnableReadYourWritesConsistency *bool
+
+	// SkipUnchangedWrites answers an Update, Patch or Apply from the cache if it is known to change nothing. A write
+	// is still sent if its object is not cached, if the cache has a transform or is behind, and after 30 minutes. It
+	// requires EnableReadYourWritesConsistency. The option SkipUnchanged overrides it for one call.
+	SkipUnchangedWrites bool
 }
 
 // NewClientFunc creates a client. Managers accept one in place of New.
@@ -147,6 +152,11 @@ func newClient(config *rest.Config, options Options) (*client, error) {
 				return nil, fmt.Errorf("create client: EnableReadYourWritesConsistency requires a cache that implements WriteObserver, %T does not", cache)
 			}
 		}
+		sender.skipper.cache, _ = embedded.Find[currentObjects](options.Cache.Reader)
+	}
+	sender.skipper.uncached, sender.skipper.byDefault = c.uncachedGVKs, options.Cache.SkipUnchangedWrites
+	if sender.skipper.byDefault && sender.observer == nil {
+		return nil, errors.New("create client: SkipUnchangedWrites requires EnableReadYourWritesConsistency and a cache that implements WriteObserver")
 	}
 	return c, nil
 }

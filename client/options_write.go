@@ -92,6 +92,8 @@ type UpdateOptions struct {
 	DisableReadYourWritesConsistency bool
 	// Raw is sent to the server. The fields above override it where they are set.
 	Raw *metav1.UpdateOptions
+	// SkipUnchanged overrides CacheOptions.SkipUnchangedWrites.
+	SkipUnchanged *bool
 }
 
 // ApplyOptions applies opts to o in order and returns o.
@@ -109,6 +111,7 @@ func (o *UpdateOptions) ApplyToUpdate(other *UpdateOptions) {
 	set(&other.FieldValidation, o.FieldValidation)
 	set(&other.DisableReadYourWritesConsistency, o.DisableReadYourWritesConsistency)
 	set(&other.Raw, o.Raw)
+	set(&other.SkipUnchanged, o.SkipUnchanged)
 }
 
 // AsUpdateOptions returns the options to send to the API server. A nil receiver means no options.
@@ -137,6 +140,8 @@ type PatchOptions struct {
 	DisableReadYourWritesConsistency bool
 	// Raw is sent to the server. The fields above override it where they are set.
 	Raw *metav1.PatchOptions
+	// SkipUnchanged overrides CacheOptions.SkipUnchangedWrites.
+	SkipUnchanged *bool
 }
 
 // ApplyOptions applies opts to o in order and returns o.
@@ -155,6 +160,7 @@ func (o *PatchOptions) ApplyToPatch(other *PatchOptions) {
 	set(&other.FieldValidation, o.FieldValidation)
 	set(&other.DisableReadYourWritesConsistency, o.DisableReadYourWritesConsistency)
 	set(&other.Raw, o.Raw)
+	set(&other.SkipUnchanged, o.SkipUnchanged)
 }
 
 // AsPatchOptions returns the options to send to the API server. A nil receiver means no options.
@@ -181,6 +187,8 @@ type ApplyOptions struct {
 	FieldManager string
 	// DisableReadYourWritesConsistency lets later cached reads ignore this write until the cache has its event.
 	DisableReadYourWritesConsistency bool
+	// SkipUnchanged overrides CacheOptions.SkipUnchangedWrites.
+	SkipUnchanged *bool
 }
 
 // ApplyOptions applies opts to o in order and returns o.
@@ -197,6 +205,7 @@ func (o *ApplyOptions) ApplyToApply(other *ApplyOptions) {
 	set(&other.Force, o.Force)
 	set(&other.FieldManager, o.FieldManager)
 	set(&other.DisableReadYourWritesConsistency, o.DisableReadYourWritesConsistency)
+	set(&other.SkipUnchanged, o.SkipUnchanged)
 }
 
 // AsPatchOptions returns the options to send to the API server. A nil receiver means no options.

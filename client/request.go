@@ -50,6 +50,8 @@ type request struct {
 	created               Object
 	dryRun                bool
 	disableReadYourWrites bool
+
+	skipUnchanged *bool
 }
 
 // httpMethods maps verbs to HTTP methods.
@@ -84,6 +86,7 @@ type requestSender struct {
 	resources *resourceCache
 	observer  WriteObserver // nil if there is none
 	gates     []WriteGate
+	skipper   skipper
 	// noProtobuf is set if the config asks for a content type other than protobuf.
 	noProtobuf bool
 	watcher    watcher
@@ -118,6 +121,10 @@ func (s *requestSender) do(ctx context.Context, req *request) error {
 
 // write sends a write and notifies the observers before it returns.
 func (s *requestSender) write(ctx context.Context, req *request, resource *resource) error {
+	skipped, remember := s.skipper.try(req)
+	if skipped != nil {
+		return s.finish(req, resource, skipped)
+	}
 	write := req.describe(resource)
 	ctx, ended, err := passGates(ctx, s.gates, write)
 	if err != nil {
@@ -131,6 +138,9 @@ func (s *requestSender) write(ctx context.Context, req *request, resource *resou
 		if f := observer.ObserveWrite(write); f != nil {
 			ended = append(ended, f)
 		}
+	}
+	if remember != nil {
+		ended = append(ended, remember)
 	}
 	last := send(ctx, req, resource)
 	err = s.finish(req, resource, last)

@@ -81,6 +81,7 @@ func (s *subResourceClient) Update(ctx context.Context, obj Object, opts ...SubR
 		return err
 	}
 	req.disableReadYourWrites = options.DisableReadYourWritesConsistency
+	req.skipUnchanged = options.SkipUnchanged
 	raw := options.AsUpdateOptions()
 	req.query, req.dryRun = encodeQuery(raw), len(raw.DryRun) > 0
 	return form.write(ctx, req, codec, withParentKey(body, obj))
@@ -95,6 +96,7 @@ func (s *subResourceClient) Patch(ctx context.Context, obj Object, patch Patch, 
 		return err
 	}
 	req.disableReadYourWrites = options.DisableReadYourWritesConsistency
+	req.skipUnchanged = options.SkipUnchanged
 	return form.patch(ctx, req, body, patch, options.AsPatchOptions())
 }
 
@@ -115,6 +117,7 @@ func (s *subResourceClient) Apply(ctx context.Context, config runtime.ApplyConfi
 	form := &s.client.typedClient.formClient
 	req := form.newRequest(action, VerbApply, parent.kind, parent.key)
 	req.subResource, req.disableReadYourWrites = s.name, options.DisableReadYourWritesConsistency
+	req.skipUnchanged = options.SkipUnchanged
 	if s.name == "" {
 		return fmt.Errorf("%s: the subresource name is empty", req)
 	}

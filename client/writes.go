@@ -39,6 +39,7 @@ func (c *client) Update(ctx context.Context, obj Object, opts ...UpdateOption) e
 	options := new(UpdateOptions).ApplyOptions(opts)
 	req := form.newRequest("update", VerbUpdate, kind, ObjectKeyFromObject(obj))
 	req.uid, req.disableReadYourWrites = obj.GetUID(), options.DisableReadYourWritesConsistency
+	req.skipUnchanged = options.SkipUnchanged
 	codec := form.decodeInto(req, obj, kind)
 	raw := options.AsUpdateOptions()
 	req.query, req.dryRun = encodeQuery(raw), len(raw.DryRun) > 0
@@ -54,6 +55,7 @@ func (c *client) Patch(ctx context.Context, obj Object, patch Patch, opts ...Pat
 	options := new(PatchOptions).ApplyOptions(opts)
 	req := form.newRequest("patch", VerbPatch, kind, ObjectKeyFromObject(obj))
 	req.uid, req.disableReadYourWrites = obj.GetUID(), options.DisableReadYourWritesConsistency
+	req.skipUnchanged = options.SkipUnchanged
 	form.decodeInto(req, obj, kind)
 	return form.patch(ctx, req, obj, patch, options.AsPatchOptions())
 }
@@ -67,6 +69,7 @@ func (c *client) Apply(ctx context.Context, config runtime.ApplyConfiguration, o
 	}
 	req := c.typedClient.newRequest("apply", VerbApply, body.kind, body.key)
 	req.disableReadYourWrites = options.DisableReadYourWritesConsistency
+	req.skipUnchanged = options.SkipUnchanged
 	return c.typedClient.apply(ctx, req, body, options.AsPatchOptions())
 }
 

@@ -56,7 +56,8 @@ func CreateOrUpdate(ctx context.Context, c client.Client, obj client.Object, f M
 	if err := mutate(f, obj); err != nil {
 		return OperationResultNone, err
 	}
-	if equality.Semantic.DeepEqual(existing, obj) {
+	// The strict comparison is three times as quick, and usually enough.
+	if reflect.DeepEqual(existing, obj) || equality.Semantic.DeepEqual(existing, obj) {
 		return OperationResultNone, nil
 	}
 	if err := c.Update(ctx, obj); err != nil {

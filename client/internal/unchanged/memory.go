@@ -1,0 +1,139 @@
+// SPDX-FileCopyrightText: The Wherry Authors
+// SPDX-License-Identifier: Apache-2.0
+
+package unchanged
+
+import (
+	"encoding/json"
+	"hash/maphash"
+	"maps"
+	"sync"
+	"time"
+
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/runtime/schema"
+	"k8s.io/apimachinery/pkg/types"
+)
+
+// resendAfter is how long a write is skipped at most. Admission rules, defaults and storage versions change without a trace
+// in the object.
+const resendAfter = 30 * time.Minute
+
+// Target is what successive writes of one piece of code have in common.
+type Target struct {
+	Kind                         schema.GroupVersionKind
+	Namespace, Name, SubResource string
+	Manager, Query, ContentType  string
+}
+
+// Write is an update, a patch or an apply.
+type Write struct {
+	Target
+	Body []byte
+}
+
+// Memory remembers the last write of each target, as hashes. Its zero value is ready, and it is safe for concurrent use.
+type Memory struct {
+	mu            sync.Mutex
+	last          map[uint64]record
+	untracked     map[schema.GroupKind]time.Time
+	begun, pruned time.Time
+}
+
+type record struct {
+	body  uint64
+	state uint64 // of the object for which the body is known to change nothing; 0 if there is none
+	sent  time.Time
+}
+
+var seed = maphash.MakeSeed()
+
+func stateOf(obj metav1.Object) uint64 {
+	return maphash.Comparable(seed, [2]string{string(obj.GetUID()), obj.GetResourceVersion()})
+}
+
+// Answer returns the current object as JSON if the write would not change it and need not be repeated yet, and otherwise nil.
+func (m *Memory) Answer(w *Write, current metav1.Object) []byte {
+	body, state := maphash.Bytes(seed, w.Body), stateOf(current)
+	last, fresh := m.recall(w, body)
+	if !fresh || current.GetDeletionTimestamp() != nil { // any write can complete a deletion
+		return nil
+	}
+	known := last.body == body && last.state == state || isEmptyPatch(w, current)
+	if !known && (last.body != body || w.ContentType != string(types.ApplyPatchType)) {
+		return nil
+	}
+	answer, err := json.Marshal(current)
+	if err != nil || !known && !applied(w, current, answer) {
+		return nil
+	}
+	m.remember(w, record{body, state, last.sent})
+	return answer
+}
+
+// Sent records a successful write, with the cached object from before it, or nil, and the object of the answer.
+func (m *Memory) Sent(w *Write, before, after metav1.Object) {
+	r := record{body: maphash.Bytes(seed, w.Body), sent: time.Now()}
+	// A write that has changed something proves nothing: sent again, it may conflict, or append to a list once more.
+	if before != nil && after != nil && stateOf(before) == stateOf(after) && !mayReorder(w, after) {
+		r.state = stateOf(after)
+	}
+	m.remember(w, r)
+}
+
+// mayReorder reports whether another apply follows this one in managedFields. The server sorts them by the second, and renews
+// the time of one whose values it has to rewrite. So what changes nothing now may change their order later.
+func mayReorder(w *Write, obj metav1.Object) (followed bool) {
+	for _, entry := range obj.GetManagedFields() {
+		if entry.Operation == metav1.ManagedFieldsOperationApply {
+			followed = entry.Manager != w.Manager || entry.Subresource != w.SubResource
+		}
+	}
+	return followed && w.ContentType == string(types.ApplyPatchType)
+}
+
+// Untracked records a write that the cache was not told of. For a while, it may be behind without knowing it.
+func (m *Memory) Untracked(kind schema.GroupKind) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if m.untracked == nil {
+		m.untracked = map[schema.GroupKind]time.Time{}
+	}
+	m.untracked[kind] = time.Now()
+}
+
+// recall returns the last write of a target. If there is none, the same body counts as sent when this process began to write.
+func (m *Memory) recall(w *Write, body uint64) (last record, fresh bool) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	m.prune()
+	last, found := m.last[maphash.Comparable(seed, w.Target)]
+	if !found {
+		last = record{body: body, sent: m.begun}
+	}
+	return last, time.Since(last.sent) < resendAfter && time.Since(m.untracked[w.Kind.GroupKind()]) >= resendAfter
+}
+
+func (m *Memory) remember(w *Write, r record) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	m.prune()
+	m.last[maphash.Comparable(seed, w.Target)] = r
+}
+
+// prune prepares the memory at its first use, and drops old records now and then. The caller holds mu.
+func (m *Memory) prune() {
+	if m.last == nil {
+		m.last, m.begun = map[uint64]record{}, time.Now()
+	}
+	if time.Since(m.pruned) >= resendAfter {
+		m.pruned = time.Now()
+		maps.DeleteFunc(m.last, func(_ uint64, r record) bool { return time.Since(r.sent) >= resendAfter })
+	}
+}
+
+// isEmptyPatch reports whether a write is what MergeFrom makes of two equal objects, with or without a lock that holds.
+func isEmptyPatch(w *Write, current metav1.Object) bool {
+	merges := w.ContentType == string(types.MergePatchType) || w.ContentType == string(types.StrategicMergePatchType)
+	return merges && (string(w.Body) == "{}" || string(w.Body) == `{"metadata":{"resourceVersion":"`+current.GetResourceVersion()+`"}}`)
+}

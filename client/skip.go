@@ -1,0 +1,97 @@
+// SPDX-FileCopyrightText: The Wherry Authors
+// SPDX-License-Identifier: Apache-2.0
+
+package client
+
+import (
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/runtime/schema"
+	"k8s.io/apimachinery/pkg/types"
+	"k8s.io/utils/ptr"
+
+	"github.com/wherry-dev/wherry/client/apiutil"
+	"github.com/wherry-dev/wherry/client/internal/unchanged"
+)
+
+// SkipUnchanged overrides CacheOptions.SkipUnchangedWrites for one Update, Patch or Apply. Pass SkipUnchanged(false) with a
+// write that must reach the server although it changes nothing, such as one that migrates the storage version.
+type SkipUnchanged bool
+
+// ApplyToUpdate implements UpdateOption.
+func (s SkipUnchanged) ApplyToUpdate(o *UpdateOptions) { o.SkipUnchanged = new(bool(s)) }
+
+// ApplyToPatch implements PatchOption.
+func (s SkipUnchanged) ApplyToPatch(o *PatchOptions) { o.SkipUnchanged = new(bool(s)) }
+
+// ApplyToApply implements ApplyOption.
+func (s SkipUnchanged) ApplyToApply(o *ApplyOptions) { o.SkipUnchanged = new(bool(s)) }
+
+// ApplyToSubResourceUpdate implements SubResourceUpdateOption.
+func (s SkipUnchanged) ApplyToSubResourceUpdate(o *SubResourceUpdateOptions) {
+	s.ApplyToUpdate(&o.UpdateOptions)
+}
+
+// ApplyToSubResourcePatch implements SubResourcePatchOption.
+func (s SkipUnchanged) ApplyToSubResourcePatch(o *SubResourcePatchOptions) {
+	s.ApplyToPatch(&o.PatchOptions)
+}
+
+// ApplyToSubResourceApply implements SubResourceApplyOption.
+func (s SkipUnchanged) ApplyToSubResourceApply(o *SubResourceApplyOptions) {
+	s.ApplyToApply(&o.ApplyOptions)
+}
+
+// currentObjects is implemented by the cache of package cache.
+type currentObjects interface {
+	CurrentObject(kind schema.GroupVersionKind, form apiutil.Form, key ObjectKey) (obj Object, countSkipped func())
+}
+
+// skipper answers writes that change nothing from the cache. Its zero value skips none.
+type skipper struct {
+	cache     currentObjects
+	uncached  map[schema.GroupVersionKind]struct{}
+	byDefault bool
+	memory    unchanged.Memory
+}
+
+// try returns the result of a write that need not be sent. Otherwise it may return a function that wants the outcome.
+func (s *skipper) try(req *request) (skipped *result, ended func(Outcome)) {
+	if s.cache == nil || req.dryRun {
+		return nil, nil
+	}
+	if req.disableReadYourWrites {
+		s.memory.Untracked(req.kind.GroupKind())
+	}
+	_, uncached := s.uncached[req.kind]
+	changes := req.verb == VerbUpdate || req.verb == VerbPatch || req.verb == VerbApply
+	if !ptr.Deref(req.skipUnchanged, s.byDefault) || uncached || !changes || req.subResource != "" && req.subResource != "status" {
+		return nil, nil
+	}
+	write := &unchanged.Write{Body: req.body, Target: unchanged.Target{
+		Kind: req.kind, Namespace: req.namespace, Name: req.name, SubResource: req.subResource,
+		Manager: req.query.Get("fieldManager"), Query: req.query.Encode(), ContentType: req.bodyType,
+	}}
+	current, countSkipped := s.current(req)
+	if current != nil {
+		if answer := s.memory.Answer(write, current); answer != nil {
+			countSkipped()
+			return &result{response: response{contentType: jsonType, body: answer}}, nil
+		}
+	}
+	return nil, func(o Outcome) {
+		if o.Err == nil {
+			s.memory.Sent(write, current, o.Object)
+		}
+	}
+}
+
+// current returns the cached object from which a write could be answered, or nil. A Go type may lack fields of the server. So
+// an unstructured object gets a typed one only from an apply: after an Update, the next one would remove those fields.
+func (s *skipper) current(req *request) (obj metav1.Object, countSkipped func()) {
+	key := ObjectKey{Namespace: req.namespace, Name: req.name}
+	obj, countSkipped = s.cache.CurrentObject(req.kind, apiutil.Unstructured, key)
+	if obj == nil && (req.form != apiutil.Unstructured || req.bodyType == string(types.ApplyPatchType)) {
+		return s.cache.CurrentObject(req.kind, apiutil.Typed, key)
+	}
+	return obj, countSkipped
+}
