@@ -228,6 +228,9 @@ func (c *informerCache) ensureKind(key kindKey, target runtime.Object) (*kind, e
 // makeKind returns a new kind, which the cache does not know yet.
 func (c *informerCache) makeKind(key kindKey, target runtime.Object) (*kind, error) {
 	mapping, err := c.mapper.RESTMapping(key.gvk.GroupKind(), key.gvk.Version)
+	if meta.IsNoMatchError(err) {
+		return nil, err // as it is: programs assert its type
+	}
 	if err != nil {
 		return nil, fmt.Errorf("cache %s: %w", key.gvk, err)
 	}

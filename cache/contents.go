@@ -22,6 +22,7 @@ type KindContents struct {
 	Error     string    `json:"error,omitempty"` // why the objects are not up to date
 
 	SkippedWrites uint64 `json:"skippedWrites,omitempty"` // see client.CacheOptions.SkipUnchangedWrites
+	Unreadable    string `json:"unreadable,omitempty"`    // the first objects that cannot be read, and why; one on each line
 }
 
 // Contents describes what the cache holds, sorted by kind.

@@ -38,6 +38,14 @@ func (s sharedInformer) HasStarted() bool {
 	return ok && inner.HasStarted()
 }
 
+// ShutdownChan serves client-go's ShutDownEventHandler, which takes only a sharedInformer: there is one part.
+func (r *registration) ShutdownChan() <-chan struct{} {
+	if part, ok := r.parts[0].(interface{ ShutdownChan() <-chan struct{} }); ok {
+		return part.ShutdownChan()
+	}
+	return r.removed
+}
+
 func (s sharedInformer) GetStore() toolscache.Store { return s.GetIndexer() }
 
 func (s sharedInformer) GetIndexer() toolscache.Indexer {
