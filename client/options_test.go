@@ -21,9 +21,9 @@ func TestOptionStructsAreApplied(t *testing.T) {
 		UnsafeDisableDeepCopy: &yes, DisableReadYourWritesConsistency: true, Raw: &metav1.ListOptions{},
 	}
 	create := &CreateOptions{DryRun: []string{"All"}, FieldManager: "m", FieldValidation: "Strict", DisableReadYourWritesConsistency: true, Raw: &metav1.CreateOptions{}}
-	update := &UpdateOptions{DryRun: []string{"All"}, FieldManager: "m", FieldValidation: "Strict", DisableReadYourWritesConsistency: true, Raw: &metav1.UpdateOptions{}}
-	patch := &PatchOptions{DryRun: []string{"All"}, Force: &yes, FieldManager: "m", FieldValidation: "Strict", DisableReadYourWritesConsistency: true, Raw: &metav1.PatchOptions{}}
-	apply := &ApplyOptions{DryRun: []string{"All"}, Force: &yes, FieldManager: "m", DisableReadYourWritesConsistency: true}
+	update := &UpdateOptions{SkipUnchanged: &yes, DryRun: []string{"All"}, FieldManager: "m", FieldValidation: "Strict", DisableReadYourWritesConsistency: true, Raw: &metav1.UpdateOptions{}}
+	patch := &PatchOptions{SkipUnchanged: &yes, DryRun: []string{"All"}, Force: &yes, FieldManager: "m", FieldValidation: "Strict", DisableReadYourWritesConsistency: true, Raw: &metav1.PatchOptions{}}
+	apply := &ApplyOptions{SkipUnchanged: &yes, DryRun: []string{"All"}, Force: &yes, FieldManager: "m", DisableReadYourWritesConsistency: true}
 	del := &DeleteOptions{
 		GracePeriodSeconds: &grace, Preconditions: &metav1.Preconditions{}, PropagationPolicy: &policy,
 		DryRun: []string{"All"}, DisableReadYourWritesConsistency: true, Raw: &metav1.DeleteOptions{},
