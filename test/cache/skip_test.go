@@ -28,7 +28,7 @@ var skipSeed = flag.Uint64("skip.seed", 1, "seed of TestSkippedWritesChangeNothi
 
 // The API server is the judge: it gets each write that was skipped, and must leave the object as it is.
 func TestSkippedWritesChangeNothing(t *testing.T) {
-	wanted := 2000
+	wanted, afterRestart := 2000, 0
 	if testing.Short() {
 		wanted = 120
 	}
@@ -44,11 +44,11 @@ func TestSkippedWritesChangeNothing(t *testing.T) {
 				w.disturb()
 				w.reconcile()
 			}
-			t.Logf("%d skipped, %d of them applies after a restart", w.skipped, w.afterRestart)
-			if w.afterRestart == 0 && !testing.Short() {
-				t.Error("no apply was skipped after a restart")
-			}
 		})
+		afterRestart += w.afterRestart
+	}
+	if afterRestart < wanted/40 {
+		t.Errorf("only %d applies were skipped after a restart", afterRestart)
 	}
 }
 
@@ -120,7 +120,9 @@ func (w *skipWriter) disturb() {
 		_ = live.Delete(ctx, other)
 	case 6:
 		merge(fmt.Sprintf(`{"metadata":{"annotations":{"n":"%d"}}}`, w.random.Int()))
-	case 7, 8:
+	case 7:
+		w.desired = randomChoices(w.random)
+	case 8:
 		w.desired = w.similar()
 	}
 	if w.random.IntN(2) == 0 {
