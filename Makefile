@@ -39,8 +39,8 @@ run-shards: apiserver ## The same with three replicas of the example, which shar
 	@$(CLUSTER) sh -c 'trap : INT; trap "kill \$$replicas" TERM; \
 		for i in 1 2 3; do bin/replicaset --shards=8 --webhook-port=-1 & replicas="$$replicas $$!"; done; wait; wait'
 
-new: bin/operator ## Write a new operator, such as MODULE=github.com/you/backup GROUP=storage.example.com KIND=Backup DIR=../backup.
-	@bin/operator new -module "$$MODULE" -group "$$GROUP" -kind "$$KIND" -dir "$$DIR"
+new: bin/wherry ## Write a new operator, such as MODULE=github.com/you/backup GROUP=storage.example.com KIND=Backup DIR=../backup.
+	@bin/wherry new --module "$$MODULE" --group "$$GROUP" --kind "$$KIND" -- "$$DIR"
 
 migrate: bin/wherry ## Move the controller-runtime operator in DIR to Wherry; UNDO=1 goes back.
 	@GOWORK='$(USERS_GOWORK)' bin/wherry migrate $(if $(UNDO),--undo) -- "$$DIR"
@@ -49,6 +49,7 @@ migrate: bin/wherry ## Move the controller-runtime operator in DIR to Wherry; UN
 bin/wherry:
 	@go -C cmd/wherry build -o '$(CURDIR)/bin/wherry' .
 
+# Deprecated: use bin/wherry.
 .PHONY: bin/operator
 bin/operator:
 	@go -C test/release build -o $(CURDIR)/bin/operator ./operator
@@ -86,7 +87,7 @@ test-examples:
 	@$(IN_FULL) ./examples/greeter/...
 test-operator:
 	@$(IN_FULL) ./examples/operator/...
-	@$(IN_FULL) -run 'TestScaffoldIsGenerated|TestNewOperators' ./test/release/...
+	@$(IN_FULL) -run 'TestScaffoldIsGenerated|TestPublished' ./test/release/...
 test-release:
 	@$(IN_FULL) ./test/release/...
 

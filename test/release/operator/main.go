@@ -1,13 +1,13 @@
 // SPDX-FileCopyrightText: The Wherry Authors
 // SPDX-License-Identifier: Apache-2.0
 
-// Command operator writes a new operator, or moves an existing one from controller-runtime to Wherry. Both then use Wherry from
-// this checkout, by replace lines in go.mod, because its modules are not published yet.
+// Command operator writes a new operator, or moves an existing one from controller-runtime to Wherry. It hands its flags to
+// the wherry command of this checkout.
 //
 //	operator new -module MODULE -group GROUP -kind KIND -dir DIR
 //	operator migrate -dir DIR [-undo]
 //
-// make new and make migrate run it.
+// Deprecated: use wherry new and wherry migrate.
 package main
 
 import (
@@ -52,7 +52,7 @@ func run(ctx context.Context, args []string) error {
 		if err := flags.Parse(args); err != nil {
 			return err
 		}
-		return create(ctx, os.Stdout, checkout, names{module: *module, group: *group, kind: *kind}, *dir)
+		return forward(ctx, checkout, "new", "--module", *module, "--group", *group, "--kind", *kind, "--", *dir)
 	case "migrate":
 		undo := flags.Bool("undo", false, "restore go.mod and go.sum")
 		if err := flags.Parse(args); err != nil {
@@ -81,7 +81,7 @@ func forward(ctx context.Context, checkout string, args ...string) error {
 func checkoutFolder() (string, error) {
 	_, file, _, _ := runtime.Caller(0)
 	folder := filepath.Join(filepath.Dir(file), "..", "..", "..")
-	if _, err := os.Stat(filepath.Join(folder, scaffoldFolder, "go.mod")); err != nil {
+	if _, err := os.Stat(filepath.Join(folder, "cmd", "wherry", "go.mod")); err != nil {
 		return "", fmt.Errorf("find the checkout of Wherry: %w; run make new or make migrate in it", err)
 	}
 	return filepath.EvalSymlinks(folder)
