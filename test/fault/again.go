@@ -6,6 +6,7 @@ package fault
 import (
 	"context"
 	"errors"
+	"maps"
 	"slices"
 	"time"
 
@@ -38,10 +39,10 @@ func (r *run) createAgain(ctx context.Context, c creation) error {
 	r.traffic.holdEvents(c.resource)
 	defer r.traffic.releaseEvents(c.resource, false)
 	name, objects := c.object.GetName(), r.objects.client.Resource(r.objects.resources[c.resource]).Namespace(c.object.GetNamespace())
-	if err := objects.Delete(ctx, name, metav1.DeleteOptions{}); err != nil {
-		return err
+	if err := objects.Delete(ctx, name, metav1.DeleteOptions{PropagationPolicy: new(metav1.DeletePropagationBackground)}); err != nil {
+		return errors.Join(errNotApplicable, err) // it is gone, or a webhook protects it
 	}
-	for start := time.Now(); ; time.Sleep(5 * time.Millisecond) {
+	for start, hurried := time.Now(), time.Now(); ; {
 		_, err := objects.Get(ctx, name, metav1.GetOptions{})
 		if apierrors.IsNotFound(err) {
 			break
@@ -56,18 +57,27 @@ func (r *run) createAgain(ctx context.Context, c creation) error {
 			}
 			dependents = nil
 		}
+		a, err := r.observe(ctx)
+		if err != nil {
+			return err
+		}
+		if len(a.planned) > 0 && time.Since(hurried) > r.timing.quiet/4 {
+			hurried = time.Now()
+			r.process.manager.Load().hurry(a.planned, hurried.Add(r.timing.quiet))
+		}
+		if time.Since(start) > r.timing.horizon && len(slices.Concat(slices.Collect(maps.Values(r.steps.created))...)) > 1 {
+			return errNotApplicable // a finalizer may keep it while another object uses it
+		}
 		if time.Since(start) > r.limit {
 			return problemf("%s %s is not gone %s after it was deleted", c.resource, name, r.limit)
 		}
 	}
 	object := c.object.DeepCopy()
-	for _, field := range unstable {
-		if field != "name" {
-			unstructured.RemoveNestedField(object.Object, "metadata", field)
-		}
+	for _, field := range []string{"creationTimestamp", "generation", "managedFields", "resourceVersion", "uid"} {
+		unstructured.RemoveNestedField(object.Object, "metadata", field)
 	}
 	if _, err := objects.Create(ctx, object, metav1.CreateOptions{}); err != nil {
-		return err
+		return errors.Join(errNotApplicable, err) // it has what the server gave the old one, such as the selector of a Job
 	}
 	r.traffic.releaseEvents(c.resource, false)
 	if err := r.pause(ctx); err != nil {

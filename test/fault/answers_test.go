@@ -66,7 +66,7 @@ var answers = []specimen{
 		},
 	},
 	{
-		// "Somebody else has changed it, so there will be an event": it came before.
+		// "Somebody else has changed it, so there will be an event": a predicate drops it.
 		name:  "conflict taken for somebody else's turn",
 		steps: []Step{create("one", "red")},
 		wrong: func(mgr ctrl.Manager) error {
@@ -79,7 +79,7 @@ var answers = []specimen{
 				}
 				return nil
 			}
-			return appsOnly(mgr).Complete(skipDeleted(mgr, do))
+			return specsOnly(mgr).Complete(skipDeleted(mgr, do))
 		},
 		right: func(mgr ctrl.Manager) error {
 			do := func(ctx context.Context, c client.Client, app *App) error {
@@ -88,7 +88,7 @@ var answers = []specimen{
 				}
 				return setPhase(ctx, c, app, "Ready")
 			}
-			return appsOnly(mgr).Complete(skipDeleted(mgr, do))
+			return specsOnly(mgr).Complete(skipDeleted(mgr, do))
 		},
 	},
 	{

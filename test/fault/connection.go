@@ -18,6 +18,9 @@ import (
 	"k8s.io/apimachinery/pkg/runtime/schema"
 )
 
+// errorMark begins the errors that faults make, and faultMark their line in a report.
+const errorMark, faultMark = "fault: ", "<== the fault: "
+
 // errProcessEnded is the error of all requests of a process that has ended.
 var errProcessEnded = errors.New("the process has ended")
 
@@ -27,6 +30,7 @@ type connection struct {
 	next    http.RoundTripper
 	process *process
 	traffic *traffic
+	objects *objects
 }
 
 // RoundTrip implements http.RoundTripper.
@@ -48,23 +52,34 @@ func (c *connection) RoundTrip(req *http.Request) (*http.Response, error) {
 		defer c.traffic.read()()
 		return c.next.RoundTrip(req)
 	}
-	request, fault := c.traffic.begin(req.Context(), about, c.process.number)
+	request, fault := c.traffic.begin(req.Context(), about, c.process.number, isLocked(req))
 	res, answer, err := c.write(withJSONAnswer(req), about, fault)
 	if err != nil {
 		c.traffic.end(request, 0, answer+err.Error(), nil)
 		return nil, err
 	}
-	var body []byte
-	if about.verb == "create" {
-		if body, err = io.ReadAll(res.Body); err != nil {
-			c.traffic.end(request, 0, err.Error(), nil)
-			return nil, err
-		}
-		_ = res.Body.Close()
-		res.Body = io.NopCloser(bytes.NewReader(body))
+	body, err := io.ReadAll(res.Body)
+	_ = res.Body.Close()
+	if err != nil {
+		c.traffic.end(request, 0, err.Error(), nil)
+		return nil, err
 	}
+	res.Body = io.NopCloser(bytes.NewReader(body))
 	c.traffic.end(request, res.StatusCode, answer+fmt.Sprint(res.StatusCode), body)
 	return res, nil
+}
+
+// isLocked reports whether a write can depend on the version of its object.
+func isLocked(req *http.Request) bool {
+	if req.Method != http.MethodPatch || req.GetBody == nil {
+		return req.Method != http.MethodPost
+	}
+	body, err := req.GetBody()
+	if err != nil {
+		return true
+	}
+	patch, err := io.ReadAll(body)
+	return errors.Join(err, body.Close()) != nil || bytes.Contains(patch, []byte("resourceVersion"))
 }
 
 // withJSONAnswer returns the request with an Accept header that does not allow
@@ -86,7 +101,7 @@ func withJSONAnswer(req *http.Request) *http.Request {
 
 // write sends a write with a fault, if it has one. note is for the report.
 func (c *connection) write(req *http.Request, about target, fault string) (res *http.Response, note string, err error) {
-	const here = "<== the fault: "
+	const here = faultMark
 	var status *apierrors.StatusError
 	resource := schema.ParseGroupResource(about.resource)
 	switch fault {
@@ -111,15 +126,20 @@ func (c *connection) write(req *http.Request, about target, fault string) (res *
 			c.process.end()
 			return nil, note, errProcessEnded
 		}
-		status = apierrors.NewTimeoutError("fault: the request was stored, and the answer timed out", 0)
+		status = apierrors.NewTimeoutError(errorMark+"the request was stored, and the answer timed out", 0)
 	case timeoutUnsent:
-		note, status = here+"not stored, ", apierrors.NewTimeoutError("fault: the request timed out and was not stored", 0)
+		note, status = here+"not stored, ", apierrors.NewTimeoutError(errorMark+"the request timed out and was not stored", 0)
 	case conflict:
-		note, status = here, apierrors.NewConflict(resource, about.name, errors.New("fault: the object has been modified"))
+		// A real conflict comes with an event, on which a controller may rely.
+		if c.objects.touch(req.Context(), about) != nil {
+			res, err = c.next.RoundTrip(req)
+			return res, here + "none, because nobody else can change the object, ", err
+		}
+		note, status = here, apierrors.NewConflict(resource, about.name, errors.New(errorMark+"the object has been modified"))
 	case tooMany:
-		note, status = here, apierrors.NewTooManyRequests("fault: too many requests", 0)
+		note, status = here, apierrors.NewTooManyRequests(errorMark+"too many requests", 0)
 	default:
-		note, status = here, apierrors.NewInternalError(errors.New("fault: it failed"))
+		note, status = here, apierrors.NewInternalError(errors.New(errorMark+"it failed"))
 	}
 	if req.Body != nil {
 		_ = req.Body.Close()

@@ -33,7 +33,12 @@ type specimen struct {
 	wrong, right func(ctrl.Manager) error
 }
 
-var plansForRight = flag.Int("plans", 8, "how many plans TestCorpus tries on each controller without a bug; 0 means all")
+var plansForRight = flag.Int("plans", 5, "how many plans TestCorpus tries on each controller without a bug; 0 means all")
+
+// settle is enough for the controllers of these tests, which wait for nothing.
+const settle = 200 * time.Millisecond
+
+func silent(string) {}
 
 var corpus = slices.Concat(crashes, answers, events)
 
@@ -106,12 +111,12 @@ func TestCorpus(t *testing.T) {
 
 func (s specimen) explore(t *testing.T, setup func(ctrl.Manager) error, enough int) *report {
 	t.Helper()
-	options := ctrl.Options{Scheme: scheme, LeaderElection: s.elects, LeaderElectionID: "corpus", LeaderElectionNamespace: "default"}
-	scenario := Scenario{Options: options, Setup: setup, Steps: s.steps}
+	managers := ctrl.Options{Scheme: scheme, LeaderElection: s.elects, LeaderElectionID: "corpus", LeaderElectionNamespace: "default"}
+	scenario := Scenario{Options: managers, Setup: setup, Steps: s.steps, Settle: settle, Seed: uint64(len(s.name))} // controllers that are alike get other plans
 	if enough == 0 {
 		scenario.Plans = *plansForRight
 	}
-	r, err := explore(t.Context(), env, scenario, os.Getenv(planVariable), enough)
+	r, err := explore(t.Context(), env, scenario, options{only: os.Getenv(planVariable), enough: enough, say: silent})
 	if err != nil {
 		t.Fatal(err)
 	}

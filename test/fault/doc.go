@@ -20,10 +20,10 @@
 //   - For each write: the process ends before it is sent, or after it was stored;
 //     it fails with a conflict, a timeout (stored or not), 429 or 500; or another
 //     leader takes over while it is on its way, and it arrives late.
-//   - For each step: the process is away; the cache is behind for one kind; the
-//     events of this step and the next are lost and the watch has to list again;
-//     the objects that the step created are deleted and created again, while what
-//     belonged to the old ones is still being deleted.
+//   - For each step: the process is away, or restarts afterwards; the cache is behind
+//     for one kind; events are lost and the watch has to list again, once also with
+//     those of the next step; the objects that the step created are deleted and created
+//     again, while what belonged to the old ones is still being deleted.
 //
 // All of them are made in the transport of the manager's rest.Config, so that the
 // controllers run unchanged. Reads are not disturbed.
@@ -33,9 +33,10 @@
 // It is a bug if the objects differ from those without a fault, if a write is
 // repeated for ever, if a reconcile panics or fails for ever, if the manager does not
 // stay up, or if Check returns an error. Only objects of kinds that the controllers
-// or the steps write are compared, except events and leases. What differs by nature
-// is not compared: times, UIDs, versions, generated names, and whatever differs
-// between two runs without a fault.
+// or the steps write are compared, except events and leases. Times, versions, generated
+// names and addresses are not compared. Values that differ between runs without a fault
+// are random: they must be equal to each other, stay or change as they do in those runs.
+// docs/faults.md has all the rules.
 //
 // A fault must show twice to be reported. The report has the command that runs
 // its plan alone, for example in a debugger.

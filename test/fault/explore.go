@@ -7,8 +7,10 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"os"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -18,8 +20,10 @@ import (
 )
 
 const (
-	planVariable = "WHERRY_FAULT"
-	shortPlans   = 20
+	planVariable    = "WHERRY_FAULT"
+	withoutVariable = "WHERRY_WITHOUT_CONTROLLERS"
+	collector       = "garbagecollector"
+	shortPlans      = 20
 	// stepLimit bounds each step. A debugger stops the controllers for longer.
 	stepLimit, debugLimit = 30 * time.Second, time.Hour
 	// minWrites is the least limit for the writes in a step.
@@ -34,18 +38,28 @@ type exploration struct {
 	objects  *objects
 	snapshot *envtest.Snapshot
 	limit    time.Duration
+	report   *report
 
 	// Learned from the runs without a fault:
-	expected  []state         // before the first step, and after each
-	written   []string        // resources that the controllers and the steps write
-	isNoise   map[string]bool // objects and fields that differ between two runs
-	watches   int             // that a process opens when it starts
-	maxWrites int             // in one step
+	expected       *expectation
+	mentioned      []string     // resources whose objects are named in those that are compared
+	waitsWithError map[int]bool // steps after which a reconcile fails again and again
+	watches        int          // that a process opens when it starts
+	maxWrites      int          // in one step
+}
+
+// options are what an exploration needs besides its scenario.
+type options struct {
+	only     string    // the one plan to run
+	enough   int       // findings after which to stop; 0 for no limit
+	deadline time.Time // of the test; zero for none
+	say      func(line string)
 }
 
 // Explore runs the scenario once for each fault at each place, and fails t for each
 // bug it finds. It starts and stops env, unless that runs already. Then nobody else may
 // use the server meanwhile, and in the end its objects are those from before.
+// If it starts env, it sets a nil WithoutControllers so that the garbage collector runs.
 //
 // The variable WHERRY_FAULT names a single plan to run, as reports do.
 func Explore(t testing.TB, env *envtest.Environment, s Scenario) {
@@ -54,6 +68,9 @@ func Explore(t testing.TB, env *envtest.Environment, s Scenario) {
 		s.Plans = shortPlans
 	}
 	if env.Config == nil {
+		if _, set := os.LookupEnv(withoutVariable); !set && env.WithoutControllers == nil {
+			env.WithoutControllers = slices.DeleteFunc(append([]string{}, withoutControllers(env)...), func(name string) bool { return name == collector })
+		}
 		if _, err := env.Start(); err != nil {
 			t.Fatalf("fault: %v", err)
 		}
@@ -63,121 +80,171 @@ func Explore(t testing.TB, env *envtest.Environment, s Scenario) {
 			}
 		})
 	}
-	r, err := explore(t.Context(), env, s, os.Getenv(planVariable), 0)
+	o := optionsOf(t)
+	if without := withoutControllers(env); slices.Contains(without, collector) || slices.Contains(without, "all") {
+		o.say("no objects are deleted and created again, because the server has no garbage collector; set WithoutControllers: []string{} in the Environment")
+		s.Skip = append(slices.Clone(s.Skip), createdAgain)
+	}
+	r, err := explore(t.Context(), env, s, o)
 	if err != nil {
 		t.Fatalf("fault: %v", err)
 	}
 	for _, f := range r.findings {
 		t.Errorf("fault: %s", f.describe(t.Name()))
 	}
+	if r.untried > 0 {
+		t.Errorf("fault: no time is left for %d plans; give go test a longer -timeout, or set Plans in the Scenario", r.untried)
+	}
 	t.Logf("fault: %s", r.summary())
 }
 
-// explore runs the plan named only, or all of them if it is empty. It stops after
-// enough findings, if that is not 0.
-func explore(ctx context.Context, env *envtest.Environment, s Scenario, only string, enough int) (r *report, err error) {
+func optionsOf(t testing.TB) options {
+	o := options{only: os.Getenv(planVariable), say: func(line string) { t.Logf("fault: %s", line) }}
+	if !testing.Verbose() { // the test's log is shown only at its end
+		o.say = func(line string) { fmt.Fprintf(os.Stderr, "fault: %s: %s\n", t.Name(), line) }
+	}
+	if t, ok := t.(*testing.T); ok {
+		o.deadline, _ = t.Deadline()
+	}
+	return o
+}
+
+// withoutControllers returns the controllers that the server does not run.
+func withoutControllers(env *envtest.Environment) []string {
+	switch text, set := os.LookupEnv(withoutVariable); {
+	case env.WithoutControllers != nil:
+		return env.WithoutControllers
+	case set:
+		return strings.Split(text, ",")
+	case env.Cluster:
+		return nil
+	}
+	return envtest.DefaultWithoutControllers
+}
+
+func explore(ctx context.Context, env *envtest.Environment, s Scenario, o options) (r *report, err error) {
+	x, err := newExploration(ctx, env, s)
+	if err != nil {
+		return nil, err
+	}
+	defer func() {
+		ctx := context.WithoutCancel(ctx)
+		err = errors.Join(err, env.Restore(ctx, x.snapshot), x.snapshot.Forget(ctx))
+	}()
+	r = x.report
+	o.say("running the steps without a fault")
+	first, second, err := x.learn(ctx)
+	if err != nil {
+		return nil, fmt.Errorf("without any fault: %w", err)
+	}
+	if restless := slices.Collect(maps.Keys(x.expected.restless)); len(restless) > 0 {
+		o.say("not compared, because polls change them all the time:\n" + list(restless))
+	}
+	var plans []plan
+	plans, r.skipped = s.choose(plansFor(first, second))
+	if o.only != "" {
+		p, err := parsePlan(o.only)
+		if err != nil {
+			return nil, err
+		}
+		plans, x.limit = []plan{p}, debugLimit
+	}
+	progress, longest := newProgress(o.say, len(plans)), time.Duration(0)
+	for _, p := range plans {
+		began := time.Now()
+		if !o.deadline.IsZero() && time.Until(o.deadline) < 2*longest { // a test that times out loses its findings
+			r.untried = len(plans) - r.plans
+			break
+		}
+		if err := x.try(ctx, p); err != nil {
+			return nil, fmt.Errorf("%s: %w", p, err)
+		}
+		if o.enough > 0 && len(r.findings) >= o.enough {
+			break
+		}
+		longest = max(longest, time.Since(began))
+		progress.tried(r)
+	}
+	if o.only != "" && len(r.impossible) > 0 {
+		return nil, fmt.Errorf("%s: the controllers do not send this request any more, or the step needs them", o.only)
+	}
+	return r, nil
+}
+
+func newExploration(ctx context.Context, env *envtest.Environment, s Scenario) (*exploration, error) {
 	if s.Setup == nil || len(s.Steps) == 0 {
 		return nil, errors.New("the Scenario needs Setup and at least one of Steps")
 	}
 	if s.Settle == 0 {
 		s.Settle = time.Second
 	}
-	r = &report{seed: s.Seed, began: time.Now()}
-	x, err := newExploration(ctx, env, s)
-	if err != nil {
-		return nil, err
+	x := &exploration{
+		scenario: s, env: env, config: rest.CopyConfig(env.Config), limit: stepLimit + 3*s.Settle, maxWrites: 5 * minWrites,
+		report: &report{seed: s.Seed, began: time.Now()}, expected: newExpectation(s.Ignore), waitsWithError: map[int]bool{},
 	}
-	defer func() { err = errors.Join(err, env.Restore(context.WithoutCancel(ctx), x.snapshot)) }()
-	first, second, err := x.learn(ctx)
-	if err != nil {
-		return nil, fmt.Errorf("without any fault: %w", err)
-	}
-	plans := sample(plansFor(first, second), s.Plans, s.Seed)
-	if only != "" {
-		p, err := parsePlan(only)
-		if err != nil {
-			return nil, err
-		}
-		plans, x.limit = []plan{p}, debugLimit
-	}
-	for _, p := range plans {
-		if err := x.try(ctx, p, r); err != nil {
-			return nil, fmt.Errorf("%s: %w", p, err)
-		}
-		if enough > 0 && len(r.findings) >= enough {
-			break
-		}
-	}
-	if only != "" && len(r.impossible) > 0 {
-		return nil, fmt.Errorf("%s: the controllers do not send this request any more, or the step needs them", only)
-	}
-	return r, nil
-}
-
-func newExploration(ctx context.Context, env *envtest.Environment, s Scenario) (*exploration, error) {
-	x := &exploration{scenario: s, env: env, config: rest.CopyConfig(env.Config), limit: stepLimit, maxWrites: 5 * minWrites}
 	x.config.QPS = -1
 	var err error
 	if x.objects, err = newObjects(x.config); err != nil {
 		return nil, err
 	}
-	if x.snapshot, err = env.Snapshot(ctx); err != nil {
-		return nil, err
+	for _, text := range s.Ignore {
+		resource, _, _ := strings.Cut(text, " ")
+		if !strings.HasPrefix(text, ".") && !slices.ContainsFunc(x.objects.all(), wildcard(strings.TrimSuffix(resource, ":"), "$").MatchString) {
+			return nil, fmt.Errorf(`%q in Ignore begins with no resource and no field; write it like "deployments.apps default/web: .spec.replicas" or ".spec.replicas"`, text)
+		}
 	}
-	return x, x.objects.remember(ctx)
+	x.snapshot, err = env.Snapshot(ctx)
+	return x, err
 }
 
 // learn runs the scenario twice without a fault.
 func (x *exploration) learn(ctx context.Context) (first, second *run, err error) {
-	if first, err = x.run(ctx, plan{}); err != nil {
+	if first, err = x.run(ctx, plan{}, x.scenario.Settle); err != nil {
 		return nil, nil, err
 	}
-	x.expected, x.isNoise = first.states, map[string]bool{}
-	x.written = first.resources()
+	x.expected.written = first.resources()
+	for _, l := range first.listings {
+		x.mentioned = append(x.mentioned, l.mentioned(x.expected.written)...)
+	}
+	x.expected.add(first.listings)
 	x.watches = first.opened
 	x.maxWrites = max(minWrites, 10*len(first.traffic.requests))
-	if second, err = x.run(ctx, plan{}); err != nil {
+	if second, err = x.run(ctx, plan{}, x.scenario.Settle); err != nil {
 		return nil, nil, err
 	}
-	for _, c := range second.noise {
-		if c.field == "" {
-			return nil, nil, fmt.Errorf("two runs end differently, so nothing can be compared:\n%s", list(second.noise))
-		}
-		x.isNoise[c.object+c.field] = true
-	}
-	return first, second, nil
+	x.expected.add(second.listings)
+	return first, second, x.expected.disagreement()
 }
 
-// try runs a plan. A new problem must show twice.
-func (x *exploration) try(ctx context.Context, p plan, r *report) error {
+// try runs a plan. A new problem must show again, with twice the time to go away, and must not
+// show in one more run without a fault.
+func (x *exploration) try(ctx context.Context, p plan) error {
+	r := x.report
 	r.plans++
-	done, err := x.run(ctx, p)
-	var wrong *problem
-	switch {
-	case errors.Is(err, errNotApplicable), err == nil && slices.Contains(writeFaults, p.fault) && !done.traffic.met:
-		r.impossible = append(r.impossible, p)
+	for attempt := 1; ; attempt++ {
+		done, err := x.run(ctx, p, time.Duration(attempt)*x.scenario.Settle)
+		wrong, isProblem := errors.AsType[*problem](err)
+		switch {
+		case err != nil && !isProblem && !errors.Is(err, errNotApplicable):
+			return err
+		case !isProblem && attempt > 1:
+			r.once = append(r.once, p)
+		case !isProblem:
+			if err != nil || !done.traffic.faulted() {
+				r.impossible = append(r.impossible, p)
+			}
+		case r.find(wrong) != nil:
+			known := r.find(wrong)
+			known.same = append(known.same, p)
+		case attempt > 1:
+			r.findings = append(r.findings, &finding{plan: p, problem: wrong, trace: done.traffic.describe()})
+		default:
+			// If this run fails, there is nothing to learn, and the plan has its second attempt all the same.
+			if control, err := x.run(ctx, plan{}, x.scenario.Settle); err == nil {
+				x.expected.add(control.listings)
+			}
+			continue
+		}
 		return nil
-	case err == nil:
-		return nil
-	case !errors.As(err, &wrong):
-		return err
 	}
-	if known := r.find(wrong.text); known != nil {
-		known.same = append(known.same, p)
-		return nil
-	}
-	again, err := x.run(ctx, p)
-	if err == nil {
-		r.once = append(r.once, p)
-		return nil
-	}
-	if !errors.As(err, &wrong) {
-		return err
-	}
-	if known := r.find(wrong.text); known != nil {
-		known.same = append(known.same, p)
-		return nil
-	}
-	r.findings = append(r.findings, &finding{plan: p, problem: wrong.text, trace: again.traffic.describe()})
-	return nil
 }

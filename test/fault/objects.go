@@ -4,33 +4,26 @@
 package fault
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
+	"iter"
 	"maps"
-	"regexp"
 	"slices"
-	"strings"
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/apimachinery/pkg/runtime/schema"
+	"k8s.io/apimachinery/pkg/types"
 	"k8s.io/client-go/discovery"
 	"k8s.io/client-go/dynamic"
 	"k8s.io/client-go/rest"
 )
 
-// state is what the API server holds: for each object, such as "pods default/web",
-// its fields. Times, UIDs and the like are replaced, so that two runs can be
-// compared.
-type state map[string]map[string]string
-
 // objects reads the state of an API server.
 type objects struct {
 	client    dynamic.Interface
 	resources map[string]schema.GroupVersionResource // all that can be listed, by names such as "deployments.apps"
-	known     map[string]string                      // UIDs of the objects in the snapshot
 }
 
 func newObjects(config *rest.Config) (*objects, error) {
@@ -44,7 +37,7 @@ func newObjects(config *rest.Config) (*objects, error) {
 	if err != nil {
 		return nil, err
 	}
-	o := &objects{resources: map[string]schema.GroupVersionResource{}, known: map[string]string{}}
+	o := &objects{resources: map[string]schema.GroupVersionResource{}}
 	for _, list := range lists {
 		gv, err := schema.ParseGroupVersion(list.GroupVersion)
 		if err != nil {
@@ -74,187 +67,77 @@ func (o *objects) deleteLeases(ctx context.Context, namespaces map[string]bool) 
 	return errors.Join(errs...)
 }
 
+// touch gives an object a new version and changes nothing that a controller looks at.
+func (o *objects) touch(ctx context.Context, about target) error {
+	resource := o.resources[about.resource]
+	patch := fmt.Appendf(nil, `[{"op":"add","path":"/metadata/managedFields/-","value":{"manager":"someone-else","operation":"Update",`+
+		`"apiVersion":%q,"fieldsType":"FieldsV1","fieldsV1":{"f:metadata":{"f:annotations":{"f:fault.test/conflict":{}}}}}}]`, resource.GroupVersion())
+	_, err := o.client.Resource(resource).Namespace(about.namespace).Patch(ctx, about.name, types.JSONPatchType, patch, metav1.PatchOptions{})
+	return err
+}
+
+// listing has objects by resource.
+type listing map[string][]unstructured.Unstructured
+
 // read returns the objects of some resources.
-func (o *objects) read(ctx context.Context, resources []string) (state, error) {
-	found := map[string][]unstructured.Unstructured{}
-	uids, replace := maps.Clone(o.known), []string{}
+func (o *objects) read(ctx context.Context, resources []string) (listing, error) {
+	found := listing{}
 	for _, name := range resources {
 		list, err := o.client.Resource(o.resources[name]).List(ctx, metav1.ListOptions{})
 		if err != nil {
 			return nil, fmt.Errorf("list %s: %w", name, err)
 		}
 		found[name] = list.Items
-		for i := range list.Items {
-			object := &list.Items[i]
-			uids[string(object.GetUID())] = "<UID of " + keyOf(name, object) + ">"
-			if stable := stableName(object); stable != object.GetName() {
-				replace = append(replace, object.GetName(), stable)
-			}
-		}
 	}
-	for uid, owner := range uids {
-		replace = append(replace, uid, owner)
-	}
-	n := normalizer{strings.NewReplacer(replace...)}
-	s := state{}
-	for _, name := range resources {
-		byKey := map[string][]map[string]string{}
-		for i := range found[name] {
-			object := &found[name][i]
-			byKey[keyOf(name, object)] = append(byKey[keyOf(name, object)], n.fields(object))
-		}
-		for key, same := range byKey { // of generated names there may be several
-			slices.SortFunc(same, func(a, b map[string]string) int { return cmp.Compare(fmt.Sprint(a), fmt.Sprint(b)) })
-			for i, fields := range same {
-				if i > 0 {
-					s[fmt.Sprintf("%s (%d)", key, i+1)] = fields
-				} else {
-					s[key] = fields
+	return found, nil
+}
+
+func (l listing) all() iter.Seq2[string, *unstructured.Unstructured] {
+	return func(yield func(string, *unstructured.Unstructured) bool) {
+		for resource, items := range l {
+			for i := range items {
+				if !yield(resource, &items[i]) {
+					return
 				}
 			}
 		}
 	}
-	return s, nil
 }
 
-// remember keeps the UIDs of the objects that are there now.
-func (o *objects) remember(ctx context.Context) error {
-	for _, name := range o.all() {
-		list, err := o.client.Resource(o.resources[name]).List(ctx, metav1.ListOptions{})
-		if err != nil {
-			return fmt.Errorf("list %s: %w", name, err)
-		}
-		for i := range list.Items {
-			o.known[string(list.Items[i].GetUID())] = "<UID of " + keyOf(name, &list.Items[i]) + ">"
+func (l listing) only(resources []string) listing {
+	part := listing{}
+	for _, name := range resources {
+		part[name] = l[name]
+	}
+	return part
+}
+
+// unfinished reports whether the server's controllers seem to have work left: garbage, and in a cluster workloads that are not ready.
+func (l listing) unfinished(cluster bool) bool {
+	exists := map[types.UID]bool{}
+	for _, object := range l.all() {
+		exists[object.GetUID()] = true
+	}
+	for resource, object := range l.all() {
+		orphan := slices.ContainsFunc(object.GetOwnerReferences(), func(r metav1.OwnerReference) bool { return !exists[r.UID] })
+		if orphan || object.GetDeletionTimestamp() != nil || cluster && isUnderWay(resource, object) {
+			return true
 		}
 	}
-	return nil
+	return false
 }
 
-// stableName returns the name, without the part that the server generated.
-func stableName(object *unstructured.Unstructured) string {
-	if prefix := object.GetGenerateName(); prefix != "" && strings.HasPrefix(object.GetName(), prefix) {
-		return prefix + "*"
+func isUnderWay(resource string, object *unstructured.Unstructured) bool {
+	spec, _ := object.Object["spec"].(map[string]any)
+	status, _ := object.Object["status"].(map[string]any)
+	switch resource {
+	case "jobs.batch":
+		return status["completionTime"] == nil
+	case "deployments.apps", "statefulsets.apps":
+		want := spec["replicas"]
+		return status["replicas"] != want || status["availableReplicas"] != want || status["updatedReplicas"] != want
+	case "pods", "persistentvolumeclaims":
+		return status["phase"] == "Pending"
 	}
-	return object.GetName()
-}
-
-func keyOf(resource string, object *unstructured.Unstructured) string {
-	return resource + " " + strings.TrimPrefix(object.GetNamespace()+"/"+stableName(object), "/")
-}
-
-// normalizer replaces what differs between two runs by nature.
-type normalizer struct{ names *strings.Replacer }
-
-var (
-	timePattern = regexp.MustCompile(`\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d(\.\d+)?(Z|[+-]\d\d:\d\d)`)
-	uidPattern  = regexp.MustCompile(`[0-9a-f]{8}-[0-9a-f]{4}-[0-9a-f]{4}-[0-9a-f]{4}-[0-9a-f]{12}`)
-)
-
-// unstable are metadata that say how often and when an object was written.
-var unstable = []string{"creationTimestamp", "generation", "managedFields", "name", "resourceVersion", "uid"}
-
-// fields returns the fields of an object by path.
-func (n normalizer) fields(object *unstructured.Unstructured) map[string]string {
-	out := map[string]string{}
-	generation := fmt.Sprint(object.GetGeneration())
-	for key, value := range object.Object {
-		switch metadata, _ := value.(map[string]any); {
-		case key == "apiVersion" || key == "kind":
-		case key == "metadata":
-			metadata = maps.Clone(metadata)
-			for _, field := range unstable {
-				delete(metadata, field)
-			}
-			n.add(out, ".metadata", metadata, generation)
-		default:
-			n.add(out, "."+key, value, generation)
-		}
-	}
-	return out
-}
-
-// revision counts the changes of a Deployment, of which faults make one or several.
-const revision = ".metadata.annotations.deployment.kubernetes.io/revision"
-
-func (n normalizer) add(out map[string]string, path string, value any, generation string) {
-	if path == revision {
-		return
-	}
-	switch v := value.(type) {
-	case map[string]any:
-		for key, child := range v {
-			n.add(out, path+"."+key, child, generation)
-		}
-	case []any:
-		for i, child := range v {
-			key := fmt.Sprint(i)
-			if condition, ok := child.(map[string]any); ok && strings.HasSuffix(path, ".conditions") {
-				key = fmt.Sprint(condition["type"]) // their order is that of their first changes
-			}
-			n.add(out, path+"["+key+"]", child, generation)
-		}
-	case string:
-		v = timePattern.ReplaceAllString(n.names.Replace(v), "<time>")
-		out[path] = uidPattern.ReplaceAllString(v, "<UID of an object that is gone>")
-	default:
-		out[path] = fmt.Sprint(v)
-		if strings.HasSuffix(path, ".observedGeneration") {
-			out[path] = "<the current generation>"
-			if fmt.Sprint(v) != generation {
-				out[path] = "<an old generation>"
-			}
-		}
-	}
-}
-
-// change is a difference between two states.
-type change struct{ object, field, want, got string }
-
-func (c change) String() string {
-	switch {
-	case c.field != "" && c.got == "":
-		return fmt.Sprintf("%s: %s is missing, want %q", c.object, c.field, c.want)
-	case c.field != "":
-		return fmt.Sprintf("%s: %s is %q, want %q", c.object, c.field, c.got, c.want)
-	case c.got == "":
-		return c.object + " is missing"
-	default:
-		return c.object + " is there, and should not be"
-	}
-}
-
-// compare returns the differences between two states in the given resources, in
-// the order of their names.
-func compare(want, got state, resources []string) []change {
-	var changes []change
-	for _, key := range slices.Sorted(maps.Keys(merged(want, got))) {
-		resource, _, _ := strings.Cut(key, " ")
-		if !slices.Contains(resources, resource) {
-			continue
-		}
-		before, after := want[key], got[key]
-		if before == nil || after == nil {
-			c := change{object: key}
-			if before != nil {
-				c.want = "there"
-			} else {
-				c.got = "there"
-			}
-			changes = append(changes, c)
-			continue
-		}
-		for _, field := range slices.Sorted(maps.Keys(merged(before, after))) {
-			if before[field] != after[field] {
-				changes = append(changes, change{key, field, before[field], after[field]})
-			}
-		}
-	}
-	return changes
-}
-
-func merged[V any](a, b map[string]V) map[string]V {
-	all := maps.Clone(a)
-	maps.Copy(all, b)
-	return all
+	return false
 }

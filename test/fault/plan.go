@@ -9,12 +9,14 @@ import (
 	"math/rand/v2"
 	"slices"
 	"strings"
+
+	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 )
 
 // plan is one fault and its place. The zero plan has no fault.
 type plan struct {
 	fault string
-	// place is a request such as "patch pods default/web #2", or for faults of a
+	// place is a request such as "patch pods default/web #2 of step 1", or for faults of a
 	// step a resource and the step, such as "pods in step 2".
 	place string
 }
@@ -39,9 +41,11 @@ const (
 	eventsLate   = "late events:"
 	eventsLost   = "lost events:"
 	createdAgain = "created again:"
+	restarted    = "restart:"
+	stateSkipped = "skipped state:"
 )
 
-var stepFaults = []string{processAway, eventsLate, eventsLost, createdAgain}
+var stepFaults = []string{processAway, eventsLate, eventsLost, createdAgain, restarted, stateSkipped}
 
 // controllers is the place of a fault that is not about one resource.
 const controllers = "controllers"
@@ -68,39 +72,88 @@ func (p plan) inStep(step int) (fault, resource string) {
 	return p.fault, resource
 }
 
-// plansFor returns a plan for each fault at each place that two runs without a
-// fault have in common.
-func plansFor(first, second *run) []plan {
-	common := map[string]bool{}
-	for _, r := range second.traffic.requests {
-		common[r.String()] = true
-	}
-	var plans []plan
+// faultOrder has the faults that find most bugs first.
+var faultOrder = []string{endsAfter, restarted, processAway, serverError, timeoutStored, createdAgain, conflict, eventsLate, leaderChanges,
+	endsBefore, eventsLost, stateSkipped, timeoutUnsent, tooMany}
+
+// plansFor returns the plans for the places that two runs without a fault have in common, in
+// the order in which to try them. minor are those for writes that change nothing.
+func plansFor(first, second *run) (major, minor []plan) {
+	common, seen := map[string]bool{}, map[string]bool{}
 	for _, r := range first.traffic.requests {
+		common[r.name] = true
+	}
+	for _, r := range second.traffic.requests { // its pace is that of runs with a fault
+		effect := r.effect()
+		if !common[r.name] || seen[effect] {
+			continue
+		}
+		seen[effect] = true
+		if !r.changed { // it does not matter whether it is stored, unless it is late
+			minor = append(minor, plan{serverError, r.String()}, plan{leaderChanges, r.String()})
+			continue
+		}
 		for _, fault := range writeFaults {
-			if !common[r.String()] || fault == conflict && r.verb == "create" {
-				continue
+			if fault != conflict || r.locked {
+				major = append(major, plan{fault, r.String()})
 			}
-			plans = append(plans, plan{fault, r.String()})
 		}
 	}
-	for i := range first.scenario.Steps {
+	major = append(major, first.stepPlans()...)
+	slices.SortStableFunc(major, func(a, b plan) int { return slices.Index(faultOrder, a.fault) - slices.Index(faultOrder, b.fault) })
+	return major, minor
+}
+
+// effect returns a text that is the same for a write and its repetitions in a step.
+func (r *request) effect() string {
+	result := map[place]string{}
+	if object := (unstructured.Unstructured{}); object.UnmarshalJSON(r.result) == nil {
+		for key, objects := range new(naming).state(listing{r.resource: {object}}, []string{r.resource}) {
+			for field, v := range objects[0] {
+				result[place{key, field}] = v.plain
+			}
+		}
+	}
+	return fmt.Sprint(r.step, r.name, r.changed, result)
+}
+
+func (r *run) stepPlans() (plans []plan) {
+	for i := range r.scenario.Steps {
 		step := i + 1
 		add := func(fault, resource string) {
 			plans = append(plans, plan{fault, fmt.Sprintf("%s in step %d", resource, step)})
 		}
 		add(processAway, controllers)
-		for _, resource := range slices.Sorted(maps.Keys(first.traffic.events[step])) {
+		add(restarted, controllers)
+		for _, resource := range slices.Sorted(maps.Keys(r.traffic.events[step])) {
 			add(eventsLate, resource)
-			if first.steps.written[step][resource] {
+			if r.steps.written[step][resource] {
 				add(eventsLost, resource)
+				if r.steps.written[step+1][resource] {
+					add(stateSkipped, resource)
+				}
 			}
 		}
-		if len(first.steps.created[step]) > 0 {
+		if len(r.steps.created[step]) > 0 {
 			add(createdAgain, controllers)
 		}
 	}
 	return plans
+}
+
+// choose applies Skip, Plans and Seed, and counts the plans that Skip leaves out.
+func (s Scenario) choose(major, minor []plan) (plans []plan, skipped int) {
+	skips := func(p plan) bool {
+		return slices.ContainsFunc(s.Skip, func(text string) bool { return wildcard(text, "($| )").MatchString(p.String()) })
+	}
+	for _, all := range [][]plan{major, minor} {
+		kept := slices.DeleteFunc(slices.Clone(all), skips)
+		skipped += len(all) - len(kept)
+		if s.Plans <= 0 || len(plans) < s.Plans {
+			plans = append(plans, sample(kept, s.Plans-len(plans), s.Seed)...)
+		}
+	}
+	return plans, skipped
 }
 
 // sample returns at most limit plans, in their order. The same seed chooses the

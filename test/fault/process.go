@@ -4,15 +4,14 @@
 package fault
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"net/http"
+	"sync/atomic"
 	"time"
 
 	"k8s.io/client-go/rest"
-
-	"github.com/wherry-dev/wherry/manager"
-	"github.com/wherry-dev/wherry/manager/metrics"
 )
 
 // process is a running manager. To the API server it ends when ctx does; the
@@ -21,8 +20,11 @@ type process struct {
 	number  int
 	ctx     context.Context
 	end     context.CancelFunc
-	done    chan error // gets the result of the manager
-	watches int        // that were opened; guarded by traffic.mu
+	manager atomic.Pointer[observedManager] // set after Setup
+	started bool
+	done    chan struct{} // closed when the manager has ended
+	err     error         // why; set before
+	watches int           // that were opened; guarded by traffic.mu
 }
 
 func (p *process) openedWatches(t *traffic) int {
@@ -35,134 +37,102 @@ func (p *process) openedWatches(t *traffic) int {
 // is started again.
 const maxExits = 5
 
-// startProcess starts a manager. stopProcess or wait reads its result.
+// startProcess starts a manager. stopProcess or observe waits for its end.
 func (r *run) startProcess(ctx context.Context) error {
-	p := &process{number: 1, done: make(chan error, 1)}
+	p := &process{number: 1, done: make(chan struct{})}
 	if r.process != nil {
 		p.number = r.process.number + 1
 		if err := r.objects.deleteLeases(ctx, r.traffic.leases); err != nil {
 			return err
 		}
 	}
-	r.observe()
-	r.leftover = r.progress.busy
 	p.ctx, p.end = context.WithCancel(ctx)
 	r.process = p
 	r.traffic.newProcess()
 	config := rest.CopyConfig(r.config)
-	config.Wrap(func(next http.RoundTripper) http.RoundTripper { return &connection{next, p, r.traffic} })
-	go func() { p.done <- r.scenario.runManager(p.ctx, config) }()
+	config.Wrap(func(next http.RoundTripper) http.RoundTripper { return &connection{next, p, r.traffic, r.objects} })
+	go func() {
+		defer close(p.done)
+		p.err = r.runManager(p, config)
+	}()
 	return nil
 }
 
-func (s Scenario) runManager(ctx context.Context, config *rest.Config) error {
-	s.Options.Metrics.BindAddress = "0"
-	mgr, err := manager.New(config, s.Options)
+func (x *exploration) runManager(p *process, config *rest.Config) error {
+	mgr, err := x.newManager(config)
 	if err != nil {
-		return err
+		return fmt.Errorf("the Options are wrong: %w", err)
 	}
-	if err := s.Setup(mgr); err != nil {
-		return err
+	if err := x.scenario.Setup(mgr); err != nil {
+		return fmt.Errorf("the Setup fails: %w", err)
 	}
-	return mgr.Start(ctx)
+	p.manager.Store(mgr)
+	return fmt.Errorf("the manager does not stay up: it ended with: %v", mgr.Start(p.ctx))
 }
 
 // stopProcess ends the manager, if one runs, and waits for its end.
 func (r *run) stopProcess() error {
 	r.process.end()
 	select {
-	case err := <-r.process.done:
-		r.process.done <- err // for another call
+	case <-r.process.done:
 		return nil
 	case <-time.After(r.limit):
 		return problemf("the manager does not stop within %s", r.limit)
 	}
 }
 
-// replaceProcess starts a new manager after the last one ended with err.
-func (r *run) replaceProcess(ctx context.Context, err error) error {
+// replaceProcess starts a new manager after the last one has ended.
+func (r *run) replaceProcess(ctx context.Context) error {
 	if r.process.ctx.Err() == nil { // it ended by itself
 		r.process.end()
 		if r.exits++; r.exits > maxExits || r.plan == (plan{}) {
-			return problemf("the manager does not stay up: it ended with: %v", err)
+			return problemf("%v", r.process.err)
 		}
 	}
 	return r.startProcess(ctx)
 }
 
-// wait returns when the controllers have done nothing for a while, and replaces a
-// process that has ended.
-func (r *run) wait(ctx context.Context, quiet time.Duration, deadline time.Time) error {
-	for {
-		select {
-		case <-ctx.Done():
-			return ctx.Err()
-		case err := <-r.process.done:
-			if err := r.replaceProcess(ctx, err); err != nil {
-				return err
-			}
-		case <-time.After(min(quiet/4, 10*time.Millisecond)):
+// observe returns what the controllers do a moment later, and replaces a process that has ended.
+func (r *run) observe(ctx context.Context) (activity, error) {
+	select {
+	case <-ctx.Done():
+		return activity{}, ctx.Err()
+	case <-r.process.done:
+		if err := r.replaceProcess(ctx); err != nil {
+			return activity{}, err
 		}
-		if n, most := r.traffic.writes(); n > r.maxWrites {
-			return problemf("a write is repeated for ever: %s", most)
-		}
-		running := r.process.ctx.Err() == nil && r.process.openedWatches(r.traffic) >= r.watches
-		if now := r.traffic.quietFor(); running && now >= quiet {
-			if r.observe(); r.progress.busy <= r.leftover || now >= quiet+r.scenario.Settle {
-				return nil
-			}
-		}
-		if time.Now().After(deadline) {
-			return problemf("the controllers do not come to rest within %s", r.limit)
-		}
+	case <-time.After(minQuiet / 2):
 	}
-}
-
-// progress is what the metrics of this process say about all controllers.
-type progress struct {
-	busy                   int // reconciles that run or are queued
-	done, failed, panicked int // reconciles
-	failures               int // since a reconcile succeeded
-}
-
-// retryDelay returns how long a reconcile that failed waits at most until it runs again,
-// with the default rate limiter. It is 0 if the last one succeeded.
-func (p progress) retryDelay() time.Duration {
-	if p.failures == 0 {
-		return 0
+	if n, most := r.traffic.writes(); n > r.maxWrites {
+		return activity{}, problemf("a write is repeated for ever: %s", most)
 	}
-	const first, most = 5 * time.Millisecond, 5 * time.Second
-	return min(first<<min(p.failures, 20), most)
-}
-
-// observe updates r.progress.
-func (r *run) observe() {
-	families, err := metrics.Registry.Gather()
-	if err != nil {
-		panic(fmt.Sprintf("fault: the metrics cannot be read: %v", err)) // a collector of this process is broken
+	p, mgr := r.process, r.process.manager.Load()
+	if !p.started {
+		p.started = mgr != nil && p.openedWatches(r.traffic) >= r.watches && mgr.started(ctx)
+		r.traffic.stir()
+		return activity{busy: "the manager has not started"}, nil
 	}
-	var now progress
-	for _, family := range families {
-		for _, m := range family.GetMetric() {
-			switch family.GetName() {
-			case "workqueue_depth", "controller_runtime_active_workers":
-				now.busy += int(m.GetGauge().GetValue())
-			case "controller_runtime_reconcile_total":
-				now.done += int(m.GetCounter().GetValue())
-			case "controller_runtime_reconcile_errors_total":
-				now.failed += int(m.GetCounter().GetValue())
-			case "controller_runtime_reconcile_panics_total":
-				now.panicked += int(m.GetCounter().GetValue())
-			}
-		}
-	}
-	done, failed := now.done-r.progress.done, now.failed-r.progress.failed
+	a, err := mgr.activity(time.Now().Add(-r.traffic.quietFor()))
 	switch {
-	case done > failed:
-	case failed > 0:
-		now.failures = r.progress.failures + failed
-	default:
-		now.failures = r.progress.failures
+	case a.panicked != "":
+		return a, problemf("a reconcile panics; the log has the stack: %s", a.panicked)
+	case p.ctx.Err() != nil:
+		return activity{busy: "the manager does not stop"}, err
 	}
-	r.progress = now
+	return a, err
+}
+
+// wait returns when no reconcile is under way and nothing has changed for a while. If that
+// is not so by the deadline, the activity is busy.
+func (r *run) wait(ctx context.Context, quiet time.Duration, deadline time.Time) (activity, error) {
+	for {
+		a, err := r.observe(ctx)
+		if r.traffic.quietFor() < quiet {
+			_, most := r.traffic.writes()
+			a.busy = cmp.Or(a.busy, most, "events or requests do not end")
+		}
+		if err != nil || a.busy == "" || time.Now().After(deadline) {
+			return a, err
+		}
+	}
 }

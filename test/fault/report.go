@@ -5,6 +5,8 @@ package fault
 
 import (
 	"fmt"
+	"net/http"
+	"slices"
 	"strings"
 	"time"
 
@@ -17,6 +19,8 @@ type report struct {
 	once       []plan // showed a problem that did not show again
 	impossible []plan // the fault could not be made
 	plans      int
+	skipped    int // by Scenario.Skip
+	untried    int // for lack of time
 	seed       uint64
 	began      time.Time
 }
@@ -24,15 +28,16 @@ type report struct {
 // finding is a problem, with the first plan that showed it.
 type finding struct {
 	plan    plan
-	problem string
+	problem *problem
 	trace   string
 	same    []plan // others that showed it
 }
 
 // find returns the finding with this problem, or nil.
-func (r *report) find(problem string) *finding {
+func (r *report) find(p *problem) *finding {
 	for _, f := range r.findings {
-		if f.problem == problem {
+		// Values do not tell problems apart: they can be random, or have the error of the fault.
+		if f.problem.text == p.text || len(p.changes) > 0 && slices.EqualFunc(f.problem.changes, p.changes, func(a, b change) bool { return a.place == b.place }) {
 			return f
 		}
 	}
@@ -42,6 +47,9 @@ func (r *report) find(problem string) *finding {
 func (r *report) summary() string {
 	var b strings.Builder
 	fmt.Fprintf(&b, "%d plans in %s, seed %d: %d problems", r.plans, time.Since(r.began).Round(time.Second/10), r.seed, len(r.findings))
+	if r.skipped > 0 {
+		fmt.Fprintf(&b, ", %d plans skipped", r.skipped)
+	}
 	if len(r.impossible) > 0 {
 		fmt.Fprintf(&b, "\n%d plans were impossible, because their request was not sent or their step needs the controllers:\n%s", len(r.impossible), list(r.impossible))
 	}
@@ -58,13 +66,31 @@ func (f *finding) describe(test string) string {
 	fmt.Fprintf(&b, "What the controllers wrote:\n%s", f.trace)
 	pattern := "^" + strings.ReplaceAll(test, "/", "$/^") + "$"
 	fmt.Fprintf(&b, "Run only this:\n    %s='%s' go test -count=1 -run '%s' .\n", planVariable, f.plan, pattern)
+	b.WriteString("If this is no bug, add to the Scenario:\n")
+	if len(f.problem.changes) > 0 {
+		fmt.Fprintf(&b, "%s // or\n", ignoreLine(f.problem.changes))
+	}
+	skip := []string{f.plan.String()}
+	for _, p := range f.same {
+		skip = append(skip, p.String())
+	}
+	fmt.Fprintf(&b, "    Skip: %#v,\n", skip[:min(len(skip), maxLines)])
 	if len(f.same) > 0 {
 		fmt.Fprintf(&b, "The same with %d other plans:\n%s\n", len(f.same), list(f.same))
 	}
 	return b.String()
 }
 
-// maxRequests is how many writes a report shows, the last ones.
+// ignoreLine returns the line of a Scenario that accepts the changes that a report lists.
+func ignoreLine(changes []change) string {
+	var places []string
+	for _, c := range changes[:min(len(changes), maxLines)] {
+		places = append(places, c.place.String())
+	}
+	return fmt.Sprintf("    Ignore: %#v,", slices.Compact(places))
+}
+
+// maxRequests is how many writes a report shows, around the fault.
 const maxRequests = 20
 
 // describe returns the writes of a run, by step, process and reconcile.
@@ -74,11 +100,24 @@ func (t *traffic) describe() string {
 	var b strings.Builder
 	reconciles := map[types.UID]int{}
 	step, process, reconcile := 0, 0, types.UID("")
-	for i, r := range t.requests {
+	hasFault := func(r *request) bool { return strings.HasPrefix(r.answer, faultMark) }
+	// Of writes that change nothing, the first in a step says enough.
+	shown := slices.DeleteFunc(slices.Clone(t.requests), func(r *request) bool {
+		return !r.changed && r.code == http.StatusOK && r.inStep > 1 && !hasFault(r)
+	})
+	from := max(0, len(shown)-maxRequests)
+	if at := slices.IndexFunc(shown, hasFault); at >= 0 {
+		from = min(from, max(0, at-maxRequests/4))
+	}
+	for i, r := range shown {
 		if reconciles[r.reconcile] == 0 && r.reconcile != "" {
 			reconciles[r.reconcile] = len(reconciles) + 1
 		}
-		if len(t.requests)-i > maxRequests {
+		if i == from+maxRequests {
+			fmt.Fprintf(&b, "    and %d more\n", len(shown)-i)
+			break
+		}
+		if i < from {
 			continue
 		}
 		if r.step != step || r.process != process || r.reconcile != reconcile {
@@ -92,7 +131,7 @@ func (t *traffic) describe() string {
 			}
 			b.WriteString("\n")
 		}
-		fmt.Fprintf(&b, "        %s: %s\n", r, r.answer)
+		fmt.Fprintf(&b, "        %s #%d: %s\n", r.name, r.inStep, r.answer)
 	}
 	return b.String()
 }

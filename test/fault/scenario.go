@@ -21,7 +21,8 @@ type Step func(ctx context.Context, c client.Client) error
 // Scenario is what Explore runs.
 type Scenario struct {
 	// Options are those of the manager, whose Scheme Steps and Check use too. Metrics
-	// are not served.
+	// are not served. Each process gets a copy of a WebhookServer made by webhook.NewServer,
+	// and by default one that serves the webhooks of the Environment.
 	Options manager.Options
 
 	// Setup adds the controllers to a new manager, as the program does when it starts.
@@ -36,8 +37,9 @@ type Scenario struct {
 	// only for what is not in the API server.
 	Check func(ctx context.Context, c client.Client) error
 
-	// Settle is how long nothing must happen until it counts as the end. It must be
-	// longer than any RequeueAfter that the end depends on. Default: 1 s.
+	// Settle is how long no object must change until a step counts as ended. Reconciles
+	// that run are waited for. While some are planned, Explore waits up to 4 s longer, or
+	// for a RequeueAfter of up to 10 s, and brings them forward meanwhile. Default: 1 s.
 	Settle time.Duration
 
 	// Plans limits the number of runs with a fault. Default: no limit, and with the
@@ -46,6 +48,19 @@ type Scenario struct {
 
 	// Seed chooses the plans if they are limited.
 	Seed uint64
+
+	// Reset is called before each run. It empties what outlives a process and is not in the
+	// API server, such as the fake of an external system.
+	Reset func()
+
+	// Ignore names what is not compared, as reports do: "secrets default/db: .data.token".
+	// A resource, an object or a field can stand alone, and includes all that is in it.
+	// A * stands for any text.
+	Ignore []string
+
+	// Skip names plans that are not tried, as reports do, or by their first words, such as
+	// "leader changes". A * stands for any text.
+	Skip []string
 }
 
 // Create returns a step that creates the object.

@@ -7,6 +7,7 @@ import (
 	"bytes"
 	"io"
 	"net/http"
+	"slices"
 
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/client-go/rest"
@@ -53,6 +54,10 @@ func (t *stepTransport) RoundTrip(req *http.Request) (*http.Response, error) {
 		s.written[s.current] = map[string]bool{}
 	}
 	s.written[s.current][about.resource] = true
+	// What the step goes on to change cannot be created again as it was.
+	s.created[s.current] = slices.DeleteFunc(s.created[s.current], func(c creation) bool {
+		return c.resource == about.resource && c.object.GetNamespace() == about.namespace && c.object.GetName() == about.name
+	})
 	if about.verb != "create" || about.subresource != "" || about.resource == "namespaces" {
 		return t.next.RoundTrip(req)
 	}

@@ -5,13 +5,15 @@ package fault
 
 import (
 	"context"
-	"encoding/json"
 	"fmt"
 	"net/http"
+	"regexp"
+	"strconv"
 	"strings"
 	"sync"
 	"time"
 
+	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/apimachinery/pkg/types"
 
 	"github.com/wherry-dev/wherry/controller"
@@ -32,8 +34,10 @@ type traffic struct {
 	open     int                         // requests without an answer, and watches that must be opened again
 	cut      map[string]int              // of these, the watches, by resource
 	reopened int                         // how many requests there were when one of them was opened again
-	last     time.Time                   // when something was sent or received last
-	met      bool                        // the plan's request was sent
+	last     time.Time                   // when something changed last
+	met      bool                        // the fault was made
+	metIn    int                         // in this step
+	version  int64                       // the highest resourceVersion that the controllers have seen
 	late     func(context.Context) error // the write that arrives late, nil if there is none
 }
 
@@ -49,29 +53,34 @@ type request struct {
 	target
 	name      string // without a number
 	number    int    // among the requests of that name
+	inStep    int    // the same, within its step
 	step      int
 	process   int
 	reconcile types.UID
 	cause     string // of the reconcile
 	code      int    // of the answer, 0 if there was none
 	answer    string
+	locked    bool   // it can have a conflict
+	version   int64  // of traffic, when it was sent
+	changed   bool   // it changed an object
+	result    []byte // that object
 }
 
-// String returns the name by which plans know the request.
-func (r *request) String() string { return fmt.Sprintf("%s #%d", r.name, r.number) }
+// String returns the name by which plans know the request. It counts within the step, because
+// the number of writes that change nothing differs between runs.
+func (r *request) String() string { return fmt.Sprintf("%s #%d of step %d", r.name, r.inStep, r.step) }
 
 // begin notes a write that is about to be sent, and returns the fault it gets.
-func (t *traffic) begin(ctx context.Context, about target, process int) (*request, string) {
+func (t *traffic) begin(ctx context.Context, about target, process int, locked bool) (*request, string) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	if stable := t.names[about.name]; stable != "" {
-		about.name = stable
-	}
+	names := replacerOf(t.names)
+	about.namespace, about.name = names.Replace(about.namespace), uidPattern.ReplaceAllString(names.Replace(about.name), "*")
 	resource := about.resource
 	if about.subresource != "" {
 		resource += "/" + about.subresource
 	}
-	r := &request{target: about, step: t.step, process: process, reconcile: controller.ReconcileIDFromContext(ctx)}
+	r := &request{target: about, step: t.step, process: process, locked: locked, version: t.version, reconcile: controller.ReconcileIDFromContext(ctx)}
 	r.name = strings.TrimSpace(about.verb + " " + resource + " " + about.object())
 	if causes, _ := controller.CausesFromContext(ctx); len(causes) > 0 {
 		r.cause = "it was " + causes[0].Event.String()
@@ -80,50 +89,90 @@ func (t *traffic) begin(ctx context.Context, about target, process int) (*reques
 		}
 	}
 	t.numbers[r.name]++
-	r.number = t.numbers[r.name]
+	inStep := fmt.Sprint(r.name, " ", r.step)
+	t.numbers[inStep]++
+	r.number, r.inStep = t.numbers[r.name], t.numbers[inStep]
 	t.requests = append(t.requests, r)
-	t.touch()
 	t.open++
-	if t.plan.place != r.String() {
+	// A plan without a step counts from the start of the run.
+	if t.plan.place != r.String() && t.plan.place != fmt.Sprintf("%s #%d", r.name, r.number) {
 		return r, ""
 	}
-	t.met = true
+	t.met, t.metIn = true, t.step
+	t.touch()
 	return r, t.plan.fault
 }
 
-// end notes the answer to a write. body is that of a create, and otherwise nil.
+// end notes the answer to a write.
 func (t *traffic) end(r *request, code int, answer string, body []byte) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
+	t.open--
 	r.code, r.answer = code, answer
-	var created struct {
-		Metadata struct{ Name, GenerateName string }
+	if code < http.StatusOK || code >= http.StatusMultipleChoices {
+		return
 	}
-	if code == http.StatusCreated && json.Unmarshal(body, &created) == nil && created.Metadata.Name != "" {
-		r.answer += " " + created.Metadata.Name
-		if prefix := created.Metadata.GenerateName; prefix != "" {
-			t.names[created.Metadata.Name] = prefix + "*"
+	var object unstructured.Unstructured
+	_ = object.UnmarshalJSON(body) // what is no object has no version, and counts as a change
+	version, err := strconv.ParseInt(object.GetResourceVersion(), 10, 64)
+	// The answer to the removal of the last finalizer has the old version.
+	gone := object.GetDeletionTimestamp() != nil && len(object.GetFinalizers()) == 0 && r.verb != "delete"
+	if err == nil && version <= r.version && !gone {
+		r.answer += ", no change"
+		return
+	}
+	r.changed, r.result, t.version = true, body, max(t.version, version)
+	t.touch()
+	if r.verb == "create" && object.GetName() != "" {
+		r.answer += " " + object.GetName()
+		if prefix := object.GetGenerateName(); prefix != "" {
+			t.names[object.GetName()] = replacerOf(t.names).Replace(prefix) + "*"
 		}
 	}
-	t.touch()
-	t.open--
 }
 
-// touch notes that something was sent or received. t.mu is locked.
+// touch notes that something has changed. t.mu is locked.
 func (t *traffic) touch() {
 	t.last = time.Now()
+}
+
+// stir notes that something has happened to which the controllers may react.
+func (t *traffic) stir() {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	t.touch()
+}
+
+// meet notes that the fault of a step is made.
+func (t *traffic) meet(step int) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	t.met, t.metIn = true, step
+	t.touch()
+}
+
+// faulted reports whether the fault has been made.
+func (t *traffic) faulted() bool {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	return t.met
+}
+
+// faultIn reports whether it was made in this step.
+func (t *traffic) faultIn(step int) bool {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	return t.met && t.metIn == step
 }
 
 // read notes that a read begins, and returns what notes its end.
 func (t *traffic) read() func() {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	t.touch()
 	t.open++
 	return func() {
 		t.mu.Lock()
 		defer t.mu.Unlock()
-		t.touch()
 		t.open--
 	}
 }
@@ -136,17 +185,24 @@ func (t *traffic) beginStep(step int) {
 	t.events[step] = map[string]bool{}
 }
 
+var versionPattern = regexp.MustCompile(`"resourceVersion":"(\d+)"`)
+
 // received notes events of a resource.
-func (t *traffic) received(resource string) {
+func (t *traffic) received(resource string, events []byte) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	t.touch()
+	for _, m := range versionPattern.FindAllSubmatch(events, -1) {
+		if version, err := strconv.ParseInt(string(m[1]), 10, 64); err == nil {
+			t.version = max(t.version, version)
+		}
+	}
 	if t.step > 0 {
 		t.events[t.step][resource] = true
 	}
 }
 
-// quietFor returns how long nothing has been sent or received, 0 if something is
+// quietFor returns how long nothing has changed, 0 if something is
 // under way.
 func (t *traffic) quietFor() time.Duration {
 	t.mu.Lock()
@@ -157,12 +213,15 @@ func (t *traffic) quietFor() time.Duration {
 	return time.Since(t.last)
 }
 
-// writes returns how many writes were sent since the step began, and the one that
-// was sent most often. What controllers do while a watch is cut does not count: they
+// writes returns how many writes changed something since the step began, and the one that
+// was sent most often. What controllers do while a watch is cut or held does not count: they
 // may undo again and again what they cannot see.
 func (t *traffic) writes() (n int, most string) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
+	if len(t.holds) > 0 {
+		return 0, ""
+	}
 	for _, watches := range t.cut {
 		if watches > 0 {
 			return 0, ""
@@ -170,7 +229,7 @@ func (t *traffic) writes() (n int, most string) {
 	}
 	counts := map[string]int{}
 	for _, r := range t.requests[t.reopened:] {
-		if r.step == t.step {
+		if r.step == t.step && r.changed {
 			n++
 			if counts[r.name]++; counts[r.name] > counts[most] {
 				most = r.name

@@ -44,6 +44,7 @@ func (t *traffic) releaseEvents(resource string, lost bool) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if h != nil && h == t.holds[resource] {
+		t.touch()
 		h.lost = lost
 		close(h.released)
 		delete(t.holds, resource)
@@ -64,6 +65,7 @@ func (c *connection) watch(req *http.Request, resource string) (*http.Response, 
 		c.traffic.open--
 		c.traffic.reopened = len(c.traffic.requests)
 	}
+	c.traffic.touch()
 	c.process.watches++
 	c.traffic.mu.Unlock()
 	res.Body = &watchBody{ReadCloser: res.Body, traffic: c.traffic, resource: resource, ended: req.Context().Done(), closed: make(chan struct{})}
@@ -112,7 +114,7 @@ func (b *watchBody) Read(p []byte) (int, error) {
 		}
 	}
 	if n > 0 {
-		b.traffic.received(b.resource)
+		b.traffic.received(b.resource, p[:n])
 	}
 	return n, err
 }

@@ -1,0 +1,179 @@
+// SPDX-FileCopyrightText: The Wherry Authors
+// SPDX-License-Identifier: Apache-2.0
+
+package fault
+
+import (
+	"cmp"
+	"encoding/base64"
+	"fmt"
+	"maps"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+)
+
+// state is a listing in the form in which runs are compared. Its keys are such as "pods default/web". One with a generated name,
+// such as "pods default/web-*", can have several objects.
+type state map[string][]fields
+
+// fields are the values of an object by path, such as ".spec.ports[http].port".
+type fields map[string]value
+
+type value struct {
+	raw   string
+	plain string // with times, UIDs, generated names and addresses replaced
+}
+
+// place is a field of an object, or the whole object if field is empty.
+type place struct{ object, field string }
+
+func (p place) String() string { return strings.TrimSuffix(p.object+": "+p.field, ": ") }
+
+func (p place) resource() string {
+	resource, _, _ := strings.Cut(p.object, " ")
+	return resource
+}
+
+func (p place) inStatus() bool { return strings.HasPrefix(p.field, ".status.") }
+
+// at returns the value of a field. It is empty unless there is exactly one such object.
+func (s state) at(p place) value {
+	if len(s[p.object]) != 1 {
+		return value{}
+	}
+	return s[p.object][0][p.field]
+}
+
+// state returns the objects of some resources. The others in l only explain names.
+func (n *naming) state(l listing, resources []string) state {
+	s, aliases := state{}, n.aliases(l)
+	for resource, object := range l.only(resources).all() {
+		f := flattener{aliases, resource, strconv.FormatInt(object.GetGeneration(), 10), fields{}}
+		f.add("", object.Object)
+		key := aliases.replace(keyOf(resource, object.GetNamespace(), object.GetName()))
+		s[key] = append(s[key], f.out)
+	}
+	return s
+}
+
+const (
+	uidField                     = ".metadata.uid"
+	someTime                     = "<time>"
+	newGeneration, oldGeneration = "<the current generation>", "<an old generation>"
+)
+
+var (
+	// bookkeeping says how often an object was written, or is in its key.
+	bookkeeping = regexp.MustCompile(`^\.(apiVersion|kind|metadata\.(creationTimestamp|generation|managedFields|name|resourceVersion|` +
+		`annotations\.(deployment\.kubernetes\.io/revision|deprecated\.daemonset\.template\.generation)))$`)
+	// assigned is what the cluster chooses anew for an object that is created again.
+	assigned = regexp.MustCompile(`^(pods\.(spec\.nodeName|status\.(hostIP|podIP|.*containerID))|services\.status\.loadBalancer|` +
+		`persistentvolumeclaims\..*/selected-node)`)
+	tokenVolume = regexp.MustCompile(`kube-api-access-\w{5}`)
+
+	timePattern = regexp.MustCompile(`(\d{4}-\d\d-\d\d[T ]|\w{3}, \d\d \w{3} \d{4} |\b)\d\d:\d\d:\d\d(\.\d+)?(Z| ?[+-]\d\d:?\d\d)?( \w+ m=\+[\d.]+)?`)
+	unixPattern = regexp.MustCompile(`\b\d{10}(\d{3}){0,3}\b`)
+	spanPattern = regexp.MustCompile(`\b(\d+h)?(\d+m)?\d+(\.\d+)?[nµm]?s\b`)
+	uidPattern  = regexp.MustCompile(`[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}`)
+)
+
+// flattener collects the fields of one object.
+type flattener struct {
+	aliases              aliases
+	resource, generation string
+	out                  fields
+}
+
+func (f flattener) add(path string, content any) {
+	if bookkeeping.MatchString(path) {
+		return
+	}
+	switch v := content.(type) {
+	case nil:
+	case map[string]any:
+		seen := map[string]int{}
+		for _, key := range slices.Sorted(maps.Keys(v)) {
+			f.add(path+"."+numbered(seen, f.plain("", key)), v[key])
+		}
+	case []any:
+		f.addList(path, v)
+	default:
+		raw := fmt.Sprint(v)
+		if f.resource == "secrets" && strings.HasPrefix(path, ".data.") || strings.HasPrefix(path, ".binaryData.") || strings.HasSuffix(path, ".caBundle") {
+			if decoded, err := base64.StdEncoding.DecodeString(raw); err == nil {
+				raw = string(decoded)
+			}
+		}
+		f.out[path] = value{raw, f.plain(path, raw)}
+	}
+}
+
+// numbered makes a key unique.
+func numbered(seen map[string]int, key string) string {
+	if seen[key]++; seen[key] > 1 {
+		return fmt.Sprintf("%s (%d)", key, seen[key])
+	}
+	return key
+}
+
+// addList names the items by their keys or sorts them, because the order of most lists tells only what was written first.
+func (f flattener) addList(path string, items []any) {
+	ordered := slices.Contains([]string{"args", "command", "initContainers"}, path[strings.LastIndex(path, ".")+1:])
+	if !ordered {
+		items = slices.Clone(items)
+		slices.SortStableFunc(items, func(a, b any) int { return cmp.Compare(f.itemKey(a), f.itemKey(b)) })
+	}
+	seen := map[string]int{}
+	for i, item := range items {
+		key := f.itemKey(item)
+		if _, isMap := item.(map[string]any); ordered || !isMap || key == "" {
+			key = strconv.Itoa(i)
+		}
+		f.add(path+"["+numbered(seen, key)+"]", item)
+	}
+}
+
+// itemKey returns what identifies an item of a list, or "".
+func (f flattener) itemKey(item any) string {
+	object, isMap := item.(map[string]any)
+	if !isMap {
+		return f.plain("", fmt.Sprint(item))
+	}
+	var parts []string
+	for _, key := range []string{"kind", "namespace", "name", "type", "key", "port", "containerPort", "host", "ip"} {
+		if v, ok := object[key]; ok {
+			if parts = append(parts, fmt.Sprint(v)); key != "kind" && key != "namespace" {
+				break
+			}
+		}
+	}
+	return f.plain("", strings.Join(parts, "/"))
+}
+
+// plain replaces what differs between two runs by nature.
+func (f flattener) plain(path, text string) string {
+	switch {
+	case strings.HasSuffix(path, ".observedGeneration") && text == f.generation:
+		return newGeneration
+	case strings.HasSuffix(path, ".observedGeneration"):
+		return oldGeneration
+	case assigned.MatchString(f.resource + path):
+		return "<chosen by the cluster>"
+	}
+	text = tokenVolume.ReplaceAllString(f.aliases.replace(text), "kube-api-access-*")
+	if !strings.ContainsAny(text, "0123456789") {
+		return text
+	}
+	if strings.HasPrefix(path, ".status.") {
+		text = spanPattern.ReplaceAllString(text, "<duration>")
+	}
+	return unixPattern.ReplaceAllStringFunc(timePattern.ReplaceAllString(text, someTime), func(number string) string {
+		if seconds, err := strconv.ParseInt(number[:10], 10, 64); err == nil && time.Since(time.Unix(seconds, 0)).Abs() < 24*time.Hour {
+			return someTime
+		}
+		return number
+	})
+}
