@@ -5,6 +5,7 @@ package envtest
 
 import (
 	"os"
+	"slices"
 	"strings"
 )
 
@@ -13,7 +14,7 @@ const envWithout = "WHERRY_WITHOUT_CONTROLLERS"
 
 // DefaultWithoutControllers are the controllers that embedded servers do not run if neither Environment.WithoutControllers nor the
 // variable WHERRY_WITHOUT_CONTROLLERS is set. Change it only before the first Start, for example in an init function.
-// controller-runtime has no such variable.
+// With Environment.Cluster, the garbage collector runs even if it is named here. controller-runtime has no such variable.
 var DefaultWithoutControllers []string
 
 // withoutControllers returns the controllers to leave out, separated by commas.
@@ -24,5 +25,7 @@ func (s *APIServer) withoutControllers() string {
 	if text, set := os.LookupEnv(envWithout); set {
 		return text
 	}
-	return strings.Join(DefaultWithoutControllers, ",")
+	// A cluster needs the garbage collector: the pods of a deleted Deployment would stay.
+	needed := func(name string) bool { return s.cluster && name == "garbagecollector" }
+	return strings.Join(slices.DeleteFunc(slices.Clone(DefaultWithoutControllers), needed), ",")
 }

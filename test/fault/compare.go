@@ -110,6 +110,7 @@ func compareFields(object string, want, got fields) (changes []change) {
 }
 
 var (
+	faultError     = regexp.MustCompile(`\b` + errorMark)
 	conditionField = regexp.MustCompile(`^(.*[cC]onditions\[([^]]*)\])\.(\w+)$`)
 	// abnormal are the conditions for which False says as much as none.
 	abnormal = regexp.MustCompile(`Degraded|Fail|Error|Stalled|Suspended|Paused|Blocked|Progress|Pending|Waiting|Reconciling|Provisioning|(Creat|Updat|Upgrad|Scal)ing`)
@@ -118,7 +119,7 @@ var (
 
 // isTrace reports whether a difference in a status tells only how the object got to its state.
 func isTrace(c change, want, got fields) bool {
-	if !c.inStatus() || strings.Contains(c.got, errorMark) {
+	if !c.inStatus() || faultError.MatchString(c.got) {
 		return false
 	}
 	if c.want == "" && c.got == someTime || c.want == oldGeneration && c.got == newGeneration || attempts.MatchString(c.field) {

@@ -69,7 +69,7 @@ func Explore(t testing.TB, env *envtest.Environment, s Scenario) {
 	}
 	if env.Config == nil {
 		if _, set := os.LookupEnv(withoutVariable); !set && env.WithoutControllers == nil {
-			env.WithoutControllers = slices.DeleteFunc(append([]string{}, withoutControllers(env)...), func(name string) bool { return name == collector })
+			env.WithoutControllers = defaultWithCollector()
 		}
 		if _, err := env.Start(); err != nil {
 			t.Fatalf("fault: %v", err)
@@ -117,9 +117,13 @@ func withoutControllers(env *envtest.Environment) []string {
 	case set:
 		return strings.Split(text, ",")
 	case env.Cluster:
-		return nil
+		return defaultWithCollector()
 	}
 	return envtest.DefaultWithoutControllers
+}
+
+func defaultWithCollector() []string {
+	return slices.DeleteFunc(append([]string{}, envtest.DefaultWithoutControllers...), func(name string) bool { return name == collector })
 }
 
 func explore(ctx context.Context, env *envtest.Environment, s Scenario, o options) (r *report, err error) {

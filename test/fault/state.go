@@ -74,11 +74,15 @@ var (
 		`persistentvolumeclaims\..*/selected-node)`)
 	tokenVolume = regexp.MustCompile(`kube-api-access-\w{5}`)
 
-	timePattern = regexp.MustCompile(`(\d{4}-\d\d-\d\d[T ]|\w{3}, \d\d \w{3} \d{4} |\b)\d\d:\d\d:\d\d(\.\d+)?(Z| ?[+-]\d\d:?\d\d)?( \w+ m=\+[\d.]+)?`)
+	timePattern = regexp.MustCompile(`(\d{4}-\d\d-\d\d[T ]|\w{3}, \d\d \w{3} \d{4} |\b)\d\d:\d\d:\d\d(\.\d+)?(Z| ?[+-]\d\d:?\d\d)?( \w+ m=\+[\d.]+)?|` +
+		`\b20\d\d[01]\d[0-3]\d[T-]?[0-2]\d[0-5]\d[0-5]\dZ?\b`)
 	unixPattern = regexp.MustCompile(`\b\d{10}(\d{3}){0,3}\b`)
 	spanPattern = regexp.MustCompile(`\b(\d+h)?(\d+m)?\d+(\.\d+)?[nµm]?s\b`)
 	uidPattern  = regexp.MustCompile(`[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}`)
 )
+
+// nearby is how far from today a number counts as a Unix time. It includes the end of a certificate for a year.
+const nearby = 400 * 24 * time.Hour
 
 // flattener collects the fields of one object.
 type flattener struct {
@@ -171,7 +175,7 @@ func (f flattener) plain(path, text string) string {
 		text = spanPattern.ReplaceAllString(text, "<duration>")
 	}
 	return unixPattern.ReplaceAllStringFunc(timePattern.ReplaceAllString(text, someTime), func(number string) string {
-		if seconds, err := strconv.ParseInt(number[:10], 10, 64); err == nil && time.Since(time.Unix(seconds, 0)).Abs() < 24*time.Hour {
+		if seconds, err := strconv.ParseInt(number[:10], 10, 64); err == nil && time.Since(time.Unix(seconds, 0)).Abs() < nearby {
 			return someTime
 		}
 		return number

@@ -36,20 +36,7 @@ func gone(t *testing.T, c client.Client, obj client.Object) {
 // garbage collector: it invents an owner, and finishes a deletion in the foreground
 // itself. Deleted namespaces go away all the same.
 func TestSuitesForAStockEnvtest(t *testing.T) {
-	env := &envtest.Environment{}
-	config, err := env.Start()
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() {
-		if err := env.Stop(); err != nil {
-			t.Error(err)
-		}
-	})
-	c, err := client.New(config, client.Options{})
-	if err != nil {
-		t.Fatal(err)
-	}
+	c := start(t, &envtest.Environment{})
 	namespace := &corev1.Namespace{ObjectMeta: metav1.ObjectMeta{Name: "suite"}}
 	owned := &corev1.ConfigMap{ObjectMeta: metav1.ObjectMeta{Namespace: "suite", Name: "owned", OwnerReferences: []metav1.OwnerReference{
 		{APIVersion: "apps/v1", Kind: "Deployment", Name: "invented", UID: "1234"},
@@ -78,4 +65,33 @@ func TestSuitesForAStockEnvtest(t *testing.T) {
 		t.Fatal(err)
 	}
 	gone(t, c, namespace)
+}
+
+func start(t *testing.T, env *envtest.Environment) client.Client {
+	t.Helper()
+	config, err := env.Start()
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() {
+		if err := env.Stop(); err != nil {
+			t.Error(err)
+		}
+	})
+	c, err := client.New(config, client.Options{})
+	if err != nil {
+		t.Fatal(err)
+	}
+	return c
+}
+
+func TestClusterCollectsGarbage(t *testing.T) {
+	c := start(t, &envtest.Environment{Cluster: true, ControlPlaneStartTimeout: patience})
+	owned := &corev1.ConfigMap{ObjectMeta: metav1.ObjectMeta{Namespace: "default", Name: "owned", OwnerReferences: []metav1.OwnerReference{
+		{APIVersion: "v1", Kind: "ConfigMap", Name: "deleted", UID: "1234"},
+	}}}
+	if err := c.Create(t.Context(), owned); err != nil {
+		t.Fatal(err)
+	}
+	gone(t, c, owned)
 }
