@@ -70,6 +70,16 @@ var habits = []habit{
 			}
 			return 0, setPhase(ctx, c, app, "Ready")
 		})},
+	{name: "loop after an error", plan: serverError + firstStatus, want: "a write is repeated for ever", setup: func(mgr ctrl.Manager) error {
+		failures := 0
+		return forApps(mgr, func(ctx context.Context, c client.Client, app *App) error {
+			if failures == 0 && setPhase(ctx, c, app, "Ready") == nil {
+				return nil
+			}
+			failures++
+			return setMessage(ctx, c, app, fmt.Sprint("failure ", failures))
+		})
+	}},
 	{name: "password copied", plan: "process ends after create secrets default #1", setup: twoSecrets(true)},
 	{name: "password made twice", plan: "process ends after create secrets default #1", setup: twoSecrets(false),
 		want: "secrets default/client: .data.password is not the same as secrets default/server: .data.password"},

@@ -109,7 +109,7 @@ func (s *settling) ended(l listing, a activity, wrong *problem) bool {
 	case len(a.planned) > 0 || l.unfinished(s.env.Cluster):
 		return unchanged >= s.timing.patience && time.Since(s.due) >= s.timing.quiet
 	}
-	return true
+	return s.traffic.quietFor() >= s.timing.quiet/4 // without a poll, writes of the time are a loop
 }
 
 func (s *settling) unrest(a activity) error {
