@@ -74,6 +74,8 @@ type informerCache struct {
 	settings          *settings
 	shard             func(schema.GroupVersionKind, bool) (sharding.Selector, error) // nil for all objects
 	through           *readThrough                                                   // nil if all kinds are cached
+	selected          *informer                                                      // of the namespaces of NamespaceSelector, or nil
+	skipForbidden     bool
 	strict            bool
 	watchErrorHandler toolscache.WatchErrorHandlerWithContext
 	newInformer       func(toolscache.ListerWatcher, runtime.Object, time.Duration, toolscache.Indexers) toolscache.SharedIndexInformer // nil for client-go's
@@ -101,7 +103,7 @@ func newCache(config *rest.Config, opts Options) (*informerCache, error) {
 		config: rest.CopyConfig(config), http: opts.HTTPClient, scheme: opts.Scheme, mapper: opts.Mapper,
 		shard: opts.Shard, strict: opts.ReaderFailOnMissingInformer, watchErrorHandler: opts.DefaultWatchErrorHandler,
 		newInformer: opts.NewInformer, stopUnusedAfter: opts.StopUnusedInformersAfter, log: log.Log.WithName("cache"),
-		kinds: map[kindKey]*kind{}, started: make(chan struct{}),
+		kinds: map[kindKey]*kind{}, started: make(chan struct{}), skipForbidden: opts.SkipForbiddenNamespaces,
 	}
 	if c.config.UserAgent == "" {
 		c.config.UserAgent = rest.DefaultKubernetesUserAgent()
@@ -126,6 +128,11 @@ func newCache(config *rest.Config, opts Options) (*informerCache, error) {
 	if c.settings, err = newSettings(&opts, c.scheme); err != nil {
 		return nil, err
 	}
+	if opts.NamespaceSelector != nil {
+		if c.selected, err = c.selectNamespaces(opts.NamespaceSelector); err != nil {
+			return nil, err
+		}
+	}
 	return c, c.settings.check(c.mapper)
 }
 
@@ -141,7 +148,7 @@ func (c *informerCache) Get(ctx context.Context, key client.ObjectKey, obj clien
 		return err
 	}
 	if err = k.get(ctx, key, obj, opts); err != nil {
-		return c.readError(k.checkMissing(ctx, key, err), "get: "+key.String())
+		return c.readError(ctx, k.checkMissing(ctx, key, err), "get: "+key.String(), key.Namespace)
 	}
 	return nil
 }
@@ -160,7 +167,7 @@ func (c *informerCache) List(ctx context.Context, list client.ObjectList, opts .
 	if observer, ok := k.shard.(shardObserver); ok {
 		observer.Listed(ctx, o.Namespace)
 	}
-	return c.readError(k.list(ctx, list, &o), "list: "+o.Namespace)
+	return c.readError(ctx, k.list(ctx, list, &o), "list: "+o.Namespace, o.Namespace)
 }
 
 // kindToRead returns the kind for a read into an object or a list. If it is not cached yet, kindToRead starts its informers.
@@ -255,6 +262,13 @@ func (c *informerCache) startKind(k *kind) error {
 		return fmt.Errorf("cache %s: %w", k.gvk, errStopped)
 	}
 	c.running.Go(func() { k.run(c.ctx) })
+	c.running.Go(func() {
+		select {
+		case <-k.synced:
+			c.logIfLarge(k)
+		case <-k.stopped:
+		}
+	})
 	return nil
 }
 
@@ -291,7 +305,7 @@ func (c *informerCache) getInformer(ctx context.Context, key kindKey, obj runtim
 		if o.BlockUntilSynced != nil && !*o.BlockUntilSynced {
 			break
 		}
-		if err := k.waitForSync(ctx, k.informers); err != nil {
+		if _, err := k.syncedInformers(ctx, AllNamespaces); err != nil {
 			return nil, err
 		}
 		select { // k.synced is closed soon after
@@ -300,8 +314,8 @@ func (c *informerCache) getInformer(ctx context.Context, key kindKey, obj runtim
 		}
 	default:
 	}
-	if len(k.informers) == 1 {
-		return sharedInformer{kindInformer{k, key.form}, clientGoInformer{k.informers[0].shared}, c}, nil
+	if i := k.onlyInformer(); i != nil {
+		return sharedInformer{kindInformer{k, key.form}, clientGoInformer{i.shared}, c}, nil
 	}
 	return kindInformer{k, key.form}, nil
 }

@@ -24,7 +24,7 @@ func (c *informerCache) CatchUp(ctx context.Context) {
 	defer cancel()
 	var work sync.WaitGroup
 	for _, k := range c.allKinds() {
-		for _, i := range k.informers {
+		for _, i := range k.informers() {
 			work.Go(func() {
 				version, err := c.catchUp(limited, k, i)
 				if err != nil && ctx.Err() == nil && !isRefusal(err) {

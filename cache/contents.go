@@ -5,10 +5,10 @@ package cache
 
 import (
 	"cmp"
+	"fmt"
 	"slices"
+	"strings"
 	"time"
-
-	toolscache "k8s.io/client-go/tools/cache"
 )
 
 // KindContents describes what a cache holds of one kind in one form.
@@ -29,21 +29,43 @@ type KindContents struct {
 func (c *informerCache) Contents() []KindContents {
 	var all []KindContents
 	for _, k := range c.allKinds() {
-		one := KindContents{Kind: k.gvk.GroupKind().String(), Form: k.form.String(), Synced: toolscache.IsDone(checker{done: k.synced})}
-		for _, i := range k.informers {
-			objects := i.index.List()
-			one.Objects += len(objects)
-			one.SkippedWrites += i.counts.skipped.Load()
-			one.Bytes += int(estimateSize(objects))
-			if at := i.counts.lastEvent.Load(); at > 0 && time.Unix(0, at).After(one.LastEvent) {
-				one.LastEvent = time.Unix(0, at)
-			}
-		}
-		if err := k.latestError(); err != nil {
-			one.Error = err.Error()
-		}
-		all = append(all, one)
+		all = append(all, k.contents())
 	}
 	slices.SortFunc(all, func(a, b KindContents) int { return cmp.Or(cmp.Compare(a.Kind, b.Kind), cmp.Compare(a.Form, b.Form)) })
 	return all
+}
+
+func (k *kind) contents() KindContents {
+	one := KindContents{Kind: k.gvk.GroupKind().String(), Form: k.form.String(), Synced: isClosed(k.synced)}
+	for _, i := range k.informers() {
+		objects := i.index.List()
+		one.Objects += len(objects)
+		one.SkippedWrites += i.counts.skipped.Load()
+		one.Bytes += int(estimateSize(objects))
+		if at := i.counts.lastEvent.Load(); at > 0 && time.Unix(0, at).After(one.LastEvent) {
+			one.LastEvent = time.Unix(0, at)
+		}
+	}
+	if err := k.latestError(); err != nil {
+		one.Error = err.Error()
+	}
+	var lines []string
+	for _, err := range k.namedUnreadables() {
+		lines = append(lines, fmt.Sprintf("%.500s", strings.ReplaceAll(err.Error(), "\n", " ")))
+	}
+	one.Unreadable = strings.Join(lines, "\n")
+	return one
+}
+
+// largeKind is the size in bytes from which a kind is logged that is cached only because it was read.
+const largeKind = 10e6
+
+func (c *informerCache) logIfLarge(k *kind) {
+	if k.sizeLogged.Load() || k.requests.Load() > 0 || len(k.usersIndexes()) > 0 {
+		return
+	}
+	if held := k.contents(); held.Bytes >= largeKind && !k.sizeLogged.Swap(true) {
+		c.log.Info("A read has started a large cache of a kind that nothing watches", "kind", k.gvk.String(), "objects", held.Objects, "megabytes", held.Bytes/1e6,
+			"advice", "add the kind to client.CacheOptions.DisableFor, read it with GetAPIReader, or restrict it in cache.Options.ByObject")
+	}
 }

@@ -19,10 +19,10 @@ import (
 )
 
 // decodeList decodes the answer to a list request. It does not need the Go type of the list, so programs link only that of the
-// items. newItem makes an empty item.
-func decodeList(body []byte, contentType string, newItem func() runtime.Object) (*internalversion.List, error) {
+// items.
+func (lw *listWatch) decodeList(body []byte, contentType string) (*internalversion.List, error) {
 	if media, _, err := mime.ParseMediaType(contentType); err == nil && media == runtime.ContentTypeProtobuf {
-		return decodeProtobufList(body, newItem)
+		return decodeProtobufList(body, lw.newItem)
 	}
 	var raw struct {
 		metav1.TypeMeta `json:",inline"`
@@ -37,8 +37,8 @@ func decodeList(body []byte, contentType string, newItem func() runtime.Object) 
 	}
 	list := &internalversion.List{ListMeta: raw.Metadata, Items: make([]runtime.Object, 0, len(raw.Items))}
 	for _, data := range raw.Items {
-		item := newItem()
-		if err := decodeItem(data, item); err != nil {
+		item, err := lw.fromJSON(data)
+		if err != nil {
 			return nil, err
 		}
 		list.Items = append(list.Items, item)

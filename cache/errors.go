@@ -73,13 +73,13 @@ func noIndex(gvk schema.GroupVersionKind, field string) error {
 
 // readError returns the error that the caller of a read gets. It logs the advice of a fixedError, but only once: some programs
 // expect such errors.
-func (c *informerCache) readError(err error, read string) error {
+func (c *informerCache) readError(ctx context.Context, err error, read, namespace string) error {
 	fixed, ok := errors.AsType[fixedError](err)
 	if !ok {
 		return err
 	}
 	if fixed.text == unknownNamespaceText {
-		err = fmt.Errorf("unable to %s because of %w", read, err)
+		err = c.markUnwatched(ctx, fmt.Errorf("unable to %s because of %w", read, fixed), namespace)
 	}
 	if _, logged := c.advised.LoadOrStore(fixed.advice, true); !logged {
 		c.log.Info("The cache cannot answer a read", "error", err.Error(), "advice", fixed.advice)

@@ -110,6 +110,9 @@ func (f *forwarder) changes(ctx context.Context) {
 		case <-f.restored:
 			f.send(ctx, watch.Event{Type: watch.Error, Object: errRestored.ErrStatus.DeepCopy()})
 			return
+		case <-f.lw.listAgain:
+			f.send(ctx, watch.Event{Type: watch.Error, Object: &apierrors.NewResourceExpired("a transform works again").ErrStatus})
+			return
 		case event, open := <-f.source:
 			if !open {
 				if works.Stop() && empty && f.lw.shortWatches.Add(1) > 1 {
@@ -142,7 +145,7 @@ func (f *forwarder) send(ctx context.Context, event watch.Event) bool {
 }
 
 // prepareEvent prepares the object of an event. If that fails it returns an error event, so that the reflector lists again.
-// Otherwise the object would still be missing when the transform works again. The error is set for every error event.
+// The error is set for every error event.
 func (lw *listWatch) prepareEvent(event watch.Event) (watch.Event, error) {
 	switch {
 	case event.Type == watch.Bookmark:

@@ -8,7 +8,7 @@ import "github.com/wherry-dev/wherry/client"
 // UnconfirmedWrites returns how many own writes a cache has recorded that its stores may not contain yet.
 func UnconfirmedWrites(c Cache) (n int) {
 	for _, k := range c.(*informerCache).allKinds() {
-		for _, i := range k.informers {
+		for _, i := range k.informers() {
 			n += i.writes.Len()
 		}
 	}
@@ -18,5 +18,5 @@ func UnconfirmedWrites(c Cache) (n int) {
 // Packed reports whether a cache packs the objects of obj's kind, which it must hold.
 func Packed(c Cache, obj client.Object) bool {
 	key, _ := c.(*informerCache).keyOf(obj)
-	return c.(*informerCache).findKind(key).informers[0].lister.packed != nil
+	return c.(*informerCache).findKind(key).informers()[0].lister.packed != nil
 }

@@ -7,7 +7,6 @@ import (
 	"errors"
 	"fmt"
 	"strings"
-	"sync"
 	"time"
 
 	"k8s.io/apimachinery/pkg/api/meta"
@@ -46,39 +45,20 @@ func (k kindInformer) AddEventHandlerWithOptions(h toolscache.ResourceEventHandl
 	if apiutil.IsNil(h) {
 		return nil, errors.New("the event handler is nil")
 	}
-	wrapped := &handler{user: h, of: k}
-	if m, ok := h.(cacheapi.MetadataHandler); ok {
-		wrapped.takesPacked = m.ReadsMetadataOnly()
+	r := &registration{of: k, user: h, options: opts, parts: map[*informer]toolscache.ResourceEventHandlerRegistration{}, removed: make(chan struct{})}
+	if err := r.add(); err != nil {
+		return nil, errors.Join(err, r.remove())
 	}
-	r := &registration{kind: k.kind, removed: make(chan struct{})}
-	k.kind.handlers.Add(1)
-	for _, i := range k.kind.informers {
-		part, err := i.shared.AddEventHandlerWithOptions(wrapped, opts)
-		if err != nil {
-			_ = k.RemoveEventHandler(r)
-			return nil, fmt.Errorf("the informer of %s takes no handler: %w", k.kind.gvk, err)
-		}
-		r.parts = append(r.parts, part)
-	}
-	r.watchSync()
 	return r, nil
 }
 
 // RemoveEventHandler removes a handler. An event that is being delivered may still arrive.
 func (k kindInformer) RemoveEventHandler(handle toolscache.ResourceEventHandlerRegistration) error {
 	r, ok := handle.(*registration)
-	if !ok || r.kind != k.kind {
+	if !ok || r.of.kind != k.kind {
 		return fmt.Errorf("the handler was not added to this informer of %s", k.kind.gvk)
 	}
-	r.remove.Do(func() {
-		close(r.removed)
-		k.kind.handlers.Add(-1)
-	})
-	var errs []error
-	for n, part := range r.parts {
-		errs = append(errs, k.kind.informers[n].shared.RemoveEventHandler(part))
-	}
-	return errors.Join(errs...)
+	return r.remove()
 }
 
 // AddIndexers adds indexes over the stored objects.
@@ -146,33 +126,39 @@ func (k kindInformer) IsStopped() bool { return k.kind.isStopped() }
 // LastError returns why the informer is not up to date, or nil.
 func (k kindInformer) LastError() error { return k.kind.latestError() }
 
-// handler calls a user's handler for the events of all informers of a kind, one at a time.
+// handler passes the events of one informer to a user's handler. That gets none while an object cannot be read.
 type handler struct {
-	user        toolscache.ResourceEventHandler
-	of          kindInformer
-	takesPacked bool       // the user reads only metadata, so objects need not be decoded
-	mu          sync.Mutex // each informer calls it from a goroutine of its own
+	*registration
+	takesPacked bool // the user reads only metadata, so objects need not be decoded
+	// lastSeen has, for each unreadable object, the stored one that the user got before, or nil.
+	lastSeen map[string]any
+}
+
+func newHandler(r *registration) *handler {
+	m, ok := r.user.(cacheapi.MetadataHandler)
+	return &handler{registration: r, takesPacked: ok && m.ReadsMetadataOnly(), lastSeen: map[string]any{}}
 }
 
 // OnAdd implements toolscache.ResourceEventHandler.
-func (h *handler) OnAdd(obj any, isInInitialList bool) {
-	h.mu.Lock()
-	defer h.mu.Unlock()
-	if obj = h.convert(obj); obj != nil {
-		h.user.OnAdd(obj, isInInitialList)
-	}
-}
+func (h *handler) OnAdd(obj any, isInInitialList bool) { h.changed(nil, obj, isInInitialList) }
 
-// OnUpdate implements toolscache.ResourceEventHandler. If an object was deleted and created again while the watch was
-// interrupted, client-go reports an update; the user gets a deletion and a creation.
-func (h *handler) OnUpdate(before, after any) {
-	h.mu.Lock()
-	defer h.mu.Unlock()
-	replaced := uidOf(before) != uidOf(after)
-	before, after = h.convert(before), h.convert(after)
-	switch {
-	case before == nil || after == nil:
-	case replaced:
+// OnUpdate implements toolscache.ResourceEventHandler.
+func (h *handler) OnUpdate(before, after any) { h.changed(before, after, false) }
+
+// changed delivers a creation or an update. If an object was deleted and created again while the watch was interrupted,
+// client-go reports an update; the user gets a deletion and a creation.
+func (h *handler) changed(before, after any, isInInitialList bool) {
+	h.calling.Lock()
+	defer h.calling.Unlock()
+	if before = h.asSeen(before); hides(after, h.of.form) {
+		h.lastSeen[keyOf(after)] = before
+		return
+	}
+	switch before, after = h.convert(before), h.convert(after); {
+	case after == nil:
+	case before == nil:
+		h.user.OnAdd(after, isInInitialList)
+	case uidOf(before) != uidOf(after):
 		h.user.OnDelete(toolscache.DeletedFinalStateUnknown{Key: keyOf(before), Obj: before})
 		h.user.OnAdd(after, false)
 	default:
@@ -182,21 +168,38 @@ func (h *handler) OnUpdate(before, after any) {
 
 // OnDelete implements toolscache.ResourceEventHandler.
 func (h *handler) OnDelete(obj any) {
-	h.mu.Lock()
-	defer h.mu.Unlock()
-	if last, unknown := obj.(toolscache.DeletedFinalStateUnknown); unknown {
-		last.Obj = h.convert(last.Obj)
+	h.calling.Lock()
+	defer h.calling.Unlock()
+	last, unknown := obj.(toolscache.DeletedFinalStateUnknown)
+	if !unknown {
+		last.Key, last.Obj, unknown = keyOf(obj), obj, hides(obj, h.of.form)
+	}
+	switch last.Obj = h.convert(h.asSeen(last.Obj)); {
+	case last.Obj == nil:
+	case unknown:
 		h.user.OnDelete(last)
-		return
+	default:
+		h.user.OnDelete(last.Obj)
 	}
-	if obj = h.convert(obj); obj != nil {
-		h.user.OnDelete(obj)
+}
+
+// asSeen returns a stored object that an event replaces as the user knows it, or nil if the user does not.
+func (h *handler) asSeen(stored any) any {
+	if len(h.lastSeen) > 0 && stored != nil {
+		if seen, hidden := h.lastSeen[keyOf(stored)]; hidden {
+			delete(h.lastSeen, keyOf(stored))
+			return seen
+		}
 	}
+	if hides(stored, h.of.form) {
+		return stored.(*unreadable).partial
+	}
+	return stored
 }
 
 // convert returns a stored object as the user's handler gets it, or nil if it cannot be decoded.
 func (h *handler) convert(stored any) any {
-	if h.takesPacked {
+	if _, aside := stored.(*unreadable); stored == nil || h.takesPacked && !aside {
 		return stored
 	}
 	return h.of.convertOrLog(stored)
@@ -208,48 +211,6 @@ func uidOf(obj any) types.UID {
 	}
 	return ""
 }
-
-// registration represents a handler that was added to all informers of a kind.
-type registration struct {
-	kind    *kind
-	parts   []toolscache.ResourceEventHandlerRegistration
-	synced  toolscache.DoneChecker
-	remove  sync.Once
-	removed chan struct{}
-}
-
-// watchSync sets synced. If there are several informers, it starts a goroutine, which ends when all of them are synced, when
-// the kind is stopped or when the handler is removed.
-func (r *registration) watchSync() {
-	if len(r.parts) == 1 {
-		r.synced = r.parts[0].HasSyncedChecker()
-		return
-	}
-	done := make(chan struct{})
-	r.synced = checker{"handler of " + r.kind.gvk.String(), done}
-	go func() {
-		for _, part := range r.parts {
-			select {
-			case <-part.HasSyncedChecker().Done():
-			case <-r.removed:
-				return
-			case <-r.kind.stopped:
-				return
-			}
-		}
-		close(done)
-	}()
-}
-
-// HasSynced reports whether the handler has been called for all objects of the first list.
-func (r *registration) HasSynced() bool { return toolscache.IsDone(r.synced) }
-
-// HasSyncedChecker returns a checker that is done when the handler has been called for all objects of the first list.
-func (r *registration) HasSyncedChecker() toolscache.DoneChecker { return r.synced }
-
-// Name and Done implement toolscache.DoneChecker.
-func (r *registration) Name() string          { return r.synced.Name() }
-func (r *registration) Done() <-chan struct{} { return r.synced.Done() }
 
 // checker is a DoneChecker over a channel.
 type checker struct {

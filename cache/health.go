@@ -16,8 +16,9 @@ import (
 
 // health tracks whether the lists and watches of an informer work, and reports it if they do not.
 type health struct {
-	handler toolscache.WatchErrorHandlerWithContext // the user's, or nil
-	log     logr.Logger
+	handler   toolscache.WatchErrorHandlerWithContext // the user's, or nil
+	log       logr.Logger
+	forbidden chan struct{} // closed when the server first says so
 
 	mu          sync.Mutex
 	err         error         // the latest failure; nil after a watch has worked since
@@ -31,7 +32,7 @@ type health struct {
 const maxLogInterval = 5 * time.Minute
 
 func newHealth(c *informerCache, kind string) *health {
-	return &health{handler: c.watchErrorHandler, log: c.log.WithValues("kind", kind), changed: make(chan struct{})}
+	return &health{handler: c.watchErrorHandler, log: c.log.WithValues("kind", kind), forbidden: make(chan struct{}), changed: make(chan struct{})}
 }
 
 // succeeded is called when a watch has lasted for minWatch. A successful list is not enough: the watch after it may fail.
@@ -74,6 +75,9 @@ func (h *health) record(err error) bool {
 		return false // normal after a long interruption; the reflector lists again
 	}
 	h.err = err
+	if apierrors.IsForbidden(err) && !isClosed(h.forbidden) {
+		close(h.forbidden)
+	}
 	close(h.changed)
 	h.changed = make(chan struct{})
 	return true

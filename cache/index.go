@@ -63,10 +63,6 @@ func (x *indexer) AddIndexers(more toolscache.Indexers) error {
 	defer x.mu.Unlock()
 	safe := toolscache.Indexers{}
 	for name, function := range more {
-		field, isField := strings.CutPrefix(strings.TrimPrefix(name, metadataIndex), fieldIndex)
-		if x.functions[name] != nil {
-			return fmt.Errorf("indexer conflict: %s has an index on field %q already; register it once, under a name of its own", x.gvk, field)
-		}
 		values := func(obj any) []string {
 			values, err := callIndex(function, obj)
 			if err != nil {
@@ -75,7 +71,7 @@ func (x *indexer) AddIndexers(more toolscache.Indexers) error {
 			return values
 		}
 		safe[name] = func(obj any) ([]string, error) { return values(obj), nil }
-		if isField {
+		if _, isField := indexedField(name); isField {
 			safe[name] = withNamespace(values)
 		}
 	}
@@ -84,6 +80,11 @@ func (x *indexer) AddIndexers(more toolscache.Indexers) error {
 	}
 	maps.Copy(x.functions, more)
 	return nil
+}
+
+// indexedField returns the name under which the user knows an index, and whether it is that of a field.
+func indexedField(index string) (string, bool) {
+	return strings.CutPrefix(strings.TrimPrefix(index, metadataIndex), fieldIndex)
 }
 
 // GetIndexers returns a copy, because a List may add an index at any time.
@@ -95,16 +96,13 @@ func (x *indexer) GetIndexers() toolscache.Indexers {
 	return maps.Clone(x.Indexer.GetIndexers())
 }
 
-// callIndex calls a user's index function with the decoded object, and turns a panic into an error.
+// callIndex calls a user's index function, and turns a panic into an error.
 func callIndex(function toolscache.IndexFunc, obj any) (values []string, err error) {
 	defer func() {
 		if r := recover(); r != nil {
 			err = fmt.Errorf("the index function panicked: %v", r)
 		}
 	}()
-	if obj, err = unpacked(obj); err != nil {
-		return nil, err
-	}
 	return function(obj)
 }
 
@@ -216,7 +214,7 @@ func (x *indexer) filter(objects []any, q *query) ([]item, error) {
 			return nil, err
 		}
 		key := keyOf(obj)
-		if !q.selects(key, m) {
+		if !q.selects(key, m) || q.skipUnreadable && hides(obj, q.form) {
 			continue
 		}
 		if selected, err := x.matchesFields(obj, key, q); err != nil {

@@ -8,6 +8,7 @@ import (
 	"errors"
 	"time"
 
+	"golang.org/x/time/rate"
 	"k8s.io/apimachinery/pkg/api/meta"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/runtime"
@@ -35,6 +36,11 @@ type informer struct {
 	counts *counts
 	// restored is called when the informer has noticed that the server was restored from a backup.
 	restored func()
+
+	started       bool            // used by kind.run alone
+	left          chan struct{}   // closed when its namespace is no longer selected
+	excused       <-chan struct{} // closed when its namespace is forbidden; nil without SkipForbiddenNamespaces
+	unreadableLog rate.Sometimes
 }
 
 func (c *informerCache) newInformerOf(example runtime.Object, gvk schema.GroupVersionKind, mapping *meta.RESTMapping, sc scope) (*informer, error) {
@@ -44,12 +50,17 @@ func (c *informerCache) newInformerOf(example runtime.Object, gvk schema.GroupVe
 	if i.lister, err = c.newListWatch(example, gvk, mapping, &i.scope, i.counts); err != nil {
 		return nil, err
 	}
+	i.left, i.unreadableLog = make(chan struct{}), rate.Sometimes{First: maxNamed, Interval: time.Second}
+	if c.skipForbidden && sc.namespace != AllNamespaces {
+		i.excused = i.lister.health.forbidden
+	}
 	indexers := toolscache.Indexers{toolscache.NamespaceIndex: toolscache.MetaNamespaceIndexFunc}
 	source := &toolscache.ListWatch{ListWithContextFunc: i.lister.listAll, WatchFuncWithContext: i.lister.watch}
 	if c.newInformer != nil {
 		i.shared = c.newInformer(source, i.lister.newItem(), c.spread(sc.syncPeriod), indexers)
 	} else {
-		i.shared = toolscache.NewSharedIndexInformerWithOptions(source, i.lister.newItem(), toolscache.SharedIndexInformerOptions{
+		// Without an example, it also takes the objects that are set aside.
+		i.shared = toolscache.NewSharedIndexInformerWithOptions(source, nil, toolscache.SharedIndexInformerOptions{
 			ResyncPeriod: c.spread(sc.syncPeriod), Indexers: indexers, ObjectDescription: gvk.String(),
 		})
 	}
@@ -63,8 +74,12 @@ func (c *informerCache) newInformerOf(example runtime.Object, gvk schema.GroupVe
 		disableDeepCopy: sc.share, decoded: &i.counts.decoded,
 	}
 	i.synced = i.shared.HasSyncedChecker().Done()
+	stored := func(obj any) {
+		i.logUnreadable(obj)
+		i.eventReceived(obj)
+	}
 	_, err = i.shared.AddEventHandlerWithResyncPeriod(toolscache.ResourceEventHandlerFuncs{
-		AddFunc: i.eventReceived, UpdateFunc: func(_, obj any) { i.eventReceived(obj) }, DeleteFunc: i.eventReceived,
+		AddFunc: stored, UpdateFunc: func(_, obj any) { stored(obj) }, DeleteFunc: i.eventReceived,
 	}, 0)
 	return i, err
 }
@@ -101,6 +116,9 @@ func (i *informer) waitForSync(ctx context.Context, stopped <-chan struct{}) err
 	defer limit.Stop()
 	earlier, changed := i.lister.health.latest()
 	if i.refusesList(earlier) {
+		if isClosed(i.excused) {
+			return earlier // a worker that waits for the next attempt would be missed by other namespaces
+		}
 		if errors.As(earlier, new(transformError)) {
 			return earlier // only a whole list would show whether it works now
 		}
@@ -114,6 +132,8 @@ func (i *informer) waitForSync(ctx context.Context, stopped <-chan struct{}) err
 			return nil
 		case <-stopped:
 			return errStopped
+		case <-i.left:
+			return errNotSelected
 		case <-ctx.Done():
 			return timeoutError(ctx, i.gvk, i.lister.health.latestError())
 		case <-limit.C:

@@ -9,6 +9,7 @@ import (
 	"fmt"
 	"net/http"
 	"runtime"
+	"slices"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -199,15 +200,16 @@ func TestTransformThatFails(t *testing.T) {
 				}
 				time.Sleep(time.Minute)
 				informer := r.informer(cm("", ""), cache.BlockUntilSynced(false))
-				if err := lastError(informer); err == nil || !strings.Contains(err.Error(), "a/bad") {
-					t.Errorf("%s: the informer reports %v", name, err)
-				}
+				r.want(r.list(client.SkipUnreadable), "[a/good]")
+				var h eventLog
+				r.handle(informer, h.handler())
 				if all := lines(); !strings.Contains(all, "a/bad") || strings.Count(all, "\n") > 8 {
 					t.Errorf("%s: the log says\n%s", name, all)
 				}
 				failing.Store(false)
 				time.Sleep(maxBackoff)
 				r.want(r.list(), "[a/bad a/good]")
+				r.want(slices.Contains(h.take(), "add bad"), true)
 				r.want(lastError(informer), nil)
 			})
 		}

@@ -6,13 +6,12 @@ package cache
 import (
 	"context"
 	"fmt"
-	"maps"
 	"reflect"
-	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
 
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	"k8s.io/apimachinery/pkg/api/meta"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
@@ -32,28 +31,29 @@ type kindKey struct {
 	form apiutil.Form
 }
 
-// kind holds the informers of one kind in one form: one for each namespace that the options name, and one for all
-// others if these are cached.
+// kind holds the informers of one kind in one form.
 type kind struct {
 	kindKey
-	mapping    *meta.RESTMapping
-	uncached   bool // its informers do not run, see ReadThrough
-	namespaced bool
-	shard      sharding.Selector // nil for all objects
-	informers  []*informer       // none if all its namespaces are in other shards
-	// byNamespace has the informers of those namespaces that have their own, one each. otherNamespaces has the one for all
-	// others; it is empty if those are not cached.
-	byNamespace     map[string][]*informer
-	otherNamespaces []*informer
+	mapping     *meta.RESTMapping
+	uncached    bool // its informers do not run, see ReadThrough
+	namespaced  bool
+	shard       sharding.Selector // nil for all objects
+	selected    *informer         // of the namespaces that it follows, or nil
+	scopes      func(selected []string) []scope
+	newInformer func(scope) (*informer, error)
 
+	mu            sync.Mutex // guards the two maps, and is held while members is replaced
+	members       atomic.Pointer[members]
+	registrations map[*registration]bool
+	indexers      toolscache.Indexers
+
+	begun   chan struct{} // closed when its first informers run
 	synced  chan struct{} // closed when all informers have listed their objects
 	stopped chan struct{}
 	stop    func()
 
-	requests  atomic.Uint64 // calls of GetInformer and the like
-	handlers  atomic.Int32
-	indexes   atomic.Int32
-	indexLock sync.Mutex // held while indexes are added
+	requests   atomic.Uint64 // calls of GetInformer and the like
+	sizeLogged atomic.Bool
 
 	// uses is the number of reads and requests at the latest call of unusedFor, and lastUse the time at which it last rose.
 	uses    uint64
@@ -63,90 +63,47 @@ type kind struct {
 // newKind makes the informers of a kind. example is an empty object of the kind in the form to be cached. No request is sent.
 func (c *informerCache) newKind(key kindKey, example runtime.Object, mapping *meta.RESTMapping) (*kind, error) {
 	k := &kind{
-		kindKey: key, mapping: mapping, namespaced: mapping.Scope.Name() == meta.RESTScopeNameNamespace, byNamespace: map[string][]*informer{},
-		synced: make(chan struct{}), stopped: make(chan struct{}),
+		kindKey: key, mapping: mapping, namespaced: mapping.Scope.Name() == meta.RESTScopeNameNamespace,
+		registrations: map[*registration]bool{}, indexers: toolscache.Indexers{},
+		begun: make(chan struct{}), synced: make(chan struct{}), stopped: make(chan struct{}),
 	}
 	k.stop = sync.OnceFunc(func() { close(k.stopped) })
 	var err error
 	if k.shard, err = c.shardOf(key.gvk, k.namespaced); err != nil {
 		return nil, err
 	}
-	for _, sc := range c.settings.scopes(key.gvk, key.form, k.namespaced) {
-		if sc.namespace != AllNamespaces && !hasNamespace(k.shard, sc.namespace) {
-			continue
-		}
-		sc.shard = k.shard
-		i, err := c.newInformerOf(example, key.gvk, mapping, sc)
-		if err != nil {
-			return nil, err
-		}
-		k.informers = append(k.informers, i)
-		if sc.namespace == AllNamespaces {
-			k.otherNamespaces = []*informer{i}
-		} else {
-			k.byNamespace[sc.namespace] = []*informer{i}
-		}
+	if k.namespaced && c.settings.byObject(key.gvk, key.form).Namespaces == nil {
+		k.selected = c.selected
 	}
-	return k, nil
+	k.scopes = func(selected []string) []scope { return c.settings.scopes(key.gvk, key.form, k.namespaced, selected) }
+	k.newInformer = func(sc scope) (*informer, error) { return c.newInformerOf(example, key.gvk, mapping, sc) }
+	k.members.Store(&members{})
+	return k, k.updateMembers()
 }
 
-// run runs the informers until ctx is done or the kind is stopped. It returns when all their goroutines have ended, event
-// handlers included.
-func (k *kind) run(ctx context.Context) {
-	ctx, cancel := context.WithCancel(ctx)
-	defer cancel()
-	var work sync.WaitGroup
-	for _, i := range k.informers {
-		work.Go(func() { i.shared.RunWithContext(ctx) })
-		work.Go(func() { i.keepUp(ctx) })
-	}
-	work.Go(func() {
-		for _, i := range k.informers {
-			select {
-			case <-i.synced:
-			case <-ctx.Done():
-				return
-			}
-		}
-		close(k.synced)
-	})
-	select {
-	case <-k.stopped:
-	case <-ctx.Done():
-		k.stop()
-	}
-	cancel()
-	work.Wait()
-}
-
-// informersFor returns the informers that cache a namespace. For AllNamespaces it returns all.
-func (k *kind) informersFor(namespace string) ([]*informer, error) {
-	if !k.namespaced || namespace == AllNamespaces {
-		return k.informers, nil
-	}
-	if !hasNamespace(k.shard, namespace) {
-		return nil, otherShard(k.gvk, namespace)
-	}
-	if i := k.byNamespace[namespace]; i != nil {
-		return i, nil
-	}
-	if k.otherNamespaces == nil {
-		return nil, unknownNamespace(k.gvk, slices.Collect(maps.Keys(k.byNamespace)))
-	}
-	return k.otherNamespaces, nil
-}
-
-// waitForSync waits until the informers have listed their objects.
-func (k *kind) waitForSync(ctx context.Context, informers []*informer) error {
-	if k.uncached {
-		return nil
-	}
-	for _, i := range informers {
-		if err := i.waitForSync(ctx, k.stopped); err != nil {
-			return fmt.Errorf("cache %s: %w", k.gvk, err)
-		}
+// onlyInformer returns the informer that stands for the whole kind, now and later, or nil if there is no such.
+func (k *kind) onlyInformer() *informer {
+	if all := k.informers(); len(all) == 1 && k.selected == nil && all[0].excused == nil {
+		return all[0]
 	}
 	return nil
+}
+
+// syncedInformers waits until the informers of a namespace have listed their objects. For AllNamespaces, it leaves out those
+// that leave meanwhile or are excused.
+func (k *kind) syncedInformers(ctx context.Context, namespace string) (synced []*informer, err error) {
+	informers, err := k.informersToRead(ctx, namespace)
+	if err != nil || k.uncached {
+		return informers, err
+	}
+	for _, i := range informers {
+		if err := i.waitForSync(ctx, k.stopped); err == nil {
+			synced = append(synced, i)
+		} else if namespace != AllNamespaces || !isClosed(i.left) && !isClosed(i.excused) {
+			return nil, fmt.Errorf("cache %s: %w", k.gvk, err)
+		}
+	}
+	return synced, nil
 }
 
 // canExist reports whether an object can have a key.
@@ -156,7 +113,7 @@ func (k *kind) canExist(key client.ObjectKey) bool {
 
 // get reads one object. It waits until the objects are listed.
 func (k *kind) get(ctx context.Context, key client.ObjectKey, out client.Object, opts []client.GetOption) error {
-	informers, err := k.informersFor(key.Namespace)
+	informers, err := k.informersToRead(ctx, key.Namespace)
 	if err != nil {
 		return err
 	}
@@ -193,11 +150,8 @@ func (k *kind) get(ctx context.Context, key client.ObjectKey, out client.Object,
 
 // list reads all objects that the options select, from all informers that may have some.
 func (k *kind) list(ctx context.Context, out client.ObjectList, o *client.ListOptions) error {
-	informers, err := k.informersFor(o.Namespace)
+	informers, err := k.syncedInformers(ctx, o.Namespace)
 	if err != nil {
-		return err
-	}
-	if err := k.waitForSync(ctx, informers); err != nil {
 		return err
 	}
 	if len(informers) == 0 {
@@ -213,6 +167,9 @@ func (k *kind) list(ctx context.Context, out client.ObjectList, o *client.ListOp
 		var more []item
 		if k.uncached {
 			more, err = i.readUncached(ctx, i.selectionOf(q), q)
+			if i.excused != nil && o.Namespace == AllNamespaces && apierrors.IsForbidden(err) {
+				continue
+			}
 		} else if o.DisableReadYourWritesConsistency || i.writes.Len() == 0 {
 			more, err = i.index.find(q)
 		} else {
@@ -226,27 +183,16 @@ func (k *kind) list(ctx context.Context, out client.ObjectList, o *client.ListOp
 	return informers[0].reader.copyListOut(found, q, out)
 }
 
-// addIndexers adds indexes to all informers, or to none.
-func (k *kind) addIndexers(indexers toolscache.Indexers) error {
-	k.indexLock.Lock()
-	defer k.indexLock.Unlock()
-	if k.isStopped() {
-		return fmt.Errorf("the informer of %s was stopped: an index cannot be added", k.gvk)
-	}
-	for _, i := range k.informers { // all have the same indexes, so either all accept them or the first refuses
-		if err := i.index.AddIndexers(indexers); err != nil {
-			return err
-		}
-	}
-	k.indexes.Add(1)
-	return nil
-}
-
-func (k *kind) isStopped() bool { return toolscache.IsDone(checker{done: k.stopped}) }
+func (k *kind) isStopped() bool { return isClosed(k.stopped) }
 
 // latestError returns why an informer is not up to date, nil if all are.
 func (k *kind) latestError() error {
-	for _, i := range k.informers {
+	if k.selected != nil {
+		if err := k.selected.lister.health.latestError(); err != nil {
+			return err
+		}
+	}
+	for _, i := range k.informers() {
 		if err := i.lister.health.latestError(); err != nil {
 			return err
 		}
@@ -258,10 +204,10 @@ func (k *kind) latestError() error {
 // those of the call before. A kind with a handler or an index is in use, and so is one whose objects are not listed yet.
 func (k *kind) unusedFor() time.Duration {
 	uses := k.requests.Load()
-	for _, i := range k.informers {
+	for _, i := range k.informers() {
 		uses += i.counts.reads.Load()
 	}
-	if uses != k.uses || k.handlers.Load() > 0 || k.indexes.Load() > 0 || !toolscache.IsDone(checker{done: k.synced}) {
+	if uses != k.uses || k.hasHandlers() || len(k.usersIndexes()) > 0 || !toolscache.IsDone(checker{done: k.synced}) {
 		k.uses, k.lastUse = uses, time.Now()
 	}
 	return time.Since(k.lastUse)

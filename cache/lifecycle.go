@@ -27,6 +27,9 @@ func (c *informerCache) Start(ctx context.Context) error {
 		return errors.New("the cache was started before: it can be started once")
 	}
 	c.ctx = ctx
+	if c.selected != nil {
+		c.running.Go(func() { c.selected.run(ctx) })
+	}
 	for _, k := range c.kinds {
 		if err := c.startKind(k); err != nil {
 			break // ctx is done
@@ -65,12 +68,13 @@ func (c *informerCache) maintain(ctx context.Context) {
 		case <-tick.C:
 		}
 		for _, k := range c.allKinds() {
-			for _, i := range k.informers {
+			for _, i := range k.informers() {
 				i.index.forgetHints()
 				if i.counts.decoded.tooMany() {
 					c.log.Info("Reads without a copy decode many objects of this kind; cache.ByObject{Packed: new(false)} keeps them decoded, for more memory", "kind", k.gvk.String())
 				}
 			}
+			c.logIfLarge(k)
 			if c.stopUnusedAfter > 0 && k.unusedFor() >= c.stopUnusedAfter {
 				c.log.V(1).Info("An informer that nobody used is stopped", "kind", k.gvk.String(), "after", c.stopUnusedAfter.String())
 				c.removeKind(k.kindKey, k)
@@ -83,7 +87,7 @@ func (c *informerCache) maintain(ctx context.Context) {
 // may be kept in another storage.
 func (c *informerCache) checkVersions() {
 	for _, k := range c.allKinds() {
-		for _, i := range k.informers {
+		for _, i := range k.informers() {
 			i.lister.askForVersion()
 		}
 	}

@@ -54,6 +54,8 @@ type listWatch struct {
 
 	restore       *restoreState
 	versionWanted chan struct{} // see askForVersion
+	listAgain     chan struct{} // see retryTransform
+	usersInformer bool          // see Options.NewInformer
 }
 
 const (
@@ -88,9 +90,10 @@ func newMetadataScheme() *runtime.Scheme {
 func (c *informerCache) newListWatch(example runtime.Object, gvk schema.GroupVersionKind, mapping *meta.RESTMapping, sc *scope, n *counts) (*listWatch, error) {
 	form := apiutil.FormOf(example)
 	lw := &listWatch{gvk: gvk, resource: mapping.Resource.Resource, scope: sc, metadata: form == apiutil.Metadata, counts: n}
-	lw.versionWanted = make(chan struct{}, 1)
+	lw.versionWanted, lw.listAgain, lw.usersInformer = make(chan struct{}, 1), make(chan struct{}), c.newInformer != nil
 	lw.health = newHealth(c, gvk.String())
-	lw.onlyJSON = form == apiutil.Unstructured || form == apiutil.Typed && c.config.ContentType == "" && !apiutil.SpeaksProtobuf(gvk)
+	_, readsProtobuf := example.(interface{ Unmarshal([]byte) error })
+	lw.onlyJSON = form == apiutil.Unstructured || form == apiutil.Typed && !apiutil.SpeaksProtobuf(gvk) && (c.config.ContentType == "" || !readsProtobuf)
 	if mapping.Scope.Name() == meta.RESTScopeNameNamespace {
 		lw.namespace = sc.namespace
 	}
@@ -110,6 +113,10 @@ func (c *informerCache) newListWatch(example runtime.Object, gvk schema.GroupVer
 	}
 	lw.newItem = func() runtime.Object { return newLike(example, gvk) }
 	var err error
+	if form == apiutil.Typed && lw.packed == nil && (config.ContentType == runtime.ContentTypeJSON || lw.onlyJSON) {
+		lw.client, err = lw.jsonClient(config, serializer.NewCodecFactory(scheme).WithoutConversion(), c.http)
+		return lw, err
+	}
 	lw.client, err = apiutil.RESTClientForGVK(gvk, false, form == apiutil.Unstructured && lw.packed == nil, config, serializer.NewCodecFactory(scheme), c.http)
 	return lw, err
 }
@@ -229,7 +236,7 @@ func (lw *listWatch) list(ctx context.Context, namespace string, opts metav1.Lis
 	}
 	var contentType string
 	result.ContentType(&contentType)
-	list, err := decodeList(body, contentType, lw.newItem)
+	list, err := lw.decodeList(body, contentType)
 	if err != nil {
 		return nil, fmt.Errorf("decode the list of %s: %w", lw.gvk, err)
 	}

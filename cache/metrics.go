@@ -5,11 +5,14 @@ package cache
 
 import (
 	"encoding/json"
+	"strings"
 	"sync"
 	"sync/atomic"
 
 	"github.com/prometheus/client_golang/prometheus"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
 
+	"github.com/wherry-dev/wherry/cache/packed"
 	"github.com/wherry-dev/wherry/manager/metrics"
 )
 
@@ -24,6 +27,9 @@ type counts struct {
 	lastEvent          atomic.Int64 // unix nanoseconds
 	lateSince          atomic.Int64 // the same: when a read first waited in vain since the last event, or 0
 	decoded            decodeCounter
+
+	hadUnreadable, stallsWanted atomic.Bool
+	stalledFor                  atomic.Int64 // a time.Duration
 }
 
 // kindMetric is a metric that each kind has. Its value is the sum over all informers of the kind, in all running caches.
@@ -73,6 +79,38 @@ var kindMetrics = []kindMetric{
 		}, true},
 }
 
+var (
+	unreadableMetric = prometheus.NewDesc("wherry_cache_unreadable_object", "1 for each of the first objects of a kind that cannot be read.",
+		[]string{"group", "kind", "object"}, nil)
+	forbiddenMetric = prometheus.NewDesc("wherry_cache_forbidden_namespace", "1 for each named or selected namespace in which a kind may not be listed or watched.",
+		[]string{"group", "kind", "name"}, nil)
+)
+
+func (i *informer) addCounters(to map[int]float64) {
+	for n, m := range kindMetrics {
+		if m.typ == prometheus.CounterValue {
+			to[n] += m.value(i, nil)
+		}
+	}
+}
+
+// problem is one series of the two metrics above.
+type problem struct {
+	metric            *prometheus.Desc
+	group, kind, name string
+}
+
+func (k *kind) addProblems(to map[problem]bool) {
+	for _, err := range k.namedUnreadables() {
+		to[problem{unreadableMetric, k.gvk.Group, k.gvk.Kind, strings.TrimPrefix(err.Key.String(), "/")}] = true
+	}
+	for _, i := range k.informers() {
+		if i.scope.namespace != AllNamespaces && apierrors.IsForbidden(i.lister.health.latestError()) {
+			to[problem{forbiddenMetric, k.gvk.Group, k.gvk.Kind, i.scope.namespace}] = true
+		}
+	}
+}
+
 // runningCaches collects the metrics of all running caches. It is registered when the first one is started.
 var runningCaches collector
 
@@ -107,11 +145,13 @@ func (c *collector) Describe(out chan<- *prometheus.Desc) {
 	for _, m := range kindMetrics {
 		out <- m.desc
 	}
+	out <- unreadableMetric
+	out <- forbiddenMetric
 }
 
 // Collect implements prometheus.Collector.
 func (c *collector) Collect(out chan<- prometheus.Metric) {
-	totals := map[kindKey][]float64{}
+	totals, problems := map[kindKey][]float64{}, map[problem]bool{}
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	for cache := range c.caches {
@@ -119,7 +159,12 @@ func (c *collector) Collect(out chan<- prometheus.Metric) {
 			if totals[k.kindKey] == nil {
 				totals[k.kindKey] = make([]float64, len(kindMetrics))
 			}
-			for _, i := range k.informers {
+			k.addProblems(problems)
+			members := k.members.Load()
+			for n, value := range members.counted {
+				totals[k.kindKey][n] += value
+			}
+			for _, i := range members.all {
 				objects := i.index.List()
 				for n, m := range kindMetrics {
 					if total := &totals[k.kindKey][n]; m.useMax {
@@ -130,6 +175,9 @@ func (c *collector) Collect(out chan<- prometheus.Metric) {
 				}
 			}
 		}
+	}
+	for p := range problems {
+		out <- prometheus.MustNewConstMetric(p.metric, prometheus.GaugeValue, 1, p.group, p.kind, p.name)
 	}
 	for key, values := range totals {
 		for n, m := range kindMetrics {
@@ -143,6 +191,9 @@ func estimateSize(objects []any) float64 {
 	sample := objects[:min(len(objects), sampleSize)]
 	if len(sample) == 0 {
 		return 0
+	}
+	if _, cheap := sample[0].(*packed.Object); cheap {
+		sample = objects // a few large Secrets can outweigh all others
 	}
 	total := 0
 	for _, obj := range sample {

@@ -50,6 +50,15 @@ type Options struct {
 	// namespaced.
 	DefaultNamespaces map[string]Config
 
+	// NamespaceSelector caches the namespaces with these labels, for as long as they have them, beside those of
+	// DefaultNamespaces. It needs list and watch on namespaces. When one leaves, handlers see no deletions, reads in it fail,
+	// and lists over all namespaces lack its objects.
+	NamespaceSelector labels.Selector
+
+	// SkipForbiddenNamespaces lets the cache start although it may not list a kind in one of the named or selected
+	// namespaces. That is logged and retried. Meanwhile reads in it fail, and lists over all namespaces lack its objects.
+	SkipForbiddenNamespaces bool
+
 	// DefaultLabelSelector and DefaultFieldSelector restrict which objects are cached. To cache all objects of one kind or
 	// namespace all the same, set labels.Everything() or fields.Everything() there.
 	DefaultLabelSelector labels.Selector
@@ -67,7 +76,7 @@ type Options struct {
 	// that would corrupt the cache. Nil means false.
 	DefaultUnsafeDisableDeepCopy *bool
 
-	// DefaultPacked stores objects as the bytes that the server sent and decodes them for each read. That takes a third of the
+	// DefaultPacked stores objects as the bytes that the server sent and decodes them for each read. That takes a fraction of the
 	// memory. Nil does it for Kubernetes' own typed kinds, whose reads then take about as long as before, unless they have a
 	// transform other than TransformStripManagedFields or are read without copies by default. True also does it for custom
 	// resources, whose reads then take up to seven times as long. False does it for no kind. Metadata is never packed.
@@ -91,7 +100,7 @@ type Options struct {
 	StopUnusedInformersAfter time.Duration
 
 	// NewInformer creates the informers. Nil means client-go's SharedIndexInformer. Objects are not packed by default if it is
-	// set.
+	// set, and one that cannot be read stops its whole kind.
 	NewInformer func(toolscache.ListerWatcher, runtime.Object, time.Duration, toolscache.Indexers) toolscache.SharedIndexInformer
 }
 

@@ -39,6 +39,11 @@ func stripsManagedFields(transform toolscache.TransformFunc) bool {
 // preparePacked is prepare for packed objects.
 func (lw *listWatch) preparePacked(in *packed.Object) (*packed.Object, error) {
 	in.Kind = lw.packed
+	if lw.onlyJSON { // unlike protobuf, that may not fit the Go type
+		if _, _, err := in.Decoded(); err != nil {
+			return nil, err
+		}
+	}
 	switch {
 	case lw.scope.transform == nil:
 		return in, nil
@@ -61,6 +66,9 @@ func unpacked(stored any) (any, error) {
 	if o, ok := stored.(*packed.Object); ok {
 		obj, _, err := o.Decoded()
 		return obj, err
+	}
+	if u, ok := stored.(*unreadable); ok {
+		return nil, u.err
 	}
 	return stored, nil
 }

@@ -93,7 +93,7 @@ func (x *indexer) sortedKeys(q *query) (keys []string, ok bool) {
 			return nil, false
 		}
 	}
-	c, changed := all.take(fmt.Sprintf("%v %q %#v %#v %v", q.form, q.namespace, q.labels, q.fields, q.nothing))
+	c, changed := all.take(fmt.Sprintf("%v %q %#v %#v %v %v", q.form, q.namespace, q.labels, q.fields, q.nothing, q.skipUnreadable))
 	if c == nil {
 		return nil, false
 	}

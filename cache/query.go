@@ -27,6 +27,8 @@ type query struct {
 	nothing   bool   // the field selector matches no object
 	after     string // select only keys greater than this one
 	limit     int    // 0 means no limit
+
+	skipUnreadable bool
 }
 
 // namespaceField and metav1.ObjectNameField are the fields that can be selected without an index.
@@ -49,7 +51,7 @@ func (it item) name() string { return it.key[strings.IndexByte(it.key, '/')+1:] 
 
 // query converts list options. It fails if there is no index on a field, or if the continue token is invalid.
 func (r *CacheReader) query(o *client.ListOptions, form apiutil.Form) (*query, error) {
-	q := &query{form: form, limit: int(o.Limit), labels: o.LabelSelector}
+	q := &query{form: form, limit: int(o.Limit), labels: o.LabelSelector, skipUnreadable: o.SkipUnreadable}
 	if r.namespaced {
 		q.namespace = o.Namespace
 	}

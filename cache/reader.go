@@ -158,7 +158,7 @@ func (r *CacheReader) convert(stored any, target reflect.Type) (any, error) {
 	}
 	o, ok := stored.(*packed.Object)
 	if !ok {
-		return stored, nil
+		return unpacked(stored)
 	}
 	obj, fresh, err := o.Decoded()
 	if fresh {
@@ -195,6 +195,9 @@ func metadataOf(stored any, gvk schema.GroupVersionKind) (*metav1.PartialObjectM
 		out := &metav1.PartialObjectMetadata{ObjectMeta: *m}
 		out.SetGroupVersionKind(gvk)
 		return out, nil
+	}
+	if hides(stored, apiutil.Metadata) {
+		return nil, stored.(*unreadable).err
 	}
 	holder, ok := stored.(metav1.ObjectMetaAccessor)
 	if !ok {

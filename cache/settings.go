@@ -40,6 +40,7 @@ type scope struct {
 type settings struct {
 	defaults   Config
 	namespaces map[string]Config
+	selects    bool // NamespaceSelector is set
 	byKind     map[schema.GroupVersionKind]map[apiutil.Form]ByObject
 }
 
@@ -51,8 +52,8 @@ func newSettings(opts *Options, scheme *runtime.Scheme) (*settings, error) {
 			Transform: opts.DefaultTransform, UnsafeDisableDeepCopy: opts.DefaultUnsafeDisableDeepCopy,
 			Packed: opts.DefaultPacked, EnableWatchBookmarks: opts.DefaultEnableWatchBookmarks, SyncPeriod: opts.SyncPeriod,
 		},
-		namespaces: maps.Clone(opts.DefaultNamespaces),
-		byKind:     map[schema.GroupVersionKind]map[apiutil.Form]ByObject{},
+		namespaces: maps.Clone(opts.DefaultNamespaces), selects: opts.NamespaceSelector != nil,
+		byKind: map[schema.GroupVersionKind]map[apiutil.Form]ByObject{},
 	}
 	for obj, by := range opts.ByObject {
 		gvk, err := apiutil.GVKForObject(obj, scheme)
@@ -113,7 +114,7 @@ func (s *settings) check(mapper meta.RESTMapper) error {
 }
 
 // scopes returns the scope of each informer of a kind, in a stable order.
-func (s *settings) scopes(gvk schema.GroupVersionKind, form apiutil.Form, namespaced bool) (out []scope) {
+func (s *settings) scopes(gvk schema.GroupVersionKind, form apiutil.Form, namespaced bool, selected []string) (out []scope) {
 	by := s.byObject(gvk, form)
 	ofKind := Config{
 		LabelSelector: by.Label, FieldSelector: by.Field, Transform: by.Transform,
@@ -126,10 +127,12 @@ func (s *settings) scopes(gvk schema.GroupVersionKind, form apiutil.Form, namesp
 	if namespaces == nil {
 		namespaces = s.namespaces
 	}
-	if len(namespaces) == 0 {
+	if len(namespaces) == 0 && (by.Namespaces != nil || !s.selects) {
 		namespaces = map[string]Config{AllNamespaces: {}}
 	}
-	for _, ns := range slices.Sorted(maps.Keys(namespaces)) {
+	names := slices.AppendSeq(selected, maps.Keys(namespaces))
+	slices.Sort(names)
+	for _, ns := range slices.Compact(names) {
 		sc := newScope(ns, by.Namespaces[ns], ofKind, s.namespaces[ns], s.defaults) // in the order that Options documents
 		if ns == AllNamespaces {
 			sc.excludeNamespaces(namespaces)

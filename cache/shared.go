@@ -30,7 +30,7 @@ var _ toolscache.SharedIndexInformer = sharedInformer{}
 func (s sharedInformer) HasSynced() bool { return toolscache.IsDone(s.HasSyncedChecker()) }
 
 func (s sharedInformer) HasSyncedChecker() toolscache.DoneChecker {
-	return checker{s.Name(), s.kind.informers[0].synced}
+	return checker{s.Name(), s.kind.informers()[0].synced}
 }
 
 func (s sharedInformer) HasStarted() bool {
@@ -38,18 +38,10 @@ func (s sharedInformer) HasStarted() bool {
 	return ok && inner.HasStarted()
 }
 
-// ShutdownChan serves client-go's ShutDownEventHandler, which takes only a sharedInformer: there is one part.
-func (r *registration) ShutdownChan() <-chan struct{} {
-	if part, ok := r.parts[0].(interface{ ShutdownChan() <-chan struct{} }); ok {
-		return part.ShutdownChan()
-	}
-	return r.removed
-}
-
 func (s sharedInformer) GetStore() toolscache.Store { return s.GetIndexer() }
 
 func (s sharedInformer) GetIndexer() toolscache.Indexer {
-	return storeView{s.kind.informers[0].index, s.kindInformer}
+	return storeView{s.kind.informers()[0].index, s.kindInformer}
 }
 
 func (s sharedInformer) SetWatchErrorHandler(handler toolscache.WatchErrorHandler) error {
@@ -58,7 +50,7 @@ func (s sharedInformer) SetWatchErrorHandler(handler toolscache.WatchErrorHandle
 
 // SetWatchErrorHandlerWithContext replaces the handler of the options. Reads that wait still learn of each failure.
 func (s sharedInformer) SetWatchErrorHandlerWithContext(handler toolscache.WatchErrorHandlerWithContext) error {
-	health := s.kind.informers[0].lister.health
+	health := s.kind.informers()[0].lister.health
 	if handler == nil {
 		return s.SharedIndexInformer.SetWatchErrorHandlerWithContext(health.reflectorFailed)
 	}
@@ -76,7 +68,7 @@ func (s sharedInformer) SetTransform(transform toolscache.TransformFunc) error {
 		return errors.New("informer has already started")
 	}
 	return s.changeObjects(func() error {
-		s.kind.informers[0].scope.transform = transform
+		s.kind.informers()[0].scope.transform = transform
 		return nil
 	})
 }

@@ -227,6 +227,9 @@ func (r *recorder) checkLatest(s *simulation) {
 // checkComplete checks that the handler has received the same events as that of client-go's informer, in the same order. It
 // ignores events from before the last list, which may combine several changes into one event.
 func (r *recorder) checkComplete(s *simulation, plain *recorder) {
+	if s.hidObjects {
+		return // unreadable objects have no events; checkLatest checks that the others add up
+	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	var want []event

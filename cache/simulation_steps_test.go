@@ -148,6 +148,7 @@ func (s *simulation) disturb() {
 	case s.chance("transforms", 2):
 		s.log("the transform fails from now on")
 		s.transformFails.Store(true)
+		s.hidObjects = true
 	default:
 		s.endDisturbances()
 	}
@@ -156,7 +157,7 @@ func (s *simulation) disturb() {
 func (s *simulation) endDisturbances() {
 	s.log("all disturbances end")
 	if s.readsRefused || s.transformFails.Load() {
-		s.retriedBy = time.Now().Add(maxBackoff)
+		s.retriedBy = time.Now().Add(maxBackoff + 10*time.Second) // see retryTransform
 	}
 	s.readsRefused = false
 	s.transformFails.Store(false)
@@ -403,7 +404,7 @@ func (s *simulation) read(form apiutil.Form, what string, f func(context.Context
 	switch {
 	case err != nil && ctx.Err() != nil && !apierrors.IsTimeout(err):
 		s.fail("%s %s timed out, but apierrors.IsTimeout is false for its error: %v", form, what, err)
-	case err != nil && (s.readsRefused || s.transformFails.Load() || !s.synced[form] && began.Before(s.retriedBy)):
+	case errors.Is(err, errTransform) && began.Before(s.retriedBy), err != nil && (s.readsRefused || s.transformFails.Load() || !s.synced[form] && began.Before(s.retriedBy)):
 		s.log("%s %s: %v", form, what, err)
 	case err != nil:
 		s.fail("%s %s: %v", form, what, err)

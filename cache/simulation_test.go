@@ -93,6 +93,7 @@ type simulation struct {
 	retriedBy      time.Time   // when informers whose first list has failed have tried again
 	finishing      bool        // there are no more writes
 	transformFails atomic.Bool // the cache's transform fails
+	hidObjects     bool        // it has failed at some time
 	shortWatches   atomic.Bool // watches end as soon as they begin
 	snapshot       servertest.Snapshot
 	synced         map[apiutil.Form]bool // forms in which a read has succeeded

@@ -49,12 +49,14 @@ func (c *informerCache) kindThrough(key kindKey, target runtime.Object) (*kind, 
 
 // borrowIndexes adds the indexes that a List needs, as far as the other cache has them.
 func (t *readThrough) borrowIndexes(ctx context.Context, k *kind, list client.ObjectList, o *client.ListOptions) error {
-	if t == nil || o.FieldSelector == nil || len(k.informers) == 0 {
+	if t == nil || o.FieldSelector == nil {
 		return nil
 	}
 	form := apiutil.FormOf(list)
-	if _, err := k.informers[len(k.informers)-1].reader.query(o, form); err == nil { // the last to get an index
-		return nil
+	if all := k.informers(); len(all) > 0 {
+		if _, err := all[len(all)-1].reader.query(o, form); err == nil { // the last to get an index
+			return nil
+		}
 	}
 	wrapped, err := t.indexes(ctx)
 	other, ok := embedded.Find[*informerCache](wrapped)
@@ -62,10 +64,8 @@ func (t *readThrough) borrowIndexes(ctx context.Context, k *kind, list client.Ob
 		return err
 	}
 	if from := other.findKind(kindKey{k.gvk, form}); from != nil {
-		for _, term := range o.FieldSelector.Requirements() {
-			if name, function := from.informers[0].index.function(&query{form: form}, term.Field); function != nil {
-				_ = k.addIndexers(toolscache.Indexers{name: function}) // it may have this one already
-			}
+		for name, function := range from.usersIndexes() {
+			_ = k.addIndexers(toolscache.Indexers{name: function}) // it may have this one already
 		}
 	}
 	return nil

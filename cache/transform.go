@@ -9,6 +9,7 @@ import (
 	"reflect"
 
 	"k8s.io/apimachinery/pkg/api/meta"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/runtime"
 
 	"github.com/wherry-dev/wherry/cache/packed"
@@ -18,23 +19,37 @@ import (
 // prepare turns an object from the server into what is stored. It is called for every object that enters the store and for
 // every result of a live read.
 func (lw *listWatch) prepare(in runtime.Object) (runtime.Object, error) {
-	if o, ok := in.(*packed.Object); ok {
-		o, err := lw.preparePacked(o)
+	switch in := in.(type) {
+	case *unreadable:
+		return in, nil
+	case *packed.Object:
+		out, cause := lw.preparePacked(in)
+		if cause == nil {
+			return out.Compressed(), nil
+		}
+		m, err := in.Metadata()
 		if err != nil {
 			return nil, err
 		}
-		return o.Compressed(), nil
+		return lw.setAside(*m, in, cause)
 	}
-	return lw.transform(in)
+	var before metav1.ObjectMeta // a transform that fails may have changed the object
+	if m, ok := in.(metav1.Object); ok && lw.scope.hasOwnTransform() {
+		before = metav1.ObjectMeta{Namespace: m.GetNamespace(), Name: m.GetName(), UID: m.GetUID(), ResourceVersion: m.GetResourceVersion(), Labels: maps.Clone(m.GetLabels())}
+	}
+	out, err := lw.transform(in)
+	if err != nil {
+		return lw.setAside(before, in, err)
+	}
+	return out, nil
 }
 
 // transform applies the user's transform, if there is one, and sets the kind.
 func (lw *listWatch) transform(obj runtime.Object) (runtime.Object, error) {
 	if lw.scope.transform != nil {
-		key := keyOf(obj)
 		var err error
 		if obj, err = lw.callTransform(obj); err != nil {
-			return nil, transformError{fmt.Errorf("the cache's transform failed for %s %s: %w", lw.gvk.Kind, key, err)}
+			return nil, transformError{fmt.Errorf("the cache's transform failed: %w", err)}
 		}
 	}
 	if kind := obj.GetObjectKind(); kind.GroupVersionKind() != lw.gvk {

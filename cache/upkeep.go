@@ -33,6 +33,8 @@ func (i *informer) keepUp(ctx context.Context) {
 		case <-i.lister.versionWanted:
 			wanted = true
 		case <-tick.C:
+			i.trackStall(ctx)
+			i.retryTransform(ctx)
 			if i.lister.health.latestError() != nil && i.storeVersion() == "" {
 				continue // the store is not filled, and the server would not answer
 			}

@@ -87,6 +87,9 @@ type ListOptions struct {
 
 	// Raw is sent to the API server. The fields above override it where they are set. Reads from a cache ignore it.
 	Raw *metav1.ListOptions
+
+	// SkipUnreadable is set by the option of that name.
+	SkipUnreadable bool
 }
 
 // ApplyToList copies the fields that are set to other.
@@ -103,6 +106,7 @@ func (o *ListOptions) ApplyToList(other *ListOptions) {
 	set(&other.UnsafeDisableDeepCopy, o.UnsafeDisableDeepCopy)
 	set(&other.DisableReadYourWritesConsistency, o.DisableReadYourWritesConsistency)
 	set(&other.Raw, o.Raw)
+	set(&other.SkipUnreadable, o.SkipUnreadable)
 }
 
 // ApplyOptions applies opts to o in order and returns o.
@@ -149,3 +153,7 @@ func (o *ListOptions) selectsNothing() bool {
 	}
 	return o.FieldSelector != nil && o.FieldSelector.String() == "" && !o.FieldSelector.Empty()
 }
+
+// SkipUnreadable makes a cached List leave out the objects for which it would fail with cache.ErrUnreadable. They exist, so do
+// not use it to decide what to delete.
+var SkipUnreadable ListOption = &ListOptions{SkipUnreadable: true}

@@ -17,7 +17,7 @@ func TestOptionStructsAreApplied(t *testing.T) {
 	yes, grace, policy := true, int64(3), metav1.DeletePropagationOrphan
 	get := &GetOptions{Raw: &metav1.GetOptions{}, UnsafeDisableDeepCopy: &yes, DisableReadYourWritesConsistency: true}
 	list := &ListOptions{
-		LabelSelector: labels.Nothing(), FieldSelector: fields.Nothing(), Namespace: "n", Limit: 1, Continue: "c",
+		LabelSelector: labels.Nothing(), FieldSelector: fields.Nothing(), Namespace: "n", Limit: 1, Continue: "c", SkipUnreadable: true,
 		UnsafeDisableDeepCopy: &yes, DisableReadYourWritesConsistency: true, Raw: &metav1.ListOptions{},
 	}
 	create := &CreateOptions{DryRun: []string{"All"}, FieldManager: "m", FieldValidation: "Strict", DisableReadYourWritesConsistency: true, Raw: &metav1.CreateOptions{}}

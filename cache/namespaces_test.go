@@ -1,0 +1,157 @@
+// SPDX-FileCopyrightText: The Wherry Authors
+// SPDX-License-Identifier: Apache-2.0
+
+package cache_test
+
+import (
+	"errors"
+	"fmt"
+	"net/http"
+	"runtime"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	corev1 "k8s.io/api/core/v1"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	"k8s.io/apimachinery/pkg/labels"
+
+	"github.com/wherry-dev/wherry/cache"
+	"github.com/wherry-dev/wherry/client"
+	"github.com/wherry-dev/wherry/client/servertest"
+	"github.com/wherry-dev/wherry/manager/metrics"
+)
+
+func tenant(name, managed string) map[string]any {
+	return object(corev1.SchemeGroupVersion.WithKind("Namespace"), "", name, labelled("managed", managed))
+}
+
+// forbid refuses all requests in a namespace until the result is set.
+func forbid(server *servertest.Server, namespace string) (granted *atomic.Bool) {
+	granted = new(atomic.Bool)
+	server.Intercept(func(req *servertest.Request, serve func() (*http.Response, error)) (*http.Response, error) {
+		if req.Namespace == namespace && !granted.Load() {
+			return nil, servertest.Failure(http.StatusForbidden, "Forbidden", "no role binding in "+namespace)
+		}
+		return serve()
+	})
+	return granted
+}
+
+// series returns the label values of a metric of the cache.
+func (r *rig) series(name string) (values []string) {
+	families, err := metrics.Registry.Gather()
+	r.must(err)
+	for _, family := range families {
+		for _, m := range family.GetMetric() {
+			for _, label := range m.GetLabel() {
+				if family.GetName() == "wherry_cache_"+name {
+					values = append(values, label.GetValue())
+				}
+			}
+		}
+	}
+	return values
+}
+
+func isUnwatched(err error) bool {
+	return errors.As(err, new(interface{ UnwatchedNamespace() string }))
+}
+
+func TestNamespacesComeAndGo(t *testing.T) {
+	within(t, func(t *testing.T) {
+		r := prepare(t, cache.Options{NamespaceSelector: selector("managed=yes"), DefaultNamespaces: map[string]cache.Config{"own": {}}},
+			tenant("a", "yes"), tenant("b", "no"), configMap("a", "one"), configMap("b", "two"), configMap("own", "three"))
+		var h eventLog
+		registration, indexed := r.handle(r.informer(cm("", "")), h.handler()), client.MatchingFields{"all": "x"}
+		r.must(r.cache.IndexField(t.Context(), cm("", ""), "all", func(client.Object) []string { return []string{"x"} }))
+		r.start()
+		<-registration.HasSyncedChecker().Done()
+		r.want(sorted(h.events), "[initial one initial three]")
+		h.take()
+		goroutines := runtime.NumGoroutine()
+		for range 20 {
+			r.server.Put(tenant("b", "yes"))
+			r.want(h.take(), "[initial two]")
+			r.want(r.list(indexed), "[a/one b/two own/three]")
+			r.server.Put(tenant("b", "no"))
+			r.want(h.take(), "[]")
+			r.want(r.list(indexed), "[a/one own/three]")
+			err := r.client.Get(t.Context(), key("b", "two"), cm("", ""))
+			r.want(err, "unable to get: b/two because of unknown namespace for the cache")
+			r.want(isUnwatched(err), true)
+		}
+		r.want(runtime.NumGoroutine() < goroutines+10, true)
+		r.want(r.gauge("relists_total"), 22)
+	})
+}
+
+func TestNoNamespaceIsSelected(t *testing.T) {
+	within(t, func(t *testing.T) {
+		everywhere := map[client.Object]cache.ByObject{&corev1.Pod{}: {Namespaces: map[string]cache.Config{}}}
+		r := start(t, cache.Options{NamespaceSelector: selector("managed=yes"), ByObject: everywhere}, tenant("a", "no"), configMap("a", "one"))
+		r.want(r.list(), "[]")
+		r.must(r.client.Get(t.Context(), key("", "a"), &corev1.Namespace{}))
+		r.handle(r.informer(&corev1.Pod{}), new(eventLog).handler())
+		r.want(isUnwatched(r.client.Get(t.Context(), key("a", "one"), cm("", ""))), false) // a pod's key would not come back
+	})
+}
+
+func TestBadNamespaceSelector(t *testing.T) {
+	within(t, func(t *testing.T) {
+		r := prepare(t, cache.Options{NamespaceSelector: selector("a")})
+		for _, opts := range []cache.Options{
+			{NamespaceSelector: labels.Nothing()}, {NamespaceSelector: selector("a"), DefaultNamespaces: map[string]cache.Config{cache.AllNamespaces: {}}},
+		} {
+			_, err := cache.New(r.server.Config(), opts)
+			r.want(strings.Contains(fmt.Sprint(err), "NamespaceSelector"), true)
+		}
+		r.server.Refuse("namespaces", servertest.Failure(http.StatusForbidden, "Forbidden", "no"))
+		r.start()
+		r.want(r.client.List(t.Context(), &corev1.ConfigMapList{}), "find the namespaces of NamespaceSelector: failed to list /v1, Kind=Namespace: no")
+	})
+}
+
+func TestForbiddenNamespace(t *testing.T) {
+	for _, opts := range []cache.Options{{NamespaceSelector: selector("managed")}, {DefaultNamespaces: map[string]cache.Config{"a": {}, "b": {}}}} {
+		within(t, func(t *testing.T) {
+			opts.SkipForbiddenNamespaces = true
+			r := prepare(t, opts, tenant("a", "yes"), tenant("b", "yes"), configMap("a", "one"), configMap("b", "two"))
+			log, granted, began := logged(), forbid(r.server, "a"), time.Now()
+			var h eventLog
+			registration := r.handle(r.informer(cm("", "")), h.handler())
+			r.start()
+			r.want(h.take(), "[initial two]")
+			r.want(registration.HasSynced(), true)
+			r.want(r.list(), "[b/two]")
+			r.want(apierrors.IsForbidden(r.client.Get(t.Context(), key("a", "one"), cm("", ""))), true)
+			r.want(apierrors.IsForbidden(r.client.List(t.Context(), &corev1.ConfigMapList{}, client.InNamespace("a"))), true)
+			r.want(time.Since(began), "0s")
+			r.want(strings.Contains(log(), "no role binding in a"), true)
+			r.want(r.series("forbidden_namespace"), "[ ConfigMap a]")
+
+			granted.Store(true)
+			time.Sleep(maxBackoff) // virtual time
+			r.want(h.take(), "[initial one]")
+			r.want(r.series("forbidden_namespace"), "[]")
+		})
+	}
+}
+
+func TestLargeCacheIsLoggedOnce(t *testing.T) {
+	for watched, entries := range map[bool]int{false: 1, true: 0} {
+		within(t, func(t *testing.T) {
+			log, r := logged(), start(t, cache.Options{}, configMap("a", "small"))
+			if r.get("a", "small"); watched {
+				r.informer(cm("", ""))
+			}
+			synctest.Wait()
+			r.want(log(), "")
+			r.server.Put(configMap("b", "large", data("k", strings.Repeat("x", 10e6))))
+			time.Sleep(time.Minute) // virtual time
+			r.want(strings.Count(log(), `"objects"=2 "megabytes"=10 "advice"=`), entries)
+		})
+	}
+}

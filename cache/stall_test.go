@@ -1,0 +1,54 @@
+// SPDX-FileCopyrightText: The Wherry Authors
+// SPDX-License-Identifier: Apache-2.0
+
+package cache_test
+
+import (
+	"net/http"
+	"testing"
+	"time"
+
+	"github.com/wherry-dev/wherry/cache"
+	"github.com/wherry-dev/wherry/client/servertest"
+)
+
+func TestStalled(t *testing.T) {
+	fail := func(code int, onlyWatches bool) func(*rig) {
+		return func(r *rig) {
+			r.server.Intercept(func(req *servertest.Request, serve func() (*http.Response, error)) (*http.Response, error) {
+				if req.Verb == servertest.Watch || !onlyWatches {
+					return nil, servertest.Failure(code, "", "no")
+				}
+				return serve()
+			})
+			r.server.Cut("configmaps")
+		}
+	}
+	for name, c := range map[string]struct {
+		cause   func(*rig)
+		stalled bool
+	}{
+		"a quiet kind":          {func(*rig) {}, false},
+		"the server is down":    {fail(http.StatusServiceUnavailable, false), false},
+		"watches are forbidden": {fail(http.StatusForbidden, true), false},
+		"watches fail":          {fail(http.StatusBadGateway, true), true},
+		"the watch is silent": {func(r *rig) {
+			r.server.Hold("configmaps")
+			r.must(r.client.Create(r.Context(), cm("a", "one")))
+			r.get("a", "one")
+		}, true},
+	} {
+		t.Run(name, func(t *testing.T) {
+			within(t, func(t *testing.T) {
+				r := start(t, cache.Options{})
+				r.list()
+				stalled := r.cache.(interface{ Stalled(time.Duration) error }).Stalled
+				r.must(stalled(time.Minute))
+				c.cause(r)
+				time.Sleep(2 * time.Minute) // virtual time
+				r.want(stalled(time.Minute) != nil, c.stalled)
+				r.must(stalled(3 * time.Minute))
+			})
+		})
+	}
+}
