@@ -17,6 +17,8 @@ import (
 	"k8s.io/apimachinery/pkg/api/meta"
 	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/apimachinery/pkg/types"
+
+	"github.com/wherry-dev/wherry/internal/printable"
 )
 
 func newJSONEncoder(opts ...EncoderConfigOption) zapcore.Encoder {
@@ -24,7 +26,31 @@ func newJSONEncoder(opts ...EncoderConfigOption) zapcore.Encoder {
 }
 
 func newConsoleEncoder(opts ...EncoderConfigOption) zapcore.Encoder {
-	return zapcore.NewConsoleEncoder(encoderConfig(zap.NewDevelopmentEncoderConfig(), opts))
+	return consoleEncoder{zapcore.NewConsoleEncoder(encoderConfig(zap.NewDevelopmentEncoderConfig(), opts))}
+}
+
+// consoleEncoder quotes the control characters that zap's console encoder writes as they are.
+type consoleEncoder struct{ zapcore.Encoder }
+
+func (e consoleEncoder) Clone() zapcore.Encoder { return consoleEncoder{e.Encoder.Clone()} }
+
+func (e consoleEncoder) EncodeEntry(entry zapcore.Entry, fields []zapcore.Field) (*buffer.Buffer, error) {
+	line, err := e.Encoder.EncodeEntry(quoted(entry), fields)
+	if err != nil {
+		return nil, err
+	}
+	// The values are a JSON object. What is around it can have the user's colours and line ending.
+	text := line.String()
+	if start, end := strings.Index(text, `{"`), strings.LastIndex(text, "}"); start >= 0 && end > start {
+		line.Reset()
+		line.AppendString(text[:start] + printable.Quote(text[start:end]) + text[end:])
+	}
+	return line, nil
+}
+
+func quoted(entry zapcore.Entry) zapcore.Entry {
+	entry.Message, entry.LoggerName = printable.Quote(entry.Message), printable.Quote(entry.LoggerName)
+	return entry
 }
 
 func encoderConfig(c zapcore.EncoderConfig, opts []EncoderConfigOption) zapcore.EncoderConfig {

@@ -18,6 +18,8 @@ import (
 	"go.uber.org/zap"
 	"go.uber.org/zap/buffer"
 	"go.uber.org/zap/zapcore"
+
+	"github.com/wherry-dev/wherry/internal/printable"
 )
 
 // isTerminal reports whether people read what is written to out.
@@ -72,7 +74,7 @@ func (e terminalEncoder) withValues(fields []zapcore.Field) terminalEncoder {
 func (e terminalEncoder) EncodeEntry(entry zapcore.Entry, fields []zapcore.Field) (*buffer.Buffer, error) {
 	stack := entry.Stack
 	entry.Stack = ""
-	line, err := e.console.EncodeEntry(entry, nil)
+	line, err := e.console.EncodeEntry(quoted(entry), nil)
 	if err != nil {
 		return nil, err
 	}
@@ -110,7 +112,7 @@ func shortValues(values map[string]any) string {
 	for _, key := range slices.Sorted(maps.Keys(texts)) {
 		line = append(line, key+"="+texts[key])
 	}
-	return strings.Join(line, " ")
+	return printable.Quote(strings.Join(line, " "))
 }
 
 // shortValue writes one value: text without quotes if it is one word, the key of an object as namespace/name, the rest as JSON.
@@ -130,7 +132,7 @@ func shortValue(value any) string {
 	}
 	var key map[string]string
 	if json.Unmarshal(data, &key) == nil && key["name"] != "" && (len(key) == 1 || len(key) == 2 && key["namespace"] != "") {
-		return strings.TrimPrefix(key["namespace"]+"/"+key["name"], "/")
+		return shortValue(strings.TrimPrefix(key["namespace"]+"/"+key["name"], "/"))
 	}
 	return string(data)
 }

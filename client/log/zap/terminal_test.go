@@ -94,3 +94,15 @@ func TestOnlyTerminalsAreTerminals(t *testing.T) {
 		}
 	}
 }
+
+func TestControlCharacters(t *testing.T) {
+	const evil = "\x1b[2J\a\u009b\u202e\x7f"
+	for name, encoder := range map[string]NewEncoderFunc{"terminal": newTerminalEncoder(false), "console": newConsoleEncoder} {
+		var out bytes.Buffer
+		New(UseFlagOptions(&Options{NewEncoder: encoder, DestWriter: &out})).WithName(evil).WithValues("Pod", klog.KRef("ns", evil)).
+			Error(errors.New(evil), "two\nlines"+evil, evil, []string{evil})
+		if got := out.String(); strings.ContainsAny(got, "\x1b\a\u009b\u202e\x7f") || strings.Count(got, "[2J") != 6 || !strings.Contains(got, "two\nlines") {
+			t.Errorf("%s: %q", name, got)
+		}
+	}
+}
