@@ -44,7 +44,7 @@ type Run struct {
 type Cause struct {
 	Event  string   `json:"event"`
 	Kind   string   `json:"kind,omitempty"`
-	Object string   `json:"object,omitempty"` // the latest, if there are several
+	Object string   `json:"object,omitempty"` // empty for the rest, if there are many
 	Fields []string `json:"fields,omitempty"` // that an update changed
 	Count  int      `json:"count"`
 	Own    int      `json:"own,omitempty"` // how many of the events come from writes of the controller itself
@@ -56,7 +56,7 @@ type Write struct {
 	Verb        string `json:"verb"`
 	Kind        string `json:"kind"`
 	SubResource string `json:"subResource,omitempty"`
-	Object      string `json:"object,omitempty"` // the latest, if there are several
+	Object      string `json:"object,omitempty"` // empty for the rest, if there are many
 	Error       string `json:"error,omitempty"`
 	Count       int    `json:"count"`
 }

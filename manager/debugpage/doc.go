@@ -4,7 +4,8 @@
 // Package debugpage serves /debug/controllers/, a page that shows what the
 // controllers of a manager do, and why.
 //
-//	/debug/controllers/                              all controllers, the cache and the leader
+//	/debug/controllers/                              problems, controllers, shards, cache and leader
+//	/debug/controllers/?q=web                        the objects with "web" in their names
 //	/debug/controllers/replicaset                    one controller with all its objects
 //	/debug/controllers/replicaset/default/web        the latest runs for one object
 //

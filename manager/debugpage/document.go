@@ -8,6 +8,8 @@ import (
 	"html"
 	"strings"
 	"time"
+
+	"github.com/wherry-dev/wherry/internal/printable"
 )
 
 // document is a page in no particular format.
@@ -18,15 +20,17 @@ type document struct {
 	title    string
 	up       string // link to the page above this one
 	updated  time.Time
+	query    query
 	sections []section
 }
 
 // section is a table with a title.
 type section struct {
-	title, link string
-	facts       []string // those that begin with "!" are problems
-	columns     []column
-	rows        []row
+	title, link    string
+	facts          []string // those that begin with "!" are problems
+	columns        []column
+	rows           []row
+	more, moreLink string // lead to the rows that are left out
 }
 
 type column struct {
@@ -36,6 +40,7 @@ type column struct {
 }
 
 type row struct {
+	id      string   // the same after a refresh; needed if a line has a fold
 	cells   []string // can have several lines
 	link    string   // of the first cell
 	notes   []string // below the cells, across all columns
@@ -45,9 +50,17 @@ type row struct {
 
 const textWidth = 100
 
+// fold divides a line of a cell. A browser shows what follows it after a click.
+const fold = "\t"
+
+var lineBreaks = strings.NewReplacer("\n", `\n`, "\t", `\t`)
+
+// plain returns a text as one line without control characters.
+func plain(text string) string { return lineBreaks.Replace(printable.Quote(text)) }
+
 // text renders the document for a terminal.
 func (d *document) text() string {
-	out := d.title + "\n"
+	out := plain(d.title) + "\n"
 	for _, s := range d.sections {
 		out += "\n"
 		for _, f := range append([]string{strings.ToUpper(s.title)}, s.facts...) {
@@ -68,6 +81,9 @@ func (d *document) text() string {
 		for _, r := range append([]row{titles}, s.rows...) {
 			out += r.text(s.columns)
 		}
+		if s.more != "" {
+			out += s.more + ": " + s.moreLink + "\n"
+		}
 	}
 	return out
 }
@@ -76,7 +92,7 @@ func (r *row) text(columns []column) (out string) {
 	cells, height := make([][]string, len(columns)), 0
 	for i, c := range columns {
 		for line := range strings.SplitSeq(r.cells[i], "\n") {
-			cells[i] = append(cells[i], wrap(line, c.width)...)
+			cells[i] = append(cells[i], wrap(strings.Replace(line, fold, ": ", 1), c.width)...)
 		}
 		height = max(height, len(cells[i]))
 	}
@@ -100,7 +116,7 @@ func (r *row) text(columns []column) (out string) {
 // wrap breaks a text into lines of at most width characters, if possible between
 // words. Lines after the first are indented.
 func wrap(s string, width int) (lines []string) {
-	rest := []rune(s)
+	rest := []rune(plain(s))
 	for len(rest) > width {
 		end := width
 		for i := width; i > 1; i-- {
@@ -121,7 +137,7 @@ type htmlWriter struct{ strings.Builder }
 func (w *htmlWriter) put(markup string, values ...string) {
 	escaped := make([]any, len(values))
 	for i, v := range values {
-		escaped[i] = html.EscapeString(v)
+		escaped[i] = html.EscapeString(plain(v))
 	}
 	fmt.Fprintf(w, markup, escaped...)
 }
@@ -139,12 +155,13 @@ func (w *htmlWriter) link(address, text string) {
 func (d *document) html() string {
 	w := &htmlWriter{}
 	w.put(`<!doctype html><html lang="en"><head><meta charset="utf-8"><meta name="viewport" content="width=device-width"><title>%s</title>`, d.title)
-	w.WriteString(`<noscript><meta http-equiv="refresh" content="5"></noscript><style>` + style + `</style></head><body><main>`)
+	w.WriteString(`<noscript><meta http-equiv="refresh" content="5"></noscript><style>` + style + `</style></head><body>`)
 	w.put(`<header><h1>%s</h1><p>`, d.title)
 	if d.up != "" {
 		w.put(`<a href="%s">Back</a> · `, d.up)
 	}
-	w.put(`%s · <a href="?format=text">Text</a> · <a href="?format=json">JSON</a></p></header>`, d.updated.Local().Format(time.TimeOnly))
+	w.put(`<time>%s</time> · <a href="%s">Text</a> · <a href="%s">JSON</a></p>`, d.updated.Local().Format(time.TimeOnly), d.query.with("format", "text"), d.query.with("format", "json"))
+	w.put(`<form action="%s" role="search"><input type="search" name="q" value="%s" placeholder="Name of an object" aria-label="Name of an object"><button>Search</button></form></header><main>`, Path, d.query.Get("q"))
 	for i := range d.sections {
 		d.sections[i].html(w)
 	}
@@ -176,16 +193,23 @@ func (s *section) html(w *htmlWriter) {
 		link := r.link
 		for i, c := range r.cells {
 			w.put(`<td data-column="%s">`, s.columns[i].title)
-			for line := range strings.SplitSeq(c, "\n") {
-				w.link(link, line)
+			for n, line := range strings.Split(c, "\n") {
+				if summary, rest, folded := strings.Cut(line, fold); folded {
+					w.put(`<details id="%s-%s"><summary>%s</summary>%s</details>`, r.id, fmt.Sprint(n), summary, rest)
+				} else {
+					w.link(link, line)
+				}
 			}
 			link = ""
 		}
 		for _, note := range r.notes {
-			w.put(`<tr class="note"><td colspan="9">%s`, note)
+			w.put(`<tr class="note"><td colspan="%s">%s`, fmt.Sprint(len(s.columns)), note)
 		}
 	}
 	w.WriteString(`</tbody></table>`)
+	if s.more != "" {
+		w.put(`<p><a href="%s">%s</a></p>`, s.moreLink, s.more)
+	}
 }
 
 // problemClass is the CSS class of what is a problem.
@@ -196,29 +220,32 @@ const style = `
 body{font:15px/1.45 system-ui,sans-serif;max-width:76rem;margin:0 auto;padding:1rem;overflow-wrap:anywhere}
 h1{font-size:1.4rem;margin:0}h2{font-size:1.1rem;margin:2rem 0 0}p{margin:.3rem 0}
 a{color:var(--link);text-decoration:none}a:hover{text-decoration:underline}
-header{display:flex;flex-wrap:wrap;justify-content:space-between;align-items:baseline;gap:0 2rem;margin-bottom:1rem}header p{color:var(--quiet)}
+header{display:flex;flex-wrap:wrap;justify-content:space-between;align-items:baseline;gap:0 2rem;margin-bottom:1rem}header p{color:var(--quiet);margin-left:auto}
+form{display:flex;gap:.4rem}input,button{font:inherit;padding:.2rem .6rem}input{flex:1;min-width:0}button{flex:none}
+details{padding-left:1rem}summary{color:var(--link);cursor:pointer}table+p{margin-top:.8rem}.problem+.note td{color:inherit}
 table{width:100%;table-layout:fixed;border-collapse:collapse;margin-top:.8rem;font-variant-numeric:tabular-nums}
 th{text-align:left;font-weight:500;color:var(--quiet);padding:.3rem 1rem .3rem 0;white-space:nowrap}
 td{vertical-align:top;border-top:1px solid var(--line);padding:.35rem 1rem .35rem 0}
 td span{display:block;padding-left:1rem;text-indent:-1rem}.note td{border:0;padding-top:0;color:var(--quiet)}.problem td:last-child,p.problem{color:var(--alert)}
 #stale{position:sticky;bottom:0;background:canvas;color:var(--alert);padding:.5rem 0}
-@media(max-width:40rem){thead{display:none}table,tbody{display:block}tr{display:grid;grid-template-columns:1fr 1fr;gap:0 1rem;border-top:1px solid var(--line);padding:.4rem 0}
-td{border:0;padding:0}td[data-column=Object],td[data-column=Kind],.note td{grid-column:1/-1}
+@media(max-width:40rem){form{width:100%;margin-top:.4rem}thead{display:none}table,tbody{display:block}tr{display:grid;grid-template-columns:1fr 1fr;gap:0 1rem;border-top:1px solid var(--line);padding:.4rem 0}
+td{border:0;padding:0}td[data-column=Object],td[data-column=Kind],td[data-column=Owner],td[data-column=In],td[data-column=Problem],td[data-column=Shards],.note td{grid-column:1/-1}
 td:not(:first-child){display:grid;grid-template-columns:auto 1fr;gap:0 .3rem}
 td[data-column=Cause],td[data-column=Wrote],td[data-column=Result]{grid-column:1/-1;grid-template-columns:3.2rem 1fr}td:before{color:var(--quiet)}td:not(:first-child):before{content:attr(data-column)}
-td span{grid-column:2}td:has(span:empty){display:none}tr.note{border:0;padding:0 0 .4rem}}`
+td span,details{grid-column:2}td:has(span:empty){display:none}tr.note{border:0;padding:0 0 .4rem}}`
 
 // refresh replaces the content every few seconds, except while somebody selects
-// text. Scroll position and focus stay.
+// text. Scroll position, focus and what is opened stay.
 const refresh = `
 setInterval(async()=>{
   if(document.hidden||String(getSelection()))return
   const stale=document.getElementById('stale')
   try{
     const answer=await fetch(location.href,{headers:{Accept:'text/html'}})
-    const next=new DOMParser().parseFromString(await answer.text(),'text/html').querySelector('main')
+    const page=new DOMParser().parseFromString(await answer.text(),'text/html'),next=page.querySelector('main')
+    for(const d of document.querySelectorAll('details[open]'))page.getElementById(d.id)?.setAttribute('open','')
     const focus=document.activeElement.getAttribute('href')
-    if(next)document.querySelector('main').replaceWith(next)
+    if(next)for(const part of ['main','time'])document.querySelector(part).replaceWith(page.querySelector(part))
     if(focus)document.querySelector('a[href="'+CSS.escape(focus)+'"]')?.focus({preventScroll:true})
     stale.hidden=!!next
   }catch{stale.hidden=false}

@@ -87,7 +87,7 @@ func (o *Overview) addCache(kinds []cache.KindContents) {
 func shardSection(shards []Shard) section {
 	s := section{title: "Shards", columns: []column{{"Owner", 52, ""}, {"Shards", 44, ""}}}
 	for _, shard := range shards {
-		owner, number := cmp.Or(shard.Owner, "nobody"), fmt.Sprint(shard.Number)
+		owner, number := cmp.Or(plain(shard.Owner), "nobody"), fmt.Sprint(shard.Number)
 		if shard.Self {
 			owner += " (this process)"
 		} else if shard.Page != nil {

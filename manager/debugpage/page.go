@@ -6,13 +6,17 @@ package debugpage
 import (
 	"encoding/json"
 	"fmt"
+	"maps"
 	"net/http"
+	"net/url"
+	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
 
 	"github.com/wherry-dev/wherry/cache"
+	"github.com/wherry-dev/wherry/internal/printable"
 )
 
 // Path is where the page is served.
@@ -85,7 +89,7 @@ func (p *Page) Show(r Reporter, shown bool) {
 func (p *Page) ServeHTTP(w http.ResponseWriter, req *http.Request) {
 	data, view, err := p.find(req)
 	if err != nil {
-		http.Error(w, err.Error(), http.StatusNotFound)
+		http.Error(w, plain(err.Error()), http.StatusNotFound)
 		return
 	}
 	w.Header().Set("Cache-Control", "no-store")
@@ -93,9 +97,8 @@ func (p *Page) ServeHTTP(w http.ResponseWriter, req *http.Request) {
 	switch format := req.URL.Query().Get("format"); {
 	case format == "json" || format == "" && strings.Contains(req.Header.Get("Accept"), "application/json"):
 		w.Header().Set("Content-Type", "application/json")
-		out := json.NewEncoder(w)
-		out.SetIndent("", "  ")
-		_ = out.Encode(data) // the client is gone
+		out, _ := json.MarshalIndent(data, "", "  ") // these types have no values that fail
+		_, _ = w.Write([]byte(printable.Quote(string(out)) + "\n"))
 	case format == "" && strings.Contains(req.Header.Get("Accept"), "text/html"):
 		w.Header().Set("Content-Type", "text/html; charset=utf-8")
 		_, _ = w.Write([]byte(view.html()))
@@ -108,16 +111,22 @@ func (p *Page) ServeHTTP(w http.ResponseWriter, req *http.Request) {
 // find returns what a request asks for, as data and as a document.
 func (p *Page) find(req *http.Request) (data any, view *document, err error) {
 	path := strings.Trim(strings.TrimPrefix(req.URL.Path, strings.TrimSuffix(Path, "/")), "/")
-	now, sort := time.Now(), req.URL.Query().Get("sort")
+	now, q := time.Now(), query{req.URL.Query()}
 	all := p.overview()
 	if path == "" {
-		return all, all.view(now, sort), nil
+		view = all.view(now, q)
+		for i, c := range all.Controllers {
+			all.Controllers[i].Objects = q.matching(c.Objects)
+		}
+		return all, view, nil
 	}
 	var names []string
 	for _, c := range all.Controllers {
 		names = append(names, c.Name)
 		if path == c.Name {
-			return c, c.view(now, sort), nil
+			view = c.view(now, q)
+			c.Objects = q.matching(c.Objects)
+			return c, view, nil
 		}
 		name, found := strings.CutPrefix(path, c.Name+"/")
 		if !found {
@@ -131,4 +140,21 @@ func (p *Page) find(req *http.Request) (data any, view *document, err error) {
 		return nil, nil, fmt.Errorf("controller %s has no record of %q: it has not reconciled it since the start, or has reconciled many others since", c.Name, name)
 	}
 	return nil, nil, fmt.Errorf("no controller has the name %q; there are: %s", strings.SplitN(path, "/", 2)[0], strings.Join(names, ", "))
+}
+
+// query has the parameters of a request: q, sort and all.
+type query struct{ url.Values }
+
+// with returns a link to the same page with another value of a parameter.
+func (q query) with(name, value string) string {
+	next := url.Values{}
+	maps.Copy(next, q.Values)
+	next.Set(name, value)
+	return "?" + next.Encode()
+}
+
+// matching returns the objects whose names contain the text that is searched for.
+func (q query) matching(objects []Object) []Object {
+	text := strings.ToLower(strings.TrimSpace(q.Get("q")))
+	return slices.DeleteFunc(slices.Clone(objects), func(o Object) bool { return !strings.Contains(strings.ToLower(o.Name), text) })
 }

@@ -8,6 +8,7 @@ import (
 	"flag"
 	"net/http"
 	"net/http/httptest"
+	"net/url"
 	"os"
 	"path/filepath"
 	"reflect"
@@ -52,9 +53,9 @@ func samplePage() *debugpage.Page {
 	loop.Count, loop.Last = 3612, now.Add(-time.Millisecond)
 	web := []debugpage.Run{
 		run(now.Add(-50*time.Hour), time.Microsecond, "requeue after 10h0m0s", []debugpage.Cause{{Event: "start", Kind: "ReplicaSet", Object: "default/web", Count: 1}}),
-		run(now.Add(-3*time.Second), 12*time.Millisecond, "done", scaled, debugpage.Write{Verb: "create", Kind: "Pod", Object: "default/web-b", Count: 2}),
+		run(now.Add(-3*time.Second), 12*time.Millisecond, "done", scaled, debugpage.Write{Verb: "create", Kind: "Pod", Object: "default/web-b", Count: 1}, debugpage.Write{Verb: "create", Kind: "Pod", Count: 7}),
 		run(now.Add(-2*time.Second), time.Millisecond, "conflict", []debugpage.Cause{
-			{Event: "created", Kind: "Pod", Object: "default/web-b", Count: 2, Own: 2}, {Event: "updated", Kind: "Pod", Object: "default/web-a", Fields: []string{"status.phase"}, Count: 1, By: "kubelet"},
+			{Event: "created", Kind: "Pod", Object: "default/web-b", Count: 1, Own: 1}, {Event: "updated", Kind: "Pod", Object: "default/web-a", Fields: []string{"status.phase"}, Count: 1, By: "kubelet"},
 		}, debugpage.Write{Verb: "update", Kind: "ReplicaSet", SubResource: "status", Object: "default/web", Error: "Conflict", Count: 1}),
 	}
 	page := debugpage.New(func() debugpage.Process {
@@ -170,6 +171,62 @@ func TestShards(t *testing.T) {
 			{Number: 3},
 		}
 	})
-	contains(t, words(page, ""), "one (this process) 0, 2 two 1 nobody 3", "0 of 2 workers", "4 ready", "x/web y/web", "Pod 6 ")
+	contains(t, words(page, ""), "one (this process) 0, 2 two 1 nobody 3", "0 of 2 workers", "4 ready", "x/web y/web", "Pod 6 ", "shard 3 shards no owner")
 	contains(t, words(page, "a/y/web"), "a y/web State")
+}
+
+func failing(name, text string) debugpage.Object {
+	r := run(time.Now(), 0, "error", []debugpage.Cause{{Event: "updated", Kind: "Pod", Object: name + "-0", Fields: []string{"a", "b", "c", "d", name}, Count: 1}})
+	r.Error = text
+	return debugpage.Object{Name: name, Runs: []debugpage.Run{r}}
+}
+
+func TestProblemsComeFirst(t *testing.T) {
+	top, _, _ := strings.Cut(words(samplePage(), ""), "REPLICASET")
+	contains(t, top, `"web-x7k2p" is forbidden`, "status.lastChecked", "running for 3m", "secrets is forbidden")
+	conflict := failing("x/busy", "the object has been modified")
+	conflict.Runs[0].Result, conflict.RunningSince = "conflict", time.Now()
+	contains(t, words(pageOf(conflict), ""), "No problems", "1.4 kB")
+}
+
+// TestMore checks that all that the page leaves out can be opened.
+func TestMore(t *testing.T) {
+	objects := []debugpage.Object{{Name: "z/stuck", RunningSince: time.Now().Add(-time.Hour)}}
+	for _, name := range "abcdefghijklmnopqrst" {
+		objects = append(objects, failing("x/"+string(name), "broken-"+string(name)))
+	}
+	page := pageOf(objects...)
+	contains(t, get(page, "", "text/html").Body.String(), `<a href="/debug/controllers/a">and 13 more</a>`, `<a href="?all=1">and 13 more</a>`)
+	contains(t, words(page, "?all=1"), "broken-t")
+	contains(t, words(page, "a/x/a"), "and 3 more: c, d, x/a")
+	contains(t, get(page, "a/x/a", "text/html").Body.String(), "<summary>and 3 more</summary>c, d, x/a</details>")
+}
+
+func TestSearch(t *testing.T) {
+	page := samplePage()
+	for _, path := range []string{"?q=CLOCK", "replicaset?q=+default/cl", "?q=clock&format=json"} {
+		if got := words(page, path); !strings.Contains(got, "default/clock") || strings.Contains(got, "default/big") {
+			t.Errorf("%s: %s", path, got)
+		}
+	}
+	contains(t, words(page, "?q=%22nothing"), "1 of 5 workers busy", "No recorded object")
+	contains(t, get(page, "?q=%22%3Ea", "text/html").Body.String(), `value="&#34;&gt;a"`)
+	contains(t, get(page, "?q=web", "text/html").Body.String(), `href="?q=web&amp;sort=runs"`)
+}
+
+func TestControlCharacters(t *testing.T) {
+	const evil = "\x1b[2J\r\u009b\u202e\x7f"
+	page := pageOf(failing("x"+evil, "no"+evil+"\nSTATE: fine"))
+	page.Show(&reporter{debugpage.Controller{Name: "b" + evil}}, true)
+	for _, path := range []string{"", "a", "a/x" + url.PathEscape(evil), "missing", "?format=json"} {
+		for _, accept := range []string{"*/*", "text/html"} {
+			if got := get(page, path, accept).Body.String(); strings.ContainsAny(got, "\x1b\r\u009b\u202e\x7f") || strings.Contains(got, "\nSTATE") || !strings.Contains(got, `\u001b[2J`) {
+				t.Errorf("%q, %s: %.300q", path, accept, got)
+			}
+		}
+	}
+	var got debugpage.Controller
+	if err := json.Unmarshal(get(page, "a", "application/json").Body.Bytes(), &got); err != nil || got.Objects[0].Name != "x"+evil {
+		t.Errorf("%v %+v", err, got)
+	}
 }

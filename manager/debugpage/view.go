@@ -20,21 +20,20 @@ import (
 
 const (
 	topObjects  = 8 // of each controller on the overview
-	shownLoops  = 3 // of each controller
-	shownFields = 2 // of a cause; JSON has all
+	shownFields = 2 // of a cause, until it is opened
 )
 
-func (o *Overview) view(now time.Time, sort string) *document {
-	d := &document{title: "Controllers", updated: now}
+func (o *Overview) view(now time.Time, q query) *document {
+	d := &document{title: "Controllers", updated: now, query: q, sections: []section{o.problems(now, q)}}
 	if l := o.Leader; l != nil {
 		who := "another process, " + cmp.Or(l.Identity, "not known yet")
 		if l.Self {
 			who = "this process, " + l.Identity
 		}
-		d.sections = []section{{facts: []string{"Leader: " + who + "."}}}
+		d.sections = append(d.sections, section{facts: []string{"Leader: " + who + "."}})
 	}
 	for _, c := range o.Controllers {
-		d.sections = append(d.sections, c.section(now, sort, topObjects))
+		d.sections = append(d.sections, c.section(now, q, q.Get("q") == ""))
 	}
 	if len(o.Shards) > 0 {
 		d.sections = append(d.sections, shardSection(o.Shards))
@@ -43,43 +42,53 @@ func (o *Overview) view(now time.Time, sort string) *document {
 	return d
 }
 
-func (c *Controller) view(now time.Time, sort string) *document {
-	return &document{title: "Controller " + c.Name, up: Path, updated: now, sections: []section{c.section(now, sort, len(c.Objects))}}
+func (c *Controller) view(now time.Time, q query) *document {
+	alone := Overview{Controllers: []Controller{*c}}
+	return &document{title: "Controller " + c.Name, up: Path, updated: now, query: q, sections: []section{alone.problems(now, q), c.section(now, q, false)}}
 }
 
-// section shows a controller and at most limit of its objects.
-func (c *Controller) section(now time.Time, sort string, limit int) section {
+// section shows a controller and its objects; if short is set, only the first ones.
+func (c *Controller) section(now time.Time, q query, short bool) section {
 	s := section{title: c.Name, link: escaped(Path + c.Name), columns: []column{
-		{"Object", 40, ""}, {"Runs", 15, "?sort=runs"}, {"Slowest", 8, "?sort=slowest"}, {"Last run", 9, ""}, {"State", 20, ""},
+		{"Object", 40, ""}, {"Runs", 15, q.with("sort", "runs")}, {"Slowest", 8, q.with("sort", "slowest")}, {"Last run", 9, ""}, {"State", 20, ""},
 	}}
 	if c.Workers == 0 {
 		s.facts = []string{"Not started: it waits for leadership or for the start of the manager."}
 		return s
 	}
-	busy, loops := 0, []string{}
+	busy := 0
 	for _, o := range c.Objects {
 		if !o.RunningSince.IsZero() {
 			busy++
 		}
-		if o.Loop != "" {
-			loops = append(loops, "! "+o.Name+" is reconciled in a loop: "+o.Loop)
-		}
-		s.rows = append(s.rows, o.row(now, sort))
+	}
+	for _, o := range q.matching(c.Objects) {
+		s.rows = append(s.rows, o.row(now, q.Get("sort")))
 		s.rows[len(s.rows)-1].link = s.link + escaped("/"+o.Name)
 	}
 	queue := fmt.Sprintf("%d of %d workers busy. Queue: %d delayed", busy, c.Workers, c.Delayed)
 	for _, priority := range slices.Backward(slices.Sorted(maps.Keys(c.Ready))) {
 		queue += fmt.Sprintf(", %d ready with priority %d", c.Ready[priority], priority)
 	}
-	slices.SortStableFunc(s.rows, func(a, b row) int { return cmp.Compare(b.rank, a.rank) })
-	s.rows = s.rows[:min(limit, len(s.rows))]
-	s.facts = append([]string{fmt.Sprintf("%s. Shown: %d of %d objects.", queue, len(s.rows), len(c.Objects))}, loops[:min(shownLoops, len(loops))]...)
+	s.facts = []string{queue + "."}
+	if len(s.rows) == 0 && q.Get("q") != "" {
+		s.facts = append(s.facts, fmt.Sprintf("No recorded object has %q in its name.", q.Get("q")))
+	}
+	s.rank(short, s.link)
 	return s
+}
+
+// rank sorts the rows. If short is set, a link replaces all but the first ones.
+func (s *section) rank(short bool, link string) {
+	slices.SortStableFunc(s.rows, func(a, b row) int { return cmp.Compare(b.rank, a.rank) })
+	if more := len(s.rows) - topObjects; short && more > 0 {
+		s.rows, s.more, s.moreLink = s.rows[:topObjects], fmt.Sprintf("and %d more", more), link
+	}
 }
 
 // row shows an object in a list. Without sort, problems come first.
 func (o *Object) row(now time.Time, sort string) row {
-	r := row{cells: []string{o.Name, "", "", "", o.state(now)}, problem: o.Loop != "" || o.failed() != ""}
+	r := row{cells: []string{plain(o.Name), "", "", "", o.state(now)}, problem: o.Loop != "" || o.failed() != "" || o.hangs(now)}
 	runs, slowest := 0, time.Duration(0)
 	for _, run := range o.Runs {
 		runs, slowest = runs+run.Count, max(slowest, run.Took.Duration)
@@ -139,9 +148,9 @@ func (o *Object) view(now time.Time, controller string) *document {
 			causes = append(causes, c.text(o.Name))
 		}
 		for _, w := range r.Writes {
-			writes = append(writes, w.text(o.Name))
+			writes = append(writes, plain(w.text(o.Name)))
 		}
-		shown := row{problem: r.Error != "", cells: []string{clock(now, r.Start), rounded(r.Took.Duration), strings.Join(causes, "\n"), strings.Join(writes, "\n"), r.Result}}
+		shown := row{id: fmt.Sprint(r.Start.UnixNano()), problem: r.Error != "", cells: []string{clock(now, r.Start), rounded(r.Took.Duration), strings.Join(causes, "\n"), strings.Join(writes, "\n"), r.Result}}
 		if r.Error != "" {
 			shown.notes = append(shown.notes, r.Error)
 		}
@@ -159,9 +168,6 @@ func (c *Cause) text(object string) string {
 	if len(c.Fields) > 0 {
 		out += ": " + strings.Join(c.Fields[:min(shownFields, len(c.Fields))], ", ")
 	}
-	if more := len(c.Fields) - shownFields; more > 0 {
-		out += fmt.Sprintf(" and %d more", more)
-	}
 	switch {
 	case c.Own > 0 && c.Own == c.Count:
 		out += " (own write)"
@@ -170,7 +176,11 @@ func (c *Cause) text(object string) string {
 	case c.By != "":
 		out += " (by controller " + c.By + ")"
 	}
-	return strings.TrimSpace(out) + times(c.Count)
+	out = plain(strings.TrimSpace(out)) + times(c.Count)
+	if more := len(c.Fields) - shownFields; more > 0 {
+		out += fmt.Sprintf("\nand %d more%s%s", more, fold, plain(strings.Join(c.Fields[shownFields:], ", ")))
+	}
+	return out
 }
 
 func (w *Write) text(object string) string {
@@ -183,6 +193,9 @@ func (w *Write) text(object string) string {
 func named(kind, name, object string) string {
 	if name == object {
 		return kind
+	}
+	if name == "" && kind != "" {
+		return kind + " (further)"
 	}
 	namespace, _, _ := strings.Cut(object, "/")
 	return kind + " " + strings.TrimPrefix(name, namespace+"/")
@@ -198,7 +211,7 @@ func times(n int) string {
 func cacheSection(now time.Time, kinds []cache.KindContents) section {
 	s := section{title: "Cache", columns: []column{{"Kind", 52, ""}, {"Objects", 10, ""}, {"Size", 12, ""}, {"Last event", 18, ""}}}
 	for _, k := range kinds {
-		r := row{problem: k.Error != "", cells: []string{strings.TrimSuffix(k.Kind+" ("+k.Form+")", " (typed)"), fmt.Sprint(k.Objects), fmt.Sprintf("%.2f MB", float64(k.Bytes)/1e6), "none"}}
+		r := row{problem: k.Error != "", cells: []string{strings.TrimSuffix(k.Kind+" ("+k.Form+")", " (typed)"), fmt.Sprint(k.Objects), size(k.Bytes), "none"}}
 		if !k.LastEvent.IsZero() {
 			r.cells[3] = duration.HumanDuration(now.Sub(k.LastEvent)) + " ago"
 		}
@@ -208,6 +221,16 @@ func cacheSection(now time.Time, kinds []cache.KindContents) section {
 		s.rows = append(s.rows, r)
 	}
 	return s
+}
+
+func size(bytes int) string {
+	switch {
+	case bytes < 1e3:
+		return fmt.Sprintf("%d B", bytes)
+	case bytes < 1e6:
+		return fmt.Sprintf("%.1f kB", float64(bytes)/1e3)
+	}
+	return fmt.Sprintf("%.1f MB", float64(bytes)/1e6)
 }
 
 func escaped(path string) string { return (&url.URL{Path: path}).EscapedPath() }

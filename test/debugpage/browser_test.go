@@ -130,10 +130,11 @@ const probe = `<!doctype html><iframe src="/debug/controllers/configmap" width=8
 document.querySelector('iframe').onload=e=>{
   const page=e.target.contentWindow,first=page.document.querySelector('main')
   page.scrollTo(0,200)
+  page.document.querySelector('input').value='typed'
   const wait=setInterval(()=>{
     if(page.document.querySelector('main')===first)return
     clearInterval(wait)
-    result.textContent='refreshed at '+page.scrollY
+    result.textContent='refreshed at '+page.scrollY+' '+page.document.querySelector('input').value
   },100)
 }</script>`
 
@@ -150,7 +151,7 @@ func TestPageInBrowser(t *testing.T) {
 	}
 	const dump, time5s = "--dump-dom", "--virtual-time-budget=5000"
 	for path, wants := range map[string][]string{
-		"":                             {`<h2><a href="/debug/controllers/clock">clock</a></h2>`, `class="problem"`, "changes status.message of Pod default/web in each run", "8 of 30 objects", "ConfigMap"},
+		"":                             {`<h2><a href="/debug/controllers/clock">clock</a></h2>`, `class="problem"`, "changes status.message of Pod default/web in each run", "and 22 more", "&lt;b&gt;no port", "ConfigMap"},
 		"clock/default/web":            {"updated Pod: status.message (own write)", "update Pod/status", "more runs like this one", "In a loop"},
 		"configmap/default/settings-7": {"&lt;b&gt;no port&lt;/b&gt;"},
 	} {
@@ -170,7 +171,7 @@ func TestPageInBrowser(t *testing.T) {
 	mux.HandleFunc("/probe", func(w http.ResponseWriter, _ *http.Request) { fmt.Fprint(w, probe) })
 	own := httptest.NewServer(mux)
 	defer own.Close()
-	if page := browse(t, browser, dump, time5s, own.URL+"/probe"); !strings.Contains(page, "refreshed at 200") {
+	if page := browse(t, browser, dump, time5s, own.URL+"/probe"); !strings.Contains(page, "refreshed at 200 typed") {
 		t.Errorf("the page was not refreshed in place: %s", page)
 	}
 	screenshots(t, browser, address)

@@ -1,0 +1,56 @@
+// SPDX-FileCopyrightText: The Wherry Authors
+// SPDX-License-Identifier: Apache-2.0
+
+package debugpage
+
+import (
+	"fmt"
+	"time"
+)
+
+// hangsAfter is how long a reconcile runs before it is shown as a problem.
+const hangsAfter = 30 * time.Second
+
+// problems shows what is wrong. What is rare comes first, so that many failing
+// objects do not hide it.
+func (o *Overview) problems(now time.Time, q query) section {
+	s := section{title: "Problems", columns: []column{{"Object", 40, ""}, {"In", 25, ""}, {"Problem", 31, ""}}}
+	add := func(rank float64, link, note string, cells ...string) {
+		s.rows = append(s.rows, row{rank: rank, link: link, notes: []string{note}, cells: cells, problem: true})
+	}
+	for _, k := range o.Cache {
+		if k.Error != "" {
+			add(3, "", k.Error, k.Kind, "cache", "cannot list or watch")
+		}
+	}
+	for _, shard := range o.Shards {
+		if shard.Owner == "" {
+			add(3, "", "Nobody reconciles its objects.", fmt.Sprint("shard ", shard.Number), "shards", "no owner")
+		}
+	}
+	for _, c := range o.Controllers {
+		for _, obj := range q.matching(c.Objects) {
+			link, name, in := escaped(Path+c.Name+"/"+obj.Name), plain(obj.Name), plain(c.Name)
+			switch result := obj.failed(); {
+			case obj.hangs(now):
+				add(2, link, "/debug/pprof/goroutine?debug=2 shows where it waits.", name, in, obj.state(now))
+			case obj.Loop != "":
+				add(1, link, obj.Loop, name, in, obj.state(now))
+			case result != "" && result != "conflict" && result != "stopped":
+				obj.RunningSince = time.Time{} // the retry that runs is not the problem
+				add(0, link, obj.Runs[len(obj.Runs)-1].Error, name, in, obj.state(now))
+			}
+		}
+	}
+	if len(s.rows) == 0 && q.Get("q") != "" {
+		return section{}
+	} else if len(s.rows) == 0 {
+		return section{facts: []string{"No problems."}}
+	}
+	s.rank(!q.Has("all"), q.with("all", "1"))
+	return s
+}
+
+func (o *Object) hangs(now time.Time) bool {
+	return !o.RunningSince.IsZero() && now.Sub(o.RunningSince) >= hangsAfter
+}
