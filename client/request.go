@@ -20,6 +20,7 @@ import (
 	"k8s.io/client-go/rest"
 
 	"github.com/wherry-dev/wherry/client/apiutil"
+	"github.com/wherry-dev/wherry/internal/writes"
 )
 
 // A request is one API request of a client, in any form and with any verb.
@@ -130,7 +131,10 @@ func (s *requestSender) write(ctx context.Context, req *request, resource *resou
 	if err != nil {
 		return fmt.Errorf("%s: refused before it was sent: %w", req, err)
 	}
-	ofContext, _ := ctx.Value(WriteObserverKey{}).(WriteObserver)
+	ofContext, found := ctx.Value(WriteObserverKey{}).(WriteObserver)
+	if !found {
+		ofContext, _ = writes.Context().Value(WriteObserverKey{}).(WriteObserver)
+	}
 	for _, observer := range []WriteObserver{s.observer, ofContext} {
 		if observer == nil {
 			continue

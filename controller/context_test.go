@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"github.com/go-logr/logr"
+	utilruntime "k8s.io/apimachinery/pkg/util/runtime"
 
 	"github.com/wherry-dev/wherry/client/log"
 	"github.com/wherry-dev/wherry/client/log/zap"
@@ -182,7 +183,7 @@ func TestTrace(t *testing.T) {
 		b.queue.Add(request("p"))
 		time.Sleep(time.Second)
 		b.stop()
-		want := []string{"begin p0", "reconcile traced", "end 0s panic: boom [recovered]", "begin p1", "reconcile traced", "end 1h0m0s <nil>"}
+		want := []string{"begin p1", "reconcile traced", "end 0s panic: boom [recovered]", "begin p1", "reconcile traced", "end 1h0m0s <nil>"}
 		if !slices.Equal(seen, want) {
 			t.Errorf("it saw %q, want %q", seen, want)
 		}
@@ -237,7 +238,7 @@ func TestReconcileAllocations(t *testing.T) {
 		r.queue.Add(keys[0])
 		keys = keys[1:]
 		taken, _ := r.keys.take()
-		c.reconcileKey(r, c.newReconcileContext(r.ctx, taken))
+		c.reconcileKey(r, c.newReconcileContext(r.ctx, taken), "")
 		r.keys.done(taken)
 	}); n > 2 {
 		t.Errorf("%v allocations for a reconcile, want 2", n)
@@ -266,4 +267,18 @@ func TestNoStackTraceForRetries(t *testing.T) {
 			t.Errorf("want the error without a stack trace and the panic with one, got %s", log)
 		}
 	})
+}
+
+// TestPanicHandlers checks that crash reporters hear of a recovered panic.
+func TestPanicHandlers(t *testing.T) {
+	before, heard := utilruntime.PanicHandlers, ""
+	defer func() { utilruntime.PanicHandlers = before }()
+	utilruntime.PanicHandlers = append(slices.Clone(before), func(_ context.Context, r any) { heard += fmt.Sprint(r) })
+	c, err := NewUnmanaged(uniqueName("panics"), Options{Reconciler: reconcile.Func(func(context.Context, reconcile.Request) (reconcile.Result, error) { panic("boom") })})
+	if err != nil {
+		t.Fatal(err)
+	}
+	if _, err := c.Reconcile(t.Context(), request("p")); err == nil || heard != "boom" {
+		t.Errorf("the error is %v, the handler heard %q", err, heard)
+	}
 }

@@ -71,7 +71,6 @@ func NewTyped[request comparable](name string, mgr manager.Manager, options Type
 		}
 	}
 	if c.page = mgr.GetControllerOptions().DebugPage; c.page != nil {
-		c.history.RecordAll()
 		c.page.Show(c.history, true)
 	}
 	if err := mgr.Add(c); err != nil {
@@ -82,7 +81,8 @@ func NewTyped[request comparable](name string, mgr manager.Manager, options Type
 	return c, nil
 }
 
-// NewUnmanaged creates a controller that the caller starts.
+// NewUnmanaged creates a controller that the caller starts. While it runs, it is on
+// the debug page of each manager in the process.
 func NewUnmanaged(name string, options Options) (Controller, error) {
 	return NewTypedUnmanaged(name, options)
 }
@@ -90,12 +90,20 @@ func NewUnmanaged(name string, options Options) (Controller, error) {
 // NewTypedUnmanaged is NewUnmanaged for keys of any comparable type. The name
 // need not be unique.
 func NewTypedUnmanaged[request comparable](name string, options TypedOptions[request]) (TypedController[request], error) {
-	return newController(name, options)
+	c, err := newController(name, options)
+	if err != nil {
+		return nil, err
+	}
+	c.unmanaged = true
+	return c, nil
 }
 
 func newController[request comparable](name string, options TypedOptions[request]) (*controller[request], error) {
 	if name == "" {
-		return nil, errors.New("the controller has no name")
+		return nil, errors.New("must specify Name for Controller")
+	}
+	if apiutil.IsNil(options.Reconciler) {
+		return nil, errors.New("must specify Reconciler")
 	}
 	if err := options.complete(name); err != nil {
 		return nil, fmt.Errorf("controller %q: %w", name, err)

@@ -34,6 +34,7 @@ type controller[request comparable] struct {
 	history    *history.Recorder[request]
 	page       *debugpage.Page // shows history; nil if there is none
 	router     routing.Router  // nil unless the manager is that of a shard
+	unmanaged  bool
 	reconciler reconcile.TypedReconciler[request]
 
 	mu      sync.Mutex
@@ -52,6 +53,7 @@ type run[request comparable] struct {
 	cancel         context.CancelFunc
 	keys           keyQueue[request]
 	queue          workqueue.TypedRateLimitingInterface[request]
+	sourceQueue    workqueue.TypedRateLimitingInterface[request] // queue, as sources get it
 	faults         *recovery.Recorder
 	startSources   func() error // starts the sources and waits until they have synced; only the first call does
 	sourcesStarted bool         // startSources has read the list of sources; guarded by controller.mu
@@ -171,9 +173,15 @@ func (c *controller[request]) beginRun(ctx context.Context) *run[request] {
 	}
 	r := &run[request]{faults: recovery.NewRecorder(c.name, c.log)}
 	r.queue = c.options.NewQueue(c.name, c.options.RateLimiter)
-	r.keys = newKeyQueue(r.queue)
+	r.keys, r.sourceQueue = newKeyQueue(r.queue), withDefaultCause(r.queue)
 	c.history.SetQueue(r.queue, c.options.MaxConcurrentReconciles)
-	c.page.Show(c.history, true) // again, after a stop
+	if c.unmanaged && c.page == nil {
+		c.page = debugpage.Shared()
+	}
+	if c.page != nil {
+		c.history.RecordAll()
+		c.page.Show(c.history, true) // again, after a stop
+	}
 	ctx = history.IntoContext(recovery.IntoContext(log.IntoContext(ctx, c.log), r.faults), c.history)
 	r.ctx, r.cancel = context.WithCancel(ctx)
 	once, turn := sync.OnceValue(func() error { return c.startAllSources(r) }), make(chan struct{}, 1)
@@ -190,9 +198,9 @@ func (c *controller[request]) beginRun(ctx context.Context) *run[request] {
 // endRun stops the run and resets the controller, so that it can start again.
 func (c *controller[request]) endRun(r *run[request]) {
 	r.stop()
-	c.page.Show(c.history, false)
 	c.mu.Lock()
 	defer c.mu.Unlock()
+	c.page.Show(c.history, false)
 	c.current, c.started = nil, false
 	c.releaseNameLocked()
 }
@@ -276,7 +284,7 @@ func (c *controller[request]) startSource(r *run[request], src source.TypedSourc
 	if w := routing.WatchOf(src); w != nil && c.router != nil {
 		ctx = c.router.Context(ctx, w)
 	}
-	run, err := source.StartRun(ctx, src, r.queue)
+	run, err := source.StartRun(ctx, src, r.sourceQueue)
 	if err != nil {
 		return nil, err
 	}

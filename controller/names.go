@@ -39,7 +39,7 @@ func claimName(mgr manager.Manager, name string) (release func(), err error) {
 		runtime.AddCleanup(client, forgetManager, key)
 	}
 	if names[name] {
-		return nil, fmt.Errorf("controller %q: the manager already has a controller with this name, and the two would share their metrics; use another name (Named in the builder) or set SkipNameValidation", name)
+		return nil, fmt.Errorf("controller with name %s already exists in this manager, and the two would share their metrics; use another name (Named in the builder) or set SkipNameValidation", name)
 	}
 	names[name] = true
 	return sync.OnceFunc(func() {

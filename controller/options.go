@@ -5,7 +5,6 @@ package controller
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"time"
 
@@ -13,7 +12,6 @@ import (
 	"k8s.io/client-go/util/workqueue"
 	"k8s.io/klog/v2"
 
-	"github.com/wherry-dev/wherry/client/apiutil"
 	"github.com/wherry-dev/wherry/client/log"
 	"github.com/wherry-dev/wherry/controller/priorityqueue"
 	"github.com/wherry-dev/wherry/controller/reconcile"
@@ -131,9 +129,6 @@ const defaultCacheSyncTimeout = 2 * time.Minute
 
 // complete sets the defaults and validates the options.
 func (options *TypedOptions[request]) complete(name string) error {
-	if apiutil.IsNil(options.Reconciler) {
-		return errors.New("Reconciler is nil")
-	}
 	if options.CacheSyncTimeout < 0 {
 		return fmt.Errorf("CacheSyncTimeout is negative: %s", options.CacheSyncTimeout)
 	}

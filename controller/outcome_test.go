@@ -362,7 +362,7 @@ func TestStopBeforeRunContextEnds(t *testing.T) {
 	taken, _ := r.keys.take()
 	started, stop := context.WithCancel(t.Context())
 	stop()
-	c.reconcileKey(r, c.newReconcileContext(started, taken))
+	c.reconcileKey(r, c.newReconcileContext(started, taken), "")
 	r.keys.done(taken)
 	if n := testutil.ToFloat64(c.metrics.errors); n != 0 {
 		t.Errorf("the stop counted %v errors", n)

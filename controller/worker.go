@@ -10,11 +10,15 @@ import (
 	"runtime/debug"
 	"time"
 
+	"github.com/go-logr/logr"
+	"k8s.io/apimachinery/pkg/types"
+	utilruntime "k8s.io/apimachinery/pkg/util/runtime"
 	"k8s.io/client-go/util/workqueue"
 
 	"github.com/wherry-dev/wherry/client/log"
 	"github.com/wherry-dev/wherry/controller/priorityqueue"
 	"github.com/wherry-dev/wherry/controller/reconcile"
+	"github.com/wherry-dev/wherry/internal/writes"
 )
 
 // keyQueue has the queue methods that a worker needs. It hides the differences
@@ -52,8 +56,24 @@ func newKeyQueue[request comparable](q workqueue.TypedRateLimitingInterface[requ
 	return k
 }
 
+// withDefaultCause gives a cause to the keys that a source adds without one. A
+// user's type of queue is left as it is, because the user's source may expect it.
+func withDefaultCause[request comparable](q workqueue.TypedRateLimitingInterface[request]) workqueue.TypedRateLimitingInterface[request] {
+	ours, ok := q.(interface {
+		priorityqueue.Causal[request]
+		InspectKeys([]request) (map[int]int, int, map[request]time.Time)
+	})
+	if !ok {
+		return q
+	}
+	traced := priorityqueue.Trace(ours, false)
+	traced.SetCause("source", priorityqueue.Unknown, types.NamespacedName{})
+	return traced
+}
+
 // worker reconciles keys until the queue is shut down.
 func (c *controller[request]) worker(ctx context.Context, r *run[request]) {
+	self := writes.Current()
 	taken, shutdown := r.keys.take()
 	var rc *reconcileContext[request]
 	defer func() {
@@ -70,7 +90,7 @@ func (c *controller[request]) worker(ctx context.Context, r *run[request]) {
 	for !shutdown {
 		if c.owns(ctx, r, taken) {
 			rc = c.newReconcileContext(ctx, taken)
-			c.reconcileKey(r, rc)
+			c.reconcileKey(r, rc, self)
 		}
 		r.keys.done(taken)
 		taken, shutdown = r.keys.take()
@@ -83,12 +103,15 @@ func (c *controller[request]) worker(ctx context.Context, r *run[request]) {
 var errGoexit = errors.New("the reconciler called runtime.Goexit (as Fatal and FailNow of a test do); return an error instead")
 
 // reconcileKey reconciles one key and decides what happens to it next.
-func (c *controller[request]) reconcileKey(r *run[request], rc *reconcileContext[request]) {
+func (c *controller[request]) reconcileKey(r *run[request], rc *reconcileContext[request], worker writes.Goroutine) {
 	c.metrics.active.Inc()
 	defer c.metrics.active.Dec()
 
 	start := time.Now()
-	rc.run = c.history.Begin(rc.taken, start)
+	if rc.run = c.history.Begin(rc.taken, start); rc.run != nil {
+		worker.Bind(rc)
+		defer worker.Unbind()
+	}
 	result, err, panicked := c.reconcile(rc, rc.taken.Key)
 	c.metrics.duration.Observe(time.Since(start).Seconds())
 	c.finish(r, rc, attempt{ctx: rc.Context, result: result, err: err, panicked: panicked})
@@ -147,6 +170,9 @@ func (c *controller[request]) reconcile(ctx context.Context, req request) (resul
 		}
 		err, panicked = fmt.Errorf("panic: %v [recovered]", r), true
 		log.FromContext(ctx).Error(err, "Observed a panic in reconciler", "stack", string(debug.Stack()))
+		for _, report := range utilruntime.PanicHandlers {
+			report(log.IntoContext(ctx, logr.Discard()), r) // the default one would log the panic again
+		}
 	}()
 	if v := c.log.V(5); v.Enabled() {
 		log.FromContext(ctx).V(5).Info("Reconciling")

@@ -134,8 +134,8 @@ func (d *Delivery[object, request]) deliver(cause priorityqueue.Event, before an
 
 // describe returns what changed, if somebody wants to know it for this key.
 func (d *Delivery[object, request]) describe(key request) *priorityqueue.Change {
-	if e := d.event.Load(); e != nil && d.history.Follows(key) {
-		return e.Change()
+	if e := d.event.Load(); e != nil {
+		return d.history.Describe(key, e)
 	}
 	return nil
 }

@@ -12,11 +12,12 @@
 // # Loops
 //
 // An object is in a loop if it has been reconciled at least ten times in five
-// seconds and three quarters of these runs had the same reason: the
-// controller's own write, a field that two writers change in turns, a request
-// to run again without a pause, or a field of no interest. Each reason is
-// logged once; a metric counts the objects.
+// seconds, and the runs get nowhere: the controller's writes cause its next runs,
+// two writers undo each other's work, the reconciler asks to run again without a
+// pause, or heartbeats wake it for nothing. Each reason is logged once; a metric
+// counts the objects.
 //
-// Runs that make progress do not count: those caused by an object that had no
-// event in these five seconds, such as the next of many pods to be created.
+// A controller that writes ever new objects, or follows what others change, makes
+// progress. What can be either, such as a number that rises in each run, is a loop
+// after a thousand runs.
 package history

@@ -4,37 +4,39 @@
 package history
 
 import (
+	"cmp"
 	"reflect"
+	"slices"
 	"sync"
-
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
-	"k8s.io/apimachinery/pkg/types"
-	"k8s.io/utils/lru"
 
 	"github.com/wherry-dev/wherry/cache/packed"
 	"github.com/wherry-dev/wherry/client"
 	"github.com/wherry-dev/wherry/controller/priorityqueue"
 )
 
-// authors has the names of the controllers of this process that made the latest
-// changes, by the ID of the change.
-var authors = lru.New(4096)
+// target is an object that is written or has an event.
+type target struct{ kind, name string }
 
-// versionID identifies the change that gave an object its resourceVersion.
-func versionID(obj metav1.Object) string {
-	return string(obj.GetUID()) + "@" + obj.GetResourceVersion()
+// sighting is what a window keeps of an event.
+type sighting struct {
+	target
+	id     string
+	event  priorityqueue.Event
+	part   part
+	owned  bool // the object has an owner
+	values []value
 }
-
-// deletionID identifies a deletion: the server does not return its version.
-func deletionID(kind string, key types.NamespacedName) string { return kind + " " + key.String() }
 
 // Event is an event on its way to the queue.
 type Event struct {
 	event         priorityqueue.Event
 	before, after any // before is only used for updates
 
-	once   sync.Once
-	change *priorityqueue.Change
+	once        sync.Once
+	change      *priorityqueue.Change
+	differences []difference
+	valuesOnce  sync.Once
+	seen        *sighting
 }
 
 // NewEvent returns an Event. The objects are not compared before Change is
@@ -50,17 +52,37 @@ func (e *Event) Change() *priorityqueue.Change {
 		if !ok || reflect.ValueOf(obj).IsNil() {
 			return
 		}
-		e.change = &priorityqueue.Change{Kind: kindOf(obj)}
-		id := versionID(obj)
+		s := &sighting{target: target{kindOf(obj), nameOf(client.ObjectKeyFromObject(obj))}, id: versionID(obj), event: e.event}
 		switch e.event {
 		case priorityqueue.Updated:
-			e.change.Fields = changedFields(e.before, e.after)
+			e.differences, s.part = differences(e.before, e.after)
+			fallthrough
+		case priorityqueue.Created:
+			withVersion(s.id, func(v *version) { v.seen, v.part = cmp.Or(v.seen, clock.Add(1)), cmp.Or(v.part, s.part) })
 		case priorityqueue.Deleted:
-			id = deletionID(e.change.Kind, client.ObjectKeyFromObject(obj))
+			s.id = deletionID(s.target)
+		default:
+			s.id = s.name // no write causes such an event
 		}
-		e.change.IDs = []string{id}
+		e.seen, e.change = s, &priorityqueue.Change{Kind: s.kind, Fields: paths(e.differences), IDs: []string{s.id}}
 	})
 	return e.change
+}
+
+// sighting examines the values that have changed. Change must have returned a change.
+func (e *Event) sighting() *sighting {
+	e.valuesOnce.Do(func() {
+		e.seen.owned = len(e.after.(client.Object).GetOwnerReferences()) > 0
+		for _, d := range e.differences {
+			e.seen.values = append(e.seen.values, d.value())
+		}
+	})
+	return e.seen
+}
+
+// completes reports whether the event says that a pod or a job has done its work.
+func (s *sighting) completes() bool {
+	return slices.ContainsFunc(s.values, func(v value) bool { return v.success })
 }
 
 func kindOf(obj client.Object) string {

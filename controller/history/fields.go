@@ -17,7 +17,7 @@ import (
 )
 
 const (
-	maxFields = 5   // changed fields that are kept of an event
+	maxFields = 10  // changed fields that are kept of an event
 	maxPath   = 120 // length of a path
 )
 
@@ -26,20 +26,49 @@ var alwaysChanged = []string{"metadata.resourceVersion", "metadata.generation"}
 
 const managedFields = "metadata.managedFields"
 
-// changedFields returns the paths of the fields in which two versions of an
-// object differ, such as "spec.replicas". It never returns their values.
-func changedFields(before, after any) (fields []string) {
+// difference is a field that has changed. A value is invalid if the field is missing.
+type difference struct {
+	path          string // such as "spec.replicas"
+	before, after reflect.Value
+}
+
+func paths(all []difference) (paths []string) {
+	for _, d := range all {
+		paths = append(paths, d.path)
+	}
+	return paths
+}
+
+func inStatus(path string) bool { return path == "status" || strings.HasPrefix(path, "status.") }
+
+// differences returns the first fields in which two versions of an object differ,
+// and the part that all differences are in.
+func differences(before, after any) (fields []difference, in part) {
 	// DeepEqual panics for types with unexported fields, which an API type can
 	// have. Then the fields are unknown.
 	defer func() { _ = recover() }()
 	c := comparison{}
 	c.compare("", content(before), content(after))
-	fields = slices.DeleteFunc(c.fields, func(f string) bool { return slices.Contains(alwaysChanged, f) })
-	if len(fields) > 1 {
-		fields = slices.DeleteFunc(fields, func(f string) bool { return f == managedFields })
+	// A kind without a status subresource counts changes of the status as generations.
+	generation := slices.Contains(paths(c.fields), "metadata.generation")
+	fields = slices.DeleteFunc(c.fields, func(d difference) bool { return slices.Contains(alwaysChanged, d.path) })
+	if len(fields) == 0 || len(fields) == 1 && fields[0].path == managedFields {
+		return fields, anyPart
 	}
-	slices.Sort(fields)
-	return fields[:min(len(fields), maxFields)]
+	fields = slices.DeleteFunc(fields, func(d difference) bool { return d.path == managedFields })
+	slices.SortFunc(fields, func(a, b difference) int { return strings.Compare(a.path, b.path) })
+	if !slices.ContainsFunc(paths(fields), inStatus) {
+		in = mainPart
+	} else if !generation && inStatus(fields[0].path) && inStatus(fields[len(fields)-1].path) {
+		in = statusPart
+	}
+	return fields[:min(len(fields), maxFields)], in
+}
+
+// clip returns a copy of the first n bytes of a text: a substring would keep all
+// of it in memory.
+func clip(text string, n int) string {
+	return strings.Clone(strings.ToValidUTF8(text[:min(len(text), n)], ""))
 }
 
 // content returns what to compare of an object.
@@ -57,12 +86,12 @@ func content(obj any) reflect.Value {
 	return reflect.ValueOf(obj)
 }
 
-// comparison collects the paths of different fields.
-type comparison struct{ fields []string }
+// comparison collects different fields.
+type comparison struct{ fields []difference }
 
-func (c *comparison) add(path string) {
+func (c *comparison) add(path string, before, after reflect.Value) {
 	if path != "" {
-		c.fields = append(c.fields, path[:min(len(path), maxPath)])
+		c.fields = append(c.fields, difference{clip(path, maxPath), before, after})
 	}
 }
 
@@ -79,7 +108,7 @@ func equal(a, b reflect.Value) bool {
 // compare finds the differences between two values that are not equal.
 func (c *comparison) compare(path string, a, b reflect.Value) {
 	if !a.IsValid() || !b.IsValid() || a.Type() != b.Type() || path == managedFields {
-		c.add(path)
+		c.add(path, a, b)
 		return
 	}
 	switch a.Kind() {
@@ -104,7 +133,7 @@ func (c *comparison) compare(path string, a, b reflect.Value) {
 			return
 		}
 	}
-	c.add(path)
+	c.add(path, a, b)
 }
 
 func (c *comparison) compareStructs(path string, a, b reflect.Value) {
@@ -132,7 +161,7 @@ func (c *comparison) compareMaps(path string, a, b reflect.Value) {
 	}
 	for _, key := range b.MapKeys() {
 		if !a.MapIndex(key).IsValid() {
-			c.add(join(path, key.String()))
+			c.add(join(path, key.String()), reflect.Value{}, b.MapIndex(key))
 		}
 	}
 }

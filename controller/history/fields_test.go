@@ -100,7 +100,16 @@ type incomparable struct {
 // TestIncomparableObjects checks that an object that cannot be compared does no
 // harm.
 func TestIncomparableObjects(t *testing.T) {
-	if got := changedFields(&incomparable{hidden: map[string]int{"a": 1}}, &incomparable{hidden: map[string]int{"a": 2}}); got != nil {
+	type object struct {
+		Spec incomparable `json:"spec"`
+	}
+	before, after := &object{incomparable{hidden: map[string]int{"a": 1}}}, &object{incomparable{hidden: map[string]int{"a": 2}}}
+	if got := changedFields(before, after); got != nil {
 		t.Errorf("the fields are %q", got)
 	}
+}
+
+func changedFields(before, after any) []string {
+	all, _ := differences(before, after)
+	return paths(all)
 }

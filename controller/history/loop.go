@@ -5,6 +5,7 @@ package history
 
 import (
 	"cmp"
+	"maps"
 	"slices"
 	"strings"
 	"time"
@@ -12,12 +13,15 @@ import (
 
 // When an object is in a loop.
 const (
-	period       = 5 * time.Second
-	oftenRuns    = 5  // runs in a period from which on an object is examined
-	loopRuns     = 10 // runs in a period that can be a loop
-	requeuedRuns = 50 // the same for runs that the reconciler asked for: polling is no loop
+	period      = 5 * time.Second
+	oftenRuns   = 5    // runs in a period from which on an object is examined
+	loopRuns    = 10   // runs in a period that can be a loop
+	turns       = 5    // repetitions in a period that can be a loop
+	pollingRuns = 55   // planned runs in a period that can be a loop
+	patience    = 1000 // runs after which work that can be progress is a loop
 
-	maxChangesInWindow = 100
+	noPause = 10 * time.Millisecond   // the longest RequeueAfter that is none
+	maxIdle = 1500 * time.Millisecond // between two runs of a loop
 )
 
 // reason is why an object is reconciled in a loop.
@@ -30,6 +34,10 @@ const (
 	contested
 	ignored
 	requeued
+	contestedObject
+	ring
+	growing
+	unseenWrite
 )
 
 // reasons are the texts of the log and the debug page.
@@ -46,6 +54,14 @@ var reasons = [...]struct{ text, remedy string }{
 		"filter these events with a predicate"},
 	requeued: {"the reconciler asks to run again without a pause",
 		"set RequeueAfter to a longer time; a number without a unit is in nanoseconds"},
+	contestedObject: {"the controller and OTHER create and delete OBJECT in turns",
+		"let only one of them manage the object; the garbage collector deletes it if its owner reference is wrong"},
+	ring: {"the controller and OTHER wake each other: the other one changes FIELDS of OBJECT each time",
+		"compare before you write, in both controllers"},
+	growing: {"the controller creates another OBJECT in each run, which causes the next run",
+		"give the object a fixed name, or check how you look for the existing ones"},
+	unseenWrite: {"FIELDS of OBJECT changes with each run, through a client or goroutine that is not traced",
+		"if the reconciler does that, compare before you write; otherwise filter these events with a predicate"},
 }
 
 // loop describes a loop. Its object is empty if there are several.
@@ -53,6 +69,7 @@ type loop struct {
 	reason               reason
 	kind, object, fields string
 	other                string // the controller that changes the field too, if it is known
+	doubtful             bool   // work with an end looks the same
 }
 
 func (l *loop) String() string {
@@ -63,133 +80,118 @@ func (l *loop) String() string {
 	return strings.NewReplacer("FIELDS", l.fields, "OBJECT", strings.TrimSpace(l.kind+" "+l.object), "OTHER", other).Replace(reasons[l.reason].text)
 }
 
-// change is a field of an object that has changed. The field is empty if the
-// object was created or deleted. The object is empty in the total of a kind,
-// which has all fields that changed together.
-type change struct{ kind, object, fields string }
-
-// tally is the number of runs that a change caused.
-type tally struct {
-	alone       int // nothing but own writes caused the run, and it made no progress
-	own, others int // the controller, or somebody else, made the change
-	by          string
-}
-
-// window counts why an object is reconciled, for a period.
-type window struct {
-	since    time.Time
-	runs     int
-	wrote    int
-	failed   int
-	requeued int
-	seen     map[change]bool // objects that had an event, without fields
-	changes  map[change]*tally
-}
-
-func newWindow(now time.Time) *window {
-	return &window{since: now, seen: map[change]bool{}, changes: map[change]*tally{}}
-}
-
-// add counts a run.
-func (w *window) add(r *Run) {
-	w.runs++
-	if len(r.record.Writes) > 0 {
-		w.wrote++
-	}
-	if r.record.Error != "" {
-		w.failed++
-	}
-	own, requeues := 0, 0
-	for _, c := range r.record.Causes {
-		object := change{kind: c.Kind, object: c.Object}
-		switch {
-		case c.Event == "requeue":
-			requeues++
-		case c.Event == "retry":
-		case c.Own == c.Count && w.seen[object]:
-			own++
-		default:
-			own = -len(r.record.Causes) // not alone
-		}
-		if len(w.seen) < maxChangesInWindow {
-			w.seen[object] = true
-		}
-	}
-	if requeues == len(r.record.Causes) {
-		w.requeued++
-	}
-	for _, c := range r.record.Causes {
-		fields := c.Fields
-		switch c.Event {
-		case "created", "deleted":
-			fields = []string{""}
-		case "updated":
-			if c.Own < c.Count {
-				w.count(change{kind: c.Kind, fields: strings.Join(fields, ", ")}, false, 0, 1, "")
-			}
-		}
-		for _, f := range fields {
-			w.count(change{c.Kind, c.Object, f}, own > 0, c.Own, c.Count-c.Own, c.By)
-		}
-	}
-}
-
-func (w *window) count(c change, alone bool, own, others int, by string) {
-	t := w.changes[c]
-	if t == nil {
-		if len(w.changes) >= maxChangesInWindow {
-			return
-		}
-		t = &tally{}
-		w.changes[c] = t
-	}
-	if alone {
-		t.alone++
-	}
-	t.own += min(own, 1)
-	t.others += min(others, 1)
-	t.by = cmp.Or(by, t.by)
-}
-
 // loop returns the loop that the runs are, or nil.
 func (w *window) loop() *loop {
 	if w.runs < loopRuns {
 		return nil
 	}
-	if w.most(w.requeued) && w.runs >= requeuedRuns {
-		return &loop{reason: requeued}
-	}
-	var found []loop
-	for c, t := range w.changes {
-		l := loop{kind: c.kind, object: c.object, fields: c.fields}
-		switch {
-		case c.object == "":
-			if w.wrote > 0 || c.fields == "" || !w.most(t.others) {
-				continue
-			}
-			l.reason = ignored
-		case w.most(t.alone):
-			switch {
-			case c.fields == "":
-				l.reason = recreated
-			case w.most(w.failed):
-				l.reason = failedWrite
-			}
-		case c.fields != "" && 4*t.own >= w.runs && 4*t.others >= w.runs && w.most(t.own+t.others):
-			l.reason, l.other = contested, t.by
-		default:
-			continue
+	// Other fields come before the status, which often only mirrors them.
+	fields := slices.SortedFunc(maps.Keys(w.fields), func(a, b field) int {
+		return cmp.Or(cmp.Compare(a.path, b.path), cmp.Compare(a.kind, b.kind), cmp.Compare(b.name, a.name))
+	})
+	var first *loop
+	for _, l := range []*loop{w.contest(fields), w.churn(), w.echo(fields, ownWrite), w.echo(fields, ring), w.requeues(), w.noise(fields)} {
+		if l != nil && !l.doubtful {
+			return l
 		}
-		found = append(found, l)
+		first = cmp.Or(first, l)
 	}
-	if len(found) == 0 {
+	return first
+}
+
+// contest finds a field that the controller sets back again and again.
+func (w *window) contest(fields []field) *loop {
+	for _, f := range fields {
+		t := w.fields[f]
+		// If both sides seem to write the same values, there is only one writer.
+		if w.often(t.own.changes) && w.often(t.others.changes) && 2*t.own.repeats >= t.own.changes && 4*t.shared < t.own.changes {
+			// Values that are always new can be requests that the controller takes.
+			return &loop{reason: contested, kind: f.kind, object: f.name, fields: f.path, other: t.by, doubtful: 2*t.others.repeats < t.others.changes}
+		}
+	}
+	return nil
+}
+
+// churn finds objects that are created again and again.
+func (w *window) churn() *loop {
+	if w.often(w.replaced) {
+		return &loop{reason: recreated, kind: w.lastReplaced.kind, object: w.lastReplaced.name}
+	}
+	for name, o := range w.objects {
+		if w.often(min(o.created, o.othersDeleted)) || w.often(min(o.deleted, o.othersCreated)) {
+			return &loop{reason: contestedObject, kind: name.kind, object: name.name, other: o.by}
+		}
+	}
+	if 2*w.grew >= w.runs && w.deleted == 0 {
+		return &loop{reason: growing, kind: w.lastCreated.kind, doubtful: true}
+	}
+	return nil
+}
+
+// echo finds fields whose changes keep the controller busy, and that it has made
+// itself (ownWrite) or has made another controller make (ring).
+func (w *window) echo(fields []field, why reason) (l *loop) {
+	restless := 20*w.rests <= w.runs
+	if w.progresses() || 4*w.changed < w.runs || !restless && w.streak < 3*chain {
 		return nil
 	}
-	first := slices.MinFunc(found, func(a, b loop) int {
-		return cmp.Or(cmp.Compare(a.reason, b.reason), cmp.Compare(a.kind+a.object+a.fields, b.kind+b.object+b.fields))
-	})
-	return &first
+	steps := slices.ContainsFunc(fields, func(f field) bool { t := w.fields[f]; return t.counter && t.internal() && t.advances() })
+	for _, f := range fields {
+		t := w.fields[f]
+		switch {
+		case t.chained < turns || 5*t.chained < w.runs || !t.internal() || (why == ownWrite) != w.often(t.own.changes):
+		case w.often(w.reactions) && (inStatus(f.path) || !w.most(t.own.changes+w.conflicts)): // these can be news that the controller follows
+		case l == nil:
+			l = &loop{reason: why, kind: f.kind, object: f.name, fields: f.path, other: t.by}
+			l.doubtful = steps && inStatus(f.path) || t.advances() && (steps || !restless || why == ring)
+		case f.target == target{l.kind, l.object} && len(l.fields) < maxPath:
+			l.fields += ", " + f.path
+		}
+	}
+	if l != nil && why == ownWrite && w.most(w.failed) {
+		l.reason, l.doubtful = failedWrite, false
+	}
+	return l
 }
+
+// requeues finds a reconciler that asks for runs all the time.
+func (w *window) requeues() *loop {
+	if w.progresses() || !w.most(w.eager) && (!w.most(w.planned) || w.runs < pollingRuns) {
+		return nil
+	}
+	return &loop{reason: requeued, doubtful: !w.most(w.eager) || w.often(w.changed)}
+}
+
+// noise finds events that lead to nothing. A status that changes is no noise,
+// because controllers wait for one, unless only its timestamps do.
+func (w *window) noise(fields []field) *loop {
+	for _, f := range fields {
+		t := w.fields[f]
+		total := w.fields[field{target{kind: f.kind}, f.path}]
+		beats := total != nil && w.most(total.timeOnly)
+		if w.wrote > 0 || t.by != "" || !w.most(t.others.changes) || !beats && (inStatus(f.path) || f.path == managedFields) {
+			continue
+		}
+		if f.name != "" && 2*w.busy > w.ended.Sub(w.since) && t.others.changes <= w.runs+1 {
+			return &loop{reason: unseenWrite, kind: f.kind, object: f.name, fields: f.path, doubtful: !beats}
+		}
+		return &loop{reason: ignored, kind: f.kind, fields: f.path, doubtful: !beats}
+	}
+	return nil
+}
+
+// progresses reports whether the controller works its way through objects.
+func (w *window) progresses() bool { return w.progress >= 3 }
+
+// internal reports whether nearly all changes go back to the controller. The first
+// one can be from a run that was not recorded.
+func (t *tally) internal() bool { return t.foreign <= 1+(t.own.changes+t.others.changes)/20 }
+
+// advances reports whether most changes bring a value that is new.
+func (t *tally) advances() bool { return t.news >= 3 && 2*t.news > t.own.changes+t.others.changes }
+
+// often reports whether something that happened n times can explain the runs.
+func (w *window) often(n int) bool { return n >= turns && 8*n >= w.runs }
 
 // most reports whether n is at least three quarters of the runs.
 func (w *window) most(n int) bool { return 4*n >= 3*w.runs }

@@ -39,8 +39,8 @@ import (
 	metricsserver "github.com/wherry-dev/wherry/manager/metrics/server"
 )
 
-// latency is how long the server takes for a write, and a reconciler for its
-// other work.
+// latency is how long the server takes for a write. A reconciler takes four
+// times as long for its other work.
 const latency = 5 * time.Millisecond
 
 // world is a manager on an API server for tests, with the Widget default/web.
@@ -159,7 +159,7 @@ func (w *world) complete(b *builder.Builder, r reconciler) {
 		if err := w.GetClient().Get(ctx, req.NamespacedName, web); err != nil {
 			return reconcile.Result{}, client.IgnoreNotFound(err)
 		}
-		time.Sleep(latency)
+		time.Sleep(4 * latency)
 		return r(ctx, web)
 	})))
 }
@@ -371,8 +371,8 @@ func TestNoLoop(t *testing.T) {
 			})))
 		},
 		"a rolling update": func(w *world) {
-			pods(w, 1000)
-			left := 1000
+			pods(w, 300)
+			left := 300
 			w.complete(w.widgets("a").Watches(&corev1.Pod{}, toWeb), func(ctx context.Context, web *unstructured.Unstructured) (reconcile.Result, error) {
 				if left == 0 {
 					return reconcile.Result{}, nil

@@ -25,6 +25,7 @@ import (
 const (
 	maxObjects = 500
 	maxRuns    = 20   // of one object
+	maxName    = 400  // length of a key
 	maxCounted = 4096 // keys whose runs are counted
 	maxLogged  = 100  // loops that are logged
 )
@@ -36,7 +37,7 @@ type Recorder[request comparable] struct {
 	log   logr.Logger
 	loops prometheus.Counter
 
-	all      bool        // record all runs
+	all      atomic.Bool // record all runs
 	followed atomic.Bool // there are objects
 
 	mu           sync.Mutex
@@ -56,11 +57,20 @@ type object struct {
 	runs    []debugpage.Run
 	window  *window // set while the key runs often
 	loop    *loop
+	suspect int // runs in a row that can be a loop
+}
+
+// notable ranks the objects to keep: those that run, then those that have failed.
+func (o *object) notable() (n int) {
+	count(&n, o.running || len(o.runs) > 0 && o.runs[len(o.runs)-1].Error != "")
+	count(&n, o.running)
+	return n
 }
 
 // New creates a Recorder. loops counts the objects that are found to be in a
 // loop.
 func New[request comparable](controller string, log logr.Logger, loops prometheus.Counter) *Recorder[request] {
+	versions.Clear() // the controller can have another server, whose versions mean something else
 	return &Recorder[request]{
 		name: controller, log: log, loops: loops,
 		objects: map[request]*object{}, counts: map[request]int{}, logged: map[loop]bool{},
@@ -69,7 +79,7 @@ func New[request comparable](controller string, log logr.Logger, loops prometheu
 
 // RecordAll makes the Recorder record all runs. It must be called before the
 // controller starts.
-func (r *Recorder[request]) RecordAll() { r.all = true }
+func (r *Recorder[request]) RecordAll() { r.all.Store(true) }
 
 // SetQueue sets the queue and the number of workers that State describes.
 func (r *Recorder[request]) SetQueue(queue any, workers int) {
@@ -79,16 +89,37 @@ func (r *Recorder[request]) SetQueue(queue any, workers int) {
 }
 
 // Active reports whether Follows can be true for any key.
-func (r *Recorder[request]) Active() bool { return r != nil && (r.all || r.followed.Load()) }
+func (r *Recorder[request]) Active() bool { return r != nil && (r.all.Load() || r.followed.Load()) }
 
 // Follows reports whether the events of a key should be examined.
 func (r *Recorder[request]) Follows(key request) bool {
-	if r.all {
+	if r.all.Load() {
 		return true
 	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	return r.objects[key] != nil
+}
+
+// Describe is called when an event adds a key to the queue. It returns the change
+// if the Recorder follows the key, otherwise nil.
+func (r *Recorder[request]) Describe(key request, e *Event) *priorityqueue.Change {
+	r.mu.Lock()
+	o := r.objects[key]
+	examined := o != nil && o.window != nil && len(o.window.pending) < maxEvents
+	r.mu.Unlock()
+	if o == nil && !r.all.Load() {
+		return nil
+	}
+	if e.Change() != nil && examined {
+		s := e.sighting()
+		r.mu.Lock()
+		defer r.mu.Unlock()
+		if w := o.window; w != nil && !slices.ContainsFunc(w.pending, func(p *sighting) bool { return p.id == s.id }) {
+			w.pending = append(w.pending, s)
+		}
+	}
+	return e.Change()
 }
 
 // Begin is called when a worker has taken a key. It returns nil if the run is
@@ -99,18 +130,29 @@ func (r *Recorder[request]) Begin(taken priorityqueue.Taken[request], now time.T
 	often := r.runsOften(taken.Key, now)
 	o := r.objects[taken.Key]
 	if o == nil {
-		if !r.all && (!often || len(r.objects) >= maxObjects) {
+		if !r.all.Load() && (!often || len(r.objects) >= maxObjects) {
 			return nil
 		}
 		o = r.add(taken.Key)
 	}
-	if often && o.window == nil && (r.all || o.last.IsZero()) {
+	o.expire(now)
+	if often && o.window == nil {
 		o.window = newWindow(now)
 	}
 	o.last, o.running = now, true
 	run := &Run{controller: r.name, object: o, record: debugpage.Run{Start: now, Last: now, Count: 1}}
 	run.causes, run.missed = taken.Causes()
+	if o.window != nil {
+		run.events, o.window.pending = o.window.pending, nil
+	}
 	return run
+}
+
+// expire ends the examination of an object that has come to rest.
+func (o *object) expire(now time.Time) {
+	if o.window != nil && !o.running && now.Sub(o.window.ended) > maxIdle {
+		o.window, o.loop, o.suspect = nil, nil, 0
+	}
 }
 
 // runsOften counts a run. r.mu must be held.
@@ -118,10 +160,11 @@ func (r *Recorder[request]) runsOften(key request, now time.Time) bool {
 	if now.Sub(r.countedSince) >= period {
 		clear(r.counts)
 		r.countedSince = now
-		if !r.all {
-			maps.DeleteFunc(r.objects, func(_ request, o *object) bool { return o.window == nil || now.Sub(o.last) > period })
-			r.followed.Store(len(r.objects) > 0)
-		}
+		maps.DeleteFunc(r.objects, func(_ request, o *object) bool {
+			o.expire(now)
+			return o.window == nil && !r.all.Load()
+		})
+		r.followed.Store(len(r.objects) > 0)
 	}
 	n := r.counts[key] + 1
 	if n == 1 && len(r.counts) >= maxCounted {
@@ -132,15 +175,18 @@ func (r *Recorder[request]) runsOften(key request, now time.Time) bool {
 }
 
 // add adds an object. If there are too many, it removes a quarter of them,
-// those that have not run for the longest time. r.mu must be held.
+// first the healthy ones that have not run for the longest time. r.mu must be held.
 func (r *Recorder[request]) add(key request) *object {
 	if len(r.objects) >= maxObjects {
-		oldest := slices.SortedFunc(maps.Keys(r.objects), func(a, b request) int { return r.objects[a].last.Compare(r.objects[b].last) })
+		oldest := slices.SortedFunc(maps.Keys(r.objects), func(a, b request) int {
+			x, y := r.objects[a], r.objects[b]
+			return cmp.Or(x.notable()-y.notable(), x.last.Compare(y.last))
+		})
 		for _, old := range oldest[:maxObjects/4] {
 			delete(r.objects, old)
 		}
 	}
-	o := &object{name: strings.TrimPrefix(fmt.Sprint(key), "/")}
+	o := &object{name: clip(strings.TrimPrefix(fmt.Sprint(key), "/"), maxName)}
 	r.objects[key] = o
 	r.followed.Store(true)
 	return o
@@ -155,22 +201,28 @@ func (r *Recorder[request]) End(run *Run, outcome string, requeueAfter time.Dura
 	defer r.mu.Unlock()
 	o := run.object
 	o.running = false
-	if r.all {
+	if r.all.Load() {
 		o.addRun(run.record)
 	}
-	if o.window == nil {
+	w := o.window
+	if w == nil {
 		return
 	}
-	o.window.add(run)
-	if now.Sub(o.window.since) < period {
+	if w.add(run, now); now.Sub(w.since) < period {
 		return
 	}
-	found := o.window.loop()
+	found := w.loop()
+	if o.suspect += w.runs; found == nil {
+		o.suspect = 0
+	} else if found.doubtful && o.suspect < patience && o.loop == nil {
+		found = nil
+	}
 	if found != nil && o.loop == nil {
-		r.report(o, found, float64(o.window.runs)/now.Sub(o.window.since).Seconds())
+		r.report(o, found, float64(w.runs)/now.Sub(w.since).Seconds())
 	}
-	if o.loop, o.window = found, nil; found != nil {
+	if o.loop, o.window = found, nil; w.runs >= loopRuns {
 		o.window = newWindow(now)
+		o.window.pending = w.pending
 	}
 }
 
@@ -179,7 +231,7 @@ func (r *Recorder[request]) End(run *Run, outcome string, requeueAfter time.Dura
 func (r *Recorder[request]) report(o *object, found *loop, perSecond float64) {
 	r.loops.Inc()
 	kind := *found
-	kind.object = ""
+	kind.object, kind.doubtful = "", false
 	if r.logged[kind] || len(r.logged) >= maxLogged {
 		return
 	}
@@ -209,13 +261,9 @@ func (r *Recorder[request]) State() debugpage.Controller {
 	c := debugpage.Controller{Name: r.name, Workers: r.workers}
 	var due map[request]time.Time
 	if queue, ok := r.queue.(interface {
-		Inspect() (map[int]int, map[request]time.Time)
+		InspectKeys([]request) (map[int]int, int, map[request]time.Time)
 	}); ok {
-		c.Ready, due = queue.Inspect()
-	}
-	c.Delayed = len(due)
-	for _, n := range c.Ready {
-		c.Delayed -= n
+		c.Ready, c.Delayed, due = queue.InspectKeys(slices.Collect(maps.Keys(r.objects)))
 	}
 	for key, o := range r.objects {
 		shown := debugpage.Object{Name: o.name, NextRun: due[key], Runs: slices.Clone(o.runs)}

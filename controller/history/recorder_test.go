@@ -9,6 +9,7 @@ import (
 	"fmt"
 	"net/http/httptest"
 	"regexp"
+	"runtime"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -20,12 +21,15 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+	"k8s.io/client-go/util/workqueue"
 
 	"github.com/wherry-dev/wherry/client"
+	"github.com/wherry-dev/wherry/controller"
 	"github.com/wherry-dev/wherry/controller/controllerutil"
 	"github.com/wherry-dev/wherry/controller/history"
 	"github.com/wherry-dev/wherry/controller/priorityqueue"
 	"github.com/wherry-dev/wherry/controller/reconcile"
+	"github.com/wherry-dev/wherry/controller/source"
 	"github.com/wherry-dev/wherry/manager/debugpage"
 )
 
@@ -66,7 +70,7 @@ func TestRuns(t *testing.T) {
 				t.Errorf("the page lacks %q:\n%s", want, answer.Body)
 			}
 		}
-		time.Sleep(100 * time.Millisecond)
+		time.Sleep(220 * time.Millisecond)
 		answer = httptest.NewRecorder()
 		w.page.ServeHTTP(answer, req)
 		got = regexp.MustCompile(` +`).ReplaceAllString(answer.Body.String(), " ")
@@ -145,3 +149,98 @@ func (s countingSink) Info(int, string, ...any)       { *s.lines++ }
 func (s countingSink) Error(error, string, ...any)    {}
 func (s countingSink) WithValues(...any) logr.LogSink { return s }
 func (s countingSink) WithName(string) logr.LogSink   { return s }
+
+func show(page *debugpage.Page, path string) string {
+	answer := httptest.NewRecorder()
+	page.ServeHTTP(answer, httptest.NewRequest("GET", debugpage.Path+path, nil))
+	return answer.Body.String()
+}
+
+func recordAll() *history.Recorder[int] {
+	r := history.New[int]("all", logr.Discard(), prometheus.NewCounter(prometheus.CounterOpts{Name: "loops"}))
+	r.RecordAll()
+	return r
+}
+
+func memory() (m runtime.MemStats) {
+	runtime.GC()
+	runtime.ReadMemStats(&m)
+	return m
+}
+
+// TestLongErrors checks that the beginning of an error does not keep all of it
+// in memory.
+func TestLongErrors(t *testing.T) {
+	r, before := recordAll(), memory()
+	for i := range 2000 {
+		r.End(r.Begin(priorityqueue.Taken[int]{Key: i % 100}, time.Now()), "error", 0, errors.New(fmt.Sprint(i)+strings.Repeat("x", 20_000)))
+	}
+	if kept := int(memory().HeapAlloc - before.HeapAlloc); kept > 4e6 {
+		t.Errorf("2000 runs keep %d bytes", kept)
+	}
+	runtime.KeepAlive(r)
+}
+
+// TestLongQueue checks that State does not copy the queue.
+func TestLongQueue(t *testing.T) {
+	r, q := recordAll(), priorityqueue.New[int]("")
+	defer q.ShutDown()
+	r.SetQueue(q, 1)
+	r.End(r.Begin(priorityqueue.Taken[int]{Key: -1}, time.Now()), "success", 0, nil)
+	q.AddAfter(-1, time.Hour)
+	for i := range 50_000 {
+		q.Add(i)
+	}
+	q.AddWithOpts(priorityqueue.AddOpts{Priority: new(1)}, 7, 8)
+	q.Get()
+	before := memory()
+	state := r.State()
+	if used := memory().TotalAlloc - before.TotalAlloc; used > 200_000 {
+		t.Errorf("State allocates %d bytes", used)
+	}
+	if state.Ready[0] != 49_998 || state.Ready[1] != 1 || state.Delayed != 1 || state.Objects[0].NextRun.IsZero() {
+		t.Errorf("the state is %+v", state)
+	}
+}
+
+// TestProblemsStay checks that many healthy objects do not push one that hangs or
+// fails off the page.
+func TestProblemsStay(t *testing.T) {
+	r := recordAll()
+	r.Begin(priorityqueue.Taken[int]{Key: -1}, time.Now())
+	r.End(r.Begin(priorityqueue.Taken[int]{Key: -2}, time.Now()), "terminal", 0, errors.New("no"))
+	for i := range 2000 {
+		r.End(r.Begin(priorityqueue.Taken[int]{Key: i}, time.Now()), "success", 0, nil)
+	}
+	if objects := r.State().Objects; objects[0].Name != "-1" || objects[1].Name != "-2" {
+		t.Errorf("the first objects are %+v", objects[:2])
+	}
+}
+
+// TestUnmanaged checks that a controller without a manager is on the page while
+// it runs.
+func TestUnmanaged(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c, err := controller.NewTypedUnmanaged("free", controller.TypedOptions[string]{Logger: logr.Discard(),
+			Reconciler: reconcile.TypedFunc[string](func(context.Context, string) (reconcile.Result, error) { return reconcile.Result{}, nil })})
+		if err != nil {
+			t.Fatal(err)
+		}
+		err = c.Watch(source.TypedFunc[string](func(_ context.Context, q workqueue.TypedRateLimitingInterface[string]) error {
+			q.Add("key")
+			return nil
+		}))
+		page := debugpage.New(func() debugpage.Process { return debugpage.Process{} })
+		ctx, stop := context.WithCancel(t.Context())
+		ended := make(chan error)
+		go func() { ended <- c.Start(ctx) }()
+		synctest.Wait()
+		if got := show(page, "free/key"); !strings.Contains(got, "source") {
+			t.Errorf("the page lacks the run and its cause:\n%s", got)
+		}
+		stop()
+		if err := errors.Join(err, <-ended); err != nil || strings.Contains(show(page, ""), "FREE") {
+			t.Errorf("after the stop: %v\n%s", err, show(page, ""))
+		}
+	})
+}

@@ -5,6 +5,7 @@ package history
 
 import (
 	"cmp"
+	"net/http"
 	"slices"
 	"strings"
 	"sync"
@@ -20,7 +21,8 @@ import (
 )
 
 const (
-	maxWrites = 10  // kinds of writes that are kept of a run
+	maxWrites = 12  // lines about writes that are kept of a run
+	maxNames  = 3   // objects that are named of writes or events that are alike
 	maxError  = 300 // length of an error
 )
 
@@ -31,9 +33,20 @@ type Run struct {
 	object     *object
 	causes     []priorityqueue.Cause
 	missed     int
+	events     []*sighting // only while the object has a window
 
-	mu     sync.Mutex // the reconciler may write from several goroutines
-	record debugpage.Run
+	mu       sync.Mutex // the reconciler may write from several goroutines
+	record   debugpage.Run
+	effects  []effect
+	conflict bool // a write had one
+	eager    bool // it asked for the next run without a pause
+	ended    bool // a goroutine of the reconciler can write later
+}
+
+// effect is a write that has changed something, as far as that is known.
+type effect struct {
+	target
+	created, deleted bool
 }
 
 var _ client.WriteObserver = (*Run)(nil)
@@ -43,30 +56,66 @@ func (r *Run) ObserveWrite(w client.Write) func(client.Outcome) {
 	if w.DryRun {
 		return nil
 	}
+	c := claim{controller: r.controller, sent: clock.Add(1), part: mainPart}
+	if w.SubResource == "status" {
+		c.part = statusPart
+	}
 	return func(o client.Outcome) {
-		key := types.NamespacedName{Namespace: w.Namespace, Name: w.Name}
+		c.wokenBy = r.wokenBy()
+		key, changed := types.NamespacedName{Namespace: w.Namespace, Name: w.Name}, o.Err == nil
 		if o.Object != nil {
-			key.Name = o.Object.GetName()
-			authors.Add(versionID(o.Object), r.controller)
+			key.Name = cmp.Or(key.Name, o.Object.GetName())
+			changed = claimVersion(versionID(o.Object), c)
 		}
-		if w.Verb == client.VerbDelete || o.Object != nil && o.Object.GetDeletionTimestamp() != nil {
-			authors.Add(deletionID(w.GroupVersionKind.Kind, key), r.controller)
+		e := effect{
+			target:  target{w.GroupVersionKind.Kind, nameOf(key)},
+			created: o.StatusCode == http.StatusCreated && w.SubResource == "",
+			deleted: o.Err == nil && (w.Verb == client.VerbDelete || w.Verb == client.VerbDeleteAllOf),
 		}
-		r.addWrite(debugpage.Write{
-			Verb: string(w.Verb), Kind: w.GroupVersionKind.Kind, SubResource: w.SubResource, Object: nameOf(key), Error: reasonOf(o.Err), Count: 1,
-		})
+		if e.deleted || o.Object != nil && o.Object.GetDeletionTimestamp() != nil {
+			withVersion(deletionID(e.target), func(v *version) { v.claim = c })
+		}
+		r.mu.Lock()
+		defer r.mu.Unlock()
+		if r.ended {
+			return
+		}
+		if (changed || e.deleted) && e.kind != "Event" && len(r.effects) < maxEvents {
+			r.effects = append(r.effects, e)
+		}
+		r.conflict = r.conflict || apierrors.IsConflict(o.Err)
+		r.addWrite(debugpage.Write{Verb: string(w.Verb), Kind: e.kind, SubResource: w.SubResource, Object: e.name, Error: reasonOf(o.Err), Count: 1})
 	}
 }
 
+// wokenBy returns the controllers whose writes led to the run, or nil if something
+// else did too.
+func (r *Run) wokenBy() (controllers []string) {
+	for _, e := range r.events {
+		author := authorOf(e.id)
+		if author.controller == "" {
+			return nil
+		}
+		controllers = append(append(controllers, author.controller), author.wokenBy...)
+	}
+	slices.Sort(controllers)
+	return slices.Clone(slices.Compact(controllers))
+}
+
+// addWrite adds a write to the record. r.mu must be held.
 func (r *Run) addWrite(w debugpage.Write) {
-	r.mu.Lock()
-	defer r.mu.Unlock()
+	alike := 0
 	for i := range r.record.Writes {
 		same := &r.record.Writes[i]
-		if same.Verb == w.Verb && same.Kind == w.Kind && same.SubResource == w.SubResource && same.Error == w.Error {
-			same.Object = w.Object
+		if same.Verb != w.Verb || same.Kind != w.Kind || same.SubResource != w.SubResource || same.Error != w.Error {
+			continue
+		}
+		if same.Object == w.Object {
 			same.Count++
 			return
+		}
+		if alike++; alike == maxNames {
+			w.Object = ""
 		}
 	}
 	if len(r.record.Writes) < maxWrites {
@@ -89,9 +138,10 @@ func (r *Run) end(now time.Time, outcome string, requeueAfter time.Duration, err
 	r.record.Took = metav1.Duration{Duration: now.Sub(r.record.Start)}
 	r.record.Causes = r.describeCauses()
 	r.record.Result = outcome
+	r.ended, r.eager = true, err == nil && requeueAfter > 0 && requeueAfter <= noPause
 	switch {
 	case err != nil:
-		r.record.Error = strings.ToValidUTF8(err.Error()[:min(len(err.Error()), maxError)], "")
+		r.record.Error = clip(err.Error(), maxError)
 	case requeueAfter > 0:
 		r.record.Result = "requeue after " + requeueAfter.String()
 	case outcome == "success":
@@ -111,29 +161,51 @@ var eventNames = map[priorityqueue.Event]string{
 func (r *Run) describeCauses() []debugpage.Cause {
 	all := make([]debugpage.Cause, 0, len(r.causes)+1)
 	for _, c := range r.causes {
-		shown := debugpage.Cause{Event: cmp.Or(eventNames[c.Event], "unknown"), Object: nameOf(c.Object), Count: c.Count}
-		if c.Change != nil {
-			shown.Kind, shown.Fields = c.Change.Kind, c.Change.Fields
-			for _, id := range c.Change.IDs {
-				if by, known := authors.Get(id); known && by == r.controller {
-					shown.Own++
-				} else if known {
-					shown.By = by.(string)
-				}
-			}
-			if shown.Own == len(c.Change.IDs) {
-				shown.Own = c.Count
-			}
-		}
-		all = append(all, shown)
+		all = append(all, r.describeCause(c)...)
 	}
 	if r.missed > 0 {
 		all = append(all, debugpage.Cause{Event: "others", Count: r.missed})
 	}
 	// A run at a later time was planned, but something else came before.
-	planned := func(c debugpage.Cause) bool { return c.Event == "requeue" || c.Event == "retry" }
 	if slices.ContainsFunc(all, func(c debugpage.Cause) bool { return !planned(c) }) {
 		return slices.DeleteFunc(all, planned)
+	}
+	return all
+}
+
+func planned(c debugpage.Cause) bool { return c.Event == "requeue" || c.Event == "retry" }
+
+// describeCause divides events that the queue has merged by their objects.
+func (r *Run) describeCause(c priorityqueue.Cause) (all []debugpage.Cause) {
+	rest := debugpage.Cause{Event: cmp.Or(eventNames[c.Event], "source"), Count: c.Count}
+	if c.Change == nil {
+		rest.Object = nameOf(c.Object)
+		return append(all, rest)
+	}
+	rest.Kind, rest.Fields = c.Change.Kind, c.Change.Fields
+	own := 0
+	for _, id := range c.Change.IDs {
+		name, _, _ := strings.Cut(id, separator)
+		i := slices.IndexFunc(all, func(c debugpage.Cause) bool { return c.Object == name })
+		if i < 0 && len(all) < maxNames {
+			i, all = len(all), append(all, debugpage.Cause{Event: rest.Event, Kind: rest.Kind, Object: name, Fields: rest.Fields})
+		}
+		shown := &rest
+		if i >= 0 {
+			shown = &all[i]
+			shown.Count, rest.Count = shown.Count+1, rest.Count-1
+		}
+		if by := authorOf(id).controller; by == r.controller {
+			shown.Own, own = shown.Own+1, own+1
+		} else if by != "" {
+			shown.By = by
+		}
+	}
+	if own == len(c.Change.IDs) {
+		rest.Own = rest.Count // the queue identifies only the first events
+	}
+	if rest.Count > 0 {
+		all = append(all, rest)
 	}
 	return all
 }

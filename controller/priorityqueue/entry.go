@@ -50,10 +50,11 @@ const (
 // links it uses.
 type list[T comparable] struct {
 	head, tail *entry[T]
-	link       int
+	link, len  int
 }
 
 func (l *list[T]) pushBack(e *entry[T]) {
+	l.len++
 	links := &e.links[l.link]
 	links.next, links.prev = nil, l.tail
 	if l.tail == nil {
@@ -65,6 +66,7 @@ func (l *list[T]) pushBack(e *entry[T]) {
 }
 
 func (l *list[T]) remove(e *entry[T]) {
+	l.len--
 	links := &e.links[l.link]
 	if links.prev == nil {
 		l.head = links.next

@@ -3,22 +3,44 @@
 
 package priorityqueue
 
-import "time"
+import (
+	"maps"
+	"slices"
+	"time"
+)
 
 // Inspect returns the number of ready keys by priority, and when each queued key
 // becomes or became ready.
+//
+// Deprecated: It locks a long queue for a long time. Use InspectKeys.
 func (q *queue[T]) Inspect() (byPriority map[int]int, due map[T]time.Time) {
 	q.mu.Lock()
+	keys := slices.Collect(maps.Keys(q.entries))
+	q.mu.Unlock()
+	byPriority, _, due = q.InspectKeys(keys)
+	return byPriority, due
+}
+
+// InspectKeys returns the number of ready keys by priority, that of delayed keys,
+// and when each of the given keys becomes or became ready, if it is queued. Its
+// time does not depend on the length of the queue.
+func (q *queue[T]) InspectKeys(keys []T) (byPriority map[int]int, delayed int, due map[T]time.Time) {
+	q.mu.Lock()
 	defer q.mu.Unlock()
-	byPriority, due = map[int]int{}, make(map[T]time.Time, len(q.entries))
-	for key, e := range q.entries {
-		switch e.state {
-		case waiting:
-			due[key] = q.epoch.Add(time.Duration(e.due))
-		case ready:
-			due[key] = q.epoch.Add(time.Duration(e.readySince))
-			byPriority[e.priority]++
+	byPriority, due = map[int]int{}, map[T]time.Time{}
+	for _, l := range q.levels {
+		if l.ready.len > 0 {
+			byPriority[l.priority] = l.ready.len
 		}
 	}
-	return byPriority, due
+	for _, key := range keys {
+		switch e := q.entries[key]; {
+		case e == nil:
+		case e.state == waiting:
+			due[key] = q.epoch.Add(time.Duration(e.due))
+		case e.state == ready:
+			due[key] = q.epoch.Add(time.Duration(e.readySince))
+		}
+	}
+	return byPriority, len(q.delayed), due
 }
