@@ -7,6 +7,7 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
+	"strings"
 
 	"github.com/wherry-dev/wherry/cache"
 )
@@ -77,6 +78,7 @@ func (o *Overview) addCache(kinds []cache.KindContents) {
 		sum := &o.Cache[i]
 		sum.Objects, sum.Bytes = sum.Objects+k.Objects, sum.Bytes+k.Bytes
 		sum.Synced, sum.Error = sum.Synced && k.Synced, cmp.Or(sum.Error, k.Error)
+		sum.SkippedWrites, sum.Unreadable = sum.SkippedWrites+k.SkippedWrites, strings.TrimSpace(sum.Unreadable+"\n"+k.Unreadable)
 		if k.LastEvent.After(sum.LastEvent) {
 			sum.LastEvent = k.LastEvent
 		}

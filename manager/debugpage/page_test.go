@@ -60,7 +60,7 @@ func samplePage() *debugpage.Page {
 	}
 	page := debugpage.New(func() debugpage.Process {
 		return debugpage.Process{Leader: &debugpage.Leader{Identity: "host-1_5f3a", Self: true}, Cache: []cache.KindContents{
-			{Kind: "Pod", Form: "typed", Synced: true, Objects: 20000, Bytes: 61e6, LastEvent: now.Add(-3 * time.Second)},
+			{Kind: "Pod", Form: "typed", Synced: true, Objects: 20000, Bytes: 61e6, SkippedWrites: 12, Unreadable: "default/a: no number\ndefault/b: no number", LastEvent: now.Add(-3 * time.Second)},
 			{Kind: "Secret", Form: "metadata", Error: `secrets is forbidden: User "web" cannot list resource "secrets"`},
 		}}
 	})
@@ -183,7 +183,7 @@ func failing(name, text string) debugpage.Object {
 
 func TestProblemsComeFirst(t *testing.T) {
 	top, _, _ := strings.Cut(words(samplePage(), ""), "REPLICASET")
-	contains(t, top, `"web-x7k2p" is forbidden`, "status.lastChecked", "running for 3m", "secrets is forbidden")
+	contains(t, top, `"web-x7k2p" is forbidden`, "status.lastChecked", "running for 3m", "secrets is forbidden", "default/b: no number")
 	conflict := failing("x/busy", "the object has been modified")
 	conflict.Runs[0].Result, conflict.RunningSince = "conflict", time.Now()
 	contains(t, words(pageOf(conflict), ""), "No problems", "1.4 kB")

@@ -5,6 +5,7 @@ package debugpage
 
 import (
 	"fmt"
+	"strings"
 	"time"
 )
 
@@ -16,11 +17,14 @@ const hangsAfter = 30 * time.Second
 func (o *Overview) problems(now time.Time, q query) section {
 	s := section{title: "Problems", columns: []column{{"Object", 40, ""}, {"In", 25, ""}, {"Problem", 31, ""}}}
 	add := func(rank float64, link, note string, cells ...string) {
-		s.rows = append(s.rows, row{rank: rank, link: link, notes: []string{note}, cells: cells, problem: true})
+		s.rows = append(s.rows, row{rank: rank, link: link, notes: strings.Split(strings.TrimSpace(note), "\n"), cells: cells, problem: true})
 	}
 	for _, k := range o.Cache {
 		if k.Error != "" {
 			add(3, "", k.Error, k.Kind, "cache", "cannot list or watch")
+		}
+		if k.Unreadable != "" {
+			add(3, "", k.Unreadable, k.Kind, "cache", "unreadable objects")
 		}
 	}
 	for _, shard := range o.Shards {

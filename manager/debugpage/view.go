@@ -152,7 +152,7 @@ func (o *Object) view(now time.Time, controller string) *document {
 		}
 		shown := row{id: fmt.Sprint(r.Start.UnixNano()), problem: r.Error != "", cells: []string{clock(now, r.Start), rounded(r.Took.Duration), strings.Join(causes, "\n"), strings.Join(writes, "\n"), r.Result}}
 		if r.Error != "" {
-			shown.notes = append(shown.notes, r.Error)
+			shown.notes = strings.Split(r.Error, "\n")
 		}
 		if r.Count > 1 {
 			shown.notes = append(shown.notes, fmt.Sprintf("and %d more runs like this one, the last at %s", r.Count-1, clock(now, r.Last)))
@@ -209,11 +209,11 @@ func times(n int) string {
 }
 
 func cacheSection(now time.Time, kinds []cache.KindContents) section {
-	s := section{title: "Cache", columns: []column{{"Kind", 52, ""}, {"Objects", 10, ""}, {"Size", 12, ""}, {"Last event", 18, ""}}}
+	s := section{title: "Cache", columns: []column{{"Kind", 40, ""}, {"Objects", 10, ""}, {"Size", 12, ""}, {"Skipped writes", 16, ""}, {"Last event", 14, ""}}}
 	for _, k := range kinds {
-		r := row{problem: k.Error != "", cells: []string{strings.TrimSuffix(k.Kind+" ("+k.Form+")", " (typed)"), fmt.Sprint(k.Objects), size(k.Bytes), "none"}}
+		r := row{problem: k.Error != "", cells: []string{strings.TrimSuffix(k.Kind+" ("+k.Form+")", " (typed)"), fmt.Sprint(k.Objects), size(k.Bytes), fmt.Sprint(k.SkippedWrites), "none"}}
 		if !k.LastEvent.IsZero() {
-			r.cells[3] = duration.HumanDuration(now.Sub(k.LastEvent)) + " ago"
+			r.cells[4] = duration.HumanDuration(now.Sub(k.LastEvent)) + " ago"
 		}
 		if !k.Synced || k.Error != "" {
 			r.notes = []string{cmp.Or(k.Error, "waits for the first list")}
