@@ -114,8 +114,9 @@ func (e *engine) preload(k *kind, obj client.Object, declared schema.GroupVersio
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	obj.SetNamespace(k.namespace(obj.GetNamespace()))
-	if err := managedfields.ValidateManagedFields(obj.GetManagedFields()); err != nil {
-		return badRequestf("metadata.managedFields: %v", err)
+	_, tracked := e.storage.(trackerStorage) // a test's own tracker may not care for managedFields
+	if err := managedfields.ValidateManagedFields(obj.GetManagedFields()); err != nil && !tracked {
+		return badRequestf("invalid managedFields: %v", err)
 	}
 	if obj.GetDeletionTimestamp() != nil && len(obj.GetFinalizers()) == 0 && !k.has(graceful) {
 		return apierrors.NewBadRequest("refusing to create obj " + obj.GetName() + " with metadata.deletionTimestamp but no finalizers")
@@ -140,5 +141,5 @@ func (e *engine) preload(k *kind, obj client.Object, declared schema.GroupVersio
 		return apierrors.NewAlreadyExists(k.resource(), key.Name)
 	}
 	obj.SetResourceVersion(e.versions.preloaded(obj.GetResourceVersion()))
-	return e.storage.put(k, key, &record{obj: obj, declared: declared}, nil)
+	return e.storage.put(k, key, &record{obj: obj, declared: declared, preloaded: true}, nil)
 }

@@ -28,6 +28,8 @@ type record struct {
 	pending []pendingWrite
 	// declared is the kind in the TypeMeta of an object in a tracker. For typed objects it is usually empty.
 	declared schema.GroupVersionKind
+	// preloaded is set for an object that was given to the builder.
+	preloaded bool
 }
 
 // storage stores the records of all kinds. The caller must hold the engine's lock.

@@ -66,11 +66,11 @@ var tokenExpiration = time.Date(6041, time.January, 1, 0, 0, 0, 0, time.UTC)
 
 // issueToken handles a TokenRequest.
 func issueToken(e *engine, w *write, body client.Object) error {
-	if _, err := e.get(w.k, w.key); err != nil {
-		return err
-	}
 	request, err := bodyAs[authenticationv1.TokenRequest](body)
 	if err != nil {
+		return err
+	}
+	if _, err := e.get(w.k, w.key); err != nil {
 		return err
 	}
 	request.Status.Token = fakeToken

@@ -52,6 +52,12 @@ func (t trackerStorage) put(k *kind, key types.NamespacedName, r, old *record) e
 	if k.typed { // keep the TypeMeta: a clientset's objects have none
 		obj.GetObjectKind().SetGroupVersionKind(declared)
 	}
+	// Only Add stores an object without changes, but it must guess the resource and know the type.
+	if guess, _ := meta.UnsafeGuessKindToResource(k.gvk); r.preloaded && guess == k.gvr {
+		if err := t.Add(obj); !runtime.IsNotRegisteredError(err) {
+			return err
+		}
+	}
 	if old == nil {
 		return t.Create(k.gvr, obj, key.Namespace)
 	}
