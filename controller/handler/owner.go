@@ -131,7 +131,12 @@ func (o *enqueueOwner[object]) enqueue(ctx context.Context, q workqueue.TypedRat
 		if apiutil.IsNil(obj) {
 			continue
 		}
-		for _, ref := range obj.GetOwnerReferences() {
+		refs := obj.GetOwnerReferences()
+		if o.isController { // the first one counts, as in metav1.GetControllerOf
+			i := slices.IndexFunc(refs, func(ref metav1.OwnerReference) bool { return ref.Controller != nil && *ref.Controller })
+			refs = refs[max(i, 0) : i+1]
+		}
+		for _, ref := range refs {
 			if !o.matches(ref) {
 				continue
 			}
@@ -162,7 +167,7 @@ func (o *enqueueOwner[object]) enqueue(ctx context.Context, q workqueue.TypedRat
 // matches compares the group and kind, but not the version: references are not
 // updated when an owner gets a new version.
 func (o *enqueueOwner[object]) matches(ref metav1.OwnerReference) bool {
-	if ref.Kind != o.owner.Kind || o.isController && (ref.Controller == nil || !*ref.Controller) {
+	if ref.Kind != o.owner.Kind {
 		return false
 	}
 	gv, err := schema.ParseGroupVersion(ref.APIVersion)
