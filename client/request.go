@@ -109,7 +109,7 @@ func (s *requestSender) do(ctx context.Context, req *request) error {
 	}
 	resource, err := s.resources.find(ctx, req.kind)
 	if err != nil {
-		return fmt.Errorf("%s: %w", req, err)
+		return req.lookupFailed(err)
 	}
 	if err := req.validate(resource); err != nil {
 		return fmt.Errorf("%s: %w", req, err)
@@ -179,7 +179,7 @@ func (s *requestSender) finish(req *request, resource *resource, last *result) e
 }
 
 // validate checks the path of a request. Without this, a request for one object with an empty name would become
-// a request for all objects.
+// a request for all objects. The errors for empty names begin with client-go's words, which programs match.
 func (r *request) validate(resource *resource) error {
 	if !resource.namespaced {
 		r.namespace = ""
@@ -190,14 +190,18 @@ func (r *request) validate(resource *resource) error {
 	case r.name == "" && (r.verb != VerbCreate || r.subResource != ""):
 		return errNoName
 	case resource.namespaced && r.namespace == "":
-		return fmt.Errorf("namespace is required: %s are namespaced, set the namespace of the key or object", resource.name)
+		when := "when a resource name is provided"
+		if r.verb == VerbCreate {
+			when = "during creation"
+		}
+		return fmt.Errorf("an empty namespace may not be set %s: %s are namespaced, set the namespace of the key or object", when, resource.name)
 	case r.verb == VerbCreate && r.subResource == "":
 		return validatePathSegment("namespace", r.namespace) // the server validates the name: the rules depend on the kind
 	}
 	return errors.Join(validatePathSegment("name", r.name), validatePathSegment("namespace", r.namespace), validatePathSegment("subresource", r.subResource))
 }
 
-var errNoName = errors.New("name is required: set the name of the key or object")
+var errNoName = errors.New("resource name may not be empty: set the name of the key or object")
 
 func validatePathSegment(what, value string) error {
 	if value == "" {

@@ -82,6 +82,8 @@ func (r *resourceCache) find(ctx context.Context, kind schema.GroupVersionKind) 
 	switch {
 	case err == nil:
 		return r.add(kind, mapping, old)
+	case !known && meta.IsNoMatchError(err):
+		return nil, err
 	case !known:
 		return nil, fmt.Errorf("find the API resource of %s: %w", kind, err)
 	}
@@ -129,6 +131,14 @@ func (r *resourceCache) doubt(missing *resource) {
 		meta.MaybeResetRESTMapper(r.mapper)
 	}
 	missing.doubted.Store(true)
+}
+
+// lookupFailed adds the request to an error of find. A NoMatch error stays as it is, because programs assert its type.
+func (r *request) lookupFailed(err error) error {
+	if meta.IsNoMatchError(err) {
+		return err
+	}
+	return fmt.Errorf("%s: %w", r, err)
 }
 
 // restRequest returns req as a request of a REST client. req must have been validated.

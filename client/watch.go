@@ -46,7 +46,7 @@ func (f *formClient) watch(ctx context.Context, item schema.GroupVersionKind, li
 	req := f.newListRequest("watch", item, list, options)
 	resource, err := f.sender.resources.find(ctx, item)
 	if err != nil {
-		return nil, fmt.Errorf("%s: %w", req, err)
+		return nil, req.lookupFailed(err)
 	}
 	if err := req.validate(resource); err != nil {
 		return nil, fmt.Errorf("%s: %w", req, err)
