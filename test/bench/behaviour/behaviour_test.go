@@ -22,6 +22,7 @@ var update = flag.Bool("update", false, "record the outcomes of this library, an
 const (
 	outcomesFile = "outcomes.json"
 	tableFile    = "README.md"
+	listFile     = "../../../compat/README.md"
 	minCases     = 120 // the minimum number of cases
 )
 
@@ -44,7 +45,10 @@ func readOutcomes(t *testing.T) outcomes {
 func allCases(t *testing.T) map[string]testCase {
 	t.Helper()
 	all := map[string]testCase{}
-	for _, cases := range [][]testCase{clientCases(), fakeCases(), cacheCases(), controllerCases(), managerCases(), webhookCases()} {
+	for _, cases := range [][]testCase{
+		clientCases(), fakeCases(), cacheCases(), controllerCases(), managerCases(), webhookCases(),
+		errorCases(), detailCases(), manifestCases(), processCases(),
+	} {
 		for _, c := range cases {
 			name := c.area + ": " + c.name
 			if _, twice := all[name]; twice {
@@ -65,7 +69,9 @@ func TestCases(t *testing.T) {
 	t.Run(lib, func(t *testing.T) {
 		for _, name := range slices.Sorted(maps.Keys(all)) {
 			t.Run(name, func(t *testing.T) {
-				t.Parallel()
+				if all[name].area != processArea {
+					t.Parallel()
+				}
 				o := &outcome{}
 				all[name].run(t, o)
 				if len(o.notes) == 0 {
@@ -99,10 +105,10 @@ func TestCases(t *testing.T) {
 	must(t, os.WriteFile(tableFile, []byte(table(all, k)), 0o666))
 }
 
-// TestRecorded checks that the recorded outcomes are complete, that there is a reason for each difference, and that README.md shows
+// TestRecorded checks that the recorded outcomes are complete, that compat/README.md lists each difference, and that README.md shows
 // the differences.
 func TestRecorded(t *testing.T) {
-	all, k := allCases(t), readOutcomes(t)
+	all, k, listed := allCases(t), readOutcomes(t), differences(t)
 	if len(all) < minCases {
 		t.Errorf("%d cases, want at least %d", len(all), minCases)
 	}
@@ -115,6 +121,8 @@ func TestRecorded(t *testing.T) {
 			t.Errorf("%s: the libraries differ, and the case does not say why\n\tcontroller-runtime: %s\n\twherry:             %s", name, theirs, ours)
 		case theirs == ours && c.why != "":
 			t.Errorf("%s: the libraries agree, but the case says why they differ", name)
+		case theirs != ours && !listed(c.why):
+			t.Errorf("%s: the libraries differ, and compat/README.md does not say %q", name, c.why)
 		}
 	}
 	for name := range k {
@@ -129,6 +137,19 @@ func TestRecorded(t *testing.T) {
 	}
 }
 
+// differences returns a function that reports whether compat/README.md contains a text, apart from letter case, line breaks and
+// backquotes.
+func differences(t *testing.T) (listed func(string) bool) {
+	t.Helper()
+	plain := func(s string) string {
+		return strings.Join(strings.Fields(strings.ToLower(strings.ReplaceAll(s, "`", ""))), " ")
+	}
+	b, err := os.ReadFile(listFile)
+	must(t, err)
+	list := plain(string(b))
+	return func(text string) bool { return strings.Contains(list, plain(text)) }
+}
+
 // table returns the content of README.md.
 func table(all map[string]testCase, k outcomes) string {
 	var b strings.Builder
@@ -141,7 +162,7 @@ func table(all map[string]testCase, k outcomes) string {
 	fmt.Fprintf(&b, `# Behaviour of both libraries
 
 Written by `+"`make behaviour`"+`; do not edit. %d cases run on controller-runtime v0.25 and on Wherry.
-Both behave alike in %d: [outcomes.json](outcomes.json) has those. The table contains the others, with the reason for each difference.
+Both behave alike in %d: [outcomes.json](outcomes.json) has those. The table contains the others, with their words in the [list of differences](../../../compat/README.md).
 `, len(all), len(all)-differ)
 	fmt.Fprintf(&b, "\n## Where they differ\n\n| case | controller-runtime v0.25 | Wherry | why |\n|---|---|---|---|\n")
 	for _, name := range slices.Sorted(maps.Keys(all)) {

@@ -145,7 +145,7 @@ func cacheReadCases() []testCase {
 				o.note("items", len(strings.Fields(items(t, l))))
 			}
 		}),
-		cached("list pages", "cached lists have working continue tokens; controller-runtime returns a token that only says that it does not work", nil, func(t *testing.T, o *outcome, c cache.Cache, ns string) {
+		cached("list pages", "lists are sorted and can be paged", nil, func(t *testing.T, o *outcome, c cache.Cache, ns string) {
 			var l corev1.ConfigMapList
 			o.note("list", c.List(t.Context(), &l, client.Limit(2)))
 			o.note("items", len(l.Items))
@@ -156,7 +156,7 @@ func cacheReadCases() []testCase {
 		cached("list with an invalid token", "", nil, func(t *testing.T, o *outcome, c cache.Cache, ns string) {
 			o.note("refused", c.List(t.Context(), &corev1.ConfigMapList{}, client.Continue("x")) != nil)
 		}),
-		cached("list is sorted", "the order is that of the server; in controller-runtime it is random", nil, func(t *testing.T, o *outcome, c cache.Cache, ns string) {
+		cached("list is sorted", "lists are sorted", nil, func(t *testing.T, o *outcome, c cache.Cache, ns string) {
 			for i := range 20 {
 				configMap(t, ns, fmt.Sprintf("n%02d", (i*7)%20), nil)
 			}
@@ -205,7 +205,7 @@ func cacheReadCases() []testCase {
 			must(t, c.IndexField(t.Context(), &corev1.ConfigMap{}, "name", func(obj client.Object) []string { return []string{obj.GetName()} }))
 			list(t, o, c, client.MatchingFields{"key": "value", "name": "b"})
 		}),
-		cached("list by a field's inequality", "field selectors can use !=, as on the server", nil, func(t *testing.T, o *outcome, c cache.Cache, ns string) {
+		cached("list by a field's inequality", "field selectors can use !=", nil, func(t *testing.T, o *outcome, c cache.Cache, ns string) {
 			must(t, c.IndexField(t.Context(), &corev1.ConfigMap{}, "name", func(obj client.Object) []string { return []string{obj.GetName()} }))
 			list(t, o, c, client.MatchingFieldsSelector{Selector: fields.OneTermNotEqualSelector("name", "b")})
 		}),
@@ -241,7 +241,7 @@ func cacheReadCases() []testCase {
 			o.note("get is refused", c.Get(t.Context(), key("default", "a"), &corev1.ConfigMap{}) != nil)
 			o.note("list is refused", c.List(t.Context(), &corev1.ConfigMapList{}, client.InNamespace("default")) != nil)
 		}),
-		cached("cluster-scoped kind: list with a namespace", "the namespace is ignored for such a kind, as on the server", nil, func(t *testing.T, o *outcome, c cache.Cache, ns string) {
+		cached("cluster-scoped kind: list with a namespace", "the namespace of a cluster-scoped kind is ignored", nil, func(t *testing.T, o *outcome, c cache.Cache, ns string) {
 			var l corev1.NamespaceList
 			err := c.List(soon(t, timeout), &l, client.InNamespace(ns))
 			o.note("error", err)
@@ -250,7 +250,7 @@ func cacheReadCases() []testCase {
 		cached("cluster-scoped kind: get", "", nil, func(t *testing.T, o *outcome, c cache.Cache, ns string) {
 			o.note("get", c.Get(soon(t, timeout), types.NamespacedName{Name: ns}, &corev1.Namespace{}))
 		}),
-		{"cache", "a forbidden kind", "a read returns the server's error at once; controller-runtime retries without logging it until the read's timeout", func(t *testing.T, o *outcome) {
+		{"cache", "a forbidden kind", "a read of a forbidden kind fails at once", func(t *testing.T, o *outcome) {
 			c := running(t, wire(func(r *http.Request) *http.Response {
 				if strings.Contains(r.URL.Path, "/secrets") {
 					return refusal(r)
@@ -259,7 +259,7 @@ func cacheReadCases() []testCase {
 			}), cache.Options{})
 			o.note("get", c.Get(soon(t, 10*time.Second), key("default", "a"), &corev1.Secret{}))
 		}},
-		{"cache", "typed and metadata reads of one kind", "metadata is read from the cached typed objects, so both always agree", func(t *testing.T, o *outcome) {
+		{"cache", "typed and metadata reads of one kind", "typed and metadata reads of a kind share one watch", func(t *testing.T, o *outcome) {
 			ns := namespace(t)
 			configMap(t, ns, "a", nil)
 			var watches counter
@@ -491,7 +491,7 @@ func ownWrites(name, why string, consistent *bool, run func(t *testing.T, o *out
 
 func ownWriteCases() []testCase {
 	at := func(ns, name string) types.NamespacedName { return types.NamespacedName{Namespace: ns, Name: name} }
-	unasked := "a manager's client reads its own writes; disable it with EnableReadYourWritesConsistency"
+	unasked := "a manager's client reads its own writes"
 	return []testCase{
 		ownWrites("by default: get after update", unasked, nil, func(t *testing.T, o *outcome, c client.Client, ns string) {
 			cm := newConfigMap(ns, "a", nil)
@@ -527,7 +527,7 @@ func ownWriteCases() []testCase {
 			o.note("get", c.Get(t.Context(), at(ns, "a"), &now))
 			o.note("data", now.Data)
 		}),
-		ownWrites("switched on: a get does not wait for a watch that lags", "after 100 ms the API server answers the read; controller-runtime waits for the watch event", new(true), func(t *testing.T, o *outcome, c client.Client, ns string) {
+		ownWrites("switched on: a get does not wait for a watch that lags", "if the watch is late, a read waits up to 100 ms", new(true), func(t *testing.T, o *outcome, c client.Client, ns string) {
 			cm := newConfigMap(ns, "a", nil)
 			cm.Data["key"] = "new"
 			must(t, c.Update(t.Context(), cm))
@@ -535,7 +535,7 @@ func ownWriteCases() []testCase {
 			o.note("get", c.Get(t.Context(), at(ns, "a"), &corev1.ConfigMap{}))
 			o.note("at once", time.Since(began) < lag/2)
 		}),
-		ownWrites("switched on: delete a collection", "the API server answers the next read", new(true), func(t *testing.T, o *outcome, c client.Client, ns string) {
+		ownWrites("switched on: delete a collection", "DeleteAllOf also works if the client reads its own writes", new(true), func(t *testing.T, o *outcome, c client.Client, ns string) {
 			o.note("refused", c.DeleteAllOf(t.Context(), &corev1.ConfigMap{}, client.InNamespace(ns)) != nil)
 		}),
 		ownWrites("unstructured reads are live by default", "", nil, func(t *testing.T, o *outcome, c client.Client, ns string) {

@@ -25,7 +25,7 @@ import (
 type testCase struct {
 	area string
 	name string
-	// why is the reason why Wherry differs. It is empty if the libraries must agree.
+	// why quotes what compat/README.md says about the difference. It is empty if the libraries must agree.
 	why string
 	run func(t *testing.T, o *outcome)
 }

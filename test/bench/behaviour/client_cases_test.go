@@ -115,7 +115,7 @@ func readCases() []testCase {
 				o.note("data", used.Data)
 				o.note("annotations", used.Annotations)
 			}),
-			live("get into a typed object with a TypeMeta", "typed objects keep the TypeMeta that the caller has set, for all verbs", func(t *testing.T, o *outcome, c client.WithWatch, ns string) {
+			live("get into a typed object with a TypeMeta", "typed objects keep the TypeMeta that you have set", func(t *testing.T, o *outcome, c client.WithWatch, ns string) {
 				configMap(t, ns, "a", nil)
 				cm := &corev1.ConfigMap{TypeMeta: metav1.TypeMeta{APIVersion: "v1", Kind: "ConfigMap"}}
 				o.note("error", c.Get(t.Context(), types.NamespacedName{Namespace: ns, Name: "a"}, cm))
@@ -206,14 +206,14 @@ func listCases() []testCase {
 			live("list by a field that the server does not select by", "", func(t *testing.T, o *outcome, c client.WithWatch, ns string) {
 				o.note("error", c.List(t.Context(), &corev1.ConfigMapList{}, client.InNamespace(ns), client.MatchingFields{"data.key": "b"}))
 			}),
-			live("list by a selector that selects nothing", "labels.Nothing() is sent as an empty string, which selects everything; Wherry returns an empty list without a request",
+			live("list by a selector that selects nothing", "labels.Nothing() selects nothing",
 				func(t *testing.T, o *outcome, c client.WithWatch, ns string) {
 					three(t, ns)
 					var l corev1.ConfigMapList
 					o.note("error", c.List(t.Context(), &l, client.InNamespace(ns), client.MatchingLabelsSelector{Selector: labels.Nothing()}))
 					o.note("items", len(l.Items))
 				}),
-			live("list by an invalid label name", "controller-runtime drops the invalid requirement and selects too much", func(t *testing.T, o *outcome, c client.WithWatch, ns string) {
+			live("list by an invalid label name", "HasLabels with an invalid label name selects nothing", func(t *testing.T, o *outcome, c client.WithWatch, ns string) {
 				three(t, ns)
 				var l corev1.ConfigMapList
 				err := c.List(t.Context(), &l, client.InNamespace(ns), client.HasLabels{"not a label!"})
@@ -506,7 +506,7 @@ func deleteCases() []testCase {
 				o.note("grace 0", c.Delete(t.Context(), pod(ns, "a"), client.GracePeriodSeconds(0)))
 				o.note("then", c.Get(t.Context(), types.NamespacedName{Namespace: ns, Name: "a"}, &corev1.Pod{}))
 			}),
-			live("delete by a selector that selects nothing", "labels.Nothing() is sent as an empty string, so controller-runtime deletes everything; Wherry deletes nothing",
+			live("delete by a selector that selects nothing", "labels.Nothing() selects nothing",
 				func(t *testing.T, o *outcome, c client.WithWatch, ns string) {
 					configMap(t, ns, "a", nil)
 					o.note("error", c.DeleteAllOf(t.Context(), &corev1.ConfigMap{}, client.InNamespace(ns), client.MatchingLabelsSelector{Selector: labels.Nothing()}))
@@ -516,7 +516,7 @@ func deleteCases() []testCase {
 				configMap(t, ns, "a", nil)
 				o.note("error", c.DeleteAllOf(t.Context(), &corev1.ConfigMap{}, client.MatchingLabels{"nobody": "has"}))
 			}),
-			live("raw options are the caller's", "the caller's options are not changed", func(t *testing.T, o *outcome, c client.WithWatch, ns string) {
+			live("raw options are the caller's", "the object in Raw options is not changed", func(t *testing.T, o *outcome, c client.WithWatch, ns string) {
 				raw := &metav1.ListOptions{LabelSelector: "a=b", Limit: 7}
 				o.note("error", c.List(t.Context(), &corev1.ConfigMapList{}, &client.ListOptions{Namespace: ns, Raw: raw}))
 				o.note("afterwards", fmt.Sprintf("%q %d", raw.LabelSelector, raw.Limit))

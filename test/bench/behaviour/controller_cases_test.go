@@ -126,7 +126,7 @@ func resultCases() []testCase {
 		answers("a wrapped terminal error is not retried", "", controller.Options{}, func(n int) (reconcile.Result, error) {
 			return once(n, reconcile.Result{}, fmt.Errorf("wrapped: %w", reconcile.TerminalError(errors.New("x"))))
 		}),
-		answers("a terminal error after failures", "a key that is not retried has no failure count", controller.Options{}, func(n int) (reconcile.Result, error) {
+		answers("a terminal error after failures", "a terminal error resets the backoff", controller.Options{}, func(n int) (reconcile.Result, error) {
 			if n < 3 {
 				return reconcile.Result{}, errors.New("x")
 			}
@@ -295,7 +295,7 @@ func lifeCases() []testCase {
 			_, err := controller.NewUnmanaged("", opts)
 			o.note("error", err)
 		}),
-		reconciles("one name in two managers", "names of controllers are unique in a manager, not in the process", controller.Options{}, func(t *testing.T, o *outcome, opts controller.Options) {
+		reconciles("one name in two managers", "names are unique in a manager, not in the whole process", controller.Options{}, func(t *testing.T, o *outcome, opts controller.Options) {
 			opts.Reconciler = nothing
 			name := uniqueName(t)
 			for _, which := range []string{"first", "second"} {
@@ -442,11 +442,11 @@ func queueCases() []testCase {
 			o.note("get says so", shutdown)
 			o.note("add", tried(func() { q.Add("a") }))
 		}),
-		queued("shut down twice", "a queue can be shut down twice, like that of client-go; controller-runtime closes a closed channel", func(t *testing.T, o *outcome, q priorityqueue.PriorityQueue[string]) {
+		queued("shut down twice", "a queue can be shut down twice", func(t *testing.T, o *outcome, q priorityqueue.PriorityQueue[string]) {
 			q.ShutDown()
 			o.note("second", tried(q.ShutDown))
 		}),
-		queued("shut down with drain", "the remaining items are returned first, as with client-go's queue", func(t *testing.T, o *outcome, q priorityqueue.PriorityQueue[string]) {
+		queued("shut down with drain", "ShutDownWithDrain hands out the ready keys", func(t *testing.T, o *outcome, q priorityqueue.PriorityQueue[string]) {
 			q.Add("a")
 			q.Add("b")
 			within(timeout, func() bool { return q.Len() == 2 })
@@ -557,7 +557,7 @@ func handlerCases() []testCase {
 	}
 	ask := func(name, why string, make func(c client.Client) handler.EventHandler, objects ...client.Object) testCase {
 		return testCase{"controller", "handler: " + name, why, func(t *testing.T, o *outcome) {
-			h := make(fake.NewClientBuilder().Build())
+			h := make(newClient(t))
 			for i, obj := range objects {
 				var q added
 				h.Create(t.Context(), event.CreateEvent{Object: obj}, &q)
@@ -573,10 +573,10 @@ func handlerCases() []testCase {
 		ask("the object", "", func(client.Client) handler.EventHandler { return &handler.EnqueueRequestForObject{} }, newConfigMap("ns", "a", nil), &corev1.Node{ObjectMeta: metav1.ObjectMeta{Name: "n"}}),
 		ask("its owners", "", func(c client.Client) handler.EventHandler {
 			return handler.EnqueueRequestForOwner(c.Scheme(), c.RESTMapper(), &appsv1.ReplicaSet{})
-		}, owned(rs("x", true), rs("y", false)), owned(), owned(metav1.OwnerReference{APIVersion: "apps/v1beta1", Kind: "ReplicaSet", Name: "z"}), owned(metav1.OwnerReference{APIVersion: "v1", Kind: "ReplicaSet", Name: "z"})),
+		}, owned(rs("x", true), rs("y", false)), owned(), owned(metav1.OwnerReference{APIVersion: "v1", Kind: "ReplicaSet", Name: "z"})),
 		ask("its controller", "", func(c client.Client) handler.EventHandler {
 			return handler.EnqueueRequestForOwner(c.Scheme(), c.RESTMapper(), &appsv1.ReplicaSet{}, handler.OnlyControllerOwner())
-		}, owned(rs("x", true), rs("y", false)), owned(rs("y", false))),
+		}, owned(rs("x", true), rs("y", false)), owned(rs("y", false)), owned(rs("x", true), rs("y", true))),
 		ask("a map function", "", func(client.Client) handler.EventHandler {
 			return handler.EnqueueRequestsFromMapFunc(func(_ context.Context, obj client.Object) []reconcile.Request {
 				return []reconcile.Request{request("x"), request("x"), request(obj.GetName())}
@@ -700,7 +700,7 @@ func utilCases() []testCase {
 			o.note("error", err)
 			o.note("left", cm.Finalizers)
 		}},
-		{"controller", "finalizers: order", "finalizers run in the order of the object's list; in controller-runtime the order is random", func(t *testing.T, o *outcome) {
+		{"controller", "finalizers: order", "finalizers of package finalizer run in the order of their registration", func(t *testing.T, o *outcome) {
 			names := []string{"f", "b", "d", "a", "e", "c", "g", "h"}
 			same := true
 			for range 20 {
@@ -713,12 +713,12 @@ func utilCases() []testCase {
 					})))
 				}
 				cm := newConfigMap("ns", "a", nil)
-				cm.Finalizers, cm.DeletionTimestamp = slices.Clone(names), new(metav1.Now())
+				cm.Finalizers, cm.DeletionTimestamp = slices.Sorted(slices.Values(names)), new(metav1.Now())
 				_, err := f.Finalize(t.Context(), cm)
 				must(t, err)
 				same = same && order.String() == strings.Join(names, ", ")
 			}
-			o.note("as listed, 20 times", same)
+			o.note("as registered, 20 times", same)
 		}},
 	}
 }

@@ -16,6 +16,7 @@ import (
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/apimachinery/pkg/types"
+	"k8s.io/apimachinery/pkg/util/managedfields"
 	utilruntime "k8s.io/apimachinery/pkg/util/runtime"
 	"k8s.io/client-go/kubernetes/scheme"
 	clienttesting "k8s.io/client-go/testing"
@@ -61,8 +62,9 @@ func fakeCases() []testCase {
 			newFake().WithObjects(cm).Build()
 		}),
 		faked("a shared tracker", "", func(ctx context.Context, t *testing.T, o *outcome) {
-			tracker := clienttesting.NewObjectTracker(scheme.Scheme, scheme.Codecs.UniversalDecoder())
+			tracker := clienttesting.NewFieldManagedObjectTracker(scheme.Scheme, scheme.Codecs.UniversalDecoder(), managedfields.NewDeducedTypeConverter())
 			cm := newConfigMap("ns", "a", nil)
+			cm.ManagedFields = []metav1.ManagedFieldsEntry{{Manager: "invalid"}}
 			newFake().WithObjectTracker(tracker).WithObjects(cm).Build()
 			got, err := tracker.Get(corev1.SchemeGroupVersion.WithResource("configmaps"), "ns", "a")
 			must(t, err)
@@ -74,7 +76,7 @@ func fakeCases() []testCase {
 			o.note("eviction", c.SubResource("eviction").Create(ctx, p, newConfigMap("ns", "a", nil)))
 			o.note("token", c.SubResource("token").Create(ctx, sa, newConfigMap("ns", "a", nil)))
 		}),
-		faked("a field owner that is too long", "the API server refuses it for every write", func(ctx context.Context, t *testing.T, o *outcome) {
+		faked("a field owner that is too long", "all writes refuse a field owner with more than 128 characters", func(ctx context.Context, t *testing.T, o *outcome) {
 			c, owner := newFake().Build(), client.FieldOwner(strings.Repeat("x", 129))
 			cm := newConfigMap("ns", "a", nil)
 			o.note("create", c.Create(ctx, cm, owner))
@@ -136,7 +138,7 @@ func fakeCases() []testCase {
 			o.note("update", c.Update(ctx, cm))
 			o.note("get", c.Get(ctx, key, cm))
 		}),
-		faked("a second delete with a finalizer", "the API server does not change the object again", func(ctx context.Context, t *testing.T, o *outcome) {
+		faked("a second delete with a finalizer", "deleting an object again while it waits for its finalizers changes nothing", func(ctx context.Context, t *testing.T, o *outcome) {
 			cm := newConfigMap("ns", "a", nil)
 			cm.Finalizers = []string{"example.com/f"}
 			c := newFake().WithObjects(cm).Build()
@@ -147,7 +149,7 @@ func fakeCases() []testCase {
 			must(t, c.Get(ctx, key, cm))
 			o.note("version went on", cm.ResourceVersion != before)
 		}),
-		faked("a delete under a wrong UID", "the API server refuses it", func(ctx context.Context, t *testing.T, o *outcome) {
+		faked("a delete under a wrong UID", "Preconditions are checked", func(ctx context.Context, t *testing.T, o *outcome) {
 			cm := newConfigMap("ns", "a", nil)
 			cm.UID = "mine"
 			c := newFake().WithObjects(cm).Build()
@@ -173,19 +175,19 @@ func fakeCases() []testCase {
 			o.note("list", c.List(ctx, &l, client.InNamespace("ns"), client.MatchingLabels{"x": "1"}))
 			o.note("items", named(l.Items))
 		}),
-		faked("list with a limit", "the API server returns a limited list and a token", func(ctx context.Context, t *testing.T, o *outcome) {
+		faked("list with a limit", "limits and continue tokens of lists work", func(ctx context.Context, t *testing.T, o *outcome) {
 			c := newFake().WithObjects(newConfigMap("ns", "a", nil), newConfigMap("ns", "b", nil)).Build()
 			var l corev1.ConfigMapList
 			o.note("list", c.List(ctx, &l, client.Limit(1)))
 			o.note("items", named(l.Items))
 			o.note("goes on", l.Continue != "")
 		}),
-		faked("delete a collection without a namespace", "the API server does not delete a collection in all namespaces", func(ctx context.Context, t *testing.T, o *outcome) {
+		faked("delete a collection without a namespace", "DeleteAllOf without a namespace is refused if it selects an object that has one", func(ctx context.Context, t *testing.T, o *outcome) {
 			c := newFake().WithObjects(newConfigMap("ns", "a", nil)).Build()
 			o.note("refused", c.DeleteAllOf(ctx, &corev1.ConfigMap{}) != nil)
 			o.note("get", c.Get(ctx, key, &corev1.ConfigMap{}))
 		}),
-		faked("a namespace given for a cluster-scoped kind", "the API server ignores the namespace for such a kind", func(ctx context.Context, t *testing.T, o *outcome) {
+		faked("a namespace given for a cluster-scoped kind", "the namespace of cluster-scoped objects is ignored", func(ctx context.Context, t *testing.T, o *outcome) {
 			c := newFake().Build()
 			o.note("create", c.Create(ctx, &corev1.Node{ObjectMeta: metav1.ObjectMeta{Namespace: "ns", Name: "a"}}))
 			o.note("get", c.Get(ctx, types.NamespacedName{Name: "a"}, &corev1.Node{}))
@@ -231,7 +233,7 @@ func fakeCases() []testCase {
 				o.note(string(e.Type), e.Object.(client.Object).GetName())
 			}
 		}),
-		faked("watch by labels", "a watch only returns selected objects", func(ctx context.Context, t *testing.T, o *outcome) {
+		faked("watch by labels", "watches only return selected objects", func(ctx context.Context, t *testing.T, o *outcome) {
 			c := newFake().Build()
 			w, err := c.Watch(ctx, &corev1.ConfigMapList{}, client.MatchingLabels{"x": "1"})
 			must(t, err)
@@ -256,7 +258,7 @@ func fakeCases() []testCase {
 			o.note("an unstructured one", c.Create(ctx, widget("ns", "w")))
 			o.note("a known one", c.Create(ctx, &appsv1.Deployment{ObjectMeta: metav1.ObjectMeta{Namespace: "ns", Name: "d"}}))
 		}),
-		faked("the caller's scheme after an unstructured write", "schemes have no lock, so changing a shared one can crash the process", func(ctx context.Context, t *testing.T, o *outcome) {
+		faked("the caller's scheme after an unstructured write", "the scheme is not changed", func(ctx context.Context, t *testing.T, o *outcome) {
 			c := newFake().Build()
 			must(t, c.Create(ctx, widget("ns", "w")))
 			o.note("got kinds that the caller did not add", c.Scheme().Recognizes(widget("ns", "w").GroupVersionKind()))

@@ -104,7 +104,7 @@ func makeCases() []testCase {
 		}),
 		makes("leader election without an ID", "", nil, func(o *ctrl.Options) { o.LeaderElection, o.LeaderElectionNamespace = true, "default" }),
 		makes("leader election without a namespace, outside of a cluster", "", nil, func(o *ctrl.Options) { o.LeaderElection, o.LeaderElectionID = true, "x" }),
-		makes("leader election with a deadline above the lease", "invalid times are refused when the manager is created, not when it starts", nil, func(o *ctrl.Options) {
+		makes("leader election with a deadline above the lease", "New returns an error if the times for leader election are invalid", nil, func(o *ctrl.Options) {
 			o.LeaderElection, o.LeaderElectionID, o.LeaderElectionNamespace = true, "x", "default"
 			o.LeaseDuration, o.RenewDeadline = new(time.Second), new(5*time.Second)
 		}),
@@ -255,7 +255,7 @@ func runCases() []testCase {
 				return err == nil && len(l.Items) == 1 && l.Items[0].Reason == "Reason" && l.Items[0].Note == "message 1"
 			}))
 		}),
-		{"manager", "an event right before the stop", "events that were recorded before the stop are sent", func(t *testing.T, o *outcome) {
+		{"manager", "an event right before the stop", "events that are recorded while the program stops are sent", func(t *testing.T, o *outcome) {
 			slow := wire(func(r *http.Request) *http.Response {
 				if r.Method == http.MethodPost && strings.HasSuffix(r.URL.Path, "/events") {
 					time.Sleep(2 * time.Second) // the manager stops during this time; it waits at most 5 s
@@ -328,13 +328,13 @@ func probeCases() []testCase {
 				o.note(path, status)
 			}
 		}),
-		probed("probes without any check", "probes also succeed without checks", func(t *testing.T, mgr manager.Manager) {}, func(t *testing.T, o *outcome, url string) {
+		probed("probes without any check", "/healthz and /readyz also work without checks", func(t *testing.T, mgr manager.Manager) {}, func(t *testing.T, o *outcome, url string) {
 			for _, path := range []string{"/healthz", "/readyz"} {
 				status, _ := page(t, url+path)
 				o.note(path, status)
 			}
 		}),
-		probed("the page of a failing check", "the reason is only in the log, never in the response", func(t *testing.T, mgr manager.Manager) {
+		probed("the page of a failing check", "the page of a single check does not contain its error", func(t *testing.T, mgr manager.Manager) {
 			must(t, mgr.AddReadyzCheck("bad", bad))
 		}, func(t *testing.T, o *outcome, url string) {
 			status, body := page(t, url+"/readyz/bad")

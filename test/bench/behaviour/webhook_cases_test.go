@@ -176,7 +176,7 @@ func answerCases() []testCase {
 		answer("by two texts", "", admission.PatchResponseFromRaw([]byte(`{"a":1,"b":[1,2]}`), []byte(`{"a":2,"b":[1]}`))),
 		answer("by two equal texts", "", admission.PatchResponseFromRaw([]byte(`{"a":1}`), []byte(`{"a":1}`))),
 		answer("with a UID of its own", "", admission.Response{AdmissionResponse: admissionv1.AdmissionResponse{Allowed: true, UID: "mine"}}),
-		hooked("answer: a panic", "the text of the panic is only in the log, not in the response", func(t *testing.T, o *outcome) {
+		hooked("answer: a panic", "the text of a panic is in the log, not in the response", func(t *testing.T, o *outcome) {
 			r := answered(t, handled(func(context.Context, admission.Request) admission.Response { panic("secret") }), review(admissionv1.Create, aConfigMap, ""))
 			o.note("allowed", r.Allowed)
 			o.note("code", r.Result.Code)
@@ -222,7 +222,7 @@ func validatorCases() []testCase {
 		validated("connect", "", judge{}, admissionv1.Connect, aConfigMap, ""),
 		validated("an error", "", judge{err: errors.New("broken")}, admissionv1.Create, aConfigMap, ""),
 		validated("an API error", "", judge{err: invalid}, admissionv1.Create, aConfigMap, ""),
-		validated("a wrapped API error", "the message contains the text of the wrapping error", judge{err: fmt.Errorf("while looking: %w", invalid)}, admissionv1.Create, aConfigMap, ""),
+		validated("a wrapped API error", "if a defaulter or validator wraps an API error, the response contains the whole text", judge{err: fmt.Errorf("while looking: %w", invalid)}, admissionv1.Create, aConfigMap, ""),
 		validated("warnings with an error", "", judge{warnings: admission.Warnings{"w"}, err: errors.New("broken")}, admissionv1.Create, aConfigMap, ""),
 		hooked("validator: no object", "", func(t *testing.T, o *outcome) {
 			r := answered(t, admission.WithValidator(scheme.Scheme, admission.Validator[*corev1.ConfigMap](judge{saw: &sequence{}})), review(admissionv1.Create, "", ""))
@@ -248,7 +248,7 @@ func defaulterCases() []testCase {
 		defaulted("drops what the type does not know, if asked", "", unknown, set, admission.DefaulterRemoveUnknownOrOmitableFields),
 		defaulted("removes a field", "", aConfigMap, func(cm *corev1.ConfigMap) error { delete(cm.Data, "key"); cm.Data["other"] = "1"; return nil }),
 		defaulted("fails", "", aConfigMap, func(*corev1.ConfigMap) error { return errors.New("broken") }),
-		hooked("defaulter: a large number beside a change", "integers above 2^53 keep their value; controller-runtime converts them to float64", func(t *testing.T, o *outcome) {
+		hooked("defaulter: a large number beside a change", "patches keep integers above 2^53", func(t *testing.T, o *outcome) {
 			hook := admission.WithDefaulter(scheme.Scheme, admission.Defaulter[*corev1.Pod](numbers{}))
 			body := review(admissionv1.Create, `{"apiVersion":"v1","kind":"Pod","metadata":{"name":"a"},"spec":{"containers":[],"terminationGracePeriodSeconds":9007199254740992}}`, "")
 			noteResponse(o, answered(t, hook, body))
@@ -286,7 +286,7 @@ func requestCases() []testCase {
 			}
 		})
 	}
-	own := "an invalid request gets an HTTP error status"
+	own := "invalid requests get status 400, 408, 413 or 415"
 	return []testCase{
 		refused("no body", own, "application/json", nil),
 		refused("another content type", own, "application/yaml", review(admissionv1.Create, aConfigMap, "")),
@@ -345,7 +345,7 @@ func joinedCases() []testCase {
 			o.note("patch", operations(r.Patch))
 			o.note("type", *r.PatchType)
 		}),
-		joined("a mutator gets the changes of the previous ones", "each handler gets the object with the changes of the previous ones", admission.MultiMutatingHandler(patch("/data/x"), counts)),
+		joined("a mutator gets the changes of the previous ones", "each handler of a MultiMutatingHandler gets the object with the changes of the previous ones", admission.MultiMutatingHandler(patch("/data/x"), counts)),
 	}
 }
 
@@ -364,7 +364,7 @@ func tokenCases() []testCase {
 			}
 		})
 	}
-	own := "an invalid request gets an HTTP error status"
+	own := "invalid requests get status 400, 408, 413 or 415"
 	const body = `{"apiVersion":"authentication.k8s.io/v1","kind":"TokenReview","metadata":{"uid":"u"},"spec":{"token":"t"}}`
 	yes := func(r authentication.Request) authentication.Response {
 		return authentication.Authenticated("", authenticationv1.UserInfo{Username: "u-" + r.Spec.Token})
@@ -374,7 +374,7 @@ func tokenCases() []testCase {
 		token("not authenticated", "", "application/json", body, func(authentication.Request) authentication.Response {
 			return authentication.Unauthenticated("no", authenticationv1.UserInfo{})
 		}),
-		token("a panic", "a panic is recovered; controller-runtime closes the connection", "application/json", body, func(authentication.Request) authentication.Response { panic("secret") }),
+		token("a panic", "after a panic in a token review, the connection stays open", "application/json", body, func(authentication.Request) authentication.Response { panic("secret") }),
 		token("no body", own, "application/json", "", yes),
 		token("no token", own, "application/json", strings.Replace(body, `"t"`, `""`, 1), yes),
 	}
@@ -547,7 +547,7 @@ func serverCases() []testCase {
 			resp.Body.Close()
 			o.note("registered while it runs", resp.StatusCode)
 		}),
-		hooked("server: HTTP/2", "HTTP/2 is disabled by default, because of rapid reset attacks; TLSOpts can enable it", func(t *testing.T, o *outcome) {
+		hooked("server: HTTP/2", "HTTP/2 is disabled unless you enable it in TLSOpts", func(t *testing.T, o *outcome) {
 			_, url := serving(t, func(s webhook.Server) { s.Register("/a", hello) })
 			resp, err := trusting(true).Get(url + "/a")
 			must(t, err)
