@@ -47,11 +47,8 @@ func (k *dividedKind) Listed(ctx context.Context, namespace string) {
 	if namespace != "" && !k.byUID {
 		return
 	}
-	r := k.part.replica
 	if w, ok := ctx.Value(handlerKey{}).(*watch); !ok {
-		r.status.tell("list "+k.gvk.Kind, 0, func() {
-			r.log.Info("A List returns only the objects of its shard. If it needs all, use the API reader, or list the kind in Whole of shards.Options", "kind", k.gvk.Kind)
-		})
+		k.part.replica.status.listed.LoadOrStore(k.gvk.Kind, true) // for report: the caller may hold a lock of its logger
 	} else if k.part.layoutOf(w.gvk.GroupKind()).divided {
 		w.reportLoss()
 	}

@@ -199,6 +199,7 @@ func TestOtherShardsNeverLookDeleted(t *testing.T) {
 				t.Error(err)
 			}
 		}
+		settle()
 		logged.contain(t, "A List returns only the objects of its shard")
 	})
 }

@@ -26,9 +26,10 @@ func init() { metrics.Registry.MustRegister(unowned) }
 
 // status is what a replica needs to tell the user about its shards.
 type status struct {
-	page  *debugpage.Page // of the outer manager; nil if it has none
-	parts sync.Map        // the running *part by its number
-	told  sync.Map        // a *rate.Sometimes for each subject of the log
+	page   *debugpage.Page // of the outer manager; nil if it has none
+	parts  sync.Map        // the running *part by its number
+	listed sync.Map        // the names of the kinds of which a List has returned a part
+	told   sync.Map        // a *rate.Sometimes for each subject of the log
 
 	free      []int // the shards without an owner; used only by report
 	freeSince time.Time
@@ -58,6 +59,11 @@ func (r *replica) report(found *survey) {
 		s.tell("filter", 0, func() {
 			r.log.Info("The API server cannot filter by shard (Kubernetes 1.36 can, with the feature gate ShardedListAndWatch). " +
 				"Each shard receives all objects and keeps its own: this saves memory, but neither network traffic nor the CPU time for decoding")
+		})
+	}
+	for kind := range s.listed.Range {
+		s.tell("list "+kind.(string), 0, func() {
+			r.log.Info("A List returns only the objects of its shard. If it needs all, use the API reader, or list the kind in Whole of shards.Options", "kind", kind)
 		})
 	}
 	var free []int
