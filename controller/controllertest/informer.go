@@ -9,6 +9,7 @@ import (
 	"time"
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/sharding"
 	toolscache "k8s.io/client-go/tools/cache"
 )
 
@@ -243,6 +244,9 @@ func (f *FakeInformer) SetWatchErrorHandlerWithContext(toolscache.WatchErrorHand
 
 // SetTransform implements SharedInformer. Nothing is transformed.
 func (f *FakeInformer) SetTransform(toolscache.TransformFunc) error { return nil }
+
+// SetShardSelector implements SharedInformer of client-go v0.38. Nothing is filtered.
+func (f *FakeInformer) SetShardSelector(sharding.Selector) error { return nil }
 
 // IsStopped implements SharedInformer.
 func (f *FakeInformer) IsStopped() bool { return false }
