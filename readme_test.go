@@ -171,7 +171,8 @@ func checkLink(file, anchor string) error {
 func TestLinks(t *testing.T) {
 	seen := 0
 	for page, text := range readAll(t, ".md") {
-		for _, m := range link.FindAllStringSubmatch(text, -1) {
+		prose := regexp.MustCompile("(?s)```.*?```").ReplaceAllString(text, "") // a call of a generic function looks like a link
+		for _, m := range link.FindAllStringSubmatch(prose, -1) {
 			seen++
 			if err := checkLink(filepath.Join(filepath.Dir(page), cmp.Or(m[1], filepath.Base(page))), m[2]); err != nil {
 				t.Errorf("%s: %v", page, err)
