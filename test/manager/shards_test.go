@@ -5,6 +5,7 @@ package manager_test
 
 import (
 	"context"
+	"crypto/rand"
 	"fmt"
 	"runtime"
 	"slices"
@@ -148,8 +149,9 @@ func TestShardsDivideWorkAndMemory(t *testing.T) {
 		ns := &corev1.Namespace{ObjectMeta: metav1.ObjectMeta{Name: fmt.Sprintf("%04d-tenant", i)}} // the end of a name hardly changes the hash
 		cm := &corev1.ConfigMap{
 			ObjectMeta: metav1.ObjectMeta{Namespace: ns.Name, Name: "object", Labels: map[string]string{shardLabel: "shards"}},
-			Data:       map[string]string{"large": strings.Repeat("x", 20_000)},
+			BinaryData: map[string][]byte{"large": make([]byte, 20_000)},
 		}
+		_, _ = rand.Read(cm.BinaryData["large"]) // so that the cache cannot compress it; it never fails
 		for _, obj := range []client.Object{ns, cm} {
 			if err := live.Create(t.Context(), obj); err != nil {
 				t.Fatal(err)
@@ -233,7 +235,7 @@ func measureWork(t *testing.T, objects []*corev1.ConfigMap) {
 			r.forget()
 		}
 		for _, cm := range objects {
-			cm.Data = map[string]string{"replicas": fmt.Sprint(n)}
+			cm.Data, cm.BinaryData = map[string]string{"replicas": fmt.Sprint(n)}, nil
 			if err := live.Update(t.Context(), cm); err != nil {
 				t.Fatal(err)
 			}
