@@ -309,7 +309,7 @@ func TestAuthors(t *testing.T) {
 			}
 		}
 		page := show(w.page, "a/default/web")
-		for _, want := range []string{"create Pod one", "create Pod two", "created Pod one (own write)", "created Pod two (own write)", "status.phase"} {
+		for _, want := range []string{"create Pod one", "create Pod two", "created Pod one, two (own write)", "status.phase"} {
 			if !strings.Contains(page, want) {
 				t.Errorf("the page lacks %q:\n%s", want, page)
 			}

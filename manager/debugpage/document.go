@@ -229,7 +229,7 @@ td{vertical-align:top;border-top:1px solid var(--line);padding:.35rem 1rem .35re
 td span{display:block;padding-left:1rem;text-indent:-1rem}.note td{border:0;padding-top:0;color:var(--quiet)}.problem td:last-child,p.problem{color:var(--alert)}
 #stale{position:sticky;bottom:0;background:canvas;color:var(--alert);padding:.5rem 0}
 @media(max-width:40rem){form{width:100%;margin-top:.4rem}thead{display:none}table,tbody{display:block}tr{display:grid;grid-template-columns:1fr 1fr;gap:0 1rem;border-top:1px solid var(--line);padding:.4rem 0}
-td{border:0;padding:0}td[data-column=Object],td[data-column=Kind],td[data-column=Owner],td[data-column=In],td[data-column=Problem],td[data-column=Shards],.note td{grid-column:1/-1}
+td{border:0;padding:0}td[data-column=Object],td[data-column=Kind],td[data-column=Owner],td[data-column=In],td[data-column=State],td[data-column=Problem],td[data-column=Shards],.note td{grid-column:1/-1}
 td:not(:first-child){display:grid;grid-template-columns:auto 1fr;gap:0 .3rem}
 td[data-column=Cause],td[data-column=Wrote],td[data-column=Result]{grid-column:1/-1;grid-template-columns:3.2rem 1fr}td:before{color:var(--quiet)}td:not(:first-child):before{content:attr(data-column)}
 td span,details{grid-column:2}td:has(span:empty){display:none}tr.note{border:0;padding:0 0 .4rem}}`

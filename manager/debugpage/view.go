@@ -9,6 +9,7 @@ import (
 	"maps"
 	"math"
 	"net/url"
+	"reflect"
 	"slices"
 	"strings"
 	"time"
@@ -144,7 +145,7 @@ func (o *Object) view(now time.Time, controller string) *document {
 	}
 	for _, r := range slices.Backward(o.Runs) {
 		var causes, writes []string
-		for _, c := range r.Causes {
+		for _, c := range joined(r.Causes, o.Name) {
 			causes = append(causes, c.text(o.Name))
 		}
 		for _, w := range r.Writes {
@@ -160,6 +161,22 @@ func (o *Object) view(now time.Time, controller string) *document {
 		s.rows = append(s.rows, shown)
 	}
 	return &document{title: controller + " " + o.Name, up: escaped(Path + controller), updated: now, sections: []section{s}}
+}
+
+// joined makes one cause of single events that differ only in their objects.
+func joined(causes []Cause, object string) (all []Cause) {
+	for _, c := range causes {
+		name := c.Object
+		if n := len(all) - 1; n >= 0 && c.Count == 1 && name != "" && name != object && all[n].Object != "" {
+			if c.Object = all[n].Object; reflect.DeepEqual(c, all[n]) {
+				all[n].Object += named(",", name, object)
+				continue
+			}
+		}
+		c.Object = name
+		all = append(all, c)
+	}
+	return all
 }
 
 // text describes a cause of a run for the object with the given name.
@@ -195,7 +212,7 @@ func named(kind, name, object string) string {
 		return kind
 	}
 	if name == "" && kind != "" {
-		return kind + " (further)"
+		return "other " + kind
 	}
 	namespace, _, _ := strings.Cut(object, "/")
 	return kind + " " + strings.TrimPrefix(name, namespace+"/")
