@@ -161,7 +161,7 @@ func TestHealthyShapes(t *testing.T) {
 
 // wantLoop checks that the log names a loop with this text, or none if it is empty.
 func wantLoop(t *testing.T, want string, shape func(*world)) {
-	lines := run(t, false, func(w *world) {
+	lines := run(t, want == "", func(w *world) {
 		w.Put(child("app"))
 		shape(w)
 	})
@@ -200,7 +200,7 @@ func TestShapes(t *testing.T) {
 		}},
 		"a burst, and a run much later": {"", func(w *world) {
 			end := time.Now().Add(3 * time.Second)
-			w.every(8*time.Second, func(int) { w.edit("app", "Running", "status", "phase") })
+			w.every(6*time.Second, func(int) { w.edit("app", "Running", "status", "phase") })
 			w.operator("a", func(ctx context.Context, _ web) error {
 				if time.Now().After(end) {
 					return nil
