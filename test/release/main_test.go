@@ -12,6 +12,13 @@ import (
 // TestMain configures git so that it accepts a repository of another user, which is usual in containers, and neither signs commits
 // nor runs hooks.
 func TestMain(m *testing.M) {
+	if os.Getenv(waitVariable) != "" {
+		if err := waitForSample(); err != nil {
+			fmt.Fprintln(os.Stderr, err)
+			os.Exit(1)
+		}
+		return
+	}
 	settings := [][2]string{{"safe.directory", "*"}, {"commit.gpgSign", "false"}, {"tag.gpgSign", "false"}, {"core.hooksPath", os.DevNull}}
 	set := func(name, value string) {
 		if err := os.Setenv(name, value); err != nil {

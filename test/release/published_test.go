@@ -5,177 +5,180 @@ package main
 
 import (
 	"bytes"
-	"context"
-	"encoding/json"
+	"compress/gzip"
+	"crypto/sha256"
 	"fmt"
-	"io/fs"
 	"os"
-	"os/exec"
 	"path/filepath"
+	"regexp"
+	"runtime"
 	"strings"
 	"testing"
 	"time"
 )
 
-// newUser is a user with Go and a module proxy, but without this repository.
-type newUser struct {
-	version string
-	env     []string
-}
-
-// publishForNewUser publishes the working tree to a temporary proxy. Each run uses another version, so that the module cache
-// contains no older modules. They are removed from it afterwards.
-func publishForNewUser(t *testing.T) *newUser {
-	t.Helper()
-	ctx := t.Context()
-	repo, err := top(ctx)
-	if err != nil {
-		t.Fatal(err)
-	}
-	proxy := t.TempDir()
-	u := &newUser{version: fmt.Sprintf("v0.0.0-test.%d", time.Now().UnixNano())}
-	if err := publish(ctx, repo, u.version, proxy); err != nil {
-		t.Fatal(err)
-	}
-	// Read these settings before XDG_CACHE_HOME is changed. So the server is built like on a new machine, but with the existing
-	// build cache.
-	goenv := u.goEnv(t, "GOPROXY", "GOCACHE", "GOMODCACHE", "GOPATH", "GONOSUMDB")
-	for _, kv := range os.Environ() {
-		name, _, _ := strings.Cut(kv, "=")
-		switch name {
-		case "WHERRY_APISERVER", "WHERRY_PREBUILT", "KUBEBUILDER_ASSETS", "USE_EXISTING_CLUSTER", "KUBECONFIG", "GOFLAGS", "GOWORK":
-		default:
-			u.env = append(u.env, kv)
-		}
-	}
-	u.env = append(u.env,
-		"GOPROXY=file://"+filepath.ToSlash(proxy)+","+goenv["GOPROXY"],
-		"GONOSUMDB="+strings.TrimPrefix(goenv["GONOSUMDB"]+","+root, ","),
-		"GOCACHE="+goenv["GOCACHE"], "GOMODCACHE="+goenv["GOMODCACHE"], "GOPATH="+goenv["GOPATH"],
-		"XDG_CACHE_HOME="+t.TempDir(), "GOWORK=off", "GINKGO_NO_COLOR=TRUE",
-		"WHERRY_PREBUILT=off") // this version has no release page
-	t.Cleanup(func() { u.forget(t, goenv["GOMODCACHE"]) })
-	return u
-}
-
-func (u *newUser) goEnv(t *testing.T, names ...string) map[string]string {
-	t.Helper()
-	out, err := exec.CommandContext(t.Context(), "go", append([]string{"env", "-json"}, names...)...).Output()
-	if err != nil {
-		t.Fatal(err)
-	}
-	var vars map[string]string
-	if err := json.Unmarshal(out, &vars); err != nil {
-		t.Fatal(err)
-	}
-	return vars
-}
-
-// forget removes the temporary versions from the module cache.
-func (u *newUser) forget(t *testing.T, cache string) {
-	for _, m := range modules {
-		version := m.version(u.version)
-		folder := filepath.Join(cache, filepath.FromSlash(m.path)+"@"+version)
-		_ = filepath.WalkDir(folder, func(path string, d fs.DirEntry, err error) error {
-			if err == nil && d.IsDir() {
-				return os.Chmod(path, 0o755) // the module cache is read-only
-			}
-			return nil
-		})
-		if err := os.RemoveAll(folder); err != nil {
-			t.Error(err)
-		}
-		left, err := filepath.Glob(filepath.Join(cache, "cache", "download", filepath.FromSlash(m.path), "@v", version+".*"))
-		if err != nil {
-			t.Error(err)
-		}
-		for _, f := range left {
-			if err := os.Remove(f); err != nil {
-				t.Error(err)
-			}
-		}
-	}
-}
-
-// commandTimeout is the time limit of a command. The first build of the API server takes minutes.
-const commandTimeout = 20 * time.Minute
-
-// run runs a command in dir and returns its output.
-func (u *newUser) run(t *testing.T, dir string, args ...string) string {
-	t.Helper()
-	t.Logf("in %s: %s", filepath.Base(dir), strings.Join(args, " "))
-	ctx, cancel := context.WithTimeout(t.Context(), commandTimeout)
-	defer cancel()
-	cmd := exec.CommandContext(ctx, args[0], args[1:]...)
-	cmd.Dir, cmd.Env = dir, append(u.env, "PWD="+dir)
-	cmd.WaitDelay = 10 * time.Second
-	var out bytes.Buffer
-	cmd.Stdout, cmd.Stderr = &out, &out
-	start := time.Now()
-	if err := cmd.Run(); err != nil {
-		t.Fatalf("%s: %v\n%s", strings.Join(args, " "), err, out.String())
-	}
-	t.Logf("%s: %v", args[1], time.Since(start).Round(100*time.Millisecond))
-	return out.String()
-}
-
-// TestPublished uses the published modules. The subtests run one after the other: the first one builds the API server, and the
-// second one uses it.
+// TestPublished uses Wherry without a checkout. Each version costs a compilation of Wherry, so there are two: main from a git URL,
+// and a release from a proxy. The server is built for the first, and downloaded for the second.
 func TestPublished(t *testing.T) {
 	if testing.Short() {
 		t.Skip("compiling all modules again takes minutes")
 	}
-	u := publishForNewUser(t)
-	t.Run("MigrateByOneLine", u.migrate)
-	t.Run("NewOperator", u.begin)
+	// A version of its own keeps this run apart from what a killed one left in the module cache.
+	release := fmt.Sprintf("v0.0.0-test.%d", time.Now().UnixNano())
+	repo, proxy, prebuilt := clone(t), t.TempDir(), t.TempDir()
+	changelog(t, repo, "## "+release[1:])
+	mustGit(t, repo, "commit", "--quiet", "--all", "--message", "changelog")
+	mustGit(t, repo, "branch", "-M", "main")
+	must(t, tag(t.Context(), repo, release))
+	must(t, publish(t.Context(), repo, release, proxy))
+	commit := mustGit(t, repo, "rev-parse", "HEAD")[:12]
+	forgetAfterwards(t, commit, strings.TrimPrefix(release, "v0.0.0"))
+
+	atMain, atRelease := userOfGit(t, repo), userOfProxy(t, proxy)
+	atRelease.env = append(atRelease.env, "WHERRY_PREBUILT="+prebuilt)
+	// The later subtests use the command and the server of the earlier ones.
+	t.Run("MainFromGit", func(t *testing.T) {
+		atMain.install(t, "main", commit)
+		atMain.reconcileReplicaSets(t, "main")
+		project := atMain.makeProject(t)
+		// A library may bring controller-runtime into the project.
+		atMain.run(t, project, "go mod edit -require "+upstreamPath+"@v0.25.0 && go build -mod=mod "+upstreamPath+"/pkg/reconcile")
+		contains(t, atMain.run(t, project, "go list -m "+upstreamPath), dropIn.path, commit)
+		offer(t, atMain.server(t), filepath.Join(prebuilt, release))
+	})
+	t.Run("ReleaseFromProxy", func(t *testing.T) {
+		atRelease.install(t, release, release)
+		// Only go.mod and go.sum differ from the project above, and Migrate runs envtest at this version.
+		contains(t, atRelease.run(t, t.TempDir(), "wherry new a --module example.com/box --group x.example.com --kind Box && "+
+			"git clone a b/c && cd b/c && go list -deps -test -f {{.Module}} ./..."), root+" "+release+"\n", root+"/test "+release+"\n")
+	})
+	t.Run("DownloadedServer", func(t *testing.T) {
+		atRelease.reconcileReplicaSets(t, release)
+		if read(t, atRelease.server(t)) != read(t, atMain.server(t)) {
+			t.Error("the server was not downloaded")
+		}
+	})
+	t.Run("CheckoutOfTagThenPin", func(t *testing.T) {
+		project := t.TempDir()
+		mustGit(t, repo, "checkout", "--quiet", release)
+		atRelease.run(t, repo, "make new MODULE=example.com/box GROUP=x.example.com KIND=Box DIR='"+project+"'")
+		contains(t, atRelease.run(t, project, "echo commits $(git rev-list --count HEAD) $(git status --porcelain).; go list -f {{.Dir}} "+root), "commits 1 .", repo)
+		contains(t, atRelease.run(t, repo, "make bin/operator && ! make migrate DIR=. && ! bin/operator migrate -dir . -undo && "+
+			"! bin/operator new -module example.com/box -group nodot -kind Box -dir ../box"), "nothing to migrate", "nothing was migrated", "nodot")
+		atRelease.run(t, project, "wherry pin && go list -deps -test ./...")
+		if mod := read(t, filepath.Join(project, "go.mod")); strings.Contains(mod, "../") || !strings.Contains(mod, release) {
+			t.Error(mod)
+		}
+	})
+	t.Run("ReleaseFromGit", func(t *testing.T) {
+		// With equal checksums, what works from the proxy works from git.
+		download := "go mod download -json"
+		for _, m := range modules {
+			download += " " + m.path + "@" + m.version(release)
+		}
+		download += ` >answer && grep -o 'h1:[^"]*' answer`
+		want := atRelease.run(t, t.TempDir(), download)
+		if got := atMain.run(t, t.TempDir(), `GOFLAGS=-modcacherw GOMODCACHE="$PWD/cache" `+download); got != want {
+			t.Errorf("from git:\n%s\nfrom the proxy:\n%s", got, want)
+		}
+	})
+	t.Run("Migrate", atRelease.migrate)
+	t.Run("WithoutTheCommand", func(t *testing.T) {
+		const complete = " && go list -deps -test ./..."
+		replace := "go mod edit -replace " + upstreamPath + "=" + dropIn.path
+		atRelease.run(t, memo(t), replace+"@"+dropIn.version(release)+" && go mod tidy"+complete)
+		atMain.run(t, memo(t), "go get "+root+"@main "+root+"/test@main && "+replace+"@main && go mod tidy"+complete)
+		atRelease.run(t, t.TempDir(), "go run "+gonew+" "+root+"/examples/operator@"+release+" example.com/operator && cd operator"+complete)
+	})
 }
 
-// migrate adds the replace line to a project that kubebuilder generated for controller-runtime.
-func (u *newUser) migrate(t *testing.T) {
-	dir := filepath.Join(t.TempDir(), "memo")
-	if err := os.CopyFS(dir, os.DirFS(filepath.Join("testdata", "memo"))); err != nil {
-		t.Fatal(err)
-	}
-	// The project must work with controller-runtime first, or the test would prove nothing.
-	u.run(t, dir, "go", "vet", "./...")
+// gonew copies a module under another name.
+const gonew = "golang.org/x/tools/cmd/gonew@v0.47.0"
 
-	line := fmt.Sprintf("\nreplace %s => %s %s\n", upstreamPath, dropIn.path, dropIn.version(u.version))
-	mod, err := os.OpenFile(filepath.Join(dir, "go.mod"), os.O_APPEND|os.O_WRONLY, 0)
-	if err != nil {
-		t.Fatal(err)
+func (u *user) install(t *testing.T, query, version string) {
+	u.run(t, u.home, "go install -ldflags=-s "+root+"/cmd/wherry@"+query)
+	contains(t, u.run(t, u.home, "wherry version; wherry nothing; echo status $?"), version+"\n", "error: unknown command", "status 1")
+}
+
+// reconcileReplicaSets runs the example under wherry cluster until its sample has three ready pods.
+func (u *user) reconcileReplicaSets(t *testing.T, query string) {
+	waiter, err := os.Executable()
+	must(t, err)
+	u.run(t, u.home, "go install -ldflags=-s "+root+"/examples/replicaset@"+query)
+	write(t, filepath.Join(u.home, "try"), "replicaset --sample &\n"+waitVariable+"=1 '"+waiter+"' && status=42\nkill $!; wait; exit ${status:-1}\n")
+	contains(t, u.run(t, u.home, "wherry cluster --without replicaset -- sh try; echo status $?"), "status 42")
+}
+
+// makeProject writes a project with all that can be added, and returns a clone of it that has passed its tests.
+func (u *user) makeProject(t *testing.T) string {
+	dir, clone := t.TempDir(), t.TempDir()
+	for _, line := range []string{
+		"wherry new . --module example.com/backup --group storage.example.com --kind Backup",
+		"wherry add kind Policy",
+		"wherry add webhook Policy",
+		"wherry add version Policy v1beta1",
+	} {
+		u.run(t, dir, line)
 	}
-	if _, err := mod.WriteString(line); err != nil {
-		t.Fatal(err)
+	mustGit(t, dir, "add", "--all")
+	mustGit(t, dir, "commit", "--quiet", "--message", "more")
+	mustGit(t, dir, "clone", "--quiet", ".", clone)
+	must(t, os.RemoveAll(dir))
+	contains(t, u.run(t, clone, "make test"), "ok  \texample.com/backup/")
+	return clone
+}
+
+// server returns the one program that wherry cluster and the tests have shared.
+func (u *user) server(t *testing.T) string {
+	found, err := filepath.Glob(filepath.Join(u.home, "wherry", "*", "apiserver"))
+	if err != nil || len(found) != 1 {
+		t.Fatalf("servers: %q, %v", found, err)
 	}
-	if err := mod.Close(); err != nil {
-		t.Fatal(err)
-	}
-	u.run(t, dir, "go", "mod", "tidy")
-	if used := u.run(t, dir, "go", "list", "-m", "-f", "{{.Replace.Path}}", upstreamPath); strings.TrimSpace(used) != dropIn.path {
-		t.Fatalf("%s is replaced by %q", upstreamPath, used)
-	}
-	u.run(t, dir, "go", "vet", "./...")
-	out := u.run(t, dir, "go", "test", "-timeout", "20m", "-count=1", "-v", "./...")
-	for _, suite := range []string{"Controller Suite", "Webhook Suite"} {
-		if !strings.Contains(out, suite) {
-			t.Errorf("%s did not run", suite)
+	return found[0]
+}
+
+// offer puts a server into a folder, as make prebuilt does.
+func offer(t *testing.T, server, folder string) {
+	var packed bytes.Buffer
+	w, err := gzip.NewWriterLevel(&packed, gzip.NoCompression)
+	must(t, err)
+	_, err = w.Write([]byte(read(t, server)))
+	must(t, err)
+	must(t, w.Close())
+	name := "apiserver-" + runtime.GOOS + "-" + runtime.GOARCH + ".gz"
+	write(t, filepath.Join(folder, name), packed.String())
+	write(t, filepath.Join(folder, "checksums.txt"), fmt.Sprintf("%x  %s\n", sha256.Sum256(packed.Bytes()), name))
+}
+
+// memo returns a copy of an operator in kubebuilder's shape that uses controller-runtime.
+func memo(t *testing.T) string {
+	dir := filepath.Join(t.TempDir(), "memo")
+	must(t, os.CopyFS(dir, os.DirFS(filepath.Join("testdata", "memo"))))
+	return dir
+}
+
+// migrate moves an operator with older versions to Wherry: first with code that needs edits, then without.
+func (u *user) migrate(t *testing.T) {
+	dir := memo(t)
+	name := filepath.Join(dir, "go.mod")
+	mod := regexp.MustCompile(`(k8s\.io/\S+) v0\.37\.\d+`).ReplaceAllString(read(t, name), "$1 v0.34.1")
+	mod = regexp.MustCompile(`controller-runtime v\S+`).ReplaceAllString(mod, "controller-runtime v0.22.4")
+	write(t, name, mod)
+	old := read(t, filepath.Join("testdata", "old.go"))
+	write(t, filepath.Join(dir, "old", "old.go"), old)
+	said := u.run(t, dir, "! wherry migrate .")
+	for i, line := range strings.Split(old, "\n") {
+		_, want, ok := strings.Cut(line, "// want ")
+		if ok && !regexp.MustCompile(fmt.Sprintf(`- old/old.go:%d: .*%s`, i+1, want)).MatchString(said) {
+			t.Errorf("no advice for line %d in:\n%s", i+1, said)
 		}
 	}
+	contains(t, u.run(t, dir, "rm -r old && wherry migrate . && go list -m "+upstreamPath), "It builds.", dropIn.path)
+	out := u.run(t, dir, "go test -vet=off -count=1 -v ./internal/...")
 	if n := strings.Count(out, "3 Passed | 0 Failed | 0 Pending | 0 Skipped"); n != 2 {
 		t.Errorf("%d of 2 suites passed all 3 specs:\n%s", n, out)
 	}
-}
-
-// gonew is the version of the tool that copies the scaffold.
-const gonew = "golang.org/x/tools/cmd/gonew@v0.47.0"
-
-// begin creates an operator from the scaffold.
-func (u *newUser) begin(t *testing.T) {
-	dir := t.TempDir()
-	scaffold := modules[4]
-	u.run(t, dir, "go", "run", gonew, scaffold.path+"@"+u.version, "example.com/fleet/operator")
-	dir = filepath.Join(dir, "operator")
-	u.run(t, dir, "go", "vet", "./...")
-	u.run(t, dir, "go", "test", "-short", "-timeout", "20m", "-count=1", "./...") // make test also uses -short
-	u.run(t, dir, "go", "build", "./...")
+	if u.run(t, dir, "wherry migrate . --undo"); read(t, name) != mod {
+		t.Errorf("go.mod is not as it was:\n%s", read(t, name))
+	}
 }
