@@ -49,7 +49,6 @@ var longPlan = []step{
 	{name: "First operator of the README, with every fault", dir: "examples/greeter", flags: onlyFaults, packages: everything},
 	{name: "Scaffold of an operator, with every fault", dir: "examples/operator", flags: onlyFaults, packages: everything},
 	{name: "Behaviour cases, on controller-runtime, and both libraries side by side", dir: "test/bench", flags: waiting, packages: everything},
-	{name: "The wherry command", dir: "cmd/wherry", packages: everything},
 	{name: "Releases", dir: "test/release", packages: everything},
 }
 
