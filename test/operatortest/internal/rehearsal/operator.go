@@ -5,6 +5,7 @@ package rehearsal
 
 import (
 	"context"
+	"crypto/tls"
 	"fmt"
 	"io"
 	"io/fs"
@@ -131,11 +132,14 @@ func (r *Rehearsal) waitForOperator(ctx context.Context) error {
 	return r.checkTrust(ctx)
 }
 
-// checkTrust returns an error for a webhook without a CA. An operator is ready only after it has written them.
+// checkTrust returns an error for a webhook without a CA. An operator serves only after it has written them.
 func (r *Rehearsal) checkTrust(ctx context.Context) error {
 	for _, object := range r.manifests.objects {
 		if len(serviceHooks(object)) == 0 {
 			continue
+		}
+		if err := r.Wait(ctx, r.servesWebhooks); err != nil { // its readiness may not cover them
+			return err
 		}
 		object = object.DeepCopy()
 		if err := r.admin.Get(ctx, client.ObjectKeyFromObject(object), object); err != nil {
@@ -148,6 +152,15 @@ func (r *Rehearsal) checkTrust(ctx context.Context) error {
 		}
 	}
 	return nil
+}
+
+func (r *Rehearsal) servesWebhooks(ctx context.Context) error {
+	dialer := tls.Dialer{Config: &tls.Config{InsecureSkipVerify: true}} // nothing is sent; the API server checks the certificate
+	connection, err := dialer.DialContext(ctx, "tcp", "127.0.0.1:"+r.ports.webhooks)
+	if err != nil {
+		return fmt.Errorf("the manifests have webhooks, but the operator serves none: %w", err)
+	}
+	return connection.Close()
 }
 
 func get(ctx context.Context, port, path string) ([]byte, error) {

@@ -17,7 +17,7 @@ until kubectl apply -k config/samples; do # refused until the webhooks answer
 	test $((tries += 1)) -lt 60
 	sleep 1
 done
-kubectl wait --for=condition=Ready --timeout=2m -k config/samples
+kubectl wait --for=condition=Ready --timeout=2m backup/backup-sample restore/restore-sample restore/restore-sample-v1
 
 $install # an upgrade keeps the CA
 description() { kubectl get "restores.$1.storage.acme.io" restore-sample -o 'jsonpath={.spec.description}'; }
