@@ -20,8 +20,8 @@ const scaffold = "examples/operator"
 // Limits for the size of the scaffold.
 const (
 	maxScaffoldFiles        = 39
-	maxScaffoldWrittenLines = 1150 // without generated files
-	maxScaffoldLines        = 1750
+	maxScaffoldWrittenLines = 1100 // without generated files
+	maxScaffoldLines        = 1700
 )
 
 // generatedFiles are the scaffold's files that go mod tidy and controller-gen write.

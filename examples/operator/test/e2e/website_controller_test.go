@@ -5,6 +5,7 @@ package e2e
 
 import (
 	"errors"
+	"io"
 	"testing"
 	"time"
 
@@ -13,6 +14,7 @@ import (
 
 	ctrl "github.com/wherry-dev/wherry"
 	"github.com/wherry-dev/wherry/client"
+	"github.com/wherry-dev/wherry/client/log/zap"
 	"github.com/wherry-dev/wherry/test/envtest"
 	"github.com/wherry-dev/wherry/test/fault"
 
@@ -47,6 +49,7 @@ func TestWebsiteController(t *testing.T) {
 
 // TestFaults runs the controller with a failure at each of its writes, and wants the same objects as without one.
 func TestFaults(t *testing.T) {
+	ctrl.SetLogger(zap.New(zap.WriteTo(io.Discard))) // every fault would be logged as an error
 	sample := readSample(t, "web_v1alpha1_website.yaml", &v1alpha1.Website{})
 	scheme := schemeOf(t, v1alpha1.AddToScheme, appsv1.AddToScheme)
 	env := &envtest.Environment{Cluster: true, ControlPlaneStartTimeout: 2 * time.Minute, CRDDirectoryPaths: []string{"../../config/crd/bases"}}
