@@ -112,15 +112,15 @@ soak-faults: apiserver ## Try every fault on the explorer's correct controllers,
 	cd test && WHERRY_APISERVER=$(SERVER) go test -count=1 -timeout 1h -v -run TestCorpus ./fault -plans 0
 	cd test/bench && go test -count=1 -timeout 1h ./failures -seeds 3000
 
-# The files that show the results. Results of rows that are not measured stay.
+# The files that show the results.
 PAGES   = -table $(CURDIR)/docs/figures.md -readme $(CURDIR)/README.md -chart $(CURDIR)/docs/bench.svg
-FIGURES = -json $(CURDIR)/docs/bench.json -keep $(PAGES)
+FIGURES = -json $(CURDIR)/docs/bench.json $(PAGES)
 
-bench: apiserver ## Compare the cost with controller-runtime's (12 minutes), and write the results to docs and the README.
+bench: apiserver ## Compare the cost with controller-runtime's (8 minutes, Linux), and write the results to docs and the README.
 	@cd test/bench && WHERRY_APISERVER=$(SERVER) go run . $(FIGURES)
 
 bench-build: ## The same for compiling an operator with an empty build cache (4 minutes).
-	@cd test/bench && go run . -only '^build' $(FIGURES)
+	@cd test/bench && go run . -only '^build' -keep $(FIGURES)
 
 figures: ## Write the results of the last make bench to docs and the README again.
 	@cd test/bench && go run . -from $(CURDIR)/docs/bench.json $(PAGES)

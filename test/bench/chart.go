@@ -11,20 +11,21 @@ import (
 
 // Sizes in the chart, in pixels.
 const (
-	chartLabel  = 360 // left of the bars
-	chartBars   = 420 // length of a bar with the ratio chartMax
-	chartAfter  = 60  // right of the bars
+	chartLabel  = 390 // left of the bars
+	chartBars   = 390 // length of a bar with the ratio chartMax
+	chartAfter  = 10  // right of the bars
 	chartLine   = 22  // height of a row
 	chartTop    = 38
 	chartBottom = 10
 	// chartMax is the largest ratio drawn. Longer bars are cut.
-	chartMax = 1.75
+	chartMax = 2.0
 )
 
 // chartStyle follows the reader's light or dark theme.
 const chartStyle = `<style>
 text { font: 12px system-ui, sans-serif; fill: #24292f }
 .less { fill: #1a7f5a } .more { fill: #c2571a }
+.inside { fill: #fff; text-anchor: end }
 .one { stroke: #6e7781; stroke-dasharray: 3 3 }
 @media (prefers-color-scheme: dark) {
 text { fill: #e6edf3 }
@@ -41,7 +42,7 @@ func chart(results []result) string {
 	var b strings.Builder
 	fmt.Fprintf(&b, "<svg xmlns=\"http://www.w3.org/2000/svg\" width=\"%d\" height=\"%d\" viewBox=\"0 0 %[1]d %[2]d\" role=\"img\">\n", width, height)
 	b.WriteString("<title>What Wherry needs, compared with controller-runtime</title>\n" + chartStyle)
-	fmt.Fprintf(&b, "<text x=\"%d\" y=\"20\" font-weight=\"600\" text-anchor=\"end\">What Wherry needs (shorter is better)</text>\n", chartLabel-8)
+	fmt.Fprintf(&b, "<text x=\"%d\" y=\"20\" font-weight=\"600\" text-anchor=\"end\">An operator on Wherry (shorter is better)</text>\n", chartLabel-8)
 	fmt.Fprintf(&b, "<text x=\"%.1f\" y=\"20\" text-anchor=\"middle\">controller-runtime = 1</text>\n", x(1))
 	fmt.Fprintf(&b, "<line class=\"one\" x1=\"%.1f\" x2=\"%.1[1]f\" y1=\"%d\" y2=\"%d\"/>\n", x(1), chartTop-10, height-chartBottom)
 	for i, r := range results {
@@ -52,7 +53,11 @@ func chart(results []result) string {
 		}
 		fmt.Fprintf(&b, "<text x=\"%d\" y=\"%d\" text-anchor=\"end\">%s</text>\n", chartLabel-8, y+12, html.EscapeString(r.Name))
 		fmt.Fprintf(&b, "<rect class=\"%s\" x=\"%d\" y=\"%d\" width=\"%.1f\" height=\"14\" rx=\"2\"/>\n", class, chartLabel, y+1, max(x(r.Ratio)-chartLabel, 1))
-		fmt.Fprintf(&b, "<text x=\"%.1f\" y=\"%d\">%.2f</text>\n", x(r.Ratio)+6, y+12, r.Ratio)
+		place, at := "after", x(r.Ratio)+6
+		if r.Ratio > 0.5 { // after the bar, the figure could cross the dashed line
+			place, at = "inside", x(r.Ratio)-4
+		}
+		fmt.Fprintf(&b, "<text class=\"%s\" x=\"%.1f\" y=\"%d\">%.2f</text>\n", place, at, y+12, r.Ratio)
 	}
 	b.WriteString("</svg>\n")
 	return b.String()

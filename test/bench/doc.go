@@ -1,17 +1,14 @@
 // SPDX-FileCopyrightText: The Wherry Authors
 // SPDX-License-Identifier: Apache-2.0
 
-// Command bench compares the cost of Wherry and controller-runtime v0.25, and prints a table of ratios.
+// Command bench compares the cost of Wherry and controller-runtime v0.25, and prints ratios and whether they reach their targets.
 //
-//	bench [-only REGEXP] [-rounds N] [-keep] [-json FILE] [-table PAGE] [-readme PAGE] [-chart FILE]
+//	bench [-only REGEXP] [-resources N] [-rounds N] [-profiles FOLDER] [-keep] [-json FILE] [-table PAGE] [-readme PAGE] [-chart FILE]
 //	bench -from FILE [-table PAGE] [-readme PAGE] [-chart FILE]
 //
-// Each row is a piece of work that both libraries do in turns, so that changes in the speed of the machine affect both. The result
-// is the median of the rounds. Times are CPU time of the process, with garbage collection; they vary and are marked "timed".
-// Allocations, bytes and sizes are exact. Peak memory and numbers of requests depend a little on timing and are marked "varies".
+// The programs in the folder programs are written for controller-runtime. Each is built on both libraries, and the two run in turns on
+// the embedded API server, so that changes in the speed of the machine affect both. Run it in its own folder, on Linux.
 //
-// Rows that take minutes, such as "build", run only if -only matches them. With -keep, their last results stay in the tables.
-//
-// The row "ReplicaSet" compares the example's controller with that of Kubernetes. Each runs in a process of its own, with a server of
-// its own. The CPU time is that of the controller's process, from the first ReplicaSet to the last event. This needs Linux.
+// The rows "growth" and "build" take minutes, and run only if -only matches them. "growth" compares Wherry with itself: ten times the
+// resources against -resources.
 package main

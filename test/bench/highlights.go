@@ -7,38 +7,38 @@ import (
 	"fmt"
 	"slices"
 	"strings"
-	"time"
+
+	"github.com/wherry-dev/wherry/test/bench/internal/probe"
 )
 
 // highlights are the figures that the README shows, with labels that need no knowledge of this program. All are in the chart, the
-// first five also in a table. They include figures in which Wherry is worse.
+// first inSummary also in a table. They include figures in which Wherry is worse.
 var highlights = []struct {
-	label, row string
-	unit       unit
+	label, name string
+	unit        probe.Unit
 }{
-	{"memory of an operator that caches 100,000 pods", "packed: manager that lists 100000 pods", peak},
-	{"time from the start of a program to its first reconcile", "start: process to first reconcile (< 50,000)", begin},
-	{"size of an operator's program", "weight: kubebuilder-style main, client-go's scheme", size},
-	{"CPU time from a watch event to the reconciler", "pipeline: distinct keys, 10 workers", cpu},
-	{"CPU time to read a pod from the cache", "packed: Get, copied", cpu},
+	{"live heap", "compares first: restart", probe.Heap},
+	{"peak memory at a restart", "compares first: restart", probe.Peak},
+	{"CPU time of a restart", "compares first: restart", probe.CPU},
+	{"requests at a restart, with Apply and SkipUnchangedWrites", "Apply, skipping: restart", probe.Requests},
+	{"the API server's CPU time for that restart", "Apply, skipping: restart", probe.ServerCPU},
+	{"size of the program", "the operator, on compat", probe.Size},
 
-	{"CPU time to list 10,000 pods from the cache", "packed: List all 10000, copied", cpu},
-	{"CPU time to list 100 of 10,000 pods by label", "packed: List 1% of 10000 by label, copied", cpu},
-	{"CPU time to read an object from the API server", "client live: Get typed (protobuf)", cpu},
-	{"CPU time to list 500 objects from the API server", "client live: List 500 typed (protobuf)", cpu},
-	{"CPU time to update an object", "client live: Update typed (protobuf)", cpu},
-	{"CPU time of a mutating webhook", "admission over HTTPS: pod patched", cpu},
-	{"CPU time of a ReplicaSet controller", "ReplicaSet: 200 sets of 10 pods, then of 0", cpu},
-	{"CPU time to compile an operator", "build: manager, from an empty build cache", build},
+	{"CPU time to create all objects", "compares first: create", probe.CPU},
+	{"CPU time while objects change", "compares first: churn", probe.CPU},
+	{"heap of one cached pod", "pod", probe.PerObject},
+	{"CPU time to read one cached pod", "pod", probe.Get},
 }
+
+const inSummary = 6
 
 // highlighted returns the results of the highlights, named by their labels. It fails if one was not measured.
 func highlighted(results []result) ([]result, error) {
 	var found []result
 	for _, h := range highlights {
-		i := slices.IndexFunc(results, func(r result) bool { return r.Name == h.row && r.Unit == h.unit && r.Missing == "" })
+		i := slices.IndexFunc(results, func(r result) bool { return r.Name == h.name && r.Unit == h.unit })
 		if i < 0 {
-			return nil, fmt.Errorf("the README shows %q in %s, which was not measured", h.row, h.unit)
+			return nil, fmt.Errorf("the README shows %q in %s, which was not measured", h.name, h.unit)
 		}
 		r := results[i]
 		r.Name = h.label
@@ -52,19 +52,13 @@ func summary(highlighted []result) string {
 	var b strings.Builder
 	b.WriteString("| | Wherry | controller-runtime | ratio |\n|---|--:|--:|--:|\n")
 	for _, r := range highlighted {
-		fmt.Fprintf(&b, "| %s | %s | %s | **%.2f** |\n", r.Name, r.Unit.format(r.Ours), r.Unit.format(r.Theirs), r.Ratio)
+		fmt.Fprintf(&b, "| %s | %s | %s | **%.2f** |\n", r.Name, withUnit(r.Ours, r.Unit), withUnit(r.Theirs, r.Unit), r.Ratio)
 	}
 	return b.String()
 }
 
-// format returns a figure with a unit that everybody knows.
-func (u unit) format(figure float64) string {
-	if u == size || u == peak {
-		return short(figure) + " MB"
-	}
-	// The other units of the table are microseconds.
-	if d := time.Duration(figure * float64(time.Microsecond)); d >= time.Millisecond {
-		return short(d.Seconds()*1000) + " ms"
-	}
-	return short(figure) + " µs"
+// withUnit returns a figure with the symbol of its unit, if that has one.
+func withUnit(figure float64, u probe.Unit) string {
+	_, symbol, _ := strings.Cut(string(u), ",")
+	return short(figure) + symbol
 }

@@ -4,16 +4,29 @@
 package main
 
 import (
+	"errors"
 	"flag"
 	"fmt"
 	"os"
 	"regexp"
+	"time"
 
 	"github.com/go-logr/logr"
 	theirlog "sigs.k8s.io/controller-runtime/pkg/log"
 
 	ourlog "github.com/wherry-dev/wherry/client/log"
 )
+
+// defaultResources is the size of the published figures.
+const defaultResources = 1500
+
+// bench has the settings of a run, and what its rows share.
+type bench struct {
+	rounds, resources int
+	profiles          string
+	dir               string // temporary
+	running           *cluster
+}
 
 func main() {
 	ourlog.SetLogger(logr.Discard())
@@ -28,29 +41,25 @@ func run() error {
 	var to report
 	flag.StringVar(&to.json, "json", "", "write all results to this JSON `FILE`")
 	flag.StringVar(&to.table, "table", "", "write a table of all results to this `PAGE`, between its two marked lines")
-	flag.StringVar(&to.readme, "readme", "", "write a table of the five most important results to this `PAGE`, between its two marked lines")
+	flag.StringVar(&to.readme, "readme", "", "write a table of the most important results to this `PAGE`, between its two marked lines")
 	flag.StringVar(&to.chart, "chart", "", "draw the most important results into this SVG `FILE`")
 	from := flag.String("from", "", "measure nothing; take the results from this JSON `FILE`")
 	flag.BoolVar(&to.keep, "keep", false, "keep the results in the JSON file for rows that are not measured")
 	only := flag.String("only", "", "measure only rows whose name matches this `REGEXP`; the slowest rows need this")
-	rounds := flag.Int("rounds", 7, "how often each library does the work of a row; the result is the median")
-	var c child
-	flag.IntVar(&c.side, countSide, -1, "internal: the library whose instructions are counted")
-	flag.IntVar(&c.ops, countOps, 0, "internal: the number of operations")
-	alone := flag.Int(aloneSide, -1, "internal: the library that this process measures")
+	var b bench
+	flag.IntVar(&b.rounds, "rounds", 5, "how often each library does short work; the result is the median")
+	flag.IntVar(&b.resources, "resources", defaultResources, "the number of custom resources; the styles CreateOrUpdate and Apply take a third")
+	flag.StringVar(&b.profiles, "profiles", "", "write CPU and heap profiles of the operator's restarts to this `FOLDER`, which distorts the figures")
 	flag.Parse()
 	pick, err := regexp.Compile(*only)
 	if err != nil {
 		return fmt.Errorf("-only: %w", err)
 	}
-	if *rounds < 1 {
-		return fmt.Errorf("-rounds %d: at least one round is needed", *rounds)
+	if b.rounds < 1 {
+		return fmt.Errorf("-rounds %d: at least one round is needed", b.rounds)
 	}
-	if c.side >= 0 {
-		return c.do(pick)
-	}
-	if *alone >= 0 {
-		return serve(pick, *alone)
+	if least := churnShare * wastefulShare; b.resources < least {
+		return fmt.Errorf("-resources %d: at least %d are needed", b.resources, least)
 	}
 	if *from != "" {
 		results, err := readResults(*from)
@@ -59,7 +68,7 @@ func run() error {
 		}
 		return to.write(results)
 	}
-	results, err := measure(pick, *only != "", *rounds)
+	results, err := b.measure(pick, *only != "")
 	if err != nil {
 		return err
 	}
@@ -70,32 +79,35 @@ func run() error {
 }
 
 // measure runs the rows whose names match pick, and prints their results. Rows with onDemand run only if named is true.
-func measure(pick *regexp.Regexp, named bool, rounds int) (results []result, err error) {
+func (b *bench) measure(pick *regexp.Regexp, named bool) (results []result, err error) {
+	if b.profiles != "" {
+		if err := os.MkdirAll(b.profiles, 0o755); err != nil {
+			return nil, err
+		}
+	}
+	if b.dir, err = os.MkdirTemp("", "bench"); err != nil {
+		return nil, err
+	}
+	defer func() { err = errors.Join(err, b.stopCluster(), os.RemoveAll(b.dir)) }()
+	began := time.Now()
 	fmt.Println(heading)
 	for _, r := range rows() {
 		if !pick.MatchString(r.name) || r.onDemand && !named {
 			continue
 		}
-		got, err := r.measure(rounds)
+		fmt.Printf("== %s (at %s)\n", r.name, time.Since(began).Round(time.Second))
+		got, err := r.measure(b)
 		if err != nil {
 			return nil, fmt.Errorf("%s: %w", r.name, err)
 		}
 		for _, g := range got {
+			g.Row = r.name
 			fmt.Println(g)
+			results = append(results, g)
 		}
-		results = append(results, got...)
 	}
 	if len(results) == 0 {
 		return nil, fmt.Errorf("no row matches %q", pick)
 	}
 	return results, nil
-}
-
-// rows returns all rows.
-func rows() []row {
-	var all []row
-	for _, more := range [][]row{clientRows(), cacheRows(), packingRows(), fakeRows(), controllerRows(), historyRows(), webhookRows(), startRows(), replicaSetRows(), weightRows()} {
-		all = append(all, more...)
-	}
-	return all
 }

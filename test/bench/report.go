@@ -7,7 +7,9 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"math"
 	"os"
+	"slices"
 	"strings"
 )
 
@@ -15,7 +17,7 @@ import (
 type report struct {
 	json   string // all results
 	table  string // a page with all results
-	readme string // a page with the first five highlights
+	readme string // a page with the first highlights
 	chart  string // all highlights, as SVG
 	// keep keeps the results in the JSON file for rows that were not measured.
 	keep bool
@@ -35,7 +37,7 @@ func (r report) merge(results []result, rows []row) ([]result, error) {
 	}
 	of := func(all []result, name string) (found []result) {
 		for _, one := range all {
-			if one.Name == name {
+			if one.Row == name {
 				found = append(found, one)
 			}
 		}
@@ -81,7 +83,7 @@ func (r report) write(results []result) error {
 		}
 	}
 	if r.readme != "" {
-		return insertInto(r.readme, summary(shown[:5]))
+		return insertInto(r.readme, summary(shown[:inSummary]))
 	}
 	return nil
 }
@@ -119,28 +121,47 @@ func insertInto(page, table string) error {
 	return os.WriteFile(page, []byte(before+tableBegin+table+tableEnd+after), 0o644)
 }
 
-// table returns all results as a Markdown table.
+// table returns all results as Markdown: a table for each group of rows, with a column for each unit.
 func table(results []result) string {
 	var b strings.Builder
-	b.WriteString("| row | figure | Wherry | controller-runtime | ratio |\n|---|---|--:|--:|--:|\n")
-	for _, r := range results {
-		figure := string(r.Unit)
-		if !r.Exact {
-			figure += " (" + r.Unit.kind() + ")"
+	group := func(r result) string { return strings.Split(r.Row, ":")[0] }
+	for _, section := range runs(results, group) {
+		title, lines := group(section[0]), runs(section, func(r result) string { return r.Name })
+		if title != "" {
+			fmt.Fprintf(&b, "\n### %s%s\n", strings.ToUpper(title[:1]), title[1:])
 		}
-		if r.Missing != "" {
-			fmt.Fprintf(&b, "| %s | %s | | | %s |\n", r.Name, figure, r.Missing)
-			continue
+		b.WriteString("\n| |")
+		for _, r := range lines[0] {
+			fmt.Fprintf(&b, " %s |", r.Unit)
 		}
-		fmt.Fprintf(&b, "| %s | %s | %s | %s | **%.2f** |\n", r.Name, figure, short(r.Ours), short(r.Theirs), r.Ratio)
+		fmt.Fprintf(&b, "\n|---|%s\n", strings.Repeat("--:|", len(lines[0])))
+		for _, line := range lines {
+			fmt.Fprintf(&b, "| %s |", line[0].Name)
+			for _, r := range line {
+				fmt.Fprintf(&b, " %s / %s = **%.2f** |", short(r.Ours), short(r.Theirs), r.Ratio)
+			}
+			b.WriteString("\n")
+		}
 	}
 	return b.String()
 }
 
-// short formats a figure with three significant digits, or with all digits before the decimal point.
+// runs splits results where the key changes.
+func runs(results []result, key func(result) string) (all [][]result) {
+	for len(results) > 0 {
+		n := slices.IndexFunc(results, func(r result) bool { return key(r) != key(results[0]) })
+		if n < 0 {
+			n = len(results)
+		}
+		all, results = append(all, results[:n]), results[n:]
+	}
+	return all
+}
+
+// short formats a figure with about three digits. Counts and large figures have no decimal point.
 func short(f float64) string {
 	switch {
-	case f >= 100:
+	case f >= 100 || f == math.Trunc(f):
 		return fmt.Sprintf("%.0f", f)
 	case f >= 10:
 		return fmt.Sprintf("%.1f", f)

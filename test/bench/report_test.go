@@ -12,22 +12,31 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/wherry-dev/wherry/test/bench/internal/probe"
 )
 
 var sampleResults = []result{
-	{Name: "cache: Get", Unit: bytes, Exact: true, Ours: 7700, Theirs: 9000, Ratio: 0.8556, Target: 0.86, Hit: true},
-	{Name: "queue: <distinct>", Unit: cpu, Ours: 1.25, Theirs: 5, Ratio: 0.25, Target: 0.2},
-	{Name: "queue: slow", Unit: p99, Ours: 30, Theirs: 10, Ratio: 3},
-	{Name: "cache: List", Unit: instr, Exact: true, Target: 0.5, Missing: "not measured: valgrind is not installed"},
+	{Row: "operator: a", Name: "<a>", Unit: probe.Requests, Ours: 7, Theirs: 9000, Ratio: 0.0008},
+	{Row: "operator: b", Name: "b", Unit: probe.Requests, Ours: 30, Theirs: 10, Ratio: 3},
+	{Row: "cache", Name: "node", Unit: probe.PerObject, Ours: 1.25, Theirs: 12.5, Ratio: 0.1},
+	{Row: "cache", Name: "node", Unit: probe.Get, Ours: 100.2, Theirs: 200.4, Ratio: 0.5},
 }
 
 func TestTable(t *testing.T) {
-	want := `| row | figure | Wherry | controller-runtime | ratio |
-|---|---|--:|--:|--:|
-| cache: Get | B/op | 7700 | 9000 | **0.86** |
-| queue: <distinct> | CPU/op (timed) | 1.25 | 5.00 | **0.25** |
-| queue: slow | p99 us (timed) | 30.0 | 10.0 | **3.00** |
-| cache: List | instr/op | | | not measured: valgrind is not installed |
+	want := `
+### Operator
+
+| | requests |
+|---|--:|
+| <a> | 7 / 9000 = **0.00** |
+| b | 30 / 10 = **3.00** |
+
+### Cache
+
+| | heap, kB | Get, µs |
+|---|--:|--:|
+| node | 1.25 / 12.5 = **0.10** | 100 / 200 = **0.50** |
 `
 	if got := table(sampleResults); got != want {
 		t.Errorf("got\n%s\nwant\n%s", got, want)
@@ -38,7 +47,7 @@ func TestTable(t *testing.T) {
 func withHighlights() []result {
 	results := slices.Clone(sampleResults)
 	for _, h := range highlights {
-		results = append(results, result{Name: h.row, Unit: h.unit, Ours: 20, Theirs: 10, Ratio: 2})
+		results = append(results, result{Name: h.name, Unit: h.unit, Ours: 20, Theirs: 10, Ratio: 2})
 	}
 	return results
 }
@@ -65,9 +74,9 @@ func TestChartIsXML(t *testing.T) {
 
 func TestSummary(t *testing.T) {
 	got := summary([]result{
-		{Name: "memory", Unit: peak, Ours: 435.6, Theirs: 1214, Ratio: 0.359},
-		{Name: "start", Unit: begin, Ours: 10997, Theirs: 219270, Ratio: 0.05},
-		{Name: "read", Unit: cpu, Ours: 9.571, Theirs: 6.25, Ratio: 1.531},
+		{Name: "memory", Unit: probe.Peak, Ours: 435.6, Theirs: 1214, Ratio: 0.359},
+		{Name: "start", Unit: probe.Start, Ours: 10.997, Theirs: 219.27, Ratio: 0.05},
+		{Name: "read", Unit: probe.Call, Ours: 9.571, Theirs: 6.25, Ratio: 1.531},
 	})
 	want := `| | Wherry | controller-runtime | ratio |
 |---|--:|--:|--:|
@@ -105,7 +114,7 @@ func TestReport(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	for page, table := range map[string]string{to.table: table(results), to.readme: summary(shown[:5])} {
+	for page, table := range map[string]string{to.table: table(results), to.readme: summary(shown[:inSummary])} {
 		got, err := os.ReadFile(page)
 		if err != nil {
 			t.Fatal(err)
@@ -125,17 +134,6 @@ func TestReport(t *testing.T) {
 	}
 }
 
-// TestNotMeasured checks that a row without valgrind reports its instructions as not measured, and measures the rest.
-func TestNotMeasured(t *testing.T) {
-	t.Setenv("PATH", "")
-	nothing := func() (work, error) { return func(int) error { return nil }, nil }
-	r := row{name: "nothing", n: 1, targets: map[unit]float64{bytes: 0}, ours: nothing, theirs: nothing}.counting(1, 0.5)
-	got, err := r.measure(1)
-	if err != nil || len(got) != 2 || got[0].Unit != instr || !strings.Contains(got[0].Missing, "valgrind") || got[1].Unit != bytes {
-		t.Errorf("%v, %v", got, err)
-	}
-}
-
 // TestPagesShowTheResults checks that the chart and the tables show the results in docs/bench.json.
 func TestPagesShowTheResults(t *testing.T) {
 	root := filepath.Join("..", "..")
@@ -150,7 +148,7 @@ func TestPagesShowTheResults(t *testing.T) {
 	for page, part := range map[string]string{
 		"docs/bench.svg":  chart(shown),
 		"docs/figures.md": tableBegin + table(results) + tableEnd,
-		"README.md":       tableBegin + summary(shown[:5]) + tableEnd,
+		"README.md":       tableBegin + summary(shown[:inSummary]) + tableEnd,
 	} {
 		text, err := os.ReadFile(filepath.Join(root, page))
 		if err != nil {
@@ -167,11 +165,11 @@ func TestKeep(t *testing.T) {
 	file := filepath.Join(t.TempDir(), "r.json")
 	rows := []row{{name: "first"}, {name: "second"}, {name: "third"}}
 	to := report{json: file, keep: true}
-	before := []result{{Name: "gone", Unit: cpu, Ours: 9}, {Name: "second", Unit: cpu, Ours: 2}, {Name: "third", Unit: cpu, Ours: 3}, {Name: "third", Unit: bytes, Ours: 30}}
+	before := []result{{Row: "gone", Unit: probe.Call, Ours: 9}, {Row: "second", Unit: probe.Call, Ours: 2}, {Row: "third", Unit: probe.Call, Ours: 3}, {Row: "third", Unit: probe.Heap, Ours: 30}}
 	if err := to.write(before); err != nil {
 		t.Fatal(err)
 	}
-	now := []result{{Name: "third", Unit: cpu, Ours: 33}, {Name: "first", Unit: cpu, Ours: 1}}
+	now := []result{{Row: "third", Unit: probe.Call, Ours: 33}, {Row: "first", Unit: probe.Call, Ours: 1}}
 	want := []result{now[1], before[1], now[0]}
 	if got, err := to.merge(now, rows); err != nil || !slices.Equal(got, want) {
 		t.Errorf("%v, %v; want %v", got, err, want)
@@ -182,16 +180,5 @@ func TestKeep(t *testing.T) {
 	}
 	if _, err := (report{keep: true}).merge(now, rows); err == nil {
 		t.Error("-keep without -json was accepted")
-	}
-}
-
-// TestMissingFigure checks that a figure that cannot be measured on this system is reported as missing.
-func TestMissingFigure(t *testing.T) {
-	r := row{name: "half", targets: map[unit]float64{cpu: 0.5, peak: 0.5}, fixed: func(int) (map[unit][2]float64, error) {
-		return map[unit][2]float64{cpu: {1, 4}}, nil
-	}}
-	got, err := r.measure(1)
-	if err != nil || len(got) != 2 || !got[0].Hit || got[1].Unit != peak || got[1].Missing == "" || got[1].Hit {
-		t.Errorf("%v, %v", got, err)
 	}
 }

@@ -20,19 +20,17 @@ import (
 	"k8s.io/apimachinery/pkg/runtime"
 	theirs "sigs.k8s.io/controller-runtime/pkg/webhook/admission"
 
+	"github.com/wherry-dev/wherry/test/bench/internal/probe"
 	ours "github.com/wherry-dev/wherry/webhook/admission"
 )
 
 // podRules is a defaulter and a validator for pods, like those of an operator.
 type podRules struct {
-	// label is added to each pod. If it is empty, the defaulter changes nothing.
+	// label is added to each pod.
 	label string
 }
 
 func (r podRules) Default(_ context.Context, pod *corev1.Pod) error {
-	if r.label == "" {
-		return nil
-	}
 	if pod.Labels == nil {
 		pod.Labels = map[string]string{}
 	}
@@ -109,7 +107,7 @@ func podReview() (string, error) {
 }
 
 // overHTTPS sends the review to the defaulter and then to the validator, like an API server.
-func overHTTPS(defaulter, validator http.Handler) (work, error) {
+func overHTTPS(defaulter, validator http.Handler) (probe.Figures, error) {
 	review, err := podReview()
 	if err != nil {
 		return nil, err
@@ -118,6 +116,7 @@ func overHTTPS(defaulter, validator http.Handler) (work, error) {
 	mux.Handle("/mutate", defaulter)
 	mux.Handle("/validate", validator)
 	server := httptest.NewTLSServer(mux)
+	defer server.Close()
 	c := server.Client()
 	post := func(path string) error {
 		resp, err := c.Post(server.URL+path, "application/json", strings.NewReader(review))
@@ -131,40 +130,22 @@ func overHTTPS(defaulter, validator http.Handler) (work, error) {
 		}
 		return err
 	}
-	return func(n int) error {
-		return times(n, func() error { return errors.Join(post("/mutate"), post("/validate")) })
-	}, nil
+	each, err := probe.Each(500, func(int) error { return errors.Join(post("/mutate"), post("/validate")) })
+	return probe.Figures{probe.Call: each}, err
 }
 
-func admissionRow(name, label string) row {
-	return row{
-		name: "admission over HTTPS: " + name, n: 300, targets: map[unit]float64{cpu: 1, allocs: 0, bytes: 0},
-		ours: func() (work, error) {
-			scheme := runtime.NewScheme()
-			rules := ourRules{podRules{label}}
-			d, errD := ours.StandaloneWebhook(ours.WithDefaulter(scheme, rules), ours.StandaloneOptions{MetricsPath: "/mutate"})
-			v, errV := ours.StandaloneWebhook(ours.WithValidator(scheme, rules), ours.StandaloneOptions{MetricsPath: "/validate"})
-			if err := errors.Join(corev1.AddToScheme(scheme), errD, errV); err != nil {
-				return nil, err
-			}
-			return overHTTPS(d, v)
-		},
-		theirs: func() (work, error) {
-			scheme := runtime.NewScheme()
-			rules := theirRules{podRules{label}}
-			if err := corev1.AddToScheme(scheme); err != nil {
-				return nil, err
-			}
-			d, errD := theirs.StandaloneWebhook(theirs.WithDefaulter(scheme, rules), theirs.StandaloneOptions{MetricsPath: "/mutate"})
-			v, errV := theirs.StandaloneWebhook(theirs.WithValidator(scheme, rules), theirs.StandaloneOptions{MetricsPath: "/validate"})
-			if err := errors.Join(errD, errV); err != nil {
-				return nil, err
-			}
-			return overHTTPS(d, v)
-		},
+func measureAdmission(b *bench) ([]result, error) {
+	scheme, rules := runtime.NewScheme(), podRules{"checked"}
+	var our, their [2]http.Handler
+	var errs [4]error
+	our[0], errs[0] = ours.StandaloneWebhook(ours.WithDefaulter(scheme, ourRules{rules}), ours.StandaloneOptions{MetricsPath: "/mutate"})
+	our[1], errs[1] = ours.StandaloneWebhook(ours.WithValidator(scheme, ourRules{rules}), ours.StandaloneOptions{MetricsPath: "/validate"})
+	their[0], errs[2] = theirs.StandaloneWebhook(theirs.WithDefaulter(scheme, theirRules{rules}), theirs.StandaloneOptions{MetricsPath: "/mutate"})
+	their[1], errs[3] = theirs.StandaloneWebhook(theirs.WithValidator(scheme, theirRules{rules}), theirs.StandaloneOptions{MetricsPath: "/validate"})
+	if err := errors.Join(corev1.AddToScheme(scheme), errors.Join(errs[:]...)); err != nil {
+		return nil, err
 	}
-}
-
-func webhookRows() []row {
-	return []row{admissionRow("pod unchanged", ""), admissionRow("pod patched", "checked")}
+	return inTurns("default and validate a pod, over HTTPS", b.rounds, our, their, func(h [2]http.Handler) (probe.Figures, error) {
+		return overHTTPS(h[0], h[1])
+	})
 }

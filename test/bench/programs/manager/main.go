@@ -1,19 +1,16 @@
 // SPDX-FileCopyrightText: The Wherry Authors
 // SPDX-License-Identifier: Apache-2.0
 
-// Command theirs is a manager with a controller for namespaces. It prints a line at its first reconcile, and runs until its
-// standard input is closed. This measures the start and the memory of an idle operator.
+// Command manager is a manager with a controller for namespaces. It prints an empty report at its first reconcile, and exits.
 package main
 
 import (
 	"context"
 	"fmt"
-	"io"
 	"os"
 
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/runtime"
-	"k8s.io/client-go/rest"
 
 	ctrl "sigs.k8s.io/controller-runtime"
 	"sigs.k8s.io/controller-runtime/pkg/log/zap"
@@ -23,8 +20,7 @@ import (
 type first struct{}
 
 func (first) Reconcile(context.Context, ctrl.Request) (ctrl.Result, error) {
-	fmt.Println("reconciled")
-	_, _ = io.Copy(io.Discard, os.Stdin) // wait until the bench has read the memory
+	fmt.Println("{}")
 	os.Exit(0)
 	return ctrl.Result{}, nil
 }
@@ -35,7 +31,7 @@ func main() {
 	err := corev1.AddToScheme(scheme)
 	var mgr ctrl.Manager
 	if err == nil {
-		mgr, err = ctrl.NewManager(&rest.Config{Host: os.Args[1]}, ctrl.Options{Scheme: scheme, Metrics: metricsserver.Options{BindAddress: "0"}})
+		mgr, err = ctrl.NewManager(ctrl.GetConfigOrDie(), ctrl.Options{Scheme: scheme, Metrics: metricsserver.Options{BindAddress: "0"}})
 	}
 	if err == nil {
 		err = ctrl.NewControllerManagedBy(mgr).For(&corev1.Namespace{}).Complete(first{})

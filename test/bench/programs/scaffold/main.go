@@ -1,7 +1,7 @@
 // SPDX-FileCopyrightText: The Wherry Authors
 // SPDX-License-Identifier: Apache-2.0
 
-// Command scaffold-theirs has the features of a main function that kubebuilder generates: all kinds of client-go, authentication
+// Command scaffold has the features of a main function that kubebuilder generates: all kinds of client-go, authentication
 // plugins, protected metrics, webhooks, probes and leader election.
 package main
 

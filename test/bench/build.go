@@ -1,0 +1,100 @@
+// SPDX-FileCopyrightText: The Wherry Authors
+// SPDX-License-Identifier: Apache-2.0
+
+package main
+
+import (
+	"encoding/json"
+	"errors"
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+)
+
+// A library is what a program is built on.
+type library string
+
+const (
+	upstream library = "controller-runtime"
+	compat   library = "compat" // Wherry, by a replace line
+	native   library = "wherry" // Wherry, by its own import paths
+)
+
+// build returns the path of a stripped program. Each is built once.
+func (b *bench) build(name string, lib library) (string, error) {
+	path := filepath.Join(b.dir, name+"-"+string(lib))
+	if _, err := os.Stat(path); err == nil {
+		return path, nil
+	}
+	_, err := b.compile(name, lib, path)
+	return path, err
+}
+
+// compile runs go build with more environment variables.
+func (b *bench) compile(name string, lib library, path string, env ...string) (*os.ProcessState, error) {
+	var flags []string
+	var err error
+	switch lib {
+	case compat:
+		flags, err = replaceModule(b.dir)
+	case native:
+		flags, err = replaceImports(b.dir, name)
+	}
+	if err != nil {
+		return nil, err
+	}
+	cmd := exec.Command("go", "build", "-ldflags=-s -w", "-o", path)
+	cmd.Args = append(append(cmd.Args, flags...), "./programs/"+name)
+	cmd.Env = append(os.Environ(), env...)
+	if out, err := cmd.CombinedOutput(); err != nil {
+		return nil, fmt.Errorf("build %s on %s: %w: %s", name, lib, err, out)
+	}
+	return cmd.ProcessState, nil
+}
+
+// replaceModule writes a go.mod that uses compat, and returns the flags to build with it.
+func replaceModule(dir string) ([]string, error) {
+	mod, modErr := os.ReadFile("go.mod")
+	sum, sumErr := os.ReadFile("go.sum")
+	mod = append(mod, "\nreplace sigs.k8s.io/controller-runtime => ../../compat\n"...)
+	name := filepath.Join(dir, "compat")
+	return []string{"-mod=mod", "-modfile=" + name + ".mod"},
+		errors.Join(modErr, sumErr, os.WriteFile(name+".mod", mod, 0o600), os.WriteFile(name+".sum", sum, 0o600))
+}
+
+const theirPath, ourPath = "sigs.k8s.io/controller-runtime", "github.com/wherry-dev/wherry"
+
+// ourImports translates the import paths that the programs use. The first match counts.
+var ourImports = strings.NewReplacer(
+	theirPath+"/pkg/handler", ourPath+"/controller/handler",
+	theirPath+"/pkg/reconcile", ourPath+"/controller/reconcile",
+	theirPath+"/pkg/healthz", ourPath+"/manager/healthz",
+	theirPath+"/pkg/metrics", ourPath+"/manager/metrics",
+	theirPath+"/pkg/log", ourPath+"/client/log",
+	theirPath+"/pkg", ourPath,
+	theirPath, ourPath,
+)
+
+// replaceImports writes the files of a program with Wherry's import paths, and returns the flags to build with them.
+func replaceImports(dir, name string) ([]string, error) {
+	files, err := filepath.Glob(filepath.Join("programs", name, "*.go"))
+	if err != nil {
+		return nil, err
+	}
+	copies := map[string]string{}
+	for _, file := range files {
+		text, err := os.ReadFile(file)
+		if err != nil {
+			return nil, err
+		}
+		copies[file] = filepath.Join(dir, filepath.Base(file))
+		if err := os.WriteFile(copies[file], []byte(ourImports.Replace(string(text))), 0o600); err != nil {
+			return nil, err
+		}
+	}
+	overlay := filepath.Join(dir, "overlay.json")
+	text, err := json.Marshal(struct{ Replace map[string]string }{copies})
+	return []string{"-overlay=" + overlay}, errors.Join(err, os.WriteFile(overlay, text, 0o600))
+}

@@ -1,0 +1,149 @@
+// SPDX-FileCopyrightText: The Wherry Authors
+// SPDX-License-Identifier: Apache-2.0
+
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"net/http"
+	"os"
+	"path/filepath"
+	"strings"
+	"time"
+
+	"golang.org/x/sync/errgroup"
+	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/client-go/rest"
+
+	"github.com/wherry-dev/wherry/client"
+	"github.com/wherry-dev/wherry/test/bench/internal/workload"
+	"github.com/wherry-dev/wherry/test/envtest"
+)
+
+// cluster is an embedded API server with the workload. The benchmark plays its users, kubelets and controllers.
+type cluster struct {
+	client.Client
+	apps       int
+	env        *envtest.Environment
+	http       *http.Client
+	kubeconfig string
+	untouched  *envtest.Snapshot // before any operator ran
+}
+
+// The field managers that the benchmark plays.
+const (
+	user        = client.FieldOwner("kubectl")
+	kubelet     = client.FieldOwner("kubelet")
+	controllers = client.FieldOwner("kube-controller-manager")
+)
+
+// cluster returns the cluster with so many Apps. It runs until the benchmark ends, or needs one of another size.
+func (b *bench) cluster(apps int) (*cluster, error) {
+	if b.running != nil && b.running.apps == apps {
+		return b.running, nil
+	}
+	if err := b.stopCluster(); err != nil {
+		return nil, err
+	}
+	c := &cluster{apps: apps, kubeconfig: filepath.Join(b.dir, "kubeconfig"), env: &envtest.Environment{
+		CRDDirectoryPaths: []string{"internal/workload/crd.yaml"}, ErrorIfCRDPathMissing: true, UseExistingCluster: new(false),
+		WithoutControllers: []string{"all"}, // their CPU time would count as the server's
+	}}
+	c.env.ControlPlane.GetAPIServer().Configure().Set("service-cluster-ip-range", "10.0.0.0/14")
+	config, err := c.env.Start()
+	if err != nil {
+		return nil, err
+	}
+	b.running, config.QPS = c, -1
+	if c.http, err = rest.HTTPClientFor(config); err != nil {
+		return nil, err
+	}
+	if c.Client, err = client.New(config, client.Options{Scheme: workload.Scheme(), HTTPClient: c.http}); err != nil {
+		return nil, err
+	}
+	if err := errors.Join(os.WriteFile(c.kubeconfig, c.env.KubeConfig, 0o600), c.forEach(apps, c.create)); err != nil {
+		return nil, err
+	}
+	ctx, cancel := c.limit()
+	defer cancel()
+	c.untouched, err = c.env.Snapshot(ctx)
+	return c, err
+}
+
+func (b *bench) stopCluster() error {
+	c := b.running
+	if c == nil {
+		return nil
+	}
+	b.running = nil
+	return c.env.Stop()
+}
+
+// limit returns the context for one step, with about ten times the time that the longest takes.
+func (c *cluster) limit() (context.Context, context.CancelFunc) {
+	return context.WithTimeout(context.Background(), time.Minute+time.Duration(c.apps)*200*time.Millisecond)
+}
+
+// reset undoes all that operators and churn have done.
+func (c *cluster) reset() error {
+	ctx, cancel := c.limit()
+	defer cancel()
+	return c.env.Restore(ctx, c.untouched)
+}
+
+// forEach calls do for the first n Apps, a few at a time.
+func (c *cluster) forEach(n int, do func(ctx context.Context, i int) error) error {
+	ctx, cancel := c.limit()
+	defer cancel()
+	group, ctx := errgroup.WithContext(ctx)
+	group.SetLimit(4)
+	for i := range n {
+		group.Go(func() error { return do(ctx, i) })
+	}
+	return group.Wait()
+}
+
+// create creates App i with its Secrets and pods.
+func (c *cluster) create(ctx context.Context, i int) error {
+	app := workload.NewApp(i)
+	err := client.IgnoreAlreadyExists(c.Create(ctx, &corev1.Namespace{ObjectMeta: metav1.ObjectMeta{Name: app.Namespace}}))
+	err = errors.Join(err, c.Create(ctx, app, user))
+	for _, secret := range workload.NewSecrets(i) {
+		err = errors.Join(err, c.Create(ctx, secret, user))
+	}
+	for _, pod := range workload.NewPods(i) {
+		status := pod.Status.DeepCopy()
+		err = errors.Join(err, c.Create(ctx, pod, controllers))
+		pod.Status = *status
+		err = errors.Join(err, c.Status().Update(ctx, pod, kubelet))
+	}
+	return err
+}
+
+// serverCPU returns the seconds of CPU time that the API server has used so far.
+func (c *cluster) serverCPU() (seconds float64, err error) {
+	ctx, cancel := c.limit()
+	defer cancel()
+	req, err := http.NewRequestWithContext(ctx, http.MethodGet, strings.TrimSuffix(c.env.Config.Host, "/")+"/metrics", nil)
+	if err != nil {
+		return 0, err
+	}
+	req.Header.Set("Accept-Encoding", "identity") // compressing would count
+	answer, err := c.http.Do(req)
+	if err != nil {
+		return 0, err
+	}
+	text, err := io.ReadAll(answer.Body)
+	if err := errors.Join(err, answer.Body.Close()); err != nil {
+		return 0, err
+	}
+	_, value, _ := strings.Cut(string(text), "\nprocess_cpu_seconds_total ")
+	if _, err := fmt.Sscan(value, &seconds); err != nil {
+		return 0, fmt.Errorf("the server's metrics (%s) have no CPU time: %w", answer.Status, err)
+	}
+	return seconds, nil
+}

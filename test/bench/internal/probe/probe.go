@@ -1,0 +1,96 @@
+// SPDX-FileCopyrightText: The Wherry Authors
+// SPDX-License-Identifier: Apache-2.0
+
+//go:build unix
+
+package probe
+
+import (
+	"encoding/json"
+	"fmt"
+	"os"
+	"runtime"
+	"strings"
+	"syscall"
+	"time"
+)
+
+// A Unit says what a figure measures. It is the heading of a column.
+type Unit string
+
+// The units. Times of calls are CPU time of the process, with garbage collection.
+const (
+	Heap      Unit = "live heap, MB"
+	Peak      Unit = "peak memory, MB"
+	CPU       Unit = "CPU, s"
+	ServerCPU Unit = "server's CPU, s"
+	Requests  Unit = "requests"
+	PerObject Unit = "heap, kB"
+	Fill      Unit = "fill, µs"
+	Get       Unit = "Get, µs"
+	List      Unit = "List, µs"
+	ByLabel   Unit = "List by label, µs"
+	Size      Unit = "size, MB"
+	Start     Unit = "time, ms"
+	Call      Unit = "CPU, µs"
+)
+
+// Units has all units, in the order of columns.
+var Units = []Unit{Heap, Peak, CPU, ServerCPU, Requests, PerObject, Fill, Get, List, ByLabel, Size, Start, Call}
+
+// Figures is the result of one measurement.
+type Figures map[Unit]float64
+
+// Report sends the figures to the benchmark.
+func (f Figures) Report() error { return json.NewEncoder(os.Stdout).Encode(f) }
+
+// CPUTime returns the CPU time that this process has used so far.
+func CPUTime() time.Duration {
+	var use syscall.Rusage
+	if err := syscall.Getrusage(syscall.RUSAGE_SELF, &use); err != nil {
+		panic(err) // RUSAGE_SELF cannot fail
+	}
+	return time.Duration(use.Utime.Nano() + use.Stime.Nano())
+}
+
+// Each calls do n times, and returns the CPU time of one call in microseconds.
+func Each(n int, do func(i int) error) (float64, error) {
+	runtime.GC()
+	start := CPUTime()
+	for i := range n {
+		if err := do(i); err != nil {
+			return 0, err
+		}
+	}
+	return float64((CPUTime() - start).Microseconds()) / float64(n), nil
+}
+
+// LiveHeap collects the garbage, and returns the bytes that remain.
+func LiveHeap() float64 {
+	var m runtime.MemStats
+	runtime.GC()
+	runtime.GC() // pools keep their content for one collection
+	runtime.ReadMemStats(&m)
+	return float64(m.HeapAlloc)
+}
+
+// PeakMemory returns the most bytes that were resident. The value of getrusage(2) would include the parent's memory before the exec.
+func PeakMemory() (float64, error) {
+	status, err := os.ReadFile("/proc/self/status")
+	if err != nil {
+		return 0, fmt.Errorf("measuring peak memory needs Linux: %w", err)
+	}
+	_, rest, _ := strings.Cut(string(status), "VmHWM:")
+	var kB float64
+	_, err = fmt.Sscan(rest, &kB)
+	return kB * 1024, err
+}
+
+// Setter returns a function for flag.Func that sets options from JSON. So one source can use options that only one library has.
+func Setter[T any](options *T) func(string) error {
+	return func(text string) error {
+		d := json.NewDecoder(strings.NewReader(text))
+		d.DisallowUnknownFields()
+		return d.Decode(options)
+	}
+}

@@ -1,0 +1,162 @@
+// SPDX-FileCopyrightText: The Wherry Authors
+// SPDX-License-Identifier: Apache-2.0
+
+package workload
+
+import (
+	"fmt"
+	"math/rand/v2"
+	"strings"
+
+	corev1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/api/resource"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/util/intstr"
+)
+
+// templates names the kinds of applications. Each has its own containers, variables, volumes and configuration.
+var templates = strings.Fields(`storefront checkout ledger search mailer gateway thumbnails inventory billing wiki forum tracker
+	recommender scheduler archive chat geocoder reports identity translator crawler notebook registry calendar`)
+
+var words = strings.Fields(`access audit backend batch broker bucket buffer cache client cluster codec cookie cursor database debug
+	domain driver endpoint export feature flush format health host idle import index interval journal level limit listen locale log
+	metrics mode origin page path policy pool prefix proxy public queue quota region replica retention retry route sample schema
+	session shard size socket source storage stream tenant thread timeout token topic trace upload upstream window worker zone`)
+
+// appsPerNamespace is the number of Apps of one team.
+const appsPerNamespace = 30
+
+// dice makes the same choices in each run.
+type dice struct{ *rand.Rand }
+
+// The streams of random numbers.
+const (
+	ofTemplate = iota
+	ofApp
+	ofPod
+	ofSecret
+)
+
+func newDice(stream uint64, i int) dice { return dice{rand.New(rand.NewPCG(stream, uint64(i)))} }
+
+func (d dice) oneIn(n int) bool { return d.IntN(n) == 0 }
+
+func (d dice) words(n int, between string) string {
+	picked := make([]string, n)
+	for i := range picked {
+		picked[i] = words[d.IntN(len(words))]
+	}
+	return strings.Join(picked, between)
+}
+
+func (d dice) hex(n int) string {
+	b := make([]byte, n)
+	for i := range b {
+		b[i] = "0123456789abcdef"[d.IntN(16)]
+	}
+	return string(b)
+}
+
+// generator makes an App. Apps of a template get the same choices from shape, and different ones from own.
+type generator struct {
+	name       string
+	shape, own dice
+}
+
+// NewApp returns the App with the number i.
+func NewApp(i int) *App {
+	template := templates[i%len(templates)]
+	g := generator{fmt.Sprint(template, "-", i), newDice(ofTemplate, i%len(templates)), newDice(ofApp, i)}
+	var config strings.Builder
+	for range 5 + g.shape.IntN(25) {
+		fmt.Fprintf(&config, "%s = %s\n", g.shape.words(2, "."), g.value())
+	}
+	return &App{
+		ObjectMeta: metav1.ObjectMeta{Namespace: fmt.Sprint("team-", i/appsPerNamespace), Name: g.name, Labels: map[string]string{
+			Instance: g.name, Template: template, "example.com/" + g.shape.words(1, ""): g.own.words(2, "-"),
+		}},
+		Spec: AppSpec{Replicas: 2, Config: map[string]string{template + ".conf": config.String()}, Pod: g.pod(template)},
+	}
+}
+
+// value returns a setting. Half of them differ between the Apps of a template.
+func (g generator) value() string {
+	switch g.shape.IntN(6) {
+	case 0:
+		return g.own.hex(16)
+	case 1:
+		return fmt.Sprint(g.own.IntN(10_000))
+	case 2:
+		return "https://" + g.own.words(2, ".") + ".example.com"
+	}
+	return g.shape.words(1, "")
+}
+
+func (g generator) pod(template string) corev1.PodSpec {
+	pod := corev1.PodSpec{
+		Containers: []corev1.Container{g.container(template, 4+g.shape.IntN(10))},
+		Volumes: []corev1.Volume{{Name: "config", VolumeSource: corev1.VolumeSource{
+			ConfigMap: &corev1.ConfigMapVolumeSource{LocalObjectReference: corev1.LocalObjectReference{Name: g.name}},
+		}}},
+	}
+	main := &pod.Containers[0]
+	main.Ports = []corev1.ContainerPort{{Name: "http", ContainerPort: 3000 + g.shape.Int32N(6000)}}
+	if g.shape.oneIn(2) {
+		main.Ports[0].Protocol = corev1.ProtocolTCP
+	}
+	main.EnvFrom = []corev1.EnvFromSource{{SecretRef: &corev1.SecretEnvSource{LocalObjectReference: corev1.LocalObjectReference{Name: g.name}}}}
+	main.ReadinessProbe = g.probe()
+	if g.shape.oneIn(2) {
+		main.LivenessProbe = g.probe()
+	}
+	if g.shape.oneIn(3) {
+		main.Env = append(main.Env, corev1.EnvVar{Name: "POD_NAME", ValueFrom: &corev1.EnvVarSource{FieldRef: &corev1.ObjectFieldSelector{FieldPath: "metadata.name"}}})
+	}
+	for range g.shape.IntN(3) {
+		name := g.shape.words(2, "-")
+		pod.Volumes = append(pod.Volumes, corev1.Volume{Name: name, VolumeSource: corev1.VolumeSource{EmptyDir: &corev1.EmptyDirVolumeSource{}}})
+		main.VolumeMounts = append(main.VolumeMounts, corev1.VolumeMount{Name: name, MountPath: "/var/lib/" + name})
+	}
+	if g.shape.oneIn(3) {
+		pod.Containers = append(pod.Containers, g.container(g.shape.words(1, "")+"-agent", 3))
+	}
+	if g.shape.oneIn(4) {
+		pod.InitContainers = []corev1.Container{g.container("prepare-"+g.shape.words(1, ""), 2)}
+	}
+	if g.shape.oneIn(3) {
+		pool := g.shape.words(1, "")
+		pod.NodeSelector = map[string]string{"example.com/pool": pool}
+		pod.Tolerations = []corev1.Toleration{{Key: "example.com/pool", Value: pool, Effect: corev1.TaintEffectNoSchedule}}
+	}
+	return pod
+}
+
+func (g generator) container(name string, variables int) corev1.Container {
+	memory := *resource.NewQuantity((1+g.own.Int64N(16))<<26, resource.BinarySI)
+	c := corev1.Container{
+		Name: name, Image: fmt.Sprintf("example.com/%s/%s:%d.%d", g.shape.words(1, ""), name, g.shape.IntN(9), g.own.IntN(30)),
+		VolumeMounts: []corev1.VolumeMount{{Name: "config", MountPath: "/etc/" + name, ReadOnly: true}},
+		Resources: corev1.ResourceRequirements{
+			Requests: corev1.ResourceList{"cpu": *resource.NewMilliQuantity(50+50*g.own.Int64N(10), resource.DecimalSI), "memory": memory},
+			Limits:   corev1.ResourceList{"memory": memory},
+		},
+	}
+	for range g.shape.IntN(4) {
+		c.Args = append(c.Args, "--"+g.shape.words(2, "-")+"="+g.value())
+	}
+	for range variables {
+		c.Env = append(c.Env, corev1.EnvVar{Name: strings.ToUpper(g.shape.words(3, "_")), Value: g.value()})
+	}
+	if g.shape.oneIn(2) {
+		c.SecurityContext = &corev1.SecurityContext{RunAsNonRoot: new(true), Capabilities: &corev1.Capabilities{Drop: []corev1.Capability{"ALL"}}}
+	}
+	return c
+}
+
+// probe sets all numbers that have defaults, because DeepDerivative takes a zero for a difference.
+func (g generator) probe() *corev1.Probe {
+	return &corev1.Probe{
+		ProbeHandler:  corev1.ProbeHandler{HTTPGet: &corev1.HTTPGetAction{Path: "/" + g.shape.words(2, "/"), Port: intstr.FromString("http")}},
+		PeriodSeconds: 5 + g.shape.Int32N(25), TimeoutSeconds: 2, SuccessThreshold: 1, FailureThreshold: 3,
+	}
+}

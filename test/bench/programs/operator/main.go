@@ -1,0 +1,78 @@
+// SPDX-FileCopyrightText: The Wherry Authors
+// SPDX-License-Identifier: Apache-2.0
+
+// Command operator is an ordinary operator for the Apps of the workload. For each number on its standard input, it waits until it has
+// reconciled so many Apps and has nothing left to do, and reports the cost.
+package main
+
+import (
+	"context"
+	"flag"
+	"fmt"
+	"log"
+
+	appsv1 "k8s.io/api/apps/v1"
+	corev1 "k8s.io/api/core/v1"
+	ctrl "sigs.k8s.io/controller-runtime"
+	"sigs.k8s.io/controller-runtime/pkg/client"
+	"sigs.k8s.io/controller-runtime/pkg/controller"
+	"sigs.k8s.io/controller-runtime/pkg/handler"
+	"sigs.k8s.io/controller-runtime/pkg/log/zap"
+	metricsserver "sigs.k8s.io/controller-runtime/pkg/metrics/server"
+
+	"github.com/wherry-dev/wherry/test/bench/internal/probe"
+	"github.com/wherry-dev/wherry/test/bench/internal/workload"
+)
+
+const (
+	workers    = 4
+	fieldOwner = "app-operator"
+)
+
+func main() {
+	if err := run(); err != nil {
+		log.Fatal(err)
+	}
+}
+
+func run() error {
+	r, cached := &reconciler{}, &client.CacheOptions{}
+	m := &meter{reconciler: r, done: map[ctrl.Request]bool{}}
+	flag.StringVar(&r.style, "style", comparesFirst, fmt.Sprintf("%q, %q or %q", comparesFirst, createOrUpdate, apply))
+	flag.StringVar(&m.profiles, "profiles", "", "write profiles up to the first report to `NAME`.cpu and NAME.heap")
+	flag.Func("options", "client.CacheOptions as JSON", probe.Setter(cached))
+	flag.Parse()
+	if err := m.startProfiles(); err != nil {
+		return err
+	}
+	ctrl.SetLogger(zap.New())
+	config := ctrl.GetConfigOrDie()
+	config.UserAgent = fieldOwner
+	config.Wrap(m.count)
+	mgr, err := ctrl.NewManager(config, ctrl.Options{
+		Scheme: workload.Scheme(), Client: client.Options{Cache: cached}, Metrics: metricsserver.Options{BindAddress: "0"},
+	})
+	if err != nil {
+		return err
+	}
+	r.Client = mgr.GetClient()
+	err = ctrl.NewControllerManagedBy(mgr).For(&workload.App{}).
+		Owns(&appsv1.Deployment{}).Owns(&corev1.Service{}).Owns(&corev1.ConfigMap{}).
+		Watches(&corev1.Pod{}, handler.EnqueueRequestsFromMapFunc(appOf)).
+		WithOptions(controller.Options{MaxConcurrentReconciles: workers}).Complete(m)
+	if err != nil {
+		return err
+	}
+	ended := make(chan error, 2) // the first one ends the process
+	go func() { ended <- mgr.Start(ctrl.SetupSignalHandler()) }()
+	go func() { ended <- m.serve() }()
+	return <-ended
+}
+
+func appOf(_ context.Context, pod client.Object) []ctrl.Request {
+	name, ok := pod.GetLabels()[workload.Instance]
+	if !ok {
+		return nil
+	}
+	return []ctrl.Request{{NamespacedName: client.ObjectKey{Namespace: pod.GetNamespace(), Name: name}}}
+}

@@ -1,0 +1,132 @@
+// SPDX-FileCopyrightText: The Wherry Authors
+// SPDX-License-Identifier: Apache-2.0
+
+package main
+
+import (
+	"context"
+	"crypto/sha256"
+	"encoding/json"
+	"errors"
+	"fmt"
+
+	appsv1 "k8s.io/api/apps/v1"
+	corev1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/api/equality"
+	"k8s.io/apimachinery/pkg/api/meta"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/util/intstr"
+	appsapply "k8s.io/client-go/applyconfigurations/apps/v1"
+	coreapply "k8s.io/client-go/applyconfigurations/core/v1"
+	metaapply "k8s.io/client-go/applyconfigurations/meta/v1"
+	ctrl "sigs.k8s.io/controller-runtime"
+	"sigs.k8s.io/controller-runtime/pkg/client"
+
+	"github.com/wherry-dev/wherry/test/bench/internal/workload"
+)
+
+// The styles in which operators write.
+const (
+	comparesFirst  = "compares first" // assigns the pod template and patches the status only if they differ
+	createOrUpdate = "CreateOrUpdate" // always does both
+	apply          = "Apply"          // always applies all three objects, and patches the status if it differs
+)
+
+type reconciler struct {
+	client.Client
+	style string
+}
+
+func (r *reconciler) Reconcile(ctx context.Context, req ctrl.Request) (ctrl.Result, error) {
+	app, secret := &workload.App{}, &corev1.Secret{}
+	if err := r.Get(ctx, req.NamespacedName, app); err != nil {
+		return ctrl.Result{}, client.IgnoreNotFound(err)
+	}
+	if err := r.Get(ctx, req.NamespacedName, secret); err != nil {
+		return ctrl.Result{}, err
+	}
+	annotations := map[string]string{"bench.example.com/secret": fmt.Sprintf("%x", sha256.Sum256(secret.Data["PASSWORD"]))}
+	write := r.update
+	if r.style == apply {
+		write = r.apply
+	}
+	if err := write(ctx, app, annotations); err != nil {
+		return ctrl.Result{}, err
+	}
+	return ctrl.Result{}, r.writeStatus(ctx, app)
+}
+
+func (r *reconciler) update(ctx context.Context, app *workload.App, annotations map[string]string) error {
+	own := func(obj client.Object, change func()) error {
+		obj.SetNamespace(app.Namespace)
+		obj.SetName(app.Name)
+		_, err := ctrl.CreateOrUpdate(ctx, r.Client, obj, func() error {
+			obj.SetLabels(app.Labels)
+			change()
+			return ctrl.SetControllerReference(app, obj, r.Scheme())
+		})
+		return err
+	}
+	config, service, deployment := &corev1.ConfigMap{}, &corev1.Service{}, &appsv1.Deployment{}
+	return errors.Join(
+		own(config, func() { config.Data = app.Spec.Config }),
+		own(service, func() {
+			service.Spec.Selector = app.Selector()
+			service.Spec.Ports = []corev1.ServicePort{{Name: "http", Port: 80, Protocol: corev1.ProtocolTCP, TargetPort: intstr.FromString("http")}}
+		}),
+		own(deployment, func() {
+			deployment.Spec.Replicas = new(app.Spec.Replicas)
+			deployment.Spec.Selector = &metav1.LabelSelector{MatchLabels: app.Selector()}
+			want := corev1.PodTemplateSpec{ObjectMeta: metav1.ObjectMeta{Labels: app.Labels, Annotations: annotations}, Spec: app.Spec.Pod}
+			if r.style == createOrUpdate || !equality.Semantic.DeepDerivative(want, deployment.Spec.Template) {
+				deployment.Spec.Template = *want.DeepCopy()
+			}
+		}),
+	)
+}
+
+func (r *reconciler) apply(ctx context.Context, app *workload.App, annotations map[string]string) error {
+	pod := coreapply.PodSpec()
+	text, err := json.Marshal(&app.Spec.Pod)
+	if err != nil {
+		return err
+	}
+	if err := json.Unmarshal(text, pod); err != nil {
+		return err
+	}
+	owner := metaapply.OwnerReference().WithAPIVersion(workload.GroupVersion.String()).WithKind("App").
+		WithName(app.Name).WithUID(app.UID).WithController(true).WithBlockOwnerDeletion(true)
+	config := coreapply.ConfigMap(app.Name, app.Namespace).WithLabels(app.Labels).WithOwnerReferences(owner).WithData(app.Spec.Config)
+	service := coreapply.Service(app.Name, app.Namespace).WithLabels(app.Labels).WithOwnerReferences(owner).
+		WithSpec(coreapply.ServiceSpec().WithSelector(app.Selector()).WithPorts(
+			coreapply.ServicePort().WithName("http").WithPort(80).WithProtocol(corev1.ProtocolTCP).WithTargetPort(intstr.FromString("http"))))
+	deployment := appsapply.Deployment(app.Name, app.Namespace).WithLabels(app.Labels).WithOwnerReferences(owner).
+		WithSpec(appsapply.DeploymentSpec().WithReplicas(app.Spec.Replicas).WithSelector(metaapply.LabelSelector().WithMatchLabels(app.Selector())).
+			WithTemplate(coreapply.PodTemplateSpec().WithLabels(app.Labels).WithAnnotations(annotations).WithSpec(pod)))
+	options := []client.ApplyOption{client.FieldOwner(fieldOwner), client.ForceOwnership}
+	return errors.Join(r.Apply(ctx, config, options...), r.Apply(ctx, service, options...), r.Apply(ctx, deployment, options...))
+}
+
+func (r *reconciler) writeStatus(ctx context.Context, app *workload.App) error {
+	var pods corev1.PodList
+	if err := r.List(ctx, &pods, client.InNamespace(app.Namespace), client.MatchingLabels(app.Selector())); err != nil {
+		return err
+	}
+	before := app.DeepCopy()
+	app.Status.ObservedGeneration, app.Status.ReadyPods = app.Generation, 0
+	for i := range pods.Items {
+		if workload.Ready(&pods.Items[i]) {
+			app.Status.ReadyPods++
+		}
+	}
+	ready := metav1.Condition{Type: "Ready", Status: metav1.ConditionTrue, Reason: "PodsReady", ObservedGeneration: app.Generation,
+		Message: fmt.Sprintf("%d of %d pods are ready", app.Status.ReadyPods, app.Spec.Replicas)}
+	if app.Status.ReadyPods < app.Spec.Replicas {
+		ready.Status, ready.Reason = metav1.ConditionFalse, "PodsNotReady"
+	}
+	meta.SetStatusCondition(&app.Status.Conditions, ready)
+	if r.style != createOrUpdate && equality.Semantic.DeepEqual(before.Status, app.Status) {
+		return nil
+	}
+	return r.Status().Patch(ctx, app, client.MergeFrom(before))
+}

@@ -1,0 +1,38 @@
+// SPDX-FileCopyrightText: The Wherry Authors
+// SPDX-License-Identifier: Apache-2.0
+
+package main
+
+import (
+	"fmt"
+
+	"github.com/wherry-dev/wherry/test/bench/internal/probe"
+)
+
+// targets has the highest ratios that Wherry should have at the default size, by the name of the result.
+var targets = map[string]probe.Figures{
+	"compares first: restart":  {probe.Heap: 0.40, probe.Peak: 0.50, probe.CPU: 0.80},
+	"Apply, skipping: restart": {probe.Requests: 0.15, probe.ServerCPU: 0.35},
+	"Apply, skipping: churn":   {probe.Requests: 0.30},
+	"pod":                      {probe.PerObject: 0.20, probe.Fill: 1},
+	"plain manager":            {probe.Size: 0.68},
+	firstReconcile:             {probe.Start: 0.20},
+}
+
+// maxGrowth is the target of each figure for ten times the resources.
+const maxGrowth = 12
+
+// verdict returns the target and whether it is reached, or "" without one.
+func (r result) verdict() string {
+	target := targets[r.Name][r.Unit]
+	if r.Row == "growth" && r.Unit != probe.ServerCPU {
+		target = maxGrowth
+	}
+	switch {
+	case target == 0:
+		return ""
+	case r.Ratio <= target:
+		return fmt.Sprintf("%.2f hit", target)
+	}
+	return fmt.Sprintf("%.2f MISS", target)
+}
