@@ -53,7 +53,7 @@ var stageRules = [stageCount]struct {
 	ready func(ctx context.Context, r Runnable) error
 }{
 	stageHTTP:        {name: "HTTP servers", takes: isHTTPServer},
-	stageWebhooks:    {name: "webhooks", takes: isWebhookServer},
+	stageWebhooks:    {name: "webhooks", takes: isWebhookServer, ready: waitForConversions},
 	stageConversions: {name: "conversions", takes: isConversionInstaller, ready: waitForConversions},
 	stageCaches:      {name: "caches", takes: hasCache, ready: waitForCache},
 	stageOthers:      {name: "others", takes: runsOnEveryReplica},
@@ -87,7 +87,7 @@ func isWebhookServer(r Runnable) bool {
 }
 
 // conversionInstaller tells the API server to use our conversion webhooks.
-// local.Conversions implements it.
+// local.Conversions and the server of package certs implement it.
 type conversionInstaller interface {
 	WaitForConversions(ctx context.Context) bool
 }
@@ -98,7 +98,7 @@ func isConversionInstaller(r Runnable) bool {
 }
 
 func waitForConversions(ctx context.Context, r Runnable) error {
-	if !r.(conversionInstaller).WaitForConversions(ctx) {
+	if c, ok := r.(conversionInstaller); ok && !c.WaitForConversions(ctx) {
 		return context.Cause(ctx)
 	}
 	return nil

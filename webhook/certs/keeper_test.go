@@ -24,6 +24,7 @@ import (
 
 	"github.com/wherry-dev/wherry/client/log"
 	"github.com/wherry-dev/wherry/client/servertest"
+	"github.com/wherry-dev/wherry/manager"
 	"github.com/wherry-dev/wherry/webhook"
 )
 
@@ -214,7 +215,13 @@ func TestRefusedConfiguration(t *testing.T) {
 		}
 		server, err := NewServer(r.Config(), webhook.Options{}, options)
 		r.must(err)
-		if err := server.Start(context.Background()); !apierrors.IsForbidden(err) || !strings.Contains(err.Error(), "get ValidatingWebhookConfiguration checks") {
+		o := manager.Options{WebhookServer: server}
+		o.Metrics.BindAddress = "0"
+		m, err := manager.New(r.Config(), o)
+		r.must(err)
+		m.GetWebhookServer()
+		r.must(m.Add(manager.RunnableFunc(func(context.Context) error { return errors.New("a controller ran before the webhooks were trusted") })))
+		if err := m.Start(r.Context()); !apierrors.IsForbidden(err) || !strings.Contains(err.Error(), "get ValidatingWebhookConfiguration checks") {
 			r.Fatalf("Start returned %v", err)
 		}
 	})

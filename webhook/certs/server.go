@@ -35,7 +35,7 @@ func NewServer(config *rest.Config, server webhook.Options, o Options) (webhook.
 	server.TLSOpts = append(slices.Clone(server.TLSOpts), func(c *tls.Config) {
 		c.GetCertificate = func(*tls.ClientHelloInfo) (*tls.Certificate, error) { return &k.served.Load().Certificate, nil }
 	})
-	return &renewingServer{DefaultServer: &webhook.DefaultServer{Options: server}, keeper: k}, nil
+	return &renewingServer{DefaultServer: &webhook.DefaultServer{Options: server}, keeper: k, trusted: make(chan struct{})}, nil
 }
 
 func newKeeper(config *rest.Config, o Options) (*keeper, error) {
@@ -53,6 +53,17 @@ type renewingServer struct {
 	*webhook.DefaultServer
 	keeper  *keeper
 	started atomic.Bool
+	trusted chan struct{} // closed when the named objects have the CA
+}
+
+// WaitForConversions holds back a manager's caches and controllers, whose requests may need the webhooks.
+func (s *renewingServer) WaitForConversions(ctx context.Context) bool {
+	select {
+	case <-s.trusted:
+		return true
+	case <-ctx.Done():
+		return false
+	}
 }
 
 func (s *renewingServer) Start(ctx context.Context) error {
@@ -64,6 +75,7 @@ func (s *renewingServer) Start(ctx context.Context) error {
 	} else if err != nil {
 		return fmt.Errorf("webhook certificate: %w", err)
 	}
+	close(s.trusted)
 	var keeping sync.WaitGroup
 	defer keeping.Wait()
 	ctx, cancel := context.WithCancel(ctx)
