@@ -66,6 +66,10 @@ test-all: ours.mod ## Every test in full (20 minutes or more on 2 cores once the
 test-stock: ## Test on stock kube-apiserver and etcd: those in the folder WHERRY_STOCK, or 1.29 and 1.34 from micromamba (5 minutes); RUN as above.
 	@cd test && go run ./stock -run '$(value RUN)' $(PKG)
 
+.PHONY: test-shipping
+test-shipping: ## Install a new project with kubectl and with helm, which must be in PATH, and try kubebuilder's commands on it.
+	go -C cmd/wherry test -count=1 -timeout 30m ./internal/scaffold -run TestShipping -shipping
+
 # Deprecated: use make test-all with PKG.
 .PHONY: test-root test-store test-test test-server test-bench test-compat test-examples test-operator test-release
 IN_FULL      = cd test && go run ./suite -all
