@@ -82,12 +82,15 @@ type informerCache struct {
 	stopUnusedAfter   time.Duration
 	log               logr.Logger
 	advised           sync.Map // the advice that readError has logged
+	optional          sync.Map // the kinds of MarkOptional
 
 	mu      sync.RWMutex
 	kinds   map[kindKey]*kind
 	ctx     context.Context // nil until started
 	started chan struct{}
 	running sync.WaitGroup // kinds; nothing is added once ctx is done
+
+	earlyIndexes map[earlyIndex]client.IndexerFunc // guarded by mu
 }
 
 var (
@@ -104,6 +107,7 @@ func newCache(config *rest.Config, opts Options) (*informerCache, error) {
 		shard: opts.Shard, strict: opts.ReaderFailOnMissingInformer, watchErrorHandler: opts.DefaultWatchErrorHandler,
 		newInformer: opts.NewInformer, stopUnusedAfter: opts.StopUnusedInformersAfter, log: log.Log.WithName("cache"),
 		kinds: map[kindKey]*kind{}, started: make(chan struct{}), skipForbidden: opts.SkipForbiddenNamespaces,
+		earlyIndexes: map[earlyIndex]client.IndexerFunc{},
 	}
 	if c.config.UserAgent == "" {
 		c.config.UserAgent = rest.DefaultKubernetesUserAgent()
@@ -187,7 +191,7 @@ func (c *informerCache) kindToRead(target runtime.Object, isList bool) (*kind, e
 	if k := c.findKind(key); k != nil {
 		return k, nil
 	}
-	if c.strict {
+	if c.strict && !c.isOptional(key.gvk) {
 		return nil, &ErrResourceNotCached{GVK: key.gvk}
 	}
 	if c.through != nil {
@@ -207,6 +211,10 @@ func (c *informerCache) keyOf(obj runtime.Object) (kindKey, error) {
 func (c *informerCache) findKind(key kindKey) *kind {
 	c.mu.RLock()
 	defer c.mu.RUnlock()
+	return c.findKindLocked(key)
+}
+
+func (c *informerCache) findKindLocked(key kindKey) *kind {
 	if k := c.kinds[key]; k != nil || key.form != apiutil.Metadata || c.settings.separatesMetadata(key.gvk) {
 		return k
 	}
@@ -229,6 +237,7 @@ func (c *informerCache) ensureKind(key kindKey, target runtime.Object) (*kind, e
 		return k, nil
 	}
 	c.kinds[key] = made
+	c.addEarlyIndexes()
 	return made, c.startKind(made)
 }
 
@@ -333,10 +342,13 @@ func (c *informerCache) IndexField(_ context.Context, obj client.Object, field s
 		return fmt.Errorf("index %s by field %q: the function is nil", key.gvk, field)
 	}
 	k, err := c.ensureKind(key, obj)
+	if meta.IsNoMatchError(err) && c.isOptional(key.gvk) {
+		return c.indexLater(earlyIndex{key, field}, values)
+	}
 	if err != nil {
 		return err
 	}
-	return kindInformer{k, key.form}.AddIndexers(toolscache.Indexers{fieldIndex + field: fieldFunction(values)})
+	return k.indexField(key.form, field, values)
 }
 
 // RemoveInformer stops the informer of obj's kind and removes it from the cache.

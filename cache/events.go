@@ -100,6 +100,7 @@ func (f *forwarder) changes(ctx context.Context) {
 	defer f.lw.counts.watches.Add(-1)
 	works := time.AfterFunc(minWatch, func() {
 		f.lw.shortWatches.Store(0)
+		f.lw.absent.Store(false)
 		f.lw.health.succeeded()
 	})
 	defer works.Stop()

@@ -64,7 +64,7 @@ func (c *informerCache) newInformerOf(example runtime.Object, gvk schema.GroupVe
 			ResyncPeriod: c.spread(sc.syncPeriod), Indexers: indexers, ObjectDescription: gvk.String(),
 		})
 	}
-	if err := i.shared.SetWatchErrorHandlerWithContext(i.lister.health.reflectorFailed); err != nil {
+	if err := i.shared.SetWatchErrorHandlerWithContext(i.lister.reflectorFailed); err != nil {
 		return nil, err
 	}
 	i.index = newIndexer(i.shared.GetIndexer(), gvk)

@@ -121,18 +121,19 @@ func (k *kind) get(ctx context.Context, key client.ObjectKey, out client.Object,
 		return (&CacheReader{groupVersionKind: k.gvk}).copyOut(nil, key, out, nil)
 	}
 	i, read := informers[0], (*informer).read
-	if k.uncached {
+	uncached := k.uncached || i.lister.absent.Load()
+	if uncached {
 		read = (*informer).readUncached
 	} else if err := i.waitForSync(ctx, k.stopped); err != nil {
 		return err
 	}
 	i.counts.reads.Add(1)
-	if i.writes.Len() == 0 && !k.uncached || !k.canExist(key) {
+	if i.writes.Len() == 0 && !uncached || !k.canExist(key) {
 		return i.reader.Get(ctx, key, out, opts...)
 	}
 	var o client.GetOptions
 	o.ApplyOptions(opts)
-	if o.DisableReadYourWritesConsistency && !k.uncached {
+	if o.DisableReadYourWritesConsistency && !uncached {
 		return i.reader.Get(ctx, key, out, opts...)
 	}
 	if !k.namespaced {
@@ -165,7 +166,7 @@ func (k *kind) list(ctx context.Context, out client.ObjectList, o *client.ListOp
 			return err
 		}
 		var more []item
-		if k.uncached {
+		if k.uncached || i.lister.absent.Load() {
 			more, err = i.readUncached(ctx, i.selectionOf(q), q)
 			if i.excused != nil && o.Namespace == AllNamespaces && apierrors.IsForbidden(err) {
 				continue

@@ -6,6 +6,7 @@ package cache
 import (
 	"context"
 	"fmt"
+	"net/http"
 	"reflect"
 	"slices"
 	"strings"
@@ -56,6 +57,9 @@ type listWatch struct {
 	versionWanted chan struct{} // see askForVersion
 	listAgain     chan struct{} // see retryTransform
 	usersInformer bool          // see Options.NewInformer
+
+	isOptional func(schema.GroupVersionKind) bool
+	absent     atomic.Bool // an optional kind was removed, and no watch has worked since
 }
 
 const (
@@ -91,7 +95,7 @@ func (c *informerCache) newListWatch(example runtime.Object, gvk schema.GroupVer
 	form := apiutil.FormOf(example)
 	lw := &listWatch{gvk: gvk, resource: mapping.Resource.Resource, scope: sc, metadata: form == apiutil.Metadata, counts: n}
 	lw.versionWanted, lw.listAgain, lw.usersInformer = make(chan struct{}, 1), make(chan struct{}), c.newInformer != nil
-	lw.health = newHealth(c, gvk.String())
+	lw.health, lw.isOptional = newHealth(c, gvk.String()), c.isOptional
 	_, readsProtobuf := example.(interface{ Unmarshal([]byte) error })
 	lw.onlyJSON = form == apiutil.Unstructured || form == apiutil.Typed && !apiutil.SpeaksProtobuf(gvk) && (c.config.ContentType == "" || !readsProtobuf)
 	if mapping.Scope.Name() == meta.RESTScopeNameNamespace {
@@ -148,6 +152,12 @@ func (lw *listWatch) listAll(ctx context.Context, opts metav1.ListOptions) (runt
 		return nil, err
 	}
 	list, err := lw.list(ctx, lw.namespace, opts)
+	if lw.isRemoved(err) && opts.Continue == "" {
+		if !lw.absent.Swap(true) {
+			lw.health.log.Info("An optional kind was removed, will watch it again when it is installed")
+		}
+		list, err = &internalversion.List{}, nil
+	}
 	if err != nil {
 		return nil, err
 	}
@@ -163,6 +173,9 @@ func (lw *listWatch) listAll(ctx context.Context, opts metav1.ListOptions) (runt
 // watch opens a watch of the scope for the reflector.
 func (lw *listWatch) watch(ctx context.Context, opts metav1.ListOptions) (watch.Interface, error) {
 	streamsList := opts.SendInitialEvents != nil
+	if lw.absent.Load() && opts.ResourceVersion == "" && !streamsList { // the empty list has no version to go on from
+		return nil, apierrors.NewGenericServerResponse(http.StatusNotFound, "watch", schema.GroupResource{Group: lw.gvk.Group, Resource: lw.resource}, "", "", 0, false)
+	}
 	restored, err := lw.restore.admit(opts.ResourceVersion == "" && streamsList)
 	if err != nil {
 		return nil, err

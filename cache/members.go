@@ -166,7 +166,7 @@ func (k *kind) addIndexers(more toolscache.Indexers) error {
 	}
 	for name := range more {
 		if field, _ := indexedField(name); k.indexers[name] != nil || name == toolscache.NamespaceIndex {
-			return fmt.Errorf("indexer conflict: %s has an index on field %q already; register it once, under a name of its own", k.gvk, field)
+			return indexConflict(k.gvk, field)
 		}
 	}
 	for _, i := range k.informers() { // all have the same indexes, so either all accept them or the first refuses

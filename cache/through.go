@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"sync"
 
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/apimachinery/pkg/runtime/schema"
 	toolscache "k8s.io/client-go/tools/cache"
@@ -63,6 +64,11 @@ func (t *readThrough) borrowIndexes(ctx context.Context, k *kind, list client.Ob
 	if !ok {
 		return err
 	}
+	if other.isOptional(k.gvk) { // it has the kind only if that was installed before Setup
+		if _, err := other.ensureKind(kindKey{k.gvk, form}, list); err != nil {
+			return err
+		}
+	}
 	if from := other.findKind(kindKey{k.gvk, form}); from != nil {
 		for name, function := range from.usersIndexes() {
 			_ = k.addIndexers(toolscache.Indexers{name: function}) // it may have this one already
@@ -71,13 +77,15 @@ func (t *readThrough) borrowIndexes(ctx context.Context, k *kind, list client.Ob
 	return nil
 }
 
-// readUncached is read for an informer that does not run.
+// readUncached is read for an informer that does not run, or whose kind was removed.
 func (i *informer) readUncached(ctx context.Context, s ownwrites.Selection, q *query) ([]item, error) {
 	if i.scope.hasOwnTransform() {
 		s.Labels = nil // it may change them
 	}
 	objects := map[string]ownwrites.Object{}
-	if _, err := i.readPages(ctx, s, objects); err != nil {
+	if _, err := i.readPages(ctx, s, objects); apierrors.IsNotFound(err) {
+		return nil, noMatch(i.gvk)
+	} else if err != nil {
 		return nil, fmt.Errorf("read %s from the API server: %w", i.gvk, err)
 	}
 	return (&consistentRead{i: i, q: q, selection: s}).findIn(&ownwrites.Fact{Objects: objects})

@@ -293,7 +293,7 @@ func (blder *TypedBuilder[request]) sources() []source.TypedSource[request] {
 	var sources []source.TypedSource[request]
 	if blder.forInput.called {
 		if h, ok := any(&handler.EnqueueRequestForObject{}).(handler.TypedEventHandler[client.Object, request]); ok {
-			sources = append(sources, blder.kindSource(blder.forInput.object, blder.forInput.projection, h, blder.forInput.predicates))
+			sources = append(sources, blder.kindSource(blder.forInput.object, blder.forInput.projection, h, blder.forInput.predicates, false))
 		} else {
 			blder.addError(fmt.Sprintf("For needs keys of type %s, not %s; call Watches with your own handler", reflect.TypeFor[reconcile.Request](), reflect.TypeFor[request]()))
 		}
@@ -308,10 +308,10 @@ func (blder *TypedBuilder[request]) sources() []source.TypedSource[request] {
 			blder.addError(fmt.Sprintf("Owns needs keys of type %s, not %s; call Watches with your own handler", reflect.TypeFor[reconcile.Request](), reflect.TypeFor[request]()))
 			continue
 		}
-		sources = append(sources, blder.kindSource(own.object, own.projection, h, own.predicates))
+		sources = append(sources, blder.kindSource(own.object, own.projection, h, own.predicates, own.optional))
 	}
 	for _, w := range blder.watches {
-		sources = append(sources, blder.kindSource(w.object, w.projection, w.handler, w.predicates))
+		sources = append(sources, blder.kindSource(w.object, w.projection, w.handler, w.predicates, w.optional))
 	}
 	return append(sources, blder.rawSources...)
 }
@@ -322,6 +322,7 @@ func (blder *TypedBuilder[request]) kindSource(
 	as projection,
 	h handler.TypedEventHandler[client.Object, request],
 	predicates []predicate.Predicate,
+	optional bool,
 ) source.TypedSource[request] {
 	gvk, err := apiutil.GVKForObject(object, blder.mgr.GetScheme())
 	if err != nil {
@@ -334,7 +335,11 @@ func (blder *TypedBuilder[request]) kindSource(
 		object = meta
 	}
 	all := append(slices.Clone(blder.filters), predicates...)
-	src := source.TypedKind(blder.mgr.GetCache(), object, h, all...)
+	kind := source.TypedKind[client.Object, request]
+	if optional {
+		kind = source.OptionalKind
+	}
+	src := kind(blder.mgr.GetCache(), object, h, all...)
 	if v, ok := src.(interface{ Validate() error }); ok {
 		if err := v.Validate(); err != nil {
 			blder.errs = append(blder.errs, err)

@@ -38,6 +38,7 @@ type OwnsInput struct {
 	predicates []predicate.Predicate
 	projection projection
 	everyOwner bool
+	optional   bool
 }
 
 // WatchesInput has the arguments of one call of Watches.
@@ -46,6 +47,7 @@ type WatchesInput[request comparable] struct {
 	handler    handler.TypedEventHandler[client.Object, request]
 	predicates []predicate.Predicate
 	projection projection
+	optional   bool
 }
 
 // untypedWatchesInput has the settings that a WatchesOption can change. It does
@@ -53,6 +55,7 @@ type WatchesInput[request comparable] struct {
 type untypedWatchesInput interface {
 	addPredicates([]predicate.Predicate)
 	setProjection(projection)
+	setOptional()
 }
 
 func (w *WatchesInput[request]) addPredicates(ps []predicate.Predicate) {
@@ -60,6 +63,8 @@ func (w *WatchesInput[request]) addPredicates(ps []predicate.Predicate) {
 }
 
 func (w *WatchesInput[request]) setProjection(f projection) { w.projection = f }
+
+func (w *WatchesInput[request]) setOptional() { w.optional = true }
 
 // Predicates filter the events of one watch. They are checked in order.
 type Predicates struct {
@@ -133,3 +138,17 @@ var _ OwnsOption = MatchEveryOwner
 
 // ApplyToOwns implements OwnsOption.
 func (*matchEveryOwner) ApplyToOwns(opts *OwnsInput) { opts.everyOwner = true }
+
+// optional is the type of Optional.
+type optional struct{}
+
+// Optional lets the controller run while the kind given to Owns or Watches is
+// not installed; see [source.OptionalKind]. Call IndexField for the kind after
+// Complete or Build.
+var Optional = optional{}
+
+// ApplyToOwns implements OwnsOption.
+func (optional) ApplyToOwns(opts *OwnsInput) { opts.optional = true }
+
+// ApplyToWatches implements WatchesOption.
+func (optional) ApplyToWatches(opts untypedWatchesInput) { opts.setOptional() }

@@ -11,6 +11,7 @@ import (
 	"sync"
 	"time"
 
+	"k8s.io/apimachinery/pkg/api/meta"
 	toolscache "k8s.io/client-go/tools/cache"
 	"k8s.io/client-go/util/workqueue"
 
@@ -23,6 +24,7 @@ import (
 	"github.com/wherry-dev/wherry/controller/handler"
 	"github.com/wherry-dev/wherry/controller/predicate"
 	"github.com/wherry-dev/wherry/controller/reconcile"
+	"github.com/wherry-dev/wherry/internal/embedded"
 	"github.com/wherry-dev/wherry/internal/routing"
 )
 
@@ -48,6 +50,31 @@ func TypedKind[object client.Object, request comparable](
 	h handler.TypedEventHandler[object, request],
 	predicates ...predicate.TypedPredicate[object],
 ) TypedSyncingSource[request] {
+	return newKind(from, obj, h, predicates, false)
+}
+
+// OptionalKind is TypedKind for a kind that need not be installed. Without the
+// kind, the source counts as synced, and reads from the cache fail with an error
+// for which meta.IsNoMatchError is true. Events begin within 5 seconds of the
+// first installation, and within a minute of a later one. When the kind is
+// removed, all its handlers in this cache see its objects deleted.
+//
+// After this call, IndexField of the cache works without the kind.
+func OptionalKind[object client.Object, request comparable](
+	from cache.Cache,
+	obj object,
+	h handler.TypedEventHandler[object, request],
+	predicates ...predicate.TypedPredicate[object],
+) TypedSyncingSource[request] {
+	if c, ok := embedded.Find[interface{ MarkOptional(client.Object) }](from); ok && !apiutil.IsNil(obj) {
+		c.MarkOptional(obj)
+	}
+	return newKind(from, obj, h, predicates, true)
+}
+
+func newKind[object client.Object, request comparable](
+	from cache.Cache, obj object, h handler.TypedEventHandler[object, request], predicates []predicate.TypedPredicate[object], optional bool,
+) TypedSyncingSource[request] {
 	k := &baseSource[request]{name: fmt.Sprintf("kind source: %T", obj)}
 	_, reconciled := any(h).(*handler.TypedEnqueueRequestForObject[object])
 	k.watched = &routing.Watch{Source: k.name, Cache: from, Object: obj, Reconciled: reconciled}
@@ -63,7 +90,7 @@ func TypedKind[object client.Object, request comparable](
 		return handler.Validate(h)
 	}
 	k.start = func(ctx context.Context, queue workqueue.TypedRateLimitingInterface[request]) (Run, error) {
-		r := &kindRun{typeName: fmt.Sprintf("%T", obj), synced: make(chan struct{}), done: make(chan struct{})}
+		r := &kindRun{typeName: fmt.Sprintf("%T", obj), optional: optional, synced: make(chan struct{}), done: make(chan struct{})}
 		go r.run(ctx, delivery.New(ctx, k.name, h, predicates, queue), func() (cache.Informer, error) {
 			if err := handler.Prepare(h); err != nil {
 				return nil, err
@@ -87,7 +114,8 @@ const (
 // kindRun is one run of a Kind. Its method run is the goroutine.
 type kindRun struct {
 	typeName string
-	synced   chan struct{} // closed when the handler got all initial objects
+	optional bool
+	synced   chan struct{} // closed when the handler got all initial objects, or an optional kind is missing
 	done     chan struct{} // closed when run returns
 
 	mu       sync.Mutex
@@ -103,6 +131,7 @@ func (r *kindRun) run(ctx context.Context, h toolscache.ResourceEventHandler, ge
 	defer close(r.done)
 	logger := log.FromContext(ctx)
 	var lastLog time.Time
+	var synced sync.Once
 	logInterval := minLogInterval
 	for delay := minRetryDelay; ctx.Err() == nil; delay = min(2*delay, maxRetryDelay) {
 		informer, err := get()
@@ -120,13 +149,18 @@ func (r *kindRun) run(ctx context.Context, h toolscache.ResourceEventHandler, ge
 			}
 			select {
 			case <-registration.HasSyncedChecker().Done():
-				close(r.synced)
+				synced.Do(func() { close(r.synced) })
 			case <-ctx.Done():
 			}
 			removeHandlerOnStop(ctx, informer, registration)
 			return
 		}
-		if time.Since(lastLog) >= logInterval {
+		if r.optional && meta.IsNoMatchError(err) {
+			synced.Do(func() {
+				logger.Info("An optional kind is missing, will watch it when it is installed", "reason", err.Error())
+				close(r.synced)
+			})
+		} else if time.Since(lastLog) >= logInterval {
 			logger.Error(err, "Cannot watch the kind yet, will retry; if it is a custom resource, install its CustomResourceDefinition", "kind", r.typeName)
 			lastLog, logInterval = time.Now(), min(2*logInterval, maxLogInterval)
 		}
