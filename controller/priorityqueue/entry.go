@@ -19,6 +19,7 @@ const (
 // flight.
 type entry[T comparable] struct {
 	key      T
+	tenant   string // in a fair queue
 	priority int
 
 	// links has a pair for each list: of the level, byAge and inFlight.
@@ -91,10 +92,10 @@ func (l *list[T]) firstIdle() *entry[T] {
 	return e
 }
 
-// level holds the ready entries of one priority, in order of arrival.
+// level holds the ready entries of one priority.
 type level[T comparable] struct {
 	priority int
-	ready    list[T]
+	ready    line[T]
 	depth    gauge
 }
 

@@ -29,8 +29,8 @@ func (q *queue[T]) InspectKeys(keys []T) (byPriority map[int]int, delayed int, d
 	defer q.mu.Unlock()
 	byPriority, due = map[int]int{}, map[T]time.Time{}
 	for _, l := range q.levels {
-		if l.ready.len > 0 {
-			byPriority[l.priority] = l.ready.len
+		if l.ready.size() > 0 {
+			byPriority[l.priority] = l.ready.size()
 		}
 	}
 	for _, key := range keys {

@@ -75,7 +75,7 @@ func checkLevels[T comparable](q *queue[T]) (map[*entry[T]]bool, error) {
 		if i > 0 && q.levels[i-1].priority >= l.priority {
 			return nil, fmt.Errorf("level %d is out of order", l.priority)
 		}
-		entries, err := entriesOf(&l.ready)
+		entries, err := entriesOf(l.ready.(*list[T]))
 		if err != nil {
 			return nil, fmt.Errorf("level %d: %w", l.priority, err)
 		}

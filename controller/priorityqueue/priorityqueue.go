@@ -53,9 +53,11 @@ type Opts[T comparable] struct {
 	// metrics in manager/metrics.Registry.
 	MetricProvider workqueue.MetricsProvider
 
-	// Log is used only to report a rate limiter that panics or returns a
-	// negative delay. The zero value discards the messages.
+	// Log is used only to report panics of the user's functions, and negative
+	// delays. The zero value discards the messages.
 	Log logr.Logger
+
+	tenant *func(T) string // see FairBy; the pointer keeps Opts comparable
 }
 
 // Opt changes the settings of a queue.
@@ -81,5 +83,9 @@ func New[T comparable](name string, o ...Opt[T]) PriorityQueue[T] {
 	if opts.MetricProvider == nil {
 		opts.MetricProvider = metrics.WorkqueueMetricsProvider{}
 	}
-	return newQueue(opts.RateLimiter, newQueueMetrics(name, opts.MetricProvider), recovery.NewRecorder(name, opts.Log))
+	q := newQueue(opts.RateLimiter, newQueueMetrics(name, opts.MetricProvider), recovery.NewRecorder(name, opts.Log))
+	if opts.tenant != nil {
+		q.tenant = *opts.tenant
+	}
+	return q
 }

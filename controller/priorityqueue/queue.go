@@ -5,6 +5,7 @@ package priorityqueue
 
 import (
 	"container/heap"
+	"maps"
 	"math"
 	"slices"
 	"sync"
@@ -32,8 +33,9 @@ const (
 	maxDelay = time.Duration(math.MaxInt64 / 3)
 
 	// shrinkAbove is the number of entries from which the map is replaced when
-	// the queue becomes empty, because a Go map never shrinks.
+	// only one in shrinkRatio is left, because a Go map never shrinks.
 	shrinkAbove = 16384
+	shrinkRatio = 16
 )
 
 type phase uint8
@@ -50,6 +52,7 @@ type queue[T comparable] struct {
 	limiter recovery.Limiter[T]
 	metrics *queueMetrics
 	epoch   time.Time
+	tenant  func(T) string // nil unless the queue is fair
 
 	mu      sync.Mutex
 	work    sync.Cond // signalled when an entry becomes ready or the phase changes
@@ -121,21 +124,22 @@ func (q *queue[T]) addWithOpts(o AddOpts, c *Cause, item T) {
 
 // add adds a key. c may be nil.
 func (q *queue[T]) add(item T, priority int, after time.Duration, c *Cause) {
+	tenant := q.tenantOf(item)
 	q.mu.Lock()
 	if q.phase == running {
-		q.addLocked(item, priority, after, c)
+		q.addLocked(item, tenant, priority, after, c)
 	}
 	q.mu.Unlock()
 }
 
 // addLocked is add; q.mu must be held.
-func (q *queue[T]) addLocked(item T, priority int, after time.Duration, c *Cause) {
+func (q *queue[T]) addLocked(item T, tenant string, priority int, after time.Duration, c *Cause) {
 	e := q.entries[item]
 	if e == nil {
 		e = q.newEntry(item)
 	}
 	if e.state == notQueued {
-		e.priority = priority
+		e.priority, e.tenant = priority, tenant
 	}
 	if c != nil {
 		e.causes.add(c)
@@ -215,14 +219,14 @@ func (q *queue[T]) levelFor(priority int) *level[T] {
 	if i < len(q.levels) && q.levels[i].priority == priority {
 		return q.levels[i]
 	}
-	l := &level[T]{priority: priority, depth: q.metrics.depth(priority)}
+	l := &level[T]{priority: priority, ready: q.newLine(), depth: q.metrics.depth(priority)}
 	q.levels = slices.Insert(q.levels, i, l)
 	return l
 }
 
 // dropIfEmpty removes an empty level if there are more than maxEmptyLevels.
 func (q *queue[T]) dropIfEmpty(l *level[T]) {
-	if l.ready.head != nil || len(q.levels) <= maxEmptyLevels {
+	if l.ready.size() > 0 || len(q.levels) <= maxEmptyLevels {
 		return
 	}
 	i := q.levels.find(l.priority)
@@ -284,6 +288,9 @@ func (q *queue[T]) next(now int64) *entry[T] {
 		return nil
 	}
 	e := q.levels.firstIdle()
+	if q.tenant != nil {
+		oldest = q.oldestBelow(e)
+	}
 	if e != oldest {
 		q.skippedOldest++
 		if q.skippedOldest >= AgeShare && now-oldest.readySince >= int64(AgeAfter) {
@@ -299,7 +306,7 @@ func (q *queue[T]) next(now int64) *entry[T] {
 // markInFlight changes an entry from ready to in flight and returns how long it
 // waited.
 func (q *queue[T]) markInFlight(e *entry[T], now int64) (waited int64) {
-	e.level.ready.remove(e)
+	e.level.ready.take(e)
 	q.byAge.remove(e)
 	e.level.depth.Dec()
 	q.dropIfEmpty(e.level)
@@ -381,8 +388,9 @@ func (q *queue[T]) newEntry(item T) *entry[T] {
 // deleteEntry removes an entry that is neither queued nor in flight.
 func (q *queue[T]) deleteEntry(e *entry[T]) {
 	delete(q.entries, e.key)
-	if len(q.entries) == 0 && q.peakEntries > shrinkAbove {
-		q.entries, q.peakEntries = map[T]*entry[T]{}, 0
+	if q.peakEntries > shrinkAbove && len(q.entries) < q.peakEntries/shrinkRatio {
+		q.entries, q.peakEntries = maps.Collect(maps.All(q.entries)), len(q.entries) // a clone would be as large
+		q.delayed = append(delayHeap[T](nil), q.delayed...)
 	}
 }
 

@@ -255,7 +255,7 @@ func TestMemoryAfterBurst(t *testing.T) {
 		key, _ := q.Get()
 		q.Done(key)
 	}
-	if len(q.entries) != 0 || q.peakEntries != 0 {
+	if len(q.entries) != 0 || q.peakEntries > shrinkAbove {
 		t.Errorf("after a burst: %d slots, in a map made for %d", len(q.entries), q.peakEntries)
 	}
 }
