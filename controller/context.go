@@ -6,6 +6,7 @@ package controller
 import (
 	"context"
 	"sync"
+	"time"
 
 	"github.com/go-logr/logr"
 	"k8s.io/apimachinery/pkg/types"
@@ -25,6 +26,7 @@ type reconcileContext[request comparable] struct {
 	baseLogger logr.Logger // the controller's logger
 	taken      priorityqueue.Taken[request]
 	run        *history.Run // nil if it is not recorded
+	start      time.Time
 
 	once   sync.Once
 	logger any // a logr.Logger, converted to an interface once
@@ -33,7 +35,7 @@ type reconcileContext[request comparable] struct {
 }
 
 func (c *controller[request]) newReconcileContext(ctx context.Context, taken priorityqueue.Taken[request]) *reconcileContext[request] {
-	return &reconcileContext[request]{Context: ctx, options: &c.options, baseLogger: c.log, taken: taken}
+	return &reconcileContext[request]{Context: ctx, options: &c.options, baseLogger: c.log, taken: taken, start: time.Now()}
 }
 
 // logKey is the context key under which logr stores a logger.

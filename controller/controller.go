@@ -11,7 +11,6 @@ import (
 	"github.com/go-logr/logr"
 
 	"github.com/wherry-dev/wherry/client/apiutil"
-	"github.com/wherry-dev/wherry/controller/history"
 	"github.com/wherry-dev/wherry/controller/reconcile"
 	"github.com/wherry-dev/wherry/controller/source"
 	"github.com/wherry-dev/wherry/internal/embedded"
@@ -82,7 +81,8 @@ func NewTyped[request comparable](name string, mgr manager.Manager, options Type
 }
 
 // NewUnmanaged creates a controller that the caller starts. While it runs, it is on
-// the debug page of each manager in the process.
+// the debug page of each manager in the process. When Start returns, its metrics are
+// removed, unless another controller has the same name.
 func NewUnmanaged(name string, options Options) (Controller, error) {
 	return NewTypedUnmanaged(name, options)
 }
@@ -108,16 +108,13 @@ func newController[request comparable](name string, options TypedOptions[request
 	if err := options.complete(name); err != nil {
 		return nil, fmt.Errorf("controller %q: %w", name, err)
 	}
-	m := newControllerMetrics(name)
 	c := &controller[request]{
 		name:       name,
 		options:    options,
 		log:        options.controllerLogger(),
-		metrics:    m,
-		outcomes:   newOutcomes(options.RetryPolicies, m),
 		release:    func() {},
 		reconciler: options.Reconciler,
 	}
-	c.history = history.New[request](name, c.log, m.loops)
+	c.holdMetrics()
 	return c, nil
 }

@@ -35,12 +35,14 @@ type controller[request comparable] struct {
 	page       *debugpage.Page // shows history; nil if there is none
 	router     routing.Router  // nil unless the manager is that of a shard
 	unmanaged  bool
+	workers    sync.Map // for each worker, a pointer to its current reconcile
 	reconciler reconcile.TypedReconciler[request]
 
 	mu      sync.Mutex
 	sources []source.TypedSource[request]
 	current *run[request] // set from Start or Warmup until everything has stopped
 	started bool          // Start is running
+	metered bool          // between holdMetrics and releaseMetrics
 
 	claim   func() (release func(), err error) // reserves the name; nil for an unmanaged controller
 	release func()                             // releases the name
@@ -171,6 +173,9 @@ func (c *controller[request]) beginRun(ctx context.Context) *run[request] {
 	if c.current != nil && c.current.ctx.Err() == nil {
 		return c.current
 	}
+	if !c.metered {
+		c.holdMetrics()
+	}
 	r := &run[request]{faults: recovery.NewRecorder(c.name, c.log)}
 	r.queue = c.options.NewQueue(c.name, c.options.RateLimiter)
 	r.keys, r.sourceQueue = newKeyQueue(r.queue), withDefaultCause(r.queue)
@@ -201,6 +206,9 @@ func (c *controller[request]) endRun(r *run[request]) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.page.Show(c.history, false)
+	if c.unmanaged { // the others end only with their manager or its leadership, and a last scrape should find them
+		c.releaseMetrics(r.faults)
+	}
 	c.current, c.started = nil, false
 	c.releaseNameLocked()
 }

@@ -9,6 +9,8 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
+	"github.com/wherry-dev/wherry/controller/history"
+	"github.com/wherry-dev/wherry/controller/recovery"
 	"github.com/wherry-dev/wherry/manager/metrics"
 )
 
@@ -111,4 +113,39 @@ func (m *controllerMetrics) result(value string) prometheus.Counter {
 	c = allMetrics().results.WithLabelValues(m.name, value)
 	m.results[value] = c
 	return c
+}
+
+// metricUsers counts the controllers of the process that share the series of each name.
+var metricUsers = struct {
+	sync.Mutex
+	byName map[string]int
+}{byName: map[string]int{}}
+
+// holdMetrics creates the controller's series, and all that refers to them.
+func (c *controller[request]) holdMetrics() {
+	metricUsers.Lock()
+	defer metricUsers.Unlock()
+	metricUsers.byName[c.name]++
+	c.metered, c.metrics = true, newControllerMetrics(c.name)
+	c.outcomes = newOutcomes(c.options.RetryPolicies, c.metrics)
+	c.history = history.New[request](c.name, c.log, c.metrics.loops)
+}
+
+// releaseMetrics removes the series of the controller and its queue, unless another controller uses them.
+func (c *controller[request]) releaseMetrics(faults *recovery.Recorder) {
+	metricUsers.Lock()
+	defer metricUsers.Unlock()
+	c.metered = false
+	if metricUsers.byName[c.name]--; metricUsers.byName[c.name] > 0 {
+		return
+	}
+	delete(metricUsers.byName, c.name)
+	v := allMetrics()
+	for _, vec := range []interface{ DeletePartialMatch(prometheus.Labels) int }{
+		v.results, v.errors, v.terminal, v.panics, v.timeouts, v.loops, v.duration, v.maxConcurrentReconciles, v.activeReconcilers,
+	} {
+		vec.DeletePartialMatch(prometheus.Labels{"controller": c.name})
+	}
+	metrics.WorkqueueMetricsProvider{}.DeleteMetrics(c.name)
+	faults.DeleteMetrics()
 }

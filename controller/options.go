@@ -5,6 +5,7 @@ package controller
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"time"
 
@@ -77,6 +78,11 @@ type TypedOptions[request comparable] struct {
 	// UsePriorityQueue selects the queue of package priorityqueue. If false,
 	// the controller uses client-go's workqueue. Default true.
 	UsePriorityQueue *bool
+
+	// FairBy returns the tenant of a key; see ByNamespace. Within each priority,
+	// tenants take turns, so that one with many keys does not delay the others.
+	// It needs the default queue. Default: keys run in order of arrival.
+	FairBy func(key request) string
 
 	// EnableWarmup starts the sources and fills the queue before the manager
 	// becomes the leader. Default false.
@@ -153,6 +159,9 @@ func (options *TypedOptions[request]) complete(name string) error {
 	if options.RateLimiter == nil {
 		options.RateLimiter = options.defaultLimiter()
 	}
+	if options.FairBy != nil && (options.NewQueue != nil || !*options.UsePriorityQueue) {
+		return errors.New("FairBy needs the default queue: unset NewQueue and UsePriorityQueue, or use priorityqueue.FairBy in NewQueue")
+	}
 	if options.NewQueue == nil {
 		options.NewQueue = options.defaultQueue()
 	}
@@ -177,7 +186,7 @@ func (options *TypedOptions[request]) defaultQueue() func(string, workqueue.Type
 		}
 	}
 	return func(name string, limiter workqueue.TypedRateLimiter[request]) workqueue.TypedRateLimitingInterface[request] {
-		return priorityqueue.New(name, func(o *priorityqueue.Opts[request]) {
+		return priorityqueue.New(name, priorityqueue.FairBy(options.FairBy), func(o *priorityqueue.Opts[request]) {
 			o.RateLimiter, o.Log = limiter, logger
 		})
 	}

@@ -131,7 +131,8 @@ type attempt struct {
 	result    reconcile.Result
 	err       error
 	panicked  bool
-	conflicts int // rate-limited retries in a row before this one
+	left      bool // see hasLeft
+	conflicts int  // rate-limited retries in a row before this one
 }
 
 // requeueMode says how a key is added to the queue again.
@@ -164,6 +165,7 @@ type outcome struct {
 var (
 	failures = []outcome{
 		{name: "stopped", matches: canceledByStop, resultLabel: resultStopped, log: logStopped},
+		{name: "unwatched", matches: func(a attempt) bool { return a.left }, resultLabel: resultStopped, resetFailures: true, log: logLeft},
 		{name: "panic", matches: func(a attempt) bool { return a.panicked }, resultLabel: resultError, requeue: requeueRateLimited, isError: true, cause: priorityqueue.Retried, log: logNothing},
 		{name: "error", matches: always, resultLabel: resultError, requeue: requeueRateLimited, isError: true, cause: priorityqueue.Retried, log: logError},
 	}
@@ -275,6 +277,10 @@ func logNothing(logr.Logger, attempt) {}
 
 func logStopped(logger logr.Logger, a attempt) {
 	logger.V(1).Info("Reconcile was cancelled because the controller is stopping", "reason", a.err.Error())
+}
+
+func logLeft(logger logr.Logger, _ attempt) {
+	logger.V(1).Info("The object is not reconciled again until its namespace is watched")
 }
 
 func logError(logger logr.Logger, a attempt) {

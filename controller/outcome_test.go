@@ -394,7 +394,7 @@ func TestReconciliationTimeout(t *testing.T) {
 		if len(took) != 2 || took[0] != 0 || took[1] != time.Minute {
 			t.Errorf("the reconciles took %v, want none and a minute", took)
 		}
-		if n := testutil.ToFloat64(allMetrics().timeouts.WithLabelValues(name)); n != 1 {
+		if n := testutil.ToFloat64(b.metrics.timeouts); n != 1 {
 			t.Errorf("%v timeouts are counted, want 1", n)
 		}
 	})

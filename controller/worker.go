@@ -8,6 +8,7 @@ import (
 	"errors"
 	"fmt"
 	"runtime/debug"
+	"sync/atomic"
 	"time"
 
 	"github.com/go-logr/logr"
@@ -74,6 +75,9 @@ func withDefaultCause[request comparable](q workqueue.TypedRateLimitingInterface
 // worker reconciles keys until the queue is shut down.
 func (c *controller[request]) worker(ctx context.Context, r *run[request]) {
 	self := writes.Current()
+	var current atomic.Pointer[reconcileContext[request]]
+	c.workers.Store(&current, true)
+	defer c.workers.Delete(&current)
 	taken, shutdown := r.keys.take()
 	var rc *reconcileContext[request]
 	defer func() {
@@ -90,7 +94,9 @@ func (c *controller[request]) worker(ctx context.Context, r *run[request]) {
 	for !shutdown {
 		if c.owns(ctx, r, taken) {
 			rc = c.newReconcileContext(ctx, taken)
+			current.Store(rc)
 			c.reconcileKey(r, rc, self)
+			current.Store(nil)
 		}
 		r.keys.done(taken)
 		taken, shutdown = r.keys.take()
@@ -107,13 +113,12 @@ func (c *controller[request]) reconcileKey(r *run[request], rc *reconcileContext
 	c.metrics.active.Inc()
 	defer c.metrics.active.Dec()
 
-	start := time.Now()
-	if rc.run = c.history.Begin(rc.taken, start); rc.run != nil {
+	if rc.run = c.history.Begin(rc.taken, rc.start); rc.run != nil {
 		worker.Bind(rc)
 		defer worker.Unbind()
 	}
 	result, err, panicked := c.reconcile(rc, rc.taken.Key)
-	c.metrics.duration.Observe(time.Since(start).Seconds())
+	c.metrics.duration.Observe(time.Since(rc.start).Seconds())
 	c.finish(r, rc, attempt{ctx: rc.Context, result: result, err: err, panicked: panicked})
 }
 
@@ -121,7 +126,7 @@ func (c *controller[request]) reconcileKey(r *run[request], rc *reconcileContext
 func (c *controller[request]) finish(r *run[request], rc *reconcileContext[request], a attempt) {
 	key := rc.taken.Key
 	if a.err != nil {
-		a.conflicts = r.queue.NumRequeues(key)
+		a.conflicts, a.left = r.queue.NumRequeues(key), hasLeft(key, a.err)
 	}
 	if a.err == nil && a.result.RequeueAfter < 0 {
 		reportNegativeRequeue(r.faults, key, a)
@@ -136,6 +141,9 @@ func (c *controller[request]) finish(r *run[request], rc *reconcileContext[reque
 	o := c.outcomes.find(a)
 	if rc.run != nil {
 		c.history.End(rc.run, o.name, a.result.RequeueAfter, a.err)
+	}
+	if a.left {
+		c.history.Forget(key)
 	}
 	o.apply(a, c.metrics, logger,
 		func() { r.queue.Forget(key) },
@@ -163,7 +171,7 @@ func (c *controller[request]) reconcile(ctx context.Context, req request) (resul
 		if r == nil {
 			return
 		}
-		c.metrics.panics.Inc()
+		allMetrics().panics.WithLabelValues(c.name).Inc() // not c.metrics, which a Start may replace meanwhile
 		if !*c.options.RecoverPanic {
 			log.FromContext(ctx).Info("Observed a panic in reconciler", "panic", fmt.Sprint(r))
 			panic(r)
@@ -188,7 +196,7 @@ func (c *controller[request]) reconcile(ctx context.Context, req request) (resul
 	defer cancel()
 	result, err = c.reconciler.Reconcile(ctx, req)
 	if errors.Is(context.Cause(ctx), errReconcileTimeout) {
-		c.metrics.timeouts.Inc()
+		allMetrics().timeouts.WithLabelValues(c.name).Inc()
 	}
 	return result, err, false
 }

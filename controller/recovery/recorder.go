@@ -19,7 +19,7 @@ type Kind string
 // The kinds of faults.
 const (
 	Predicate       Kind = "predicate_panic"
-	Handler         Kind = "handler_panic" // in an event handler or its map function
+	Handler         Kind = "handler_panic" // in an event handler, its map function, or the function of a fair queue
 	RateLimiter     Kind = "rate_limiter"
 	NegativeRequeue Kind = "negative_requeue"
 )
@@ -67,6 +67,13 @@ func (r *Recorder) Record(kind Kind, key any, err error) {
 	r.mu.Unlock()
 	if first {
 		r.log.Error(err, "Recovered from an error in user code; further ones of this kind are only counted", "fault", string(kind), "key", key)
+	}
+}
+
+// DeleteMetrics removes the counters of a controller that has ended.
+func (r *Recorder) DeleteMetrics() {
+	if r != nil {
+		faultsTotal().DeletePartialMatch(prometheus.Labels{"controller": r.controller})
 	}
 }
 

@@ -130,6 +130,14 @@ func (WorkqueueMetricsProvider) NewRetriesMetric(name string) workqueue.CounterM
 	return queueVecs.retries.WithLabelValues(name, name)
 }
 
+// DeleteMetrics removes all series of a queue that has ended.
+func (WorkqueueMetricsProvider) DeleteMetrics(name string) {
+	v := queueVecs
+	for _, vec := range []interface{ DeletePartialMatch(prometheus.Labels) int }{v.depth, v.unfinished, v.longest, v.adds, v.retries, v.latency, v.work} {
+		vec.DeletePartialMatch(prometheus.Labels{"name": name})
+	}
+}
+
 // priorityDepth always uses the same series for a priority. Otherwise, an item
 // that was counted before the limit was reached could be subtracted from
 // another series, and neither would return to zero.

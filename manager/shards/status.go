@@ -4,6 +4,7 @@
 package shards
 
 import (
+	"errors"
 	"slices"
 	"sync"
 	"time"
@@ -105,4 +106,14 @@ func (p *part) describe() (process debugpage.Process) {
 		process.Cache = c.Contents()
 	}
 	return process
+}
+
+// Stalled serves manager.StallCheck.
+func (r *replica) Stalled(limit time.Duration) (err error) {
+	for _, p := range r.status.parts.Range {
+		if m, ok := p.(*part).Manager.(interface{ Stalled(time.Duration) error }); ok {
+			err = errors.Join(err, m.Stalled(limit))
+		}
+	}
+	return err
 }

@@ -10,6 +10,7 @@ import (
 	"errors"
 	"flag"
 	"os"
+	"time"
 
 	admissionregistrationv1 "k8s.io/api/admissionregistration/v1"
 	appsv1 "k8s.io/api/apps/v1"
@@ -19,6 +20,7 @@ import (
 	ctrl "github.com/wherry-dev/wherry"
 	"github.com/wherry-dev/wherry/client"
 	"github.com/wherry-dev/wherry/client/log/zap"
+	"github.com/wherry-dev/wherry/manager"
 	"github.com/wherry-dev/wherry/manager/healthz"
 	"github.com/wherry-dev/wherry/manager/metrics/filters"
 	"github.com/wherry-dev/wherry/webhook"
@@ -96,7 +98,8 @@ func run(ctx context.Context, args []string) error {
 	}
 	// +kubebuilder:scaffold:builder
 
-	if err := errors.Join(mgr.AddHealthzCheck("healthz", healthz.Ping), mgr.AddReadyzCheck("readyz", healthz.Ping)); err != nil {
+	alive := manager.StallCheck(mgr, 15*time.Minute) // a longer reconcile gets the operator restarted
+	if err := errors.Join(mgr.AddHealthzCheck("healthz", alive), mgr.AddReadyzCheck("readyz", healthz.Ping)); err != nil {
 		return err
 	}
 	return mgr.Start(ctx)

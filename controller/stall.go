@@ -1,0 +1,20 @@
+// SPDX-FileCopyrightText: The Wherry Authors
+// SPDX-License-Identifier: Apache-2.0
+
+package controller
+
+import (
+	"fmt"
+	"sync/atomic"
+	"time"
+)
+
+// Stalled serves manager.StallCheck. It returns an error if a reconcile has run for longer than limit.
+func (c *controller[request]) Stalled(limit time.Duration) error {
+	for worker := range c.workers.Range {
+		if rc := worker.(*atomic.Pointer[reconcileContext[request]]).Load(); rc != nil && time.Since(rc.start) > limit {
+			return fmt.Errorf("%s has been reconciling %v for more than %s", c, rc.taken.Key, limit)
+		}
+	}
+	return nil
+}

@@ -1,0 +1,33 @@
+// SPDX-FileCopyrightText: The Wherry Authors
+// SPDX-License-Identifier: Apache-2.0
+
+package controller
+
+import (
+	"errors"
+
+	"k8s.io/apimachinery/pkg/types"
+
+	"github.com/wherry-dev/wherry/controller/reconcile"
+	"github.com/wherry-dev/wherry/internal/embedded"
+)
+
+// ByNamespace is a value for Options.FairBy: each namespace is a tenant.
+func ByNamespace(req reconcile.Request) string { return req.Namespace }
+
+// unwatchedError is the cache's error for a read in a namespace that its NamespaceSelector does not select.
+type unwatchedError interface {
+	error
+	UnwatchedNamespace() string
+}
+
+// hasLeft reports whether err says that the namespace of a key is not watched. If the namespace comes back, its events
+// bring the key again.
+func hasLeft[request comparable](key request, err error) bool {
+	unwatched, ok := errors.AsType[unwatchedError](err)
+	if !ok {
+		return false
+	}
+	name, ok := embedded.Find[types.NamespacedName](key)
+	return ok && name.Namespace == unwatched.UnwatchedNamespace()
+}

@@ -1,0 +1,102 @@
+// SPDX-FileCopyrightText: The Wherry Authors
+// SPDX-License-Identifier: Apache-2.0
+
+package manager
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net/http"
+	"slices"
+	"sync/atomic"
+	"time"
+
+	"k8s.io/client-go/rest"
+
+	"github.com/wherry-dev/wherry/internal/embedded"
+	"github.com/wherry-dev/wherry/manager/healthz"
+)
+
+// maxPing is how long StallCheck waits for the API server. By default, the kubelet waits a second for the whole probe.
+const maxPing = 500 * time.Millisecond
+
+// staller is a controller, a cache, or something that runs them.
+type staller interface {
+	Stalled(limit time.Duration) error
+}
+
+// StallCheck returns a liveness check that fails when a reconcile has run, or a
+// cache has been behind, for longer than limit. It covers the controllers,
+// clusters and caches that were added to m, and those of its shards, and logs
+// which one has stalled.
+//
+// A restart does not help while m's API server is down. So from half the limit
+// on, each call asks for its /readyz. If the server is not ready or takes over
+// half a second, the check succeeds for another limit.
+func StallCheck(m Manager, limit time.Duration) healthz.Checker {
+	all, found := embedded.Find[staller](m)
+	var excusedUntil atomic.Pointer[time.Time]
+	excusedUntil.Store(&time.Time{})
+	check := func(ctx context.Context) error {
+		switch {
+		case limit <= 0:
+			return fmt.Errorf("the limit of StallCheck is %s: pass more than the longest reconcile takes", limit)
+		case !found:
+			return fmt.Errorf("StallCheck cannot look into a %T: pass the manager that New returned", m)
+		case all.Stalled(limit/2) == nil:
+		case !serverIsUp(ctx, m):
+			excusedUntil.Store(new(time.Now().Add(limit)))
+		case time.Now().After(*excusedUntil.Load()):
+			return all.Stalled(limit)
+		}
+		return nil
+	}
+	return func(req *http.Request) error {
+		err := check(req.Context())
+		if err != nil { // the probe's answer has no reasons, and after the restart only the log is left
+			m.GetLogger().Error(err, "The check for stalls fails")
+		}
+		return err
+	}
+}
+
+// serverIsUp takes a refusal for an answer, because a cluster may hide /readyz.
+func serverIsUp(ctx context.Context, m Manager) bool {
+	ctx, cancel := context.WithTimeout(ctx, maxPing)
+	defer cancel()
+	server, _, err := rest.DefaultServerUrlFor(m.GetConfig())
+	if err != nil {
+		return false
+	}
+	req, err := http.NewRequestWithContext(ctx, http.MethodGet, server.JoinPath("readyz").String(), nil)
+	if err != nil {
+		return false
+	}
+	answer, err := m.GetHTTPClient().Do(req)
+	if err != nil {
+		return false
+	}
+	_ = answer.Body.Close()
+	return answer.StatusCode < http.StatusInternalServerError && answer.StatusCode != http.StatusTooManyRequests
+}
+
+// Stalled implements staller.
+func (m *controllerManager) Stalled(limit time.Duration) error {
+	var errs []error
+	for _, g := range m.lifecycle.groups {
+		g.mu.Lock()
+		members := slices.Clone(g.members)
+		g.mu.Unlock()
+		for _, r := range members {
+			s, found := embedded.Find[staller](r)
+			if cluster, ok := r.(cacheProvider); ok && !found {
+				s, found = embedded.Find[staller](cluster.GetCache())
+			}
+			if found && s != staller(m) { // a runnable may embed its manager
+				errs = append(errs, s.Stalled(limit))
+			}
+		}
+	}
+	return errors.Join(errs...)
+}
