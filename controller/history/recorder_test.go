@@ -93,7 +93,7 @@ func TestLimits(t *testing.T) {
 	reconcile := func(key string, i int) {
 		q.Add(key)
 		taken, _ := q.Take()
-		r.End(r.Begin(taken, time.Now()), "error", 0, errors.New(fmt.Sprint(i)+strings.Repeat("long", 1000)))
+		r.End(r.Begin(taken, time.Now()), "error", 0, errors.New(fmt.Sprint(i)+strings.Repeat("long", 1000)+": cause"))
 		q.Finish(taken)
 	}
 	for i := range 2000 {
@@ -106,7 +106,8 @@ func TestLimits(t *testing.T) {
 	found := false
 	for _, o := range state.Objects {
 		if o.Name == "last" {
-			found = len(o.Runs) == 20 && strings.HasPrefix(o.Runs[19].Error, "99") && len(o.Runs[19].Error) == 300
+			found = len(o.Runs) == 20 && strings.HasPrefix(o.Runs[19].Error, "99") && len(o.Runs[19].Error) == 300 &&
+				strings.Contains(o.Runs[19].Error, "…") && strings.HasSuffix(o.Runs[19].Error, ": cause")
 		}
 	}
 	if len(state.Objects) > 500 || len(state.Objects) < 300 || !found {

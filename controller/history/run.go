@@ -141,7 +141,11 @@ func (r *Run) end(now time.Time, outcome string, requeueAfter time.Duration, err
 	r.ended, r.eager = true, err == nil && requeueAfter > 0 && requeueAfter <= noPause
 	switch {
 	case err != nil:
-		r.record.Error = clip(err.Error(), maxError)
+		text := err.Error()
+		if len(text) > maxError { // a wrapped error ends with its cause
+			text = text[:maxError/2-len("…")] + "…" + text[len(text)-maxError/2:]
+		}
+		r.record.Error = clip(text, maxError)
 	case requeueAfter > 0:
 		r.record.Result = "requeue after " + requeueAfter.String()
 	case outcome == "success":
