@@ -6,6 +6,7 @@ package fault
 import (
 	"cmp"
 	"crypto/sha256"
+	"encoding/base64"
 	"fmt"
 	"slices"
 	"strings"
@@ -17,11 +18,13 @@ import (
 	"sigs.k8s.io/yaml"
 )
 
-// listingOf reads objects such as "pods web spec: {x: 1}", separated by semicolons. $A and $B differ between runs, and $H is the hash of $A.
+// listingOf reads objects such as "pods web spec: {x: 1}", separated by semicolons. $A and $B differ between runs, $H is the hash of $A,
+// and $E has $A in base64.
 func listingOf(t *testing.T, text string, run int) listing {
 	t.Helper()
 	a := strings.Repeat("bcd"[run:run+1], 5)
 	text = strings.NewReplacer("$A", a, "$B", strings.Repeat("xwz"[run:run+1], 5), "$H", fmt.Sprintf("h%x", sha256.Sum256([]byte(a)))).Replace(text)
+	text = strings.ReplaceAll(text, "$E", base64.StdEncoding.EncodeToString([]byte("user:"+a)))
 	l := listing{}
 	for line := range strings.SplitSeq(text, ";") {
 		parts := strings.SplitN(strings.TrimSpace(line)+" ", " ", 3)
@@ -68,10 +71,12 @@ var comparisons = []struct {
 	{name: "condition left behind", clean: "apps a", faulty: "apps a status: {conditions: [{type: Degraded, status: 'True', reason: X}]}",
 		want: `apps a: .status.conditions[Degraded].status is "True", want ""`},
 	{name: "cause first", clean: "apps a status: {x: 1}; pods p", faulty: "apps a status: {x: 2}", want: "pods p is missing"},
-	{name: "random values", clean: "maps a x: $A, z: $B; maps b x: $A, url: 'me:$A@db', hash: $H"},
+	{name: "random values", clean: "maps a x: $A, z: $B; maps b x: $A, url: 'me:$A@db', hash: $H, auth: Basic $E"},
 	{name: "random value missing", clean: "maps a x: $A", faulty: "maps a", want: `maps a: .x is missing, want "bbbbb"`},
 	{name: "other copy", clean: "maps a x: $A; maps b x: $A", faulty: "maps a x: $A; maps b x: $B", before: "apps a", want: "maps a: .x is not the same as maps b: .x"},
 	{name: "other part", clean: "maps a x: $A, url: $A@db", faulty: "maps a x: $A, url: $B@db", before: "apps a", want: "maps a: .url does not contain maps a: .x"},
+	{name: "other encoded part", clean: `maps a x: $A, conf: '{"auth":"$E"}'`, faulty: `maps a x: $B, conf: '{"auth":"$E"}'`, before: "apps a",
+		want: "maps a: .conf does not contain, in base64, maps a: .x"},
 	{name: "other hash", clean: "maps a x: $A, sum: $H", faulty: "maps a x: $B, sum: $H", before: "apps a", want: "maps a: .sum does not have the hash of maps a: .x"},
 	{name: "stale text around a password", before: "apps a", clean: "maps a x: $A, conf: blue $A", faulty: "maps a x: $A, conf: red $A",
 		want: `maps a: .conf is "red <random>", want "blue <random>"`},

@@ -5,6 +5,7 @@ package fault
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -13,7 +14,12 @@ import (
 	"testing/synctest"
 	"time"
 
+	ctrl "github.com/wherry-dev/wherry"
 	"github.com/wherry-dev/wherry/client"
+	"github.com/wherry-dev/wherry/controller"
+	"github.com/wherry-dev/wherry/controller/handler"
+	"github.com/wherry-dev/wherry/controller/reconcile"
+	"github.com/wherry-dev/wherry/controller/source"
 )
 
 func TestExternalSystem(t *testing.T) {
@@ -36,6 +42,32 @@ func TestExternalSystem(t *testing.T) {
 		t.Fatal(err)
 	}
 	if len(r.findings) != 1 || r.findings[0].problem.text != "the check fails: 2 disks" {
+		t.Error(r.summary())
+	}
+}
+
+// TestPanicOfUnmanagedController also checks that the errors of two faults make one finding.
+func TestPanicOfUnmanagedController(t *testing.T) {
+	s := scenarioOf(func(mgr ctrl.Manager) error {
+		panics := reconcile.Func(func(ctx context.Context, req reconcile.Request) (reconcile.Result, error) {
+			app := &App{}
+			if err := errors.Join(mgr.GetClient().Get(ctx, req.NamespacedName, app), setPhase(ctx, mgr.GetClient(), app, "Ready")); err != nil && ctx.Err() == nil {
+				panic(err)
+			}
+			return reconcile.Result{}, nil
+		})
+		c, err := controller.NewUnmanaged("unmanaged", controller.Options{Reconciler: panics, SkipNameValidation: new(true)})
+		if err != nil {
+			return err
+		}
+		return errors.Join(c.Watch(source.Kind(mgr.GetCache(), &App{}, &handler.TypedEnqueueRequestForObject[*App]{})), mgr.Add(c))
+	})
+	s.Skip = []string{"* in step", "* #2", "process", "leader", "timeout", "conflict"} // all but 429 and 500
+	r, err := explore(t.Context(), env, s, options{say: silent})
+	if err != nil {
+		t.Fatal(err)
+	}
+	if len(r.findings) != 1 || len(r.findings[0].same) != 1 || !strings.HasPrefix(r.findings[0].problem.text, "a reconcile panics") {
 		t.Error(r.summary())
 	}
 }

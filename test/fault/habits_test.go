@@ -31,7 +31,10 @@ type habit struct {
 	want       string // in the report; empty if the operator is correct
 }
 
-const firstStatus = " update apps.example.com/status default/one #1"
+const (
+	firstStatus  = " update apps.example.com/status default/one #1"
+	firstRestart = " update replicationcontrollers default/web #1 of step 2"
+)
 
 var habits = []habit{
 	{name: "slow reconcile", plan: serverError + firstStatus, setup: requeuing(func(ctx context.Context, c client.Client, app *App) (time.Duration, error) {
@@ -80,6 +83,9 @@ var habits = []habit{
 			return setMessage(ctx, c, app, fmt.Sprint("failure ", failures))
 		})
 	}},
+	{name: "pods restarted", plan: serverError + firstRestart, more: []Step{paint("one", "blue")}, setup: restartsPods(true)},
+	{name: "restart of pods forgotten", plan: serverError + firstRestart, more: []Step{paint("one", "blue")}, setup: restartsPods(false),
+		want: "restartedAt has stayed the same"},
 	{name: "password copied", plan: "process ends after create secrets default #1", setup: twoSecrets(true)},
 	{name: "password made twice", plan: "process ends after create secrets default #1", setup: twoSecrets(false),
 		want: "secrets default/client: .data.password is not the same as secrets default/server: .data.password"},
@@ -137,6 +143,26 @@ func twoSecrets(copies bool) func(ctrl.Manager) error {
 			}
 		}
 		return 0, nil
+	})
+}
+
+// restartsPods writes the time into a pod template for each new color. Unless it is careful, it notes the color even if that fails.
+func restartsPods(careful bool) func(ctrl.Manager) error {
+	return requeuing(func(ctx context.Context, c client.Client, app *App) (time.Duration, error) {
+		if app.Status.Phase == app.Spec.Color {
+			return 0, nil
+		}
+		web := &corev1.ReplicationController{ObjectMeta: newChild(app, "web").ObjectMeta}
+		_, err := controllerutil.CreateOrUpdate(ctx, c, web, func() error {
+			web.Spec.Template = &corev1.PodTemplateSpec{Spec: corev1.PodSpec{Containers: []corev1.Container{{Name: "web", Image: "web"}}}}
+			web.Spec.Template.Labels = map[string]string{"app": "web"}
+			web.Spec.Template.Annotations = map[string]string{"restartedAt": time.Now().Format(time.RFC3339)}
+			return nil
+		})
+		if err != nil && careful {
+			return 0, err
+		}
+		return 0, setPhase(ctx, c, app, app.Spec.Color)
 	})
 }
 

@@ -7,6 +7,7 @@ import (
 	"crypto/sha256"
 	"crypto/tls"
 	"crypto/x509"
+	"encoding/base64"
 	"encoding/pem"
 	"fmt"
 	"regexp"
@@ -27,9 +28,20 @@ const lacks = "does not contain"
 var relations = []relation{
 	{func(a, b string) bool { return a == b }, "is not the same as"},
 	{strings.Contains, lacks},
+	{containsEncoded, "does not contain, in base64,"},
 	{hasHash, "does not have the hash of"},
 	{isSignedBy, "is not signed by"},
 	{fitsKey, "does not fit the key in"},
+}
+
+var base64Pattern = regexp.MustCompile(`[A-Za-z0-9+/]{6,}`)
+
+// containsEncoded reports whether a text has another inside base64, as pull secrets and kubeconfigs do.
+func containsEncoded(text, part string) bool {
+	return slices.ContainsFunc(base64Pattern.FindAllString(text, -1), func(word string) bool {
+		decoded, err := base64.RawStdEncoding.DecodeString(word)
+		return err == nil && strings.Contains(string(decoded), part)
+	})
 }
 
 func hasHash(text, of string) bool {
@@ -69,14 +81,18 @@ const minRandom = 4
 // incidental are fields that any reconcile may write anew.
 var incidental = regexp.MustCompile(`(?i)(\.message|resource-?version|reconcile-?id)$|^\.status\..*(time|duration|seconds|millis|latency)$`)
 
+// isRestartTime reports whether a field is a time in a pod template, which is written to restart the pods.
+func (s state) isRestartTime(p place) bool {
+	return s.at(p).plain == someTime && strings.HasPrefix(p.field, ".spec.template.")
+}
+
 // followed returns the fields of a state whose values are random, and mean something.
 func (e *expectation) followed(s state) (places []place) {
 	for object, all := range s {
 		for field := range all[0] {
 			p := place{object, field}
 			v := s.at(p)
-			restarts := v.plain == someTime && strings.HasPrefix(field, ".spec.template.") // the pods, if it changes
-			if (e.random[p] || field == uidField || restarts) && len(v.raw) >= minRandom && !incidental.MatchString(field) && !e.ignores(p) {
+			if (e.random[p] || field == uidField || s.isRestartTime(p)) && len(v.raw) >= minRandom && !incidental.MatchString(field) && !e.ignores(p) {
 				places = append(places, p)
 			}
 		}
@@ -153,7 +169,7 @@ func (e *expectation) wrongCourse(from, to int, before, got state) (changes []ch
 		})
 		switch {
 		case !opposite || got.at(p).raw == "":
-		case stayed && got.at(p).plain == someTime: // both steps can be in the same second
+		case stayed && got.at(p).plain == someTime && !got.isRestartTime(p): // both steps can be in the same second
 		case stayed:
 			changes = append(changes, change{place: p, broken: "has stayed the same, and changes without a fault"})
 		case p.field == uidField:

@@ -37,11 +37,19 @@ type finding struct {
 func (r *report) find(p *problem) *finding {
 	for _, f := range r.findings {
 		// Values do not tell problems apart: they can be random, or have the error of the fault.
-		if f.problem.text == p.text || len(p.changes) > 0 && slices.EqualFunc(f.problem.changes, p.changes, func(a, b change) bool { return a.place == b.place }) {
+		if f.problem.withoutFault() == p.withoutFault() || len(p.changes) > 0 && slices.EqualFunc(f.problem.changes, p.changes, func(a, b change) bool { return a.place == b.place }) {
 			return f
 		}
 	}
 	return nil
+}
+
+// withoutFault returns the text of a problem, but only what precedes the error if a fault made that.
+func (p *problem) withoutFault() string {
+	if what, why, _ := strings.Cut(p.text, ": "); len(p.changes) == 0 && faultError.MatchString(why) {
+		return what
+	}
+	return p.text
 }
 
 func (r *report) summary() string {

@@ -79,6 +79,10 @@ func (r *run) isFirst() bool { return len(r.expected.runs) == 0 }
 
 // step does a step with its fault, if it has one, and waits for the controllers.
 func (r *run) step(ctx context.Context, step int, fault, resource string) (err error) {
+	if s := r.expected.state(r.listings[step-1], r.resources()); slices.ContainsFunc(r.expected.followed(s), s.isRestartTime) {
+		// Most times have whole seconds, so a restart within the same second would look like none.
+		time.Sleep(time.Until(time.Now().Truncate(time.Second).Add(time.Second)))
+	}
 	switch fault {
 	case processAway:
 		r.traffic.meet(step)
