@@ -61,7 +61,7 @@ func NewTyped[request comparable](name string, mgr manager.Manager, options Type
 		return nil, err
 	}
 	if shard, ok := embedded.Find[routing.Shard](mgr); ok {
-		c.router = shard.NewRouter(name)
+		c.router = shard.NewRouter(name, c.NeedLeaderElection())
 	}
 	if options.SkipNameValidation == nil || !*options.SkipNameValidation {
 		c.claim = func() (release func(), err error) { return claimName(mgr, name) }

@@ -87,9 +87,7 @@ func (c *controller[request]) Watch(src source.TypedSource[request]) error {
 		}
 	}
 	if w := routing.WatchOf(src); w != nil && c.router != nil {
-		if err := c.router.Add(w); err != nil {
-			return fmt.Errorf("controller %q: %w", c.name, err)
-		}
+		c.router.Add(w)
 	}
 	c.mu.Lock()
 	c.sources = append(slices.DeleteFunc(c.sources, isExpired[request]), src)

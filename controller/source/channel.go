@@ -18,6 +18,7 @@ import (
 	"github.com/wherry-dev/wherry/controller/handler"
 	"github.com/wherry-dev/wherry/controller/predicate"
 	"github.com/wherry-dev/wherry/controller/reconcile"
+	"github.com/wherry-dev/wherry/internal/routing"
 )
 
 // defaultBufferSize is the default of WithBufferSize.
@@ -38,6 +39,7 @@ func TypedChannel[object any, request comparable](source <-chan event.TypedGener
 	for _, opt := range opts {
 		opt(c)
 	}
+	c.watched = &routing.Watch{Channel: source}
 	c.name, c.validate, c.start = fmt.Sprintf("channel source: %p", c), c.validateChannel, c.startRun
 	return c
 }

@@ -77,7 +77,7 @@ type baseSource[request comparable] struct {
 	name     string
 	validate func() error
 	start    func(context.Context, workqueue.TypedRateLimitingInterface[request]) (Run, error)
-	watched  *routing.Watch // nil unless it watches a kind
+	watched  *routing.Watch // nil unless it watches a kind or a channel
 	latest   atomic.Pointer[Run]
 }
 

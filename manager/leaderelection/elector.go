@@ -15,6 +15,8 @@ import (
 	"github.com/go-logr/logr"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	"k8s.io/apimachinery/pkg/util/wait"
+
+	"github.com/wherry-dev/wherry/internal/routing"
 )
 
 // ErrLost is returned by [Elector.Hold] when the leadership was lost.
@@ -352,6 +354,9 @@ func (e *Elector) logWaiting(err error) {
 	}
 	if holder := e.observed.HolderIdentity; holder != e.loggedHolder {
 		e.log.Info("Another process is the leader", "holder", holder)
+		if holder == routing.AllReplicas {
+			e.log.Info("Waiting until all replicas with shards have stopped. If this manager is meant to run beside them, give it another LeaderElectionID")
+		}
 		e.loggedHolder = holder
 	}
 }

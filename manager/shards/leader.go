@@ -18,11 +18,9 @@ import (
 	"k8s.io/utils/ptr"
 
 	"github.com/wherry-dev/wherry/client"
+	"github.com/wherry-dev/wherry/internal/routing"
 	"github.com/wherry-dev/wherry/manager/leaderelection"
 )
-
-// allReplicas is the holder of the leader's lease while an operator runs with shards.
-const allReplicas = "shards.wherry.dev"
 
 // leaderLease is the lease for which replicas without shards compete. Replicas with shards hold it together, and for
 // longer than the lease of any shard. Only coversUntil is safe for concurrent use.
@@ -62,7 +60,7 @@ func (l *leaderLease) hold(ctx context.Context) (leader string, err error) {
 func (l *leaderLease) renew(ctx context.Context) error {
 	patch := fmt.Appendf(nil, `[{"op":"test","path":"/spec/holderIdentity","value":%q},
 		{"op":"test","path":"/spec/leaseDurationSeconds","value":%d}, {"op":"add","path":"/spec/renewTime","value":%q}]`,
-		allReplicas, l.seconds, time.Now().UTC().Format(metav1.RFC3339Micro))
+		routing.AllReplicas, l.seconds, time.Now().UTC().Format(metav1.RFC3339Micro))
 	return l.client.Patch(ctx, l.empty(), client.RawPatch(types.JSONPatchType, patch))
 }
 
@@ -76,16 +74,16 @@ func (l *leaderLease) acquire(ctx context.Context) (leader string, err error) {
 	needed := seconds(l.margin()+l.timing.LeaseDuration) + 1
 	spec := &lease.Spec
 	switch l.seen = l.seen.next(lease); {
-	case l.seen.holder == allReplicas && ptr.Deref(spec.LeaseDurationSeconds, 0) >= needed:
+	case l.seen.holder == routing.AllReplicas && ptr.Deref(spec.LeaseDurationSeconds, 0) >= needed:
 		l.seconds = *spec.LeaseDurationSeconds
 		return "", l.renew(ctx)
-	case l.seen.holder == allReplicas: // of replicas with a shorter timing
+	case l.seen.holder == routing.AllReplicas: // of replicas with a shorter timing
 	case l.seen.holder != "" && time.Now().Before(l.seen.end(lease)):
 		return l.seen.holder, nil
 	default:
 		spec.AcquireTime, spec.LeaseTransitions = new(metav1.NowMicro()), new(ptr.Deref(spec.LeaseTransitions, -1)+1)
 	}
-	spec.HolderIdentity, spec.LeaseDurationSeconds, spec.RenewTime = new(allReplicas), &needed, new(metav1.NowMicro())
+	spec.HolderIdentity, spec.LeaseDurationSeconds, spec.RenewTime = new(routing.AllReplicas), &needed, new(metav1.NowMicro())
 	if apierrors.IsNotFound(err) {
 		lease.Labels = maps.Clone(l.labels)
 		return "", l.client.Create(ctx, lease)
@@ -97,7 +95,7 @@ func (l *leaderLease) acquire(ctx context.Context) (leader string, err error) {
 // before it takes a shard, so that either its renewal or this update fails.
 func (l *leaderLease) release(ctx context.Context, others *leases) error {
 	lease := l.empty()
-	if err := l.client.Get(ctx, l.key, lease); err != nil || ptr.Deref(lease.Spec.HolderIdentity, "") != allReplicas {
+	if err := l.client.Get(ctx, l.key, lease); err != nil || ptr.Deref(lease.Spec.HolderIdentity, "") != routing.AllReplicas {
 		return client.IgnoreNotFound(err)
 	}
 	list, err := others.list(ctx)

@@ -42,7 +42,8 @@ type Options struct {
 	ByUID []client.Object
 
 	// Whole lists kinds of which each shard caches all objects. Each object is
-	// still reconciled by one shard, according to its namespace or else its name.
+	// still reconciled by one shard, according to its namespace or else its name,
+	// unless the controller's NeedLeaderElection is false.
 	Whole []client.Object
 }
 

@@ -38,6 +38,13 @@ func (p *part) layoutOf(kind schema.GroupKind) layout {
 	return p.cached[kind]
 }
 
+// hasAll reports whether each shard caches all objects of a kind. Unlike layoutOf, it needs no informer.
+func (p *part) hasAll(kind schema.GroupKind) bool {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return p.widened[kind] || !p.replica.divides(kind, true)
+}
+
 // widen has the cache hold all objects of a kind that is not listed. It returns false if it is too late for that.
 func (p *part) widen(kind schema.GroupKind) bool {
 	p.mu.Lock()

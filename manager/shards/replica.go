@@ -49,6 +49,7 @@ type replica struct {
 	leases      *leases
 	leader      *leaderLease
 	status      status
+	channels    sync.Map // the latest *routing.Watch by its channelKey
 
 	settingUp chan struct{}             // full while Setup is called; guards the next two
 	widened   map[schema.GroupKind]bool // see part.widen

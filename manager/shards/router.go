@@ -25,13 +25,27 @@ import (
 // forgetAfter is how long a shard remembers the names of objects in other shards. It hears nothing of their deletion.
 const forgetAfter = 10 * time.Minute
 
+// maxChannels is how many channels of a controller are checked. It may add and end sources for as long as it runs.
+const maxChannels = 16
+
+// lost is logged if events cannot reach their shard.
+const lost = "Objects of other shards are not reconciled"
+
 // router implements routing.Router.
 type router struct {
-	part       *part
-	controller string
+	part          *part
+	controller    string
+	needsElection bool
 
-	mu      sync.Mutex
-	watches []*watch // only appended to
+	mu       sync.Mutex
+	watches  []*watch // only appended to
+	channels int      // how many were added
+}
+
+// channelKey names the same source of a controller in all shards.
+type channelKey struct {
+	controller string
+	number     int
 }
 
 // watch is a kind that a controller watches in the cache of its shard.
@@ -46,12 +60,15 @@ type watch struct {
 }
 
 // NewRouter implements routing.Shard.
-func (p *part) NewRouter(controller string) routing.Router {
-	return &router{part: p, controller: controller}
+func (p *part) NewRouter(controller string, needsElection bool) routing.Router {
+	return &router{part: p, controller: controller, needsElection: needsElection}
 }
 
-// newWatch returns nil for a watch of another cache, or of an unknown type, which its source reports.
+// newWatch returns nil for a watch of a channel, of another cache, or of an unknown type, which its source reports.
 func (r *router) newWatch(w *routing.Watch) *watch {
+	if w.Channel != nil {
+		return nil
+	}
 	own, _ := embedded.Find[throughReader](r.part.GetCache())
 	used, _ := embedded.Find[throughReader](w.Cache)
 	gvk, err := apiutil.GVKForObject(w.Object, r.part.GetScheme())
@@ -63,25 +80,47 @@ func (r *router) newWatch(w *routing.Watch) *watch {
 
 func (r *router) Context(ctx context.Context, source *routing.Watch) context.Context {
 	if w := r.newWatch(source); w != nil {
+		r.checkDuplicates()
 		return context.WithValue(ctx, handlerKey{}, w)
 	}
 	return ctx
 }
 
-func (r *router) Add(source *routing.Watch) error {
+// checkDuplicates reports a controller that gets the same events in all shards, and cannot drop any request.
+func (r *router) checkDuplicates() {
 	r.mu.Lock()
 	defer r.mu.Unlock()
+	if r.needsElection && !slices.ContainsFunc(r.watches, func(w *watch) bool { return w.Reconciled || !r.part.hasAll(w.gvk.GroupKind()) }) {
+		r.report("Every shard reconciles the same requests", errors.New("the controller watches only kinds that each shard caches whole, and the kind of its requests is unknown: "+
+			"use For and reconcile.Request, or move it from Setup of shards.Options to a manager with another LeaderElectionID"))
+	}
+}
+
+// checkChannel reports a channel that the sources of several shards read. One source for all of them copies its events.
+func (r *router) checkChannel(source *routing.Watch) {
+	r.channels++
+	last, _ := r.part.replica.channels.Swap(channelKey{r.controller, r.channels}, source)
+	if last, ok := last.(*routing.Watch); ok && last != source && last.Channel == source.Channel {
+		r.report(lost, errors.New("only one shard gets each event of a channel: call source.Channel once, outside Setup of shards.Options, and send the events in every replica"))
+	}
+}
+
+func (r *router) Add(source *routing.Watch) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if source.Channel != nil && r.channels < maxChannels {
+		r.checkChannel(source)
+	}
 	w := r.newWatch(source)
 	if w == nil || slices.ContainsFunc(r.watches, func(o *watch) bool { return o.gvk == w.gvk && o.Source == w.Source && o.Reconciled == w.Reconciled }) {
-		return nil
+		return
 	}
 	for _, other := range r.watches {
 		if err := errors.Join(r.connect(other, w), r.connect(w, other)); err != nil {
-			return err
+			r.report(lost, err)
 		}
 	}
 	r.watches = append(r.watches, w)
-	return nil
 }
 
 // connect makes the events of a related kind reach the shards of a reconciled kind.
@@ -121,13 +160,22 @@ func (r *router) Owns(ctx context.Context, key client.ObjectKey, sources []strin
 		})
 		return true, nil
 	}
+	if field, listed := replica.fields[w.gvk.GroupKind()]; listed && field == notDivided {
+		if !r.needsElection { // without shards, it would see all objects in every replica
+			return true, nil
+		}
+		replica.status.tell("whole "+r.controller, 0, func() {
+			replica.log.Info("Only one shard reconciles each object of a kind in Whole of shards.Options. "+
+				"If the controller loads them into memory for every shard, set its NeedLeaderElection to false", "controller", r.controller)
+		})
+	}
 	if owned, err := w.owns(ctx, key, sources); owned || err != nil {
 		return owned, err
 	}
 	for _, source := range sources {
 		if i := slices.IndexFunc(watches, func(o *watch) bool { return o.Source == source && o != w }); i < 0 && source != w.Source {
 			replica.status.tell("source "+r.controller, 0, func() {
-				replica.log.Info("Requests for other shards are dropped, so this source must send its events to every shard", "controller", r.controller, "source", source)
+				replica.log.Info("Requests for other shards are dropped, so this source in Setup of shards.Options must send its events to every shard of every replica", "controller", r.controller, "source", source)
 			})
 		} else if i >= 0 && r.part.layoutOf(watches[i].gvk.GroupKind()).divided {
 			watches[i].reportLoss()
@@ -203,12 +251,14 @@ func (w *watch) ownsByUID(ctx context.Context, key client.ObjectKey, related boo
 	return !w.others[key], nil
 }
 
-// reportLoss logs that events of a divided kind concern objects of other shards. It does not end the replica, because
-// one object could then stop the work on all.
+// reportLoss logs that events of a divided kind concern objects of other shards.
 func (w *watch) reportLoss() {
-	r, controller := w.router.part.replica, w.router.controller
-	r.status.tell("loss "+controller+" "+w.gvk.Kind, time.Minute, func() {
-		r.log.Error(fmt.Errorf("only one shard gets the events of a %s, but their handler looks for objects of all: list %[1]s in Whole of shards.Options", w.gvk.Kind),
-			"Objects of other shards are not reconciled", "controller", controller)
-	})
+	w.router.report(lost, fmt.Errorf("only one shard gets the events of a %s, but their handler looks for objects of all: list %[1]s in Whole of shards.Options", w.gvk.Kind))
+}
+
+// report logs what the user must change. It does not end the replica: the controller may not depend on these events,
+// and one object could stop the work on all.
+func (r *router) report(message string, err error) {
+	replica := r.part.replica
+	replica.status.tell(r.controller+": "+err.Error(), time.Minute, func() { replica.log.Error(err, message, "controller", r.controller) })
 }

@@ -24,8 +24,12 @@ import (
 	ctrl "github.com/wherry-dev/wherry"
 	"github.com/wherry-dev/wherry/cache"
 	"github.com/wherry-dev/wherry/client"
+	"github.com/wherry-dev/wherry/controller"
+	"github.com/wherry-dev/wherry/controller/builder"
+	"github.com/wherry-dev/wherry/controller/event"
 	"github.com/wherry-dev/wherry/controller/handler"
 	"github.com/wherry-dev/wherry/controller/reconcile"
+	"github.com/wherry-dev/wherry/controller/source"
 	"github.com/wherry-dev/wherry/manager"
 	"github.com/wherry-dev/wherry/manager/shards"
 )
@@ -168,17 +172,85 @@ func TestParentsAndChildren(t *testing.T) {
 	}
 }
 
+// TestChildrenByUID checks that a watch whose events can miss their shard is reported, and stops no other work.
 func TestChildrenByUID(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		p := newWorld(t, 0).start("a", 2, listing(kinds{&corev1.Pod{}}, nil), setup(func(m manager.Manager) error {
-			return ctrl.NewControllerManagedBy(m).For(&corev1.ConfigMap{}).Owns(&corev1.Pod{}).Complete(&copier{})
-		}))
+		w, logged, reconciled, cm := newWorld(t, 2), &notes{}, &notes{}, &corev1.ConfigMap{}
+		defer w.end(w.start("a", 2, logged.log, listing(kinds{&corev1.Pod{}}, nil), setup(func(m manager.Manager) error {
+			return ctrl.NewControllerManagedBy(m).For(cm).Owns(&corev1.Pod{}).Complete(reconciled.reconciler(m, cm))
+		})))
 		settle()
-		p.stop()
-		if <-p.ended; p.err == nil || !strings.Contains(p.err.Error(), "list Pod in Whole") {
-			t.Errorf("ended with %v", p.err)
-		}
+		logged.contain(t, "list Pod in Whole")
+		reconciled.are(t, "reconciled", "object", "object")
 	})
+}
+
+// hasError checks that the first logged error has a text, or that there is none if the text is empty.
+func (n *notes) hasError(t *testing.T, want string) {
+	t.Helper()
+	errs := slices.DeleteFunc(n.take(), func(line string) bool { return strings.HasPrefix(line, `"level"`) })
+	if (len(errs) == 0) != (want == "") || len(errs) > 0 && !strings.Contains(errs[0], want) {
+		t.Errorf("logged the errors %q, want %q", errs, want)
+	}
+}
+
+func TestCustomKeys(t *testing.T) {
+	for want, whole := range map[string]kinds{"": nil, "use For and reconcile.Request": {&corev1.ConfigMap{}}} {
+		synctest.Test(t, func(t *testing.T) {
+			w, logged := newWorld(t, 2), &notes{}
+			keys := handler.TypedEnqueueRequestsFromMapFunc(func(_ context.Context, o client.Object) []string { return []string{o.GetNamespace()} })
+			defer w.end(w.start("a", 2, logged.log, listing(nil, whole), setup(func(m manager.Manager) error {
+				return builder.TypedControllerManagedBy[string](m).Named("custom").Watches(&corev1.ConfigMap{}, keys).
+					Complete(reconcile.TypedFunc[string](func(context.Context, string) (reconcile.Result, error) { return reconcile.Result{}, nil }))
+			})))
+			settle()
+			logged.hasError(t, want)
+		})
+	}
+}
+
+// TestChannel checks that shards which compete for the events of a channel are reported, and that the advice works.
+func TestChannel(t *testing.T) {
+	for _, want := range []string{"", "call source.Channel once"} {
+		synctest.Test(t, func(t *testing.T) {
+			w, logged, reconciled, cm := newWorld(t, 8), &notes{}, &notes{}, &corev1.ConfigMap{}
+			events := make(chan event.GenericEvent)
+			newSource := func() source.Source { return source.Channel(events, &handler.EnqueueRequestForObject{}) }
+			if want == "" {
+				newSource = sync.OnceValue(newSource)
+			}
+			defer w.end(w.start("a", 4, logged.log, setup(func(m manager.Manager) error {
+				private := source.Channel(make(chan event.GenericEvent), &handler.EnqueueRequestForObject{})
+				return ctrl.NewControllerManagedBy(m).For(cm).WatchesRawSource(newSource()).WatchesRawSource(private).Complete(reconciled.reconciler(m, cm))
+			})))
+			settle()
+			all := reconciled.take()
+			for _, ns := range w.namespaces {
+				events <- event.GenericEvent{Object: pod(ns, "object")}
+			}
+			settle()
+			if logged.hasError(t, want); want == "" {
+				reconciled.are(t, "reconciled", all...)
+			}
+		})
+	}
+}
+
+// TestSettingsInMemory checks a controller that each shard needs for the same object.
+func TestSettingsInMemory(t *testing.T) {
+	for elected, runs := range map[bool]int{true: 1, false: 3} {
+		synctest.Test(t, func(t *testing.T) {
+			w, logged, reconciled, cm := newWorld(t, 1), &notes{}, &notes{}, &corev1.ConfigMap{}
+			defer w.end(w.start("a", 3, logged.log, listing(nil, kinds{cm}), setup(func(m manager.Manager) error {
+				return ctrl.NewControllerManagedBy(m).For(cm).WithOptions(controller.Options{NeedLeaderElection: &elected}).Complete(reconciled.reconciler(m, cm))
+			})))
+			settle()
+			reconciled.are(t, "reconciled", slices.Repeat([]string{"object"}, runs)...)
+			if elected {
+				logged.contain(t, "set its NeedLeaderElection to false")
+			}
+		})
+	}
 }
 
 func TestOtherShardsNeverLookDeleted(t *testing.T) {
