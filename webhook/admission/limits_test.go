@@ -77,6 +77,33 @@ func TestPatchesAreLinear(t *testing.T) {
 	}
 }
 
+// TestPatchesOfLongLists counts operations, because MultiMutatingHandler copies a list for each insertion and removal,
+// and a value for each level above it.
+func TestPatchesOfLongLists(t *testing.T) {
+	for _, c := range []struct {
+		from, to   string
+		operations int
+	}{
+		{listOf("1", 2000), "[1]", 1},
+		{nested(40, "[1,1]"), nested(40, "[2,2]"), 1},
+		{"[1]", listOf("1", 2000), 1},
+		{listOf(`{"name":"a"}`, 2000), listOf(`{"name":"b"}`, 2000), 1},
+		{listOf("1", 2000), listOf("1", 2256), 256},
+		{listOf("1", 2000), listOf("2", 2000), 2000},
+	} {
+		req, want, got := admission.Request{}, `{"a":2,"list":`+c.to+"}", ""
+		req.Object = raw(`{"a":1,"list":` + c.from + "}")
+		next := admission.HandlerFunc(func(_ context.Context, req admission.Request) admission.Response {
+			got = string(req.Object.Raw)
+			return admission.Allowed("")
+		})
+		response := admission.MultiMutatingHandler(changeTo(want), next).Handle(t.Context(), req)
+		if n := len(response.Patches) - 1; n != c.operations || got != want {
+			t.Errorf("%.20s to %.20s: %d operations, want %d; the result is right: %t", c.from, c.to, n, c.operations, got == want)
+		}
+	}
+}
+
 // BenchmarkHardPatches compares with the library that controller-runtime uses.
 func BenchmarkHardPatches(b *testing.B) {
 	for name, shape := range hardShapes {

@@ -4,6 +4,7 @@
 package admission
 
 import (
+	"bytes"
 	"fmt"
 	"maps"
 	"reflect"
@@ -69,6 +70,19 @@ func diffTexts(from, to []byte) ([]jsonpatch.Operation, error) {
 // would make the size of the patch quadratic.
 const maxPath = 512
 
+// maxDepth is like maxPath for the number of levels. Applying an operation
+// decodes the value once for each of them.
+const maxDepth = 32
+
+func short(path []byte) bool {
+	return len(path) <= maxPath && bytes.Count(path, []byte("/")) < maxDepth
+}
+
+// maxShifts is the number of insertions and removals past which a list is
+// replaced as a whole. The API server and MultiMutatingHandler copy the list
+// for each of them, which would take quadratic time.
+const maxShifts = 256
+
 // differ collects operations. The paths that its methods pass down share one
 // buffer.
 type differ struct{ operations []jsonpatch.Operation }
@@ -80,12 +94,12 @@ func (d *differ) add(operation string, path []byte, value any) {
 func (d *differ) values(path []byte, from, to any) {
 	switch to := to.(type) {
 	case map[string]any:
-		if from, ok := from.(map[string]any); ok && len(path) <= maxPath {
+		if from, ok := from.(map[string]any); ok && short(path) {
 			d.objects(path, from, to)
 			return
 		}
 	case []any:
-		if from, ok := from.([]any); ok && len(path) <= maxPath {
+		if from, ok := from.([]any); ok && short(path) {
 			d.lists(path, from, to)
 			return
 		}
@@ -119,6 +133,7 @@ func (d *differ) objects(path []byte, from, to map[string]any) {
 // of from.
 func (d *differ) lists(path []byte, from, to []any) {
 	at := func(i int) []byte { return strconv.AppendInt(append(path, '/'), int64(i), 10) }
+	first, shifts := len(d.operations), len(from)+len(to)
 	stays := map[string]bool{}
 	for _, item := range to {
 		stays[nameOf(item)] = true
@@ -130,12 +145,16 @@ func (d *differ) lists(path []byte, from, to []any) {
 		}
 		if len(from) > 0 && nameOf(from[0]) == nameOf(item) {
 			d.values(at(i), from[0], item)
-			from = from[1:]
+			from, shifts = from[1:], shifts-2
 		} else {
 			d.add("add", at(i), item)
 		}
 	}
 	for range from {
 		d.add("remove", at(len(to)), nil)
+	}
+	if shifts > maxShifts {
+		d.operations = d.operations[:first]
+		d.add("replace", path, to)
 	}
 }

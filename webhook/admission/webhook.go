@@ -63,7 +63,8 @@ func (wh *Webhook) WithRecoverPanic(recoverPanic bool) *Webhook {
 }
 
 // Handle calls the Handler and completes its response. It denies a request with
-// an object of more than 256 levels, 250,000 values or 50,000 objects in lists.
+// an object of more than 256 levels, 250,000 values, 100,000 list items or
+// 50,000 objects in lists.
 func (wh *Webhook) Handle(ctx context.Context, req Request) (response Response) {
 	if wh.RecoverPanic == nil || *wh.RecoverPanic {
 		defer func() {

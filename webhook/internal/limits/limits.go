@@ -6,11 +6,14 @@ package limits
 import "fmt"
 
 // The limits for one object. In the 1.5 MiB that etcd stores, they leave about
-// 6 bytes for a value and 30 for an object in a list.
+// 6 bytes for a value, 15 for a list item and 30 for an object in a list.
 const (
 	maxLevels = 256
 	maxValues = 250_000 // fields and list items
 	maxItems  = 50_000  // objects in lists, and nulls, which decode to the same structs
+
+	// A decoder makes a struct for each item of a list of structs, even for a number.
+	maxAllItems = 100_000
 )
 
 // Check returns an error if text exceeds the limits for so many objects. The
@@ -20,7 +23,7 @@ func Check(what string, text []byte, objects int) error {
 	exceeded := func(limit int, of string) error {
 		return fmt.Errorf("%s has more than %d %s, which is the limit of this webhook; split it, or keep the data in a string", what, limit, of)
 	}
-	var level, values, items int
+	var level, values, fields, items int
 	var previous byte
 	for i := 0; i < len(text); i++ {
 		c := text[i]
@@ -37,7 +40,12 @@ func Check(what string, text []byte, objects int) error {
 				}
 			}
 		}
+		if (c == ',' || c == ']') && values-fields > objects*maxAllItems { // here each field has had its colon
+			return exceeded(objects*maxAllItems, "list items")
+		}
 		switch previous = c; c {
+		case ':':
+			fields++
 		case '"':
 			for i++; i < len(text) && text[i] != '"'; i++ {
 				if text[i] == '\\' {

@@ -21,8 +21,9 @@ func TestLimitsAreExact(t *testing.T) {
 		{func(n int) string { return strings.Repeat(`{"}\\":`, n) + "1" + strings.Repeat("}", n) }, maxLevels, "levels"},
 		{repeated("[", "\n { }", "]"), maxItems, "objects in lists"},
 		{repeated("[", "null", "]"), maxItems, "objects in lists"},
-		{repeated("[", "[]", "]"), maxValues, "values"},
-		{repeated("[", `"\",{"`, "]"), maxValues, "values"},
+		{repeated("[", "[]", "]"), maxAllItems, "list items"},
+		{repeated(`{"a":{"b":[`, "1", `],"c":1}}`), maxAllItems, "list items"},
+		{repeated("[", `"\",{:"`, "]"), maxAllItems, "list items"},
 		{repeated("{", `"f":{}`, "}"), maxValues, "values"}, // as in managedFields
 	} {
 		if err := Check("it", []byte(c.text(c.limit)), 1); err != nil {
