@@ -9,6 +9,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"log/slog"
 	"os"
 	"path/filepath"
 	"slices"
@@ -25,6 +26,16 @@ import (
 )
 
 var logger = log.Log.WithName("manifests")
+
+// Warn reports something that is ignored. Many test suites set no logger, so
+// it uses that of the standard library if ours would drop the line.
+func Warn(message string, keysAndValues ...any) {
+	if logger.Enabled() {
+		logger.WithCallDepth(1).Info(message, keysAndValues...)
+	} else {
+		slog.Warn(message, keysAndValues...)
+	}
+}
 
 // Document is a document of a file, or an item of a list in it. Its kind is
 // empty if it is not a Kubernetes object.
@@ -55,7 +66,7 @@ func Read(path string) ([]Document, error) {
 		if err != nil && strings.HasSuffix(entry.Name(), extension) {
 			return nil, err
 		} else if err != nil { // kubectl accepts this folder, because it skips X.YAML
-			logger.Error(err, "Ignoring a file")
+			Warn("Ignoring a file", "error", err.Error())
 		}
 		all = append(all, documents...)
 	}
@@ -83,7 +94,7 @@ func readFile(file string) ([]Document, error) {
 		switch err := decoder.Decode(&raw); {
 		case errors.Is(err, io.EOF):
 			if strings.Count("\n"+text, "\nkind:") > count {
-				logger.Info("A document has several kinds, and only one counts; separate objects with ---", "file", file)
+				Warn("A document has several kinds, and only one counts; separate objects with ---", "file", file)
 			}
 			return all, nil
 		case err != nil:
@@ -123,7 +134,7 @@ func (d Document) Into(obj runtime.Object) error {
 		return err
 	}
 	if bytes.ContainsRune(raw, '\uFFFD') {
-		logger.Info("An object has characters that could not be read; save the file as UTF-8", "file", d.File, "kind", d.Kind)
+		Warn("An object has characters that could not be read; save the file as UTF-8", "file", d.File, "kind", d.Kind)
 	}
 	strict := json.NewDecoder(bytes.NewReader(raw))
 	strict.DisallowUnknownFields()
@@ -134,7 +145,7 @@ func (d Document) Into(obj runtime.Object) error {
 				return fmt.Errorf("%s: a %s: %w", d.File, d.Kind, err)
 			}
 		}
-		logger.Info("Ignoring a mistake for which kubectl would refuse an object", "file", d.File, "kind", d.Kind, "mistake", err.Error())
+		Warn("Ignoring a mistake for which kubectl would refuse an object", "file", d.File, "kind", d.Kind, "mistake", err.Error())
 	}
 	obj.GetObjectKind().SetGroupVersionKind(d.GroupVersionKind())
 	return nil

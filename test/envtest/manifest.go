@@ -21,7 +21,7 @@ import (
 func readManifests(what string, version schema.GroupVersion, paths []string, mustExist bool, take func(manifest.Document) (bool, error)) error {
 	for _, path := range paths {
 		if _, err := os.Stat(path); errors.Is(err, fs.ErrNotExist) && !mustExist {
-			logger.Info("Ignoring a "+what+" path that does not exist", "path", path)
+			manifest.Warn("Ignoring a "+what+" path that does not exist", "path", path)
 			continue
 		} else if err != nil {
 			// os.IsNotExist only works without wrapping.
@@ -44,11 +44,11 @@ func readManifests(what string, version schema.GroupVersion, paths []string, mus
 			case used:
 				found = true
 			case strings.EqualFold(d.GroupVersionKind().Group, version.Group):
-				logger.Info("Ignoring an object that is a patch or not a "+what, "file", d.File, "kind", d.Kind)
+				manifest.Warn("Ignoring an object that is a patch or not a "+what, "file", d.File, "kind", d.Kind)
 			}
 		}
 		if !found {
-			logger.Info("A "+what+" path has no objects to install; subfolders are not read", "path", path)
+			manifest.Warn("A "+what+" path has no objects to install; subfolders are not read", "path", path)
 		}
 	}
 	return nil
