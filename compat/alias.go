@@ -54,9 +54,6 @@ var CreateOrPatch = wherry.CreateOrPatch
 // CreateOrUpdate is controllerutil.CreateOrUpdate.
 var CreateOrUpdate = wherry.CreateOrUpdate
 
-// GetConfig is config.GetConfig.
-var GetConfig = wherry.GetConfig
-
 // GetConfigOrDie is config.GetConfigOrDie.
 var GetConfigOrDie = wherry.GetConfigOrDie
 

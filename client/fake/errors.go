@@ -4,7 +4,6 @@
 package fake
 
 import (
-	"errors"
 	"fmt"
 	"net/http"
 
@@ -15,11 +14,12 @@ import (
 	"k8s.io/apimachinery/pkg/util/validation/field"
 )
 
-var (
-	// Tests match the words of controller-runtime's fake client, and the code that they test those of the server.
-	errModified     = errors.New("object was modified: the object has been modified; please apply your changes to the latest version and try again")
-	versionOnCreate = "resourceVersion can not be set for Create requests"
-)
+// ConflictText ends the error for a write with an old resourceVersion. It is the text of the API server, or that of
+// controller-runtime's fake client in a program that imports this package by controller-runtime's path. Tests compare
+// both. Assign it only before any client is used.
+var ConflictText = "the object has been modified; please apply your changes to the latest version and try again"
+
+const versionOnCreate = "resourceVersion can not be set for Create requests"
 
 func (k *kind) notFound(name string) error { return apierrors.NewNotFound(k.resource(), name) }
 

@@ -4,6 +4,8 @@
 package fake
 
 import (
+	"errors"
+
 	apiequality "k8s.io/apimachinery/pkg/api/equality"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
@@ -47,7 +49,7 @@ func (e *engine) replace(w *write, old *record, obj client.Object) (client.Objec
 		return nil, k.invalidVersion(w.key.Name)
 	}
 	if v != "" && v != stored.GetResourceVersion() {
-		return nil, k.conflict(w.key.Name, errModified)
+		return nil, k.conflict(w.key.Name, errors.New(ConflictText))
 	}
 	if err := e.keepMetadata(k, stored, obj); err != nil {
 		return nil, err

@@ -76,7 +76,6 @@ var rewrites = []struct {
 	find *regexp.Regexp
 	put  string
 }{
-	{regexp.MustCompile(`object was modified: `), ""}, // the fake says it before the server's words
 	{regexp.MustCompile(`StorageError: invalid object, Code: \d+, Key: \S+, ResourceVersion: \d+, AdditionalErrorMsg: `), ""},
 	{regexp.MustCompile(`\d{4}-\d\d-\d\d[T ]\d\d:\d\d:\d\d(\.\d+)?(Z| \+0000 UTC)( m=\S+)?`), "time"},
 	{regexp.MustCompile(`of type \S+( \{\})?`), "of type T"},

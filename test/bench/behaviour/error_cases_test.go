@@ -168,7 +168,7 @@ func clientErrorCases() []testCase {
 		matching("create without a namespace", "an empty namespace may not be set during creation", func(t *testing.T) error {
 			return newClient(t).Create(t.Context(), newConfigMap("", "a", nil))
 		}),
-		matching("a conflict in the fake client", `^Operation cannot be fulfilled on configmaps "a": object was modified`, func(t *testing.T) error {
+		exactly("a conflict in the fake client", func(t *testing.T) error {
 			cm := newConfigMap("ns", "a", nil)
 			c := newFake().WithObjects(cm).Build()
 			cm.ResourceVersion = "1"

@@ -17,6 +17,7 @@ import (
 
 	utilruntime "k8s.io/apimachinery/pkg/util/runtime"
 	"k8s.io/client-go/tools/clientcmd"
+	ctrl "sigs.k8s.io/controller-runtime"
 	"sigs.k8s.io/controller-runtime/pkg/client/config"
 	"sigs.k8s.io/controller-runtime/pkg/controller"
 	"sigs.k8s.io/controller-runtime/pkg/reconcile"
@@ -120,11 +121,16 @@ func kubeconfigCases() []testCase {
 				o.note(v[0], part(t, "invalid configuration: no configuration has been provided", errorOf(config.GetConfig())))
 			}
 		}),
-		configured("the type of the error", "errors name the file and wrap their cause", func(t *testing.T, o *outcome, dir string) {
-			t.Setenv("KUBECONFIG", filepath.Join(dir, "absent"))
-			_, err := config.GetConfig()
-			o.note("IsEmptyConfig", clientcmd.IsEmptyConfig(err))
-			o.note("IsNotExist", os.IsNotExist(err))
+		configured("the type of the error", "", func(t *testing.T, o *outcome, dir string) {
+			for _, v := range [][2]string{
+				{"unset", ""}, {"absent", filepath.Join(dir, "absent")}, {"empty", written(t, dir, "empty", "")},
+				{"no such context", written(t, dir, "context", "current-context: absent")},
+				{"no YAML", written(t, dir, "garbage", "a: [")},
+			} {
+				t.Setenv("KUBECONFIG", v[1])
+				_, err := ctrl.GetConfig()
+				o.note(v[0], fmt.Sprintf("%T, empty %t, invalid %t, absent %t", err, clientcmd.IsEmptyConfig(err), clientcmd.IsConfigurationInvalid(err), os.IsNotExist(err)))
+			}
 		}),
 	}
 }

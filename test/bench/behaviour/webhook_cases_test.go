@@ -337,6 +337,15 @@ func joinedCases() []testCase {
 		joined("validators that allow", "", admission.MultiValidatingHandler(allow, allow)),
 		joined("validators, one denies", "", admission.MultiValidatingHandler(allow, deny)),
 		joined("mutators", "", admission.MultiMutatingHandler(patch("/data/x"), patch("/data/y"))),
+		hooked("joined: mutators that change nothing", "without changes, it returns no patch", func(t *testing.T, o *outcome) {
+			o.note("patch", string(admission.MultiMutatingHandler(allow).Handle(t.Context(), admission.Request{}).Patch))
+		}),
+		hooked("the type of a response", "responses have the Content-Type application/json", func(t *testing.T, o *outcome) {
+			w, r := httptest.NewRecorder(), httptest.NewRequest(http.MethodPost, "/", bytes.NewReader(review(admissionv1.Create, aConfigMap, "")))
+			r.Header.Set("Content-Type", "application/json")
+			standalone(t, &admission.Webhook{Handler: allow}).ServeHTTP(w, r)
+			o.note("Content-Type", w.Header().Get("Content-Type"))
+		}),
 		joined("mutators, one denies", "", admission.MultiMutatingHandler(patch("/data/x"), deny)),
 		hooked("joined: mutators without a webhook around them", "", func(t *testing.T, o *outcome) {
 			r := admission.MultiMutatingHandler(patch("/data/x"), patch("/data/y")).Handle(t.Context(), admission.Request{

@@ -16,19 +16,9 @@ import (
 // KubeconfigFlagName is the name of the flag for the path of a kubeconfig file.
 const KubeconfigFlagName = config.KubeconfigFlagName
 
-// GetConfig loads the configuration in the order described in the package documentation.
-func GetConfig() (*rest.Config, error) {
-	return config.GetConfig()
-}
-
 // GetConfigOrDie is GetConfig for main functions: after an error it prints one line and ends the process with status 1.
 func GetConfigOrDie() *rest.Config {
 	return config.GetConfigOrDie()
-}
-
-// GetConfigWithContext is like GetConfig, but uses the named context of the kubeconfig instead of the current one.
-func GetConfigWithContext(context string) (*rest.Config, error) {
-	return config.GetConfigWithContext(context)
 }
 
 // RegisterFlags registers the flag --kubeconfig with fs, which GetConfig then uses.
