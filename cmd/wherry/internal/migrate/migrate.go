@@ -11,7 +11,9 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"maps"
 	"slices"
+	"strings"
 
 	"golang.org/x/mod/modfile"
 
@@ -44,7 +46,7 @@ func Run(ctx context.Context, out io.Writer, to origin.Origin, dir string) error
 		return err
 	}
 	p.say("%s uses Wherry %s instead of controller-runtime %s.", p.dir, to, version)
-	p.say("To go back: wherry migrate --undo %s (or make migrate with UNDO=1). It needs go.mod%s, go.sum%[2]s and %s.", p.dir, kept, recordFile)
+	p.say("To go back: wherry migrate --undo %s (or make migrate with UNDO=1). It needs go.mod%s, go.sum%[2]s and %s.", quoted(p.dir), kept, recordFile)
 	p.say("Compiling the operator and its tests. The first time this takes minutes.")
 	complaints := p.compile(ctx)
 	if ctx.Err() != nil {
@@ -89,16 +91,20 @@ func (p *project) migrate(ctx context.Context, to origin.Origin) error {
 	if err != nil {
 		return err
 	}
-	before, untouched := directives(p.mod), r.Fingerprint == p.fingerprint()
-	return p.withVendor(ctx, func() error {
-		if err := p.use(ctx, to); err != nil {
-			return err
-		}
+	before, earlier, untouched := directives(p.mod), r.Changes, r.Fingerprint == p.fingerprint()
+	p.checkpoint = func() error {
+		r.Changes = maps.Clone(earlier)
 		r.add(before, directives(p.mod))
 		if r.Fingerprint = ""; untouched {
 			r.Fingerprint = p.fingerprint()
 		}
 		return r.write(p.path(recordFile))
+	}
+	return p.withVendor(ctx, func() error {
+		if err := p.use(ctx, to); err != nil {
+			return err
+		}
+		return p.checkpoint()
 	})
 }
 
@@ -109,8 +115,10 @@ func (p *project) use(ctx context.Context, to origin.Origin) error {
 	if err != nil {
 		return err
 	}
-	if former := directives(p.mod)["replace "+origin.ControllerRuntime].Value; former != "" && !usesWherry(p.mod) {
-		p.todo = append(p.todo, "go.mod: controller-runtime was replaced by "+former+": check whether you need changes that only it has")
+	for _, r := range p.mod.Replace {
+		if r.Old.Path == origin.ControllerRuntime && !usesWherry(p.mod) {
+			p.todo = append(p.todo, "go.mod: controller-runtime was replaced by "+r.New.String()+": check whether you need changes that only it has")
+		}
 	}
 	// Only other versions need the checksums that tidy adds.
 	again := usesWherry(p.mod) && (to.Checkout != "" || required(p.mod, origin.Root) == to.Version)
@@ -150,4 +158,12 @@ func usesWherry(mod *modfile.File) bool {
 	return slices.ContainsFunc(mod.Replace, func(r *modfile.Replace) bool {
 		return r.Old.Path == origin.Root || r.New.Path == origin.Root+"/compat"
 	})
+}
+
+// quoted returns a folder as one word of a command that the user can paste.
+func quoted(dir string) string {
+	if !strings.ContainsAny(dir, " \t'\"`$&;|<>()[]{}*?!") {
+		return dir
+	}
+	return "'" + strings.ReplaceAll(dir, "'", `'\''`) + "'"
 }

@@ -4,6 +4,7 @@
 package migrate
 
 import (
+	"context"
 	"fmt"
 	"io"
 	"os"
@@ -94,6 +95,29 @@ func TestUndoOfFirstMigrate(t *testing.T) {
 	}
 }
 
+// A migration that is killed while it downloads has already changed go.mod.
+func TestUndoAfterKill(t *testing.T) {
+	publish(t)
+	to := checkout(t, t.TempDir())
+	for _, again := range []bool{false, true} {
+		dir := operator(t, t.TempDir())
+		before := read(t, dir)
+		p, err := open(t.Context(), io.Discard, dir)
+		must(t, err)
+		killed, kill := context.WithCancel(t.Context())
+		kill()
+		if p.migrate(killed, to) == nil { // without atomically, nothing is put back
+			t.Fatal("the migration has finished")
+		}
+		contains(t, read(t, dir)["go.mod"], "component-helpers v0.37.0")
+		if again {
+			run(t, to, dir)
+		}
+		undo(t, dir)
+		unchanged(t, dir, before)
+	}
+}
+
 func TestUndoAfterPinAndWithoutCheckout(t *testing.T) {
 	publish(t)
 	dir, second := operator(t, t.TempDir()), checkout(t, filepath.Join(t.TempDir(), "second one"))
@@ -123,7 +147,7 @@ func TestEditsInVendor(t *testing.T) {
 	patch := files{"vendor/example.com/lib/x.go": "package x // patched"}
 	goIn(t, dir, "mod vendor")
 	before := read(t, write(t, dir, patch))
-	contains(t, run(t, to, dir), "was left alone")
+	contains(t, run(t, to, dir), "was left alone", "Builds from it fail")
 	undo(t, dir)
 	unchanged(t, dir, before)
 
@@ -147,10 +171,18 @@ func TestWorkspace(t *testing.T) {
 	}))
 	contains(t, run(t, to, dir), "It builds.", "wherry migrate "+other, "get k8s.io/client-go@v0.37.0")
 	run(t, to, other)
-	undo(t, other)
+	contains(t, undo(t, other), "the whole workspace still uses Wherry", "--undo "+dir)
 	undo(t, dir)
 	must(t, os.RemoveAll(filepath.Join(top, "go.work.sum"))) // any go command may add to it
 	unchanged(t, top, before)
+}
+
+func TestAdviceForAForkInAnOddFolder(t *testing.T) {
+	publish(t)
+	top := write(t, t.TempDir(), files{"fork/go.mod": "module " + origin.ControllerRuntime, "fork/x.go": "package x"})
+	dir := operator(t, filepath.Join(top, "my operator"))
+	goIn(t, dir, "mod edit -replace "+origin.ControllerRuntime+"@v0.24.1=../fork")
+	contains(t, run(t, checkout(t, t.TempDir()), dir), "was replaced by ../fork", "--undo '"+dir+"'")
 }
 
 func TestLibraryThatDoesNotCompile(t *testing.T) {

@@ -26,6 +26,9 @@ type project struct {
 	workspace *workspace // nil if it is in none
 	out       io.Writer
 	todo      []string // what is left to the user
+
+	// checkpoint, if set, records the changes so far for Undo.
+	checkpoint func() error
 }
 
 func open(ctx context.Context, out io.Writer, dir string) (*project, error) {
@@ -108,6 +111,11 @@ func (p *project) complete(ctx context.Context) error {
 func (p *project) update(ctx context.Context, args ...string) (err error) {
 	if err := writeMod(p.path("go.mod"), p.mod); err != nil {
 		return err
+	}
+	if p.checkpoint != nil { // downloads take minutes, in which the process may be killed
+		if err := p.checkpoint(); err != nil {
+			return err
+		}
 	}
 	if _, err := tool.Run(ctx, p.dir, "go", args...); err != nil {
 		return err

@@ -48,7 +48,7 @@ func Undo(ctx context.Context, out io.Writer, dir string) error {
 	} else {
 		p.say("The migration of %s is taken back. Your later edits are kept; go mod tidy removes what is not used.", p.dir)
 	}
-	p.list(p.todo)
+	p.list(append(p.todo, p.workspace.stillMigrated()...))
 	return nil
 }
 

@@ -46,7 +46,7 @@ func (p *project) withVendor(ctx context.Context, change func() error) error {
 		return v.replaceVendor(ctx, false)
 	}
 	folder, command := v.vendor()
-	p.todo = append(p.todo, fmt.Sprintf("%s: it is not what `go %s vendor` writes, and was left alone: save your edits in it, then run that", folder, command))
+	p.todo = append(p.todo, fmt.Sprintf("%s: it is not what `go %s vendor` writes, and was left alone. Builds from it fail: save your edits in it, then run that", folder, command))
 	return nil
 }
 

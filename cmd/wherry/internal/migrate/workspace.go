@@ -81,7 +81,7 @@ func (w *workspace) findings(kubernetes string) []string {
 	}
 	found := heldBack(w.name, w.file.Replace, kubernetes)
 	for _, mod := range w.others {
-		dir := filepath.Dir(mod.Syntax.Name)
+		dir := quoted(filepath.Dir(mod.Syntax.Name))
 		if required(mod, origin.ControllerRuntime) != "" && !usesWherry(mod) {
 			found = append(found, fmt.Sprintf("%s: by go.work this module uses Wherry too, but not outside the workspace: run `wherry migrate %s`", mod.Syntax.Name, dir))
 			continue
@@ -93,6 +93,19 @@ func (w *workspace) findings(kubernetes string) []string {
 		}
 		if command != "" {
 			found = append(found, fmt.Sprintf("%s: the modules of go.work share one Kubernetes: run `go -C %s get%s`", mod.Syntax.Name, dir, command))
+		}
+	}
+	return found
+}
+
+// stillMigrated names the other modules whose replace lines keep the project on Wherry after an undo.
+func (w *workspace) stillMigrated() (found []string) {
+	if w == nil {
+		return nil
+	}
+	for _, mod := range w.others {
+		if name := mod.Syntax.Name; usesWherry(mod) && directives(mod)["replace "+origin.ControllerRuntime].Value != "" {
+			found = append(found, fmt.Sprintf("%s: by this file the whole workspace still uses Wherry: run `wherry migrate --undo %s`", name, quoted(filepath.Dir(name))))
 		}
 	}
 	return found
