@@ -66,6 +66,7 @@ func TestNoWriteIsSkippedInDoubt(t *testing.T) {
 			within(t, func(t *testing.T) {
 				r := start(t, cache.Options{}, configMap("a", "one", data("k", "v"), map[string]any{"finalizers": []any{"a/b"}}))
 				r.get("a", "one")
+				r.want(r.patchIsSent(), true)
 				r.want(r.patchIsSent(), false)
 				doubt(r)
 				r.want(r.patchIsSent(), true)
@@ -80,6 +81,7 @@ func TestNoWriteIsAnsweredWithAPartialObject(t *testing.T) {
 			r := start(t, opts, configMap("a", "one", data("k", "v")))
 			obj, _ := inForm(form)
 			r.informer(obj)
+			r.patchIsSent() // the first is always sent
 			r.want(r.patchIsSent(), true)
 		})
 	}
@@ -93,5 +95,20 @@ func TestRepeatedUpdateStillConflicts(t *testing.T) {
 		r.must(r.client.Update(t.Context(), m.DeepCopy(), client.SkipUnchanged(true)))
 		synctest.Wait()
 		r.want(apierrors.IsConflict(r.client.Update(t.Context(), m, client.SkipUnchanged(true))), true)
+	})
+}
+
+func TestEmptyPatchIsStillRefused(t *testing.T) {
+	within(t, func(t *testing.T) {
+		r := start(t, cache.Options{}, configMap("a", "one", data("k", "v")), configMap("b", "two"))
+		m, skip := r.get("b", "two"), client.SkipUnchanged(true)
+		r.patchIsSent()
+		forbid(r.server, "b")
+		r.must(r.client.Patch(t.Context(), m, client.MergeFrom(m), skip)) // the server has accepted such a patch of another object
+		for range 2 {
+			r.want(apierrors.IsForbidden(r.client.Status().Patch(t.Context(), m, client.MergeFrom(m), skip)), true)
+			r.want(apierrors.IsForbidden(r.client.Patch(t.Context(), m, client.StrategicMergeFrom(m), skip)), true)
+			r.want(apierrors.IsForbidden(r.client.Patch(t.Context(), m, client.MergeFrom(m), skip, client.ForceOwnership)), true)
+		}
 	})
 }

@@ -59,7 +59,7 @@ func (m *Memory) Answer(w *Write, current metav1.Object) []byte {
 	if !fresh || current.GetDeletionTimestamp() != nil { // any write can complete a deletion
 		return nil
 	}
-	known := last.body == body && last.state == state || isEmptyPatch(w, current)
+	known := last.body == body && last.state == state || isEmptyPatch(w, current) && m.wasAccepted(w)
 	if !known && (last.body != body || w.ContentType != string(types.ApplyPatchType)) {
 		return nil
 	}
@@ -79,6 +79,21 @@ func (m *Memory) Sent(w *Write, before, after metav1.Object) {
 		r.state = stateOf(after)
 	}
 	m.remember(w, r)
+	m.remember(w.forAnyObject(), r)
+}
+
+func (w Write) forAnyObject() *Write {
+	w.Namespace, w.Name = "", ""
+	return &w
+}
+
+// wasAccepted reports whether the server has taken such a write for any object of the kind. It refuses even an empty patch
+// if the kind lacks the subresource or the type of patch, or if an option is wrong.
+func (m *Memory) wasAccepted(w *Write) bool {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	_, found := m.last[maphash.Comparable(seed, w.forAnyObject().Target)]
+	return found
 }
 
 // mayReorder reports whether another apply follows this one in managedFields. The server sorts them by the second, and renews
