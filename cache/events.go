@@ -81,6 +81,7 @@ func (f *forwarder) list(ctx context.Context) bool {
 		if last {
 			f.lw.cutLists.Store(0)
 			f.lw.counts.lists.Add(1)
+			f.lw.listed()
 		}
 		// Any other event comes after the objects of the list. From then on, a busy kind must not extend the wait.
 		onlyAdded = onlyAdded && event.Type == watch.Added

@@ -68,6 +68,7 @@ func (c *informerCache) newInformerOf(example runtime.Object, gvk schema.GroupVe
 		return nil, err
 	}
 	i.index = newIndexer(i.shared.GetIndexer(), gvk)
+	i.lister.listed = i.outdateUnreadables
 	i.lister.restore = &restoreState{store: i.index.LastStoreSyncResourceVersion, noticed: make(chan struct{})}
 	i.reader = CacheReader{
 		indexer: i.index, groupVersionKind: gvk, namespaced: mapping.Scope.Name() == meta.RESTScopeNameNamespace,

@@ -166,15 +166,18 @@ func (k *kind) list(ctx context.Context, out client.ObjectList, o *client.ListOp
 			return err
 		}
 		var more []item
+		excuses := func(err error) bool {
+			return i.excused != nil && o.Namespace == AllNamespaces && apierrors.IsForbidden(err)
+		}
 		if k.uncached || i.lister.absent.Load() {
 			more, err = i.readUncached(ctx, i.selectionOf(q), q)
-			if i.excused != nil && o.Namespace == AllNamespaces && apierrors.IsForbidden(err) {
+			if excuses(err) {
 				continue
 			}
-		} else if o.DisableReadYourWritesConsistency || i.writes.Len() == 0 {
+		} else if o.DisableReadYourWritesConsistency || i.writes.Len() == 0 || i.counts.watches.Load() == 0 && excuses(i.lister.health.latestError()) {
 			more, err = i.index.find(q)
-		} else {
-			more, err = i.read(ctx, i.selectionOf(q), q)
+		} else if more, err = i.read(ctx, i.selectionOf(q), q); excuses(err) {
+			more, err = i.index.find(q) // it has lost its role binding, so the own write may never arrive
 		}
 		if err != nil {
 			return err

@@ -86,11 +86,20 @@ func (c *informerCache) maintain(ctx context.Context) {
 // checkVersions has every informer compare its version with the server's. One of them has noticed a restore, but the others
 // may be kept in another storage.
 func (c *informerCache) checkVersions() {
-	for _, k := range c.allKinds() {
-		for _, i := range k.informers() {
-			i.lister.askForVersion()
-		}
+	for _, i := range c.allInformers() {
+		i.lister.askForVersion()
 	}
+}
+
+// allInformers returns the informers of all kinds, and that of the selected namespaces.
+func (c *informerCache) allInformers() (all []*informer) {
+	if c.selected != nil {
+		all = append(all, c.selected)
+	}
+	for _, k := range c.allKinds() {
+		all = append(all, k.informers()...)
+	}
+	return all
 }
 
 // removeKind stops and removes the kind under a key. If only is not nil, it does so only if that is the kind.

@@ -56,6 +56,7 @@ type listWatch struct {
 	restore       *restoreState
 	versionWanted chan struct{} // see askForVersion
 	listAgain     chan struct{} // see retryTransform
+	listed        func()        // see outdateUnreadables
 	usersInformer bool          // see Options.NewInformer
 
 	isOptional func(schema.GroupVersionKind) bool
@@ -166,6 +167,7 @@ func (lw *listWatch) listAll(ctx context.Context, opts metav1.ListOptions) (runt
 	}
 	if list.Continue == "" {
 		lw.counts.lists.Add(1)
+		lw.listed()
 	}
 	return list, nil
 }

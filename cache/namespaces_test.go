@@ -155,3 +155,23 @@ func TestLargeCacheIsLoggedOnce(t *testing.T) {
 		})
 	}
 }
+
+func TestRevokedNamespaceDoesNotStopLists(t *testing.T) {
+	within(t, func(t *testing.T) {
+		r := start(t, cache.Options{NamespaceSelector: selector("managed"), SkipForbiddenNamespaces: true},
+			tenant("a", "yes"), tenant("b", "yes"), configMap("a", "old"), configMap("b", "two"))
+		r.list()
+		r.server.Hold("configmaps")
+		r.must(r.client.Create(t.Context(), cm("a", "one")))
+		forbid(r.server, "a")
+		r.want(r.list(), "[a/old b/two]") // the watch is still open
+		r.server.Expire("configmaps")
+		time.Sleep(maxBackoff) // virtual time
+		began := time.Now()
+		for range 50 {
+			r.want(r.list(), "[a/old b/two]")
+		}
+		r.want(apierrors.IsForbidden(r.client.Get(t.Context(), key("a", "one"), cm("", ""))), true)
+		r.want(time.Since(began), "0s")
+	})
+}

@@ -14,12 +14,10 @@ import (
 // Stalled serves the manager's health check. It returns an error if an informer has been behind for longer than limit although
 // the API server has answered all that time. That takes requests, so it is tracked only from the first call on.
 func (c *informerCache) Stalled(limit time.Duration) error {
-	for _, k := range c.allKinds() {
-		for _, i := range k.informers() {
-			i.counts.stallsWanted.Store(true)
-			if behind := time.Duration(i.counts.stalledFor.Load()); behind > limit {
-				return fmt.Errorf("the cache of %s has been behind for %s although the API server answers", k.gvk, behind)
-			}
+	for _, i := range c.allInformers() {
+		i.counts.stallsWanted.Store(true)
+		if behind := time.Duration(i.counts.stalledFor.Load()); behind > limit {
+			return fmt.Errorf("the cache of %s has been behind for %s although the API server answers", i.gvk, behind)
 		}
 	}
 	return nil

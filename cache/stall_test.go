@@ -52,3 +52,20 @@ func TestStalled(t *testing.T) {
 		})
 	}
 }
+
+func TestStalledWatchOfSelectedNamespaces(t *testing.T) {
+	within(t, func(t *testing.T) {
+		r := prepare(t, cache.Options{NamespaceSelector: selector("managed")})
+		r.server.Intercept(func(req *servertest.Request, serve func() (*http.Response, error)) (*http.Response, error) {
+			if req.Verb == servertest.Watch {
+				return nil, servertest.Failure(http.StatusBadGateway, "", "no")
+			}
+			return serve()
+		})
+		r.start()
+		stalled := r.cache.(interface{ Stalled(time.Duration) error }).Stalled
+		r.must(stalled(time.Minute))
+		time.Sleep(2 * time.Minute) // virtual time
+		r.want(stalled(time.Minute) != nil, true)
+	})
+}

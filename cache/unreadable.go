@@ -10,6 +10,7 @@ import (
 	"math/rand/v2"
 	"slices"
 	"strings"
+	"sync/atomic"
 
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
@@ -51,6 +52,24 @@ type unreadable struct {
 	err *ErrUnreadable
 	// partial has the kind's Go type. It is for a deletion, which handlers must get even then.
 	partial runtime.Object
+	// outdated is set when the kind is listed again.
+	outdated atomic.Bool
+}
+
+// GetResourceVersion is empty once a new list may bring the same version in readable form. client-go would take that for a
+// resync, which not every handler gets.
+func (u *unreadable) GetResourceVersion() string {
+	if u.outdated.Load() {
+		return ""
+	}
+	return u.ResourceVersion
+}
+
+// outdateUnreadables is called when a list is complete, before the store gets it.
+func (i *informer) outdateUnreadables() {
+	for _, u := range i.unreadables() {
+		u.outdated.Store(true)
+	}
 }
 
 func (u *unreadable) DeepCopyObject() runtime.Object { return u }
@@ -71,7 +90,7 @@ func (lw *listWatch) setAside(m metav1.ObjectMeta, partial runtime.Object, cause
 		return nil, err
 	}
 	lw.counts.hadUnreadable.Store(true)
-	return &unreadable{metav1.PartialObjectMetadata{ObjectMeta: m}, err, partial}, nil
+	return &unreadable{PartialObjectMetadata: metav1.PartialObjectMetadata{ObjectMeta: m}, err: err, partial: partial}, nil
 }
 
 // logUnreadable is called for each object that enters the store.

@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	corev1 "k8s.io/api/core/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
@@ -133,4 +134,27 @@ func TestEventsOfAnUnreadableObject(t *testing.T) {
 		}
 		r.want(r.server.Requests(), "[]")
 	})
+}
+
+func TestRecoveryReachesHandlersWithoutResync(t *testing.T) {
+	for _, streamed := range []bool{true, false} {
+		within(t, func(t *testing.T) {
+			recovers := time.Now().Add(5 * time.Minute)
+			r := start(t, cache.Options{SyncPeriod: new(time.Minute), DefaultTransform: func(in any) (any, error) {
+				if time.Now().Before(recovers) {
+					return nil, errors.New("not yet")
+				}
+				return in, nil
+			}}, configMap("a", "one"))
+			if !streamed {
+				r.server.RefuseInitialEvents()
+			}
+			var h eventLog
+			_, err := r.informer(cm("", "")).AddEventHandlerWithResyncPeriod(h.handler(), 0)
+			r.must(err)
+			time.Sleep(10 * time.Minute) // virtual time
+			r.want(r.list(), "[a/one]")
+			r.want(h.take(), "[add one]")
+		})
+	}
 }
