@@ -191,3 +191,15 @@ func (w *skipWriter) reconcile() {
 		}
 	}
 }
+
+func TestApplyWithAFieldRefIsSkipped(t *testing.T) {
+	w := &skipWriter{t: t, template: skipTemplates[0], typed: true, cluster: start(t, config), namespace: namespace(t), desired: choices{11: 2}}
+	w.restart()
+	must(t, w.apply(w.client, w.object(w.desired), true))
+	w.restart()
+	cached := w.cached()
+	must(t, w.apply(w.client, w.object(w.desired), true))
+	if w.requests.Load() != 0 || !strings.Contains(fmt.Sprint(cached), "metadata.name") {
+		t.Errorf("%d requests for %v", w.requests.Load(), cached)
+	}
+}

@@ -4,6 +4,7 @@
 package unchanged
 
 import (
+	"bytes"
 	"reflect"
 	"slices"
 	"strings"
@@ -19,7 +20,7 @@ type tree = map[string]any
 // applied reports whether the manager of an apply owns exactly the fields of its body, and they have these values.
 func applied(w *Write, obj metav1.Object, objJSON []byte) bool {
 	var want, have, owned tree
-	if utiljson.Unmarshal(w.Body, &want) != nil || utiljson.Unmarshal(objJSON, &have) != nil {
+	if utiljson.Unmarshal(withFieldRefDefaults(w, obj), &want) != nil || utiljson.Unmarshal(objJSON, &have) != nil {
 		return false
 	}
 	var all []tree
@@ -41,6 +42,22 @@ func applied(w *Write, obj metav1.Object, objJSON []byte) bool {
 		delete(want, "metadata")
 	}
 	return owned != nil && sameObject(owned, all, want, have)
+}
+
+// withFieldRefDefaults returns the body with the one common default inside an atomic value: the apiVersion of a variable's
+// fieldRef. The server sees a change there at first, so it would take the field from other owners, and renew the entry's time.
+func withFieldRefDefaults(w *Write, obj metav1.Object) []byte {
+	owners := 0
+	for _, entry := range obj.GetManagedFields() {
+		if entry.FieldsV1 != nil && bytes.Contains(entry.FieldsV1.GetRawBytes(), []byte(`"f:fieldRef"`)) {
+			owners++
+		}
+	}
+	if owners != 1 || !slices.Contains([]string{"", "apps", "batch"}, w.Kind.Group) || mayReorder(w, obj) {
+		return w.Body
+	}
+	const before, after = `"valueFrom":{"fieldRef":{`, `"fieldPath":`
+	return bytes.ReplaceAll(w.Body, []byte(before+after), []byte(before+`"apiVersion":"v1",`+after))
 }
 
 func dropEqual(want, have tree, names ...string) {
