@@ -19,7 +19,8 @@ help: ## List the targets.
 	@awk -F':.*## ' '/^[a-z-]+:.*## /{printf "  make %-16s %s\n", $$1, $$2}' $(MAKEFILE_LIST)
 
 generate: ## Write deepcopy functions, CRDs, roles and webhook manifests from the types and +kubebuilder markers.
-	$(CONTROLLER_GEN) object:headerFile=hack/boilerplate.go.txt rbac:roleName=manager-role crd webhook paths=./... output:crd:artifacts:config=config/crd/bases
+	$(CONTROLLER_GEN) object:headerFile=hack/boilerplate.go.txt rbac:roleName=manager-role webhook paths=./... \
+		crd:generateEmbeddedObjectMeta=true output:crd:artifacts:config=config/crd/bases
 manifests: generate # kubebuilder's name for it
 
 render: ## Print the manifests of CONFIG with the image IMG. The tests, make run and the installer all use them.
@@ -56,11 +57,16 @@ chart: build-installer ## Replace dist/chart with a Helm chart of the installer.
 	@grep -q cert-manager.io dist/install.yaml || sed '/^certManager:/,/enabled:/s/true/false/' bin/chart/dist/chart/values.yaml >dist/chart/values.yaml
 	@echo 'fullnameOverride: "operator" # the operator finds its webhooks by this name' >>dist/chart/values.yaml
 
+# With a field manager of its own, it leaves the conversion webhooks of deploy in place.
 install: generate ## Install the CRDs, without conversion webhooks, into the cluster of your kubeconfig.
-	kubectl apply -f config/crd/bases
+	kubectl apply --server-side --force-conflicts --field-manager=make-install -f config/crd/bases
 
 deploy: build-installer ## Deploy the image IMG to the cluster of your kubeconfig.
-	kubectl apply --server-side -f dist/install.yaml
+	kubectl apply --server-side --force-conflicts -f dist/install.yaml
 
+# The CRDs go first, while the operator can still remove the finalizers of their objects.
 undeploy: ## Delete the operator from that cluster, with its CRDs and all their objects.
-	@all=$$($(RENDER)) && printf '%s\n' "$$all" | kubectl delete --ignore-not-found --timeout=5m -f -
+	@mkdir -p bin && $(RENDER) >bin/undeploy.yaml
+	@crds=$$(kubectl get --ignore-not-found -o name -f bin/undeploy.yaml | grep ^customresourcedefinition); \
+		test -z "$$crds" || kubectl delete --timeout=5m $$crds
+	kubectl delete --ignore-not-found --timeout=5m -f bin/undeploy.yaml

@@ -43,7 +43,10 @@ spec:
 ---
 apiVersion: v1
 kind: Service
-metadata: {name: metrics-service, namespace: system}
+metadata:
+  name: metrics-service
+  namespace: system
+  labels: {app.kubernetes.io/name: "operator", control-plane: controller-manager} # a ServiceMonitor selects these
 spec:
   selector: {app.kubernetes.io/name: "operator", control-plane: controller-manager}
   ports: [{name: https, port: 8443, targetPort: https}]

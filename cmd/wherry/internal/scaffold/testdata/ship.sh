@@ -25,7 +25,16 @@ test "$(description v1alpha1)" = "A sample"
 test "$(description v1)" = "A sample in v1"
 kubectl label backup backup-sample admitted=yes
 
-kill $! # as its pod would be
-wait $!
+# The chart's ServiceMonitor looks for these labels.
+test -n "$(kubectl -n "$namespace" get services -l app.kubernetes.io/name=backup,control-plane=controller-manager -o name)"
+
+if [ "$remove" = "make undeploy" ]; then # the operator outlives the objects with finalizers
+	kubectl patch backup backup-sample --type=merge -p '{"metadata":{"finalizers":["acme.io/test"]}}'
+	$remove &
+	kubectl wait '--for=jsonpath={.metadata.deletionTimestamp}' --timeout=2m backup/backup-sample
+	test "$(kubectl get namespace "$namespace" -o 'jsonpath={.status.phase}')" = Active
+	kubectl patch backup backup-sample --type=merge -p '{"metadata":{"finalizers":null}}'
+	wait $!
+fi
 $remove
 test -z "$(kubectl get validatingwebhookconfigurations,mutatingwebhookconfigurations -o name)"
