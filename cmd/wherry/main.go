@@ -74,6 +74,24 @@ func noSubcommand(cmd *cobra.Command, args []string) error {
 	return fmt.Errorf("unknown command %q", args[0])
 }
 
+// namedArgs requires one argument for each name.
+func namedArgs(names ...string) cobra.PositionalArgs {
+	return func(_ *cobra.Command, args []string) error {
+		if len(args) < len(names) {
+			return fmt.Errorf("%s is missing", names[len(args)])
+		}
+		for _, arg := range args {
+			if len(args) > len(names) && (arg == "true" || arg == "false") {
+				return fmt.Errorf("unexpected argument %q (write --flag=%[1]s)", arg)
+			}
+		}
+		if len(args) > len(names) {
+			return fmt.Errorf("unexpected argument %q", args[len(names)])
+		}
+		return nil
+	}
+}
+
 func usageError(cmd *cobra.Command, err error) error {
 	if err == nil {
 		return nil
@@ -85,7 +103,7 @@ func versionCommand() *cobra.Command {
 	return &cobra.Command{
 		Use:               "version",
 		Short:             "Print the version of Wherry that projects get",
-		Args:              cobra.NoArgs,
+		Args:              namedArgs(),
 		ValidArgsFunction: cobra.NoFileCompletions,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			o, err := origin.Find()

@@ -10,9 +10,12 @@ import (
 	"github.com/wherry-dev/wherry/cmd/wherry/internal/scaffold"
 )
 
+const pluralUsage = "resource name of the kind, such as redises (default: its English plural)"
+
 // projectCommands returns the commands that write a project.
 func projectCommands() []*cobra.Command {
 	add := &cobra.Command{Use: "add", Short: "Add a kind, a webhook or a version to the project in the current folder"}
+	add.CompletionOptions.SetDefaultShellCompDirective(cobra.ShellCompDirectiveNoFileComp)
 	add.AddCommand(addKindCommand(), addWebhookCommand(), addVersionCommand())
 	return []*cobra.Command{newCommand(), add}
 }
@@ -23,7 +26,7 @@ func newCommand() *cobra.Command {
 		Use:               "new DIR --module MODULE --group GROUP --kind KIND",
 		Short:             "Write an operator with one kind, its tests and its manifests",
 		Example:           "  wherry new backup --module github.com/you/backup --group storage.example.com --kind Backup",
-		Args:              cobra.ExactArgs(1),
+		Args:              namedArgs("DIR"),
 		ValidArgsFunction: cobra.FixedCompletions(nil, cobra.ShellCompDirectiveFilterDirs),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			from, err := origin.Find()
@@ -33,26 +36,29 @@ func newCommand() *cobra.Command {
 			return scaffold.New(cmd.Context(), cmd.OutOrStdout(), from, args[0], options)
 		},
 	}
+	cmd.CompletionOptions.SetDefaultShellCompDirective(cobra.ShellCompDirectiveNoFileComp)
 	cmd.Flags().StringVar(&options.Module, "module", "", "Go module path; its last part names the operator")
 	cmd.Flags().StringVar(&options.Group, "group", "", "API group, with its domain")
 	cmd.Flags().StringVar(&options.Kind, "kind", "", "first kind, in CamelCase")
+	cmd.Flags().StringVar(&options.Plural, "plural", "", pluralUsage)
 	cmd.Flags().BoolVar(&options.Webhooks, "webhooks", true, "give the kind a defaulting and a validating webhook")
 	return cmd
 }
 
 func addKindCommand() *cobra.Command {
-	var version string
+	var plural, version string
 	var namespaced bool
 	cmd := &cobra.Command{
 		Use:               "kind KIND",
 		Short:             "Add a kind with its controller, test, sample, role and CRD",
 		Example:           "  wherry add kind Restore",
-		Args:              cobra.ExactArgs(1),
+		Args:              namedArgs("KIND"),
 		ValidArgsFunction: cobra.NoFileCompletions,
 		RunE: func(cmd *cobra.Command, args []string) error {
-			return scaffold.Add(cmd.Context(), cmd.OutOrStdout(), ".", scaffold.Kind(args[0], version, namespaced))
+			return scaffold.Add(cmd.Context(), cmd.OutOrStdout(), ".", scaffold.Kind(args[0], plural, version, namespaced))
 		},
 	}
+	cmd.Flags().StringVar(&plural, "plural", "", pluralUsage)
 	cmd.Flags().StringVar(&version, "version", "", "API version (default: that of the first kind)")
 	cmd.Flags().BoolVar(&namespaced, "namespaced", true, "whether its objects are in namespaces")
 	return cmd
@@ -63,7 +69,7 @@ func addWebhookCommand() *cobra.Command {
 		Use:               "webhook KIND",
 		Short:             "Add a defaulting and a validating webhook to a kind",
 		Example:           "  wherry add webhook Restore",
-		Args:              cobra.ExactArgs(1),
+		Args:              namedArgs("KIND"),
 		ValidArgsFunction: completeKind,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			return scaffold.Add(cmd.Context(), cmd.OutOrStdout(), ".", scaffold.Webhook(args[0]))
@@ -76,7 +82,7 @@ func addVersionCommand() *cobra.Command {
 		Use:               "version KIND VERSION",
 		Short:             "Add a version to a kind: a copy of the stored one, with a conversion webhook",
 		Example:           "  wherry add version Backup v1beta1",
-		Args:              cobra.ExactArgs(2),
+		Args:              namedArgs("KIND", "VERSION"),
 		ValidArgsFunction: completeKind,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			return scaffold.Add(cmd.Context(), cmd.OutOrStdout(), ".", scaffold.Version(args[0], args[1]))

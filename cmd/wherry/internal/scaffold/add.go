@@ -48,17 +48,18 @@ func Add(ctx context.Context, out io.Writer, dir string, add Addition) error {
 	return err
 }
 
-// Kind adds a kind with its controller. An empty version means that of the first kind.
-func Kind(kind, version string, namespaced bool) Addition {
+// Kind adds a kind with its controller. An empty version means that of the first kind, an empty plural the regular one.
+func Kind(kind, plural, version string, namespaced bool) Addition {
 	return func(p *project) error {
 		gvk := p.resources[0].GVK
 		gvk.Kind, gvk.Version = kind, cmp.Or(version, gvk.Version)
-		if err := cmp.Or(checkKind(kind), checkVersion(gvk.Version)); err != nil {
+		if err := cmp.Or(checkKind(kind), checkPlural(plural), checkVersion(gvk.Version)); err != nil {
 			return err
 		}
-		r := newResource(gvk, namespaced)
+		r := newResource(gvk, plural, namespaced)
 		for _, other := range p.resources {
-			if strings.EqualFold(other.Kind, kind) || other.Plural == r.Plural {
+			// The API server does not serve a kind whose singular or plural is either name of another.
+			if taken := []string{strings.ToLower(other.Kind), other.Plural}; slices.Contains(taken, strings.ToLower(kind)) || slices.Contains(taken, r.Plural) {
 				return fmt.Errorf("the project has the kind %s (%s) already: choose another name, or run wherry add version", other.Kind, other.Plural)
 			}
 		}
@@ -74,9 +75,9 @@ func Kind(kind, version string, namespaced bool) Addition {
 }
 
 // newResource returns the entry in PROJECT of a kind with a controller.
-func newResource(gvk resource.GVK, namespaced bool) resource.Resource {
+func newResource(gvk resource.GVK, plural string, namespaced bool) resource.Resource {
 	return resource.Resource{
-		GVK: gvk, Plural: resource.RegularPlural(gvk.Kind),
+		GVK: gvk, Plural: cmp.Or(plural, resource.RegularPlural(gvk.Kind)),
 		API:         &resource.API{CRDVersion: "v1", Namespaced: namespaced},
 		Controllers: &resource.Controllers{{Name: strings.ToLower(gvk.Kind)}},
 	}

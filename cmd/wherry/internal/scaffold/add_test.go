@@ -45,7 +45,7 @@ func TestAdd(t *testing.T) {
 	edit(t, dir, "hack/boilerplate.go.txt", "The Wherry Authors", "Acme")
 	edit(t, dir, "api/v1alpha1/shared.go", "", "package v1alpha1\n\ntype Target string\n")
 	edit(t, dir, "api/v1alpha1/backup_types.go", "BackupSpec struct {", "BackupSpec struct {\nTarget map[string]Target\n")
-	for _, add := range []Addition{Version("Backup", "v1"), Kind("Vault", "v2", false), Version("Vault", "v1"), Version("Backup", "v2"), Webhook("Vault"), Webhook("Backup")} {
+	for _, add := range []Addition{Version("Backup", "v1"), Kind("Vault", "", "v2", false), Version("Vault", "v1"), Version("Backup", "v2"), Webhook("Vault"), Webhook("Backup")} {
 		must(t, Add(t.Context(), io.Discard, filepath.Join(dir, "cmd"), add))
 	}
 	files := contents(t, dir)
@@ -66,18 +66,34 @@ func TestAdd(t *testing.T) {
 	}
 }
 
+func TestPlural(t *testing.T) {
+	t.Setenv("CONTROLLER_GEN", "true")
+	dir := written(t, checkout(t), Options{Module: "a.io/db", Group: "db.a.io", Kind: "Redis", Plural: "redises"})
+	must(t, Add(t.Context(), io.Discard, dir, Kind("Index", "indexes", "", false)))
+	for kind, plural := range map[string]string{"Redis": "redises", "Index": "indexes"} {
+		must(t, Add(t.Context(), io.Discard, dir, Webhook(kind)))
+		must(t, Add(t.Context(), io.Discard, dir, Version(kind, "v1")))
+		files, lower := contents(t, dir), strings.ToLower(kind)
+		wantIn(t, files, "api/v1/"+lower+"_types.go", "path="+plural+",")
+		wantIn(t, files, "internal/controller/"+lower+"_controller.go", "resources="+plural+"/status")
+		wantIn(t, files, "config/crd/kustomization.yaml", "db.a.io_"+plural+".yaml", "webhook_in_"+plural+".yaml")
+	}
+}
+
 func TestAddRefusesBadInput(t *testing.T) {
-	restore := Kind("Restore", "", true)
+	restore := Kind("Restore", "", "", true)
 	wantLine(t, Add(t.Context(), io.Discard, t.TempDir(), restore), "no file PROJECT")
 	for want, c := range map[string]struct {
 		add             Addition
 		file, old, with string
 	}{
-		"like Restore":                {add: Kind("restore", "", true)},
-		"has the kind Backup":         {add: Kind("BackUp", "v2", true)},
-		"(backups) already":           {add: Kind("Backups", "", true)},
-		"declares BackupSpec already": {add: Kind("BackupSpec", "", true)},
-		`"../v1" is not an API`:       {add: Kind("Restore", "../v1", true)},
+		"like Restore":                {add: Kind("restore", "", "", true)},
+		"has the kind Backup":         {add: Kind("BackUp", "", "v2", true)},
+		"(backups) already":           {add: Kind("Backups", "", "", true)},
+		"declares BackupSpec already": {add: Kind("BackupSpec", "", "", true)},
+		`"../v1" is not an API`:       {add: Kind("Restore", "", "../v1", true)},
+		"not a resource name":         {add: Kind("Restore", "../x", "", true)},
+		"Backup (backups)":            {add: Kind("Restore", "backup", "", true)},
 		"choose from Backup":          {add: Webhook("Restore")},
 		"has webhooks already":        {add: Webhook("Backup")},
 		`no kind "backup"`:            {add: Version("backup", "v1")},

@@ -28,6 +28,7 @@ var (
 	validGroup    = regexp.MustCompile(`^[a-z0-9]([-a-z0-9]{0,61}[a-z0-9])?(\.[a-z0-9]([-a-z0-9]{0,61}[a-z0-9])?)+$`)
 	reservedGroup = regexp.MustCompile(`(^|\.)(k8s|kubernetes)\.io$`)
 	validKind     = regexp.MustCompile(`^[A-Z][A-Za-z0-9]*$`)
+	validPlural   = regexp.MustCompile(`^[a-z][a-z0-9]{0,62}$`)
 	validVersion  = regexp.MustCompile(`^v[1-9][0-9]?((alpha|beta)[1-9][0-9]?)?$`)
 	validProject  = regexp.MustCompile(`^[a-z]([-a-z0-9]*[a-z0-9])?$`)
 	word          = regexp.MustCompile(`[A-Za-z0-9]+`)
@@ -71,6 +72,13 @@ func checkKind(kind string) error {
 		return fmt.Errorf("the kind %q is not CamelCase: write it like %s", kind, camelCase(kind))
 	case len(kind) > longestKind:
 		return fmt.Errorf("the kind %q is too long: use at most %d letters", kind, longestKind)
+	}
+	return nil
+}
+
+func checkPlural(plural string) error {
+	if plural != "" && !validPlural.MatchString(plural) {
+		return fmt.Errorf("the plural %q is not a resource name: write it like backups, with at most 63 small letters and digits", plural)
 	}
 	return nil
 }

@@ -27,6 +27,7 @@ type Options struct {
 	Module   string // github.com/you/backup
 	Group    string // storage.example.com
 	Kind     string // Backup
+	Plural   string // backups; empty for the regular one
 	Webhooks bool
 }
 
@@ -34,7 +35,7 @@ type Options struct {
 // nothing behind.
 func New(ctx context.Context, out io.Writer, from origin.Origin, dir string, o Options) error {
 	dir, wrong := newFolder(from, dir)
-	if err := cmp.Or(checkModule(o.Module), checkGroup(o.Group), checkKind(o.Kind), wrong, checkTools("go", "make", "git")); err != nil {
+	if err := cmp.Or(checkModule(o.Module), checkGroup(o.Group), checkKind(o.Kind), checkPlural(o.Plural), wrong, checkTools("go", "make", "git")); err != nil {
 		return err
 	}
 	p := newProject(dir)
@@ -46,8 +47,8 @@ func New(ctx context.Context, out io.Writer, from origin.Origin, dir string, o O
 	if err := p.finish(ctx, from); err != nil {
 		return errors.Join(err, removeProject(dir, created))
 	}
-	_, err := fmt.Fprintf(out, "\n%s has an operator for %s in %s. Try next:\n\n  cd %[1]s\n"+
-		"  make test   # runs the whole operator on a real API server\n  make run    # runs it until Ctrl-C, for you to try\n", dir, o.Kind, o.Group)
+	_, err := fmt.Fprintf(out, "\n%s has an operator for %s in %s. Try next:\n\n  cd %s\n"+
+		"  make test   # runs the whole operator on a real API server\n  make run    # runs it until Ctrl-C, for you to try\n", dir, o.Kind, o.Group, tool.Quote(dir))
 	return err
 }
 
@@ -92,7 +93,7 @@ func (p *project) begin(from origin.Origin, o Options) error {
 		Version: configv3.Version, Domain: domain, Repository: o.Module, Name: projectName(o.Module),
 		PluginChain: []string{"go.kubebuilder.io/v4"},
 	}
-	r := newResource(resource.GVK{Group: group, Domain: domain, Version: "v1alpha1", Kind: o.Kind}, true)
+	r := newResource(resource.GVK{Group: group, Domain: domain, Version: "v1alpha1", Kind: o.Kind}, o.Plural, true)
 	v := p.values(r)
 	v.Example = true
 	if from.Checkout != "" {

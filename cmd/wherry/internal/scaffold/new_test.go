@@ -104,7 +104,7 @@ func TestNames(t *testing.T) {
 		{"box", "acme.io", "Box", "box", "acme.io_boxes"},
 		{"a.io/vault", "my-apps.acme.io", "BackupPolicy", "vault", "my-apps.acme.io_backuppolicies"},
 	} {
-		files := contents(t, written(t, origin.Origin{Version: "v0.1.0"}, Options{c.module, c.group, c.kind, true}))
+		files := contents(t, written(t, origin.Origin{Version: "v0.1.0"}, Options{c.module, c.group, c.kind, "", true}))
 		wantIn(t, files, "config/crd/kustomization.yaml", "- bases/"+c.crd+".yaml")
 		wantIn(t, files, "config/default/kustomization.yaml", "namePrefix: "+c.project+"-\n")
 		wantIn(t, files, "cmd/main.go", `v1alpha1 "`+c.module+`/api/v1alpha1"`)
@@ -143,7 +143,7 @@ func TestNewRefusesBadInput(t *testing.T) {
 		{filepath.Join(from.Checkout, "backup"), m, g, k, "inside the checkout"},
 		{"~/backup", m, g, k, "write $HOME"},
 	} {
-		wantLine(t, New(t.Context(), io.Discard, from, c.dir, Options{c.module, c.group, c.kind, true}), c.want)
+		wantLine(t, New(t.Context(), io.Discard, from, c.dir, Options{c.module, c.group, c.kind, "", true}), c.want)
 	}
 	t.Setenv("PATH", parent)
 	wantLine(t, New(t.Context(), io.Discard, from, fresh, backup), "no go command")

@@ -31,11 +31,17 @@ func TestShipping(t *testing.T) {
 		return out
 	}
 	must(t, New(t.Context(), io.Discard, checkout(t), dir, backup))
-	for _, add := range []Addition{Kind("Restore", "", true), Webhook("Restore"), Version("Restore", "v1")} {
+	for _, add := range []Addition{Kind("Restore", "", "", true), Webhook("Restore"), Version("Restore", "v1")} {
 		must(t, Add(t.Context(), io.Discard, dir, add))
 	}
 	// The versions must differ, or they would need no webhook.
 	edit(t, dir, "api/v1/restore_conversion.go", "return copyFields(hub, obj)", `defer func() { obj.Spec.Description += " in v1" }(); return copyFields(hub, obj)`)
+	// A pod template has metadata of its own, and makes the CRD too large for a client-side apply.
+	for _, name := range []string{"api/v1alpha1/restore_types.go", "api/v1/restore_types.go"} {
+		edit(t, dir, name, "import (", "import (\ncorev1 \"k8s.io/api/core/v1\"")
+		edit(t, dir, name, "RestoreSpec struct {", "RestoreSpec struct {\nPod *corev1.PodTemplateSpec `json:\"pod,omitempty\"`")
+	}
+	edit(t, dir, "config/samples/storage_v1_restore.yaml", "spec:", "spec:\n  pod: {metadata: {labels: {a: b}}, spec: {containers: []}}")
 	run(t, "make", "chart")
 	run(t, "helm", "lint", "dist/chart")
 	run(t, "go", "build", "-o", "bin/manager", "./cmd")
@@ -44,7 +50,7 @@ func TestShipping(t *testing.T) {
 	must(t, err)
 
 	for _, c := range []struct{ name, namespace, install, remove string }{
-		{"installer", "backup-system", "make deploy", "make undeploy"},
+		{"installer", "backup-system", "make install deploy", "make undeploy"},
 		{"chart", "other", "helm upgrade --install any dist/chart -n other --create-namespace --wait", "helm uninstall any -n other"},
 	} {
 		t.Run(c.name, func(t *testing.T) {

@@ -47,3 +47,11 @@ func Output(cmd *exec.Cmd) (string, error) {
 	}
 	return strings.TrimSpace(string(out)), err
 }
+
+// Quote returns a path as one word for a shell, for a command that the user is to copy.
+func Quote(path string) string {
+	if !strings.ContainsAny(path, " \t'\"`$&;|<>()[]{}*?!") {
+		return path
+	}
+	return "'" + strings.ReplaceAll(path, "'", `'\''`) + "'"
+}
