@@ -13,11 +13,11 @@ import (
 	"io"
 	"maps"
 	"slices"
-	"strings"
 
 	"golang.org/x/mod/modfile"
 
 	"github.com/wherry-dev/wherry/cmd/wherry/internal/origin"
+	"github.com/wherry-dev/wherry/cmd/wherry/internal/tool"
 )
 
 // Run makes the module in dir use Wherry instead of controller-runtime, compiles it, and prints what else to change. If it does
@@ -46,7 +46,7 @@ func Run(ctx context.Context, out io.Writer, to origin.Origin, dir string) error
 		return err
 	}
 	p.say("%s uses Wherry %s instead of controller-runtime %s.", p.dir, to, version)
-	p.say("To go back: wherry migrate --undo %s (or make migrate with UNDO=1). It needs go.mod%s, go.sum%[2]s and %s.", quoted(p.dir), kept, recordFile)
+	p.say("To go back: wherry migrate --undo %s (or make migrate with UNDO=1). It needs go.mod%s, go.sum%[2]s and %s.", tool.Quote(p.dir), kept, recordFile)
 	p.say("Compiling the operator and its tests. The first time this takes minutes.")
 	complaints := p.compile(ctx)
 	if ctx.Err() != nil {
@@ -158,12 +158,4 @@ func usesWherry(mod *modfile.File) bool {
 	return slices.ContainsFunc(mod.Replace, func(r *modfile.Replace) bool {
 		return r.Old.Path == origin.Root || r.New.Path == origin.Root+"/compat"
 	})
-}
-
-// quoted returns a folder as one word of a command that the user can paste.
-func quoted(dir string) string {
-	if !strings.ContainsAny(dir, " \t'\"`$&;|<>()[]{}*?!") {
-		return dir
-	}
-	return "'" + strings.ReplaceAll(dir, "'", `'\''`) + "'"
 }

@@ -81,7 +81,7 @@ func (w *workspace) findings(kubernetes string) []string {
 	}
 	found := heldBack(w.name, w.file.Replace, kubernetes)
 	for _, mod := range w.others {
-		dir := quoted(filepath.Dir(mod.Syntax.Name))
+		dir := tool.Quote(filepath.Dir(mod.Syntax.Name))
 		if required(mod, origin.ControllerRuntime) != "" && !usesWherry(mod) {
 			found = append(found, fmt.Sprintf("%s: by go.work this module uses Wherry too, but not outside the workspace: run `wherry migrate %s`", mod.Syntax.Name, dir))
 			continue
@@ -105,7 +105,7 @@ func (w *workspace) stillMigrated() (found []string) {
 	}
 	for _, mod := range w.others {
 		if name := mod.Syntax.Name; usesWherry(mod) && directives(mod)["replace "+origin.ControllerRuntime].Value != "" {
-			found = append(found, fmt.Sprintf("%s: by this file the whole workspace still uses Wherry: run `wherry migrate --undo %s`", name, quoted(filepath.Dir(name))))
+			found = append(found, fmt.Sprintf("%s: by this file the whole workspace still uses Wherry: run `wherry migrate --undo %s`", name, tool.Quote(filepath.Dir(name))))
 		}
 	}
 	return found
