@@ -69,6 +69,7 @@ var omittedSuites = []omission{
 	{name: "conformance", reason: "compares with answers that were recorded on the embedded server's version of Kubernetes"},
 	{name: "envtest", reason: "tests how the embedded server is built and started"},
 	{name: "fault", reason: needsSnapshots},
+	{name: "tenants", reason: needsDeletion},
 }
 
 // omissions returns the tests that do not run on a version.
