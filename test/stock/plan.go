@@ -58,6 +58,7 @@ var suites = []suite{
 		{name: "TestReplicaSetInACluster", reason: needsCluster},
 		{name: "TestReplicaSetRefusesARival", reason: needsCluster},
 	}},
+	{dir: "tenants"},
 	{dir: "webhook"},
 	{dir: "controller"},
 	{dir: "client"},
@@ -69,7 +70,6 @@ var omittedSuites = []omission{
 	{name: "conformance", reason: "compares with answers that were recorded on the embedded server's version of Kubernetes"},
 	{name: "envtest", reason: "tests how the embedded server is built and started"},
 	{name: "fault", reason: needsSnapshots},
-	{name: "tenants", reason: needsDeletion},
 }
 
 // omissions returns the tests that do not run on a version.

@@ -46,6 +46,8 @@ var longPlan = []step{
 	{name: "API server, and the long form of its storage", dir: "test/apiserver", flags: []string{noSimulation}, packages: []string{"./program", "./storage/file"}},
 	{name: "Storage, with the race detector", dir: "test/apiserver", flags: []string{"-race", "-short", noSimulation}, packages: []string{"./storage/file"}},
 	{name: "Tracing with OpenTelemetry", dir: "examples/tracing", packages: everything},
+	{name: "First operator of the README, with every fault", dir: "examples/greeter", flags: onlyFaults, packages: everything},
+	{name: "Scaffold of an operator, with every fault", dir: "examples/operator", flags: onlyFaults, packages: everything},
 	{name: "Behaviour cases, on controller-runtime, and both libraries side by side", dir: "test/bench", flags: waiting, packages: everything},
 	{name: "Releases", dir: "test/release", packages: everything},
 }
@@ -72,6 +74,9 @@ var waiting = []string{"-p=4"}
 
 // uncached is for tests that read the code through go list: go test does not notice that their results are outdated.
 var uncached = []string{"-count=1"}
+
+// onlyFaults selects the one test of an example that has a long form.
+var onlyFaults = []string{"-run=^TestFaults$"}
 
 // noSimulation leaves out a test that does the same in each run. make soak runs it with new seeds.
 const noSimulation = "-skip=^TestSimulatedCrashes$"
