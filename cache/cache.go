@@ -151,6 +151,7 @@ func (c *informerCache) Get(ctx context.Context, key client.ObjectKey, obj clien
 	if err != nil {
 		return err
 	}
+	defer c.afterRead(k)
 	if err = k.get(ctx, key, obj, opts); err != nil {
 		return c.readError(ctx, k.checkMissing(ctx, key, err), "get: "+key.String(), key.Namespace)
 	}
@@ -163,6 +164,7 @@ func (c *informerCache) List(ctx context.Context, list client.ObjectList, opts .
 	if err != nil {
 		return err
 	}
+	defer c.afterRead(k)
 	var o client.ListOptions
 	o.ApplyOptions(opts)
 	if err := c.through.borrowIndexes(ctx, k, list, &o); err != nil {
@@ -271,13 +273,6 @@ func (c *informerCache) startKind(k *kind) error {
 		return fmt.Errorf("cache %s: %w", k.gvk, errStopped)
 	}
 	c.running.Go(func() { k.run(c.ctx) })
-	c.running.Go(func() {
-		select {
-		case <-k.synced:
-			c.logIfLarge(k)
-		case <-k.stopped:
-		}
-	})
 	return nil
 }
 

@@ -60,6 +60,13 @@ func (k *kind) contents() KindContents {
 // largeKind is the size in bytes from which a kind is logged that is cached only because it was read.
 const largeKind = 10e6
 
+// afterRead looks at the size of a kind after its first read. maintain does so later.
+func (c *informerCache) afterRead(k *kind) {
+	if !k.wasRead.Load() && !k.wasRead.Swap(true) {
+		c.logIfLarge(k)
+	}
+}
+
 func (c *informerCache) logIfLarge(k *kind) {
 	if k.sizeLogged.Load() || k.requests.Load() > 0 || len(k.usersIndexes()) > 0 {
 		return

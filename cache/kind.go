@@ -52,8 +52,8 @@ type kind struct {
 	stopped chan struct{}
 	stop    func()
 
-	requests   atomic.Uint64 // calls of GetInformer and the like
-	sizeLogged atomic.Bool
+	requests            atomic.Uint64 // calls of GetInformer and the like
+	wasRead, sizeLogged atomic.Bool
 
 	// uses is the number of reads and requests at the latest call of unusedFor, and lastUse the time at which it last rose.
 	uses    uint64
