@@ -34,7 +34,7 @@ type Event struct {
 
 	once        sync.Once
 	change      *priorityqueue.Change
-	differences []difference
+	differences *[]difference // a pointer keeps Event comparable
 	valuesOnce  sync.Once
 	seen        *sighting
 }
@@ -53,9 +53,10 @@ func (e *Event) Change() *priorityqueue.Change {
 			return
 		}
 		s := &sighting{target: target{kindOf(obj), nameOf(client.ObjectKeyFromObject(obj))}, id: versionID(obj), event: e.event}
+		e.differences = new([]difference)
 		switch e.event {
 		case priorityqueue.Updated:
-			e.differences, s.part = differences(e.before, e.after)
+			*e.differences, s.part = differences(e.before, e.after)
 			fallthrough
 		case priorityqueue.Created:
 			withVersion(s.id, func(v *version) { v.seen, v.part = cmp.Or(v.seen, clock.Add(1)), cmp.Or(v.part, s.part) })
@@ -64,7 +65,7 @@ func (e *Event) Change() *priorityqueue.Change {
 		default:
 			s.id = s.name // no write causes such an event
 		}
-		e.seen, e.change = s, &priorityqueue.Change{Kind: s.kind, Fields: paths(e.differences), IDs: []string{s.id}}
+		e.seen, e.change = s, &priorityqueue.Change{Kind: s.kind, Fields: paths(*e.differences), IDs: []string{s.id}}
 	})
 	return e.change
 }
@@ -73,7 +74,7 @@ func (e *Event) Change() *priorityqueue.Change {
 func (e *Event) sighting() *sighting {
 	e.valuesOnce.Do(func() {
 		e.seen.owned = len(e.after.(client.Object).GetOwnerReferences()) > 0
-		for _, d := range e.differences {
+		for _, d := range *e.differences {
 			e.seen.values = append(e.seen.values, d.value())
 		}
 	})

@@ -1,6 +1,7 @@
 // SPDX-FileCopyrightText: The Wherry Authors
 // SPDX-License-Identifier: Apache-2.0
 
+//nolint:unused // the linter does not see calls through the generic interface line
 package priorityqueue
 
 import (

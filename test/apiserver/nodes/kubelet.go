@@ -41,14 +41,14 @@ type Kubelets struct {
 	queue   workqueue.TypedRateLimitingInterface[cache.ObjectName] // nodes are those without a namespace
 	last    atomic.Uint32                                          // the address that was given out last
 	events  record.EventRecorder                                   // set by Run
-	history nodeHistory
+	history *nodeHistory
 }
 
 // New makes the kubelets. The clients should bear the names of kubelet and kube-controller-manager. The caller starts the
 // informers.
 func New(kubelet, manager kubernetes.Interface, shared informers.SharedInformerFactory) (*Kubelets, error) {
 	k := &Kubelets{
-		kubelet: kubelet, manager: manager, history: nodeHistory{last: map[string]*core.Node{}},
+		kubelet: kubelet, manager: manager, history: &nodeHistory{last: map[string]*core.Node{}},
 		pods: shared.Core().V1().Pods().Informer(), nodes: shared.Core().V1().Nodes().Informer(),
 		queue: workqueue.NewTypedRateLimitingQueue(workqueue.NewTypedItemExponentialFailureRateLimiter[cache.ObjectName](5*time.Millisecond, time.Second)),
 	}
