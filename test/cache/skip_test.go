@@ -196,10 +196,13 @@ func TestApplyWithAFieldRefIsSkipped(t *testing.T) {
 	w := &skipWriter{t: t, template: skipTemplates[0], typed: true, cluster: start(t, config), namespace: namespace(t), desired: choices{11: 2}}
 	w.restart()
 	must(t, w.apply(w.client, w.object(w.desired), true))
-	w.restart()
-	cached := w.cached()
-	must(t, w.apply(w.client, w.object(w.desired), true))
-	if w.requests.Load() != 0 || !strings.Contains(fmt.Sprint(cached), "metadata.name") {
-		t.Errorf("%d requests for %v", w.requests.Load(), cached)
+	if cached := w.cached(); !strings.Contains(fmt.Sprint(cached), "metadata.name") {
+		t.Fatalf("there is no fieldRef in %v", cached)
 	}
+	// After a plain list, the watch may not be open yet.
+	eventually(t, "the apply is sent after each restart", timeout, func() bool {
+		w.restart()
+		must(t, w.apply(w.client, w.object(w.desired), true))
+		return w.requests.Load() == 0
+	})
 }
