@@ -44,6 +44,7 @@ func rootCommand(out io.Writer) *cobra.Command {
 	root.AddCommand(projectCommands()...)
 	root.AddCommand(migrateCommand(), pinCommand(), clusterCommand(), versionCommand())
 	root.InitDefaultCompletionCmd()
+	checkHelpTopics(root)
 	root.SetFlagErrorFunc(usageError)
 	checkUsage(root)
 	return root
@@ -61,6 +62,19 @@ func checkUsage(cmd *cobra.Command) {
 	}
 	for _, sub := range cmd.Commands() {
 		checkUsage(sub)
+	}
+}
+
+// checkHelpTopics makes help for an unknown command an error.
+func checkHelpTopics(root *cobra.Command) {
+	root.InitDefaultHelpCmd()
+	help, _, _ := root.Find([]string{"help"}) // it was just added
+	help.Args = func(_ *cobra.Command, args []string) error {
+		topic, rest, err := root.Find(args)
+		if err != nil || !topic.HasSubCommands() {
+			return err
+		}
+		return noSubcommand(topic, rest)
 	}
 }
 
