@@ -42,7 +42,7 @@ func TestAdd(t *testing.T) {
 	if main := contents(t, dir)["cmd/main.go"]; strings.Contains(main, "resources=secrets") || strings.Contains(main, "GetWebhookServer") {
 		t.Errorf("a project without webhooks has their server or permissions:\n%s", main)
 	}
-	edit(t, dir, "hack/boilerplate.go.txt", "The Wherry Authors", "Acme")
+	edit(t, dir, "hack/boilerplate.go.txt", "The backup Authors", "Acme")
 	edit(t, dir, "api/v1alpha1/shared.go", "", "package v1alpha1\n\ntype Target string\n")
 	edit(t, dir, "api/v1alpha1/backup_types.go", "BackupSpec struct {", "BackupSpec struct {\nTarget map[string]Target\n")
 	for _, add := range []Addition{Version("Backup", "v1"), Kind("Vault", "", "v2", false), Version("Vault", "v1"), Version("Backup", "v2"), Webhook("Vault"), Webhook("Backup")} {

@@ -83,7 +83,9 @@ func TestExample(t *testing.T) {
 		delete(got, name)
 		delete(want, name)
 	}
+	const header = "hack/boilerplate.go.txt" // the example has the repository's
 	for name, text := range want {
+		text = strings.Replace(text, want[header], got[header], 1)
 		if got[name] != text && *update {
 			must(t, replaceFile(filepath.Join(dir, name), []byte(text)))
 		} else if got[name] != text {
@@ -98,7 +100,7 @@ func TestExample(t *testing.T) {
 }
 
 func TestNames(t *testing.T) {
-	foreign := regexp.MustCompile(`(?i)website|\bweb\.|operator-|examples/operator|<no value>|latest pin`)
+	foreign := regexp.MustCompile(`(?i)website|\bweb\.|operator-|examples/operator|<no value>|latest pin|Wherry Authors|Apache`)
 	for _, c := range []struct{ module, group, kind, project, crd string }{
 		{"example.com/you/Net_Box/v2", "3.example.org", "IPPool2", "net-box", "3.example.org_ippool2s"},
 		{"box", "acme.io", "Box", "box", "acme.io_boxes"},
