@@ -4,6 +4,8 @@
 package admission
 
 import (
+	"bytes"
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -121,28 +123,21 @@ func (h *defaulterHandler[T]) Handle(ctx context.Context, req Request) Response 
 // patchFor returns the patch that makes the same changes to original as the
 // defaulter made from before to after.
 func patchFor(original []byte, before, after runtime.Object) ([]jsonpatch.Operation, error) {
-	originalDoc, err := parse(original)
-	if err != nil {
+	beforeText, beforeErr := json.Marshal(before)
+	afterText, afterErr := json.Marshal(after)
+	if err := cmp.Or(beforeErr, afterErr); err != nil {
 		return nil, err
 	}
-	beforeDoc, err := toDocument(before)
-	if err != nil {
-		return nil, err
+	if bytes.Equal(bytes.TrimSpace(original), beforeText) { // the usual case for built-in kinds: decoding lost nothing
+		return diffTexts(beforeText, afterText)
 	}
-	afterDoc, err := toDocument(after)
-	if err != nil {
+	originalDoc, originalErr := parse(original)
+	beforeDoc, beforeErr := parse(beforeText)
+	afterDoc, afterErr := parse(afterText)
+	if err := cmp.Or(originalErr, beforeErr, afterErr); err != nil {
 		return nil, err
 	}
 	return diff(originalDoc, merge(originalDoc, beforeDoc, afterDoc)), nil
-}
-
-// toDocument converts obj to JSON and parses it.
-func toDocument(obj runtime.Object) (any, error) {
-	text, err := json.Marshal(obj)
-	if err != nil {
-		return nil, err
-	}
-	return parse(text)
 }
 
 // errorResponse returns the response for an error of a defaulter or validator:
