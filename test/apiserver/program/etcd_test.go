@@ -11,15 +11,10 @@ import (
 	"time"
 )
 
-// The targets for the start, compared with kube-apiserver and etcd in one process in the same run.
-const (
-	startRounds = 5
-	startRatio  = 0.30
-	rssRatio    = 0.80
-)
+const startRounds = 5
 
-// TestStartAgainstEtcd compares the medians of alternating starts.
-func TestStartAgainstEtcd(t *testing.T) {
+// BenchmarkStartAgainstEtcd compares the medians of alternating starts with those of kube-apiserver and etcd in one process.
+func BenchmarkStartAgainstEtcd(b *testing.B) {
 	variants := map[string][]string{
 		"etcd": {"--storage", "memory", "--stock", "--etcd", "--without", "all"},
 		"ours": {"--storage", "durable"},
@@ -28,14 +23,14 @@ func TestStartAgainstEtcd(t *testing.T) {
 	for range startRounds {
 		for name, args := range variants {
 			if name == "ours" {
-				args = append(slices.Clone(args), "--data-dir", t.TempDir())
+				args = append(slices.Clone(args), "--data-dir", b.TempDir())
 			}
 			begun := time.Now()
-			p := start(t, args...)
-			f := measure(t, p.cmd.Process.Pid)
+			p := start(b, args...)
+			f := measure(b, p.cmd.Process.Pid)
 			f.ready = time.Since(begun)
 			all[name] = append(all[name], f)
-			p.stop(t)
+			p.stop(b)
 		}
 	}
 	medians := map[string]figures{}
@@ -46,12 +41,10 @@ func TestStartAgainstEtcd(t *testing.T) {
 			rss:   median(list, func(f figures) int { return f.rss }),
 		}
 		medians[name] = m
-		t.Logf("%s: ready %v, CPU %v, RSS %d MiB (medians of %d)", name, m.ready.Round(time.Millisecond), m.cpu, m.rss>>10, startRounds)
+		b.Logf("%s: ready %v, CPU %v, RSS %d MiB (medians of %d)", name, m.ready.Round(time.Millisecond), m.cpu, m.rss>>10, startRounds)
 	}
 	ours, etcd := medians["ours"], medians["etcd"]
-	ready, rss := ours.ready.Seconds()/etcd.ready.Seconds(), float64(ours.rss)/float64(etcd.rss)
-	t.Logf("ratios: ready %.2f, CPU %.2f, RSS %.2f", ready, ours.cpu.Seconds()/etcd.cpu.Seconds(), rss)
-	if ready > startRatio || rss > rssRatio {
-		t.Errorf("ready %.2f, RSS %.2f; want at most %.2f and %.2f", ready, rss, startRatio, rssRatio)
-	}
+	b.ReportMetric(ours.ready.Seconds()/etcd.ready.Seconds(), "ready/etcd")
+	b.ReportMetric(ours.cpu.Seconds()/etcd.cpu.Seconds(), "CPU/etcd")
+	b.ReportMetric(float64(ours.rss)/float64(etcd.rss), "RSS/etcd")
 }

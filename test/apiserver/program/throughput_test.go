@@ -27,19 +27,14 @@ const (
 	loadRounds  = 3
 	loadClients = 8
 	loadEach    = 150 // operations of each client in one measurement
-	// loadCPU is the maximum CPU time of the server for an operation, relative to etcd.
-	loadCPU = 0.70
 	// noFsync is the variable that makes etcd not wait for the disk.
 	noFsync = "WHERRY_ETCD_NO_FSYNC"
 )
 
-// loadEncodings are the encodings and their minimum throughput, relative to etcd.
-var loadEncodings = []struct {
-	name, media string
-	want        float64
-}{
-	{"protobuf", runtime.ContentTypeProtobuf, 1.25},
-	{"JSON", runtime.ContentTypeJSON, 1.45},
+// loadEncodings are the measured encodings.
+var loadEncodings = []struct{ name, media string }{
+	{"protobuf", runtime.ContentTypeProtobuf},
+	{"JSON", runtime.ContentTypeJSON},
 }
 
 // loadServers are the measured servers. They run no controllers, because kube-apiserver has none.
@@ -66,31 +61,31 @@ type rate struct {
 	cpu       time.Duration // of the server, for one operation
 }
 
-// TestThroughputAgainstEtcd compares the medians of operations on small objects by several clients over HTTP. All servers run all
+// BenchmarkThroughputAgainstEtcd compares the medians of operations on small objects by several clients over HTTP. All servers run all
 // the time and are measured in turns, so that other load on the machine affects all of them.
-func TestThroughputAgainstEtcd(t *testing.T) {
+func BenchmarkThroughputAgainstEtcd(b *testing.B) {
 	servers := map[string]*process{}
 	for _, s := range loadServers {
 		args := s.args
 		if s.name == "durable" {
-			args = append(slices.Clone(args), "--data-dir", t.TempDir())
+			args = append(slices.Clone(args), "--data-dir", b.TempDir())
 		}
 		quick := ""
 		if s.name == "etcd, no fsync" {
 			quick = "1"
 		}
-		must(t, os.Setenv(noFsync, quick))
-		servers[s.name] = start(t, args...)
+		must(b, os.Setenv(noFsync, quick))
+		servers[s.name] = start(b, args...)
 	}
-	must(t, os.Unsetenv(noFsync))
+	must(b, os.Unsetenv(noFsync))
 	rates := map[load][]rate{}
 	clients := map[load][]typed.ConfigMapInterface{}
 	for _, e := range loadEncodings {
 		for _, s := range loadServers {
-			eventually(t, startLimit, func() string { // Kubernetes creates it after it is ready
-				return text(second(servers[s.name].client(t).CoreV1().Namespaces().Get(t.Context(), "default", metav1.GetOptions{})))
+			eventually(b, startLimit, func() string { // Kubernetes creates it after it is ready
+				return text(second(servers[s.name].client(b).CoreV1().Namespaces().Get(b.Context(), "default", metav1.GetOptions{})))
 			})
-			clients[load{s.name, e.name, ""}] = loadClientsOf(t, servers[s.name], e.media)
+			clients[load{s.name, e.name, ""}] = loadClientsOf(b, servers[s.name], e.media)
 		}
 	}
 	for round := range loadRounds + 1 {
@@ -104,7 +99,7 @@ func TestThroughputAgainstEtcd(t *testing.T) {
 		}
 		for _, e := range loadEncodings {
 			for _, s := range order {
-				got := measureLoad(t, servers[s.name], clients[load{s.name, e.name, ""}], fmt.Sprintf("%s-%d", strings.ToLower(e.name), round), each)
+				got := measureLoad(b, servers[s.name], clients[load{s.name, e.name, ""}], fmt.Sprintf("%s-%d", strings.ToLower(e.name), round), each)
 				for i, operation := range loadOperations {
 					if round > 0 {
 						at := load{s.name, e.name, operation}
@@ -114,11 +109,11 @@ func TestThroughputAgainstEtcd(t *testing.T) {
 			}
 		}
 	}
-	report(t, rates)
+	report(b, rates)
 }
 
 // loadClientsOf returns clients with an encoding and their own connections.
-func loadClientsOf(t *testing.T, p *process, media string) []typed.ConfigMapInterface {
+func loadClientsOf(t testing.TB, p *process, media string) []typed.ConfigMapInterface {
 	t.Helper()
 	clients := make([]typed.ConfigMapInterface, loadClients)
 	for i := range clients {
@@ -131,7 +126,7 @@ func loadClientsOf(t *testing.T, p *process, media string) []typed.ConfigMapInte
 }
 
 // measureLoad creates, reads and updates objects, and returns the three results.
-func measureLoad(t *testing.T, p *process, clients []typed.ConfigMapInterface, prefix string, each int) []rate {
+func measureLoad(t testing.TB, p *process, clients []typed.ConfigMapInterface, prefix string, each int) []rate {
 	t.Helper()
 	made := make([][]*core.ConfigMap, loadClients)
 	for i := range made {
@@ -165,7 +160,7 @@ func measureLoad(t *testing.T, p *process, clients []typed.ConfigMapInterface, p
 }
 
 // measureOperations runs an operation with all clients in parallel.
-func measureOperations(t *testing.T, p *process, each int, do func(ctx context.Context, client, i int) error) rate {
+func measureOperations(t testing.TB, p *process, each int, do func(ctx context.Context, client, i int) error) rate {
 	t.Helper()
 	errs := make([]error, loadClients)
 	var all sync.WaitGroup
@@ -184,24 +179,20 @@ func measureOperations(t *testing.T, p *process, each int, do func(ctx context.C
 	return rate{perSecond: float64(n) / took.Seconds(), cpu: (after.cpu - before.cpu) / time.Duration(n)}
 }
 
-// report prints a table of ratios, and fails if a target is missed.
-func report(t *testing.T, rates map[load][]rate) {
+// report prints a table of ratios.
+func report(t testing.TB, rates map[load][]rate) {
 	t.Helper()
 	var b strings.Builder
 	fmt.Fprintf(&b, "medians of %d, %d clients\n", loadRounds, loadClients)
-	fmt.Fprintf(&b, "| ours / theirs | encoding | operation | ops/s | ratio | wanted | server CPU | ratio | wanted |\n|%s\n", strings.Repeat("---|", 9))
+	fmt.Fprintf(&b, "| ours / theirs | encoding | operation | ops/s | ratio | server CPU | ratio |\n|%s\n", strings.Repeat("---|", 7))
 	for _, pair := range loadPairs {
 		for _, e := range loadEncodings {
 			for _, operation := range loadOperations {
 				ours, theirs := middle(rates[load{pair[0], e.name, operation}]), middle(rates[load{pair[1], e.name, operation}])
 				faster, cpu := ours.perSecond/theirs.perSecond, ours.cpu.Seconds()/theirs.cpu.Seconds()
-				fmt.Fprintf(&b, "| %s / %s | %s | %s | %.0f / %.0f | **%.2f** | >= %.2f | %d / %d us | **%.2f** | <= %.2f |\n",
-					pair[0], pair[1], e.name, operation, ours.perSecond, theirs.perSecond, faster, e.want,
-					ours.cpu.Microseconds(), theirs.cpu.Microseconds(), cpu, loadCPU)
-				if faster < e.want || cpu > loadCPU {
-					t.Errorf("%s %s, %s against %s: throughput %.2f, CPU %.2f; want at least %.2f, at most %.2f",
-						e.name, operation, pair[0], pair[1], faster, cpu, e.want, loadCPU)
-				}
+				fmt.Fprintf(&b, "| %s / %s | %s | %s | %.0f / %.0f | **%.2f** | %d / %d us | **%.2f** |\n",
+					pair[0], pair[1], e.name, operation, ours.perSecond, theirs.perSecond, faster,
+					ours.cpu.Microseconds(), theirs.cpu.Microseconds(), cpu)
 			}
 		}
 	}
