@@ -99,6 +99,7 @@ func publish(t *testing.T) {
 		add("k8s.io/component-helpers@"+v, "require k8s.io/client-go "+v, `import c "k8s.io/client-go"; const _ = c.V`+minor)
 	}
 	add(origin.ControllerRuntime+"@v0.24.1", "require k8s.io/client-go v0.36.0\nrequire example.com/old v1.0.0", `import (_ "k8s.io/client-go"; _ "example.com/old")`)
+	add(origin.ControllerRuntime+"@v0.22.4", "", "")
 	add("example.com/stale@v1.0.0", "require k8s.io/client-go v0.36.0", `import c "k8s.io/client-go"; const _ = c.V36`)
 	for _, at := range []string{"old@v1.0.0", "lib@v1.0.0", "lib@v1.1.0", "lib@v1.2.0", "mine@v1.0.0", "unused@v1.0.0"} {
 		add("example.com/"+at, "", "")

@@ -5,9 +5,12 @@ package migrate
 
 import (
 	"fmt"
+	"go/version"
 	"io/fs"
+	"iter"
 	"os"
 	"path"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -22,7 +25,18 @@ type inspection struct {
 	edits         []string // places that do not compile
 	findings      []string // places that need a look although they compile
 	importsWherry string   // one place that does
+	toolchains    []toolchain
 }
+
+// toolchain is a place that chooses a minor version of Go, such as 1.25.
+type toolchain struct{ place, minor string }
+
+// Lines of Makefiles, scripts, workflows and Dockerfiles.
+var (
+	setsAssets = regexp.MustCompile(`KUBEBUILDER_ASSETS|(?i:envtest).* (-p|--print)[ =]env\b`)
+	buildsGo   = regexp.MustCompile(`\bgo (mod download|build|install \.)|(RUN|&&|=\S+)\s+make\b`)
+	choosesGo  = regexp.MustCompile(`(?i)\b(?:golang:|go(?:lang)?[-_]version\s*[:?=]+[\s"'\[]*)(1\.\d+)`)
+)
 
 const stockServer = "tests go on using kube-apiserver and etcd from that folder, if they are there. Without it, they start Wherry's API server"
 
@@ -43,11 +57,15 @@ func inspect(dir string, fromCheckout bool) (*inspection, error) {
 			in.source(name, text)
 		case d.Name() == "Makefile" || slices.Contains([]string{".mk", ".sh", ".yml", ".yaml", ".envrc"}, path.Ext(name)):
 			text, err = fs.ReadFile(files, name)
-			in.firstLine(name, text, isVersionOfEnvtest, "the version of setup-envtest comes from go.mod, which names Wherry: remove setup-envtest, or write its version here")
-			in.firstLine(name, text, setsAssets, "KUBEBUILDER_ASSETS: "+stockServer)
-		case strings.HasPrefix(d.Name(), "Dockerfile") && fromCheckout:
+			in.firstLine(name, text, readsReplacement, "the version of controller-runtime is read from go.mod, which names Wherry: write it here, or remove what needs it, such as setup-envtest")
+			in.firstLine(name, text, setsAssets.MatchString, "KUBEBUILDER_ASSETS: "+stockServer)
+			in.addToolchains(name, text)
+		case strings.Contains(d.Name(), "Dockerfile") || strings.Contains(d.Name(), "Containerfile"):
 			text, err = fs.ReadFile(files, name)
-			in.firstLine(name, text, isGoBuild, "a container does not see the checkout of Wherry: copy it in before this line, or use a version: `"+origin.PinCommand+"`")
+			in.addToolchains(name, text)
+			if fromCheckout {
+				in.firstLine(name, text, buildsGo.MatchString, "a container does not see the checkout of Wherry: copy it in before this line, or use a version: `"+origin.PinCommand+"`")
+			}
 		}
 		if err != nil {
 			in.findings = append(in.findings, name+": not checked: "+err.Error())
@@ -64,23 +82,48 @@ func foreign(files fs.FS, folder string) bool {
 		modfile.ModulePath(mod) == origin.Root
 }
 
+// scriptLines yields the place and the text of each line that is no comment.
+func scriptLines(name string, text []byte) iter.Seq2[string, string] {
+	return func(yield func(place, line string) bool) {
+		for i, line := range strings.Split(string(text), "\n") {
+			if !strings.HasPrefix(strings.TrimSpace(line), "#") && !yield(fmt.Sprintf("%s:%d", name, i+1), line) {
+				return
+			}
+		}
+	}
+}
+
 // firstLine adds a finding for the first line of a file that matches.
 func (in *inspection) firstLine(name string, text []byte, matches func(string) bool, finding string) {
-	for i, line := range strings.Split(string(text), "\n") {
-		if matches(line) && !strings.HasPrefix(strings.TrimSpace(line), "#") {
-			in.findings = append(in.findings, fmt.Sprintf("%s:%d: %s", name, i+1, finding))
+	for place, line := range scriptLines(name, text) {
+		if matches(line) {
+			in.findings = append(in.findings, place+": "+finding)
 			return
 		}
 	}
 }
 
-// isVersionOfEnvtest recognizes how kubebuilder's Makefile, in its forms so far, asks go.mod for the version.
-func isVersionOfEnvtest(line string) bool {
-	return strings.Contains(line, origin.ControllerRuntime) && (strings.Contains(line, "go list -m") || strings.Contains(line, "gomodver"))
+func (in *inspection) addToolchains(name string, text []byte) {
+	for place, line := range scriptLines(name, text) {
+		if m := choosesGo.FindStringSubmatch(line); m != nil {
+			in.toolchains = append(in.toolchains, toolchain{place, m[1]})
+		}
+	}
 }
 
-func setsAssets(line string) bool { return strings.Contains(line, "KUBEBUILDER_ASSETS") }
+// oldToolchains returns a finding for each Go that is older than mod asks for. Go's images do not download a newer one.
+func (in *inspection) oldToolchains(mod *modfile.File) (found []string) {
+	for _, t := range in.toolchains {
+		if mod.Go != nil && version.Compare("go"+t.minor, version.Lang("go"+mod.Go.Version)) < 0 {
+			found = append(found, fmt.Sprintf("%s: Go %s is too old for go.mod: use %s or later", t.place, t.minor, mod.Go.Version))
+		}
+	}
+	return found
+}
 
-func isGoBuild(line string) bool {
-	return strings.Contains(line, "go mod download") || strings.Contains(line, "go build")
+// readsReplacement reports whether a line looks up controller-runtime's version in a way that also finds the replace line.
+// The field Version of go list stays as it was; kubebuilder's gomodver prefers that of Replace.
+func readsReplacement(line string) bool {
+	has := func(part string) bool { return strings.Contains(line, part) }
+	return has("/controller-runtime") && (has("go.mod") || has("gomodver") || has(" list -m") && (has(".Replace") || !has(".Version")))
 }

@@ -45,6 +45,7 @@ func Run(ctx context.Context, out io.Writer, to origin.Origin, dir string) error
 		p.list(editsSince(version))
 		return err
 	}
+	p.todo = append(p.todo, code.oldToolchains(p.mod)...)
 	p.say("%s uses Wherry %s instead of controller-runtime %s.", p.dir, to, version)
 	p.say("To go back: wherry migrate --undo %s (or make migrate with UNDO=1). It needs go.mod%s, go.sum%[2]s and %s.", tool.Quote(p.dir), kept, recordFile)
 	p.say("Compiling the operator and its tests. The first time this takes minutes.")
@@ -122,6 +123,12 @@ func (p *project) use(ctx context.Context, to origin.Origin) error {
 	}
 	// Only other versions need the checksums that tidy adds.
 	again := usesWherry(p.mod) && (to.Checkout != "" || required(p.mod, origin.Root) == to.Version)
+	// New requirements go into the last block. With a direct one there, tidy would begin another block for indirect ones.
+	for _, path := range []string{origin.Root, origin.Test} {
+		if required(p.mod, path) == "" {
+			p.mod.AddNewRequire(path, "v0.0.0", true) // Pin sets the version
+		}
+	}
 	if err := to.Pin(p.mod, p.dir); err != nil {
 		return err
 	}

@@ -78,6 +78,38 @@ func TestUndoKeepsEdits(t *testing.T) {
 	}
 }
 
+func TestLayoutOfGoModStays(t *testing.T) {
+	publish(t)
+	dir, to := operator(t, t.TempDir()), checkout(t, t.TempDir())
+	// Wherry brings in a module that the operator lacks.
+	write(t, to.Checkout, files{"mine.go": `package x; import _ "example.com/mine"`})
+	goIn(t, to.Checkout, "mod tidy")
+	before := read(t, dir)["go.mod"]
+	run(t, to, dir)
+	mod := read(t, dir)["go.mod"]
+	if strings.Count(mod, "require ") != 2 {
+		t.Errorf("want one block of direct and one of indirect requirements:\n%s", mod)
+	}
+	const note = "// my note\n"
+	undo(t, write(t, dir, files{"go.mod": note + mod}))
+	if got := read(t, dir)["go.mod"]; got != note+before {
+		t.Errorf("got\n%s\nwant\n%s", got, note+before)
+	}
+}
+
+func TestUndoToAnOlderAPI(t *testing.T) {
+	publish(t)
+	to := checkout(t, t.TempDir())
+	for version, want := range map[string]bool{"v0.22.4": true, "v0.24.1": false} {
+		dir := operator(t, t.TempDir())
+		goIn(t, dir, "get "+origin.ControllerRuntime+"@"+version)
+		run(t, to, dir)
+		if said := undo(t, dir); strings.Contains(said, "may not compile with controller-runtime "+version) != want {
+			t.Errorf("%s: %s", version, said)
+		}
+	}
+}
+
 func TestUndoOfFirstMigrate(t *testing.T) {
 	publish(t)
 	for _, folder := range []string{"./third_party/wherry", "third_party/wherry"} {

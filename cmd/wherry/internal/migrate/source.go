@@ -52,6 +52,7 @@ func (in *inspection) source(name string, text []byte) {
 			f.packages[strings.ReplaceAll(path.Base(p), "-", "")] = path.Base(p)
 		}
 	}
+	in.firstLine(name, text, func(line string) bool { return strings.Contains(line, `Setenv("KUBEBUILDER_ASSETS"`) }, "KUBEBUILDER_ASSETS: "+stockServer)
 	if len(f.packages) == 0 {
 		return
 	}
@@ -117,6 +118,8 @@ func (f *sourceFile) field(name ast.Expr) {
 	switch types.ExprString(name) {
 	case "LeaderElectionResourceLockInterface":
 		f.find(name, "a lock of client-go needs "+origin.Root+"/manager/leaderelection/resourcelock.New around it")
+	case "DownloadBinaryAssets":
+		f.find(name, "DownloadBinaryAssets has no effect: tests start Wherry's API server. For another version of Kubernetes, set KUBEBUILDER_ASSETS")
 	case "BinaryAssetsDirectory":
 		f.find(name, "BinaryAssetsDirectory: "+stockServer)
 	}

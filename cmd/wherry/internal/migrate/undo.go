@@ -12,6 +12,8 @@ import (
 	"slices"
 	"strings"
 
+	"golang.org/x/mod/semver"
+
 	"github.com/wherry-dev/wherry/cmd/wherry/internal/origin"
 )
 
@@ -47,6 +49,10 @@ func Undo(ctx context.Context, out io.Writer, dir string) error {
 		p.say("go.mod and go.sum in %s are as they were before the migration.", p.dir)
 	} else {
 		p.say("The migration of %s is taken back. Your later edits are kept; go mod tidy removes what is not used.", p.dir)
+	}
+	if version := required(p.mod, origin.ControllerRuntime); version != "" && semver.Compare(version, "v0.24") < 0 {
+		p.todo = append(p.todo, fmt.Sprintf("Code that you edited for Wherry may not compile with controller-runtime %s: take those edits back, or run `go get %s@%s`",
+			version, origin.ControllerRuntime, origin.API))
 	}
 	p.list(append(p.todo, p.workspace.stillMigrated()...))
 	return nil
@@ -97,6 +103,7 @@ func (p *project) merge(ctx context.Context, r *record) error {
 	if err := errors.Join(err1, err2, r.revert(p.mod)); err != nil {
 		return err
 	}
+	p.mod.SortBlocks()
 	sums := strings.FieldsFunc(string(former)+"\n"+string(current), func(r rune) bool { return r == '\n' || r == '\r' })
 	slices.Sort(sums)
 	if err := setContent(p.path("go.sum"), []byte(strings.Join(slices.Compact(sums), "\n")+"\n")); err != nil {
