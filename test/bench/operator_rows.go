@@ -116,6 +116,7 @@ const churnShare = 5
 
 // start runs the operator until it has reconciled all Apps, and adds the cost to first. With churn, changes follow.
 func (o *operator) start(c *cluster, first *samples, churn bool) error {
+	fmt.Printf("... starting the operator on %s, with %d resources\n", o.lib, c.apps)
 	before, err := c.serverCPU()
 	if err != nil {
 		return err
