@@ -19,9 +19,8 @@ var onWherry = []string{"-mod=mod", "-modfile=../../bin/ours.mod"}
 
 // shortPlan is what make test runs: the most important tests of each module.
 //
-// It has nothing that would compile client-go again: neither the race detector, nor examples/tracing, which needs other versions of
-// its dependencies. The tests of the API server program are not included: linking them takes a minute, and the integration tests use
-// the program too.
+// It leaves out the race detector, which would compile client-go again, and examples/tracing, which needs more modules. The tests of
+// the API server program are not included: linking them takes a minute, and the integration tests use the program too.
 var shortPlan = []step{
 	{name: "Root module", dir: ".", packages: everything},
 	{name: "Integration tests", dir: "test", flags: waiting, packages: append([]string{"./envtest"}, everything...)}, // the slowest first
