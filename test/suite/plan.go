@@ -29,7 +29,7 @@ var shortPlan = []step{
 	{name: "Scaffold of an operator", dir: "examples/operator", packages: everything},
 	{name: "Behaviour cases", dir: "test/bench", flags: onWherry, packages: []string{"./behaviour"}},
 	{name: "Import paths of controller-runtime", dir: "compat", packages: everything},
-	{name: "Exported API", dir: "test/apiparity", flags: uncached, packages: []string{"."}},
+	{name: "Exported API", dir: "test/apiparity", packages: []string{"."}},
 	{name: "The wherry command", dir: "cmd/wherry", packages: everything},
 	{name: "Releases", dir: "test/release", packages: everything},
 }
@@ -37,7 +37,7 @@ var shortPlan = []step{
 // longPlan is what make test-long runs, and CI after make test: the packages that shortPlan lacks, and those to which the long form
 // or the race detector adds something.
 var longPlan = []step{
-	{name: "Released API", dir: "test/apiparity", flags: uncached, packages: []string{"./released"}},
+	{name: "Released API", dir: "test/apiparity", packages: []string{"./released"}},
 	{name: "Root module, with the race detector", dir: ".", flags: []string{"-race"},
 		packages: []string{"./cache/...", "./client/...", "./cluster/...", "./controller/...", "./examples/...", "./manager/...", "./webhook/..."}},
 	{name: "Integration tests, with the race detector", dir: "test", flags: append(waiting, "-race"),
@@ -63,16 +63,13 @@ var fullPlan = []step{
 	{name: "Behaviour cases, on controller-runtime, and both libraries side by side", dir: "test/bench", packages: everything},
 	{name: "Behaviour cases, on Wherry", dir: "test/bench", flags: onWherry, packages: []string{"./behaviour"}},
 	{name: "Import paths of controller-runtime", dir: "compat", packages: everything},
-	{name: "Exported API", dir: "test/apiparity", flags: uncached, packages: everything},
+	{name: "Exported API", dir: "test/apiparity", packages: everything},
 	{name: "The wherry command", dir: "cmd/wherry", packages: everything},
 	{name: "Releases", dir: "test/release", packages: everything},
 }
 
 // waiting runs the tests of more packages in parallel than there are processors, because they often wait for servers.
 var waiting = []string{"-p=4"}
-
-// uncached is for tests that read the code through go list: go test does not notice that their results are outdated.
-var uncached = []string{"-count=1"}
 
 // onlyFaults selects the one test of an example that has a long form.
 var onlyFaults = []string{"-run=^TestFaults$"}

@@ -39,6 +39,10 @@ func (s step) run(ctx context.Context, root, pattern string, r *report) error {
 	r.printf("\n%s\n", s.name)
 	begun := time.Now()
 	args := append([]string{"test", "-json"}, s.flags...)
+	if s.dir != "." {
+		// These tests run the API server, or build and read other modules. go test does not notice when those change.
+		args = append(args, "-count=1")
+	}
 	if r.all {
 		args = append(args, "-timeout=20m")
 	} else {
