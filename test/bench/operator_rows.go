@@ -31,7 +31,7 @@ var (
 // operator is one build and configuration of the operator, and what it has cost in each phase.
 type operator struct {
 	lib                    library
-	skipping               bool
+	skipping, headless     bool
 	path                   string
 	args                   []string
 	create, restart, churn samples
@@ -59,7 +59,8 @@ func (s style) measure(b *bench) ([]result, error) {
 
 // measureGrowth compares Wherry with itself. It takes the style that uses all of the machinery.
 func measureGrowth(b *bench) ([]result, error) {
-	small, large := &operator{lib: compat, skipping: true}, &operator{lib: compat, skipping: true}
+	// For each address that it gives to a Service, kube-apiserver counts all others. That quadratic work would share the operator's cores.
+	small, large := &operator{lib: compat, skipping: true, headless: true}, &operator{lib: compat, skipping: true, headless: true}
 	if err := apply.run(b, b.resources, min(b.rounds, 3), small); err != nil {
 		return nil, err
 	}
@@ -104,6 +105,9 @@ func (s style) args(o *operator, profiles string) []string {
 	args, name := []string{"-style", s.name}, strings.ReplaceAll(s.name, " ", "-")+"-"+string(o.lib)
 	if o.skipping {
 		args, name = append(args, "-options", `{"SkipUnchangedWrites": true}`), name+"-skipping"
+	}
+	if o.headless {
+		args = append(args, "-headless")
 	}
 	if profiles != "" {
 		args = append(args, "-profiles", filepath.Join(profiles, name)) // those of the last restart remain
