@@ -35,7 +35,7 @@ const (
 type reconciler struct {
 	client.Client
 	style    string
-	headless bool // of applied Services
+	headless bool // the Apply style creates Services without a cluster IP
 }
 
 func (r *reconciler) Reconcile(ctx context.Context, req ctrl.Request) (ctrl.Result, error) {
