@@ -6,7 +6,7 @@ package cache
 import (
 	"cmp"
 	"fmt"
-	"slices"
+	"sort"
 	"strings"
 	"time"
 )
@@ -31,7 +31,9 @@ func (c *informerCache) Contents() []KindContents {
 	for _, k := range c.allKinds() {
 		all = append(all, k.contents())
 	}
-	slices.SortFunc(all, func(a, b KindContents) int { return cmp.Or(cmp.Compare(a.Kind, b.Kind), cmp.Compare(a.Form, b.Form)) })
+	sort.Slice(all, func(i, j int) bool {
+		return cmp.Or(cmp.Compare(all[i].Kind, all[j].Kind), cmp.Compare(all[i].Form, all[j].Form)) < 0
+	})
 	return all
 }
 

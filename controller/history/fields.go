@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"reflect"
 	"slices"
+	"sort"
 	"strings"
 
 	"k8s.io/apimachinery/pkg/api/equality"
@@ -56,7 +57,7 @@ func differences(before, after any) (fields []difference, in part) {
 		return fields, anyPart
 	}
 	fields = slices.DeleteFunc(fields, func(d difference) bool { return d.path == managedFields })
-	slices.SortFunc(fields, func(a, b difference) int { return strings.Compare(a.path, b.path) })
+	sort.Slice(fields, func(i, j int) bool { return fields[i].path < fields[j].path })
 	if !slices.ContainsFunc(paths(fields), inStatus) {
 		in = mainPart
 	} else if !generation && inStatus(fields[0].path) && inStatus(fields[len(fields)-1].path) {

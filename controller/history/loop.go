@@ -7,6 +7,7 @@ import (
 	"cmp"
 	"maps"
 	"slices"
+	"sort"
 	"strings"
 	"time"
 )
@@ -86,8 +87,10 @@ func (w *window) loop() *loop {
 		return nil
 	}
 	// Other fields come before the status, which often only mirrors them.
-	fields := slices.SortedFunc(maps.Keys(w.fields), func(a, b field) int {
-		return cmp.Or(cmp.Compare(a.path, b.path), cmp.Compare(a.kind, b.kind), cmp.Compare(b.name, a.name))
+	fields := slices.Collect(maps.Keys(w.fields))
+	sort.Slice(fields, func(i, j int) bool {
+		a, b := fields[i], fields[j]
+		return cmp.Or(cmp.Compare(a.path, b.path), cmp.Compare(a.kind, b.kind), cmp.Compare(b.name, a.name)) < 0
 	})
 	var first *loop
 	for _, l := range []*loop{w.contest(fields), w.churn(), w.echo(fields, ownWrite), w.echo(fields, ring), w.requeues(), w.noise(fields)} {

@@ -9,6 +9,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"sort"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -178,9 +179,10 @@ func (r *Recorder[request]) runsOften(key request, now time.Time) bool {
 // first the healthy ones that have not run for the longest time. r.mu must be held.
 func (r *Recorder[request]) add(key request) *object {
 	if len(r.objects) >= maxObjects {
-		oldest := slices.SortedFunc(maps.Keys(r.objects), func(a, b request) int {
-			x, y := r.objects[a], r.objects[b]
-			return cmp.Or(x.notable()-y.notable(), x.last.Compare(y.last))
+		oldest := slices.Collect(maps.Keys(r.objects))
+		sort.Slice(oldest, func(i, j int) bool {
+			x, y := r.objects[oldest[i]], r.objects[oldest[j]]
+			return cmp.Or(x.notable()-y.notable(), x.last.Compare(y.last)) < 0
 		})
 		for _, old := range oldest[:maxObjects/4] {
 			delete(r.objects, old)
@@ -275,7 +277,7 @@ func (r *Recorder[request]) State() debugpage.Controller {
 		}
 		c.Objects = append(c.Objects, shown)
 	}
-	slices.SortFunc(c.Objects, func(a, b debugpage.Object) int { return cmp.Compare(a.Name, b.Name) })
+	sort.Slice(c.Objects, func(i, j int) bool { return c.Objects[i].Name < c.Objects[j].Name })
 	return c
 }
 

@@ -7,6 +7,7 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
+	"sort"
 	"strings"
 
 	"github.com/wherry-dev/wherry/cache"
@@ -45,7 +46,7 @@ func (p *Page) overview() Overview {
 			o.addCache(s.Page.process().Cache)
 		}
 	}
-	slices.SortFunc(o.Controllers, func(a, b Controller) int { return cmp.Compare(a.Name, b.Name) })
+	sort.Slice(o.Controllers, func(i, j int) bool { return o.Controllers[i].Name < o.Controllers[j].Name })
 	return o
 }
 
@@ -61,7 +62,7 @@ func (o *Overview) addControllers(p *Page) {
 		}
 		sum := &o.Controllers[i]
 		sum.Workers, sum.Delayed, sum.Objects = sum.Workers+c.Workers, sum.Delayed+c.Delayed, append(sum.Objects, c.Objects...)
-		slices.SortStableFunc(sum.Objects, func(a, b Object) int { return cmp.Compare(a.Name, b.Name) })
+		sort.SliceStable(sum.Objects, func(i, j int) bool { return sum.Objects[i].Name < sum.Objects[j].Name })
 		for priority, n := range c.Ready {
 			sum.Ready[priority] += n
 		}

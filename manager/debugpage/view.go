@@ -11,6 +11,7 @@ import (
 	"net/url"
 	"reflect"
 	"slices"
+	"sort"
 	"strings"
 	"time"
 
@@ -81,7 +82,7 @@ func (c *Controller) section(now time.Time, q query, short bool) section {
 
 // rank sorts the rows. If short is set, a link replaces all but the first ones.
 func (s *section) rank(short bool, link string) {
-	slices.SortStableFunc(s.rows, func(a, b row) int { return cmp.Compare(b.rank, a.rank) })
+	sort.SliceStable(s.rows, func(i, j int) bool { return s.rows[i].rank > s.rows[j].rank })
 	if more := len(s.rows) - topObjects; short && more > 0 {
 		s.rows, s.more, s.moreLink = s.rows[:topObjects], fmt.Sprintf("and %d more", more), link
 	}
