@@ -27,7 +27,7 @@ const module = "github.com/wherry-dev/wherry"
 var layers = []string{"client", "cache", "cluster", "webhook", "manager", "controller"}
 
 // leaves may be imported from every layer. They import only client/log.
-var leaves = []string{"manager/metrics", "manager/healthz", "internal/embedded", "internal/manifest", "internal/printable", "internal/routing", "internal/writes"}
+var leaves = []string{"manager/metrics", "manager/healthz", "internal/embedded", "internal/manifest", "internal/printable", "internal/rawjson", "internal/routing", "internal/writes"}
 
 // testPackages are helpers for tests, and adapters. They may import everything, and only tests import them.
 var testPackages = []string{

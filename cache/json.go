@@ -4,6 +4,7 @@
 package cache
 
 import (
+	"bytes"
 	"net/http"
 	"slices"
 
@@ -12,6 +13,8 @@ import (
 	"k8s.io/apimachinery/pkg/runtime/schema"
 	utiljson "k8s.io/apimachinery/pkg/util/json"
 	"k8s.io/client-go/rest"
+
+	"github.com/wherry-dev/wherry/internal/rawjson"
 )
 
 // fromJSON decodes one object of the kind, or sets it aside if only its metadata can be decoded.
@@ -56,11 +59,31 @@ func (c jsonCodecs) SupportedMediaTypes() []runtime.SerializerInfo {
 	return all
 }
 
-// eventDecoder decodes a metav1.WatchEvent, which the watch supplies.
+// eventDecoder decodes a metav1.WatchEvent, which the watch supplies. client-go's framer has checked that data is valid JSON.
 type eventDecoder struct{ runtime.Serializer }
 
 func (eventDecoder) Decode(data []byte, _ *schema.GroupVersionKind, into runtime.Object) (runtime.Object, *schema.GroupVersionKind, error) {
+	if event, ok := into.(*metav1.WatchEvent); ok && splitEvent(data, event) {
+		return into, nil, nil
+	}
 	return into, nil, utiljson.Unmarshal(data, into)
+}
+
+// splitEvent fills an event without parsing its object, and reports whether data is laid out as API servers write it.
+func splitEvent(data []byte, into *metav1.WatchEvent) bool {
+	for _, change := range []string{"ADDED", "MODIFIED", "DELETED"} {
+		rest, ok := bytes.CutPrefix(data, []byte(`{"type":"`+change+`","object":`))
+		if !ok {
+			continue
+		}
+		object, rest, err := rawjson.SplitValue(rest)
+		if err != nil || object[0] != '{' || string(rest) != "}" {
+			return false
+		}
+		into.Type, into.Object.Raw = change, bytes.Clone(object) // the watch reuses data
+		return true
+	}
+	return false
 }
 
 // objectDecoder decodes objects of the kind, and leaves all else to client-go: a Status, for example.

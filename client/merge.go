@@ -8,6 +8,8 @@ import (
 	"encoding/json"
 	"errors"
 	"slices"
+
+	"github.com/wherry-dev/wherry/internal/rawjson"
 )
 
 // mergeDiff returns the JSON merge patch (RFC 7396) that changes the document before to after.
@@ -42,11 +44,8 @@ func sortKeys(patch []byte) ([]byte, error) {
 // patchCapacity is the initial capacity of a patch. Most patches fit.
 const patchCapacity = 512
 
-// maxDepth limits the nesting of documents, like encoding/json.
-const maxDepth = 10000
-
 var (
-	errSyntax = errors.New("invalid JSON")
+	errSyntax = rawjson.ErrSyntax
 	jsonNull  = []byte("null")
 )
 
@@ -183,7 +182,7 @@ func parseMembers(object []byte) (*members, error) {
 		return found, nil
 	}
 	for {
-		key, after, err := splitValue(rest)
+		key, after, err := rawjson.SplitValue(rest)
 		if err != nil || len(key) < 2 || key[0] != '"' {
 			return nil, errSyntax
 		}
@@ -193,7 +192,7 @@ func parseMembers(object []byte) (*members, error) {
 		if after = skipSpace(after); len(after) == 0 || after[0] != ':' {
 			return nil, errSyntax
 		}
-		value, after, err := splitValue(skipSpace(after[1:]))
+		value, after, err := rawjson.SplitValue(skipSpace(after[1:]))
 		if err != nil {
 			return nil, err
 		}
@@ -227,59 +226,4 @@ func skipSpace(text []byte) []byte {
 		text = text[1:]
 	}
 	return text
-}
-
-// splitValue splits off the JSON value at the start of text. It only finds the end of the value and relies on
-// text being valid JSON, as the output of json.Marshal is.
-func splitValue(text []byte) (value, rest []byte, err error) {
-	depth := 0
-	for i := 0; i < len(text); i++ {
-		switch text[i] {
-		case '"':
-			end := stringEnd(text, i)
-			if end < 0 {
-				return nil, nil, errSyntax
-			}
-			i = end
-			if depth == 0 {
-				return text[:i+1], text[i+1:], nil
-			}
-		case '{', '[':
-			if depth++; depth > maxDepth {
-				return nil, nil, errSyntax
-			}
-		case '}', ']':
-			if depth == 0 {
-				return endOfScalar(text, i)
-			}
-			if depth--; depth == 0 {
-				return text[:i+1], text[i+1:], nil
-			}
-		case ',', ' ', '\n', '\t', '\r':
-			if depth == 0 {
-				return endOfScalar(text, i)
-			}
-		}
-	}
-	return nil, nil, errSyntax
-}
-
-func endOfScalar(text []byte, end int) (value, rest []byte, err error) {
-	if end == 0 {
-		return nil, nil, errSyntax
-	}
-	return text[:end], text[end:], nil
-}
-
-// stringEnd returns the index of the closing quote of the string that starts at start, or -1.
-func stringEnd(text []byte, start int) int {
-	for i := start + 1; i < len(text); i++ {
-		switch text[i] {
-		case '\\':
-			i++
-		case '"':
-			return i
-		}
-	}
-	return -1
 }

@@ -13,6 +13,7 @@ import (
 	"sync"
 
 	"github.com/wherry-dev/wherry/client/apiutil"
+	"github.com/wherry-dev/wherry/internal/rawjson"
 )
 
 // strategicDiff returns the strategic merge patch that changes the document before to after. The type of obj
@@ -311,7 +312,7 @@ func parseElements(list []byte) ([][]byte, error) {
 		return nil, nil
 	}
 	for {
-		element, after, err := splitValue(rest)
+		element, after, err := rawjson.SplitValue(rest)
 		if err != nil {
 			return nil, err
 		}
