@@ -7,6 +7,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"reflect"
 
 	"k8s.io/apimachinery/pkg/api/equality"
@@ -83,6 +84,9 @@ func CreateOrPatch(ctx context.Context, c client.Client, obj client.Object, f Mu
 	}
 	if err := mutate(f, obj); err != nil {
 		return OperationResultNone, err
+	}
+	if reflect.DeepEqual(before, obj) { // much quicker than converting both
+		return OperationResultNone, nil
 	}
 	oldRest, oldStatus, err := splitStatus(before)
 	if err != nil {
@@ -167,6 +171,7 @@ func splitStatus(obj client.Object) (rest map[string]any, status any, err error)
 	if err != nil {
 		return nil, nil, err
 	}
+	rest = maps.Clone(rest) // for an unstructured object, this is its own content
 	status = rest["status"]
 	delete(rest, "status")
 	return rest, status, nil

@@ -17,6 +17,7 @@ import (
 	appsv1 "k8s.io/api/apps/v1"
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/apimachinery/pkg/types"
 	"k8s.io/client-go/kubernetes/scheme"
 	"k8s.io/client-go/rest"
@@ -674,6 +675,19 @@ func utilCases() []testCase {
 				result, err := controllerutil.CreateOrPatch(t.Context(), c, p, func() error { change(); return nil })
 				o.note(fmt.Sprint(i, " ", result), err)
 			}
+		}},
+		{"controller", "util: create or patch an unstructured status", "CreateOrPatch keeps the status of an unstructured object", func(t *testing.T, o *outcome) {
+			p := pod("ns", "a")
+			p.Status.Reason = "old"
+			c := fake.NewClientBuilder().WithStatusSubresource(p).WithObjects(p).Build()
+			u := &unstructured.Unstructured{}
+			u.SetGroupVersionKind(corev1.SchemeGroupVersion.WithKind("Pod"))
+			u.SetNamespace("ns")
+			u.SetName("a")
+			result, err := controllerutil.CreateOrPatch(t.Context(), c, u, func() error { return unstructured.SetNestedField(u.Object, "new", "status", "reason") })
+			o.note(string(result), err)
+			must(t, c.Get(t.Context(), client.ObjectKeyFromObject(p), p))
+			o.note("stored", fmt.Sprintf("%q", p.Status.Reason))
 		}},
 		{"controller", "finalizers: run and leave", "", func(t *testing.T, o *outcome) {
 			f := finalizer.NewFinalizers()
