@@ -4,6 +4,8 @@
 package client
 
 import (
+	"time"
+
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/runtime/schema"
 	"k8s.io/apimachinery/pkg/types"
@@ -67,7 +69,7 @@ func (s *skipper) try(req *request) (skipped *result, ended func(Outcome)) {
 	if !ptr.Deref(req.skipUnchanged, s.byDefault) || uncached || !changes || req.subResource != "" && req.subResource != "status" {
 		return nil, nil
 	}
-	write := &unchanged.Write{Body: req.body, Target: unchanged.Target{
+	write := &unchanged.Write{Body: req.body, Began: time.Now(), Target: unchanged.Target{
 		Kind: req.kind, Namespace: req.namespace, Name: req.name, SubResource: req.subResource,
 		Manager: req.query.Get("fieldManager"), Query: req.query.Encode(), ContentType: req.bodyType,
 	}}

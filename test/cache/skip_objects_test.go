@@ -14,7 +14,7 @@ import (
 )
 
 // skipTemplates are objects with choices, written <a|b>. They have keyed, atomic and set lists, empty values, values that the
-// server rewrites, and defaults.
+// server rewrites, and defaults. One that does not begin with its metadata gets skipMetadata.
 var skipTemplates = []string{
 	`apiVersion: apps/v1, kind: Deployment, spec: {<|replicas: 1,|replicas: 0,> <|strategy: {},|strategy: {type: RollingUpdate},>
 	  selector: {matchLabels: {app: a}}, template: {metadata: {labels: {app: a}}, spec: {
@@ -27,7 +27,9 @@ var skipTemplates = []string{
 	`apiVersion: v1, kind: ConfigMap, <|immutable: false,> data: {<|a: one,|a: two,> <|b: "">}`,
 	`apiVersion: v1, kind: Secret, <data: {a: YQ==}|stringData: {a: a}|stringData: {a: b}>`,
 	`apiVersion: example.com/v1, kind: Widget, spec: {<|size: 0,|size: 1,|size: 2,> <||unknown: [1],|unknown: null,>}`,
-	`apiVersion: example.com/v1, kind: Widget, status: {phase: <Ready|Failed>}`,
+	`metadata: {name: one, <||annotations: {},|annotations: {a: b},> <|finalizers: [a/a],>},
+	  apiVersion: example.com/v1, kind: Widget, spec: {<|size: 1>}, <||status: {}>`,
+	`metadata: {name: one}, apiVersion: example.com/v1, kind: Widget, status: {phase: <Ready|Failed>}`,
 }
 
 const skipMetadata = `metadata: {name: one, <|labels: {},|labels: {a: b},|labels: {a: c, d: e},> <|finalizers: [a/a, a/b],|finalizers: [a/b, a/a],|finalizers: [a/c],>}`
@@ -45,11 +47,11 @@ func randomChoices(random *rand.Rand) (c choices) {
 }
 
 func (c choices) object(template, namespace string) (*unstructured.Unstructured, error) {
-	metadata, n := skipMetadata, -1
-	if strings.Contains(template, "status:") {
-		metadata = "metadata: {name: one}"
+	if !strings.HasPrefix(template, "metadata:") {
+		template = skipMetadata + ", " + template
 	}
-	text := choice.ReplaceAllFunc([]byte("{"+metadata+", "+template+"}"), func(all []byte) []byte {
+	n := -1
+	text := choice.ReplaceAllFunc([]byte("{"+template+"}"), func(all []byte) []byte {
 		n++
 		each := bytes.Split(all[1:len(all)-1], []byte("|"))
 		return each[c[n]%len(each)]

@@ -15,6 +15,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus/promhttp"
 	"k8s.io/apimachinery/pkg/api/equality"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/apimachinery/pkg/types"
@@ -96,7 +97,7 @@ func (w *skipWriter) similar() choices {
 }
 
 func (w *skipWriter) apply(c client.Client, u *unstructured.Unstructured, skip client.SkipUnchanged) error {
-	if u.Object["status"] != nil {
+	if u.Object["spec"] == nil && u.Object["status"] != nil {
 		return c.Status().Apply(w.t.Context(), client.ApplyConfigurationFromUnstructured(u), client.ForceOwnership, skip)
 	}
 	return c.Apply(w.t.Context(), client.ApplyConfigurationFromUnstructured(u), client.ForceOwnership, skip)
@@ -158,37 +159,85 @@ func (w *skipWriter) inForm(obj client.Object) client.Object {
 	return typed.(client.Object)
 }
 
+// age makes the entries of managedFields an hour older. Their times have whole seconds, so that a write which renews one
+// would seem to change nothing in this quick test.
+func (w *skipWriter) age() {
+	obj := w.cached()
+	before, entries := w.inForm(obj), obj.GetManagedFields()
+	for n, entry := range entries {
+		if entry.Time != nil {
+			entries[n].Time = new(metav1.NewTime(entry.Time.Add(-time.Hour)))
+		}
+	}
+	obj.SetManagedFields(entries)
+	must(w.t, live.Patch(w.t.Context(), obj, client.MergeFrom(before)))
+}
+
+// The ways in which the operator writes.
+const (
+	byUpdate = iota
+	byPatch
+	byApply
+)
+
 func (w *skipWriter) reconcile() {
-	ctx, style := w.t.Context(), w.random.IntN(8)
-	for range 2 {
-		before, requests := w.cached(), w.requests.Load()
-		write := func(skip client.SkipUnchanged) (client.Object, error) {
-			obj, desired := w.inForm(before), w.object(w.desired)
-			switch style {
-			case 0:
-				obj.SetLabels(desired.GetLabels())
-				return obj, w.client.Update(ctx, obj, skip)
-			case 1:
-				obj.SetLabels(desired.GetLabels())
-				return obj, w.client.Patch(ctx, obj, client.MergeFromWithOptions(before, client.MergeFromWithOptimisticLock{}), skip)
+	if w.random.IntN(3) == 0 {
+		w.age()
+	}
+	style := min(w.random.IntN(8), byApply)
+	w.writeAndJudge(style)
+	w.writeAndJudge(style)
+}
+
+// writeAndJudge makes one write. If that is skipped, the server gets it too, and must give the same answer.
+func (w *skipWriter) writeAndJudge(style int) {
+	ctx, before, requests := w.t.Context(), w.cached(), w.requests.Load()
+	write := func(skip client.SkipUnchanged) (client.Object, error) {
+		obj, desired := w.inForm(before), w.object(w.desired)
+		switch style {
+		case byUpdate:
+			obj.SetLabels(desired.GetLabels())
+			return obj, w.client.Update(ctx, obj, skip)
+		case byPatch:
+			obj.SetLabels(desired.GetLabels())
+			return obj, w.client.Patch(ctx, obj, client.MergeFromWithOptions(before, client.MergeFromWithOptimisticLock{}), skip)
+		}
+		return desired, w.apply(w.client, desired, skip)
+	}
+	answer, err := write(true)
+	if w.requests.Load() > requests {
+		return
+	}
+	judged, refusal := write(false)
+	if err != nil || refusal != nil || w.requests.Load() == requests || !equality.Semantic.DeepEqual(w.inForm(answer), w.inForm(judged)) {
+		w.t.Fatalf("style %d: the write of\n%v\nwas skipped with %v and\n%v\nbut the server answers %v and\n%v", style, w.object(w.desired), err, answer, refusal, judged)
+	}
+	if w.skipped++; requests == 0 && style == byApply {
+		w.afterRestart++
+	}
+}
+
+// Some applies change nothing but the time in managedFields, and so nothing at all until the next second.
+func TestApplyIsJudgedInTheNextSecond(t *testing.T) {
+	for template, skips := range map[string]bool{
+		`metadata: {name: one, labels: {}}, apiVersion: example.com/v1, kind: Widget, spec: {size: 1}`: false,
+		`metadata: {name: one}, apiVersion: example.com/v1, kind: Widget, spec: {size: 1}, status: {}`: false,
+		`metadata: {name: one}, apiVersion: v1, kind: Secret, stringData: {a: a}`:                      true,
+	} {
+		t.Run(template, func(t *testing.T) {
+			t.Parallel()
+			w := &skipWriter{t: t, template: template, cluster: start(t, config), namespace: namespace(t)}
+			w.restart()
+			for range 3 {
+				for range 3 {
+					w.writeAndJudge(byApply)
+				}
+				time.Sleep(time.Second) // for the server's clock
 			}
-			return desired, w.apply(w.client, desired, skip)
-		}
-		answer, err := write(true)
-		if w.requests.Load() > requests {
-			continue
-		}
-		judged, refusal := write(false)
-		if strings.Contains(w.template, "Widget") && len(before.GetLabels()) == 0 {
-			// A custom resource can be stored with "labels: {}", which no reader sees. The next write stores it without.
-			judged.SetResourceVersion(answer.GetResourceVersion())
-		}
-		if err != nil || refusal != nil || w.requests.Load() == requests || !equality.Semantic.DeepEqual(w.inForm(answer), w.inForm(judged)) {
-			w.t.Fatalf("style %d: the write of\n%v\nwas skipped with %v and\n%v\nbut the server answers %v and\n%v", style, w.object(w.desired), err, answer, refusal, judged)
-		}
-		if w.skipped++; requests == 0 && style > 1 {
-			w.afterRestart++
-		}
+			if skips && w.skipped == 0 {
+				t.Error("the apply is never skipped")
+			}
+		})
 	}
 }
 

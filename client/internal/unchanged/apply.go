@@ -60,6 +60,17 @@ func withFieldRefDefaults(w *Write, obj metav1.Object) []byte {
 	return bytes.ReplaceAll(w.Body, []byte(before+after), []byte(before+`"apiVersion":"v1",`+after))
 }
 
+// mayReorder reports whether another apply follows this one in managedFields. The server sorts them by their time, so a new
+// time for this one would change their order.
+func mayReorder(w *Write, obj metav1.Object) (followed bool) {
+	for _, entry := range obj.GetManagedFields() {
+		if entry.Operation == metav1.ManagedFieldsOperationApply {
+			followed = entry.Manager != w.Manager || entry.Subresource != w.SubResource
+		}
+	}
+	return followed
+}
+
 func dropEqual(want, have tree, names ...string) {
 	for _, name := range names {
 		if text, ok := want[name].(string); ok && text == have[name] {

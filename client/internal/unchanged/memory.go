@@ -29,8 +29,11 @@ type Target struct {
 // Write is an update, a patch or an apply.
 type Write struct {
 	Target
-	Body []byte
+	Body  []byte
+	Began time.Time
 }
+
+func (w *Write) isApply() bool { return w.ContentType == string(types.ApplyPatchType) }
 
 // Memory remembers the last write of each target, as hashes. Its zero value is ready, and it is safe for concurrent use.
 type Memory struct {
@@ -59,12 +62,13 @@ func (m *Memory) Answer(w *Write, current metav1.Object) []byte {
 	if !fresh || current.GetDeletionTimestamp() != nil { // any write can complete a deletion
 		return nil
 	}
-	known := last.body == body && last.state == state || isEmptyPatch(w, current) && m.wasAccepted(w)
-	if !known && (last.body != body || w.ContentType != string(types.ApplyPatchType)) {
+	repeated, empty := last.body == body && last.state == state, isEmptyPatch(w, current) && m.wasAccepted(w)
+	mayBeApplied := last.body == body && w.isApply()
+	if !repeated && (!empty && !mayBeApplied || hidesEmptyField(w, current)) {
 		return nil
 	}
 	answer, err := json.Marshal(current)
-	if err != nil || !known && !applied(w, current, answer) {
+	if err != nil || !repeated && !empty && !applied(w, current, answer) {
 		return nil
 	}
 	m.remember(w, record{body, state, last.sent})
@@ -75,7 +79,7 @@ func (m *Memory) Answer(w *Write, current metav1.Object) []byte {
 func (m *Memory) Sent(w *Write, before, after metav1.Object) {
 	r := record{body: maphash.Bytes(seed, w.Body), sent: time.Now()}
 	// A write that has changed something proves nothing: sent again, it may conflict, or append to a list once more.
-	if before != nil && after != nil && stateOf(before) == stateOf(after) && !mayReorder(w, after) {
+	if before != nil && after != nil && stateOf(before) == stateOf(after) && !hidesNewTime(w, after) {
 		r.state = stateOf(after)
 	}
 	m.remember(w, r)
@@ -94,17 +98,6 @@ func (m *Memory) wasAccepted(w *Write) bool {
 	defer m.mu.Unlock()
 	_, found := m.last[maphash.Comparable(seed, w.forAnyObject().Target)]
 	return found
-}
-
-// mayReorder reports whether another apply follows this one in managedFields. The server sorts them by the second, and renews
-// the time of one whose values it has to rewrite. So what changes nothing now may change their order later.
-func mayReorder(w *Write, obj metav1.Object) (followed bool) {
-	for _, entry := range obj.GetManagedFields() {
-		if entry.Operation == metav1.ManagedFieldsOperationApply {
-			followed = entry.Manager != w.Manager || entry.Subresource != w.SubResource
-		}
-	}
-	return followed && w.ContentType == string(types.ApplyPatchType)
 }
 
 // Untracked records a write that the cache was not told of. For a while, it may be behind without knowing it.
