@@ -52,7 +52,6 @@ var suites = []suite{
 	}},
 	{dir: "cache", omitted: []omission{
 		{name: "TestTerminatingNamespace", reason: needsDeletion},
-		{name: "TestSkippedWritesChangeNothing", reason: "1.29 renews the time in managedFields at each apply with an empty map", before: 34},
 	}},
 	{dir: "manager"},
 	{dir: "examples", ports: &sync.Mutex{}, omitted: []omission{
