@@ -47,7 +47,7 @@ func run() error {
 	flag.BoolVar(&to.keep, "keep", false, "keep the results in the JSON file for rows that are not measured")
 	only := flag.String("only", "", "measure only rows whose name matches this `REGEXP`; the slowest rows need this")
 	var b bench
-	flag.IntVar(&b.rounds, "rounds", 5, "how often each library does short work; the result is the median")
+	flag.IntVar(&b.rounds, "rounds", 9, "how often each library does short work; the result is the median")
 	flag.IntVar(&b.resources, "resources", defaultResources, "the number of custom resources; the styles CreateOrUpdate and Apply take a third")
 	flag.StringVar(&b.profiles, "profiles", "", "write CPU and heap profiles of the operator's restarts to this `FOLDER`, which distorts the figures")
 	flag.Parse()
