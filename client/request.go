@@ -143,10 +143,10 @@ func (s *requestSender) write(ctx context.Context, req *request, resource *resou
 			ended = append(ended, f)
 		}
 	}
-	if remember != nil {
-		ended = append(ended, remember)
-	}
 	last := send(ctx, req, resource)
+	if remember != nil {
+		ended = append(ended, func(o Outcome) { remember(last, o) })
+	}
 	err = s.finish(req, resource, last)
 	if len(ended) > 0 {
 		outcome := newOutcome(req, last)

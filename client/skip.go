@@ -57,7 +57,7 @@ type skipper struct {
 }
 
 // try returns the result of a write that need not be sent. Otherwise it may return a function that wants the outcome.
-func (s *skipper) try(req *request) (skipped *result, ended func(Outcome)) {
+func (s *skipper) try(req *request) (skipped *result, ended func(*result, Outcome)) {
 	if s.cache == nil || req.dryRun {
 		return nil, nil
 	}
@@ -80,8 +80,8 @@ func (s *skipper) try(req *request) (skipped *result, ended func(Outcome)) {
 			return &result{response: response{contentType: jsonType, body: answer}}, nil
 		}
 	}
-	return nil, func(o Outcome) {
-		if o.Err == nil {
+	return nil, func(last *result, o Outcome) {
+		if o.Err == nil && !last.droppedFields() { // those are stored as soon as the kind's definition has them
 			s.memory.Sent(write, current, o.Object)
 		}
 	}

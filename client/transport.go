@@ -9,8 +9,11 @@ import (
 	"fmt"
 	"net"
 	"net/http"
+	"slices"
+	"strings"
 
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	utilnet "k8s.io/apimachinery/pkg/util/net"
 )
 
 // A result is how a request ended, after all retries.
@@ -21,6 +24,12 @@ type result struct {
 	err error
 	// sent is set if any attempt may have reached the server, maybeDone if the server may have executed one.
 	sent, maybeDone bool
+	warnings        []utilnet.WarningHeader
+}
+
+// droppedFields reports whether the server has warned of fields that it does not know.
+func (r *result) droppedFields() bool {
+	return slices.ContainsFunc(r.warnings, func(w utilnet.WarningHeader) bool { return strings.HasPrefix(w.Text, "unknown field ") })
 }
 
 // resultKey is the key of the context value that holds the *result of a request.
@@ -31,7 +40,7 @@ func send(ctx context.Context, req *request, resource *resource) *result {
 	r := &result{}
 	answer := resource.restRequest(resource.client, req).Do(context.WithValue(ctx, resultKey{}, r))
 	r.response.body, _ = answer.Raw() // Error has the same error, with the server's Status in it
-	r.err = explain(ctx, answer.Error())
+	r.err, r.warnings = explain(ctx, answer.Error()), answer.Warnings()
 	return r
 }
 

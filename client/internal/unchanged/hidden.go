@@ -21,6 +21,12 @@ func hidesNewTime(w *Write, obj metav1.Object) bool {
 	})
 }
 
+// mayHideValues reports whether the object may show other values than the server has. The Go type of a custom resource is not the
+// server's: it can leave out a false, or turn 60s into 1m0s. Then only an apply that was sent before is known to be in place.
+func mayHideValues(w *Write, obj metav1.Object) bool {
+	return apiutil.FormOf(obj) != apiutil.Unstructured && !apiutil.SpeaksProtobuf(w.Kind)
+}
+
 // hidesEmptyField reports whether a custom resource may be stored with an empty map or list in its metadata, such as
 // "labels: {}". No reader sees that, but the next write removes it. The only sign is that the field still has an owner.
 func hidesEmptyField(w *Write, obj metav1.Object) bool {

@@ -58,12 +58,12 @@ func stateOf(obj metav1.Object) uint64 {
 // Answer returns the current object as JSON if the write would not change it and need not be repeated yet, and otherwise nil.
 func (m *Memory) Answer(w *Write, current metav1.Object) []byte {
 	body, state := maphash.Bytes(seed, w.Body), stateOf(current)
-	last, fresh := m.recall(w, body)
+	last, fresh := m.recall(w)
 	if !fresh || current.GetDeletionTimestamp() != nil { // any write can complete a deletion
 		return nil
 	}
 	repeated, empty := last.body == body && last.state == state, isEmptyPatch(w, current) && m.wasAccepted(w)
-	mayBeApplied := last.body == body && w.isApply()
+	mayBeApplied := w.isApply() && (last.body == body || last.body == 0 && !mayHideValues(w, current))
 	if !repeated && (!empty && !mayBeApplied || hidesEmptyField(w, current)) {
 		return nil
 	}
@@ -110,14 +110,14 @@ func (m *Memory) Untracked(kind schema.GroupKind) {
 	m.untracked[kind] = time.Now()
 }
 
-// recall returns the last write of a target. If there is none, the same body counts as sent when this process began to write.
-func (m *Memory) recall(w *Write, body uint64) (last record, fresh bool) {
+// recall returns the last write of a target. If there is none, it is one without a body, from when this process began to write.
+func (m *Memory) recall(w *Write) (last record, fresh bool) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	m.prune()
 	last, found := m.last[maphash.Comparable(seed, w.Target)]
 	if !found {
-		last = record{body: body, sent: m.begun}
+		last = record{sent: m.begun}
 	}
 	return last, time.Since(last.sent) < resendAfter && time.Since(m.untracked[w.Kind.GroupKind()]) >= resendAfter
 }
