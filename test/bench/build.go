@@ -18,8 +18,8 @@ type library string
 
 const (
 	upstream library = "controller-runtime"
-	compat   library = "compat" // Wherry, by a replace line
-	native   library = "wherry" // Wherry, by its own import paths
+	compat   library = "wherry-compat" // Wherry, by a replace line
+	native   library = "wherry"        // Wherry, by its own import paths
 )
 
 // build returns the path of a stripped program. Each is built once.

@@ -31,26 +31,30 @@ type bench struct {
 func main() {
 	ourlog.SetLogger(logr.Discard())
 	theirlog.SetLogger(logr.Discard())
-	if err := run(); err != nil {
+	if err := run(os.Args[1:]); err != nil {
 		fmt.Fprintln(os.Stderr, "bench: "+err.Error())
 		os.Exit(1)
 	}
 }
 
-func run() error {
+func run(args []string) error {
+	flags := flag.NewFlagSet("bench", flag.ExitOnError)
 	var to report
-	flag.StringVar(&to.json, "json", "", "write all results to this JSON `FILE`")
-	flag.StringVar(&to.table, "table", "", "write a table of all results to this `PAGE`, between its two marked lines")
-	flag.StringVar(&to.readme, "readme", "", "write a table of the most important results to this `PAGE`, between its two marked lines")
-	flag.StringVar(&to.chart, "chart", "", "draw the most important results into this SVG `FILE`")
-	from := flag.String("from", "", "measure nothing; take the results from this JSON `FILE`")
-	flag.BoolVar(&to.keep, "keep", false, "keep the results in the JSON file for rows that are not measured")
-	only := flag.String("only", "", "measure only rows whose name matches this `REGEXP`; the slowest rows need this")
+	flags.StringVar(&to.json, "json", "", "write all results to this JSON `FILE`")
+	flags.StringVar(&to.table, "table", "", "write a table of all results to this `PAGE`, between its two marked lines")
+	flags.StringVar(&to.readme, "readme", "", "write a table of the most important results to this `PAGE`, between its two marked lines")
+	flags.StringVar(&to.chart, "chart", "", "draw the most important results into this SVG `FILE`")
+	from := flags.String("from", "", "measure nothing; take the results from this JSON `FILE`")
+	flags.BoolVar(&to.keep, "keep", false, "keep the results in the JSON file for rows that are not measured")
+	only := flags.String("only", "", "measure only rows whose name matches this `REGEXP`; build and growth need this. The rows are "+rowNames())
 	var b bench
-	flag.IntVar(&b.rounds, "rounds", 9, "how often each library does short work; the result is the median")
-	flag.IntVar(&b.resources, "resources", defaultResources, "the number of custom resources; the styles CreateOrUpdate and Apply take a third")
-	flag.StringVar(&b.profiles, "profiles", "", "write CPU and heap profiles of the operator's restarts to this `FOLDER`, which distorts the figures")
-	flag.Parse()
+	flags.IntVar(&b.rounds, "rounds", 9, "how often each library does short work; the result is the median")
+	flags.IntVar(&b.resources, "resources", defaultResources, "the number of custom resources, at least 15; the styles CreateOrUpdate and Apply take a third")
+	flags.StringVar(&b.profiles, "profiles", "", "write CPU and heap profiles of the operator's restarts to this `FOLDER`, which distorts the figures")
+	_ = flags.Parse(args) // exits after an error
+	if flags.NArg() > 0 {
+		return fmt.Errorf("unexpected argument %q: there are only flags, see -h", flags.Arg(0))
+	}
 	pick, err := regexp.Compile(*only)
 	if err != nil {
 		return fmt.Errorf("-only: %w", err)
@@ -60,6 +64,9 @@ func run() error {
 	}
 	if least := churnShare * wastefulShare; b.resources < least {
 		return fmt.Errorf("-resources %d: at least %d are needed", b.resources, least)
+	}
+	if err := to.check(); err != nil {
+		return err
 	}
 	if *from != "" {
 		results, err := readResults(*from)
@@ -107,7 +114,7 @@ func (b *bench) measure(pick *regexp.Regexp, named bool) (results []result, err 
 		}
 	}
 	if len(results) == 0 {
-		return nil, fmt.Errorf("no row matches %q", pick)
+		return nil, fmt.Errorf("no row matches %q: the rows are %s", pick, rowNames())
 	}
 	return results, nil
 }

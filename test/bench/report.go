@@ -23,6 +23,19 @@ type report struct {
 	keep bool
 }
 
+// check fails if a page has no place for its table, so that nothing is measured in vain.
+func (r report) check() error {
+	for _, page := range []string{r.table, r.readme} {
+		if page == "" {
+			continue
+		}
+		if _, _, err := aroundTable(page); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
 // merge returns the results in the order of rows. With keep, it adds the results in the JSON file for rows that were not measured.
 func (r report) merge(results []result, rows []row) ([]result, error) {
 	if !r.keep {
@@ -107,16 +120,25 @@ const (
 	tableEnd   = "<!-- make bench: end -->\n"
 )
 
-// insertInto replaces the table in a page.
-func insertInto(page, table string) error {
+// aroundTable returns the text of a page before and after its table.
+func aroundTable(page string) (before, after string, err error) {
 	text, err := os.ReadFile(page)
 	if err != nil {
-		return err
+		return "", "", err
 	}
 	before, rest, ok := strings.Cut(string(text), tableBegin)
 	_, after, ended := strings.Cut(rest, tableEnd)
 	if !ok || !ended {
-		return fmt.Errorf("%s has no place for the table: add the lines %q and %q", page, strings.TrimSpace(tableBegin), strings.TrimSpace(tableEnd))
+		return "", "", fmt.Errorf("%s has no place for the table: add the lines %q and %q", page, strings.TrimSpace(tableBegin), strings.TrimSpace(tableEnd))
+	}
+	return before, after, nil
+}
+
+// insertInto replaces the table in a page.
+func insertInto(page, table string) error {
+	before, after, err := aroundTable(page)
+	if err != nil {
+		return err
 	}
 	return os.WriteFile(page, []byte(before+tableBegin+table+tableEnd+after), 0o644)
 }

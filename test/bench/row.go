@@ -6,6 +6,8 @@ package main
 import (
 	"fmt"
 	"slices"
+	"strconv"
+	"strings"
 
 	"github.com/wherry-dev/wherry/test/bench/internal/probe"
 )
@@ -33,6 +35,15 @@ func rows() []row {
 	}
 }
 
+// rowNames lists the rows for a message.
+func rowNames() string {
+	var names []string
+	for _, r := range rows() {
+		names = append(names, strconv.Quote(r.name))
+	}
+	return strings.Join(names, ", ")
+}
+
 // result is a figure for both libraries.
 type result struct {
 	Row    string     `json:"row"`
@@ -43,7 +54,8 @@ type result struct {
 	Ratio  float64    `json:"ratio"`
 }
 
-var heading = fmt.Sprintf("%-48s %-18s %8s %8s %6s %s", "", "", "ours", "theirs", "ratio", "target")
+var heading = fmt.Sprintf("Wherry is compared with controller-runtime (\"other\"), or for growth with itself. A target is the highest ratio wanted with %d resources.\n"+
+	"%-48s %-18s %8s %8s %6s %s", defaultResources, "", "", "Wherry", "other", "ratio", "target")
 
 func (r result) String() string {
 	return fmt.Sprintf("%-48s %-18s %8s %8s %6.2f %s", r.Name, r.Unit, short(r.Ours), short(r.Theirs), r.Ratio, r.verdict())
