@@ -50,7 +50,7 @@ func (b *bench) cluster(apps int) (*cluster, error) {
 		return nil, err
 	}
 	fmt.Printf("... creating a cluster with %d resources\n", apps)
-	c := &cluster{apps: apps, kubeconfig: filepath.Join(b.dir, "kubeconfig"), env: &envtest.Environment{
+	c := &cluster{apps: apps, kubeconfig: filepath.Join(b.dir, fmt.Sprint("kubeconfig-", apps)), env: &envtest.Environment{
 		CRDDirectoryPaths: []string{"internal/workload/crd.yaml"}, ErrorIfCRDPathMissing: true, UseExistingCluster: new(false),
 		WithoutControllers: []string{"all"}, // their CPU time would count as the server's
 	}}

@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"path/filepath"
+	"slices"
 	"strings"
 
 	"github.com/wherry-dev/wherry/test/bench/internal/probe"
@@ -32,6 +33,7 @@ var (
 type operator struct {
 	lib                    library
 	skipping, headless     bool
+	cluster                *cluster
 	path                   string
 	args                   []string
 	create, restart, churn samples
@@ -58,20 +60,36 @@ func (s style) measure(b *bench) ([]result, error) {
 }
 
 // measureGrowth compares Wherry with itself. It takes the style that uses all of the machinery.
-func measureGrowth(b *bench) ([]result, error) {
+func measureGrowth(b *bench) (_ []result, err error) {
 	// For each address that it gives to a Service, kube-apiserver counts all others. That quadratic work would share the operator's cores.
 	small, large := &operator{lib: compat, skipping: true, headless: true}, &operator{lib: compat, skipping: true, headless: true}
-	if err := apply.run(b, b.resources, min(b.rounds, 3), small); err != nil {
+	// Both clusters run at the same time, so that the operators can take turns: the speed of a machine changes within minutes.
+	larger := *b
+	larger.running = nil
+	defer func() { err = errors.Join(err, larger.stopCluster()) }()
+	if err := apply.create(&larger, 10*b.resources, large); err != nil {
 		return nil, err
 	}
-	if err := apply.run(b, 10*b.resources, 1, large); err != nil {
+	rounds := min(b.rounds, 3)
+	if err := apply.create(b, b.resources, slices.Repeat([]*operator{small}, rounds)...); err != nil {
+		return nil, err
+	}
+	if err := restartInTurns(rounds, small, large); err != nil {
 		return nil, err
 	}
 	return large.compare(fmt.Sprintf("Wherry, %d against %d resources", 10*b.resources, b.resources), small), nil
 }
 
-// run lets each operator create all objects. Then they take turns with those of the last one. The last round has churn.
+// run measures all phases of the operators in one cluster.
 func (s style) run(b *bench, apps, rounds int, operators ...*operator) error {
+	if err := s.create(b, apps, operators...); err != nil {
+		return err
+	}
+	return restartInTurns(rounds, operators...)
+}
+
+// create lets each operator create all objects. Those of the last one stay.
+func (s style) create(b *bench, apps int, operators ...*operator) error {
 	c, err := b.cluster(apps)
 	if err != nil {
 		return err
@@ -80,20 +98,22 @@ func (s style) run(b *bench, apps, rounds int, operators ...*operator) error {
 		if o.path, err = b.build("operator", o.lib); err != nil {
 			return err
 		}
-		o.args = s.args(o, b.profiles)
+		o.cluster, o.args = c, s.args(o, b.profiles)
 		if err := c.reset(); err != nil {
 			return err
 		}
-		if err := o.start(c, &o.create, false); err != nil {
+		if err := o.start(&o.create, false); err != nil {
 			return err
 		}
 	}
-	if err := c.forEach(apps, c.reportRollout); err != nil {
-		return err
-	}
+	return c.forEach(apps, c.reportRollout)
+}
+
+// restartInTurns restarts each operator once in a round. The last round has churn.
+func restartInTurns(rounds int, operators ...*operator) error {
 	for round := range rounds {
 		for _, o := range operators {
-			if err := o.start(c, &o.restart, round == rounds-1); err != nil {
+			if err := o.start(&o.restart, round == rounds-1); err != nil {
 				return err
 			}
 		}
@@ -119,7 +139,8 @@ func (s style) args(o *operator, profiles string) []string {
 const churnShare = 5
 
 // start runs the operator until it has reconciled all Apps, and adds the cost to first. With churn, changes follow.
-func (o *operator) start(c *cluster, first *samples, churn bool) error {
+func (o *operator) start(first *samples, churn bool) error {
+	c := o.cluster
 	fmt.Printf("... starting the operator on %s, with %d resources\n", o.lib, c.apps)
 	before, err := c.serverCPU()
 	if err != nil {
