@@ -110,7 +110,13 @@ func TestBadNamespaceSelector(t *testing.T) {
 		}
 		r.server.Refuse("namespaces", servertest.Failure(http.StatusForbidden, "Forbidden", "no"))
 		r.start()
-		r.want(r.client.List(t.Context(), &corev1.ConfigMapList{}), "find the namespaces of NamespaceSelector: failed to list /v1, Kind=Namespace: no")
+		// The first read gets the reflector's error, or asks again if that came before it. The second always asks again.
+		for range 2 {
+			err := r.client.List(t.Context(), &corev1.ConfigMapList{})
+			if !apierrors.IsForbidden(err) || !strings.HasPrefix(err.Error(), "find the namespaces of NamespaceSelector: ") {
+				t.Errorf("got %v, want the refusal and what was refused", err)
+			}
+		}
 	})
 }
 
