@@ -49,6 +49,12 @@ type record struct {
 	sent  time.Time
 }
 
+// allowsComparing reports whether managedFields can show that an apply is in place: it was the last one sent, or none was
+// sent yet and the object shows the server's values.
+func (r record) allowsComparing(body uint64, w *Write, current metav1.Object) bool {
+	return r.body == body || r.body == 0 && !mayHideValues(w, current)
+}
+
 var seed = maphash.MakeSeed()
 
 func stateOf(obj metav1.Object) uint64 {
@@ -62,13 +68,17 @@ func (m *Memory) Answer(w *Write, current metav1.Object) []byte {
 	if !fresh || current.GetDeletionTimestamp() != nil { // any write can complete a deletion
 		return nil
 	}
-	repeated, empty := last.body == body && last.state == state, isEmptyPatch(w, current) && m.wasAccepted(w)
-	mayBeApplied := w.isApply() && (last.body == body || last.body == 0 && !mayHideValues(w, current))
-	if !repeated && (!empty && !mayBeApplied || hidesEmptyField(w, current)) {
+	compare := false
+	switch {
+	case last.body == body && last.state == state: // the server has shown that it changes nothing
+	case isEmptyPatch(w, current) && m.wasAccepted(w) && !hidesEmptyField(w, current):
+	case w.isApply() && last.allowsComparing(body, w, current) && !hidesEmptyField(w, current):
+		compare = true
+	default:
 		return nil
 	}
 	answer, err := json.Marshal(current)
-	if err != nil || !repeated && !empty && !applied(w, current, answer) {
+	if err != nil || compare && !applied(w, current, answer) {
 		return nil
 	}
 	m.remember(w, record{body, state, last.sent})
