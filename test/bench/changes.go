@@ -37,6 +37,9 @@ func (c *cluster) changeImage(ctx context.Context, i int) error {
 	return c.Update(ctx, app, user)
 }
 
+// reportRollouts writes a new status to the Deployments of all Apps.
+func (c *cluster) reportRollouts() error { return c.forEach(c.apps, c.reportRollout) }
+
 // reportRollout writes a new status to the Deployment of App i.
 func (c *cluster) reportRollout(ctx context.Context, i int) error {
 	d := &appsv1.Deployment{}

@@ -32,10 +32,11 @@ var (
 // operator is one build and configuration of the operator, and what it has cost in each phase.
 type operator struct {
 	lib                    library
-	skipping, headless     bool
+	skipping               bool
 	cluster                *cluster
 	path                   string
 	args                   []string
+	profiles               string // how the paths of its profiles begin, if any are wanted
 	create, restart, churn samples
 }
 
@@ -59,61 +60,52 @@ func (s style) measure(b *bench) ([]result, error) {
 	return append(ours.compare(s.name, theirs), skipping.compare(s.name+", skipping", theirs)...), nil
 }
 
-// measureGrowth compares Wherry with itself. It takes the style that uses all of the machinery.
-func measureGrowth(b *bench) (_ []result, err error) {
-	// For each address that it gives to a Service, kube-apiserver counts all others. That quadratic work would share the operator's cores.
-	small, large := &operator{lib: compat, skipping: true, headless: true}, &operator{lib: compat, skipping: true, headless: true}
-	// Both clusters run at the same time, so that the operators can take turns: the speed of a machine changes within minutes.
-	larger := *b
-	larger.running = nil
-	defer func() { err = errors.Join(err, larger.stopCluster()) }()
-	if err := apply.create(&larger, 10*b.resources, large); err != nil {
-		return nil, err
-	}
-	rounds := min(b.rounds, 3)
-	if err := apply.create(b, b.resources, slices.Repeat([]*operator{small}, rounds)...); err != nil {
-		return nil, err
-	}
-	if err := restartInTurns(rounds, small, large); err != nil {
-		return nil, err
-	}
-	return large.compare(fmt.Sprintf("Wherry, %d against %d resources", 10*b.resources, b.resources), small), nil
-}
-
-// run measures all phases of the operators in one cluster.
+// run measures all phases of the operators in one cluster. The objects of the last one stay for the restarts.
 func (s style) run(b *bench, apps, rounds int, operators ...*operator) error {
-	if err := s.create(b, apps, operators...); err != nil {
+	for _, o := range operators {
+		if err := s.prepare(b, apps, o); err != nil {
+			return err
+		}
+		if err := o.createObjects(); err != nil {
+			return err
+		}
+	}
+	if err := b.running.reportRollouts(); err != nil {
 		return err
 	}
 	return restartInTurns(rounds, operators...)
 }
 
-// create lets each operator create all objects. Those of the last one stay.
-func (s style) create(b *bench, apps int, operators ...*operator) error {
-	c, err := b.cluster(apps)
-	if err != nil {
+// prepare builds an operator, and gives it a cluster with so many Apps.
+func (s style) prepare(b *bench, apps int, o *operator) (err error) {
+	if o.cluster, err = b.cluster(apps); err != nil {
 		return err
 	}
-	for _, o := range operators {
-		if o.path, err = b.build("operator", o.lib); err != nil {
-			return err
-		}
-		o.cluster, o.args = c, s.args(o, b.profiles)
-		if err := c.reset(); err != nil {
-			return err
-		}
-		if err := o.start(&o.create, false); err != nil {
-			return err
-		}
+	o.args = []string{"-style", s.name}
+	name := fmt.Sprintf("%s-%d-%s", strings.ReplaceAll(s.name, " ", "-"), apps, o.lib)
+	if o.skipping {
+		o.args, name = append(o.args, "-options", `{"SkipUnchangedWrites": true}`), name+"-skipping"
 	}
-	return c.forEach(apps, c.reportRollout)
+	if b.profiles != "" {
+		o.profiles = filepath.Join(b.profiles, name)
+	}
+	o.path, err = b.build("operator", o.lib)
+	return err
+}
+
+// createObjects measures a start at which no owned object exists.
+func (o *operator) createObjects() error {
+	if err := o.cluster.reset(); err != nil {
+		return err
+	}
+	return o.start("create", &o.create, false)
 }
 
 // restartInTurns restarts each operator once in a round. The last round has churn.
 func restartInTurns(rounds int, operators ...*operator) error {
 	for round := range rounds {
 		for _, o := range operators {
-			if err := o.start(&o.restart, round == rounds-1); err != nil {
+			if err := o.start("restart", &o.restart, round == rounds-1); err != nil {
 				return err
 			}
 		}
@@ -121,27 +113,16 @@ func restartInTurns(rounds int, operators ...*operator) error {
 	return nil
 }
 
-func (s style) args(o *operator, profiles string) []string {
-	args, name := []string{"-style", s.name}, strings.ReplaceAll(s.name, " ", "-")+"-"+string(o.lib)
-	if o.skipping {
-		args, name = append(args, "-options", `{"SkipUnchangedWrites": true}`), name+"-skipping"
-	}
-	if o.headless {
-		args = append(args, "-headless")
-	}
-	if profiles != "" {
-		args = append(args, "-profiles", filepath.Join(profiles, name)) // those of the last restart remain
-	}
-	return args
-}
-
 // churnShare says that one in so many Apps changes in churn.
 const churnShare = 5
 
 // start runs the operator until it has reconciled all Apps, and adds the cost to first. With churn, changes follow.
-func (o *operator) start(first *samples, churn bool) error {
-	c := o.cluster
-	fmt.Printf("... starting the operator on %s, with %d resources\n", o.lib, c.apps)
+func (o *operator) start(name string, first *samples, churn bool) error {
+	c, args := o.cluster, o.args
+	fmt.Printf("... %s: the operator on %s, with %d resources\n", name, o.lib, c.apps)
+	if o.profiles != "" {
+		args = slices.Concat(args, []string{"-profiles", o.profiles + "-" + name}) // those of the last round remain
+	}
 	before, err := c.serverCPU()
 	if err != nil {
 		return err
@@ -159,7 +140,7 @@ func (o *operator) start(first *samples, churn bool) error {
 		*into = append(*into, figures)
 		return nil
 	}
-	err = c.run(o.path, o.args, func(p process) error {
+	err = c.run(o.path, args, func(p process) error {
 		if err := phase(p, c.apps, first); err != nil || !churn {
 			return err
 		}

@@ -39,7 +39,6 @@ func run() error {
 	r, cached := &reconciler{}, &client.CacheOptions{}
 	m := &meter{reconciler: r, done: map[ctrl.Request]bool{}}
 	flag.StringVar(&r.style, "style", comparesFirst, fmt.Sprintf("%q, %q or %q", comparesFirst, createOrUpdate, apply))
-	flag.BoolVar(&r.headless, "headless", false, "apply Services without a cluster IP")
 	flag.StringVar(&m.profiles, "profiles", "", "write profiles up to the first report to `NAME`.cpu and NAME.heap")
 	flag.Func("options", "client.CacheOptions as JSON", probe.Setter(cached))
 	flag.Parse()

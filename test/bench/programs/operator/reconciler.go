@@ -34,8 +34,7 @@ const (
 
 type reconciler struct {
 	client.Client
-	style    string
-	headless bool // the Apply style creates Services without a cluster IP
+	style string
 }
 
 func (r *reconciler) Reconcile(ctx context.Context, req ctrl.Request) (ctrl.Result, error) {
@@ -101,9 +100,6 @@ func (r *reconciler) apply(ctx context.Context, app *workload.App, annotations m
 	service := coreapply.Service(app.Name, app.Namespace).WithLabels(app.Labels).WithOwnerReferences(owner).
 		WithSpec(coreapply.ServiceSpec().WithSelector(app.Selector()).WithPorts(
 			coreapply.ServicePort().WithName("http").WithPort(80).WithProtocol(corev1.ProtocolTCP).WithTargetPort(intstr.FromString("http"))))
-	if r.headless {
-		service.Spec.WithClusterIP(corev1.ClusterIPNone)
-	}
 	deployment := appsapply.Deployment(app.Name, app.Namespace).WithLabels(app.Labels).WithOwnerReferences(owner).
 		WithSpec(appsapply.DeploymentSpec().WithReplicas(app.Spec.Replicas).WithSelector(metaapply.LabelSelector().WithMatchLabels(app.Selector())).
 			WithTemplate(coreapply.PodTemplateSpec().WithLabels(app.Labels).WithAnnotations(annotations).WithSpec(pod)))
