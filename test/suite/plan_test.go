@@ -19,7 +19,7 @@ const root = "../.."
 // TestPlansAreComplete checks that the plans contain each package with tests.
 func TestPlansAreComplete(t *testing.T) {
 	onlyInFull := []string{"test/apiserver/program", "test/bench", "test/bench/failures", "test/bench/manager", "test/bench/stock",
-		"examples/tracing", "test/apiparity/released"}
+		"test/bench/programs/operator", "examples/tracing", "test/apiparity/released"}
 	seen := map[string]bool{}
 	err := fs.WalkDir(os.DirFS(root), ".", func(name string, d fs.DirEntry, err error) error {
 		if err != nil {

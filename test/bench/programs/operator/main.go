@@ -37,7 +37,7 @@ func main() {
 
 func run() error {
 	r, cached := &reconciler{}, &client.CacheOptions{}
-	m := &meter{reconciler: r, done: map[ctrl.Request]bool{}}
+	m := newMeter(r)
 	flag.StringVar(&r.style, "style", comparesFirst, fmt.Sprintf("%q, %q or %q", comparesFirst, createOrUpdate, apply))
 	flag.StringVar(&m.profiles, "profiles", "", "write profiles up to the first report to `NAME`.cpu and NAME.heap")
 	flag.Func("options", "client.CacheOptions as JSON", probe.Setter(cached))

@@ -17,6 +17,7 @@ import (
 	"time"
 
 	ctrl "sigs.k8s.io/controller-runtime"
+	"sigs.k8s.io/controller-runtime/pkg/reconcile"
 
 	"github.com/wherry-dev/wherry/test/bench/internal/probe"
 )
@@ -26,15 +27,22 @@ const quiet = 300 * time.Millisecond
 
 // meter measures the operator.
 type meter struct {
-	reconciler *reconciler
+	reconciler reconcile.Reconciler
 	requests   atomic.Int64
 	profiles   string
 	cpuProfile *os.File
+	// check fires when a phase may have ended. Polling would add CPU time for every second that a slow server takes.
+	check *time.Timer
 
 	mu     sync.Mutex
+	wanted int // Apps to reconcile in this phase
 	active int
 	last   time.Time
 	done   map[ctrl.Request]bool // Apps whose last reconcile in this phase succeeded
+}
+
+func newMeter(r reconcile.Reconciler) *meter {
+	return &meter{reconciler: r, check: time.NewTimer(quiet), done: map[ctrl.Request]bool{}}
 }
 
 func (m *meter) Reconcile(ctx context.Context, req ctrl.Request) (ctrl.Result, error) {
@@ -50,6 +58,9 @@ func (m *meter) Reconcile(ctx context.Context, req ctrl.Request) (ctrl.Result, e
 	if err == nil {
 		m.done[req] = true
 	}
+	if len(m.done) >= m.wanted {
+		m.check.Reset(quiet)
+	}
 	return result, err
 }
 
@@ -64,11 +75,21 @@ func (m *meter) count(next http.RoundTripper) http.RoundTripper {
 	})
 }
 
-// endPhase begins the next phase if so many Apps are done and the operator is idle.
-func (m *meter) endPhase(apps int) bool {
+// awaitPhase returns when so many Apps are done and the operator is idle. Then the next phase begins.
+func (m *meter) awaitPhase(apps int) {
+	m.mu.Lock()
+	m.wanted = apps
+	m.check.Reset(quiet) // the work may be done already
+	m.mu.Unlock()
+	for !m.endPhase() {
+		<-m.check.C
+	}
+}
+
+func (m *meter) endPhase() bool {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	if len(m.done) < apps || m.active > 0 || time.Since(m.last) < quiet {
+	if len(m.done) < m.wanted || m.active > 0 || time.Since(m.last) < quiet {
 		return false
 	}
 	m.done = map[ctrl.Request]bool{}
@@ -84,9 +105,7 @@ func (m *meter) serve() error {
 		if err != nil {
 			return err
 		}
-		for !m.endPhase(apps) {
-			time.Sleep(quiet / 5)
-		}
+		m.awaitPhase(apps)
 		spent := probe.CPUTime() - before
 		pprof.StopCPUProfile()
 		peak, err := probe.PeakMemory()
