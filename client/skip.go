@@ -64,15 +64,15 @@ func (s *skipper) try(req *request) (skipped *result, ended func(*result, Outcom
 	if req.disableReadYourWrites {
 		s.memory.Untracked(req.kind.GroupKind())
 	}
-	_, uncached := s.uncached[req.kind]
-	changes := req.verb == VerbUpdate || req.verb == VerbPatch || req.verb == VerbApply
-	if !ptr.Deref(req.skipUnchanged, s.byDefault) || uncached || !changes || req.subResource != "" && req.subResource != "status" {
+	target := unchanged.Target{
+		Kind: req.kind, Namespace: req.namespace, Name: req.name, SubResource: req.subResource,
+		Manager: req.query.Get("fieldManager"), ContentType: req.bodyType,
+	}
+	if !s.maySkip(req) {
+		s.memory.Forget(target)
 		return nil, nil
 	}
-	write := &unchanged.Write{Body: req.body, Began: time.Now(), Target: unchanged.Target{
-		Kind: req.kind, Namespace: req.namespace, Name: req.name, SubResource: req.subResource,
-		Manager: req.query.Get("fieldManager"), Query: req.query.Encode(), ContentType: req.bodyType,
-	}}
+	write := &unchanged.Write{Target: target, Query: req.query.Encode(), Body: req.body, Began: time.Now()}
 	current, countSkipped := s.current(req)
 	if current != nil {
 		if answer := s.memory.Answer(write, current); answer != nil {
@@ -80,11 +80,21 @@ func (s *skipper) try(req *request) (skipped *result, ended func(*result, Outcom
 			return &result{response: response{contentType: jsonType, body: answer}}, nil
 		}
 	}
+	s.memory.Forget(target)
 	return nil, func(last *result, o Outcome) {
 		if o.Err == nil && !last.droppedFields() { // those are stored as soon as the kind's definition has them
 			s.memory.Sent(write, current, o.Object)
 		}
 	}
+}
+
+// maySkip reports whether a write is of a sort that is skipped if it changes nothing.
+func (s *skipper) maySkip(req *request) bool {
+	_, uncached := s.uncached[req.kind]
+	changes := req.verb == VerbUpdate || req.verb == VerbPatch || req.verb == VerbApply
+	ofObject := req.subResource == "" || req.subResource == "status"
+	warnsOfDrops := req.query.Get("fieldValidation") != metav1.FieldValidationIgnore
+	return ptr.Deref(req.skipUnchanged, s.byDefault) && !uncached && changes && ofObject && warnsOfDrops
 }
 
 // current returns the cached object from which a write could be answered, or nil. A Go type may lack fields of the server. So

@@ -4,6 +4,7 @@
 package cache_test
 
 import (
+	"errors"
 	"flag"
 	"fmt"
 	"math/rand/v2"
@@ -64,8 +65,11 @@ type skipWriter struct {
 
 	client                client.Client
 	requests              atomic.Int64 // since the restart
+	loseAnswer            atomic.Bool  // of the next request
 	skipped, afterRestart int
 }
+
+var errAnswerLost = errors.New("the answer was lost")
 
 func (w *skipWriter) restart() {
 	counting := rest.CopyConfig(config)
@@ -73,7 +77,11 @@ func (w *skipWriter) restart() {
 	counting.Wrap(func(next http.RoundTripper) http.RoundTripper {
 		return promhttp.RoundTripperFunc(func(r *http.Request) (*http.Response, error) {
 			w.requests.Add(1)
-			return next.RoundTrip(r)
+			answer, err := next.RoundTrip(r)
+			if err == nil && w.loseAnswer.Swap(false) {
+				return nil, errors.Join(errAnswerLost, answer.Body.Close())
+			}
+			return answer, err
 		})
 	})
 	var err error

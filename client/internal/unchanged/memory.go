@@ -23,17 +23,21 @@ const resendAfter = 30 * time.Minute
 type Target struct {
 	Kind                         schema.GroupVersionKind
 	Namespace, Name, SubResource string
-	Manager, Query, ContentType  string
+	Manager, ContentType         string
 }
 
 // Write is an update, a patch or an apply.
 type Write struct {
 	Target
+	Query string
 	Body  []byte
 	Began time.Time
 }
 
 func (w *Write) isApply() bool { return w.ContentType == string(types.ApplyPatchType) }
+
+// hash tells the writes of one target apart.
+func (w *Write) hash() uint64 { return maphash.Bytes(seed, w.Body) ^ maphash.String(seed, w.Query) }
 
 // Memory remembers the last write of each target, as hashes. Its zero value is ready, and it is safe for concurrent use.
 type Memory struct {
@@ -63,7 +67,7 @@ func stateOf(obj metav1.Object) uint64 {
 
 // Answer returns the current object as JSON if the write would not change it and need not be repeated yet, and otherwise nil.
 func (m *Memory) Answer(w *Write, current metav1.Object) []byte {
-	body, state := maphash.Bytes(seed, w.Body), stateOf(current)
+	body, state := w.hash(), stateOf(current)
 	last, fresh := m.recall(w)
 	if !fresh || current.GetDeletionTimestamp() != nil { // any write can complete a deletion
 		return nil
@@ -81,24 +85,33 @@ func (m *Memory) Answer(w *Write, current metav1.Object) []byte {
 	if err != nil || compare && !applied(w, current, answer) {
 		return nil
 	}
-	m.remember(w, record{body, state, last.sent})
+	m.remember(w.key(), record{body, state, last.sent})
 	return answer
 }
 
 // Sent records a successful write, with the cached object from before it, or nil, and the object of the answer.
 func (m *Memory) Sent(w *Write, before, after metav1.Object) {
-	r := record{body: maphash.Bytes(seed, w.Body), sent: time.Now()}
+	r := record{body: w.hash(), sent: time.Now()}
 	// A write that has changed something proves nothing: sent again, it may conflict, or append to a list once more.
 	if before != nil && after != nil && stateOf(before) == stateOf(after) && !hidesNewTime(w, after) {
 		r.state = stateOf(after)
 	}
-	m.remember(w, r)
-	m.remember(w.forAnyObject(), r)
+	m.remember(w.key(), r)
+	m.remember(w.keyForAnyObject(), r)
 }
 
-func (w Write) forAnyObject() *Write {
+// Forget must be called before a write is sent. Whatever its outcome, the one before is then no longer known to be in place.
+func (m *Memory) Forget(t Target) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	delete(m.last, t.key())
+}
+
+func (t Target) key() uint64 { return maphash.Comparable(seed, t) }
+
+func (w Write) keyForAnyObject() uint64 {
 	w.Namespace, w.Name = "", ""
-	return &w
+	return w.key() ^ maphash.String(seed, w.Query)
 }
 
 // wasAccepted reports whether the server has taken such a write for any object of the kind. It refuses even an empty patch
@@ -106,7 +119,7 @@ func (w Write) forAnyObject() *Write {
 func (m *Memory) wasAccepted(w *Write) bool {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	_, found := m.last[maphash.Comparable(seed, w.forAnyObject().Target)]
+	_, found := m.last[w.keyForAnyObject()]
 	return found
 }
 
@@ -125,18 +138,18 @@ func (m *Memory) recall(w *Write) (last record, fresh bool) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	m.prune()
-	last, found := m.last[maphash.Comparable(seed, w.Target)]
+	last, found := m.last[w.key()]
 	if !found {
 		last = record{sent: m.begun}
 	}
 	return last, time.Since(last.sent) < resendAfter && time.Since(m.untracked[w.Kind.GroupKind()]) >= resendAfter
 }
 
-func (m *Memory) remember(w *Write, r record) {
+func (m *Memory) remember(key uint64, r record) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	m.prune()
-	m.last[maphash.Comparable(seed, w.Target)] = r
+	m.last[key] = r
 }
 
 // prune prepares the memory at its first use, and drops old records now and then. The caller holds mu.
