@@ -49,8 +49,8 @@ func run(args []string) error {
 	only := flags.String("only", "", "measure only rows whose name matches this `REGEXP`; build and growth need this. The rows are "+rowNames())
 	var b bench
 	flags.IntVar(&b.rounds, "rounds", 9, "how often each library does short work; the result is the median")
-	flags.IntVar(&b.resources, "resources", defaultResources, "the number of custom resources, at least 15; the styles CreateOrUpdate and Apply take a third")
-	flags.StringVar(&b.profiles, "profiles", "", "write CPU and heap profiles of the operator's starts to this `FOLDER`, which distorts the figures")
+	flags.IntVar(&b.resources, "resources", defaultResources, "the number of custom resources, at least 15; the rows CreateOrUpdate and Apply take a third, and growth compares with ten times as many")
+	flags.StringVar(&b.profiles, "profiles", "", "write CPU and heap profiles of the operator's last creation and restart to this `FOLDER`, which distorts the figures")
 	_ = flags.Parse(args) // exits after an error
 	if flags.NArg() > 0 {
 		return fmt.Errorf("unexpected argument %q: there are only flags, see -h", flags.Arg(0))

@@ -54,7 +54,7 @@ type result struct {
 	Ratio  float64    `json:"ratio"`
 }
 
-var heading = fmt.Sprintf("Wherry is compared with controller-runtime (\"other\"), or for growth with itself. A target is the highest ratio wanted with %d resources.\n"+
+var heading = fmt.Sprintf("Wherry is compared with controller-runtime (\"other\"), or for growth with itself at a tenth of the size.\nA target is the highest ratio wanted with %d resources.\n"+
 	"%-48s %-18s %8s %8s %6s %s", defaultResources, "", "", "Wherry", "other", "ratio", "target")
 
 func (r result) String() string {
