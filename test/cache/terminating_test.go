@@ -19,6 +19,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/types"
 	"k8s.io/client-go/rest"
+	"k8s.io/client-go/util/retry"
 
 	ctrl "github.com/wherry-dev/wherry"
 	"github.com/wherry-dev/wherry/client"
@@ -191,9 +192,13 @@ func writeIntoTerminating(t *testing.T, mgr manager.Manager, bye string, goesOn 
 		}
 
 		f, w, round := n.object(bye, "f").(*corev1.ConfigMap), &Widget{}, fmt.Sprint("round ", events)
-		must(t, c.Get(ctx, client.ObjectKeyFromObject(f), f))
-		f.Data = map[string]string{"round": round}
-		must(t, c.Update(ctx, f), c.Get(ctx, client.ObjectKeyFromObject(f), f))
+		update := func() error {
+			must(t, c.Get(ctx, client.ObjectKeyFromObject(f), f))
+			f.Data = map[string]string{"round": round}
+			return c.Update(ctx, f)
+		}
+		// The namespace controller may set its deletionTimestamp between the read and the write.
+		must(t, retry.RetryOnConflict(retry.DefaultBackoff, update), c.Get(ctx, client.ObjectKeyFromObject(f), f))
 		w.Namespace, w.Name = bye, "w"
 		must(t, c.Status().Patch(ctx, w, client.RawPatch(types.MergePatchType, fmt.Appendf(nil, `{"status":{"phase":%q}}`, round))))
 		must(t, c.Get(ctx, client.ObjectKeyFromObject(w), w))
