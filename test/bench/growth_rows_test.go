@@ -22,6 +22,7 @@ func TestShortRunsCoverTheLongOne(t *testing.T) {
 		"long fails":      {long: 4 * time.Second, longErr: io.EOF, wantTime: 6 * time.Second, wantRuns: 2},
 		"short fails":     {long: 10 * time.Second, shortErr: io.EOF, wantTime: 10 * time.Second, wantRuns: 1},
 	} {
+		// The sleeps stand for work. They pass on the fake clock of synctest, so the times are exact.
 		synctest.Test(t, func(t *testing.T) {
 			began, runs := time.Now(), 0
 			err := repeatDuring(

@@ -27,6 +27,7 @@ func TestPhaseEndsWhenTheOperatorIsIdle(t *testing.T) {
 		"a failure":            {"a b a! a", 0, 4*time.Second + quiet},
 		"asked after the work": {"a b", time.Minute, time.Minute},
 	} {
+		// The sleeps stand for work. They pass on the fake clock of synctest, so the times are exact.
 		synctest.Test(t, func(t *testing.T) {
 			var err error
 			m := newMeter(reconcile.Func(func(context.Context, ctrl.Request) (ctrl.Result, error) {
