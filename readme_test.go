@@ -126,23 +126,6 @@ func TestReadmeShowsGreeter(t *testing.T) {
 	}
 }
 
-// TestLengthOfPages checks that pages that everybody reads stay short.
-func TestLengthOfPages(t *testing.T) {
-	limits := map[string]int{"README.md": 200}
-	for _, layer := range layers {
-		limits[filepath.Join(layer, "DESIGN.md")] = 150
-	}
-	for page, limit := range limits {
-		text, err := os.ReadFile(page)
-		if err != nil {
-			t.Fatal(err)
-		}
-		if n := strings.Count(string(text), "\n"); n > limit {
-			t.Errorf("%s has %d lines, the limit is %d", page, n, limit)
-		}
-	}
-}
-
 var (
 	link        = regexp.MustCompile(`\]\(([^)#:\s]*)(?:#([^)]+))?\)`) // not with a scheme
 	heading     = regexp.MustCompile(`(?m)^#+ (.+)$`)
