@@ -26,8 +26,10 @@ const module = "github.com/wherry-dev/wherry"
 // layers are the top-level folders, lowest first. A package imports only packages in its own folder or in lower layers.
 var layers = []string{"client", "cache", "cluster", "webhook", "manager", "controller"}
 
-// leaves may be imported from every layer. They import only client/log.
-var leaves = []string{"manager/metrics", "manager/healthz", "internal/embedded", "internal/manifest", "internal/printable", "internal/rawjson", "internal/routing", "internal/writes"}
+// isLeaf reports whether a package may be imported from every layer. A leaf imports only client/log.
+func isLeaf(rel string) bool {
+	return rel == "manager/metrics" || rel == "manager/healthz" || within(rel, "internal")
+}
 
 // testPackages are helpers for tests, and adapters. They may import everything, and only tests import them.
 var testPackages = []string{
@@ -151,12 +153,12 @@ func importError(from, to string) string {
 		return "is only for tests"
 	case withinAny(from, testPackages):
 		return ""
-	case slices.Contains(leaves, from):
+	case isLeaf(from):
 		if to != "client/log" {
 			return "is not client/log, the only allowed import"
 		}
 		return ""
-	case slices.Contains(leaves, to) || layerOf(from) == -1:
+	case isLeaf(to) || layerOf(from) == -1:
 		return ""
 	case layerOf(to) == -1:
 		return "is above all layers"
