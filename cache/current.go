@@ -32,7 +32,9 @@ func (c *informerCache) CurrentObject(gvk schema.GroupVersionKind, form apiutil.
 	return obj, func() { i.counts.skipped.Add(1) }
 }
 
-// isBehind reports whether the informer knows that it may lack changes.
+// isBehind reports whether there is any doubt that the store is up to date.
 func (i *informer) isBehind() bool {
-	return i.counts.watches.Load() == 0 || i.storeVersion() == "" || i.lister.health.latestError() != nil || i.isLate()
+	_, _, mayBeRestored := i.lister.restore.counts()
+	watchWorks := i.counts.watches.Load() > 0 && i.lister.continuity.hasRecentSign() && i.lister.health.latestError() == nil
+	return !watchWorks || mayBeRestored || i.storeVersion() == "" || i.isLate()
 }

@@ -80,8 +80,7 @@ func (f *forwarder) list(ctx context.Context) bool {
 		last := endsList(event)
 		if last {
 			f.lw.cutLists.Store(0)
-			f.lw.counts.lists.Add(1)
-			f.lw.listed()
+			f.lw.listCompleted()
 		}
 		// Any other event comes after the objects of the list. From then on, a busy kind must not extend the wait.
 		onlyAdded = onlyAdded && event.Type == watch.Added
@@ -99,6 +98,7 @@ func (f *forwarder) list(ctx context.Context) bool {
 func (f *forwarder) changes(ctx context.Context) {
 	f.lw.counts.watches.Add(1)
 	defer f.lw.counts.watches.Add(-1)
+	defer f.lw.continuity.ended()
 	works := time.AfterFunc(minWatch, func() {
 		f.lw.shortWatches.Store(0)
 		f.lw.absent.Store(false)
@@ -125,6 +125,8 @@ func (f *forwarder) changes(ctx context.Context) {
 			event, err := f.lw.prepareEvent(event)
 			if err != nil {
 				f.lw.health.failed(ctx, err)
+			} else {
+				f.lw.continuity.received()
 			}
 			if !f.send(ctx, event) || err != nil {
 				return

@@ -6,6 +6,7 @@ package cache
 import (
 	"context"
 	"errors"
+	"sync/atomic"
 	"time"
 
 	"golang.org/x/time/rate"
@@ -41,6 +42,8 @@ type informer struct {
 	left          chan struct{}   // closed when its namespace is no longer selected
 	excused       <-chan struct{} // closed when its namespace is forbidden; nil without SkipForbiddenNamespaces
 	unreadableLog rate.Sometimes
+	// accepted counts own writes, and acceptedAtRefusal is its value when a live read was last forbidden.
+	accepted, acceptedAtRefusal atomic.Int64
 }
 
 func (c *informerCache) newInformerOf(example runtime.Object, gvk schema.GroupVersionKind, mapping *meta.RESTMapping, sc scope) (*informer, error) {

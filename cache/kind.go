@@ -97,7 +97,9 @@ func (k *kind) syncedInformers(ctx context.Context, namespace string) (synced []
 		return informers, err
 	}
 	for _, i := range informers {
-		if err := i.waitForSync(ctx, k.stopped); err == nil {
+		if i.mayBeGranted() {
+			synced = append(synced, i)
+		} else if err := i.waitForSync(ctx, k.stopped); err == nil {
 			synced = append(synced, i)
 		} else if namespace != AllNamespaces || !isClosed(i.left) && !isClosed(i.excused) {
 			return nil, fmt.Errorf("cache %s: %w", k.gvk, err)
@@ -121,7 +123,7 @@ func (k *kind) get(ctx context.Context, key client.ObjectKey, out client.Object,
 		return (&CacheReader{groupVersionKind: k.gvk}).copyOut(nil, key, out, nil)
 	}
 	i, read := informers[0], (*informer).read
-	uncached := k.uncached || i.lister.absent.Load()
+	uncached := k.uncached || i.lister.absent.Load() || i.mayBeGranted()
 	if uncached {
 		read = (*informer).readUncached
 	} else if err := i.waitForSync(ctx, k.stopped); err != nil {
@@ -169,12 +171,11 @@ func (k *kind) list(ctx context.Context, out client.ObjectList, o *client.ListOp
 		excuses := func(err error) bool {
 			return i.excused != nil && o.Namespace == AllNamespaces && apierrors.IsForbidden(err)
 		}
-		if k.uncached || i.lister.absent.Load() {
-			more, err = i.readUncached(ctx, i.selectionOf(q), q)
-			if excuses(err) {
-				continue
+		if k.uncached || i.lister.absent.Load() || i.mayBeGranted() {
+			if more, err = i.readUncached(ctx, i.selectionOf(q), q); excuses(err) {
+				more, err = i.index.find(q)
 			}
-		} else if o.DisableReadYourWritesConsistency || i.writes.Len() == 0 || i.counts.watches.Load() == 0 && excuses(i.lister.health.latestError()) {
+		} else if o.DisableReadYourWritesConsistency || i.writes.Len() == 0 || o.Namespace == AllNamespaces && i.isForbidden() {
 			more, err = i.index.find(q)
 		} else if more, err = i.read(ctx, i.selectionOf(q), q); excuses(err) {
 			more, err = i.index.find(q) // it has lost its role binding, so the own write may never arrive

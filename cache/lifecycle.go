@@ -87,7 +87,7 @@ func (c *informerCache) maintain(ctx context.Context) {
 // may be kept in another storage.
 func (c *informerCache) checkVersions() {
 	for _, i := range c.allInformers() {
-		i.lister.askForVersion()
+		i.lister.suspectRestore()
 	}
 }
 

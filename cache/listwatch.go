@@ -24,9 +24,12 @@ import (
 	utilnet "k8s.io/apimachinery/pkg/util/net"
 	"k8s.io/apimachinery/pkg/watch"
 	"k8s.io/client-go/rest"
+	"k8s.io/utils/ptr"
 
+	"github.com/wherry-dev/wherry/cache/internal/ownwrites"
 	"github.com/wherry-dev/wherry/cache/packed"
 	"github.com/wherry-dev/wherry/client/apiutil"
+	"github.com/wherry-dev/wherry/internal/watchhttp"
 )
 
 // listWatch sends the lists and watches of one informer. Each call sends one request and passes its result on: client-go's
@@ -35,15 +38,17 @@ type listWatch struct {
 	gvk      schema.GroupVersionKind
 	resource string
 	// namespace is empty for all namespaces and for kinds without.
-	namespace string
-	scope     *scope
-	client    rest.Interface
-	metadata  bool         // request metadata only
-	onlyJSON  bool         // the objects cannot be read from protobuf
-	packed    *packed.Kind // what packed objects decode into, nil if objects are stored decoded
-	newItem   func() runtime.Object
-	health    *health
-	counts    *counts
+	namespace  string
+	scope      *scope
+	client     rest.Interface
+	timeout    time.Duration // of a list request, or 0
+	namespaced bool
+	metadata   bool         // request metadata only
+	onlyJSON   bool         // the objects cannot be read from protobuf
+	packed     *packed.Kind // what packed objects decode into, nil if objects are stored decoded
+	newItem    func() runtime.Object
+	health     *health
+	counts     *counts
 	// shortWatches is the number of watches in a row that ended before minWatch, without an event.
 	shortWatches atomic.Int32
 	// cutLists is the number of streamed lists in a row that were closed before their end.
@@ -53,6 +58,7 @@ type listWatch struct {
 	// changesLabels is set once the transform has changed a label. The server cannot apply the selectors of reads then.
 	changesLabels atomic.Bool
 
+	continuity    continuity
 	restore       *restoreState
 	versionWanted chan struct{} // see askForVersion
 	listAgain     chan struct{} // see retryTransform
@@ -100,8 +106,10 @@ func (c *informerCache) newListWatch(example runtime.Object, gvk schema.GroupVer
 	_, readsProtobuf := example.(interface{ Unmarshal([]byte) error })
 	lw.onlyJSON = form == apiutil.Unstructured || form == apiutil.Typed && !apiutil.SpeaksProtobuf(gvk) && (c.config.ContentType == "" || !readsProtobuf)
 	if mapping.Scope.Name() == meta.RESTScopeNameNamespace {
-		lw.namespace = sc.namespace
+		lw.namespace, lw.namespaced = sc.namespace, true
 	}
+	lw.timeout = c.http.Timeout
+	httpClient := watchhttp.Client(c.http)
 	config, scheme := rest.CopyConfig(c.config), metadataScheme
 	switch {
 	case c.packs(example, gvk, sc):
@@ -119,10 +127,10 @@ func (c *informerCache) newListWatch(example runtime.Object, gvk schema.GroupVer
 	lw.newItem = func() runtime.Object { return newLike(example, gvk) }
 	var err error
 	if form == apiutil.Typed && lw.packed == nil && (config.ContentType == runtime.ContentTypeJSON || lw.onlyJSON) {
-		lw.client, err = lw.jsonClient(config, serializer.NewCodecFactory(scheme).WithoutConversion(), c.http)
+		lw.client, err = lw.jsonClient(config, serializer.NewCodecFactory(scheme).WithoutConversion(), httpClient)
 		return lw, err
 	}
-	lw.client, err = apiutil.RESTClientForGVK(gvk, false, form == apiutil.Unstructured && lw.packed == nil, config, serializer.NewCodecFactory(scheme), c.http)
+	lw.client, err = apiutil.RESTClientForGVK(gvk, false, form == apiutil.Unstructured && lw.packed == nil, config, serializer.NewCodecFactory(scheme), httpClient)
 	return lw, err
 }
 
@@ -166,10 +174,16 @@ func (lw *listWatch) listAll(ctx context.Context, opts metav1.ListOptions) (runt
 		lw.latestListed.Store(new(list.ResourceVersion))
 	}
 	if list.Continue == "" {
-		lw.counts.lists.Add(1)
-		lw.listed()
+		lw.listCompleted()
 	}
 	return list, nil
+}
+
+// listCompleted is called at the end of each of the reflector's lists, before the store gets it.
+func (lw *listWatch) listCompleted() {
+	lw.counts.lists.Add(1)
+	lw.continuity.listed()
+	lw.listed()
 }
 
 // watch opens a watch of the scope for the reflector.
@@ -185,9 +199,8 @@ func (lw *listWatch) watch(ctx context.Context, opts metav1.ListOptions) (watch.
 	opts.Watch = true
 	opts.AllowWatchBookmarks = lw.scope.bookmarks || streamsList // a bookmark marks the end of a streamed list
 	req := lw.request(lw.namespace, opts)
-	if opts.TimeoutSeconds != nil {
-		req.Timeout(time.Duration(*opts.TimeoutSeconds) * time.Second)
-	}
+	timeout := time.Duration(ptr.Deref(opts.TimeoutSeconds, 0)) * time.Second
+	req.Timeout(timeout)
 	if lw.metadata {
 		req.SetHeader("Accept", metadataItems)
 	}
@@ -198,9 +211,8 @@ func (lw *listWatch) watch(ctx context.Context, opts metav1.ListOptions) (watch.
 		}
 		return nil, err
 	}
-	if !streamsList && utilnet.IsConnectionRefused(lw.health.latestError()) {
-		// The server was down, as it is for a restore, and the reflector resumes its watch. After other failures it lists.
-		lw.askForVersion()
+	if direct := lw.continuity.opened(timeout); !direct && !streamsList {
+		lw.suspectRestore() // the last watch was interrupted, as it is for a restore
 	}
 	return lw.forward(ctx, w, streamsList, restored), nil
 }
@@ -211,6 +223,36 @@ func (lw *listWatch) askForVersion() {
 	case lw.versionWanted <- struct{}{}:
 	default:
 	}
+}
+
+// suspectRestore has the informer compare its version with the server's soon.
+func (lw *listWatch) suspectRestore() {
+	lw.restore.suspect()
+	lw.askForVersion()
+}
+
+// probeName is the name that a request for the server's version selects. It does no harm if an object has it.
+const probeName = "wherry-version-probe"
+
+// latestVersion asks for the server's latest version. The request names one object in one namespace, because a server reads
+// objects from etcd until it has found enough that match the selectors. exact is false if the server has no such version, as
+// some aggregated ones.
+func (lw *listWatch) latestVersion(ctx context.Context) (version string, exact bool, err error) {
+	opts, namespace := metav1.ListOptions{Limit: 1}, lw.namespace
+	if _, named := lw.scope.field.RequiresExactMatch(metav1.ObjectNameField); !named { // a role may allow only that name
+		opts.FieldSelector = metav1.ObjectNameField + "=" + probeName
+	}
+	if lw.namespaced && namespace == "" {
+		namespace = metav1.NamespaceDefault
+	}
+	list, err := lw.list(ctx, namespace, opts)
+	if exact = err == nil && ownwrites.IsNumber(list.ResourceVersion); !exact && (err == nil || apierrors.IsBadRequest(err)) {
+		list, err = lw.list(ctx, lw.namespace, metav1.ListOptions{Limit: 1})
+	}
+	if err != nil {
+		return "", false, err
+	}
+	return list.ResourceVersion, exact, nil
 }
 
 func isExpired(err error) bool { return apierrors.IsResourceExpired(err) || apierrors.IsGone(err) }
@@ -240,7 +282,7 @@ func (lw *listWatch) request(namespace string, opts metav1.ListOptions) *rest.Re
 
 // list sends one list request. The objects it returns are ready to be stored.
 func (lw *listWatch) list(ctx context.Context, namespace string, opts metav1.ListOptions) (*internalversion.List, error) {
-	req := lw.request(namespace, opts)
+	req := lw.request(namespace, opts).Timeout(lw.timeout)
 	if lw.metadata {
 		req.SetHeader("Accept", metadataList)
 	}

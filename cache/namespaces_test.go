@@ -181,3 +181,27 @@ func TestRevokedNamespaceDoesNotStopLists(t *testing.T) {
 		r.want(time.Since(began), "0s")
 	})
 }
+
+// The reflector of a forbidden namespace tries again only after up to a minute.
+func TestOwnWriteAfterALateRoleBinding(t *testing.T) {
+	for _, listedBefore := range []bool{false, true} {
+		within(t, func(t *testing.T) {
+			r := start(t, cache.Options{NamespaceSelector: selector("managed"), SkipForbiddenNamespaces: true},
+				tenant("a", "yes"), tenant("b", "yes"), configMap("a", "old"), configMap("b", "two"))
+			if listedBefore {
+				r.list()
+			}
+			granted := forbid(r.server, "a")
+			r.server.Expire("configmaps")
+			r.list()
+			time.Sleep(5 * time.Minute) // virtual time
+			granted.Store(true)
+			began := time.Now()
+			r.must(r.client.Create(t.Context(), cm("a", "new")))
+			r.want(r.list(), "[a/new a/old b/two]")
+			r.want(r.list(client.InNamespace("a")), "[a/new a/old]")
+			r.want(r.get("a", "new") != nil, true)
+			r.want(time.Since(began), "0s")
+		})
+	}
+}

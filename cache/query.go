@@ -63,9 +63,12 @@ func (r *CacheReader) query(o *client.ListOptions, form apiutil.Form) (*query, e
 	}
 	for _, t := range q.fields {
 		builtin := t.field == metav1.ObjectNameField || t.field == namespaceField
-		if _, function := r.indexer.function(q, t.field); function == nil && !builtin {
+		_, function := r.indexer.function(q, t.field)
+		if function == nil && !builtin {
 			return nil, noIndex(r.groupVersionKind, t.field)
 		}
+		// An unreadable object may have any value. One tenant's would otherwise fail the map functions of all.
+		q.skipUnreadable = q.skipUnreadable || function != nil && q.namespace == ""
 	}
 	if o.Continue == "" {
 		return q, nil

@@ -85,9 +85,19 @@ func TestRestartAfterPagedList(t *testing.T) {
 			r.server.Put(configMap("a", "new"))
 			time.Sleep(2 * time.Second)
 			r.want(r.get("a", "new") != nil, true)
-			r.want(r.server.Count("LIST"), 1)
+			r.want(r.wholeLists(), 1)
 		})
 	}
+}
+
+// wholeLists counts the lists that the server got, without the requests for its version.
+func (r *rig) wholeLists() (n int) {
+	for _, req := range r.server.Requests() {
+		if req.Verb == servertest.List && req.Query.Get("limit") != "1" {
+			n++
+		}
+	}
+	return n
 }
 
 // The watch cache of an older server stays behind etcd while a kind has no events, and refuses lists with etcd's version.
@@ -100,7 +110,7 @@ func TestListAgainWithoutEvents(t *testing.T) {
 		r.server.Put(object(widgetKind, "a", "other"))
 		r.server.Expire("configmaps")
 		time.Sleep(5 * time.Second)
-		r.want(r.server.Count("LIST"), 2)
+		r.want(r.wholeLists(), 2)
 		for _, req := range r.server.Requests() {
 			r.want(req.Verb == servertest.List && req.Query.Has("resourceVersion"), false)
 		}

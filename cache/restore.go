@@ -21,9 +21,11 @@ type restoreState struct {
 
 	mu       sync.Mutex
 	restores int
-	noticed  chan struct{} // closed from a restore until the reflector asks for the latest state
-	mustList bool          // the same, as a value
-	outdated string        // the store's version from then until it is filled again
+	// suspicions counts the signs of a restore, and cleared those that a later answer of the server has refuted.
+	suspicions, cleared int
+	noticed             chan struct{} // closed from a restore until the reflector asks for the latest state
+	mustList            bool          // the same, as a value
+	outdated            string        // the store's version from then until it is filled again
 }
 
 // storeVersion returns the version that the store has reached, or "" while its objects are from before a restore.
@@ -52,11 +54,26 @@ func (r *restoreState) admit(asksForLatest bool) (<-chan struct{}, error) {
 	return r.noticed, nil
 }
 
-// count returns how many restores have been noticed.
-func (r *restoreState) count() int {
+// suspect records a sign of a restore. Without one, a low version proves nothing: some aggregated servers give a list the
+// version of its newest item.
+func (r *restoreState) suspect() {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	return r.restores
+	r.suspicions++
+}
+
+// counts returns how many restores have been noticed and suspected, and whether a suspicion is open.
+func (r *restoreState) counts() (restores, suspicions int, open bool) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return r.restores, r.suspicions, r.suspicions > r.cleared
+}
+
+// clear closes the suspicions up to a count.
+func (r *restoreState) clear(suspicions int) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.cleared = max(r.cleared, suspicions)
 }
 
 // notice records the restore after the given count, and reports whether the caller is the first to do so.
@@ -72,12 +89,13 @@ func (r *restoreState) notice(count int) bool {
 }
 
 // expectVersion is called before a request for the server's latest state. The function that it returns takes the version
-// of the answer. If the process had seen a newer one, it has the kind listed again.
+// of the answer. If a restore was suspected and the process had seen a newer version, it has the kind listed again.
 func (i *informer) expectVersion(before ownwrites.Pending) func(answered string) {
-	restores := i.lister.restore.count()
+	restores, suspicions, suspected := i.lister.restore.counts()
 	seen := before.Newest(i.storeVersion())
 	return func(answered string) {
-		if !ownwrites.Older(answered, seen) || !i.lister.restore.notice(restores) {
+		defer i.lister.restore.clear(suspicions)
+		if !suspected || !ownwrites.Older(answered, seen) || !i.lister.restore.notice(restores) {
 			return
 		}
 		i.writes.Reset()

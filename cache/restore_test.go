@@ -5,6 +5,7 @@ package cache_test
 
 import (
 	"bytes"
+	"encoding/json"
 	"fmt"
 	"io"
 	"net"
@@ -16,6 +17,7 @@ import (
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/fields"
 
 	"github.com/wherry-dev/wherry/cache"
 	"github.com/wherry-dev/wherry/client/servertest"
@@ -50,6 +52,7 @@ func TestServerRestoredFromBackup(t *testing.T) {
 			r.restoreFrom(backup)
 			r.must(r.client.Patch(r.Context(), cm("a", "kept"), merge(`{"data":{"n":"1"}}`)))
 		},
+		"no write, and no connection is refused": (*rig).restoreFrom,
 		"no write": func(r *rig, backup *servertest.Server) {
 			r.server.Refuse("configmaps", &net.OpError{Op: "dial", Err: syscall.ECONNREFUSED})
 			r.server.Cut("configmaps")
@@ -100,4 +103,57 @@ func TestUnchangedObjectIsNoRestore(t *testing.T) {
 		time.Sleep(time.Minute)
 		r.want(r.server.Count(""), 0)
 	})
+}
+
+// Some aggregated API servers give a list the version of its newest item, so that a deletion lowers it.
+func TestListVersionOfNewestItemIsNoRestore(t *testing.T) {
+	for _, beforeSelecting := range []bool{false, true} {
+		within(t, func(t *testing.T) {
+			log, r := logged(), start(t, cache.Options{}, configMap("a", "old"))
+			r.server.Intercept(func(req *servertest.Request, serve serveFunc) (*http.Response, error) {
+				resp, err := serve()
+				if req.Verb != servertest.List || err != nil {
+					return resp, err
+				}
+				var list corev1.ConfigMapList
+				if err := json.NewDecoder(resp.Body).Decode(&list); err != nil {
+					return nil, err
+				}
+				if list.ResourceVersion = ""; beforeSelecting || len(list.Items) > 0 {
+					list.ResourceVersion = r.server.Object("configmaps", "a", "old").GetResourceVersion()
+				}
+				return servertest.Reply(http.StatusOK, &list), nil
+			})
+			r.list()
+			for range 3 {
+				r.must(r.client.Create(t.Context(), cm("a", "new")), r.client.Delete(t.Context(), cm("a", "new")))
+				r.want(r.list(), "[a/old]")
+				time.Sleep(15 * time.Second) // virtual time
+			}
+			r.want(log(), "")
+			r.want(r.gauge("relists_total"), 1)
+			r.want(r.gauge("unconfirmed_writes"), 0)
+		})
+	}
+}
+
+// Without its watch cache, a server reads objects from etcd until the page is full, unless the request names one.
+func TestRequestForTheVersionNamesOneObject(t *testing.T) {
+	for want, opts := range map[string]cache.Options{
+		"default metadata.name=wherry-version-probe": {DefaultLabelSelector: selector("x=1")},
+		"a metadata.name=wherry-version-probe":       {DefaultNamespaces: map[string]cache.Config{"a": {}}},
+		"default metadata.name=m1":                   {DefaultFieldSelector: fields.OneTermEqualSelector("metadata.name", "m1")},
+	} {
+		within(t, func(t *testing.T) {
+			r := start(t, opts, threeMaps...)
+			r.list()
+			r.must(r.client.Delete(t.Context(), cm("a", "m1")))
+			r.server.Forget()
+			time.Sleep(15 * time.Second) // virtual time
+			requests := r.server.Requests()
+			r.want(len(requests), 1)
+			r.want(requests[0].Namespace+" "+requests[0].Query.Get("fieldSelector"), want)
+			r.want(r.gauge("unconfirmed_writes"), 0)
+		})
+	}
 }

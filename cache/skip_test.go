@@ -35,6 +35,7 @@ func TestSkippedWriteIsSentAgain(t *testing.T) {
 		for _, pause := range []time.Duration{31 * time.Minute, 5 * time.Hour} {
 			r.want(r.patchIsSent(), false)
 			time.Sleep(pause) // virtual time
+			r.server.Bookmark("configmaps")
 			r.want(r.patchIsSent(), true)
 		}
 		r.want(r.patchIsSent(client.SkipUnchanged(false)), true)
@@ -58,6 +59,30 @@ func TestNoWriteIsSkippedInDoubt(t *testing.T) {
 			r.server.Hold("configmaps")
 			r.must(r.client.Create(r.Context(), cm("a", "two")))
 			r.get("a", "two")
+		},
+		"the watch was resumed, and has brought nothing": func(r *rig) {
+			time.Sleep(5 * time.Second) // virtual time
+			r.server.Cut("configmaps")
+			time.Sleep(5 * time.Second)
+		},
+		"the watch has been silent for long": func(*rig) { time.Sleep(2 * time.Minute) },
+		"a write has had a conflict": func(r *rig) {
+			stale := r.get("a", "one")
+			r.server.Hold("configmaps")
+			r.must(r.live.Patch(r.Context(), cm("a", "one"), label))
+			r.want(apierrors.IsConflict(r.client.Update(r.Context(), stale)), true)
+		},
+		"a live read has shown another version": func(r *rig) {
+			r.server.Hold("configmaps")
+			r.must(r.live.Patch(r.Context(), cm("a", "one"), label))
+			var err error
+			r.client, err = client.New(r.server.Config(), client.Options{Mapper: r.server.Mapper(),
+				Cache: &client.CacheOptions{Reader: r.cache, EnableReadYourWritesConsistency: new(true)}})
+			r.must(err)
+			two := cm("a", "two")
+			r.must(r.live.Create(r.Context(), two), r.client.Patch(r.Context(), two, client.MergeFrom(two), client.SkipUnchanged(true)))
+			uncached, _ := inForm(apiutil.Unstructured)
+			r.must(r.client.Get(r.Context(), key("a", "one"), uncached))
 		},
 		"the watch has expired":     func(r *rig) { r.server.Expire("configmaps") },
 		"the object is terminating": func(r *rig) { r.must(r.live.Delete(r.Context(), cm("a", "one"))) },
@@ -111,4 +136,55 @@ func TestEmptyPatchIsStillRefused(t *testing.T) {
 			r.want(apierrors.IsForbidden(r.client.Patch(t.Context(), m, client.MergeFrom(m), skip, client.ForceOwnership)), true)
 		}
 	})
+}
+
+func TestSkippingGoesOnWhenTheWatchWorks(t *testing.T) {
+	for _, streams := range []bool{true, false} {
+		within(t, func(t *testing.T) {
+			r := start(t, cache.Options{}, configMap("a", "one", data("k", "v")))
+			if !streams {
+				r.server.RefuseInitialEvents()
+			}
+			r.get("a", "one")
+			r.patchIsSent()
+			r.want(r.patchIsSent(), false)
+			for _, signOfLife := range []func(){func() { r.server.Bookmark("configmaps") }, func() { r.server.Put(configMap("a", "two")) }} {
+				time.Sleep(5 * time.Second) // virtual time
+				r.server.Cut("configmaps")
+				time.Sleep(5 * time.Second)
+				signOfLife()
+				r.want(r.patchIsSent(), false)
+			}
+		})
+	}
+}
+
+func TestRawPatchIsNeverSkipped(t *testing.T) {
+	within(t, func(t *testing.T) {
+		r := start(t, cache.Options{}, configMap("a", "one"), configMap("a", "two"))
+		r.list()
+		for _, name := range []string{"one", "two", "two"} {
+			r.must(r.client.Patch(t.Context(), cm("a", name), merge(`{}`), client.SkipUnchanged(true)))
+		}
+		r.want(r.server.Count("PATCH"), 3)
+	})
+}
+
+func TestSkippedWriteNeverReturnsAnOlderObject(t *testing.T) {
+	for _, recreated := range []bool{false, true} {
+		within(t, func(t *testing.T) {
+			r := start(t, cache.Options{}, configMap("a", "one", data("k", "v")))
+			r.get("a", "one")
+			r.patchIsSent()
+			r.server.Hold("configmaps")
+			if recreated {
+				r.server.Remove("configmaps", "a", "one")
+			}
+			newer := r.server.Put(configMap("a", "one", data("k", "newer")))
+			m := cm("a", "one")
+			r.must(r.live.Get(t.Context(), key("a", "one"), m))
+			r.must(r.client.Patch(t.Context(), m, client.MergeFrom(m.DeepCopy()), client.SkipUnchanged(true)))
+			r.want([]any{m.Data, m.UID, m.ResourceVersion}, []any{"map[k:newer]", newer.GetUID(), newer.GetResourceVersion()})
+		})
+	}
 }

@@ -82,11 +82,28 @@ func (i *informer) readUncached(ctx context.Context, s ownwrites.Selection, q *q
 	if i.scope.hasOwnTransform() {
 		s.Labels = nil // it may change them
 	}
-	objects := map[string]ownwrites.Object{}
+	objects, accepted := map[string]ownwrites.Object{}, i.accepted.Load()
 	if _, err := i.readPages(ctx, s, objects); apierrors.IsNotFound(err) {
 		return nil, noMatch(i.gvk)
 	} else if err != nil {
+		if apierrors.IsForbidden(err) {
+			i.acceptedAtRefusal.Store(accepted)
+		}
 		return nil, fmt.Errorf("read %s from the API server: %w", i.gvk, err)
 	}
 	return (&consistentRead{i: i, q: q, selection: s}).findIn(&ownwrites.Fact{Objects: objects})
+}
+
+// isForbidden reports whether the informer has no watch because its namespace is forbidden, and the cache goes on without it.
+func (i *informer) isForbidden() bool {
+	return i.excused != nil && i.counts.watches.Load() == 0 && apierrors.IsForbidden(i.lister.health.latestError())
+}
+
+// mayBeGranted reports whether an own write suggests that a forbidden namespace has got its role binding. The reflector finds that
+// out only up to a minute later.
+func (i *informer) mayBeGranted() bool {
+	if i.excused == nil || i.writes.Len() == 0 || i.accepted.Load() == i.acceptedAtRefusal.Load() {
+		return false
+	}
+	return i.isForbidden() || isClosed(i.excused) && !isClosed(i.synced)
 }

@@ -23,7 +23,8 @@ import (
 )
 
 // ErrUnreadable is returned by reads of an object that exists, but does not fit its Go type or makes the transform fail. A
-// List that would select such an object fails with it too, unless it has the option client.SkipUnreadable.
+// List that would select such an object fails with it too, unless it has the option client.SkipUnreadable, or selects by a
+// field index across namespaces.
 type ErrUnreadable struct {
 	GVK schema.GroupVersionKind
 	Key client.ObjectKey

@@ -100,10 +100,13 @@ func TestReadsOfAnUnreadableObject(t *testing.T) {
 			r.want(strings.Contains(text, "Widget a/bad") && strings.Contains(text, bad), true)
 		}
 		r.want(r.series("unreadable_object"), "[example.com Widget a/bad]")
-		for _, selects := range []client.ListOption{client.InNamespace("a"), client.HasLabels{"name"}, client.MatchingFields{"all": "x"}, client.Limit(1)} {
+		for _, selects := range []client.ListOption{client.InNamespace("a"), client.HasLabels{"name"}, client.Limit(1)} {
 			r.want(r.widgets(selects), "unreadable bad")
 			r.want(r.widgets(selects, client.SkipUnreadable), "[a/good]")
 		}
+		r.want(r.widgets(client.MatchingFields{"all": "x"}), "[a/good]")
+		r.want(r.widgets(client.MatchingFields{"all": "x"}, client.InNamespace("a")), "unreadable bad")
+		r.want(r.widgets(client.MatchingFields{"all": "x"}, client.InNamespace("a"), client.SkipUnreadable), "[a/good]")
 		r.want(r.widgets(client.MatchingLabels{"name": "good"}, client.MatchingFields{"all": "x"}), "[a/good]")
 		r.want(r.widgets(client.InNamespace("b"), client.MatchingFields{"all": "x"}), "[]")
 

@@ -7,8 +7,6 @@ import (
 	"context"
 	"time"
 
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
-
 	"github.com/wherry-dev/wherry/cache/internal/ownwrites"
 )
 
@@ -63,12 +61,16 @@ func (i *informer) learnVersion(ctx context.Context, pending ownwrites.Pending) 
 	ctx, cancel := context.WithTimeout(ctx, maintenanceInterval)
 	defer cancel()
 	checkRestore := i.expectVersion(pending)
-	list, err := i.lister.list(ctx, i.lister.namespace, metav1.ListOptions{Limit: 1})
+	version, exact, err := i.lister.latestVersion(ctx)
 	if err != nil {
 		return err
 	}
-	checkRestore(list.ResourceVersion)
-	pending.LearnVersion(list.ResourceVersion)
+	if exact {
+		checkRestore(version)
+	} else {
+		checkRestore("")
+	}
+	pending.LearnVersion(version)
 	i.writes.Prune()
 	return nil
 }

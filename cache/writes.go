@@ -45,6 +45,7 @@ func (c *informerCache) ObserveWrite(write client.Write) func(client.Outcome) {
 				w.writeStart = starts[n]
 			}
 			w.record()
+			i.accepted.Add(1)
 		}
 	}
 }
@@ -129,7 +130,7 @@ func (w *ownWrite) factAbout(one ownwrites.Selection) (fact *ownwrites.Fact, ver
 	visible := w.visibility(obj)
 	if (visible == selected || w.write.Verb == client.VerbCreate && w.write.SubResource == "") &&
 		version != w.objectVersion && ownwrites.AtLeast(w.storeVersion, version) {
-		w.i.lister.askForVersion() // the store had passed this version without the object
+		w.i.lister.suspectRestore() // the store had passed this version without the object
 		return unknown, ""
 	}
 	fact = &ownwrites.Fact{Selection: one, Unclear: visible == undecided || !ownwrites.IsNumber(version)}

@@ -4,6 +4,8 @@
 package ownwrites
 
 import (
+	"strings"
+
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/labels"
 )
@@ -23,6 +25,14 @@ func One(namespace, name string) Selection {
 		s.key = namespace + "/" + name
 	}
 	return s
+}
+
+// OfKey selects the object under a key of the store.
+func OfKey(key string) Selection {
+	if namespace, name, namespaced := strings.Cut(key, "/"); namespaced {
+		return One(namespace, name)
+	}
+	return One("", key)
 }
 
 // Key returns the store's key for a selection that [One] made, and "" for all others.

@@ -1,0 +1,106 @@
+// SPDX-FileCopyrightText: The Wherry Authors
+// SPDX-License-Identifier: Apache-2.0
+
+package cache_test
+
+import (
+	"context"
+	"net/http"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/wherry-dev/wherry/cache"
+	"github.com/wherry-dev/wherry/client"
+	"github.com/wherry-dev/wherry/client/servertest"
+)
+
+// catchUp does what a manager does when it is elected, and returns how long that took.
+func (r *rig) catchUp() time.Duration {
+	began := time.Now()
+	r.cache.(interface{ CatchUp(context.Context) }).CatchUp(r.Context())
+	return time.Since(began)
+}
+
+// failLists answers the next lists with status 500.
+func (r *rig) failLists(count int32) {
+	var lists atomic.Int32
+	r.server.Intercept(func(req *servertest.Request, serve serveFunc) (*http.Response, error) {
+		if req.Verb == servertest.List && lists.Add(1) <= count {
+			return nil, servertest.Failure(http.StatusInternalServerError, "", "no")
+		}
+		return serve()
+	})
+}
+
+// wantCachedReads checks that reads of a/quiet send no request.
+func (r *rig) wantCachedReads() {
+	r.Helper()
+	r.server.Forget()
+	for range 100 {
+		r.want(r.get("a", "quiet") != nil, true)
+		r.want(r.list(client.MatchingLabels{"quiet": "yes"}), "[a/quiet]")
+		time.Sleep(time.Second) // virtual time
+	}
+	r.want(r.server.Count(""), 0)
+}
+
+// standBy returns a filled cache. The server's version is ahead of it, as it is for every kind that seldom changes.
+func standBy(t *testing.T) *rig {
+	r := start(t, cache.Options{}, configMap("a", "quiet", labelled("quiet", "yes")), configMap("a", "changed"), configMap("a", "deleted"))
+	r.list()
+	r.server.Put(tenant("other", "no"))
+	return r
+}
+
+func TestFailedCatchUpLeavesTheCacheOn(t *testing.T) {
+	for failures, logs := range map[int32]bool{1: false, 1000: true} {
+		within(t, func(t *testing.T) {
+			log, r := logged(), standBy(t)
+			r.failLists(failures)
+			r.want(r.catchUp() < time.Second, true)
+			r.wantCachedReads()
+			r.want(strings.Contains(log(), "writes of the last leader"), logs)
+		})
+	}
+}
+
+func TestCatchUpWithALateWatch(t *testing.T) {
+	within(t, func(t *testing.T) {
+		r := standBy(t)
+		r.server.Hold("configmaps")
+		r.server.Put(configMap("a", "changed", data("k", "v")))
+		r.server.Put(configMap("a", "created"))
+		r.server.Remove("configmaps", "a", "deleted")
+		r.server.Put(tenant("other", "yes"))
+		r.failLists(1)
+		r.want(r.catchUp(), "10s")
+		r.wantCachedReads()
+		r.want(r.get("a", "changed").Data, "map[k:v]")
+		r.want(r.get("a", "deleted") == nil, true)
+		r.want(r.list(), "[a/changed a/created a/quiet]")
+
+		r.server.Release("configmaps")
+		synctest.Wait()
+		r.server.Forget()
+		r.want(r.list(), "[a/changed a/created a/quiet]")
+		r.want(r.server.Count(""), 0)
+	})
+}
+
+func TestCatchUpEndsWithANewList(t *testing.T) {
+	within(t, func(t *testing.T) {
+		log, r := logged(), standBy(t)
+		r.server.Intercept(func(req *servertest.Request, serve serveFunc) (*http.Response, error) {
+			if req.Verb == servertest.List {
+				<-req.HTTP.Context().Done()
+			}
+			return serve()
+		})
+		r.server.Expire("configmaps")
+		r.want(r.catchUp() < 5*time.Second, true)
+		r.want(strings.Contains(log(), "writes of the last leader"), false)
+	})
+}
