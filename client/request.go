@@ -117,7 +117,9 @@ func (s *requestSender) do(ctx context.Context, req *request) error {
 	if req.verb != "" {
 		return s.write(ctx, req, resource)
 	}
-	return s.finish(req, resource, send(ctx, req, resource))
+	last := send(ctx, req, resource)
+	defer s.skipper.answered(req, last)
+	return s.finish(req, resource, last)
 }
 
 // write sends a write and notifies the observers before it returns.
@@ -148,6 +150,7 @@ func (s *requestSender) write(ctx context.Context, req *request, resource *resou
 		ended = append(ended, func(o Outcome) { remember(last, o) })
 	}
 	err = s.finish(req, resource, last)
+	defer s.skipper.answered(req, last)
 	if len(ended) > 0 {
 		outcome := newOutcome(req, last)
 		for _, f := range ended {

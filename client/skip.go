@@ -74,7 +74,7 @@ func (s *skipper) try(req *request) (skipped *result, ended func(*result, Outcom
 	}
 	write := &unchanged.Write{Target: target, Query: req.query.Encode(), Body: req.body, Began: time.Now()}
 	current, countSkipped := s.current(req)
-	if current != nil {
+	if current != nil && !req.hasOtherVersion(current) {
 		if answer := s.memory.Answer(write, current); answer != nil {
 			countSkipped()
 			return &result{response: response{contentType: jsonType, body: answer}}, nil
@@ -86,6 +86,32 @@ func (s *skipper) try(req *request) (skipped *result, ended func(*result, Outcom
 			s.memory.Sent(write, current, o.Object)
 		}
 	}
+}
+
+// answered compares what the server has said about an object, in any request, with the cache.
+func (s *skipper) answered(req *request, last *result) {
+	if s.cache == nil || req.name == "" || req.dryRun || !s.memory.InUse() {
+		return
+	}
+	current, _ := s.current(&request{kind: req.kind, namespace: req.namespace, name: req.name})
+	switch {
+	case current == nil:
+	case last.err != nil:
+		s.memory.Compare(current, nil)
+	case req.subResource == "" || req.subResource == "status":
+		s.memory.Compare(current, req.writtenObject(last.response))
+	}
+}
+
+// hasOtherVersion reports whether the caller's object was read at another time than the cached one. It may be newer.
+func (r *request) hasOtherVersion(cached metav1.Object) bool {
+	own, ok := r.into.(metav1.Object)
+	if !ok {
+		return false
+	}
+	otherUID := own.GetUID() != "" && own.GetUID() != cached.GetUID()
+	otherVersion := own.GetResourceVersion() != "" && own.GetResourceVersion() != cached.GetResourceVersion()
+	return otherUID || otherVersion
 }
 
 // maySkip reports whether a write is of a sort that is skipped if it changes nothing.

@@ -122,6 +122,9 @@ func (f *formClient) patch(ctx context.Context, req *request, obj Object, patch 
 		return fmt.Errorf("%s: %w", req, err)
 	}
 	req.bodyType = string(patch.Type())
+	if _, raw := patch.(rawPatch); raw {
+		req.skipUnchanged = new(false) // programs send an empty one to have the object stored again
+	}
 	return f.sender.do(ctx, req)
 }
 

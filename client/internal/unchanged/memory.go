@@ -43,6 +43,7 @@ func (w *Write) hash() uint64 { return maphash.Bytes(seed, w.Body) ^ maphash.Str
 type Memory struct {
 	mu            sync.Mutex
 	last          map[uint64]record
+	contradicted  map[uint64]time.Time // by the state of a cached object
 	untracked     map[schema.GroupKind]time.Time
 	begun, pruned time.Time
 }
@@ -69,7 +70,7 @@ func stateOf(obj metav1.Object) uint64 {
 func (m *Memory) Answer(w *Write, current metav1.Object) []byte {
 	body, state := w.hash(), stateOf(current)
 	last, fresh := m.recall(w)
-	if !fresh || current.GetDeletionTimestamp() != nil { // any write can complete a deletion
+	if !fresh || m.isContradicted(state) || current.GetDeletionTimestamp() != nil { // any write can complete a deletion
 		return nil
 	}
 	compare := false
@@ -98,6 +99,33 @@ func (m *Memory) Sent(w *Write, before, after metav1.Object) {
 	}
 	m.remember(w.key(), r)
 	m.remember(w.keyForAnyObject(), r)
+}
+
+// InUse reports whether any write could have been skipped so far.
+func (m *Memory) InUse() bool {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	return m.last != nil
+}
+
+// Compare takes a cached object and what the server has answered for it, which is nil for an error. If they differ, that state
+// of the object answers no write until the server has confirmed it.
+func (m *Memory) Compare(cached, answer metav1.Object) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	m.prune()
+	if state := stateOf(cached); answer != nil && stateOf(answer) == state {
+		delete(m.contradicted, state)
+	} else {
+		m.contradicted[state] = time.Now()
+	}
+}
+
+func (m *Memory) isContradicted(state uint64) bool {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	_, found := m.contradicted[state]
+	return found
 }
 
 // Forget must be called before a write is sent. Whatever its outcome, the one before is then no longer known to be in place.
@@ -155,11 +183,12 @@ func (m *Memory) remember(key uint64, r record) {
 // prune prepares the memory at its first use, and drops old records now and then. The caller holds mu.
 func (m *Memory) prune() {
 	if m.last == nil {
-		m.last, m.begun = map[uint64]record{}, time.Now()
+		m.last, m.contradicted, m.begun = map[uint64]record{}, map[uint64]time.Time{}, time.Now()
 	}
 	if time.Since(m.pruned) >= resendAfter {
 		m.pruned = time.Now()
 		maps.DeleteFunc(m.last, func(_ uint64, r record) bool { return time.Since(r.sent) >= resendAfter })
+		maps.DeleteFunc(m.contradicted, func(_ uint64, at time.Time) bool { return time.Since(at) >= resendAfter })
 	}
 }
 
