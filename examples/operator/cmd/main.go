@@ -18,7 +18,6 @@ import (
 	utilruntime "k8s.io/apimachinery/pkg/util/runtime"
 
 	ctrl "github.com/wherry-dev/wherry"
-	"github.com/wherry-dev/wherry/client"
 	"github.com/wherry-dev/wherry/client/log/zap"
 	"github.com/wherry-dev/wherry/manager"
 	"github.com/wherry-dev/wherry/manager/healthz"
@@ -108,7 +107,6 @@ func run(ctx context.Context, args []string) error {
 // newManager returns a manager with the options of the command line.
 func newManager(args []string) (ctrl.Manager, error) {
 	options := ctrl.Options{Scheme: scheme, LeaderElectionID: "operator-leader.web.example.com", LeaderElectionReleaseOnCancel: true}
-	options.Client.Cache = &client.CacheOptions{SkipUnchangedWrites: true}
 	hooks, logs, http2, manifests := webhook.Options{}, zap.Options{}, false, ""
 	flags := flag.NewFlagSet("manager", flag.ExitOnError)
 	flags.StringVar(&options.Metrics.BindAddress, "metrics-bind-address", "0", "The address of the metrics, such as :8443; 0 turns them off.")
