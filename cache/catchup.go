@@ -56,6 +56,7 @@ func (c *informerCache) catchUp(ctx context.Context, k *kind, i *informer) error
 	if err != nil {
 		return err
 	}
+	lister.once = true // client-go would follow Retry-After ten times
 	state, err := i.askForState(ctx, lister)
 	if state == nil {
 		return err

@@ -29,7 +29,9 @@ func (r *rig) failLists(count int32) {
 	var lists atomic.Int32
 	r.server.Intercept(func(req *servertest.Request, serve serveFunc) (*http.Response, error) {
 		if req.Verb == servertest.List && lists.Add(1) <= count {
-			return nil, servertest.Failure(http.StatusInternalServerError, "", "no")
+			resp := servertest.Reply(http.StatusInternalServerError, servertest.Failure(http.StatusInternalServerError, "", "no").Status())
+			resp.Header.Set("Retry-After", "1")
+			return resp, nil
 		}
 		return serve()
 	})

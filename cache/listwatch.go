@@ -43,6 +43,7 @@ type listWatch struct {
 	client     rest.Interface
 	timeout    time.Duration // of a list request, or 0
 	namespaced bool
+	once       bool         // a list request is not retried
 	metadata   bool         // request metadata only
 	onlyJSON   bool         // the objects cannot be read from protobuf
 	packed     *packed.Kind // what packed objects decode into, nil if objects are stored decoded
@@ -239,6 +240,9 @@ const probeName = "wherry-version-probe"
 // some aggregated ones.
 func (lw *listWatch) latestVersion(ctx context.Context) (version string, exact bool, err error) {
 	opts, namespace := metav1.ListOptions{Limit: 1}, lw.namespace
+	if lw.counts.lists.Load() == 0 { // then the caller wants to know whether the server still refuses the whole scope
+		return lw.versionOfScope(ctx)
+	}
 	if _, named := lw.scope.field.RequiresExactMatch(metav1.ObjectNameField); !named { // a role may allow only that name
 		opts.FieldSelector = metav1.ObjectNameField + "=" + probeName
 	}
@@ -246,13 +250,21 @@ func (lw *listWatch) latestVersion(ctx context.Context) (version string, exact b
 		namespace = metav1.NamespaceDefault
 	}
 	list, err := lw.list(ctx, namespace, opts)
-	if exact = err == nil && ownwrites.IsNumber(list.ResourceVersion); !exact && (err == nil || apierrors.IsBadRequest(err)) {
-		list, err = lw.list(ctx, lw.namespace, metav1.ListOptions{Limit: 1})
+	switch {
+	case err == nil && ownwrites.IsNumber(list.ResourceVersion):
+		return list.ResourceVersion, true, nil
+	case err == nil || apierrors.IsBadRequest(err):
+		return lw.versionOfScope(ctx)
 	}
+	return "", false, err
+}
+
+func (lw *listWatch) versionOfScope(ctx context.Context) (version string, exact bool, err error) {
+	list, err := lw.list(ctx, lw.namespace, metav1.ListOptions{Limit: 1})
 	if err != nil {
 		return "", false, err
 	}
-	return list.ResourceVersion, exact, nil
+	return list.ResourceVersion, false, nil
 }
 
 func isExpired(err error) bool { return apierrors.IsResourceExpired(err) || apierrors.IsGone(err) }
@@ -283,6 +295,9 @@ func (lw *listWatch) request(namespace string, opts metav1.ListOptions) *rest.Re
 // list sends one list request. The objects it returns are ready to be stored.
 func (lw *listWatch) list(ctx context.Context, namespace string, opts metav1.ListOptions) (*internalversion.List, error) {
 	req := lw.request(namespace, opts).Timeout(lw.timeout)
+	if lw.once {
+		req.MaxRetries(0)
+	}
 	if lw.metadata {
 		req.SetHeader("Accept", metadataList)
 	}
