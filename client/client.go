@@ -84,12 +84,16 @@ type NewClientFunc func(config *rest.Config, options Options) (Client, error)
 // New returns a client for the API server that config points to. It sends no requests. It copies config and
 // options; the caller still owns the HTTP client and the cache.
 func New(config *rest.Config, options Options) (Client, error) {
-	return NewWithWatch(config, options)
+	_, c, err := newClient(config, options)
+	if err != nil {
+		return nil, err
+	}
+	return wrapClient(c, options), nil
 }
 
 // NewWithWatch is like New, but the client can also watch. Watches always go to the API server.
 func NewWithWatch(config *rest.Config, options Options) (WithWatch, error) {
-	c, err := newClient(config, options)
+	_, c, err := newClient(config, options)
 	if err != nil {
 		return nil, err
 	}
@@ -112,13 +116,14 @@ type client struct {
 
 var _ WithWatch = (*client)(nil)
 
-func newClient(config *rest.Config, options Options) (*client, error) {
+// newClient returns the client itself, and as the interface that wrappers take.
+func newClient(config *rest.Config, options Options) (*client, WithWatch, error) {
 	if config == nil {
-		return nil, errors.New("must provide non-nil rest.Config to client.New") // tests compare the text
+		return nil, nil, errors.New("must provide non-nil rest.Config to client.New") // tests compare the text
 	}
 	sender, options, err := newRequestSender(config, options)
 	if err != nil {
-		return nil, fmt.Errorf("create client: %w", err)
+		return nil, nil, fmt.Errorf("create client: %w", err)
 	}
 	c := &client{
 		typedClient:        typedClient{formClient{apiutil.Typed, sender}},
@@ -127,21 +132,28 @@ func newClient(config *rest.Config, options Options) (*client, error) {
 		scheme:             options.Scheme,
 		mapper:             options.Mapper,
 	}
-	if options.Cache == nil || options.Cache.Reader == nil {
-		return c, nil
+	if options.Cache != nil && options.Cache.Reader != nil {
+		if err := c.useCache(options.Cache, sender); err != nil {
+			return nil, nil, fmt.Errorf("create client: %w", err)
+		}
 	}
-	c.cache = withKindReaders(options.Cache.Reader, c.scheme)
-	c.cacheUnstructured = options.Cache.Unstructured
-	c.uncachedGVKs = make(map[schema.GroupVersionKind]struct{}, len(options.Cache.DisableFor))
-	for _, obj := range options.Cache.DisableFor {
+	return c, c, nil
+}
+
+// useCache sends reads to a cache, and has the sender tell it of writes.
+func (c *client) useCache(options *CacheOptions, sender *requestSender) error {
+	c.cache = withKindReaders(options.Reader, c.scheme)
+	c.cacheUnstructured = options.Unstructured
+	c.uncachedGVKs = make(map[schema.GroupVersionKind]struct{}, len(options.DisableFor))
+	for _, obj := range options.DisableFor {
 		kind, err := c.GroupVersionKindFor(obj)
 		if err != nil {
-			return nil, fmt.Errorf("create client: CacheOptions.DisableFor: %w", err)
+			return fmt.Errorf("CacheOptions.DisableFor: %w", err)
 		}
 		c.uncachedGVKs[kind] = struct{}{}
 	}
-	if on := options.Cache.EnableReadYourWritesConsistency; on != nil && *on {
-		switch cache := options.Cache.Reader.(type) {
+	if on := options.EnableReadYourWritesConsistency; on != nil && *on {
+		switch cache := options.Reader.(type) {
 		case WriteObserver:
 			sender.observer = cache
 		case WriteGate:
@@ -149,16 +161,16 @@ func newClient(config *rest.Config, options Options) (*client, error) {
 		default:
 			var found bool
 			if sender.observer, found = embedded.Find[WriteObserver](cache); !found {
-				return nil, fmt.Errorf("create client: EnableReadYourWritesConsistency requires a cache that implements WriteObserver, %T does not", cache)
+				return fmt.Errorf("EnableReadYourWritesConsistency requires a cache that implements WriteObserver, %T does not", cache)
 			}
 		}
-		sender.skipper.cache, _ = embedded.Find[currentObjects](options.Cache.Reader)
+		sender.skipper.cache, _ = embedded.Find[currentObjects](options.Reader)
 	}
-	sender.skipper.uncached, sender.skipper.byDefault = c.uncachedGVKs, options.Cache.SkipUnchangedWrites
+	sender.skipper.uncached, sender.skipper.byDefault = c.uncachedGVKs, options.SkipUnchangedWrites
 	if sender.skipper.byDefault && sender.observer == nil {
-		return nil, errors.New("create client: SkipUnchangedWrites requires EnableReadYourWritesConsistency and a cache that implements WriteObserver")
+		return errors.New("SkipUnchangedWrites requires EnableReadYourWritesConsistency and a cache that implements WriteObserver")
 	}
-	return c, nil
+	return nil
 }
 
 // newRequestSender sets the defaults of options and creates the request sender that all forms share.
@@ -197,16 +209,22 @@ func newRequestSender(config *rest.Config, options Options) (*requestSender, Opt
 	}, options, nil
 }
 
-// shouldBypassCache reports whether objects of a kind and form are read from the API server. For a list, item is the
-// kind of its items.
-func (c *client) shouldBypassCache(item schema.GroupVersionKind, form apiutil.Form) bool {
+// shouldBypassCache reports whether an object or a list is read from the API server.
+func (c *client) shouldBypassCache(obj runtime.Object) (bool, error) {
 	if c.cache == nil {
-		return true
+		return true, nil
 	}
-	if _, uncached := c.uncachedGVKs[item]; uncached {
-		return true
+	kind, err := c.GroupVersionKindFor(obj)
+	if err != nil {
+		return false, err
 	}
-	return form == apiutil.Unstructured && !c.cacheUnstructured
+	if strings.HasSuffix(kind.Kind, "List") && meta.IsListType(obj) { // the second test takes a lock
+		kind = apiutil.ItemKind(kind)
+	}
+	if _, uncached := c.uncachedGVKs[kind]; uncached {
+		return true, nil
+	}
+	return !c.cacheUnstructured && apiutil.FormOf(obj) == apiutil.Unstructured, nil
 }
 
 // resolve returns the kind of an object or list and the client for its form. It does not wrap the errors of
@@ -245,27 +263,34 @@ func (c *client) IsObjectNamespaced(obj runtime.Object) (bool, error) {
 
 // Get reads an object from the cache or, if its kind or form is not cached, from the API server.
 func (c *client) Get(ctx context.Context, key ObjectKey, obj Object, opts ...GetOption) error {
+	bypass, err := c.shouldBypassCache(obj)
+	if err != nil {
+		return err
+	}
+	if !bypass {
+		return c.cache.Get(ctx, key, obj, opts...)
+	}
 	form, kind, err := c.resolve(obj)
 	if err != nil {
 		return err
 	}
-	if c.shouldBypassCache(kind, form.form) {
-		return form.get(ctx, kind, key, obj, opts)
-	}
-	return c.cache.Get(ctx, key, obj, opts...)
+	return form.get(ctx, kind, key, obj, opts)
 }
 
 // List reads a list from the cache or, if its kind or form is not cached, from the API server.
 func (c *client) List(ctx context.Context, list ObjectList, opts ...ListOption) error {
+	bypass, err := c.shouldBypassCache(list)
+	if err != nil {
+		return err
+	}
+	if !bypass {
+		return c.cache.List(ctx, list, opts...)
+	}
 	form, kind, err := c.resolve(list)
 	if err != nil {
 		return err
 	}
-	item := apiutil.ItemKind(kind)
-	if c.shouldBypassCache(item, form.form) {
-		return form.list(ctx, item, list, opts)
-	}
-	return c.cache.List(ctx, list, opts...)
+	return form.list(ctx, apiutil.ItemKind(kind), list, opts)
 }
 
 // Status returns a client for the status subresource.

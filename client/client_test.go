@@ -104,15 +104,15 @@ func TestShouldBypassCache(t *testing.T) {
 		"unstructured, disabled": {&CacheOptions{Reader: &recordingCache{}, Unstructured: true, DisableFor: []Object{&corev1.Pod{}}}, podList, true},
 	} {
 		t.Run(name, func(t *testing.T) {
-			c, err := newClient(newServer(t).config(), Options{Cache: test.cache})
+			c, _, err := newClient(newServer(t).config(), Options{Cache: test.cache})
 			if err != nil {
 				t.Fatal(err)
 			}
-			form, kind, err := c.resolve(test.obj)
+			got, err := c.shouldBypassCache(test.obj)
 			if err != nil {
 				t.Fatal(err)
 			}
-			if got := c.shouldBypassCache(apiutil.ItemKind(kind), form.form); got != test.want {
+			if got != test.want {
 				t.Errorf("got %v, want %v", got, test.want)
 			}
 		})

@@ -4,6 +4,7 @@
 package cluster
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -15,6 +16,7 @@ import (
 	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/client-go/rest"
 	"k8s.io/client-go/tools/record"
+	"k8s.io/utils/ptr"
 
 	"github.com/wherry-dev/wherry/cache"
 	"github.com/wherry-dev/wherry/client"
@@ -73,9 +75,45 @@ func New(config *rest.Config, opts ...Option) (Cluster, error) {
 	for _, opt := range opts {
 		opt(&options)
 	}
-	c, err := newCluster(config, &options)
+	c := &cluster{config: rest.CopyConfig(config)}
+	config = rest.CopyConfig(config)
+	if config.UserAgent == "" { // the HTTP client sends it, so it must be set first
+		config.UserAgent = rest.DefaultKubernetesUserAgent()
+	}
+	err := options.setDefaults(config)
 	if err != nil {
 		return nil, fmt.Errorf("create cluster: %w", err)
+	}
+	c.log, c.http, c.scheme = options.Logger, options.HTTPClient, options.Scheme
+
+	// The errors of the user's functions are returned as they are, because tests compare them.
+	if c.mapper, err = options.MapperProvider(config, c.http); err != nil {
+		return nil, err
+	}
+	if c.cache, err = options.NewCache(config, c.cacheOptions(options.Cache)); err != nil {
+		return nil, err
+	}
+
+	clientOptions := c.clientOptions(options.Client)
+	if clientOptions.Cache.Reader == nil {
+		clientOptions.Cache.Reader = c.cache
+	}
+	showOwnWrites(clientOptions.Cache, c.log)
+	if c.client, err = options.NewClient(config, clientOptions); err != nil {
+		return nil, err
+	}
+
+	c.apiReader, err = client.New(config, client.Options{
+		HTTPClient: c.http, Scheme: clientOptions.Scheme, Mapper: clientOptions.Mapper, Log: clientOptions.Log,
+	})
+	if err != nil {
+		return nil, err
+	}
+	c.recorders, err = recorder.New(config, recorder.Options{
+		HTTPClient: c.http, Scheme: c.scheme, Log: c.log.WithName("events"), EventBroadcaster: options.EventBroadcaster,
+	})
+	if err != nil {
+		return nil, err
 	}
 	return c, nil
 }
@@ -95,72 +133,27 @@ type cluster struct {
 
 var _ recorder.Provider = (*cluster)(nil)
 
-func newCluster(original *rest.Config, o *Options) (*cluster, error) {
-	config := rest.CopyConfig(original)
-	if config.UserAgent == "" { // the HTTP client sends it, so it must be set first
-		config.UserAgent = rest.DefaultKubernetesUserAgent()
+// cacheOptions fills the options that the user has left empty with the cluster's.
+func (c *cluster) cacheOptions(o cache.Options) cache.Options {
+	o.HTTPClient, o.Scheme = cmp.Or(o.HTTPClient, c.http), cmp.Or(o.Scheme, c.scheme)
+	if o.Mapper == nil {
+		o.Mapper = c.mapper
 	}
-	if err := o.setDefaults(config); err != nil {
-		return nil, err
-	}
-	c := &cluster{config: rest.CopyConfig(original), log: o.Logger, http: o.HTTPClient, scheme: o.Scheme}
-	var err error
-	if c.mapper, err = o.MapperProvider(config, c.http); err != nil {
-		return nil, fmt.Errorf("create RESTMapper: %w", err)
-	}
-	if c.cache, err = o.NewCache(config, c.cacheOptions(o)); err != nil {
-		return nil, err
-	}
-	cached := c.clientOptions(o)
-	if c.client, err = o.NewClient(config, cached); err != nil {
-		return nil, err
-	}
-	uncached := cached
-	uncached.Cache = nil
-	if c.apiReader, err = client.New(config, uncached); err != nil {
-		return nil, err
-	}
-	c.recorders, err = recorder.New(config, recorder.Options{
-		HTTPClient: c.http, Scheme: c.scheme, Log: o.Logger.WithName("events"), EventBroadcaster: o.EventBroadcaster,
-	})
-	if err != nil {
-		return nil, err
-	}
-	return c, nil
+	return o
 }
 
-func (c *cluster) cacheOptions(o *Options) cache.Options {
-	out := o.Cache
-	if out.Scheme == nil {
-		out.Scheme = c.scheme
+// clientOptions does the same for the client. Cache of the result is a copy, and never nil.
+func (c *cluster) clientOptions(o client.Options) client.Options {
+	o.HTTPClient, o.Scheme = cmp.Or(o.HTTPClient, c.http), cmp.Or(o.Scheme, c.scheme)
+	if o.Mapper == nil {
+		o.Mapper = c.mapper
 	}
-	if out.Mapper == nil {
-		out.Mapper = c.mapper
-	}
-	if out.HTTPClient == nil {
-		out.HTTPClient = c.http
-	}
-	return out
+	o.Cache = new(ptr.Deref(o.Cache, client.CacheOptions{}))
+	return o
 }
 
-func (c *cluster) clientOptions(o *Options) client.Options {
-	out := o.Client
-	if out.Scheme == nil {
-		out.Scheme = c.scheme
-	}
-	if out.Mapper == nil {
-		out.Mapper = c.mapper
-	}
-	if out.HTTPClient == nil {
-		out.HTTPClient = c.http
-	}
-	var reads client.CacheOptions
-	if out.Cache != nil {
-		reads = *out.Cache
-	}
-	if reads.Reader == nil {
-		reads.Reader = c.cache
-	}
+// showOwnWrites makes reads show the client's own writes, unless the user has decided or the cache cannot do that.
+func showOwnWrites(reads *client.CacheOptions, log logr.Logger) {
 	_, observes := embedded.Find[client.WriteObserver](reads.Reader)
 	_, gates := reads.Reader.(client.WriteGate)
 	switch {
@@ -168,11 +161,9 @@ func (c *cluster) clientOptions(o *Options) client.Options {
 	case observes || gates:
 		reads.EnableReadYourWritesConsistency = new(true)
 	default:
-		o.Logger.Info("Cached reads may lack the client's own writes, because the cache is not told of them", "cache", fmt.Sprintf("%T", reads.Reader),
+		log.Info("Cached reads may lack the client's own writes, because the cache is not told of them", "cache", fmt.Sprintf("%T", reads.Reader),
 			"advice", "embed cache.Cache in that type, implement client.WriteObserver, or set EnableReadYourWritesConsistency to false")
 	}
-	out.Cache = &reads
-	return out
 }
 
 // Start runs the cache and the event recorders until ctx is done.
