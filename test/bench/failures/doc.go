@@ -12,6 +12,18 @@
 //   - sends more than twice the requests, apart from the small live reads of its cache and what it sends while
 //     controller-runtime is stuck in a request without a time limit.
 //
+// In half of the scripts, Wherry skips unchanged writes and forbidden namespaces, and uses FairBy. In a third, a balancer closes
+// connections without an error while the server is down.
+//
+// Wherry's live reads, which controller-runtime does not send, meet the same faults as other requests, with two exceptions:
+//
+//   - After a write with an unknown outcome, they succeed. Wherry then cannot know whether the cache has that write, so a read of
+//     the object fails while the server does. controller-runtime returns its cached object, which may be outdated.
+//   - They do not restart the server, because only one library's server would restart. Their connection is reset instead.
+//
+// controller-runtime's cache gets an HTTP client whose Timeout spares open watches, as Wherry's does. Without that it would be
+// quicker in one case: it would cut a watch that hangs.
+//
 // Both libraries wait for random times. So a script that shows a difference is repeated with other jitter, and the difference
 // counts only if Wherry's best run is worse than controller-runtime's worst. In similar scripts it must seldom be the other
 // way round and, unless it is an end, show in a quarter of them. -v lists the rest as bad luck.

@@ -25,18 +25,24 @@ import (
 	ctrl "github.com/wherry-dev/wherry"
 	"github.com/wherry-dev/wherry/cache"
 	"github.com/wherry-dev/wherry/client"
+	"github.com/wherry-dev/wherry/controller"
 	"github.com/wherry-dev/wherry/controller/reconcile"
+	"github.com/wherry-dev/wherry/internal/watchhttp"
 	"github.com/wherry-dev/wherry/manager/config"
 	metrics "github.com/wherry-dev/wherry/manager/metrics/server"
 )
 
-// A library makes a manager whose client reads all forms from the cache, with or without leader election.
-type library func(c *rest.Config, elect bool) *program
+// A library makes a manager whose client reads all forms from the cache, with or without leader election. With options,
+// Wherry caches one namespace, skips unchanged writes and forbidden namespaces, and lets namespaces take turns.
+type library func(c *rest.Config, elect, options bool) *program
 
 // A program is a manager of either library.
 type program struct {
 	manager
 	get, liveGet, create, update, patch, delete func(context.Context, object) error
+
+	// patchFrom sends the difference between two objects, also if there is none.
+	patchFrom func(ctx context.Context, before, after object) error
 
 	list, liveList func(context.Context, objectList) error
 	informer       func(context.Context, object) (informer, error)
@@ -61,9 +67,15 @@ type objectList interface {
 	runtime.Object
 }
 
-func wherry(c *rest.Config, elect bool) *program {
+func wherry(c *rest.Config, elect, options bool) *program {
+	var caching cache.Options
+	var controlling controller.Options
+	if options {
+		caching = cache.Options{DefaultNamespaces: map[string]cache.Config{namespace: {}}, SkipForbiddenNamespaces: true}
+		controlling.FairBy = controller.ByNamespace
+	}
 	m := must(ctrl.NewManager(c, ctrl.Options{
-		Client: client.Options{Cache: &client.CacheOptions{Unstructured: true}},
+		Cache: caching, Client: client.Options{Cache: &client.CacheOptions{Unstructured: true, SkipUnchangedWrites: options}},
 		Scheme: scheme.Scheme, Metrics: metrics.Options{BindAddress: "0"}, Controller: config.Controller{SkipNameValidation: new(true)},
 		LeaderElection: elect, LeaderElectionID: leaseKey.name, LeaderElectionNamespace: namespace,
 	}))
@@ -77,20 +89,25 @@ func wherry(c *rest.Config, elect bool) *program {
 		create:   func(ctx context.Context, o object) error { return cached.Create(ctx, o) },
 		update:   func(ctx context.Context, o object) error { return cached.Update(ctx, o) },
 		patch:    func(ctx context.Context, o object) error { return cached.Patch(ctx, o, client.Merge) },
-		delete:   func(ctx context.Context, o object) error { return cached.Delete(ctx, o) },
+		patchFrom: func(ctx context.Context, before, o object) error {
+			return cached.Patch(ctx, o, client.MergeFrom(before))
+		},
+		delete: func(ctx context.Context, o object) error { return cached.Delete(ctx, o) },
 		informer: func(ctx context.Context, o object) (informer, error) {
 			return m.GetCache().GetInformer(ctx, o, cache.BlockUntilSynced(false))
 		},
 		recorder: m.GetEventRecorder("test"),
 		control: func(f func(context.Context, string) error) error {
-			return ctrl.NewControllerManagedBy(m).For(&corev1.ConfigMap{}).Complete(reconcile.Func(
+			return ctrl.NewControllerManagedBy(m).For(&corev1.ConfigMap{}).WithOptions(controlling).Complete(reconcile.Func(
 				func(ctx context.Context, r ctrl.Request) (ctrl.Result, error) { return ctrl.Result{}, f(ctx, r.Name) }))
 		},
 	}
 }
 
-func controllerRuntime(c *rest.Config, elect bool) *program {
+func controllerRuntime(c *rest.Config, elect, _ bool) *program {
 	m := must(upstream.NewManager(c, upstream.Options{
+		// Otherwise the config's Timeout would cut each watch, which is a fault, but also ends one that hangs.
+		Cache:  upstreamcache.Options{HTTPClient: watchhttp.Client(must(rest.HTTPClientFor(c)))},
 		Client: upstreamclient.Options{Cache: &upstreamclient.CacheOptions{Unstructured: true}},
 		Scheme: scheme.Scheme, Metrics: upstreammetrics.Options{BindAddress: "0"}, Controller: upstreamconfig.Controller{SkipNameValidation: new(true)},
 		LeaderElection: elect, LeaderElectionID: leaseKey.name, LeaderElectionNamespace: namespace,
@@ -109,7 +126,10 @@ func controllerRuntime(c *rest.Config, elect bool) *program {
 		create:   func(ctx context.Context, o object) error { return cached.Create(ctx, o) },
 		update:   func(ctx context.Context, o object) error { return cached.Update(ctx, o) },
 		patch:    func(ctx context.Context, o object) error { return cached.Patch(ctx, o, upstreamclient.Merge) },
-		delete:   func(ctx context.Context, o object) error { return cached.Delete(ctx, o) },
+		patchFrom: func(ctx context.Context, before, o object) error {
+			return cached.Patch(ctx, o, upstreamclient.MergeFrom(before))
+		},
+		delete: func(ctx context.Context, o object) error { return cached.Delete(ctx, o) },
 		informer: func(ctx context.Context, o object) (informer, error) {
 			return m.GetCache().GetInformer(ctx, o, upstreamcache.BlockUntilSynced(false))
 		},

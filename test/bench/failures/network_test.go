@@ -46,7 +46,9 @@ type network struct {
 	outcome *outcome
 	faults  []fault
 	round   int
-	spare   atomic.Bool // requests go straight to the server, and are not counted
+	// balancer turns refused and broken connections into ones that close without an error.
+	balancer bool
+	spare    atomic.Bool // requests go straight to the server, and are not counted
 	// inDoubt says that a write had an unknown outcome. Wherry's cache is then meant to depend on live reads, so they work.
 	inDoubt atomic.Bool
 
@@ -60,7 +62,7 @@ type network struct {
 
 func newNetwork(s *script, o *outcome, round int) *network {
 	return &network{
-		server: newServer(s), outcome: o, faults: s.faults, round: round,
+		server: newServer(s), outcome: o, faults: s.faults, round: round, balancer: s.balancer,
 		sent: map[class]int{}, matched: map[class][]int{}, stopped: make(chan struct{}),
 	}
 }
@@ -76,6 +78,9 @@ func (n *network) RoundTrip(req *http.Request) (*http.Response, error) {
 	n.outcome.sending(r)
 	resp, err := n.exchange(r)
 	n.outcome.answered(r)
+	if n.balancer && (err == errRefused || err == connectionErrors[restart]) {
+		err = io.EOF
+	}
 	if r.class() == writes && leavesDoubt(resp, err) {
 		n.inDoubt.Store(true)
 	}
@@ -158,6 +163,9 @@ func (n *network) admit(r *request) (effect, <-chan struct{}, error) {
 	if time.Now().Before(n.upAt) {
 		return effect{}, nil, errRefused
 	}
+	if class == labelPatches {
+		return effect{}, n.stopped, nil
+	}
 	if n.sent[class] > maxRequests {
 		return effect{kind: hang, after: time.Hour}, n.stopped, nil
 	}
@@ -233,6 +241,9 @@ func (n *network) apply(e effect) {
 		// The watch cache starts without history, and a little later than the server.
 		s.locked(func() { s.cacheReady = n.upAt.Add(e.down / 10) })
 		time.AfterFunc(e.down, func() { s.locked(func() { s.cacheStart = s.version() }) })
+		if n.balancer {
+			e.kind = endWatch
+		}
 	}
 	for _, w := range n.open {
 		w.interrupt(e)

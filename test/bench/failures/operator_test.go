@@ -50,6 +50,7 @@ func (w operator) run(r *run) {
 	for i, c := range w.Changes {
 		r.at(c.At, func() { c.store(r.server, target(c.Verb, i)) })
 	}
+	r.at(0, func() { w.keepLabel(r, p) })
 	answered := 0
 	r.follow(func(rev revision) {
 		if obj, ok := rev.object.(*corev1.ConfigMap); ok && obj.Data != nil {
@@ -57,4 +58,39 @@ func (w operator) run(r *run) {
 			r.reach(fmt.Sprint(answered, " changes are answered"))
 		}
 	})
+}
+
+// keepLabel patches an object every ten seconds, mostly without a change. Someone removes its label at the first change. The reads
+// also fill the cache before the election, so that a new leader has to catch up.
+func (w operator) keepLabel(r *run, p *program) {
+	r.server.locked(func() { r.server.put(configMaps, withLabel(typed.object(labelled))) })
+	r.at(w.Changes[0].At+time.Millisecond, func() {
+		r.server.locked(func() { r.server.put(configMaps, typed.object(labelled)) })
+	})
+	for sleep(r.ctx, 10*time.Second) {
+		obj := &corev1.ConfigMap{ObjectMeta: named(labelled)}
+		if p.get(r.ctx, obj) != nil || !p.isElected() {
+			continue
+		}
+		if before := obj.DeepCopy(); p.patchFrom(r.ctx, before, withLabel(obj)) == nil && before.Labels == nil {
+			r.reach("the label is restored")
+		}
+	}
+}
+
+// labelled is the name of the object of keepLabel.
+const labelled = "labelled"
+
+func withLabel(obj object) object {
+	obj.SetLabels(map[string]string{"kept": "true"})
+	return obj
+}
+
+func (p *program) isElected() bool {
+	select {
+	case <-p.Elected():
+		return true
+	default:
+		return false
+	}
 }

@@ -34,6 +34,7 @@ const (
 	lists          class = "lists"
 	smallReads     class = "reads of one object"
 	writes         class = "writes"
+	labelPatches   class = "patches of the kept label" // no fault hits them, because the libraries send different numbers
 	leaseRequests  class = "requests for the lease"
 	eventWrites    class = "writes of events"
 )
@@ -91,6 +92,8 @@ func (r *request) class() class {
 		return leaseRequests
 	case kinds[r.resource].Kind == "Event":
 		return eventWrites
+	case r.Method == http.MethodPatch && r.name == labelled:
+		return labelPatches
 	case r.Method != http.MethodGet:
 		return writes
 	case r.options.SendInitialEvents != nil:

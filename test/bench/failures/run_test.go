@@ -46,7 +46,7 @@ type run struct {
 	server  *server
 	network *network
 	config  *rest.Config
-	library library
+	library func(c *rest.Config, elect bool) *program
 	tasks   sync.WaitGroup
 	stop    func() // stops the manager and waits for it
 }
@@ -59,7 +59,7 @@ func play(t *testing.T, s *script, lib library, round int) *outcome {
 		defer cancel()
 		n := newNetwork(s, o, round)
 		r := &run{
-			outcome: o, ctx: ctx, server: n.server, network: n, library: lib, stop: func() {},
+			outcome: o, ctx: ctx, server: n.server, network: n, library: func(c *rest.Config, elect bool) *program { return lib(c, elect, s.options) }, stop: func() {},
 			config: &rest.Config{Host: "http://localhost", Transport: n, Timeout: s.timeout, QPS: s.qps, Burst: 10},
 		}
 		for _, i := range s.incidents {

@@ -19,6 +19,9 @@ type script struct {
 	streams    streamSupport
 	aggregated bool // the server has aggregated discovery
 	objects    int  // ConfigMaps at the start
+	balancer   bool // a TCP balancer closes connections without an error while the server is down
+
+	options bool // Wherry's own options are on
 
 	timeout time.Duration // of the rest.Config
 	qps     float32
@@ -124,6 +127,7 @@ func newScript(seed uint64) *script {
 		e.after, e.served = 0, false
 		return incident{d.when(), e}
 	})
+	s.balancer, s.options = d.oneIn(3), d.oneIn(2)
 	return s
 }
 
@@ -210,8 +214,8 @@ func (e effect) String() string {
 
 func (s *script) String() string {
 	lines := []string{
-		fmt.Sprintf("server: %d ConfigMaps, streamed lists are %s, aggregated discovery %t", s.objects, s.streams, s.aggregated),
-		fmt.Sprintf("config: Timeout %s, QPS %g", s.timeout, s.qps),
+		fmt.Sprintf("server: %d ConfigMaps, streamed lists are %s, aggregated discovery %t, balancer %t", s.objects, s.streams, s.aggregated, s.balancer),
+		fmt.Sprintf("config: Timeout %s, QPS %g, Wherry's options %t", s.timeout, s.qps, s.options),
 		fmt.Sprintf("for %s: %T%+[2]v", s.length, s.workload),
 	}
 	for _, f := range s.faults {

@@ -108,6 +108,8 @@ func (s *server) write(r *request, old object) *http.Response {
 		return r.refuse(apierrors.NewBadRequest(err.Error()))
 	case old != nil && version != "" && version != old.GetResourceVersion():
 		return r.refuse(statusError(http.StatusConflict, 0))
+	case old != nil && string(r.body) == "{}":
+		return r.answer(http.StatusOK, r.inForm(old))
 	case old != nil:
 		return r.answer(http.StatusOK, r.inForm(s.put(r.resource, obj)))
 	case version != "":
