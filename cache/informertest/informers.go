@@ -39,11 +39,22 @@ var _ cache.Cache = (*FakeInformers)(nil)
 
 // GetInformer returns the informer of obj's kind. It creates one if there is none.
 func (f *FakeInformers) GetInformer(ctx context.Context, obj client.Object, _ ...cache.InformerGetOption) (cache.Informer, error) {
-	gvk, err := apiutil.GVKForObject(obj, f.Scheme)
+	gvk, err := f.kindOf(obj)
 	if err != nil {
 		return nil, err
 	}
 	return f.GetInformerForKind(ctx, gvk)
+}
+
+// kindOf returns the kind of obj. For a Go type with several kinds, it is the first unless obj names one.
+func (f *FakeInformers) kindOf(obj client.Object) (schema.GroupVersionKind, error) {
+	gvk, err := apiutil.GVKForObject(obj, f.Scheme)
+	if err != nil && f.Scheme != nil && !apiutil.IsNil(obj) {
+		if kinds, _, _ := f.Scheme.ObjectKinds(obj); len(kinds) > 0 {
+			return kinds[0], nil
+		}
+	}
+	return gvk, err
 }
 
 // GetInformerForKind returns the informer of a kind. It creates one if there is none.
@@ -63,7 +74,7 @@ func (stopped) IsStopped() bool { return true }
 // FakeInformerFor returns the informer of obj's kind, through which a test sends events. It fails if the test has added an
 // informer of another type.
 func (f *FakeInformers) FakeInformerFor(_ context.Context, obj client.Object) (*controllertest.FakeInformer, error) {
-	gvk, err := apiutil.GVKForObject(obj, f.Scheme)
+	gvk, err := f.kindOf(obj)
 	if err != nil {
 		return nil, err
 	}
@@ -108,7 +119,7 @@ func (f *FakeInformers) informer(gvk schema.GroupVersionKind) (toolscache.Shared
 
 // RemoveInformer removes the informer of obj's kind.
 func (f *FakeInformers) RemoveInformer(_ context.Context, obj client.Object) error {
-	gvk, err := apiutil.GVKForObject(obj, f.Scheme)
+	gvk, err := f.kindOf(obj)
 	if err != nil {
 		return err
 	}
@@ -124,23 +135,21 @@ func (f *FakeInformers) Start(context.Context) error { return f.Error }
 // WaitForCacheSync returns Synced.
 func (f *FakeInformers) WaitForCacheSync(context.Context) bool { return f.Synced == nil || *f.Synced }
 
-// IndexField adds an index to the informer of obj's kind, if that accepts indexes.
-func (f *FakeInformers) IndexField(_ context.Context, obj client.Object, field string, values client.IndexerFunc) error {
-	gvk, err := apiutil.GVKForObject(obj, f.Scheme)
-	if err != nil {
-		return err
+// IndexField adds an index to the informer of obj's kind, if that accepts it. It only returns Error.
+func (f *FakeInformers) IndexField(ctx context.Context, obj client.Object, field string, values client.IndexerFunc) error {
+	i, err := f.GetInformer(ctx, obj)
+	if err != nil || values == nil {
+		return f.Error
 	}
-	i, err := f.informer(gvk)
-	if err != nil {
-		return err
-	}
-	return i.AddIndexers(toolscache.Indexers{"field:" + field: func(in any) ([]string, error) {
+	// Tests often set up several controllers with one fake, so an index may be there already.
+	_ = i.AddIndexers(toolscache.Indexers{"field:" + field: func(in any) ([]string, error) {
 		o, ok := in.(client.Object)
 		if !ok {
 			return nil, errors.New("not an object")
 		}
 		return values(o), nil
 	}})
+	return nil
 }
 
 // Get returns Error and does not change obj.
