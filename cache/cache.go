@@ -15,6 +15,7 @@ import (
 
 	"github.com/go-logr/logr"
 	"k8s.io/apimachinery/pkg/api/meta"
+	"k8s.io/apimachinery/pkg/fields"
 	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/apimachinery/pkg/runtime/schema"
 	"k8s.io/apimachinery/pkg/sharding"
@@ -147,7 +148,10 @@ func (c *informerCache) spread(d time.Duration) time.Duration {
 
 // Get reads the object with the given key into obj.
 func (c *informerCache) Get(ctx context.Context, key client.ObjectKey, obj client.Object, opts ...client.GetOption) error {
-	k, err := c.kindToRead(obj, false)
+	k, err := c.kindToRead(obj, nil)
+	if err == nil {
+		err = k.require(key.Namespace)
+	}
 	if err != nil {
 		return err
 	}
@@ -160,13 +164,21 @@ func (c *informerCache) Get(ctx context.Context, key client.ObjectKey, obj clien
 
 // List reads the objects that opts select into list.
 func (c *informerCache) List(ctx context.Context, list client.ObjectList, opts ...client.ListOption) error {
-	k, err := c.kindToRead(list, true)
+	var o client.ListOptions
+	o.ApplyOptions(opts)
+	k, err := c.kindToRead(list, &o)
+	if err != nil {
+		return err
+	}
+	if o.Namespace == AllNamespaces {
+		err = k.requireAll()
+	} else {
+		err = k.require(o.Namespace)
+	}
 	if err != nil {
 		return err
 	}
 	defer c.afterRead(k)
-	var o client.ListOptions
-	o.ApplyOptions(opts)
 	if err := c.through.borrowIndexes(ctx, k, list, &o); err != nil {
 		return err
 	}
@@ -176,27 +188,34 @@ func (c *informerCache) List(ctx context.Context, list client.ObjectList, opts .
 	return c.readError(ctx, k.list(ctx, list, &o), "list: "+o.Namespace, o.Namespace)
 }
 
-// kindToRead returns the kind for a read into an object or a list. If it is not cached yet, kindToRead starts its informers.
-func (c *informerCache) kindToRead(target runtime.Object, isList bool) (*kind, error) {
+// kindToRead returns the kind for a read into an object or, with options, a list. If it is not cached yet, kindToRead adds it.
+func (c *informerCache) kindToRead(target runtime.Object, list *client.ListOptions) (*kind, error) {
 	key, err := c.keyOf(target)
 	if err != nil {
 		return nil, err
 	}
-	if isList {
+	var k *kind
+	if list != nil {
 		key.gvk = apiutil.ItemKind(key.gvk)
+		k = c.findKindToList(key, list.FieldSelector)
+	} else {
+		k = c.findKind(key)
+	}
+	if k == nil && c.strict && !c.isOptional(key.gvk) {
+		return nil, &ErrResourceNotCached{GVK: key.gvk}
 	}
 	select {
 	case <-c.started:
 	default:
+		if _, err := c.mapper.RESTMapping(key.gvk.GroupKind(), key.gvk.Version); meta.IsNoMatchError(err) {
+			return nil, err // programs find out in this way whether a kind is installed
+		}
 		return nil, &ErrCacheNotStarted{}
 	}
-	if k := c.findKind(key); k != nil {
+	switch {
+	case k != nil:
 		return k, nil
-	}
-	if c.strict && !c.isOptional(key.gvk) {
-		return nil, &ErrResourceNotCached{GVK: key.gvk}
-	}
-	if c.through != nil {
+	case c.through != nil:
 		return c.kindThrough(key, target)
 	}
 	return c.ensureKind(key, target)
@@ -208,25 +227,49 @@ func (c *informerCache) keyOf(obj runtime.Object) (kindKey, error) {
 	return kindKey{gvk, apiutil.FormOf(obj)}, err
 }
 
-// findKind returns a kind if it is cached, or nil. If metadata is requested but not cached, it returns the typed kind, which
-// has the metadata too, unless their settings differ.
-func (c *informerCache) findKind(key kindKey) *kind {
+// ownKind returns a kind if it is cached in that form, or nil.
+func (c *informerCache) ownKind(key kindKey) *kind {
 	c.mu.RLock()
 	defer c.mu.RUnlock()
-	return c.findKindLocked(key)
+	return c.kinds[key]
 }
 
-func (c *informerCache) findKindLocked(key kindKey) *kind {
-	if k := c.kinds[key]; k != nil || key.form != apiutil.Metadata || c.settings.separatesMetadata(key.gvk) {
+// findKind returns the kind that answers reads, or nil. Metadata that is not cached is read from the typed objects, if that gives
+// the same result.
+func (c *informerCache) findKind(key kindKey) *kind {
+	if k := c.ownKind(key); k != nil {
 		return k
 	}
-	return c.kinds[kindKey{key.gvk, apiutil.Typed}]
+	if typed := c.typedKindFor(key); typed != nil && typed.hasPlainMetadata.Load() {
+		return typed
+	}
+	return nil
+}
+
+// findKindToList is findKind for a List. Metadata may be selected by an index that only the typed objects have.
+func (c *informerCache) findKindToList(key kindKey, selector fields.Selector) *kind {
+	if key.form != apiutil.Metadata || len(indexesFor(selector)) == 0 {
+		return c.findKind(key)
+	}
+	own, typed := c.ownKind(key), c.typedKindFor(key)
+	if typed != nil && typed.hasIndexes(selector) && (own == nil || !own.hasIndexes(selector)) {
+		return typed
+	}
+	return own
+}
+
+// typedKindFor returns the typed kind for a key of metadata, or nil if it is not cached or has other settings.
+func (c *informerCache) typedKindFor(key kindKey) *kind {
+	if key.form != apiutil.Metadata || c.settings.separatesMetadata(key.gvk) {
+		return nil
+	}
+	return c.ownKind(kindKey{key.gvk, apiutil.Typed})
 }
 
 // ensureKind returns a kind. If it is not cached yet, ensureKind creates it, and starts it if the cache is started. target is an
 // object or a list of the kind, in the form of key.
 func (c *informerCache) ensureKind(key kindKey, target runtime.Object) (*kind, error) {
-	if k := c.findKind(key); k != nil {
+	if k := c.ownKind(key); k != nil {
 		return k, nil
 	}
 	made, err := c.makeKind(key, target)
@@ -241,6 +284,15 @@ func (c *informerCache) ensureKind(key kindKey, target runtime.Object) (*kind, e
 	c.kinds[key] = made
 	c.addEarlyIndexes()
 	return made, c.startKind(made)
+}
+
+// ensureWholeKind is ensureKind, and makes the informers of all the kind's namespaces.
+func (c *informerCache) ensureWholeKind(key kindKey, target runtime.Object) (*kind, error) {
+	k, err := c.ensureKind(key, target)
+	if err != nil {
+		return nil, err
+	}
+	return k, k.requireAll()
 }
 
 // makeKind returns a new kind, which the cache does not know yet.
@@ -299,7 +351,7 @@ func (c *informerCache) getInformer(ctx context.Context, key kindKey, obj runtim
 	for _, opt := range opts {
 		opt(&o)
 	}
-	k, err := c.ensureKind(key, obj)
+	k, err := c.ensureWholeKind(key, obj)
 	if err != nil {
 		return nil, err
 	}
@@ -319,9 +371,9 @@ func (c *informerCache) getInformer(ctx context.Context, key kindKey, obj runtim
 	default:
 	}
 	if i := k.onlyInformer(); i != nil {
-		return sharedInformer{kindInformer{k, key.form}, clientGoInformer{i.shared}, c}, nil
+		return sharedInformer{kindInformer{k}, clientGoInformer{i.shared}, c}, nil
 	}
-	return kindInformer{k, key.form}, nil
+	return kindInformer{k}, nil
 }
 
 // NeedLeaderElection returns false: a manager runs its caches in every replica.
@@ -336,14 +388,14 @@ func (c *informerCache) IndexField(_ context.Context, obj client.Object, field s
 	if values == nil {
 		return fmt.Errorf("index %s by field %q: the function is nil", key.gvk, field)
 	}
-	k, err := c.ensureKind(key, obj)
+	k, err := c.ensureWholeKind(key, obj)
 	if meta.IsNoMatchError(err) && c.isOptional(key.gvk) {
 		return c.indexLater(earlyIndex{key, field}, values)
 	}
 	if err != nil {
 		return err
 	}
-	return k.indexField(key.form, field, values)
+	return k.indexField(field, values)
 }
 
 // RemoveInformer stops the informer of obj's kind and removes it from the cache.

@@ -38,7 +38,7 @@ func (c *informerCache) Contents() []KindContents {
 }
 
 func (k *kind) contents() KindContents {
-	one := KindContents{Kind: k.gvk.GroupKind().String(), Form: k.form.String(), Synced: isClosed(k.synced)}
+	one := KindContents{Kind: k.gvk.GroupKind().String(), Form: k.form.String(), Synced: k.hasListed()}
 	for _, i := range k.informers() {
 		objects := i.index.List()
 		one.Objects += len(objects)

@@ -39,13 +39,15 @@ func (e ErrResourceNotCached) Error() string {
 var (
 	// errStopped is returned by calls that wait for an informer that is stopped.
 	errStopped = errors.New("the informer was stopped")
+	// errNotInUse means that a namespace would be cached, but nothing has needed its informer so far.
+	errNotInUse = errors.New("the namespace has no informer yet")
 	// errWaitedTooLong ends a wait for an informer after maxSyncWait.
 	errWaitedTooLong = errors.New("the informer has not listed the objects in time")
 	// errBehindOwnWrite is why a read of a filled cache waits.
 	errBehindOwnWrite = errors.New("the watch has not brought an own write; client.DisableReadYourWritesConsistency reads without it")
 )
 
-// transformError is the error of a user's transform that failed or returned an object of another type.
+// transformError is the error of a user's transform that failed or returned no object.
 type transformError struct{ error }
 
 func (e transformError) Unwrap() error { return e.error }

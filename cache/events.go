@@ -158,7 +158,7 @@ func (lw *listWatch) prepareEvent(event watch.Event) (watch.Event, error) {
 		event.Type = watch.Bookmark // the reflector then uses only the object's version
 		return event, nil
 	}
-	obj, err := lw.prepare(event.Object)
+	obj, err := lw.prepareForReflector(event.Object)
 	if err != nil {
 		return errorEvent(err), err
 	}

@@ -56,7 +56,7 @@ func ExampleOptions_tenants() {
 	// Output:
 	// 1 <nil>
 	// unable to get: b/settings because of unknown namespace for the cache
-	// failed to list /v1, Kind=ConfigMap: no role binding in c
+	// failed to list *v1.ConfigMap: no role binding in c
 }
 
 func ExampleErrUnreadable() {

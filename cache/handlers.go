@@ -20,10 +20,7 @@ import (
 
 // kindInformer is the Informer that GetInformer returns. It adds handlers to every SharedIndexInformer of the kind. It is
 // used by value, so that two results for one kind are equal.
-type kindInformer struct {
-	kind *kind
-	form apiutil.Form // in which handlers get the objects
-}
+type kindInformer struct{ kind *kind }
 
 var (
 	_ cacheapi.Informer      = (*kindInformer)(nil)
@@ -55,8 +52,11 @@ func (k kindInformer) AddEventHandlerWithOptions(h toolscache.ResourceEventHandl
 // RemoveEventHandler removes a handler. An event that is being delivered may still arrive.
 func (k kindInformer) RemoveEventHandler(handle toolscache.ResourceEventHandlerRegistration) error {
 	r, ok := handle.(*registration)
-	if !ok || r.of.kind != k.kind {
+	if !ok {
 		return fmt.Errorf("the handler was not added to this informer of %s", k.kind.gvk)
+	}
+	if r.of != k {
+		return nil // this informer does not have it, for example because it has replaced a removed one
 	}
 	return r.remove()
 }
@@ -65,8 +65,8 @@ func (k kindInformer) RemoveEventHandler(handle toolscache.ResourceEventHandlerR
 func (k kindInformer) AddIndexers(indexers toolscache.Indexers) error {
 	converting := toolscache.Indexers{}
 	for name, function := range indexers {
-		converting[k.indexName(name)] = func(stored any) ([]string, error) {
-			obj, err := k.convert(stored)
+		converting[name] = func(stored any) ([]string, error) {
+			obj, err := unpacked(stored)
 			if err != nil {
 				return nil, err
 			}
@@ -80,29 +80,10 @@ func (k kindInformer) AddIndexers(indexers toolscache.Indexers) error {
 	return k.kind.addIndexers(converting)
 }
 
-// indexName returns the name that a user's index has in the store.
-func (k kindInformer) indexName(name string) string {
-	if k.form == apiutil.Metadata && name != toolscache.NamespaceIndex {
-		return metadataIndex + name
-	}
-	return name
-}
-
-// borrowed reports whether the user requested metadata, but the informers store whole objects.
-func (k kindInformer) borrowed() bool { return k.form != k.kind.form }
-
-// convert returns a stored object in the form that the user requested.
-func (k kindInformer) convert(stored any) (any, error) {
-	if k.borrowed() {
-		return metadataOf(stored, k.kind.gvk)
-	}
-	return unpacked(stored)
-}
-
-// convertOrLog is convert for callers that cannot fail. If the object cannot be decoded, it logs that and returns nil; reads of
+// convertOrLog is unpacked for callers that cannot fail. If the object cannot be decoded, it logs that and returns nil; reads of
 // the object fail with the same error.
 func (k kindInformer) convertOrLog(stored any) any {
-	obj, err := k.convert(stored)
+	obj, err := unpacked(stored)
 	if err != nil {
 		log.Log.WithName("cache").Error(err, "An object is left out because it cannot be decoded", "kind", k.kind.gvk.String())
 		return nil
@@ -150,7 +131,7 @@ func (h *handler) OnUpdate(before, after any) { h.changed(before, after, false) 
 func (h *handler) changed(before, after any, isInInitialList bool) {
 	h.calling.Lock()
 	defer h.calling.Unlock()
-	if before = h.asSeen(before); hides(after, h.of.form) {
+	if before = h.asSeen(before); hides(after, h.of.kind.form) {
 		h.lastSeen[keyOf(after)] = before
 		return
 	}
@@ -172,7 +153,7 @@ func (h *handler) OnDelete(obj any) {
 	defer h.calling.Unlock()
 	last, unknown := obj.(toolscache.DeletedFinalStateUnknown)
 	if !unknown {
-		last.Key, last.Obj, unknown = keyOf(obj), obj, hides(obj, h.of.form)
+		last.Key, last.Obj, unknown = keyOf(obj), obj, hides(obj, h.of.kind.form)
 	}
 	switch last.Obj = h.convert(h.asSeen(last.Obj)); {
 	case last.Obj == nil:
@@ -191,7 +172,7 @@ func (h *handler) asSeen(stored any) any {
 			return seen
 		}
 	}
-	if hides(stored, h.of.form) {
+	if hides(stored, h.of.kind.form) {
 		return stored.(*unreadable).partial
 	}
 	return stored

@@ -13,6 +13,7 @@ import (
 
 	"k8s.io/apimachinery/pkg/api/meta"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/fields"
 	"k8s.io/apimachinery/pkg/runtime/schema"
 	toolscache "k8s.io/client-go/tools/cache"
 
@@ -20,14 +21,11 @@ import (
 	"github.com/wherry-dev/wherry/client/apiutil"
 )
 
-// Prefixes of the names of indexes. Metadata has indexes of its own: the index functions of a typed informer get typed
-// objects or metadata, depending on the form for which they were registered.
+// Prefixes of the names of indexes.
 const (
-	fieldIndex         = "field:"
-	ownIndex           = "wherry:"
-	metadataIndex      = ownIndex + "metadata:"
-	metadataFieldIndex = metadataIndex + fieldIndex
-	labelIndex         = ownIndex + "label:"
+	fieldIndex = "field:"
+	ownIndex   = "wherry:"
+	labelIndex = ownIndex + "label:"
 )
 
 // maxLabelIndexes limits the memory of label indexes. Selectors for labels without an index check each object.
@@ -50,11 +48,24 @@ type indexer struct {
 	cursors cursors
 }
 
+// newIndexer wraps the store of an informer. That of a user's informer may have indexes of fields already, or be nil.
 func newIndexer(inner toolscache.Indexer, gvk schema.GroupVersionKind) *indexer {
-	return &indexer{
+	if apiutil.IsNil(inner) {
+		inner = toolscache.NewIndexer(toolscache.MetaNamespaceKeyFunc, toolscache.Indexers{toolscache.NamespaceIndex: toolscache.MetaNamespaceIndexFunc})
+	}
+	x := &indexer{
 		Indexer: inner, gvk: gvk, functions: map[string]toolscache.IndexFunc{}, labels: map[string]bool{},
 		sizes: map[bucket]int{}, cursors: cursors{byQuery: map[string]*cursor{}},
 	}
+	for name, function := range inner.GetIndexers() {
+		if _, isField := indexedField(name); isField {
+			x.functions[name] = func(obj any) ([]string, error) {
+				values, err := function(obj)
+				return withoutNamespace(values), err
+			}
+		}
+	}
+	return x
 }
 
 // AddIndexers adds all indexes, or none if it fails.
@@ -84,7 +95,20 @@ func (x *indexer) AddIndexers(more toolscache.Indexers) error {
 
 // indexedField returns the name under which the user knows an index, and whether it is that of a field.
 func indexedField(index string) (string, bool) {
-	return strings.CutPrefix(strings.TrimPrefix(index, metadataIndex), fieldIndex)
+	return strings.CutPrefix(index, fieldIndex)
+}
+
+// indexesFor returns the names of the indexes that a List by a selector needs. The selector may be nil.
+func indexesFor(selector fields.Selector) (names []string) {
+	if selector == nil {
+		return nil
+	}
+	for _, t := range selector.Requirements() {
+		if t.Field != metav1.ObjectNameField && t.Field != namespaceField {
+			names = append(names, fieldIndex+t.Field)
+		}
+	}
+	return names
 }
 
 // GetIndexers returns a copy, because a List may add an index at any time.
@@ -154,24 +178,11 @@ func fieldFunction(values client.IndexerFunc) toolscache.IndexFunc {
 	}
 }
 
-// fieldIndexes returns the names of the indexes on a field that reads in a form can use, the preferred one first.
-func fieldIndexes(form apiutil.Form, field string) []string {
-	if form == apiutil.Metadata {
-		return []string{metadataFieldIndex + field, fieldIndex + field}
-	}
-	return []string{fieldIndex + field}
-}
-
-// function returns the function and the name of the index that a query uses for a field, or nil.
-func (x *indexer) function(q *query, field string) (string, toolscache.IndexFunc) {
+// function returns the name and the function of the index on a field. The function is nil if there is no such index.
+func (x *indexer) function(_ *query, field string) (string, toolscache.IndexFunc) {
 	x.mu.Lock()
 	defer x.mu.Unlock()
-	for _, name := range fieldIndexes(q.form, field) {
-		if function := x.functions[name]; function != nil {
-			return name, function
-		}
-	}
-	return "", nil
+	return fieldIndex + field, x.functions[fieldIndex+field]
 }
 
 // indexLabel adds an index on a label unless there is one, and reports whether there is one now.

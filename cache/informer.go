@@ -6,6 +6,7 @@ package cache
 import (
 	"context"
 	"errors"
+	"fmt"
 	"time"
 
 	"golang.org/x/time/rate"
@@ -16,6 +17,7 @@ import (
 	toolscache "k8s.io/client-go/tools/cache"
 
 	"github.com/wherry-dev/wherry/cache/internal/ownwrites"
+	"github.com/wherry-dev/wherry/client/apiutil"
 )
 
 // maxSyncWait is how long a read or GetInformer waits, at most, until an informer has listed the objects.
@@ -54,22 +56,13 @@ func (c *informerCache) newInformerOf(example runtime.Object, gvk schema.GroupVe
 	if c.skipForbidden && sc.namespace != AllNamespaces {
 		i.excused = i.lister.health.forbidden
 	}
-	indexers := toolscache.Indexers{toolscache.NamespaceIndex: toolscache.MetaNamespaceIndexFunc}
-	source := &toolscache.ListWatch{ListWithContextFunc: i.lister.listAll, WatchFuncWithContext: i.lister.watch}
-	if c.newInformer != nil {
-		i.shared = c.newInformer(source, i.lister.newItem(), c.spread(sc.syncPeriod), indexers)
-	} else {
-		// Without an example, it also takes the objects that are set aside.
-		i.shared = toolscache.NewSharedIndexInformerWithOptions(source, nil, toolscache.SharedIndexInformerOptions{
-			ResyncPeriod: c.spread(sc.syncPeriod), Indexers: indexers, ObjectDescription: gvk.String(),
-		})
-	}
-	if err := i.shared.SetWatchErrorHandlerWithContext(i.lister.reflectorFailed); err != nil {
+	// A user's NewInformer may list before it returns.
+	i.lister.listed = i.outdateUnreadables
+	i.lister.restore = &restoreState{store: func() string { return i.index.LastStoreSyncResourceVersion() }, noticed: make(chan struct{})}
+	if i.shared, err = c.newSharedInformer(i.lister, example); err != nil {
 		return nil, err
 	}
 	i.index = newIndexer(i.shared.GetIndexer(), gvk)
-	i.lister.listed = i.outdateUnreadables
-	i.lister.restore = &restoreState{store: i.index.LastStoreSyncResourceVersion, noticed: make(chan struct{})}
 	i.reader = CacheReader{
 		indexer: i.index, groupVersionKind: gvk, namespaced: mapping.Scope.Name() == meta.RESTScopeNameNamespace,
 		disableDeepCopy: sc.share, decoded: &i.counts.decoded,
@@ -83,6 +76,22 @@ func (c *informerCache) newInformerOf(example runtime.Object, gvk schema.GroupVe
 		AddFunc: stored, UpdateFunc: func(_, obj any) { stored(obj) }, DeleteFunc: i.eventReceived,
 	}, 0)
 	return i, err
+}
+
+// newSharedInformer makes the informer of client-go, or has the user's NewInformer make it.
+func (c *informerCache) newSharedInformer(lw *listWatch, example runtime.Object) (toolscache.SharedIndexInformer, error) {
+	indexers := toolscache.Indexers{toolscache.NamespaceIndex: toolscache.MetaNamespaceIndexFunc}
+	if lw.usersInformer {
+		return c.newUsersInformer(lw, indexers)
+	}
+	description := fmt.Sprintf("%T", example) // as client-go would describe it
+	if apiutil.FormOf(example) == apiutil.Unstructured {
+		description = lw.gvk.String()
+	}
+	// Without an example, it also takes objects that are packed, transformed or set aside.
+	shared := toolscache.NewSharedIndexInformerWithOptions(&toolscache.ListWatch{ListWithContextFunc: lw.listAll, WatchFuncWithContext: lw.watch}, nil,
+		toolscache.SharedIndexInformerOptions{ResyncPeriod: c.spread(lw.scope.syncPeriod), Indexers: indexers, ObjectDescription: description})
+	return shared, shared.SetWatchErrorHandlerWithContext(lw.reflectorFailed)
 }
 
 // eventReceived is called for each event after the store has applied it.

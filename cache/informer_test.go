@@ -175,7 +175,7 @@ func TestResync(t *testing.T) {
 func TestTransformThatFails(t *testing.T) {
 	for name, wrong := range map[string]func() (any, error){
 		"error": func() (any, error) { return nil, errors.New("boom") },
-		"type":  func() (any, error) { return &corev1.Pod{}, nil },
+		"type":  func() (any, error) { return "no object", nil },
 	} {
 		for _, later := range []bool{true, false} {
 			within(t, func(t *testing.T) {

@@ -5,6 +5,7 @@ package cache
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"reflect"
 	"sync"
@@ -47,25 +48,28 @@ type kind struct {
 	registrations map[*registration]bool
 	indexers      toolscache.Indexers
 
-	begun   chan struct{} // closed when its first informers run
+	changed chan struct{} // signals new members
+	begun   chan struct{} // closed when all its first informers run
 	synced  chan struct{} // closed when all informers have listed their objects
 	stopped chan struct{}
 	stop    func()
 
 	requests            atomic.Uint64 // calls of GetInformer and the like
 	wasRead, sizeLogged atomic.Bool
+	hasPlainMetadata    atomic.Bool // its objects have the metadata that an informer of the metadata would have
 
 	// uses is the number of reads and requests at the latest call of unusedFor, and lastUse the time at which it last rose.
 	uses    uint64
 	lastUse time.Time
 }
 
-// newKind makes the informers of a kind. example is an empty object of the kind in the form to be cached. No request is sent.
+// newKind makes a kind. Unless it follows selected namespaces, it has no informers yet. example is an empty object of the kind in the
+// form to be cached. No request is sent.
 func (c *informerCache) newKind(key kindKey, example runtime.Object, mapping *meta.RESTMapping) (*kind, error) {
 	k := &kind{
 		kindKey: key, mapping: mapping, namespaced: mapping.Scope.Name() == meta.RESTScopeNameNamespace,
 		registrations: map[*registration]bool{}, indexers: toolscache.Indexers{},
-		begun: make(chan struct{}), synced: make(chan struct{}), stopped: make(chan struct{}),
+		changed: make(chan struct{}, 1), begun: make(chan struct{}), synced: make(chan struct{}), stopped: make(chan struct{}),
 	}
 	k.stop = sync.OnceFunc(func() { close(k.stopped) })
 	var err error
@@ -78,7 +82,9 @@ func (c *informerCache) newKind(key kindKey, example runtime.Object, mapping *me
 	k.scopes = func(selected []string) []scope { return c.settings.scopes(key.gvk, key.form, k.namespaced, selected) }
 	k.newInformer = func(sc scope) (*informer, error) { return c.newInformerOf(example, key.gvk, mapping, sc) }
 	k.members.Store(&members{})
-	return k, k.updateMembers()
+	_, hasObjectMeta := example.(metav1.ObjectMetaAccessor)
+	k.hasPlainMetadata.Store(hasObjectMeta && c.newInformer == nil && !c.settings.transforms(key.gvk, key.form, k.namespaced))
+	return k, k.setMembers(func(string) bool { return k.selected != nil })
 }
 
 // onlyInformer returns the informer that stands for the whole kind, now and later, or nil if there is no such.
@@ -114,7 +120,7 @@ func (k *kind) canExist(key client.ObjectKey) bool {
 // get reads one object. It waits until the objects are listed.
 func (k *kind) get(ctx context.Context, key client.ObjectKey, out client.Object, opts []client.GetOption) error {
 	informers, err := k.informersToRead(ctx, key.Namespace)
-	if err != nil {
+	if err != nil && !errors.Is(err, errNotInUse) {
 		return err
 	}
 	if len(informers) == 0 { // the key has no namespace
@@ -211,7 +217,7 @@ func (k *kind) unusedFor() time.Duration {
 	for _, i := range k.informers() {
 		uses += i.counts.reads.Load()
 	}
-	if uses != k.uses || k.hasHandlers() || len(k.usersIndexes()) > 0 || !toolscache.IsDone(checker{done: k.synced}) {
+	if uses != k.uses || k.hasHandlers() || len(k.usersIndexes()) > 0 || !k.hasListed() {
 		k.uses, k.lastUse = uses, time.Now()
 	}
 	return time.Since(k.lastUse)

@@ -24,7 +24,7 @@ func (c *informerCache) Start(ctx context.Context) error {
 	c.mu.Lock()
 	if c.ctx != nil {
 		c.mu.Unlock()
-		return errors.New("the cache was started before: it can be started once")
+		return errors.New("informer already started: a cache can be started once")
 	}
 	c.ctx = ctx
 	if c.selected != nil {
@@ -120,7 +120,7 @@ func (c *informerCache) allKinds() []*kind {
 }
 
 // WaitForCacheSync waits until the cache is started and every informer that it then has has listed its objects. It returns
-// false if ctx ends before.
+// false if ctx ends or the cache is stopped before.
 func (c *informerCache) WaitForCacheSync(ctx context.Context) bool {
 	select {
 	case <-c.started:
@@ -128,10 +128,8 @@ func (c *informerCache) WaitForCacheSync(ctx context.Context) bool {
 		return false
 	}
 	for _, k := range c.allKinds() {
-		select {
-		case <-k.synced:
-		case <-k.stopped:
-		case <-ctx.Done():
+		// A kind that was removed meanwhile does not count.
+		if !k.awaitListed(ctx) && (ctx.Err() != nil || c.ctx.Err() != nil) {
 			return false
 		}
 	}

@@ -10,6 +10,7 @@ import (
 	"reflect"
 	"slices"
 	"strings"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -18,6 +19,7 @@ import (
 	"k8s.io/apimachinery/pkg/apis/meta/internalversion"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+	"k8s.io/apimachinery/pkg/fields"
 	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/apimachinery/pkg/runtime/schema"
 	"k8s.io/apimachinery/pkg/runtime/serializer"
@@ -52,6 +54,8 @@ type listWatch struct {
 	latestListed atomic.Pointer[string]
 	// changesLabels is set once the transform has changed a label. The server cannot apply the selectors of reads then.
 	changesLabels atomic.Bool
+	// transforming is held while the transform runs, which live reads call too.
+	transforming sync.Mutex
 
 	restore       *restoreState
 	versionWanted chan struct{} // see askForVersion
@@ -100,7 +104,7 @@ func (c *informerCache) newListWatch(example runtime.Object, gvk schema.GroupVer
 	_, readsProtobuf := example.(interface{ Unmarshal([]byte) error })
 	lw.onlyJSON = form == apiutil.Unstructured || form == apiutil.Typed && !apiutil.SpeaksProtobuf(gvk) && (c.config.ContentType == "" || !readsProtobuf)
 	if mapping.Scope.Name() == meta.RESTScopeNameNamespace {
-		lw.namespace = sc.namespace
+		lw.namespace = sc.requestNamespace()
 	}
 	config, scheme := rest.CopyConfig(c.config), metadataScheme
 	switch {
@@ -146,13 +150,13 @@ func (lw *listWatch) listAll(ctx context.Context, opts metav1.ListOptions) (runt
 	if opts.ResourceVersion != "" {
 		// After a first list with pages, the reflector adds a limit to its last version. That asks for exactly the old state.
 		opts.Limit = 0
-	} else if opts.Limit > 0 {
+	} else if opts.Limit > 0 && !lw.usersInformer {
 		opts.Limit = listPageSize
 	}
 	if _, err := lw.restore.admit(opts.ResourceVersion == "" && opts.Continue == ""); err != nil {
 		return nil, err
 	}
-	list, err := lw.list(ctx, lw.namespace, opts)
+	list, err := lw.listWith(ctx, lw.namespace, opts, lw.prepareForReflector)
 	if lw.isRemoved(err) && opts.Continue == "" {
 		if !lw.absent.Swap(true) {
 			lw.health.log.Info("An optional kind was removed, will watch it again when it is installed")
@@ -217,6 +221,10 @@ func isExpired(err error) bool { return apierrors.IsResourceExpired(err) || apie
 
 // request returns a list or watch request for the scope in a namespace.
 func (lw *listWatch) request(namespace string, opts metav1.ListOptions) *rest.Request {
+	if lw.namespace != "" && namespace != lw.namespace { // the scope has no objects there, and the role may have no rights
+		opts.FieldSelector = strings.Trim(opts.FieldSelector+","+fields.OneTermEqualSelector(namespaceField, namespace).String(), ",")
+		namespace = lw.namespace
+	}
 	if !lw.scope.label.Empty() {
 		opts.LabelSelector = strings.Trim(lw.scope.label.String()+","+opts.LabelSelector, ",")
 	}
@@ -240,6 +248,11 @@ func (lw *listWatch) request(namespace string, opts metav1.ListOptions) *rest.Re
 
 // list sends one list request. The objects it returns are ready to be stored.
 func (lw *listWatch) list(ctx context.Context, namespace string, opts metav1.ListOptions) (*internalversion.List, error) {
+	return lw.listWith(ctx, namespace, opts, lw.prepare)
+}
+
+// listWith sends one list request, and passes each object through prepare.
+func (lw *listWatch) listWith(ctx context.Context, namespace string, opts metav1.ListOptions, prepare func(runtime.Object) (runtime.Object, error)) (*internalversion.List, error) {
 	req := lw.request(namespace, opts)
 	if lw.metadata {
 		req.SetHeader("Accept", metadataList)
@@ -259,7 +272,7 @@ func (lw *listWatch) list(ctx context.Context, namespace string, opts metav1.Lis
 		list.Items = slices.DeleteFunc(list.Items, func(obj runtime.Object) bool { return !inShard(lw.scope.shard, obj) })
 	}
 	for i := range list.Items {
-		if list.Items[i], err = lw.prepare(list.Items[i]); err != nil {
+		if list.Items[i], err = prepare(list.Items[i]); err != nil {
 			return nil, err
 		}
 	}

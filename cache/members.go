@@ -10,14 +10,17 @@ import (
 	"slices"
 	"sync"
 
+	"github.com/go-logr/logr"
+	"k8s.io/apimachinery/pkg/fields"
 	toolscache "k8s.io/client-go/tools/cache"
 )
 
 // members are the informers that a kind has at one time: one for each namespace that is named or selected, and one under
-// AllNamespaces if the others are cached. There may be none. The value does not change.
+// AllNamespaces if the others are cached. Each is made when it is first needed. There may be none. The value does not change.
 type members struct {
 	all         []*informer
-	byNamespace map[string][]*informer // one each
+	byNamespace map[string][]*informer // one each, or nil if it has not been needed
+	complete    bool                   // all have been made
 	selectedAt  string                 // the version of the selected namespaces
 	// counted has the counters of informers that have left, by their place in kindMetrics, so that no sum falls.
 	counted map[int]float64
@@ -25,29 +28,64 @@ type members struct {
 
 func (k *kind) informers() []*informer { return k.members.Load().all }
 
-// informersFor returns the informers that cache a namespace. For AllNamespaces it returns all.
+// scopeOf returns the key of byNamespace under which a namespace is cached, if it is.
+func (m *members) scopeOf(namespace string) (key string, cached bool) {
+	if _, named := m.byNamespace[namespace]; named {
+		return namespace, true
+	}
+	_, cached = m.byNamespace[AllNamespaces]
+	return AllNamespaces, cached
+}
+
+// informersFor returns the informers that cache a namespace. For AllNamespaces it returns all that have been made.
 func (k *kind) informersFor(namespace string) ([]*informer, error) {
 	m := k.members.Load()
-	switch {
+	switch key, cached := m.scopeOf(namespace); {
+	case len(m.all) == 0 && !m.complete && (cached || namespace == AllNamespaces):
+		return nil, errNotInUse
 	case !k.namespaced || namespace == AllNamespaces:
 		return m.all, nil
 	case !hasNamespace(k.shard, namespace):
 		return nil, otherShard(k.gvk, namespace)
-	case m.byNamespace[namespace] != nil:
-		return m.byNamespace[namespace], nil
-	case m.byNamespace[AllNamespaces] != nil:
-		return m.byNamespace[AllNamespaces], nil
+	case cached && m.byNamespace[key] == nil:
+		return nil, errNotInUse
+	case cached:
+		return m.byNamespace[key], nil
 	case k.selected != nil:
 		return nil, errNotSelected
 	}
 	return nil, unknownNamespace(k.gvk, slices.Collect(maps.Keys(m.byNamespace)))
 }
 
-// updateMembers makes the informers of namespaces that have joined, and stops those of namespaces that have left.
-func (k *kind) updateMembers() error {
+// require makes the informer that caches a namespace. The others can wait: the program may have no rights there.
+func (k *kind) require(namespace string) error {
+	m := k.members.Load()
+	if m.complete {
+		return nil
+	}
+	key, cached := m.scopeOf(namespace)
+	if !cached || m.byNamespace[key] != nil {
+		return nil
+	}
+	return k.setMembers(func(namespace string) bool { return namespace == key })
+}
+
+// requireAll makes all informers of the kind.
+func (k *kind) requireAll() error {
+	if k.members.Load().complete {
+		return nil
+	}
+	return k.updateMembers()
+}
+
+// updateMembers makes all informers that are missing, and stops those of namespaces that have left.
+func (k *kind) updateMembers() error { return k.setMembers(func(string) bool { return true }) }
+
+// setMembers is updateMembers, but makes only the informers that are needed.
+func (k *kind) setMembers(needed func(namespace string) bool) error {
 	k.mu.Lock()
 	defer k.mu.Unlock()
-	old, next := k.members.Load(), &members{byNamespace: map[string][]*informer{}, counted: map[int]float64{}}
+	old, next := k.members.Load(), &members{byNamespace: map[string][]*informer{}, complete: true, counted: map[int]float64{}}
 	maps.Copy(next.counted, old.counted)
 	var selected []string
 	if k.selected != nil {
@@ -59,13 +97,14 @@ func (k *kind) updateMembers() error {
 			continue
 		}
 		member := old.byNamespace[sc.namespace]
-		if member == nil {
+		if member == nil && needed(sc.namespace) {
 			i, err := k.newMember(sc)
 			if err != nil {
-				return err
+				return fmt.Errorf("cache %s: %w", k.gvk, err)
 			}
 			member = []*informer{i}
 		}
+		next.complete = next.complete && member != nil
 		next.all, next.byNamespace[sc.namespace] = append(next.all, member...), member
 	}
 	for _, i := range old.all {
@@ -78,6 +117,10 @@ func (k *kind) updateMembers() error {
 		}
 	}
 	k.members.Store(next)
+	select {
+	case k.changed <- struct{}{}:
+	default:
+	}
 	return nil
 }
 
@@ -109,14 +152,15 @@ func (k *kind) run(ctx context.Context) {
 		cancel()
 	})
 	for range k.memberChanges(ctx) {
-		informers := k.informers()
+		m := k.members.Load()
+		informers := m.all
 		for _, i := range informers {
 			if !i.started {
 				i.started = true
 				work.Go(func() { i.run(ctx) })
 			}
 		}
-		if !isClosed(k.begun) {
+		if m.complete && !isClosed(k.begun) {
 			close(k.begun)
 			work.Go(func() {
 				if !slices.ContainsFunc(informers, func(i *informer) bool { return !i.await(i.synced, ctx.Done(), nil) }) {
@@ -134,7 +178,7 @@ func (i *informer) run(ctx context.Context) {
 	defer work.Wait()
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	work.Go(func() { i.shared.RunWithContext(ctx) })
+	work.Go(func() { i.shared.RunWithContext(logr.NewContext(ctx, i.lister.health.log)) })
 	work.Go(func() { i.keepUp(ctx) })
 	select {
 	case <-i.left:
@@ -155,6 +199,27 @@ func (i *informer) await(synced, stopped, removed <-chan struct{}) bool {
 		return false
 	}
 	return true
+}
+
+// hasListed reports whether the informers that the kind has now have listed their objects.
+func (k *kind) hasListed() bool {
+	if m := k.members.Load(); !m.complete {
+		return !slices.ContainsFunc(m.all, func(i *informer) bool { return !isClosed(i.synced) && !isClosed(i.excused) })
+	}
+	return isClosed(k.synced)
+}
+
+// awaitListed waits until hasListed is true. It returns false if the kind is stopped or ctx is done before.
+func (k *kind) awaitListed(ctx context.Context) bool {
+	if m := k.members.Load(); !m.complete {
+		return !slices.ContainsFunc(m.all, func(i *informer) bool { return !i.await(i.synced, k.stopped, ctx.Done()) }) || k.hasListed()
+	}
+	select {
+	case <-k.synced:
+	case <-k.stopped:
+	case <-ctx.Done():
+	}
+	return isClosed(k.synced)
 }
 
 // addIndexers adds indexes to all informers, or to none.
@@ -183,6 +248,12 @@ func (k *kind) usersIndexes() toolscache.Indexers {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	return maps.Clone(k.indexers)
+}
+
+// hasIndexes reports whether the kind has all indexes that a List by a selector needs.
+func (k *kind) hasIndexes(selector fields.Selector) bool {
+	has := k.usersIndexes()
+	return !slices.ContainsFunc(indexesFor(selector), func(name string) bool { return has[name] == nil })
 }
 
 func (k *kind) hasHandlers() bool {

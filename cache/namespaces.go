@@ -36,7 +36,13 @@ func (c *informerCache) selectNamespaces(selector labels.Selector) (*informer, e
 func (k *kind) memberChanges(ctx context.Context) iter.Seq[struct{}] {
 	return func(yield func(struct{}) bool) {
 		if k.selected == nil {
-			yield(struct{}{})
+			for yield(struct{}{}) {
+				select {
+				case <-k.changed:
+				case <-ctx.Done():
+					return
+				}
+			}
 			return
 		}
 		changed := make(chan struct{}, 1)

@@ -13,7 +13,6 @@ import (
 	toolscache "k8s.io/client-go/tools/cache"
 
 	"github.com/wherry-dev/wherry/client"
-	"github.com/wherry-dev/wherry/client/apiutil"
 )
 
 // MarkOptional serves source.OptionalKind: the server need not have the kind of obj. If the kind is removed, its informers keep
@@ -69,17 +68,17 @@ func (c *informerCache) indexLater(index earlyIndex, values client.IndexerFunc) 
 // addEarlyIndexes gives the cached kinds their indexes. The caller holds mu, so no read finds a kind without them.
 func (c *informerCache) addEarlyIndexes() {
 	for index, values := range c.earlyIndexes {
-		if k := c.findKindLocked(index.kindKey); k != nil {
+		if k := c.kinds[index.kindKey]; k != nil {
 			delete(c.earlyIndexes, index)
-			if err := k.indexField(index.form, index.field, values); err != nil {
+			if err := k.indexField(index.field, values); err != nil {
 				c.log.Error(err, "An index cannot be added to a kind that was installed")
 			}
 		}
 	}
 }
 
-func (k *kind) indexField(form apiutil.Form, field string, values client.IndexerFunc) error {
-	return kindInformer{k, form}.AddIndexers(toolscache.Indexers{fieldIndex + field: fieldFunction(values)})
+func (k *kind) indexField(field string, values client.IndexerFunc) error {
+	return kindInformer{k}.AddIndexers(toolscache.Indexers{fieldIndex + field: fieldFunction(values)})
 }
 
 func indexConflict(gvk schema.GroupVersionKind, field string) error {

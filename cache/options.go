@@ -47,7 +47,7 @@ type Options struct {
 
 	// DefaultNamespaces has the namespaces to cache, each with its own settings. The key AllNamespaces stands for all others.
 	// Reads of a namespace that is not cached fail. Empty means all namespaces. It has no effect on kinds that are not
-	// namespaced.
+	// namespaced. A read in one namespace starts to cache the kind only there.
 	DefaultNamespaces map[string]Config
 
 	// NamespaceSelector caches the namespaces with these labels, for as long as they have them, beside those of
@@ -64,8 +64,9 @@ type Options struct {
 	DefaultLabelSelector labels.Selector
 	DefaultFieldSelector fields.Selector
 
-	// DefaultTransform changes each object before it is stored. Its namespace, name and resourceVersion are always kept. It may
-	// be called concurrently.
+	// DefaultTransform changes each object before it is stored. Its namespace, name and resourceVersion are always kept. Each
+	// informer calls it for one object at a time, also for its reads from the API server, so it must not read that kind from the
+	// cache. It may return another type with metadata: handlers then get that type, and reads into the original one fail.
 	DefaultTransform toolscache.TransformFunc
 
 	// DefaultWatchErrorHandler is called by client-go's reflector when a list or a watch request has failed, before it lists
@@ -92,15 +93,17 @@ type Options struct {
 	// sets this option.
 	Shard func(kind schema.GroupVersionKind, namespaced bool) (sharding.Selector, error)
 
-	// ByObject has settings for single kinds. The key is any object of the kind.
+	// ByObject has settings for single kinds. The key is any object of the kind. If a kind has two keys of one Go type, only one
+	// of them applies, and that is logged.
 	ByObject map[client.Object]ByObject
 
 	// StopUnusedInformersAfter stops the informer of a kind that has not been read for this long and has neither a handler nor
 	// an index. A later read starts a new one. 0 means never.
 	StopUnusedInformersAfter time.Duration
 
-	// NewInformer creates the informers. Nil means client-go's SharedIndexInformer. Objects are not packed by default if it is
-	// set, and one that cannot be read stops its whole kind.
+	// NewInformer creates the informers. Nil means client-go's SharedIndexInformer. If it is set, objects are not packed, and one
+	// that cannot be decoded stops its whole kind. The informer gets the transform and the watch error handler of these options,
+	// if they have one.
 	NewInformer func(toolscache.ListerWatcher, runtime.Object, time.Duration, toolscache.Indexers) toolscache.SharedIndexInformer
 }
 

@@ -22,12 +22,15 @@ import (
 // an object costs about as much as copying it.
 func (c *informerCache) packs(example runtime.Object, gvk schema.GroupVersionKind, sc *scope) bool {
 	form := apiutil.FormOf(example)
-	if form == apiutil.Metadata || sc.packed != nil {
-		return form != apiutil.Metadata && *sc.packed
+	if form == apiutil.Metadata || c.newInformer != nil {
+		return false
+	}
+	if sc.packed != nil {
+		return *sc.packed
 	}
 	_, readsProtobuf := example.(interface{ Unmarshal([]byte) error })
 	sendsProtobuf := apiutil.SpeaksProtobuf(gvk) && (c.config.ContentType == "" || c.config.ContentType == runtime.ContentTypeProtobuf)
-	return form == apiutil.Typed && readsProtobuf && sendsProtobuf && c.newInformer == nil && !sc.share && !sc.hasOwnTransform()
+	return form == apiutil.Typed && readsProtobuf && sendsProtobuf && !sc.share && !sc.hasOwnTransform()
 }
 
 // stripsManagedFields reports whether a transform is the one of TransformStripManagedFields, for which packed objects need
@@ -36,8 +39,8 @@ func stripsManagedFields(transform toolscache.TransformFunc) bool {
 	return reflect.ValueOf(transform).Pointer() == reflect.ValueOf(stripManagedFields).Pointer()
 }
 
-// preparePacked is prepare for packed objects.
-func (lw *listWatch) preparePacked(in *packed.Object) (*packed.Object, error) {
+// preparePacked is prepare for packed objects. If the transform returns another type, that is not packed.
+func (lw *listWatch) preparePacked(in *packed.Object) (runtime.Object, error) {
 	in.Kind = lw.packed
 	if lw.onlyJSON { // unlike protobuf, that may not fit the Go type
 		if _, _, err := in.Decoded(); err != nil {
@@ -46,9 +49,9 @@ func (lw *listWatch) preparePacked(in *packed.Object) (*packed.Object, error) {
 	}
 	switch {
 	case lw.scope.transform == nil:
-		return in, nil
+		return in.Compressed(), nil
 	case stripsManagedFields(lw.scope.transform):
-		return in.DropManagedFields()
+		return compressed(in.DropManagedFields())
 	}
 	obj := reflect.New(lw.packed.Type.Elem()).Interface().(runtime.Object)
 	if err := in.DecodeInto(obj); err != nil {
@@ -58,7 +61,17 @@ func (lw *listWatch) preparePacked(in *packed.Object) (*packed.Object, error) {
 	if err != nil {
 		return nil, err
 	}
-	return packed.Of(lw.packed, changed)
+	if reflect.TypeOf(changed) != lw.packed.Type {
+		return storable(changed), nil
+	}
+	return compressed(packed.Of(lw.packed, storable(changed)))
+}
+
+func compressed(o *packed.Object, err error) (runtime.Object, error) {
+	if err != nil {
+		return nil, err
+	}
+	return o.Compressed(), nil
 }
 
 // unpacked returns a stored object decoded. The result is shared: it must not be changed.
@@ -69,6 +82,9 @@ func unpacked(stored any) (any, error) {
 	}
 	if u, ok := stored.(*unreadable); ok {
 		return nil, u.err
+	}
+	if b, ok := stored.(*boxed); ok {
+		return b.value, nil
 	}
 	return stored, nil
 }

@@ -144,9 +144,13 @@ func (r *CacheReader) copyTo(target reflect.Value, stored any, share bool) error
 	}
 	if copyInto := deepCopyInto(source.Type()); copyInto.IsValid() {
 		copyInto.Call([]reflect.Value{source, target})
-		return nil
+	} else {
+		target.Elem().Set(reflect.ValueOf(source.Interface().(runtime.Object).DeepCopyObject()).Elem())
 	}
-	target.Elem().Set(reflect.ValueOf(source.Interface().(runtime.Object).DeepCopyObject()).Elem())
+	// Objects lack their kind if a user's informer has fetched them itself.
+	if out, ok := target.Interface().(runtime.Object); ok && out.GetObjectKind().GroupVersionKind().Kind == "" {
+		out.GetObjectKind().SetGroupVersionKind(r.groupVersionKind)
+	}
 	return nil
 }
 

@@ -136,7 +136,7 @@ func TestStreamedListFallsBack(t *testing.T) {
 				began := time.Now()
 				r.want(r.list(), "[a/m]")
 				r.want(time.Since(began), c.takes)
-				r.want(lines(), "")
+				r.want(strings.Contains(lines(), `"error"=`), false) // client-go warns of the missing bookmark
 			})
 		})
 	}

@@ -184,7 +184,7 @@ func TestReadClusterScopedKindInNamespace(t *testing.T) {
 	}
 }
 
-// Metadata is read from typed objects if they are cached. Otherwise it gets an informer of its own, and keeps it.
+// Metadata is read from typed objects if they are cached. For handlers and indexes it gets an informer of its own, and keeps it.
 func TestMetadataInformers(t *testing.T) {
 	for _, typedFirst := range []bool{true, false} {
 		within(t, func(t *testing.T) {
@@ -193,6 +193,8 @@ func TestMetadataInformers(t *testing.T) {
 				r.list()
 			}
 			obj, list := inForm(apiutil.Metadata)
+			r.must(r.client.List(t.Context(), list))
+			r.want(r.server.Count("WATCH configmaps"), 1)
 			informer := r.informer(obj)
 			r.must(r.cache.IndexField(t.Context(), obj, "x", func(o client.Object) []string {
 				return []string{o.(*metav1.PartialObjectMetadata).Labels["x"]}
@@ -207,7 +209,7 @@ func TestMetadataInformers(t *testing.T) {
 			r.must(r.client.List(t.Context(), list, client.MatchingFields{"x": "2"}))
 			r.want(keysOf(t, list), "[a/m a/n]")
 			r.want(list.(*metav1.PartialObjectMetadataList).Items[0].Kind, "ConfigMap")
-			r.want(r.server.Count("WATCH configmaps"), map[bool]int{true: 1, false: 2}[typedFirst])
+			r.want(r.server.Count("WATCH configmaps"), 2)
 		})
 	}
 }

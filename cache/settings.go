@@ -18,6 +18,7 @@ import (
 	toolscache "k8s.io/client-go/tools/cache"
 
 	"github.com/wherry-dev/wherry/client/apiutil"
+	"github.com/wherry-dev/wherry/client/log"
 )
 
 // defaultSyncPeriod is the time between resyncs unless the options set another.
@@ -65,7 +66,7 @@ func newSettings(opts *Options, scheme *runtime.Scheme) (*settings, error) {
 			s.byKind[gvk] = map[apiutil.Form]ByObject{}
 		}
 		if _, twice := s.byKind[gvk][form]; twice {
-			return nil, fmt.Errorf("cache options by object: %s is given twice", gvk)
+			log.Log.WithName("cache").Info("A kind is in ByObject twice, and only one of the entries applies", "kind", gvk.String(), "advice", "merge them into one")
 		}
 		by.Namespaces = maps.Clone(by.Namespaces)
 		s.byKind[gvk][form] = by
@@ -86,9 +87,18 @@ func (s *settings) byObject(gvk schema.GroupVersionKind, form apiutil.Form) ByOb
 
 // separatesMetadata reports whether the metadata of a kind has settings that the typed objects would not apply.
 func (s *settings) separatesMetadata(gvk schema.GroupVersionKind) bool {
-	by, own := s.byKind[gvk][apiutil.Metadata]
+	_, own := s.byKind[gvk][apiutil.Metadata]
 	_, typed := s.byKind[gvk][apiutil.Typed]
-	return own && (typed || by.Transform != nil)
+	return own && typed
+}
+
+// transforms reports whether objects of a kind may get a transform of the user's own, in any namespace.
+func (s *settings) transforms(gvk schema.GroupVersionKind, form apiutil.Form, namespaced bool) bool {
+	var selected []string
+	if s.selects {
+		selected = []string{"*"} // stands for those without settings of their own
+	}
+	return slices.ContainsFunc(s.scopes(gvk, form, namespaced, selected), func(sc scope) bool { return sc.hasOwnTransform() })
 }
 
 // check returns an error if Namespaces is set for a kind that is not namespaced. It ignores kinds that are not installed.
@@ -120,14 +130,14 @@ func (s *settings) scopes(gvk schema.GroupVersionKind, form apiutil.Form, namesp
 		LabelSelector: by.Label, FieldSelector: by.Field, Transform: by.Transform,
 		UnsafeDisableDeepCopy: by.UnsafeDisableDeepCopy, Packed: by.Packed, EnableWatchBookmarks: by.EnableWatchBookmarks, SyncPeriod: by.SyncPeriod,
 	}
-	if !namespaced {
+	if everywhere := by.Namespaces != nil && len(by.Namespaces) == 0; everywhere || !namespaced {
 		return []scope{newScope(AllNamespaces, ofKind, s.defaults)}
 	}
 	namespaces := by.Namespaces
 	if namespaces == nil {
 		namespaces = s.namespaces
 	}
-	if len(namespaces) == 0 && (by.Namespaces != nil || !s.selects) {
+	if len(namespaces) == 0 && !s.selects {
 		namespaces = map[string]Config{AllNamespaces: {}}
 	}
 	names := slices.AppendSeq(selected, maps.Keys(namespaces))
@@ -140,6 +150,15 @@ func (s *settings) scopes(gvk schema.GroupVersionKind, form apiutil.Form, namesp
 		out = append(out, sc)
 	}
 	return out
+}
+
+// requestNamespace returns the only namespace that has objects of the scope, or AllNamespaces. Requests name it, because a role
+// may allow no more.
+func (sc *scope) requestNamespace() string {
+	if only, ok := sc.field.RequiresExactMatch(namespaceField); ok && sc.namespace == AllNamespaces {
+		return only
+	}
+	return sc.namespace
 }
 
 // excludeNamespaces excludes the namespaces that have an informer of their own.
@@ -178,6 +197,9 @@ func newScope(ns string, from ...Config) scope {
 		if c.SyncPeriod != nil {
 			sc.syncPeriod = *c.SyncPeriod
 		}
+	}
+	if labels.MatchesNothing(sc.label) { // it has no text, so the server sends all objects
+		sc.label = labels.Everything()
 	}
 	return sc
 }

@@ -6,7 +6,6 @@ package cache
 import (
 	"context"
 	"errors"
-	"fmt"
 	"slices"
 	"strings"
 
@@ -67,18 +66,13 @@ func (s sharedInformer) SetTransform(transform toolscache.TransformFunc) error {
 	if s.cache.ctx != nil || s.HasStarted() {
 		return errors.New("informer has already started")
 	}
-	return s.changeObjects(func() error {
-		s.kind.informers()[0].scope.transform = transform
-		return nil
-	})
-}
-
-// changeObjects calls change, unless that would put metadata in the place of whole objects.
-func (k kindInformer) changeObjects(change func() error) error {
-	if k.borrowed() {
-		return fmt.Errorf("the metadata of %s comes from the informer of whole objects: get the informer of the metadata first, so that it has its own", k.kind.gvk)
+	i := s.kind.informers()[0]
+	i.scope.transform = transform
+	s.kind.hasPlainMetadata.Store(false)
+	if i.lister.usersInformer {
+		return i.shared.SetTransform(i.lister.transform)
 	}
-	return change()
+	return nil
 }
 
 // storeView shows an informer's store as client-go's listers expect it: with decoded objects, and without the cache's own
@@ -86,16 +80,6 @@ func (k kindInformer) changeObjects(change func() error) error {
 type storeView struct {
 	toolscache.Indexer
 	of kindInformer
-}
-
-func (v storeView) Add(obj any) error { return v.Update(obj) }
-
-func (v storeView) Update(obj any) error {
-	return v.of.changeObjects(func() error { return v.Indexer.Update(obj) })
-}
-
-func (v storeView) Replace(objects []any, version string) error {
-	return v.of.changeObjects(func() error { return v.Indexer.Replace(objects, version) })
 }
 
 func (v storeView) Get(obj any) (any, bool, error)         { return v.one(v.Indexer.Get(obj)) }
@@ -111,27 +95,23 @@ func (v storeView) List() []any {
 }
 
 func (v storeView) Index(name string, obj any) ([]any, error) {
-	return v.many(v.Indexer.Index(v.of.indexName(name), obj))
+	return v.many(v.Indexer.Index(name, obj))
 }
 
 func (v storeView) ByIndex(name, value string) ([]any, error) {
-	return v.many(v.Indexer.ByIndex(v.of.indexName(name), value))
-}
-
-func (v storeView) IndexKeys(name, value string) ([]string, error) {
-	return v.Indexer.IndexKeys(v.of.indexName(name), value)
+	return v.many(v.Indexer.ByIndex(name, value))
 }
 
 func (v storeView) ListIndexFuncValues(name string) []string {
-	return slices.DeleteFunc(v.Indexer.ListIndexFuncValues(v.of.indexName(name)), func(value string) bool {
+	return slices.DeleteFunc(v.Indexer.ListIndexFuncValues(name), func(value string) bool {
 		return strings.HasSuffix(value, indexFailed)
 	})
 }
 
 func (v storeView) GetIndexers() toolscache.Indexers {
 	visible := toolscache.Indexers{}
-	for stored, function := range v.Indexer.GetIndexers() {
-		if name := strings.TrimPrefix(stored, metadataIndex); v.of.indexName(name) == stored && !strings.HasPrefix(name, ownIndex) {
+	for name, function := range v.Indexer.GetIndexers() {
+		if !strings.HasPrefix(name, ownIndex) {
 			visible[name] = function
 		}
 	}
@@ -144,13 +124,13 @@ func (v storeView) one(stored any, exists bool, err error) (any, bool, error) {
 	if !exists || err != nil {
 		return nil, false, err
 	}
-	obj, err := v.of.convert(stored)
+	obj, err := unpacked(stored)
 	return obj, err == nil, err
 }
 
 func (v storeView) many(objects []any, err error) ([]any, error) {
 	for n, stored := range objects {
-		if objects[n], err = v.of.convert(stored); err != nil {
+		if objects[n], err = unpacked(stored); err != nil {
 			return nil, err
 		}
 	}

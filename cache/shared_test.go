@@ -19,7 +19,6 @@ import (
 
 	"github.com/wherry-dev/wherry/cache"
 	"github.com/wherry-dev/wherry/client"
-	"github.com/wherry-dev/wherry/client/apiutil"
 	"github.com/wherry-dev/wherry/client/servertest"
 )
 
@@ -56,7 +55,7 @@ func TestListersOfClientGo(t *testing.T) {
 	})
 }
 
-// Each form has indexes of its own, even the metadata that the typed informer supplies.
+// Each form has indexes of its own.
 func TestIndexerShowsTheUsersIndexes(t *testing.T) {
 	within(t, func(t *testing.T) {
 		r := start(t, cache.Options{}, configMap("a", "one", labelled("app", "x")))
@@ -78,7 +77,7 @@ func TestIndexerShowsTheUsersIndexes(t *testing.T) {
 			keys, err := store.IndexKeys("namespace", "a")
 			r.must(err)
 			r.want(keys, "[a/one]")
-			r.want(store.Update(found[0]) != nil, form == apiutil.Metadata)
+			r.must(store.Update(found[0]))
 		}
 	})
 }

@@ -65,11 +65,11 @@ func (t *readThrough) borrowIndexes(ctx context.Context, k *kind, list client.Ob
 		return err
 	}
 	if other.isOptional(k.gvk) { // it has the kind only if that was installed before Setup
-		if _, err := other.ensureKind(kindKey{k.gvk, form}, list); err != nil {
+		if _, err := other.ensureKind(k.kindKey, list); err != nil {
 			return err
 		}
 	}
-	if from := other.findKind(kindKey{k.gvk, form}); from != nil {
+	if from := other.ownKind(k.kindKey); from != nil {
 		for name, function := range from.usersIndexes() {
 			_ = k.addIndexers(toolscache.Indexers{name: function}) // it may have this one already
 		}

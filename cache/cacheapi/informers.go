@@ -28,8 +28,7 @@ type Informers interface {
 	// GetInformer returns the informer of obj's kind. If there is none, it creates one, and starts it if the cache is started.
 	// Only the type and kind of obj are used. If the cache is started, GetInformer waits until the informer has listed its
 	// objects, unless BlockUntilSynced(false) is given. If the server refuses the list, it returns the server's error. If ctx
-	// ends first, it returns an error for which apierrors.IsTimeout is true. For metadata, it returns the typed informer if
-	// there is one.
+	// ends first, it returns an error for which apierrors.IsTimeout is true. Each form of a kind has its own informer.
 	GetInformer(ctx context.Context, obj Object, opts ...InformerGetOption) (Informer, error)
 
 	// GetInformerForKind is GetInformer for a kind that the cache's scheme knows.
@@ -44,7 +43,7 @@ type Informers interface {
 	Start(ctx context.Context) error
 
 	// WaitForCacheSync waits until the cache is started and all informers that it then has have listed their objects. It
-	// returns false if ctx ends first.
+	// returns false if ctx ends or the cache is stopped first.
 	WaitForCacheSync(ctx context.Context) bool
 
 	FieldIndexer

@@ -93,7 +93,8 @@ func refusal(r *http.Request) *http.Response {
 func isWatch(r *http.Request) bool { return r.URL.Query().Get("watch") != "" }
 
 func cacheCases() []testCase {
-	return slices.Concat(cacheReadCases(), cacheOptionCases(), informerCases(), ownWriteCases())
+	return slices.Concat(cacheReadCases(), cacheOptionCases(), informerCases(), ownWriteCases(),
+		cacheScopeCases(), cacheLifeCases(), cacheTransformCases(), cacheNewInformerCases())
 }
 
 func cacheReadCases() []testCase {
@@ -259,7 +260,7 @@ func cacheReadCases() []testCase {
 			}), cache.Options{})
 			o.note("get", c.Get(soon(t, 10*time.Second), key("default", "a"), &corev1.Secret{}))
 		}},
-		{"cache", "typed and metadata reads of one kind", "typed and metadata reads of a kind share one watch", func(t *testing.T, o *outcome) {
+		{"cache", "typed and metadata reads of one kind", "Metadata is read from the typed objects if those are cached", func(t *testing.T, o *outcome) {
 			ns := namespace(t)
 			configMap(t, ns, "a", nil)
 			var watches counter
