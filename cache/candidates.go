@@ -54,7 +54,7 @@ func (x *indexer) candidates(q *query) (found []any, rest *query, err error) {
 // indexError returns the error of an index function that fails for an object which the query may select.
 func (x *indexer) indexError(q *query) error {
 	for _, t := range q.fields {
-		name, function := x.function(q, t.field)
+		name, function := x.function(t.field)
 		if function == nil {
 			continue
 		}
@@ -74,7 +74,7 @@ func (x *indexer) indexError(q *query) error {
 func (x *indexer) buckets(q *query) iter.Seq2[bucket, *query] {
 	return func(yield func(bucket, *query) bool) {
 		for n, t := range q.fields {
-			if name, function := x.function(q, t.field); function != nil && !t.not {
+			if name, function := x.function(t.field); function != nil && !t.not {
 				rest := *q
 				rest.fields = slices.Delete(slices.Clone(q.fields), n, n+1)
 				if !yield(bucket{name, inNamespace(q.namespace, t.value)}, &rest) {

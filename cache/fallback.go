@@ -160,7 +160,7 @@ func (i *informer) selectionOf(q *query) ownwrites.Selection {
 		s.Labels = forServer(q.labels)
 	}
 	for _, t := range q.fields {
-		switch _, function := i.index.function(q, t.field); {
+		switch _, function := i.index.function(t.field); {
 		case t.not || function != nil:
 		case t.field == metav1.ObjectNameField:
 			s.Name = t.value

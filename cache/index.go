@@ -179,7 +179,7 @@ func fieldFunction(values client.IndexerFunc) toolscache.IndexFunc {
 }
 
 // function returns the name and the function of the index on a field. The function is nil if there is no such index.
-func (x *indexer) function(_ *query, field string) (string, toolscache.IndexFunc) {
+func (x *indexer) function(field string) (string, toolscache.IndexFunc) {
 	x.mu.Lock()
 	defer x.mu.Unlock()
 	return fieldIndex + field, x.functions[fieldIndex+field]
@@ -241,7 +241,7 @@ func (x *indexer) filter(objects []any, q *query) ([]item, error) {
 func (x *indexer) matchesFields(obj any, key string, q *query) (bool, error) {
 	for _, t := range q.fields {
 		var values []string
-		switch _, function := x.function(q, t.field); {
+		switch _, function := x.function(t.field); {
 		case function != nil:
 			var err error
 			if values, err = callIndex(function, obj); err != nil {

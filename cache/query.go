@@ -63,7 +63,7 @@ func (r *CacheReader) query(o *client.ListOptions, form apiutil.Form) (*query, e
 	}
 	for _, t := range q.fields {
 		builtin := t.field == metav1.ObjectNameField || t.field == namespaceField
-		_, function := r.indexer.function(q, t.field)
+		_, function := r.indexer.function(t.field)
 		if function == nil && !builtin {
 			return nil, noIndex(r.groupVersionKind, t.field)
 		}
