@@ -30,7 +30,9 @@ func TestWorkloadsReachGoals(t *testing.T) {
 		case lookups:
 			want = len(w)
 		case operator:
-			want = len(w.Changes) + 1
+			if want = len(w.Changes); !w.Elect {
+				want++
+			}
 		}
 		if len(o.goals) < want || o.ended < o.length {
 			t.Errorf("without failures, want %d goals and no end:\n%s\n%s", want, s, o.format(80))

@@ -67,12 +67,13 @@ func (w operator) keepLabel(r *run, p *program) {
 	r.at(w.Changes[0].At+time.Millisecond, func() {
 		r.server.locked(func() { r.server.put(configMaps, typed.object(labelled)) })
 	})
-	for sleep(r.ctx, 10*time.Second) {
+	for period := 10 * time.Second; sleep(r.ctx, period-r.now()%period); {
 		obj := &corev1.ConfigMap{ObjectMeta: named(labelled)}
 		if p.get(r.ctx, obj) != nil || !p.isElected() {
 			continue
 		}
-		if before := obj.DeepCopy(); p.patchFrom(r.ctx, before, withLabel(obj)) == nil && before.Labels == nil {
+		// With an election this is no goal: no fault hits these patches, but Wherry holds them back while it cannot renew its lease.
+		if before := obj.DeepCopy(); p.patchFrom(r.ctx, before, withLabel(obj)) == nil && before.Labels == nil && !w.Elect {
 			r.reach("the label is restored")
 		}
 	}
