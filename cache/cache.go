@@ -251,8 +251,9 @@ func (c *informerCache) findKindToList(key kindKey, selector fields.Selector) *k
 	if key.form != apiutil.Metadata || len(indexesFor(selector)) == 0 {
 		return c.findKind(key)
 	}
+	answers := func(k *kind) bool { return k != nil && k.hasIndexes(selector) }
 	own, typed := c.ownKind(key), c.typedKindFor(key)
-	if typed != nil && typed.hasIndexes(selector) && (own == nil || !own.hasIndexes(selector)) {
+	if !answers(own) && answers(typed) {
 		return typed
 	}
 	return own

@@ -128,8 +128,10 @@ func (c *informerCache) WaitForCacheSync(ctx context.Context) bool {
 		return false
 	}
 	for _, k := range c.allKinds() {
-		// A kind that was removed meanwhile does not count.
-		if !k.awaitListed(ctx) && (ctx.Err() != nil || c.ctx.Err() != nil) {
+		if k.awaitListed(ctx) {
+			continue
+		}
+		if removed := ctx.Err() == nil && c.ctx.Err() == nil; !removed {
 			return false
 		}
 	}

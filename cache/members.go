@@ -40,10 +40,11 @@ func (m *members) scopeOf(namespace string) (key string, cached bool) {
 // informersFor returns the informers that cache a namespace. For AllNamespaces it returns all that have been made.
 func (k *kind) informersFor(namespace string) ([]*informer, error) {
 	m := k.members.Load()
+	wantsAll := !k.namespaced || namespace == AllNamespaces
 	switch key, cached := m.scopeOf(namespace); {
-	case len(m.all) == 0 && !m.complete && (cached || namespace == AllNamespaces):
+	case wantsAll && len(m.all) == 0 && !m.complete:
 		return nil, errNotInUse
-	case !k.namespaced || namespace == AllNamespaces:
+	case wantsAll:
 		return m.all, nil
 	case !hasNamespace(k.shard, namespace):
 		return nil, otherShard(k.gvk, namespace)
