@@ -22,8 +22,8 @@ type entry[T comparable] struct {
 	tenant   string // in a fair queue
 	priority int
 
-	// links has a pair for each list: of the level, byAge and inFlight.
-	links [3]links[T]
+	// links has a pair for each list: of the level, byAge, inFlight and the tenant.
+	links [4]links[T]
 
 	state    state
 	inFlight bool
@@ -45,6 +45,7 @@ const (
 	levelLink = iota
 	ageLink
 	flightLink
+	tenantLink
 )
 
 // list is a doubly linked list of entries. link selects which of an entry's

@@ -34,7 +34,8 @@ func TestFair(t *testing.T) {
 		"a running key blocks no other":     "+a1 =a1 +a1 +b1 =b1 +a2 +b2 =a2 -a1 =b2 =a1",
 		"an emptied tenant goes to the end": "+a1 +b1 +b2 =a1 +a2 =b1 =a2 =b2",
 		"delayed keys take turns":           "~a1 ~a2 ~b1 wait =a1 =b1 =a2",
-		"an old flood gains no turns":       "+a1 +a2 +a3 wait +b1 +c1 +d1 +e1 =a1 =b1 =c1 =d1 =e1 =a2 =a3",
+		"an old flood gets half":            "+a1 +a2 +a3 wait +b1 +c1 +d1 +e1 =a1 =b1 =a2 =c1 =a3 =d1 =e1",
+		"a new flood gains no turns":        "+a1 +a2 +a3 +b1 +c1 +d1 =a1 =b1 =c1 =d1 =a2 =a3",
 		"low priorities age behind a flood": "^a1 ^a2 ^a3 ^a4 +b1 wait =a1 =a2 =a3 =b1 =a4",
 		"a panic loses no key":              "+a1 +a2 + =a1 = =a2",
 	} {
@@ -61,7 +62,7 @@ func TestFair(t *testing.T) {
 					}
 				}
 				for _, l := range q.(*queue[string]).levels {
-					if left := l.ready.(*turns[string]); left.len+len(left.byTenant)+left.order.Len() != 0 {
+					if left := l.ready.(*turns[string]); left.size()+len(left.byTenant)+left.order.Len() != 0 {
 						t.Errorf("a drained level keeps %+v", left)
 					}
 				}

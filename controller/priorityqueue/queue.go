@@ -111,7 +111,7 @@ func (q *queue[T]) AddWithCause(o AddOpts, c Cause, item T) { q.addWithOpts(o, &
 func (q *queue[T]) addWithOpts(o AddOpts, c *Cause, item T) {
 	after := o.After
 	if o.RateLimited {
-		if d := q.limiter.When(item); after <= 0 || d < after {
+		if d := q.limiter.When(item); after == 0 || d < after {
 			after = d
 		}
 	}
@@ -281,7 +281,8 @@ func (q *queue[T]) takeLocked(now int64) (t Taken[T], waited int64, ok bool) {
 }
 
 // next chooses the entry to return: normally the first one of the highest
-// priority, but from time to time the oldest one.
+// priority, but from time to time the oldest one. A fair queue may then prefer
+// another entry of the same priority.
 func (q *queue[T]) next(now int64) *entry[T] {
 	oldest := q.byAge.firstIdle()
 	if oldest == nil {
@@ -300,7 +301,7 @@ func (q *queue[T]) next(now int64) *entry[T] {
 	if e == oldest {
 		q.skippedOldest = 0
 	}
-	return e
+	return e.level.ready.choose(e, now)
 }
 
 // markInFlight changes an entry from ready to in flight and returns how long it
