@@ -42,7 +42,7 @@ type version struct {
 var (
 	clock      atomic.Int64 // orders the events and writes of the process
 	versionsMu sync.Mutex
-	versions   = lru.New(maxVersions) // the latest ones, by ID
+	versions   = lru.New(maxVersions) // the latest ones, by ID; the UID in it tells servers apart
 )
 
 // An ID begins with the name of the object and this separator.

@@ -32,6 +32,7 @@ import (
 	"github.com/wherry-dev/wherry/controller/builder"
 	"github.com/wherry-dev/wherry/controller/controllerutil"
 	"github.com/wherry-dev/wherry/controller/handler"
+	"github.com/wherry-dev/wherry/controller/history"
 	"github.com/wherry-dev/wherry/controller/reconcile"
 	"github.com/wherry-dev/wherry/manager"
 	"github.com/wherry-dev/wherry/manager/config"
@@ -57,6 +58,7 @@ type world struct {
 
 // newWorld returns a manager that has not started.
 func newWorld(t *testing.T) *world {
+	history.ForgetAuthors()
 	w := &world{Server: servertest.New(), t: t}
 	w.Intercept(slowWrites)
 	w.Put(widget())

@@ -71,7 +71,6 @@ func (o *object) notable() (n int) {
 // New creates a Recorder. loops counts the objects that are found to be in a
 // loop.
 func New[request comparable](controller string, log logr.Logger, loops prometheus.Counter) *Recorder[request] {
-	versions.Clear() // the controller can have another server, whose versions mean something else
 	return &Recorder[request]{
 		name: controller, log: log, loops: loops,
 		objects: map[request]*object{}, counts: map[request]int{}, logged: map[loop]bool{},
