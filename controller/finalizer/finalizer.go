@@ -11,7 +11,6 @@ import (
 	utilerrors "k8s.io/apimachinery/pkg/util/errors"
 
 	"github.com/wherry-dev/wherry/client"
-	"github.com/wherry-dev/wherry/client/apiutil"
 	"github.com/wherry-dev/wherry/controller/controllerutil"
 )
 
@@ -65,14 +64,11 @@ type finalizers struct {
 }
 
 func (f *finalizers) Register(key string, finalizer Finalizer) error {
-	if apiutil.IsNil(finalizer) {
-		return fmt.Errorf("finalizer %q is nil", key)
-	}
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	for _, e := range f.entries {
 		if e.key == key {
-			return fmt.Errorf("finalizer %q is already registered", key)
+			return fmt.Errorf("finalizer for key %q already registered", key)
 		}
 	}
 	f.entries = append(f.entries, entry{key, finalizer})
@@ -95,6 +91,10 @@ func (f *finalizers) Finalize(ctx context.Context, obj client.Object) (Result, e
 		if !controllerutil.ContainsFinalizer(obj, e.key) {
 			continue
 		}
+		if e.Finalizer == nil {
+			errs = append(errs, fmt.Errorf("finalizer %q is nil: pass one to Register", e.key))
+			continue
+		}
 		r, err := e.Finalize(ctx, obj)
 		all.Updated = all.Updated || r.Updated
 		all.StatusUpdated = all.StatusUpdated || r.StatusUpdated
@@ -102,7 +102,8 @@ func (f *finalizers) Finalize(ctx context.Context, obj client.Object) (Result, e
 			errs = append(errs, fmt.Errorf("finalizer %q failed: %w", e.key, err))
 			continue
 		}
-		all.Updated = controllerutil.RemoveFinalizer(obj, e.key) || all.Updated
+		controllerutil.RemoveFinalizer(obj, e.key)
+		all.Updated = true // also if the finalizer has removed its key itself
 	}
 	if len(errs) == 0 {
 		return all, nil

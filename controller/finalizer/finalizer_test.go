@@ -42,8 +42,8 @@ func TestFinalize(t *testing.T) {
 	for _, key := range order {
 		register(key, Result{StatusUpdated: key == "a"}, map[bool]error{true: boom}[key == "b"])
 	}
-	if all.Register("a", finalize(nil)) == nil || all.Register("again", nil) == nil || all.Register("a", finalize(func(context.Context, client.Object) (Result, error) { return Result{}, nil })) == nil {
-		t.Error("a nil or a second finalizer is registered")
+	if all.Register("a", finalize(nil)) == nil || all.Register("a", finalize(func(context.Context, client.Object) (Result, error) { return Result{}, nil })) == nil {
+		t.Error("a second finalizer is registered")
 	}
 
 	p := &corev1.Pod{}
@@ -66,5 +66,20 @@ func TestFinalize(t *testing.T) {
 	}
 	if want := []string{"foreign", "b"}; !slices.Equal(p.Finalizers, want) {
 		t.Errorf("dying: left %v, want %v", p.Finalizers, want)
+	}
+}
+
+func TestFinalizeUnusual(t *testing.T) {
+	all := NewFinalizers()
+	removes := finalize(func(_ context.Context, obj client.Object) (Result, error) {
+		obj.SetFinalizers([]string{"nil"})
+		return Result{}, nil
+	})
+	if err := errors.Join(all.Register("own", removes), all.Register("nil", nil)); err != nil {
+		t.Fatal(err)
+	}
+	p := &corev1.Pod{ObjectMeta: metav1.ObjectMeta{DeletionTimestamp: new(metav1.Now()), Finalizers: []string{"own", "nil"}}}
+	if r, err := all.Finalize(t.Context(), p); err == nil || !r.Updated || !slices.Equal(p.Finalizers, []string{"nil"}) {
+		t.Errorf("got %+v, %v and %v, want an update, and an error for the nil finalizer, whose key stays", r, err, p.Finalizers)
 	}
 }
