@@ -5,6 +5,8 @@ package controllertest
 
 import (
 	"context"
+	"maps"
+	"slices"
 	"sync"
 	"time"
 
@@ -36,7 +38,7 @@ var Synced = synced(true)
 // Update and Delete, which return after all handlers were called. A handler
 // that is added later gets the existing objects as its initial list. The zero
 // value is an empty informer that has not synced. It is safe for concurrent
-// use; handlers must not call it.
+// use, and handlers may call it.
 type FakeInformer struct {
 	// RunCount is how often Run or RunWithContext was called.
 	RunCount int
@@ -69,11 +71,10 @@ type registration struct {
 	handler  toolscache.ResourceEventHandler
 }
 
-func (r *registration) HasSynced() bool { return r.informer.HasSynced() }
-
-func (r *registration) HasSyncedChecker() toolscache.DoneChecker {
-	return r.informer.HasSyncedChecker()
-}
+func (r *registration) HasSynced() bool                          { return r.informer.HasSynced() }
+func (r *registration) HasSyncedChecker() toolscache.DoneChecker { return r }
+func (r *registration) Name() string                             { return "FakeHandlerRegistration" }
+func (r *registration) Done() <-chan struct{}                    { return r.informer.Done() }
 
 // init initializes the fields that the zero value lacks. f.mu must be held.
 func (f *FakeInformer) init() {
@@ -117,10 +118,11 @@ func (f *FakeInformer) Delete(obj metav1.Object) {
 // store cannot compute a key for the object.
 func (f *FakeInformer) notify(change func(toolscache.Indexer) error, event func(toolscache.ResourceEventHandler)) {
 	f.mu.Lock()
-	defer f.mu.Unlock()
 	f.init()
 	_ = change(f.indexer)
-	for _, r := range f.handlers {
+	handlers := slices.Clone(f.handlers)
+	f.mu.Unlock()
+	for _, r := range handlers {
 		event(r.handler)
 	}
 }
@@ -128,11 +130,12 @@ func (f *FakeInformer) notify(change func(toolscache.Indexer) error, event func(
 // AddEventHandler implements SharedInformer.
 func (f *FakeInformer) AddEventHandler(handler toolscache.ResourceEventHandler) (toolscache.ResourceEventHandlerRegistration, error) {
 	f.mu.Lock()
-	defer f.mu.Unlock()
 	f.init()
 	r := &registration{informer: f, handler: handler}
 	f.handlers = append(f.handlers, r)
-	for _, obj := range f.indexer.List() {
+	existing := f.indexer.List()
+	f.mu.Unlock()
+	for _, obj := range existing {
 		handler.OnAdd(obj, true)
 	}
 	return r, nil
@@ -178,15 +181,10 @@ func (f *FakeInformer) HasSynced() bool {
 }
 
 // HasSyncedChecker implements SharedInformer.
-func (f *FakeInformer) HasSyncedChecker() toolscache.DoneChecker { return checker{f} }
-
-type checker struct{ informer *FakeInformer }
-
-func (c checker) Name() string          { return c.informer.Name() }
-func (c checker) Done() <-chan struct{} { return c.informer.Done() }
+func (f *FakeInformer) HasSyncedChecker() toolscache.DoneChecker { return f }
 
 // Name is a name for log lines.
-func (f *FakeInformer) Name() string { return "fake informer" }
+func (f *FakeInformer) Name() string { return "FakeInformer" }
 
 // Done is closed when the informer has synced.
 func (f *FakeInformer) Done() <-chan struct{} {
@@ -196,9 +194,16 @@ func (f *FakeInformer) Done() <-chan struct{} {
 	return f.done
 }
 
-// AddIndexers implements SharedIndexInformer.
+// AddIndexers implements SharedIndexInformer. An index that exists stays as it is.
 func (f *FakeInformer) AddIndexers(indexers toolscache.Indexers) error {
-	return f.GetIndexer().AddIndexers(indexers)
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	f.init()
+	missing := maps.Clone(indexers)
+	for name := range f.indexer.GetIndexers() {
+		delete(missing, name)
+	}
+	return f.indexer.AddIndexers(missing)
 }
 
 // GetIndexer implements SharedIndexInformer.
