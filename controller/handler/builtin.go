@@ -41,9 +41,8 @@ func ReadsMetadataOnly(h any) bool {
 	return ok && m.readsMetadataOnly()
 }
 
-// Prepare does the work of a handler that can block, so that handling events
-// does not. A source calls it before it starts, and again after an error. It
-// does nothing for handlers of other packages.
+// Prepare does the work of a handler that can block, which the first event
+// would do otherwise. It does nothing for handlers of other packages.
 func Prepare(h any) error {
 	if p, ok := builtin(h).(interface{ prepare() error }); ok {
 		return p.prepare()

@@ -5,14 +5,12 @@ package handler
 
 import (
 	"context"
-	"time"
 
 	"k8s.io/client-go/util/workqueue"
 
 	"github.com/wherry-dev/wherry/client"
 	"github.com/wherry-dev/wherry/client/apiutil"
 	"github.com/wherry-dev/wherry/controller/event"
-	"github.com/wherry-dev/wherry/controller/priorityqueue"
 	"github.com/wherry-dev/wherry/controller/reconcile"
 )
 
@@ -47,14 +45,14 @@ var _ EventHandler = Funcs{}
 // Create implements TypedEventHandler.
 func (h TypedFuncs[object, request]) Create(ctx context.Context, e event.TypedCreateEvent[object], q workqueue.TypedRateLimitingInterface[request]) {
 	if h.CreateFunc != nil {
-		h.CreateFunc(ctx, e, withLowPriority(q, e.IsInInitialList))
+		h.CreateFunc(ctx, e, withPriority(q, lowIf(e.IsInInitialList)))
 	}
 }
 
 // Update implements TypedEventHandler.
 func (h TypedFuncs[object, request]) Update(ctx context.Context, e event.TypedUpdateEvent[object], q workqueue.TypedRateLimitingInterface[request]) {
 	if h.UpdateFunc != nil {
-		h.UpdateFunc(ctx, e, withLowPriority(q, isResync(e)))
+		h.UpdateFunc(ctx, e, withPriority(q, lowIf(isResync(e))))
 	}
 }
 
@@ -90,11 +88,11 @@ type lowPriorityWhenUnchanged[object client.Object, request comparable] struct {
 }
 
 func (h lowPriorityWhenUnchanged[object, request]) Create(ctx context.Context, e event.TypedCreateEvent[object], q workqueue.TypedRateLimitingInterface[request]) {
-	h.TypedEventHandler.Create(ctx, e, withLowPriority(q, e.IsInInitialList))
+	h.TypedEventHandler.Create(ctx, e, withPriority(q, lowIf(e.IsInInitialList)))
 }
 
 func (h lowPriorityWhenUnchanged[object, request]) Update(ctx context.Context, e event.TypedUpdateEvent[object], q workqueue.TypedRateLimitingInterface[request]) {
-	h.TypedEventHandler.Update(ctx, e, withLowPriority(q, isResync(e)))
+	h.TypedEventHandler.Update(ctx, e, withPriority(q, lowIf(isResync(e))))
 }
 
 func (h lowPriorityWhenUnchanged[object, request]) prepare() error {
@@ -116,51 +114,4 @@ func isResync[object any](e event.TypedUpdateEvent[object]) bool {
 	}
 	after, ok := any(e.ObjectNew).(client.Object)
 	return ok && !apiutil.IsNil(after) && before.GetResourceVersion() == after.GetResourceVersion()
-}
-
-// enqueue adds a key, with LowPriority if low is set and the queue has
-// priorities.
-func enqueue[request comparable](q workqueue.TypedRateLimitingInterface[request], low bool, req request) {
-	if low {
-		if pq, ok := q.(priorityqueue.PriorityQueue[request]); ok {
-			pq.AddWithOpts(priorityqueue.AddOpts{Priority: &lowPriority}, req)
-			return
-		}
-	}
-	q.Add(req)
-}
-
-// withLowPriority returns a queue whose default priority is LowPriority, if low
-// is set and the queue has priorities. Otherwise it returns q.
-func withLowPriority[request comparable](q workqueue.TypedRateLimitingInterface[request], low bool) workqueue.TypedRateLimitingInterface[request] {
-	if low {
-		if pq, ok := q.(priorityqueue.PriorityQueue[request]); ok {
-			return lowPriorityQueue[request]{pq}
-		}
-	}
-	return q
-}
-
-// lowPriorityQueue is a queue whose default priority is LowPriority.
-type lowPriorityQueue[request comparable] struct {
-	priorityqueue.PriorityQueue[request]
-}
-
-func (q lowPriorityQueue[request]) Add(item request) {
-	q.AddWithOpts(priorityqueue.AddOpts{}, item)
-}
-
-func (q lowPriorityQueue[request]) AddAfter(item request, after time.Duration) {
-	q.AddWithOpts(priorityqueue.AddOpts{After: after}, item)
-}
-
-func (q lowPriorityQueue[request]) AddRateLimited(item request) {
-	q.AddWithOpts(priorityqueue.AddOpts{RateLimited: true}, item)
-}
-
-func (q lowPriorityQueue[request]) AddWithOpts(o priorityqueue.AddOpts, items ...request) {
-	if o.Priority == nil {
-		o.Priority = &lowPriority
-	}
-	q.PriorityQueue.AddWithOpts(o, items...)
 }

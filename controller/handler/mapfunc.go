@@ -46,8 +46,8 @@ func (m *enqueueMapped[object, request]) Create(ctx context.Context, e event.Typ
 }
 
 func (m *enqueueMapped[object, request]) Update(ctx context.Context, e event.TypedUpdateEvent[object], q workqueue.TypedRateLimitingInterface[request]) {
-	before := m.fn(ctx, e.ObjectOld)
-	enqueueAll(q, isResync(e), slices.Concat(before, m.fn(ctx, e.ObjectNew)))
+	before := slices.Clone(m.fn(ctx, e.ObjectOld)) // the function may reuse its slice
+	enqueueAll(q, isResync(e), append(before, m.fn(ctx, e.ObjectNew)...))
 }
 
 func (m *enqueueMapped[object, request]) Delete(ctx context.Context, e event.TypedDeleteEvent[object], q workqueue.TypedRateLimitingInterface[request]) {

@@ -32,16 +32,16 @@ func (*TypedEnqueueRequestForObject[T]) Create(ctx context.Context, e event.Type
 		logMissingObject(ctx, "create")
 		return
 	}
-	enqueue(q, e.IsInInitialList, requestFor(e.Object))
+	enqueue(q, lowIf(e.IsInInitialList), requestFor(e.Object))
 }
 
 // Update implements TypedEventHandler.
 func (*TypedEnqueueRequestForObject[T]) Update(ctx context.Context, e event.TypedUpdateEvent[T], q workqueue.TypedRateLimitingInterface[reconcile.Request]) {
 	switch {
 	case !apiutil.IsNil(e.ObjectNew):
-		enqueue(q, isResync(e), requestFor(e.ObjectNew))
+		enqueue(q, lowIf(isResync(e)), requestFor(e.ObjectNew))
 	case !apiutil.IsNil(e.ObjectOld):
-		enqueue(q, false, requestFor(e.ObjectOld))
+		enqueue(q, defaultPriority, requestFor(e.ObjectOld))
 	default:
 		logMissingObject(ctx, "update")
 	}

@@ -41,9 +41,9 @@ func OnlyControllerOwner() OwnerOption {
 // that has the kind of ownerType, in any version. For an update it adds the
 // owners of the old and the new object.
 //
-// The mapper is called once, to find out whether the owner's kind is
-// namespaced. If ownerType is not in the scheme, the builder and
-// Controller.Watch return an error.
+// The mapper is called for the first such owner, to find out whether its kind
+// is namespaced. So the kind need not be installed. If ownerType is not in the
+// scheme, the builder returns an error, and no source starts with the handler.
 func EnqueueRequestForOwner(scheme *runtime.Scheme, mapper meta.RESTMapper, ownerType client.Object, opts ...OwnerOption) EventHandler {
 	return TypedEnqueueRequestForOwner[client.Object](scheme, mapper, ownerType, opts...)
 }
@@ -81,9 +81,11 @@ func (o *enqueueOwner[object]) validate() error { return o.err }
 
 func (o *enqueueOwner[object]) readsMetadataOnly() bool { return true }
 
-// prepare looks up whether the owner's kind is namespaced, unless that is
-// known.
-func (o *enqueueOwner[object]) prepare() error {
+func (o *enqueueOwner[object]) prepare() error { return o.resolve(o.owner.Version) }
+
+// resolve looks up in one version whether the owner's kind is namespaced,
+// unless that is known.
+func (o *enqueueOwner[object]) resolve(version string) error {
 	if o.err != nil {
 		return o.err
 	}
@@ -93,7 +95,7 @@ func (o *enqueueOwner[object]) prepare() error {
 	if resolved {
 		return nil
 	}
-	mapping, err := o.mapper.RESTMapping(o.owner.GroupKind(), o.owner.Version)
+	mapping, err := o.mapper.RESTMapping(o.owner.GroupKind(), version)
 	if err != nil {
 		return fmt.Errorf("find out whether the owner kind %s is namespaced: %w", o.owner.GroupKind(), err)
 	}
@@ -104,29 +106,24 @@ func (o *enqueueOwner[object]) prepare() error {
 }
 
 func (o *enqueueOwner[object]) Create(ctx context.Context, e event.TypedCreateEvent[object], q workqueue.TypedRateLimitingInterface[reconcile.Request]) {
-	o.enqueue(ctx, q, e.IsInInitialList, e.Object)
+	o.enqueue(ctx, q, lowIf(e.IsInInitialList), e.Object)
 }
 
 func (o *enqueueOwner[object]) Update(ctx context.Context, e event.TypedUpdateEvent[object], q workqueue.TypedRateLimitingInterface[reconcile.Request]) {
-	o.enqueue(ctx, q, isResync(e), e.ObjectOld, e.ObjectNew)
+	o.enqueue(ctx, q, lowIf(isResync(e)), e.ObjectOld, e.ObjectNew)
 }
 
 func (o *enqueueOwner[object]) Delete(ctx context.Context, e event.TypedDeleteEvent[object], q workqueue.TypedRateLimitingInterface[reconcile.Request]) {
-	o.enqueue(ctx, q, false, e.Object)
+	o.enqueue(ctx, q, noPriority, e.Object)
 }
 
 func (o *enqueueOwner[object]) Generic(ctx context.Context, e event.TypedGenericEvent[object], q workqueue.TypedRateLimitingInterface[reconcile.Request]) {
-	o.enqueue(ctx, q, false, e.Object)
+	o.enqueue(ctx, q, noPriority, e.Object)
 }
 
-// maxDedupedOwners is how many owners of one event are checked for duplicates.
-// The queue removes the others.
-const maxDedupedOwners = 4
-
 // enqueue adds the owners of the objects, each once.
-func (o *enqueueOwner[object]) enqueue(ctx context.Context, q workqueue.TypedRateLimitingInterface[reconcile.Request], low bool, objs ...object) {
-	var seen [maxDedupedOwners]reconcile.Request
-	n := 0
+func (o *enqueueOwner[object]) enqueue(ctx context.Context, q workqueue.TypedRateLimitingInterface[reconcile.Request], priority eventPriority, objs ...object) {
+	var owners []reconcile.Request
 	for _, obj := range objs {
 		if apiutil.IsNil(obj) {
 			continue
@@ -140,7 +137,7 @@ func (o *enqueueOwner[object]) enqueue(ctx context.Context, q workqueue.TypedRat
 			if !o.matches(ref) {
 				continue
 			}
-			namespaced, err := o.ownerIsNamespaced()
+			namespaced, err := o.ownerIsNamespaced(ref)
 			if meta.IsNoMatchError(err) {
 				log.FromContext(ctx).Error(err, "Ignored an owner of unknown kind", "kind", ref.Kind, "name", ref.Name)
 				continue
@@ -152,15 +149,11 @@ func (o *enqueueOwner[object]) enqueue(ctx context.Context, q workqueue.TypedRat
 			if namespaced || err != nil {
 				req.Namespace = obj.GetNamespace()
 			}
-			if slices.Contains(seen[:n], req) {
-				continue
-			}
-			if n < len(seen) {
-				seen[n] = req
-				n++
-			}
-			enqueue(q, low, req)
+			owners = append(owners, req)
 		}
+	}
+	for _, req := range dedup(owners) {
+		enqueue(q, priority, req)
 	}
 }
 
@@ -174,11 +167,15 @@ func (o *enqueueOwner[object]) matches(ref metav1.OwnerReference) bool {
 	return err == nil && gv.Group == o.owner.Group
 }
 
-// ownerIsNamespaced reports whether the owner's kind is namespaced. Sources of
-// package source have already called prepare; with other sources this can be
-// the first call.
-func (o *enqueueOwner[object]) ownerIsNamespaced() (bool, error) {
-	if err := o.prepare(); err != nil {
+// ownerIsNamespaced reports whether the kind of a matching reference is
+// namespaced. The server may have only one of two versions: that of the Go type,
+// or that of the reference.
+func (o *enqueueOwner[object]) ownerIsNamespaced(ref metav1.OwnerReference) (bool, error) {
+	err := o.prepare()
+	if version := schema.FromAPIVersionAndKind(ref.APIVersion, ref.Kind).Version; meta.IsNoMatchError(err) && version != o.owner.Version {
+		err = o.resolve(version)
+	}
+	if err != nil {
 		return false, err
 	}
 	o.mu.RLock()
