@@ -35,7 +35,7 @@ type reconcileContext[request comparable] struct {
 }
 
 func (c *controller[request]) newReconcileContext(ctx context.Context, taken priorityqueue.Taken[request]) *reconcileContext[request] {
-	return &reconcileContext[request]{Context: ctx, options: &c.options, baseLogger: c.log, taken: taken, start: time.Now()}
+	return &reconcileContext[request]{Context: ctx, options: &c.options, baseLogger: c.log(), taken: taken, start: time.Now()}
 }
 
 // logKey is the context key under which logr stores a logger.

@@ -7,10 +7,12 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"sync"
 
 	"github.com/go-logr/logr"
 
 	"github.com/wherry-dev/wherry/client/apiutil"
+	"github.com/wherry-dev/wherry/controller/history"
 	"github.com/wherry-dev/wherry/controller/reconcile"
 	"github.com/wherry-dev/wherry/controller/source"
 	"github.com/wherry-dev/wherry/internal/embedded"
@@ -28,7 +30,8 @@ type TypedController[request comparable] interface {
 
 	// Watch adds a source. Before Start, the source is only stored; after
 	// Start, it is started at once, and Watch does not wait until it has
-	// synced. Watch returns an error if the source is invalid.
+	// synced. If the source is invalid, the call that starts it returns the
+	// error.
 	Watch(src source.TypedSource[request]) error
 
 	// Start runs the controller until the context ends. It returns when all
@@ -52,10 +55,8 @@ func NewTyped[request comparable](name string, mgr manager.Manager, options Type
 	if apiutil.IsNil(mgr) {
 		return nil, fmt.Errorf("controller %q: the manager is nil", name)
 	}
-	options.DefaultFromConfig(mgr.GetControllerOptions())
-	if options.Logger.GetSink() == nil {
-		options.Logger = mgr.GetLogger()
-	}
+	config := mgr.GetControllerOptions()
+	options.DefaultFromConfig(config)
 	c, err := newController(name, options)
 	if err != nil {
 		return nil, err
@@ -69,7 +70,7 @@ func NewTyped[request comparable](name string, mgr manager.Manager, options Type
 			return nil, err
 		}
 	}
-	if c.page = mgr.GetControllerOptions().DebugPage; c.page != nil {
+	if c.page = config.DebugPage; c.page != nil {
 		c.page.Show(c.history, true)
 	}
 	if err := mgr.Add(c); err != nil {
@@ -99,11 +100,11 @@ func NewTypedUnmanaged[request comparable](name string, options TypedOptions[req
 }
 
 func newController[request comparable](name string, options TypedOptions[request]) (*controller[request], error) {
+	if options.Reconciler == nil {
+		return nil, errors.New("must specify Reconciler")
+	}
 	if name == "" {
 		return nil, errors.New("must specify Name for Controller")
-	}
-	if apiutil.IsNil(options.Reconciler) {
-		return nil, errors.New("must specify Reconciler")
 	}
 	if err := options.complete(name); err != nil {
 		return nil, fmt.Errorf("controller %q: %w", name, err)
@@ -111,10 +112,11 @@ func newController[request comparable](name string, options TypedOptions[request
 	c := &controller[request]{
 		name:       name,
 		options:    options,
-		log:        options.controllerLogger(),
+		log:        sync.OnceValue(options.controllerLogger),
 		release:    func() {},
 		reconciler: options.Reconciler,
 	}
 	c.holdMetrics()
+	c.history = history.New[request](name, options.Logger, c.metrics.loops) // for the debug page until the first run
 	return c, nil
 }

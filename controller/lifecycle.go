@@ -5,7 +5,6 @@ package controller
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"slices"
 	"sync"
@@ -17,6 +16,7 @@ import (
 	"github.com/wherry-dev/wherry/client/apiutil"
 	"github.com/wherry-dev/wherry/client/log"
 	"github.com/wherry-dev/wherry/controller/history"
+	"github.com/wherry-dev/wherry/controller/internal/sources"
 	"github.com/wherry-dev/wherry/controller/reconcile"
 	"github.com/wherry-dev/wherry/controller/recovery"
 	"github.com/wherry-dev/wherry/controller/source"
@@ -28,7 +28,7 @@ import (
 type controller[request comparable] struct {
 	name       string
 	options    TypedOptions[request]
-	log        logr.Logger
+	log        func() logr.Logger // not called before it is needed: a LogConstructor may not be ready during the setup
 	metrics    *controllerMetrics
 	outcomes   outcomes
 	history    *history.Recorder[request]
@@ -39,10 +39,11 @@ type controller[request comparable] struct {
 	reconciler reconcile.TypedReconciler[request]
 
 	mu      sync.Mutex
-	sources []source.TypedSource[request]
-	current *run[request] // set from Start or Warmup until everything has stopped
-	started bool          // Start is running
-	metered bool          // between holdMetrics and releaseMetrics
+	sources []*source.TypedSource[request] // pointers, because not all sources are comparable
+	current *run[request]                  // set from Start or Warmup until everything has stopped
+	started bool                           // Start is running
+	hasRun  bool                           // a run has begun
+	metered bool                           // between holdMetrics and releaseMetrics
 
 	claim   func() (release func(), err error) // reserves the name; nil for an unmanaged controller
 	release func()                             // releases the name
@@ -68,7 +69,7 @@ type run[request comparable] struct {
 }
 
 // GetLogger implements TypedController.
-func (c *controller[request]) GetLogger() logr.Logger { return c.log }
+func (c *controller[request]) GetLogger() logr.Logger { return c.log() }
 
 // NeedLeaderElection implements manager.LeaderElectionRunnable.
 func (c *controller[request]) NeedLeaderElection() bool { return *c.options.NeedLeaderElection }
@@ -78,27 +79,39 @@ func (c *controller[request]) String() string { return fmt.Sprintf("controller %
 
 // Watch implements TypedController.
 func (c *controller[request]) Watch(src source.TypedSource[request]) error {
-	if apiutil.IsNil(src) {
-		return fmt.Errorf("controller %q: the source is nil", c.name)
-	}
-	if v, ok := src.(interface{ Validate() error }); ok {
-		if err := v.Validate(); err != nil {
-			return fmt.Errorf("controller %q: %w", c.name, err)
-		}
-	}
 	if w := routing.WatchOf(src); w != nil && c.router != nil {
 		c.router.Add(w)
 	}
 	c.mu.Lock()
-	c.sources = append(slices.DeleteFunc(c.sources, isExpired[request]), src)
+	c.sources = append(slices.DeleteFunc(c.sources, isExpired[request]), &src)
 	r := c.current
 	startNow := r != nil && r.sourcesStarted
 	c.mu.Unlock()
 	if !startNow {
+		c.warnIfInvalid(src)
 		return nil // startAllSources will start it
 	}
 	_, err := c.startSource(r, src)
+	if err != nil { // the next Start must not fail because of it
+		c.mu.Lock()
+		defer c.mu.Unlock()
+		c.sources = slices.DeleteFunc(c.sources, func(other *source.TypedSource[request]) bool { return other == &src })
+	}
 	return err
+}
+
+// warnIfInvalid logs why a source will not start. That is no error yet, because
+// unit tests set up controllers that they never start.
+func (c *controller[request]) warnIfInvalid(src source.TypedSource[request]) {
+	var err error
+	if apiutil.IsNil(src) {
+		err = sources.ErrNil
+	} else if v, ok := src.(interface{ Validate() error }); ok {
+		err = v.Validate()
+	}
+	if err != nil {
+		c.options.Logger.Info("A source looks invalid, so the controller will probably fail to start", "reason", err.Error())
+	}
 }
 
 // Warmup starts the sources and fills the queue before Start is called, if
@@ -138,7 +151,7 @@ func (c *controller[request]) Start(ctx context.Context) error {
 	c.mu.Lock()
 	if c.started {
 		c.mu.Unlock()
-		return fmt.Errorf("controller %q is already running; was it added to a manager twice?", c.name)
+		return fmt.Errorf("controller was started more than once: %q is already running; was it added to a manager twice?", c.name)
 	}
 	if c.claim != nil && c.release == nil {
 		release, err := c.claim()
@@ -171,12 +184,17 @@ func (c *controller[request]) beginRun(ctx context.Context) *run[request] {
 	if c.current != nil && c.current.ctx.Err() == nil {
 		return c.current
 	}
+	needsHistory := !c.hasRun || !c.metered // the present one lacks the logger, or counts in a removed metric
 	if !c.metered {
 		c.holdMetrics()
 	}
-	r := &run[request]{faults: recovery.NewRecorder(c.name, c.log)}
+	if c.hasRun = true; needsHistory {
+		c.page.Show(c.history, false)
+		c.history = history.New[request](c.name, c.log(), c.metrics.loops)
+	}
+	r := &run[request]{faults: recovery.NewRecorder(c.name, c.log())}
 	r.queue = c.options.NewQueue(c.name, c.options.RateLimiter)
-	r.keys, r.sourceQueue = newKeyQueue(r.queue), withDefaultCause(r.queue)
+	r.keys, r.sourceQueue = newKeyQueue(r.queue), forSources(r.queue)
 	c.history.SetQueue(r.queue, c.options.MaxConcurrentReconciles)
 	if c.unmanaged && c.page == nil {
 		c.page = debugpage.Shared()
@@ -185,7 +203,7 @@ func (c *controller[request]) beginRun(ctx context.Context) *run[request] {
 		c.history.RecordAll()
 		c.page.Show(c.history, true) // again, after a stop
 	}
-	ctx = history.IntoContext(recovery.IntoContext(log.IntoContext(ctx, c.log), r.faults), c.history)
+	ctx = history.IntoContext(recovery.IntoContext(log.IntoContext(ctx, c.log()), r.faults), c.history)
 	r.ctx, r.cancel = context.WithCancel(ctx)
 	once, turn := sync.OnceValue(func() error { return c.startAllSources(r) }), make(chan struct{}, 1)
 	r.startSources = func() error {
@@ -222,89 +240,24 @@ func (c *controller[request]) releaseNameLocked() {
 // runWorkers runs the workers until the run ends. Reconciles get the context of
 // Start, not that of Warmup: a fence in it must apply to them.
 func (c *controller[request]) runWorkers(ctx context.Context, r *run[request]) {
-	c.log.Info("Starting workers", "worker count", c.options.MaxConcurrentReconciles)
+	c.log().Info("Starting Controller")
+	c.log().Info("Starting workers", "worker count", c.options.MaxConcurrentReconciles)
 	c.metrics.workers.Set(float64(c.options.MaxConcurrentReconciles))
 	for range c.options.MaxConcurrentReconciles {
 		r.workers.Go(func() { c.worker(ctx, r) })
 	}
 	<-r.ctx.Done()
-	c.log.Info("Shutdown signal received, waiting for all workers to finish")
+	c.log().Info("Shutdown signal received, waiting for all workers to finish")
 	r.queue.ShutDown()
 	r.workers.Wait()
-	c.log.Info("All workers finished")
-}
-
-// startAllSources starts all sources and waits until they have synced.
-func (c *controller[request]) startAllSources(r *run[request]) error {
-	c.mu.Lock()
-	sources := slices.Clone(c.sources)
-	r.sourcesStarted = true
-	c.mu.Unlock()
-	c.log.Info("Starting Controller")
-	errs := make([]error, len(sources))
-	var wg sync.WaitGroup
-	for i, src := range sources {
-		wg.Go(func() {
-			waiting, cancel := context.WithTimeout(r.ctx, c.options.CacheSyncTimeout)
-			defer cancel()
-			errs[i] = c.startAndSync(waiting, r, src)
-		})
-	}
-	wg.Wait()
-	if r.ctx.Err() != nil {
-		return nil // stopped on request: not an error
-	}
-	return errors.Join(errs...)
-}
-
-// startAndSync starts one source and waits until it has synced or ctx ends.
-func (c *controller[request]) startAndSync(ctx context.Context, r *run[request], src source.TypedSource[request]) error {
-	type started struct {
-		run source.Run
-		err error
-	}
-	done := make(chan started, 1)
-	r.starting.Go(func() {
-		run, err := c.startSource(r, src)
-		done <- started{run, err}
-	})
-	var s started
-	select {
-	case s = <-done:
-	case <-ctx.Done():
-		return fmt.Errorf("controller %q: Start of %v did not return within %s; Start of a source must not block", c.name, src, c.options.CacheSyncTimeout)
-	}
-	if s.err != nil {
-		return fmt.Errorf("controller %q: %v: %w", c.name, src, s.err)
-	}
-	if err := s.run.WaitForSync(ctx); err != nil {
-		return fmt.Errorf("controller %q: %v did not sync within %s: %w", c.name, src, c.options.CacheSyncTimeout, err)
-	}
-	return nil
-}
-
-// startSource starts a source and adds it to the run.
-func (c *controller[request]) startSource(r *run[request], src source.TypedSource[request]) (source.Run, error) {
-	c.log.Info("Starting EventSource", "source", fmt.Sprintf("%v", src))
-	ctx := r.ctx
-	if w := routing.WatchOf(src); w != nil && c.router != nil {
-		ctx = c.router.Context(ctx, w)
-	}
-	run, err := source.StartRun(ctx, src, r.sourceQueue)
-	if err != nil {
-		return nil, err
-	}
-	r.mu.Lock()
-	r.sourceRuns = append(slices.DeleteFunc(r.sourceRuns, isDone), run)
-	r.mu.Unlock()
-	return run, nil
+	c.log().Info("All workers finished")
 }
 
 // isExpired reports whether the context given to source.Until has ended. Such
 // sources are removed from the list; otherwise the list would grow for as long
 // as watches are added and ended.
-func isExpired[request comparable](src source.TypedSource[request]) bool {
-	o, ok := src.(interface{ Expired() bool })
+func isExpired[request comparable](src *source.TypedSource[request]) bool {
+	o, ok := (*src).(interface{ Expired() bool })
 	return ok && o.Expired()
 }
 

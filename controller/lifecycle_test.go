@@ -132,7 +132,7 @@ func TestSyncTimeout(t *testing.T) {
 		}
 		began := time.Now()
 		err := c.Start(t.Context())
-		if took := time.Since(began); took != time.Minute || err == nil || !strings.Contains(err.Error(), "*v1.Pod") || !strings.Contains(err.Error(), `"sync"`) {
+		if took := time.Since(began); took != time.Minute || err == nil || !strings.Contains(err.Error(), "*v1.Pod") || !strings.Contains(err.Error(), "failed to wait for sync caches to sync") {
 			t.Errorf("after %s: %v, want an error that names controller and kind after a minute", took, err)
 		}
 		if informer.Handlers() != 0 {
@@ -238,14 +238,18 @@ func TestLateWatch(t *testing.T) {
 		if n.Load() != 1 {
 			t.Errorf("%d reconciles, want 1", n.Load())
 		}
-		if err := end(); err != nil || informer.Handlers() != 0 {
-			t.Errorf("Start returned %v, and %d handlers are left", err, informer.Handlers())
-		}
 		if err := c.Watch(nil); err == nil {
 			t.Error("a nil source is accepted")
 		}
 		if err := c.Watch(source.Kind(nil, &corev1.Pod{}, &handler.TypedEnqueueRequestForObject[*corev1.Pod]{})); err == nil {
 			t.Error("a source without a cache is accepted")
+		}
+		if err := end(); err != nil || informer.Handlers() != 0 {
+			t.Errorf("Start returned %v, and %d handlers are left", err, informer.Handlers())
+		}
+		informer.Synced()
+		if err := begin(t, c)(); err != nil {
+			t.Errorf("a refused source fails the next start: %v", err)
 		}
 	})
 }
@@ -350,7 +354,7 @@ func TestUntilEndsBeforeSync(t *testing.T) {
 		if err := end(); err != nil || informer.Handlers() != 0 {
 			t.Errorf("Start returned %v, and %d handlers are left", err, informer.Handlers())
 		}
-		if err := errors.Join(c.Watch(source.Until[reconcile.Request](ctx, nil)), c.Watch(source.Until(nil, never))); err == nil || !strings.Contains(err.Error(), "source is nil") || !strings.Contains(err.Error(), "context is nil") {
+		if err := errors.Join(c.Watch(source.Until[reconcile.Request](t.Context(), nil)), c.Watch(source.Until(nil, never)), c.Start(t.Context())); err == nil || !strings.Contains(err.Error(), "source is nil") || !strings.Contains(err.Error(), "context is nil") {
 			t.Errorf("mistakes are answered with %v", err)
 		}
 	})
@@ -551,16 +555,13 @@ func TestNewQueue(t *testing.T) {
 // created.
 func TestInvalidOptions(t *testing.T) {
 	ok := reconcile.Func(func(context.Context, reconcile.Request) (reconcile.Result, error) { return reconcile.Result{}, nil })
-	var none *nothing
 	for name, c := range map[string]struct {
 		name string
 		o    Options
 	}{
-		"no name":          {"", Options{Reconciler: ok}},
-		"no reconciler":    {"c", Options{}},
-		"nil reconciler":   {"c", Options{Reconciler: none}},
-		"negative timeout": {"c", Options{Reconciler: ok, CacheSyncTimeout: -1}},
-		"odd policy":       {"c", Options{Reconciler: ok, RetryPolicies: []RetryPolicy{{Name: "odd"}}}},
+		"no name":       {"", Options{Reconciler: ok}},
+		"no reconciler": {"c", Options{}},
+		"odd policy":    {"c", Options{Reconciler: ok, RetryPolicies: []RetryPolicy{{Name: "odd"}}}},
 	} {
 		if _, err := NewUnmanaged(c.name, c.o); err == nil {
 			t.Errorf("%s: it is made", name)
@@ -569,10 +570,4 @@ func TestInvalidOptions(t *testing.T) {
 	if _, err := New("c", nil, Options{Reconciler: ok}); err == nil {
 		t.Error("it is made without a manager")
 	}
-}
-
-type nothing struct{}
-
-func (*nothing) Reconcile(context.Context, reconcile.Request) (reconcile.Result, error) {
-	return reconcile.Result{}, nil
 }

@@ -9,7 +9,6 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
-	"github.com/wherry-dev/wherry/controller/history"
 	"github.com/wherry-dev/wherry/controller/recovery"
 	"github.com/wherry-dev/wherry/manager/metrics"
 )
@@ -121,14 +120,13 @@ var metricUsers = struct {
 	byName map[string]int
 }{byName: map[string]int{}}
 
-// holdMetrics creates the controller's series, and all that refers to them.
+// holdMetrics creates the controller's series, and the outcomes that refer to them.
 func (c *controller[request]) holdMetrics() {
 	metricUsers.Lock()
 	defer metricUsers.Unlock()
 	metricUsers.byName[c.name]++
 	c.metered, c.metrics = true, newControllerMetrics(c.name)
 	c.outcomes = newOutcomes(c.options.RetryPolicies, c.metrics)
-	c.history = history.New[request](c.name, c.log, c.metrics.loops)
 }
 
 // releaseMetrics removes the series of the controller and its queue, unless another controller uses them.

@@ -6,7 +6,6 @@ package controller
 import (
 	"context"
 	"errors"
-	"fmt"
 	"time"
 
 	"github.com/go-logr/logr"
@@ -37,7 +36,9 @@ type TypedOptions[request comparable] struct {
 	MaxConcurrentReconciles int
 
 	// CacheSyncTimeout is how long Start waits for each source to start and
-	// sync. Default 2 minutes.
+	// sync. Start waits longer for slow predicates and handlers of a Kind
+	// source, as long as they finish an object within this time. Default, and
+	// for a negative value, 2 minutes.
 	CacheSyncTimeout time.Duration
 
 	// RecoverPanic turns a panic of the reconciler into an error for that key.
@@ -81,7 +82,8 @@ type TypedOptions[request comparable] struct {
 
 	// FairBy returns the tenant of a key; see ByNamespace. Within each priority,
 	// tenants take turns, so that one with many keys does not delay the others.
-	// It needs the default queue. Default: keys run in order of arrival.
+	// See priorityqueue.FairBy. It needs the default queue. Default: keys run
+	// in order of arrival.
 	FairBy func(key request) string
 
 	// EnableWarmup starts the sources and fills the queue before the manager
@@ -114,11 +116,11 @@ func (options *TypedOptions[request]) DefaultFromConfig(c config.Controller) {
 	setDefault(&options.NeedLeaderElection, c.NeedLeaderElection)
 	setDefault(&options.UsePriorityQueue, c.UsePriorityQueue)
 	setDefault(&options.EnableWarmup, c.EnableWarmup)
-	if options.MaxConcurrentReconciles <= 0 {
+	if options.MaxConcurrentReconciles <= 0 && c.MaxConcurrentReconciles > 0 {
 		options.MaxConcurrentReconciles = c.MaxConcurrentReconciles
 	}
 	if options.CacheSyncTimeout == 0 {
-		options.CacheSyncTimeout = c.CacheSyncTimeout
+		options.CacheSyncTimeout = max(c.CacheSyncTimeout, 0)
 	}
 	if options.ReconciliationTimeout == 0 {
 		options.ReconciliationTimeout = c.ReconciliationTimeout
@@ -135,12 +137,6 @@ const defaultCacheSyncTimeout = 2 * time.Minute
 
 // complete sets the defaults and validates the options.
 func (options *TypedOptions[request]) complete(name string) error {
-	if options.CacheSyncTimeout < 0 {
-		return fmt.Errorf("CacheSyncTimeout is negative: %s", options.CacheSyncTimeout)
-	}
-	if options.CacheSyncTimeout == 0 {
-		options.CacheSyncTimeout = defaultCacheSyncTimeout
-	}
 	if options.MaxConcurrentReconciles <= 0 {
 		options.MaxConcurrentReconciles = 1
 	}
@@ -153,6 +149,12 @@ func (options *TypedOptions[request]) complete(name string) error {
 		options.Logger = log.Log
 	}
 	options.Logger = options.Logger.WithValues("controller", name)
+	if options.CacheSyncTimeout < 0 {
+		options.Logger.Info("CacheSyncTimeout is negative, so the default applies", "default", defaultCacheSyncTimeout.String())
+	}
+	if options.CacheSyncTimeout <= 0 {
+		options.CacheSyncTimeout = defaultCacheSyncTimeout
+	}
 	if options.LogValues == nil {
 		options.LogValues = requestValues[request]
 	}

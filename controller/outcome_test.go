@@ -476,8 +476,8 @@ func TestClientGoQueue(t *testing.T) {
 			runs++
 			return reconcile.Result{}, nil
 		}, func(o *Options) { o.UsePriorityQueue = &no })
-		if _, ok := b.queue.(priorityqueue.PriorityQueue[reconcile.Request]); ok {
-			t.Error("the classic queue has priorities")
+		if _, ok := b.queue.(priorityqueue.PriorityQueue[reconcile.Request]); !ok {
+			t.Error("a handler that assumes a priority queue would panic")
 		}
 		b.queue.AddAfter(request("p"), 300*time.Millisecond)
 		b.queue.Add(request("p"))

@@ -29,7 +29,7 @@ func (c *controller[request]) owns(ctx context.Context, r *run[request], taken p
 	}
 	owned, err := c.router.Owns(ctx, req.NamespacedName, sources)
 	if err != nil && ctx.Err() == nil && !hasLeft(req, err) {
-		c.log.Error(err, "Cannot find out which shard has an object, will retry", "namespace", req.Namespace, "name", req.Name)
+		c.log().Error(err, "Cannot find out which shard has an object, will retry", "namespace", req.Namespace, "name", req.Name)
 		r.queue.AddRateLimited(taken.Key)
 	} else if !owned {
 		r.queue.Forget(taken.Key)

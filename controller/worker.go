@@ -12,7 +12,6 @@ import (
 	"time"
 
 	"github.com/go-logr/logr"
-	"k8s.io/apimachinery/pkg/types"
 	utilruntime "k8s.io/apimachinery/pkg/util/runtime"
 	"k8s.io/client-go/util/workqueue"
 
@@ -55,21 +54,6 @@ func newKeyQueue[request comparable](q workqueue.TypedRateLimitingInterface[requ
 		}
 	}
 	return k
-}
-
-// withDefaultCause gives a cause to the keys that a source adds without one. A
-// user's type of queue is left as it is, because the user's source may expect it.
-func withDefaultCause[request comparable](q workqueue.TypedRateLimitingInterface[request]) workqueue.TypedRateLimitingInterface[request] {
-	ours, ok := q.(interface {
-		priorityqueue.Causal[request]
-		InspectKeys([]request) (map[int]int, int, map[request]time.Time)
-	})
-	if !ok {
-		return q
-	}
-	traced := priorityqueue.Trace(ours, false)
-	traced.SetCause("source", priorityqueue.Unknown, types.NamespacedName{})
-	return traced
 }
 
 // worker reconciles keys until the queue is shut down.
@@ -134,7 +118,7 @@ func (c *controller[request]) finish(r *run[request], rc *reconcileContext[reque
 	if a.result.Priority == nil {
 		a.result.Priority = &rc.taken.Priority
 	}
-	logger := c.log
+	logger := c.log()
 	if a.err != nil || logger.V(5).Enabled() {
 		logger = rc.log()
 	}
@@ -182,7 +166,7 @@ func (c *controller[request]) reconcile(ctx context.Context, req request) (resul
 			report(log.IntoContext(ctx, logr.Discard()), r) // the default one would log the panic again
 		}
 	}()
-	if v := c.log.V(5); v.Enabled() {
+	if v := c.log().V(5); v.Enabled() {
 		log.FromContext(ctx).V(5).Info("Reconciling")
 	}
 	if c.options.Trace != nil {

@@ -46,7 +46,8 @@ type TypedBuilder[request comparable] struct {
 	filters    []predicate.Predicate
 	name       string
 	options    controller.TypedOptions[request]
-	errs       []error
+	forTwice   bool
+	errs       []error // of the running Build
 }
 
 // ControllerManagedBy starts the definition of a controller that the manager
@@ -66,16 +67,13 @@ func TypedControllerManagedBy[request comparable](m manager.Manager) *TypedBuild
 // keys of type reconcile.Request. Without Named, the controller gets the name
 // of the kind.
 func (blder *TypedBuilder[request]) For(object client.Object, opts ...ForOption) *TypedBuilder[request] {
-	if blder.forInput.called {
-		blder.addError("For is called twice; a controller reconciles one kind")
+	if blder.hasFor() {
+		blder.forTwice = true
 		return blder
 	}
-	input := ForInput{object: object, called: true}
+	input := ForInput{object: object}
 	for _, opt := range opts {
 		opt.ApplyToFor(&input)
-	}
-	if apiutil.IsNil(object) {
-		blder.addError("the object given to For is nil")
 	}
 	blder.forInput = input
 	return blder
@@ -88,9 +86,6 @@ func (blder *TypedBuilder[request]) Owns(object client.Object, opts ...OwnsOptio
 	input := OwnsInput{object: object}
 	for _, opt := range opts {
 		opt.ApplyToOwns(&input)
-	}
-	if apiutil.IsNil(object) {
-		blder.addError("an object given to Owns is nil")
 	}
 	blder.owns = append(blder.owns, input)
 	return blder
@@ -106,12 +101,6 @@ func (blder *TypedBuilder[request]) Watches(
 	input := WatchesInput[request]{object: object, handler: eventHandler}
 	for _, opt := range opts {
 		opt.ApplyToWatches(&input)
-	}
-	if apiutil.IsNil(object) {
-		blder.addError("an object given to Watches is nil")
-	}
-	if apiutil.IsNil(eventHandler) {
-		blder.addError(fmt.Sprintf("the handler given to Watches for %T is nil", object))
 	}
 	blder.watches = append(blder.watches, input)
 	return blder
@@ -131,10 +120,6 @@ func (blder *TypedBuilder[request]) WatchesMetadata(
 // WatchesRawSource adds a source without changes. WithEventFilter does not
 // apply to it.
 func (blder *TypedBuilder[request]) WatchesRawSource(src source.TypedSource[request]) *TypedBuilder[request] {
-	if apiutil.IsNil(src) {
-		blder.addError("a source given to WatchesRawSource is nil")
-		return blder
-	}
 	blder.rawSources = append(blder.rawSources, src)
 	return blder
 }
@@ -143,10 +128,6 @@ func (blder *TypedBuilder[request]) WatchesRawSource(src source.TypedSource[requ
 // checked before their own predicates. It sees the object of the event, not the
 // object to reconcile.
 func (blder *TypedBuilder[request]) WithEventFilter(p predicate.Predicate) *TypedBuilder[request] {
-	if apiutil.IsNil(p) {
-		blder.addError("the predicate given to WithEventFilter is nil")
-		return blder
-	}
 	blder.filters = append(blder.filters, p)
 	return blder
 }
@@ -171,7 +152,9 @@ func (blder *TypedBuilder[request]) Named(name string) *TypedBuilder[request] {
 	return blder
 }
 
-// Complete creates the controller and adds it to the manager.
+// Complete creates the controller and adds it to the manager. The sources are
+// checked when the controller starts, so a unit test can use a manager without a
+// cache, and watched types can enter the scheme later.
 func (blder *TypedBuilder[request]) Complete(r reconcile.TypedReconciler[request]) error {
 	_, err := blder.Build(r)
 	return err
@@ -179,7 +162,11 @@ func (blder *TypedBuilder[request]) Complete(r reconcile.TypedReconciler[request
 
 // Build is Complete, and returns the controller.
 func (blder *TypedBuilder[request]) Build(r reconcile.TypedReconciler[request]) (controller.TypedController[request], error) {
-	if apiutil.IsNil(r) {
+	blder.errs = nil
+	if blder.forTwice {
+		blder.addError("For(...) should only be called once, because a controller reconciles one kind")
+	}
+	if r == nil {
 		blder.errs = append(blder.errs, errNoReconciler)
 	}
 	if !apiutil.IsNil(blder.options.Reconciler) {
@@ -210,6 +197,8 @@ func (blder *TypedBuilder[request]) Build(r reconcile.TypedReconciler[request]) 
 	return ctrl, nil
 }
 
+func (blder *TypedBuilder[request]) hasFor() bool { return blder.forInput.object != nil }
+
 func (blder *TypedBuilder[request]) addError(text string) {
 	blder.errs = append(blder.errs, errors.New(text))
 }
@@ -235,7 +224,7 @@ func (blder *TypedBuilder[request]) err() error {
 
 // forKind returns the kind given to For, or the zero value without For.
 func (blder *TypedBuilder[request]) forKind() (schema.GroupVersionKind, error) {
-	if apiutil.IsNil(blder.forInput.object) {
+	if !blder.hasFor() {
 		return schema.GroupVersionKind{}, nil
 	}
 	return apiutil.GVKForObject(blder.forInput.object, blder.mgr.GetScheme())
@@ -245,8 +234,8 @@ func (blder *TypedBuilder[request]) controllerName(kind schema.GroupVersionKind)
 	if blder.name != "" {
 		return blder.name
 	}
-	if kind.Kind == "" && !blder.forInput.called {
-		blder.addError("the controller has no name: call Named, or call For to use the name of the kind")
+	if !blder.hasFor() {
+		blder.addError("one of For() or Named() must be called, or else the controller has no name")
 	}
 	return strings.ToLower(kind.Kind)
 }
@@ -259,6 +248,9 @@ func (blder *TypedBuilder[request]) controllerOptions(r reconcile.TypedReconcile
 	config := blder.mgr.GetControllerOptions()
 	if o.MaxConcurrentReconciles == 0 && kind.Kind != "" {
 		o.MaxConcurrentReconciles = config.GroupKindConcurrency[kind.GroupKind().String()]
+	}
+	if o.Logger.GetSink() == nil && config.Logger.GetSink() == nil {
+		o.Logger = blder.mgr.GetLogger()
 	}
 	if kind.Kind != "" && o.LogValues == nil {
 		o.LogValues = kindLogValues[request](kind)
@@ -281,21 +273,21 @@ func kindLogValues[request comparable](kind schema.GroupVersionKind) func(*reque
 
 // sources creates all sources.
 func (blder *TypedBuilder[request]) sources() []source.TypedSource[request] {
-	if !blder.forInput.called && len(blder.owns) > 0 {
-		blder.addError("Owns requires For, which sets the kind of the owner")
+	if !blder.hasFor() && len(blder.owns) > 0 {
+		blder.addError("Owns() can only be used together with For(), which sets the kind of the owner")
 	}
-	if !blder.forInput.called && len(blder.owns)+len(blder.watches)+len(blder.rawSources) == 0 {
-		blder.addError("the controller watches nothing: call For, Watches or WatchesRawSource")
+	if !blder.hasFor() && len(blder.owns)+len(blder.watches)+len(blder.rawSources) == 0 {
+		blder.addError("there are no watches configured: call For, Watches or WatchesRawSource")
 	}
 	if len(blder.errs) > 0 {
 		return nil
 	}
 	var sources []source.TypedSource[request]
-	if blder.forInput.called {
+	if blder.hasFor() {
 		if h, ok := any(&handler.EnqueueRequestForObject{}).(handler.TypedEventHandler[client.Object, request]); ok {
 			sources = append(sources, blder.kindSource(blder.forInput.object, blder.forInput.projection, h, blder.forInput.predicates, false))
 		} else {
-			blder.addError(fmt.Sprintf("For needs keys of type %s, not %s; call Watches with your own handler", reflect.TypeFor[reconcile.Request](), reflect.TypeFor[request]()))
+			blder.addError(fmt.Sprintf("For() can only be used with reconcile.Request, got %s; call Watches with your own handler", reflect.TypeFor[request]()))
 		}
 	}
 	for _, own := range blder.owns {
@@ -324,12 +316,15 @@ func (blder *TypedBuilder[request]) kindSource(
 	predicates []predicate.Predicate,
 	optional bool,
 ) source.TypedSource[request] {
-	gvk, err := apiutil.GVKForObject(object, blder.mgr.GetScheme())
-	if err != nil {
+	if err := handler.Validate(h); err != nil {
 		blder.errs = append(blder.errs, err)
-		return nil
 	}
 	if as == asMetadata {
+		gvk, err := apiutil.GVKForObject(object, blder.mgr.GetScheme())
+		if err != nil {
+			blder.errs = append(blder.errs, err)
+			return nil
+		}
 		meta := &metav1.PartialObjectMetadata{}
 		meta.SetGroupVersionKind(gvk)
 		object = meta
@@ -339,11 +334,5 @@ func (blder *TypedBuilder[request]) kindSource(
 	if optional {
 		kind = source.OptionalKind
 	}
-	src := kind(blder.mgr.GetCache(), object, h, all...)
-	if v, ok := src.(interface{ Validate() error }); ok {
-		if err := v.Validate(); err != nil {
-			blder.errs = append(blder.errs, err)
-		}
-	}
-	return src
+	return kind(blder.mgr.GetCache(), object, h, all...)
 }

@@ -307,7 +307,7 @@ func TestTypedKeys(t *testing.T) {
 		w.wantReconciled("typed", "4")
 		stop()
 		err := TypedControllerManagedBy[int](w).Named("wrong").For(&appsv1.ReplicaSet{}).Owns(&corev1.ConfigMap{}).Complete(r)
-		if err == nil || !strings.Contains(err.Error(), "For needs keys") || !strings.Contains(err.Error(), "Owns needs keys") {
+		if err == nil || !strings.Contains(err.Error(), "For() can only be used with reconcile.Request, got int") || !strings.Contains(err.Error(), "Owns needs keys") {
 			t.Errorf("For and Owns with keys of another type: %v", err)
 		}
 	})
@@ -327,33 +327,21 @@ func TestInvalidBuilder(t *testing.T) {
 		build func(*Builder) error
 		says  []string
 	}{
-		"two For":          {func(b *Builder) error { return b.For(&appsv1.ReplicaSet{}).For(&corev1.Pod{}).Complete(nop) }, []string{"For is called twice"}},
-		"no watch":         {func(b *Builder) error { return b.Named("c").Complete(nop) }, []string{`"c"`, "watches nothing"}},
-		"Owns without For": {func(b *Builder) error { return b.Named("c").Owns(&corev1.Pod{}).Complete(nop) }, []string{"Owns requires For"}},
+		"two For":          {func(b *Builder) error { return b.For(&appsv1.ReplicaSet{}).For(&corev1.Pod{}).Complete(nop) }, []string{"only be called once"}},
+		"no watch":         {func(b *Builder) error { return b.Named("c").Complete(nop) }, []string{`"c"`, "no watches"}},
+		"Owns without For": {func(b *Builder) error { return b.Named("c").Owns(&corev1.Pod{}).Complete(nop) }, []string{"together with For()"}},
 		"unknown owner":    {func(b *Builder) error { return b.For(&unknown{}).Owns(&corev1.Pod{}).Complete(nop) }, []string{"unknown"}},
-		"unknown owned":    {func(b *Builder) error { return b.For(&appsv1.ReplicaSet{}).Owns(&unknown{}).Complete(nop) }, []string{"unknown"}},
-		"unknown watched":  {func(b *Builder) error { return b.Named("c").Watches(&unknown{}, h).Complete(nop) }, []string{"unknown"}},
+		"unknown metadata": {func(b *Builder) error { return b.Named("c").WatchesMetadata(&unknown{}, h).Complete(nop) }, []string{"unknown"}},
 		"owner of a handler": {func(b *Builder) error {
 			return b.Named("c").Watches(&corev1.Pod{}, handler.EnqueueRequestForOwner(runtime.NewScheme(), nil, &unknown{})).Complete(nop)
 		}, []string{"unknown"}},
 		"nil reconciler": {func(b *Builder) error { return b.For(&appsv1.ReplicaSet{}).Complete(nil) }, []string{"non-nil Reconciler"}},
-		"nil function":   {func(b *Builder) error { return b.For(&appsv1.ReplicaSet{}).Complete(reconcile.Func(nil)) }, []string{"non-nil Reconciler"}},
 		"two reconcilers": {func(b *Builder) error {
 			return b.For(&appsv1.ReplicaSet{}).WithOptions(controller.Options{Reconciler: nop}).Complete(nop)
 		}, []string{"WithOptions", "Reconciler"}},
-		"nil For":     {func(b *Builder) error { return b.For(nil).Complete(nop) }, []string{"For is nil"}},
-		"nil Owns":    {func(b *Builder) error { return b.For(&appsv1.ReplicaSet{}).Owns(nil).Complete(nop) }, []string{"Owns is nil"}},
-		"nil Watches": {func(b *Builder) error { return b.Named("c").Watches(nil, nil).Complete(nop) }, []string{"Watches is nil", "handler"}},
-		"nil source":  {func(b *Builder) error { return b.Named("c").WatchesRawSource(nil).Complete(nop) }, []string{"WatchesRawSource is nil"}},
-		"nil filter":  {func(b *Builder) error { return b.For(&appsv1.ReplicaSet{}).WithEventFilter(nil).Complete(nop) }, []string{"WithEventFilter is nil"}},
-		"no name":     {func(b *Builder) error { return b.Watches(&corev1.Pod{}, h).Complete(nop) }, []string{"no name"}},
-		"bad source": {func(b *Builder) error {
-			return b.Named("c").WatchesRawSource(source.Kind(nil, client.Object(&corev1.Pod{}), h)).Complete(nop)
-		}, []string{"cache is nil"}},
-		"bad options": {func(b *Builder) error {
-			return b.For(&appsv1.ReplicaSet{}).WithOptions(controller.Options{CacheSyncTimeout: -1}).Complete(nop)
-		}, []string{"CacheSyncTimeout"}},
-		"everything at once": {func(b *Builder) error { return b.For(nil).For(nil).Owns(nil).Complete(nil) }, []string{"twice", "For is nil", "Owns is nil", "non-nil Reconciler"}},
+		"nil For":            {func(b *Builder) error { return b.For((*corev1.Pod)(nil)).Complete(nop) }, []string{"nil"}},
+		"no name":            {func(b *Builder) error { return b.Watches(&corev1.Pod{}, h).Complete(nop) }, []string{"no name"}},
+		"everything at once": {func(b *Builder) error { return b.For(&unknown{}).For(nil).Complete(nil) }, []string{"once", "unknown", "non-nil Reconciler"}},
 		"the same name twice": {func(b *Builder) error {
 			b.mgr.(*fakeManager).config = config.Controller{}
 			return errors.Join(b.Named("c").For(&appsv1.ReplicaSet{}).Complete(nop), ControllerManagedBy(b.mgr).Named("c").For(&corev1.Pod{}).Complete(nop))
@@ -377,6 +365,55 @@ func TestInvalidBuilder(t *testing.T) {
 	if err := ControllerManagedBy(nil).For(&appsv1.ReplicaSet{}).Complete(nop); err == nil || !strings.Contains(err.Error(), "non-nil Manager") {
 		t.Errorf("no manager: %v", err)
 	}
+}
+
+// TestInvalidSources checks that Start returns what Complete only logs.
+func TestInvalidSources(t *testing.T) {
+	h := &handler.EnqueueRequestForObject{}
+	for says, define := range map[string]func(*Builder){
+		"non-nil object":  func(b *Builder) { b.Owns(nil) },
+		"non-nil handler": func(b *Builder) { b.Watches(&corev1.Pod{}, nil) },
+		"non-nil cache":   func(b *Builder) { b.WatchesRawSource(source.Kind(nil, client.Object(&corev1.Pod{}), h)) },
+		"channel is nil":  func(b *Builder) { b.WatchesRawSource(source.Channel[client.Object](nil, h)) },
+		"source is nil": func(b *Builder) {
+			b.WatchesRawSource(nil).WatchesRawSource(source.Func(nil)).WatchesRawSource((*source.Informer)(nil))
+		},
+		"builder.unknown": func(b *Builder) { b.Owns(&unknown{}) },
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			w := newFakeManager(t)
+			w.log = funcr.New(func(_, args string) {
+				w.mu.Lock()
+				defer w.mu.Unlock()
+				w.seen = append(w.seen, args)
+			}, funcr.Options{})
+			b := ControllerManagedBy(w).For(&appsv1.ReplicaSet{})
+			define(b)
+			c, err := b.Build(w.reconciler())
+			if err != nil {
+				t.Fatalf("%s: %v", says, err)
+			}
+			if err := c.Start(t.Context()); err == nil || !strings.Contains(err.Error(), says) {
+				t.Errorf("Start returned %v, want %q", err, says)
+			}
+			if !strings.Contains(fmt.Sprint(w.seen), says) {
+				t.Errorf("the log lacks %q: %q", says, w.seen)
+			}
+		})
+	}
+}
+
+// TestNilFilter checks that a nil predicate loses no event.
+func TestNilFilter(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w := newFakeManager(t)
+		if err := ControllerManagedBy(w).For(&appsv1.ReplicaSet{}).WithEventFilter(nil).Complete(w.reconciler()); err != nil {
+			t.Fatal(err)
+		}
+		defer w.start()()
+		w.informer(setKind).Add(set("web"))
+		w.wantReconciled("created", "web")
+	})
 }
 
 // TestNamesAndLogs checks the default name and the keys of log lines.
@@ -420,7 +457,7 @@ func TestLogConstructor(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if asked != 1 || c.GetLogger().Enabled() {
+	if asked != 0 || c.GetLogger().Enabled() || asked != 1 {
 		t.Errorf("it was asked %d times", asked)
 	}
 }

@@ -22,6 +22,6 @@ func ExampleControllerManagedBy_errors() {
 		Complete(nop)
 	fmt.Println(err)
 	// Output:
-	// controller "pods": For is called twice; a controller reconciles one kind
+	// controller "pods": For(...) should only be called once, because a controller reconciles one kind
 	// must provide a non-nil Manager
 }

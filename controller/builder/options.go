@@ -29,7 +29,6 @@ type ForInput struct {
 	object     client.Object
 	predicates []predicate.Predicate
 	projection projection
-	called     bool
 }
 
 // OwnsInput has the arguments of one call of Owns.
@@ -71,7 +70,8 @@ type Predicates struct {
 	predicates []predicate.Predicate
 }
 
-// WithPredicates adds predicates to For, Owns or Watches.
+// WithPredicates adds predicates to For, Owns or Watches. If it is given twice,
+// the predicates of both apply.
 func WithPredicates(predicates ...predicate.Predicate) Predicates {
 	return Predicates{predicates: predicates}
 }

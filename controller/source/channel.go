@@ -12,7 +12,6 @@ import (
 
 	"k8s.io/client-go/util/workqueue"
 
-	"github.com/wherry-dev/wherry/client/apiutil"
 	"github.com/wherry-dev/wherry/controller/delivery"
 	"github.com/wherry-dev/wherry/controller/event"
 	"github.com/wherry-dev/wherry/controller/handler"
@@ -80,9 +79,9 @@ type subscriber[object any] struct {
 func (c *channel[object, request]) validateChannel() error {
 	switch {
 	case c.source == nil:
-		return errors.New("the channel is nil")
-	case apiutil.IsNil(c.handler):
-		return errors.New("the handler is nil")
+		return errors.New("must specify Channel.Source: the channel is nil")
+	case c.handler == nil:
+		return errors.New("must specify Channel.Handler: the handler is nil")
 	case c.bufferSize < 0:
 		return fmt.Errorf("the buffer size is negative: %d", c.bufferSize)
 	}
@@ -90,9 +89,6 @@ func (c *channel[object, request]) validateChannel() error {
 }
 
 func (c *channel[object, request]) startRun(ctx context.Context, queue workqueue.TypedRateLimitingInterface[request]) (Run, error) {
-	if err := handler.Prepare(c.handler); err != nil {
-		return nil, err
-	}
 	d, s := delivery.New(ctx, c.name, c.handler, c.predicates, queue), c.subscribe(ctx)
 	var reader sync.WaitGroup
 	reader.Go(func() { c.read(ctx) })

@@ -8,13 +8,15 @@ import (
 	"errors"
 	"fmt"
 
+	toolscache "k8s.io/client-go/tools/cache"
 	"k8s.io/client-go/util/workqueue"
 
 	"github.com/wherry-dev/wherry/cache"
 	"github.com/wherry-dev/wherry/client"
-	"github.com/wherry-dev/wherry/client/apiutil"
+	"github.com/wherry-dev/wherry/client/log"
 	"github.com/wherry-dev/wherry/controller/delivery"
 	"github.com/wherry-dev/wherry/controller/handler"
+	"github.com/wherry-dev/wherry/controller/internal/sources"
 	"github.com/wherry-dev/wherry/controller/predicate"
 	"github.com/wherry-dev/wherry/controller/reconcile"
 )
@@ -39,12 +41,20 @@ func (is *TypedInformer[object, request]) String() string {
 // Validate returns an error if a required field is missing.
 func (is *TypedInformer[object, request]) Validate() error {
 	switch {
-	case apiutil.IsNil(is.Informer):
-		return errors.New("informer source: Informer is nil")
-	case apiutil.IsNil(is.Handler):
-		return errors.New("informer source: Handler is nil")
+	case is == nil:
+		return sources.ErrNil
+	case is.Informer == nil:
+		return errors.New("must specify Informer.Informer")
+	case is.Handler == nil:
+		return errors.New("must specify Informer.Handler")
 	}
 	return handler.Validate(is.Handler)
+}
+
+// isEmbeddedIn reports whether src, which has this method, is not the source itself.
+func (is *TypedInformer[object, request]) isEmbeddedIn(src TypedSource[request]) bool {
+	_, itself := src.(*TypedInformer[object, request])
+	return !itself
 }
 
 // Start implements TypedSource.
@@ -58,10 +68,9 @@ func (is *TypedInformer[object, request]) StartRun(ctx context.Context, queue wo
 	if err := is.Validate(); err != nil {
 		return nil, err
 	}
-	if err := handler.Prepare(is.Handler); err != nil {
-		return nil, fmt.Errorf("%s: %w", is, err)
-	}
-	registration, err := is.Informer.AddEventHandler(delivery.New(ctx, is.String(), is.Handler, is.Predicates, queue))
+	logger := log.FromContext(ctx)
+	h := delivery.New(ctx, is.String(), is.Handler, is.Predicates, queue)
+	registration, err := is.Informer.AddEventHandlerWithOptions(h, toolscache.HandlerOptions{Logger: &logger})
 	if err != nil {
 		return nil, err
 	}

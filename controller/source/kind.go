@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"k8s.io/apimachinery/pkg/api/meta"
+	"k8s.io/apimachinery/pkg/runtime"
 	toolscache "k8s.io/client-go/tools/cache"
 	"k8s.io/client-go/util/workqueue"
 
@@ -66,37 +67,52 @@ func OptionalKind[object client.Object, request comparable](
 	h handler.TypedEventHandler[object, request],
 	predicates ...predicate.TypedPredicate[object],
 ) TypedSyncingSource[request] {
+	markOptional(from, obj)
+	return newKind(from, obj, h, predicates, true)
+}
+
+func markOptional(from cache.Cache, obj client.Object) {
 	if c, ok := embedded.Find[interface{ MarkOptional(client.Object) }](from); ok && !apiutil.IsNil(obj) {
 		c.MarkOptional(obj)
 	}
-	return newKind(from, obj, h, predicates, true)
+}
+
+// typeName returns the Go type of an object, and also its kind if the type serves for many.
+func typeName(obj client.Object) string {
+	switch {
+	case apiutil.IsNil(obj):
+		return "unknown type"
+	case apiutil.FormOf(obj) == apiutil.Typed:
+		return fmt.Sprintf("%T", obj)
+	}
+	apiVersion, kind := obj.GetObjectKind().GroupVersionKind().ToAPIVersionAndKind()
+	return fmt.Sprintf("%T[%s %s]", obj, apiVersion, kind)
 }
 
 func newKind[object client.Object, request comparable](
 	from cache.Cache, obj object, h handler.TypedEventHandler[object, request], predicates []predicate.TypedPredicate[object], optional bool,
 ) TypedSyncingSource[request] {
-	k := &baseSource[request]{name: fmt.Sprintf("kind source: %T", obj)}
+	k := &baseSource[request]{name: "kind source: " + typeName(obj)}
 	_, reconciled := any(h).(*handler.TypedEnqueueRequestForObject[object])
 	k.watched = &routing.Watch{Source: k.name, Cache: from, Object: obj, Reconciled: reconciled}
 	k.validate = func() error {
 		switch {
 		case apiutil.IsNil(obj):
-			return errors.New("the object is nil; pass an object of the kind to watch, such as &corev1.Pod{}")
+			return errors.New("must create Kind with a non-nil object of the kind to watch, such as &corev1.Pod{}")
 		case apiutil.IsNil(from):
-			return errors.New("the cache is nil")
+			return errors.New("must create Kind with a non-nil cache")
 		case apiutil.IsNil(h):
-			return errors.New("the handler is nil")
+			return errors.New("must create Kind with non-nil handler")
 		}
 		return handler.Validate(h)
 	}
 	k.start = func(ctx context.Context, queue workqueue.TypedRateLimitingInterface[request]) (Run, error) {
-		r := &kindRun{typeName: fmt.Sprintf("%T", obj), optional: optional, synced: make(chan struct{}), done: make(chan struct{})}
-		go r.run(ctx, delivery.New(ctx, k.name, h, predicates, queue), func() (cache.Informer, error) {
-			if err := handler.Prepare(h); err != nil {
-				return nil, err
-			}
-			return from.GetInformer(ctx, obj, cache.BlockUntilSynced(false))
-		})
+		if optional {
+			markOptional(from, obj) // again, because the type may have entered the scheme meanwhile
+		}
+		r := &kindRun{typeName: typeName(obj), optional: optional, synced: make(chan struct{}), done: make(chan struct{})}
+		r.handler.informerHandler = delivery.New(ctx, k.name, h, predicates, queue)
+		go r.run(ctx, func() (cache.Informer, error) { return from.GetInformer(ctx, obj, cache.BlockUntilSynced(false)) })
 		return r, nil
 	}
 	return k
@@ -115,6 +131,7 @@ const (
 type kindRun struct {
 	typeName string
 	optional bool
+	handler  progress
 	synced   chan struct{} // closed when the handler got all initial objects, or an optional kind is missing
 	done     chan struct{} // closed when run returns
 
@@ -127,7 +144,7 @@ func (r *kindRun) Done() <-chan struct{} { return r.done }
 
 // run gets the informer, adds the handler, and removes it when the context
 // ends. If the informer cannot list its objects, the informer logs the reason.
-func (r *kindRun) run(ctx context.Context, h toolscache.ResourceEventHandler, get func() (cache.Informer, error)) {
+func (r *kindRun) run(ctx context.Context, get func() (cache.Informer, error)) {
 	defer close(r.done)
 	logger := log.FromContext(ctx)
 	var lastLog time.Time
@@ -137,7 +154,7 @@ func (r *kindRun) run(ctx context.Context, h toolscache.ResourceEventHandler, ge
 		informer, err := get()
 		var registration toolscache.ResourceEventHandlerRegistration
 		if err == nil {
-			registration, err = informer.AddEventHandlerWithOptions(h, toolscache.HandlerOptions{Logger: &logger})
+			registration, err = informer.AddEventHandlerWithOptions(&r.handler, toolscache.HandlerOptions{Logger: &logger})
 		}
 		r.mu.Lock()
 		r.informer, r.reason = informer, err
@@ -147,10 +164,8 @@ func (r *kindRun) run(ctx context.Context, h toolscache.ResourceEventHandler, ge
 				r.fail(errors.New("the informer was stopped before it had listed the objects"))
 				return
 			}
-			select {
-			case <-registration.HasSyncedChecker().Done():
+			if waitForHandler(ctx, registration) {
 				synced.Do(func() { close(r.synced) })
-			case <-ctx.Done():
 			}
 			removeHandlerOnStop(ctx, informer, registration)
 			return
@@ -161,13 +176,38 @@ func (r *kindRun) run(ctx context.Context, h toolscache.ResourceEventHandler, ge
 				close(r.synced)
 			})
 		} else if time.Since(lastLog) >= logInterval {
-			logger.Error(err, "Cannot watch the kind yet, will retry; if it is a custom resource, install its CustomResourceDefinition", "kind", r.typeName)
+			logger.Error(err, "Cannot watch the kind yet, will retry; "+remedy(err), "kind", r.typeName)
 			lastLog, logInterval = time.Now(), min(2*logInterval, maxLogInterval)
 		}
 		select {
 		case <-time.After(delay):
 		case <-ctx.Done():
 		}
+	}
+}
+
+// remedy says what to do about an error of GetInformer.
+func remedy(err error) string {
+	if runtime.IsNotRegisteredError(err) {
+		return "add its type to the scheme before the start"
+	}
+	return "if it is a custom resource, install its CustomResourceDefinition"
+}
+
+// waitForHandler waits until a handler has got all initial objects. It returns false if ctx ends first.
+func waitForHandler(ctx context.Context, registration toolscache.ResourceEventHandlerRegistration) bool {
+	if registration.HasSynced() {
+		return true
+	}
+	checker := registration.HasSyncedChecker()
+	if checker == nil { // a test double
+		return toolscache.WaitForCacheSync(ctx.Done(), registration.HasSynced)
+	}
+	select {
+	case <-checker.Done():
+		return true
+	case <-ctx.Done():
+		return false
 	}
 }
 
@@ -196,6 +236,13 @@ func (r *kindRun) syncError() error {
 	return r.reason
 }
 
+// listed reports whether the informer has all initial objects.
+func (r *kindRun) listed() bool {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return r.informer != nil && r.informer.HasSynced()
+}
+
 // WaitForSync implements Run.
 func (r *kindRun) WaitForSync(ctx context.Context) error {
 	select {
@@ -216,6 +263,9 @@ func (r *kindRun) WaitForSync(ctx context.Context) error {
 	}
 	if !errors.Is(ctx.Err(), context.DeadlineExceeded) {
 		return cmp.Or(context.Cause(ctx), context.Canceled)
+	}
+	if behind := r.handler.behind(); behind != nil && r.listed() {
+		return behind
 	}
 	err := fmt.Errorf("timed out waiting for cache to be synced for Kind %s", r.typeName)
 	if reason := r.syncError(); reason != nil {

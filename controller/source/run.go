@@ -10,6 +10,7 @@ import (
 
 	"k8s.io/client-go/util/workqueue"
 
+	"github.com/wherry-dev/wherry/controller/internal/sources"
 	"github.com/wherry-dev/wherry/internal/routing"
 )
 
@@ -36,7 +37,10 @@ type TypedRunner[request comparable] interface {
 // nothing is known about its end, so Done of the returned Run is already
 // closed.
 func StartRun[request comparable](ctx context.Context, src TypedSource[request], queue workqueue.TypedRateLimitingInterface[request]) (Run, error) {
-	if runner, ok := src.(TypedRunner[request]); ok {
+	if src == nil {
+		return nil, sources.ErrNil
+	}
+	if runner, ok := src.(TypedRunner[request]); ok && !embedsInformer(src) {
 		return runner.StartRun(ctx, queue)
 	}
 	if err := src.Start(ctx, queue); err != nil {
@@ -46,6 +50,15 @@ func StartRun[request comparable](ctx context.Context, src TypedSource[request],
 		return simpleRun{closedChannel, syncing.WaitForSync}, nil
 	}
 	return simpleRun{done: closedChannel}, nil
+}
+
+// embedsInformer reports whether a user's source embeds TypedInformer. The promoted StartRun would bypass its own Start
+// and WaitForSync.
+func embedsInformer[request comparable](src TypedSource[request]) bool {
+	inner, ok := src.(interface {
+		isEmbeddedIn(TypedSource[request]) bool
+	})
+	return ok && inner.isEmbeddedIn(src)
 }
 
 // simpleRun is a Run whose WaitForSync calls wait. If wait is nil, the run has

@@ -9,6 +9,7 @@ import (
 
 	"k8s.io/client-go/util/workqueue"
 
+	"github.com/wherry-dev/wherry/controller/internal/sources"
 	"github.com/wherry-dev/wherry/controller/reconcile"
 )
 
@@ -46,6 +47,9 @@ var _ Source = Func(nil)
 
 // Start calls f.
 func (f TypedFunc[request]) Start(ctx context.Context, queue workqueue.TypedRateLimitingInterface[request]) error {
+	if f == nil {
+		return sources.ErrNil
+	}
 	return f(ctx, queue)
 }
 

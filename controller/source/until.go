@@ -6,11 +6,11 @@ package source
 import (
 	"context"
 	"errors"
-	"fmt"
 
 	"k8s.io/client-go/util/workqueue"
 
 	"github.com/wherry-dev/wherry/client/apiutil"
+	"github.com/wherry-dev/wherry/controller/internal/sources"
 	"github.com/wherry-dev/wherry/internal/routing"
 )
 
@@ -26,14 +26,14 @@ import (
 // ended, the source starts but delivers nothing.
 func Until[request comparable](ctx context.Context, src TypedSource[request]) TypedSyncingSource[request] {
 	u := &until[request]{ctx: ctx}
-	u.name = fmt.Sprintf("%v (until its context ends)", src)
+	u.name = sources.Name(src) + " (until its context ends)"
 	u.watched = routing.WatchOf(src)
 	u.validate = func() error {
 		switch {
 		case apiutil.IsNil(ctx):
 			return errors.New("the context is nil")
-		case apiutil.IsNil(src):
-			return errors.New("the source is nil")
+		case src == nil:
+			return sources.ErrNil
 		}
 		if v, ok := src.(interface{ Validate() error }); ok {
 			return v.Validate()

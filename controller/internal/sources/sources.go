@@ -1,0 +1,42 @@
+// SPDX-FileCopyrightText: The Wherry Authors
+// SPDX-License-Identifier: Apache-2.0
+
+package sources
+
+import (
+	"errors"
+	"fmt"
+	"time"
+
+	"k8s.io/apimachinery/pkg/types"
+)
+
+// ErrNil is the error of a source that is nil.
+var ErrNil = errors.New("the source is nil")
+
+// Name returns the name of a source for logs and errors. Of a source without a String method it returns only the type,
+// because the fields may hold credentials or change meanwhile.
+func Name[S any](src S) string {
+	if named, ok := any(src).(fmt.Stringer); ok {
+		return fmt.Sprint(named) // fmt copes with a nil pointer
+	}
+	return fmt.Sprintf("%T", src)
+}
+
+// BehindError says that a source has not synced only because its handler has not got through the listed objects.
+type BehindError struct {
+	Progress time.Time            // when a call of the handler last began or returned
+	Object   types.NamespacedName // the object that the handler has had for the longest time; empty between two calls
+	Since    time.Time            // when the handler got that object
+}
+
+func (e *BehindError) Error() string {
+	if e.Object.Name == "" {
+		return "the cache is filled, but the predicates and the event handler have not seen all objects"
+	}
+	name := e.Object.Name
+	if e.Object.Namespace != "" {
+		name = e.Object.String()
+	}
+	return fmt.Sprintf("the cache is filled, but a predicate or the event handler has not returned for %s since %s", name, e.Since.Format(time.RFC3339))
+}

@@ -1,0 +1,73 @@
+// SPDX-FileCopyrightText: The Wherry Authors
+// SPDX-License-Identifier: Apache-2.0
+
+package source
+
+import (
+	"slices"
+	"sync"
+	"time"
+
+	"k8s.io/apimachinery/pkg/types"
+	toolscache "k8s.io/client-go/tools/cache"
+
+	"github.com/wherry-dev/wherry/cache/cacheapi"
+	"github.com/wherry-dev/wherry/client"
+	"github.com/wherry-dev/wherry/controller/internal/sources"
+)
+
+// informerHandler is a delivery.Delivery of any type.
+type informerHandler interface {
+	toolscache.ResourceEventHandler
+	cacheapi.MetadataHandler
+}
+
+// progress follows a handler through the initial list, to tell a slow handler from one that hangs.
+type progress struct {
+	informerHandler
+
+	mu    sync.Mutex
+	last  time.Time // when a call last began or returned
+	calls []*call   // those that have not returned, oldest first; each namespace can have its own informer
+}
+
+type call struct {
+	object types.NamespacedName
+	began  time.Time
+}
+
+// OnAdd implements toolscache.ResourceEventHandler.
+func (p *progress) OnAdd(obj any, isInInitialList bool) {
+	if o, ok := obj.(client.Object); ok && isInInitialList {
+		defer p.end(p.begin(client.ObjectKeyFromObject(o)))
+	}
+	p.informerHandler.OnAdd(obj, isInInitialList)
+}
+
+func (p *progress) begin(object types.NamespacedName) *call {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	c := &call{object, time.Now()}
+	p.last, p.calls = c.began, append(p.calls, c)
+	return c
+}
+
+func (p *progress) end(c *call) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.last, p.calls = time.Now(), slices.DeleteFunc(p.calls, func(other *call) bool { return other == c })
+}
+
+// behind describes where the handler is. It returns nil if the handler has got no object yet.
+func (p *progress) behind() *sources.BehindError {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if p.last.IsZero() {
+		return nil
+	}
+	e := &sources.BehindError{Progress: p.last}
+	if len(p.calls) > 0 {
+		e.Object, e.Since = p.calls[0].object, p.calls[0].began
+	}
+	return e
+}

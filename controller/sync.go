@@ -1,0 +1,108 @@
+// SPDX-FileCopyrightText: The Wherry Authors
+// SPDX-License-Identifier: Apache-2.0
+
+package controller
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/wherry-dev/wherry/controller/internal/sources"
+	"github.com/wherry-dev/wherry/controller/source"
+	"github.com/wherry-dev/wherry/internal/routing"
+)
+
+// startAllSources starts all sources and waits until they have synced.
+func (c *controller[request]) startAllSources(r *run[request]) error {
+	c.mu.Lock()
+	all := slices.Clone(c.sources)
+	r.sourcesStarted = true
+	c.mu.Unlock()
+	errs := make([]error, len(all))
+	var wg sync.WaitGroup
+	for i, src := range all {
+		wg.Go(func() { errs[i] = c.startAndSync(r, *src) })
+	}
+	wg.Wait()
+	if r.ctx.Err() != nil {
+		return nil // stopped on request: not an error
+	}
+	return errors.Join(errs...)
+}
+
+// startAndSync starts one source and waits until it has synced.
+func (c *controller[request]) startAndSync(r *run[request], src source.TypedSource[request]) error {
+	name, limit := sources.Name(src), c.options.CacheSyncTimeout
+	ctx, cancel := context.WithTimeout(r.ctx, limit)
+	defer cancel()
+	type started struct {
+		run source.Run
+		err error
+	}
+	done := make(chan started, 1)
+	r.starting.Go(func() {
+		run, err := c.startSource(r, src)
+		done <- started{run, err}
+	})
+	var s started
+	select {
+	case s = <-done:
+	case <-ctx.Done():
+		return fmt.Errorf("controller %q: timed out waiting for source %s to Start after %s; Start of a source must not block", c.name, name, limit)
+	}
+	if s.err != nil {
+		return fmt.Errorf("controller %q: %s: %w", c.name, name, s.err)
+	}
+	err := s.run.WaitForSync(ctx)
+	if deadline, _ := ctx.Deadline(); err != nil {
+		err = c.waitForSlowHandler(r.ctx, name, s.run, deadline, err)
+	}
+	if err == nil || r.ctx.Err() != nil {
+		return nil
+	}
+	// Tests, alerts and runbooks match both texts.
+	err = fmt.Errorf("failed to wait for %s caches to sync %s: %w", c.name, name, err)
+	c.log().Error(err, "Could not wait for Cache to sync", "source", name, "CacheSyncTimeout", limit.String())
+	return err
+}
+
+// waitForSlowHandler waits beyond the deadline, at which WaitForSync returned err, as long as the source's handler makes
+// progress. That ends, because the initial list does.
+func (c *controller[request]) waitForSlowHandler(ctx context.Context, name string, run source.Run, deadline time.Time, err error) error {
+	for {
+		behind, ok := errors.AsType[*sources.BehindError](err)
+		if !ok {
+			return err
+		}
+		later := behind.Progress.Add(c.options.CacheSyncTimeout)
+		if !later.After(deadline) {
+			return err
+		}
+		c.log().Info("Waiting longer than CacheSyncTimeout for a source whose predicates or handler are slow", "source", name, "object", behind.Object.String())
+		deadline = later
+		waiting, cancel := context.WithDeadline(ctx, deadline)
+		err = run.WaitForSync(waiting)
+		cancel()
+	}
+}
+
+// startSource starts a source and adds it to the run.
+func (c *controller[request]) startSource(r *run[request], src source.TypedSource[request]) (source.Run, error) {
+	c.log().Info("Starting EventSource", "source", sources.Name(src))
+	ctx := r.ctx
+	if w := routing.WatchOf(src); w != nil && c.router != nil {
+		ctx = c.router.Context(ctx, w)
+	}
+	run, err := source.StartRun(ctx, src, r.sourceQueue)
+	if err != nil {
+		return nil, err
+	}
+	r.mu.Lock()
+	r.sourceRuns = append(slices.DeleteFunc(r.sourceRuns, isDone), run)
+	r.mu.Unlock()
+	return run, nil
+}
