@@ -218,3 +218,27 @@ func TestDebugPage(t *testing.T) {
 		}
 	})
 }
+
+// The replica reads the leases only every two seconds, but knows at once which it has acquired.
+func TestDebugPageAfterStart(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w := newWorld(t, 12)
+		page := debugpage.New(func() debugpage.Process { return debugpage.Process{} })
+		a := w.start("a", 4, func(o *manager.Options, _ *shards.Options) { o.Controller.DebugPage = page })
+		defer w.end(a)
+		for end := time.Now().Add(time.Minute); len(w.unfinished()) > 0 && time.Now().Before(end); {
+			time.Sleep(10 * time.Millisecond) // virtual time
+		}
+		answer := httptest.NewRecorder()
+		page.ServeHTTP(answer, httptest.NewRequest(http.MethodGet, debugpage.Path+"?format=json", nil))
+		var got debugpage.Overview
+		if err := json.Unmarshal(answer.Body.Bytes(), &got); err != nil {
+			t.Error(err)
+		}
+		shown := &notes{}
+		for _, s := range got.Shards {
+			shown.add(fmt.Sprint(s.Owner != "", " ", s.Self))
+		}
+		shown.are(t, "owners", "true true", "true true", "true true", "true true")
+	})
+}

@@ -123,8 +123,9 @@ func (l *leases) release(ctx context.Context) error {
 
 // survey is what the leases say about all replicas.
 type survey struct {
-	replicas []string // the identities of those that run shards
-	holders  []string // the replica that has each shard, "" if none
+	began    time.Time // before the leases were read
+	replicas []string  // the identities of those that run shards
+	holders  []string  // the replica that has each shard, "" if none
 	// conflict is a replica that divides the objects into another number of
 	// shards, if this one must wait for it.
 	conflict string

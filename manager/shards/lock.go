@@ -73,7 +73,9 @@ func (l *shardLock) write(ctx context.Context, r leaderelection.Record, send fun
 		cancel()
 	})
 	err := send(ctx, r)
-	l.acquired = err == nil
+	if l.acquired = err == nil; l.acquired {
+		l.replica.status.acquired.Store(l.name, time.Now())
+	}
 	return err
 }
 

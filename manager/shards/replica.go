@@ -195,7 +195,7 @@ func (r *replica) round(ctx context.Context) time.Duration {
 	if err := errors.Join(surveyErr, err); err != nil {
 		return r.retry(ctx, err)
 	}
-	found.leader = leader
+	found.began, found.leader = began, leader
 	r.latest.Store(found)
 	r.report(found)
 	r.balance(ctx, found)

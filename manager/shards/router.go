@@ -80,6 +80,7 @@ func (r *router) newWatch(w *routing.Watch) *watch {
 
 func (r *router) Context(ctx context.Context, source *routing.Watch) context.Context {
 	if w := r.newWatch(source); w != nil {
+		r.Add(source) // again, because the type may have entered the scheme meanwhile
 		r.checkDuplicates()
 		return context.WithValue(ctx, handlerKey{}, w)
 	}

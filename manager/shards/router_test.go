@@ -19,6 +19,7 @@ import (
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/labels"
+	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/apimachinery/pkg/types"
 
 	ctrl "github.com/wherry-dev/wherry"
@@ -170,6 +171,27 @@ func TestParentsAndChildren(t *testing.T) {
 			parents.are(t, name+", after deletions", names[0]+" is gone", names[0]+" is gone")
 		})
 	}
+}
+
+// TestChildrenEnterSchemeLate checks that the first shard too caches all children if their type is unknown to Complete.
+func TestChildrenEnterSchemeLate(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w, parents, node, scheme := newWorld(t, 0), &notes{}, &corev1.Node{}, runtime.NewScheme()
+		scheme.AddKnownTypes(corev1.SchemeGroupVersion, node, &corev1.NodeList{})
+		metav1.AddToGroupVersion(scheme, corev1.SchemeGroupVersion)
+		addPods := sync.OnceFunc(func() { scheme.AddKnownTypes(corev1.SchemeGroupVersion, &corev1.Pod{}, &corev1.PodList{}) })
+		names := w.families(node)
+		defer w.end(w.start("a", 2, listing(kinds{node}, nil), func(o *manager.Options, _ *shards.Options) { o.Scheme = scheme },
+			setup(func(m manager.Manager) error {
+				defer addPods()
+				return ctrl.NewControllerManagedBy(m).For(node).Owns(&corev1.Pod{}).Complete(parents.reconciler(m, node))
+			})))
+		settle()
+		parents.take()
+		w.families(node)
+		settle()
+		parents.are(t, "after changes of the children", names...)
+	})
 }
 
 // TestChildrenByUID checks that a watch whose events can miss their shard is reported, and stops no other work.

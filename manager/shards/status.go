@@ -27,10 +27,11 @@ func init() { metrics.Registry.MustRegister(unowned) }
 
 // status is what a replica needs to tell the user about its shards.
 type status struct {
-	page   *debugpage.Page // of the outer manager; nil if it has none
-	parts  sync.Map        // the running *part by its number
-	listed sync.Map        // the names of the kinds of which a List has returned a part
-	told   sync.Map        // a *rate.Sometimes for each subject of the log
+	page     *debugpage.Page // of the outer manager; nil if it has none
+	parts    sync.Map        // the running *part by its number
+	acquired sync.Map        // when this replica last acquired a lease, by its name
+	listed   sync.Map        // the names of the kinds of which a List has returned a part
+	told     sync.Map        // a *rate.Sometimes for each subject of the log
 
 	free      []int // the shards without an owner; used only by report
 	freeSince time.Time
@@ -95,9 +96,18 @@ func (r *replica) describe() []debugpage.Shard {
 		}
 		if p, ok := r.status.parts.Load(i); ok {
 			all[i].Page = p.(*part).GetControllerOptions().DebugPage
+			if r.acquiredSince(found, i) {
+				all[i].Owner, all[i].Self = r.leases.replica, true
+			}
 		}
 	}
 	return all
+}
+
+// acquiredSince reports whether this replica has acquired a shard too late for a survey to show it.
+func (r *replica) acquiredSince(found *survey, shard int) bool {
+	at, ok := r.status.acquired.Load(r.leaseName(shard))
+	return ok && found != nil && !at.(time.Time).Before(found.began)
 }
 
 // describe returns the cache of a shard for the debug page.
