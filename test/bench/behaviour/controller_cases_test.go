@@ -88,7 +88,8 @@ func reconciles(name, why string, opts controller.Options, run func(t *testing.T
 }
 
 func controllerCases() []testCase {
-	return slices.Concat(resultCases(), lifeCases(), queueCases(), predicateCases(), handlerCases(), utilCases(), builderCases(), watchingCases())
+	return slices.Concat(resultCases(), lifeCases(), queueCases(), predicateCases(), handlerCases(), utilCases(), builderCases(), watchingCases(),
+		setupCases(), sourceCases(), eventPathCases())
 }
 
 func resultCases() []testCase {

@@ -19,20 +19,23 @@ import (
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/client-go/kubernetes/scheme"
 	ctrl "sigs.k8s.io/controller-runtime"
+	"sigs.k8s.io/controller-runtime/pkg/builder"
 	"sigs.k8s.io/controller-runtime/pkg/cache"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 	"sigs.k8s.io/controller-runtime/pkg/cluster"
 	"sigs.k8s.io/controller-runtime/pkg/controller"
 	"sigs.k8s.io/controller-runtime/pkg/controller/controllerutil"
+	"sigs.k8s.io/controller-runtime/pkg/handler"
 	"sigs.k8s.io/controller-runtime/pkg/manager"
 	metricsserver "sigs.k8s.io/controller-runtime/pkg/metrics/server"
+	"sigs.k8s.io/controller-runtime/pkg/source"
 	"sigs.k8s.io/controller-runtime/pkg/webhook"
 	"sigs.k8s.io/controller-runtime/pkg/webhook/admission"
 )
 
 // errorCases have the texts and types of errors that public programs match.
 func errorCases() []testCase {
-	return slices.Concat(setupErrorCases(), clientErrorCases(), cacheErrorCases(), helperErrorCases())
+	return slices.Concat(setupErrorCases(), controllerErrorCases(), clientErrorCases(), cacheErrorCases(), helperErrorCases())
 }
 
 // exactly returns a case for an error whose whole text is compared.
@@ -97,6 +100,32 @@ func setupErrorCases() []testCase {
 			return mgr.Start(ctx)
 		}),
 		exactly("a lost lease", loseLease),
+	}
+}
+
+func controllerErrorCases() []testCase {
+	built := func(name, text string, define func(*builder.Builder) *builder.Builder) testCase {
+		return matching("a builder with "+name, regexp.QuoteMeta(text), func(t *testing.T) error {
+			return define(ctrl.NewControllerManagedBy(idleManager(t)).Named(uniqueName(t))).Complete(nothing)
+		})
+	}
+	pod, itself, brief := &corev1.Pod{}, &handler.EnqueueRequestForObject{}, controller.Options{CacheSyncTimeout: 2 * time.Second}
+	return []testCase{
+		built("two kinds", "For(...) should only be called once", func(b *builder.Builder) *builder.Builder { return b.For(pod).For(pod) }),
+		built("Owns alone", "Owns() can only be used together with For()", func(b *builder.Builder) *builder.Builder { return b.Owns(pod) }),
+		built("no watch", "there are no watches configured", func(b *builder.Builder) *builder.Builder { return b }),
+		built("no name", "one of For() or Named() must be called", func(b *builder.Builder) *builder.Builder { return b.Named("").Watches(pod, itself) }),
+		exactly("a controller without a name and a reconciler", func(*testing.T) error { return errorOf(controller.NewUnmanaged("", controller.Options{})) }),
+		matching("a cache that does not sync", `failed to wait for late caches to sync kind source: \*v1.Pod: timed out waiting for cache to be synced`, func(t *testing.T) error {
+			return sourceStart(soon(t, timeout), t, "late", brief, source.Kind[client.Object](idleManager(t).GetCache(), pod, itself))
+		}),
+		matching("a source that blocks", "timed out waiting for source", func(t *testing.T) error {
+			return sourceStart(soon(t, timeout), t, "blocked", brief, source.Func(func(ctx context.Context, _ queue) error { <-ctx.Done(); return nil }))
+		}),
+		matching("a controller that is started twice", "controller was started more than once", func(t *testing.T) error {
+			d, _ := startUnmanaged(t, controller.Options{}, nothing)
+			return d.Start(t.Context())
+		}),
 	}
 }
 
