@@ -1,0 +1,109 @@
+// SPDX-FileCopyrightText: The Wherry Authors
+// SPDX-License-Identifier: Apache-2.0
+
+package builder_test
+
+import (
+	"context"
+	"fmt"
+	"time"
+
+	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/labels"
+	"k8s.io/client-go/rest"
+
+	ctrl "github.com/wherry-dev/wherry"
+	"github.com/wherry-dev/wherry/cache"
+	"github.com/wherry-dev/wherry/client"
+	"github.com/wherry-dev/wherry/client/servertest"
+	"github.com/wherry-dev/wherry/controller"
+	"github.com/wherry-dev/wherry/controller/reconcile"
+	"github.com/wherry-dev/wherry/manager"
+)
+
+// labeller gives every ConfigMap a label with the name of its team.
+type labeller struct{ client.Client }
+
+func (r *labeller) Reconcile(ctx context.Context, req ctrl.Request) (ctrl.Result, error) {
+	var cm corev1.ConfigMap
+	if err := r.Get(ctx, req.NamespacedName, &cm); err != nil {
+		return ctrl.Result{}, client.IgnoreNotFound(err) // a deleted object needs no label
+	}
+	if cm.Labels["team"] == cm.Namespace {
+		return ctrl.Result{}, nil // nothing is missing
+	}
+	before := cm.DeepCopy()
+	metav1.SetMetaDataLabel(&cm.ObjectMeta, "team", cm.Namespace)
+	return ctrl.Result{}, r.Patch(ctx, &cm, client.MergeFrom(before))
+}
+
+func addLabeller(mgr ctrl.Manager) error {
+	return ctrl.NewControllerManagedBy(mgr).For(&corev1.ConfigMap{}).Complete(&labeller{mgr.GetClient()})
+}
+
+// The example of docs/controllers.md.
+func Example_labeller() {
+	server, options := servertest.New(), ctrl.Options{}
+	cm := &corev1.ConfigMap{ObjectMeta: metav1.ObjectMeta{Namespace: "blue", Name: "settings"}}
+	server.Put(cm.DeepCopy())
+	options.Metrics.BindAddress = "0"
+	mgr, err := ctrl.NewManager(server.Config(), options)
+	if err != nil {
+		panic(err)
+	}
+	ctx, stop := context.WithTimeout(context.Background(), time.Minute)
+	defer stop()
+	go func() {
+		for ctx.Err() == nil && server.Load(cm) && len(cm.Labels) == 0 {
+			time.Sleep(time.Millisecond)
+		}
+		fmt.Println(cm.Labels)
+		stop()
+	}()
+	fmt.Println(addLabeller(mgr), mgr.Start(ctx))
+	// Output:
+	// map[team:blue]
+	// <nil> <nil>
+}
+
+func runForTenants(ctx context.Context, config *rest.Config, options ctrl.Options, r reconcile.Reconciler) error {
+	options.Cache = cache.Options{
+		NamespaceSelector:       labels.SelectorFromSet(labels.Set{"managed": "yes"}),
+		SkipForbiddenNamespaces: true,
+	}
+	mgr, err := ctrl.NewManager(config, options)
+	if err != nil {
+		return err
+	}
+	if err := mgr.AddHealthzCheck("stall", manager.StallCheck(mgr, 15*time.Minute)); err != nil {
+		return err
+	}
+	err = ctrl.NewControllerManagedBy(mgr).For(&corev1.ConfigMap{}).
+		WithOptions(controller.Options{FairBy: controller.ByNamespace, ReconciliationTimeout: time.Minute}).
+		Complete(r)
+	if err != nil {
+		return err
+	}
+	return mgr.Start(ctx)
+}
+
+// The example of docs/tenants.md. Only the second namespace has the label.
+func Example_tenants() {
+	server, options := servertest.New(), ctrl.Options{}
+	for name, managed := range map[string]string{"blue": "no", "green": "yes"} {
+		server.Put(&corev1.Namespace{ObjectMeta: metav1.ObjectMeta{Name: name, Labels: map[string]string{"managed": managed}}})
+		server.Put(&corev1.ConfigMap{ObjectMeta: metav1.ObjectMeta{Namespace: name, Name: "settings"}})
+	}
+	options.Metrics.BindAddress = "0"
+	ctx, stop := context.WithTimeout(context.Background(), time.Minute)
+	defer stop()
+	fmt.Println(runForTenants(ctx, server.Config(), options, reconcile.Func(func(_ context.Context, req ctrl.Request) (ctrl.Result, error) {
+		fmt.Println(req)
+		stop()
+		return ctrl.Result{}, nil
+	})))
+	// Output:
+	// green/settings
+	// <nil>
+}
