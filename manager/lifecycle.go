@@ -34,6 +34,7 @@ type lifecycle struct {
 	started    bool               // guarded by mu
 	stopping   bool               // guarded by mu
 	firstError error              // guarded by mu: the error that ended the run
+	caller     context.Context    // guarded by mu: of Start; nil before it
 	cancelRun  context.CancelFunc // guarded by mu: ends the run; nil before Start
 }
 
@@ -62,40 +63,37 @@ func (l *lifecycle) add(r Runnable) error {
 }
 
 // runnableFailed is called with the error of each runnable. The first error
-// ends the run.
+// ends the run, unless the caller of Start has already ended it.
 func (l *lifecycle) runnableFailed(err error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	switch {
-	case !l.stopping && l.firstError == nil:
+	case l.firstError == nil && l.caller.Err() == nil:
 		l.firstError = err
 		l.cancelRun()
 	case errors.Is(err, context.Canceled):
 		// It returned the error of its cancelled context, which is normal.
 	default:
-		l.log.Error(err, "Another runnable failed while the manager was stopping")
+		l.log.Error(err, "A runnable failed while the manager was stopping")
 	}
 }
 
 // markStarted returns an error if the manager was started before.
-func (l *lifecycle) markStarted(cancel context.CancelFunc) error {
+func (l *lifecycle) markStarted(ctx context.Context, cancel context.CancelFunc) error {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if l.started {
 		return errAlreadyStarted
 	}
-	l.started, l.cancelRun = true, cancel
+	l.started, l.caller, l.cancelRun = true, ctx, cancel
 	return nil
 }
 
 // markStopping returns the error that ended the run, or nil if ctx did.
-func (l *lifecycle) markStopping(ctx context.Context) error {
+func (l *lifecycle) markStopping() error {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.stopping = true
-	if ctx.Err() != nil && errors.Is(l.firstError, context.Canceled) {
-		return nil // a runnable that uses ctx directly
-	}
 	return l.firstError
 }
 
@@ -110,15 +108,18 @@ func (l *lifecycle) hasStarted() bool {
 func (l *lifecycle) run(ctx context.Context) error {
 	runCtx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	if err := l.markStarted(cancel); err != nil {
+	if err := l.markStarted(ctx, cancel); err != nil {
 		return err
 	}
-	base := log.IntoContext(l.baseContext(), l.log)
+	base := l.baseContext()
+	if _, err := logr.FromContext(base); err != nil {
+		base = log.IntoContext(base, l.log)
+	}
 	if err := l.start(base, runCtx); err != nil && runCtx.Err() == nil {
 		l.runnableFailed(err)
 	}
 	<-runCtx.Done()
-	cause := l.markStopping(ctx)
+	cause := l.markStopping()
 	if err := l.stop(cause); err != nil {
 		return errors.Join(cause, err)
 	}

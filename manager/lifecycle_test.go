@@ -84,6 +84,7 @@ func (replicaRunnable) NeedLeaderElection() bool { return false }
 type httpRunnable struct{ *testRunnable }
 
 func (httpRunnable) AddExtraHandler(string, http.Handler) error { return nil }
+func (httpRunnable) NeedLeaderElection() bool                   { return false }
 
 type webhookRunnable struct {
 	*testRunnable

@@ -16,6 +16,7 @@ import (
 	"k8s.io/client-go/rest"
 
 	"github.com/wherry-dev/wherry/cluster"
+	"github.com/wherry-dev/wherry/internal/httpserver"
 	"github.com/wherry-dev/wherry/manager/config"
 	"github.com/wherry-dev/wherry/manager/debugpage"
 	"github.com/wherry-dev/wherry/manager/healthz"
@@ -106,13 +107,14 @@ func New(config *rest.Config, options Options) (Manager, error) {
 		return nil, errors.New("must specify Config") // tests compare the text
 	}
 	options.setDefaults()
-	if options.LivenessEndpointName == options.ReadinessEndpointName {
-		return nil, fmt.Errorf("manager: LivenessEndpointName and ReadinessEndpointName have the same path %s", options.LivenessEndpointName)
-	}
 	m := &controllerManager{
 		log: options.Logger, controller: options.Controller,
 		healthz: &probe{name: "healthz"}, readyz: &probe{name: "readyz"},
 		webhooks: options.WebhookServer, converters: conversion.NewRegistry(),
+	}
+	if options.LivenessEndpointName == options.ReadinessEndpointName {
+		m.log.Info("Liveness and readiness have the same path, which serves the checks of both", "path", options.LivenessEndpointName)
+		m.readyz = m.healthz
 	}
 	var err error
 	fence := &leaderelection.Fence{}
@@ -258,7 +260,8 @@ func (m *controllerManager) addServers(o *Options) error {
 		if s.name == "pprof" {
 			m.log.Info("Serving the debug page of the controllers", "url", "http://"+listener.Addr().String()+debugpage.Path)
 		}
-		if err := m.lifecycle.add(&Server{Name: s.name, Server: newHTTPServer(s.handler), Listener: listener}); err != nil {
+		srv := httpserver.New(s.handler, m.log.WithValues("name", s.name))
+		if err := m.lifecycle.add(&Server{Name: s.name, Server: srv, Listener: listener, cancelRequests: true}); err != nil {
 			return err
 		}
 	}
@@ -275,7 +278,7 @@ func (m *controllerManager) closeListeners() {
 
 func (m *controllerManager) Add(r Runnable) error {
 	if r == nil {
-		return errors.New("manager: the runnable is nil")
+		r = nilRunnable{}
 	}
 	return m.lifecycle.add(r)
 }

@@ -34,7 +34,6 @@ func TestNewErrors(t *testing.T) {
 		{"an unknown lock", func(o *Options) { o.LeaderElectionResourceLock = "configmaps" }, `unknown resource lock "configmaps"`},
 		{"no ID", func(o *Options) { o.LeaderElectionID = "" }, "LeaderElectionID must be configured"},
 		{"no namespace", func(o *Options) { o.LeaderElectionNamespace = "" }, "set LeaderElectionNamespace"},
-		{"one path for both probes", func(o *Options) { o.LivenessEndpointName, o.ReadinessEndpointName = "x", "/x/" }, "have the same path /x"},
 		{"a probe port in use", func(o *Options) {
 			o.HealthProbeBindAddress = ":1"
 			o.listen = func(string) (net.Listener, error) { return nil, taken }
@@ -117,9 +116,6 @@ func TestGetters(t *testing.T) {
 		a.GetFieldIndexer() == nil || a.GetConfig() == nil || a.GetLogger().GetSink() == nil || a.GetControllerOptions().Logger.GetSink() == nil {
 		t.Error("a part is missing")
 	}
-	if err := a.Add(nil); err == nil {
-		t.Error("nil was added")
-	}
 	if len(w.Requests()) > 0 {
 		t.Errorf("New asked the API server: %v", w.Requests())
 	}
@@ -162,8 +158,8 @@ func TestProbes(t *testing.T) {
 			}
 			return nil
 		}
-		if err := errors.Join(m.AddReadyzCheck("mine", check), m.AddHealthzCheck("ping", healthz.Ping), m.AddReadyzCheck("nil", nil)); err == nil {
-			t.Error("a nil check was added")
+		if err := errors.Join(m.AddReadyzCheck("mine", check), m.AddHealthzCheck("ping", healthz.Ping)); err != nil {
+			t.Error(err)
 		}
 		mustAdd(t, m.(*controllerManager).lifecycle, &cacheRunnable{testRunnable: &testRunnable{"cache", &eventLog{}, 0}, syncs: time.Hour})
 		stop := start(t, m)
@@ -204,6 +200,50 @@ func TestProbes(t *testing.T) {
 		}
 		time.Sleep(2 * time.Hour)
 	})
+}
+
+func TestProbeFailuresGoToTheLogger(t *testing.T) {
+	w, l := newTestServer(0), newMemListener()
+	logger, logged := logTo()
+	o := w.options()
+	o.Logger, o.HealthProbeBindAddress = logger, ":8081"
+	o.listen = func(string) (net.Listener, error) { return l, nil }
+	m, err := New(w.Config(), o)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if err := errors.Join(m.AddReadyzCheck("nil", nil), m.AddHealthzCheck("panics", func(*http.Request) error { panic("boom") })); err != nil {
+		t.Fatal(err)
+	}
+	stop := start(t, m)
+	if code, _ := l.get(t, "/readyz"); code != http.StatusInternalServerError {
+		t.Errorf("a nil check: status %d", code)
+	}
+	transport := &http.Transport{DialContext: func(context.Context, string, string) (net.Conn, error) {
+		client, server := net.Pipe()
+		l.conns <- server
+		return client, nil
+	}}
+	if _, err := (&http.Client{Transport: transport}).Get("http://x/healthz"); err == nil || !strings.Contains(logged(), "boom") {
+		t.Errorf("a check that panics: %v, logged:\n%s", err, logged())
+	}
+	if err := stop(); err != nil {
+		t.Error(err)
+	}
+}
+
+func TestNilRunnableFailsTheStart(t *testing.T) {
+	w := newTestServer(0)
+	m, err := New(w.Config(), w.options())
+	if err != nil {
+		t.Fatal(err)
+	}
+	if err := m.Add(nil); err != nil {
+		t.Fatal(err)
+	}
+	if err := m.Start(t.Context()); err == nil || !strings.Contains(err.Error(), "nil was passed to Manager.Add") {
+		t.Errorf("Start: %v", err)
+	}
 }
 
 func TestProfiles(t *testing.T) {

@@ -37,8 +37,9 @@ const (
 )
 
 // BaseContextFunc returns the parent of all contexts that runnables get. It is
-// called when the manager starts. Use it to add values. Do not cancel the
-// context: the runnables would not stop in order.
+// called when the manager starts. Use it to add values. If it has no logger, it
+// gets the manager's. Do not cancel the context: the runnables would not stop in
+// order.
 type BaseContextFunc func() context.Context
 
 // Options are the settings of a manager. By default there is no leader

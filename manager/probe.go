@@ -27,11 +27,11 @@ type probe struct {
 func (p *probe) add(name string, check healthz.Checker) error {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	switch {
-	case p.closed:
+	if p.closed {
 		return fmt.Errorf("cannot add the %s check %q after the manager was started", p.name, name)
-	case check == nil:
-		return errors.New(p.name + " check " + name + " is nil")
+	}
+	if check == nil { // as from a mock, in a test that never starts the manager
+		check = func(*http.Request) error { return errors.New("the check is nil") }
 	}
 	if p.checks == nil {
 		p.checks = map[string]healthz.Checker{}

@@ -5,6 +5,7 @@ package manager
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"reflect"
 	"runtime"
@@ -44,6 +45,14 @@ type warmupRunnable interface {
 type warmup struct{ warmupRunnable }
 
 func (w warmup) Start(ctx context.Context) error { return w.Warmup(ctx) }
+
+// nilRunnable stands for a nil that was added. A test of a program's setup may
+// add one, because it never starts the manager.
+type nilRunnable struct{}
+
+func (nilRunnable) Start(context.Context) error { return errors.New("nil was passed to Manager.Add") }
+
+func (nilRunnable) NeedLeaderElection() bool { return false }
 
 // runnableName returns the name of a runnable for errors and logs.
 func runnableName(r Runnable) string {

@@ -6,25 +6,24 @@ package manager
 import (
 	"context"
 	"errors"
-	"fmt"
 	"net"
 	"net/http"
 	"sync/atomic"
 	"time"
 
-	"github.com/go-logr/logr"
-
 	"github.com/wherry-dev/wherry/client/log"
+	"github.com/wherry-dev/wherry/internal/httpserver"
 )
 
 // Server runs an HTTP server as a [Runnable]. Set its fields before you add it.
-// It can be started once.
+// An http.Server can be started once.
 type Server struct {
 	// Name is used in logs and errors. Default: the address.
 	Name string
 
 	// Server is the HTTP server. Required. If it has a BaseContext, that is
-	// used.
+	// used. It serves HTTPS if its TLSConfig has a certificate and there is no
+	// Listener.
 	Server *http.Server
 
 	// Listener accepts the connections. Start closes it. Default: a listener on
@@ -39,7 +38,10 @@ type Server struct {
 	// stops. Default: no limit.
 	ShutdownTimeout *time.Duration
 
-	started atomic.Bool
+	// cancelRequests ends the contexts of running requests when the server stops.
+	cancelRequests bool
+
+	started atomic.Pointer[http.Server] // the last one
 }
 
 // String returns the name of the server for errors and logs.
@@ -64,8 +66,8 @@ func (s *Server) Start(ctx context.Context) error {
 	if s.Server == nil {
 		return errors.New("manager.Server: the field Server is nil")
 	}
-	if s.started.Swap(true) {
-		return errors.New("manager.Server: Start was called twice")
+	if s.started.Swap(s.Server) == s.Server {
+		return errors.New("manager.Server: Start was called twice; an http.Server cannot serve again, so set Server to a new one")
 	}
 	logger := log.FromContext(ctx)
 	if s.Name != "" {
@@ -75,22 +77,18 @@ func (s *Server) Start(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	if s.Server.BaseContext == nil {
-		base := log.IntoContext(context.WithoutCancel(ctx), logger)
-		s.Server.BaseContext = func(net.Listener) context.Context { return base }
+	run := httpserver.Run{
+		Name: "server", Log: logger, Server: s.Server, Listener: listener, UseTLSConfig: s.servesTLS(),
+		Requests: context.WithoutCancel(ctx), ShutdownTimeout: s.ShutdownTimeout,
+	}
+	if s.cancelRequests {
+		run.Requests = ctx
+	}
+	if s.Listener == nil && s.Server.TLSConfig != nil && !run.UseTLSConfig {
+		logger.Info("The TLSConfig of the server has no certificate, so it serves plain HTTP")
 	}
 	logger.Info("starting server", "addr", listener.Addr().String())
-	ended := make(chan error, 1)
-	go func() { ended <- s.serve(listener) }()
-	select {
-	case err := <-ended:
-		return fmt.Errorf("serve at %s: %w", listener.Addr(), err)
-	case <-ctx.Done():
-	}
-	logger.Info("shutting down server", "addr", listener.Addr().String())
-	err = s.shutdown(ctx, logger)
-	<-ended
-	return err
+	return run.Serve(ctx)
 }
 
 func (s *Server) listen(ctx context.Context) (net.Listener, error) {
@@ -104,34 +102,10 @@ func (s *Server) listen(ctx context.Context) (net.Listener, error) {
 	return (&net.ListenConfig{}).Listen(ctx, "tcp", address)
 }
 
-func (s *Server) serve(listener net.Listener) error {
-	if s.Server.TLSConfig != nil && s.Listener == nil {
-		return s.Server.ServeTLS(listener, "", "")
+func (s *Server) servesTLS() bool {
+	config := s.Server.TLSConfig
+	if s.Listener != nil || config == nil {
+		return false
 	}
-	return s.Server.Serve(listener)
-}
-
-func (s *Server) shutdown(ctx context.Context, logger logr.Logger) error {
-	limit := context.WithoutCancel(ctx)
-	if s.ShutdownTimeout != nil {
-		var done context.CancelFunc
-		limit, done = context.WithTimeout(limit, *s.ShutdownTimeout)
-		defer done()
-	}
-	if err := s.Server.Shutdown(limit); err != nil {
-		logger.Info("Closed running requests after the shutdown timeout", "error", err.Error())
-		return errors.Join(fmt.Errorf("shut down: %w", err), s.Server.Close())
-	}
-	return nil
-}
-
-const (
-	// Limits of the servers for health probes and pprof, which read no request bodies.
-	headerTimeout  = 32 * time.Second
-	idleTimeout    = 90 * time.Second
-	maxHeaderBytes = 1 << 20
-)
-
-func newHTTPServer(handler http.Handler) *http.Server {
-	return &http.Server{Handler: handler, ReadHeaderTimeout: headerTimeout, IdleTimeout: idleTimeout, MaxHeaderBytes: maxHeaderBytes}
+	return httpserver.HasCertificate(config) || config.GetConfigForClient != nil
 }

@@ -35,14 +35,14 @@ func TestServer(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				l := newMemListener()
 				seen := make(chan context.Context, 1)
-				s := &Server{Name: "x", Listener: l, ShutdownTimeout: c.timeout, Server: newHTTPServer(http.HandlerFunc(func(w http.ResponseWriter, req *http.Request) {
+				s := &Server{Name: "x", Listener: l, ShutdownTimeout: c.timeout, Server: &http.Server{Handler: http.HandlerFunc(func(w http.ResponseWriter, req *http.Request) {
 					seen <- req.Context()
 					select {
 					case <-time.After(c.takes):
 						_, _ = io.WriteString(w, "done")
 					case <-req.Context().Done():
 					}
-				}))}
+				})}}
 				ctx, cancel := context.WithCancel(log.IntoContext(t.Context(), logr.Discard()))
 				ended := make(chan error, 1)
 				go func() { ended <- s.Start(ctx) }()

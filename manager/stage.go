@@ -5,9 +5,9 @@ package manager
 
 import (
 	"context"
-	"net/http"
 
 	"github.com/wherry-dev/wherry/cache"
+	metricsserver "github.com/wherry-dev/wherry/manager/metrics/server"
 	"github.com/wherry-dev/wherry/webhook"
 )
 
@@ -72,13 +72,11 @@ func stageOf(r Runnable) stage {
 
 // isHTTPServer recognizes Server and metrics servers.
 func isHTTPServer(r Runnable) bool {
-	if s, ok := r.(*Server); ok {
-		return !s.NeedLeaderElection()
+	switch r.(type) {
+	case *Server, metricsserver.Server:
+		return runsOnEveryReplica(r)
 	}
-	_, ok := r.(interface {
-		AddExtraHandler(path string, handler http.Handler) error
-	})
-	return ok
+	return false
 }
 
 func isWebhookServer(r Runnable) bool {
@@ -109,11 +107,11 @@ type cacheProvider interface{ GetCache() cache.Cache }
 
 // hasCache matches clusters and caches that the user created.
 func hasCache(r Runnable) bool {
-	if _, ok := r.(cache.Cache); ok {
+	if _, ok := r.(cacheProvider); ok {
 		return true
 	}
-	_, ok := r.(cacheProvider)
-	return ok
+	_, ok := r.(cache.Cache)
+	return ok && !asksForLeadership(r)
 }
 
 // waitForCache waits only for clusters. A runnable that uses another cache must
@@ -128,6 +126,11 @@ func waitForCache(ctx context.Context, r Runnable) error {
 func runsOnEveryReplica(r Runnable) bool {
 	l, ok := r.(LeaderElectionRunnable)
 	return ok && !isWarmup(r) && !l.NeedLeaderElection()
+}
+
+func asksForLeadership(r Runnable) bool {
+	l, ok := r.(LeaderElectionRunnable)
+	return ok && l.NeedLeaderElection()
 }
 
 func isWarmup(r Runnable) bool {

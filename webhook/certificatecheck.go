@@ -43,7 +43,7 @@ func (s *DefaultServer) CertificateChecker(margin time.Duration) healthz.Checker
 	started := s.StartedChecker()
 	served := CertificateCheck(s.served, margin)
 	return func(req *http.Request) error {
-		if err := started(req); err != nil || s.Options.Port == noPort {
+		if err := started(req); err != nil || s.Options.disabled() {
 			return err
 		}
 		if err := served(req); err != nil {

@@ -5,6 +5,7 @@ package webhook
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"crypto/tls"
 	"crypto/x509"
@@ -20,39 +21,42 @@ import (
 const clientCAInterval = 5 * time.Second
 
 // clientCA watches the file with the CA certificates for client certificates.
-// The TLS configuration is created when the file changes, not for each
-// connection.
 type clientCA struct {
 	file    string
-	base    *tls.Config
 	log     logr.Logger
-	current atomic.Pointer[tls.Config]
+	current atomic.Pointer[x509.CertPool]
 
 	lastPEM   []byte // last content of the file; used by read only
 	lastError string // last error, which is logged only once
 }
 
-// newClientCA reads the file. base is the server's TLS configuration without
-// the CA. It is not modified.
-func newClientCA(file string, base *tls.Config, log logr.Logger) (*clientCA, error) {
-	c := &clientCA{file: file, base: base, log: log.WithValues("clientCA", file)}
+// newClientCA reads the file.
+func newClientCA(file string, log logr.Logger) (*clientCA, error) {
+	c := &clientCA{file: file, log: log.WithValues("clientCA", file)}
 	return c, c.read()
 }
 
-// serverConfig returns the configuration for the server, which uses the current
-// CA for each connection. If base has a GetConfigForClient, that is called
-// first, and its result is used if it is not nil.
-func (c *clientCA) serverConfig(base *tls.Config) *tls.Config {
-	config := c.current.Load().Clone()
-	config.GetConfigForClient = func(hello *tls.ClientHelloInfo) (*tls.Config, error) {
-		if base.GetConfigForClient != nil {
-			if chosen, err := base.GetConfigForClient(hello); chosen != nil || err != nil {
-				return chosen, err
+// require makes config, and each clone of it, demand a client certificate of
+// the current CA. If config has a GetConfigForClient, that is called first. A
+// result of it with other ClientCAs is used as it is.
+func (c *clientCA) require(config *tls.Config) {
+	first, choose := c.current.Load(), config.GetConfigForClient
+	config.ClientCAs, config.ClientAuth = first, tls.RequireAndVerifyClientCert
+	// A resumed session would not be verified with the current CA.
+	config.SessionTicketsDisabled = true
+	config.GetConfigForClient = func(hello *tls.ClientHelloInfo) (chosen *tls.Config, err error) {
+		if choose != nil {
+			if chosen, err = choose(hello); err != nil {
+				return nil, err
 			}
 		}
-		return c.current.Load(), nil
+		chosen = cmp.Or(chosen, config)
+		if chosen.ClientCAs == first {
+			chosen = chosen.Clone()
+			chosen.ClientCAs = c.current.Load()
+		}
+		return chosen, nil
 	}
-	return config
 }
 
 // read reloads the file if it has changed. After an error, the old CA stays in
@@ -69,14 +73,8 @@ func (c *clientCA) read() error {
 	if !pool.AppendCertsFromPEM(pem) {
 		return fmt.Errorf("client CA %s: the file contains no certificate", c.file)
 	}
-	config := c.base.Clone()
-	config.GetConfigForClient = nil
-	config.ClientCAs = pool
-	config.ClientAuth = tls.RequireAndVerifyClientCert
-	// A resumed session would not be verified with the current CA.
-	config.SessionTicketsDisabled = true
 	c.lastPEM = pem
-	c.current.Store(config)
+	c.current.Store(pool)
 	return nil
 }
 

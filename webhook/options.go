@@ -16,17 +16,14 @@ import (
 // DefaultPort is the default of Options.Port.
 var DefaultPort = 9443
 
-// noPort disables the server.
-const noPort = -1
-
 // Options are the settings of a webhook server.
 type Options struct {
 	// Host is the address to listen on. Default: all addresses.
 	Host string
 
-	// Port is the port to listen on. Default: DefaultPort. -1 disables the
-	// server: webhooks can be registered but are not served, and StartedChecker
-	// succeeds.
+	// Port is the port to listen on. Default: DefaultPort. A negative port,
+	// such as -1, disables the server: webhooks can be registered but are not
+	// served, and StartedChecker succeeds.
 	Port int
 
 	// CertDir is the directory of the certificate, the key and the client CA.
@@ -49,7 +46,8 @@ type Options struct {
 
 	// TLSOpts modify the TLS configuration when the server starts. HTTP/2 is
 	// used only if one of them adds "h2" to NextProtos. The minimal version is
-	// TLS 1.2 by default. If TLSOpts set a certificate, the files are not read.
+	// TLS 1.2 by default. If TLSOpts set GetCertificate or Certificates, the
+	// files are not read. With GetConfigForClient they are optional.
 	TLSOpts []func(*tls.Config)
 
 	// WebhookMux is the mux for the webhooks. It can have other handlers too.
@@ -66,5 +64,7 @@ func (o *Options) setDefaults() {
 		o.WebhookMux = http.NewServeMux()
 	}
 }
+
+func (o *Options) disabled() bool { return o.Port < 0 }
 
 func (o *Options) address() string { return net.JoinHostPort(o.Host, strconv.Itoa(o.Port)) }

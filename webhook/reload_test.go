@@ -126,6 +126,38 @@ func TestTLSOpts(t *testing.T) {
 	})
 }
 
+// Without files, GetConfigForClient can be the only source of certificates. A clone that it returns gets each new client CA.
+func TestConfigForClientThatClones(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		dir := t.TempDir()
+		first, second, serving := newKeyPair(t), newKeyPair(t), newKeyPair(t)
+		clone := func(c *tls.Config) {
+			c.GetConfigForClient = func(*tls.ClientHelloInfo) (*tls.Config, error) {
+				own := c.Clone()
+				own.Certificates = []tls.Certificate{serving.pair}
+				return own, nil
+			}
+		}
+		write(t, dir, "ca.crt", first.cert)
+		s := NewServer(Options{CertDir: dir, ClientCAName: "ca.crt", TLSOpts: []func(*tls.Config){clone}}).(*DefaultServer)
+		m := newMemoryNetwork()
+		defer func(stop func() error) { _ = stop() }(m.run(t, s))
+		for _, trusted := range []*keyPair{first, second} {
+			write(t, dir, "ca.crt", trusted.cert)
+			time.Sleep(2 * clientCAInterval)
+			for i, caller := range []*keyPair{first, second} {
+				resp, err := m.client(t, serving.cert, func(c *tls.Config) { c.Certificates = []tls.Certificate{caller.pair} }).Get("https://localhost/")
+				if err == nil {
+					_ = resp.Body.Close()
+				}
+				if (err == nil) != (caller == trusted) {
+					t.Errorf("caller %d, trusted %t: %v", i, caller == trusted, err)
+				}
+			}
+		}
+	})
+}
+
 func TestMinTLSVersion(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s, ca := devServer(t)

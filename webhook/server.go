@@ -10,24 +10,23 @@ import (
 	"fmt"
 	"net"
 	"net/http"
-	"slices"
 	"sync"
 	"time"
 
 	"github.com/go-logr/logr"
 
 	"github.com/wherry-dev/wherry/client/log"
+	"github.com/wherry-dev/wherry/internal/httpserver"
 	"github.com/wherry-dev/wherry/manager/healthz"
 	"github.com/wherry-dev/wherry/webhook/review"
 )
 
 const (
-	// headerTimeout, readTimeout, idleTimeout and maxHeaderBytes limit what a
-	// client can use without sending a request.
-	headerTimeout  = 10 * time.Second
-	readTimeout    = 30 * time.Second
-	idleTimeout    = 90 * time.Second
-	maxHeaderBytes = 1 << 20
+	// headerTimeout, readTimeout and idleTimeout limit what a client can use
+	// without sending a request.
+	headerTimeout = 10 * time.Second
+	readTimeout   = 30 * time.Second
+	idleTimeout   = httpserver.IdleTimeout
 	// writeTimeout starts after the header of a request was read. It includes
 	// reading the body and the 30 s that an API server waits for a webhook at
 	// most. net/http/pprof extends it for profiles.
@@ -50,8 +49,8 @@ type Server interface {
 	Register(path string, hook http.Handler)
 
 	// Start serves until ctx ends and running requests have finished, which can
-	// take one minute. It can be called once. If the certificate, the key or
-	// the client CA is missing, os.IsNotExist is true for the error.
+	// take one minute. It can be called again afterwards. If the certificate,
+	// the key or the client CA is missing, os.IsNotExist is true for the error.
 	Start(ctx context.Context) error
 
 	// StartedChecker returns a check that succeeds while the server accepts
@@ -78,18 +77,9 @@ type DefaultServer struct {
 
 	mu    sync.Mutex
 	paths map[string]bool // guarded by mu
-	state serverState     // guarded by mu
-	tls   *tls.Config     // guarded by mu: set while serving
+	tls   *tls.Config     // guarded by mu: of the last Start that has opened the port
+	ended <-chan struct{} // guarded by mu: closed when that Start stops serving; nil before it
 }
-
-type serverState int
-
-const (
-	notStarted serverState = iota
-	starting
-	serving
-	ended
-)
 
 func (s *DefaultServer) init() {
 	s.setUp.Do(func() {
@@ -139,12 +129,16 @@ func (s *DefaultServer) StartedChecker() healthz.Checker {
 		s.mu.Lock()
 		defer s.mu.Unlock()
 		switch {
-		case s.Options.Port == noPort, s.state == serving:
+		case s.Options.disabled():
 			return nil
-		case s.state == ended:
+		case s.ended == nil:
+			return errors.New("webhook server has not been started yet") // programs match this text
+		}
+		select {
+		case <-s.ended:
 			return errors.New("the webhook server has stopped")
 		default:
-			return errors.New("webhook server has not been started yet") // programs match this text
+			return nil
 		}
 	}
 }
@@ -152,12 +146,8 @@ func (s *DefaultServer) StartedChecker() healthz.Checker {
 // Start implements Server.
 func (s *DefaultServer) Start(ctx context.Context) error {
 	s.init()
-	if err := s.markStarted(); err != nil {
-		return err
-	}
-	defer s.setState(ended)
-	if s.Options.Port == noPort {
-		s.log.Info("The webhook server is disabled", "port", noPort)
+	if s.Options.disabled() {
+		s.log.Info("The webhook server is disabled", "port", s.Options.Port)
 		return nil
 	}
 	s.log.Info("Starting webhook server")
@@ -169,68 +159,28 @@ func (s *DefaultServer) Start(ctx context.Context) error {
 	if err != nil {
 		return fmt.Errorf("webhook server: %w; to use another port, set Port in webhook.Options", err)
 	}
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
 	stopWatching := secured.watch(ctx)
 	defer stopWatching()
 	s.mu.Lock()
-	s.tls, s.state = secured.config, serving
+	s.tls, s.ended = secured.config, ctx.Done()
 	s.mu.Unlock()
 	s.log.Info("Serving webhook server", "host", s.Options.Host, "port", s.Options.Port)
-	return s.serve(ctx, s.httpServer(ctx, secured.config), listener)
-}
-
-func (s *DefaultServer) markStarted() error {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	if s.state != notStarted {
-		return errors.New("webhook server: Start was called twice")
+	run := httpserver.Run{
+		Name: s.String(), Log: s.log, Server: s.httpServer(), Listener: tls.NewListener(listener, secured.config),
+		Requests:        context.WithoutCancel(ctx), // a cancelled review would fail someone's write
+		ShutdownTimeout: new(shutdownTimeout),
 	}
-	s.state = starting
+	if err := run.Serve(ctx); err != nil {
+		return fmt.Errorf("webhook server: %w", err)
+	}
 	return nil
 }
 
-func (s *DefaultServer) setState(state serverState) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	s.state = state
-}
-
-func (s *DefaultServer) httpServer(ctx context.Context, config *tls.Config) *http.Server {
-	h2 := slices.Contains(config.NextProtos, "h2")
-	protocols := &http.Protocols{}
-	protocols.SetHTTP1(true)
-	protocols.SetHTTP2(h2)
-	return &http.Server{
-		Handler:           s.Options.WebhookMux,
-		TLSConfig:         config,
-		Protocols:         protocols,
-		HTTP2:             &http.HTTP2Config{MaxConcurrentStreams: maxStreams},
-		ReadHeaderTimeout: headerTimeout,
-		ReadTimeout:       readTimeout,
-		WriteTimeout:      writeTimeout,
-		IdleTimeout:       idleTimeout,
-		MaxHeaderBytes:    maxHeaderBytes,
-		ErrorLog:          newErrorLog(s.log),
-		BaseContext:       func(net.Listener) context.Context { return log.IntoContext(context.WithoutCancel(ctx), s.log) },
-	}
-}
-
-// serve runs srv until ctx ends, then stops it.
-func (s *DefaultServer) serve(ctx context.Context, srv *http.Server, listener net.Listener) error {
-	served := make(chan error, 1)
-	go func() { served <- srv.ServeTLS(listener, "", "") }()
-	select {
-	case err := <-served:
-		return fmt.Errorf("webhook server: %w", err)
-	case <-ctx.Done():
-	}
-	s.log.Info("Shutting down webhook server", "timeout", shutdownTimeout)
-	s.setState(ended)
-	grace, cancel := context.WithTimeout(context.WithoutCancel(ctx), shutdownTimeout)
-	defer cancel()
-	err := srv.Shutdown(grace)
-	if err != nil {
-		err = errors.Join(fmt.Errorf("webhook server: closed running requests after %s: %w", shutdownTimeout, err), srv.Close())
-	}
-	<-served
-	return err
+func (s *DefaultServer) httpServer() *http.Server {
+	srv := httpserver.New(s.Options.WebhookMux, s.log)
+	srv.ReadHeaderTimeout, srv.ReadTimeout, srv.WriteTimeout, srv.IdleTimeout = headerTimeout, readTimeout, writeTimeout, idleTimeout
+	srv.HTTP2 = &http.HTTP2Config{MaxConcurrentStreams: maxStreams}
+	return srv
 }

@@ -65,14 +65,23 @@ func TestServerStartAndStop(t *testing.T) {
 				t.Errorf("got %q, want %q", got, want)
 			}
 		}
-		if err := s.Start(t.Context()); err == nil || !strings.Contains(err.Error(), "twice") {
-			t.Errorf("second start: %v", err)
+		s.listen = func(context.Context, string) (net.Listener, error) { return nil, errors.New("in use") }
+		if err := s.Start(t.Context()); err == nil || check(nil) != nil {
+			t.Errorf("a start while it serves: %v, and then the check: %v", err, check(nil))
 		}
 		if err := stop(); err != nil {
 			t.Errorf("stop: %v", err)
 		}
 		if err := check(nil); err == nil || !strings.Contains(err.Error(), "stopped") {
 			t.Errorf("after the end: %v", err)
+		}
+		m = newMemoryNetwork()
+		stop = m.run(t, s)
+		if _, got := get(t, m.client(t, ca), "/early"); got != "early" {
+			t.Errorf("after a second start: got %q", got)
+		}
+		if err := errors.Join(check(nil), stop()); err != nil {
+			t.Errorf("after a second start: %v", err)
 		}
 	})
 }

@@ -11,6 +11,7 @@ import (
 	"path/filepath"
 	"sync"
 
+	"github.com/wherry-dev/wherry/internal/httpserver"
 	"github.com/wherry-dev/wherry/webhook/certwatcher"
 )
 
@@ -24,25 +25,25 @@ type tlsSetup struct {
 // setUpTLS creates the TLS configuration from the options and their files.
 func (s *DefaultServer) setUpTLS() (*tlsSetup, error) {
 	o := s.Options
-	config := &tls.Config{MinVersion: tls.VersionTLS12, NextProtos: []string{"http/1.1"}}
-	for _, change := range o.TLSOpts {
-		change(config)
-	}
+	config := httpserver.TLSConfig(o.TLSOpts)
 	made := &tlsSetup{config: config}
-	if !hasCertificate(config) {
-		pair, err := certwatcher.New(filepath.Join(o.CertDir, o.CertName), filepath.Join(o.CertDir, o.KeyName))
-		if err != nil {
+	if !httpserver.HasCertificate(config) {
+		switch pair, err := certwatcher.New(filepath.Join(o.CertDir, o.CertName), filepath.Join(o.CertDir, o.KeyName)); {
+		case err == nil:
+			config.GetCertificate = pair.GetCertificate
+			made.watchers = append(made.watchers, func(ctx context.Context) { _ = pair.Start(ctx) }) // it always returns nil
+		case config.GetConfigForClient != nil && errors.Is(err, fs.ErrNotExist):
+			s.log.Info("There are no certificate files, so GetConfigForClient must return a certificate", "error", err.Error())
+		default:
 			return nil, explainMissingCertificate(err)
 		}
-		config.GetCertificate = pair.GetCertificate
-		made.watchers = append(made.watchers, func(ctx context.Context) { _ = pair.Start(ctx) }) // it always returns nil
 	}
 	if o.ClientCAName != "" {
-		ca, err := newClientCA(filepath.Join(o.CertDir, o.ClientCAName), config, s.log)
+		ca, err := newClientCA(filepath.Join(o.CertDir, o.ClientCAName), s.log)
 		if err != nil {
 			return nil, err
 		}
-		made.config = ca.serverConfig(config)
+		ca.require(config)
 		made.watchers = append(made.watchers, ca.poll)
 	}
 	return made, nil
@@ -59,10 +60,6 @@ func explainMissingCertificate(err error) error {
 	const remedy = "webhook server: there is no certificate; set CertDir in webhook.Options to its directory " +
 		"(in a cluster, cert-manager can create the certificate), or use webhook.NewSelfSigned for development: "
 	return &fs.PathError{Op: remedy + missing.Op, Path: missing.Path, Err: missing.Err}
-}
-
-func hasCertificate(config *tls.Config) bool {
-	return config.GetCertificate != nil || len(config.Certificates) > 0 || config.GetConfigForClient != nil
 }
 
 // watch starts the watchers. The returned function stops them and waits for them.

@@ -62,6 +62,10 @@ func serveSum(w http.ResponseWriter, req *http.Request, checks map[string]Checke
 	query := req.URL.Query()
 	excluded := map[string]bool{}
 	for _, names := range query["exclude"] {
+		if _, known := checks[names]; known {
+			excluded[names] = true
+			continue
+		}
 		for name := range strings.SplitSeq(names, ",") {
 			excluded[name] = true
 		}

@@ -57,7 +57,8 @@ type Options struct {
 
 	// TLSOpts modify the TLS configuration before the server starts. HTTP/2 is
 	// used only if one of them adds "h2" to NextProtos. The minimal version is
-	// TLS 1.2 by default. If TLSOpts set a certificate, the files are not read.
+	// TLS 1.2 by default. If TLSOpts set GetCertificate or Certificates, the
+	// files are not read.
 	TLSOpts []func(*tls.Config)
 
 	// ListenConfig opens the listener.

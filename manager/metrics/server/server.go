@@ -6,7 +6,6 @@ package server
 import (
 	"context"
 	"crypto/tls"
-	"errors"
 	"fmt"
 	"maps"
 	"net"
@@ -20,8 +19,8 @@ import (
 	"k8s.io/client-go/rest"
 
 	"github.com/wherry-dev/wherry/client/log"
+	"github.com/wherry-dev/wherry/internal/httpserver"
 	"github.com/wherry-dev/wherry/manager/metrics"
-	"github.com/wherry-dev/wherry/webhook/certwatcher"
 )
 
 const (
@@ -30,26 +29,21 @@ const (
 	// shutdownTimeout is how long running requests can take when the server
 	// stops.
 	shutdownTimeout = time.Minute
-	// headerTimeout, idleTimeout and maxHeaderBytes limit what a client can use
-	// without sending a request. There is no limit for responses, because extra
-	// handlers can serve profiles, which take as long as the caller wants.
-	headerTimeout  = 32 * time.Second
-	idleTimeout    = 90 * time.Second
-	maxHeaderBytes = 1 << 20
 )
 
 // Server serves metrics. A manager starts it before everything else and stops
 // it last.
 type Server interface {
 	// AddExtraHandler serves handler at path. It returns an error if the path
-	// is already used or the server was started.
+	// is already used or the server is running.
 	AddExtraHandler(path string, handler http.Handler) error
 
 	// NeedLeaderElection returns false: every replica serves metrics.
 	NeedLeaderElection() bool
 
-	// Start serves until ctx ends and running requests have finished, which can
-	// take one minute. It can be called once.
+	// Start serves until ctx ends. The contexts of running requests end with
+	// it, and Start waits up to a minute for them. It can be called again
+	// afterwards.
 	Start(ctx context.Context) error
 }
 
@@ -88,7 +82,7 @@ type server struct {
 
 	mu       sync.Mutex
 	handlers map[string]http.Handler // guarded by mu
-	started  bool                    // guarded by mu
+	running  int                     // guarded by mu: the calls of Start that have not returned
 	address  string                  // guarded by mu: the address of the listener, if there is one
 }
 
@@ -109,7 +103,7 @@ func (s *server) AddExtraHandler(path string, handler http.Handler) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	switch {
-	case s.started:
+	case s.running > 0:
 		return fmt.Errorf("metrics server: cannot add the handler %q after Start", path)
 	case path == metricsPath:
 		return fmt.Errorf("metrics server: %q is the path of the metrics", path)
@@ -121,18 +115,12 @@ func (s *server) AddExtraHandler(path string, handler http.Handler) error {
 }
 
 func (s *server) Start(ctx context.Context) error {
+	defer s.markRunning()()
 	mux, err := s.mux()
 	if err != nil {
 		return err
 	}
-	srv := &http.Server{
-		Handler:           mux,
-		ReadHeaderTimeout: headerTimeout,
-		IdleTimeout:       idleTimeout,
-		MaxHeaderBytes:    maxHeaderBytes,
-		BaseContext:       func(net.Listener) context.Context { return log.IntoContext(context.WithoutCancel(ctx), s.log) },
-	}
-	watcher, err := s.setUpTLS(srv)
+	config, watcher, err := s.setUpTLS()
 	if err != nil {
 		return err // not wrapped: os.IsNotExist does not unwrap
 	}
@@ -148,48 +136,40 @@ func (s *server) Start(ctx context.Context) error {
 	if err != nil {
 		return fmt.Errorf("metrics server: %w; to use another address, set Metrics.BindAddress in manager.Options", err)
 	}
+	if config != nil {
+		listener = tls.NewListener(listener, config)
+	}
 	s.mu.Lock()
 	s.address = listener.Addr().String()
 	s.mu.Unlock()
 	s.log.Info("Serving metrics server", "bindAddress", s.options.BindAddress, "secure", s.options.SecureServing)
-	return serve(ctx, srv, listener)
-}
-
-// serve runs srv until ctx ends, then stops it.
-func serve(ctx context.Context, srv *http.Server, listener net.Listener) error {
-	served := make(chan error, 1)
-	go func() {
-		if srv.TLSConfig != nil {
-			served <- srv.ServeTLS(listener, "", "")
-		} else {
-			served <- srv.Serve(listener)
-		}
-	}()
-	select {
-	case err := <-served:
+	run := httpserver.Run{
+		Name: s.String(), Log: s.log, Server: httpserver.New(mux, s.log), Listener: listener,
+		Requests: ctx, ShutdownTimeout: new(shutdownTimeout),
+	}
+	if err := run.Serve(ctx); err != nil {
 		return fmt.Errorf("metrics server: %w", err)
-	case <-ctx.Done():
 	}
-	grace, cancel := context.WithTimeout(context.WithoutCancel(ctx), shutdownTimeout)
-	defer cancel()
-	err := srv.Shutdown(grace)
-	if err != nil {
-		err = errors.Join(fmt.Errorf("metrics server: closed running requests after %s: %w", shutdownTimeout, err), srv.Close())
-	}
-	<-served
-	return err
+	return nil
 }
 
-// mux creates the handler for all paths, with the filter. No handlers can be
-// added afterwards.
-func (s *server) mux() (*http.ServeMux, error) {
+// markRunning refuses further handlers until done is called.
+func (s *server) markRunning() (done func()) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.started {
-		return nil, errors.New("metrics server: Start was called twice")
+	s.running++
+	return func() {
+		s.mu.Lock()
+		defer s.mu.Unlock()
+		s.running--
 	}
-	s.started = true
+}
+
+// mux creates the handler for all paths, with the filter.
+func (s *server) mux() (*http.ServeMux, error) {
+	s.mu.Lock()
 	all := maps.Clone(s.handlers)
+	s.mu.Unlock()
 	var opts promhttp.HandlerOpts
 	for _, change := range s.options.HandlerOpts {
 		change(&opts)
@@ -207,26 +187,4 @@ func (s *server) mux() (*http.ServeMux, error) {
 		mux.Handle(path, handler)
 	}
 	return mux, nil
-}
-
-// setUpTLS sets the TLS configuration if SecureServing is set. If it returns a
-// watcher, the caller must run it while the server is running.
-func (s *server) setUpTLS(srv *http.Server) (watcher *certwatcher.CertWatcher, err error) {
-	if !s.options.SecureServing {
-		return nil, nil
-	}
-	config := &tls.Config{MinVersion: tls.VersionTLS12, NextProtos: []string{"http/1.1"}}
-	for _, change := range s.options.TLSOpts {
-		change(config)
-	}
-	if config.GetCertificate == nil && len(config.Certificates) == 0 && config.GetConfigForClient == nil {
-		if watcher, err = s.loadCertificate(config); err != nil {
-			return nil, err
-		}
-	}
-	srv.TLSConfig = config
-	srv.Protocols = &http.Protocols{}
-	srv.Protocols.SetHTTP1(true)
-	srv.Protocols.SetHTTP2(slices.Contains(config.NextProtos, "h2"))
-	return watcher, nil
 }

@@ -137,8 +137,8 @@ func TestServesMetricsAndExtraHandlers(t *testing.T) {
 		if err := stop(); err != nil {
 			t.Error(err)
 		}
-		if err := s.Start(t.Context()); err == nil {
-			t.Error("started twice")
+		if err := s.AddExtraHandler("/late", text("late")); err != nil {
+			t.Errorf("a handler for the next start: %v", err)
 		}
 	})
 }
@@ -252,13 +252,17 @@ func TestPortInUse(t *testing.T) {
 func TestShutdownTimeout(t *testing.T) {
 	for _, c := range []struct {
 		takes, stops time.Duration
-		cut          bool
-	}{{20 * time.Second, 20 * time.Second, false}, {time.Hour, time.Minute, true}} {
+		heeds, cut   bool // heeds: the handler returns when its context ends
+	}{{time.Hour, 0, true, false}, {20 * time.Second, 20 * time.Second, false, false}, {time.Hour, time.Minute, false, true}} {
 		synctest.Test(t, func(t *testing.T) {
 			_, client, stop := run(t, Options{ExtraHandlers: map[string]http.Handler{"/slow": http.HandlerFunc(func(w http.ResponseWriter, req *http.Request) {
+				ctx := t.Context()
+				if c.heeds {
+					ctx = req.Context()
+				}
 				select {
 				case <-time.After(c.takes):
-				case <-req.Context().Done():
+				case <-ctx.Done():
 				}
 			})}})
 			asked := make(chan error, 1)

@@ -87,7 +87,7 @@ func election(t *testing.T, opts *ctrl.Options) {
 func managerCases() []testCase {
 	cases := append(runCases(), makeCases()...)
 	cases = append(cases, probeCases()...)
-	return append(cases, electionCases()...)
+	return slices.Concat(cases, electionCases(), runnableCases(), servingCases())
 }
 
 func makeCases() []testCase {
