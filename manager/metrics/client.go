@@ -7,6 +7,7 @@ import (
 	"context"
 	"net/url"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
@@ -58,19 +59,33 @@ var requestResult = prometheus.NewCounterVec(prometheus.CounterOpts{
 // metrics.
 func init() {
 	Registry.MustRegister(requestResult)
-	metrics.Register(metrics.RegisterOpts{RequestResult: resultMetric{newLabelLimiter()}})
+	metrics.Register(metrics.RegisterOpts{
+		RequestResult:  resultMetric{newLabelLimiter()},
+		RequestLatency: requestLatency, RateLimiterLatency: rateLimiterLatency, ResolverLatency: resolverLatency,
+		RequestSize: requestSize, ResponseSize: responseSize, RequestRetry: requestRetry,
+	})
 }
 
+// The hooks of the optional metrics. They are installed at init and record nothing until they are enabled, because client-go
+// reads its hooks without a lock.
+var (
+	requestLatency, rateLimiterLatency = latencyMetric{newOptionalHistogram()}, latencyMetric{newOptionalHistogram()}
+	requestSize, responseSize          = sizeMetric{newOptionalHistogram()}, sizeMetric{newOptionalHistogram()}
+	resolverLatency                    = resolverMetric{newOptionalHistogram()}
+	requestRetry                       = &retryMetric{labelLimiter: newLabelLimiter()}
+)
+
 // RegisterRESTClientMetrics enables the given metrics with their default
-// buckets. Unknown and already enabled metrics are ignored. Call it before any
-// client is created, because client-go's hooks are not safe for concurrent use.
+// buckets. Unknown and already enabled metrics are ignored. It can be called
+// while clients send requests, unless the program has given client-go other
+// metrics, which it then replaces.
 func RegisterRESTClientMetrics(names ...RESTClientMetric) {
 	RegisterRESTClientMetricsWithOptions(RESTClientMetricsOptions{}, names...)
 }
 
 // RegisterRESTClientMetricsWithOptions is [RegisterRESTClientMetrics] with options.
 func RegisterRESTClientMetricsWithOptions(options RESTClientMetricsOptions, names ...RESTClientMetric) {
-	if options.DurationBuckets == nil {
+	if len(options.DurationBuckets) == 0 {
 		options.DurationBuckets = []float64{.005, .025, .1, .25, .5, 1, 2, 4, 8, 15, 30, 60}
 	}
 	enabledMetrics.Lock()
@@ -95,20 +110,24 @@ var sizeBuckets = []float64{64, 256, 512, 1024, 4096, 16384, 65536, 262144, 1048
 // enablers contains the function that enables each optional metric.
 var enablers = map[RESTClientMetric]func(RESTClientMetricsOptions){
 	MetricRequestLatency: func(o RESTClientMetricsOptions) {
-		metrics.RequestLatency = newLatency("rest_client_request_duration_seconds", "Duration of requests in seconds", o)
+		requestLatency.enable("rest_client_request_duration_seconds", "Duration of requests in seconds", o.DurationBuckets, "verb", "host")
+		install[metrics.LatencyMetric](&metrics.RequestLatency, requestLatency)
 	},
 	MetricRateLimiterLatency: func(o RESTClientMetricsOptions) {
-		metrics.RateLimiterLatency = newLatency("rest_client_rate_limiter_duration_seconds", "Seconds that requests waited for the client's rate limiter", o)
+		rateLimiterLatency.enable("rest_client_rate_limiter_duration_seconds", "Seconds that requests waited for the client's rate limiter", o.DurationBuckets, "verb", "host")
+		install[metrics.LatencyMetric](&metrics.RateLimiterLatency, rateLimiterLatency)
 	},
 	MetricDNSResolutionLatency: func(o RESTClientMetricsOptions) {
-		h := newHistogram("rest_client_dns_resolution_duration_seconds", "Duration of DNS lookups in seconds", o.DurationBuckets, "host")
-		metrics.ResolverLatency = resolverMetric{newLabelLimiter(), h}
+		resolverLatency.enable("rest_client_dns_resolution_duration_seconds", "Duration of DNS lookups in seconds", o.DurationBuckets, "host")
+		install[metrics.ResolverLatencyMetric](&metrics.ResolverLatency, resolverLatency)
 	},
 	MetricRequestSize: func(RESTClientMetricsOptions) {
-		metrics.RequestSize = newSize("rest_client_request_size_bytes", "Size of request bodies in bytes")
+		requestSize.enable("rest_client_request_size_bytes", "Size of request bodies in bytes", sizeBuckets, "verb", "host")
+		install[metrics.SizeMetric](&metrics.RequestSize, requestSize)
 	},
 	MetricResponseSize: func(RESTClientMetricsOptions) {
-		metrics.ResponseSize = newSize("rest_client_response_size_bytes", "Size of response bodies in bytes")
+		responseSize.enable("rest_client_response_size_bytes", "Size of response bodies in bytes", sizeBuckets, "verb", "host")
+		install[metrics.SizeMetric](&metrics.ResponseSize, responseSize)
 	},
 	MetricRequestRetry: func(RESTClientMetricsOptions) {
 		c := prometheus.NewCounterVec(prometheus.CounterOpts{
@@ -116,22 +135,37 @@ var enablers = map[RESTClientMetric]func(RESTClientMetricsOptions){
 			Help: "Retries of the client, by status code, verb and host",
 		}, []string{"code", "verb", "host"})
 		Registry.MustRegister(c)
-		metrics.RequestRetry = retryMetric{newLabelLimiter(), c}
+		requestRetry.vec.Store(c)
+		install[metrics.RetryMetric](&metrics.RequestRetry, requestRetry)
 	},
 }
 
-func newHistogram(name, help string, buckets []float64, labels ...string) *prometheus.HistogramVec {
-	h := prometheus.NewHistogramVec(prometheus.HistogramOpts{Name: name, Help: help, Buckets: buckets}, labels)
-	Registry.MustRegister(h)
-	return h
+// install sets a hook of client-go. It writes only if another registration was quicker than ours.
+func install[Hook comparable](hook *Hook, ours Hook) {
+	if *hook != ours {
+		*hook = ours
+	}
 }
 
-func newLatency(name, help string, o RESTClientMetricsOptions) latencyMetric {
-	return latencyMetric{newLabelLimiter(), newHistogram(name, help, o.DurationBuckets, "verb", "host")}
+// optionalHistogram is a histogram whose vec is nil until it is enabled.
+type optionalHistogram struct {
+	*labelLimiter
+	vec atomic.Pointer[prometheus.HistogramVec]
 }
 
-func newSize(name, help string) sizeMetric {
-	return sizeMetric{newLabelLimiter(), newHistogram(name, help, sizeBuckets, "verb", "host")}
+func newOptionalHistogram() *optionalHistogram {
+	return &optionalHistogram{labelLimiter: newLabelLimiter()}
+}
+
+func (h *optionalHistogram) enable(name, help string, buckets []float64, labels ...string) {
+	vec := prometheus.NewHistogramVec(prometheus.HistogramOpts{
+		Name: name, Help: help, Buckets: buckets,
+		NativeHistogramBucketFactor:     1.1,
+		NativeHistogramMaxBucketNumber:  100,
+		NativeHistogramMinResetDuration: time.Hour,
+	}, labels)
+	Registry.MustRegister(vec)
+	h.vec.Store(vec)
 }
 
 type resultMetric struct{ *labelLimiter }
@@ -140,40 +174,39 @@ func (m resultMetric) Increment(_ context.Context, code, method, host string) {
 	requestResult.WithLabelValues(m.code(code), m.verb(method), m.host(host)).Inc()
 }
 
-type latencyMetric struct {
-	*labelLimiter
-	vec *prometheus.HistogramVec
-}
+type latencyMetric struct{ *optionalHistogram }
 
 func (m latencyMetric) Observe(_ context.Context, verb string, u url.URL, d time.Duration) {
-	m.vec.WithLabelValues(m.verb(verb), m.host(u.Host)).Observe(d.Seconds())
+	if vec := m.vec.Load(); vec != nil {
+		vec.WithLabelValues(m.verb(verb), m.host(u.Host)).Observe(d.Seconds())
+	}
 }
 
-type resolverMetric struct {
-	*labelLimiter
-	vec *prometheus.HistogramVec
-}
+type resolverMetric struct{ *optionalHistogram }
 
 func (m resolverMetric) Observe(_ context.Context, host string, d time.Duration) {
-	m.vec.WithLabelValues(m.host(host)).Observe(d.Seconds())
+	if vec := m.vec.Load(); vec != nil {
+		vec.WithLabelValues(m.host(host)).Observe(d.Seconds())
+	}
 }
 
-type sizeMetric struct {
-	*labelLimiter
-	vec *prometheus.HistogramVec
-}
+type sizeMetric struct{ *optionalHistogram }
 
 func (m sizeMetric) Observe(_ context.Context, verb, host string, size float64) {
-	m.vec.WithLabelValues(m.verb(verb), m.host(host)).Observe(size)
+	if vec := m.vec.Load(); vec != nil {
+		vec.WithLabelValues(m.verb(verb), m.host(host)).Observe(size)
+	}
 }
 
 type retryMetric struct {
 	*labelLimiter
-	vec *prometheus.CounterVec
+	vec atomic.Pointer[prometheus.CounterVec] // nil until it is enabled
 }
 
-func (m retryMetric) IncrementRetry(_ context.Context, code, method, host string) {
-	m.vec.WithLabelValues(m.code(code), m.verb(method), m.host(host)).Inc()
+func (m *retryMetric) IncrementRetry(_ context.Context, code, method, host string) {
+	if vec := m.vec.Load(); vec != nil {
+		vec.WithLabelValues(m.code(code), m.verb(method), m.host(host)).Inc()
+	}
 }
 
 // labelLimiter limits the number of label values of one metric.

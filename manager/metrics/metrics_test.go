@@ -155,7 +155,12 @@ func TestRESTClientMetrics(t *testing.T) {
 		metrics.MetricResponseSize, metrics.MetricRateLimiterLatency, metrics.MetricRequestRetry,
 	}
 	metrics.RegisterRESTClientMetricsWithOptions(metrics.RESTClientMetricsOptions{DurationBuckets: []float64{1, 2}}, all[0])
+	hook := clientmetrics.RequestSize
+	metrics.RegisterRESTClientMetricsWithOptions(metrics.RESTClientMetricsOptions{DurationBuckets: []float64{}}, all[1])
 	metrics.RegisterRESTClientMetrics(append(all, 99)...)
+	if clientmetrics.RequestSize != hook {
+		t.Error("a hook was replaced, which running clients read without a lock")
+	}
 	u := url.URL{Host: "h"}
 	clientmetrics.RequestLatency.Observe(ctx, "GET", u, time.Second)
 	clientmetrics.ResolverLatency.Observe(ctx, "h", time.Second)
@@ -164,11 +169,11 @@ func TestRESTClientMetrics(t *testing.T) {
 	clientmetrics.RateLimiterLatency.Observe(ctx, "GET", u, time.Second)
 	clientmetrics.RequestRetry.IncrementRetry(ctx, "503", "GET", "h")
 	for name, want := range map[string]string{
-		"rest_client_request_duration_seconds":        "histogram{host,verb} 2 buckets 1..2",
-		"rest_client_rate_limiter_duration_seconds":   "histogram{host,verb} 12 buckets 0.005..60",
-		"rest_client_dns_resolution_duration_seconds": "histogram{host} 12 buckets 0.005..60",
-		"rest_client_request_size_bytes":              "histogram{host,verb} 11 buckets 64..1.6777216e+07",
-		"rest_client_response_size_bytes":             "histogram{host,verb} 11 buckets 64..1.6777216e+07",
+		"rest_client_request_duration_seconds":        "histogram{host,verb} 2 buckets 1..2 native",
+		"rest_client_rate_limiter_duration_seconds":   "histogram{host,verb} 12 buckets 0.005..60 native",
+		"rest_client_dns_resolution_duration_seconds": "histogram{host} 12 buckets 0.005..60 native",
+		"rest_client_request_size_bytes":              "histogram{host,verb} 11 buckets 64..1.6777216e+07 native",
+		"rest_client_response_size_bytes":             "histogram{host,verb} 11 buckets 64..1.6777216e+07 native",
 		"rest_client_request_retries_total":           "counter{code,host,verb}",
 	} {
 		if got := shape(t, name); got != want {
