@@ -5,22 +5,16 @@ package certs
 
 import (
 	"bytes"
-	"crypto/ecdsa"
-	"crypto/elliptic"
 	"crypto/rand"
 	"crypto/tls"
 	"crypto/x509"
-	"crypto/x509/pkix"
-	"net"
 	"slices"
 	"time"
 
 	"k8s.io/client-go/util/cert"
-	"k8s.io/client-go/util/keyutil"
-)
 
-// clockSkew is how far the clock of an API server can be behind.
-const clockSkew = time.Hour
+	"github.com/wherry-dev/wherry/internal/pki"
+)
 
 // certificate is a serving certificate with a CA of its own. The CA's key is not kept, so it can sign nothing else.
 type certificate struct {
@@ -30,72 +24,51 @@ type certificate struct {
 }
 
 // issue creates a certificate and its CA.
-func issue(hosts []string, lifetime time.Duration) (*certificate, error) {
-	from, to := time.Now().Add(-clockSkew), time.Now().Add(lifetime)
-	ca, caKey, err := sign(&x509.Certificate{
-		Subject: pkix.Name{CommonName: "webhook CA " + rand.Text()}, NotBefore: from, NotAfter: to,
-		IsCA: true, BasicConstraintsValid: true, KeyUsage: x509.KeyUsageCertSign,
-	}, nil, nil)
+func issue(hosts []string, now time.Time, lifetime time.Duration) (*certificate, error) {
+	valid := pki.Validity{Now: now, Lifetime: lifetime}
+	ca, err := pki.NewAuthority("webhook CA "+rand.Text(), valid)
 	if err != nil {
 		return nil, err
 	}
-	template := &x509.Certificate{
-		Subject: pkix.Name{CommonName: "webhook server"}, NotBefore: from, NotAfter: to,
-		KeyUsage: x509.KeyUsageDigitalSignature, ExtKeyUsage: []x509.ExtKeyUsage{x509.ExtKeyUsageServerAuth},
-	}
-	for _, host := range slices.Compact(slices.Sorted(slices.Values(hosts))) {
-		if ip := net.ParseIP(host); ip != nil {
-			template.IPAddresses = append(template.IPAddresses, ip)
-		} else {
-			template.DNSNames = append(template.DNSNames, host)
-		}
-	}
-	leaf, key, err := sign(template, ca, caKey)
+	leaf, err := pki.NewServer("webhook server", slices.Compact(slices.Sorted(slices.Values(hosts))), valid, ca)
 	if err != nil {
 		return nil, err
 	}
-	keyPEM, err := keyutil.MarshalPrivateKeyToPEM(key)
+	keyPEM, err := pki.KeyPEM(leaf.Key)
 	if err != nil {
 		return nil, err
 	}
-	return parse(bundle(leaf, ca), keyPEM), nil
+	return parse(bundle(leaf.Certificate, ca.Certificate), keyPEM, now), nil
 }
 
-// sign creates a key and its certificate. Without a parent, it signs itself.
-func sign(template, parent *x509.Certificate, parentKey *ecdsa.PrivateKey) (*x509.Certificate, *ecdsa.PrivateKey, error) {
-	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
-	if err != nil {
-		return nil, nil, err
-	}
-	if parent == nil {
-		parent, parentKey = template, key
-	}
-	der, err := x509.CreateCertificate(rand.Reader, template, parent, key.Public(), parentKey)
-	if err != nil {
-		return nil, nil, err
-	}
-	signed, err := x509.ParseCertificate(der)
-	return signed, key, err
-}
-
-// parse returns nil for a certificate that is absent, damaged or expired.
-func parse(chainPEM, keyPEM []byte) *certificate {
+// parse returns nil for a certificate that is absent, damaged, expired or not valid yet.
+func parse(chainPEM, keyPEM []byte, now time.Time) *certificate {
 	pair, err := tls.X509KeyPair(chainPEM, keyPEM)
-	chain := validIn(chainPEM)
+	chain := unexpired(chainPEM, now)
 	if err != nil || len(chain) != 2 || chain[0].CheckSignatureFrom(chain[1]) != nil {
 		return nil
 	}
 	pair.Leaf = chain[0]
-	return &certificate{Certificate: pair, ca: chain[1], chainPEM: chainPEM, keyPEM: keyPEM}
+	c := &certificate{Certificate: pair, ca: chain[1], chainPEM: chainPEM, keyPEM: keyPEM}
+	if !c.validAt(now) {
+		return nil
+	}
+	return c
+}
+
+// validAt is false for nil.
+func (c *certificate) validAt(now time.Time) bool {
+	return c != nil && !now.Before(c.Leaf.NotBefore) && !now.After(c.Leaf.NotAfter)
 }
 
 // due reports whether two thirds of the certificate's life are over.
-func (c *certificate) due() bool {
-	return time.Until(c.Leaf.NotAfter) < (c.Leaf.NotAfter.Sub(c.Leaf.NotBefore)-clockSkew)/3
+func (c *certificate) due(now time.Time) bool {
+	return c.Leaf.NotAfter.Sub(now) < (c.Leaf.NotAfter.Sub(c.Leaf.NotBefore)-pki.ClockSkew)/3
 }
 
+// covers is false for nil.
 func (c *certificate) covers(hosts []string) bool {
-	return !slices.ContainsFunc(hosts, func(host string) bool { return c.Leaf.VerifyHostname(host) != nil })
+	return c != nil && !slices.ContainsFunc(hosts, func(host string) bool { return c.Leaf.VerifyHostname(host) != nil })
 }
 
 func (c *certificate) hosts() []string {
@@ -106,16 +79,16 @@ func (c *certificate) hosts() []string {
 	return hosts
 }
 
-// validIn returns the certificates in a PEM text that have not expired. A damaged text has none.
-func validIn(text []byte) []*x509.Certificate {
+// unexpired returns the certificates in a PEM text that have not expired. A damaged text has none.
+func unexpired(text []byte, now time.Time) []*x509.Certificate {
 	all, _ := cert.ParseCertsPEM(text)
-	return slices.DeleteFunc(all, func(c *x509.Certificate) bool { return time.Now().After(c.NotAfter) })
+	return slices.DeleteFunc(all, func(c *x509.Certificate) bool { return now.After(c.NotAfter) })
 }
 
 // bundle returns certificates as PEM, each one once.
 func bundle(certificates ...*x509.Certificate) (text []byte) {
 	for _, c := range certificates {
-		if one, _ := cert.EncodeCertificates(c); !bytes.Contains(text, one) { // it writes to memory, which cannot fail
+		if one := pki.CertificatePEM(c); !bytes.Contains(text, one) {
 			text = append(text, one...)
 		}
 	}

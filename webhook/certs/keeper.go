@@ -4,14 +4,18 @@
 package certs
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"reflect"
+	"slices"
+	"sync"
 	"sync/atomic"
 	"time"
 
 	"github.com/go-logr/logr"
+	"golang.org/x/time/rate"
 	corev1 "k8s.io/api/core/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
@@ -23,62 +27,100 @@ const (
 	// startLimit is how long a replica tries to get its first certificate, and syncLimit how long one attempt may take.
 	startLimit = 2 * time.Minute
 	syncLimit  = 30 * time.Second
+	// syncBurst is how many syncs can follow each other without a pause.
+	syncBurst = 10
 )
 
 // keeper keeps the Secret, the named objects and the served certificate in step. Each replica has one. They need no leader,
 // because every write names the version that it replaces.
 type keeper struct {
 	options Options
-	client  client.Client
+	client  client.WithWatch
+	clock   *serverClock
 	log     logr.Logger
 	targets []*target
 	served  atomic.Pointer[certificate]
 
+	called    []string  // the names under which the targets call this server; all of the options if there are none
 	version   string    // of the Secret, as last read
 	published time.Time // since when all targets have had the CAs of that version
 	reported  map[string]bool
 }
 
-// prepare returns when there is a certificate that the named objects trust.
+// prepare returns when the API server can call this replica. What has failed besides, such as a renewal, is left to run.
 func (k *keeper) prepare(ctx context.Context) error {
 	for begun := time.Now(); ; {
-		err := k.sync(ctx)
-		if err == nil || errors.Is(err, errForeignSecret) || time.Since(begun) > startLimit || !k.pause(ctx, err, k.options.interval()/10) {
+		callable, err := k.sync(ctx)
+		if errors.Is(err, errForeignSecret) {
 			return err
+		}
+		k.reportFailure(ctx, err)
+		if callable {
+			return nil
+		}
+		if time.Since(begun) > startLimit || !sleep(ctx, k.options.retryInterval()) {
+			return cmp.Or(err, errors.New("the named objects do not keep the CA that is written to them"))
 		}
 	}
 }
 
-// run follows the Secret and renews the certificate until ctx ends.
+// run follows the Secret and the targets, and renews the certificate, until ctx ends.
 func (k *keeper) run(ctx context.Context) {
-	for err := error(nil); k.pause(ctx, err, k.options.interval()); {
-		err = k.sync(ctx)
+	changed := make(chan struct{}, 1)
+	var watches sync.WaitGroup
+	defer watches.Wait()
+	for _, t := range k.targets {
+		watches.Go(func() { k.follow(ctx, t, changed) })
+	}
+	// Another program may answer each write of the CA with a write of its own.
+	limit := rate.NewLimiter(rate.Every(k.options.retryInterval()), syncBurst)
+	for pause, retry := k.options.interval(), k.options.retryInterval(); ; {
+		select {
+		case <-ctx.Done():
+		case <-changed:
+		case <-time.After(pause):
+		}
+		if !sleep(ctx, limit.Reserve().Delay()) {
+			return
+		}
+		if _, err := k.sync(ctx); err != nil {
+			k.reportFailure(ctx, err)
+			pause, retry = retry, min(2*retry, k.options.interval())
+		} else {
+			pause, retry = k.options.interval(), k.options.retryInterval()
+		}
 	}
 }
 
-// pause logs the error of an attempt, unless another replica was merely quicker, and reports whether there is to be another.
-func (k *keeper) pause(ctx context.Context, err error, d time.Duration) bool {
+// reportFailure logs the error of a sync, unless another replica was merely quicker.
+func (k *keeper) reportFailure(ctx context.Context, err error) {
 	if err != nil && ctx.Err() == nil && !apierrors.IsConflict(err) && !apierrors.IsAlreadyExists(err) {
 		k.log.Error(err, "The webhook certificate cannot be kept up to date, will keep trying")
-	}
-	select {
-	case <-ctx.Done():
-		return false
-	case <-time.After(d):
-		return true
 	}
 }
 
 // sync reads the targets before the Secret, so a slow replica cannot replace newer CAs by older ones. A target that fails holds
-// up a renewal, but not the other targets.
-func (k *keeper) sync(ctx context.Context) error {
+// up a renewal, but not the other targets. callable says that all targets are known to trust the served certificate.
+func (k *keeper) sync(ctx context.Context) (callable bool, err error) {
 	ctx, cancel := context.WithTimeout(ctx, syncLimit)
 	defer cancel()
-	failed := k.readTargets(ctx)
-	current, cas, err := k.syncSecret(ctx)
+	unread := k.readTargets(ctx)
+	s, err := k.syncSecret(ctx)
 	if err != nil {
-		return errors.Join(failed, fmt.Errorf("get, create or update the Secret %s/%s: %w", k.options.Namespace, k.options.Secret, err))
+		err = fmt.Errorf("get, create or update the Secret %s/%s: %w", k.options.Namespace, k.options.Secret, err)
 	}
+	if s.current == nil {
+		return false, errors.Join(unread, err)
+	}
+	failed := errors.Join(unread, k.publish(ctx, s.cas()))
+	if failed == nil && k.published.IsZero() {
+		k.published = time.Now()
+	}
+	k.serve(s.certificateFor(k.called))
+	return unread == nil && k.works(k.served.Load()), errors.Join(failed, err)
+}
+
+func (k *keeper) publish(ctx context.Context, cas []byte) (failed error) {
 	for _, t := range k.targets {
 		differed, err := t.publish(ctx, k.client, cas)
 		if err != nil {
@@ -90,18 +132,33 @@ func (k *keeper) sync(ctx context.Context) error {
 			k.published = time.Time{}
 		}
 	}
-	if failed == nil && k.published.IsZero() {
-		k.published = time.Now()
-	}
-	if before := k.served.Swap(current); before == nil || !before.Leaf.Equal(current.Leaf) {
-		k.log.Info("Using a webhook certificate", "hosts", current.hosts(), "expires", current.Leaf.NotAfter)
-	}
 	return failed
 }
 
+// works reports whether calls succeed with c, as far as the targets could be read.
+func (k *keeper) works(c *certificate) bool {
+	now := k.clock.now()
+	distrusts := func(t *target) bool { return t.distrusts(c, now) }
+	return c.validAt(now) && c.covers(k.called) && !slices.ContainsFunc(k.targets, distrusts)
+}
+
+// serve changes to c, unless that would replace a certificate that works by one that does not.
+func (k *keeper) serve(c *certificate) {
+	before := k.served.Load()
+	if worse := k.works(before) && !k.works(c); worse || c == nil {
+		return
+	}
+	k.served.Store(c)
+	if before == nil || !before.Leaf.Equal(c.Leaf) {
+		k.log.Info("Using a webhook certificate", "hosts", c.hosts(), "expires", c.Leaf.NotAfter, "serverClockAhead", k.clock.offset())
+	}
+}
+
 func (k *keeper) readTargets(ctx context.Context) (failed error) {
+	var called []string
 	for _, t := range k.targets {
 		err := t.read(ctx, k.client)
+		called = append(called, t.hosts()...)
 		switch ours, others := t.clientConfigs(t.object); {
 		case apierrors.IsNotFound(err):
 			k.reportOnce("An object that should get the webhook CA does not exist yet", t)
@@ -110,6 +167,12 @@ func (k *keeper) readTargets(ctx context.Context) (failed error) {
 		case len(ours) == 0 && others > 0:
 			k.reportOnce("An object gets no webhook CA, because it calls none of these hosts; check Service and Namespace in certs.Options", t)
 		}
+	}
+	if len(called) == 0 {
+		called = k.options.hosts()
+	}
+	if failed == nil {
+		k.called = called
 	}
 	return failed
 }
@@ -121,26 +184,29 @@ func (k *keeper) reportOnce(message string, t *target) {
 	}
 }
 
-// syncSecret advances the Secret, and returns the certificate to serve and the CAs to publish.
-func (k *keeper) syncSecret(ctx context.Context) (current *certificate, cas []byte, err error) {
+// syncSecret advances the Secret, and returns what it holds. If it cannot be written, that is what it held before, together
+// with the error.
+func (k *keeper) syncSecret(ctx context.Context) (state, error) {
 	secret := &corev1.Secret{}
-	err = k.client.Get(ctx, client.ObjectKey{Namespace: k.options.Namespace, Name: k.options.Secret}, secret)
+	err := k.client.Get(ctx, client.ObjectKey{Namespace: k.options.Namespace, Name: k.options.Secret}, secret)
 	if apierrors.IsNotFound(err) {
 		secret = &corev1.Secret{ObjectMeta: metav1.ObjectMeta{Namespace: k.options.Namespace, Name: k.options.Secret}, Type: corev1.SecretTypeTLS}
 	} else if err != nil {
-		return nil, nil, err
+		return state{}, err
 	}
-	s, err := stateOf(secret)
+	now := k.clock.now()
+	stored, err := stateOf(secret, now)
 	if err != nil {
-		return nil, nil, err
+		return state{}, err
 	}
+	s := stored
 	if s.current == nil { // other replicas may serve a certificate that the Secret does not know, such as cert-manager's
 		for _, t := range k.targets {
-			s.trusted = append(s.trusted, t.trusted()...)
+			s.trusted = append(s.trusted, t.trusted(now)...)
 		}
 	}
-	if err := s.advance(&k.options, k.publishedFor(secret), k.served.Load()); err != nil {
-		return nil, nil, err
+	if err := s.advance(&k.options, now, k.publishedFor(secret), k.served.Load()); err != nil {
+		return stored, err
 	}
 	before := secret.DeepCopy()
 	if s.writeTo(secret); secret.ResourceVersion == "" {
@@ -148,7 +214,10 @@ func (k *keeper) syncSecret(ctx context.Context) (current *certificate, cas []by
 	} else if !reflect.DeepEqual(before, secret) {
 		err = k.client.Update(ctx, secret)
 	}
-	return s.current, secret.Data[trustedKey], err
+	if err != nil {
+		return stored, err
+	}
+	return s, nil
 }
 
 // publishedFor returns for how long all targets have had the CAs of a Secret. It uses this replica's clock alone.

@@ -147,8 +147,8 @@ func TestRenewalsWithSlowAndFailingRequests(t *testing.T) {
 				return answer, err
 			})
 			r.must(r.start(options, options, options))
-			if first, all := r.call(time.Minute), r.call(35*time.Minute); first != 1 || all != 3 || len(validIn(r.published())) != 1 {
-				r.Fatalf("seed %d: %d certificates at first, %d in all and %d CAs at the end; want 1, 3 and 1", seed, first, all, len(validIn(r.published())))
+			if first, all := r.call(time.Minute), r.call(35*time.Minute); first != 1 || all != 3 || len(unexpired(r.published(), time.Now())) != 1 {
+				r.Fatalf("seed %d: %d certificates at first, %d in all and %d CAs at the end; want 1, 3 and 1", seed, first, all, len(unexpired(r.published(), time.Now())))
 			}
 		})
 	}
@@ -191,7 +191,7 @@ func TestConfigurationThatComesLateOrIsReplaced(t *testing.T) {
 
 func TestMoveFromAnotherIssuer(t *testing.T) {
 	withRig(t, func(r *rig) {
-		theirs, err := issue([]string{host}, time.Hour)
+		theirs, err := issue([]string{host}, time.Now(), time.Hour)
 		r.must(err)
 		r.configure(bundle(theirs.ca))
 		r.putSecret(nil, map[string][]byte{"tls.crt": theirs.chainPEM})

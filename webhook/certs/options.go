@@ -79,6 +79,9 @@ func (o *Options) hosts() []string {
 // interval is the time between two looks at the Secret and the named objects.
 func (o *Options) interval() time.Duration { return min(10*time.Second, o.Lifetime/100) }
 
+// retryInterval is the time before the first retry after a failure.
+func (o *Options) retryInterval() time.Duration { return o.interval() / 10 }
+
 // leadTime is how long a CA is published before its certificate is served, so that every API server knows it.
 func (o *Options) leadTime() time.Duration { return min(time.Minute, o.Lifetime/10) }
 

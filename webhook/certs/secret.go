@@ -4,8 +4,10 @@
 package certs
 
 import (
+	"cmp"
 	"crypto/x509"
 	"errors"
+	"slices"
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
@@ -29,16 +31,41 @@ type state struct {
 	trusted []*x509.Certificate
 }
 
-func stateOf(secret *corev1.Secret) (state, error) {
+// stateOf leaves out certificates that cannot be served now.
+func stateOf(secret *corev1.Secret, now time.Time) (state, error) {
 	data := secret.Data
 	if !metav1.HasAnnotation(secret.ObjectMeta, ownedMark) && len(data[corev1.TLSCertKey])+len(data[corev1.TLSPrivateKeyKey])+len(data[trustedKey]) > 0 {
 		return state{}, errForeignSecret
 	}
-	return state{
-		current: parse(data[corev1.TLSCertKey], data[corev1.TLSPrivateKeyKey]),
-		next:    parse(data[nextChainKey], data[nextKeyKey]),
-		trusted: validIn(data[trustedKey]),
-	}, nil
+	s := state{
+		current: parse(data[corev1.TLSCertKey], data[corev1.TLSPrivateKeyKey], now),
+		next:    parse(data[nextChainKey], data[nextKeyKey], now),
+		trusted: unexpired(data[trustedKey], now),
+	}
+	if s.current == nil {
+		s.current, s.next = s.next, nil
+	}
+	return s, nil
+}
+
+// cas returns the CAs that the named objects must have, as PEM.
+func (s *state) cas() []byte {
+	all := append(slices.Clone(s.trusted), s.current.ca)
+	if s.next != nil {
+		all = append(all, s.next.ca)
+	}
+	return bundle(all...)
+}
+
+// certificateFor returns the certificate to serve under these names, or nil. The next one is served before its time if calls
+// would fail with the current one.
+func (s *state) certificateFor(hosts []string) *certificate {
+	for _, c := range []*certificate{s.current, s.next} {
+		if c.covers(hosts) {
+			return c
+		}
+	}
+	return nil
 }
 
 // writeTo keeps the other keys of the Secret.
@@ -47,34 +74,34 @@ func (s *state) writeTo(secret *corev1.Secret) {
 	if secret.Data == nil {
 		secret.Data = map[string][]byte{}
 	}
-	data, trusted := secret.Data, append(s.trusted, s.current.ca)
+	data := secret.Data
 	data[corev1.TLSCertKey], data[corev1.TLSPrivateKeyKey] = s.current.chainPEM, s.current.keyPEM
 	delete(data, nextChainKey)
 	delete(data, nextKeyKey)
 	if s.next != nil {
-		data[nextChainKey], data[nextKeyKey], trusted = s.next.chainPEM, s.next.keyPEM, append(trusted, s.next.ca)
+		data[nextChainKey], data[nextKeyKey] = s.next.chainPEM, s.next.keyPEM
 	}
-	data[trustedKey] = bundle(trusted...)
+	data[trustedKey] = s.cas()
 }
 
 // advance takes the next step of a renewal, if it is time for one. published says for how long all named objects have had
 // the CAs of this state. served is the certificate of this replica, or nil.
-func (s *state) advance(o *Options, published time.Duration, served *certificate) (err error) {
-	switch {
-	case s.current == nil && served != nil && time.Now().Before(served.Leaf.NotAfter):
+func (s *state) advance(o *Options, now time.Time, published time.Duration, served *certificate) (err error) {
+	switch newest := cmp.Or(s.next, s.current); {
+	case s.current == nil && served.validAt(now):
 		s.current = served // the Secret was deleted or damaged, which must not interrupt the webhooks
-		s.next, err = issue(o.hosts(), o.Lifetime)
+		s.next, err = issue(o.hosts(), now, o.Lifetime)
 	case s.current == nil:
-		s.current, err = issue(o.hosts(), o.Lifetime)
+		s.current, err = issue(o.hosts(), now, o.Lifetime)
+	case !newest.covers(o.hosts()):
+		// During a rolling update, other replicas still need the old names.
+		s.next, err = issue(slices.Concat(s.current.hosts(), newest.hosts(), o.hosts()), now, o.Lifetime)
 	case s.next != nil:
 		if published >= o.leadTime() {
 			s.current, s.next = s.next, nil
 		}
-	case !s.current.covers(o.hosts()):
-		// During a rolling update, other replicas still need the old names.
-		s.next, err = issue(append(s.current.hosts(), o.hosts()...), o.Lifetime)
-	case s.current.due():
-		s.next, err = issue(o.hosts(), o.Lifetime)
+	case s.current.due(now):
+		s.next, err = issue(o.hosts(), now, o.Lifetime)
 	case published >= o.overlap():
 		s.trusted = nil
 	}

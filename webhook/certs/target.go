@@ -9,6 +9,7 @@ import (
 	"encoding/base64"
 	"net/url"
 	"slices"
+	"time"
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
@@ -22,7 +23,7 @@ type target struct {
 	kind    metav1.TypeMeta
 	name    string
 	options *Options
-	object  *unstructured.Unstructured // as last read; empty if that failed
+	object  *unstructured.Unstructured // as last read or written; empty if the read failed
 }
 
 func targetsOf(o *Options) (all []*target) {
@@ -39,17 +40,23 @@ func targetsOf(o *Options) (all []*target) {
 
 func (t *target) String() string { return t.kind.Kind + " " + t.name }
 
-// read updates object. A CRD can have megabytes, so it is downloaded only if it has changed, and its schemas are dropped.
+// read updates object. A CRD can have megabytes, so it is downloaded only if it has changed.
 func (t *target) read(ctx context.Context, c client.Reader) error {
 	key, head := client.ObjectKey{Name: t.name}, &metav1.PartialObjectMetadata{TypeMeta: t.kind}
 	if known := t.object.GetResourceVersion(); known != "" && c.Get(ctx, key, head) == nil && head.ResourceVersion == known {
 		return nil
 	}
-	t.object = &unstructured.Unstructured{}
-	t.object.SetGroupVersionKind(t.kind.GroupVersionKind())
-	err := c.Get(ctx, key, t.object)
-	unstructured.RemoveNestedField(t.object.Object, "spec", "versions")
+	obj := &unstructured.Unstructured{}
+	obj.SetGroupVersionKind(t.kind.GroupVersionKind())
+	err := c.Get(ctx, key, obj)
+	t.keep(obj)
 	return err
+}
+
+// keep stores an object without the schemas of a CRD.
+func (t *target) keep(obj *unstructured.Unstructured) {
+	unstructured.RemoveNestedField(obj.Object, "spec", "versions")
+	t.object = obj
 }
 
 // clientConfigs returns those parts of an object that call this server, and the number that call others.
@@ -80,14 +87,33 @@ func textAt(fields map[string]any, path ...string) string {
 	return text
 }
 
-// trusted returns the CAs that the object has for this server.
-func (t *target) trusted() (all []*x509.Certificate) {
+// hosts returns the names under which the object calls this server.
+func (t *target) hosts() (all []string) {
 	configs, _ := t.clientConfigs(t.object)
 	for _, config := range configs {
-		text, _ := base64.StdEncoding.DecodeString(textAt(config, "caBundle")) // the API server has encoded it
-		all = append(all, validIn(text)...)
+		all = append(all, hostOf(config))
 	}
 	return all
+}
+
+func casOf(config map[string]any, now time.Time) []*x509.Certificate {
+	text, _ := base64.StdEncoding.DecodeString(textAt(config, "caBundle")) // the API server has encoded it
+	return unexpired(text, now)
+}
+
+// trusted returns the CAs that the object has for this server.
+func (t *target) trusted(now time.Time) (all []*x509.Certificate) {
+	configs, _ := t.clientConfigs(t.object)
+	for _, config := range configs {
+		all = append(all, casOf(config, now)...)
+	}
+	return all
+}
+
+// distrusts reports whether a webhook of the object calls this server without the CA of c.
+func (t *target) distrusts(c *certificate, now time.Time) bool {
+	configs, _ := t.clientConfigs(t.object)
+	return slices.ContainsFunc(configs, func(config map[string]any) bool { return !slices.ContainsFunc(casOf(config, now), c.ca.Equal) })
 }
 
 // publish writes the CAs if the object has others. That fails with a conflict if it has changed since it was read.
@@ -101,5 +127,9 @@ func (t *target) publish(ctx context.Context, c client.Writer, cas []byte) (diff
 	if !differed {
 		return false, nil
 	}
-	return true, c.Patch(ctx, changed, client.MergeFromWithOptions(t.object, client.MergeFromWithOptimisticLock{}))
+	if err := c.Patch(ctx, changed, client.MergeFromWithOptions(t.object, client.MergeFromWithOptimisticLock{})); err != nil {
+		return true, err
+	}
+	t.keep(changed)
+	return true, nil
 }

@@ -21,6 +21,7 @@ rules:
   verbs:
   - get
   - patch
+  - watch
 - apiGroups:
   - admissionregistration.k8s.io
   resourceNames:
@@ -30,6 +31,7 @@ rules:
   verbs:
   - get
   - patch
+  - watch
 - apiGroups:
   - apps
   resources:
