@@ -23,3 +23,8 @@ func Quote(text string) string {
 	}
 	return out.String()
 }
+
+var lineBreaks = strings.NewReplacer("\n", `\n`, "\u2028", `\u2028`, "\u2029", `\u2029`)
+
+// Line is Quote for a text that must not start a new line.
+func Line(text string) string { return lineBreaks.Replace(Quote(text)) }

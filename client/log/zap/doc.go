@@ -10,6 +10,9 @@
 // In a terminal, lines are short and coloured, unless the program or --zap-encoder selects an encoder. The
 // environment variable NO_COLOR turns off the colours.
 //
+// Each entry is one line, apart from its stack trace: line breaks and control characters in messages, names, keys and
+// values are written as escapes.
+//
 // In production mode, Kubernetes objects are logged as kind, API version, namespace and name only, because
 // objects are large and can contain secrets. In development mode they are logged in full.
 //

@@ -29,7 +29,8 @@ func newConsoleEncoder(opts ...EncoderConfigOption) zapcore.Encoder {
 	return consoleEncoder{zapcore.NewConsoleEncoder(encoderConfig(zap.NewDevelopmentEncoderConfig(), opts))}
 }
 
-// consoleEncoder quotes the control characters that zap's console encoder writes as they are.
+// consoleEncoder quotes the control characters and line breaks that zap's console encoder writes as they are. With them, a text
+// from an object could pass for another line of the log.
 type consoleEncoder struct{ zapcore.Encoder }
 
 func (e consoleEncoder) Clone() zapcore.Encoder { return consoleEncoder{e.Encoder.Clone()} }
@@ -43,13 +44,13 @@ func (e consoleEncoder) EncodeEntry(entry zapcore.Entry, fields []zapcore.Field)
 	text := line.String()
 	if start, end := strings.Index(text, `{"`), strings.LastIndex(text, "}"); start >= 0 && end > start {
 		line.Reset()
-		line.AppendString(text[:start] + printable.Quote(text[start:end]) + text[end:])
+		line.AppendString(text[:start] + printable.Line(text[start:end]) + text[end:])
 	}
 	return line, nil
 }
 
 func quoted(entry zapcore.Entry) zapcore.Entry {
-	entry.Message, entry.LoggerName = printable.Quote(entry.Message), printable.Quote(entry.LoggerName)
+	entry.Message, entry.LoggerName = printable.Line(entry.Message), printable.Line(entry.LoggerName)
 	return entry
 }
 

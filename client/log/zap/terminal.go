@@ -110,9 +110,9 @@ func shortValues(values map[string]any) string {
 	}
 	var line []string
 	for _, key := range slices.Sorted(maps.Keys(texts)) {
-		line = append(line, key+"="+texts[key])
+		line = append(line, shortValue(key)+"="+texts[key])
 	}
-	return printable.Quote(strings.Join(line, " "))
+	return printable.Line(strings.Join(line, " "))
 }
 
 // shortValue writes one value: text without quotes if it is one word, the key of an object as namespace/name, the rest as JSON.

@@ -35,6 +35,7 @@ func TestTerminalLines(t *testing.T) {
 		"an object":                  {ahead: []any{"one", pod}, values: []any{"two", pod}, want: "INFO done one=p two=p"},
 		"an error":                   {values: []any{"error", errors.New("no answer")}, want: `INFO done error="no answer"`},
 		"empty text":                 {values: []any{"a", ""}, want: `INFO done a=""`},
+		"a key like a value":         {values: []any{"user=admin ok", true}, want: `INFO done "user=admin ok"=true`},
 		"a duration":                 {values: []any{"a", time.Minute}, want: "INFO done a=1m0s"},
 		"a list":                     {values: []any{"a", []int{1, 2}}, want: "INFO done a=[1,2]"},
 	} {
@@ -101,8 +102,22 @@ func TestControlCharacters(t *testing.T) {
 		var out bytes.Buffer
 		New(UseFlagOptions(&Options{NewEncoder: encoder, DestWriter: &out})).WithName(evil).WithValues("Pod", klog.KRef("ns", evil)).
 			Error(errors.New(evil), "two\nlines"+evil, evil, []string{evil})
-		if got := out.String(); strings.ContainsAny(got, "\x1b\a\u009b\u202e\x7f") || strings.Count(got, "[2J") != 6 || !strings.Contains(got, "two\nlines") {
+		if got := out.String(); strings.ContainsAny(got, "\x1b\a\u009b\u202e\x7f") || strings.Count(got, "[2J") != 6 || !strings.Contains(got, `two\nlines`) {
 			t.Errorf("%s: %q", name, got)
+		}
+	}
+}
+
+func TestTextsCannotStartALine(t *testing.T) {
+	for _, end := range []string{"\n", "\r", "\r\n", "\v", "\f", "\u0085", "\u2028", "\u2029"} {
+		forged := "a" + end + "ERROR forged"
+		for name, encoder := range map[string]NewEncoderFunc{"terminal": newTerminalEncoder(true), "console": newConsoleEncoder} {
+			var out bytes.Buffer
+			New(UseFlagOptions(&Options{NewEncoder: encoder, DestWriter: &out})).WithName(forged).WithValues(forged+"1", klog.KRef("ns", forged)).
+				Info(forged, forged+"2", errors.New(forged), "map", map[string]string{forged: forged})
+			if line := strings.TrimSuffix(out.String(), "\n"); strings.ContainsAny(line, end) || strings.Count(line, "forged") != 8 {
+				t.Errorf("%s, with %q: %q", name, end, line)
+			}
 		}
 	}
 }
