@@ -4,6 +4,7 @@
 package fake
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 
@@ -11,6 +12,7 @@ import (
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/apimachinery/pkg/util/json"
 	"k8s.io/apimachinery/pkg/util/validation/field"
+	"k8s.io/apimachinery/pkg/util/yaml"
 
 	"github.com/wherry-dev/wherry/client"
 )
@@ -20,16 +22,9 @@ func (e *engine) apply(w *write, p patchRequest) (client.Object, error) {
 	if w.manager == "" {
 		return nil, invalidOptions("PatchOptions", field.Required(field.NewPath("fieldManager"), "is required for apply patch"))
 	}
-	applied := &unstructured.Unstructured{}
-	if err := json.Unmarshal(p.data, &applied.Object); err != nil {
-		return nil, badRequestf("error decoding YAML: %v", err)
-	}
-	if applied.GetManagedFields() != nil {
-		return nil, apierrors.NewBadRequest("metadata.managedFields must be nil")
-	}
-	applied.SetGroupVersionKind(w.k.gvk)
-	if w.k.has(clusterScoped) {
-		applied.SetNamespace("")
+	applied, err := decodeApplied(w, p.data)
+	if err != nil {
+		return nil, err
 	}
 	w.hasManagedFields = true
 	e.mu.Lock()
@@ -48,11 +43,27 @@ func (e *engine) apply(w *write, p patchRequest) (client.Object, error) {
 	if err != nil {
 		return nil, err
 	}
-	if err := checkURL(w, merged); err != nil {
-		return nil, err
-	}
 	w.isPatch = true
 	return e.replace(w, old, merged)
+}
+
+// decodeApplied decodes the YAML or JSON of an apply. The request supplies the kind, and a missing name or namespace.
+func decodeApplied(w *write, data []byte) (*unstructured.Unstructured, error) {
+	applied := &unstructured.Unstructured{}
+	data, err := yaml.ToJSON(data)
+	if err == nil {
+		err = json.Unmarshal(data, &applied.Object)
+	}
+	if err != nil {
+		return nil, badRequestf("error decoding YAML: %v", err)
+	}
+	if applied.GetManagedFields() != nil {
+		return nil, apierrors.NewBadRequest("metadata.managedFields must be nil")
+	}
+	applied.SetGroupVersionKind(w.k.gvk)
+	applied.SetName(cmp.Or(applied.GetName(), w.key.Name))
+	applied.SetNamespace(w.k.namespace(cmp.Or(applied.GetNamespace(), w.key.Namespace)))
+	return applied, checkURL(w, applied)
 }
 
 func (e *engine) applyNew(w *write, applied *unstructured.Unstructured, force bool) (client.Object, error) {
@@ -72,7 +83,10 @@ func (e *engine) applyNew(w *write, applied *unstructured.Unstructured, force bo
 		return nil, err
 	}
 	if w.k.has(hasStatus) {
-		copyStatus(merged, nil) // an apply to the main resource writes no status, even if it creates the object
+		// An apply to the main resource writes no status, even if it creates the object.
+		if merged, err = e.withPart(w.k, merged, nil, statusField); err != nil {
+			return nil, err
+		}
 	}
 	return e.createLocked(w, merged)
 }

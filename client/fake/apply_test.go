@@ -11,6 +11,7 @@ import (
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/apimachinery/pkg/types"
 	corev1ac "k8s.io/client-go/applyconfigurations/core/v1"
 	"k8s.io/utils/ptr"
@@ -141,5 +142,31 @@ func TestApplyPatch(t *testing.T) {
 	err := c.Patch(t.Context(), o, client.RawPatch(types.MergePatchType, []byte(`{}`)), &client.PatchOptions{Force: ptr.To(true)})
 	if !apierrors.IsInvalid(err) {
 		t.Errorf("got %v", err)
+	}
+}
+
+func TestApplyTakesTheKeyOfTheRequest(t *testing.T) {
+	c := NewClientBuilder().Build()
+	apply := func(body string) error {
+		return c.Patch(t.Context(), cm("a", "one"), client.RawPatch(types.ApplyPatchType, []byte(body)), client.FieldOwner("me"))
+	}
+	if err := apply(`{"metadata":{"name":"other"}}`); !apierrors.IsBadRequest(err) {
+		t.Errorf("another name: %v", err)
+	}
+	must(t, apply(`{"metadata":{"name":"one"},"data":{"k":"v"}}`))
+	if got := get[corev1.ConfigMap](t, c, client.ObjectKey{Namespace: "a", Name: "one"}); got.Data["k"] != "v" {
+		t.Errorf("stored %s", text(got))
+	}
+}
+
+func TestApplyOfBuiltinKindThatTheSchemeLacks(t *testing.T) {
+	c := NewClientBuilder().WithScheme(runtime.NewScheme()).Build()
+	pod := &unstructured.Unstructured{}
+	for _, name := range []string{"one", "two"} {
+		must(t, pod.UnmarshalJSON([]byte(`{"apiVersion":"v1","kind":"Pod","metadata":{"name":"p"},"spec":{"containers":[{"name":"`+name+`"}]}}`)))
+		must(t, c.Apply(t.Context(), client.ApplyConfigurationFromUnstructured(pod), client.FieldOwner(name)))
+	}
+	if got := text(pod.Object["spec"]); got != `{"containers":[{"name":"one"},{"name":"two"}]}` {
+		t.Errorf("the spec is %s", got)
 	}
 }

@@ -6,7 +6,6 @@ package fake
 import (
 	"fmt"
 	"reflect"
-	"strings"
 
 	"k8s.io/apimachinery/pkg/api/meta"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
@@ -102,12 +101,7 @@ func (s *kinds) checkFields(k *kind, data []byte) error {
 func (s *kinds) fill(k *kind, stored client.Object, into runtime.Object) error {
 	switch apiutil.FormOf(into) {
 	case apiutil.Unstructured:
-		content, err := toMap(k, stored)
-		if err != nil {
-			return err
-		}
-		into.(runtime.Unstructured).SetUnstructuredContent(content)
-		return nil
+		return fillUnstructured(k, stored, into.(runtime.Unstructured))
 	case apiutil.Metadata:
 		*into.(*metav1.PartialObjectMetadata) = *metadataOf(k, stored)
 		return nil
@@ -129,6 +123,24 @@ func (s *kinds) fill(k *kind, stored client.Object, into runtime.Object) error {
 	return nil
 }
 
+// fillUnstructured is fill for Unstructured and for types that embed it. Such a type may have a decoder of its own, and fields
+// that must not be cleared.
+func fillUnstructured(k *kind, stored client.Object, into runtime.Unstructured) error {
+	content, err := toMap(k, stored)
+	if err != nil {
+		return err
+	}
+	into.SetUnstructuredContent(content)
+	if _, plain := into.(*unstructured.Unstructured); plain {
+		return nil
+	}
+	data, err := json.Marshal(content)
+	if err != nil {
+		return err
+	}
+	return json.Unmarshal(data, into)
+}
+
 // metadataOf returns the metadata of a stored object.
 func metadataOf(k *kind, stored client.Object) *metav1.PartialObjectMetadata {
 	m := meta.AsPartialObjectMetadata(stored).DeepCopy()
@@ -136,13 +148,14 @@ func metadataOf(k *kind, stored client.Object) *metav1.PartialObjectMetadata {
 	return m
 }
 
-// toMap returns the JSON content of a stored object.
+// toMap returns the JSON content of a stored object. It uses the type's JSON encoding, as a request does.
 func toMap(k *kind, stored client.Object) (map[string]any, error) {
-	if u, ok := stored.(*unstructured.Unstructured); ok {
-		return u.DeepCopy().Object, nil
-	}
-	content, err := runtime.DefaultUnstructuredConverter.ToUnstructured(stored)
+	data, err := json.Marshal(stored)
 	if err != nil {
+		return nil, err
+	}
+	var content map[string]any
+	if err := json.Unmarshal(data, &content); err != nil {
 		return nil, err
 	}
 	content["apiVersion"], content["kind"] = k.gvk.ToAPIVersionAndKind()
@@ -151,36 +164,22 @@ func toMap(k *kind, stored client.Object) (map[string]any, error) {
 
 const statusField = "status"
 
-// statusValue returns the struct field with the JSON name "status". Its Go name can be different.
-func statusValue(stored client.Object) reflect.Value {
-	v := reflect.ValueOf(stored).Elem()
-	for i := range v.NumField() {
-		if tag, _, _ := strings.Cut(v.Type().Field(i).Tag.Get("json"), ","); tag == statusField {
-			return v.Field(i)
+// withPart returns a copy of obj with the spec or status of from, or without it if from is nil. A part is found by its name in JSON,
+// wherever the Go type keeps it.
+func (s *kinds) withPart(k *kind, obj, from client.Object, part string) (client.Object, error) {
+	content, err := toMap(k, obj)
+	if err != nil {
+		return nil, err
+	}
+	delete(content, part)
+	if from != nil {
+		other, err := toMap(k, from)
+		if err != nil {
+			return nil, err
+		}
+		if value, ok := other[part]; ok {
+			content[part] = value
 		}
 	}
-	return reflect.Value{}
-}
-
-// copyStatus copies the status of from to to, or clears it if from is nil.
-func copyStatus(to, from client.Object) {
-	if u, ok := to.(*unstructured.Unstructured); ok {
-		delete(u.Object, statusField)
-		if from == nil {
-			return
-		}
-		if status, ok := from.(*unstructured.Unstructured).Object[statusField]; ok {
-			u.Object[statusField] = runtime.DeepCopyJSONValue(status)
-		}
-		return
-	}
-	f := statusValue(to)
-	if !f.IsValid() {
-		return
-	}
-	if from == nil {
-		f.SetZero()
-		return
-	}
-	f.Set(statusValue(from.DeepCopyObject().(client.Object)))
+	return s.toStored(k, &unstructured.Unstructured{Object: content})
 }

@@ -48,7 +48,10 @@ func (e *engine) createLocked(w *write, obj client.Object) (client.Object, error
 		}
 	}
 	if e.behaviour.has(StatusReset) && k.has(hasStatus) {
-		copyStatus(obj, nil)
+		var err error
+		if obj, err = e.withPart(k, obj, nil, statusField); err != nil {
+			return nil, err
+		}
 		setInitialStatus(obj)
 	}
 	if err := e.checkNamespace(k, obj); err != nil {

@@ -248,6 +248,24 @@ func TestStatusSubresource(t *testing.T) {
 	}
 }
 
+func TestTypeThatEmbedsUnstructured(t *testing.T) {
+	type wrapper struct {
+		*unstructured.Unstructured
+		own string
+	}
+	w := &wrapper{widget("a", "w"), "kept"}
+	c := NewClientBuilder().WithStatusSubresource(w).Build()
+	must(t, c.Create(t.Context(), w))
+	w.Object["status"] = map[string]any{"phase": "Ready"}
+	must(t, c.Status().Update(t.Context(), w))
+	want := text(w)
+	w.Object["stale"] = true
+	must(t, c.Get(t.Context(), client.ObjectKeyFromObject(w), w))
+	if got := text(w); got != want || !strings.Contains(got, "Ready") || w.own != "kept" {
+		t.Errorf("read %s and %q, want %s", got, w.own, want)
+	}
+}
+
 func TestFinalizers(t *testing.T) {
 	ctx := t.Context()
 	o := cm("a", "f")

@@ -87,10 +87,10 @@ func (e *engine) deleteNow(w *write, old *record) (client.Object, error) {
 // visibleGrace returns the deletionGracePeriodSeconds to store. Without Identity, objects that only wait for
 // finalizers have none, as in controller-runtime: existing tests compare whole objects.
 func (e *engine) visibleGrace(k *kind, grace int64) *int64 {
-	if !e.behaviour.has(Identity) && !k.has(graceful) {
-		return nil
+	if e.behaviour.has(Identity) || e.behaviour.has(GracefulPods) && k.has(graceful) {
+		return &grace
 	}
-	return &grace
+	return nil
 }
 
 func checkPreconditions(w *write, obj client.Object, p *metav1.Preconditions) error {

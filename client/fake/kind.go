@@ -10,17 +10,19 @@ import (
 	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/apimachinery/pkg/runtime/schema"
 	"k8s.io/apimachinery/pkg/types"
+
+	"github.com/wherry-dev/wherry/client/apiutil"
 )
 
 // kind contains what is known about a kind. It does not change after it is created.
 type kind struct {
-	gvk      schema.GroupVersionKind
-	gvr      schema.GroupVersionResource
-	traits   traits
-	typed    bool  // objects are stored as the scheme's Go type, otherwise as unstructured
-	scoped   bool  // the scope is known
-	missing  error // the mapper's error, if the kind is not built in
-	hasPatch bool  // strategic merge patches are supported, because there is a Go type
+	gvk     schema.GroupVersionKind
+	gvr     schema.GroupVersionResource
+	traits  traits
+	typed   bool           // objects are stored as the scheme's Go type, otherwise as unstructured
+	scoped  bool           // the scope is known
+	missing error          // the mapper's error, if the kind is not built in
+	model   runtime.Object // its Go type describes strategic merge patches; nil if the kind has none
 }
 
 func (k *kind) has(t traits) bool { return k.traits&t == t }
@@ -56,9 +58,11 @@ func (s *kinds) kindFor(gvk schema.GroupVersionKind) *kind {
 	if k, ok := s.known.Load(gvk); ok {
 		return k.(*kind)
 	}
-	k := &kind{gvk: gvk, traits: traitsOf(gvk.GroupKind()), typed: s.scheme.Recognizes(gvk)}
+	k := &kind{gvk: gvk, traits: traitsOf(gvk.GroupKind())}
 	k.scoped = isBuiltin(gvk.Group)
-	k.hasPatch = k.typed
+	if model, err := s.scheme.New(gvk); err == nil {
+		k.model, k.typed = model, apiutil.FormOf(model) == apiutil.Typed
+	}
 	k.gvr, _ = meta.UnsafeGuessKindToResource(gvk)
 	m, err := s.mapper.RESTMapping(gvk.GroupKind(), gvk.Version)
 	if err != nil && !k.scoped {

@@ -119,18 +119,21 @@ func pageOf(objs []client.Object, opts *metav1.ListOptions) ([]client.Object, in
 func (c *fakeClient) fillList(k *kind, objs []client.Object, list client.ObjectList) error {
 	switch apiutil.FormOf(list) {
 	case apiutil.Unstructured:
-		u, ok := list.(*unstructured.UnstructuredList)
-		if !ok {
-			return fmt.Errorf("list into %T: want *unstructured.UnstructuredList", list)
-		}
-		u.Items = make([]unstructured.Unstructured, len(objs))
+		items := make([]any, len(objs))
 		for i, obj := range objs {
-			if err := c.e.fill(k, c.e.visible(obj), &u.Items[i]); err != nil {
+			content, err := toMap(k, c.e.visible(obj))
+			if err != nil {
 				return err
 			}
+			items[i] = content
 		}
-		u.Object = map[string]any{"apiVersion": u.GetAPIVersion(), "kind": u.GetKind()}
-		return nil
+		apiVersion, kind := list.GetObjectKind().GroupVersionKind().ToAPIVersionAndKind()
+		data, err := json.Marshal(map[string]any{"apiVersion": apiVersion, "kind": kind, "items": items})
+		if err != nil {
+			return err
+		}
+		list.(runtime.Unstructured).SetUnstructuredContent(nil) // the decoder would keep an old continue token
+		return json.Unmarshal(data, list)
 	case apiutil.Metadata:
 		m := list.(*metav1.PartialObjectMetadataList)
 		m.ListMeta = metav1.ListMeta{}

@@ -12,7 +12,9 @@ import (
 	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/apimachinery/pkg/runtime/schema"
 	"k8s.io/apimachinery/pkg/util/managedfields"
+	utilruntime "k8s.io/apimachinery/pkg/util/runtime"
 	"k8s.io/client-go/applyconfigurations"
+	"k8s.io/client-go/kubernetes/scheme"
 	"sigs.k8s.io/structured-merge-diff/v6/fieldpath"
 	"sigs.k8s.io/structured-merge-diff/v6/typed"
 
@@ -54,12 +56,19 @@ type managerKey struct {
 	create      bool
 }
 
+// builtinScheme has the kinds that client-go has a schema for. The test's scheme may lack them, and client-go's own may be changed.
+var builtinScheme = sync.OnceValue(func() *runtime.Scheme {
+	s := runtime.NewScheme()
+	utilruntime.Must(scheme.AddToScheme(s))
+	return s
+})
+
 // get returns the field manager for writes to a kind or one of its subresources.
 func (m *fieldManagers) get(k *kind, subresource string, create bool) (*managedfields.FieldManager, error) {
 	m.once.Do(func() {
 		if len(m.converters) == 0 {
 			m.converters = []managedfields.TypeConverter{
-				applyconfigurations.NewTypeConverter(m.kinds.scheme),
+				applyconfigurations.NewTypeConverter(builtinScheme()),
 				customConverter{},
 			}
 		}
@@ -72,13 +81,14 @@ func (m *fieldManagers) get(k *kind, subresource string, create bool) (*managedf
 		return fm, nil
 	}
 	reset := m.resetFields(k, subresource, create)
+	noDefaults := unstructuredscheme.NewUnstructuredDefaulter() // no other write sets defaults either
 	var fm *managedfields.FieldManager
 	var err error
 	if k.typed {
 		s := m.kinds.scheme
-		fm, err = managedfields.NewDefaultFieldManager(m.converter, s, s, s, k.gvk, k.gvk.GroupVersion(), subresource, reset)
+		fm, err = managedfields.NewDefaultFieldManager(m.converter, s, noDefaults, s, k.gvk, k.gvk.GroupVersion(), subresource, reset)
 	} else {
-		fm, err = managedfields.NewDefaultCRDFieldManager(m.converter, noConversion{}, unstructuredscheme.NewUnstructuredDefaulter(),
+		fm, err = managedfields.NewDefaultCRDFieldManager(m.converter, noConversion{}, noDefaults,
 			unstructuredscheme.NewUnstructuredCreator(), k.gvk, k.gvk.GroupVersion(), subresource, reset)
 	}
 	if err != nil {

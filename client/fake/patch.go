@@ -94,17 +94,13 @@ func (e *engine) patchJSON(k *kind, before []byte, p patchRequest) ([]byte, erro
 		}
 		return after, nil
 	case types.StrategicMergePatchType:
-		if !k.hasPatch {
+		if k.model == nil {
 			return nil, k.unsupportedPatch()
 		}
 		if !isObject(p.data) {
 			return nil, apierrors.NewBadRequest(decodeError(p.data))
 		}
-		model, err := e.scheme.New(k.gvk)
-		if err != nil {
-			return nil, err
-		}
-		after, err := strategicpatch.StrategicMergePatch(before, p.data, model)
+		after, err := strategicpatch.StrategicMergePatch(before, p.data, k.model)
 		if err != nil {
 			return nil, k.unprocessable(err)
 		}

@@ -336,6 +336,21 @@ func TestConcurrentWriters(t *testing.T) {
 	}
 }
 
+// TestConcurrentLists is for the race detector: lists share the engine's lock, so they must change nothing.
+func TestConcurrentLists(t *testing.T) {
+	c := NewClientBuilder().WithObjects(cm("a", "one"), cm("a", "two")).Build()
+	var lists sync.WaitGroup
+	for range 8 {
+		lists.Go(func() {
+			var l corev1.ConfigMapList
+			if err := c.List(t.Context(), &l); err != nil || len(l.Items) != 2 {
+				t.Errorf("listed %d objects: %v", len(l.Items), err)
+			}
+		})
+	}
+	lists.Wait()
+}
+
 func TestStrictFields(t *testing.T) {
 	ctx := t.Context()
 	c := NewFakeClient()

@@ -5,7 +5,6 @@ package fake
 
 import (
 	"encoding/json"
-	"fmt"
 
 	autoscalingv1 "k8s.io/api/autoscaling/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
@@ -99,7 +98,7 @@ func toScale(body client.Object) (*autoscalingv1.Scale, error) {
 		scale := &autoscalingv1.Scale{}
 		return scale, runtime.DefaultUnstructuredConverter.FromUnstructured(u.Object, scale)
 	}
-	return nil, fmt.Errorf("update scale: the body is %T: pass an autoscaling/v1 Scale with client.WithSubResourceBody", body)
+	return nil, badRequestf("update scale: the body is %T: pass an autoscaling/v1 Scale with client.WithSubResourceBody", body)
 }
 
 // fillSubresource replaces the content of into with an object that is not stored.
@@ -190,7 +189,7 @@ func (e *engine) patchScale(w *write, p patchRequest) (*autoscalingv1.Scale, err
 	return e.scaleLocked(w, old, want)
 }
 
-var scaleKind = &kind{gvk: autoscalingv1.SchemeGroupVersion.WithKind("Scale")}
+var scaleKind = &kind{gvk: autoscalingv1.SchemeGroupVersion.WithKind("Scale"), model: &autoscalingv1.Scale{}}
 
 // applyScale applies a scale. It converts the scale to an apply of spec.replicas.
 func (e *engine) applyScale(w *write, parent, body runtime.ApplyConfiguration, o *metav1.PatchOptions) error {

@@ -89,18 +89,13 @@ func (e *engine) selection(k *kind, indexes *indexes, o *client.ListOptions) (*s
 func (e *engine) selected(k *kind, s *selection) ([]client.Object, error) {
 	e.mu.RLock()
 	records, err := e.storage.all(k, s.namespace)
+	objs := make([]client.Object, len(records))
+	for i, r := range records {
+		objs[i] = r.obj
+	}
 	e.mu.RUnlock()
-	if err != nil {
-		return nil, err
-	}
 	// Index functions belong to the test, so they are called without the lock.
-	var found []client.Object
-	for _, r := range records {
-		if s.matches(r.obj) {
-			found = append(found, r.obj)
-		}
-	}
-	return found, nil
+	return slices.DeleteFunc(objs, func(obj client.Object) bool { return !s.matches(obj) }), err
 }
 
 // builtinField returns a function for a field that the server supports in field selectors, or nil.

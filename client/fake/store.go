@@ -21,8 +21,7 @@ const (
 	preloadedVersion = 999
 )
 
-// record is a stored object. Writes replace records, so readers need no lock. Only applyPending changes a
-// record, with the engine's lock held.
+// record is a stored object. Writes replace records. Only applyPending changes one, so its fields are read with the engine's lock held.
 type record struct {
 	obj     client.Object
 	pending []pendingWrite
@@ -44,60 +43,41 @@ type storage interface {
 }
 
 // memoryStorage stores records in maps.
-type memoryStorage map[schema.GroupVersionResource]*table
+type memoryStorage map[schema.GroupVersionResource]table
 
 // table contains the records of one resource.
-type table struct {
-	rows  map[types.NamespacedName]*record
-	order []types.NamespacedName // sorted keys, nil if outdated
-}
+type table map[types.NamespacedName]*record
 
 func (m memoryStorage) get(k *kind, key types.NamespacedName) (*record, error) {
-	if t := m[k.gvr]; t != nil {
-		return t.rows[key], nil
-	}
-	return nil, nil
+	return m[k.gvr][key], nil
 }
 
-func (m memoryStorage) put(k *kind, key types.NamespacedName, r, old *record) error {
-	t := m[k.gvr]
-	if t == nil {
-		t = &table{rows: map[types.NamespacedName]*record{}}
-		m[k.gvr] = t
+func (m memoryStorage) put(k *kind, key types.NamespacedName, r, _ *record) error {
+	if m[k.gvr] == nil {
+		m[k.gvr] = table{}
 	}
-	t.rows[key] = r
-	if old == nil {
-		t.order = nil
-	}
+	m[k.gvr][key] = r
 	return nil
 }
 
 func (m memoryStorage) remove(k *kind, key types.NamespacedName, _ client.Object) error {
-	t := m[k.gvr]
-	delete(t.rows, key)
-	t.order = nil
+	delete(m[k.gvr], key)
 	return nil
 }
 
 func (m memoryStorage) all(k *kind, namespace string) ([]*record, error) {
-	t := m[k.gvr]
-	if t == nil {
-		return nil, nil
-	}
-	if t.order == nil {
-		t.order = make([]types.NamespacedName, 0, len(t.rows))
-		for key := range t.rows {
-			t.order = append(t.order, key)
-		}
-		slices.SortFunc(t.order, compareKeys)
-	}
 	var found []*record
-	for _, key := range t.order {
+	for key, r := range m[k.gvr] {
 		if namespace == "" || key.Namespace == namespace {
-			found = append(found, t.rows[key])
+			found = append(found, r)
 		}
 	}
+	slices.SortFunc(found, compareRecords)
 	return found, nil
+}
+
+func compareRecords(a, b *record) int {
+	return compareKeys(client.ObjectKeyFromObject(a.obj), client.ObjectKeyFromObject(b.obj))
 }
 
 func compareKeys(a, b types.NamespacedName) int {
@@ -113,7 +93,7 @@ type kindAndKey struct {
 // anyIn reports whether a namespace contains objects.
 func (m memoryStorage) anyIn(namespace string) bool {
 	for _, t := range m {
-		for key := range t.rows {
+		for key := range t {
 			if key.Namespace == namespace {
 				return true
 			}
@@ -125,7 +105,7 @@ func (m memoryStorage) anyIn(namespace string) bool {
 // eachIn calls do for each object in a namespace. do may remove the object.
 func (m memoryStorage) eachIn(namespace string, do func(kindAndKey, *record) error) error {
 	for _, t := range m {
-		for key, r := range t.rows {
+		for key, r := range t {
 			if key.Namespace != namespace {
 				continue
 			}

@@ -7,8 +7,6 @@ import (
 	"context"
 	"fmt"
 
-	corev1 "k8s.io/api/core/v1"
-	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/apimachinery/pkg/runtime/schema"
 
@@ -92,6 +90,9 @@ func (s *subresourceClient) Update(ctx context.Context, obj client.Object, opts 
 	body := bodyOr(o.SubResourceBody, obj)
 	raw := o.AsUpdateOptions()
 	if s.name != scaleSubresource {
+		if s.isAggregated(w.k) {
+			return s.c.Status().Update(ctx, obj, opts...)
+		}
 		return s.c.update(ctx, s.name, obj, body, raw)
 	}
 	if err := w.setOptions("UpdateOptions", raw.DryRun, raw.FieldManager); err != nil {
@@ -117,6 +118,9 @@ func (s *subresourceClient) Patch(ctx context.Context, obj client.Object, patch 
 	body := bodyOr(o.SubResourceBody, obj)
 	raw := o.AsPatchOptions()
 	if s.name != scaleSubresource {
+		if s.isAggregated(w.k) {
+			return s.c.patch(ctx, "", obj, body, patch, raw)
+		}
 		return s.c.patch(ctx, s.name, obj, body, patch, raw)
 	}
 	if err := w.setOptions("PatchOptions", raw.DryRun, raw.FieldManager); err != nil {
@@ -171,11 +175,18 @@ func (s *subresourceClient) newWrite(ctx context.Context, action string, obj cli
 	_, part := partSubresources[w.k.gvk.GroupKind()][s.name]
 	switch {
 	case part,
+		s.isAggregated(w.k) && (action == "update" || action == "patch"),
 		s.name == statusField && w.k.has(hasStatus),
 		s.name == scaleSubresource && hasScale(w.k):
 		return w, nil
 	}
 	return nil, w.k.noSubresource(w.key.Name, s.name)
+}
+
+// isAggregated reports whether only an aggregated API server could have the subresource. What it writes is unknown, so as in
+// controller-runtime an update writes the status, and a patch everything else.
+func (s *subresourceClient) isAggregated(k *kind) bool {
+	return !isBuiltin(k.gvk.Group) && s.name != statusField && s.name != scaleSubresource
 }
 
 func bodyOr(body, obj client.Object) client.Object {
@@ -195,20 +206,4 @@ var createActions = map[string]createAction{
 	evictionSubresource: {"Pod", evict},
 	tokenSubresource:    {"ServiceAccount", issueToken},
 	bindingSubresource:  {"Pod", bind},
-}
-
-// copyPart copies the spec or status of from into to.
-func copyPart(to, from client.Object, part string) {
-	if part == statusField {
-		copyStatus(to, from)
-		return
-	}
-	switch t := to.(type) {
-	case *corev1.Pod:
-		t.Spec = from.(*corev1.Pod).Spec
-	case *corev1.Namespace:
-		t.Spec = from.(*corev1.Namespace).Spec
-	case *unstructured.Unstructured:
-		t.Object[specField] = from.(*unstructured.Unstructured).Object[specField]
-	}
 }

@@ -79,10 +79,11 @@ func (t trackerStorage) all(k *kind, namespace string) ([]*record, error) {
 		found = append(found, r)
 		return err
 	})
-	slices.SortFunc(found, func(a, b *record) int {
-		return compareKeys(client.ObjectKeyFromObject(a.obj), client.ObjectKeyFromObject(b.obj))
-	})
-	return found, err
+	if err != nil {
+		return nil, err
+	}
+	slices.SortFunc(found, compareRecords)
+	return found, nil
 }
 
 // watch uses the tracker's own watch, which includes direct writes to the tracker. Its goroutine ends when the

@@ -7,8 +7,6 @@ import (
 	"errors"
 
 	apiequality "k8s.io/apimachinery/pkg/api/equality"
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
-	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/apimachinery/pkg/util/validation/field"
 
 	"github.com/wherry-dev/wherry/client"
@@ -54,16 +52,31 @@ func (e *engine) replace(w *write, old *record, obj client.Object) (client.Objec
 	if err := e.keepMetadata(k, stored, obj); err != nil {
 		return nil, err
 	}
-	next := writablePart(w, stored, obj)
+	next, err := e.writablePart(w, stored, obj)
+	if err != nil {
+		return nil, err
+	}
 	next.SetResourceVersion(stored.GetResourceVersion())
 	if err := e.validateUpdate(k, stored, next); err != nil {
 		return nil, err
 	}
-	e.updateGeneration(k, stored, next)
-	if next.GetDeletionTimestamp() != nil && len(next.GetFinalizers()) == 0 && !inGracePeriod(k, next) {
+	if err := e.updateGeneration(k, stored, next); err != nil {
+		return nil, err
+	}
+	if e.endsDeletion(k, stored, next) {
 		return e.finishDeletion(w, old, next)
 	}
 	return e.commit(w, old, next)
+}
+
+// endsDeletion reports whether nothing holds a deleted object after a write. Without GracefulPods, a grace period holds only a pod
+// that was given to the builder as terminating and without finalizers.
+func (e *engine) endsDeletion(k *kind, stored, next client.Object) bool {
+	if next.GetDeletionTimestamp() == nil || len(next.GetFinalizers()) > 0 {
+		return false
+	}
+	graceCounts := e.behaviour.has(GracefulPods) || len(stored.GetFinalizers()) == 0
+	return !graceCounts || !inGracePeriod(k, next)
 }
 
 // finishDeletion removes a deleted object after a write has removed its last finalizer.
@@ -80,21 +93,23 @@ func (e *engine) finishDeletion(w *write, old *record, next client.Object) (clie
 
 // writablePart returns the stored object with the changes that the write may make: a write to the main resource
 // cannot change the status, and a write to the status cannot change anything else.
-func writablePart(w *write, stored, obj client.Object) client.Object {
+func (e *engine) writablePart(w *write, stored, obj client.Object) (client.Object, error) {
 	part := partSubresources[w.k.gvk.GroupKind()][w.subresource]
 	if w.subresource == statusField {
 		part = statusField
 	}
 	if part != "" {
-		next := stored.DeepCopyObject().(client.Object)
-		copyPart(next, obj, part)
+		next, err := e.withPart(w.k, stored, obj, part)
+		if err != nil {
+			return nil, err
+		}
 		next.SetManagedFields(obj.GetManagedFields())
-		return next
+		return next, nil
 	}
 	if w.k.has(hasStatus) {
-		copyStatus(obj, stored)
+		return e.withPart(w.k, obj, stored, statusField)
 	}
-	return obj
+	return obj, nil
 }
 
 // keepMetadata sets the metadata that a caller may omit or cannot change.
@@ -121,34 +136,24 @@ func (e *engine) keepMetadata(k *kind, stored, obj client.Object) error {
 }
 
 // updateGeneration increases the generation if anything except metadata and status has changed.
-func (e *engine) updateGeneration(k *kind, stored, next client.Object) {
+func (e *engine) updateGeneration(k *kind, stored, next client.Object) error {
 	if !e.behaviour.has(Generations) || !k.has(hasGeneration) {
-		return
+		return nil
 	}
-	if !apiequality.Semantic.DeepEqual(specOnly(stored), specOnly(next)) {
+	var specs [2]map[string]any
+	for i, obj := range []client.Object{stored, next} {
+		content, err := toMap(k, obj)
+		if err != nil {
+			return err
+		}
+		delete(content, "metadata")
+		delete(content, statusField)
+		specs[i] = content
+	}
+	if !apiequality.Semantic.DeepEqual(specs[0], specs[1]) {
 		next.SetGeneration(stored.GetGeneration() + 1)
 	}
-}
-
-// specOnly returns a copy of obj without metadata and status.
-func specOnly(obj client.Object) any {
-	bare := obj.DeepCopyObject().(client.Object)
-	if u, ok := bare.(*unstructured.Unstructured); ok {
-		delete(u.Object, "metadata")
-		delete(u.Object, statusField)
-		return u.Object
-	}
-	clearMetadata(bare)
-	copyStatus(bare, nil)
-	return bare
-}
-
-func clearMetadata(obj client.Object) {
-	if a, ok := obj.(metav1.ObjectMetaAccessor); ok {
-		if m, ok := a.GetObjectMeta().(*metav1.ObjectMeta); ok {
-			*m = metav1.ObjectMeta{}
-		}
-	}
+	return nil
 }
 
 // sameContent reports whether two versions of an object are equal, except for the resourceVersion and the times

@@ -34,6 +34,8 @@ func newWatcher(ctx context.Context, remove func(*watcher)) *watcher {
 	w := &watcher{result: make(chan watch.Event, watchBuffer), done: make(chan struct{})}
 	w.remove = func() { remove(w) }
 	if ctx != nil {
+		w.mu.Lock() // Stop may run at once
+		defer w.mu.Unlock()
 		w.stopAfterFunc = context.AfterFunc(ctx, w.Stop)
 	}
 	return w

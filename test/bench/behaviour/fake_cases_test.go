@@ -6,6 +6,7 @@ package behaviour
 import (
 	"context"
 	"errors"
+	"slices"
 	"strings"
 	"testing"
 
@@ -39,6 +40,10 @@ func newFake() *fake.ClientBuilder {
 }
 
 func fakeCases() []testCase {
+	return slices.Concat(fakeBasicCases(), fakeTypeCases(), fakeWriteCases(), fakeServerCases(), logCases())
+}
+
+func fakeBasicCases() []testCase {
 	key := types.NamespacedName{Namespace: "ns", Name: "a"}
 	return []testCase{
 		faked("preloaded objects", "", func(ctx context.Context, t *testing.T, o *outcome) {
