@@ -71,10 +71,7 @@ func New(config *rest.Config, options Options) (*Recorders, error) {
 	if r.scheme == nil {
 		r.scheme = apiutil.DefaultScheme()
 	}
-	var err error
-	if r.host, err = os.Hostname(); err != nil {
-		return nil, fmt.Errorf("create event recorders: %w", err)
-	}
+	r.host, _ = os.Hostname() // events are valid without it
 	core, err := newEndpoint(config, options.HTTPClient, "/api", corev1.SchemeGroupVersion, &corev1.Event{})
 	if err != nil {
 		return nil, fmt.Errorf("create event recorders: %w", err)
