@@ -73,7 +73,7 @@ type APIServer struct {
 	InsecureServing *ListenAddr
 
 	// Path is the program of a real kube-apiserver. If it is empty, the variables TEST_ASSET_KUBE_APISERVER and KUBEBUILDER_ASSETS
-	// are used. If there is no such program, the embedded server is used.
+	// are used. If there is no such program, the embedded server is used. Otherwise Start sets Path to the program.
 	Path string
 
 	// Args are arguments of kube-apiserver. Each is a template for this struct. If there are any, only authorization-mode and
@@ -135,6 +135,7 @@ func (s *APIServer) Start() error {
 	}
 	start := s.startEmbedded
 	if path != "" {
+		s.Path = path
 		start = func() error { return s.startBinary(path) }
 	}
 	if err := start(); err != nil {
@@ -329,7 +330,11 @@ func (s *APIServer) startBinary(path string) error {
 	if err := s.certify(dir); err != nil {
 		return fmt.Errorf("write certificates: %w", err)
 	}
-	flags, words, err := s.flags(s.binaryFlags())
+	defaults := s.binaryFlags()
+	if hasFlag(path, endWatchesFlag, orDefault(s.StartTimeout, defaultTimeout)) {
+		defaults[endWatchesFlag] = []string{"1s"}
+	}
+	flags, words, err := s.flags(defaults)
 	if err != nil {
 		return err
 	}

@@ -53,6 +53,7 @@ func (i *issued) AddUser(user User, baseCfg *rest.Config) (*rest.Config, error) 
 func withCertificate(cfg *rest.Config, cert, key []byte) *rest.Config {
 	out := rest.AnonymousClientConfig(cfg)
 	out.CertData, out.KeyData = cert, key
+	out.WrapTransport, out.Impersonate = cfg.WrapTransport, cfg.Impersonate
 	return out
 }
 
@@ -103,7 +104,7 @@ func newCertificates() (*certificates, error) {
 }
 
 func (c *certificates) Configure(workDir string, args *Arguments) error {
-	c.file = filepath.Join(workDir, "client-ca.crt")
+	c.file = filepath.Join(workDir, "client-cert-auth-ca.crt") // suites for aggregated API servers read this file
 	args.Set("client-ca-file", c.file)
 	return nil
 }

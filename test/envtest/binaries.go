@@ -45,15 +45,23 @@ func named(name, path, folder string) place {
 	single := envAsset + strings.ToUpper(strings.ReplaceAll(name, "-", "_"))
 	switch {
 	case path != "":
-		return place{path, "the field for its path"}
+		return place{lookUp(path), "the field for its path"}
 	case os.Getenv(single) != "":
-		return place{os.Getenv(single), single}
+		return place{lookUp(os.Getenv(single)), single}
 	case os.Getenv(envAssets) != "":
 		return place{filepath.Join(os.Getenv(envAssets), name), envAssets}
 	case folder != "":
 		return place{filepath.Join(folder, name), "BinaryAssetsDirectory"}
 	}
 	return place{}
+}
+
+// lookUp returns the path of a program in PATH, if name has no folder. Otherwise it returns name.
+func lookUp(name string) string {
+	if found, err := exec.LookPath(name); err == nil {
+		return found
+	}
+	return name
 }
 
 // exists reports whether the file exists.

@@ -39,6 +39,7 @@ import (
 const (
 	notesEnv  = "WHERRY_TEST_NOTES"  // the folder for the recorded arguments
 	serverEnv = "WHERRY_TEST_SERVER" // the program of the embedded server
+	helpEnv   = "WHERRY_TEST_HELP"   // what the programs print for --help
 )
 
 // flagOf returns the last value of a flag of this process.
@@ -55,6 +56,10 @@ func flagOf(name string) string {
 func init() { asBinary = pretendBinary }
 
 func pretendBinary() {
+	if slices.Contains(os.Args, "--help") {
+		fmt.Println(os.Getenv(helpEnv))
+		return
+	}
 	name := strings.TrimSuffix(filepath.Base(os.Args[0]), ".exe")
 	note := filepath.Join(os.Getenv(notesEnv), name)
 	stop := make(chan os.Signal, 1)
@@ -214,9 +219,10 @@ func TestBinaries(t *testing.T) {
 			t.Setenv("TEST_ASSET_ETCD", filepath.Join(folder, "etcd"))
 			t.Setenv("TEST_ASSET_KUBE_APISERVER", filepath.Join(folder, "kube-apiserver"))
 		},
-		"by field": func(t *testing.T, env *envtest.Environment) {
+		"by field, and in PATH": func(t *testing.T, env *envtest.Environment) {
 			t.Setenv("KUBEBUILDER_ASSETS", "/none")
-			env.ControlPlane.Etcd = &envtest.Etcd{Path: filepath.Join(folder, "etcd")}
+			t.Setenv("PATH", folder)
+			env.ControlPlane.Etcd = &envtest.Etcd{Path: "etcd"}
 			env.ControlPlane.GetAPIServer().Path = filepath.Join(folder, "kube-apiserver")
 		},
 	} {
@@ -243,6 +249,20 @@ func TestBinaries(t *testing.T) {
 			says(t, err, "embedded")
 			flagsAndEnd(t, env, notes)
 		})
+	}
+}
+
+// TestWatchesEndOnlyIfTheFlagExists checks the flag without which a stock server waits a minute for open watches. One before
+// Kubernetes 1.27 would not start with it.
+func TestWatchesEndOnlyIfTheFlagExists(t *testing.T) {
+	const flag = "--shutdown-watch-termination-grace-period"
+	folder, notes := binaries(t, "etcd", "kube-apiserver")
+	for help, want := range map[string]bool{"  " + flag + " duration": true, "  --secure-port int": false} {
+		t.Setenv(helpEnv, help)
+		start(t, &envtest.Environment{BinaryAssetsDirectory: folder})
+		if args := calledWith(t, notes, "kube-apiserver"); slices.Contains(args, flag+"=1s") != want {
+			t.Errorf("with the help %q, kube-apiserver was started with %q", help, args)
+		}
 	}
 }
 
@@ -277,10 +297,14 @@ func flagsAndEnd(t *testing.T, env *envtest.Environment, notes string) {
 	for _, want := range []string{
 		"--disable-admission-plugins=ServiceAccount", "--disable-admission-plugins=LimitRanger", "--authorization-mode=RBAC",
 		"--etcd-servers=" + plane.Etcd.URL.String(), "--secure-port=" + plane.APIServer.Port, "--cert-dir=" + certs,
+		"--client-ca-file=" + filepath.Join(certs, "client-cert-auth-ca.crt"),
 	} {
 		if !slices.Contains(server, want) {
 			t.Errorf("kube-apiserver was started without %s: %q", want, server)
 		}
+	}
+	if filepath.Base(plane.Etcd.Path) != "etcd" || filepath.Base(plane.APIServer.Path) != "kube-apiserver" {
+		t.Errorf("the paths of the programs are %q and %q", plane.Etcd.Path, plane.APIServer.Path)
 	}
 	if err := env.Stop(); err != nil {
 		t.Fatal(err)

@@ -24,7 +24,7 @@ type ControlPlane struct {
 	Etcd *Etcd
 
 	// KubectlPath is the program that KubeCtl and AuthenticatedUser.Kubectl run. If it is empty, the variables TEST_ASSET_KUBECTL
-	// and KUBEBUILDER_ASSETS are used, and then PATH.
+	// and KUBEBUILDER_ASSETS are used, and then PATH. Start sets it if it finds one.
 	KubectlPath string
 
 	assets string // the folder to search for programs
@@ -67,6 +67,9 @@ func (p *ControlPlane) Start() error {
 	server.data = etcd.DataDir
 	if err := server.Start(); err != nil {
 		return errors.Join(err, p.Stop())
+	}
+	if p.KubectlPath == "" {
+		p.KubectlPath, _ = findKubectl("", p.assets) // KubeCtl.Run reports that there is none
 	}
 	return nil
 }

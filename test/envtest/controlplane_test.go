@@ -269,10 +269,8 @@ func TestTimeoutsByVariable(t *testing.T) {
 
 func TestVariablesThatMakeNoSense(t *testing.T) {
 	for name, value := range map[string]string{
-		"KUBEBUILDER_CONTROLPLANE_START_TIMEOUT":  "soon",
-		"KUBEBUILDER_CONTROLPLANE_STOP_TIMEOUT":   "-1s",
-		"KUBEBUILDER_ATTACH_CONTROL_PLANE_OUTPUT": "maybe",
-		"USE_EXISTING_CLUSTER":                    "perhaps",
+		"KUBEBUILDER_CONTROLPLANE_START_TIMEOUT": "soon",
+		"KUBEBUILDER_CONTROLPLANE_STOP_TIMEOUT":  "-1s",
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Setenv(name, value)
@@ -280,6 +278,12 @@ func TestVariablesThatMakeNoSense(t *testing.T) {
 			says(t, err, name, value)
 		})
 	}
+}
+
+func TestVariablesThatAreIgnored(t *testing.T) {
+	t.Setenv("KUBEBUILDER_ATTACH_CONTROL_PLANE_OUTPUT", "maybe")
+	t.Setenv("KUBEBUILDER_CONTROLPLANE_STOP_TIMEOUT", "0")
+	start(t, &envtest.Environment{})
 }
 
 // TestReady measures the time of a start. The limit has some reserve for a busy machine.

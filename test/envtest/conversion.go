@@ -4,9 +4,6 @@
 package envtest
 
 import (
-	"errors"
-	"fmt"
-
 	apiextensionsv1 "k8s.io/apiextensions-apiserver/pkg/apis/apiextensions/v1"
 	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/apimachinery/pkg/runtime/schema"
@@ -32,11 +29,7 @@ func withConversion(crds []*apiextensionsv1.CustomResourceDefinition, scheme *ru
 			continue
 		}
 		kind := schema.GroupKind{Group: crd.Spec.Group, Kind: crd.Spec.Names.Kind}
-		convertible, err := converts(scheme, kind)
-		if err != nil {
-			return nil, fmt.Errorf("conversion of %s: %w", kind, err)
-		}
-		if !convertible && !o.IgnoreSchemeConvertible {
+		if !o.IgnoreSchemeConvertible && !converts(scheme, kind) {
 			if byService(crd.Spec.Conversion) {
 				crd.Spec.Conversion = nil
 			}
@@ -58,28 +51,30 @@ func withConversion(crds []*apiextensionsv1.CustomResourceDefinition, scheme *ru
 	return out, nil
 }
 
-// byService reports whether a conversion calls a Service in the cluster.
+// byService reports whether a conversion needs a webhook and has no URL for it, so that only a Service in a cluster could answer.
 func byService(c *apiextensionsv1.CustomResourceConversion) bool {
-	return c != nil && c.Webhook != nil && (c.Webhook.ClientConfig == nil || c.Webhook.ClientConfig.URL == nil)
+	if c == nil || c.Webhook == nil {
+		return c != nil && c.Strategy == apiextensionsv1.WebhookConverter
+	}
+	return c.Webhook.ClientConfig == nil || c.Webhook.ClientConfig.URL == nil
 }
 
-// converts reports whether the Go types of a kind can be converted. If only some of its versions can, the result is false, as in
-// controller-runtime.
-func converts(scheme *runtime.Scheme, kind schema.GroupKind) (bool, error) {
+// converts reports whether the Go types of a kind can be converted. If only some of its versions can, or if the scheme has no Go
+// type of their own for them, the result is false, as in controller-runtime.
+func converts(scheme *runtime.Scheme, kind schema.GroupKind) bool {
+	var reason error
 	for _, gv := range scheme.VersionsForGroupKind(kind) {
-		if gv.Version == runtime.APIVersionInternal {
+		obj, err := scheme.New(gv.WithKind(kind.Kind))
+		if err != nil || gv.Version == runtime.APIVersionInternal || apiutil.FormOf(obj) != apiutil.Typed {
 			continue
 		}
-		obj, err := scheme.New(gv.WithKind(kind.Kind))
-		if err != nil {
-			return false, err
+		var ok bool
+		if ok, reason = conversion.IsConvertible(scheme, obj); reason == nil {
+			return ok
 		}
-		ok, err := conversion.IsConvertible(scheme, obj)
-		if _, partial := errors.AsType[conversion.PartialImplementationError](err); partial {
-			logger.Info("no conversion webhook", "kind", kind, "reason", err.Error())
-			return false, nil
-		}
-		return ok, err
 	}
-	return false, nil
+	if reason != nil {
+		logger.Info("no conversion webhook", "kind", kind, "reason", reason.Error())
+	}
+	return false
 }

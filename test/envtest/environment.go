@@ -11,6 +11,7 @@ import (
 	"os"
 	"slices"
 	"strconv"
+	"strings"
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
@@ -110,7 +111,7 @@ type Environment struct {
 	WithoutControllers []string
 
 	// UseExistingCluster uses an existing cluster instead of starting a server: that of Config, or of package client/config. If it
-	// is nil, the variable USE_EXISTING_CLUSTER is used. By default, a server is started.
+	// is nil, the variable USE_EXISTING_CLUSTER is used: only the word true, in any letter case, selects the existing cluster.
 	UseExistingCluster *bool
 
 	// ControlPlaneStartTimeout is the time limit until the server is ready. If it is zero, the variable
@@ -135,12 +136,8 @@ func (e *Environment) Start() (*rest.Config, error) {
 	if e.started {
 		return nil, errors.New("envtest: this Environment runs already; call Stop before Start")
 	}
-	existing, err := e.usesExisting()
-	if err != nil {
-		return nil, err
-	}
 	start := e.startControlPlane
-	if existing {
+	if e.usesExisting() {
 		start = e.findCluster
 	}
 	if err := start(); err != nil {
@@ -153,24 +150,19 @@ func (e *Environment) Start() (*rest.Config, error) {
 	return e.Config, nil
 }
 
-func (e *Environment) usesExisting() (bool, error) {
+// usesExisting accepts only the word true, as controller-runtime does: a test must not write to a real cluster by surprise.
+func (e *Environment) usesExisting() bool {
 	if e.UseExistingCluster != nil {
-		return *e.UseExistingCluster, nil
+		return *e.UseExistingCluster
 	}
-	return boolean(envExisting)
-}
-
-// boolean reads an environment variable that is true or false.
-func boolean(name string) (bool, error) {
-	text := os.Getenv(name)
-	if text == "" {
-		return false, nil
+	switch text := os.Getenv(envExisting); strings.ToLower(text) {
+	case "true":
+		return true
+	case "", "false":
+	default:
+		logger.Info("starting a server, because only the value true selects the existing cluster", envExisting, text)
 	}
-	value, err := strconv.ParseBool(text)
-	if err != nil {
-		return false, fmt.Errorf("envtest: %s=%s is neither true nor false", name, text)
-	}
-	return value, nil
+	return false
 }
 
 // timeout returns the field, the value of the variable, or 20 s.
@@ -180,10 +172,10 @@ func timeout(field time.Duration, name string) (time.Duration, error) {
 		return orDefault(field, defaultTimeout), nil
 	}
 	value, err := time.ParseDuration(text)
-	if err != nil || value <= 0 {
+	if err != nil || value < 0 {
 		return 0, fmt.Errorf("envtest: %s=%s is not a time such as 90s", name, text)
 	}
-	return value, nil
+	return orDefault(value, defaultTimeout), nil
 }
 
 // findCluster finds the existing cluster and checks the connection.
@@ -201,21 +193,25 @@ func (e *Environment) findCluster() error {
 			return err
 		}
 	}
-	if err := readDefaultNamespace(e.Config); err != nil {
+	if err := awaitDefaultNamespace(e.Config); err != nil {
 		return fmt.Errorf("envtest: the existing cluster at %s does not let its namespace default be read: %w; is the kubeconfig stale? Correct it, or leave out UseExistingCluster and %s to have a server started", e.Config.Host, err, envExisting)
 	}
 	return nil
 }
 
-// readDefaultNamespace returns an error if the namespace default cannot be read.
-func readDefaultNamespace(cfg *rest.Config) error {
+// awaitDefaultNamespace waits until the namespace default can be read. Kubernetes creates it after the server has become ready.
+func awaitDefaultNamespace(cfg *rest.Config) error {
 	cfg = rest.CopyConfig(cfg)
 	cfg.Timeout = namespaceWait
 	c, err := ownClient(cfg)
 	if err != nil {
 		return err
 	}
-	return c.Get(context.Background(), client.ObjectKey{Name: metav1.NamespaceDefault}, &corev1.Namespace{})
+	ctx, cancel := context.WithTimeout(context.Background(), namespaceWait)
+	defer cancel()
+	return pollServer(ctx, probeEvery, func(ctx context.Context) error {
+		return c.Get(ctx, client.ObjectKey{Name: metav1.NamespaceDefault}, &corev1.Namespace{})
+	})
 }
 
 // startControlPlane starts a server.
@@ -228,10 +224,7 @@ func (e *Environment) startControlPlane() error {
 	if err != nil {
 		return err
 	}
-	attach, err := boolean(envAttach)
-	if err != nil {
-		return err
-	}
+	attach, _ := strconv.ParseBool(os.Getenv(envAttach)) // any other value is false
 	plane := &e.ControlPlane
 	server, etcd := plane.GetAPIServer(), plane.etcd()
 	server.without, server.cluster = e.WithoutControllers, e.Cluster
@@ -259,10 +252,7 @@ func (e *Environment) startControlPlane() error {
 	if server.admin != nil {
 		return nil // the embedded server has its namespaces when it is ready
 	}
-	// Kubernetes creates the namespace when the server is ready.
-	ctx, cancel := context.WithTimeout(context.Background(), namespaceWait)
-	defer cancel()
-	return poll(ctx, probeEvery, func() error { return readDefaultNamespace(e.Config) })
+	return awaitDefaultNamespace(e.Config)
 }
 
 func orWriter(w, otherwise io.Writer) io.Writer {

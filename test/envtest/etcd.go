@@ -23,6 +23,7 @@ type Etcd struct {
 	URL *url.URL
 
 	// Path is the program of a real etcd. If it is empty, the variables TEST_ASSET_ETCD and KUBEBUILDER_ASSETS are used.
+	// Start sets it to the program that it runs.
 	Path string
 
 	// Args are arguments for a real etcd. Each is a template for this struct, such as --data-dir={{ .DataDir }}. If there are any,
@@ -73,6 +74,7 @@ func (e *Etcd) Start() error {
 		}
 		return nil
 	}
+	e.Path = path
 	if err := e.start(path); err != nil {
 		stopped := e.Stop() // after this, its output is complete
 		return errors.Join(fmt.Errorf("envtest: %w", err), stopped)

@@ -4,12 +4,17 @@
 package envtest_test
 
 import (
+	"errors"
+	"net/http"
 	"os"
 	"path/filepath"
+	"strings"
+	"sync/atomic"
 	"testing"
 
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/client-go/rest"
 	"k8s.io/client-go/tools/clientcmd"
 
 	"github.com/wherry-dev/wherry/test/envtest"
@@ -74,6 +79,49 @@ func TestExistingCluster(t *testing.T) {
 			}
 		})
 	}
+}
+
+// TestOnlyTrueMeansTheExistingCluster guards the developer's cluster. The other environment is the one that the kubeconfig names.
+func TestOnlyTrueMeansTheExistingCluster(t *testing.T) {
+	other := &envtest.Environment{}
+	existing := start(t, other)
+	t.Setenv("KUBECONFIG", filepath.Join(folder(t, map[string]string{"config": string(other.KubeConfig)}), "config"))
+	t.Setenv("USE_EXISTING_CLUSTER", "1")
+	before := logged.len()
+	if cfg := start(t, &envtest.Environment{}); strings.TrimSuffix(cfg.Host, "/") == strings.TrimSuffix(existing.Host, "/") {
+		t.Errorf("used the existing cluster at %s", cfg.Host)
+	}
+	if len(logged.since(before, "USE_EXISTING_CLUSTER")) != 1 {
+		t.Errorf("the log does not name the variable once: %q", logged.since(before, ""))
+	}
+}
+
+type roundTripper func(*http.Request) (*http.Response, error)
+
+func (f roundTripper) RoundTrip(r *http.Request) (*http.Response, error) { return f(r) }
+
+// TestConfigsThatWrapTheTransport loses the first request to an existing cluster, and that of a user who was made from such a config.
+func TestConfigsThatWrapTheTransport(t *testing.T) {
+	owner := &envtest.Environment{}
+	cfg := rest.CopyConfig(start(t, owner))
+	var requests atomic.Int32
+	cfg.Wrap(func(next http.RoundTripper) http.RoundTripper {
+		return roundTripper(func(r *http.Request) (*http.Response, error) {
+			if requests.Add(1) == 1 {
+				return nil, errors.New("the request was lost")
+			}
+			return next.RoundTrip(r)
+		})
+	})
+	user, err := owner.AddUser(envtest.User{Name: "u"}, cfg)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if _, err := clientset(t, user.Config()).Discovery().ServerVersion(); err == nil || !strings.Contains(err.Error(), "was lost") {
+		t.Errorf("the user's request did not go through WrapTransport: %v", err)
+	}
+	requests.Store(0)
+	start(t, &envtest.Environment{UseExistingCluster: new(true), Config: cfg})
 }
 
 func TestStaleKubeconfig(t *testing.T) {

@@ -4,8 +4,11 @@
 package envtest
 
 import (
+	"context"
+	"os/exec"
 	"slices"
 	"strings"
+	"time"
 )
 
 // minimalFlags are flags of kube-apiserver that are always set. defaultFlags are set unless the deprecated Args are used. Both are
@@ -23,6 +26,20 @@ var (
 		"service-cluster-ip-range":  {"10.0.0.0/24"},
 	}
 )
+
+// endWatchesFlag makes a real kube-apiserver end its watches when it stops. Without it, the server waits a minute for their clients.
+// It exists since Kubernetes 1.27.
+const endWatchesFlag = "shutdown-watch-termination-grace-period"
+
+// hasFlag reports whether the help of a program names a flag.
+func hasFlag(path, name string, limit time.Duration) bool {
+	ctx, cancel := context.WithTimeout(context.Background(), limit)
+	defer cancel()
+	cmd := exec.CommandContext(ctx, path, "--help")
+	cmd.WaitDelay = time.Second     // a script may leave a child that holds the output open
+	help, _ := cmd.CombinedOutput() // a broken program is reported when it starts
+	return strings.Contains(string(help), "--"+name)
+}
 
 // DefaultKubeAPIServerFlags are flags for APIServer.Args, which otherwise have no defaults.
 //

@@ -7,6 +7,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io/fs"
 	"net"
 	"os"
 	"path/filepath"
@@ -48,8 +49,8 @@ type WebhookInstallOptions struct {
 	// LocalServingPort is the port of the webhook server. If it is zero, it is set to a free port.
 	LocalServingPort int
 
-	// LocalServingCertDir is the folder with the webhook server's tls.crt and tls.key. If it is empty, it is set to a temporary
-	// folder, which Cleanup removes.
+	// LocalServingCertDir is the folder with the webhook server's tls.crt and tls.key. If a certificate must be created and
+	// the folder is not named, does not exist or already has one, it is set to a temporary folder, which Cleanup removes.
 	LocalServingCertDir string
 
 	// LocalServingCAData contains the certificates with which the API server verifies the webhook server, in PEM format. If you set
@@ -161,7 +162,7 @@ func (o *WebhookInstallOptions) certify() error {
 	if err != nil {
 		return err
 	}
-	if o.LocalServingCertDir == "" {
+	if !takesCertificate(o.LocalServingCertDir) {
 		dir, err := os.MkdirTemp("", "envtest-webhook-")
 		if err != nil {
 			return err
@@ -175,6 +176,12 @@ func (o *WebhookInstallOptions) certify() error {
 	}
 	o.LocalServingCAData, o.madeCert = ca.bundle(), true
 	return nil
+}
+
+// takesCertificate reports whether dir exists, and has no certificate or key that a new one would replace.
+func takesCertificate(dir string) bool {
+	entries, err := os.ReadDir(dir)
+	return err == nil && !slices.ContainsFunc(entries, func(e fs.DirEntry) bool { return e.Name() == webhookCert || e.Name() == webhookKey })
 }
 
 // read adds the configurations in Paths. They replace others with the same name, unless they call nothing: such a one is a patch

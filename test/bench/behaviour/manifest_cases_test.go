@@ -19,7 +19,9 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/webhook/admission"
 )
 
-func manifestCases() []testCase {
+func manifestCases() []testCase { return append(manifestFileCases(), envtestCases()...) }
+
+func manifestFileCases() []testCase {
 	definition := func(plural string) string {
 		b, err := crd(plural, "Thing", "Namespaced").MarshalJSON()
 		utilruntime.Must(err)

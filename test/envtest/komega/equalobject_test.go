@@ -51,6 +51,7 @@ func TestEqualObject(t *testing.T) {
 		{"a field", pod(), pod(func(p *corev1.Pod) { p.Name = "q" }), nil, `metadata.name: "q", want "p"`},
 		{"a field by JSON ignored", pod(), pod(func(p *corev1.Pod) { p.Name = "q" }), options{komega.IgnorePaths{"metadata.name"}}, ""},
 		{"a field by Go ignored", pod(), pod(func(p *corev1.Pod) { p.Name = "q" }), options{komega.IgnorePaths{"ObjectMeta.Name"}}, ""},
+		{"an empty path ignored", pod(), pod(func(p *corev1.Pod) { p.Name = "q" }), options{komega.IgnorePaths{""}}, `metadata.name: "q", want "p"`},
 		{"a field whose name goes on", pod(), pod(func(p *corev1.Pod) { p.Namespace = "n" }), options{komega.IgnorePaths{"metadata.name"}}, `metadata.namespace: "n", want ""`},
 		{"a field that JSON inlines", pod(), pod(func(p *corev1.Pod) { p.Kind = "" }), options{komega.IgnorePaths{"kind"}}, ""},
 		{"all of it ignored", pod(), pod(func(p *corev1.Pod) { p.Name, p.Labels = "q", nil }), options{komega.IgnorePaths{"metadata"}}, ""},

@@ -90,5 +90,8 @@ func parse(text string) []string {
 		steps = append(steps, text[:end])
 		text = text[end:]
 	}
+	if len(steps) == 0 {
+		return []string{""} // without steps, it would match every field
+	}
 	return steps
 }
