@@ -37,7 +37,9 @@ const (
 
 // suites are the packages that run, the slowest first.
 var suites = []suite{
-	{dir: "bench/stock"},
+	{dir: "bench/stock", omitted: []omission{
+		{name: "TestCurrentEtcd", reason: "needs a server that streams lists", before: streamsLists},
+	}},
 	{dir: "replicaset", omitted: []omission{
 		{name: "TestFaults", reason: needsSnapshots},
 		{name: behaviour + "a_new_ReplicaSet_with_the_name_of_a_deleted_one", reason: needsCollector},

@@ -29,11 +29,11 @@ const (
 var testedVersions = []string{"1.29", "1.34"}
 
 // launcher starts kube-apiserver for every suite. It moves the addresses that envtest leaves elsewhere to loopback, because a stock
-// server dials ClusterIPs. Without the last flag, a server with open watches takes a minute to stop.
+// server dials ClusterIPs.
 const launcher = `#!/bin/sh
 export GOGC=300 # a start takes less CPU time
 exec "$KUBEBUILDER_ASSETS/kube-apiserver" "$@" --advertise-address=127.0.0.1 --endpoint-reconciler-type=none \
-	--service-cluster-ip-range=127.1.0.0/24 --shutdown-send-retry-after=true
+	--service-cluster-ip-range=127.1.0.0/24
 `
 
 // release is a kube-apiserver with its etcd.
@@ -41,20 +41,22 @@ type release struct {
 	folder   string
 	minor    int    // 29 for Kubernetes 1.29
 	launcher string // the path of the script
+	etcd     string // the path of the program
 }
 
 // environment returns the variables that make envtest start this release and nothing else.
 func (r release) environment() []string {
 	return []string{
-		program.Env + "=", "USE_EXISTING_CLUSTER=", "TEST_ASSET_ETCD=",
+		program.Env + "=", "USE_EXISTING_CLUSTER=", "TEST_ASSET_ETCD=" + r.etcd,
 		"KUBEBUILDER_ASSETS=" + r.folder, "TEST_ASSET_KUBE_APISERVER=" + r.launcher,
 		// kube-apiserver cannot ask an old etcd for its progress, and fails a watch without a version unless it learns it in 3 s.
+		// A current etcd ignores this variable.
 		"ETCD_EXPERIMENTAL_WATCH_PROGRESS_NOTIFY_INTERVAL=1s",
 		"WHERRY_STOCK_SCENARIOS=true",
 	}
 }
 
-// findReleases returns the releases to test, and writes their launcher to the folder work.
+// findReleases returns the releases to test, and writes their launcher, and an etcd if they need one, to the folder work.
 func findReleases(ctx context.Context, work string) ([]release, error) {
 	folders := filepath.SplitList(os.Getenv(envFolders))
 	if len(folders) == 0 {
@@ -81,7 +83,11 @@ func findReleases(ctx context.Context, work string) ([]release, error) {
 			return nil, fmt.Errorf("%w: %s", err, howToGet)
 		}
 		fmt.Printf("Kubernetes 1.%d is in %s\n", minor, folder)
-		releases = append(releases, release{folder: folder, minor: minor, launcher: script})
+		etcd, err := etcdFor(ctx, minor, folder, work)
+		if err != nil {
+			return nil, err
+		}
+		releases = append(releases, release{folder: folder, minor: minor, launcher: script, etcd: etcd})
 	}
 	return releases, os.WriteFile(script, []byte(launcher), 0o700)
 }

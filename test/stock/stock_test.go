@@ -33,6 +33,11 @@ func TestPlanIsComplete(t *testing.T) {
 			t.Errorf("test/%s starts a server: add it to suites or omittedSuites", dir)
 		}
 	}
+	scenarios, err := os.ReadFile("../bench/stock/server_test.go")
+	if err != nil {
+		t.Fatal(err)
+	}
+	sources["bench/stock"] = string(scenarios)
 	for _, s := range suites {
 		for _, o := range s.omitted {
 			if test, _, _ := strings.Cut(o.name, "/"); !strings.Contains(sources[s.dir], "func "+test+"(") {
