@@ -54,6 +54,9 @@ func diff(from, to any) []jsonpatch.Operation {
 
 // diffTexts is diff for JSON texts.
 func diffTexts(from, to []byte) ([]jsonpatch.Operation, error) {
+	if bytes.Equal(from, to) {
+		return nil, nil
+	}
 	original, err := parse(from)
 	if err != nil {
 		return nil, fmt.Errorf("original object: %w", err)

@@ -21,8 +21,6 @@ type Response struct {
 	admissionv1.AdmissionResponse
 }
 
-var jsonPatchType = admissionv1.PatchTypeJSONPatch
-
 // Complete sets the UID of the request, the status code if it is missing, and
 // Patch.
 func (r *Response) Complete(req Request) error {
@@ -40,8 +38,7 @@ func (r *Response) Complete(req Request) error {
 	if err != nil {
 		return err
 	}
-	kind := jsonPatchType // a copy, because the handler can modify the response
-	r.Patch, r.PatchType = patch, &kind
+	r.Patch, r.PatchType = patch, new(admissionv1.PatchTypeJSONPatch)
 	return nil
 }
 
@@ -86,16 +83,17 @@ func ValidationResponse(allowed bool, message string) Response {
 }
 
 // PatchResponseFromRaw allows the request and changes the JSON document
-// original to current. It returns an Errored response if one of them is
-// invalid. Large integers are compared exactly.
+// original to current. If they are equal, or both empty as for DELETE, the
+// response has no patch. It is an Errored response if one of them is invalid.
+// Large integers are compared exactly.
 func PatchResponseFromRaw(original, current []byte) Response {
 	patches, err := diffTexts(original, current)
 	if err != nil {
 		return Errored(http.StatusInternalServerError, err)
 	}
-	kind := jsonPatchType
-	return Response{
-		Patches:           patches,
-		AdmissionResponse: admissionv1.AdmissionResponse{Allowed: true, PatchType: &kind},
+	response := Response{Patches: patches, AdmissionResponse: admissionv1.AdmissionResponse{Allowed: true}}
+	if len(patches) > 0 { // the API server rejects a patch type without a patch
+		response.PatchType = new(admissionv1.PatchTypeJSONPatch)
 	}
+	return response
 }
