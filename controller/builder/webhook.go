@@ -51,7 +51,8 @@ type WebhookBuilder[T runtime.Object] struct {
 }
 
 // WebhookManagedBy starts the definition of the webhooks for object's kind.
-// Only the type of object is used.
+// object should be empty: WithCustomDefaulter and WithCustomValidator decode
+// each request into a copy of it.
 func WebhookManagedBy[T runtime.Object](m manager.Manager, object T) *WebhookBuilder[T] {
 	return &WebhookBuilder[T]{mgr: m, object: object}
 }
@@ -156,13 +157,21 @@ func (blder *WebhookBuilder[T]) validate() error {
 	}
 	addIf(apiutil.IsNil(blder.mgr), "the manager is nil")
 	addIf(apiutil.IsNil(blder.object), "the object given to WebhookManagedBy is nil")
-	typed := !apiutil.IsNil(blder.defaulter) || !apiutil.IsNil(blder.validator)
+	typed := blder.defaulter != nil || blder.validator != nil
 	addIf(typed && reflect.TypeFor[T]().Kind() != reflect.Pointer,
 		fmt.Sprintf("WithDefaulter and WithValidator need a pointer to a struct, not %s: pass an object of that type to WebhookManagedBy", reflect.TypeFor[T]()))
-	addIf(!apiutil.IsNil(blder.defaulter) && !apiutil.IsNil(blder.customDefaulter), "both WithDefaulter and WithCustomDefaulter are called")
-	addIf(!apiutil.IsNil(blder.validator) && !apiutil.IsNil(blder.customValidator), "both WithValidator and WithCustomValidator are called")
-	for _, path := range []string{blder.defaulterPath, blder.validatorPath} {
+	addIf(blder.defaulter != nil && blder.customDefaulter != nil,
+		"only one of Defaulter or CustomDefaulter can be set: call WithDefaulter or WithCustomDefaulter")
+	addIf(blder.validator != nil && blder.customValidator != nil,
+		"only one of Validator or CustomValidator can be set: call WithValidator or WithCustomValidator")
+	checkPath := func(path string) {
 		addIf(path != "" && !validPath.MatchString(path), fmt.Sprintf("the path %q is invalid: it must match %s", path, validPath))
+	}
+	if blder.defaulter != nil || blder.customDefaulter != nil {
+		checkPath(blder.defaulterPath)
+	}
+	if blder.validator != nil || blder.customValidator != nil {
+		checkPath(blder.validatorPath)
 	}
 	return errors.Join(errs...)
 }
@@ -204,9 +213,9 @@ func (blder *WebhookBuilder[T]) registerConverter(kind schema.GroupVersionKind) 
 func (blder *WebhookBuilder[T]) mutatingWebhook() *admission.Webhook {
 	scheme := blder.mgr.GetScheme()
 	switch {
-	case !apiutil.IsNil(blder.defaulter):
+	case blder.defaulter != nil: // a nil pointer can have working methods
 		return admission.WithDefaulter(scheme, blder.defaulter, blder.defaulterOptions...)
-	case !apiutil.IsNil(blder.customDefaulter):
+	case blder.customDefaulter != nil:
 		return admission.WithCustomDefaulter(scheme, blder.object, blder.customDefaulter, blder.defaulterOptions...)
 	default:
 		return nil
@@ -216,9 +225,9 @@ func (blder *WebhookBuilder[T]) mutatingWebhook() *admission.Webhook {
 func (blder *WebhookBuilder[T]) validatingWebhook() *admission.Webhook {
 	scheme := blder.mgr.GetScheme()
 	switch {
-	case !apiutil.IsNil(blder.validator):
+	case blder.validator != nil:
 		return admission.WithValidator(scheme, blder.validator)
-	case !apiutil.IsNil(blder.customValidator):
+	case blder.customValidator != nil:
 		return admission.WithCustomValidator(scheme, blder.object, blder.customValidator)
 	default:
 		return nil
@@ -265,9 +274,19 @@ func webhookPath(verb string, kind schema.GroupVersionKind, custom string) strin
 // kind share /convert, and two builders can be used for one kind.
 func (blder *WebhookBuilder[T]) serve(path string, hook http.Handler) {
 	server := blder.mgr.GetWebhookServer()
-	if _, pattern := server.WebhookMux().Handler(&http.Request{URL: &url.URL{Path: path}}); pattern == path {
+	if isServed(server.WebhookMux(), path) {
 		blder.mgr.GetLogger().Info("Skip registering a webhook: the path is already served", "path", path)
 		return
 	}
 	server.Register(path, hook)
+}
+
+// isServed reports whether mux has a handler for exactly this path. A user's own
+// server may have no mux before its first registration.
+func isServed(mux *http.ServeMux, path string) bool {
+	if mux == nil {
+		return false
+	}
+	_, pattern := mux.Handler(&http.Request{URL: &url.URL{Path: path}})
+	return pattern == path
 }

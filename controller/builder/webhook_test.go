@@ -148,6 +148,48 @@ func TestWebhookPaths(t *testing.T) {
 	}
 }
 
+// stateless is a defaulter that works as a nil pointer.
+type stateless struct{}
+
+func (*stateless) Default(_ context.Context, pod *corev1.Pod) error {
+	pod.Name = "defaulted"
+	return nil
+}
+
+func TestNilPointerAsDefaulter(t *testing.T) {
+	w := newFakeWebhookManager(t)
+	var defaulter *stateless
+	if err := WebhookManagedBy(w, &corev1.Pod{}).WithDefaulter(defaulter).Complete(); err != nil {
+		t.Fatal(err)
+	}
+	if answer := w.review("/mutate--v1-pod", `{}`); answer == nil || !strings.Contains(string(answer.Patch), "defaulted") {
+		t.Errorf("got %+v", answer)
+	}
+}
+
+func TestUnusedPathIsNotChecked(t *testing.T) {
+	if err := WebhookManagedBy(newFakeWebhookManager(t), &corev1.Pod{}).WithDefaulterCustomPath("bad path").Complete(); err != nil {
+		t.Error(err)
+	}
+}
+
+// serverWithoutMux is a user's server that routes requests in its own way.
+type serverWithoutMux struct {
+	webhook.Server
+	paths []string
+}
+
+func (s *serverWithoutMux) Register(path string, _ http.Handler) { s.paths = append(s.paths, path) }
+func (*serverWithoutMux) WebhookMux() *http.ServeMux             { return nil }
+
+func TestServerWithoutMux(t *testing.T) {
+	w, server := newFakeWebhookManager(t), &serverWithoutMux{}
+	w.server = server
+	if err := WebhookManagedBy(w, &corev1.Pod{}).WithValidator(hooks[*corev1.Pod]{}).Complete(); err != nil || len(server.paths) != 1 {
+		t.Errorf("registered %v, %v", server.paths, err)
+	}
+}
+
 func TestNoServerWithoutWebhooks(t *testing.T) {
 	w := newFakeWebhookManager(t)
 	if err := WebhookManagedBy(w, &corev1.Pod{}).Complete(); err != nil {
@@ -165,12 +207,13 @@ func TestInvalidWebhookBuilder(t *testing.T) {
 	}{
 		"nil manager": {func(*fakeWebhookManager) error { return WebhookManagedBy(nil, &corev1.Pod{}).Complete() }, []string{"manager is nil"}},
 		"nil object": {func(w *fakeWebhookManager) error {
-			return WebhookManagedBy[*corev1.Pod](w, nil).WithDefaulterCustomPath("bad path").WithValidatorCustomPath("/a//b").Complete()
+			return WebhookManagedBy[*corev1.Pod](w, nil).WithDefaulter(hooks[*corev1.Pod]{}).WithDefaulterCustomPath("bad path").
+				WithValidator(hooks[*corev1.Pod]{}).WithValidatorCustomPath("/a//b").Complete()
 		}, []string{"object given to WebhookManagedBy is nil", `"bad path"`, `"/a//b"`}},
 		"two of each": {func(w *fakeWebhookManager) error {
 			return WebhookManagedBy(w, &corev1.Pod{}).WithDefaulter(hooks[*corev1.Pod]{}).WithCustomDefaulter(hooks[runtime.Object]{}).
 				WithValidator(hooks[*corev1.Pod]{}).WithCustomValidator(hooks[runtime.Object]{}).Complete()
-		}, []string{"WithCustomDefaulter", "WithCustomValidator"}},
+		}, []string{"only one of Defaulter or CustomDefaulter can be set", "only one of Validator or CustomValidator can be set"}},
 		"no type": {func(w *fakeWebhookManager) error {
 			return WebhookManagedBy[runtime.Object](w, &corev1.Pod{}).WithDefaulter(hooks[runtime.Object]{}).Complete()
 		}, []string{"pass an object"}},

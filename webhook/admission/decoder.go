@@ -85,7 +85,11 @@ func (d *decoder) checkKind(obj runtime.Object) error {
 		}
 		kinds = []schema.GroupVersionKind{own}
 	}
-	if !slices.Contains(kinds, kind) {
+	// Objects in tests often have only a kind or only an apiVersion.
+	matches := func(own schema.GroupVersionKind) bool {
+		return (kind.Kind == "" || kind.Kind == own.Kind) && (kind.GroupVersion().Empty() || kind.GroupVersion() == own.GroupVersion())
+	}
+	if !slices.ContainsFunc(kinds, matches) {
 		return fmt.Errorf("unable to decode %s into %T", kind, obj)
 	}
 	return nil

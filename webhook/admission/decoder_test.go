@@ -10,6 +10,7 @@ import (
 
 	admissionv1 "k8s.io/api/admission/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/apimachinery/pkg/runtime"
 
 	"github.com/wherry-dev/wherry/webhook/admission"
@@ -22,10 +23,33 @@ func TestTypeNotInScheme(t *testing.T) {
 		return nil
 	}))
 	answer := ask(t, hook, admissionv1.AdmissionRequest{
-		Operation: admissionv1.Create, Object: raw(`{"apiVersion":"example.com/v1","kind":"Widget","spec":{"colour":"blue"}}`),
+		Operation: admissionv1.Create, Object: raw(`{"apiVersion":"example.com/v1","kind":"Widget","metadata":{},"spec":{"colour":"blue","limits":{}}}`),
 	})
 	if want := `[{"op":"replace","path":"/spec/colour","value":"red"}]`; !answer.Allowed || string(answer.Patch) != want {
 		t.Errorf("got %s, %+v", answer.Patch, answer.Result)
+	}
+}
+
+// wrapper is a type whose zero value cannot be decoded into.
+type wrapper struct{ *unstructured.Unstructured }
+
+func (w *wrapper) DeepCopyObject() runtime.Object { return &wrapper{w.DeepCopy()} }
+
+func TestCustomWebhooksCopyTheirObject(t *testing.T) {
+	prototype := &wrapper{&unstructured.Unstructured{}}
+	rename := defaultWith[runtime.Object](func(_ context.Context, obj runtime.Object) error {
+		obj.(*wrapper).SetName("b")
+		return nil
+	})
+	req := admissionv1.AdmissionRequest{Operation: admissionv1.Create, Object: raw(`{"apiVersion":"x/v1","kind":"Y","metadata":{"name":"a"}}`)}
+	if answer := ask(t, admission.WithCustomDefaulter(nil, prototype, rename), req); string(answer.Patch) != `[{"op":"replace","path":"/metadata/name","value":"b"}]` {
+		t.Errorf("defaulter: %v", answer)
+	}
+	if answer := ask(t, admission.WithCustomValidator(nil, prototype, &recordingValidator[runtime.Object]{}), req); !answer.Allowed { //nolint:staticcheck // still supported
+		t.Errorf("validator: %v", answer)
+	}
+	if prototype.Object != nil {
+		t.Errorf("the object was changed to %v", prototype.Object)
 	}
 }
 

@@ -13,10 +13,11 @@ import (
 	"net/http"
 	"reflect"
 
-	"gomodules.xyz/jsonpatch/v2"
 	admissionv1 "k8s.io/api/admission/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	"k8s.io/apimachinery/pkg/runtime"
+
+	"github.com/wherry-dev/wherry/client/apiutil"
 )
 
 // Defaulter sets default values. Several goroutines can call it at the same
@@ -50,7 +51,8 @@ func WithDefaulter[T runtime.Object](scheme *runtime.Scheme, defaulter Defaulter
 	return newDefaulter(scheme, defaulter, newOf[T](), opts)
 }
 
-// WithCustomDefaulter returns a webhook that calls defaulter for obj's type.
+// WithCustomDefaulter returns a webhook that calls defaulter. Each request is
+// decoded into a copy of obj, which is normally empty.
 //
 // Deprecated: use WithDefaulter.
 func WithCustomDefaulter(scheme *runtime.Scheme, obj runtime.Object, defaulter CustomDefaulter, opts ...DefaulterOption) *Webhook {
@@ -69,18 +71,24 @@ func newDefaulter[T runtime.Object](scheme *runtime.Scheme, defaulter Defaulter[
 }
 
 // newOf returns a function that creates empty objects of type T.
-func newOf[T runtime.Object]() func() T { return newOfType[T](reflect.TypeFor[T]()) }
-
-// newLike returns a function that creates empty objects of obj's type.
-func newLike(obj runtime.Object) func() runtime.Object {
-	return newOfType[runtime.Object](reflect.TypeOf(obj))
-}
-
-func newOfType[T runtime.Object](t reflect.Type) func() T {
-	if t == nil || t.Kind() != reflect.Pointer {
+func newOf[T runtime.Object]() func() T {
+	t := reflect.TypeFor[T]()
+	if t.Kind() != reflect.Pointer {
 		panic(fmt.Sprintf("admission: the object's type must be a pointer to a struct, got %v", t))
 	}
 	return func() T { return reflect.New(t.Elem()).Interface().(T) }
+}
+
+// newLike returns a function that creates copies of obj. The zero value of its
+// type would not do for one that embeds a pointer, such as *Unstructured.
+func newLike(obj runtime.Object) func() runtime.Object {
+	if obj == nil {
+		panic("admission: the object is nil")
+	}
+	if apiutil.IsNil(obj) { // a nil pointer still names a type
+		return func() runtime.Object { return reflect.New(reflect.TypeOf(obj).Elem()).Interface().(runtime.Object) }
+	}
+	return obj.DeepCopyObject
 }
 
 // defaulterHandler calls a defaulter and returns its changes as a patch.
@@ -103,41 +111,37 @@ func (h *defaulterHandler[T]) Handle(ctx context.Context, req Request) Response 
 	if err := h.defaulter.Default(NewContextWithRequest(ctx, req), obj); err != nil {
 		return errorResponse(err)
 	}
-	if h.options.removeUnknownOrOmitable {
-		after, err := json.Marshal(obj)
-		if err != nil {
-			return Errored(http.StatusInternalServerError, err)
-		}
-		return PatchResponseFromRaw(req.Object.Raw, after)
-	}
-	if reflect.DeepEqual(before, obj) {
+	keepUnknown := !h.options.removeUnknownOrOmitable
+	if keepUnknown && reflect.DeepEqual(before, obj) {
 		return Allowed("")
 	}
-	patches, err := patchFor(req.Object.Raw, before, obj)
+	result, err := json.Marshal(obj)
+	if err == nil && keepUnknown {
+		result, err = restore(req.Object.Raw, before, result)
+	}
 	if err != nil {
 		return Errored(http.StatusInternalServerError, err)
 	}
-	return Patched("", patches...)
+	return PatchResponseFromRaw(req.Object.Raw, result)
 }
 
-// patchFor returns the patch that makes the same changes to original as the
-// defaulter made from before to after.
-func patchFor(original []byte, before, after runtime.Object) ([]jsonpatch.Operation, error) {
-	beforeText, beforeErr := json.Marshal(before)
-	afterText, afterErr := json.Marshal(after)
-	if err := cmp.Or(beforeErr, afterErr); err != nil {
+// restore adds to a defaulter's result what was lost when original was decoded
+// into the object before.
+func restore(original []byte, before runtime.Object, result []byte) ([]byte, error) {
+	beforeText, err := json.Marshal(before)
+	if err != nil {
 		return nil, err
 	}
 	if bytes.Equal(bytes.TrimSpace(original), beforeText) { // the usual case for built-in kinds: decoding lost nothing
-		return diffTexts(beforeText, afterText)
+		return result, nil
 	}
 	originalDoc, originalErr := parse(original)
 	beforeDoc, beforeErr := parse(beforeText)
-	afterDoc, afterErr := parse(afterText)
-	if err := cmp.Or(originalErr, beforeErr, afterErr); err != nil {
+	resultDoc, resultErr := parse(result)
+	if err := cmp.Or(originalErr, beforeErr, resultErr); err != nil {
 		return nil, err
 	}
-	return diff(originalDoc, merge(originalDoc, beforeDoc, afterDoc)), nil
+	return json.Marshal(merge(originalDoc, beforeDoc, resultDoc, 0))
 }
 
 // errorResponse returns the response for an error of a defaulter or validator:

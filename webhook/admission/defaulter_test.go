@@ -38,15 +38,15 @@ func TestDefaulter(t *testing.T) {
 		"changed": {
 			object: `{"colour":"","extra":{"n":1.0},"size":0,"ratio":1.50,"big":9007199254740993}}`,
 			change: func(w *Widget) { w.Spec.Colour = "red" },
-			patch:  `[{"op":"replace","path":"/spec/colour","value":"red"}]`,
+			patch:  `[{"op":"replace","path":"/spec/colour","value":"red"},{"op":"add","path":"/spec/limits","value":{}}]`,
 		},
 		"large number": {
-			object: `{"colour":"red"}}`,
+			object: `{"colour":"red","limits":{}}}`,
 			change: func(w *Widget) { w.Spec.Big = 9007199254740993 },
 			patch:  `[{"op":"add","path":"/spec/big","value":9007199254740993}]`,
 		},
 		"label on none": {
-			object: `{"colour":"red"}}`,
+			object: `{"colour":"red","limits":{}}}`,
 			change: func(w *Widget) { w.Labels = map[string]string{"a/b": "c"} },
 			patch:  `[{"op":"add","path":"/metadata/labels","value":{"a/b":"c"}}]`,
 		},
@@ -61,10 +61,12 @@ func TestDefaulter(t *testing.T) {
 				w.Spec.Parts[1].Count = 2
 				w.Spec.Parts = append([]WidgetPart{{Name: "new"}}, w.Spec.Parts...)
 			},
-			patch: `[{"op":"add","path":"/spec/parts/0","value":{"name":"new"}},{"op":"add","path":"/spec/parts/2/count","value":2}]`,
+			patch: `[{"op":"add","path":"/spec/parts/2","value":{"count":2,"extra":2,"name":"b"}},` +
+				`{"op":"replace","path":"/spec/parts/0/name","value":"new"},{"op":"replace","path":"/spec/parts/1/name","value":"a"},` +
+				`{"op":"replace","path":"/spec/parts/1/extra","value":1},{"op":"remove","path":"/spec/parts/0/extra"}]`,
 		},
 		"unknown and empty go if asked": {
-			object:  `{"colour":"red","limits":{"max":0},"extra":{"n":1.0},"size":0,"ratio":1.50}}`,
+			object:  `{"colour":"red","limits":{"max":0},"extra":{"n":1.0},"size":0,"ratio":1.5}}`,
 			change:  func(*Widget) {},
 			options: []admission.DefaulterOption{admission.DefaulterRemoveUnknownOrOmitableFields},
 			patch:   `[{"op":"remove","path":"/spec/limits/max"},{"op":"remove","path":"/spec/extra"},{"op":"remove","path":"/spec/size"}]`,
@@ -196,6 +198,9 @@ func TestDecoder(t *testing.T) {
 		"case matters":     {`{"spec":{"COLOUR":"red"}}`, &Widget{}, true},
 		"nothing":          {``, &Widget{}, false},
 		"other version":    {`{"apiVersion":"example.com/v2","kind":"Widget"}`, &Widget{}, false},
+		"only a kind":      {`{"kind":"Widget"}`, &Widget{}, true},
+		"only a version":   {`{"apiVersion":"example.com/v1"}`, &Widget{}, true},
+		"only other kind":  {`{"kind":"Pod"}`, &Widget{}, false},
 		"not registered":   {`{"apiVersion":"v1","kind":"Pod"}`, &corev1.Pod{}, true},
 		"nil":              {`{}`, (*Widget)(nil), false},
 		"unstructured":     {`{"apiVersion":"a/v9","kind":"Any"}`, &unstructured.Unstructured{}, true},

@@ -8,6 +8,7 @@
 // type. A [Handler] works with the request itself. Package controller/builder
 // registers webhooks with a manager's server.
 //
-// The patch of a defaulter contains only what the defaulter changed. Fields that
-// the Go type does not know and large numbers are not modified.
+// If a defaulter changes an object, the fields that the Go type does not know are
+// kept, and so is the spelling of unchanged values. Fields without omitempty are
+// added with their zero value, as if a Go program had sent the object.
 package admission

@@ -8,6 +8,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"net/http"
+	"net/http/httptest"
 	"strings"
 	"testing"
 
@@ -30,8 +31,8 @@ func TestLimits(t *testing.T) {
 		return admission.Allowed("")
 	})}
 	for says, req := range map[string]admissionv1.AdmissionRequest{
-		"the object has more than 256 levels":                 {UID: "u", Object: raw(nested(4000, "1"))},
-		"the old object has more than 50000 objects in lists": {UID: "u", OldObject: raw(listOf("{}", 50_001))},
+		"the object has more than 256 levels":                  {UID: "u", Object: raw(nested(4000, "1"))},
+		"the old object has more than 200000 objects in lists": {UID: "u", OldObject: raw(listOf("{}", 200_001))},
 	} {
 		answer := ask(t, hook, req)
 		if answer.Allowed || answer.UID != "u" || answer.Result.Code != http.StatusRequestEntityTooLarge || !strings.Contains(answer.Result.Message, says) {
@@ -41,6 +42,43 @@ func TestLimits(t *testing.T) {
 	largest := raw(nested(256, "1"))
 	if answer := ask(t, hook, admissionv1.AdmissionRequest{Object: largest, OldObject: largest}); !answer.Allowed {
 		t.Errorf("at the limit: %+v", answer)
+	}
+}
+
+// TestUnreadableReviewsAreDenied checks the reviews that a user can make an API server send, and that cannot be decoded.
+func TestUnreadableReviewsAreDenied(t *testing.T) {
+	hook := &admission.Webhook{Handler: admission.HandlerFunc(allow)}
+	for _, c := range []struct {
+		version, object, says string
+		code                  int32
+	}{
+		{"admission.k8s.io/v1", `"` + strings.Repeat(`\u003c`, 1_300_000) + `"`, "larger than 7340032 bytes", 413},
+		{"admission.k8s.io/v1beta1", nested(10_000, "1"), "max depth", 400},
+	} {
+		body := strings.NewReader(`{"kind":"AdmissionReview","apiVersion":"` + c.version + `","request":{"uid":"u","object":` + c.object + "}}")
+		req, rec := httptest.NewRequest(http.MethodPost, "/", body), httptest.NewRecorder()
+		req.Header.Set("Content-Type", "application/json")
+		hook.ServeHTTP(rec, req)
+		answer := answerIn(t, rec)
+		if rec.Code != http.StatusOK || answer.Allowed || answer.UID != "u" || answer.Result.Code != c.code ||
+			!strings.Contains(answer.Result.Message, c.says) || !strings.Contains(rec.Body.String(), `"`+c.version+`"`) {
+			t.Errorf("%s: got %d %s", c.says, rec.Code, rec.Body)
+		}
+		if body.Len() > 0 {
+			t.Errorf("%s: %d bytes were not read", c.says, body.Len())
+		}
+	}
+}
+
+// TestStorableObjectsPass fills the 1.5 MiB that etcd stores with small items.
+func TestStorableObjectsPass(t *testing.T) {
+	hook := &admission.Webhook{Handler: admission.HandlerFunc(allow)}
+	for _, item := range []string{"443", `"10.0.0.1"`, `{"x":1}`, `{"x":1,"y":2}`, "[1700000000,2.5]"} {
+		req := admission.Request{}
+		req.Object = raw(listOf(item, (3<<19)/(len(item)+1)))
+		if got := hook.Handle(t.Context(), req); !got.Allowed {
+			t.Errorf("%s: %s", item, got.Result.Message)
+		}
 	}
 }
 
@@ -89,7 +127,7 @@ func TestPatchesOfLongLists(t *testing.T) {
 		{"[1]", listOf("1", 2000), 1},
 		{listOf(`{"name":"a"}`, 2000), listOf(`{"name":"b"}`, 2000), 1},
 		{listOf("1", 2000), listOf("1", 2256), 256},
-		{listOf("1", 2000), listOf("2", 2000), 2000},
+		{listOf("1", 2000), listOf("2", 2000), 1},
 	} {
 		req, want, got := admission.Request{}, `{"a":2,"list":`+c.to+"}", ""
 		req.Object = raw(`{"a":1,"list":` + c.from + "}")

@@ -8,34 +8,37 @@ import (
 	"reflect"
 )
 
-// merge applies the changes from before to after to original. original is the
-// document from the request. before is the same after decoding it into a Go
-// type, and after is the result of the defaulter. This way, fields that the Go
-// type does not know are kept, and empty fields that it adds or omits are not
-// changed.
-func merge(original, before, after any) any {
+// merge returns the document that a defaulter's result stands for. original is
+// the document of the request, before is the same after a trip through the Go
+// type, and after is the result. lists counts the lists above these values.
+//
+// The document is after, with two things from original: the fields that the Go
+// type does not know or omits, and the spelling of values that the defaulter did
+// not change, such as 1h for 1h0m0s.
+func merge(original, before, after any, lists int) any {
 	switch after := after.(type) {
 	case map[string]any:
 		original, isObject := original.(map[string]any)
-		before, wasObject := before.(map[string]any)
-		if isObject && wasObject {
-			return mergeObjects(original, before, after)
+		fields, wasObject := before.(map[string]any)
+		if isObject && (wasObject || before == nil) { // omitzero omits a struct that has only unknown fields
+			return mergeObjects(original, fields, after, lists)
 		}
 	case []any:
 		original, isList := original.([]any)
 		before, wasList := before.([]any)
 		if isList && wasList && len(original) == len(before) {
-			return mergeLists(original, before, after)
+			return mergeLists(original, before, after, lists)
 		}
 	}
 	// Comparing any earlier would read each value once for each level above it.
-	if reflect.DeepEqual(before, after) {
+	if original != nil && reflect.DeepEqual(before, after) {
 		return original
 	}
+	// This includes empty values that the request lacks: the schema may require them, or have defaults inside them.
 	return after
 }
 
-func mergeObjects(original, before, after map[string]any) map[string]any {
+func mergeObjects(original, before, after map[string]any, lists int) map[string]any {
 	merged := maps.Clone(original)
 	for key := range before {
 		if _, stays := after[key]; !stays {
@@ -43,51 +46,19 @@ func mergeObjects(original, before, after map[string]any) map[string]any {
 		}
 	}
 	for key, value := range after {
-		originalValue, inOriginal := original[key]
-		beforeValue, inBefore := before[key]
-		switch {
-		case inOriginal && inBefore:
-			merged[key] = merge(originalValue, beforeValue, value)
-		case !inBefore || !reflect.DeepEqual(beforeValue, value):
-			merged[key] = value
-		}
+		merged[key] = merge(original[key], before[key], value, lists)
 	}
 	return merged
 }
 
-// mergeLists finds the old item for each new one by its name or by its
-// position. Items of one name are paired in their order.
-func mergeLists(original, before, after []any) []any {
-	byName := map[string][]int{}
-	for i, item := range before {
-		byName[nameOf(item)] = append(byName[nameOf(item)], i)
-	}
+func mergeLists(original, before, after []any, lists int) []any {
 	merged := make([]any, len(after))
-	fromEnd := len(before) - len(after)
-	for i, item := range after {
-		name, named := nameOf(item), -1
-		if left := byName[name]; name != "" && len(left) > 0 {
-			named, byName[name] = left[0], left[1:]
-		}
-		switch {
-		case fromEnd == 0 && (name == "" || name == nameOf(before[i])):
-			merged[i] = merge(original[i], before[i], item)
-		case i < len(before) && reflect.DeepEqual(before[i], item):
-			merged[i] = original[i]
-		case i+fromEnd >= 0 && reflect.DeepEqual(before[i+fromEnd], item):
-			merged[i] = original[i+fromEnd]
-		case named >= 0:
-			merged[i] = merge(original[named], before[named], item)
-		default:
-			merged[i] = item
+	for i, old := range matchItems(before, after, lists) {
+		if old == noItem {
+			merged[i] = after[i]
+		} else {
+			merged[i] = merge(original[old], before[old], after[i], lists+1)
 		}
 	}
 	return merged
-}
-
-// nameOf returns the name of a list item, such as a container, or "".
-func nameOf(item any) string {
-	object, _ := item.(map[string]any)
-	name, _ := object["name"].(string)
-	return name
 }

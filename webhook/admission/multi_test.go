@@ -54,13 +54,24 @@ func TestMultiMutatingHandler(t *testing.T) {
 	}
 	for want, bad := range map[string]admission.Response{
 		"merge":             {AdmissionResponse: admissionv1.AdmissionResponse{Allowed: true, PatchType: &merge}},
-		"handler 1 of 2":    admission.Patched("", jsonpatch.NewOperation("remove", "/nothere", nil)),
 		"unexpected end":    {AdmissionResponse: admissionv1.AdmissionResponse{Allowed: true, Patch: []byte("[")}},
 		"unsupported value": admission.Patched("", jsonpatch.NewOperation("add", "/f", func() {})),
 	} {
 		failed := admission.MultiMutatingHandler(answering(bad), answering(label)).Handle(t.Context(), req)
 		if failed.Allowed || failed.Result.Code != http.StatusInternalServerError || !strings.Contains(failed.Result.Message+" unsupported value", want) {
 			t.Errorf("want %q, got %+v", want, failed.Result)
+		}
+	}
+}
+
+// TestPatchesThatDoNotFit checks that patches are collected even if they cannot be applied to the object of a test.
+func TestPatchesThatDoNotFit(t *testing.T) {
+	patch := answering(admission.Patched("", jsonpatch.NewOperation("add", "/a/b", 1)))
+	for _, object := range []string{"", "{}"} {
+		req := admission.Request{AdmissionRequest: admissionv1.AdmissionRequest{Object: raw(object)}}
+		got := admission.MultiMutatingHandler(patch, patch).Handle(t.Context(), req)
+		if want := `[{"op":"add","path":"/a/b","value":1},{"op":"add","path":"/a/b","value":1}]`; !got.Allowed || string(got.Patch) != want {
+			t.Errorf("%q: got %v", object, got)
 		}
 	}
 }

@@ -5,159 +5,133 @@ package admission
 
 import (
 	"bytes"
-	"fmt"
-	"maps"
+	"cmp"
+	"encoding/json"
 	"reflect"
-	"slices"
-	"strconv"
+	"sort"
 	"strings"
 
 	"gomodules.xyz/jsonpatch/v2"
-	"k8s.io/apimachinery/pkg/util/json"
+
+	"github.com/wherry-dev/wherry/webhook/internal/limits"
 )
 
-// parse decodes a JSON document. Numbers become float64, as in other libraries,
-// or int64 if a float64 would round them.
-func parse(text []byte) (any, error) {
-	var document any
-	if err := json.Unmarshal(text, &document); err != nil {
+// Past these limits, a patch replaces whole top-level fields. The object is the
+// same afterwards, but a user cannot make the webhook miss its timeout.
+const (
+	// The library builds the path of each value that it compares, so a long key
+	// above many values takes quadratic time.
+	maxPathLength = 1024
+	// Applying a patch decodes a value once for each level above it.
+	maxPathLevels = 32
+	// Applying a patch copies a list for each insertion and removal.
+	maxOperations = 1000
+)
+
+// diff returns the operations that change the JSON text from into to.
+func diff(from, to []byte) ([]jsonpatch.Operation, error) {
+	operations, err := boundedDiff(from, to)
+	if err != nil {
 		return nil, err
 	}
-	return exactNumbers(document), nil
+	for i := range operations {
+		operations[i].Value = plainNumbers(operations[i].Value)
+	}
+	sort.Slice(operations, func(i, j int) bool { return comesBefore(operations[i], operations[j]) })
+	return operations, nil
 }
 
-func exactNumbers(value any) any {
-	switch value := value.(type) {
-	case map[string]any:
-		for key, field := range value {
-			value[key] = exactNumbers(field)
-		}
-	case []any:
-		for i, item := range value {
-			value[i] = exactNumbers(item)
-		}
-	case int64:
-		if value < 1<<53 && value > -1<<53 {
-			return float64(value)
-		}
+func boundedDiff(from, to []byte) ([]jsonpatch.Operation, error) {
+	// The library descends only where both texts have a value, so one check is enough.
+	if limits.HasLongPath(from, maxPathLength, maxPathLevels) {
+		return replaceFields(from, to)
 	}
-	return value
-}
-
-// diff returns the operations that change from into to. Their order is
-// deterministic.
-func diff(from, to any) []jsonpatch.Operation {
-	var d differ
-	d.values(make([]byte, 0, maxPath), from, to)
-	return d.operations
-}
-
-// diffTexts is diff for JSON texts.
-func diffTexts(from, to []byte) ([]jsonpatch.Operation, error) {
-	if bytes.Equal(from, to) {
-		return nil, nil
+	operations, err := jsonpatch.CreatePatch(from, to)
+	if len(operations) > maxOperations {
+		return replaceFields(from, to)
 	}
-	original, err := parse(from)
-	if err != nil {
-		return nil, fmt.Errorf("original object: %w", err)
-	}
-	current, err := parse(to)
-	if err != nil {
-		return nil, fmt.Errorf("changed object: %w", err)
-	}
-	return diff(original, current), nil
-}
-
-// maxPath is the length of a path past which a changed value is replaced as a
-// whole. Each operation repeats its path, so a long key above many changes
-// would make the size of the patch quadratic.
-const maxPath = 512
-
-// maxDepth is like maxPath for the number of levels. Applying an operation
-// decodes the value once for each of them.
-const maxDepth = 32
-
-func short(path []byte) bool {
-	return len(path) <= maxPath && bytes.Count(path, []byte("/")) < maxDepth
-}
-
-// maxShifts is the number of insertions and removals past which a list is
-// replaced as a whole. The API server and MultiMutatingHandler copy the list
-// for each of them, which would take quadratic time.
-const maxShifts = 256
-
-// differ collects operations. The paths that its methods pass down share one
-// buffer.
-type differ struct{ operations []jsonpatch.Operation }
-
-func (d *differ) add(operation string, path []byte, value any) {
-	d.operations = append(d.operations, jsonpatch.NewOperation(operation, string(path), value))
-}
-
-func (d *differ) values(path []byte, from, to any) {
-	switch to := to.(type) {
-	case map[string]any:
-		if from, ok := from.(map[string]any); ok && short(path) {
-			d.objects(path, from, to)
-			return
-		}
-	case []any:
-		if from, ok := from.([]any); ok && short(path) {
-			d.lists(path, from, to)
-			return
-		}
-	}
-	if !reflect.DeepEqual(from, to) {
-		d.add("replace", path, to)
-	}
+	return operations, err
 }
 
 var pointerEscapes = strings.NewReplacer("~", "~0", "/", "~1")
 
-func (d *differ) objects(path []byte, from, to map[string]any) {
-	below := func(key string) []byte { return append(append(path, '/'), pointerEscapes.Replace(key)...) }
-	for _, key := range slices.Sorted(maps.Keys(to)) {
-		if old, ok := from[key]; ok {
-			d.values(below(key), old, to[key])
-		} else {
-			d.add("add", below(key), to[key])
+// replaceFields returns one operation for each top-level field that differs.
+func replaceFields(fromText, toText []byte) ([]jsonpatch.Operation, error) {
+	fromDocument, fromErr := parse(fromText)
+	toDocument, toErr := parse(toText)
+	if err := cmp.Or(fromErr, toErr); err != nil || reflect.DeepEqual(fromDocument, toDocument) {
+		return nil, err
+	}
+	from, wasObject := fromDocument.(map[string]any)
+	to, isObject := toDocument.(map[string]any)
+	if !wasObject || !isObject {
+		return []jsonpatch.Operation{jsonpatch.NewOperation("replace", "", toDocument)}, nil
+	}
+	var operations []jsonpatch.Operation
+	emit := func(operation, key string) {
+		operations = append(operations, jsonpatch.NewOperation(operation, "/"+pointerEscapes.Replace(key), to[key]))
+	}
+	for key, value := range to {
+		if old, had := from[key]; !had {
+			emit("add", key)
+		} else if !reflect.DeepEqual(old, value) {
+			emit("replace", key)
 		}
 	}
-	for _, key := range slices.Sorted(maps.Keys(from)) {
+	for key := range from {
 		if _, stays := to[key]; !stays {
-			d.add("remove", below(key), nil)
+			emit("remove", key)
 		}
+	}
+	return operations, nil
+}
+
+// comesBefore gives the operations of a diff a fixed order; the library's is that
+// of a map. The order matters only at the end of a list, where the library adds
+// items by rising index or removes them by falling index.
+func comesBefore(a, b jsonpatch.Operation) bool {
+	order := cmp.Or(cmp.Compare(len(a.Path), len(b.Path)), cmp.Compare(a.Path, b.Path))
+	aRemoves, bRemoves := a.Operation == "remove", b.Operation == "remove"
+	switch {
+	case aRemoves != bRemoves:
+		return bRemoves
+	case aRemoves:
+		return order > 0
+	default:
+		return order < 0
 	}
 }
 
-// lists compares two lists. Items with a name, such as containers, are compared
-// with the item of the same name, so that inserting an item needs only one
-// operation. After each step, the patched list contains to[:i+1] and the rest
-// of from.
-func (d *differ) lists(path []byte, from, to []any) {
-	at := func(i int) []byte { return strconv.AppendInt(append(path, '/'), int64(i), 10) }
-	first, shifts := len(d.operations), len(from)+len(to)
-	stays := map[string]bool{}
-	for _, item := range to {
-		stays[nameOf(item)] = true
-	}
-	for i, item := range to {
-		for len(from) > 0 && !stays[nameOf(from[0])] {
-			d.add("remove", at(i), nil)
-			from = from[1:]
+// parse decodes a JSON document. Numbers keep their text.
+func parse(text []byte) (document any, err error) {
+	decoder := json.NewDecoder(bytes.NewReader(text))
+	decoder.UseNumber()
+	err = decoder.Decode(&document)
+	return document, err
+}
+
+// plainNumbers turns each json.Number in value into a float64, which is what
+// programs expect in an operation. An integer that a float64 would round
+// becomes an int64, or stays if it is too large for that.
+func plainNumbers(value any) any {
+	switch value := value.(type) {
+	case map[string]any:
+		for key, field := range value {
+			value[key] = plainNumbers(field)
 		}
-		if len(from) > 0 && nameOf(from[0]) == nameOf(item) {
-			d.values(at(i), from[0], item)
-			from, shifts = from[1:], shifts-2
-		} else {
-			d.add("add", at(i), item)
+	case []any:
+		for i, item := range value {
+			value[i] = plainNumbers(item)
+		}
+	case json.Number:
+		number, err := value.Float64()
+		isExact := number < 1<<53 && number > -1<<53
+		if err == nil && (isExact || strings.ContainsAny(string(value), ".eE")) {
+			return number
+		}
+		if integer, err := value.Int64(); err == nil {
+			return integer
 		}
 	}
-	for range from {
-		d.add("remove", at(len(to)), nil)
-	}
-	if shifts > maxShifts {
-		d.operations = d.operations[:first]
-		d.add("replace", path, to)
-	}
+	return value
 }

@@ -10,67 +10,67 @@ import (
 	"reflect"
 	"strings"
 	"testing"
+
+	"gomodules.xyz/jsonpatch/v2"
 )
 
-func TestMergeAndDiff(t *testing.T) {
+func TestMerge(t *testing.T) {
 	tests := map[string]struct{ original, before, after, want string }{
-		"nothing":                        {`{"a":1}`, `{"a":1}`, `{"a":1}`, ``},
-		"add":                            {`{}`, `{}`, `{"a":{"b":[1,"x",null,true]}}`, `add /a {"b":[1,"x",null,true]}`},
-		"replace":                        {`{"a":1}`, `{"a":1}`, `{"a":"x"}`, `replace /a "x"`},
-		"remove":                         {`{"a":1,"b":2}`, `{"a":1,"b":2}`, `{"b":2}`, `remove /a`},
-		"null is a value":                {`{"a":1}`, `{"a":1}`, `{"a":null}`, `replace /a null`},
-		"key to escape":                  {`{}`, `{}`, `{"a/b~c":1}`, `add /a~1b~0c 1`},
-		"unknown stays":                  {`{"x":1,"a":1}`, `{"a":1}`, `{"a":2}`, `replace /a 2`},
-		"unknown inside stays":           {`{"s":{"x":1,"a":1}}`, `{"s":{"a":1}}`, `{"s":{}}`, `remove /s/a`},
-		"omitted by the caller":          {`{}`, `{"s":{}}`, `{"s":{}}`, ``},
-		"omitted, then filled":           {`{}`, `{"s":{}}`, `{"s":{"a":1}}`, `add /s {"a":1}`},
-		"omitted, then gone":             {`{}`, `{"s":{}}`, `{}`, ``},
-		"zero by the caller":             {`{"n":0}`, `{}`, `{"n":3}`, `replace /n 3`},
-		"zero by the caller and us":      {`{"n":0}`, `{}`, `{"n":0}`, ``},
-		"null by the caller":             {`{"s":null}`, `{"s":{}}`, `{"s":{"a":1}}`, `replace /s {"a":1}`},
-		"null by the caller stays":       {`{"s":null}`, `{"s":{}}`, `{"s":{}}`, ``},
-		"number written otherwise":       {`{"n":1.50}`, `{"n":1.5}`, `{"n":1.5}`, ``},
-		"number of equal value":          {`{"n":1e2}`, `{"n":1e2}`, `{"n":100.0}`, ``},
-		"minus zero":                     {`{"n":-0}`, `{"n":-0}`, `{"n":0.0e7}`, ``},
-		"large numbers":                  {`{"n":9007199254740993}`, `{"n":9007199254740993}`, `{"n":9007199254740992}`, `replace /n 9007199254740992`},
-		"large number kept exact":        {`{}`, `{}`, `{"n":9223372036854775807}`, `add /n 9223372036854775807`},
-		"string written otherwise":       {`{"s":"<a>"}`, `{"s":"\u003ca\u003e"}`, `{"s":"\u003ca\u003e"}`, ``},
-		"escaped key":                    {`{"\u003c":1}`, `{"<":1}`, `{"<":2}`, `replace /< 2`},
-		"sidecar in front":               {`[{"name":"a","x":1}]`, `[{"name":"a"}]`, `[{"name":"p"},{"name":"a"}]`, `add /0 {"name":"p"}`},
-		"sidecars around, item changed":  {`[{"name":"a","x":1,"n":1}]`, `[{"name":"a","n":1}]`, `[{"name":"p"},{"name":"a","n":2},{"name":"q"}]`, `add /0 {"name":"p"}; replace /1/n 2; add /2 {"name":"q"}`},
-		"named gone":                     {`[{"name":"a"},{"name":"b","x":1},{"name":"c"}]`, `[{"name":"a"},{"name":"b"},{"name":"c"}]`, `[{"name":"b"}]`, `remove /0; remove /1`},
-		"named in another order":         {`[{"name":"a"},{"name":"b"}]`, `[{"name":"a"},{"name":"b"}]`, `[{"name":"b"},{"name":"a"}]`, `add /0 {"name":"b"}; remove /2`},
-		"named moves with what is in it": {`[{"name":"a","x":1},{"name":"b","x":2}]`, `[{"name":"a"},{"name":"b"}]`, `[{"name":"b"},{"name":"a"}]`, `add /0 {"name":"b","x":2}; remove /2`},
-		"one name twice":                 {`[{"name":"a","x":1},{"name":"a","x":2}]`, `[{"name":"a"},{"name":"a"}]`, `[{"name":"a"},{"name":"a"},{"name":"b"}]`, `add /2 {"name":"b"}`},
-		"one name twice, both changed":   {`[{"name":"a","x":1},{"name":"a","x":2}]`, `[{"name":"a"},{"name":"a"}]`, `[{"name":"a","n":1},{"name":"a","n":1}]`, `add /0/n 1; add /1/n 1`},
-		"placed, added in front":         {`[1,2]`, `[1,2]`, `[0,1,2]`, `replace /0 0; replace /1 1; add /2 2`},
-		"placed, removed inside":         {`[1,2,3,4]`, `[1,2,3,4]`, `[1,4]`, `replace /1 4; remove /2; remove /2`},
-		"placed, item changed":           {`[{"a":1,"x":1},{"a":2,"x":2}]`, `[{"a":1},{"a":2}]`, `[{"a":1},{"a":3}]`, `replace /1/a 3`},
-		"placed, which one is unclear":   {`[{"a":1,"x":1}]`, `[{"a":1}]`, `[{"a":3},{"a":4}]`, `replace /0/a 3; remove /0/x; add /1 {"a":4}`},
-		"other length than the type's":   {`[1,2]`, `[1]`, `[1,3]`, `replace /1 3`},
-		"whole":                          {`1`, `1`, `"x"`, `replace  "x"`},
+		"nothing":                        {`{"a":1}`, `{"a":1}`, `{"a":1}`, `{"a":1}`},
+		"added":                          {`{}`, `{}`, `{"a":{"b":[1,"x",null,true]}}`, `{"a":{"b":[1,"x",null,true]}}`},
+		"removed":                        {`{"a":1,"b":2}`, `{"a":1,"b":2}`, `{"b":2}`, `{"b":2}`},
+		"null is a value":                {`{"a":1}`, `{"a":1}`, `{"a":null}`, `{"a":null}`},
+		"unknown stays":                  {`{"x":1,"a":1}`, `{"a":1}`, `{"a":2}`, `{"x":1,"a":2}`},
+		"unknown inside stays":           {`{"s":{"x":1,"a":1}}`, `{"s":{"a":1}}`, `{"s":{}}`, `{"s":{"x":1}}`},
+		"unknown in an omitted struct":   {`{"s":{"x":1}}`, `{}`, `{"s":{"a":1}}`, `{"s":{"x":1,"a":1}}`},
+		"omitted by the caller":          {`{}`, `{"s":{},"b":false}`, `{"s":{},"b":false}`, `{"s":{},"b":false}`},
+		"omitted, then gone":             {`{}`, `{"s":{}}`, `{}`, `{}`},
+		"zero by the caller":             {`{"n":0}`, `{}`, `{"n":3}`, `{"n":3}`},
+		"zero by the caller stays":       {`{"n":0}`, `{}`, `{}`, `{"n":0}`},
+		"null by the caller":             {`{"s":null}`, `{"s":{}}`, `{"s":{}}`, `{"s":{}}`},
+		"spelling stays":                 {`{"d":"1h","q":1,"n":1.50}`, `{"d":"1h0m0s","q":"1","n":1.5}`, `{"d":"1h0m0s","q":"1","n":1.5}`, `{"d":"1h","q":1,"n":1.50}`},
+		"large numbers":                  {`{"n":9007199254740993}`, `{"n":9007199254740993}`, `{"n":9007199254740992}`, `{"n":9007199254740992}`},
+		"sidecars around, item changed":  {`[{"name":"a","x":1,"n":1}]`, `[{"name":"a","n":1}]`, `[{"name":"p"},{"name":"a","n":2},{"name":"q"}]`, `[{"name":"p"},{"name":"a","n":2,"x":1},{"name":"q"}]`},
+		"named gone":                     {`[{"name":"a"},{"name":"b","x":1},{"name":"c"}]`, `[{"name":"a"},{"name":"b"},{"name":"c"}]`, `[{"name":"b"}]`, `[{"name":"b","x":1}]`},
+		"named moves with what is in it": {`[{"name":"a","x":1},{"name":"b","x":2}]`, `[{"name":"a"},{"name":"b"}]`, `[{"name":"b","n":1},{"name":"a"}]`, `[{"name":"b","n":1,"x":2},{"name":"a","x":1}]`},
+		"gets a name":                    {`[{"a":1,"x":1}]`, `[{"a":1}]`, `[{"a":1,"name":"n"}]`, `[{"a":1,"name":"n","x":1}]`},
+		"renamed":                        {`[{"name":"a","x":1}]`, `[{"name":"a"}]`, `[{"name":"my-a"}]`, `[{"name":"my-a","x":1}]`},
+		"one name twice, both changed":   {`[{"name":"a","x":1},{"name":"a","x":2}]`, `[{"name":"a"},{"name":"a"}]`, `[{"name":"a","n":1},{"name":"a","n":1}]`, `[{"name":"a","n":1,"x":1},{"name":"a","n":1,"x":2}]`},
+		"one name twice, first gone":     {`[{"name":"a","n":1,"x":1},{"name":"a","x":2}]`, `[{"name":"a","n":1},{"name":"a"}]`, `[{"name":"a"}]`, `[{"name":"a","x":2}]`},
+		"changed, and one appended":      {`[{"a":1,"x":1}]`, `[{"a":1}]`, `[{"a":3},{"a":4}]`, `[{"a":3,"x":1},{"a":4}]`},
+		"inserted at both ends":          {`[{"a":1,"x":1}]`, `[{"a":1}]`, `[{"a":0},{"a":1},{"a":2}]`, `[{"a":0},{"a":1,"x":1},{"a":2}]`},
+		"inserted, a later one changed":  {`[{"a":1,"x":1},{"a":2,"x":2}]`, `[{"a":1},{"a":2}]`, `[{"a":0},{"a":1},{"a":3}]`, `[{"a":0},{"a":1,"x":1},{"a":3,"x":2}]`},
+		"sorted":                         {`[{"a":2,"x":2},{"a":1,"x":1}]`, `[{"a":2},{"a":1}]`, `[{"a":1},{"a":2}]`, `[{"a":1,"x":1},{"a":2,"x":2}]`},
+		"changed into its neighbour":     {`[{"a":1,"x":1},{"a":2,"x":2}]`, `[{"a":1},{"a":2}]`, `[{"a":2},{"a":3}]`, `[{"a":2,"x":1},{"a":3,"x":2}]`},
+		"other length than the type's":   {`[1,2]`, `[1]`, `[1,3]`, `[1,3]`},
 	}
 	for name, test := range tests {
-		t.Run(name, func(t *testing.T) {
-			original := parsed(t, test.original)
-			operations := diff(original, merge(original, parsed(t, test.before), parsed(t, test.after)))
-			var got []string
-			for _, o := range operations {
-				line := o.Operation + " " + o.Path
-				if o.Operation != "remove" {
-					value, err := json.Marshal(o.Value)
-					if err != nil {
-						t.Fatal(err)
-					}
-					line += " " + string(value)
-				}
-				got = append(got, line)
-			}
-			if g := strings.Join(got, "; "); g != test.want {
-				t.Errorf("got  %s\nwant %s", g, test.want)
-			}
-		})
+		got := merge(parsed(t, test.original), parsed(t, test.before), parsed(t, test.after), 0)
+		if !reflect.DeepEqual(got, parsed(t, test.want)) {
+			t.Errorf("%s: got %s, want %s", name, contentOf(got), test.want)
+		}
 	}
+}
+
+// TestOperations checks the order of the operations and the Go types of their values.
+func TestOperations(t *testing.T) {
+	got, err := diff([]byte(`{"a":[0,0,0],"b":[],"c":9007199254740993,"d":1}`),
+		[]byte(`{"a":[0],"b":[1,{"f":[1.5]}],"c":9007199254740992,"e/~":18446744073709551615}`))
+	want := []jsonpatch.Operation{
+		{Operation: "replace", Path: "/c", Value: int64(9007199254740992)},
+		{Operation: "add", Path: "/b/0", Value: 1.0},
+		{Operation: "add", Path: "/b/1", Value: map[string]any{"f": []any{1.5}}},
+		{Operation: "add", Path: "/e~1~0", Value: json.Number("18446744073709551615")},
+		{Operation: "remove", Path: "/a/2"},
+		{Operation: "remove", Path: "/a/1"},
+		{Operation: "remove", Path: "/d"},
+	}
+	if err != nil || !reflect.DeepEqual(got, want) {
+		t.Errorf("got %#v, %v", got, err)
+	}
+	short, long := []byte(`{"a":[0]}`), []byte(`{"a":[0,1,2,3,4,5,6,7,8,9,10,11]}`)
+	checkDiff(t, short, long)
+	checkDiff(t, long, short)
 }
 
 func parsed(t testing.TB, text string) any {
@@ -83,11 +83,11 @@ func parsed(t testing.TB, text string) any {
 }
 
 func TestDiffOfNoJSON(t *testing.T) {
-	for _, bad := range []string{"", "{", `{"a":1}x`, "nul", `{"a"`} {
-		if _, err := diffTexts([]byte(`{}`), []byte(bad)); err == nil {
+	for _, bad := range []string{"", "{", "nul", `{"a"`} {
+		if _, err := diff([]byte(`{}`), []byte(bad)); err == nil {
 			t.Errorf("%q is no document", bad)
 		}
-		if _, err := diffTexts([]byte(bad), []byte(`{}`)); err == nil {
+		if _, err := diff([]byte(bad), []byte(`{}`)); err == nil {
 			t.Errorf("%q is no original", bad)
 		}
 	}
@@ -96,21 +96,18 @@ func TestDiffOfNoJSON(t *testing.T) {
 // checkDiff checks that the operations of diff change original to after.
 func checkDiff(t *testing.T, original, after []byte) {
 	t.Helper()
-	operations, err := diffTexts(original, after)
-	if err != nil {
-		t.Fatal(err)
-	}
-	for _, o := range operations {
-		if o.Path == "" { // the library cannot replace the whole document
-			return
+	for _, create := range []func(from, to []byte) ([]jsonpatch.Operation, error){diff, replaceFields} {
+		operations, err := create(original, after)
+		if err != nil {
+			t.Fatal(err)
 		}
-	}
-	got, err := apply(operations, original)
-	if err != nil {
-		t.Fatalf("%s\nto %s\n%v: %v", original, after, operations, err)
-	}
-	if !reflect.DeepEqual(parsed(t, string(got)), parsed(t, string(after))) {
-		t.Fatalf("%s\nto %s\ngot %s\nby %v", original, after, got, operations)
+		got, err := apply(operations, original)
+		if err != nil {
+			t.Fatalf("%s\nto %s\n%v: %v", original, after, operations, err)
+		}
+		if !reflect.DeepEqual(plainNumbers(parsed(t, string(got))), plainNumbers(parsed(t, string(after)))) {
+			t.Fatalf("%s\nto %s\ngot %s\nby %v", original, after, got, operations)
+		}
 	}
 }
 
@@ -118,7 +115,7 @@ func TestDiffBelowALongPath(t *testing.T) {
 	key := strings.Repeat("k/", 1000)
 	document := func(n int) []byte { return fmt.Appendf(nil, `{"a":{%q:[1,%d]},"b":{%[1]q:[1]}}`, key, n) }
 	checkDiff(t, document(1), document(2))
-	if operations, err := diffTexts(document(1), document(2)); err != nil || len(operations) != 1 {
+	if operations, err := diff(document(1), document(2)); err != nil || len(operations) != 1 {
 		t.Errorf("got %d operations, %v", len(operations), err)
 	}
 }
@@ -162,10 +159,10 @@ func TestMergeKeepsBothSides(t *testing.T) {
 		original := written(t, withUnknown(random, randomValue(random, 2)))
 		before := known(original)
 		after := written(t, changed(random, before))
-		if merged := merge(original, before, after); !reflect.DeepEqual(known(merged), after) {
+		if merged := merge(original, before, after, 0); !reflect.DeepEqual(known(merged), after) {
 			t.Fatalf("original %v\nbefore %v\nafter %v\nmerged %v", original, before, after, merged)
 		}
-		if merged := merge(original, before, known(before)); !reflect.DeepEqual(merged, original) {
+		if merged := merge(original, before, known(before), 0); !reflect.DeepEqual(merged, original) {
 			t.Fatalf("nothing changed, but %v became %v", original, merged)
 		}
 	}

@@ -87,7 +87,7 @@ func ValidationResponse(allowed bool, message string) Response {
 // response has no patch. It is an Errored response if one of them is invalid.
 // Large integers are compared exactly.
 func PatchResponseFromRaw(original, current []byte) Response {
-	patches, err := diffTexts(original, current)
+	patches, err := diff(original, current)
 	if err != nil {
 		return Errored(http.StatusInternalServerError, err)
 	}

@@ -43,7 +43,8 @@ func WithValidator[T runtime.Object](scheme *runtime.Scheme, validator Validator
 	return newValidator(scheme, validator, newOf[T]())
 }
 
-// WithCustomValidator returns a webhook that calls validator for obj's type.
+// WithCustomValidator returns a webhook that calls validator. Each request is
+// decoded into a copy of obj, which is normally empty.
 //
 // Deprecated: use WithValidator.
 func WithCustomValidator(scheme *runtime.Scheme, obj runtime.Object, validator CustomValidator) *Webhook {

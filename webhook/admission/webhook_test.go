@@ -53,9 +53,7 @@ func TestInvalidRequests(t *testing.T) {
 		"list":              {body: "[]", code: 400, want: "decode"},
 		"no request":        {body: `{"apiVersion":"admission.k8s.io/v1","kind":"AdmissionReview"}`, code: 400, want: "no request"},
 		"null request":      {body: `{"apiVersion":"admission.k8s.io/v1","kind":"AdmissionReview","request":null}`, code: 400, want: "no request"},
-		"other kind":        {body: `{"apiVersion":"v1","kind":"Pod"}`, code: 400, want: `kind "Pod"`},
-		"unknown version":   {body: `{"apiVersion":"admission.k8s.io/v2","kind":"AdmissionReview","request":{"uid":"u"}}`, code: 400, want: "admission.k8s.io/v2"},
-		"other group":       {body: `{"apiVersion":"v1","kind":"AdmissionReview","request":{"uid":"u"}}`, code: 400, want: "AdmissionReview of admission.k8s.io"},
+		"other kind":        {body: `{"apiVersion":"v1","kind":"Pod"}`, code: 400, want: `kind is "Pod"`},
 		"wrong type inside": {body: `{"apiVersion":"admission.k8s.io/v1","kind":"AdmissionReview","request":{"uid":7}}`, code: 400, want: "decode"},
 		"8 MiB":             {body: large, code: 413, want: "larger than 7340032 bytes"},
 		"no content type":   {body: v1Review, headers: []string{"Content-Type", ""}, code: 415, want: "expected application/json"},
@@ -111,8 +109,9 @@ func TestReviewVersions(t *testing.T) {
 	hook := &admission.Webhook{Handler: admission.HandlerFunc(allow)}
 	for question, want := range map[string]string{
 		v1Review: "admission.k8s.io/v1",
-		strings.Replace(v1Review, "/v1", "/v1beta1", 1): "admission.k8s.io/v1beta1",
-		`{"request":{"uid":"u1"}}`:                      "admission.k8s.io/v1",
+		strings.Replace(v1Review, "/v1", "/v1beta1", 1):                       "admission.k8s.io/v1beta1",
+		`{"apiVersion":"v1","request":{"uid":"u1"},"kind":"AdmissionReview"}`: "v1",
+		`{"request":{"uid":"u1"}}`:                                            "admission.k8s.io/v1",
 	} {
 		rec := post(hook, []byte(question))
 		if !strings.Contains(rec.Body.String(), `"apiVersion":"`+want+`"`) || rec.Header().Get("Content-Type") != "application/json" {
@@ -154,6 +153,9 @@ func TestPanics(t *testing.T) {
 	defer func() {
 		if recover() != "secret" {
 			t.Error("without recovery the panic goes on")
+		}
+		if got := counted(t, "controller_runtime_webhook_panics_total") - before; got != 2 {
+			t.Errorf("counted %v panics with the one that is not recovered", got)
 		}
 	}()
 	post(hook.WithRecoverPanic(false), []byte(v1Review))

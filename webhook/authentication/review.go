@@ -38,15 +38,16 @@ type HandlerFunc func(context.Context, Request) Response
 // Handle calls f.
 func (f HandlerFunc) Handle(ctx context.Context, req Request) Response { return f(ctx, req) }
 
-// Authenticated says that the token is valid and belongs to user. reason is not
-// sent to the caller and can be empty.
+// Authenticated says that the token is valid and belongs to user. reason can be
+// empty; the API server ignores it.
 func Authenticated(reason string, user authenticationv1.UserInfo) Response {
 	return ReviewResponse(true, user, reason)
 }
 
-// Unauthenticated says that the token is invalid. user is normally empty.
+// Unauthenticated says that the token is invalid. The response does not name
+// user.
 func Unauthenticated(reason string, user authenticationv1.UserInfo) Response {
-	return ReviewResponse(false, user, reason)
+	return ReviewResponse(false, authenticationv1.UserInfo{}, reason)
 }
 
 // Errored says that the token could not be reviewed.

@@ -4,6 +4,7 @@
 package authentication
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -12,6 +13,7 @@ import (
 
 	"github.com/go-logr/logr"
 	authenticationv1 "k8s.io/api/authentication/v1"
+	"k8s.io/apimachinery/pkg/util/json"
 
 	"github.com/wherry-dev/wherry/client/log"
 	"github.com/wherry-dev/wherry/webhook/internal/limits"
@@ -40,7 +42,11 @@ type Webhook struct {
 // Handle calls the Handler and completes its response. If the Handler panics,
 // the token is not authenticated.
 func (wh *Webhook) Handle(ctx context.Context, req Request) (response Response) {
-	logger := logger().WithValues("requestID", req.UID)
+	logger := logger()
+	if given, err := logr.FromContext(ctx); err == nil { // for example from WithContextFunc
+		logger = given
+	}
+	logger = logger.WithValues("requestID", req.UID)
 	defer func() {
 		if r := recover(); r != nil {
 			logger.Error(fmt.Errorf("panic: %v", r), "Observed a panic in an authentication webhook", "stack", string(debug.Stack()))
@@ -83,9 +89,10 @@ func read(w http.ResponseWriter, r *http.Request) (Request, error) {
 	if err := limits.Check("the review", body, 1); err != nil {
 		return req, &review.Refusal{Code: http.StatusRequestEntityTooLarge, Reason: err.Error()}
 	}
-	if err := review.Unmarshal(body, &req.TokenReview, authenticationv1.GroupName, "TokenReview", "v1", "v1beta1"); err != nil {
-		return req, err
+	if err := json.Unmarshal(body, &req.TokenReview); err != nil {
+		return req, fmt.Errorf("couldn't decode the TokenReview: %w", err)
 	}
+	req.APIVersion, req.Kind = cmp.Or(req.APIVersion, authenticationv1.SchemeGroupVersion.String()), cmp.Or(req.Kind, "TokenReview")
 	if req.Spec.Token == "" {
 		return req, &review.Refusal{Code: http.StatusBadRequest, Reason: "token is empty"}
 	}
@@ -94,6 +101,7 @@ func read(w http.ResponseWriter, r *http.Request) (Request, error) {
 
 func answer(w http.ResponseWriter, status int, apiVersion string, response Response) {
 	response.APIVersion, response.Kind = apiVersion, "TokenReview"
+	logger().V(5).Info("Answering a token review", "requestID", response.UID, "authenticated", response.Status.Authenticated)
 	review.Write(w, logger(), status, response.TokenReview)
 }
 

@@ -14,6 +14,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/go-logr/logr"
+	"github.com/go-logr/logr/funcr"
 	authenticationv1 "k8s.io/api/authentication/v1"
 
 	"github.com/wherry-dev/wherry/webhook/authentication"
@@ -62,18 +64,18 @@ func TestAnswers(t *testing.T) {
 		yes   bool
 		error string
 	}{
-		"good":            {review("v1", "good"), 200, true, ""},
-		"good, v1beta1":   {review("v1beta1", "good"), 200, true, ""},
-		"unknown":         {review("v1", "bad"), 200, false, "unknown token"},
-		"error":           {review("v1", "broken"), 200, false, "no connection"},
-		"panic":           {review("v1", "panic"), 200, false, "the webhook panicked"},
-		"no token":        {review("v1", ""), 400, false, "token is empty"},
-		"unknown version": {review("v2", "good"), 400, false, "authentication.k8s.io/v2"},
-		"other kind":      {`{"apiVersion":"v1","kind":"Pod"}`, 400, false, "Pod"},
-		"no JSON":         {"{", 400, false, "decode"},
-		"empty":           {"", 400, false, "empty"},
-		"too many items":  {`{"metadata":{"managedFields":[` + strings.Repeat("{},", 50_000) + `{}]}}`, 413, false, "50000 objects"},
-		"2 MiB":           {review("v1", strings.Repeat("x", 2<<20)), 413, false, "larger than 1048576 bytes"},
+		"good":           {review("v1", "good"), 200, true, ""},
+		"good, v1beta1":  {review("v1beta1", "good"), 200, true, ""},
+		"unknown":        {review("v1", "bad"), 200, false, "unknown token"},
+		"error":          {review("v1", "broken"), 200, false, "no connection"},
+		"panic":          {review("v1", "panic"), 200, false, "the webhook panicked"},
+		"no token":       {review("v1", ""), 400, false, "token is empty"},
+		"only a kind":    {`{"kind":"TokenReview","spec":{"token":"bad"}}`, 200, false, "unknown token"},
+		"other kind":     {`{"apiVersion":"v1","kind":"Pod"}`, 400, false, "token is empty"},
+		"no JSON":        {"{", 400, false, "decode"},
+		"empty":          {"", 400, false, "empty"},
+		"too many items": {`{"metadata":{"managedFields":[` + strings.Repeat("{},", 200_000) + `{}]}}`, 413, false, "200000 objects"},
+		"2 MiB":          {review("v1", strings.Repeat("x", 2<<20)), 413, false, "larger than 1048576 bytes"},
 	}
 	for name, test := range tests {
 		t.Run(name, func(t *testing.T) {
@@ -103,6 +105,24 @@ func TestAnswers(t *testing.T) {
 		if rec := post(review("v1", "good"), header, value); rec.Code != http.StatusUnsupportedMediaType {
 			t.Errorf("%s: got %d", value, rec.Code)
 		}
+	}
+}
+
+func TestUnauthenticatedNamesNoUser(t *testing.T) {
+	if got := authentication.Unauthenticated("no", authenticationv1.UserInfo{Username: "me"}); got.Status.User.Username != "" {
+		t.Errorf("got %+v", got.Status)
+	}
+}
+
+func TestLoggerOfTheContextStays(t *testing.T) {
+	line := ""
+	ctx := logr.NewContext(t.Context(), funcr.New(func(_, args string) { line = args }, funcr.Options{}))
+	hook := &authentication.Webhook{Handler: authentication.HandlerFunc(func(ctx context.Context, _ authentication.Request) authentication.Response {
+		logr.FromContextOrDiscard(ctx).Info("here")
+		return authentication.Response{}
+	})}
+	if hook.Handle(ctx, authentication.Request{}); !strings.Contains(line, "here") {
+		t.Errorf("logged %q", line)
 	}
 }
 

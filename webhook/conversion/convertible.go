@@ -71,9 +71,12 @@ func IsConvertible(scheme *runtime.Scheme, obj runtime.Object) (bool, error) {
 	}
 }
 
-// versionsOf creates an empty object of each version of a kind in scheme.
+// versionsOf creates an empty object of each version of a kind in scheme. The
+// internal version is never served, so it counts only if the others need it as
+// their hub.
 func versionsOf(scheme *runtime.Scheme, kind schema.GroupKind) (map[schema.GroupVersionKind]runtime.Object, error) {
 	versions := map[schema.GroupVersionKind]runtime.Object{}
+	var hasHub, hasSpoke bool
 	for _, gv := range scheme.VersionsForGroupKind(kind) {
 		if gv.Version == runtime.APIVersionInternal {
 			continue
@@ -84,6 +87,15 @@ func versionsOf(scheme *runtime.Scheme, kind schema.GroupKind) (map[schema.Group
 			return nil, err
 		}
 		versions[version] = obj
+		_, isHub := obj.(conversion.Hub)
+		_, isSpoke := obj.(conversion.Convertible)
+		hasHub, hasSpoke = hasHub || isHub, hasSpoke || isSpoke
+	}
+	if internal := kind.WithVersion(runtime.APIVersionInternal); hasSpoke && !hasHub {
+		obj, _ := scheme.New(internal) // nil if there is no internal version
+		if _, isHub := obj.(conversion.Hub); isHub {
+			versions[internal] = obj
+		}
 	}
 	return versions, nil
 }

@@ -11,6 +11,7 @@ import (
 
 	"k8s.io/apimachinery/pkg/runtime"
 
+	"github.com/wherry-dev/wherry/client"
 	"github.com/wherry-dev/wherry/webhook/conversion"
 )
 
@@ -25,6 +26,7 @@ func TestIsConvertible(t *testing.T) {
 		"hub alone":             {map[string]runtime.Object{"v2": &GadgetV2{}}, &GadgetV2{}, false, ""},
 		"neither":               {map[string]runtime.Object{"v1": &Plain{}}, &Plain{}, false, ""},
 		"internal is no matter": {map[string]runtime.Object{"v1": &Plain{}, runtime.APIVersionInternal: &GadgetV2{}}, &Plain{}, false, ""},
+		"internal is the hub":   {map[string]runtime.Object{"v1": &GadgetV1{}, "v3": &GadgetV3{}, runtime.APIVersionInternal: &GadgetV2{}}, &GadgetV1{}, true, ""},
 		"spoke alone":           {map[string]runtime.Object{"v1": &GadgetV1{}}, &GadgetV1{}, false, ""},
 		"spokes without hub":    {map[string]runtime.Object{"v1": &GadgetV1{}, "v3": &GadgetV3{}}, &GadgetV1{}, false, "hubs []"},
 		"one is neither":        {map[string]runtime.Object{"v1": &Plain{}, "v2": &GadgetV2{}, "v3": &GadgetV3{}}, &GadgetV2{}, false, "neither [v1]"},
@@ -87,6 +89,27 @@ func TestHubSpokeConverter(t *testing.T) {
 	}
 	if err := v1Spoke().ConvertSpokeToHub(t.Context(), v3, v2); err == nil {
 		t.Error("a spoke of v1 took a v3")
+	}
+}
+
+// TestHubOfAnInterfaceType checks that a spoke is not taken for the hub because it implements the hub's interface.
+func TestHubOfAnInterfaceType(t *testing.T) {
+	spoke := conversion.NewSpokeConverter(&GadgetV1{},
+		func(_ context.Context, hub client.Object, spoke *GadgetV1) error {
+			return spoke.ConvertFrom(hub.(*GadgetV2))
+		},
+		func(_ context.Context, spoke *GadgetV1, hub client.Object) error {
+			return spoke.ConvertTo(hub.(*GadgetV2))
+		})
+	scheme := schemeOf(map[string]runtime.Object{"v1": &GadgetV1{}, "v2": &GadgetV2{}})
+	c, err := conversion.NewHubSpokeConverter[client.Object](&GadgetV2{}, spoke)(scheme)
+	if err != nil {
+		t.Fatal(err)
+	}
+	hub, back := &GadgetV2{}, &GadgetV1{}
+	err = errors.Join(c.ConvertObject(t.Context(), &GadgetV1{Seconds: 2}, hub), c.ConvertObject(t.Context(), hub, back))
+	if err != nil || hub.Millis != 2000 || back.Seconds != 2 {
+		t.Errorf("got %+v and %+v, %v", hub, back, err)
 	}
 }
 
@@ -154,7 +177,13 @@ func TestDecoder(t *testing.T) {
 	if err := d.DecodeInto([]byte(one("v1", "seconds", 4)), into); err != nil || into.Seconds != 4 {
 		t.Errorf("got %+v %v", into, err)
 	}
-	for _, bad := range []string{one("v3", "micros", 1), "{", "{}", `{"apiVersion":"example.com/v1","kind":"Gadget","seconds":"x"}`} {
+	for _, good := range []string{`{"seconds":5}`, "kind: Gadget\nseconds: 5"} {
+		into := &GadgetV1{}
+		if err := d.DecodeInto([]byte(good), into); err != nil || into.Seconds != 5 {
+			t.Errorf("%s: got %+v %v", good, into, err)
+		}
+	}
+	for _, bad := range []string{one("v3", "micros", 1), "{", `{"apiVersion":"example.com/v1","kind":"Gadget","seconds":"x"}`} {
 		if err := d.DecodeInto([]byte(bad), &GadgetV1{}); err == nil {
 			t.Errorf("%s is no GadgetV1", bad)
 		}

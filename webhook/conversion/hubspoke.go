@@ -6,6 +6,7 @@ package conversion
 import (
 	"context"
 	"fmt"
+	"slices"
 
 	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/apimachinery/pkg/runtime/schema"
@@ -111,18 +112,19 @@ func (c *hubSpokeConverter[H]) checkVersions() error {
 	}
 	var missing []string
 	for version := range versions {
-		if _, ok := c.spokes[version]; !ok && version != c.hub {
+		if _, ok := c.spokes[version]; !ok && version != c.hub && version.Version != runtime.APIVersionInternal {
 			missing = append(missing, version.Version)
 		}
 	}
 	if len(missing) > 0 {
+		slices.Sort(missing)
 		return fmt.Errorf("create a converter of %s: there is no converter for the versions %v", c.hub.GroupKind(), missing)
 	}
 	return nil
 }
 
 func (c *hubSpokeConverter[H]) ConvertObject(ctx context.Context, src, dst runtime.Object) error {
-	hub, isHub := src.(H)
+	hub, isHub := c.asHub(src)
 	if !isHub {
 		var err error
 		if hub, err = c.toHub(ctx, src, dst); err != nil {
@@ -139,10 +141,18 @@ func (c *hubSpokeConverter[H]) ConvertObject(ctx context.Context, src, dst runti
 	return spoke.ConvertHubToSpoke(ctx, hub, dst)
 }
 
+// asHub returns obj if it has the hub's version. Its Go type does not tell: H
+// can be an interface, or Unstructured.
+func (c *hubSpokeConverter[H]) asHub(obj runtime.Object) (H, bool) {
+	hub, ok := obj.(H)
+	kind, err := apiutil.GVKForObject(obj, c.scheme)
+	return hub, ok && err == nil && kind == c.hub
+}
+
 // toHub converts src to the hub: to dst if that is the hub, otherwise to a new
 // object.
 func (c *hubSpokeConverter[H]) toHub(ctx context.Context, src, dst runtime.Object) (H, error) {
-	hub, last := dst.(H)
+	hub, last := c.asHub(dst)
 	if !last {
 		obj, err := c.scheme.New(c.hub)
 		if err != nil {

@@ -30,13 +30,13 @@ const (
 	// at a time when it reads its storage, and accepts objects of up to 3 MiB.
 	maxBody = 7 << 20
 	// maxFullObjects is how many objects at the limits make a review too large.
-	maxFullObjects = 4
+	maxFullObjects = 2
 	// maxReported is how many failed objects are listed in a response.
 	maxReported = 10
 )
 
 // errPanic is sent to the caller after a panic.
-var errPanic = errors.New("the converter panicked; see the log of the webhook")
+var errPanic = errors.New("internal error occurred during conversion: the converter panicked; see the log of the webhook")
 
 // NewWebhookHandler returns a handler for conversion requests. A kind is
 // converted by its converter in registry or, if there is none, by its Go types.
@@ -64,6 +64,9 @@ type webhook struct {
 // 415.
 func (wh *webhook) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	logger := log.Log.WithName("conversion-webhook")
+	if given, err := logr.FromContext(r.Context()); err == nil { // from a handler around this one
+		logger = given
+	}
 	incoming, err := read(w, r)
 	if err != nil {
 		code := review.CodeOf(err)
@@ -89,8 +92,11 @@ func read(w http.ResponseWriter, r *http.Request) (*conversionReview, error) {
 		return nil, &review.Refusal{Code: http.StatusRequestEntityTooLarge, Reason: err.Error()}
 	}
 	incoming := &conversionReview{}
-	if err := review.Unmarshal(body, incoming, reviewGroup, "ConversionReview", "v1", "v1beta1"); err != nil {
-		return nil, err
+	if err := json.Unmarshal(body, incoming); err != nil {
+		return nil, fmt.Errorf("couldn't decode the ConversionReview: %w", err)
+	}
+	if incoming.TypeMeta == (metav1.TypeMeta{}) {
+		incoming.TypeMeta = metav1.TypeMeta{APIVersion: reviewGroup + "/v1", Kind: "ConversionReview"}
 	}
 	if incoming.Request == nil {
 		return nil, &review.Refusal{Code: http.StatusBadRequest, Reason: "the conversion review has no request"}

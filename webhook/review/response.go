@@ -37,7 +37,8 @@ func send(w http.ResponseWriter, log logr.Logger, status int, body []byte) bool 
 	return true
 }
 
-// CodeOf returns the HTTP status for an error of Read or Unmarshal.
+// CodeOf returns the HTTP status for an error of Read or Unmarshal. It is 400
+// for other errors.
 func CodeOf(err error) int {
 	var r *Refusal
 	if errors.As(err, &r) {

@@ -5,15 +5,16 @@ package limits
 
 import "fmt"
 
-// The limits for one object. In the 1.5 MiB that etcd stores, they leave about
-// 6 bytes for a value, 15 for a list item and 30 for an object in a list.
+// The limits for one object. In the 1.5 MiB that etcd stores, they leave less
+// than 2 bytes for a value, 4 for a list item and 8 for an object in a list. So
+// an object that can be stored exceeds them only if its items are nearly empty.
 const (
 	maxLevels = 256
-	maxValues = 250_000 // fields and list items
-	maxItems  = 50_000  // objects in lists, and nulls, which decode to the same structs
+	maxValues = 1_000_000 // fields and list items
+	maxItems  = 200_000   // objects in lists, and nulls, which decode to the same structs
 
 	// A decoder makes a struct for each item of a list of structs, even for a number.
-	maxAllItems = 100_000
+	maxAllItems = 400_000
 )
 
 // Check returns an error if text exceeds the limits for so many objects. The
@@ -47,11 +48,7 @@ func Check(what string, text []byte, objects int) error {
 		case ':':
 			fields++
 		case '"':
-			for i++; i < len(text) && text[i] != '"'; i++ {
-				if text[i] == '\\' {
-					i++
-				}
-			}
+			i = endOfString(text, i)
 		case '{', '[':
 			if level++; level > objects*maxLevels {
 				return exceeded(objects*maxLevels, "levels")

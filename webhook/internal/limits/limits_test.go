@@ -39,6 +39,23 @@ func TestLimitsAreExact(t *testing.T) {
 	}
 }
 
+func TestHasLongPath(t *testing.T) {
+	long := strings.Repeat("k", 30)
+	for text, want := range map[string]bool{
+		`{"a":{"b":[1]},"c":{"d":[2]}}`:                  false,
+		`{"a":{"b":[[1]]}}`:                              true,
+		`{"` + long + `":[1]}`:                           true,
+		`{"` + long[:12] + `":{"` + long[:12] + `":{}}}`: true,
+		`{"` + long + `":1,"a":{}}`:                      false, // its path is built once
+		`["` + long + `",{"a":"\"[[[["}]`:                false,
+		`]]"\`:                                           false,
+	} {
+		if got := HasLongPath([]byte(text), 20, 3); got != want {
+			t.Errorf("%s: got %v", text, got)
+		}
+	}
+}
+
 func TestInvalidJSONIsLeftToTheDecoder(t *testing.T) {
 	for _, text := range []string{"", `"`, `"\`, "]]", ","} {
 		if err := Check("it", []byte(text), 1); err != nil {

@@ -1,0 +1,141 @@
+// SPDX-FileCopyrightText: The Wherry Authors
+// SPDX-License-Identifier: Apache-2.0
+
+package admission
+
+import (
+	"bytes"
+	"encoding/json"
+	"fmt"
+	"io"
+	"net/http"
+
+	admissionv1 "k8s.io/api/admission/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/types"
+	kubejson "k8s.io/apimachinery/pkg/util/json"
+
+	"github.com/wherry-dev/wherry/webhook/review"
+)
+
+const (
+	// maxBody is the maximal size of a review. An object can have 3 MiB, and an
+	// update contains two of them.
+	maxBody = 7 << 20
+	// maxHead is how much of a review is searched for its version and UID. API
+	// servers send them first.
+	maxHead = 512
+	// maxDiscarded is how much of an oversized review is read and dropped. A
+	// request of 3 MiB in protobuf can become some hundred MiB in JSON.
+	maxDiscarded = 1 << 30
+)
+
+var defaultReviewType = metav1.TypeMeta{APIVersion: admissionv1.SchemeGroupVersion.String(), Kind: "AdmissionReview"}
+
+// ServeHTTP handles an admission review of version v1 or v1beta1. The HTTP
+// status is 200, also if the request is rejected, or if the review is too large
+// or too deep to be decoded. For a request that no API server would send, the
+// status is 400, 408, 413 or 415.
+func (wh *Webhook) ServeHTTP(w http.ResponseWriter, r *http.Request) {
+	ctx := r.Context()
+	if wh.WithContextFunc != nil {
+		ctx = wh.WithContextFunc(ctx, r)
+	}
+	body := &headRecorder{ReadCloser: r.Body}
+	if r.Body != nil {
+		r = r.WithContext(ctx) // a copy, because a handler must not change its request
+		r.Body = body
+	}
+	incoming, err := readReview(w, r)
+	if err != nil {
+		wh.refuse(w, body, err)
+		return
+	}
+	wh.write(w, http.StatusOK, incoming.TypeMeta, wh.Handle(ctx, Request{AdmissionRequest: *incoming.Request}))
+}
+
+// readReview returns a review with a request.
+func readReview(w http.ResponseWriter, r *http.Request) (*admissionv1.AdmissionReview, error) {
+	body, err := review.Read(w, r, maxBody)
+	if err != nil {
+		return nil, err
+	}
+	incoming := &admissionv1.AdmissionReview{}
+	if err := kubejson.Unmarshal(body, incoming); err != nil {
+		return nil, fmt.Errorf("couldn't decode the AdmissionReview: %w", err)
+	}
+	if incoming.Request == nil {
+		return nil, fmt.Errorf("the admission review has no request; its kind is %q", incoming.Kind)
+	}
+	return incoming, nil
+}
+
+// refuse answers a review that could not be read. A user can cause one, for
+// example with many "<", each of which takes six bytes. The API server accepts
+// the denial only with status 200 and the UID of the request. It takes anything
+// else for a failed call, and under failurePolicy Ignore admits the object.
+func (wh *Webhook) refuse(w http.ResponseWriter, body *headRecorder, err error) {
+	status := review.CodeOf(err)
+	response := Errored(int32(status), err)
+	reviewType, uid := identify(body.head)
+	wh.logger(nil).Error(err, "Cannot read the admission review", "code", status, "requestID", uid)
+	if uid != "" {
+		// A caller that is still sending would see a broken connection instead of the response.
+		_, _ = io.CopyN(io.Discard, body, maxDiscarded)
+		status, response.UID = http.StatusOK, uid
+	}
+	wh.write(w, status, reviewType, response)
+}
+
+func (wh *Webhook) write(w http.ResponseWriter, status int, reviewType metav1.TypeMeta, response Response) {
+	if reviewType == (metav1.TypeMeta{}) {
+		reviewType = defaultReviewType
+	}
+	logger := wh.logger(nil)
+	logger.V(5).Info("Answering an admission request", "requestID", response.UID, "allowed", response.Allowed,
+		"code", response.Result.Code, "reason", response.Result.Reason, "message", response.Result.Message)
+	review.Write(w, logger, status, admissionv1.AdmissionReview{TypeMeta: reviewType, Response: &response.AdmissionResponse})
+}
+
+// headRecorder keeps the first maxHead bytes that are read.
+type headRecorder struct {
+	io.ReadCloser
+	head []byte
+}
+
+func (h *headRecorder) Read(p []byte) (int, error) {
+	n, err := h.ReadCloser.Read(p)
+	h.head = append(h.head, p[:min(n, maxHead-len(h.head))]...)
+	return n, err
+}
+
+// identify returns the type and the UID from the beginning of a review. Both are
+// empty unless the request begins with its UID.
+func identify(head []byte) (metav1.TypeMeta, types.UID) {
+	decoder := json.NewDecoder(bytes.NewReader(head))
+	next := func() json.Token {
+		token, _ := decoder.Token() // nil after an error
+		return token
+	}
+	nextString := func() string {
+		text, _ := next().(string)
+		return text
+	}
+	var reviewType metav1.TypeMeta
+	for open := next() == json.Delim('{'); open; {
+		switch nextString() {
+		case "kind":
+			reviewType.Kind = nextString()
+		case "apiVersion":
+			reviewType.APIVersion = nextString()
+		case "request":
+			if next() == json.Delim('{') && nextString() == "uid" {
+				return reviewType, types.UID(nextString())
+			}
+			open = false
+		default:
+			open = false
+		}
+	}
+	return metav1.TypeMeta{}, ""
+}
