@@ -181,7 +181,7 @@ func (validator) ValidateDelete(_ context.Context, w *WidgetV1) (admission.Warni
 }
 
 // serve runs a manager with the webhooks until the test ends.
-func serve(t *testing.T) {
+func serve(t *testing.T) webhook.Server {
 	t.Helper()
 	m, err := manager.New(config, manager.Options{
 		Scheme:        newScheme(),
@@ -204,6 +204,7 @@ func serve(t *testing.T) {
 		}
 	})
 	eventually(t, "the webhook server has started", func() error { return m.GetWebhookServer().StartedChecker()(nil) })
+	return m.GetWebhookServer()
 }
 
 // eventually waits until check returns nil.

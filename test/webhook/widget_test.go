@@ -16,6 +16,10 @@ import (
 
 var widgetKind = schema.GroupKind{Group: "example.com", Kind: "Widget"}
 
+type widgetStatus struct {
+	Ready bool `json:"ready,omitempty"`
+}
+
 // WidgetV1 is the hub and the stored version.
 type WidgetV1 struct {
 	metav1.TypeMeta   `json:",inline"`
@@ -24,6 +28,7 @@ type WidgetV1 struct {
 		Size   int    `json:"size,omitempty"`
 		Colour string `json:"colour,omitempty"`
 	} `json:"spec"`
+	Status widgetStatus `json:"status,omitzero"`
 }
 
 // WidgetV2 uses another unit.
@@ -34,6 +39,7 @@ type WidgetV2 struct {
 		Millis int    `json:"millis,omitempty"`
 		Colour string `json:"colour,omitempty"`
 	} `json:"spec"`
+	Status widgetStatus `json:"status,omitzero"`
 }
 
 // DeepCopyObject is usually generated.
@@ -64,10 +70,12 @@ func widgetConverter() func(*runtime.Scheme) (conversion.Converter, error) {
 	return conversion.NewHubSpokeConverter(&WidgetV1{}, conversion.NewSpokeConverter(&WidgetV2{},
 		func(_ context.Context, hub *WidgetV1, spoke *WidgetV2) error {
 			spoke.ObjectMeta, spoke.Spec.Millis, spoke.Spec.Colour = hub.ObjectMeta, hub.Spec.Size*1000, hub.Spec.Colour
+			spoke.Status = hub.Status
 			return nil
 		},
 		func(_ context.Context, spoke *WidgetV2, hub *WidgetV1) error {
 			hub.ObjectMeta, hub.Spec.Size, hub.Spec.Colour = spoke.ObjectMeta, spoke.Spec.Millis/1000, spoke.Spec.Colour
+			hub.Status = spoke.Status
 			return nil
 		}))
 }
@@ -77,8 +85,9 @@ func widgetCRD(url string, caBundle []byte) *apiextensionsv1.CustomResourceDefin
 	keep := true
 	open := &apiextensionsv1.CustomResourceValidation{OpenAPIV3Schema: &apiextensionsv1.JSONSchemaProps{
 		Type:       "object",
-		Properties: map[string]apiextensionsv1.JSONSchemaProps{"spec": {Type: "object", XPreserveUnknownFields: &keep}},
+		Properties: map[string]apiextensionsv1.JSONSchemaProps{"spec": {Type: "object", XPreserveUnknownFields: &keep}, "status": {Type: "object", XPreserveUnknownFields: &keep}},
 	}}
+	status := &apiextensionsv1.CustomResourceSubresources{Status: &apiextensionsv1.CustomResourceSubresourceStatus{}}
 	return &apiextensionsv1.CustomResourceDefinition{
 		ObjectMeta: metav1.ObjectMeta{Name: "widgets.example.com"},
 		Spec: apiextensionsv1.CustomResourceDefinitionSpec{
@@ -86,8 +95,8 @@ func widgetCRD(url string, caBundle []byte) *apiextensionsv1.CustomResourceDefin
 			Scope: apiextensionsv1.NamespaceScoped,
 			Names: apiextensionsv1.CustomResourceDefinitionNames{Plural: "widgets", Singular: "widget", Kind: widgetKind.Kind, ListKind: "WidgetList"},
 			Versions: []apiextensionsv1.CustomResourceDefinitionVersion{
-				{Name: "v1", Served: true, Storage: true, Schema: open},
-				{Name: "v2", Served: true, Schema: open},
+				{Name: "v1", Served: true, Storage: true, Schema: open, Subresources: status},
+				{Name: "v2", Served: true, Schema: open, Subresources: status},
 			},
 			Conversion: &apiextensionsv1.CustomResourceConversion{
 				Strategy: apiextensionsv1.WebhookConverter,

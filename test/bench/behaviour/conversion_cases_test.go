@@ -5,7 +5,6 @@ package behaviour
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"strings"
@@ -63,22 +62,7 @@ func conversionCases() []testCase {
 			must(t, registry.RegisterConverter(schema.GroupKind{Group: "example.com", Kind: "Gauge"}, c))
 			status, b := asked(conversion.NewWebhookHandler(s, registry), "application/json", []byte(body))
 			o.note("status", status)
-			var r struct {
-				Response struct {
-					UID              string
-					Result           metav1.Status
-					ConvertedObjects []struct {
-						APIVersion string
-						Value      int
-					}
-				}
-			}
-			if json.Unmarshal(b, &r) != nil {
-				return
-			}
-			o.note("result", r.Response.Result.Status)
-			o.note("UID", r.Response.UID)
-			o.note("objects", fmt.Sprint(r.Response.ConvertedObjects))
+			o.note("body", strings.TrimSpace(string(b)))
 		})
 	}
 	ask := func(to string, objects ...string) string {
@@ -87,13 +71,19 @@ func conversionCases() []testCase {
 	in := func(version string, value int) string {
 		return fmt.Sprintf(`{"apiVersion":"example.com/%s","kind":"Gauge","metadata":{"name":"g"},"value":%d}`, version, value)
 	}
+	const (
+		failed  = "the error of a failed conversion contains the name of the object"
+		invalid = "the response says what is wrong with the request"
+	)
 	return []testCase{
+		converted("no objects", "convertedObjects is never null", ask("v2")),
+		converted("the same version", "an object that already has the desired version is returned unchanged", ask("v1", in("v1", 1))),
 		converted("hub to spoke", "", ask("v2", in("v1", 1), in("v1", 2))),
 		converted("spoke to hub", "", ask("v1", in("v2", 30))),
-		converted("a spoke that cannot be converted", "", ask("v1", in("v2", 31))),
-		converted("a kind without conversion", "", ask("v2", `{"apiVersion":"example.com/v1","kind":"Other","metadata":{"name":"g"}}`)),
-		converted("no request", "", `{"apiVersion":"apiextensions.k8s.io/v1","kind":"ConversionReview"}`),
-		converted("invalid JSON", "", "{"),
+		converted("a spoke that cannot be converted", failed, ask("v1", in("v2", 31))),
+		converted("a kind without conversion", failed, ask("v2", `{"apiVersion":"example.com/v1","kind":"Other","metadata":{"name":"g"}}`)),
+		converted("no request", invalid, `{"apiVersion":"apiextensions.k8s.io/v1","kind":"ConversionReview"}`),
+		converted("invalid JSON", invalid, "{"),
 		hooked("conversion: what is convertible", "", func(t *testing.T, o *outcome) {
 			ok, err := conversion.IsConvertible(gaugeScheme(t), &gaugeV1{})
 			o.note("a hub without a Go spoke", fmt.Sprint(ok, " ", verdict(err)))

@@ -89,17 +89,15 @@ func standalone(t *testing.T, hook *admission.Webhook) http.Handler {
 	return h
 }
 
+// noteResponse records the whole response. Its patch has a note of its own, to be readable.
 func noteResponse(o *outcome, r *admissionv1.AdmissionResponse) {
-	o.note("allowed", r.Allowed)
-	o.note("UID", string(r.UID))
-	if r.Result != nil {
-		o.note("code", r.Result.Code)
-		o.note("reason", string(r.Result.Reason))
-		o.note("message", r.Result.Message)
+	others := *r
+	others.Patch = nil
+	text, err := json.Marshal(others)
+	if err != nil {
+		panic(err)
 	}
-	if len(r.Warnings) > 0 {
-		o.note("warnings", r.Warnings)
-	}
+	o.note("response", string(text))
 	if len(r.Patch) > 0 {
 		o.note("patch", operations(r.Patch))
 	}
@@ -107,14 +105,16 @@ func noteResponse(o *outcome, r *admissionv1.AdmissionResponse) {
 
 // operations returns a JSON patch with sorted operations, because their order does not matter here.
 func operations(patch []byte) string {
-	var ops []jsonpatch.Operation
+	var ops []struct {
+		Op, Path string
+		Value    json.RawMessage // a float64 would hide a rounded number
+	}
 	if err := json.Unmarshal(patch, &ops); err != nil {
 		return "broken: " + string(patch)
 	}
 	var lines []string
 	for _, op := range ops {
-		b, _ := json.Marshal(op.Value)
-		lines = append(lines, fmt.Sprint(op.Operation, " ", op.Path, " ", string(b)))
+		lines = append(lines, strings.TrimSpace(fmt.Sprint(op.Op, " ", op.Path, " ", string(op.Value))))
 	}
 	slices.Sort(lines)
 	return strings.Join(lines, ", ")
@@ -152,7 +152,7 @@ func handled(f func(context.Context, admission.Request) admission.Response) *adm
 }
 
 func webhookCases() []testCase {
-	return slices.Concat(answerCases(), validatorCases(), defaulterCases(), requestCases(), joinedCases(), tokenCases(), conversionCases(), serverCases())
+	return slices.Concat(answerCases(), validatorCases(), defaulterCases(), requestCases(), joinedCases(), tokenCases(), conversionCases(), serverCases(), admissionCases())
 }
 
 func hooked(name, why string, run func(t *testing.T, o *outcome)) testCase {
@@ -176,17 +176,13 @@ func answerCases() []testCase {
 		answer("with a UID of its own", "", admission.Response{AdmissionResponse: admissionv1.AdmissionResponse{Allowed: true, UID: "mine"}}),
 		hooked("answer: a panic", "the text of a panic is in the log, not in the response", func(t *testing.T, o *outcome) {
 			r := answered(t, handled(func(context.Context, admission.Request) admission.Response { panic("secret") }), review(admissionv1.Create, aConfigMap, ""))
-			o.note("allowed", r.Allowed)
-			o.note("code", r.Result.Code)
-			o.note("shows the text", strings.Contains(r.Result.Message, "secret"))
+			noteResponse(o, r)
 		}),
 		hooked("answer: v1beta1 to v1beta1", "", func(t *testing.T, o *outcome) {
 			h := standalone(t, handled(func(context.Context, admission.Request) admission.Response { return admission.Allowed("") }))
 			status, b := asked(h, "application/json", bytes.Replace(review(admissionv1.Create, aConfigMap, ""), []byte("admission.k8s.io/v1"), []byte("admission.k8s.io/v1beta1"), 1))
-			var r metav1.TypeMeta
-			must(t, json.Unmarshal(b, &r))
 			o.note("status", status)
-			o.note("version", r.APIVersion)
+			o.note("review", string(bytes.TrimSpace(b)))
 		}),
 		hooked("the request in the context", "", func(t *testing.T, o *outcome) {
 			hook := &admission.Webhook{Handler: admission.HandlerFunc(func(ctx context.Context, r admission.Request) admission.Response {
@@ -223,9 +219,7 @@ func validatorCases() []testCase {
 		validated("a wrapped API error", "if a defaulter or validator wraps an API error, the response contains the whole text", judge{err: fmt.Errorf("while looking: %w", invalid)}, admissionv1.Create, aConfigMap, ""),
 		validated("warnings with an error", "", judge{warnings: admission.Warnings{"w"}, err: errors.New("broken")}, admissionv1.Create, aConfigMap, ""),
 		hooked("validator: no object", "", func(t *testing.T, o *outcome) {
-			r := answered(t, admission.WithValidator(scheme.Scheme, admission.Validator[*corev1.ConfigMap](judge{saw: &sequence{}})), review(admissionv1.Create, "", ""))
-			o.note("allowed", r.Allowed)
-			o.note("code", r.Result.Code)
+			noteResponse(o, answered(t, admission.WithValidator(scheme.Scheme, admission.Validator[*corev1.ConfigMap](judge{saw: &sequence{}})), review(admissionv1.Create, "", "")))
 		}),
 	}
 }
@@ -246,7 +240,7 @@ func defaulterCases() []testCase {
 		defaulted("drops what the type does not know, if asked", "", unknown, set, admission.DefaulterRemoveUnknownOrOmitableFields),
 		defaulted("removes a field", "", aConfigMap, func(cm *corev1.ConfigMap) error { delete(cm.Data, "key"); cm.Data["other"] = "1"; return nil }),
 		defaulted("fails", "", aConfigMap, func(*corev1.ConfigMap) error { return errors.New("broken") }),
-		hooked("defaulter: a large number beside a change", "patches keep integers above 2^53", func(t *testing.T, o *outcome) {
+		hooked("defaulter: a large number beside a change", "", func(t *testing.T, o *outcome) {
 			hook := admission.WithDefaulter(scheme.Scheme, admission.Defaulter[*corev1.Pod](numbers{}))
 			body := review(admissionv1.Create, `{"apiVersion":"v1","kind":"Pod","metadata":{"name":"a"},"spec":{"containers":[],"terminationGracePeriodSeconds":9007199254740992}}`, "")
 			noteResponse(o, answered(t, hook, body))
@@ -258,7 +252,7 @@ func defaulterCases() []testCase {
 			var saw sequence
 			d := defaults(func(*corev1.ConfigMap) error { saw.add("called"); return nil })
 			r := answered(t, admission.WithDefaulter(scheme.Scheme, admission.Defaulter[*corev1.ConfigMap](d)), review(admissionv1.Delete, "", aConfigMap))
-			o.note("allowed", r.Allowed)
+			noteResponse(o, r)
 			o.note("saw", &saw)
 		}),
 	}
@@ -277,11 +271,7 @@ func requestCases() []testCase {
 		return hooked("request: "+name, why, func(t *testing.T, o *outcome) {
 			status, b := asked(standalone(t, handled(func(context.Context, admission.Request) admission.Response { return admission.Allowed("") })), contentType, body)
 			o.note("status", status)
-			var r admissionv1.AdmissionReview
-			if json.Unmarshal(b, &r) == nil && r.Response != nil && r.Response.Result != nil {
-				o.note("allowed", r.Response.Allowed)
-				o.note("code", r.Response.Result.Code)
-			}
+			o.note("review", string(bytes.TrimSpace(b)))
 		})
 	}
 	own := "invalid requests get status 400, 408, 413 or 415"
@@ -316,12 +306,7 @@ func joinedCases() []testCase {
 	}
 	joined := func(name, why string, h admission.Handler) testCase {
 		return hooked("joined: "+name, why, func(t *testing.T, o *outcome) {
-			r := answered(t, &admission.Webhook{Handler: h}, review(admissionv1.Create, aConfigMap, ""))
-			o.note("allowed", r.Allowed)
-			o.note("code", r.Result.Code)
-			if len(r.Patch) > 0 {
-				o.note("patch", operations(r.Patch))
-			}
+			noteResponse(o, answered(t, &admission.Webhook{Handler: h}, review(admissionv1.Create, aConfigMap, "")))
 		})
 	}
 	counts := admission.HandlerFunc(func(_ context.Context, r admission.Request) admission.Response {
@@ -344,13 +329,18 @@ func joinedCases() []testCase {
 			standalone(t, &admission.Webhook{Handler: allow}).ServeHTTP(w, r)
 			o.note("Content-Type", w.Header().Get("Content-Type"))
 		}),
+		joined("warnings before a denial", "a denial also has the warnings of the earlier handlers", admission.MultiValidatingHandler(
+			admission.HandlerFunc(func(context.Context, admission.Request) admission.Response {
+				return admission.Allowed("").WithWarnings("w")
+			}), deny)),
+		joined("mutators whose patches do not fit", "", admission.MultiMutatingHandler(patch("/absent/x"), patch("/absent/y"))),
+		joined("mutators inside mutators", "a handler's encoded Patch is used too", admission.MultiMutatingHandler(admission.MultiMutatingHandler(patch("/data/x")), patch("/data/y"))),
 		joined("mutators, one denies", "", admission.MultiMutatingHandler(patch("/data/x"), deny)),
 		hooked("joined: mutators without a webhook around them", "", func(t *testing.T, o *outcome) {
 			r := admission.MultiMutatingHandler(patch("/data/x"), patch("/data/y")).Handle(t.Context(), admission.Request{
 				AdmissionRequest: admissionv1.AdmissionRequest{Object: runtime.RawExtension{Raw: []byte(aConfigMap)}},
 			})
-			o.note("patch", operations(r.Patch))
-			o.note("type", *r.PatchType)
+			noteResponse(o, &r.AdmissionResponse)
 		}),
 		joined("a mutator gets the changes of the previous ones", "each handler of a MultiMutatingHandler gets the object with the changes of the previous ones", admission.MultiMutatingHandler(patch("/data/x"), counts)),
 	}
@@ -364,11 +354,7 @@ func tokenCases() []testCase {
 			var b []byte
 			o.note("call", tried(func() { status, b = asked(hook, contentType, []byte(body)) }))
 			o.note("status", status)
-			var r authenticationv1.TokenReview
-			if json.Unmarshal(b, &r) == nil && r.Kind != "" {
-				o.note("authenticated", r.Status.Authenticated)
-				o.note("user", r.Status.User.Username)
-			}
+			o.note("review", string(bytes.TrimSpace(b)))
 		})
 	}
 	own := "invalid requests get status 400, 408, 413 or 415"
@@ -379,7 +365,7 @@ func tokenCases() []testCase {
 	return []testCase{
 		token("authenticated", "", "application/json", body, yes),
 		token("not authenticated", "", "application/json", body, func(authentication.Request) authentication.Response {
-			return authentication.Unauthenticated("no", authenticationv1.UserInfo{})
+			return authentication.Unauthenticated("no", authenticationv1.UserInfo{Username: "nobody"})
 		}),
 		token("a panic", "after a panic in a token review, the connection stays open", "application/json", body, func(authentication.Request) authentication.Response { panic("secret") }),
 		token("no body", own, "application/json", "", yes),
