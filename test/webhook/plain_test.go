@@ -162,6 +162,7 @@ func (p plainWrites) run() {
 		"unchanged": {p.unit: int64(1000), "colour": "red"},
 		"empty":     nil,
 	} {
+		name = p.hook + "-" + name
 		w, want := p.widget(name, spec), p.defaulted(name, spec)
 		p.write(name+": dry run", w, want, func() error { return c.Create(ctx, w, client.DryRunAll) })
 		w = p.widget(name, spec)

@@ -10,5 +10,5 @@
 //
 // If a defaulter changes an object, the fields that the Go type does not know are
 // kept, and so is the spelling of unchanged values. Fields without omitempty are
-// added with their zero value, as if a Go program had sent the object.
+// added with their zero value, unless that is null.
 package admission

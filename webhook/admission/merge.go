@@ -18,10 +18,11 @@ import (
 func merge(original, before, after any, lists int) any {
 	switch after := after.(type) {
 	case map[string]any:
-		original, isObject := original.(map[string]any)
-		fields, wasObject := before.(map[string]any)
-		if isObject && (wasObject || before == nil) { // omitzero omits a struct that has only unknown fields
-			return mergeObjects(original, fields, after, lists)
+		originalFields, isObject := original.(map[string]any)
+		beforeFields, wasObject := before.(map[string]any)
+		// One of them can be missing: the request omits a struct, or omitzero one that has only unknown fields.
+		if (isObject || original == nil) && (wasObject || before == nil) {
+			return mergeObjects(originalFields, beforeFields, after, lists)
 		}
 	case []any:
 		original, isList := original.([]any)
@@ -39,13 +40,17 @@ func merge(original, before, after any, lists int) any {
 }
 
 func mergeObjects(original, before, after map[string]any, lists int) map[string]any {
-	merged := maps.Clone(original)
+	merged := make(map[string]any, len(after))
+	maps.Copy(merged, original)
 	for key := range before {
 		if _, stays := after[key]; !stays {
 			delete(merged, key)
 		}
 	}
 	for key, value := range after {
+		if old, had := before[key]; had && old == nil && value == nil {
+			continue // a nil list or pointer without omitempty; the API server would reject the null
+		}
 		merged[key] = merge(original[key], before[key], value, lists)
 	}
 	return merged

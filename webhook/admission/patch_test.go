@@ -24,6 +24,7 @@ func TestMerge(t *testing.T) {
 		"unknown inside stays":           {`{"s":{"x":1,"a":1}}`, `{"s":{"a":1}}`, `{"s":{}}`, `{"s":{"x":1}}`},
 		"unknown in an omitted struct":   {`{"s":{"x":1}}`, `{}`, `{"s":{"a":1}}`, `{"s":{"x":1,"a":1}}`},
 		"omitted by the caller":          {`{}`, `{"s":{},"b":false}`, `{"s":{},"b":false}`, `{"s":{},"b":false}`},
+		"no null for the omitted":        {`{}`, `{"l":null,"s":{"l":null}}`, `{"l":null,"s":{"l":null}}`, `{"s":{}}`},
 		"omitted, then gone":             {`{}`, `{"s":{}}`, `{}`, `{}`},
 		"zero by the caller":             {`{"n":0}`, `{}`, `{"n":3}`, `{"n":3}`},
 		"zero by the caller stays":       {`{"n":0}`, `{}`, `{}`, `{"n":0}`},

@@ -7,6 +7,7 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
+	"maps"
 	"math/rand/v2"
 	"reflect"
 	"slices"
@@ -154,12 +155,24 @@ func results(t *testing.T, e editor, removeUnknown bool) (ours, theirs []byte) {
 		patched(t, req, theirHook.Handle(t.Context(), upstream.Request{AdmissionRequest: req}).AdmissionResponse)
 }
 
-// TestEditsInPlace requires the same document, except that Wherry keeps the spelling of a duration.
+func withoutNulls(value any) any {
+	switch value := value.(type) {
+	case map[string]any:
+		maps.DeleteFunc(value, func(_ string, field any) bool { return withoutNulls(field) == nil })
+	case []any:
+		for _, item := range value {
+			withoutNulls(item)
+		}
+	}
+	return value
+}
+
+// TestEditsInPlace requires the same document, except that Wherry keeps the spelling of a duration and adds no nulls.
 func TestEditsInPlace(t *testing.T) {
 	for seed := range uint64(seeds) {
 		ours, theirs := results(t, editor{seed: seed}, false)
 		respelled := strings.ReplaceAll(string(theirs), `"1h0m0s"`, `"1h"`)
-		if !reflect.DeepEqual(decoded[any](ours), decoded[any]([]byte(respelled))) {
+		if !reflect.DeepEqual(withoutNulls(decoded[any](ours)), withoutNulls(decoded[any]([]byte(respelled)))) {
 			t.Fatalf("seed %d:\nobject %s\nours   %s\ntheirs %s", seed, request(seed).Object.Raw, ours, theirs)
 		}
 	}

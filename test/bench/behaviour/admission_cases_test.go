@@ -15,7 +15,6 @@ import (
 	"sync/atomic"
 	"testing"
 
-	"gomodules.xyz/jsonpatch/v2"
 	admissionv1 "k8s.io/api/admission/v1"
 	registrationv1 "k8s.io/api/admissionregistration/v1"
 	corev1 "k8s.io/api/core/v1"
@@ -53,6 +52,26 @@ func (p *pipeline) DeepCopyObject() runtime.Object {
 	c.ObjectMeta, c.Spec.Timeout, c.Spec.Steps = *p.ObjectMeta.DeepCopy(), p.Spec.Timeout.DeepCopy(), slices.Clone(p.Spec.Steps)
 	return &c
 }
+
+// barePipeline is a pipeline whose Go type encodes missing steps as null.
+type barePipeline struct {
+	metav1.TypeMeta `json:",inline"`
+	Spec            struct {
+		Owner string         `json:"owner"`
+		Steps []pipelineStep `json:"steps"`
+	} `json:"spec"`
+}
+
+func (p *barePipeline) DeepCopyObject() runtime.Object {
+	c := *p
+	c.Spec.Steps = slices.Clone(p.Spec.Steps)
+	return &c
+}
+
+// bareOwner is a defaulter that sets the owner.
+type bareOwner struct{}
+
+func (bareOwner) Default(_ context.Context, p *barePipeline) error { p.Spec.Owner = "me"; return nil }
 
 const pipelineSchema = `{"type":"object","properties":{"spec":{"type":"object","required":["paused"],"properties":{
 	"owner":{"type":"string"}, "paused":{"type":"boolean"}, "timeout":{"type":"string"},
@@ -166,12 +185,8 @@ func admissionCases() []testCase {
 			pipelineDefaulter(func(*pipeline) {}, admission.DefaulterRemoveUnknownOrOmitableFields)),
 		through("a required bool is omitted", "", `{"retry":{"limit":1}}`, pipelineDefaulter(owner)),
 		through("a struct with a default inside is omitted", "", `{"paused":true}`, pipelineDefaulter(owner)),
-		through("null for an omitted list", "", complete+"}", handled(func(_ context.Context, req admission.Request) admission.Response {
-			if req.Operation == admissionv1.Delete {
-				return admission.Allowed("")
-			}
-			return admission.Patched("", jsonpatch.NewOperation("add", "/spec/steps", nil)) // as a defaulter sends it for a field without omitempty
-		})),
+		through("a list without omitempty is omitted", "a defaulter adds no null for a field that the request omits", complete+"}",
+			admission.WithDefaulter(runtime.NewScheme(), admission.Defaulter[*barePipeline](bareOwner{}))),
 		through("the spelling of an untouched value", "values that a defaulter does not change keep their spelling", `{"timeout":"1h"}`, pipelineDefaulter(owner)),
 		through("an unknown field of a changed item, with one appended", "", complete+`,"steps":[{"uses":"clone","newer":true}]}`, pipelineDefaulter(func(p *pipeline) {
 			p.Spec.Steps = append(p.Spec.Steps[:1], pipelineStep{Uses: "test"})
