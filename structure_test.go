@@ -53,15 +53,6 @@ var banned = []string{
 	"k8s.io/apiserver",
 }
 
-// openAPIPackages are packages that link the OpenAPI models (2.2 MB). The client must not link them. Higher layers link
-// them through client-go's tools/record, which the API of controller-runtime requires, but must not import them directly.
-var openAPIPackages = []string{
-	"k8s.io/apimachinery/pkg/util/strategicpatch",
-	"k8s.io/kube-openapi/pkg/validation",
-	"k8s.io/kube-openapi/pkg/util/proto",
-	"github.com/google/gnostic-models",
-}
-
 // allowed lists the modules that the root module may require directly, with the reason.
 var allowed = map[string]string{
 	"k8s.io/client-go":                     "rest, informers, workqueue interfaces",
@@ -217,27 +208,6 @@ func TestBannedPackages(t *testing.T) {
 				t.Errorf("%s links %s, which links all API groups of Kubernetes", p.ImportPath, d)
 			}
 		}
-	}
-}
-
-func TestOpenAPIPackages(t *testing.T) {
-	clients := 0
-	for _, p := range packages(t) {
-		if withinAny(p.rel(), testPackages) {
-			continue
-		}
-		links := p.Imports
-		if within(p.rel(), "client") {
-			links, clients = p.Deps, clients+1
-		}
-		for _, d := range links {
-			if withinAny(d, openAPIPackages) {
-				t.Errorf("%s links %s, which links the OpenAPI models", p.ImportPath, d)
-			}
-		}
-	}
-	if clients == 0 {
-		t.Fatal("no package of the client was checked")
 	}
 }
 

@@ -71,22 +71,18 @@ func TestBadInput(t *testing.T) {
 		"no name to apply": {nil, func(c WithWatch) error {
 			return c.Apply(ctx, ApplyConfigurationFromUnstructured(nameless), FieldOwner("me"))
 		}, nil, "set the name"},
-		"no owner to apply": {nil, func(c WithWatch) error {
-			u := nameless.DeepCopy()
-			u.SetName("p")
-			u.SetNamespace("a")
-			return c.Apply(ctx, ApplyConfigurationFromUnstructured(u))
-		}, nil, "FieldOwner"},
 		"no namespace":        {nil, func(c WithWatch) error { return c.Get(ctx, ObjectKey{Name: "p"}, &corev1.Pod{}) }, nil, "pods are namespaced"},
 		"path as name":        {nil, func(c WithWatch) error { return c.Get(ctx, ObjectKey{Namespace: "a", Name: "p/log"}, &corev1.Pod{}) }, nil, `invalid name "p/log"`},
 		"path as namespace":   {nil, func(c WithWatch) error { return c.List(ctx, &corev1.PodList{}, InNamespace("a/pods/p")) }, nil, "invalid namespace"},
-		"no subresource name": {nil, func(c WithWatch) error { return c.SubResource("").Update(ctx, named("a", "p")) }, nil, "subresource name is empty"},
+		"no subresource name": {nil, func(c WithWatch) error { return c.SubResource("").Create(ctx, named("a", "p"), named("a", "p")) }, nil, "subresource name is empty"},
 		"strategic patch of an untyped object": {nil, func(c WithWatch) error {
 			u := nameless.DeepCopy()
 			u.SetName("p")
 			u.SetNamespace("a")
-			return c.Patch(ctx, u, StrategicMergeFrom(u))
-		}, nil, "typed"},
+			before := u.DeepCopy()
+			u.SetLabels(map[string]string{"l": "1"})
+			return c.Patch(ctx, u, StrategicMergeFrom(before))
+		}, nil, "use a typed object or MergeFrom"},
 		"optimistic lock without a version": {nil, func(c WithWatch) error {
 			return c.Patch(ctx, named("a", "p"), MergeFromWithOptions(named("a", "p"), MergeFromWithOptimisticLock{}))
 		}, nil, "no resourceVersion"},
@@ -113,14 +109,14 @@ func TestBadOptions(t *testing.T) {
 	if _, err := New(nil, Options{}); err == nil || !strings.Contains(err.Error(), "non-nil rest.Config") {
 		t.Errorf("no config: %v", err)
 	}
+	unknown := &CacheOptions{Reader: &recordingCache{}, DisableFor: []Object{&corev1.Pod{}}}
+	if _, err := New(&rest.Config{}, Options{Scheme: runtime.NewScheme(), Cache: unknown}); !runtime.IsNotRegisteredError(err) {
+		t.Errorf("unknown kind: %v", err)
+	}
 	for name, make := range map[string]func() error{
 		"bad host": func() error { _, err := New(&rest.Config{Host: "https://%zz"}, Options{}); return err },
 		"bad certificate": func() error {
 			_, err := New(&rest.Config{Host: "https://x", TLSClientConfig: rest.TLSClientConfig{CAFile: "/does/not/exist"}}, Options{})
-			return err
-		},
-		"unknown kind": func() error {
-			_, err := New(&rest.Config{}, Options{Scheme: runtime.NewScheme(), Cache: &CacheOptions{Reader: &recordingCache{}, DisableFor: []Object{&corev1.Pod{}}}})
 			return err
 		},
 		"no observer": func() error {

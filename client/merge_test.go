@@ -9,6 +9,8 @@ import (
 	"maps"
 	"reflect"
 	"testing"
+
+	utiljson "k8s.io/apimachinery/pkg/util/json"
 )
 
 // exact decodes JSON without rounding numbers.
@@ -71,15 +73,17 @@ func TestMergeDiff(t *testing.T) {
 		"emptied":         {`{"a":{"b":1}}`, `{"a":{}}`, `{"a":{"b":null}}`},
 		"object for text": {`{"a":"x"}`, `{"a":{}}`, `{"a":{}}`},
 		"null for null":   {`{"a":null}`, `{"a":null}`, `{}`},
-		"null for absent": {`{}`, `{"a":null}`, `{}`},
-		"absent for null": {`{"a":null}`, `{}`, `{}`},
+		"null for absent": {`{}`, `{"a":null}`, `{"a":null}`},
+		"absent for null": {`{"a":null}`, `{}`, `{"a":null}`},
 		"null for value":  {`{"a":1}`, `{"a":null}`, `{"a":null}`},
 		"escaped key":     {`{"\u0061":1,"b\"":1}`, `{"a":1,"b\"":2}`, `{"b\"":2}`},
 		"key twice":       {`{"a":1,"a":2}`, `{"a":2}`, `{}`},
 		"spaces":          {" {\n\"a\" : 1 , \"b\":[ 1 ] } ", `{"a":2,"b":[ 1 ]}`, `{"a":2}`},
 		"brackets inside": {`{"a":"}\"{","b":["]"]}`, `{"a":"}\"{","b":["["]}`, `{"b":["["]}`},
 		// 2^53+1 is not a float64: converting to float64 would lose the change in "a" and change "list"
-		"huge numbers": {`{"a":9007199254740993,"list":[9223372036854775807]}`, `{"a":9007199254740992,"list":[9223372036854775807,1]}`, `{"a":9007199254740992,"list":[9223372036854775807,1]}`},
+		"digits in texts": {`{"a":"1"}`, `{"a":"\"9007199254740993","9007199254740993":[-9007199254740993,0.5]}`, `{"9007199254740993":[-9007199254740993,0.5],"a":"\"9007199254740993"}`},
+		"number for text": {`{"a":"9007199254740993"}`, `{"a":9007199254740993}`, `{"a":9007199254740993}`},
+		"huge numbers":    {`{"a":9007199254740993,"list":[9223372036854775807]}`, `{"a":9007199254740992,"list":[9223372036854775807,1]}`, `{"a":9007199254740992,"list":[9223372036854775807,1]}`},
 	} {
 		t.Run(name, func(t *testing.T) {
 			patch, err := mergeDiff([]byte(test.before), []byte(test.after), nil)
@@ -89,7 +93,7 @@ func TestMergeDiff(t *testing.T) {
 		})
 	}
 	for _, broken := range []string{``, `[]`, `{`, `{"a"`, `{"a":`, `{"a":1`, `{"a":1,`, `{"a":}`, `{"a":"`, `{a:1}`, `{"a":[}`, `{"a" 1}`} {
-		if patch, err := mergeDiff([]byte(broken), []byte(`{"a":2}`), nil); err == nil && broken != `{"a":[}` {
+		if patch, err := mergeDiff([]byte(broken), []byte(`{"a":2}`), nil); err == nil {
 			t.Errorf("%q: got %s without an error", broken, patch)
 		}
 	}
@@ -100,12 +104,13 @@ func FuzzMergeDiff(f *testing.F) {
 	f.Add([]byte(`{"a":{"b":[1,{"c":null}]},"n":9007199254740993}`), []byte(`{"a":{"b":[1,{"c":2}]},"m":{"x":"\u0061"}}`))
 	f.Add([]byte(`{"\u0061":1}`), []byte(`{"a":2,"b":{"c":{}}}`))
 	f.Add([]byte(`{"a":"x\\\"}"}`), []byte(`{}`))
-	f.Add([]byte(`{"a":1e2,"b":-0}`), []byte(`{"a":100,"b":0.0,"c":[[],{}]}`))
+	f.Add([]byte(`{"a":100,"b":0}`), []byte(`{"a":-9223372036854775807,"b":0.5,"c":[[],{}]}`))
 	f.Fuzz(func(t *testing.T, before, after []byte) {
-		var a, b map[string]json.RawMessage
-		if json.Unmarshal(before, &a) != nil || json.Unmarshal(after, &b) != nil || a == nil || b == nil {
+		var a, b map[string]any
+		if utiljson.Unmarshal(before, &a) != nil || utiljson.Unmarshal(after, &b) != nil || a == nil || b == nil {
 			t.Skip()
 		}
+		before, after = marshal(t, a), marshal(t, b) // as from an unstructured object
 		patch, err := mergeDiff(before, after, nil)
 		if err != nil {
 			t.Fatalf("%s to %s: %v", before, after, err)

@@ -58,7 +58,7 @@ type MergeFromOptions struct {
 // MergeFrom returns a JSON merge patch with the differences between obj and the object given to Client.Patch.
 // It keeps obj, which must not change before the patch is sent: pass a deep copy and change the original.
 //
-// A merge patch replaces whole lists and cannot set a field to null.
+// A merge patch replaces whole lists. It cannot store null: a field that is set to nil is removed.
 func MergeFrom(obj Object) Patch { return MergeFromWithOptions(obj) }
 
 // MergeFromWithOptions is MergeFrom with options.
@@ -67,8 +67,8 @@ func MergeFromWithOptions(obj Object, opts ...MergeFromOption) Patch {
 }
 
 // StrategicMergeFrom is like MergeFromWithOptions, but returns a strategic merge patch, which merges lists by
-// their keys. It works for typed objects of built-in kinds only: it needs the patch tags of the Go type, and
-// the server does not support it for custom resources.
+// their keys. It needs the patch tags of a Go type, so use a typed or metadata object. The server does not
+// support it for custom resources.
 func StrategicMergeFrom(obj Object, opts ...MergeFromOption) Patch {
 	return newDiffPatch(types.StrategicMergePatchType, strategicDiff, obj, opts)
 }
@@ -115,9 +115,5 @@ func (p *diffPatch) Data(obj Object) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	patch, err := p.diff(before, after, obj)
-	if err != nil {
-		return nil, err
-	}
-	return sortKeys(patch)
+	return p.diff(before, after, obj)
 }

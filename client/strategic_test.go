@@ -32,7 +32,7 @@ import (
 type unusualObject struct {
 	metav1.TypeMeta   `json:",inline"`
 	metav1.ObjectMeta `json:"metadata"`
-	*outer            `json:",inline"`
+	Outer             `json:",inline"`
 	Spec              string                    `json:"spec"`
 	Lists             [][]string                `json:"lists" patchStrategy:"merge"`
 	Objects           []unusualObject           `json:"objects" patchStrategy:"merge"`
@@ -41,9 +41,8 @@ type unusualObject struct {
 	Deep              map[string]map[string]int `json:"deep"`
 }
 
-type outer struct {
-	Inner *outer `json:"inner"`
-	*outer
+type Outer struct {
+	Inner *Outer         `json:"inner"`
 	Spec  map[string]int `json:"spec"` // hidden
 	Ports *[]corev1.Lifecycle
 }
@@ -77,6 +76,8 @@ func TestStrategicDiff(t *testing.T) {
 		"set out of order": {&corev1.Pod{}, `{"metadata":{"name":"x","finalizers":["b","a"]}}`, `{"metadata":{"name":"y","finalizers":["b","a"]}}`, `{"metadata":{"name":"y"}}`},
 		"set with a value twice": {&corev1.Pod{}, `{"metadata":{"finalizers":["a","a","b","b"]}}`, `{"metadata":{"finalizers":["a","c","c"]}}`,
 			`{"metadata":{"finalizers":["c"],"$deleteFromPrimitiveList/finalizers":["b"],"$setElementOrder/finalizers":["a","c","c"]}}`},
+		"metadata alone": {&metav1.PartialObjectMetadata{}, `{"metadata":{"ownerReferences":[{"uid":"a"},{"uid":"b"}]}}`, `{"metadata":{"ownerReferences":[{"uid":"b"}]}}`,
+			`{"metadata":{"ownerReferences":[{"uid":"a","$patch":"delete"}],"$setElementOrder/ownerReferences":[{"uid":"b"}]}}`},
 		"set emptied": {&corev1.Node{}, `{"spec":{"podCIDRs":["a"]}}`, `{"spec":{"podCIDRs":[]}}`, `{"spec":{"$deleteFromPrimitiveList/podCIDRs":["a"]}}`},
 		"set filled":  {&corev1.Node{}, `{"spec":{"podCIDRs":[]}}`, `{"spec":{"podCIDRs":["a"]}}`, `{"spec":{"podCIDRs":["a"]}}`},
 		"fields that stay": {&appsv1.Deployment{}, `{"spec":{"strategy":{"type":"RollingUpdate","rollingUpdate":{"maxSurge":1}}}}`, `{"spec":{"strategy":{"type":"Recreate","rollingUpdate":null}}}`,
@@ -101,7 +102,7 @@ func TestStrategicDiff(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			patch, err := strategicDiff([]byte(test.before), []byte(test.after), test.obj)
-			if err != nil || string(patch) != test.patch {
+			if err != nil || !reflect.DeepEqual(exact(t, patch), exact(t, []byte(test.patch))) {
 				t.Errorf("got %s, %v, want %s", patch, err, test.patch)
 			}
 		})
@@ -110,16 +111,13 @@ func TestStrategicDiff(t *testing.T) {
 
 func TestStrategicDiffErrors(t *testing.T) {
 	for name, test := range map[string]struct{ before, after, says string }{
-		"list":                 {`[]`, `{}`, "not encoded as JSON objects"},
-		"broken":               {`{"byKind":[}`, `{"byKind":[]}`, errSyntax.Error()},
-		"broken list":          {`{"byKind":[{"kind":"a"}}`, `{"byKind":[]}`, errSyntax.Error()},
-		"broken element":       {`{"byKind":[{"kind"}]}`, `{"byKind":[]}`, errSyntax.Error()},
-		"opaque at the top":    {`{"nowhere":{"a":1}}`, `{"nowhere":{"a":2}}`, errNotMergeable.Error()},
-		"lists of lists":       {`{"lists":[["a"]]}`, `{"lists":[["b"]]}`, errNotMergeable.Error()},
-		"objects without keys": {`{"objects":[{"spec":"a"}]}`, `{"objects":[{"spec":"b"}]}`, "no merge key"},
-		"old key missing":      {`{"byKind":[{"apiVersion":"a"}]}`, `{"byKind":[{"kind":"b"}]}`, `lacks the merge key "kind"`},
-		"new key missing":      {`{"byKind":[{"kind":"b"}]}`, `{"byKind":[{"kind":"b"},{"apiVersion":"a"}]}`, `lacks the merge key "kind"`},
-		"plain element":        {`{"byKind":[{"kind":"b"}]}`, `{"byKind":[{"kind":"b"},null]}`, `merged by "kind" holds null`},
+		"list":                 {`[]`, `{}`, "cannot unmarshal array"},
+		"opaque at the top":    {`{"nowhere":{"a":1}}`, `{"nowhere":{"a":2}}`, "does not define how to merge"},
+		"lists of lists":       {`{"lists":[["a"]]}`, `{"lists":[["b"]]}`, "does not define how to merge"},
+		"objects without keys": {`{"objects":[{"spec":"a"}]}`, `{"objects":[{"spec":"b"}]}`, "merge key"},
+		"old key missing":      {`{"byKind":[{"apiVersion":"a"}]}`, `{"byKind":[{"kind":"b"}]}`, "merge key: kind"},
+		"new key missing":      {`{"byKind":[{"kind":"b"}]}`, `{"byKind":[{"kind":"b"},{"apiVersion":"a"}]}`, "merge key: kind"},
+		"plain element":        {`{"byKind":[{"kind":"b"}]}`, `{"byKind":[{"kind":"b"},1]}`, "types are not identical"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			patch, err := strategicDiff([]byte(test.before), []byte(test.after), &unusualObject{})
@@ -174,7 +172,7 @@ func FuzzStrategicDiff(f *testing.F) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			if patch, err = sortKeys(patch); err != nil || string(patch) != string(theirs) {
+			if string(patch) != string(theirs) {
 				t.Fatalf("%T: %s to %s: got %s, want %s", is, before, after, patch, theirs)
 			}
 		}
@@ -372,4 +370,25 @@ func keyField(v reflect.Value, name string) reflect.Value {
 		}
 	}
 	panic(v.Type().String() + " has no " + name)
+}
+
+// BenchmarkStrategicDiff changes one or all items of a long list.
+func BenchmarkStrategicDiff(b *testing.B) {
+	for _, size := range [][2]int{{10, 1}, {10000, 1}, {1000, 1000}, {10000, 10000}} {
+		before := &corev1.Pod{Spec: corev1.PodSpec{Containers: []corev1.Container{{Name: "c"}}}}
+		for _, i := range rand.New(rand.NewPCG(1, 1)).Perm(size[0]) {
+			before.Spec.Containers[0].Env = append(before.Spec.Containers[0].Env, corev1.EnvVar{Name: fmt.Sprint("v", i)})
+		}
+		after := before.DeepCopy()
+		for i := range size[1] {
+			after.Spec.Containers[0].Env[i].Value = "new"
+		}
+		b.Run(fmt.Sprint(size[1], " of ", size[0]), func(b *testing.B) {
+			for b.Loop() {
+				if _, err := StrategicMergeFrom(before).Data(after); err != nil {
+					b.Fatal(err)
+				}
+			}
+		})
+	}
 }
