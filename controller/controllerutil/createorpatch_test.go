@@ -10,6 +10,7 @@ import (
 
 	appsv1 "k8s.io/api/apps/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+	"k8s.io/apimachinery/pkg/types"
 
 	"github.com/wherry-dev/wherry/client"
 )
@@ -54,6 +55,36 @@ func TestCreateOrPatchKeepsTheStatusOfUnstructured(t *testing.T) {
 		}
 		if !reflect.DeepEqual(obj, stored) {
 			t.Errorf("%v: the caller has %v, stored is %v", c.changed, obj, stored)
+		}
+	}
+}
+
+func TestCreateOrPatchKeepsTheStatusOfOthers(t *testing.T) {
+	plain := &unstructured.Unstructured{}
+	plain.SetGroupVersionKind(appsv1.SchemeGroupVersion.WithKind("ReplicaSet"))
+	plain.SetNamespace("a")
+	plain.SetName("web")
+	typed := set("a", "web", "")
+	for obj, setStatus := range map[client.Object]func(){
+		plain: func() { plain.Object["status"] = map[string]any{"replicas": int64(2)} },
+		typed: func() { typed.Status = appsv1.ReplicaSetStatus{Replicas: 2} },
+	} {
+		there := set("a", "web", "")
+		there.Status.FullyLabeledReplicas = 1
+		cl := newClient(t, new([]string), there)
+		result, err := CreateOrPatch(t.Context(), cl, obj, func() error {
+			obj.SetLabels(map[string]string{"l": "1"})
+			setStatus()
+			return cl.Status().Patch(t.Context(), there, client.RawPatch(types.MergePatchType, []byte(`{"status":{"observedGeneration":7}}`)))
+		})
+		if err != nil || result != OperationResultUpdatedStatus {
+			t.Fatalf("%T: %s, %v", obj, result, err)
+		}
+		if err := cl.Get(t.Context(), client.ObjectKeyFromObject(there), there); err != nil {
+			t.Fatal(err)
+		}
+		if want := (appsv1.ReplicaSetStatus{Replicas: 2, ObservedGeneration: 7}); !reflect.DeepEqual(there.Status, want) {
+			t.Errorf("%T: the status is %+v, want %+v", obj, there.Status, want)
 		}
 	}
 }

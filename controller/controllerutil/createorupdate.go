@@ -11,7 +11,6 @@ import (
 	"reflect"
 
 	"k8s.io/apimachinery/pkg/api/equality"
-	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	"k8s.io/apimachinery/pkg/runtime"
 
 	"github.com/wherry-dev/wherry/client"
@@ -46,6 +45,7 @@ type MutateFn func() error
 // Do not reset fields to which the server applies defaults: if f sets such a
 // field to another value than the server does, every call writes the object.
 func CreateOrUpdate(ctx context.Context, c client.Client, obj client.Object, f MutateFn) (OperationResult, error) {
+	key := client.ObjectKeyFromObject(obj)
 	found, err := getIfExists(ctx, c, obj)
 	if err != nil {
 		return OperationResultNone, err
@@ -54,7 +54,7 @@ func CreateOrUpdate(ctx context.Context, c client.Client, obj client.Object, f M
 		return create(ctx, c, obj, f)
 	}
 	existing := obj.DeepCopyObject()
-	if err := mutate(f, obj); err != nil {
+	if err := mutate(f, key, obj); err != nil {
 		return OperationResultNone, err
 	}
 	// The strict comparison is three times as quick, and usually enough.
@@ -71,6 +71,7 @@ func CreateOrUpdate(ctx context.Context, c client.Client, obj client.Object, f M
 // in CreateOrUpdate. Only the changes of f are sent; if it changed the status,
 // that is patched too. When the object is created, the status is not written.
 func CreateOrPatch(ctx context.Context, c client.Client, obj client.Object, f MutateFn) (OperationResult, error) {
+	key := client.ObjectKeyFromObject(obj)
 	found, err := getIfExists(ctx, c, obj)
 	if err != nil {
 		return OperationResultNone, err
@@ -82,7 +83,7 @@ func CreateOrPatch(ctx context.Context, c client.Client, obj client.Object, f Mu
 	if !ok {
 		return OperationResultNone, fmt.Errorf("a copy of %T is not a client.Object", obj)
 	}
-	if err := mutate(f, obj); err != nil {
+	if err := mutate(f, key, obj); err != nil {
 		return OperationResultNone, err
 	}
 	if reflect.DeepEqual(before, obj) { // much quicker than converting both
@@ -97,16 +98,21 @@ func CreateOrPatch(ctx context.Context, c client.Client, obj client.Object, f Mu
 		return OperationResultNone, err
 	}
 	result := OperationResultNone
-	if !equality.Semantic.DeepEqual(oldRest, newRest) {
+	if !reflect.DeepEqual(oldRest, newRest) {
 		if err := c.Patch(ctx, obj, client.MergeFrom(before)); err != nil {
 			return result, err
 		}
 		result = OperationResultUpdated
 	}
-	if equality.Semantic.DeepEqual(oldStatus, newStatus) {
+	if reflect.DeepEqual(oldStatus, newStatus) {
 		return result, nil
 	}
-	if err := patchStatus(ctx, c, obj, before, newStatus, result); err != nil {
+	if result == OperationResultUpdated {
+		if before, err = restoreStatus(obj, oldStatus, newStatus); err != nil {
+			return result, err
+		}
+	}
+	if err := c.Status().Patch(ctx, obj, client.MergeFrom(before)); err != nil {
 		return result, err
 	}
 	if result == OperationResultUpdated {
@@ -115,21 +121,14 @@ func CreateOrPatch(ctx context.Context, c client.Client, obj client.Object, f Mu
 	return OperationResultUpdatedStatusOnly, nil
 }
 
-// patchStatus writes the desired status. After the object was patched, obj
-// contains the server's response with the old status.
-func patchStatus(ctx context.Context, c client.Client, obj, before client.Object, status any, done OperationResult) error {
-	base := before
-	if done == OperationResultUpdated {
-		updated, ok := obj.DeepCopyObject().(client.Object)
-		if !ok {
-			return fmt.Errorf("a copy of %T is not a client.Object", obj)
-		}
-		base = updated
-		if err := setStatus(obj, status); err != nil {
-			return err
-		}
+// restoreStatus puts the desired status back into an object that was just patched, and returns the base for a patch of the
+// status. The base has the status that was read: a patch from the server's status would remove what others have written since.
+func restoreStatus(obj client.Object, read, desired any) (client.Object, error) {
+	base, ok := obj.DeepCopyObject().(client.Object)
+	if !ok {
+		return nil, fmt.Errorf("a copy of %T is not a client.Object", obj)
 	}
-	return c.Status().Patch(ctx, obj, client.MergeFrom(base))
+	return base, errors.Join(setStatus(base, read), setStatus(obj, desired))
 }
 
 func getIfExists(ctx context.Context, c client.Client, obj client.Object) (found bool, err error) {
@@ -138,29 +137,27 @@ func getIfExists(ctx context.Context, c client.Client, obj client.Object) (found
 }
 
 func create(ctx context.Context, c client.Client, obj client.Object, f MutateFn) (OperationResult, error) {
-	if err := mutate(f, obj); err != nil {
+	if err := mutate(f, client.ObjectKeyFromObject(obj), obj); err != nil {
 		return OperationResultNone, err
 	}
 	if err := c.Create(ctx, obj); err != nil {
-		if apierrors.IsAlreadyExists(err) {
-			// The cache did not have the object yet.
-			return OperationResultNone, fmt.Errorf("the object was created in the meantime, or the cache is not up to date: %w", err)
-		}
 		return OperationResultNone, err
 	}
 	return OperationResultCreated, nil
 }
 
-func mutate(f MutateFn, obj client.Object) error {
+// mutate calls f, which must leave obj with the key that was requested or the key that was read. The two differ if the
+// caller gave a cluster-scoped object a namespace, or left the namespace to a namespaced client.
+func mutate(f MutateFn, requested client.ObjectKey, obj client.Object) error {
 	if f == nil {
 		return nil
 	}
-	key := client.ObjectKeyFromObject(obj)
+	read := client.ObjectKeyFromObject(obj)
 	if err := f(); err != nil {
 		return err
 	}
-	if changed := client.ObjectKeyFromObject(obj); changed != key {
-		return fmt.Errorf("the MutateFn must not change the namespace or name of the object: it changed %s to %s", key, changed)
+	if key := client.ObjectKeyFromObject(obj); key != read && key != requested {
+		return fmt.Errorf("MutateFn cannot mutate object name and/or object namespace: it changed %s to %s", read, key) // programs match the text
 	}
 	return nil
 }

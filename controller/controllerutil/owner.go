@@ -120,17 +120,14 @@ func HasOwnerReference(ownerRefs []metav1.OwnerReference, obj client.Object, sch
 // referenceTo returns the reference from object to owner, or an error if owner
 // is not allowed to own the object. Programs match the texts of these errors.
 func referenceTo(owner, object metav1.Object, scheme *runtime.Scheme) (metav1.OwnerReference, error) {
-	ref, err := ownerReference(owner, scheme)
-	if err != nil {
-		return ref, err
+	switch ns := owner.GetNamespace(); {
+	case ns == "" || ns == object.GetNamespace():
+		return ownerReference(owner, scheme)
+	case object.GetNamespace() == "":
+		return metav1.OwnerReference{}, fmt.Errorf("cluster-scoped resource must not have a namespace-scoped owner, owner's namespace %s", ns)
+	default:
+		return metav1.OwnerReference{}, fmt.Errorf("cross-namespace owner references are disallowed, owner's namespace %s, obj's namespace %s", ns, object.GetNamespace())
 	}
-	if ns := owner.GetNamespace(); ns != "" && ns != object.GetNamespace() {
-		if object.GetNamespace() == "" {
-			return ref, fmt.Errorf("cluster-scoped resource must not have a namespace-scoped owner, owner's namespace %s", ns)
-		}
-		return ref, fmt.Errorf("cross-namespace owner references are disallowed, owner's namespace %s, obj's namespace %s", ns, object.GetNamespace())
-	}
-	return ref, nil
 }
 
 func ownerReference(owner metav1.Object, scheme *runtime.Scheme) (metav1.OwnerReference, error) {
