@@ -75,11 +75,7 @@ func newApplyBody(config runtime.ApplyConfiguration) (*applyBody, error) {
 
 // decodeApplyConfiguration replaces the content of config with the object in a response.
 func decodeApplyConfiguration(response response, config runtime.ApplyConfiguration) error {
-	if wrapped, ok := config.(*unstructuredApplyConfiguration); ok {
-		apiutil.Zero(wrapped.Unstructured)
-		return wrapped.UnmarshalJSON(response.body)
-	}
-	apiutil.Zero(config)
+	reset(config)
 	return utiljson.Unmarshal(response.body, config)
 }
 
@@ -102,8 +98,8 @@ func (b *applyBody) updateFrom(subresource runtime.ApplyConfiguration) error {
 	if err := json.Unmarshal(got.data, &shared); err != nil {
 		return err
 	}
-	if wrapped, ok := b.config.(*unstructuredApplyConfiguration); ok {
-		wrapped.SetResourceVersion(shared.Metadata.ResourceVersion)
+	if u, ok := b.config.(Object); ok {
+		u.SetResourceVersion(shared.Metadata.ResourceVersion)
 		return nil
 	}
 	data, err := json.Marshal(shared)

@@ -23,7 +23,8 @@ import (
 
 // Options are the options of New. With the zero value, the client reads from and writes to the API server.
 type Options struct {
-	// HTTPClient sends the requests. Nil means an HTTP client created from the config.
+	// HTTPClient sends the requests. Nil means an HTTP client created from the config. If it has no timeout, that of
+	// the config applies.
 	HTTPClient *http.Client
 
 	// Scheme maps Go types to GroupVersionKinds. Nil means apiutil.DefaultScheme.
@@ -87,7 +88,8 @@ func New(config *rest.Config, options Options) (Client, error) {
 	return NewWithWatch(config, options)
 }
 
-// NewWithWatch is like New, but the client can also watch. Watches always go to the API server.
+// NewWithWatch is like New, but the client can also watch. Watches always go to the API server. A timeout of the
+// config or of the HTTP client limits only how long the server may take to open a watch.
 func NewWithWatch(config *rest.Config, options Options) (WithWatch, error) {
 	c, err := newClient(config, options)
 	if err != nil {
@@ -136,7 +138,7 @@ func newClient(config *rest.Config, options Options) (*client, error) {
 	for _, obj := range options.Cache.DisableFor {
 		kind, err := c.GroupVersionKindFor(obj)
 		if err != nil {
-			return nil, fmt.Errorf("create client: CacheOptions.DisableFor: %w", err)
+			return nil, err // not wrapped, as in resolve
 		}
 		c.uncachedGVKs[kind] = struct{}{}
 	}
@@ -188,9 +190,10 @@ func newRequestSender(config *rest.Config, options Options) (*requestSender, Opt
 	if _, _, err := rest.DefaultServerUrlFor(config); err != nil {
 		return nil, options, fmt.Errorf("invalid host %q in the config: %w", config.Host, err)
 	}
-	watcher := watcher{config: config, httpClient: options.HTTPClient, scheme: options.Scheme}
+	forRequests, forWatches := splitTimeout(options.HTTPClient, config.Timeout)
+	watcher := watcher{config: config, httpClient: forWatches, scheme: options.Scheme}
 	return &requestSender{
-		resources:  newResourceCache(config, options.HTTPClient, options.Mapper),
+		resources:  newResourceCache(config, forRequests, options.Mapper),
 		gates:      slices.Clone(options.Gates),
 		noProtobuf: watcher.noProtobuf(),
 		watcher:    watcher,

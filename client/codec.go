@@ -5,6 +5,7 @@ package client
 
 import (
 	"bytes"
+	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -133,8 +134,11 @@ func decodeResponse(a response, into runtime.Object, kind schema.GroupVersionKin
 		}
 		return &apierrors.StatusError{ErrStatus: *status}
 	}
+	if envelope == nil && !bytes.HasPrefix(bytes.TrimSpace(a.body), []byte("{")) {
+		return fmt.Errorf("the response with status %d and content type %q holds no object", a.code, a.contentType)
+	}
 	declared := into.GetObjectKind().GroupVersionKind()
-	apiutil.Zero(into)
+	reset(into)
 	var err error
 	if envelope != nil {
 		err = decodeProtobuf(envelope.Raw, into)
@@ -146,6 +150,14 @@ func decodeResponse(a response, into runtime.Object, kind schema.GroupVersionKin
 	}
 	setKind(into, kind, declared)
 	return nil
+}
+
+// reset removes the content of a target that a decoder would keep. Unstructured objects replace their content themselves,
+// and a type that embeds one must keep its pointer to it and its own fields.
+func reset(target any) {
+	if _, isList := target.(*unstructured.UnstructuredList); isList || apiutil.FormOf(target) != apiutil.Unstructured {
+		apiutil.Zero(target)
+	}
 }
 
 func decodeProtobuf(raw []byte, into runtime.Object) error {
@@ -165,14 +177,14 @@ func decodeJSON(body []byte, into runtime.Object) error {
 }
 
 // setKind sets the kind of a decoded object. An unstructured object has it from the response. A metadata object
-// gets the requested kind in place of "PartialObjectMetadata". A typed object keeps the TypeMeta that the
-// caller had set.
+// gets the caller's or else the requested kind in place of "PartialObjectMetadata". A typed object keeps the
+// TypeMeta that the caller had set.
 func setKind(into runtime.Object, kind, declared schema.GroupVersionKind) {
 	switch apiutil.FormOf(into) {
 	case apiutil.Typed:
 		into.GetObjectKind().SetGroupVersionKind(declared)
 	case apiutil.Metadata:
-		into.GetObjectKind().SetGroupVersionKind(kind)
+		into.GetObjectKind().SetGroupVersionKind(cmp.Or(declared, kind))
 		if meta.IsListType(into) {
 			item := apiutil.ItemKind(kind)
 			_ = meta.EachListItem(into, func(obj runtime.Object) error {

@@ -161,7 +161,7 @@ func ExampleNewNamespacedClient() {
 	fmt.Println(c.Get(ctx, client.ObjectKey{Namespace: "other", Name: "web"}, &corev1.Pod{}))
 	// Output:
 	// GET /api/v1/namespaces/default/pods/web
-	// namespace other of the object *v1.Pod does not match the namespace default on the client
+	// namespace other provided for the object web does not match the namespace default on the client
 }
 
 func ExampleWithFieldOwner() {

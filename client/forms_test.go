@@ -6,6 +6,7 @@ package client
 import (
 	"fmt"
 	"net/http"
+	"reflect"
 	"strings"
 	"testing"
 
@@ -206,6 +207,21 @@ func TestEveryVerbInEveryForm(t *testing.T) {
 	}
 }
 
+// A typed parent cannot hold a Scale, but the cache must still learn the version of the write.
+func TestScaleWithoutABodyIsObserved(t *testing.T) {
+	scale := &autoscalingv1.Scale{TypeMeta: metav1.TypeMeta{Kind: "Scale", APIVersion: "autoscaling/v1"}, ObjectMeta: metav1.ObjectMeta{ResourceVersion: "99"}}
+	for _, response := range []*reply{object(200, scale), protobuf(200, scale)} {
+		s, o, parent := newServer(t), &testObserver{}, pod("p")
+		s.respond("PATCH "+podPath+"/scale", response)
+		if err := s.client(o.observed()).SubResource("scale").Patch(t.Context(), parent, Merge); err != nil {
+			t.Fatal(err)
+		}
+		if version := o.object; version != "@99" || !reflect.DeepEqual(parent, pod("p")) {
+			t.Errorf("the observer got version %q, and the parent is %v", version, parent)
+		}
+	}
+}
+
 // Subresources can have their own kind.
 func TestSubResourceBodies(t *testing.T) {
 	s := newServer(t)
@@ -225,13 +241,10 @@ func TestSubResourceBodies(t *testing.T) {
 	if err := c.SubResource("scale").Update(t.Context(), parent, WithSubResourceBody(body)); err != nil || body.Spec.Replicas != 5 {
 		t.Fatalf("update: %v, %v", body, err)
 	}
-	if r := s.lastRequest(); r.header.Get("Content-Type") != protobufType {
+	if r := s.lastRequest(); r.header.Get("Content-Type") != jsonType { // as for the parent
 		t.Errorf("Content-Type %s", r.header.Get("Content-Type"))
 	}
 	// runtime.IsMissingKind does not unwrap.
-	if err := c.SubResource("scale").Update(t.Context(), parent, WithSubResourceBody(&unstructured.Unstructured{})); !runtime.IsMissingKind(err) {
-		t.Errorf("a body without a kind: %v", err)
-	}
 	kindless := ApplyConfigurationFromUnstructured(&unstructured.Unstructured{Object: map[string]any{"apiVersion": "v1"}})
 	if err := c.SubResource("scale").Apply(t.Context(), kindless, FieldOwner("me")); !runtime.IsMissingKind(err) {
 		t.Errorf("a configuration without a kind: %v", err)

@@ -88,7 +88,8 @@ type SubResourceWriter interface {
 	Update(ctx context.Context, obj Object, opts ...SubResourceUpdateOption) error
 
 	// Patch patches the subresource of obj. It creates the patch from obj, or from the body given by
-	// WithSubResourceBody, and updates that object from the response.
+	// WithSubResourceBody, and updates that object from the response. A typed obj does not change if the
+	// response has another kind, such as Scale.
 	Patch(ctx context.Context, obj Object, patch Patch, opts ...SubResourcePatchOption) error
 
 	// Apply sends an apply configuration to the subresource and writes the server's response back into it.

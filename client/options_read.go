@@ -101,7 +101,7 @@ func (o *ListOptions) ApplyToList(other *ListOptions) {
 		other.FieldSelector = o.FieldSelector
 	}
 	set(&other.Namespace, o.Namespace)
-	set(&other.Limit, o.Limit)
+	set(&other.Limit, max(o.Limit, 0))
 	set(&other.Continue, o.Continue)
 	set(&other.UnsafeDisableDeepCopy, o.UnsafeDisableDeepCopy)
 	set(&other.DisableReadYourWritesConsistency, o.DisableReadYourWritesConsistency)

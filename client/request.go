@@ -6,6 +6,7 @@ package client
 import (
 	"bytes"
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"net/http"
@@ -43,6 +44,8 @@ type request struct {
 	// into receives the object in the response. It is nil if the caller does not need it.
 	into     runtime.Object
 	intoKind schema.GroupVersionKind
+	// intoParent is set if into is the object that has the subresource.
+	intoParent bool
 	// intoConfig is used instead of into by Apply.
 	intoConfig runtime.ApplyConfiguration
 	// For the WriteObserver.
@@ -79,6 +82,17 @@ func (r response) isStatus() bool {
 		return err == nil && envelope.Kind == statusKind.Kind
 	}
 	return bytes.HasPrefix(r.body, statusKindJSON)
+}
+
+// kind returns the kind of the object in the response, or "" if it has none.
+func (r response) kind() string {
+	if isProtobuf(r.body) {
+		envelope, _ := decodeEnvelope(r.body)
+		return envelope.Kind
+	}
+	var head runtime.TypeMeta
+	_ = json.Unmarshal(r.body, &head) // decodeResponse reports a broken response
+	return head.Kind
 }
 
 // requestSender sends all requests of a client. It looks up the resource, sends the request, decodes the
@@ -169,6 +183,8 @@ func (s *requestSender) finish(req *request, resource *resource, last *result) e
 	switch {
 	case req.intoConfig != nil:
 		err = decodeApplyConfiguration(last.response, req.intoConfig)
+	case req.intoParent && req.subResource != "status":
+		err = req.decodeIntoParent(last.response)
 	case req.into != nil:
 		err = decodeResponse(last.response, req.into, req.intoKind)
 	}
@@ -254,6 +270,9 @@ func (s *requestSender) addHint(req *request, resource *resource, err *apierrors
 		if resource.noMatch != nil { // the objects went with their kind, and code that cleans up ignores only NotFound
 			return fmt.Errorf("%s: %w: %w", req, err, resource.noMatch)
 		}
+	}
+	if req.verb == VerbApply && apierrors.IsInvalid(err) && req.query.Get("fieldManager") == "" {
+		err.ErrStatus.Message += " (pass client.FieldOwner, or set Options.FieldOwner of the client)"
 	}
 	if req.verb == VerbDeleteAllOf && (apierrors.IsNotFound(err) || apierrors.IsMethodNotSupported(err)) {
 		hint := "the server cannot delete collections of this kind: list the objects and delete each one"

@@ -49,8 +49,10 @@ func newResourceCache(config *rest.Config, httpClient *http.Client, mapper meta.
 	return &resourceCache{mapper: mapper, config: config, httpClient: recordAttempts(httpClient)}
 }
 
-// contextMapper is a RESTMapper whose lookups can be cancelled. apiutil.NewDynamicRESTMapper returns one.
+// contextMapper is the RESTMapper of apiutil.NewDynamicRESTMapper, whose lookups can be cancelled. Other mappers may have
+// RESTMappingWithContext only from a type that they embed, and it would bypass their own RESTMapping.
 type contextMapper interface {
+	versionResetter
 	RESTMappingWithContext(ctx context.Context, kind schema.GroupKind, versions ...string) (*meta.RESTMapping, error)
 }
 

@@ -8,6 +8,7 @@ import (
 	"context"
 	"fmt"
 	"net/http"
+	"slices"
 
 	"k8s.io/apimachinery/pkg/runtime"
 
@@ -20,32 +21,48 @@ type subResourceClient struct {
 	name   string
 }
 
-// newRequest returns a request for the subresource of parent. The response is decoded into body.
+// newRequest returns a request for the subresource of parent. The response is decoded into body, or into parent if body is nil.
 func (s *subResourceClient) newRequest(action string, verb Verb, parent, body Object) (*formClient, *request, *codec, error) {
 	action = fmt.Sprintf("%s %s of", action, s.name)
 	form, kind, err := s.client.resolve(parent)
 	if err != nil {
 		return nil, nil, nil, err
 	}
-	bodyKind, err := kind, error(nil)
-	if apiutil.IsNil(body) {
-		return nil, nil, nil, fmt.Errorf("%s %s %q: subresource body: %w", action, kind.Kind, ObjectKeyFromObject(parent), apiutil.ErrNilObject)
-	}
-	if body != parent {
-		bodyKind, err = s.client.GroupVersionKindFor(body)
-		if runtime.IsNotRegisteredError(err) { // allowed: the server knows the kind of the subresource
-			bodyKind, err = body.GetObjectKind().GroupVersionKind(), nil
-		}
-		if err != nil {
-			return nil, nil, nil, err // not wrapped, as in resolve
-		}
-	}
 	req := form.newRequest(action, verb, kind, ObjectKeyFromObject(parent))
 	req.subResource, req.uid = s.name, parent.GetUID()
-	if s.name == "" {
+	switch {
+	case verb == VerbCreate && s.name == "": // the request would create the body as an object
 		return nil, nil, nil, fmt.Errorf("%s: the subresource name is empty", req)
+	case apiutil.IsNil(body) && (verb == VerbUpdate || verb == VerbPatch):
+		req.intoParent = true
+		return form, req, form.decodeInto(req, parent, kind), nil
+	case apiutil.IsNil(body):
+		return nil, nil, nil, fmt.Errorf("%s: subresource body: %w", req, apiutil.ErrNilObject)
 	}
-	return form, req, form.decodeInto(req, body, bodyKind), nil
+	bodyKind, err := s.client.GroupVersionKindFor(body)
+	if err != nil { // allowed: the server knows the kind of the subresource
+		bodyKind = body.GetObjectKind().GroupVersionKind()
+	}
+	codec := form.decodeInto(req, body, bodyKind)
+	if codec == protobufCodec && !apiutil.SpeaksProtobuf(kind) { // an extension API server may lack it, even for a Scale
+		codec, req.accept = jsonCodec, jsonCodec.accept
+	}
+	return form, req, codec, nil
+}
+
+// decodeIntoParent decodes the response of a subresource into its parent. The response may have another kind, such as Scale.
+// An unstructured parent then takes its content but keeps its own kind. A typed parent cannot hold it and stays as it is: with
+// only the new resourceVersion, its next update would undo the write.
+func (r *request) decodeIntoParent(a response) error {
+	if kind := a.kind(); r.form == apiutil.Typed && !slices.Contains([]string{"", r.kind.Kind, statusKind.Kind}, kind) {
+		r.into = nil // the observer reads the response instead
+		return nil
+	}
+	err := decodeResponse(a, r.into, r.kind)
+	if r.form == apiutil.Unstructured {
+		r.into.GetObjectKind().SetGroupVersionKind(r.kind)
+	}
+	return err
 }
 
 // Get reads the subresource of obj into subResource.
@@ -76,7 +93,7 @@ func (s *subResourceClient) Create(ctx context.Context, obj, subResource Object,
 func (s *subResourceClient) Update(ctx context.Context, obj Object, opts ...SubResourceUpdateOption) error {
 	options := new(SubResourceUpdateOptions).ApplyOptions(opts)
 	body := bodyOr(options.SubResourceBody, obj)
-	form, req, codec, err := s.newRequest("update", VerbUpdate, obj, body)
+	form, req, codec, err := s.newRequest("update", VerbUpdate, obj, options.SubResourceBody)
 	if err != nil {
 		return err
 	}
@@ -91,7 +108,7 @@ func (s *subResourceClient) Update(ctx context.Context, obj Object, opts ...SubR
 func (s *subResourceClient) Patch(ctx context.Context, obj Object, patch Patch, opts ...SubResourcePatchOption) error {
 	options := new(SubResourcePatchOptions).ApplyOptions(opts)
 	body := bodyOr(options.SubResourceBody, obj)
-	form, req, _, err := s.newRequest("patch", VerbPatch, obj, body)
+	form, req, _, err := s.newRequest("patch", VerbPatch, obj, options.SubResourceBody)
 	if err != nil {
 		return err
 	}
@@ -118,9 +135,6 @@ func (s *subResourceClient) Apply(ctx context.Context, config runtime.ApplyConfi
 	req := form.newRequest(action, VerbApply, parent.kind, parent.key)
 	req.subResource, req.disableReadYourWrites = s.name, options.DisableReadYourWritesConsistency
 	req.skipUnchanged = options.SkipUnchanged
-	if s.name == "" {
-		return fmt.Errorf("%s: the subresource name is empty", req)
-	}
 	if err := form.apply(ctx, req, body, options.AsPatchOptions()); err != nil || body == parent {
 		return err
 	}

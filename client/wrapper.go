@@ -57,7 +57,7 @@ func WithFieldValidation(c Client, validation FieldValidation) Client {
 }
 
 // NewNamespacedClient returns a client that uses the namespace ns where a call sets none, and returns an error
-// where a call sets another one. Cluster-scoped kinds are not affected.
+// where a call sets another one. Cluster-scoped kinds are not affected. An empty ns allows all namespaces.
 func NewNamespacedClient(c Client, ns string) Client { return wrap(c, namespaceLayer(ns)) }
 
 // wrappedClient is a client with one layer.
@@ -89,8 +89,8 @@ func withLayer[Option any](l *layer, opts []Option) []Option {
 }
 
 // namespaceFor returns the namespace to use for a call about obj's kind: that of the layer, or requested if the
-// layer has none or the kind is cluster-scoped.
-func (w *wrappedClient) namespaceFor(requested string, obj runtime.Object) (string, error) {
+// layer has none or the kind is cluster-scoped. relation and name are for the error.
+func (w *wrappedClient) namespaceFor(requested string, obj runtime.Object, relation, name string) (string, error) {
 	if w.layer.namespace == "" {
 		return requested, nil
 	}
@@ -98,15 +98,16 @@ func (w *wrappedClient) namespaceFor(requested string, obj runtime.Object) (stri
 	if err != nil {
 		return requested, err
 	}
-	return w.layer.namespaceFor(requested, namespaced, fmt.Sprintf("%T", obj))
+	return w.layer.namespaceFor(requested, namespaced, relation, name)
 }
 
-func (l *layer) namespaceFor(requested string, namespaced bool, what string) (string, error) {
+func (l *layer) namespaceFor(requested string, namespaced bool, relation, name string) (string, error) {
 	if !namespaced {
 		return requested, nil
 	}
 	if requested != "" && requested != l.namespace {
-		return requested, fmt.Errorf("namespace %s of the object %s does not match the namespace %s on the client", requested, what, l.namespace)
+		// Programs match the text.
+		return requested, fmt.Errorf("namespace %s %s the object %s does not match the namespace %s on the client", requested, relation, name, l.namespace)
 	}
 	return l.namespace, nil
 }
@@ -119,7 +120,7 @@ func (w *wrappedClient) setNamespace(obj Object) error {
 	if apiutil.IsNil(obj) {
 		return apiutil.ErrNilObject
 	}
-	namespace, err := w.namespaceFor(obj.GetNamespace(), obj)
+	namespace, err := w.namespaceFor(obj.GetNamespace(), obj, "of", obj.GetName())
 	if err == nil && namespace != obj.GetNamespace() {
 		obj.SetNamespace(namespace)
 	}
@@ -139,7 +140,7 @@ func (w *wrappedClient) setConfigNamespace(config runtime.ApplyConfiguration) er
 	if err != nil {
 		return err
 	}
-	namespace, err := w.layer.namespaceFor(body.key.Namespace, namespaced, body.key.Name)
+	namespace, err := w.layer.namespaceFor(body.key.Namespace, namespaced, "provided for", body.key.Name)
 	if err != nil || namespace == body.key.Namespace {
 		return err
 	}
@@ -149,7 +150,7 @@ func (w *wrappedClient) setConfigNamespace(config runtime.ApplyConfiguration) er
 // writeConfigNamespace sets the namespace of an apply configuration by decoding JSON into it: generated
 // configurations have no interface for it.
 func writeConfigNamespace(config runtime.ApplyConfiguration, namespace string) error {
-	if u, ok := config.(*unstructuredApplyConfiguration); ok {
+	if u, ok := config.(Object); ok {
 		u.SetNamespace(namespace)
 		return nil
 	}
@@ -162,7 +163,7 @@ func writeConfigNamespace(config runtime.ApplyConfiguration, namespace string) e
 
 // Get reads an object.
 func (w *wrappedClient) Get(ctx context.Context, key ObjectKey, obj Object, opts ...GetOption) error {
-	namespace, err := w.namespaceFor(key.Namespace, obj)
+	namespace, err := w.namespaceFor(key.Namespace, obj, "provided for", key.Name)
 	if err != nil {
 		return err
 	}
@@ -173,7 +174,7 @@ func (w *wrappedClient) Get(ctx context.Context, key ObjectKey, obj Object, opts
 // listOptions returns opts with the layer's options and namespace added.
 func listOptions[Option any](w *wrappedClient, obj runtime.Object, opts []Option, namespace func(InNamespace) Option) ([]Option, error) {
 	opts = withLayer(&w.layer, opts)
-	confined, err := w.namespaceFor("", obj)
+	confined, err := w.namespaceFor("", obj, "", "")
 	if err != nil || confined == "" {
 		return opts, err
 	}
@@ -252,16 +253,22 @@ func (w *wrappedClient) DeleteAllOf(ctx context.Context, obj Object, opts ...Del
 }
 
 // Status returns a client for the status subresource.
-func (w *wrappedClient) Status() SubResourceWriter { return w.SubResource("status") }
+func (w *wrappedClient) Status() SubResourceWriter {
+	if w.layer.defaultOption == nil {
+		return w.SubResource("status")
+	}
+	// Test doubles rely on which of the two methods controller-runtime calls for each layer.
+	return &wrappedSubResource{SubResourceWriter: w.Client.Status(), wrapped: w}
+}
 
 // SubResource returns a client for a subresource.
 func (w *wrappedClient) SubResource(subResource string) SubResourceClient {
-	return &wrappedSubResource{SubResourceClient: w.Client.SubResource(subResource), wrapped: w}
+	return &wrappedSubResource{SubResourceWriter: w.Client.SubResource(subResource), wrapped: w}
 }
 
 // wrappedSubResource is a subresource client with one layer.
 type wrappedSubResource struct {
-	SubResourceClient
+	SubResourceWriter
 	wrapped *wrappedClient
 }
 
@@ -270,7 +277,11 @@ func (s *wrappedSubResource) Get(ctx context.Context, obj, subResource Object, o
 	if err := s.wrapped.setNamespace(obj); err != nil {
 		return err
 	}
-	return s.SubResourceClient.Get(ctx, obj, subResource, withLayer(&s.wrapped.layer, opts)...)
+	reader, ok := s.SubResourceWriter.(SubResourceReader)
+	if !ok { // only the result of Status can lack Get
+		reader = s.wrapped.Client.SubResource("status")
+	}
+	return reader.Get(ctx, obj, subResource, withLayer(&s.wrapped.layer, opts)...)
 }
 
 // Create creates the subresource of obj.
@@ -278,7 +289,7 @@ func (s *wrappedSubResource) Create(ctx context.Context, obj, subResource Object
 	if err := s.wrapped.setNamespace(obj); err != nil {
 		return err
 	}
-	return s.SubResourceClient.Create(ctx, obj, subResource, withLayer(&s.wrapped.layer, opts)...)
+	return s.SubResourceWriter.Create(ctx, obj, subResource, withLayer(&s.wrapped.layer, opts)...)
 }
 
 // Update replaces the subresource of obj.
@@ -286,7 +297,7 @@ func (s *wrappedSubResource) Update(ctx context.Context, obj Object, opts ...Sub
 	if err := s.wrapped.setNamespace(obj); err != nil {
 		return err
 	}
-	return s.SubResourceClient.Update(ctx, obj, withLayer(&s.wrapped.layer, opts)...)
+	return s.SubResourceWriter.Update(ctx, obj, withLayer(&s.wrapped.layer, opts)...)
 }
 
 // Patch patches the subresource of obj.
@@ -294,7 +305,7 @@ func (s *wrappedSubResource) Patch(ctx context.Context, obj Object, patch Patch,
 	if err := s.wrapped.setNamespace(obj); err != nil {
 		return err
 	}
-	return s.SubResourceClient.Patch(ctx, obj, patch, withLayer(&s.wrapped.layer, opts)...)
+	return s.SubResourceWriter.Patch(ctx, obj, patch, withLayer(&s.wrapped.layer, opts)...)
 }
 
 // Apply sends an apply configuration to the subresource.
@@ -302,5 +313,5 @@ func (s *wrappedSubResource) Apply(ctx context.Context, config runtime.ApplyConf
 	if err := s.wrapped.setConfigNamespace(config); err != nil {
 		return err
 	}
-	return s.SubResourceClient.Apply(ctx, config, withLayer(&s.wrapped.layer, opts)...)
+	return s.SubResourceWriter.Apply(ctx, config, withLayer(&s.wrapped.layer, opts)...)
 }

@@ -128,9 +128,6 @@ func (f *formClient) patch(ctx context.Context, req *request, obj Object, patch 
 // apply sends an apply configuration and writes the response back into it.
 func (f *formClient) apply(ctx context.Context, req *request, body *applyBody, options *metav1.PatchOptions) error {
 	req.query, req.dryRun = encodeQuery(options), len(options.DryRun) > 0
-	if options.FieldManager == "" {
-		return fmt.Errorf("%s: server-side apply requires a field manager: pass client.FieldOwner, or set Options.FieldOwner of the client", req)
-	}
 	req.body, req.bodyType, req.accept = body.data, string(types.ApplyPatchType), jsonType
 	req.intoConfig, req.form = body.config, apiutil.FormOf(body.config)
 	return f.sender.do(ctx, req)

@@ -100,12 +100,8 @@ func IsGVKNamespaced(kind schema.GroupVersionKind, mapper meta.RESTMapper) (bool
 	if err != nil {
 		return false, fmt.Errorf("failed to get restmapping: %w", err) // programs match the text
 	}
-	switch name := mapping.Scope.Name(); name {
-	case meta.RESTScopeNameNamespace:
-		return true, nil
-	case meta.RESTScopeNameRoot:
-		return false, nil
-	default:
-		return false, fmt.Errorf("get the scope of %s: the RESTMapper returned the unknown scope %q", kind, name)
+	if mapping.Scope.Name() == "" {
+		return false, fmt.Errorf("get the scope of %s: the RESTMapper returned an empty scope", kind)
 	}
+	return mapping.Scope.Name() != meta.RESTScopeNameRoot, nil
 }

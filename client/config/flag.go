@@ -4,6 +4,7 @@
 package config
 
 import (
+	"cmp"
 	"flag"
 	"sync"
 )
@@ -37,9 +38,9 @@ func RegisterFlags(fs *flag.FlagSet) {
 	registered.flag = fs.Lookup(KubeconfigFlagName)
 }
 
-// flagPath returns the current value of the flag.
+// flagPath returns the current value of the flag or, if that is empty, of a flag that RegisterFlags has defined in another set.
 func flagPath() string {
 	registered.Lock()
 	defer registered.Unlock()
-	return registered.flag.Value.String()
+	return cmp.Or(registered.flag.Value.String(), registered.path)
 }
