@@ -24,6 +24,7 @@ import (
 //     An example is a Service with one port for both TCP and UDP.
 //   - A value that the Go type does not describe, such as the content of a runtime.RawExtension, is replaced as a whole.
 //   - A new order of a list of strings is part of the patch. A value that has not changed is never part of it.
+//   - A long list is compared item by item, which gives the same patch in linear time.
 func strategicDiff(before, after []byte, obj Object) ([]byte, error) {
 	schema, err := strategicpatch.NewPatchMetaFromStruct(obj)
 	if err != nil {
@@ -63,7 +64,7 @@ func prepareObject(object change[map[string]any], schema strategicpatch.LookupPa
 		switch {
 		case !isObject && !isList:
 		case reflect.DeepEqual(object.before[key], object.after[key]):
-			prepared.before[key], prepared.after[key] = true, true // the key stays, because $retainKeys must name it
+			hideUnchanged(prepared, key)
 		case isObject:
 			err = prepareObjectField(prepared, key, inner, schema)
 		default:
@@ -94,20 +95,66 @@ func prepareObjectField(parent change[map[string]any], key string, object change
 
 // prepareListField prepares a changed field of parent that is a list.
 func prepareListField(parent change[map[string]any], key string, list change[[]any], schema strategicpatch.LookupPatchMeta) error {
-	schema, tags, err := schema.LookupPatchMetadataForSlice(key)
+	itemSchema, tags, err := schema.LookupPatchMetadataForSlice(key)
 	if err != nil || !slices.Contains(tags.GetPatchStrategies(), "merge") {
 		return err
 	}
-	if tags.GetPatchMergeKey() == "" {
+	mergeKey := tags.GetPatchMergeKey()
+	if mergeKey == "" {
 		parent.before[key], parent.after[key] = distinct(list.before), distinct(list.after)
 		if len(list.before) > 0 && len(list.after) > 0 {
-			sendAsItIs(parent, "$setElementOrder/"+key, list.after)
+			sendAsItIs(parent, orderDirective+key, distinct(list.after)) // the same as strategicpatch sends, if it does
 		}
-	} else if prepared, ok := prepareItems(list, tags.GetPatchMergeKey(), schema); ok {
-		parent.before[key], parent.after[key] = prepared.before, prepared.after
-	} else {
-		sendAsItIs(parent, key, append([]any{replaceDirective()}, list.after...))
+		return nil
 	}
+	prepared, ok := prepareItems(list, mergeKey, itemSchema)
+	if !ok {
+		sendAsItIs(parent, key, append([]any{replaceDirective()}, list.after...))
+		return nil
+	}
+	parent.before[key], parent.after[key] = prepared.before, prepared.after
+	if len(list.before) > 0 && len(list.after) > longList {
+		return prepareLongList(parent, key, prepared, mergeKey, schema)
+	}
+	return nil
+}
+
+// longList is the length above which strategicpatch gets the items of a list one at a time. It sorts the changed items
+// with a linear search in each comparison, which takes minutes for 10,000.
+const longList = 256
+
+// prepareLongList puts the finished patch of a prepared list into parent, whose schema it takes.
+func prepareLongList(parent change[map[string]any], key string, list change[[]any], mergeKey string, schema strategicpatch.LookupPatchMeta) error {
+	before, _ := positionsByKey(list.before, mergeKey)
+	after, _ := positionsByKey(list.after, mergeKey)
+	if len(before) < len(list.before) || len(after) < len(list.after) {
+		return nil // strategicpatch reports the item without a key
+	}
+	var items, order []any
+	for _, item := range list.after {
+		id := item.(map[string]any)[mergeKey]
+		order = append(order, map[string]any{mergeKey: id})
+		old := []any{}
+		if i, existed := before[fmt.Sprint(id)]; existed {
+			old = append(old, list.before[i])
+		}
+		patch, err := strategicpatch.CreateTwoWayMergeMapPatchUsingLookupPatchMeta(map[string]any{key: old}, map[string]any{key: []any{item}}, schema)
+		if err != nil {
+			return err
+		}
+		changed, _ := patch[key].([]any)
+		items = append(items, changed...)
+	}
+	for _, name := range slices.Sorted(maps.Keys(before)) {
+		if _, kept := after[name]; !kept {
+			items = append(items, strategicpatch.CreateDeleteDirective(mergeKey, list.before[before[name]].(map[string]any)[mergeKey]))
+		}
+	}
+	hideUnchanged(parent, key)
+	if len(items) > 0 {
+		sendAsItIs(parent, key, items)
+	}
+	sendAsItIs(parent, orderDirective+key, order)
 	return nil
 }
 
@@ -166,5 +213,12 @@ func sendAsItIs(object change[map[string]any], key string, value any) {
 	delete(object.before, key)
 	object.after[key] = value
 }
+
+// hideUnchanged keeps a field out of the patch. Its key stays, because $retainKeys must name it.
+func hideUnchanged(object change[map[string]any], key string) {
+	object.before[key], object.after[key] = true, true
+}
+
+const orderDirective = "$setElementOrder/"
 
 func replaceDirective() map[string]any { return map[string]any{"$patch": "replace"} }

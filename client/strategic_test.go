@@ -75,7 +75,7 @@ func TestStrategicDiff(t *testing.T) {
 		"set in order":     {&corev1.Pod{}, `{"metadata":{"finalizers":["b","a"]}}`, `{"metadata":{"finalizers":["a","b"]}}`, `{"metadata":{"$setElementOrder/finalizers":["a","b"]}}`},
 		"set out of order": {&corev1.Pod{}, `{"metadata":{"name":"x","finalizers":["b","a"]}}`, `{"metadata":{"name":"y","finalizers":["b","a"]}}`, `{"metadata":{"name":"y"}}`},
 		"set with a value twice": {&corev1.Pod{}, `{"metadata":{"finalizers":["a","a","b","b"]}}`, `{"metadata":{"finalizers":["a","c","c"]}}`,
-			`{"metadata":{"finalizers":["c"],"$deleteFromPrimitiveList/finalizers":["b"],"$setElementOrder/finalizers":["a","c","c"]}}`},
+			`{"metadata":{"finalizers":["c"],"$deleteFromPrimitiveList/finalizers":["b"],"$setElementOrder/finalizers":["a","c"]}}`},
 		"metadata alone": {&metav1.PartialObjectMetadata{}, `{"metadata":{"ownerReferences":[{"uid":"a"},{"uid":"b"}]}}`, `{"metadata":{"ownerReferences":[{"uid":"b"}]}}`,
 			`{"metadata":{"ownerReferences":[{"uid":"a","$patch":"delete"}],"$setElementOrder/ownerReferences":[{"uid":"b"}]}}`},
 		"set emptied": {&corev1.Node{}, `{"spec":{"podCIDRs":["a"]}}`, `{"spec":{"podCIDRs":[]}}`, `{"spec":{"$deleteFromPrimitiveList/podCIDRs":["a"]}}`},
@@ -370,6 +370,28 @@ func keyField(v reflect.Value, name string) reflect.Value {
 		}
 	}
 	panic(v.Type().String() + " has no " + name)
+}
+
+// A long list takes another way through strategicpatch, to the same patch.
+func TestStrategicDiffOfLongLists(t *testing.T) {
+	for seed := range uint64(8) {
+		random, was := rand.New(rand.NewPCG(seed, 0)), &corev1.Pod{}
+		for _, i := range random.Perm(longList + 20) {
+			was.Spec.Volumes = append(was.Spec.Volumes, corev1.Volume{Name: fmt.Sprint("v", i), VolumeSource: corev1.VolumeSource{EmptyDir: &corev1.EmptyDirVolumeSource{}}})
+		}
+		is := was.DeepCopy()
+		volumes := is.Spec.Volumes
+		random.Shuffle(len(volumes), reflect.Swapper(volumes))
+		for i := range seed { // with seed 0, only the order changes
+			volumes[3*i].VolumeSource = corev1.VolumeSource{HostPath: &corev1.HostPathVolumeSource{Path: "/"}}
+			volumes[3*i+1].Name += "-new"
+		}
+		got, err := StrategicMergeFrom(was).Data(is)
+		want, _ := strategicpatch.CreateTwoWayMergePatch(marshal(t, was), marshal(t, is), is)
+		if err != nil || string(got) != string(want) {
+			t.Errorf("seed %d: got %s, %v, want %s", seed, got, err, want)
+		}
+	}
 }
 
 // BenchmarkStrategicDiff changes one or all items of a long list.
