@@ -33,7 +33,7 @@ func (s *subResourceClient) newRequest(action string, verb Verb, parent, body Ob
 	switch {
 	case verb == VerbCreate && s.name == "": // the request would create the body as an object
 		return nil, nil, nil, fmt.Errorf("%s: the subresource name is empty", req)
-	case apiutil.IsNil(body) && (verb == VerbUpdate || verb == VerbPatch):
+	case (apiutil.IsNil(body) || body == parent) && (verb == VerbUpdate || verb == VerbPatch):
 		req.intoParent = true
 		return form, req, form.decodeInto(req, parent, kind), nil
 	case apiutil.IsNil(body):
