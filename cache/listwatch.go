@@ -114,7 +114,7 @@ func (c *informerCache) newListWatch(example runtime.Object, gvk schema.GroupVer
 		lw.namespace, lw.namespaced = sc.requestNamespace(), true
 	}
 	lw.timeout = c.http.Timeout
-	httpClient := watchhttp.Client(c.http)
+	httpClient := watchhttp.Client(c.http, watchhttp.End)
 	config, scheme := rest.CopyConfig(c.config), metadataScheme
 	switch {
 	case c.packs(example, gvk, sc):

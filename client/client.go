@@ -23,7 +23,8 @@ import (
 
 // Options are the options of New. With the zero value, the client reads from and writes to the API server.
 type Options struct {
-	// HTTPClient sends the requests. Nil means an HTTP client created from the config.
+	// HTTPClient sends the requests. Nil means an HTTP client created from the config. If it has no timeout, that of
+	// the config applies.
 	HTTPClient *http.Client
 
 	// Scheme maps Go types to GroupVersionKinds. Nil means apiutil.DefaultScheme.
@@ -91,7 +92,8 @@ func New(config *rest.Config, options Options) (Client, error) {
 	return wrapClient(c, options), nil
 }
 
-// NewWithWatch is like New, but the client can also watch. Watches always go to the API server.
+// NewWithWatch is like New, but the client can also watch. Watches always go to the API server. A timeout of the
+// config or of the HTTP client limits only how long the server may take to open a watch.
 func NewWithWatch(config *rest.Config, options Options) (WithWatch, error) {
 	_, c, err := newClient(config, options)
 	if err != nil {
@@ -134,7 +136,7 @@ func newClient(config *rest.Config, options Options) (*client, WithWatch, error)
 	}
 	if options.Cache != nil && options.Cache.Reader != nil {
 		if err := c.useCache(options.Cache, sender); err != nil {
-			return nil, nil, fmt.Errorf("create client: %w", err)
+			return nil, nil, err
 		}
 	}
 	return c, c, nil
@@ -148,7 +150,7 @@ func (c *client) useCache(options *CacheOptions, sender *requestSender) error {
 	for _, obj := range options.DisableFor {
 		kind, err := c.GroupVersionKindFor(obj)
 		if err != nil {
-			return fmt.Errorf("CacheOptions.DisableFor: %w", err)
+			return err // not wrapped, as in resolve
 		}
 		c.uncachedGVKs[kind] = struct{}{}
 	}
@@ -161,14 +163,14 @@ func (c *client) useCache(options *CacheOptions, sender *requestSender) error {
 		default:
 			var found bool
 			if sender.observer, found = embedded.Find[WriteObserver](cache); !found {
-				return fmt.Errorf("EnableReadYourWritesConsistency requires a cache that implements WriteObserver, %T does not", cache)
+				return fmt.Errorf("create client: EnableReadYourWritesConsistency requires a cache that implements WriteObserver, %T does not", cache)
 			}
 		}
 		sender.skipper.cache, _ = embedded.Find[currentObjects](options.Reader)
 	}
 	sender.skipper.uncached, sender.skipper.byDefault = c.uncachedGVKs, options.SkipUnchangedWrites
 	if sender.skipper.byDefault && sender.observer == nil {
-		return errors.New("SkipUnchangedWrites requires EnableReadYourWritesConsistency and a cache that implements WriteObserver")
+		return errors.New("create client: SkipUnchangedWrites requires EnableReadYourWritesConsistency and a cache that implements WriteObserver")
 	}
 	return nil
 }
@@ -200,9 +202,10 @@ func newRequestSender(config *rest.Config, options Options) (*requestSender, Opt
 	if _, _, err := rest.DefaultServerUrlFor(config); err != nil {
 		return nil, options, fmt.Errorf("invalid host %q in the config: %w", config.Host, err)
 	}
-	watcher := watcher{config: config, httpClient: options.HTTPClient, scheme: options.Scheme}
+	forRequests, forWatches := splitTimeout(options.HTTPClient, config.Timeout)
+	watcher := watcher{config: config, httpClient: forWatches, scheme: options.Scheme}
 	return &requestSender{
-		resources:  newResourceCache(config, options.HTTPClient, options.Mapper),
+		resources:  newResourceCache(config, forRequests, options.Mapper),
 		gates:      slices.Clone(options.Gates),
 		noProtobuf: watcher.noProtobuf(),
 		watcher:    watcher,

@@ -4,23 +4,35 @@
 package watchhttp
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 	"io"
 	"net/http"
-	"os"
 	"time"
 )
 
+// Late says what client-go does with a watch whose response does not begin in time.
+type Late bool
+
+const (
+	// Fail returns an error.
+	Fail Late = false
+	// End returns a watch that has ended, so that a reflector resumes it instead of listing again.
+	End Late = true
+)
+
 // Client returns a client like c whose Timeout limits only the wait for a response, not the reading of its body.
-func Client(c *http.Client) *http.Client {
+func Client(c *http.Client, late Late) *http.Client {
 	if c.Timeout <= 0 {
 		return c
 	}
 	spared := *c
 	spared.Timeout = 0
-	spared.Transport = &headerTimeout{next: cmp.Or(c.Transport, http.DefaultTransport), limit: c.Timeout}
+	limited := &headerTimeout{next: c.Transport, limit: c.Timeout, late: late}
+	if limited.next == nil {
+		limited.next = http.DefaultTransport
+	}
+	spared.Transport = limited
 	return &spared
 }
 
@@ -28,30 +40,35 @@ func Client(c *http.Client) *http.Client {
 type headerTimeout struct {
 	next  http.RoundTripper
 	limit time.Duration
+	late  Late
 }
 
 func (t *headerTimeout) RoundTrip(req *http.Request) (*http.Response, error) {
 	ctx, cancel := context.WithCancel(req.Context())
 	timer := time.AfterFunc(t.limit, cancel)
 	resp, err := t.next.RoundTrip(req.WithContext(ctx))
-	if inTime := timer.Stop(); !inTime {
-		if err == nil {
-			_ = resp.Body.Close() // it is cancelled already
-		}
-		return nil, timeoutError{fmt.Errorf("no response within %s: %w", t.limit, os.ErrDeadlineExceeded)}
+	inTime, hasBody := timer.Stop(), err == nil && resp != nil && resp.Body != nil
+	if inTime && hasBody {
+		resp.Body = cancelOnClose{resp.Body, cancel}
+		return resp, nil
 	}
-	if err != nil {
-		cancel()
-		return nil, err
+	cancel()
+	if inTime {
+		return resp, err
 	}
-	resp.Body = cancelOnClose{resp.Body, cancel}
-	return resp, nil
+	if hasBody {
+		_ = resp.Body.Close() // it is cancelled already
+	}
+	return nil, timeoutError{fmt.Errorf("no response within the timeout of %v: %w", t.limit, context.DeadlineExceeded), t.late}
 }
 
-// timeoutError is what client-go takes for a timeout, after which it resumes a watch instead of listing again.
-type timeoutError struct{ error }
+// timeoutError tells client-go by its method Timeout what to do.
+type timeoutError struct {
+	error
+	late Late
+}
 
-func (timeoutError) Timeout() bool   { return true }
+func (e timeoutError) Timeout() bool { return e.late == End }
 func (e timeoutError) Unwrap() error { return e.error }
 
 type cancelOnClose struct {

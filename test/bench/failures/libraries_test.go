@@ -107,7 +107,7 @@ func wherry(c *rest.Config, elect, options bool) *program {
 func controllerRuntime(c *rest.Config, elect, _ bool) *program {
 	m := must(upstream.NewManager(c, upstream.Options{
 		// Otherwise the config's Timeout would cut each watch, which is a fault, but also ends one that hangs.
-		Cache:  upstreamcache.Options{HTTPClient: watchhttp.Client(must(rest.HTTPClientFor(c)))},
+		Cache:  upstreamcache.Options{HTTPClient: watchhttp.Client(must(rest.HTTPClientFor(c)), watchhttp.End)},
 		Client: upstreamclient.Options{Cache: &upstreamclient.CacheOptions{Unstructured: true}},
 		Scheme: scheme.Scheme, Metrics: upstreammetrics.Options{BindAddress: "0"}, Controller: upstreamconfig.Controller{SkipNameValidation: new(true)},
 		LeaderElection: elect, LeaderElectionID: leaseKey.name, LeaderElectionNamespace: namespace,
