@@ -1,0 +1,57 @@
+// SPDX-FileCopyrightText: The Wherry Authors
+// SPDX-License-Identifier: Apache-2.0
+
+package keep
+
+import (
+	"context"
+	"errors"
+	"fmt"
+
+	"github.com/wherry-dev/wherry/client"
+	"github.com/wherry-dev/wherry/client/apiutil"
+	"github.com/wherry-dev/wherry/controller/controllerutil"
+)
+
+// Finalizer stores the finalizer name in obj. If obj is being deleted, it calls cleanUp instead, and removes the finalizer
+// once that succeeds. Call it before you create anything that needs cleaning up. If done is true, the reconcile has
+// nothing more to do and should return err. err is nil if done is false.
+//
+// cleanUp may run several times, and also if nothing was created. It may return Waiting or Stalled.
+//
+// In obj, only the finalizers and the resourceVersion change, so a status that is not written yet stays.
+func Finalizer(ctx context.Context, c client.Client, obj client.Object, name string, cleanUp func() error) (done bool, err error) {
+	if apiutil.IsNil(obj) || name == "" || cleanUp == nil {
+		return true, errors.New(`keep.Finalizer needs an object, a name such as "example.com/cleanup", and a function that cleans up`)
+	}
+	deleting, stored := obj.GetDeletionTimestamp() != nil, controllerutil.ContainsFinalizer(obj, name)
+	switch {
+	case !deleting && !stored:
+		if err := changeFinalizers(ctx, c, obj, name, controllerutil.AddFinalizer); client.IgnoreNotFound(err) != nil {
+			return true, fmt.Errorf("add finalizer %s: %w", name, err)
+		} else if err != nil {
+			return true, nil // the object is gone, and needs nothing
+		}
+	case deleting && stored:
+		if err := cleanUp(); err != nil {
+			return true, err
+		}
+		if err := changeFinalizers(ctx, c, obj, name, controllerutil.RemoveFinalizer); client.IgnoreNotFound(err) != nil {
+			return true, fmt.Errorf("remove finalizer %s: %w", name, err)
+		}
+	}
+	return deleting, nil
+}
+
+// changeFinalizers does not retry after a conflict, as client.AddFinalizer does: obj would get the version of a state
+// that it does not have, and Status would overwrite the conditions of others.
+func changeFinalizers(ctx context.Context, c client.Client, obj client.Object, name string, change func(client.Object, string) bool) error {
+	changed := obj.DeepCopyObject().(client.Object)
+	change(changed, name)
+	if err := c.Patch(ctx, changed, client.MergeFromWithOptions(obj, client.MergeFromWithOptimisticLock{})); err != nil {
+		return err
+	}
+	change(obj, name)
+	obj.SetResourceVersion(changed.GetResourceVersion())
+	return nil
+}

@@ -1,0 +1,67 @@
+// SPDX-FileCopyrightText: The Wherry Authors
+// SPDX-License-Identifier: Apache-2.0
+
+package keep_test
+
+import (
+	"slices"
+	"testing"
+
+	"go.uber.org/goleak"
+	appsv1 "k8s.io/api/apps/v1"
+	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/runtime"
+	"k8s.io/apimachinery/pkg/runtime/schema"
+
+	"github.com/wherry-dev/wherry/client"
+	"github.com/wherry-dev/wherry/client/fake"
+)
+
+func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
+
+// Site is a custom resource with conditions.
+type Site struct {
+	metav1.TypeMeta   `json:",inline"`
+	metav1.ObjectMeta `json:"metadata,omitempty"`
+	Status            SiteStatus `json:"status,omitempty"`
+}
+
+type SiteStatus struct {
+	ObservedGeneration int64      `json:"observedGeneration,omitempty"`
+	Conditions         Conditions `json:"conditions,omitempty"`
+	Available          int        `json:"available,omitempty"`
+}
+
+type Conditions []metav1.Condition
+
+func (s *Site) DeepCopyObject() runtime.Object {
+	c := *s
+	s.DeepCopyInto(&c.ObjectMeta)
+	c.Status.Conditions = slices.Clone(s.Status.Conditions)
+	return &c
+}
+
+func newScheme() *runtime.Scheme {
+	scheme := runtime.NewScheme()
+	scheme.AddKnownTypes(schema.GroupVersion{Group: "example.com", Version: "v1"}, &Site{})
+	check(corev1.AddToScheme(scheme))
+	check(appsv1.AddToScheme(scheme))
+	return scheme
+}
+
+// newSite returns a fake client and the Site that it has.
+func newSite() (client.WithWatch, *Site) {
+	scheme, site := newScheme(), &Site{ObjectMeta: named("blog")}
+	site.Generation = 1
+	c := fake.NewClientBuilder().WithScheme(scheme).WithObjects(site).WithStatusSubresource(site).Build()
+	return c, site
+}
+
+func named(name string) metav1.ObjectMeta { return metav1.ObjectMeta{Namespace: "default", Name: name} }
+
+func check(err error) {
+	if err != nil {
+		panic(err)
+	}
+}

@@ -1,0 +1,105 @@
+// SPDX-FileCopyrightText: The Wherry Authors
+// SPDX-License-Identifier: Apache-2.0
+
+package keep
+
+import (
+	"maps"
+	"reflect"
+	"sync"
+	"time"
+
+	"k8s.io/apimachinery/pkg/types"
+
+	"github.com/wherry-dev/wherry/client"
+)
+
+// Of the writes in a row that change only messages, the first freeWrites need no pause. Then the pause doubles.
+const (
+	freeWrites = 3
+	firstPause = time.Second
+	maxPause   = time.Minute
+
+	// forgetAfter is how long the streak of an object is kept after its last pause. The object may be gone.
+	forgetAfter = 10 * time.Minute
+)
+
+// messages is shared by all controllers, because Status has no other place for what must outlast a reconcile.
+var messages messageLimiter
+
+// messageLimiter slows down writes that change only messages. Each such write starts a reconcile, which may find yet
+// another message. Its zero value is ready, and it is safe for concurrent use.
+type messageLimiter struct {
+	mu      sync.Mutex
+	streaks map[objectID]streak
+	swept   time.Time
+}
+
+// objectID has more than the UID, which objects in a fake client may lack.
+type objectID struct {
+	uid    types.UID
+	goType reflect.Type
+	key    client.ObjectKey
+}
+
+func idOf(obj client.Object) objectID {
+	return objectID{obj.GetUID(), reflect.TypeOf(obj), client.ObjectKeyFromObject(obj)}
+}
+
+// streak counts the writes in a row that have changed only messages.
+type streak struct {
+	writes int
+	pause  time.Duration
+	next   time.Time // when the next write is allowed
+}
+
+// admit counts a write and returns zero, or returns how long the write has to wait.
+func (l *messageLimiter) admit(obj client.Object) time.Duration {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	id, now := idOf(obj), time.Now()
+	s := l.streaks[id]
+	if now.Before(s.next) {
+		return s.next.Sub(now)
+	}
+	if s.writes++; s.writes >= freeWrites {
+		s.pause = min(max(2*s.pause, firstPause), maxPause)
+	}
+	s.next = now.Add(s.pause)
+	if l.streaks == nil {
+		l.streaks = map[objectID]streak{}
+	}
+	l.streaks[id] = s
+	l.sweep(now)
+	return 0
+}
+
+// forget ends the streak of an object: its messages have stayed the same, or more than they has changed.
+func (l *messageLimiter) forget(obj client.Object) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	delete(l.streaks, idOf(obj))
+	l.sweep(time.Now())
+}
+
+// sweep drops old streaks now and then. The caller holds mu.
+func (l *messageLimiter) sweep(now time.Time) {
+	if now.Sub(l.swept).Abs() >= forgetAfter { // the time goes back when a test enters a synctest bubble
+		l.swept = now
+		maps.DeleteFunc(l.streaks, func(_ objectID, s streak) bool { return now.Sub(s.next) >= forgetAfter })
+	}
+}
+
+// withoutMessages returns a status whose conditions have no message. It does not change its argument.
+func withoutMessages(status tree) tree {
+	conditions, _ := status["conditions"].([]any)
+	bare := make([]tree, len(conditions))
+	for i, c := range conditions {
+		condition, _ := c.(tree)
+		bare[i] = maps.Clone(condition)
+		delete(bare[i], "message")
+	}
+	status = maps.Clone(status)
+	status["conditions"] = bare
+	return status
+}

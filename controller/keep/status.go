@@ -1,0 +1,172 @@
+// SPDX-FileCopyrightText: The Wherry Authors
+// SPDX-License-Identifier: Apache-2.0
+
+package keep
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"reflect"
+	"slices"
+	"time"
+
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	"k8s.io/apimachinery/pkg/runtime/schema"
+	"k8s.io/apimachinery/pkg/types"
+
+	"github.com/wherry-dev/wherry/client"
+	"github.com/wherry-dev/wherry/controller"
+	"github.com/wherry-dev/wherry/controller/reconcile"
+)
+
+// writeTimeout limits the write of a status, which the deadline of the reconcile does not.
+const writeTimeout = 30 * time.Second
+
+// Status calls work, and then writes the status of obj if it has changed, also after an error or a timeout. obj must have
+// been read with the client. Its kind needs the status subresource, and Status.Conditions of type []metav1.Condition.
+//
+// work may set anything in the status. Status sets Status.ObservedGeneration, if there is such a field, and the conditions
+// Ready, Reconciling and Stalled. Other conditions stay.
+//
+//	work returns             true condition   Status returns
+//	nil                      Ready            the result
+//	Waiting                  Reconciling      the result, and no error
+//	Stalled                  Stalled          the error
+//	reconcile.TerminalError  Stalled          the error
+//	a conflict               as before        the error
+//	another error            Reconciling      the error
+//
+// An object that is being deleted is never Ready. If the write fails, Status returns an error that is retried.
+//
+// If only the messages of conditions change, in one reconcile after the other, they are written with growing pauses of up
+// to a minute. Status then sets RequeueAfter, unless the error is retried anyway. So a message with a request ID in it
+// causes no loop.
+func Status[T client.Object](
+	ctx context.Context, c client.Client, obj T, work func(context.Context, T) (reconcile.Result, error),
+) (reconcile.Result, error) {
+	return withStatus(ctx, c, obj, func() (reconcile.Result, error) { return work(ctx, obj) })
+}
+
+// withStatus is Status without its type parameter, so that a program has the code once.
+func withStatus(ctx context.Context, c client.Client, obj client.Object, work func() (reconcile.Result, error)) (reconcile.Result, error) {
+	fields, err := statusFieldsOf(obj)
+	if err != nil {
+		return reconcile.Result{}, err
+	}
+	if obj.GetResourceVersion() == "" {
+		return reconcile.Result{}, errors.New("keep.Status: the object has no resourceVersion: read it with the client first")
+	}
+	before, err := statusTreeOf(obj)
+	if err != nil {
+		return reconcile.Result{}, err
+	}
+	generation, stored := obj.GetGeneration(), slices.Clone(*fields.conditions)
+
+	result, err := work()
+	deleting := obj.GetDeletionTimestamp() != nil
+	now, err := stateOf(err, deleting)
+	if err != nil {
+		result = reconcile.Result{Priority: result.Priority}
+	}
+	gone := deleting && len(obj.GetFinalizers()) == 0
+	if gone || isStopping(ctx) {
+		return result, err
+	}
+	if now != (state{}) {
+		fields.report(now, generation, stored)
+	}
+	fields.repair(stored)
+	pause, failed := writeStatus(ctx, c, obj, before)
+	switch {
+	case failed != nil:
+		return reconcile.Result{Priority: result.Priority}, retriedError(err, failed)
+	case pause > 0 && (err == nil || controller.Terminal.Matches(err)):
+		return requeueWithin(result, pause), nil // nothing else would bring the message out
+	}
+	return result, err
+}
+
+func isStopping(ctx context.Context) bool { return errors.Is(ctx.Err(), context.Canceled) }
+
+// retriedError combines the error of the work, if any, with that of the write.
+func retriedError(work, write error) error {
+	switch {
+	case work == nil:
+		return write
+	case controller.Terminal.Matches(work):
+		return fmt.Errorf("%w (after: %s)", write, work.Error()) // wrapped, it would prevent the retry
+	}
+	return errors.Join(work, write)
+}
+
+func requeueWithin(result reconcile.Result, limit time.Duration) reconcile.Result {
+	requeuesSooner := result.RequeueAfter > 0 && result.RequeueAfter < limit ||
+		result.RequeueAfter <= 0 && result.Requeue //nolint:staticcheck // reconcilers still return it
+	if !requeuesSooner {
+		result.RequeueAfter = limit
+	}
+	return result
+}
+
+// statusTreeOf returns the status of obj as JSON. It is never nil.
+func statusTreeOf(obj client.Object) (tree, error) {
+	content, err := treeOf(obj)
+	if err != nil {
+		return nil, fmt.Errorf("encode the status: %w", err)
+	}
+	if status, ok := content["status"].(tree); ok {
+		return status, nil
+	}
+	return tree{}, nil
+}
+
+// writeStatus writes the status of obj if it differs from before, or returns how long new messages have to wait.
+func writeStatus(ctx context.Context, c client.Client, obj client.Object, before tree) (pause time.Duration, err error) {
+	after, err := statusTreeOf(obj)
+	if err != nil {
+		return 0, err
+	}
+	changed := !reflect.DeepEqual(before, after)
+	if !changed || !reflect.DeepEqual(withoutMessages(before), withoutMessages(after)) {
+		messages.forget(obj)
+	} else if pause := messages.admit(obj); pause > 0 {
+		return pause, nil
+	}
+	if !changed {
+		return 0, nil
+	}
+	// The patch has the whole status, because a required field that is zero may not be stored yet. The version keeps the
+	// conditions that others have written since.
+	markRemovals(before, after)
+	patch, err := json.Marshal(tree{"metadata": tree{"resourceVersion": obj.GetResourceVersion()}, "status": after})
+	if err == nil {
+		err = patchStatus(ctx, c, obj, patch)
+	}
+	if err != nil {
+		return 0, fmt.Errorf("write the status: %w", err)
+	}
+	return 0, nil
+}
+
+// patchStatus outlasts the deadline of the reconcile, but not a stop of the controller that comes before it.
+func patchStatus(reconcileCtx context.Context, c client.Client, obj client.Object, patch []byte) error {
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(reconcileCtx), writeTimeout)
+	defer cancel()
+	defer context.AfterFunc(reconcileCtx, func() {
+		if isStopping(reconcileCtx) {
+			cancel()
+		}
+	})()
+	err := c.Status().Patch(ctx, obj, client.RawPatch(types.MergePatchType, patch))
+	if !apierrors.IsNotFound(err) {
+		return err
+	}
+	// The server gives the same answer for a missing object and a missing subresource.
+	if apierrors.IsNotFound(readLive(ctx, c, blank(obj, schema.GroupVersionKind{}, client.ObjectKeyFromObject(obj)))) {
+		return nil
+	}
+	return fmt.Errorf("%s: unless the object was just deleted, its kind has no status subresource: "+
+		"add one to the CRD, or call WithStatusSubresource for a fake client", err.Error()) // wrapped, IgnoreNotFound would hide it
+}

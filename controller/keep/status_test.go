@@ -1,0 +1,183 @@
+// SPDX-FileCopyrightText: The Wherry Authors
+// SPDX-License-Identifier: Apache-2.0
+
+package keep_test
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	corev1 "k8s.io/api/core/v1"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	"k8s.io/apimachinery/pkg/runtime/schema"
+	utilerrors "k8s.io/apimachinery/pkg/util/errors"
+
+	"github.com/wherry-dev/wherry/client"
+	"github.com/wherry-dev/wherry/client/fake"
+	"github.com/wherry-dev/wherry/client/interceptor"
+	"github.com/wherry-dev/wherry/controller"
+	"github.com/wherry-dev/wherry/controller/keep"
+	"github.com/wherry-dev/wherry/controller/reconcile"
+)
+
+// report reads a Site again, and runs Status with work that only returns.
+func report(ctx context.Context, c client.Client, site *Site, result reconcile.Result, err error) (reconcile.Result, error) {
+	check(c.Get(context.WithoutCancel(ctx), client.ObjectKeyFromObject(site), site))
+	return keep.Status(ctx, c, site, func(context.Context, *Site) (reconcile.Result, error) { return result, err })
+}
+
+func storedConditions(c client.Client, site *Site) string {
+	check(c.Get(context.Background(), client.ObjectKeyFromObject(site), site))
+	var all []string
+	for _, c := range site.Status.Conditions {
+		all = append(all, fmt.Sprintf("%s=%s/%s", c.Type, c.Status, c.Reason))
+	}
+	return strings.Join(all, " ")
+}
+
+func TestOutcomes(t *testing.T) {
+	failure, wait, stall := errors.New("failure"), keep.Waiting("Wait", "wait"), keep.Stalled("Stall", "stall")
+	conflict := apierrors.NewConflict(schema.GroupResource{}, "x", failure)
+	const waiting, retrying = "Ready=False/Wait Reconciling=True/Wait", "Ready=False/Retrying Reconciling=True/Retrying"
+	const stalled = "Ready=False/Stall Stalled=True/Stall"
+	for name, test := range map[string]struct {
+		err        error
+		conditions string
+		returned   bool
+	}{
+		"success":              {nil, "Ready=True/Reconciled", false},
+		"waiting":              {wait, waiting, false},
+		"wrapped waiting":      {fmt.Errorf("x: %w", wait), waiting, false},
+		"only waits":           {errors.Join(wait, keep.Waiting("Second", "wait")), waiting, false},
+		"wait and failure":     {errors.Join(wait, failure), retrying, true},
+		"wait and stall":       {utilerrors.NewAggregate([]error{wait, stall}), stalled, true},
+		"stalled":              {stall, stalled, true},
+		"stall around a wait":  {keep.Stalled("Stall", "%w", wait), stalled, true},
+		"terminal":             {reconcile.TerminalError(failure), "Ready=False/Failed Stalled=True/Failed", true},
+		"terminal stall":       {reconcile.TerminalError(stall), stalled, true},
+		"conflict":             {conflict, "Ready=False/Before Stalled=True/Before", true},
+		"conflict and failure": {errors.Join(conflict, failure), retrying, true},
+		"failure":              {failure, retrying, true},
+	} {
+		t.Run(name, func(t *testing.T) {
+			c, site := newSite()
+			_, _ = report(t.Context(), c, site, reconcile.Result{}, keep.Stalled("Before", "before"))
+			result := reconcile.Result{RequeueAfter: time.Hour, Priority: new(3)}
+			wantResult, wantErr := result, error(nil)
+			if test.returned {
+				wantResult.RequeueAfter, wantErr = 0, test.err
+			}
+			if got, err := report(t.Context(), c, site, result, test.err); got != wantResult || fmt.Sprint(err) != fmt.Sprint(wantErr) {
+				t.Errorf("got %v, %v; want %v, %v", got, err, wantResult, wantErr)
+			}
+			if got := storedConditions(c, site); got != test.conditions || site.Status.ObservedGeneration != 1 {
+				t.Errorf("got %q for generation %d, want %q for 1", got, site.Status.ObservedGeneration, test.conditions)
+			}
+			version := site.ResourceVersion
+			if _, _ = report(t.Context(), c, site, result, test.err); site.ResourceVersion != version {
+				t.Error("the same status was written again")
+			}
+		})
+	}
+}
+
+func TestPausesBetweenMessages(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c, site := newSite()
+		say := func(text string) (pause time.Duration) {
+			result, err := report(t.Context(), c, site, reconcile.Result{}, keep.Waiting("Busy", "%s", text))
+			storedConditions(c, site)
+			if written := site.Status.Conditions[0].Message == text; err != nil || written != (result.RequeueAfter == 0) {
+				t.Fatalf("%q: written is %t, with %v, %v", text, written, result, err)
+			}
+			return result.RequeueAfter
+		}
+		var pauses []int
+		for i := range 19 {
+			pause := say(fmt.Sprint("request ", i))
+			pauses = append(pauses, int(pause/time.Second))
+			time.Sleep(pause)
+		}
+		if want := []int{0, 0, 0, 0, 1, 0, 2, 0, 4, 0, 8, 0, 16, 0, 32, 0, 60, 0, 60}; !slices.Equal(pauses, want) {
+			t.Errorf("the pauses are %v, want %v", pauses, want)
+		}
+		// Progress needs no pause: the reconcile after each write finds the same message.
+		for i := range 20 {
+			if pause := say(fmt.Sprint("step ", i/2)); pause != 0 {
+				t.Fatalf("run %d has to wait for %s", i, pause)
+			}
+		}
+	})
+}
+
+func TestClearedStatusKeepsItsTimes(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c, site := newSite()
+		var versions []string
+		for range 2 {
+			_, err := keep.Status(t.Context(), c, site, func(_ context.Context, site *Site) (reconcile.Result, error) {
+				site.Status = SiteStatus{Available: 1}
+				return reconcile.Result{}, nil
+			})
+			check(err)
+			versions = append(versions, site.ResourceVersion)
+			time.Sleep(time.Minute)
+		}
+		if versions[0] != versions[1] {
+			t.Error("the same status was written again")
+		}
+	})
+}
+
+func TestFailedWriteIsRetried(t *testing.T) {
+	c, site := newSite()
+	failing := interceptor.NewClient(c, interceptor.Funcs{
+		SubResourcePatch: func(ctx context.Context, _ client.Client, _ string, _ client.Object, _ client.Patch, _ ...client.SubResourcePatchOption) error {
+			<-ctx.Done()
+			return ctx.Err()
+		},
+	})
+	for _, work := range []error{nil, keep.Waiting("Wait", "wait"), errors.New("failure"), reconcile.TerminalError(errors.New("failure"))} {
+		synctest.Test(t, func(t *testing.T) {
+			_, err := report(t.Context(), failing, site, reconcile.Result{}, work)
+			wantError(t, err, "write the status: context deadline exceeded")
+			if controller.Terminal.Matches(err) || strings.Contains(fmt.Sprint(work), "failure") != strings.Contains(fmt.Sprint(err), "failure") {
+				t.Errorf("after %v, the error is %v", work, err)
+			}
+		})
+	}
+	synctest.Test(t, func(t *testing.T) {
+		ctx, stop := context.WithCancel(t.Context())
+		time.AfterFunc(time.Second, stop)
+		_, err := report(ctx, failing, site, reconcile.Result{}, nil)
+		wantError(t, err, "write the status: context canceled")
+	})
+}
+
+func TestStopIsNotReported(t *testing.T) {
+	c, site := newSite()
+	ctx, stop := context.WithCancel(t.Context())
+	stop()
+	if _, err := report(ctx, c, site, reconcile.Result{}, ctx.Err()); !errors.Is(err, context.Canceled) || storedConditions(c, site) != "" {
+		t.Errorf("got %v and the conditions %q", err, storedConditions(c, site))
+	}
+}
+
+func TestUnusableObjects(t *testing.T) {
+	site := &Site{ObjectMeta: named("blog")}
+	c := fake.NewClientBuilder().WithScheme(newScheme()).WithObjects(site).Build()
+	_, err := report(t.Context(), c, site, reconcile.Result{}, nil)
+	wantError(t, client.IgnoreNotFound(err), "call WithStatusSubresource")
+	_, err = keep.Status(t.Context(), c, &corev1.Pod{}, nil)
+	wantError(t, err, "of type []metav1.Condition")
+	_, err = keep.Status(t.Context(), c, (*Site)(nil), nil)
+	wantError(t, err, "of type []metav1.Condition")
+	_, err = keep.Status(t.Context(), c, &Site{}, nil)
+	wantError(t, err, "read it with the client first")
+}

@@ -1,0 +1,29 @@
+// SPDX-FileCopyrightText: The Wherry Authors
+// SPDX-License-Identifier: Apache-2.0
+
+package reads
+
+import (
+	"context"
+
+	"k8s.io/apimachinery/pkg/runtime/schema"
+)
+
+// Watcher knows what a controller watches. It must be safe for concurrent use.
+type Watcher interface {
+	// Watches reports whether a change of an object of this kind starts a reconcile.
+	Watches(schema.GroupKind) bool
+}
+
+type watcherKey struct{}
+
+// WithWatcher returns a context in which IsWatched asks w.
+func WithWatcher(ctx context.Context, w Watcher) context.Context {
+	return context.WithValue(ctx, watcherKey{}, w)
+}
+
+// IsWatched reports whether the controller of a reconcile watches a kind. It is false if ctx has no Watcher.
+func IsWatched(ctx context.Context, kind schema.GroupKind) bool {
+	w, ok := ctx.Value(watcherKey{}).(Watcher)
+	return ok && w.Watches(kind)
+}
