@@ -26,7 +26,7 @@ type child struct {
 
 func (s *set) newChild(obj client.Object) (*child, error) {
 	if apiutil.IsNil(obj) {
-		return nil, errors.New("keep.Children: a child is nil: leave it out of the arguments")
+		return nil, errors.New("apply children: a child is nil: leave it out of the arguments")
 	}
 	kind, err := s.client.GroupVersionKindFor(obj)
 	if err != nil {

@@ -47,7 +47,7 @@ type Children struct {
 func (ch Children) Apply(ctx context.Context, c client.Client, owner client.Object, desired ...client.Object) error {
 	s, err := ch.setOf(c, owner)
 	if err != nil {
-		return fmt.Errorf("keep.Children: %w", err)
+		return fmt.Errorf("apply children: %w", err)
 	}
 	children := make([]*child, len(desired))
 	wanted := make(map[identity]bool, len(desired))
@@ -98,7 +98,7 @@ type set struct {
 
 func (ch Children) setOf(c client.Client, owner client.Object) (*set, error) {
 	if ch.FieldOwner == "" {
-		return nil, errors.New("FieldOwner is empty: set it to the name of your controller")
+		return nil, errors.New("Children.FieldOwner is empty: set it to the name of your controller")
 	}
 	if apiutil.IsNil(owner) {
 		return nil, errors.New("the owner is nil")
@@ -111,11 +111,11 @@ func (ch Children) setOf(c client.Client, owner client.Object) (*set, error) {
 	s := &set{client: c, owner: owner, ownerKind: ownerKind, fieldOwner: ch.FieldOwner, label: fmt.Sprintf("%x", sum[:16])}
 	for i, list := range ch.Kinds {
 		if apiutil.IsNil(list) {
-			return nil, fmt.Errorf("Kinds[%d] is nil: use an empty list, such as &corev1.ServiceList{}", i)
+			return nil, fmt.Errorf("Children.Kinds[%d] is nil: use an empty list, such as &corev1.ServiceList{}", i)
 		}
 		kind, err := c.GroupVersionKindFor(list)
 		if err != nil {
-			return nil, fmt.Errorf("Kinds[%d]: %w", i, err)
+			return nil, fmt.Errorf("Children.Kinds[%d]: %w", i, err)
 		}
 		s.kinds = append(s.kinds, apiutil.ItemKind(kind).GroupKind())
 	}

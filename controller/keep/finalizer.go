@@ -8,6 +8,8 @@ import (
 	"errors"
 	"fmt"
 
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
+
 	"github.com/wherry-dev/wherry/client"
 	"github.com/wherry-dev/wherry/client/apiutil"
 	"github.com/wherry-dev/wherry/controller/controllerutil"
@@ -27,10 +29,12 @@ func Finalizer(ctx context.Context, c client.Client, obj client.Object, name str
 	deleting, stored := obj.GetDeletionTimestamp() != nil, controllerutil.ContainsFinalizer(obj, name)
 	switch {
 	case !deleting && !stored:
-		if err := changeFinalizers(ctx, c, obj, name, controllerutil.AddFinalizer); client.IgnoreNotFound(err) != nil {
-			return true, fmt.Errorf("add finalizer %s: %w", name, err)
-		} else if err != nil {
+		err := changeFinalizers(ctx, c, obj, name, controllerutil.AddFinalizer)
+		if apierrors.IsNotFound(err) {
 			return true, nil // the object is gone, and needs nothing
+		}
+		if err != nil {
+			return true, fmt.Errorf("add finalizer %s: %w", name, err)
 		}
 	case deleting && stored:
 		if err := cleanUp(); err != nil {

@@ -74,7 +74,7 @@ func (l *messageLimiter) admit(obj client.Object) time.Duration {
 	return 0
 }
 
-// forget ends the streak of an object: its messages have stayed the same, or more than they has changed.
+// forget ends the streak of an object: its messages have stayed the same, or something else has changed too.
 func (l *messageLimiter) forget(obj client.Object) {
 	l.mu.Lock()
 	defer l.mu.Unlock()

@@ -208,6 +208,9 @@ func TestClusterScopedOwner(t *testing.T) {
 		f.equal(f.pages(), "page=text")
 	}
 	f.wantError(set.Apply(t.Context(), c, owner, &corev1.ConfigMap{ObjectMeta: metav1.ObjectMeta{Name: "page"}}), "has no namespace")
+	uncached := &corev1.ConfigMap{ObjectMeta: metav1.ObjectMeta{Namespace: "default", Name: f.ns}}
+	f.wantError(set.Apply(t.Context(), c, owner, uncached), "unknown namespace for the cache")
+	f.equal(f.exists(uncached), false)
 	f.must(set.Apply(t.Context(), c, owner))
 	f.equal(f.exists(role()), false)
 	f.equal(f.pages(), "")
