@@ -4,11 +4,13 @@
 package cache
 
 import (
-	"cmp"
 	"fmt"
-	"sort"
 	"strings"
 	"time"
+
+	"github.com/go-logr/logr"
+
+	"github.com/wherry-dev/wherry/cache/internal/store"
 )
 
 // KindContents describes what a cache holds of one kind in one form.
@@ -25,22 +27,10 @@ type KindContents struct {
 	Unreadable    string `json:"unreadable,omitempty"`    // the first objects that cannot be read, and why; one on each line
 }
 
-// Contents describes what the cache holds, sorted by kind.
-func (c *informerCache) Contents() []KindContents {
-	var all []KindContents
-	for _, k := range c.allKinds() {
-		all = append(all, k.contents())
-	}
-	sort.Slice(all, func(i, j int) bool {
-		return cmp.Or(cmp.Compare(all[i].Kind, all[j].Kind), cmp.Compare(all[i].Form, all[j].Form)) < 0
-	})
-	return all
-}
-
-func (k *kind) contents() KindContents {
+func contentsOf(k *kind) KindContents {
 	one := KindContents{Kind: k.gvk.GroupKind().String(), Form: k.form.String(), Synced: k.hasListed()}
 	for _, i := range k.informers() {
-		objects := i.index.List()
+		objects := i.store.List()
 		one.Objects += len(objects)
 		one.SkippedWrites += i.counts.skipped.Load()
 		one.Bytes += int(estimateSize(objects))
@@ -52,29 +42,40 @@ func (k *kind) contents() KindContents {
 		one.Error = err.Error()
 	}
 	var lines []string
-	for _, err := range k.namedUnreadables() {
-		lines = append(lines, fmt.Sprintf("%.500s", strings.ReplaceAll(err.Error(), "\n", " ")))
+	for _, u := range namedUnreadables(k) {
+		lines = append(lines, fmt.Sprintf("%.500s", strings.ReplaceAll(u.Err.Error(), "\n", " ")))
 	}
 	one.Unreadable = strings.Join(lines, "\n")
 	return one
+}
+
+// maxNamed limits how many unreadable objects are named in metrics and on the debug page, and at once in the log.
+const maxNamed = 20
+
+// namedUnreadables returns the first objects of a kind that cannot be read.
+func namedUnreadables(k *kind) (named []*store.Unreadable) {
+	for _, i := range k.informers() {
+		named = append(named, i.source.Unreadables()...)
+	}
+	return named[:min(len(named), maxNamed)]
 }
 
 // largeKind is the size in bytes from which a kind is logged that is cached only because it was read.
 const largeKind = 10e6
 
 // afterRead looks at the size of a kind after its first read. maintain does so later.
-func (c *informerCache) afterRead(k *kind) {
+func afterRead(k *kind, log logr.Logger) {
 	if !k.wasRead.Load() && !k.wasRead.Swap(true) {
-		c.logIfLarge(k)
+		logIfLarge(k, log)
 	}
 }
 
-func (c *informerCache) logIfLarge(k *kind) {
+func logIfLarge(k *kind, log logr.Logger) {
 	if k.sizeLogged.Load() || k.requests.Load() > 0 || len(k.usersIndexes()) > 0 {
 		return
 	}
-	if held := k.contents(); held.Bytes >= largeKind && !k.sizeLogged.Swap(true) {
-		c.log.Info("A read has started a large cache of a kind that nothing watches", "kind", k.gvk.String(), "objects", held.Objects, "megabytes", held.Bytes/1e6,
+	if held := contentsOf(k); held.Bytes >= largeKind && !k.sizeLogged.Swap(true) {
+		log.Info("A read has started a large cache of a kind that nothing watches", "kind", k.gvk.String(), "objects", held.Objects, "megabytes", held.Bytes/1e6,
 			"advice", "add the kind to client.CacheOptions.DisableFor, read it with GetAPIReader, or restrict it in cache.Options.ByObject")
 	}
 }

@@ -9,7 +9,7 @@ import "github.com/wherry-dev/wherry/client"
 func UnconfirmedWrites(c Cache) (n int) {
 	for _, k := range c.(*informerCache).allKinds() {
 		for _, i := range k.informers() {
-			n += i.writes.Len()
+			n += i.consistent.Unconfirmed()
 		}
 	}
 	return n
@@ -18,5 +18,5 @@ func UnconfirmedWrites(c Cache) (n int) {
 // Packed reports whether a cache packs the objects of obj's kind, which it must hold.
 func Packed(c Cache, obj client.Object) bool {
 	key, _ := c.(*informerCache).keyOf(obj)
-	return c.(*informerCache).findKind(key).informers()[0].lister.packed != nil
+	return c.(*informerCache).findKind(key).informers()[0].source.Status().Packed
 }

@@ -6,7 +6,6 @@ package cache
 import (
 	"errors"
 	"fmt"
-	"strings"
 	"time"
 
 	"k8s.io/apimachinery/pkg/api/meta"
@@ -14,8 +13,8 @@ import (
 	toolscache "k8s.io/client-go/tools/cache"
 
 	"github.com/wherry-dev/wherry/cache/cacheapi"
+	"github.com/wherry-dev/wherry/cache/internal/store"
 	"github.com/wherry-dev/wherry/client/apiutil"
-	"github.com/wherry-dev/wherry/client/log"
 )
 
 // kindInformer is the Informer that GetInformer returns. It adds handlers to every SharedIndexInformer of the kind. It is
@@ -63,32 +62,7 @@ func (k kindInformer) RemoveEventHandler(handle toolscache.ResourceEventHandlerR
 
 // AddIndexers adds indexes over the stored objects.
 func (k kindInformer) AddIndexers(indexers toolscache.Indexers) error {
-	converting := toolscache.Indexers{}
-	for name, function := range indexers {
-		converting[name] = func(stored any) ([]string, error) {
-			obj, err := unpacked(stored)
-			if err != nil {
-				return nil, err
-			}
-			values, err := function(obj)
-			if strings.HasPrefix(name, fieldIndex) {
-				values = withoutNamespace(values)
-			}
-			return values, err
-		}
-	}
-	return k.kind.addIndexers(converting)
-}
-
-// convertOrLog is unpacked for callers that cannot fail. If the object cannot be decoded, it logs that and returns nil; reads of
-// the object fail with the same error.
-func (k kindInformer) convertOrLog(stored any) any {
-	obj, err := unpacked(stored)
-	if err != nil {
-		log.Log.WithName("cache").Error(err, "An object is left out because it cannot be decoded", "kind", k.kind.gvk.String())
-		return nil
-	}
-	return obj
+	return k.kind.addIndexers(indexers)
 }
 
 // HasSynced reports whether all objects have been listed once.
@@ -131,8 +105,8 @@ func (h *handler) OnUpdate(before, after any) { h.changed(before, after, false) 
 func (h *handler) changed(before, after any, isInInitialList bool) {
 	h.calling.Lock()
 	defer h.calling.Unlock()
-	if before = h.asSeen(before); hides(after, h.of.kind.form) {
-		h.lastSeen[keyOf(after)] = before
+	if before = h.asSeen(before); store.Hides(after, h.of.kind.form) {
+		h.lastSeen[store.KeyOf(after)] = before
 		return
 	}
 	switch before, after = h.convert(before), h.convert(after); {
@@ -140,7 +114,7 @@ func (h *handler) changed(before, after any, isInInitialList bool) {
 	case before == nil:
 		h.user.OnAdd(after, isInInitialList)
 	case uidOf(before) != uidOf(after):
-		h.user.OnDelete(toolscache.DeletedFinalStateUnknown{Key: keyOf(before), Obj: before})
+		h.user.OnDelete(toolscache.DeletedFinalStateUnknown{Key: store.KeyOf(before), Obj: before})
 		h.user.OnAdd(after, false)
 	default:
 		h.user.OnUpdate(before, after)
@@ -153,7 +127,7 @@ func (h *handler) OnDelete(obj any) {
 	defer h.calling.Unlock()
 	last, unknown := obj.(toolscache.DeletedFinalStateUnknown)
 	if !unknown {
-		last.Key, last.Obj, unknown = keyOf(obj), obj, hides(obj, h.of.kind.form)
+		last.Key, last.Obj, unknown = store.KeyOf(obj), obj, store.Hides(obj, h.of.kind.form)
 	}
 	switch last.Obj = h.convert(h.asSeen(last.Obj)); {
 	case last.Obj == nil:
@@ -167,23 +141,24 @@ func (h *handler) OnDelete(obj any) {
 // asSeen returns a stored object that an event replaces as the user knows it, or nil if the user does not.
 func (h *handler) asSeen(stored any) any {
 	if len(h.lastSeen) > 0 && stored != nil {
-		if seen, hidden := h.lastSeen[keyOf(stored)]; hidden {
-			delete(h.lastSeen, keyOf(stored))
+		if seen, hidden := h.lastSeen[store.KeyOf(stored)]; hidden {
+			delete(h.lastSeen, store.KeyOf(stored))
 			return seen
 		}
 	}
-	if hides(stored, h.of.kind.form) {
-		return stored.(*unreadable).partial
+	if store.Hides(stored, h.of.kind.form) {
+		return stored.(*store.Unreadable).Partial
 	}
 	return stored
 }
 
 // convert returns a stored object as the user's handler gets it, or nil if it cannot be decoded.
 func (h *handler) convert(stored any) any {
-	if _, aside := stored.(*unreadable); stored == nil || h.takesPacked && !aside {
+	_, unreadable := stored.(*store.Unreadable)
+	if asStored := h.takesPacked && !unreadable; asStored || stored == nil {
 		return stored
 	}
-	return h.of.convertOrLog(stored)
+	return store.DecodedOrNil(stored, h.of.kind.gvk)
 }
 
 func uidOf(obj any) types.UID {

@@ -5,23 +5,25 @@ package cache
 
 import (
 	"context"
-	"errors"
 	"fmt"
+	"maps"
 	"reflect"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
 
-	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	"k8s.io/apimachinery/pkg/api/meta"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+	"k8s.io/apimachinery/pkg/fields"
 	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/apimachinery/pkg/runtime/schema"
 	"k8s.io/apimachinery/pkg/sharding"
 	toolscache "k8s.io/client-go/tools/cache"
 
-	"github.com/wherry-dev/wherry/cache/internal/ownwrites"
+	"github.com/wherry-dev/wherry/cache/internal/listwatch"
+	"github.com/wherry-dev/wherry/cache/internal/store"
 	"github.com/wherry-dev/wherry/client"
 	"github.com/wherry-dev/wherry/client/apiutil"
 )
@@ -40,8 +42,8 @@ type kind struct {
 	namespaced  bool
 	shard       sharding.Selector // nil for all objects
 	selected    *informer         // of the namespaces that it follows, or nil
-	scopes      func(selected []string) []scope
-	newInformer func(scope) (*informer, error)
+	scopes      func(selected []string) []listwatch.Scope
+	newInformer func(listwatch.Scope) (*informer, error)
 
 	mu            sync.Mutex // guards the two maps, and is held while members is replaced
 	members       atomic.Pointer[members]
@@ -63,55 +65,12 @@ type kind struct {
 	lastUse time.Time
 }
 
-// newKind makes a kind. Unless it follows selected namespaces, it has no informers yet. example is an empty object of the kind in the
-// form to be cached. No request is sent.
-func (c *informerCache) newKind(key kindKey, example runtime.Object, mapping *meta.RESTMapping) (*kind, error) {
-	k := &kind{
-		kindKey: key, mapping: mapping, namespaced: mapping.Scope.Name() == meta.RESTScopeNameNamespace,
-		registrations: map[*registration]bool{}, indexers: toolscache.Indexers{},
-		changed: make(chan struct{}, 1), begun: make(chan struct{}), synced: make(chan struct{}), stopped: make(chan struct{}),
-	}
-	k.stop = sync.OnceFunc(func() { close(k.stopped) })
-	var err error
-	if k.shard, err = c.shardOf(key.gvk, k.namespaced); err != nil {
-		return nil, err
-	}
-	if k.namespaced && c.settings.byObject(key.gvk, key.form).Namespaces == nil {
-		k.selected = c.selected
-	}
-	k.scopes = func(selected []string) []scope { return c.settings.scopes(key.gvk, key.form, k.namespaced, selected) }
-	k.newInformer = func(sc scope) (*informer, error) { return c.newInformerOf(example, key.gvk, mapping, sc) }
-	k.members.Store(&members{})
-	_, hasObjectMeta := example.(metav1.ObjectMetaAccessor)
-	k.hasPlainMetadata.Store(hasObjectMeta && c.newInformer == nil && !c.settings.transforms(key.gvk, key.form, k.namespaced))
-	return k, k.setMembers(func(string) bool { return k.selected != nil })
-}
-
 // onlyInformer returns the informer that stands for the whole kind, now and later, or nil if there is no such.
 func (k *kind) onlyInformer() *informer {
-	if all := k.informers(); len(all) == 1 && k.selected == nil && all[0].excused == nil {
+	if all := k.informers(); len(all) == 1 && k.selected == nil && all[0].forbidden == nil {
 		return all[0]
 	}
 	return nil
-}
-
-// syncedInformers waits until the informers of a namespace have listed their objects. For AllNamespaces, it leaves out those
-// that leave meanwhile or are excused.
-func (k *kind) syncedInformers(ctx context.Context, namespace string) (synced []*informer, err error) {
-	informers, err := k.informersToRead(ctx, namespace)
-	if err != nil || k.uncached {
-		return informers, err
-	}
-	for _, i := range informers {
-		if i.mayBeGranted() {
-			synced = append(synced, i)
-		} else if err := i.waitForSync(ctx, k.stopped); err == nil {
-			synced = append(synced, i)
-		} else if namespace != AllNamespaces || !isClosed(i.left) && !isClosed(i.excused) {
-			return nil, fmt.Errorf("cache %s: %w", k.gvk, err)
-		}
-	}
-	return synced, nil
 }
 
 // canExist reports whether an object can have a key.
@@ -119,92 +78,17 @@ func (k *kind) canExist(key client.ObjectKey) bool {
 	return key.Name != "" && (!k.namespaced || key.Namespace != "")
 }
 
-// get reads one object. It waits until the objects are listed.
-func (k *kind) get(ctx context.Context, key client.ObjectKey, out client.Object, opts []client.GetOption) error {
-	informers, err := k.informersToRead(ctx, key.Namespace)
-	if err != nil && !errors.Is(err, errNotInUse) {
-		return err
-	}
-	if len(informers) == 0 { // the key has no namespace
-		return (&CacheReader{groupVersionKind: k.gvk}).copyOut(nil, key, out, nil)
-	}
-	i, read := informers[0], (*informer).read
-	uncached := k.uncached || i.lister.absent.Load() || i.mayBeGranted()
-	if uncached {
-		read = (*informer).readUncached
-	} else if err := i.waitForSync(ctx, k.stopped); err != nil {
-		return err
-	}
-	i.counts.reads.Add(1)
-	if i.writes.Len() == 0 && !uncached || !k.canExist(key) {
-		return i.reader.Get(ctx, key, out, opts...)
-	}
-	var o client.GetOptions
-	o.ApplyOptions(opts)
-	if o.DisableReadYourWritesConsistency && !uncached {
-		return i.reader.Get(ctx, key, out, opts...)
-	}
-	if !k.namespaced {
-		key.Namespace = ""
-	}
-	found, err := read(i, ctx, ownwrites.One(key.Namespace, key.Name), nil)
-	if err != nil {
-		return err
-	}
-	if len(found) == 0 {
-		return i.reader.copyOut(nil, key, out, nil)
-	}
-	return i.reader.copyOut(found[0].object, key, out, o.UnsafeDisableDeepCopy)
-}
-
-// list reads all objects that the options select, from all informers that may have some.
-func (k *kind) list(ctx context.Context, out client.ObjectList, o *client.ListOptions) error {
-	informers, err := k.syncedInformers(ctx, o.Namespace)
-	if err != nil {
-		return err
-	}
-	if len(informers) == 0 {
-		return new(CacheReader).copyListOut(nil, &query{}, out)
-	}
-	var found []item
-	var q *query
-	for _, i := range informers {
-		i.counts.reads.Add(1)
-		if q, err = i.reader.query(o, apiutil.FormOf(out)); err != nil {
-			return err
-		}
-		var more []item
-		excuses := func(err error) bool {
-			return i.excused != nil && o.Namespace == AllNamespaces && apierrors.IsForbidden(err)
-		}
-		if k.uncached || i.lister.absent.Load() || i.mayBeGranted() {
-			if more, err = i.readUncached(ctx, i.selectionOf(q), q); excuses(err) {
-				more, err = i.index.find(q)
-			}
-		} else if o.DisableReadYourWritesConsistency || i.writes.Len() == 0 || o.Namespace == AllNamespaces && i.isForbidden() {
-			more, err = i.index.find(q)
-		} else if more, err = i.read(ctx, i.selectionOf(q), q); excuses(err) {
-			more, err = i.index.find(q) // it has lost its role binding, so the own write may never arrive
-		}
-		if err != nil {
-			return err
-		}
-		found = append(found, i.reader.markShared(more, o.UnsafeDisableDeepCopy)...)
-	}
-	return informers[0].reader.copyListOut(found, q, out)
-}
-
 func (k *kind) isStopped() bool { return isClosed(k.stopped) }
 
 // latestError returns why an informer is not up to date, nil if all are.
 func (k *kind) latestError() error {
 	if k.selected != nil {
-		if err := k.selected.lister.health.latestError(); err != nil {
+		if err := k.selected.source.Status().Err; err != nil {
 			return err
 		}
 	}
 	for _, i := range k.informers() {
-		if err := i.lister.health.latestError(); err != nil {
+		if err := i.source.Status().Err; err != nil {
 			return err
 		}
 	}
@@ -229,12 +113,12 @@ func (k *kind) unusedFor() time.Duration {
 func exampleOf(target runtime.Object, key kindKey, scheme *runtime.Scheme) (runtime.Object, error) {
 	switch key.form {
 	case apiutil.Unstructured:
-		return newLike(&unstructured.Unstructured{}, key.gvk), nil
+		return listwatch.NewLike(&unstructured.Unstructured{}, key.gvk), nil
 	case apiutil.Metadata:
-		return newLike(&metav1.PartialObjectMetadata{}, key.gvk), nil
+		return listwatch.NewLike(&metav1.PartialObjectMetadata{}, key.gvk), nil
 	}
 	if !meta.IsListType(target) {
-		return newLike(target, key.gvk), nil
+		return listwatch.NewLike(target, key.gvk), nil
 	}
 	items, err := meta.GetItemsPtr(target)
 	if err != nil {
@@ -249,3 +133,99 @@ func exampleOf(target runtime.Object, key kindKey, scheme *runtime.Scheme) (runt
 	}
 	return scheme.New(key.gvk)
 }
+
+// run runs the informers until ctx is done or the kind is stopped. It returns when all their goroutines have ended, event
+// handlers included.
+func (k *kind) run(ctx context.Context) {
+	var work sync.WaitGroup
+	defer work.Wait()
+	defer k.stop()
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	work.Go(func() {
+		<-k.stopped
+		cancel()
+	})
+	for range k.memberChanges(ctx) {
+		m := k.members.Load()
+		informers := m.all
+		for _, i := range informers {
+			if !i.started {
+				i.started = true
+				work.Go(func() { i.run(ctx) })
+			}
+		}
+		if m.complete && !isClosed(k.begun) {
+			close(k.begun)
+			work.Go(func() {
+				if !slices.ContainsFunc(informers, func(i *informer) bool { return !i.await(i.synced, ctx.Done(), nil) }) {
+					close(k.synced)
+				}
+			})
+		}
+	}
+	<-ctx.Done()
+}
+
+// hasListed reports whether the informers that the kind has now have listed their objects.
+func (k *kind) hasListed() bool {
+	if m := k.members.Load(); !m.complete {
+		return !slices.ContainsFunc(m.all, func(i *informer) bool { return !isClosed(i.synced) && !isClosed(i.forbidden) })
+	}
+	return isClosed(k.synced)
+}
+
+// awaitListed waits until hasListed is true. It returns false if the kind is stopped or ctx is done before.
+func (k *kind) awaitListed(ctx context.Context) bool {
+	if m := k.members.Load(); !m.complete {
+		return !slices.ContainsFunc(m.all, func(i *informer) bool { return !i.await(i.synced, k.stopped, ctx.Done()) }) || k.hasListed()
+	}
+	select {
+	case <-k.synced:
+	case <-k.stopped:
+	case <-ctx.Done():
+	}
+	return isClosed(k.synced)
+}
+
+// addIndexers adds indexes to all informers, or to none.
+func (k *kind) addIndexers(more toolscache.Indexers) error {
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	if k.isStopped() {
+		return fmt.Errorf("the informer of %s was stopped: an index cannot be added", k.gvk)
+	}
+	for name := range more {
+		if k.indexers[name] != nil || name == toolscache.NamespaceIndex {
+			return indexConflict(k.gvk, store.FieldOf(name))
+		}
+	}
+	for _, i := range k.informers() { // all have the same indexes, so either all accept them or the first refuses
+		if err := i.store.AddIndexers(more); err != nil {
+			return err
+		}
+	}
+	maps.Copy(k.indexers, more)
+	return nil
+}
+
+// usersIndexes returns what addIndexers has added.
+func (k *kind) usersIndexes() toolscache.Indexers {
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	return maps.Clone(k.indexers)
+}
+
+// hasIndexes reports whether the kind has all indexes that a List by a selector needs.
+func (k *kind) hasIndexes(selector fields.Selector) bool {
+	has := k.usersIndexes()
+	return !slices.ContainsFunc(store.IndexesFor(selector), func(name string) bool { return has[name] == nil })
+}
+
+func (k *kind) hasHandlers() bool {
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	return len(k.registrations) > 0
+}
+
+func isClosed(c <-chan struct{}) bool { return toolscache.IsDone(checker{done: c}) }

@@ -6,8 +6,6 @@ package cache
 import (
 	"context"
 	"errors"
-	"maps"
-	"slices"
 	"time"
 )
 
@@ -69,12 +67,12 @@ func (c *informerCache) maintain(ctx context.Context) {
 		}
 		for _, k := range c.allKinds() {
 			for _, i := range k.informers() {
-				i.index.forgetHints()
-				if i.counts.decoded.tooMany() {
+				i.store.ForgetHints()
+				if i.reader.decoded.tooMany() {
 					c.log.Info("Reads without a copy decode many objects of this kind; cache.ByObject{Packed: new(false)} keeps them decoded, for more memory", "kind", k.gvk.String())
 				}
 			}
-			c.logIfLarge(k)
+			logIfLarge(k, c.log)
 			if c.stopUnusedAfter > 0 && k.unusedFor() >= c.stopUnusedAfter {
 				c.log.V(1).Info("An informer that nobody used is stopped", "kind", k.gvk.String(), "after", c.stopUnusedAfter.String())
 				c.removeKind(k.kindKey, k)
@@ -87,36 +85,8 @@ func (c *informerCache) maintain(ctx context.Context) {
 // may be kept in another storage.
 func (c *informerCache) checkVersions() {
 	for _, i := range c.allInformers() {
-		i.lister.suspectRestore()
+		i.source.SuspectRestore()
 	}
-}
-
-// allInformers returns the informers of all kinds, and that of the selected namespaces.
-func (c *informerCache) allInformers() (all []*informer) {
-	if c.selected != nil {
-		all = append(all, c.selected)
-	}
-	for _, k := range c.allKinds() {
-		all = append(all, k.informers()...)
-	}
-	return all
-}
-
-// removeKind stops and removes the kind under a key. If only is not nil, it does so only if that is the kind.
-func (c *informerCache) removeKind(key kindKey, only *kind) {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	if k := c.kinds[key]; k != nil && (only == nil || k == only) {
-		delete(c.kinds, key)
-		k.stop()
-	}
-}
-
-// allKinds returns the kinds that are cached now.
-func (c *informerCache) allKinds() []*kind {
-	c.mu.RLock()
-	defer c.mu.RUnlock()
-	return slices.Collect(maps.Values(c.kinds))
 }
 
 // WaitForCacheSync waits until the cache is started and every informer that it then has has listed its objects. It returns

@@ -6,13 +6,13 @@ package cache
 import (
 	"context"
 	"fmt"
+	"iter"
 	"maps"
 	"slices"
-	"sync"
 
-	"github.com/go-logr/logr"
-	"k8s.io/apimachinery/pkg/fields"
 	toolscache "k8s.io/client-go/tools/cache"
+
+	"github.com/wherry-dev/wherry/cache/internal/listwatch"
 )
 
 // members are the informers that a kind has at one time: one for each namespace that is named or selected, and one under
@@ -27,6 +27,11 @@ type members struct {
 }
 
 func (k *kind) informers() []*informer { return k.members.Load().all }
+
+// follows reports whether the members are those of the latest selected namespaces.
+func (m *members) follows(selected *informer) bool {
+	return m.selectedAt != "" && m.selectedAt == selected.source.Version()
+}
 
 // scopeOf returns the key of byNamespace under which a namespace is cached, if it is.
 func (m *members) scopeOf(namespace string) (key string, cached bool) {
@@ -90,15 +95,15 @@ func (k *kind) setMembers(needed func(namespace string) bool) error {
 	maps.Copy(next.counted, old.counted)
 	var selected []string
 	if k.selected != nil {
-		next.selectedAt = k.selected.storeVersion()
-		selected = k.selected.index.ListKeys()
+		next.selectedAt = k.selected.source.Version()
+		selected = k.selected.store.Keys()
 	}
 	for _, sc := range k.scopes(selected) {
-		if sc.namespace != AllNamespaces && !hasNamespace(k.shard, sc.namespace) {
+		if sc.Namespace != AllNamespaces && !hasNamespace(k.shard, sc.Namespace) {
 			continue
 		}
-		member := old.byNamespace[sc.namespace]
-		if member == nil && needed(sc.namespace) {
+		member := old.byNamespace[sc.Namespace]
+		if member == nil && needed(sc.Namespace) {
 			i, err := k.newMember(sc)
 			if err != nil {
 				return fmt.Errorf("cache %s: %w", k.gvk, err)
@@ -106,12 +111,12 @@ func (k *kind) setMembers(needed func(namespace string) bool) error {
 			member = []*informer{i}
 		}
 		next.complete = next.complete && member != nil
-		next.all, next.byNamespace[sc.namespace] = append(next.all, member...), member
+		next.all, next.byNamespace[sc.Namespace] = append(next.all, member...), member
 	}
 	for _, i := range old.all {
-		if next.byNamespace[i.scope.namespace] == nil {
+		if next.byNamespace[i.scope.Namespace] == nil {
 			close(i.left)
-			i.addCounters(next.counted)
+			addCounters(i, next.counted)
 			for r := range k.registrations {
 				delete(r.parts, i)
 			}
@@ -126,8 +131,8 @@ func (k *kind) setMembers(needed func(namespace string) bool) error {
 }
 
 // newMember makes an informer with the kind's indexes and handlers. The caller holds mu.
-func (k *kind) newMember(sc scope) (*informer, error) {
-	sc.shard = k.shard
+func (k *kind) newMember(sc listwatch.Scope) (*informer, error) {
+	sc.Shard = k.shard
 	i, err := k.newInformer(sc)
 	if err != nil {
 		return nil, err
@@ -137,130 +142,55 @@ func (k *kind) newMember(sc scope) (*informer, error) {
 			return nil, err
 		}
 	}
-	return i, i.index.AddIndexers(k.indexers)
+	return i, i.store.AddIndexers(k.indexers)
 }
 
-// run runs the informers until ctx is done or the kind is stopped. It returns when all their goroutines have ended, event
-// handlers included.
-func (k *kind) run(ctx context.Context) {
-	var work sync.WaitGroup
-	defer work.Wait()
-	defer k.stop()
-	ctx, cancel := context.WithCancel(ctx)
-	defer cancel()
-	work.Go(func() {
-		<-k.stopped
-		cancel()
-	})
-	for range k.memberChanges(ctx) {
-		m := k.members.Load()
-		informers := m.all
-		for _, i := range informers {
-			if !i.started {
-				i.started = true
-				work.Go(func() { i.run(ctx) })
+// memberChanges yields when the kind's first informers are known, and then whenever it may have new ones, until ctx is done.
+func (k *kind) memberChanges(ctx context.Context) iter.Seq[struct{}] {
+	return func(yield func(struct{}) bool) {
+		if k.selected == nil {
+			for yield(struct{}{}) {
+				select {
+				case <-k.changed:
+				case <-ctx.Done():
+					return
+				}
+			}
+			return
+		}
+		changed := make(chan struct{}, 1)
+		notify := func(any) {
+			select {
+			case changed <- struct{}{}:
+			default:
 			}
 		}
-		if m.complete && !isClosed(k.begun) {
-			close(k.begun)
-			work.Go(func() {
-				if !slices.ContainsFunc(informers, func(i *informer) bool { return !i.await(i.synced, ctx.Done(), nil) }) {
-					close(k.synced)
-				}
-			})
+		r, err := k.selected.source.Informer().AddEventHandlerWithResyncPeriod(toolscache.ResourceEventHandlerFuncs{AddFunc: notify, DeleteFunc: notify}, 0)
+		if err != nil {
+			return // the cache has stopped
+		}
+		defer func() { _ = k.selected.source.Informer().RemoveEventHandler(r) }()
+		for next := k.selected.synced; k.selected.await(next, ctx.Done(), nil); next = changed {
+			if err := k.updateMembers(); err != nil {
+				k.selected.log.Error(err, "A selected namespace cannot be cached", "for", k.gvk.String())
+			}
+			if !yield(struct{}{}) {
+				return
+			}
 		}
 	}
-	<-ctx.Done()
 }
 
-// run runs an informer until ctx is done or its namespace has left.
-func (i *informer) run(ctx context.Context) {
-	var work sync.WaitGroup
-	defer work.Wait()
-	ctx, cancel := context.WithCancel(ctx)
-	defer cancel()
-	work.Go(func() { i.shared.RunWithContext(logr.NewContext(ctx, i.lister.health.log)) })
-	work.Go(func() { i.keepUp(ctx) })
-	select {
-	case <-i.left:
-	case <-ctx.Done():
-	}
-}
-
-// await waits until synced is closed, or the kind need not wait for this informer. It returns false if one of the other
-// channels is closed first.
-func (i *informer) await(synced, stopped, removed <-chan struct{}) bool {
-	select {
-	case <-synced:
-	case <-i.left:
-	case <-i.excused:
-	case <-stopped:
-		return false
-	case <-removed:
-		return false
-	}
-	return true
-}
-
-// hasListed reports whether the informers that the kind has now have listed their objects.
-func (k *kind) hasListed() bool {
-	if m := k.members.Load(); !m.complete {
-		return !slices.ContainsFunc(m.all, func(i *informer) bool { return !isClosed(i.synced) && !isClosed(i.excused) })
-	}
-	return isClosed(k.synced)
-}
-
-// awaitListed waits until hasListed is true. It returns false if the kind is stopped or ctx is done before.
-func (k *kind) awaitListed(ctx context.Context) bool {
-	if m := k.members.Load(); !m.complete {
-		return !slices.ContainsFunc(m.all, func(i *informer) bool { return !i.await(i.synced, k.stopped, ctx.Done()) }) || k.hasListed()
-	}
-	select {
-	case <-k.synced:
-	case <-k.stopped:
-	case <-ctx.Done():
-	}
-	return isClosed(k.synced)
-}
-
-// addIndexers adds indexes to all informers, or to none.
-func (k *kind) addIndexers(more toolscache.Indexers) error {
-	k.mu.Lock()
-	defer k.mu.Unlock()
-	if k.isStopped() {
-		return fmt.Errorf("the informer of %s was stopped: an index cannot be added", k.gvk)
-	}
-	for name := range more {
-		if field, _ := indexedField(name); k.indexers[name] != nil || name == toolscache.NamespaceIndex {
-			return indexConflict(k.gvk, field)
+// informersToRead is informersFor with the latest selected namespaces: the event of one kind may lead to a read of another
+// before that has followed.
+func (k *kind) informersToRead(ctx context.Context, namespace string) ([]*informer, error) {
+	if k.selected != nil && !k.members.Load().follows(k.selected) {
+		if err := k.selected.waitForSync(ctx, k.stopped); err != nil {
+			return nil, fmt.Errorf("find the namespaces of NamespaceSelector: %w", err)
+		}
+		if err := k.updateMembers(); err != nil {
+			return nil, err
 		}
 	}
-	for _, i := range k.informers() { // all have the same indexes, so either all accept them or the first refuses
-		if err := i.index.AddIndexers(more); err != nil {
-			return err
-		}
-	}
-	maps.Copy(k.indexers, more)
-	return nil
+	return k.informersFor(namespace)
 }
-
-// usersIndexes returns what addIndexers has added.
-func (k *kind) usersIndexes() toolscache.Indexers {
-	k.mu.Lock()
-	defer k.mu.Unlock()
-	return maps.Clone(k.indexers)
-}
-
-// hasIndexes reports whether the kind has all indexes that a List by a selector needs.
-func (k *kind) hasIndexes(selector fields.Selector) bool {
-	has := k.usersIndexes()
-	return !slices.ContainsFunc(indexesFor(selector), func(name string) bool { return has[name] == nil })
-}
-
-func (k *kind) hasHandlers() bool {
-	k.mu.Lock()
-	defer k.mu.Unlock()
-	return len(k.registrations) > 0
-}
-
-func isClosed(c <-chan struct{}) bool { return toolscache.IsDone(checker{done: c}) }

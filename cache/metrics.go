@@ -5,13 +5,13 @@ package cache
 
 import (
 	"encoding/json"
-	"strings"
 	"sync"
 	"sync/atomic"
 
 	"github.com/prometheus/client_golang/prometheus"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 
+	"github.com/wherry-dev/wherry/cache/internal/store"
 	"github.com/wherry-dev/wherry/cache/packed"
 	"github.com/wherry-dev/wherry/manager/metrics"
 )
@@ -19,17 +19,10 @@ import (
 // sampleSize is the number of objects from which the size of all objects of an informer is estimated.
 const sampleSize = 32
 
-// counts holds the counters of an informer, for its metrics.
+// counts holds the counters of an informer that only its metrics use.
 type counts struct {
-	reads, live, lists atomic.Uint64
-	skipped            atomic.Uint64
-	watches            atomic.Int32 // that are open and past their list
-	lastEvent          atomic.Int64 // unix nanoseconds
-	lateSince          atomic.Int64 // the same: when a read first waited in vain since the last event, or 0
-	decoded            decodeCounter
-
-	hadUnreadable, stallsWanted atomic.Bool
-	stalledFor                  atomic.Int64 // a time.Duration
+	reads, skipped atomic.Uint64
+	lastEvent      atomic.Int64 // unix nanoseconds
 }
 
 // kindMetric is a metric that each kind has. Its value is the sum over all informers of the kind, in all running caches.
@@ -55,24 +48,24 @@ var kindMetrics = []kindMetric{
 	{describe("last_event_timestamp_seconds", "When the cache last received an event."), prometheus.GaugeValue,
 		func(i *informer, _ []any) float64 { return float64(i.counts.lastEvent.Load()) / 1e9 }, true},
 	{describe("relists_total", "Times that all objects were listed, the first included."), prometheus.CounterValue,
-		func(i *informer, _ []any) float64 { return float64(i.counts.lists.Load()) }, false},
+		func(i *informer, _ []any) float64 { return float64(i.source.Status().Lists) }, false},
 	{describe("reads_total", "Reads of the cache."), prometheus.CounterValue,
 		func(i *informer, _ []any) float64 { return float64(i.counts.reads.Load()) }, false},
 	{describe("live_reads_total", "Requests to the API server because the cache lacked an own write."), prometheus.CounterValue,
-		func(i *informer, _ []any) float64 { return float64(i.counts.live.Load()) }, false},
+		func(i *informer, _ []any) float64 { return float64(i.source.Status().LiveReads) }, false},
 	{describe("skipped_writes_total", "Writes that the cache has answered, because they would change nothing."), prometheus.CounterValue,
 		func(i *informer, _ []any) float64 { return float64(i.counts.skipped.Load()) }, false},
 	{describe("unpacked_objects_total", "Packed objects that were decoded for reads without a copy. If there are many, set Packed to false for the kind."),
-		prometheus.CounterValue, func(i *informer, _ []any) float64 { return float64(i.counts.decoded.total.Load()) }, false},
+		prometheus.CounterValue, func(i *informer, _ []any) float64 { return float64(i.reader.decoded.total.Load()) }, false},
 	{describe("unconfirmed_writes", "Own writes that the cache may not contain yet."), prometheus.GaugeValue,
-		func(i *informer, _ []any) float64 { return float64(i.writes.Len()) }, false},
+		func(i *informer, _ []any) float64 { return float64(i.consistent.Unconfirmed()) }, false},
 	{describe("fetches_total", "Deprecated: use wherry_cache_live_reads_total, which has the same value."), prometheus.CounterValue,
-		func(i *informer, _ []any) float64 { return float64(i.counts.live.Load()) }, false},
+		func(i *informer, _ []any) float64 { return float64(i.source.Status().LiveReads) }, false},
 	{describe("overlay_keys", "Deprecated: use wherry_cache_unconfirmed_writes, which has the same value."), prometheus.GaugeValue,
-		func(i *informer, _ []any) float64 { return float64(i.writes.Len()) }, false},
+		func(i *informer, _ []any) float64 { return float64(i.consistent.Unconfirmed()) }, false},
 	{describe("stuck", "1 while the watch is so far behind own writes that reads of them go to the API server."), prometheus.GaugeValue,
 		func(i *informer, _ []any) float64 {
-			if i.isLate() {
+			if i.consistent.IsLate() {
 				return 1
 			}
 			return 0
@@ -86,7 +79,7 @@ var (
 		[]string{"group", "kind", "name"}, nil)
 )
 
-func (i *informer) addCounters(to map[int]float64) {
+func addCounters(i *informer, to map[int]float64) {
 	for n, m := range kindMetrics {
 		if m.typ == prometheus.CounterValue {
 			to[n] += m.value(i, nil)
@@ -100,13 +93,13 @@ type problem struct {
 	group, kind, name string
 }
 
-func (k *kind) addProblems(to map[problem]bool) {
-	for _, err := range k.namedUnreadables() {
-		to[problem{unreadableMetric, k.gvk.Group, k.gvk.Kind, strings.TrimPrefix(err.Key.String(), "/")}] = true
+func addProblems(k *kind, to map[problem]bool) {
+	for _, u := range namedUnreadables(k) {
+		to[problem{unreadableMetric, k.gvk.Group, k.gvk.Kind, store.KeyOf(u)}] = true
 	}
 	for _, i := range k.informers() {
-		if i.scope.namespace != AllNamespaces && apierrors.IsForbidden(i.lister.health.latestError()) {
-			to[problem{forbiddenMetric, k.gvk.Group, k.gvk.Kind, i.scope.namespace}] = true
+		if i.scope.Namespace != AllNamespaces && apierrors.IsForbidden(i.source.Status().Err) {
+			to[problem{forbiddenMetric, k.gvk.Group, k.gvk.Kind, i.scope.Namespace}] = true
 		}
 	}
 }
@@ -159,13 +152,13 @@ func (c *collector) Collect(out chan<- prometheus.Metric) {
 			if totals[k.kindKey] == nil {
 				totals[k.kindKey] = make([]float64, len(kindMetrics))
 			}
-			k.addProblems(problems)
+			addProblems(k, problems)
 			members := k.members.Load()
 			for n, value := range members.counted {
 				totals[k.kindKey][n] += value
 			}
 			for _, i := range members.all {
-				objects := i.index.List()
+				objects := i.store.List()
 				for n, m := range kindMetrics {
 					if total := &totals[k.kindKey][n]; m.useMax {
 						*total = max(*total, m.value(i, objects))

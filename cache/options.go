@@ -16,6 +16,7 @@ import (
 	"k8s.io/apimachinery/pkg/sharding"
 	toolscache "k8s.io/client-go/tools/cache"
 
+	"github.com/wherry-dev/wherry/cache/internal/listwatch"
 	"github.com/wherry-dev/wherry/client"
 )
 
@@ -157,11 +158,4 @@ type Config struct {
 
 // TransformStripManagedFields returns a transform that removes managedFields, which are a large part of most objects and
 // which few programs read. Updates with such objects do not change the managedFields on the server.
-func TransformStripManagedFields() toolscache.TransformFunc { return stripManagedFields }
-
-func stripManagedFields(in any) (any, error) {
-	if m, err := meta.Accessor(in); err == nil && m.GetManagedFields() != nil {
-		m.SetManagedFields(nil)
-	}
-	return in, nil
-}
+func TransformStripManagedFields() toolscache.TransformFunc { return listwatch.StripManagedFields }

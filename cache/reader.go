@@ -5,16 +5,20 @@ package cache
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"reflect"
 	"sync"
+	"sync/atomic"
 
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	"k8s.io/apimachinery/pkg/api/meta"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/apimachinery/pkg/runtime/schema"
+	"k8s.io/utils/ptr"
 
+	"github.com/wherry-dev/wherry/cache/internal/store"
 	"github.com/wherry-dev/wherry/cache/packed"
 	"github.com/wherry-dev/wherry/client"
 	"github.com/wherry-dev/wherry/client/apiutil"
@@ -24,13 +28,13 @@ import (
 // does not show own writes whose events have not arrived.
 type CacheReader struct {
 	// indexer holds the objects.
-	indexer *indexer
+	indexer *store.Store
 
 	// groupVersionKind is the kind of every object in the indexer.
 	groupVersionKind schema.GroupVersionKind
 
-	// namespaced says whether the kind is namespaced. For other kinds, reads ignore the namespace.
-	namespaced bool
+	// scopeName says whether the kind is namespaced. For other kinds, reads ignore the namespace.
+	scopeName meta.RESTScopeName
 
 	// disableDeepCopy makes reads return shared objects unless an option of the call says otherwise.
 	disableDeepCopy bool
@@ -45,11 +49,11 @@ var _ client.Reader = (*CacheReader)(nil)
 func (r *CacheReader) Get(_ context.Context, key client.ObjectKey, out client.Object, opts ...client.GetOption) error {
 	var o client.GetOptions
 	o.ApplyOptions(opts)
-	obj, _, err := r.indexer.GetByKey(r.storeKey(key))
-	if err != nil {
-		return err
-	}
-	return r.copyOut(obj, key, out, o.UnsafeDisableDeepCopy)
+	return r.get(key, out, o.UnsafeDisableDeepCopy)
+}
+
+func (r *CacheReader) get(key client.ObjectKey, out client.Object, share *bool) error {
+	return r.copyOut(r.indexer.Get(r.storeKey(key)), key, out, share)
 }
 
 // List makes the objects that opts select the items of out, in the order of the server: by namespace and name.
@@ -60,16 +64,25 @@ func (r *CacheReader) List(_ context.Context, out client.ObjectList, opts ...cli
 	if err != nil {
 		return err
 	}
-	found, err := r.indexer.find(q)
+	found, err := r.indexer.Find(q)
 	if err != nil {
 		return err
 	}
 	return r.copyListOut(r.markShared(found, o.UnsafeDisableDeepCopy), q, out)
 }
 
+// query converts list options.
+func (r *CacheReader) query(o *client.ListOptions, form apiutil.Form) (*store.Query, error) {
+	q, err := r.indexer.NewQuery(o, form)
+	if missing, ok := errors.AsType[store.NoIndexError](err); ok {
+		return nil, noIndex(r.groupVersionKind, missing)
+	}
+	return q, err
+}
+
 // storeKey returns the key of an object in the indexer.
 func (r *CacheReader) storeKey(key client.ObjectKey) string {
-	if key.Namespace == "" || !r.namespaced {
+	if key.Namespace == "" || r.scopeName != meta.RESTScopeNameNamespace {
 		return key.Name
 	}
 	return key.Namespace + "/" + key.Name
@@ -86,20 +99,20 @@ func (r *CacheReader) copyOut(stored any, key client.ObjectKey, out client.Objec
 
 // shares reports whether a read returns a shared object. option is UnsafeDisableDeepCopy of the call, nil if it is not set.
 func (r *CacheReader) shares(option *bool) bool {
-	return option != nil && *option || option == nil && r.disableDeepCopy
+	return ptr.Deref(option, r.disableDeepCopy)
 }
 
 // markShared notes in the items of this reader whether they are shared. A List may have items of several readers.
-func (r *CacheReader) markShared(found []item, option *bool) []item {
+func (r *CacheReader) markShared(found []store.Item, option *bool) []store.Item {
 	for i := range found {
-		found[i].share = r.shares(option)
+		found[i].Share = r.shares(option)
 	}
 	return found
 }
 
 // copyListOut sets the items of the caller's list to copies of the objects found, up to the query's limit.
-func (r *CacheReader) copyListOut(found []item, q *query, out client.ObjectList) error {
-	found, next := page(found, q)
+func (r *CacheReader) copyListOut(found []store.Item, q *store.Query, out client.ObjectList) error {
+	found, next := q.Page(found)
 	itemsPtr, err := meta.GetItemsPtr(out)
 	if err != nil {
 		return err
@@ -113,7 +126,7 @@ func (r *CacheReader) copyListOut(found []item, q *query, out client.ObjectList)
 		} else {
 			target = target.Addr()
 		}
-		if err := r.copyTo(target, found[i].object, found[i].share); err != nil {
+		if err := r.copyTo(target, found[i].Object, found[i].Share); err != nil {
 			return err
 		}
 	}
@@ -158,11 +171,11 @@ func (r *CacheReader) copyTo(target reflect.Value, stored any, share bool) error
 // result shares memory with the store.
 func (r *CacheReader) convert(stored any, target reflect.Type) (any, error) {
 	if target == metadataType && reflect.TypeOf(stored) != metadataType {
-		return metadataOf(stored, r.groupVersionKind)
+		return store.MetadataOf(stored, r.groupVersionKind)
 	}
 	o, ok := stored.(*packed.Object)
 	if !ok {
-		return unpacked(stored)
+		return store.Decoded(stored)
 	}
 	obj, fresh, err := o.Decoded()
 	if fresh {
@@ -189,29 +202,25 @@ func deepCopyInto(pointer reflect.Type) reflect.Value {
 
 var metadataType = reflect.TypeFor[*metav1.PartialObjectMetadata]()
 
-// metadataOf returns the metadata of a stored object. It shares maps and slices with it.
-func metadataOf(stored any, gvk schema.GroupVersionKind) (*metav1.PartialObjectMetadata, error) {
-	if o, ok := stored.(*packed.Object); ok {
-		m, err := o.Metadata()
-		if err != nil {
-			return nil, fmt.Errorf("decode the metadata of %s %s: %w", gvk, keyOf(o), err)
-		}
-		out := &metav1.PartialObjectMetadata{ObjectMeta: *m}
-		out.SetGroupVersionKind(gvk)
-		return out, nil
+// manyDecoded is the number of objects that reads without a copy may decode within maintenanceInterval. If there are more,
+// the log recommends another setting.
+const manyDecoded = 10_000
+
+// decodeCounter counts the packed objects that reads without a copy had to decode. Such reads are meant to be cheap.
+type decodeCounter struct {
+	total  atomic.Uint64
+	before uint64 // total at the latest call of tooMany
+	logged bool
+}
+
+// tooMany reports whether many objects were decoded since the last call. It returns true only once.
+func (d *decodeCounter) tooMany() bool {
+	now := d.total.Load()
+	many := now-d.before >= manyDecoded
+	d.before = now
+	if d.logged || !many {
+		return false
 	}
-	if hides(stored, apiutil.Metadata) {
-		return nil, stored.(*unreadable).err
-	}
-	holder, ok := stored.(metav1.ObjectMetaAccessor)
-	if !ok {
-		return nil, fmt.Errorf("%T has no metadata", stored)
-	}
-	m, ok := holder.GetObjectMeta().(*metav1.ObjectMeta)
-	if !ok {
-		return nil, fmt.Errorf("%T does not hold a metav1.ObjectMeta", stored)
-	}
-	out := &metav1.PartialObjectMetadata{ObjectMeta: *m}
-	out.SetGroupVersionKind(gvk)
-	return out, nil
+	d.logged = true
+	return true
 }

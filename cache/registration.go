@@ -46,7 +46,7 @@ func (r *registration) add() error {
 
 // addTo adds the handler to one informer. The caller holds the kind's mu.
 func (r *registration) addTo(i *informer) error {
-	part, err := i.shared.AddEventHandlerWithOptions(newHandler(r), r.options)
+	part, err := i.source.Informer().AddEventHandlerWithOptions(newHandler(r), r.options)
 	if err == nil {
 		r.parts[i] = part
 	}
@@ -62,7 +62,7 @@ func (r *registration) remove() (err error) {
 	}
 	k.mu.Unlock()
 	for i, part := range r.currentParts() {
-		err = errors.Join(err, i.shared.RemoveEventHandler(part))
+		err = errors.Join(err, i.source.Informer().RemoveEventHandler(part))
 	}
 	return err
 }

@@ -14,28 +14,15 @@ import (
 	"k8s.io/apimachinery/pkg/labels"
 	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/apimachinery/pkg/runtime/schema"
-	"k8s.io/apimachinery/pkg/sharding"
-	toolscache "k8s.io/client-go/tools/cache"
 
+	"github.com/wherry-dev/wherry/cache/internal/listwatch"
+	"github.com/wherry-dev/wherry/cache/internal/store"
 	"github.com/wherry-dev/wherry/client/apiutil"
 	"github.com/wherry-dev/wherry/client/log"
 )
 
 // defaultSyncPeriod is the time between resyncs unless the options set another.
 const defaultSyncPeriod = 10 * time.Hour
-
-// scope is the configuration of one informer: which objects it caches, and how. It does not change.
-type scope struct {
-	namespace  string // AllNamespaces for all, or for kinds without namespaces
-	label      labels.Selector
-	field      fields.Selector
-	shard      sharding.Selector // nil for all objects
-	transform  toolscache.TransformFunc
-	packed     *bool // nil if the cache decides
-	share      bool  // reads return shared objects by default
-	bookmarks  bool
-	syncPeriod time.Duration
-}
 
 // settings are the options of a cache, looked up by kind.
 type settings struct {
@@ -98,7 +85,7 @@ func (s *settings) transforms(gvk schema.GroupVersionKind, form apiutil.Form, na
 	if s.selects {
 		selected = []string{"*"} // stands for those without settings of their own
 	}
-	return slices.ContainsFunc(s.scopes(gvk, form, namespaced, selected), func(sc scope) bool { return sc.hasOwnTransform() })
+	return slices.ContainsFunc(s.scopes(gvk, form, namespaced, selected), func(sc listwatch.Scope) bool { return sc.HasOwnTransform() })
 }
 
 // check returns an error if Namespaces is set for a kind that is not namespaced. It ignores kinds that are not installed.
@@ -124,14 +111,14 @@ func (s *settings) check(mapper meta.RESTMapper) error {
 }
 
 // scopes returns the scope of each informer of a kind, in a stable order.
-func (s *settings) scopes(gvk schema.GroupVersionKind, form apiutil.Form, namespaced bool, selected []string) (out []scope) {
+func (s *settings) scopes(gvk schema.GroupVersionKind, form apiutil.Form, namespaced bool, selected []string) (out []listwatch.Scope) {
 	by := s.byObject(gvk, form)
 	ofKind := Config{
 		LabelSelector: by.Label, FieldSelector: by.Field, Transform: by.Transform,
 		UnsafeDisableDeepCopy: by.UnsafeDisableDeepCopy, Packed: by.Packed, EnableWatchBookmarks: by.EnableWatchBookmarks, SyncPeriod: by.SyncPeriod,
 	}
 	if everywhere := by.Namespaces != nil && len(by.Namespaces) == 0; everywhere || !namespaced {
-		return []scope{newScope(AllNamespaces, ofKind, s.defaults)}
+		return []listwatch.Scope{newScope(AllNamespaces, ofKind, s.defaults)}
 	}
 	namespaces := by.Namespaces
 	if namespaces == nil {
@@ -145,61 +132,52 @@ func (s *settings) scopes(gvk schema.GroupVersionKind, form apiutil.Form, namesp
 	for _, ns := range slices.Compact(names) {
 		sc := newScope(ns, by.Namespaces[ns], ofKind, s.namespaces[ns], s.defaults) // in the order that Options documents
 		if ns == AllNamespaces {
-			sc.excludeNamespaces(namespaces)
+			excludeNamespaces(&sc, namespaces)
 		}
 		out = append(out, sc)
 	}
 	return out
 }
 
-// requestNamespace returns the only namespace that has objects of the scope, or AllNamespaces. Requests name it, because a role
-// may allow no more.
-func (sc *scope) requestNamespace() string {
-	if only, ok := sc.field.RequiresExactMatch(namespaceField); ok && sc.namespace == AllNamespaces {
-		return only
-	}
-	return sc.namespace
-}
-
 // excludeNamespaces excludes the namespaces that have an informer of their own.
-func (sc *scope) excludeNamespaces(namespaces map[string]Config) {
-	terms := []fields.Selector{sc.field}
+func excludeNamespaces(sc *listwatch.Scope, namespaces map[string]Config) {
+	terms := []fields.Selector{sc.Field}
 	for _, ns := range slices.Sorted(maps.Keys(namespaces)) {
 		if ns != AllNamespaces {
-			terms = append(terms, fields.OneTermNotEqualSelector(namespaceField, ns))
+			terms = append(terms, fields.OneTermNotEqualSelector(store.NamespaceField, ns))
 		}
 	}
-	sc.field = fields.AndSelectors(terms...)
+	sc.Field = fields.AndSelectors(terms...)
 }
 
 // newScope returns a scope with each setting from the first config that has it.
-func newScope(ns string, from ...Config) scope {
-	sc := scope{namespace: ns, label: labels.Everything(), field: fields.Everything(), bookmarks: true, syncPeriod: defaultSyncPeriod}
+func newScope(ns string, from ...Config) listwatch.Scope {
+	sc := listwatch.Scope{Namespace: ns, Label: labels.Everything(), Field: fields.Everything(), Bookmarks: true, SyncPeriod: defaultSyncPeriod}
 	for _, c := range slices.Backward(from) {
 		if c.LabelSelector != nil {
-			sc.label = c.LabelSelector
+			sc.Label = c.LabelSelector
 		}
 		if c.FieldSelector != nil {
-			sc.field = c.FieldSelector
+			sc.Field = c.FieldSelector
 		}
 		if c.Transform != nil {
-			sc.transform = c.Transform
+			sc.Transform = c.Transform
 		}
 		if c.Packed != nil {
-			sc.packed = c.Packed
+			sc.Packed = c.Packed
 		}
 		if c.UnsafeDisableDeepCopy != nil {
-			sc.share = *c.UnsafeDisableDeepCopy
+			sc.Share = *c.UnsafeDisableDeepCopy
 		}
 		if c.EnableWatchBookmarks != nil {
-			sc.bookmarks = *c.EnableWatchBookmarks
+			sc.Bookmarks = *c.EnableWatchBookmarks
 		}
 		if c.SyncPeriod != nil {
-			sc.syncPeriod = *c.SyncPeriod
+			sc.SyncPeriod = *c.SyncPeriod
 		}
 	}
-	if labels.MatchesNothing(sc.label) { // it has no text, so the server sends all objects
-		sc.label = labels.Everything()
+	if labels.MatchesNothing(sc.Label) { // it has no text, so the server sends all objects
+		sc.Label = labels.Everything()
 	}
 	return sc
 }

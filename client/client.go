@@ -19,6 +19,7 @@ import (
 
 	"github.com/wherry-dev/wherry/client/apiutil"
 	"github.com/wherry-dev/wherry/internal/embedded"
+	"github.com/wherry-dev/wherry/internal/extension"
 )
 
 // Options are the options of New. With the zero value, the client reads from and writes to the API server.
@@ -166,7 +167,7 @@ func (c *client) useCache(options *CacheOptions, sender *requestSender) error {
 				return fmt.Errorf("create client: EnableReadYourWritesConsistency requires a cache that implements WriteObserver, %T does not", cache)
 			}
 		}
-		sender.skipper.cache, _ = embedded.Find[currentObjects](options.Reader)
+		sender.skipper.cache, _ = embedded.Find[extension.Cache](options.Reader)
 	}
 	sender.skipper.uncached, sender.skipper.byDefault = c.uncachedGVKs, options.SkipUnchangedWrites
 	if sender.skipper.byDefault && sender.observer == nil {

@@ -20,6 +20,7 @@ import (
 	utiljson "k8s.io/apimachinery/pkg/util/json"
 
 	"github.com/wherry-dev/wherry/client/apiutil"
+	"github.com/wherry-dev/wherry/internal/envelope"
 )
 
 const (
@@ -71,28 +72,18 @@ func codecFor(obj any, kind schema.GroupVersionKind, noProtobuf bool) *codec {
 	return jsonCodec
 }
 
-// protobufPrefix starts every protobuf body of Kubernetes. After it comes a runtime.Unknown that holds the
-// object's kind and its encoded content.
-var protobufPrefix = []byte{'k', '8', 's', 0}
-
-func isProtobuf(body []byte) bool { return bytes.HasPrefix(body, protobufPrefix) }
-
-// decodeEnvelope decodes the runtime.Unknown of a body that starts with protobufPrefix.
+// decodeEnvelope returns the kind and the content of a body in protobuf.
 func decodeEnvelope(body []byte) (*runtime.Unknown, error) {
-	envelope := &runtime.Unknown{}
-	return envelope, envelope.Unmarshal(body[len(protobufPrefix):])
+	kind, content, err := envelope.Open(body)
+	return &runtime.Unknown{TypeMeta: kind, Raw: content}, err
 }
 
 func encodeProtobuf(obj runtime.Object, kind schema.GroupVersionKind) ([]byte, error) {
-	var envelope runtime.Unknown
-	var err error
-	envelope.APIVersion, envelope.Kind = kind.ToAPIVersionAndKind()
-	if envelope.Raw, err = obj.(protobufObject).Marshal(); err != nil {
+	content, err := obj.(protobufObject).Marshal()
+	if err != nil {
 		return nil, err
 	}
-	body := make([]byte, len(protobufPrefix)+envelope.Size())
-	_, err = envelope.MarshalTo(body[copy(body, protobufPrefix):])
-	return body, err
+	return envelope.Seal(kind, content)
 }
 
 // encodeJSON encodes a typed object with its kind. If obj lacks the kind, it is set on a shallow copy, so obj
@@ -121,27 +112,27 @@ func encodeMetadata(runtime.Object, schema.GroupVersionKind) ([]byte, error) {
 // decodeResponse replaces the content of into, an object or list of the given kind, with that of a response. If
 // the response holds a Status instead, into does not change and a failure is returned as an error.
 func decodeResponse(a response, into runtime.Object, kind schema.GroupVersionKind) error {
-	var envelope *runtime.Unknown
-	if isProtobuf(a.body) {
+	var opened *runtime.Unknown
+	if envelope.Is(a.body) {
 		var err error
-		if envelope, err = decodeEnvelope(a.body); err != nil {
+		if opened, err = decodeEnvelope(a.body); err != nil {
 			return fmt.Errorf("decode response: %w", err)
 		}
 	}
-	if status := statusFrom(a, envelope); status != nil && kind != statusKind {
+	if status := statusFrom(a, opened); status != nil && kind != statusKind {
 		if status.Status == metav1.StatusSuccess || status.Status == "" {
 			return nil
 		}
 		return &apierrors.StatusError{ErrStatus: *status}
 	}
-	if envelope == nil && !bytes.HasPrefix(bytes.TrimSpace(a.body), []byte("{")) {
+	if opened == nil && !bytes.HasPrefix(bytes.TrimSpace(a.body), []byte("{")) {
 		return fmt.Errorf("the response with status %d and content type %q holds no object", a.code, a.contentType)
 	}
 	declared := into.GetObjectKind().GroupVersionKind()
 	reset(into)
 	var err error
-	if envelope != nil {
-		err = decodeProtobuf(envelope.Raw, into)
+	if opened != nil {
+		err = decodeProtobuf(opened.Raw, into)
 	} else {
 		err = decodeJSON(a.body, into)
 	}
@@ -202,11 +193,11 @@ var statusKind = schema.GroupVersionKind{Version: "v1", Kind: "Status"}
 
 // statusFrom returns the Status in a response, or nil if the response holds anything else. envelope is set if
 // the response is in protobuf.
-func statusFrom(a response, envelope *runtime.Unknown) *metav1.Status {
+func statusFrom(a response, opened *runtime.Unknown) *metav1.Status {
 	status := &metav1.Status{}
 	switch {
-	case envelope != nil:
-		if envelope.Kind != "Status" || envelope.APIVersion != "v1" || status.Unmarshal(envelope.Raw) != nil {
+	case opened != nil:
+		if opened.Kind != "Status" || opened.APIVersion != "v1" || status.Unmarshal(opened.Raw) != nil {
 			return nil
 		}
 		return status

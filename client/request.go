@@ -21,6 +21,7 @@ import (
 	"k8s.io/client-go/rest"
 
 	"github.com/wherry-dev/wherry/client/apiutil"
+	"github.com/wherry-dev/wherry/internal/envelope"
 	"github.com/wherry-dev/wherry/internal/writes"
 )
 
@@ -77,18 +78,18 @@ type response struct {
 
 // isStatus reports whether the response holds a Status instead of an object.
 func (r response) isStatus() bool {
-	if isProtobuf(r.body) {
-		envelope, err := decodeEnvelope(r.body)
-		return err == nil && envelope.Kind == statusKind.Kind
+	if envelope.Is(r.body) {
+		opened, err := decodeEnvelope(r.body)
+		return err == nil && opened.Kind == statusKind.Kind
 	}
 	return bytes.HasPrefix(r.body, statusKindJSON)
 }
 
 // kind returns the kind of the object in the response, or "" if it has none.
 func (r response) kind() string {
-	if isProtobuf(r.body) {
-		envelope, _ := decodeEnvelope(r.body)
-		return envelope.Kind
+	if envelope.Is(r.body) {
+		opened, _ := decodeEnvelope(r.body)
+		return opened.Kind
 	}
 	var head runtime.TypeMeta
 	_ = json.Unmarshal(r.body, &head) // decodeResponse reports a broken response

@@ -13,6 +13,7 @@ import (
 
 	"github.com/wherry-dev/wherry/client/apiutil"
 	"github.com/wherry-dev/wherry/client/internal/unchanged"
+	"github.com/wherry-dev/wherry/internal/extension"
 )
 
 // SkipUnchanged overrides CacheOptions.SkipUnchangedWrites for one Update, Patch or Apply. Pass SkipUnchanged(false) with a
@@ -43,14 +44,9 @@ func (s SkipUnchanged) ApplyToSubResourceApply(o *SubResourceApplyOptions) {
 	s.ApplyToApply(&o.ApplyOptions)
 }
 
-// currentObjects is implemented by the cache of package cache.
-type currentObjects interface {
-	CurrentObject(kind schema.GroupVersionKind, form apiutil.Form, key ObjectKey) (obj Object, countSkipped func())
-}
-
 // skipper answers writes that change nothing from the cache. Its zero value skips none.
 type skipper struct {
-	cache     currentObjects
+	cache     extension.Cache
 	uncached  map[schema.GroupVersionKind]struct{}
 	byDefault bool
 	memory    unchanged.Memory
@@ -127,9 +123,9 @@ func (s *skipper) maySkip(req *request) bool {
 // an unstructured object gets a typed one only from an apply: after an Update, the next one would remove those fields.
 func (s *skipper) current(req *request) (obj metav1.Object, countSkipped func()) {
 	key := ObjectKey{Namespace: req.namespace, Name: req.name}
-	obj, countSkipped = s.cache.CurrentObject(req.kind, apiutil.Unstructured, key)
+	obj, countSkipped = s.cache.CurrentObject(req.kind, true, key)
 	if obj == nil && (req.form != apiutil.Unstructured || req.bodyType == string(types.ApplyPatchType)) {
-		return s.cache.CurrentObject(req.kind, apiutil.Typed, key)
+		return s.cache.CurrentObject(req.kind, false, key)
 	}
 	return obj, countSkipped
 }

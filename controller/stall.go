@@ -7,7 +7,11 @@ import (
 	"fmt"
 	"sync/atomic"
 	"time"
+
+	"github.com/wherry-dev/wherry/internal/extension"
 )
+
+var _ extension.Staller = (*controller[string])(nil)
 
 // Stalled serves manager.StallCheck. It returns an error if a reconcile has run for longer than limit.
 func (c *controller[request]) Stalled(limit time.Duration) error {

@@ -10,21 +10,16 @@ import (
 
 	"github.com/wherry-dev/wherry/controller/reconcile"
 	"github.com/wherry-dev/wherry/internal/embedded"
+	"github.com/wherry-dev/wherry/internal/extension"
 )
 
 // ByNamespace is a value for Options.FairBy: each namespace is a tenant.
 func ByNamespace(req reconcile.Request) string { return req.Namespace }
 
-// unwatchedError is the cache's error for a read in a namespace that its NamespaceSelector does not select.
-type unwatchedError interface {
-	error
-	UnwatchedNamespace() string
-}
-
 // hasLeft reports whether err says that the namespace of a key is not watched. If the namespace comes back, its events
 // bring the key again.
 func hasLeft[request comparable](key request, err error) bool {
-	unwatched, ok := errors.AsType[unwatchedError](err)
+	unwatched, ok := errors.AsType[extension.UnwatchedError](err)
 	if !ok {
 		return false
 	}

@@ -9,6 +9,7 @@ import (
 
 	"github.com/wherry-dev/wherry/cache"
 	"github.com/wherry-dev/wherry/internal/embedded"
+	"github.com/wherry-dev/wherry/internal/extension"
 )
 
 // catchUp returns when reads from the caches show the last writes of the former
@@ -24,7 +25,7 @@ func (l *lifecycle) catchUp(ctx context.Context) {
 		if cluster, ok := r.(cacheProvider); ok {
 			c = cluster.GetCache()
 		}
-		if ours, ok := embedded.Find[interface{ CatchUp(context.Context) }](c); ok {
+		if ours, ok := embedded.Find[extension.Cache](c); ok {
 			work.Go(func() { ours.CatchUp(ctx) })
 		}
 	}

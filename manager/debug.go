@@ -5,12 +5,14 @@ package manager
 
 import (
 	"github.com/wherry-dev/wherry/cache"
+	"github.com/wherry-dev/wherry/internal/embedded"
+	"github.com/wherry-dev/wherry/internal/extension"
 	"github.com/wherry-dev/wherry/manager/debugpage"
 )
 
 // describe returns what the debug page shows besides controllers.
 func (m *controllerManager) describe() (p debugpage.Process) {
-	if c, ok := m.GetCache().(interface{ Contents() []cache.KindContents }); ok {
+	if c, ok := embedded.Find[extension.Describer[cache.KindContents]](m.GetCache()); ok {
 		p.Cache = c.Contents()
 	}
 	if e := m.lifecycle.election; e != nil {

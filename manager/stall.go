@@ -15,16 +15,12 @@ import (
 	"k8s.io/client-go/rest"
 
 	"github.com/wherry-dev/wherry/internal/embedded"
+	"github.com/wherry-dev/wherry/internal/extension"
 	"github.com/wherry-dev/wherry/manager/healthz"
 )
 
 // maxPing is how long StallCheck waits for the API server. By default, the kubelet waits a second for the whole probe.
 const maxPing = 500 * time.Millisecond
-
-// staller is a controller, a cache, or something that runs them.
-type staller interface {
-	Stalled(limit time.Duration) error
-}
 
 // StallCheck returns a liveness check that fails when a reconcile has run, or a
 // cache has been behind, for longer than limit. It covers the controllers,
@@ -35,7 +31,7 @@ type staller interface {
 // on, each call asks for its /readyz. If the server is not ready or takes over
 // half a second, the check succeeds for another limit.
 func StallCheck(m Manager, limit time.Duration) healthz.Checker {
-	all, found := embedded.Find[staller](m)
+	all, found := embedded.Find[extension.Staller](m)
 	var excusedUntil atomic.Pointer[time.Time]
 	excusedUntil.Store(&time.Time{})
 	check := func(ctx context.Context) error {
@@ -81,7 +77,9 @@ func serverIsUp(ctx context.Context, m Manager) bool {
 	return answer.StatusCode < http.StatusInternalServerError && answer.StatusCode != http.StatusTooManyRequests
 }
 
-// Stalled implements staller.
+var _ extension.Staller = (*controllerManager)(nil)
+
+// Stalled implements extension.Staller.
 func (m *controllerManager) Stalled(limit time.Duration) error {
 	var errs []error
 	for _, g := range m.lifecycle.groups {
@@ -89,11 +87,11 @@ func (m *controllerManager) Stalled(limit time.Duration) error {
 		members := slices.Clone(g.members)
 		g.mu.Unlock()
 		for _, r := range members {
-			s, found := embedded.Find[staller](r)
+			s, found := embedded.Find[extension.Staller](r)
 			if cluster, ok := r.(cacheProvider); ok && !found {
-				s, found = embedded.Find[staller](cluster.GetCache())
+				s, found = embedded.Find[extension.Staller](cluster.GetCache())
 			}
-			if found && s != staller(m) { // a runnable may embed its manager
+			if found && s != extension.Staller(m) { // a runnable may embed its manager
 				errs = append(errs, s.Stalled(limit))
 			}
 		}

@@ -21,6 +21,7 @@ import (
 	utiljson "k8s.io/apimachinery/pkg/util/json"
 
 	"github.com/wherry-dev/wherry/client/apiutil"
+	"github.com/wherry-dev/wherry/internal/envelope"
 )
 
 // Kind is the kind and Go type into which objects are decoded.
@@ -150,7 +151,7 @@ func (o *Object) decodeInto(out runtime.Object) error {
 		}
 		return o.withFullData(func(data []byte) error { return utiljson.Unmarshal(data, into) })
 	}
-	m, ok := out.(interface{ Unmarshal([]byte) error })
+	m, ok := out.(envelope.Unmarshaler)
 	if !ok {
 		return fmt.Errorf("the server answered in protobuf, which %T does not read", out)
 	}

@@ -26,6 +26,7 @@ import (
 	"github.com/wherry-dev/wherry/controller/predicate"
 	"github.com/wherry-dev/wherry/controller/reconcile"
 	"github.com/wherry-dev/wherry/internal/embedded"
+	"github.com/wherry-dev/wherry/internal/extension"
 	"github.com/wherry-dev/wherry/internal/routing"
 )
 
@@ -72,7 +73,7 @@ func OptionalKind[object client.Object, request comparable](
 }
 
 func markOptional(from cache.Cache, obj client.Object) {
-	if c, ok := embedded.Find[interface{ MarkOptional(client.Object) }](from); ok && !apiutil.IsNil(obj) {
+	if c, ok := embedded.Find[extension.Cache](from); ok && !apiutil.IsNil(obj) {
 		c.MarkOptional(obj)
 	}
 }

@@ -11,7 +11,8 @@ import (
 
 	"k8s.io/apimachinery/pkg/runtime/schema"
 
-	"github.com/wherry-dev/wherry/cache"
+	"github.com/wherry-dev/wherry/internal/embedded"
+	"github.com/wherry-dev/wherry/internal/extension"
 	"github.com/wherry-dev/wherry/manager"
 	"github.com/wherry-dev/wherry/manager/debugpage"
 )
@@ -87,14 +88,9 @@ func (r *replica) setUp(shard, count int, holder string) (*part, error) {
 	return p, nil
 }
 
-// throughReader is implemented by the caches of package cache.
-type throughReader interface {
-	ReadThrough(uncached func(kind schema.GroupKind, namespaced bool) bool, indexes func(context.Context) (cache.Cache, error))
-}
-
 // indexes returns a cache with the indexes of Setup, for the outer manager. It is not that of a running shard, because
 // a replica without shards serves webhooks too.
-func (r *replica) indexes(ctx context.Context) (_ cache.Cache, err error) {
+func (r *replica) indexes(ctx context.Context) (_ extension.Cache, err error) {
 	select {
 	case r.settingUp <- struct{}{}:
 		defer func() { <-r.settingUp }()
@@ -106,5 +102,6 @@ func (r *replica) indexes(ctx context.Context) (_ cache.Cache, err error) {
 			return nil, err
 		}
 	}
-	return r.template.GetCache(), nil
+	found, _ := embedded.Find[extension.Cache](r.template.GetCache())
+	return found, nil
 }

@@ -13,6 +13,7 @@ import (
 	"k8s.io/apimachinery/pkg/sharding"
 
 	"github.com/wherry-dev/wherry/client"
+	"github.com/wherry-dev/wherry/internal/extension"
 )
 
 // Keys of values in the context of a read.
@@ -29,6 +30,8 @@ type dividedKind struct {
 	gvk   schema.GroupVersionKind
 	byUID bool
 }
+
+var _ extension.ShardObserver = (*dividedKind)(nil)
 
 // Missed returns an error if an object that the cache lacks may be in another shard.
 func (k *dividedKind) Missed(ctx context.Context, key client.ObjectKey) error {

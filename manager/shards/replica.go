@@ -27,6 +27,7 @@ import (
 	"github.com/wherry-dev/wherry/client"
 	"github.com/wherry-dev/wherry/client/apiutil"
 	"github.com/wherry-dev/wherry/internal/embedded"
+	"github.com/wherry-dev/wherry/internal/extension"
 	"github.com/wherry-dev/wherry/manager"
 	"github.com/wherry-dev/wherry/manager/leaderelection"
 	metricsserver "github.com/wherry-dev/wherry/manager/metrics/server"
@@ -135,7 +136,7 @@ func (r *replica) shareWith(outer manager.Manager) {
 	r.log = outer.GetLogger().WithName("shards")
 	r.options.Logger, r.options.Scheme = outer.GetLogger(), outer.GetScheme()
 	r.options.MapperProvider = func(*rest.Config, *http.Client) (meta.RESTMapper, error) { return outer.GetRESTMapper(), nil }
-	if c, ok := embedded.Find[throughReader](outer.GetCache()); ok {
+	if c, ok := embedded.Find[extension.Cache](outer.GetCache()); ok {
 		c.ReadThrough(r.divides, r.indexes)
 	}
 	r.status.page = outer.GetControllerOptions().DebugPage

@@ -19,6 +19,7 @@ import (
 	"github.com/wherry-dev/wherry/client"
 	"github.com/wherry-dev/wherry/client/apiutil"
 	"github.com/wherry-dev/wherry/internal/embedded"
+	"github.com/wherry-dev/wherry/internal/extension"
 	"github.com/wherry-dev/wherry/internal/routing"
 )
 
@@ -69,8 +70,8 @@ func (r *router) newWatch(w *routing.Watch) *watch {
 	if w.Channel != nil {
 		return nil
 	}
-	own, _ := embedded.Find[throughReader](r.part.GetCache())
-	used, _ := embedded.Find[throughReader](w.Cache)
+	own, _ := embedded.Find[extension.Cache](r.part.GetCache())
+	used, _ := embedded.Find[extension.Cache](w.Cache)
 	gvk, err := apiutil.GVKForObject(w.Object, r.part.GetScheme())
 	if used != own || err != nil {
 		return nil

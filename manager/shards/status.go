@@ -14,6 +14,7 @@ import (
 
 	"github.com/wherry-dev/wherry/cache"
 	"github.com/wherry-dev/wherry/internal/embedded"
+	"github.com/wherry-dev/wherry/internal/extension"
 	"github.com/wherry-dev/wherry/manager/debugpage"
 	"github.com/wherry-dev/wherry/manager/metrics"
 )
@@ -112,16 +113,18 @@ func (r *replica) acquiredSince(found *survey, shard int) bool {
 
 // describe returns the cache of a shard for the debug page.
 func (p *part) describe() (process debugpage.Process) {
-	if c, ok := embedded.Find[interface{ Contents() []cache.KindContents }](p.GetCache()); ok {
+	if c, ok := embedded.Find[extension.Describer[cache.KindContents]](p.GetCache()); ok {
 		process.Cache = c.Contents()
 	}
 	return process
 }
 
+var _ extension.Staller = (*replica)(nil)
+
 // Stalled serves manager.StallCheck.
 func (r *replica) Stalled(limit time.Duration) (err error) {
 	for _, p := range r.status.parts.Range {
-		if m, ok := p.(*part).Manager.(interface{ Stalled(time.Duration) error }); ok {
+		if m, ok := p.(*part).Manager.(extension.Staller); ok {
 			err = errors.Join(err, m.Stalled(limit))
 		}
 	}

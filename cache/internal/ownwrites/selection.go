@@ -4,6 +4,7 @@
 package ownwrites
 
 import (
+	"slices"
 	"strings"
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
@@ -55,4 +56,18 @@ func (s Selection) hasName(namespace, name string) bool {
 
 func (s Selection) has(obj metav1.Object) bool {
 	return s.hasName(obj.GetNamespace(), obj.GetName()) && (s.Labels == nil || s.Labels.Matches(labels.Set(obj.GetLabels())))
+}
+
+// ValidLabels returns the requirements of a selector that a server accepts, or nil if there are none. The cache also takes
+// keys and values that no label can have.
+func ValidLabels(selector labels.Selector) labels.Selector {
+	requirements, _ := selector.Requirements()
+	valid := slices.DeleteFunc(slices.Clone(requirements), func(r labels.Requirement) bool {
+		_, err := labels.NewRequirement(r.Key(), r.Operator(), r.ValuesUnsorted())
+		return err != nil
+	})
+	if len(valid) == 0 {
+		return nil
+	}
+	return labels.NewSelector().Add(valid...)
 }

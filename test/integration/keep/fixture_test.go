@@ -214,16 +214,12 @@ func (allKinds) Watches(schema.GroupKind) bool { return true }
 // operate runs the operator of reconciler_test.go.
 func (f *fixture) operate(options ctrl.Options, unregister func(*Site) error) (stop func()) {
 	mgr := f.newManager(options)
-	f.addOperator(mgr, unregister)
-	return f.start(mgr)
-}
-
-func (f *fixture) addOperator(mgr ctrl.Manager, unregister func(*Site) error) {
 	r := &Reconciler{mgr.GetClient(), unregister}
 	f.must(setUp(mgr, reconcile.Func(func(ctx context.Context, req ctrl.Request) (ctrl.Result, error) {
 		defer f.reconciles.Add(1)
 		return r.Reconcile(reads.WithWatcher(ctx, allKinds{}), req)
 	})))
+	return f.start(mgr)
 }
 
 func noCleanUp(*Site) error { return nil }

@@ -129,20 +129,7 @@ func TestRestartSendsNoWrite(t *testing.T) {
 	f.makeAvailable()
 	stop()
 	writes, reconciles := len(f.sent()), f.reconciles.Load()
-	mgr := f.newManager(ctrl.Options{})
-	stop = f.start(mgr)
-	// The client skips nothing before a kind's watch is open, and without streamed lists that is after the cache has synced.
-	// An event shows that it is open.
-	for _, child := range []client.Object{f.configMap("a-home", ""), service(f.site), deployment(f.site)} {
-		read := func() string {
-			f.must(mgr.GetClient().Get(t.Context(), client.ObjectKeyFromObject(child), child))
-			return child.GetLabels()["theirs"]
-		}
-		read()
-		f.patch(child, `{"metadata":{"labels":{"theirs":"stays"}}}`)
-		f.eventually(read, "stays")
-	}
-	f.addOperator(mgr, noCleanUp)
+	stop = f.operate(ctrl.Options{}, noCleanUp)
 	f.until(func() bool { return f.reconciles.Load() > reconciles })
 	stop()
 	f.equal(f.sent()[writes:], []string{})

@@ -1,0 +1,128 @@
+// SPDX-FileCopyrightText: The Wherry Authors
+// SPDX-License-Identifier: Apache-2.0
+
+package cache
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"sort"
+	"sync"
+	"time"
+
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/runtime"
+	"k8s.io/apimachinery/pkg/runtime/schema"
+
+	"github.com/wherry-dev/wherry/cache/internal/consistency"
+	"github.com/wherry-dev/wherry/cache/internal/listwatch"
+	"github.com/wherry-dev/wherry/cache/internal/store"
+	"github.com/wherry-dev/wherry/client"
+	"github.com/wherry-dev/wherry/client/apiutil"
+	"github.com/wherry-dev/wherry/internal/extension"
+)
+
+// The methods in this file serve the other layers of Wherry. The interfaces say what each promises.
+var (
+	_ client.WriteObserver              = (*informerCache)(nil)
+	_ extension.Cache                   = (*informerCache)(nil)
+	_ extension.Describer[KindContents] = (*informerCache)(nil)
+)
+
+// maxCatchUp is how long CatchUp waits for the watches.
+const maxCatchUp = 10 * time.Second
+
+// ObserveWrite makes reads wait for the writes of a client.
+func (c *informerCache) ObserveWrite(write client.Write) func(client.Outcome) {
+	return consistency.ObserveWrite(write, c.readersOf)
+}
+
+// readersOf returns the readers of the informers that may hold an object of a write, in any version and form.
+func (c *informerCache) readersOf(write *client.Write) (all []*consistency.Reader) {
+	c.mu.RLock()
+	defer c.mu.RUnlock()
+	for key, k := range c.kinds {
+		if key.gvk.GroupKind() == write.GroupVersionKind.GroupKind() {
+			informers, _ := k.informersFor(write.Namespace) // none if the namespace is not cached: the error does not matter
+			for _, i := range informers {
+				all = append(all, i.consistent)
+			}
+		}
+	}
+	return all
+}
+
+// CatchUp implements extension.Cache.
+func (c *informerCache) CatchUp(ctx context.Context) {
+	limited, cancel := context.WithTimeout(ctx, maxCatchUp)
+	defer cancel()
+	var work sync.WaitGroup
+	for _, k := range c.allKinds() {
+		for _, i := range k.informers() {
+			work.Go(func() {
+				if err := i.consistent.CatchUp(limited); err != nil && ctx.Err() == nil && !listwatch.IsRefusal(err) {
+					i.log.Info("The cache may lack the writes of the last leader for a moment", "error", err.Error())
+				}
+			})
+		}
+	}
+	work.Wait()
+}
+
+// CurrentObject implements extension.Cache.
+func (c *informerCache) CurrentObject(gvk schema.GroupVersionKind, unstructured bool, key client.ObjectKey) (obj metav1.Object, countSkipped func()) {
+	form := apiutil.Typed
+	if unstructured {
+		form = apiutil.Unstructured
+	}
+	k := c.findKind(kindKey{gvk, form})
+	if k == nil || c.informers.config.NewInformer != nil { // the user's informer may transform objects
+		return nil, nil
+	}
+	informers, err := k.informersFor(key.Namespace)
+	if err != nil || len(informers) == 0 || informers[0].scope.Transform != nil {
+		return nil, nil
+	}
+	i := informers[0]
+	decoded, _ := store.Decoded(i.consistent.Current(key)) // nil if that fails
+	obj, _ = decoded.(metav1.Object)
+	return obj, func() { i.counts.skipped.Add(1) }
+}
+
+// MarkOptional implements extension.Cache.
+func (c *informerCache) MarkOptional(obj runtime.Object) {
+	if key, err := c.keyOf(obj); err == nil { // GetInformer reports the error
+		c.optional.mark(key.gvk)
+	}
+}
+
+// ReadThrough implements extension.Cache.
+func (c *informerCache) ReadThrough(uncached func(kind schema.GroupKind, namespaced bool) bool, indexes func(context.Context) (extension.Cache, error)) {
+	c.through = &readThrough{uncached: uncached, indexes: indexes}
+}
+
+// Stalled implements extension.Staller.
+func (c *informerCache) Stalled(limit time.Duration) error {
+	if c.informers.config.NewInformer != nil {
+		return nil // the user's informer may watch by itself, unseen by the cache
+	}
+	for _, i := range c.allInformers() {
+		if behind := i.consistent.StalledFor(); behind > limit {
+			return fmt.Errorf("the cache of %s has been behind for %s although the API server answers", i.gvk, behind)
+		}
+	}
+	return nil
+}
+
+// Contents describes what the cache holds, sorted by kind.
+func (c *informerCache) Contents() []KindContents {
+	var all []KindContents
+	for _, k := range c.allKinds() {
+		all = append(all, contentsOf(k))
+	}
+	sort.Slice(all, func(i, j int) bool {
+		return cmp.Or(cmp.Compare(all[i].Kind, all[j].Kind), cmp.Compare(all[i].Form, all[j].Form)) < 0
+	})
+	return all
+}

@@ -1,0 +1,108 @@
+// SPDX-FileCopyrightText: The Wherry Authors
+// SPDX-License-Identifier: Apache-2.0
+
+package listwatch
+
+import (
+	"encoding/json"
+	"errors"
+	"fmt"
+	"mime"
+
+	"google.golang.org/protobuf/encoding/protowire"
+	"k8s.io/apimachinery/pkg/apis/meta/internalversion"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+	"k8s.io/apimachinery/pkg/runtime"
+	utiljson "k8s.io/apimachinery/pkg/util/json"
+
+	"github.com/wherry-dev/wherry/internal/envelope"
+)
+
+// decodeList decodes the answer to a list request. It does not need the Go type of the list, so programs link only that of the
+// items.
+func (r *requester) decodeList(body []byte, contentType string) (*internalversion.List, error) {
+	if media, _, err := mime.ParseMediaType(contentType); err == nil && media == runtime.ContentTypeProtobuf {
+		return decodeProtobufList(body, r.newItem)
+	}
+	var raw struct {
+		metav1.TypeMeta `json:",inline"`
+		Metadata        metav1.ListMeta   `json:"metadata"`
+		Items           []json.RawMessage `json:"items"`
+	}
+	if err := utiljson.Unmarshal(body, &raw); err != nil {
+		return nil, err
+	}
+	if raw.Kind == "Status" {
+		return nil, errors.New("the server answered with a Status")
+	}
+	list := &internalversion.List{ListMeta: raw.Metadata, Items: make([]runtime.Object, 0, len(raw.Items))}
+	for _, data := range raw.Items {
+		item, err := r.fromJSON(data)
+		if err != nil {
+			return nil, err
+		}
+		list.Items = append(list.Items, item)
+	}
+	return list, nil
+}
+
+// decodeObject decodes an answer with a single object, in protobuf or JSON.
+func decodeObject(body []byte, into runtime.Object) error {
+	if !envelope.Is(body) {
+		return decodeItem(body, into)
+	}
+	message, ok := into.(envelope.Unmarshaler)
+	if !ok {
+		return fmt.Errorf("the server answered in protobuf, which %T does not read", into)
+	}
+	_, content, err := envelope.Open(body)
+	if err != nil {
+		return err
+	}
+	return message.Unmarshal(content)
+}
+
+func decodeItem(data []byte, into runtime.Object) error {
+	u, ok := into.(*unstructured.Unstructured)
+	if !ok {
+		return utiljson.Unmarshal(data, into)
+	}
+	kind := u.GroupVersionKind()
+	u.Object = nil
+	if err := utiljson.Unmarshal(data, &u.Object); err != nil {
+		return err
+	}
+	u.SetGroupVersionKind(kind) // items of a list need not say what they are
+	return nil
+}
+
+// The fields of every list in protobuf.
+const (
+	listMetadata = 1
+	listItems    = 2
+)
+
+func decodeProtobufList(body []byte, newItem func() runtime.Object) (*internalversion.List, error) {
+	_, content, err := envelope.Open(body)
+	if err != nil {
+		return nil, err
+	}
+	list := &internalversion.List{}
+	add := func(field protowire.Number, value []byte) error {
+		switch field {
+		case listMetadata:
+			return list.ListMeta.Unmarshal(value)
+		case listItems:
+			item := newItem()
+			message, ok := item.(envelope.Unmarshaler)
+			if !ok {
+				return fmt.Errorf("the server answered in protobuf, which %T does not read", item)
+			}
+			list.Items = append(list.Items, item)
+			return message.Unmarshal(value)
+		}
+		return nil
+	}
+	return list, envelope.EachField(content, add)
+}

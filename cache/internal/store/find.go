@@ -1,0 +1,81 @@
+// SPDX-FileCopyrightText: The Wherry Authors
+// SPDX-License-Identifier: Apache-2.0
+
+package store
+
+import (
+	"fmt"
+	"slices"
+
+	"k8s.io/apimachinery/pkg/api/meta"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	toolscache "k8s.io/client-go/tools/cache"
+
+	"github.com/wherry-dev/wherry/cache/internal/ownwrites"
+)
+
+// Find returns the objects that a query selects, in no particular order. All are as they were at one moment. If the query
+// has a limit, it may leave out those after the first one beyond it.
+func (s *Store) Find(q *Query) ([]Item, error) {
+	if q.after != "" && q.limit > 0 {
+		if found, ok := s.nextPage(q); ok {
+			return found, nil
+		}
+	}
+	candidates, rest, err := s.candidates(q)
+	if err != nil {
+		return nil, err
+	}
+	return s.Filter(candidates, rest)
+}
+
+// Filter returns those objects that a query selects.
+func (s *Store) Filter(objects []any, q *Query) ([]Item, error) {
+	found := make([]Item, 0, len(objects))
+	for _, obj := range objects {
+		m, err := meta.Accessor(obj)
+		if err != nil {
+			return nil, err
+		}
+		key := KeyOf(obj)
+		if skipped := q.skipUnreadable && Hides(obj, q.form); skipped || !q.selects(key, m) {
+			continue
+		}
+		if selected, err := s.matchesFields(obj, key, q); err != nil {
+			return nil, err
+		} else if selected {
+			found = append(found, Item{Key: key, Object: obj})
+		}
+	}
+	return found, nil
+}
+
+// matchesFields reports whether an object matches the query's field selector.
+func (s *Store) matchesFields(obj any, key string, q *Query) (bool, error) {
+	for _, t := range q.fields {
+		var values []string
+		switch _, function := s.function(t.field); {
+		case function != nil:
+			var err error
+			if values, err = callIndex(function, obj); err != nil {
+				return false, fmt.Errorf("the index on field %q of %s fails for %s: %w", t.field, s.gvk, key, err)
+			}
+		default: // the name or the namespace
+			namespace, name, _ := toolscache.SplitMetaNamespaceKey(key)
+			values = []string{map[string]string{metav1.ObjectNameField: name, NamespaceField: namespace}[t.field]}
+		}
+		if slices.Contains(values, t.value) == t.not {
+			return false, nil
+		}
+	}
+	return true, nil
+}
+
+// Count returns the number of objects in a selection.
+func (s *Store) Count(selection ownwrites.Selection) int {
+	found, _ := s.Find(&Query{namespace: selection.Namespace, labels: selection.Labels}) // only field indexes fail
+	if selection.Name != "" {
+		found = slices.DeleteFunc(found, func(it Item) bool { return ownwrites.OfKey(it.Key).Name != selection.Name })
+	}
+	return len(found)
+}

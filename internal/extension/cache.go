@@ -1,0 +1,60 @@
+// SPDX-FileCopyrightText: The Wherry Authors
+// SPDX-License-Identifier: Apache-2.0
+
+package extension
+
+import (
+	"context"
+	"time"
+
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/runtime"
+	"k8s.io/apimachinery/pkg/runtime/schema"
+	"k8s.io/apimachinery/pkg/types"
+)
+
+// Cache is what the result of cache.New offers beyond cache.Cache. Find it with embedded.Find, because programs wrap caches.
+type Cache interface {
+	Staller
+
+	// CatchUp makes later reads show all that was written before the call, by anyone. It waits for a limited time. A manager
+	// calls it when it becomes the leader.
+	CatchUp(context.Context)
+
+	// CurrentObject serves a client that skips writes. It returns a shared object, typed or unstructured, or nil if there is any
+	// sign that the server has another. It neither waits nor starts an informer.
+	CurrentObject(kind schema.GroupVersionKind, unstructured bool, key types.NamespacedName) (obj metav1.Object, countSkipped func())
+
+	// MarkOptional says that the server need not have the kind of obj. If the kind is removed, its informers keep their handlers
+	// and indexes. They get empty lists, and reads go to the server until a watch works again.
+	MarkOptional(obj runtime.Object)
+
+	// ReadThrough is for the outer manager of shards, which calls it before Start. Reads start no informer for uncached kinds,
+	// but get the same result from the API server. A List that lacks an index takes it from the other cache, which may be nil.
+	ReadThrough(uncached func(kind schema.GroupKind, namespaced bool) bool, indexes func(context.Context) (Cache, error))
+}
+
+// Describer is a cache that says what it holds. C is cache.KindContents, which this package cannot import.
+type Describer[C any] interface {
+	Contents() []C
+}
+
+// Staller is a controller, a cache, or something that runs them.
+type Staller interface {
+	// Stalled returns an error if a reconcile has run, or a cache has been behind, for longer than limit.
+	Stalled(limit time.Duration) error
+}
+
+// ShardObserver is a shard selector that is told of reads which may lack the objects of other shards.
+type ShardObserver interface {
+	// Missed returns an error if the object must not be reported as NotFound.
+	Missed(context.Context, types.NamespacedName) error
+	Listed(ctx context.Context, namespace string)
+}
+
+// UnwatchedError is the error of a read in a namespace that is not selected, and from which no handler gets events. A
+// controller drops its keys in that namespace, because it gets them again if the namespace comes back.
+type UnwatchedError interface {
+	error
+	UnwatchedNamespace() string
+}
