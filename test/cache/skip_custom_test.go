@@ -88,7 +88,7 @@ func TestWriteOfAnUnknownFieldIsSentAgain(t *testing.T) {
 		template: `metadata: {name: one}, apiVersion: example.com/v1, kind: Widget, spec: {size: 1}`}
 	w.restart()
 	patch := func(text string, opts ...client.PatchOption) error {
-		return w.client.Patch(t.Context(), w.object(w.desired), client.RawPatch(types.MergePatchType, []byte(text)), opts...)
+		return w.client.Patch(t.Context(), w.object(w.desired), ownPatch(text), opts...)
 	}
 	w.untilSkipped(func() error { return patch(`{"spec":{"size":1}}`) })
 	for _, validation := range []client.FieldValidation{"", "Warn", "Ignore"} {
@@ -101,3 +101,9 @@ func TestWriteOfAnUnknownFieldIsSentAgain(t *testing.T) {
 		}
 	}
 }
+
+// ownPatch is a merge patch that can be skipped, unlike a RawPatch.
+type ownPatch string
+
+func (ownPatch) Type() types.PatchType                { return types.MergePatchType }
+func (p ownPatch) Data(client.Object) ([]byte, error) { return []byte(p), nil }

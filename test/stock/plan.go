@@ -64,6 +64,7 @@ var suites = []suite{
 	{dir: "webhook"},
 	{dir: "controller"},
 	{dir: "client"},
+	{dir: "integration/keep"},
 }
 
 // omittedSuites are the other packages that start a server.
