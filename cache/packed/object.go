@@ -67,6 +67,9 @@ func Of(kind *Kind, obj runtime.Object) (*Object, error) {
 		}
 		return o, o.Unmarshal(data)
 	}
+	if binary := inBinary(kind, obj); binary != nil {
+		return binary, nil
+	}
 	data, err := json.Marshal(obj)
 	if err != nil {
 		return nil, err
@@ -151,11 +154,16 @@ func (o *Object) decodeInto(out runtime.Object) error {
 		}
 		return o.withFullData(func(data []byte) error { return utiljson.Unmarshal(data, into) })
 	}
-	m, ok := out.(envelope.Unmarshaler)
-	if !ok {
-		return fmt.Errorf("the server answered in protobuf, which %T does not read", out)
-	}
-	return o.withFullData(m.Unmarshal)
+	return o.withFullData(func(data []byte) error {
+		if metadata, content, ok := splitBinary(data); ok {
+			return decodeBinary(metadata, content, out)
+		}
+		m, ok := out.(envelope.Unmarshaler)
+		if !ok {
+			return fmt.Errorf("the server answered in protobuf, which %T does not read", out)
+		}
+		return m.Unmarshal(data)
+	})
 }
 
 // Decoded returns the decoded object. All callers share it, so they must not change it. It is kept until the next garbage

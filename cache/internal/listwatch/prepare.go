@@ -11,6 +11,7 @@ import (
 
 	"k8s.io/apimachinery/pkg/api/meta"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/apimachinery/pkg/types"
 
@@ -111,15 +112,13 @@ func (r *requester) callTransform(in any) (any, error) {
 	return out, nil
 }
 
-// preparePacked is prepare for packed objects. If the transform returns another type, that is not packed.
+// preparePacked is prepare for packed objects. An object stays decoded if the transform returns another type, or if its Go type
+// would lose something.
 func (r *requester) preparePacked(in *packed.Object) (runtime.Object, error) {
 	in.Kind = r.packed
-	if r.onlyJSON { // unlike protobuf, that may not fit the Go type
-		if _, _, err := in.Decoded(); err != nil {
-			return nil, err
-		}
-	}
+	typedJSON := r.onlyJSON && r.packed.Type != reflect.TypeFor[*unstructured.Unstructured]()
 	switch {
+	case typedJSON: // it may not fit the Go type, and is slow to read as it is
 	case r.scope.Transform == nil:
 		return in.Compressed(), nil
 	case stripsManagedFields(r.scope.Transform):
@@ -136,7 +135,17 @@ func (r *requester) preparePacked(in *packed.Object) (runtime.Object, error) {
 	if reflect.TypeOf(changed) != r.packed.Type {
 		return store.Box(changed), nil
 	}
-	return compressed(packed.Of(r.packed, store.Box(changed)))
+	out, err := packed.Of(r.packed, store.Box(changed))
+	if typedJSON && (err != nil || !holds(out, changed)) {
+		return store.Box(changed), nil
+	}
+	return compressed(out, err)
+}
+
+// holds reports whether a packed object decodes to exactly obj.
+func holds(o *packed.Object, obj any) bool {
+	back, _, err := o.Decoded()
+	return err == nil && reflect.DeepEqual(back, obj)
 }
 
 func compressed(o *packed.Object, err error) (runtime.Object, error) {
