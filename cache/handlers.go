@@ -14,6 +14,7 @@ import (
 
 	"github.com/wherry-dev/wherry/cache/cacheapi"
 	"github.com/wherry-dev/wherry/cache/internal/store"
+	"github.com/wherry-dev/wherry/cache/packed"
 	"github.com/wherry-dev/wherry/client/apiutil"
 )
 
@@ -42,6 +43,9 @@ func (k kindInformer) AddEventHandlerWithOptions(h toolscache.ResourceEventHandl
 		return nil, errors.New("the event handler is nil")
 	}
 	r := &registration{of: k, user: h, options: opts, parts: map[*informer]toolscache.ResourceEventHandlerRegistration{}, removed: make(chan struct{})}
+	if m, ok := h.(cacheapi.MetadataHandler); ok {
+		r.takesPacked = m.ReadsMetadataOnly()
+	}
 	if err := r.add(); err != nil {
 		return nil, errors.Join(err, r.remove())
 	}
@@ -84,14 +88,18 @@ func (k kindInformer) LastError() error { return k.kind.latestError() }
 // handler passes the events of one informer to a user's handler. That gets none while an object cannot be read.
 type handler struct {
 	*registration
-	takesPacked bool // the user reads only metadata, so objects need not be decoded
+	store *store.Store
 	// lastSeen has, for each unreadable object, the stored one that the user got before, or nil.
 	lastSeen map[string]any
 }
 
-func newHandler(r *registration) *handler {
-	m, ok := r.user.(cacheapi.MetadataHandler)
-	return &handler{registration: r, takesPacked: ok && m.ReadsMetadataOnly(), lastSeen: map[string]any{}}
+// handled releases the objects of an event.
+func (h *handler) handled(objects ...any) {
+	for _, stored := range objects {
+		if o, ok := stored.(*packed.Object); ok && !h.takesPacked {
+			h.store.Events().Handled(o)
+		}
+	}
 }
 
 // OnAdd implements toolscache.ResourceEventHandler.
@@ -105,6 +113,7 @@ func (h *handler) OnUpdate(before, after any) { h.changed(before, after, false) 
 func (h *handler) changed(before, after any, isInInitialList bool) {
 	h.calling.Lock()
 	defer h.calling.Unlock()
+	defer h.handled(before, after)
 	if before = h.asSeen(before); store.Hides(after, h.of.kind.form) {
 		h.lastSeen[store.KeyOf(after)] = before
 		return
@@ -125,6 +134,7 @@ func (h *handler) changed(before, after any, isInInitialList bool) {
 func (h *handler) OnDelete(obj any) {
 	h.calling.Lock()
 	defer h.calling.Unlock()
+	defer h.handled(obj)
 	last, unknown := obj.(toolscache.DeletedFinalStateUnknown)
 	if !unknown {
 		last.Key, last.Obj, unknown = store.KeyOf(obj), obj, store.Hides(obj, h.of.kind.form)
@@ -158,7 +168,7 @@ func (h *handler) convert(stored any) any {
 	if asStored := h.takesPacked && !unreadable; asStored || stored == nil {
 		return stored
 	}
-	return store.DecodedOrNil(stored, h.of.kind.gvk)
+	return h.store.DecodedOrNil(stored)
 }
 
 func uidOf(obj any) types.UID {

@@ -19,8 +19,10 @@ import (
 	toolscache "k8s.io/client-go/tools/cache"
 
 	"github.com/wherry-dev/wherry/cache/internal/consistency"
+	"github.com/wherry-dev/wherry/cache/internal/decoded"
 	"github.com/wherry-dev/wherry/cache/internal/listwatch"
 	"github.com/wherry-dev/wherry/cache/internal/store"
+	"github.com/wherry-dev/wherry/cache/packed"
 	"github.com/wherry-dev/wherry/client"
 	"github.com/wherry-dev/wherry/client/apiutil"
 )
@@ -99,9 +101,9 @@ func (m informerMaker) make(example runtime.Object, gvk schema.GroupVersionKind,
 	scopeName, shared := mapping.Scope.Name(), i.source.Informer()
 	i.store, i.synced = i.source.Store(), shared.HasSyncedChecker().Done()
 	i.consistent = consistency.New(i.source, gvk, scopeName == meta.RESTScopeNameNamespace, &i.scope, i.log)
-	i.reader = CacheReader{indexer: i.store, groupVersionKind: gvk, scopeName: scopeName, disableDeepCopy: scope.Share, decoded: &decodeCounter{}}
+	i.reader = CacheReader{indexer: i.store, groupVersionKind: gvk, scopeName: scopeName, disableDeepCopy: scope.Share, decoded: &decodeCounter{}, kept: &decoded.Reads{}}
 	_, err = shared.AddEventHandlerWithResyncPeriod(toolscache.ResourceEventHandlerFuncs{
-		AddFunc: i.objectStored, UpdateFunc: func(_, obj any) { i.objectStored(obj) }, DeleteFunc: i.eventReceived,
+		AddFunc: i.objectStored, UpdateFunc: i.objectReplaced, DeleteFunc: i.eventReceived,
 	}, 0)
 	return i, err
 }
@@ -114,6 +116,13 @@ func (i *informer) objectStored(obj any) {
 		})
 	}
 	i.eventReceived(obj)
+}
+
+func (i *informer) objectReplaced(old, obj any) {
+	if o, ok := old.(*packed.Object); ok {
+		i.reader.kept.Forget(o)
+	}
+	i.objectStored(obj)
 }
 
 // eventReceived is called for each event after the store has applied it.

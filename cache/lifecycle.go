@@ -55,7 +55,7 @@ func (c *informerCache) Start(ctx context.Context) error {
 	return nil
 }
 
-// maintain drops what lists have remembered, and stops unused informers, at intervals until ctx is done.
+// maintain drops what reads and events have kept, and stops unused informers, at intervals until ctx is done.
 func (c *informerCache) maintain(ctx context.Context) {
 	tick := time.NewTicker(maintenanceInterval)
 	defer tick.Stop()
@@ -68,6 +68,8 @@ func (c *informerCache) maintain(ctx context.Context) {
 		for _, k := range c.allKinds() {
 			for _, i := range k.informers() {
 				i.store.ForgetHints()
+				i.store.Events().Sweep()
+				i.reader.kept.Sweep()
 				if i.reader.decoded.tooMany() {
 					c.log.Info("Reads without a copy decode many objects of this kind; cache.ByObject{Packed: new(false)} keeps them decoded, for more memory", "kind", k.gvk.String())
 				}

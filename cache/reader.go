@@ -18,6 +18,7 @@ import (
 	"k8s.io/apimachinery/pkg/runtime/schema"
 	"k8s.io/utils/ptr"
 
+	"github.com/wherry-dev/wherry/cache/internal/decoded"
 	"github.com/wherry-dev/wherry/cache/internal/store"
 	"github.com/wherry-dev/wherry/cache/packed"
 	"github.com/wherry-dev/wherry/client"
@@ -41,6 +42,9 @@ type CacheReader struct {
 
 	// decoded counts the packed objects that reads without a copy had to decode.
 	decoded *decodeCounter
+
+	// kept has the packed objects that are read often, decoded.
+	kept *decoded.Reads
 }
 
 var _ client.Reader = (*CacheReader)(nil)
@@ -141,7 +145,11 @@ func (r *CacheReader) copyListOut(found []store.Item, q *store.Query, out client
 // maps, slices and pointers with the store. All objects that reads return are copied here.
 func (r *CacheReader) copyTo(target reflect.Value, stored any, share bool) error {
 	if o, ok := stored.(*packed.Object); ok && !share && target.Type() != metadataType {
-		return o.DecodeInto(target.Interface().(runtime.Object))
+		kept := r.kept.ToCopy(o)
+		if kept == nil || reflect.TypeOf(kept) != target.Type() {
+			return o.DecodeInto(target.Interface().(runtime.Object))
+		}
+		stored = kept
 	}
 	obj, err := r.convert(stored, target.Type())
 	if err != nil {
@@ -177,7 +185,7 @@ func (r *CacheReader) convert(stored any, target reflect.Type) (any, error) {
 	if !ok {
 		return store.Decoded(stored)
 	}
-	obj, fresh, err := o.Decoded()
+	obj, fresh, err := r.kept.ToShare(o)
 	if fresh {
 		r.decoded.total.Add(1)
 	}

@@ -14,10 +14,11 @@ import (
 
 // registration represents a handler that is added to all informers of a kind, also to later ones.
 type registration struct {
-	of      kindInformer
-	user    toolscache.ResourceEventHandler
-	options toolscache.HandlerOptions
-	calling sync.Mutex // each informer calls the user from a goroutine of its own
+	of          kindInformer
+	user        toolscache.ResourceEventHandler
+	options     toolscache.HandlerOptions
+	takesPacked bool       // the user reads only metadata, so objects need not be decoded
+	calling     sync.Mutex // each informer calls the user from a goroutine of its own
 
 	parts   map[*informer]toolscache.ResourceEventHandlerRegistration // guarded by the kind's mu
 	synced  toolscache.DoneChecker
@@ -46,11 +47,19 @@ func (r *registration) add() error {
 
 // addTo adds the handler to one informer. The caller holds the kind's mu.
 func (r *registration) addTo(i *informer) error {
-	part, err := i.source.Informer().AddEventHandlerWithOptions(newHandler(r), r.options)
+	part, err := i.source.Informer().AddEventHandlerWithOptions(&handler{registration: r, store: i.store, lastSeen: map[string]any{}}, r.options)
 	if err == nil {
 		r.parts[i] = part
+		r.count(i, 1)
 	}
 	return err
+}
+
+// count tells an informer that it has one more or one less handler, if that needs decoded objects.
+func (r *registration) count(i *informer, n int) {
+	if !r.takesPacked {
+		i.store.Events().AddHandlers(n)
+	}
 }
 
 func (r *registration) remove() (err error) {
@@ -59,6 +68,9 @@ func (r *registration) remove() (err error) {
 	if k.registrations[r] {
 		delete(k.registrations, r)
 		close(r.removed)
+		for i := range r.parts {
+			r.count(i, -1)
+		}
 	}
 	k.mu.Unlock()
 	for i, part := range r.currentParts() {

@@ -12,6 +12,9 @@ import (
 	"k8s.io/apimachinery/pkg/api/meta"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/watch"
+
+	"github.com/wherry-dev/wherry/cache/internal/store"
+	"github.com/wherry-dev/wherry/cache/packed"
 )
 
 const (
@@ -127,6 +130,7 @@ func (f *forwarder) changes(ctx context.Context) {
 				f.of.health.failed(ctx, err)
 			} else {
 				f.of.continuity.received()
+				f.of.announce(event)
 			}
 			if !f.send(ctx, event) || err != nil {
 				return
@@ -166,6 +170,21 @@ func (s *Source) prepareEvent(event watch.Event) (watch.Event, error) {
 	}
 	event.Object = obj
 	return event, nil
+}
+
+// announce lets the indexes and handlers of an event share its decoded objects.
+func (s *Source) announce(event watch.Event) {
+	o, ok := event.Object.(*packed.Object)
+	if !ok || event.Type == watch.Bookmark {
+		return
+	}
+	s.store.Events().Expect(o)
+	if event.Type != watch.Modified {
+		return
+	}
+	if old, ok := s.store.Get(store.KeyOf(o)).(*packed.Object); ok {
+		s.store.Events().Expect(old)
+	}
 }
 
 func errorEvent(err error) watch.Event {

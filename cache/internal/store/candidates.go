@@ -6,16 +6,43 @@ package store
 import (
 	"iter"
 	"slices"
+	"strings"
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/labels"
+	"k8s.io/apimachinery/pkg/selection"
 	toolscache "k8s.io/client-go/tools/cache"
 )
 
 // fewCandidates is the number of objects up to which a List does not look for a better index.
 const fewCandidates = 64
 
-// bucket names the objects that have a value in an index.
-type bucket struct{ index, value string }
+// bucket names the objects that have a value in an index, or for a label one of several.
+type bucket struct {
+	index, value string
+	several      bool // value is a list with commas, which no label value has
+}
+
+func (s *Store) objectsIn(b bucket) ([]any, error) {
+	if b.several {
+		return s.inner.Index(b.index, anyOf(strings.Split(b.value, ",")))
+	}
+	return s.inner.ByIndex(b.index, b.value)
+}
+
+// labelBucket returns the bucket with all objects that meet a requirement, if there is one.
+func labelBucket(r labels.Requirement, namespace string) (b bucket, ok bool) {
+	if !slices.Contains([]selection.Operator{selection.Equals, selection.DoubleEquals, selection.In}, r.Operator()) {
+		return b, false
+	}
+	values := r.ValuesUnsorted()
+	for n, value := range values {
+		if values[n] = inNamespace(namespace, value); value == "" || strings.Contains(values[n], ",") {
+			return b, false // not indexed, or not valid
+		}
+	}
+	return bucket{labelIndex + r.Key(), strings.Join(values, ","), len(values) > 1}, len(values) > 0
+}
 
 // candidates uses the best index to find the objects that a query may select. rest is the part of the query that must still
 // be checked for each of them.
@@ -30,7 +57,7 @@ func (s *Store) candidates(q *Query) (found []any, rest *Query, err error) {
 	for b, unchecked := range s.buckets(q) {
 		size := s.rememberedSize(b)
 		if size == 0 {
-			if found, err = s.inner.ByIndex(b.index, b.value); err != nil || len(found) <= fewCandidates {
+			if found, err = s.objectsIn(b); err != nil || len(found) <= fewCandidates {
 				return found, unchecked, err
 			}
 			size = len(found)
@@ -42,7 +69,7 @@ func (s *Store) candidates(q *Query) (found []any, rest *Query, err error) {
 	}
 	switch {
 	case rest != nil:
-		found, err = s.inner.ByIndex(best.index, best.value)
+		found, err = s.objectsIn(best)
 		return found, rest, err
 	case q.namespace != metav1.NamespaceAll:
 		found, err = s.inner.ByIndex(toolscache.NamespaceIndex, q.namespace)
@@ -77,7 +104,7 @@ func (s *Store) buckets(q *Query) iter.Seq2[bucket, *Query] {
 			if name, function := s.function(t.field); function != nil && !t.not {
 				rest := *q
 				rest.fields = slices.Delete(slices.Clone(q.fields), n, n+1)
-				if !yield(bucket{name, inNamespace(q.namespace, t.value)}, &rest) {
+				if !yield(bucket{index: name, value: inNamespace(q.namespace, t.value)}, &rest) {
 					return
 				}
 			}
@@ -87,8 +114,7 @@ func (s *Store) buckets(q *Query) iter.Seq2[bucket, *Query] {
 		}
 		requirements, _ := q.labels.Requirements()
 		for _, r := range requirements {
-			value, exact := q.labels.RequiresExactMatch(r.Key())
-			if exact && value != "" && s.indexLabel(r.Key()) && !yield(bucket{labelIndex + r.Key(), inNamespace(q.namespace, value)}, q) {
+			if b, ok := labelBucket(r, q.namespace); ok && s.indexLabel(r.Key()) && !yield(b, q) {
 				return
 			}
 		}

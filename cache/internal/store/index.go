@@ -37,7 +37,7 @@ func (s *Store) AddIndexers(more toolscache.Indexers) error {
 	defer s.mu.Unlock()
 	functions, safe := toolscache.Indexers{}, toolscache.Indexers{}
 	for name, usersFunction := range more {
-		function := ofStored(name, usersFunction)
+		function := s.ofStored(name, usersFunction)
 		functions[name] = function
 		values := func(obj any) []string {
 			values, err := callIndex(function, obj)
@@ -59,9 +59,9 @@ func (s *Store) AddIndexers(more toolscache.Indexers) error {
 }
 
 // ofStored adapts a user's index function to stored objects. For a field, it returns the plain values.
-func ofStored(name string, function toolscache.IndexFunc) toolscache.IndexFunc {
+func (s *Store) ofStored(name string, function toolscache.IndexFunc) toolscache.IndexFunc {
 	return func(stored any) ([]string, error) {
-		obj, err := Decoded(stored)
+		obj, err := s.decode(stored)
 		if err != nil {
 			return nil, err
 		}
@@ -148,12 +148,7 @@ func (s *Store) indexLabel(key string) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if !s.labels[key] && len(s.labels) < maxLabelIndexes {
-		err := s.inner.AddIndexers(toolscache.Indexers{labelIndex + key: withNamespace(func(obj any) []string {
-			if value := labelOf(obj, key); value != "" {
-				return []string{value}
-			}
-			return nil
-		})})
+		err := s.inner.AddIndexers(toolscache.Indexers{labelIndex + key: labelFunction(key)})
 		s.labels[key] = err == nil
 	}
 	return s.labels[key]
@@ -168,4 +163,23 @@ func FieldIndex(field string, values client.IndexerFunc) toolscache.Indexers {
 		}
 		return values(obj), nil
 	}}
+}
+
+// anyOf stands in for an object that has several values in the index of a label. client-go's Index then finds the objects with any
+// of them, all at one moment.
+type anyOf []string
+
+func labelFunction(key string) toolscache.IndexFunc {
+	ofObject := withNamespace(func(obj any) []string {
+		if value := labelOf(obj, key); value != "" {
+			return []string{value}
+		}
+		return nil
+	})
+	return func(obj any) ([]string, error) {
+		if values, ok := obj.(anyOf); ok {
+			return values, nil
+		}
+		return ofObject(obj)
+	}
 }

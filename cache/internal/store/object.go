@@ -47,12 +47,20 @@ func Decoded(stored any) (any, error) {
 	return stored, nil
 }
 
-// DecodedOrNil is Decoded for callers that cannot fail. If the object cannot be decoded, it logs that and returns nil; reads of
+// decode is Decoded for an index or a handler.
+func (s *Store) decode(stored any) (any, error) {
+	if o, ok := stored.(*packed.Object); ok {
+		return s.events.Decode(o)
+	}
+	return Decoded(stored)
+}
+
+// DecodedOrNil is decode for callers that cannot fail. If the object cannot be decoded, it logs that and returns nil; reads of
 // the object fail with the same error.
-func DecodedOrNil(stored any, gvk schema.GroupVersionKind) any {
-	obj, err := Decoded(stored)
+func (s *Store) DecodedOrNil(stored any) any {
+	obj, err := s.decode(stored)
 	if err != nil {
-		log.Log.WithName("cache").Error(err, "An object is left out because it cannot be decoded", "kind", gvk.String())
+		log.Log.WithName("cache").Error(err, "An object is left out because it cannot be decoded", "kind", s.gvk.String())
 		return nil
 	}
 	return obj

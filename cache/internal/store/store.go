@@ -10,6 +10,7 @@ import (
 	"k8s.io/apimachinery/pkg/runtime/schema"
 	toolscache "k8s.io/client-go/tools/cache"
 
+	"github.com/wherry-dev/wherry/cache/internal/decoded"
 	"github.com/wherry-dev/wherry/client/apiutil"
 )
 
@@ -25,6 +26,7 @@ type Store struct {
 	sizes     map[bucket]int                  // of buckets with more than fewCandidates objects
 
 	cursors cursors
+	events  decoded.Events
 }
 
 // New wraps the Indexer of an informer. That of a user's informer may have indexes of fields already, or be nil.
@@ -38,7 +40,7 @@ func New(inner toolscache.Indexer, gvk schema.GroupVersionKind, namespaced bool)
 	}
 	for name, function := range inner.GetIndexers() {
 		if strings.HasPrefix(name, fieldIndex) {
-			s.functions[name] = ofStored(name, function)
+			s.functions[name] = s.ofStored(name, function)
 		}
 	}
 	return s
@@ -49,6 +51,9 @@ func (s *Store) Get(key string) any {
 	obj, _, _ := s.inner.GetByKey(key) // client-go's store returns no error
 	return obj
 }
+
+// Events returns what keeps the objects of events decoded for the indexes and handlers of this store.
+func (s *Store) Events() *decoded.Events { return &s.events }
 
 // List returns all stored objects, in no particular order.
 func (s *Store) List() []any { return s.inner.List() }

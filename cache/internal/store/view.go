@@ -26,7 +26,7 @@ func (v view) GetByKey(key string) (any, bool, error) { return v.one(v.Indexer.G
 func (v view) List() []any {
 	all := v.Indexer.List()
 	for n, stored := range all {
-		all[n] = DecodedOrNil(stored, v.store.gvk)
+		all[n] = v.store.DecodedOrNil(stored)
 	}
 	return slices.DeleteFunc(all, func(obj any) bool { return obj == nil })
 }

@@ -1,0 +1,126 @@
+// SPDX-FileCopyrightText: The Wherry Authors
+// SPDX-License-Identifier: Apache-2.0
+
+package cache_test
+
+import (
+	"fmt"
+	"runtime"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+	"weak"
+
+	corev1 "k8s.io/api/core/v1"
+	toolscache "k8s.io/client-go/tools/cache"
+
+	"github.com/wherry-dev/wherry/cache"
+	"github.com/wherry-dev/wherry/client"
+)
+
+var packAll = cache.Options{DefaultPacked: new(true)}
+
+func TestObjectStaysDecodedWhileItIsRead(t *testing.T) {
+	within(t, func(t *testing.T) {
+		r := start(t, packAll, configMap("a", "one", data("k", "v")))
+		decodings := func() float64 {
+			r.want(r.get("a", "one", client.UnsafeDisableDeepCopy).Data["k"] != "", true)
+			runtime.GC()
+			return r.gauge("unpacked_objects_total")
+		}
+		for range 20 {
+			r.want(decodings(), 1)
+			time.Sleep(5 * time.Second) // virtual time
+		}
+		time.Sleep(20 * time.Second)
+		runtime.GC()
+		r.want(decodings(), 2)
+
+		r.server.Put(configMap("a", "one", data("k", "new")))
+		synctest.Wait()
+		r.want(r.get("a", "one", client.UnsafeDisableDeepCopy).Data, "map[k:new]")
+	})
+}
+
+// allocated returns the bytes that a call allocates.
+func allocated(call func()) uint64 {
+	var before, after runtime.MemStats
+	runtime.ReadMemStats(&before)
+	call()
+	runtime.ReadMemStats(&after)
+	return after.TotalAlloc - before.TotalAlloc
+}
+
+func TestRepeatedGetCopiesNoStrings(t *testing.T) {
+	within(t, func(t *testing.T) {
+		const size = 200_000
+		r := start(t, packAll, configMap("a", "large", data("k", strings.Repeat("x", size))))
+		change := func() {
+			m := r.get("a", "large")
+			r.want(len(m.Data["k"]), size)
+			m.Data["k"] = "" // the copy is the caller's
+		}
+		for range 10 {
+			change()
+		}
+		runtime.GC()
+		r.want(allocated(change) < size, true)
+		time.Sleep(25 * time.Second) // virtual time
+		r.want(allocated(change) > size, true)
+	})
+}
+
+func TestEventIsDecodedOnce(t *testing.T) {
+	within(t, func(t *testing.T) {
+		r := prepare(t, packAll, configMap("a", "one"))
+		seen := map[weak.Pointer[corev1.ConfigMap]]bool{}
+		see := func(objects ...any) {
+			for _, obj := range objects {
+				seen[weak.Make(obj.(*corev1.ConfigMap))] = true
+			}
+			runtime.GC()
+		}
+		r.must(r.cache.IndexField(t.Context(), cm("", ""), "all", func(obj client.Object) []string { see(obj); return nil }))
+		r.start()
+		turns := []chan struct{}{make(chan struct{}), make(chan struct{})}
+		for _, turn := range turns {
+			r.handle(r.informer(cm("", "")), toolscache.ResourceEventHandlerFuncs{UpdateFunc: func(old, obj any) {
+				<-turn
+				see(old, obj)
+			}})
+		}
+		synctest.Wait()
+		clear(seen)
+		const updates = 5
+		for n := range updates {
+			r.server.Put(configMap("a", "one", data("k", fmt.Sprint(n))))
+			synctest.Wait()
+		}
+		for _, turn := range turns {
+			close(turn)
+			synctest.Wait()
+		}
+		r.want(len(seen), updates+1)
+		runtime.GC()
+		for obj := range seen {
+			r.want(obj.Value() == nil, true)
+		}
+	})
+}
+
+func TestListByOneOfSeveralValues(t *testing.T) {
+	within(t, func(t *testing.T) {
+		r := start(t, cache.Options{})
+		for n := range 300 {
+			r.server.Put(configMap(fmt.Sprint("n", n%2), fmt.Sprint("m", n), labelled("x", fmt.Sprint("v", n))))
+		}
+		r.server.Put(configMap("n0", "empty", labelled("x", "")))
+		in := func(values string) client.ListOption {
+			return client.MatchingLabelsSelector{Selector: selector("x in (" + values + ")")}
+		}
+		r.want(r.list(in("v1,v2,none")), "[n0/m2 n1/m1]")
+		r.want(r.list(in("v1,v2"), client.InNamespace("n1")), "[n1/m1]")
+		r.want(r.list(in("v1,")), "[n0/empty n1/m1]")
+	})
+}
