@@ -32,11 +32,13 @@ type Event struct {
 	event         priorityqueue.Event
 	before, after any // before is only used for updates
 
-	once        sync.Once
-	change      *priorityqueue.Change
-	differences *[]difference // a pointer keeps Event comparable
-	valuesOnce  sync.Once
-	seen        *sighting
+	once, comparedOnce sync.Once
+	brief              *priorityqueue.Change // without the fields
+	glimpsed           *sighting             // without the values
+	change             *priorityqueue.Change
+	differences        *[]difference // a pointer keeps Event comparable
+	valuesOnce         sync.Once
+	seen               *sighting
 }
 
 // NewEvent returns an Event. The objects are not compared before Change is
@@ -45,27 +47,40 @@ func NewEvent(event priorityqueue.Event, before, after any) *Event {
 	return &Event{event: event, before: before, after: after}
 }
 
-// Change describes the event. It is nil if the event has no API object.
-func (e *Event) Change() *priorityqueue.Change {
+// identify finds out which object and version the event is about. It decodes nothing, and returns nil if the event has no API object.
+func (e *Event) identify() *priorityqueue.Change {
 	e.once.Do(func() {
 		obj, ok := e.after.(client.Object)
 		if !ok || reflect.ValueOf(obj).IsNil() {
 			return
 		}
 		s := &sighting{target: target{kindOf(obj), nameOf(client.ObjectKeyFromObject(obj))}, id: versionID(obj), event: e.event}
-		e.differences = new([]difference)
 		switch e.event {
-		case priorityqueue.Updated:
-			*e.differences, s.part = differences(e.before, e.after)
-			fallthrough
-		case priorityqueue.Created:
-			withVersion(s.id, func(v *version) { v.seen, v.part = cmp.Or(v.seen, clock.Add(1)), cmp.Or(v.part, s.part) })
+		case priorityqueue.Updated, priorityqueue.Created:
+			withVersion(s.id, func(v *version) { v.seen = cmp.Or(v.seen, clock.Add(1)) })
 		case priorityqueue.Deleted:
 			s.id = deletionID(s.target)
 		default:
 			s.id = s.name // no write causes such an event
 		}
-		e.seen, e.change = s, &priorityqueue.Change{Kind: s.kind, Fields: paths(*e.differences), IDs: []string{s.id}}
+		e.glimpsed, e.brief = s, &priorityqueue.Change{Kind: s.kind, IDs: []string{s.id}}
+	})
+	return e.brief
+}
+
+// Change describes the event. It is nil if the event has no API object.
+func (e *Event) Change() *priorityqueue.Change {
+	if e.identify() == nil {
+		return nil
+	}
+	e.comparedOnce.Do(func() {
+		s := *e.glimpsed
+		e.differences = new([]difference)
+		if e.event == priorityqueue.Updated {
+			*e.differences, s.part = differences(e.before, e.after)
+			withVersion(s.id, func(v *version) { v.part = cmp.Or(v.part, s.part) })
+		}
+		e.seen, e.change = &s, &priorityqueue.Change{Kind: s.kind, Fields: paths(*e.differences), IDs: []string{s.id}}
 	})
 	return e.change
 }

@@ -56,6 +56,7 @@ func TestEachLimit(t *testing.T) {
 		q := priorityqueue.New[string]("").(priorityqueue.Causal[string])
 		defer q.ShutDown()
 		for i := range 150 {
+			o.window.focus.add(target{"ConfigMap", fmt.Sprint(i)})
 			e := NewEvent(priorityqueue.Updated, before, &corev1.ConfigMap{ObjectMeta: metav1.ObjectMeta{Name: fmt.Sprint(i)}, Data: data})
 			q.AddWithCause(priorityqueue.AddOpts{}, priorityqueue.Cause{Source: "test", Event: priorityqueue.Updated, Change: r.Describe(long, e)}, long)
 		}

@@ -86,12 +86,7 @@ func (w *window) loop() *loop {
 	if w.runs < loopRuns {
 		return nil
 	}
-	// Other fields come before the status, which often only mirrors them.
-	fields := slices.Collect(maps.Keys(w.fields))
-	sort.Slice(fields, func(i, j int) bool {
-		a, b := fields[i], fields[j]
-		return cmp.Or(cmp.Compare(a.path, b.path), cmp.Compare(a.kind, b.kind), cmp.Compare(b.name, a.name)) < 0
-	})
+	fields := w.sortedFields()
 	var first *loop
 	for _, l := range []*loop{w.contest(fields), w.churn(), w.echo(fields, ownWrite), w.echo(fields, ring), w.requeues(), w.noise(fields)} {
 		if l != nil && !l.doubtful {
@@ -100,6 +95,16 @@ func (w *window) loop() *loop {
 		first = cmp.Or(first, l)
 	}
 	return first
+}
+
+// sortedFields returns the fields that have changed. Others come before the status, which often only mirrors them.
+func (w *window) sortedFields() []field {
+	fields := slices.Collect(maps.Keys(w.fields))
+	sort.Slice(fields, func(i, j int) bool {
+		a, b := fields[i], fields[j]
+		return cmp.Or(cmp.Compare(a.path, b.path), cmp.Compare(a.kind, b.kind), cmp.Compare(b.name, a.name)) < 0
+	})
+	return fields
 }
 
 // contest finds a field that the controller sets back again and again.

@@ -102,24 +102,34 @@ func (r *Recorder[request]) Follows(key request) bool {
 }
 
 // Describe is called when an event adds a key to the queue. It returns the change
-// if the Recorder follows the key, otherwise nil.
+// if the Recorder follows the key, otherwise nil. The change has fields only if
+// all runs are recorded, or if they can be part of a loop.
 func (r *Recorder[request]) Describe(key request, e *Event) *priorityqueue.Change {
+	if !r.Follows(key) || e.identify() == nil {
+		return nil
+	}
 	r.mu.Lock()
 	o := r.objects[key]
 	examined := o != nil && o.window != nil && len(o.window.pending) < maxEvents
-	r.mu.Unlock()
-	if o == nil && !r.all.Load() {
-		return nil
+	compared := r.all.Load()
+	if o != nil && o.window != nil && o.window.compares(e.glimpsed) {
+		compared = true
 	}
-	if e.Change() != nil && examined {
-		s := e.sighting()
+	r.mu.Unlock()
+	change, s := e.brief, e.glimpsed
+	if compared {
+		if change = e.Change(); examined {
+			s = e.sighting()
+		}
+	}
+	if examined {
 		r.mu.Lock()
 		defer r.mu.Unlock()
 		if w := o.window; w != nil && !slices.ContainsFunc(w.pending, func(p *sighting) bool { return p.id == s.id }) {
 			w.pending = append(w.pending, s)
 		}
 	}
-	return e.Change()
+	return change
 }
 
 // Begin is called when a worker has taken a key. It returns nil if the run is
@@ -223,7 +233,7 @@ func (r *Recorder[request]) End(run *Run, outcome string, requeueAfter time.Dura
 	}
 	if o.loop, o.window = found, nil; w.runs >= loopRuns {
 		o.window = newWindow(now)
-		o.window.pending = w.pending
+		o.window.pending, o.window.focus = w.pending, w.focus.next()
 	}
 }
 

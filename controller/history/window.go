@@ -43,6 +43,7 @@ type window struct {
 	lastRest                                int
 	lastCreated, lastReplaced               target
 
+	focus   focus
 	objects map[target]*activity
 	fields  map[field]*tally
 }
@@ -124,12 +125,16 @@ func (w *window) add(r *Run, now time.Time) {
 	count(&w.eager, r.eager)
 	count(&w.planned, timer && r.record.Error == "")
 	w.addEffects(r)
+	w.checkSearch()
 }
 
 // addEvent counts an event, and reports whether it prompts.
 func (w *window) addEvent(e *sighting, controller string) (prompts bool) {
 	author, o := authorOf(e.id), entry(w.objects, e.target)
 	own := author.controller == controller
+	if author.controller != "" {
+		w.focus.add(e.target)
+	}
 	foreign := !own && !slices.Contains(author.wokenBy, controller)
 	if !own {
 		count(&o.othersCreated, e.event == priorityqueue.Created)
@@ -185,6 +190,7 @@ func (w *window) addEffects(r *Run) {
 		}
 		o := entry(w.objects, e.target)
 		o.writes++
+		w.focus.add(e.target)
 		progress = progress || o.writes <= 2
 		switch {
 		case e.created:
