@@ -71,23 +71,23 @@ func (c *informerCache) CatchUp(ctx context.Context) {
 }
 
 // CurrentObject implements extension.Cache.
-func (c *informerCache) CurrentObject(gvk schema.GroupVersionKind, unstructured bool, key client.ObjectKey) (obj metav1.Object, countSkipped func()) {
+func (c *informerCache) CurrentObject(gvk schema.GroupVersionKind, unstructured bool, key client.ObjectKey) extension.Current {
 	form := apiutil.Typed
 	if unstructured {
 		form = apiutil.Unstructured
 	}
 	k := c.findKind(kindKey{gvk, form})
 	if k == nil || c.informers.config.NewInformer != nil { // the user's informer may transform objects
-		return nil, nil
+		return extension.Current{}
 	}
 	informers, err := k.informersFor(key.Namespace)
 	if err != nil || len(informers) == 0 || informers[0].scope.Transform != nil {
-		return nil, nil
+		return extension.Current{}
 	}
 	i := informers[0]
 	decoded, _ := store.Decoded(i.consistent.Current(key)) // nil if that fails
-	obj, _ = decoded.(metav1.Object)
-	return obj, func() { i.counts.skipped.Add(1) }
+	obj, _ := decoded.(metav1.Object)
+	return extension.Current{Object: obj, DoubtedAt: i.source.Status().Resumed, CountSkipped: func() { i.counts.skipped.Add(1) }}
 }
 
 // MarkOptional implements extension.Cache.

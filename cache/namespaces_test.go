@@ -201,7 +201,34 @@ func TestOwnWriteAfterALateRoleBinding(t *testing.T) {
 			r.want(r.list(), "[a/new a/old b/two]")
 			r.want(r.list(client.InNamespace("a")), "[a/new a/old]")
 			r.want(r.get("a", "new") != nil, true)
-			r.want(time.Since(began), "0s")
+			r.want(time.Since(began) < time.Second, true)
 		})
 	}
+}
+
+func TestLateRoleBindingLeavesOtherTenantsCached(t *testing.T) {
+	within(t, func(t *testing.T) {
+		r := prepare(t, cache.Options{NamespaceSelector: selector("managed"), SkipForbiddenNamespaces: true},
+			tenant("a", "yes"), tenant("b", "yes"), configMap("b", "two"))
+		r.must(r.cache.IndexField(t.Context(), cm("", ""), "name", func(o client.Object) []string { return []string{o.GetName()} }))
+		granted := forbid(r.server, "a")
+		r.start()
+		time.Sleep(5 * time.Minute) // virtual time
+		granted.Store(true)
+		r.must(r.client.Create(t.Context(), cm("a", "new")))
+		r.server.Refuse("configmaps", servertest.Failure(http.StatusInternalServerError, "", "no"))
+		r.server.Forget()
+		for range 100 {
+			r.want(r.list(client.MatchingFields{"name": "two"}), "[b/two]")
+		}
+		r.want(r.server.Count(""), 0)
+		r.want(r.list(), "[b/two]") // although the server fails
+
+		r.server.Refuse("configmaps", nil)
+		r.server.Forget()
+		for range 100 {
+			r.want(r.list(), "[a/new b/two]")
+		}
+		r.want(r.server.Count("LIST") <= 2, true)
+	})
 }

@@ -33,11 +33,11 @@ func (k *kind) chooseWay(i *informer, ignoresOwnWrites, inAllNamespaces bool) wa
 		return fromServer
 	case i.consistent.Unconfirmed() == 0:
 		return fromStore
-	case i.mayBeGranted():
-		return fromServer
+	case !inAllNamespaces && i.mayBeGranted():
+		return fromServer // the store may be empty
 	case ignoresOwnWrites:
 		return fromStore
-	case inAllNamespaces && i.isForbidden():
+	case inAllNamespaces && i.isForbidden() && !i.mayBeGranted():
 		return fromStore // the event of the own write may never arrive
 	}
 	return withOwnWrites
@@ -135,7 +135,10 @@ func (k *kind) find(ctx context.Context, i *informer, q *store.Query, o *client.
 	inAllNamespaces := o.Namespace == AllNamespaces
 	if how := k.chooseWay(i, o.DisableReadYourWritesConsistency, inAllNamespaces); how != fromStore {
 		found, err := i.read(ctx, how, consistency.Request{Query: q})
-		if goesOn := inAllNamespaces && i.forbidden != nil && apierrors.IsForbidden(err); !goesOn {
+		// One tenant's namespace must not fail the List of all.
+		refused := i.forbidden != nil && apierrors.IsForbidden(err)
+		failedEarly := err != nil && i.mayBeGranted()
+		if skipped := refused || failedEarly; !skipped || !inAllNamespaces {
 			return found, err
 		}
 	}

@@ -213,3 +213,15 @@ func TestMetadataInformers(t *testing.T) {
 		})
 	}
 }
+
+func TestConflictingSettingsAreLogged(t *testing.T) {
+	within(t, func(t *testing.T) {
+		log := logged()
+		r := start(t, cache.Options{
+			DefaultNamespaces: map[string]cache.Config{"a": {LabelSelector: selector("x=default")}},
+			ByObject:          map[client.Object]cache.ByObject{cm("", ""): {Label: selector("x=kind")}},
+		}, configMap("a", "one", labelled("x", "default")), configMap("a", "two", labelled("x", "kind")))
+		r.want(r.list(), "[a/two]")
+		r.want(strings.Count(log(), "ByObject overrides a setting of DefaultNamespaces"), 1)
+	})
+}

@@ -55,10 +55,22 @@ func newSettings(opts *Options, scheme *runtime.Scheme) (*settings, error) {
 		if _, twice := s.byKind[gvk][form]; twice {
 			log.Log.WithName("cache").Info("A kind is in ByObject twice, and only one of the entries applies", "kind", gvk.String(), "advice", "merge them into one")
 		}
+		logOverrides(gvk, by, opts.DefaultNamespaces)
 		by.Namespaces = maps.Clone(by.Namespaces)
 		s.byKind[gvk][form] = by
 	}
 	return s, nil
+}
+
+// logOverrides names the one case in which controller-runtime gives the options another order than both libraries document.
+func logOverrides(gvk schema.GroupVersionKind, by ByObject, namespaces map[string]Config) {
+	for namespace, c := range namespaces {
+		both := []bool{by.Label != nil && c.LabelSelector != nil, by.Field != nil && c.FieldSelector != nil, by.Transform != nil && c.Transform != nil}
+		if by.Namespaces == nil && slices.Contains(both, true) {
+			log.Log.WithName("cache").Info("ByObject overrides a setting of DefaultNamespaces; in controller-runtime it is the other way round",
+				"kind", gvk.String(), "namespace", namespace, "advice", "give the setting that you want in ByObject.Namespaces")
+		}
+	}
 }
 
 // byObject returns the settings for a kind in a form. If there are none, it returns those for another form of the kind.

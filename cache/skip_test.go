@@ -4,16 +4,19 @@
 package cache_test
 
 import (
+	"net/http"
 	"testing"
 	"testing/synctest"
 	"time"
 
+	corev1 "k8s.io/api/core/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	"k8s.io/apimachinery/pkg/types"
 
 	"github.com/wherry-dev/wherry/cache"
 	"github.com/wherry-dev/wherry/client"
 	"github.com/wherry-dev/wherry/client/apiutil"
+	"github.com/wherry-dev/wherry/client/servertest"
 )
 
 // patchIsSent patches a/one with nothing, which may be skipped, and reports whether the server got that.
@@ -71,6 +74,14 @@ func TestNoWriteIsSkippedInDoubt(t *testing.T) {
 			r.server.Hold("configmaps")
 			r.must(r.live.Patch(r.Context(), cm("a", "one"), label))
 			r.want(apierrors.IsConflict(r.client.Update(r.Context(), stale)), true)
+		},
+		"a dry run has not found the object": func(r *rig) {
+			r.server.Hold("configmaps")
+			r.server.Intercept(func(*servertest.Request, serveFunc) (*http.Response, error) {
+				return nil, apierrors.NewNotFound(corev1.Resource("configmaps"), "one")
+			})
+			r.want(apierrors.IsNotFound(r.client.Patch(r.Context(), cm("a", "one"), label, client.DryRunAll)), true)
+			r.server.Intercept(nil)
 		},
 		"a live read has shown another version": func(r *rig) {
 			r.server.Hold("configmaps")
@@ -153,6 +164,7 @@ func TestSkippingGoesOnWhenTheWatchWorks(t *testing.T) {
 				r.server.Cut("configmaps")
 				time.Sleep(5 * time.Second)
 				signOfLife()
+				r.want(r.patchIsSent(), true) // the server may have been restored, and have passed the old version since
 				r.want(r.patchIsSent(), false)
 			}
 		})

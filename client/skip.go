@@ -69,10 +69,11 @@ func (s *skipper) try(req *request) (skipped *result, ended func(*result, Outcom
 		return nil, nil
 	}
 	write := &unchanged.Write{Target: target, Query: req.query.Encode(), Body: req.body, Began: time.Now()}
-	current, countSkipped := s.current(req)
+	cached := s.current(req)
+	current := cached.Object
 	if current != nil && !req.hasOtherVersion(current) {
-		if answer := s.memory.Answer(write, current); answer != nil {
-			countSkipped()
+		if answer := s.memory.Answer(write, current, cached.DoubtedAt); answer != nil {
+			cached.CountSkipped()
 			return &result{response: response{contentType: jsonType, body: answer}}, nil
 		}
 	}
@@ -86,14 +87,15 @@ func (s *skipper) try(req *request) (skipped *result, ended func(*result, Outcom
 
 // answered compares what the server has said about an object, in any request, with the cache.
 func (s *skipper) answered(req *request, last *result) {
-	if s.cache == nil || req.name == "" || req.dryRun || !s.memory.InUse() {
+	if s.cache == nil || req.name == "" || !s.memory.InUse() {
 		return
 	}
-	current, _ := s.current(&request{kind: req.kind, namespace: req.namespace, name: req.name})
+	current := s.current(&request{kind: req.kind, namespace: req.namespace, name: req.name}).Object
 	switch {
 	case current == nil:
 	case last.err != nil:
 		s.memory.Compare(current, nil)
+	case req.dryRun: // the answer is not what the server has
 	case req.subResource == "" || req.subResource == "status":
 		s.memory.Compare(current, req.writtenObject(last.response))
 	}
@@ -119,13 +121,14 @@ func (s *skipper) maySkip(req *request) bool {
 	return ptr.Deref(req.skipUnchanged, s.byDefault) && !uncached && changes && ofObject && warnsOfDrops
 }
 
-// current returns the cached object from which a write could be answered, or nil. A Go type may lack fields of the server. So
+// current returns the cached object from which a write could be answered, if there is one. A Go type may lack fields of the server. So
 // an unstructured object gets a typed one only from an apply: after an Update, the next one would remove those fields.
-func (s *skipper) current(req *request) (obj metav1.Object, countSkipped func()) {
+func (s *skipper) current(req *request) extension.Current {
 	key := ObjectKey{Namespace: req.namespace, Name: req.name}
-	obj, countSkipped = s.cache.CurrentObject(req.kind, true, key)
-	if obj == nil && (req.form != apiutil.Unstructured || req.bodyType == string(types.ApplyPatchType)) {
+	found := s.cache.CurrentObject(req.kind, true, key)
+	takesTyped := req.form != apiutil.Unstructured || req.bodyType == string(types.ApplyPatchType)
+	if found.Object == nil && takesTyped {
 		return s.cache.CurrentObject(req.kind, false, key)
 	}
-	return obj, countSkipped
+	return found
 }

@@ -21,9 +21,9 @@ type Cache interface {
 	// calls it when it becomes the leader.
 	CatchUp(context.Context)
 
-	// CurrentObject serves a client that skips writes. It returns a shared object, typed or unstructured, or nil if there is any
+	// CurrentObject serves a client that skips writes. It returns a typed or an unstructured object, unless there is any
 	// sign that the server has another. It neither waits nor starts an informer.
-	CurrentObject(kind schema.GroupVersionKind, unstructured bool, key types.NamespacedName) (obj metav1.Object, countSkipped func())
+	CurrentObject(kind schema.GroupVersionKind, unstructured bool, key types.NamespacedName) Current
 
 	// MarkOptional says that the server need not have the kind of obj. If the kind is removed, its informers keep their handlers
 	// and indexes. They get empty lists, and reads go to the server until a watch works again.
@@ -32,6 +32,16 @@ type Cache interface {
 	// ReadThrough is for the outer manager of shards, which calls it before Start. Reads start no informer for uncached kinds,
 	// but get the same result from the API server. A List that lacks an index takes it from the other cache, which may be nil.
 	ReadThrough(uncached func(kind schema.GroupKind, namespaced bool) bool, indexes func(context.Context) (Cache, error))
+}
+
+// Current is a cached object from which a write can be answered.
+type Current struct {
+	// Object is shared. It is nil if there is none.
+	Object metav1.Object
+	// DoubtedAt is when the cache may have missed a change, or zero. A write must have been sent since then before it is skipped.
+	DoubtedAt time.Time
+	// CountSkipped counts a skipped write.
+	CountSkipped func()
 }
 
 // Describer is a cache that says what it holds. C is cache.KindContents, which this package cannot import.

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"golang.org/x/time/rate"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
 
 	"github.com/wherry-dev/wherry/cache/internal/listwatch"
 	"github.com/wherry-dev/wherry/cache/internal/ownwrites"
@@ -82,9 +83,19 @@ func (r *Reader) readLive(ctx context.Context, s ownwrites.Selection) (*ownwrite
 	if s.Key() == "" {
 		defer func() { r.live.pay(len(objects)) }()
 	}
-	version, err := r.source.List(ctx, s, before.Newest(r.source.Version()), objects)
+	version, err := r.list(ctx, s, before.Newest(r.source.Version()), objects)
 	if err != nil {
 		return nil, fmt.Errorf("the cache of %s lacks an own write, and the API server does not answer instead: %w", r.gvk, err)
 	}
 	return r.writes.RecordList(objects, version, before), nil
+}
+
+// list is Source.List, and notes a refusal.
+func (r *Reader) list(ctx context.Context, s ownwrites.Selection, seen string, into map[string]ownwrites.Object) (string, error) {
+	accepted := r.accepted.Load()
+	version, err := r.source.List(ctx, s, seen, into)
+	if apierrors.IsForbidden(err) {
+		r.acceptedAtRefusal.Store(accepted)
+	}
+	return version, err
 }

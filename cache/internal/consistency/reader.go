@@ -36,7 +36,7 @@ type Reader struct {
 
 	// lateSince is when a read first waited in vain since the last event, in Unix nanoseconds, or 0.
 	lateSince atomic.Int64
-	// accepted counts own writes, and acceptedAtRefusal is its value when ReadServer was last forbidden.
+	// accepted counts own writes, and acceptedAtRefusal is its value when a live read was last forbidden.
 	accepted, acceptedAtRefusal atomic.Int64
 
 	tracksStalls atomic.Bool
@@ -86,15 +86,13 @@ func (r *Reader) ReadServer(ctx context.Context, req Request) ([]store.Item, err
 	if r.scope.HasOwnTransform() {
 		read.selection.Labels = nil // it may change them
 	}
-	objects, accepted := map[string]ownwrites.Object{}, r.accepted.Load()
-	_, err := r.source.List(ctx, read.selection, r.source.Version(), objects)
+	objects := map[string]ownwrites.Object{}
+	_, err := r.list(ctx, read.selection, r.source.Version(), objects)
 	switch {
 	case err == nil:
 		return read.findIn(&ownwrites.Fact{Objects: objects})
 	case apierrors.IsNotFound(err): // the error that the mapper has for a kind that was never installed
 		return nil, &meta.NoKindMatchError{GroupKind: r.gvk.GroupKind(), SearchedVersions: []string{r.gvk.Version}}
-	case apierrors.IsForbidden(err):
-		r.acceptedAtRefusal.Store(accepted)
 	}
 	return nil, fmt.Errorf("read %s from the API server: %w", r.gvk, err)
 }
@@ -115,7 +113,7 @@ func (r *Reader) Current(key types.NamespacedName) any {
 // Unconfirmed returns the number of own writes that the store may lack. It is a single atomic load.
 func (r *Reader) Unconfirmed() int { return r.writes.Len() }
 
-// WroteSinceRefusal reports whether the server has accepted a write since it last forbade ReadServer.
+// WroteSinceRefusal reports whether the server has accepted a write since it last forbade a live read.
 func (r *Reader) WroteSinceRefusal() bool { return r.accepted.Load() != r.acceptedAtRefusal.Load() }
 
 // OnEvent must be called for each event after the store has applied it.

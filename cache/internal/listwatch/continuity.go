@@ -22,6 +22,7 @@ const (
 type continuity struct {
 	mu        sync.Mutex
 	lastSign  time.Time // of the last list, or event of the open watch; zero after a watch has ended
+	resumed   time.Time // when a watch last began after an interruption; zero after a list
 	nextWatch time.Time // when the next watch begins if all goes well
 	untilList context.Context
 	endWait   context.CancelFunc // ends untilList
@@ -31,7 +32,7 @@ type continuity struct {
 func (c *continuity) listed() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if c.lastSign = time.Now(); c.endWait != nil {
+	if c.lastSign, c.resumed = time.Now(), (time.Time{}); c.endWait != nil {
 		c.endWait()
 		c.untilList, c.endWait = nil, nil
 	}
@@ -56,7 +57,9 @@ func (c *continuity) opened(timeout time.Duration) (direct bool) {
 		c.lastSign = time.Time{}
 	}
 	direct = !c.lastSign.IsZero() || time.Since(c.nextWatch).Abs() <= maxWatchGap
-	c.nextWatch = time.Now().Add(timeout)
+	if c.nextWatch = time.Now().Add(timeout); !direct {
+		c.resumed = time.Now()
+	}
 	return direct
 }
 
@@ -81,4 +84,10 @@ func (c *continuity) hasRecentSign(watching bool) bool {
 		return time.Since(c.lastSign) <= maxWatchGap
 	}
 	return time.Since(c.lastSign) <= maxSignAge
+}
+
+func (c *continuity) lastResumed() time.Time {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return c.resumed
 }

@@ -126,6 +126,9 @@ type Status struct {
 	Watching bool
 	// Current says that nothing casts doubt on the store: the watch has recently shown that it works, and no restore is suspected.
 	Current bool
+	// Resumed is when a watch was last resumed after an interruption, or zero if the kind was listed since. A server that was
+	// restored in that gap, and has passed the old version, looks healthy although the store has objects that it lacks.
+	Resumed time.Time
 	// ChangesLabels says that the transform has changed a label, so that the server cannot apply the label selectors of reads.
 	ChangesLabels bool
 	// Packed says that objects are stored packed.
@@ -136,7 +139,7 @@ type Status struct {
 func (s *Source) Status() Status {
 	status := Status{
 		Lists: s.lists.Load(), LiveReads: s.liveReads.Load(), Err: s.health.latestError(), Watching: s.watches.Load() > 0,
-		ChangesLabels: s.changesLabels.Load(), Packed: s.packed != nil,
+		ChangesLabels: s.changesLabels.Load(), Packed: s.packed != nil, Resumed: s.continuity.lastResumed(),
 	}
 	_, _, mayBeRestored := s.restore.counts()
 	watchWorks := status.Err == nil && s.continuity.hasRecentSign(status.Watching)

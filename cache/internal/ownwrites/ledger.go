@@ -106,7 +106,8 @@ func (l *Ledger) Lists(s Selection) []*Fact {
 		candidates = append(candidates, l.facts[s.key]...)
 	}
 	return slices.DeleteFunc(candidates, func(f *Fact) bool {
-		return f.Claim != Listed || !AtLeast(f.Version(), version) || time.Since(f.recorded) > maxListAge || !f.covers(s)
+		outdated := version != "" && !AtLeast(f.Version(), version)
+		return f.Claim != Listed || outdated || time.Since(f.recorded) > maxListAge || !f.covers(s)
 	})
 }
 

@@ -67,10 +67,12 @@ func stateOf(obj metav1.Object) uint64 {
 }
 
 // Answer returns the current object as JSON if the write would not change it and need not be repeated yet, and otherwise nil.
-func (m *Memory) Answer(w *Write, current metav1.Object) []byte {
+// Each write is sent once after doubtedAt.
+func (m *Memory) Answer(w *Write, current metav1.Object, doubtedAt time.Time) []byte {
 	body, state := w.hash(), stateOf(current)
 	last, fresh := m.recall(w)
-	if !fresh || m.isContradicted(state) || current.GetDeletionTimestamp() != nil { // any write can complete a deletion
+	doubted := !last.sent.After(doubtedAt) || m.isContradicted(state)
+	if !fresh || doubted || current.GetDeletionTimestamp() != nil { // any write can complete a deletion
 		return nil
 	}
 	compare := false
