@@ -5,7 +5,7 @@
 // need it.
 //
 // The server's responses are stored in testdata, so that the fake client can be tested without a server, and a change of the server
-// is visible as a diff. TestServer in test/conformance checks the stored responses. With -record, it writes them again.
+// is visible as a diff. TestServer in test/integration/conformance checks the stored responses. With -record, it writes them again.
 //
 // Values that differ between two runs are replaced. UIDs and resource versions become numbers in the order of their appearance, so
 // that equal values stay equal. Times become "time". Unique names become the names that the case uses. The resource version and

@@ -19,7 +19,7 @@ import (
 	"github.com/wherry-dev/wherry/test/apiserver/server"
 )
 
-// What a cluster does is tested with envtest, in the folder test/cluster. This is about starting and stopping one.
+// What a cluster does is tested with envtest, in the folder test/integration/cluster. This is about starting and stopping one.
 
 func withCluster(o *server.Options) { o.Cluster = true }
 

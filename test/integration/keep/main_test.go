@@ -6,10 +6,8 @@ package keep_test
 
 import (
 	"errors"
-	"fmt"
 	"os"
 	"testing"
-	"time"
 
 	appsv1 "k8s.io/api/apps/v1"
 	corev1 "k8s.io/api/core/v1"
@@ -23,6 +21,7 @@ import (
 	"github.com/wherry-dev/wherry/client"
 	"github.com/wherry-dev/wherry/client/log/zap"
 	"github.com/wherry-dev/wherry/test/envtest"
+	"github.com/wherry-dev/wherry/test/internal/harness"
 )
 
 var (
@@ -33,28 +32,17 @@ var (
 
 func TestMain(m *testing.M) {
 	ctrl.SetLogger(zap.New())
-	if err := run(m); err != nil {
-		fmt.Fprintln(os.Stderr, err)
-		os.Exit(1)
-	}
+	os.Exit(harness.Run(m, &envtest.Environment{CRDDirectoryPaths: []string{"testdata"}}, setUp))
 }
 
-func run(m *testing.M) (err error) {
+func setUp(admin *rest.Config) (err error) {
 	version := schema.GroupVersion{Group: "example.com", Version: "v1"}
 	scheme.AddKnownTypes(version, &Site{}, &SiteList{})
 	metav1.AddToGroupVersion(scheme, version)
 	if err := errors.Join(corev1.AddToScheme(scheme), appsv1.AddToScheme(scheme), rbacv1.AddToScheme(scheme)); err != nil {
 		return err
 	}
-	env := &envtest.Environment{ControlPlaneStartTimeout: 2 * time.Minute, CRDDirectoryPaths: []string{"testdata"}}
-	env.CRDInstallOptions.MaxTime = timeout
-	if cfg, err = env.Start(); err != nil {
-		return err
-	}
-	defer func() { err = errors.Join(err, env.Stop()) }()
-	if live, err = client.New(cfg, client.Options{Scheme: scheme, FieldOwner: "somebody"}); err != nil {
-		return err
-	}
-	m.Run()
-	return nil
+	cfg = admin
+	live, err = client.New(cfg, client.Options{Scheme: scheme, FieldOwner: "somebody"})
+	return err
 }

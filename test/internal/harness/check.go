@@ -1,0 +1,52 @@
+// SPDX-FileCopyrightText: The Wherry Authors
+// SPDX-License-Identifier: Apache-2.0
+
+package harness
+
+import (
+	"errors"
+	"testing"
+	"time"
+)
+
+const (
+	// Timeout is the time in which an expected state must be reached.
+	Timeout = time.Minute
+	// pollInterval is the time between two checks.
+	pollInterval = 20 * time.Millisecond
+)
+
+// Must ends the test if there is an error.
+func Must(t testing.TB, errs ...error) {
+	t.Helper()
+	if err := errors.Join(errs...); err != nil {
+		t.Fatal(err)
+	}
+}
+
+// Eventually waits until check returns nil. After Timeout, it ends the test with the last error.
+func Eventually(t testing.TB, what string, check func() error) {
+	t.Helper()
+	var err error
+	if !poll(Timeout, func() bool { err = check(); return err == nil }) {
+		t.Fatalf("not after %s: %s: %v", Timeout, what, err)
+	}
+}
+
+// Within waits until ok returns true. After limit, it ends the test.
+func Within(t testing.TB, limit time.Duration, what string, ok func() bool) {
+	t.Helper()
+	if !poll(limit, ok) {
+		t.Fatalf("timed out after %s: %s", limit, what)
+	}
+}
+
+// poll reports whether ok returned true before the limit.
+func poll(limit time.Duration, ok func() bool) bool {
+	for deadline := time.Now().Add(limit); !ok(); time.Sleep(pollInterval) {
+		if time.Now().After(deadline) {
+			return false
+		}
+	}
+	return true
+}

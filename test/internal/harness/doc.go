@@ -1,0 +1,6 @@
+// SPDX-FileCopyrightText: The Wherry Authors
+// SPDX-License-Identifier: Apache-2.0
+
+// Package harness has what the packages in test/integration share: it starts and stops their API server, and waits for conditions.
+// Its time limits suit a slow, busy machine.
+package harness

@@ -1,0 +1,61 @@
+// SPDX-FileCopyrightText: The Wherry Authors
+// SPDX-License-Identifier: Apache-2.0
+
+package harness
+
+import (
+	"cmp"
+	"fmt"
+	"os"
+	"testing"
+	"time"
+
+	"k8s.io/client-go/rest"
+
+	"github.com/wherry-dev/wherry/test/envtest"
+)
+
+// StartLimit is the time in which a server must be ready.
+const StartLimit = 2 * time.Minute
+
+// Run runs the tests of a package on one server, and returns the exit code for TestMain. Before the tests, it calls setUp with a
+// configuration that has all permissions. If the server does not stop cleanly, the package fails.
+func Run(m *testing.M, env *envtest.Environment, setUp func(*rest.Config) error) (code int) {
+	fail := func(step string, err error) int {
+		fmt.Fprintf(os.Stderr, "%s: %v\n", step, err)
+		return 1
+	}
+	config, err := start(env)
+	if err != nil {
+		return fail("start the API server", err)
+	}
+	defer func() {
+		if err := env.Stop(); err != nil {
+			code = fail("stop the API server", err)
+		}
+	}()
+	if err := setUp(config); err != nil {
+		return fail("set up the tests", err)
+	}
+	return m.Run()
+}
+
+// Start starts a server that runs until the test ends. It returns a configuration that has all permissions.
+func Start(t testing.TB, env *envtest.Environment) *rest.Config {
+	t.Helper()
+	config, err := start(env)
+	Must(t, err)
+	t.Cleanup(func() {
+		if err := env.Stop(); err != nil {
+			t.Error(err)
+		}
+	})
+	return config
+}
+
+func start(env *envtest.Environment) (*rest.Config, error) {
+	env.ControlPlaneStartTimeout = cmp.Or(env.ControlPlaneStartTimeout, StartLimit)
+	env.ControlPlaneStopTimeout = cmp.Or(env.ControlPlaneStopTimeout, StartLimit)
+	env.CRDInstallOptions.MaxTime = cmp.Or(env.CRDInstallOptions.MaxTime, Timeout)
+	return env.Start()
+}
