@@ -54,10 +54,11 @@ bin/wherry:
 bin/operator:
 	@go -C test/release build -o $(CURDIR)/bin/operator ./operator
 
+# BEFORE_LONG=1 leaves out the packages that make test-long runs in full.
 test: ours.mod ## The tests that find most, of every module (5 to 16 minutes on 2 cores once the API server is built); PKG=./cache RUN=TestName for some.
-	@cd test && go run ./suite -run '$(value RUN)' $(PKG)
+	@cd test && go run ./suite $(if $(BEFORE_LONG),-before-long) -run '$(value RUN)' $(PKG)
 
-test-long: ours.mod ## What make test leaves out: long forms, the race detector and the released API. CI runs both.
+test-long: ours.mod ## The packages that have a long form or need the race detector, and those that make test leaves out. CI runs both.
 	@cd test && go run ./suite -long -run '$(value RUN)' $(PKG)
 
 test-all: ours.mod ## Every test in full (20 minutes or more on 2 cores once the API server is built); PKG and RUN as above.

@@ -6,7 +6,9 @@
 // PATH. Without that variable it installs the tested versions with micromamba. From Kubernetes 1.34 on, an etcd that is too old
 // for streamed lists is replaced by one that is built from source.
 //
-//	go run ./stock [-run pattern] [./test/cache ...]
+// Packages that test little of the wire run only on the oldest version, unless they are named. ./test/... names all.
+//
+//	go run ./stock [-run pattern] [./test/integration/cache ...]
 package main
 
 import (
@@ -37,7 +39,7 @@ func run(ctx context.Context, pattern string, packages []string) (err error) {
 	if _, err := os.Stat("stock/main.go"); err != nil {
 		return errors.New("run this in the folder test of a checkout, or use make test-stock")
 	}
-	selected, err := selectSuites(packages)
+	selected, err := selectSuites(os.DirFS("."), packages)
 	if err != nil {
 		return err
 	}
@@ -62,7 +64,7 @@ func run(ctx context.Context, pattern string, packages []string) (err error) {
 		if err != nil {
 			return err
 		}
-		for _, r := range releases {
+		for _, r := range s.runsOn(releases) {
 			jobs = append(jobs, job{suite: s, release: r, program: program, pattern: pattern})
 		}
 	}

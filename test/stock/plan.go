@@ -5,6 +5,7 @@ package main
 
 import (
 	"fmt"
+	"io/fs"
 	"path"
 	"slices"
 	"strings"
@@ -16,6 +17,9 @@ type suite struct {
 	dir     string // relative to the folder test
 	omitted []omission
 	ports   *sync.Mutex // is held while a suite with fixed ports runs; nil for the others
+	// oldestOnly is for suites that test little of the wire. The embedded server has the newest version, so they run at both ends of
+	// the supported range.
+	oldestOnly bool
 }
 
 // omission is a suite, test or subtest that cannot run on a stock server.
@@ -35,12 +39,12 @@ const (
 	behaviour = "TestBehaviour/ours/cases/"
 )
 
-// suites are the packages that run, the slowest first.
+// suites are the packages that need settings, the slowest first. All others in test/integration run in full on every release.
 var suites = []suite{
 	{dir: "bench/stock", omitted: []omission{
 		{name: "TestCurrentEtcd", reason: "needs a server that streams lists", before: streamsLists},
 	}},
-	{dir: "replicaset", omitted: []omission{
+	{dir: "integration/replicaset", oldestOnly: true, omitted: []omission{
 		{name: "TestFaults", reason: needsSnapshots},
 		{name: behaviour + "a_new_ReplicaSet_with_the_name_of_a_deleted_one", reason: needsCollector},
 		{name: behaviour + "background_deletion_deletes_the_pods", reason: needsCollector},
@@ -52,25 +56,23 @@ var suites = []suite{
 		{name: behaviour + "pods_with_finalizers_are_counted_as_terminating", reason: needsCount, before: 35},
 		{name: behaviour + "refused_deletions_are_reported_and_retried", reason: "needs ValidatingAdmissionPolicy", before: 30},
 	}},
-	{dir: "cache", omitted: []omission{
+	{dir: "integration/cache", omitted: []omission{
 		{name: "TestTerminatingNamespace", reason: needsDeletion},
 	}},
-	{dir: "manager"},
-	{dir: "examples", ports: &sync.Mutex{}, omitted: []omission{
+	{dir: "integration/manager", oldestOnly: true},
+	{dir: "integration/examples", oldestOnly: true, ports: &sync.Mutex{}, omitted: []omission{
 		{name: "TestReplicaSetInACluster", reason: needsCluster},
 		{name: "TestReplicaSetRefusesARival", reason: needsCluster},
 	}},
-	{dir: "tenants"},
-	{dir: "webhook"},
-	{dir: "controller"},
-	{dir: "client"},
-	{dir: "integration/keep"},
+	{dir: "integration/tenants", oldestOnly: true},
+	{dir: "integration/controller", oldestOnly: true},
 }
 
-// omittedSuites are the other packages that start a server.
+// omittedSuites are the packages that do not run although they start a server or are in test/integration.
 var omittedSuites = []omission{
-	{name: "cluster", reason: needsCluster},
-	{name: "conformance", reason: "compares with answers that were recorded on the embedded server's version of Kubernetes"},
+	{name: "integration/cluster", reason: needsCluster},
+	{name: "integration/conformance", reason: "compares with answers that were recorded on the embedded server's version of Kubernetes"},
+	{name: "integration/debugpage", reason: "needs no API server"},
 	{name: "envtest", reason: "tests how the embedded server is built and started"},
 	{name: "fault", reason: needsSnapshots},
 }
@@ -80,22 +82,53 @@ func (s suite) omissions(minor int) []omission {
 	return slices.DeleteFunc(slices.Clone(s.omitted), func(o omission) bool { return o.before != 0 && minor >= o.before })
 }
 
-// selectSuites returns the suites in folders such as ./test/cache, or all of them if there is none.
-func selectSuites(folders []string) ([]suite, error) {
-	if len(folders) == 0 {
-		return suites, nil
+// allSuites returns the listed suites, and one for each other folder in test/integration that is not omitted. The tests are below
+// the folder test.
+func allSuites(test fs.FS) ([]suite, error) {
+	files, err := fs.Glob(test, "integration/*/*_test.go")
+	all := slices.Clone(suites)
+	for _, file := range files {
+		dir := path.Dir(file)
+		listed := slices.ContainsFunc(all, func(s suite) bool { return s.dir == dir })
+		if !listed && !slices.ContainsFunc(omittedSuites, func(o omission) bool { return o.name == dir }) {
+			all = append(all, suite{dir: dir})
+		}
+	}
+	return all, err
+}
+
+// selectSuites returns the suites in folders such as ./test/integration/cache, or all of them if there is none. A suite that is named
+// runs on every release, and ./test/... names all.
+func selectSuites(test fs.FS, folders []string) ([]suite, error) {
+	all, err := allSuites(test)
+	if err != nil || len(folders) == 0 {
+		return all, err
 	}
 	var known []string
-	for _, s := range suites {
+	for i, s := range all {
+		all[i].oldestOnly = false
 		known = append(known, "./test/"+s.dir)
 	}
 	var selected []suite
 	for _, folder := range folders {
-		i := slices.Index(known, "./"+path.Clean(folder))
+		name := "./" + path.Clean(folder)
+		if name == "./test/..." {
+			return all, nil
+		}
+		// The folders of test/integration were once in test, and those names keep working.
+		i := slices.IndexFunc(known, func(k string) bool { return name == k || name == strings.Replace(k, "/integration/", "/", 1) })
 		if i < 0 {
 			return nil, fmt.Errorf("%s has no tests for a stock server: name one of %s", folder, strings.Join(known, ", "))
 		}
-		selected = append(selected, suites[i])
+		selected = append(selected, all[i])
 	}
 	return selected, nil
+}
+
+// runsOn returns those of the releases on which the suite runs.
+func (s suite) runsOn(releases []release) []release {
+	if !s.oldestOnly {
+		return releases
+	}
+	return []release{slices.MinFunc(releases, func(a, b release) int { return a.minor - b.minor })}
 }

@@ -4,46 +4,97 @@
 package main
 
 import (
+	"io/fs"
 	"os"
+	"path"
 	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
+	"testing/fstest"
 )
 
 // TestPlanIsComplete checks that each package that starts a server runs or has a reason not to, and that omitted tests exist.
 func TestPlanIsComplete(t *testing.T) {
-	files, err := filepath.Glob("../*/*_test.go")
-	if err != nil || len(files) == 0 {
-		t.Fatalf("no tests found: %v", err)
-	}
+	test := os.DirFS("..")
 	sources := map[string]string{}
-	for _, file := range files {
-		text, err := os.ReadFile(file)
+	for _, pattern := range []string{"*/*_test.go", "integration/*/*_test.go", "integration/*/*/*_test.go", "bench/stock/*_test.go"} {
+		files, err := fs.Glob(test, pattern)
 		if err != nil {
 			t.Fatal(err)
 		}
-		sources[filepath.Base(filepath.Dir(file))] += string(text)
+		for _, file := range files {
+			text, err := fs.ReadFile(test, file)
+			if err != nil {
+				t.Fatal(err)
+			}
+			sources[path.Dir(file)] += string(text)
+		}
 	}
 	delete(sources, "stock")
+	all, err := allSuites(test)
+	if err != nil {
+		t.Fatal(err)
+	}
 	for dir, source := range sources {
-		planned := slices.ContainsFunc(suites, func(s suite) bool { return s.dir == dir }) ||
+		planned := slices.ContainsFunc(all, func(s suite) bool { return s.dir == dir }) ||
 			slices.ContainsFunc(omittedSuites, func(o omission) bool { return o.name == dir })
 		if strings.Contains(source, "&envtest.Environment{") && !planned {
 			t.Errorf("test/%s starts a server: add it to suites or omittedSuites", dir)
 		}
 	}
-	scenarios, err := os.ReadFile("../bench/stock/server_test.go")
-	if err != nil {
-		t.Fatal(err)
-	}
-	sources["bench/stock"] = string(scenarios)
-	for _, s := range suites {
+	for _, s := range all {
+		if sources[s.dir] == "" {
+			t.Errorf("test/%s has no tests", s.dir)
+		}
 		for _, o := range s.omitted {
 			if test, _, _ := strings.Cut(o.name, "/"); !strings.Contains(sources[s.dir], "func "+test+"(") {
 				t.Errorf("test/%s has no %s to leave out", s.dir, test)
 			}
 		}
+	}
+}
+
+func TestReleasesOfSuites(t *testing.T) {
+	test := fstest.MapFS{}
+	for _, name := range []string{"client", "cluster", "keep", "new", "webhook"} {
+		test["integration/"+name+"/main_test.go"] = &fstest.MapFile{}
+	}
+	for _, c := range []struct {
+		named, dir string
+		want       []int
+	}{
+		{"", "bench/stock", []int{34, 29}},
+		{"", "integration/cache", []int{34, 29}},
+		{"", "integration/client", []int{34, 29}},
+		{"", "integration/keep", []int{34, 29}},
+		{"", "integration/webhook", []int{34, 29}},
+		{"", "integration/new", []int{34, 29}},
+		{"", "integration/manager", []int{29}},
+		{"", "integration/cluster", nil},
+		{"./test/...", "integration/manager", []int{34, 29}},
+		{"./test/integration/manager", "integration/manager", []int{34, 29}},
+		{"./test/manager/", "integration/manager", []int{34, 29}},
+		{"./test/manager", "integration/cache", nil},
+	} {
+		selected, err := selectSuites(test, strings.Fields(c.named))
+		if err != nil {
+			t.Fatal(err)
+		}
+		var got []int
+		for _, s := range selected {
+			for _, r := range s.runsOn([]release{{minor: 34}, {minor: 29}}) {
+				if s.dir == c.dir {
+					got = append(got, r.minor)
+				}
+			}
+		}
+		if !slices.Equal(got, c.want) {
+			t.Errorf("PKG=%s: %s runs on %v, want %v", c.named, c.dir, got, c.want)
+		}
+	}
+	if _, err := selectSuites(test, []string{"./test/cluster"}); err == nil {
+		t.Error("a package that cannot run on a stock server was accepted")
 	}
 }
 

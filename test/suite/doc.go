@@ -6,8 +6,11 @@
 // run each of them alone.
 //
 //	suite                      the short form of the tests, as in make test
-//	suite -long                what the short form leaves out, as in make test-long
+//	suite -long                long forms, the race detector and the remaining packages, as in make test-long
+//	suite -before-long         the short form without the packages of -long, as in CI
 //	suite -all                 all tests, as in make test-all
 //	suite [-long | -all] [-run TEST] PACKAGE...
 //	                           only these packages, such as ./cache
+//
+// With -n, it prints the plan and runs nothing. The table in table.go says how each package is tested.
 package main

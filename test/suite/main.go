@@ -11,6 +11,8 @@ import (
 	"os"
 	"os/signal"
 	"path/filepath"
+	"slices"
+	"strings"
 	"time"
 
 	"github.com/wherry-dev/wherry/test/envtest/program"
@@ -19,7 +21,9 @@ import (
 
 func main() {
 	all := flag.Bool("all", false, "run every test in full")
-	long := flag.Bool("long", false, "run what the short form leaves out")
+	long := flag.Bool("long", false, "run long forms, the race detector, and the packages that the short form leaves out")
+	beforeLong := flag.Bool("before-long", false, "leave out of the short form what -long runs in full")
+	dry := flag.Bool("n", false, "print the plan, and run nothing")
 	run := flag.String("run", "", "run only the tests that match this `pattern`, as go test -run does")
 	flag.Parse()
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt)
@@ -30,8 +34,10 @@ func main() {
 		m = fullMode
 	case *long:
 		m = longMode
+	case *beforeLong:
+		m = beforeLongMode
 	}
-	if err := runSuite(ctx, m, *run, flag.Args()); err != nil {
+	if err := runSuite(ctx, m, *run, flag.Args(), *dry); err != nil {
 		fmt.Fprintln(os.Stderr, err)
 		os.Exit(1)
 	}
@@ -40,7 +46,7 @@ func main() {
 // errFailed is returned if tests failed. The report has already printed them.
 var errFailed = errors.New("FAIL")
 
-func runSuite(ctx context.Context, m mode, pattern string, packages []string) error {
+func runSuite(ctx context.Context, m mode, pattern string, packages []string, dry bool) error {
 	root, err := filepath.Abs("..")
 	if err != nil {
 		return err
@@ -48,12 +54,17 @@ func runSuite(ctx context.Context, m mode, pattern string, packages []string) er
 	if _, err := os.Stat(filepath.Join(root, "test", "suite", "main.go")); err != nil {
 		return errors.New("run this in the folder test of a checkout, or use make test")
 	}
-	steps := m.plan
-	if len(packages) > 0 {
-		if steps, err = selectSteps(steps, root, packages); err != nil {
-			return err
+	steps, err := plan(root, m, packages)
+	if err != nil {
+		return err
+	}
+	if dry {
+		for _, s := range steps {
+			fmt.Printf("%s\n  in %s: %s\n", s.name, s.dir, strings.Join(slices.Concat(s.flags, s.packages), " "))
 		}
-	} else {
+		return nil
+	}
+	if len(packages) == 0 {
 		fmt.Println(m.announcement, "The API server is built first if it is not there: 5 to 16 minutes more.")
 	}
 	out := progress.New(os.Stdout)
@@ -71,7 +82,6 @@ func runSuite(ctx context.Context, m mode, pattern string, packages []string) er
 		r.silence, r.stderr = 0, out
 	}
 	for _, s := range steps {
-		s.flags = append([]string{"-vet=" + m.vet}, s.flags...)
 		if err := s.run(ctx, root, pattern, r); err != nil {
 			return err
 		}
@@ -82,18 +92,3 @@ func runSuite(ctx context.Context, m mode, pattern string, packages []string) er
 	}
 	return nil
 }
-
-// mode is a way to run the suite.
-type mode struct {
-	plan         []step
-	all          bool   // without -short
-	vet          string // the value of go test -vet
-	announcement string // what a whole run does and how long it takes
-}
-
-var (
-	shortMode = mode{shortPlan, false, "off", "Running the short form of the tests: 5 to 16 minutes on 2 cores; make test-all runs everything."}
-	// CI vets in make lint.
-	longMode = mode{longPlan, true, "off", "Running what make test leaves out: 15 minutes or more on 2 cores."}
-	fullMode = mode{fullPlan, true, "all", "Running every test in full: 20 minutes or more on 2 cores."}
-)

@@ -6,6 +6,7 @@ package main
 import (
 	"errors"
 	"fmt"
+	"go/build"
 	"io/fs"
 	"os"
 	"path"
@@ -14,107 +15,153 @@ import (
 	"strings"
 )
 
-// onWherry builds the bench module with Wherry instead of controller-runtime. The Makefile writes the file.
-var onWherry = []string{"-mod=mod", "-modfile=../../bin/ours.mod"}
-
-// shortPlan is what make test runs: the most important tests of each module.
-//
-// It leaves out the race detector, which would compile client-go again, and examples/tracing, which needs more modules. The tests of
-// the API server program are not included: linking them takes a minute, and the integration tests use the program too.
-var shortPlan = []step{
-	{name: "Root module", dir: ".", packages: everything},
-	{name: "Integration tests", dir: "test", flags: waiting, packages: append([]string{"./envtest"}, everything...)}, // the slowest first
-	{name: "Storage of the API server", dir: "test/apiserver", packages: []string{"./storage/...", "./facade", "./identity", "./nodes", "./private"}},
-	{name: "First operator of the README", dir: "examples/greeter", packages: everything},
-	{name: "Scaffold of an operator", dir: "examples/operator", packages: everything},
-	{name: "Behaviour cases", dir: "test/bench", flags: onWherry, packages: []string{"./behaviour"}},
-	{name: "Import paths of controller-runtime", dir: "compat", packages: everything},
-	{name: "Exported API", dir: "test/apiparity", packages: []string{"."}},
-	{name: "The wherry command", dir: "cmd/wherry", packages: everything},
-	{name: "Releases", dir: "test/release", packages: everything},
+// plan returns the calls of go test for a mode. Patterns such as ./cache or ./client/... select packages, relative to the root of the
+// repository. Without patterns, the plan is a whole run.
+func plan(root string, m mode, patterns []string) ([]step, error) {
+	members, err := groupMembers(root)
+	if err != nil {
+		return nil, err
+	}
+	wanted, err := selectPackages(root, patterns)
+	if err != nil {
+		return nil, err
+	}
+	inWholeRun := map[string]bool{}
+	for i, g := range table {
+		for _, folder := range members[i] {
+			inWholeRun[folder] = inWholeRun[folder] || m.runs(g)
+		}
+	}
+	var steps []step
+	for i, g := range table {
+		for _, folder := range members[i] {
+			named := slices.Contains(wanted, folder)
+			selected := named || len(patterns) == 0
+			// A package that was asked for is tested in every mode.
+			onRequest := named && !inWholeRun[folder] && !g.again
+			if (selected && m.runs(g)) || onRequest {
+				steps = addPackage(steps, m, g, folder)
+			}
+		}
+	}
+	return steps, nil
 }
 
-// longPlan is what make test-long runs, and CI after make test: the packages that shortPlan lacks, and those to which the long form
-// or the race detector adds something.
-var longPlan = []step{
-	{name: "Released API", dir: "test/apiparity", packages: []string{"./released"}},
-	{name: "Root module, with the race detector", dir: ".", flags: []string{"-race"},
-		packages: []string{"./cache/...", "./client/...", "./cluster/...", "./controller/...", "./examples/...", "./manager/...", "./webhook/..."}},
-	{name: "Integration tests, with the race detector", dir: "test", flags: append(waiting, "-race"),
-		packages: []string{"./fault", "./replicaset", "./manager", "./cache", "./controller", "./debugpage", "./webhook"}}, // the slowest first
-	{name: "API server, and the long form of its storage", dir: "test/apiserver", flags: []string{noSimulation}, packages: []string{"./program", "./storage/file"}},
-	{name: "Storage, with the race detector", dir: "test/apiserver", flags: []string{"-race", "-short", noSimulation}, packages: []string{"./storage/file"}},
-	{name: "Tracing with OpenTelemetry", dir: "examples/tracing", packages: everything},
-	{name: "First operator of the README, with every fault", dir: "examples/greeter", flags: onlyFaults, packages: everything},
-	{name: "Scaffold of an operator, with every fault", dir: "examples/operator", flags: onlyFaults, packages: everything},
-	{name: "Behaviour cases, on controller-runtime, and both libraries side by side", dir: "test/bench", flags: waiting, packages: everything},
-	{name: "Releases", dir: "test/release", packages: everything},
+// addPackage adds a package to the last step if that has the same module and flags, so that they run in parallel. Otherwise it
+// adds a step.
+func addPackage(steps []step, m mode, g group, folder string) []step {
+	name, flags := g.name, append([]string{"-vet=" + m.vet}, g.flags...)
+	if m.race(g) {
+		name, flags = name+", with the race detector", append(flags, "-race")
+	}
+	if n := len(steps); n == 0 || steps[n-1].dir != g.dir || !slices.Equal(steps[n-1].flags, flags) {
+		steps = append(steps, step{name: name, dir: g.dir, flags: flags})
+	}
+	last := &steps[len(steps)-1]
+	if !strings.HasSuffix(last.name, name) {
+		last.name += "; " + name
+	}
+	relative := strings.TrimPrefix(folder+"/", g.dir+"/")
+	last.packages = append(last.packages, "./"+strings.TrimSuffix(relative, "/"))
+	return steps
 }
 
-// fullPlan is what make test-all runs. Packages that link Kubernetes itself are not built with the race detector.
-var fullPlan = []step{
-	{name: "Root module", dir: ".", flags: []string{"-race"}, packages: everything},
-	{name: "Integration tests", dir: "test", flags: append(waiting, "-race"), packages: append([]string{"./fault"}, everything...)}, // the slowest first
-	{name: "API server", dir: "test/apiserver", packages: []string{".", "./controllers", "./facade", "./identity", "./nodes", "./private", "./program", "./server"}},
-	{name: "Storage of the API server", dir: "test/apiserver", flags: []string{"-race"}, packages: []string{"./storage/..."}},
-	{name: "First operator of the README", dir: "examples/greeter", packages: everything},
-	{name: "Tracing with OpenTelemetry", dir: "examples/tracing", packages: everything},
-	{name: "Scaffold of an operator", dir: "examples/operator", packages: everything},
-	{name: "Behaviour cases, on controller-runtime, and both libraries side by side", dir: "test/bench", packages: everything},
-	{name: "Behaviour cases, on Wherry", dir: "test/bench", flags: onWherry, packages: []string{"./behaviour"}},
-	{name: "Import paths of controller-runtime", dir: "compat", packages: everything},
-	{name: "Exported API", dir: "test/apiparity", packages: everything},
-	{name: "The wherry command", dir: "cmd/wherry", packages: everything},
-	{name: "Releases", dir: "test/release", packages: everything},
+// groupMembers returns the folders of the packages of each group in the table.
+func groupMembers(root string) ([][]string, error) {
+	members := make([][]string, len(table))
+	taken := map[string]bool{}
+	for i, g := range table {
+		for _, pattern := range g.packages {
+			folders, err := packageFolders(root, path.Join(g.dir, pattern))
+			if err != nil {
+				return nil, fmt.Errorf("the group %q in test/suite/table.go: %w", g.name, err)
+			}
+			for _, folder := range folders {
+				if g.again || !taken[folder] {
+					members[i] = append(members[i], folder)
+				}
+				taken[folder] = taken[folder] || !g.again
+			}
+		}
+	}
+	return members, nil
 }
 
-// waiting runs the tests of more packages in parallel than there are processors, because they often wait for servers.
-var waiting = []string{"-p=4"}
-
-// onlyFaults selects the one test of an example that has a long form.
-var onlyFaults = []string{"-run=^TestFaults$"}
-
-// noSimulation leaves out a test that does the same in each run. make soak runs it with new seeds.
-const noSimulation = "-skip=^TestSimulatedCrashes$"
-
-// everything matches all packages of a module.
-var everything = []string{"./..."}
-
-// covers reports whether the step tests the package in a folder, relative to the root of the repository.
-func (s step) covers(folder string) bool {
-	return slices.ContainsFunc(s.packages, func(pattern string) bool {
-		below, all := strings.CutSuffix(pattern, "/...")
-		tested := path.Join(s.dir, below)
-		return folder == tested || all && (tested == "." || strings.HasPrefix(folder, tested+"/"))
-	})
-}
-
-// selectSteps returns the steps that test the packages in these folders, relative to the root of the repository, such as ./cache or
-// ./client/...
-func selectSteps(plan []step, root string, patterns []string) ([]step, error) {
-	var selected []step
+// selectPackages returns the folders of the packages that the patterns of a user match.
+func selectPackages(root string, patterns []string) ([]string, error) {
+	var selected []string
 	for _, pattern := range patterns {
-		folder, all := strings.CutSuffix(path.Clean(filepath.ToSlash(pattern)), "/...")
-		module, err := moduleFolder(root, folder)
-		if err != nil {
-			return nil, err
+		for _, current := range currentPatterns(root, path.Clean(filepath.ToSlash(pattern))) {
+			folders, err := packageFolders(root, current)
+			if err != nil {
+				return nil, err
+			}
+			module, err := moduleFolder(root, folders[0])
+			if err != nil {
+				return nil, err
+			}
+			if !slices.ContainsFunc(table, func(g group) bool { return g.dir == module }) {
+				return nil, fmt.Errorf("%s: no step of the suite tests its module", pattern)
+			}
+			selected = append(selected, folders...)
 		}
-		ofModule := func(s step) bool { return s.dir == module }
-		i := slices.IndexFunc(plan, func(s step) bool { return ofModule(s) && s.covers(folder) })
-		if i < 0 {
-			i = slices.IndexFunc(plan, ofModule)
-		}
-		if i < 0 {
-			return nil, fmt.Errorf("%s: no step of the suite tests its module", pattern)
-		}
-		s := plan[i]
-		s.packages = []string{"./" + strings.TrimPrefix(strings.TrimPrefix(folder, module), "/")}
-		if all {
-			s.packages[0] += "/..."
-		}
-		selected = append(selected, s)
 	}
 	return selected, nil
+}
+
+// currentPatterns keeps patterns working whose tests have moved: from the root to test/repository, and from test to test/integration.
+func currentPatterns(root, pattern string) []string {
+	if pattern == "." {
+		return []string{".", "test/repository"}
+	}
+	if rest, inTestFolder := strings.CutPrefix(pattern, "test/"); inTestFolder {
+		name, _, _ := strings.Cut(rest, "/")
+		if _, err := os.Stat(filepath.Join(root, "test", "integration", name)); err == nil && name != "..." {
+			return []string{"test/integration/" + rest}
+		}
+	}
+	return []string{pattern}
+}
+
+// packageFolders returns the folders of the packages that a clean pattern matches, at least one. As for go test, "..." does not match
+// packages in other modules.
+func packageFolders(root, pattern string) (folders []string, err error) {
+	top, recursive := pattern, path.Base(pattern) == "..."
+	if recursive {
+		top = path.Dir(pattern)
+	}
+	module, err := moduleFolder(root, top)
+	if err != nil {
+		return nil, err
+	}
+	err = fs.WalkDir(os.DirFS(root), top, func(folder string, d fs.DirEntry, err error) error {
+		if err != nil || !d.IsDir() {
+			return err
+		}
+		if folder != top && (!recursive || isIgnored(d.Name())) {
+			return fs.SkipDir
+		}
+		if m, err := moduleFolder(root, folder); err != nil {
+			return err
+		} else if m != module {
+			return fs.SkipDir
+		}
+		// Any other error is left to go test, which explains it.
+		_, err = build.ImportDir(filepath.Join(root, folder), 0)
+		if _, empty := errors.AsType[*build.NoGoError](err); !empty {
+			folders = append(folders, folder)
+		}
+		return nil
+	})
+	if err == nil && len(folders) == 0 {
+		err = fmt.Errorf("./%s matches no Go package", pattern)
+	}
+	return folders, err
+}
+
+// isIgnored reports whether the go command ignores folders with this name.
+func isIgnored(name string) bool {
+	return name == "testdata" || name == "vendor" || strings.HasPrefix(name, ".") || strings.HasPrefix(name, "_")
 }
 
 // moduleFolder returns the folder of the module that contains a package.

@@ -16,11 +16,8 @@ import (
 
 const root = "../.."
 
-// TestPlansAreComplete checks that the plans contain each package with tests.
-func TestPlansAreComplete(t *testing.T) {
-	onlyInFull := []string{"test/apiserver/program", "test/bench", "test/bench/failures", "test/bench/manager", "test/bench/stock",
-		"test/bench/programs/operator", "examples/tracing", "test/apiparity/released"}
-	seen := map[string]bool{}
+// foldersWithTests returns the folders with test files, in all modules. It shares no code with the plan.
+func foldersWithTests(t *testing.T) (folders []string) {
 	err := fs.WalkDir(os.DirFS(root), ".", func(name string, d fs.DirEntry, err error) error {
 		if err != nil {
 			return err
@@ -28,34 +25,80 @@ func TestPlansAreComplete(t *testing.T) {
 		if d.IsDir() && (d.Name() == "testdata" || d.Name() == "bin" || strings.HasPrefix(d.Name(), ".") && name != ".") {
 			return fs.SkipDir
 		}
-		folder := path.Dir(name)
-		if !strings.HasSuffix(name, "_test.go") || seen[folder] {
-			return nil
-		}
-		seen[folder] = true
-		module, err := moduleFolder(root, folder)
-		if err != nil {
-			return err
-		}
-		in := func(plan []step) bool {
-			return slices.ContainsFunc(plan, func(s step) bool { return s.dir == module && s.covers(folder) })
-		}
-		if !in(fullPlan) {
-			t.Errorf("make test-all does not test %s", folder)
-		}
-		if !in(longPlan) && (!in(shortPlan) || hasLongForm(t, folder)) {
-			t.Errorf("CI does not run all tests of %s: add it to longPlan", folder)
-		}
-		if listed := slices.Contains(onlyInFull, folder); in(shortPlan) == listed {
-			t.Errorf("%s is in make test: %v, in the list of packages that are not: %v", folder, in(shortPlan), listed)
+		if strings.HasSuffix(name, "_test.go") && !slices.Contains(folders, path.Dir(name)) {
+			folders = append(folders, path.Dir(name))
 		}
 		return nil
 	})
 	if err != nil {
 		t.Fatal(err)
 	}
-	if len(seen) < 60 {
-		t.Errorf("only %d packages with tests were found", len(seen))
+	if len(folders) < 60 {
+		t.Errorf("only %d packages with tests were found", len(folders))
+	}
+	return folders
+}
+
+// runsOf returns how often a whole run tests each folder.
+func runsOf(t *testing.T, m mode) map[string]int {
+	steps, err := plan(root, m, nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+	runs := map[string]int{}
+	for _, s := range steps {
+		for _, p := range s.packages {
+			runs[path.Join(s.dir, p)]++
+		}
+	}
+	return runs
+}
+
+// TestCIRunsEachPackageOnce checks that CI runs each package with tests, in its long form if it has one.
+func TestCIRunsEachPackageOnce(t *testing.T) {
+	exceptions := map[string]int{
+		"test/bench/stock":            0, // make test-stock runs it
+		"test/bench/behaviour":        2, // on both libraries
+		"test/apiserver/storage/file": 2, // in full, and with the race detector
+	}
+	first, long, full := runsOf(t, beforeLongMode), runsOf(t, longMode), runsOf(t, fullMode)
+	for _, folder := range foldersWithTests(t) {
+		want, excepted := exceptions[folder]
+		if !excepted {
+			want = 1
+		}
+		if got := first[folder] + long[folder]; got != want {
+			t.Errorf("CI runs the tests of %s %d times, want %d: see table.go", folder, got, want)
+		}
+		if long[folder] == 0 && hasLongForm(t, folder) {
+			t.Errorf("CI does not run the long form of %s: its group in table.go needs inLong", folder)
+		}
+		if full[folder] == 0 {
+			t.Errorf("make test-all does not test %s", folder)
+		}
+	}
+}
+
+func TestCIRunsAllSteps(t *testing.T) {
+	script, err := os.ReadFile(filepath.Join(root, ".ci", "run"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	got := regexp.MustCompile(`(?m)^step \S+`).FindAllString(string(script), -1)
+	if want := []string{"step test", "step test-long", "step test-stock", "step lint"}; !slices.Equal(got, want) {
+		t.Errorf(".ci/run has %q, want %q", got, want)
+	}
+}
+
+// TestShortModeLeavesOutLittle checks that a package is missing from make test only by choice.
+func TestShortModeLeavesOutLittle(t *testing.T) {
+	leftOut := []string{"test/apiserver/program", "test/bench", "test/bench/admission", "test/bench/failures", "test/bench/manager",
+		"test/bench/stock", "test/bench/programs/operator", "examples/tracing", "test/apiparity/released"}
+	short := runsOf(t, shortMode)
+	for _, folder := range foldersWithTests(t) {
+		if runs, listed := short[folder] > 0, slices.Contains(leftOut, folder); runs == listed {
+			t.Errorf("%s is in make test: %v, in the list of packages that are not: %v", folder, runs, listed)
+		}
 	}
 }
 
@@ -74,27 +117,41 @@ func hasLongForm(t *testing.T, folder string) bool {
 	})
 }
 
-func TestSelectSteps(t *testing.T) {
-	for _, c := range []struct{ pattern, dir, pkg, flag string }{
-		{"./cache", ".", "./cache", ""},
-		{"client/...", ".", "./client/...", ""},
-		{"./test/cache/", "test", "./cache", ""},
-		{"./test/apiserver/program", "test/apiserver", "./program", ""},
-		{".", ".", "./", ""},
-		{"./compat", "compat", "./", ""},
+func TestPlanOfNamedPackages(t *testing.T) {
+	for _, c := range []struct {
+		mode          mode
+		pattern, want string
+	}{
+		{shortMode, "./cache", ". ./cache;"},
+		{shortMode, "client/log/...", ". ./client/log ./client/log/zap;"},
+		{shortMode, "./test/integration/cache", "test ./integration/cache;"},
+		{shortMode, "./test/cache/", "test ./integration/cache;"},
+		{shortMode, "./test/webhook/...", "test ./integration/webhook;"},
+		{shortMode, "./test/apiserver/program", "test/apiserver ./program;"},
+		{shortMode, "./test/bench/behaviour", "test/bench -mod=mod -modfile=../../bin/ours.mod ./behaviour;"},
+		{shortMode, ".", ". ./;test ./repository;"},
+		{shortMode, "./compat", "compat ./;"},
+		{beforeLongMode, "./cache", ". ./cache;"},
+		{longMode, "./test/manager", "test -race ./integration/manager;"},
+		{longMode, "./test/client", "test ./integration/client;"},
+		{fullMode, "./test/client", "test -race ./integration/client;"},
 	} {
-		steps, err := selectSteps(shortPlan, root, []string{c.pattern})
+		steps, err := plan(root, c.mode, []string{c.pattern})
 		if err != nil {
 			t.Errorf("%s: %v", c.pattern, err)
 			continue
 		}
-		s := steps[0]
-		if s.dir != c.dir || !slices.Equal(s.packages, []string{c.pkg}) || (c.flag != "") != slices.Contains(s.flags, "-race") {
-			t.Errorf("%s: go test %v %v in %s", c.pattern, s.flags, s.packages, s.dir)
+		got := ""
+		for _, s := range steps {
+			flags := slices.DeleteFunc(s.flags, func(f string) bool { return f == "-p=4" || strings.HasPrefix(f, "-vet=") })
+			got += strings.Join(slices.Concat([]string{s.dir}, flags, s.packages), " ") + ";"
+		}
+		if got != c.want {
+			t.Errorf("%s: got %q, want %q", c.pattern, got, c.want)
 		}
 	}
-	for _, pattern := range []string{"./nowhere", "../outside", "/tmp"} {
-		if _, err := selectSteps(shortPlan, root, []string{pattern}); err == nil {
+	for _, pattern := range []string{"./nowhere", "../outside", "/tmp", "./docs", "./test/release/testdata/memo/cmd"} {
+		if _, err := plan(root, shortMode, []string{pattern}); err == nil {
 			t.Errorf("%s was accepted", pattern)
 		}
 	}

@@ -16,7 +16,7 @@ func TestModulesShareVersions(t *testing.T) {
 	if want["k8s.io/client-go"] == "" {
 		t.Fatalf("client-go is not among the requirements of the root module: %v", want)
 	}
-	for _, s := range fullPlan {
+	for _, s := range table {
 		got := requirements(t, s.dir)
 		if got["github.com/wherry-dev/wherry"] == "" {
 			continue

@@ -1,0 +1,69 @@
+// SPDX-FileCopyrightText: The Wherry Authors
+// SPDX-License-Identifier: Apache-2.0
+
+package main
+
+// group is a row of the table: packages of one module that are tested in the same way.
+type group struct {
+	name     string
+	dir      string   // the module's folder, relative to the root of the repository
+	packages []string // patterns as for go test, the slowest first
+	in       targets
+	race     bool     // with the race detector, except in make test, where it would compile client-go again
+	flags    []string // for go test
+	again    bool     // the packages belong to another group too, which tests them in another way
+}
+
+// targets is a set of make targets. make test-all runs every group.
+type targets int
+
+const (
+	inTest  targets = 1 << iota // make test, with -short
+	inLong                      // make test-long, without -short
+	inStock                     // make test-stock, which has its own plan
+)
+
+// table says how each package is tested. A package belongs to the first group that matches it.
+//
+// A group needs inLong if its tests have a long form or need the race detector. CI then runs it only there.
+var table = []group{
+	{name: "Root module", dir: ".", packages: everything, in: inTest | inLong, race: true},
+
+	{name: "envtest and sequential integration tests", dir: "test", in: inTest, flags: waiting, packages: []string{"./envtest",
+		"./integration/cluster", "./integration/examples", "./integration/tenants", "./integration/conformance", "./integration/client"}},
+	{name: "Concurrent integration tests", dir: "test", in: inTest | inLong, race: true, flags: waiting, packages: []string{"./fault",
+		"./integration/replicaset", "./integration/manager", "./integration/cache", "./integration/..."}},
+	{name: "Tools and rules of the repository", dir: "test", packages: everything, in: inTest, flags: waiting},
+
+	{name: "Storage engine", dir: "test/apiserver", packages: []string{"./storage/file"}, in: inTest | inLong},
+	{name: "Parts of the API server", dir: "test/apiserver", packages: []string{"./facade", "./identity", "./nodes", "./private"}, in: inTest},
+	// Linking these tests takes a minute, and the integration tests use the program too.
+	{name: "API server", dir: "test/apiserver", packages: everything, in: inLong},
+	// The long form is too slow with the race detector. The simulation does the same in each run.
+	{name: "Storage engine, short form", dir: "test/apiserver", packages: []string{"./storage/file"}, in: inLong, race: true, again: true,
+		flags: []string{"-short", "-skip=^TestSimulatedCrashes$"}},
+
+	{name: "First operator of the README", dir: "examples/greeter", packages: everything, in: inTest | inLong},
+	{name: "Scaffold of an operator", dir: "examples/operator", packages: everything, in: inTest | inLong},
+	// It needs more modules than anything else in make test.
+	{name: "Tracing with OpenTelemetry", dir: "examples/tracing", packages: everything, in: inLong},
+
+	{name: "Behaviour cases on Wherry", dir: "test/bench", packages: []string{"./behaviour"}, in: inTest, flags: onWherry, again: true},
+	{name: "Scenarios for stock servers", dir: "test/bench", packages: []string{"./stock"}, in: inStock, flags: waiting},
+	{name: "Behaviour cases on controller-runtime, and both libraries side by side", dir: "test/bench", packages: everything, in: inLong, flags: waiting},
+
+	{name: "Import paths of controller-runtime", dir: "compat", packages: everything, in: inTest},
+	{name: "Released API", dir: "test/apiparity", packages: []string{"./released"}, in: inLong},
+	{name: "Exported API", dir: "test/apiparity", packages: everything, in: inTest},
+	{name: "The wherry command", dir: "cmd/wherry", packages: everything, in: inTest},
+	{name: "Releases", dir: "test/release", packages: everything, in: inTest | inLong},
+}
+
+var (
+	// everything matches all packages of a module.
+	everything = []string{"./..."}
+	// waiting runs the tests of more packages in parallel than there are processors, because they often wait for servers.
+	waiting = []string{"-p=4"}
+	// onWherry builds the bench module with Wherry instead of controller-runtime. The Makefile writes the file.
+	onWherry = []string{"-mod=mod", "-modfile=../../bin/ours.mod"}
+)
