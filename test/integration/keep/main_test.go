@@ -32,10 +32,10 @@ var (
 
 func TestMain(m *testing.M) {
 	ctrl.SetLogger(zap.New())
-	os.Exit(harness.Run(m, &envtest.Environment{CRDDirectoryPaths: []string{"testdata"}}, setUp))
+	os.Exit(harness.Run(m, &envtest.Environment{CRDDirectoryPaths: []string{"testdata"}}, connect))
 }
 
-func setUp(admin *rest.Config) (err error) {
+func connect(admin *rest.Config) (err error) {
 	version := schema.GroupVersion{Group: "example.com", Version: "v1"}
 	scheme.AddKnownTypes(version, &Site{}, &SiteList{})
 	metav1.AddToGroupVersion(scheme, version)
