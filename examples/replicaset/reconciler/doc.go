@@ -9,7 +9,7 @@
 //
 // # Differences from the controller of Kubernetes
 //
-// The cases in test/replicaset check that both behave alike, also where the documentation of Kubernetes says something else. These
+// The cases in test/integration/replicaset check that both behave alike, also where the documentation of Kubernetes says something else. These
 // differences are intended:
 //
 //   - Deletions and adoptions contain the UID of the pod, and adoptions also its version. So they fail if the pod was replaced or
