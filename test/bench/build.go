@@ -22,7 +22,7 @@ const (
 	native   library = "wherry"        // Wherry, by its own import paths
 )
 
-// build returns the path of a stripped program. Each is built once.
+// build returns the path of a stripped program. Each is built once. Build tags may follow the name, as in "operator,project".
 func (b *bench) build(name string, lib library) (string, error) {
 	path := filepath.Join(b.dir, name+"-"+string(lib))
 	if _, err := os.Stat(path); err == nil {
@@ -34,6 +34,7 @@ func (b *bench) build(name string, lib library) (string, error) {
 
 // compile runs go build with more environment variables.
 func (b *bench) compile(name string, lib library, path string, env ...string) (*os.ProcessState, error) {
+	name, tags, _ := strings.Cut(name, ",")
 	var flags []string
 	var err error
 	switch lib {
@@ -45,7 +46,7 @@ func (b *bench) compile(name string, lib library, path string, env ...string) (*
 	if err != nil {
 		return nil, err
 	}
-	cmd := exec.Command("go", "build", "-ldflags=-s -w", "-o", path)
+	cmd := exec.Command("go", "build", "-ldflags=-s -w", "-tags="+tags, "-o", path)
 	cmd.Args = append(append(cmd.Args, flags...), "./programs/"+name)
 	cmd.Env = append(os.Environ(), env...)
 	if out, err := cmd.CombinedOutput(); err != nil {

@@ -17,13 +17,16 @@ var highlights = []struct {
 	label, name string
 	unit        probe.Unit
 }{
-	{"live heap", "compares first: restart", probe.Heap},
+	{"new project: program", "new project", probe.Size},
+	{"new project: resident memory with 50 resources", "new project", probe.Peak},
+	{"new project: heap with 1,500 resources", "new project", probe.Heap},
+	{"migrated project: program", "migrated project", probe.Size},
+	{"migrated project: resident memory with 50 resources", "migrated project", probe.Peak},
+	{"migrated project: heap with 1,500 resources", "migrated project", probe.Heap},
+
 	{"peak memory at a restart", "compares first: restart", probe.Peak},
 	{"CPU time of a restart", "compares first: restart", probe.CPU},
-	{"requests at a restart, with Apply and SkipUnchangedWrites", "Apply, skipping: restart", probe.Requests},
-	{"the API server's CPU time for that restart", "Apply, skipping: restart", probe.ServerCPU},
-	{"size of the program", "the operator, on compat", probe.Size},
-
+	{"requests at a restart, with Apply and skipping", "Apply, skipping: restart", probe.Requests},
 	{"CPU time to create all objects", "compares first: create", probe.CPU},
 	{"CPU time while objects change", "compares first: churn", probe.CPU},
 	{"heap of one cached pod", "pod", probe.PerObject},

@@ -33,6 +33,7 @@ var (
 type operator struct {
 	lib                    library
 	skipping               bool
+	tags                   string // for the build, each after a comma
 	cluster                *cluster
 	path                   string
 	args                   []string
@@ -52,7 +53,11 @@ func (s style) measure(b *bench) ([]result, error) {
 		if err := s.run(b, b.resources, b.rounds, theirs, ours); err != nil {
 			return nil, err
 		}
-		return ours.compare(s.name, theirs), nil
+		packing := &operator{lib: compat}
+		if err := s.restartOnly(b, b.resources, min(b.rounds, 3), []string{"-cache", `{"DefaultPacked": true}`}, packing); err != nil {
+			return nil, err
+		}
+		return append(ours.compare(s.name, theirs), compare(s.name+", all packed: restart", packing.restart, theirs.restart)...), nil
 	}
 	if err := s.run(b, b.resources/wastefulShare, 1, ours, theirs, skipping); err != nil {
 		return nil, err
@@ -76,6 +81,24 @@ func (s style) run(b *bench, apps, rounds int, operators ...*operator) error {
 	return restartInTurns(rounds, operators...)
 }
 
+// restartOnly measures restarts with more arguments, in a cluster whose objects exist already.
+func (s style) restartOnly(b *bench, apps, rounds int, args []string, operators ...*operator) error {
+	for _, o := range operators {
+		if err := s.prepare(b, apps, o); err != nil {
+			return err
+		}
+		o.args = append(o.args, args...)
+	}
+	for range rounds {
+		for _, o := range operators {
+			if err := o.start("restart", &o.restart, false); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
 // prepare builds an operator, and gives it a cluster with so many Apps.
 func (s style) prepare(b *bench, apps int, o *operator) (err error) {
 	if o.cluster, err = b.cluster(apps); err != nil {
@@ -89,7 +112,7 @@ func (s style) prepare(b *bench, apps int, o *operator) (err error) {
 	if b.profiles != "" {
 		o.profiles = filepath.Join(b.profiles, name)
 	}
-	o.path, err = b.build("operator", o.lib)
+	o.path, err = b.build("operator"+o.tags, o.lib)
 	return err
 }
 

@@ -27,6 +27,8 @@ func rows() []row {
 		{name: "operator: Apply", measure: apply.measure},
 		{name: "operator: compares first", measure: comparesFirst.measure},
 		{name: "cache", measure: measureCache},
+		{name: "busy cache", measure: measureBusy},
+		{name: "project", measure: measureProjects},
 		{name: "weight", measure: measureSizes},
 		{name: "start", measure: measureStart},
 		{name: "admission", measure: measureAdmission},

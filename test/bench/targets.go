@@ -11,12 +11,21 @@ import (
 
 // targets has the highest ratios that Wherry should have at the default size, by the name of the result.
 var targets = map[string]probe.Figures{
-	"compares first: restart":  {probe.Heap: 0.40, probe.Peak: 0.50, probe.CPU: 0.80},
-	"Apply, skipping: restart": {probe.Requests: 0.15, probe.ServerCPU: 0.35},
-	"Apply, skipping: churn":   {probe.Requests: 0.30},
-	"pod":                      {probe.PerObject: 0.20, probe.Fill: 1},
-	"plain manager":            {probe.Size: 0.68},
-	firstReconcile:             {probe.Start: 0.20},
+	"compares first: restart":                           {probe.Heap: 0.40, probe.Peak: 0.50, probe.CPU: 0.80},
+	"Apply, skipping: restart":                          {probe.Requests: 0.15, probe.ServerCPU: 0.35},
+	"Apply, skipping: churn":                            {probe.Requests: 0.30},
+	"pod":                                               {probe.PerObject: 0.20, probe.Fill: 1},
+	"compares first, all packed: restart":               {probe.Heap: 0.25},
+	"List of 5,000 pods without a copy":                 {probe.Call: 1.2},
+	"List of 500 Nodes without a copy":                  {probe.Call: 1.5},
+	"Get of a ConfigMap of 200 kB":                      {probe.Call: 1.5},
+	"Get of a packed custom resource":                   {probe.Call: 1.5},
+	"List of 500 Nodes":                                 {probe.Call: 1.5},
+	"List of 20 in 5,000 pods by a label with in":       {probe.Call: 1.5},
+	"pod event, with Owns":                              {probe.Call: 1.3},
+	"pod event, with predicate, map function and index": {probe.Call: 1.5},
+	"plain manager":                                     {probe.Size: 0.68},
+	firstReconcile:                                      {probe.Start: 0.20},
 }
 
 // maxGrowth is the target of each figure for ten times the resources.

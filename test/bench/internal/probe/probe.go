@@ -33,10 +33,11 @@ const (
 	Size      Unit = "size, MB"
 	Start     Unit = "time, ms"
 	Call      Unit = "CPU, µs"
+	Allocated Unit = "allocated, kB"
 )
 
 // Units has all units, in the order of columns.
-var Units = []Unit{Heap, Peak, CPU, ServerCPU, Requests, PerObject, Fill, Get, List, ByLabel, Size, Start, Call}
+var Units = []Unit{Heap, Peak, CPU, ServerCPU, Requests, PerObject, Fill, Get, List, ByLabel, Size, Start, Call, Allocated}
 
 // Figures is the result of one measurement.
 type Figures map[Unit]float64
@@ -63,6 +64,15 @@ func Each(n int, do func(i int) error) (float64, error) {
 		}
 	}
 	return float64((CPUTime() - start).Microseconds()) / float64(n), nil
+}
+
+// Cost is Each, but returns the bytes that one call allocates too.
+func Cost(n int, do func(i int) error) (Figures, error) {
+	var before, after runtime.MemStats
+	runtime.ReadMemStats(&before)
+	cpu, err := Each(n, do)
+	runtime.ReadMemStats(&after)
+	return Figures{Call: cpu, Allocated: float64(after.TotalAlloc-before.TotalAlloc) / float64(n) / 1e3}, err
 }
 
 // LiveHeap collects the garbage, and returns the bytes that remain.

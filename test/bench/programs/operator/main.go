@@ -13,6 +13,7 @@ import (
 
 	appsv1 "k8s.io/api/apps/v1"
 	corev1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/runtime"
 	ctrl "sigs.k8s.io/controller-runtime"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 	"sigs.k8s.io/controller-runtime/pkg/controller"
@@ -29,6 +30,12 @@ const (
 	fieldOwner = "app-operator"
 )
 
+// Files with build tags set these. The tag project adds what generated projects have, and slim leaves out what those of Wherry lack.
+var (
+	configure = func(*ctrl.Options) {}
+	moreKinds runtime.SchemeBuilder
+)
+
 func main() {
 	if err := run(); err != nil {
 		log.Fatal(err)
@@ -41,7 +48,13 @@ func run() error {
 	flag.StringVar(&r.style, "style", comparesFirst, fmt.Sprintf("%q, %q or %q", comparesFirst, createOrUpdate, apply))
 	flag.StringVar(&m.profiles, "profiles", "", "write profiles up to the first report to `NAME`.cpu and NAME.heap")
 	flag.Func("options", "client.CacheOptions as JSON", probe.Setter(cached))
+	options := ctrl.Options{Scheme: workload.Scheme(), Client: client.Options{Cache: cached}, Metrics: metricsserver.Options{BindAddress: "0"}}
+	flag.Func("cache", "cache.Options as JSON", probe.Setter(&options.Cache))
 	flag.Parse()
+	configure(&options)
+	if err := moreKinds.AddToScheme(options.Scheme); err != nil {
+		return err
+	}
 	if err := m.startProfiles(); err != nil {
 		return err
 	}
@@ -49,9 +62,7 @@ func run() error {
 	config := ctrl.GetConfigOrDie()
 	config.UserAgent = fieldOwner
 	config.Wrap(m.count)
-	mgr, err := ctrl.NewManager(config, ctrl.Options{
-		Scheme: workload.Scheme(), Client: client.Options{Cache: cached}, Metrics: metricsserver.Options{BindAddress: "0"},
-	})
+	mgr, err := ctrl.NewManager(config, options)
 	if err != nil {
 		return err
 	}

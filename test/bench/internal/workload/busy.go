@@ -1,0 +1,17 @@
+// SPDX-FileCopyrightText: The Wherry Authors
+// SPDX-License-Identifier: Apache-2.0
+
+package workload
+
+// What the rows of a busy cache have in common with the server that replays their objects.
+const (
+	// Burst is the number of pod events that a request to BurstPath releases.
+	Burst     = 6000
+	BurstPath = "/burst"
+	// LastOwner is the ReplicaSet of the last pod in the burst, and of no other.
+	LastOwner = "last"
+	// Group is a label that ten pods share. Its values are numbers.
+	Group = "group"
+	// Large is the name of the large ConfigMap, in the namespace default.
+	Large = "large"
+)

@@ -1,0 +1,14 @@
+// SPDX-FileCopyrightText: The Wherry Authors
+// SPDX-License-Identifier: Apache-2.0
+
+//go:build project && !slim
+
+package main
+
+import (
+	"k8s.io/apimachinery/pkg/runtime"
+	clientgoscheme "k8s.io/client-go/kubernetes/scheme"
+)
+
+// kubebuilder's projects register all kinds of Kubernetes.
+func init() { moreKinds = runtime.NewSchemeBuilder(clientgoscheme.AddToScheme) }
