@@ -47,7 +47,7 @@ func (e *engine) apply(w *write, p patchRequest) (client.Object, error) {
 	return e.replace(w, old, merged)
 }
 
-// decodeApplied decodes the YAML or JSON of an apply. The request supplies the kind, and a missing name or namespace.
+// decodeApplied decodes the YAML or JSON of an apply. The request supplies a missing name or namespace.
 func decodeApplied(w *write, data []byte) (*unstructured.Unstructured, error) {
 	applied := &unstructured.Unstructured{}
 	data, err := yaml.ToJSON(data)
@@ -60,7 +60,10 @@ func decodeApplied(w *write, data []byte) (*unstructured.Unstructured, error) {
 	if applied.GetManagedFields() != nil {
 		return nil, apierrors.NewBadRequest("metadata.managedFields must be nil")
 	}
-	applied.SetGroupVersionKind(w.k.gvk)
+	if gvk := applied.GroupVersionKind(); gvk != w.k.gvk {
+		return nil, badRequestf("invalid object type: %v: set apiVersion %q and kind %q in the object that you apply; "+
+			"the fake client clears them in a typed object that it returns", gvk, w.k.gvk.GroupVersion(), w.k.gvk.Kind)
+	}
 	applied.SetName(cmp.Or(applied.GetName(), w.key.Name))
 	applied.SetNamespace(w.k.namespace(cmp.Or(applied.GetNamespace(), w.key.Namespace)))
 	return applied, checkURL(w, applied)

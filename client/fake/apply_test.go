@@ -148,12 +148,12 @@ func TestApplyPatch(t *testing.T) {
 func TestApplyTakesTheKeyOfTheRequest(t *testing.T) {
 	c := NewClientBuilder().Build()
 	apply := func(body string) error {
-		return c.Patch(t.Context(), cm("a", "one"), client.RawPatch(types.ApplyPatchType, []byte(body)), client.FieldOwner("me"))
+		return c.Patch(t.Context(), cm("a", "one"), client.RawPatch(types.ApplyPatchType, []byte(`{"apiVersion":"v1","kind":"ConfigMap",`+body+`}`)), client.FieldOwner("me"))
 	}
-	if err := apply(`{"metadata":{"name":"other"}}`); !apierrors.IsBadRequest(err) {
+	if err := apply(`"metadata":{"name":"other"}`); !apierrors.IsBadRequest(err) {
 		t.Errorf("another name: %v", err)
 	}
-	must(t, apply(`{"metadata":{"name":"one"},"data":{"k":"v"}}`))
+	must(t, apply(`"metadata":{"name":"one"},"data":{"k":"v"}`))
 	if got := get[corev1.ConfigMap](t, c, client.ObjectKey{Namespace: "a", Name: "one"}); got.Data["k"] != "v" {
 		t.Errorf("stored %s", text(got))
 	}

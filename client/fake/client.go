@@ -66,6 +66,10 @@ func (c *fakeClient) finishWrite(w *write, stored client.Object, err error, into
 	if err != nil {
 		return err
 	}
+	if w.dryRun && apiutil.FormOf(into) == apiutil.Typed {
+		// An apply that follows its dry run still needs the kind.
+		defer into.GetObjectKind().SetGroupVersionKind(into.GetObjectKind().GroupVersionKind())
+	}
 	return c.e.fill(w.k, stored, into)
 }
 
@@ -98,7 +102,10 @@ func (c *fakeClient) Create(ctx context.Context, obj client.Object, opts ...clie
 	if err != nil {
 		return err
 	}
-	stored, err = c.e.create(w, stored)
+	if stored, err = c.e.create(w, stored); err != nil {
+		return err
+	}
+	stored, err = c.e.responseTo(w.k, obj, stored)
 	return c.finishWrite(w, stored, err, obj)
 }
 
@@ -117,7 +124,10 @@ func (c *fakeClient) update(ctx context.Context, subresource string, obj, body c
 	if err != nil {
 		return err
 	}
-	stored, err = c.e.update(w, stored)
+	if stored, err = c.e.update(w, stored); err != nil {
+		return err
+	}
+	stored, err = c.e.responseTo(w.k, body, stored)
 	return c.finishWrite(w, stored, err, body)
 }
 

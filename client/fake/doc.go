@@ -23,7 +23,10 @@
 //   - Lists have no resourceVersion, and a watch does not start with the existing objects.
 //   - managedFields are stored but not returned.
 //   - RESTMapper returns an empty mapper unless one is given.
-//   - Typed objects are returned without TypeMeta, unstructured and metadata objects with it.
+//   - Typed objects are returned without TypeMeta, unstructured and metadata objects with it. So set
+//     apiVersion and kind again before you patch a returned object with client.Apply.
+//   - Create and Update add no zero values to an unstructured object. Reads and patches return those of the
+//     kind's Go type, if the scheme has one.
 //   - Built-in kinds have their status subresource. Other kinds need WithStatusSubresource.
 //
 // [ClientBuilder.WithServerBehaviour] turns on the server's behaviour, one [Behaviour] at a time or with

@@ -73,11 +73,11 @@ func invalidOptions(kind string, errs ...*field.Error) error {
 	return apierrors.NewInvalid(schema.GroupKind{Group: "meta.k8s.io", Kind: kind}, "", errs)
 }
 
-// unprocessable is the error for a valid patch that cannot be applied.
+// unprocessable is the error for a valid patch that cannot be applied. Unlike the server's, it has the cause.
 func (k *kind) unprocessable(err error) error {
 	return &apierrors.StatusError{ErrStatus: metav1.Status{
 		Status: metav1.StatusFailure, Code: http.StatusUnprocessableEntity,
-		Reason: metav1.StatusReasonInvalid, Message: "the server rejected our request due to an error in our request",
+		Reason: metav1.StatusReasonInvalid, Message: "the server rejected our request due to an error in our request: " + err.Error(),
 		Details: &metav1.StatusDetails{Causes: []metav1.StatusCause{{
 			Type: metav1.CauseTypeUnexpectedServerResponse, Message: err.Error(),
 		}}},

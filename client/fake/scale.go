@@ -206,6 +206,7 @@ func (e *engine) applyScale(w *write, parent, body runtime.ApplyConfiguration, o
 		fields["replicas"] = *want.Spec.Replicas
 	}
 	applied, err := json.Marshal(map[string]any{
+		"apiVersion": w.k.gvk.GroupVersion().String(), "kind": w.k.gvk.Kind,
 		"metadata": map[string]any{"name": w.key.Name, "namespace": w.key.Namespace}, specField: fields,
 	})
 	if err != nil {

@@ -23,6 +23,9 @@ var Differences = []Difference{
 	{"patch/*/JSON, test that fails", "error.causes", "the fake says which operation failed, which the server keeps to itself"},
 	{"patch/*/JSON, remove what is not there", "error.causes", "as above"},
 	{"patch/*/JSON, unknown operation", "error.causes", "as above"},
+	{"patch/*/JSON, test that fails", "error.message", "the message ends with that cause, so that a failed test prints it"},
+	{"patch/*/JSON, remove what is not there", "error.message", "as above"},
+	{"patch/*/JSON, unknown operation", "error.message", "as above"},
 	{"apply/*/no owner", "error.", "controller-runtime's fake gives the server's answer; a live client of ours refuses before it sends anything"},
 	{"list/field without index", "error.", "the fake stands for a cached client too, whose answer this is: the index is missing in the test's builder"},
 }
