@@ -40,7 +40,7 @@ func newFake() *fake.ClientBuilder {
 }
 
 func fakeCases() []testCase {
-	return slices.Concat(fakeBasicCases(), fakeTypeCases(), fakeWriteCases(), fakeServerCases(), logCases())
+	return slices.Concat(fakeBasicCases(), fakeTypeCases(), fakeWriteCases(), fakeServerCases(), fakeBodyCases(), logCases(), cachePrecedenceCases())
 }
 
 func fakeBasicCases() []testCase {
