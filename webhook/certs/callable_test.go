@@ -11,9 +11,11 @@ import (
 	"crypto/x509"
 	"crypto/x509/pkix"
 	"errors"
+	"math"
 	"net/http"
 	"os"
 	"slices"
+	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -27,6 +29,9 @@ import (
 )
 
 var forbidden = servertest.Failure(http.StatusForbidden, metav1.StatusReasonForbidden, "no")
+
+// dueRest is less than a third of the Lifetime in options, so a certificate that ends then is due for renewal.
+const dueRest = 6 * time.Minute
 
 // stored is a certificate that another replica has written.
 type stored struct{ chain, key, ca []byte }
@@ -68,6 +73,17 @@ func (r *rig) refuse(verbs ...string) {
 	})
 }
 
+// shiftDate gives all responses a Date header that is so far ahead of the local clock.
+func (r *rig) shiftDate(ahead time.Duration) {
+	r.Intercept(func(_ *servertest.Request, serve func() (*http.Response, error)) (*http.Response, error) {
+		response, err := serve()
+		if err == nil {
+			response.Header.Set("Date", time.Now().Add(ahead).UTC().Format(http.TimeFormat))
+		}
+		return response, err
+	})
+}
+
 // callNow checks that an API server which knows the configuration trusts every replica.
 func (r *rig) callNow() {
 	r.Helper()
@@ -92,16 +108,16 @@ func TestReplicaIsReadyAtOnceAndCanBeCalled(t *testing.T) {
 		"another host":                          func(r *rig) { r.store(r.made("old.ops.svc", -hour, day), stored{}) },
 		"another host during a renewal":         func(r *rig) { r.store(r.made("old.ops.svc", -hour, day), r.made("old.ops.svc", -hour, day)) },
 		"renewal is due, the Secret is read-only": func(r *rig) {
-			r.store(r.made(host, -270*day, 90*day), stored{})
+			r.store(r.made(host, -270*day, dueRest), stored{})
 			r.refuse(http.MethodPut)
 		},
 		"renewal is due, the Secret is read-only, the CA was wiped": func(r *rig) {
-			r.store(r.made(host, -270*day, 90*day), stored{})
+			r.store(r.made(host, -270*day, dueRest), stored{})
 			r.configure(nil)
 			r.refuse(http.MethodPut)
 		},
 		"renewal is due, the configuration is read-only": func(r *rig) {
-			r.store(r.made(host, -270*day, 90*day), stored{})
+			r.store(r.made(host, -270*day, dueRest), stored{})
 			r.refuse(http.MethodPatch)
 		},
 		"only the next certificate is valid, the Secret is read-only": func(r *rig) {
@@ -138,7 +154,7 @@ func TestReplicaThatCannotBeCalledIsNotReady(t *testing.T) {
 
 func TestRenewalFollowsWhenTheSecretCanBeWritten(t *testing.T) {
 	withRig(t, func(r *rig) {
-		r.store(r.made(host, -9*time.Hour, time.Hour), stored{})
+		r.store(r.made(host, -9*time.Hour, dueRest), stored{})
 		r.refuse(http.MethodPut)
 		r.must(r.start(options))
 		before := r.call(2 * time.Minute)
@@ -152,13 +168,7 @@ func TestRenewalFollowsWhenTheSecretCanBeWritten(t *testing.T) {
 func TestReplicaWithAWrongClock(t *testing.T) {
 	const year = 365 * 24 * time.Hour
 	each(t, map[string]time.Duration{"two hours ahead": 2 * time.Hour, "years ahead": 3 * year, "years behind": -3 * year}, func(r *rig, ahead time.Duration) {
-		r.Intercept(func(_ *servertest.Request, serve func() (*http.Response, error)) (*http.Response, error) {
-			response, err := serve()
-			if err == nil {
-				response.Header.Set("Date", time.Now().Add(-ahead).UTC().Format(http.TimeFormat))
-			}
-			return response, err
-		})
+		r.shiftDate(-ahead)
 		r.must(r.start(options))
 		seen := map[string]bool{}
 		for range 20 {
@@ -172,6 +182,24 @@ func TestReplicaWithAWrongClock(t *testing.T) {
 		}
 		if len(seen) != 2 {
 			r.Errorf("%d certificates in one lifetime, want 2", len(seen))
+		}
+	})
+}
+
+// A proxy can set the Date header from a clock of its own. Here the local clock is that of the API server.
+func TestDateHeaderThatIsAhead(t *testing.T) {
+	each(t, map[string]time.Duration{"two hours": 2 * time.Hour, "years": 3 * 365 * 24 * time.Hour}, func(r *rig, ahead time.Duration) {
+		r.shiftDate(ahead)
+		r.must(r.start(options, options))
+		r.callNow()
+		if seen := r.call(options.Lifetime); seen != 2 {
+			r.Errorf("%d certificates in one lifetime, want 2", seen)
+		}
+	})
+	withRig(t, func(r *rig) {
+		r.shiftDate(math.MaxInt64)
+		if err := r.start(options); err == nil || !strings.Contains(err.Error(), "check the clocks") {
+			r.Errorf("centuries ahead: got %v, want an error about the clocks", err)
 		}
 	})
 }

@@ -8,6 +8,7 @@ import (
 	"crypto/rand"
 	"crypto/tls"
 	"crypto/x509"
+	"fmt"
 	"slices"
 	"time"
 
@@ -23,9 +24,11 @@ type certificate struct {
 	chainPEM, keyPEM []byte
 }
 
-// issue creates a certificate and its CA.
+// issue creates a certificate and its CA. now is the time of the API server. That time can come from a proxy whose clock is
+// ahead, so the validity begins by the local clock if that is earlier.
 func issue(hosts []string, now time.Time, lifetime time.Duration) (*certificate, error) {
-	valid := pki.Validity{Now: now, Lifetime: lifetime}
+	earlier := max(0, time.Until(now))
+	valid := pki.Validity{Now: now.Add(-earlier), Lifetime: earlier + lifetime}
 	ca, err := pki.NewAuthority("webhook CA "+rand.Text(), valid)
 	if err != nil {
 		return nil, err
@@ -38,7 +41,11 @@ func issue(hosts []string, now time.Time, lifetime time.Duration) (*certificate,
 	if err != nil {
 		return nil, err
 	}
-	return parse(bundle(leaf.Certificate, ca.Certificate), keyPEM, now), nil
+	c := parse(bundle(leaf.Certificate, ca.Certificate), keyPEM, now)
+	if c == nil {
+		return nil, fmt.Errorf("a new certificate is not valid at %s: check the clocks of this node and the API server", now.Format(time.RFC3339))
+	}
+	return c, nil
 }
 
 // parse returns nil for a certificate that is absent, damaged, expired or not valid yet.
@@ -61,9 +68,10 @@ func (c *certificate) validAt(now time.Time) bool {
 	return c != nil && !now.Before(c.Leaf.NotBefore) && !now.After(c.Leaf.NotAfter)
 }
 
-// due reports whether two thirds of the certificate's life are over.
-func (c *certificate) due(now time.Time) bool {
-	return c.Leaf.NotAfter.Sub(now) < (c.Leaf.NotAfter.Sub(c.Leaf.NotBefore)-pki.ClockSkew)/3
+// due reports whether two thirds of the certificate's life are over. Its life counts as lifetime at most, because a clock
+// that is behind makes the validity begin long before the certificate was issued.
+func (c *certificate) due(now time.Time, lifetime time.Duration) bool {
+	return c.Leaf.NotAfter.Sub(now) < min(lifetime, c.Leaf.NotAfter.Sub(c.Leaf.NotBefore)-pki.ClockSkew)/3
 }
 
 // covers is false for nil.

@@ -24,9 +24,10 @@ import (
 )
 
 const (
-	// startLimit is how long a replica tries to get its first certificate, and syncLimit how long one attempt may take.
+	// startLimit is how long a replica tries to get its first certificate.
 	startLimit = 2 * time.Minute
-	syncLimit  = 30 * time.Second
+	// syncLimit is how long a sync may take up to its writes to the targets. Those have the same time again.
+	syncLimit = 30 * time.Second
 	// syncBurst is how many syncs can follow each other without a pause.
 	syncBurst = 10
 )
@@ -102,27 +103,43 @@ func (k *keeper) reportFailure(ctx context.Context, err error) {
 // sync reads the targets before the Secret, so a slow replica cannot replace newer CAs by older ones. A target that fails holds
 // up a renewal, but not the other targets. callable says that all targets are known to trust the served certificate.
 func (k *keeper) sync(ctx context.Context) (callable bool, err error) {
-	ctx, cancel := context.WithTimeout(ctx, syncLimit)
+	limited, cancel := context.WithTimeout(ctx, syncLimit)
 	defer cancel()
-	unread := k.readTargets(ctx)
-	s, err := k.syncSecret(ctx)
+	unread := k.readTargets(limited)
+	s, err := k.syncSecret(limited)
 	if err != nil {
 		err = fmt.Errorf("get, create or update the Secret %s/%s: %w", k.options.Namespace, k.options.Secret, err)
 	}
-	if s.current == nil {
-		return false, errors.Join(unread, err)
+	c := s.certificateFor(k.called)
+	if c == nil {
+		k.published = time.Time{} // the targets may lose CAs of the Secret unnoticed
+		return false, errors.Join(unread, err, k.addServedCA(ctx))
 	}
-	failed := errors.Join(unread, k.publish(ctx, s.cas()))
+	failed := errors.Join(unread, k.publish(ctx, k.targets, func(*target) []byte { return s.cas() }))
 	if failed == nil && k.published.IsZero() {
 		k.published = time.Now()
 	}
-	k.serve(s.certificateFor(k.called))
+	k.serve(c)
 	return unread == nil && k.works(k.served.Load()), errors.Join(failed, err)
 }
 
-func (k *keeper) publish(ctx context.Context, cas []byte) (failed error) {
-	for _, t := range k.targets {
-		differed, err := t.publish(ctx, k.client, cas)
+// addServedCA keeps this replica callable while the Secret has no certificate for it. The targets keep their other CAs,
+// because only the Secret says which ones other replicas need.
+func (k *keeper) addServedCA(ctx context.Context) error {
+	served, now := k.served.Load(), k.clock.now()
+	if !served.validAt(now) {
+		return nil
+	}
+	lacking := slices.DeleteFunc(slices.Clone(k.targets), func(t *target) bool { return !t.distrusts(served, now) })
+	return k.publish(ctx, lacking, func(t *target) []byte { return bundle(append(t.trusted(now), served.ca)...) })
+}
+
+// publish has a time limit of its own, so that it still writes after a request for the Secret has hung.
+func (k *keeper) publish(ctx context.Context, targets []*target, casFor func(*target) []byte) (failed error) {
+	ctx, cancel := context.WithTimeout(ctx, syncLimit)
+	defer cancel()
+	for _, t := range targets {
+		differed, err := t.publish(ctx, k.client, casFor(t))
 		if err != nil {
 			failed = errors.Join(failed, fmt.Errorf("patch %s: %w", t, err))
 		} else if differed {
@@ -145,7 +162,7 @@ func (k *keeper) works(c *certificate) bool {
 // serve changes to c, unless that would replace a certificate that works by one that does not.
 func (k *keeper) serve(c *certificate) {
 	before := k.served.Load()
-	if worse := k.works(before) && !k.works(c); worse || c == nil {
+	if k.works(before) && !k.works(c) {
 		return
 	}
 	k.served.Store(c)

@@ -100,7 +100,7 @@ func (s *state) advance(o *Options, now time.Time, published time.Duration, serv
 		if published >= o.leadTime() {
 			s.current, s.next = s.next, nil
 		}
-	case s.current.due(now):
+	case s.current.due(now, o.Lifetime):
 		s.next, err = issue(o.hosts(), now, o.Lifetime)
 	case published >= o.overlap():
 		s.trusted = nil
