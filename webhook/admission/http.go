@@ -9,6 +9,7 @@ import (
 	"fmt"
 	"io"
 	"net/http"
+	"strings"
 
 	admissionv1 "k8s.io/api/admission/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
@@ -29,6 +30,9 @@ const (
 	// request of 3 MiB in protobuf can become some hundred MiB in JSON.
 	maxDiscarded = 1 << 30
 )
+
+// exclusionAdvice is the way out for an object that cannot be brought within the limits.
+const exclusionAdvice = "exclude it with the webhook's namespaceSelector or objectSelector"
 
 var defaultReviewType = metav1.TypeMeta{APIVersion: admissionv1.SchemeGroupVersion.String(), Kind: "AdmissionReview"}
 
@@ -76,8 +80,11 @@ func readReview(w http.ResponseWriter, r *http.Request) (*admissionv1.AdmissionR
 // else for a failed call, and under failurePolicy Ignore admits the object.
 func (wh *Webhook) refuse(w http.ResponseWriter, body *headRecorder, err error) {
 	status := review.CodeOf(err)
-	response := Errored(int32(status), err)
 	reviewType, uid := identify(body.head)
+	if uid != "" && isPastLimit(err) { // without a UID, no user sees the message
+		err = fmt.Errorf("%w; make the object smaller, or %s", err, exclusionAdvice)
+	}
+	response := Errored(int32(status), err)
 	wh.logger(nil).Error(err, "Cannot read the admission review", "code", status, "requestID", uid)
 	if uid != "" {
 		// A caller that is still sending would see a broken connection instead of the response.
@@ -85,6 +92,12 @@ func (wh *Webhook) refuse(w http.ResponseWriter, body *headRecorder, err error) 
 		status, response.UID = http.StatusOK, uid
 	}
 	wh.write(w, status, reviewType, response)
+}
+
+// isPastLimit reports whether a review could not be read because of its size or
+// depth. The decoder has no error type for the depth.
+func isPastLimit(err error) bool {
+	return review.CodeOf(err) == http.StatusRequestEntityTooLarge || strings.Contains(err.Error(), "exceeded max depth")
 }
 
 func (wh *Webhook) write(w http.ResponseWriter, status int, reviewType metav1.TypeMeta, response Response) {

@@ -32,6 +32,7 @@ func TestLimits(t *testing.T) {
 	})}
 	for says, req := range map[string]admissionv1.AdmissionRequest{
 		"the object has more than 256 levels":                  {UID: "u", Object: raw(nested(4000, "1"))},
+		"to change or delete the stored object, first exclude": {UID: "u", Object: raw("{}"), OldObject: raw(nested(4000, "1"))},
 		"the old object has more than 200000 objects in lists": {UID: "u", OldObject: raw(listOf("{}", 200_001))},
 	} {
 		answer := ask(t, hook, req)
@@ -63,6 +64,9 @@ func TestUnreadableReviewsAreDenied(t *testing.T) {
 		if rec.Code != http.StatusOK || answer.Allowed || answer.UID != "u" || answer.Result.Code != c.code ||
 			!strings.Contains(answer.Result.Message, c.says) || !strings.Contains(rec.Body.String(), `"`+c.version+`"`) {
 			t.Errorf("%s: got %d %s", c.says, rec.Code, rec.Body)
+		}
+		if advice := "; make the object smaller, or exclude it with the webhook's namespaceSelector or objectSelector"; !strings.HasSuffix(answer.Result.Message, advice) {
+			t.Errorf("%q does not end with %q", answer.Result.Message, advice)
 		}
 		if body.Len() > 0 {
 			t.Errorf("%s: %d bytes were not read", c.says, body.Len())

@@ -4,7 +4,6 @@
 package admission
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -78,7 +77,7 @@ func (wh *Webhook) Handle(ctx context.Context, req Request) (response Response) 
 	}()
 	logger := wh.logger(&req)
 	logger.V(5).Info("Handling an admission request")
-	if err := cmp.Or(limits.Check("the object", req.Object.Raw, 1), limits.Check("the old object", req.OldObject.Raw, 1)); err != nil {
+	if err := checkLimits(&req); err != nil {
 		// Not an HTTP error: under failurePolicy Ignore, that would admit the object unchecked.
 		logger.Error(err, "Denied a request without calling the handler")
 		response = Errored(http.StatusRequestEntityTooLarge, err)
@@ -119,4 +118,12 @@ func DefaultLogConstructor(base logr.Logger, req *Request) logr.Logger {
 		"resource", req.Resource, "user", req.UserInfo.Username,
 		"requestID", req.UID,
 	)
+}
+
+// checkLimits begins with the old object, because no change to the new one helps if the old one is past a limit.
+func checkLimits(req *Request) error {
+	if err := limits.Check("the old object", req.OldObject.Raw, 1); err != nil {
+		return fmt.Errorf("%w; to change or delete the stored object, first %s", err, exclusionAdvice)
+	}
+	return limits.Check("the object", req.Object.Raw, 1)
 }
