@@ -188,7 +188,7 @@ func (c *informerCache) GetInformerForKind(ctx context.Context, gvk schema.Group
 	if err != nil {
 		return nil, err // as it is: runtime.IsNotRegisteredError does not unwrap
 	}
-	return c.getInformer(ctx, kindKey{gvk, apiutil.FormOf(obj)}, obj, opts)
+	return c.getInformer(ctx, kindKey{gvk: gvk, form: apiutil.FormOf(obj)}, obj, opts)
 }
 
 func (c *informerCache) getInformer(ctx context.Context, key kindKey, obj runtime.Object, opts []InformerGetOption) (Informer, error) {

@@ -28,7 +28,7 @@ type KindContents struct {
 }
 
 func contentsOf(k *kind) KindContents {
-	one := KindContents{Kind: k.gvk.GroupKind().String(), Form: k.form.String(), Synced: k.hasListed()}
+	one := KindContents{Kind: k.gvk.GroupKind().String(), Form: k.formName(), Synced: k.hasListed()}
 	for _, i := range k.informers() {
 		objects := i.store.List()
 		one.Objects += len(objects)
@@ -71,7 +71,7 @@ func afterRead(k *kind, log logr.Logger) {
 }
 
 func logIfLarge(k *kind, log logr.Logger) {
-	if k.sizeLogged.Load() || k.requests.Load() > 0 || len(k.usersIndexes()) > 0 {
+	if k.forLiveReads || k.sizeLogged.Load() || k.requests.Load() > 0 || len(k.usersIndexes()) > 0 {
 		return
 	}
 	if held := contentsOf(k); held.Bytes >= largeKind && !k.sizeLogged.Swap(true) {

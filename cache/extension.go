@@ -43,7 +43,7 @@ func (c *informerCache) readersOf(write *client.Write) (all []*consistency.Reade
 	c.mu.RLock()
 	defer c.mu.RUnlock()
 	for key, k := range c.kinds {
-		if key.gvk.GroupKind() == write.GroupVersionKind.GroupKind() {
+		if !key.forLiveReads && key.gvk.GroupKind() == write.GroupVersionKind.GroupKind() {
 			informers, _ := k.informersFor(write.Namespace) // none if the namespace is not cached: the error does not matter
 			for _, i := range informers {
 				all = append(all, i.consistent)
@@ -59,6 +59,9 @@ func (c *informerCache) CatchUp(ctx context.Context) {
 	defer cancel()
 	var work sync.WaitGroup
 	for _, k := range c.allKinds() {
+		if k.forLiveReads {
+			continue // it answers no read
+		}
 		for _, i := range k.informers() {
 			work.Go(func() {
 				if err := i.consistent.CatchUp(limited); err != nil && ctx.Err() == nil && !listwatch.IsRefusal(err) {
@@ -76,7 +79,7 @@ func (c *informerCache) CurrentObject(gvk schema.GroupVersionKind, unstructured 
 	if unstructured {
 		form = apiutil.Unstructured
 	}
-	k := c.findKind(kindKey{gvk, form})
+	k := c.findKind(kindKey{gvk: gvk, form: form})
 	if k == nil || c.informers.config.NewInformer != nil { // the user's informer may transform objects
 		return nil, nil
 	}
@@ -88,6 +91,29 @@ func (c *informerCache) CurrentObject(gvk schema.GroupVersionKind, unstructured 
 	decoded, _ := store.Decoded(i.consistent.Current(key)) // nil if that fails
 	obj, _ = decoded.(metav1.Object)
 	return obj, func() { i.counts.skipped.Add(1) }
+}
+
+// FeedOf implements extension.Cache.
+func (c *informerCache) FeedOf(read extension.Read) (_ extension.Feed, err error) {
+	var k *kind
+	switch {
+	case !isClosed(c.started):
+		err = &ErrCacheNotStarted{}
+	case read.Live:
+		k, err = c.ensureKind(kindKey{gvk: read.Kind, form: apiutil.Metadata, forLiveReads: true}, read.Into)
+	case read.IsList:
+		k, err = c.kindToRead(read.Into, &client.ListOptions{FieldSelector: read.Fields})
+	default:
+		k, err = c.kindToRead(read.Into, nil)
+	}
+	if err != nil {
+		return nil, err
+	}
+	if k.uncached { // the outer manager of shards reads it from the API server
+		read.Live = true
+		return c.FeedOf(read)
+	}
+	return feed{c, k}, nil
 }
 
 // MarkOptional implements extension.Cache.

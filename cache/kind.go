@@ -32,6 +32,17 @@ import (
 type kindKey struct {
 	gvk  schema.GroupVersionKind
 	form apiutil.Form
+	// forLiveReads is set for the reduced metadata that tells of changes to objects which are read from the API server. No read
+	// and no handler of the user's gets it.
+	forLiveReads bool
+}
+
+// formName names the form in metrics and on the debug page.
+func (key kindKey) formName() string {
+	if key.forLiveReads {
+		return "tracked"
+	}
+	return key.form.String()
 }
 
 // kind holds the informers of one kind in one form.
@@ -177,6 +188,9 @@ func (k *kind) hasListed() bool {
 
 // awaitListed waits until hasListed is true. It returns false if the kind is stopped or ctx is done before.
 func (k *kind) awaitListed(ctx context.Context) bool {
+	if k.forLiveReads {
+		return true // it answers no read, and may be forbidden for ever
+	}
 	if m := k.members.Load(); !m.complete {
 		return !slices.ContainsFunc(m.all, func(i *informer) bool { return !i.await(i.synced, k.stopped, ctx.Done()) }) || k.hasListed()
 	}

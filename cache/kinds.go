@@ -59,7 +59,7 @@ func (c *informerCache) kindToRead(target runtime.Object, list *client.ListOptio
 // keyOf returns the kind and form of an object.
 func (c *informerCache) keyOf(obj runtime.Object) (kindKey, error) {
 	gvk, err := apiutil.GVKForObject(obj, c.informers.config.Scheme)
-	return kindKey{gvk, apiutil.FormOf(obj)}, err
+	return kindKey{gvk: gvk, form: apiutil.FormOf(obj)}, err
 }
 
 // ownKind returns a kind if it is cached in that form, or nil.
@@ -99,7 +99,7 @@ func (c *informerCache) typedKindFor(key kindKey) *kind {
 	if key.form != apiutil.Metadata || c.settings.separatesMetadata(key.gvk) {
 		return nil
 	}
-	return c.ownKind(kindKey{key.gvk, apiutil.Typed})
+	return c.ownKind(kindKey{gvk: key.gvk, form: apiutil.Typed})
 }
 
 // ensureKind returns a kind. If it is not cached yet, ensureKind creates it, and starts it if the cache is started. target is an
@@ -205,11 +205,14 @@ func (c *informerCache) newKind(key kindKey, example runtime.Object, mapping *me
 	if k.shard, err = c.shardOf(key.gvk, k.namespaced); err != nil {
 		return nil, err
 	}
+	if key.forLiveReads && !dividesNamespaces(k.shard) {
+		k.shard = nil // a live read finds the objects of all shards
+	}
 	if k.namespaced && c.settings.byObject(key.gvk, key.form).Namespaces == nil {
 		k.selected = c.selected
 	}
 	k.scopes = func(selected []string) []listwatch.Scope {
-		return c.settings.scopes(key.gvk, key.form, k.namespaced, selected)
+		return c.settings.scopes(key, k.namespaced, selected)
 	}
 	k.newInformer = func(sc listwatch.Scope) (*informer, error) { return c.informers.make(example, key.gvk, mapping, sc) }
 	k.members.Store(&members{})

@@ -174,7 +174,7 @@ func (c *collector) Collect(out chan<- prometheus.Metric) {
 	}
 	for key, values := range totals {
 		for n, m := range kindMetrics {
-			out <- prometheus.MustNewConstMetric(m.desc, m.typ, values[n], key.gvk.Group, key.gvk.Version, key.gvk.Kind, key.form.String())
+			out <- prometheus.MustNewConstMetric(m.desc, m.typ, values[n], key.gvk.Group, key.gvk.Version, key.gvk.Kind, key.formName())
 		}
 	}
 }

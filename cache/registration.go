@@ -73,6 +73,13 @@ func (r *registration) currentParts() map[*informer]toolscache.ResourceEventHand
 	return maps.Clone(r.parts)
 }
 
+// partFor returns the handler's registration with one informer, or nil if that has left.
+func (r *registration) partFor(i *informer) toolscache.ResourceEventHandlerRegistration {
+	r.of.kind.mu.Lock()
+	defer r.of.kind.mu.Unlock()
+	return r.parts[i]
+}
+
 // watchSync closes done when the handler has got the first list of each informer. It also ends when the kind is stopped or the
 // handler is removed.
 func (r *registration) watchSync(done chan<- struct{}) {

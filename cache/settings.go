@@ -85,7 +85,7 @@ func (s *settings) transforms(gvk schema.GroupVersionKind, form apiutil.Form, na
 	if s.selects {
 		selected = []string{"*"} // stands for those without settings of their own
 	}
-	return slices.ContainsFunc(s.scopes(gvk, form, namespaced, selected), func(sc listwatch.Scope) bool { return sc.HasOwnTransform() })
+	return slices.ContainsFunc(s.scopes(kindKey{gvk: gvk, form: form}, namespaced, selected), func(sc listwatch.Scope) bool { return sc.HasOwnTransform() })
 }
 
 // check returns an error if Namespaces is set for a kind that is not namespaced. It ignores kinds that are not installed.
@@ -111,14 +111,18 @@ func (s *settings) check(mapper meta.RESTMapper) error {
 }
 
 // scopes returns the scope of each informer of a kind, in a stable order.
-func (s *settings) scopes(gvk schema.GroupVersionKind, form apiutil.Form, namespaced bool, selected []string) (out []listwatch.Scope) {
-	by := s.byObject(gvk, form)
+func (s *settings) scopes(key kindKey, namespaced bool, selected []string) (out []listwatch.Scope) {
+	by := s.byObject(key.gvk, key.form)
+	var fixed Config
+	if key.forLiveReads {
+		fixed = forLiveReads
+	}
 	ofKind := Config{
 		LabelSelector: by.Label, FieldSelector: by.Field, Transform: by.Transform,
 		UnsafeDisableDeepCopy: by.UnsafeDisableDeepCopy, Packed: by.Packed, EnableWatchBookmarks: by.EnableWatchBookmarks, SyncPeriod: by.SyncPeriod,
 	}
 	if everywhere := by.Namespaces != nil && len(by.Namespaces) == 0; everywhere || !namespaced {
-		return []listwatch.Scope{newScope(AllNamespaces, ofKind, s.defaults)}
+		return []listwatch.Scope{newScope(AllNamespaces, fixed, ofKind, s.defaults)}
 	}
 	namespaces := by.Namespaces
 	if namespaces == nil {
@@ -130,7 +134,7 @@ func (s *settings) scopes(gvk schema.GroupVersionKind, form apiutil.Form, namesp
 	names := slices.AppendSeq(selected, maps.Keys(namespaces))
 	slices.Sort(names)
 	for _, ns := range slices.Compact(names) {
-		sc := newScope(ns, by.Namespaces[ns], ofKind, s.namespaces[ns], s.defaults) // in the order that Options documents
+		sc := newScope(ns, fixed, by.Namespaces[ns], ofKind, s.namespaces[ns], s.defaults) // in the order that Options documents
 		if ns == AllNamespaces {
 			excludeNamespaces(&sc, namespaces)
 		}

@@ -27,8 +27,13 @@ func checkMissing(ctx context.Context, k *kind, key client.ObjectKey, err error)
 	return err
 }
 
+// dividesNamespaces reports whether a shard consists of whole namespaces. It may be nil.
+func dividesNamespaces(shard sharding.Selector) bool {
+	return shard != nil && shard.Requirements()[0].Key == hashedNamespace
+}
+
 // hasNamespace reports whether a shard can contain objects of a namespace.
 func hasNamespace(shard sharding.Selector, namespace string) bool {
-	return shard == nil || shard.Requirements()[0].Key != hashedNamespace ||
+	return !dividesNamespaces(shard) ||
 		listwatch.InShard(shard, &metav1.PartialObjectMetadata{ObjectMeta: metav1.ObjectMeta{Namespace: namespace}})
 }

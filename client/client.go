@@ -113,6 +113,7 @@ type client struct {
 	mapper             meta.RESTMapper
 
 	cache             Reader
+	informers         extension.Cache // what cache is or embeds, or nil
 	uncachedGVKs      map[schema.GroupVersionKind]struct{}
 	cacheUnstructured bool
 }
@@ -146,6 +147,7 @@ func newClient(config *rest.Config, options Options) (*client, WithWatch, error)
 // useCache sends reads to a cache, and has the sender tell it of writes.
 func (c *client) useCache(options *CacheOptions, sender *requestSender) error {
 	c.cache = withKindReaders(options.Reader, c.scheme)
+	c.informers, _ = embedded.Find[extension.Cache](options.Reader)
 	c.cacheUnstructured = options.Unstructured
 	c.uncachedGVKs = make(map[schema.GroupVersionKind]struct{}, len(options.DisableFor))
 	for _, obj := range options.DisableFor {
@@ -167,7 +169,7 @@ func (c *client) useCache(options *CacheOptions, sender *requestSender) error {
 				return fmt.Errorf("create client: EnableReadYourWritesConsistency requires a cache that implements WriteObserver, %T does not", cache)
 			}
 		}
-		sender.skipper.cache, _ = embedded.Find[extension.Cache](options.Reader)
+		sender.skipper.cache = c.informers
 	}
 	sender.skipper.uncached, sender.skipper.byDefault = c.uncachedGVKs, options.SkipUnchangedWrites
 	if sender.skipper.byDefault && sender.observer == nil {
@@ -271,6 +273,13 @@ func (c *client) Get(ctx context.Context, key ObjectKey, obj Object, opts ...Get
 	if err != nil {
 		return err
 	}
+	if observer := c.readObserver(ctx); observer != nil {
+		return c.observedGet(ctx, observer, bypass, key, obj, opts)
+	}
+	return c.get(ctx, bypass, key, obj, opts)
+}
+
+func (c *client) get(ctx context.Context, bypass bool, key ObjectKey, obj Object, opts []GetOption) error {
 	if !bypass {
 		return c.cache.Get(ctx, key, obj, opts...)
 	}
@@ -287,6 +296,13 @@ func (c *client) List(ctx context.Context, list ObjectList, opts ...ListOption) 
 	if err != nil {
 		return err
 	}
+	if observer := c.readObserver(ctx); observer != nil {
+		return c.observedList(ctx, observer, bypass, list, opts)
+	}
+	return c.list(ctx, bypass, list, opts)
+}
+
+func (c *client) list(ctx context.Context, bypass bool, list ObjectList, opts []ListOption) error {
 	if !bypass {
 		return c.cache.List(ctx, list, opts...)
 	}

@@ -61,6 +61,7 @@ func NewTyped[request comparable](name string, mgr manager.Manager, options Type
 	if err != nil {
 		return nil, err
 	}
+	c.coverage = &coverage[request]{mgr: mgr, sources: c.currentSources}
 	if shard, ok := embedded.Find[routing.Shard](mgr); ok {
 		c.router = shard.NewRouter(name, c.NeedLeaderElection())
 	}
@@ -71,11 +72,11 @@ func NewTyped[request comparable](name string, mgr manager.Manager, options Type
 		}
 	}
 	if c.page = config.DebugPage; c.page != nil {
-		c.page.Show(c.history, true)
+		c.page.Show(c.report(), true)
 	}
 	if err := mgr.Add(c); err != nil {
 		c.release()
-		c.page.Show(c.history, false)
+		c.page.Show(c.report(), false)
 		return nil, err
 	}
 	return c, nil

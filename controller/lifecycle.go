@@ -32,8 +32,9 @@ type controller[request comparable] struct {
 	metrics    *controllerMetrics
 	outcomes   outcomes
 	history    *history.Recorder[request]
-	page       *debugpage.Page // shows history; nil if there is none
-	router     routing.Router  // nil unless the manager is that of a shard
+	page       *debugpage.Page    // shows history; nil if there is none
+	router     routing.Router     // nil unless the manager is that of a shard
+	coverage   *coverage[request] // nil without a manager
 	unmanaged  bool
 	workers    sync.Map // for each worker, a pointer to its current reconcile
 	reconciler reconcile.TypedReconciler[request]
@@ -99,6 +100,19 @@ func (c *controller[request]) Watch(src source.TypedSource[request]) error {
 	}
 	return err
 }
+
+// currentSources returns the sources that have not expired.
+func (c *controller[request]) currentSources() []*source.TypedSource[request] {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return slices.DeleteFunc(slices.Clone(c.sources), isExpired[request])
+}
+
+// Hints implements extension.Hinter.
+func (c *controller[request]) Hints() []string { return c.coverage.Hints() }
+
+// report returns what the debug page shows of the controller.
+func (c *controller[request]) report() report[request] { return report[request]{c.history, c.coverage} }
 
 // warnIfInvalid logs why a source will not start. That is no error yet, because
 // unit tests set up controllers that they never start.
@@ -189,7 +203,7 @@ func (c *controller[request]) beginRun(ctx context.Context) *run[request] {
 		c.holdMetrics()
 	}
 	if c.hasRun = true; needsHistory {
-		c.page.Show(c.history, false)
+		c.page.Show(c.report(), false)
 		c.history = history.New[request](c.name, c.log(), c.metrics.loops)
 	}
 	r := &run[request]{faults: recovery.NewRecorder(c.name, c.log())}
@@ -201,7 +215,7 @@ func (c *controller[request]) beginRun(ctx context.Context) *run[request] {
 	}
 	if c.page != nil {
 		c.history.RecordAll()
-		c.page.Show(c.history, true) // again, after a stop
+		c.page.Show(c.report(), true) // again, after a stop
 	}
 	ctx = history.IntoContext(recovery.IntoContext(log.IntoContext(ctx, c.log()), r.faults), c.history)
 	r.ctx, r.cancel = context.WithCancel(ctx)
@@ -221,7 +235,7 @@ func (c *controller[request]) endRun(r *run[request]) {
 	r.stop()
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.page.Show(c.history, false)
+	c.page.Show(c.report(), false)
 	if c.unmanaged { // the others end only with their manager or its leadership, and a last scrape should find them
 		c.releaseMetrics(r.faults)
 	}
@@ -243,6 +257,7 @@ func (c *controller[request]) runWorkers(ctx context.Context, r *run[request]) {
 	c.log().Info("Starting Controller")
 	c.log().Info("Starting workers", "worker count", c.options.MaxConcurrentReconciles)
 	c.metrics.workers.Set(float64(c.options.MaxConcurrentReconciles))
+	ctx = c.coverage.into(ctx, c.page != nil)
 	for range c.options.MaxConcurrentReconciles {
 		r.workers.Go(func() { c.worker(ctx, r) })
 	}

@@ -46,6 +46,7 @@ type TypedBuilder[request comparable] struct {
 	filters    []predicate.Predicate
 	name       string
 	options    controller.TypedOptions[request]
+	trackReads bool
 	forTwice   bool
 	errs       []error // of the running Build
 }
@@ -185,6 +186,10 @@ func (blder *TypedBuilder[request]) Build(r reconcile.TypedReconciler[request]) 
 	if err := blder.err(); err != nil {
 		return nil, err
 	}
+	if blder.trackReads {
+		tracker := blder.newTracker(kind)
+		r, sources = tracker.Wrap(r), append(sources, tracker)
+	}
 	ctrl, err := controller.NewTyped(name, blder.mgr, blder.controllerOptions(r, kind))
 	if err != nil {
 		return nil, err
@@ -319,15 +324,10 @@ func (blder *TypedBuilder[request]) kindSource(
 	if err := handler.Validate(h); err != nil {
 		blder.errs = append(blder.errs, err)
 	}
-	if as == asMetadata {
-		gvk, err := apiutil.GVKForObject(object, blder.mgr.GetScheme())
-		if err != nil {
-			blder.errs = append(blder.errs, err)
-			return nil
-		}
-		meta := &metav1.PartialObjectMetadata{}
-		meta.SetGroupVersionKind(gvk)
-		object = meta
+	object, err := blder.project(object, as)
+	if err != nil {
+		blder.errs = append(blder.errs, err)
+		return nil
 	}
 	all := append(slices.Clone(blder.filters), predicates...)
 	kind := source.TypedKind[client.Object, request]
@@ -335,4 +335,15 @@ func (blder *TypedBuilder[request]) kindSource(
 		kind = source.OptionalKind
 	}
 	return kind(blder.mgr.GetCache(), object, h, all...)
+}
+
+// project returns an object of the form in which a kind is watched.
+func (blder *TypedBuilder[request]) project(object client.Object, as projection) (client.Object, error) {
+	if as != asMetadata {
+		return object, nil
+	}
+	gvk, err := apiutil.GVKForObject(object, blder.mgr.GetScheme())
+	meta := &metav1.PartialObjectMetadata{}
+	meta.SetGroupVersionKind(gvk)
+	return meta, err
 }

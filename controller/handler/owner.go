@@ -77,6 +77,9 @@ type enqueueOwner[object client.Object] struct {
 
 func (o *enqueueOwner[object]) setIsController(isController bool) { o.isController = isController }
 
+// QueuedOwner implements sources.OwnerQueuer.
+func (o *enqueueOwner[object]) QueuedOwner() schema.GroupKind { return o.owner.GroupKind() }
+
 func (o *enqueueOwner[object]) validate() error { return o.err }
 
 func (o *enqueueOwner[object]) readsMetadataOnly() bool { return true }

@@ -23,6 +23,7 @@ import (
 	"github.com/wherry-dev/wherry/client/log"
 	"github.com/wherry-dev/wherry/controller/delivery"
 	"github.com/wherry-dev/wherry/controller/handler"
+	"github.com/wherry-dev/wherry/controller/internal/sources"
 	"github.com/wherry-dev/wherry/controller/predicate"
 	"github.com/wherry-dev/wherry/controller/reconcile"
 	"github.com/wherry-dev/wherry/internal/embedded"
@@ -96,6 +97,9 @@ func newKind[object client.Object, request comparable](
 	k := &baseSource[request]{name: "kind source: " + typeName(obj)}
 	_, reconciled := any(h).(*handler.TypedEnqueueRequestForObject[object])
 	k.watched = &routing.Watch{Source: k.name, Cache: from, Object: obj, Reconciled: reconciled}
+	if queuer, ok := h.(sources.OwnerQueuer); ok && len(predicates) == 0 {
+		k.owner = queuer.QueuedOwner()
+	}
 	k.validate = func() error {
 		switch {
 		case apiutil.IsNil(obj):

@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"sync/atomic"
 
+	"k8s.io/apimachinery/pkg/runtime/schema"
 	"k8s.io/client-go/util/workqueue"
 
 	"github.com/wherry-dev/wherry/controller/internal/sources"
@@ -91,6 +92,7 @@ type baseSource[request comparable] struct {
 	validate func() error
 	start    func(context.Context, workqueue.TypedRateLimitingInterface[request]) (Run, error)
 	watched  *routing.Watch // nil unless it watches a kind or a channel
+	owner    schema.GroupKind
 	latest   atomic.Pointer[Run]
 }
 
@@ -98,6 +100,9 @@ func (r *baseSource[request]) String() string { return r.name }
 
 // Watched tells the manager of a shard what the source watches.
 func (r *baseSource[request]) Watched() *routing.Watch { return r.watched }
+
+// QueuedOwner implements sources.OwnerQueuer.
+func (r *baseSource[request]) QueuedOwner() schema.GroupKind { return r.owner }
 
 // Validate returns an error if the source was created with invalid arguments.
 func (r *baseSource[request]) Validate() error {

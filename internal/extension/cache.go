@@ -25,6 +25,10 @@ type Cache interface {
 	// sign that the server has another. It neither waits nor starts an informer.
 	CurrentObject(kind schema.GroupVersionKind, unstructured bool, key types.NamespacedName) (obj metav1.Object, countSkipped func())
 
+	// FeedOf returns the kind that answers a read, and fails as the read would if there is none. For a live read, it returns a kind
+	// of its own with the metadata of all objects in the cache's namespaces, without annotations and managedFields.
+	FeedOf(Read) (Feed, error)
+
 	// MarkOptional says that the server need not have the kind of obj. If the kind is removed, its informers keep their handlers
 	// and indexes. They get empty lists, and reads go to the server until a watch works again.
 	MarkOptional(obj runtime.Object)

@@ -17,6 +17,8 @@ type Controller struct {
 	Ready   map[int]int `json:"ready,omitempty"` // number of keys that wait for a worker, by priority
 	Delayed int         `json:"delayed"`         // number of keys that are not due yet
 	Objects []Object    `json:"objects"`
+
+	hints []string // see extension.Hinter
 }
 
 // Object is an object that a controller has reconciled, with its latest runs.

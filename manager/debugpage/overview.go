@@ -11,6 +11,7 @@ import (
 	"strings"
 
 	"github.com/wherry-dev/wherry/cache"
+	"github.com/wherry-dev/wherry/internal/extension"
 )
 
 // Shard is a part of the objects that one replica reconciles.
@@ -63,6 +64,9 @@ func (o *Overview) addControllers(p *Page) {
 		sum := &o.Controllers[i]
 		sum.Workers, sum.Delayed, sum.Objects = sum.Workers+c.Workers, sum.Delayed+c.Delayed, append(sum.Objects, c.Objects...)
 		sort.SliceStable(sum.Objects, func(i, j int) bool { return sum.Objects[i].Name < sum.Objects[j].Name })
+		if h, ok := r.(extension.Hinter); ok {
+			sum.hints = slices.Compact(slices.Sorted(slices.Values(append(sum.hints, h.Hints()...))))
+		}
 		for priority, n := range c.Ready {
 			sum.Ready[priority] += n
 		}

@@ -73,6 +73,9 @@ func (c *Controller) section(now time.Time, q query, short bool) section {
 		queue += fmt.Sprintf(", %d ready with priority %d", c.Ready[priority], priority)
 	}
 	s.facts = []string{queue + "."}
+	for _, hint := range c.hints {
+		s.facts = append(s.facts, "Hint: it "+hint+".")
+	}
 	if len(s.rows) == 0 && q.Get("q") != "" {
 		s.facts = append(s.facts, fmt.Sprintf("No recorded object has %q in its name.", q.Get("q")))
 	}

@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"time"
 
+	"k8s.io/apimachinery/pkg/runtime/schema"
 	"k8s.io/apimachinery/pkg/types"
 )
 
@@ -21,6 +22,12 @@ func Name[S any](src S) string {
 		return fmt.Sprint(named) // fmt copes with a nil pointer
 	}
 	return fmt.Sprintf("%T", src)
+}
+
+// OwnerQueuer is a handler or a source that may queue the controlling owner of each changed object.
+type OwnerQueuer interface {
+	// QueuedOwner returns the kind of that owner. It is empty unless this is certain for every change.
+	QueuedOwner() schema.GroupKind
 }
 
 // BehindError says that a source has not synced only because its handler has not got through the listed objects.

@@ -1,0 +1,104 @@
+// SPDX-FileCopyrightText: The Wherry Authors
+// SPDX-License-Identifier: Apache-2.0
+
+package cache
+
+import (
+	"context"
+	"errors"
+	"fmt"
+
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/fields"
+	"k8s.io/apimachinery/pkg/labels"
+	toolscache "k8s.io/client-go/tools/cache"
+
+	"github.com/wherry-dev/wherry/cache/internal/store"
+	"github.com/wherry-dev/wherry/client"
+	"github.com/wherry-dev/wherry/internal/extension"
+)
+
+// forLiveReads replaces the settings of a kind whose informers only say that an object has changed. A live read ignores the
+// cache's selectors, so they must too. Annotations can hold a copy of the whole object.
+var forLiveReads = Config{
+	LabelSelector: labels.Everything(), FieldSelector: fields.Everything(),
+	Transform: func(in any) (any, error) {
+		if obj, ok := in.(metav1.Object); ok {
+			obj.SetAnnotations(nil)
+			obj.SetManagedFields(nil)
+		}
+		return in, nil
+	},
+}
+
+// feed implements extension.Feed.
+type feed struct {
+	cache *informerCache
+	kind  *kind
+}
+
+func (f feed) Namespaced() bool { return f.kind.namespaced }
+func (f feed) IsStopped() bool  { return f.kind.isStopped() }
+
+func (f feed) Subscribe(h toolscache.ResourceEventHandler) (extension.Subscription, error) {
+	r, err := kindInformer{f.kind}.AddEventHandler(h)
+	if err != nil {
+		return nil, err
+	}
+	return subscription{f, r.(*registration)}, nil
+}
+
+func (f feed) Version(key client.ObjectKey) (version string, known bool) {
+	informers, err := f.kind.informersFor(key.Namespace)
+	if err != nil || len(informers) == 0 {
+		return "", !errors.Is(err, errNotInUse)
+	}
+	i := informers[0]
+	known = isClosed(i.synced)
+	return store.VersionOf(i.store.Get(i.reader.storeKey(key))), known
+}
+
+func (f feed) IndexValues(obj metav1.Object, field string) (values []string, known bool) {
+	if all := f.kind.informers(); len(all) > 0 { // all have the same indexes
+		return all[0].store.FieldValues(obj, field)
+	}
+	return nil, false
+}
+
+// subscription implements extension.Subscription.
+type subscription struct {
+	feed
+	handler *registration
+}
+
+func (s subscription) Cancel() error { return s.handler.remove() }
+
+func (s subscription) Await(ctx context.Context, namespace string) error {
+	k := s.kind
+	err := s.require(namespace)
+	if err != nil {
+		return err
+	}
+	informers, err := k.syncedInformers(ctx, namespace)
+	if err != nil {
+		return s.cache.readError(ctx, err, "watch: "+namespace, namespace)
+	}
+	for _, i := range informers {
+		if part := s.handler.partFor(i); part != nil && !i.await(part.HasSyncedChecker().Done(), k.stopped, ctx.Done()) {
+			return errors.Join(fmt.Errorf("the wait for the events of %s has ended", k.gvk), ctx.Err())
+		}
+	}
+	return nil
+}
+
+// require makes the informers of a namespace.
+func (f feed) require(namespace string) error {
+	k := f.kind
+	if namespace != AllNamespaces {
+		return k.require(namespace)
+	}
+	if _, all := k.members.Load().byNamespace[AllNamespaces]; k.forLiveReads && (!all || k.shard != nil) {
+		return errors.New("the read covers all namespaces, but the cache or its shard has only some")
+	}
+	return k.requireAll()
+}
