@@ -22,6 +22,7 @@ import (
 	"github.com/wherry-dev/wherry/controller/history"
 	"github.com/wherry-dev/wherry/controller/reconcile"
 	"github.com/wherry-dev/wherry/controller/source"
+	"github.com/wherry-dev/wherry/internal/extension"
 	"github.com/wherry-dev/wherry/manager"
 	"github.com/wherry-dev/wherry/manager/debugpage"
 	"github.com/wherry-dev/wherry/webhook"
@@ -34,8 +35,9 @@ type observedManager struct {
 	manager.Manager
 	hasWebhooks atomic.Bool
 
-	mu     sync.Mutex
-	queues map[string][]queue // by the name of the controller
+	mu      sync.Mutex
+	queues  map[string][]queue // by the name of the controller
+	hinters []extension.Hinter
 }
 
 func (x *exploration) newManager(config *rest.Config) (*observedManager, error) {
@@ -73,12 +75,29 @@ func (m *observedManager) GetWebhookServer() webhook.Server {
 
 // Add implements manager.Manager. It gives a controller a source that only keeps its queue.
 func (m *observedManager) Add(r manager.Runnable) error {
+	if h, ok := r.(extension.Hinter); ok {
+		m.mu.Lock()
+		m.hinters = append(m.hinters, h)
+		m.mu.Unlock()
+	}
 	if c, ok := r.(controller.Controller); ok {
 		if err := c.Watch(source.Func(m.keepQueue)); err != nil {
 			return err
 		}
 	}
 	return m.Manager.Add(r)
+}
+
+// hints returns the advice of the controllers, such as `controller "app" reads Secret, but does not watch it`.
+func (m *observedManager) hints() (all []string) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	for _, controller := range m.hinters {
+		for _, hint := range controller.Hints() {
+			all = append(all, fmt.Sprint(controller, " ", hint))
+		}
+	}
+	return all
 }
 
 func (m *observedManager) keepQueue(ctx context.Context, q queue) error {

@@ -72,6 +72,9 @@ func (x *exploration) runManager(p *process, config *rest.Config) error {
 
 // stopProcess ends the manager, if one runs, and waits for its end.
 func (r *run) stopProcess() error {
+	if mgr := r.process.manager.Load(); mgr != nil {
+		r.report.addHints(mgr.hints())
+	}
 	r.process.end()
 	select {
 	case <-r.process.done:

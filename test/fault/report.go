@@ -16,8 +16,9 @@ import (
 // report is the result of an exploration.
 type report struct {
 	findings   []*finding
-	once       []plan // showed a problem that did not show again
-	impossible []plan // the fault could not be made
+	once       []plan   // showed a problem that did not show again
+	impossible []plan   // the fault could not be made
+	hints      []string // they fail nothing
 	plans      int
 	skipped    int // by Scenario.Skip
 	untried    int // for lack of time
@@ -31,6 +32,12 @@ type finding struct {
 	problem *problem
 	trace   string
 	same    []plan // others that showed it
+}
+
+func (r *report) addHints(more []string) {
+	r.hints = append(r.hints, more...)
+	slices.Sort(r.hints)
+	r.hints = slices.Compact(r.hints)
 }
 
 // find returns the finding with this problem, or nil.
@@ -63,6 +70,9 @@ func (r *report) summary() string {
 	}
 	if len(r.once) > 0 {
 		fmt.Fprintf(&b, "\n%d plans showed a problem that did not show again:\n%s", len(r.once), list(r.once))
+	}
+	for _, hint := range r.hints {
+		fmt.Fprintf(&b, "\nhint: %s", hint)
 	}
 	return b.String()
 }

@@ -13,6 +13,7 @@ import (
 	"k8s.io/apimachinery/pkg/runtime/schema"
 	"k8s.io/apimachinery/pkg/types"
 
+	"github.com/wherry-dev/wherry/client/apiutil"
 	"github.com/wherry-dev/wherry/client/log"
 	"github.com/wherry-dev/wherry/internal/extension"
 )
@@ -50,7 +51,9 @@ func (r *reader[request]) noteMissing(read extension.Read) {
 	m := r.run.missing[key]
 	if m == nil {
 		blank := reflect.New(key.into.Elem()).Interface().(runtime.Object) // the caller goes on using its own
-		blank.GetObjectKind().SetGroupVersionKind(read.Into.GetObjectKind().GroupVersionKind())
+		if apiutil.FormOf(blank) != apiutil.Typed {
+			blank.GetObjectKind().SetGroupVersionKind(read.Into.GetObjectKind().GroupVersionKind())
+		}
 		read.Into = blank
 		m = &missingKind[request]{read: read}
 		r.run.missing[key] = m

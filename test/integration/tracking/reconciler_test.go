@@ -1,0 +1,66 @@
+// SPDX-FileCopyrightText: The Wherry Authors
+// SPDX-License-Identifier: Apache-2.0
+
+package tracking_test
+
+import (
+	"context"
+
+	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
+	ctrl "github.com/wherry-dev/wherry"
+	"github.com/wherry-dev/wherry/client"
+	"github.com/wherry-dev/wherry/controller/keep"
+)
+
+// This file has the example of docs/references.md.
+
+type Reconciler struct{ client.Client }
+
+func Setup(mgr ctrl.Manager) error {
+	return ctrl.NewControllerManagedBy(mgr).
+		For(&Site{}).
+		TrackReads().
+		Complete(&Reconciler{mgr.GetClient()})
+}
+
+var children = keep.Children{FieldOwner: "site-operator", Kinds: []client.ObjectList{&corev1.ConfigMapList{}}}
+
+func (r *Reconciler) Reconcile(ctx context.Context, req ctrl.Request) (ctrl.Result, error) {
+	var site Site
+	if err := r.Get(ctx, req.NamespacedName, &site); err != nil {
+		return ctrl.Result{}, client.IgnoreNotFound(err)
+	}
+	var secret corev1.Secret
+	err := r.Get(ctx, client.ObjectKey{Namespace: site.Namespace, Name: site.Spec.Secret}, &secret)
+	if client.IgnoreNotFound(err) != nil {
+		return ctrl.Result{}, err
+	}
+	var pages corev1.ConfigMapList
+	if err := r.List(ctx, &pages, client.InNamespace(site.Namespace), client.MatchingLabels{"site": site.Name}); err != nil {
+		return ctrl.Result{}, err
+	}
+	return ctrl.Result{}, children.Apply(ctx, r.Client, &site, config(&site, &secret, pages.Items))
+}
+
+func config(site *Site, secret *corev1.Secret, pages []corev1.ConfigMap) *corev1.ConfigMap {
+	data := map[string]string{"user": string(secret.Data["user"]), "pages": names(pages)}
+	return &corev1.ConfigMap{ObjectMeta: metav1.ObjectMeta{Namespace: site.Namespace, Name: site.Name + "-config"}, Data: data}
+}
+
+func names(pages []corev1.ConfigMap) (all string) {
+	for _, page := range pages {
+		all += "/" + page.Name
+	}
+	return all
+}
+
+func withLiveSecrets() ctrl.Options {
+	options := ctrl.Options{
+		Client: client.Options{
+			Cache: &client.CacheOptions{DisableFor: []client.Object{&corev1.Secret{}}},
+		},
+	}
+	return options
+}
