@@ -26,7 +26,6 @@ import (
 	"github.com/wherry-dev/wherry/cache"
 	"github.com/wherry-dev/wherry/client"
 	"github.com/wherry-dev/wherry/controller/reconcile"
-	"github.com/wherry-dev/wherry/internal/reads"
 	"github.com/wherry-dev/wherry/manager/metrics/server"
 )
 
@@ -217,7 +216,7 @@ func (f *fixture) operate(options ctrl.Options, unregister func(*Site) error) (s
 	r := &Reconciler{mgr.GetClient(), unregister}
 	f.must(setUp(mgr, reconcile.Func(func(ctx context.Context, req ctrl.Request) (ctrl.Result, error) {
 		defer f.reconciles.Add(1)
-		return r.Reconcile(reads.WithWatcher(ctx, allKinds{}), req)
+		return r.Reconcile(ctx, req)
 	})))
 	return f.start(mgr)
 }
