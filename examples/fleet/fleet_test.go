@@ -104,6 +104,22 @@ func (w *world) start() (stop func()) {
 	}
 }
 
+// kubeadm has a ConfigMap of the same name, which new nodes need.
+func TestConfigMapOfOthersStays(t *testing.T) {
+	folder := t.TempDir()
+	synctest.Test(t, func(t *testing.T) {
+		w := &world{t, folder, map[string]*servertest.Server{}}
+		w.addServer("a").Put(&corev1.ConfigMap{
+			ObjectMeta: metav1.ObjectMeta{Namespace: "kube-public", Name: infoName}, Data: map[string]string{"name": "theirs"},
+		})
+		w.addNamespace("a", "kube-public")
+		w.write("berlin", "a")
+		defer w.start()()
+		w.wantInfo("a", "default", "berlin")
+		w.wantInfo("a", "kube-public", "theirs")
+	})
+}
+
 func TestClustersComeAndGo(t *testing.T) {
 	folder := t.TempDir()
 	synctest.Test(t, func(t *testing.T) {

@@ -7,7 +7,7 @@
 // files and backups, such as prod.yaml~ and prod.yaml.bak, are ignored.
 //
 // The controller writes the name of the cluster into each namespace, as the
-// ConfigMap "cluster-info".
+// ConfigMap "cluster-info". It leaves such a ConfigMap of others alone.
 package main
 
 import (

@@ -31,8 +31,11 @@ func (r *clusterInfo) Reconcile(ctx context.Context, req request) (ctrl.Result, 
 	}
 	info := &corev1.ConfigMap{ObjectMeta: metav1.ObjectMeta{Namespace: ns.Name, Name: infoName}}
 	_, err := ctrl.CreateOrUpdate(ctx, c, info, func() error {
+		if info.ResourceVersion != "" && !metav1.IsControlledBy(info, &ns) {
+			return nil // somebody else's, such as that of kubeadm in kube-public: CreateOrUpdate would overwrite it
+		}
 		info.Data = map[string]string{"name": req.Cluster}
-		return nil
+		return ctrl.SetControllerReference(&ns, info, c.Scheme())
 	})
 	return ctrl.Result{}, err
 }
