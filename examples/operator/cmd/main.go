@@ -14,10 +14,12 @@ import (
 
 	admissionregistrationv1 "k8s.io/api/admissionregistration/v1"
 	appsv1 "k8s.io/api/apps/v1"
+	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/runtime"
 	utilruntime "k8s.io/apimachinery/pkg/util/runtime"
 
 	ctrl "github.com/wherry-dev/wherry"
+	"github.com/wherry-dev/wherry/client"
 	"github.com/wherry-dev/wherry/client/log/zap"
 	"github.com/wherry-dev/wherry/manager"
 	"github.com/wherry-dev/wherry/manager/healthz"
@@ -41,12 +43,13 @@ var (
 func init() {
 	utilruntime.Must(admissionregistrationv1.AddToScheme(scheme)) // for --webhook-manifests
 	utilruntime.Must(appsv1.AddToScheme(scheme))
+	utilruntime.Must(corev1.AddToScheme(scheme))
 	utilruntime.Must(webv1alpha1.AddToScheme(scheme))
 	// +kubebuilder:scaffold:scheme
 }
 
-// What every operator needs besides the permissions of its reconcilers: events, a lease, and the checks of who may read its metrics.
-// +kubebuilder:rbac:groups="";events.k8s.io,resources=events,verbs=create;patch
+// What every operator needs besides the permissions of its reconcilers: a lease with its events, and the checks of who may read its metrics.
+// +kubebuilder:rbac:groups="",resources=events,namespace=system,verbs=create;patch
 // +kubebuilder:rbac:groups=coordination.k8s.io,resources=leases,namespace=system,verbs=get;create;update
 // +kubebuilder:rbac:groups=authentication.k8s.io,resources=tokenreviews,verbs=create
 // +kubebuilder:rbac:groups=authorization.k8s.io,resources=subjectaccessreviews,verbs=create
@@ -83,10 +86,7 @@ func run(ctx context.Context, args []string) error {
 	if err != nil {
 		return err
 	}
-	if err := (&controller.WebsiteReconciler{
-		Client:   mgr.GetClient(),
-		Recorder: mgr.GetEventRecorder("website-controller"),
-	}).SetupWithManager(mgr); err != nil {
+	if err := (&controller.WebsiteReconciler{Client: mgr.GetClient()}).SetupWithManager(mgr); err != nil {
 		return err
 	}
 	if err := webhookv1alpha1.SetupWebsiteWebhookWithManager(mgr); err != nil {
@@ -107,6 +107,8 @@ func run(ctx context.Context, args []string) error {
 // newManager returns a manager with the options of the command line.
 func newManager(args []string) (ctrl.Manager, error) {
 	options := ctrl.Options{Scheme: scheme, LeaderElectionID: "operator-leader.web.example.com", LeaderElectionReleaseOnCancel: true}
+	// Without this, one read of a Secret would keep all Secrets of the cluster in memory.
+	options.Client.Cache = &client.CacheOptions{DisableFor: []client.Object{&corev1.Secret{}}}
 	hooks, logs, http2, manifests := webhook.Options{}, zap.Options{}, false, ""
 	flags := flag.NewFlagSet("manager", flag.ExitOnError)
 	flags.StringVar(&options.Metrics.BindAddress, "metrics-bind-address", "0", "The address of the metrics, such as :8443; 0 turns them off.")

@@ -12,6 +12,9 @@ import (
 	"strings"
 
 	"sigs.k8s.io/kubebuilder/v4/pkg/model/resource"
+
+	"github.com/wherry-dev/wherry/cmd/wherry/internal/origin"
+	"github.com/wherry-dev/wherry/cmd/wherry/internal/tool"
 )
 
 // An Addition changes a project in memory.
@@ -23,6 +26,7 @@ func Add(ctx context.Context, out io.Writer, dir string, add Addition) error {
 	if err != nil {
 		return err
 	}
+	p.withoutKeep = lacksKeep(ctx, p.dir)
 	if err := cmp.Or(add(p), checkTools("go", "make")); err != nil {
 		return err
 	}
@@ -44,8 +48,15 @@ func Add(ctx context.Context, out io.Writer, dir string, add Addition) error {
 		}
 		return fmt.Errorf("nothing was added: %w", err)
 	}
-	_, err = fmt.Fprintf(out, "Wrote:\n  %s\nTry next: make test\n", strings.Join(names, "\n  "))
+	_, err = fmt.Fprintf(out, "Wrote:\n  %s\n%sTry next: make test\n", strings.Join(names, "\n  "), p.advice)
 	return err
+}
+
+// lacksKeep reports whether the project in dir cannot import package keep, which came together with TrackReads. The project may use an
+// older Wherry than this command, or have a vendor folder without the package.
+func lacksKeep(ctx context.Context, dir string) bool {
+	_, err := tool.Run(ctx, dir, "go", "list", origin.Root+"/controller/keep")
+	return err != nil
 }
 
 // Kind adds a kind with its controller. An empty version means that of the first kind, an empty plural the regular one.
@@ -67,7 +78,12 @@ func Kind(kind, plural, version string, namespaced bool) Addition {
 		if err := p.addPackage(v); err != nil {
 			return err
 		}
-		if err := p.render(v, "kind", "controller"); err != nil {
+		controller := "controller"
+		if p.withoutKeep {
+			controller = "controller_plain"
+			p.advice = "The controller does without package keep, which this project cannot import. To upgrade its Wherry, run wherry pin.\n"
+		}
+		if err := p.render(v, "kind", controller, "controller_test"); err != nil {
 			return err
 		}
 		return p.record(r)

@@ -12,6 +12,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/wherry-dev/wherry/cmd/wherry/internal/origin"
 )
 
 // wantIn checks that a file has each text exactly once.
@@ -63,6 +65,23 @@ func TestAdd(t *testing.T) {
 	}
 	if got := Kinds(dir); !slices.Equal(got, []string{"Backup", "Vault"}) {
 		t.Errorf("kinds: %v", got)
+	}
+}
+
+// A project may use an older Wherry than the command.
+func TestKindUsesKeepIfTheProjectCanImportIt(t *testing.T) {
+	t.Setenv("CONTROLLER_GEN", "true")
+	for pkg, want := range map[string]bool{"keep": true, "builder": false} {
+		dir := written(t, checkout(t), backup)
+		edit(t, dir, "go.mod", "\ngo ", "\nrequire "+origin.Root+" v0.1.0\nreplace "+origin.Root+" => ./wherry\ngo ")
+		edit(t, dir, "wherry/go.mod", "", "module "+origin.Root+"\n")
+		edit(t, dir, "wherry/controller/"+pkg+"/doc.go", "", "package "+pkg+"\n")
+		var said strings.Builder
+		must(t, Add(t.Context(), &said, dir, Kind("Restore", "", "", true)))
+		code := contents(t, dir)["internal/controller/restore_controller.go"]
+		if strings.Contains(code, "keep.") != want || strings.Contains(code, "TrackReads") != want || strings.Contains(said.String(), "wherry pin") == want {
+			t.Errorf("with package %s, the command says:\n%s\nand writes:\n%s", pkg, &said, code)
+		}
 	}
 }
 

@@ -15,6 +15,7 @@ import (
 	"testing"
 
 	"github.com/wherry-dev/wherry/cmd/wherry/internal/origin"
+	"github.com/wherry-dev/wherry/cmd/wherry/internal/tool"
 )
 
 var (
@@ -96,6 +97,15 @@ func TestExample(t *testing.T) {
 		if text != "" && want[name] == "" {
 			t.Errorf("%s is in no template", name)
 		}
+	}
+}
+
+// Each of these packages links all API groups of Kubernetes, which adds about 10 MB.
+func TestExampleLinksOnlyItsAPIGroups(t *testing.T) {
+	linked, err := tool.Run(t.Context(), filepath.Join(checkout(t).Checkout, "examples", "operator"), "go", "list", "-deps", "./cmd")
+	must(t, err)
+	if found := regexp.MustCompile(`k8s.io/client-go/(kubernetes|applyconfigurations|discovery)\S*`).FindString(linked); found != "" {
+		t.Errorf("the operator links %s", found)
 	}
 }
 

@@ -26,6 +26,10 @@ type project struct {
 	config  config.Config
 	// resources are the project's own kinds before the change, once for each version.
 	resources []resource.Resource
+	// withoutKeep is set if new code must not import package keep.
+	withoutKeep bool
+	// advice is printed after a change.
+	advice string
 }
 
 func newProject(dir string) *project {

@@ -23,6 +23,12 @@ type WebsiteSpec struct {
 	// +kubebuilder:validation:Maximum=100
 	// +optional
 	Replicas *int32 `json:"replicas,omitempty"`
+
+	// secretName names a Secret in the same namespace. The pods get its keys as environment variables, and restart when it changes.
+	// +kubebuilder:validation:MaxLength=253
+	// +kubebuilder:validation:Pattern=`^[a-z0-9][-.a-z0-9]*$`
+	// +optional
+	SecretName string `json:"secretName,omitempty"`
 }
 
 // WebsiteStatus is what the controller observed.
@@ -45,7 +51,7 @@ type WebsiteStatus struct {
 // +kubebuilder:printcolumn:name=Status,type=string,JSONPath=`.status.conditions[?(@.type=="Ready")].message`
 // +kubebuilder:printcolumn:name=Age,type=date,JSONPath=`.metadata.creationTimestamp`
 
-// Website is an example: a Deployment of the same name serves its page.
+// Website is an example: a Deployment and a Service of the same name serve its page.
 type Website struct {
 	metav1.TypeMeta   `json:",inline"`
 	metav1.ObjectMeta `json:"metadata,omitzero"`

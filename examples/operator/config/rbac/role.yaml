@@ -6,12 +6,23 @@ metadata:
 rules:
 - apiGroups:
   - ""
-  - events.k8s.io
   resources:
-  - events
+  - secrets
+  verbs:
+  - get
+  - list
+  - watch
+- apiGroups:
+  - ""
+  resources:
+  - services
   verbs:
   - create
+  - delete
+  - get
+  - list
   - patch
+  - watch
 - apiGroups:
   - admissionregistration.k8s.io
   resourceNames:
@@ -38,6 +49,7 @@ rules:
   - deployments
   verbs:
   - create
+  - delete
   - get
   - list
   - patch
@@ -81,6 +93,13 @@ metadata:
   name: manager-role
   namespace: system
 rules:
+- apiGroups:
+  - ""
+  resources:
+  - events
+  verbs:
+  - create
+  - patch
 - apiGroups:
   - ""
   resources:

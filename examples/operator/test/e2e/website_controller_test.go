@@ -25,23 +25,26 @@ import (
 func TestWebsiteController(t *testing.T) {
 	operator := start(t, v1alpha1.AddToScheme, appsv1.AddToScheme, corev1.AddToScheme)
 	obj := readSample(t, "web_v1alpha1_website.yaml", &v1alpha1.Website{})
+	obj.Spec.SecretName = "settings"
 	must(t, operator.Create(t.Context(), obj))
-	operator.WaitForCondition(t, obj, "Ready")
+	operator.WaitForCondition(t, obj, "Reconciling") // the Secret is missing
 
-	*obj.Spec.Replicas++
-	must(t, operator.Update(t.Context(), obj))
+	secret := &corev1.Secret{ObjectMeta: ctrl.ObjectMeta{Namespace: obj.Namespace, Name: "settings"}}
+	must(t, operator.Create(t.Context(), secret))
 	operator.WaitForCondition(t, obj, "Ready")
-	var deployment appsv1.Deployment
-	must(t, operator.Get(t.Context(), client.ObjectKeyFromObject(obj), &deployment))
-	if got := deployment.Status.AvailableReplicas; got != *obj.Spec.Replicas {
+	must(t, operator.Get(t.Context(), client.ObjectKeyFromObject(obj), &corev1.Service{}))
+	var before, after appsv1.Deployment
+	must(t, operator.Get(t.Context(), client.ObjectKeyFromObject(obj), &before))
+	if got := before.Status.AvailableReplicas; got != *obj.Spec.Replicas {
 		t.Errorf("%d pods are available, want %d", got, *obj.Spec.Replicas)
 	}
 
+	secret.StringData = map[string]string{"TOKEN": "new"}
+	must(t, operator.Update(t.Context(), secret))
 	operator.Eventually(t, func() error {
-		var events corev1.EventList
-		must(t, operator.List(t.Context(), &events, client.MatchingFields{"involvedObject.uid": string(obj.UID), "reason": "Available"}))
-		if len(events.Items) == 0 {
-			return errors.New("no event says that it is available")
+		must(t, operator.Get(t.Context(), client.ObjectKeyFromObject(obj), &after))
+		if after.Generation == before.Generation {
+			return errors.New("the changed Secret has started no rollout")
 		}
 		return nil
 	})
@@ -51,13 +54,15 @@ func TestWebsiteController(t *testing.T) {
 func TestFaults(t *testing.T) {
 	ctrl.SetLogger(zap.New(zap.WriteTo(io.Discard))) // every fault would be logged as an error
 	sample := readSample(t, "web_v1alpha1_website.yaml", &v1alpha1.Website{})
-	scheme := schemeOf(t, v1alpha1.AddToScheme, appsv1.AddToScheme)
+	secret := &corev1.Secret{ObjectMeta: ctrl.ObjectMeta{Namespace: sample.Namespace, Name: "settings"}}
+	sample.Spec.SecretName = secret.Name
+	scheme := schemeOf(t, v1alpha1.AddToScheme, appsv1.AddToScheme, corev1.AddToScheme)
 	env := &envtest.Environment{Cluster: true, ControlPlaneStartTimeout: 2 * time.Minute, CRDDirectoryPaths: []string{"../../config/crd/bases"}}
 	fault.Explore(t, env, fault.Scenario{
-		Options: ctrl.Options{Scheme: scheme},
+		Options: ctrl.Options{Scheme: scheme, Client: client.Options{Cache: &client.CacheOptions{DisableFor: []client.Object{&corev1.Secret{}}}}},
 		Setup: func(mgr ctrl.Manager) error {
-			return (&controller.WebsiteReconciler{Client: mgr.GetClient(), Recorder: mgr.GetEventRecorder("test")}).SetupWithManager(mgr)
+			return (&controller.WebsiteReconciler{Client: mgr.GetClient()}).SetupWithManager(mgr)
 		},
-		Steps: []fault.Step{fault.Create(sample), fault.Patch(sample, `{"spec":{"replicas":3}}`), fault.Delete(sample)},
+		Steps: []fault.Step{fault.Create(sample), fault.Create(secret), fault.Patch(sample, `{"spec":{"replicas":3}}`), fault.Delete(sample)},
 	})
 }

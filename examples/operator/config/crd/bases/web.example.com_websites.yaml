@@ -27,8 +27,8 @@ spec:
     name: v1alpha1
     schema:
       openAPIV3Schema:
-        description: 'Website is an example: a Deployment of the same name serves
-          its page.'
+        description: 'Website is an example: a Deployment and a Service of the same
+          name serve its page.'
         properties:
           apiVersion:
             description: |-
@@ -63,6 +63,13 @@ spec:
                 maximum: 100
                 minimum: 0
                 type: integer
+              secretName:
+                description: secretName names a Secret in the same namespace. The
+                  pods get its keys as environment variables, and restart when it
+                  changes.
+                maxLength: 253
+                pattern: ^[a-z0-9][-.a-z0-9]*$
+                type: string
             type: object
           status:
             description: WebsiteStatus is what the controller observed.
