@@ -16,4 +16,9 @@
 //		Complete(&Reconciler{Client: mgr.GetClient()})
 //	...
 //	err = mgr.Start(ctrl.SetupSignalHandler())
+//
+// The first example below is such a program in full. For an operator with a kind of its own, follow the [tutorial].
+// Package [github.com/wherry-dev/wherry/controller/keep] manages children, the status and finalizers.
+//
+// [tutorial]: https://github.com/wherry-dev/wherry/blob/main/docs/tutorial.md
 package wherry

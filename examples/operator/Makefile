@@ -29,7 +29,7 @@ render: ## Print the manifests of CONFIG with the image IMG. The tests, make run
 test: generate ## Vet and test, on a real API server. It is built first if it is missing, which takes minutes.
 	go vet ./...
 	@$(APISERVER) >/dev/null
-	go test -short -count=1 ./... # without -short, TestFaults tries every fault, which takes a minute
+	go test -short -count=1 ./... # without -short, TestFaults tries every fault, which takes a minute or two
 
 lint: ## Run golangci-lint.
 	$(GOLANGCI_LINT) run
