@@ -129,6 +129,7 @@ func TestWatchNeverSeesWhatWasRead(t *testing.T) {
 		w.server.Put(changed)
 		w.want("ahead of the watch", "a")
 		w.server.Remove("secrets", "ns", "s")
+		w.server.Expire("secrets") // so that the next watch cannot resume
 		time.Sleep(time.Hour)
 		if w.want("deleted unseen", "a"); !apierrors.IsNotFound(w.err) {
 			w.Errorf("got %v, want NotFound", w.err)
