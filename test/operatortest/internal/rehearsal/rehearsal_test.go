@@ -6,6 +6,7 @@ package rehearsal
 import (
 	"context"
 	"errors"
+	"fmt"
 	"io"
 	"net"
 	"net/http"
@@ -103,6 +104,27 @@ func TestMarkers(t *testing.T) {
 		_, _ = output.Write([]byte(line[9:] + "\n"))
 		if !strings.HasSuffix(got, want) || want == "" && got != "" {
 			t.Errorf("%s: got %q, want %q", line, got, want)
+		}
+	}
+}
+
+func TestWatchForTheCAIsOptional(t *testing.T) {
+	for _, c := range []struct {
+		verb, resource, name string
+		fails                bool
+	}{
+		{"watch", "validatingwebhookconfigurations", "a", false},
+		{"watch", "mutatingwebhookconfigurations", "a", false},
+		{"watch", "customresourcedefinitions", "a", false},
+		{"patch", "customresourcedefinitions", "a", true},
+		{"watch", "customresourcedefinitions", "", true},
+		{"watch", "secrets", "a", true},
+	} {
+		failed := false
+		_, _ = fmt.Fprintf(&serverOutput{fail: func(error) { failed = true }},
+			`{"objectRef":{"resource":%q,"name":%q},"responseStatus":{"code":403,"message":"forbidden: User \"u\" cannot %s it"}}`+"\n", c.resource, c.name, c.verb)
+		if failed != c.fails {
+			t.Errorf("%+v: failed is %v", c, failed)
 		}
 	}
 }

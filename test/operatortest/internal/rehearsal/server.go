@@ -16,6 +16,7 @@ import (
 	"path"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 	"sync/atomic"
 
@@ -113,7 +114,7 @@ func (o *serverOutput) Write(p []byte) (int, error) {
 var refusal = regexp.MustCompile(`forbidden: User "[^"]*" cannot (\w+) `)
 
 func (o *serverOutput) forbidden(e auditEvent) {
-	if found := refusal.FindStringSubmatch(e.ResponseStatus.Message); found != nil {
+	if found := refusal.FindStringSubmatch(e.ResponseStatus.Message); found != nil && !e.isOptional(found[1]) {
 		o.fail(fmt.Errorf("the operator's role forbids it to %s %s\nAdd this line beside the other markers, and run make generate:\n\t%s",
 			found[1], e.path(), e.marker(found[1], o.namespace)))
 	}
@@ -129,11 +130,18 @@ func (o *serverOutput) ready(context.Context) error {
 // auditEvent is a part of Event in audit.k8s.io/v1, whose module no project should need.
 type auditEvent struct {
 	RequestURI     string
-	ObjectRef      struct{ APIGroup, Resource, Subresource, Namespace string }
+	ObjectRef      struct{ APIGroup, Resource, Subresource, Namespace, Name string }
 	ResponseStatus struct {
 		Code    int
 		Message string
 	}
+}
+
+// isOptional reports whether the request is a watch of webhook/certs on an object that gets its CA. That package works without the
+// right, and the roles of older projects lack it.
+func (e auditEvent) isOptional(verb string) bool {
+	withCA := []string{"mutatingwebhookconfigurations", "validatingwebhookconfigurations", "customresourcedefinitions"}
+	return verb == "watch" && e.ObjectRef.Name != "" && slices.Contains(withCA, e.ObjectRef.Resource)
 }
 
 func (e auditEvent) path() string {
