@@ -55,7 +55,6 @@ func TestFaults(t *testing.T) {
 	ctrl.SetLogger(zap.New(zap.WriteTo(io.Discard))) // every fault would be logged as an error
 	sample := readSample(t, "web_v1alpha1_website.yaml", &v1alpha1.Website{})
 	secret := &corev1.Secret{ObjectMeta: ctrl.ObjectMeta{Namespace: sample.Namespace, Name: "settings"}}
-	sample.Spec.SecretName = secret.Name
 	scheme := schemeOf(t, v1alpha1.AddToScheme, appsv1.AddToScheme, corev1.AddToScheme)
 	env := &envtest.Environment{Cluster: true, ControlPlaneStartTimeout: 2 * time.Minute, CRDDirectoryPaths: []string{"../../config/crd/bases"}}
 	fault.Explore(t, env, fault.Scenario{
@@ -63,6 +62,6 @@ func TestFaults(t *testing.T) {
 		Setup: func(mgr ctrl.Manager) error {
 			return (&controller.WebsiteReconciler{Client: mgr.GetClient()}).SetupWithManager(mgr)
 		},
-		Steps: []fault.Step{fault.Create(sample), fault.Create(secret), fault.Patch(sample, `{"spec":{"replicas":3}}`), fault.Delete(sample)},
+		Steps: []fault.Step{fault.Create(sample), fault.Patch(sample, `{"spec":{"secretName":"settings"}}`), fault.Create(secret), fault.Delete(sample)},
 	})
 }
