@@ -10,7 +10,7 @@ kubectl --kubeconfig bin/kubeconfig config set-credentials pod --token "$(kubect
 kubectl --kubeconfig bin/kubeconfig config set-context --current --user pod
 POD_NAMESPACE=$namespace bin/manager $(pod 'containers[0].args[*]') --kubeconfig bin/kubeconfig \
 	--webhook-host=127.0.0.1 --webhook-port="$port" --metrics-bind-address=0 --health-probe-bind-address=0 &
-trap "kill $! || true" EXIT
+trap "kill $! || true; wait $! || true" EXIT # the operator must end before its server
 
 tries=0
 until kubectl apply -k config/samples; do # refused until the webhooks answer
