@@ -6,6 +6,7 @@ package debugpage
 import (
 	"cmp"
 	"fmt"
+	"maps"
 	"slices"
 	"sort"
 	"strings"
@@ -54,8 +55,9 @@ func (p *Page) overview() Overview {
 // addControllers adds the controllers of a page. Those with one name become one.
 func (o *Overview) addControllers(p *Page) {
 	p.mu.Lock()
-	defer p.mu.Unlock()
-	for r := range p.reporters {
+	reporters := slices.Collect(maps.Keys(p.reporters))
+	p.mu.Unlock() // a controller holds its own lock when it calls Show
+	for _, r := range reporters {
 		c := r.State()
 		i := slices.IndexFunc(o.Controllers, func(other Controller) bool { return other.Name == c.Name })
 		if i < 0 {

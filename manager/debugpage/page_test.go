@@ -230,3 +230,30 @@ func TestControlCharacters(t *testing.T) {
 		t.Errorf("%v %+v", err, got)
 	}
 }
+
+// stoppingReporter is a controller that leaves the page while it is asked for its state.
+type stoppingReporter struct{ page *debugpage.Page }
+
+func (r *stoppingReporter) State() debugpage.Controller {
+	r.page.Show(r, false)
+	return debugpage.Controller{Name: "stopping"}
+}
+
+// A controller holds its own lock when it leaves the page, and needs that lock to answer. So the page must not hold its lock while it asks.
+func TestControllerStopsDuringARequest(t *testing.T) {
+	page := debugpage.New(func() debugpage.Process { return debugpage.Process{} })
+	page.Show(&stoppingReporter{page}, true)
+	answer, done := httptest.NewRecorder(), make(chan struct{})
+	go func() {
+		defer close(done)
+		page.ServeHTTP(answer, httptest.NewRequest(http.MethodGet, debugpage.Path, nil))
+	}()
+	select {
+	case <-done:
+	case <-time.After(20 * time.Second):
+		t.Fatal("the page and the controller wait for each other")
+	}
+	if !strings.Contains(answer.Body.String(), "STOPPING") {
+		t.Errorf("the page lacks the controller:\n%s", answer.Body)
+	}
+}
