@@ -15,7 +15,9 @@ import (
 	"time"
 
 	"github.com/go-logr/logr"
+	"github.com/go-logr/logr/funcr"
 	"go.uber.org/goleak"
+	coordinationv1 "k8s.io/api/coordination/v1"
 	corev1 "k8s.io/api/core/v1"
 	eventsv1 "k8s.io/api/events/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
@@ -23,6 +25,7 @@ import (
 	"k8s.io/apimachinery/pkg/util/validation"
 	"k8s.io/client-go/tools/record"
 
+	"github.com/wherry-dev/wherry/client/log"
 	"github.com/wherry-dev/wherry/client/servertest"
 )
 
@@ -443,5 +446,16 @@ func TestStop(t *testing.T) {
 				}
 			})
 		}
+	}
+}
+
+// Leader election records events about a Lease that names its kind. The program need not add that type to its scheme.
+func TestObjectThatNamesItsKindCausesNoAdvice(t *testing.T) {
+	var lines []string
+	log.SetLogger(funcr.New(func(_, line string) { lines = append(lines, line) }, funcr.Options{}))
+	lease := &coordinationv1.Lease{TypeMeta: metav1.TypeMeta{APIVersion: "coordination.k8s.io/v1", Kind: "Lease"}}
+	ref, err := (&Recorders{scheme: runtime.NewScheme()}).reference(lease)
+	if err != nil || ref.Kind != "Lease" || ref.APIVersion != "coordination.k8s.io/v1" || len(lines) > 0 {
+		t.Errorf("got %v, %v and the log %q; want a reference to the Lease and no log", ref, err, lines)
 	}
 }

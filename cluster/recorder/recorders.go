@@ -150,6 +150,9 @@ func (r *Recorders) reference(obj runtime.Object) (*corev1.ObjectReference, erro
 	if ref, ok := obj.(*corev1.ObjectReference); ok {
 		return ref.DeepCopy(), nil
 	}
+	if own := obj.GetObjectKind().GroupVersionKind(); own.Kind != "" && own.Version != "" {
+		return reference.GetReference(r.scheme, obj) // it does not ask the scheme
+	}
 	// The default scheme does not contain k8s.io/api, and an object may name only a part of its kind.
 	scheme := r.scheme
 	gvk, unknown := apiutil.GVKForObject(obj, scheme)
