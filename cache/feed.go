@@ -97,8 +97,11 @@ func (f feed) require(namespace string) error {
 	if namespace != AllNamespaces {
 		return k.require(namespace)
 	}
-	if _, all := k.members.Load().byNamespace[AllNamespaces]; k.forLiveReads && (!all || k.shard != nil) {
-		return errors.New("the read covers all namespaces, but the cache or its shard has only some")
+	switch _, all := k.members.Load().byNamespace[AllNamespaces]; {
+	case k.forLiveReads && k.shard != nil:
+		return errors.New("the read covers all namespaces, but a shard has only some, unless shards.Options.Whole lists the kind")
+	case k.forLiveReads && !all:
+		return errors.New("the read covers all namespaces, but the cache has only some, unless the kind's ByObject.Namespaces has cache.AllNamespaces")
 	}
 	return k.requireAll()
 }

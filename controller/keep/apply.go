@@ -15,8 +15,6 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/runtime/schema"
 	"k8s.io/apimachinery/pkg/types"
-	"k8s.io/apimachinery/pkg/util/sets"
-	"k8s.io/client-go/util/csaupgrade"
 
 	"github.com/wherry-dev/wherry/client"
 	"github.com/wherry-dev/wherry/internal/reads"
@@ -90,7 +88,8 @@ func (s *set) write(ctx context.Context, ch *child, current client.Object, maySk
 	case current == nil:
 		return Stalled("Refused", "%w", err)
 	}
-	return Stalled("Refused", "%w (if a field is immutable, undo the change, or delete the child to have it created again)", err)
+	return Stalled("Refused", "%w (if a field is immutable, undo the change, or delete the child to have it created again; "+
+		"if you have not set the field, remove it with a patch)", err)
 }
 
 // nameTaken returns the error for an object that has the name of a child, but another controller or none.
@@ -120,23 +119,6 @@ func contradictsRead(err error) bool {
 	return apierrors.IsConflict(err)
 }
 
-// needsTakeOver reports whether an object is the owner's, but was never applied as part of the set.
-func (s *set) needsTakeOver(obj client.Object) bool {
-	return s.controls(obj) && obj.GetLabels()[setLabel] != s.label
-}
-
-// takeOver lets the next apply remove what the field owner has written in other ways.
-func (s *set) takeOver(ctx context.Context, live client.Object) error {
-	patch, err := csaupgrade.UpgradeManagedFieldsPatch(live, sets.New(s.fieldOwner), s.fieldOwner)
-	if patch != nil {
-		err = s.client.Patch(ctx, live, client.RawPatch(types.JSONPatchType, patch), client.FieldOwner(s.fieldOwner))
-	}
-	if err != nil {
-		return fmt.Errorf("take over the fields of earlier writes: %w", err)
-	}
-	return nil
-}
-
 // read returns the object that the client shows under a child's name, or nil.
 func (s *set) read(ctx context.Context, ch *child) (client.Object, error) {
 	obj := ch.blank()
@@ -149,6 +131,8 @@ func (s *set) read(ctx context.Context, ch *child) (client.Object, error) {
 	}
 	return nil, err
 }
+
+func (ch *child) isBeingDeleted() bool { return ch.object.GetDeletionTimestamp() != nil }
 
 func (ch *child) blank() client.Object {
 	return blank(ch.object, ch.intent.GroupVersionKind(), ch.key)

@@ -39,11 +39,12 @@ type Children struct {
 //
 // The children are typed or unstructured objects that were newly built, not read. Their status is left out, and so are
 // nulls and zero values with omitempty. The first apply to an existing child removes the fields that FieldOwner has
-// written with Create, Update or Patch and that are not desired.
+// written with Create, Update or Patch and that are not desired, except finalizers and owner references.
 //
 // Apply neither adopts nor deletes an object that owner does not control: it returns a Stalled error with the reason
 // NameTaken. If the server finds a child invalid, for example because a field is immutable, the reason is Refused. An
-// owner that is being deleted gets no new children: the error is Waiting, with the reason Deleting.
+// owner that is being deleted gets no new children: the error is Waiting, with the reason Deleting. If a desired child is being
+// deleted, Apply does all its work and then returns Waiting, with the reason ChildDeleting.
 func (ch Children) Apply(ctx context.Context, c client.Client, owner client.Object, desired ...client.Object) error {
 	s, err := ch.setOf(c, owner)
 	if err != nil {
@@ -69,6 +70,9 @@ func (ch Children) Apply(ctx context.Context, c client.Client, owner client.Obje
 		if err := s.prune(ctx, kind, ch.Kinds[i], wanted); err != nil {
 			return err
 		}
+	}
+	if i := slices.IndexFunc(children, (*child).isBeingDeleted); i >= 0 {
+		return Waiting("ChildDeleting", "%s is being deleted, and is created again when it is gone", children[i].identity)
 	}
 	return nil
 }

@@ -182,6 +182,21 @@ func TestOutsideTheCache(t *testing.T) {
 	}
 }
 
+// The remedy that the error for a List in all namespaces names.
+func TestLiveListInAllNamespaces(t *testing.T) {
+	options := liveSecrets()
+	options.Cache.DefaultNamespaces = map[string]cache.Config{"ns": {}}
+	options.Cache.ByObject = map[client.Object]cache.ByObject{&corev1.Secret{}: {Namespaces: map[string]cache.Config{cache.AllNamespaces: {}}}}
+	inWorld(t, options, func(w *world) {
+		w.track(func(ctx context.Context, _ reconcile.Request) error { return w.client.List(ctx, &corev1.SecretList{}) })
+		w.want("at the start", "a")
+		elsewhere := secret("s", "1")
+		elsewhere.Namespace = "other"
+		w.server.Put(elsewhere)
+		w.want("created in another namespace", "a")
+	})
+}
+
 func TestLiveReadOfKindDividedByUID(t *testing.T) {
 	options := liveSecrets()
 	options.Cache.Shard = func(kind schema.GroupVersionKind, _ bool) (sharding.Selector, error) {

@@ -10,6 +10,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	rbacv1 "k8s.io/api/rbac/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	"k8s.io/apimachinery/pkg/api/meta"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 
@@ -71,6 +72,61 @@ func TestEarlierFieldsAreDropped(t *testing.T) {
 			f.equal(newServer.Generation, int64(1))
 		})
 	}
+}
+
+// Another controller of the same program has the same field manager by default.
+func TestEarlierFinalizersAndOwnersStay(t *testing.T) {
+	f := newFixture(t)
+	other, old := f.configMap("other", "text"), f.configMap("page", "text")
+	f.must(live.Create(t.Context(), other))
+	f.must(controllerutil.SetOwnerReference(other, old, scheme))
+	old.Finalizers = []string{"example.com/clean-up"}
+	old.Data["created"] = "x"
+	f.createAsEarlierRelease(old)
+
+	for _, text := range []string{"first", "second"} {
+		page := f.configMap("page", text)
+		f.must(children.Apply(t.Context(), live, f.site, page))
+		f.equal(page.Data, map[string]string{"index.html": text})
+		f.equal(page.Finalizers, old.Finalizers)
+		f.equal(page.OwnerReferences, old.OwnerReferences)
+	}
+}
+
+func TestDesiredChildIsBeingDeleted(t *testing.T) {
+	f := newFixture(t)
+	old := f.configMap("page", "old")
+	f.must(children.Apply(t.Context(), live, f.site, old, f.configMap("unwanted", "text")))
+	f.patch(old, `{"metadata":{"finalizers":["example.com/slow"]}}`)
+	f.must(live.Delete(t.Context(), old))
+	sync := func(ctx context.Context, site *Site) (ctrl.Result, error) {
+		return ctrl.Result{}, children.Apply(ctx, live, site, f.configMap("page", "new"), f.configMap("second", "text"))
+	}
+	_, err := keep.Status(t.Context(), live, f.site, sync)
+	f.must(err)
+	f.equal(f.conditions(), waiting("ChildDeleting"))
+	f.equal(f.pages(), "page=new second=text")
+
+	f.patch(old, `{"metadata":{"finalizers":null}}`)
+	_, err = keep.Status(t.Context(), live, f.site, sync)
+	f.must(err)
+	f.equal(meta.IsStatusConditionTrue(f.site.Status.Conditions, "Ready"), true)
+	f.equal(f.pages(), "page=new second=text")
+}
+
+// The steps of docs/children.md for a default that the server refuses beside a new value.
+func TestDefaultIsInTheWay(t *testing.T) {
+	f := newFixture(t)
+	old := deployment(f.site)
+	f.must(children.Apply(t.Context(), live, f.site, old))
+	recreate := func() error {
+		changed := deployment(f.site)
+		changed.Spec.Strategy.Type = "Recreate"
+		return children.Apply(t.Context(), live, f.site, changed)
+	}
+	f.wantError(recreate(), "remove it with a patch")
+	f.patch(old, `{"spec":{"strategy":{"type":"Recreate","rollingUpdate":null}}}`)
+	f.must(recreate())
 }
 
 func TestOwnChildIsHidden(t *testing.T) {
