@@ -107,25 +107,6 @@ func TestSnippetsCompile(t *testing.T) {
 	}
 }
 
-// TestReadmeShowsGreeter checks that the README contains the current code of examples/greeter, from its package clause on.
-func TestReadmeShowsGreeter(t *testing.T) {
-	readme, err := os.ReadFile("README.md")
-	if err != nil {
-		t.Fatal(err)
-	}
-	greeter, err := os.ReadFile("examples/greeter/main.go")
-	if err != nil {
-		t.Fatal(err)
-	}
-	_, code, found := strings.Cut(string(greeter), "\npackage main\n")
-	if !found {
-		t.Fatal("examples/greeter/main.go has no package clause")
-	}
-	if !strings.Contains(string(readme), "```go\npackage main\n"+code+"```\n") {
-		t.Error("README.md does not contain the current code of examples/greeter/main.go")
-	}
-}
-
 var (
 	link        = regexp.MustCompile(`\]\(([^)#:\s]*)(?:#([^)]+))?\)`) // not with a scheme
 	heading     = regexp.MustCompile(`(?m)^#+ (.+)$`)

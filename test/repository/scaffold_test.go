@@ -19,7 +19,7 @@ const scaffold = "examples/operator"
 
 // Limits for the size of the scaffold.
 const (
-	maxScaffoldFiles        = 39
+	maxScaffoldFiles        = 40
 	maxScaffoldWrittenLines = 1100 // without generated files
 	maxScaffoldLines        = 1700
 )

@@ -43,7 +43,7 @@ var table = []group{
 	{name: "Storage engine, short form", dir: "test/apiserver", packages: []string{"./storage/file"}, in: inLong, race: true, again: true,
 		flags: []string{"-short", "-skip=^TestSimulatedCrashes$"}},
 
-	{name: "First operator of the README", dir: "examples/greeter", packages: everything, in: inTest | inLong},
+	{name: "Greeter example", dir: "examples/greeter", packages: everything, in: inTest | inLong},
 	{name: "Scaffold of an operator", dir: "examples/operator", packages: everything, in: inTest | inLong},
 	// It needs more modules than anything else in make test.
 	{name: "Tracing with OpenTelemetry", dir: "examples/tracing", packages: everything, in: inLong},
