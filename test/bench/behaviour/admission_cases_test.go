@@ -49,7 +49,8 @@ type pipelineStep struct {
 
 func (p *pipeline) DeepCopyObject() runtime.Object {
 	c := *p
-	c.ObjectMeta, c.Spec.Timeout, c.Spec.Steps = *p.ObjectMeta.DeepCopy(), p.Spec.Timeout.DeepCopy(), slices.Clone(p.Spec.Steps)
+	p.DeepCopyInto(&c.ObjectMeta)
+	c.Spec.Timeout, c.Spec.Steps = p.Spec.Timeout.DeepCopy(), slices.Clone(p.Spec.Steps)
 	return &c
 }
 
