@@ -12,8 +12,6 @@ import (
 	"github.com/wherry-dev/wherry/manager/metrics/server"
 	"k8s.io/client-go/rest"
 	"net/http"
-
-	_ "sigs.k8s.io/controller-runtime/internal/defaultscheme" // client-go's scheme is the default, as upstream's is
 )
 
 // WithAuthenticationAndAuthorization returns a filter that accepts a request if the API server knows its bearer token and allows the user to call the path with the method of the request, as a verb in lower case.

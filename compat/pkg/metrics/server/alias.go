@@ -9,8 +9,6 @@ package server
 
 import (
 	"github.com/wherry-dev/wherry/manager/metrics/server"
-
-	_ "sigs.k8s.io/controller-runtime/internal/defaultscheme" // client-go's scheme is the default, as upstream's is
 )
 
 // Filter wraps a handler, for example to authenticate callers.

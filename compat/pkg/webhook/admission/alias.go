@@ -129,14 +129,14 @@ func ValidationResponse(allowed bool, message string) admission.Response {
 	return admission.ValidationResponse(allowed, message)
 }
 
-// WithCustomDefaulter returns a webhook that calls defaulter for obj's type.
+// WithCustomDefaulter returns a webhook that calls defaulter.
 //
 // Deprecated: use WithDefaulter.
 func WithCustomDefaulter(scheme *runtime.Scheme, obj runtime.Object, defaulter admission.CustomDefaulter, opts ...admission.DefaulterOption) *admission.Webhook {
 	return admission.WithCustomDefaulter(scheme, obj, defaulter, opts...)
 }
 
-// WithCustomValidator returns a webhook that calls validator for obj's type.
+// WithCustomValidator returns a webhook that calls validator.
 //
 // Deprecated: use WithValidator.
 func WithCustomValidator(scheme *runtime.Scheme, obj runtime.Object, validator admission.CustomValidator) *admission.Webhook {
