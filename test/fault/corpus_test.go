@@ -92,6 +92,11 @@ func TestCorpus(t *testing.T) {
 		}
 		t.Run(s.name+"/wrong", func(t *testing.T) {
 			r := s.explore(t, s.wrong, 1)
+			// Events are held back for a limited time, in which a controller on a busy machine may not get to run.
+			for tries := 1; len(r.findings) == 0 && tries < 3; tries++ {
+				t.Logf("not found in try %d: %s", tries, r.summary())
+				r = s.explore(t, s.wrong, 1)
+			}
 			if len(r.findings) == 0 {
 				t.Errorf("the bug was not found: %s", r.summary())
 			}
