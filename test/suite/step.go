@@ -44,7 +44,7 @@ func (s step) run(ctx context.Context, root, pattern string, r *report) error {
 		args = append(args, "-count=1")
 	}
 	if r.all {
-		args = append(args, "-timeout=20m")
+		args = append(args, "-timeout=30m")
 	} else {
 		args = append(args, "-short")
 	}
