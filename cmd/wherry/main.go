@@ -42,11 +42,12 @@ func rootCommand(out io.Writer) *cobra.Command {
 	}
 	root.SetOut(out)
 	root.AddCommand(projectCommands()...)
-	root.AddCommand(migrateCommand(), pinCommand(), clusterCommand(), versionCommand())
+	root.AddCommand(migrateCommand(), upgradeCommand(), pinCommand(), clusterCommand(), versionCommand())
 	root.InitDefaultCompletionCmd()
 	checkHelpTopics(root)
 	root.SetFlagErrorFunc(usageError)
 	checkUsage(root)
+	addVersionFlag(root)
 	return root
 }
 
@@ -119,13 +120,27 @@ func versionCommand() *cobra.Command {
 		Short:             "Print the version of Wherry that projects get",
 		Args:              namedArgs(),
 		ValidArgsFunction: cobra.NoFileCompletions,
-		RunE: func(cmd *cobra.Command, _ []string) error {
-			o, err := origin.Find()
-			if err != nil {
-				return err
-			}
-			_, err = fmt.Fprintf(cmd.OutOrStdout(), "Wherry: %s\nAPI: controller-runtime %s\nGo: %s %s/%s\n", o, origin.API, runtime.Version(), runtime.GOOS, runtime.GOARCH)
-			return err
-		},
+		RunE:              printVersion,
 	}
+}
+
+// addVersionFlag gives root, and none of its subcommands, the flag --version. Cobra's own would need the answer before every command,
+// and could not fail.
+func addVersionFlag(root *cobra.Command) {
+	asked, otherwise := root.Flags().Bool("version", false, "print the version of Wherry that projects get"), root.RunE
+	root.RunE = func(cmd *cobra.Command, args []string) error {
+		if *asked {
+			return printVersion(cmd, args)
+		}
+		return otherwise(cmd, args)
+	}
+}
+
+func printVersion(cmd *cobra.Command, _ []string) error {
+	o, err := origin.Find()
+	if err != nil {
+		return err
+	}
+	_, err = fmt.Fprintf(cmd.OutOrStdout(), "Wherry: %s\nAPI: controller-runtime %s\nGo: %s %s/%s\n", o, origin.API, runtime.Version(), runtime.GOOS, runtime.GOARCH)
+	return err
 }

@@ -42,13 +42,41 @@ exit status is 1 until the operator builds.`,
 	return cmd
 }
 
+func upgradeCommand() *cobra.Command {
+	return &cobra.Command{
+		Use:   "upgrade [VERSION]",
+		Short: "Move the project in the current folder to a newer Wherry",
+		Long: `Move all modules of Wherry in the project together, tidy, compile, and say what has changed.
+
+Without VERSION, the project gets the latest version. If this command was built from a
+checkout, it gets that checkout. It never gets an older Wherry than it has.
+
+VERSION is what go get takes: a release, latest, a branch or a commit. It may be older.
+
+It changes go.mod, go.sum, vendor and the go line of go.work, or nothing if that fails.
+Other modules of the workspace that use Wherry move too. Your code is not changed.`,
+		Example:           "  wherry upgrade\n  wherry upgrade v0.2.0\n  " + origin.PinCommand,
+		Args:              cobra.MaximumNArgs(1),
+		ValidArgsFunction: cobra.NoFileCompletions,
+		RunE: func(cmd *cobra.Command, args []string) error {
+			// Without an origin of its own, the command can still look up a version.
+			o, err := origin.Find()
+			if err != nil && firstOr(args, "") == "" {
+				return err
+			}
+			return migrate.Upgrade(cmd.Context(), cmd.OutOrStdout(), o, ".", firstOr(args, ""))
+		},
+	}
+}
+
 func pinCommand() *cobra.Command {
 	return &cobra.Command{
 		Use:   "pin [DIR]",
 		Short: "Make a project use the Wherry of this command",
 		Long: `Make the project in DIR, or in the current folder, use the Wherry that 'wherry version'
-prints. This upgrades a project, or frees it from a checkout.`,
-		Example:           "  " + origin.PinCommand,
+prints. If that is older than the project's, it says so. To get a newer Wherry, use
+'wherry upgrade'.`,
+		Example:           "  wherry pin ../backup",
 		Args:              cobra.MaximumNArgs(1),
 		ValidArgsFunction: folders,
 		RunE: func(cmd *cobra.Command, args []string) error {

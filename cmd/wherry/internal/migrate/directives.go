@@ -4,6 +4,7 @@
 package migrate
 
 import (
+	"slices"
 	"strings"
 
 	"golang.org/x/mod/modfile"
@@ -23,6 +24,12 @@ type directive struct {
 
 // pins are the keys of the directives that say which Wherry is used.
 var pins = []string{"replace " + origin.ControllerRuntime, "replace " + origin.Root, "replace " + origin.Test, "require " + origin.Root, "require " + origin.Test}
+
+// isPin reports whether key is one of pins, or such a replace line for one version.
+func isPin(key string) bool {
+	key, _, _ = strings.Cut(key, "@")
+	return slices.Contains(pins, key)
+}
 
 // eachLine visits the lines that a migration can change. A key is a line without its value, such as "require k8s.io/api".
 func eachLine(mod *modfile.File, visit func(key, value string, line *modfile.Line)) {

@@ -36,7 +36,7 @@ func kubernetesOf(ctx context.Context, o origin.Origin) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	return required(mod, "k8s.io/client-go"), nil
+	return origin.Required(mod, "k8s.io/client-go"), nil
 }
 
 // wanted returns the version of a module that goes with this one of the staging modules, or "" if any does.
@@ -82,7 +82,7 @@ func raise(mod *modfile.File, kubernetes string) error {
 	}
 	// Kubernetes itself requires each staging module at v0.0.0, which does not exist, and a newer one may have more of them.
 	for _, name := range staging {
-		if path := "k8s.io/" + name; !replaced[path] && required(mod, kubernetesItself) != "" {
+		if path := "k8s.io/" + name; !replaced[path] && origin.Required(mod, kubernetesItself) != "" {
 			errs = append(errs, mod.AddReplace(path, "v0.0.0", path, kubernetes))
 		}
 	}

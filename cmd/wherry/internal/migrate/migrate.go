@@ -27,7 +27,7 @@ func Run(ctx context.Context, out io.Writer, to origin.Origin, dir string) error
 	if err != nil {
 		return err
 	}
-	version := required(p.mod, origin.ControllerRuntime)
+	version := origin.Required(p.mod, origin.ControllerRuntime)
 	if version == "" {
 		return fmt.Errorf("%s does not require %s: there is nothing to migrate", p.path("go.mod"), origin.ControllerRuntime)
 	}
@@ -63,31 +63,13 @@ func Run(ctx context.Context, out io.Writer, to origin.Origin, dir string) error
 	return errors.New("the operator does not build yet: edit the places above, then repeat this command")
 }
 
-// Pin makes the module in dir, which uses Wherry, use this one.
-func Pin(ctx context.Context, out io.Writer, to origin.Origin, dir string) error {
-	p, err := open(ctx, out, dir)
-	if err != nil {
-		return err
-	}
-	if !usesWherry(p.mod) && required(p.mod, origin.Root) == "" {
-		return fmt.Errorf("%s does not use Wherry: run wherry migrate", p.dir)
-	}
-	err = p.atomically(func() error {
-		if exists(p.path(recordFile)) { // undo must not take these changes for the user's
-			return p.migrate(ctx, to)
-		}
-		return p.withVendor(ctx, func() error { return p.use(ctx, to) })
-	})
-	if err != nil {
-		return err
-	}
-	p.say("%s uses Wherry %s.", p.dir, to)
-	p.list(p.todo)
-	return nil
+// migrate is use with a record for Undo, and with the vendor folder.
+func (p *project) migrate(ctx context.Context, to origin.Origin) error {
+	return p.withVendor(ctx, func() error { return p.useRecorded(ctx, to) })
 }
 
-// migrate is use with a record for Undo.
-func (p *project) migrate(ctx context.Context, to origin.Origin) error {
+// useRecorded is use with a record for Undo.
+func (p *project) useRecorded(ctx context.Context, to origin.Origin) error {
 	r, err := p.beginRecord(ctx)
 	if err != nil {
 		return err
@@ -101,12 +83,10 @@ func (p *project) migrate(ctx context.Context, to origin.Origin) error {
 		}
 		return r.write(p.path(recordFile))
 	}
-	return p.withVendor(ctx, func() error {
-		if err := p.use(ctx, to); err != nil {
-			return err
-		}
-		return p.checkpoint()
-	})
+	if err := p.use(ctx, to); err != nil {
+		return err
+	}
+	return p.checkpoint()
 }
 
 // use makes go.mod, go.sum and go.work fit a Wherry.
@@ -121,20 +101,19 @@ func (p *project) use(ctx context.Context, to origin.Origin) error {
 			p.todo = append(p.todo, "go.mod: controller-runtime was replaced by "+r.New.String()+": check whether you need changes that only it has")
 		}
 	}
+	update := p.tidy
 	// Only other versions need the checksums that tidy adds.
-	again := usesWherry(p.mod) && (to.Checkout != "" || required(p.mod, origin.Root) == to.Version)
+	if again := usesWherry(p.mod) && (to.Checkout != "" || origin.UsedBy(p.mod, p.dir) == to); again && !p.alwaysTidy {
+		update = p.complete
+	}
 	// New requirements go into the last block. With a direct one there, tidy would begin another block for indirect ones.
 	for _, path := range []string{origin.Root, origin.Test} {
-		if required(p.mod, path) == "" {
-			p.mod.AddNewRequire(path, "v0.0.0", true) // Pin sets the version
+		if origin.Required(p.mod, path) == "" {
+			p.mod.AddNewRequire(path, "v0.0.0", true) // Force sets the version
 		}
 	}
-	if err := to.Pin(p.mod, p.dir); err != nil {
+	if err := to.Force(p.mod, p.dir); err != nil {
 		return err
-	}
-	update := p.tidy
-	if again {
-		update = p.complete
 	}
 	// An update can bring in further modules of Kubernetes, at the version that some library asks for.
 	for first := true; first || len(behind(p.mod, kubernetes)) > 0; first = false {
@@ -146,18 +125,14 @@ func (p *project) use(ctx context.Context, to origin.Origin) error {
 		}
 		update = p.complete // it removes nothing, so the loop ends
 	}
+	if err := to.Loosen(p.mod, p.workspace.otherModules()...); err != nil {
+		return err
+	}
+	if err := p.complete(ctx); err != nil {
+		return err
+	}
 	p.todo = slices.Concat(p.todo, heldBack("go.mod", p.mod.Replace, kubernetes), p.workspace.findings(kubernetes))
 	return p.workspace.setGo(p.workspace.goVersion(), p.mod)
-}
-
-// required returns the version of a module that mod requires, or "".
-func required(mod *modfile.File, path string) string {
-	for _, r := range mod.Require {
-		if r.Mod.Path == path {
-			return r.Mod.Version
-		}
-	}
-	return ""
 }
 
 // usesWherry reports whether mod has the replace lines of a migration.

@@ -27,6 +27,8 @@ type project struct {
 	out       io.Writer
 	todo      []string // what is left to the user
 
+	// alwaysTidy is whether go.mod is tidied even if its Wherry stays the same.
+	alwaysTidy bool
 	// checkpoint, if set, records the changes so far for Undo.
 	checkpoint func() error
 }
@@ -134,9 +136,13 @@ func (p *project) goInWorkspace(ctx context.Context, args ...string) error {
 	return err
 }
 
-// atomically runs change, and puts the files of the module back if it fails. change must replace the vendor folder last.
-func (p *project) atomically(change func() error) error {
-	names := []string{p.path("go.mod"), p.path("go.sum"), p.path("go.mod" + kept), p.path("go.sum" + kept), p.path(recordFile)}
+// atomically runs change. If that fails, it puts back the files of the module, and of the others. change must replace the vendor
+// folder last.
+func (p *project) atomically(change func() error, others ...*project) error {
+	var names []string
+	for _, m := range append([]*project{p}, others...) {
+		names = append(names, m.path("go.mod"), m.path("go.sum"), m.path("go.mod"+kept), m.path("go.sum"+kept), m.path(recordFile))
+	}
 	if p.workspace != nil {
 		names = append(names, p.workspace.name, p.workspace.name+".sum")
 	}

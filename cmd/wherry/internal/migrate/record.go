@@ -47,7 +47,7 @@ func (r *record) add(before, after map[string]directive) {
 	keys := slices.Concat(pins, slices.Collect(maps.Keys(before)), slices.Collect(maps.Keys(after)))
 	slices.Sort(keys)
 	for _, key := range slices.Compact(keys) {
-		c, pin := change{From: before[key], To: after[key]}, slices.Contains(pins, key)
+		c, pin := change{From: before[key], To: after[key]}, isPin(key)
 		if c.From == c.To && !pin {
 			continue
 		}
@@ -68,7 +68,7 @@ func (r *record) revert(mod *modfile.File) error {
 		c, has := r.Changes[key], current[key]
 		back := c.From
 		if has != c.To {
-			if !slices.Contains(pins, key) && (has.Value != c.To.Value || back.Value == "") {
+			if !isPin(key) && (has.Value != c.To.Value || back.Value == "") {
 				continue
 			}
 			back.Above, back.Beside = has.Above, has.Beside
@@ -155,7 +155,7 @@ func (p *project) deriveRecord(ctx context.Context) (*record, error) {
 	before, lines := directives(mod), statements(mod)
 	for _, r := range p.mod.Replace {
 		if slices.Contains([]string{origin.ControllerRuntime, origin.Root, origin.Test}, r.Old.Path) {
-			if err := mod.AddReplace(r.Old.Path, "", r.New.Path, r.New.Version); err != nil {
+			if err := mod.AddReplace(r.Old.Path, r.Old.Version, r.New.Path, r.New.Version); err != nil {
 				return nil, err
 			}
 		}
@@ -170,7 +170,7 @@ func (p *project) deriveRecord(ctx context.Context) (*record, error) {
 	r.add(before, directives(mod))
 	// A new direct requirement is for an import that the user has added.
 	maps.DeleteFunc(r.Changes, func(key string, c change) bool {
-		return strings.HasPrefix(key, "require ") && c.From.Value == "" && c.To.Beside == "" && !slices.Contains(pins, key)
+		return strings.HasPrefix(key, "require ") && c.From.Value == "" && c.To.Beside == "" && !isPin(key)
 	})
 	reverted, err := readMod(p.path("go.mod"))
 	if err != nil {

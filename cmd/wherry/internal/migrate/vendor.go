@@ -12,6 +12,8 @@ import (
 	"path/filepath"
 
 	"golang.org/x/mod/sumdb/dirhash"
+
+	"github.com/wherry-dev/wherry/cmd/wherry/internal/origin"
 )
 
 // vendor returns the folder that the go command takes vendored modules from, and its subcommand that writes them.
@@ -48,6 +50,19 @@ func (p *project) withVendor(ctx context.Context, change func() error) error {
 	folder, command := v.vendor()
 	p.todo = append(p.todo, fmt.Sprintf("%s: it is not what `go %s vendor` writes, and was left alone. Builds from it fail: save your edits in it, then run that", folder, command))
 	return nil
+}
+
+// withFreshVendor runs change, and then updates the vendor folder in any case. One that may have edits is kept beside it.
+func (p *project) withFreshVendor(ctx context.Context, to origin.Origin, change func() error) error {
+	v := p.vendoring()
+	generated := v != nil && v.vendorIsGenerated(ctx)
+	if err := change(); err != nil || v == nil {
+		return err
+	}
+	if to.Checkout == "" && v.vendorFits(ctx) { // the code of a checkout changes without a trace in go.mod
+		return nil
+	}
+	return v.replaceVendor(ctx, !generated)
 }
 
 // vendorIsGenerated reports whether the go command is known to write the same vendor folder again.

@@ -82,7 +82,7 @@ func (w *workspace) findings(kubernetes string) []string {
 	found := heldBack(w.name, w.file.Replace, kubernetes)
 	for _, mod := range w.others {
 		dir := tool.Quote(filepath.Dir(mod.Syntax.Name))
-		if required(mod, origin.ControllerRuntime) != "" && !usesWherry(mod) {
+		if origin.Required(mod, origin.ControllerRuntime) != "" && !usesWherry(mod) {
 			found = append(found, fmt.Sprintf("%s: by go.work this module uses Wherry too, but not outside the workspace: run `wherry migrate %s`", mod.Syntax.Name, dir))
 			continue
 		}
@@ -109,6 +109,36 @@ func (w *workspace) stillMigrated() (found []string) {
 		}
 	}
 	return found
+}
+
+// overrides names the lines by which the workspace takes Wherry from elsewhere than the project's go.mod says.
+func (w *workspace) overrides() (found []string) {
+	if w == nil {
+		return nil
+	}
+	for _, r := range w.file.Replace {
+		if isPin("replace " + r.Old.Path) {
+			found = append(found, fmt.Sprintf("%s:%d: by this line the workspace uses %s, whatever go.mod says: remove it", w.name, r.Syntax.Start.Line, r.New))
+		}
+	}
+	for _, mod := range w.others {
+		if isWherry(mod) {
+			found = append(found, fmt.Sprintf("%s: the workspace uses %s, whatever go.mod says: remove its use line", w.name, filepath.Dir(mod.Syntax.Name)))
+		}
+	}
+	return found
+}
+
+// isWherry reports whether mod is that of a module which projects take from Wherry.
+func isWherry(mod *modfile.File) bool {
+	return mod.Module != nil && isPin("replace "+mod.Module.Mod.Path)
+}
+
+func (w *workspace) otherModules() []*modfile.File {
+	if w == nil {
+		return nil
+	}
+	return w.others
 }
 
 func (w *workspace) goVersion() string {

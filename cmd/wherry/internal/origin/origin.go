@@ -34,7 +34,7 @@ const (
 	// API is the version of controller-runtime whose API Wherry has.
 	API = "v0.25.3"
 	// PinCommand makes the project in the current folder use the latest version instead of a checkout.
-	PinCommand = "go run " + Root + "/cmd/wherry@latest pin"
+	PinCommand = "go run " + Root + "/cmd/wherry@latest upgrade"
 )
 
 // Origin is where Wherry comes from. Exactly one field is set.
@@ -62,6 +62,9 @@ func Find() (Origin, error) {
 
 // String returns the version, or names the checkout.
 func (o Origin) String() string { return cmp.Or(o.Version, "from "+o.Checkout) }
+
+// IsRelease reports whether this is neither a checkout nor an untagged commit.
+func (o Origin) IsRelease() bool { return o.Version != "" && !module.IsPseudoVersion(o.Version) }
 
 // Dir returns the files, for reading only, of the module in a folder of the repository, such as "examples/operator". It downloads
 // them if need be.

@@ -17,8 +17,8 @@ func TestPin(t *testing.T) {
 	origins := map[Origin]string{
 		{Version: "v1.2.3-rc.1"}:                          "W/compat@v0.25.10203-rc.1 W/test@v1.2.3-rc.1 W@v1.2.3-rc.1",
 		{Version: "v0.1.1-0.20261201101010-0123456789ab"}: strings.ReplaceAll("W/compat@ W/test@ W/test@ W@ W@", "@", commit),
-		{Checkout: "/nowhere/wherry"}:                     "../wherry ../wherry/compat ../wherry/test W/test@v0.1.0 W@v0.1.0",
-		{Checkout: "/nowhere/project/a b"}:                "./a b ./a b/compat ./a b/test W/test@v0.1.0 W@v0.1.0",
+		{Checkout: "/nowhere/wherry"}:                     "../wherry ../wherry/compat ../wherry/test W/test@" + untagged + " W@" + untagged,
+		{Checkout: "/nowhere/project/a b"}:                "./a b ./a b/compat ./a b/test W/test@" + untagged + " W@" + untagged,
 	}
 	for from := range origins {
 		for to, want := range origins {
