@@ -10,7 +10,10 @@ import (
 	"github.com/wherry-dev/wherry/cmd/wherry/internal/scaffold"
 )
 
-const pluralUsage = "resource name of the kind, such as redises (default: its English plural)"
+const (
+	pluralUsage     = "resource name of the kind, such as redises (default: its English plural)"
+	namespacedUsage = "whether its objects are in namespaces"
+)
 
 // projectCommands returns the commands that write a project.
 func projectCommands() []*cobra.Command {
@@ -22,6 +25,7 @@ func projectCommands() []*cobra.Command {
 
 func newCommand() *cobra.Command {
 	var options scaffold.Options
+	var namespaced bool
 	cmd := &cobra.Command{
 		Use:               "new DIR --module MODULE --group GROUP --kind KIND",
 		Short:             "Write an operator with one kind, its tests and its manifests",
@@ -33,6 +37,7 @@ func newCommand() *cobra.Command {
 			if err != nil {
 				return err
 			}
+			options.ClusterScoped = !namespaced
 			return scaffold.New(cmd.Context(), cmd.OutOrStdout(), from, args[0], options)
 		},
 	}
@@ -41,6 +46,8 @@ func newCommand() *cobra.Command {
 	cmd.Flags().StringVar(&options.Group, "group", "", "API group, with its domain")
 	cmd.Flags().StringVar(&options.Kind, "kind", "", "first kind, in CamelCase")
 	cmd.Flags().StringVar(&options.Plural, "plural", "", pluralUsage)
+	cmd.Flags().StringVar(&options.Version, "version", scaffold.FirstVersion, "API version")
+	cmd.Flags().BoolVar(&namespaced, "namespaced", true, namespacedUsage)
 	cmd.Flags().BoolVar(&options.Webhooks, "webhooks", true, "give the kind a defaulting and a validating webhook")
 	return cmd
 }
@@ -60,7 +67,7 @@ func addKindCommand() *cobra.Command {
 	}
 	cmd.Flags().StringVar(&plural, "plural", "", pluralUsage)
 	cmd.Flags().StringVar(&version, "version", "", "API version (default: that of the first kind)")
-	cmd.Flags().BoolVar(&namespaced, "namespaced", true, "whether its objects are in namespaces")
+	cmd.Flags().BoolVar(&namespaced, "namespaced", true, namespacedUsage)
 	return cmd
 }
 

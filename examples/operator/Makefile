@@ -1,6 +1,6 @@
-IMG       ?= controller:latest
-CONFIG    ?= config/default
-PLATFORMS ?= linux/amd64,linux/arm64
+export IMG ?= controller:latest
+CONFIG     ?= config/default
+PLATFORMS  ?= linux/amd64,linux/arm64
 
 # Go compiles these tools when they are first used. kubectl has kustomize built in.
 CONTROLLER_GEN ?= go run sigs.k8s.io/controller-tools/cmd/controller-gen@v0.23.0
@@ -24,7 +24,7 @@ generate: ## Write deepcopy functions, CRDs, roles and webhook manifests from th
 manifests: generate # kubebuilder's name for it
 
 render: ## Print the manifests of CONFIG with the image IMG. The tests, make run and the installer all use them.
-	@all=$$($(RENDER)) && printf '%s\n' "$$all" | sed 's|image: controller:latest|image: $(IMG)|'
+	@all=$$($(RENDER)) && printf '%s\n' "$$all" | awk '/^[ -]*image: controller:latest$$/ { sub(/controller:latest/, ""); $$0 = $$0 ENVIRON["IMG"] } 1'
 
 test: generate ## Vet and test, on a real API server. It is built first if it is missing, which takes minutes.
 	go vet ./...
@@ -39,10 +39,10 @@ run: generate ## Run the operator under its role on a small cluster until Ctrl-C
 	@exec bin/run --pprof-bind-address=127.0.0.1:0 $(ARGS)
 
 docker-build: ## Build the image IMG. GOARCH chooses another architecture.
-	$(WITH_VENDOR) docker build --platform linux/$$(go env GOARCH) -t $(IMG) .
+	$(WITH_VENDOR) docker build --platform linux/$$(go env GOARCH) -t "$$IMG" .
 
 docker-buildx: ## Build the image IMG for all PLATFORMS, and push it.
-	$(WITH_VENDOR) docker buildx build --platform $(PLATFORMS) --push -t $(IMG) .
+	$(WITH_VENDOR) docker buildx build --platform $(PLATFORMS) --push -t "$$IMG" .
 
 build-installer: generate ## Write dist/install.yaml, for kubectl apply.
 	@mkdir -p dist

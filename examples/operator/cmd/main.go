@@ -10,6 +10,7 @@ import (
 	"errors"
 	"flag"
 	"os"
+	"strings"
 	"time"
 
 	admissionregistrationv1 "k8s.io/api/admissionregistration/v1"
@@ -19,6 +20,7 @@ import (
 	utilruntime "k8s.io/apimachinery/pkg/util/runtime"
 
 	ctrl "github.com/wherry-dev/wherry"
+	"github.com/wherry-dev/wherry/cache"
 	"github.com/wherry-dev/wherry/client"
 	"github.com/wherry-dev/wherry/client/log/zap"
 	"github.com/wherry-dev/wherry/manager"
@@ -35,8 +37,9 @@ import (
 )
 
 var (
-	scheme   = runtime.NewScheme()
-	setupLog = ctrl.Log.WithName("setup")
+	scheme        = runtime.NewScheme()
+	setupLog      = ctrl.Log.WithName("setup")
+	shutdownDelay time.Duration
 )
 
 // The API groups that the operator uses.
@@ -101,7 +104,14 @@ func run(ctx context.Context, args []string) error {
 	if err := errors.Join(mgr.AddHealthzCheck("healthz", alive), mgr.AddReadyzCheck("readyz", healthz.Ping)); err != nil {
 		return err
 	}
-	return mgr.Start(ctx)
+	// A Service sends webhook calls to a pod for a moment after its stop signal.
+	running, stop := context.WithCancel(context.WithoutCancel(ctx))
+	defer stop()
+	context.AfterFunc(ctx, func() {
+		setupLog.Info("Got the stop signal", "shutdownDelay", shutdownDelay.String())
+		time.AfterFunc(shutdownDelay, stop)
+	})
+	return mgr.Start(running)
 }
 
 // newManager returns a manager with the options of the command line.
@@ -129,6 +139,14 @@ func newManager(args []string) (ctrl.Manager, error) {
 	flags.StringVar(&options.PprofBindAddress, "pprof-bind-address", "0", "The address of profiles and /debug/controllers/; 0 turns them off.")
 	flags.BoolVar(&options.LeaderElection, "leader-elect", false, "Let only one replica reconcile at a time.")
 	flags.StringVar(&options.LeaderElectionNamespace, "leader-elect-namespace", os.Getenv("POD_NAMESPACE"), "The namespace of the lease. Default: the pod's.")
+	flags.DurationVar(&shutdownDelay, "shutdown-delay", 0, "How long to keep running after the stop signal, so that no webhook call is refused.")
+	flags.Func("watch-namespaces", "The namespaces to work in, separated by commas. Default: all.", func(names string) error {
+		options.Cache.DefaultNamespaces = map[string]cache.Config{}
+		for _, name := range strings.Fields(strings.ReplaceAll(names, ",", " ")) {
+			options.Cache.DefaultNamespaces[name] = cache.Config{}
+		}
+		return nil
+	})
 	logs.BindFlags(flags)
 	ctrl.RegisterFlags(flags) // --kubeconfig
 	if err := flags.Parse(args); err != nil {

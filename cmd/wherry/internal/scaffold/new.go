@@ -22,6 +22,9 @@ import (
 	"github.com/wherry-dev/wherry/cmd/wherry/internal/tool"
 )
 
+// FirstVersion is the API version of a new project, unless its Options name another.
+const FirstVersion = "v1alpha1"
+
 // Options describe a new project.
 type Options struct {
 	Module   string // github.com/you/backup
@@ -29,13 +32,22 @@ type Options struct {
 	Kind     string // Backup
 	Plural   string // backups; empty for the regular one
 	Webhooks bool
+
+	Version       string // v1; empty for v1alpha1
+	ClusterScoped bool
+}
+
+func (o Options) version() string { return cmp.Or(o.Version, FirstVersion) }
+
+func (o Options) check() error {
+	return cmp.Or(checkModule(o.Module), checkGroup(o.Group), checkKind(o.Kind), checkPlural(o.Plural), checkVersion(o.version()))
 }
 
 // New writes a project into dir, which is empty or missing, and commits it to a git repository there. If it fails, it leaves
 // nothing behind.
 func New(ctx context.Context, out io.Writer, from origin.Origin, dir string, o Options) error {
 	dir, wrong := newFolder(from, dir)
-	if err := cmp.Or(checkModule(o.Module), checkGroup(o.Group), checkKind(o.Kind), checkPlural(o.Plural), wrong, checkTools("go", "make", "git")); err != nil {
+	if err := cmp.Or(o.check(), wrong, checkTools("go", "make", "git")); err != nil {
 		return err
 	}
 	p := newProject(dir)
@@ -93,13 +105,18 @@ func (p *project) begin(from origin.Origin, o Options) error {
 		Version: configv3.Version, Domain: domain, Repository: o.Module, Name: projectName(o.Module),
 		PluginChain: []string{"go.kubebuilder.io/v4"},
 	}
-	r := newResource(resource.GVK{Group: group, Domain: domain, Version: "v1alpha1", Kind: o.Kind}, o.Plural, true)
+	r := newResource(resource.GVK{Group: group, Domain: domain, Version: o.version(), Kind: o.Kind}, o.Plural, !o.ClusterScoped)
 	v := p.values(r)
-	v.Example = true
+	// The example puts its children into the namespace of their owner.
+	v.Example = v.Namespaced
+	controller := []string{"example"}
+	if !v.Example {
+		controller = []string{"controller", "controller_test"}
+	}
 	if from.Checkout != "" {
 		v.PinCommand = origin.PinCommand
 	}
-	if err := p.render(v, "project", "config", "package", "kind", "example"); err != nil {
+	if err := p.render(v, append([]string{"project", "config", "package", "kind"}, controller...)...); err != nil {
 		return err
 	}
 	if o.Webhooks {

@@ -116,7 +116,7 @@ func TestNames(t *testing.T) {
 		{"box", "acme.io", "Box", "box", "acme.io_boxes"},
 		{"a.io/vault", "my-apps.acme.io", "BackupPolicy", "vault", "my-apps.acme.io_backuppolicies"},
 	} {
-		files := contents(t, written(t, origin.Origin{Version: "v0.1.0"}, Options{c.module, c.group, c.kind, "", true}))
+		files := contents(t, written(t, origin.Origin{Version: "v0.1.0"}, Options{Module: c.module, Group: c.group, Kind: c.kind, Webhooks: true}))
 		wantIn(t, files, "config/crd/kustomization.yaml", "- bases/"+c.crd+".yaml")
 		wantIn(t, files, "config/default/kustomization.yaml", "namePrefix: "+c.project+"-\n")
 		wantIn(t, files, "cmd/main.go", `v1alpha1 "`+c.module+`/api/v1alpha1"`)
@@ -155,7 +155,7 @@ func TestNewRefusesBadInput(t *testing.T) {
 		{filepath.Join(from.Checkout, "backup"), m, g, k, "inside the checkout"},
 		{"~/backup", m, g, k, "write $HOME"},
 	} {
-		wantLine(t, New(t.Context(), io.Discard, from, c.dir, Options{c.module, c.group, c.kind, "", true}), c.want)
+		wantLine(t, New(t.Context(), io.Discard, from, c.dir, Options{Module: c.module, Group: c.group, Kind: c.kind, Webhooks: true}), c.want)
 	}
 	t.Setenv("PATH", parent)
 	wantLine(t, New(t.Context(), io.Discard, from, fresh, backup), "no go command")

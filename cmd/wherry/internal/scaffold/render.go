@@ -20,6 +20,7 @@ import (
 	"golang.org/x/tools/txtar"
 	"sigs.k8s.io/kubebuilder/v4/pkg/machinery"
 	"sigs.k8s.io/kubebuilder/v4/pkg/model/resource"
+	"sigs.k8s.io/yaml"
 )
 
 //go:embed templates
@@ -33,9 +34,13 @@ type values struct {
 	Kind, Lower, Plural string // Backup, backup, backups
 	Sample              string // storage_v1_backup.yaml
 	Namespaced          bool
-	Example             bool   // the first kind, which serves a page
-	Hub                 string // the version that this one is converted to
-	PinCommand          string // for a project made from a checkout
+	Example             bool     // the first kind, which serves a page
+	Hub                 string   // the version that this one is converted to
+	PinCommand          string   // for a project made from a checkout
+	Package             string   // the import path of a kind that the project does not define
+	TrackReads          bool     // whether the project's Wherry has it
+	Namespaces          []string // that an overlay installs the operator for
+	Webhooks            bool     // whether the project has any
 }
 
 func (p *project) values(r resource.Resource) values {
@@ -52,6 +57,12 @@ func (p *project) values(r resource.Resource) values {
 		Sample:     r.Group + "_" + r.Version + "_" + lower + ".yaml",
 		Namespaced: r.API.Namespaced,
 	}
+}
+
+// KindInYAML returns the kind as a YAML value. Without quotes, a kind such as No or Null would not be read as text.
+func (v values) KindInYAML() (string, error) {
+	text, err := yaml.Marshal(v.Kind)
+	return strings.TrimSpace(string(text)), err
 }
 
 // render applies templates to the project.

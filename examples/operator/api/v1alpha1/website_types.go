@@ -51,7 +51,7 @@ type WebsiteStatus struct {
 // +kubebuilder:printcolumn:name=Status,type=string,JSONPath=`.status.conditions[?(@.type=="Ready")].message`
 // +kubebuilder:printcolumn:name=Age,type=date,JSONPath=`.metadata.creationTimestamp`
 
-// Website is an example: a Deployment and a Service of the same name serve its page.
+// Website is a resource of web.example.com. kubectl explain shows this text.
 type Website struct {
 	metav1.TypeMeta   `json:",inline"`
 	metav1.ObjectMeta `json:"metadata,omitzero"`

@@ -19,7 +19,7 @@ spec:
       annotations: {kubectl.kubernetes.io/default-container: manager}
     spec:
       serviceAccountName: controller-manager
-      terminationGracePeriodSeconds: 40 # the manager stops within 30
+      terminationGracePeriodSeconds: 40 # for --shutdown-delay, and the 30 in which the manager stops
       securityContext:
         runAsNonRoot: true
         seccompProfile: {type: RuntimeDefault}
@@ -27,7 +27,10 @@ spec:
       - name: manager
         image: controller:latest
         args: [--leader-elect, --metrics-bind-address=:8443, --health-probe-bind-address=:8081]
-        env: [{name: POD_NAMESPACE, valueFrom: {fieldRef: {fieldPath: metadata.namespace}}}]
+        env:
+        - {name: POD_NAMESPACE, valueFrom: {fieldRef: {fieldPath: metadata.namespace}}}
+        - {name: MEMORY_LIMIT_MIB, valueFrom: {resourceFieldRef: {resource: limits.memory, divisor: 1Mi}}}
+        - {name: GOMEMLIMIT, value: $(MEMORY_LIMIT_MIB)000000} # a million bytes for each MiB: 95% of the limit below
         ports:
         - {name: https, containerPort: 8443}
         - {name: health, containerPort: 8081}

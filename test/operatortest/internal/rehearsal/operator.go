@@ -77,22 +77,21 @@ func (r *Rehearsal) startOperator(ctx context.Context) error {
 // commandLine returns the arguments and variables of the container.
 func (r *Rehearsal) commandLine() (args, env []string) {
 	m := r.manifests
-	fields := map[string]string{"metadata.namespace": m.namespace, "metadata.name": m.container.Name, "spec.serviceAccountName": m.account}
 	references := []string{"$$", "$"}
 	for _, v := range m.container.Env {
 		value := strings.NewReplacer(references...).Replace(v.Value)
-		if from := v.ValueFrom; from != nil {
-			if from.FieldRef == nil || fields[from.FieldRef.FieldPath] == "" {
+		if v.ValueFrom != nil {
+			if value = m.valueOf(v.ValueFrom); value == "" {
 				_, _ = fmt.Fprintf(r.options.Log, "The operator gets %s from your environment, not from its valueFrom.\n", v.Name)
 				value = os.Getenv(v.Name)
-			} else {
-				value = fields[from.FieldRef.FieldPath]
 			}
 		}
 		env, references = append(env, v.Name+"="+value), append(references, "$("+v.Name+")", value)
 	}
 	for _, arg := range m.container.Args {
-		args = append(args, strings.NewReplacer(references...).Replace(arg))
+		if !strings.HasPrefix(arg, "--shutdown-delay=") { // no Service has to notice the stop
+			args = append(args, strings.NewReplacer(references...).Replace(arg))
+		}
 	}
 	return args, env
 }
