@@ -17,9 +17,9 @@ const (
 
 // projectCommands returns the commands that write a project.
 func projectCommands() []*cobra.Command {
-	add := &cobra.Command{Use: "add", Short: "Add a kind, a webhook or a version to the project in the current folder"}
+	add := &cobra.Command{Use: "add", Short: "Add a kind, a controller, a webhook, a version or an install for some namespaces to the project in the current folder"}
 	add.CompletionOptions.SetDefaultShellCompDirective(cobra.ShellCompDirectiveNoFileComp)
-	add.AddCommand(addKindCommand(), addWebhookCommand(), addVersionCommand())
+	add.AddCommand(addKindCommand(), addControllerCommand(), addWebhookCommand(), addVersionCommand(), addNamespacesCommand())
 	return []*cobra.Command{newCommand(), add}
 }
 
@@ -54,7 +54,7 @@ func newCommand() *cobra.Command {
 
 func addKindCommand() *cobra.Command {
 	var plural, version string
-	var namespaced bool
+	var namespaced, own bool
 	cmd := &cobra.Command{
 		Use:               "kind KIND",
 		Short:             "Add a kind with its controller, test, sample, role and CRD",
@@ -62,13 +62,50 @@ func addKindCommand() *cobra.Command {
 		Args:              namedArgs("KIND"),
 		ValidArgsFunction: cobra.NoFileCompletions,
 		RunE: func(cmd *cobra.Command, args []string) error {
+			if err := scaffold.CheckNotBuiltin(args[0]); err != nil && !own {
+				return err
+			}
 			return scaffold.Add(cmd.Context(), cmd.OutOrStdout(), ".", scaffold.Kind(args[0], plural, version, namespaced))
 		},
 	}
 	cmd.Flags().StringVar(&plural, "plural", "", pluralUsage)
 	cmd.Flags().StringVar(&version, "version", "", "API version (default: that of the first kind)")
 	cmd.Flags().BoolVar(&namespaced, "namespaced", true, namespacedUsage)
+	cmd.Flags().BoolVar(&own, "own", false, "define the kind although Kubernetes has one of that name")
 	return cmd
+}
+
+func addControllerCommand() *cobra.Command {
+	var foreign scaffold.Foreign
+	var namespaced bool
+	cmd := &cobra.Command{
+		Use:   "controller KIND",
+		Short: "Add a controller, with its test and role, for a kind of Kubernetes or of another module",
+		Example: "  wherry add controller Ingress\n" +
+			"  wherry add controller HTTPRoute --package sigs.k8s.io/gateway-api/apis/v1",
+		Args:              namedArgs("KIND"),
+		ValidArgsFunction: cobra.FixedCompletions(scaffold.BuiltinKinds(), cobra.ShellCompDirectiveNoFileComp),
+		RunE: func(cmd *cobra.Command, args []string) error {
+			foreign.Kind, foreign.ClusterScoped = args[0], !namespaced
+			return scaffold.Add(cmd.Context(), cmd.OutOrStdout(), ".", scaffold.Controller(cmd.Context(), cmd.OutOrStdout(), foreign))
+		},
+	}
+	cmd.Flags().StringVar(&foreign.Package, "package", "", "import `path` of the kind's Go type, with @VERSION if you like (default: the stable kind of Kubernetes)")
+	cmd.Flags().StringVar(&foreign.Plural, "plural", "", "with --package: "+pluralUsage)
+	cmd.Flags().BoolVar(&namespaced, "namespaced", true, "with --package: "+namespacedUsage)
+	return cmd
+}
+
+func addNamespacesCommand() *cobra.Command {
+	return &cobra.Command{
+		Use:               "namespaces NAMESPACE...",
+		Short:             "Write config/namespaces, which installs the operator for these namespaces with Roles only",
+		Example:           "  wherry add namespaces team-a team-b",
+		ValidArgsFunction: cobra.NoFileCompletions,
+		RunE: func(cmd *cobra.Command, args []string) error {
+			return scaffold.Add(cmd.Context(), cmd.OutOrStdout(), ".", scaffold.Namespaces(args...))
+		},
+	}
 }
 
 func addWebhookCommand() *cobra.Command {

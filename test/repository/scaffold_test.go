@@ -20,8 +20,8 @@ const scaffold = "examples/operator"
 // Limits for the size of the scaffold.
 const (
 	maxScaffoldFiles        = 40
-	maxScaffoldWrittenLines = 1100 // without generated files
-	maxScaffoldLines        = 1700
+	maxScaffoldWrittenLines = 1175 // without generated files
+	maxScaffoldLines        = 1775
 )
 
 // generatedFiles are the scaffold's files that go mod tidy and controller-gen write.

@@ -18,6 +18,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/runtime"
 	utilruntime "k8s.io/apimachinery/pkg/util/runtime"
+	"k8s.io/client-go/rest"
 
 	ctrl "github.com/wherry-dev/wherry"
 	"github.com/wherry-dev/wherry/cache"
@@ -165,15 +166,20 @@ func newManager(args []string) (ctrl.Manager, error) {
 	if err != nil {
 		return nil, err
 	}
-	if manifests == "" {
-		options.WebhookServer = webhook.NewServer(hooks)
-		if certificate.Secret != "" && hooks.CertDir == "" {
-			if options.WebhookServer, err = certs.NewServer(cfg, hooks, certificate); err != nil {
-				return nil, err
-			}
-		}
-		return ctrl.NewManager(cfg, options)
+	if manifests != "" {
+		return withLocalWebhooks(cfg, options, manifests)
 	}
+	options.WebhookServer = webhook.NewServer(hooks)
+	if certificate.Secret != "" && hooks.CertDir == "" {
+		if options.WebhookServer, err = certs.NewServer(cfg, hooks, certificate); err != nil {
+			return nil, err
+		}
+	}
+	return ctrl.NewManager(cfg, options)
+}
+
+// withLocalWebhooks returns a manager for --webhook-manifests.
+func withLocalWebhooks(cfg *rest.Config, options ctrl.Options, manifests string) (ctrl.Manager, error) {
 	development, err := local.New(manifests)
 	if err != nil {
 		return nil, err

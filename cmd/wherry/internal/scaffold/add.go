@@ -83,11 +83,22 @@ func Kind(kind, plural, version string, namespaced bool) Addition {
 			controller = "controller_plain"
 			p.advice = "The controller does without package keep, which this project cannot import. To upgrade its Wherry, run wherry pin.\n"
 		}
+		if !namespaced && p.has(namespacesOverlay) {
+			p.advice += tooWideForRoles(kind)
+		}
 		if err := p.render(v, "kind", controller, "controller_test"); err != nil {
 			return err
 		}
 		return p.record(r)
 	}
+}
+
+// CheckNotBuiltin returns an error if Kubernetes has a kind of this name, which the user probably means.
+func CheckNotBuiltin(kind string) error {
+	if _, found := builtin(kind); found {
+		return fmt.Errorf("%s is a kind of Kubernetes: to reconcile it, run wherry add controller %[1]s; to define another of that name in your group, add --own", kind)
+	}
+	return nil
 }
 
 // newResource returns the entry in PROJECT of a kind with a controller.
@@ -149,7 +160,7 @@ func (p *project) serveWebhooks(v values) error {
 			return fmt.Errorf("%s lacks %q, which webhooks need: put it back", name, on)
 		}
 	}
-	if err := p.write(name, []byte(text)); err != nil {
+	if err := cmp.Or(p.write(name, []byte(text)), p.useCertManagerInOverlay()); err != nil {
 		return err
 	}
 	return p.render(v, "serving")

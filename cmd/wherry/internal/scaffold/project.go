@@ -113,6 +113,10 @@ func (p *project) record(r resource.Resource) error {
 	if err := p.config.UpdateResource(r); err != nil {
 		return err
 	}
+	return p.saveConfig()
+}
+
+func (p *project) saveConfig() error {
 	text, err := p.config.MarshalYAML()
 	if err != nil {
 		return err

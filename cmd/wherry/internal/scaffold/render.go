@@ -34,13 +34,12 @@ type values struct {
 	Kind, Lower, Plural string // Backup, backup, backups
 	Sample              string // storage_v1_backup.yaml
 	Namespaced          bool
-	Example             bool     // the first kind, which serves a page
-	Hub                 string   // the version that this one is converted to
-	PinCommand          string   // for a project made from a checkout
-	Package             string   // the import path of a kind that the project does not define
-	TrackReads          bool     // whether the project's Wherry has it
-	Namespaces          []string // that an overlay installs the operator for
-	Webhooks            bool     // whether the project has any
+	Example             bool   // the first kind, which serves a page
+	Hub                 string // the version that this one is converted to
+	PinCommand          string // for a project made from a checkout
+
+	foreignValues
+	namespacesValues
 }
 
 func (p *project) values(r resource.Resource) values {
@@ -65,19 +64,27 @@ func (v values) KindInYAML() (string, error) {
 	return strings.TrimSpace(string(text)), err
 }
 
-// render applies templates to the project.
-func (p *project) render(v values, names ...string) error {
-	var entries []txtar.File
+// execute returns the entries of templates.
+func execute(v values, names ...string) (entries []txtar.File, err error) {
 	for _, name := range names {
 		t, err := template.ParseFS(templates, "templates/"+name+".txtar")
 		if err != nil {
-			return err
+			return nil, err
 		}
 		var text bytes.Buffer
 		if err := t.Execute(&text, v); err != nil {
-			return err
+			return nil, err
 		}
 		entries = append(entries, txtar.Parse(text.Bytes()).Files...)
+	}
+	return entries, nil
+}
+
+// render applies templates to the project.
+func (p *project) render(v values, names ...string) error {
+	entries, err := execute(v, names...)
+	if err != nil {
+		return err
 	}
 	// A file gets all its insertions at once, because an import without its use would be removed.
 	insertions := map[string]machinery.CodeFragmentsMap{}

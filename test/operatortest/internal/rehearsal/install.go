@@ -9,6 +9,7 @@ import (
 	"slices"
 
 	admissionv1 "k8s.io/api/admissionregistration/v1"
+	corev1 "k8s.io/api/core/v1"
 	rbacv1 "k8s.io/api/rbac/v1"
 	apiextensionsv1 "k8s.io/apiextensions-apiserver/pkg/apis/apiextensions/v1"
 	"k8s.io/apimachinery/pkg/api/meta"
@@ -21,6 +22,10 @@ import (
 
 // install applies the manifests. Those of an earlier run are updated.
 func (r *Rehearsal) install(ctx context.Context) error {
+	if err := r.playCertManager(); err != nil {
+		return err
+	}
+	r.manifests.addNamespaces()
 	strict := client.WithFieldValidation(r.admin, metav1.FieldValidationStrict)
 	byTurn := func(a, b *unstructured.Unstructured) int { return turn(a) - turn(b) }
 	for _, object := range slices.SortedStableFunc(slices.Values(r.manifests.objects), byTurn) {
@@ -36,6 +41,25 @@ func (r *Rehearsal) install(ctx context.Context) error {
 		}
 	}
 	return nil
+}
+
+// addNamespaces adds the namespaces that the manifests use without defining them, such as those that the operator is installed for.
+func (m *manifests) addNamespaces() {
+	known := map[string]bool{"": true}
+	for _, object := range m.objects {
+		if object.GetKind() == "Namespace" {
+			known[object.GetName()] = true
+		}
+	}
+	for _, object := range m.objects {
+		if name := object.GetNamespace(); !known[name] {
+			known[name] = true
+			namespace := &unstructured.Unstructured{}
+			namespace.SetGroupVersionKind(corev1.SchemeGroupVersion.WithKind("Namespace"))
+			namespace.SetName(name)
+			m.objects = append(m.objects, namespace)
+		}
+	}
 }
 
 // turn orders objects. Roles are early, so that the server enforces them when the operator starts. Webhooks are last, because nobody

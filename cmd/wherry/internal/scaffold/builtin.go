@@ -1,0 +1,79 @@
+// SPDX-FileCopyrightText: The Wherry Authors
+// SPDX-License-Identifier: Apache-2.0
+
+package scaffold
+
+import (
+	"cmp"
+	"path"
+	"slices"
+	"strings"
+
+	"sigs.k8s.io/kubebuilder/v4/pkg/model/resource"
+)
+
+// builtinGroups has the stable kinds of Kubernetes that can be watched, in namespaces and outside of them. If two groups have a kind,
+// the first is meant.
+var builtinGroups = []struct{ group, version, namespaced, clusterScoped string }{
+	{"", "v1", "ConfigMap Endpoints Event LimitRange PersistentVolumeClaim Pod PodTemplate ReplicationController ResourceQuota Secret Service ServiceAccount",
+		"Namespace Node PersistentVolume"},
+	{"admissionregistration.k8s.io", "v1", "", "MutatingAdmissionPolicy MutatingAdmissionPolicyBinding MutatingWebhookConfiguration " +
+		"ValidatingAdmissionPolicy ValidatingAdmissionPolicyBinding ValidatingWebhookConfiguration"},
+	{"apiextensions.k8s.io", "v1", "", "CustomResourceDefinition"},
+	{"apps", "v1", "ControllerRevision DaemonSet Deployment ReplicaSet StatefulSet", ""},
+	{"autoscaling", "v2", "HorizontalPodAutoscaler", ""},
+	{"batch", "v1", "CronJob Job", ""},
+	{"certificates.k8s.io", "v1", "", "CertificateSigningRequest"},
+	{"coordination.k8s.io", "v1", "Lease", ""},
+	{"discovery.k8s.io", "v1", "EndpointSlice", ""},
+	{"flowcontrol.apiserver.k8s.io", "v1", "", "FlowSchema PriorityLevelConfiguration"},
+	{"networking.k8s.io", "v1", "Ingress NetworkPolicy", "IPAddress IngressClass ServiceCIDR"},
+	{"node.k8s.io", "v1", "", "RuntimeClass"},
+	{"policy", "v1", "PodDisruptionBudget", ""},
+	{"rbac.authorization.k8s.io", "v1", "Role RoleBinding", "ClusterRole ClusterRoleBinding"},
+	{"resource.k8s.io", "v1", "ResourceClaim ResourceClaimTemplate", "DeviceClass ResourceSlice"},
+	{"scheduling.k8s.io", "v1", "", "PriorityClass"},
+	{"storage.k8s.io", "v1", "CSIStorageCapacity", "CSIDriver CSINode StorageClass VolumeAttachment VolumeAttributesClass"},
+}
+
+// builtins returns the kinds of builtinGroups.
+func builtins() (all []foreignKind) {
+	for _, g := range builtinGroups {
+		namespaced := strings.Fields(g.namespaced)
+		for _, kind := range slices.Concat(namespaced, strings.Fields(g.clusterScoped)) {
+			gvk := foreignGVK(g.group, g.version, kind)
+			pkg := path.Join("k8s.io/api", gvk.Group, g.version)
+			if gvk.Group == "apiextensions" {
+				pkg = "k8s.io/apiextensions-apiserver/pkg/apis/apiextensions/" + g.version
+			}
+			all = append(all, foreignKind{
+				Resource: resource.Resource{GVK: gvk, Plural: resource.RegularPlural(kind), Path: pkg, Core: true},
+				group:    g.group, namespaced: slices.Contains(namespaced, kind),
+			})
+		}
+	}
+	return all
+}
+
+// builtin returns the kind of Kubernetes that has this name.
+func builtin(kind string) (foreignKind, bool) {
+	all := builtins()
+	if i := slices.IndexFunc(all, func(k foreignKind) bool { return k.Kind == kind }); i >= 0 {
+		return all[i], true
+	}
+	return foreignKind{}, false
+}
+
+// BuiltinKinds returns the kinds that Controller knows without a package.
+func BuiltinKinds() (kinds []string) {
+	for _, k := range builtins() {
+		kinds = append(kinds, k.Kind)
+	}
+	return kinds
+}
+
+// foreignGVK divides an API group as the file PROJECT does.
+func foreignGVK(group, version, kind string) resource.GVK {
+	first, domain, _ := strings.Cut(group, ".")
+	return resource.GVK{Group: cmp.Or(first, "core"), Domain: domain, Version: version, Kind: kind}
+}
