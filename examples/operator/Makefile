@@ -4,7 +4,6 @@ PLATFORMS  ?= linux/amd64,linux/arm64
 
 # Go compiles these tools when they are first used. kubectl has kustomize built in.
 CONTROLLER_GEN ?= go run sigs.k8s.io/controller-tools/cmd/controller-gen@v0.23.0
-KUBEBUILDER    ?= go run sigs.k8s.io/kubebuilder/v4@v4.16.0
 GOLANGCI_LINT  ?= go run github.com/golangci/golangci-lint/v2/cmd/golangci-lint@v2.12.2
 RENDER         ?= $(if $(shell command -v kubectl),kubectl kustomize,go run sigs.k8s.io/kustomize/kustomize/v5@v5.8.1 build) $(CONFIG)
 APISERVER      := go run github.com/wherry-dev/wherry/test/envtest/build
@@ -48,14 +47,8 @@ build-installer: generate ## Write dist/install.yaml, for kubectl apply.
 	@mkdir -p dist
 	@$(MAKE) --no-print-directory render >dist/install.yaml
 
-# kubebuilder works in a folder of its own, because it also edits the Makefile and the workflows.
-# The names must not depend on the Helm release, because cmd/main.go has them too.
-chart: build-installer ## Replace dist/chart with a Helm chart of the installer.
-	@rm -rf bin/chart && mkdir -p bin/chart && cp PROJECT Makefile dist/install.yaml bin/chart
-	cd bin/chart && $(KUBEBUILDER) edit --plugins helm/v2-alpha --manifests install.yaml
-	@rm -rf dist/chart && cp -R bin/chart/dist/chart dist
-	@grep -q cert-manager.io dist/install.yaml || sed '/^certManager:/,/enabled:/s/true/false/' bin/chart/dist/chart/values.yaml >dist/chart/values.yaml
-	@echo 'fullnameOverride: "operator" # the operator finds its webhooks by this name' >>dist/chart/values.yaml
+chart: build-installer ## Replace dist/chart with a Helm chart of the installer, and check it with Helm.
+	@go run -mod=readonly github.com/wherry-dev/wherry/test/operatortest/chart
 
 # With a field manager of its own, it leaves the conversion webhooks of deploy in place.
 install: generate ## Install the CRDs, without conversion webhooks, into the cluster of your kubeconfig.

@@ -1,0 +1,35 @@
+// SPDX-FileCopyrightText: The Wherry Authors
+// SPDX-License-Identifier: Apache-2.0
+
+// Command chart replaces dist/chart of the project in the current folder with a Helm chart of dist/install.yaml.
+//
+// It checks that Helm renders the installer's objects from the new chart. If anything fails, the old chart stays.
+// It uses the helm in PATH. Without one, Go compiles Helm.
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"os/signal"
+	"syscall"
+
+	"github.com/wherry-dev/wherry/test/operatortest/internal/chart"
+)
+
+func main() {
+	if err := run(); err != nil {
+		fmt.Fprintln(os.Stderr, "error:", err)
+		os.Exit(1)
+	}
+}
+
+func run() error {
+	if len(os.Args) > 1 {
+		return errors.New("this command takes no arguments: run it in a project, after make build-installer")
+	}
+	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM, syscall.SIGHUP)
+	defer stop()
+	return chart.Make(ctx, os.Stdout, ".")
+}

@@ -1,0 +1,141 @@
+{{- /* Applies the values below manager to the operator's Deployment, and sets $chart.container. */}}
+{{- define "PROJECT.deployment" }}
+  {{- $chart := . }}
+  {{- $values := .Values.manager }}
+  {{- $spec := .deployment.spec }}
+  {{- $pod := $spec.template.spec }}
+  {{- range $pod.containers }}
+    {{- if eq .name "manager" }}{{ $_ := set $chart "container" . }}{{ end }}
+  {{- end }}
+
+  {{- range list "replicas" "strategy" }}
+    {{- include "PROJECT.setField" (list $spec . (index $values .)) }}
+  {{- end }}
+  {{- range list "imagePullSecrets" "terminationGracePeriodSeconds" "affinity" "tolerations" "topologySpreadConstraints" "priorityClassName" }}
+    {{- include "PROJECT.setField" (list $pod . (index $values .)) }}
+  {{- end }}
+  {{- if $pod.nodeSelector }}{{ $_ := unset $pod "nodeSelector" }}{{ end }}
+  {{- include "PROJECT.addTexts" (list $pod "nodeSelector" $values.nodeSelector) }}
+  {{- include "PROJECT.setField" (list $pod "securityContext" $values.podSecurityContext) }}
+  {{- include "PROJECT.setField" (list .container "securityContext" $values.securityContext) }}
+  {{- include "PROJECT.setField" (list .container "resources" $values.resources) }}
+  {{- include "PROJECT.setField" (list .container "imagePullPolicy" $values.image.pullPolicy) }}
+  {{- include "PROJECT.addItems" (list $pod "volumes" "name" $values.extraVolumes) }}
+  {{- include "PROJECT.addItems" (list .container "volumeMounts" "mountPath" $values.extraVolumeMounts) }}
+
+  {{- include "PROJECT.addMetadata" (list .deployment $values) }}
+  {{- include "PROJECT.addMetadata" (list $spec.template $values.pod) }}
+  {{- include "PROJECT.addTexts" (list $spec.template.metadata "labels" $spec.selector.matchLabels) }}{{/* the selector must still match */}}
+
+  {{- include "PROJECT.image" . }}
+  {{- include "PROJECT.variables" . }}
+  {{- include "PROJECT.arguments" . }}
+{{- end }}
+
+{{- define "PROJECT.image" }}
+  {{- $image := required "manager.image.repository must name the operator's image." .Values.manager.image.repository }}
+  {{- $tag := include "PROJECT.text" .Values.manager.image.tag | default .Chart.AppVersion }}
+  {{- if and $tag (not (contains "@" $image)) }}
+    {{- $image = print $image (hasPrefix "@" $tag | ternary "" ":") $tag }}
+  {{- end }}
+  {{- $_ := set .container "image" $image }}
+{{- end }}
+
+{{- define "PROJECT.variables" }}
+  {{- $more := list }}
+  {{- range .Values.manager.env }}
+    {{- $variable := deepCopy . }}
+    {{- if hasKey . "value" }}{{ $_ := set $variable "value" (include "PROJECT.text" .value) }}{{ end }}
+    {{- $more = append $more $variable }}
+  {{- end }}
+  {{- range $name, $value := .Values.manager.envOverrides }}
+    {{- if not (kindIs "invalid" $value) }}
+      {{- $more = append $more (dict "name" $name "value" (include "PROJECT.text" $value)) }}
+    {{- end }}
+  {{- end }}
+  {{- include "PROJECT.addItems" (list .container "env" "name" $more) }}
+{{- end }}
+
+{{- /* The user's flags come last, because the last of two equal flags counts. */}}
+{{- define "PROJECT.arguments" }}
+  {{- include "PROJECT.setPort" (list .container "health" "--health-probe-bind-address=:" (.Values.manager.healthProbe).port) }}
+  {{- include "PROJECT.setPort" (list .container "https" "--metrics-bind-address=:" (.Values.metrics).port) }}
+  {{- include "PROJECT.setPort" (list .container "webhook-server" "--webhook-port=" (.Values.webhook).port) }}
+  {{- if eq (toString (.Values.metrics).secure) "false" }}
+    {{- include "PROJECT.setFlag" (list .container "--metrics-secure=false") }}
+  {{- end }}
+  {{- if or .watched (eq (toString (.Values.metrics).enabled) "false") }}
+    {{- include "PROJECT.setFlag" (list .container "--metrics-bind-address=0") }}
+  {{- end }}
+  {{- if .watched }}
+    {{- include "PROJECT.setFlag" (list .container (print "--watch-namespaces=" (join "," .watched))) }}
+  {{- end }}
+  {{- $more := .Values.manager.args | default list }}
+  {{- if not (kindIs "slice" $more) }}
+    {{- fail "manager.args must be a list, as in --set 'manager.args={--zap-log-level=debug}'." }}
+  {{- end }}
+  {{- $container := .container }}
+  {{- range without $more "" }}{{/* Helm reads {} as a list with an empty string */}}
+    {{- $_ := set $container "args" (append ($container.args | default list) (include "PROJECT.text" .)) }}
+  {{- end }}
+{{- end }}
+
+{{- /* (container, "--name=value"): adds a flag, and removes others of that name. */}}
+{{- define "PROJECT.setFlag" }}
+  {{- $name := print (last . | splitList "=" | first) "=" }}
+  {{- $args := list }}
+  {{- range (first .).args }}
+    {{- if not (hasPrefix $name .) }}{{ $args = append $args . }}{{ end }}
+  {{- end }}
+  {{- $_ := set (first .) "args" (append $args (last .)) }}
+{{- end }}
+
+{{- /* (container, name, flag, number): moves a port. Services and probes find it by its name. */}}
+{{- define "PROJECT.setPort" }}
+  {{- $container := index . 0 }}
+  {{- $name := index . 1 }}
+  {{- $flag := index . 2 }}
+  {{- $number := index . 3 | int }}
+  {{- range $container.ports }}
+    {{- if and $number (eq (toString .name) $name) (ne (int .containerPort) $number) }}
+      {{- $_ := set . "containerPort" $number }}
+      {{- include "PROJECT.setFlag" (list $container (printf "%s%d" $flag $number)) }}
+    {{- end }}
+  {{- end }}
+{{- end }}
+
+{{- /* (map, key, value): sets a field. An empty value removes it, but 0 is a value. */}}
+{{- define "PROJECT.setField" }}
+  {{- $parent := index . 0 }}
+  {{- $key := index . 1 }}
+  {{- $value := index . 2 }}
+  {{- if or $value (eq (toString $value) "0") }}
+    {{- $_ := set $parent $key $value }}
+  {{- else if get $parent $key }}
+    {{- $_ := unset $parent $key }}
+  {{- end }}
+{{- end }}
+
+{{- /*
+(map, key, id, items): appends items to a list. Each replaces the item whose field id is equal.
+A variable can refer only to earlier ones, with $(NAME). So an item that others refer to keeps its place.
+*/}}
+{{- define "PROJECT.addItems" }}
+  {{- $parent := index . 0 }}
+  {{- $key := index . 1 }}
+  {{- $id := index . 2 }}
+  {{- range $new := index . 3 }}
+    {{- $old := get $parent $key | default list }}
+    {{- $referredTo := contains (printf "$(%v)" (get $new $id)) (toJson $old) }}
+    {{- $items := list }}
+    {{- range $old }}
+      {{- if ne (get . $id) (get $new $id) }}
+        {{- $items = append $items . }}
+      {{- else if $referredTo }}
+        {{- $items = append $items $new }}
+      {{- end }}
+    {{- end }}
+    {{- if not (has $new $items) }}{{ $items = append $items $new }}{{ end }}
+    {{- $_ := set $parent $key $items }}
+  {{- end }}
+{{- end }}

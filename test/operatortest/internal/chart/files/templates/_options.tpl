@@ -1,0 +1,115 @@
+{{- /* Charts from kubebuilder have these values. Here they cannot work, and a user who relies on one must learn that. */}}
+{{- define "PROJECT.refuseFixedValues" }}
+  {{- range $name := list "nameOverride" "fullnameOverride" }}
+    {{- if ne (index $.Values $name | default $.facts.project | toString) $.facts.project }}
+      {{- fail (printf "Remove the value %s: the operator finds its objects by their names." $name) }}
+    {{- end }}
+  {{- end }}
+  {{- if (.Values.rbac).namespaced }}
+    {{- fail (printf "Replace the value rbac.namespaced with --set 'watchNamespaces={%s}'." .Release.Namespace) }}
+  {{- end }}
+  {{- if eq (toString (.Values.certManager).enabled) (toString (not .facts.certManager)) }}
+    {{- fail "Remove the value certManager.enabled: a chart uses cert-manager if it comes from make chart CONFIG=config/cert-manager." }}
+  {{- end }}
+  {{- if and .facts.webhooks (eq (toString (.Values.webhook).enabled) "false") }}
+    {{- fail "Remove the value webhook.enabled: this chart always installs the operator's webhooks." }}
+  {{- end }}
+{{- end }}
+
+{{- define "PROJECT.crds" }}
+  {{- if eq (toString (.Values.crd).enabled) "false" }}
+    {{- include "PROJECT.drop" (list . "CustomResourceDefinition") }}
+  {{- end }}
+  {{- range .objects }}
+    {{- if and (eq .kind "CustomResourceDefinition") (ne (toString ($.Values.crd).keep) "false") }}
+      {{- include "PROJECT.addTexts" (list .metadata "annotations" (dict "helm.sh/resource-policy" "keep")) }}
+    {{- end }}
+  {{- end }}
+{{- end }}
+
+{{- define "PROJECT.serviceAccount" }}
+  {{- $values := .Values.serviceAccount | default dict }}
+  {{- $key := printf "v1 ServiceAccount %s/%s" .Release.Namespace .facts.serviceAccount }}
+  {{- with get .objects $key }}{{ include "PROJECT.addMetadata" (list . $values) }}{{ end }}
+  {{- if eq (toString $values.enabled) "false" }}
+    {{- $name := include "PROJECT.text" $values.name | required "With serviceAccount.enabled=false, serviceAccount.name must name an existing account." }}
+    {{- $_ := unset .objects $key }}
+    {{- $_ = set .deployment.spec.template.spec "serviceAccountName" $name }}
+    {{- range .objects }}
+      {{- range hasSuffix "RoleBinding" .kind | ternary .subjects list }}
+        {{- if eq (printf "v1 %v %v/%v" .kind .namespace .name) $key }}{{ $_ := set . "name" $name }}{{ end }}
+      {{- end }}
+    {{- end }}
+  {{- end }}
+{{- end }}
+
+{{- /* (chart, kind, values, template): keeps the installer's objects of a kind if values.enabled. If it has none, the template prints one. */}}
+{{- define "PROJECT.optional" }}
+  {{- $chart := index . 0 }}
+  {{- $kind := index . 1 }}
+  {{- $values := index . 2 | default dict }}
+  {{- if eq (toString $values.enabled) "false" }}
+    {{- include "PROJECT.drop" (list $chart $kind) }}
+  {{- else if $values.enabled }}
+    {{- $found := list }}
+    {{- range $chart.objects }}
+      {{- if eq .kind $kind }}{{ $found = append $found . }}{{ end }}
+    {{- end }}
+    {{- if not $found }}{{ $found = include (index . 3) $chart | fromYaml | list }}{{ end }}
+    {{- range $found }}
+      {{- include "PROJECT.addMetadata" (list . $values) }}
+      {{- $_ := set $chart.objects (include "PROJECT.key" .) . }}
+    {{- end }}
+  {{- end }}
+{{- end }}
+
+{{- define "PROJECT.monitoring" }}
+  {{- if eq (toString (.Values.metrics).enabled) "false" }}
+    {{- $_ := unset .objects (printf "v1 Service %s/%s" .Release.Namespace .facts.metricsService) }}
+  {{- end }}
+  {{- include "PROJECT.optional" (list . "ServiceMonitor" .Values.prometheus "PROJECT.defaultServiceMonitor") }}
+{{- end }}
+
+{{- /* Prints a ServiceMonitor. The operator signs the certificate of its metrics itself, so nobody can verify it. */}}
+{{- define "PROJECT.defaultServiceMonitor" }}
+  {{- $service := get .objects (printf "v1 Service %s/%s" .Release.Namespace .facts.metricsService) }}
+  {{- $address := regexFindAll `--metrics-bind-address=\S*` (join " " .container.args) -1 | last | toString }}
+  {{- if or (not $service) (hasSuffix "=0" $address) }}
+    {{- fail (print "prometheus.enabled needs the metrics, which are off. Leave metrics.enabled true. With watchNamespaces, also pass "
+      "--set 'manager.args={--metrics-bind-address=:8443,--metrics-secure=false}', which lets everyone read them.") }}
+  {{- end }}
+apiVersion: monitoring.coreos.com/v1
+kind: ServiceMonitor
+metadata:
+  name: {{ .facts.deployment }}-metrics-monitor
+  namespace: {{ quote .Release.Namespace }}
+  labels: {{ toJson $service.metadata.labels }}
+spec:
+  selector: {matchLabels: {{ toJson $service.metadata.labels }}}
+  endpoints:
+  - port: {{ (first $service.spec.ports).name | quote }}
+  {{- if not (has "--metrics-secure=false" .container.args) }}
+    scheme: https
+    tlsConfig: {insecureSkipVerify: true}
+    bearerTokenFile: /var/run/secrets/kubernetes.io/serviceaccount/token
+  {{- end }}
+{{- end }}
+
+{{- define "PROJECT.networkPolicy" }}
+  {{- include "PROJECT.optional" (list . "NetworkPolicy" .Values.networkPolicy "PROJECT.defaultNetworkPolicy") }}
+{{- end }}
+
+{{- /* Prints a NetworkPolicy. It cannot tell the API server from other callers of the webhooks. */}}
+{{- define "PROJECT.defaultNetworkPolicy" }}
+apiVersion: networking.k8s.io/v1
+kind: NetworkPolicy
+metadata:
+  name: {{ .facts.deployment }}
+  namespace: {{ quote .Release.Namespace }}
+spec:
+  podSelector: {{ toJson .deployment.spec.selector }}
+  ingress:
+  - ports: [{port: webhook-server}]
+  - ports: [{port: https}]
+    from: [{namespaceSelector: {matchLabels: {metrics: enabled}}}]
+{{- end }}

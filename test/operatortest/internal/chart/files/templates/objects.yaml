@@ -1,0 +1,29 @@
+{{- /*
+Loads the objects of the installer, changes them as the values say, and prints them.
+
+The named templates change their arguments and print nothing, unless they say so. $chart has what they share.
+Any value may be missing, because helm upgrade --reuse-values hides the defaults of a newer chart.
+*/}}
+{{- $chart := dict "Values" .Values "Release" .Release "Chart" .Chart "Files" .Files "objects" dict }}
+{{- $_ := set $chart "facts" (.Files.Get "facts.json" | fromJson) }}
+{{- include "PROJECT.refuseFixedValues" $chart }}
+{{- $_ = set $chart "watched" (include "PROJECT.watched" $chart | splitList "," | compact) }}
+
+{{- range $path, $_ := .Files.Glob "objects/*" }}
+  {{- include "PROJECT.load" (list $chart $path "") }}
+{{- end }}
+{{- $_ = set $chart "deployment" (get $chart.objects (printf "apps/v1 Deployment %s/%s" .Release.Namespace $chart.facts.deployment)) }}
+{{- include "PROJECT.deployment" $chart }}
+{{- if $chart.watched }}{{ include "PROJECT.restrict" $chart }}{{ end }}
+{{- include "PROJECT.serviceAccount" $chart }}
+{{- include "PROJECT.monitoring" $chart }}
+{{- include "PROJECT.networkPolicy" $chart }}
+{{- include "PROJECT.crds" $chart }}
+{{- if eq (toString .Values.manager.enabled) "false" }}
+  {{- $_ = unset $chart.objects (include "PROJECT.key" $chart.deployment) }}
+{{- end }}
+
+{{- range $chart.objects }}
+---
+{{ include "PROJECT.print" (list $chart .) }}
+{{- end }}
