@@ -7,6 +7,7 @@ import (
 	"flag"
 	"io"
 	"net"
+	"os"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -19,9 +20,9 @@ var shipping = flag.Bool("shipping", false, "run TestShipping")
 // TestShipping gives a project to the real kubectl, helm and kubebuilder.
 func TestShipping(t *testing.T) {
 	if !*shipping {
-		t.Skip("needs -shipping, and kubectl and helm in PATH; it compiles kubebuilder and takes minutes")
+		t.Skip("needs -shipping, and kubectl, helm and openssl in PATH; it compiles kubebuilder and takes minutes")
 	}
-	must(t, checkTools("kubectl", "helm"))
+	must(t, checkTools("kubectl", "helm", "openssl"))
 	dir := t.TempDir()
 	run := func(t *testing.T, name string, args ...string) string {
 		t.Helper()
@@ -42,16 +43,24 @@ func TestShipping(t *testing.T) {
 		edit(t, dir, name, "RestoreSpec struct {", "RestoreSpec struct {\nPod *corev1.PodTemplateSpec `json:\"pod,omitempty\"`")
 	}
 	edit(t, dir, "config/samples/storage_v1_restore.yaml", "spec:", "spec:\n  pod: {metadata: {labels: {a: b}}, spec: {containers: []}}")
+	// Helm must not take this default for a template.
+	edit(t, dir, "api/v1alpha1/backup_types.go", "BackupSpec struct {",
+		"BackupSpec struct {\n// +kubebuilder:default=\"{{ range .Alerts }}{{ .Name }}{{ end }}\"\nAlert string `json:\"alert,omitempty\"`\n")
+	run(t, "make", "chart", "CONFIG=config/cert-manager")
+	must(t, os.Rename(filepath.Join(dir, "dist/chart"), filepath.Join(dir, "dist/cert-manager")))
 	run(t, "make", "chart")
-	run(t, "helm", "lint", "dist/chart")
+	run(t, "helm", "lint", "--strict", "dist/chart", "dist/cert-manager")
 	run(t, "go", "build", "-o", "bin/manager", "./cmd")
 	server := run(t, "go", "run", "github.com/wherry-dev/wherry/test/envtest/build")
-	script, err := filepath.Abs("testdata/ship.sh")
+	scripts, err := filepath.Abs("testdata")
 	must(t, err)
 
-	for _, c := range []struct{ name, namespace, install, remove string }{
-		{"installer", "backup-system", "make install deploy", "make undeploy"},
-		{"chart", "other", "helm upgrade --install any dist/chart -n other --create-namespace --wait", "helm uninstall any -n other"},
+	for _, c := range []struct{ name, script, namespace, install, remove string }{
+		{"installer", "ship.sh", "backup-system", "make install deploy", "make undeploy"},
+		{"chart", "ship.sh", "other",
+			"helm upgrade --install any dist/chart -n other --create-namespace --wait --set manager.args={--zap-log-level=debug}", "helm uninstall any -n other"},
+		{"chart for two namespaces", "namespaces.sh", "other",
+			"helm upgrade --install any dist/cert-manager -n other --create-namespace --wait --set watchNamespaces={123,no}", "helm uninstall any -n other"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			t.Setenv("NO_PROXY", ".svc,10.0.0.0/24")
@@ -60,12 +69,12 @@ func TestShipping(t *testing.T) {
 			_, port, _ := net.SplitHostPort(listener.Addr().String())
 			must(t, listener.Close())
 			run(t, server, "--storage=memory", "--cluster", "--service="+c.namespace+"/backup-webhook-service="+port,
-				"exec", "--", "sh", script, c.namespace, port, c.install, c.remove)
+				"exec", "--", "sh", filepath.Join(scripts, c.script), c.namespace, port, c.install, c.remove)
 		})
 	}
 
 	t.Run("kubebuilder", func(t *testing.T) {
-		edit(t, dir, "Makefile", "\nhelp:", "\nkubebuilder:\n\t$(KUBEBUILDER) $(ARGS) 2>&1\nhelp:")
+		edit(t, dir, "Makefile", "\nhelp:", "\nkubebuilder:\n\tgo run sigs.k8s.io/kubebuilder/v4@v4.16.0 $(ARGS) 2>&1\nhelp:")
 		for _, args := range []string{
 			"create api --group storage --version v1 --kind Vault --resource --controller",
 			"create webhook --group storage --version v1 --kind Vault --defaulting --programmatic-validation",

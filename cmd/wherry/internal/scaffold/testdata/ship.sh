@@ -3,21 +3,11 @@ set -eux
 namespace=$1 port=$2 install=$3 remove=$4
 
 $install
-kubectl -n "$namespace" wait --for=condition=Available deployment/backup-controller-manager --timeout=2m
-pod() { kubectl -n "$namespace" get deployment backup-controller-manager -o "jsonpath={.spec.template.spec.$1}"; }
-cp "$KUBECONFIG" bin/kubeconfig
-kubectl --kubeconfig bin/kubeconfig config set-credentials pod --token "$(kubectl -n "$namespace" create token "$(pod serviceAccountName)")"
-kubectl --kubeconfig bin/kubeconfig config set-context --current --user pod
-POD_NAMESPACE=$namespace bin/manager $(pod 'containers[0].args[*]') --kubeconfig bin/kubeconfig \
-	--webhook-host=127.0.0.1 --webhook-port="$port" --metrics-bind-address=0 --health-probe-bind-address=0 &
-trap "kill $! || true; wait $! || true" EXIT # the operator must end before its server
-
-tries=0
-until kubectl apply -k config/samples; do # refused until the webhooks answer
-	test $((tries += 1)) -lt 60
-	sleep 1
-done
+. "$(dirname "$0")/operator.sh"
+start_operator
+retry kubectl apply -k config/samples # refused until the webhooks answer
 kubectl wait --for=condition=Ready --timeout=2m backup/backup-sample restore/restore-sample restore/restore-sample-v1
+test "$(kubectl get backup backup-sample -o 'jsonpath={.spec.alert}')" = '{{ range .Alerts }}{{ .Name }}{{ end }}'
 
 $install # an upgrade keeps the CA
 description() { kubectl get "restores.$1.storage.acme.io" restore-sample -o 'jsonpath={.spec.description}'; }
