@@ -5,12 +5,14 @@ package migrate
 
 import (
 	"bytes"
+	"fmt"
 	"io/fs"
 	"maps"
 	"os"
 	"path/filepath"
 	"strings"
 	"testing"
+	"time"
 
 	"golang.org/x/mod/module"
 	"golang.org/x/mod/zip"
@@ -21,6 +23,9 @@ import (
 
 // The tests run the real go command on modules of a few lines, with a proxy and a module cache of their own. test/release migrates
 // a real operator.
+
+// untagged is the version at which Wherry's modules require each other outside of a release.
+const untagged = "v0.0.0-00010101000000-000000000000"
 
 type files map[string]string
 
@@ -71,27 +76,34 @@ func contains(t *testing.T, text string, parts ...string) {
 	}
 }
 
-func goIn(t *testing.T, dir, args string) {
+func goIn(t *testing.T, dir, args string) string {
 	t.Helper()
 	cmd := tool.Command(t.Context(), dir, "go", strings.Fields(args)...)
 	cmd.Env = append(cmd.Env, "GOWORK=")
-	_, err := tool.Output(cmd)
+	out, err := tool.Output(cmd)
 	must(t, err)
+	return out
 }
 
-// publish fills the proxy. Each minor version of Kubernetes compiles only with itself.
-func publish(t *testing.T) {
+// serve adds a version of a module to a proxy. It is the only one that the proxy lists.
+func serve(t *testing.T, proxy string, m module.Version, committed time.Time, content files) {
+	t.Helper()
+	must(t, module.Check(m.Path, m.Version))
+	var packed bytes.Buffer
+	must(t, zip.CreateFromDir(&packed, m, write(t, t.TempDir(), content)))
+	info := fmt.Sprintf(`{"Version":%q,"Time":%q}`, m.Version, committed.Format(time.RFC3339))
+	write(t, filepath.Join(proxy, m.Path, "@v"), files{
+		m.Version + ".mod": content["go.mod"], m.Version + ".zip": packed.String(), m.Version + ".info": info, "list": m.Version,
+	})
+}
+
+// publish fills a proxy, and returns its folder. Each minor version of Kubernetes compiles only with itself.
+func publish(t *testing.T) string {
 	t.Helper()
 	proxy := t.TempDir()
 	add := func(at, requires, code string) {
 		m := splitModule(at)
-		must(t, module.Check(m.Path, m.Version))
-		mod := "module " + m.Path + "\ngo 1.24.0\n" + requires
-		var packed bytes.Buffer
-		must(t, zip.CreateFromDir(&packed, m, write(t, t.TempDir(), files{"go.mod": mod, "x.go": "package x\n" + code})))
-		write(t, filepath.Join(proxy, m.Path, "@v"), files{
-			m.Version + ".mod": mod, m.Version + ".zip": packed.String(), m.Version + ".info": `{"Version":"` + m.Version + `"}`, "list": m.Version,
-		})
+		serve(t, proxy, m, time.Time{}, files{"go.mod": "module " + m.Path + "\ngo 1.24.0\n" + requires, "x.go": "package x\n" + code})
 	}
 	for _, minor := range []string{"36", "37"} {
 		v := "v0." + minor + ".0"
@@ -110,6 +122,7 @@ func publish(t *testing.T) {
 	} {
 		t.Setenv(name, value)
 	}
+	return proxy
 }
 
 func checkout(t *testing.T, dir string) origin.Origin {
@@ -119,7 +132,7 @@ func checkout(t *testing.T, dir string) origin.Origin {
 		"go.mod":        "module " + origin.Root + requires,
 		"x.go":          `package x; import (_ "k8s.io/client-go"; _ "example.com/lib")`,
 		"test/go.mod":   "module " + origin.Test,
-		"compat/go.mod": "module " + origin.ControllerRuntime + requires + "require " + origin.Root + " v0.1.0",
+		"compat/go.mod": "module " + origin.ControllerRuntime + requires + "require " + origin.Root + " " + untagged,
 		"compat/x.go":   `package x; import _ "` + origin.Root + `"`,
 	})}
 }

@@ -34,7 +34,6 @@ type toolchain struct{ place, minor string }
 // Lines of Makefiles, scripts, workflows and Dockerfiles.
 var (
 	setsAssets = regexp.MustCompile(`KUBEBUILDER_ASSETS|(?i:envtest).* (-p|--print)[ =]env\b`)
-	buildsGo   = regexp.MustCompile(`\bgo (mod download|build|install \.)|(RUN|&&|=\S+)\s+make\b`)
 	choosesGo  = regexp.MustCompile(`(?i)\b(?:golang:|go(?:lang)?[-_]version\s*[:?=]+[\s"'\[]*)(1\.\d+)`)
 )
 
@@ -64,7 +63,7 @@ func inspect(dir string, fromCheckout bool) (*inspection, error) {
 			text, err = fs.ReadFile(files, name)
 			in.addToolchains(name, text)
 			if fromCheckout {
-				in.firstLine(name, text, buildsGo.MatchString, "a container does not see the checkout of Wherry: copy it in before this line, or use a version: `"+origin.PinCommand+"`")
+				in.image(files, name, text)
 			}
 		}
 		if err != nil {

@@ -299,7 +299,7 @@ func main() {
 	time.Local = nil
 }`}), true)
 	must(t, err)
-	want := []string{"KUBEBUILDER_ASSETS is set", "Dockerfile:3: ", "Makefile:3: the version", "Makefile:2: KUBEBUILDER_ASSETS",
+	want := []string{"KUBEBUILDER_ASSETS is set", "Dockerfile:3: a container", "Dockerfile:3: remove", "Makefile:3: the version", "Makefile:2: KUBEBUILDER_ASSETS",
 		"main.go:10: assigning to log.Log", "main.go:11: assigning to envtest.Default", "main.go:12: a lock", "main.go:13: BinaryAssetsDirectory",
 		"main.go:14: write ctrl.NewWebhookManagedBy(mgr, &v1.Memo{}), and remove .For(&v1.Memo{})", "main.go:15: write WithCustomValidator",
 		"main.go:16: write WithDefaulterCustomPath", "main.go:17: give NewWebhookHandler", "main.go:18: write controllertest.NewFakeInformer"}
