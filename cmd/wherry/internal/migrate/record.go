@@ -103,6 +103,13 @@ func (p *project) migrated() bool {
 	return usesWherry(p.mod) && (exists(p.path(recordFile)) || exists(p.path("go.mod"+kept)))
 }
 
+// hasOnlyCopies reports whether the first make migrate has moved the project, which wrote no record. A merge leaves files of the same
+// names, but those have Wherry already.
+func (p *project) hasOnlyCopies() bool {
+	former, err := readMod(p.path("go.mod" + kept))
+	return err == nil && p.migrated() && !needsWherry(former)
+}
+
 // checkKept refuses to write the copies over other files of their names, such as those of a merge.
 func (p *project) checkKept() error {
 	for _, name := range []string{"go.mod", "go.sum"} {

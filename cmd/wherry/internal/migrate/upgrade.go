@@ -172,7 +172,7 @@ func (p *project) moveExactly(ctx context.Context, to origin.Origin) (err error)
 
 // move is use for a module that has Wherry already.
 func (p *project) move(ctx context.Context, to origin.Origin) error {
-	if exists(p.path(recordFile)) { // undo must not take these changes for the user's
+	if exists(p.path(recordFile)) || p.hasOnlyCopies() { // undo must not take these changes for the user's
 		return p.useRecorded(ctx, to)
 	}
 	return p.use(ctx, to)
