@@ -24,16 +24,18 @@ help: ## Say what each target does.
 	@awk -F':.*## ' '/^[a-z-]+:.*## /{printf "  make %-14s %s\n", $$1, $$2}' $(MAKEFILE_LIST)
 
 # A small cluster without Kubernetes' own ReplicaSet controller, for as long as the command after it runs.
-CLUSTER = $(SERVER) --data-dir $(DATA) --kubeconfig $(DATA)/kubeconfig --cluster --without replicaset exec --
+CLUSTER = "$${WHERRY_APISERVER:-$(SERVER)}" --data-dir $(DATA) --kubeconfig $(DATA)/kubeconfig --cluster --without replicaset exec --
+# WHERRY_APISERVER names a server to use, and then none is built.
+ITS_SERVER := $(if $(value WHERRY_APISERVER),,apiserver)
 
-run: apiserver ## Run a small cluster with the ReplicaSet example as one of its controllers; Ctrl-C stops both, data stays in .wherry.
+run: $(ITS_SERVER) ## Run a small cluster with the ReplicaSet example as one of its controllers; Ctrl-C stops both, data stays in .wherry.
 	@go build -o bin/replicaset ./examples/replicaset
 	@echo "This is a small cluster: a real API server, Kubernetes' own scheduler and controllers, and a node that simulates its pods."
 	@echo "One controller is ours: examples/replicaset keeps the pods of ReplicaSets, also of those that Deployments make."
 	@echo "Ctrl-C stops everything. The data stays in $(DATA)."
 	@$(CLUSTER) bin/replicaset --sample
 
-run-shards: apiserver ## The same with three replicas of the example, which share 8 shards.
+run-shards: $(ITS_SERVER) ## The same with three replicas of the example, which share 8 shards.
 	@go build -o bin/replicaset ./examples/replicaset
 	@echo "Three replicas of examples/replicaset share the ReplicaSets of a small cluster. Ctrl-C stops everything."
 	@$(CLUSTER) sh -c 'trap : INT; trap "kill \$$replicas" TERM; \
