@@ -35,7 +35,7 @@ var serverFlags = []struct{ name, usage string }{
 }
 
 func clusterCommand() *cobra.Command {
-	flags := []string{"--cluster"}
+	var flags []string
 	cmd := &cobra.Command{
 		Use:   "cluster [flags] [-- COMMAND [ARG...]]",
 		Short: "Run a small cluster on this machine",
@@ -57,10 +57,14 @@ program to use instead, and WHERRY_PREBUILT another place to download from.`,
 			if err != nil {
 				return err
 			}
-			if len(args) > 0 {
-				flags = slices.Concat(flags, []string{"exec", "--"}, args)
+			// The server takes the place of this process, so it is the one to print the export line and how to start again.
+			if err := os.Setenv("WHERRY_APISERVER_STARTED_BY", clusterLine(os.Args[0], flags)); err != nil {
+				return err
 			}
-			return fmt.Errorf("run %s: %w", server, become(server, flags))
+			if len(args) > 0 {
+				args = slices.Concat([]string{"exec", "--"}, args)
+			}
+			return fmt.Errorf("run %s: %w", server, become(server, slices.Concat([]string{"--cluster"}, flags, args)))
 		},
 	}
 	for _, f := range serverFlags {
@@ -70,6 +74,15 @@ program to use instead, and WHERRY_PREBUILT another place to download from.`,
 		})
 	}
 	return cmd
+}
+
+// clusterLine returns the line for a shell that starts the same cluster.
+func clusterLine(program string, flags []string) string {
+	line := tool.Quote(program) + " cluster"
+	for _, flag := range flags {
+		line += " " + tool.Quote(flag)
+	}
+	return line
 }
 
 // findServer returns the path of the server that envtest uses. This module cannot import the package that gets it, so it runs

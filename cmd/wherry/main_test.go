@@ -53,3 +53,10 @@ func TestCommandLine(t *testing.T) {
 		}
 	}
 }
+
+func TestClusterLine(t *testing.T) {
+	const want = `'my bin/wherry' cluster --port=8 '--data-dir=it'\''s'`
+	if got := clusterLine("my bin/wherry", []string{"--port=8", "--data-dir=it's"}); got != want {
+		t.Errorf("got %s, want %s", got, want)
+	}
+}

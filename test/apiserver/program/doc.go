@@ -21,6 +21,9 @@
 //
 // There is no other output. kubeconfigFile is empty with --storage memory --ready-json, unless --kubeconfig is set.
 //
+// wherry cluster sets WHERRY_APISERVER_STARTED_BY to its own command line. Then an export line for KUBECONFIG follows the ready line, and
+// that command line is the one that starts the server again.
+//
 // # Stopping
 //
 // SIGINT, SIGTERM and SIGHUP stop the program within five seconds. If it is not ready yet, it prints what it is waiting for. A second

@@ -32,8 +32,9 @@ const (
 func execute(ctx context.Context, stop *stopper, args []string, kubeconfig string) int {
 	cmd := exec.Command(args[0], args[1:]...)
 	cmd.Stdin, cmd.Stdout, cmd.Stderr = os.Stdin, os.Stdout, os.Stderr
-	cmd.Env = append(slices.DeleteFunc(os.Environ(), func(v string) bool { return strings.HasPrefix(v, "KUBECONFIG=") }),
-		"KUBECONFIG="+kubeconfig)
+	cmd.Env = append(slices.DeleteFunc(os.Environ(), func(v string) bool {
+		return strings.HasPrefix(v, "KUBECONFIG=") || strings.HasPrefix(v, startedByVariable+"=")
+	}), "KUBECONFIG="+kubeconfig)
 	dieWithParent(cmd)
 	// Do this before the start. Otherwise, a signal in between would stop this program and COMMAND.
 	known := make(chan struct{})

@@ -8,6 +8,7 @@ import (
 	"flag"
 	"fmt"
 	"io"
+	"os"
 	"path/filepath"
 	"strings"
 
@@ -18,6 +19,10 @@ import (
 
 // defaultDir is the default data folder. make run uses it too.
 const defaultDir = ".wherry"
+
+// startedByVariable is set by a command that runs this program in its own place, to the line that the user has typed. Unlike a flag,
+// it does no harm to an older server.
+const startedByVariable = "WHERRY_APISERVER_STARTED_BY"
 
 // commandLine contains the flags and arguments.
 type commandLine struct {
@@ -43,6 +48,8 @@ type commandLine struct {
 
 	command string   // "", exec, check, repair, controllers, version
 	args    []string // the command for exec
+
+	startedBy string // the value of startedByVariable
 }
 
 // list is a flag that can be used several times. Each value can contain several ones, separated by commas, unless whole is true.
@@ -71,6 +78,7 @@ var errHelp = errors.New("help requested")
 // parse reads the command line. Flags can be before the command, and also after it, except for exec.
 func parse(args []string) (*commandLine, error) {
 	c := &commandLine{set: flag.NewFlagSet("apiserver", flag.ContinueOnError), apiserver: list{whole: true}, nodes: list{whole: true}}
+	c.startedBy = os.Getenv(startedByVariable)
 	c.set.SetOutput(io.Discard)
 	c.set.StringVar(&c.dataDir, "data-dir", "", "`folder` with the data; created if missing (default "+defaultDir+", none with --storage memory)")
 	c.set.StringVar(&c.storage, "storage", file.Durable.String(), "what a write waits for: durable (the disk), relaxed (the operating system) or memory (no files)")

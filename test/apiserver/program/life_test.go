@@ -165,6 +165,30 @@ func TestLastLineStartsItAgain(t *testing.T) {
 	}
 }
 
+// TestWordsOfWherryCluster pastes the export line into a shell in another folder.
+func TestWordsOfWherryCluster(t *testing.T) {
+	const typed, file = "wherry cluster --storage=memory", "it's $HOME"
+	cmd := command(t, "--storage=memory", "--kubeconfig", file)
+	cmd.Dir, cmd.Env = t.TempDir(), append(cmd.Env, "WHERRY_APISERVER_STARTED_BY="+typed)
+	defer time.AfterFunc(2*time.Minute, func() { _ = cmd.Process.Kill() }).Stop() // without the line, reading would not end
+	var stderr bytes.Buffer
+	cmd.Stderr = &stderr
+	out, err := cmd.StdoutPipe()
+	must(t, err, cmd.Start())
+	lines := bufio.NewScanner(out)
+	for lines.Scan() && !strings.Contains(lines.Text(), "export ") {
+		t.Log(lines.Text())
+	}
+	pasted, err := exec.CommandContext(t.Context(), "sh", "-c", lines.Text()+`; cat "$KUBECONFIG"`).CombinedOutput()
+	must(t, cmd.Process.Signal(os.Interrupt), cmd.Wait())
+	if err != nil || !bytes.Contains(pasted, []byte("https://127.0.0.1:")) {
+		t.Errorf("%q does not lead to the kubeconfig: %v", lines.Text(), err)
+	}
+	if !strings.HasSuffix(stderr.String(), "To start it again: "+typed+"\n") {
+		t.Errorf("standard error: %s", &stderr)
+	}
+}
+
 func shellQuoted(s string) string { return "'" + strings.ReplaceAll(s, "'", `'\''`) + "'" }
 
 // unreaped reports whether a process has ended but was not waited for. This happens in containers without an init process.

@@ -32,6 +32,8 @@ func Main(args []string) int {
 	case errors.Is(err, errHelp):
 		c.help(os.Stdout)
 		return 0
+	case err != nil && c.startedBy != "":
+		return complain(exitUsage, fmt.Errorf("%w (see wherry cluster --help)", err))
 	case err != nil:
 		return complain(exitUsage, fmt.Errorf("%w (see apiserver --help)", err))
 	}
@@ -99,9 +101,17 @@ func serve(c *commandLine) int {
 		return complain(exitError, err)
 	}
 	if stop.signalled.Load() && !c.readyJSON {
-		fmt.Fprintln(os.Stderr, "apiserver: stopped; to start it again:", shellLine(c.withoutExec(os.Args)))
+		fmt.Fprintln(os.Stderr, c.farewell())
 	}
 	return status
+}
+
+// farewell says how to start the server again.
+func (c *commandLine) farewell() string {
+	if c.startedBy != "" {
+		return "The cluster has stopped. To start it again: " + c.startedBy
+	}
+	return "apiserver: stopped; to start it again: " + shellLine(c.withoutExec(os.Args))
 }
 
 // withoutExec returns the program's arguments without exec and its command, which can be a long script.
@@ -156,7 +166,7 @@ func attend(ctx context.Context, stop *stopper, c *commandLine, s *server.Server
 	if c.command == "exec" {
 		return execute(ctx, stop, c.args, written.path)
 	}
-	if err := announce(c.readyJSON, s.URL(), data, written); err != nil {
+	if err := c.announce(s.URL(), data, written); err != nil {
 		return complain(exitError, err)
 	}
 	select {

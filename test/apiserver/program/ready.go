@@ -7,6 +7,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"os"
+	"path/filepath"
 )
 
 // ready is the ready line as JSON.
@@ -17,19 +18,31 @@ type ready struct {
 }
 
 // announce prints the ready line.
-func announce(asJSON bool, url string, kubeconfig []byte, written *kubeconfigFile) error {
+func (c *commandLine) announce(url string, kubeconfig []byte, written *kubeconfigFile) error {
 	line := ready{URL: url, Kubeconfig: string(kubeconfig)}
 	if written != nil {
 		line.KubeconfigFile = written.path
 	}
 	var err error
-	if asJSON {
+	if c.readyJSON {
 		err = json.NewEncoder(os.Stdout).Encode(line)
 	} else {
-		_, err = fmt.Printf("ready %s kubeconfig %s\n", line.URL, line.KubeconfigFile)
+		// One write, because a reader may close the pipe after the first line.
+		_, err = fmt.Printf("ready %s kubeconfig %s\n%s", line.URL, line.KubeconfigFile, c.invitation(line.KubeconfigFile))
 	}
 	if err != nil {
 		return fmt.Errorf("cannot print the ready line: %w", err)
 	}
 	return nil
+}
+
+// invitation tells the user of wherry cluster how to reach the server. It is empty for others.
+func (c *commandLine) invitation(kubeconfig string) string {
+	if c.startedBy == "" {
+		return ""
+	}
+	if abs, err := filepath.Abs(kubeconfig); err == nil { // the other terminal may be in another folder
+		kubeconfig = abs
+	}
+	return "The cluster runs until Ctrl-C. To use it, paste this into another terminal:\n\n  export KUBECONFIG=" + shellLine([]string{kubeconfig}) + "\n\n"
 }
