@@ -60,7 +60,7 @@ func TestShipping(t *testing.T) {
 		{"chart", "ship.sh", "other",
 			"helm upgrade --install any dist/chart -n other --create-namespace --wait --set manager.args={--zap-log-level=debug}", "helm uninstall any -n other"},
 		{"chart for two namespaces", "namespaces.sh", "other",
-			"helm upgrade --install any dist/cert-manager -n other --create-namespace --wait --set watchNamespaces={123,no}", "helm uninstall any -n other"},
+			"helm upgrade --install any dist/cert-manager -n other --create-namespace --set watchNamespaces={123,no}", "helm uninstall any -n other"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			t.Setenv("NO_PROXY", ".svc,10.0.0.0/24")

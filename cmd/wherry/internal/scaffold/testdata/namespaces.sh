@@ -21,6 +21,8 @@ done
 issue_certificate() {
 	host=$(kubectl -n "$namespace" get certificate backup-serving-cert -o 'jsonpath={.spec.dnsNames[0]}')
 	openssl req -x509 -newkey rsa:2048 -nodes -subj /CN=test -addext "subjectAltName=DNS:$host" -keyout bin/tls.key -out bin/tls.crt
+	secret=$(kubectl -n "$namespace" get certificate backup-serving-cert -o 'jsonpath={.spec.secretName}')
+	kubectl -n "$namespace" create secret tls "$secret" --key bin/tls.key --cert bin/tls.crt # the pod waits for it
 	ca=$(openssl base64 -A <bin/tls.crt)
 	inject mutatingwebhookconfiguration/backup-defaulting /webhooks/0 /webhooks/1
 	inject validatingwebhookconfiguration/backup-validation /webhooks/0 /webhooks/1
