@@ -18,6 +18,7 @@ import (
 // installer is what a project ships.
 type installer struct {
 	project    string
+	canWatch   bool      // the operator has the flag --watch-namespaces
 	objects    []*object // without the operator's Namespace, which Helm or the user creates
 	deployment *object   // the operator's
 	pod        fields    // its pod spec
@@ -33,7 +34,7 @@ func readInstaller(dir string) (*installer, error) {
 	if err != nil {
 		return nil, fmt.Errorf("run make build-installer first: %w", err)
 	}
-	in := &installer{project: project}
+	in := &installer{project: project, canWatch: mentionsWatchFlag(os.DirFS(dir))}
 	if in.objects, err = parse(text); err != nil {
 		return nil, fmt.Errorf("read dist/install.yaml: %w", err)
 	}

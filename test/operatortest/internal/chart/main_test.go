@@ -80,6 +80,7 @@ type project string
 func newProject(t *testing.T, manifests ...string) project {
 	t.Helper()
 	p := project(t.TempDir())
+	must(t, folder{"cmd/main.go": []byte(`flags.Func("watch-namespaces"`)}.write(string(p)))
 	must(t, p.make(t, manifests...))
 	return p
 }

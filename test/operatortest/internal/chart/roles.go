@@ -4,12 +4,30 @@
 package chart
 
 import (
+	"bytes"
 	"fmt"
+	"io/fs"
 	"slices"
 	"strings"
 
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 )
+
+// mentionsWatchFlag reports whether a Go file of a project has the name of the flag. Older projects lack it, and their
+// operator would not start with it.
+func mentionsWatchFlag(project fs.FS) (found bool) {
+	_ = fs.WalkDir(project, ".", func(path string, entry fs.DirEntry, err error) error { // what cannot be read is not compiled either
+		if err == nil && entry.IsDir() && path != "." && (path == "vendor" || strings.HasPrefix(entry.Name(), ".")) {
+			return fs.SkipDir
+		}
+		if !found && strings.HasSuffix(path, ".go") {
+			text, _ := fs.ReadFile(project, path)
+			found = bytes.Contains(text, []byte(`"watch-namespaces"`))
+		}
+		return nil
+	})
+	return found
+}
 
 // watched returns the namespaces that the installer restricts the operator to, with commas between them.
 func (in *installer) watched() (list string) {
@@ -36,6 +54,9 @@ func (in *installer) whyNotNamespaced() string {
 		if role.Object["aggregationRule"] != nil {
 			return fmt.Sprintf("%s is aggregated, which a Role cannot be. Leave the value empty, or list the rules in that role.", describe(role))
 		}
+	}
+	if !in.canWatch {
+		return "the operator has no flag --watch-namespaces. Run wherry add namespaces, which adds it, and make the image and the chart again."
 	}
 	for _, o := range in.webhooks() {
 		if !hasCertManager(o) {

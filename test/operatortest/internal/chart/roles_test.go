@@ -76,6 +76,14 @@ func TestWatchNamespacesRefusesProjects(t *testing.T) {
 	}
 }
 
+func TestWatchNamespacesRefusesAnOperatorWithoutTheFlag(t *testing.T) {
+	p := project(t.TempDir())
+	must(t, folder{"cmd/main.go": []byte("package main"), "vendor/a/a.go": []byte(`"watch-namespaces"`)}.write(string(p)))
+	must(t, p.make(t, manifests(t, "operator")))
+	_, err := p.try(t, "watchNamespaces: [a]")
+	wantError(t, err, "no flag --watch-namespaces", "wherry add namespaces")
+}
+
 func TestInstallerForSomeNamespaces(t *testing.T) {
 	r := newProject(t, manifests(t, "operator", "--leader-elect", `"--watch-namespaces=a,backup-system"`)).render(t, "")
 	r.want(t, deployment, containers, `args: ["--watch-namespaces=a,no", "--metrics-bind-address=:8443"]`)
