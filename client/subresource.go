@@ -11,8 +11,10 @@ import (
 	"slices"
 
 	"k8s.io/apimachinery/pkg/runtime"
+	"k8s.io/apimachinery/pkg/runtime/schema"
 
 	"github.com/wherry-dev/wherry/client/apiutil"
+	"github.com/wherry-dev/wherry/internal/schemes"
 )
 
 // subResourceClient reads and writes one subresource, of any kind and in any form.
@@ -39,15 +41,21 @@ func (s *subResourceClient) newRequest(action string, verb Verb, parent, body Ob
 	case apiutil.IsNil(body):
 		return nil, nil, nil, fmt.Errorf("%s: subresource body: %w", req, apiutil.ErrNilObject)
 	}
-	bodyKind, err := s.client.GroupVersionKindFor(body)
-	if err != nil { // allowed: the server knows the kind of the subresource
-		bodyKind = body.GetObjectKind().GroupVersionKind()
-	}
-	codec := form.decodeInto(req, body, bodyKind)
+	codec := form.decodeInto(req, body, s.kindOfBody(body))
 	if codec == protobufCodec && !apiutil.SpeaksProtobuf(kind) { // an extension API server may lack it, even for a Scale
 		codec, req.accept = jsonCodec, jsonCodec.accept
 	}
 	return form, req, codec, nil
+}
+
+// kindOfBody does not fail for a type that is not in the scheme, because the server knows the kind of a subresource.
+func (s *subResourceClient) kindOfBody(body Object) schema.GroupVersionKind {
+	if !schemes.Lacks(s.client.scheme, apiutil.DefaultScheme(), body) {
+		if kind, err := s.client.GroupVersionKindFor(body); err == nil {
+			return kind
+		}
+	}
+	return body.GetObjectKind().GroupVersionKind()
 }
 
 // decodeIntoParent decodes the response of a subresource into its parent. The response may have another kind, such as Scale.

@@ -14,6 +14,7 @@ import (
 	"k8s.io/apimachinery/pkg/util/json"
 
 	"github.com/wherry-dev/wherry/client/apiutil"
+	"github.com/wherry-dev/wherry/internal/schemes"
 )
 
 // Decoder decodes the objects of a request. It is safe for concurrent use.
@@ -74,7 +75,7 @@ func (d *decoder) DecodeRaw(raw runtime.RawExtension, into runtime.Object) error
 // type. Types that are not in the scheme are not checked.
 func (d *decoder) checkKind(obj runtime.Object) error {
 	kind := obj.GetObjectKind().GroupVersionKind()
-	if kind.Empty() {
+	if kind.Empty() || schemes.Lacks(d.scheme, apiutil.DefaultScheme(), obj) {
 		return nil
 	}
 	kinds, _, err := d.scheme.ObjectKinds(obj)
