@@ -7,5 +7,7 @@
 // arguments, variables and service account of the container "manager". Only its addresses differ, and its metrics need no
 // authorization. The API server reaches its webhooks by their Service, and checks their certificate. Volumes are not mounted.
 //
+// One run lists all markers and all lines for the scheme that the operator lacks, ready to paste. See [Main].
+//
 // What the operator expects in a cluster, such as the CRDs of others, goes into test/prerequisites/*.yaml.
 package operatortest

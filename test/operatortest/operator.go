@@ -4,9 +4,12 @@
 package operatortest
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
+	"strings"
 	"testing"
 
 	"k8s.io/apimachinery/pkg/api/meta"
@@ -36,34 +39,53 @@ type Operator struct {
 	Config *rest.Config
 
 	running *rehearsal.Rehearsal
+	report  *report
 }
 
 // Start returns when the operator is ready and every controller has started. Everything is stopped at the end of the test.
 //
-// The test fails if the operator exits, or sends a request that its roles forbid. The message has the marker that permits it.
+// The test fails if the operator exits. It fails at its end if the operator has sent a request that its roles forbid, or has used a type
+// that its scheme lacks. Until then the operator is given what it lacks, so that one run finds everything. See [Main] for the list.
+//
+// The operator's log is shown with -v, and if the test fails for another reason.
 func Start(t testing.TB, options Options) *Operator {
 	t.Helper()
-	running, err := rehearsal.Start(t.Context(), rehearsal.Options{Dir: options.Dir, Args: options.Args, Log: t.Output()})
+	report := &report{t: t}
+	running, err := rehearsal.Start(t.Context(), rehearsal.Options{Dir: options.Dir, Args: options.Args, Log: report.output()})
 	if err != nil {
-		t.Fatal(err)
+		report.finish(err)
+		t.FailNow()
 	}
 	t.Cleanup(func() {
-		if err := running.Stop(); err != nil {
-			t.Error(err)
-		}
+		t.Helper()
+		report.finish(running.Stop())
 	})
-	admin, err := client.New(running.Config, client.Options{Scheme: options.Scheme})
+	admin, err := newTestClient(running, options.Scheme, report)
 	if err != nil {
 		t.Fatal(err)
 	}
-	return &Operator{Client: client.WithFieldValidation(admin, metav1.FieldValidationStrict), Config: running.Config, running: running}
+	return &Operator{Client: admin, Config: running.Config, running: running, report: report}
 }
 
-// Eventually calls check until it returns nil. It ends the test after two minutes, and at once if the operator has failed.
+// Eventually calls check until it returns nil. It ends the test after two minutes. It does so at once if the operator has failed,
+// or if check fails for a type that the test's scheme lacks or a field that a CRD lacks.
 func (o *Operator) Eventually(t testing.TB, check func() error) {
 	t.Helper()
-	if err := o.running.Wait(t.Context(), func(context.Context) error { return check() }); err != nil {
-		t.Fatal(err)
+	var lasting error
+	err := o.running.Wait(t.Context(), func(context.Context) error {
+		err := check()
+		switch {
+		case errors.Is(err, errStaleCRD):
+			lasting = err
+		case err != nil && strings.HasPrefix(err.Error(), "no kind is registered for the type"):
+			lasting = fmt.Errorf("%w: add its package to the scheme of the test", err)
+		default:
+			return err
+		}
+		return nil
+	})
+	if err = cmp.Or(err, lasting); err != nil {
+		o.report.fatal(t, err)
 	}
 }
 

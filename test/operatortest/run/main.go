@@ -12,7 +12,9 @@ import (
 	"os/signal"
 	"path/filepath"
 	"syscall"
+	"time"
 
+	"github.com/wherry-dev/wherry/test/operatortest/internal/missing"
 	"github.com/wherry-dev/wherry/test/operatortest/internal/rehearsal"
 )
 
@@ -36,9 +38,24 @@ func run() error {
 		return err
 	}
 	fmt.Printf("Try in another terminal: export KUBECONFIG=%q; kubectl apply -k config/samples\n", filepath.Join(data, "kubeconfig"))
-	select {
-	case <-ctx.Done():
-	case <-running.Failed():
-	}
+	showMissing(ctx, running)
 	return running.Stop()
+}
+
+// showMissing prints what the operator lacks whenever that has grown, until the run ends.
+func showMissing(ctx context.Context, running *rehearsal.Rehearsal) {
+	var shown missing.List
+	for {
+		select {
+		case <-ctx.Done():
+			return
+		case <-running.Failed():
+			return
+		case <-time.After(2 * time.Second): // the requests of one reconcile make one list
+		}
+		if list := running.Missing(); !list.Without(shown).IsEmpty() {
+			fmt.Fprintf(os.Stderr, "\nSomething is missing. The operator goes on here, but would fail in a real cluster.\n\n%s\n\n", list)
+			shown = list
+		}
+	}
 }

@@ -15,6 +15,8 @@ import (
 	"github.com/wherry-dev/wherry/test/operatortest"
 )
 
+func TestMain(m *testing.M) { operatortest.Main(m) } // lists the markers and schemes that all tests found missing
+
 // start installs the manifests in a new cluster, and runs the operator under its role. The test can use the types of the API groups.
 func start(t *testing.T, groups ...func(*runtime.Scheme) error) *operatortest.Operator {
 	t.Helper()

@@ -24,6 +24,8 @@ import (
 	"k8s.io/apimachinery/pkg/labels"
 	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/apimachinery/pkg/util/yaml"
+
+	"github.com/wherry-dev/wherry/test/operatortest/internal/missing"
 )
 
 const crdKind = "CustomResourceDefinition"
@@ -148,6 +150,17 @@ func serviceHooks(object *unstructured.Unstructured) (all []admissionv1.WebhookC
 		}
 	}
 	return all
+}
+
+// install returns what the advice about permissions depends on.
+func (m *manifests) install() (i missing.Install) {
+	for _, object := range m.objects {
+		i.HasClusterRole = i.HasClusterRole || object.GetKind() == "ClusterRole"
+		if len(serviceHooks(object)) > 0 {
+			i.Trusting = append(i.Trusting, object.GetName())
+		}
+	}
+	return i
 }
 
 func describe(object *unstructured.Unstructured) string {

@@ -8,16 +8,13 @@ import (
 	"crypto/tls"
 	"fmt"
 	"io"
-	"io/fs"
 	"net/http"
 	"os"
 	"os/exec"
 	"path/filepath"
 	"regexp"
-	"runtime"
 	"slices"
 	"strings"
-	"sync"
 
 	authenticationv1 "k8s.io/api/authentication/v1"
 	corev1 "k8s.io/api/core/v1"
@@ -30,32 +27,6 @@ import (
 
 const tokenSeconds int64 = 365 * 24 * 60 * 60
 
-// building lets parallel tests share one program.
-var building sync.Mutex
-
-// executable returns the operator's path in the project. It stays there, so that it is linked only after a change.
-func executable() string {
-	if runtime.GOOS == "windows" {
-		return `bin\manager.exe`
-	}
-	return "bin/manager"
-}
-
-func (r *Rehearsal) build(ctx context.Context) error {
-	building.Lock()
-	defer building.Unlock()
-	if _, err := output(ctx, r.options.Dir, "go", "build", "-buildvcs=false", "-o", executable(), "./cmd"); err != nil {
-		return err
-	}
-	// go test reuses a result until something changes in a folder that the test process itself has read.
-	return fs.WalkDir(os.DirFS(filepath.Clean(r.options.Dir)), ".", func(name string, entry fs.DirEntry, err error) error {
-		if err == nil && entry.IsDir() && name != "." && strings.HasPrefix(entry.Name(), ".") {
-			return fs.SkipDir
-		}
-		return nil
-	})
-}
-
 func (r *Rehearsal) startOperator(ctx context.Context) error {
 	kubeconfig := filepath.Join(r.temp, "kubeconfig")
 	err := r.writeKubeconfig(ctx, kubeconfig)
@@ -63,14 +34,20 @@ func (r *Rehearsal) startOperator(ctx context.Context) error {
 		return fmt.Errorf("get a token for the operator: %w", err)
 	}
 	args, env := r.commandLine()
-	cmd := exec.Command(executable(), slices.Concat(args, r.options.Args, []string{
+	cmd := exec.Command(r.executable.file, slices.Concat(args, r.options.Args, []string{
 		"--webhook-host=127.0.0.1", "--webhook-port=" + r.ports.webhooks,
 		"--health-probe-bind-address=127.0.0.1:" + r.ports.probes,
 		"--metrics-bind-address=127.0.0.1:" + r.ports.metrics, "--metrics-secure=false",
 	})...)
-	cmd.Dir, cmd.Stdout, cmd.Stderr = r.options.Dir, r.options.Log, r.options.Log
+	log := newOperatorLog(r.options.Dir, r.fail)
+	output := io.MultiWriter(r.options.Log, &lineWriter{line: log.read})
+	cmd.Dir, cmd.Stdout, cmd.Stderr, r.log = r.options.Dir, output, output, log
 	cmd.Env = slices.Concat(cmd.Environ(), env, []string{"KUBECONFIG=" + kubeconfig})
-	r.operator, err = launch("the operator", cmd, r.fail)
+	r.operator, err = launch("the operator", cmd, func(err error) {
+		if log.incomplete.Err() == nil { // or else it is started again
+			r.fail(err)
+		}
+	})
 	return err
 }
 

@@ -4,6 +4,7 @@
 package rehearsal
 
 import (
+	"bytes"
 	"fmt"
 	"os/exec"
 	"sync/atomic"
@@ -31,7 +32,7 @@ func launch(name string, cmd *exec.Cmd, fail func(error)) (*process, error) {
 	go func() {
 		defer close(p.ended)
 		if p.err = cmd.Wait(); !p.stopping.Load() {
-			fail(fmt.Errorf("%s ended with %v: see its output above", name, cmd.ProcessState))
+			fail(fmt.Errorf("%s ended with %v: see its log", name, cmd.ProcessState))
 		}
 	}()
 	return p, nil
@@ -54,4 +55,22 @@ func (p *process) stop() error {
 		return fmt.Errorf("%s did not stop cleanly after SIGTERM: %w", p.name, p.err)
 	}
 	return nil
+}
+
+// lineWriter calls a function for each whole line of a program's output.
+type lineWriter struct {
+	line   func([]byte)
+	unread []byte
+}
+
+func (w *lineWriter) Write(p []byte) (int, error) {
+	w.unread = append(w.unread, p...)
+	for {
+		text, rest, complete := bytes.Cut(w.unread, []byte("\n"))
+		if !complete {
+			return len(p), nil
+		}
+		w.unread = rest
+		w.line(text)
+	}
 }

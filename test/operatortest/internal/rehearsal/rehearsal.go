@@ -20,6 +20,7 @@ import (
 	"k8s.io/client-go/rest"
 
 	"github.com/wherry-dev/wherry/client"
+	"github.com/wherry-dev/wherry/test/operatortest/internal/missing"
 )
 
 const (
@@ -49,9 +50,13 @@ type Rehearsal struct {
 	server, operator *process
 	healthy          context.Context // ends with the first failure as its cause
 	fail             context.CancelCauseFunc
+	authorizer       *authorizer
+	executable       executable   // that the operator runs
+	log              *operatorLog // of its latest start
+	restarts         restarts
 }
 
-// Start returns when the operator is ready and its controllers run. ctx is only for the start.
+// Start returns when the operator is ready and its controllers run. ctx is only for the start. Errors are as those of Stop.
 func Start(ctx context.Context, o Options) (*Rehearsal, error) {
 	m, err := render(ctx, o.Dir)
 	if err != nil {
@@ -65,24 +70,54 @@ func start(ctx context.Context, o Options, m *manifests) (*Rehearsal, error) {
 	if err != nil {
 		return nil, err
 	}
-	r := &Rehearsal{options: o, manifests: m, temp: temp}
+	r := &Rehearsal{options: o, manifests: m, temp: temp, authorizer: newAuthorizer(m.namespace, m.account)}
 	r.healthy, r.fail = context.WithCancelCause(context.Background())
-	for _, step := range []func(context.Context) error{r.build, r.choosePorts, r.startServer, r.install, r.startOperator, r.waitForOperator} {
+	for _, step := range []func(context.Context) error{r.build, r.choosePorts, r.startServer, r.install, r.runOperator} {
 		if err := step(ctx); err != nil {
 			r.fail(err)
 			return nil, r.Stop()
 		}
 	}
+	r.superviseOperator()
 	return r, nil
 }
 
-// Failed is closed when a request of the operator was forbidden, or a process has ended.
+// Failed is closed when a process has ended, or the operator cannot go on. What Missing returns does not close it.
 func (r *Rehearsal) Failed() <-chan struct{} { return r.healthy.Done() }
 
-// Stop ends both processes, and returns the first failure.
+// Missing returns what the operator has lacked so far. It was given all of that, so that it would show the rest.
+func (r *Rehearsal) Missing() missing.List {
+	list := missing.Groups(addedGroups(r.options.Dir))
+	if refused := r.authorizer.noted(); len(refused) > 0 {
+		list = list.With(missing.Read(r.options.Dir).Permissions(refused, r.manifests.install()))
+	}
+	return list
+}
+
+// Incomplete is the error of a rehearsal in which the operator lacked something.
+type Incomplete struct {
+	Missing missing.List
+	Other   error // the first failure of another sort, or nil
+}
+
+func (e *Incomplete) Error() string {
+	text := "something is missing\n\n" + e.Missing.String()
+	if e.Other != nil {
+		text += "\n\n" + e.Other.Error()
+	}
+	return text
+}
+
+func (e *Incomplete) Unwrap() error { return e.Other }
+
+// Stop ends both processes, and returns the first failure. If something is missing, the error is an *Incomplete.
 func (r *Rehearsal) Stop() error {
-	err := errors.Join(r.operator.stop(), r.server.stop(), os.RemoveAll(r.temp))
-	return cmp.Or(context.Cause(r.healthy), err)
+	err := errors.Join(r.stopOperator(), r.server.stop(), r.authorizer.stop(), os.RemoveAll(r.temp))
+	err = cmp.Or(context.Cause(r.healthy), err)
+	if list := r.Missing(); !list.IsEmpty() {
+		return &Incomplete{list, err}
+	}
+	return err
 }
 
 // Wait calls check until it returns nil, the time is over, or something fails.

@@ -6,7 +6,6 @@ package rehearsal
 import (
 	"context"
 	"errors"
-	"fmt"
 	"io"
 	"net"
 	"net/http"
@@ -29,8 +28,6 @@ func TestMistakesInManifests(t *testing.T) {
 		t.Fatal(err)
 	}
 	for _, c := range []struct{ name, right, wrong, want string }{
-		{"kind not in the role", "  - websites\n  verbs:", "  - others\n  verbs:", "// +kubebuilder:rbac:groups=web.example.com,resources=websites,verbs=get;list;watch"},
-		{"apply without create", "  - deployments\n  verbs:\n  - create\n", "  - deployments\n  verbs:\n", "// +kubebuilder:rbac:groups=apps,resources=deployments,verbs=create"},
 		{"configuration renamed", "name: operator-validation", "name: other", "ValidatingWebhookConfiguration other has no caBundle"},
 		{"unknown flag", "--leader-elect", "--lead", "the operator ended with exit status 2"},
 		{"Service renamed", "\n  name: operator-webhook-service", "\n  name: other", "calls the Service operator-system/operator-webhook-service, which is missing"},
@@ -87,45 +84,6 @@ func TestWaitsForEveryController(t *testing.T) {
 	r.ports.metrics = r.ports.probes
 	if err := r.waitForOperator(t.Context()); err != nil || scrapes.Load() != 3 {
 		t.Errorf("got %v after %d scrapes, want nil after 3", err, scrapes.Load())
-	}
-}
-
-func TestMarkers(t *testing.T) {
-	const refused = `,"responseStatus":{"code":403,"message":"forbidden: User \"u\" cannot get it"}}`
-	for line, want := range map[string]string{
-		`{"objectRef":{"resource":"secrets","namespace":"own"}` + refused:                  `groups="",resources=secrets,namespace=system,verbs=get`,
-		`{"objectRef":{"apiGroup":"g.io","resource":"as","subresource":"scale"}` + refused: `groups=g.io,resources=as/scale,verbs=get`,
-		`{"requestURI":"/metrics?a=b"` + refused:                                           `urls=/metrics,verbs=get`,
-		`{"responseStatus":{"code":403,"message":"pods is forbidden: exceeded quota"}}`:    "",
-	} {
-		got := ""
-		output := &serverOutput{namespace: "own", fail: func(err error) { got = err.Error() }}
-		_, _ = output.Write([]byte(line[:9]))
-		_, _ = output.Write([]byte(line[9:] + "\n"))
-		if !strings.HasSuffix(got, want) || want == "" && got != "" {
-			t.Errorf("%s: got %q, want %q", line, got, want)
-		}
-	}
-}
-
-func TestWatchForTheCAIsOptional(t *testing.T) {
-	for _, c := range []struct {
-		verb, resource, name string
-		fails                bool
-	}{
-		{"watch", "validatingwebhookconfigurations", "a", false},
-		{"watch", "mutatingwebhookconfigurations", "a", false},
-		{"watch", "customresourcedefinitions", "a", false},
-		{"patch", "customresourcedefinitions", "a", true},
-		{"watch", "customresourcedefinitions", "", true},
-		{"watch", "secrets", "a", true},
-	} {
-		failed := false
-		_, _ = fmt.Fprintf(&serverOutput{fail: func(error) { failed = true }},
-			`{"objectRef":{"resource":%q,"name":%q},"responseStatus":{"code":403,"message":"forbidden: User \"u\" cannot %s it"}}`+"\n", c.resource, c.name, c.verb)
-		if failed != c.fails {
-			t.Errorf("%+v: failed is %v", c, failed)
-		}
 	}
 }
 

@@ -4,8 +4,6 @@
 package rehearsal
 
 import (
-	"bytes"
-	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -13,11 +11,7 @@ import (
 	"net/http"
 	"os"
 	"os/exec"
-	"path"
 	"path/filepath"
-	"regexp"
-	"slices"
-	"strings"
 	"sync/atomic"
 
 	authenticationv1 "k8s.io/api/authentication/v1"
@@ -29,11 +23,11 @@ import (
 	"github.com/wherry-dev/wherry/test/envtest/program"
 )
 
-// auditPolicy has the server report each request of one user. So a refusal is seen even if the operator ignores it.
+// auditPolicy has the server report what one user does with roles and bindings. Their refusals do not pass the authorizer.
 const auditPolicy = `apiVersion: audit.k8s.io/v1
 kind: Policy
 omitStages: [RequestReceived]
-rules: [{level: Metadata, users: ["system:serviceaccount:%s:%s"]}]
+rules: [{level: Metadata, users: [%q], resources: [{group: rbac.authorization.k8s.io}]}]
 `
 
 func (r *Rehearsal) startServer(ctx context.Context) error {
@@ -42,7 +36,11 @@ func (r *Rehearsal) startServer(ctx context.Context) error {
 		return err
 	}
 	m, policy := r.manifests, filepath.Join(r.temp, "audit.yaml")
-	if err := os.WriteFile(policy, fmt.Appendf(nil, auditPolicy, m.namespace, m.account), 0o600); err != nil {
+	if err := os.WriteFile(policy, fmt.Appendf(nil, auditPolicy, r.authorizer.user), 0o600); err != nil {
+		return err
+	}
+	authorization, err := r.authorizer.start(ctx, filepath.Join(r.temp, "authorizer.yaml"))
+	if err != nil {
 		return err
 	}
 	storage := "--storage=memory"
@@ -51,11 +49,12 @@ func (r *Rehearsal) startServer(ctx context.Context) error {
 	}
 	cmd := exec.Command(server, storage, "--cluster", "--ready-json", "--exit-on-stdin-eof",
 		"--apiserver-flag=audit-policy-file="+policy, "--apiserver-flag=audit-log-path=-")
+	cmd.Args = append(cmd.Args, authorization...)
 	for _, service := range m.services {
 		cmd.Args = append(cmd.Args, "--service="+service+"="+r.ports.webhooks)
 	}
-	output := &serverOutput{fail: r.fail, namespace: m.namespace}
-	cmd.Stdout, cmd.Stderr = output, r.options.Log
+	output := &serverOutput{fail: r.fail, forbidden: r.authorizer.forbidden}
+	cmd.Stdout, cmd.Stderr = &lineWriter{line: output.read}, r.options.Log
 	cmd.Env = append(cmd.Environ(), "NO_PROXY=*") // the webhooks are on this machine
 	if _, err := cmd.StdinPipe(); err != nil {    // closed if this process is killed
 		return err
@@ -81,42 +80,22 @@ func (r *Rehearsal) startServer(ctx context.Context) error {
 // serverOutput reads the lines that the server prints: the ready line, and audit events.
 type serverOutput struct {
 	fail       func(error)
-	namespace  string // of the operator
+	forbidden  func(auditEvent)
 	kubeconfig atomic.Pointer[string]
-	unread     []byte
 }
 
-func (o *serverOutput) Write(p []byte) (int, error) {
-	o.unread = append(o.unread, p...)
-	for {
-		text, rest, complete := bytes.Cut(o.unread, []byte("\n"))
-		if !complete {
-			return len(p), nil
-		}
-		o.unread = rest
-		var line struct {
-			Kubeconfig string
-			auditEvent
-		}
-		switch err := json.Unmarshal(text, &line); {
-		case err != nil:
-			o.fail(fmt.Errorf("the API server printed %q: %w", text, err))
-		case line.Kubeconfig != "":
-			o.kubeconfig.Store(&line.Kubeconfig)
-		case line.ResponseStatus.Code == http.StatusForbidden:
-			o.forbidden(line.auditEvent)
-		}
+func (o *serverOutput) read(text []byte) {
+	var line struct {
+		Kubeconfig string
+		auditEvent
 	}
-}
-
-// refusal matches the answer of authorization, and not a 403 of admission, which an operator may expect. Its verb can differ from
-// the request's: an apply also needs create.
-var refusal = regexp.MustCompile(`forbidden: User "[^"]*" cannot (\w+) `)
-
-func (o *serverOutput) forbidden(e auditEvent) {
-	if found := refusal.FindStringSubmatch(e.ResponseStatus.Message); found != nil && !e.isOptional(found[1]) {
-		o.fail(fmt.Errorf("the operator's role forbids it to %s %s\nAdd this line beside the other markers, and run make generate:\n\t%s",
-			found[1], e.path(), e.marker(found[1], o.namespace)))
+	switch err := json.Unmarshal(text, &line); {
+	case err != nil:
+		o.fail(fmt.Errorf("the API server printed %q: %w", text, err))
+	case line.Kubeconfig != "":
+		o.kubeconfig.Store(&line.Kubeconfig)
+	case line.ResponseStatus.Code == http.StatusForbidden:
+		o.forbidden(line.auditEvent)
 	}
 }
 
@@ -129,38 +108,9 @@ func (o *serverOutput) ready(context.Context) error {
 
 // auditEvent is a part of Event in audit.k8s.io/v1, whose module no project should need.
 type auditEvent struct {
-	RequestURI     string
-	ObjectRef      struct{ APIGroup, Resource, Subresource, Namespace, Name string }
+	ObjectRef      struct{ Namespace string }
 	ResponseStatus struct {
 		Code    int
 		Message string
 	}
-}
-
-// isOptional reports whether the request is a watch of webhook/certs on an object that gets its CA. That package works without the
-// right, and the roles of older projects lack it.
-func (e auditEvent) isOptional(verb string) bool {
-	withCA := []string{"mutatingwebhookconfigurations", "validatingwebhookconfigurations", "customresourcedefinitions"}
-	return verb == "watch" && e.ObjectRef.Name != "" && slices.Contains(withCA, e.ObjectRef.Resource)
-}
-
-func (e auditEvent) path() string {
-	before, _, _ := strings.Cut(e.RequestURI, "?")
-	return before
-}
-
-// marker returns the line that permits the request.
-func (e auditEvent) marker(verbs, ownNamespace string) string {
-	object, where := e.ObjectRef, ""
-	if object.Resource == "" {
-		return "// +kubebuilder:rbac:urls=" + e.path() + ",verbs=" + verbs
-	}
-	if verbs == "list" || verbs == "watch" { // a cache needs all three
-		verbs = "get;list;watch"
-	}
-	if object.Namespace == ownNamespace {
-		where = ",namespace=system"
-	}
-	return fmt.Sprintf("// +kubebuilder:rbac:groups=%s,resources=%s%s,verbs=%s",
-		cmp.Or(object.APIGroup, `""`), path.Join(object.Resource, object.Subresource), where, verbs)
 }

@@ -1,0 +1,113 @@
+// SPDX-FileCopyrightText: The Wherry Authors
+// SPDX-License-Identifier: Apache-2.0
+
+package missing
+
+import (
+	"maps"
+	"slices"
+	"strings"
+)
+
+// section is a part of the list, with one remedy.
+type section int
+
+const (
+	imports section = iota
+	registrations
+	testRegistrations
+	markers
+	notGenerated
+	notGranted
+	rolesOnly
+)
+
+var headings = [...]string{
+	imports: "Add to the imports of cmd/main.go:",
+	registrations: "Add to the scheme in cmd/main.go, above +kubebuilder:scaffold:scheme.\n" +
+		"If a test such as TestFaults has a scheme for the same controller, add the groups there too:",
+	testRegistrations: "The scheme of a test lacks API groups. Add them to its call of start:",
+	markers:           "The operator's role lacks permissions. Add these markers beside those of your controllers, and run make generate:",
+	notGenerated: "These permissions have a marker, but config/rbac/role.yaml lacks them. Run make generate.\n" +
+		"If that changes nothing, put an empty line between the markers and the declaration below them:",
+	notGranted: "config/rbac/role.yaml has these permissions, but the manifests do not give them to the operator.\n" +
+		"Check the roles and bindings that make render prints:",
+	rolesOnly: "The manifests have no ClusterRole, so no marker can permit these requests.\n" +
+		"Keep the operator to the namespaces of its Roles, or ship a ClusterRole and bind it:",
+}
+
+// entry is a line of the list. Entries that differ only in their verb share a line.
+type entry struct {
+	section    section
+	text, verb string
+	rule       Permission // of a marker
+}
+
+// List is a set of things that a project lacks. The zero value is empty. Its methods do not change it.
+type List struct{ entries map[entry]bool }
+
+func listOf(entries ...entry) List {
+	l := List{map[entry]bool{}}
+	for _, e := range entries {
+		l.entries[e] = true
+	}
+	return l
+}
+
+// IsEmpty reports whether nothing is missing.
+func (l List) IsEmpty() bool { return len(l.entries) == 0 }
+
+// With returns what is in either list.
+func (l List) With(other List) List {
+	return listOf(slices.AppendSeq(slices.Collect(maps.Keys(l.entries)), maps.Keys(other.entries))...)
+}
+
+// Without returns what is still missing after other has been followed.
+func (l List) Without(other List) List {
+	return listOf(slices.DeleteFunc(slices.Collect(maps.Keys(l.entries)), func(e entry) bool { return other.entries[e] || other.hasWider(e) })...)
+}
+
+// hasWider reports whether another marker in the list permits all that e does.
+func (l List) hasWider(e entry) bool {
+	for other := range l.entries {
+		if e.section == markers && other.section == markers && other != e && other.rule.covers(e.rule) {
+			return true
+		}
+	}
+	return false
+}
+
+// String returns the list for the user. Each line to paste begins with a tab.
+func (l List) String() string {
+	var verbs [len(headings)]map[string][]string // by section and text
+	for e := range l.entries {
+		if l.hasWider(e) {
+			continue
+		}
+		if verbs[e.section] == nil {
+			verbs[e.section] = map[string][]string{}
+		}
+		verbs[e.section][e.text] = append(verbs[e.section][e.text], e.verb)
+	}
+	var parts []string
+	for section, lines := range verbs {
+		if len(lines) == 0 {
+			continue
+		}
+		part := headings[section]
+		for _, text := range slices.Sorted(maps.Keys(lines)) {
+			part += "\n\t" + text + joinVerbs(lines[text])
+		}
+		parts = append(parts, part)
+	}
+	return strings.Join(parts, "\n\n")
+}
+
+// verbOrder is the order in which markers usually have their verbs.
+var verbOrder = []string{"get", "list", "watch", "create", "update", "patch", "delete", "deletecollection"}
+
+func joinVerbs(verbs []string) string {
+	slices.Sort(verbs)
+	slices.SortStableFunc(verbs, func(a, b string) int { return slices.Index(verbOrder, a) - slices.Index(verbOrder, b) })
+	return strings.Join(slices.Compact(verbs), ";")
+}

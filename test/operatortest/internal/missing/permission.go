@@ -1,0 +1,159 @@
+// SPDX-FileCopyrightText: The Wherry Authors
+// SPDX-License-Identifier: Apache-2.0
+
+package missing
+
+import (
+	"cmp"
+	"slices"
+	"strings"
+)
+
+// OwnNamespace stands for the namespace of the operator, as in markers.
+const OwnNamespace = "system"
+
+// Permission is the right to use one verb on one resource or URL.
+type Permission struct {
+	Verb      string
+	Group     string
+	Resource  string // with its subresource, as in a role
+	Namespace string // empty for all
+	Name      string // empty for all
+	URL       string // instead of all but Verb
+}
+
+// covers reports whether who has p may also do other.
+func (p Permission) covers(other Permission) bool {
+	matches := func(rule, value string) bool { return rule == "*" || rule == value }
+	if !matches(p.Verb, other.Verb) {
+		return false
+	}
+	if p.URL != "" || other.URL != "" {
+		prefix, open := strings.CutSuffix(p.URL, "*")
+		return p.URL == other.URL || open && other.URL != "" && strings.HasPrefix(other.URL, prefix)
+	}
+	return matches(p.Group, other.Group) && matches(p.Resource, other.Resource) &&
+		(p.Namespace == "" || p.Namespace == other.Namespace) && (p.Name == "" || p.Name == other.Name)
+}
+
+func anyCovers(rules []Permission, p Permission) bool {
+	return slices.ContainsFunc(rules, func(rule Permission) bool { return rule.covers(p) })
+}
+
+// marker returns the line that permits p, up to its verb.
+func (p Permission) marker() string {
+	if p.URL != "" {
+		return "// " + markerPrefix + "urls=" + p.URL + ",verbs="
+	}
+	text := "// " + markerPrefix + "groups=" + cmp.Or(p.Group, `""`) + ",resources=" + p.Resource
+	if p.Namespace != "" {
+		text += ",namespace=" + p.Namespace
+	}
+	if p.Name != "" {
+		text += ",resourceNames=" + p.Name
+	}
+	return text + ",verbs="
+}
+
+// describe returns p in words, up to its verb.
+func (p Permission) describe() string {
+	what := strings.TrimSuffix(p.Resource+"."+p.Group, ".")
+	switch {
+	case p.URL != "":
+		return p.URL + ": "
+	case p.Namespace == "":
+		return what + " in the whole cluster: "
+	case p.Namespace == OwnNamespace:
+		return what + " in the operator's namespace: "
+	}
+	return what + " in the namespace " + p.Namespace + ": "
+}
+
+// Install says what the manifests install.
+type Install struct {
+	HasClusterRole bool
+	// Trusting are the names of the webhook configurations and CRDs that need the operator's CA.
+	Trusting []string
+}
+
+// GetsCA reports whether p is for a named object of a kind that can have a caBundle.
+func (p Permission) GetsCA() bool {
+	return p.Name != "" && slices.Contains([]string{"mutatingwebhookconfigurations", "validatingwebhookconfigurations", "customresourcedefinitions"}, p.Resource)
+}
+
+// Permissions returns what to do about requests that the operator's roles do not permit.
+func (p *Project) Permissions(refused []Permission, install Install) List {
+	var entries []entry
+	for _, request := range refused {
+		inWords := entry{text: request.describe(), verb: request.Verb}
+		switch {
+		case !install.HasClusterRole && request.Namespace == "":
+			inWords.section = rolesOnly
+		case anyCovers(p.role, request):
+			inWords.section = notGranted
+		case anyCovers(p.markers, request):
+			inWords.section = notGenerated
+		default:
+			entries = append(entries, p.newMarkers(request, install)...)
+			continue
+		}
+		entries = append(entries, inWords)
+	}
+	return listOf(entries...)
+}
+
+// newMarkers returns the markers for a request, and for those that will follow it.
+func (p *Project) newMarkers(request Permission, install Install) (entries []entry) {
+	rule := request // the names and namespaces of a test are not those of a real cluster
+	if !request.GetsCA() || !slices.Contains(install.Trusting, request.Name) {
+		rule.Name = ""
+	}
+	if request.Namespace != OwnNamespace {
+		rule.Namespace = ""
+	}
+	add := func(resource string, verbs ...string) {
+		for _, verb := range verbs {
+			r := rule
+			r.Resource, r.Verb = resource, verb
+			if !anyCovers(p.markers, r) {
+				entries = append(entries, entry{markers, r.marker(), verb, r})
+			}
+		}
+	}
+	add(rule.Resource, request.Verb)
+	add(rule.Resource, p.laterVerbs(request)...)
+	if rule.Name != "" {
+		add(rule.Resource, "get", "patch", "watch") // those of package certs
+	}
+	// Some clusters demand this from whoever sets an owner reference.
+	if kind, ok := strings.CutSuffix(rule.Resource, "/status"); ok && p.defines(rule.Group, kind) {
+		add(kind+"/finalizers", "update")
+	}
+	return entries
+}
+
+// laterVerbs returns what the operator will need after a request, although a short test may not get that far.
+func (p *Project) laterVerbs(request Permission) (verbs []string) {
+	switch {
+	case request.Verb == "list" || request.Verb == "watch":
+		return []string{"get", "list", "watch"} // a cache
+	case request.Verb != "create" || strings.Contains(request.Resource, "/") || strings.HasSuffix(request.Resource, "reviews"):
+		return nil
+	case request.Resource == "events":
+		return []string{"patch"} // an event that repeats
+	case request.Resource == "leases":
+		return []string{"get", "update"}
+	case request.Name != "": // only an apply has a name before its object exists
+		if p.mentions("keep.Children") {
+			return []string{"patch", "delete"}
+		}
+		return nil
+	}
+	if p.mentions("CreateOrUpdate(") {
+		verbs = append(verbs, "update")
+	}
+	if p.mentions("CreateOrPatch(") {
+		verbs = append(verbs, "patch")
+	}
+	return verbs
+}

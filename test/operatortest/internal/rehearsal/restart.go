@@ -1,0 +1,83 @@
+// SPDX-FileCopyrightText: The Wherry Authors
+// SPDX-License-Identifier: Apache-2.0
+
+package rehearsal
+
+import (
+	"context"
+	"errors"
+	"sync"
+)
+
+// restarts is the state of the goroutine that starts the operator again after its scheme has lacked a type.
+type restarts struct {
+	cancel  context.CancelFunc // nil before the operator first runs
+	running sync.WaitGroup
+	away    sync.RWMutex // locked during a restart
+}
+
+// runOperator starts the operator and waits until it is ready. As long as it lacks a type, it is replaced by one that has it.
+func (r *Rehearsal) runOperator(ctx context.Context) error {
+	for {
+		if r.operator != nil {
+			_ = r.operator.stop() // it may be about to fail for the type
+			if err := r.noteTypes(ctx); err != nil {
+				return err
+			}
+			if err := r.build(ctx); err != nil {
+				return err
+			}
+		}
+		if err := r.startOperator(ctx); err != nil {
+			return err
+		}
+		waiting, cancel := context.WithCancel(ctx)
+		forget := context.AfterFunc(r.log.incomplete, cancel)
+		err := r.waitForOperator(waiting)
+		forget()
+		cancel()
+		if r.log.incomplete.Err() == nil {
+			return err
+		}
+	}
+}
+
+// superviseOperator does the same for types that only a reconcile uses, until stopOperator.
+func (r *Rehearsal) superviseOperator() {
+	ctx, cancel := context.WithCancel(r.healthy)
+	r.restarts.cancel = cancel
+	r.restarts.running.Go(func() {
+		for ctx.Err() == nil {
+			select {
+			case <-ctx.Done():
+			case <-r.log.incomplete.Done():
+				r.restarts.away.Lock()
+				if err := r.runOperator(ctx); err != nil && ctx.Err() == nil {
+					r.fail(err)
+				}
+				r.restarts.away.Unlock()
+			}
+		}
+	})
+}
+
+// WithOperator calls f while the operator is not being restarted, so that its webhooks answer. f must not call it again.
+func (r *Rehearsal) WithOperator(f func() error) error {
+	r.restarts.away.RLock()
+	defer r.restarts.away.RUnlock()
+	return f()
+}
+
+func (r *Rehearsal) stopOperator() error {
+	if r.restarts.cancel != nil {
+		// A restart is finished first: the next process may show more.
+		_ = r.WithOperator(func() error { r.restarts.cancel(); return nil })
+		r.restarts.running.Wait()
+	}
+	if r.operator == nil {
+		return nil
+	}
+	ctx, cancel := context.WithTimeout(context.Background(), 2*timeout)
+	defer cancel()
+	return errors.Join(r.operator.stop(), r.noteTypes(ctx))
+}
