@@ -42,20 +42,23 @@ func run() error {
 	return running.Stop()
 }
 
-// showMissing prints what the operator lacks whenever that has grown, until the run ends.
+// showMissing prints what the operator lacks whenever that has grown and then stayed the same for a moment, until the run ends.
 func showMissing(ctx context.Context, running *rehearsal.Rehearsal) {
-	var shown missing.List
+	var shown, last missing.List
 	for {
 		select {
 		case <-ctx.Done():
 			return
 		case <-running.Failed():
 			return
-		case <-time.After(2 * time.Second): // the requests of one reconcile make one list
+		case <-time.After(time.Second):
 		}
-		if list := running.Missing(); !list.Without(shown).IsEmpty() {
+		_ = running.WithOperator(func() error { return nil }) // after a restart there will be more
+		list := running.Missing()
+		if list.Without(last).IsEmpty() && !list.Without(shown).IsEmpty() {
 			fmt.Fprintf(os.Stderr, "\nSomething is missing. The operator goes on here, but would fail in a real cluster.\n\n%s\n\n", list)
 			shown = list
 		}
+		last = list
 	}
 }

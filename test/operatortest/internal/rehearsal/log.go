@@ -18,7 +18,7 @@ var (
 	// schemeError matches the error that follows. It is all there is if the level of the log hides the advice.
 	schemeError = regexp.MustCompile(`no kind is registered for the type (\w+\.\w+)`)
 	// unknownField matches the warning about a field that the API server drops, and the error of an apply. It gives the last name.
-	unknownField = regexp.MustCompile(`unknown field \\*"(?:spec|status)\S*\.(\w+)\\*"|\.(\w+): field not declared in schema`)
+	unknownField = regexp.MustCompile(`unknown field \\*"(?:spec|status)[^" ]*\.(\w+)\\*"|\.(\w+): field not declared in schema`)
 )
 
 // goType names a type that the operator's scheme lacks.

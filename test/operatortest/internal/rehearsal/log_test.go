@@ -35,7 +35,7 @@ func TestLogEndsTheRun(t *testing.T) {
 	must(t, os.WriteFile(filepath.Join(dir, "api/v1/a.go"), []byte(`json:"phase,omitempty" json:"html"`), 0o600))
 	for line, want := range map[string]string{
 		`no kind is registered for the type v1.Job in scheme`:            "lacks the type v1.Job",
-		`{"msg":"unknown field \"status.phase\""}`:                       "the field phase, which its CRD lacks: run make generate",
+		`{"msg":"unknown field \"status.phase\"","group":"a.io"}`:        "the field phase, which its CRD lacks: run make generate",
 		`typed patch object: .spec.phase: field not declared in schema`:  "the field phase, which its CRD lacks: run make generate",
 		`{"msg":"unknown field \"spec.template.metadata.generation\""}`:  "<nil>",
 		`{"msg":"unknown field \"spec.html\"","controller":"of others"}`: "<nil>",
