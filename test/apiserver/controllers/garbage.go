@@ -39,6 +39,7 @@ func startGarbage(s *Set) error {
 	if err != nil {
 		return err
 	}
+	s.graph, s.mapper = c.GetDependencyGraphBuilder(), mapper
 	s.running.Go(func() { c.Run(s.ctx, garbageWorkers, garbageSync) })
 	s.running.Go(func() {
 		select {

@@ -17,6 +17,7 @@ import (
 	"k8s.io/client-go/informers"
 	"k8s.io/client-go/kubernetes"
 	"k8s.io/client-go/rest"
+	"k8s.io/kubernetes/pkg/controller/garbagecollector"
 )
 
 // The controllers by name, which is the short one that kube-controller-manager knows them by.
@@ -55,6 +56,7 @@ var table = map[string]func(*Set) error{
 	"persistentvolume-expander": startExpander,
 	"ephemeral-volume":          startEphemeralVolumes,
 	"service":                   startLoadBalancers,
+	"svm":                       startMigrator, // the storage version migrator
 	"scheduler":                 startScheduler,
 	"kubelet":                   startKubelets, // simulated: see package nodes
 }
@@ -72,6 +74,10 @@ type Set struct {
 	running sync.WaitGroup
 	sending sync.RWMutex  // see ending
 	started chan struct{} // closed when the informers are started
+
+	// The garbage collector keeps these up to date. They are nil without it.
+	graph  *garbagecollector.GraphBuilder
+	mapper meta.ResettableRESTMapper
 }
 
 // Start starts the named controllers for a server. It does not wait until their informers are synced. It returns an error if a name
