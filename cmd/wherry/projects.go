@@ -20,7 +20,7 @@ func projectCommands() []*cobra.Command {
 	add := &cobra.Command{Use: "add", Short: "Add a kind, a controller, a webhook, a version or an install for some namespaces to the project in the current folder"}
 	add.CompletionOptions.SetDefaultShellCompDirective(cobra.ShellCompDirectiveNoFileComp)
 	add.AddCommand(addKindCommand(), addControllerCommand(), addWebhookCommand(), addVersionCommand(), addNamespacesCommand())
-	return []*cobra.Command{newCommand(), add}
+	return []*cobra.Command{newCommand(), add, promoteCommand(), migrateStorageCommand(), retireCommand()}
 }
 
 func newCommand() *cobra.Command {

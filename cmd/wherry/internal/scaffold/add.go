@@ -22,34 +22,10 @@ type Addition func(*project) error
 
 // Add makes an addition to the project that dir is in, and generates its manifests. If it fails, the files are as they were.
 func Add(ctx context.Context, out io.Writer, dir string, add Addition) error {
-	p, err := open(dir)
-	if err != nil {
-		return err
-	}
-	p.withoutKeep = lacksKeep(ctx, p.dir)
-	if err := cmp.Or(add(p), checkTools("go", "make")); err != nil {
-		return err
-	}
-	names, err := p.changedFiles()
-	if err != nil {
-		return err
-	}
-	before, err := takeSnapshot(p.dir, names)
-	if err != nil {
-		return err
-	}
-	_, _ = fmt.Fprintln(out, "Generating the manifests.")
-	if err = p.flush(); err == nil {
-		err = p.generate(ctx)
-	}
-	if err != nil {
-		if failed := before.restore(); failed != nil {
-			return fmt.Errorf("%w\nand not all files could be put back: %w", err, failed)
-		}
-		return fmt.Errorf("nothing was added: %w", err)
-	}
-	_, err = fmt.Fprintf(out, "Wrote:\n  %s\n%sTry next: make test\n", strings.Join(names, "\n  "), p.advice)
-	return err
+	return change(ctx, out, dir, "added", func(p *project) error {
+		p.withoutKeep = lacksKeep(ctx, p.dir)
+		return add(p)
+	})
 }
 
 // lacksKeep reports whether the project in dir cannot import package keep, which came together with TrackReads. The project may use an
@@ -121,7 +97,7 @@ func (p *project) addPackage(v values) error {
 // Webhook adds defaulting and validation to a kind. The API server calls them for all of its versions.
 func Webhook(kind string) Addition {
 	return func(p *project) error {
-		r, err := p.hub(kind)
+		r, err := p.stored(kind)
 		if err != nil {
 			return err
 		}

@@ -49,6 +49,13 @@ func (p *project) flush() error {
 			return err
 		}
 	}
+	for name := range p.removed {
+		name = filepath.Join(p.dir, name)
+		if err := os.Remove(name); err != nil {
+			return err
+		}
+		removeEmpty(filepath.Dir(name), p.dir) // stops at the file PROJECT
+	}
 	return nil
 }
 
@@ -146,7 +153,7 @@ func firstMissing(dir string) (missing string) {
 	return missing
 }
 
-// removeEmpty removes the empty folders from dir up to top, which is a result of firstMissing.
+// removeEmpty removes the empty folders from dir up to top. An empty top means none.
 func removeEmpty(dir, top string) {
 	for top != "" && strings.HasPrefix(dir, top) && os.Remove(dir) == nil {
 		dir = filepath.Dir(dir)

@@ -15,6 +15,7 @@ import (
 	"io/fs"
 	"maps"
 	"path"
+	"path/filepath"
 	"slices"
 	"strings"
 
@@ -29,10 +30,10 @@ func (p *project) parseFolder(positions *token.FileSet, dir string) (map[string]
 	}
 	files := map[string]*ast.File{}
 	for _, entry := range entries {
-		if path.Ext(entry.Name()) != ".go" || strings.ContainsAny(entry.Name()[:1], "._") || strings.HasPrefix(entry.Name(), generatedPrefix) {
+		name := path.Join(dir, entry.Name())
+		if path.Ext(name) != ".go" || ignoredByGo(name) || strings.HasPrefix(entry.Name(), generatedPrefix) || p.removed[name] {
 			continue
 		}
-		name := path.Join(dir, entry.Name())
 		text, err := p.files.ReadFile(name)
 		if err != nil {
 			return nil, err
@@ -42,6 +43,50 @@ func (p *project) parseFolder(positions *token.FileSet, dir string) (map[string]
 		}
 	}
 	return files, nil
+}
+
+func ignoredByGo(name string) bool { return strings.ContainsAny(path.Base(name)[:1], "._") }
+
+// folders returns the folders of the project's own module, without those of tools.
+func (p *project) folders() (dirs []string, err error) {
+	err = p.files.Walk(".", func(name string, info fs.FileInfo, err error) error {
+		if err != nil || !info.IsDir() {
+			return err
+		}
+		name = filepath.ToSlash(name)
+		ofTools := slices.Contains([]string{"bin", "dist", "vendor"}, name) || info.Name() == "testdata" || ignoredByGo(name)
+		if name != "." && (ofTools || p.has(name+"/go.mod")) {
+			return fs.SkipDir
+		}
+		dirs = append(dirs, name)
+		return nil
+	})
+	return dirs, err
+}
+
+// parseAll returns the Go files of the project by their paths, without generated ones.
+func (p *project) parseAll(positions *token.FileSet) (map[string]*ast.File, error) {
+	dirs, err := p.folders()
+	if err != nil {
+		return nil, err
+	}
+	all := map[string]*ast.File{}
+	for _, dir := range dirs {
+		files, err := p.parseFolder(positions, dir)
+		if err != nil {
+			return nil, err
+		}
+		maps.Copy(all, files)
+	}
+	return all, nil
+}
+
+func sourceText(positions *token.FileSet, file *ast.File) ([]byte, error) {
+	var text bytes.Buffer
+	if err := format.Node(&text, positions, file); err != nil {
+		return nil, err
+	}
+	return format.Source(text.Bytes()) // new nodes have no positions, so the first pass may lay them out badly
 }
 
 // resolve returns what those files declare that belong to a package, and fills info. Imports are not followed.
@@ -71,35 +116,35 @@ func (p *project) checkDeclarations(name string, text []byte) error {
 	return nil
 }
 
-// copyTypes returns the hub's file of types for the package of another version. What it uses from other files stays shared.
-func (p *project) copyTypes(hub values, version string) ([]byte, error) {
+// copySource returns a Go file of one version for the package of another. What it uses from other files stays shared, except for the
+// kind's types and what each version has of its own.
+func (p *project) copySource(name string, from values, version string) ([]byte, error) {
 	positions := token.NewFileSet()
-	files, err := p.parseFolder(positions, "api/"+hub.Version)
+	files, err := p.parseFolder(positions, from.apiFolder())
 	if err != nil {
 		return nil, err
 	}
-	file := files[hub.typesFile()]
+	file := files[name]
 	if file == nil {
-		return nil, fmt.Errorf("%s is missing: declare %s there, the new version gets a copy", hub.typesFile(), hub.Kind)
+		return nil, fmt.Errorf("%s is missing: put that part of %s there, the new version gets a copy", name, from.Kind)
 	}
-	delete(files, "api/"+hub.Version+"/groupversion_info.go") // each version has its own
+	copied := []string{name, from.typesFile(), from.groupFile(), from.copyFieldsFile()}
 	info := &types.Info{Uses: map[*ast.Ident]types.Object{}}
 	scope := resolve(positions, file.Name.Name, info, slices.Collect(maps.Values(files))...)
-	own := positions.File(file.Pos())
 	for use, declared := range info.Uses {
-		if positions.File(use.Pos()) != own || declared.Parent() != scope || positions.File(declared.Pos()) == own {
+		if positions.File(use.Pos()).Name() != name || declared.Parent() != scope || slices.Contains(copied, positions.File(declared.Pos()).Name()) {
 			continue
 		}
 		if !declared.Exported() {
-			return nil, fmt.Errorf("%s uses %s, which its copy in %s cannot reach: export it, or move it into that file", own.Name(), use.Name, version)
+			return nil, fmt.Errorf("%s uses %s, which its copy in %s cannot reach: export it, or move it into that file", name, use.Name, version)
 		}
-		use.Name = hub.Alias + "." + use.Name
-		astutil.AddNamedImport(positions, file, hub.Alias, hub.Module+"/api/"+hub.Version)
+		use.Name = from.Alias + "." + use.Name
+		astutil.AddNamedImport(positions, file, from.Alias, from.apiPackage())
 	}
 	file.Name.Name = version
-	var text bytes.Buffer
-	if err := format.Node(&text, positions, file); err != nil {
+	text, err := sourceText(positions, file)
+	if err != nil {
 		return nil, err
 	}
-	return format.Source(storageMarker.ReplaceAll(text.Bytes(), nil))
+	return format.Source(storageMarker.ReplaceAll(text, nil))
 }

@@ -1,0 +1,100 @@
+// SPDX-FileCopyrightText: The Wherry Authors
+// SPDX-License-Identifier: Apache-2.0
+
+package storage
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/runtime/schema"
+)
+
+// rewriteDependents puts the storage version into owner references that name an old one. The garbage collector looks an owner up in the
+// version of the reference, so it would never delete such a dependent. Resources that cannot be listed are reported, and are no failure:
+// most clusters have one that is down or forbidden.
+func (m *migration) rewriteDependents(ctx context.Context) error {
+	m.say("Looking for owner references to an old version, in all resources.")
+	resources, unchecked, err := m.discover(ctx)
+	if err != nil {
+		return err
+	}
+	p := &pass{migration: m, edit: m.crd.moveOwnerReferences}
+	for _, resource := range resources {
+		err := m.eachObject(ctx, resource, func(obj *metav1.PartialObjectMetadata) error { return p.patch(ctx, resource, obj) })
+		if errors.Is(err, errGaveUp) || ctx.Err() != nil {
+			return p.outcome(cmp.Or(err, ctx.Err()))
+		}
+		if err != nil {
+			unchecked = append(unchecked, err.Error())
+		}
+	}
+	m.say("Objects whose owner references named an old version: %d.", p.written)
+	if len(unchecked) > 0 {
+		m.say("Warning: some resources were not checked. If a %s owns objects there, they may outlive it.\n  %s", m.crd.Spec.Names.Kind, strings.Join(unchecked, "\n  "))
+	}
+	return p.outcome(nil)
+}
+
+func (d *definition) moveOwnerReferences(obj *metav1.PartialObjectMetadata) (changes, bool) {
+	owners := slices.Clone(obj.OwnerReferences)
+	moved := false
+	for i, owner := range owners {
+		if owner.Kind == d.Spec.Names.Kind && d.namesOld(owner.APIVersion) {
+			owners[i].APIVersion, moved = d.storageAPIVersion(), true
+		}
+	}
+	return changes{ResourceVersion: obj.ResourceVersion, OwnerReferences: owners}, moved
+}
+
+// discover returns one version of each resource that can have dependents, and the errors of groups that did not answer.
+// client-go's discovery client would link the types of all API groups.
+func (m *migration) discover(ctx context.Context) (resources []schema.GroupVersionResource, unanswered []string, err error) {
+	groups, err := get[metav1.APIGroupList](ctx, m, "/apis")
+	if err != nil {
+		return nil, nil, err
+	}
+	versions := []schema.GroupVersion{{Version: "v1"}}
+	for _, group := range groups.Groups {
+		for _, version := range group.Versions { // the preferred one is first
+			versions = append(versions, schema.GroupVersion{Group: group.Name, Version: version.Version})
+		}
+	}
+	// The garbage collector ignores events, of which there are many.
+	seen := map[schema.GroupResource]bool{{Resource: "events"}: true, {Group: "events.k8s.io", Resource: "events"}: true}
+	for _, version := range versions {
+		url := "/apis/" + version.String()
+		if version.Group == "" {
+			url = "/api/v1"
+		}
+		list, err := get[metav1.APIResourceList](ctx, m, url)
+		if err != nil {
+			unanswered = append(unanswered, err.Error())
+		}
+		for _, r := range list.APIResources {
+			resource := version.WithResource(r.Name)
+			if slices.Contains(r.Verbs, "list") && slices.Contains(r.Verbs, "patch") && !seen[resource.GroupResource()] {
+				seen[resource.GroupResource()] = true
+				resources = append(resources, resource)
+			}
+		}
+	}
+	return resources, unanswered, nil
+}
+
+func get[T any](ctx context.Context, m *migration, url string) (answer T, err error) {
+	text, err := m.raw.Get().AbsPath(url).SetHeader("Accept", "application/json").DoRaw(ctx)
+	if err == nil {
+		err = json.Unmarshal(text, &answer)
+	}
+	if err != nil {
+		err = fmt.Errorf("get %s: %w", url, err)
+	}
+	return answer, err
+}

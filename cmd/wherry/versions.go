@@ -1,0 +1,117 @@
+// SPDX-FileCopyrightText: The Wherry Authors
+// SPDX-License-Identifier: Apache-2.0
+
+package main
+
+import (
+	"errors"
+	"fmt"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+	"k8s.io/client-go/tools/clientcmd"
+
+	"github.com/wherry-dev/wherry/cmd/wherry/internal/scaffold"
+	"github.com/wherry-dev/wherry/cmd/wherry/internal/storage"
+)
+
+// versionSteps is the end of the help of each step.
+const versionSteps = `
+
+To replace v1alpha1 with v1:
+
+  wherry add version Backup v1
+  wherry promote Backup v1         then deploy
+  wherry migrate-storage Backup    in each cluster
+  wherry retire Backup v1alpha1    then deploy`
+
+func promoteCommand() *cobra.Command {
+	return &cobra.Command{
+		Use:   "promote KIND VERSION",
+		Short: "Make a version of a kind the one that is stored and that your code uses",
+		Long: `Make VERSION the stored version of KIND, and mark the one before it as deprecated.
+The controller, the admission webhooks and the tests then use VERSION. If its fields
+differ, the command lists the places that no longer compile.` + versionSteps,
+		Example:           "  wherry promote Backup v1",
+		Args:              namedArgs("KIND", "VERSION"),
+		ValidArgsFunction: completeKind,
+		RunE: func(cmd *cobra.Command, args []string) error {
+			return scaffold.Promote(cmd.Context(), cmd.OutOrStdout(), ".", args[0], args[1])
+		},
+	}
+}
+
+func retireCommand() *cobra.Command {
+	return &cobra.Command{
+		Use:   "retire KIND VERSION",
+		Short: "Remove a version of a kind from the project",
+		Long: `Remove the types, the conversion, the test and the sample of a version, and keep a copy
+in the folder bin. The command refuses the stored version, and one that code still uses.` + versionSteps,
+		Example:           "  wherry retire Backup v1alpha1",
+		Args:              namedArgs("KIND", "VERSION"),
+		ValidArgsFunction: completeKind,
+		RunE: func(cmd *cobra.Command, args []string) error {
+			return scaffold.Retire(cmd.Context(), cmd.OutOrStdout(), ".", args[0], args[1])
+		},
+	}
+}
+
+func migrateStorageCommand() *cobra.Command {
+	options := storage.Options{Settle: 2 * time.Second, MigratorStart: 10 * time.Second}
+	files, overrides := clientcmd.NewDefaultClientConfigLoadingRules(), &clientcmd.ConfigOverrides{}
+	cmd := &cobra.Command{
+		Use:   "migrate-storage KIND|CRD",
+		Short: "Have a cluster store all objects of a kind in its stored version",
+		Long: `Have the cluster of your kubeconfig store every object in the storage version of its CRD,
+and then remove the other versions from the CRD's status.storedVersions. Managed fields
+and owner references that name an old version get the storage version too.
+
+Name a KIND in a project, or a CRD anywhere. The operator must be running, because it
+converts the objects. You can repeat the command at any time.` + versionSteps,
+		Example:           "  wherry migrate-storage Backup\n  wherry migrate-storage backups.storage.example.com --context production",
+		Args:              namedArgs("KIND or CRD"),
+		ValidArgsFunction: completeKind,
+		RunE: func(cmd *cobra.Command, args []string) error {
+			return migrateStorage(cmd, args[0], clientcmd.NewNonInteractiveDeferredLoadingClientConfig(files, overrides), options)
+		},
+	}
+	cmd.Flags().StringVar(&files.ExplicitPath, "kubeconfig", "", "`file` with the cluster (default: as for kubectl)")
+	cmd.Flags().StringVar(&overrides.CurrentContext, "context", "", "`name` of a context in the kubeconfig (default: its current one)")
+	cmd.Flags().DurationVar(&options.Timeout, "timeout", 30*time.Minute, "time limit of the whole migration")
+	return cmd
+}
+
+func migrateStorage(cmd *cobra.Command, name string, kubeconfig clientcmd.ClientConfig, options storage.Options) (err error) {
+	if options.Timeout <= 0 {
+		return errors.New("--timeout must be more than zero, such as 1h")
+	}
+	options.CRD = name
+	inProject := !strings.Contains(name, ".")
+	if inProject {
+		if options.CRD, options.Version, err = scaffold.StoredVersion(".", name); err != nil {
+			return fmt.Errorf("%w; or name a CRD, such as backups.storage.example.com", err)
+		}
+	}
+	config, err := kubeconfig.ClientConfig()
+	if clientcmd.IsEmptyConfig(err) {
+		return errors.New("there is no kubeconfig: set KUBECONFIG, or pass --kubeconfig")
+	}
+	if err != nil {
+		return fmt.Errorf("read the kubeconfig: %w", err)
+	}
+	result, err := storage.Migrate(cmd.Context(), cmd.OutOrStdout(), config, options)
+	if err != nil {
+		return err
+	}
+	for _, version := range result.Old {
+		next := "deploy a release without " + version
+		if inProject {
+			next = "wherry retire " + result.Kind + " " + version
+		}
+		if _, err := fmt.Fprintf(cmd.OutOrStdout(), "Try next, when no client uses %s any more: %s\n", version, next); err != nil {
+			return err
+		}
+	}
+	return nil
+}
