@@ -12,8 +12,7 @@ import (
 	"sigs.k8s.io/kubebuilder/v4/pkg/model/resource"
 )
 
-// builtinGroups has the stable kinds of Kubernetes that can be watched, in namespaces and outside of them. If two groups have a kind,
-// the first is meant.
+// builtinGroups has the stable kinds of Kubernetes that can be watched, in namespaces and outside of them. Event is that of the core group.
 var builtinGroups = []struct{ group, version, namespaced, clusterScoped string }{
 	{"", "v1", "ConfigMap Endpoints Event LimitRange PersistentVolumeClaim Pod PodTemplate ReplicationController ResourceQuota Secret Service ServiceAccount",
 		"Namespace Node PersistentVolume"},
@@ -23,7 +22,7 @@ var builtinGroups = []struct{ group, version, namespaced, clusterScoped string }
 	{"apps", "v1", "ControllerRevision DaemonSet Deployment ReplicaSet StatefulSet", ""},
 	{"autoscaling", "v2", "HorizontalPodAutoscaler", ""},
 	{"batch", "v1", "CronJob Job", ""},
-	{"certificates.k8s.io", "v1", "", "CertificateSigningRequest"},
+	{"certificates.k8s.io", "v1", "PodCertificateRequest", "CertificateSigningRequest ClusterTrustBundle"},
 	{"coordination.k8s.io", "v1", "Lease", ""},
 	{"discovery.k8s.io", "v1", "EndpointSlice", ""},
 	{"flowcontrol.apiserver.k8s.io", "v1", "", "FlowSchema PriorityLevelConfiguration"},
@@ -31,9 +30,10 @@ var builtinGroups = []struct{ group, version, namespaced, clusterScoped string }
 	{"node.k8s.io", "v1", "", "RuntimeClass"},
 	{"policy", "v1", "PodDisruptionBudget", ""},
 	{"rbac.authorization.k8s.io", "v1", "Role RoleBinding", "ClusterRole ClusterRoleBinding"},
-	{"resource.k8s.io", "v1", "ResourceClaim ResourceClaimTemplate", "DeviceClass ResourceSlice"},
+	{"resource.k8s.io", "v1", "ResourceClaim ResourceClaimTemplate", "DeviceClass DeviceTaintRule ResourceSlice"},
 	{"scheduling.k8s.io", "v1", "", "PriorityClass"},
 	{"storage.k8s.io", "v1", "CSIStorageCapacity", "CSIDriver CSINode StorageClass VolumeAttachment VolumeAttributesClass"},
+	{"storagemigration.k8s.io", "v1", "", "StorageVersionMigration"},
 }
 
 // builtins returns the kinds of builtinGroups.

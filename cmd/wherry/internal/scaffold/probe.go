@@ -37,7 +37,7 @@ func (p *project) probe(ctx context.Context, progress io.Writer, f Foreign) (for
 	_, _ = fmt.Fprintf(progress, "Getting and compiling %s.\n", f.Package)
 	said, err := p.runProbe(ctx, pkg, f.Package)
 	if err != nil {
-		return foreignKind{}, fmt.Errorf("--package must name a Go package with the function AddToScheme: %w", err)
+		return foreignKind{}, err
 	}
 	var kinds []string
 	for line := range strings.Lines(said) {
@@ -75,7 +75,11 @@ func (p *project) runProbe(ctx context.Context, pkg, query string) (said string,
 	for _, args := range commands {
 		if said, err = tool.Run(ctx, p.dir, "go", args...); err != nil {
 			_, complaint, _ := strings.Cut(err.Error(), "\n") // the command line has only temporary names
-			return "", fmt.Errorf("go %s failed:\n%s", args[0], cmp.Or(complaint, err.Error()))
+			problem := "cannot be had: check its path, or choose a version of its module with @VERSION"
+			if args[0] == "run" {
+				problem = "must compile with this project's modules, and have the function AddToScheme"
+			}
+			return "", fmt.Errorf("the package %s %s\n%s", query, problem, cmp.Or(complaint, err.Error()))
 		}
 	}
 	for _, name := range []string{"go.mod", "go.sum"} {
