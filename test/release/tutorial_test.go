@@ -23,11 +23,24 @@ func TestTutorial(t *testing.T) {
 	if testing.Short() {
 		t.Skip("building, running and testing a project takes a minute or more, and needs kubectl and helm")
 	}
+	followPage(t, "docs/tutorial.md")
+}
+
+// TestSecondMonth takes a project of a released command through an upgrade, a new version of its API, and an install with Roles only.
+func TestSecondMonth(t *testing.T) {
+	if testing.Short() {
+		t.Skip("running a project in three states takes a minute or more, and needs kubectl")
+	}
+	followPage(t, "test/release/testdata/second-month.md")
+}
+
+func followPage(t *testing.T, page string) {
+	t.Parallel() // a reader often waits
 	repo, err := top(t.Context())
 	must(t, err)
 	r := newReader(t, repo)
 	defer r.interrupt(t)
-	for _, s := range parseSteps(t, read(t, filepath.Join(repo, "docs", "tutorial.md"))) {
+	for _, s := range parseSteps(t, read(t, filepath.Join(repo, page))) {
 		begun := time.Now()
 		r.follow(t, s)
 		t.Logf("line %d took %.0f s: %s", s.line, time.Since(begun).Seconds(), strings.SplitN(s.text, "\n", 2)[0])
