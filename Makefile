@@ -24,7 +24,7 @@ help: ## Say what each target does.
 	@awk -F':.*## ' '/^[a-z-]+:.*## /{printf "  make %-14s %s\n", $$1, $$2}' $(MAKEFILE_LIST)
 
 # A small cluster without Kubernetes' own ReplicaSet controller, for as long as the command after it runs.
-CLUSTER = "$${WHERRY_APISERVER:-$(SERVER)}" --data-dir $(DATA) --kubeconfig $(DATA)/kubeconfig --cluster --without replicaset exec --
+CLUSTER = exec "$${WHERRY_APISERVER:-$(SERVER)}" --data-dir $(DATA) --kubeconfig $(DATA)/kubeconfig --cluster --without replicaset exec --
 # WHERRY_APISERVER names a server to use, and then none is built.
 ITS_SERVER := $(if $(value WHERRY_APISERVER),,apiserver)
 
