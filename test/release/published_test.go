@@ -83,6 +83,14 @@ func TestPublished(t *testing.T) {
 		}
 	})
 	t.Run("Migrate", atRelease.migrate)
+	t.Run("GoGetAndUpgrade", func(t *testing.T) {
+		project := t.TempDir()
+		const used = " && go list -f '{{.ImportPath}} is {{(or .Module.Replace .Module).Version}}' " + root + " " + root + "/test/envtest"
+		atMain.run(t, project, "wherry new . --module example.com/box --group x.example.com --kind Box")
+		contains(t, atMain.run(t, project, "wherry upgrade "+release+used), commit, "It builds.", root+" is "+release, "envtest is "+release)
+		atMain.run(t, project, "git checkout go.mod go.sum")
+		contains(t, atMain.run(t, project, "go get "+root+"@"+release+" && go mod tidy"+used), root+" is "+release)
+	})
 	t.Run("WithoutTheCommand", func(t *testing.T) {
 		const complete = " && go list -deps -test ./..."
 		replace := "go mod edit -replace " + upstreamPath + "=" + dropIn.path
@@ -107,6 +115,8 @@ func (u *user) reconcileReplicaSets(t *testing.T, query string) {
 	u.run(t, u.home, "go install -ldflags=-s "+root+"/examples/replicaset@"+query)
 	write(t, filepath.Join(u.home, "try"), "replicaset --sample &\n"+waitVariable+"=1 '"+waiter+"' && status=42\nkill $!; wait; exit ${status:-1}\n")
 	contains(t, u.run(t, u.home, "wherry cluster --without replicaset -- sh try; echo status $?"), "status 42")
+	// The parent of the command is the server, in the process of wherry cluster.
+	contains(t, u.run(t, u.home, "wherry cluster --storage memory -- sh -c 'kill $PPID; exec sleep 60'; true"), "again: wherry cluster --storage=memory\n")
 }
 
 // makeProject writes a project with all that can be added, and returns a clone of it that has passed its tests.
