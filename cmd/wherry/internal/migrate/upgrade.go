@@ -188,11 +188,13 @@ func (p *project) used(goal origin.Origin) origin.Origin {
 
 // report says what has changed.
 func (u *upgrade) report(ctx context.Context) {
-	switch u.from {
-	case u.to:
+	// go get may have moved the root module already, but it never moves compat.
+	const compat = "replace " + origin.ControllerRuntime
+	switch {
+	case u.from == u.to && u.before[compat] == directives(u.mod)[compat]:
 		u.say("%s uses Wherry %s, as before.", u.dir, u.to)
-	case origin.Origin{}:
-		u.say("%s uses Wherry %s.", u.dir, u.to)
+	case u.from == u.to || u.from == origin.Origin{}:
+		u.say("%s uses Wherry %s, now for all its modules.", u.dir, u.to)
 	default:
 		u.say("%s uses Wherry %s instead of Wherry %s.", u.dir, u.to, u.from)
 	}

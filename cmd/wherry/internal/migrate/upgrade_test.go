@@ -96,7 +96,7 @@ func TestGoGetChangesTheCode(t *testing.T) {
 			goIn(t, dir, "get "+origin.Root+"@v0.2.0")
 			wantCode(t, dir, "v0.2.0", origin.Root)
 			wantCode(t, dir, cmp.Or(from.Version, "clone"), origin.Test, origin.ControllerRuntime)
-			mustUpgrade(t, firstRelease, dir, "")
+			contains(t, mustUpgrade(t, firstRelease, dir, ""), "uses Wherry v0.2.0, now for all its modules.")
 			wantCode(t, dir, "v0.2.0")
 		}
 	}
