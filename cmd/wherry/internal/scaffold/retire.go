@@ -58,7 +58,7 @@ func (p *project) retire(kind, version string) error {
 	}
 	p.advice += fmt.Sprintf("The API server refuses the new CRD while its status.storedVersions has %s.\n"+
 		"So in each cluster, deploy a release that stores %s and run wherry migrate-storage %s before you deploy this one.\n", version, stored.Version, kind)
-	p.next = "make test, and deploy"
+	p.next = "make test, deploy, and once more, for what clients have written in " + version + " meanwhile: wherry migrate-storage " + kind
 	p.verify = func(ctx context.Context) error {
 		broken, err := p.compileErrors(ctx)
 		return cmp.Or(err, refusal("these places do not compile without "+version+"; correct them first:", broken))

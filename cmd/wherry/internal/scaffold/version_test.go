@@ -64,7 +64,7 @@ func TestARetiredVersionLeavesNoTrace(t *testing.T) {
 		advice := applied(t, dir, retired("Backup", "v1alpha1"), Kind("Restore", "", "", true))
 		files = contents(t, dir)
 		for name, text := range files {
-			if strings.Contains(name+text, "v1alpha1") && name != "README.md" || name == "api/v1/conversion.go" {
+			if strings.Contains(name+text, "v1alpha1") || name == "api/v1/conversion.go" {
 				t.Errorf("%s is left:\n%s%s", name, text, advice)
 			}
 		}
