@@ -131,6 +131,9 @@ func (r *run) judge(ctx context.Context, m moment, l listing, a activity) *probl
 		}
 	}
 	isLast := m.step == len(r.scenario.Steps)
+	if strings.Contains(a.failing, "no kind is registered for the type") { // no later step can end this error
+		return &problem{text: "add the API group of this type to Options.Scheme of the Scenario: " + a.failing}
+	}
 	// An error may be how a controller waits for what a later step brings.
 	if a.failing != "" && (isLast || !r.isFirst() && !r.waitsWithError[m.step]) {
 		return &problem{text: "a reconcile fails again and again: " + a.failing}
