@@ -70,7 +70,7 @@ test-stock: ## Test on stock kube-apiserver and etcd: those in the folder WHERRY
 	@cd test && go run ./stock -run '$(value RUN)' $(PKG)
 
 .PHONY: test-shipping
-test-shipping: ## Install a new project with kubectl and with helm, which must be in PATH, and try kubebuilder's commands on it.
+test-shipping: ## Install a new project with kubectl and with helm (both in PATH, and openssl), and try kubebuilder's commands on it.
 	go -C cmd/wherry test -count=1 -timeout 30m ./internal/scaffold -run TestShipping -shipping
 
 # Deprecated: use make test-all with PKG.

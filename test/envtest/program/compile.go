@@ -87,7 +87,7 @@ func follow(said io.Reader, progress io.Writer) (other []string) {
 			}
 		} else {
 			count++
-			tell("package %d of about 2,000 at most, %s", count, line)
+			tell("package %d of about 2,300 at most, %s", count, line)
 		}
 	}
 	return other

@@ -57,7 +57,7 @@ func Kind(kind, plural, version string, namespaced bool) Addition {
 		controller := "controller"
 		if p.withoutKeep {
 			controller = "controller_plain"
-			p.advice = "The controller does without package keep, which this project cannot import. To upgrade its Wherry, run wherry pin.\n"
+			p.advice = "The controller does without package keep, which this project cannot import. To upgrade its Wherry, run wherry upgrade.\n"
 		}
 		if !namespaced && p.has(namespacesOverlay) {
 			p.advice += tooWideForRoles(kind)

@@ -79,7 +79,7 @@ func TestKindUsesKeepIfTheProjectCanImportIt(t *testing.T) {
 		var said strings.Builder
 		must(t, Add(t.Context(), &said, dir, Kind("Restore", "", "", true)))
 		code := contents(t, dir)["internal/controller/restore_controller.go"]
-		if strings.Contains(code, "keep.") != want || strings.Contains(code, "TrackReads") != want || strings.Contains(said.String(), "wherry pin") == want {
+		if strings.Contains(code, "keep.") != want || strings.Contains(code, "TrackReads") != want || strings.Contains(said.String(), "wherry upgrade") == want {
 			t.Errorf("with package %s, the command says:\n%s\nand writes:\n%s", pkg, &said, code)
 		}
 	}

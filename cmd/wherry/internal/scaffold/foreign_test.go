@@ -39,7 +39,8 @@ func TestControllerForAKindOfAnotherModule(t *testing.T) {
 	dir := written(t, from, backup)
 	const other = origin.Root + "/examples/operator"
 	must(t, from.PinFile(dir))
-	_, err := tool.Run(t.Context(), dir, "go", "mod", "edit", "-replace", other+"="+filepath.Join(from.Checkout, "examples", "operator"))
+	_, err := tool.Run(t.Context(), dir, "go", "mod", "edit", "-replace", other+"="+filepath.Join(from.Checkout, "examples", "operator"),
+		"-replace", origin.Root+"="+from.Checkout, "-replace", origin.Test+"="+filepath.Join(from.Checkout, "test")) // the example requires a release
 	must(t, err)
 
 	before := contents(t, dir)

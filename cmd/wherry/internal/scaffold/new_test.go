@@ -110,7 +110,7 @@ func TestExampleLinksOnlyItsAPIGroups(t *testing.T) {
 }
 
 func TestNames(t *testing.T) {
-	foreign := regexp.MustCompile(`(?i)website|\bweb\.|operator-|examples/operator|<no value>|latest pin|Wherry Authors|Apache`)
+	foreign := regexp.MustCompile(`(?i)website|\bweb\.|operator-|examples/operator|<no value>|latest upgrade|Wherry Authors|Apache`)
 	for _, c := range []struct{ module, group, kind, project, crd string }{
 		{"example.com/you/Net_Box/v2", "3.example.org", "IPPool2", "net-box", "3.example.org_ippool2s"},
 		{"box", "acme.io", "Box", "box", "acme.io_boxes"},

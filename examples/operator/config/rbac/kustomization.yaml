@@ -1,4 +1,4 @@
-patches: # a chart would lose a Role that has the name of the ClusterRole
+patches: # the name of the ClusterRole is for the Roles of an install for some namespaces
 - target: {kind: Role, name: manager-role}
   patch: '[{"op": "replace", "path": "/metadata/name", "value": "namespace-role"}]'
 resources:

@@ -27,8 +27,8 @@ spec:
     name: v1alpha1
     schema:
       openAPIV3Schema:
-        description: 'Website is an example: a Deployment and a Service of the same
-          name serve its page.'
+        description: Website is a resource of web.example.com. kubectl explain shows
+          this text.
         properties:
           apiVersion:
             description: |-
