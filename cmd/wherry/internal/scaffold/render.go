@@ -64,16 +64,6 @@ func (v values) KindInYAML() (string, error) {
 	return strings.TrimSpace(string(text)), err
 }
 
-// NextVersion returns the stable version that would follow this one: v1 after v1alpha1, and v2 after v1.
-func (v values) NextVersion() string {
-	var major int
-	var stage string
-	if _, _ = fmt.Sscanf(v.Version, "v%d%s", &major, &stage); stage == "" { // a stable version ends before the second value
-		major++
-	}
-	return "v" + strconv.Itoa(major)
-}
-
 // execute returns the entries of templates.
 func execute(v values, names ...string) (entries []txtar.File, err error) {
 	for _, name := range names {

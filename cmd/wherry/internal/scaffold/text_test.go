@@ -21,7 +21,6 @@ func TestKindInTheSampleStaysText(t *testing.T) {
 			t.Errorf("the sample of %s is read as %s, %v", kind, text, err)
 		}
 		wantIn(t, files, "api/v2/"+strings.ToLower(kind)+"_types.go", "scope=Cluster")
-		wantIn(t, files, "README.md", "wherry promote "+kind+" v3`")
 	}
 }
 
