@@ -52,10 +52,13 @@ func (c *testClient) send(obj runtime.Object, request func(client.Client) error)
 		}
 	}
 	err := c.running.WithOperator(func() error { return request(chosen) })
-	if typed && err != nil && strings.Contains(err.Error(), "strict decoding error: unknown field") {
-		return fmt.Errorf("%w: %w", err, errStaleCRD)
+	if !typed || err == nil || !strings.Contains(err.Error(), "strict decoding error: unknown field") {
+		return err
 	}
-	return err
+	if strings.Contains(err.Error(), "conversion webhook") {
+		return fmt.Errorf("%w: the versions differ, so convert this field in api/*/*_conversion.go", err)
+	}
+	return fmt.Errorf("%w: %w", err, errStaleCRD)
 }
 
 func (c *testClient) Get(ctx context.Context, key client.ObjectKey, obj client.Object, opts ...client.GetOption) error {

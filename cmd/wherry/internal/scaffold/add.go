@@ -22,10 +22,7 @@ type Addition func(*project) error
 
 // Add makes an addition to the project that dir is in, and generates its manifests. If it fails, the files are as they were.
 func Add(ctx context.Context, out io.Writer, dir string, add Addition) error {
-	return change(ctx, out, dir, "added", func(p *project) error {
-		p.withoutKeep = lacksKeep(ctx, p.dir)
-		return add(p)
-	})
+	return change(ctx, out, dir, "added", add)
 }
 
 // lacksKeep reports whether the project in dir cannot import package keep, which came together with TrackReads. The project may use an
@@ -97,6 +94,9 @@ func (p *project) addPackage(v values) error {
 // Webhook adds defaulting and validation to a kind. The API server calls them for all of its versions.
 func Webhook(kind string) Addition {
 	return func(p *project) error {
+		if _, isBuiltin := builtin(kind); isBuiltin && len(p.versions(kind)) == 0 {
+			return fmt.Errorf("%s is a kind of Kubernetes, and this command is for the project's own: docs/webhooks.md of Wherry shows how to write its webhook", kind)
+		}
 		r, err := p.stored(kind)
 		if err != nil {
 			return err

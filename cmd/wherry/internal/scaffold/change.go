@@ -24,6 +24,7 @@ func change(ctx context.Context, out io.Writer, dir, done string, edit func(*pro
 	if err != nil {
 		return err
 	}
+	p.withoutKeep = lacksKeep(ctx, p.dir)
 	if err := cmp.Or(edit(p), checkTools("go", "make")); err != nil {
 		return err
 	}

@@ -23,7 +23,7 @@ func TestNamespacesAreReplacedAndFollowTheFirstWebhook(t *testing.T) {
 	wantIn(t, files, "config/namespaces/roles.yaml", `backup-manager-role, namespace: "no"`, `backup-manager-role, namespace: "123"`, `values: ["123", "no"]`)
 
 	var said strings.Builder
-	must(t, Add(t.Context(), &said, dir, Webhook("Backup")))
+	must(t, Add(t.Context(), &said, dir, Version("Backup", "v1")))
 	if wantIn(t, contents(t, dir), namespacesOverlay, "- ../cert-manager\n"); !strings.Contains(said.String(), "needs cert-manager") {
 		t.Errorf("the command says:\n%s", &said)
 	}

@@ -37,6 +37,7 @@ type values struct {
 	Example             bool   // the first kind, which serves a page
 	Hub                 string // the version that this one is converted to
 	PinCommand          string // for a project made from a checkout
+	CanCheckConversion  bool   // the project's Wherry has Operator.CheckConversion, which is as new as package keep
 
 	foreignValues
 	namespacesValues
@@ -55,6 +56,8 @@ func (p *project) values(r resource.Resource) values {
 		Kind: r.Kind, Lower: lower, Plural: r.Plural,
 		Sample:     r.Group + "_" + r.Version + "_" + lower + ".yaml",
 		Namespaced: r.API.Namespaced,
+
+		CanCheckConversion: !p.withoutKeep,
 	}
 }
 

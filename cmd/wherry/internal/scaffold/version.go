@@ -44,7 +44,8 @@ func Version(kind, version string) Addition {
 				return err
 			}
 		}
-		p.advice = fmt.Sprintf("When %s is ready to be stored, run: wherry promote %s %[1]s\n", version, kind)
+		p.advice += fmt.Sprintf("If you change the fields of %s, convert them in %s.\nWhen %[1]s is ready to be stored, run: wherry promote %[3]s %[1]s\n",
+			version, p.values(spoke).conversionFile(), kind)
 		hub.Webhooks = &resource.Webhooks{WebhookVersion: "v1", Conversion: true, Spoke: []string{version}}
 		return cmp.Or(p.record(hub), p.record(spoke))
 	}

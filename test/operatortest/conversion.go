@@ -1,0 +1,73 @@
+// SPDX-FileCopyrightText: The Wherry Authors
+// SPDX-License-Identifier: Apache-2.0
+
+package operatortest
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+
+	apiextensionsv1 "k8s.io/apiextensions-apiserver/pkg/apis/apiextensions/v1"
+	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+	"k8s.io/apimachinery/pkg/runtime"
+
+	"github.com/wherry-dev/wherry/client"
+	"github.com/wherry-dev/wherry/test/operatortest/internal/roundtrip"
+)
+
+// CheckConversion fails the test if the operator loses a field when it converts an object to the stored version of its kind, and back.
+// An object of the stored version is converted to each other one.
+//
+// It converts a copy of sample in which every field of the CRD is set. If the conversion needs certain values, such as a text that
+// it parses, set them in sample. except names the fields that may be lost, such as "spec.old". A name goes through lists and maps
+// without an index or a key.
+func (o *Operator) CheckConversion(t testing.TB, sample client.Object, except ...string) {
+	t.Helper()
+	if err := o.checkConversion(t.Context(), sample, except); err != nil {
+		o.report.fatal(t, err)
+	}
+}
+
+func (o *Operator) checkConversion(ctx context.Context, sample client.Object, except []string) error {
+	gvk, err := o.GroupVersionKindFor(sample)
+	if err != nil {
+		return err
+	}
+	versions := o.running.Versions(gvk.GroupKind())
+	i := slices.IndexFunc(versions, func(v apiextensionsv1.CustomResourceDefinitionVersion) bool { return v.Name == gvk.Version && v.Schema != nil })
+	if i < 0 {
+		return fmt.Errorf("the manifests have no CRD for %s %s: run make generate", gvk.Kind, gvk.Version)
+	}
+	own, sent := versions[i], &unstructured.Unstructured{}
+	if sent.Object, err = runtime.DefaultUnstructuredConverter.ToUnstructured(sample.DeepCopyObject()); err != nil {
+		return err
+	}
+	sent.SetGroupVersionKind(gvk)
+	roundtrip.Fill(sent.Object, own.Schema.OpenAPIV3Schema, except)
+	var errs []error
+	for _, other := range versions {
+		if other.Name != own.Name && (own.Storage || other.Storage) {
+			errs = append(errs, o.checkRoundTrip(ctx, sent, other.Name))
+		}
+	}
+	return errors.Join(errs...)
+}
+
+func (o *Operator) checkRoundTrip(ctx context.Context, sent *unstructured.Unstructured, other string) (err error) {
+	gvk, got := sent.GroupVersionKind(), sent
+	advice := "Correct the conversion in api/*/" + strings.ToLower(gvk.Kind) + "_conversion.go."
+	for _, version := range []string{other, gvk.Version} {
+		if got, err = o.running.Convert(ctx, got, version); err != nil {
+			return fmt.Errorf("a %s %s with every field set: %w\n%s If it needs certain values, set them in the sample", gvk.Kind, gvk.Version, err, advice)
+		}
+	}
+	if lost := roundtrip.Lost(sent.Object, got.Object); len(lost) > 0 {
+		return fmt.Errorf("a %s loses data on its way from %s to %s and back:\n\t%s\n%s If a field may be lost, pass its name to CheckConversion",
+			gvk.Kind, gvk.Version, other, strings.Join(lost, "\n\t"), advice)
+	}
+	return nil
+}

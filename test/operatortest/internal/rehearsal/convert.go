@@ -1,0 +1,83 @@
+// SPDX-FileCopyrightText: The Wherry Authors
+// SPDX-License-Identifier: Apache-2.0
+
+package rehearsal
+
+import (
+	"bytes"
+	"context"
+	"crypto/tls"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"net/http"
+
+	apiextensionsv1 "k8s.io/apiextensions-apiserver/pkg/apis/apiextensions/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+	"k8s.io/apimachinery/pkg/runtime"
+	"k8s.io/apimachinery/pkg/runtime/schema"
+	"k8s.io/utils/ptr"
+)
+
+// Versions returns the versions that the manifests define for a kind.
+func (r *Rehearsal) Versions(kind schema.GroupKind) []apiextensionsv1.CustomResourceDefinitionVersion {
+	return r.definition(kind).Versions
+}
+
+func (r *Rehearsal) definition(kind schema.GroupKind) apiextensionsv1.CustomResourceDefinitionSpec {
+	for _, object := range r.manifests.objects {
+		if object.GetKind() != crdKind {
+			continue
+		}
+		if spec := as[apiextensionsv1.CustomResourceDefinition](object).Spec; spec.Group == kind.Group && spec.Names.Kind == kind.Kind {
+			return spec
+		}
+	}
+	return apiextensionsv1.CustomResourceDefinitionSpec{}
+}
+
+// Convert asks the operator's conversion webhook for an object in another version. Unlike the API server, it validates nothing.
+func (r *Rehearsal) Convert(ctx context.Context, object *unstructured.Unstructured, version string) (*unstructured.Unstructured, error) {
+	kind := object.GroupVersionKind().GroupKind()
+	hook := ptr.Deref(r.definition(kind).Conversion, apiextensionsv1.CustomResourceConversion{}).Webhook
+	if hook == nil || hook.ClientConfig == nil || hook.ClientConfig.Service == nil {
+		return nil, errors.New("the CRD has no conversion webhook: see config/crd/kustomization.yaml")
+	}
+	review := apiextensionsv1.ConversionReview{
+		TypeMeta: metav1.TypeMeta{APIVersion: apiextensionsv1.SchemeGroupVersion.String(), Kind: "ConversionReview"},
+		Request:  &apiextensionsv1.ConversionRequest{UID: "test", DesiredAPIVersion: kind.Group + "/" + version, Objects: []runtime.RawExtension{{Object: object}}},
+	}
+	if err := r.WithOperator(func() error { return r.callWebhook(ctx, ptr.Deref(hook.ClientConfig.Service.Path, "/"), &review) }); err != nil {
+		return nil, err
+	}
+	answer := ptr.Deref(review.Response, apiextensionsv1.ConversionResponse{})
+	if len(answer.ConvertedObjects) != 1 {
+		return nil, fmt.Errorf("convert to %s: %s", version, answer.Result.Message)
+	}
+	converted := &unstructured.Unstructured{}
+	return converted, converted.UnmarshalJSON(answer.ConvertedObjects[0].Raw)
+}
+
+func (r *Rehearsal) callWebhook(ctx context.Context, path string, review *apiextensionsv1.ConversionReview) error {
+	body, err := json.Marshal(review)
+	if err != nil {
+		return err
+	}
+	request, err := http.NewRequestWithContext(ctx, http.MethodPost, "https://127.0.0.1:"+r.ports.webhooks+path, bytes.NewReader(body))
+	if err != nil {
+		return err
+	}
+	request.Header.Set("Content-Type", "application/json")
+	// The server is this test's own process.
+	transport := &http.Transport{TLSClientConfig: &tls.Config{InsecureSkipVerify: true}, DisableKeepAlives: true}
+	response, err := (&http.Client{Transport: transport, Timeout: timeout}).Do(request)
+	if err != nil {
+		return err
+	}
+	defer func() { _ = response.Body.Close() }()
+	if response.StatusCode != http.StatusOK {
+		return fmt.Errorf("the operator answers %s at %s", response.Status, path)
+	}
+	return json.NewDecoder(response.Body).Decode(review)
+}
