@@ -54,7 +54,9 @@ chart: build-installer ## Replace dist/chart with a Helm chart of the installer,
 install: generate ## Install the CRDs, without conversion webhooks, into the cluster of your kubeconfig.
 	kubectl apply --server-side --force-conflicts --field-manager=make-install -f config/crd/bases
 
+# kubectl goes on after a refused CRD, such as one that lacks a stored version. The dry run keeps the old operator in place then.
 deploy: build-installer ## Deploy the image IMG to the cluster of your kubeconfig.
+	kubectl apply --server-side --force-conflicts --field-manager=make-install --dry-run=server -f config/crd/bases >/dev/null
 	kubectl apply --server-side --force-conflicts -f dist/install.yaml
 
 # The CRDs go first, while the operator can still remove the finalizers of their objects.

@@ -56,7 +56,7 @@ func (p *project) retire(kind, version string) error {
 			return err
 		}
 	}
-	p.advice += fmt.Sprintf("The API server refuses the new CRD while its status.storedVersions has %s.\n"+
+	p.advice += fmt.Sprintf("This operator cannot read objects that are stored as %s.\n"+
 		"So in each cluster, deploy a release that stores %s and run wherry migrate-storage %s before you deploy this one.\n", version, stored.Version, kind)
 	p.next = "make test, deploy, and once more, for what clients have written in " + version + " meanwhile: wherry migrate-storage " + kind
 	p.verify = func(ctx context.Context) error {

@@ -19,8 +19,9 @@ func (in *installer) values() ([]byte, error) {
 		return nil, err
 	}
 	repository, tag := in.image()
-	if tag == "latest" {
-		tag = "" // so that helm package --app-version chooses it
+	// The chart's appVersion has the tag. So helm upgrade --reuse-values brings the new image, and helm package can choose one.
+	if !strings.Contains(tag, "@") {
+		tag = ""
 	}
 	ports := fields{}
 	for _, port := range find(in.container, "ports") {

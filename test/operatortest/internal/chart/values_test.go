@@ -4,6 +4,8 @@
 package chart
 
 import (
+	"os"
+	"path/filepath"
 	"strings"
 	"testing"
 )
@@ -69,6 +71,16 @@ func TestImages(t *testing.T) {
 	}
 }
 
+// helm upgrade --reuse-values gives a chart the values of the one before.
+func TestOldValuesDoNotKeepTheOldImage(t *testing.T) {
+	old, err := os.ReadFile(filepath.Join(newProject(t, manifests(t, "operator")).chart(), "values.yaml"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	p := newProject(t, manifests(t, "operator", "backup:v1", "backup:v2"))
+	p.render(t, string(old), "--set", "manager.image.repository=backup").want(t, deployment, containers, "image: backup:v2")
+}
+
 func TestOptionalObjects(t *testing.T) {
 	const crd, monitor = "CustomResourceDefinition backups.acme.io", "ServiceMonitor no/backup-controller-manager-metrics-monitor"
 	p := newProject(t, manifests(t, "operator"))
@@ -104,6 +116,9 @@ func TestValuesThatCannotWork(t *testing.T) {
 		"certManager.enabled=false":                   "CONFIG=config/cert-manager",
 		"webhook.enabled=false":                       "Remove the value webhook.enabled",
 		"serviceAccount.enabled=false":                "serviceAccount.name must name",
+		"manager.env.A=b":                             "manager.envOverrides.NAME",
+		"watchNamespace={a}":                          "no value watchNamespace in",
+		"manager.watchNamespaces={a}":                 "no value watchNamespaces in that place",
 		"manager.args=--a":                            "manager.args must be a list",
 		"prometheus.enabled=true,watchNamespaces={a}": "needs the metrics",
 	} {

@@ -10,6 +10,19 @@ kubectl wait --for=condition=Ready --timeout=2m backup/backup-sample restore/res
 test "$(kubectl get backup backup-sample -o 'jsonpath={.spec.alert}')" = '{{ range .Alerts }}{{ .Name }}{{ end }}'
 
 $install # an upgrade keeps the CA
+
+# A release that lacks a stored version changes nothing.
+stored() { kubectl patch crd restores.storage.acme.io --subresource=status --type=merge -p "{\"status\":{\"storedVersions\":[$1]}}"; }
+kubectl patch crd restores.storage.acme.io --type=json -p '[{"op":"add","path":"/spec/versions/-",
+	"value":{"name":"v0","served":false,"storage":false,"schema":{"openAPIV3Schema":{"type":"object"}}}}]'
+stored '"v0","v1alpha1"'
+case $install in
+make*) if make deploy IMG=too:early; then exit 1; fi ;;
+*) $install --set manager.image.repository=too --set manager.image.tag=early 2>&1 | grep "wherry migrate-storage restores.storage.acme.io" ;;
+esac
+test -z "$(kubectl -n "$namespace" get deployments -o yaml | grep too:early)"
+stored '"v1alpha1"'
+
 description() { kubectl get "restores.$1.storage.acme.io" restore-sample -o 'jsonpath={.spec.description}'; }
 test "$(description v1alpha1)" = "A sample"
 test "$(description v1)" = "A sample in v1"

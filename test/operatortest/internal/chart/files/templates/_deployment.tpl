@@ -43,6 +43,9 @@
 
 {{- define "PROJECT.variables" }}
   {{- $more := list }}
+  {{- if not (kindIs "slice" (.Values.manager.env | default list)) }}
+    {{- fail "manager.env must be a list. To set one variable, write --set manager.envOverrides.NAME=value." }}
+  {{- end }}
   {{- range .Values.manager.env }}
     {{- $variable := deepCopy . }}
     {{- if hasKey . "value" }}{{ $_ := set $variable "value" (include "PROJECT.text" .value) }}{{ end }}

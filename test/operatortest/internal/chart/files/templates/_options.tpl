@@ -5,6 +5,12 @@
       {{- fail (printf "Remove the value %s: the operator finds its objects by their names." $name) }}
     {{- end }}
   {{- end }}
+  {{- /* Helm ignores an unknown value, and this one would leave the operator its ClusterRole. */}}
+  {{- range concat (without (keys .Values) "watchNamespaces") (keys (.Values.manager | default dict)) }}
+    {{- if regexMatch `(?i)^watch.*namespace` . }}
+      {{- fail (printf "There is no value %s in that place: write --set 'watchNamespaces={a,b}'." .) }}
+    {{- end }}
+  {{- end }}
   {{- if (.Values.rbac).namespaced }}
     {{- fail (printf "Replace the value rbac.namespaced with --set 'watchNamespaces={%s}'." .Release.Namespace) }}
   {{- end }}
@@ -21,8 +27,21 @@
     {{- include "PROJECT.drop" (list . "CustomResourceDefinition") }}
   {{- end }}
   {{- range .objects }}
+    {{- if eq .kind "CustomResourceDefinition" }}{{ include "PROJECT.refuseLostVersions" . }}{{ end }}
     {{- if and (eq .kind "CustomResourceDefinition") (ne (toString ($.Values.crd).keep) "false") }}
       {{- include "PROJECT.addTexts" (list .metadata "annotations" (dict "helm.sh/resource-policy" "keep")) }}
+    {{- end }}
+  {{- end }}
+{{- end }}
+
+{{- /* (CRD): the API server would refuse it too, but Helm would go on to an operator that cannot read the old objects. */}}
+{{- define "PROJECT.refuseLostVersions" }}
+  {{- $name := .metadata.name }}
+  {{- $versions := list }}
+  {{- range .spec.versions }}{{ $versions = append $versions .name }}{{ end }}
+  {{- range ((lookup .apiVersion .kind "" $name).status).storedVersions }}
+    {{- if not (has . $versions) }}
+      {{- fail (printf "The cluster may have %s that are stored as %s, which this chart lacks. If %s was retired, install the release before that, and run: wherry migrate-storage %s" $name . . $name) }}
     {{- end }}
   {{- end }}
 {{- end }}
