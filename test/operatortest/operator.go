@@ -68,10 +68,12 @@ func Start(t testing.TB, options Options) *Operator {
 }
 
 // Eventually calls check until it returns nil. It ends the test after two minutes. It does so at once if the operator has failed,
-// or if check fails for a type that the test's scheme lacks or a field that a CRD lacks.
+// or if check fails for a type that the test's scheme lacks or a field that a CRD lacks. If the error of check says that the cluster
+// lacks a kind, it ends the test after ten seconds.
 func (o *Operator) Eventually(t testing.TB, check func() error) {
 	t.Helper()
 	var lasting error
+	var kind unknownKind
 	err := o.running.Wait(t.Context(), func(context.Context) error {
 		err := check()
 		switch {
@@ -79,6 +81,8 @@ func (o *Operator) Eventually(t testing.TB, check func() error) {
 			lasting = err
 		case err != nil && strings.HasPrefix(err.Error(), "no kind is registered for the type"):
 			lasting = fmt.Errorf("%w: add its package to the scheme of the test", err)
+		case kind.staysUnknown(err):
+			lasting = fmt.Errorf("the cluster has no kind %s: put its CRD into test/prerequisites\n%w", kind.name, err)
 		default:
 			return err
 		}

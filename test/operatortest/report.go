@@ -5,6 +5,7 @@ package operatortest
 
 import (
 	"bytes"
+	"cmp"
 	"errors"
 	"fmt"
 	"io"
@@ -112,5 +113,8 @@ func (r *report) finish(err error) {
 	}
 	if needsLog && r.log.Len() > 0 {
 		r.t.Logf("the log of the operator and the API server:\n%s", &r.log)
+		if failure := cmp.Or(r.shown, err); failure != nil { // the log has pushed it out of sight
+			r.t.Logf("the failure again: %v", failure)
+		}
 	}
 }

@@ -41,7 +41,7 @@ var growth = map[string][]string{
 			}`,
 	},
 	"test/e2e/restore_controller_test.go": {
-		`"testing"`, `"testing"; batchv1 "k8s.io/api/batch/v1"; "github.com/wherry-dev/wherry/client"`,
+		`"testing"`, `"testing"; batchv1 "k8s.io/api/batch/v1"`,
 		`"Ready")`, `"Ready"); must(t, operator.Get(t.Context(), client.ObjectKeyFromObject(obj), &batchv1.Job{}))`,
 	},
 }

@@ -36,6 +36,13 @@ type foreignKind struct {
 	namespaced bool
 }
 
+func (k foreignKind) scope() string {
+	if k.namespaced {
+		return "namespaced"
+	}
+	return "cluster-scoped"
+}
+
 // foreignValues are what the templates for such a kind need besides the other values.
 type foreignValues struct {
 	Package      string
@@ -46,6 +53,9 @@ type foreignValues struct {
 // Controller adds a controller for a kind of Kubernetes or of another module. It tells progress when it has to get that module.
 func Controller(ctx context.Context, progress io.Writer, f Foreign) Addition {
 	return func(p *project) error {
+		if strings.ContainsAny(f.Kind, "./") {
+			return fmt.Errorf("%q is not a kind: write only its name, such as Ingress, and choose another group or version with --package", f.Kind)
+		}
 		if err := cmp.Or(checkKind(f.Kind), checkPlural(f.Plural)); err != nil {
 			return err
 		}
@@ -64,7 +74,7 @@ func Controller(ctx context.Context, progress io.Writer, f Foreign) Addition {
 			return err
 		}
 		if !k.Core && !p.hasPrerequisite(v) {
-			p.advice += fmt.Sprintf("The role assumes that the CRD is named %s.%s. If it is not, correct the name in the new files.\n", v.Plural, v.Group)
+			p.advice += fmt.Sprintf("The new files assume that the CRD is named %s.%s, and is %s. If that is wrong, correct them.\n", v.Plural, v.Group, k.scope())
 			if err := p.render(v, "prerequisite"); err != nil {
 				return err
 			}
@@ -79,6 +89,8 @@ func Controller(ctx context.Context, progress io.Writer, f Foreign) Addition {
 func (p *project) findForeign(ctx context.Context, progress io.Writer, f Foreign) (foreignKind, error) {
 	k, isBuiltin := builtin(f.Kind)
 	switch {
+	case f.Package == "" && (f.Plural != "" || f.ClusterScoped):
+		return k, errors.New("--plural and --namespaced describe the kind in --package: leave them out, or name the package")
 	case isBuiltin && (f.Package == "" || f.Package == k.Path):
 		return k, p.checkVendored(k.Path)
 	case f.Package != "":

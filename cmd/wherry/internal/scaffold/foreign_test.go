@@ -68,6 +68,8 @@ func TestControllerRefusesBadInput(t *testing.T) {
 		"with --package":           {Kind: "Certificate"},
 		"has a controller already": {Kind: "Backup"},
 		"not an import path":       {Kind: "Certificate", Package: `a.io/b"c`},
+		"write only its name":      {Kind: "networking.k8s.io/v1/Ingress"},
+		"leave them out":           {Kind: "Ingress", ClusterScoped: true},
 		"vendor lacks":             {Kind: "Ingress"},
 	} {
 		wantLine(t, Add(t.Context(), io.Discard, dir, Controller(t.Context(), io.Discard, f)), want)

@@ -59,6 +59,9 @@ func New(ctx context.Context, out io.Writer, from origin.Origin, dir string, o O
 	if err := p.finish(ctx, from); err != nil {
 		return errors.Join(err, removeProject(dir, created))
 	}
+	if _, found := builtin(o.Kind); found {
+		_, _ = fmt.Fprintf(out, "\nThis %s is a new kind of your own. To reconcile the %[1]s of Kubernetes, write the project with another kind, and run wherry add controller %[1]s in it.\n", o.Kind)
+	}
 	_, err := fmt.Fprintf(out, "\n%s has an operator for %s in %s. Try next:\n\n  cd %s\n"+
 		"  make test   # runs the whole operator on a real API server\n  make run    # runs it until Ctrl-C, for you to try\n", dir, o.Kind, o.Group, tool.Quote(dir))
 	return err

@@ -75,7 +75,7 @@ func (p *project) runProbe(ctx context.Context, pkg, query string) (said string,
 	for _, args := range commands {
 		if said, err = tool.Run(ctx, p.dir, "go", args...); err != nil {
 			_, complaint, _ := strings.Cut(err.Error(), "\n") // the command line has only temporary names
-			problem := "cannot be had: check its path, or choose a version of its module with @VERSION"
+			problem := "cannot be had: give the path of the package with the type, such as MODULE/api/v1, or choose a version of its module with @VERSION"
 			if args[0] == "run" {
 				problem = "must compile with this project's modules, and have the function AddToScheme"
 			}

@@ -14,6 +14,7 @@ import (
 
 	ctrl "github.com/wherry-dev/wherry"
 	"github.com/wherry-dev/wherry/client"
+	"github.com/wherry-dev/wherry/client/apiutil"
 	"github.com/wherry-dev/wherry/client/log/zap"
 	"github.com/wherry-dev/wherry/test/envtest"
 	"github.com/wherry-dev/wherry/test/fault"
@@ -55,7 +56,8 @@ func TestFaults(t *testing.T) {
 	ctrl.SetLogger(zap.New(zap.WriteTo(io.Discard))) // every fault would be logged as an error
 	sample := readSample(t, "web_v1alpha1_website.yaml", &v1alpha1.Website{})
 	secret := &corev1.Secret{ObjectMeta: ctrl.ObjectMeta{Namespace: sample.Namespace, Name: "settings"}}
-	scheme := schemeOf(t, v1alpha1.AddToScheme, appsv1.AddToScheme, corev1.AddToScheme)
+	scheme := apiutil.DefaultScheme() // it knows the kinds of Kubernetes
+	must(t, v1alpha1.AddToScheme(scheme))
 	env := &envtest.Environment{Cluster: true, ControlPlaneStartTimeout: 2 * time.Minute, CRDDirectoryPaths: []string{"../../config/crd/bases"}}
 	fault.Explore(t, env, fault.Scenario{
 		Options: ctrl.Options{Scheme: scheme, Client: client.Options{Cache: &client.CacheOptions{DisableFor: []client.Object{&corev1.Secret{}}}}},

@@ -25,9 +25,9 @@ const (
 var headings = [...]string{
 	imports: "Add to the imports of cmd/main.go:",
 	registrations: "Add to the scheme in cmd/main.go, above +kubebuilder:scaffold:scheme.\n" +
-		"If a test such as TestFaults has a scheme for the same controller, add the groups there too:",
+		"If TestFaults calls schemeOf, pass it each of these AddToScheme too:",
 	testRegistrations: "The scheme of a test lacks API groups. Add them to its call of start:",
-	markers:           "The operator's role lacks permissions. Add these markers beside those of your controllers, and run make generate:",
+	markers:           "The operator's role lacks permissions. Add these markers beside those of your controllers, and run make test again:",
 	notGenerated: "These permissions have a marker, but config/rbac/role.yaml lacks them. Run make generate.\n" +
 		"If that changes nothing, put an empty line between the markers and the declaration below them:",
 	notGranted: "config/rbac/role.yaml has these permissions, but the manifests do not give them to the operator.\n" +

@@ -50,7 +50,7 @@ func TestForbiddenRequestsGoThrough(t *testing.T) {
 	r, err := start(ctx, Options{Dir: example, Log: t.Output()}, m)
 	must(t, err)
 	defer func() {
-		const want = `The operator's role lacks permissions. Add these markers beside those of your controllers, and run make generate:
+		const want = `The operator's role lacks permissions. Add these markers beside those of your controllers, and run make test again:
 	// +kubebuilder:rbac:groups="",resources=configmaps,namespace=system,verbs=get
 	// +kubebuilder:rbac:groups="",resources=pods/log,verbs=get
 	// +kubebuilder:rbac:groups=rbac.authorization.k8s.io,resources=roles,verbs=create

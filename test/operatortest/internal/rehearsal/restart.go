@@ -6,6 +6,7 @@ package rehearsal
 import (
 	"context"
 	"errors"
+	"fmt"
 	"sync"
 )
 
@@ -52,6 +53,7 @@ func (r *Rehearsal) superviseOperator() {
 			case <-ctx.Done():
 			case <-r.log.incomplete.Done():
 				r.restarts.away.Lock()
+				_, _ = fmt.Fprintln(r.options.Log, "Restarting the operator with a type that its scheme lacks. Its webhooks are away meanwhile: repeat a write that fails.")
 				if err := r.runOperator(ctx); err != nil && ctx.Err() == nil {
 					r.fail(err)
 				}
