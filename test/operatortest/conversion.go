@@ -38,7 +38,9 @@ func (o *Operator) checkConversion(ctx context.Context, sample client.Object, ex
 		return err
 	}
 	versions := o.running.Versions(gvk.GroupKind())
-	i := slices.IndexFunc(versions, func(v apiextensionsv1.CustomResourceDefinitionVersion) bool { return v.Name == gvk.Version && v.Schema != nil })
+	i := slices.IndexFunc(versions, func(v apiextensionsv1.CustomResourceDefinitionVersion) bool {
+		return v.Name == gvk.Version && v.Schema != nil
+	})
 	if i < 0 {
 		return fmt.Errorf("the manifests have no CRD for %s %s: run make generate", gvk.Kind, gvk.Version)
 	}
