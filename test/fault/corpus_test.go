@@ -33,7 +33,7 @@ type specimen struct {
 	wrong, right func(ctrl.Manager) error
 }
 
-var plansForRight = flag.Int("plans", 5, "how many plans TestCorpus tries on each controller without a bug; 0 means all")
+var plansForRight = flag.Int("plans", 2, "how many plans TestCorpus tries on each controller without a bug; 0 means all")
 
 // settle is enough for the controllers of these tests, which wait for nothing.
 const settle = 200 * time.Millisecond

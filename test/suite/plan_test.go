@@ -61,6 +61,7 @@ func TestCIRunsEachPackageOnce(t *testing.T) {
 		"test/bench/behaviour":        2, // on both libraries
 		"test/apiserver/storage/file": 2, // in full, and with the race detector
 	}
+	soaked := []string{"examples/greeter", "examples/operator/test/e2e"} // make soak-faults runs their long form
 	first, long, full := runsOf(t, beforeLongMode), runsOf(t, longMode), runsOf(t, fullMode)
 	for _, folder := range foldersWithTests(t) {
 		want, excepted := exceptions[folder]
@@ -70,7 +71,7 @@ func TestCIRunsEachPackageOnce(t *testing.T) {
 		if got := first[folder] + long[folder]; got != want {
 			t.Errorf("CI runs the tests of %s %d times, want %d: see table.go", folder, got, want)
 		}
-		if long[folder] == 0 && hasLongForm(t, folder) {
+		if long[folder] == 0 && hasLongForm(t, folder) && !slices.Contains(soaked, folder) {
 			t.Errorf("CI does not run the long form of %s: its group in table.go needs inLong", folder)
 		}
 		if full[folder] == 0 {

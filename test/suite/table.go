@@ -43,8 +43,9 @@ var table = []group{
 	{name: "Storage engine, short form", dir: "test/apiserver", packages: []string{"./storage/file"}, in: inLong, race: true, again: true,
 		flags: []string{"-short", "-skip=^TestSimulatedCrashes$"}},
 
-	{name: "Greeter example", dir: "examples/greeter", packages: everything, in: inTest | inLong},
-	{name: "Scaffold of an operator", dir: "examples/operator", packages: everything, in: inTest | inLong},
+	// Their long form only tries more faults, which make soak-faults does.
+	{name: "Greeter example", dir: "examples/greeter", packages: everything, in: inTest},
+	{name: "Scaffold of an operator", dir: "examples/operator", packages: everything, in: inTest},
 	// It needs more modules than anything else in make test.
 	{name: "Tracing with OpenTelemetry", dir: "examples/tracing", packages: everything, in: inLong},
 

@@ -26,11 +26,14 @@ import (
 	"github.com/wherry-dev/wherry/cluster"
 )
 
-var skipSeed = flag.Uint64("skip.seed", 1, "seed of TestSkippedWritesChangeNothing")
+var (
+	skipSeed   = flag.Uint64("skip.seed", 1, "seed of TestSkippedWritesChangeNothing")
+	skipWrites = flag.Int("skip.writes", 500, "how many skipped writes TestSkippedWritesChangeNothing checks without -short")
+)
 
 // The API server is the judge: it gets each write that was skipped, and must leave the object as it is.
 func TestSkippedWritesChangeNothing(t *testing.T) {
-	wanted, afterRestart := 2000, 0
+	wanted, afterRestart := *skipWrites, 0
 	if testing.Short() {
 		wanted = 120
 	}

@@ -4,6 +4,7 @@
 package replicaset_test
 
 import (
+	"flag"
 	"testing"
 
 	appsv1 "k8s.io/api/apps/v1"
@@ -16,6 +17,8 @@ import (
 	"github.com/wherry-dev/wherry/test/fault"
 )
 
+var plans = flag.Int("plans", 20, "how many plans TestFaults tries; 0 means all")
+
 // TestFaults wants the right number of pods after each step, whatever fails on the way.
 func TestFaults(t *testing.T) {
 	s, web := scheme(t), webPods(2)
@@ -24,6 +27,7 @@ func TestFaults(t *testing.T) {
 		Setup: func(mgr ctrl.Manager) error {
 			return (&reconciler.ReplicaSet{Client: mgr.GetClient(), Live: mgr.GetAPIReader(), Scheme: s}).SetupWithManager(mgr)
 		},
+		Plans: *plans,
 		Steps: []fault.Step{
 			fault.Create(web), fault.Patch(web, `{"spec":{"replicas":3}}`), fault.Patch(web, `{"spec":{"replicas":1}}`), fault.Delete(web),
 		},
