@@ -5,10 +5,13 @@ package scaffold
 
 import (
 	"flag"
+	"fmt"
 	"io"
 	"net"
 	"os"
+	"path"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 
@@ -72,6 +75,19 @@ func TestShipping(t *testing.T) {
 				"exec", "--", "sh", filepath.Join(scripts, c.script), c.namespace, port, c.install, c.remove)
 		})
 	}
+
+	t.Run("kinds of Kubernetes", func(t *testing.T) {
+		var served []string
+		for line := range strings.Lines(run(t, server, "--storage=memory", "exec", "--", "kubectl", "api-resources", "--verbs=watch", "--no-headers")) {
+			columns := strings.Fields(line) // the short names may be missing
+			served = append(served, strings.Join(append(columns[:1], columns[len(columns)-3:]...), " "))
+		}
+		for _, k := range builtins() {
+			if want := fmt.Sprintln(k.Plural, path.Join(k.group, k.Version), k.namespaced, k.Kind); !slices.Contains(served, strings.TrimSpace(want)) {
+				t.Errorf("the server has no resource %s", want)
+			}
+		}
+	})
 
 	t.Run("kubebuilder", func(t *testing.T) {
 		edit(t, dir, "Makefile", "\nhelp:", "\nkubebuilder:\n\tgo run sigs.k8s.io/kubebuilder/v4@v4.16.0 $(ARGS) 2>&1\nhelp:")
