@@ -38,7 +38,7 @@ func TestWebhooksAnswerAfterTheStopSignal(t *testing.T) {
 	create("before")
 	stopped := make(chan error)
 	go func() { stopped <- r.operator.stop() }()
-	time.Sleep(time.Second)
+	time.Sleep(time.Second) // without the delay, the webhook server has stopped by now
 	create("after")
 	if err := <-stopped; err != nil {
 		t.Error(err)
