@@ -20,6 +20,7 @@ import (
 	"github.com/wherry-dev/wherry/client/apiutil"
 	"github.com/wherry-dev/wherry/internal/embedded"
 	"github.com/wherry-dev/wherry/internal/extension"
+	"github.com/wherry-dev/wherry/internal/reads"
 )
 
 // Options are the options of New. With the zero value, the client reads from and writes to the API server.
@@ -273,6 +274,9 @@ func (c *client) Get(ctx context.Context, key ObjectKey, obj Object, opts ...Get
 	if err != nil {
 		return err
 	}
+	if reads.GrantLive(ctx) {
+		return c.get(ctx, true, key, obj, opts)
+	}
 	if observer := c.readObserver(ctx); observer != nil {
 		return c.observedGet(ctx, observer, bypass, key, obj, opts)
 	}
@@ -295,6 +299,9 @@ func (c *client) List(ctx context.Context, list ObjectList, opts ...ListOption) 
 	bypass, err := c.shouldBypassCache(list)
 	if err != nil {
 		return err
+	}
+	if reads.GrantLive(ctx) {
+		return c.list(ctx, true, list, opts)
 	}
 	if observer := c.readObserver(ctx); observer != nil {
 		return c.observedList(ctx, observer, bypass, list, opts)

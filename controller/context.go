@@ -15,6 +15,7 @@ import (
 	"github.com/wherry-dev/wherry/client"
 	"github.com/wherry-dev/wherry/client/log"
 	"github.com/wherry-dev/wherry/controller/history"
+	"github.com/wherry-dev/wherry/controller/internal/applied"
 	"github.com/wherry-dev/wherry/controller/priorityqueue"
 )
 
@@ -27,6 +28,7 @@ type reconcileContext[request comparable] struct {
 	taken      priorityqueue.Taken[request]
 	run        *history.Run // nil if it is not recorded
 	start      time.Time
+	applies    applied.Calls
 
 	once   sync.Once
 	logger any // a logr.Logger, converted to an interface once
@@ -60,6 +62,8 @@ func (a *reconcileContext[request]) Value(key any) any {
 		if a.run != nil {
 			return a.run
 		}
+	case applied.Key{}:
+		return &a.applies
 	case reconcileContextKey{}:
 		return reconcileInfo(a)
 	}

@@ -14,6 +14,7 @@ import (
 	"github.com/go-logr/logr"
 	"github.com/prometheus/client_golang/prometheus"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/wherry-dev/wherry/controller/priorityqueue"
 	"github.com/wherry-dev/wherry/controller/reconcile"
@@ -66,7 +67,7 @@ var (
 
 	// Conflict applies to errors that consist only of conflicts: someone else
 	// changed the object, which is normal. The key is retried soon, without an
-	// error in the log.
+	// error in the log. A conflict of field managers in an apply is an ordinary error.
 	Conflict = RetryPolicy{Name: "conflict", Result: resultConflict, Quiet: true, Matches: onlyConflicts}
 
 	// Throttled applies when the server said when to retry.
@@ -86,7 +87,8 @@ func onlyConflicts(err error) bool {
 			return allConflicts(many.Errors())
 		}
 		if _, ok := err.(apierrors.APIStatus); ok {
-			return apierrors.IsConflict(err)
+			// A conflict of field managers does not go away by a retry.
+			return apierrors.IsConflict(err) && !apierrors.HasStatusCause(err, metav1.CauseTypeFieldManagerConflict)
 		}
 		err = errors.Unwrap(err)
 	}

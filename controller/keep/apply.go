@@ -147,11 +147,6 @@ func blank(like client.Object, kind schema.GroupVersionKind, key client.ObjectKe
 	return obj
 }
 
-// readLive fills obj from the server. A Client has no read that passes its cache, so this is a dry run of an empty patch.
-func readLive(ctx context.Context, c client.Client, obj client.Object) error {
-	return c.Patch(ctx, obj, client.RawPatch(types.MergePatchType, []byte("{}")), client.DryRunAll)
-}
-
 // applyPatch is a server-side apply. Unlike a client.RawPatch, it can be skipped.
 type applyPatch tree
 

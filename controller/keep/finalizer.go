@@ -19,7 +19,8 @@ import (
 // once that succeeds. Call it before you create anything that needs cleaning up. If done is true, the reconcile has
 // nothing more to do and should return err. err is nil if done is false.
 //
-// cleanUp may run several times, and also if nothing was created. It may return Waiting or Stalled.
+// cleanUp may run several times, and also if nothing was created. It may return Waiting or Stalled, and it may apply
+// children, such as a Job. While it waits, Status has it called again every 10 seconds, unless the result has a RequeueAfter.
 //
 // In obj, only the finalizers and the resourceVersion change, so a status that is not written yet stays.
 func Finalizer(ctx context.Context, c client.Client, obj client.Object, name string, cleanUp func() error) (done bool, err error) {
@@ -37,7 +38,7 @@ func Finalizer(ctx context.Context, c client.Client, obj client.Object, name str
 			return true, fmt.Errorf("add finalizer %s: %w", name, err)
 		}
 	case deleting && stored:
-		if err := cleanUp(); err != nil {
+		if err := runCleanUp(obj, cleanUp); err != nil {
 			return true, err
 		}
 		if err := changeFinalizers(ctx, c, obj, name, controllerutil.RemoveFinalizer); client.IgnoreNotFound(err) != nil {

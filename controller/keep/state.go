@@ -12,7 +12,8 @@ import (
 )
 
 // Waiting returns an error which says that the object is not ready yet, and that nothing is wrong. Status sets the
-// condition Reconciling for it and returns no error, so an event or RequeueAfter must end the wait.
+// condition Reconciling for it and returns no error, so an event or RequeueAfter must end the wait. Only an object that is being
+// deleted is reconciled again without them.
 //
 // reason is one word in CamelCase. The message is formatted as by fmt.Errorf.
 func Waiting(reason, format string, args ...any) error {
@@ -25,6 +26,14 @@ func Waiting(reason, format string, args ...any) error {
 // reason is one word in CamelCase. The message is formatted as by fmt.Errorf.
 func Stalled(reason, format string, args ...any) error {
 	return &reasonError{fmt.Errorf(format, args...), stalled, reason}
+}
+
+// StateOf returns what Status would report for the error of a reconcile: the condition that is true, which is Ready, Reconciling
+// or Stalled, with its reason and message. Use it for a kind with other conditions, or none. All results are empty for a conflict,
+// which says nothing about the object.
+func StateOf(err error) (condition, reason, message string) {
+	now, _ := stateOf(err, false)
+	return now.condition, now.reason, now.message
 }
 
 // reasonError is an error that says which condition is true, and why.

@@ -18,6 +18,7 @@ import (
 
 	"github.com/wherry-dev/wherry/client"
 	"github.com/wherry-dev/wherry/controller"
+	"github.com/wherry-dev/wherry/controller/internal/applied"
 	"github.com/wherry-dev/wherry/controller/reconcile"
 )
 
@@ -46,7 +47,7 @@ const writeTimeout = 30 * time.Second
 func Status[T client.Object](
 	ctx context.Context, c client.Client, obj T, work func(context.Context, T) (reconcile.Result, error),
 ) (reconcile.Result, error) {
-	return withStatus(ctx, c, obj, func() (reconcile.Result, error) { return work(ctx, obj) })
+	return withStatus(ctx, c, obj, func() (reconcile.Result, error) { return work(applied.Ensure(ctx), obj) })
 }
 
 // withStatus is Status without its type parameter, so that a program has the code once.
@@ -63,6 +64,7 @@ func withStatus(ctx context.Context, c client.Client, obj client.Object, work fu
 		return reconcile.Result{}, err
 	}
 	generation, stored := obj.GetGeneration(), slices.Clone(*fields.conditions)
+	version := obj.GetResourceVersion()
 
 	result, err := work()
 	deleting := obj.GetDeletionTimestamp() != nil
@@ -74,11 +76,15 @@ func withStatus(ctx context.Context, c client.Client, obj client.Object, work fu
 	if gone || isStopping(ctx) {
 		return result, err
 	}
+	cleanUpWaits := deleting && err == nil && now.condition == reconciling
+	if cleanUpWaits && result.RequeueAfter <= 0 {
+		result = requeueWithin(result, cleanUpPoll)
+	}
 	if now != (state{}) {
 		fields.report(now, generation, stored)
 	}
 	fields.repair(stored)
-	pause, failed := writeStatus(ctx, c, obj, before)
+	pause, failed := writeStatus(ctx, c, obj, before, version)
 	switch {
 	case failed != nil:
 		return reconcile.Result{Priority: result.Priority}, retriedError(err, failed)
@@ -122,8 +128,17 @@ func statusTreeOf(obj client.Object) (tree, error) {
 	return tree{}, nil
 }
 
-// writeStatus writes the status of obj if it differs from before, or returns how long new messages have to wait.
-func writeStatus(ctx context.Context, c client.Client, obj client.Object, before tree) (pause time.Duration, err error) {
+// writeStatus writes the status of obj if it differs from the stored one, or returns how long new messages have to wait. before is
+// the status that was stored at version.
+func writeStatus(reconcileCtx context.Context, c client.Client, obj client.Object, before tree, version string) (pause time.Duration, err error) {
+	ctx, cancel := writeContext(reconcileCtx)
+	defer cancel()
+	if obj.GetResourceVersion() != version { // the work has written the object, and perhaps its status
+		before, err = storedStatus(ctx, c, obj)
+		if err != nil {
+			return 0, client.IgnoreNotFound(err)
+		}
+	}
 	after, err := statusTreeOf(obj)
 	if err != nil {
 		return 0, err
@@ -150,15 +165,36 @@ func writeStatus(ctx context.Context, c client.Client, obj client.Object, before
 	return 0, nil
 }
 
-// patchStatus outlasts the deadline of the reconcile, but not a stop of the controller that comes before it.
-func patchStatus(reconcileCtx context.Context, c client.Client, obj client.Object, patch []byte) error {
+// writeContext outlasts the deadline of the reconcile, but not a stop of the controller that comes before it.
+func writeContext(reconcileCtx context.Context) (context.Context, context.CancelFunc) {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(reconcileCtx), writeTimeout)
-	defer cancel()
-	defer context.AfterFunc(reconcileCtx, func() {
+	unregister := context.AfterFunc(reconcileCtx, func() {
 		if isStopping(reconcileCtx) {
 			cancel()
 		}
-	})()
+	})
+	return ctx, func() {
+		unregister()
+		cancel()
+	}
+}
+
+// storedStatus returns the status that is stored for obj. It needs no request if the cache has the version of obj.
+func storedStatus(ctx context.Context, c client.Client, obj client.Object) (tree, error) {
+	key := client.ObjectKeyFromObject(obj)
+	stored := blank(obj, schema.GroupVersionKind{}, key)
+	err := c.Get(ctx, key, stored)
+	if err != nil || stored.GetResourceVersion() != obj.GetResourceVersion() {
+		stored = blank(obj, schema.GroupVersionKind{}, key)
+		err = readLive(ctx, c, stored)
+	}
+	if err != nil {
+		return nil, fmt.Errorf("read the stored status: %w", err)
+	}
+	return statusTreeOf(stored)
+}
+
+func patchStatus(ctx context.Context, c client.Client, obj client.Object, patch []byte) error {
 	err := c.Status().Patch(ctx, obj, client.RawPatch(types.MergePatchType, patch))
 	if !apierrors.IsNotFound(err) {
 		return err
