@@ -8,112 +8,158 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"reflect"
+	"maps"
 
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	"k8s.io/apimachinery/pkg/api/meta"
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
-	"k8s.io/apimachinery/pkg/runtime/schema"
+	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/apimachinery/pkg/types"
 
 	"github.com/wherry-dev/wherry/client"
 	"github.com/wherry-dev/wherry/internal/reads"
 )
 
-// impossibleVersion makes an apply fail if its object exists: the server compares versions only then.
-const impossibleVersion = "9223372036854775807"
+const (
+	// impossibleVersion makes an apply fail if its object exists: the server compares versions only then.
+	impossibleVersion = "9223372036854775807"
+	// maxTries limits the attempts to write one child with a version. Each update of the child's status is a conflict.
+	maxTries = 5
+)
 
 var errNotCached = errors.New("the child exists, but the cache does not show it, so it could not be pruned: " +
 	"if this lasts, make the child match the cache's selector, or add its kind to DisableFor")
 
 // apply creates or changes a child. It trusts what the client reads, which may be cached, until the server contradicts it.
 func (s *set) apply(ctx context.Context, ch *child) error {
+	if ch.invalid != nil {
+		return ch.invalid
+	}
 	cached, err := s.read(ctx, ch)
 	if err != nil {
 		return err
 	}
-	if cached == nil || !s.needsTakeOver(cached) {
-		err := s.write(ctx, ch, cached, reads.IsWatched(ctx, ch.kind))
+	if cached == nil || !s.needsPreparing(ch, cached) {
+		err := s.write(ctx, ch, cached, reads.IsWatched(ctx, ch.Kind))
 		if !contradictsRead(err) {
 			return err
 		}
 	}
-	live := ch.blank()
-	if err := readLive(ctx, s.client, live); apierrors.IsNotFound(err) {
-		return s.write(ctx, ch, nil, false)
-	} else if err != nil {
-		return fmt.Errorf("ask the server who controls the object: %w", err)
+	existed, err := s.writeLive(ctx, ch)
+	for tries := 1; tries < maxTries && contradictsRead(err); tries++ {
+		existed, err = s.writeLive(ctx, ch)
 	}
-	if s.needsTakeOver(live) {
-		if err := s.takeOver(ctx, live); err != nil {
-			return err
-		}
-	}
-	if err := s.write(ctx, ch, live, false); err != nil || cached != nil {
+	if err != nil || !existed || cached != nil {
 		return err
 	}
 	// The cache was behind, or its selector hides the child. The apply may have added the labels that it lacked.
-	if cached, err = s.read(ctx, ch); err == nil && cached == nil {
+	cached, err = s.read(ctx, ch)
+	if err == nil && cached == nil {
 		return errNotCached
 	}
 	return err
 }
 
+// needsPreparing reports whether an object may become the child, but needs more than an apply for that.
+func (s *set) needsPreparing(ch *child, obj client.Object) bool {
+	return s.mayWrite(ch, obj) && (!s.isMarked(ch, obj) || hasUnfinishedRepair(obj))
+}
+
+// writeLive prepares and writes the object that the server has under the child's name.
+func (s *set) writeLive(ctx context.Context, ch *child) (existed bool, err error) {
+	live, err := s.readLive(ctx, ch)
+	if err != nil {
+		return false, err
+	}
+	if live != nil && s.needsPreparing(ch, live) {
+		if !s.holds(ch, live) {
+			err = s.confirmOwner(ctx)
+		}
+		if err == nil {
+			err = s.takeOverEarlierFields(ctx, ch, live)
+		}
+		if err != nil {
+			return true, err
+		}
+	}
+	return live != nil, s.write(ctx, ch, live, false)
+}
+
 // write applies a child if current, which is nil for a free name, allows it. The server refuses the request if current
 // is not the object that has the name.
 func (s *set) write(ctx context.Context, ch *child, current client.Object, maySkip bool) error {
-	var uid types.UID
-	var version string
-	switch deleting := s.owner.GetDeletionTimestamp() != nil; {
-	case current == nil && deleting:
-		return Waiting("Deleting", "the child is not created, because its owner is being deleted")
-	case current == nil:
-		version, maySkip = impossibleVersion, false // if the client remembered this body, it would send the next apply too
-	case !s.controls(current):
-		return s.nameTaken(current)
-	case deleting:
-		uid, version = current.GetUID(), current.GetResourceVersion() // the garbage collector may be orphaning the child
-	default:
-		uid = current.GetUID()
-	}
-	ch.intent.SetUID(uid)
-	ch.intent.SetResourceVersion(version)
-	err := s.client.Patch(ctx, ch.object, applyPatch(ch.intent.Object),
-		client.FieldOwner(s.fieldOwner), client.ForceOwnership, client.SkipUnchanged(maySkip))
 	switch {
-	case !apierrors.IsInvalid(err) || contradictsRead(err):
+	case current == nil:
+		return s.create(ctx, ch)
+	case !s.mayWrite(ch, current):
+		return s.nameTaken(ch, current)
+	case ch.has(Once):
+		return s.leaveAsItIs(ctx, ch, current)
+	}
+	err := s.send(ctx, ch, current, maySkip)
+	if isRefusal(err) {
+		err = s.overcome(ctx, ch, current, err)
+	}
+	if err != nil {
 		return err
-	case s.owner.GetUID() == "" && current == nil:
-		return Stalled("Refused", "%w (the owner has no UID: read it from the server first)", err)
-	case current == nil:
-		return Stalled("Refused", "%w", err)
 	}
-	return Stalled("Refused", "%w (if a field is immutable, undo the change, or delete the child to have it created again; "+
-		"if you have not set the field, remove it with a patch)", err)
+	return s.dropReference(ctx, ch)
 }
 
-// nameTaken returns the error for an object that has the name of a child, but another controller or none.
-func (s *set) nameTaken(other client.Object) error {
-	ref := metav1.GetControllerOfNoCopy(other)
-	switch {
-	case other.GetDeletionTimestamp() != nil:
-		return errors.New("another object with this name is still being deleted")
-	case ref == nil:
-		return Stalled("NameTaken", "the object exists and is not controlled by %s %s: delete it, or use another name",
-			s.ownerKind.Kind, s.owner.GetName())
-	case s.namesOwner(ref):
-		return fmt.Errorf("the object belongs to an earlier %s with the same name: wait for the garbage collector, or delete it", ref.Kind)
+func (s *set) create(ctx context.Context, ch *child) error {
+	if !s.mayCreate() {
+		return Waiting("Deleting", "the child is not created, because its owner is being deleted")
 	}
-	return Stalled("NameTaken", "the object exists and is controlled by %s %s: use another name", ref.Kind, ref.Name)
+	err := s.send(ctx, ch, nil, false) // if the client remembered this body, it would send the next apply too
+	if apierrors.IsInvalid(err) && s.owner.GetUID() == "" {
+		err = fmt.Errorf("%w (the owner has no UID: read it from the server first)", err)
+	}
+	return stalledIfRefused(err)
 }
 
-// contradictsRead reports whether an apply has failed because the object is not the one that was read.
+// send applies the child over current, and fills the caller's object with the answer.
+func (s *set) send(ctx context.Context, ch *child, current client.Object, maySkip bool) error {
+	body, err := s.bodyFor(ch, current)
+	if err != nil {
+		return err
+	}
+	return s.sendBody(ctx, ch.object, body, maySkip)
+}
+
+func (s *set) sendBody(ctx context.Context, answer client.Object, body *unstructured.Unstructured, maySkip bool) error {
+	return s.client.Patch(ctx, answer, applyPatch(body.Object),
+		client.FieldOwner(s.FieldOwner), client.ForceOwnership, client.SkipUnchanged(maySkip))
+}
+
+// bodyFor returns the intent with the preconditions for current, which is nil for a free name. It shares values with the intent.
+func (s *set) bodyFor(ch *child, current client.Object) (*unstructured.Unstructured, error) {
+	body := &unstructured.Unstructured{Object: maps.Clone(ch.intent.Object)}
+	body.Object["metadata"] = maps.Clone(body.Object["metadata"].(tree))
+	if current == nil {
+		body.SetResourceVersion(impossibleVersion)
+		return body, nil
+	}
+	body.SetUID(current.GetUID())
+	// The garbage collector may be orphaning the child, or another owner may be taking it.
+	if s.isOwnerDeleted() || !s.holds(ch, current) {
+		body.SetResourceVersion(current.GetResourceVersion())
+	}
+	return s.withStoredValues(ch, body, current)
+}
+
+// merge sends a merge patch, and fills obj with the answer.
+func (s *set) merge(ctx context.Context, obj client.Object, patch tree) error {
+	data, err := json.Marshal(patch)
+	if err != nil {
+		return err
+	}
+	return s.client.Patch(ctx, obj, client.RawPatch(types.MergePatchType, data), client.FieldOwner(s.FieldOwner))
+}
+
+// contradictsRead reports whether a write has failed because the object is not the one that was read.
 func contradictsRead(err error) bool {
-	if status, ok := errors.AsType[*apierrors.StatusError](err); ok && status.ErrStatus.Details != nil {
-		for _, cause := range status.ErrStatus.Details.Causes {
-			if cause.Field == "metadata.uid" {
-				return true
-			}
+	for _, fault := range faultsOf(err) {
+		if fault.Field == "metadata.uid" {
+			return true
 		}
 	}
 	return apierrors.IsConflict(err)
@@ -122,7 +168,7 @@ func contradictsRead(err error) bool {
 // read returns the object that the client shows under a child's name, or nil.
 func (s *set) read(ctx context.Context, ch *child) (client.Object, error) {
 	obj := ch.blank()
-	err := s.client.Get(ctx, ch.key, obj)
+	err := s.client.Get(ctx, ch.Key, obj)
 	switch {
 	case err == nil:
 		return obj, nil
@@ -132,19 +178,17 @@ func (s *set) read(ctx context.Context, ch *child) (client.Object, error) {
 	return nil, err
 }
 
-func (ch *child) isBeingDeleted() bool { return ch.object.GetDeletionTimestamp() != nil }
-
-func (ch *child) blank() client.Object {
-	return blank(ch.object, ch.intent.GroupVersionKind(), ch.key)
-}
-
-// blank returns an object with the Go type of like that has only a kind and a name.
-func blank(like client.Object, kind schema.GroupVersionKind, key client.ObjectKey) client.Object {
-	obj := reflect.New(reflect.TypeOf(like).Elem()).Interface().(client.Object)
-	obj.GetObjectKind().SetGroupVersionKind(kind)
-	obj.SetNamespace(key.Namespace)
-	obj.SetName(key.Name)
-	return obj
+// readLive returns the object that the server has under a child's name, or nil.
+func (s *set) readLive(ctx context.Context, ch *child) (client.Object, error) {
+	obj := ch.blank()
+	err := readLive(ctx, s.client, obj)
+	switch {
+	case err == nil:
+		return obj, nil
+	case apierrors.IsNotFound(err):
+		return nil, nil
+	}
+	return nil, fmt.Errorf("ask the server who controls the object: %w", err)
 }
 
 // applyPatch is a server-side apply. Unlike a client.RawPatch, it can be skipped.

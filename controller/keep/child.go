@@ -4,27 +4,32 @@
 package keep
 
 import (
-	"encoding/base64"
 	"errors"
 	"fmt"
 	"reflect"
+	"slices"
 
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/apimachinery/pkg/runtime/schema"
+	"k8s.io/client-go/rest"
 
 	"github.com/wherry-dev/wherry/client"
 	"github.com/wherry-dev/wherry/client/apiutil"
-	"github.com/wherry-dev/wherry/controller/controllerutil"
 )
 
-// child is a desired object that has passed all checks that need no server.
+// child is a desired object.
 type child struct {
 	identity
-	object client.Object              // the caller's; only the server's answer changes it
-	intent *unstructured.Unstructured // what is applied
+	rules
+	object  client.Object              // the caller's; only the server's answer changes it
+	intent  *unstructured.Unstructured // what is applied
+	initial [][]string                 // the paths of the rule Initial
+	invalid error                      // why the child cannot be applied; then it has no intent
 }
 
-func (s *set) newChild(obj client.Object) (*child, error) {
+// newChild makes all checks that need no server. It returns an error only if it cannot tell which object is meant.
+func (s *set) newChild(desired client.Object) (*child, error) {
+	obj, given := unwrap(desired)
 	if apiutil.IsNil(obj) {
 		return nil, errors.New("apply children: a child is nil: leave it out of the arguments")
 	}
@@ -32,43 +37,52 @@ func (s *set) newChild(obj client.Object) (*child, error) {
 	if err != nil {
 		return nil, fmt.Errorf("child %q: %w", obj.GetName(), err)
 	}
-	ch := &child{identity: identity{kind.GroupKind(), client.ObjectKeyFromObject(obj)}, object: obj}
+	ch := &child{identity: identity{Kind: kind.GroupKind(), Key: client.ObjectKeyFromObject(obj)}, rules: given, object: obj}
 	// If the scope is unknown, the first request says why. A fake client may not know it at all.
-	if namespaced, err := s.client.IsObjectNamespaced(obj); err == nil && !namespaced {
-		ch.key.Namespace = ""
-	} else if err == nil && ch.key.Namespace == "" {
-		return nil, fmt.Errorf("%s has no namespace: set one", ch.identity)
+	namespaced, unknown := s.client.IsObjectNamespaced(obj)
+	switch {
+	case ch.Key.Name == "":
+		return nil, Stalled("Refused", "%s: the child has no name: set one, because an apply cannot use generateName", ch.identity)
+	case unknown == nil && !namespaced:
+		ch.Key.Namespace = ""
+	case unknown == nil && ch.Key.Namespace == "":
+		return nil, Stalled("Refused", "%s has no namespace: set one", ch.identity)
 	}
-	if err = s.check(ch); err == nil {
-		ch.intent, err = s.intentOf(ch, kind)
+	err = s.check(ch)
+	if err == nil {
+		err = s.setIntent(ch, kind)
 	}
 	if err != nil {
-		return nil, fmt.Errorf("%s: %w", ch.identity, err)
+		ch.invalid = Stalled("Refused", "%w", err)
 	}
 	return ch, nil
 }
 
 // check returns why an object cannot be in the set.
 func (s *set) check(ch *child) error {
-	switch namespace := s.owner.GetNamespace(); {
-	case ch.key.Name == "":
-		return errors.New("the child has no name: set one, because an apply cannot use generateName")
-	case !s.hasKind(ch.kind):
+	if problems := rest.IsValidPathSegmentName(ch.Key.Name); len(problems) > 0 {
+		return fmt.Errorf("the name %s", problems[0])
+	}
+	needsDelete := s.isElsewhere(ch.identity) && !ch.has(Retain)
+	switch {
+	case !slices.Contains(s.kinds, ch.Kind):
 		return errors.New("the kind would never be pruned: add an empty list of it to Children.Kinds")
 	case ch.object.GetResourceVersion() != "" || ch.object.GetUID() != "":
 		return errors.New("the object was read or applied before, so it has the fields of others: build a new one for each call")
-	case namespace != "" && ch.key.Namespace != namespace:
+	case s.isElsewhere(ch.identity) && !s.Anywhere:
 		return fmt.Errorf("an owner in namespace %q can own only objects in that namespace: put the child there, "+
-			"or write it with the client and delete it in keep.Finalizer", namespace)
+			"or set Children.Anywhere", s.owner.GetNamespace())
+	case needsDelete && len(s.owner.GetFinalizers()) == 0:
+		return errors.New("nothing would delete the child with its owner: call keep.Finalizer first, with Children.Delete as its clean-up")
 	}
-	return nil
+	return ch.rules.check(ch.Kind)
 }
 
-// intentOf returns what the program has set in a child, with the set's label and controller reference.
-func (s *set) intentOf(ch *child, kind schema.GroupVersionKind) (*unstructured.Unstructured, error) {
+// setIntent takes what the program has set in a child, and marks it as a child of the set.
+func (s *set) setIntent(ch *child, kind schema.GroupVersionKind) error {
 	content, err := treeOf(ch.object)
 	if err != nil {
-		return nil, err
+		return err
 	}
 	if apiutil.FormOf(ch.object) == apiutil.Unstructured {
 		dropNulls(content)
@@ -76,35 +90,42 @@ func (s *set) intentOf(ch *child, kind schema.GroupVersionKind) (*unstructured.U
 		dropUnset(reflect.ValueOf(ch.object), content)
 	}
 	delete(content, "status")
-	if ch.kind == (schema.GroupKind{Kind: "Secret"}) {
-		if err := moveStringData(content); err != nil {
-			return nil, err
-		}
+	ch.initial, err = initialPaths(ch, content)
+	if err != nil {
+		return err
 	}
-	intent := &unstructured.Unstructured{Object: content}
-	intent.SetGroupVersionKind(kind)
-	intent.SetNamespace(ch.key.Namespace)
-	if err := unstructured.SetNestedField(content, s.label, "metadata", "labels", setLabel); err != nil {
-		return nil, err
+	err = adaptBuiltIn(ch.Kind, content)
+	if err != nil {
+		return err
 	}
-	return intent, controllerutil.SetControllerReference(s.owner, intent, s.client.Scheme())
+	ch.intent = &unstructured.Unstructured{Object: content}
+	ch.intent.SetGroupVersionKind(kind)
+	ch.intent.SetNamespace(ch.Key.Namespace)
+	if ch.has(Replace) {
+		err = recordIntent(ch.intent)
+	}
+	if err != nil {
+		return err
+	}
+	return s.markIntent(ch)
 }
 
-// moveStringData does with a Secret's stringData what the server would do. Applied as it is, the field would own nothing
-// in data, so a dropped key would stay.
-func moveStringData(secret tree) error {
-	texts, _ := secret["stringData"].(tree)
-	for key, value := range texts {
-		text, ok := value.(string)
-		if !ok {
-			return fmt.Errorf("the value of %q in stringData is not a string", key)
-		}
-		if err := unstructured.SetNestedField(secret, base64.StdEncoding.EncodeToString([]byte(text)), "data", key); err != nil {
-			return err
-		}
-	}
-	if texts != nil {
-		delete(secret, "stringData")
-	}
-	return nil
+func (ch *child) isBeingDeleted() bool { return ch.object.GetDeletionTimestamp() != nil }
+
+// fill gives the caller's object the content of one that was read into blank.
+func (ch *child) fill(read client.Object) {
+	reflect.ValueOf(ch.object).Elem().Set(reflect.ValueOf(read).Elem())
+}
+
+func (ch *child) blank() client.Object {
+	return blank(ch.object, ch.intent.GroupVersionKind(), ch.Key)
+}
+
+// blank returns an object with the Go type of like that has only a kind and a name.
+func blank(like client.Object, kind schema.GroupVersionKind, key client.ObjectKey) client.Object {
+	obj := reflect.New(reflect.TypeOf(like).Elem()).Interface().(client.Object)
+	obj.GetObjectKind().SetGroupVersionKind(kind)
+	obj.SetNamespace(key.Namespace)
+	obj.SetName(key.Name)
+	return obj
 }

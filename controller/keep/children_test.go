@@ -123,7 +123,7 @@ func TestFailedApplyCanBeRepeated(t *testing.T) {
 		t.Errorf("the child has changed to %v", home)
 	}
 	check(pages.Apply(t.Context(), c, site, home))
-	if len(selector) != 1 || len(home.Labels) != 2 {
+	if len(selector) != 1 || len(home.Labels) != 3 {
 		t.Errorf("the caller's map is %v and the labels are %v; want a new label only in the latter", selector, home.Labels)
 	}
 }

@@ -16,19 +16,54 @@ import (
 	"github.com/wherry-dev/wherry/client"
 )
 
-// needsTakeOver reports whether an object is the owner's, but was never applied as part of the set.
-func (s *set) needsTakeOver(obj client.Object) bool {
-	return s.controls(obj) && obj.GetLabels()[setLabel] != s.label
+// takeOverEarlierFields is takeOverIfDue before an apply. A policy may refuse every write to the child as it is, even one that changes
+// only managedFields. The child is then applied first. It keeps its setLabel, which shows after a crash that the take-over is due.
+func (s *set) takeOverEarlierFields(ctx context.Context, ch *child, live client.Object) error {
+	err := s.takeOverIfDue(ctx, live)
+	if !isRefusal(err) || ch.has(Once) {
+		return stalledIfRefused(err)
+	}
+	body, err := s.bodyFor(ch, live)
+	if err != nil {
+		return err
+	}
+	labels := body.GetLabels()
+	delete(labels, setLabel)
+	if label, found := live.GetLabels()[setLabel]; found {
+		labels[setLabel] = label
+	}
+	body.SetLabels(labels)
+	err = s.sendBody(ctx, live, body, false)
+	if err == nil {
+		err = s.takeOverIfDue(ctx, live)
+	}
+	return stalledIfRefused(err)
 }
 
-// takeOver lets the next apply remove what the field owner has written in other ways.
-func (s *set) takeOver(ctx context.Context, live client.Object) error {
-	if err := s.disownLifecycle(live); err != nil {
+// takeOverIfDue takes over the earlier writes to an object that was never applied as part of the set, and an unfinished repair.
+func (s *set) takeOverIfDue(ctx context.Context, live client.Object) error {
+	label := live.GetLabels()[setLabel]
+	inOtherSet := s.controls(live) && label != s.label && label != retainedLabel
+	if label == "" || inOtherSet {
+		err := s.takeOver(ctx, live, s.FieldOwner)
+		if err != nil {
+			return err
+		}
+	}
+	if hasUnfinishedRepair(live) {
+		return s.takeOver(ctx, live, repairManager)
+	}
+	return nil
+}
+
+// takeOver lets the next apply remove what a field manager has written in other ways.
+func (s *set) takeOver(ctx context.Context, live client.Object, manager string) error {
+	if err := disownLifecycle(live, manager); err != nil {
 		return fmt.Errorf("read the fields of earlier writes: %w", err)
 	}
-	patch, err := csaupgrade.UpgradeManagedFieldsPatch(live, sets.New(s.fieldOwner), s.fieldOwner)
+	patch, err := csaupgrade.UpgradeManagedFieldsPatch(live, sets.New(manager), s.FieldOwner)
 	if patch != nil {
-		err = s.client.Patch(ctx, live, client.RawPatch(types.JSONPatchType, patch), client.FieldOwner(s.fieldOwner))
+		err = s.client.Patch(ctx, live, client.RawPatch(types.JSONPatchType, patch), client.FieldOwner(s.FieldOwner))
 	}
 	if err != nil {
 		return fmt.Errorf("take over the fields of earlier writes: %w", err)
@@ -38,10 +73,10 @@ func (s *set) takeOver(ctx context.Context, live client.Object) error {
 
 // disownLifecycle removes finalizers and owner references from the fields that would be taken over, so that they stay.
 // Other controllers may have written them under the same name, which is often "manager".
-func (s *set) disownLifecycle(live client.Object) error {
+func disownLifecycle(live client.Object, manager string) error {
 	entries := live.GetManagedFields()
 	for i, entry := range entries {
-		if entry.Manager != s.fieldOwner || entry.Operation != metav1.ManagedFieldsOperationUpdate || entry.FieldsV1 == nil {
+		if entry.Manager != manager || entry.Operation != metav1.ManagedFieldsOperationUpdate || entry.FieldsV1 == nil {
 			continue
 		}
 		var fields map[string]map[string]json.RawMessage

@@ -100,3 +100,18 @@ func markRemovals(before, after tree) {
 		}
 	}
 }
+
+// at returns the value at a path, or nil.
+func at(node any, path ...string) any {
+	for _, name := range path {
+		object, _ := node.(tree)
+		node = object[name]
+	}
+	return node
+}
+
+// textAt returns the string at a path, or "".
+func textAt(node any, path ...string) string {
+	text, _ := at(node, path...).(string)
+	return text
+}

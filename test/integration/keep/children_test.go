@@ -7,6 +7,7 @@ import (
 	"context"
 	"testing"
 
+	appsv1 "k8s.io/api/apps/v1"
 	corev1 "k8s.io/api/core/v1"
 	rbacv1 "k8s.io/api/rbac/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
@@ -114,19 +115,15 @@ func TestDesiredChildIsBeingDeleted(t *testing.T) {
 	f.equal(f.pages(), "page=new second=text")
 }
 
-// The steps of docs/children.md for a default that the server refuses beside a new value.
+// The server refuses its default for rollingUpdate beside the new strategy.
 func TestDefaultIsInTheWay(t *testing.T) {
 	f := newFixture(t)
 	old := deployment(f.site)
 	f.must(children.Apply(t.Context(), live, f.site, old))
-	recreate := func() error {
-		changed := deployment(f.site)
-		changed.Spec.Strategy.Type = "Recreate"
-		return children.Apply(t.Context(), live, f.site, changed)
-	}
-	f.wantError(recreate(), "remove it with a patch")
-	f.patch(old, `{"spec":{"strategy":{"type":"Recreate","rollingUpdate":null}}}`)
-	f.must(recreate())
+	changed := deployment(f.site)
+	changed.Spec.Strategy.Type = "Recreate"
+	f.must(children.Apply(t.Context(), live, f.site, changed))
+	f.equal(changed.Spec.Strategy, appsv1.DeploymentStrategy{Type: "Recreate"})
 }
 
 func TestOwnChildIsHidden(t *testing.T) {

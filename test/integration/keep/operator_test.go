@@ -88,7 +88,7 @@ func TestForeignObjectHasTheName(t *testing.T) {
 			f.operate(f.selecting(&corev1.ConfigMap{}, selector), noCleanUp)
 			f.eventually(f.conditions, stalled("NameTaken"))
 			f.equal(f.site.Status.Conditions[0].Message,
-				"ConfigMap "+f.ns+"/a-home: the object exists and is not controlled by Site a: delete it, or use another name")
+				"ConfigMap "+f.ns+"/a-home: the object exists and is not controlled by Site a: use another name, or give it a controller reference")
 			f.wantUnchanged(foreign)
 
 			f.must(live.Delete(t.Context(), foreign)) // no event reaches the Site, but the error is retried

@@ -1,0 +1,141 @@
+// SPDX-FileCopyrightText: The Wherry Authors
+// SPDX-License-Identifier: Apache-2.0
+
+package keep
+
+import (
+	"fmt"
+	"reflect"
+	"slices"
+	"strings"
+
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+	utiljson "k8s.io/apimachinery/pkg/util/json"
+
+	"github.com/wherry-dev/wherry/client"
+)
+
+const initialPrefix = "initial="
+
+// Initial sets a field only when the child is created. Later the field keeps the value that it has, whoever has set it. The path has
+// the names of the JSON fields, as in "spec.replicas" or "data.tls.key". It cannot lead into a list.
+func Initial(path string) Rule { return Rule(initialPrefix + path) }
+
+func isInitial(rule Rule) bool { return strings.HasPrefix(string(rule), initialPrefix) }
+
+// initialPaths returns the paths of a child's initial fields. A path that can match nothing is an error: the field would be set back
+// in silence.
+func initialPaths(ch *child, content tree) (paths [][]string, err error) {
+	for _, rule := range ch.rules {
+		text, found := strings.CutPrefix(string(rule), initialPrefix)
+		if !found {
+			continue
+		}
+		path := splitPath(text, content)
+		_, _, inList := unstructured.NestedFieldNoCopy(content, path...)
+		switch {
+		case inList != nil || strings.ContainsAny(text, "[]"):
+			return nil, fmt.Errorf("the path %q of Initial leads into a list or a value: name the whole list", text)
+		case slices.Contains(path, "") || !hasField(reflect.TypeOf(ch.object), path):
+			return nil, fmt.Errorf("the path %q of Initial names no field: use the names in the YAML, as in \"spec.replicas\"", text)
+		case !isContent(path):
+			return nil, fmt.Errorf("the path %q cannot be Initial: of the metadata, only single labels and annotations can", text)
+		}
+		if ch.Kind == secretKind && path[0] == "stringData" {
+			path[0] = "data" // where moveStringData puts it
+		}
+		paths = append(paths, path)
+	}
+	return paths, nil
+}
+
+// splitPath splits a path at its dots, except those in a last name that content has, such as the key "tls.key".
+func splitPath(text string, content tree) (path []string) {
+	for {
+		_, isName := content[text]
+		name, rest, more := strings.Cut(text, ".")
+		if isName || !more {
+			return append(path, text)
+		}
+		path = append(path, name)
+		content, _ = content[name].(tree)
+		text = rest
+	}
+}
+
+// isContent reports whether a path leaves alone what names an object, and what marks it as a child.
+func isContent(path []string) bool {
+	if path[0] != "metadata" {
+		return path[0] != "apiVersion" && path[0] != "kind"
+	}
+	return len(path) > 2 && (path[1] == "labels" || path[1] == "annotations")
+}
+
+// hasField reports whether the JSON of a Go type can have a path.
+func hasField(t reflect.Type, path []string) bool {
+	if t.Kind() == reflect.Pointer {
+		t = t.Elem()
+	}
+	if len(path) == 0 || t.Kind() == reflect.Map || encodesItself(t) {
+		return true
+	}
+	if t.Kind() != reflect.Struct {
+		return false
+	}
+	for field := range t.Fields() {
+		name, _, _ := strings.Cut(field.Tag.Get("json"), ",")
+		if name == path[0] {
+			return hasField(field.Type, path[1:])
+		}
+		if field.Anonymous && name == "" && hasField(field.Type, path) {
+			return true
+		}
+	}
+	return false
+}
+
+// withStoredValues returns a body whose initial fields have the values of current. It leaves out those that belong to others.
+func (s *set) withStoredValues(ch *child, body *unstructured.Unstructured, current client.Object) (*unstructured.Unstructured, error) {
+	if len(ch.initial) == 0 {
+		return body, nil
+	}
+	stored, err := treeOf(current)
+	if err != nil {
+		return nil, err
+	}
+	body = body.DeepCopy()
+	body.SetResourceVersion(current.GetResourceVersion()) // an outdated value would undo the work of an autoscaler
+	for _, path := range ch.initial {
+		unstructured.RemoveNestedField(body.Object, path...)
+		if value := at(stored, path...); value != nil && s.mayOwn(current, path) {
+			err = unstructured.SetNestedField(body.Object, value, path...)
+		}
+		if err != nil {
+			return nil, err
+		}
+	}
+	return body, nil
+}
+
+// mayOwn reports whether an apply that lacks a field might remove it.
+func (s *set) mayOwn(obj client.Object, path []string) bool {
+	entries := obj.GetManagedFields()
+	i := slices.IndexFunc(entries, func(e metav1.ManagedFieldsEntry) bool {
+		return e.Manager == s.FieldOwner && e.Operation == metav1.ManagedFieldsOperationApply && e.Subresource == ""
+	})
+	if i < 0 || entries[i].FieldsV1 == nil {
+		return true // a cache may strip the entries, and the first apply may replace an atomic parent
+	}
+	var fields tree
+	if utiljson.Unmarshal(entries[i].FieldsV1.GetRawBytes(), &fields) != nil {
+		return true
+	}
+	for _, name := range path {
+		if fields != nil && len(fields) == 0 {
+			return true // inside an atomic field
+		}
+		fields, _ = fields["f:"+name].(tree)
+	}
+	return fields != nil
+}

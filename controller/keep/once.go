@@ -1,0 +1,25 @@
+// SPDX-FileCopyrightText: The Wherry Authors
+// SPDX-License-Identifier: Apache-2.0
+
+package keep
+
+import (
+	"context"
+
+	"github.com/wherry-dev/wherry/client"
+)
+
+// Once creates a child if it is missing, and never changes its content. Apply fills the child with what exists. Use it for a
+// generated password: of several that are generated at once, exactly one is stored. Other children of the same call are built
+// before it is known which, so they must refer to the child and not copy from it.
+const Once Rule = "once"
+
+// leaveAsItIs takes the place of an apply to an existing child. It writes only the marks of a child, if they are missing.
+func (s *set) leaveAsItIs(ctx context.Context, ch *child, current client.Object) error {
+	err := s.mark(ctx, ch, current)
+	if err != nil {
+		return stalledIfRefused(err)
+	}
+	ch.fill(current)
+	return nil
+}

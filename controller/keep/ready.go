@@ -1,0 +1,149 @@
+// SPDX-FileCopyrightText: The Wherry Authors
+// SPDX-License-Identifier: Apache-2.0
+
+package keep
+
+import (
+	"cmp"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"reflect"
+	"strconv"
+	"strings"
+
+	"k8s.io/apimachinery/pkg/runtime/schema"
+
+	"github.com/wherry-dev/wherry/client"
+	"github.com/wherry-dev/wherry/client/apiutil"
+)
+
+// Ready returns nil if all objects are ready. Otherwise it returns Stalled with the reason ChildFailed for the first that has failed,
+// or else Waiting for the first that is not ready. The reason is then ChildNotReady or ChildDeleting. The message names the cause.
+// Ready sends no request: pass objects that Apply has filled, or that you have read.
+//
+// A Deployment, ReplicaSet, StatefulSet or DaemonSet must have rolled out, a Job must be complete, a Pod ready or complete, a CRD
+// established, and a load balancer must have an address. A claim need not be bound, because it may wait for its first pod. Other
+// kinds are judged by their observedGeneration, and by the conditions Stalled, Reconciling, and Ready or else Available. An object
+// that has none of these is ready, unless its Go type has conditions and it has not got any yet.
+func Ready(objects ...client.Object) error {
+	var waiting error
+	for _, obj := range objects {
+		obj, _ = unwrap(obj)
+		if apiutil.IsNil(obj) {
+			return errors.New("keep.Ready: an object is nil: leave it out of the arguments")
+		}
+		kind := kindOf(obj)
+		if obj.GetDeletionTimestamp() != nil {
+			waiting = cmp.Or(waiting, Waiting("ChildDeleting", "%s %s is being deleted", kind.Kind, obj.GetName()))
+			continue
+		}
+		v, err := judge(kind, obj)
+		switch {
+		case err != nil:
+			return fmt.Errorf("keep.Ready: %s %s: %w", kind.Kind, obj.GetName(), err)
+		case v.failed:
+			return Stalled("ChildFailed", "%s %s has failed: %s", kind.Kind, obj.GetName(), v.cause)
+		case v.cause != "" && waiting == nil:
+			waiting = Waiting("ChildNotReady", "%s %s is not ready: %s", kind.Kind, obj.GetName(), v.cause)
+		}
+	}
+	return waiting
+}
+
+// verdict says why an object is not ready. The zero value means that it is.
+type verdict struct {
+	cause  string
+	failed bool // waiting will not help
+}
+
+func failed(cause string) verdict { return verdict{cause: cause, failed: true} }
+
+func pending(format string, args ...any) verdict { return verdict{cause: fmt.Sprintf(format, args...)} }
+
+// kindOf returns the kind of an object without a scheme. A typed custom resource gets its Go package as its group.
+func kindOf(obj client.Object) schema.GroupKind {
+	if apiutil.FormOf(obj) != apiutil.Typed {
+		return obj.GetObjectKind().GroupVersionKind().GroupKind()
+	}
+	t := reflect.Indirect(reflect.ValueOf(obj)).Type()
+	kind := schema.GroupKind{Group: t.PkgPath(), Kind: t.Name()}
+	if rest, found := strings.CutPrefix(t.PkgPath(), "k8s.io/api/"); found {
+		group, _, _ := strings.Cut(rest, "/")
+		kind.Group = strings.TrimPrefix(group, "core")
+	} else if strings.HasPrefix(t.PkgPath(), "k8s.io/apiextensions-apiserver/") {
+		kind.Group = crdKind.Group
+	}
+	return kind
+}
+
+func judge(kind schema.GroupKind, obj client.Object) (verdict, error) {
+	if obj.GetResourceVersion() == "" {
+		return pending("it has not been applied"), nil
+	}
+	if apiutil.FormOf(obj) == apiutil.Metadata {
+		return verdict{}, errors.New("the object has only its metadata: read the whole object")
+	}
+	var p progress
+	err := decodeAs(obj, &p)
+	// A custom resource may use one of the names for something else. The other fields are decoded all the same.
+	if _, otherType := errors.AsType[*json.UnmarshalTypeError](err); err != nil && !otherType {
+		return verdict{}, err
+	}
+	seen, reported := p.observedGeneration()
+	isWorkload := kind.Group == "apps" && kind.Kind != "ControllerRevision"
+	if (reported || isWorkload) && seen < obj.GetGeneration() {
+		return pending("its controller has not seen the last change"), nil
+	}
+	if v, known := p.judgeBuiltIn(kind); known {
+		return v, nil
+	}
+	if len(p.Status.Conditions) == 0 && expectsConditions(obj) {
+		return pending("it has no conditions yet"), nil
+	}
+	return p.judgeConditions(), nil
+}
+
+// expectsConditions reports whether obj is a typed custom resource with conditions in its status.
+func expectsConditions(obj client.Object) bool {
+	value := reflect.Indirect(reflect.ValueOf(obj))
+	status, found := value.Type().FieldByName("Status")
+	if !found || strings.HasPrefix(value.Type().PkgPath(), "k8s.io/api/") {
+		return false
+	}
+	t := status.Type
+	if t.Kind() == reflect.Pointer {
+		t = t.Elem()
+	}
+	if t.Kind() != reflect.Struct {
+		return false
+	}
+	_, found = t.FieldByName("Conditions")
+	return found
+}
+
+// observedGeneration returns the generation that the status is about, if it says.
+func (p *progress) observedGeneration() (generation int64, reported bool) {
+	for _, number := range []json.RawMessage{p.Status.ObservedGeneration, p.condition(ready).ObservedGeneration} {
+		generation, err := strconv.ParseInt(string(number), 10, 64)
+		if err == nil {
+			return generation, true
+		}
+	}
+	return 0, false
+}
+
+// judgeConditions follows the conventions of kstatus. Older kinds have Available in the place of Ready.
+func (p *progress) judgeConditions() verdict {
+	for _, name := range []string{stalled, reconciling} {
+		if c := p.condition(name); c.isTrue() {
+			return verdict{cause: c.explain(), failed: name == stalled}
+		}
+	}
+	for _, name := range []string{ready, "Available"} {
+		if c := p.condition(name); c.Status != "" {
+			return c.required()
+		}
+	}
+	return verdict{}
+}

@@ -1,0 +1,83 @@
+// SPDX-FileCopyrightText: The Wherry Authors
+// SPDX-License-Identifier: Apache-2.0
+
+package keep
+
+import (
+	"context"
+	"fmt"
+	"slices"
+
+	"github.com/wherry-dev/wherry/client"
+)
+
+// Retain makes a child outlive its place in the set, and its owner: nothing deletes it. A later owner with the same kind and name
+// gets it back. The child has no owner reference, so TrackReads notices its changes, and Owns does not.
+const Retain Rule = "retain"
+
+// retainedLabel is the value of setLabel for retained children. No set has it, so none prunes them.
+const retainedLabel = "retained"
+
+// protect takes a child that has got the rule Retain out of the reach of pruning and of the garbage collector. It changes no content.
+func (s *set) protect(ctx context.Context, ch *child) error {
+	if !ch.has(Retain) || ch.invalid != nil {
+		return nil
+	}
+	cached, err := s.read(ctx, ch)
+	if err != nil || cached == nil || !s.isExposed(ch, cached) {
+		return err
+	}
+	err = s.protectLive(ctx, ch)
+	if isRefusal(err) {
+		return nil // a policy refuses the child as it is: dropReference tries again after the apply
+	}
+	return err
+}
+
+// protectLive is protect for the object that the server has.
+func (s *set) protectLive(ctx context.Context, ch *child) error {
+	live, err := s.readLive(ctx, ch)
+	if err != nil || live == nil || !s.isExposed(ch, live) {
+		return err
+	}
+	err = s.takeOverIfDue(ctx, live) // the new label would hide that it is due
+	if err != nil {
+		return err
+	}
+	return s.mark(ctx, ch, live)
+}
+
+// isExposed reports whether obj would be deleted with the owner.
+func (s *set) isExposed(ch *child, obj client.Object) bool {
+	hasReference := slices.ContainsFunc(obj.GetOwnerReferences(), s.isOwner)
+	return s.owns(ch.identity, obj) || hasReference && (s.mayWrite(ch, obj) || s.wasChild(ch, obj))
+}
+
+// dropReference removes the owner reference that the apply of a retained child has left, because somebody else has written it.
+func (s *set) dropReference(ctx context.Context, ch *child) error {
+	if !ch.has(Retain) {
+		return nil
+	}
+	return stalledIfRefused(s.mark(ctx, ch, ch.object))
+}
+
+// protectBeforeDeletion protects those of the children that have the rule Retain. It must succeed before any child is deleted.
+func (s *set) protectBeforeDeletion(ctx context.Context, children []client.Object) error {
+	for _, obj := range children {
+		if _, given := unwrap(obj); !given.has(Retain) {
+			continue
+		}
+		ch, err := s.newChild(obj)
+		if err != nil {
+			return err
+		}
+		err = ch.invalid
+		if err == nil {
+			err = s.protectLive(ctx, ch)
+		}
+		if err != nil {
+			return fmt.Errorf("%s: %w", ch.identity, stalledIfRefused(err))
+		}
+	}
+	return nil
+}
