@@ -6,6 +6,7 @@ package fault
 import (
 	"context"
 	"errors"
+	"fmt"
 	"maps"
 	"slices"
 	"time"
@@ -42,8 +43,9 @@ func (r *run) createAgain(ctx context.Context, c creation) error {
 	if err := objects.Delete(ctx, name, metav1.DeleteOptions{PropagationPolicy: new(metav1.DeletePropagationBackground)}); err != nil {
 		return errors.Join(errNotApplicable, err) // it is gone, or a webhook protects it
 	}
+	key := keyOf(c.resource, c.object.GetNamespace(), name)
 	for start, hurried := time.Now(), time.Now(); ; {
-		_, err := objects.Get(ctx, name, metav1.GetOptions{})
+		old, err := objects.Get(ctx, name, metav1.GetOptions{})
 		if apierrors.IsNotFound(err) {
 			break
 		}
@@ -65,11 +67,13 @@ func (r *run) createAgain(ctx context.Context, c creation) error {
 			hurried = time.Now()
 			r.process.manager.Load().hurry(a.planned, hurried.Add(r.timing.quiet))
 		}
+		stuck := stuckObject{key, old.GetFinalizers()}
 		if time.Since(start) > r.timing.horizon && len(slices.Concat(slices.Collect(maps.Values(r.steps.created))...)) > 1 {
-			return errNotApplicable // a finalizer may keep it while another object uses it
+			r.report.addHints([]string{fmt.Sprintf("in the plan %q, %s; that is right only if another object uses it", r.plan, stuck)})
+			return errNotApplicable
 		}
 		if time.Since(start) > r.limit {
-			return problemf("%s %s is not gone %s after it was deleted", c.resource, name, r.limit)
+			return problemf("%s for more than %s", stuck, r.limit)
 		}
 	}
 	object := c.object.DeepCopy()
@@ -79,8 +83,9 @@ func (r *run) createAgain(ctx context.Context, c creation) error {
 	if _, err := objects.Create(ctx, object, metav1.CreateOptions{}); err != nil {
 		return errors.Join(errNotApplicable, err) // it has what the server gave the old one, such as the selector of a Job
 	}
+	r.steps.times[key]++
 	r.traffic.releaseEvents(c.resource, false)
-	if err := r.pause(ctx); err != nil {
+	if _, err := r.pause(ctx); err != nil {
 		return err
 	}
 	return dependents.keep(ctx, false)

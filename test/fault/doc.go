@@ -24,9 +24,12 @@
 //     for one kind; events are lost and the watch has to list again, once also with
 //     those of the next step; the objects that the step created are deleted and created
 //     again, while what belonged to the old ones is still being deleted.
+//   - For each call to an outside system that goes through [Transport] or [Call]: the process
+//     ends before or after it; it fails with a timeout or 500 (done or not), or with 429; or
+//     it arrives late, after the controllers have tried again.
 //
-// All of them are made in the transport of the manager's rest.Config, so that the
-// controllers run unchanged. Reads are not disturbed.
+// The faults are made in the transport of the manager's rest.Config, so that the
+// controllers run unchanged. Reads from the API server are not disturbed.
 //
 // # Bugs
 //

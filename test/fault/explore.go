@@ -42,10 +42,12 @@ type exploration struct {
 
 	// Learned from the runs without a fault:
 	expected       *expectation
-	mentioned      []string     // resources whose objects are named in those that are compared
-	waitsWithError map[int]bool // steps after which a reconcile fails again and again
-	watches        int          // that a process opens when it starts
-	maxWrites      int          // in one step
+	mentioned      []string                // resources whose objects are named in those that are compared
+	waitsWithError map[int]bool            // steps after which a reconcile fails again and again
+	watches        int                     // that a process opens when it starts
+	maxWrites      int                     // in one step
+	usualWrites    int                     // in a whole run
+	usualEvents    map[int]map[string]bool // the resources that have events, by step
 }
 
 // options are what an exploration needs besides its scenario.
@@ -54,6 +56,7 @@ type options struct {
 	enough   int       // findings after which to stop; 0 for no limit
 	deadline time.Time // of the test; zero for none
 	say      func(line string)
+	skip     []string // in addition to those of the scenario
 }
 
 // Explore runs the scenario once for each fault at each place, and fails t for each
@@ -83,7 +86,7 @@ func Explore(t testing.TB, env *envtest.Environment, s Scenario) {
 	o := optionsOf(t)
 	if without := withoutControllers(env); slices.Contains(without, collector) || slices.Contains(without, "all") {
 		o.say("no objects are deleted and created again, because the server has no garbage collector; set WithoutControllers: []string{} in the Environment")
-		s.Skip = append(slices.Clone(s.Skip), createdAgain)
+		o.skip = []string{createdAgain}
 	}
 	r, err := explore(t.Context(), env, s, o)
 	if err != nil {
@@ -96,6 +99,11 @@ func Explore(t testing.TB, env *envtest.Environment, s Scenario) {
 		t.Errorf("fault: no time is left for %d plans; give go test a longer -timeout, or set Plans in the Scenario", r.untried)
 	}
 	t.Logf("fault: %s", r.summary())
+	if !testing.Verbose() && !t.Failed() { // the log of a test that passes is not shown
+		for _, hint := range r.hints {
+			o.say("hint: " + hint)
+		}
+	}
 }
 
 func optionsOf(t testing.TB) options {
@@ -145,7 +153,10 @@ func explore(ctx context.Context, env *envtest.Environment, s Scenario, o option
 		o.say("not compared, because polls change them all the time:\n" + list(restless))
 	}
 	var plans []plan
-	plans, r.skipped = s.choose(plansFor(first, second))
+	major, minor := plansFor(first, second)
+	r.addHints(unusedSkips(s.Skip, slices.Concat(major, minor)))
+	s.Skip = slices.Concat(s.Skip, o.skip)
+	plans, r.skipped = s.choose(major, minor)
 	if o.only != "" {
 		p, err := parsePlan(o.only)
 		if err != nil {
@@ -206,6 +217,10 @@ func (x *exploration) learn(ctx context.Context) (first, second *run, err error)
 	if first, err = x.run(ctx, plan{}, x.scenario.Settle); err != nil {
 		return nil, nil, err
 	}
+	if err := first.checkFinalizers(); err != nil {
+		return nil, nil, err
+	}
+	x.usualWrites, x.usualEvents = min(len(first.traffic.requests), minWrites), first.traffic.events
 	x.expected.written = first.resources()
 	for _, l := range first.listings {
 		x.mentioned = append(x.mentioned, l.mentioned(x.expected.written)...)

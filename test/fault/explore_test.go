@@ -23,6 +23,7 @@ import (
 )
 
 func TestExternalSystem(t *testing.T) {
+	t.Parallel()
 	var disks atomic.Int32
 	s := scenarioOf(requeuing(func(ctx context.Context, c client.Client, app *App) (time.Duration, error) {
 		if app.Status.Phase == "" {
@@ -37,7 +38,7 @@ func TestExternalSystem(t *testing.T) {
 		}
 		return nil
 	}
-	r, err := explore(t.Context(), env, s, options{only: serverError + firstStatus, say: silent})
+	r, err := explore(t.Context(), server(t), s, options{only: serverError + firstStatus, say: silent})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -46,7 +47,8 @@ func TestExternalSystem(t *testing.T) {
 	}
 }
 
-// TestPanicOfUnmanagedController also checks that the errors of two faults make one finding.
+// TestPanicOfUnmanagedController also checks that the errors of two faults make one finding. It is not parallel,
+// because all managers of the process would see the controller and its panic.
 func TestPanicOfUnmanagedController(t *testing.T) {
 	s := scenarioOf(func(mgr ctrl.Manager) error {
 		panics := reconcile.Func(func(ctx context.Context, req reconcile.Request) (reconcile.Result, error) {
@@ -63,7 +65,7 @@ func TestPanicOfUnmanagedController(t *testing.T) {
 		return errors.Join(c.Watch(source.Kind(mgr.GetCache(), &App{}, &handler.TypedEnqueueRequestForObject[*App]{})), mgr.Add(c))
 	})
 	s.Skip = []string{"* in step", "* #2", "process", "leader", "timeout", "conflict"} // all but 429 and 500
-	r, err := explore(t.Context(), env, s, options{say: silent})
+	r, err := explore(t.Context(), server(t), s, options{say: silent})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -73,16 +75,18 @@ func TestPanicOfUnmanagedController(t *testing.T) {
 }
 
 func TestNoTimeLeft(t *testing.T) {
-	r, err := explore(t.Context(), env, scenarioOf(childThenReady), options{deadline: time.Now(), say: silent})
+	t.Parallel()
+	r, err := explore(t.Context(), server(t), scenarioOf(childThenReady), options{deadline: time.Now(), say: silent})
 	if err != nil || r.plans > 0 || r.untried == 0 {
 		t.Errorf("got %+v, %v", r, err)
 	}
 }
 
 func TestIgnoreOfNoResource(t *testing.T) {
+	t.Parallel()
 	s := scenarioOf(childThenReady)
 	s.Ignore = []string{"secrets: .data", "*.apps", "status.message"}
-	if _, err := explore(t.Context(), env, s, options{say: silent}); err == nil || !strings.HasPrefix(err.Error(), `"status.message" in Ignore`) {
+	if _, err := explore(t.Context(), server(t), s, options{say: silent}); err == nil || !strings.HasPrefix(err.Error(), `"status.message" in Ignore`) {
 		t.Errorf("got %v", err)
 	}
 }

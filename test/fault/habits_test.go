@@ -171,12 +171,14 @@ func scenarioOf(setup func(ctrl.Manager) error, more ...Step) Scenario {
 }
 
 func TestHabits(t *testing.T) {
+	t.Parallel()
 	if testing.Short() {
 		t.Skip("each needs some seconds; TestDifferences has the comparisons")
 	}
 	for _, h := range habits {
 		t.Run(h.name, func(t *testing.T) {
-			r, err := explore(t.Context(), env, scenarioOf(h.setup, h.more...), options{only: h.plan, say: silent})
+			t.Parallel()
+			r, err := explore(t.Context(), server(t), scenarioOf(h.setup, h.more...), options{only: h.plan, say: silent})
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -193,13 +195,14 @@ func TestHabits(t *testing.T) {
 
 // TestDifferenceBeforeTheFault has a value that is the same in the first two runs by chance.
 func TestDifferenceBeforeTheFault(t *testing.T) {
+	t.Parallel()
 	runs := 0
 	s := scenarioOf(childThenReady, remove("one"))
 	s.Steps[0] = func(ctx context.Context, c client.Client) error {
 		runs++
 		return create("one", fmt.Sprint(runs > 2))(ctx, c)
 	}
-	r, err := explore(t.Context(), env, s, options{only: "process away: controllers in step 2", say: silent})
+	r, err := explore(t.Context(), server(t), s, options{only: "process away: controllers in step 2", say: silent})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -209,7 +212,8 @@ func TestDifferenceBeforeTheFault(t *testing.T) {
 }
 
 func TestErrorOfSetup(t *testing.T) {
-	_, err := explore(t.Context(), env, scenarioOf(func(ctrl.Manager) error { return errors.New("no index") }), options{say: silent})
+	t.Parallel()
+	_, err := explore(t.Context(), server(t), scenarioOf(func(ctrl.Manager) error { return errors.New("no index") }), options{say: silent})
 	if want := "without any fault: the Setup fails: no index"; err == nil || err.Error() != want {
 		t.Errorf("got %v, want %s", err, want)
 	}

@@ -16,13 +16,14 @@ import (
 )
 
 func TestHintAboutUnwatchedKind(t *testing.T) {
+	t.Parallel()
 	s := scenarioOf(requeuing(func(ctx context.Context, c client.Client, app *App) (time.Duration, error) {
 		if err := c.Get(ctx, client.ObjectKeyFromObject(app), &corev1.Secret{}); client.IgnoreNotFound(err) != nil {
 			return 0, err
 		}
 		return 0, setPhase(ctx, c, app, "Ready")
 	}))
-	r, err := explore(t.Context(), env, s, options{only: serverError + firstStatus, say: silent})
+	r, err := explore(t.Context(), server(t), s, options{only: serverError + firstStatus, say: silent})
 	if err != nil {
 		t.Fatal(err)
 	}

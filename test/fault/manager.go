@@ -34,19 +34,21 @@ type queue = workqueue.TypedRateLimitingInterface[reconcile.Request]
 type observedManager struct {
 	manager.Manager
 	hasWebhooks atomic.Bool
+	process     *process
+	traffic     *traffic
 
 	mu      sync.Mutex
 	queues  map[string][]queue // by the name of the controller
 	hinters []extension.Hinter
 }
 
-func (x *exploration) newManager(config *rest.Config) (*observedManager, error) {
-	options := x.scenario.Options
+func (r *run) newManager(p *process, config *rest.Config) (*observedManager, error) {
+	options := r.scenario.Options
 	options.Metrics.BindAddress = "0"
-	options.WebhookServer = x.newWebhookServer()
+	options.WebhookServer = r.newWebhookServer()
 	options.Controller.DebugPage = debugpage.New(func() debugpage.Process { return debugpage.Process{} })
 	mgr, err := manager.New(config, options)
-	return &observedManager{Manager: mgr, queues: map[string][]queue{}}, err
+	return &observedManager{Manager: mgr, process: p, traffic: r.traffic, queues: map[string][]queue{}}, err
 }
 
 // newWebhookServer returns a server for one process, because a server starts only once.

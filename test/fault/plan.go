@@ -35,6 +35,12 @@ const (
 
 var writeFaults = []string{endsBefore, endsAfter, leaderChanges, conflict, timeoutStored, timeoutUnsent, tooMany, serverError}
 
+// The faults that only a call to an outside system has. See callKind.faults for its others.
+const (
+	arrivesLate       = "late arrival of"
+	serverErrorStored = "500 after"
+)
+
 // The faults of a step.
 const (
 	processAway  = "process away:"
@@ -54,7 +60,7 @@ func (p plan) String() string { return p.fault + " " + p.place }
 
 // parsePlan reads what plan.String returned.
 func parsePlan(text string) (plan, error) {
-	for _, fault := range slices.Concat(writeFaults, stepFaults) {
+	for _, fault := range slices.Concat(writeFaults, stepFaults, []string{arrivesLate, serverErrorStored}) {
 		if place, ok := strings.CutPrefix(text, fault+" "); ok {
 			return plan{fault, place}, nil
 		}
@@ -73,8 +79,8 @@ func (p plan) inStep(step int) (fault, resource string) {
 }
 
 // faultOrder has the faults that find most bugs first.
-var faultOrder = []string{endsAfter, restarted, processAway, serverError, timeoutStored, createdAgain, conflict, eventsLate, leaderChanges,
-	endsBefore, eventsLost, stateSkipped, timeoutUnsent, tooMany}
+var faultOrder = []string{endsAfter, arrivesLate, restarted, processAway, serverError, timeoutStored, createdAgain, conflict, eventsLate,
+	leaderChanges, serverErrorStored, endsBefore, eventsLost, stateSkipped, timeoutUnsent, tooMany}
 
 // plansFor returns the plans for the places that two runs without a fault have in common, in
 // the order in which to try them. minor are those for writes that change nothing.
@@ -89,6 +95,10 @@ func plansFor(first, second *run) (major, minor []plan) {
 			continue
 		}
 		seen[effect] = true
+		if r.outside != nil {
+			major = append(major, r.callPlans()...)
+			continue
+		}
 		if !r.changed { // it does not matter whether it is stored, unless it is late
 			minor = append(minor, plan{serverError, r.String()}, plan{leaderChanges, r.String()})
 			continue
@@ -104,8 +114,24 @@ func plansFor(first, second *run) (major, minor []plan) {
 	return major, minor
 }
 
-// effect returns a text that is the same for a write and its repetitions in a step.
+// maxCalls is how many outside calls of one name get faults in a step. Polls may all differ, for example by a request ID.
+const maxCalls = 8
+
+func (r *request) callPlans() (plans []plan) {
+	if r.inStep > maxCalls {
+		return nil
+	}
+	for _, fault := range r.outside.kind.faults() {
+		plans = append(plans, plan{fault, r.String()})
+	}
+	return plans
+}
+
+// effect returns a text that is the same for a request and its repetitions in a step.
 func (r *request) effect() string {
+	if r.outside != nil {
+		return fmt.Sprint(r.step, r.name, r.answer, r.outside.content)
+	}
 	result := map[place]string{}
 	if object := (unstructured.Unstructured{}); object.UnmarshalJSON(r.result) == nil {
 		for key, objects := range new(naming).state(listing{r.resource: {object}}, []string{r.resource}) {
@@ -141,10 +167,23 @@ func (r *run) stepPlans() (plans []plan) {
 	return plans
 }
 
+// matches reports whether an entry of Skip names the plan.
+func (p plan) matches(entry string) bool { return wildcard(entry, "($|[ :])").MatchString(p.String()) }
+
+// unusedSkips returns a hint for each entry of Skip that names none of the plans.
+func unusedSkips(entries []string, plans []plan) (hints []string) {
+	for _, entry := range entries {
+		if !slices.ContainsFunc(plans, func(p plan) bool { return p.matches(entry) }) {
+			hints = append(hints, fmt.Sprintf("%q in Skip matches no plan; copy a plan from a report, or its first words", entry))
+		}
+	}
+	return hints
+}
+
 // choose applies Skip, Plans and Seed, and counts the plans that Skip leaves out.
 func (s Scenario) choose(major, minor []plan) (plans []plan, skipped int) {
 	skips := func(p plan) bool {
-		return slices.ContainsFunc(s.Skip, func(text string) bool { return wildcard(text, "($| )").MatchString(p.String()) })
+		return slices.ContainsFunc(s.Skip, func(text string) bool { return p.matches(text) })
 	}
 	for _, all := range [][]plan{major, minor} {
 		kept := slices.DeleteFunc(slices.Clone(all), skips)

@@ -58,12 +58,12 @@ func (r *run) startProcess(ctx context.Context) error {
 	return nil
 }
 
-func (x *exploration) runManager(p *process, config *rest.Config) error {
-	mgr, err := x.newManager(config)
+func (r *run) runManager(p *process, config *rest.Config) error {
+	mgr, err := r.newManager(p, config)
 	if err != nil {
 		return fmt.Errorf("the Options are wrong: %w", err)
 	}
-	if err := x.scenario.Setup(mgr); err != nil {
+	if err := r.scenario.Setup(mgr); err != nil {
 		return fmt.Errorf("the Setup fails: %w", err)
 	}
 	p.manager.Store(mgr)
@@ -129,6 +129,11 @@ func (r *run) observe(ctx context.Context) (activity, error) {
 // is not so by the deadline, the activity is busy.
 func (r *run) wait(ctx context.Context, quiet time.Duration, deadline time.Time) (activity, error) {
 	for {
+		if send := r.traffic.takeHeldCall(); send != nil {
+			if err := r.sendHeldCall(ctx, send); err != nil {
+				return activity{}, err
+			}
+		}
 		a, err := r.observe(ctx)
 		if r.traffic.quietFor() < quiet {
 			_, most := r.traffic.writes()

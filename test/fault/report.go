@@ -81,6 +81,9 @@ func (r *report) summary() string {
 func (f *finding) describe(test string) string {
 	var b strings.Builder
 	fmt.Fprintf(&b, "%s\n%s\n", f.plan, f.problem)
+	if f.plan.fault == createdAgain && strings.HasPrefix(f.problem.text, checkFails) {
+		b.WriteString("This plan creates an object twice. If Check counts creations, compare them with fault.TimesCreated.\n")
+	}
 	fmt.Fprintf(&b, "What the controllers wrote:\n%s", f.trace)
 	pattern := "^" + strings.ReplaceAll(test, "/", "$/^") + "$"
 	fmt.Fprintf(&b, "Run only this:\n    %s='%s' go test -count=1 -run '%s' .\n", planVariable, f.plan, pattern)
@@ -111,7 +114,7 @@ func ignoreLine(changes []change) string {
 // maxRequests is how many writes a report shows, around the fault.
 const maxRequests = 20
 
-// describe returns the writes of a run, by step, process and reconcile.
+// describe returns the writes and outside calls of a run, by step, process and reconcile.
 func (t *traffic) describe() string {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -123,6 +126,7 @@ func (t *traffic) describe() string {
 	shown := slices.DeleteFunc(slices.Clone(t.requests), func(r *request) bool {
 		return !r.changed && r.code == http.StatusOK && r.inStep > 1 && !hasFault(r)
 	})
+	shown = slices.CompactFunc(shown, func(a, b *request) bool { return a.outside != nil && a.effect() == b.effect() }) // polls
 	from := max(0, len(shown)-maxRequests)
 	if at := slices.IndexFunc(shown, hasFault); at >= 0 {
 		from = min(from, max(0, at-maxRequests/4))

@@ -145,22 +145,17 @@ func (r *run) doUnseen(ctx context.Context, resource string, lost bool, steps ..
 			return errNotApplicable
 		}
 	}
-	return r.pause(ctx)
-}
-
-const (
-	// minQuiet is how long the controllers must do nothing before the objects are compared.
-	minQuiet = 25 * time.Millisecond
-	// heldQuiet is the same while something is held back, and maxHeld how long it is at most.
-	heldQuiet, maxHeld = 100 * time.Millisecond, 500 * time.Millisecond
-)
-
-// pause lets the controllers react while something is held back. They may try again
-// and again what needs it.
-func (r *run) pause(ctx context.Context) error {
-	_, err := r.wait(ctx, heldQuiet, time.Now().Add(maxHeld))
+	for _, step := range steps {
+		if err := r.awaitEvents(ctx, step, resource); err != nil {
+			return err
+		}
+	}
+	_, err := r.pause(ctx)
 	return err
 }
+
+// minQuiet is how long the controllers must do nothing before the objects are compared.
+const minQuiet = 25 * time.Millisecond
 
 // do calls the function of a step.
 func (r *run) do(ctx context.Context, step int) error {

@@ -34,7 +34,7 @@ type Scenario struct {
 	Steps []Step
 
 	// Check returns an error if something is wrong after the last step. It is needed
-	// only for what is not in the API server.
+	// only for what is not in the API server. To count creations there, see TimesCreated.
 	Check func(ctx context.Context, c client.Client) error
 
 	// Settle is how long no object must change until a step counts as ended. Reconciles
@@ -59,7 +59,7 @@ type Scenario struct {
 	Ignore []string
 
 	// Skip names plans that are not tried, as reports do, or by their first words, such as
-	// "leader changes". A * stands for any text.
+	// "leader changes". A * stands for any text. An entry that matches no plan gets a hint.
 	Skip []string
 }
 

@@ -16,11 +16,12 @@ import (
 
 // The last step ends the errors, so without this check the test of a controller that does nothing would pass.
 func TestTypeThatTheSchemeLacks(t *testing.T) {
+	t.Parallel()
 	s := scenarioOf(func(mgr ctrl.Manager) error {
 		return forApps(mgr, func(ctx context.Context, c client.Client, _ *App) error { return c.List(ctx, &batchv1.JobList{}) })
 	})
 	s.Steps, s.Plans = []Step{create("a", "red"), remove("a")}, 1
-	if _, err := explore(t.Context(), env, s, options{say: silent}); err == nil || !strings.Contains(err.Error(), "Options.Scheme") {
+	if _, err := explore(t.Context(), server(t), s, options{say: silent}); err == nil || !strings.Contains(err.Error(), "Options.Scheme") {
 		t.Errorf("got %v, want the advice to add the type", err)
 	}
 }

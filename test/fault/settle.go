@@ -59,7 +59,7 @@ func (r *run) settle(ctx context.Context, m moment) error {
 		s.note(l, a)
 		wrong := r.judge(ctx, m, l, a)
 		switch right := wrong == nil && !r.isFirst() && !m.skipped; {
-		case right && r.traffic.faultIn(m.step) && len(a.planned) > 0 && s.hurried.IsZero(): // the next try may do the harm
+		case right && r.needsAnotherRun(m.step) && len(a.planned) > 0 && s.hurried.IsZero():
 			s.hurry(a, time.Time{})
 		case right || s.ended(l, a, wrong):
 			return r.conclude(ctx, m.step, l, a, wrong)
@@ -68,6 +68,12 @@ func (r *run) settle(ctx context.Context, m moment) error {
 		}
 		time.Sleep(min(time.Since(s.since)/4, 200*time.Millisecond))
 	}
+}
+
+// needsAnotherRun reports whether a step is not over although the objects are right: the next try after a fault may do the harm,
+// and only a poll notices a step that has changed nothing but an outside system.
+func (r *run) needsAnotherRun(step int) bool {
+	return r.traffic.faultIn(step) || step > 0 && len(r.steps.written[step]) == 0
 }
 
 func (s *settling) hurry(a activity, after time.Time) {
@@ -138,10 +144,8 @@ func (r *run) judge(ctx context.Context, m moment, l listing, a activity) *probl
 	if a.failing != "" && (isLast || !r.isFirst() && !r.waitsWithError[m.step]) {
 		return &problem{text: "a reconcile fails again and again: " + a.failing}
 	}
-	if isLast && r.scenario.Check != nil && !m.skipped {
-		if err := r.scenario.Check(ctx, r.steps.client); err != nil {
-			return &problem{text: "the check fails: " + err.Error()}
-		}
+	if isLast && !m.skipped {
+		return r.check(ctx)
 	}
 	return nil
 }

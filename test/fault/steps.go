@@ -21,6 +21,7 @@ type steps struct {
 	current int
 	written map[int]map[string]bool // resources, by step
 	created map[int][]creation
+	times   map[string]int // how often each object was created, by its key
 }
 
 // creation is an object that a step created, as it was then.
@@ -30,7 +31,7 @@ type creation struct {
 }
 
 func (x *exploration) newSteps() (*steps, error) {
-	s := &steps{written: map[int]map[string]bool{}, created: map[int][]creation{}}
+	s := &steps{written: map[int]map[string]bool{}, created: map[int][]creation{}, times: map[string]int{}}
 	config := rest.CopyConfig(x.config)
 	config.Wrap(func(next http.RoundTripper) http.RoundTripper { return &stepTransport{next, s} })
 	var err error
@@ -58,7 +59,7 @@ func (t *stepTransport) RoundTrip(req *http.Request) (*http.Response, error) {
 	s.created[s.current] = slices.DeleteFunc(s.created[s.current], func(c creation) bool {
 		return c.resource == about.resource && c.object.GetNamespace() == about.namespace && c.object.GetName() == about.name
 	})
-	if about.verb != "create" || about.subresource != "" || about.resource == "namespaces" {
+	if about.verb != "create" && about.verb != "apply" || about.subresource != "" {
 		return t.next.RoundTrip(req)
 	}
 	res, err := t.next.RoundTrip(withJSONAnswer(req))
@@ -75,7 +76,8 @@ func (t *stepTransport) RoundTrip(req *http.Request) (*http.Response, error) {
 	if err := object.UnmarshalJSON(body); err != nil {
 		return nil, err
 	}
-	if object.GetGenerateName() == "" {
+	s.times[keyOf(about.resource, object.GetNamespace(), object.GetName())]++
+	if about.verb == "create" && about.resource != "namespaces" && object.GetGenerateName() == "" {
 		s.created[s.current] = append(s.created[s.current], creation{about.resource, object})
 	}
 	return res, nil

@@ -39,6 +39,7 @@ type traffic struct {
 	metIn    int                         // in this step
 	version  int64                       // the highest resourceVersion that the controllers have seen
 	late     func(context.Context) error // the write that arrives late, nil if there is none
+	heldCall func(context.Context)       // the same for an outside call
 }
 
 func newTraffic(p plan) *traffic {
@@ -48,7 +49,7 @@ func newTraffic(p plan) *traffic {
 	}
 }
 
-// request is a write of the controllers.
+// request is a write of the controllers, or a call to a system outside the cluster.
 type request struct {
 	target
 	name      string // without a number
@@ -60,10 +61,11 @@ type request struct {
 	cause     string // of the reconcile
 	code      int    // of the answer, 0 if there was none
 	answer    string
-	locked    bool   // it can have a conflict
-	version   int64  // of traffic, when it was sent
-	changed   bool   // it changed an object
-	result    []byte // that object
+	locked    bool         // it can have a conflict
+	version   int64        // of traffic, when it was sent
+	changed   bool         // it changed an object
+	result    []byte       // that object
+	outside   *outsideCall // nil for a write
 }
 
 // String returns the name by which plans know the request. It counts within the step, because
@@ -80,8 +82,14 @@ func (t *traffic) begin(ctx context.Context, about target, process int, locked b
 	if about.subresource != "" {
 		resource += "/" + about.subresource
 	}
-	r := &request{target: about, step: t.step, process: process, locked: locked, version: t.version, reconcile: controller.ReconcileIDFromContext(ctx)}
+	r := &request{target: about, process: process, locked: locked, version: t.version}
 	r.name = strings.TrimSpace(about.verb + " " + resource + " " + about.object())
+	return r, t.add(ctx, r)
+}
+
+// add numbers a request that has a name, and returns the fault it gets. t.mu is locked.
+func (t *traffic) add(ctx context.Context, r *request) (fault string) {
+	r.step, r.reconcile = t.step, controller.ReconcileIDFromContext(ctx)
 	if causes, _ := controller.CausesFromContext(ctx); len(causes) > 0 {
 		r.cause = "it was " + causes[0].Event.String()
 		if causes[0].Object.Name != "" {
@@ -96,11 +104,11 @@ func (t *traffic) begin(ctx context.Context, about target, process int, locked b
 	t.open++
 	// A plan without a step counts from the start of the run.
 	if t.plan.place != r.String() && t.plan.place != fmt.Sprintf("%s #%d", r.name, r.number) {
-		return r, ""
+		return ""
 	}
 	t.met, t.metIn = true, t.step
 	t.touch()
-	return r, t.plan.fault
+	return t.plan.fault
 }
 
 // end notes the answer to a write.

@@ -18,6 +18,7 @@ import (
 	ctrl "github.com/wherry-dev/wherry"
 	"github.com/wherry-dev/wherry/client"
 	"github.com/wherry-dev/wherry/test/envtest"
+	"github.com/wherry-dev/wherry/test/internal/harness"
 	"github.com/wherry-dev/wherry/webhook"
 	"github.com/wherry-dev/wherry/webhook/admission"
 )
@@ -29,7 +30,7 @@ func TestWebhooksAndGarbage(t *testing.T) {
 	}
 	envtest.DefaultWithoutControllers = []string{"garbagecollector"}
 	defer func() { envtest.DefaultWithoutControllers = nil }()
-	own := &envtest.Environment{ControlPlaneStartTimeout: env.ControlPlaneStartTimeout, CRDs: []*apiextensionsv1.CustomResourceDefinition{appCRD()}}
+	own := &envtest.Environment{ControlPlaneStartTimeout: harness.StartLimit, CRDs: []*apiextensionsv1.CustomResourceDefinition{appCRD()}}
 	o := &own.WebhookInstallOptions
 	o.ValidatingWebhooks = []*admissionv1.ValidatingWebhookConfiguration{{
 		ObjectMeta: metav1.ObjectMeta{Name: "apps"},

@@ -1,0 +1,46 @@
+// SPDX-FileCopyrightText: The Wherry Authors
+// SPDX-License-Identifier: Apache-2.0
+
+package fault
+
+import (
+	"context"
+	"fmt"
+
+	"github.com/wherry-dev/wherry/client"
+)
+
+type stepsKey struct{}
+
+// TimesCreated returns how often an object of this kind and name has been created in the run. That is 1 for an object that one
+// step creates, but 2 in the plan that deletes it and creates it again. Compare it with what an outside system has counted.
+//
+// ctx must be the one that Check gets. With another one, or for a kind that the scheme lacks, TimesCreated panics.
+func TimesCreated(ctx context.Context, object client.Object) int {
+	s, ok := ctx.Value(stepsKey{}).(*steps)
+	if !ok {
+		panic("fault.TimesCreated needs the context that Check gets")
+	}
+	kind, err := s.client.GroupVersionKindFor(object)
+	if err != nil {
+		panic(fmt.Sprintf("fault.TimesCreated: %v", err))
+	}
+	mapping, err := s.client.RESTMapper().RESTMapping(kind.GroupKind())
+	if err != nil {
+		panic(fmt.Sprintf("fault.TimesCreated: %v", err))
+	}
+	return s.times[keyOf(mapping.Resource.GroupResource().String(), object.GetNamespace(), object.GetName())]
+}
+
+// check calls the Check of the scenario, if it has one.
+func (r *run) check(ctx context.Context) *problem {
+	if r.scenario.Check == nil {
+		return nil
+	}
+	if err := r.scenario.Check(context.WithValue(ctx, stepsKey{}, r.steps), r.steps.client); err != nil {
+		return &problem{text: checkFails + err.Error()}
+	}
+	return nil
+}
+
+const checkFails = "the check fails: "
