@@ -61,9 +61,9 @@ type object struct {
 	suspect int // runs in a row that can be a loop
 }
 
-// notable ranks the objects to keep: those that run, then those that have failed.
+// notable ranks the objects to keep: those that run, then those that have failed or wait.
 func (o *object) notable() (n int) {
-	count(&n, o.running || len(o.runs) > 0 && o.runs[len(o.runs)-1].Error != "")
+	count(&n, o.running || len(o.runs) > 0 && cmp.Or(o.runs[len(o.runs)-1].Error, o.runs[len(o.runs)-1].Waiting) != "")
 	count(&n, o.running)
 	return n
 }

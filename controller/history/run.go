@@ -17,6 +17,7 @@ import (
 
 	"github.com/wherry-dev/wherry/client"
 	"github.com/wherry-dev/wherry/controller/priorityqueue"
+	"github.com/wherry-dev/wherry/internal/extension"
 	"github.com/wherry-dev/wherry/manager/debugpage"
 )
 
@@ -49,7 +50,10 @@ type effect struct {
 	created, deleted bool
 }
 
-var _ client.WriteObserver = (*Run)(nil)
+var (
+	_ client.WriteObserver   = (*Run)(nil)
+	_ extension.WaitObserver = (*Run)(nil)
+)
 
 // ObserveWrite implements client.WriteObserver.
 func (r *Run) ObserveWrite(w client.Write) func(client.Outcome) {
@@ -84,7 +88,19 @@ func (r *Run) ObserveWrite(w client.Write) func(client.Outcome) {
 			r.effects = append(r.effects, e)
 		}
 		r.conflict = r.conflict || apierrors.IsConflict(o.Err)
-		r.addWrite(debugpage.Write{Verb: string(w.Verb), Kind: e.kind, SubResource: w.SubResource, Object: e.name, Error: reasonOf(o.Err), Count: 1})
+		r.addWrite(debugpage.Write{
+			Verb: string(w.Verb), Kind: e.kind, SubResource: w.SubResource, Object: e.name, Error: reasonOf(o.Err), Count: 1,
+			Created: e.created && w.Verb != client.VerbCreate,
+		})
+	}
+}
+
+// ObserveWait notes what the object waits for. keep.Status calls it.
+func (r *Run) ObserveWait(reason, message string) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if !r.ended {
+		r.record.Waiting = clip(reason+": "+message, maxError)
 	}
 }
 
@@ -107,7 +123,7 @@ func (r *Run) addWrite(w debugpage.Write) {
 	alike := 0
 	for i := range r.record.Writes {
 		same := &r.record.Writes[i]
-		if same.Verb != w.Verb || same.Kind != w.Kind || same.SubResource != w.SubResource || same.Error != w.Error {
+		if same.Verb != w.Verb || same.Kind != w.Kind || same.SubResource != w.SubResource || same.Error != w.Error || same.Created != w.Created {
 			continue
 		}
 		if same.Object == w.Object {
@@ -145,7 +161,7 @@ func (r *Run) end(now time.Time, outcome string, requeueAfter time.Duration, err
 		if len(text) > maxError { // a wrapped error ends with its cause
 			text = text[:maxError/2-len("…")] + "…" + text[len(text)-maxError/2:]
 		}
-		r.record.Error = clip(text, maxError)
+		r.record.Error, r.record.Waiting = clip(text, maxError), ""
 	case requeueAfter > 0:
 		r.record.Result = "requeue after " + requeueAfter.String()
 	case outcome == "success":

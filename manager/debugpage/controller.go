@@ -40,6 +40,9 @@ type Run struct {
 	Error  string          `json:"error,omitempty"`
 	Count  int             `json:"count"`
 	Last   time.Time       `json:"last"` // when the last of them started
+
+	// Waiting has the reason and the message of a keep.Waiting, such as "SecretMissing: Secret db does not exist".
+	Waiting string `json:"waiting,omitempty"`
 }
 
 // Cause is an event that caused a run, or several alike.
@@ -61,9 +64,11 @@ type Write struct {
 	Object      string `json:"object,omitempty"` // empty for the rest, if there are many
 	Error       string `json:"error,omitempty"`
 	Count       int    `json:"count"`
+	Created     bool   `json:"created,omitempty"` // by an apply
 }
 
 // Like reports whether two runs had the same causes, writes and result.
 func (r *Run) Like(other *Run) bool {
-	return r.Result == other.Result && r.Error == other.Error && reflect.DeepEqual(r.Causes, other.Causes) && reflect.DeepEqual(r.Writes, other.Writes)
+	return r.Result == other.Result && r.Error == other.Error && r.Waiting == other.Waiting &&
+		reflect.DeepEqual(r.Causes, other.Causes) && reflect.DeepEqual(r.Writes, other.Writes)
 }

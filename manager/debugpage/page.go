@@ -134,7 +134,7 @@ func (p *Page) find(req *http.Request) (data any, view *document, err error) {
 		}
 		for _, o := range c.Objects {
 			if o.Name == name {
-				return o, o.view(now, c.Name), nil
+				return o, o.view(now, c.Name, q), nil
 			}
 		}
 		return nil, nil, fmt.Errorf("controller %s has no record of %q: it has not reconciled it since the start, or has reconciled many others since", c.Name, name)

@@ -26,7 +26,7 @@ const (
 )
 
 func (o *Overview) view(now time.Time, q query) *document {
-	d := &document{title: "Controllers", updated: now, query: q, sections: []section{o.problems(now, q)}}
+	d := &document{title: "Controllers", updated: now, query: q, sections: o.summary(now, q)}
 	if l := o.Leader; l != nil {
 		who := "another process, " + cmp.Or(l.Identity, "not known yet")
 		if l.Self {
@@ -46,7 +46,7 @@ func (o *Overview) view(now time.Time, q query) *document {
 
 func (c *Controller) view(now time.Time, q query) *document {
 	alone := Overview{Controllers: []Controller{*c}}
-	return &document{title: "Controller " + c.Name, up: Path, updated: now, query: q, sections: []section{alone.problems(now, q), c.section(now, q, false)}}
+	return &document{title: "Controller " + c.Name, up: Path, updated: now, query: q, sections: append(alone.summary(now, q), c.section(now, q, false))}
 }
 
 // section shows a controller and its objects; if short is set, only the first ones.
@@ -114,6 +114,8 @@ func (o *Object) row(now time.Time, sort string) row {
 		r.rank += 2e9
 	case sort == "" && r.problem:
 		r.rank += 1e9
+	case sort == "" && o.waiting() != "":
+		r.rank += 5e8
 	}
 	return r
 }
@@ -133,38 +135,11 @@ func (o *Object) state(now time.Time) string {
 	case !o.RunningSince.IsZero():
 		return "running for " + rounded(now.Sub(o.RunningSince))
 	case o.NextRun.After(now):
-		return strings.TrimPrefix(o.failed()+", next run in "+duration.HumanDuration(o.NextRun.Sub(now)), ", ")
+		return strings.TrimPrefix(cmp.Or(o.failed(), o.waitingState())+", next run in "+duration.HumanDuration(o.NextRun.Sub(now)), ", ")
 	case !o.NextRun.IsZero():
 		return "waits for a worker"
 	}
-	return o.failed()
-}
-
-func (o *Object) view(now time.Time, controller string) *document {
-	s := section{facts: []string{"State: " + cmp.Or(o.state(now), "no run is planned") + "."}, columns: []column{
-		{"Started", 12, ""}, {"Took", 6, ""}, {"Cause", 36, ""}, {"Wrote", 24, ""}, {"Result", 14, ""},
-	}}
-	if o.Loop != "" {
-		s.facts = []string{"! In a loop: " + o.Loop}
-	}
-	for _, r := range slices.Backward(o.Runs) {
-		var causes, writes []string
-		for _, c := range joined(r.Causes, o.Name) {
-			causes = append(causes, c.text(o.Name))
-		}
-		for _, w := range r.Writes {
-			writes = append(writes, plain(w.text(o.Name)))
-		}
-		shown := row{id: fmt.Sprint(r.Start.UnixNano()), problem: r.Error != "", cells: []string{clock(now, r.Start), rounded(r.Took.Duration), strings.Join(causes, "\n"), strings.Join(writes, "\n"), r.Result}}
-		if r.Error != "" {
-			shown.notes = strings.Split(r.Error, "\n")
-		}
-		if r.Count > 1 {
-			shown.notes = append(shown.notes, fmt.Sprintf("and %d more runs like this one, the last at %s", r.Count-1, clock(now, r.Last)))
-		}
-		s.rows = append(s.rows, shown)
-	}
-	return &document{title: controller + " " + o.Name, up: escaped(Path + controller), updated: now, sections: []section{s}}
+	return cmp.Or(o.failed(), o.waitingState())
 }
 
 // joined makes one cause of single events that differ only in their objects.
@@ -206,7 +181,11 @@ func (c *Cause) text(object string) string {
 
 func (w *Write) text(object string) string {
 	kind := strings.TrimSuffix(w.Kind+"/"+w.SubResource, "/")
-	return strings.TrimSuffix(w.Verb+" "+named(kind, w.Object, object)+": "+w.Error, ": ") + times(w.Count)
+	out := strings.TrimSuffix(w.Verb+" "+named(kind, w.Object, object)+": "+w.Error, ": ")
+	if w.Created {
+		out += " (created)"
+	}
+	return out + times(w.Count)
 }
 
 // named returns kind and name. It leaves out what is the same for the object on

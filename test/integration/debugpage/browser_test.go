@@ -136,8 +136,11 @@ document.querySelector('iframe').onload=e=>{
 
 func TestPageInBrowser(t *testing.T) {
 	browser, err := exec.LookPath("chromium")
-	if err != nil {
+	if err != nil && testing.Short() {
 		t.Skip("chromium is not installed: the debug page is not tested in a browser")
+	}
+	if err != nil {
+		t.Fatalf("install chromium, or run the short form of the tests: %v", err)
 	}
 	address := start(t)
 	for begun := time.Now(); !strings.Contains(get(t, address), "in a loop"); time.Sleep(time.Second) {
