@@ -6,13 +6,11 @@ package operatortest
 import (
 	"cmp"
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"strings"
 	"testing"
 
-	"k8s.io/apimachinery/pkg/api/meta"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/client-go/rest"
@@ -96,24 +94,25 @@ func (o *Operator) Eventually(t testing.TB, check func() error) {
 // WaitForCondition reads obj until a condition, such as "Ready", is true and not of an older generation. It fails as Eventually does.
 func (o *Operator) WaitForCondition(t testing.TB, obj client.Object, conditionType string) {
 	t.Helper()
-	o.Eventually(t, func() error {
-		if err := o.Get(t.Context(), client.ObjectKeyFromObject(obj), obj); err != nil {
-			return err
-		}
-		text, err := json.Marshal(obj)
-		if err != nil {
-			return err
-		}
-		var fields struct {
-			Status struct{ Conditions []metav1.Condition }
-		}
-		if err := json.Unmarshal(text, &fields); err != nil {
-			return err
-		}
-		c := meta.FindStatusCondition(fields.Status.Conditions, conditionType)
-		if c == nil || c.Status != metav1.ConditionTrue || c.ObservedGeneration != 0 && c.ObservedGeneration < obj.GetGeneration() {
-			return fmt.Errorf("%s is not %s in generation %d: %+v", obj.GetName(), conditionType, obj.GetGeneration(), fields.Status)
-		}
-		return nil
+	o.waitForStatus(t, obj, "is not "+conditionType, func(c metav1.Condition) bool {
+		return c.Type == conditionType && c.Status == metav1.ConditionTrue
 	})
+}
+
+// WaitForReason reads obj until one of its conditions has a reason, such as that of a keep.Waiting, and is not of an older
+// generation. It fails as Eventually does.
+func (o *Operator) WaitForReason(t testing.TB, obj client.Object, reason string) {
+	t.Helper()
+	o.waitForStatus(t, obj, "has no reason "+reason, func(c metav1.Condition) bool { return c.Reason == reason })
+}
+
+// WaitUntilGone reads obj until it does not exist. It fails as Eventually does, and then names the finalizers that are left.
+func (o *Operator) WaitUntilGone(t testing.TB, obj client.Object) {
+	t.Helper()
+	o.Eventually(t, func() error { return checkGone(t.Context(), o.Client, obj) })
+}
+
+func (o *Operator) waitForStatus(t testing.TB, obj client.Object, complaint string, wanted func(metav1.Condition) bool) {
+	t.Helper()
+	o.Eventually(t, func() error { return checkConditions(t.Context(), o.Client, obj, complaint, wanted) })
 }
