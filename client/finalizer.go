@@ -20,7 +20,7 @@ import (
 const maxFinalizerAttempts = 5
 
 // AddFinalizer adds a finalizer to obj on the server and updates obj from the response. If obj already has the
-// finalizer, it does nothing.
+// finalizer, it does nothing. In a reconciler, prefer Finalizer of package controller/keep, which also runs the clean-up.
 //
 // The patch contains only the list of finalizers, with obj's resourceVersion as a precondition, so finalizers
 // that others add at the same time are not lost. After a conflict, the object is read again with reader (or

@@ -11,7 +11,8 @@ import (
 
 // AddFinalizer adds a finalizer to the object in memory and reports whether the
 // object changed. To write a single finalizer to the server without overwriting
-// others, use client.AddFinalizer and client.RemoveFinalizer.
+// others, use client.AddFinalizer and client.RemoveFinalizer. In a reconciler, prefer
+// Finalizer of package controller/keep, which also runs the clean-up.
 func AddFinalizer(o client.Object, finalizer string) (finalizersUpdated bool) {
 	have := o.GetFinalizers()
 	if slices.Contains(have, finalizer) {

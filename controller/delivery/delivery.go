@@ -23,6 +23,7 @@ import (
 	"github.com/wherry-dev/wherry/controller/predicate"
 	"github.com/wherry-dev/wherry/controller/priorityqueue"
 	"github.com/wherry-dev/wherry/controller/recovery"
+	"github.com/wherry-dev/wherry/internal/extension"
 )
 
 // Delivery is the event handler that a source adds to an informer. It passes
@@ -63,10 +64,15 @@ func New[object any, request comparable](
 }
 
 // ReadsMetadataOnly implements cacheapi.MetadataHandler. It is true for For and
-// Owns without predicates: their handlers read only metadata, so the cache need
-// not decode the whole object.
+// Owns without a user's predicates: their handlers read only metadata, so the cache
+// need not decode the whole object.
 func (d *Delivery[object, request]) ReadsMetadataOnly() bool {
-	return len(d.predicates) == 0 && handler.ReadsMetadataOnly(d.handler) && reflect.TypeFor[object]() == reflect.TypeFor[client.Object]()
+	for _, p := range d.predicates {
+		if _, ok := p.(extension.MetadataPredicate); !ok {
+			return false
+		}
+	}
+	return handler.ReadsMetadataOnly(d.handler) && reflect.TypeFor[object]() == reflect.TypeFor[client.Object]()
 }
 
 // OnAdd implements ResourceEventHandler.

@@ -22,6 +22,8 @@ import (
 // cleanUp may run several times, and also if nothing was created. It may return Waiting or Stalled, and it may apply
 // children, such as a Job. While it waits, Status has it called again every 10 seconds, unless the result has a RequeueAfter.
 //
+// If cleanUp needs credentials from the namespace of obj, see FinalizerUsing.
+//
 // In obj, only the finalizers and the resourceVersion change, so a status that is not written yet stays.
 func Finalizer(ctx context.Context, c client.Client, obj client.Object, name string, cleanUp func() error) (done bool, err error) {
 	if apiutil.IsNil(obj) || name == "" || cleanUp == nil {

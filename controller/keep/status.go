@@ -19,7 +19,9 @@ import (
 	"github.com/wherry-dev/wherry/client"
 	"github.com/wherry-dev/wherry/controller"
 	"github.com/wherry-dev/wherry/controller/internal/applied"
+	"github.com/wherry-dev/wherry/controller/internal/ownstatus"
 	"github.com/wherry-dev/wherry/controller/reconcile"
+	"github.com/wherry-dev/wherry/internal/extension"
 )
 
 // writeTimeout limits the write of a status, which the deadline of the reconcile does not.
@@ -43,7 +45,7 @@ const writeTimeout = 30 * time.Second
 //
 // If only the messages of conditions change, in one reconcile after the other, they are written with growing pauses of up
 // to a minute. Status then sets RequeueAfter, unless the error is retried anyway. So a message with a request ID in it
-// causes no loop.
+// causes no loop. With builder.IgnoreOwnStatus there are no pauses, because the write starts no reconcile.
 func Status[T client.Object](
 	ctx context.Context, c client.Client, obj T, work func(context.Context, T) (reconcile.Result, error),
 ) (reconcile.Result, error) {
@@ -76,8 +78,11 @@ func withStatus(ctx context.Context, c client.Client, obj client.Object, work fu
 	if gone || isStopping(ctx) {
 		return result, err
 	}
-	cleanUpWaits := deleting && err == nil && now.condition == reconciling
-	if cleanUpWaits && result.RequeueAfter <= 0 {
+	waits := err == nil && now.condition == reconciling
+	if observer, ok := ctx.Value(client.WriteObserverKey{}).(extension.WaitObserver); ok && waits {
+		observer.ObserveWait(now.reason, now.message)
+	}
+	if waits && deleting && result.RequeueAfter <= 0 {
 		result = requeueWithin(result, cleanUpPoll)
 	}
 	if now != (state{}) {
@@ -143,23 +148,18 @@ func writeStatus(reconcileCtx context.Context, c client.Client, obj client.Objec
 	if err != nil {
 		return 0, err
 	}
-	changed := !reflect.DeepEqual(before, after)
-	if !changed || !reflect.DeepEqual(withoutMessages(before), withoutMessages(after)) {
+	changed, filter := !reflect.DeepEqual(before, after), ownstatus.FromContext(ctx)
+	onlyMessages := changed && reflect.DeepEqual(withoutMessages(before), withoutMessages(after))
+	if !onlyMessages || filter != nil { // with the filter, a write starts no reconcile, so there is no loop to slow down
 		messages.forget(obj)
 	} else if pause := messages.admit(obj); pause > 0 {
 		return pause, nil
 	}
-	if !changed {
+	// An outdated object only seems unchanged. Its write has a conflict, which brings another reconcile.
+	if !changed && !filter.IsOutdated(obj) {
 		return 0, nil
 	}
-	// The patch has the whole status, because a required field that is zero may not be stored yet. The version keeps the
-	// conditions that others have written since.
-	markRemovals(before, after)
-	patch, err := json.Marshal(tree{"metadata": tree{"resourceVersion": obj.GetResourceVersion()}, "status": after})
-	if err == nil {
-		err = patchStatus(ctx, c, obj, patch)
-	}
-	if err != nil {
+	if err := sendStatus(ctx, c, obj, before, after); client.IgnoreNotFound(err) != nil {
 		return 0, fmt.Errorf("write the status: %w", err)
 	}
 	return 0, nil
@@ -194,14 +194,24 @@ func storedStatus(ctx context.Context, c client.Client, obj client.Object) (tree
 	return statusTreeOf(stored)
 }
 
-func patchStatus(ctx context.Context, c client.Client, obj client.Object, patch []byte) error {
-	err := c.Status().Patch(ctx, obj, client.RawPatch(types.MergePatchType, patch))
+// sendStatus replaces the stored status, before, with after. The error is NotFound only if the object is gone.
+func sendStatus(ctx context.Context, c client.Client, obj client.Object, before, after tree) error {
+	// The patch has the whole status, because a required field that is zero may not be stored yet. The version keeps the
+	// conditions that others have written since.
+	markRemovals(before, after)
+	patch, err := json.Marshal(tree{"metadata": tree{"resourceVersion": obj.GetResourceVersion()}, "status": after})
+	if err != nil {
+		return err
+	}
+	end := ownstatus.FromContext(ctx).Begin(obj)
+	err = c.Status().Patch(ctx, obj, client.RawPatch(types.MergePatchType, patch))
+	end()
 	if !apierrors.IsNotFound(err) {
 		return err
 	}
 	// The server gives the same answer for a missing object and a missing subresource.
 	if apierrors.IsNotFound(readLive(ctx, c, blank(obj, schema.GroupVersionKind{}, client.ObjectKeyFromObject(obj)))) {
-		return nil
+		return err
 	}
 	return fmt.Errorf("%s: unless the object was just deleted, its kind has no status subresource: "+
 		"add one to the CRD, or call WithStatusSubresource for a fake client", err.Error()) // wrapped, IgnoreNotFound would hide it

@@ -1,0 +1,160 @@
+// SPDX-FileCopyrightText: The Wherry Authors
+// SPDX-License-Identifier: Apache-2.0
+
+package keep
+
+import (
+	"context"
+	"crypto/sha256"
+	"errors"
+	"fmt"
+
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/runtime/schema"
+
+	"github.com/wherry-dev/wherry/client"
+	"github.com/wherry-dev/wherry/client/apiutil"
+	"github.com/wherry-dev/wherry/client/log"
+	"github.com/wherry-dev/wherry/controller/controllerutil"
+)
+
+// FinalizerUsing is Finalizer for a clean-up that needs another object, such as a Secret with credentials. used has the namespace
+// and the name of that object. FinalizerUsing reads it into used, before it calls cleanUp and before it returns done as false.
+//
+// The used object gets a finalizer too, which it loses when cleanUp has succeeded. So it outlasts obj, even if their namespace is
+// deleted. If obj comes to use another object of that kind and namespace, the earlier one loses the finalizer. This needs the
+// permissions get, list and patch.
+//
+// While the used object does not exist, the error is Waiting, with a reason such as SecretMissing. If obj is deleted then, cleanUp
+// is not called, and the log says so: unless somebody has removed that finalizer, there is nothing to clean up.
+func FinalizerUsing(
+	ctx context.Context, c client.Client, obj client.Object, name string, used client.Object, cleanUp func() error,
+) (done bool, err error) {
+	if apiutil.IsNil(obj) || apiutil.IsNil(used) || cleanUp == nil {
+		return true, errors.New("keep.FinalizerUsing needs an object, the object that it uses, and a function that cleans up")
+	}
+	h, err := newHold(c, obj, name, used)
+	if err != nil {
+		return true, fmt.Errorf("keep.FinalizerUsing: %w", err)
+	}
+	// obj gets its finalizer first and loses it last, so somebody is always there to release the used object.
+	done, err = Finalizer(ctx, c, obj, name, func() error { return h.finish(ctx, cleanUp) })
+	if done {
+		return true, err
+	}
+	err = h.take(ctx)
+	return err != nil, err
+}
+
+// hold keeps an object for one user.
+type hold struct {
+	client    client.Client
+	used      client.Object
+	kind      schema.GroupVersionKind // of used
+	finalizer string
+}
+
+// maxUserName keeps the part of a finalizer after its slash within 63 characters.
+const maxUserName = 45
+
+func newHold(c client.Client, user client.Object, name string, used client.Object) (*hold, error) {
+	userKind, err := c.GroupVersionKindFor(user)
+	if err != nil {
+		return nil, err
+	}
+	kind, err := c.GroupVersionKindFor(used)
+	if err != nil {
+		return nil, err
+	}
+	// The UID is left out, because a backup restores the finalizer but not the UID.
+	sum := sha256.Sum256(fmt.Appendf(nil, "%s %s %s", name, userKind.GroupKind(), client.ObjectKeyFromObject(user)))
+	return &hold{c, used, kind, fmt.Sprintf("wherry.dev/used-by-%.*s-%x", maxUserName, user.GetName(), sum[:4])}, nil
+}
+
+// take reads the used object, and gives it the finalizer.
+func (h *hold) take(ctx context.Context) error {
+	kind, key := h.kind.Kind, client.ObjectKeyFromObject(h.used)
+	if key.Name == "" {
+		return Stalled(kind+"Missing", "the name of the %s is empty", kind)
+	}
+	err := h.client.Get(ctx, key, h.used)
+	switch {
+	case apierrors.IsNotFound(err):
+		return Waiting(kind+"Missing", "%s %s does not exist", kind, key.Name)
+	case err != nil || controllerutil.ContainsFinalizer(h.used, h.finalizer):
+		return err
+	case h.used.GetDeletionTimestamp() != nil:
+		return Waiting(kind+"Missing", "%s %s is being deleted", kind, key.Name)
+	}
+	// Only a reconcile that finds the finalizer missing looks for the earlier object, so that comes first.
+	held, err := h.list(ctx)
+	if err != nil {
+		return err
+	}
+	if err := h.release(ctx, held); err != nil {
+		return err
+	}
+	if err := client.AddFinalizer(ctx, h.client, nil, h.used, h.finalizer); err != nil {
+		return fmt.Errorf("add a finalizer to %s %s: %w", kind, key.Name, err)
+	}
+	return nil
+}
+
+// finish calls cleanUp if there is an object for it to use, and then releases that.
+func (h *hold) finish(ctx context.Context, cleanUp func() error) error {
+	held, err := h.list(ctx)
+	if err != nil {
+		return err
+	}
+	found, err := h.read(ctx, h.used.GetName())
+	if err == nil && !found && len(held) > 0 { // the reference was changed to one that does not exist
+		found, err = h.read(ctx, held[0].GetName())
+	}
+	if err != nil {
+		return err
+	}
+	if !found {
+		log.FromContext(ctx).Info("Skipped the clean-up, because what it uses does not exist", "kind", h.kind.Kind, "used", h.used.GetName())
+		return nil
+	}
+	if err := cleanUp(); err != nil {
+		return err
+	}
+	return h.release(ctx, append(held, h.used))
+}
+
+// read fills the used object with the one of this name. It asks the server, because a wrong "not found" would skip the clean-up.
+func (h *hold) read(ctx context.Context, name string) (found bool, err error) {
+	if name == "" {
+		return false, nil
+	}
+	h.used.SetName(name)
+	err = readLive(ctx, h.client, h.used)
+	return err == nil, client.IgnoreNotFound(err)
+}
+
+// list returns the objects that have the finalizer, apart from one that is the used object.
+func (h *hold) list(ctx context.Context) (held []client.Object, err error) {
+	var all metav1.PartialObjectMetadataList
+	all.SetGroupVersionKind(h.kind.GroupVersion().WithKind(h.kind.Kind + "List"))
+	if err := h.client.List(ctx, &all, client.InNamespace(h.used.GetNamespace())); err != nil {
+		return nil, fmt.Errorf("look for a %s that was used earlier: %w", h.kind.Kind, err)
+	}
+	for i := range all.Items {
+		if item := &all.Items[i]; item.Name != h.used.GetName() && controllerutil.ContainsFinalizer(item, h.finalizer) {
+			item.SetGroupVersionKind(h.kind)
+			held = append(held, item)
+		}
+	}
+	return held, nil
+}
+
+func (h *hold) release(ctx context.Context, held []client.Object) error {
+	for _, obj := range held {
+		if err := client.RemoveFinalizer(ctx, h.client, nil, obj, h.finalizer); err != nil {
+			return fmt.Errorf("remove a finalizer from %s %s: %w", h.kind.Kind, obj.GetName(), err)
+		}
+	}
+	return nil
+}
