@@ -57,7 +57,7 @@ bin/operator:
 	@go -C test/release build -o $(CURDIR)/bin/operator ./operator
 
 # BEFORE_LONG=1 leaves out the packages that make test-long runs in full.
-test: ours.mod ## The tests that find most, of every module (5 to 16 minutes on 2 cores once the API server is built); PKG=./cache RUN=TestName for some.
+test: ours.mod ## The tests that find most, of every module, unless they have passed since the last change; PKG=./cache RUN=TestName for some.
 	@cd test && go run ./suite $(if $(BEFORE_LONG),-before-long) -run '$(value RUN)' $(PKG)
 
 test-long: ours.mod ## The packages that have a long form or need the race detector, and those that make test leaves out. CI runs both.
@@ -70,8 +70,8 @@ test-stock: ## Test on stock kube-apiserver and etcd: those in the folder WHERRY
 	@cd test && go run ./stock -run '$(value RUN)' $(PKG)
 
 .PHONY: test-shipping
-test-shipping: ## Install a new project with kubectl and with helm (both in PATH, and openssl), and try kubebuilder's commands on it.
-	go -C cmd/wherry test -count=1 -timeout 30m ./internal/scaffold -run TestShipping -shipping
+test-shipping: ## Install a new project with kubectl and with helm, and try kubebuilder's commands on it.
+	go -C test/release test -count=1 -timeout 30m -run TestShipping . -kubebuilder
 
 # Deprecated: use make test-all with PKG.
 .PHONY: test-root test-store test-test test-server test-bench test-compat test-examples test-operator test-release

@@ -1,9 +1,9 @@
 // SPDX-FileCopyrightText: The Wherry Authors
 // SPDX-License-Identifier: Apache-2.0
 
-// Command suite runs the tests of all modules. It prints the output of go test, and the name of the running test if there is no
-// output for some time; in a terminal, that is one line that is updated. At the end, it prints the failed tests and the command to
-// run each of them alone.
+// Command suite runs the tests of all modules, several packages at once. It prints the output of go test, and the name of a running
+// test if there is no output for some time; in a terminal, that is one line that is updated. At the end, it prints the time of each
+// package, and the command to run each failed test alone.
 //
 //	suite                      the short form of the tests, as in make test
 //	suite -long                long forms, the race detector and the remaining packages, as in make test-long
@@ -13,4 +13,8 @@
 //	                           only these packages, such as ./cache
 //
 // With -n, it prints the plan and runs nothing. The table in table.go says how each package is tested.
+//
+// The short form leaves out a package that has passed before with the same code, files, settings and API server. A package whose
+// tests may run a program or read another folder runs again after any change in the checkout. With a flag for another form, only the
+// root module's results are reused.
 package main

@@ -65,7 +65,7 @@ func runSuite(ctx context.Context, m mode, pattern string, packages []string, dr
 		return nil
 	}
 	if len(packages) == 0 {
-		fmt.Println(m.announcement, "The API server is built first if it is not there: 5 to 16 minutes more.")
+		fmt.Println(m.announcement, "The API server is built first if it is not there.")
 	}
 	out := progress.New(os.Stdout)
 	defer out.Clear()
@@ -77,18 +77,24 @@ func runSuite(ctx context.Context, m mode, pattern string, packages []string, dr
 		return err
 	}
 	begun := time.Now()
+	jobs := jobsOf(root, steps)
+	if m.reuse {
+		if err := setInputs(ctx, root, server, jobs); err != nil {
+			return err
+		}
+	}
 	r := newReport(out, m.all)
 	if out.Terminal() {
 		r.silence, r.stderr = 0, out
 	}
-	for _, s := range steps {
-		if err := s.run(ctx, root, pattern, r); err != nil {
-			return err
-		}
+	p := &pool{root: root, pattern: pattern, report: r}
+	if len(jobs) > 1 {
+		p.compile(ctx, steps)
 	}
+	err = p.run(ctx, jobs)
 	r.summarize(time.Since(begun))
-	if len(r.failures) > 0 {
+	if err == nil && len(r.failures) > 0 {
 		return errFailed
 	}
-	return nil
+	return err
 }

@@ -8,6 +8,7 @@ type mode struct {
 	runs         func(group) bool // selects the groups of a whole run
 	race         func(group) bool
 	all          bool   // without -short
+	reuse        bool   // results outside the root module count again while their inputs are the same
 	vet          string // the value of go test -vet
 	announcement string // what a whole run does and how long it takes
 }
@@ -15,11 +16,12 @@ type mode struct {
 // CI vets in make lint, so only fullMode does it here.
 var (
 	shortMode = mode{
-		runs: func(g group) bool { return g.in&inTest != 0 },
-		race: func(group) bool { return false },
-		vet:  "off",
+		runs:  func(g group) bool { return g.in&inTest != 0 },
+		race:  func(group) bool { return false },
+		reuse: true,
+		vet:   "off",
 
-		announcement: "Running the short form of the tests: 5 to 16 minutes on 2 cores; make test-all runs everything.",
+		announcement: "Running the short form of the tests that have not passed since the last change; make test-all runs everything.",
 	}
 	beforeLongMode = mode{
 		runs: func(g group) bool { return g.in == inTest },

@@ -15,7 +15,7 @@ import (
 	"strings"
 )
 
-// plan returns the calls of go test for a mode. Patterns such as ./cache or ./client/... select packages, relative to the root of the
+// plan returns the steps of a mode. Patterns such as ./cache or ./client/... select packages, relative to the root of the
 // repository. Without patterns, the plan is a whole run.
 func plan(root string, m mode, patterns []string) ([]step, error) {
 	members, err := groupMembers(root)
@@ -47,8 +47,7 @@ func plan(root string, m mode, patterns []string) ([]step, error) {
 	return steps, nil
 }
 
-// addPackage adds a package to the last step if that has the same module and flags, so that they run in parallel. Otherwise it
-// adds a step.
+// addPackage adds a package to the last step if that has the same module and flags. Otherwise it adds a step.
 func addPackage(steps []step, m mode, g group, folder string) []step {
 	name, flags := g.name, append([]string{"-vet=" + m.vet}, g.flags...)
 	if m.race(g) {

@@ -144,7 +144,7 @@ func TestPlanOfNamedPackages(t *testing.T) {
 		}
 		got := ""
 		for _, s := range steps {
-			flags := slices.DeleteFunc(s.flags, func(f string) bool { return f == "-p=4" || strings.HasPrefix(f, "-vet=") })
+			flags := slices.DeleteFunc(s.flags, func(f string) bool { return strings.HasPrefix(f, "-vet=") })
 			got += strings.Join(slices.Concat([]string{s.dir}, flags, s.packages), " ") + ";"
 		}
 		if got != c.want {

@@ -23,10 +23,15 @@ type event struct {
 	ImportPath string // of a package that does not compile
 	Test       string
 	Output     string
+
+	job *job
 }
 
 // testID identifies a test or a subtest. Without Test, it identifies the package.
-type testID struct{ Package, Test string }
+type testID struct {
+	job           *job // two jobs may test one package
+	Package, Test string
+}
 
 // report prints the output of go test as without -json, and collects the failures.
 type report struct {
@@ -38,17 +43,23 @@ type report struct {
 	output   map[testID][]string  // of tests that are still running
 	running  map[testID]time.Time // start times
 	failures []string             // the command for each failed test
+	failed   map[*job]bool
+	outcomes []outcome
+	cached   int // packages whose earlier result was reused
 	passed   int
 	skipped  int
 }
 
 func newReport(out io.Writer, all bool) *report {
-	return &report{out: out, stderr: os.Stderr, silence: 10 * time.Second, all: all, output: map[testID][]string{}, running: map[testID]time.Time{}}
+	return &report{
+		out: out, stderr: os.Stderr, silence: 10 * time.Second, printed: time.Now(), all: all,
+		output: map[testID][]string{}, running: map[testID]time.Time{}, failed: map[*job]bool{},
+	}
 }
 
-// add processes an event of a step.
-func (r *report) add(s step, e event) {
-	id := testID{e.Package, e.Test}
+// add processes an event of a job.
+func (r *report) add(e event) {
+	id := testID{e.job, e.Package, e.Test}
 	switch e.Action {
 	case "start", "run":
 		r.running[id] = time.Now()
@@ -60,18 +71,21 @@ func (r *report) add(s step, e event) {
 		} else if e.Output != "PASS\n" {
 			r.printf("%s", e.Output)
 		}
+		if e.Test == "" && strings.Contains(e.Output, "\t(cached)") {
+			r.cached++
+		}
 	case "pass", "skip", "fail":
-		r.end(s, id, e.Action)
+		r.end(id, e.Action)
 	}
 }
 
 // end processes the result of a test or package.
-func (r *report) end(s step, id testID, result string) {
+func (r *report) end(id testID, result string) {
 	defer delete(r.running, id)
 	defer delete(r.output, id)
 	switch {
 	case id.Test == "" && result == "fail":
-		r.endPackage(s, id)
+		r.endPackage(id)
 	case id.Test == "":
 	case result == "pass":
 		r.passed++
@@ -80,31 +94,32 @@ func (r *report) end(s step, id testID, result string) {
 		r.printOutput(id)
 	default:
 		r.printOutput(id)
-		r.fail(s, id)
+		r.fail(id)
 	}
 }
 
 // endPackage processes the end of a failed package. Tests that were running at a panic or timeout have no result of their own.
-func (r *report) endPackage(s step, id testID) {
+func (r *report) endPackage(id testID) {
+	r.failed[id.job] = true
 	tests := slices.SortedFunc(maps.Keys(r.running), func(a, b testID) int { return cmp.Compare(a.Test, b.Test) })
 	for _, t := range tests {
-		if t.Package == id.Package && t.Test != "" {
-			r.end(s, t, "fail")
+		if t.job == id.job && t.Package == id.Package && t.Test != "" {
+			r.end(t, "fail")
 		}
 	}
-	named := func(command string) bool { return strings.Contains(command, "PKG="+s.folder(id.Package)+" ") }
+	named := func(command string) bool { return strings.Contains(command, "PKG="+id.job.folder(id.Package)+" ") }
 	if !slices.ContainsFunc(r.failures, named) {
-		r.fail(s, id)
+		r.fail(id)
 	}
 }
 
 // fail records how to run a failed test alone.
-func (r *report) fail(s step, id testID) {
+func (r *report) fail(id testID) {
 	target := "test"
 	if r.all {
 		target = "test-all"
 	}
-	command := fmt.Sprintf("make %s PKG=%s ", target, s.folder(id.Package))
+	command := fmt.Sprintf("make %s PKG=%s ", target, id.job.folder(id.Package))
 	if id.Test != "" {
 		// The failed subtests were already recorded, and are more specific.
 		for _, failed := range r.failures {
@@ -131,28 +146,47 @@ func (r *report) printOutput(id testID) {
 	}
 }
 
-// printRunning prints what is running if there was no output for some time.
-func (r *report) printRunning(s step) {
+// progress prints what is going on if there was no output for some time.
+func (r *report) progress(text string) {
+	if time.Since(r.printed) >= r.silence {
+		r.printf("%s%s\n", progress.Prefix, text)
+	}
+}
+
+// activity says what a job is doing.
+func (r *report) activity(j *job) string {
 	var latest testID
 	for id, since := range r.running {
 		// The test that started last is the innermost one.
-		if latest.Package == "" || since.After(r.running[latest]) {
+		if id.job == j && (latest.job == nil || since.After(r.running[latest])) {
 			latest = id
 		}
 	}
 	switch {
-	case latest.Package == "":
-		r.printf(progress.Prefix+"building the tests of %s\n", s.name)
+	case latest.job == nil:
+		return "building the tests of " + j.title()
 	case latest.Test == "":
-		r.printf(progress.Prefix+"running the tests of %s\n", s.folder(latest.Package))
-	default:
-		r.printf(progress.Prefix+"running %s of %s for %s\n", latest.Test, s.folder(latest.Package), time.Since(r.running[latest]).Round(time.Second))
+		return "running the tests of " + j.folder(latest.Package)
+	}
+	return fmt.Sprintf("running %s of %s for %s", latest.Test, j.folder(latest.Package), time.Since(r.running[latest]).Round(time.Second))
+}
+
+// printTimes prints the times of the jobs, the slowest first.
+func (r *report) printTimes() {
+	slices.SortStableFunc(r.outcomes, func(a, b outcome) int { return cmp.Compare(b.wall, a.wall) })
+	r.printf("\n%7s %7s\n", "seconds", "of CPU")
+	for _, o := range r.outcomes {
+		r.printf("%7.0f %7.0f  %s\n", o.wall.Seconds(), o.cpu.Seconds(), o.job.title())
 	}
 }
 
 // summarize prints the result of the whole run, with the failures at the end.
 func (r *report) summarize(took time.Duration) {
+	r.printTimes()
 	r.printf("\n%d tests and cases passed, %d skipped, in %s.\n", r.passed, r.skipped, took.Round(time.Second))
+	if r.cached > 0 {
+		r.printf("Packages that were unchanged since they last passed: %d. To run them again: go clean -testcache\n", r.cached)
+	}
 	if len(r.failures) == 0 {
 		return
 	}

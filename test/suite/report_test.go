@@ -33,15 +33,15 @@ func TestReport(t *testing.T) {
 	}
 	var out bytes.Buffer
 	r := newReport(&out, false)
-	s := step{name: "Sample", dir: "sample", packages: everything}
-	if err := s.run(context.Background(), dir, "", r); err != nil {
+	jobs := jobsOf(dir, []step{{dir: "sample", packages: []string{"./good", "./bad", "./panics", "./broken"}}})
+	if err := (&pool{root: dir, report: r}).run(context.Background(), jobs); err != nil {
 		t.Fatal(err)
 	}
 	r.summarize(0)
 	text := out.String()
 	for _, want := range []string{
 		"ok  \tgithub.com/wherry-dev/wherry/sample/good", "it is wrong", "with a reason", "panic: help", "cannot use \"text\"",
-		"3 tests and cases passed, 1 skipped", "3 failed",
+		"3 tests and cases passed, 1 skipped", "3 failed", "seconds  of CPU", "  ./sample/good\n",
 		"make test PKG=./sample/bad RUN='^TestBad$/^two$/^3$'\n", "make test PKG=./sample/broken\n", "make test PKG=./sample/panics RUN='^TestPanics$'\n",
 	} {
 		if !strings.Contains(text, want) {

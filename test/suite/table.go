@@ -7,7 +7,7 @@ package main
 type group struct {
 	name     string
 	dir      string   // the module's folder, relative to the root of the repository
-	packages []string // patterns as for go test, the slowest first
+	packages []string // patterns as for go test
 	in       targets
 	race     bool     // with the race detector, except in make test, where it would compile client-go again
 	flags    []string // for go test
@@ -29,11 +29,11 @@ const (
 var table = []group{
 	{name: "Root module", dir: ".", packages: everything, in: inTest | inLong, race: true},
 
-	{name: "envtest and sequential integration tests", dir: "test", in: inTest, flags: waiting, packages: []string{"./envtest",
+	{name: "envtest and sequential integration tests", dir: "test", in: inTest, packages: []string{"./envtest",
 		"./integration/cluster", "./integration/examples", "./integration/tenants", "./integration/conformance", "./integration/client"}},
-	{name: "Concurrent integration tests", dir: "test", in: inTest | inLong, race: true, flags: waiting, packages: []string{"./fault",
+	{name: "Concurrent integration tests", dir: "test", in: inTest | inLong, race: true, packages: []string{"./fault",
 		"./integration/replicaset", "./integration/manager", "./integration/cache", "./integration/..."}},
-	{name: "Tools and rules of the repository", dir: "test", packages: everything, in: inTest, flags: waiting},
+	{name: "Tools and rules of the repository", dir: "test", packages: everything, in: inTest},
 
 	{name: "Storage engine", dir: "test/apiserver", packages: []string{"./storage/file"}, in: inTest | inLong},
 	{name: "Parts of the API server", dir: "test/apiserver", packages: []string{"./facade", "./identity", "./nodes", "./private"}, in: inTest},
@@ -50,8 +50,8 @@ var table = []group{
 	{name: "Tracing with OpenTelemetry", dir: "examples/tracing", packages: everything, in: inLong},
 
 	{name: "Behaviour cases on Wherry", dir: "test/bench", packages: []string{"./behaviour"}, in: inTest, flags: onWherry, again: true},
-	{name: "Scenarios for stock servers", dir: "test/bench", packages: []string{"./stock"}, in: inStock, flags: waiting},
-	{name: "Behaviour cases on controller-runtime, and both libraries side by side", dir: "test/bench", packages: everything, in: inLong, flags: waiting},
+	{name: "Scenarios for stock servers", dir: "test/bench", packages: []string{"./stock"}, in: inStock},
+	{name: "Behaviour cases on controller-runtime, and both libraries side by side", dir: "test/bench", packages: everything, in: inLong},
 
 	{name: "Import paths of controller-runtime", dir: "compat", packages: everything, in: inTest},
 	{name: "Released API", dir: "test/apiparity", packages: []string{"./released"}, in: inLong},
@@ -60,11 +60,22 @@ var table = []group{
 	{name: "Releases", dir: "test/release", packages: everything, in: inTest | inLong},
 }
 
+// slowest are the packages that start first, so that none of them runs alone at the end. "." is the whole root module.
+var slowest = []string{
+	"test/release", "test/fault", ".", "cmd/wherry/internal/scaffold", "test/apiserver/program", "test/bench/behaviour", "test/envtest",
+	"test/integration/replicaset", "test/integration/cluster", "test/integration/manager", "test/integration/cache",
+	"test/integration/examples", "examples/operator/test/e2e", "test/operatortest/internal/rehearsal",
+}
+
+// exclusive has sets of packages that must not run beside each other.
+var exclusive = [][]string{
+	{"test/integration/examples", "test/bench", "test/bench/programs/operator"}, // their programs listen on fixed ports
+	{"test/release", "test/operatortest/internal/chart"},                        // both install helm
+}
+
 var (
 	// everything matches all packages of a module.
 	everything = []string{"./..."}
-	// waiting runs the tests of more packages in parallel than there are processors, because they often wait for servers.
-	waiting = []string{"-p=4"}
 	// onWherry builds the bench module with Wherry instead of controller-runtime. The Makefile writes the file.
 	onWherry = []string{"-mod=mod", "-modfile=../../bin/ours.mod"}
 )

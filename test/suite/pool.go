@@ -1,0 +1,92 @@
+// SPDX-FileCopyrightText: The Wherry Authors
+// SPDX-License-Identifier: Apache-2.0
+
+package main
+
+import (
+	"context"
+	"errors"
+	"runtime"
+	"slices"
+	"time"
+)
+
+// pool runs jobs side by side.
+type pool struct {
+	root    string
+	pattern string // selects tests
+	report  *report
+}
+
+// jobsAtOnce is more than a small machine has processors, because tests often wait for servers.
+var jobsAtOnce = max(4, runtime.GOMAXPROCS(0)/2)
+
+// compile compiles the steps, one after the other.
+func (p *pool) compile(ctx context.Context, steps []step) {
+	tick := time.NewTicker(time.Second)
+	defer tick.Stop()
+	begun := time.Now()
+	for _, s := range steps {
+		done := make(chan struct{})
+		go func() {
+			defer close(done)
+			s.compile(ctx, p.root)
+		}()
+		for compiling := true; compiling; {
+			select {
+			case <-done:
+				compiling = false
+			case <-tick.C:
+				p.report.progress("compiling the tests in " + s.dir)
+			}
+		}
+	}
+	p.report.printf("Compiling took %s.\n", time.Since(begun).Round(time.Second))
+}
+
+// run runs the jobs in their order, and reports their events. It returns an error if go test failed although no test did.
+func (p *pool) run(ctx context.Context, jobs []*job) error {
+	events, outcomes := make(chan event), make(chan outcome)
+	tick := time.NewTicker(time.Second)
+	defer tick.Stop()
+	waiting := slices.Clone(jobs)
+	var running []*job
+	var errs []error
+	for {
+		next := nextJob(waiting, running)
+		if next >= 0 && ctx.Err() == nil {
+			j := waiting[next]
+			waiting = slices.Delete(waiting, next, next+1)
+			running = append(running, j)
+			go func() { outcomes <- j.run(ctx, p, events) }()
+			continue
+		}
+		if len(running) == 0 {
+			break
+		}
+		select {
+		case e := <-events:
+			p.report.add(e)
+		case o := <-outcomes:
+			running = slices.DeleteFunc(running, func(j *job) bool { return j == o.job })
+			p.report.outcomes = append(p.report.outcomes, o)
+			if !p.report.failed[o.job] {
+				errs = append(errs, o.err)
+			}
+		case <-tick.C:
+			p.report.progress(p.report.activity(running[0]))
+		}
+	}
+	if ctx.Err() != nil {
+		return errors.New("interrupted")
+	}
+	return errors.Join(errs...)
+}
+
+// nextJob returns the index of the first waiting job that can start now, or -1.
+func nextJob(waiting, running []*job) int {
+	if len(running) >= jobsAtOnce {
+		return -1
+	}
+	return slices.IndexFunc(waiting, func(j *job) bool { return !slices.ContainsFunc(running, j.excludes) })
+}
