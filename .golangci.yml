@@ -2,14 +2,24 @@
 version: "2"
 linters:
   default: standard
+  enable: [lll]
+  settings:
+    lll:
+      line-length: 140
+      tab-width: 1
   exclusions:
     rules:
       # Deprecated code and its tests may use deprecated names.
       - path: deprecated(_test)?\.go$
         text: SA1019
+      # A marker cannot be continued on another line.
+      - linters: [lll]
+        source: ^\s*// \+kubebuilder
 issues:
   max-issues-per-linter: 0
   max-same-issues: 0
+  # A long line in an older file must not hide another finding on it.
+  uniq-by-line: false
 run:
   timeout: 30m
   allow-serial-runners: true
