@@ -23,6 +23,7 @@ import (
 )
 
 func TestServerSideApply(t *testing.T) {
+	t.Parallel()
 	c := newClient(t, client.Options{FieldOwner: "one"})
 	ns, ctx := namespace(t, c), t.Context()
 	config := corev1ac.ConfigMap("x", ns).WithData(map[string]string{"a": "1"})
@@ -90,6 +91,7 @@ func TestServerSideApply(t *testing.T) {
 }
 
 func TestStrategicMerge(t *testing.T) {
+	t.Parallel()
 	c := newClient(t, client.Options{})
 	ns, ctx := namespace(t, c), t.Context()
 	d := deployment(ns, "d")
@@ -113,6 +115,7 @@ func TestStrategicMerge(t *testing.T) {
 }
 
 func TestFieldValidation(t *testing.T) {
+	t.Parallel()
 	c := newClient(t, client.Options{})
 	ns := namespace(t, c)
 	unknown := func(name string) *unstructured.Unstructured {

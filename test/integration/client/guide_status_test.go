@@ -21,6 +21,7 @@ func markFailed(ctx context.Context, c client.Client, pod *corev1.Pod) error {
 }
 
 func TestGuideStatus(t *testing.T) {
+	t.Parallel()
 	f := newGuideFixture(t)
 	pod := &corev1.Pod{
 		ObjectMeta: metav1.ObjectMeta{Namespace: f.key.Namespace, Name: "web"},

@@ -100,6 +100,7 @@ func (f guideFixture) wantData(want map[string]string) {
 }
 
 func TestGuideChangeAField(t *testing.T) {
+	t.Parallel()
 	f := newGuideFixture(t)
 	for range 2 {
 		f.must(markSeen(t.Context(), f.c, f.key))
@@ -110,6 +111,7 @@ func TestGuideChangeAField(t *testing.T) {
 }
 
 func TestGuideFromUpdateToApply(t *testing.T) {
+	t.Parallel()
 	f, ctx, onlyA := newGuideFixture(t), t.Context(), map[string]string{"a": "1"}
 	f.must(applySettings(ctx, f.c, f.key, onlyA))
 	f.wantData(map[string]string{"a": "1", "b": "1"})
@@ -130,6 +132,7 @@ func TestGuideFromUpdateToApply(t *testing.T) {
 }
 
 func TestGuideMovedFieldsGetTheirDefaults(t *testing.T) {
+	t.Parallel()
 	f, ctx := newGuideFixture(t), t.Context()
 	d := deployment(f.key.Namespace, "d")
 	d.Spec.Replicas = new(int32(3))
@@ -145,6 +148,7 @@ func TestGuideMovedFieldsGetTheirDefaults(t *testing.T) {
 }
 
 func TestGuideApplyAdopts(t *testing.T) {
+	t.Parallel()
 	f, ctx := newGuideFixture(t), t.Context()
 	applyAs := func(name string) (client.Object, error) {
 		owner := deployment(f.key.Namespace, name)

@@ -30,6 +30,7 @@ func widget(ns, name string) *unstructured.Unstructured {
 }
 
 func TestScale(t *testing.T) {
+	t.Parallel()
 	c := newClient(t, client.Options{})
 	ns, ctx := namespace(t, c), t.Context()
 	d, w := deployment(ns, "d"), widget(ns, "w")
@@ -69,6 +70,7 @@ func TestScale(t *testing.T) {
 
 // TestSubResourceBodyWithoutAName checks that the body of a subresource needs no name or namespace, and no type in the scheme.
 func TestSubResourceBodyWithoutAName(t *testing.T) {
+	t.Parallel()
 	small := runtime.NewScheme()
 	if err := appsv1.AddToScheme(small); err != nil {
 		t.Fatal(err)
@@ -108,6 +110,7 @@ func TestSubResourceBodyWithoutAName(t *testing.T) {
 }
 
 func TestToken(t *testing.T) {
+	t.Parallel()
 	c := newClient(t, client.Options{})
 	ns := namespace(t, c)
 	account := &corev1.ServiceAccount{ObjectMeta: metav1.ObjectMeta{Namespace: ns, Name: "s"}}
@@ -121,6 +124,7 @@ func TestToken(t *testing.T) {
 }
 
 func TestEvictionAndBinding(t *testing.T) {
+	t.Parallel()
 	c := newClient(t, client.Options{})
 	ns, ctx := namespace(t, c), t.Context()
 	pod := func(name string) *corev1.Pod {
@@ -162,6 +166,7 @@ func TestEvictionAndBinding(t *testing.T) {
 // TestStatusIsOverwrittenInMemory checks that Update and Patch ignore a changed status, and overwrite it in memory with the
 // server's response.
 func TestStatusIsOverwrittenInMemory(t *testing.T) {
+	t.Parallel()
 	c := newClient(t, client.Options{})
 	ns, ctx := namespace(t, c), t.Context()
 	phase := func(u *unstructured.Unstructured) string {

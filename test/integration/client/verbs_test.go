@@ -117,6 +117,7 @@ func TestReadsInEveryForm(t *testing.T) {
 }
 
 func TestWritesInEveryForm(t *testing.T) {
+	t.Parallel()
 	c := newClient(t, client.Options{})
 	for _, m := range makers {
 		t.Run(m.name, func(t *testing.T) {
@@ -241,6 +242,7 @@ func TestDeleteAllOfAtItsEdges(t *testing.T) {
 }
 
 func TestWatchInEveryForm(t *testing.T) {
+	t.Parallel()
 	c := newClient(t, client.Options{})
 	for _, m := range makers {
 		t.Run(m.name, func(t *testing.T) {
@@ -288,6 +290,7 @@ func TestWatchInEveryForm(t *testing.T) {
 // TestFinalizersOfOthers checks that adding and removing a finalizer does not change those of others, even if they write at the
 // same time.
 func TestFinalizersOfOthers(t *testing.T) {
+	t.Parallel()
 	c := newClient(t, client.Options{})
 	ns := namespace(t, c)
 	mine := seed(t, c, makers[0], ns, "x", nil)

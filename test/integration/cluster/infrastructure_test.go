@@ -95,6 +95,7 @@ func claim(ns string) *corev1.PersistentVolumeClaim {
 }
 
 func TestClaimsGrow(t *testing.T) {
+	t.Parallel()
 	data := claim(namespace(t))
 	create(t, data)
 	shows(t, data, func() string { return string(data.Status.Phase) }, "Bound")
@@ -109,6 +110,7 @@ func TestClaimsGrow(t *testing.T) {
 }
 
 func TestEphemeralVolume(t *testing.T) {
+	t.Parallel()
 	p := podOf(t, namespace(t),
 		"volumes: [{name: v, ephemeral: {volumeClaimTemplate: {spec: {accessModes: [ReadWriteOnce], resources: {requests: {storage: 1Gi}}}}}}]",
 		"volumeMounts: [{name: v, mountPath: /v}]")
@@ -120,6 +122,7 @@ func TestEphemeralVolume(t *testing.T) {
 }
 
 func TestLoadBalancers(t *testing.T) {
+	t.Parallel()
 	ns := namespace(t)
 	balancer := func(spec corev1.ServiceSpec, want string) *corev1.Service {
 		spec.Type, spec.Ports = corev1.ServiceTypeLoadBalancer, []corev1.ServicePort{{Port: 80}}

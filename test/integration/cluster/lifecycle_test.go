@@ -81,6 +81,7 @@ func podShows(t *testing.T, p *corev1.Pod, texts ...string) {
 }
 
 func TestPodsWaitForSecretsAndConfigMaps(t *testing.T) {
+	t.Parallel()
 	const secretKey, mapKey = "references non-existent secret key: k", "configmap references non-existent config key: k"
 	for _, tc := range []struct{ kind, env, volume, noKey string }{
 		{"secret", "envFrom: [{secretRef: {name: x, optional: ?}}]", "", ""},
@@ -128,6 +129,7 @@ func TestPodsWaitForSecretsAndConfigMaps(t *testing.T) {
 }
 
 func TestPodLifeCycle(t *testing.T) {
+	t.Parallel()
 	const needy, mount = "envFrom: [{secretRef: {name: absent}}]", "volumeMounts: [{name: v, mountPath: /v}]"
 	ns := namespace(t)
 	for name, tc := range map[string]struct{ spec, main, want string }{
@@ -169,6 +171,7 @@ func TestPodLifeCycle(t *testing.T) {
 }
 
 func TestChangedContainersRestart(t *testing.T) {
+	t.Parallel()
 	ns := namespace(t)
 	for policy, restarts := range map[string]int{"NotRequired": 0, "RestartContainer": 1} {
 		t.Run(policy, func(t *testing.T) {

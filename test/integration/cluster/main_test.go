@@ -1,7 +1,8 @@
 // SPDX-FileCopyrightText: The Wherry Authors
 // SPDX-License-Identifier: Apache-2.0
 
-// Package cluster_test runs workloads in the small cluster of the embedded API server.
+// Package cluster_test runs workloads in the small cluster of the embedded API server. Tests that change nodes or restore a snapshot
+// are not parallel.
 package cluster_test
 
 import (

@@ -21,6 +21,7 @@ import (
 
 // The table of docs/simulated-cluster.md, as users see it.
 func TestMisbehaviour(t *testing.T) {
+	t.Parallel()
 	ns := namespace(t)
 	waits := func(reason string) func(corev1.ContainerStatus) bool {
 		return func(s corev1.ContainerStatus) bool { return s.State.Waiting != nil && s.State.Waiting.Reason == reason }
@@ -83,6 +84,7 @@ func TestMisbehaviour(t *testing.T) {
 
 // An annotation that is taken away ends the misbehaviour.
 func TestRecovery(t *testing.T) {
+	t.Parallel()
 	p := &corev1.Pod{ObjectMeta: metav1.ObjectMeta{Namespace: namespace(t), Name: "p", Annotations: map[string]string{simulate: "crash"}}, Spec: template("x", nil).Spec}
 	create(t, p)
 	is := func(want corev1.ConditionStatus) func() error {
@@ -190,6 +192,7 @@ func TestUnreachableNode(t *testing.T) {
 
 // A pod that is slow to stop is there until it has stopped.
 func TestSlowStop(t *testing.T) {
+	t.Parallel()
 	p := &corev1.Pod{ObjectMeta: metav1.ObjectMeta{Namespace: namespace(t), Name: "p", Annotations: map[string]string{simulate: "slow-stop:2s"}}, Spec: template("x", nil).Spec}
 	create(t, p)
 	eventually(t, "it runs", func() error {

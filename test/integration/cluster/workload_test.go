@@ -26,6 +26,7 @@ import (
 
 // A Deployment is created, scaled and updated, loses a pod, and gets a Service.
 func TestDeployment(t *testing.T) {
+	t.Parallel()
 	ns := namespace(t)
 	d := deployment(ns, "web", 3)
 	create(t, d)
@@ -79,6 +80,7 @@ func TestDeployment(t *testing.T) {
 
 // The parts write under the names that they have in a real cluster.
 func TestFieldManagers(t *testing.T) {
+	t.Parallel()
 	ns := namespace(t)
 	d := deployment(ns, "web", 1)
 	create(t, d)
@@ -95,6 +97,7 @@ func TestFieldManagers(t *testing.T) {
 
 // A StatefulSet's pods come one after the other, each with a volume.
 func TestStatefulSet(t *testing.T) {
+	t.Parallel()
 	ns := namespace(t)
 	set := &appsv1.StatefulSet{
 		ObjectMeta: metav1.ObjectMeta{Namespace: ns, Name: "db"},
@@ -136,6 +139,7 @@ func TestStatefulSet(t *testing.T) {
 
 // Jobs complete, also those that a CronJob makes.
 func TestJobs(t *testing.T) {
+	t.Parallel()
 	ns := namespace(t)
 	job := batchv1.JobSpec{Template: template("once", nil)}
 	job.Template.Spec.RestartPolicy = corev1.RestartPolicyNever
@@ -213,6 +217,7 @@ func TestEviction(t *testing.T) {
 
 // There is no container to ask, and the API server says so.
 func TestContainersAreNotThere(t *testing.T) {
+	t.Parallel()
 	ns := namespace(t)
 	d := deployment(ns, "web", 1)
 	create(t, d)

@@ -24,6 +24,7 @@ import (
 // TestSecondCluster adds a second cluster with its own server to a manager. A controller must get its objects, and writes to it
 // must be visible there at once and not in the first cluster.
 func TestSecondCluster(t *testing.T) {
+	t.Parallel()
 	env := &envtest.Environment{}
 	there := harness.Start(t, env)
 	mgr := newManager(t)

@@ -210,6 +210,7 @@ func TestPredicateScopeOnServer(t *testing.T) {
 
 // TestForms builds controllers that get their objects in every form.
 func TestForms(t *testing.T) {
+	t.Parallel()
 	f := newFixture(t)
 	asMetadata := func() client.Object {
 		m := &metav1.PartialObjectMetadata{}
@@ -260,6 +261,7 @@ func TestForms(t *testing.T) {
 
 // TestTypedRequests uses a request type of the test.
 func TestTypedRequests(t *testing.T) {
+	t.Parallel()
 	type tenant struct{ Name string }
 	f := newFixture(t)
 	var got sync.Map

@@ -11,9 +11,11 @@ import (
 	"errors"
 	"fmt"
 	"net"
+	"net/url"
 	"os"
 	"path/filepath"
 	"strings"
+	"syscall"
 	"testing"
 	"time"
 
@@ -91,28 +93,35 @@ func (p *program) awaitRefusal(name string) {
 	})
 }
 
-// expectAccepted checks that an invalid pod is created without waiting for a webhook.
+// expectAccepted checks that an invalid pod is created.
 func expectAccepted(t *testing.T, name string) {
 	t.Helper()
 	of, _, err := pods(t)
 	if err != nil {
 		t.Fatal(err)
 	}
-	const waits, tries = 2 * time.Second, 5 // waits is the timeout of the API server for a webhook
-	quickest := time.Hour
-	for i := 0; i < tries && quickest > waits; i++ { // a busy machine may delay one attempt, but not all
-		m := invalidPod(of, name)
-		began := time.Now()
-		if err := live.Create(t.Context(), m); err != nil {
-			t.Errorf("without the webhooks the pod is refused: %v", err)
-		}
-		quickest = min(quickest, time.Since(began))
-		if err := live.Delete(t.Context(), m, client.GracePeriodSeconds(0)); err != nil {
-			t.Error(err)
-		}
+	m := invalidPod(of, name)
+	if err := live.Create(t.Context(), m); err != nil {
+		t.Fatalf("without the webhooks the pod is refused: %v", err)
 	}
-	if quickest > waits {
-		t.Errorf("it took %v", quickest)
+	if err := live.Delete(t.Context(), m, client.GracePeriodSeconds(0)); err != nil {
+		t.Error(err)
+	}
+}
+
+// expectClosed checks that nothing listens at the URL of a webhook, so that the API server does not wait for it.
+func expectClosed(t *testing.T, address string) {
+	t.Helper()
+	at, err := url.Parse(address)
+	if err != nil {
+		t.Fatal(err)
+	}
+	conn, err := net.DialTimeout("tcp", at.Host, timeout)
+	if err == nil {
+		_ = conn.Close()
+	}
+	if !errors.Is(err, syscall.ECONNREFUSED) {
+		t.Errorf("a connection to %s is not refused: %v", at.Host, err)
 	}
 }
 
@@ -250,6 +259,7 @@ func TestKilledReplicaSet(t *testing.T) {
 	if err != nil {
 		t.Fatalf("a killed program should leave its webhook configurations: %v", err)
 	}
+	expectClosed(t, *left.Webhooks[0].ClientConfig.URL)
 	expectAccepted(t, "after-the-kill")
 
 	p = start(t, "replicaset", "--sample")

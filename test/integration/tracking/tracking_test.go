@@ -22,6 +22,7 @@ import (
 )
 
 func TestReference(t *testing.T) {
+	t.Parallel()
 	for name, options := range map[string]ctrl.Options{"cached": {}, "live": withLiveSecrets()} {
 		t.Run(name, func(t *testing.T) {
 			f := newFixture(t)
@@ -49,6 +50,7 @@ func (f *fixture) changeReference() {
 }
 
 func TestListBySelector(t *testing.T) {
+	t.Parallel()
 	f := newFixture(t)
 	f.operate(ctrl.Options{}, Setup)
 	f.wantConfig("", "")
@@ -63,6 +65,7 @@ func TestListBySelector(t *testing.T) {
 }
 
 func TestListByIndex(t *testing.T) {
+	t.Parallel()
 	f := newFixture(t)
 	var seen atomic.Value
 	f.operate(ctrl.Options{}, func(mgr ctrl.Manager) error {
@@ -85,6 +88,7 @@ func TestListByIndex(t *testing.T) {
 }
 
 func TestChildIsRepaired(t *testing.T) {
+	t.Parallel()
 	f := newFixture(t)
 	f.createSecret("login", "me")
 	f.operate(ctrl.Options{}, Setup)
@@ -96,6 +100,7 @@ func TestChildIsRepaired(t *testing.T) {
 }
 
 func TestRestartSendsNoWrite(t *testing.T) {
+	t.Parallel()
 	f := newFixture(t)
 	f.createSecret("login", "me")
 	stop := f.operate(withLiveSecrets(), Setup)
@@ -118,6 +123,7 @@ func TestRestartSendsNoWrite(t *testing.T) {
 
 // The child is read from the server, because it is unstructured.
 func TestClusterScopedOwnerOfCustomResource(t *testing.T) {
+	t.Parallel()
 	f := newFixture(t)
 	owner := &rbacv1.ClusterRole{ObjectMeta: metav1.ObjectMeta{Name: f.ns}}
 	f.must(live.Create(t.Context(), owner))
@@ -145,6 +151,7 @@ func TestClusterScopedOwnerOfCustomResource(t *testing.T) {
 	f.eventually(secretOfChild, "wanted")
 }
 
+// Its manager reconciles the Sites of all namespaces, so it is not parallel.
 func TestShards(t *testing.T) {
 	all := []*fixture{newFixture(t), newFixture(t), newFixture(t)}
 	options := complete(withLiveSecrets())

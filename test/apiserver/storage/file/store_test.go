@@ -12,6 +12,7 @@ import (
 	"slices"
 	"sync"
 	"testing"
+	"testing/synctest"
 	"time"
 )
 
@@ -174,19 +175,17 @@ func TestConcurrentWriters(t *testing.T) {
 func TestSecondOpenNamesTheHolder(t *testing.T) {
 	o := Options{Dir: t.TempDir()}
 	openTest(t, o)
-	quickest := time.Hour
-	for range 20 { // a machine that does other things may stop in the middle of one, not of each
+	synctest.Test(t, func(t *testing.T) {
 		start := time.Now()
 		_, err := Open(o)
-		quickest = min(quickest, time.Since(start))
 		var inUse *InUseError
 		if !errors.As(err, &inUse) || inUse.PID != os.Getpid() {
 			t.Fatalf("a second open gave %v", err)
 		}
-	}
-	if quickest > 100*time.Millisecond {
-		t.Errorf("it took %v", quickest)
-	}
+		if waited := time.Since(start); waited > 100*time.Millisecond {
+			t.Errorf("it waited for %v", waited)
+		}
+	})
 }
 
 func TestFilesAreTheOwnersOnly(t *testing.T) {
