@@ -133,6 +133,7 @@ func (s *APIServer) Start() error {
 	if err != nil {
 		return err
 	}
+	s.logChoice()
 	start := s.startEmbedded
 	if path != "" {
 		s.Path = path

@@ -4,7 +4,6 @@
 package envtest
 
 import (
-	"cmp"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -14,6 +13,7 @@ import (
 	"runtime"
 	"strings"
 
+	"github.com/wherry-dev/wherry/internal/manifest"
 	"github.com/wherry-dev/wherry/test/envtest/program"
 )
 
@@ -95,8 +95,27 @@ func findBinary(name, path, folder string) (string, error) {
 	return p.path, nil
 }
 
-// checkBinaries returns an error if only one of etcd and kube-apiserver exists. If both are configured and neither exists, it logs
-// that the embedded server is used.
+// logChoice logs which server is about to start, and why.
+func (s *APIServer) logChoice() {
+	const embedded = "Using the embedded API server"
+	stock := named(apiServerName, s.Path, s.assets)
+	exists, _ := stock.exists() // findBinary reports the error
+	switch own := os.Getenv(program.Env); {
+	case own != "" && exists: // whoever has configured both may well believe that the other one is tested
+		manifest.Warn(embedded+" and not kube-apiserver, because "+program.Env+" is set",
+			"path", own, "unused", stock.path, "namedBy", stock.by)
+	case own != "":
+		logger.Info(embedded+", because "+program.Env+" is set", "path", own)
+	case exists:
+		logger.Info("Using kube-apiserver", "path", stock.path, "namedBy", stock.by)
+	case stock.path != "":
+		logger.Info(embedded+", because the configured kube-apiserver does not exist", "missing", stock.path, "namedBy", stock.by)
+	default:
+		logger.Info(embedded + ", because no other is configured")
+	}
+}
+
+// checkBinaries returns an error if only one of etcd and kube-apiserver exists.
 func (p *ControlPlane) checkBinaries() error {
 	if os.Getenv(program.Env) != "" {
 		return nil
@@ -123,8 +142,8 @@ func (p *ControlPlane) checkBinaries() error {
 			where = fmt.Sprintf("there is no %s, which %s names", lack.path, lack.by)
 		}
 		return fmt.Errorf("envtest: %s, named by %s, runs with %s only, and %s: add it, or name neither and have the embedded API server", have.path, have.by, name, where)
-	case server.path != "" || etcd.path != "":
-		logger.Info("kube-apiserver and etcd do not exist at the configured paths, using the embedded API server", "namedBy", cmp.Or(server.by, etcd.by), "path", cmp.Or(server.path, etcd.path))
+	case server.path == "" && etcd.path != "":
+		logger.Info("The configured etcd does not exist", "missing", etcd.path, "namedBy", etcd.by)
 	}
 	return nil
 }
@@ -152,9 +171,9 @@ func findKubectl(path, folder string) (string, error) {
 
 // SetupEnvtestDefaultBinaryAssetsDirectory returns the default folder of the downloads of setup-envtest:
 //
-//   - on Windows: %LocalAppData%\kubebuilder-envtest
-//   - on macOS: ~/Library/Application Support/io.kubebuilder.envtest
-//   - on other systems: $XDG_DATA_HOME/kubebuilder-envtest or ~/.local/share/kubebuilder-envtest
+//   - on Windows: %LocalAppData%\kubebuilder-envtest\k8s
+//   - on macOS: ~/Library/Application Support/io.kubebuilder.envtest/k8s
+//   - on other systems: $XDG_DATA_HOME/kubebuilder-envtest/k8s or ~/.local/share/kubebuilder-envtest/k8s
 //
 // It returns an error if the required environment variable is not set.
 func SetupEnvtestDefaultBinaryAssetsDirectory() (string, error) {
@@ -171,5 +190,5 @@ func SetupEnvtestDefaultBinaryAssetsDirectory() (string, error) {
 	if base == "" {
 		return "", fmt.Errorf("envtest: no folder for programs to test with: the environment variable %s is not set", variable)
 	}
-	return filepath.Join(base, below), nil
+	return filepath.Join(base, below, "k8s"), nil
 }

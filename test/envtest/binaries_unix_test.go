@@ -337,7 +337,7 @@ func TestBinariesThatFail(t *testing.T) {
 		{"half of them", "binary", []string{"kube-apiserver"}, nil, []string{"kube-apiserver", "BinaryAssetsDirectory", "etcd", "neither"}, ""},
 		{"the other half", "binary", []string{"etcd"}, nil, []string{"etcd", "BinaryAssetsDirectory", "kube-apiserver", "neither"}, ""},
 		{"both dead", "dead", []string{"etcd", "kube-apiserver"}, nil, []string{"etcd ended before it was ready", "exit status 3", "no room on this disk"}, ""},
-		{"both stuck", "stuck", []string{"etcd", "kube-apiserver"}, nil, []string{"etcd was not ready within LIMIT", "never mind"}, ""},
+		{"both stuck", "stuck", []string{"etcd", "kube-apiserver"}, nil, []string{"etcd was not ready within 15s", "never mind"}, ""},
 		{"a server that fails", "binary", []string{"etcd", "kube-apiserver"}, func(env *envtest.Environment) {
 			env.ControlPlane.GetAPIServer().Configure().Set("bind-address", "no.such.host.invalid")
 		}, []string{"kube-apiserver ended before it was ready", "no.such.host.invalid"}, "etcd"},
@@ -347,16 +347,14 @@ func TestBinariesThatFail(t *testing.T) {
 			t.Setenv(pretend, c.etcd)
 			limit := timeout
 			if c.etcd == "stuck" { // this one needs the whole timeout
-				limit = 300 * time.Millisecond
+				limit = slowStart
 			}
-			saysWithin(t, limit, func(limit time.Duration) error {
-				env := &envtest.Environment{BinaryAssetsDirectory: folder, ControlPlaneStartTimeout: limit}
-				if c.set != nil {
-					c.set(env)
-				}
-				_, err := env.Start()
-				return err
-			}, c.want...)
+			env := &envtest.Environment{BinaryAssetsDirectory: folder, ControlPlaneStartTimeout: limit}
+			if c.set != nil {
+				c.set(env)
+			}
+			_, err := env.Start()
+			says(t, err, c.want...)
 			if c.running != "" && alivePID(t, notes, c.running) {
 				t.Errorf("%s was left running", c.running)
 			}
@@ -368,17 +366,44 @@ func TestBinariesThatFail(t *testing.T) {
 func TestStuckServerPrintsItsGoroutines(t *testing.T) {
 	t.Setenv(program.Env, self(t))
 	t.Setenv(pretend, "stuck")
-	saysWithin(t, time.Second, func(limit time.Duration) error {
-		_, err := (&envtest.Environment{ControlPlaneStartTimeout: limit, ControlPlaneStopTimeout: 100 * time.Millisecond}).Start()
-		return err
-	}, "not stop within 100ms", "killed", "select (no cases)", "envtest_test.TestMain")
+	env := &envtest.Environment{ControlPlaneStartTimeout: slowStart, ControlPlaneStopTimeout: 100 * time.Millisecond}
+	_, err := env.Start()
+	says(t, err, "not ready within 15s", "never mind", "not stop within 100ms", "killed", "select (no cases)", "envtest_test.TestMain")
+	if err := env.Stop(); err != nil {
+		t.Errorf("Stop after a failed Start: %v", err)
+	}
+}
+
+// TestCostOfAStart limits the CPU time of a server, which unlike the time on the clock does not depend on other programs. It is not
+// parallel, so no other server ends meanwhile.
+func TestCostOfAStart(t *testing.T) {
+	used := func() time.Duration {
+		var usage syscall.Rusage
+		if err := syscall.Getrusage(syscall.RUSAGE_CHILDREN, &usage); err != nil {
+			t.Fatal(err)
+		}
+		return time.Duration(usage.Utime.Nano() + usage.Stime.Nano())
+	}
+	if _, err := program.Find(t.Context(), os.Stderr); err != nil { // a build does not count
+		t.Fatal(err)
+	}
+	before := used()
+	t.Run("start and stop", func(t *testing.T) { start(t, &envtest.Environment{}) })
+	const usual, reserve = 1300 * time.Millisecond, 10
+	if cost := used() - before; cost > reserve*usual {
+		t.Errorf("the server used %v of CPU time, want about %v", cost, usual)
+	}
 }
 
 // TestConfiguredEmbeddedServer checks that the embedded server is used if its program is configured, even if the others exist.
 func TestConfiguredEmbeddedServer(t *testing.T) {
 	folder, notes := binaries(t, "etcd", "kube-apiserver")
 	t.Setenv(program.Env, os.Getenv(serverEnv))
+	before := logged.len()
 	start(t, &envtest.Environment{BinaryAssetsDirectory: folder, DownloadBinaryAssets: true})
+	if got := logged.since(before, "not kube-apiserver, because "+program.Env); len(got) != 1 || !strings.Contains(got[0], folder) {
+		t.Errorf("logged %q, want one line with the server that is not used", logged.since(before, ""))
+	}
 	if left, _ := os.ReadDir(notes); len(left) > 0 {
 		t.Errorf("%v ran", left)
 	}

@@ -30,6 +30,7 @@ func gone(t *testing.T, c client.Client, obj client.Object) func() error {
 // TestNamespacesGo deletes a namespace with objects, one of which has a finalizer. With controller-runtime's envtest, it would
 // never be deleted.
 func TestNamespacesGo(t *testing.T) {
+	t.Parallel()
 	dir := folder(t, map[string]string{"w.yaml": widgetCRD})
 	cfg := start(t, &envtest.Environment{CRDDirectoryPaths: []string{dir}})
 	c, err := client.New(cfg, client.Options{})
@@ -70,6 +71,7 @@ func TestNamespacesGo(t *testing.T) {
 
 // TestGarbageIsCollected deletes owners with each propagation policy.
 func TestGarbageIsCollected(t *testing.T) {
+	t.Parallel()
 	cfg := start(t, &envtest.Environment{})
 	c, err := client.New(cfg, client.Options{})
 	if err != nil {

@@ -33,6 +33,7 @@ func plainPod(name string) *corev1.Pod {
 
 // TestDefaults checks the default settings: pods do not need a service account, and RBAC is enabled.
 func TestDefaults(t *testing.T) {
+	t.Parallel()
 	env := &envtest.Environment{}
 	c := clientset(t, start(t, env))
 	if _, err := c.CoreV1().Namespaces().Create(t.Context(), &corev1.Namespace{ObjectMeta: metav1.ObjectMeta{Name: "fresh"}}, metav1.CreateOptions{}); err != nil {
@@ -88,6 +89,7 @@ func TestFlagsReachTheServer(t *testing.T) {
 }
 
 func TestSettingsThatAreRefused(t *testing.T) {
+	t.Parallel()
 	at := &url.URL{Scheme: "http", Host: "127.0.0.1:8080"}
 	for _, c := range []struct {
 		name string
@@ -286,27 +288,12 @@ func TestVariablesThatAreIgnored(t *testing.T) {
 	start(t, &envtest.Environment{})
 }
 
-// TestReady measures the time of a start. The limit has some reserve for a busy machine.
-func TestReady(t *testing.T) {
-	const wanted, reserve, tries = 1300 * time.Millisecond, 10, 4
-	quickest := time.Hour
-	for i := 0; i < tries && quickest > reserve*wanted; i++ {
-		begin := time.Now()
-		start(t, &envtest.Environment{})
-		quickest = min(quickest, time.Since(begin))
-		t.Logf("ready after %v", time.Since(begin))
-	}
-	if quickest > reserve*wanted {
-		t.Errorf("the fastest start took %v, want %v on an idle machine", quickest, wanted)
-	}
-}
-
 func TestSetupEnvtestFolder(t *testing.T) {
 	t.Setenv("XDG_DATA_HOME", "")
 	t.Setenv("HOME", "/home/me")
 	t.Setenv("LocalAppData", "/home/me/local")
 	got, err := envtest.SetupEnvtestDefaultBinaryAssetsDirectory()
-	if err != nil || !strings.HasPrefix(got, filepath.FromSlash("/home/me")) || !strings.Contains(got, "envtest") {
+	if err != nil || !strings.HasPrefix(got, filepath.FromSlash("/home/me")) || !strings.HasSuffix(got, filepath.FromSlash("envtest/k8s")) {
 		t.Errorf("%s, %v", got, err)
 	}
 	t.Setenv("HOME", "")

@@ -4,6 +4,7 @@
 package envtest_test
 
 import (
+	"cmp"
 	"os"
 	"path/filepath"
 	"slices"
@@ -97,6 +98,7 @@ func TestReadCRDFiles(t *testing.T) {
 
 // TestCRDsAreUsableAtOnce creates a custom resource right after Start, and then installs a changed CRD.
 func TestCRDsAreUsableAtOnce(t *testing.T) {
+	t.Parallel()
 	dir := folder(t, map[string]string{"w.yaml": widgetCRD})
 	env := &envtest.Environment{CRDDirectoryPaths: []string{dir}, ErrorIfCRDPathMissing: true}
 	cfg, err := env.Start()
@@ -125,7 +127,7 @@ func TestCRDsAreUsableAtOnce(t *testing.T) {
 	// The name may be missing: controller-runtime finds CRDs by group and plural.
 	nameless := env.CRDs[0].DeepCopy()
 	nameless.Name = ""
-	if err := envtest.WaitForCRDs(cfg, []*apiextensionsv1.CustomResourceDefinition{nameless}, envtest.CRDInstallOptions{MaxTime: time.Second}); err != nil {
+	if err := envtest.WaitForCRDs(cfg, []*apiextensionsv1.CustomResourceDefinition{nameless}, envtest.CRDInstallOptions{MaxTime: timeout}); err != nil {
 		t.Errorf("a CRD without a name: %v", err)
 	}
 	short := envtest.CRDInstallOptions{MaxTime: time.Nanosecond}
@@ -155,7 +157,8 @@ func widget(name string) *unstructured.Unstructured {
 
 // TestCRDErrors checks that Start fails with a useful error and stops the server if a CRD is invalid.
 func TestCRDErrors(t *testing.T) {
-	const namesTaken = time.Second // the time to wait, because names may become free
+	t.Parallel()
+	const namesTaken = slowStart // the time to wait, because names may become free
 	absent := filepath.Join(t.TempDir(), "absent")
 	for _, c := range []struct {
 		name string
@@ -171,15 +174,9 @@ func TestCRDErrors(t *testing.T) {
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			t.Parallel()
-			limit := timeout
-			if c.env.CRDInstallOptions.MaxTime == namesTaken {
-				limit = namesTaken
-			}
-			saysWithin(t, limit, func(limit time.Duration) error {
-				c.env.CRDInstallOptions.MaxTime = limit
-				_, err := c.env.Start()
-				return err
-			}, c.want...)
+			c.env.CRDInstallOptions.MaxTime = cmp.Or(c.env.CRDInstallOptions.MaxTime, timeout)
+			_, err := c.env.Start()
+			says(t, err, c.want...)
 			if c.env.ControlPlane.APIURL() != nil {
 				t.Error("the server is still running")
 			}

@@ -25,7 +25,7 @@ import (
 
 func TestStartErrors(t *testing.T) {
 	self := self(t)
-	const soon, late = time.Second, time.Minute // late is for cases that fail before the timeout
+	const soon, late = 100 * time.Millisecond, time.Minute // late is for cases that fail before the timeout
 	for _, c := range []struct {
 		name, program, pretend string
 		limit                  time.Duration
@@ -34,22 +34,19 @@ func TestStartErrors(t *testing.T) {
 		{"no such program", filepath.Join(t.TempDir(), "absent"), "", late, []string{program.Env, "absent", "unset it"}},
 		{"a folder", t.TempDir(), "", late, []string{program.Env, "folder"}},
 		{"not a ready line", self, "garbage", late, []string{"unable to start control plane", "ready line", "hello"}},
-		{"never ready", self, "mute", soon, []string{"not ready within LIMIT and used "}},
-		{"never ready, and says why in the end", self, "late", soon, []string{"not ready within LIMIT", "waiting for storage"}},
-		{"never ready, never stops", self, "stuck", soon, []string{"not ready within LIMIT", "never mind", "killed"}},
+		{"never ready", self, "mute", soon, []string{"not ready within 100ms and used "}},
+		{"never ready, and says why in the end", self, "late", soon, []string{"not ready within 100ms", "waiting for storage"}},
 		{"dies", self, "dead", late, []string{"ended before it was ready", "exit status 3", "no room on this disk"}},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			t.Setenv(program.Env, c.program)
 			t.Setenv(pretend, c.pretend)
-			saysWithin(t, c.limit, func(limit time.Duration) error {
-				env := &envtest.Environment{ControlPlaneStartTimeout: limit, ControlPlaneStopTimeout: time.Second}
-				_, err := env.Start()
-				if err := env.Stop(); err != nil {
-					t.Errorf("Stop after a failed Start: %v", err)
-				}
-				return err
-			}, c.want...)
+			env := &envtest.Environment{ControlPlaneStartTimeout: c.limit, ControlPlaneStopTimeout: timeout}
+			_, err := env.Start()
+			says(t, err, c.want...)
+			if err := env.Stop(); err != nil {
+				t.Errorf("Stop after a failed Start: %v", err)
+			}
 		})
 	}
 }

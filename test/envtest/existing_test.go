@@ -102,6 +102,7 @@ func (f roundTripper) RoundTrip(r *http.Request) (*http.Response, error) { retur
 
 // TestConfigsThatWrapTheTransport loses the first request to an existing cluster, and that of a user who was made from such a config.
 func TestConfigsThatWrapTheTransport(t *testing.T) {
+	t.Parallel()
 	owner := &envtest.Environment{}
 	cfg := rest.CopyConfig(start(t, owner))
 	var requests atomic.Int32

@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"io"
 	"os"
-	"slices"
 	"strings"
 	"sync"
 	"testing"
@@ -172,21 +171,5 @@ func says(t *testing.T, err error, want ...string) {
 	}
 }
 
-// saysWithin checks that fail returns an error that contains all texts in want. LIMIT in these texts is replaced by the time limit
-// of fail. The first attempt uses limit, and further ones use more, because a busy machine may be slow to start a process.
-func saysWithin(t *testing.T, limit time.Duration, fail func(limit time.Duration) error, want ...string) {
-	t.Helper()
-	for ; ; limit *= 4 {
-		err := fail(limit)
-		texts := make([]string, len(want))
-		for i, w := range want {
-			texts[i] = strings.ReplaceAll(w, "LIMIT", limit.String())
-		}
-		silent := func(w string) bool { return err == nil || !strings.Contains(err.Error(), w) }
-		if limit > timeout/4 || !slices.ContainsFunc(texts, silent) {
-			says(t, err, texts...)
-			return
-		}
-		t.Logf("with the limit %s, the error is %v", limit, err)
-	}
-}
+// slowStart is the time limit in tests that wait for its end, and need a process to have started by then.
+const slowStart = 15 * time.Second

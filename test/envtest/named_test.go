@@ -4,6 +4,7 @@
 package envtest
 
 import (
+	"os"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -47,6 +48,7 @@ func TestNamedButNotThere(t *testing.T) {
 	if err := p.checkBinaries(); err != nil {
 		t.Fatal(err)
 	}
+	p.APIServer.logChoice()
 	if len(said) != 1 || !strings.Contains(said[0], envAssets) || !strings.Contains(said[0], "embedded") {
 		t.Errorf("logged %q", said)
 	}
@@ -57,5 +59,30 @@ func TestNamedButNotThere(t *testing.T) {
 	p.Etcd.Path = t.TempDir()
 	if err := p.checkBinaries(); err == nil || !strings.Contains(err.Error(), "folder") {
 		t.Errorf("a folder for a program: %v", err)
+	}
+}
+
+func TestChoiceOfTheServerIsLogged(t *testing.T) {
+	var said []string
+	before := logger
+	logger = funcr.New(func(_, line string) { said = append(said, line) }, funcr.Options{})
+	defer func() { logger = before }()
+	assets := t.TempDir()
+	if err := os.WriteFile(filepath.Join(assets, apiServerName), nil, 0o700); err != nil {
+		t.Fatal(err)
+	}
+	t.Setenv("TEST_ASSET_KUBE_APISERVER", "")
+	for _, c := range []struct{ own, assets, want string }{
+		{"", "", "embedded API server, because no other is configured"},
+		{"/own", "", "embedded API server, because WHERRY_APISERVER is set"},
+		{"", assets, `"Using kube-apiserver"`},
+	} {
+		t.Setenv(program.Env, c.own)
+		t.Setenv(envAssets, c.assets)
+		said = nil
+		new(APIServer).logChoice()
+		if len(said) != 1 || !strings.Contains(said[0], c.want) {
+			t.Errorf("logged %q, want %q", said, c.want)
+		}
 	}
 }

@@ -65,6 +65,7 @@ func cached(t *testing.T, cfg *rest.Config) client.Client {
 // without a cache must return the old state at once, and cached reads a moment later, without the manager's own writes. It does so
 // twice, because a snapshot can be used many times.
 func TestRestoreUnderARunningManager(t *testing.T) {
+	t.Parallel()
 	env := &envtest.Environment{}
 	cfg := start(t, env)
 	live, err := client.New(cfg, client.Options{})
@@ -125,6 +126,7 @@ func TestRestoreUnderARunningManager(t *testing.T) {
 
 // TestRestoreOfKinds installs a CRD before and after a snapshot.
 func TestRestoreOfKinds(t *testing.T) {
+	t.Parallel()
 	env := &envtest.Environment{}
 	cfg := start(t, env)
 	before, err := env.Snapshot(t.Context())

@@ -23,6 +23,7 @@ import (
 
 // TestUserUnderItsOwnRole sends requests as a user with a role, as the tests of an operator should.
 func TestUserUnderItsOwnRole(t *testing.T) {
+	t.Parallel()
 	env := &envtest.Environment{}
 	admin := clientset(t, start(t, env))
 	user, err := env.AddUser(envtest.User{Name: "system:serviceaccount:ops:operator", Groups: []string{"operators"}}, &rest.Config{QPS: 7, Burst: 7, UserAgent: "mine"})
@@ -92,6 +93,7 @@ func TestEnvironmentKubeConfig(t *testing.T) {
 }
 
 func TestUserErrors(t *testing.T) {
+	t.Parallel()
 	env := &envtest.Environment{}
 	_, err := env.AddUser(envtest.User{Name: "early"}, nil)
 	says(t, err, "early", "Start")
@@ -151,6 +153,7 @@ func (a *tokens) Stop() error {
 }
 
 func TestAuthnOfTheCaller(t *testing.T) {
+	t.Parallel()
 	authn := &tokens{}
 	env := &envtest.Environment{}
 	env.ControlPlane.GetAPIServer().SecureServing.Authn = authn
