@@ -43,7 +43,7 @@ type CacheReader struct {
 	// decoded counts the packed objects that reads without a copy had to decode.
 	decoded *decodeCounter
 
-	// kept has the packed objects that are read often, decoded.
+	// kept has the packed objects that are read often, decoded. The readers of a kind share it.
 	kept *decoded.Reads
 }
 
@@ -163,7 +163,8 @@ func (r *CacheReader) copyTo(target reflect.Value, stored any, share bool) error
 		target.Elem().Set(source.Elem())
 		return nil
 	}
-	if copyInto := deepCopyInto(source.Type()); copyInto.IsValid() {
+	if copyInto := deepCopyInto(source.Type()); copyInto.IsValid() && !source.Equal(target) {
+		target.Elem().SetZero() // a method that is written by hand may not clear old fields
 		copyInto.Call([]reflect.Value{source, target})
 	} else {
 		target.Elem().Set(reflect.ValueOf(source.Interface().(runtime.Object).DeepCopyObject()).Elem())

@@ -20,7 +20,7 @@ const cborContent = 2000
 
 // inBinary returns an object in that form, or nil unless it comes back from there without any difference.
 func inBinary(kind *Kind, original runtime.Object) *Object {
-	if kind == nil || reflect.TypeOf(original) != kind.Type {
+	if kind == nil || reflect.TypeOf(original) != kind.Type || hasUnknownJSONDecoder(kind.Type) {
 		return nil
 	}
 	rest := reflect.New(kind.Type.Elem())

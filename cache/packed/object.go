@@ -147,14 +147,13 @@ func (o *Object) DecodeInto(out runtime.Object) error {
 }
 
 func (o *Object) decodeInto(out runtime.Object) error {
-	if o.isJSON() {
-		var into any = out
-		if u, ok := out.(*unstructured.Unstructured); ok {
-			into = &u.Object
-		}
-		return o.withFullData(func(data []byte) error { return utiljson.Unmarshal(data, into) })
-	}
 	return o.withFullData(func(data []byte) error {
+		if !o.copiesItsInput(out) {
+			data = bytes.Clone(data)
+		}
+		if o.isJSON() {
+			return decodeJSON(data, out)
+		}
 		if metadata, content, ok := splitBinary(data); ok {
 			return decodeBinary(metadata, content, out)
 		}
@@ -164,6 +163,13 @@ func (o *Object) decodeInto(out runtime.Object) error {
 		}
 		return m.Unmarshal(data)
 	})
+}
+
+func decodeJSON(data []byte, out runtime.Object) error {
+	if u, ok := out.(*unstructured.Unstructured); ok {
+		return utiljson.Unmarshal(data, &u.Object)
+	}
+	return utiljson.Unmarshal(data, out)
 }
 
 // Decoded returns the decoded object. All callers share it, so they must not change it. It is kept until the next garbage
