@@ -206,7 +206,7 @@ func (c *informerCache) getInformer(ctx context.Context, key kindKey, obj runtim
 		if o.BlockUntilSynced != nil && !*o.BlockUntilSynced {
 			break
 		}
-		if _, err := k.syncedInformers(ctx, AllNamespaces); err != nil {
+		if _, err := k.syncedInformers(ctx, AllNamespaces, true); err != nil {
 			return nil, err
 		}
 		select { // k.synced is closed soon after

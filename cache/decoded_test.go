@@ -124,3 +124,27 @@ func TestListByOneOfSeveralValues(t *testing.T) {
 		r.want(r.list(in("v1,")), "[n0/empty n1/m1]")
 	})
 }
+
+func TestNamespacesShareTheLimitOfDecodedObjects(t *testing.T) {
+	within(t, func(t *testing.T) {
+		const namespaces, each, size = 6, 8, 500_000
+		opts := cache.Options{DefaultPacked: new(true), DefaultNamespaces: map[string]cache.Config{}}
+		var objects []map[string]any
+		for n := range namespaces * each {
+			opts.DefaultNamespaces[fmt.Sprint("n", n%namespaces)] = cache.Config{}
+			objects = append(objects, configMap(fmt.Sprint("n", n%namespaces), fmt.Sprint(n), data("k", strings.Repeat("x", size))))
+		}
+		r := start(t, opts, objects...)
+		kept := 0
+		for n := range objects {
+			get := func() { r.get(fmt.Sprint("n", n%namespaces), fmt.Sprint(n)) }
+			for range 10 {
+				get()
+			}
+			if allocated(get) < size {
+				kept++
+			}
+		}
+		r.want(kept, 4<<20/size)
+	})
+}

@@ -40,6 +40,9 @@ func (c *informerCache) ObserveWrite(write client.Write) func(client.Outcome) {
 
 // readersOf returns the readers of the informers that may hold an object of a write, in any version and form.
 func (c *informerCache) readersOf(write *client.Write) (all []*consistency.Reader) {
+	if c.selected != nil && c.selected.gvk.GroupKind() == write.GroupVersionKind.GroupKind() {
+		all = append(all, c.selected.consistent)
+	}
 	c.mu.RLock()
 	defer c.mu.RUnlock()
 	for key, k := range c.kinds {
@@ -58,16 +61,22 @@ func (c *informerCache) CatchUp(ctx context.Context) {
 	limited, cancel := context.WithTimeout(ctx, maxCatchUp)
 	defer cancel()
 	var work sync.WaitGroup
+	catchUp := func(i *informer) {
+		work.Go(func() {
+			if err := i.consistent.CatchUp(limited); err != nil && ctx.Err() == nil && !listwatch.IsRefusal(err) {
+				i.log.Info("The cache may lack the writes of the last leader for a moment", "error", err.Error())
+			}
+		})
+	}
+	if c.selected != nil {
+		catchUp(c.selected)
+	}
 	for _, k := range c.allKinds() {
 		if k.forLiveReads {
 			continue // it answers no read
 		}
 		for _, i := range k.informers() {
-			work.Go(func() {
-				if err := i.consistent.CatchUp(limited); err != nil && ctx.Err() == nil && !listwatch.IsRefusal(err) {
-					i.log.Info("The cache may lack the writes of the last leader for a moment", "error", err.Error())
-				}
-			})
+			catchUp(i)
 		}
 	}
 	work.Wait()

@@ -79,7 +79,8 @@ func (s subscription) Await(ctx context.Context, namespace string) error {
 	if err != nil {
 		return err
 	}
-	informers, err := k.syncedInformers(ctx, namespace)
+	// A joining namespace is no error: the handler gets its objects when it has joined.
+	informers, err := k.syncedInformers(ctx, namespace, namespace == AllNamespaces)
 	if err != nil {
 		return s.cache.readError(ctx, err, "watch: "+namespace, namespace)
 	}

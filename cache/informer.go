@@ -44,6 +44,7 @@ type informer struct {
 	// forbidden is closed when the server first forbids its namespace. It is nil unless the cache goes on without such a namespace.
 	forbidden chan struct{}
 
+	joining       bool // it serves one read and does not run; see joining.go
 	started       bool // used by kind.run alone
 	counts        counts
 	unreadableLog rate.Sometimes
@@ -81,7 +82,9 @@ func newSourceConfig(config *rest.Config, opts *Options, log logr.Logger, isOpti
 }
 
 // make returns an informer that does not run yet. example is an empty object of the kind in the form to be cached.
-func (m informerMaker) make(example runtime.Object, gvk schema.GroupVersionKind, mapping *meta.RESTMapping, scope listwatch.Scope) (*informer, error) {
+func (m informerMaker) make(
+	example runtime.Object, gvk schema.GroupVersionKind, mapping *meta.RESTMapping, scope listwatch.Scope, kept *decoded.Reads,
+) (*informer, error) {
 	i := &informer{
 		gvk: gvk, scope: scope, log: m.config.Log.WithValues("kind", gvk.String()), left: make(chan struct{}),
 		unreadableLog: rate.Sometimes{First: maxNamed, Interval: time.Second},
@@ -101,7 +104,7 @@ func (m informerMaker) make(example runtime.Object, gvk schema.GroupVersionKind,
 	scopeName, shared := mapping.Scope.Name(), i.source.Informer()
 	i.store, i.synced = i.source.Store(), shared.HasSyncedChecker().Done()
 	i.consistent = consistency.New(i.source, gvk, scopeName == meta.RESTScopeNameNamespace, &i.scope, i.log)
-	i.reader = CacheReader{indexer: i.store, groupVersionKind: gvk, scopeName: scopeName, disableDeepCopy: scope.Share, decoded: &decodeCounter{}, kept: &decoded.Reads{}}
+	i.reader = CacheReader{indexer: i.store, groupVersionKind: gvk, scopeName: scopeName, disableDeepCopy: scope.Share, decoded: &decodeCounter{}, kept: kept}
 	_, err = shared.AddEventHandlerWithResyncPeriod(toolscache.ResourceEventHandlerFuncs{
 		AddFunc: i.objectStored, UpdateFunc: i.objectReplaced, DeleteFunc: i.eventReceived,
 	}, 0)

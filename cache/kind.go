@@ -22,6 +22,7 @@ import (
 	"k8s.io/apimachinery/pkg/sharding"
 	toolscache "k8s.io/client-go/tools/cache"
 
+	"github.com/wherry-dev/wherry/cache/internal/decoded"
 	"github.com/wherry-dev/wherry/cache/internal/listwatch"
 	"github.com/wherry-dev/wherry/cache/internal/store"
 	"github.com/wherry-dev/wherry/client"
@@ -55,6 +56,7 @@ type kind struct {
 	selected    *informer         // of the namespaces that it follows, or nil
 	scopes      func(selected []string) []listwatch.Scope
 	newInformer func(listwatch.Scope) (*informer, error)
+	kept        decoded.Reads // for all its informers, so that their number does not raise the limit
 
 	mu            sync.Mutex // guards the two maps, and is held while members is replaced
 	members       atomic.Pointer[members]

@@ -214,7 +214,9 @@ func (c *informerCache) newKind(key kindKey, example runtime.Object, mapping *me
 	k.scopes = func(selected []string) []listwatch.Scope {
 		return c.settings.scopes(key, k.namespaced, selected)
 	}
-	k.newInformer = func(sc listwatch.Scope) (*informer, error) { return c.informers.make(example, key.gvk, mapping, sc) }
+	k.newInformer = func(sc listwatch.Scope) (*informer, error) {
+		return c.informers.make(example, key.gvk, mapping, sc, &k.kept)
+	}
 	k.members.Store(&members{})
 	_, hasObjectMeta := example.(metav1.ObjectMetaAccessor)
 	k.hasPlainMetadata.Store(hasObjectMeta && c.informers.config.NewInformer == nil && !c.settings.transforms(key.gvk, key.form, k.namespaced))

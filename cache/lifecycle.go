@@ -66,10 +66,10 @@ func (c *informerCache) maintain(ctx context.Context) {
 		case <-tick.C:
 		}
 		for _, k := range c.allKinds() {
+			k.kept.Sweep()
 			for _, i := range k.informers() {
 				i.store.ForgetHints()
 				i.store.Events().Sweep()
-				i.reader.kept.Sweep()
 				if i.reader.decoded.tooMany() {
 					c.log.Info("Reads without a copy decode many objects of this kind; cache.ByObject{Packed: new(false)} keeps them decoded, for more memory", "kind", k.gvk.String())
 				}

@@ -13,6 +13,7 @@ import (
 	"k8s.io/apimachinery/pkg/labels"
 	"k8s.io/apimachinery/pkg/runtime/schema"
 
+	"github.com/wherry-dev/wherry/cache/internal/decoded"
 	"github.com/wherry-dev/wherry/cache/internal/listwatch"
 	"github.com/wherry-dev/wherry/internal/extension"
 )
@@ -31,7 +32,8 @@ func selectNamespaces(informers informerMaker, opts *Options) (*informer, error)
 	}
 	gvk := schema.GroupVersionKind{Version: "v1", Kind: "Namespace"}
 	mapping := &meta.RESTMapping{Resource: gvk.GroupVersion().WithResource("namespaces"), Scope: meta.RESTScopeRoot}
-	return informers.make(&metav1.PartialObjectMetadata{}, gvk, mapping, newScope(AllNamespaces, Config{LabelSelector: selector, Transform: listwatch.StripManagedFields}))
+	scope := newScope(AllNamespaces, Config{LabelSelector: selector, Transform: listwatch.StripManagedFields})
+	return informers.make(&metav1.PartialObjectMetadata{}, gvk, mapping, scope, &decoded.Reads{})
 }
 
 // unwatchedError is the error of a read in a namespace that has left.

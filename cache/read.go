@@ -29,7 +29,7 @@ const (
 // forbidden namespace.
 func (k *kind) chooseWay(i *informer, ignoresOwnWrites, inAllNamespaces bool) way {
 	switch {
-	case k.uncached || i.source.IsRemoved():
+	case k.uncached || i.joining || i.source.IsRemoved():
 		return fromServer
 	case i.consistent.Unconfirmed() == 0:
 		return fromStore
@@ -72,15 +72,15 @@ func (i *informer) read(ctx context.Context, how way, req consistency.Request) (
 
 // get reads one object. It waits until the objects are listed.
 func (k *kind) get(ctx context.Context, key client.ObjectKey, out client.Object, opts []client.GetOption) error {
-	informers, err := k.informersToRead(ctx, key.Namespace)
+	var o client.GetOptions
+	o.ApplyOptions(opts)
+	informers, err := k.informersWithJoining(ctx, key.Namespace, o.DisableReadYourWritesConsistency || key.Namespace == "")
 	if err != nil && !errors.Is(err, errNotInUse) {
 		return err
 	}
 	if len(informers) == 0 { // the key has no namespace
 		return (&CacheReader{groupVersionKind: k.gvk}).copyOut(nil, key, out, nil)
 	}
-	var o client.GetOptions
-	o.ApplyOptions(opts)
 	i := informers[0]
 	how := k.chooseWay(i, o.DisableReadYourWritesConsistency, false)
 	if how != fromServer {
@@ -107,7 +107,7 @@ func (k *kind) get(ctx context.Context, key client.ObjectKey, out client.Object,
 
 // list reads all objects that the options select, from all informers that may have some.
 func (k *kind) list(ctx context.Context, out client.ObjectList, o *client.ListOptions) error {
-	informers, err := k.syncedInformers(ctx, o.Namespace)
+	informers, err := k.syncedInformers(ctx, o.Namespace, o.DisableReadYourWritesConsistency)
 	if err != nil {
 		return err
 	}
@@ -147,14 +147,14 @@ func (k *kind) find(ctx context.Context, i *informer, q *store.Query, o *client.
 
 // syncedInformers waits until the informers of a namespace have listed their objects. For AllNamespaces, it leaves out those
 // that leave meanwhile or are forbidden.
-func (k *kind) syncedInformers(ctx context.Context, namespace string) (synced []*informer, err error) {
-	informers, err := k.informersToRead(ctx, namespace)
+func (k *kind) syncedInformers(ctx context.Context, namespace string, ignoresOwnWrites bool) (synced []*informer, err error) {
+	informers, err := k.informersWithJoining(ctx, namespace, ignoresOwnWrites)
 	if err != nil || k.uncached {
 		return informers, err
 	}
 	for _, i := range informers {
 		var err error
-		if !i.mayBeGranted() {
+		if !i.joining && !i.mayBeGranted() {
 			err = i.waitForSync(ctx, k.stopped)
 		}
 		if err == nil {

@@ -21,7 +21,7 @@ const (
 	copyBudget = 4 << 20
 )
 
-// Reads keeps the objects of one informer that reads use again and again. Its zero value is ready.
+// Reads keeps the objects of one kind that reads use again and again. Its zero value is ready.
 type Reads struct {
 	mu      sync.Mutex
 	objects map[*packed.Object]use
@@ -78,7 +78,7 @@ func (r *Reads) count(o *packed.Object) (kept runtime.Object, worthKeeping bool)
 func (r *Reads) keep(o *packed.Object, obj runtime.Object, cost int) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if u, counted := r.objects[o]; counted && u.decoded == nil {
+	if u, counted := r.objects[o]; counted && u.decoded == nil && r.spent+cost <= copyBudget {
 		u.decoded, u.cost, r.spent = obj, int32(cost), r.spent+cost
 		r.objects[o] = u
 	}

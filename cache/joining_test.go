@@ -1,0 +1,109 @@
+// SPDX-FileCopyrightText: The Wherry Authors
+// SPDX-License-Identifier: Apache-2.0
+
+package cache_test
+
+import (
+	"net/http"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
+	"github.com/wherry-dev/wherry/cache"
+	"github.com/wherry-dev/wherry/client"
+	"github.com/wherry-dev/wherry/client/servertest"
+)
+
+// withLateNamespaces returns a cache of the namespace "old", whose watch of namespaces brings no more events.
+func withLateNamespaces(t *testing.T) *rig {
+	opts := cache.Options{NamespaceSelector: selector("managed=yes"), SkipForbiddenNamespaces: true}
+	r := start(t, opts, tenant("old", "yes"), tenant("unlabelled", "no"), configMap("old", "one"))
+	r.must(r.cache.IndexField(t.Context(), cm("", ""), "name", func(obj client.Object) []string { return []string{obj.GetName()} }))
+	r.want(r.list(), "[old/one]")
+	r.server.Hold("namespaces")
+	return r
+}
+
+func managed(name, value string) *corev1.Namespace {
+	return &corev1.Namespace{ObjectMeta: metav1.ObjectMeta{Name: name, Labels: map[string]string{"managed": value}}}
+}
+
+func TestReadsShowANamespaceBeforeItsEvent(t *testing.T) {
+	for name, join := range map[string]func(r *rig){
+		"created": func(r *rig) { r.must(r.client.Create(r.Context(), managed("new", "yes"))) },
+		"labelled": func(r *rig) {
+			r.server.Put(tenant("new", "no"))
+			r.must(r.client.Patch(r.Context(), managed("new", "yes"), client.MergeFrom(managed("new", "no"))))
+		},
+		"created by the last leader": func(r *rig) {
+			r.server.Put(tenant("new", "yes"))
+			r.catchUp()
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			within(t, func(t *testing.T) {
+				r := withLateNamespaces(t)
+				var h eventLog
+				r.handle(r.informer(cm("", "")), h.handler())
+				h.take()
+				join(r)
+				r.must(r.client.Create(t.Context(), cm("new", "two")))
+				check := func() {
+					r.Helper()
+					r.want(r.list(), "[new/two old/one]")
+					r.want(r.list(client.InNamespace("new")), "[new/two]")
+					r.want(r.list(client.MatchingFields{"name": "two"}), "[new/two]")
+					r.want(r.get("new", "two") != nil, true)
+					r.want(r.get("new", "absent") == nil, true)
+					r.want(isUnwatched(r.client.Get(t.Context(), key("unlabelled", "x"), cm("", ""))), true)
+				}
+				check()
+				time.Sleep(5 * time.Minute) // virtual time
+				check()
+
+				r.server.Release("namespaces")
+				r.want(h.take(), "[initial two]")
+				r.server.Forget()
+				check()
+				r.want(r.server.Count(""), 0)
+			})
+		})
+	}
+}
+
+func TestLateNamespacesLeaveOtherReadsCached(t *testing.T) {
+	within(t, func(t *testing.T) {
+		r := withLateNamespaces(t)
+		r.must(r.client.Create(t.Context(), managed("foreign", "no")))
+		r.server.Forget()
+		began := time.Now()
+		r.want(r.list(), "[old/one]")
+		r.want(r.server.Count(""), 0)
+
+		r.must(r.client.Create(t.Context(), managed("new", "yes")), r.client.Create(t.Context(), cm("new", "two")))
+		r.server.Forget()
+		r.want(r.get("old", "one") != nil, true)
+		r.want(r.list(client.InNamespace("old")), "[old/one]")
+		r.want(r.list(client.DisableReadYourWritesConsistency), "[old/one]")
+		r.want(r.server.Count(""), 0)
+		r.want(time.Since(began), "0s")
+	})
+}
+
+func TestFailuresInANamespaceBeforeItsEvent(t *testing.T) {
+	within(t, func(t *testing.T) {
+		r := withLateNamespaces(t)
+		r.must(r.client.Create(t.Context(), managed("new", "yes")), r.client.Create(t.Context(), cm("new", "two")))
+		for _, resource := range []string{"namespaces", "configmaps"} {
+			r.server.Refuse(resource, servertest.Failure(http.StatusInternalServerError, "", "broken"))
+			r.want(r.client.List(t.Context(), &corev1.ConfigMapList{}) != nil, true)
+			r.server.Refuse(resource, nil)
+		}
+		forbid(r.server, "new") // its role binding has not arrived
+		r.want(r.list(), "[old/one]")
+		synctest.Wait()
+	})
+}
