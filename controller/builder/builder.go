@@ -20,6 +20,7 @@ import (
 	"github.com/wherry-dev/wherry/client/apiutil"
 	"github.com/wherry-dev/wherry/controller"
 	"github.com/wherry-dev/wherry/controller/handler"
+	"github.com/wherry-dev/wherry/controller/internal/ownstatus"
 	"github.com/wherry-dev/wherry/controller/predicate"
 	"github.com/wherry-dev/wherry/controller/reconcile"
 	"github.com/wherry-dev/wherry/controller/source"
@@ -185,6 +186,9 @@ func (blder *TypedBuilder[request]) Build(r reconcile.TypedReconciler[request]) 
 	sources := blder.sources()
 	if err := blder.err(); err != nil {
 		return nil, err
+	}
+	if filter := blder.forInput.ownStatus; filter != nil {
+		r = ownstatus.Wrap(filter, r)
 	}
 	if blder.trackReads {
 		tracker := blder.newTracker(kind)

@@ -6,6 +6,7 @@ package builder
 import (
 	"github.com/wherry-dev/wherry/client"
 	"github.com/wherry-dev/wherry/controller/handler"
+	"github.com/wherry-dev/wherry/controller/internal/ownstatus"
 	"github.com/wherry-dev/wherry/controller/predicate"
 )
 
@@ -29,6 +30,7 @@ type ForInput struct {
 	object     client.Object
 	predicates []predicate.Predicate
 	projection projection
+	ownStatus  *ownstatus.Filter // nil without IgnoreOwnStatus
 }
 
 // OwnsInput has the arguments of one call of Owns.
