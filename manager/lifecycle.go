@@ -14,6 +14,7 @@ import (
 	"github.com/go-logr/logr"
 
 	"github.com/wherry-dev/wherry/client/log"
+	"github.com/wherry-dev/wherry/internal/httpserver"
 	"github.com/wherry-dev/wherry/manager/leaderelection"
 )
 
@@ -25,6 +26,7 @@ type lifecycle struct {
 	log         logr.Logger
 	baseContext func() context.Context // returns the parent of the runnables' contexts
 	grace       time.Duration          // GracefulShutdownTimeout
+	delay       time.Duration          // ShutdownDelay
 	election    *election              // nil without leader election
 	elected     chan struct{}          // closed when stageElected starts for the first time
 
@@ -103,9 +105,12 @@ func (l *lifecycle) hasStarted() bool {
 	return l.started
 }
 
-// run starts all stages, waits until ctx ends or a runnable fails, and stops
-// them. It returns the error of the runnable and the error of the stop.
-func (l *lifecycle) run(ctx context.Context) error {
+// run starts all stages, waits until the delay after signal is over or a
+// runnable fails, and stops them. It returns the error of the runnable and the
+// error of the stop.
+func (l *lifecycle) run(signal context.Context) error {
+	ctx, stopDelay := withShutdownDelay(signal, l.delay, l.log)
+	defer stopDelay()
 	runCtx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	if err := l.markStarted(ctx, cancel); err != nil {
@@ -114,6 +119,9 @@ func (l *lifecycle) run(ctx context.Context) error {
 	base := l.baseContext()
 	if _, err := logr.FromContext(base); err != nil {
 		base = log.IntoContext(base, l.log)
+	}
+	if l.delay > 0 {
+		base = httpserver.WithStopSignal(base, signal)
 	}
 	if err := l.start(base, runCtx); err != nil && runCtx.Err() == nil {
 		l.runnableFailed(err)

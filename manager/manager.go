@@ -134,6 +134,7 @@ func New(config *rest.Config, options Options) (Manager, error) {
 		return nil, err
 	}
 	m.lifecycle = newLifecycle(options.Logger, options.BaseContext, *options.GracefulShutdownTimeout, e)
+	m.lifecycle.delay = options.ShutdownDelay
 	for _, c := range clusters {
 		if err := m.lifecycle.add(c); err != nil {
 			return nil, err

@@ -164,6 +164,14 @@ type Options struct {
 	// limit.
 	GracefulShutdownTimeout *time.Duration
 
+	// ShutdownDelay is how long the manager keeps running after the context of
+	// Start has ended. Set it to a few seconds in a pod with webhooks, which
+	// still gets calls for a moment after its stop signal. During the delay,
+	// the webhook server closes each connection after its next response, so
+	// that the API server moves to another replica. The delay comes before
+	// GracefulShutdownTimeout. There is none after a failure. Default: none.
+	ShutdownDelay time.Duration
+
 	// Controller has the default options of all controllers.
 	Controller config.Controller
 

@@ -168,7 +168,7 @@ func (s *DefaultServer) Start(ctx context.Context) error {
 	s.mu.Unlock()
 	s.log.Info("Serving webhook server", "host", s.Options.Host, "port", s.Options.Port)
 	run := httpserver.Run{
-		Name: s.String(), Log: s.log, Server: s.httpServer(), Listener: tls.NewListener(listener, secured.config),
+		Name: s.String(), Log: s.log, Server: s.httpServer(ctx), Listener: tls.NewListener(listener, secured.config),
 		Requests:        context.WithoutCancel(ctx), // a cancelled review would fail someone's write
 		ShutdownTimeout: new(shutdownTimeout),
 	}
@@ -178,8 +178,8 @@ func (s *DefaultServer) Start(ctx context.Context) error {
 	return nil
 }
 
-func (s *DefaultServer) httpServer() *http.Server {
-	srv := httpserver.New(s.Options.WebhookMux, s.log)
+func (s *DefaultServer) httpServer(ctx context.Context) *http.Server {
+	srv := httpserver.New(httpserver.Draining(ctx, s.Options.WebhookMux), s.log)
 	srv.ReadHeaderTimeout, srv.ReadTimeout, srv.WriteTimeout, srv.IdleTimeout = headerTimeout, readTimeout, writeTimeout, idleTimeout
 	srv.HTTP2 = &http.HTTP2Config{MaxConcurrentStreams: maxStreams}
 	return srv
