@@ -120,7 +120,8 @@ func (k *keeper) sync(ctx context.Context) (callable bool, err error) {
 		k.published = time.Now()
 	}
 	k.serve(c)
-	return unread == nil && k.works(k.served.Load()), errors.Join(failed, err)
+	owned := k.disownCAs(ctx)
+	return unread == nil && k.works(k.served.Load()), errors.Join(failed, err, owned)
 }
 
 // addServedCA keeps this replica callable while the Secret has no certificate for it. The targets keep their other CAs,
