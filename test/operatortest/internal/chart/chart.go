@@ -1,7 +1,7 @@
 // SPDX-FileCopyrightText: The Wherry Authors
 // SPDX-License-Identifier: Apache-2.0
 
-// Package chart makes a Helm chart of a project's installer.
+// Package chart makes a Helm chart of a project's installer, and warns if either is too large to install.
 //
 // The installer's objects are data files of the chart, so Helm never reads their text as a template. The templates in the folder
 // files are the same for every project. They load the objects, change the fields that values ask for, and print them.
@@ -37,14 +37,18 @@ func Make(ctx context.Context, out io.Writer, dir string) error {
 	if err := files.write(draft); err != nil {
 		return err
 	}
-	if err := in.check(ctx, out, draft); err != nil {
+	rendered, err := in.check(ctx, out, draft)
+	if err != nil {
 		return fmt.Errorf("dist/chart was not changed: %w", err)
 	}
 	if err := replace(filepath.Join(dir, "dist", "chart"), draft, draft+".old"); err != nil {
 		return err
 	}
 	_, err = fmt.Fprintln(out, "Wrote dist/chart. Helm renders the objects of dist/install.yaml from it. Its settings are in dist/chart/values.yaml.")
-	return err
+	if err != nil {
+		return err
+	}
+	return warnOfLargeRelease(out, files, rendered)
 }
 
 // replace moves the folder target to aside, and draft into its place.

@@ -27,32 +27,57 @@ const (
 	compileTimeout = time.Hour
 )
 
-// check returns an error unless the chart in dir, with its default values, renders the installer's objects.
-// The one intended difference is the annotation that keeps CRDs when the release is uninstalled.
-func (in *installer) check(ctx context.Context, out io.Writer, dir string) error {
-	text, err := helm(ctx, out, "template", "check", dir, "--namespace", in.namespace())
-	if err != nil {
-		return err
-	}
-	got, err := parse(text)
-	if err != nil {
-		return fmt.Errorf("read what Helm has rendered: %w", err)
-	}
+// standardLabels are those that the chart adds to each object, and to the operator's pods.
+var standardLabels = []string{
+	"app.kubernetes.io/name", "app.kubernetes.io/instance", "app.kubernetes.io/version", "app.kubernetes.io/managed-by", "helm.sh/chart",
+}
+
+// check returns what the chart in dir renders with its default values, and an error unless those are the installer's objects.
+// The intended differences are the standard labels, and the annotation that keeps CRDs when the release is uninstalled.
+func (in *installer) check(ctx context.Context, out io.Writer, dir string) ([]byte, error) {
+	args := []string{"template", "check", dir, "--namespace", in.namespace()}
 	var want []*object
-	for _, o := range in.objects {
-		o = o.DeepCopy()
+	for _, original := range in.objects {
+		o := original.DeepCopy()
 		if o.GetKind() == crdKind {
-			if err := unstructured.SetNestedField(o.Object, "keep", "metadata", "annotations", "helm.sh/resource-policy"); err != nil {
-				return fmt.Errorf("%s: %w", describe(o), err)
+			err := unstructured.SetNestedField(o.Object, "keep", "metadata", "annotations", "helm.sh/resource-policy")
+			if err != nil {
+				return nil, fmt.Errorf("%s: %w", describe(o), err)
 			}
+		}
+		replicas, _, _ := unstructured.NestedInt64(o.Object, "spec", "replicas")
+		if original == in.deployment && replicas > 1 { // the chart would add what several replicas need
+			args = append(args, "--set", "manager.replicas=1")
+			find(o.Object, "spec")[0]["replicas"] = int64(1)
 		}
 		want = append(want, o)
 	}
+	text, err := helm(ctx, out, args...)
+	if err != nil {
+		return nil, err
+	}
+	got, err := parse(text)
+	if err != nil {
+		return nil, fmt.Errorf("read what Helm has rendered: %w", err)
+	}
 	if found := compare(want, got); len(found) > 0 {
-		return errors.New("the new chart does not render the objects of dist/install.yaml. " +
+		return nil, errors.New("the new chart does not render the objects of dist/install.yaml. " +
 			"Change these in your manifests, or ship the installer:\n\t" + strings.Join(found, "\n\t"))
 	}
-	return nil
+	return text, nil
+}
+
+// adoptStandardLabels gives an object of the installer those standard labels of the rendered one that it lacks.
+func adoptStandardLabels(installed, rendered *object) {
+	for _, path := range [][]string{{"metadata", "labels"}, {"spec", "template", "metadata", "labels"}} {
+		added, _, _ := unstructured.NestedStringMap(rendered.Object, path...)
+		own, _, _ := unstructured.NestedStringMap(installed.Object, path...)
+		maps.DeleteFunc(added, func(name, _ string) bool { return !slices.Contains(standardLabels, name) })
+		if len(added) > 0 {
+			maps.Copy(added, own)
+			_ = unstructured.SetNestedStringMap(installed.Object, added, path...) // a failure shows as a difference
+		}
+	}
 }
 
 // helm runs Helm and returns its output. It tells out if that may take long.
@@ -87,6 +112,7 @@ func compare(installer, chart []*object) (found []string) {
 			found = append(found, describe(want)+": missing in the chart")
 			continue
 		}
+		adoptStandardLabels(want, chart[i])
 		for _, line := range differences("", want.Object, chart[i].Object) {
 			found = append(found, describe(want)+": "+line)
 		}

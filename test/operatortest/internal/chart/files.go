@@ -12,6 +12,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -32,6 +33,7 @@ type facts struct {
 	Deployment       string       `json:"deployment"`
 	ServiceAccount   string       `json:"serviceAccount"`
 	MetricsService   string       `json:"metricsService"`
+	DisruptionBudget string       `json:"disruptionBudget"`
 	CRDs             []string     `json:"crds"`
 	Webhooks         bool         `json:"webhooks"`
 	CertManager      bool         `json:"certManager"`
@@ -46,11 +48,14 @@ func (in *installer) chartFiles() (folder, error) {
 	}
 	_, tag := in.image()
 	files := folder{}
-	var errs [3]error
+	settings := in.settings()
+	var errs [5]error
 	files["Chart.yaml"], errs[0] = yaml.Marshal(map[string]string{"apiVersion": "v2", "name": in.project, "version": "0.1.0",
 		"appVersion": strings.Split(tag, "@")[0], "description": "The operator " + in.project})
-	files["values.yaml"], errs[1] = in.values()
-	files["facts.json"], errs[2] = json.MarshalIndent(in.facts(marks), "", "  ")
+	files["values.yaml"], errs[1] = valuesFile(settings)
+	files["values.schema.json"], errs[2] = schemaFile(settings)
+	files["README.md"], errs[3] = readmeFile(in.project, settings)
+	files["facts.json"], errs[4] = json.MarshalIndent(in.facts(marks), "", "  ")
 	return files, errors.Join(errors.Join(errs[:]...), files.addTemplates(in.project),
 		files.addObjects("objects", in.objects, in.namespace(), marks), files.addObjects("namespaced", in.namespacedRoles(), in.namespace(), marks))
 }
@@ -58,7 +63,7 @@ func (in *installer) chartFiles() (folder, error) {
 func (in *installer) facts(marks placeholders) facts {
 	f := facts{Placeholders: marks, Project: in.project, Deployment: in.deployment.GetName(), ServiceAccount: textAt(in.pod, "serviceAccountName"),
 		MetricsService: in.metricsService(), Webhooks: len(in.webhooks()) > 0, WhyNotNamespaced: in.whyNotNamespaced(),
-		CertManager: slices.ContainsFunc(in.objects, hasCertManager)}
+		CertManager: slices.ContainsFunc(in.objects, hasCertManager), DisruptionBudget: in.disruptionBudget()}
 	f.Watched = relocation{from: in.namespace(), to: marks.Namespace}.names(in.watched())
 	for _, crd := range in.ofKind(crdKind) {
 		f.CRDs = append(f.CRDs, crd.GetName())
@@ -83,18 +88,30 @@ func (f folder) addTemplates(project string) error {
 	return nil
 }
 
-// addObjects adds one file for each object, because Helm limits the size of a file. In JSON, any namespace is a string.
+// addObjects adds one file for each object, because Helm limits the size of a file.
 func (f folder) addObjects(dir string, objects []*object, namespace string, marks placeholders) error {
-	for i, o := range objects {
+	for _, o := range objects {
 		o = o.DeepCopy()
 		relocation{from: namespace, to: marks.Namespace}.apply(o)
-		text, err := json.MarshalIndent(marks.protectNumbers(o.Object), "", " ")
+		text, err := yaml.Marshal(marks.protectNumbers(o.Object))
 		if err != nil {
 			return err
 		}
-		f[fmt.Sprintf("%s/%03d.json", dir, i)] = text
+		f[f.unusedName(dir, o)] = text
 	}
 	return nil
+}
+
+var unfitForAFileName = regexp.MustCompile(`[^-.a-z0-9]`)
+
+// unusedName returns a path such as objects/role-backup.yaml, which any file system can hold.
+func (f folder) unusedName(dir string, o *object) string {
+	stem := fmt.Sprintf("%s/%.200s", dir, unfitForAFileName.ReplaceAllString(strings.ToLower(o.GetKind()+"-"+o.GetName()), "_"))
+	name := stem + ".yaml"
+	for i := 2; f[name] != nil; i++ {
+		name = fmt.Sprintf("%s-%d.yaml", stem, i)
+	}
+	return name
 }
 
 func (f folder) write(dir string) error {

@@ -11,6 +11,11 @@ import (
 	"slices"
 	"strings"
 
+	policyv1 "k8s.io/api/policy/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+	"k8s.io/apimachinery/pkg/labels"
+	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/apimachinery/pkg/util/validation"
 	"sigs.k8s.io/yaml"
 )
@@ -30,19 +35,28 @@ func readInstaller(dir string) (*installer, error) {
 	if err != nil {
 		return nil, err
 	}
-	text, err := os.ReadFile(filepath.Join(dir, "dist", "install.yaml"))
+	objects, err := readObjects(dir)
 	if err != nil {
-		return nil, fmt.Errorf("run make build-installer first: %w", err)
+		return nil, err
 	}
-	in := &installer{project: project, canWatch: mentionsWatchFlag(os.DirFS(dir))}
-	if in.objects, err = parse(text); err != nil {
-		return nil, fmt.Errorf("read dist/install.yaml: %w", err)
-	}
+	in := &installer{project: project, canWatch: mentionsWatchFlag(os.DirFS(dir)), objects: objects}
 	if err := in.findOperator(); err != nil {
 		return nil, err
 	}
 	in.objects = slices.DeleteFunc(in.objects, func(o *object) bool { return o.GetKind() == "Namespace" && o.GetName() == in.namespace() })
-	return in, nil
+	return in, in.reserveConversions()
+}
+
+func readObjects(dir string) ([]*object, error) {
+	text, err := os.ReadFile(filepath.Join(dir, "dist", "install.yaml"))
+	if err != nil {
+		return nil, fmt.Errorf("run make build-installer first: %w", err)
+	}
+	objects, err := parse(text)
+	if err != nil {
+		return nil, fmt.Errorf("read dist/install.yaml: %w", err)
+	}
+	return objects, nil
 }
 
 func projectName(dir string) (string, error) {
@@ -105,4 +119,28 @@ func (in *installer) metricsService() string {
 		}
 	}
 	return ""
+}
+
+// disruptionBudget returns the name of the PodDisruptionBudget that selects the operator's pods, or "".
+func (in *installer) disruptionBudget() string {
+	pods, _, _ := unstructured.NestedStringMap(in.deployment.Object, "spec", "template", "metadata", "labels")
+	for _, o := range in.ofKind("PodDisruptionBudget") {
+		var budget policyv1.PodDisruptionBudget
+		_ = runtime.DefaultUnstructuredConverter.FromUnstructured(o.Object, &budget) // the API server explains wrong fields
+		selector, err := metav1.LabelSelectorAsSelector(budget.Spec.Selector)
+		if err == nil && o.GetNamespace() == in.namespace() && selector.Matches(labels.Set(pods)) {
+			return o.GetName()
+		}
+	}
+	return ""
+}
+
+// image returns the parts of the operator's image. A digest belongs to the tag, as in v1@sha256:… or @sha256:….
+func (in *installer) image() (repository, tag string) {
+	image := textAt(in.container, "image")
+	repository, _, _ = strings.Cut(image, "@")
+	if colon := strings.LastIndex(repository, ":"); colon > strings.LastIndex(repository, "/") { // an earlier one belongs to a port
+		repository = repository[:colon]
+	}
+	return repository, strings.TrimPrefix(image[len(repository):], ":")
 }

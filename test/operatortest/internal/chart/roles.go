@@ -79,7 +79,10 @@ func (in *installer) namespacedRoles() (all []*object) {
 				return f["nonResourceURLs"] != nil
 			})
 		}
-		roles[clusterRole.GetName()], all = role, append(all, role)
+		roles[clusterRole.GetName()] = role
+		if len(find(role.Object, "rules")) > 0 || in.binds(clusterRole) {
+			all = append(all, role)
+		}
 	}
 	// rebind makes a binding refer to the Role for its ClusterRole, and returns that Role. A ClusterRole of others, such as view, stays.
 	rebind := func(binding *object) *object {
@@ -104,6 +107,13 @@ func (in *installer) namespacedRoles() (all []*object) {
 		}
 	}
 	return all
+}
+
+// binds reports whether a ClusterRoleBinding of the installer refers to a ClusterRole.
+func (in *installer) binds(role *object) bool {
+	return slices.ContainsFunc(in.ofKind("ClusterRoleBinding"), func(binding *object) bool {
+		return textAt(binding.Object, "roleRef", "name") == role.GetName()
+	})
 }
 
 // demote returns a copy of a cluster-scoped object with another kind, under a name that the installer does not use for that kind.

@@ -4,59 +4,103 @@
 package chart
 
 import (
-	"bytes"
+	"encoding/json"
+	"fmt"
+	"maps"
 	"regexp"
+	"slices"
 	"strings"
-	"text/template"
 
 	"sigs.k8s.io/yaml"
 )
 
-// values returns values.yaml, with the installer's settings as defaults.
-func (in *installer) values() ([]byte, error) {
-	page, err := template.New("values.yaml").Funcs(template.FuncMap{"field": field}).ParseFS(embedded, "files/values.yaml")
-	if err != nil {
-		return nil, err
-	}
-	repository, tag := in.image()
-	// The chart's appVersion has the tag. So helm upgrade --reuse-values brings the new image, and helm package can choose one.
-	if !strings.Contains(tag, "@") {
-		tag = ""
-	}
-	ports := fields{}
-	for _, port := range find(in.container, "ports") {
-		ports[textAt(port, "name")] = port["containerPort"]
-	}
-	var text bytes.Buffer
-	err = page.Execute(&text, struct {
-		Repository, Tag, WhyNotNamespaced string
-		Spec, Pod, Container, Ports       fields
-		ServiceMonitor, NetworkPolicy     bool
-	}{
-		repository, tag, in.whyNotNamespaced(),
-		find(in.deployment.Object, "spec")[0], in.pod, in.container, ports,
-		len(in.ofKind("ServiceMonitor")) > 0, len(in.ofKind("NetworkPolicy")) > 0,
-	})
-	return text.Bytes(), err
+// documented returns the settings that values.yaml and the README have.
+func documented(settings []setting) []setting {
+	return slices.DeleteFunc(slices.Clone(settings), func(s setting) bool { return s.help == "" })
 }
 
-// image returns the parts of the operator's image. A digest belongs to the tag, as in v1@sha256:… or @sha256:….
-func (in *installer) image() (repository, tag string) {
-	image := textAt(in.container, "image")
-	repository, _, _ = strings.Cut(image, "@")
-	if colon := strings.LastIndex(repository, ":"); colon > strings.LastIndex(repository, "/") { // an earlier one belongs to a port
-		repository = repository[:colon]
+func (s setting) defaultValue() any {
+	types, _ := s.schema["type"].([]string)
+	if s.value != nil || types == nil {
+		return s.value
 	}
-	return repository, strings.TrimPrefix(image[len(repository):], ":")
+	return fields{"object": fields{}, "array": []any{}, "string": ""}[types[0]]
 }
 
 var lineStart = regexp.MustCompile(`(?m)^.`)
 
-// field returns a key with its value as indented YAML. The YAML text empty stands for a missing value.
-func field(indent int, key string, value any, empty string) (string, error) {
-	text, err := yaml.Marshal(fields{key: value})
-	if value == nil {
-		text = []byte(key + ": " + empty)
+// valuesFile returns values.yaml.
+func valuesFile(settings []setting) ([]byte, error) {
+	var file []byte
+	write := func(depth int, lines string) {
+		file = append(file, lineStart.ReplaceAllString(lines, strings.Repeat("  ", depth)+"$0")...)
 	}
-	return lineStart.ReplaceAllString(strings.TrimSuffix(string(text), "\n"), strings.Repeat(" ", indent)+"$0"), err
+	previous := ""
+	for _, s := range documented(settings) {
+		keys := strings.Split(s.path, ".")
+		depth := len(keys) - 1
+		for i, section := range keys[:depth] {
+			if strings.HasPrefix(previous, strings.Join(keys[:i+1], ".")+".") {
+				continue
+			}
+			if i == 0 {
+				write(0, "\n")
+			}
+			write(i, section+":\n")
+		}
+		entry, err := yaml.Marshal(fields{keys[depth]: s.defaultValue()})
+		if err != nil {
+			return nil, err
+		}
+		write(depth, lineStart.ReplaceAllString(s.help, "# $0")+"\n"+string(entry))
+		previous = s.path
+	}
+	return file, nil
+}
+
+// schemaFile returns values.schema.json, with which Helm refuses unknown values.
+func schemaFile(settings []setting) ([]byte, error) {
+	newSection := func(closed bool) fields {
+		return fields{"type": []string{"object", "null"}, "additionalProperties": !closed, "properties": fields{}}
+	}
+	root := newSection(true)
+	root["$schema"] = "http://json-schema.org/draft-07/schema#" // Helm has it built in
+	for _, s := range settings {
+		keys := strings.Split(s.path, ".")
+		properties := root["properties"].(fields)
+		for _, key := range keys[:len(keys)-1] {
+			if properties[key] == nil {
+				properties[key] = newSection(key != "global") // a sub-chart gets all global values of its parent
+			}
+			properties = properties[key].(fields)["properties"].(fields)
+		}
+		schema := maps.Clone(s.schema)
+		if s.help != "" {
+			schema["description"] = s.help
+		}
+		properties[keys[len(keys)-1]] = schema
+	}
+	return json.MarshalIndent(root, "", "  ")
+}
+
+// readmeFile returns README.md.
+func readmeFile(project string, settings []setting) ([]byte, error) {
+	page, err := embedded.ReadFile("files/README.md.txt")
+	if err != nil {
+		return nil, err
+	}
+	cell := strings.NewReplacer("\n", " ", "|", `\|`, "<", "&lt;")
+	var rows strings.Builder
+	for _, s := range documented(settings) {
+		value, err := json.Marshal(s.defaultValue())
+		if err != nil {
+			return nil, err
+		}
+		shown := "`" + string(value) + "`"
+		if len(value) > 60 || strings.ContainsAny(string(value), "`|") {
+			shown = "see `values.yaml`"
+		}
+		fmt.Fprintf(&rows, "| `%s` | %s | %s |\n", s.path, shown, cell.Replace(s.help))
+	}
+	return []byte(strings.NewReplacer("PROJECT", project, "VALUES\n", rows.String()).Replace(string(page))), nil
 }

@@ -48,9 +48,11 @@ func TestManagerValues(t *testing.T) {
   labels: {a: 1}
   annotations: {b: c}
   pod: {labels: {app: other, d: e}, annotations: {f: true}}`)
-	r.want(t, deployment, "metadata", "{labels: {a: '1'}, annotations: {b: c}}")
+	r.want(t, deployment, "metadata", "annotations: {b: c}")
+	r.want(t, deployment, "metadata.labels", "a: '1'")
 	r.want(t, deployment, "spec", "{replicas: 0, strategy: {type: Recreate}}")
-	r.want(t, deployment, "spec.template.metadata", "{labels: {app: backup, d: e}, annotations: {f: 'true'}}")
+	r.want(t, deployment, "spec.template.metadata", "annotations: {f: 'true'}")
+	r.want(t, deployment, "spec.template.metadata.labels", "{app: backup, d: e}")
 	r.want(t, deployment, pod, scheduling)
 	r.want(t, deployment, pod, "{securityContext: null, nodeSelector: {fast: 'true'}, volumes: [{name: v}]}")
 	r.want(t, deployment, containers, `
@@ -86,7 +88,7 @@ func TestOptionalObjects(t *testing.T) {
 	p := newProject(t, manifests(t, "operator"))
 	r := p.render(t, "{prometheus: {enabled: true, labels: {a: b}}, networkPolicy: {enabled: true}, serviceAccount: {annotations: {c: d}}}")
 	r.want(t, crd, "metadata", "annotations: {helm.sh/resource-policy: keep}")
-	r.want(t, monitor, "metadata", "labels: {app: backup, a: b}")
+	r.want(t, monitor, "metadata.labels", "{app: backup, a: b}")
 	r.want(t, monitor, "spec", "selector: {matchLabels: {app: backup}}")
 	r.want(t, monitor, "spec.endpoints", "{port: https, scheme: https}")
 	r.want(t, "NetworkPolicy no/backup-controller-manager", "spec", "podSelector: {matchLabels: {app: backup}}")
@@ -117,8 +119,8 @@ func TestValuesThatCannotWork(t *testing.T) {
 		"webhook.enabled=false":                       "Remove the value webhook.enabled",
 		"serviceAccount.enabled=false":                "serviceAccount.name must name",
 		"manager.env.A=b":                             "manager.envOverrides.NAME",
-		"watchNamespace={a}":                          "no value watchNamespace in",
-		"manager.watchNamespaces={a}":                 "no value watchNamespaces in that place",
+		"rbac.aggregateToEdit=true":                   "Remove the value rbac.aggregateToEdit",
+		"global.imagePullSecrets=a":                   "global.imagePullSecrets must be a list",
 		"manager.args=--a":                            "manager.args must be a list",
 		"prometheus.enabled=true,watchNamespaces={a}": "needs the metrics",
 	} {

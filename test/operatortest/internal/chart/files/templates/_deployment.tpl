@@ -27,16 +27,38 @@
   {{- include "PROJECT.addMetadata" (list $spec.template $values.pod) }}
   {{- include "PROJECT.addTexts" (list $spec.template.metadata "labels" $spec.selector.matchLabels) }}{{/* the selector must still match */}}
 
+  {{- include "PROJECT.hostNetwork" . }}
   {{- include "PROJECT.image" . }}
   {{- include "PROJECT.variables" . }}
   {{- include "PROJECT.arguments" . }}
 {{- end }}
 
+{{- define "PROJECT.hostNetwork" }}
+  {{- $values := .Values.manager }}
+  {{- $pod := .deployment.spec.template.spec }}
+  {{- $turnedOn := and (eq (toString $values.hostNetwork) "true") (not $pod.hostNetwork) }}
+  {{- if $turnedOn }}
+    {{- $_ := set $pod "hostNetwork" true }}
+    {{- $_ = set $pod "dnsPolicy" "ClusterFirstWithHostNet" }}
+  {{- else if eq (toString $values.hostNetwork) "false" }}
+    {{- include "PROJECT.setField" (list $pod "hostNetwork" false) }}
+  {{- end }}
+  {{- with $values.dnsPolicy }}{{ $_ := set $pod "dnsPolicy" . }}{{ end }}
+{{- end }}
+
+{{- /* Prints the tag of the operator's image. It may end in a digest. */}}
+{{- define "PROJECT.tag" }}
+  {{- include "PROJECT.text" .Values.manager.image.tag | default .Chart.AppVersion }}
+{{- end }}
+
 {{- define "PROJECT.image" }}
   {{- $image := required "manager.image.repository must name the operator's image." .Values.manager.image.repository }}
-  {{- $tag := include "PROJECT.text" .Values.manager.image.tag | default .Chart.AppVersion }}
+  {{- $tag := include "PROJECT.tag" . }}
   {{- if and $tag (not (contains "@" $image)) }}
     {{- $image = print $image (hasPrefix "@" $tag | ternary "" ":") $tag }}
+  {{- end }}
+  {{- with .Values.manager.image.digest }}
+    {{- $image = print (splitList "@" $image | first) "@" . }}
   {{- end }}
   {{- $_ := set .container "image" $image }}
 {{- end }}

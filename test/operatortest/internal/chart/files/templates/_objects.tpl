@@ -3,10 +3,14 @@
   {{- printf "%s %s %s/%s" .apiVersion .kind (.metadata.namespace | default "") .metadata.name }}
 {{- end }}
 
-{{- /* (chart, path, namespace): adds the object of a file. If it has no namespace, it gets the given one. */}}
+{{- /*
+(chart, path, namespace): adds the object of a file. If it has no namespace, it gets the given one.
+The namespace of the release is filled into JSON, where a name such as 123 stays a string.
+*/}}
 {{- define "PROJECT.load" }}
   {{- $chart := index . 0 }}
-  {{- $object := $chart.Files.Get (index . 1) | replace $chart.facts.placeholders.namespace $chart.Release.Namespace | fromJson }}
+  {{- $json := $chart.Files.Get (index . 1) | fromYaml | toJson }}
+  {{- $object := replace $chart.facts.placeholders.namespace $chart.Release.Namespace $json | fromJson }}
   {{- with index . 2 }}
     {{- $_ := set $object.metadata "namespace" ($object.metadata.namespace | default .) }}
   {{- end }}

@@ -5,13 +5,7 @@
       {{- fail (printf "Remove the value %s: the operator finds its objects by their names." $name) }}
     {{- end }}
   {{- end }}
-  {{- /* Helm ignores an unknown value, and this one would leave the operator its ClusterRole. */}}
-  {{- range concat (without (keys .Values) "watchNamespaces") (keys (.Values.manager | default dict)) }}
-    {{- if regexMatch `(?i)^watch.*namespace` . }}
-      {{- fail (printf "There is no value %s in that place: write --set 'watchNamespaces={a,b}'." .) }}
-    {{- end }}
-  {{- end }}
-  {{- if (.Values.rbac).namespaced }}
+  {{- if eq (toString (.Values.rbac).namespaced) "true" }}
     {{- fail (printf "Replace the value rbac.namespaced with --set 'watchNamespaces={%s}'." .Release.Namespace) }}
   {{- end }}
   {{- if eq (toString (.Values.certManager).enabled) (toString (not .facts.certManager)) }}
@@ -49,15 +43,38 @@
 {{- define "PROJECT.serviceAccount" }}
   {{- $values := .Values.serviceAccount | default dict }}
   {{- $key := printf "v1 ServiceAccount %s/%s" .Release.Namespace .facts.serviceAccount }}
-  {{- with get .objects $key }}{{ include "PROJECT.addMetadata" (list . $values) }}{{ end }}
+  {{- $name := include "PROJECT.text" $values.name }}
   {{- if eq (toString $values.enabled) "false" }}
-    {{- $name := include "PROJECT.text" $values.name | required "With serviceAccount.enabled=false, serviceAccount.name must name an existing account." }}
-    {{- $_ := unset .objects $key }}
-    {{- $_ = set .deployment.spec.template.spec "serviceAccountName" $name }}
+    {{- $_ := required "With serviceAccount.enabled=false, serviceAccount.name must name an existing account." $name }}
+    {{- $_ = unset .objects $key }}
+  {{- end }}
+  {{- with get .objects $key }}
+    {{- include "PROJECT.addMetadata" (list . $values) }}
+    {{- $_ := set .metadata "name" ($name | default .metadata.name) }}
+  {{- end }}
+  {{- if $name }}
+    {{- $_ := set .deployment.spec.template.spec "serviceAccountName" $name }}
     {{- range .objects }}
       {{- range hasSuffix "RoleBinding" .kind | ternary .subjects list }}
         {{- if eq (printf "v1 %v %v/%v" .kind .namespace .name) $key }}{{ $_ := set . "name" $name }}{{ end }}
       {{- end }}
+    {{- end }}
+  {{- end }}
+{{- end }}
+
+{{- /* The editor roles of a project have the label for aggregation, with the value "false". */}}
+{{- define "PROJECT.editors" }}
+  {{- if eq (toString (.Values.rbac).aggregateToEdit) "true" }}
+    {{- $label := "rbac.authorization.k8s.io/aggregate-to-edit" }}
+    {{- $found := false }}
+    {{- range .objects }}
+      {{- if and (eq .kind "ClusterRole") (hasKey (.metadata.labels | default dict) $label) }}
+        {{- $_ := set .metadata.labels $label "true" }}
+        {{- $found = true }}
+      {{- end }}
+    {{- end }}
+    {{- if not $found }}
+      {{- fail (printf "Remove the value rbac.aggregateToEdit: it needs a ClusterRole with the label %s, and this release has none." $label) }}
     {{- end }}
   {{- end }}
 {{- end }}

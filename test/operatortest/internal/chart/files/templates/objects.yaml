@@ -14,11 +14,15 @@ Any value may be missing, because helm upgrade --reuse-values hides the defaults
 {{- end }}
 {{- $_ = set $chart "deployment" (get $chart.objects (printf "apps/v1 Deployment %s/%s" .Release.Namespace $chart.facts.deployment)) }}
 {{- include "PROJECT.deployment" $chart }}
+{{- include "PROJECT.replicas" $chart }}
 {{- if $chart.watched }}{{ include "PROJECT.restrict" $chart }}{{ end }}
 {{- include "PROJECT.serviceAccount" $chart }}
+{{- include "PROJECT.editors" $chart }}
 {{- include "PROJECT.monitoring" $chart }}
 {{- include "PROJECT.networkPolicy" $chart }}
 {{- include "PROJECT.crds" $chart }}
+{{- include "PROJECT.global" $chart }}
+{{- include "PROJECT.labels" $chart }}
 {{- if eq (toString .Values.manager.enabled) "false" }}
   {{- $_ = unset $chart.objects (include "PROJECT.key" $chart.deployment) }}
 {{- end }}

@@ -1,0 +1,21 @@
+// SPDX-FileCopyrightText: The Wherry Authors
+// SPDX-License-Identifier: Apache-2.0
+
+// Command installer warns if dist/install.yaml of the project in the current folder has objects that are too large for a
+// client-side kubectl apply.
+package main
+
+import (
+	"fmt"
+	"os"
+
+	"github.com/wherry-dev/wherry/test/operatortest/internal/chart"
+)
+
+func main() {
+	err := chart.CheckInstaller(os.Stderr, ".")
+	if err != nil {
+		fmt.Fprintln(os.Stderr, "error:", err)
+		os.Exit(1)
+	}
+}

@@ -1,0 +1,51 @@
+{{- /* Applies the global values to the pods of all workloads. */}}
+{{- define "PROJECT.global" }}
+  {{- $registry := include "PROJECT.text" (.Values.global).imageRegistry | trimSuffix "/" }}
+  {{- $given := (.Values.global).imagePullSecrets | default list }}
+  {{- if not (kindIs "slice" $given) }}
+    {{- fail "global.imagePullSecrets must be a list, as in --set 'global.imagePullSecrets={registry}'." }}
+  {{- end }}
+  {{- $secrets := list }}
+  {{- range compact $given }}
+    {{- $secrets = append $secrets (kindIs "map" . | ternary . (dict "name" (include "PROJECT.text" .))) }}
+  {{- end }}
+
+  {{- range .objects }}
+    {{- $pod := dict }}
+    {{- if eq .kind "Pod" }}
+      {{- $pod = .spec }}
+    {{- else if eq .kind "CronJob" }}
+      {{- $pod = (((.spec.jobTemplate).spec).template).spec }}
+    {{- else if has .kind (list "Deployment" "StatefulSet" "DaemonSet" "ReplicaSet" "Job") }}
+      {{- $pod = (.spec.template).spec }}
+    {{- end }}
+    {{- if $pod }}
+      {{- include "PROJECT.addItems" (list $pod "imagePullSecrets" "name" $secrets) }}
+      {{- range concat ($pod.initContainers | default list) ($pod.containers | default list) }}
+        {{- if $registry }}{{/* The first part of a name is a registry if it has a dot or a port, or is localhost. */}}
+          {{- $_ := set . "image" (print $registry "/" (regexReplaceAll `^([^/]*[.:][^/]*|localhost)/` .image "")) }}
+        {{- end }}
+      {{- end }}
+    {{- end }}
+  {{- end }}
+{{- end }}
+
+{{- /* Adds Helm's standard labels to all objects and to the operator's pods. A label that is there stays, and so does every selector. */}}
+{{- define "PROJECT.labels" }}
+  {{- $labels := dict
+    "app.kubernetes.io/name" .facts.project
+    "app.kubernetes.io/instance" .Release.Name
+    "app.kubernetes.io/version" (include "PROJECT.tag" . | splitList "@" | first)
+    "app.kubernetes.io/managed-by" .Release.Service
+    "helm.sh/chart" (print .Chart.Name "-" .Chart.Version) }}
+  {{- range $name, $value := $labels }}
+    {{- $_ := set $labels $name (regexReplaceAll `[^-._A-Za-z0-9]` $value "_" | trunc 63 | trimAll "-._") }}
+  {{- end }}
+  {{- range append (values .objects) .deployment.spec.template }}
+    {{- $own := .metadata.labels | default dict }}
+    {{- range $name, $value := $labels }}
+      {{- if and $value (not (hasKey $own $name)) }}{{ $_ := set $own $name $value }}{{ end }}
+    {{- end }}
+    {{- $_ := set .metadata "labels" $own }}
+  {{- end }}
+{{- end }}
