@@ -1,9 +1,11 @@
-export IMG ?= controller:latest
-CONFIG     ?= config/default
-PLATFORMS  ?= linux/amd64,linux/arm64
+export IMG        ?= controller:latest
+export BASE_IMAGE ?= gcr.io/distroless/static:nonroot
+CONFIG            ?= config/default
+PLATFORMS         ?= linux/amd64,linux/arm64
 
 # Go compiles these tools when they are first used. kubectl has kustomize built in.
 CONTROLLER_GEN ?= go run sigs.k8s.io/controller-tools/cmd/controller-gen@v0.23.0
+CRANE          ?= $(if $(shell command -v crane),crane,go run github.com/google/go-containerregistry/cmd/crane@v0.21.6)
 GOLANGCI_LINT  ?= go run github.com/golangci/golangci-lint/v2/cmd/golangci-lint@v2.12.2
 RENDER         ?= $(if $(shell command -v kubectl),kubectl kustomize,go run sigs.k8s.io/kustomize/kustomize/v5@v5.8.1 build) $(CONFIG)
 APISERVER      := go run github.com/wherry-dev/wherry/test/envtest/build
@@ -12,7 +14,7 @@ APISERVER      := go run github.com/wherry-dev/wherry/test/envtest/build
 WITH_VENDOR := test -d vendor || { trap 'rm -rf vendor' EXIT; trap 'exit 1' INT TERM; go mod vendor; } &&
 
 .DEFAULT_GOAL := help
-.PHONY: help generate manifests render test lint run docker-build docker-buildx build-installer chart install deploy undeploy
+.PHONY: help generate manifests render test lint run image docker-build docker-buildx build-installer chart install deploy undeploy
 
 help: ## List the targets.
 	@awk -F':.*## ' '/^[a-z-]+:.*## /{printf "  make %-16s %s\n", $$1, $$2}' $(MAKEFILE_LIST)
@@ -23,7 +25,8 @@ generate: ## Write deepcopy functions, CRDs, roles and webhook manifests from th
 manifests: generate # kubebuilder's name for it
 
 render: ## Print the manifests of CONFIG with the image IMG. The tests, make run and the installer all use them.
-	@all=$$($(RENDER)) && printf '%s\n' "$$all" | awk '/^[ -]*image: controller:latest$$/ { sub(/controller:latest/, ""); $$0 = $$0 ENVIRON["IMG"] } 1'
+	@all=$$($(RENDER)) && printf '%s\n' "$$all" | awk -v q=\' 'BEGIN { image = ENVIRON["IMG"]; gsub(q, q q, image) } \
+		/^[ -]*image: controller:latest$$/ { sub(/controller:latest/, ""); $$0 = $$0 q image q } 1'
 
 test: generate ## Vet and test, on a real API server. It is built first if it is missing, which takes minutes.
 	go vet ./...
@@ -37,26 +40,51 @@ run: generate ## Run the operator under its role on a small cluster until Ctrl-C
 	@go build -o bin/run github.com/wherry-dev/wherry/test/operatortest/run
 	@exec bin/run --pprof-bind-address=127.0.0.1:0 $(ARGS)
 
-docker-build: ## Build the image IMG. GOARCH chooses another architecture.
+# IMG gets its new content in the last step, so a failure leaves it as it was.
+image: ## Build the image IMG for all PLATFORMS on BASE_IMAGE, and push it. Needs no Docker.
+	@case "$$IMG" in ''|controller:latest|*@*) echo 'Name the image with a tag, as in: make image IMG=registry.example.com/you/operator:v1' >&2; exit 1;; esac
+	@set -e; parts=; for platform in $$(echo '$(PLATFORMS)' | tr , ' '); do \
+		echo "Building for $$platform. The first time this takes minutes."; \
+		dir=bin/image/$$platform; \
+		CGO_ENABLED=0 GOOS=linux GOARCH=$$(echo $$platform | cut -d/ -f2) go build -trimpath -ldflags=-s -o $$dir/manager ./cmd; \
+		chmod 755 $$dir/manager; \
+		COPYFILE_DISABLE=1 tar --no-xattrs -C $$dir -cf $$dir/layer.tar manager; \
+		part=$$($(CRANE) mutate --platform=$$platform --set-platform=$$platform --append=$$dir/layer.tar \
+			--entrypoint=/manager --user=65532:65532 --repo="$$IMG" -- "$$BASE_IMAGE"); \
+		parts="$$parts --manifest=$$part"; \
+	done; \
+	$(CRANE) index append $${parts:?PLATFORMS is empty} --tag="$$IMG"
+
+docker-build: ## Build the image IMG with Docker. GOARCH chooses another architecture.
 	$(WITH_VENDOR) docker build --platform linux/$$(go env GOARCH) -t "$$IMG" .
 
-docker-buildx: ## Build the image IMG for all PLATFORMS, and push it.
+# With its classic image store, Docker's default builder cannot make one image for several platforms.
+docker-buildx: ## Build the image IMG with Docker for all PLATFORMS, and push it.
+	if docker buildx inspect | grep -q '^Driver: *docker$$'; then \
+		export BUILDX_BUILDER=operator-builder; \
+		docker buildx inspect $$BUILDX_BUILDER >/dev/null 2>&1 || docker buildx create --name $$BUILDX_BUILDER --driver docker-container || exit; \
+	fi; \
 	$(WITH_VENDOR) docker buildx build --platform $(PLATFORMS) --push -t "$$IMG" .
 
-build-installer: generate ## Write dist/install.yaml, for kubectl apply.
+build-installer: generate ## Write dist/install.yaml, for kubectl apply --server-side.
 	@mkdir -p dist
 	@$(MAKE) --no-print-directory render >dist/install.yaml
+	@go run -mod=readonly github.com/wherry-dev/wherry/test/operatortest/installer
 
 chart: build-installer ## Replace dist/chart with a Helm chart of the installer, and check it with Helm.
 	@go run -mod=readonly github.com/wherry-dev/wherry/test/operatortest/chart
 
 # With a field manager of its own, it leaves the conversion webhooks of deploy in place.
 install: generate ## Install the CRDs, without conversion webhooks, into the cluster of your kubeconfig.
-	kubectl apply --server-side --force-conflicts --field-manager=make-install -f config/crd/bases
+	test ! -d config/crd/bases || kubectl apply --server-side --force-conflicts --field-manager=make-install -f config/crd/bases
 
 # kubectl goes on after a refused CRD, such as one that lacks a stored version. The dry run keeps the old operator in place then.
 deploy: build-installer ## Deploy the image IMG to the cluster of your kubeconfig.
-	kubectl apply --server-side --force-conflicts --field-manager=make-install --dry-run=server -f config/crd/bases >/dev/null
+	@mkdir -p bin && awk '/^apiVersion: apiextensions/ { crd = 1 } crd; /^---/ { crd = 0 }' dist/install.yaml >bin/crds.yaml
+	@test ! -s bin/crds.yaml || kubectl apply --server-side --force-conflicts --dry-run=server -f bin/crds.yaml >/dev/null || { printf '%s\n' >&2 \
+		'Nothing was changed. If the error above names' \
+		'  status.storedVersions: this release lacks a version that objects may be stored in. Run wherry migrate-storage first, or keep the version.' \
+		'  spec.conversion: run kubectl replace -f config/crd/bases/FILE for that CRD, and deploy again.'; exit 1; }
 	kubectl apply --server-side --force-conflicts -f dist/install.yaml
 
 # The CRDs go first, while the operator can still remove the finalizers of their objects.

@@ -19,7 +19,7 @@ import (
 //	sh fails         run it, and want an error
 //	sh repeat        run it until it prints what the page says
 //	sh background    stop the last such command, and leave this one running
-//	sh manual        do not run it
+//	sh remote        run it with stand-ins for the reader's registry and cluster
 //	LANG file=PATH   write the file
 //	go edit=PATH     replace the declarations of the same names in the file
 //	text             this is what the block before it prints
@@ -39,7 +39,7 @@ func parseSteps(t *testing.T, page string) (steps []step) {
 		s := step{line: 1 + strings.Count(page[:at[0]], "\n"), action: part(2), file: part(3), text: part(4)}
 		language, prose := part(1), page[end:at[0]]
 		end = at[1]
-		isCommand := language == "sh" && slices.Contains([]string{"", "fails", "repeat", "background", "manual"}, s.action)
+		isCommand := language == "sh" && slices.Contains([]string{"", "fails", "repeat", "background", "remote"}, s.action)
 		namesItsFile := (s.action == "file" || s.action == "edit") && strings.Contains(prose, "`"+s.file+"`")
 		switch {
 		case language == "text" && len(steps) > 0 && strings.TrimSpace(prose) == "":

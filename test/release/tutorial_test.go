@@ -11,6 +11,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"regexp"
+	"runtime"
 	"slices"
 	"strings"
 	"syscall"
@@ -70,31 +71,6 @@ func newReader(t *testing.T, repo string) *reader {
 	return r
 }
 
-// pathWithTools returns a PATH with the programs of the tutorial. It installs missing ones into the user's cache.
-func pathWithTools(t *testing.T) string {
-	path := os.Getenv("PATH")
-	for program, pkg := range map[string]string{"kubectl": "kubernetes-client", "helm": "kubernetes-helm", "curl": "curl"} {
-		if _, err := exec.LookPath(program); err == nil {
-			continue
-		}
-		cache, err := os.UserCacheDir()
-		must(t, err)
-		prefix := filepath.Join(cache, "wherry-tools", program)
-		path += ":" + filepath.Join(prefix, "bin")
-		if _, err := os.Stat(filepath.Join(prefix, "bin", program)); err == nil {
-			continue
-		}
-		ctx, cancel := context.WithTimeout(t.Context(), commandTimeout)
-		out, err := exec.CommandContext(ctx, "micromamba", "create", "--yes", "--quiet", "--prefix", prefix,
-			"--override-channels", "--channel", "conda-forge", pkg).CombinedOutput()
-		cancel()
-		if err != nil {
-			t.Fatalf("put %s into PATH, or install micromamba, which gets it from conda-forge: %v\n%s", program, err, out)
-		}
-	}
-	return path
-}
-
 func (r *reader) follow(t *testing.T, s step) {
 	switch s.action {
 	case "file":
@@ -105,11 +81,22 @@ func (r *reader) follow(t *testing.T, s step) {
 	case "background":
 		r.interrupt(t)
 		r.start(t, s)
-	case "manual":
-		t.Logf("line %d is not run: it needs Docker and a real cluster", s.line)
+	case "remote":
+		r.runRemote(t, s)
 	default:
 		r.run(t, s)
 	}
+}
+
+// runRemote runs a step that needs the reader's own registry and cluster. It gets a registry on loopback, and a small cluster.
+func (r *reader) runRemote(t *testing.T, s step) {
+	registry := r.startRegistry(t)
+	r.env = append(r.env, "PLATFORMS=linux/"+runtime.GOARCH) // another one would compile client-go again; TestImageWithoutDocker has both
+	script := filepath.Join(r.home, "remote")
+	write(t, script, strings.ReplaceAll(s.text, "registry.example.com", registry))
+	s.text = "wherry cluster --storage memory -- sh -e '" + script + "'\n"
+	s.output = strings.ReplaceAll(s.output, "registry.example.com", registry)
+	r.run(t, s)
 }
 
 // command returns a shell in the state that the last one has left. At the end of ctx, all its processes get Ctrl-C.

@@ -19,9 +19,9 @@ const scaffold = "examples/operator"
 
 // Limits for the size of the scaffold.
 const (
-	maxScaffoldFiles        = 40
-	maxScaffoldWrittenLines = 1175 // without generated files
-	maxScaffoldLines        = 1775
+	maxScaffoldFiles        = 42
+	maxScaffoldWrittenLines = 1225 // without generated files
+	maxScaffoldLines        = 1825
 )
 
 // generatedFiles are the scaffold's files that go mod tidy and controller-gen write.

@@ -38,9 +38,8 @@ import (
 )
 
 var (
-	scheme        = runtime.NewScheme()
-	setupLog      = ctrl.Log.WithName("setup")
-	shutdownDelay time.Duration
+	scheme   = runtime.NewScheme()
+	setupLog = ctrl.Log.WithName("setup")
 )
 
 // The API groups that the operator uses.
@@ -105,14 +104,7 @@ func run(ctx context.Context, args []string) error {
 	if err := errors.Join(mgr.AddHealthzCheck("healthz", alive), mgr.AddReadyzCheck("readyz", healthz.Ping)); err != nil {
 		return err
 	}
-	// A Service sends webhook calls to a pod for a moment after its stop signal.
-	running, stop := context.WithCancel(context.WithoutCancel(ctx))
-	defer stop()
-	context.AfterFunc(ctx, func() {
-		setupLog.Info("Got the stop signal", "shutdownDelay", shutdownDelay.String())
-		time.AfterFunc(shutdownDelay, stop)
-	})
-	return mgr.Start(running)
+	return mgr.Start(ctx)
 }
 
 // newManager returns a manager with the options of the command line.
@@ -140,7 +132,7 @@ func newManager(args []string) (ctrl.Manager, error) {
 	flags.StringVar(&options.PprofBindAddress, "pprof-bind-address", "0", "The address of profiles and /debug/controllers/; 0 turns them off.")
 	flags.BoolVar(&options.LeaderElection, "leader-elect", false, "Let only one replica reconcile at a time.")
 	flags.StringVar(&options.LeaderElectionNamespace, "leader-elect-namespace", os.Getenv("POD_NAMESPACE"), "The namespace of the lease. Default: the pod's.")
-	flags.DurationVar(&shutdownDelay, "shutdown-delay", 0, "How long to keep running after the stop signal, so that no webhook call is refused.")
+	flags.DurationVar(&options.ShutdownDelay, "shutdown-delay", 0, "How long to keep running after the stop signal, so that no webhook call fails.")
 	flags.Func("watch-namespaces", "The namespaces to work in, separated by commas. Default: all.", func(names string) error {
 		options.Cache.DefaultNamespaces = map[string]cache.Config{}
 		for _, name := range strings.Fields(strings.ReplaceAll(names, ",", " ")) {

@@ -58,6 +58,9 @@ type Website struct {
 
 	// +required
 	Spec WebsiteSpec `json:"spec"`
+
+	// status has a default, so that tools such as Helm and Flux wait until the operator has seen the object.
+	// +kubebuilder:default={"observedGeneration":-1}
 	// +optional
 	Status WebsiteStatus `json:"status,omitzero"`
 }

@@ -7,6 +7,6 @@ apiVersion: cert-manager.io/v1
 kind: Certificate
 metadata: {name: operator-serving-cert, namespace: operator-system}
 spec:
-  secretName: webhook-server-cert
+  secretName: operator-webhook-server-cert
   issuerRef: {kind: Issuer, name: operator-selfsigned-issuer}
   dnsNames: [operator-webhook-service.operator-system.svc]

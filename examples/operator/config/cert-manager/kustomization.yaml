@@ -21,4 +21,4 @@ patches:
       template:
         spec:
           containers: [{name: manager, volumeMounts: [{name: webhook-certs, mountPath: /certs, readOnly: true}]}]
-          volumes: [{name: webhook-certs, secret: {secretName: webhook-server-cert}}]
+          volumes: [{name: webhook-certs, secret: {secretName: operator-webhook-server-cert}}]

@@ -11,7 +11,7 @@ metadata:
   namespace: system
   labels: &labels {app.kubernetes.io/name: "operator", control-plane: controller-manager}
 spec:
-  replicas: 1
+  replicas: 1 # with webhooks, run two: one answers while the other is replaced
   selector: {matchLabels: *labels}
   template:
     metadata:
@@ -20,6 +20,8 @@ spec:
     spec:
       serviceAccountName: controller-manager
       terminationGracePeriodSeconds: 40 # for --shutdown-delay, and the 30 in which the manager stops
+      topologySpreadConstraints:
+      - {topologyKey: kubernetes.io/hostname, maxSkew: 1, whenUnsatisfiable: ScheduleAnyway, labelSelector: {matchLabels: *labels}, matchLabelKeys: [pod-template-hash]}
       securityContext:
         runAsNonRoot: true
         seccompProfile: {type: RuntimeDefault}
@@ -43,6 +45,15 @@ spec:
           allowPrivilegeEscalation: false
           readOnlyRootFilesystem: true
           capabilities: {drop: [ALL]}
+---
+# Draining nodes takes one replica at a time. A single replica does not hold up a drain.
+apiVersion: policy/v1
+kind: PodDisruptionBudget
+metadata: {name: controller-manager, namespace: system}
+spec:
+  selector: {matchLabels: {app.kubernetes.io/name: "operator", control-plane: controller-manager}}
+  maxUnavailable: 1
+  unhealthyPodEvictionPolicy: AlwaysAllow
 ---
 apiVersion: v1
 kind: Service

@@ -4,3 +4,6 @@ patches: # the name of the ClusterRole is for the Roles of an install for some n
 resources:
 - service_account.yaml
 - role.yaml
+- metrics_reader_role.yaml
+- website_roles.yaml
+# +kubebuilder:scaffold:resources

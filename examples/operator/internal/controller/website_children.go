@@ -13,20 +13,13 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/util/intstr"
 
-	"github.com/wherry-dev/wherry/controller/keep"
-
 	"github.com/wherry-dev/wherry/examples/operator/api/v1alpha1"
 )
 
 // desiredDeployment has the fields that this controller sets. All other fields, such as defaults, keep their values.
 // A field that is no longer set here is removed.
 func desiredDeployment(obj *v1alpha1.Website, secret *corev1.Secret) *appsv1.Deployment {
-	container := corev1.Container{
-		Name:    "web",
-		Image:   "docker.io/library/busybox:1.37",
-		Env:     []corev1.EnvVar{{Name: "HTML", Value: strings.ReplaceAll(obj.Spec.HTML, "$", "$$")}}, // or $(NAME) is expanded
-		Command: []string{"sh", "-c", `printf %s "$HTML" >/tmp/index.html && exec httpd -f -p 8080 -h /tmp`},
-	}
+	container := webServer(obj.Spec.HTML)
 	pod := metav1.ObjectMeta{Labels: podLabels(obj)}
 	if obj.Spec.SecretName != "" {
 		source := &corev1.SecretEnvSource{LocalObjectReference: corev1.LocalObjectReference{Name: secret.Name}}
@@ -40,7 +33,34 @@ func desiredDeployment(obj *v1alpha1.Website, secret *corev1.Secret) *appsv1.Dep
 		Spec: appsv1.DeploymentSpec{
 			Replicas: obj.Spec.Replicas,
 			Selector: &metav1.LabelSelector{MatchLabels: podLabels(obj)},
-			Template: corev1.PodTemplateSpec{ObjectMeta: pod, Spec: corev1.PodSpec{Containers: []corev1.Container{container}}},
+			Template: corev1.PodTemplateSpec{ObjectMeta: pod, Spec: corev1.PodSpec{
+				Containers:                   []corev1.Container{container},
+				Volumes:                      []corev1.Volume{{Name: "page", VolumeSource: corev1.VolumeSource{EmptyDir: &corev1.EmptyDirVolumeSource{}}}},
+				AutomountServiceAccountToken: new(false),
+			}},
+		},
+	}
+}
+
+// webServer returns a container that a namespace with Pod Security "restricted" accepts.
+func webServer(html string) corev1.Container {
+	// The first process of a container ignores the stop signal unless it has a handler, and httpd has none.
+	const script = `trap exit TERM; printf %s "$HTML" >/page/index.html || exit; httpd -f -p 8080 -h /page & wait $!`
+	return corev1.Container{
+		Name:           "web",
+		Image:          "docker.io/library/busybox:1.37",
+		Env:            []corev1.EnvVar{{Name: "HTML", Value: strings.ReplaceAll(html, "$", "$$")}}, // or $(NAME) is expanded
+		Command:        []string{"sh", "-c", script},
+		VolumeMounts:   []corev1.VolumeMount{{Name: "page", MountPath: "/page"}},
+		ReadinessProbe: &corev1.Probe{ProbeHandler: corev1.ProbeHandler{HTTPGet: &corev1.HTTPGetAction{Port: intstr.FromInt32(8080)}}},
+		SecurityContext: &corev1.SecurityContext{
+			RunAsNonRoot:             new(true),
+			RunAsUser:                new(int64(65534)), // the image names no user
+			RunAsGroup:               new(int64(65534)),
+			AllowPrivilegeEscalation: new(false),
+			ReadOnlyRootFilesystem:   new(true),
+			Capabilities:             &corev1.Capabilities{Drop: []corev1.Capability{"ALL"}},
+			SeccompProfile:           &corev1.SeccompProfile{Type: corev1.SeccompProfileTypeRuntimeDefault},
 		},
 	}
 }
@@ -53,22 +73,5 @@ func desiredService(obj *v1alpha1.Website) *corev1.Service {
 }
 
 func podLabels(obj *v1alpha1.Website) map[string]string {
-	return map[string]string{"app.kubernetes.io/name": "website", "app.kubernetes.io/instance": obj.Name}
-}
-
-// checkRollout returns nil when all pods of the Deployment are up to date and available.
-func checkRollout(deployment *appsv1.Deployment) error {
-	want, status := *deployment.Spec.Replicas, deployment.Status
-	if status.ObservedGeneration < deployment.Generation {
-		return keep.Waiting("RollingOut", "the rollout has not begun")
-	}
-	for _, c := range status.Conditions {
-		if c.Type == appsv1.DeploymentProgressing && c.Status == corev1.ConditionFalse {
-			return keep.Stalled(c.Reason, "%s", c.Message)
-		}
-	}
-	if status.UpdatedReplicas < max(want, status.Replicas) || status.AvailableReplicas < want {
-		return keep.Waiting("RollingOut", "%d of %d pods are up to date, %d are available", status.UpdatedReplicas, status.Replicas, status.AvailableReplicas)
-	}
-	return nil
+	return map[string]string{"app.kubernetes.io/name": "website", "app.kubernetes.io/instance": obj.Name, "app.kubernetes.io/component": "web"}
 }

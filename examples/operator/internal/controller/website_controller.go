@@ -13,6 +13,7 @@ import (
 
 	ctrl "github.com/wherry-dev/wherry"
 	"github.com/wherry-dev/wherry/client"
+	"github.com/wherry-dev/wherry/controller/builder"
 	"github.com/wherry-dev/wherry/controller/keep"
 
 	"github.com/wherry-dev/wherry/examples/operator/api/v1alpha1"
@@ -31,8 +32,9 @@ type WebsiteReconciler struct {
 }
 
 // SetupWithManager has Reconcile called when an object changes, or anything that Reconcile has read for it: its Secret or a child.
+// The status that Reconcile has written is no reason to call it again.
 func (r *WebsiteReconciler) SetupWithManager(mgr ctrl.Manager) error {
-	return ctrl.NewControllerManagedBy(mgr).For(&v1alpha1.Website{}).TrackReads().Complete(r)
+	return ctrl.NewControllerManagedBy(mgr).For(&v1alpha1.Website{}, builder.IgnoreOwnStatus).TrackReads().Complete(r)
 }
 
 // Reconcile may be called at any time and any number of times. keep.Status turns the result of sync into conditions.
@@ -60,5 +62,5 @@ func (r *WebsiteReconciler) sync(ctx context.Context, obj *v1alpha1.Website) (ct
 	if err := children.Apply(ctx, r.Client, obj, deployment, desiredService(obj)); err != nil {
 		return ctrl.Result{}, err
 	}
-	return ctrl.Result{}, checkRollout(deployment) // Apply has filled in its status
+	return ctrl.Result{}, keep.Ready(deployment) // Apply has filled in its status
 }

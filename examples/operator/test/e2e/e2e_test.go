@@ -20,7 +20,13 @@ func TestMain(m *testing.M) { operatortest.Main(m) } // lists the markers and sc
 // start installs the manifests in a new cluster, and runs the operator under its role. The test can use the types of the API groups.
 func start(t *testing.T, groups ...func(*runtime.Scheme) error) *operatortest.Operator {
 	t.Helper()
-	return operatortest.Start(t, operatortest.Options{Dir: "../..", Scheme: schemeOf(t, groups...)})
+	return startWith(t, nil, groups...)
+}
+
+// startWith gives the operator more arguments, such as the address of a fake.
+func startWith(t *testing.T, args []string, groups ...func(*runtime.Scheme) error) *operatortest.Operator {
+	t.Helper()
+	return operatortest.Start(t, operatortest.Options{Dir: "../..", Args: args, Scheme: schemeOf(t, groups...)})
 }
 
 func schemeOf(t *testing.T, groups ...func(*runtime.Scheme) error) *runtime.Scheme {

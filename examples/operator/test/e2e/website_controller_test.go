@@ -28,7 +28,7 @@ func TestWebsiteController(t *testing.T) {
 	obj := readSample(t, "web_v1alpha1_website.yaml", &v1alpha1.Website{})
 	obj.Spec.SecretName = "settings"
 	must(t, operator.Create(t.Context(), obj))
-	operator.WaitForCondition(t, obj, "Reconciling") // the Secret is missing
+	operator.WaitForReason(t, obj, "SecretMissing")
 
 	secret := &corev1.Secret{ObjectMeta: ctrl.ObjectMeta{Namespace: obj.Namespace, Name: "settings"}}
 	must(t, operator.Create(t.Context(), secret))
@@ -49,6 +49,9 @@ func TestWebsiteController(t *testing.T) {
 		}
 		return nil
 	})
+
+	must(t, operator.Delete(t.Context(), obj))
+	operator.WaitUntilGone(t, obj)
 }
 
 // TestFaults runs the controller with a failure at each of its writes, and wants the same objects as without one.

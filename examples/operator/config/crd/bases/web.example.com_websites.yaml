@@ -72,7 +72,10 @@ spec:
                 type: string
             type: object
           status:
-            description: WebsiteStatus is what the controller observed.
+            default:
+              observedGeneration: -1
+            description: status has a default, so that tools such as Helm and Flux
+              wait until the operator has seen the object.
             properties:
               conditions:
                 description: conditions always has Ready. While Ready is false there

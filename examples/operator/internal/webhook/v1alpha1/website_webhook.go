@@ -52,8 +52,11 @@ func (*WebsiteValidator) ValidateCreate(_ context.Context, obj *v1alpha1.Website
 	return warnings(obj), nil
 }
 
-// ValidateUpdate accepts every change.
+// ValidateUpdate accepts every change. Put your checks after the first one, so that they cannot block the removal of a finalizer.
 func (*WebsiteValidator) ValidateUpdate(_ context.Context, _, obj *v1alpha1.Website) (admission.Warnings, error) {
+	if obj.DeletionTimestamp != nil {
+		return nil, nil
+	}
 	return warnings(obj), nil
 }
 

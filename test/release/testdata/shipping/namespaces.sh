@@ -1,6 +1,5 @@
-# Installs the project in the current folder for the namespaces 123 and no, and tries the samples inside and outside of them.
+# Installs both releases for the namespaces 123 and no, tries the samples inside and outside of them, and goes back.
 set -eux
-namespace=$1 port=$2 install=$3 remove=$4
 . "$(dirname "$0")/operator.sh"
 
 # The cluster has no cert-manager. It gets the two kinds, and this script does their work.
@@ -20,10 +19,11 @@ END
 done
 issue_certificate() {
 	host=$(kubectl -n "$namespace" get certificate backup-serving-cert -o 'jsonpath={.spec.dnsNames[0]}')
-	openssl req -x509 -newkey rsa:2048 -nodes -subj /CN=test -addext "subjectAltName=DNS:$host" -keyout bin/tls.key -out bin/tls.crt
+	openssl req -x509 -newkey rsa:2048 -nodes -subj /CN=test -addext "subjectAltName=DNS:$host" -keyout "$work/tls.key" -out "$work/tls.crt"
 	secret=$(kubectl -n "$namespace" get certificate backup-serving-cert -o 'jsonpath={.spec.secretName}')
-	kubectl -n "$namespace" create secret tls "$secret" --key bin/tls.key --cert bin/tls.crt # the pod waits for it
-	ca=$(openssl base64 -A <bin/tls.crt)
+	test "$secret" = backup-webhook-server-cert # another operator may share the namespace
+	kubectl -n "$namespace" create secret tls "$secret" --key "$work/tls.key" --cert "$work/tls.crt" # the pod waits for it
+	ca=$(openssl base64 -A <"$work/tls.crt")
 	inject mutatingwebhookconfiguration/backup-defaulting /webhooks/0 /webhooks/1
 	inject validatingwebhookconfiguration/backup-validation /webhooks/0 /webhooks/1
 	inject crd/restores.storage.acme.io /spec/conversion/webhook
@@ -39,7 +39,9 @@ inject() {
 
 kubectl create namespace 123
 kubectl create namespace no
-$install
+for release in 1 2; do
+	helm upgrade --install any bin/$release/cert-manager -n other --create-namespace --set 'watchNamespaces={123,no}'
+done
 test -z "$(kubectl get clusterroles,clusterrolebindings -o name | grep /backup-)"
 issue_certificate
 
@@ -48,14 +50,19 @@ sample=config/samples/storage_v1alpha1_backup.yaml
 kubectl -n default apply -f $sample
 kubectl -n no apply -f $sample 2>&1 | grep 'failed calling webhook'
 
-start_operator --webhook-cert-path=bin
+start_operator --webhook-cert-path="$work"
 for watched in 123 no; do
 	retry kubectl -n $watched apply -k config/samples
 	kubectl -n $watched wait --for=condition=Ready --timeout=2m backup/backup-sample restore/restore-sample restore/restore-sample-v1
 done
 test -z "$(kubectl -n default get backup backup-sample -o 'jsonpath={.status.conditions}')"
-test "$(kubectl --kubeconfig bin/kubeconfig -n default auth can-i get secrets)" = no
+test "$(kubectl --kubeconfig "$work/kubeconfig" -n default auth can-i get secrets)" = no
 
-$remove
+helm rollback any 1 -n other
+test "$(restores '.spec.versions[*].name') $(pod 'containers[0].image')" = 'v1alpha1 backup:1'
+stop_operator
+retry kubectl -n no get restores.v1alpha1.storage.acme.io restore-sample-v1 # needs no webhook
+
+helm uninstall any -n other
 test -z "$(kubectl get roles,rolebindings --all-namespaces -o name | grep /backup-)"
 kubectl -n no get backup backup-sample # the CRDs and their objects stay

@@ -1,0 +1,121 @@
+// SPDX-FileCopyrightText: The Wherry Authors
+// SPDX-License-Identifier: Apache-2.0
+
+//go:build unix
+
+package main
+
+import (
+	"debug/elf"
+	"encoding/json"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+)
+
+// tinyProject returns a reader in a folder with a project's Makefile, and a program that is quick to compile for any platform.
+// TestTutorial makes the image of a real operator.
+func tinyProject(t *testing.T) *reader {
+	if testing.Short() {
+		t.Skip("needs crane and kubectl")
+	}
+	t.Parallel()
+	repo, err := top(t.Context())
+	must(t, err)
+	r := newReader(t, repo)
+	write(t, filepath.Join(r.home, "Makefile"), read(t, filepath.Join(repo, "examples", "operator", "Makefile")))
+	write(t, filepath.Join(r.home, "go.mod"), "module tiny\n\ngo 1.26\n")
+	write(t, filepath.Join(r.home, "cmd", "main.go"), "package main\n\nfunc main() {}\n")
+	return r
+}
+
+func TestImageWithoutDocker(t *testing.T) {
+	r := tinyProject(t)
+	image := r.startRegistry(t) + "/you/tiny:v1"
+	base := r.do(t, `crane digest "$BASE_IMAGE"`)
+	r.do(t, "umask 077; make image IMG="+image)
+	for architecture, machine := range map[string]elf.Machine{"amd64": elf.EM_X86_64, "arm64": elf.EM_AARCH64} {
+		crane := "crane --platform=linux/" + architecture
+		var got struct {
+			Architecture string
+			Config       struct {
+				User       string
+				Entrypoint []string
+			}
+		}
+		must(t, json.Unmarshal([]byte(r.do(t, crane+" config "+image)), &got))
+		if got.Architecture != architecture || got.Config.User != "65532:65532" || !slices.Equal(got.Config.Entrypoint, []string{"/manager"}) {
+			t.Errorf("the image for %s has the configuration %+v", architecture, got)
+		}
+		contains(t, r.do(t, crane+" export "+image+" files.tar; tar -xpf files.tar; ls base; ls -l manager"), "-rwxr-xr-x")
+		program, err := elf.Open(filepath.Join(r.home, "manager"))
+		must(t, err)
+		if program.Machine != machine || program.Section(".interp") != nil {
+			t.Errorf("the program for %s is for %s, or is not static", architecture, program.Machine)
+		}
+		must(t, program.Close())
+	}
+
+	good := r.do(t, "crane digest "+image)
+	for arguments, want := range map[string]string{
+		"IMG=":                          "Name the image",
+		"IMG=" + image + "@" + good:     "Name the image",
+		"IMG=" + image + " PLATFORMS=":  "PLATFORMS is empty",
+		"IMG=" + image + " CRANE=false": "Error",
+		"CRANE=false":                   "Name the image", // the default IMG would be on Docker Hub
+		"IMG=" + image + " PLATFORMS=linux/amd64,linux/none": "unsupported",
+	} {
+		out, err := r.try(t, "make image "+arguments)
+		if err == nil || !strings.Contains(out, want) {
+			t.Errorf("%s: got %v, want an error with %q:\n%s", arguments, err, want, out)
+		}
+	}
+	if r.do(t, "crane digest "+image) != good || r.do(t, `crane digest "$BASE_IMAGE"`) != base {
+		t.Error("a failure has changed the image or its base")
+	}
+}
+
+func TestImageStaysText(t *testing.T) {
+	r := tinyProject(t)
+	const note = "the default is image: controller:latest"
+	write(t, filepath.Join(r.home, "rendered"),
+		"apiVersion: v1\nkind: Pod\nmetadata:\n  name: a\n  annotations:\n    note: '"+note+"'\nspec:\n  containers:\n  - image: controller:latest\n")
+	for _, image := range []string{"no", "123", "1:30", "a&b", `a|b\1`, "it's", "a #b", "localhost:5000/a@sha256:0"} {
+		write(t, filepath.Join(r.home, "image"), image)
+		got := r.do(t, `make --silent render RENDER='cat rendered' IMG="$(cat image)" | kubectl label --local -f - a=b -o json`)
+		var pod struct {
+			Spec struct{ Containers []struct{ Image string } }
+		}
+		must(t, json.Unmarshal([]byte(got), &pod))
+		if pod.Spec.Containers[0].Image != image || !strings.Contains(got, note) {
+			t.Errorf("with IMG=%s, kubectl reads %s", image, got)
+		}
+	}
+}
+
+// A script stands for Docker, which the tests do not have.
+func TestBuildxGetsABuilderForSeveralPlatforms(t *testing.T) {
+	r := tinyProject(t)
+	docker := filepath.Join(r.home, "fake", "docker")
+	write(t, docker, `#!/bin/sh
+case "$2 $3" in
+"inspect ") echo "Driver:        $DRIVER" ;;
+inspect*) test -e created ;;
+create*) touch created; echo "created $4" ;;
+build*) echo "built with ${BUILDX_BUILDER:-the default}" ;;
+esac
+`)
+	must(t, os.Chmod(docker, 0o755))
+	for _, c := range []struct{ driver, want string }{
+		{"docker-container", "built with the default"},
+		{"docker", "created operator-builder\nbuilt with operator-builder"},
+		{"docker", "built with operator-builder"},
+	} {
+		got := r.do(t, `unset BUILDX_BUILDER; mkdir -p vendor; PATH="$PWD/fake:$PATH" DRIVER=`+c.driver+" make --silent docker-buildx")
+		if got != c.want {
+			t.Errorf("with the driver %s, got %q, want %q", c.driver, got, c.want)
+		}
+	}
+}

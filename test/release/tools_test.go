@@ -1,0 +1,105 @@
+// SPDX-FileCopyrightText: The Wherry Authors
+// SPDX-License-Identifier: Apache-2.0
+
+//go:build unix
+
+package main
+
+import (
+	"context"
+	"io"
+	"net"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strconv"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+)
+
+// condaPackages has the programs that the tests run, with their packages in conda-forge.
+var condaPackages = map[string]string{
+	"kubectl": "kubernetes-client", "helm": "kubernetes-helm", "curl": "curl", "crane": "crane", "openssl": "openssl",
+}
+
+var installing sync.Mutex
+
+// pathWithTools returns a PATH with all programs of condaPackages. It installs missing ones into the user's cache.
+func pathWithTools(t *testing.T) string {
+	installing.Lock()
+	defer installing.Unlock()
+	path := os.Getenv("PATH")
+	for program, pkg := range condaPackages {
+		if _, err := exec.LookPath(program); err == nil {
+			continue
+		}
+		cache, err := os.UserCacheDir()
+		must(t, err)
+		prefix := filepath.Join(cache, "wherry-tools", program)
+		path += ":" + filepath.Join(prefix, "bin")
+		if _, err := os.Stat(filepath.Join(prefix, "bin", program)); err == nil {
+			continue
+		}
+		ctx, cancel := context.WithTimeout(t.Context(), commandTimeout)
+		out, err := exec.CommandContext(ctx, "micromamba", "create", "--yes", "--quiet", "--prefix", prefix,
+			"--override-channels", "--channel", "conda-forge", pkg).CombinedOutput()
+		cancel()
+		if err != nil {
+			t.Fatalf("put %s into PATH, or install micromamba, which gets it from conda-forge: %v\n%s", program, err, out)
+		}
+	}
+	return path
+}
+
+// try runs a script in the reader's terminal, and returns its output. Unlike a step of a page, it leaves no state behind.
+func (r *reader) try(t *testing.T, script string) (string, error) {
+	ctx, cancel := context.WithTimeout(t.Context(), commandTimeout)
+	defer cancel()
+	out, err := r.command(ctx, script).CombinedOutput()
+	return strings.TrimSpace(string(out)), err
+}
+
+// do is try for a script that must succeed.
+func (r *reader) do(t *testing.T, script string) string {
+	t.Helper()
+	out, err := r.try(t, script)
+	if err != nil {
+		t.Fatalf("%s: %v\n%s", script, err, out)
+	}
+	return out
+}
+
+func freePort(t *testing.T) string {
+	t.Helper()
+	listener, err := net.Listen("tcp", "127.0.0.1:0")
+	must(t, err)
+	must(t, listener.Close())
+	return strconv.Itoa(listener.Addr().(*net.TCPAddr).Port)
+}
+
+// startRegistry returns the address of a registry on loopback. Its image base:v1 has the file /base, and becomes the reader's BASE_IMAGE.
+func (r *reader) startRegistry(t *testing.T) string {
+	t.Helper()
+	address := "127.0.0.1:" + freePort(t)
+	r.env = append(r.env, "BASE_IMAGE="+address+"/base:v1", "DOCKER_CONFIG="+t.TempDir())
+	registry := r.command(t.Context(), "exec crane registry serve --address="+address)
+	registry.Stdout, registry.Stderr = io.Discard, io.Discard
+	must(t, registry.Start())
+	t.Cleanup(func() { _ = registry.Wait() }) // it is interrupted
+	for end := time.Now().Add(time.Minute); ; time.Sleep(50 * time.Millisecond) {
+		connection, err := net.Dial("tcp", address)
+		if err == nil {
+			must(t, connection.Close())
+			break
+		}
+		if time.Now().After(end) {
+			t.Fatalf("crane's registry has not started: %v", err)
+		}
+	}
+	dir := t.TempDir()
+	write(t, filepath.Join(dir, "base"), "")
+	r.do(t, "cd '"+dir+`'; tar -cf layer.tar base; crane append --oci-empty-base --new_layer=layer.tar --new_tag="$BASE_IMAGE"`)
+	return address
+}
