@@ -1,0 +1,5 @@
+// SPDX-FileCopyrightText: The Wherry Authors
+// SPDX-License-Identifier: Apache-2.0
+
+// Package api has the kind Database. Its CustomResourceDefinition is crd.yaml.
+package api

@@ -1,0 +1,77 @@
+// SPDX-FileCopyrightText: The Wherry Authors
+// SPDX-License-Identifier: Apache-2.0
+
+// Command hosted is an operator for something outside the cluster: it keeps a database at a provider for each Database. The provider
+// is a fake, which the command serves on a loopback address. docs/outside.md explains the operator.
+//
+// Try it on the API server of make run:
+//
+//	export KUBECONFIG=$PWD/.wherry/kubeconfig
+//	kubectl apply -f examples/hosted/api/crd.yaml
+//	go run ./examples/hosted
+//
+// In another terminal:
+//
+//	kubectl apply -f examples/hosted/sample.yaml
+//	kubectl wait --for=condition=Ready database/shop
+//	kubectl get databases,secrets,events
+//	kubectl delete -f examples/hosted/sample.yaml
+//
+// The fake forgets its databases when the command ends. After a restart, their objects have the reason Lost.
+package main
+
+import (
+	"errors"
+	"log"
+	"net"
+	"net/http"
+	"time"
+
+	corev1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/runtime"
+
+	ctrl "github.com/wherry-dev/wherry"
+	"github.com/wherry-dev/wherry/client"
+	"github.com/wherry-dev/wherry/client/log/zap"
+	"github.com/wherry-dev/wherry/examples/hosted/api"
+	"github.com/wherry-dev/wherry/examples/hosted/provider"
+	"github.com/wherry-dev/wherry/examples/hosted/reconciler"
+	"github.com/wherry-dev/wherry/manager"
+	metricsserver "github.com/wherry-dev/wherry/manager/metrics/server"
+)
+
+func main() {
+	if err := run(); err != nil {
+		log.Fatal(err)
+	}
+}
+
+func run() error {
+	ctrl.SetLogger(zap.New())
+	scheme := runtime.NewScheme()
+	if err := errors.Join(corev1.AddToScheme(scheme), api.AddToScheme(scheme)); err != nil {
+		return err
+	}
+	mgr, err := ctrl.NewManager(ctrl.GetConfigOrDie(), ctrl.Options{
+		Scheme:  scheme,
+		Client:  client.Options{Cache: &client.CacheOptions{DisableFor: []client.Object{&corev1.Secret{}}}},
+		Metrics: metricsserver.Options{BindAddress: "127.0.0.1:0"}, PprofBindAddress: "127.0.0.1:0",
+	})
+	if err != nil {
+		return err
+	}
+	listener, err := net.Listen("tcp", "127.0.0.1:0")
+	if err != nil {
+		return err
+	}
+	fake := &manager.Server{Name: "fake provider", Listener: listener, Server: &http.Server{Handler: &provider.Fake{}}}
+	r := &reconciler.Reconciler{
+		Client:   mgr.GetClient(),
+		Provider: &provider.Client{URL: "http://" + listener.Addr().String(), HTTP: &http.Client{Timeout: 30 * time.Second}},
+		Cluster:  "example", Poll: 3 * time.Second, CreateWait: 5 * time.Minute, // ask a real provider about once a minute
+	}
+	if err := errors.Join(mgr.Add(fake), r.SetupWithManager(mgr)); err != nil {
+		return err
+	}
+	return mgr.Start(ctrl.SetupSignalHandler())
+}

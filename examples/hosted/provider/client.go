@@ -1,0 +1,164 @@
+// SPDX-FileCopyrightText: The Wherry Authors
+// SPDX-License-Identifier: Apache-2.0
+
+package provider
+
+import (
+	"bytes"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"net/http"
+	"net/url"
+	"slices"
+	"strconv"
+	"sync"
+	"time"
+)
+
+// Database is a database as the provider knows it.
+type Database struct {
+	ID        string `json:"id,omitempty"`
+	Name      string `json:"name,omitempty"`
+	Gigabytes int    `json:"gigabytes,omitempty"`
+	Password  string `json:"password,omitempty"` // is never in an answer
+	Host      string `json:"host,omitempty"`
+	State     string `json:"state,omitempty"` // creating, available or deleting
+}
+
+// Error is an answer that is no success.
+type Error struct {
+	Status     int
+	Message    string
+	RetryAfter time.Duration
+}
+
+func (e *Error) Error() string {
+	return fmt.Sprintf("the provider answers %d: %s", e.Status, e.Message)
+}
+
+// Refused reports whether the provider has certainly not done what it was asked. After any other error, it may have.
+func Refused(err error) bool {
+	e, ok := errors.AsType[*Error](err)
+	return ok && e.Status < http.StatusInternalServerError && e.Status != http.StatusRequestTimeout
+}
+
+// NeedsPerson reports whether the provider refuses until somebody changes the spec or the token.
+func NeedsPerson(err error) bool {
+	e, ok := errors.AsType[*Error](err)
+	return ok && slices.Contains([]int{http.StatusBadRequest, http.StatusUnauthorized, http.StatusForbidden}, e.Status)
+}
+
+// RetryAfter returns how long the provider wants to be left alone after an error, or 0.
+func RetryAfter(err error) time.Duration {
+	if e, ok := errors.AsType[*Error](err); ok {
+		return e.RetryAfter
+	}
+	return 0
+}
+
+// Client talks to the provider. It is safe for concurrent use.
+type Client struct {
+	URL  string
+	HTTP *http.Client // needs a Timeout
+
+	pauses sync.Map // from a token to the time before which it must not be used
+}
+
+// Account is the client with the token of one user.
+type Account struct {
+	client *Client
+	token  string
+}
+
+// Account returns the account that has this token.
+func (c *Client) Account(token []byte) Account { return Account{c, string(bytes.TrimSpace(token))} }
+
+// Find returns a database of this name, or nil.
+func (a Account) Find(ctx context.Context, name string) (*Database, error) {
+	answer, err := a.send(ctx, http.MethodGet, "/databases?name="+url.QueryEscape(name), nil)
+	if err != nil {
+		return nil, err
+	}
+	var all []Database
+	if err := json.Unmarshal(answer, &all); err != nil || len(all) == 0 {
+		return nil, err
+	}
+	return &all[0], nil
+}
+
+// Create starts the creation of a database.
+func (a Account) Create(ctx context.Context, db Database) error {
+	_, err := a.send(ctx, http.MethodPost, "/databases", &db)
+	return err
+}
+
+// Update sets the size and the password of a database.
+func (a Account) Update(ctx context.Context, id string, db Database) error {
+	_, err := a.send(ctx, http.MethodPut, "/databases/"+url.PathEscape(id), &db)
+	return err
+}
+
+// Delete starts the deletion of a database.
+func (a Account) Delete(ctx context.Context, id string) error {
+	_, err := a.send(ctx, http.MethodDelete, "/databases/"+url.PathEscape(id), nil)
+	return err
+}
+
+// maxAnswer limits what is read of an answer, in bytes.
+const maxAnswer = 1 << 20
+
+func (a Account) send(ctx context.Context, method, path string, db *Database) ([]byte, error) {
+	// An event starts a reconcile at any time, and other objects have the same token. So the client keeps the pause.
+	if until, paused := a.client.pauses.Load(a.token); paused {
+		if left := time.Until(until.(time.Time)); left > 0 {
+			return nil, &Error{Status: http.StatusTooManyRequests, Message: "it has asked for a pause", RetryAfter: left}
+		}
+		a.client.pauses.CompareAndDelete(a.token, until)
+	}
+	req, err := a.newRequest(ctx, method, path, db)
+	if err != nil {
+		return nil, err
+	}
+	res, err := a.client.HTTP.Do(req)
+	if err != nil {
+		return nil, err
+	}
+	defer func() { _ = res.Body.Close() }()
+	answer, err := io.ReadAll(io.LimitReader(res.Body, maxAnswer))
+	if err != nil || res.StatusCode < http.StatusMultipleChoices {
+		return answer, err
+	}
+	failure := &Error{Status: res.StatusCode, Message: string(bytes.TrimSpace(answer)), RetryAfter: pauseIn(res.Header)}
+	if failure.RetryAfter > 0 {
+		a.client.pauses.Store(a.token, time.Now().Add(failure.RetryAfter))
+	}
+	return nil, failure
+}
+
+func (a Account) newRequest(ctx context.Context, method, path string, db *Database) (*http.Request, error) {
+	var body bytes.Buffer
+	if db != nil {
+		if err := json.NewEncoder(&body).Encode(db); err != nil {
+			return nil, err
+		}
+	}
+	req, err := http.NewRequestWithContext(ctx, method, a.client.URL+path, &body)
+	if err != nil {
+		return nil, err
+	}
+	req.Header.Set("Authorization", "Bearer "+a.token)
+	return req, nil
+}
+
+// pauseIn reads Retry-After, which has seconds or a date.
+func pauseIn(header http.Header) time.Duration {
+	text := header.Get("Retry-After")
+	if date, err := http.ParseTime(text); err == nil {
+		return time.Until(date)
+	}
+	seconds, _ := strconv.Atoi(text)
+	return time.Duration(seconds) * time.Second
+}

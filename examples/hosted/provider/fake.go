@@ -1,0 +1,113 @@
+// SPDX-FileCopyrightText: The Wherry Authors
+// SPDX-License-Identifier: Apache-2.0
+
+package provider
+
+import (
+	"encoding/json"
+	"fmt"
+	"net/http"
+	"slices"
+	"strings"
+	"sync"
+)
+
+const (
+	// FakeToken is the only token that a Fake accepts.
+	FakeToken = "example"
+	// MaxGigabytes is the largest size that it allows.
+	MaxGigabytes = 1000
+)
+
+// Fake is the provider, in memory. A creation or a deletion ends when one lookup has shown it. The zero value is ready, and it is
+// safe for concurrent use.
+type Fake struct {
+	mu        sync.Mutex
+	databases []Database
+	created   int
+}
+
+// Reset forgets everything.
+func (f *Fake) Reset() {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	f.databases, f.created = nil, 0
+}
+
+// Databases returns those that exist, with their passwords.
+func (f *Fake) Databases() []Database {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	return slices.Clone(f.databases)
+}
+
+// Created returns how many databases were ever created.
+func (f *Fake) Created() int {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	return f.created
+}
+
+// Resize changes all databases, as a person in the provider's console might.
+func (f *Fake) Resize(gigabytes int) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	for i := range f.databases {
+		f.databases[i].Gigabytes = gigabytes
+	}
+}
+
+// ServeHTTP implements http.Handler.
+func (f *Fake) ServeHTTP(w http.ResponseWriter, req *http.Request) {
+	if req.Header.Get("Authorization") != "Bearer "+FakeToken {
+		http.Error(w, "the token is wrong", http.StatusUnauthorized)
+		return
+	}
+	var sent Database
+	if req.Method == http.MethodPost || req.Method == http.MethodPut {
+		err := json.NewDecoder(req.Body).Decode(&sent)
+		if err != nil || sent.Gigabytes > MaxGigabytes || sent.Password == "" {
+			http.Error(w, fmt.Sprintf("a database needs a password, and at most %d gigabytes", MaxGigabytes), http.StatusBadRequest)
+			return
+		}
+	}
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	id := strings.TrimPrefix(req.URL.Path, "/databases/")
+	at := slices.IndexFunc(f.databases, func(db Database) bool { return db.ID == id })
+	switch {
+	case req.Method == http.MethodGet:
+		_ = json.NewEncoder(w).Encode(f.find(req.URL.Query().Get("name"))) // it fails only if the client is gone
+	case req.Method == http.MethodPost:
+		f.created++
+		sent.ID, sent.State = fmt.Sprint("db-", f.created), "creating"
+		sent.Host = sent.ID + ".provider.example.com"
+		f.databases = append(f.databases, sent)
+		w.WriteHeader(http.StatusAccepted)
+	case at < 0:
+		http.Error(w, "there is no such database", http.StatusNotFound)
+	case req.Method == http.MethodPut:
+		f.databases[at].Gigabytes = sent.Gigabytes
+		f.databases[at].Password = sent.Password
+	case req.Method == http.MethodDelete:
+		f.databases[at].State = "deleting"
+	default:
+		http.Error(w, "there is no such method", http.StatusMethodNotAllowed)
+	}
+}
+
+// find returns the databases of a name, and ends what is under way for them. f.mu is locked.
+func (f *Fake) find(name string) (found []Database) {
+	for i, db := range f.databases {
+		if db.Name != name {
+			continue
+		}
+		db.Password = ""
+		found = append(found, db)
+		if db.State == "creating" {
+			f.databases[i].State = "available"
+		}
+	}
+	f.databases = slices.DeleteFunc(f.databases, func(db Database) bool { return db.Name == name && db.State == "deleting" })
+	return found
+}

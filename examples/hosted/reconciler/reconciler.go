@@ -1,0 +1,96 @@
+// SPDX-FileCopyrightText: The Wherry Authors
+// SPDX-License-Identifier: Apache-2.0
+
+package reconciler
+
+import (
+	"context"
+	"time"
+
+	corev1 "k8s.io/api/core/v1"
+	"k8s.io/client-go/util/workqueue"
+
+	ctrl "github.com/wherry-dev/wherry"
+	"github.com/wherry-dev/wherry/client"
+	"github.com/wherry-dev/wherry/cluster/recorder"
+	"github.com/wherry-dev/wherry/controller"
+	"github.com/wherry-dev/wherry/controller/builder"
+	"github.com/wherry-dev/wherry/controller/keep"
+	"github.com/wherry-dev/wherry/examples/hosted/api"
+	"github.com/wherry-dev/wherry/examples/hosted/provider"
+)
+
+// Reconciler keeps a database at the provider for each Database.
+type Reconciler struct {
+	client.Client
+	Provider *provider.Client
+	// Cluster tells the databases of this cluster from those of others with the same account. It has no dot.
+	Cluster string
+	// Poll is how often the provider is asked about each database.
+	Poll time.Duration
+	// CreateWait is the longest time from sending a creation until a lookup shows the database.
+	CreateWait time.Duration
+
+	events recorder.EventRecorder
+}
+
+// SetupWithManager adds the controller to a manager.
+func (r *Reconciler) SetupWithManager(mgr ctrl.Manager) error {
+	r.events = mgr.GetEventRecorder("hosted")
+	retryAfter := controller.RetryPolicy{
+		Name:    "provider",
+		Matches: func(err error) bool { return provider.RetryAfter(err) > 0 },
+		Delay:   provider.RetryAfter,
+	}
+	return ctrl.NewControllerManagedBy(mgr).For(&api.Database{}, builder.IgnoreOwnStatus).TrackReads().WithOptions(controller.Options{
+		RateLimiter:   workqueue.NewTypedItemExponentialFailureRateLimiter[ctrl.Request](time.Second, r.Poll),
+		RetryPolicies: []controller.RetryPolicy{retryAfter},
+	}).Complete(r)
+}
+
+// Reconcile implements reconcile.Reconciler.
+func (r *Reconciler) Reconcile(ctx context.Context, req ctrl.Request) (ctrl.Result, error) {
+	var obj api.Database
+	if err := r.Get(ctx, req.NamespacedName, &obj); err != nil {
+		return ctrl.Result{}, client.IgnoreNotFound(err)
+	}
+	if obj.Annotations["example.com/paused"] == "true" && obj.DeletionTimestamp == nil {
+		r.events.Eventf(&obj, nil, corev1.EventTypeNormal, "Paused", "Reconcile", "nothing is changed while example.com/paused is true")
+		return ctrl.Result{}, nil
+	}
+	return keep.Status(ctx, r.Client, &obj, func(ctx context.Context, db *api.Database) (ctrl.Result, error) {
+		err := r.sync(ctx, db)
+		if provider.NeedsPerson(err) {
+			err = keep.Stalled("Refused", "%w", err)
+		}
+		return ctrl.Result{RequeueAfter: r.Poll}, err
+	})
+}
+
+func (r *Reconciler) sync(ctx context.Context, db *api.Database) error {
+	credentials := &corev1.Secret{ObjectMeta: ctrl.ObjectMeta{Namespace: db.Namespace, Name: db.Spec.Credentials}}
+	cleanUp := func() error { return r.remove(ctx, r.Provider.Account(credentials.Data["token"]), db) }
+	if done, err := keep.FinalizerUsing(ctx, r.Client, db, "example.com/database", credentials, cleanUp); done {
+		return err
+	}
+	password, err := r.password(ctx, db)
+	if err != nil {
+		return err
+	}
+	account := r.Provider.Account(credentials.Data["token"])
+	found, err := r.find(ctx, account, db)
+	switch {
+	case err != nil:
+		return err
+	case found == nil && db.Status.ID != "":
+		return keep.Stalled("Lost", "%s is gone from the provider; restore it there, or create this object anew", db.Status.ID)
+	case found == nil:
+		return r.create(ctx, account, db, password)
+	case found.State != "available":
+		return keep.Waiting("Unavailable", "the state of %s is %s", found.ID, found.State)
+	}
+	if err := r.update(ctx, account, db, found, password); err != nil {
+		return err
+	}
+	return r.publish(ctx, db, found, password)
+}

@@ -1,0 +1,36 @@
+// SPDX-FileCopyrightText: The Wherry Authors
+// SPDX-License-Identifier: Apache-2.0
+
+package reconciler
+
+import (
+	"context"
+	"crypto/rand"
+
+	corev1 "k8s.io/api/core/v1"
+
+	ctrl "github.com/wherry-dev/wherry"
+	"github.com/wherry-dev/wherry/client"
+	"github.com/wherry-dev/wherry/controller/keep"
+	"github.com/wherry-dev/wherry/examples/hosted/api"
+	"github.com/wherry-dev/wherry/examples/hosted/provider"
+)
+
+var (
+	passwords   = keep.Children{FieldOwner: "hosted-password", Kinds: []client.ObjectList{&corev1.SecretList{}}}
+	connections = keep.Children{FieldOwner: "hosted-connection", Kinds: []client.ObjectList{&corev1.SecretList{}}}
+)
+
+// password returns the stored Secret with the password.
+func (r *Reconciler) password(ctx context.Context, db *api.Database) (*corev1.Secret, error) {
+	secret := &corev1.Secret{ObjectMeta: ctrl.ObjectMeta{Namespace: db.Namespace, Name: db.Name + "-password"}}
+	secret.Data = map[string][]byte{"password": []byte(rand.Text())}
+	return secret, passwords.Apply(ctx, r.Client, db, keep.With(secret, keep.Once))
+}
+
+// publish writes the Secret that applications use.
+func (r *Reconciler) publish(ctx context.Context, db *api.Database, found *provider.Database, password *corev1.Secret) error {
+	secret := &corev1.Secret{ObjectMeta: ctrl.ObjectMeta{Namespace: db.Namespace, Name: db.Name + "-connection"}}
+	secret.Data = map[string][]byte{"host": []byte(found.Host), "password": password.Data["password"]}
+	return connections.Apply(ctx, r.Client, db, secret)
+}

@@ -1,0 +1,51 @@
+// SPDX-FileCopyrightText: The Wherry Authors
+// SPDX-License-Identifier: Apache-2.0
+
+package hosted_test
+
+import (
+	"context"
+	"flag"
+	"fmt"
+	"net/http"
+	"net/http/httptest"
+	"testing"
+	"time"
+
+	ctrl "github.com/wherry-dev/wherry"
+	"github.com/wherry-dev/wherry/client"
+	"github.com/wherry-dev/wherry/examples/hosted/provider"
+	"github.com/wherry-dev/wherry/examples/hosted/reconciler"
+	"github.com/wherry-dev/wherry/test/envtest"
+	"github.com/wherry-dev/wherry/test/fault"
+	"github.com/wherry-dev/wherry/test/internal/harness"
+)
+
+var plans = flag.Int("plans", 8, "how many plans TestFaults tries; 0 means all")
+
+func TestFaults(t *testing.T) {
+	t.Parallel()
+	credentials, db := samples("default")
+	env := &envtest.Environment{CRDDirectoryPaths: []string{crds}}
+	harness.Start(t, env)
+	fake := &provider.Fake{}
+	server := httptest.NewServer(fake)
+	defer server.Close()
+	fault.Explore(t, env, fault.Scenario{
+		Options: options(),
+		Plans:   *plans,
+		Setup: func(mgr ctrl.Manager) error {
+			remote := &provider.Client{URL: server.URL, HTTP: &http.Client{Transport: fault.Transport(mgr, nil)}}
+			r := &reconciler.Reconciler{Client: mgr.GetClient(), Provider: remote, Cluster: "test", Poll: time.Minute, CreateWait: 4 * time.Second}
+			return r.SetupWithManager(mgr)
+		},
+		Steps: []fault.Step{fault.Create(credentials), fault.Create(db), fault.Patch(db, `{"spec":{"gigabytes":20}}`), fault.Delete(db)},
+		Reset: fake.Reset,
+		Check: func(ctx context.Context, _ client.Client) error {
+			if fake.Created() != fault.TimesCreated(ctx, db) || len(fake.Databases()) > 0 {
+				return fmt.Errorf("%d databases were created, and %d are left", fake.Created(), len(fake.Databases()))
+			}
+			return nil
+		},
+	})
+}
