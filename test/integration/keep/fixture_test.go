@@ -48,6 +48,11 @@ type fixture struct {
 
 func newFixture(t *testing.T) *fixture {
 	t.Parallel()
+	return newNamespace(t)
+}
+
+// newNamespace is newFixture for a test that has one already.
+func newNamespace(t *testing.T) *fixture {
 	f := &fixture{T: t}
 	ns := &corev1.Namespace{ObjectMeta: metav1.ObjectMeta{GenerateName: "keep-"}}
 	f.must(live.Create(t.Context(), ns))

@@ -41,8 +41,8 @@ func (f *fixture) selecting(kind client.Object, selector string) ctrl.Options {
 // makeAvailable does what the controller of Deployments would do, and waits for the Site.
 func (f *fixture) makeAvailable() {
 	f.Helper()
-	f.eventually(f.conditions, waiting("RollingOut"))
-	const status = `{"status":{"observedGeneration":1,"replicas":1,"readyReplicas":1,"availableReplicas":1}}`
+	f.eventually(f.conditions, waiting("ChildNotReady"))
+	const status = `{"status":{"observedGeneration":1,"replicas":1,"updatedReplicas":1,"readyReplicas":1,"availableReplicas":1}}`
 	f.must(live.Status().Patch(f.Context(), deployment(f.site), client.RawPatch(types.MergePatchType, []byte(status))))
 	f.eventually(f.conditions, "Ready=True/Reconciled")
 }
@@ -92,7 +92,7 @@ func TestForeignObjectHasTheName(t *testing.T) {
 			f.wantUnchanged(foreign)
 
 			f.must(live.Delete(t.Context(), foreign)) // no event reaches the Site, but the error is retried
-			f.eventually(f.conditions, waiting("RollingOut"))
+			f.eventually(f.conditions, waiting("ChildNotReady"))
 			f.equal(f.pages(), "a-home=hello a-news=none")
 		})
 	}

@@ -46,10 +46,7 @@ func (r *Reconciler) sync(ctx context.Context, site *Site) (ctrl.Result, error) 
 		return ctrl.Result{}, err
 	}
 	site.Status.Available = server.Status.AvailableReplicas
-	if server.Status.ObservedGeneration < server.Generation || site.Status.Available == 0 {
-		return ctrl.Result{}, keep.Waiting("RollingOut", "Deployment %s is not available yet", server.Name)
-	}
-	return ctrl.Result{}, nil
+	return ctrl.Result{}, keep.Ready(server)
 }
 
 func pages(site *Site) (all []client.Object) {

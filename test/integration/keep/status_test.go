@@ -131,7 +131,7 @@ func TestObjectIsGoneBeforeItsStatus(t *testing.T) {
 func TestLastFinalizerNeedsNoStatus(t *testing.T) {
 	f := newFixture(t)
 	stop := f.operate(ctrl.Options{}, noCleanUp)
-	f.eventually(f.conditions, waiting("RollingOut"))
+	f.eventually(f.conditions, waiting("ChildNotReady"))
 	f.must(live.Delete(t.Context(), f.site))
 	f.until(func() bool { return !f.exists(f.site) })
 	stop()

@@ -1,0 +1,112 @@
+// SPDX-FileCopyrightText: The Wherry Authors
+// SPDX-License-Identifier: Apache-2.0
+
+package keep_test
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+
+	appsv1 "k8s.io/api/apps/v1"
+	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+	"sigs.k8s.io/yaml"
+
+	"github.com/wherry-dev/wherry/client"
+	"github.com/wherry-dev/wherry/controller/keep"
+)
+
+func TestReady(t *testing.T) {
+	const (
+		deployment, statefulSet, daemonSet = "apps/v1 Deployment", "apps/v1 StatefulSet", "apps/v1 DaemonSet"
+		job, pod, custom                   = "batch/v1 Job", "v1 Pod", "example.com/v1 Deployment"
+
+		seen     = "observedGeneration: 2, "
+		twoPods  = seen + "replicas: 2, availableReplicas: 2, "
+		deadline = `{type: Progressing, status: "False", reason: ProgressDeadlineExceeded}`
+		quota    = `{type: ReplicaFailure, status: "True", message: exceeded quota}`
+	)
+	for _, test := range []struct{ kind, spec, status, want string }{
+		{deployment, "replicas: 2", twoPods + "updatedReplicas: 2", "Ready"},
+		{deployment, "replicas: 0", seen, "Ready"},
+		{deployment, "replicas: 0", "", "Reconciling: its controller has not seen the last change"},
+		{deployment, "", seen + "replicas: 2, updatedReplicas: 1, availableReplicas: 1", "Reconciling: it has 2 pods instead of 1"},
+		{deployment, "", seen + "replicas: 1, updatedReplicas: 1", "Reconciling: 0 of 1 pods are available"},
+		{deployment, "replicas: 2, paused: true", twoPods, "Reconciling: 0 of 2 pods are up to date, and the rollout is paused"},
+		{deployment, "", seen + "conditions: [" + quota + "]", "Reconciling: exceeded quota"},
+		{deployment, "", seen + "conditions: [" + quota + "," + deadline + "]", "Stalled: exceeded quota, and the rollout has exceeded its deadline"},
+		{deployment, "", "observedGeneration: 1, conditions: [" + deadline + "]", "Reconciling: its controller has not seen the last change"},
+		{"apps/v1 ReplicaSet", "replicas: 2", twoPods, "Ready"},
+
+		{statefulSet, "replicas: 2", twoPods + "updatedReplicas: 1", "Reconciling: 1 of 2 pods are up to date"},
+		{statefulSet, "replicas: 2, updateStrategy: {rollingUpdate: {partition: 1}}", twoPods + "updatedReplicas: 1", "Ready"},
+		{statefulSet, "replicas: 2, updateStrategy: {type: OnDelete}", twoPods, "Ready"},
+		{statefulSet, "replicas: 2", seen, "Reconciling: it has no pods yet; if that lasts, its events say why"},
+		{daemonSet, "", seen, "Ready"},
+		{daemonSet, "", seen + "desiredNumberScheduled: 2, numberAvailable: 2", "Reconciling: 0 of 2 pods are up to date"},
+		{daemonSet, "updateStrategy: {type: OnDelete}", seen + "desiredNumberScheduled: 2", "Reconciling: 0 of 2 pods are available"},
+
+		{job, "", "active: 1", "Reconciling: it is still running"},
+		{job, "suspend: true", "", "Reconciling: it is suspended"},
+		{job, "", `conditions: [{type: Complete, status: "True"}]`, "Ready"},
+		{job, "", `conditions: [{type: Failed, status: "True", reason: BackoffLimitExceeded}]`, "Stalled: BackoffLimitExceeded"},
+		{pod, "", "phase: Succeeded", "Ready"},
+		{pod, "", "phase: Failed, message: evicted", "Stalled: evicted"},
+		{pod, "", `conditions: [{type: PodScheduled, status: "False", message: no node fits}]`, "Reconciling: no node fits"},
+		{pod, "", "containerStatuses: [{name: a, state: {waiting: {reason: ErrImagePull}}}]", "Reconciling: the container a waits: ErrImagePull"},
+
+		{"v1 PersistentVolumeClaim", "", "phase: Pending", "Ready"},
+		{"v1 PersistentVolumeClaim", "", "phase: Lost", "Stalled: its volume is lost"},
+		{"v1 Service", "type: LoadBalancer", "loadBalancer: {}", "Reconciling: its load balancer has no address"},
+		{"v1 Service", "type: LoadBalancer", "loadBalancer: {ingress: [{hostname: a}]}", "Ready"},
+		{"apiextensions.k8s.io/v1 CustomResourceDefinition", "", "", "Reconciling: the condition Established is missing"},
+
+		{custom, "", "", "Ready"},
+		{custom, "replicas: many", `observedGeneration: 7f9c, phase: 3, conditions: [{type: Ready, status: "True"}]`, "Ready"},
+		{custom, "", "observedGeneration: -1", "Reconciling: its controller has not seen the last change"},
+		{custom, "", `conditions: [{type: Ready, status: "True", observedGeneration: 1}]`, "Reconciling: its controller has not seen the last change"},
+		{custom, "", `conditions: [{type: Ready, status: "False", message: issuing}]`, "Reconciling: issuing"},
+		{custom, "", `conditions: [{type: Available, status: Unknown}]`, "Reconciling: the condition Available is Unknown"},
+		{custom, "", `conditions: [{type: Ready, status: "False"}, {type: Stalled, status: "True", message: no issuer}]`, "Stalled: no issuer"},
+	} {
+		version, kind, _ := strings.Cut(test.kind, " ")
+		text := fmt.Sprintf(`{apiVersion: %s, kind: %s, metadata: {name: x, generation: 2, resourceVersion: "1"}, spec: {%s}, status: {%s}}`,
+			version, kind, test.spec, test.status)
+		obj := &unstructured.Unstructured{}
+		check(yaml.Unmarshal([]byte(text), obj))
+		forms := []client.Object{obj}
+		typed, err := newScheme().New(obj.GroupVersionKind())
+		if err == nil {
+			check(yaml.Unmarshal([]byte(text), typed))
+			typed.GetObjectKind().SetGroupVersionKind(metav1.Unversioned.WithKind("")) // an answer of the server has none
+			forms = append(forms, typed.(client.Object))
+		}
+		for _, form := range forms {
+			got, _, message := keep.StateOf(keep.Ready(form))
+			if _, cause, found := strings.Cut(message, ": "); found {
+				got += ": " + cause
+			}
+			if got != test.want {
+				t.Errorf("%T %s:\ngot  %s\nwant %s", form, text, got, test.want)
+			}
+		}
+	}
+}
+
+func TestReadyOfSeveral(t *testing.T) {
+	stored := metav1.ObjectMeta{Name: "x", ResourceVersion: "1"}
+	fine, unapplied, fresh := &corev1.Secret{ObjectMeta: stored}, &appsv1.Deployment{}, &Site{ObjectMeta: stored}
+	failed := &corev1.Pod{ObjectMeta: stored, Status: corev1.PodStatus{Phase: corev1.PodFailed}}
+	deleted := fine.DeepCopy()
+	deleted.DeletionTimestamp = new(metav1.Now())
+	check(keep.Ready())
+	check(keep.Ready(keep.With(fine, keep.Once), &corev1.Namespace{ObjectMeta: stored}))
+	wantError(t, keep.Ready(fine, unapplied, fresh), "it has not been applied")
+	wantError(t, keep.Ready(fresh, unapplied), "Site x is not ready: it has no conditions yet")
+	wantError(t, keep.Ready(unapplied, failed), "Pod x has failed")
+	wantError(t, keep.Ready(deleted), "Secret x is being deleted")
+	wantError(t, keep.Ready(keep.With(nil)), "an object is nil")
+	wantError(t, keep.Ready(&metav1.PartialObjectMetadata{ObjectMeta: stored}), "read the whole object")
+}

@@ -1,0 +1,49 @@
+// SPDX-FileCopyrightText: The Wherry Authors
+// SPDX-License-Identifier: Apache-2.0
+
+// Command database is an operator for an application with a PostgreSQL database. It shows how package keep treats children that hold
+// data, or that must come in order. In this folder, with a cluster in your kubeconfig:
+//
+//	kubectl apply -f crd.yaml
+//	go run . &
+//	kubectl apply -f sample.yaml
+package main
+
+import (
+	"fmt"
+	"os"
+
+	ctrl "github.com/wherry-dev/wherry"
+	"github.com/wherry-dev/wherry/client/log/zap"
+	"github.com/wherry-dev/wherry/examples/database/reconciler"
+	"github.com/wherry-dev/wherry/manager/metrics/server"
+)
+
+func main() {
+	ctrl.SetLogger(zap.New())
+	err := run()
+	if err != nil {
+		fmt.Fprintln(os.Stderr, "database:", err)
+		os.Exit(1)
+	}
+}
+
+func run() error {
+	scheme, err := reconciler.NewScheme()
+	if err != nil {
+		return err
+	}
+	config, err := ctrl.GetConfig()
+	if err != nil {
+		return err
+	}
+	mgr, err := ctrl.NewManager(config, ctrl.Options{Scheme: scheme, Metrics: server.Options{BindAddress: "0"}})
+	if err != nil {
+		return err
+	}
+	err = reconciler.SetUp(mgr)
+	if err != nil {
+		return err
+	}
+	return mgr.Start(ctrl.SetupSignalHandler())
+}

@@ -1,0 +1,70 @@
+// SPDX-FileCopyrightText: The Wherry Authors
+// SPDX-License-Identifier: Apache-2.0
+
+package reconciler
+
+import (
+	"crypto/sha256"
+	"fmt"
+
+	appsv1 "k8s.io/api/apps/v1"
+	autoscalingv2 "k8s.io/api/autoscaling/v2"
+	batchv1 "k8s.io/api/batch/v1"
+	corev1 "k8s.io/api/core/v1"
+	rbacv1 "k8s.io/api/rbac/v1"
+	"k8s.io/apimachinery/pkg/api/resource"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+)
+
+// migration has a name for each image, so each image runs it once.
+func migration(db *Database) *batchv1.Job {
+	image := sha256.Sum256([]byte(db.Spec.Image))
+	pods := podTemplate(db, "migrate", applicationContainer(db, "migrate"))
+	pods.Spec.RestartPolicy = corev1.RestartPolicyNever
+	return &batchv1.Job{ObjectMeta: named(db, fmt.Sprintf("migrate-%x", image[:4])), Spec: batchv1.JobSpec{Template: pods}}
+}
+
+func applicationContainer(db *Database, args ...string) corev1.Container {
+	return corev1.Container{
+		Image: db.Spec.Image,
+		Args:  args,
+		Env: []corev1.EnvVar{
+			{Name: "PGHOST", Value: named(db, "server").Name}, {Name: "PGUSER", Value: "postgres"}, passwordVariable(db, "PGPASSWORD"),
+		},
+		// An autoscaler measures the load against this request.
+		Resources: corev1.ResourceRequirements{Requests: corev1.ResourceList{corev1.ResourceCPU: resource.MustParse("10m")}},
+	}
+}
+
+func application(db *Database) *appsv1.Deployment {
+	pods := podTemplate(db, "app", applicationContainer(db))
+	pods.Spec.ServiceAccountName = account(db).Name
+	return &appsv1.Deployment{
+		ObjectMeta: named(db, "app"),
+		Spec:       appsv1.DeploymentSpec{Replicas: new(db.Spec.Replicas), Selector: &metav1.LabelSelector{MatchLabels: pods.Labels}, Template: pods},
+	}
+}
+
+func autoscaler(db *Database) *autoscalingv2.HorizontalPodAutoscaler {
+	return &autoscalingv2.HorizontalPodAutoscaler{
+		ObjectMeta: named(db, "app"),
+		Spec: autoscalingv2.HorizontalPodAutoscalerSpec{
+			ScaleTargetRef: autoscalingv2.CrossVersionObjectReference{APIVersion: "apps/v1", Kind: "Deployment", Name: named(db, "app").Name},
+			MinReplicas:    new(db.Spec.Replicas),
+			MaxReplicas:    db.Spec.MaxReplicas,
+		},
+	}
+}
+
+func account(db *Database) *corev1.ServiceAccount {
+	return &corev1.ServiceAccount{ObjectMeta: named(db, "app")}
+}
+
+// binding lets the application check the tokens of its callers. Its name has the namespace, because it is cluster-scoped.
+func binding(db *Database) *rbacv1.ClusterRoleBinding {
+	return &rbacv1.ClusterRoleBinding{
+		ObjectMeta: metav1.ObjectMeta{Name: "database:" + db.Namespace + ":" + db.Name},
+		RoleRef:    rbacv1.RoleRef{APIGroup: rbacv1.GroupName, Kind: "ClusterRole", Name: "system:auth-delegator"},
+		Subjects:   []rbacv1.Subject{{Kind: rbacv1.ServiceAccountKind, Namespace: db.Namespace, Name: account(db).Name}},
+	}
+}

@@ -1,0 +1,72 @@
+// SPDX-FileCopyrightText: The Wherry Authors
+// SPDX-License-Identifier: Apache-2.0
+
+package reconciler
+
+import (
+	"context"
+
+	appsv1 "k8s.io/api/apps/v1"
+	autoscalingv2 "k8s.io/api/autoscaling/v2"
+	batchv1 "k8s.io/api/batch/v1"
+	corev1 "k8s.io/api/core/v1"
+	rbacv1 "k8s.io/api/rbac/v1"
+
+	ctrl "github.com/wherry-dev/wherry"
+	"github.com/wherry-dev/wherry/client"
+	"github.com/wherry-dev/wherry/controller/keep"
+)
+
+// PausedAnnotation with the value "true" makes the operator leave a Database alone, until that is deleted.
+const PausedAnnotation = "data.example.com/paused"
+
+var children = keep.Children{
+	FieldOwner: "database-operator",
+	Anywhere:   true, // for the ClusterRoleBinding
+	Kinds: []client.ObjectList{
+		&corev1.SecretList{}, &corev1.PersistentVolumeClaimList{}, &corev1.ServiceList{}, &appsv1.StatefulSetList{}, &batchv1.JobList{},
+		&corev1.ServiceAccountList{}, &rbacv1.ClusterRoleBindingList{}, &appsv1.DeploymentList{},
+		&autoscalingv2.HorizontalPodAutoscalerList{},
+	},
+}
+
+// Reconciler reconciles Databases.
+type Reconciler struct{ client.Client }
+
+// SetUp adds the controller to a manager. It needs TrackReads, because Owns would miss the children without an owner reference.
+func SetUp(mgr ctrl.Manager) error {
+	return ctrl.NewControllerManagedBy(mgr).For(&Database{}).TrackReads().Complete(&Reconciler{mgr.GetClient()})
+}
+
+// Reconcile makes the children of a Database match its spec, and writes its status.
+func (r *Reconciler) Reconcile(ctx context.Context, req ctrl.Request) (ctrl.Result, error) {
+	var db Database
+	err := r.Get(ctx, req.NamespacedName, &db)
+	if err != nil {
+		return ctrl.Result{}, client.IgnoreNotFound(err)
+	}
+	if db.Annotations[PausedAnnotation] == "true" && db.DeletionTimestamp == nil {
+		return ctrl.Result{}, nil
+	}
+	return keep.Status(ctx, r.Client, &db, r.sync)
+}
+
+func (r *Reconciler) sync(ctx context.Context, db *Database) (ctrl.Result, error) {
+	cleanUp := func() error { return children.Delete(ctx, r.Client, db) }
+	done, err := keep.Finalizer(ctx, r.Client, db, "data.example.com/children", cleanUp)
+	if done {
+		return ctrl.Result{}, err
+	}
+	storage := []client.Object{
+		keep.With(password(db), keep.Once, keep.Retain),
+		keep.With(backupClaim(db), keep.Retain),
+		service(db),
+		keep.With(server(db), keep.Replace),
+	}
+	tables := []client.Object{keep.With(migration(db), keep.Once)}
+	app := []client.Object{account(db), binding(db), application(db)}
+	if db.Spec.MaxReplicas > db.Spec.Replicas {
+		app = []client.Object{account(db), binding(db), keep.With(application(db), keep.Initial("spec.replicas")), autoscaler(db)}
+	}
+	return ctrl.Result{}, children.ApplyStages(ctx, r.Client, db, storage, tables, app)
+}

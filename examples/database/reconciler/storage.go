@@ -1,0 +1,84 @@
+// SPDX-FileCopyrightText: The Wherry Authors
+// SPDX-License-Identifier: Apache-2.0
+
+package reconciler
+
+import (
+	"crypto/rand"
+
+	appsv1 "k8s.io/api/apps/v1"
+	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+)
+
+const (
+	serverImage = "postgres:17"
+	serverUser  = 999 // postgres in that image
+	serverPort  = 5432
+)
+
+// named returns the name of one part of a Database.
+func named(db *Database, part string) metav1.ObjectMeta {
+	return metav1.ObjectMeta{Namespace: db.Namespace, Name: db.Name + "-" + part}
+}
+
+// password has a new value each time. The rule Once stores only the first.
+func password(db *Database) *corev1.Secret {
+	return &corev1.Secret{ObjectMeta: named(db, "password"), StringData: map[string]string{"password": rand.Text()}}
+}
+
+// passwordVariable refers to the Secret, because the value that password returns may not be the stored one.
+func passwordVariable(db *Database, name string) corev1.EnvVar {
+	secret := corev1.LocalObjectReference{Name: named(db, "password").Name}
+	key := &corev1.SecretKeySelector{LocalObjectReference: secret, Key: "password"}
+	return corev1.EnvVar{Name: name, ValueFrom: &corev1.EnvVarSource{SecretKeyRef: key}}
+}
+
+func backupClaim(db *Database) *corev1.PersistentVolumeClaim {
+	return &corev1.PersistentVolumeClaim{ObjectMeta: named(db, "backup"), Spec: volume(db)}
+}
+
+func volume(db *Database) corev1.PersistentVolumeClaimSpec {
+	return corev1.PersistentVolumeClaimSpec{
+		AccessModes:      []corev1.PersistentVolumeAccessMode{corev1.ReadWriteOnce},
+		StorageClassName: db.Spec.StorageClass,
+		Resources:        corev1.VolumeResourceRequirements{Requests: corev1.ResourceList{corev1.ResourceStorage: db.Spec.Storage}},
+	}
+}
+
+func service(db *Database) *corev1.Service {
+	return &corev1.Service{
+		ObjectMeta: named(db, "server"),
+		Spec: corev1.ServiceSpec{
+			ClusterIP: corev1.ClusterIPNone,
+			Selector:  podLabels(db, "server"),
+			Ports:     []corev1.ServicePort{{Name: "postgres", Port: serverPort}},
+		},
+	}
+}
+
+// server has its data in a claim that Kubernetes makes from the template, and keeps when the StatefulSet is deleted.
+func server(db *Database) *appsv1.StatefulSet {
+	pods := podTemplate(db, "server", corev1.Container{
+		Image: serverImage,
+		Env:   []corev1.EnvVar{passwordVariable(db, "POSTGRES_PASSWORD"), {Name: "PGDATA", Value: "/data/postgres"}},
+		ReadinessProbe: &corev1.Probe{
+			ProbeHandler: corev1.ProbeHandler{Exec: &corev1.ExecAction{Command: []string{"pg_isready", "--host=localhost"}}},
+		},
+		VolumeMounts: []corev1.VolumeMount{{Name: "data", MountPath: "/data"}, {Name: "backup", MountPath: "/backup"}},
+	})
+	pods.Spec.SecurityContext.RunAsUser = new(int64(serverUser))
+	pods.Spec.SecurityContext.FSGroup = new(int64(serverUser))
+	backups := &corev1.PersistentVolumeClaimVolumeSource{ClaimName: named(db, "backup").Name}
+	pods.Spec.Volumes = []corev1.Volume{{Name: "backup", VolumeSource: corev1.VolumeSource{PersistentVolumeClaim: backups}}}
+	return &appsv1.StatefulSet{
+		ObjectMeta: named(db, "server"),
+		Spec: appsv1.StatefulSetSpec{
+			Replicas:             new(int32(1)),
+			ServiceName:          named(db, "server").Name,
+			Selector:             &metav1.LabelSelector{MatchLabels: pods.Labels},
+			Template:             pods,
+			VolumeClaimTemplates: []corev1.PersistentVolumeClaim{{ObjectMeta: metav1.ObjectMeta{Name: "data"}, Spec: volume(db)}},
+		},
+	}
+}

@@ -1,0 +1,29 @@
+// SPDX-FileCopyrightText: The Wherry Authors
+// SPDX-License-Identifier: Apache-2.0
+
+package database_test
+
+import (
+	"flag"
+	"testing"
+
+	ctrl "github.com/wherry-dev/wherry"
+	"github.com/wherry-dev/wherry/examples/database/reconciler"
+	"github.com/wherry-dev/wherry/test/fault"
+)
+
+var plans = flag.Int("plans", 6, "how many plans TestFaults tries; 0 means all")
+
+func TestFaults(t *testing.T) {
+	t.Parallel()
+	db := shop("default")
+	fault.Explore(t, newEnvironment(), fault.Scenario{
+		Options: ctrl.Options{Scheme: scheme},
+		Setup:   reconciler.SetUp,
+		Plans:   *plans,
+		Steps: []fault.Step{
+			fault.Create(storageClass()), fault.Create(db),
+			fault.Patch(db, `{"spec":{"image":"shop:2","storage":"2Gi","maxReplicas":3}}`), fault.Delete(db),
+		},
+	})
+}

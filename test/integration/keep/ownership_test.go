@@ -1,0 +1,305 @@
+// SPDX-FileCopyrightText: The Wherry Authors
+// SPDX-License-Identifier: Apache-2.0
+
+package keep_test
+
+import (
+	"context"
+	"strings"
+	"sync"
+	"testing"
+
+	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+
+	ctrl "github.com/wherry-dev/wherry"
+	"github.com/wherry-dev/wherry/client"
+	"github.com/wherry-dev/wherry/controller/controllerutil"
+	"github.com/wherry-dev/wherry/controller/keep"
+)
+
+// createAgain gives the fixture a new Site with the same name. The children must have no reference to the old one.
+func (f *fixture) createAgain() {
+	f.Helper()
+	f.must(live.Delete(f.Context(), f.site))
+	f.site = &Site{ObjectMeta: f.named("a")}
+	f.must(live.Create(f.Context(), f.site))
+}
+
+// orphan does to a child what the garbage collector does for --cascade=orphan.
+func (f *fixture) orphan(obj client.Object) {
+	f.Helper()
+	f.patch(obj, `{"metadata":{"ownerReferences":null}}`)
+}
+
+func (f *fixture) wantChild(obj client.Object) {
+	f.Helper()
+	f.equal(f.exists(obj), true)
+	f.equal(metav1.IsControlledBy(obj, f.site), true)
+}
+
+func TestOwnerGetsItsChildrenBack(t *testing.T) {
+	for name, lose := range map[string]func(f *fixture, claim *unstructured.Unstructured) *fixture{
+		"orphaned": func(f *fixture, claim *unstructured.Unstructured) *fixture {
+			f.orphan(claim)
+			f.createAgain()
+			return f
+		},
+		"restored to another namespace": func(f *fixture, claim *unstructured.Unstructured) *fixture {
+			restored := newNamespace(f.T)
+			backup := restored.object(claimYAML)
+			backup.SetLabels(claim.GetLabels())
+			f.must(live.Create(f.Context(), backup))
+			return restored
+		},
+		"plain owner reference": func(f *fixture, _ *unstructured.Unstructured) *fixture {
+			other := newNamespace(f.T)
+			old := other.object(claimYAML)
+			f.must(controllerutil.SetOwnerReference(other.site, old, scheme))
+			f.must(live.Create(f.Context(), old))
+			return other
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			f := newFixture(t)
+			claim := f.object(claimYAML)
+			f.must(f.apply(claim))
+			f = lose(f, claim)
+			before := f.stored(claimYAML)
+			f.must(f.apply(f.object(claimYAML)))
+			after := f.stored(claimYAML)
+			f.wantChild(after)
+			f.equal(after.GetUID(), before.GetUID())
+			f.equal(len(after.GetOwnerReferences()), 1)
+		})
+	}
+}
+
+func TestObjectsThatAreNotTakenBack(t *testing.T) {
+	for name, prepare := range map[string]func(f *fixture){
+		"released while its owner lives": func(f *fixture) {
+			f.must(f.apply(f.object(claimYAML)))
+			f.orphan(f.object(claimYAML))
+		},
+		"labels of another child": func(f *fixture) {
+			other, copied := f.object(claimYAML, "name: data", "name: other"), f.object(claimYAML)
+			f.must(f.apply(other))
+			f.orphan(other)
+			f.createAgain()
+			copied.SetLabels(other.GetLabels())
+			f.must(live.Create(f.Context(), copied))
+		},
+		"one of two plain owners": func(f *fixture) {
+			other, shared := f.configMap("other", ""), f.object(claimYAML)
+			f.must(live.Create(f.Context(), other))
+			f.must(controllerutil.SetOwnerReference(f.site, shared, scheme))
+			f.must(controllerutil.SetOwnerReference(other, shared, scheme))
+			f.must(live.Create(f.Context(), shared))
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			f := newFixture(t)
+			prepare(f)
+			before := f.stored(claimYAML)
+			err := f.apply(f.object(claimYAML))
+			f.wantStalled(err, "NameTaken", "use another name")
+			f.equal(strings.Contains(err.Error(), "delete"), false)
+			f.wantUnchanged(before)
+		})
+	}
+}
+
+// The garbage collector would delete what is given to an owner that only an outdated cache still shows.
+func TestDeletedOwnerTakesNothing(t *testing.T) {
+	f := newFixture(t)
+	claim := f.object(claimYAML)
+	f.must(live.Create(t.Context(), claim))
+	outdated := f.site
+	f.createAgain()
+	f.wantError(everything.Apply(t.Context(), live, outdated, keep.With(f.object(claimYAML), keep.Adopt)), "the owner was deleted")
+	f.wantUnchanged(claim)
+}
+
+func TestAdopt(t *testing.T) {
+	f := newFixture(t)
+	foreign := f.object(claimYAML)
+	f.must(live.Create(t.Context(), foreign))
+	f.wantStalled(f.apply(keep.With(f.object(claimYAML, "ReadWriteOnce", "ReadWriteMany"), keep.Adopt)), "Refused", "immutable")
+	f.wantUnchanged(foreign)
+	f.must(f.apply(keep.With(f.object(claimYAML), keep.Adopt)))
+	f.wantChild(foreign)
+
+	other := &Site{ObjectMeta: f.named("b")}
+	f.must(live.Create(t.Context(), other))
+	adopt := func() error {
+		return everything.Apply(t.Context(), live, other, keep.With(f.object(claimYAML), keep.Adopt))
+	}
+	f.wantStalled(adopt(), "NameTaken", "controlled by Site a")
+	f.must(f.apply(keep.With(f.object(claimYAML), keep.Retain)))
+	f.wantStalled(adopt(), "NameTaken", "is that of another owner")
+}
+
+func TestRetain(t *testing.T) {
+	for name, create := range map[string]func(f *fixture){
+		"new":     func(*fixture) {},
+		"applied": func(f *fixture) { f.must(f.apply(f.object(claimYAML))) },
+		"created": func(f *fixture) { f.createAsEarlierRelease(f.object(claimYAML)) },
+	} {
+		t.Run(name, func(t *testing.T) {
+			f := newFixture(t)
+			create(f)
+			claim := f.object(claimYAML)
+			f.must(controllerutil.SetControllerReference(f.site, claim, scheme)) // a habit that must do no harm
+			f.must(f.apply(keep.With(claim, keep.Retain)))
+			f.equal(len(claim.GetOwnerReferences()), 0)
+
+			f.must(f.apply())
+			f.must(everything.Delete(t.Context(), live, f.site))
+			f.createAgain()
+			f.must(f.apply(keep.With(f.object(claimYAML), keep.Retain)))
+			f.equal(f.stored(claimYAML).GetDeletionTimestamp().IsZero(), true)
+			f.equal(f.stored(claimYAML).GetUID(), claim.GetUID())
+
+			f.must(f.apply(f.object(claimYAML))) // without the rule, it is an ordinary child again
+			f.wantChild(claim)
+		})
+	}
+}
+
+func TestRetainComesBeforeEverythingElse(t *testing.T) {
+	retained := func(f *fixture) client.Object { return keep.With(f.object(claimYAML), keep.Retain) }
+	for name, call := range map[string]func(f *fixture){
+		"a stage waits": func(f *fixture) {
+			err := everything.ApplyStages(f.Context(), live, f.site, []client.Object{f.object(webYAML)}, []client.Object{retained(f)})
+			f.wantError(err, "is not ready")
+		},
+		"a child fails": func(f *fixture) {
+			f.wantError(f.apply(f.object(serviceYAML, "80", "-1"), retained(f)), "is invalid")
+		},
+		"the owner is deleted": func(f *fixture) {
+			f.site.DeletionTimestamp = new(metav1.Now())
+			f.must(everything.Delete(f.Context(), live, f.site, f.object(secretYAML), retained(f)))
+			f.equal(f.exists(f.object(secretYAML)), false)
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			f := newFixture(t)
+			f.must(f.apply(f.object(claimYAML), f.object(secretYAML)))
+			call(f)
+			claim := f.stored(claimYAML)
+			f.equal(len(claim.GetOwnerReferences()), 0)
+			f.equal(claim.GetDeletionTimestamp().IsZero(), true)
+		})
+	}
+}
+
+func TestOnceStoresOnePassword(t *testing.T) {
+	f := newFixture(t)
+	set := setOf(&corev1.SecretList{})
+	secrets := make([]*corev1.Secret, 8)
+	var writers sync.WaitGroup
+	for i := range secrets {
+		secrets[i] = &corev1.Secret{ObjectMeta: f.named("login"), Data: map[string][]byte{"password": {byte(i)}}}
+		writers.Go(func() {
+			err := set.Apply(t.Context(), live, f.site, keep.With(secrets[i], keep.Once))
+			if err != nil {
+				t.Error(err)
+			}
+		})
+	}
+	writers.Wait()
+	stored := &corev1.Secret{ObjectMeta: f.named("login")}
+	f.wantChild(stored)
+	for _, secret := range secrets {
+		f.equal(secret.Data, stored.Data)
+	}
+}
+
+func TestOnceChangesOnlyTheMarks(t *testing.T) {
+	f := newFixture(t)
+	old := f.object(secretYAML)
+	f.createAsEarlierRelease(old)
+	for _, rule := range []keep.Rule{"", keep.Retain, ""} {
+		secret := f.object(secretYAML, "first", "second")
+		f.must(f.apply(keep.With(secret, keep.Once, rule)))
+		f.equal(f.field(secret, "data"), f.field(old, "data"))
+		f.equal(metav1.IsControlledBy(secret, f.site), rule != keep.Retain)
+		f.wantUnchanged(secret)
+	}
+	f.must(f.apply())
+	f.equal(f.exists(old), false)
+}
+
+func TestChildrenAnywhere(t *testing.T) {
+	f := newFixture(t)
+	tenant := newNamespace(t)
+	set := everything
+	set.Anywhere = true
+	desired := func() []client.Object {
+		return []client.Object{f.object(bindingYAML), tenant.object(secretYAML), f.object(secretYAML)}
+	}
+	f.wantStalled(set.Apply(t.Context(), live, f.site, desired()...), "Refused", "call keep.Finalizer first")
+	sync := func(children ...client.Object) error {
+		f.exists(f.site)
+		done, err := keep.Finalizer(t.Context(), live, f.site, "example.com/children", func() error {
+			return set.Delete(t.Context(), live, f.site)
+		})
+		if done {
+			return err
+		}
+		return set.Apply(t.Context(), live, f.site, children...)
+	}
+	f.must(sync(desired()...))
+	f.equal(len(tenant.stored(secretYAML).GetOwnerReferences()), 0)
+	f.wantChild(f.object(secretYAML))
+
+	copied := tenant.object(secretYAML, "login", "copied")
+	copied.SetLabels(tenant.stored(secretYAML).GetLabels())
+	f.must(live.Create(t.Context(), copied))
+	f.must(sync(desired()[:1]...))
+	f.equal(f.exists(tenant.object(secretYAML)), false)
+
+	binding := f.stored(bindingYAML)
+	f.patch(binding, `{"metadata":{"finalizers":["example.com/slow"]}}`)
+	f.must(live.Delete(t.Context(), f.site))
+	f.wantError(sync(), "ClusterRoleBinding "+f.ns+" is being deleted")
+	f.patch(binding, `{"metadata":{"finalizers":null}}`)
+	f.must(sync())
+	f.equal(f.exists(f.site), false)
+	f.wantUnchanged(copied)
+}
+
+func TestDeleteWaitsForTheGarbageCollectorToOrphan(t *testing.T) {
+	f := newFixture(t)
+	claim := f.object(claimYAML)
+	f.must(f.apply(claim))
+	f.site.DeletionTimestamp = new(metav1.Now())
+	f.site.Finalizers = []string{metav1.FinalizerOrphanDependents}
+	f.wantError(everything.Delete(t.Context(), live, f.site), "releasing the children")
+	f.wantError(f.apply(), "releasing the children")
+	f.wantUnchanged(claim)
+
+	f.orphan(claim)
+	f.site.Finalizers = nil
+	f.must(everything.Delete(t.Context(), live, f.site))
+	f.wantUnchanged(claim)
+}
+
+func TestCleanUpCreatesAJob(t *testing.T) {
+	f := newFixture(t)
+	f.patch(f.site, `{"metadata":{"finalizers":["example.com/backup"]}}`)
+	f.must(live.Delete(t.Context(), f.site))
+	f.exists(f.site)
+	f.wantError(f.apply(f.object(jobYAML)), "its owner is being deleted")
+	result, err := keep.Status(t.Context(), live, f.site, func(ctx context.Context, site *Site) (ctrl.Result, error) {
+		_, err := keep.Finalizer(ctx, live, site, "example.com/backup", func() error {
+			return everything.ApplyStages(ctx, live, site, []client.Object{f.object(jobYAML)})
+		})
+		return ctrl.Result{}, err
+	})
+	f.must(err)
+	f.equal(result.RequeueAfter > 0, true)
+	f.equal(f.conditions(), waiting("ChildNotReady"))
+	f.wantChild(f.object(jobYAML))
+}
