@@ -8,7 +8,6 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"maps"
 
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	"k8s.io/apimachinery/pkg/api/meta"
@@ -19,12 +18,8 @@ import (
 	"github.com/wherry-dev/wherry/internal/reads"
 )
 
-const (
-	// impossibleVersion makes an apply fail if its object exists: the server compares versions only then.
-	impossibleVersion = "9223372036854775807"
-	// maxTries limits the attempts to write one child with a version. Each update of the child's status is a conflict.
-	maxTries = 5
-)
+// maxTries limits the attempts to write one child with a version. Each update of the child's status is a conflict.
+const maxTries = 5
 
 var errNotCached = errors.New("the child exists, but the cache does not show it, so it could not be pruned: " +
 	"if this lasts, make the child match the cache's selector, or add its kind to DisableFor")
@@ -128,22 +123,6 @@ func (s *set) send(ctx context.Context, ch *child, current client.Object, maySki
 func (s *set) sendBody(ctx context.Context, answer client.Object, body *unstructured.Unstructured, maySkip bool) error {
 	return s.client.Patch(ctx, answer, applyPatch(body.Object),
 		client.FieldOwner(s.FieldOwner), client.ForceOwnership, client.SkipUnchanged(maySkip))
-}
-
-// bodyFor returns the intent with the preconditions for current, which is nil for a free name. It shares values with the intent.
-func (s *set) bodyFor(ch *child, current client.Object) (*unstructured.Unstructured, error) {
-	body := &unstructured.Unstructured{Object: maps.Clone(ch.intent.Object)}
-	body.Object["metadata"] = maps.Clone(body.Object["metadata"].(tree))
-	if current == nil {
-		body.SetResourceVersion(impossibleVersion)
-		return body, nil
-	}
-	body.SetUID(current.GetUID())
-	// The garbage collector may be orphaning the child, or another owner may be taking it.
-	if s.isOwnerDeleted() || !s.holds(ch, current) {
-		body.SetResourceVersion(current.GetResourceVersion())
-	}
-	return s.withStoredValues(ch, body, current)
 }
 
 // merge sends a merge patch, and fills obj with the answer.

@@ -6,9 +6,7 @@ package keep
 import (
 	"encoding/base64"
 	"fmt"
-	"reflect"
 	"slices"
-	"strings"
 
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/apimachinery/pkg/runtime/schema"
@@ -41,84 +39,53 @@ func adaptBuiltIn(kind schema.GroupKind, content tree) error {
 	if !isBuiltIn(kind) {
 		return nil
 	}
-	tidy(content)
+	adaptFields(content)
+	if rules, _ := content["rules"].([]any); len(rules) == 0 && content["aggregationRule"] != nil {
+		delete(content, "rules") // Kubernetes fills them in
+	}
 	switch kind {
 	case jobKind:
 		// The finished Job is the only record that it has run. Without it, the next apply would run it again.
-		unstructured.RemoveNestedField(content, "spec", "ttlSecondsAfterFinished")
+		unstructured.RemoveNestedField(content, "spec", timeToLive)
 	case secretKind:
 		return moveStringData(content)
 	}
 	return nil
 }
 
-// tidy removes, at any depth, the empty values that the server does not store, and the repeated items that an apply refuses.
-func tidy(object tree) {
+const timeToLive = "ttlSecondsAfterFinished"
+
+var (
+	// mapFields are the common fields that are maps. Their keys are the user's text, and no field names.
+	mapFields = []string{"labels", "annotations", "matchLabels", "nodeSelector", "limits", "requests", "data", "binaryData", "stringData"}
+	// filledFields get their value from the server or a controller. An apply of "" would undo that each time.
+	filledFields = []string{"protocol", "volumeName", "caBundle"}
+)
+
+// adaptFields is the part of adaptBuiltIn that goes by the names of fields, at any depth.
+func adaptFields(object tree) {
 	for name, value := range object {
-		if isNotStored(name, value) {
-			delete(object, name)
-			continue
-		}
 		switch value := value.(type) {
+		case string:
+			if value == "" && slices.Contains(filledFields, name) {
+				delete(object, name)
+			}
 		case tree:
-			tidy(value)
+			if !slices.Contains(mapFields, name) {
+				adaptFields(value)
+			}
 		case []any:
 			for _, item := range value {
 				inner, _ := item.(tree)
-				tidy(inner)
+				adaptFields(inner)
 			}
 			object[name] = withoutRepeats(name, value)
 		}
 	}
-}
-
-// mapFields are the common fields that are maps. JSON cannot tell them from structs, where "emptyDir: {}" means something.
-var mapFields = []string{"labels", "annotations", "matchLabels", "nodeSelector", "limits", "requests", "data", "binaryData"}
-
-// isNotStored reports whether the server drops a value. It may count each apply of such a value as a change.
-func isNotStored(name string, value any) bool {
-	switch value := value.(type) {
-	case []any:
-		return len(value) == 0
-	case tree:
-		return len(value) == 0 && slices.Contains(mapFields, name)
-	case string:
-		return value == "" && name == "caBundle"
+	// The server copies a pod's account to this older field, and back. Unless that is owned too, the account can never be unset.
+	if account := object["serviceAccountName"]; account != nil && object["containers"] != nil {
+		object["serviceAccount"] = account
 	}
-	return false
-}
-
-// withoutRepeats returns a list without the items that have no effect because of another item.
-func withoutRepeats(name string, items []any) []any {
-	if len(items) < 2 || !slices.Contains([]string{"env", "imagePullSecrets", "hostAliases", "ports"}, name) {
-		return items
-	}
-	kept := make([]any, 0, len(items))
-	for i, item := range items {
-		var needless bool
-		if name == "env" {
-			needless = isOverridden(textAt(item, "name"), items[i+1:])
-		} else {
-			needless = slices.ContainsFunc(kept, func(earlier any) bool { return reflect.DeepEqual(earlier, item) })
-		}
-		if !needless {
-			kept = append(kept, item)
-		}
-	}
-	return kept
-}
-
-// isOverridden reports whether a variable is set again before any value refers to it.
-func isOverridden(name string, later []any) bool {
-	for _, variable := range later {
-		if strings.Contains(textAt(variable, "value"), "$("+name+")") {
-			return false
-		}
-		if textAt(variable, "name") == name {
-			return true
-		}
-	}
-	return false
 }
 
 // moveStringData does with a Secret's stringData what the server would do. Applied as it is, the field would own nothing

@@ -24,6 +24,7 @@ type child struct {
 	object  client.Object              // the caller's; only the server's answer changes it
 	intent  *unstructured.Unstructured // what is applied
 	initial [][]string                 // the paths of the rule Initial
+	empties bool                       // the intent has empty values that the server does not store
 	invalid error                      // why the child cannot be applied; then it has no intent
 }
 
@@ -98,6 +99,7 @@ func (s *set) setIntent(ch *child, kind schema.GroupVersionKind) error {
 	if err != nil {
 		return err
 	}
+	ch.empties = isBuiltIn(ch.Kind) && hasEmpties(content)
 	ch.intent = &unstructured.Unstructured{Object: content}
 	ch.intent.SetGroupVersionKind(kind)
 	ch.intent.SetNamespace(ch.Key.Namespace)

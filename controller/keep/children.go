@@ -59,7 +59,8 @@ func (ch Children) ApplyStages(ctx context.Context, c client.Client, owner clien
 }
 
 // Delete deletes all children of the set except the retained ones, and returns Waiting until they are gone. It is meant for the
-// clean-up of Finalizer. If the owner is deleted with the policy orphan, only the children that need Anywhere are deleted.
+// clean-up of Finalizer. If the owner is deleted with the policy orphan, the children in its namespace stay. Of the others, only
+// claims, volumes, namespaces and CRDs stay, and only if there is an orphaned child that shows the policy.
 //
 // If the spec decides whether a child has the rule Retain, pass the children as you would to Apply. Those with that rule are then
 // kept even if no Apply has seen the rule yet. The others are ignored.
@@ -72,9 +73,13 @@ func (ch Children) Delete(ctx context.Context, c client.Client, owner client.Obj
 	if err != nil {
 		return err
 	}
-	left, err := s.prune(ctx, nil)
+	kept, err := s.orphanedData(ctx)
+	if err != nil {
+		return err
+	}
+	left, err := s.prune(ctx, kept)
 	if err == nil && len(left) > 0 {
-		left, err = s.prune(ctx, nil) // most children are gone at once
+		left, err = s.prune(ctx, kept) // most children are gone at once
 	}
 	if err == nil && len(left) > 0 {
 		return Waiting("ChildDeleting", "%s is being deleted", left[0])

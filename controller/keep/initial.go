@@ -20,6 +20,8 @@ const initialPrefix = "initial="
 
 // Initial sets a field only when the child is created. Later the field keeps the value that it has, whoever has set it. The path has
 // the names of the JSON fields, as in "spec.replicas" or "data.tls.key". It cannot lead into a list.
+//
+// A key in the data of a Secret or ConfigMap is also set later if it is missing, so an operator can add a generated password.
 func Initial(path string) Rule { return Rule(initialPrefix + path) }
 
 func isInitial(rule Rule) bool { return strings.HasPrefix(string(rule), initialPrefix) }
@@ -50,18 +52,30 @@ func initialPaths(ch *child, content tree) (paths [][]string, err error) {
 	return paths, nil
 }
 
-// splitPath splits a path at its dots, except those in a last name that content has, such as the key "tls.key".
+// splitPath splits a path at its dots, except those in the key of a map, such as "tls.key". It knows the common maps, and the keys
+// that content has.
 func splitPath(text string, content tree) (path []string) {
 	for {
 		_, isName := content[text]
+		isKey := len(path) > 0 && slices.Contains(mapFields, path[len(path)-1]) && !hasObjects(content)
 		name, rest, more := strings.Cut(text, ".")
-		if isName || !more {
+		if isName || isKey || !more {
 			return append(path, text)
 		}
 		path = append(path, name)
 		content, _ = content[name].(tree)
 		text = rest
 	}
+}
+
+// hasObjects reports whether a field is more than a map of texts. A custom resource may have such a field with the name "data".
+func hasObjects(field tree) bool {
+	for _, value := range field {
+		if _, isObject := value.(tree); isObject {
+			return true
+		}
+	}
+	return false
 }
 
 // isContent reports whether a path leaves alone what names an object, and what marks it as a child.
@@ -95,27 +109,25 @@ func hasField(t reflect.Type, path []string) bool {
 	return false
 }
 
-// withStoredValues returns a body whose initial fields have the values of current. It leaves out those that belong to others.
-func (s *set) withStoredValues(ch *child, body *unstructured.Unstructured, current client.Object) (*unstructured.Unstructured, error) {
-	if len(ch.initial) == 0 {
-		return body, nil
-	}
-	stored, err := treeOf(current)
-	if err != nil {
-		return nil, err
-	}
-	body = body.DeepCopy()
-	body.SetResourceVersion(current.GetResourceVersion()) // an outdated value would undo the work of an autoscaler
+// keepInitialFields gives the initial fields of body their stored values. It leaves out those that belong to others.
+func (s *set) keepInitialFields(ch *child, body *unstructured.Unstructured, current client.Object, stored tree) error {
 	for _, path := range ch.initial {
-		unstructured.RemoveNestedField(body.Object, path...)
-		if value := at(stored, path...); value != nil && s.mayOwn(current, path) {
-			err = unstructured.SetNestedField(body.Object, value, path...)
+		body.SetResourceVersion(current.GetResourceVersion()) // an outdated value would undo the work of an autoscaler
+		value := at(stored, path...)
+		// Other fields are missing when somebody has set them to zero.
+		if isNewKey := value == nil && isBuiltIn(ch.Kind) && path[0] == "data"; isNewKey {
+			continue
 		}
+		unstructured.RemoveNestedField(body.Object, path...)
+		if value == nil || !s.mayOwn(current, path) {
+			continue
+		}
+		err := unstructured.SetNestedField(body.Object, value, path...)
 		if err != nil {
-			return nil, err
+			return err
 		}
 	}
-	return body, nil
+	return nil
 }
 
 // mayOwn reports whether an apply that lacks a field might remove it.

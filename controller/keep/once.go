@@ -16,10 +16,21 @@ const Once Rule = "once"
 
 // leaveAsItIs takes the place of an apply to an existing child. It writes only the marks of a child, if they are missing.
 func (s *set) leaveAsItIs(ctx context.Context, ch *child, current client.Object) error {
-	err := s.mark(ctx, ch, current)
+	var err error
+	if ch.Kind == jobKind && !s.isMarked(ch, current) {
+		err = s.dropTimeToLive(ctx, current)
+	}
+	if err == nil {
+		err = s.mark(ctx, ch, current)
+	}
 	if err != nil {
 		return stalledIfRefused(err)
 	}
 	ch.fill(current)
 	return nil
+}
+
+// dropTimeToLive keeps a Job of an earlier release from being deleted, and so from running again.
+func (s *set) dropTimeToLive(ctx context.Context, job client.Object) error {
+	return s.merge(ctx, job, tree{"metadata": tree{"resourceVersion": job.GetResourceVersion()}, "spec": tree{timeToLive: nil}})
 }

@@ -22,7 +22,7 @@ func (s *set) prune(ctx context.Context, wanted map[identity]bool) (unwanted []i
 	}
 	var failures []error
 	for i, kind := range s.kinds {
-		labelled, err := s.list(ctx, s.Kinds[i])
+		labelled, err := s.list(ctx, s.Kinds[i], s.scope())
 		if err != nil {
 			failures = append(failures, fmt.Errorf("list the children of kind %s to prune them: %w", kind.Kind, err))
 		}
@@ -46,12 +46,16 @@ func (s *set) prune(ctx context.Context, wanted map[identity]bool) (unwanted []i
 	return unwanted, join(failures...)
 }
 
-// list returns the objects of a kind that have the set's label.
-func (s *set) list(ctx context.Context, empty client.ObjectList) ([]runtime.Object, error) {
-	namespace := s.owner.GetNamespace()
+// scope returns the namespace in which children can be.
+func (s *set) scope() string {
 	if s.Anywhere {
-		namespace = metav1.NamespaceAll
+		return metav1.NamespaceAll
 	}
+	return s.owner.GetNamespace()
+}
+
+// list returns the objects of a kind that have the set's label.
+func (s *set) list(ctx context.Context, empty client.ObjectList, namespace string) ([]runtime.Object, error) {
 	list := empty.DeepCopyObject().(client.ObjectList)
 	err := s.client.List(ctx, list, client.InNamespace(namespace), client.MatchingLabels{setLabel: s.label})
 	if meta.IsNoMatchError(err) {

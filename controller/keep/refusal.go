@@ -108,7 +108,7 @@ func adviceFor(ch *child) string {
 	case ch.Kind == claimKind:
 		return undo + "; a claim cannot shrink, so ask for at least the size that it has"
 	case ch.Kind == statefulSetKind:
-		return undo + "; volumes can grow only if the operator gives the StatefulSet the rule keep.Replace"
+		return undo + "; claim templates can change only if the operator gives the StatefulSet the rule keep.Replace"
 	case ch.Kind == jobKind:
 		return undo + ", or give the Job a new name to run it again"
 	case slices.Contains(disposableKinds, ch.Kind.String()) && !ch.has(Retain):

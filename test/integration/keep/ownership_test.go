@@ -286,6 +286,27 @@ func TestDeleteWaitsForTheGarbageCollectorToOrphan(t *testing.T) {
 	f.wantUnchanged(claim)
 }
 
+func TestOrphanPolicyKeepsDataElsewhere(t *testing.T) {
+	t.Parallel()
+	set := everything
+	set.Anywhere = true
+	for _, orphaned := range []bool{true, false} {
+		f, tenant := newNamespace(t), newNamespace(t)
+		f.site.Finalizers = []string{"example.com/children"}
+		near := f.object(secretYAML)
+		f.must(set.Apply(t.Context(), live, f.site, near, f.object(bindingYAML), tenant.object(claimYAML)))
+		f.site.DeletionTimestamp = new(metav1.Now())
+		if orphaned {
+			f.orphan(near)
+			f.must(set.Delete(t.Context(), live, f.site))
+		} else {
+			f.wantError(set.Delete(t.Context(), live, f.site), "is being deleted") // no controller removes the claim's finalizer
+		}
+		f.equal(tenant.stored(claimYAML).GetDeletionTimestamp().IsZero(), orphaned)
+		f.equal(f.exists(f.object(bindingYAML)), false)
+	}
+}
+
 func TestCleanUpCreatesAJob(t *testing.T) {
 	f := newFixture(t)
 	f.patch(f.site, `{"metadata":{"finalizers":["example.com/backup"]}}`)

@@ -64,6 +64,7 @@ func TestRenderedChildrenComeToRest(t *testing.T) {
 		"StatefulSet": databaseYAML,
 		"Job":         jobYAML,
 		"claim":       claimYAML,
+		"no protocol": strings.Replace(webYAML, "containerPort: 80", `containerPort: 80, protocol: ""`, 1),
 	} {
 		t.Run(name, func(t *testing.T) {
 			f := newFixture(t)
@@ -77,22 +78,71 @@ func TestRenderedChildrenComeToRest(t *testing.T) {
 	}
 }
 
-func TestJobKeepsNoTimeToLive(t *testing.T) {
+func TestEmptyListIsRepaired(t *testing.T) {
+	const policy = `{apiVersion: networking.k8s.io/v1, kind: NetworkPolicy, metadata: {name: deny}, spec: {podSelector: {}, ingress: []}}`
 	f := newFixture(t)
-	f.createAsEarlierRelease(f.object(jobYAML))
-	job := f.object(jobYAML)
-	f.must(f.apply(job))
-	f.equal(f.field(job, "spec.ttlSecondsAfterFinished"), "null")
+	f.must(f.apply(f.object(policy)))
+	f.patch(f.object(policy), `{"spec":{"ingress":[{}]}}`)
+	f.wantAtRest(func() client.Object { return f.object(policy) })
+	f.equal(f.field(f.stored(policy), "spec.ingress"), "null")
+}
+
+func TestFieldsThatOthersFillIn(t *testing.T) {
+	const role = `{apiVersion: rbac.authorization.k8s.io/v1, kind: ClusterRole, metadata: {name: NS}, rules: [],
+		aggregationRule: {clusterRoleSelectors: [{matchLabels: {a: b}}]}}`
+	set := setOf(unstructuredList("rbac.authorization.k8s.io/v1", "ClusterRoleList"), &corev1.PersistentVolumeClaimList{})
+	set.Anywhere = true
+	t.Parallel()
+	for child, filled := range map[string]string{
+		role: `{"rules":[{"verbs":["get"],"apiGroups":[""],"resources":["pods"]}]}`,
+		strings.Replace(claimYAML, "accessModes", `volumeName: "", accessModes`, 1): `{"spec":{"volumeName":"bound"}}`,
+	} {
+		f := newNamespace(t)
+		obj := f.object(child)
+		f.must(set.Apply(t.Context(), live, f.site, keep.With(obj, keep.Retain)))
+		f.patch(obj, filled)
+		f.must(set.Apply(t.Context(), live, f.site, keep.With(f.object(child), keep.Retain)))
+		f.wantUnchanged(obj)
+	}
+}
+
+func TestKeysAreNoFieldNames(t *testing.T) {
+	f := newFixture(t)
+	page := f.configMap("page", "")
+	page.Data = map[string]string{"caBundle": "", "protocol": ""}
+	f.must(f.apply(page))
+	f.equal(len(page.Data), 2)
+}
+
+func TestServiceAccountCanBeUnset(t *testing.T) {
+	f := newFixture(t)
+	f.must(f.apply(f.object(webYAML, "volumes", "serviceAccountName: admin, volumes")))
+	web := f.object(webYAML)
+	f.must(f.apply(web))
+	f.equal(f.field(web, "spec.template.spec.serviceAccountName"), "null")
+}
+
+func TestJobKeepsNoTimeToLive(t *testing.T) {
+	t.Parallel()
+	for _, rule := range []keep.Rule{"", keep.Once} {
+		f := newNamespace(t)
+		f.createAsEarlierRelease(f.object(jobYAML))
+		job := f.object(jobYAML)
+		f.must(f.apply(keep.With(job, rule)))
+		f.equal(f.field(job, "spec.ttlSecondsAfterFinished"), "null")
+	}
 }
 
 func TestRepeatedItems(t *testing.T) {
 	f := newFixture(t)
 	web := f.object(webYAML,
 		"env: [", "env: [{name: A, value: ours}, {name: B, value: b}, {name: A, value: theirs}, ",
-		"volumes", "imagePullSecrets: [{name: x}, {name: z}, {name: x}], volumes")
+		"volumes", "imagePullSecrets: [{name: x}, {name: z}, {name: x}], volumes",
+		"volumes", "hostAliases: [{ip: 127.0.0.1, hostnames: [a]}, {ip: 127.0.0.1, hostnames: [b]}], volumes")
 	f.must(f.apply(web))
 	f.equal(strings.Contains(f.field(web, "spec"), `"env":[{"name":"B","value":"b"},{"name":"A","value":"theirs"},{"name":"POD"`), true)
 	f.equal(f.field(web, "spec.template.spec.imagePullSecrets"), `[{"name":"x"},{"name":"z"}]`)
+	f.equal(f.field(web, "spec.template.spec.hostAliases"), `[{"hostnames":["a","b"],"ip":"127.0.0.1"}]`)
 }
 
 func TestTwoCallsWithOneFieldOwner(t *testing.T) {

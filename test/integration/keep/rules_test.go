@@ -56,14 +56,18 @@ func TestInitialWithAnOutdatedCache(t *testing.T) {
 	f.equal(f.pages(), "page=edited")
 }
 
-func TestInitialKeyOfASecret(t *testing.T) {
-	f := newFixture(t)
-	for _, text := range []string{"password: first, host: a", "password: second, host: b"} {
-		f.must(f.apply(keep.With(f.object(secretYAML, "password: first", text), keep.Initial("stringData.password"))))
+func TestInitialKeysOfASecret(t *testing.T) {
+	t.Parallel()
+	for _, field := range []string{"data", "stringData"} {
+		f := newNamespace(t)
+		for _, text := range []string{"tls.key: first, host: a", "tls.key: second, new: first", "new: second, host: b"} {
+			secret := f.object(secretYAML, "password: first", text)
+			f.must(f.apply(keep.With(secret, keep.Initial(field+".tls.key"), keep.Initial(field+".new"))))
+		}
+		secret := &corev1.Secret{ObjectMeta: f.named("login")}
+		f.exists(secret)
+		f.equal(secret.Data, map[string][]byte{"tls.key": []byte("first"), "new": []byte("first"), "host": []byte("b")})
 	}
-	secret := &corev1.Secret{ObjectMeta: f.named("login")}
-	f.exists(secret)
-	f.equal(secret.Data, map[string][]byte{"password": []byte("first"), "host": []byte("b")})
 }
 
 func TestReplace(t *testing.T) {
