@@ -115,9 +115,10 @@ SOAK ?= 1h
 soak: ## Simulate crashes of the storage engine for as long as SOAK says, each time with new seeds (1h).
 	cd test/apiserver && go test -count=1 -timeout 0 -v -run TestSimulatedCrashes ./storage/file -simulation.time=$(SOAK)
 
-soak-faults: apiserver ## Try every fault on the examples and the explorer's correct controllers, check 2,000 skipped writes, and compare with controller-runtime under 3,000 seeds (15 minutes).
+soak-faults: apiserver ## Try every fault on the examples and the explorer's correct controllers, check 2,000 skipped writes, and compare with controller-runtime under 3,000 seeds (an hour).
 	cd test && WHERRY_APISERVER=$(SERVER) go test -count=1 -timeout 1h -v -run TestCorpus ./fault -plans 0
 	cd test && WHERRY_APISERVER=$(SERVER) go test -count=1 -run TestFaults ./integration/replicaset -plans 0
+	cd test && WHERRY_APISERVER=$(SERVER) go test -count=1 -timeout 2h ./integration/database -plans 0 -seeds 100
 	for example in greeter operator; do WHERRY_APISERVER=$(SERVER) go -C examples/$$example test -count=1 -run TestFaults ./... || exit 1; done
 	cd test && WHERRY_APISERVER=$(SERVER) go test -count=1 -run TestSkippedWritesChangeNothing ./integration/cache -skip.writes 2000
 	cd test/bench && go test -count=1 -timeout 1h ./failures -seeds 3000

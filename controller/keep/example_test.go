@@ -5,18 +5,15 @@ package keep_test
 
 import (
 	"context"
-	"crypto/rand"
 	"crypto/sha256"
 	"encoding/json"
 	"fmt"
 
 	appsv1 "k8s.io/api/apps/v1"
 	corev1 "k8s.io/api/core/v1"
-	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/wherry-dev/wherry/client"
-	"github.com/wherry-dev/wherry/controller/controllerutil"
 	"github.com/wherry-dev/wherry/controller/keep"
 	"github.com/wherry-dev/wherry/controller/reconcile"
 )
@@ -131,32 +128,4 @@ func Example_restartPods() {
 	// new pods: true
 	// new pods: false
 	// new pods: true
-}
-
-func password(ctx context.Context, c client.Client, site *Site) (*corev1.Secret, error) {
-	secret := &corev1.Secret{ObjectMeta: metav1.ObjectMeta{Namespace: site.Namespace, Name: site.Name + "-password"}}
-	if err := c.Get(ctx, client.ObjectKeyFromObject(secret), secret); !apierrors.IsNotFound(err) {
-		return secret, err
-	}
-	secret.Data = map[string][]byte{"password": []byte(rand.Text())}
-	if err := controllerutil.SetControllerReference(site, secret, c.Scheme()); err != nil {
-		return nil, err
-	}
-	return secret, c.Create(ctx, secret)
-}
-
-// A value that is generated once is created, not applied. Children leaves it alone.
-func Example_generateOnce() {
-	ctx := context.Background()
-	c, site := newSite()
-	children := keep.Children{FieldOwner: "site-operator", Kinds: []client.ObjectList{&corev1.SecretList{}}}
-	passwords := map[string]bool{}
-	for range 3 {
-		secret, err := password(ctx, c, site)
-		check(err)
-		passwords[string(secret.Data["password"])] = true
-		check(children.Apply(ctx, c, site))
-	}
-	fmt.Println(len(passwords), "password")
-	// Output: 1 password
 }

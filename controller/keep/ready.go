@@ -124,7 +124,7 @@ func expectsConditions(obj client.Object) bool {
 
 // observedGeneration returns the generation that the status is about, if it says.
 func (p *progress) observedGeneration() (generation int64, reported bool) {
-	for _, number := range []json.RawMessage{p.Status.ObservedGeneration, p.condition(ready).ObservedGeneration} {
+	for _, number := range []json.RawMessage{p.Status.ObservedGeneration, p.mainCondition().ObservedGeneration} {
 		generation, err := strconv.ParseInt(string(number), 10, 64)
 		if err == nil {
 			return generation, true
@@ -133,17 +133,23 @@ func (p *progress) observedGeneration() (generation int64, reported bool) {
 	return 0, false
 }
 
-// judgeConditions follows the conventions of kstatus. Older kinds have Available in the place of Ready.
+// mainCondition returns the condition Ready, or else Available, which older kinds have in its place.
+func (p *progress) mainCondition() condition {
+	if c := p.condition(ready); c.Status != "" {
+		return c
+	}
+	return p.condition("Available")
+}
+
+// judgeConditions follows the conventions of kstatus.
 func (p *progress) judgeConditions() verdict {
 	for _, name := range []string{stalled, reconciling} {
 		if c := p.condition(name); c.isTrue() {
 			return verdict{cause: c.explain(), failed: name == stalled}
 		}
 	}
-	for _, name := range []string{ready, "Available"} {
-		if c := p.condition(name); c.Status != "" {
-			return c.required()
-		}
+	if c := p.mainCondition(); c.Status != "" {
+		return c.required()
 	}
 	return verdict{}
 }

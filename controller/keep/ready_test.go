@@ -23,6 +23,7 @@ func TestReady(t *testing.T) {
 		deployment, statefulSet, daemonSet = "apps/v1 Deployment", "apps/v1 StatefulSet", "apps/v1 DaemonSet"
 		job, pod, custom                   = "batch/v1 Job", "v1 Pod", "example.com/v1 Deployment"
 
+		unseen   = "Reconciling: its controller has not seen the last change"
 		seen     = "observedGeneration: 2, "
 		twoPods  = seen + "replicas: 2, availableReplicas: 2, "
 		deadline = `{type: Progressing, status: "False", reason: ProgressDeadlineExceeded}`
@@ -31,13 +32,13 @@ func TestReady(t *testing.T) {
 	for _, test := range []struct{ kind, spec, status, want string }{
 		{deployment, "replicas: 2", twoPods + "updatedReplicas: 2", "Ready"},
 		{deployment, "replicas: 0", seen, "Ready"},
-		{deployment, "replicas: 0", "", "Reconciling: its controller has not seen the last change"},
+		{deployment, "replicas: 0", "", unseen},
 		{deployment, "", seen + "replicas: 2, updatedReplicas: 1, availableReplicas: 1", "Reconciling: it has 2 pods instead of 1"},
 		{deployment, "", seen + "replicas: 1, updatedReplicas: 1", "Reconciling: 0 of 1 pods are available"},
 		{deployment, "replicas: 2, paused: true", twoPods, "Reconciling: 0 of 2 pods are up to date, and the rollout is paused"},
 		{deployment, "", seen + "conditions: [" + quota + "]", "Reconciling: exceeded quota"},
 		{deployment, "", seen + "conditions: [" + quota + "," + deadline + "]", "Stalled: exceeded quota, and the rollout has exceeded its deadline"},
-		{deployment, "", "observedGeneration: 1, conditions: [" + deadline + "]", "Reconciling: its controller has not seen the last change"},
+		{deployment, "", "observedGeneration: 1, conditions: [" + deadline + "]", unseen},
 		{"apps/v1 ReplicaSet", "replicas: 2", twoPods, "Ready"},
 
 		{statefulSet, "replicas: 2", twoPods + "updatedReplicas: 1", "Reconciling: 1 of 2 pods are up to date"},
@@ -65,8 +66,9 @@ func TestReady(t *testing.T) {
 
 		{custom, "", "", "Ready"},
 		{custom, "replicas: many", `observedGeneration: 7f9c, phase: 3, conditions: [{type: Ready, status: "True"}]`, "Ready"},
-		{custom, "", "observedGeneration: -1", "Reconciling: its controller has not seen the last change"},
-		{custom, "", `conditions: [{type: Ready, status: "True", observedGeneration: 1}]`, "Reconciling: its controller has not seen the last change"},
+		{custom, "", "observedGeneration: -1", unseen},
+		{custom, "", `conditions: [{type: Available, status: "True", observedGeneration: 1}]`, unseen},
+		{custom, "", `conditions: [{type: Ready, status: "True", observedGeneration: 1}]`, unseen},
 		{custom, "", `conditions: [{type: Ready, status: "False", message: issuing}]`, "Reconciling: issuing"},
 		{custom, "", `conditions: [{type: Available, status: Unknown}]`, "Reconciling: the condition Available is Unknown"},
 		{custom, "", `conditions: [{type: Ready, status: "False"}, {type: Stalled, status: "True", message: no issuer}]`, "Stalled: no issuer"},

@@ -59,6 +59,14 @@ var suites = []suite{
 	{dir: "integration/cache", omitted: []omission{
 		{name: "TestTerminatingNamespace", reason: needsDeletion},
 	}},
+	{dir: "integration/keep", omitted: []omission{
+		{name: "TestOldChildViolatesAPolicy", reason: "needs ValidatingAdmissionPolicy", before: 30},
+	}},
+	{dir: "integration/database", omitted: []omission{
+		{name: "TestFaults", reason: needsSnapshots},
+		{name: "TestLifeOfADatabase", reason: needsCluster},
+		{name: "TestFailedMigrationHoldsBackTheApplication", reason: needsCluster},
+	}},
 	{dir: "integration/manager", oldestOnly: true},
 	{dir: "integration/examples", oldestOnly: true, ports: &sync.Mutex{}, omitted: []omission{
 		{name: "TestReplicaSetInACluster", reason: needsCluster},

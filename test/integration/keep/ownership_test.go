@@ -4,7 +4,8 @@
 package keep_test
 
 import (
-	"context"
+	"crypto/sha256"
+	"fmt"
 	"strings"
 	"sync"
 	"testing"
@@ -13,7 +14,6 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 
-	ctrl "github.com/wherry-dev/wherry"
 	"github.com/wherry-dev/wherry/client"
 	"github.com/wherry-dev/wherry/controller/controllerutil"
 	"github.com/wherry-dev/wherry/controller/keep"
@@ -307,20 +307,19 @@ func TestOrphanPolicyKeepsDataElsewhere(t *testing.T) {
 	}
 }
 
-func TestCleanUpCreatesAJob(t *testing.T) {
+// The labels are stored data: a release must compute the values that earlier ones have written.
+func TestUpgradeRestartsNoPod(t *testing.T) {
 	f := newFixture(t)
-	f.patch(f.site, `{"metadata":{"finalizers":["example.com/backup"]}}`)
-	f.must(live.Delete(t.Context(), f.site))
-	f.exists(f.site)
-	f.wantError(f.apply(f.object(jobYAML)), "its owner is being deleted")
-	result, err := keep.Status(t.Context(), live, f.site, func(ctx context.Context, site *Site) (ctrl.Result, error) {
-		_, err := keep.Finalizer(ctx, live, site, "example.com/backup", func() error {
-			return everything.ApplyStages(ctx, live, site, []client.Object{f.object(jobYAML)})
-		})
-		return ctrl.Result{}, err
-	})
-	f.must(err)
-	f.equal(result.RequeueAfter > 0, true)
-	f.equal(f.conditions(), waiting("ChildNotReady"))
-	f.wantChild(f.object(jobYAML))
+	const settings = "serviceAccountName: web, tolerations: [], nodeSelector: {}, volumes"
+	setLabel := fmt.Sprintf("%x", sha256.Sum256([]byte(string(f.site.UID)+"/site-operator")))[:32]
+	ownerLabel := fmt.Sprintf("%x", sha256.Sum256([]byte("Site.example.com//a/Deployment.apps//web")))[:32]
+	old := f.object(webYAML, "volumes", settings)
+	old.SetLabels(map[string]string{"wherry.dev/children": setLabel})
+	f.must(controllerutil.SetControllerReference(f.site, old, scheme))
+	f.must(live.Apply(t.Context(), client.ApplyConfigurationFromUnstructured(old), client.FieldOwner("site-operator")))
+
+	web := f.object(webYAML, "volumes", settings)
+	f.must(f.apply(web))
+	f.equal(web.GetGeneration(), int64(1))
+	f.equal(web.GetLabels(), map[string]string{"wherry.dev/children": setLabel, "wherry.dev/owner": ownerLabel})
 }
