@@ -37,7 +37,8 @@ func TestReady(t *testing.T) {
 		{deployment, "", seen + "replicas: 1, updatedReplicas: 1", "Reconciling: 0 of 1 pods are available"},
 		{deployment, "replicas: 2, paused: true", twoPods, "Reconciling: 0 of 2 pods are up to date, and the rollout is paused"},
 		{deployment, "", seen + "conditions: [" + quota + "]", "Reconciling: exceeded quota"},
-		{deployment, "", seen + "conditions: [" + quota + "," + deadline + "]", "Stalled: exceeded quota, and the rollout has exceeded its deadline"},
+		{deployment, "", seen + "conditions: [" + quota + "," + deadline + "]",
+			"Stalled: exceeded quota, and the rollout has exceeded its deadline"},
 		{deployment, "", "observedGeneration: 1, conditions: [" + deadline + "]", unseen},
 		{"apps/v1 ReplicaSet", "replicas: 2", twoPods, "Ready"},
 

@@ -41,7 +41,11 @@ func application(db *Database) *appsv1.Deployment {
 	pods.Spec.ServiceAccountName = account(db).Name
 	return &appsv1.Deployment{
 		ObjectMeta: named(db, "app"),
-		Spec:       appsv1.DeploymentSpec{Replicas: new(db.Spec.Replicas), Selector: &metav1.LabelSelector{MatchLabels: pods.Labels}, Template: pods},
+		Spec: appsv1.DeploymentSpec{
+			Replicas: new(db.Spec.Replicas),
+			Selector: &metav1.LabelSelector{MatchLabels: pods.Labels},
+			Template: pods,
+		},
 	}
 }
 

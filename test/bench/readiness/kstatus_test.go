@@ -66,7 +66,9 @@ func TestKstatusAgrees(t *testing.T) {
 
 // follow waits until both have the verdict of a step. A broken rollout must not be ready at any time on the way.
 func follow(t *testing.T, c client.Client, obj *unstructured.Unstructured, s step) {
-	asKstatus := map[string]status.Status{"Ready": status.CurrentStatus, "Reconciling": status.InProgressStatus, "Stalled": status.FailedStatus}
+	asKstatus := map[string]status.Status{
+		"Ready": status.CurrentStatus, "Reconciling": status.InProgressStatus, "Stalled": status.FailedStatus,
+	}
 	for deadline := time.Now().Add(time.Minute); ; time.Sleep(20 * time.Millisecond) {
 		theirs, err := status.Compute(obj)
 		must(t, err)

@@ -64,7 +64,8 @@ func TestLifeOfADatabase(t *testing.T) {
 
 	harness.Must(t, merge(t, db, `{"spec":{"storage":"2Gi","image":"shop:2","replicas":1,"maxReplicas":9}}`))
 	waitUntilReady(t, db)
-	data, app := &corev1.PersistentVolumeClaim{ObjectMeta: named(ns, "data-shop-server-0")}, &appsv1.Deployment{ObjectMeta: named(ns, "shop-app")}
+	data := &corev1.PersistentVolumeClaim{ObjectMeta: named(ns, dataName)}
+	app := &appsv1.Deployment{ObjectMeta: named(ns, "shop-app")}
 	if !read(t, pod) || pod.UID != firstPod {
 		t.Error("the server's pod was replaced")
 	}

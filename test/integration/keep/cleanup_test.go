@@ -31,7 +31,8 @@ func backUp(ctx context.Context, c client.Client, site *Site) error {
 
 func backupJob(site *Site) *batchv1.Job {
 	job := &batchv1.Job{ObjectMeta: metav1.ObjectMeta{Namespace: site.Namespace, Name: site.Name + "-backup"}}
-	job.Spec.Template.Spec = corev1.PodSpec{RestartPolicy: corev1.RestartPolicyNever, Containers: []corev1.Container{{Name: "main", Image: "x"}}}
+	job.Spec.Template.Spec.RestartPolicy = corev1.RestartPolicyNever
+	job.Spec.Template.Spec.Containers = []corev1.Container{{Name: "main", Image: "backup:1"}}
 	return job
 }
 

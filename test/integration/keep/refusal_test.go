@@ -149,7 +149,7 @@ func TestTwoCallsWithOneFieldOwner(t *testing.T) {
 	f := newFixture(t)
 	mgr := f.newManager(ctrl.Options{})
 	c, pages, results := mgr.GetClient(), setOf(&corev1.ConfigMapList{}), make(chan error, 3)
-	f.must(ctrl.NewControllerManagedBy(mgr).For(&Site{}).Complete(reconcile.Func(func(ctx context.Context, _ ctrl.Request) (ctrl.Result, error) {
+	applyTwice := reconcile.Func(func(ctx context.Context, _ ctrl.Request) (ctrl.Result, error) {
 		err := pages.Apply(ctx, c, f.site, f.configMap("first", "1"))
 		if err == nil {
 			err = pages.Apply(ctx, c, f.site, f.configMap("second", "2"))
@@ -159,7 +159,8 @@ func TestTwoCallsWithOneFieldOwner(t *testing.T) {
 		default:
 		}
 		return ctrl.Result{}, err
-	})))
+	})
+	f.must(ctrl.NewControllerManagedBy(mgr).For(&Site{}).Complete(applyTwice))
 	stop := f.start(mgr)
 	f.until(func() bool { return len(results) == cap(results) })
 	stop()
