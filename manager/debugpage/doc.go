@@ -8,7 +8,7 @@
 //	/debug/controllers/?q=web                        the objects with "web" in their names
 //	/debug/controllers/replicaset                    one controller with all its objects
 //	/debug/controllers/replicaset/default/web        the latest runs for one object
-//	/debug/controllers/replicaset/default/web?all=1  the same, without folding those that wrote nothing
+//	/debug/controllers/replicaset/default/web?all=1  the same, with nothing folded
 //
 // Browsers get HTML, other clients plain text that fits 100 columns, and
 // ?format=json returns the same as JSON. The page has names of objects and

@@ -50,7 +50,7 @@ type row struct {
 
 const textWidth = 100
 
-// fold divides a line of a cell. A browser shows what follows it after a click.
+// fold divides a line of a cell. A browser shows what follows it after a click, and the text with ?all=1.
 const fold = "\t"
 
 var lineBreaks = strings.NewReplacer("\n", `\n`, "\t", `\t`)
@@ -79,7 +79,7 @@ func (d *document) text() string {
 			titles.cells = append(titles.cells, strings.ToUpper(c.title))
 		}
 		for _, r := range append([]row{titles}, s.rows...) {
-			out += r.text(s.columns)
+			out += r.text(s.columns, d.query.Has("all"))
 		}
 		if s.more != "" {
 			out += s.more + ": " + s.moreLink + "\n"
@@ -88,10 +88,13 @@ func (d *document) text() string {
 	return out
 }
 
-func (r *row) text(columns []column) (out string) {
+func (r *row) text(columns []column, unfolded bool) (out string) {
 	cells, height := make([][]string, len(columns)), 0
 	for i, c := range columns {
 		for line := range strings.SplitSeq(r.cells[i], "\n") {
+			if !unfolded {
+				line, _, _ = strings.Cut(line, fold)
+			}
 			cells[i] = append(cells[i], wrap(strings.Replace(line, fold, ": ", 1), c.width)...)
 		}
 		height = max(height, len(cells[i]))

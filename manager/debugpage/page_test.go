@@ -198,7 +198,8 @@ func TestMore(t *testing.T) {
 	page := pageOf(objects...)
 	contains(t, get(page, "", "text/html").Body.String(), `<a href="/debug/controllers/a">and 13 more</a>`, `<a href="?all=1">and 13 more</a>`)
 	contains(t, words(page, "?all=1"), "broken-t")
-	contains(t, words(page, "a/x/a"), "and 3 more: c, d, x/a")
+	contains(t, words(page, "a/x/a"), "and 3 more broken-a All runs and fields: ?all=1")
+	contains(t, words(page, "a/x/a?all=1"), "and 3 more: c, d, x/a")
 	contains(t, get(page, "a/x/a", "text/html").Body.String(), "<summary>and 3 more</summary>c, d, x/a</details>")
 }
 

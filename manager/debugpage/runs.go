@@ -26,11 +26,13 @@ func (o *Object) view(now time.Time, controller string, q query) *document {
 	for _, r := range slices.Backward(shown) {
 		s.rows = append(s.rows, r.row(now, o.Name))
 	}
-	if len(shown) < len(o.Runs) {
-		s.more, s.moreLink = "Each run with its changed fields", q.with("all", "1")
+	if !q.Has("all") && (len(shown) < len(o.Runs) || slices.ContainsFunc(s.rows, hasFold)) {
+		s.more, s.moreLink = "All runs and fields", q.with("all", "1")
 	}
 	return &document{title: controller + " " + o.Name, up: escaped(Path + controller), updated: now, query: q, sections: []section{s}}
 }
+
+func hasFold(r row) bool { return strings.Contains(strings.Join(r.cells, ""), fold) }
 
 func (r *Run) row(now time.Time, object string) row {
 	var causes, writes []string

@@ -181,11 +181,11 @@ func (c *Cause) text(object string) string {
 
 func (w *Write) text(object string) string {
 	kind := strings.TrimSuffix(w.Kind+"/"+w.SubResource, "/")
-	out := strings.TrimSuffix(w.Verb+" "+named(kind, w.Object, object)+": "+w.Error, ": ")
+	verb := w.Verb
 	if w.Created {
-		out += " (created)"
+		verb = "created"
 	}
-	return out + times(w.Count)
+	return strings.TrimSuffix(verb+" "+named(kind, w.Object, object)+": "+w.Error, ": ") + times(w.Count)
 }
 
 // named returns kind and name. It leaves out what is the same for the object on

@@ -50,7 +50,7 @@ func TestQuietRunsAreFolded(t *testing.T) {
 	runs = append(runs, failing("x/web", "broken").Runs...)
 	page := pageOf(debugpage.Object{Name: "x/web", Runs: runs})
 	got := words(page, "a/x/web")
-	contains(t, got, "broken", "updated Deployment server done and 4 more runs", "spec.first", "apply Deployment db", "(created)", "?all=1")
+	contains(t, got, "broken", "updated Deployment server done and 4 more runs", "spec.first", "created Deployment db", "?all=1")
 	if strings.Contains(got, "status.n") {
 		t.Errorf("the fields of folded runs are shown: %s", got)
 	}

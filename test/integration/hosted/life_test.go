@@ -5,9 +5,11 @@ package hosted_test
 
 import (
 	"bytes"
+	"fmt"
 	"io"
 	"net/http"
 	"net/http/httptest"
+	"strings"
 	"testing"
 	"time"
 
@@ -16,6 +18,7 @@ import (
 
 	ctrl "github.com/wherry-dev/wherry"
 	"github.com/wherry-dev/wherry/client"
+	"github.com/wherry-dev/wherry/manager/debugpage"
 	"github.com/wherry-dev/wherry/manager/metrics"
 	"github.com/wherry-dev/wherry/test/internal/harness"
 )
@@ -45,6 +48,21 @@ func TestOrdinaryLife(t *testing.T) {
 	if left := w.secret("provider").Finalizers; len(left) > 0 {
 		t.Errorf("the credentials keep %q", left)
 	}
+}
+
+func TestDebugPageShowsWaitsAndCreations(t *testing.T) {
+	w := newWorld(t)
+	w.create()
+	harness.Eventually(t, "the runs are on the page", func() error {
+		answer := httptest.NewRecorder()
+		w.page.ServeHTTP(answer, httptest.NewRequest(http.MethodGet, debugpage.Path+"?format=json", nil))
+		for _, want := range []string{`"created": true`, `"waiting": "Creating: the provider does not show the database yet"`} {
+			if !strings.Contains(answer.Body.String(), want) {
+				return fmt.Errorf("%q is not in\n%s", want, answer.Body)
+			}
+		}
+		return nil
+	})
 }
 
 func driftCount(t *testing.T) float64 {

@@ -31,6 +31,7 @@ import (
 	"github.com/wherry-dev/wherry/examples/hosted/api"
 	"github.com/wherry-dev/wherry/examples/hosted/provider"
 	"github.com/wherry-dev/wherry/examples/hosted/reconciler"
+	"github.com/wherry-dev/wherry/manager/debugpage"
 	metricsserver "github.com/wherry-dev/wherry/manager/metrics/server"
 	"github.com/wherry-dev/wherry/test/envtest"
 	"github.com/wherry-dev/wherry/test/internal/harness"
@@ -84,6 +85,7 @@ type world struct {
 	fake        provider.Fake
 	db          *api.Database
 	credentials *corev1.Secret
+	page        *debugpage.Page
 
 	mu        sync.Mutex
 	requests  []time.Time
@@ -100,7 +102,9 @@ func newWorld(t *testing.T) *world {
 	server := httptest.NewServer(w)
 	t.Cleanup(server.Close)
 
+	w.page = debugpage.New(func() debugpage.Process { return debugpage.Process{} })
 	o := options()
+	o.Controller.DebugPage = w.page
 	o.Cache.DefaultNamespaces = map[string]cache.Config{namespace.Name: {}}
 	mgr, err := ctrl.NewManager(config, o)
 	must(t, err)
