@@ -25,8 +25,8 @@ func TestWaiting(t *testing.T) {
 			debugpage.Object{Name: "x/web", Runs: []debugpage.Run{waits}},
 		)
 		for _, path := range []string{"", "a"} {
-			contains(t, words(page, path), "No problems. WAITING OBJECT IN STATE "+
-				"x/polls a waiting: SecretMissing, next run in 60s Secret <b> does not exist x/web a waiting: SecretMissing Secret <b> does not exist A ")
+			contains(t, words(page, path), "No problems. WAITING OBJECT IN STATE x/polls a waiting: SecretMissing, next run in 60s "+
+				"Secret <b> does not exist x/web a waiting: SecretMissing Secret <b> does not exist A ")
 		}
 		contains(t, words(page, "a/x/web"), "State: waiting: SecretMissing.", "created Site waiting SecretMissing: Secret <b> does not exist")
 		contains(t, words(page, "a/x/polls"), "waiting, requeue after")

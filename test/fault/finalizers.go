@@ -56,7 +56,8 @@ func (r *run) wasDeleting(resource string, object *unstructured.Unstructured) bo
 
 func isBuiltInFinalizer(name string) bool {
 	domain, _, _ := strings.Cut(name, "/")
-	return name == metav1.FinalizerDeleteDependents || name == metav1.FinalizerOrphanDependents || strings.HasSuffix("."+domain, ".kubernetes.io")
+	ofCollector := name == metav1.FinalizerDeleteDependents || name == metav1.FinalizerOrphanDependents
+	return ofCollector || strings.HasSuffix("."+domain, ".kubernetes.io")
 }
 
 // checkFinalizers reports stuck objects of a run without a fault. A finalizer may protect its object on purpose, and scenarios that

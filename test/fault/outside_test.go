@@ -214,7 +214,8 @@ func TestCorrectControllerOfDisks(t *testing.T) {
 		t.Errorf("blamed without reason: %s", f.describe(t.Name()))
 	}
 	// 3 faults of the lookup, 8 each of the creation and the deletion, 2 absences, and "created again".
-	if r.plans != 22 || len(r.impossible) > 0 || len(r.hints) != 1 || !strings.HasPrefix(r.hints[0], `"created twice" in Skip matches no plan`) {
+	const hint = `"created twice" in Skip matches no plan`
+	if r.plans != 22 || len(r.impossible) > 0 || len(r.hints) != 1 || !strings.HasPrefix(r.hints[0], hint) {
 		t.Error(r.summary())
 	}
 }

@@ -29,7 +29,8 @@ func TestCheckConditions(t *testing.T) {
 		{Type: "A", Reason: "Old", ObservedGeneration: 1}, {Type: "B", Reason: "Current", ObservedGeneration: 2}, {Type: "C", Reason: "Timeless"},
 	}
 	c := fake.NewClientBuilder().WithObjects(stored).Build()
-	for reason, want := range map[string]string{"Old": "web lacks it in generation 2", "None": "Current", "Current": "<nil>", "Timeless": "<nil>"} {
+	wants := map[string]string{"Old": "web lacks it in generation 2", "None": "Current", "Current": "<nil>", "Timeless": "<nil>"}
+	for reason, want := range wants {
 		obj := &corev1.Service{ObjectMeta: metav1.ObjectMeta{Namespace: "default", Name: "web"}}
 		wantError(t, checkConditions(t.Context(), c, obj, "lacks it", func(c metav1.Condition) bool { return c.Reason == reason }), want)
 	}
