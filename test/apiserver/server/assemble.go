@@ -37,6 +37,8 @@ const (
 	serverName = "kubernetes"
 	// serviceRange is the range of ClusterIPs. It is the same as in envtest; nothing is routed there.
 	serviceRange = "10.0.0.0/24"
+	// clusterServiceRange gives a cluster room for more Services. Its last two bytes also make the addresses of load balancers.
+	clusterServiceRange = "10.0.0.0/16"
 	// issuer is the issuer in service account tokens.
 	issuer = "https://kubernetes.default.svc.cluster.local"
 )

@@ -37,7 +37,7 @@ func Guard(services listers.ServiceLister) utilnet.DialFunc {
 		if slices.Contains(proxies, address) {
 			return nil, fmt.Errorf("the embedded API server does not send requests for Services, pods and nodes to the proxy %s, "+
 				"because their addresses are simulated: list a real host in NO_PROXY, and for --service also .svc and the "+
-				"range of ClusterIPs (by default 10.0.0.0/24); %s", address, advice)
+				"range of ClusterIPs (by default 10.0.0.0/16); %s", address, advice)
 		}
 		host, _, err := net.SplitHostPort(address)
 		if err != nil {
@@ -78,6 +78,12 @@ func local(ip net.IP) bool {
 		network, ok := a.(*net.IPNet)
 		return ok && network.IP.Equal(ip)
 	})
+}
+
+// IsProxied reports whether the environment sends HTTPS requests for a host to a proxy.
+func IsProxied(host string) bool {
+	proxy, err := httpproxy.FromEnvironment().ProxyFunc()(&url.URL{Scheme: "https", Host: host})
+	return err == nil && proxy != nil
 }
 
 // proxyAddresses returns the addresses that net/http dials for HTTP_PROXY and HTTPS_PROXY.
