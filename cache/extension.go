@@ -113,7 +113,10 @@ func (c *informerCache) FeedOf(read extension.Read) (_ extension.Feed, err error
 	case read.IsList:
 		k, err = c.kindToRead(read.Into, &client.ListOptions{FieldSelector: read.Fields})
 	default:
-		k, err = c.kindToRead(read.Into, nil)
+		k = c.findKind(kindKey{gvk: read.Kind, form: apiutil.FormOf(read.Into)}) // saves resolving the kind again
+		if k == nil {
+			k, err = c.kindToRead(read.Into, nil)
+		}
 	}
 	if err != nil {
 		return nil, err

@@ -20,11 +20,13 @@ import (
 
 // informersWithJoining is informersToRead, and adds an informer that does not run for each joining namespace of the read.
 func (k *kind) informersWithJoining(ctx context.Context, namespace string, ignoresOwnWrites bool) ([]*informer, error) {
-	// This comes first. If there is no own write to wait for now, the members below include every namespace that has joined.
-	mayJoin := k.selected != nil && !ignoresOwnWrites && k.selected.consistent.Unconfirmed() > 0
+	// This comes first. If no own write is unconfirmed now, the members that are read next have every namespace that has joined.
+	if k.selected == nil || ignoresOwnWrites || k.selected.consistent.Unconfirmed() == 0 {
+		return k.informersToRead(ctx, namespace)
+	}
 	informers, err := k.informersToRead(ctx, namespace)
-	mayLack := errors.Is(err, errNotSelected) || err == nil && namespace == AllNamespaces
-	if !mayJoin || !mayLack {
+	mayLackOne := errors.Is(err, errNotSelected) || err == nil && namespace == AllNamespaces
+	if !mayLackOne {
 		return informers, err
 	}
 	selected, selectedErr := k.selectedWithOwnWrites(ctx, namespace)

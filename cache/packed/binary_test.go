@@ -54,7 +54,7 @@ func TestBinaryForm(t *testing.T) {
 		if err := o.DecodeInto(back); err != nil || !reflect.DeepEqual(back, original) {
 			t.Errorf("%s: came back as %+v, %v", fields, back, err)
 		}
-		if o.GetUID() != "u" || o.Labels().Get("l") != "v" {
+		if o.GetUID() != "u" || o.Labels().Get("l") != "v" || !reflect.DeepEqual(o.GetLabels(), original.Labels) {
 			t.Errorf("%s: the UID is %q and the labels are %v", fields, o.GetUID(), o.GetLabels())
 		}
 	}

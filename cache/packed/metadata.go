@@ -64,21 +64,22 @@ func (o *Object) GetOwnerReferences() (owners []metav1.OwnerReference) {
 }
 
 // GetLabels reads the labels from the bytes.
-func (o *Object) GetLabels() map[string]string { return o.metadata().Labels }
-
-// Labels returns the labels for a selector to match.
-func (o *Object) Labels() labels.Labels {
+func (o *Object) GetLabels() (all map[string]string) {
 	if o.isJSON() {
-		return labels.Set(o.GetLabels())
+		return o.metadata().Labels
 	}
-	return objectLabels{o}
+	o.eachLabel(func(key, value []byte) {
+		if all == nil {
+			all = map[string]string{}
+		}
+		all[string(key)] = string(value)
+	})
+	return all
 }
 
-// objectLabels finds labels in the bytes of an object.
-type objectLabels struct{ *Object }
-
-func (l objectLabels) Lookup(label string) (found string, exists bool) {
-	l.eachMetadataField(func(number int, entry []byte) {
+// eachLabel calls do for each label of an object that is not in JSON.
+func (o *Object) eachLabel(do func(key, value []byte)) {
+	o.eachMetadataField(func(number int, entry []byte) {
 		if number != metaLabels {
 			return
 		}
@@ -92,6 +93,23 @@ func (l objectLabels) Lookup(label string) (found string, exists bool) {
 			}
 			return true
 		})
+		do(key, value)
+	})
+}
+
+// Labels returns the labels for a selector to match.
+func (o *Object) Labels() labels.Labels {
+	if o.isJSON() {
+		return labels.Set(o.GetLabels())
+	}
+	return objectLabels{o}
+}
+
+// objectLabels finds labels in the bytes of an object.
+type objectLabels struct{ *Object }
+
+func (l objectLabels) Lookup(label string) (found string, exists bool) {
+	l.eachLabel(func(key, value []byte) {
 		if string(key) == label {
 			found, exists = string(value), true
 		}

@@ -21,6 +21,7 @@ import (
 	"github.com/wherry-dev/wherry/controller"
 	"github.com/wherry-dev/wherry/controller/handler"
 	"github.com/wherry-dev/wherry/controller/internal/ownstatus"
+	"github.com/wherry-dev/wherry/controller/internal/tracking"
 	"github.com/wherry-dev/wherry/controller/predicate"
 	"github.com/wherry-dev/wherry/controller/reconcile"
 	"github.com/wherry-dev/wherry/controller/source"
@@ -39,17 +40,18 @@ type Builder = TypedBuilder[reconcile.Request]
 // TypedBuilder creates a TypedController. It is not safe for concurrent use,
 // and one builder creates one controller.
 type TypedBuilder[request comparable] struct {
-	mgr        manager.Manager
-	forInput   ForInput
-	owns       []OwnsInput
-	watches    []WatchesInput[request]
-	rawSources []source.TypedSource[request]
-	filters    []predicate.Predicate
-	name       string
-	options    controller.TypedOptions[request]
-	trackReads bool
-	forTwice   bool
-	errs       []error // of the running Build
+	mgr            manager.Manager
+	forInput       ForInput
+	owns           []OwnsInput
+	watches        []WatchesInput[request]
+	rawSources     []source.TypedSource[request]
+	filters        []predicate.Predicate
+	name           string
+	options        controller.TypedOptions[request]
+	trackReads     bool
+	trackedFilters []tracking.Filter
+	forTwice       bool
+	errs           []error // of the running Build
 }
 
 // ControllerManagedBy starts the definition of a controller that the manager
@@ -183,6 +185,7 @@ func (blder *TypedBuilder[request]) Build(r reconcile.TypedReconciler[request]) 
 		blder.errs = append(blder.errs, err)
 	}
 	name := blder.controllerName(kind)
+	blder.checkTrackedFilters()
 	sources := blder.sources()
 	if err := blder.err(); err != nil {
 		return nil, err
@@ -294,7 +297,7 @@ func (blder *TypedBuilder[request]) sources() []source.TypedSource[request] {
 	var sources []source.TypedSource[request]
 	if blder.hasFor() {
 		if h, ok := any(&handler.EnqueueRequestForObject{}).(handler.TypedEventHandler[client.Object, request]); ok {
-			sources = append(sources, blder.kindSource(blder.forInput.object, blder.forInput.projection, h, blder.forInput.predicates, false))
+			sources = append(sources, blder.kindSource(blder.forInput.object, blder.forInput.projection, h, blder.forPredicates(), false))
 		} else {
 			blder.addError(fmt.Sprintf("For() can only be used with reconcile.Request, got %s; call Watches with your own handler", reflect.TypeFor[request]()))
 		}
@@ -309,10 +312,10 @@ func (blder *TypedBuilder[request]) sources() []source.TypedSource[request] {
 			blder.addError(fmt.Sprintf("Owns needs keys of type %s, not %s; call Watches with your own handler", reflect.TypeFor[reconcile.Request](), reflect.TypeFor[request]()))
 			continue
 		}
-		sources = append(sources, blder.kindSource(own.object, own.projection, h, own.predicates, own.optional))
+		sources = append(sources, blder.kindSource(own.object, own.projection, h, blder.withFilters(own.predicates), own.optional))
 	}
 	for _, w := range blder.watches {
-		sources = append(sources, blder.kindSource(w.object, w.projection, w.handler, w.predicates, w.optional))
+		sources = append(sources, blder.kindSource(w.object, w.projection, w.handler, blder.withFilters(w.predicates), w.optional))
 	}
 	return append(sources, blder.rawSources...)
 }
@@ -333,12 +336,16 @@ func (blder *TypedBuilder[request]) kindSource(
 		blder.errs = append(blder.errs, err)
 		return nil
 	}
-	all := append(slices.Clone(blder.filters), predicates...)
 	kind := source.TypedKind[client.Object, request]
 	if optional {
 		kind = source.OptionalKind
 	}
-	return kind(blder.mgr.GetCache(), object, h, all...)
+	return kind(blder.mgr.GetCache(), object, h, predicates...)
+}
+
+// withFilters returns all predicates of one watch.
+func (blder *TypedBuilder[request]) withFilters(own []predicate.Predicate) []predicate.Predicate {
+	return slices.Concat(blder.filters, own)
 }
 
 // project returns an object of the form in which a kind is watched.

@@ -23,6 +23,7 @@ type Declared struct {
 	ForKind schema.GroupKind
 	Owns    []Owned
 	Watches []client.Object
+	Filters []Filter
 }
 
 // Owned is a call of Owns.
@@ -44,6 +45,11 @@ func (d *Declared) isOwnObject(key types.NamespacedName, kind schema.GroupKind, 
 // watches reports whether Watches was called for a kind.
 func (d *Declared) watches(kind schema.GroupKind) bool {
 	return slices.ContainsFunc(d.Watches, func(obj client.Object) bool { return d.hasKind(obj, kind) })
+}
+
+// filtersOf returns the filters of a kind, in any form and version.
+func (d *Declared) filtersOf(kind schema.GroupKind) []Filter {
+	return slices.DeleteFunc(slices.Clone(d.Filters), func(f Filter) bool { return !d.hasKind(f.Object, kind) })
 }
 
 // ownsFor returns the calls of Owns that stand in for tracking the children in a read. For a cached read, they must use the

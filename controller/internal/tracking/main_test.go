@@ -4,6 +4,7 @@
 package tracking_test
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"slices"
@@ -19,6 +20,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/runtime"
 
+	"github.com/wherry-dev/wherry/cache"
 	"github.com/wherry-dev/wherry/client"
 	"github.com/wherry-dev/wherry/client/log"
 	"github.com/wherry-dev/wherry/client/servertest"
@@ -53,6 +55,7 @@ func inWorld(t *testing.T, options manager.Options, test func(w *world)) {
 		w.server.Put(pod("a"))
 		options.Scheme, options.Metrics.BindAddress = runtime.NewScheme(), "0"
 		options.Controller.SkipNameValidation = new(true)
+		options.Cache.DefaultPacked = cmp.Or(options.Cache.DefaultPacked, new(true)) // as with a server that speaks protobuf
 		w.must(corev1.AddToScheme(options.Scheme))
 		var err error
 		w.mgr, err = manager.New(w.server.Config(), options)
@@ -67,9 +70,10 @@ func liveSecrets() manager.Options {
 	return manager.Options{Client: client.Options{Cache: &client.CacheOptions{DisableFor: []client.Object{&corev1.Secret{}}}}}
 }
 
-// cachedAndLive runs a test with Secrets in the cache, and in DisableFor.
+// cachedAndLive runs a test with Secrets in the cache, packed or not, and in DisableFor.
 func cachedAndLive(t *testing.T, test func(w *world)) {
 	t.Run("cached", func(t *testing.T) { inWorld(t, manager.Options{}, test) })
+	t.Run("decoded", func(t *testing.T) { inWorld(t, manager.Options{Cache: cache.Options{DefaultPacked: new(false)}}, test) })
 	t.Run("live", func(t *testing.T) { inWorld(t, liveSecrets(), test) })
 }
 

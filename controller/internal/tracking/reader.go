@@ -118,7 +118,7 @@ func (r *reader[request]) note(w *watch[request], read extension.Read) {
 		r.subject = w.feed
 	}
 	a.hasRead = true
-	if len(w.owns) == 0 && !slices.Contains(a.followed, w.kind) {
+	if len(w.owns)+len(w.filters) == 0 && !slices.Contains(a.followed, w.kind) {
 		a.followed = append(a.followed, w.kind)
 	}
 	if read.IsList {

@@ -5,9 +5,11 @@ package tracking_test
 
 import (
 	"context"
+	"errors"
 	"net/http"
 	"net/http/httptest"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
@@ -290,5 +292,46 @@ func TestDebugPage(t *testing.T) {
 		if page := show("tracks/ns/a"); !strings.Contains(page, "created Secret s") {
 			w.Errorf("want the Secret as a cause:\n%s", page)
 		}
+	})
+}
+
+// An object that cannot be decoded would get no event.
+func TestEventIsNotDecoded(t *testing.T) {
+	inWorld(t, manager.Options{}, func(w *world) {
+		w.server.Put(secret("s", "1"))
+		w.track(w.getSecret)
+		w.want("at the start", "a")
+		broken := w.server.Object("secrets", "ns", "s")
+		broken.Object["data"] = "no map"
+		w.server.Put(broken)
+		w.want("after a change", "a")
+		w.server.Put(secret("other", "1"))
+		w.want("after a change of another object", "")
+		w.server.Remove("secrets", "ns", "s")
+		w.want("after the deletion", "a")
+	})
+}
+
+// The namespace is selected by the reconcile itself, and its event is late.
+func TestReadInAJoiningNamespace(t *testing.T) {
+	selected := map[string]string{"managed": "yes"}
+	inWorld(t, manager.Options{Cache: cache.Options{NamespaceSelector: labels.SelectorFromSet(selected)}}, func(w *world) {
+		w.server.Put(&corev1.Namespace{ObjectMeta: metav1.ObjectMeta{Name: "ns", Labels: selected}})
+		s := &corev1.Secret{ObjectMeta: metav1.ObjectMeta{Namespace: "new", Name: "s"}}
+		w.server.Put(s)
+		create := sync.OnceValue(func() error {
+			w.server.Hold("namespaces")
+			return w.client.Create(w.Context(), &corev1.Namespace{ObjectMeta: metav1.ObjectMeta{Name: "new", Labels: selected}})
+		})
+		w.track(func(ctx context.Context, _ reconcile.Request) error {
+			err := create()
+			return errors.Join(err, w.client.Get(ctx, client.ObjectKeyFromObject(s), &corev1.Secret{}))
+		})
+		w.want("at the start", "a")
+		w.must(w.err)
+		w.server.Release("namespaces")
+		w.want("when the namespace has joined", "a")
+		w.server.Remove("secrets", "new", "s")
+		w.want("after a deletion there", "a")
 	})
 }

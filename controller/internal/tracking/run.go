@@ -15,8 +15,6 @@ import (
 
 	"github.com/wherry-dev/wherry/client"
 	"github.com/wherry-dev/wherry/client/log"
-	"github.com/wherry-dev/wherry/controller/delivery"
-	"github.com/wherry-dev/wherry/controller/handler"
 	"github.com/wherry-dev/wherry/controller/priorityqueue"
 	"github.com/wherry-dev/wherry/internal/embedded"
 	"github.com/wherry-dev/wherry/internal/extension"
@@ -46,6 +44,7 @@ type watch[request comparable] struct {
 	subscription extension.Subscription
 	kind         schema.GroupKind
 	owns         []Owned
+	filters      []Filter
 	notes        index[*reader[request]]
 }
 
@@ -112,6 +111,7 @@ func (r *run[request]) watchFor(read extension.Read) (*watch[request], error) {
 		return w, nil
 	}
 	w := &watch[request]{feed: feed, kind: read.Kind.GroupKind(), owns: r.declared.ownsFor(read, feed)}
+	w.filters = r.declared.filtersOf(w.kind)
 	r.subscribing.Lock()
 	defer r.subscribing.Unlock()
 	if other := r.findWatch(feed); other != nil {
@@ -120,8 +120,7 @@ func (r *run[request]) watchFor(read extension.Read) (*watch[request], error) {
 	if err := r.ctx.Err(); err != nil { // nobody would remove the handler
 		return nil, err
 	}
-	keysOf := handler.TypedEnqueueRequestsFromMapFunc(func(_ context.Context, obj client.Object) []request { return r.keysOf(w, obj) })
-	if w.subscription, err = feed.Subscribe(delivery.New(r.ctx, sourceName, keysOf, nil, r.queue)); err != nil {
+	if w.subscription, err = feed.Subscribe(r.eventHandler(w)); err != nil {
 		return nil, err
 	}
 	r.mu.Lock()
