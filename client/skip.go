@@ -18,6 +18,9 @@ import (
 
 // SkipUnchanged overrides CacheOptions.SkipUnchangedWrites for one Update, Patch or Apply. Pass SkipUnchanged(false) with a
 // write that must reach the server although it changes nothing, such as one that migrates the storage version.
+//
+// Pass SkipUnchanged(true) only for objects that the controller watches. If somebody has just changed the object and the cache does
+// not show that yet, a needed write is skipped. Only the event of that change then leads to another reconcile, which sends the write.
 type SkipUnchanged bool
 
 // ApplyToUpdate implements UpdateOption.

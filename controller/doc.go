@@ -18,6 +18,8 @@
 //	row            condition                                result label   next reconcile
 //	stopped        the controller is stopping and the       stopped        none
 //	               reconcile was cancelled
+//	unwatched      the key's namespace has left the         stopped        none
+//	               cache's NamespaceSelector
 //	panic          the reconciler panicked (with             error          rate limited
 //	               RecoverPanic)
 //	terminal       the error is a reconcile.TerminalError   error          none

@@ -1,10 +1,10 @@
 // SPDX-FileCopyrightText: The Wherry Authors
 // SPDX-License-Identifier: Apache-2.0
 
-// Package recovery records errors in user code that the controller recovered
-// from: a predicate that panicked, a rate limiter that returned a negative
-// delay, a negative RequeueAfter. Programs rarely need this package:
-// controllers use it.
+// Package recovery is machinery of controllers, which programs rarely need. It
+// records errors in user code that the controller recovered from: a predicate
+// that panicked, a rate limiter that returned a negative delay, a negative
+// RequeueAfter.
 //
 // Every fault is counted in wherry_contained_faults_total. Only the first one
 // of each kind in each controller is logged, with the controller and the key,

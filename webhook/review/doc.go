@@ -1,6 +1,6 @@
 // SPDX-FileCopyrightText: The Wherry Authors
 // SPDX-License-Identifier: Apache-2.0
 
-// Package review has the code that all webhooks share: reading requests with
-// limits, writing responses, and metrics. Programs rarely need it.
+// Package review is machinery of webhooks, which programs rarely need. It reads
+// requests with limits, writes responses, and has the metrics.
 package review

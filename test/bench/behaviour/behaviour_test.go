@@ -22,7 +22,7 @@ var update = flag.Bool("update", false, "record the outcomes of this library, an
 const (
 	outcomesFile = "outcomes.json"
 	tableFile    = "README.md"
-	listFile     = "../../../compat/README.md"
+	listFile     = "../../../compat/differences.md"
 	minCases     = 120 // the minimum number of cases
 )
 
@@ -105,7 +105,7 @@ func TestCases(t *testing.T) {
 	must(t, os.WriteFile(tableFile, []byte(table(all, k)), 0o666))
 }
 
-// TestRecorded checks that the recorded outcomes are complete, that compat/README.md lists each difference, and that README.md shows
+// TestRecorded checks that the recorded outcomes are complete, that compat/differences.md lists each difference, and that README.md shows
 // the differences.
 func TestRecorded(t *testing.T) {
 	all, k, listed := allCases(t), readOutcomes(t), differences(t)
@@ -122,7 +122,7 @@ func TestRecorded(t *testing.T) {
 		case theirs == ours && c.why != "":
 			t.Errorf("%s: the libraries agree, but the case says why they differ", name)
 		case theirs != ours && !listed(c.why):
-			t.Errorf("%s: the libraries differ, and compat/README.md does not say %q", name, c.why)
+			t.Errorf("%s: the libraries differ, and compat/differences.md does not say %q", name, c.why)
 		}
 	}
 	for name := range k {
@@ -137,7 +137,7 @@ func TestRecorded(t *testing.T) {
 	}
 }
 
-// differences returns a function that reports whether compat/README.md contains a text, apart from letter case, line breaks and
+// differences returns a function that reports whether compat/differences.md contains a text, apart from letter case, line breaks and
 // backquotes.
 func differences(t *testing.T) (listed func(string) bool) {
 	t.Helper()
@@ -162,7 +162,7 @@ func table(all map[string]testCase, k outcomes) string {
 	fmt.Fprintf(&b, `# Behaviour of both libraries
 
 Written by `+"`make behaviour`"+`; do not edit. %d cases run on controller-runtime v0.25 and on Wherry.
-Both behave alike in %d: [outcomes.json](outcomes.json) has those. The table contains the others, with their words in the [list of differences](../../../compat/README.md).
+Both behave alike in %d: [outcomes.json](outcomes.json) has those. The table contains the others, with their words in the [list of differences](../../../compat/differences.md).
 `, len(all), len(all)-differ)
 	fmt.Fprintf(&b, "\n## Where they differ\n\n| case | controller-runtime v0.25 | Wherry | why |\n|---|---|---|---|\n")
 	for _, name := range slices.Sorted(maps.Keys(all)) {

@@ -25,7 +25,7 @@ import (
 type testCase struct {
 	area string
 	name string
-	// why quotes what compat/README.md says about the difference. It is empty if the libraries must agree.
+	// why quotes what compat/differences.md says about the difference. It is empty if the libraries must agree.
 	why string
 	run func(t *testing.T, o *outcome)
 }

@@ -12,7 +12,7 @@
 //	replace sigs.k8s.io/controller-runtime => ../../compat
 //
 // A case records what it observes. outcomes.json contains these outcomes for both libraries, and README.md shows the differences. A
-// test fails if an outcome has changed, if the libraries differ and the case does not quote compat/README.md, or if it does and
+// test fails if an outcome has changed, if the libraries differ and the case does not quote compat/differences.md, or if it does and
 // they agree. methods.json has the methods of what controller-runtime returns as an interface; Wherry's values must have them too.
 // make behaviour records both files again.
 package behaviour

@@ -49,7 +49,7 @@ import (
 // methodsFile has the exported methods of controller-runtime's values.
 const methodsFile = "methods.json"
 
-// lackedMethods are those that Wherry leaves out: a pattern for "value method", and what compat/README.md says about them.
+// lackedMethods are those that Wherry leaves out: a pattern for "value method", and what compat/differences.md says about them.
 var lackedMethods = map[string]string{
 	`^manager\.New (Lock|TryLock|Unlock)\(`:                       "the manager's mutex",
 	`^(cache\.New|manager\.New\.GetFieldIndexer) (Peek|Remove)\(`: "the cache's Peek and Remove",
@@ -104,7 +104,7 @@ func TestMethodCases(t *testing.T) {
 		before := len(lacked)
 		lacked = slices.DeleteFunc(lacked, regexp.MustCompile(pattern).MatchString)
 		if !listed(why) || library() == "wherry" && len(lacked) == before {
-			t.Errorf("%s must match a missing method, and compat/README.md must say %q", pattern, why)
+			t.Errorf("%s must match a missing method, and compat/differences.md must say %q", pattern, why)
 		}
 	}
 	for _, method := range lacked {

@@ -375,7 +375,7 @@ var verbTable = map[string]func(r *verbRun){
 	},
 }
 
-// verbDifferences quotes compat/README.md for the cases in which the libraries differ.
+// verbDifferences quotes compat/differences.md for the cases in which the libraries differ.
 var verbDifferences = map[string]string{
 	"watch (metadata)":         "the objects of a metadata watch have their kind",
 	"watch (custom, metadata)": "the objects of a metadata watch have their kind",
