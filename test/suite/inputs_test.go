@@ -79,7 +79,7 @@ func TestWhichTestsLeaveTheirFolder(t *testing.T) {
 		"test/repository":              true,
 		"test/release":                 true,
 		"test/apiparity":               true,
-		"cmd/wherry/internal/scaffold": true,
+		"cmd/wherry":                   true,
 		"examples/operator/test/e2e":   true,
 		"test/operatortest":            true, // only through its imports
 		"nowhere":                      true,

@@ -16,8 +16,10 @@ import (
 const modulePath = "github.com/wherry-dev/wherry"
 
 // leaving matches code that may run a program, or find a file outside its folder.
-var leaving = regexp.MustCompile(`"os/exec"|[/"]go/(packages|build|importer)"|os\.(StartProcess|Getwd)|filepath\.Abs|runtime\.Caller\(0\)|` +
-	"[\"`/]\\.\\.[\"`/]")
+var leaving = regexp.MustCompile(strings.Join([]string{
+	`"os/exec"`, `/(testscript|gexec)"`, `[/"]go/(packages|build|importer)"`, `os\.StartProcess`,
+	`os\.Getwd`, `filepath\.Abs`, `runtime\.Caller\(0\)`, "[\"`/]\\.\\.[\"`/]",
+}, "|"))
 
 // serverStarters are the packages that run only the API server, which is an input of all tests.
 var serverStarters = []string{"test/envtest", "test/envtest/program"}

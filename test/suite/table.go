@@ -62,9 +62,10 @@ var table = []group{
 
 // slowest are the packages that start first, so that none of them runs alone at the end. "." is the whole root module.
 var slowest = []string{
-	"test/release", "test/fault", ".", "cmd/wherry/internal/scaffold", "test/apiserver/program", "test/bench/behaviour", "test/envtest",
+	"test/release", "test/fault", ".", "cmd/wherry", "test/apiserver/program", "test/bench/behaviour", "test/envtest",
 	"test/integration/replicaset", "test/integration/cluster", "test/integration/manager", "test/integration/cache",
-	"test/integration/examples", "examples/operator/test/e2e", "test/operatortest/internal/rehearsal",
+	"test/integration/hosted", "test/integration/keep", "test/integration/examples", "examples/operator/test/e2e",
+	"test/operatortest/internal/rehearsal",
 }
 
 // exclusive has sets of packages that must not run beside each other.
