@@ -4,8 +4,9 @@ module github.com/wherry-dev/wherry/cmd/wherry
 go 1.26.0
 
 require (
-	github.com/spf13/afero v1.15.0
+	github.com/rogpeppe/go-internal v1.14.1
 	github.com/spf13/cobra v1.10.2
+	go.yaml.in/yaml/v3 v3.0.5
 	golang.org/x/mod v0.42.0
 	golang.org/x/tools v0.51.0
 	k8s.io/apimachinery v0.37.3

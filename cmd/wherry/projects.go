@@ -4,10 +4,15 @@
 package main
 
 import (
+	"fmt"
+
 	"github.com/spf13/cobra"
 
+	"github.com/wherry-dev/wherry/cmd/wherry/internal/change"
 	"github.com/wherry-dev/wherry/cmd/wherry/internal/origin"
+	"github.com/wherry-dev/wherry/cmd/wherry/internal/project"
 	"github.com/wherry-dev/wherry/cmd/wherry/internal/scaffold"
+	"github.com/wherry-dev/wherry/cmd/wherry/internal/versions"
 )
 
 const (
@@ -23,13 +28,24 @@ func projectCommands() []*cobra.Command {
 	return []*cobra.Command{newCommand(), add, promoteCommand(), migrateStorageCommand(), retireCommand()}
 }
 
+// apply runs a verb on the project in the current folder, and prints its report.
+func apply(cmd *cobra.Command, verb change.Verb) error {
+	report, err := change.Run(cmd.Context(), cmd.OutOrStdout(), ".", verb)
+	if err != nil {
+		return err
+	}
+	_, err = fmt.Fprint(cmd.OutOrStdout(), report)
+	return err
+}
+
 func newCommand() *cobra.Command {
-	var options scaffold.Options
+	var options scaffold.New
 	var namespaced bool
 	cmd := &cobra.Command{
-		Use:               "new DIR --module MODULE --group GROUP --kind KIND",
-		Short:             "Write an operator with one kind, its tests and its manifests",
-		Example:           "  wherry new backup --module github.com/you/backup --group storage.example.com --kind Backup",
+		Use:   "new DIR --module MODULE [--group GROUP --kind KIND]",
+		Short: "Write an operator with its tests and its manifests",
+		Example: "  wherry new backup --module github.com/you/backup --group storage.example.com --kind Backup\n" +
+			"  wherry new labeler --module github.com/you/labeler   # for the kinds of others only",
 		Args:              namedArgs("DIR"),
 		ValidArgsFunction: cobra.FixedCompletions(nil, cobra.ShellCompDirectiveFilterDirs),
 		RunE: func(cmd *cobra.Command, args []string) error {
@@ -37,14 +53,19 @@ func newCommand() *cobra.Command {
 			if err != nil {
 				return err
 			}
-			options.ClusterScoped = !namespaced
-			return scaffold.New(cmd.Context(), cmd.OutOrStdout(), from, args[0], options)
+			options.From, options.ClusterScoped = from, !namespaced
+			created, err := options.Run(cmd.Context(), cmd.OutOrStdout(), args[0])
+			if err != nil {
+				return err
+			}
+			_, err = fmt.Fprint(cmd.OutOrStdout(), created)
+			return err
 		},
 	}
 	cmd.CompletionOptions.SetDefaultShellCompDirective(cobra.ShellCompDirectiveNoFileComp)
 	cmd.Flags().StringVar(&options.Module, "module", "", "Go module path; its last part names the operator")
 	cmd.Flags().StringVar(&options.Group, "group", "", "API group, with its domain")
-	cmd.Flags().StringVar(&options.Kind, "kind", "", "first kind, in CamelCase")
+	cmd.Flags().StringVar(&options.Kind, "kind", "", "first kind, in CamelCase (default: the operator has no kind of its own)")
 	cmd.Flags().StringVar(&options.Plural, "plural", "", pluralUsage)
 	cmd.Flags().StringVar(&options.Version, "version", scaffold.FirstVersion, "API version")
 	cmd.Flags().BoolVar(&namespaced, "namespaced", true, namespacedUsage)
@@ -53,8 +74,8 @@ func newCommand() *cobra.Command {
 }
 
 func addKindCommand() *cobra.Command {
-	var plural, version string
-	var namespaced, own bool
+	var kind scaffold.AddKind
+	var namespaced bool
 	cmd := &cobra.Command{
 		Use:               "kind KIND",
 		Short:             "Add a kind with its controller, test, sample, role and CRD",
@@ -62,21 +83,20 @@ func addKindCommand() *cobra.Command {
 		Args:              namedArgs("KIND"),
 		ValidArgsFunction: cobra.NoFileCompletions,
 		RunE: func(cmd *cobra.Command, args []string) error {
-			if err := scaffold.CheckNotBuiltin(args[0]); err != nil && !own {
-				return err
-			}
-			return scaffold.Add(cmd.Context(), cmd.OutOrStdout(), ".", scaffold.Kind(args[0], plural, version, namespaced))
+			kind.Kind, kind.ClusterScoped = args[0], !namespaced
+			return apply(cmd, kind)
 		},
 	}
-	cmd.Flags().StringVar(&plural, "plural", "", pluralUsage)
-	cmd.Flags().StringVar(&version, "version", "", "API version (default: that of the first kind)")
+	cmd.Flags().StringVar(&kind.Group, "group", "", "API group, with its domain, if this is the project's first kind")
+	cmd.Flags().StringVar(&kind.Plural, "plural", "", pluralUsage)
+	cmd.Flags().StringVar(&kind.Version, "version", "", "API version (default: that of the first kind)")
 	cmd.Flags().BoolVar(&namespaced, "namespaced", true, namespacedUsage)
-	cmd.Flags().BoolVar(&own, "own", false, "define the kind although Kubernetes has one of that name")
+	cmd.Flags().BoolVar(&kind.Own, "own", false, "do not point to add controller if Kubernetes has a kind of that name")
 	return cmd
 }
 
 func addControllerCommand() *cobra.Command {
-	var foreign scaffold.Foreign
+	var foreign scaffold.AddController
 	var namespaced bool
 	cmd := &cobra.Command{
 		Use:   "controller KIND",
@@ -87,7 +107,8 @@ func addControllerCommand() *cobra.Command {
 		ValidArgsFunction: cobra.FixedCompletions(scaffold.BuiltinKinds(), cobra.ShellCompDirectiveNoFileComp),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			foreign.Kind, foreign.ClusterScoped = args[0], !namespaced
-			return scaffold.Add(cmd.Context(), cmd.OutOrStdout(), ".", scaffold.Controller(cmd.Context(), cmd.OutOrStdout(), foreign))
+			foreign.Progress = cmd.OutOrStdout()
+			return apply(cmd, foreign)
 		},
 	}
 	cmd.Flags().StringVar(&foreign.Package, "package", "", "import `path` of the kind's Go type, with @VERSION if you like (default: the stable kind of Kubernetes)")
@@ -103,7 +124,7 @@ func addNamespacesCommand() *cobra.Command {
 		Example:           "  wherry add namespaces team-a team-b",
 		ValidArgsFunction: cobra.NoFileCompletions,
 		RunE: func(cmd *cobra.Command, args []string) error {
-			return scaffold.Add(cmd.Context(), cmd.OutOrStdout(), ".", scaffold.Namespaces(args...))
+			return apply(cmd, scaffold.AddNamespaces{Names: args})
 		},
 	}
 }
@@ -116,7 +137,7 @@ func addWebhookCommand() *cobra.Command {
 		Args:              namedArgs("KIND"),
 		ValidArgsFunction: completeKind,
 		RunE: func(cmd *cobra.Command, args []string) error {
-			return scaffold.Add(cmd.Context(), cmd.OutOrStdout(), ".", scaffold.Webhook(args[0]))
+			return apply(cmd, scaffold.AddWebhook{Kind: args[0]})
 		},
 	}
 }
@@ -129,14 +150,15 @@ func addVersionCommand() *cobra.Command {
 		Args:              namedArgs("KIND", "VERSION"),
 		ValidArgsFunction: completeKind,
 		RunE: func(cmd *cobra.Command, args []string) error {
-			return scaffold.Add(cmd.Context(), cmd.OutOrStdout(), ".", scaffold.Version(args[0], args[1]))
+			return apply(cmd, versions.Add{Kind: args[0], Version: args[1]})
 		},
 	}
 }
 
 func completeKind(_ *cobra.Command, args []string, _ string) ([]string, cobra.ShellCompDirective) {
-	if len(args) > 0 {
+	p, err := project.Open(".")
+	if len(args) > 0 || err != nil {
 		return nil, cobra.ShellCompDirectiveNoFileComp
 	}
-	return scaffold.Kinds("."), cobra.ShellCompDirectiveNoFileComp
+	return p.Config.Kinds(), cobra.ShellCompDirectiveNoFileComp
 }

@@ -12,8 +12,9 @@ import (
 	"github.com/spf13/cobra"
 	"k8s.io/client-go/tools/clientcmd"
 
-	"github.com/wherry-dev/wherry/cmd/wherry/internal/scaffold"
+	"github.com/wherry-dev/wherry/cmd/wherry/internal/project"
 	"github.com/wherry-dev/wherry/cmd/wherry/internal/storage"
+	"github.com/wherry-dev/wherry/cmd/wherry/internal/versions"
 )
 
 // versionSteps is the end of the help of each step.
@@ -37,7 +38,7 @@ differ, the command lists the places that no longer compile.` + versionSteps,
 		Args:              namedArgs("KIND", "VERSION"),
 		ValidArgsFunction: completeKind,
 		RunE: func(cmd *cobra.Command, args []string) error {
-			return scaffold.Promote(cmd.Context(), cmd.OutOrStdout(), ".", args[0], args[1])
+			return apply(cmd, versions.Promote{Kind: args[0], Version: args[1]})
 		},
 	}
 }
@@ -52,7 +53,7 @@ in the folder bin. The command refuses the stored version, and one that code sti
 		Args:              namedArgs("KIND", "VERSION"),
 		ValidArgsFunction: completeKind,
 		RunE: func(cmd *cobra.Command, args []string) error {
-			return scaffold.Retire(cmd.Context(), cmd.OutOrStdout(), ".", args[0], args[1])
+			return apply(cmd, versions.Retire{Kind: args[0], Version: args[1]})
 		},
 	}
 }
@@ -89,7 +90,7 @@ func migrateStorage(cmd *cobra.Command, name string, kubeconfig clientcmd.Client
 	options.CRD = name
 	inProject := !strings.Contains(name, ".")
 	if inProject {
-		if options.CRD, options.Version, err = scaffold.StoredVersion(".", name); err != nil {
+		if options.CRD, options.Version, err = storedVersion(name); err != nil {
 			return fmt.Errorf("%w; or name a CRD, such as backups.storage.example.com", err)
 		}
 	}
@@ -114,4 +115,14 @@ func migrateStorage(cmd *cobra.Command, name string, kubeconfig clientcmd.Client
 		}
 	}
 	return nil
+}
+
+// storedVersion returns the name of the CRD of a kind of the project in the current folder, and the version that its manifest stores.
+func storedVersion(kind string) (crd, version string, err error) {
+	p, err := project.Open(".")
+	if err != nil {
+		return "", "", err
+	}
+	r, err := p.Stored(kind)
+	return r.Plural + "." + r.QualifiedGroup(), r.Version, err
 }

@@ -25,6 +25,7 @@ type inspection struct {
 	edits         []string // places that do not compile
 	findings      []string // places that need a look although they compile
 	importsWherry string   // one place that does
+	usesEnvtest   bool
 	toolchains    []toolchain
 }
 
@@ -71,6 +72,15 @@ func inspect(dir string, fromCheckout bool) (*inspection, error) {
 		}
 		return nil
 	})
+}
+
+// onTests returns a sentence for a project whose tests start an API server, or "".
+func (in *inspection) onTests() string {
+	if !in.usesEnvtest {
+		return ""
+	}
+	return " Wherry's API server empties deleted namespaces, which that of controller-runtime's tests does not. " +
+		"If a test fails because of that, run the tests with WHERRY_WITHOUT_CONTROLLERS=all."
 }
 
 // foreign reports whether a folder has nothing that the project's authors wrote.
@@ -125,4 +135,10 @@ func (in *inspection) oldToolchains(mod *modfile.File) (found []string) {
 func readsReplacement(line string) bool {
 	has := func(part string) bool { return strings.Contains(line, part) }
 	return has("/controller-runtime") && (has("go.mod") || has("gomodver") || has(" list -m") && (has(".Replace") || !has(".Version")))
+}
+
+// OldToolchains returns the places in a project, such as its Dockerfile, that choose an older Go than mod asks for.
+func OldToolchains(dir string, mod *modfile.File) []string {
+	code, _ := inspect(dir, false) // what cannot be read is a finding of another sort
+	return code.oldToolchains(mod)
 }

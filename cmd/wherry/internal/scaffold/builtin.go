@@ -64,7 +64,7 @@ func builtin(kind string) (foreignKind, bool) {
 	return foreignKind{}, false
 }
 
-// BuiltinKinds returns the kinds that Controller knows without a package.
+// BuiltinKinds returns the kinds that AddController knows without a package.
 func BuiltinKinds() (kinds []string) {
 	for _, k := range builtins() {
 		kinds = append(kinds, k.Kind)

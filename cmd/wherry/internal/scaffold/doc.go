@@ -1,16 +1,16 @@
 // SPDX-FileCopyrightText: The Wherry Authors
 // SPDX-License-Identifier: Apache-2.0
 
-// Package scaffold writes a project in kubebuilder's layout, and adds to it.
+// Package scaffold has the verbs that write a project and add to it: new, add kind, add controller, add webhook and add namespaces.
+// Each is one type in one file. Package versions has the other verbs.
 //
-// A change is made in memory first, so that bad input writes nothing. Then it is written, and the project's make generate runs. If
-// that fails, the files are put back.
+// The layers below the verbs, from the top:
 //
-// kubebuilder's library reads and writes PROJECT and inserts code at markers, so both tools can work on one project. Its plugins are
-// not used: their templates are internal, they require cert-manager, and they edit the current folder directly.
+//	change      runs a verb, checks the result, and puts the files back if it is worse than before
+//	project     the file PROJECT, the paths of the layout, and how templates become files
+//	gosource    edits Go as syntax
+//	yamlsource  edits YAML as nodes
+//	draft       files in memory, their line endings, and writing them all or not at all
 //
-// Each file in templates is a text/template of a txtar archive. An entry "PATH" is a new file; "PATH @NAME" is inserted before the
-// marker +kubebuilder:scaffold:NAME, unless it is there already. examples/operator is what they give: after a change, run
-//
-//	go test ./internal/scaffold -run TestExample -update
+// The verbs are tested as users run them, by the scripts in cmd/wherry/testdata. Package templates says how to update examples/operator.
 package scaffold

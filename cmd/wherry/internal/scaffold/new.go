@@ -11,60 +11,88 @@ import (
 	"io"
 	"io/fs"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"strings"
 
-	configv3 "sigs.k8s.io/kubebuilder/v4/pkg/config/v3"
 	"sigs.k8s.io/kubebuilder/v4/pkg/model/resource"
 
+	"github.com/wherry-dev/wherry/cmd/wherry/internal/change"
+	"github.com/wherry-dev/wherry/cmd/wherry/internal/draft"
 	"github.com/wherry-dev/wherry/cmd/wherry/internal/origin"
+	"github.com/wherry-dev/wherry/cmd/wherry/internal/project"
 	"github.com/wherry-dev/wherry/cmd/wherry/internal/tool"
 )
 
-// FirstVersion is the API version of a new project, unless its Options name another.
+// FirstVersion is the API version of a project's first kind, unless the user names another.
 const FirstVersion = "v1alpha1"
 
-// Options describe a new project.
-type Options struct {
-	Module   string // github.com/you/backup
-	Group    string // storage.example.com
-	Kind     string // Backup
-	Plural   string // backups; empty for the regular one
-	Webhooks bool
+// New writes a project. Without Group and Kind, it has no kind of its own.
+type New struct {
+	From   origin.Origin
+	Module string // github.com/you/backup
 
-	Version       string // v1; empty for v1alpha1
+	Group         string // storage.example.com
+	Kind          string // Backup
+	Plural        string // backups; empty for the regular one
+	Version       string // v1; empty for FirstVersion
 	ClusterScoped bool
+	Webhooks      bool
 }
 
-func (o Options) version() string { return cmp.Or(o.Version, FirstVersion) }
-
-func (o Options) check() error {
-	return cmp.Or(checkModule(o.Module), checkGroup(o.Group), checkKind(o.Kind), checkPlural(o.Plural), checkVersion(o.version()))
+// Created is the result of New.
+type Created struct {
+	Dir, Group, Kind string
 }
 
-// New writes a project into dir, which is empty or missing, and commits it to a git repository there. If it fails, it leaves
-// nothing behind.
-func New(ctx context.Context, out io.Writer, from origin.Origin, dir string, o Options) error {
-	dir, wrong := newFolder(from, dir)
-	if err := cmp.Or(o.check(), wrong, checkTools("go", "make", "git")); err != nil {
+func (c Created) String() string {
+	const steps = "  make test   # runs the whole operator on a real API server\n  make run    # runs it until Ctrl-C, for you to try\n"
+	if c.Kind == "" {
+		return fmt.Sprintf("\n%s has an operator without a kind of its own. Try next:\n\n  cd %s\n"+
+			"  wherry add controller Ingress   # or another kind that it is to act on\n%s", c.Dir, tool.Quote(c.Dir), steps)
+	}
+	pointer := ""
+	if _, isBuiltin := builtin(c.Kind); isBuiltin {
+		pointer = fmt.Sprintf("\nThis %s is a new kind of your own. To reconcile the %[1]s of Kubernetes, "+
+			"write the project without --group and --kind, and run wherry add controller %[1]s in it.\n", c.Kind)
+	}
+	return fmt.Sprintf("%s\n%s has an operator for %s in %s. Try next:\n\n  cd %s\n%s",
+		pointer, c.Dir, c.Kind, c.Group, tool.Quote(c.Dir), steps)
+}
+
+// Run writes the project into dir, which is empty or missing, and commits it to a git repository there. If it fails, it leaves nothing
+// behind.
+func (n New) Run(ctx context.Context, progress io.Writer, dir string) (Created, error) {
+	dir, wrong := newFolder(n.From, dir)
+	err := cmp.Or(n.check(), wrong, tool.Check("go", "make", "git"))
+	if err != nil {
+		return Created{}, err
+	}
+	p, err := n.Draft(dir)
+	if err != nil {
+		return Created{}, err
+	}
+	created := draft.FirstMissing(dir)
+	_, _ = fmt.Fprintln(progress, "Getting the modules and generating the manifests. The first time this takes a minute or two.")
+	err = n.finish(ctx, p.Files)
+	if err != nil {
+		return Created{}, errors.Join(err, removeProject(dir, created))
+	}
+	return Created{dir, n.Group, n.Kind}, nil
+}
+
+func (n New) version() string { return cmp.Or(n.Version, FirstVersion) }
+
+func (n New) check() error {
+	err := project.CheckModule(n.Module)
+	switch describesKind := n.Plural != "" || n.ClusterScoped || n.version() != FirstVersion; {
+	case err != nil:
 		return err
+	case n.Kind != "":
+		return cmp.Or(project.CheckGroup(n.Group), project.CheckKind(n.Kind), project.CheckPlural(n.Plural), project.CheckVersion(n.version()))
+	case n.Group != "" || describesKind:
+		return fmt.Errorf("%w; for an operator without a kind of its own, give only --module", project.CheckKind(""))
 	}
-	p := newProject(dir)
-	if err := p.begin(from, o); err != nil {
-		return err
-	}
-	created := firstMissing(dir)
-	_, _ = fmt.Fprintln(out, "Getting the modules and generating the manifests. The first time this takes a minute or two.")
-	if err := p.finish(ctx, from); err != nil {
-		return errors.Join(err, removeProject(dir, created))
-	}
-	if _, found := builtin(o.Kind); found {
-		_, _ = fmt.Fprintf(out, "\nThis %s is a new kind of your own. To reconcile the %[1]s of Kubernetes, write the project with another kind, and run wherry add controller %[1]s in it.\n", o.Kind)
-	}
-	_, err := fmt.Fprintf(out, "\n%s has an operator for %s in %s. Try next:\n\n  cd %s\n"+
-		"  make test   # runs the whole operator on a real API server\n  make run    # runs it until Ctrl-C, for you to try\n", dir, o.Kind, o.Group, tool.Quote(dir))
-	return err
+	return nil
 }
 
 // newFolder returns the absolute path of a folder that does not exist yet, or is empty.
@@ -92,66 +120,71 @@ func newFolder(from origin.Origin, dir string) (string, error) {
 	return abs, nil
 }
 
-func checkTools(names ...string) error {
-	for _, name := range names {
-		if _, err := exec.LookPath(name); err != nil {
-			return fmt.Errorf("there is no %s command: install it, or add its folder to PATH", name)
-		}
+// Draft returns the project in memory, without what tools make of it.
+func (n New) Draft(dir string) (*project.Project, error) {
+	group, domain, _ := strings.Cut(n.Group, ".")
+	p, err := project.New(dir, n.Module, domain)
+	if err != nil {
+		return nil, err
 	}
-	return nil
-}
-
-// begin makes the files of a new project, in memory.
-func (p *project) begin(from origin.Origin, o Options) error {
-	group, domain, _ := strings.Cut(o.Group, ".")
-	p.config = &configv3.Cfg{
-		Version: configv3.Version, Domain: domain, Repository: o.Module, Name: projectName(o.Module),
-		PluginChain: []string{"go.kubebuilder.io/v4"},
+	r := newResource(resource.GVK{Group: group, Domain: domain, Version: n.version(), Kind: n.Kind}, n.Plural, !n.ClusterScoped)
+	v, templates := p.Values(r), []string{"package", "kind", "controller", "controller_test"}
+	switch {
+	case n.Kind == "":
+		v = project.Values{Module: v.Module, Project: v.Project, Namespaced: true}
+		templates = []string{"no_kind"}
+	case v.Namespaced: // the example puts its children into the namespace of their owner
+		v.Example = true
+		templates = []string{"package", "kind", "example"}
 	}
-	r := newResource(resource.GVK{Group: group, Domain: domain, Version: o.version(), Kind: o.Kind}, o.Plural, !o.ClusterScoped)
-	v := p.values(r)
-	// The example puts its children into the namespace of their owner.
-	v.Example = v.Namespaced
-	controller := []string{"example"}
-	if !v.Example {
-		controller = []string{"controller", "controller_test"}
-	}
-	if from.Checkout != "" {
+	if n.From.Checkout != "" {
 		v.PinCommand = origin.PinCommand
 	}
-	if err := p.render(v, append([]string{"project", "config", "package", "kind"}, controller...)...); err != nil {
-		return err
+	err = project.Render(p, v, append([]string{"project", "config"}, templates...)...)
+	switch {
+	case err != nil || n.Kind == "":
+		return p, err
+	case n.Webhooks:
+		_, err = addWebhook(p, r, v)
+		return p, err
 	}
-	if o.Webhooks {
-		return p.addWebhook(r, v)
-	}
-	return p.record(r)
+	return p, p.Config.Record(r)
 }
 
-// finish writes a new project, with what tools make of it.
-func (p *project) finish(ctx context.Context, from origin.Origin) error {
-	if err := p.flush(); err != nil {
+// finish writes the project, with what tools make of it.
+func (n New) finish(ctx context.Context, files *draft.Draft) error {
+	err := files.Flush()
+	if err != nil {
 		return err
 	}
-	if err := from.PinFile(p.dir); err != nil {
+	err = n.From.PinFile(files.Dir)
+	if err != nil {
 		return err
 	}
-	if _, err := tool.Run(ctx, p.dir, "go", "mod", "tidy"); err != nil {
+	_, err = tool.Run(ctx, files.Dir, "go", "mod", "tidy")
+	if err != nil {
 		return err
 	}
-	if err := p.generate(ctx); err != nil {
+	err = change.Generate(ctx, files.Dir)
+	if err != nil {
 		return err
 	}
+	return commitAll(ctx, files.Dir)
+}
+
+func commitAll(ctx context.Context, dir string) error {
 	for _, args := range [][]string{{"init", "--quiet"}, {"add", "--all"}} {
-		if _, err := tool.Run(ctx, p.dir, "git", args...); err != nil {
+		_, err := tool.Run(ctx, dir, "git", args...)
+		if err != nil {
 			return err
 		}
 	}
-	var author []string
-	if _, err := tool.Run(ctx, p.dir, "git", "var", "GIT_COMMITTER_IDENT"); err != nil { // git knows no name and address of the user
-		author = []string{"-c", "user.name=wherry new", "-c", "user.email=new@wherry.invalid"}
+	commit := []string{"commit", "--quiet", "--no-verify", "--no-gpg-sign", "--message", "Write an operator with wherry new"}
+	_, err := tool.Run(ctx, dir, "git", "var", "GIT_COMMITTER_IDENT")
+	if err != nil { // git knows no name and address of the user
+		commit = append([]string{"-c", "user.name=wherry new", "-c", "user.email=new@wherry.invalid"}, commit...)
 	}
-	_, err := tool.Run(ctx, p.dir, "git", append(author, "commit", "--quiet", "--no-verify", "--no-gpg-sign", "--message", "Write an operator with wherry new")...)
+	_, err = tool.Run(ctx, dir, "git", commit...)
 	return err
 }
 
@@ -162,6 +195,6 @@ func removeProject(dir, created string) error {
 	for _, entry := range entries {
 		errs = append(errs, os.RemoveAll(filepath.Join(dir, entry.Name())))
 	}
-	removeEmpty(dir, created)
+	draft.RemoveEmpty(dir, created)
 	return errors.Join(errs...)
 }

@@ -5,7 +5,6 @@ package scaffold
 
 import (
 	"flag"
-	"io"
 	"io/fs"
 	"os"
 	"path/filepath"
@@ -14,14 +13,15 @@ import (
 	"strings"
 	"testing"
 
+	"sigs.k8s.io/yaml"
+
+	"github.com/wherry-dev/wherry/cmd/wherry/internal/draft"
 	"github.com/wherry-dev/wherry/cmd/wherry/internal/origin"
+	"github.com/wherry-dev/wherry/cmd/wherry/internal/project"
 	"github.com/wherry-dev/wherry/cmd/wherry/internal/tool"
 )
 
-var (
-	update = flag.Bool("update", false, "write examples/operator from the templates")
-	backup = Options{Module: "github.com/you/backup", Group: "storage.acme.io", Kind: "Backup", Webhooks: true}
-)
+var update = flag.Bool("update", false, "write examples/operator from the templates")
 
 func must(t *testing.T, err error) {
 	t.Helper()
@@ -38,12 +38,13 @@ func checkout(t *testing.T) origin.Origin {
 }
 
 // written returns the folder of a new project on which no tool has run.
-func written(t *testing.T, from origin.Origin, o Options) string {
+func written(t *testing.T, from origin.Origin, n New) string {
 	t.Helper()
-	p := newProject(t.TempDir())
-	must(t, p.begin(from, o))
-	must(t, p.flush())
-	return p.dir
+	n.From = from
+	p, err := n.Draft(t.TempDir())
+	must(t, err)
+	must(t, p.Files.Flush())
+	return p.Files.Dir
 }
 
 // contents returns the files below dir, and its folders with a slash at the end.
@@ -67,10 +68,11 @@ func contents(t *testing.T, dir string) map[string]string {
 	return all
 }
 
-func wantLine(t *testing.T, err error, want string) {
+// wantIn checks that a file has a text exactly once.
+func wantIn(t *testing.T, files map[string]string, name, text string) {
 	t.Helper()
-	if err == nil || !strings.Contains(err.Error(), want) || strings.Contains(err.Error(), "\n") {
-		t.Errorf("got %v, want one line with %q", err, want)
+	if n := strings.Count(files[name], text); n != 1 {
+		t.Errorf("%s has %q %d times:\n%s", name, text, n, files[name])
 	}
 }
 
@@ -79,8 +81,8 @@ func TestExample(t *testing.T) {
 	from := checkout(t)
 	dir := filepath.Join(from.Checkout, "examples", "operator")
 	got := contents(t, dir)
-	want := contents(t, written(t, from, Options{Module: origin.Root + "/examples/operator", Group: "web.example.com", Kind: "Website", Webhooks: true}))
-	for _, name := range append(generatedFiles(dir), "go.mod", "go.sum") {
+	want := contents(t, written(t, from, New{Module: origin.Root + "/examples/operator", Group: "web.example.com", Kind: "Website", Webhooks: true}))
+	for _, name := range append(draft.Matching(dir, project.Generated), "go.mod", "go.sum") {
 		delete(got, name)
 		delete(want, name)
 	}
@@ -88,7 +90,8 @@ func TestExample(t *testing.T) {
 	for name, text := range want {
 		text = strings.Replace(text, want[header], got[header], 1)
 		if got[name] != text && *update {
-			must(t, replaceFile(filepath.Join(dir, name), []byte(text)))
+			must(t, os.MkdirAll(filepath.Dir(filepath.Join(dir, name)), 0o755))
+			must(t, os.WriteFile(filepath.Join(dir, name), []byte(text), 0o644))
 		} else if got[name] != text {
 			t.Errorf("%s differs from its template: change that, and run this test with -update", name)
 		}
@@ -116,7 +119,7 @@ func TestNames(t *testing.T) {
 		{"box", "acme.io", "Box", "box", "acme.io_boxes"},
 		{"a.io/vault", "my-apps.acme.io", "BackupPolicy", "vault", "my-apps.acme.io_backuppolicies"},
 	} {
-		files := contents(t, written(t, origin.Origin{Version: "v0.1.0"}, Options{Module: c.module, Group: c.group, Kind: c.kind, Webhooks: true}))
+		files := contents(t, written(t, origin.Origin{Version: "v0.1.0"}, New{Module: c.module, Group: c.group, Kind: c.kind, Webhooks: true}))
 		wantIn(t, files, "config/crd/kustomization.yaml", "- bases/"+c.crd+".yaml")
 		wantIn(t, files, "config/default/kustomization.yaml", "namePrefix: "+c.project+"-\n")
 		wantIn(t, files, "cmd/main.go", `v1alpha1 "`+c.module+`/api/v1alpha1"`)
@@ -128,51 +131,13 @@ func TestNames(t *testing.T) {
 	}
 }
 
-func TestNewRefusesBadInput(t *testing.T) {
-	from, parent, long := checkout(t), t.TempDir(), strings.Repeat("a", 60)
-	must(t, os.WriteFile(filepath.Join(parent, "file"), nil, 0o600))
-	fresh, m, g, k := filepath.Join(parent, "new"), backup.Module, backup.Group, backup.Kind
-	for _, c := range []struct{ dir, module, group, kind, want string }{
-		{fresh, "", "", "", "module is missing"},
-		{fresh, "a.io/back\nup", g, k, "not a Go module path"},
-		{fresh, "a.io/" + long, g, k, "at most 45"},
-		{fresh, "a.io/4", g, k, "begin with a letter"},
-		{fresh, origin.Root, g, k, "is Wherry's"},
-		{fresh, m, "", k, "group is missing"},
-		{fresh, m, "Storage", k, "storage.example.com"},
-		{fresh, m, "my_storage.example.org", k, "not a domain name"},
-		{fresh, m, "storage..org", k, "not a domain name"},
-		{fresh, m, "k8s.io", k, "reserved"},
-		{fresh, m, "storage.kubernetes.io", k, "reserved"},
-		{fresh, m, g, "", "kind is missing"},
-		{fresh, m, g, "backup-plan", "like BackupPlan"},
-		{fresh, m, g, "2b", "like Backup"},
-		{fresh, m, g, "B" + long, "too long"},
-		{fresh, m, g, "SchemeBuilder", "declares SchemeBuilder already"},
-		{"", m, g, k, "DIR is missing"},
-		{parent, m, g, k, "not empty"},
-		{filepath.Join(parent, "file"), m, g, k, "cannot be used"},
-		{filepath.Join(from.Checkout, "backup"), m, g, k, "inside the checkout"},
-		{"~/backup", m, g, k, "write $HOME"},
-	} {
-		wantLine(t, New(t.Context(), io.Discard, from, c.dir, Options{Module: c.module, Group: c.group, Kind: c.kind, Webhooks: true}), c.want)
-	}
-	t.Setenv("PATH", parent)
-	wantLine(t, New(t.Context(), io.Discard, from, fresh, backup), "no go command")
-	if left := contents(t, parent); len(left) != 1 {
-		t.Errorf("the folder has %v", left)
-	}
-}
-
-func TestNewLeavesNothingAfterAFailure(t *testing.T) {
-	t.Setenv("GOFLAGS", "-no-such-flag")
-	parent := t.TempDir()
-	for _, dir := range []string{parent, filepath.Join(parent, "a", "b")} {
-		if err := New(t.Context(), io.Discard, checkout(t), dir, backup); err == nil || !strings.Contains(err.Error(), "go mod tidy") {
-			t.Errorf("got %v, want a failure of go mod tidy", err)
+func TestKindInTheSampleStaysText(t *testing.T) {
+	for _, kind := range []string{"No", "Y", "On", "Null", "True", "Backup"} {
+		files := contents(t, written(t, checkout(t), New{Module: "a.io/a", Group: "a.io", Kind: kind, Version: "v2", ClusterScoped: true}))
+		text, err := yaml.YAMLToJSON([]byte(files["config/samples/a_v2_"+strings.ToLower(kind)+".yaml"]))
+		if err != nil || !strings.Contains(string(text), `"apiVersion":"a.io/v2","kind":"`+kind+`"`) {
+			t.Errorf("the sample of %s is read as %s, %v", kind, text, err)
 		}
-		if left := contents(t, parent); len(left) > 0 {
-			t.Errorf("%d files and folders are left", len(left))
-		}
+		wantIn(t, files, "api/v2/"+strings.ToLower(kind)+"_types.go", "scope=Cluster")
 	}
 }

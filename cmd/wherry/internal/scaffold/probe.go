@@ -13,93 +13,164 @@ import (
 	"io"
 	"os"
 	"path/filepath"
-	"slices"
 	"strings"
 
+	"golang.org/x/mod/modfile"
 	"golang.org/x/mod/module"
-	"sigs.k8s.io/kubebuilder/v4/pkg/model/resource"
+	"k8s.io/apimachinery/pkg/runtime/schema"
 
+	"github.com/wherry-dev/wherry/cmd/wherry/internal/change"
+	"github.com/wherry-dev/wherry/cmd/wherry/internal/draft"
+	"github.com/wherry-dev/wherry/cmd/wherry/internal/migrate"
+	"github.com/wherry-dev/wherry/cmd/wherry/internal/origin"
+	"github.com/wherry-dev/wherry/cmd/wherry/internal/scaffold/templates"
 	"github.com/wherry-dev/wherry/cmd/wherry/internal/tool"
 )
 
-// probePackage is where the go command is made to see templates/probe.go.txt.
-const probePackage = "./internal/wherryprobe"
+// probeFolder is where the go command is made to see templates/probe.go.txt.
+const probeFolder = "./internal/wherryprobe"
 
-// probe gets the module of a kind, and asks its package for the group and the version. go.mod and go.sum are changed in memory.
-func (p *project) probe(ctx context.Context, progress io.Writer, f Foreign) (foreignKind, error) {
-	pkg, _, _ := strings.Cut(f.Package, "@")
-	if err := module.CheckImportPath(pkg); err != nil {
-		return foreignKind{}, fmt.Errorf("--package %q is not an import path: %w", pkg, errors.Unwrap(err))
-	}
-	if err := p.checkVendored(pkg); err != nil {
-		return foreignKind{}, err
-	}
-	_, _ = fmt.Fprintf(progress, "Getting and compiling %s.\n", f.Package)
-	said, err := p.runProbe(ctx, pkg, f.Package)
-	if err != nil {
-		return foreignKind{}, err
-	}
-	var kinds []string
-	for line := range strings.Lines(said) {
-		var group, version, kind string
-		if _, err := fmt.Sscanf(line, "%q %s %s", &group, &version, &kind); err != nil {
-			continue // the package has printed something itself
-		}
-		if kinds = append(kinds, kind); kind == f.Kind {
-			isCore := strings.HasPrefix(pkg, "k8s.io/api/")
-			r := resource.Resource{GVK: foreignGVK(group, version, kind), Plural: cmp.Or(f.Plural, resource.RegularPlural(kind)), Path: pkg, Core: isCore, External: !isCore}
-			return foreignKind{Resource: r, group: group, namespaced: !f.ClusterScoped}, nil
-		}
-	}
-	slices.Sort(kinds)
-	return foreignKind{}, fmt.Errorf("%s has no kind %s that can be watched: it has %s", pkg, f.Kind, cmp.Or(strings.Join(kinds, ", "), "none"))
+// A probe is a program that asks a package for its kinds. It is built with copies of go.mod and go.sum.
+type probe struct {
+	files *draft.Draft
+	temp  string
+	pkg   string
+	query string // pkg, with the version of its module if the user has given one
 }
 
-// runProbe returns what the probe prints for pkg. query is pkg, with the version of its module if the user has given one.
-func (p *project) runProbe(ctx context.Context, pkg, query string) (said string, err error) {
-	ctx, cancel := context.WithTimeout(ctx, generateTimeout)
+// probed is what a probe has found.
+type probed struct {
+	kinds  []schema.GroupVersionKind
+	module string   // with its version and date
+	advice []string // what has changed in go.mod
+}
+
+// probePackage gets the module of a package, and returns the kinds in that package. go.mod and go.sum are changed in the draft.
+func probePackage(ctx context.Context, progress io.Writer, files *draft.Draft, query string) (found probed, err error) {
+	pkg, _, _ := strings.Cut(query, "@")
+	err = module.CheckImportPath(pkg)
+	if err != nil {
+		return found, fmt.Errorf("--package %q is not an import path: %w", pkg, errors.Unwrap(err))
+	}
+	_, _ = fmt.Fprintf(progress, "Getting and compiling %s.\n", query)
+	ctx, cancel := context.WithTimeout(ctx, change.ToolTimeout)
 	defer cancel()
 	temp, err := os.MkdirTemp("", "wherry-probe")
 	if err != nil {
-		return "", err
+		return found, err
 	}
 	defer func() { err = errors.Join(err, os.RemoveAll(temp)) }()
-	if err := p.writeProbe(temp, pkg); err != nil {
-		return "", err
+	return probe{files, temp, pkg, query}.run(ctx)
+}
+
+func (p probe) run(ctx context.Context) (found probed, err error) {
+	err = p.write()
+	if err != nil {
+		return found, err
 	}
-	modfile, overlay := "-modfile="+filepath.Join(temp, "go.mod"), "-overlay="+filepath.Join(temp, "overlay.json")
-	commands := [][]string{{"get", modfile, query}, {"mod", "tidy", modfile, overlay}, {"run", "-mod=mod", modfile, overlay, probePackage}}
-	if query == pkg { // go get would upgrade a module that the project has already
-		commands = commands[1:]
+	found.module, err = p.download(ctx)
+	if err != nil {
+		return found, fmt.Errorf("the package %s cannot be had: give the path of the package with the type, such as MODULE/api/v1, "+
+			"or choose a version of its module with @VERSION\n%w", p.query, err)
 	}
-	for _, args := range commands {
-		if said, err = tool.Run(ctx, p.dir, "go", args...); err != nil {
-			_, complaint, _ := strings.Cut(err.Error(), "\n") // the command line has only temporary names
-			problem := "cannot be had: give the path of the package with the type, such as MODULE/api/v1, or choose a version of its module with @VERSION"
-			if args[0] == "run" {
-				problem = "must compile with this project's modules, and have the function AddToScheme"
-			}
-			return "", fmt.Errorf("the package %s %s\n%s", query, problem, cmp.Or(complaint, err.Error()))
+	said, err := p.goCommand(ctx, []string{"run", "-mod=mod"}, probeFolder)
+	if err != nil {
+		return found, fmt.Errorf("the package %s in %s must compile with this project's modules, and have the function AddToScheme; "+
+			"choose another version with @VERSION\n%w", p.pkg, found.module, err)
+	}
+	for line := range strings.Lines(said) {
+		var gvk schema.GroupVersionKind
+		_, err := fmt.Sscanf(line, "%q %s %s", &gvk.Group, &gvk.Version, &gvk.Kind)
+		if err == nil { // or else the package has printed something itself
+			found.kinds = append(found.kinds, gvk)
 		}
 	}
-	for _, name := range []string{"go.mod", "go.sum"} {
-		text, err := os.ReadFile(filepath.Join(temp, name))
-		if err = cmp.Or(err, p.write(name, text)); err != nil {
-			return "", err
-		}
+	moved, err := p.keepModules()
+	chosen := "The kind comes from " + found.module + "."
+	if p.query == p.pkg {
+		chosen += " If you want another version, run: go get " + p.pkg + "@VERSION"
+	}
+	found.advice = append([]string{chosen}, moved...)
+	return found, err
+}
+
+// write fills the temporary folder with the probe, its overlay, and copies of go.mod and go.sum.
+func (p probe) write() error {
+	program, err1 := templates.Files.ReadFile("probe.go.txt")
+	overlay, err2 := json.Marshal(map[string]map[string]string{"Replace": {probeFolder + "/main.go": filepath.Join(p.temp, "main.go")}})
+	mod, err3 := p.files.Read("go.mod")
+	sum, _ := p.files.Read("go.sum") // tidy writes a missing one
+	errs := []error{err1, err2, err3}
+	program = bytes.ReplaceAll(program, []byte("PACKAGE"), []byte(p.pkg))
+	for name, text := range map[string][]byte{"main.go": program, "overlay.json": overlay, "go.mod": mod, "go.sum": sum} {
+		errs = append(errs, os.WriteFile(filepath.Join(p.temp, name), text, 0o600))
+	}
+	return errors.Join(errs...)
+}
+
+// goCommand runs the go command on the copies.
+func (p probe) goCommand(ctx context.Context, verb []string, args ...string) (string, error) {
+	flags := append(verb, "-modfile="+filepath.Join(p.temp, "go.mod"), "-overlay="+filepath.Join(p.temp, "overlay.json"))
+	said, err := tool.Run(ctx, p.files.Dir, "go", append(flags, args...)...)
+	if err != nil {
+		_, complaint, _ := strings.Cut(err.Error(), "\n") // the command line has only temporary names
+		return "", errors.New(cmp.Or(complaint, err.Error()))
 	}
 	return said, nil
 }
 
-// writeProbe fills the folder temp with the probe, its overlay, and copies of go.mod and go.sum.
-func (p *project) writeProbe(temp, pkg string) error {
-	program, err1 := templates.ReadFile("templates/probe.go.txt")
-	overlay, err2 := json.Marshal(map[string]map[string]string{"Replace": {probePackage + "/main.go": filepath.Join(temp, "main.go")}})
-	mod, err3 := p.files.ReadFile("go.mod")
-	sum, _ := p.files.ReadFile("go.sum") // tidy writes a missing one
-	errs := []error{err1, err2, err3}
-	for name, text := range map[string][]byte{"main.go": bytes.ReplaceAll(program, []byte("PACKAGE"), []byte(pkg)), "overlay.json": overlay, "go.mod": mod, "go.sum": sum} {
-		errs = append(errs, os.WriteFile(filepath.Join(temp, name), text, 0o600))
+// download adds the package's module to the copy of go.mod, and describes it.
+func (p probe) download(ctx context.Context) (string, error) {
+	if p.query != p.pkg { // without a version, go get would upgrade a module that the project has already
+		_, err := p.goCommand(ctx, []string{"get"}, p.query)
+		if err != nil {
+			return "", err
+		}
 	}
-	return errors.Join(errs...)
+	_, err := p.goCommand(ctx, []string{"mod", "tidy"})
+	if err != nil {
+		return "", err
+	}
+	const described = `{{with .Module}}{{.Path}}{{with .Replace}} => {{.Path}}{{end}}{{with or .Replace .}}` +
+		`{{with .Version}} {{.}}{{end}}{{with .Time}} of {{.Format "January 2006"}}{{end}}{{end}}{{end}}`
+	return p.goCommand(ctx, []string{"list", "-e", "-mod=mod"}, "-f", described, p.pkg)
+}
+
+// keepModules puts the copies of go.mod and go.sum into the draft. It says which versions of Go and of direct requirements have moved.
+func (p probe) keepModules() (advice []string, err error) {
+	before, err := p.draftedGoMod()
+	if err != nil {
+		return nil, err
+	}
+	for _, name := range []string{"go.mod", "go.sum"} {
+		text, err := os.ReadFile(filepath.Join(p.temp, name))
+		if err != nil {
+			return nil, err
+		}
+		p.files.Write(name, text)
+	}
+	after, err := p.draftedGoMod()
+	if err != nil {
+		return nil, err
+	}
+	var moved []string
+	for _, r := range before.Require {
+		if now := origin.Required(after, r.Mod.Path); !r.Indirect && now != "" && now != r.Mod.Version {
+			moved = append(moved, r.Mod.Path+" "+r.Mod.Version+" => "+now)
+		}
+	}
+	advice = []string{change.Listing("These requirements in go.mod have moved:", moved)}
+	if before.Go == nil || after.Go == nil || before.Go.Version == after.Go.Version {
+		return advice, nil
+	}
+	raised := "go.mod now asks for Go " + after.Go.Version + " instead of " + before.Go.Version + "."
+	return append(advice, raised, change.Listing("So change these places:", migrate.OldToolchains(p.files.Dir, after))), nil
+}
+
+func (p probe) draftedGoMod() (*modfile.File, error) {
+	text, err := p.files.Read("go.mod")
+	if err != nil {
+		return nil, err
+	}
+	return modfile.ParseLax("go.mod", text, nil)
 }

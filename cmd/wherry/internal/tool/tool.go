@@ -55,3 +55,13 @@ func Quote(path string) string {
 	}
 	return "'" + strings.ReplaceAll(path, "'", `'\''`) + "'"
 }
+
+// Check returns an error if one of the programs is not installed.
+func Check(names ...string) error {
+	for _, name := range names {
+		if _, err := exec.LookPath(name); err != nil {
+			return fmt.Errorf("there is no %s command: install it, or add its folder to PATH", name)
+		}
+	}
+	return nil
+}

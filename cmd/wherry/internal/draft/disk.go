@@ -1,0 +1,201 @@
+// SPDX-FileCopyrightText: The Wherry Authors
+// SPDX-License-Identifier: Apache-2.0
+
+package draft
+
+import (
+	"bytes"
+	"cmp"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+)
+
+// Commit writes the changes, and calls finish, which may write the files that match the patterns in generated. If either fails, all
+// those files are put back, and the error says whether that worked. Other files are left alone: the user may be editing them.
+func (d *Draft) Commit(generated []string, finish func() error) error {
+	before, err := d.snapshot(generated)
+	if err != nil {
+		return fmt.Errorf("nothing was changed: %w", err)
+	}
+	err = d.Flush()
+	if err == nil {
+		err = finish()
+	}
+	if err == nil {
+		return nil
+	}
+	failed := before.restore()
+	if failed != nil {
+		return fmt.Errorf("%w\nand not all files could be put back: %w", err, failed)
+	}
+	return fmt.Errorf("nothing was changed: %w", err)
+}
+
+// Flush writes the changes.
+func (d *Draft) Flush() error {
+	for _, name := range d.Written() {
+		err := replaceFile(d.onDisk(name), savedLike(d.written[name], d.seen[cmp.Or(d.models[name], name)]))
+		if err != nil {
+			return err
+		}
+	}
+	for _, name := range d.Removed() {
+		err := os.Remove(d.onDisk(name))
+		if err != nil {
+			return err
+		}
+		RemoveEmpty(filepath.Dir(d.onDisk(name)), d.Dir+string(filepath.Separator))
+	}
+	return nil
+}
+
+// replaceFile writes a file whole or not at all, also on a full disk. It keeps permissions and symbolic links.
+func replaceFile(name string, text []byte) error {
+	err := os.MkdirAll(filepath.Dir(name), 0o755)
+	if err != nil {
+		return err
+	}
+	if target, err := filepath.EvalSymlinks(name); err == nil {
+		name = target
+	}
+	temporary := name + ".wherry"
+	defer func() { _ = os.Remove(temporary) }() // gone if all went well
+	err = os.WriteFile(temporary, text, 0o644)
+	if err != nil {
+		return err
+	}
+	if info, missing := os.Stat(name); missing == nil {
+		err = os.Chmod(temporary, info.Mode())
+	}
+	if err != nil {
+		return err
+	}
+	return os.Rename(temporary, name)
+}
+
+// A snapshot has the files that a commit may touch, as they were.
+type snapshot struct {
+	dir       string
+	generated []string
+	files     map[string]savedFile
+	missing   []string          // the files that did not exist
+	folders   map[string]string // FirstMissing of each folder that may get a file
+}
+
+type savedFile struct {
+	text []byte
+	mode fs.FileMode
+	link string // where it points, if it is a symbolic link
+}
+
+// snapshot fails if somebody has saved one of the draft's files since the draft read it, because Flush would undo their edit.
+func (d *Draft) snapshot(generated []string) (*snapshot, error) {
+	s := &snapshot{dir: d.Dir, generated: generated, files: map[string]savedFile{}, folders: map[string]string{}}
+	changed := slices.Concat(d.Written(), d.Removed())
+	for _, name := range slices.Concat(changed, Matching(d.Dir, generated)) {
+		file, err := saveFile(d.onDisk(name))
+		switch {
+		case err == nil:
+			s.files[d.onDisk(name)] = file
+		case errors.Is(err, fs.ErrNotExist):
+			s.missing = append(s.missing, d.onDisk(name))
+		default:
+			return nil, err
+		}
+		if slices.Contains(changed, name) && !bytes.Equal(file.text, d.seen[name]) {
+			return nil, fmt.Errorf("%s was saved while this command ran: repeat the command", name)
+		}
+	}
+	for _, name := range slices.Concat(changed, generated) {
+		folder := filepath.Dir(d.onDisk(name))
+		s.folders[folder] = FirstMissing(folder)
+	}
+	return s, nil
+}
+
+func saveFile(name string) (savedFile, error) {
+	info, err := os.Stat(name)
+	if err != nil {
+		return savedFile{}, err
+	}
+	text, err := os.ReadFile(name)
+	link, _ := os.Readlink(name) // fails for a plain file
+	return savedFile{text, info.Mode(), link}, err
+}
+
+func (s *snapshot) restore() error {
+	var errs []error
+	for _, name := range Matching(s.dir, s.generated) {
+		name = filepath.Join(s.dir, name)
+		if _, was := s.files[name]; !was {
+			errs = append(errs, os.Remove(name))
+		}
+	}
+	for _, name := range s.missing {
+		err := os.Remove(name)
+		if !errors.Is(err, fs.ErrNotExist) {
+			errs = append(errs, err)
+		}
+	}
+	for folder, created := range s.folders {
+		RemoveEmpty(folder, created)
+	}
+	for name, file := range s.files {
+		errs = append(errs, file.restore(name))
+	}
+	return errors.Join(errs...)
+}
+
+func (f savedFile) restore(name string) error {
+	current, err := os.ReadFile(name)
+	if err == nil && bytes.Equal(current, f.text) {
+		return nil
+	}
+	if errors.Is(err, fs.ErrNotExist) && f.link != "" {
+		return errors.Join(os.MkdirAll(filepath.Dir(name), 0o755), os.Symlink(f.link, name))
+	}
+	err = replaceFile(name, f.text)
+	if err != nil {
+		return err
+	}
+	return os.Chmod(name, f.mode)
+}
+
+// Matching returns the files in dir that match one of the patterns.
+func Matching(dir string, patterns []string) (names []string) {
+	for _, pattern := range patterns {
+		found, _ := fs.Glob(os.DirFS(dir), pattern) // fails only for a bad pattern
+		names = append(names, found...)
+	}
+	return names
+}
+
+// FirstMissing returns the highest folder on the way to dir that does not exist, or "".
+func FirstMissing(dir string) (missing string) {
+	for ; dir != missing; missing, dir = dir, filepath.Dir(dir) {
+		if _, err := os.Lstat(dir); !errors.Is(err, fs.ErrNotExist) {
+			break
+		}
+	}
+	return missing
+}
+
+// RemoveEmpty removes the empty folders from dir up to top. An empty top means none.
+func RemoveEmpty(dir, top string) {
+	for top != "" && strings.HasPrefix(dir, top) {
+		info, err := os.Lstat(dir)
+		if err != nil || !info.IsDir() { // Remove would take a link to a folder too
+			return
+		}
+		err = os.Remove(dir)
+		if err != nil {
+			return
+		}
+		dir = filepath.Dir(dir)
+	}
+}

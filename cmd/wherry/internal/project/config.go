@@ -1,0 +1,195 @@
+// SPDX-FileCopyrightText: The Wherry Authors
+// SPDX-License-Identifier: Apache-2.0
+
+package project
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	configv3 "sigs.k8s.io/kubebuilder/v4/pkg/config/v3"
+	"sigs.k8s.io/kubebuilder/v4/pkg/model/resource"
+	"sigs.k8s.io/yaml"
+
+	"github.com/wherry-dev/wherry/cmd/wherry/internal/draft"
+	"github.com/wherry-dev/wherry/cmd/wherry/internal/yamlsource"
+)
+
+const configFile = "PROJECT"
+
+// Config is the file PROJECT. It has an entry for each version of the project's own kinds, and for each other kind with a controller.
+type Config struct {
+	files *draft.Draft
+	data  configv3.Cfg
+}
+
+func newConfig(files *draft.Draft, module, domain string) (*Config, error) {
+	c := &Config{files: files, data: configv3.Cfg{
+		Version: configv3.Version, Domain: domain, Repository: module, Name: projectName(module), PluginChain: []string{"go.kubebuilder.io/v4"},
+	}}
+	text, err := c.data.MarshalYAML()
+	// The key stands where kubebuilder sorts it, so that its commands do not move the entries.
+	sorted := strings.Replace(string(text), "\nversion:", "\nresources:\nversion:", 1)
+	files.Write(configFile, []byte("# wherry add and kubebuilder keep this file.\n"+sorted))
+	return c, err
+}
+
+func loadConfig(files *draft.Draft) (*Config, error) {
+	c := &Config{files: files}
+	text, err := files.Read(configFile)
+	if err == nil {
+		err = c.data.UnmarshalYAML(text)
+	}
+	switch {
+	case err != nil:
+		return nil, fmt.Errorf("correct the file PROJECT: %w", err)
+	case c.data.Version.Compare(configv3.Version) != 0:
+		return nil, fmt.Errorf("the file PROJECT has version %s: this command needs version %s", c.data.Version, configv3.Version)
+	case c.data.MultiGroup:
+		return nil, errors.New("this command needs a project with at most one API group: use kubebuilder create here")
+	}
+	return c, nil
+}
+
+// Module returns the path of the project's Go module.
+func (c *Config) Module() string { return c.data.Repository }
+
+// Name returns what the names of the operator's objects begin with.
+func (c *Config) Name() string { return c.data.Name }
+
+// Entries returns a copy of all entries.
+func (c *Config) Entries() []resource.Resource {
+	all, _ := c.data.GetResources() // it cannot fail
+	return all
+}
+
+// Own returns the entries of the kinds that the project defines.
+func (c *Config) Own() []resource.Resource {
+	return slices.DeleteFunc(c.Entries(), func(r resource.Resource) bool { return !r.HasAPI() })
+}
+
+// Kinds returns the kinds that the project defines, sorted.
+func (c *Config) Kinds() (kinds []string) {
+	for _, r := range c.Own() {
+		kinds = append(kinds, r.Kind)
+	}
+	slices.Sort(kinds)
+	return slices.Compact(kinds)
+}
+
+// Versions returns the entries of a kind that the project defines.
+func (c *Config) Versions(kind string) []resource.Resource {
+	return slices.DeleteFunc(c.Own(), func(r resource.Resource) bool { return r.Kind != kind })
+}
+
+// Version returns one version of a kind.
+func (c *Config) Version(kind, version string) (resource.Resource, error) {
+	var names []string
+	for _, r := range c.Versions(kind) {
+		if r.Version == version {
+			return r, nil
+		}
+		names = append(names, r.Version)
+	}
+	return resource.Resource{}, fmt.Errorf("%s has no version %q, only %s", kind, version, strings.Join(names, ", "))
+}
+
+// Hub returns the version of a kind that others are converted to, or else its first.
+func (c *Config) Hub(kind string) (resource.Resource, error) {
+	versions := c.Versions(kind)
+	if len(versions) > 0 {
+		return versions[max(0, slices.IndexFunc(versions, resource.Resource.HasConversionWebhook))], nil
+	}
+	choice := ""
+	if kinds := c.Kinds(); len(kinds) > 0 {
+		choice = "choose from " + strings.Join(kinds, ", ") + ", or "
+	}
+	return resource.Resource{}, fmt.Errorf("the project has no kind %q: %srun wherry add kind first", kind, choice)
+}
+
+// HasWebhooks reports whether the operator serves a webhook of any sort.
+func (c *Config) HasWebhooks() bool {
+	return slices.ContainsFunc(c.Entries(), func(r resource.Resource) bool { return r.Webhooks != nil && !r.Webhooks.IsEmpty() })
+}
+
+// SetDomain sets the domain that kubebuilder gives to further kinds.
+func (c *Config) SetDomain(domain string) error {
+	c.data.Domain = domain
+	return c.editText(func(file *yamlsource.File) error { return file.SetField("domain", domain) })
+}
+
+// Record adds an entry, or merges it with the one of its kind and version.
+func (c *Config) Record(r resource.Resource) error {
+	if r.HasAPI() {
+		r.Path = resource.APIPackagePath(c.Module(), r.Group, r.Version, false)
+	}
+	merged := configv3.Cfg{Resources: c.copyEntries()}
+	if i := slices.IndexFunc(merged.Resources, func(old resource.Resource) bool { return old.IsEqualTo(r.GVK) }); i >= 0 {
+		merged.Resources[i].Path = r.Path // it has the former name if the module was renamed
+	}
+	err := merged.UpdateResource(r)
+	if err != nil {
+		return err
+	}
+	return c.Edit(func([]resource.Resource) []resource.Resource { return merged.Resources })
+}
+
+func (c *Config) copyEntries() (all []resource.Resource) {
+	for _, r := range c.data.Resources {
+		all = append(all, r.Copy())
+	}
+	return all
+}
+
+// Edit changes the entries. The text of those that stay the same is not touched.
+func (c *Config) Edit(edit func([]resource.Resource) []resource.Resource) error {
+	before := asItems(c.data.Resources)
+	c.data.Resources = edit(c.copyEntries())
+	after := asItems(c.data.Resources)
+	return c.editText(func(file *yamlsource.File) (err error) {
+		list := file.List("resources")
+		for i := 0; err == nil && i < max(len(before), len(after)); {
+			switch {
+			case i >= len(before):
+				err = list.Insert(i, after[i])
+			case len(before) > len(after) && !slices.Contains(after, before[i]):
+				err = list.Remove(i)
+				before = slices.Delete(before, i, i+1)
+				continue
+			case i >= len(after):
+				return errors.New("it has an entry twice")
+			case before[i] != after[i]:
+				err = list.Replace(i, after[i])
+			}
+			i++
+		}
+		return err
+	})
+}
+
+// asItems returns each entry as an item of a list.
+func asItems(entries []resource.Resource) (items []string) {
+	for _, r := range entries {
+		if r.Webhooks != nil && r.Webhooks.IsEmpty() {
+			r.Webhooks = nil
+		}
+		text, _ := yaml.Marshal([]resource.Resource{r}) // it has only plain fields
+		items = append(items, string(text))
+	}
+	return items
+}
+
+func (c *Config) editText(edit func(*yamlsource.File) error) error {
+	file, err := readYAML(c.files, configFile)
+	if err != nil {
+		return err
+	}
+	err = edit(file)
+	if err != nil {
+		return fmt.Errorf("%w; write the file PROJECT with a dash for each entry, without anchors, and repeat the command", err)
+	}
+	c.files.Write(configFile, file.Bytes())
+	return nil
+}

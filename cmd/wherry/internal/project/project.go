@@ -1,0 +1,125 @@
+// SPDX-FileCopyrightText: The Wherry Authors
+// SPDX-License-Identifier: Apache-2.0
+
+// Package project knows the layout of an operator: the file PROJECT with its kinds and versions, where their files are, and how templates
+// become files. All changes go into a draft.
+//
+// The layout and the file PROJECT are kubebuilder's, so both tools can work on one project. Its plugins are not used: their templates are
+// internal, they require cert-manager, and they edit the current folder directly.
+package project
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+
+	"golang.org/x/mod/modfile"
+	"sigs.k8s.io/kubebuilder/v4/pkg/model/resource"
+
+	"github.com/wherry-dev/wherry/cmd/wherry/internal/draft"
+	"github.com/wherry-dev/wherry/cmd/wherry/internal/gosource"
+)
+
+// StorageMarker stands above the type of the version that the API server stores.
+const StorageMarker = "storageversion"
+
+// A Project is an operator's folder, with changes that are not written yet.
+type Project struct {
+	Files  *draft.Draft
+	Config *Config
+	// WithoutKeep is set if new code must not import package keep, which came together with TrackReads.
+	WithoutKeep bool
+	// WithoutOwnStatus is set if new code must not use builder.IgnoreOwnStatus.
+	WithoutOwnStatus bool
+}
+
+// New returns a project that has only its file PROJECT, in memory. domain is empty if it has no kind yet.
+func New(dir, module, domain string) (*Project, error) {
+	files := draft.New(dir)
+	config, err := newConfig(files, module, domain)
+	return &Project{Files: files, Config: config}, err
+}
+
+// Open returns the project that dir is in.
+func Open(dir string) (*Project, error) {
+	dir, err := findRoot(dir)
+	if err != nil {
+		return nil, err
+	}
+	files := draft.New(dir)
+	config, err := loadConfig(files)
+	if err != nil {
+		return nil, err
+	}
+	if !hasOperatorTests(files) {
+		return nil, errors.New("this command needs the layout that wherry new writes, with its test/e2e/e2e_test.go: use kubebuilder create here")
+	}
+	return &Project{Files: files, Config: config}, nil
+}
+
+func findRoot(dir string) (string, error) {
+	dir, err := filepath.Abs(dir)
+	if err != nil {
+		return "", err
+	}
+	for ; dir != filepath.Dir(dir); dir = filepath.Dir(dir) {
+		if info, err := os.Stat(filepath.Join(dir, configFile)); err == nil && !info.IsDir() {
+			return dir, nil
+		}
+	}
+	return "", errors.New("there is no file PROJECT here or above: go to the folder of a project, or write one with wherry new")
+}
+
+func hasOperatorTests(files *draft.Draft) bool {
+	names, _ := files.List("test/e2e") // what cannot be read has no tests
+	return slices.ContainsFunc(names, func(name string) bool {
+		text, _ := files.Read(name)
+		return bytes.Contains(text, []byte("operatortest"))
+	})
+}
+
+// CheckModule returns an error if go.mod and PROJECT name different modules. New imports would then lead nowhere.
+func (p *Project) CheckModule() error {
+	text, _ := p.Files.Read("go.mod") // the module may begin in a folder above
+	if module := modfile.ModulePath(text); module != "" && module != p.Config.Module() {
+		return fmt.Errorf("go.mod names the module %s, but repo in the file PROJECT is %s: write \"repo: %[1]s\" there",
+			module, p.Config.Module())
+	}
+	return nil
+}
+
+// Stored returns the version of a kind that the API server stores and the project's code uses.
+func (p *Project) Stored(kind string) (resource.Resource, error) {
+	for _, r := range p.Config.Versions(kind) {
+		file, err := p.declaring(p.Values(r))
+		if err != nil {
+			return r, err
+		}
+		if file != nil && file.IsMarked(kind, StorageMarker) {
+			return r, nil
+		}
+	}
+	return p.Config.Hub(kind)
+}
+
+// TypesFile returns the file that declares a version of a kind. That is v.TypesFile(), unless the user has moved it.
+func (p *Project) TypesFile(v Values) (*gosource.File, error) {
+	file, err := p.declaring(v)
+	if err == nil && file == nil {
+		err = fmt.Errorf("%s lacks the type %s, although the file PROJECT lists it: declare it in %s", v.APIFolder(), v.Kind, v.TypesFile())
+	}
+	return file, err
+}
+
+func (p *Project) declaring(v Values) (*gosource.File, error) {
+	files, err := p.GoFolder(v.APIFolder())
+	for _, file := range files {
+		if slices.Contains(file.Declarations(), v.Kind) {
+			return file, nil
+		}
+	}
+	return nil, err
+}

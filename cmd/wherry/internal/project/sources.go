@@ -1,0 +1,142 @@
+// SPDX-FileCopyrightText: The Wherry Authors
+// SPDX-License-Identifier: Apache-2.0
+
+package project
+
+import (
+	"fmt"
+	"path"
+	"slices"
+	"strings"
+
+	"github.com/wherry-dev/wherry/cmd/wherry/internal/draft"
+	"github.com/wherry-dev/wherry/cmd/wherry/internal/gosource"
+	"github.com/wherry-dev/wherry/cmd/wherry/internal/yamlsource"
+)
+
+// KustomizationNames are the names that kustomize accepts for the file of a folder.
+var KustomizationNames = []string{"kustomization.yaml", "kustomization.yml", "Kustomization"}
+
+// AllFiles returns the files of the project's own module, without the folders of tools.
+func (p *Project) AllFiles() ([]string, error) {
+	return p.Files.Walk(".", func(folder string) bool {
+		ofTools := slices.Contains([]string{"bin", "dist", "vendor"}, folder) || path.Base(folder) == "node_modules"
+		return ofTools || ignoredByGo(folder) || p.Files.Has(folder+"/go.mod")
+	})
+}
+
+func ignoredByGo(name string) bool { return strings.ContainsAny(path.Base(name)[:1], "._") }
+
+// GoFiles returns the Go files of the project, without generated ones.
+func (p *Project) GoFiles() ([]*gosource.File, error) {
+	names, err := p.AllFiles()
+	if err != nil {
+		return nil, err
+	}
+	return p.parseGo(slices.DeleteFunc(names, func(name string) bool { return strings.Contains("/"+name, "/testdata/") }))
+}
+
+// GoFolder returns the Go files of a folder, without generated ones. A missing folder has none.
+func (p *Project) GoFolder(dir string) ([]*gosource.File, error) {
+	names, err := p.Files.List(dir)
+	if err != nil {
+		return nil, err
+	}
+	return p.parseGo(names)
+}
+
+func (p *Project) parseGo(names []string) (files []*gosource.File, err error) {
+	for _, name := range names {
+		if path.Ext(name) != ".go" || ignoredByGo(name) || strings.HasPrefix(path.Base(name), GeneratedPrefix) {
+			continue
+		}
+		file, err := p.ReadGo(name)
+		if err != nil {
+			return nil, err
+		}
+		files = append(files, file)
+	}
+	return files, nil
+}
+
+// ReadGo returns one Go file.
+func (p *Project) ReadGo(name string) (*gosource.File, error) {
+	text, err := p.Files.Read(name)
+	if err != nil {
+		return nil, err
+	}
+	return gosource.Parse(name, text)
+}
+
+// EditGo changes a Go file.
+func (p *Project) EditGo(name string, edit func(*gosource.File) error) error {
+	file, err := p.ReadGo(name)
+	if err != nil {
+		return err
+	}
+	err = edit(file)
+	if err != nil {
+		return err
+	}
+	p.Files.Write(name, file.Bytes())
+	return nil
+}
+
+// CreateGo writes a new Go file. It refuses one that declares a name that its package has already.
+func (p *Project) CreateGo(name string, file *gosource.File) error {
+	others, err := p.GoFolder(path.Dir(name))
+	if err != nil {
+		return err
+	}
+	err = p.Files.Create(name, file.Bytes())
+	if err != nil {
+		return err
+	}
+	for _, other := range others {
+		for _, declared := range file.Declarations() {
+			if other.Package() == file.Package() && slices.Contains(other.Declarations(), declared) {
+				return fmt.Errorf("%s declares %s already: choose another name", other.Name, declared)
+			}
+		}
+	}
+	return nil
+}
+
+// ReadYAML returns one YAML file.
+func (p *Project) ReadYAML(name string) (*yamlsource.File, error) { return readYAML(p.Files, name) }
+
+func readYAML(files *draft.Draft, name string) (*yamlsource.File, error) {
+	text, err := files.Read(name)
+	if err != nil {
+		return nil, err
+	}
+	return yamlsource.Parse(name, text)
+}
+
+// Kustomization returns the path of a folder's kustomization, and whether that exists.
+func (p *Project) Kustomization(dir string) (name string, exists bool) {
+	for _, name := range KustomizationNames {
+		if p.Files.Has(path.Join(dir, name)) {
+			return path.Join(dir, name), true
+		}
+	}
+	return path.Join(dir, KustomizationNames[0]), false
+}
+
+// EditKustomization changes the kustomization of a folder.
+func (p *Project) EditKustomization(dir string, edit func(yamlsource.Kustomization) error) error {
+	name, exists := p.Kustomization(dir)
+	if !exists {
+		return fmt.Errorf("%s is missing: write it, with the files of that folder as its resources, and repeat the command", name)
+	}
+	file, err := p.ReadYAML(name)
+	if err != nil {
+		return err
+	}
+	err = edit(yamlsource.Kustomization{File: file})
+	if err != nil {
+		return err
+	}
+	p.Files.Write(name, file.Bytes())
+	return nil
+}

@@ -1,0 +1,66 @@
+// SPDX-FileCopyrightText: The Wherry Authors
+// SPDX-License-Identifier: Apache-2.0
+
+package scaffold
+
+import (
+	"context"
+	"fmt"
+
+	"sigs.k8s.io/kubebuilder/v4/pkg/model/resource"
+
+	"github.com/wherry-dev/wherry/cmd/wherry/internal/change"
+	"github.com/wherry-dev/wherry/cmd/wherry/internal/project"
+	"github.com/wherry-dev/wherry/cmd/wherry/internal/yamlsource"
+)
+
+// AddWebhook adds defaulting and validation to a kind. The API server calls them for all of its versions.
+type AddWebhook struct{ Kind string }
+
+// Apply implements change.Verb.
+func (a AddWebhook) Apply(_ context.Context, p *project.Project) (result change.Result, err error) {
+	if _, isBuiltin := builtin(a.Kind); isBuiltin && len(p.Config.Versions(a.Kind)) == 0 {
+		return result, fmt.Errorf("%s is a kind of Kubernetes, and this command is for the project's own: "+
+			"docs/webhooks.md of Wherry shows how to write its webhook", a.Kind)
+	}
+	r, err := p.Stored(a.Kind)
+	if err != nil {
+		return result, err
+	}
+	if r.HasDefaultingWebhook() || r.HasValidationWebhook() {
+		return result, fmt.Errorf("%s has webhooks already: edit them in internal/webhook/%s", a.Kind, r.Version)
+	}
+	err = p.CheckModule()
+	if err != nil {
+		return result, err
+	}
+	advice, err := addWebhook(p, r, p.Values(r))
+	return change.Result{Advice: []string{advice}}, err
+}
+
+func addWebhook(p *project.Project, r resource.Resource, v project.Values) (advice string, err error) {
+	err = project.Render(p, v, "webhook")
+	if err != nil {
+		return "", err
+	}
+	advice, err = ServeWebhooks(p, v)
+	if err != nil {
+		return "", err
+	}
+	r.Webhooks = &resource.Webhooks{WebhookVersion: "v1", Defaulting: true, Validation: true}
+	return advice, p.Config.Record(r)
+}
+
+// ServeWebhooks gives the operator a Service, a port and a certificate, if the file PROJECT has no webhook yet.
+func ServeWebhooks(p *project.Project, v project.Values) (advice string, err error) {
+	if p.Config.HasWebhooks() {
+		return "", nil
+	}
+	err = project.Render(p, v, "webhook_manifests", "serving")
+	if _, hasOverlay := p.Kustomization(project.NamespacesConfig); err != nil || !hasOverlay {
+		return "", err
+	}
+	return needsCertManager, p.EditKustomization(project.NamespacesConfig, func(k yamlsource.Kustomization) error {
+		return k.Replace("../default", "../cert-manager")
+	})
+}

@@ -1,0 +1,103 @@
+// SPDX-FileCopyrightText: The Wherry Authors
+// SPDX-License-Identifier: Apache-2.0
+
+package versions
+
+import (
+	"fmt"
+	"path"
+	"slices"
+	"strings"
+
+	"github.com/wherry-dev/wherry/cmd/wherry/internal/gosource"
+	"github.com/wherry-dev/wherry/cmd/wherry/internal/project"
+)
+
+const webhookMarker = "webhook"
+
+// calls reports whether the marker of a webhook names this version of the kind.
+func calls(marker gosource.Marker, v project.Values) bool {
+	forKind := slices.ContainsFunc(marker.Values("resources"), func(name string) bool { return strings.HasPrefix(name+"/", v.Plural+"/") })
+	return forKind && slices.Contains(marker.Values("groups"), v.Group) && slices.Contains(marker.Values("versions"), v.Version)
+}
+
+// switchWebhookMarker changes the version of the kind's admission webhooks, and the paths and names that are made from it.
+func (m promotion) switchWebhookMarker(marker gosource.Marker, key, value string) string {
+	if !calls(marker, m.from) {
+		return value
+	}
+	// Any other path is in the Go code too.
+	prefix, usualPath := strings.CutSuffix(value, "-"+m.from.Version+"-"+m.from.Lower)
+	switch {
+	case key == "versions" && value == m.from.Version:
+		return m.to.Version
+	case key == "path" && usualPath:
+		return prefix + "-" + m.to.Version + "-" + m.to.Lower
+	case key == "name":
+		return strings.Replace(value, "-"+m.from.Version+".", "-"+m.to.Version+".", 1)
+	}
+	return value
+}
+
+// moveWebhooks moves the kind's admission webhooks to the folder of the new version. They stay where they are if they share code
+// with other files there: they work in any folder.
+func (m promotion) moveWebhooks() (advice string, err error) {
+	files, err := m.p.GoFolder(m.from.WebhookFolder())
+	if err != nil || m.keepWebhooks {
+		return "", err
+	}
+	if slices.ContainsFunc(gosource.Uses(files), func(u gosource.Use) bool { return m.isOfKind(u.File) != m.isOfKind(u.DeclaredIn) }) {
+		return fmt.Sprintf("The webhooks use %s, but stay in %s: they share code with other files there.",
+			m.to.Version, m.from.WebhookFolder()), nil
+	}
+	var moved []string
+	for _, file := range files {
+		if !m.isOfKind(file.Name) {
+			continue
+		}
+		moved = append(moved, file.Declarations()...)
+		err := m.moveWebhookFile(file)
+		if err != nil {
+			return "", err
+		}
+	}
+	return "", m.followWebhooks(moved)
+}
+
+func (m promotion) moveWebhookFile(file *gosource.File) error {
+	name := path.Join(m.to.WebhookFolder(), path.Base(file.Name))
+	pkg := m.to.Version
+	if strings.HasSuffix(file.Package(), "_test") {
+		pkg += "_test"
+	}
+	m.p.Files.Remove(file.Name)
+	m.p.Files.SaveLike(name, file.Name)
+	return inOrder(
+		func() error { return file.SetPackage(pkg) },
+		func() error {
+			return file.ReplaceInComments("Package "+m.from.Version+" ", "Package "+m.to.Version+" ")
+		},
+		func() error {
+			return file.ReplaceInComments(" of "+m.from.APIFolder()+".", " of "+m.to.APIFolder()+".")
+		},
+		func() error { return m.p.CreateGo(name, file) },
+	)
+}
+
+// followWebhooks has all code take the moved names from the folder of the new version.
+func (m promotion) followWebhooks(moved []string) error {
+	files, err := m.p.GoFiles()
+	if err != nil {
+		return err
+	}
+	for _, file := range files {
+		move := gosource.Move{From: m.from.WebhookPackage(), To: m.to.WebhookPackage()}
+		move.As = file.ChooseImportName(move.To, "webhook"+m.to.Version)
+		err := file.Redirect(move, moved)
+		if err != nil {
+			return err
+		}
+		m.p.Files.Write(file.Name, file.Bytes())
+	}
+	return nil
+}

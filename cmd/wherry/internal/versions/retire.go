@@ -1,0 +1,209 @@
+// SPDX-FileCopyrightText: The Wherry Authors
+// SPDX-License-Identifier: Apache-2.0
+
+package versions
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"path"
+	"slices"
+	"strings"
+
+	"golang.org/x/tools/txtar"
+	"sigs.k8s.io/kubebuilder/v4/pkg/model/resource"
+
+	"github.com/wherry-dev/wherry/cmd/wherry/internal/change"
+	"github.com/wherry-dev/wherry/cmd/wherry/internal/gosource"
+	"github.com/wherry-dev/wherry/cmd/wherry/internal/project"
+)
+
+// Retire removes a version of a kind. It refuses the stored version, and one that is still used. It leaves a copy of what it removes in
+// the folder bin.
+//
+// The CRD keeps its conversion webhook even if one version is left. The operator owns the field caBundle in it, so the API server would
+// refuse a manifest without the rest.
+type Retire struct{ Kind, Version string }
+
+// Apply implements change.Verb.
+func (v Retire) Apply(_ context.Context, p *project.Project) (result change.Result, err error) {
+	stored, err := p.Stored(v.Kind)
+	err = cmp.Or(err, p.CheckModule())
+	if err != nil {
+		return result, err
+	}
+	old, err := p.Config.Version(v.Kind, v.Version)
+	if err != nil {
+		return result, err
+	}
+	if v.Version == stored.Version {
+		return result, fmt.Errorf("%s is the stored version of %s: make another one the stored version first, with wherry promote",
+			v.Version, v.Kind)
+	}
+	r := &retirement{p: p, old: p.Values(old), stored: p.Values(stored), wasHub: old.HasConversionWebhook()}
+	err = inOrder(r.findFiles, r.checkUnused, r.removeFiles, r.moveHub, r.removeCopyFields, r.removePackage)
+	if err != nil {
+		return result, err
+	}
+	result.Advice = append(r.advice, "This operator cannot read objects that are stored as "+v.Version+".",
+		fmt.Sprintf("So in each cluster, deploy a release that stores %s and run wherry migrate-storage %s before you deploy this one.",
+			stored.Version, v.Kind))
+	result.Next = "make test, deploy, and once more, for what clients have written in " + v.Version + " meanwhile: " +
+		"wherry migrate-storage " + v.Kind
+	return result, p.Config.Edit(func(all []resource.Resource) []resource.Resource { return withoutEntry(all, old, stored.GVK) })
+}
+
+// A retirement removes one version of a kind.
+type retirement struct {
+	p           *project.Project
+	old, stored project.Values
+	wasHub      bool
+
+	own    []string // the files that go with the version
+	advice []string
+}
+
+// findFiles fills own. If the version is the hub, the stored one takes over, and loses its conversion.
+func (r *retirement) findFiles() error {
+	types, err := r.p.TypesFile(r.old)
+	if err != nil {
+		return err
+	}
+	for _, other := range r.p.Config.Own() {
+		if other.Version == r.old.Version && other.Kind != r.old.Kind && slices.Contains(types.Declarations(), other.Kind) {
+			return fmt.Errorf("%s declares the kind %s too: move that to a file of its own first", types.Name, other.Kind)
+		}
+	}
+	names := []string{types.Name, r.old.ConversionFile(), r.old.ConversionTest(), r.old.SampleFile()}
+	if r.wasHub {
+		names = append(names, r.stored.ConversionFile())
+	}
+	r.own = slices.DeleteFunc(names, func(name string) bool { return !r.p.Files.Has(name) })
+	return nil
+}
+
+// checkUnused returns an error that names the places that need the version.
+func (r *retirement) checkUnused() error {
+	places, err := search{r.p, r.old, r.own}.uses()
+	if err != nil {
+		return err
+	}
+	title := fmt.Sprintf("%s %s is still used; change or remove these places first:", r.old.Kind, r.old.Version)
+	inConversion := func(place string) bool { return strings.Contains(place, "/"+path.Base(r.old.ConversionFile())+":") }
+	if r.wasHub && slices.ContainsFunc(places, inConversion) {
+		title = fmt.Sprintf("%s takes over from %s as the hub, so the other versions must convert to and from it, or be retired first.\n%s",
+			r.stored.Version, r.old.Version, title)
+	}
+	return change.Refusal(title, places)
+}
+
+// removeFiles removes the version's own files, and keeps a copy: they may have work that is in no commit.
+func (r *retirement) removeFiles() error {
+	err := retireSample(r.p, r.old, r.stored)
+	if err != nil {
+		return err
+	}
+	handWritten := func(name string, v project.Values, template string) bool {
+		return project.HandWritten(r.p, name, v, template)
+	}
+	edited := map[string]bool{
+		r.old.ConversionFile():    handWritten(r.old.ConversionFile(), r.old, "spoke") && handWritten(r.old.ConversionFile(), r.old, "hub"),
+		r.old.ConversionTest():    handWritten(r.old.ConversionTest(), r.old, "spoke_test"),
+		r.stored.ConversionFile(): handWritten(r.stored.ConversionFile(), r.stored, "spoke"),
+	}
+	var copies txtar.Archive
+	for _, name := range r.own {
+		text, err := r.p.Files.Read(name)
+		if err != nil {
+			return err
+		}
+		copies.Files = append(copies.Files, txtar.File{Name: name, Data: text})
+		r.p.Files.Remove(name)
+	}
+	archive := "bin/retired-" + r.old.Lower + "-" + r.old.Version + ".txt"
+	r.p.Files.Write(archive, txtar.Format(&copies))
+	ofUser := slices.DeleteFunc(slices.Clone(r.own), func(name string) bool { return !edited[name] })
+	r.advice = append(r.advice, change.Listing("Your own code in these files was removed:", ofUser),
+		archive+" has a copy of the types, the conversion, the test and the sample.")
+	return nil
+}
+
+// moveHub makes the stored version the hub, if the retired one was.
+func (r *retirement) moveHub() error {
+	if !r.wasHub {
+		return nil
+	}
+	for _, other := range r.p.Config.Versions(r.old.Kind) {
+		name := r.p.Values(other).ConversionFile()
+		if !r.p.Files.Has(name) { // such as those of the old and the new hub
+			continue
+		}
+		r.advice = append(r.advice, fmt.Sprintf("%s is the hub now: check that %s fits its fields.", r.stored.Version, name))
+		err := r.p.EditGo(name, func(file *gosource.File) error {
+			return file.ReplaceInComments("is a *"+r.old.Version+"."+r.old.Kind, "is a *"+r.stored.Version+"."+r.old.Kind)
+		})
+		if err != nil {
+			return err
+		}
+	}
+	return project.Render(r.p, r.stored, "hub")
+}
+
+// removeCopyFields removes what the conversions of a package share, if none is left that uses it.
+func (r *retirement) removeCopyFields() error {
+	for _, v := range []project.Values{r.old, r.stored} {
+		files, err := r.p.GoFolder(v.APIFolder())
+		if err != nil {
+			return err
+		}
+		used := slices.ContainsFunc(gosource.Uses(files), func(u gosource.Use) bool { return u.DeclaredIn == v.CopyFieldsFile() })
+		if !used && !project.HandWritten(r.p, v.CopyFieldsFile(), v, "copyfields") {
+			r.p.Files.Remove(v.CopyFieldsFile())
+		}
+	}
+	return nil
+}
+
+// removePackage removes the version's package, and the statements that add it to a scheme, if nothing else is in it.
+func (r *retirement) removePackage() error {
+	// make generate writes this again, but would leave it as it is if no type is left.
+	r.p.Files.Remove(r.old.APIFolder() + "/" + project.GeneratedPrefix + ".deepcopy.go")
+	files, err := r.p.GoFiles()
+	if err != nil {
+		return err
+	}
+	if rest := r.restOfPackage(files); len(rest) > 0 {
+		r.advice = append(r.advice, fmt.Sprintf("%s stays, because it has %s.", r.old.APIFolder(), strings.Join(rest, ", ")))
+		return nil
+	}
+	var places []string
+	for _, file := range files {
+		err := file.RemoveCalls(r.old.APIPackage(), addToScheme)
+		if err != nil {
+			return err
+		}
+		r.p.Files.Write(file.Name, file.Bytes())
+	}
+	r.p.Files.Remove(r.old.GroupFile())
+	for _, file := range files {
+		for _, ref := range file.References(r.old.APIPackage()) {
+			places = append(places, place(file.Name, ref.Line, ref.Name))
+		}
+	}
+	return change.Refusal("the package "+r.old.APIFolder()+" is still used; change or remove these places first:", places)
+}
+
+// restOfPackage returns what the version's package has besides the usual declarations of groupversion_info.go.
+func (r *retirement) restOfPackage(files []*gosource.File) (rest []string) {
+	for _, file := range files {
+		if path.Dir(file.Name) == r.old.APIFolder() && file.Name != r.old.GroupFile() {
+			rest = append(rest, path.Base(file.Name))
+		}
+	}
+	usual := []string{"SchemeGroupVersion", "GroupVersion", "SchemeBuilder", addToScheme} // in the templates of Wherry and kubebuilder
+	if slices.ContainsFunc(named(files, r.old.GroupFile()).Declarations(), func(name string) bool { return !slices.Contains(usual, name) }) {
+		rest = append(rest, "your declarations in "+path.Base(r.old.GroupFile()))
+	}
+	return rest
+}

@@ -1,0 +1,178 @@
+// SPDX-FileCopyrightText: The Wherry Authors
+// SPDX-License-Identifier: Apache-2.0
+
+package versions
+
+import (
+	"fmt"
+	"path"
+	"slices"
+	"strings"
+	"unicode"
+
+	"github.com/wherry-dev/wherry/cmd/wherry/internal/gosource"
+	"github.com/wherry-dev/wherry/cmd/wherry/internal/project"
+	"github.com/wherry-dev/wherry/cmd/wherry/internal/yamlsource"
+)
+
+// A search finds the places that need a version of a kind, also those that no compiler finds.
+type search struct {
+	p   *project.Project
+	v   project.Values
+	own []string // the version's own files, which do not count
+}
+
+func place(file string, line int, what string) string {
+	return fmt.Sprintf("%s:%d: %s", file, line, what)
+}
+
+func (s search) uses() (places []string, err error) {
+	files, err := s.p.GoFiles()
+	if err != nil {
+		return nil, err
+	}
+	places = s.declaredNames(files)
+	for _, file := range files {
+		if !slices.Contains(s.own, file.Name) && file.Name != s.v.GroupFile() {
+			places = append(places, s.inGoText(file)...)
+		}
+	}
+	names, err := s.p.AllFiles()
+	if err != nil {
+		return nil, err
+	}
+	for _, name := range slices.DeleteFunc(names, func(name string) bool { return !s.isManifest(name) }) {
+		text, err := s.p.Files.Read(name)
+		if err != nil {
+			return nil, err
+		}
+		places = append(places, s.inManifest(name, text)...)
+	}
+	return places, nil
+}
+
+// declaredNames returns the places in other files that name what the version's own files declare.
+func (s search) declaredNames(files []*gosource.File) (places []string) {
+	for _, name := range s.own {
+		declaring := named(files, name)
+		if declaring == nil {
+			continue
+		}
+		folder := slices.DeleteFunc(slices.Clone(files), func(file *gosource.File) bool { return path.Dir(file.Name) != path.Dir(name) })
+		for _, u := range gosource.Uses(folder) {
+			if u.DeclaredIn == name && !slices.Contains(s.own, u.File) {
+				places = append(places, u.String())
+			}
+		}
+		for _, file := range files {
+			for _, ref := range file.References(s.v.Module + "/" + path.Dir(name)) {
+				if slices.Contains(declaring.Declarations(), ref.Name) && !slices.Contains(s.own, file.Name) {
+					places = append(places, place(file.Name, ref.Line, ref.Name))
+				}
+			}
+		}
+	}
+	return places
+}
+
+// inGoText returns the markers and the string literals that name the version.
+func (s search) inGoText(file *gosource.File) (places []string) {
+	for _, marker := range file.Markers(webhookMarker) {
+		if calls(marker, s.v) {
+			places = append(places, place(file.Name, marker.Line, "the marker of a webhook"))
+		}
+	}
+	texts := file.Texts()
+	var inFile []string
+	for _, text := range texts {
+		inFile = append(inFile, text.Value)
+	}
+	for _, text := range texts {
+		// The version alone is a common word, as in the apiVersion of a Secret.
+		isVersion := strings.Trim(text.Value, "/") == s.v.Version && (slices.Contains(text.Beside, s.v.Group) || namesKind(text.Beside, s.v))
+		switch {
+		case strings.Contains(text.Value, s.v.Sample):
+			places = append(places, place(file.Name, text.Line, s.v.Sample))
+		case (isVersion || s.hasAPIVersion(text.Value)) && s.isOfThisKind(text.Beside, inFile):
+			places = append(places, place(file.Name, text.Line, "a string with "+s.v.Version))
+		}
+	}
+	return places
+}
+
+// isOfThisKind reports whether the version, where it stands among these texts, may be that of the kind. Other kinds may keep it.
+func (s search) isOfThisKind(beside, inFile []string) bool {
+	if namesKind(beside, s.v) {
+		return true
+	}
+	shared := false
+	for _, r := range s.p.Config.Own() {
+		if r.Version != s.v.Version || r.Kind == s.v.Kind {
+			continue
+		}
+		if namesKind(beside, s.p.Values(r)) {
+			return false
+		}
+		shared = true
+	}
+	return !shared || namesKind(inFile, s.v)
+}
+
+// namesKind reports whether one of the texts has the kind or its plural as a word.
+func namesKind(texts []string, v project.Values) bool {
+	return slices.ContainsFunc(texts, func(text string) bool {
+		return hasWord(text, v.Kind) || hasWord(text, v.Kind+"List") || hasWord(text, v.Plural)
+	})
+}
+
+// hasAPIVersion reports whether a text has the version with its group, as in an object or as kubectl takes it after a resource.
+func (s search) hasAPIVersion(text string) bool {
+	return hasWord(text, s.v.APIVersion()) || hasWord(text, s.v.Version+"."+s.v.Group)
+}
+
+// hasWord reports whether a text has a part that no letter or digit touches.
+func hasWord(text, word string) bool {
+	isLetter := func(b byte) bool { return unicode.IsLetter(rune(b)) || unicode.IsDigit(rune(b)) }
+	text = " " + text + " "
+	for at := 1; at+len(word) < len(text); at++ {
+		if strings.HasPrefix(text[at:], word) && !isLetter(text[at-1]) && !isLetter(text[at+len(word)]) {
+			return true
+		}
+	}
+	return false
+}
+
+func (s search) isManifest(name string) bool {
+	listOfSamples, _ := s.p.Kustomization(project.Samples)
+	isGenerated := slices.ContainsFunc(project.Generated, func(pattern string) bool {
+		matches, _ := path.Match(pattern, name) // fails only for a bad pattern
+		return matches
+	})
+	isYAML := slices.Contains([]string{".yaml", ".yml", ".json"}, path.Ext(name)) ||
+		slices.Contains(project.KustomizationNames, path.Base(name))
+	return isYAML && !isGenerated && name != listOfSamples && !slices.Contains(s.own, name)
+}
+
+// inManifest returns the objects of the version, the references to such objects, and the places that name its sample.
+func (s search) inManifest(name string, text []byte) (places []string) {
+	file, err := yamlsource.Parse(name, text)
+	if err != nil { // such as a template of Helm
+		for i, line := range strings.Split(string(text), "\n") {
+			if s.hasAPIVersion(line) && namesKind([]string{string(text)}, s.v) {
+				places = append(places, place(name, i+1, s.v.APIVersion()))
+			}
+		}
+		return places
+	}
+	for _, r := range file.References() {
+		if r.APIVersion == s.v.APIVersion() && (r.Kind == s.v.Kind || r.Kind == s.v.Kind+"List") {
+			places = append(places, place(name, r.Line, "an object, or a reference to one"))
+		}
+	}
+	for line, value := range file.Texts() {
+		if strings.Contains(value, s.v.Sample) {
+			places = append(places, place(name, line, s.v.Sample))
+		}
+	}
+	return places
+}
