@@ -54,7 +54,7 @@ func Run(ctx context.Context, out io.Writer, to origin.Origin, dir string) error
 		return fmt.Errorf("migrated, but not compiled: %w", context.Cause(ctx))
 	}
 	if complaints == "" {
-		p.say("It builds.")
+		p.say("It builds.%s", code.onTests())
 		p.list(slices.Concat(p.todo, code.findings))
 		return nil
 	}

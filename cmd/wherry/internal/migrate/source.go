@@ -42,6 +42,7 @@ func (in *inspection) source(name string, text []byte) {
 		return
 	}
 	for _, i := range file.Imports {
+		in.usesEnvtest = in.usesEnvtest || strings.Trim(i.Path.Value, "\"`") == origin.ControllerRuntime+"/pkg/envtest"
 		switch p := strings.Trim(i.Path.Value, "\"`"); {
 		case strings.HasPrefix(p+"/", origin.Root+"/"):
 			in.importsWherry = f.place(i)

@@ -210,7 +210,11 @@ func (u *upgrade) report(ctx context.Context) {
 		}
 	}
 	if dir, err := u.to.Dir(ctx, "."); err == nil { // it was downloaded
-		u.say("The changelog is %s.", filepath.Join(dir, "CHANGELOG.md"))
+		changelog := filepath.Join(dir, "CHANGELOG.md")
+		u.say("The changelog is %s.", changelog)
+		if start := whereToRead(ctx, changelog, u.from, u.to); start != "" {
+			u.say("%s", start)
+		}
 	}
 }
 

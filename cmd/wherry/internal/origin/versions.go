@@ -4,11 +4,13 @@
 package origin
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"fmt"
 	"os"
 	"path/filepath"
+	"strings"
 	"time"
 
 	"golang.org/x/mod/modfile"
@@ -116,4 +118,27 @@ func (o Origin) committed(ctx context.Context) (time.Time, error) {
 		return time.Time{}, err
 	}
 	return time.Parse(time.RFC3339, when)
+}
+
+// Includes reports whether o is known to be a release or to come after it. The release has a version, a commit, or both.
+func (o Origin) Includes(ctx context.Context, version, commit string) bool {
+	release := cmp.Or(commit, version)
+	switch {
+	case release == "" || !o.hasAge():
+		return false
+	case o.IsRelease() && version != "":
+		return semver.Compare(o.Version, version) >= 0
+	case o.Checkout != "":
+		_, err := tool.Run(ctx, o.Checkout, "git", "merge-base", "--is-ancestor", "--", release, "HEAD")
+		return err == nil
+	}
+	own, err := o.committed(ctx)
+	if err != nil {
+		return false
+	}
+	if revision, _ := module.PseudoVersionRev(o.Version); strings.HasPrefix(revision, release) { // a release has no revision
+		return true
+	}
+	_, released, err := lookUp(ctx, release)
+	return err == nil && !own.Before(released)
 }

@@ -1,0 +1,48 @@
+// SPDX-FileCopyrightText: The Wherry Authors
+// SPDX-License-Identifier: Apache-2.0
+
+package migrate
+
+import (
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/wherry-dev/wherry/cmd/wherry/internal/origin"
+	"github.com/wherry-dev/wherry/cmd/wherry/internal/tool"
+)
+
+func TestWhereToRead(t *testing.T) {
+	publishWherry(t)
+	clone := workingTree(t, "clone", "2026-02-15")
+	head, err := tool.Run(t.Context(), clone.Checkout, "git", "rev-parse", "--short", "HEAD")
+	must(t, err)
+	text := "# Changelog\n## Unreleased\n## 0.2.0\n### Added\n## Second update (" + head + ")\n## First update (abcdef1)\n## 0.1.0 (1234567)\n"
+	changelog := filepath.Join(write(t, t.TempDir(), files{"CHANGELOG.md": text}), "CHANGELOG.md")
+	for _, c := range []struct {
+		from, to origin.Origin
+		want     string
+	}{
+		{latestRelease, headOfMain, `Start reading at "Unreleased" in line 2.`},
+		{firstRelease, latestRelease, `Start reading at "First update (abcdef1)" in line 6.`},
+		{clone, latestRelease, `Start reading at "0.2.0" in line 3.`},
+		{origin.Origin{Version: "v0.0.0-20200101000000-abcdef123456"}, latestRelease, `Start reading at "Second update`},
+		{clone, clone, "Read it from the top"},
+		{origin.Origin{}, latestRelease, "Read it from the top"},
+		{latestRelease, latestRelease, ""},
+	} {
+		if got := whereToRead(t.Context(), changelog, c.from, c.to); !strings.HasPrefix(got, c.want) || c.want == "" && got != "" {
+			t.Errorf("from %s to %s: got %q, want %q", c.from, c.to, got, c.want)
+		}
+	}
+}
+
+func TestMigrateNamesTheControllersOfEnvtest(t *testing.T) {
+	for text, want := range map[string]bool{`import _ "sigs.k8s.io/controller-runtime/pkg/envtest"`: true, "": false} {
+		in, err := inspect(write(t, t.TempDir(), files{"x_test.go": "package x\n" + text}), false)
+		must(t, err)
+		if got := strings.Contains(in.onTests(), "WHERRY_WITHOUT_CONTROLLERS=all"); got != want {
+			t.Errorf("with %q: %q", text, in.onTests())
+		}
+	}
+}
