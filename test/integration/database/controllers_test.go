@@ -6,6 +6,7 @@ package database_test
 import (
 	"slices"
 
+	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/apimachinery/pkg/types"
@@ -25,9 +26,8 @@ func (w *world) playControllers() {
 		owners[all[i].GetUID()] = &all[i]
 	}
 	for _, obj := range all {
-		if obj.GetKind() == "PersistentVolumeClaim" {
-			bound := client.RawPatch(types.MergePatchType, []byte(`{"status":{"phase":"Bound"}}`))
-			harness.Must(w, live.Status().Patch(w.Context(), obj.DeepCopy(), bound))
+		if obj.GetName() == backupName {
+			w.bind()
 		}
 		for _, ref := range obj.GetOwnerReferences() {
 			w.collect(obj.DeepCopy(), owners[ref.UID])
@@ -43,6 +43,15 @@ func (w *world) playControllers() {
 			harness.Must(w, client.IgnoreNotFound(live.Patch(w.Context(), done, client.MergeFrom(&obj))))
 		}
 	}
+}
+
+// bind gives the claim for backups the size that it asks for.
+func (w *world) bind() {
+	claim := w.claim(backupName)
+	read(w.T, claim)
+	claim.Status.Phase = corev1.ClaimBound
+	claim.Status.Capacity = claim.Spec.Resources.Requests
+	harness.Must(w, live.Status().Update(w.Context(), claim))
 }
 
 // collect deletes or orphans a dependent if its owner, which is nil if it is gone, asks for that.

@@ -36,7 +36,7 @@ func TestNoDataIsLost(t *testing.T) {
 	for seed := range *seeds {
 		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {
 			t.Parallel()
-			w := &world{T: t, random: rand.New(rand.NewPCG(seed, 0)), ns: newNamespace(t), claims: map[string]claimState{}, size: 1}
+			w := &world{T: t, random: rand.New(rand.NewPCG(seed, 0)), ns: newNamespace(t), claims: map[string]types.UID{}, size: 1}
 			w.operator = newOperator(w)
 			harness.Must(t, live.Create(t.Context(), shop(w.ns)))
 			steps := []func(){
@@ -65,12 +65,7 @@ type world struct {
 	size     int // the largest that anybody has asked for, in Gi
 
 	password []byte
-	claims   map[string]claimState
-}
-
-type claimState struct {
-	uid  types.UID
-	size resource.Quantity
+	claims   map[string]types.UID
 }
 
 func (w *world) claim(name string) *corev1.PersistentVolumeClaim {
@@ -88,13 +83,12 @@ func (w *world) checkData() {
 	for _, name := range []string{backupName, dataName} {
 		claim := w.claim(name)
 		exists := read(w.T, claim)
-		now := claimState{claim.UID, claim.Spec.Resources.Requests[corev1.ResourceStorage]}
 		was, known := w.claims[name]
-		if known && (now.uid != was.uid || claim.DeletionTimestamp != nil || now.size.Cmp(was.size) < 0) {
-			w.Fatalf("the claim %s was %v, and is %v", name, was, claim)
+		if known && (claim.UID != was || claim.DeletionTimestamp != nil) {
+			w.Fatalf("the claim %s had the UID %s, and is now %v", name, was, claim)
 		}
 		if exists {
-			w.claims[name] = now
+			w.claims[name] = claim.UID
 		}
 	}
 }

@@ -50,9 +50,8 @@ func (w *world) restore() {
 			restored.SetAnnotations(obj.GetAnnotations())
 		}
 		harness.Must(w, client.IgnoreAlreadyExists(live.Create(w.Context(), restored)))
-		if state, known := w.claims[obj.GetName()]; known {
-			state.uid = restored.GetUID()
-			w.claims[obj.GetName()] = state
+		if _, known := w.claims[obj.GetName()]; known {
+			w.claims[obj.GetName()] = restored.GetUID()
 		}
 	}
 }
