@@ -24,6 +24,7 @@ func TestScaffoldIsGenerated(t *testing.T) {
 	if testing.Short() {
 		t.Skip("compiling the generator takes half a minute")
 	}
+	t.Parallel()
 	repo := clone(t)
 	shell(t, filepath.Join(repo, "examples", "operator"), "make -s generate")
 	changed, err := git(t.Context(), repo, "status", "--porcelain")

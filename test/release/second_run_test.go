@@ -79,6 +79,7 @@ func TestSecondRunPasses(t *testing.T) {
 	if testing.Short() {
 		t.Skip("building a project and testing it twice takes a minute")
 	}
+	t.Parallel()
 	dir := grownProject(t)
 	first, err := makeTest(t, dir)
 	t.Log(first)

@@ -94,7 +94,7 @@ func TestCIRunsAllSteps(t *testing.T) {
 // TestShortModeLeavesOutLittle checks that a package is missing from make test only by choice.
 func TestShortModeLeavesOutLittle(t *testing.T) {
 	leftOut := []string{"test/apiserver/program", "test/bench", "test/bench/admission", "test/bench/failures", "test/bench/manager",
-		"test/bench/stock", "test/bench/programs/operator", "examples/tracing", "test/apiparity/released"}
+		"test/bench/readiness", "test/bench/stock", "test/bench/programs/operator", "examples/tracing", "test/apiparity/released"}
 	short := runsOf(t, shortMode)
 	for _, folder := range foldersWithTests(t) {
 		if runs, listed := short[folder] > 0, slices.Contains(leftOut, folder); runs == listed {
