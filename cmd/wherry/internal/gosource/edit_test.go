@@ -37,6 +37,7 @@ func TestASnippetGetsTheNamesOfTheProgram(t *testing.T) {
 		"func f() error {\n\tm := build()\n\tMARK\n\tm.AddHealthzCheck()\n}\n":    "Setup(m)",
 		"func f() error {\n\tmgr := build()\n\tMARK\n}\n":                         "Setup(mgr)",
 		"func f(mgr Manager) error {\n\t{\n\t\tm := newManager()\n\t}\n\tMARK\n}": "Setup(mgr)",
+		"func f(mgr, b int) error {\n\tWithManager(b)\n\tMARK\n}\n":               "Setup(mgr)",
 		"import own \"a.io/m/api\"\n\nfunc f(mgr Manager) error {\n\tMARK\n}\n":   "own.Setup(mgr)",
 		"import \"b.io/api\"\n\nfunc f(mgr Manager) error {\n\tMARK\n}\n":         "import otherapi \"a.io/m/api\"\nimport \"b.io/api\"",
 		"func f(mgr Manager, api int) error {\n\tMARK\n}\n":                       "otherapi.Setup(mgr)",
@@ -45,10 +46,11 @@ func TestASnippetGetsTheNamesOfTheProgram(t *testing.T) {
 
 		"import \"a.io/m/api\"\nfunc f(m Manager) error {\nif err := api.Setup(\nm,\n); err != nil { return err }\nMARK\n}\n": "}\n// +kube",
 
-		"func g(m Manager) {}\n\nfunc f() error {\n\tMARK\n}\n":  "error: a.go:6: no variable there is known to be the manager",
-		"func f() error {\n\tMARK\n\tm := newManager()\n}\n":     "error: a.go:4: no variable",
-		"func main() {\n\tm := newManager()\n\tMARK\n}\n":        "error: a.go:5: the function must return only an error",
-		"func f(mgr Manager) error {\n\t_ = `\n\tMARK\n\t`\n}\n": "error: a.go lacks the line",
+		"func g(m Manager) {}\n\nfunc f() error {\n\tMARK\n}\n":                     "error: a.go:6: it is not clear which variable there is the manager",
+		"func f() error {\n\tMARK\n\tm := newManager()\n}\n":                        "error: a.go:4: it is not clear",
+		"func f(a, b int) error {\n\tWithManager(a)\n\tWithManager(b)\n\tMARK\n}\n": "error: a.go:6: it is not clear",
+		"func main() {\n\tm := newManager()\n\tMARK\n}\n":                           "error: a.go:5: the function must return only an error",
+		"func f(mgr Manager) error {\n\t_ = `\n\tMARK\n\t`\n}\n":                    "error: a.go lacks the line",
 	} {
 		before = strings.Replace(before, "MARK", "// +kubebuilder:scaffold:builder", 1)
 		check(t, before, want, func(f *File) error { return snippet.InsertAtMarker(f, "builder") })

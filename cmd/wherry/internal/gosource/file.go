@@ -12,6 +12,7 @@ import (
 	"cmp"
 	"fmt"
 	"go/ast"
+	"go/build/constraint"
 	"go/format"
 	"go/parser"
 	"go/scanner"
@@ -145,6 +146,19 @@ func (f *File) Package() string { return f.syntax.Name.Name }
 // SetPackage changes the name in the package clause.
 func (f *File) SetPackage(name string) error { return f.apply(f.replacing(f.syntax.Name, name)) }
 
+// Constraint returns the file's //go:build line, or "".
+func (f *File) Constraint() string {
+	for _, comment := range f.comments() {
+		if comment.Pos() < f.syntax.Package && constraint.IsGoBuild(comment.Text) {
+			return comment.Text
+		}
+	}
+	return ""
+}
+
+// SetConstraint gives a file without a //go:build line this one.
+func (f *File) SetConstraint(line string) error { return f.apply(edit{0, 0, line + "\n\n"}) }
+
 // Declarations returns the names that the file declares for its package. A nil file has none.
 func (f *File) Declarations() []string {
 	if f == nil {
@@ -206,8 +220,12 @@ func (f *File) ReplaceInTexts(old, with string) error {
 	return f.apply(edits...)
 }
 
-// SameCode reports whether two texts are the same Go code. Comments and layout do not count.
-func SameCode(a, b []byte) bool { return slices.Equal(words(string(a)), words(string(b))) }
+// SameCode reports whether two files have the same code. Comments, layout and the package clause do not count.
+func SameCode(a, b []byte) bool {
+	const clause = 2 // words
+	x, y := words(string(a)), words(string(b))
+	return len(x) >= clause && len(y) >= clause && slices.Equal(x[clause:], y[clause:])
+}
 
 // words returns the tokens of Go code, without those that depend on where its lines break.
 func words(code string) (all []string) {

@@ -36,7 +36,7 @@ type role struct {
 var roles = map[string]role{
 	"mgr": {
 		what: "the manager", passedTo: []string{"WithManager", "ManagedBy"}, comesFrom: []string{"NewManager", "newManager"},
-		methods: []string{"GetClient", "GetWebhookServer", "AddHealthzCheck", "AddReadyzCheck"}, declaredAs: "Manager",
+		methods: []string{"GetWebhookServer", "AddHealthzCheck", "AddReadyzCheck"}, declaredAs: "Manager",
 	},
 	"scheme":  {what: "the scheme", passedTo: []string{"AddToScheme"}, comesFrom: []string{"NewScheme"}, declaredAs: "Scheme"},
 	"flags":   {what: "the set of flags", passedTo: []string{"BindFlags"}, comesFrom: []string{"NewFlagSet"}},
@@ -82,7 +82,7 @@ func (s Snippet) insert(f *File, at ast.Node) error {
 		} else if r, hasRole := roles[name]; hasRole {
 			name = r.find(f, function, at.Pos(), name)
 			if name == "" {
-				return s.refusal("%s: no variable there is known to be %s; name it %s, as in this code", place, r.what, t.text)
+				return s.refusal("%s: it is not clear which variable there is %s; name it %s, as in this code", place, r.what, t.text)
 			}
 		}
 		code = code[:t.offset] + name + code[t.offset+len(t.text):]
@@ -162,8 +162,8 @@ func returnsOnlyError(function ast.Node) bool {
 	return results.NumFields() == 1 && lastName(results.List[0].Type) == "error"
 }
 
-// find returns the expression that has the role at a place, or "". Of several, it takes the last before the place. Without any, it
-// takes the variable of the usual name, if there is one.
+// find returns the expression that has the role at a place. A variable of the usual name wins. Otherwise the function, or else the file,
+// must show exactly one: a guess could compile, and still be wrong. It returns "" if there is none.
 func (r role) find(f *File, function ast.Node, pos token.Pos, usual string) string {
 	visible := func(name string) types.Object {
 		_, object := f.scope.Innermost(pos).LookupParent(name, pos)
@@ -172,21 +172,26 @@ func (r role) find(f *File, function ast.Node, pos token.Pos, usual string) stri
 	if function == nil {
 		return ""
 	}
+	if _, isVariable := visible(usual).(*types.Var); isVariable {
+		return usual
+	}
 	for _, within := range []ast.Node{function, f.syntax} {
-		found := ""
+		found := map[string]bool{}
 		for node := range ast.Preorder(within) {
 			candidate := r.candidate(node)
 			// A variable of another file is unknown in both places.
-			if root := rootOf(candidate); root != nil && f.info.ObjectOf(root) == visible(root.Name) && (found == "" || node.Pos() < pos) {
-				found = types.ExprString(candidate)
+			if root := rootOf(candidate); root != nil && f.info.ObjectOf(root) == visible(root.Name) {
+				found[types.ExprString(candidate)] = true
 			}
 		}
-		if found != "" {
-			return found
+		switch {
+		case found[usual]:
+			return usual
+		case len(found) == 1:
+			return slices.Collect(maps.Keys(found))[0]
+		case len(found) > 1:
+			return ""
 		}
-	}
-	if _, isVariable := visible(usual).(*types.Var); isVariable {
-		return usual
 	}
 	return ""
 }

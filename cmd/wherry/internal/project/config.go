@@ -145,40 +145,34 @@ func (c *Config) copyEntries() (all []resource.Resource) {
 
 // Edit changes the entries. The text of those that stay the same is not touched.
 func (c *Config) Edit(edit func([]resource.Resource) []resource.Resource) error {
-	before := asItems(c.data.Resources)
-	c.data.Resources = edit(c.copyEntries())
-	after := asItems(c.data.Resources)
+	before, after := c.data.Resources, edit(c.copyEntries())
+	c.data.Resources = after
 	return c.editText(func(file *yamlsource.File) (err error) {
 		list := file.List("resources")
-		for i := 0; err == nil && i < max(len(before), len(after)); {
-			switch {
-			case i >= len(before):
-				err = list.Insert(i, after[i])
-			case len(before) > len(after) && !slices.Contains(after, before[i]):
+		for i := len(before) - 1; i >= 0 && err == nil; i-- {
+			if !c.data.HasResource(before[i].GVK) {
 				err = list.Remove(i)
 				before = slices.Delete(before, i, i+1)
-				continue
-			case i >= len(after):
-				return errors.New("it has an entry twice")
-			case before[i] != after[i]:
-				err = list.Replace(i, after[i])
 			}
-			i++
+		}
+		for i := 0; i < len(after) && err == nil; i++ {
+			if item := asItem(after[i]); i >= len(before) {
+				err = list.Insert(i, item)
+			} else if item != asItem(before[i]) {
+				err = list.Replace(i, item)
+			}
 		}
 		return err
 	})
 }
 
-// asItems returns each entry as an item of a list.
-func asItems(entries []resource.Resource) (items []string) {
-	for _, r := range entries {
-		if r.Webhooks != nil && r.Webhooks.IsEmpty() {
-			r.Webhooks = nil
-		}
-		text, _ := yaml.Marshal([]resource.Resource{r}) // it has only plain fields
-		items = append(items, string(text))
+// asItem returns an entry as an item of a list.
+func asItem(r resource.Resource) string {
+	if r.Webhooks != nil && r.Webhooks.IsEmpty() {
+		r.Webhooks = nil
 	}
-	return items
+	text, _ := yaml.Marshal([]resource.Resource{r}) // it has only plain fields
+	return string(text)
 }
 
 func (c *Config) editText(edit func(*yamlsource.File) error) error {

@@ -83,19 +83,27 @@ func createGo(p *Project, name string, text []byte) error {
 	if err != nil {
 		return err
 	}
-	// The tests may be in e2e_test instead of e2e, and a new one needs their functions.
-	others, err := p.GoFolder(path.Dir(name))
-	if err != nil {
-		return err
-	}
-	inSamePackage := slices.ContainsFunc(others, func(other *gosource.File) bool { return other.Package() == file.Package() })
-	if strings.HasSuffix(name, "_test.go") && len(others) > 0 && !inSamePackage {
-		err = file.SetPackage(others[0].Package())
+	if strings.HasSuffix(name, "_test.go") {
+		err = joinTests(p, file)
 	}
 	if err != nil {
 		return err
 	}
 	return p.CreateGo(name, file)
+}
+
+// joinTests gives a new test the package and the build constraint of the file with the function start, which it calls.
+func joinTests(p *Project, test *gosource.File) error {
+	others, err := p.GoFolder(path.Dir(test.Name))
+	i := slices.IndexFunc(others, func(other *gosource.File) bool { return slices.Contains(other.Declarations(), "start") })
+	if i < 0 {
+		return err
+	}
+	err = test.SetPackage(others[i].Package())
+	if err != nil || others[i].Constraint() == "" {
+		return err
+	}
+	return test.SetConstraint(others[i].Constraint())
 }
 
 // insertGo inserts code at a marker, which the user may have moved to another file of the same folder.

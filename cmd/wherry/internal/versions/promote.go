@@ -48,6 +48,10 @@ func (v Promote) Apply(_ context.Context, p *project.Project) (result change.Res
 	if err != nil {
 		return result, err
 	}
+	onPaths, err := m.switchWebhookMarkers()
+	if err != nil {
+		return result, err
+	}
 	onWebhooks, err := m.moveWebhooks()
 	if err != nil {
 		return result, err
@@ -58,7 +62,7 @@ func (v Promote) Apply(_ context.Context, p *project.Project) (result change.Res
 	}
 	done := fmt.Sprintf("%s is stored as %s from the next deployment on, and %s is deprecated.", v.Kind, v.Version, from.Version)
 	result = change.Result{
-		Advice:     []string{onWebhooks, onSamples, done},
+		Advice:     []string{onPaths, onWebhooks, onSamples, done},
 		Next:       "make test, deploy, and then: wherry migrate-storage " + v.Kind,
 		LeftToUser: "These places do not compile with " + v.Version + ". Correct them first:",
 	}
@@ -177,7 +181,6 @@ func (m promotion) switchCode() error {
 		err := inOrder(
 			func() error { return m.switchPackage(file, names) },
 			func() error { return m.switchSample(file) },
-			func() error { return file.EditMarkers(webhookMarker, m.switchWebhookMarker) },
 		)
 		if err != nil {
 			return err

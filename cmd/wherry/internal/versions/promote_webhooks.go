@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/wherry-dev/wherry/cmd/wherry/internal/change"
 	"github.com/wherry-dev/wherry/cmd/wherry/internal/gosource"
 	"github.com/wherry-dev/wherry/cmd/wherry/internal/project"
 )
@@ -21,8 +22,43 @@ func calls(marker gosource.Marker, v project.Values) bool {
 	return forKind && slices.Contains(marker.Values("groups"), v.Group) && slices.Contains(marker.Values("versions"), v.Version)
 }
 
-// switchWebhookMarker changes the version of the kind's admission webhooks, and the paths and names that are made from it.
-func (m promotion) switchWebhookMarker(marker gosource.Marker, key, value string) string {
+// switchWebhookMarkers changes the version of the kind's admission webhooks, and the paths and names that are made from it. A name stays
+// if a manifest has it, because a patch finds its webhook by that. The advice lists the manifests that have a former path.
+func (m promotion) switchWebhookMarkers() (advice string, err error) {
+	manifests, err := readManifests(m.p)
+	if err != nil {
+		return "", err
+	}
+	files, err := m.p.GoFiles()
+	if err != nil {
+		return "", err
+	}
+	var outdated []string
+	switchValue := func(marker gosource.Marker, key, value string) string {
+		switched := m.switchedValue(marker, key, value)
+		for name, text := range manifests {
+			switch {
+			case switched == value || !hasWord(string(text), strings.TrimPrefix(value, "/")):
+			case key == "name":
+				return value
+			case key == "path":
+				outdated = append(outdated, name+": "+value+" is now "+switched)
+			}
+		}
+		return switched
+	}
+	for _, file := range slices.DeleteFunc(files, func(file *gosource.File) bool { return m.staysAsItIs(file.Name) }) {
+		err := file.EditMarkers(webhookMarker, switchValue)
+		if err != nil {
+			return "", err
+		}
+		m.p.Files.Write(file.Name, file.Bytes())
+	}
+	return change.Listing("These files have the former path of a webhook. Correct them before you deploy:", outdated), nil
+}
+
+// switchedValue returns what a value in the marker of a webhook is for the new version.
+func (m promotion) switchedValue(marker gosource.Marker, key, value string) string {
 	if !calls(marker, m.from) {
 		return value
 	}

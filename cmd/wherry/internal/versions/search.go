@@ -37,18 +37,14 @@ func (s search) uses() (places []string, err error) {
 			places = append(places, s.inGoText(file)...)
 		}
 	}
-	names, err := s.p.AllFiles()
-	if err != nil {
-		return nil, err
-	}
-	for _, name := range slices.DeleteFunc(names, func(name string) bool { return !s.isManifest(name) }) {
-		text, err := s.p.Files.Read(name)
-		if err != nil {
-			return nil, err
+	manifests, err := readManifests(s.p)
+	listOfSamples, _ := s.p.Kustomization(project.Samples)
+	for name, text := range manifests {
+		if name != listOfSamples && !slices.Contains(s.own, name) {
+			places = append(places, s.inManifest(name, text)...)
 		}
-		places = append(places, s.inManifest(name, text)...)
 	}
-	return places, nil
+	return places, err
 }
 
 // declaredNames returns the places in other files that name what the version's own files declare.
@@ -134,23 +130,42 @@ func (s search) hasAPIVersion(text string) bool {
 func hasWord(text, word string) bool {
 	isLetter := func(b byte) bool { return unicode.IsLetter(rune(b)) || unicode.IsDigit(rune(b)) }
 	text = " " + text + " "
-	for at := 1; at+len(word) < len(text); at++ {
-		if strings.HasPrefix(text[at:], word) && !isLetter(text[at-1]) && !isLetter(text[at+len(word)]) {
+	for at := 1; word != ""; at++ {
+		distance := strings.Index(text[at:len(text)-1], word)
+		if distance < 0 {
+			break
+		}
+		at += distance
+		if !isLetter(text[at-1]) && !isLetter(text[at+len(word)]) {
 			return true
 		}
 	}
 	return false
 }
 
-func (s search) isManifest(name string) bool {
-	listOfSamples, _ := s.p.Kustomization(project.Samples)
+// readManifests returns the YAML and JSON files that the user has written, by their names.
+func readManifests(p *project.Project) (map[string][]byte, error) {
+	names, err := p.AllFiles()
+	if err != nil {
+		return nil, err
+	}
+	manifests := map[string][]byte{}
+	for _, name := range slices.DeleteFunc(names, func(name string) bool { return !isManifest(name) }) {
+		manifests[name], err = p.Files.Read(name)
+		if err != nil {
+			return nil, err
+		}
+	}
+	return manifests, nil
+}
+
+func isManifest(name string) bool {
 	isGenerated := slices.ContainsFunc(project.Generated, func(pattern string) bool {
 		matches, _ := path.Match(pattern, name) // fails only for a bad pattern
 		return matches
 	})
-	isYAML := slices.Contains([]string{".yaml", ".yml", ".json"}, path.Ext(name)) ||
-		slices.Contains(project.KustomizationNames, path.Base(name))
-	return isYAML && !isGenerated && name != listOfSamples && !slices.Contains(s.own, name)
+	isKustomization := slices.Contains(project.KustomizationNames, path.Base(name))
+	return !isGenerated && (isKustomization || slices.Contains([]string{".yaml", ".yml", ".json"}, path.Ext(name)))
 }
 
 // inManifest returns the objects of the version, the references to such objects, and the places that name its sample.
