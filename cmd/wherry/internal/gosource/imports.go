@@ -231,6 +231,23 @@ func (f *File) RemoveCalls(pkg, function string) error {
 	return f.dropImport(pkg)
 }
 
+// Beside returns the values of the string literals in the innermost call around the reference, or else in its statement.
+func (r Reference) Beside() (values []string) {
+	around := statementOf(r.stack)
+	for _, node := range r.stack[slices.Index(r.stack, around):] {
+		if _, isCall := node.(*ast.CallExpr); isCall {
+			around = node
+		}
+	}
+	for node := range ast.Preorder(around) {
+		if literal, ok := node.(*ast.BasicLit); ok && literal.Kind == token.STRING {
+			value, _ := strconv.Unquote(literal.Value) // it was parsed
+			values = append(values, value)
+		}
+	}
+	return values
+}
+
 // isListed reports whether the reference is an argument, or an element of a slice.
 func (r Reference) isListed() bool {
 	switch parent := r.stack[len(r.stack)-1].(type) {

@@ -50,6 +50,10 @@ type Values struct {
 	TrackReads   bool // the project's Wherry has it
 	OnlyMetadata bool // the objects must stay out of the cache
 
+	// For the first webhook.
+	Prefix       string // backup-, which config/default puts before names
+	WebhookPatch string // manager_webhook_patch.yaml
+
 	// For an install for some namespaces.
 	Namespaces   []string
 	OwnNamespace string // of the operator

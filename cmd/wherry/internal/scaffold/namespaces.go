@@ -21,9 +21,6 @@ import (
 
 var validNamespace = regexp.MustCompile(`^[a-z0-9]([-a-z0-9]{0,61}[a-z0-9])?$`)
 
-const needsCertManager = "config/namespaces needs cert-manager in the cluster: " +
-	"with Roles only, the operator cannot tell the API server the CA of its webhooks."
-
 // watchFlag is what cmd/main.go of a new project has, and that of an older one lacks.
 var watchFlag = gosource.Snippet{
 	Imports: map[string]string{"strings": "strings", "cache": origin.Root + "/cache"},
@@ -66,9 +63,26 @@ func (a AddNamespaces) Apply(_ context.Context, p *project.Project) (result chan
 		"If it was installed for all before, take its old rights away: kubectl delete clusterrolebinding " + v.Project + "-manager-rolebinding",
 	}
 	if v.Webhooks {
-		result.Advice = append(result.Advice, needsCertManager)
+		result.Advice = append(result.Advice, onCertManager(p, own))
 	}
 	return result, err
+}
+
+// onCertManager returns the advice for an overlay with webhooks. namespace is that of the operator.
+func onCertManager(p *project.Project, namespace string) string {
+	advice := "config/namespaces needs cert-manager in the cluster: " +
+		"with Roles only, the operator cannot tell the API server the CA of its webhooks."
+	file, err := p.ReadYAML("config/cert-manager/certificate.yaml")
+	if err != nil { // the user has arranged that folder in another way
+		return advice
+	}
+	for _, o := range file.Objects() {
+		if o.Namespace != "" && o.Namespace != namespace {
+			return fmt.Sprintf("%s\nconfig/cert-manager is still for the namespace %s. Write %s in its files before you deploy.",
+				advice, o.Namespace, namespace)
+		}
+	}
+	return advice
 }
 
 // tooWideForRoles returns the advice for a new cluster-scoped kind, or "" if the project has no install for some namespaces.

@@ -6,6 +6,9 @@ package scaffold
 import (
 	"context"
 	"fmt"
+	"path"
+	"slices"
+	"strings"
 
 	"sigs.k8s.io/kubebuilder/v4/pkg/model/resource"
 
@@ -56,11 +59,43 @@ func ServeWebhooks(p *project.Project, v project.Values) (advice string, err err
 	if p.Config.HasWebhooks() {
 		return "", nil
 	}
+	name, _ := p.Kustomization(project.DefaultConfig)
+	shipped, err := p.ReadYAML(name)
+	if err != nil {
+		return "", err
+	}
+	v.Prefix = shipped.Field("namePrefix")
+	v.WebhookPatch, err = findWebhookPatch(p)
+	if err != nil {
+		return "", err
+	}
 	err = project.Render(p, v, "webhook_manifests", "serving")
 	if _, hasOverlay := p.Kustomization(project.NamespacesConfig); err != nil || !hasOverlay {
 		return "", err
 	}
-	return needsCertManager, p.EditKustomization(project.NamespacesConfig, func(k yamlsource.Kustomization) error {
+	return onCertManager(p, shipped.Field("namespace")), p.EditKustomization(project.NamespacesConfig, func(k yamlsource.Kustomization) error {
 		return k.Replace("../default", "../cert-manager")
 	})
+}
+
+// findWebhookPatch returns the file in config/default that gives the operator the port of its webhooks. The user may have renamed it.
+func findWebhookPatch(p *project.Project) (string, error) {
+	const usual = "manager_webhook_patch.yaml"
+	if p.Files.Has(path.Join(project.DefaultConfig, usual)) {
+		return usual, nil
+	}
+	names, _ := p.Files.List(project.DefaultConfig) // its kustomization was read
+	for _, name := range names {
+		file, err := p.ReadYAML(name)
+		if err != nil || slices.Contains(project.KustomizationNames, path.Base(name)) {
+			continue
+		}
+		for _, text := range file.Texts() {
+			if strings.HasPrefix(text, "--webhook-port") {
+				return path.Base(name), nil
+			}
+		}
+	}
+	return "", fmt.Errorf("%s/%s is missing, which turns the webhooks on: copy it from a new project, and repeat the command",
+		project.DefaultConfig, usual)
 }

@@ -211,8 +211,11 @@ func (m promotion) switchPackage(file *gosource.File, names movable) error {
 	}
 	usesKind, usesOthers := false, false
 	for _, ref := range file.References(m.from.APIPackage()) {
-		usesKind = usesKind || slices.Contains(moving, ref.Name)
-		usesOthers = usesOthers || !slices.Contains(moving, ref.Name) && !slices.Contains(names.ofGroup, ref.Name)
+		if slices.Contains(moving, ref.Name) {
+			usesKind = true
+		} else if !slices.Contains(names.ofGroup, ref.Name) || m.namesOtherKind(ref) {
+			usesOthers = true
+		}
 	}
 	similar := strings.Replace(file.ImportName(m.from.APIPackage()), m.from.Version, m.to.Version, 1)
 	move := gosource.Move{From: m.from.APIPackage(), To: m.to.APIPackage()}
@@ -229,6 +232,13 @@ func (m promotion) switchPackage(file *gosource.File, names movable) error {
 		}
 	}
 	return file.Redirect(move, moving)
+}
+
+// namesOtherKind reports whether a reference is like SchemeGroupVersion.WithKind("Other").
+func (m promotion) namesOtherKind(ref gosource.Reference) bool {
+	return isGroupVersion(ref) && slices.ContainsFunc(m.p.Config.Own(), func(r resource.Resource) bool {
+		return r.Kind != m.from.Kind && slices.ContainsFunc(ref.Beside(), func(text string) bool { return isNameOf(text, m.p.Values(r)) })
+	})
 }
 
 func (m promotion) switchSample(file *gosource.File) error {

@@ -78,6 +78,11 @@ func (s search) inGoText(file *gosource.File) (places []string) {
 			places = append(places, place(file.Name, marker.Line, "the marker of a webhook"))
 		}
 	}
+	for _, ref := range file.References(s.v.APIPackage()) {
+		if isGroupVersion(ref) && slices.ContainsFunc(ref.Beside(), func(text string) bool { return isNameOf(text, s.v) }) {
+			places = append(places, place(file.Name, ref.Line, ref.Name))
+		}
+	}
 	texts := file.Texts()
 	var inFile []string
 	for _, text := range texts {
@@ -94,6 +99,15 @@ func (s search) inGoText(file *gosource.File) (places []string) {
 		}
 	}
 	return places
+}
+
+// isGroupVersion reports whether a name of an API package stands for its version, as in SchemeGroupVersion.WithKind("Backup").
+func isGroupVersion(ref gosource.Reference) bool {
+	return slices.Contains([]string{"SchemeGroupVersion", "GroupVersion", "Resource"}, ref.Name)
+}
+
+func isNameOf(text string, v project.Values) bool {
+	return text == v.Kind || text == v.Kind+"List" || text == v.Plural
 }
 
 // isOfThisKind reports whether the version, where it stands among these texts, may be that of the kind. Other kinds may keep it.
