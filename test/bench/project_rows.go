@@ -13,10 +13,26 @@ import (
 // fewResources is the size of an operator in a small cluster.
 const fewResources = 50
 
+func kubebuilderProject(lib library) *operator { return &operator{lib: lib, tags: ",project"} }
+
+func newProject() *operator { return &operator{lib: native, tags: ",project,slim"} }
+
+// measureTaught compares the reconciler of a new project with the careful hand-written one. Each has objects of its own, because
+// their labels and field managers differ.
+func measureTaught(b *bench) ([]result, error) {
+	theirs, ours := kubebuilderProject(upstream), newProject()
+	for _, o := range []*operator{theirs, ours} {
+		if err := comparesFirst.run(b, b.resources, min(b.rounds, 3), o); err != nil {
+			return nil, err
+		}
+	}
+	return ours.compare("as taught", theirs), nil
+}
+
 // measureProjects compares the operator inside a project as kubebuilder writes it with the same project after a migration, and with
 // one as wherry new writes it.
 func measureProjects(b *bench) ([]result, error) {
-	theirs, migrated, fresh := &operator{lib: upstream, tags: ",project"}, &operator{lib: compat, tags: ",project"}, &operator{lib: native, tags: ",project,slim"}
+	theirs, migrated, fresh := kubebuilderProject(upstream), kubebuilderProject(compat), newProject()
 	all := []*operator{theirs, migrated, fresh}
 	figures := map[*operator]probe.Figures{theirs: {}, migrated: {}, fresh: {}}
 	for _, size := range []struct {
@@ -27,7 +43,10 @@ func measureProjects(b *bench) ([]result, error) {
 		if err := comparesFirst.restartOnly(b, size.apps, 1, nil, creator); err != nil { // it creates whatever is missing
 			return nil, err
 		}
-		if err := comparesFirst.restartOnly(b, size.apps, min(b.rounds, 3), nil, all...); err != nil {
+		if err := comparesFirst.restartOnly(b, size.apps, min(b.rounds, 3), nil, theirs, migrated); err != nil {
+			return nil, err
+		}
+		if err := comparesFirst.run(b, size.apps, min(b.rounds, 3), fresh); err != nil { // with objects of its own
 			return nil, err
 		}
 		for _, o := range all {

@@ -34,10 +34,13 @@ const (
 	Start     Unit = "time, ms"
 	Call      Unit = "CPU, µs"
 	Allocated Unit = "allocated, kB"
+
+	AllAllocated Unit = "allocated, MB"
+	Reconciles   Unit = "reconciles"
 )
 
 // Units has all units, in the order of columns.
-var Units = []Unit{Heap, Peak, CPU, ServerCPU, Requests, PerObject, Fill, Get, List, ByLabel, Size, Start, Call, Allocated}
+var Units = []Unit{Heap, Peak, AllAllocated, CPU, ServerCPU, Requests, Reconciles, PerObject, Fill, Get, List, ByLabel, Size, Start, Call, Allocated}
 
 // Figures is the result of one measurement.
 type Figures map[Unit]float64

@@ -30,8 +30,9 @@ const (
 	fieldOwner = "app-operator"
 )
 
-// Files with build tags set these. The tag project adds what generated projects have, and slim leaves out what those of Wherry lack.
+// Files with build tags set these. The tag project adds what generated projects have, and slim makes it one from wherry new.
 var (
+	setUp     = setUpByHand
 	configure = func(*ctrl.Options) {}
 	moreKinds runtime.SchemeBuilder
 )
@@ -67,17 +68,20 @@ func run() error {
 		return err
 	}
 	r.Client = mgr.GetClient()
-	err = ctrl.NewControllerManagedBy(mgr).For(&workload.App{}).
-		Owns(&appsv1.Deployment{}).Owns(&corev1.Service{}).Owns(&corev1.ConfigMap{}).
-		Watches(&corev1.Pod{}, handler.EnqueueRequestsFromMapFunc(appOf)).
-		WithOptions(controller.Options{MaxConcurrentReconciles: workers}).Complete(m)
-	if err != nil {
+	if err := setUp(mgr, r, m); err != nil {
 		return err
 	}
 	ended := make(chan error, 2) // the first one ends the process
 	go func() { ended <- mgr.Start(ctrl.SetupSignalHandler()) }()
 	go func() { ended <- m.serve() }()
 	return <-ended
+}
+
+func setUpByHand(mgr ctrl.Manager, _ *reconciler, m *meter) error {
+	return ctrl.NewControllerManagedBy(mgr).For(&workload.App{}).
+		Owns(&appsv1.Deployment{}).Owns(&corev1.Service{}).Owns(&corev1.ConfigMap{}).
+		Watches(&corev1.Pod{}, handler.EnqueueRequestsFromMapFunc(appOf)).
+		WithOptions(controller.Options{MaxConcurrentReconciles: workers}).Complete(m)
 }
 
 func appOf(_ context.Context, pod client.Object) []ctrl.Request {

@@ -29,6 +29,7 @@ const quiet = 300 * time.Millisecond
 type meter struct {
 	reconciler reconcile.Reconciler
 	requests   atomic.Int64
+	reconciles atomic.Int64
 	profiles   string
 	cpuProfile *os.File
 	// check fires when a phase may have ended. Polling would add CPU time for every second that a slow server takes.
@@ -46,6 +47,7 @@ func newMeter(r reconcile.Reconciler) *meter {
 }
 
 func (m *meter) Reconcile(ctx context.Context, req ctrl.Request) (ctrl.Result, error) {
+	m.reconciles.Add(1)
 	m.mu.Lock()
 	m.active++
 	delete(m.done, req)
@@ -99,6 +101,7 @@ func (m *meter) endPhase() bool {
 // serve answers the benchmark, which also limits the time.
 func (m *meter) serve() error {
 	var before time.Duration
+	var allocatedBefore uint64
 	lines := bufio.NewScanner(os.Stdin)
 	for lines.Scan() {
 		apps, err := strconv.Atoi(lines.Text())
@@ -107,20 +110,29 @@ func (m *meter) serve() error {
 		}
 		m.awaitPhase(apps)
 		spent := probe.CPUTime() - before
+		allocated := allocatedBytes() - allocatedBefore
 		pprof.StopCPUProfile()
 		peak, err := probe.PeakMemory()
 		figures := probe.Figures{
 			probe.CPU: spent.Seconds(), probe.Peak: peak / 1e6, probe.Heap: probe.LiveHeap() / 1e6, probe.Requests: float64(m.requests.Swap(0)),
+			probe.AllAllocated: float64(allocated) / 1e6, probe.Reconciles: float64(m.reconciles.Swap(0)),
 		}
 		if err := errors.Join(err, m.writeProfiles()); err != nil {
 			return err
 		}
 		before = probe.CPUTime()
+		allocatedBefore = allocatedBytes()
 		if err := figures.Report(); err != nil {
 			return err
 		}
 	}
 	return lines.Err()
+}
+
+func allocatedBytes() uint64 {
+	var stats runtime.MemStats
+	runtime.ReadMemStats(&stats)
+	return stats.TotalAlloc
 }
 
 func (m *meter) startProfiles() (err error) {

@@ -41,15 +41,18 @@ func (r *reconciler) Reconcile(ctx context.Context, req ctrl.Request) (ctrl.Resu
 	if err := r.Get(ctx, req.NamespacedName, secret); err != nil {
 		return ctrl.Result{}, err
 	}
-	annotations := map[string]string{"bench.example.com/secret": fmt.Sprintf("%x", sha256.Sum256(secret.Data["PASSWORD"]))}
 	write := r.update
 	if r.style == apply {
 		write = r.apply
 	}
-	if err := write(ctx, app, annotations); err != nil {
+	if err := write(ctx, app, annotationsFor(secret)); err != nil {
 		return ctrl.Result{}, err
 	}
 	return ctrl.Result{}, r.writeStatus(ctx, app)
+}
+
+func annotationsFor(secret *corev1.Secret) map[string]string {
+	return map[string]string{"bench.example.com/secret": fmt.Sprintf("%x", sha256.Sum256(secret.Data["PASSWORD"]))}
 }
 
 func (r *reconciler) update(ctx context.Context, app *workload.App, annotations map[string]string) error {
@@ -81,18 +84,24 @@ func (r *reconciler) update(ctx context.Context, app *workload.App, annotations 
 	)
 }
 
-func (r *reconciler) writeStatus(ctx context.Context, app *workload.App) error {
+func (r *reconciler) readyPods(ctx context.Context, app *workload.App) (ready int32, err error) {
 	var pods corev1.PodList
-	if err := r.List(ctx, &pods, client.InNamespace(app.Namespace), client.MatchingLabels(app.Selector())); err != nil {
+	err = r.List(ctx, &pods, client.InNamespace(app.Namespace), client.MatchingLabels(app.Selector()))
+	for i := range pods.Items {
+		if workload.Ready(&pods.Items[i]) {
+			ready++
+		}
+	}
+	return ready, err
+}
+
+func (r *reconciler) writeStatus(ctx context.Context, app *workload.App) error {
+	readyPods, err := r.readyPods(ctx, app)
+	if err != nil {
 		return err
 	}
 	before := app.DeepCopy()
-	app.Status.ObservedGeneration, app.Status.ReadyPods = app.Generation, 0
-	for i := range pods.Items {
-		if workload.Ready(&pods.Items[i]) {
-			app.Status.ReadyPods++
-		}
-	}
+	app.Status.ObservedGeneration, app.Status.ReadyPods = app.Generation, readyPods
 	ready := metav1.Condition{Type: "Ready", Status: metav1.ConditionTrue, Reason: "PodsReady", ObservedGeneration: app.Generation,
 		Message: fmt.Sprintf("%d of %d pods are ready", app.Status.ReadyPods, app.Spec.Replicas)}
 	if app.Status.ReadyPods < app.Spec.Replicas {

@@ -1,0 +1,77 @@
+// SPDX-FileCopyrightText: The Wherry Authors
+// SPDX-License-Identifier: Apache-2.0
+
+//go:build slim
+
+package main
+
+import (
+	"context"
+
+	appsv1 "k8s.io/api/apps/v1"
+	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/util/intstr"
+
+	ctrl "github.com/wherry-dev/wherry"
+	"github.com/wherry-dev/wherry/client"
+	"github.com/wherry-dev/wherry/controller"
+	"github.com/wherry-dev/wherry/controller/builder"
+	"github.com/wherry-dev/wherry/controller/keep"
+	"github.com/wherry-dev/wherry/controller/reconcile"
+	"github.com/wherry-dev/wherry/test/bench/internal/workload"
+)
+
+// This build does the same work in the form of a project from wherry new, whatever the flag -style says.
+func init() {
+	setUp = func(mgr ctrl.Manager, r *reconciler, m *meter) error {
+		m.reconciler = reconcile.Func(r.reconcileAsTaught)
+		return ctrl.NewControllerManagedBy(mgr).For(&workload.App{}, builder.IgnoreOwnStatus).TrackReads().
+			WithOptions(controller.Options{MaxConcurrentReconciles: workers}).Complete(m)
+	}
+}
+
+var children = keep.Children{
+	FieldOwner: fieldOwner,
+	Kinds:      []client.ObjectList{&corev1.ConfigMapList{}, &corev1.ServiceList{}, &appsv1.DeploymentList{}},
+}
+
+func (r *reconciler) reconcileAsTaught(ctx context.Context, req ctrl.Request) (ctrl.Result, error) {
+	var app workload.App
+	err := r.Get(ctx, req.NamespacedName, &app)
+	if err != nil {
+		return ctrl.Result{}, client.IgnoreNotFound(err)
+	}
+	return keep.Status(ctx, r.Client, &app, r.sync)
+}
+
+func (r *reconciler) sync(ctx context.Context, app *workload.App) (ctrl.Result, error) {
+	var secret corev1.Secret
+	err := r.Get(ctx, client.ObjectKeyFromObject(app), &secret)
+	if err != nil {
+		return ctrl.Result{}, err
+	}
+	err = children.Apply(ctx, r.Client, app, desiredChildren(app, annotationsFor(&secret))...)
+	if err != nil {
+		return ctrl.Result{}, err
+	}
+	app.Status.ReadyPods, err = r.readyPods(ctx, app)
+	if err == nil && app.Status.ReadyPods < app.Spec.Replicas {
+		err = keep.Waiting("PodsNotReady", "%d of %d pods are ready", app.Status.ReadyPods, app.Spec.Replicas)
+	}
+	return ctrl.Result{}, err
+}
+
+func desiredChildren(app *workload.App, annotations map[string]string) []client.Object {
+	named := metav1.ObjectMeta{Namespace: app.Namespace, Name: app.Name, Labels: app.Labels}
+	port := corev1.ServicePort{Name: "http", Port: 80, Protocol: corev1.ProtocolTCP, TargetPort: intstr.FromString("http")}
+	return []client.Object{
+		&corev1.ConfigMap{ObjectMeta: named, Data: app.Spec.Config},
+		&corev1.Service{ObjectMeta: named, Spec: corev1.ServiceSpec{Selector: app.Selector(), Ports: []corev1.ServicePort{port}}},
+		&appsv1.Deployment{ObjectMeta: named, Spec: appsv1.DeploymentSpec{
+			Replicas: new(app.Spec.Replicas),
+			Selector: &metav1.LabelSelector{MatchLabels: app.Selector()},
+			Template: corev1.PodTemplateSpec{ObjectMeta: metav1.ObjectMeta{Labels: app.Labels, Annotations: annotations}, Spec: app.Spec.Pod},
+		}},
+	}
+}
