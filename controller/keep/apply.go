@@ -104,6 +104,12 @@ func (s *set) create(ctx context.Context, ch *child) error {
 	if !s.mayCreate() {
 		return Waiting("Deleting", "the child is not created, because its owner is being deleted")
 	}
+	if ch.has(Replace) && ch.Kind == statefulSetKind {
+		err := s.enlargeEarlierClaims(ctx, ch)
+		if err != nil {
+			return err
+		}
+	}
 	err := s.send(ctx, ch, nil, false) // if the client remembered this body, it would send the next apply too
 	if apierrors.IsInvalid(err) && s.owner.GetUID() == "" {
 		err = fmt.Errorf("%w (the owner has no UID: read it from the server first)", err)

@@ -11,6 +11,7 @@ import (
 
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/apimachinery/pkg/runtime/schema"
+	"k8s.io/apimachinery/pkg/util/validation"
 	"k8s.io/client-go/rest"
 
 	"github.com/wherry-dev/wherry/client"
@@ -64,6 +65,9 @@ func (s *set) check(ch *child) error {
 	if problems := rest.IsValidPathSegmentName(ch.Key.Name); len(problems) > 0 {
 		return fmt.Errorf("the name %s", problems[0])
 	}
+	if s.isElsewhere(ch.identity) && ch.Key.Namespace != "" && len(validation.IsDNS1123Label(ch.Key.Namespace)) > 0 {
+		return errors.New("no namespace can have this name: use at most 63 lower-case letters, digits and dashes")
+	}
 	needsDelete := s.isElsewhere(ch.identity) && !ch.has(Retain)
 	switch {
 	case !slices.Contains(s.kinds, ch.Kind):
@@ -76,7 +80,7 @@ func (s *set) check(ch *child) error {
 	case needsDelete && len(s.owner.GetFinalizers()) == 0:
 		return errors.New("nothing would delete the child with its owner: call keep.Finalizer first, with Children.Delete as its clean-up")
 	}
-	return ch.rules.check(ch.Kind)
+	return ch.checkRules(ch.Kind)
 }
 
 // setIntent takes what the program has set in a child, and marks it as a child of the set.

@@ -54,6 +54,7 @@ func TestBadChildWritesNothing(t *testing.T) {
 		"cannot use generateName":        with(metav1.ObjectMeta{Namespace: "default", GenerateName: "x-"}),
 		"build a new one":                with(metav1.ObjectMeta{Namespace: "default", Name: "x", ResourceVersion: "1"}),
 		"only objects in that namespace": with(metav1.ObjectMeta{Namespace: "other", Name: "x"}),
+		"no namespace can have":          with(metav1.ObjectMeta{Namespace: "Bad_NS", Name: "x"}),
 		"already owned":                  with(metav1.ObjectMeta{Namespace: "default", Name: "x", OwnerReferences: []metav1.OwnerReference{{Name: "y", Controller: new(true)}}}),
 		`child ""`:                       &unstructured.Unstructured{},
 	} {

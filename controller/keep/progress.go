@@ -99,9 +99,9 @@ func (p *progress) judgeBuiltIn(kind schema.GroupKind) (v verdict, known bool) {
 	case "ReplicaSet.apps":
 		v = p.judgePods(0)
 	case "StatefulSet.apps":
-		v = p.judgeStatefulSet()
+		v = withHint(p.judgeStatefulSet())
 	case "DaemonSet.apps":
-		v = p.judgeDaemonSet()
+		v = withHint(p.judgeDaemonSet())
 	case "Job.batch":
 		v = p.judgeJob()
 	case "Pod":
@@ -159,17 +159,19 @@ func (p *progress) judgeDeployment() verdict {
 }
 
 func (p *progress) judgeStatefulSet() verdict {
-	if p.Status.Replicas == 0 && p.wantedPods() > 0 {
-		return pending(noPods)
-	}
 	if p.Spec.UpdateStrategy.Type == "OnDelete" {
 		return p.judgePods(0)
 	}
 	return p.judgePods(p.wantedPods() - p.Spec.UpdateStrategy.RollingUpdate.Partition)
 }
 
-// noPods is for the kinds that report a refused pod only in an event.
-const noPods = "it has no pods yet; if that lasts, its events say why"
+// withHint is for the kinds whose status does not say why a pod is missing or unwell.
+func withHint(v verdict) verdict {
+	if v.cause != "" {
+		v.cause += "; if that lasts, look at its events and pods"
+	}
+	return v
+}
 
 func (p *progress) judgeDaemonSet() verdict {
 	status := &p.Status
@@ -191,7 +193,7 @@ func (p *progress) judgeJob() verdict {
 	case p.Spec.Suspend:
 		return pending("it is suspended")
 	case p.Status.Active+p.Status.Succeeded+p.Status.Failed == 0:
-		return pending(noPods)
+		return pending("it has no pods yet; if that lasts, its events say why")
 	}
 	return pending("it is still running")
 }

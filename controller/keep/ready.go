@@ -22,10 +22,12 @@ import (
 // or else Waiting for the first that is not ready. The reason is then ChildNotReady or ChildDeleting. The message names the cause.
 // Ready sends no request: pass objects that Apply has filled, or that you have read.
 //
-// A Deployment, ReplicaSet, StatefulSet or DaemonSet must have rolled out, a Job must be complete, a Pod ready or complete, a CRD
-// established, and a load balancer must have an address. A claim need not be bound, because it may wait for its first pod. Other
-// kinds are judged by their observedGeneration, and by the conditions Stalled, Reconciling, and Ready or else Available. An object
-// that has none of these is ready, unless its Go type has conditions and it has not got any yet.
+// A Deployment, ReplicaSet, StatefulSet or DaemonSet must have rolled out as far as its update strategy goes by itself. A Job must be
+// complete, a Pod ready or complete, a CRD established, and a load balancer must have an address. A claim need not be bound, because
+// it may wait for its first pod.
+//
+// Other kinds are judged by their observedGeneration, and by the conditions Stalled, Reconciling, and Ready or else Available. An
+// object that has none of these is ready, unless its Go type has conditions and it has not got any yet.
 func Ready(objects ...client.Object) error {
 	var waiting error
 	for _, obj := range objects {

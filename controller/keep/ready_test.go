@@ -24,6 +24,7 @@ func TestReady(t *testing.T) {
 		job, pod, custom                   = "batch/v1 Job", "v1 Pod", "example.com/v1 Deployment"
 
 		unseen   = "Reconciling: its controller has not seen the last change"
+		hint     = "; if that lasts, look at its events and pods"
 		seen     = "observedGeneration: 2, "
 		twoPods  = seen + "replicas: 2, availableReplicas: 2, "
 		deadline = `{type: Progressing, status: "False", reason: ProgressDeadlineExceeded}`
@@ -42,15 +43,16 @@ func TestReady(t *testing.T) {
 		{deployment, "", "observedGeneration: 1, conditions: [" + deadline + "]", unseen},
 		{"apps/v1 ReplicaSet", "replicas: 2", twoPods, "Ready"},
 
-		{statefulSet, "replicas: 2", twoPods + "updatedReplicas: 1", "Reconciling: 1 of 2 pods are up to date"},
+		{statefulSet, "replicas: 2", twoPods + "updatedReplicas: 1", "Reconciling: 1 of 2 pods are up to date" + hint},
 		{statefulSet, "replicas: 2, updateStrategy: {rollingUpdate: {partition: 1}}", twoPods + "updatedReplicas: 1", "Ready"},
 		{statefulSet, "replicas: 2, updateStrategy: {type: OnDelete}", twoPods, "Ready"},
-		{statefulSet, "replicas: 2", seen, "Reconciling: it has no pods yet; if that lasts, its events say why"},
+		{statefulSet, "replicas: 2", seen, "Reconciling: 0 of 2 pods are up to date" + hint},
 		{daemonSet, "", seen, "Ready"},
-		{daemonSet, "", seen + "desiredNumberScheduled: 2, numberAvailable: 2", "Reconciling: 0 of 2 pods are up to date"},
-		{daemonSet, "updateStrategy: {type: OnDelete}", seen + "desiredNumberScheduled: 2", "Reconciling: 0 of 2 pods are available"},
+		{daemonSet, "", seen + "desiredNumberScheduled: 2, numberAvailable: 2", "Reconciling: 0 of 2 pods are up to date" + hint},
+		{daemonSet, "updateStrategy: {type: OnDelete}", seen + "desiredNumberScheduled: 2", "Reconciling: 0 of 2 pods are available" + hint},
 
 		{job, "", "active: 1", "Reconciling: it is still running"},
+		{job, "", "", "Reconciling: it has no pods yet; if that lasts, its events say why"},
 		{job, "suspend: true", "", "Reconciling: it is suspended"},
 		{job, "", `conditions: [{type: Complete, status: "True"}]`, "Ready"},
 		{job, "", `conditions: [{type: Failed, status: "True", reason: BackoffLimitExceeded}]`, "Stalled: BackoffLimitExceeded"},

@@ -61,7 +61,7 @@ func (s *set) repair(ctx context.Context, ch *child, live client.Object, refusal
 	if err != nil {
 		return err
 	}
-	log.FromContext(ctx).Info("Repaired a child that could not be applied", "child", ch.identity.String())
+	log.FromContext(ctx).Info("Repaired a child that could not be applied", "child", ch.String())
 	err = s.takeOver(ctx, repaired, repairManager)
 	if err != nil {
 		return err

@@ -59,7 +59,7 @@ func (s *set) replace(ctx context.Context, ch *child, live client.Object, refusa
 	if client.IgnoreNotFound(err) != nil {
 		return err
 	}
-	log.FromContext(ctx).Info("Deleted a child to replace it", "child", ch.identity.String())
+	log.FromContext(ctx).Info("Deleted a child to replace it", "child", ch.String())
 	left, err := s.readLive(ctx, ch)
 	switch {
 	case err != nil:

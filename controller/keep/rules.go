@@ -50,8 +50,8 @@ type rules []Rule
 
 func (r rules) has(rule Rule) bool { return slices.Contains(r, rule) }
 
-// check returns why a child of a kind cannot have these rules.
-func (r rules) check(kind schema.GroupKind) error {
+// checkRules returns why a child of a kind cannot have these rules.
+func (r rules) checkRules(kind schema.GroupKind) error {
 	for _, rule := range r {
 		if !isInitial(rule) && !slices.Contains([]Rule{"", Retain, Once, Replace, Adopt}, rule) {
 			return fmt.Errorf("%q is no rule: use Retain, Once, Replace, Adopt or Initial", rule)

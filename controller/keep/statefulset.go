@@ -13,6 +13,7 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/api/equality"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	"k8s.io/apimachinery/pkg/api/resource"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
@@ -62,12 +63,34 @@ func (s *set) prepareStatefulSet(ctx context.Context, ch *child, live client.Obj
 	if obstacle := desired.obstacleToReplacing(old); obstacle != "" {
 		return Stalled("Refused", "the StatefulSet is not replaced, because its pods and claims must stay: %s", obstacle)
 	}
+	return s.enlargeClaims(ctx, ch, desired)
+}
+
+// enlargeEarlierClaims prepares the creation of a StatefulSet with the rule Replace. An earlier one may have left smaller claims.
+func (s *set) enlargeEarlierClaims(ctx context.Context, ch *child) error {
+	var desired statefulSet
+	if decodeAs(ch.intent, &desired) != nil || len(desired.Spec.Templates) == 0 {
+		return nil // if it is malformed, the server says how
+	}
+	// The claims of a StatefulSet that has the name are not ours.
+	err := s.tryCreate(ctx, ch)
+	if apierrors.IsAlreadyExists(err) {
+		return changedMeanwhile(ch)
+	}
+	if err != nil {
+		return stalledIfRefused(err)
+	}
+	return s.enlargeClaims(ctx, ch, desired)
+}
+
+// enlargeClaims gives the existing claims of a StatefulSet the sizes in its templates.
+func (s *set) enlargeClaims(ctx context.Context, ch *child, desired statefulSet) error {
 	if len(desired.Spec.Templates) == 0 {
 		return nil
 	}
 	// The program need not have the kind in its scheme, nor the permission to watch it.
 	claims := &unstructured.UnstructuredList{Object: tree{"apiVersion": "v1", "kind": "PersistentVolumeClaimList"}}
-	err = s.client.List(new(reads.Live).Into(ctx), claims, client.InNamespace(ch.Key.Namespace))
+	err := s.client.List(new(reads.Live).Into(ctx), claims, client.InNamespace(ch.Key.Namespace))
 	if err != nil {
 		return fmt.Errorf("list the claims to enlarge them: %w", err)
 	}

@@ -10,6 +10,7 @@ import (
 
 	appsv1 "k8s.io/api/apps/v1"
 	corev1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/apimachinery/pkg/types"
 
 	"github.com/wherry-dev/wherry/client"
@@ -112,6 +113,30 @@ func TestChildIsNotReplaced(t *testing.T) {
 			f.wantUnchanged(old)
 		})
 	}
+}
+
+func TestNewStatefulSetEnlargesEarlierClaims(t *testing.T) {
+	const class = `{apiVersion: storage.k8s.io/v1, kind: StorageClass, metadata: {name: NS}, provisioner: a.b/c, allowVolumeExpansion: true}`
+	f := newFixture(t)
+	f.must(live.Create(t.Context(), f.object(class)))
+	claim := f.object(claimYAML, "name: data", "name: data-db-7", "accessModes", "storageClassName: NS, accessModes")
+	f.must(live.Create(t.Context(), claim))
+	f.must(live.Status().Patch(t.Context(), claim, client.RawPatch(types.MergePatchType, []byte(`{"status":{"phase":"Bound"}}`))))
+	foreign := f.object(databaseYAML)
+	f.must(live.Create(t.Context(), foreign))
+	blind := f.clientOf(f.selecting(&appsv1.StatefulSet{}, "shown"))
+	apply := func() error {
+		var larger appsv1.StatefulSet
+		f.must(runtime.DefaultUnstructuredConverter.FromUnstructured(f.object(databaseYAML, "1Gi", "3Gi").Object, &larger))
+		return setOf(&appsv1.StatefulSetList{}).Apply(t.Context(), blind, f.site, keep.With(&larger, keep.Replace))
+	}
+	f.wantStalled(apply(), "NameTaken", "use another name")
+	f.wantUnchanged(claim)
+
+	f.must(live.Delete(t.Context(), foreign))
+	f.until(func() bool { return apply() == nil }) // admission may not know the class yet
+	f.exists(claim)
+	f.equal(f.field(claim, "spec.resources.requests.storage"), `"3Gi"`)
 }
 
 func TestChildThatAdmissionRewritesIsNotReplaced(t *testing.T) {
