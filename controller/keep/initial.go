@@ -97,12 +97,12 @@ func hasField(t reflect.Type, path []string) bool {
 	if t.Kind() != reflect.Struct {
 		return false
 	}
-	for field := range t.Fields() {
-		name, _, _ := strings.Cut(field.Tag.Get("json"), ",")
-		if name == path[0] {
-			return hasField(field.Type, path[1:])
+	for _, field := range jsonFieldsOf(t) {
+		inner := t.Field(field.index).Type
+		if !field.inline && field.name == path[0] {
+			return hasField(inner, path[1:])
 		}
-		if field.Anonymous && name == "" && hasField(field.Type, path) {
+		if field.inline && hasField(inner, path) {
 			return true
 		}
 	}

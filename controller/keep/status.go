@@ -123,7 +123,7 @@ func requeueWithin(result reconcile.Result, limit time.Duration) reconcile.Resul
 
 // statusTreeOf returns the status of obj as JSON. It is never nil.
 func statusTreeOf(obj client.Object) (tree, error) {
-	content, err := treeOf(obj)
+	content, err := treeOf(withOnlyStatus(obj))
 	if err != nil {
 		return nil, fmt.Errorf("encode the status: %w", err)
 	}
@@ -131,6 +131,21 @@ func statusTreeOf(obj client.Object) (tree, error) {
 		return status, nil
 	}
 	return tree{}, nil
+}
+
+// withOnlyStatus returns an object that shares the status of obj, and is otherwise empty. It is much quicker to encode.
+func withOnlyStatus(obj client.Object) client.Object {
+	whole := reflect.Indirect(reflect.ValueOf(obj))
+	if whole.Kind() != reflect.Struct || encodesItself(whole.Type()) {
+		return obj
+	}
+	bare := reflect.New(whole.Type())
+	from, to := fieldOf(whole, "Status"), fieldOf(bare.Elem(), "Status")
+	if !from.IsValid() || !to.CanSet() {
+		return obj
+	}
+	to.Set(from)
+	return bare.Interface().(client.Object)
 }
 
 // writeStatus writes the status of obj if it differs from the stored one, or returns how long new messages have to wait. before is

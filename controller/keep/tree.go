@@ -9,6 +9,7 @@ import (
 	"reflect"
 	"slices"
 	"strings"
+	"sync"
 
 	utiljson "k8s.io/apimachinery/pkg/util/json"
 
@@ -63,24 +64,46 @@ func dropUnset(v reflect.Value, node any) {
 			dropUnset(value, object[key.String()])
 		}
 	case reflect.Struct:
-		for field, value := range v.Fields() {
-			dropUnsetField(field, value, object)
+		for _, field := range jsonFieldsOf(v.Type()) {
+			dropUnsetField(field, v.Field(field.index), object)
 		}
 	}
 }
 
-func dropUnsetField(field reflect.StructField, value reflect.Value, object tree) {
-	tag := strings.Split(field.Tag.Get("json"), ",")
-	name := cmp.Or(tag[0], field.Name)
+func dropUnsetField(field jsonField, value reflect.Value, object tree) {
 	switch {
-	case field.Anonymous && tag[0] == "":
+	case field.inline:
 		dropUnset(value, object)
-	case !field.IsExported():
-	case object[name] == nil || slices.Contains(tag[1:], "omitempty") && value.IsZero():
-		delete(object, name)
+	case object[field.name] == nil || field.omitEmpty && value.IsZero():
+		delete(object, field.name)
 	default:
-		dropUnset(value, object[name])
+		dropUnset(value, object[field.name])
 	}
+}
+
+// jsonField is a field of a struct as encoding/json sees it.
+type jsonField struct {
+	index             int
+	name              string
+	inline, omitEmpty bool
+}
+
+// jsonFields has the []jsonField of each struct type. Reading the tags again for each child would cost more than encoding it.
+var jsonFields sync.Map
+
+func jsonFieldsOf(t reflect.Type) []jsonField {
+	if known, found := jsonFields.Load(t); found {
+		return known.([]jsonField)
+	}
+	var fields []jsonField
+	for field := range t.Fields() {
+		tag := strings.Split(field.Tag.Get("json"), ",")
+		if inline := field.Anonymous && tag[0] == ""; inline || field.IsExported() {
+			fields = append(fields, jsonField{field.Index[0], cmp.Or(tag[0], field.Name), inline, slices.Contains(tag[1:], "omitempty")})
+		}
+	}
+	jsonFields.Store(t, fields)
+	return fields
 }
 
 func encodesItself(t reflect.Type) bool {

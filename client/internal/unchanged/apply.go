@@ -5,43 +5,96 @@ package unchanged
 
 import (
 	"bytes"
+	"encoding/json"
 	"reflect"
 	"slices"
-	"strings"
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	utiljson "k8s.io/apimachinery/pkg/util/json"
+
+	"github.com/wherry-dev/wherry/internal/rawjson"
 )
 
-// tree is a JSON object. The functions below walk three of them together: a set of fields in the format of managedFields,
-// what an apply wants, and what the object has. structured-merge-diff would need the kind's schema for that.
-type tree = map[string]any
+// The functions below walk three JSON documents together: the sets of fields in managedFields, what an apply wants, and what the
+// object has. structured-merge-diff would need the kind's schema for that. They decode almost nothing, because a restart compares
+// every child.
+
+// owners are the field sets at one place of an object.
+type owners struct {
+	ours   rawjson.Object   // of the apply's manager; nil if it owns nothing there
+	others []rawjson.Object // of the other managers that own something below
+}
+
+// at returns the owners of an element, such as f:spec.
+func (o owners) at(element []byte) (below owners) {
+	below.ours = objectOf(o.ours.Get(element))
+	for _, fields := range o.others {
+		if parts := objectOf(fields.Get(element)); len(parts) > 0 {
+			below.others = append(below.others, parts)
+		}
+	}
+	return below
+}
+
+// count returns the number of our elements, without the one that stands for the value itself.
+func (o owners) count() int {
+	if o.ours.Get([]byte(".")) != nil {
+		return len(o.ours) - 1
+	}
+	return len(o.ours)
+}
+
+// objectOf returns nil for anything but an object.
+func objectOf(text []byte) rawjson.Object {
+	object, _ := rawjson.ObjectOf(text)
+	return object
+}
 
 // applied reports whether the manager of an apply owns exactly the fields of its body, and they have these values.
 func applied(w *Write, obj metav1.Object, objJSON []byte) bool {
-	var want, have, owned tree
-	if utiljson.Unmarshal(withFieldRefDefaults(w, obj), &want) != nil || utiljson.Unmarshal(objJSON, &have) != nil {
+	body := withFieldRefDefaults(w, obj)
+	if !json.Valid(body) {
 		return false
 	}
-	var all []tree
+	want, have := objectOf(body), objectOf(objJSON)
+	var all owners
 	for _, entry := range obj.GetManagedFields() {
-		var fields tree
-		if entry.FieldsV1 == nil || utiljson.Unmarshal(entry.FieldsV1.GetRawBytes(), &fields) != nil {
+		if entry.FieldsV1 == nil {
 			return false
 		}
-		all = append(all, fields)
-		if entry.Manager == w.Manager && entry.Operation == metav1.ManagedFieldsOperationApply &&
-			entry.Subresource == w.SubResource && entry.APIVersion == want["apiVersion"] {
-			owned = fields
+		fields, ok := rawjson.ObjectOf(entry.FieldsV1.GetRawBytes()) // valid, because objJSON has it
+		switch {
+		case !ok:
+			return false
+		case isEntryOf(w, want, entry):
+			all.ours = fields
+		default:
+			all.others = append(all.others, fields)
 		}
 	}
-	// These name the object, or are preconditions. Nobody owns them.
-	dropEqual(want, have, "apiVersion", "kind")
-	dropEqual(child(want, "metadata"), child(have, "metadata"), "name", "namespace", "uid", "resourceVersion")
-	if len(child(want, "metadata")) == 0 {
-		delete(want, "metadata")
+	if all.ours == nil {
+		return false
 	}
-	return owned != nil && sameObject(owned, all, want, have)
+	// These name the object, or are preconditions. Nobody owns them.
+	metadata := []byte("metadata")
+	haveMeta := objectOf(have.Get(metadata))
+	wantMeta, ok := rawjson.ObjectOf(want.Get(metadata))
+	wantMeta = withoutEqual(wantMeta, haveMeta, "name", "namespace", "uid", "resourceVersion")
+	want = withoutEqual(want, have, "apiVersion", "kind")
+	if !ok || !sameFields(all.at([]byte("f:metadata")), wantMeta, haveMeta) {
+		return false
+	}
+	want = slices.DeleteFunc(want, func(m rawjson.Member) bool { return string(m.Name) == "metadata" })
+	if len(wantMeta) > 0 {
+		all.ours = slices.DeleteFunc(all.ours, func(m rawjson.Member) bool { return string(m.Name) == "f:metadata" })
+	}
+	return sameFields(all, want, have)
+}
+
+// isEntryOf reports whether an entry of managedFields is the one that an apply replaces.
+func isEntryOf(w *Write, body rawjson.Object, entry metav1.ManagedFieldsEntry) bool {
+	return entry.Manager == w.Manager && entry.Operation == metav1.ManagedFieldsOperationApply &&
+		entry.Subresource == w.SubResource && string(body.Get([]byte("apiVersion"))) == `"`+entry.APIVersion+`"`
 }
 
 // withFieldRefDefaults returns the body with the one common default inside an atomic value: the apiVersion of a variable's
@@ -71,76 +124,82 @@ func mayReorder(w *Write, obj metav1.Object) (followed bool) {
 	return followed
 }
 
-func dropEqual(want, have tree, names ...string) {
-	for _, name := range names {
-		if text, ok := want[name].(string); ok && text == have[name] {
-			delete(want, name)
-		}
-	}
+// withoutEqual removes those of the named members of want that have has too.
+func withoutEqual(want, have rawjson.Object, names ...string) rawjson.Object {
+	return slices.DeleteFunc(want, func(m rawjson.Member) bool {
+		return slices.Contains(names, string(m.Name)) && isEqual(m.Value, have.Get(m.Name))
+	})
 }
 
-func child(parent tree, name string) tree {
-	t, _ := parent[name].(tree)
-	return t
+// isEqual compares two values, of which the second may be missing.
+func isEqual(a, b []byte) bool {
+	isPlainText := func(value []byte) bool { return value[0] == '"' && bytes.IndexByte(value, '\\') < 0 }
+	switch {
+	case len(a) == 0 || len(b) == 0:
+		return false
+	case bytes.Equal(a, b):
+		return true
+	case isPlainText(a) && isPlainText(b):
+		return false
+	}
+	var first, second any
+	return utiljson.Unmarshal(a, &first) == nil && utiljson.Unmarshal(b, &second) == nil && reflect.DeepEqual(first, second)
 }
 
-// same compares the values of one element of the field sets: those that the manager owns, and those of all managers.
-func same(element string, owned tree, all []tree, want, have any) bool {
-	var below []tree
-	for _, fields := range all {
-		if parts := child(fields, element); len(parts) > 0 {
-			below = append(below, parts)
-		}
-	}
-	if owned = child(owned, element); len(owned) == 0 {
+// same compares the values at one place.
+func same(o owners, want, have []byte) bool {
+	if len(o.ours) == 0 {
 		// If others own parts of the value, it is not atomic: the manager has applied an empty one, and would now share them.
-		return owned != nil && below == nil && reflect.DeepEqual(want, have)
+		return o.ours != nil && o.others == nil && isEqual(want, have)
 	}
-	switch want := want.(type) {
-	case tree:
-		have, _ := have.(tree)
-		return sameObject(owned, below, want, have)
-	case []any:
-		have, _ := have.([]any)
-		return sameList(owned, below, want, have)
+	if fields, ok := rawjson.ObjectOf(want); ok {
+		return sameFields(o, fields, objectOf(have))
 	}
-	return false
+	items, ok := rawjson.ItemsOf(want)
+	stored, _ := rawjson.ItemsOf(have)
+	return ok && sameItems(o, items, stored)
 }
 
-func sameObject(owned tree, all []tree, want, have tree) bool {
-	for name, value := range want {
-		if actual, exists := have[name]; !exists || !same("f:"+name, owned, all, value, actual) {
+func sameFields(o owners, want, have rawjson.Object) bool {
+	var room [64]byte
+	for _, field := range want {
+		element := append(append(room[:0], "f:"...), field.Name...)
+		actual := have.Get(field.Name)
+		if actual == nil || !same(o.at(element), field.Value, actual) {
 			return false
 		}
 	}
-	return len(want) == countParts(owned)
+	return len(want) == o.count()
 }
 
 // maxItems limits the lists that are compared, because that takes quadratic time.
 const maxItems = 256
 
-// sameList also compares the order of the manager's items, which an apply restores.
-func sameList(owned tree, all []tree, want, have []any) bool {
-	if len(want) != countParts(owned) || len(have) > maxItems {
+// sameItems also compares the order of the manager's items, which an apply restores.
+func sameItems(o owners, want, have [][]byte) bool {
+	if len(want) != o.count() || len(have) > maxItems {
 		return false
 	}
-	elements := make([]string, len(have))
-	for element := range owned {
-		if element == "." {
+	items := make([]item, len(have))
+	for i, text := range have {
+		items[i] = item{text: text, fields: objectOf(text)}
+	}
+	for _, element := range o.ours {
+		if string(element.Name) == "." {
 			continue
 		}
-		matches := itemMatcher(element)
-		at := slices.IndexFunc(have, matches)
-		if at < 0 || slices.ContainsFunc(have[at+1:], matches) {
+		matches := itemMatcher(element.Name)
+		at := slices.IndexFunc(items, matches)
+		if at < 0 || slices.ContainsFunc(items[at+1:], matches) {
 			return false
 		}
-		elements[at] = element
+		items[at].element = element.Name
 	}
-	for at, element := range elements {
-		if element == "" {
+	for _, stored := range items {
+		if stored.element == nil {
 			continue
 		}
-		if !same(element, owned, all, want[0], have[at]) {
+		if !same(o.at(stored.element), want[0], stored.text) {
 			return false
 		}
 		want = want[1:]
@@ -148,30 +207,29 @@ func sameList(owned tree, all []tree, want, have []any) bool {
 	return len(want) == 0
 }
 
+// item is a stored item of a list.
+type item struct {
+	text    []byte
+	fields  rawjson.Object // nil for a plain value
+	element []byte         // its name in our field set, or nil
+}
+
 // itemMatcher returns a test for the item that an element names: by its keys, such as k:{"name":"web"}, or by its value.
-func itemMatcher(element string) func(item any) bool {
-	by, text, _ := strings.Cut(element, ":")
-	var identity any
-	valid := utiljson.Unmarshal([]byte(text), &identity) == nil
-	keys, _ := identity.(tree)
-	return func(item any) bool {
-		if by == "v" {
-			return valid && reflect.DeepEqual(identity, item)
-		}
-		fields, _ := item.(tree)
-		for name, value := range keys {
-			if !reflect.DeepEqual(fields[name], value) {
+func itemMatcher(element []byte) func(item) bool {
+	by, identity, _ := bytes.Cut(element, []byte(":"))
+	if !json.Valid(identity) {
+		return func(item) bool { return false }
+	}
+	if string(by) == "v" {
+		return func(stored item) bool { return isEqual(identity, stored.text) }
+	}
+	keys := objectOf(identity)
+	return func(stored item) bool {
+		for _, key := range keys {
+			if !isEqual(key.Value, stored.fields.Get(key.Name)) {
 				return false
 			}
 		}
 		return len(keys) > 0
 	}
-}
-
-// countParts returns the number of elements of a field set, without the one that stands for the value itself.
-func countParts(fields tree) int {
-	if _, self := fields["."]; self {
-		return len(fields) - 1
-	}
-	return len(fields)
 }
