@@ -117,6 +117,7 @@ type client struct {
 	informers         extension.Cache // what cache is or embeds, or nil
 	uncachedGVKs      map[schema.GroupVersionKind]struct{}
 	cacheUnstructured bool
+	children          childReads
 }
 
 var _ WithWatch = (*client)(nil)
@@ -277,6 +278,9 @@ func (c *client) Get(ctx context.Context, key ObjectKey, obj Object, opts ...Get
 	if reads.GrantLive(ctx) {
 		return c.get(ctx, true, key, obj, opts)
 	}
+	if bypass && reads.AreOfChildren(ctx) {
+		c.children.advise(ctx, c, obj)
+	}
 	if observer := c.readObserver(ctx); observer != nil {
 		return c.observedGet(ctx, observer, bypass, key, obj, opts)
 	}
@@ -303,10 +307,16 @@ func (c *client) List(ctx context.Context, list ObjectList, opts ...ListOption) 
 	if reads.GrantLive(ctx) {
 		return c.list(ctx, true, list, opts)
 	}
-	if observer := c.readObserver(ctx); observer != nil {
-		return c.observedList(ctx, observer, bypass, list, opts)
+	read := func() error {
+		if observer := c.readObserver(ctx); observer != nil {
+			return c.observedList(ctx, observer, bypass, list, opts)
+		}
+		return c.list(ctx, bypass, list, opts)
 	}
-	return c.list(ctx, bypass, list, opts)
+	if reads.AreOfChildren(ctx) {
+		return c.children.list(ctx, c, list, read)
+	}
+	return read()
 }
 
 func (c *client) list(ctx context.Context, bypass bool, list ObjectList, opts []ListOption) error {

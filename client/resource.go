@@ -98,6 +98,12 @@ func (r *resourceCache) find(ctx context.Context, kind schema.GroupVersionKind) 
 	return kept, nil
 }
 
+// has reports whether a request was ever made for a kind.
+func (r *resourceCache) has(kind schema.GroupVersionKind) bool {
+	_, known := r.known.Load(kind)
+	return known
+}
+
 // add remembers the resource of a kind in place of old, which may be nil.
 func (r *resourceCache) add(kind schema.GroupVersionKind, mapping *meta.RESTMapping, old *resource) (*resource, error) {
 	found := &resource{

@@ -10,6 +10,7 @@ import (
 	"slices"
 
 	"github.com/wherry-dev/wherry/client"
+	"github.com/wherry-dev/wherry/internal/reads"
 )
 
 // Children describes a set of objects that an owner controls. It has no state, so one value serves all owners.
@@ -63,7 +64,8 @@ func (ch Children) ApplyStages(ctx context.Context, c client.Client, owner clien
 // claims, volumes, namespaces and CRDs stay, and only if there is an orphaned child that shows the policy.
 //
 // If the spec decides whether a child has the rule Retain, pass the children as you would to Apply. Those with that rule are then
-// kept even if no Apply has seen the rule yet. The others are ignored.
+// kept even if no Apply has seen the rule yet, unless the policy is foreground: then the garbage collector may come first. The other
+// children are ignored.
 func (ch Children) Delete(ctx context.Context, c client.Client, owner client.Object, children ...client.Object) error {
 	s, err := ch.setOf(c, owner)
 	if err != nil {
@@ -92,6 +94,7 @@ func (ch Children) apply(ctx context.Context, c client.Client, owner client.Obje
 	if err != nil {
 		return fmt.Errorf("apply children: %w", err)
 	}
+	ctx = reads.OfChildren(ctx)
 	p, err := s.newPlan(ctx, desired)
 	if err != nil {
 		return err

@@ -23,6 +23,9 @@ type Read struct {
 	Live  bool                    // the API server answers, not the cache
 	Key   types.NamespacedName    // of a List: only the namespace
 
+	// IsMissing says that the kind was not installed a moment ago, so that the read fails without a request.
+	IsMissing bool
+
 	IsList bool
 	Labels labels.Selector // may be nil
 	Fields fields.Selector // may be nil

@@ -58,6 +58,10 @@ func (r *reader[request]) ObserveRead(ctx context.Context, read extension.Read, 
 	if !r.tracks(read) {
 		return do()
 	}
+	if read.IsMissing {
+		r.noteMissing(read)
+		return do()
+	}
 	w, err := r.follow(ctx, read)
 	switch {
 	case err != nil && r.run.ctx.Err() != nil:

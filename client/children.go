@@ -1,0 +1,80 @@
+// SPDX-FileCopyrightText: The Wherry Authors
+// SPDX-License-Identifier: Apache-2.0
+
+package client
+
+import (
+	"context"
+	"sync"
+	"time"
+
+	"k8s.io/apimachinery/pkg/api/meta"
+	"k8s.io/apimachinery/pkg/runtime"
+	"k8s.io/apimachinery/pkg/runtime/schema"
+
+	"github.com/wherry-dev/wherry/client/apiutil"
+	"github.com/wherry-dev/wherry/client/log"
+	"github.com/wherry-dev/wherry/internal/extension"
+)
+
+// missingFor is how long a kind that was not installed is taken to have no children.
+const missingFor = time.Minute
+
+// childReads saves requests in the reads of package keep, or says how to. Its zero value is ready.
+type childReads struct {
+	advice  sync.Once
+	missing sync.Map // the missingKind of a schema.GroupVersionKind
+}
+
+type missingKind struct {
+	err   error
+	since time.Time
+}
+
+// advise logs once how to cache unstructured children, if a client with a cache reads one from the server.
+func (r *childReads) advise(ctx context.Context, c *client, obj runtime.Object) {
+	if c.cache == nil || c.cacheUnstructured || apiutil.FormOf(obj) != apiutil.Unstructured {
+		return
+	}
+	r.advice.Do(func() {
+		log.FromContext(ctx).Info("Unstructured children cost requests in every reconcile, because the client does not cache them",
+			"remedy", "in the manager's options, set Client: client.Options{Cache: &client.CacheOptions{Unstructured: true}}")
+	})
+}
+
+// list calls read, unless the kind was not installed a moment ago. Each such read would ask the server again. A kind that the
+// client has written since is listed at once.
+func (r *childReads) list(ctx context.Context, c *client, list ObjectList, read func() error) error {
+	kind, err := c.GroupVersionKindFor(list)
+	if err != nil {
+		return err
+	}
+	kind = apiutil.ItemKind(kind)
+	missing := r.recentError(kind)
+	if missing == nil || c.typedClient.sender.resources.has(kind) {
+		err = read()
+		if meta.IsNoMatchError(err) {
+			r.missing.Store(kind, missingKind{err, time.Now()})
+		} else {
+			r.advise(ctx, c, list)
+		}
+		return err
+	}
+	observer := c.readObserver(ctx)
+	if observer == nil {
+		return missing
+	}
+	// The controller must still hear when the kind is installed.
+	live, _ := c.shouldBypassCache(list)
+	noted := extension.Read{Cache: c.informers, Kind: kind, Into: list, Live: live, IsList: true, IsMissing: true}
+	return observer.ObserveRead(ctx, noted, func() error { return missing })
+}
+
+func (r *childReads) recentError(kind schema.GroupVersionKind) error {
+	stored, _ := r.missing.Load(kind)
+	missing, _ := stored.(missingKind)
+	if time.Since(missing.since) >= missingFor {
+		return nil
+	}
+	return missing.err
+}
