@@ -120,7 +120,7 @@ func addControllerCommand() *cobra.Command {
 func addNamespacesCommand() *cobra.Command {
 	return &cobra.Command{
 		Use:               "namespaces NAMESPACE...",
-		Short:             "Write config/namespaces, which installs the operator for these namespaces with Roles only",
+		Short:             "Write or replace config/namespaces, which installs the operator for these namespaces with Roles only",
 		Example:           "  wherry add namespaces team-a team-b",
 		ValidArgsFunction: cobra.NoFileCompletions,
 		RunE: func(cmd *cobra.Command, args []string) error {

@@ -46,11 +46,13 @@ func TestASnippetGetsTheNamesOfTheProgram(t *testing.T) {
 
 		"import \"a.io/m/api\"\nfunc f(m Manager) error {\nif err := api.Setup(\nm,\n); err != nil { return err }\nMARK\n}\n": "}\n// +kube",
 
-		"func g(m Manager) {}\n\nfunc f() error {\n\tMARK\n}\n":                     "error: a.go:6: it is not clear which variable there is the manager",
-		"func f() error {\n\tMARK\n\tm := newManager()\n}\n":                        "error: a.go:4: it is not clear",
+		"func g(m Manager) {}\n\nfunc f() error {\n\tMARK\n}\n": "error: a.go:6: it is not clear which variable there is the manager",
+		"func f() error {\n\tMARK\n\tm := newManager()\n}\n":    "error: a.go:4: it is not clear",
+
 		"func f(a, b int) error {\n\tWithManager(a)\n\tWithManager(b)\n\tMARK\n}\n": "error: a.go:6: it is not clear",
-		"func main() {\n\tm := newManager()\n\tMARK\n}\n":                           "error: a.go:5: the function must return only an error",
-		"func f(mgr Manager) error {\n\t_ = `\n\tMARK\n\t`\n}\n":                    "error: a.go lacks the line",
+
+		"func main() {\n\tm := newManager()\n\tMARK\n}\n":        "error: a.go:5: the function must return only an error",
+		"func f(mgr Manager) error {\n\t_ = `\n\tMARK\n\t`\n}\n": "error: a.go lacks the line",
 	} {
 		before = strings.Replace(before, "MARK", "// +kubebuilder:scaffold:builder", 1)
 		check(t, before, want, func(f *File) error { return snippet.InsertAtMarker(f, "builder") })
@@ -65,7 +67,9 @@ func TestRedirect(t *testing.T) {
 		"import (a \"m/v1\"; b \"m/v1\")\nvar _, _ = a.A, b.A\n":      "var _, _ = v2.A, v2.A\n",
 		"import \"m/v1\"\n\nfunc f(x v1.A) { v1 := x; _ = v1.A }\n":   "func f(x v2.A) { v1 := x; _ = v1.A }",
 	} {
-		check(t, before, want, func(f *File) error { return f.Redirect(Move{"m/v1", "m/v2", "v2"}, []string{"A"}) })
+		check(t, before, want, func(f *File) error {
+			return f.Redirect(Move{"m/v1", "m/v2", "v2"}, func(ref Reference) bool { return ref.Name == "A" })
+		})
 	}
 }
 

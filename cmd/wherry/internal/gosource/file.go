@@ -209,12 +209,12 @@ func statementOf(stack []ast.Node) ast.Node {
 	return nil
 }
 
-// ReplaceInTexts replaces a part of string literals. Neither part may need an escape.
-func (f *File) ReplaceInTexts(old, with string) error {
+// ReplaceFileName changes the string literals that are a file's name, or a path that ends in it.
+func (f *File) ReplaceFileName(old, with string) error {
 	var edits []edit
 	for _, text := range f.Texts() {
-		if strings.Contains(text.literal.Value, old) {
-			edits = append(edits, f.replacing(text.literal, strings.ReplaceAll(text.literal.Value, old, with)))
+		if text.Value == old || strings.HasSuffix(text.Value, "/"+old) {
+			edits = append(edits, f.replacing(text.literal, strconv.Quote(strings.TrimSuffix(text.Value, old)+with)))
 		}
 	}
 	return f.apply(edits...)

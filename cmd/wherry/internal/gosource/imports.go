@@ -172,11 +172,11 @@ type Move struct {
 	As       string // the name of To in the file
 }
 
-// Redirect has the file take some names from the other package. It keeps the old import only if it is still used.
-func (f *File) Redirect(m Move, names []string) error {
+// Redirect has the file take some references from the other package. It keeps the old import only if it is still used.
+func (f *File) Redirect(m Move, moves func(Reference) bool) error {
 	var edits []edit
 	for _, ref := range f.References(m.From) {
-		if slices.Contains(names, ref.Name) {
+		if moves(ref) {
 			edits = append(edits, f.replacing(ref.selector.X, m.As))
 		}
 	}

@@ -4,6 +4,7 @@
 package scaffold
 
 import (
+	"bytes"
 	"cmp"
 	"context"
 	"errors"
@@ -12,6 +13,8 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+
+	"golang.org/x/tools/txtar"
 
 	"github.com/wherry-dev/wherry/cmd/wherry/internal/change"
 	"github.com/wherry-dev/wherry/cmd/wherry/internal/gosource"
@@ -51,21 +54,46 @@ func (a AddNamespaces) Apply(_ context.Context, p *project.Project) (result chan
 		return result, err
 	}
 	v := project.Values{Project: p.Config.Name(), Namespaces: slices.Compact(names), OwnNamespace: own, Webhooks: p.Config.HasWebhooks()}
-	entries, err := project.Execute(v, "namespaces")
-	for _, entry := range entries {
-		if slices.Contains(project.KustomizationNames, path.Base(entry.Name)) {
-			entry.Name, _ = p.Kustomization(path.Dir(entry.Name))
-		}
-		p.Files.Write(entry.Name, entry.Data)
-	}
-	result.Advice = []string{
+	result.Advice, err = writeOverlay(p, v)
+	result.Advice = append(result.Advice,
 		"To install it for these namespaces, which must exist: make deploy CONFIG=config/namespaces IMG=...",
-		"If it was installed for all before, take its old rights away: kubectl delete clusterrolebinding " + v.Project + "-manager-rolebinding",
-	}
+		"If it was installed for all before, take its old rights away: kubectl delete clusterrolebinding "+v.Project+"-manager-rolebinding")
 	if v.Webhooks {
 		result.Advice = append(result.Advice, onCertManager(p, own))
 	}
 	return result, err
+}
+
+// writeOverlay writes config/namespaces. It keeps a copy of the files that it replaces, which the user may have edited.
+func writeOverlay(p *project.Project, v project.Values) (advice []string, err error) {
+	const archive = "bin/replaced-namespaces.txt"
+	entries, err := project.Execute(v, "namespaces")
+	var replaced txtar.Archive
+	var dropped []string
+	for _, entry := range entries {
+		if slices.Contains(project.KustomizationNames, path.Base(entry.Name)) {
+			entry.Name, _ = p.Kustomization(path.Dir(entry.Name))
+		}
+		if text, missing := p.Files.Read(entry.Name); missing == nil && !bytes.Equal(text, entry.Data) {
+			replaced.Files = append(replaced.Files, txtar.File{Name: entry.Name, Data: text})
+		}
+		if former, missing := p.ReadYAML(entry.Name); missing == nil {
+			for _, o := range former.Objects() {
+				if o.Kind == "RoleBinding" && !slices.Contains(v.Namespaces, o.Namespace) {
+					dropped = append(dropped, o.Namespace)
+				}
+			}
+		}
+		p.Files.Write(entry.Name, entry.Data)
+	}
+	if len(replaced.Files) == 0 {
+		return nil, err
+	}
+	p.Files.Write(archive, txtar.Format(&replaced))
+	return []string{
+		"This has replaced the former overlay, with any edits of yours. " + archive + " has a copy.",
+		change.Listing("The operator no longer watches these namespaces. To keep one, name it too:", dropped),
+	}, nil
 }
 
 // onCertManager returns the advice for an overlay with webhooks. namespace is that of the operator.

@@ -38,7 +38,7 @@ func (a Add) Apply(_ context.Context, p *project.Project) (result change.Result,
 	}
 	spoke := resource.Resource{GVK: hub.GVK, Plural: hub.Plural, API: hub.API}
 	spoke.Version = a.Version
-	added := addition{p, p.Values(stored), p.Values(spoke)}
+	added := addition{p, withSample(p, stored), withSample(p, spoke)}
 	added.spoke.Hub = hub.Version
 	err = inOrder(added.copyTypes, added.addSampleAndTest, added.addConversion)
 	if err != nil {

@@ -43,7 +43,7 @@ func (v Promote) Apply(_ context.Context, p *project.Project) (result change.Res
 	case !slices.ContainsFunc(p.Config.Versions(v.Kind), resource.Resource.HasConversionWebhook):
 		return result, errWithoutConversion(v.Kind)
 	}
-	m := promotion{p, p.Values(from), p.Values(to), to.HasDefaultingWebhook() || to.HasValidationWebhook()}
+	m := promotion{p, withSample(p, from), withSample(p, to), to.HasDefaultingWebhook() || to.HasValidationWebhook()}
 	err = inOrder(m.moveMarkers, m.swapTests, m.switchCode, m.updateReadme)
 	if err != nil {
 		return result, err
@@ -111,12 +111,14 @@ func (m promotion) updateReadme() error {
 	return nil
 }
 
-// swapTests has the old version test the conversion. An object of the stored version is not converted.
+// swapTests has the old version test the conversion, because an object of the stored version is not converted. Without a sample for
+// that, the test of the promoted version stays.
 func (m promotion) swapTests() error {
-	if !project.HandWritten(m.p, m.to.ConversionTest(), m.to, "spoke_test") {
+	hasTest, hasSample := m.p.Files.Has(m.from.ConversionTest()), m.p.Files.Has(m.from.SampleFile())
+	if (hasTest || hasSample) && !project.HandWritten(m.p, m.to.ConversionTest(), m.to, "spoke_test") {
 		m.p.Files.Remove(m.to.ConversionTest())
 	}
-	if m.p.Files.Has(m.from.ConversionTest()) || !m.p.Files.Has(m.from.SampleFile()) {
+	if hasTest || !hasSample {
 		return nil
 	}
 	return project.Render(m.p, m.from, "spoke_test")
@@ -209,9 +211,12 @@ func (m promotion) switchPackage(file *gosource.File, names movable) error {
 	if m.isOfKind(file.Name) {
 		moving = names.ofKind
 	}
+	moves := func(ref gosource.Reference) bool {
+		return slices.Contains(moving, ref.Name) || slices.Contains(names.ofGroup, ref.Name) && isVersionOf(ref, m.from)
+	}
 	usesKind, usesOthers := false, false
 	for _, ref := range file.References(m.from.APIPackage()) {
-		if slices.Contains(moving, ref.Name) {
+		if moves(ref) {
 			usesKind = true
 		} else if !slices.Contains(names.ofGroup, ref.Name) || m.namesOtherKind(ref) {
 			usesOthers = true
@@ -231,13 +236,13 @@ func (m promotion) switchPackage(file *gosource.File, names movable) error {
 			return err
 		}
 	}
-	return file.Redirect(move, moving)
+	return file.Redirect(move, moves)
 }
 
 // namesOtherKind reports whether a reference is like SchemeGroupVersion.WithKind("Other").
 func (m promotion) namesOtherKind(ref gosource.Reference) bool {
-	return isGroupVersion(ref) && slices.ContainsFunc(m.p.Config.Own(), func(r resource.Resource) bool {
-		return r.Kind != m.from.Kind && slices.ContainsFunc(ref.Beside(), func(text string) bool { return isNameOf(text, m.p.Values(r)) })
+	return slices.ContainsFunc(m.p.Config.Own(), func(r resource.Resource) bool {
+		return r.Kind != m.from.Kind && isVersionOf(ref, m.p.Values(r))
 	})
 }
 
@@ -245,5 +250,5 @@ func (m promotion) switchSample(file *gosource.File) error {
 	if !m.p.Files.Has(m.to.SampleFile()) {
 		return nil
 	}
-	return file.ReplaceInTexts(m.from.Sample, m.to.Sample)
+	return file.ReplaceFileName(m.from.Sample, m.to.Sample)
 }

@@ -41,7 +41,7 @@ func (v Retire) Apply(_ context.Context, p *project.Project) (result change.Resu
 		return result, fmt.Errorf("%s is the stored version of %s: make another one the stored version first, with wherry promote",
 			v.Version, v.Kind)
 	}
-	r := &retirement{p: p, old: p.Values(old), stored: p.Values(stored), wasHub: old.HasConversionWebhook()}
+	r := &retirement{p: p, old: withSample(p, old), stored: withSample(p, stored), wasHub: old.HasConversionWebhook()}
 	err = inOrder(r.findFiles, r.checkUnused, r.removeFiles, r.moveHub, r.removeCopyFields, r.removePackage)
 	if err != nil {
 		return result, err

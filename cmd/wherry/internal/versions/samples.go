@@ -5,8 +5,11 @@ package versions
 
 import (
 	"fmt"
+	"path"
 	"slices"
 	"strings"
+
+	"sigs.k8s.io/kubebuilder/v4/pkg/model/resource"
 
 	"github.com/wherry-dev/wherry/cmd/wherry/internal/project"
 	"github.com/wherry-dev/wherry/cmd/wherry/internal/yamlsource"
@@ -20,6 +23,29 @@ import (
 type sample struct {
 	*yamlsource.File
 	v project.Values
+}
+
+// withSample returns the values of a version, with the name that the user has given its sample. That is the only file among the samples
+// whose objects of the project's group are all of this version and kind.
+func withSample(p *project.Project, r resource.Resource) project.Values {
+	v := p.Values(r)
+	if p.Files.Has(v.SampleFile()) {
+		return v
+	}
+	names, _ := p.Files.List(project.Samples) // what cannot be read is no sample
+	names = slices.DeleteFunc(names, func(name string) bool {
+		file, err := p.ReadYAML(name)
+		if err != nil || !isManifest(name) {
+			return true
+		}
+		s := sample{file, v}
+		isOther := func(o yamlsource.Object) bool { return strings.HasPrefix(o.APIVersion, v.Group+"/") && !s.isOwn(o) }
+		return len(s.own()) == 0 || slices.ContainsFunc(s.Objects(), isOther)
+	})
+	if len(names) == 1 {
+		v.Sample = path.Base(names[0])
+	}
+	return v
 }
 
 func readSample(p *project.Project, v project.Values) (sample, error) {
@@ -123,14 +149,15 @@ func swapSamples(p *project.Project, from, to project.Values) (advice string, er
 	if err != nil || len(old.own()) == 0 {
 		return "", err
 	}
-	renamed := false
+	name, renamed := old.own()[0].Name, false
 	err = inOrder(
 		func() (err error) { renamed, err = swapNames(old, promoted); return err },
 		func() error { return old.copyOthersTo(promoted) },
 		old.removeOthers,
 	)
 	if err != nil || !renamed {
-		advice = fmt.Sprintf("The tests now read %s. If they expect the names in %s, exchange the names of the two.", promoted.Name, old.Name)
+		advice = fmt.Sprintf("The tests now read %s. If they expect the name %s, give it to the %s in that file, and rename the one in %s.",
+			promoted.Name, name, to.Kind, old.Name)
 	}
 	if err == nil {
 		p.Files.Write(old.Name, old.Bytes())

@@ -79,7 +79,7 @@ func (s search) inGoText(file *gosource.File) (places []string) {
 		}
 	}
 	for _, ref := range file.References(s.v.APIPackage()) {
-		if isGroupVersion(ref) && slices.ContainsFunc(ref.Beside(), func(text string) bool { return isNameOf(text, s.v) }) {
+		if isVersionOf(ref, s.v) {
 			places = append(places, place(file.Name, ref.Line, ref.Name))
 		}
 	}
@@ -92,7 +92,7 @@ func (s search) inGoText(file *gosource.File) (places []string) {
 		// The version alone is a common word, as in the apiVersion of a Secret.
 		isVersion := strings.Trim(text.Value, "/") == s.v.Version && (slices.Contains(text.Beside, s.v.Group) || namesKind(text.Beside, s.v))
 		switch {
-		case strings.Contains(text.Value, s.v.Sample):
+		case s.namesSample(text.Value):
 			places = append(places, place(file.Name, text.Line, s.v.Sample))
 		case (isVersion || s.hasAPIVersion(text.Value)) && s.isOfThisKind(text.Beside, inFile):
 			places = append(places, place(file.Name, text.Line, "a string with "+s.v.Version))
@@ -101,13 +101,10 @@ func (s search) inGoText(file *gosource.File) (places []string) {
 	return places
 }
 
-// isGroupVersion reports whether a name of an API package stands for its version, as in SchemeGroupVersion.WithKind("Backup").
-func isGroupVersion(ref gosource.Reference) bool {
-	return slices.Contains([]string{"SchemeGroupVersion", "GroupVersion", "Resource"}, ref.Name)
-}
-
-func isNameOf(text string, v project.Values) bool {
-	return text == v.Kind || text == v.Kind+"List" || text == v.Plural
+// isVersionOf reports whether a reference to an API package stands for its version of a kind, as in SchemeGroupVersion.WithKind("Backup").
+func isVersionOf(ref gosource.Reference, v project.Values) bool {
+	isName := func(text string) bool { return text == v.Kind || text == v.Kind+"List" || text == v.Plural }
+	return slices.Contains([]string{"SchemeGroupVersion", "GroupVersion", "Resource"}, ref.Name) && slices.ContainsFunc(ref.Beside(), isName)
 }
 
 // isOfThisKind reports whether the version, where it stands among these texts, may be that of the kind. Other kinds may keep it.
@@ -133,6 +130,11 @@ func namesKind(texts []string, v project.Values) bool {
 	return slices.ContainsFunc(texts, func(text string) bool {
 		return hasWord(text, v.Kind) || hasWord(text, v.Kind+"List") || hasWord(text, v.Plural)
 	})
+}
+
+// namesSample reports whether a text has the sample's file, alone or in a command line.
+func (s search) namesSample(text string) bool {
+	return slices.ContainsFunc(strings.Fields(text), func(word string) bool { return path.Base(word) == s.v.Sample })
 }
 
 // hasAPIVersion reports whether a text has the version with its group, as in an object or as kubectl takes it after a resource.
@@ -195,11 +197,11 @@ func (s search) inManifest(name string, text []byte) (places []string) {
 	}
 	for _, r := range file.References() {
 		if r.APIVersion == s.v.APIVersion() && (r.Kind == s.v.Kind || r.Kind == s.v.Kind+"List") {
-			places = append(places, place(name, r.Line, "an object, or a reference to one"))
+			places = append(places, place(name, r.Line, "the version of an object, an owner or a target"))
 		}
 	}
 	for line, value := range file.Texts() {
-		if strings.Contains(value, s.v.Sample) {
+		if s.namesSample(value) {
 			places = append(places, place(name, line, s.v.Sample))
 		}
 	}

@@ -4,6 +4,7 @@
 package yamlsource
 
 import (
+	"fmt"
 	"iter"
 	"slices"
 	"strings"
@@ -47,6 +48,9 @@ func (o Object) Set(value string, keys ...string) error {
 	at := o.file.find(o.at, keys...)
 	if at == nil {
 		return o.file.noPlace()
+	}
+	if node := at.in(o.file.documents); node.Anchor != "" || node.Alias != nil {
+		return fmt.Errorf("%w, because %s has an anchor or is an alias", o.file.noPlace(), strings.Join(keys, "."))
 	}
 	return o.file.setText(at, value)
 }
