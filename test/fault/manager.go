@@ -201,6 +201,9 @@ func nextRun(o debugpage.Object, last debugpage.Run) time.Time {
 
 // hurry starts the planned runs that are due after a time. A controller must expect a reconcile at any moment.
 func (m *observedManager) hurry(planned []plannedRun, after time.Time) {
+	if len(planned) == 0 { // m is nil while a process starts
+		return
+	}
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	for _, p := range planned {
