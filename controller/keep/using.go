@@ -27,7 +27,8 @@ import (
 // permissions get, list and patch.
 //
 // While the used object does not exist, the error is Waiting, with a reason such as SecretMissing. If obj is deleted then, cleanUp
-// is not called, and the log says so: unless somebody has removed that finalizer, there is nothing to clean up.
+// gets the object that was used earlier. If there is none, cleanUp is not called, and the log says so: unless somebody has removed
+// that finalizer, there is nothing to clean up.
 func FinalizerUsing(
 	ctx context.Context, c client.Client, obj client.Object, name string, used client.Object, cleanUp func() error,
 ) (done bool, err error) {

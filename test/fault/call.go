@@ -40,7 +40,7 @@ func (k callKind) faults() []string {
 	case writingRequest:
 		return append(anyCall.faults(), serverErrorStored, tooMany)
 	}
-	return []string{endsBefore, endsAfter, timeoutStored, timeoutUnsent, arrivesLate, serverError}
+	return []string{endsBefore, endsAfter, timeoutStored, timeoutUnsent, arrivesLate, leaderChanges, serverError}
 }
 
 // outsideCall is what a request has in addition if it goes to a system outside the cluster.
@@ -81,12 +81,12 @@ func (c call) make(ctx context.Context, mgr manager.Manager) (status int, err er
 		if err != nil {
 			answer = err.Error()
 		}
-	case arrivesLate:
+	case arrivesLate, leaderChanges:
 		answer = "on its way"
 		t.holdCall(r, c.late)
 	}
 	switch fault {
-	case endsBefore, endsAfter:
+	case endsBefore, endsAfter, leaderChanges:
 		p.end()
 		err = errProcessEnded
 	case timeoutStored, timeoutUnsent, arrivesLate:

@@ -26,7 +26,7 @@
 //     again, while what belonged to the old ones is still being deleted.
 //   - For each call to an outside system that goes through [Transport] or [Call]: the process
 //     ends before or after it; it fails with a timeout or 500 (done or not), or with 429; or
-//     it arrives late, after the controllers have tried again.
+//     it arrives late, after the controllers or those of the next process have tried again.
 //
 // The faults are made in the transport of the manager's rest.Config, so that the
 // controllers run unchanged. Reads from the API server are not disturbed.

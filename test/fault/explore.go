@@ -154,6 +154,7 @@ func explore(ctx context.Context, env *envtest.Environment, s Scenario, o option
 	}
 	var plans []plan
 	major, minor := plansFor(first, second)
+	r.addHints(unstableCalls(first, second))
 	r.addHints(unusedSkips(s.Skip, slices.Concat(major, minor)))
 	s.Skip = slices.Concat(s.Skip, o.skip)
 	plans, r.skipped = s.choose(major, minor)

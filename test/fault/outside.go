@@ -19,7 +19,8 @@ import (
 // Transport makes the HTTP requests to a system outside the cluster places for faults. Call it in Setup, with the manager that
 // Setup gets, and give the result to the client of that system. next sends the requests; nil means http.DefaultTransport.
 //
-// Plans know a request by its method and path. A part of the path that looks like an ID is written as *. Answers are read
+// Plans know a request by its method and path. A part of the path that has a digit, other than a version, counts as an ID
+// and is written as *. Answers are read
 // whole, so leave the transport out of a client that streams.
 func Transport(mgr manager.Manager, next http.RoundTripper) http.RoundTripper {
 	if next == nil {

@@ -158,6 +158,26 @@ func TestSlowCreationIsFound(t *testing.T) {
 		"POST /disks/one #2: 200", "POST /disks/one #1: <== it arrives now", "DELETE /disks/one #1: 200", "patch apps.example.com")
 }
 
+func TestCreationOfAFormerProcessIsFound(t *testing.T) {
+	t.Parallel()
+	wantInOrder(t, firstFinding(t, diskBugs{noKey: true}.scenario(t, &cloud{}), "leader changes during POST /disks/one #1 of step 1"),
+		"2 disks were created", "on its way, but the process has ended", "process 2", "POST /disks/one #2: 200", "it arrives now")
+}
+
+func TestHintAboutUnstableCall(t *testing.T) {
+	runWith := func(names ...string) *run {
+		r := &run{traffic: newTraffic(plan{})}
+		for _, name := range names {
+			r.traffic.beginCall(t.Context(), call{name: name}, 1)
+		}
+		return r
+	}
+	got := unstableCalls(runWith("POST /disks", "GET /disks/abc"), runWith("POST /disks", "GET /disks/xyz"))
+	if len(got) != 1 || !strings.HasPrefix(got[0], `"GET /disks/xyz" gets no faults`) {
+		t.Errorf("the hints are %q", got)
+	}
+}
+
 func TestSlowCreationIsFoundWithoutHTTP(t *testing.T) {
 	t.Parallel()
 	disks := &cloud{}
@@ -213,9 +233,9 @@ func TestCorrectControllerOfDisks(t *testing.T) {
 	for _, f := range r.findings {
 		t.Errorf("blamed without reason: %s", f.describe(t.Name()))
 	}
-	// 3 faults of the lookup, 8 each of the creation and the deletion, 2 absences, and "created again".
+	// 3 faults of the lookup, 9 each of the creation and the deletion, 2 absences, and "created again".
 	const hint = `"created twice" in Skip matches no plan`
-	if r.plans != 22 || len(r.impossible) > 0 || len(r.hints) != 1 || !strings.HasPrefix(r.hints[0], hint) {
+	if r.plans != 24 || len(r.impossible) > 0 || len(r.hints) != 1 || !strings.HasPrefix(r.hints[0], hint) {
 		t.Error(r.summary())
 	}
 }

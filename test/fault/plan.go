@@ -114,6 +114,16 @@ func plansFor(first, second *run) (major, minor []plan) {
 	return major, minor
 }
 
+// unstableCalls returns a hint for each outside call that gets no faults, because only the second run has its name.
+func unstableCalls(first, second *run) (hints []string) {
+	for _, r := range second.traffic.requests {
+		if r.outside != nil && !slices.ContainsFunc(first.traffic.requests, func(other *request) bool { return other.name == r.name }) {
+			hints = append(hints, fmt.Sprintf("%q gets no faults, because not every run has it; a random ID in a path needs a digit", r.name))
+		}
+	}
+	return hints
+}
+
 // maxCalls is how many outside calls of one name get faults in a step. Polls may all differ, for example by a request ID.
 const maxCalls = 8
 

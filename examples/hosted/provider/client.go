@@ -39,8 +39,8 @@ func (e *Error) Error() string {
 	return fmt.Sprintf("the provider answers %d: %s", e.Status, e.Message)
 }
 
-// Refused reports whether the provider has certainly not done what it was asked. After any other error, it may have.
-func Refused(err error) bool {
+// DidNothing reports whether the provider has certainly not done what it was asked. After any other error, it may have.
+func DidNothing(err error) bool {
 	e, ok := errors.AsType[*Error](err)
 	return ok && e.Status < http.StatusInternalServerError && e.Status != http.StatusRequestTimeout
 }

@@ -42,10 +42,11 @@ func (r *Reconciler) find(ctx context.Context, account provider.Account, db *api
 func (r *Reconciler) create(ctx context.Context, account provider.Account, db *api.Database, password *corev1.Secret) error {
 	db.Status.CreateSent = new(metav1.Now())
 	if err := keep.SaveStatus(ctx, r.Client, db); err != nil {
+		db.Status.CreateSent = nil
 		return err
 	}
 	err := account.Create(ctx, r.desired(db, password))
-	if provider.Refused(err) {
+	if provider.DidNothing(err) {
 		db.Status.CreateSent = nil
 	}
 	if err != nil {
@@ -79,11 +80,14 @@ func (r *Reconciler) update(
 
 // remove returns nil when the object may go.
 func (r *Reconciler) remove(ctx context.Context, account provider.Account, db *api.Database) error {
-	neverCreated := db.Status.ID == "" && db.Status.CreateSent == nil
-	if db.Spec.DeletionPolicy != "Delete" || neverCreated {
+	if db.Spec.DeletionPolicy != "Delete" {
 		return nil
 	}
 	found, err := r.find(ctx, account, db)
+	neverWorked := db.Status.ID == "" && db.Status.CreateSent == nil
+	if neverWorked && provider.NeedsPerson(err) {
+		return nil
+	}
 	if found == nil {
 		return err
 	}

@@ -38,7 +38,7 @@ type Reconciler struct {
 func (r *Reconciler) SetupWithManager(mgr ctrl.Manager) error {
 	r.events = mgr.GetEventRecorder("hosted")
 	retryAfter := controller.RetryPolicy{
-		Name:    "provider",
+		Name:    "rate limit",
 		Matches: func(err error) bool { return provider.RetryAfter(err) > 0 },
 		Delay:   provider.RetryAfter,
 	}
@@ -63,7 +63,10 @@ func (r *Reconciler) Reconcile(ctx context.Context, req ctrl.Request) (ctrl.Resu
 		if provider.NeedsPerson(err) {
 			err = keep.Stalled("Refused", "%w", err)
 		}
-		return ctrl.Result{RequeueAfter: r.Poll}, err
+		if err != nil {
+			return ctrl.Result{RequeueAfter: r.Poll / 10}, err
+		}
+		return ctrl.Result{RequeueAfter: r.Poll}, nil
 	})
 }
 

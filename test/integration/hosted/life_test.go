@@ -15,6 +15,7 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/api/meta"
+	"k8s.io/apimachinery/pkg/types"
 
 	ctrl "github.com/wherry-dev/wherry"
 	"github.com/wherry-dev/wherry/client"
@@ -135,7 +136,7 @@ func TestPause(t *testing.T) {
 	w.awaitEvent("Paused")
 	requests := w.count()
 	w.patch(w.db, `{"spec":{"gigabytes":20}}`)
-	time.Sleep(5 * poll) // nothing is to happen
+	time.Sleep(3 * poll) // nothing is to happen
 	must(t, live.Get(t.Context(), client.ObjectKeyFromObject(w.db), w.db))
 	if !meta.IsStatusConditionTrue(w.db.Status.Conditions, "Ready") || w.db.Status.ObservedGeneration != 1 || w.count() != requests {
 		t.Errorf("after %d requests, the status is %+v", w.count()-requests, w.db.Status)
@@ -239,6 +240,18 @@ func TestDeletionWaitsForASlowCreation(t *testing.T) {
 	must(t, live.Delete(t.Context(), w.db))
 	w.awaitRequests(3)
 	w.fake.ServeHTTP(httptest.NewRecorder(), <-late)
+	w.awaitGone(w.db)
+	w.wantAtProvider(1, 0)
+}
+
+func TestDeletionWithoutAStatus(t *testing.T) {
+	w := newWorld(t)
+	w.create()
+	w.await(healthy)
+	w.patch(w.db, `{"metadata":{"annotations":{"example.com/paused":"true"}}}`)
+	w.awaitEvent("Paused")
+	must(t, live.Status().Patch(t.Context(), w.db, client.RawPatch(types.MergePatchType, []byte(`{"status":null}`)))) // as a restore does
+	must(t, live.Delete(t.Context(), w.db))
 	w.awaitGone(w.db)
 	w.wantAtProvider(1, 0)
 }

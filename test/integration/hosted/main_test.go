@@ -40,7 +40,7 @@ import (
 const (
 	example = "../../../examples/hosted"
 	crds    = example + "/api"
-	poll    = 200 * time.Millisecond
+	poll    = 500 * time.Millisecond
 )
 
 var (
