@@ -117,7 +117,7 @@ func TestRetryAfterIsHonoured(t *testing.T) {
 		return true
 	})
 	w.create()
-	w.awaitRequests(2)
+	w.await("Retrying")
 	w.patch(w.db, `{"metadata":{"labels":{"an":"event"}}}`)
 	w.await(healthy) // without CreateWait, because the refusal was certain
 	w.wantAtProvider(1, 1)
@@ -209,7 +209,7 @@ func TestObjectThatNeverWorkedCanBeDeleted(t *testing.T) {
 		"too large":      {func(w *world) { w.db.Spec.Gigabytes = 5000 }, "Refused"},
 	} {
 		t.Run(name, func(t *testing.T) {
-			w := newWorld(t)
+			w := newWorldWith(t, 2*time.Second) // a deletion during a refused creation keeps the note from being cleared
 			c.spoil(w)
 			w.create()
 			w.await(c.reason)

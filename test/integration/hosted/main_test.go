@@ -92,7 +92,10 @@ type world struct {
 	intercept func(http.ResponseWriter, *http.Request) (answered bool)
 }
 
-func newWorld(t *testing.T) *world {
+// newWorld has an operator that waits for an unclear creation longer than any test does.
+func newWorld(t *testing.T) *world { return newWorldWith(t, time.Hour) }
+
+func newWorldWith(t *testing.T, createWait time.Duration) *world {
 	t.Parallel()
 	namespace := &corev1.Namespace{ObjectMeta: ctrl.ObjectMeta{GenerateName: "hosted-"}}
 	must(t, live.Create(t.Context(), namespace))
@@ -110,7 +113,7 @@ func newWorld(t *testing.T) *world {
 	must(t, err)
 	r := &reconciler.Reconciler{
 		Client: mgr.GetClient(), Provider: &provider.Client{URL: server.URL, HTTP: &http.Client{Timeout: harness.Timeout}},
-		Cluster: "test", Poll: poll, CreateWait: time.Hour,
+		Cluster: "test", Poll: poll, CreateWait: createWait,
 	}
 	must(t, r.SetupWithManager(mgr))
 	ended := make(chan error, 1)
