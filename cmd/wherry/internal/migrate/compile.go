@@ -20,7 +20,7 @@ import (
 )
 
 // compile compiles all packages and their tests, without linking them, and returns the compiler's complaints.
-func (p *project) compile(ctx context.Context) string {
+func compile(ctx context.Context, p *project) string {
 	err := p.goInWorkspace(ctx, "list", "-mod=readonly", "-buildvcs=false", "-export", "-test", "-gcflags=-e", "./...")
 	if err == nil {
 		return ""

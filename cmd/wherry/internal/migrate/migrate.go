@@ -31,7 +31,7 @@ func Run(ctx context.Context, out io.Writer, to origin.Origin, dir string) error
 	if version == "" {
 		return fmt.Errorf("%s does not require %s: there is nothing to migrate", p.path("go.mod"), origin.ControllerRuntime)
 	}
-	if err := p.checkKept(); err != nil {
+	if err := (journal{p}).checkKept(); err != nil {
 		return err
 	}
 	if err := p.workspace.checkReplacements(); err != nil {
@@ -49,7 +49,7 @@ func Run(ctx context.Context, out io.Writer, to origin.Origin, dir string) error
 	p.say("%s uses Wherry %s instead of controller-runtime %s.", p.dir, to, version)
 	p.say("To go back: wherry migrate --undo %s (or make migrate with UNDO=1). It needs go.mod%s, go.sum%[2]s and %s.", tool.Quote(p.dir), kept, recordFile)
 	p.say("Compiling the operator and its tests. The first time this takes minutes.")
-	complaints := p.compile(ctx)
+	complaints := compile(ctx, p)
 	if ctx.Err() != nil {
 		return fmt.Errorf("migrated, but not compiled: %w", context.Cause(ctx))
 	}
@@ -65,21 +65,22 @@ func Run(ctx context.Context, out io.Writer, to origin.Origin, dir string) error
 
 // migrate is use with a record for Undo, and with the vendor folder.
 func (p *project) migrate(ctx context.Context, to origin.Origin) error {
-	return p.withVendor(ctx, func() error { return p.useRecorded(ctx, to) })
+	return withVendor(ctx, p, func() error { return p.useRecorded(ctx, to) })
 }
 
 // useRecorded is use with a record for Undo.
 func (p *project) useRecorded(ctx context.Context, to origin.Origin) error {
-	r, err := p.beginRecord(ctx)
+	j := journal{p}
+	r, err := j.begin(ctx)
 	if err != nil {
 		return err
 	}
-	before, earlier, untouched := directives(p.mod), r.Changes, r.Fingerprint == p.fingerprint()
+	before, earlier, untouched := directives(p.mod), r.Changes, r.Fingerprint == j.fingerprint()
 	p.checkpoint = func() error {
 		r.Changes = maps.Clone(earlier)
 		r.add(before, directives(p.mod))
 		if r.Fingerprint = ""; untouched {
-			r.Fingerprint = p.fingerprint()
+			r.Fingerprint = j.fingerprint()
 		}
 		return r.write(p.path(recordFile))
 	}

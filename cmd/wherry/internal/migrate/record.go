@@ -91,87 +91,90 @@ func (r *record) write(name string) error {
 	return os.WriteFile(name, append(text, '\n'), 0o644)
 }
 
-func (p *project) fingerprint() string {
+// A journal is what a project keeps so that its migration can be taken back: the record, and copies of go.mod and go.sum.
+type journal struct{ *project }
+
+func (j journal) fingerprint() string {
 	// atomically has found both readable or absent.
-	mod, _ := content(p.path("go.mod"))
-	sum, _ := content(p.path("go.sum"))
+	mod, _ := content(j.path("go.mod"))
+	sum, _ := content(j.path("go.sum"))
 	return fmt.Sprintf("%x", sha256.Sum256(append(mod, sum...)))
 }
 
 // migrated reports whether there is a migration to take back.
-func (p *project) migrated() bool {
-	return usesWherry(p.mod) && (exists(p.path(recordFile)) || exists(p.path("go.mod"+kept)))
+func (j journal) migrated() bool {
+	return usesWherry(j.mod) && (exists(j.path(recordFile)) || exists(j.path("go.mod"+kept)))
 }
 
 // hasOnlyCopies reports whether the first make migrate has moved the project, which wrote no record. A merge leaves files of the same
 // names, but those have Wherry already.
-func (p *project) hasOnlyCopies() bool {
-	former, err := readMod(p.path("go.mod" + kept))
-	return err == nil && p.migrated() && !needsWherry(former)
+func (j journal) hasOnlyCopies() bool {
+	former, err := readMod(j.path("go.mod" + kept))
+	return err == nil && j.migrated() && !needsWherry(former)
 }
 
 // checkKept refuses to write the copies over other files of their names, such as those of a merge.
-func (p *project) checkKept() error {
+func (j journal) checkKept() error {
 	for _, name := range []string{"go.mod", "go.sum"} {
-		text, err1 := content(p.path(name))
-		other, err2 := content(p.path(name + kept))
+		text, err1 := content(j.path(name))
+		other, err2 := content(j.path(name + kept))
 		if err := errors.Join(err1, err2); err != nil {
 			return err
 		}
-		if other != nil && !bytes.Equal(text, other) && !p.migrated() {
-			return fmt.Errorf("%s is where a migration keeps its copy of %s: move it away first", p.path(name+kept), name)
+		if other != nil && !bytes.Equal(text, other) && !j.migrated() {
+			return fmt.Errorf("%s is where a migration keeps its copy of %s: move it away first", j.path(name+kept), name)
 		}
 	}
 	return nil
 }
 
-// beginRecord returns the record of earlier runs. In the first one it makes the copies.
-func (p *project) beginRecord(ctx context.Context) (*record, error) {
-	if p.migrated() {
-		return p.readRecord(ctx)
+// begin returns the record of earlier runs. In the first one it makes the copies.
+func (j journal) begin(ctx context.Context) (*record, error) {
+	if j.migrated() {
+		return j.read(ctx)
 	}
 	for _, name := range []string{"go.sum", "go.mod"} { // go.mod last: it shows that both are kept
-		if err := copyContent(p.path(name), p.path(name+kept)); err != nil {
+		if err := copyContent(j.path(name), j.path(name+kept)); err != nil {
 			return nil, err
 		}
 	}
-	return &record{Changes: map[string]change{}, Fingerprint: p.fingerprint(), WorkspaceGo: p.workspace.goVersion()}, nil
+	return &record{Changes: map[string]change{}, Fingerprint: j.fingerprint(), WorkspaceGo: j.workspace.goVersion()}, nil
 }
 
-func (p *project) readRecord(ctx context.Context) (*record, error) {
-	text, err := content(p.path(recordFile))
+func (j journal) read(ctx context.Context) (*record, error) {
+	text, err := content(j.path(recordFile))
 	if err != nil {
 		return nil, err
 	}
 	if text == nil {
-		return p.deriveRecord(ctx)
+		return j.derive(ctx)
 	}
 	var r record
 	if err := json.Unmarshal(text, &r); err != nil || len(r.Changes) == 0 {
-		return nil, fmt.Errorf("%s is damaged: remove it, go.mod%s is enough", p.path(recordFile), kept)
+		return nil, fmt.Errorf("%s is damaged: remove it, go.mod%s is enough", j.path(recordFile), kept)
 	}
 	return &r, nil
 }
 
-// deriveRecord is for a migration that left only the copies, as the first make migrate did. It repeats that one on the side.
-func (p *project) deriveRecord(ctx context.Context) (*record, error) {
-	mod, err := readMod(p.path("go.mod" + kept))
+// derive is for a migration that left only the copies, as the first make migrate did. It repeats that one on the side.
+func (j journal) derive(ctx context.Context) (*record, error) {
+	mod, err := readMod(j.path("go.mod" + kept))
 	if err != nil {
 		return nil, err
 	}
 	before, lines := directives(mod), statements(mod)
-	for _, r := range p.mod.Replace {
+	for _, r := range j.mod.Replace {
 		if slices.Contains([]string{origin.ControllerRuntime, origin.Root, origin.Test}, r.Old.Path) {
 			if err := mod.AddReplace(r.Old.Path, r.Old.Version, r.New.Path, r.New.Version); err != nil {
 				return nil, err
 			}
 		}
 	}
-	p.say("Finding out what the migration has changed. This may download modules.")
-	if tidied, err := p.tidyAside(ctx, mod); err == nil {
+	j.say("Finding out what the migration has changed. This may download modules.")
+	if tidied, err := j.tidyAside(ctx, mod); err == nil {
 		mod = tidied
 	} else {
-		p.todo = append(p.todo, fmt.Sprintf("go.mod: check its versions. Those that the migration raised cannot be told from yours, and stay: %v", err))
+		j.todo = append(j.todo, fmt.Sprintf("go.mod: check its versions. Those that the migration raised cannot be told from yours, and stay: %v", err))
 	}
 	r := &record{Changes: map[string]change{}}
 	r.add(before, directives(mod))
@@ -179,7 +182,7 @@ func (p *project) deriveRecord(ctx context.Context) (*record, error) {
 	maps.DeleteFunc(r.Changes, func(key string, c change) bool {
 		return strings.HasPrefix(key, "require ") && c.From.Value == "" && c.To.Beside == "" && !isPin(key)
 	})
-	reverted, err := readMod(p.path("go.mod"))
+	reverted, err := readMod(j.path("go.mod"))
 	if err != nil {
 		return nil, err
 	}
@@ -187,23 +190,23 @@ func (p *project) deriveRecord(ctx context.Context) (*record, error) {
 		return nil, err
 	}
 	if slices.Equal(statements(reverted), lines) {
-		r.Fingerprint, p.todo = p.fingerprint(), nil
+		r.Fingerprint, j.todo = j.fingerprint(), nil
 	}
 	return r, ctx.Err()
 }
 
 // tidyAside returns what go mod tidy would make of mod, if that were the project's.
-func (p *project) tidyAside(ctx context.Context, mod *modfile.File) (*modfile.File, error) {
+func (j journal) tidyAside(ctx context.Context, mod *modfile.File) (*modfile.File, error) {
 	dir, err := os.MkdirTemp("", "wherry-undo-")
 	if err != nil {
 		return nil, err
 	}
 	defer func() { _ = os.RemoveAll(dir) }() // what is left only takes room
 	name := filepath.Join(dir, "go.mod")
-	if err := errors.Join(writeMod(name, mod), copyContent(p.path("go.sum"), filepath.Join(dir, "go.sum"))); err != nil {
+	if err := errors.Join(writeMod(name, mod), copyContent(j.path("go.sum"), filepath.Join(dir, "go.sum"))); err != nil {
 		return nil, err
 	}
-	if _, err := tool.Run(ctx, p.dir, "go", "mod", "tidy", "-modfile", name); err != nil {
+	if _, err := tool.Run(ctx, j.dir, "go", "mod", "tidy", "-modfile", name); err != nil {
 		return nil, err
 	}
 	return readMod(name)

@@ -23,7 +23,8 @@ func Undo(ctx context.Context, out io.Writer, dir string) error {
 	if err != nil {
 		return err
 	}
-	if !p.migrated() && !exists(p.path(recordFile)) {
+	j := journal{p}
+	if !j.migrated() && !exists(p.path(recordFile)) {
 		if usesWherry(p.mod) {
 			return fmt.Errorf("%s has no record of a migration: remove the lines with Wherry from go.mod, and run go mod tidy", p.dir)
 		}
@@ -33,7 +34,7 @@ func Undo(ctx context.Context, out io.Writer, dir string) error {
 	if err != nil {
 		return err
 	}
-	r, err := p.readRecord(ctx)
+	r, err := j.read(ctx)
 	if err != nil {
 		return err
 	}
@@ -41,8 +42,8 @@ func Undo(ctx context.Context, out io.Writer, dir string) error {
 		maps.DeleteFunc(r.Changes, func(key string, _ change) bool { return key != "replace "+origin.ControllerRuntime })
 		p.todo = append(p.todo, code.importsWherry+": this imports Wherry itself, so its modules and the versions that they need stay in go.mod")
 	}
-	untouched := r.Fingerprint == p.fingerprint() && exists(p.path("go.mod"+kept)) && code.importsWherry == ""
-	if err := p.atomically(func() error { return p.undo(ctx, r, untouched) }); err != nil {
+	untouched := r.Fingerprint == j.fingerprint() && exists(p.path("go.mod"+kept)) && code.importsWherry == ""
+	if err := p.atomically(func() error { return undoing{p}.run(ctx, r, untouched) }); err != nil {
 		return err
 	}
 	if untouched {
@@ -58,57 +59,60 @@ func Undo(ctx context.Context, out io.Writer, dir string) error {
 	return nil
 }
 
-func (p *project) undo(ctx context.Context, r *record, untouched bool) (err error) {
-	v := p.vendoring()
-	generated := v != nil && v.vendorIsGenerated(ctx)
+// An undoing takes a migration back.
+type undoing struct{ *project }
+
+func (u undoing) run(ctx context.Context, r *record, untouched bool) (err error) {
+	v := findVendor(u.project)
+	generated := v != nil && v.isGenerated(ctx)
 	if untouched {
-		err = p.restore()
+		err = u.restore()
 	} else {
-		err = p.merge(ctx, r)
+		err = u.merge(ctx, r)
 	}
 	if err != nil {
 		return err
 	}
-	if r.WorkspaceGo != "" && p.workspace.goVersion() == r.Changes["go"].To.Value {
-		if err := p.workspace.setGo(r.WorkspaceGo, p.mod); err != nil {
+	if r.WorkspaceGo != "" && u.workspace.goVersion() == r.Changes["go"].To.Value {
+		if err := u.workspace.setGo(r.WorkspaceGo, u.mod); err != nil {
 			return err
 		}
 	}
 	for _, name := range []string{"go.mod" + kept, "go.sum" + kept, recordFile} {
-		if err := setContent(p.path(name), nil); err != nil {
+		if err := setContent(u.path(name), nil); err != nil {
 			return err
 		}
 	}
-	if v == nil || v.vendorFits(ctx) {
+	if v == nil || v.fits(ctx) {
 		return nil
 	}
-	return v.replaceVendor(ctx, !generated)
+	return v.replace(ctx, !generated)
 }
 
 // restore puts the copies back.
-func (p *project) restore() (err error) {
+func (u undoing) restore() (err error) {
 	for _, name := range []string{"go.sum", "go.mod"} {
-		if err := copyContent(p.path(name+kept), p.path(name)); err != nil {
+		if err := copyContent(u.path(name+kept), u.path(name)); err != nil {
 			return err
 		}
 	}
-	p.mod, err = readMod(p.path("go.mod"))
+	u.mod, err = readMod(u.path("go.mod"))
 	return err
 }
 
 // merge takes the recorded changes out of go.mod, and adds the former checksums to go.sum.
-func (p *project) merge(ctx context.Context, r *record) error {
-	former, err1 := content(p.path("go.sum" + kept))
-	current, err2 := content(p.path("go.sum"))
-	if err := errors.Join(err1, err2, r.revert(p.mod)); err != nil {
+func (u undoing) merge(ctx context.Context, r *record) error {
+	former, err1 := content(u.path("go.sum" + kept))
+	current, err2 := content(u.path("go.sum"))
+	if err := errors.Join(err1, err2, r.revert(u.mod)); err != nil {
 		return err
 	}
-	p.mod.SortBlocks()
+	u.mod.SortBlocks()
 	sums := strings.FieldsFunc(string(former)+"\n"+string(current), func(r rune) bool { return r == '\n' || r == '\r' })
 	slices.Sort(sums)
-	if err := setContent(p.path("go.sum"), []byte(strings.Join(slices.Compact(sums), "\n")+"\n")); err != nil {
+	if err := setContent(u.path("go.sum"), []byte(strings.Join(slices.Compact(sums), "\n")+"\n")); err != nil {
 		return err
 	}
-	p.say("Updating go.mod and go.sum. This may download modules.")
-	return p.complete(ctx)
+	u.say("Updating go.mod and go.sum. This may download modules.")
+	return u.complete(ctx)
 }

@@ -66,7 +66,7 @@ func Pin(ctx context.Context, out io.Writer, to origin.Origin, dir string) error
 		return err
 	}
 	u.to = to
-	if err := u.atomically(func() error { return u.withVendor(ctx, func() error { return u.move(ctx, to) }) }); err != nil {
+	if err := u.atomically(func() error { return withVendor(ctx, u.project, func() error { return u.move(ctx, to) }) }); err != nil {
 		return err
 	}
 	u.to = u.used(to)
@@ -140,7 +140,7 @@ func (u *upgrade) moveAll(ctx context.Context) error {
 		}
 	}
 	return u.atomically(func() error {
-		return u.withFreshVendor(ctx, u.to, func() error {
+		return withFreshVendor(ctx, u.project, u.to, func() error {
 			for _, other := range others {
 				u.say("%s is in the same workspace, and moves too.", other.dir)
 				if err := other.moveExactly(ctx, u.to); err != nil {
@@ -172,7 +172,7 @@ func (p *project) moveExactly(ctx context.Context, to origin.Origin) (err error)
 
 // move is use for a module that has Wherry already.
 func (p *project) move(ctx context.Context, to origin.Origin) error {
-	if exists(p.path(recordFile)) || p.hasOnlyCopies() { // undo must not take these changes for the user's
+	if exists(p.path(recordFile)) || (journal{p}).hasOnlyCopies() { // undo must not take these changes for the user's
 		return p.useRecorded(ctx, to)
 	}
 	return p.use(ctx, to)
@@ -247,7 +247,7 @@ func (u *upgrade) wayBack() string {
 // build compiles the upgraded project, and lists what is left to do.
 func (u *upgrade) build(ctx context.Context) error {
 	u.say("Compiling the operator and its tests. This may take minutes.")
-	complaints := u.compile(ctx)
+	complaints := compile(ctx, u.project)
 	if ctx.Err() != nil {
 		return fmt.Errorf("upgraded, but not compiled: %w", context.Cause(ctx))
 	}

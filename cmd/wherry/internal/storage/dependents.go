@@ -19,9 +19,9 @@ import (
 // rewriteDependents puts the storage version into owner references that name an old one. The garbage collector looks an owner up in the
 // version of the reference, so it would never delete such a dependent. Resources that cannot be listed are reported, and are no failure:
 // most clusters have one that is down or forbidden.
-func (m *migration) rewriteDependents(ctx context.Context) error {
+func rewriteDependents(ctx context.Context, m *migration) error {
 	m.say("Looking for owner references to an old version, in all resources.")
-	resources, unchecked, err := m.discover(ctx)
+	resources, unchecked, err := discover(ctx, m)
 	if err != nil {
 		return err
 	}
@@ -55,7 +55,7 @@ func (d *definition) moveOwnerReferences(obj *metav1.PartialObjectMetadata) (cha
 
 // discover returns one version of each resource that can have dependents, and the errors of groups that did not answer.
 // client-go's discovery client would link the types of all API groups.
-func (m *migration) discover(ctx context.Context) (resources []schema.GroupVersionResource, unanswered []string, err error) {
+func discover(ctx context.Context, m *migration) (resources []schema.GroupVersionResource, unanswered []string, err error) {
 	groups, err := get[metav1.APIGroupList](ctx, m, "/apis")
 	if err != nil {
 		return nil, nil, err

@@ -31,16 +31,19 @@ const (
 // migratorVersions are those of storagemigration.k8s.io with the same fields, newest first. The alpha version had others.
 var migratorVersions = []string{"v1", "v1beta1"}
 
-// askMigrator has Kubernetes' storage version migrator store the objects, and reports whether it did. If not, it prints the reason.
-func (m *migration) askMigrator(ctx context.Context) bool {
-	err := m.runMigrator(ctx)
+// A migrator is the part of a migration that Kubernetes' storage version migrator does.
+type migrator struct{ *migration }
+
+// ask has Kubernetes' storage version migrator store the objects, and reports whether it did. If not, it prints the reason.
+func (m migrator) ask(ctx context.Context) bool {
+	err := m.request(ctx)
 	if err != nil && ctx.Err() == nil {
 		m.say("Going on without Kubernetes' storage version migrator: %v.", err)
 	}
 	return err == nil
 }
 
-func (m *migration) runMigrator(ctx context.Context) error {
+func (m migrator) request(ctx context.Context) error {
 	// The migrator would wait in silence for objects that cannot be read.
 	count := 0
 	if err := m.eachObject(ctx, m.crd.resource(m.crd.storageVersion()), func(*metav1.PartialObjectMetadata) error { count++; return nil }); err != nil {
@@ -64,7 +67,7 @@ func (m *migration) runMigrator(ctx context.Context) error {
 			return err
 		}
 		m.say("Objects: %d. Waiting for Kubernetes' storage version migrator (StorageVersionMigration %s).", count, request.GetName())
-		err = m.awaitMigrator(ctx, requests, request.GetName())
+		err = m.await(ctx, requests, request.GetName())
 		m.withdraw(ctx, requests, request.GetName())
 		return err
 	}
@@ -97,8 +100,8 @@ func readStatus(ctx context.Context, requests dynamic.ResourceInterface, name st
 	return request.Status, err
 }
 
-// awaitMigrator returns nil when a StorageVersionMigration has succeeded.
-func (m *migration) awaitMigrator(ctx context.Context, requests dynamic.ResourceInterface, name string) error {
+// await returns nil when a StorageVersionMigration has succeeded.
+func (m migrator) await(ctx context.Context, requests dynamic.ResourceInterface, name string) error {
 	woken := false
 	for start := time.Now(); time.Since(start) < m.Timeout/2; {
 		status, err := readStatus(ctx, requests, name)
@@ -118,7 +121,7 @@ func (m *migration) awaitMigrator(ctx context.Context, requests dynamic.Resource
 			if err := m.keepStoredVersions(ctx); err != nil {
 				return err
 			}
-			if err := m.wakeMigrator(ctx); err != nil {
+			if err := m.wake(ctx); err != nil {
 				return err
 			}
 			woken = true
@@ -131,9 +134,9 @@ func (m *migration) awaitMigrator(ctx context.Context, requests dynamic.Resource
 	return fmt.Errorf("it has not finished after %v", m.Timeout/2)
 }
 
-// wakeMigrator stores one object. The migrator waits until its cache has seen a newer state than that of its start. If no object
+// wake stores one object. The migrator waits until its cache has seen a newer state than that of its start. If no object
 // changes, that takes more than a minute.
-func (m *migration) wakeMigrator(ctx context.Context) error {
+func (m migrator) wake(ctx context.Context) error {
 	resource, written := m.crd.resource(m.crd.storageVersion()), errors.New("written")
 	err := m.eachObject(ctx, resource, func(obj *metav1.PartialObjectMetadata) error {
 		now, err := m.metadata.Resource(resource).Namespace(obj.Namespace).Patch(ctx, obj.Name, types.MergePatchType, []byte("{}"), patchOptions)
@@ -150,7 +153,7 @@ func (m *migration) wakeMigrator(ctx context.Context) error {
 
 // keepStoredVersions takes status.storedVersions out of the migrator's hands, and puts back what it has removed there. The migrator of
 // Kubernetes 1.37 removes the old versions even if it has failed, but only while the CRD has the condition that it sets at its start.
-func (m *migration) keepStoredVersions(ctx context.Context) error {
+func (m migrator) keepStoredVersions(ctx context.Context) error {
 	return m.editStatus(ctx, func(now *definition) error {
 		now.Status.Conditions = slices.DeleteFunc(now.Status.Conditions, func(c map[string]any) bool { return c["type"] == "StorageMigrating" })
 		for _, version := range slices.Backward(m.crd.Status.StoredVersions) {
@@ -163,7 +166,7 @@ func (m *migration) keepStoredVersions(ctx context.Context) error {
 }
 
 // withdraw deletes a StorageVersionMigration, also after Ctrl-C: an unfinished one would hold up later ones.
-func (m *migration) withdraw(ctx context.Context, requests dynamic.ResourceInterface, name string) {
+func (m migrator) withdraw(ctx context.Context, requests dynamic.ResourceInterface, name string) {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), cleanupLimit)
 	defer cancel()
 	if err := requests.Delete(ctx, name, metav1.DeleteOptions{}); err != nil && !apierrors.IsNotFound(err) {

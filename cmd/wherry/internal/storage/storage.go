@@ -116,12 +116,12 @@ func (m *migration) run(ctx context.Context) (err error) {
 		if err := sleep(ctx, m.Settle); err != nil {
 			return err
 		}
-		stored = m.askMigrator(ctx)
+		stored = migrator{m}.ask(ctx)
 	}
 	if err := m.rewriteObjects(ctx, stored); err != nil {
 		return err
 	}
-	if err := m.rewriteDependents(ctx); err != nil {
+	if err := rewriteDependents(ctx, m); err != nil {
 		return err
 	}
 	if err := m.setStoredVersions(ctx); err != nil {
