@@ -35,7 +35,7 @@
   {{- range .spec.versions }}{{ $versions = append $versions .name }}{{ end }}
   {{- range ((lookup .apiVersion .kind "" $name).status).storedVersions }}
     {{- if not (has . $versions) }}
-      {{- fail (printf "The cluster may have %s that are stored as %s, which this chart lacks. If %s was retired, install the release before that, and run: wherry migrate-storage %s" $name . . $name) }}
+      {{- fail (printf "The cluster may have %s that are stored as %s, which this chart lacks. If this chart is older than %s, you cannot go back to it. If %s was retired, install the release before that, and run: wherry migrate-storage %s" $name . . . $name) }}
     {{- end }}
   {{- end }}
 {{- end }}
