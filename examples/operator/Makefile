@@ -40,15 +40,15 @@ run: generate ## Run the operator under its role on a small cluster until Ctrl-C
 	@go build -o bin/run github.com/wherry-dev/wherry/test/operatortest/run
 	@exec bin/run --pprof-bind-address=127.0.0.1:0 $(ARGS)
 
-# IMG gets its new content in the last step, so a failure leaves it as it was.
+# IMG gets its new content in the last step, so a failure leaves it as it was. With the fixed date, the same program gives the same digest.
 image: ## Build the image IMG for all PLATFORMS on BASE_IMAGE, and push it. Needs no Docker.
-	@case "$$IMG" in ''|controller:latest|*@*) echo 'Name the image with a tag, as in: make image IMG=registry.example.com/you/operator:v1' >&2; exit 1;; esac
+	@case "$$IMG" in ''|controller:latest|*@*) echo 'Name the image, without a digest, as in: make image IMG=registry.example.com/you/operator:v1' >&2; exit 1;; esac
 	@set -e; parts=; for platform in $$(echo '$(PLATFORMS)' | tr , ' '); do \
 		echo "Building for $$platform. The first time this takes minutes."; \
 		dir=bin/image/$$platform; \
 		CGO_ENABLED=0 GOOS=linux GOARCH=$$(echo $$platform | cut -d/ -f2) go build -trimpath -ldflags=-s -o $$dir/manager ./cmd; \
-		chmod 755 $$dir/manager; \
-		COPYFILE_DISABLE=1 tar --no-xattrs -C $$dir -cf $$dir/layer.tar manager; \
+		chmod 755 $$dir/manager; TZ=UTC touch -t 200001010000 $$dir/manager; \
+		COPYFILE_DISABLE=1 tar --no-xattrs --numeric-owner -C $$dir -cf $$dir/layer.tar manager; \
 		part=$$($(CRANE) mutate --platform=$$platform --set-platform=$$platform --append=$$dir/layer.tar \
 			--entrypoint=/manager --user=65532:65532 --repo="$$IMG" -- "$$BASE_IMAGE"); \
 		parts="$$parts --manifest=$$part"; \
@@ -80,10 +80,13 @@ install: generate ## Install the CRDs, without conversion webhooks, into the clu
 
 # kubectl goes on after a refused CRD, such as one that lacks a stored version. The dry run keeps the old operator in place then.
 deploy: build-installer ## Deploy the image IMG to the cluster of your kubeconfig.
+	@! grep -q '^apiVersion: cert-manager.io/' dist/install.yaml || kubectl get crd certificates.cert-manager.io >/dev/null || \
+		{ echo 'Nothing was changed. $(CONFIG) needs cert-manager in the cluster.' >&2; exit 1; }
 	@mkdir -p bin && awk '/^apiVersion: apiextensions/ { crd = 1 } crd; /^---/ { crd = 0 }' dist/install.yaml >bin/crds.yaml
 	@test ! -s bin/crds.yaml || kubectl apply --server-side --force-conflicts --dry-run=server -f bin/crds.yaml >/dev/null || { printf '%s\n' >&2 \
 		'Nothing was changed. If the error above names' \
-		'  status.storedVersions: this release lacks a version that objects may be stored in. Run wherry migrate-storage first, or keep the version.' \
+		'  status.storedVersions: this release lacks an API version that objects may be stored in.' \
+		'    First deploy a release that has this version but stores another, and run wherry migrate-storage there.' \
 		'  spec.conversion: run kubectl replace -f config/crd/bases/FILE for that CRD, and deploy again.'; exit 1; }
 	kubectl apply --server-side --force-conflicts -f dist/install.yaml
 

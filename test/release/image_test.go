@@ -59,6 +59,7 @@ func TestImageWithoutDocker(t *testing.T) {
 	}
 
 	good := r.do(t, "crane digest "+image)
+	contains(t, r.do(t, "rm -r bin; make image IMG="+image), "/you/tiny@"+good)
 	for arguments, want := range map[string]string{
 		"IMG=":                          "Name the image",
 		"IMG=" + image + "@" + good:     "Name the image",
@@ -80,8 +81,8 @@ func TestImageWithoutDocker(t *testing.T) {
 func TestImageStaysText(t *testing.T) {
 	r := tinyProject(t)
 	const note = "the default is image: controller:latest"
-	write(t, filepath.Join(r.home, "rendered"),
-		"apiVersion: v1\nkind: Pod\nmetadata:\n  name: a\n  annotations:\n    note: '"+note+"'\nspec:\n  containers:\n  - image: controller:latest\n")
+	write(t, filepath.Join(r.home, "rendered"), "apiVersion: v1\nkind: Pod\nmetadata:\n  name: a\n  annotations:\n    note: '"+note+"'\n"+
+		"spec:\n  containers:\n  - image: controller:latest\n")
 	for _, image := range []string{"no", "123", "1:30", "a&b", `a|b\1`, "it's", "a #b", "localhost:5000/a@sha256:0"} {
 		write(t, filepath.Join(r.home, "image"), image)
 		got := r.do(t, `make --silent render RENDER='cat rendered' IMG="$(cat image)" | kubectl label --local -f - a=b -o json`)

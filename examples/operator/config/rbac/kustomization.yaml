@@ -6,4 +6,3 @@ resources:
 - role.yaml
 - metrics_reader_role.yaml
 - website_roles.yaml
-# +kubebuilder:scaffold:resources

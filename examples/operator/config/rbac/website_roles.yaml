@@ -1,4 +1,5 @@
-# Roles for the users of Website objects. Whoever has the role view, edit or admin in a namespace may read them.
+# Roles for the users of Website objects. In the cluster, their names begin with operator-.
+# Whoever has the role view, edit or admin in a namespace may read them.
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRole
 metadata:

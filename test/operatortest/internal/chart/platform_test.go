@@ -16,18 +16,21 @@ func TestUnknownValuesAreRefused(t *testing.T) {
 	t.Parallel()
 	p := newProject(t, manifests(t, "operator"))
 	for value, want := range map[string]string{
-		"serviceAccount.create=false":  "create",
-		"rbac.create=false":            "create",
-		"image.tag=v2":                 "image",
-		"resources.limits.memory=1Gi":  "resources",
-		"imagePullSecrets[0].name=a":   "imagePullSecrets",
-		"manager.image.pullSecrets=a":  "pullSecrets",
-		"watchNamespace={a}":           "watchNamespace",
-		"manager.watchNamespaces={a}":  "watchNamespaces",
-		"crd.keep=no":                  "keep",
-		"manager.image.digest=abc":     "digest",
-		"manager.imagePullSecrets={a}": "imagePullSecrets",
-		"webhook.port=https":           "port",
+		"serviceAccount.create=false":     "create",
+		"rbac.create=false":               "create",
+		"image.tag=v2":                    "image",
+		"resources.limits.memory=1Gi":     "resources",
+		"imagePullSecrets[0].name=a":      "imagePullSecrets",
+		"manager.image.pullSecrets=a":     "pullSecrets",
+		"watchNamespace={a}":              "watchNamespace",
+		"manager.watchNamespaces={a}":     "watchNamespaces",
+		"crd.keep=no":                     "keep",
+		"manager.image.digest=abc":        "digest",
+		"manager.imagePullSecrets=a":      "imagePullSecrets",
+		"manager.replicas=-1":             "replicas",
+		"manager.image.pullPolicy=always": "pullPolicy",
+		"metrics.port=0":                  "port",
+		"webhook.port=https":              "port",
 	} {
 		_, err := p.try(t, "", "--set", value)
 		wantError(t, err, "schema", want)
@@ -58,7 +61,7 @@ func TestSubChart(t *testing.T) {
 	r := parent.render(t, `
 other: value
 global: {imageRegistry: "mirror.example.com:444/cache/", imagePullSecrets: [a, {name: b}], storageClass: fast}
-saver: {enabled: true, manager: {imagePullSecrets: [{name: own}, {name: b}]}}`)
+saver: {enabled: true, manager: {imagePullSecrets: [own, {name: b}]}}`)
 	r.want(t, deployment, containers, "image: mirror.example.com:444/cache/backup:v1")
 	r.want(t, deployment, pod, "imagePullSecrets: [{name: own}, {name: a}, {name: b}]")
 	r.want(t, "CronJob no/job", "spec.jobTemplate.spec.template.spec", `
@@ -93,9 +96,10 @@ func TestHostNetwork(t *testing.T) {
 func TestStandardLabels(t *testing.T) {
 	t.Parallel()
 	p := newProject(t, manifests(t, "operator", "labels: {app: backup}", "labels: {app: backup, app.kubernetes.io/name: own}"))
-	r := p.render(t, "{prometheus: {enabled: true}, networkPolicy: {enabled: true}, manager: {replicas: 2, image: {tag: _1.10_}}}")
+	r := p.render(t, `{commonLabels: {team: 7, app: backup}, prometheus: {enabled: true}, networkPolicy: {enabled: true},
+  manager: {replicas: 2, image: {tag: _1.10_}}}`)
 	const labels = `{app.kubernetes.io/instance: any, app.kubernetes.io/version: "1.10", app.kubernetes.io/managed-by: Helm,
-  helm.sh/chart: backup-0.1.0}`
+  helm.sh/chart: backup-0.1.0, team: "7"}`
 	for name, o := range r {
 		r.want(t, name, "metadata.labels", labels)
 		for _, path := range []string{"spec.selector", "spec.podSelector", pod + ".topologySpreadConstraints"} {
@@ -138,9 +142,11 @@ func TestAccountsAndRoles(t *testing.T) {
 	t.Parallel()
 	const label = "rbac.authorization.k8s.io/aggregate-to-edit"
 	p := newProject(t, manifests(t, "operator"), `
-{apiVersion: rbac.authorization.k8s.io/v1, kind: ClusterRole, metadata: {name: editor, labels: {`+label+`: "false"}}, rules: [{verbs: [create]}]}
+{apiVersion: rbac.authorization.k8s.io/v1, kind: ClusterRole, metadata: {name: editor, labels: {`+label+`: "false"}},
+  rules: [{verbs: [create]}]}
 ---
-{apiVersion: rbac.authorization.k8s.io/v1, kind: ClusterRole, metadata: {name: reader}, rules: [{nonResourceURLs: [/metrics], verbs: [get]}]}`)
+{apiVersion: rbac.authorization.k8s.io/v1, kind: ClusterRole, metadata: {name: reader},
+  rules: [{nonResourceURLs: [/metrics], verbs: [get]}]}`)
 	r := p.render(t, "{rbac: {aggregateToEdit: true}, serviceAccount: {name: 123, labels: {a: b}}}")
 	r.want(t, "ClusterRole editor", "metadata.labels", label+": 'true'")
 	r.want(t, "ClusterRole backup-manager-role", "metadata.labels", label+": null")

@@ -70,6 +70,9 @@ func (in *installer) whyNotNamespaced() string {
 // namespacedRoles returns the objects that take the place of the installer's ClusterRoles and ClusterRoleBindings. Those without
 // a namespace are for each watched namespace. The others take the place of the RoleBindings that refer to these ClusterRoles.
 func (in *installer) namespacedRoles() (all []*object) {
+	if in.whyNotNamespaced() != "" {
+		return nil
+	}
 	roles := map[string]*object{} // by the name of the ClusterRole
 	for _, clusterRole := range in.ofKind("ClusterRole") {
 		role := in.demote(clusterRole, "Role")

@@ -20,8 +20,9 @@ type setting struct {
 // The schemas of settings. Null is always allowed, because that is how Helm removes a default.
 var (
 	booleanType = fields{"enum": []any{true, false, "true", "false", nil}} // --set-string gives strings
-	integerType = typed("integer")
-	portType    = fields{"type": []string{"integer", "string", "null"}, "minimum": 0, "maximum": 65535, "pattern": `^[0-9]*$`}
+	integerType = fields{"type": []string{"integer", "null"}, "minimum": 0}
+	policyType  = fields{"type": []string{"string", "null"}, "enum": []any{"Always", "IfNotPresent", "Never", "", nil}}
+	portType    = fields{"type": []string{"integer", "string", "null"}, "minimum": 1, "maximum": 65535, "pattern": `^[0-9]*$`}
 	textType    = typed("string")
 	wordType    = typed("string", "number", "boolean") // Helm reads a tag or a name such as 123 as a number
 	mapType     = typed("object")
@@ -40,12 +41,15 @@ func (in *installer) settings() []setting {
 	if why := in.whyNotNamespaced(); why != "" {
 		watch = "The namespaces that the operator works in.\nThis chart cannot take a list: " + why
 	}
-	all := []setting{{"watchNamespaces", unchecked, []any{}, watch}}
+	all := []setting{
+		{"watchNamespaces", unchecked, []any{}, watch},
+		{"commonLabels", mapType, nil, "More labels for all objects, and for the operator's pods."},
+	}
 	all = append(all, in.managerSettings()...)
 	all = append(all, in.objectSettings()...)
 	return append(all,
 		setting{"global.imageRegistry", unchecked, "", "A registry that replaces that of every image in the chart."},
-		setting{"global.imagePullSecrets", unchecked, []any{}, "More pull secrets for every pod in the chart, as NAME or as {name: NAME}."},
+		setting{"global.imagePullSecrets", unchecked, []any{}, "More pull secrets for every pod in the chart."},
 
 		setting{path: "enabled", schema: booleanType}, // for the condition of a parent chart
 		// Charts from kubebuilder have these, and helm upgrade --reuse-values brings them along.
@@ -72,8 +76,8 @@ func (in *installer) managerSettings() []setting {
 		{"manager.image.repository", textType, repository, "The operator's image, without its tag."},
 		{"manager.image.tag", wordType, tag, "If the tag is empty, the chart's appVersion is used."},
 		{"manager.image.digest", digestType, "", "A digest, which begins with sha256:, pins the image. The tag is then only a label."},
-		{"manager.image.pullPolicy", textType, container["imagePullPolicy"], "Always, IfNotPresent or Never."},
-		{"manager.imagePullSecrets", listType, pod["imagePullSecrets"], "Pull secrets, such as [{name: registry}]."},
+		{"manager.image.pullPolicy", policyType, container["imagePullPolicy"], "Always, IfNotPresent or Never."},
+		{"manager.imagePullSecrets", typed("array"), pod["imagePullSecrets"], "A list of pull secrets, each as NAME or as {name: NAME}."},
 		{"manager.args", unchecked, []any{}, "More flags, such as [--zap-log-level=debug]. They follow the flags that the operator needs."},
 		{"manager.env", unchecked, []any{}, "More variables, as in a container. Each replaces the operator's variable of the same name."},
 		{"manager.envOverrides", mapType, nil, "The same as a map, for --set manager.envOverrides.NAME=value. It wins over env."},
@@ -85,8 +89,9 @@ func (in *installer) managerSettings() []setting {
 		{"manager.terminationGracePeriodSeconds", integerType, pod["terminationGracePeriodSeconds"], "How long the operator may take to stop."},
 		{"manager.strategy", mapType, spec["strategy"], "How the Deployment replaces its pods."},
 		in.portSetting("manager.healthProbe.port", "health", "The port of the probes."),
-		{"manager.hostNetwork", booleanType, pod["hostNetwork"] == true, "true uses the node's network, for an API server that cannot reach pods.\n" +
-			"The operator's ports must be free on the node, so a rollout needs one more node than replicas, or a strategy without a surge."},
+		{"manager.hostNetwork", booleanType, pod["hostNetwork"] == true, "true uses the node's network, if the API server cannot reach pods.\n" +
+			"The operator's ports must be free on the node, so a rollout needs a spare node.\n" +
+			"Without one, set strategy to {rollingUpdate: {maxSurge: 0, maxUnavailable: 1}}."},
 		{"manager.dnsPolicy", textType, pod["dnsPolicy"], "If it is empty, turning on hostNetwork chooses ClusterFirstWithHostNet."},
 		{"manager.nodeSelector", mapType, pod["nodeSelector"], "The labels of the nodes that the pods may run on."},
 		{"manager.affinity", mapType, pod["affinity"], "The affinity of the pods."},
@@ -110,15 +115,15 @@ func (in *installer) objectSettings() []setting {
 	}
 	return []setting{
 		{"podDisruptionBudget.enabled", booleanType, true,
-			"Several replicas get a PodDisruptionBudget, so that draining nodes takes one at a time. Set false if you have your own."},
-		{"serviceAccount.enabled", booleanType, true, "With false, the chart creates no account, and binds the roles to the one that name gives."},
+			"A PodDisruptionBudget lets a drain take only one of several replicas at a time. Set false if you have your own."},
+		{"serviceAccount.enabled", booleanType, true, "false creates no account, and binds the roles to the one that name gives."},
 		{"serviceAccount.name", wordType, "", "The operator's account. If it is empty, the account is " + in.quotedAccount() + "."},
 		{"serviceAccount.labels", mapType, nil, "More labels for the account."},
 		{"serviceAccount.annotations", mapType, nil, "More annotations for the account."},
 		{"rbac.aggregateToEdit", booleanType, false, "true lets all who have the role edit or admin in a namespace write the operator's kinds."},
 		{"crd.enabled", booleanType, true, "false leaves out the CRDs."},
 		{"crd.keep", booleanType, true, "With false, helm uninstall deletes the CRDs and all their objects."},
-		{"metrics.enabled", booleanType, true, "false turns the metrics off."},
+		{"metrics.enabled", booleanType, true, "false turns the metrics off. They are also off if the operator is installed for some namespaces."},
 		{"metrics.secure", booleanType, true, "false serves the metrics over HTTP, without checking who reads them."},
 		in.portSetting("metrics.port", "https", "The port of the metrics."),
 		in.portSetting("webhook.port", "webhook-server", "The port of the webhooks."),

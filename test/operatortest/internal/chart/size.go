@@ -60,8 +60,8 @@ func warnOfLargeRelease(out io.Writer, files folder, rendered []byte) error {
 	if err != nil || size < corev1.MaxSecretSize*95/100 { // the size is an estimate, and the user's values add to it
 		return err
 	}
-	_, err = fmt.Fprintf(out, "warning: a release of this chart takes about %d KiB. Above %d KiB, helm install fails with \"data: Too long\".\n%s\n",
-		size>>10, corev1.MaxSecretSize>>10, shrinkCRDs)
+	_, err = fmt.Fprintf(out, "warning: a release of this chart takes about %d KiB. "+
+		"Above %d KiB, helm install fails with \"data: Too long\".\n%s\n", size>>10, corev1.MaxSecretSize>>10, shrinkCRDs)
 	return err
 }
 

@@ -121,6 +121,12 @@ func TestValuesThatCannotWork(t *testing.T) {
 		"manager.env.A=b":                             "manager.envOverrides.NAME",
 		"rbac.aggregateToEdit=true":                   "Remove the value rbac.aggregateToEdit",
 		"global.imagePullSecrets=a":                   "global.imagePullSecrets must be a list",
+		"enabled=false":                               "condition of a parent chart",
+		"manager.healthProbe.port=8443":               "port 8443 is used twice",
+		"manager.image.repository=a.test/a:v2":        "a.test/a:v2:v1 is no image",
+		"manager.image.tag=sha256:12":                 "manager.image.digest",
+		"global.imageRegistry=https://a.test":         "must be a host",
+		"global.imageRegistry.host=a.test":            "must be a host",
 		"manager.args=--a":                            "manager.args must be a list",
 		"prometheus.enabled=true,watchNamespaces={a}": "needs the metrics",
 	} {

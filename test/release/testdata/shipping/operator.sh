@@ -9,7 +9,8 @@ restores() { kubectl get crd restores.storage.acme.io -o "jsonpath={$1}"; }
 start_operator() {
 	kubectl -n "$namespace" wait --for=condition=Available deployment/backup-controller-manager --timeout=2m
 	cp "$KUBECONFIG" "$work/kubeconfig"
-	kubectl --kubeconfig "$work/kubeconfig" config set-credentials pod --token "$(kubectl -n "$namespace" create token "$(pod serviceAccountName)")"
+	token=$(kubectl -n "$namespace" create token "$(pod serviceAccountName)")
+	kubectl --kubeconfig "$work/kubeconfig" config set-credentials pod --token "$token"
 	kubectl --kubeconfig "$work/kubeconfig" config set-context --current --user pod
 	POD_NAMESPACE=$namespace bin/manager $(pod 'containers[0].args[*]') --kubeconfig "$work/kubeconfig" --shutdown-delay=0 \
 		--webhook-host=127.0.0.1 --webhook-port="$port" --metrics-bind-address=0 --health-probe-bind-address=0 "$@" &

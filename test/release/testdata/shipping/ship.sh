@@ -13,6 +13,8 @@ install() {
 if [ "$tool" = make ]; then
 	refused 'Too long' kubectl apply --dry-run=server -f config/crd/bases # as make build-installer has warned
 	make -o generate install
+	refused 'needs cert-manager' make -o generate deploy CONFIG=config/cert-manager
+	refused NotFound kubectl get namespace "$namespace"
 fi
 install 1
 install 2

@@ -11,9 +11,11 @@
   {{- range list "replicas" "strategy" }}
     {{- include "PROJECT.setField" (list $spec . (index $values .)) }}
   {{- end }}
-  {{- range list "imagePullSecrets" "terminationGracePeriodSeconds" "affinity" "tolerations" "topologySpreadConstraints" "priorityClassName" }}
+  {{- range list "terminationGracePeriodSeconds" "affinity" "tolerations" "topologySpreadConstraints" "priorityClassName" }}
     {{- include "PROJECT.setField" (list $pod . (index $values .)) }}
   {{- end }}
+  {{- include "PROJECT.setField" (list $pod "imagePullSecrets" list) }}
+  {{- include "PROJECT.addPullSecrets" (list $pod $values.imagePullSecrets) }}
   {{- if $pod.nodeSelector }}{{ $_ := unset $pod "nodeSelector" }}{{ end }}
   {{- include "PROJECT.addTexts" (list $pod "nodeSelector" $values.nodeSelector) }}
   {{- include "PROJECT.setField" (list $pod "securityContext" $values.podSecurityContext) }}
@@ -31,6 +33,30 @@
   {{- include "PROJECT.image" . }}
   {{- include "PROJECT.variables" . }}
   {{- include "PROJECT.arguments" . }}
+  {{- include "PROJECT.refuseSharedPorts" .container }}
+{{- end }}
+
+{{- /* (pod, secrets): adds pull secrets, each given as NAME or as {name: NAME}. */}}
+{{- define "PROJECT.addPullSecrets" }}
+  {{- $secrets := list }}
+  {{- range last . | default list | compact }}
+    {{- $secrets = append $secrets (kindIs "map" . | ternary . (dict "name" (include "PROJECT.text" .))) }}
+  {{- end }}
+  {{- include "PROJECT.addItems" (list (first .) "imagePullSecrets" "name" $secrets) }}
+{{- end }}
+
+{{- /* (container): the operator would not start with two of its servers on one port. */}}
+{{- define "PROJECT.refuseSharedPorts" }}
+  {{- $servers := list "health" "webhook-server" (has "--metrics-bind-address=0" (.args | default list) | ternary "" "https") }}
+  {{- $taken := list }}
+  {{- range .ports }}
+    {{- if has .name $servers }}
+      {{- if has (int .containerPort) $taken }}
+        {{- fail (printf "The port %d is used twice. Give metrics.port, webhook.port and manager.healthProbe.port different numbers." (int .containerPort)) }}
+      {{- end }}
+      {{- $taken = append $taken (int .containerPort) }}
+    {{- end }}
+  {{- end }}
 {{- end }}
 
 {{- define "PROJECT.hostNetwork" }}
@@ -56,6 +82,9 @@
   {{- $tag := include "PROJECT.tag" . }}
   {{- if and $tag (not (contains "@" $image)) }}
     {{- $image = print $image (hasPrefix "@" $tag | ternary "" ":") $tag }}
+  {{- end }}
+  {{- if regexMatch `://|^[^@]*:[^/@]*:[^/@]*(@|$)` $image }}
+    {{- fail (printf "%s is no image. Give manager.image.repository without https:// and without a tag, and a digest as manager.image.digest." $image) }}
   {{- end }}
   {{- with .Values.manager.image.digest }}
     {{- $image = print (splitList "@" $image | first) "@" . }}

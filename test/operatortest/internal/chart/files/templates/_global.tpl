@@ -1,13 +1,12 @@
 {{- /* Applies the global values to the pods of all workloads. */}}
 {{- define "PROJECT.global" }}
   {{- $registry := include "PROJECT.text" (.Values.global).imageRegistry | trimSuffix "/" }}
-  {{- $given := (.Values.global).imagePullSecrets | default list }}
-  {{- if not (kindIs "slice" $given) }}
-    {{- fail "global.imagePullSecrets must be a list, as in --set 'global.imagePullSecrets={registry}'." }}
+  {{- if regexMatch `://|^[{[]"` $registry }}
+    {{- fail "global.imageRegistry must be a host with an optional path, such as mirror.example.com/cache." }}
   {{- end }}
-  {{- $secrets := list }}
-  {{- range compact $given }}
-    {{- $secrets = append $secrets (kindIs "map" . | ternary . (dict "name" (include "PROJECT.text" .))) }}
+  {{- $secrets := (.Values.global).imagePullSecrets | default list }}
+  {{- if not (kindIs "slice" $secrets) }}
+    {{- fail "global.imagePullSecrets must be a list, as in --set 'global.imagePullSecrets={registry}'." }}
   {{- end }}
 
   {{- range .objects }}
@@ -20,7 +19,7 @@
       {{- $pod = (.spec.template).spec }}
     {{- end }}
     {{- if $pod }}
-      {{- include "PROJECT.addItems" (list $pod "imagePullSecrets" "name" $secrets) }}
+      {{- include "PROJECT.addPullSecrets" (list $pod $secrets) }}
       {{- range concat ($pod.initContainers | default list) ($pod.containers | default list) }}
         {{- if $registry }}{{/* The first part of a name is a registry if it has a dot or a port, or is localhost. */}}
           {{- $_ := set . "image" (print $registry "/" (regexReplaceAll `^([^/]*[.:][^/]*|localhost)/` .image "")) }}
@@ -30,7 +29,7 @@
   {{- end }}
 {{- end }}
 
-{{- /* Adds Helm's standard labels to all objects and to the operator's pods. A label that is there stays, and so does every selector. */}}
+{{- /* Adds Helm's standard labels and commonLabels to all objects and to the operator's pods. Existing labels and selectors stay. */}}
 {{- define "PROJECT.labels" }}
   {{- $labels := dict
     "app.kubernetes.io/name" .facts.project
@@ -41,6 +40,7 @@
   {{- range $name, $value := $labels }}
     {{- $_ := set $labels $name (regexReplaceAll `[^-._A-Za-z0-9]` $value "_" | trunc 63 | trimAll "-._") }}
   {{- end }}
+  {{- include "PROJECT.addTexts" (list (dict "labels" $labels) "labels" .Values.commonLabels) }}
   {{- range append (values .objects) .deployment.spec.template }}
     {{- $own := .metadata.labels | default dict }}
     {{- range $name, $value := $labels }}

@@ -5,6 +5,9 @@
       {{- fail (printf "Remove the value %s: the operator finds its objects by their names." $name) }}
     {{- end }}
   {{- end }}
+  {{- if eq (toString .Values.enabled) "false" }}
+    {{- fail "The value enabled works only as the condition of a parent chart. To leave out the Deployment, set manager.enabled=false." }}
+  {{- end }}
   {{- if eq (toString (.Values.rbac).namespaced) "true" }}
     {{- fail (printf "Replace the value rbac.namespaced with --set 'watchNamespaces={%s}'." .Release.Namespace) }}
   {{- end }}
@@ -35,7 +38,8 @@
   {{- range .spec.versions }}{{ $versions = append $versions .name }}{{ end }}
   {{- range ((lookup .apiVersion .kind "" $name).status).storedVersions }}
     {{- if not (has . $versions) }}
-      {{- fail (printf "The cluster may have %s that are stored as %s, which this chart lacks. If this chart is older than %s, you cannot go back to it. If %s was retired, install the release before that, and run: wherry migrate-storage %s" $name . . . $name) }}
+      {{- fail (print "The cluster may have " $name " that are stored in the API version " . ", which this chart lacks. "
+        "First install a release that has this version but stores another, and run: wherry migrate-storage " $name) }}
     {{- end }}
   {{- end }}
 {{- end }}
@@ -74,7 +78,7 @@
       {{- end }}
     {{- end }}
     {{- if not $found }}
-      {{- fail (printf "Remove the value rbac.aggregateToEdit: it needs a ClusterRole with the label %s, and this release has none." $label) }}
+      {{- fail (printf "Remove the value rbac.aggregateToEdit: it needs a ClusterRole with the label %s, and this release has none. With watchNamespaces, bind the editor Roles instead." $label) }}
     {{- end }}
   {{- end }}
 {{- end }}
