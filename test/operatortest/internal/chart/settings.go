@@ -123,7 +123,7 @@ func (in *installer) objectSettings() []setting {
 		{"rbac.aggregateToEdit", booleanType, false, "true lets all who have the role edit or admin in a namespace write the operator's kinds."},
 		{"crd.enabled", booleanType, true, "false leaves out the CRDs."},
 		{"crd.keep", booleanType, true, "With false, helm uninstall deletes the CRDs and all their objects."},
-		{"metrics.enabled", booleanType, true, "false turns the metrics off. They are also off if the operator is installed for some namespaces."},
+		{"metrics.enabled", booleanType, true, "false turns the metrics off. They are also off in an install for some namespaces."},
 		{"metrics.secure", booleanType, true, "false serves the metrics over HTTP, without checking who reads them."},
 		in.portSetting("metrics.port", "https", "The port of the metrics."),
 		in.portSetting("webhook.port", "webhook-server", "The port of the webhooks."),
