@@ -24,6 +24,7 @@ var highlights = []struct {
 	{"migrated project: resident memory with 50 resources", "migrated project", probe.Peak},
 	{"migrated project: heap with 1,500 resources", "migrated project", probe.Heap},
 
+	{"new project: CPU time of a restart", "as taught: restart", probe.CPU},
 	{"peak memory at a restart", "compares first: restart", probe.Peak},
 	{"CPU time of a restart", "compares first: restart", probe.CPU},
 	{"requests at a restart, with Apply and skipping", "Apply, skipping: restart", probe.Requests},
