@@ -26,7 +26,7 @@ import (
 //
 // Nothing is tracked for an object before its first reconcile in this process. If
 // a predicate of For skips objects that are up to date, let it accept the creations
-// with IsInInitialList, or declare the kinds of the children with Owns.
+// with IsInInitialList.
 //
 // A kind in the client's DisableFor is still read from the API server, and only
 // its metadata is watched. Every kind that is read needs the permissions list and
@@ -61,13 +61,13 @@ func (blder *TypedBuilder[request]) checkTrackedFilters() {
 // forPredicates returns all predicates of For. If nothing would notice that the children of a skipped object change, they log that.
 func (blder *TypedBuilder[request]) forPredicates() []predicate.Predicate {
 	predicates := blder.withFilters(blder.forInput.predicates)
-	if !blder.trackReads || len(blder.owns) > 0 {
+	if !blder.trackReads {
 		return predicates
 	}
 	logger, object := blder.mgr.GetLogger(), blder.forInput.object
 	skipped := sync.OnceFunc(func() {
 		logger.Info("A predicate skips existing objects at the start, so TrackReads does not know their children and references. "+
-			"If the controller is responsible for them, accept creations with IsInInitialList, or add Owns", "for", fmt.Sprintf("%T", object))
+			"If the controller is responsible for them, accept creations with IsInInitialList", "for", fmt.Sprintf("%T", object))
 	})
 	for i, p := range predicates {
 		if _, isOurs := p.(*ownstatus.Filter); !isOurs { // it skips no creation, and saves decoding as long as it is not wrapped

@@ -7,6 +7,7 @@ import (
 	"context"
 	"fmt"
 
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	"k8s.io/apimachinery/pkg/api/meta"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/runtime"
@@ -58,8 +59,8 @@ func (s *set) scope() string {
 func (s *set) list(ctx context.Context, empty client.ObjectList, namespace string) ([]runtime.Object, error) {
 	list := empty.DeepCopyObject().(client.ObjectList)
 	err := s.client.List(ctx, list, client.InNamespace(namespace), client.MatchingLabels{setLabel: s.label})
-	if meta.IsNoMatchError(err) {
-		return nil, nil // a kind that is not installed has no objects
+	if meta.IsNoMatchError(err) || apierrors.IsNotFound(err) {
+		return nil, nil // a kind that is not installed, or no longer, has no objects
 	}
 	if err != nil {
 		return nil, err

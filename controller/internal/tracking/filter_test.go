@@ -133,7 +133,7 @@ func TestObjectsThatForSkipsAtTheStart(t *testing.T) {
 		"initial list":    {func(w *world) *builder.Builder { return w.pods(builder.WithPredicates(acceptsInitial)) }, "a b", "a b", 0},
 		"Owns": {func(w *world) *builder.Builder {
 			return w.pods(builder.WithPredicates(skipsAll)).Owns(&corev1.Secret{})
-		}, "a", "a", 0},
+		}, "a", "a", 1}, // b and the kinds outside Owns are still unknown
 	} {
 		t.Run(name, func(t *testing.T) {
 			var logged atomic.Int32

@@ -89,4 +89,8 @@ func TestKindIsInstalledLater(t *testing.T) {
 	f.until(func() bool { return set.Apply(t.Context(), c, f.site, f.object(thing)) == nil })
 	f.must(set.Apply(t.Context(), c, f.site))
 	f.equal(f.exists(f.object(thing)), false)
+
+	f.must(live.Delete(t.Context(), f.object(crd)))
+	f.until(func() bool { return live.List(t.Context(), unstructuredList(f.ns+".example.com/v1", "ThingList")) != nil })
+	f.must(set.Apply(t.Context(), c, f.site))
 }
