@@ -91,6 +91,8 @@ func TestKindIsInstalledLater(t *testing.T) {
 	f.equal(f.exists(f.object(thing)), false)
 
 	f.must(live.Delete(t.Context(), f.object(crd)))
-	f.until(func() bool { return live.List(t.Context(), unstructuredList(f.ns+".example.com/v1", "ThingList")) != nil })
+	f.until(func() bool {
+		return live.List(t.Context(), unstructuredList(f.ns+".example.com/v1", "ThingList")) != nil
+	})
 	f.must(set.Apply(t.Context(), c, f.site))
 }
