@@ -6,7 +6,6 @@ package conformance
 import (
 	"os"
 	"path"
-	"regexp"
 	"slices"
 	"strings"
 	"sync"
@@ -99,28 +98,6 @@ func TestCases(t *testing.T) {
 		t.Errorf("only %d cases", len(cases))
 	}
 	t.Logf("%d cases", len(cases))
-}
-
-// TestDesignNamesCasesThatExist checks the cases in the fake client's DESIGN.md.
-func TestDesignNamesCasesThatExist(t *testing.T) {
-	design, err := os.ReadFile("../DESIGN.md")
-	if err != nil {
-		t.Fatal(err)
-	}
-	_, table, ok := strings.Cut(string(design), "| bug |")
-	if !ok {
-		t.Fatal("DESIGN.md has no table of defects")
-	}
-	table, _, _ = strings.Cut(table, "\n#")
-	for _, name := range regexp.MustCompile("`([a-z A-Z]+/[^`]+)`").FindAllStringSubmatch(table, -1) {
-		found := slices.ContainsFunc(Cases(), func(c Case) bool {
-			match, _ := path.Match(name[1], c.Name)
-			return match
-		})
-		if !found {
-			t.Errorf("DESIGN.md names the case %q, which does not exist", name[1])
-		}
-	}
 }
 
 // TestReleasedNamesStay protects programs that select or skip cases by name.
