@@ -5,6 +5,7 @@ package fault
 
 import (
 	"context"
+	"time"
 
 	corev1 "k8s.io/api/core/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
@@ -102,6 +103,7 @@ var events = []specimen{
 			if err := c.Create(ctx, settings); err != nil {
 				return err
 			}
+			time.Sleep(settle) // without a fault, the cache must get the settings first, or that run would show the bug too
 			return create("one", "red")(ctx, c)
 		}},
 		wrong: func(mgr ctrl.Manager) error { return needSettings(mgr, true) },

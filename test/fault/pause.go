@@ -16,6 +16,8 @@ const (
 	maxHeldWrites = 20
 	// maxHeld is for one that waits inside its reconcile.
 	maxHeld = 10 * time.Second
+	// maxReaction is how long they get to write after an event. They may need what is held back for that.
+	maxReaction = 2 * time.Second
 )
 
 // pause lets the controllers react while something is held back, and returns what they do in the end. It counts how often
@@ -38,17 +40,30 @@ func (r *run) pause(ctx context.Context) (activity, error) {
 	}
 }
 
-// awaitEvents waits for the events of a step that are not held back. Before those come, the controllers only seem idle.
-func (r *run) awaitEvents(ctx context.Context, step int, held string) error {
-	deadline := time.Now().Add(maxHeld)
+// awaitEvents waits for the events of a step that are not held back, and then for a write. Before that, the controllers may only
+// seem idle. sent is the number of their requests before the step.
+func (r *run) awaitEvents(ctx context.Context, step int, held string, sent int) error {
 	for resource := range r.steps.written[step] {
 		if resource == held || !r.usualEvents[step][resource] {
 			continue
 		}
-		for !r.traffic.hasEvents(step, resource) && time.Now().Before(deadline) {
-			if _, err := r.observe(ctx); err != nil {
-				return err
-			}
+		err := r.observeUntil(ctx, maxHeld, func() bool { return r.traffic.hasEvents(step, resource) })
+		if err == nil {
+			err = r.observeUntil(ctx, maxReaction, func() bool { return r.traffic.count() > sent })
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// observeUntil returns when done is true, or after the limit.
+func (r *run) observeUntil(ctx context.Context, limit time.Duration, done func() bool) error {
+	for deadline := time.Now().Add(limit); !done() && time.Now().Before(deadline); {
+		_, err := r.observe(ctx)
+		if err != nil {
+			return err
 		}
 	}
 	return nil

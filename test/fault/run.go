@@ -138,6 +138,7 @@ func (r *run) skip(ctx context.Context, step int, resource string) error {
 // doUnseen does steps while the events of a resource are held back.
 func (r *run) doUnseen(ctx context.Context, resource string, lost bool, steps ...int) error {
 	r.traffic.meet(steps[0])
+	sent := r.traffic.count()
 	r.traffic.holdEvents(resource)
 	defer r.traffic.releaseEvents(resource, lost)
 	for _, step := range steps {
@@ -146,7 +147,7 @@ func (r *run) doUnseen(ctx context.Context, resource string, lost bool, steps ..
 		}
 	}
 	for _, step := range steps {
-		if err := r.awaitEvents(ctx, step, resource); err != nil {
+		if err := r.awaitEvents(ctx, step, resource, sent); err != nil {
 			return err
 		}
 	}

@@ -58,7 +58,7 @@ func (r *run) settle(ctx context.Context, m moment) error {
 		}
 		s.note(l, a)
 		wrong := r.judge(ctx, m, l, a)
-		switch right := wrong == nil && !r.isFirst() && !m.skipped; {
+		switch right := wrong == nil && !r.isFirst() && !m.skipped && !r.traffic.faultIsDue(m.step); {
 		case right && r.needsAnotherRun(m.step) && len(a.planned) > 0 && s.hurried.IsZero():
 			s.hurry(a, time.Time{})
 		case right || s.ended(l, a, wrong):

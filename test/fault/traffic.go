@@ -173,6 +173,14 @@ func (t *traffic) faultIn(step int) bool {
 	return t.met && t.metIn == step
 }
 
+// faultIsDue reports whether the plan is for a request of a step that has not been sent yet. The objects may be right before that,
+// as when the request goes to an outside system.
+func (t *traffic) faultIsDue(step int) bool {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	return !t.met && strings.HasSuffix(t.plan.place, fmt.Sprint(" of step ", step))
+}
+
 // read notes that a read begins, and returns what notes its end.
 func (t *traffic) read() func() {
 	t.mu.Lock()
