@@ -67,6 +67,11 @@ var suites = []suite{
 		{name: "TestLifeOfADatabase", reason: needsCluster},
 		{name: "TestFailedMigrationHoldsBackTheApplication", reason: needsCluster},
 	}},
+	{dir: "integration/hosted", oldestOnly: true, omitted: []omission{
+		{name: "TestFaults", reason: needsSnapshots},
+		{name: "TestNamespaceIsDeleted", reason: needsDeletion},
+		{name: "TestRetainedDatabaseComesBack", reason: needsCollector},
+	}},
 	{dir: "integration/manager", oldestOnly: true},
 	{dir: "integration/examples", oldestOnly: true, ports: &sync.Mutex{}, omitted: []omission{
 		{name: "TestReplicaSetInACluster", reason: needsCluster},
