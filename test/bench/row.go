@@ -25,10 +25,10 @@ func rows() []row {
 	return []row{
 		{name: "operator: CreateOrUpdate", measure: createOrUpdate.measure},
 		{name: "operator: Apply", measure: apply.measure},
-		{name: "operator: as taught", measure: measureTaught},
 		{name: "operator: compares first", measure: comparesFirst.measure},
 		{name: "cache", measure: measureCache},
 		{name: "busy cache", measure: measureBusy},
+		{name: "as taught", measure: measureTaught},
 		{name: "project", measure: measureProjects},
 		{name: "weight", measure: measureSizes},
 		{name: "start", measure: measureStart},
