@@ -5,12 +5,16 @@ package keep_test
 
 import (
 	"context"
+	"errors"
 	"fmt"
+	"time"
 
 	corev1 "k8s.io/api/core/v1"
 
 	"github.com/wherry-dev/wherry/client"
+	"github.com/wherry-dev/wherry/client/config"
 	"github.com/wherry-dev/wherry/controller/keep"
+	"github.com/wherry-dev/wherry/manager"
 )
 
 func ExampleSaveStatus() {
@@ -52,4 +56,44 @@ func ExampleFinalizerUsing() {
 	// create the record with abc
 	// delete the record with abc
 	// secrets "dns" not found
+}
+
+func ExampleExternal() {
+	ctx := context.Background()
+	c, site := newSite()
+	records := map[string]*string{} // the provider
+	record := keep.External[string]{
+		Condition:  "RecordCreated",
+		Find:       func() (*string, error) { return records[site.Name], nil },
+		CreateWait: time.Minute,
+	}
+	create := func() error {
+		fmt.Println("create")
+		return errors.New("timeout")
+	}
+	for range 2 {
+		_, err := record.Ensure(ctx, c, site, create)
+		fmt.Println(err)
+	}
+	records[site.Name] = new("192.0.2.1") // the creation has succeeded after all
+	address, err := record.Ensure(ctx, c, site, create)
+	check(err)
+	fmt.Println(*address)
+
+	fmt.Println(record.Delete(site, func(*string) error {
+		delete(records, site.Name)
+		return nil
+	}))
+	// Output:
+	// create
+	// timeout
+	// the provider does not show the result of the creation yet
+	// 192.0.2.1
+	// <nil>
+}
+
+func ExampleReleaseAbandoned() {
+	mgr, err := manager.New(config.GetConfigOrDie(), manager.Options{Scheme: newScheme()})
+	check(err)
+	check(keep.ReleaseAbandoned(mgr, &Site{}, &corev1.Secret{}))
 }

@@ -12,8 +12,8 @@ import (
 	"github.com/wherry-dev/wherry/client/apiutil"
 )
 
-// SaveStatus writes the status of obj at once. Call it before an action that must not be repeated, such as a creation at a
-// provider, with a note of that action in the status. If it returns nil, the note is stored, and obj was up to date.
+// SaveStatus writes the status of obj at once. Call it before an action that must not be repeated, with a note of that action in
+// the status. If it returns nil, the note is stored, and obj was up to date. For a creation at a provider, use External.
 //
 // It fails with a conflict if the object has changed since it was read, and with NotFound if it is gone. It sets no conditions, so
 // it also works outside Status, for any kind with the status subresource. It fills obj with the server's answer.

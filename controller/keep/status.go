@@ -69,7 +69,7 @@ func withStatus(ctx context.Context, c client.Client, obj client.Object, work fu
 	version := obj.GetResourceVersion()
 
 	result, err := work()
-	deleting := obj.GetDeletionTimestamp() != nil
+	deleting, creating := obj.GetDeletionTimestamp() != nil, errors.Is(err, errCreating)
 	now, err := stateOf(err, deleting)
 	if err != nil {
 		result = reconcile.Result{Priority: result.Priority}
@@ -84,6 +84,9 @@ func withStatus(ctx context.Context, c client.Client, obj client.Object, work fu
 	}
 	if waits && deleting && result.RequeueAfter <= 0 {
 		result = requeueWithin(result, cleanUpPoll)
+	}
+	if waits && creating {
+		result = requeueWithin(result, creationPoll)
 	}
 	if now != (state{}) {
 		fields.report(now, generation, stored)

@@ -5,7 +5,6 @@ package keep
 
 import (
 	"context"
-	"crypto/sha256"
 	"errors"
 	"fmt"
 
@@ -24,7 +23,7 @@ import (
 //
 // The used object gets a finalizer too, which it loses when cleanUp has succeeded. So it outlasts obj, even if their namespace is
 // deleted. If obj comes to use another object of that kind and namespace, the earlier one loses the finalizer. This needs the
-// permissions get, list and patch.
+// permissions get, list and patch. Also call ReleaseAbandoned, or the finalizer stays if obj goes without its clean-up.
 //
 // While the used object does not exist, the error is Waiting, with a reason such as SecretMissing. If obj is deleted then, cleanUp
 // gets the object that was used earlier. If there is none, cleanUp is not called, and the log says so: unless somebody has removed
@@ -56,9 +55,6 @@ type hold struct {
 	finalizer string
 }
 
-// maxUserName keeps the part of a finalizer after its slash within 63 characters.
-const maxUserName = 45
-
 func newHold(c client.Client, user client.Object, name string, used client.Object) (*hold, error) {
 	userKind, err := c.GroupVersionKindFor(user)
 	if err != nil {
@@ -68,9 +64,7 @@ func newHold(c client.Client, user client.Object, name string, used client.Objec
 	if err != nil {
 		return nil, err
 	}
-	// The UID is left out, because a backup restores the finalizer but not the UID.
-	sum := sha256.Sum256(fmt.Appendf(nil, "%s %s %s", name, userKind.GroupKind(), client.ObjectKeyFromObject(user)))
-	return &hold{c, used, kind, fmt.Sprintf("wherry.dev/used-by-%.*s-%x", maxUserName, user.GetName(), sum[:4])}, nil
+	return &hold{c, used, kind, usedBy(userKind.GroupKind(), client.ObjectKeyFromObject(user), name)}, nil
 }
 
 // take reads the used object, and gives it the finalizer.

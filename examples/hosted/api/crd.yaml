@@ -35,7 +35,6 @@ spec:
               conditions:
                 type: array
                 items: {type: object, x-kubernetes-preserve-unknown-fields: true}
-              createSent: {type: string, format: date-time}
               id: {type: string}
               gigabytes: {type: integer}
               passwordResourceVersion: {type: string}

@@ -33,8 +33,6 @@ type DatabaseSpec struct {
 type DatabaseStatus struct {
 	ObservedGeneration int64              `json:"observedGeneration,omitempty"`
 	Conditions         []metav1.Condition `json:"conditions,omitempty"`
-	// CreateSent is when the provider was asked to create the database. It is cleared when the outcome is known.
-	CreateSent *metav1.Time `json:"createSent,omitempty"`
 	// ID is what the provider calls the database.
 	ID string `json:"id,omitempty"`
 	// Gigabytes is the last size of the spec that the provider has accepted.
@@ -63,7 +61,6 @@ func (d *Database) DeepCopy() *Database {
 	out := *d
 	d.DeepCopyInto(&out.ObjectMeta)
 	out.Status.Conditions = slices.Clone(d.Status.Conditions)
-	out.Status.CreateSent = d.Status.CreateSent.DeepCopy()
 	return &out
 }
 

@@ -101,7 +101,7 @@ func (a Account) Update(ctx context.Context, id string, db Database) error {
 	return err
 }
 
-// Delete starts the deletion of a database.
+// Delete starts the deletion of a database, unless that is under way.
 func (a Account) Delete(ctx context.Context, id string) error {
 	_, err := a.send(ctx, http.MethodDelete, "/databases/"+url.PathEscape(id), nil)
 	return err

@@ -36,6 +36,10 @@ type Reconciler struct {
 
 // SetupWithManager adds the controller to a manager.
 func (r *Reconciler) SetupWithManager(mgr ctrl.Manager) error {
+	err := keep.ReleaseAbandoned(mgr, &api.Database{}, &corev1.Secret{})
+	if err != nil {
+		return err
+	}
 	r.events = mgr.GetEventRecorder("hosted")
 	retryAfter := controller.RetryPolicy{
 		Name:    "rate limit",
@@ -72,27 +76,38 @@ func (r *Reconciler) Reconcile(ctx context.Context, req ctrl.Request) (ctrl.Resu
 
 func (r *Reconciler) sync(ctx context.Context, db *api.Database) error {
 	credentials := &corev1.Secret{ObjectMeta: ctrl.ObjectMeta{Namespace: db.Namespace, Name: db.Spec.Credentials}}
-	cleanUp := func() error { return r.remove(ctx, r.Provider.Account(credentials.Data["token"]), db) }
-	if done, err := keep.FinalizerUsing(ctx, r.Client, db, "example.com/database", credentials, cleanUp); done {
+	account := func() provider.Account { return r.Provider.Account(credentials.Data["token"]) }
+	database := keep.External[provider.Database]{
+		Condition:   "DatabaseCreated",
+		Find:        func() (*provider.Database, error) { return account().Find(ctx, r.name(db)) },
+		CreateWait:  r.CreateWait,
+		DidNothing:  provider.DidNothing,
+		NeedsPerson: provider.NeedsPerson,
+	}
+	cleanUp := func() error {
+		if db.Spec.DeletionPolicy != "Delete" {
+			return nil
+		}
+		return database.Delete(db, func(found *provider.Database) error { return account().Delete(ctx, found.ID) })
+	}
+	done, err := keep.FinalizerUsing(ctx, r.Client, db, "example.com/database", credentials, cleanUp) // fills credentials
+	if done {
 		return err
 	}
 	password, err := r.password(ctx, db)
 	if err != nil {
 		return err
 	}
-	account := r.Provider.Account(credentials.Data["token"])
-	found, err := r.find(ctx, account, db)
-	switch {
-	case err != nil:
+	found, err := database.Ensure(ctx, r.Client, db, func() error { return account().Create(ctx, r.desired(db, password)) })
+	if err != nil {
 		return err
-	case found == nil && db.Status.ID != "":
-		return keep.Stalled("Lost", "%s is gone from the provider; restore it there, or create this object anew", db.Status.ID)
-	case found == nil:
-		return r.create(ctx, account, db, password)
-	case found.State != "available":
+	}
+	db.Status.ID = found.ID
+	if found.State != "available" {
 		return keep.Waiting("Unavailable", "the state of %s is %s", found.ID, found.State)
 	}
-	if err := r.update(ctx, account, db, found, password); err != nil {
+	err = r.update(ctx, account(), db, found, password)
+	if err != nil {
 		return err
 	}
 	return r.publish(ctx, db, found, password)

@@ -36,7 +36,7 @@ func TestFaults(t *testing.T) {
 		Plans:   *plans,
 		Setup: func(mgr ctrl.Manager) error {
 			remote := &provider.Client{URL: server.URL, HTTP: &http.Client{Transport: fault.Transport(mgr, nil)}}
-			r := &reconciler.Reconciler{Client: mgr.GetClient(), Provider: remote, Cluster: "test", Poll: time.Hour, CreateWait: 4 * time.Second}
+			r := &reconciler.Reconciler{Client: mgr.GetClient(), Provider: remote, Cluster: "test", Poll: time.Hour, CreateWait: 3 * time.Second}
 			return r.SetupWithManager(mgr)
 		},
 		Steps: []fault.Step{fault.Create(credentials), fault.Create(db), fault.Patch(db, `{"spec":{"gigabytes":20}}`), fault.Delete(db)},

@@ -31,7 +31,9 @@ func TestOrdinaryLife(t *testing.T) {
 	w.create()
 	w.await(healthy)
 	w.awaitConnection()
-	w.awaitEvent("Creating")
+	if !meta.IsStatusConditionTrue(w.db.Status.Conditions, "DatabaseCreated") || w.db.Status.ID != "db-1" {
+		t.Errorf("the status is %+v", w.db.Status)
+	}
 	version := w.db.ResourceVersion
 	w.awaitRequests(3)
 	w.await(healthy)
@@ -57,7 +59,7 @@ func TestDebugPageShowsWaitsAndCreations(t *testing.T) {
 	harness.Eventually(t, "the runs are on the page", func() error {
 		answer := httptest.NewRecorder()
 		w.page.ServeHTTP(answer, httptest.NewRequest(http.MethodGet, debugpage.Path+"?format=json", nil))
-		for _, want := range []string{`"created": true`, `"waiting": "Creating: the provider does not show the database yet"`} {
+		for _, want := range []string{`"created": true`, `"waiting": "Unavailable: the state of db-1 is creating"`} {
 			if !strings.Contains(answer.Body.String(), want) {
 				return fmt.Errorf("%q is not in\n%s", want, answer.Body)
 			}
@@ -197,6 +199,23 @@ func TestNamespaceIsDeleted(t *testing.T) {
 	w.awaitGone(w.credentials)
 	w.awaitGone(namespace)
 	w.wantAtProvider(1, 0)
+}
+
+func TestFinalizerIsRemovedByHand(t *testing.T) {
+	w := newWorld(t)
+	w.create()
+	w.await(healthy)
+	w.patch(w.credentials, `{"stringData":{"token":"wrong"}}`)
+	w.await("Refused")
+	must(t, live.Delete(t.Context(), w.credentials), live.Delete(t.Context(), w.db))
+	w.awaitRequests(2)
+	if w.secret("provider").DeletionTimestamp == nil {
+		t.Error("the credentials are not being deleted")
+	}
+	w.patch(w.db, `{"metadata":{"finalizers":null}}`)
+	w.awaitGone(w.db)
+	w.awaitGone(w.credentials)
+	w.wantAtProvider(1, 1)
 }
 
 func TestObjectThatNeverWorkedCanBeDeleted(t *testing.T) {

@@ -1,0 +1,91 @@
+// SPDX-FileCopyrightText: The Wherry Authors
+// SPDX-License-Identifier: Apache-2.0
+
+package keep
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+	"time"
+
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/runtime/schema"
+
+	"github.com/wherry-dev/wherry/client"
+	"github.com/wherry-dev/wherry/client/apiutil"
+	"github.com/wherry-dev/wherry/client/log"
+	"github.com/wherry-dev/wherry/controller/builder"
+	"github.com/wherry-dev/wherry/controller/predicate"
+	"github.com/wherry-dev/wherry/controller/reconcile"
+	"github.com/wherry-dev/wherry/manager"
+)
+
+// abandonedPoll is how often the user of a deleted object is looked for.
+const abandonedPoll = 10 * time.Second
+
+// ReleaseAbandoned adds a controller that removes the finalizers of FinalizerUsing whose users are gone. Such a finalizer stays if
+// somebody removes the user's own finalizer by hand, or restores only the used object. It would block the deletion of that object
+// and of its namespace.
+//
+// Call it once for each pair of kinds, with empty objects such as &Database{} and &corev1.Secret{}. The controller watches the
+// metadata of the used kind, and acts only on objects that are being deleted. It asks the API server whether a user exists.
+func ReleaseAbandoned(mgr manager.Manager, user, used client.Object) error {
+	if apiutil.IsNil(mgr) || apiutil.IsNil(user) || apiutil.IsNil(used) {
+		return errors.New("keep.ReleaseAbandoned needs a manager, an object of the kind that uses, and one of the kind that is used")
+	}
+	r := &releaser{client: mgr.GetClient(), cache: mgr.GetCache(), live: mgr.GetAPIReader()}
+	var err error
+	r.userKind, err = r.client.GroupVersionKindFor(user)
+	if err != nil {
+		return fmt.Errorf("keep.ReleaseAbandoned: %w", err)
+	}
+	r.usedKind, err = r.client.GroupVersionKindFor(used)
+	if err != nil {
+		return fmt.Errorf("keep.ReleaseAbandoned: %w", err)
+	}
+	isDeleted := predicate.NewPredicateFuncs(func(obj client.Object) bool { return obj.GetDeletionTimestamp() != nil })
+	name := strings.ToLower(r.usedKind.Kind + "-used-by-" + r.userKind.GroupKind().String())
+	return builder.ControllerManagedBy(mgr).Named(name).For(used, builder.OnlyMetadata, builder.WithPredicates(isDeleted)).Complete(r)
+}
+
+// releaser is the reconciler of ReleaseAbandoned.
+type releaser struct {
+	client             client.Client
+	cache, live        client.Reader
+	userKind, usedKind schema.GroupVersionKind
+}
+
+func (r *releaser) Reconcile(ctx context.Context, req reconcile.Request) (reconcile.Result, error) {
+	used := metadataOf(r.usedKind)
+	err := r.cache.Get(ctx, req.NamespacedName, used)
+	if err != nil || used.DeletionTimestamp == nil {
+		return reconcile.Result{}, client.IgnoreNotFound(err)
+	}
+	for _, finalizer := range used.GetFinalizers() {
+		user, isOurs := userOf(finalizer, r.userKind.GroupKind())
+		if !isOurs {
+			continue
+		}
+		err := r.live.Get(ctx, user, metadataOf(r.userKind))
+		if err == nil {
+			return reconcile.Result{RequeueAfter: abandonedPoll}, nil // the object has to stay, whatever became of the other users
+		}
+		if !apierrors.IsNotFound(err) {
+			return reconcile.Result{}, fmt.Errorf("look for %s %s: %w", r.userKind.Kind, user, err)
+		}
+		log.FromContext(ctx).Info("Removing a finalizer whose user is gone", "finalizer", finalizer)
+		used.SetGroupVersionKind(r.usedKind)
+		// The event of this write brings the reconcile for the next finalizer.
+		return reconcile.Result{}, client.IgnoreNotFound(client.RemoveFinalizer(ctx, r.client, r.live, used, finalizer))
+	}
+	return reconcile.Result{}, nil
+}
+
+func metadataOf(kind schema.GroupVersionKind) *metav1.PartialObjectMetadata {
+	obj := &metav1.PartialObjectMetadata{}
+	obj.SetGroupVersionKind(kind)
+	return obj
+}
