@@ -7,14 +7,18 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"sync"
 	"time"
 
+	"github.com/go-logr/logr"
 	corev1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/runtime/schema"
 
 	"github.com/wherry-dev/wherry/client"
-	"github.com/wherry-dev/wherry/client/config"
+	"github.com/wherry-dev/wherry/client/servertest"
 	"github.com/wherry-dev/wherry/controller/keep"
 	"github.com/wherry-dev/wherry/manager"
+	metricsserver "github.com/wherry-dev/wherry/manager/metrics/server"
 )
 
 func ExampleSaveStatus() {
@@ -93,7 +97,33 @@ func ExampleExternal() {
 }
 
 func ExampleReleaseAbandoned() {
-	mgr, err := manager.New(config.GetConfigOrDie(), manager.Options{Scheme: newScheme()})
+	ctx, stop := context.WithTimeout(context.Background(), time.Minute)
+	defer stop()
+	server := servertest.New(
+		servertest.Resource{Name: "sites", Kind: schema.GroupVersionKind{Group: "example.com", Version: "v1", Kind: "Site"}},
+		servertest.Resource{Name: "secrets", Kind: corev1.SchemeGroupVersion.WithKind("Secret")},
+	)
+	mgr, err := manager.New(server.Config(), manager.Options{
+		Scheme: newScheme(), Logger: logr.Discard().WithName("quiet"), Metrics: metricsserver.Options{BindAddress: "0"},
+	})
 	check(err)
 	check(keep.ReleaseAbandoned(mgr, &Site{}, &corev1.Secret{}))
+
+	// A restore has brought back the Secret of the Site "blog", but not the Site.
+	secret := &corev1.Secret{ObjectMeta: named("dns")}
+	secret.Finalizers = []string{"blog.default.wherry.dev/used-by-site-cd39f4b5-9bd2046f"}
+	check(mgr.GetClient().Create(ctx, secret))
+	check(mgr.GetClient().Delete(ctx, secret))
+
+	var running sync.WaitGroup
+	running.Go(func() { check(mgr.Start(ctx)) })
+	for err == nil {
+		time.Sleep(10 * time.Millisecond)
+		err = mgr.GetAPIReader().Get(ctx, client.ObjectKeyFromObject(secret), secret)
+	}
+	fmt.Println(err)
+	stop()
+	running.Wait()
+	// Output:
+	// secrets "dns" not found
 }
