@@ -83,8 +83,12 @@ func skipSeparators(text []byte) []byte {
 
 // unquote returns the text of a valid JSON string.
 func unquote(quoted []byte) []byte {
-	if bytes.IndexByte(quoted, '\\') < 0 {
-		return quoted[1 : len(quoted)-1]
+	inner := quoted[1 : len(quoted)-1]
+	switch escapes := bytes.Count(inner, []byte(`\`)); escapes {
+	case 0:
+		return inner
+	case bytes.Count(inner, []byte(`\"`)): // as in the keys of managedFields
+		return bytes.ReplaceAll(inner, []byte(`\"`), []byte(`"`))
 	}
 	var text string
 	_ = json.Unmarshal(quoted, &text) // it is valid

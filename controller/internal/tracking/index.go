@@ -5,7 +5,6 @@ package tracking
 
 import (
 	"container/list"
-	"iter"
 	"slices"
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
@@ -144,17 +143,17 @@ func (n *note[reader]) remove() {
 
 // readersOf returns the readers that depend on an object. One may occur several times.
 func (x *index[reader]) readersOf(obj *changed) (readers []reader) {
-	for p := range x.propertiesOf(obj) {
+	x.eachProperty(obj, func(p property) {
 		filed := x.notes[p]
 		if filed == nil {
-			continue
+			return
 		}
 		for e := filed.Front(); e != nil; e = e.Next() {
 			if n := e.Value.(*note[reader]); n.selector.maySelect(obj) {
 				readers = append(readers, n.reader)
 			}
 		}
-	}
+	})
 	return readers
 }
 
@@ -167,11 +166,21 @@ func (x *index[reader]) allReaders() (readers []reader) {
 	return readers
 }
 
-// propertiesOf yields the properties under which notes on an object can be filed.
-func (x *index[reader]) propertiesOf(obj *changed) iter.Seq[property] {
-	all := []property{{}, {of: objectName, value: obj.GetName()}}
+// eachProperty calls do with the properties under which notes on an object can be filed.
+func (x *index[reader]) eachProperty(obj *changed, do func(property)) {
+	namespace := obj.GetNamespace()
+	inAllAndOwn := func(p property) {
+		do(p)
+		if namespace != "" {
+			p.namespace = namespace
+			do(p)
+		}
+	}
+	inAllAndOwn(property{})
+	inAllAndOwn(property{of: objectName, value: obj.GetName()})
 	for key, value := range obj.labels {
-		all = append(all, property{of: labelKey, key: key}, property{of: labelValue, key: key, value: value})
+		inAllAndOwn(property{of: labelKey, key: key})
+		inAllAndOwn(property{of: labelValue, key: key, value: value})
 	}
 	for field := range x.fields {
 		values, known := obj.valuesOf(field)
@@ -179,17 +188,7 @@ func (x *index[reader]) propertiesOf(obj *changed) iter.Seq[property] {
 			values = x.notedValues(field)
 		}
 		for _, value := range values {
-			all = append(all, property{of: indexValue, key: field, value: value})
-		}
-	}
-	return func(yield func(property) bool) {
-		for _, p := range all {
-			if !yield(p) {
-				return
-			}
-			if p.namespace = obj.GetNamespace(); p.namespace != "" && !yield(p) {
-				return
-			}
+			inAllAndOwn(property{of: indexValue, key: field, value: value})
 		}
 	}
 }
