@@ -32,6 +32,7 @@ const abandonedPoll = 10 * time.Second
 //
 // Call it once for each pair of kinds, with empty objects such as &Database{} and &corev1.Secret{}. The controller watches the
 // metadata of the used kind, and acts only on objects that are being deleted. It asks the API server whether a user exists.
+// It leaves alone the finalizer of a user whose name and namespace together have more than 241 characters, or are no DNS names.
 func ReleaseAbandoned(mgr manager.Manager, user, used client.Object) error {
 	if apiutil.IsNil(mgr) || apiutil.IsNil(user) || apiutil.IsNil(used) {
 		return errors.New("keep.ReleaseAbandoned needs a manager, an object of the kind that uses, and one of the kind that is used")

@@ -84,14 +84,14 @@ func ExampleExternal() {
 	check(err)
 	fmt.Println(*address)
 
-	fmt.Println(record.Delete(site, func(*string) error {
+	fmt.Println(record.Delete(ctx, c, site, func(*string) error {
 		delete(records, site.Name)
 		return nil
 	}))
 	// Output:
 	// create
 	// timeout
-	// the provider does not show the result of the creation yet
+	// the provider does not show the result of the creation yet; the request has failed, but may still take effect: timeout
 	// 192.0.2.1
 	// <nil>
 }

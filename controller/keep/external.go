@@ -10,11 +10,11 @@ import (
 	"slices"
 	"time"
 
-	"k8s.io/apimachinery/pkg/api/meta"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/util/validation"
 
 	"github.com/wherry-dev/wherry/client"
+	"github.com/wherry-dev/wherry/client/log"
 )
 
 // External creates and deletes a thing outside the cluster that belongs to an object, such as a database at a provider. T is what
@@ -25,7 +25,7 @@ import (
 // before it is sent, and believes an empty lookup only when CreateWait has passed.
 type External[T any] struct {
 	// Condition is the type of that condition, such as DatabaseCreated. Each thing of an object needs its own. The condition is
-	// Unknown when a creation has been sent, and True once a lookup has shown the thing.
+	// Unknown when a creation has been sent, True once a lookup has shown the thing, and False when a deletion has been sent.
 	Condition string
 
 	// Find looks the thing up, and returns nil if the provider has none. It must not need the status, which a crash or a restore
@@ -36,23 +36,28 @@ type External[T any] struct {
 	// second creation. It must be positive.
 	CreateWait time.Duration
 
-	// DidNothing reports whether the provider has certainly created nothing, as after status 400 or 429. Only such a creation is
+	// DidNothing reports whether the provider has certainly done nothing, as after status 400 or 429. Only such a creation is
 	// sent again before CreateWait has passed. It may be nil.
 	DidNothing func(error) bool
 
 	// NeedsPerson reports whether no retry cures an error of Find, as with wrong credentials. Such an error does not hold up the
-	// deletion of an object whose thing was never sent for or seen. It may be nil.
+	// deletion of an object that lacks the condition, and the log says so. It may be nil.
 	NeedsPerson func(error) bool
 
 	// Recreate lets Ensure replace a thing that has vanished. Set it only for a thing without data, such as a DNS record.
 	Recreate bool
+
+	// Retain makes Delete leave the thing at the provider. Delete still waits for a creation that is on its way, so that a later
+	// object of the same name finds the thing.
+	Retain bool
 }
 
 // Ensure returns the thing. If the provider has none and none is on its way, it calls create first. The result is nil only
 // with an error.
 //
 // While the thing is on its way, the error is Waiting with the reason Creating, and Status has the object reconciled again within 10
-// seconds. If the thing was seen and is gone, the error is Stalled with the reason Lost, unless Recreate is set.
+// seconds. If the thing was seen more than CreateWait ago and is gone, the error is Stalled with the reason Lost, unless
+// Recreate is set. A thing that exists already is taken as the object's own.
 //
 // Before create, Ensure writes the status as SaveStatus does. So an outdated object creates nothing.
 func (e External[T]) Ensure(ctx context.Context, c client.Client, obj client.Object, create func() error) (*T, error) {
@@ -65,14 +70,14 @@ func (e External[T]) Ensure(ctx context.Context, c client.Client, obj client.Obj
 		return found, err
 	}
 	switch before := note.get(); {
-	case isSeen(before) && !e.Recreate:
+	case e.mayBeHidden(before):
+		return nil, stillCreating(before)
+	case hasStatus(before, metav1.ConditionTrue) && !e.Recreate:
 		return nil, Stalled("Lost", "the provider no longer has what it created; restore it there, or create this object anew")
-	case e.isRecent(before):
-		return nil, errCreating
 	case obj.GetDeletionTimestamp() != nil:
 		return nil, errors.New("keep.External creates nothing for an object that is being deleted: call keep.Finalizer first")
 	}
-	err = e.send(ctx, c, note, create)
+	err = e.send(ctx, c, note, metav1.Condition{Status: metav1.ConditionUnknown, Reason: "Sent"}, create)
 	if err != nil {
 		return nil, err
 	}
@@ -84,41 +89,65 @@ func (e External[T]) Ensure(ctx context.Context, c client.Client, obj client.Obj
 }
 
 // Delete calls remove while the provider has the thing, and returns nil when the thing is gone. Until then the error is Waiting,
-// also while a creation is on its way. Use it as the clean-up of a finalizer. remove may be called again for a thing that the
-// provider is deleting.
-func (e External[T]) Delete(obj client.Object, remove func(found *T) error) error {
+// also while a creation is on its way, and Status has the object reconciled again within 10 seconds. Use it as the clean-up of a
+// finalizer. remove may be called again for a thing that the provider is deleting.
+func (e External[T]) Delete(ctx context.Context, c client.Client, obj client.Object, remove func(found *T) error) error {
 	note, err := e.noteIn(obj, remove != nil)
 	if err != nil {
 		return err
 	}
-	found, err := e.find(note)
-	now := note.get()
-	neverWorked := err != nil && now == nil && e.NeedsPerson != nil && e.NeedsPerson(err)
+	before := note.get()
+	onItsWay := hasStatus(before, metav1.ConditionUnknown) && e.mayBeHidden(before)
+	if e.Retain && !onItsWay {
+		return nil
+	}
+	found, err := e.Find()
+	neverWorked := err != nil && before == nil && e.NeedsPerson != nil && e.NeedsPerson(err)
 	switch {
 	case neverWorked:
+		log.FromContext(ctx).Info("Skipped the clean-up, because the lookup is refused and no creation is on record", "error", err.Error())
 		return nil
 	case err != nil:
 		return err
-	case found == nil && !isSeen(now) && e.isRecent(now):
-		return errCreating
+	case found == nil && e.mayBeHidden(before):
+		return stillCreating(before)
 	case found == nil:
+		note.set(nil)
+		return nil
+	case e.Retain:
 		return nil
 	}
-	err = remove(found)
+	// With this note, the next empty lookup is believed at once.
+	err = e.send(ctx, c, note, metav1.Condition{Status: metav1.ConditionFalse, Reason: "Deleting"}, func() error { return remove(found) })
 	if err != nil {
 		return err
 	}
 	found, err = e.Find()
 	if found != nil && err == nil {
-		return Waiting("Deleting", "the provider has not finished the deletion")
+		return errDeleting
 	}
 	return err
 }
 
-// errCreating is a wait that no event ends, so Status polls.
-var errCreating = Waiting("Creating", "the provider does not show the result of the creation yet")
+// No event ends these waits, so Status polls.
+var (
+	errCreating = Waiting("Creating", "the provider does not show the result of the creation yet")
+	errDeleting = Waiting("Deleting", "the provider has not finished the deletion")
+)
 
-const creationPoll = 10 * time.Second
+const providerPoll = 10 * time.Second
+
+func waitsForProvider(err error) bool {
+	return errors.Is(err, errCreating) || errors.Is(err, errDeleting)
+}
+
+// stillCreating adds the error of the creation to the wait, if it had one.
+func stillCreating(note *metav1.Condition) error {
+	if note.Message == "" {
+		return errCreating
+	}
+	return fmt.Errorf("%w; %s", errCreating, note.Message)
+}
 
 // find looks the thing up, and notes that it exists.
 func (e External[T]) find(note creationNote) (*T, error) {
@@ -126,35 +155,48 @@ func (e External[T]) find(note creationNote) (*T, error) {
 	if err != nil {
 		return nil, err
 	}
-	if found != nil && !isSeen(note.get()) {
+	// A thing whose deletion was sent may still go, and is not lost then.
+	now := note.get()
+	if found != nil && (now == nil || now.Status == metav1.ConditionUnknown) {
 		note.set(&metav1.Condition{Status: metav1.ConditionTrue, Reason: "Found", LastTransitionTime: metav1.Now()})
 	}
 	return found, nil
 }
 
-// send stores the note and calls create. It takes the note back if nothing can come of the creation.
-func (e External[T]) send(ctx context.Context, c client.Client, note creationNote, create func() error) error {
+// send stores the note sent, and then makes a call. It takes the note back if nothing can come of the call.
+func (e External[T]) send(ctx context.Context, c client.Client, note creationNote, sent metav1.Condition, call func() error) error {
 	before := note.get()
-	note.set(&metav1.Condition{Status: metav1.ConditionUnknown, Reason: "Sent", LastTransitionTime: metav1.Now()})
+	if hasStatus(before, metav1.ConditionFalse) && sent.Status == metav1.ConditionFalse {
+		return call() // a deletion is repeated
+	}
+	sent.LastTransitionTime = metav1.Now()
+	note.set(&sent)
 	err := SaveStatus(ctx, c, note.obj)
 	if err != nil {
 		note.set(before)
 		return err
 	}
-	err = create()
-	refused := err != nil && e.DidNothing != nil && e.DidNothing(err)
-	if refused {
+	err = call()
+	switch {
+	case err == nil:
+	case e.DidNothing != nil && e.DidNothing(err):
 		note.set(before)
+	default:
+		sent.Message = "the request has failed, but may still take effect: " + err.Error()
+		note.set(&sent)
 	}
 	return err
 }
 
-// isRecent reports whether a lookup may still miss the thing. A stored time is rounded down to a second.
-func (e External[T]) isRecent(note *metav1.Condition) bool {
-	return note != nil && time.Since(note.LastTransitionTime.Time)-time.Second < e.CreateWait
+// mayBeHidden reports whether the thing is so new that a lookup may miss it, even after another has shown it. A stored time is
+// rounded down to a second.
+func (e External[T]) mayBeHidden(note *metav1.Condition) bool {
+	return note != nil && note.Status != metav1.ConditionFalse && time.Since(note.LastTransitionTime.Time)-time.Second < e.CreateWait
 }
 
-func isSeen(note *metav1.Condition) bool { return note != nil && note.Status == metav1.ConditionTrue }
+func hasStatus(note *metav1.Condition, status metav1.ConditionStatus) bool {
+	return note != nil && note.Status == status
+}
 
 // noteIn checks the arguments of a call, and returns the place of its note.
 func (e External[T]) noteIn(obj client.Object, hasFunction bool) (creationNote, error) {
@@ -171,36 +213,4 @@ func (e External[T]) noteIn(obj client.Object, hasFunction bool) (creationNote, 
 		return creationNote{}, errors.New("keep.External needs a CreateWait: how long the provider can take to show a new thing")
 	}
 	return creationNote{obj, e.Condition}, nil
-}
-
-// creationNote is a condition of an object that has conditions.
-type creationNote struct {
-	obj  client.Object
-	name string
-}
-
-// conditions looks for the field each time, because the answer to a write may replace an embedded struct.
-func (n creationNote) conditions() *[]metav1.Condition {
-	fields, err := statusFieldsOf(n.obj)
-	if err != nil {
-		return new([]metav1.Condition) // the answer had no status
-	}
-	return fields.conditions
-}
-
-// get returns a copy of the condition, or nil.
-func (n creationNote) get() *metav1.Condition {
-	return meta.FindStatusCondition(*n.conditions(), n.name).DeepCopy()
-}
-
-// set replaces the condition, with its time. nil removes it.
-func (n creationNote) set(to *metav1.Condition) {
-	all := n.conditions()
-	if to == nil {
-		meta.RemoveStatusCondition(all, n.name)
-		return
-	}
-	to.Type = n.name
-	meta.SetStatusCondition(all, *to)
-	meta.FindStatusCondition(*all, n.name).LastTransitionTime = to.LastTransitionTime
 }

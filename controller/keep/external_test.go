@@ -94,12 +94,18 @@ func (z *zone) ensure(reason string, created int) reconcile.Result {
 	return result
 }
 
-func (z *zone) delete(reason string, deleted int) {
+// delete runs a reconcile that deletes the record, and checks its reason and the number of deletions so far.
+func (z *zone) delete(reason string, deleted int) reconcile.Result {
 	z.Helper()
-	_, got, message := keep.StateOf(z.record.Delete(z.site, z.remove))
-	if got != reason || z.deleted != deleted {
-		z.Errorf("got %s after %d deletions, want %s after %d: %s", got, z.deleted, reason, deleted, message)
+	check(z.Get(z.Context(), client.ObjectKeyFromObject(z.site), z.site))
+	result, _ := keep.Status(z.Context(), z.Client, z.site, func(ctx context.Context, site *Site) (reconcile.Result, error) {
+		return reconcile.Result{RequeueAfter: time.Hour}, z.record.Delete(ctx, z.Client, site, z.remove)
+	})
+	got := meta.FindStatusCondition(z.site.Status.Conditions, "Ready")
+	if got.Reason != reason || z.deleted != deleted {
+		z.Errorf("got %s after %d deletions, want %s after %d: %s", got.Reason, z.deleted, reason, deleted, got.Message)
 	}
+	return result
 }
 
 func TestExternalThingIsCreatedAndDeleted(t *testing.T) {
@@ -113,6 +119,9 @@ func TestExternalThingIsCreatedAndDeleted(t *testing.T) {
 		}
 		z.delete("Reconciled", 1)
 		z.delete("Reconciled", 1)
+		z.ensure("Reconciled", 2)
+		z.delete("Reconciled", 2)
+		z.ensure("Reconciled", 3)
 	})
 }
 
@@ -136,8 +145,14 @@ func TestSlowCreationIsAwaited(t *testing.T) {
 			z.shown = true
 			z.ensure("Reconciled", 2)
 			z.delete("Deleting", 1)
+			version := z.site.ResourceVersion
+			time.Sleep(time.Minute)
+			result := z.delete("Deleting", 2)
+			if result.RequeueAfter != 10*time.Second || z.site.ResourceVersion != version {
+				z.Errorf("the result is %+v, and the status %+v", result, z.site.Status)
+			}
 			z.shown = false
-			z.delete("Reconciled", 1)
+			z.delete("Reconciled", 2)
 		})
 	}
 }
@@ -146,6 +161,10 @@ func TestCreationThatNeverArrivesEndsTheDeletion(t *testing.T) {
 	inZone(t, func(z *zone) {
 		z.createErr = errTimeout
 		z.ensure("Retrying", 1)
+		z.ensure("Creating", 1)
+		if got := meta.FindStatusCondition(z.site.Status.Conditions, "Ready").Message; !strings.HasSuffix(got, ": timeout") {
+			z.Errorf("the cause is not in %q", got)
+		}
 		time.Sleep(createWait + time.Second)
 		z.delete("Reconciled", 0)
 	})
@@ -167,12 +186,28 @@ func TestVanishedThing(t *testing.T) {
 	inZone(t, func(z *zone) {
 		z.ensure("Reconciled", 1)
 		z.shown = false
-		z.ensure("Lost", 1)
-		z.delete("Reconciled", 0)
-		z.record.Recreate = true
 		z.ensure("Creating", 1) // not every lookup shows a new thing
+		z.delete("Creating", 0)
 		time.Sleep(createWait + time.Second)
+		z.ensure("Lost", 1)
+		z.record.Recreate = true
 		z.ensure("Reconciled", 2)
+		z.shown = false
+		time.Sleep(createWait + time.Second)
+		z.delete("Reconciled", 0)
+	})
+}
+
+func TestRetainedThingIsAwaited(t *testing.T) {
+	inZone(t, func(z *zone) {
+		z.record.Retain, z.slow = true, true
+		z.ensure("Creating", 1)
+		z.delete("Creating", 0)
+		z.shown = true
+		z.delete("Reconciled", 0)
+		z.ensure("Reconciled", 1)
+		z.findErr = errToken
+		z.delete("Reconciled", 0)
 	})
 }
 
@@ -201,6 +236,7 @@ func TestThingIsFoundWithoutAStatus(t *testing.T) {
 		z.shown = true
 		z.ensure("Reconciled", 0)
 		z.shown = false
+		time.Sleep(createWait + time.Second)
 		z.ensure("Lost", 0)
 	})
 }
@@ -231,7 +267,7 @@ func TestExternalRefusesBadInput(t *testing.T) {
 		inZone(t, func(z *zone) {
 			spoil(z)
 			_, err := z.record.Ensure(z.Context(), z.Client, z.site, z.create)
-			for _, err := range []error{err, z.record.Delete(z.site, z.remove)} {
+			for _, err := range []error{err, z.record.Delete(z.Context(), z.Client, z.site, z.remove)} {
 				if err == nil || !strings.Contains(err.Error(), want) || z.created+z.deleted > 0 {
 					z.Errorf("got %v, want %s", err, want)
 				}

@@ -69,7 +69,7 @@ func withStatus(ctx context.Context, c client.Client, obj client.Object, work fu
 	version := obj.GetResourceVersion()
 
 	result, err := work()
-	deleting, creating := obj.GetDeletionTimestamp() != nil, errors.Is(err, errCreating)
+	deleting, polls := obj.GetDeletionTimestamp() != nil, waitsForProvider(err)
 	now, err := stateOf(err, deleting)
 	if err != nil {
 		result = reconcile.Result{Priority: result.Priority}
@@ -85,8 +85,8 @@ func withStatus(ctx context.Context, c client.Client, obj client.Object, work fu
 	if waits && deleting && result.RequeueAfter <= 0 {
 		result = requeueWithin(result, cleanUpPoll)
 	}
-	if waits && creating {
-		result = requeueWithin(result, creationPoll)
+	if waits && polls {
+		result = requeueWithin(result, providerPoll)
 	}
 	if now != (state{}) {
 		fields.report(now, generation, stored)

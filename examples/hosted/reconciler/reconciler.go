@@ -83,13 +83,10 @@ func (r *Reconciler) sync(ctx context.Context, db *api.Database) error {
 		CreateWait:  r.CreateWait,
 		DidNothing:  provider.DidNothing,
 		NeedsPerson: provider.NeedsPerson,
+		Retain:      db.Spec.DeletionPolicy != "Delete",
 	}
-	cleanUp := func() error {
-		if db.Spec.DeletionPolicy != "Delete" {
-			return nil
-		}
-		return database.Delete(db, func(found *provider.Database) error { return account().Delete(ctx, found.ID) })
-	}
+	remove := func(found *provider.Database) error { return account().Delete(ctx, found.ID) }
+	cleanUp := func() error { return database.Delete(ctx, r.Client, db, remove) }
 	done, err := keep.FinalizerUsing(ctx, r.Client, db, "example.com/database", credentials, cleanUp) // fills credentials
 	if done {
 		return err

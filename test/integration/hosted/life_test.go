@@ -276,7 +276,7 @@ func TestDeletionWithoutAStatus(t *testing.T) {
 }
 
 func TestLostDatabaseIsNotReplaced(t *testing.T) {
-	w := newWorld(t)
+	w := newWorldWith(t, 2*time.Second)
 	w.create()
 	w.await(healthy)
 	w.fake.Reset()
