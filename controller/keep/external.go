@@ -28,8 +28,8 @@ type External[T any] struct {
 	// Unknown when a creation has been sent, True once a lookup has shown the thing, and False when a deletion has been sent.
 	Condition string
 
-	// Find looks the thing up, and returns nil if the provider has none. It must not need the status, which a crash or a restore
-	// can lose: use a name or a tag that follows from the object.
+	// Find looks the thing up, and returns nil if the provider has none. It may use an ID from the status, but must also work without
+	// one, by a name or a tag that follows from the object. Whatever it returns counts as the object's own, and Delete removes it.
 	Find func() (*T, error)
 
 	// CreateWait is the longest time from sending a creation until every lookup shows the thing. A slower provider can get a
@@ -37,12 +37,17 @@ type External[T any] struct {
 	CreateWait time.Duration
 
 	// DidNothing reports whether the provider has certainly done nothing, as after status 400 or 429. Only such a creation is
-	// sent again before CreateWait has passed. It may be nil.
+	// sent again before CreateWait has passed. "Already exists" is no such error, because the provider's client may have repeated the
+	// request. It may be nil.
 	DidNothing func(error) bool
 
 	// NeedsPerson reports whether no retry cures an error of Find, as with wrong credentials. Such an error does not hold up the
 	// deletion of an object that lacks the condition, and the log says so. It may be nil.
 	NeedsPerson func(error) bool
+
+	// Known says that the thing was created although the condition may be missing. Set it if an earlier release of the operator has
+	// left an ID in the status.
+	Known bool
 
 	// Recreate lets Ensure replace a thing that has vanished. Set it only for a thing without data, such as a DNS record.
 	Recreate bool
@@ -57,15 +62,15 @@ type External[T any] struct {
 //
 // While the thing is on its way, the error is Waiting with the reason Creating, and Status has the object reconciled again within 10
 // seconds. If the thing was seen more than CreateWait ago and is gone, the error is Stalled with the reason Lost, unless
-// Recreate is set. A thing that exists already is taken as the object's own.
+// Recreate is set.
 //
-// Before create, Ensure writes the status as SaveStatus does. So an outdated object creates nothing.
+// Ensure writes the status as SaveStatus does, before create and when it first sees the thing. So an outdated object creates nothing.
 func (e External[T]) Ensure(ctx context.Context, c client.Client, obj client.Object, create func() error) (*T, error) {
 	note, err := e.noteIn(obj, create != nil)
 	if err != nil {
 		return nil, err
 	}
-	found, err := e.find(note)
+	found, err := e.find(ctx, c, note)
 	if found != nil || err != nil {
 		return found, err
 	}
@@ -81,7 +86,7 @@ func (e External[T]) Ensure(ctx context.Context, c client.Client, obj client.Obj
 	if err != nil {
 		return nil, err
 	}
-	found, err = e.find(note)
+	found, err = e.find(ctx, c, note)
 	if found == nil && err == nil {
 		return nil, errCreating
 	}
@@ -112,7 +117,7 @@ func (e External[T]) Delete(ctx context.Context, c client.Client, obj client.Obj
 	case found == nil && e.mayBeHidden(before):
 		return stillCreating(before)
 	case found == nil:
-		note.set(nil)
+		note.setGone()
 		return nil
 	case e.Retain:
 		return nil
@@ -150,15 +155,19 @@ func stillCreating(note *metav1.Condition) error {
 }
 
 // find looks the thing up, and notes that it exists.
-func (e External[T]) find(note creationNote) (*T, error) {
+func (e External[T]) find(ctx context.Context, c client.Client, note creationNote) (*T, error) {
 	found, err := e.Find()
 	if err != nil {
 		return nil, err
 	}
 	// A thing whose deletion was sent may still go, and is not lost then.
 	now := note.get()
-	if found != nil && (now == nil || now.Status == metav1.ConditionUnknown) {
-		note.set(&metav1.Condition{Status: metav1.ConditionTrue, Reason: "Found", LastTransitionTime: metav1.Now()})
+	isNews := found != nil && (now == nil || now.Status == metav1.ConditionUnknown)
+	if isNews {
+		err = note.save(ctx, c, metav1.Condition{Status: metav1.ConditionTrue, Reason: "Found"})
+	}
+	if err != nil {
+		return nil, err
 	}
 	return found, nil
 }
@@ -169,11 +178,8 @@ func (e External[T]) send(ctx context.Context, c client.Client, note creationNot
 	if hasStatus(before, metav1.ConditionFalse) && sent.Status == metav1.ConditionFalse {
 		return call() // a deletion is repeated
 	}
-	sent.LastTransitionTime = metav1.Now()
-	note.set(&sent)
-	err := SaveStatus(ctx, c, note.obj)
+	err := note.save(ctx, c, sent)
 	if err != nil {
-		note.set(before)
 		return err
 	}
 	err = call()
@@ -182,8 +188,7 @@ func (e External[T]) send(ctx context.Context, c client.Client, note creationNot
 	case e.DidNothing != nil && e.DidNothing(err):
 		note.set(before)
 	default:
-		sent.Message = "the request has failed, but may still take effect: " + err.Error()
-		note.set(&sent)
+		note.explain("the request has failed, but may still take effect: " + err.Error())
 	}
 	return err
 }
@@ -212,5 +217,9 @@ func (e External[T]) noteIn(obj client.Object, hasFunction bool) (creationNote, 
 	case e.CreateWait <= 0:
 		return creationNote{}, errors.New("keep.External needs a CreateWait: how long the provider can take to show a new thing")
 	}
-	return creationNote{obj, e.Condition}, nil
+	note := creationNote{obj, e.Condition}
+	if e.Known && note.get() == nil {
+		note.set(&metav1.Condition{Status: metav1.ConditionTrue, Reason: "Found", LastTransitionTime: obj.GetCreationTimestamp()})
+	}
+	return note, nil
 }

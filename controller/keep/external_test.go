@@ -241,6 +241,29 @@ func TestThingIsFoundWithoutAStatus(t *testing.T) {
 	})
 }
 
+func TestThingOfAnEarlierRelease(t *testing.T) {
+	inZone(t, func(z *zone) {
+		z.record.Known, z.findErr = true, errToken
+		z.delete("Retrying", 0)
+	})
+	inZone(t, func(z *zone) {
+		z.record.Known = true
+		z.ensure("Lost", 0)
+		z.delete("Reconciled", 0)
+		z.ensure("Reconciled", 1)
+	})
+}
+
+func TestSightOutlastsAWriteOfTheObject(t *testing.T) {
+	inZone(t, func(z *zone) {
+		_, err := z.record.Ensure(z.Context(), z.Client, z.site, z.create)
+		check(errors.Join(err, z.Update(z.Context(), z.site)))
+		z.shown = false
+		time.Sleep(createWait + time.Second)
+		z.ensure("Lost", 1)
+	})
+}
+
 func TestOutdatedOrDeletedObjectCreatesNothing(t *testing.T) {
 	inZone(t, func(z *zone) {
 		outdated := z.site.DeepCopyObject().(*Site)

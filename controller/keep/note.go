@@ -4,6 +4,8 @@
 package keep
 
 import (
+	"context"
+
 	"k8s.io/apimachinery/pkg/api/meta"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
@@ -40,4 +42,35 @@ func (n creationNote) set(to *metav1.Condition) {
 	to.Type = n.name
 	meta.SetStatusCondition(all, *to)
 	meta.FindStatusCondition(*all, n.name).LastTransitionTime = to.LastTransitionTime
+}
+
+// save stores the condition, with the current time. After an error, the object has the earlier one.
+func (n creationNote) save(ctx context.Context, c client.Client, to metav1.Condition) error {
+	before := n.get()
+	to.LastTransitionTime = metav1.Now()
+	n.set(&to)
+	err := SaveStatus(ctx, c, n.obj)
+	if err == nil && n.get() == nil {
+		err = Stalled("Refused", "the server has dropped the condition %s: install a CRD that has status.conditions", n.name)
+	}
+	if err != nil {
+		n.set(before)
+	}
+	return err
+}
+
+// setGone notes that the thing is gone on purpose, if there ever was one.
+func (n creationNote) setGone() {
+	now := n.get()
+	if now != nil && now.Status != metav1.ConditionFalse {
+		n.set(&metav1.Condition{Status: metav1.ConditionFalse, Reason: "Deleting", LastTransitionTime: metav1.Now()})
+	}
+}
+
+// explain sets the message of the condition, if that exists.
+func (n creationNote) explain(message string) {
+	now := meta.FindStatusCondition(*n.conditions(), n.name)
+	if now != nil {
+		now.Message = message
+	}
 }

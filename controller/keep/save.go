@@ -13,7 +13,7 @@ import (
 )
 
 // SaveStatus writes the status of obj at once. Call it before an action that must not be repeated, with a note of that action in
-// the status. If it returns nil, the note is stored, and obj was up to date. For a creation at a provider, use External.
+// the status. If it returns nil, obj was up to date, and the fields that the CRD has are stored. For a creation, use External.
 //
 // It fails with a conflict if the object has changed since it was read, and with NotFound if it is gone. It sets no conditions, so
 // it also works outside Status, for any kind with the status subresource. It fills obj with the server's answer.

@@ -26,8 +26,8 @@ import (
 // permissions get, list and patch. Also call ReleaseAbandoned, or the finalizer stays if obj goes without its clean-up.
 //
 // While the used object does not exist, the error is Waiting, with a reason such as SecretMissing. If obj is deleted then, cleanUp
-// gets the object that was used earlier. If there is none, cleanUp is not called, and the log says so: unless somebody has removed
-// that finalizer, there is nothing to clean up.
+// gets the object that was used earlier. If there is none, cleanUp is not called, and the log says so. That leaves something behind
+// only if somebody has removed that finalizer, or if obj is older than the operator's use of FinalizerUsing.
 func FinalizerUsing(
 	ctx context.Context, c client.Client, obj client.Object, name string, used client.Object, cleanUp func() error,
 ) (done bool, err error) {
