@@ -35,14 +35,21 @@ import (
 
 var (
 	seed  = flag.Uint64("seed", 0, "run only this seed of TestSimulation, and print its steps")
-	seeds = flag.Uint64("seeds", 800, "the number of seeds that TestSimulation runs")
+	seeds = flag.Uint64("seeds", 800, "the number of seeds that TestSimulation runs; -short runs a fifth of them")
 )
+
+func seedsToRun() uint64 {
+	if testing.Short() {
+		return *seeds / 5
+	}
+	return *seeds
+}
 
 // TestSimulation checks the promises of docs/cache.md. It runs the cache and an informer of client-go with the same API
 // server, in virtual time. Each run makes up to 20 random changes and checks reads after each of them, against the server's
 // history. At the end it compares the events of both informers. The seed determines the changes.
 func TestSimulation(t *testing.T) {
-	next, last := new(atomic.Uint64), *seeds
+	next, last := new(atomic.Uint64), seedsToRun()
 	if *seed != 0 {
 		next.Store(*seed - 1)
 		last = *seed

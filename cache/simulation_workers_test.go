@@ -26,7 +26,7 @@ import (
 // TestSimulatedWorkers is TestSimulation for several workers that share a client, while requests take time and the watch is
 // late. It checks each read against all writes and reads that had returned before, and what live reads cost.
 func TestSimulatedWorkers(t *testing.T) {
-	first, last := uint64(1), *seeds/8
+	first, last := uint64(1), seedsToRun()/8
 	if *seed != 0 {
 		first, last = *seed, *seed
 	}

@@ -76,6 +76,8 @@ func (j *job) title() string {
 	switch {
 	case j.single != "":
 		title = "./" + j.single
+	case j.dir == "." && slices.Equal(j.packages, simulations):
+		title = strings.Join(j.packages, " and ")
 	case j.dir == ".":
 		title = "the root module"
 	default:

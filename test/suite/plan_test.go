@@ -60,6 +60,8 @@ func TestCIRunsEachPackageOnce(t *testing.T) {
 		"test/bench/stock":            0, // make test-stock runs it
 		"test/bench/behaviour":        2, // on both libraries
 		"test/apiserver/storage/file": 2, // in full, and with the race detector
+		"cache":                       2, // the same
+		"manager/shards":              2,
 	}
 	soaked := []string{"examples/greeter", "examples/operator/test/e2e"} // make soak-faults runs their long form
 	first, long, full := runsOf(t, beforeLongMode), runsOf(t, longMode), runsOf(t, fullMode)
@@ -85,8 +87,8 @@ func TestCIRunsAllSteps(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	got := regexp.MustCompile(`(?m)^step \S+`).FindAllString(string(script), -1)
-	if want := []string{"step test", "step test-long", "step test-stock", "step lint"}; !slices.Equal(got, want) {
+	got := regexp.MustCompile(`(?m)^(step|nice make) \S+`).FindAllString(string(script), -1)
+	if want := []string{"step test", "step test-long", "nice make lint", "step test-stock"}; !slices.Equal(got, want) {
 		t.Errorf(".ci/run has %q, want %q", got, want)
 	}
 }

@@ -27,7 +27,10 @@ const (
 //
 // A group needs inLong if its tests have a long form or need the race detector. CI then runs it only there.
 var table = []group{
+	// The race detector makes their many seeds ten times slower, so it gets only the short form.
+	{name: "Simulations", dir: ".", packages: simulations, in: inTest | inLong},
 	{name: "Root module", dir: ".", packages: everything, in: inTest | inLong, race: true},
+	{name: "Simulations, short form", dir: ".", packages: simulations, in: inLong, race: true, again: true, flags: []string{"-short"}},
 
 	{name: "envtest and sequential integration tests", dir: "test", in: inTest, packages: []string{"./envtest",
 		"./integration/cluster", "./integration/examples", "./integration/tenants", "./integration/conformance", "./integration/client"}},
@@ -77,6 +80,8 @@ var exclusive = [][]string{
 var (
 	// everything matches all packages of a module.
 	everything = []string{"./..."}
+	// simulations are the packages of the root module whose long form runs many seeds.
+	simulations = []string{"./cache", "./manager/shards"}
 	// onWherry builds the bench module with Wherry instead of controller-runtime. The Makefile writes the file.
 	onWherry = []string{"-mod=mod", "-modfile=../../bin/ours.mod"}
 )
