@@ -3,6 +3,8 @@ version: "2"
 linters:
   default: standard
   enable: [lll]
+  # make lint runs go vet, on older files too.
+  disable: [govet]
   settings:
     lll:
       line-length: 140
