@@ -4,6 +4,7 @@
 package main
 
 import (
+	"flag"
 	"fmt"
 	"os"
 	"testing"
@@ -29,6 +30,10 @@ func TestMain(m *testing.M) {
 	for i, s := range settings {
 		set(fmt.Sprint("GIT_CONFIG_KEY_", i), s[0])
 		set(fmt.Sprint("GIT_CONFIG_VALUE_", i), s[1])
+	}
+	// The long tests often wait. The command line is read later, and wins.
+	if err := flag.Set("test.parallel", "3"); err != nil {
+		panic(err)
 	}
 	os.Exit(m.Run())
 }

@@ -23,6 +23,7 @@ func TestPublished(t *testing.T) {
 	if testing.Short() {
 		t.Skip("compiling all modules again takes minutes")
 	}
+	t.Parallel()
 	// A version of its own keeps this run apart from what a killed one left in the module cache.
 	release := fmt.Sprintf("v0.0.0-test.%d", time.Now().UnixNano())
 	repo, proxy, prebuilt := clone(t), t.TempDir(), t.TempDir()
