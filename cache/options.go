@@ -82,7 +82,7 @@ type Options struct {
 	// memory. Nil does it for Kubernetes' own typed kinds, whose reads then take about as long as before, unless they have a
 	// transform other than TransformStripManagedFields or are read without copies by default. True also does it for custom
 	// resources, whose reads then take up to seven times as long. False does it for no kind. Metadata is never packed.
-	// docs/cache.md has the figures.
+	// docs/figures.md has the figures.
 	DefaultPacked *bool
 
 	// DefaultEnableWatchBookmarks requests bookmark events from the server. Nil means true.

@@ -2,7 +2,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 // Command greeter writes a greeting into every ConfigMap that contains a name, and leaves the greetings of others alone.
-// The README shows this file, and docs/envtest.md its test.
+// docs/envtest.md shows its test.
 package main
 
 import (

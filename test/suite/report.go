@@ -174,7 +174,7 @@ func (r *report) activity(j *job) string {
 // printTimes prints the times of the jobs, the slowest first.
 func (r *report) printTimes() {
 	slices.SortStableFunc(r.outcomes, func(a, b outcome) int { return cmp.Compare(b.wall, a.wall) })
-	r.printf("\n%7s %7s\n", "seconds", "of CPU")
+	r.printf("\n%7s %7s\n", "wall, s", "CPU, s")
 	for _, o := range r.outcomes {
 		r.printf("%7.0f %7.0f  %s\n", o.wall.Seconds(), o.cpu.Seconds(), o.job.title())
 	}

@@ -41,7 +41,7 @@ func TestReport(t *testing.T) {
 	text := out.String()
 	for _, want := range []string{
 		"ok  \tgithub.com/wherry-dev/wherry/sample/good", "it is wrong", "with a reason", "panic: help", "cannot use \"text\"",
-		"3 tests and cases passed, 1 skipped", "3 failed", "seconds  of CPU", "  ./sample/good\n",
+		"3 tests and cases passed, 1 skipped", "3 failed", "wall, s  CPU, s", "  ./sample/good\n",
 		"make test PKG=./sample/bad RUN='^TestBad$/^two$/^3$'\n", "make test PKG=./sample/broken\n", "make test PKG=./sample/panics RUN='^TestPanics$'\n",
 	} {
 		if !strings.Contains(text, want) {
