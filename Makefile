@@ -63,7 +63,7 @@ test: ours.mod ## The tests that find most, of every module, unless they have pa
 test-long: ours.mod ## The packages that have a long form or need the race detector, and those that make test leaves out. CI runs both.
 	@cd test && go run ./suite -long -run '$(value RUN)' $(PKG)
 
-test-all: ours.mod ## Every test in full (20 minutes or more on 2 cores once the API server is built); PKG and RUN as above.
+test-all: ours.mod ## Every test in full (30 minutes or more on 2 cores once the API server is built); PKG and RUN as above.
 	@cd test && go run ./suite -all -run '$(value RUN)' $(PKG)
 
 test-stock: ## Test on stock kube-apiserver and etcd: those in the folder WHERRY_STOCK, or 1.29 and 1.34 from micromamba (5 minutes); RUN as above.
@@ -128,7 +128,7 @@ soak-faults: apiserver ## Try every fault on the examples and the explorer's cor
 PAGES   = -table $(CURDIR)/docs/figures.md -readme $(CURDIR)/README.md -chart $(CURDIR)/docs/bench.svg
 FIGURES = -json $(CURDIR)/docs/bench.json $(PAGES)
 
-bench: apiserver ## Compare the cost with controller-runtime's (8 minutes, Linux), and write the results to docs and the README.
+bench: apiserver ## Compare the cost with controller-runtime's (15 minutes, Linux), and write the results to docs and the README.
 	@cd test/bench && WHERRY_APISERVER=$(SERVER) go run . $(FIGURES)
 
 bench-build: ## The same for compiling an operator with an empty build cache (4 minutes).

@@ -36,7 +36,7 @@ var (
 		all:  true,
 		vet:  "off",
 
-		announcement: "Running long forms, the race detector and the released API: 15 minutes or more on 2 cores.",
+		announcement: "Running long forms, the race detector and the released API: 25 minutes or more on 2 cores.",
 	}
 	fullMode = mode{
 		runs: func(group) bool { return true },
@@ -44,6 +44,6 @@ var (
 		all:  true,
 		vet:  "all",
 
-		announcement: "Running every test in full: 20 minutes or more on 2 cores.",
+		announcement: "Running every test in full: 30 minutes or more on 2 cores.",
 	}
 )
