@@ -26,13 +26,13 @@ import (
 // abandonedPoll is how often the user of a deleted object is looked for.
 const abandonedPoll = 10 * time.Second
 
-// ReleaseAbandoned adds a controller that removes the finalizers of FinalizerUsing whose users are gone. Such a finalizer stays if
-// somebody removes the user's own finalizer by hand, or restores only the used object. It would block the deletion of that object
-// and of its namespace.
+// ReleaseAbandoned adds a controller that removes the finalizers which FinalizerUsing has left behind. Suppose that a Database uses
+// a Secret, and somebody removes the Database's finalizer by hand, or restores only the Secret. The Secret then keeps its finalizer,
+// which would block the deletion of the Secret and of its namespace.
 //
-// Call it once for each pair of kinds, with empty objects such as &Database{} and &corev1.Secret{}. The controller watches the
-// metadata of the used kind, and acts only on objects that are being deleted. It asks the API server whether a user exists.
-// It leaves alone the finalizer of a user whose name and namespace together have more than 241 characters, or are no DNS names.
+// Call it once for each pair of kinds, with empty objects: user is &Database{} here, and used is &corev1.Secret{}. The controller
+// watches the metadata of Secrets, and acts only on those that are being deleted. It asks the API server whether the Database exists.
+// It cannot do so if the Database's name and namespace together have more than 241 characters, or are no DNS names.
 func ReleaseAbandoned(mgr manager.Manager, user, used client.Object) error {
 	if apiutil.IsNil(mgr) || apiutil.IsNil(user) || apiutil.IsNil(used) {
 		return errors.New("keep.ReleaseAbandoned needs a manager, an object of the kind that uses, and one of the kind that is used")

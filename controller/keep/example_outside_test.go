@@ -118,7 +118,7 @@ func ExampleReleaseAbandoned() {
 	var running sync.WaitGroup
 	running.Go(func() { check(mgr.Start(ctx)) })
 	for err == nil {
-		time.Sleep(10 * time.Millisecond)
+		time.Sleep(10 * time.Millisecond) // polls until the Secret is gone or ctx ends
 		err = mgr.GetAPIReader().Get(ctx, client.ObjectKeyFromObject(secret), secret)
 	}
 	fmt.Println(err)

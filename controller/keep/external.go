@@ -140,6 +140,7 @@ var (
 	errDeleting = Waiting("Deleting", "the provider has not finished the deletion")
 )
 
+// providerPoll is how often the provider is asked during these waits.
 const providerPoll = 10 * time.Second
 
 func waitsForProvider(err error) bool {
@@ -162,8 +163,8 @@ func (e External[T]) find(ctx context.Context, c client.Client, note creationNot
 	}
 	// A thing whose deletion was sent may still go, and is not lost then.
 	now := note.get()
-	isNews := found != nil && (now == nil || now.Status == metav1.ConditionUnknown)
-	if isNews {
+	seenForFirstTime := found != nil && (now == nil || now.Status == metav1.ConditionUnknown)
+	if seenForFirstTime {
 		err = note.save(ctx, c, metav1.Condition{Status: metav1.ConditionTrue, Reason: "Found"})
 	}
 	if err != nil {
@@ -172,7 +173,7 @@ func (e External[T]) find(ctx context.Context, c client.Client, note creationNot
 	return found, nil
 }
 
-// send stores the note sent, and then makes a call. It takes the note back if nothing can come of the call.
+// send stores the condition sent, and then calls the provider. It restores the earlier condition if the provider has done nothing.
 func (e External[T]) send(ctx context.Context, c client.Client, note creationNote, sent metav1.Condition, call func() error) error {
 	before := note.get()
 	if hasStatus(before, metav1.ConditionFalse) && sent.Status == metav1.ConditionFalse {

@@ -39,6 +39,7 @@ type zone struct {
 	findErr, createErr error
 }
 
+// inZone runs a test in virtual time, so its sleeps only move the clock.
 func inZone(t *testing.T, test func(z *zone)) {
 	synctest.Test(t, func(t *testing.T) {
 		z := &zone{T: t}
@@ -51,6 +52,9 @@ func inZone(t *testing.T, test func(z *zone)) {
 		test(z)
 	})
 }
+
+// outlastCreateWait moves the clock to where External believes an empty lookup.
+func outlastCreateWait() { time.Sleep(createWait + time.Second) }
 
 func (z *zone) find() (*string, error) {
 	if !z.shown || z.findErr != nil {
@@ -112,7 +116,7 @@ func TestExternalThingIsCreatedAndDeleted(t *testing.T) {
 	inZone(t, func(z *zone) {
 		z.ensure("Reconciled", 1)
 		version := z.site.ResourceVersion
-		time.Sleep(time.Hour)
+		time.Sleep(time.Hour) // a new time in the condition would now be a write
 		z.ensure("Reconciled", 1)
 		if z.site.ResourceVersion != version {
 			z.Errorf("an unchanged thing has written the status: %+v", z.site.Status)
@@ -135,7 +139,7 @@ func TestSlowCreationIsAwaited(t *testing.T) {
 			for created := 1; created <= 2; created++ {
 				time.Sleep(1900 * time.Millisecond) // the stored time has no fraction
 				z.ensure(c.reason, created)
-				time.Sleep(createWait - time.Millisecond)
+				time.Sleep(createWait - time.Millisecond) // the last moment of the wait
 				result := z.ensure("Creating", created)
 				if result.RequeueAfter != 10*time.Second {
 					z.Errorf("the result is %+v", result)
@@ -146,7 +150,7 @@ func TestSlowCreationIsAwaited(t *testing.T) {
 			z.ensure("Reconciled", 2)
 			z.delete("Deleting", 1)
 			version := z.site.ResourceVersion
-			time.Sleep(time.Minute)
+			time.Sleep(time.Minute) // a new time in the condition would now be a write
 			result := z.delete("Deleting", 2)
 			if result.RequeueAfter != 10*time.Second || z.site.ResourceVersion != version {
 				z.Errorf("the result is %+v, and the status %+v", result, z.site.Status)
@@ -165,7 +169,7 @@ func TestCreationThatNeverArrivesEndsTheDeletion(t *testing.T) {
 		if got := meta.FindStatusCondition(z.site.Status.Conditions, "Ready").Message; !strings.HasSuffix(got, ": timeout") {
 			z.Errorf("the cause is not in %q", got)
 		}
-		time.Sleep(createWait + time.Second)
+		outlastCreateWait()
 		z.delete("Reconciled", 0)
 	})
 }
@@ -188,12 +192,12 @@ func TestVanishedThing(t *testing.T) {
 		z.shown = false
 		z.ensure("Creating", 1) // not every lookup shows a new thing
 		z.delete("Creating", 0)
-		time.Sleep(createWait + time.Second)
+		outlastCreateWait()
 		z.ensure("Lost", 1)
 		z.record.Recreate = true
 		z.ensure("Reconciled", 2)
 		z.shown = false
-		time.Sleep(createWait + time.Second)
+		outlastCreateWait()
 		z.delete("Reconciled", 0)
 	})
 }
@@ -221,7 +225,7 @@ func TestFailedLookupProvesNothing(t *testing.T) {
 
 		z.findErr, z.slow = nil, true
 		z.ensure("Creating", 1)
-		time.Sleep(time.Hour)
+		outlastCreateWait()
 		z.findErr = errToken
 		z.delete("Retrying", 0)
 	})
@@ -236,7 +240,7 @@ func TestThingIsFoundWithoutAStatus(t *testing.T) {
 		z.shown = true
 		z.ensure("Reconciled", 0)
 		z.shown = false
-		time.Sleep(createWait + time.Second)
+		outlastCreateWait()
 		z.ensure("Lost", 0)
 	})
 }
@@ -254,12 +258,12 @@ func TestThingOfAnEarlierRelease(t *testing.T) {
 	})
 }
 
-func TestSightOutlastsAWriteOfTheObject(t *testing.T) {
+func TestConditionSurvivesAnUpdateOfTheObject(t *testing.T) {
 	inZone(t, func(z *zone) {
 		_, err := z.record.Ensure(z.Context(), z.Client, z.site, z.create)
 		check(errors.Join(err, z.Update(z.Context(), z.site)))
 		z.shown = false
-		time.Sleep(createWait + time.Second)
+		outlastCreateWait()
 		z.ensure("Lost", 1)
 	})
 }
