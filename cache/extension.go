@@ -82,21 +82,34 @@ func (c *informerCache) CatchUp(ctx context.Context) {
 	work.Wait()
 }
 
-// CurrentObject implements extension.Cache.
-func (c *informerCache) CurrentObject(gvk schema.GroupVersionKind, unstructured bool, key client.ObjectKey) extension.Current {
+// wholeInformer returns the informer that keeps the objects of a namespace without a transform, or nil.
+func (c *informerCache) wholeInformer(gvk schema.GroupVersionKind, unstructured bool, namespace string) *informer {
 	form := apiutil.Typed
 	if unstructured {
 		form = apiutil.Unstructured
 	}
 	k := c.findKind(kindKey{gvk: gvk, form: form})
 	if k == nil || c.informers.config.NewInformer != nil { // the user's informer may transform objects
-		return extension.Current{}
+		return nil
 	}
-	informers, err := k.informersFor(key.Namespace)
+	informers, err := k.informersFor(namespace)
 	if err != nil || len(informers) == 0 || informers[0].scope.Transform != nil {
+		return nil
+	}
+	return informers[0]
+}
+
+// KeepsWhole implements extension.Cache.
+func (c *informerCache) KeepsWhole(gvk schema.GroupVersionKind, unstructured bool, namespace string) bool {
+	return c.wholeInformer(gvk, unstructured, namespace) != nil
+}
+
+// CurrentObject implements extension.Cache.
+func (c *informerCache) CurrentObject(gvk schema.GroupVersionKind, unstructured bool, key client.ObjectKey) extension.Current {
+	i := c.wholeInformer(gvk, unstructured, key.Namespace)
+	if i == nil {
 		return extension.Current{}
 	}
-	i := informers[0]
 	decoded, _ := store.Decoded(i.consistent.Current(key)) // nil if that fails
 	obj, _ := decoded.(metav1.Object)
 	return extension.Current{Object: obj, DoubtedAt: i.source.Status().Resumed, CountSkipped: func() { i.counts.skipped.Add(1) }}

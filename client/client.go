@@ -117,7 +117,6 @@ type client struct {
 	informers         extension.Cache // what cache is or embeds, or nil
 	uncachedGVKs      map[schema.GroupVersionKind]struct{}
 	cacheUnstructured bool
-	children          childReads
 }
 
 var _ WithWatch = (*client)(nil)
@@ -278,13 +277,22 @@ func (c *client) Get(ctx context.Context, key ObjectKey, obj Object, opts ...Get
 	if reads.GrantLive(ctx) {
 		return c.get(ctx, true, key, obj, opts)
 	}
-	if bypass && reads.AreOfChildren(ctx) {
-		c.children.advise(ctx, c, obj)
+	if bypass && reads.AreRepeated(ctx) {
+		c.typedClient.sender.repeated.advise(ctx, c, obj)
+	}
+	if whole := reads.WholeOf(ctx); whole != nil && (bypass || c.cachesWhole(key, obj)) {
+		whole.Confirm()
 	}
 	if observer := c.readObserver(ctx); observer != nil {
 		return c.observedGet(ctx, observer, bypass, key, obj, opts)
 	}
 	return c.get(ctx, bypass, key, obj, opts)
+}
+
+// cachesWhole reports whether the cache is known to keep an object without a transform.
+func (c *client) cachesWhole(key ObjectKey, obj Object) bool {
+	kind, err := c.GroupVersionKindFor(obj)
+	return err == nil && c.informers != nil && c.informers.KeepsWhole(kind, apiutil.FormOf(obj) == apiutil.Unstructured, key.Namespace)
 }
 
 func (c *client) get(ctx context.Context, bypass bool, key ObjectKey, obj Object, opts []GetOption) error {
@@ -313,8 +321,8 @@ func (c *client) List(ctx context.Context, list ObjectList, opts ...ListOption) 
 		}
 		return c.list(ctx, bypass, list, opts)
 	}
-	if reads.AreOfChildren(ctx) {
-		return c.children.list(ctx, c, list, read)
+	if reads.AreRepeated(ctx) {
+		return c.typedClient.sender.repeated.list(ctx, c, list, read)
 	}
 	return read()
 }

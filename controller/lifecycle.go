@@ -16,6 +16,7 @@ import (
 	"github.com/wherry-dev/wherry/client/apiutil"
 	"github.com/wherry-dev/wherry/client/log"
 	"github.com/wherry-dev/wherry/controller/history"
+	"github.com/wherry-dev/wherry/controller/internal/applied"
 	"github.com/wherry-dev/wherry/controller/internal/sources"
 	"github.com/wherry-dev/wherry/controller/reconcile"
 	"github.com/wherry-dev/wherry/controller/recovery"
@@ -38,6 +39,7 @@ type controller[request comparable] struct {
 	unmanaged  bool
 	workers    sync.Map // for each worker, a pointer to its current reconcile
 	reconciler reconcile.TypedReconciler[request]
+	applyLoops applied.Loops
 
 	mu      sync.Mutex
 	sources []*source.TypedSource[request] // pointers, because not all sources are comparable

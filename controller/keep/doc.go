@@ -1,8 +1,26 @@
 // SPDX-FileCopyrightText: The Wherry Authors
 // SPDX-License-Identifier: Apache-2.0
 
-// Package keep does the chores of a Reconcile: it applies and prunes children, writes the status with its conditions, and
-// manages a finalizer. Each part works without the others, and with any client.
+// Package keep does the chores of a Reconcile. Its parts are plain functions on a client, and you can use each without the others
+// unless this page says otherwise.
 //
-// The guides are docs/children.md and, for things at a provider, docs/outside.md.
+// # Children
+//
+// [Children] applies the objects that an owner should have, and deletes the others. [With] gives one child a [Rule]: [Retain], [Once]
+// and [Initial] protect data, [Replace] gets past an immutable field, and [Adopt] takes an existing object. [Ready] says whether
+// objects have rolled out, and [ReadyWhen] names a condition for it. The guides are docs/children.md and docs/data.md.
+//
+// # The status
+//
+// [Status] runs your work, and turns its error into the conditions Ready, Reconciling and Stalled. [Waiting] and [Stalled] make
+// such errors, [StateOf] reads them, and [SaveStatus] writes the status early. The guide is docs/status.md.
+//
+// # Finalizers
+//
+// [Finalizer] runs a clean-up before an object goes. [FinalizerUsing] also keeps a Secret that the clean-up needs, and
+// [ReleaseAbandoned], which needs a manager, frees such a Secret when its user is gone. The guide is docs/finalizers.md.
+//
+// # External resources
+//
+// [External] creates and deletes a resource at a provider, inside Status. The guide is docs/outside.md.
 package keep

@@ -47,6 +47,9 @@ func TestReady(t *testing.T) {
 		{statefulSet, "replicas: 2, updateStrategy: {rollingUpdate: {partition: 1}}", twoPods + "updatedReplicas: 1", "Ready"},
 		{statefulSet, "replicas: 2, updateStrategy: {type: OnDelete}", twoPods, "Ready"},
 		{statefulSet, "replicas: 2", seen, "Reconciling: 0 of 2 pods are up to date" + hint},
+		{statefulSet, "", seen + "replicas: 1", "Reconciling: 0 of 1 pods are up to date" + hint +
+			"; Kubernetes does not update a pod that is not ready, so delete such a pod once its template is correct"},
+		{statefulSet, "podManagementPolicy: Parallel", seen + "replicas: 1", "Reconciling: 0 of 1 pods are up to date" + hint},
 		{daemonSet, "", seen, "Ready"},
 		{daemonSet, "", seen + "desiredNumberScheduled: 2, numberAvailable: 2", "Reconciling: 0 of 2 pods are up to date" + hint},
 		{daemonSet, "updateStrategy: {type: OnDelete}", seen + "desiredNumberScheduled: 2", "Reconciling: 0 of 2 pods are available" + hint},
@@ -114,4 +117,31 @@ func TestReadyOfSeveral(t *testing.T) {
 	wantError(t, keep.Ready(deleted), "Secret x is being deleted")
 	wantError(t, keep.Ready(keep.With(nil)), "an object is nil")
 	wantError(t, keep.Ready(&metav1.PartialObjectMetadata{ObjectMeta: stored}), "read the whole object")
+}
+
+func TestReadyWhen(t *testing.T) {
+	const accepted = `{type: Accepted, status: "True"}`
+	for _, test := range []struct{ conditions, names, want string }{
+		{"", "Ready", "the condition Ready is missing"},
+		{`{type: Ready, status: "True", observedGeneration: 2}`, "Ready", ""},
+		{`{type: Programmed, status: "True", observedGeneration: 1}`, "Programmed", "has not seen the last change"},
+		{`{type: NotReady, status: "True", message: no brokers}`, "Ready", "Ready is missing; it has NotReady=True: no brokers"},
+		{accepted + `, {type: Programmed, status: "False", message: no address}`, "Accepted Programmed", "is not ready: no address"},
+		{accepted + `, {type: Ready, status: "False"}`, "Accepted", ""},
+		{accepted + `, {type: Stalled, status: "True", message: no class}`, "Accepted", "has failed: no class"},
+	} {
+		obj := &unstructured.Unstructured{}
+		check(yaml.Unmarshal([]byte(`{apiVersion: example.com/v1, kind: Other, metadata: {name: x, generation: 2, resourceVersion: "1"}, `+
+			`status: {conditions: [`+test.conditions+`]}}`), obj))
+		child := keep.With(obj)
+		for name := range strings.FieldsSeq(test.names) {
+			child = keep.With(child, keep.ReadyWhen(name))
+		}
+		if test.want == "" {
+			check(keep.Ready(child))
+			continue
+		}
+		wantError(t, keep.Ready(child), test.want)
+	}
+	wantError(t, keep.Ready(keep.With(page("home"), keep.ReadyWhen(""))), "is no rule")
 }

@@ -56,8 +56,8 @@ func TestCallsInOneReconcile(t *testing.T) {
 		refused  bool
 	}{
 		"other children":    {pages, []client.Object{page("second")}, true},
-		"more children":     {pages, []client.Object{page("first"), page("second")}, true},
-		"fewer children":    {pages, nil, true},
+		"more children":     {pages, []client.Object{page("first"), page("second")}, false},
+		"fewer children":    {pages, nil, false},
 		"the same children": {pages, []client.Object{page("first")}, false},
 		"one more retained": {pages, []client.Object{page("first"), keep.With(page("second"), keep.Retain)}, false},
 		"other field owner": {other, []client.Object{page("second")}, false},

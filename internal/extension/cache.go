@@ -25,6 +25,9 @@ type Cache interface {
 	// sign that the server has another. It neither waits nor starts an informer.
 	CurrentObject(kind schema.GroupVersionKind, unstructured bool, key types.NamespacedName) Current
 
+	// KeepsWhole reports whether the typed or unstructured objects of a kind are cached in a namespace, and without a transform.
+	KeepsWhole(kind schema.GroupVersionKind, unstructured bool, namespace string) bool
+
 	// FeedOf returns the kind that answers a read, and fails as the read would if there is none. For a live read, it returns a kind
 	// of its own with the metadata of all objects in the cache's namespaces, without annotations and managedFields.
 	FeedOf(Read) (Feed, error)

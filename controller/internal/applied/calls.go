@@ -7,51 +7,20 @@ import (
 	"context"
 	"slices"
 	"sync"
-
-	"k8s.io/apimachinery/pkg/runtime/schema"
-	"k8s.io/apimachinery/pkg/types"
 )
-
-// Child names a child in any version of its kind.
-type Child struct {
-	Kind schema.GroupKind
-	Key  types.NamespacedName
-}
-
-func (c Child) String() string {
-	if c.Key.Namespace == "" {
-		return c.Kind.Kind + " " + c.Key.Name
-	}
-	return c.Kind.Kind + " " + c.Key.String()
-}
-
-// Set names the children of one owner and field owner.
-type Set struct {
-	Owner      Child
-	FieldOwner string
-}
-
-// Call is a call of Apply.
-type Call struct {
-	Kinds    []schema.GroupKind // those that it prunes
-	Wanted   map[Child]bool
-	Prunable []Child // the wanted children that another call can delete
-}
-
-// prunedBy returns a child of c that other deletes.
-func (c Call) prunedBy(other Call) (Child, bool) {
-	for _, child := range c.Prunable {
-		if !other.Wanted[child] && slices.Contains(other.Kinds, child.Kind) {
-			return child, true
-		}
-	}
-	return Child{}, false
-}
 
 // Calls are the calls of one reconcile. The zero value is ready, and it is safe for concurrent use.
 type Calls struct {
-	mu    sync.Mutex
-	bySet map[Set][]Call
+	// Loops is that of the controller, or nil.
+	Loops *Loops
+
+	mu      sync.Mutex
+	records []*record
+}
+
+type record struct {
+	*Call
+	Effects // zero until the call has ended
 }
 
 // Key is the context key of the *Calls of a reconcile.
@@ -65,26 +34,77 @@ func Ensure(ctx context.Context) context.Context {
 	return context.WithValue(ctx, Key{}, new(Calls))
 }
 
-// Add records a call, unless it disagrees with an earlier one. Then it returns a child that one of them wants and the other deletes.
-// Without Calls in ctx, it does nothing.
-func Add(ctx context.Context, set Set, call Call) (disputed Child, found bool) {
-	calls, ok := ctx.Value(Key{}).(*Calls)
-	if !ok {
-		return Child{}, false
+// From returns the Calls in ctx, or else new ones.
+func From(ctx context.Context) *Calls {
+	if calls, ok := ctx.Value(Key{}).(*Calls); ok {
+		return calls
 	}
-	calls.mu.Lock()
-	defer calls.mu.Unlock()
-	for _, earlier := range calls.bySet[set] {
-		if child, found := earlier.prunedBy(call); found {
-			return child, true
+	return new(Calls)
+}
+
+// Conflict returns why a call cannot have a child, given the earlier calls for the owner's other sets.
+func (c *Calls) Conflict(call *Call, want Want) error {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	for _, earlier := range c.records {
+		if earlier.Owner.Child != call.Owner.Child || earlier.FieldOwner == call.FieldOwner {
+			continue
 		}
-		if child, found := call.prunedBy(earlier); found {
-			return child, true
+		if err := earlier.conflictWith(want); err != nil {
+			return err
 		}
 	}
-	if calls.bySet == nil {
-		calls.bySet = map[Set][]Call{}
+	return nil
+}
+
+// Begin records a call, unless it must be rejected. Then it returns a child that one call wants and another deletes.
+func (c *Calls) Begin(call *Call) (disputed Child, rejected bool) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	for _, earlier := range c.ofSameSet(call) {
+		theirs, ours := earlier.prunedBy(call), call.prunedBy(earlier.Call)
+		for _, want := range slices.Concat(theirs, ours) {
+			losesData := want.HasData && slices.Contains(earlier.Applied, want.Child)
+			// Each call has children of its own, and the second would delete what the first has just created.
+			isNoStage := len(ours) > 0 && slices.Contains(earlier.Created, want.Child)
+			if losesData || isNoStage || c.Loops.has(call, want.Child) {
+				c.Loops.confirm(call, want.Child)
+				return want.Child, true
+			}
+		}
 	}
-	calls.bySet[set] = append(calls.bySet[set], call)
+	c.records = append(c.records, &record{Call: call})
 	return Child{}, false
+}
+
+// End records what a call has done that Begin has accepted.
+func (c *Calls) End(call *Call, effects Effects) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	undone := map[Child]bool{}
+	for _, r := range c.ofSameSet(call) {
+		if r.Call == call {
+			r.Effects = effects
+			continue
+		}
+		for _, child := range slices.Concat(both(r.Deleted, effects.Created), both(r.Created, effects.Deleted)) {
+			undone[child] = true
+		}
+	}
+	for child := range undone {
+		c.Loops.count(call, child)
+	}
+}
+
+func (c *Calls) ofSameSet(call *Call) (same []*record) {
+	for _, r := range c.records {
+		if r.Owner.Child == call.Owner.Child && r.FieldOwner == call.FieldOwner {
+			same = append(same, r)
+		}
+	}
+	return same
+}
+
+func both(a, b []Child) []Child {
+	return slices.DeleteFunc(slices.Clone(a), func(child Child) bool { return !slices.Contains(b, child) })
 }

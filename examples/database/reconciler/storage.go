@@ -74,10 +74,12 @@ func server(db *Database) *appsv1.StatefulSet {
 	return &appsv1.StatefulSet{
 		ObjectMeta: named(db, "server"),
 		Spec: appsv1.StatefulSetSpec{
-			Replicas:             new(int32(1)),
-			ServiceName:          named(db, "server").Name,
-			Selector:             &metav1.LabelSelector{MatchLabels: pods.Labels},
-			Template:             pods,
+			Replicas:    new(int32(1)),
+			ServiceName: named(db, "server").Name,
+			Selector:    &metav1.LabelSelector{MatchLabels: pods.Labels},
+			Template:    pods,
+			// With the default policy, a pod that never became ready would stay after its template is corrected.
+			PodManagementPolicy:  appsv1.ParallelPodManagement,
 			VolumeClaimTemplates: []corev1.PersistentVolumeClaim{{ObjectMeta: metav1.ObjectMeta{Name: "data"}, Spec: volume(db)}},
 		},
 	}

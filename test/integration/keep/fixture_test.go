@@ -181,7 +181,9 @@ func (f *fixture) newManager(options ctrl.Options) ctrl.Manager {
 		})
 	})
 	options.Scheme, options.Metrics = scheme, server.Options{BindAddress: "0"}
-	options.Cache.DefaultNamespaces = map[string]cache.Config{f.ns: {}}
+	if options.Cache.NamespaceSelector == nil {
+		options.Cache.DefaultNamespaces = map[string]cache.Config{f.ns: {}}
+	}
 	options.Controller.SkipNameValidation = new(true)
 	mgr, err := ctrl.NewManager(config, options)
 	f.must(err)

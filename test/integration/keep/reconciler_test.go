@@ -12,6 +12,7 @@ import (
 
 	ctrl "github.com/wherry-dev/wherry"
 	"github.com/wherry-dev/wherry/client"
+	"github.com/wherry-dev/wherry/controller/builder"
 	"github.com/wherry-dev/wherry/controller/keep"
 	"github.com/wherry-dev/wherry/controller/reconcile"
 )
@@ -61,8 +62,8 @@ func pages(site *Site) (all []client.Object) {
 
 func setUp(mgr ctrl.Manager, r reconcile.Reconciler) error {
 	return ctrl.NewControllerManagedBy(mgr).
-		For(&Site{}).
-		Owns(&corev1.ConfigMap{}).Owns(&corev1.Service{}).Owns(&appsv1.Deployment{}).
+		For(&Site{}, builder.IgnoreOwnStatus).
+		TrackReads().
 		Complete(r)
 }
 

@@ -40,7 +40,6 @@ func TestEditsAreRepaired(t *testing.T) {
 		"variable":        {webYAML, addedToPods, `[{op: replace, path: ` + container + `/env/0, value: {name: POD, value: x}}]`},
 		"container port":  {webYAML, addedToPods, `[{op: replace, path: ` + container + `/ports/0/containerPort, value: 81}]`},
 		"volume":          {webYAML, addedToPods, `[{op: replace, path: ` + podSpec + `/volumes/0, value: {name: tmp, hostPath: {path: /x}}}]`},
-		"resources":       {webYAML, addedToPods, `[{op: replace, path: ` + container + `/resources, value: {requests: {cpu: "2"}}}]`},
 		"budget":          {budget, "[]", `[{op: move, from: /spec/minAvailable, path: /spec/maxUnavailable}]`},
 	} {
 		t.Run(name, func(t *testing.T) {

@@ -78,19 +78,15 @@ func TestLogSaysHowToCacheRenderedChildren(t *testing.T) {
 
 // The client remembers that a kind was missing. That must not keep it from pruning a child that it has created since.
 func TestKindIsInstalledLater(t *testing.T) {
-	const crd = `{apiVersion: apiextensions.k8s.io/v1, kind: CustomResourceDefinition, metadata: {name: things.NS.example.com}, spec: {
-		group: NS.example.com, scope: Namespaced, names: {kind: Thing, plural: things},
-		versions: [{name: v1, served: true, storage: true, schema: {openAPIV3Schema: {type: object}}}]}}`
-	const thing = `{apiVersion: NS.example.com/v1, kind: Thing, metadata: {name: a}}`
 	f := newFixture(t)
 	c, set := f.clientOf(ctrl.Options{}), setOf(unstructuredList(f.ns+".example.com/v1", "ThingList"))
 	f.must(set.Apply(t.Context(), c, f.site))
-	f.must(live.Create(t.Context(), f.object(crd)))
-	f.until(func() bool { return set.Apply(t.Context(), c, f.site, f.object(thing)) == nil })
+	f.must(live.Create(t.Context(), f.object(crdYAML)))
+	f.until(func() bool { return set.Apply(t.Context(), c, f.site, f.object(thingYAML)) == nil })
 	f.must(set.Apply(t.Context(), c, f.site))
-	f.equal(f.exists(f.object(thing)), false)
+	f.equal(f.exists(f.object(thingYAML)), false)
 
-	f.must(live.Delete(t.Context(), f.object(crd)))
+	f.must(live.Delete(t.Context(), f.object(crdYAML)))
 	f.until(func() bool {
 		return live.List(t.Context(), unstructuredList(f.ns+".example.com/v1", "ThingList")) != nil
 	})

@@ -96,7 +96,8 @@ func TestChildIsNotReplaced(t *testing.T) {
 		want    string
 	}{
 		"invalid":        {jobYAML, []string{"Never", "Always"}, "the new one would be refused"},
-		"smaller":        {databaseYAML, []string{"1Gi", "1Mi"}, "ask for at least 1Gi"},
+		"smaller":        {databaseYAML, []string{"1Gi", "1Mi"}, "ask for 1Gi"},
+		"other service":  {databaseYAML, []string{"replicas", "serviceName: x, replicas"}, "the serviceName cannot change"},
 		"other class":    {databaseYAML, []string{"accessModes", "storageClassName: fast, accessModes"}, "only the size"},
 		"other mode":     {databaseYAML, []string{"ReadWriteOnce", "ReadWriteMany"}, "only the size"},
 		"other template": {databaseYAML, []string{"name: data", "name: disk"}, "only the size"},
@@ -119,7 +120,7 @@ func TestNewStatefulSetEnlargesEarlierClaims(t *testing.T) {
 	const class = `{apiVersion: storage.k8s.io/v1, kind: StorageClass, metadata: {name: NS}, provisioner: a.b/c, allowVolumeExpansion: true}`
 	f := newFixture(t)
 	f.must(live.Create(t.Context(), f.object(class)))
-	claim := f.object(claimYAML, "name: data", "name: data-db-7", "accessModes", "storageClassName: NS, accessModes")
+	claim := f.object(claimYAML, "name: data", "name: data-db-1", "accessModes", "storageClassName: NS, accessModes")
 	f.must(live.Create(t.Context(), claim))
 	f.must(live.Status().Patch(t.Context(), claim, client.RawPatch(types.MergePatchType, []byte(`{"status":{"phase":"Bound"}}`))))
 	foreign := f.object(databaseYAML)
@@ -206,4 +207,20 @@ func TestKeepGoing(t *testing.T) {
 	f.wantStalled(err, "NameTaken", "desired twice")
 	f.wantError(err, "is no rule")
 	f.equal(f.pages(), "last=new taken=theirs twice=new wrong=old")
+}
+
+func TestStageWaitsForACondition(t *testing.T) {
+	const other = `{apiVersion: example.com/v1, kind: Site, metadata: {name: b}, spec: {image: x}}`
+	f := newFixture(t)
+	apply := func() error {
+		first := []client.Object{keep.With(f.object(other), keep.ReadyWhen("Programmed"))}
+		return everything.ApplyStages(t.Context(), live, f.site, first, []client.Object{f.configMap("page", "x")})
+	}
+	f.wantError(apply(), "Site b is not ready")
+	f.equal(f.pages(), "")
+	const programmed = `{"status":{"available":0,"observedGeneration":1,"conditions":[
+		{"type":"Programmed","status":"True","reason":"Done","message":"","lastTransitionTime":"2026-01-01T00:00:00Z"}]}}`
+	f.must(live.Status().Patch(t.Context(), f.object(other), client.RawPatch(types.MergePatchType, []byte(programmed))))
+	f.must(apply())
+	f.equal(f.pages(), "page=x")
 }

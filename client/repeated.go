@@ -17,11 +17,11 @@ import (
 	"github.com/wherry-dev/wherry/internal/extension"
 )
 
-// missingFor is how long a kind that was not installed is taken to have no children.
+// missingFor is how long a kind that was not installed is taken to be missing still.
 const missingFor = time.Minute
 
-// childReads saves requests in the reads of package keep, or says how to. Its zero value is ready.
-type childReads struct {
+// repeatedReads saves requests in reads that are repeated in each reconcile, or says how to. Its zero value is ready.
+type repeatedReads struct {
 	advice  sync.Once
 	missing sync.Map // the missingKind of a schema.GroupVersionKind
 }
@@ -31,20 +31,20 @@ type missingKind struct {
 	since time.Time
 }
 
-// advise logs once how to cache unstructured children, if a client with a cache reads one from the server.
-func (r *childReads) advise(ctx context.Context, c *client, obj runtime.Object) {
+// advise logs once how to cache unstructured objects, if a client with a cache reads one from the server.
+func (r *repeatedReads) advise(ctx context.Context, c *client, obj runtime.Object) {
 	if c.cache == nil || c.cacheUnstructured || apiutil.FormOf(obj) != apiutil.Unstructured {
 		return
 	}
 	r.advice.Do(func() {
-		log.FromContext(ctx).Info("Unstructured children cost requests in every reconcile, because the client does not cache them",
+		log.FromContext(ctx).Info("Unstructured objects cost requests in every reconcile, because the client does not cache them",
 			"remedy", "in the manager's options, set Client: client.Options{Cache: &client.CacheOptions{Unstructured: true}}")
 	})
 }
 
 // list calls read, unless the kind was not installed a moment ago. Each such read would ask the server again. A kind that the
 // client has written since is listed at once.
-func (r *childReads) list(ctx context.Context, c *client, list ObjectList, read func() error) error {
+func (r *repeatedReads) list(ctx context.Context, c *client, list ObjectList, read func() error) error {
 	kind, err := c.GroupVersionKindFor(list)
 	if err != nil {
 		return err
@@ -70,7 +70,7 @@ func (r *childReads) list(ctx context.Context, c *client, list ObjectList, read 
 	return observer.ObserveRead(ctx, noted, func() error { return missing })
 }
 
-func (r *childReads) recentError(kind schema.GroupVersionKind) error {
+func (r *repeatedReads) recentError(kind schema.GroupVersionKind) error {
 	stored, _ := r.missing.Load(kind)
 	missing, _ := stored.(missingKind)
 	if time.Since(missing.since) >= missingFor {

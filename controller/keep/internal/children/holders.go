@@ -1,0 +1,70 @@
+// SPDX-FileCopyrightText: The Wherry Authors
+// SPDX-License-Identifier: Apache-2.0
+
+package children
+
+import (
+	"context"
+	"fmt"
+	"slices"
+
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
+
+	"github.com/wherry-dev/wherry/client"
+	"github.com/wherry-dev/wherry/controller/internal/applied"
+	"github.com/wherry-dev/wherry/controller/keep/internal/jsontree"
+	"github.com/wherry-dev/wherry/controller/keep/internal/kinds"
+	"github.com/wherry-dev/wherry/controller/keep/internal/ownership"
+	"github.com/wherry-dev/wherry/internal/reads"
+)
+
+// A holder is a Namespace or a CRD: its deletion takes other objects with it. It has the rule Retain while one of those is retained.
+
+// contentOf returns what is deleted with obj.
+func contentOf(id ownership.ID, obj client.Object) (content applied.Content) {
+	switch id.Kind {
+	case kinds.Namespace:
+		content.Namespace = id.Key.Name
+	case kinds.CRD:
+		crd, _ := jsontree.Of(obj) // a malformed one is never stored
+		content.Kind.Group = jsontree.StringAt(crd, "spec", "group")
+		content.Kind.Kind = jsontree.StringAt(crd, "spec", "names", "kind")
+	}
+	return content
+}
+
+// retainHolders gives the rule Retain to the desired holders that need it.
+func (s *Set) retainHolders(p *plan) {
+	for _, c := range p.children {
+		if c.rules.Retain || c.content == (applied.Content{}) {
+			continue
+		}
+		isRetainedInside := func(other *child) bool { return other.rules.Retain && c.content.Has(other.ID) }
+		if slices.ContainsFunc(p.children, isRetainedInside) {
+			c.addRetain()
+			continue
+		}
+		c.holdsRetained = func(ctx context.Context) (bool, error) { return s.holdsRetained(ctx, c.content) }
+	}
+}
+
+// holdsRetained reports whether the server has a retained object of one of the set's kinds in content.
+func (s *Set) holdsRetained(ctx context.Context, content applied.Content) (bool, error) {
+	ctx = new(reads.Live).Into(ctx)
+	for i, kind := range s.kinds {
+		if content.Namespace == "" && kind != content.Kind {
+			continue
+		}
+		members, err := s.list(ctx, i, content.Namespace, ownership.RetainedSet, nil)
+		if apierrors.IsForbidden(err) && content.Namespace != "" {
+			continue // the operator can have no children where it may not list them
+		}
+		if err != nil {
+			return false, fmt.Errorf("look for retained objects of kind %s: %w", kind.Kind, err)
+		}
+		if slices.ContainsFunc(members, func(m member) bool { return content.Has(m.ID) && !m.now.Terminating }) {
+			return true, nil
+		}
+	}
+	return false, nil
+}

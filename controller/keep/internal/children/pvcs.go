@@ -1,0 +1,47 @@
+// SPDX-FileCopyrightText: The Wherry Authors
+// SPDX-License-Identifier: Apache-2.0
+
+package children
+
+import (
+	"context"
+	"fmt"
+
+	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+
+	"github.com/wherry-dev/wherry/client"
+	"github.com/wherry-dev/wherry/controller/keep/internal/jsontree"
+	"github.com/wherry-dev/wherry/controller/keep/internal/kinds"
+	"github.com/wherry-dev/wherry/internal/reads"
+)
+
+// resizePVCs gives the existing PVCs of a StatefulSet the sizes in its templates. old is the one that it replaces, or zero.
+func resizePVCs(ctx context.Context, w writer, owner string, old, desired kinds.StatefulSetFields) error {
+	if len(desired.Spec.Templates) == 0 {
+		return nil
+	}
+	// The program need not have the kind in its scheme, nor the permission to watch it.
+	list := &unstructured.UnstructuredList{Object: jsontree.Object{"apiVersion": "v1", "kind": "PersistentVolumeClaimList"}}
+	err := w.client.List(new(reads.Live).Into(ctx), list, client.InNamespace(desired.Metadata.Namespace))
+	if err != nil {
+		return fmt.Errorf("list the claims to enlarge them: %w", err)
+	}
+	var pvcs []kinds.PVCFields
+	err = jsontree.Decode(list.Items, &pvcs)
+	if err != nil {
+		return err
+	}
+	resizes, err := kinds.PlanResizes(owner, old, desired, pvcs)
+	if err != nil {
+		return refused("%w", err)
+	}
+	for _, resize := range resizes {
+		pvc := &list.Items[resize.Index]
+		requests := jsontree.Object{"requests": jsontree.Object{"storage": resize.Size.String()}}
+		err := w.merge(ctx, pvc, jsontree.Object{"spec": jsontree.Object{"resources": requests}})
+		if err != nil {
+			return refusedIfRejected(fmt.Errorf("%s the claim %s: %w", resize.Verb, pvc.GetName(), err))
+		}
+	}
+	return nil
+}

@@ -1,0 +1,62 @@
+// SPDX-FileCopyrightText: The Wherry Authors
+// SPDX-License-Identifier: Apache-2.0
+
+package children
+
+import (
+	"errors"
+	"fmt"
+
+	"k8s.io/apimachinery/pkg/runtime/schema"
+
+	"github.com/wherry-dev/wherry/client"
+	"github.com/wherry-dev/wherry/client/apiutil"
+	"github.com/wherry-dev/wherry/controller/internal/applied"
+	"github.com/wherry-dev/wherry/controller/keep/internal/ownership"
+)
+
+// Options are the fields of keep.Children.
+type Options struct {
+	FieldOwner string
+	Kinds      []client.ObjectList
+	KeepGoing  bool
+	Anywhere   bool
+}
+
+// Set is the children of one owner, during one call.
+type Set struct {
+	Options
+	writer writer
+	owner  *ownership.Owner
+	kinds  []schema.GroupKind // in the order of Options.Kinds
+}
+
+// NewSet checks the arguments of a call. cleaningUp says that it comes from the clean-up of the owner's finalizer.
+func NewSet(c client.Client, owner client.Object, options Options, cleaningUp bool) (*Set, error) {
+	if options.FieldOwner == "" {
+		return nil, errors.New("the FieldOwner is empty: set Children.FieldOwner to the name of your controller")
+	}
+	if apiutil.IsNil(owner) {
+		return nil, errors.New("the owner is nil")
+	}
+	ownerKind, err := c.GroupVersionKindFor(owner)
+	if err != nil {
+		return nil, fmt.Errorf("the owner: %w", err)
+	}
+	s := &Set{Options: options, writer: writer{client: c, fieldOwner: options.FieldOwner, effects: &applied.Effects{}}}
+	s.owner = ownership.NewOwner(owner, ownerKind, options.FieldOwner, cleaningUp)
+	for i, list := range options.Kinds {
+		if apiutil.IsNil(list) {
+			return nil, fmt.Errorf("the list Children.Kinds[%d] is nil: use an empty list, such as &corev1.ServiceList{}", i)
+		}
+		kind, err := c.GroupVersionKindFor(list)
+		if err != nil {
+			return nil, fmt.Errorf("the list Children.Kinds[%d]: %w", i, err)
+		}
+		s.kinds = append(s.kinds, apiutil.ItemKind(kind).GroupKind())
+	}
+	return s, nil
+}
+
+// endsCall reports whether nothing more is done after err.
+func (s *Set) endsCall(err error) bool { return err != nil && !s.KeepGoing }

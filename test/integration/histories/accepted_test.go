@@ -1,0 +1,42 @@
+// SPDX-FileCopyrightText: The Wherry Authors
+// SPDX-License-Identifier: Apache-2.0
+
+package histories
+
+import (
+	"regexp"
+	"slices"
+)
+
+// accepted matches the known differences, in the line that the test would print for the smallest history. The limits in
+// docs/children.md name those that a user would notice.
+var accepted = []string{
+	// Create derives these from what is not set. Sending them would change existing children at an upgrade.
+	`^differs: Job as created .* metadata\.labels\.\w+ is missing`,
+	`^differs: Widget as created .* spec\.logging\.level is missing`,
+
+	// The server keeps what it once derived.
+	`^(upgrade )?differs: .* \S+\.imagePullPolicy is `,
+	`^(upgrade )?differs: .* spec\.(ipFamilyPolicy|dataSource|dataSourceRef)\S* is .*Update does no better`,
+	`^(upgrade )?differs: .* spec\.updateStrategy\.rollingUpdate\.(partition|maxUnavailable) is \d, and after Create missing`,
+
+	// Taking over in each reconcile would remove what an operator patches in on purpose.
+	`^after a rollback `,
+
+	// An edit that does not fit the child is repaired only where two fields below the spec exclude each other.
+	`^edit refused: (spec\.defaultBackend|webhooks\.clientConfig|pod\.spec\.containers\.resources\.requests) `,
+	`^edit refused: .*(allowPrivilegeEscalation|maxUnavailable|maxSurge|localhostProfile|spec\.ports\[\d]\.name)`,
+
+	// These change nothing that has a meaning.
+	`^(upgrade |edit )?differs: an empty object in a pod `,
+	`^(upgrade |edit )?differs: .* is missing, and after Create \[]`,
+	`^(upgrade |edit )?written twice: \[(generation)?] `,
+	`^written each time: Service .*sessionAffinityConfig`,
+
+	// The server panics if a Service becomes headless, loses its selector and prefers two IP families at once.
+	`^not replaced: Service .*INTERNAL_ERROR`,
+}
+
+func isAccepted(line string) bool {
+	return slices.ContainsFunc(accepted, func(pattern string) bool { return regexp.MustCompile(pattern).MatchString(line) })
+}

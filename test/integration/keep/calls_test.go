@@ -1,0 +1,124 @@
+// SPDX-FileCopyrightText: The Wherry Authors
+// SPDX-License-Identifier: Apache-2.0
+
+package keep_test
+
+import (
+	"context"
+	"testing"
+
+	corev1 "k8s.io/api/core/v1"
+
+	ctrl "github.com/wherry-dev/wherry"
+	"github.com/wherry-dev/wherry/client"
+	"github.com/wherry-dev/wherry/controller/keep"
+	"github.com/wherry-dev/wherry/controller/reconcile"
+)
+
+// reconcileTimes runs work in a controller, and returns its errors.
+func (f *fixture) reconcileTimes(times int, work func(ctx context.Context, round int) error) []error {
+	mgr, results := f.newManager(ctrl.Options{}), make(chan error, times)
+	f.must(ctrl.NewControllerManagedBy(mgr).For(&Site{}).Complete(reconcile.Func(func(ctx context.Context, _ ctrl.Request) (ctrl.Result, error) {
+		if len(results) == times {
+			return ctrl.Result{}, nil
+		}
+		results <- work(ctx, len(results))
+		return ctrl.Result{RequeueAfter: pollInterval}, nil
+	})))
+	stop := f.start(mgr)
+	f.until(func() bool { return len(results) == times })
+	stop()
+	errs := make([]error, times)
+	for i := range errs {
+		errs[i] = <-results
+	}
+	return errs
+}
+
+// applyInTurn makes one call for each list of pages, until one fails.
+func (f *fixture) applyInTurn(ctx context.Context, calls [][]string) error {
+	for _, names := range calls {
+		var pages []client.Object
+		for _, name := range names {
+			pages = append(pages, f.configMap(name, "x"))
+		}
+		err := setOf(&corev1.ConfigMapList{}).Apply(ctx, live, f.site, pages...)
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// Programs had to do this before there were stages and rules.
+func TestStagesAndReplacementsByHand(t *testing.T) {
+	for name, test := range map[string]struct {
+		rounds [][][]string
+		want   string
+	}{
+		"a stage is added":       {[][][]string{{{"db"}, {"db", "web"}}, {{"db", "web"}}}, "db=x web=x"},
+		"a stage follows":        {[][][]string{{{"job"}}, {{"job"}, {"web"}}, {{"web"}}}, "web=x"},
+		"a child is replaced":    {[][][]string{{{"db", "job"}}, {{"db"}, {"db", "job"}}, {{"db", "job"}}}, "db=x job=x"},
+		"a child is run again":   {[][][]string{{{"job"}}, {{"job"}, {}, {"job"}}, {{"job"}}}, "job=x"},
+		"a new one is run again": {[][][]string{{{"job"}, {}, {"job"}}, {{"job"}}}, "job=x"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			f := newFixture(t)
+			play := func(ctx context.Context, round int) error { return f.applyInTurn(ctx, test.rounds[round]) }
+			f.equal(f.reconcileTimes(len(test.rounds), play), make([]error, len(test.rounds)))
+			f.equal(f.pages(), test.want)
+		})
+	}
+}
+
+func TestCallsThatUndoEachOtherAreStopped(t *testing.T) {
+	for name, test := range map[string]struct {
+		calls [][]string
+		want  string
+	}{
+		"more children":  {[][]string{{"db"}, {"db", "web"}}, "db=x"},
+		"fewer children": {[][]string{{"db", "web"}, {"db"}}, "db=x web=x"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			f := newFixture(t)
+			errs := f.reconcileTimes(8, func(ctx context.Context, _ int) error { return f.applyInTurn(ctx, test.calls) })
+			for _, err := range errs[4:] {
+				f.wantStalled(err, "Refused", "give each call its own FieldOwner")
+			}
+			f.equal(f.pages(), test.want)
+		})
+	}
+}
+
+func TestSecondCallDeletesNoData(t *testing.T) {
+	f := newFixture(t)
+	secret := f.object(secretYAML)
+	f.must(f.apply(keep.With(secret, keep.Once)))
+	errs := f.reconcileTimes(1, func(ctx context.Context, _ int) error {
+		err := everything.Apply(ctx, live, f.site, keep.With(f.object(secretYAML), keep.Once))
+		if err != nil {
+			return err
+		}
+		return everything.Apply(ctx, live, f.site)
+	})
+	f.wantStalled(errs[0], "Refused", "would delete the other's Secret")
+	f.wantUnchanged(secret)
+}
+
+func TestChildInTwoSets(t *testing.T) {
+	f := newFixture(t)
+	other := everything
+	other.FieldOwner = "other"
+	page := f.configMap("page", "x")
+	f.must(f.apply(page))
+	for _, err := range f.reconcileTimes(2, func(ctx context.Context, _ int) error {
+		err := everything.Apply(ctx, live, f.site, f.configMap("page", "x"))
+		if err != nil {
+			return err
+		}
+		return other.Apply(ctx, live, f.site, f.configMap("page", "x"))
+	}) {
+		f.wantStalled(err, "Refused", `also in the set "site-operator": pass it to only one`)
+	}
+	f.wantUnchanged(page)
+}

@@ -1,0 +1,147 @@
+// SPDX-FileCopyrightText: The Wherry Authors
+// SPDX-License-Identifier: Apache-2.0
+
+package keep_test
+
+import (
+	"context"
+	"strings"
+	"testing"
+
+	corev1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/labels"
+
+	ctrl "github.com/wherry-dev/wherry"
+	"github.com/wherry-dev/wherry/cache"
+	"github.com/wherry-dev/wherry/client"
+	"github.com/wherry-dev/wherry/client/interceptor"
+	"github.com/wherry-dev/wherry/controller/keep"
+)
+
+const (
+	namespaceYAML = `{apiVersion: v1, kind: Namespace, metadata: {name: NS-inner}}`
+	crdYAML       = `{apiVersion: apiextensions.k8s.io/v1, kind: CustomResourceDefinition, metadata: {name: things.NS.example.com}, spec: {
+		group: NS.example.com, scope: Namespaced, names: {kind: Thing, plural: things},
+		versions: [{name: v1, served: true, storage: true, schema: {openAPIV3Schema: {type: object}}}]}}`
+	thingYAML = `{apiVersion: NS.example.com/v1, kind: Thing, metadata: {name: a}}`
+)
+
+// holders has objects that take another one with them when they are deleted.
+var holders = map[string]struct{ holder, held string }{
+	"Namespace": {namespaceYAML, strings.Replace(claimYAML, "name: data", "name: data, namespace: NS-inner", 1)},
+	"CRD":       {crdYAML, thingYAML},
+}
+
+// withHolders returns a set for the kinds in holders, and an owner that can have references from all of them.
+func (f *fixture) withHolders() (keep.Children, client.Object) {
+	owner := &corev1.Namespace{}
+	owner.Name = f.ns
+	f.exists(owner)
+	return setOf(&corev1.NamespaceList{}, &corev1.PersistentVolumeClaimList{},
+		unstructuredList("apiextensions.k8s.io/v1", "CustomResourceDefinitionList"), unstructuredList(f.ns+".example.com/v1", "ThingList")), owner
+}
+
+func (f *fixture) wantOutlivesOwner(text string) {
+	f.Helper()
+	obj := f.stored(text)
+	f.equal(obj.GetDeletionTimestamp().IsZero(), true)
+	f.equal(len(obj.GetOwnerReferences()), 0)
+}
+
+func TestRetainedChildKeepsItsHolder(t *testing.T) {
+	for name, test := range holders {
+		t.Run(name, func(t *testing.T) {
+			f := newFixture(t)
+			set, owner := f.withHolders()
+			apply := func(children ...client.Object) error { return set.Apply(t.Context(), live, owner, children...) }
+			f.until(func() bool { return apply(f.object(test.holder), f.object(test.held)) == nil })
+
+			f.must(apply(f.object(test.holder), keep.With(f.object(test.held), keep.Retain)))
+			f.wantOutlivesOwner(test.holder)
+			f.must(apply(f.object(test.holder)))
+			f.wantOutlivesOwner(test.holder)
+
+			for range 2 { // the holder follows one call later
+				f.must(apply(f.object(test.holder), f.object(test.held)))
+			}
+			f.equal(len(f.stored(test.holder).GetOwnerReferences()), 1)
+
+			f.must(apply(keep.With(f.object(test.held), keep.Retain)))
+			f.wantOutlivesOwner(test.holder)
+			f.must(set.Delete(t.Context(), live, owner))
+			f.wantOutlivesOwner(test.holder)
+			f.wantOutlivesOwner(test.held)
+		})
+	}
+}
+
+func TestDeleteKeepsTheHolderOfARetainedChild(t *testing.T) {
+	for name, test := range holders {
+		t.Run(name, func(t *testing.T) {
+			f := newFixture(t)
+			set, owner := f.withHolders()
+			f.until(func() bool {
+				return set.Apply(t.Context(), live, owner, f.object(test.holder), f.object(test.held)) == nil
+			})
+			f.must(set.Delete(t.Context(), live, owner, keep.With(f.object(test.held), keep.Retain)))
+			f.wantOutlivesOwner(test.holder)
+			f.wantOutlivesOwner(test.held)
+		})
+	}
+}
+
+func TestRetainedChildNeedsAnEarlierStage(t *testing.T) {
+	for name, test := range holders {
+		t.Run(name, func(t *testing.T) {
+			f := newFixture(t)
+			set, owner := f.withHolders()
+			c := live
+			if name == "Namespace" {
+				selector := labels.SelectorFromSet(labels.Set{corev1.LabelMetadataName: f.ns + "-inner"})
+				c = f.clientOf(ctrl.Options{Cache: cache.Options{NamespaceSelector: selector}, Client: client.Options{
+					Cache: &client.CacheOptions{Unstructured: true},
+				}})
+			}
+			apply := func() error {
+				first, second := f.object(test.holder), keep.With(f.object(test.held), keep.Retain)
+				return set.ApplyStages(t.Context(), c, owner, []client.Object{first}, []client.Object{second})
+			}
+			t.Log(apply()) // the second stage may have to wait
+			f.equal(f.exists(f.object(test.holder)), true)
+			f.until(func() bool { return apply() == nil })
+			f.wantOutlivesOwner(test.held)
+		})
+	}
+}
+
+func TestInvalidChildPreventsNoRetain(t *testing.T) {
+	t.Parallel()
+	for _, call := range []func(f *fixture, pvc client.Object) error{
+		func(f *fixture, pvc client.Object) error {
+			return f.apply(keep.With(f.object(secretYAML), "no rule"), pvc)
+		},
+		func(f *fixture, pvc client.Object) error { return f.apply(f.configMap("", "no name"), pvc) },
+		func(f *fixture, pvc client.Object) error { return f.apply(keep.With(pvc, keep.Replace)) },
+		func(f *fixture, pvc client.Object) error { return f.apply(f.object(claimYAML), pvc) },
+	} {
+		f := newNamespace(t)
+		f.must(f.apply(f.object(claimYAML)))
+		f.wantStalled(call(f, keep.With(f.object(claimYAML), keep.Retain)), "Refused", "")
+		f.wantOutlivesOwner(claimYAML)
+	}
+}
+
+func TestRetainRetriesAConflict(t *testing.T) {
+	f := newFixture(t)
+	f.must(f.apply(f.object(claimYAML)))
+	c, err := client.NewWithWatch(cfg, client.Options{Scheme: scheme})
+	f.must(err)
+	binding := interceptor.NewClient(c, interceptor.Funcs{
+		Patch: func(ctx context.Context, c client.WithWatch, obj client.Object, patch client.Patch, opts ...client.PatchOption) error {
+			f.patch(f.object(claimYAML), `{"spec":{"volumeName":"disk"}}`) // only the first one changes the PVC
+			return c.Patch(ctx, obj, patch, opts...)
+		},
+	})
+	f.must(everything.Apply(t.Context(), binding, f.site, keep.With(f.object(claimYAML), keep.Retain)))
+	f.wantOutlivesOwner(claimYAML)
+}
