@@ -57,7 +57,7 @@ bin/operator:
 	@go -C test/release build -o $(CURDIR)/bin/operator ./operator
 
 # BEFORE_LONG=1 leaves out the packages that make test-long runs in full.
-test: ours.mod ## The tests that find most, of every module, unless they have passed since the last change; PKG=./cache RUN=TestName for some.
+test: ours.mod ## The short form of most tests, unless they have passed since the last change; PKG=./cache RUN=TestName for some.
 	@cd test && go run ./suite $(if $(BEFORE_LONG),-before-long) -run '$(value RUN)' $(PKG)
 
 test-long: ours.mod ## The packages that have a long form or need the race detector, and those that make test leaves out. CI runs both.
@@ -66,7 +66,7 @@ test-long: ours.mod ## The packages that have a long form or need the race detec
 test-all: ours.mod ## Every test in full (30 minutes or more on 2 cores once the API server is built); PKG and RUN as above.
 	@cd test && go run ./suite -all -run '$(value RUN)' $(PKG)
 
-test-stock: ## Test on stock kube-apiserver and etcd: those in the folder WHERRY_STOCK, or 1.29 and 1.34 from micromamba (5 minutes); RUN as above.
+test-stock: ## Test on stock kube-apiserver and etcd: those in the directory WHERRY_STOCK, or 1.29 and 1.34 from micromamba (5 minutes); RUN as above.
 	@cd test && go run ./stock -run '$(value RUN)' $(PKG)
 
 .PHONY: test-shipping
@@ -137,8 +137,8 @@ bench-build: ## The same for compiling an operator with an empty build cache (4 
 figures: ## Write the results of the last make bench to docs and the README again.
 	@cd test/bench && go run . -from $(CURDIR)/docs/bench.json $(PAGES)
 
-bench-storage: ## Measure the storage engine against etcd3, in one process; results also in bin/bench-storage.json.
-	@mkdir -p bin && cd test/apiserver && go run -tags etcd ./storage/storagebench -json $(CURDIR)/bin/bench-storage.json
+bench-storage: ## Measure requests to the embedded API server, on its own storage engine and on etcd.
+	cd test/apiserver && go test -tags etcd -ldflags "$$(cat LDFLAGS)" -run '^$$' -bench ThroughputAgainstEtcd -v ./program
 
 behaviour: apiserver ours.mod ## Run the behaviour cases on both libraries, and write the table of results.
 	cd test/bench && WHERRY_APISERVER=$(SERVER) go test -count=1 -run Cases ./behaviour -update

@@ -9,7 +9,7 @@ import (
 	storagetesting "k8s.io/apiserver/pkg/storage/testing"
 )
 
-// The benchmarks of Kubernetes' own storage tests. ../storagebench runs them against etcd3.
+// The benchmarks of Kubernetes' own storage tests.
 
 func benchData() storagetesting.BenchmarkData {
 	return storagetesting.PrepareBenchmarkData(10, 200, 100)
