@@ -1,7 +1,7 @@
 // SPDX-FileCopyrightText: The Wherry Authors
 // SPDX-License-Identifier: Apache-2.0
 
-// Package repository_test checks the rules of the repository: imports, names, licence headers, examples, pages and the scaffold.
+// Package repository_test checks the rules of the repository: imports, licence headers, pages and the scaffold.
 // It reads all modules, so it needs a checkout.
 package repository_test
 

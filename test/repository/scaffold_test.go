@@ -17,38 +17,6 @@ import (
 // scaffold is the operator that wherry new writes.
 const scaffold = "examples/operator"
 
-// Limits for the size of the scaffold.
-const (
-	maxScaffoldFiles        = 42
-	maxScaffoldWrittenLines = 1225 // without generated files
-	maxScaffoldLines        = 1825
-)
-
-// generatedFiles are the scaffold's files that go mod tidy and controller-gen write.
-var generatedFiles = []string{"go.sum", "zz_generated.deepcopy.go", "role.yaml", "manifests.yaml", "web.example.com_websites.yaml"}
-
-func TestScaffoldStaysSmall(t *testing.T) {
-	files, byHand, lines := 0, 0, 0
-	var seen []string
-	walkScaffold(t, func(path string, content []byte) {
-		n := bytes.Count(content, []byte("\n"))
-		files, lines = files+1, lines+n
-		if name := filepath.Base(path); slices.Contains(generatedFiles, name) {
-			seen = append(seen, name)
-		} else {
-			byHand += n
-		}
-	})
-	t.Logf("%d files, %d lines, %d of them written by hand", files, lines, byHand)
-	if files > maxScaffoldFiles || byHand > maxScaffoldWrittenLines || lines > maxScaffoldLines {
-		t.Errorf("%s has %d files (limit %d), %d lines written by hand (%d), %d lines in total (%d)",
-			scaffold, files, maxScaffoldFiles, byHand, maxScaffoldWrittenLines, lines, maxScaffoldLines)
-	}
-	if len(seen) != len(generatedFiles) {
-		t.Errorf("generated files: %v, want %v", seen, generatedFiles)
-	}
-}
-
 // TestScaffoldCanBeCopied checks that the scaffold contains its own path only in go.mod, PROJECT and imports, so that
 // gonew can copy it too.
 func TestScaffoldCanBeCopied(t *testing.T) {

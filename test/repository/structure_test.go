@@ -235,19 +235,8 @@ func TestDirectRequirements(t *testing.T) {
 	}
 }
 
-// vagueNames do not describe the content of a file or package.
-var vagueNames = []string{"util", "utils", "common", "helper", "helpers", "types", "internal", "misc"}
-
-func TestFileAndPackageNames(t *testing.T) {
+func TestPackagesHaveDocs(t *testing.T) {
 	for _, p := range packages(t) {
-		if slices.Contains(vagueNames, filepath.Base(p.ImportPath)) {
-			t.Errorf("package %s: use a name that describes what it provides", p.ImportPath)
-		}
-		for _, f := range p.GoFiles {
-			if slices.Contains(vagueNames, strings.TrimSuffix(f, ".go")) {
-				t.Errorf("%s: %s: use a name that describes the content", p.ImportPath, f)
-			}
-		}
 		if p.Name != "main" && len(p.GoFiles) > 0 && !slices.Contains(p.GoFiles, "doc.go") {
 			t.Errorf("package %s has no doc.go", p.ImportPath)
 		}

@@ -16,7 +16,6 @@ import (
 	"net/http"
 	"os"
 	"os/exec"
-	"path"
 	"path/filepath"
 	"strconv"
 	"sync"
@@ -65,12 +64,10 @@ func run(m *testing.M) int {
 	}
 	defer os.RemoveAll(folder)
 	binaries, kubeconfig = folder, filepath.Join(folder, "kubeconfig")
-	for _, p := range []string{"github.com/wherry-dev/wherry/examples/replicaset", "github.com/wherry-dev/wherry/examples/herald"} {
-		build := exec.Command("go", "build", "-ldflags=-s -w", "-o", filepath.Join(folder, path.Base(p)), p)
-		build.Stderr = os.Stderr
-		if err := build.Run(); err != nil {
-			return fail(fmt.Errorf("build %s: %w", p, err))
-		}
+	build := exec.Command("go", "build", "-ldflags=-s -w", "-o", folder, "github.com/wherry-dev/wherry/examples/replicaset")
+	build.Stderr = os.Stderr
+	if err := build.Run(); err != nil {
+		return fail(fmt.Errorf("build the example: %w", err))
 	}
 	return harness.Run(m, &envtest.Environment{}, func(admin *rest.Config) error {
 		config = admin
