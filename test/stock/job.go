@@ -50,10 +50,6 @@ type result struct {
 }
 
 func (j job) run(ctx context.Context) result {
-	if j.ports != nil {
-		j.ports.Lock()
-		defer j.ports.Unlock()
-	}
 	var skip []string
 	for _, o := range j.omissions(j.minor) {
 		skip = append(skip, "^"+strings.ReplaceAll(regexp.QuoteMeta(o.name), "/", "$/^")+"$")

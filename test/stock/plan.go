@@ -9,16 +9,14 @@ import (
 	"path"
 	"slices"
 	"strings"
-	"sync"
 )
 
 // suite is a package with tests.
 type suite struct {
 	dir     string // relative to the folder test
 	omitted []omission
-	ports   *sync.Mutex // is held while a suite with fixed ports runs; nil for the others
-	// oldestOnly is for suites that test little of the wire. The embedded server has the newest version, so they run at both ends of
-	// the supported range.
+	// oldestOnly is for suites whose requests other suites try on every release, or whose protocol is the same in all of them. The
+	// embedded server has the newest version, so they still run at both ends of the supported range.
 	oldestOnly bool
 }
 
@@ -62,7 +60,7 @@ var suites = []suite{
 	{dir: "integration/keep", omitted: []omission{
 		{name: "TestOldChildViolatesAPolicy", reason: "needs ValidatingAdmissionPolicy", before: 30},
 	}},
-	{dir: "integration/database", omitted: []omission{
+	{dir: "integration/database", oldestOnly: true, omitted: []omission{
 		{name: "TestFaults", reason: needsSnapshots},
 		{name: "TestLifeOfADatabase", reason: needsCluster},
 		{name: "TestFailedMigrationHoldsBackTheApplication", reason: needsCluster},
@@ -73,12 +71,14 @@ var suites = []suite{
 		{name: "TestRetainedDatabaseComesBack", reason: needsCollector},
 	}},
 	{dir: "integration/manager", oldestOnly: true},
-	{dir: "integration/examples", oldestOnly: true, ports: &sync.Mutex{}, omitted: []omission{
+	{dir: "integration/examples", oldestOnly: true, omitted: []omission{
 		{name: "TestReplicaSetInACluster", reason: needsCluster},
 		{name: "TestReplicaSetRefusesARival", reason: needsCluster},
 	}},
 	{dir: "integration/tenants", oldestOnly: true},
 	{dir: "integration/controller", oldestOnly: true},
+	{dir: "integration/tracking", oldestOnly: true},
+	{dir: "integration/webhook", oldestOnly: true},
 }
 
 // omittedSuites are the packages that do not run although they start a server or are in test/integration.

@@ -68,7 +68,7 @@ func TestReleasesOfSuites(t *testing.T) {
 		{"", "integration/cache", []int{34, 29}},
 		{"", "integration/client", []int{34, 29}},
 		{"", "integration/keep", []int{34, 29}},
-		{"", "integration/webhook", []int{34, 29}},
+		{"", "integration/webhook", []int{29}},
 		{"", "integration/new", []int{34, 29}},
 		{"", "integration/manager", []int{29}},
 		{"", "integration/cluster", nil},

@@ -62,6 +62,7 @@ func TestCIRunsEachPackageOnce(t *testing.T) {
 		"test/apiserver/storage/file": 2, // in full, and with the race detector
 		"cache":                       2, // the same
 		"manager/shards":              2,
+		"test/fault":                  2,
 	}
 	soaked := []string{"examples/greeter", "examples/operator/test/e2e"} // make soak-faults runs their long form
 	first, long, full := runsOf(t, beforeLongMode), runsOf(t, longMode), runsOf(t, fullMode)
@@ -136,6 +137,8 @@ func TestPlanOfNamedPackages(t *testing.T) {
 		{shortMode, "./compat", "compat ./;"},
 		{beforeLongMode, "./cache", ". ./cache;"},
 		{longMode, "./test/manager", "test -race ./integration/manager;"},
+		{longMode, "./test/keep", "test ./integration/keep;"},
+		{longMode, "./test/fault", "test ./fault;test -short -race ./fault;"},
 		{longMode, "./test/client", "test ./integration/client;"},
 		{fullMode, "./test/client", "test -race ./integration/client;"},
 	} {

@@ -32,10 +32,16 @@ var table = []group{
 	{name: "Root module", dir: ".", packages: everything, in: inTest | inLong, race: true},
 	{name: "Simulations, short form", dir: ".", packages: simulations, in: inLong, race: true, again: true, flags: []string{"-short"}},
 
-	{name: "envtest and sequential integration tests", dir: "test", in: inTest, packages: []string{"./envtest",
+	{name: "envtest and integration tests without a long form", dir: "test", in: inTest, packages: []string{"./envtest",
 		"./integration/cluster", "./integration/examples", "./integration/tenants", "./integration/conformance", "./integration/client"}},
-	{name: "Concurrent integration tests", dir: "test", in: inTest | inLong, race: true, packages: []string{"./fault",
-		"./integration/replicaset", "./integration/manager", "./integration/cache", "./integration/..."}},
+	// In these, goroutines meet as they do only on a real server: in informers, elections, shards and the renewal of certificates.
+	{name: "Concurrent integration tests", dir: "test", in: inTest | inLong, race: true, packages: []string{
+		"./integration/manager", "./integration/cache", "./integration/controller", "./integration/tracking", "./integration/webhook"}},
+	// The goroutines of these are those of the group above, or of code whose own tests in the root module have the race detector.
+	{name: "Other integration tests", dir: "test", in: inTest | inLong, packages: []string{"./fault", "./integration/..."}},
+	// The long form mostly runs the same explorer on more controllers.
+	{name: "Fault explorer, short form", dir: "test", packages: []string{"./fault"}, in: inLong, race: true, again: true,
+		flags: []string{"-short"}},
 	{name: "Tools and rules of the repository", dir: "test", packages: everything, in: inTest},
 
 	{name: "Storage engine", dir: "test/apiserver", packages: []string{"./storage/file"}, in: inTest | inLong},
@@ -73,8 +79,8 @@ var slowest = []string{
 
 // exclusive has sets of packages that must not run beside each other.
 var exclusive = [][]string{
-	{"test/integration/examples", "test/bench", "test/bench/programs/operator"}, // their programs listen on fixed ports
-	{"test/release", "test/operatortest/internal/chart"},                        // both install helm
+	{"test/bench", "test/bench/programs/operator"},       // their programs listen on fixed ports
+	{"test/release", "test/operatortest/internal/chart"}, // both install helm
 }
 
 var (
