@@ -18,11 +18,12 @@ import (
 	"github.com/wherry-dev/wherry/client"
 	"github.com/wherry-dev/wherry/client/servertest"
 	"github.com/wherry-dev/wherry/controller"
+	"github.com/wherry-dev/wherry/controller/builder"
 	"github.com/wherry-dev/wherry/controller/reconcile"
 	"github.com/wherry-dev/wherry/manager"
 )
 
-// labeller gives every ConfigMap a label with the name of its team.
+// labeller copies the label team from each namespace to its ConfigMaps.
 type labeller struct{ client.Client }
 
 func (r *labeller) Reconcile(ctx context.Context, req ctrl.Request) (ctrl.Result, error) {
@@ -30,22 +31,27 @@ func (r *labeller) Reconcile(ctx context.Context, req ctrl.Request) (ctrl.Result
 	if err := r.Get(ctx, req.NamespacedName, &cm); err != nil {
 		return ctrl.Result{}, client.IgnoreNotFound(err) // a deleted object needs no label
 	}
-	if cm.Labels["team"] == cm.Namespace {
+	var ns corev1.Namespace
+	if err := r.Get(ctx, client.ObjectKey{Name: cm.Namespace}, &ns); err != nil {
+		return ctrl.Result{}, err
+	}
+	if cm.Labels["team"] == ns.Labels["team"] {
 		return ctrl.Result{}, nil // nothing is missing
 	}
 	before := cm.DeepCopy()
-	metav1.SetMetaDataLabel(&cm.ObjectMeta, "team", cm.Namespace)
+	metav1.SetMetaDataLabel(&cm.ObjectMeta, "team", ns.Labels["team"])
 	return ctrl.Result{}, r.Patch(ctx, &cm, client.MergeFrom(before))
 }
 
-func addLabeller(mgr ctrl.Manager) error {
-	return ctrl.NewControllerManagedBy(mgr).For(&corev1.ConfigMap{}).Complete(&labeller{mgr.GetClient()})
+func (r *labeller) SetupWithManager(mgr ctrl.Manager) error {
+	return ctrl.NewControllerManagedBy(mgr).For(&corev1.ConfigMap{}, builder.IgnoreOwnStatus).TrackReads().Complete(r)
 }
 
 // The example of docs/controllers.md.
 func Example_labeller() {
 	server, options := servertest.New(), ctrl.Options{}
 	cm := &corev1.ConfigMap{ObjectMeta: metav1.ObjectMeta{Namespace: "blue", Name: "settings"}}
+	server.Put(&corev1.Namespace{ObjectMeta: metav1.ObjectMeta{Name: "blue", Labels: map[string]string{"team": "shop"}}})
 	server.Put(cm.DeepCopy())
 	options.Metrics.BindAddress = "0"
 	mgr, err := ctrl.NewManager(server.Config(), options)
@@ -61,9 +67,10 @@ func Example_labeller() {
 		fmt.Println(cm.Labels)
 		stop()
 	}()
-	fmt.Println(addLabeller(mgr), mgr.Start(ctx))
+	r := &labeller{mgr.GetClient()}
+	fmt.Println(r.SetupWithManager(mgr), mgr.Start(ctx))
 	// Output:
-	// map[team:blue]
+	// map[team:shop]
 	// <nil> <nil>
 }
 
