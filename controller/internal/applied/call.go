@@ -47,7 +47,8 @@ type Owner struct {
 type Want struct {
 	Child
 	Retained bool
-	HasData  bool // it cannot be created again as it was
+	HasData  bool // its kind stores data
+	IsUnique bool // it has the rule Once or Initial, so it would not be created again as it was
 	Content  Content
 }
 

@@ -64,7 +64,7 @@ func (c *Calls) Begin(call *Call) (disputed Child, rejected bool) {
 	for _, earlier := range c.ofSameSet(call) {
 		theirs, ours := earlier.prunedBy(call), call.prunedBy(earlier.Call)
 		for _, want := range slices.Concat(theirs, ours) {
-			losesData := want.HasData && slices.Contains(earlier.Applied, want.Child)
+			losesData := want.IsUnique || (want.HasData && slices.Contains(earlier.Applied, want.Child))
 			// Each call has children of its own, and the second would delete what the first has just created.
 			isNoStage := len(ours) > 0 && slices.Contains(earlier.Created, want.Child)
 			if losesData || isNoStage || c.Loops.has(call, want.Child) {

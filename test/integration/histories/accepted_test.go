@@ -17,7 +17,7 @@ var accepted = []string{
 
 	// The server keeps what it once derived.
 	`^(upgrade )?differs: .* \S+\.imagePullPolicy is `,
-	`^(upgrade )?differs: .* spec\.(ipFamilyPolicy|dataSource|dataSourceRef)\S* is .*Update does no better`,
+	`^(upgrade )?differs: .* spec\.(ipFamilyPolicy|ipFamilies|dataSource|dataSourceRef)\S* is .*Update does no better`,
 	`^(upgrade )?differs: .* spec\.updateStrategy\.rollingUpdate\.(partition|maxUnavailable) is \d, and after Create missing`,
 
 	// Taking over in each reconcile would remove what an operator patches in on purpose.

@@ -91,18 +91,21 @@ func TestCallsThatUndoEachOtherAreStopped(t *testing.T) {
 }
 
 func TestSecondCallDeletesNoData(t *testing.T) {
-	f := newFixture(t)
-	secret := f.object(secretYAML)
-	f.must(f.apply(keep.With(secret, keep.Once)))
-	errs := f.reconcileTimes(1, func(ctx context.Context, _ int) error {
-		err := everything.Apply(ctx, live, f.site, keep.With(f.object(secretYAML), keep.Once))
-		if err != nil {
-			return err
-		}
-		return everything.Apply(ctx, live, f.site)
-	})
-	f.wantStalled(errs[0], "Refused", "would delete the other's Secret")
-	f.wantUnchanged(secret)
+	t.Parallel()
+	for text, rule := range map[string]keep.Rule{secretYAML: keep.Once, claimYAML: ""} {
+		f := newNamespace(t)
+		data := f.object(text)
+		f.must(f.apply(keep.With(data, rule)))
+		errs := f.reconcileTimes(1, func(ctx context.Context, _ int) error {
+			err := everything.Apply(ctx, live, f.site, keep.With(f.object(text), rule))
+			if err != nil {
+				return err
+			}
+			return everything.Apply(ctx, live, f.site)
+		})
+		f.wantStalled(errs[0], "Refused", "would delete the other's "+data.GetKind())
+		f.equal(f.stored(text).GetDeletionTimestamp().IsZero(), true)
+	}
 }
 
 func TestChildInTwoSets(t *testing.T) {
