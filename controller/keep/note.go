@@ -12,14 +12,14 @@ import (
 	"github.com/wherry-dev/wherry/client"
 )
 
-// creationNote is the condition in which External keeps what it has sent and seen.
-type creationNote struct {
+// resourceCondition is the condition in which External keeps what it has sent and seen.
+type resourceCondition struct {
 	obj  client.Object
 	name string
 }
 
 // conditions looks for the field each time, because the answer to a write may replace an embedded struct.
-func (n creationNote) conditions() *[]metav1.Condition {
+func (n resourceCondition) conditions() *[]metav1.Condition {
 	fields, err := statusFieldsOf(n.obj)
 	if err != nil {
 		return new([]metav1.Condition) // the answer had no status
@@ -28,12 +28,12 @@ func (n creationNote) conditions() *[]metav1.Condition {
 }
 
 // get returns a copy of the condition, or nil.
-func (n creationNote) get() *metav1.Condition {
+func (n resourceCondition) get() *metav1.Condition {
 	return meta.FindStatusCondition(*n.conditions(), n.name).DeepCopy()
 }
 
 // set replaces the condition, with its time. nil removes it.
-func (n creationNote) set(to *metav1.Condition) {
+func (n resourceCondition) set(to *metav1.Condition) {
 	all := n.conditions()
 	if to == nil {
 		meta.RemoveStatusCondition(all, n.name)
@@ -45,11 +45,11 @@ func (n creationNote) set(to *metav1.Condition) {
 }
 
 // save stores the condition, with the current time. After an error, the object has the earlier one.
-func (n creationNote) save(ctx context.Context, c client.Client, to metav1.Condition) error {
+func (n resourceCondition) save(ctx context.Context, c client.Client, to metav1.Condition) error {
 	before := n.get()
 	to.LastTransitionTime = metav1.Now()
 	n.set(&to)
-	err := SaveStatus(ctx, c, n.obj)
+	err := saveStatus(ctx, c, n.obj)
 	if err == nil && n.get() == nil {
 		err = Stalled("Refused", "the server has dropped the condition %s: install a CRD that has status.conditions", n.name)
 	}
@@ -60,15 +60,23 @@ func (n creationNote) save(ctx context.Context, c client.Client, to metav1.Condi
 }
 
 // setGone notes that the thing is gone on purpose, if there ever was one.
-func (n creationNote) setGone() {
+func (n resourceCondition) setGone() {
 	now := n.get()
 	if now != nil && now.Status != metav1.ConditionFalse {
 		n.set(&metav1.Condition{Status: metav1.ConditionFalse, Reason: "Deleting", LastTransitionTime: metav1.Now()})
 	}
 }
 
+// stall sets the reason of the condition, if that exists.
+func (n resourceCondition) stall(reason string) {
+	now := meta.FindStatusCondition(*n.conditions(), n.name)
+	if now != nil {
+		now.Reason = reason
+	}
+}
+
 // explain sets the message of the condition, if that exists.
-func (n creationNote) explain(message string) {
+func (n resourceCondition) explain(message string) {
 	now := meta.FindStatusCondition(*n.conditions(), n.name)
 	if now != nil {
 		now.Message = message

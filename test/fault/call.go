@@ -38,9 +38,9 @@ func (k callKind) faults() []string {
 	case readingRequest:
 		return []string{serverError, timeoutUnsent, tooMany}
 	case writingRequest:
-		return append(anyCall.faults(), serverErrorStored, tooMany)
+		return append(anyCall.faults(), tooMany)
 	}
-	return []string{endsBefore, endsAfter, timeoutStored, timeoutUnsent, arrivesLate, leaderChanges, serverError}
+	return []string{endsBefore, endsAfter, timeoutStored, timeoutUnsent, arrivesLate, leaderChanges, serverError, serverErrorStored}
 }
 
 // outsideCall is what a request has in addition if it goes to a system outside the cluster.

@@ -139,6 +139,9 @@ func (r *request) callPlans() (plans []plan) {
 
 // effect returns a text that is the same for a request and its repetitions in a step.
 func (r *request) effect() string {
+	if r.outside != nil && r.outside.kind == anyCall {
+		return r.String() // its arguments are unknown, so none counts as a repetition
+	}
 	if r.outside != nil {
 		return fmt.Sprint(r.step, r.name, r.answer, r.outside.content)
 	}

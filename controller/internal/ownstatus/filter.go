@@ -93,15 +93,26 @@ func (f *Filter) Update(e event.UpdateEvent) bool {
 
 type contextKey struct{}
 
-// Wrap returns a reconciler in whose context FromContext finds f.
+// reconciling is the value of contextKey.
+type reconciling struct {
+	filter *Filter
+	key    types.NamespacedName
+}
+
+// Wrap returns a reconciler in whose context For finds f.
 func Wrap[request comparable](f *Filter, r reconcile.TypedReconciler[request]) reconcile.TypedReconciler[request] {
 	return reconcile.TypedFunc[request](func(ctx context.Context, req request) (reconcile.Result, error) {
-		return r.Reconcile(context.WithValue(ctx, contextKey{}, f), req)
+		key, _ := any(req).(reconcile.Request) // For accepts no other type
+		return r.Reconcile(context.WithValue(ctx, contextKey{}, reconciling{filter: f, key: key.NamespacedName}), req)
 	})
 }
 
-// FromContext returns the filter of the controller that a reconcile belongs to, or nil.
-func FromContext(ctx context.Context) *Filter {
-	f, _ := ctx.Value(contextKey{}).(*Filter)
-	return f
+// For returns the filter of a reconcile's controller if obj is the object that is reconciled, and otherwise nil. A write to another
+// object is news to that object.
+func For(ctx context.Context, obj metav1.Object) *Filter {
+	now, _ := ctx.Value(contextKey{}).(reconciling)
+	if now.key != (types.NamespacedName{Namespace: obj.GetNamespace(), Name: obj.GetName()}) {
+		return nil
+	}
+	return now.filter
 }

@@ -1,0 +1,128 @@
+// SPDX-FileCopyrightText: The Wherry Authors
+// SPDX-License-Identifier: Apache-2.0
+
+package keep_test
+
+import (
+	"context"
+	"errors"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/go-logr/logr/funcr"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	"k8s.io/apimachinery/pkg/api/meta"
+	"k8s.io/apimachinery/pkg/runtime/schema"
+	"k8s.io/apimachinery/pkg/util/validation/field"
+
+	"github.com/wherry-dev/wherry/client"
+	"github.com/wherry-dev/wherry/client/interceptor"
+	"github.com/wherry-dev/wherry/client/log"
+	"github.com/wherry-dev/wherry/controller/builder"
+	"github.com/wherry-dev/wherry/controller/keep"
+	"github.com/wherry-dev/wherry/controller/reconcile"
+)
+
+func wantMessage(t *testing.T, site *Site, want string) {
+	t.Helper()
+	if got := meta.FindStatusCondition(site.Status.Conditions, "Ready").Message; !strings.Contains(got, want) {
+		t.Errorf("the message is %q, want %q in it", got, want)
+	}
+}
+
+func TestDeletionNamesItsFinalizers(t *testing.T) {
+	c, site := newSite()
+	site.Finalizers = []string{"example.com/a", "example.com/b"}
+	check(errors.Join(c.Update(t.Context(), site), c.Delete(t.Context(), site)))
+	for _, work := range []error{nil, keep.Waiting("Busy", "busy")} {
+		_, err := report(t.Context(), c, site, reconcile.Result{}, work)
+		check(err)
+		wantMessage(t, site, "example.com/a, example.com/b")
+	}
+}
+
+func TestResourceInAnotherAccount(t *testing.T) {
+	inZone(t, func(z *zone) {
+		z.ensure("Reconciled", 1)
+		z.shown = false
+		outlastCreateWait()
+		z.ensure("Lost", 1)
+		wantMessage(z.T, z.site, "credentials or the name")
+		var logged string
+		ctx := log.IntoContext(z.Context(), funcr.New(func(_, line string) { logged += line }, funcr.Options{}))
+		check(z.record.Delete(ctx, z.Client, z.site, z.remove))
+		if !strings.Contains(logged, "Deleted nothing") {
+			z.Errorf("the log has %q", logged)
+		}
+	})
+}
+
+func TestRejectedCreationStaysStalled(t *testing.T) {
+	for reason, err := range map[string]error{"NameTaken": keep.Stalled("NameTaken", "already exists"), "Refused": errToken} {
+		inZone(t, func(z *zone) {
+			z.createErr = err
+			for created := 1; created <= 2; created++ {
+				z.ensure(reason, created)
+				z.ensure(reason, created)
+				outlastCreateWait()
+			}
+			z.shown = true
+			z.ensure("Reconciled", 2)
+		})
+	}
+}
+
+// answering returns a client whose writes of a status call answer instead.
+func answering(c client.WithWatch, answer func(*Site) error) client.Client {
+	return interceptor.NewClient(c, interceptor.Funcs{
+		SubResourcePatch: func(_ context.Context, _ client.Client, _ string, obj client.Object, _ client.Patch,
+			_ ...client.SubResourcePatchOption,
+		) error {
+			return answer(obj.(*Site))
+		},
+	})
+}
+
+func TestSavedFieldIsDropped(t *testing.T) {
+	c, site := newSite()
+	site.Status.Available = 1
+	pruning := answering(c, func(site *Site) error {
+		site.Status.Available = 0
+		return nil
+	})
+	wantError(t, keep.SaveStatus(t.Context(), pruning, site), "dropped status.available")
+}
+
+func TestRequiredFieldIsExplained(t *testing.T) {
+	c, site := newSite()
+	rejecting := answering(c, func(*Site) error {
+		return apierrors.NewInvalid(schema.GroupKind{Kind: "Site"}, "blog", field.ErrorList{field.Required(field.NewPath("status.items"), "")})
+	})
+	_, err := report(t.Context(), rejecting, site, reconcile.Result{}, nil)
+	wantError(t, err, "omitempty")
+}
+
+func TestSavedStatusOfAnotherObjectStartsAReconcile(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var o operator
+		var seen atomic.Int32
+		o.start(t, func(ctx context.Context, site *Site) (reconcile.Result, error) {
+			if site.Name == "blog" {
+				seen.Store(int32(site.Status.Available))
+				return reconcile.Result{}, nil
+			}
+			blog := o.site(t)
+			blog.Status.Available = 1
+			return reconcile.Result{}, keep.SaveStatus(ctx, o.Client, blog)
+		}, builder.IgnoreOwnStatus)
+		o.wantRuns(t, time.Second, 1)
+		check(o.Create(t.Context(), &Site{ObjectMeta: named("shop")}))
+		time.Sleep(time.Second)
+		if seen.Load() != 1 {
+			t.Error("no reconcile has seen the saved status")
+		}
+	})
+}
