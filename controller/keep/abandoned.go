@@ -10,7 +10,6 @@ import (
 	"strings"
 	"time"
 
-	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/runtime/schema"
 
@@ -18,6 +17,7 @@ import (
 	"github.com/wherry-dev/wherry/client/apiutil"
 	"github.com/wherry-dev/wherry/client/log"
 	"github.com/wherry-dev/wherry/controller/builder"
+	"github.com/wherry-dev/wherry/controller/keep/internal/finalizers"
 	"github.com/wherry-dev/wherry/controller/predicate"
 	"github.com/wherry-dev/wherry/controller/reconcile"
 	"github.com/wherry-dev/wherry/manager"
@@ -27,8 +27,8 @@ import (
 const abandonedPoll = 10 * time.Second
 
 // ReleaseAbandoned adds a controller that removes the finalizers which FinalizerUsing has left behind. Suppose that a Database uses
-// a Secret, and somebody removes the Database's finalizer by hand, or restores only the Secret. The Secret then keeps its finalizer,
-// which would block the deletion of the Secret and of its namespace.
+// a Secret, and somebody removes the Database's finalizer by hand, or restores or copies the Secret. The Secret then keeps its
+// finalizer, which would block the deletion of the Secret and of its namespace.
 //
 // Call it once for each pair of kinds, with empty objects: user is &Database{} here, and used is &corev1.Secret{}. The controller
 // watches the metadata of Secrets, and acts only on those that are being deleted. It asks the API server whether the Database exists.
@@ -70,19 +70,36 @@ func (r *releaser) Reconcile(ctx context.Context, req reconcile.Request) (reconc
 		if !isOurs {
 			continue
 		}
-		err := r.live.Get(ctx, user, metadataOf(r.userKind))
-		if err == nil {
+		stored := metadataOf(r.userKind)
+		err := r.live.Get(ctx, user, stored)
+		if err == nil && r.mayUse(stored, used, finalizer) {
 			return reconcile.Result{RequeueAfter: abandonedPoll}, nil // the object has to stay, whatever became of the other users
 		}
-		if !apierrors.IsNotFound(err) {
+		if client.IgnoreNotFound(err) != nil {
 			return reconcile.Result{}, fmt.Errorf("look for %s %s: %w", r.userKind.Kind, user, err)
 		}
-		log.FromContext(ctx).Info("Removing a finalizer whose user is gone", "finalizer", finalizer)
+		log.FromContext(ctx).Info("Removing a finalizer whose user is gone or uses another object", "finalizer", finalizer)
 		used.SetGroupVersionKind(r.usedKind)
 		// The event of this write brings the reconcile for the next finalizer.
 		return reconcile.Result{}, client.IgnoreNotFound(client.RemoveFinalizer(ctx, r.client, r.live, used, finalizer))
 	}
 	return reconcile.Result{}, nil
+}
+
+// mayUse is false if the user has recorded only other objects for a finalizer. A user of release 64172a7 has no record.
+func (r *releaser) mayUse(user, used client.Object, finalizer string) bool {
+	hasRecord := false
+	for _, use := range finalizers.Uses(user) {
+		sameKind := use.Kind == r.usedKind.GroupKind().String()
+		if !sameKind || usedBy(r.userKind.GroupKind(), client.ObjectKeyFromObject(user), use.Finalizer) != finalizer {
+			continue
+		}
+		if use.Name == used.GetName() && (used.GetNamespace() == "" || use.Namespace == used.GetNamespace()) {
+			return true
+		}
+		hasRecord = true
+	}
+	return !hasRecord
 }
 
 func metadataOf(kind schema.GroupVersionKind) *metav1.PartialObjectMetadata {
