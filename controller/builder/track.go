@@ -95,6 +95,7 @@ func (p reportsSkips) Create(e event.CreateEvent) bool {
 func (blder *TypedBuilder[request]) newTracker(forKind schema.GroupVersionKind) *tracking.Tracker[request] {
 	declared := tracking.Declared{Scheme: blder.mgr.GetScheme(), ForKind: forKind.GroupKind(), Filters: blder.trackedFilters}
 	if blder.hasFor() {
+		declared.OwnStatus = blder.forInput.ownStatus
 		declared.For, _ = blder.project(blder.forInput.object, blder.forInput.projection)
 	}
 	for _, own := range blder.owns {

@@ -6,6 +6,7 @@ package keep_test
 import (
 	"context"
 	"errors"
+	"fmt"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -125,4 +126,33 @@ func TestSavedStatusOfAnotherObjectStartsAReconcile(t *testing.T) {
 			t.Error("no reconcile has seen the saved status")
 		}
 	})
+}
+
+func TestSiblingsKeepTheirBackoff(t *testing.T) {
+	for _, creates := range []bool{false, true} {
+		synctest.Test(t, func(t *testing.T) {
+			var o operator
+			var calls atomic.Int32
+			call := func() error {
+				time.Sleep(10 * time.Millisecond) // lets the clock move in a loop
+				return fmt.Errorf("request %d", calls.Add(1))
+			}
+			record := keep.External[string]{
+				Condition: "Created", CreateWait: time.Hour,
+				Find: func() (*string, error) { return nil, nil }, DidNothing: func(error) bool { return true },
+			}
+			o.start(t, func(ctx context.Context, site *Site) (reconcile.Result, error) {
+				if err := o.List(ctx, &SiteList{}); err != nil || !creates {
+					return reconcile.Result{}, errors.Join(err, call())
+				}
+				_, err := record.Ensure(ctx, o.Client, site, call)
+				return reconcile.Result{}, err
+			}, builder.IgnoreOwnStatus)
+			check(o.Create(t.Context(), &Site{ObjectMeta: named("shop")}))
+			time.Sleep(10 * time.Second)
+			if got := calls.Load(); got > 30 { // the default backoff allows 11 for each object
+				t.Errorf("%d calls, with creations: %t", got, creates)
+			}
+		})
+	}
 }

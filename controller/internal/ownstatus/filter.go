@@ -28,6 +28,7 @@ const (
 type Filter struct {
 	predicate.Funcs
 	writes *lru.Cache // by the version that they replace
+	batch  *batch     // set in the result of For
 }
 
 var _ extension.MetadataPredicate = (*Filter)(nil)
@@ -40,6 +41,7 @@ type version struct {
 func versionOf(obj metav1.Object) version { return version{obj.GetUID(), obj.GetResourceVersion()} }
 
 type write struct {
+	batch    *batch
 	answered chan struct{}
 	result   string // the new resourceVersion; set before answered is closed, and empty if there is none
 }
@@ -56,7 +58,7 @@ func (f *Filter) Begin(obj metav1.Object) (end func()) {
 	if f == nil {
 		return func() {}
 	}
-	base, w := versionOf(obj), &write{answered: make(chan struct{})}
+	base, w := versionOf(obj), &write{batch: f.batch, answered: make(chan struct{})}
 	f.writes.Add(base, w)
 	return func() {
 		if versionOf(obj) != base {
@@ -96,6 +98,7 @@ type contextKey struct{}
 // reconciling is the value of contextKey.
 type reconciling struct {
 	filter *Filter
+	batch  *batch
 	key    types.NamespacedName
 }
 
@@ -103,7 +106,9 @@ type reconciling struct {
 func Wrap[request comparable](f *Filter, r reconcile.TypedReconciler[request]) reconcile.TypedReconciler[request] {
 	return reconcile.TypedFunc[request](func(ctx context.Context, req request) (reconcile.Result, error) {
 		key, _ := any(req).(reconcile.Request) // For accepts no other type
-		return r.Reconcile(context.WithValue(ctx, contextKey{}, reconciling{filter: f, key: key.NamespacedName}), req)
+		writes := &batch{}
+		defer writes.end()
+		return r.Reconcile(context.WithValue(ctx, contextKey{}, reconciling{filter: f, batch: writes, key: key.NamespacedName}), req)
 	})
 }
 
@@ -111,8 +116,8 @@ func Wrap[request comparable](f *Filter, r reconcile.TypedReconciler[request]) r
 // object is news to that object.
 func For(ctx context.Context, obj metav1.Object) *Filter {
 	now, _ := ctx.Value(contextKey{}).(reconciling)
-	if now.key != (types.NamespacedName{Namespace: obj.GetNamespace(), Name: obj.GetName()}) {
+	if now.filter == nil || now.key != (types.NamespacedName{Namespace: obj.GetNamespace(), Name: obj.GetName()}) {
 		return nil
 	}
-	return now.filter
+	return &Filter{writes: now.filter.writes, batch: now.batch}
 }

@@ -13,6 +13,7 @@ import (
 
 	"github.com/wherry-dev/wherry/client"
 	"github.com/wherry-dev/wherry/client/apiutil"
+	"github.com/wherry-dev/wherry/controller/internal/ownstatus"
 	"github.com/wherry-dev/wherry/internal/extension"
 )
 
@@ -24,6 +25,8 @@ type Declared struct {
 	Owns    []Owned
 	Watches []client.Object
 	Filters []Filter
+
+	OwnStatus *ownstatus.Filter // nil without IgnoreOwnStatus
 }
 
 // Owned is a call of Owns.

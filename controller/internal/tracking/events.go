@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"reflect"
 	"sync"
+	"time"
 
 	toolscache "k8s.io/client-go/tools/cache"
 
@@ -33,11 +34,35 @@ func (r *run[request]) eventHandler(w *watch[request]) toolscache.ResourceEventH
 	for _, f := range w.filters {
 		predicates = append(predicates, f.onlyForItsType(r.ctx))
 	}
+	if r.declared.OwnStatus != nil && w.kind == r.declared.ForKind {
+		predicates = append(predicates, r.delayOwnMessages(w))
+	}
 	events := delivery.New(r.ctx, sourceName, keysOf, predicates, r.queue)
-	if len(predicates) > 0 {
+	if len(w.filters) > 0 {
 		return events
 	}
 	return metadataHandler{events}
+}
+
+// messageDelay is when the readers of an object hear that this controller has changed only the messages in its status. At once, objects
+// that list each other would never back off if their errors have a request ID.
+const messageDelay = time.Minute
+
+// delayOwnMessages returns a predicate that takes the events of the controller's own status writes, and queues their readers itself.
+func (r *run[request]) delayOwnMessages(w *watch[request]) predicate.Predicate {
+	return predicate.Funcs{UpdateFunc: func(e event.UpdateEvent) bool {
+		keys := append(r.keysOf(w, e.ObjectOld), r.keysOf(w, e.ObjectNew)...)
+		object := client.ObjectKeyFromObject(e.ObjectNew)
+		return !r.declared.OwnStatus.AfterReconcile(e.ObjectOld, e.ObjectNew, func(onlyMessages bool) {
+			var delay time.Duration
+			if onlyMessages {
+				delay = messageDelay
+			}
+			for _, key := range keys {
+				r.enqueue(key, delay, object)
+			}
+		})
+	}}
 }
 
 // metadataHandler saves the decoding of packed objects. keysOf reads only metadata, and the cache decodes an object for an index.
