@@ -65,6 +65,18 @@ func (f feed) IndexValues(obj metav1.Object, field string) (values []string, kno
 	return nil, false
 }
 
+// Informer starts the informers of all namespaces that the cache has. ok is false if the user has selected the kind by fields: the feed
+// would ignore that, and a role may allow no more.
+func (f feed) Informer() (_ Informer, ok bool, _ error) {
+	ordinary := kindKey{gvk: f.kind.gvk, form: f.kind.form}
+	for _, scope := range f.cache.settings.scopes(ordinary, f.kind.namespaced, nil) {
+		if !scope.Field.Empty() {
+			return nil, false, nil
+		}
+	}
+	return kindInformer{f.kind}, true, f.kind.requireAll()
+}
+
 // subscription implements extension.Subscription.
 type subscription struct {
 	feed
