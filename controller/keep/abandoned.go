@@ -7,6 +7,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
@@ -17,9 +18,11 @@ import (
 	"github.com/wherry-dev/wherry/client/apiutil"
 	"github.com/wherry-dev/wherry/client/log"
 	"github.com/wherry-dev/wherry/controller/builder"
+	"github.com/wherry-dev/wherry/controller/handler"
 	"github.com/wherry-dev/wherry/controller/keep/internal/finalizers"
 	"github.com/wherry-dev/wherry/controller/predicate"
 	"github.com/wherry-dev/wherry/controller/reconcile"
+	"github.com/wherry-dev/wherry/controller/source"
 	"github.com/wherry-dev/wherry/manager"
 )
 
@@ -27,17 +30,21 @@ import (
 const abandonedPoll = 10 * time.Second
 
 // ReleaseAbandoned adds a controller that removes the finalizers which FinalizerUsing has left behind. Suppose that a Database uses
-// a Secret, and somebody removes the Database's finalizer by hand, or restores or copies the Secret. The Secret then keeps its
-// finalizer, which would block the deletion of the Secret and of its namespace.
+// a Secret, and somebody removes the Database's finalizer by hand, or restores only the Secret. The Secret then keeps its finalizer,
+// which would block the deletion of the Secret and of its namespace.
 //
 // Call it once for each pair of kinds, with empty objects: user is &Database{} here, and used is &corev1.Secret{}. The controller
-// watches the metadata of Secrets, and acts only on those that are being deleted. It asks the API server whether the Database exists.
-// It cannot do so if the Database's name and namespace together have more than 241 characters, or are no DNS names.
+// watches the metadata of Secrets without their annotations, and acts only on those that are being deleted. It asks the API server
+// whether the Database exists. It cannot do so if the Database's name and namespace together have more than 241 characters, or are
+// no DNS names.
+//
+// A copy of a used Secret has the finalizer too. It is released once this process has called FinalizerUsing for the Database's
+// current generation, and so knows which Secret that uses.
 func ReleaseAbandoned(mgr manager.Manager, user, used client.Object) error {
 	if apiutil.IsNil(mgr) || apiutil.IsNil(user) || apiutil.IsNil(used) {
 		return errors.New("keep.ReleaseAbandoned needs a manager, an object of the kind that uses, and one of the kind that is used")
 	}
-	r := &releaser{client: mgr.GetClient(), cache: mgr.GetCache(), live: mgr.GetAPIReader()}
+	r := &releaser{client: mgr.GetClient(), live: mgr.GetAPIReader()}
 	var err error
 	r.userKind, err = r.client.GroupVersionKindFor(user)
 	if err != nil {
@@ -47,36 +54,47 @@ func ReleaseAbandoned(mgr manager.Manager, user, used client.Object) error {
 	if err != nil {
 		return fmt.Errorf("keep.ReleaseAbandoned: %w", err)
 	}
-	isDeleted := predicate.NewPredicateFuncs(func(obj client.Object) bool { return obj.GetDeletionTimestamp() != nil })
 	name := strings.ToLower(r.usedKind.Kind + "-used-by-" + r.userKind.GroupKind().String())
-	return builder.ControllerManagedBy(mgr).Named(name).For(used, builder.OnlyMetadata, builder.WithPredicates(isDeleted)).Complete(r)
+	events := source.Kind[client.Object](strippedCache{mgr.GetCache()}, metadataOf(r.usedKind), &handler.EnqueueRequestForObject{},
+		predicate.NewPredicateFuncs(r.isHeldUp))
+	return builder.ControllerManagedBy(mgr).Named(name).WatchesRawSource(events).Complete(r)
 }
 
 // releaser is the reconciler of ReleaseAbandoned.
 type releaser struct {
 	client             client.Client
-	cache, live        client.Reader
+	live               client.Reader
 	userKind, usedKind schema.GroupVersionKind
+}
+
+// isHeldUp reports whether the deletion of an object waits for a user.
+func (r *releaser) isHeldUp(used client.Object) bool {
+	return used.GetDeletionTimestamp() != nil && slices.ContainsFunc(used.GetFinalizers(), func(finalizer string) bool {
+		_, isOurs := userOf(finalizer, r.userKind.GroupKind())
+		return isOurs
+	})
 }
 
 func (r *releaser) Reconcile(ctx context.Context, req reconcile.Request) (reconcile.Result, error) {
 	used := metadataOf(r.usedKind)
-	err := r.cache.Get(ctx, req.NamespacedName, used)
+	err := r.live.Get(ctx, req.NamespacedName, used) // a cached read would start a watch that keeps annotations
 	if err != nil || used.DeletionTimestamp == nil {
 		return reconcile.Result{}, client.IgnoreNotFound(err)
 	}
 	for _, finalizer := range used.GetFinalizers() {
-		user, isOurs := userOf(finalizer, r.userKind.GroupKind())
+		key, isOurs := userOf(finalizer, r.userKind.GroupKind())
 		if !isOurs {
 			continue
 		}
-		stored := metadataOf(r.userKind)
-		err := r.live.Get(ctx, user, stored)
-		if err == nil && r.mayUse(stored, used, finalizer) {
-			return reconcile.Result{RequeueAfter: abandonedPoll}, nil // the object has to stay, whatever became of the other users
-		}
+		user := metadataOf(r.userKind)
+		err := r.live.Get(ctx, key, user)
 		if client.IgnoreNotFound(err) != nil {
-			return reconcile.Result{}, fmt.Errorf("look for %s %s: %w", r.userKind.Kind, user, err)
+			return reconcile.Result{}, fmt.Errorf("look for %s %s: %w", r.userKind.Kind, key, err)
+		}
+		id := finalizers.Hold{User: user.UID, Finalizer: finalizer, Kind: r.usedKind.GroupKind()}
+		deleted := finalizers.Deleted{UserExists: err == nil, Use: inUse.Current(id, user.Generation, used)}
+		if deleted.OnRelease() == finalizers.Keep {
+			return reconcile.Result{RequeueAfter: abandonedPoll}, nil // the object has to stay, whatever became of the other users
 		}
 		log.FromContext(ctx).Info("Removing a finalizer whose user is gone or uses another object", "finalizer", finalizer)
 		used.SetGroupVersionKind(r.usedKind)
@@ -84,22 +102,6 @@ func (r *releaser) Reconcile(ctx context.Context, req reconcile.Request) (reconc
 		return reconcile.Result{}, client.IgnoreNotFound(client.RemoveFinalizer(ctx, r.client, r.live, used, finalizer))
 	}
 	return reconcile.Result{}, nil
-}
-
-// mayUse is false if the user has recorded only other objects for a finalizer. A user of release 64172a7 has no record.
-func (r *releaser) mayUse(user, used client.Object, finalizer string) bool {
-	hasRecord := false
-	for _, use := range finalizers.Uses(user) {
-		sameKind := use.Kind == r.usedKind.GroupKind().String()
-		if !sameKind || usedBy(r.userKind.GroupKind(), client.ObjectKeyFromObject(user), use.Finalizer) != finalizer {
-			continue
-		}
-		if use.Name == used.GetName() && (used.GetNamespace() == "" || use.Namespace == used.GetNamespace()) {
-			return true
-		}
-		hasRecord = true
-	}
-	return !hasRecord
 }
 
 func metadataOf(kind schema.GroupVersionKind) *metav1.PartialObjectMetadata {

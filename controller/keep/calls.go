@@ -13,72 +13,70 @@ import (
 	"github.com/wherry-dev/wherry/controller/keep/internal/finalizers"
 )
 
-// finalizerCalls are the calls of Finalizer and FinalizerUsing for the object of one call of Status.
+// finalizerCalls are the calls of Finalizer and FinalizerUsing in one call of Status. They serve only to explain mistakes.
 type finalizerCalls struct {
 	id objectID
 
-	mu      sync.Mutex
-	names   finalizers.Group
-	uses    []finalizers.Use
-	pending []cleanUpSteps   // they run in the last call
-	awaited finalizers.Group // the calls that pending waits for
+	mu    sync.Mutex
+	names []string
+	uses  []usedKey
+}
+
+// usedKey is the object that a call holds.
+type usedKey struct {
+	hold finalizers.Hold
+	client.ObjectKey
 }
 
 type finalizerCallsKey struct{}
 
-// callsFor returns the calls so far. Outside Status, there are none, and inStatus is false.
-func callsFor(ctx context.Context, obj client.Object) (calls *finalizerCalls, inStatus bool) {
-	calls, _ = ctx.Value(finalizerCallsKey{}).(*finalizerCalls)
+// callsFor returns the calls so far. Outside the Status of obj, there are none.
+func callsFor(ctx context.Context, obj client.Object) *finalizerCalls {
+	calls, _ := ctx.Value(finalizerCallsKey{}).(*finalizerCalls)
 	if calls == nil || calls.id != idOf(obj) {
-		return &finalizerCalls{}, false
+		return &finalizerCalls{}
 	}
-	return calls, true
+	return calls
 }
 
-// add notes a call, and returns the names of all.
-func (f *finalizerCalls) add(name string) finalizers.Group {
+func (f *finalizerCalls) add(name string) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	if !slices.Contains(f.names, name) {
-		f.names = append(f.names, name)
-	}
-	return slices.Clone(f.names)
+	f.names = append(f.names, name)
 }
 
 // addUse notes a use, unless it would release the object of an earlier call.
-func (f *finalizerCalls) addUse(use finalizers.Use) error {
+func (f *finalizerCalls) addUse(use usedKey) error {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	for _, earlier := range f.uses {
-		if use.Replaces(earlier) && use != earlier {
-			return Stalled("Refused", "keep.FinalizerUsing got %s for %s and for %s: give each call its own finalizer name",
-				use.Finalizer, earlier.Name, use.Name)
+		if use.hold == earlier.hold && use.Namespace == earlier.Namespace && use.Name != earlier.Name {
+			return Stalled("Refused", "keep.FinalizerUsing was called with one finalizer name for %s and for %s: "+
+				"give each call its own finalizer name", earlier.Name, use.Name)
 		}
 	}
 	f.uses = append(f.uses, use)
 	return nil
 }
 
-// queue adds a clean-up. It returns all that are due, which is none while calls are awaited.
-func (f *finalizerCalls) queue(steps cleanUpSteps, awaited finalizers.Group) (due []cleanUpSteps) {
-	f.mu.Lock()
-	defer f.mu.Unlock()
-	f.pending = append(f.pending, steps)
-	f.awaited = awaited
-	if len(awaited) == 0 {
-		due = f.pending
-		f.pending = nil
+// explainDeletion adds to a message which finalizers are left. If the work had no error, it points out one that the work may have missed.
+func (f *finalizerCalls) explainDeletion(message string, left []string) string {
+	text := "the deletion waits for these finalizers: " + strings.Join(left, ", ")
+	if message != "" {
+		return message + "; " + text
 	}
-	return due
+	if i := slices.IndexFunc(left, f.mayHaveMissed); i >= 0 {
+		text += "; if " + left[i] + " belongs to this reconciler, that returns too early: " +
+			"with several calls of keep.Finalizer or keep.FinalizerUsing, check err after each call, and done only after the last"
+	}
+	return text
 }
 
-// unfinished returns an error if clean-ups still wait for a call.
-func (f *finalizerCalls) unfinished() error {
+// mayHaveMissed reports whether a finalizer had no call, but has the domain of one that had.
+func (f *finalizerCalls) mayHaveMissed(finalizer string) bool {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	if len(f.awaited) == 0 {
-		return nil
-	}
-	return Stalled("Refused", "no clean-up has run, because the reconcile made no call for %s: call keep.Finalizer for it before "+
-		"other work, or take it out of the annotation %s", strings.Join(f.awaited, ", "), finalizers.GroupsKey)
+	domain, _, _ := strings.Cut(finalizer, "/")
+	hasDomain := func(name string) bool { return strings.HasPrefix(name, domain+"/") }
+	return !slices.Contains(f.names, finalizer) && slices.ContainsFunc(f.names, hasDomain)
 }

@@ -6,18 +6,22 @@ package keep_test
 import (
 	"context"
 	"errors"
+	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
 
 	"github.com/go-logr/logr"
 	corev1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/fields"
 	"k8s.io/apimachinery/pkg/runtime/schema"
 
+	"github.com/wherry-dev/wherry/cache"
 	"github.com/wherry-dev/wherry/client"
 	"github.com/wherry-dev/wherry/client/servertest"
 	"github.com/wherry-dev/wherry/controller/keep"
 	"github.com/wherry-dev/wherry/controller/reconcile"
+	"github.com/wherry-dev/wherry/internal/extension"
 	"github.com/wherry-dev/wherry/manager"
 	metricsserver "github.com/wherry-dev/wherry/manager/metrics/server"
 )
@@ -34,30 +38,66 @@ func TestSwitchToACopy(t *testing.T) {
 	n.wantHeld(t, "copy")
 }
 
+// startReleaser runs ReleaseAbandoned until the test ends.
+func startReleaser(t *testing.T, options cache.Options) (*servertest.Server, manager.Manager) {
+	server := servertest.New(
+		servertest.Resource{Name: "sites", Kind: schema.GroupVersionKind{Group: "example.com", Version: "v1", Kind: "Site"}},
+		servertest.Resource{Name: "secrets", Kind: corev1.SchemeGroupVersion.WithKind("Secret")},
+	)
+	mgr, err := manager.New(server.Config(), manager.Options{
+		Scheme: newScheme(), Logger: logr.Discard().WithName("quiet"), Metrics: metricsserver.Options{BindAddress: "0"}, Cache: options,
+	})
+	check(err)
+	check(keep.ReleaseAbandoned(mgr, &Site{}, &corev1.Secret{}))
+	ended := make(chan error, 1)
+	go func() { ended <- mgr.Start(t.Context()) }()
+	t.Cleanup(func() { check(<-ended) })
+	return server, mgr
+}
+
+func TestReleaserSharesTheStrippedWatch(t *testing.T) {
+	byName := map[client.Object]cache.ByObject{&corev1.Secret{}: {Field: fields.OneTermEqualSelector("metadata.name", "a")}}
+	for name, c := range map[string]struct {
+		options cache.Options
+		form    string
+	}{
+		"all namespaces": {cache.Options{}, "tracked"},
+		"two namespaces": {cache.Options{DefaultNamespaces: map[string]cache.Config{"default": {}, "other": {}}}, "tracked"},
+		"one name":       {cache.Options{ByObject: byName}, "metadata"},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			server, mgr := startReleaser(t, c.options)
+			secret := &corev1.Secret{ObjectMeta: named("a")}
+			secret.Finalizers = []string{storedName}
+			check(errors.Join(mgr.GetClient().Create(t.Context(), secret), mgr.GetClient().Delete(t.Context(), secret)))
+			time.Sleep(time.Second)
+			var forms []string
+			for _, kind := range mgr.GetCache().(extension.Describer[cache.KindContents]).Contents() {
+				if kind.Form != "tracked" || c.form == "tracked" {
+					forms = append(forms, kind.Form)
+				}
+			}
+			if left := server.Object("secrets", "default", "a"); left != nil || strings.Join(forms, " ") != c.form {
+				t.Errorf("%s: the cache has %q, and the server %v", name, forms, left)
+			}
+		})
+	}
+}
+
 func TestUnusedCopyGoes(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		ctx := t.Context()
-		server := servertest.New(
-			servertest.Resource{Name: "sites", Kind: schema.GroupVersionKind{Group: "example.com", Version: "v1", Kind: "Site"}},
-			servertest.Resource{Name: "secrets", Kind: corev1.SchemeGroupVersion.WithKind("Secret")},
-		)
-		mgr, err := manager.New(server.Config(), manager.Options{
-			Scheme: newScheme(), Logger: logr.Discard().WithName("quiet"), Metrics: metricsserver.Options{BindAddress: "0"},
-		})
-		check(err)
+		server, _ := startReleaser(t, cache.Options{})
 		c, err := client.New(server.Config(), client.Options{Scheme: newScheme()})
 		check(err)
 		site := &Site{ObjectMeta: named("blog")}
 		site.Finalizers = []string{"example.com/dns"}
-		check(errors.Join(keep.ReleaseAbandoned(mgr, &Site{}, &corev1.Secret{}), c.Create(ctx, site)))
+		check(c.Create(ctx, site))
 		for _, namespace := range []string{"default", "copy"} {
 			secret := &corev1.Secret{ObjectMeta: named("a")}
 			secret.Namespace, secret.Finalizers = namespace, []string{storedName}
 			check(errors.Join(c.Create(ctx, secret), c.Delete(ctx, secret)))
 		}
-		ended := make(chan error, 1)
-		go func() { ended <- mgr.Start(ctx) }()
-		t.Cleanup(func() { check(<-ended) })
 		wantLeft := func(wantCopy bool) {
 			t.Helper()
 			time.Sleep(time.Minute)
@@ -66,10 +106,15 @@ func TestUnusedCopyGoes(t *testing.T) {
 				t.Errorf("the used Secret exists: %t, its copy: %t", used, copied)
 			}
 		}
-		wantLeft(true) // the Site does not say yet which one it uses
+		wantLeft(true) // no reconcile has told which one the Site uses
 		_, err = keep.FinalizerUsing(ctx, c, site, "example.com/dns", &corev1.Secret{ObjectMeta: named("a")}, func() error { return nil })
 		check(err)
 		wantLeft(false)
+		version := site.ResourceVersion
+		check(c.Get(ctx, client.ObjectKeyFromObject(site), site))
+		if len(site.Annotations) > 0 || site.ResourceVersion != version {
+			t.Errorf("the Site has become %+v", site)
+		}
 	})
 }
 
@@ -85,30 +130,73 @@ func TestTwoSecretsWithOneFinalizerName(t *testing.T) {
 	}
 }
 
-func TestTwoFinalizers(t *testing.T) {
-	n := newTenant(t)
-	run := func(failure error, names ...string) error {
-		check(n.Get(t.Context(), client.ObjectKeyFromObject(n.site), n.site))
-		_, err := keep.Status(t.Context(), n, n.site, func(ctx context.Context, site *Site) (reconcile.Result, error) {
-			secrets := map[string]*corev1.Secret{"a": {ObjectMeta: named("a")}, "b": {ObjectMeta: named("b")}}
-			for _, name := range names {
-				done, err := keep.FinalizerUsing(ctx, n, site, "example.com/"+name, secrets[name], func() error {
-					n.cleaned = append(n.cleaned, name+":"+string(secrets["a"].Data["token"])+string(secrets["b"].Data["token"]))
-					return map[string]error{"b": failure}[name]
-				})
-				if done {
-					return reconcile.Result{}, err
-				}
-			}
-			return reconcile.Result{}, nil
-		})
+// useTwo is the form of docs/finalizers.md for a clean-up that needs two Secrets.
+func (n *tenant) useTwo(ctx context.Context, failure error) error {
+	login, ca := &corev1.Secret{ObjectMeta: named("a")}, &corev1.Secret{ObjectMeta: named("b")}
+	cleanUp := func() error {
+		n.cleaned = append(n.cleaned, string(login.Data["token"])+string(ca.Data["token"]))
+		return failure
+	}
+	useLogin := func() (bool, error) { return keep.FinalizerUsing(ctx, n, n.site, "example.com/login", login, cleanUp) }
+	_, err := keep.FinalizerUsing(ctx, n, n.site, "example.com/ca", ca, func() error {
+		_, err := useLogin()
+		return err
+	})
+	if err != nil {
 		return err
 	}
-	check(errors.Join(run(nil, "a", "b"), n.Delete(t.Context(), n.site)))
-	wantError(t, run(nil, "a"), "no call for example.com/b")
-	wantError(t, run(errTimeout, "a", "b"), "timeout")
+	done, err := useLogin()
+	if done {
+		return err
+	}
+	n.cleaned = append(n.cleaned, "work")
+	return nil
+}
+
+func (n *tenant) reconcile(ctx context.Context, work func(context.Context) error) error {
+	check(n.Get(ctx, client.ObjectKeyFromObject(n.site), n.site))
+	_, err := keep.Status(ctx, n, n.site, func(ctx context.Context, _ *Site) (reconcile.Result, error) {
+		return reconcile.Result{}, work(ctx)
+	})
+	return err
+}
+
+func TestTwoSecrets(t *testing.T) {
+	n := newTenant(t)
+	run := func(failure error) error {
+		return n.reconcile(t.Context(), func(ctx context.Context) error { return n.useTwo(ctx, failure) })
+	}
+	check(errors.Join(run(nil), n.Delete(t.Context(), n.site)))
+	wantError(t, run(errTimeout), "timeout")
 	n.wantHeld(t, "a", "b")
-	n.cleaned = nil
-	check(run(nil, "a", "b"))
-	n.wantGone(t, "a:ab", "b:ab")
+	check(run(nil))
+	n.wantGone(t, "work", "ab")
+}
+
+func TestEarlyReturnIsExplained(t *testing.T) {
+	n := newTenant(t)
+	work := func(checksEach bool) func(context.Context) error {
+		return func(ctx context.Context) error {
+			for _, name := range []string{"a", "b"} {
+				done, err := keep.Finalizer(ctx, n, n.site, "example.com/"+name, func() error {
+					n.cleaned = append(n.cleaned, name)
+					return nil
+				})
+				if done != (n.site.DeletionTimestamp != nil) {
+					t.Errorf("done is %t for %s", done, name)
+				}
+				if err != nil || (done && checksEach) {
+					return err
+				}
+			}
+			return nil
+		}
+	}
+	check(errors.Join(n.reconcile(t.Context(), work(true)), n.Delete(t.Context(), n.site)))
+	for range 2 {
+		check(n.reconcile(t.Context(), work(true)))
+		wantMessage(t, n.site, "if example.com/b belongs to this reconciler")
+	}
+	check(n.reconcile(t.Context(), work(false)))
+	n.wantGone(t, "a", "b")
 }

@@ -59,14 +59,6 @@ func (n resourceCondition) save(ctx context.Context, c client.Client, to metav1.
 	return err
 }
 
-// setGone notes that the thing is gone on purpose, if there ever was one.
-func (n resourceCondition) setGone() {
-	now := n.get()
-	if now != nil && now.Status != metav1.ConditionFalse {
-		n.set(&metav1.Condition{Status: metav1.ConditionFalse, Reason: "Deleting", LastTransitionTime: metav1.Now()})
-	}
-}
-
 // stall sets the reason of the condition, if that exists.
 func (n resourceCondition) stall(reason string) {
 	now := meta.FindStatusCondition(*n.conditions(), n.name)

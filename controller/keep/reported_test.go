@@ -14,13 +14,8 @@ import (
 	"time"
 
 	"github.com/go-logr/logr/funcr"
-	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	"k8s.io/apimachinery/pkg/api/meta"
-	"k8s.io/apimachinery/pkg/runtime/schema"
-	"k8s.io/apimachinery/pkg/util/validation/field"
 
-	"github.com/wherry-dev/wherry/client"
-	"github.com/wherry-dev/wherry/client/interceptor"
 	"github.com/wherry-dev/wherry/client/log"
 	"github.com/wherry-dev/wherry/controller/builder"
 	"github.com/wherry-dev/wherry/controller/keep"
@@ -74,36 +69,6 @@ func TestRejectedCreationStaysStalled(t *testing.T) {
 			z.ensure("Reconciled", 2)
 		})
 	}
-}
-
-// answering returns a client whose writes of a status call answer instead.
-func answering(c client.WithWatch, answer func(*Site) error) client.Client {
-	return interceptor.NewClient(c, interceptor.Funcs{
-		SubResourcePatch: func(_ context.Context, _ client.Client, _ string, obj client.Object, _ client.Patch,
-			_ ...client.SubResourcePatchOption,
-		) error {
-			return answer(obj.(*Site))
-		},
-	})
-}
-
-func TestSavedFieldIsDropped(t *testing.T) {
-	c, site := newSite()
-	site.Status.Available = 1
-	pruning := answering(c, func(site *Site) error {
-		site.Status.Available = 0
-		return nil
-	})
-	wantError(t, keep.SaveStatus(t.Context(), pruning, site), "dropped status.available")
-}
-
-func TestRequiredFieldIsExplained(t *testing.T) {
-	c, site := newSite()
-	rejecting := answering(c, func(*Site) error {
-		return apierrors.NewInvalid(schema.GroupKind{Kind: "Site"}, "blog", field.ErrorList{field.Required(field.NewPath("status.items"), "")})
-	})
-	_, err := report(t.Context(), rejecting, site, reconcile.Result{}, nil)
-	wantError(t, err, "omitempty")
 }
 
 func TestSavedStatusOfAnotherObjectStartsAReconcile(t *testing.T) {

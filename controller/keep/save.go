@@ -47,6 +47,9 @@ var errNotRead = errors.New("keep.SaveStatus needs an object that was read with 
 
 // droppedField returns the path of a JSON value that sent has and stored lacks, or "". Admission may change values and lists.
 func droppedField(path string, sent, stored any) string {
+	if list, ok := sent.([]any); ok && len(list) == 0 {
+		return "" // protobuf makes it null
+	}
 	if sent != nil && stored == nil {
 		return path
 	}

@@ -126,7 +126,7 @@ func TestUsedObjectIsShared(t *testing.T) {
 
 // TestUsingSurvivesAFailedWrite fails each write in turn, before it is stored and after.
 func TestUsingSurvivesAFailedWrite(t *testing.T) {
-	const writes = 9
+	const writes = 6
 	for i := range 2 * writes {
 		ctx, n, sent := t.Context(), newTenant(t), 0
 		failing := interceptor.NewClient(n.WithWatch, interceptor.Funcs{

@@ -40,15 +40,16 @@ func (e *Error) Error() string {
 }
 
 // DidNothing reports whether the provider has certainly not done what it was asked. After any other error, it may have.
+// A name may be taken because a proxy has repeated the request.
 func DidNothing(err error) bool {
 	e, ok := errors.AsType[*Error](err)
-	return ok && e.Status < http.StatusInternalServerError && e.Status != http.StatusRequestTimeout
+	return ok && e.Status < http.StatusInternalServerError && e.Status != http.StatusRequestTimeout && e.Status != http.StatusConflict
 }
 
-// NeedsPerson reports whether the provider refuses until somebody changes the spec or the token.
+// NeedsPerson reports whether the provider refuses until somebody changes the spec or the token, or frees a name that is taken.
 func NeedsPerson(err error) bool {
 	e, ok := errors.AsType[*Error](err)
-	return ok && slices.Contains([]int{http.StatusBadRequest, http.StatusUnauthorized, http.StatusForbidden}, e.Status)
+	return ok && slices.Contains([]int{http.StatusBadRequest, http.StatusUnauthorized, http.StatusForbidden, http.StatusConflict}, e.Status)
 }
 
 // RetryAfter returns how long the provider wants to be left alone after an error, or 0.

@@ -239,6 +239,29 @@ func TestObjectThatNeverWorkedCanBeDeleted(t *testing.T) {
 	}
 }
 
+func TestNameIsTakenAtTheProvider(t *testing.T) {
+	w := newWorld(t)
+	creations := 0
+	w.answerWith(func(res http.ResponseWriter, req *http.Request) bool {
+		if req.Method != http.MethodPost {
+			return false
+		}
+		creations++
+		http.Error(res, "the name already exists", http.StatusConflict)
+		return true
+	})
+	w.create()
+	w.await("Refused")
+	w.awaitRequests(3)
+	must(t, live.Get(t.Context(), client.ObjectKeyFromObject(w.db), w.db))
+	stalled := meta.FindStatusCondition(w.db.Status.Conditions, "Stalled")
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if stalled == nil || !strings.Contains(stalled.Message, "already exists") || creations != 1 {
+		t.Errorf("after %d creations, the status is %+v", creations, w.db.Status)
+	}
+}
+
 func TestDeletionWaitsForASlowCreation(t *testing.T) {
 	w := newWorld(t)
 	late := make(chan *http.Request, 1)

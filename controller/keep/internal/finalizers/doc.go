@@ -1,6 +1,6 @@
 // SPDX-FileCopyrightText: The Wherry Authors
 // SPDX-License-Identifier: Apache-2.0
 
-// Package finalizers has the annotations that say which finalizers of an object belong together and what they use, and the decisions
-// that follow. It sends no request.
+// Package finalizers decides about the finalizer of an object, and about the one that it puts on an object that it uses. It sends no
+// request.
 package finalizers
