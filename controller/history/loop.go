@@ -71,6 +71,7 @@ type loop struct {
 	kind, object, fields string
 	other                string // the controller that changes the field too, if it is known
 	doubtful             bool   // work with an end looks the same
+	reorders             bool   // most changes of a field are only of its order
 }
 
 func (l *loop) String() string {
@@ -79,6 +80,14 @@ func (l *loop) String() string {
 		other = "controller " + l.other
 	}
 	return strings.NewReplacer("FIELDS", l.fields, "OBJECT", strings.TrimSpace(l.kind+" "+l.object), "OTHER", other).Replace(reasons[l.reason].text)
+}
+
+// remedy says how to end the loop.
+func (l *loop) remedy() string {
+	if l.reorders {
+		return "sort what you build from a Go map: only the order changes"
+	}
+	return reasons[l.reason].remedy
 }
 
 // loop returns the loop that the runs are, or nil.
@@ -150,10 +159,11 @@ func (w *window) echo(fields []field, why reason) (l *loop) {
 		case t.chained < turns || 5*t.chained < w.runs || !t.internal() || (why == ownWrite) != w.often(t.own.changes):
 		case w.often(w.reactions) && (inStatus(f.path) || !w.most(t.own.changes+w.conflicts)): // these can be news that the controller follows
 		case l == nil:
-			l = &loop{reason: why, kind: f.kind, object: f.name, fields: f.path, other: t.by}
+			l = &loop{reason: why, kind: f.kind, object: f.name, fields: f.path, other: t.by, reorders: t.reorders()}
 			l.doubtful = steps && inStatus(f.path) || t.advances() && (steps || !restless || why == ring)
 		case f.target == target{l.kind, l.object} && len(l.fields) < maxPath:
 			l.fields += ", " + f.path
+			l.reorders = l.reorders || t.reorders()
 		}
 	}
 	if l != nil && why == ownWrite && w.most(w.failed) {
@@ -194,6 +204,9 @@ func (w *window) progresses() bool { return w.progress >= 3 }
 // internal reports whether nearly all changes go back to the controller. The first
 // one can be from a run that was not recorded.
 func (t *tally) internal() bool { return t.foreign <= 1+(t.own.changes+t.others.changes)/20 }
+
+// reorders reports whether most changes are only of the order.
+func (t *tally) reorders() bool { return 2*t.reordered > t.own.changes+t.others.changes }
 
 // advances reports whether most changes bring a value that is new.
 func (t *tally) advances() bool { return t.news >= 3 && 2*t.news > t.own.changes+t.others.changes }

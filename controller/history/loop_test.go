@@ -206,7 +206,7 @@ var loops = map[string]struct {
 			})
 		}
 	}},
-	"a map in random order": {[]string{"spec.env of Widget default/web"}, func(w *world) {
+	"a map in random order": {[]string{"spec.env of Widget default/web", "sort what you build from a Go map"}, func(w *world) {
 		env := map[int]map[string]bool{} // a single map has so few orders that the loop would end by chance
 		for i := range 64 {
 			if env[i/8] == nil {

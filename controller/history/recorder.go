@@ -247,7 +247,7 @@ func (r *Recorder[request]) report(o *object, found *loop, perSecond float64) {
 		return
 	}
 	r.logged[kind] = true
-	r.log.Info("An object is reconciled in a loop", "object", o.name, "runsPerSecond", int(perSecond+0.5), "reason", found.String(), "remedy", reasons[found.reason].remedy)
+	r.log.Info("An object is reconciled in a loop", "object", o.name, "runsPerSecond", int(perSecond+0.5), "reason", found.String(), "remedy", found.remedy())
 }
 
 // addRun adds a run, or counts it if the latest one was like it.
@@ -282,7 +282,7 @@ func (r *Recorder[request]) State() debugpage.Controller {
 			shown.RunningSince = o.last
 		}
 		if o.loop != nil && time.Since(o.last) < period {
-			shown.Loop = fmt.Sprintf("%s. Remedy: %s.", o.loop, reasons[o.loop.reason].remedy)
+			shown.Loop = fmt.Sprintf("%s. Remedy: %s.", o.loop, o.loop.remedy())
 		}
 		c.Objects = append(c.Objects, shown)
 	}

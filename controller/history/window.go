@@ -68,6 +68,7 @@ type tally struct {
 	foreign        int // changes of others that no write of the controller has led to
 	chained        int // the remaining ones, in a chain of runs that were not prompted
 	news, timeOnly int // news are values that are new, and not by time or order alone
+	reordered      int // changes of the order alone
 	shared         int // changes to a value that the other side has written too
 	counter        bool
 	by             string // another controller that has changed it
@@ -172,6 +173,7 @@ func (t *tally) add(v value, own bool) {
 	count(&side.repeats, repeat)
 	count(&t.shared, opposite.wrote(v))
 	count(&t.timeOnly, v.timeOnly)
+	count(&t.reordered, v.reordered)
 	count(&t.news, !repeat && !v.timeOnly && !v.reordered)
 	side.sums[side.changes%recent], t.counter = v.sum, v.counter
 	side.changes++
