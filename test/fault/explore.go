@@ -155,9 +155,12 @@ func explore(ctx context.Context, env *envtest.Environment, s Scenario, o option
 	var plans []plan
 	major, minor := plansFor(first, second)
 	r.addHints(unstableCalls(first, second))
-	r.addHints(unusedSkips(s.Skip, slices.Concat(major, minor)))
+	r.addHints(unusedSkips(s.Skip, slices.Concat(major, minor, []plan{orderPlan})))
 	s.Skip = slices.Concat(s.Skip, o.skip)
 	plans, r.skipped = s.choose(major, minor)
+	if len(plans) > 0 && !s.skips(orderPlan) { // no other plan finds what it does, so it is not left to the seed
+		plans = append(plans, orderPlan)
+	}
 	if o.only != "" {
 		p, err := parsePlan(o.only)
 		if err != nil {
@@ -243,6 +246,9 @@ func (x *exploration) try(ctx context.Context, p plan) error {
 	r.plans++
 	for attempt := 1; ; attempt++ {
 		done, err := x.run(ctx, p, time.Duration(attempt)*x.scenario.Settle)
+		if p == orderPlan {
+			err = onlyOrder(err)
+		}
 		wrong, isProblem := errors.AsType[*problem](err)
 		switch {
 		case err != nil && !isProblem && !errors.Is(err, errNotApplicable):

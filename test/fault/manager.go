@@ -130,6 +130,7 @@ type activity struct {
 	failing  string // the error of a reconcile that will be retried
 	panicked string
 	planned  []plannedRun
+	known    []plannedRun // all objects that have been reconciled, as if they were due now
 }
 
 // plannedRun is a reconcile that waits for its time, after an error or a RequeueAfter.
@@ -164,6 +165,7 @@ func (a *activity) add(c debugpage.Controller, changed time.Time) {
 				a.panicked = last.Error
 			}
 		}
+		a.known = append(a.known, plannedRun{c.Name, o.Name, time.Now()})
 		due := nextRun(o, last)
 		if !due.IsZero() {
 			a.planned = append(a.planned, plannedRun{c.Name, o.Name, due})

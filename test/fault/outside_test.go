@@ -233,9 +233,9 @@ func TestCorrectControllerOfDisks(t *testing.T) {
 	for _, f := range r.findings {
 		t.Errorf("blamed without reason: %s", f.describe(t.Name()))
 	}
-	// 3 faults of the lookup, 9 each of the creation and the deletion, 2 absences, and "created again".
+	// 3 faults of the lookup, 9 each of the creation and the deletion, 2 absences, "created again" and "repeated reconciles".
 	const hint = `"created twice" in Skip matches no plan`
-	if r.plans != 24 || len(r.impossible) > 0 || len(r.hints) != 1 || !strings.HasPrefix(r.hints[0], hint) {
+	if r.plans != 25 || len(r.impossible) > 0 || len(r.hints) != 1 || !strings.HasPrefix(r.hints[0], hint) {
 		t.Error(r.summary())
 	}
 }

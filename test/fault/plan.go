@@ -49,9 +49,10 @@ const (
 	createdAgain = "created again:"
 	restarted    = "restart:"
 	stateSkipped = "skipped state:"
+	repeated     = "repeated reconciles:"
 )
 
-var stepFaults = []string{processAway, eventsLate, eventsLost, createdAgain, restarted, stateSkipped}
+var stepFaults = []string{processAway, eventsLate, eventsLost, createdAgain, restarted, stateSkipped, repeated}
 
 // controllers is the place of a fault that is not about one resource.
 const controllers = "controllers"
@@ -193,13 +194,13 @@ func unusedSkips(entries []string, plans []plan) (hints []string) {
 	return hints
 }
 
+// skips reports whether Skip names a plan.
+func (s Scenario) skips(p plan) bool { return slices.ContainsFunc(s.Skip, p.matches) }
+
 // choose applies Skip, Plans and Seed, and counts the plans that Skip leaves out.
 func (s Scenario) choose(major, minor []plan) (plans []plan, skipped int) {
-	skips := func(p plan) bool {
-		return slices.ContainsFunc(s.Skip, func(text string) bool { return p.matches(text) })
-	}
 	for _, all := range [][]plan{major, minor} {
-		kept := slices.DeleteFunc(slices.Clone(all), skips)
+		kept := slices.DeleteFunc(slices.Clone(all), s.skips)
 		skipped += len(all) - len(kept)
 		if s.Plans <= 0 || len(plans) < s.Plans {
 			plans = append(plans, sample(kept, s.Plans-len(plans), s.Seed)...)

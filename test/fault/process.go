@@ -106,7 +106,7 @@ func (r *run) observe(ctx context.Context) (activity, error) {
 		}
 	case <-time.After(minQuiet / 2):
 	}
-	if n, most := r.traffic.writes(); n > r.maxWrites {
+	if n, most := r.traffic.writes(); n > r.writeLimit() {
 		return activity{}, problemf("a write is repeated for ever: %s", most)
 	}
 	p, mgr := r.process, r.process.manager.Load()

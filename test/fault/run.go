@@ -104,6 +104,11 @@ func (r *run) step(ctx context.Context, step int, fault, resource string) (err e
 	switch late := r.traffic.takeLate(); {
 	case late != nil:
 		err = late(ctx)
+	case r.plan == orderPlan:
+		if err := r.checkOrder(ctx, step); err != nil {
+			return err
+		}
+		return r.settle(ctx, m)
 	case fault == restarted:
 		m.from, m.before = step, r.listings[step]
 		err = r.stopProcess()

@@ -43,7 +43,7 @@ type Scenario struct {
 	Settle time.Duration
 
 	// Plans limits the number of runs with a fault. Default: no limit, and with the
-	// flag -short 20.
+	// flag -short 20. The plan "repeated reconciles" is tried in addition.
 	Plans int
 
 	// Seed chooses the plans if they are limited.
