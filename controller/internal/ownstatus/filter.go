@@ -28,6 +28,7 @@ const (
 type Filter struct {
 	predicate.Funcs
 	writes *lru.Cache // by the version that they replace
+	batch  *batch     // set in the result of For
 }
 
 var _ extension.MetadataPredicate = (*Filter)(nil)
@@ -40,6 +41,7 @@ type version struct {
 func versionOf(obj metav1.Object) version { return version{obj.GetUID(), obj.GetResourceVersion()} }
 
 type write struct {
+	batch    *batch
 	answered chan struct{}
 	result   string // the new resourceVersion; set before answered is closed, and empty if there is none
 }
@@ -56,7 +58,7 @@ func (f *Filter) Begin(obj metav1.Object) (end func()) {
 	if f == nil {
 		return func() {}
 	}
-	base, w := versionOf(obj), &write{answered: make(chan struct{})}
+	base, w := versionOf(obj), &write{batch: f.batch, answered: make(chan struct{})}
 	f.writes.Add(base, w)
 	return func() {
 		if versionOf(obj) != base {
@@ -93,15 +95,29 @@ func (f *Filter) Update(e event.UpdateEvent) bool {
 
 type contextKey struct{}
 
-// Wrap returns a reconciler in whose context FromContext finds f.
+// reconciling is the value of contextKey.
+type reconciling struct {
+	filter *Filter
+	batch  *batch
+	key    types.NamespacedName
+}
+
+// Wrap returns a reconciler in whose context For finds f.
 func Wrap[request comparable](f *Filter, r reconcile.TypedReconciler[request]) reconcile.TypedReconciler[request] {
 	return reconcile.TypedFunc[request](func(ctx context.Context, req request) (reconcile.Result, error) {
-		return r.Reconcile(context.WithValue(ctx, contextKey{}, f), req)
+		key, _ := any(req).(reconcile.Request) // For accepts no other type
+		writes := &batch{}
+		defer writes.end()
+		return r.Reconcile(context.WithValue(ctx, contextKey{}, reconciling{filter: f, batch: writes, key: key.NamespacedName}), req)
 	})
 }
 
-// FromContext returns the filter of the controller that a reconcile belongs to, or nil.
-func FromContext(ctx context.Context) *Filter {
-	f, _ := ctx.Value(contextKey{}).(*Filter)
-	return f
+// For returns the filter of a reconcile's controller if obj is the object that is reconciled, and otherwise nil. A write to another
+// object is news to that object.
+func For(ctx context.Context, obj metav1.Object) *Filter {
+	now, _ := ctx.Value(contextKey{}).(reconciling)
+	if now.filter == nil || now.key != (types.NamespacedName{Namespace: obj.GetNamespace(), Name: obj.GetName()}) {
+		return nil
+	}
+	return &Filter{writes: now.filter.writes, batch: now.batch}
 }
