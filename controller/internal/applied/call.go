@@ -50,6 +50,32 @@ type Want struct {
 	HasData  bool // its kind stores data
 	IsUnique bool // it has the rule Once or Initial, so it would not be created again as it was
 	Content  Content
+	Fields   map[string]any // its manifest, or nil
+}
+
+// contradicts reports whether two applies would give one field different values, each time.
+func (w Want) contradicts(other Want) bool {
+	return !w.IsUnique && !other.IsUnique && differ(w.Fields, other.Fields)
+}
+
+// differ leaves out lists, because the server may merge their items.
+func differ(ours, theirs map[string]any) bool {
+	for name, our := range ours {
+		their, found := theirs[name]
+		switch our := our.(type) {
+		case []any:
+		case map[string]any:
+			inner, _ := their.(map[string]any)
+			if differ(our, inner) {
+				return true
+			}
+		default:
+			if found && our != their {
+				return true
+			}
+		}
+	}
+	return false
 }
 
 // Call is a call of Apply.
@@ -66,6 +92,13 @@ var ErrShared = errors.New("the child is also in the set")
 
 // Effects are what a call has done.
 type Effects struct{ Applied, Created, Deleted []Child }
+
+// inAnyGeneration returns a call that stands for c whatever the owner's spec is.
+func (c *Call) inAnyGeneration() *Call {
+	all := *c
+	all.Owner.Generation = -1
+	return &all
+}
 
 // prunedBy returns the children of c that other deletes.
 func (c *Call) prunedBy(other *Call) (pruned []Want) {
@@ -84,7 +117,7 @@ func (c *Call) conflictWith(want Want) error {
 	}
 	for _, other := range c.Wants {
 		switch {
-		case other.Child == want.Child && other.Retained && want.Retained: // both sets write the same labels
+		case other.Child == want.Child && other.Retained && want.Retained && !other.contradicts(want): // the sets write the same labels
 		case other.Child == want.Child:
 			return fmt.Errorf("%w %q: pass it to only one of the sets", ErrShared, c.FieldOwner)
 		case want.Retained && !other.Retained && other.Content.Has(want.Child):

@@ -67,8 +67,10 @@ func (c *Calls) Begin(call *Call) (disputed Child, rejected bool) {
 			losesData := want.IsUnique || (want.HasData && slices.Contains(earlier.Applied, want.Child))
 			// Each call has children of its own, and the second would delete what the first has just created.
 			isNoStage := len(ours) > 0 && slices.Contains(earlier.Created, want.Child)
-			if losesData || isNoStage || c.Loops.has(call, want.Child) {
-				c.Loops.confirm(call, want.Child)
+			if isNoStage {
+				c.Loops.confirm(call.inAnyGeneration(), want.Child)
+			}
+			if losesData || isNoStage || c.Loops.stops(call, want.Child) || c.Loops.stops(call.inAnyGeneration(), want.Child) {
 				return want.Child, true
 			}
 		}

@@ -50,7 +50,14 @@ func (l *Loops) set(call *Call, child Child, count int, ttl time.Duration) {
 	l.counts.Set(loopKey{call.Owner, call.FieldOwner, child}, count, ttl)
 }
 
-func (l *Loops) has(call *Call, child Child) bool { return l.get(call, child) >= loopCount }
+// stops reports whether a child is in a loop, and then remembers that for longer.
+func (l *Loops) stops(call *Call, child Child) bool {
+	loops := l.get(call, child) >= loopCount
+	if loops {
+		l.confirm(call, child)
+	}
+	return loops
+}
 
 func (l *Loops) count(call *Call, child Child) { l.set(call, child, l.get(call, child)+1, loopPause) }
 

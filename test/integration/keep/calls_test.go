@@ -125,3 +125,30 @@ func TestChildInTwoSets(t *testing.T) {
 	}
 	f.wantUnchanged(page)
 }
+
+func TestRetainedChildInTwoSets(t *testing.T) {
+	f := newFixture(t)
+	other := everything
+	other.FieldOwner = "other"
+	errs := f.reconcileTimes(2, func(ctx context.Context, round int) error {
+		err := everything.Apply(ctx, live, f.site, keep.With(f.configMap("page", "x"), keep.Retain))
+		if err != nil {
+			return err
+		}
+		return other.Apply(ctx, live, f.site, keep.With(f.configMap("page", []string{"x", "y"}[round]), keep.Retain))
+	})
+	f.must(errs[0])
+	f.wantStalled(errs[1], "Refused", "pass it to only one")
+	f.equal(f.pages(), "page=x")
+}
+
+func TestSeparateCallsStayRefusedAfterAChangeOfTheSpec(t *testing.T) {
+	f := newFixture(t)
+	for _, err := range f.reconcileTimes(2, func(ctx context.Context, _ int) error {
+		f.site.Generation++
+		return f.applyInTurn(ctx, [][]string{{"first"}, {"second"}})
+	}) {
+		f.wantStalled(err, "Refused", "give each call its own FieldOwner")
+	}
+	f.equal(f.pages(), "first=x")
+}

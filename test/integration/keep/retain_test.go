@@ -145,3 +145,14 @@ func TestRetainRetriesAConflict(t *testing.T) {
 	f.must(everything.Apply(t.Context(), binding, f.site, keep.With(f.object(claimYAML), keep.Retain)))
 	f.wantOutlivesOwner(claimYAML)
 }
+
+func TestHolderOfAWantedChildIsNotPruned(t *testing.T) {
+	f := newFixture(t)
+	set, owner := f.withHolders()
+	namespace, pvc := f.object(namespaceYAML), holders["Namespace"].held
+	f.must(set.Apply(t.Context(), live, owner, namespace, f.object(pvc)))
+	f.must(set.Apply(t.Context(), live, owner, f.object(pvc)))
+	f.wantUnchanged(namespace)
+	f.must(set.Apply(t.Context(), live, owner))
+	f.equal(f.exists(namespace) && namespace.GetDeletionTimestamp() == nil, false)
+}
