@@ -7,6 +7,7 @@ RUN --mount=type=cache,target=/go/pkg/mod --mount=type=cache,target=/root/.cache
     CGO_ENABLED=0 GOARCH=$TARGETARCH go build -trimpath -ldflags=-s -o /manager ./cmd
 
 FROM gcr.io/distroless/static:nonroot
+WORKDIR /
 COPY --from=build /manager /manager
 USER 65532:65532
 ENTRYPOINT ["/manager"]

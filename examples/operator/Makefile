@@ -40,17 +40,18 @@ run: generate ## Run the operator under its role on a small cluster until Ctrl-C
 	@go build -o bin/run github.com/wherry-dev/wherry/test/operatortest/run
 	@exec bin/run --pprof-bind-address=127.0.0.1:0 $(ARGS)
 
-# IMG gets its new content in the last step, so a failure leaves it as it was. With the fixed date, the same program gives the same digest.
+# IMG gets its new content in the last step, so a failure leaves it as it was. With the fixed date and owner, the same binary gives the same digest.
 image: ## Build the image IMG for all PLATFORMS on BASE_IMAGE, and push it. Needs no Docker.
 	@case "$$IMG" in ''|controller:latest|*@*) echo 'Name the image, without a digest, as in: make image IMG=registry.example.com/you/operator:v1' >&2; exit 1;; esac
-	@set -e; parts=; for platform in $$(echo '$(PLATFORMS)' | tr , ' '); do \
+	@set -e; parts=; root='--uid=0 --gid=0'; if tar --version | grep -q GNU; then root='--owner=0 --group=0'; fi; \
+	for platform in $$(echo '$(PLATFORMS)' | tr , ' '); do \
 		echo "Building for $$platform. The first time this takes minutes."; \
 		dir=bin/image/$$platform; \
 		CGO_ENABLED=0 GOOS=linux GOARCH=$$(echo $$platform | cut -d/ -f2) go build -trimpath -ldflags=-s -o $$dir/manager ./cmd; \
 		chmod 755 $$dir/manager; TZ=UTC touch -t 200001010000 $$dir/manager; \
-		COPYFILE_DISABLE=1 tar --no-xattrs --numeric-owner -C $$dir -cf $$dir/layer.tar manager; \
+		COPYFILE_DISABLE=1 tar --no-xattrs --numeric-owner $$root -C $$dir -cf $$dir/layer.tar manager; \
 		part=$$($(CRANE) mutate --platform=$$platform --set-platform=$$platform --append=$$dir/layer.tar \
-			--entrypoint=/manager --user=65532:65532 --repo="$$IMG" -- "$$BASE_IMAGE"); \
+			--entrypoint=/manager --workdir=/ --user=65532:65532 --repo="$$IMG" -- "$$BASE_IMAGE"); \
 		parts="$$parts --manifest=$$part"; \
 	done; \
 	$(CRANE) index append $${parts:?PLATFORMS is empty} --tag="$$IMG"
@@ -78,15 +79,18 @@ chart: build-installer ## Replace dist/chart with a Helm chart of the installer,
 install: generate ## Install the CRDs, without conversion webhooks, into the cluster of your kubeconfig.
 	test ! -d config/crd/bases || kubectl apply --server-side --force-conflicts --field-manager=make-install -f config/crd/bases
 
-# kubectl goes on after a refused CRD, such as one that lacks a stored version. The dry run keeps the old operator in place then.
+# kubectl goes on after a rejected object, such as a CRD that lacks a stored version, so a dry run comes first.
+# The dry run creates no namespace or CRD, so it cannot judge the objects that need a new one.
 deploy: build-installer ## Deploy the image IMG to the cluster of your kubeconfig.
 	@! grep -q '^apiVersion: cert-manager.io/' dist/install.yaml || kubectl get crd certificates.cert-manager.io >/dev/null || \
 		{ echo 'Nothing was changed. $(CONFIG) needs cert-manager in the cluster.' >&2; exit 1; }
-	@mkdir -p bin && awk '/^apiVersion: apiextensions/ { crd = 1 } crd; /^---/ { crd = 0 }' dist/install.yaml >bin/crds.yaml
-	@test ! -s bin/crds.yaml || kubectl apply --server-side --force-conflicts --dry-run=server -f bin/crds.yaml >/dev/null || { printf '%s\n' >&2 \
+	@errors=$$(kubectl apply --server-side --force-conflicts --dry-run=server -f dist/install.yaml 2>&1 >/dev/null) || \
+		! printf '%s\n' "$$errors" | grep -v -e '^Warning:' -e '(NotFound)' -e 'no matches for kind' -e '^ensure CRDs' >&2 || { printf '%s\n' >&2 \
 		'Nothing was changed. If the error above names' \
 		'  status.storedVersions: this release lacks an API version that objects may be stored in.' \
 		'    First deploy a release that has this version but stores another, and run wherry migrate-storage there.' \
+		'  webhooks[N].sideEffects: a webhook was renamed or removed, and cert-manager still owns a part of it.' \
+		'    Restore its name. Or delete that configuration and deploy again; its webhooks are not called in between.' \
 		'  spec.conversion: run kubectl replace -f config/crd/bases/FILE for that CRD, and deploy again.'; exit 1; }
 	kubectl apply --server-side --force-conflicts -f dist/install.yaml
 

@@ -72,8 +72,8 @@ var certificate = certs.Options{
 // +kubebuilder:webhookconfiguration:mutating=false,name=validation
 // +kubebuilder:rbac:groups="",resources=secrets,namespace=system,verbs=create
 // +kubebuilder:rbac:groups="",resources=secrets,namespace=system,resourceNames=operator-webhook-cert,verbs=get;update
-// +kubebuilder:rbac:groups=admissionregistration.k8s.io,resources=mutatingwebhookconfigurations,resourceNames=operator-defaulting,verbs=get;patch;watch
-// +kubebuilder:rbac:groups=admissionregistration.k8s.io,resources=validatingwebhookconfigurations,resourceNames=operator-validation,verbs=get;patch;watch
+// +kubebuilder:rbac:groups=admissionregistration.k8s.io,resources=mutatingwebhookconfigurations,resourceNames=operator-defaulting,verbs=get;patch;watch,roleName=webhook-ca-editor-role
+// +kubebuilder:rbac:groups=admissionregistration.k8s.io,resources=validatingwebhookconfigurations,resourceNames=operator-validation,verbs=get;patch;watch,roleName=webhook-ca-editor-role
 // +kubebuilder:scaffold:certificate
 
 func main() {

@@ -54,6 +54,9 @@ type Values struct {
 	Prefix       string // backup-, which config/default puts before names
 	WebhookPatch string // manager_webhook_patch.yaml
 
+	// HasCARole is set if the permissions to write the webhooks' CA have a ClusterRole of their own. Older projects lack its binding.
+	HasCARole bool
+
 	// For an install for some namespaces.
 	Namespaces   []string
 	OwnNamespace string // of the operator

@@ -22,8 +22,11 @@ func calls(marker gosource.Marker, v project.Values) bool {
 	return forKind && slices.Contains(marker.Values("groups"), v.Group) && slices.Contains(marker.Values("versions"), v.Version)
 }
 
-// switchWebhookMarkers changes the version of the kind's admission webhooks, and the paths and names that are made from it. A name stays
-// if a manifest has it, because a patch finds its webhook by that. The advice lists the manifests that have a former path.
+// switchWebhookMarkers changes the version of the kind's admission webhooks, and the paths that are made from it. The advice lists the
+// manifests that have a former path.
+//
+// The names stay. cert-manager's injector co-owns each webhook by its name, so a server-side apply would leave an invalid stub
+// under the old one.
 func (m promotion) switchWebhookMarkers() (advice string, err error) {
 	manifests, err := readManifests(m.p)
 	if err != nil {
@@ -37,11 +40,7 @@ func (m promotion) switchWebhookMarkers() (advice string, err error) {
 	switchValue := func(marker gosource.Marker, key, value string) string {
 		switched := m.switchedValue(marker, key, value)
 		for name, text := range manifests {
-			switch {
-			case switched == value || !hasWord(string(text), strings.TrimPrefix(value, "/")):
-			case key == "name":
-				return value
-			case key == "path":
+			if key == "path" && switched != value && hasWord(string(text), strings.TrimPrefix(value, "/")) {
 				outdated = append(outdated, name+": "+value+" is now "+switched)
 			}
 		}
@@ -69,8 +68,6 @@ func (m promotion) switchedValue(marker gosource.Marker, key, value string) stri
 		return m.to.Version
 	case key == "path" && usualPath:
 		return prefix + "-" + m.to.Version + "-" + m.to.Lower
-	case key == "name":
-		return strings.Replace(value, "-"+m.from.Version+".", "-"+m.to.Version+".", 1)
 	}
 	return value
 }

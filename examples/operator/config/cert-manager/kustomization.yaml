@@ -3,6 +3,9 @@ resources:
 - ../default
 - certificate.yaml
 patches:
+# cert-manager writes the CA. The role stays without rules, because make deploy would not delete it from a cluster.
+- target: {kind: ClusterRole, name: .*webhook-ca-editor-role}
+  patch: '[{"op": "replace", "path": "/rules", "value": []}]'
 - target: {kind: (Mutating|Validating)WebhookConfiguration|CustomResourceDefinition}
   patch: |-
     kind: any

@@ -6,3 +6,4 @@ resources:
 - role.yaml
 - metrics_reader_role.yaml
 - website_roles.yaml
+- webhook_ca_binding.yaml

@@ -24,26 +24,6 @@ rules:
   - patch
   - watch
 - apiGroups:
-  - admissionregistration.k8s.io
-  resourceNames:
-  - operator-defaulting
-  resources:
-  - mutatingwebhookconfigurations
-  verbs:
-  - get
-  - patch
-  - watch
-- apiGroups:
-  - admissionregistration.k8s.io
-  resourceNames:
-  - operator-validation
-  resources:
-  - validatingwebhookconfigurations
-  verbs:
-  - get
-  - patch
-  - watch
-- apiGroups:
   - apps
   resources:
   - deployments
@@ -86,6 +66,32 @@ rules:
   - websites/status
   verbs:
   - patch
+---
+apiVersion: rbac.authorization.k8s.io/v1
+kind: ClusterRole
+metadata:
+  name: webhook-ca-editor-role
+rules:
+- apiGroups:
+  - admissionregistration.k8s.io
+  resourceNames:
+  - operator-defaulting
+  resources:
+  - mutatingwebhookconfigurations
+  verbs:
+  - get
+  - patch
+  - watch
+- apiGroups:
+  - admissionregistration.k8s.io
+  resourceNames:
+  - operator-validation
+  resources:
+  - validatingwebhookconfigurations
+  verbs:
+  - get
+  - patch
+  - watch
 ---
 apiVersion: rbac.authorization.k8s.io/v1
 kind: Role
