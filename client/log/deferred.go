@@ -6,8 +6,9 @@ package log
 import (
 	"fmt"
 	"os"
-	"runtime/debug"
+	"runtime"
 	"slices"
+	"strings"
 	"sync/atomic"
 	"time"
 
@@ -52,8 +53,20 @@ func (r *root) get() logr.LogSink {
 // warnUnset writes to standard error, because there is no logger yet.
 func warnUnset() {
 	fmt.Fprintf(os.Stderr, "log: SetLogger was not called within %s after the program started, so log lines are dropped. "+
-		"Call it early in main, for example log.SetLogger(zap.New()). The first dropped line was logged here:\n%s",
-		unsetAfter, debug.Stack())
+		"Call it early in main, for example log.SetLogger(zap.New()). The first dropped line was logged at %s.\n",
+		unsetAfter, firstCaller())
+}
+
+// firstCaller returns the place that has called the logger. A whole stack trace would look like a panic.
+func firstCaller() string {
+	var stack [16]uintptr
+	for frames := runtime.CallersFrames(stack[:runtime.Callers(1, stack[:])]); ; {
+		frame, more := frames.Next()
+		inLogger := strings.Contains(frame.Function, "wherry/client/log.") || strings.Contains(frame.Function, "go-logr/logr.")
+		if !inLogger || !more {
+			return fmt.Sprintf("%s:%d", frame.File, frame.Line)
+		}
+	}
 }
 
 // A step derives a sink by a name, values or a call depth.
