@@ -16,6 +16,7 @@ import (
 	"github.com/wherry-dev/wherry/client/log"
 	"github.com/wherry-dev/wherry/controller/history"
 	"github.com/wherry-dev/wherry/controller/internal/applied"
+	"github.com/wherry-dev/wherry/controller/internal/unfinished"
 	"github.com/wherry-dev/wherry/controller/priorityqueue"
 )
 
@@ -29,6 +30,7 @@ type reconcileContext[request comparable] struct {
 	run        *history.Run // nil if it is not recorded
 	start      time.Time
 	applies    applied.Calls
+	note       unfinished.Note
 
 	once   sync.Once
 	logger any // a logr.Logger, converted to an interface once
@@ -66,6 +68,8 @@ func (a *reconcileContext[request]) Value(key any) any {
 		}
 	case applied.Key{}:
 		return &a.applies
+	case unfinished.Key{}:
+		return &a.note
 	case reconcileContextKey{}:
 		return reconcileInfo(a)
 	}

@@ -18,6 +18,7 @@ import (
 	"github.com/wherry-dev/wherry/controller/history"
 	"github.com/wherry-dev/wherry/controller/internal/applied"
 	"github.com/wherry-dev/wherry/controller/internal/sources"
+	"github.com/wherry-dev/wherry/controller/internal/unfinished"
 	"github.com/wherry-dev/wherry/controller/reconcile"
 	"github.com/wherry-dev/wherry/controller/recovery"
 	"github.com/wherry-dev/wherry/controller/source"
@@ -60,6 +61,7 @@ type run[request comparable] struct {
 	keys           keyQueue[request]
 	queue          workqueue.TypedRateLimitingInterface[request]
 	sourceQueue    workqueue.TypedRateLimitingInterface[request] // queue, as sources get it
+	unfinished     *unfinished.Set[request]
 	faults         *recovery.Recorder
 	startSources   func() error // starts the sources and waits until they have synced; only the first call does
 	sourcesStarted bool         // startSources has read the list of sources; guarded by controller.mu
@@ -209,6 +211,7 @@ func (c *controller[request]) beginRun(ctx context.Context) *run[request] {
 		c.history = history.New[request](c.name, c.log(), c.metrics.loops)
 	}
 	r := &run[request]{faults: recovery.NewRecorder(c.name, c.log())}
+	r.unfinished = unfinished.NewSet[request](allMetrics().unfinished, c.name)
 	r.queue = c.options.NewQueue(c.name, c.options.RateLimiter)
 	r.keys, r.sourceQueue = newKeyQueue(r.queue), forSources(r.queue)
 	c.history.SetQueue(r.queue, c.options.MaxConcurrentReconciles)
@@ -263,10 +266,11 @@ func (c *controller[request]) runWorkers(ctx context.Context, r *run[request]) {
 	for range c.options.MaxConcurrentReconciles {
 		r.workers.Go(func() { c.worker(ctx, r) })
 	}
-	<-r.ctx.Done()
+	c.sweepUnfinished(r) // until the run ends
 	c.log().Info("Shutdown signal received, waiting for all workers to finish")
 	r.queue.ShutDown()
 	r.workers.Wait()
+	r.unfinished.Forget(func(request, unfinished.State) bool { return true }) // the next leader counts them
 	c.log().Info("All workers finished")
 }
 

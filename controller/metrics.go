@@ -26,6 +26,7 @@ type metricVectors struct {
 	errors, terminal, panics, timeouts, loops  *prometheus.CounterVec
 	duration                                   *prometheus.HistogramVec
 	maxConcurrentReconciles, activeReconcilers *prometheus.GaugeVec
+	unfinished                                 *prometheus.GaugeVec
 }
 
 // allMetrics registers the metrics when the first controller is created, so
@@ -57,9 +58,12 @@ var allMetrics = sync.OnceValue(func() *metricVectors {
 		}, byController),
 		maxConcurrentReconciles: gauge("max_concurrent_reconciles", "Number of workers, by controller."),
 		activeReconcilers:       gauge("active_workers", "Number of workers that are reconciling, by controller."),
+		unfinished: prometheus.NewGaugeVec(prometheus.GaugeOpts{
+			Name: "wherry_unfinished_objects", Help: "Objects whose last reconcile ended waiting, stalled or failing, by controller and state.",
+		}, []string{"controller", "state"}),
 	}
 	metrics.Registry.MustRegister(v.results, v.errors, v.terminal, v.panics, v.timeouts, v.loops, v.duration,
-		v.maxConcurrentReconciles, v.activeReconcilers)
+		v.maxConcurrentReconciles, v.activeReconcilers, v.unfinished)
 	return v
 })
 
@@ -140,7 +144,7 @@ func (c *controller[request]) releaseMetrics(faults *recovery.Recorder) {
 	delete(metricUsers.byName, c.name)
 	v := allMetrics()
 	for _, vec := range []interface{ DeletePartialMatch(prometheus.Labels) int }{
-		v.results, v.errors, v.terminal, v.panics, v.timeouts, v.loops, v.duration, v.maxConcurrentReconciles, v.activeReconcilers,
+		v.results, v.errors, v.terminal, v.panics, v.timeouts, v.loops, v.duration, v.maxConcurrentReconciles, v.activeReconcilers, v.unfinished,
 	} {
 		vec.DeletePartialMatch(prometheus.Labels{"controller": c.name})
 	}

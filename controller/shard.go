@@ -6,6 +6,7 @@ package controller
 import (
 	"context"
 
+	"github.com/wherry-dev/wherry/controller/internal/unfinished"
 	"github.com/wherry-dev/wherry/controller/priorityqueue"
 	"github.com/wherry-dev/wherry/controller/reconcile"
 )
@@ -33,6 +34,7 @@ func (c *controller[request]) owns(ctx context.Context, r *run[request], taken p
 		r.queue.AddRateLimited(taken.Key)
 	} else if !owned {
 		r.queue.Forget(taken.Key)
+		r.unfinished.Put(taken.Key, unfinished.Finished)
 		c.history.Forget(taken.Key)
 	}
 	return owned && err == nil

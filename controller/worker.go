@@ -126,6 +126,9 @@ func (c *controller[request]) finish(r *run[request], rc *reconcileContext[reque
 	if rc.run != nil {
 		c.history.End(rc.run, o.name, a.result.RequeueAfter, a.err)
 	}
+	if state, known := stateAfter(o, a); known {
+		r.unfinished.Put(key, rc.note.Refine(state))
+	}
 	if a.left {
 		c.history.Forget(key)
 	}

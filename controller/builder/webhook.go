@@ -191,6 +191,9 @@ func (blder *WebhookBuilder[T]) complete() error {
 	if hook := blder.validatingWebhook(); hook != nil {
 		blder.serve(webhookPath("validate", kind, blder.validatorPath), blder.configure(hook, kind))
 	}
+	if !converts && blder.mutatingWebhook() == nil && blder.validatingWebhook() == nil {
+		blder.mgr.GetLogger().Info("No webhook is served for a kind: it has no defaulter, validator or conversion", "kind", kind.String())
+	}
 	if converts {
 		blder.serve(convertPath, conversion.NewWebhookHandler(blder.mgr.GetScheme(), blder.mgr.GetConverterRegistry()))
 	}

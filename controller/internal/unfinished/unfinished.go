@@ -1,0 +1,92 @@
+// SPDX-FileCopyrightText: The Wherry Authors
+// SPDX-License-Identifier: Apache-2.0
+
+package unfinished
+
+import (
+	"context"
+	"maps"
+	"sync"
+	"sync/atomic"
+
+	"github.com/prometheus/client_golang/prometheus"
+)
+
+// State is how the last reconcile of an object ended. It is the value of a metric's label.
+type State string
+
+// The states. Finished objects are not counted.
+const (
+	Finished State = ""
+	Waiting  State = "waiting"
+	Stalled  State = "stalled"
+	Failing  State = "failing"
+)
+
+// Key is the context key of a reconcile's *Note.
+type Key struct{}
+
+// Note is what a reconcile has said of its object, beyond its result.
+type Note struct{ condition atomic.Pointer[string] }
+
+// NoteCondition tells the controller which condition of kstatus is true. It does nothing outside of a reconcile.
+func NoteCondition(ctx context.Context, condition string) {
+	if n, ok := ctx.Value(Key{}).(*Note); ok {
+		n.condition.Store(&condition)
+	}
+}
+
+// Refine returns the state of an object, given the one that follows from the result of its reconcile.
+func (n *Note) Refine(s State) State {
+	switch condition := n.condition.Load(); {
+	case condition != nil && *condition == "Stalled":
+		return Stalled
+	case condition != nil && *condition == "Reconciling" && s == Finished:
+		return Waiting
+	}
+	return s
+}
+
+// Set has the unfinished objects of one run of a controller. It only adds to the gauges and subtracts from them, because the
+// controllers of several shards share them.
+type Set[K comparable] struct {
+	gauges map[State]prometheus.Gauge
+	mu     sync.Mutex
+	states map[K]State
+}
+
+// NewSet returns an empty set. gauges has the labels controller and state.
+func NewSet[K comparable](gauges *prometheus.GaugeVec, controller string) *Set[K] {
+	s := &Set[K]{gauges: map[State]prometheus.Gauge{}, states: map[K]State{}}
+	for _, state := range []State{Waiting, Stalled, Failing} {
+		s.gauges[state] = gauges.WithLabelValues(controller, string(state))
+	}
+	return s
+}
+
+// Put records the state of an object.
+func (s *Set[K]) Put(key K, state State) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if old, had := s.states[key]; had {
+		s.gauges[old].Dec()
+		delete(s.states, key)
+	}
+	if state != Finished {
+		s.gauges[state].Inc()
+		s.states[key] = state
+	}
+}
+
+// Forget removes the objects for which gone is true.
+func (s *Set[K]) Forget(gone func(K, State) bool) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	maps.DeleteFunc(s.states, func(key K, state State) bool {
+		if !gone(key, state) {
+			return false
+		}
+		s.gauges[state].Dec()
+		return true
+	})
+}

@@ -1,0 +1,74 @@
+// SPDX-FileCopyrightText: The Wherry Authors
+// SPDX-License-Identifier: Apache-2.0
+
+package controller
+
+import (
+	"time"
+
+	"k8s.io/apimachinery/pkg/types"
+
+	"github.com/wherry-dev/wherry/controller/internal/unfinished"
+	"github.com/wherry-dev/wherry/internal/embedded"
+	"github.com/wherry-dev/wherry/internal/extension"
+	"github.com/wherry-dev/wherry/internal/routing"
+)
+
+// stateAfter returns the state of an object after an outcome. known is false if the outcome says nothing, as a conflict does.
+func stateAfter(o *outcome, a attempt) (state unfinished.State, known bool) {
+	switch {
+	case a.left:
+		return unfinished.Finished, true
+	case o.resultLabel == resultConflict || o.resultLabel == resultStopped:
+		return unfinished.Finished, false
+	case a.err != nil && o.requeue == noRequeue:
+		return unfinished.Stalled, true
+	case o.isError:
+		return unfinished.Failing, true
+	case a.err != nil || o.requeue == requeueRateLimited:
+		return unfinished.Waiting, true
+	}
+	return unfinished.Finished, true // also with RequeueAfter, which healthy objects use for a periodic check
+}
+
+// sweepUnfinished forgets objects that went without a reconcile, until the run ends: a predicate has dropped the deletion, or the
+// namespace has left the cache.
+func (c *controller[request]) sweepUnfinished(r *run[request]) {
+	for {
+		select {
+		case <-r.ctx.Done():
+			return
+		case <-time.After(time.Minute):
+		}
+		feeds := c.reconciledFeeds()
+		r.unfinished.Forget(func(key request, state unfinished.State) bool {
+			name, named := embedded.Find[types.NamespacedName](key)
+			gone := named && len(feeds) > 0 && state != unfinished.Failing // a failing key is retried, even without an object
+			for _, feed := range feeds {
+				version, known := feed.Version(name)
+				gone = gone && known && version == ""
+			}
+			return gone
+		})
+	}
+}
+
+// reconciledFeeds returns the cached kinds whose objects the requests name, or nil if one of them is out of reach.
+func (c *controller[request]) reconciledFeeds() (feeds []extension.Feed) {
+	for _, src := range c.currentSources() {
+		w := routing.WatchOf(*src)
+		if w == nil || !w.Reconciled || w.Object == nil {
+			continue
+		}
+		cache, ok := embedded.Find[extension.Cache](w.Cache)
+		if !ok {
+			return nil
+		}
+		feed, err := cache.FeedOf(extension.Read{Into: w.Object})
+		if err != nil {
+			return nil
+		}
+		feeds = append(feeds, feed)
+	}
+	return feeds
+}
