@@ -31,8 +31,6 @@ func (s *Source) listAll(ctx context.Context, opts metav1.ListOptions) (runtime.
 	if opts.ResourceVersion != "" {
 		// After a first list with pages, the reflector adds a limit to its last version. That asks for exactly the old state.
 		opts.Limit = 0
-	} else if opts.Limit > 0 && s.config.NewInformer == nil {
-		opts.Limit = listPageSize
 	}
 	if _, err := s.restore.admit(opts.ResourceVersion == "" && opts.Continue == ""); err != nil {
 		return nil, err

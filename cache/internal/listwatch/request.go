@@ -53,10 +53,6 @@ type requester struct {
 }
 
 const (
-	// listPageSize is the number of objects in a page of the reflector's lists. A whole page is in memory before the
-	// cache shrinks its objects, so it decides the peak.
-	listPageSize = 500
-
 	// metadataItems and metadataList are Accept headers for metadata: in protobuf or else in JSON.
 	metadataItems = "application/vnd.kubernetes.protobuf;as=PartialObjectMetadata;g=meta.k8s.io;v=v1," +
 		"application/json;as=PartialObjectMetadata;g=meta.k8s.io;v=v1,application/json"
