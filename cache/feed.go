@@ -7,6 +7,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/fields"
@@ -40,7 +41,13 @@ type feed struct {
 func (f feed) Namespaced() bool { return f.kind.namespaced }
 func (f feed) IsStopped() bool  { return f.kind.isStopped() }
 
+// IsRemoved reports whether the kind was removed from the server, and is not watched again yet.
+func (f feed) IsRemoved() bool {
+	return slices.ContainsFunc(f.kind.informers(), func(i *informer) bool { return i.source.IsRemoved() })
+}
+
 func (f feed) Subscribe(h toolscache.ResourceEventHandler) (extension.Subscription, error) {
+	f.cache.optional.track(f.kind.gvk)
 	r, err := kindInformer{f.kind}.AddEventHandler(h)
 	if err != nil {
 		return nil, err
