@@ -256,3 +256,23 @@ func TestClusterScopedKey(t *testing.T) {
 		w.want("an object without a namespace", "n")
 	})
 }
+
+// The kind has no objects, so no event tells that it went or is back.
+func TestKindIsRemovedAndInstalledAgain(t *testing.T) {
+	cachedAndLive(t, func(w *world) {
+		w.track(w.getSecret)
+		w.want("at the start", "a")
+		for range 2 {
+			w.server.Uninstall("secrets")
+			time.Sleep(5 * time.Minute)
+			if w.want("removed", "a"); !meta.IsNoMatchError(w.err) {
+				w.Fatalf("got %v, want a NoMatch error", w.err)
+			}
+			w.server.Install(secrets)
+			time.Sleep(2 * time.Minute)
+			w.want("installed", "a")
+		}
+		w.server.Put(secret("s", "1"))
+		w.want("created", "a")
+	})
+}

@@ -9,6 +9,7 @@ import (
 	"slices"
 	"time"
 
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	"k8s.io/apimachinery/pkg/api/meta"
 	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/apimachinery/pkg/runtime/schema"
@@ -71,8 +72,15 @@ func (r *reader[request]) ObserveRead(ctx context.Context, read extension.Read, 
 	case err != nil:
 		return err // the cache would have given the same reason
 	}
-	if err = do(); err == nil && read.Live {
+	err = do()
+	if read.Live && apierrors.IsNotFound(err) && !meta.IsNoMatchError(err) && isRemoved(w.feed) {
+		err = do() // the client learns of the removal from the first answer
+	}
+	switch {
+	case err == nil && read.Live:
 		r.recheckIfAhead(w, read.Into)
+	case meta.IsNoMatchError(err): // the kind was removed, and may come back without an object
+		r.noteMissing(read)
 	}
 	return err
 }

@@ -70,6 +70,7 @@ func (r *run[request]) maintain() {
 		select {
 		case <-retry.C:
 			r.endWatches(extension.Feed.IsStopped)
+			r.noticeRemovals()
 			r.retryMissing()
 		case <-sweep.C:
 			r.dropGone()
@@ -105,10 +106,30 @@ func (r *run[request]) retryMissing() {
 	waiting := maps.Clone(r.missing)
 	r.mu.Unlock()
 	for key, m := range waiting {
-		if _, err := r.cache.FeedOf(m.read); err == nil {
+		if feed, err := r.cache.FeedOf(m.read); err == nil && !isRemoved(feed) {
 			r.wake(&m.notes, func() { delete(r.missing, key) })
 		}
 	}
+}
+
+// noticeRemovals queues the readers of each kind that the server has just lost. Their reads fail now, and so they wait for it.
+func (r *run[request]) noticeRemovals() {
+	r.mu.Lock()
+	all := slices.Collect(maps.Values(r.watches))
+	r.mu.Unlock()
+	for _, w := range all {
+		removed := isRemoved(w.feed)
+		if removed && !w.wasRemoved {
+			r.wake(&w.notes, func() {})
+		}
+		w.wasRemoved = removed
+	}
+}
+
+// isRemoved reports whether the server has lost a kind that the cache still has.
+func isRemoved(feed extension.Feed) bool {
+	removable, ok := feed.(interface{ IsRemoved() bool })
+	return ok && removable.IsRemoved()
 }
 
 // wake queues all readers in an index. It calls forget under the same lock as it collects them, so that no note comes between.
