@@ -60,10 +60,14 @@ func warnUnset() {
 // firstCaller returns the place that has called the logger. A whole stack trace would look like a panic.
 func firstCaller() string {
 	var stack [16]uintptr
-	for frames := runtime.CallersFrames(stack[:runtime.Callers(1, stack[:])]); ; {
+	depth := runtime.Callers(1, stack[:])
+	frames := runtime.CallersFrames(stack[:depth])
+	inLogr := false // the stack has our sink, then logr, and then the caller
+	for {
 		frame, more := frames.Next()
-		inLogger := strings.Contains(frame.Function, "wherry/client/log.") || strings.Contains(frame.Function, "go-logr/logr.")
-		if !inLogger || !more {
+		wasInLogr := inLogr
+		inLogr = strings.HasPrefix(frame.Function, "github.com/go-logr/logr.")
+		if wasInLogr && !inLogr || !more {
 			return fmt.Sprintf("%s:%d", frame.File, frame.Line)
 		}
 	}

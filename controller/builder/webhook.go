@@ -185,13 +185,14 @@ func (blder *WebhookBuilder[T]) complete() error {
 	if err != nil {
 		return err
 	}
-	if hook := blder.mutatingWebhook(); hook != nil {
-		blder.serve(webhookPath("mutate", kind, blder.defaulterPath), blder.configure(hook, kind))
+	mutating, validating := blder.mutatingWebhook(), blder.validatingWebhook()
+	if mutating != nil {
+		blder.serve(webhookPath("mutate", kind, blder.defaulterPath), blder.configure(mutating, kind))
 	}
-	if hook := blder.validatingWebhook(); hook != nil {
-		blder.serve(webhookPath("validate", kind, blder.validatorPath), blder.configure(hook, kind))
+	if validating != nil {
+		blder.serve(webhookPath("validate", kind, blder.validatorPath), blder.configure(validating, kind))
 	}
-	if !converts && blder.mutatingWebhook() == nil && blder.validatingWebhook() == nil {
+	if mutating == nil && validating == nil && !converts {
 		blder.mgr.GetLogger().Info("No webhook is served for a kind: it has no defaulter, validator or conversion", "kind", kind.String())
 	}
 	if converts {

@@ -200,6 +200,24 @@ func TestNoServerWithoutWebhooks(t *testing.T) {
 	}
 }
 
+func TestBuilderWithNothingToServeSaysSo(t *testing.T) {
+	w := newFakeWebhookManager(t)
+	var lines []string
+	w.log = funcr.New(func(_, line string) {
+		if strings.Contains(line, "No webhook is served") {
+			lines = append(lines, line)
+		}
+	}, funcr.Options{})
+	err := errors.Join(
+		WebhookManagedBy(w, &corev1.Pod{}).WithDefaulter(hooks[*corev1.Pod]{}).Complete(),
+		WebhookManagedBy(w, &corev1.Secret{}).WithValidator(hooks[*corev1.Secret]{}).Complete(),
+		WebhookManagedBy(w, &corev1.ConfigMap{}).Complete(),
+	)
+	if err != nil || len(lines) != 1 || !strings.Contains(lines[0], "Kind=ConfigMap") {
+		t.Errorf("got %v and %q, want one line about ConfigMap", err, lines)
+	}
+}
+
 func TestInvalidWebhookBuilder(t *testing.T) {
 	tests := map[string]struct {
 		complete func(*fakeWebhookManager) error
