@@ -34,23 +34,34 @@ func stateAfter(o *outcome, a attempt) (state unfinished.State, known bool) {
 // sweepUnfinished forgets objects that went without a reconcile, until the run ends: a predicate has dropped the deletion, or the
 // namespace has left the cache.
 func (c *controller[request]) sweepUnfinished(r *run[request]) {
+	sweep := time.NewTicker(time.Minute)
+	defer sweep.Stop()
 	for {
 		select {
 		case <-r.ctx.Done():
 			return
-		case <-time.After(time.Minute):
+		case <-sweep.C:
+		}
+		if r.unfinished.IsEmpty() {
+			continue
 		}
 		feeds := c.reconciledFeeds()
 		r.unfinished.Forget(func(key request, state unfinished.State) bool {
 			name, named := embedded.Find[types.NamespacedName](key)
-			gone := named && len(feeds) > 0 && state != unfinished.Failing // a failing key is retried, even without an object
-			for _, feed := range feeds {
-				version, known := feed.Version(name)
-				gone = gone && known && version == ""
-			}
-			return gone
+			return named && state != unfinished.Failing && isGone(name, feeds) // a failing key is retried, even without an object
 		})
 	}
+}
+
+// isGone reports whether it is certain that none of the kinds has an object of that name.
+func isGone(name types.NamespacedName, feeds []extension.Feed) bool {
+	for _, feed := range feeds {
+		version, known := feed.Version(name)
+		if !known || version != "" {
+			return false
+		}
+	}
+	return len(feeds) > 0
 }
 
 // reconciledFeeds returns the cached kinds whose objects the requests name, or nil if one of them is out of reach.

@@ -29,7 +29,6 @@ func TestUnfinishedObjects(t *testing.T) {
 			unfinished.NoteCondition(ctx, now.condition)
 			return reconcile.Result{}, now.err
 		}))
-		other := newControllerMetrics(c.name) // as of another shard
 		err := c.Watch(source.Func(func(_ context.Context, given queue) error { q = given; return nil }))
 		if err != nil {
 			t.Fatal(err)
@@ -45,17 +44,19 @@ func TestUnfinishedObjects(t *testing.T) {
 		} {
 			q.Add(request("a"))
 			synctest.Wait()
-			if got := unfinishedOf(t, other.name); got != now.want {
+			if got := UnfinishedOf(t, c.name); got != now.want {
 				t.Errorf("after %+v: got %q", now, got)
 			}
 		}
-		if err := end(); err != nil || unfinishedOf(t, other.name) != "" {
-			t.Errorf("after the stop: %v, %q", err, unfinishedOf(t, other.name))
+		err = end()
+		if err != nil || UnfinishedOf(t, c.name) != "" {
+			t.Errorf("after the stop: %v, %q", err, UnfinishedOf(t, c.name))
 		}
 	})
 }
 
-func unfinishedOf(t *testing.T, name string) (text string) {
+// UnfinishedOf describes the gauges of a controller that are not zero.
+func UnfinishedOf(t *testing.T, name string) (text string) {
 	t.Helper()
 	families, err := metrics.Registry.Gather()
 	if err != nil {

@@ -78,6 +78,13 @@ func (s *Set[K]) Put(key K, state State) {
 	}
 }
 
+// IsEmpty reports whether all objects are finished.
+func (s *Set[K]) IsEmpty() bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return len(s.states) == 0
+}
+
 // Forget removes the objects for which gone is true.
 func (s *Set[K]) Forget(gone func(K, State) bool) {
 	s.mu.Lock()
