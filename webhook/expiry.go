@@ -4,34 +4,38 @@
 package webhook
 
 import (
+	"crypto/tls"
+
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/wherry-dev/wherry/manager/metrics"
 )
 
-// exportExpiry adds a metric with the expiry time of the served certificate, until remove is called.
-func (s *DefaultServer) exportExpiry() (remove func()) {
+// expiryCollector reports when the certificate expires that a server has at the time of a scrape.
+type expiryCollector struct {
+	desc   *prometheus.Desc
+	served func(*tls.ClientHelloInfo) (*tls.Certificate, error)
+}
+
+// exportExpiry adds the metric for the server at an address, until remove is called.
+func exportExpiry(address string, served func(*tls.ClientHelloInfo) (*tls.Certificate, error)) (remove func()) {
 	desc := prometheus.NewDesc("wherry_webhook_certificate_expiry_timestamp_seconds",
-		"When the certificate of the webhook server expires, in Unix time.", nil, prometheus.Labels{"address": s.Options.address()})
-	collector := prometheus.CollectorFunc(func(to chan<- prometheus.Metric) {
-		defer func() { _ = recover() }() // a user's GetCertificate may need a real connection; there is no metric then
-		leaf, err := leafCertificate(s.served)
-		if err == nil {
-			to <- prometheus.MustNewConstMetric(desc, prometheus.GaugeValue, float64(leaf.NotAfter.Unix()))
-		}
-	})
-	described := describedCollector{collector, desc}
-	err := metrics.Registry.Register(described)
+		"When the certificate of the webhook server expires, in Unix time.", nil, prometheus.Labels{"address": address})
+	c := &expiryCollector{desc: desc, served: served}
+	err := metrics.Registry.Register(c)
 	if err != nil { // another server has the same address
 		return func() {}
 	}
-	return func() { metrics.Registry.Unregister(described) }
+	return func() { metrics.Registry.Unregister(c) }
 }
 
-// describedCollector describes its metric even while it has no value, so that it can be unregistered.
-type describedCollector struct {
-	prometheus.Collector
-	desc *prometheus.Desc
-}
+func (c *expiryCollector) Describe(to chan<- *prometheus.Desc) { to <- c.desc }
 
-func (c describedCollector) Describe(to chan<- *prometheus.Desc) { to <- c.desc }
+// Collect reports nothing if there is no certificate.
+func (c *expiryCollector) Collect(to chan<- prometheus.Metric) {
+	defer func() { _ = recover() }() // a user's GetCertificate may use the connection, and a scrape has none
+	leaf, err := leafCertificate(c.served)
+	if err == nil {
+		to <- prometheus.MustNewConstMetric(c.desc, prometheus.GaugeValue, float64(leaf.NotAfter.Unix()))
+	}
+}

@@ -166,7 +166,8 @@ func (s *DefaultServer) Start(ctx context.Context) error {
 	s.mu.Lock()
 	s.tls, s.ended = secured.config, ctx.Done()
 	s.mu.Unlock()
-	defer s.exportExpiry()()
+	removeMetric := exportExpiry(s.Options.address(), s.served)
+	defer removeMetric()
 	s.log.Info("Serving webhook server", "host", s.Options.Host, "port", s.Options.Port)
 	run := httpserver.Run{
 		Name: s.String(), Log: s.log, Server: s.httpServer(ctx), Listener: tls.NewListener(listener, secured.config),
