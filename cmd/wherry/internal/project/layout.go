@@ -54,8 +54,8 @@ type Values struct {
 	Prefix       string // backup-, which config/default puts before names
 	WebhookPatch string // manager_webhook_patch.yaml
 
-	// HasCARole is set if the permissions to write the webhooks' CA have a ClusterRole of their own. Older projects lack its binding.
-	HasCARole bool
+	// For a webhook of any sort.
+	HasCARole bool // see Project.HasCARole
 
 	// For an install for some namespaces.
 	Namespaces   []string

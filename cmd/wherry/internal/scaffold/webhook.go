@@ -69,7 +69,12 @@ func ServeWebhooks(p *project.Project, v project.Values) (advice string, err err
 	if err != nil {
 		return "", err
 	}
-	err = project.Render(p, v, "webhook_manifests", "serving")
+	templates := []string{"webhook_manifests", "serving"}
+	v.HasCARole = p.HasCARole()
+	if v.HasCARole {
+		templates = append(templates, "ca_role")
+	}
+	err = project.Render(p, v, templates...)
 	if _, hasOverlay := p.Kustomization(project.NamespacesConfig); err != nil || !hasOverlay {
 		return "", err
 	}

@@ -157,7 +157,7 @@ func addHub(p *project.Project, hub project.Values) (advice string, err error) {
 	if err != nil {
 		return "", err
 	}
-	hub.HasCARole = !p.Config.HasWebhooks() || p.Files.Has("config/rbac/webhook_ca_binding.yaml") // the first webhook brings it
+	hub.HasCARole = p.HasCARole()
 	err = project.Render(p, hub, "hub", "converting")
 	if err != nil {
 		return "", err
