@@ -6,6 +6,7 @@
 package main
 
 import (
+	"archive/tar"
 	"debug/elf"
 	"encoding/json"
 	"os"
@@ -35,6 +36,8 @@ func TestImageWithoutDocker(t *testing.T) {
 	r := tinyProject(t)
 	image := r.startRegistry(t) + "/you/tiny:v1"
 	base := r.do(t, `crane digest "$BASE_IMAGE"`)
+	// root's files would have the right owner by chance, so there the files of bin inherit another group.
+	r.do(t, `if [ "$(id -u)" = 0 ]; then mkdir bin; chgrp 1234 bin; chmod g+s bin; fi`)
 	r.do(t, "umask 077; make image IMG="+image)
 	for architecture, machine := range map[string]elf.Machine{"amd64": elf.EM_X86_64, "arm64": elf.EM_AARCH64} {
 		crane := "crane --platform=linux/" + architecture
@@ -42,6 +45,7 @@ func TestImageWithoutDocker(t *testing.T) {
 			Architecture string
 			Config       struct {
 				User       string
+				WorkingDir string
 				Entrypoint []string
 			}
 		}
@@ -49,7 +53,11 @@ func TestImageWithoutDocker(t *testing.T) {
 		if got.Architecture != architecture || got.Config.User != "65532:65532" || !slices.Equal(got.Config.Entrypoint, []string{"/manager"}) {
 			t.Errorf("the image for %s has the configuration %+v", architecture, got)
 		}
+		if got.Config.WorkingDir != "/" {
+			t.Errorf("the image for %s has the working directory %q", architecture, got.Config.WorkingDir)
+		}
 		contains(t, r.do(t, crane+" export "+image+" files.tar; tar -xpf files.tar; ls base; ls -l manager"), "-rwxr-xr-x")
+		wantOwnedByRoot(t, read(t, filepath.Join(r.home, "files.tar")), "manager")
 		program, err := elf.Open(filepath.Join(r.home, "manager"))
 		must(t, err)
 		if program.Machine != machine || program.Section(".interp") != nil {
@@ -75,6 +83,22 @@ func TestImageWithoutDocker(t *testing.T) {
 	}
 	if r.do(t, "crane digest "+image) != good || r.do(t, `crane digest "$BASE_IMAGE"`) != base {
 		t.Error("a failure has changed the image or its base")
+	}
+}
+
+func wantOwnedByRoot(t *testing.T, archive, name string) {
+	t.Helper()
+	files := tar.NewReader(strings.NewReader(archive))
+	for {
+		file, err := files.Next()
+		must(t, err)
+		if file.Name != name {
+			continue
+		}
+		if file.Uid != 0 || file.Gid != 0 {
+			t.Errorf("%s belongs to %d:%d, want root", name, file.Uid, file.Gid)
+		}
+		return
 	}
 }
 
