@@ -32,7 +32,9 @@ func rows() []row {
 		{name: "project", measure: measureProjects},
 		{name: "weight", measure: measureSizes},
 		{name: "start", measure: measureStart},
+		{name: "Secrets", measure: measureSecrets},
 		{name: "admission", measure: measureAdmission},
+		{name: "defaulter", measure: measureDefaulter},
 		{name: "build", measure: measureColdBuild, onDemand: true},
 		{name: "growth", measure: measureGrowth, onDemand: true},
 	}

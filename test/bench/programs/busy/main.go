@@ -30,6 +30,9 @@ import (
 // warmUp is how often a read runs before it is measured.
 const warmUp = 10
 
+// pods is the number of pods on the server.
+const pods = 5000
+
 func main() {
 	if err := run(context.Background()); err != nil {
 		log.Fatal(err)
@@ -50,9 +53,12 @@ func run(ctx context.Context) error {
 		return err
 	}
 	var figures probe.Figures
-	if *name == "owns" || *name == "watches" {
+	switch *name {
+	case "owns", "watches":
 		figures, err = measureEvents(ctx, mgr, *server, *name == "owns")
-	} else {
+	case "start":
+		figures, err = measureStart(ctx, mgr)
+	default:
 		figures, err = measureReads(ctx, mgr, *name)
 	}
 	if err != nil {
@@ -85,7 +91,7 @@ func measureReads(ctx context.Context, mgr ctrl.Manager, name string) (probe.Fig
 		times int
 		do    func() error
 	}{
-		"shared pods":  {60, func() error { return list(&corev1.PodList{}, 5000, client.UnsafeDisableDeepCopy) }},
+		"shared pods":  {60, func() error { return list(&corev1.PodList{}, pods, client.UnsafeDisableDeepCopy) }},
 		"shared nodes": {1000, func() error { return list(&corev1.NodeList{}, 500, client.UnsafeDisableDeepCopy) }},
 		"nodes":        {150, func() error { return list(&corev1.NodeList{}, 500) }},
 		"in":           {1000, func() error { return list(&corev1.PodList{}, 20, client.MatchingLabelsSelector{Selector: in}) }},
@@ -128,6 +134,25 @@ func measureEvents(ctx context.Context, mgr ctrl.Manager, server string, owns bo
 	})
 	for unit := range figures {
 		figures[unit] /= workload.Burst
+	}
+	return figures, err
+}
+
+// measureStart measures from the start of the manager until its first reconciles are over, for each pod.
+func measureStart(ctx context.Context, mgr ctrl.Manager) (probe.Figures, error) {
+	w := newWatcher()
+	b := ctrl.NewControllerManagedBy(mgr).For(&appsv1.ReplicaSet{})
+	err := errors.Join(w.watchPods(ctx, mgr, b), b.Complete(w))
+	if err != nil {
+		return nil, err
+	}
+	figures, err := probe.Cost(1, func(int) error {
+		start(ctx, mgr)
+		w.awaitRest()
+		return nil
+	})
+	for unit := range figures {
+		figures[unit] /= pods
 	}
 	return figures, err
 }
