@@ -31,6 +31,8 @@ func (s *Source) listAll(ctx context.Context, opts metav1.ListOptions) (runtime.
 	if opts.ResourceVersion != "" {
 		// After a first list with pages, the reflector adds a limit to its last version. That asks for exactly the old state.
 		opts.Limit = 0
+	} else if opts.Limit > 0 && s.config.NewInformer == nil {
+		opts.Limit = s.pageSize()
 	}
 	if _, err := s.restore.admit(opts.ResourceVersion == "" && opts.Continue == ""); err != nil {
 		return nil, err
@@ -52,6 +54,14 @@ func (s *Source) listAll(ctx context.Context, opts metav1.ListOptions) (runtime.
 		s.listCompleted()
 	}
 	return list, nil
+}
+
+// pageSize returns how many objects a page of a whole list has.
+func (s *Source) pageSize() int64 {
+	if s.scope.HasOwnTransform() {
+		return transformedPageSize
+	}
+	return listPageSize
 }
 
 // listCompleted is called at the end of each of the reflector's lists, before the store gets it.

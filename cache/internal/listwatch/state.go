@@ -57,8 +57,7 @@ func (s *Source) ServerState(ctx context.Context) (state *State, err error) {
 
 func (s *Source) listState(ctx context.Context, metadata *requester) (*State, error) {
 	state := &State{Objects: map[string]Entry{}}
-	opts := metav1.ListOptions{Limit: livePageSize}
-	for {
+	for opts := (metav1.ListOptions{Limit: livePageSize}); ; opts.Limit = s.pageSize() {
 		list, err := metadata.list(ctx, metadata.namespace, opts)
 		if err != nil {
 			return nil, err
