@@ -20,7 +20,7 @@ func TestHintIsOneLineWithTheCaller(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	defer file.Close()
+	t.Cleanup(func() { _ = file.Close() })
 	late := &root{created: time.Now().Add(-unsetAfter), onUnset: warnUnset}
 	stderr := os.Stderr
 	os.Stderr = file
