@@ -54,6 +54,9 @@ type Values struct {
 	Prefix       string // backup-, which config/default puts before names
 	WebhookPatch string // manager_webhook_patch.yaml
 
+	// For a webhook of any sort.
+	HasCARole bool // see Project.HasCARole
+
 	// For an install for some namespaces.
 	Namespaces   []string
 	OwnNamespace string // of the operator
