@@ -52,6 +52,9 @@ type Feed interface {
 	// IsStopped reports whether the kind has left the cache. It delivers no more events then.
 	IsStopped() bool
 
+	// IsRemoved reports whether the kind was removed from the server, and is not watched again yet.
+	IsRemoved() bool
+
 	// Version returns the resourceVersion of a stored object, which is empty if there is none. known is false if the objects
 	// have not been listed.
 	Version(types.NamespacedName) (version string, known bool)

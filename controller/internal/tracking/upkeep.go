@@ -106,7 +106,7 @@ func (r *run[request]) retryMissing() {
 	waiting := maps.Clone(r.missing)
 	r.mu.Unlock()
 	for key, m := range waiting {
-		if feed, err := r.cache.FeedOf(m.read); err == nil && !isRemoved(feed) {
+		if feed, err := r.cache.FeedOf(m.read); err == nil && !feed.IsRemoved() {
 			r.wake(&m.notes, func() { delete(r.missing, key) })
 		}
 	}
@@ -118,18 +118,12 @@ func (r *run[request]) noticeRemovals() {
 	all := slices.Collect(maps.Values(r.watches))
 	r.mu.Unlock()
 	for _, w := range all {
-		removed := isRemoved(w.feed)
+		removed := w.feed.IsRemoved()
 		if removed && !w.wasRemoved {
 			r.wake(&w.notes, func() {})
 		}
 		w.wasRemoved = removed
 	}
-}
-
-// isRemoved reports whether the server has lost a kind that the cache still has.
-func isRemoved(feed extension.Feed) bool {
-	removable, ok := feed.(interface{ IsRemoved() bool })
-	return ok && removable.IsRemoved()
 }
 
 // wake queues all readers in an index. It calls forget under the same lock as it collects them, so that no note comes between.
