@@ -73,7 +73,7 @@ func (r *reader[request]) ObserveRead(ctx context.Context, read extension.Read, 
 		return err // the cache would have given the same reason
 	}
 	err = do()
-	if read.Live && apierrors.IsNotFound(err) && !meta.IsNoMatchError(err) && isRemoved(w.feed) {
+	if read.Live && apierrors.IsNotFound(err) && !meta.IsNoMatchError(err) && w.feed.IsRemoved() {
 		err = do() // the client learns of the removal from the first answer
 	}
 	switch {
