@@ -137,8 +137,9 @@ func (n *tenant) useTwo(ctx context.Context, failure error) error {
 		n.cleaned = append(n.cleaned, string(login.Data["token"])+string(ca.Data["token"]))
 		return failure
 	}
-	useLogin := func() (bool, error) { return keep.FinalizerUsing(ctx, n, n.site, "example.com/login", login, cleanUp) }
-	_, err := keep.FinalizerUsing(ctx, n, n.site, "example.com/ca", ca, func() error {
+	c, db := n, n.site
+	useLogin := func() (bool, error) { return keep.FinalizerUsing(ctx, c, db, "example.com/login", login, cleanUp) }
+	_, err := keep.FinalizerUsing(ctx, c, db, "example.com/ca", ca, func() error {
 		_, err := useLogin()
 		return err
 	})

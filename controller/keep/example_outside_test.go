@@ -96,6 +96,41 @@ func ExampleExternal() {
 	// <nil>
 }
 
+func ExampleExternal_twoResources() {
+	type Role struct{}
+	type Database struct{}
+	const callTimeout = 10 * time.Second
+	ctx := context.Background()
+	c, db := newSite()
+	storedRole, storedDatabase := &Role{}, &Database{} // the provider
+	findRole := func() (*Role, error) { return storedRole, nil }
+	findDatabase := func() (*Database, error) { return storedDatabase, nil }
+	dropRole := func(*Role) error {
+		fmt.Println("drop the role")
+		storedRole = nil
+		return nil
+	}
+	dropDatabase := func(*Database) error {
+		fmt.Println("drop the database")
+		storedDatabase = nil
+		return nil
+	}
+
+	role := keep.External[Role]{Condition: "RoleCreated", Find: findRole, CreateWait: callTimeout}
+	database := keep.External[Database]{Condition: "DatabaseCreated", Find: findDatabase, CreateWait: callTimeout}
+	cleanUp := func() error {
+		if err := database.Delete(ctx, c, db, dropDatabase); err != nil {
+			return err
+		}
+		return role.Delete(ctx, c, db, dropRole)
+	}
+	fmt.Println(cleanUp())
+	// Output:
+	// drop the database
+	// drop the role
+	// <nil>
+}
+
 func ExampleReleaseAbandoned() {
 	ctx, stop := context.WithTimeout(context.Background(), time.Minute)
 	defer stop()
