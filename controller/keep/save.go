@@ -8,6 +8,7 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"reflect"
 	"slices"
 
 	"github.com/wherry-dev/wherry/client"
@@ -50,7 +51,8 @@ func droppedField(path string, sent, stored any) string {
 	if list, ok := sent.([]any); ok && len(list) == 0 {
 		return "" // protobuf makes it null
 	}
-	if sent != nil && stored == nil {
+	// A field without omitempty comes back as its zero value.
+	if (sent != nil && stored == nil) || (!isZero(sent) && isZero(stored)) {
 		return path
 	}
 	switch sent := sent.(type) {
@@ -73,6 +75,8 @@ func droppedField(path string, sent, stored any) string {
 	}
 	return ""
 }
+
+func isZero(value any) bool { return value == nil || reflect.ValueOf(value).IsZero() }
 
 // saveStatus is SaveStatus for a caller that checks its own field in the answer.
 func saveStatus(ctx context.Context, c client.Client, obj client.Object) error {

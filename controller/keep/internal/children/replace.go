@@ -18,75 +18,82 @@ import (
 	"github.com/wherry-dev/wherry/controller/keep/internal/rejection"
 )
 
-// replace deletes a child and creates it again. Every step that can be rejected comes before the deletion. If the old child is not
+// replacement takes a child past an immutable field.
+type replacement struct {
+	*child
+	old      client.Object // what the server has
+	rejected error         // why that cannot be applied over
+}
+
+// run deletes the child and creates it again. Every step that can be rejected comes before the deletion. If the old child is not
 // gone at once, the caller gets it, and a later call creates the new one.
-func (c *child) replace(ctx context.Context, old client.Object, rejected error) error {
-	if err := c.checkReplacement(ctx, old, rejected); err != nil {
+func (r replacement) run(ctx context.Context) error {
+	if err := r.check(ctx); err != nil {
 		return err
 	}
 	policy := metav1.DeletePropagationBackground
-	switch c.Kind {
+	switch r.Kind {
 	case kinds.Job:
 		policy = metav1.DeletePropagationForeground // two runs must not overlap
 	case kinds.StatefulSet:
 		policy = metav1.DeletePropagationOrphan
-		if err := c.prepareStatefulSet(ctx, old); err != nil {
+		if err := r.prepareStatefulSet(ctx); err != nil {
 			return err
 		}
 	}
-	uid := old.GetUID()
-	if err := c.writer.delete(ctx, old, policy); client.IgnoreNotFound(err) != nil {
+	uid := r.old.GetUID()
+	if err := r.writer.delete(ctx, r.old, policy); client.IgnoreNotFound(err) != nil {
 		return err
 	}
-	log.FromContext(ctx).Info("Deleted a child to replace it", "child", c.String())
-	left, err := c.getLive(ctx)
+	log.FromContext(ctx).Info("Deleted a child to replace it", "child", r.String())
+	left, err := r.getLive(ctx)
 	switch {
 	case err != nil:
 		return err
 	case left == nil:
-		return c.create(ctx)
+		return r.create(ctx)
 	case left.GetUID() != uid:
-		return conflict(c.ID)
+		return conflict(r.ID)
 	}
-	c.fill(left)
+	r.fill(left)
 	return nil
 }
 
-// checkReplacement returns why a replacement would not help, or is not needed.
-func (c *child) checkReplacement(ctx context.Context, old client.Object, rejected error) error {
-	if old.GetAnnotations()[desired.HashAnnotation] == c.manifest.GetAnnotations()[desired.HashAnnotation] {
+// check returns why a replacement would not help, or is not needed.
+func (r replacement) check(ctx context.Context) error {
+	if r.old.GetAnnotations()[desired.HashAnnotation] == r.manifest.GetAnnotations()[desired.HashAnnotation] {
 		return refused("%w (the child is not replaced, because the operator wants the same as before: "+
-			"if a webhook changes the child at its creation, use the rule Once)", rejected)
+			"if a webhook changes the child at its creation, use the rule Once)", r.rejected)
 	}
-	err := c.writer.dryRunCreate(ctx, &c.manifest.Unstructured)
+	err := r.writer.dryRunCreate(ctx, &r.manifest.Unstructured)
 	if err != nil && !apierrors.IsAlreadyExists(err) {
 		return refusedIfRejected(fmt.Errorf("the child is not replaced, because the new one would be refused: %w", err))
 	}
-	if rejection.IsHeadless(rejected) {
+	if rejection.IsHeadless(r.rejected) {
 		return nil // the server accepts that update, and ignores it
 	}
-	err = c.writer.dryRunUpdate(ctx, old, c.manifest.Object)
+	err = r.writer.dryRunUpdate(ctx, r.old, r.manifest.Object)
 	switch {
 	case err != nil && !rejection.Is(err):
 		return err
-	case !rejection.ShareFieldError(rejected, err):
+	case !rejection.ShareFieldError(r.rejected, err):
 		return refused("%w (the child is not replaced, because no field is immutable: "+
-			"the change does not fit what others have set in the child)", rejected)
+			"the change does not fit what others have set in the child)", r.rejected)
 	}
 	return nil
 }
 
-// prepareStatefulSet checks that the desired StatefulSet can take over the pods and PVCs of old, and resizes the PVCs.
-func (c *child) prepareStatefulSet(ctx context.Context, old client.Object) error {
+// prepareStatefulSet checks that the desired StatefulSet can take over the pods and PVCs of the former one, and resizes the PVCs.
+func (r replacement) prepareStatefulSet(ctx context.Context) error {
 	var have, want kinds.StatefulSetFields
-	if err := jsontree.Decode(old, &have); err != nil {
+	if err := jsontree.Decode(r.old, &have); err != nil {
 		return err
 	}
-	if err := jsontree.Decode(c.manifest.Object, &want); err != nil {
+	if err := jsontree.Decode(r.manifest.Object, &want); err != nil {
 		return err
 	}
 	if err := kinds.CheckReplacement(have, want); err != nil {
 		return refused("the StatefulSet is not replaced, because its pods and claims must stay: %w", err)
 	}
-	return resizePVCs(ctx, c.writer, string(c.Owner.Object.GetUID()), have, want)
+	return resizePVCs(ctx, r.child, have, want)
 }
