@@ -22,3 +22,9 @@ func TestDroppedFieldWithoutOmitEmpty(t *testing.T) {
 		}
 	}
 }
+
+func TestNullIsNoDroppedField(t *testing.T) {
+	if got := droppedField("status", jsontree.Object{"lists": jsontree.Object{"a": nil}}, jsontree.Object{}); got != "" {
+		t.Errorf("got %q", got)
+	}
+}

@@ -8,6 +8,7 @@ import (
 	"errors"
 	"fmt"
 	"strings"
+	"sync/atomic"
 	"testing"
 
 	corev1 "k8s.io/api/core/v1"
@@ -36,8 +37,10 @@ type world struct {
 	reconciles int
 }
 
+var worlds atomic.Int32
+
 func newWorld(t *testing.T, h history) *world {
-	home := &corev1.Namespace{ObjectMeta: metav1.ObjectMeta{GenerateName: "rules-"}}
+	home := &corev1.Namespace{ObjectMeta: metav1.ObjectMeta{Name: fmt.Sprint("rules-", worlds.Add(1))}}
 	harness.Must(t, live.Create(t.Context(), home))
 	w := &world{T: t, home: home.Name, subject: &policyv1.PodDisruptionBudget{}}
 	w.subject.ObjectMeta = metav1.ObjectMeta{Namespace: w.home, Name: "owner", Finalizers: []string{"example.com/children"}}

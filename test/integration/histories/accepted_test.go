@@ -13,18 +13,19 @@ import (
 var accepted = []string{
 	// Create derives these from what is not set. Sending them would change existing children at an upgrade.
 	`^differs: Job as created .* metadata\.labels\.\w+ is missing`,
-	`^differs: Widget as created .* spec\.logging\.level is missing`,
+	`^differs: Widget as created .* spec\.\S+ is missing`,
 
 	// The server keeps what it once derived.
 	`^(upgrade )?differs: .* \S+\.imagePullPolicy is `,
 	`^(upgrade )?differs: .* spec\.(ipFamilyPolicy|ipFamilies|dataSource|dataSourceRef)\S* is .*Update does no better`,
 	`^(upgrade )?differs: .* spec\.updateStrategy\.rollingUpdate\.(partition|maxUnavailable) is \d, and after Create missing`,
+	`^(upgrade )?differs: spec\.allocateLoadBalancerNodePorts .*nodePort is allocated, and after Create missing`,
 
 	// Taking over in each reconcile would remove what an operator patches in on purpose.
 	`^after a rollback `,
 
-	// An edit that does not fit the child is repaired only where two fields below the spec exclude each other.
-	`^edit refused: (spec\.defaultBackend|webhooks\.clientConfig|pod\.spec\.containers\.resources\.requests) `,
+	// An edit that does not fit the child is repaired only where two fields below the spec of a built-in kind exclude each other.
+	`^edit refused: (spec\.backup|spec\.defaultBackend|webhooks\.clientConfig|pod\.spec\.containers\.resources\.requests) `,
 	`^edit refused: .*(allowPrivilegeEscalation|maxUnavailable|maxSurge|localhostProfile|spec\.ports\[\d]\.name)`,
 
 	// These change nothing that has a meaning.

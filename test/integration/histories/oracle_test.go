@@ -25,26 +25,26 @@ var (
 
 func TestApplyDoesWhatCreateAndUpdateWould(t *testing.T) {
 	t.Parallel()
-	var explained sync.Map // shrinking takes long, so each symptom is shrunk once
 	var workers sync.WaitGroup
 	for i, k := range readKinds() {
 		if !regexp.MustCompile(*only).MatchString(k.Kind) {
 			continue
 		}
 		workers.Go(func() {
+			explained := map[string]bool{} // shrinking takes long, so each symptom is shrunk once
 			l, r := newLab(t.Context()), rand.New(rand.NewPCG(*seed, uint64(i)))
 			own := slices.DeleteFunc(sorted(k.fields), func(path string) bool { return strings.HasPrefix(short(path), "pod.") })
 			for range *count * len(own) {
 				h := k.generate(r, func(h history, p picks) bool { return l.created(h, p) != nil })
 				faults := l.run(h)
 				for _, symptom := range sorted(faults) {
-					_, inAnyPlot := explained.Load(symptom)
-					if _, inThisPlot := explained.LoadOrStore(h.plot()+symptom, true); inAnyPlot || inThisPlot {
+					if explained[symptom] || explained[h.plot()+symptom] {
 						continue
 					}
+					explained[h.plot()+symptom] = true
 					small, detail := l.shrink(h, symptom, faults[symptom])
 					for other := range l.run(small) {
-						explained.Store(small.plot()+other, true)
+						explained[small.plot()+other] = true
 					}
 					if line := fmt.Sprintf("%s | %s | %s", small.cause(symptom), small, detail); !isAccepted(line) {
 						t.Error(line)

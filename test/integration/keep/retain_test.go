@@ -156,3 +156,17 @@ func TestHolderOfAWantedChildIsNotPruned(t *testing.T) {
 	f.must(set.Apply(t.Context(), live, owner))
 	f.equal(f.exists(namespace) && namespace.GetDeletionTimestamp() == nil, false)
 }
+
+func TestChildElsewhereIsRetainedWhenItChangesSets(t *testing.T) {
+	f, tenant := newFixture(t), newNamespace(t)
+	f.site.Finalizers = []string{"example.com/children"}
+	earlier := everything
+	earlier.Anywhere = true
+	later := earlier
+	later.FieldOwner = "later"
+	f.must(earlier.Apply(t.Context(), live, f.site, tenant.object(claimYAML)))
+	waits, retained := f.object(webYAML), keep.With(tenant.object(claimYAML), keep.Retain)
+	f.wantError(later.ApplyStages(t.Context(), live, f.site, []client.Object{waits}, []client.Object{retained}), "is not ready")
+	f.must(earlier.Apply(t.Context(), live, f.site))
+	tenant.wantOutlivesOwner(claimYAML)
+}
