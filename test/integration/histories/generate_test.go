@@ -63,7 +63,9 @@ type history struct {
 	steps          []step
 }
 
-var plots = []string{"apply apply apply", "apply apply apply", "apply apply apply", "old apply apply", "apply old apply", "apply edit apply"}
+var plots = []string{
+	"apply apply apply", "apply apply apply", "apply apply apply", "old apply apply", "apply old apply", "apply edit apply",
+}
 
 // generate returns a history of valid objects that differ in the same fields.
 func (k *kind) generate(r *rand.Rand, valid func(history, picks) bool) history {

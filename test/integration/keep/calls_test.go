@@ -18,13 +18,14 @@ import (
 // reconcileTimes runs work in a controller, and returns its errors.
 func (f *fixture) reconcileTimes(times int, work func(ctx context.Context, round int) error) []error {
 	mgr, results := f.newManager(ctrl.Options{}), make(chan error, times)
-	f.must(ctrl.NewControllerManagedBy(mgr).For(&Site{}).Complete(reconcile.Func(func(ctx context.Context, _ ctrl.Request) (ctrl.Result, error) {
+	counting := reconcile.Func(func(ctx context.Context, _ ctrl.Request) (ctrl.Result, error) {
 		if len(results) == times {
 			return ctrl.Result{}, nil
 		}
 		results <- work(ctx, len(results))
 		return ctrl.Result{RequeueAfter: pollInterval}, nil
-	})))
+	})
+	f.must(ctrl.NewControllerManagedBy(mgr).For(&Site{}).Complete(counting))
 	stop := f.start(mgr)
 	f.until(func() bool { return len(results) == times })
 	stop()
