@@ -66,6 +66,6 @@ func TestRequiredFieldIsExplained(t *testing.T) {
 	_, err := keep.Status(t.Context(), c, site, func(context.Context, *newerSite) (ctrl.Result, error) {
 		return ctrl.Result{}, keep.Waiting("Early", "the work has returned early")
 	})
-	f.wantError(err, "status.available")
+	f.wantError(err, "available: Required value")
 	f.wantError(err, "omitempty")
 }
