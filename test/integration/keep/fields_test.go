@@ -102,6 +102,18 @@ func TestEmptiedObjectInACustomChild(t *testing.T) {
 	}
 }
 
+func TestEmptiedObjectInFreeFormJSON(t *testing.T) {
+	const site = `{apiVersion: example.com/v1, kind: Site, metadata: {name: b}, spec: {image: x, config: CONFIG}}`
+	t.Parallel()
+	for _, config := range []string{`{"a":{}}`, `{"a":{"b":{}}}`, `{"a":{},"b":1}`, `{"a":[{"b":{}}]}`} {
+		f := newNamespace(t)
+		f.must(f.apply(f.object(site, "CONFIG", strings.Replace(config, "{}", `{"c":1}`, 1))))
+		emptied := f.object(site, "CONFIG", config)
+		f.must(f.apply(emptied))
+		f.equal(f.field(emptied, "spec.config"), config)
+	}
+}
+
 func TestEmptyAnnotationsOfACustomChild(t *testing.T) {
 	f := newFixture(t)
 	f.wantAtRest(func() client.Object {

@@ -20,6 +20,7 @@ spec:
             properties:
               image: {type: string}
               pages: {type: object, additionalProperties: {type: string}}
+              config: {type: object, x-kubernetes-preserve-unknown-fields: true}
           status:
             type: object
             required: [available]
