@@ -66,8 +66,8 @@ func (f *finalizerCalls) explainDeletion(message string, left []string) string {
 		return message + "; " + text
 	}
 	if i := slices.IndexFunc(left, f.mayHaveMissed); i >= 0 {
-		text += "; if " + left[i] + " belongs to this reconciler, that returns too early: " +
-			"with several calls of keep.Finalizer or keep.FinalizerUsing, check err after each call, and done only after the last"
+		text += "; if " + left[i] + " belongs to this reconciler, that does not reach its call: " +
+			"make each call of keep.Finalizer or keep.FinalizerUsing in each reconcile, check err after each, and done only after the last"
 	}
 	return text
 }

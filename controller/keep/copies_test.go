@@ -13,8 +13,10 @@ import (
 
 	"github.com/go-logr/logr"
 	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/fields"
 	"k8s.io/apimachinery/pkg/runtime/schema"
+	"k8s.io/apimachinery/pkg/types"
 
 	"github.com/wherry-dev/wherry/cache"
 	"github.com/wherry-dev/wherry/client"
@@ -197,7 +199,33 @@ func TestEarlyReturnIsExplained(t *testing.T) {
 	for range 2 {
 		check(n.reconcile(t.Context(), work(true)))
 		wantMessage(t, n.site, "if example.com/b belongs to this reconciler")
+		wantMessage(t, n.site, "make each call")
 	}
 	check(n.reconcile(t.Context(), work(false)))
 	n.wantGone(t, "a", "b")
+}
+
+func TestSecondSecretIsRestored(t *testing.T) {
+	ctx, n := t.Context(), newTenant(t)
+	run := func(failure error) error {
+		return n.reconcile(ctx, func(ctx context.Context) error { return n.useTwo(ctx, failure) })
+	}
+	check(run(nil))
+	ca := &corev1.Secret{ObjectMeta: named("b")}
+	check(n.Patch(ctx, ca, client.RawPatch(types.MergePatchType, []byte(`{"metadata":{"finalizers":null}}`))))
+	check(errors.Join(n.Delete(ctx, ca), n.Delete(ctx, n.site)))
+	wantError(t, run(errTimeout), "timeout")
+	check(errors.Join(n.Create(ctx, &corev1.Secret{ObjectMeta: named("b"), Data: ca.Data}), run(nil)))
+	n.wantGone(t, "work", "a", "ab")
+}
+
+func TestEarlierSecretIsNotACopy(t *testing.T) {
+	ctx, n := t.Context(), newTenant(t)
+	original := &corev1.Secret{ObjectMeta: named("original"), Data: map[string][]byte{"token": []byte("original")}}
+	copied := &corev1.Secret{ObjectMeta: named("copy")}
+	original.CreationTimestamp = metav1.Unix(1e9, 0)
+	copied.CreationTimestamp, copied.Finalizers = metav1.Unix(2e9, 0), []string{storedName}
+	check(errors.Join(n.Create(ctx, original), n.use(ctx, n, n.site, "original"), n.Create(ctx, copied)))
+	check(errors.Join(n.Delete(ctx, n.site), n.use(ctx, n, n.site, "typo")))
+	n.wantGone(t, "original")
 }

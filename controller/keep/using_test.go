@@ -87,7 +87,7 @@ func wantMissing(t *testing.T, err error, condition string) {
 }
 
 func TestUsedObjectNeverExists(t *testing.T) {
-	for name, condition := range map[string]string{"typo": "Reconciling", "": "Stalled"} {
+	for name, condition := range map[string]string{"typo": "Reconciling", "": "Stalled", "other/a": "Stalled"} {
 		ctx, n := t.Context(), newTenant(t)
 		wantMissing(t, n.use(ctx, n, n.site, name), condition)
 		check(n.Delete(ctx, n.site))
