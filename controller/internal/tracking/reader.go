@@ -72,15 +72,18 @@ func (r *reader[request]) ObserveRead(ctx context.Context, read extension.Read, 
 	case err != nil:
 		return err // the cache would have given the same reason
 	}
+	unwatched := w.feed.IsRemoved()
 	err = do()
 	if read.Live && apierrors.IsNotFound(err) && !meta.IsNoMatchError(err) && w.feed.IsRemoved() {
 		err = do() // the client learns of the removal from the first answer
 	}
 	switch {
-	case err == nil && read.Live:
-		r.recheckIfAhead(w, read.Into)
 	case meta.IsNoMatchError(err): // the kind was removed, and may come back without an object
 		r.noteMissing(read)
+	case unwatched: // the kind is back before its watch, which would say nothing of what is deleted meanwhile
+		r.run.enqueue(r.key, retryInterval, read.Key)
+	case err == nil && read.Live:
+		r.recheckIfAhead(w, read.Into)
 	}
 	return err
 }
