@@ -66,7 +66,7 @@ func (f *finalizerCalls) explainDeletion(message string, left []string) string {
 		return message + "; " + text
 	}
 	if i := slices.IndexFunc(left, f.mayHaveMissed); i >= 0 {
-		text += "; if " + left[i] + " belongs to this reconciler, that does not reach its call: " +
+		text += "; if " + left[i] + " belongs to this reconciler, the reconciler skips the call for it: " +
 			"make each call of keep.Finalizer or keep.FinalizerUsing in each reconcile, check err after each, and done only after the last"
 	}
 	return text

@@ -13,6 +13,7 @@ import (
 
 	"github.com/go-logr/logr"
 	corev1 "k8s.io/api/core/v1"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/fields"
 	"k8s.io/apimachinery/pkg/runtime/schema"
@@ -20,6 +21,7 @@ import (
 
 	"github.com/wherry-dev/wherry/cache"
 	"github.com/wherry-dev/wherry/client"
+	"github.com/wherry-dev/wherry/client/interceptor"
 	"github.com/wherry-dev/wherry/client/servertest"
 	"github.com/wherry-dev/wherry/controller/keep"
 	"github.com/wherry-dev/wherry/controller/reconcile"
@@ -217,6 +219,24 @@ func TestSecondSecretIsRestored(t *testing.T) {
 	wantError(t, run(errTimeout), "timeout")
 	check(errors.Join(n.Create(ctx, &corev1.Secret{ObjectMeta: named("b"), Data: ca.Data}), run(nil)))
 	n.wantGone(t, "work", "a", "ab")
+}
+
+func TestFailedReadOfASecondSecretIsReported(t *testing.T) {
+	ctx, n := t.Context(), newTenant(t)
+	n.site.Finalizers = []string{"example.com/login"}
+	check(errors.Join(n.Update(ctx, n.site), n.Delete(ctx, n.site)))
+	forbidden := apierrors.NewForbidden(corev1.Resource("secrets"), "b", errors.New("the role is gone"))
+	for failure, want := range map[error]error{errTimeout: errTimeout, forbidden: nil} {
+		failing := interceptor.NewClient(n.WithWatch, interceptor.Funcs{
+			Get: func(context.Context, client.WithWatch, client.ObjectKey, client.Object, ...client.GetOption) error {
+				return failure
+			},
+		})
+		err := n.use(ctx, failing, n.site, "b")
+		if !errors.Is(err, want) {
+			t.Errorf("after %v: got %v, want %v", failure, err, want)
+		}
+	}
 }
 
 func TestEarlierSecretIsNotACopy(t *testing.T) {

@@ -31,7 +31,7 @@ var accepted = []string{
 	// These change nothing that has a meaning.
 	`^(upgrade |edit )?differs: an empty object in a pod `,
 	`^(upgrade |edit )?differs: .* is missing, and after Create \[]`,
-	`^(upgrade |edit )?differs: .* is \[], and after Create missing`, // nobody owns an empty list with keys
+	`^(upgrade |edit )?differs: .* spec\.routes is \[], and after Create missing`, // no field manager owns an empty list of type map
 	`^(upgrade |edit )?written twice: \[(generation)?] `,
 	`^written each time: Service .*sessionAffinityConfig`,
 
