@@ -42,25 +42,28 @@ type New struct {
 // Created is the result of New.
 type Created struct {
 	Dir, Group, Kind string
+
+	around surroundings
 }
 
 func (c Created) String() string {
 	const steps = "  make test   # runs the whole operator on a real API server\n  make run    # runs it until Ctrl-C, for you to try\n"
+	enter := "  cd " + tool.Quote(c.Dir) + "\n" + c.around.steps()
 	if c.Kind == "" {
-		return fmt.Sprintf("\n%s has an operator without a kind of its own. Try next:\n\n  cd %s\n"+
-			"  wherry add controller Ingress   # or another kind that it is to act on\n%s", c.Dir, tool.Quote(c.Dir), steps)
+		return fmt.Sprintf("%s\n%s has an operator without a kind of its own. Try next:\n\n%s"+
+			"  wherry add controller Ingress   # or another kind that it is to act on\n%s", c.around.notes(), c.Dir, enter, steps)
 	}
 	pointer := ""
 	if _, isBuiltin := builtin(c.Kind); isBuiltin {
 		pointer = fmt.Sprintf("\nThis %s is a new kind of your own. To reconcile the %[1]s of Kubernetes, "+
 			"write the project without --group and --kind, and run wherry add controller %[1]s in it.\n", c.Kind)
 	}
-	return fmt.Sprintf("%s\n%s has an operator for %s in %s. Try next:\n\n  cd %s\n%s",
-		pointer, c.Dir, c.Kind, c.Group, tool.Quote(c.Dir), steps)
+	return fmt.Sprintf("%s%s\n%s has an operator for %s in %s. Try next:\n\n%s%s",
+		pointer, c.around.notes(), c.Dir, c.Kind, c.Group, enter, steps)
 }
 
-// Run writes the project into dir, which is empty or missing, and commits it to a git repository there. If it fails, it leaves nothing
-// behind.
+// Run writes the project into dir, which is empty or missing. It commits it to a new git repository there, unless dir is part of one
+// already: that is left as it is. If Run fails, it leaves nothing behind.
 func (n New) Run(ctx context.Context, progress io.Writer, dir string) (Created, error) {
 	dir, wrong := newFolder(n.From, dir)
 	err := cmp.Or(n.check(), wrong, tool.Check("go", "make", "git"))
@@ -73,11 +76,11 @@ func (n New) Run(ctx context.Context, progress io.Writer, dir string) (Created, 
 	}
 	created := draft.FirstMissing(dir)
 	_, _ = fmt.Fprintln(progress, "Getting the modules and generating the manifests. The first time this takes a minute or two.")
-	err = n.finish(ctx, p.Files)
+	around, err := n.finish(ctx, p.Files)
 	if err != nil {
 		return Created{}, errors.Join(err, removeProject(dir, created))
 	}
-	return Created{dir, n.Group, n.Kind}, nil
+	return Created{dir, n.Group, n.Kind, around}, nil
 }
 
 func (n New) version() string { return cmp.Or(n.Version, FirstVersion) }
@@ -151,8 +154,21 @@ func (n New) Draft(dir string) (*project.Project, error) {
 	return p, p.Config.Record(r)
 }
 
-// finish writes the project, with what tools make of it.
-func (n New) finish(ctx context.Context, files *draft.Draft) error {
+// finish writes the project, and commits it unless a repository of the user is around it.
+func (n New) finish(ctx context.Context, files *draft.Draft) (surroundings, error) {
+	err := n.write(ctx, files)
+	if err != nil {
+		return surroundings{}, err
+	}
+	around := findSurroundings(ctx, files.Dir)
+	if around.repository != "" {
+		return around, nil
+	}
+	return around, commitAll(ctx, files.Dir)
+}
+
+// write writes the project, with what tools make of it.
+func (n New) write(ctx context.Context, files *draft.Draft) error {
 	err := files.Flush()
 	if err != nil {
 		return err
@@ -165,11 +181,7 @@ func (n New) finish(ctx context.Context, files *draft.Draft) error {
 	if err != nil {
 		return err
 	}
-	err = change.Generate(ctx, files.Dir)
-	if err != nil {
-		return err
-	}
-	return commitAll(ctx, files.Dir)
+	return change.Generate(ctx, files.Dir)
 }
 
 func commitAll(ctx context.Context, dir string) error {
