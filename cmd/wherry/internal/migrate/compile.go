@@ -36,7 +36,7 @@ func compile(ctx context.Context, p *project) string {
 	return cmp.Or(strings.Join(once, "\n"), err.Error())
 }
 
-// remedies are for the changes of controller-runtime since v0.22 that it takes types to find.
+// remedies are for the changes of controller-runtime since v0.22, and of Kubernetes, that it takes a compiler to find.
 var remedies = []struct{ complaint, remedy string }{
 	{`(SubResource|Status)\w+ \(missing method Apply\)`, "give that type the method Apply(context.Context, runtime.ApplyConfiguration, ...client.SubResourceApplyOption) error"},
 	{`\.(Client|Writer|WithWatch) \(missing method Apply\)`, "give that type the method Apply(context.Context, runtime.ApplyConfiguration, ...client.ApplyOption) error"},
@@ -47,6 +47,7 @@ var remedies = []struct{ complaint, remedy string }{
 	{`wrong type for method Validate\w+\)`, "let the Validate methods take pointers to your kind, or register them by WithCustomValidator"},
 	{`WebhookBuilder.* without instantiation`, "write builder.WebhookBuilder[*T], with your kind for T"},
 	{`cannot assign to .*\.Synced |\.SyncedLock undefined`, "make the informer with controllertest.NewFakeInformer(), and call its method Synced"},
+	{`provid(es|ing) package k8s\.io/(api|client-go)/`, "Kubernetes has removed this package: use another version of its API"},
 }
 
 // explain returns what to do about those complaints of the compiler that are known.

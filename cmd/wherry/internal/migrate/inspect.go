@@ -27,6 +27,8 @@ type inspection struct {
 	importsWherry string   // one place that does
 	usesEnvtest   bool
 	toolchains    []toolchain
+
+	imports map[string][]string // the places that import a package of a third party, by its path
 }
 
 // toolchain is a place that chooses a minor version of Go, such as 1.25.
@@ -41,7 +43,7 @@ var (
 const stockServer = "tests go on using kube-apiserver and etcd from that folder, if they are there. Without it, they start Wherry's API server"
 
 func inspect(dir string, fromCheckout bool) (*inspection, error) {
-	in, files := &inspection{}, os.DirFS(dir)
+	in, files := &inspection{imports: map[string][]string{}}, os.DirFS(dir)
 	if os.Getenv("KUBEBUILDER_ASSETS") != "" {
 		in.findings = append(in.findings, "KUBEBUILDER_ASSETS is set in your environment: "+stockServer)
 	}

@@ -120,7 +120,7 @@ func (p *project) update(ctx context.Context, args ...string) (err error) {
 		}
 	}
 	if _, err := tool.Run(ctx, p.dir, "go", args...); err != nil {
-		return err
+		return explainRemoved(p, err)
 	}
 	p.mod, err = readMod(p.path("go.mod"))
 	return err

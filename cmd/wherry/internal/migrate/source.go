@@ -47,6 +47,7 @@ func (in *inspection) source(name string, text []byte) {
 		case strings.HasPrefix(p+"/", origin.Root+"/"):
 			in.importsWherry = f.place(i)
 		case !strings.HasPrefix(p+"/", origin.ControllerRuntime+"/"):
+			in.imports[p] = append(in.imports[p], f.place(i))
 		case i.Name != nil:
 			f.packages[i.Name.Name] = path.Base(p)
 		default:
