@@ -196,6 +196,8 @@ func (f *File) Repeat(m Move, function string) error {
 			edits = append(edits, f.inserting(statement.Pos(), repeated+"\n"+f.indent(statement)))
 		} else if ref.isListed() {
 			edits = append(edits, f.inserting(ref.selector.End(), ", "+other))
+		} else if checked, ok := f.repeatingChecked(ref, other); ok {
+			edits = append(edits, checked)
 		}
 	}
 	return f.applyMove(m, edits)

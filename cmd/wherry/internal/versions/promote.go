@@ -56,13 +56,17 @@ func (v Promote) Apply(_ context.Context, p *project.Project) (result change.Res
 	if err != nil {
 		return result, err
 	}
+	onSchemes, err := m.incompleteSchemes()
+	if err != nil {
+		return result, err
+	}
 	onSamples, err := swapSamples(p, m.from, m.to)
 	if err != nil {
 		return result, err
 	}
 	done := fmt.Sprintf("%s is stored as %s from the next deployment on, and %s is deprecated.", v.Kind, v.Version, from.Version)
 	result = change.Result{
-		Advice:     []string{onPaths, onWebhooks, onSamples, done},
+		Advice:     []string{onPaths, onWebhooks, onSchemes, onSamples, done},
 		Next:       "make test, deploy, and then: wherry migrate-storage " + v.Kind,
 		LeftToUser: "These places do not compile with " + v.Version + ". Correct them first:",
 	}
