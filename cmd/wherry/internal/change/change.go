@@ -99,7 +99,7 @@ func Run(ctx context.Context, progress io.Writer, dir string, verb Verb) (Report
 func canUse(ctx context.Context, dir, pkg, name string) bool {
 	ctx, cancel := context.WithTimeout(ctx, ToolTimeout)
 	defer cancel()
-	folder, err := tool.Run(ctx, dir, "go", "list", "-find", "-f", "{{.Dir}}", origin.Root+"/"+pkg)
+	folder, err := tool.RunInWorkspace(ctx, dir, "go", "list", "-find", "-f", "{{.Dir}}", origin.Root+"/"+pkg)
 	if err != nil {
 		return false
 	}
@@ -113,7 +113,7 @@ func canUse(ctx context.Context, dir, pkg, name string) bool {
 func Generate(ctx context.Context, dir string) error {
 	limited, cancel := context.WithTimeout(context.WithoutCancel(ctx), ToolTimeout)
 	defer cancel()
-	_, err := tool.Run(limited, dir, "make", "--silent", "generate")
+	_, err := tool.RunInWorkspace(limited, dir, "make", "--silent", "generate")
 	return cmp.Or(context.Cause(ctx), err)
 }
 

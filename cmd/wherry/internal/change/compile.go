@@ -77,7 +77,7 @@ func compile(ctx context.Context, dir string) compilation {
 	ctx, cancel := context.WithTimeout(ctx, ToolTimeout)
 	defer cancel()
 	loaded, err := packages.Load(&packages.Config{
-		Context: ctx, Dir: dir, Env: tool.Command(ctx, dir, "go").Env, Tests: true,
+		Context: ctx, Dir: dir, Env: tool.CommandInWorkspace(ctx, dir, "go").Env, Tests: true,
 		Mode: packages.NeedName | packages.NeedImports | packages.NeedTypes | packages.NeedSyntax,
 	}, "./...")
 	result := compilation{incomplete: cmp.Or(context.Cause(ctx), err)}

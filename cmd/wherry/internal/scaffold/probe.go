@@ -36,6 +36,10 @@ type probe struct {
 	temp  string
 	pkg   string
 	query string // pkg, with the version of its module if the user has given one
+
+	workspace tool.Workspace
+	// fromWorkspace is set if a module of the workspace has the package. Then go.mod and go.sum stay as they are.
+	fromWorkspace bool
 }
 
 // probed is what a probe has found.
@@ -60,7 +64,12 @@ func probePackage(ctx context.Context, progress io.Writer, files *draft.Draft, q
 		return found, err
 	}
 	defer func() { err = errors.Join(err, os.RemoveAll(temp)) }()
-	return probe{files, temp, pkg, query}.run(ctx)
+	p := probe{files: files, temp: temp, pkg: pkg, query: query, workspace: tool.FindWorkspace(ctx, files.Dir)}
+	if p.workspace.InUse && query == pkg {
+		isMain, _ := tool.RunInWorkspace(ctx, files.Dir, "go", "list", "-find", "-f", "{{.Module.Main}}", pkg) // or it must be downloaded
+		p.fromWorkspace = isMain == "true"
+	}
+	return p.run(ctx)
 }
 
 func (p probe) run(ctx context.Context) (found probed, err error) {
@@ -87,7 +96,7 @@ func (p probe) run(ctx context.Context) (found probed, err error) {
 	}
 	moved, err := p.keepModules()
 	chosen := "The kind comes from " + found.module + "."
-	if p.query == p.pkg {
+	if p.query == p.pkg && !p.fromWorkspace {
 		chosen += " If you want another version, run: go get " + p.pkg + "@VERSION"
 	}
 	found.advice = append([]string{chosen}, moved...)
@@ -111,7 +120,11 @@ func (p probe) write() error {
 // goCommand runs the go command on the copies.
 func (p probe) goCommand(ctx context.Context, verb []string, args ...string) (string, error) {
 	flags := append(verb, "-modfile="+filepath.Join(p.temp, "go.mod"), "-overlay="+filepath.Join(p.temp, "overlay.json"))
-	said, err := tool.Run(ctx, p.files.Dir, "go", append(flags, args...)...)
+	run := tool.Run
+	if p.fromWorkspace { // a workspace allows neither -mod=mod nor -modfile
+		run, flags = tool.RunInWorkspace, []string{verb[0], flags[len(flags)-1]}
+	}
+	said, err := run(ctx, p.files.Dir, "go", append(flags, args...)...)
 	if err != nil {
 		_, complaint, _ := strings.Cut(err.Error(), "\n") // the command line has only temporary names
 		return "", errors.New(cmp.Or(complaint, err.Error()))
@@ -121,13 +134,21 @@ func (p probe) goCommand(ctx context.Context, verb []string, args ...string) (st
 
 // download adds the package's module to the copy of go.mod, and describes it.
 func (p probe) download(ctx context.Context) (string, error) {
+	if p.fromWorkspace {
+		return "a module of " + p.workspace.File, nil
+	}
 	if p.query != p.pkg { // without a version, go get would upgrade a module that the project has already
 		_, err := p.goCommand(ctx, []string{"get"}, p.query)
 		if err != nil {
 			return "", err
 		}
 	}
-	_, err := p.goCommand(ctx, []string{"mod", "tidy"})
+	// tidy would look for the other modules of a workspace on the network.
+	add, args := []string{"mod", "tidy"}, []string(nil)
+	if p.workspace.InUse {
+		add, args = []string{"list", "-mod=mod", "-deps"}, []string{probeFolder}
+	}
+	_, err := p.goCommand(ctx, add, args...)
 	if err != nil {
 		return "", err
 	}
