@@ -30,7 +30,7 @@ func measureBusy(b *bench) (results []result, err error) {
 		{"List of 20 in 5,000 pods by a label with in", "in"},
 		{"pod event, with Owns", "owns"},
 		{"pod event, with predicate, map function and index", "watches"},
-		{"start with those three, for each of 5,000 pods", "start"},
+		{"start with predicate, map function and index, per pod", "start"},
 	} {
 		more, err := inTurns(row.name, min(b.rounds, 3), compat, upstream, func(lib library) (figures probe.Figures, err error) {
 			path, err := b.build("busy", lib)

@@ -18,7 +18,7 @@ const (
 	chartTop    = 38
 	chartBottom = 10
 	// chartMax is the largest ratio drawn. Longer bars are cut.
-	chartMax = 2.0
+	chartMax = 2.5
 )
 
 // chartStyle follows the reader's light or dark theme.

@@ -17,24 +17,24 @@ var highlights = []struct {
 	label, name string
 	unit        probe.Unit
 }{
-	{"new project: program", "new project", probe.Size},
-	{"new project: resident memory with 50 resources", "new project", probe.Peak},
-	{"new project: heap with 1,500 resources", "new project", probe.Heap},
-	{"migrated project: program", "migrated project", probe.Size},
-	{"migrated project: resident memory with 50 resources", "migrated project", probe.Peak},
-	{"migrated project: heap with 1,500 resources", "migrated project", probe.Heap},
+	{"new project: binary", "new project", probe.Size},
+	{"new project: peak memory with 50 resources", "new project with 50 resources", probe.Peak},
+	{"new project: heap", "new project: restart", probe.Heap},
+	{"new project: CPU time to create all children", "new project: create", probe.CPU},
+	{"new project: CPU time of a restart", "new project: restart", probe.CPU},
+	{"migrated project: binary", "migrated project", probe.Size},
+	{"migrated project: peak memory with 50 resources", "migrated project with 50 resources", probe.Peak},
+	{"migrated project: heap", "migrated project: restart", probe.Heap},
+	{"hand-written operator: CPU time of a restart", "hand-written: restart", probe.CPU},
 
-	{"new project: CPU time of a restart", "as taught: restart", probe.CPU},
-	{"peak memory at a restart", "compares first: restart", probe.Peak},
-	{"CPU time of a restart", "compares first: restart", probe.CPU},
-	{"requests at a restart, with Apply and skipping", "Apply, skipping: restart", probe.Requests},
-	{"CPU time to create all objects", "compares first: create", probe.CPU},
-	{"CPU time while objects change", "compares first: churn", probe.CPU},
-	{"heap of one cached pod", "pod", probe.PerObject},
-	{"CPU time to read one cached pod", "pod", probe.Get},
+	{"hand-written operator: CPU time to create all children", "hand-written: create", probe.CPU},
+	{"hand-written operator: CPU time while objects change", "hand-written: churn", probe.CPU},
+	{"hand-written operator: peak memory at a restart", "hand-written: restart", probe.Peak},
+	{"any operator: heap of one cached pod", "pod", probe.PerObject},
+	{"any operator: CPU time to read one cached pod", "pod", probe.Get},
 }
 
-const inSummary = 6
+const inSummary = 9
 
 // highlighted returns the results of the highlights, named by their labels. It fails if one was not measured.
 func highlighted(results []result) ([]result, error) {

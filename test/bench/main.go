@@ -41,12 +41,12 @@ func run(args []string) error {
 	flags := flag.NewFlagSet("bench", flag.ExitOnError)
 	var to report
 	flags.StringVar(&to.json, "json", "", "write all results to this JSON `FILE`")
-	flags.StringVar(&to.table, "table", "", "write a table of all results to this `PAGE`, between its two marked lines")
+	flags.StringVar(&to.table, "table", "", "write tables of the results to this `PAGE`, between its two marked lines")
 	flags.StringVar(&to.readme, "readme", "", "write a table of the most important results to this `PAGE`, between its two marked lines")
 	flags.StringVar(&to.chart, "chart", "", "draw the most important results into this SVG `FILE`")
 	from := flags.String("from", "", "measure nothing; take the results from this JSON `FILE`")
 	flags.BoolVar(&to.keep, "keep", false, "keep the results in the JSON file for rows that are not measured")
-	only := flags.String("only", "", "measure only rows whose name matches this `REGEXP`; build and growth need this. The rows are "+rowNames())
+	only := flags.String("only", "", "measure only rows whose name matches this `REGEXP`; CreateOrUpdate, build and growth need this. The rows are "+rowNames())
 	var b bench
 	flags.IntVar(&b.rounds, "rounds", 9, "how often each library does short work; the result is the median")
 	flags.IntVar(&b.resources, "resources", defaultResources, "the number of custom resources, at least 15; the rows CreateOrUpdate and Apply take a third, and growth compares with ten times as many")

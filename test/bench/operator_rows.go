@@ -57,12 +57,12 @@ func (s style) measure(b *bench) ([]result, error) {
 		if err := s.restartOnly(b, b.resources, min(b.rounds, 3), []string{"-cache", `{"DefaultPacked": true}`}, packing); err != nil {
 			return nil, err
 		}
-		return append(ours.compare(s.name, theirs), compare(s.name+", all packed: restart", packing.restart, theirs.restart)...), nil
+		return append(ours.compare("hand-written", theirs), compare("hand-written with DefaultPacked: restart", packing.restart, theirs.restart)...), nil
 	}
 	if err := s.run(b, b.resources/wastefulShare, 1, ours, theirs, skipping); err != nil {
 		return nil, err
 	}
-	return append(ours.compare(s.name, theirs), skipping.compare(s.name+", skipping", theirs)...), nil
+	return append(ours.compare(s.name, theirs), skipping.compare(s.name+" with SkipUnchangedWrites", theirs)...), nil
 }
 
 // run measures all phases of the operators in one cluster. The objects of the last one stay for the restarts.

@@ -4,8 +4,7 @@
 package main
 
 import (
-	"fmt"
-	"os"
+	"slices"
 
 	"github.com/wherry-dev/wherry/test/bench/internal/probe"
 )
@@ -17,49 +16,54 @@ func kubebuilderProject(lib library) *operator { return &operator{lib: lib, tags
 
 func newProject() *operator { return &operator{lib: native, tags: ",project,slim"} }
 
-// measureTaught compares the reconciler of a new project with the careful hand-written one. Each has objects of its own, because
-// their labels and field managers differ.
-func measureTaught(b *bench) ([]result, error) {
-	theirs, ours := kubebuilderProject(upstream), newProject()
-	for _, o := range []*operator{theirs, ours} {
-		if err := comparesFirst.run(b, b.resources, min(b.rounds, 3), o); err != nil {
-			return nil, err
-		}
-	}
-	return ours.compare("as taught", theirs), nil
+// projects has the operator inside a project as kubebuilder writes it, the same project after a migration, and one as wherry new
+// writes it.
+type projects struct{ theirs, migrated, fresh *operator }
+
+func newProjects() projects {
+	return projects{theirs: kubebuilderProject(upstream), migrated: kubebuilderProject(compat), fresh: newProject()}
 }
 
-// measureProjects compares the operator inside a project as kubebuilder writes it with the same project after a migration, and with
-// one as wherry new writes it.
+// measureProjects compares all phases of a new project, and the restart of a migrated one, with the project on controller-runtime.
 func measureProjects(b *bench) ([]result, error) {
-	theirs, migrated, fresh := kubebuilderProject(upstream), kubebuilderProject(compat), newProject()
-	all := []*operator{theirs, migrated, fresh}
-	figures := map[*operator]probe.Figures{theirs: {}, migrated: {}, fresh: {}}
-	for _, size := range []struct {
-		apps int
-		unit probe.Unit
-	}{{b.resources, probe.Heap}, {fewResources, probe.Peak}} {
-		creator := &operator{lib: compat}
-		if err := comparesFirst.restartOnly(b, size.apps, 1, nil, creator); err != nil { // it creates whatever is missing
-			return nil, err
-		}
-		if err := comparesFirst.restartOnly(b, size.apps, min(b.rounds, 3), nil, theirs, migrated); err != nil {
-			return nil, err
-		}
-		if err := comparesFirst.run(b, size.apps, min(b.rounds, 3), fresh); err != nil { // with objects of its own
-			return nil, err
-		}
-		for _, o := range all {
-			figures[o][size.unit], o.restart = o.restart.median(size.unit), nil
-		}
+	p, rounds := newProjects(), min(b.rounds, 3)
+	err := comparesFirst.run(b, b.resources, rounds, p.theirs)
+	if err != nil {
+		return nil, err
 	}
-	for _, o := range all {
-		info, err := os.Stat(o.path)
-		if err != nil {
-			return nil, fmt.Errorf("measure the program: %w", err)
-		}
-		figures[o][probe.Size] = float64(info.Size()) / 1e6
+	beside := kubebuilderProject(upstream) // takes turns with the migrated project
+	err = comparesFirst.restartOnly(b, b.resources, rounds, nil, beside, p.migrated)
+	if err != nil {
+		return nil, err
 	}
-	other := samples{figures[theirs]}
-	return append(compare("new project", samples{figures[fresh]}, other), compare("migrated project", samples{figures[migrated]}, other)...), nil
+	err = comparesFirst.run(b, b.resources, rounds, p.fresh) // with objects of its own, because labels and field managers differ
+	if err != nil {
+		return nil, err
+	}
+	return slices.Concat(
+		p.fresh.compare("new project", p.theirs),
+		compare("migrated project: restart", p.migrated.restart, beside.restart),
+	), nil
+}
+
+// measureSmallCluster compares the peak memory of the projects at a restart with few resources.
+func measureSmallCluster(b *bench) ([]result, error) {
+	p, rounds := newProjects(), min(b.rounds, 3)
+	err := comparesFirst.restartOnly(b, fewResources, 1, nil, &operator{lib: compat}) // it creates whatever is missing
+	if err != nil {
+		return nil, err
+	}
+	err = comparesFirst.restartOnly(b, fewResources, rounds, nil, p.theirs, p.migrated)
+	if err != nil {
+		return nil, err
+	}
+	err = comparesFirst.run(b, fewResources, rounds, p.fresh)
+	if err != nil {
+		return nil, err
+	}
+	peak := func(o *operator) samples { return samples{{probe.Peak: o.restart.median(probe.Peak)}} }
+	return slices.Concat(
+		compare("new project with 50 resources", peak(p.fresh), peak(p.theirs)),
+		compare("migrated project with 50 resources", peak(p.migrated), peak(p.theirs)),
+	), nil
 }

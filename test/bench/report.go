@@ -16,7 +16,7 @@ import (
 // report contains the paths of the files that show the results. Files without a path are not written.
 type report struct {
 	json   string // all results
-	table  string // a page with all results
+	table  string // a page with the tables of all rows
 	readme string // a page with the first highlights
 	chart  string // all highlights, as SVG
 	// keep keeps the results in the JSON file for rows that were not measured.
@@ -143,8 +143,14 @@ func insertInto(page, table string) error {
 	return os.WriteFile(page, []byte(before+tableBegin+table+tableEnd+after), 0o644)
 }
 
-// table returns all results as Markdown: a table for each group of rows, with a column for each unit.
+// onlyInJSON reports whether the page leaves a result out. Of the single runs of the operator with Apply, it shows only the restart.
+func onlyInJSON(r result) bool {
+	return r.Row == applyRow && !strings.HasSuffix(r.Name, ": restart")
+}
+
+// table returns the results as Markdown: a table for each group of rows, with a column for each unit.
 func table(results []result) string {
+	results = slices.DeleteFunc(slices.Clone(results), onlyInJSON)
 	var b strings.Builder
 	group := func(r result) string { return strings.Split(r.Row, ":")[0] }
 	for _, section := range runs(results, group) {

@@ -38,7 +38,8 @@ func TestTable(t *testing.T) {
 |---|--:|--:|
 | node | 1.25 / 12.5 = **0.10** | 100 / 200 = **0.50** |
 `
-	if got := table(sampleResults); got != want {
+	singleRun := result{Row: applyRow, Name: "Apply: churn", Unit: probe.Requests, Ours: 1, Theirs: 1, Ratio: 1}
+	if got := table(append(slices.Clone(sampleResults), singleRun)); got != want {
 		t.Errorf("got\n%s\nwant\n%s", got, want)
 	}
 }

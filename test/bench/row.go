@@ -20,17 +20,19 @@ type row struct {
 	onDemand bool
 }
 
+const applyRow = "operator: Apply"
+
 // rows returns all rows. Neighbours with the same number of resources share a cluster.
 func rows() []row {
 	return []row{
-		{name: "operator: CreateOrUpdate", measure: createOrUpdate.measure},
-		{name: "operator: Apply", measure: apply.measure},
-		{name: "operator: compares first", measure: comparesFirst.measure},
+		{name: "operator: CreateOrUpdate", measure: createOrUpdate.measure, onDemand: true},
+		{name: applyRow, measure: apply.measure},
+		{name: "operator: hand-written, compares first", measure: comparesFirst.measure},
+		{name: "operator: projects", measure: measureProjects},
 		{name: "cache", measure: measureCache},
 		{name: "busy cache", measure: measureBusy},
-		{name: "as taught", measure: measureTaught},
-		{name: "project", measure: measureProjects},
-		{name: "weight", measure: measureSizes},
+		{name: "small cluster", measure: measureSmallCluster},
+		{name: "binary size", measure: measureSizes},
 		{name: "start", measure: measureStart},
 		{name: "Secrets", measure: measureSecrets},
 		{name: "admission", measure: measureAdmission},

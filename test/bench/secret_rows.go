@@ -38,7 +38,7 @@ func measureSecrets(b *bench) (results []result, err error) {
 		args []string
 	}{
 		{"5,000 applied Secrets of 20 kB", nil},
-		{"their metadata without annotations", []string{"-metadata"}},
+		{"only their metadata, without annotations", []string{"-metadata"}},
 	} {
 		more, err := inTurns(way.name, min(b.rounds, 3), compat, upstream, func(lib library) (figures probe.Figures, err error) {
 			path, err := b.build("secrets", lib)

@@ -11,14 +11,14 @@ import (
 
 // targets has the highest ratios that Wherry should have at the default size, by the name of the result.
 var targets = map[string]probe.Figures{
-	"compares first: restart":                           {probe.Heap: 0.40, probe.Peak: 0.50, probe.CPU: 0.80},
-	"as taught: create":                                 {probe.AllAllocated: 1.3, probe.CPU: 1},
-	"as taught: restart":                                {probe.Heap: 0.38, probe.AllAllocated: 1.3, probe.CPU: 1},
-	"as taught: churn":                                  {probe.AllAllocated: 1.3, probe.CPU: 1, probe.Reconciles: 1},
-	"Apply, skipping: restart":                          {probe.Requests: 0.15, probe.ServerCPU: 0.35},
-	"Apply, skipping: churn":                            {probe.Requests: 0.30},
+	"hand-written: restart":                             {probe.Heap: 0.40, probe.Peak: 0.50, probe.CPU: 0.80},
+	"new project: create":                               {probe.AllAllocated: 1.3, probe.CPU: 1},
+	"new project: restart":                              {probe.Heap: 0.38, probe.AllAllocated: 1.3, probe.CPU: 1},
+	"new project: churn":                                {probe.AllAllocated: 1.3, probe.CPU: 1, probe.Reconciles: 1},
+	"Apply with SkipUnchangedWrites: restart":           {probe.Requests: 0.15, probe.ServerCPU: 0.35},
+	"Apply with SkipUnchangedWrites: churn":             {probe.Requests: 0.30},
 	"pod":                                               {probe.PerObject: 0.20, probe.Fill: 1},
-	"compares first, all packed: restart":               {probe.Heap: 0.25},
+	"hand-written with DefaultPacked: restart":          {probe.Heap: 0.25},
 	"List of 5,000 pods without a copy":                 {probe.Call: 1.2},
 	"List of 500 Nodes without a copy":                  {probe.Call: 1.5},
 	"Get of a ConfigMap of 200 kB":                      {probe.Call: 1.5},

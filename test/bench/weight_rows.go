@@ -10,29 +10,44 @@ import (
 	"github.com/wherry-dev/wherry/test/bench/internal/probe"
 )
 
-// measureSizes compares stripped programs, with Wherry's import paths and on compat.
+// measureSizes compares stripped binaries, with Wherry's import paths and on compat.
 func measureSizes(b *bench) (results []result, err error) {
-	for _, p := range []struct{ name, folder string }{
-		{"plain manager", "manager"},
-		{"manager with protected metrics", "scaffold"},
-		{"the operator", "operator"},
+	for _, p := range []struct {
+		name, ours, theirs string
+		lib                library
+	}{
+		{"new project", "operator,project,slim", "operator,project", native},
+		{"migrated project", "operator,project", "operator,project", compat},
+		{"plain manager", "manager", "manager", native},
+		{"plain manager, on compat", "manager", "manager", compat},
+		{"manager with protected metrics", "scaffold", "scaffold", native},
+		{"manager with protected metrics, on compat", "scaffold", "scaffold", compat},
+		{"hand-written, on compat", "operator", "operator", compat},
 	} {
-		sizes := map[library]samples{}
-		for _, lib := range []library{native, compat, upstream} {
-			path, err := b.build(p.folder, lib)
-			if err != nil {
-				return nil, err
-			}
-			info, err := os.Stat(path)
-			if err != nil {
-				return nil, err
-			}
-			sizes[lib] = samples{{probe.Size: float64(info.Size()) / 1e6}}
+		ours, err := b.size(p.ours, p.lib)
+		if err != nil {
+			return nil, err
 		}
-		results = append(results, compare(p.name, sizes[native], sizes[upstream])...)
-		results = append(results, compare(p.name+", on compat", sizes[compat], sizes[upstream])...)
+		theirs, err := b.size(p.theirs, upstream)
+		if err != nil {
+			return nil, err
+		}
+		results = append(results, compare(p.name, ours, theirs)...)
 	}
 	return results, nil
+}
+
+// size builds a program, and returns the size of its binary.
+func (b *bench) size(name string, lib library) (samples, error) {
+	path, err := b.build(name, lib)
+	if err != nil {
+		return nil, err
+	}
+	info, err := os.Stat(path)
+	if err != nil {
+		return nil, err
+	}
+	return samples{{probe.Size: float64(info.Size()) / 1e6}}, nil
 }
 
 // measureColdBuild compiles the plain manager, including the standard library. The modules are already downloaded.

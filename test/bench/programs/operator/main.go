@@ -35,6 +35,7 @@ var (
 	setUp     = setUpByHand
 	configure = func(*ctrl.Options) {}
 	moreKinds runtime.SchemeBuilder
+	uncached  []client.Object
 )
 
 func main() {
@@ -44,7 +45,7 @@ func main() {
 }
 
 func run() error {
-	r, cached := &reconciler{}, &client.CacheOptions{}
+	r, cached := &reconciler{}, &client.CacheOptions{DisableFor: uncached}
 	m := newMeter(r)
 	flag.StringVar(&r.style, "style", comparesFirst, fmt.Sprintf("%q, %q or %q", comparesFirst, createOrUpdate, apply))
 	flag.StringVar(&m.profiles, "profiles", "", "write profiles up to the first report to `NAME`.cpu and NAME.heap")

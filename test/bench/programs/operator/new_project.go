@@ -24,8 +24,9 @@ import (
 
 // This build does the same work in the form of a project from wherry new, whatever the flag -style says.
 func init() {
+	uncached = []client.Object{&corev1.Secret{}}
 	setUp = func(mgr ctrl.Manager, r *reconciler, m *meter) error {
-		m.reconciler = reconcile.Func(r.reconcileAsTaught)
+		m.reconciler = reconcile.Func(r.reconcileWithKeep)
 		return ctrl.NewControllerManagedBy(mgr).For(&workload.App{}, builder.IgnoreOwnStatus).TrackReads().
 			WithOptions(controller.Options{MaxConcurrentReconciles: workers}).Complete(m)
 	}
@@ -36,7 +37,7 @@ var children = keep.Children{
 	Kinds:      []client.ObjectList{&corev1.ConfigMapList{}, &corev1.ServiceList{}, &appsv1.DeploymentList{}},
 }
 
-func (r *reconciler) reconcileAsTaught(ctx context.Context, req ctrl.Request) (ctrl.Result, error) {
+func (r *reconciler) reconcileWithKeep(ctx context.Context, req ctrl.Request) (ctrl.Result, error) {
 	var app workload.App
 	err := r.Get(ctx, req.NamespacedName, &app)
 	if err != nil {
