@@ -46,7 +46,8 @@ func run(args []string) error {
 	flags.StringVar(&to.chart, "chart", "", "draw the most important results into this SVG `FILE`")
 	from := flags.String("from", "", "measure nothing; take the results from this JSON `FILE`")
 	flags.BoolVar(&to.keep, "keep", false, "keep the results in the JSON file for rows that are not measured")
-	only := flags.String("only", "", "measure only rows whose name matches this `REGEXP`; CreateOrUpdate, build and growth need this. The rows are "+rowNames())
+	only := flags.String("only", "", "measure only rows whose name matches this `REGEXP`; "+
+		"CreateOrUpdate, build and growth need this. The rows are "+rowNames())
 	var b bench
 	flags.IntVar(&b.rounds, "rounds", 9, "how often each library does short work; the result is the median")
 	flags.IntVar(&b.resources, "resources", defaultResources, "the number of custom resources, at least 15; the rows CreateOrUpdate and Apply take a third, and growth compares with ten times as many")
@@ -99,7 +100,7 @@ func (b *bench) measure(pick *regexp.Regexp, named bool) (results []result, err 
 	began := time.Now()
 	fmt.Println(heading)
 	for _, r := range rows() {
-		if !pick.MatchString(r.name) || r.onDemand && !named {
+		if !r.matches(pick) || r.onDemand && !named {
 			continue
 		}
 		fmt.Printf("== %s (at %s)\n", r.name, time.Since(began).Round(time.Second))

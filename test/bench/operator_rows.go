@@ -57,7 +57,8 @@ func (s style) measure(b *bench) ([]result, error) {
 		if err := s.restartOnly(b, b.resources, min(b.rounds, 3), []string{"-cache", `{"DefaultPacked": true}`}, packing); err != nil {
 			return nil, err
 		}
-		return append(ours.compare("hand-written", theirs), compare("hand-written with DefaultPacked: restart", packing.restart, theirs.restart)...), nil
+		packed := compare("hand-written with DefaultPacked: restart", packing.restart, theirs.restart)
+		return append(ours.compare("hand-written", theirs), packed...), nil
 	}
 	if err := s.run(b, b.resources/wastefulShare, 1, ours, theirs, skipping); err != nil {
 		return nil, err

@@ -143,9 +143,13 @@ func insertInto(page, table string) error {
 	return os.WriteFile(page, []byte(before+tableBegin+table+tableEnd+after), 0o644)
 }
 
-// onlyInJSON reports whether the page leaves a result out. Of the single runs of the operator with Apply, it shows only the restart.
+// onlyInJSON reports whether the page leaves a result out. Of the single runs with Apply it shows only the restart, and of the others
+// it leaves out the churn.
 func onlyInJSON(r result) bool {
-	return r.Row == applyRow && !strings.HasSuffix(r.Name, ": restart")
+	if r.Row == applyRow {
+		return !strings.HasSuffix(r.Name, ": restart")
+	}
+	return strings.HasSuffix(r.Name, ": churn")
 }
 
 // table returns the results as Markdown: a table for each group of rows, with a column for each unit.

@@ -5,6 +5,7 @@ package main
 
 import (
 	"fmt"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -16,8 +17,15 @@ import (
 type row struct {
 	name    string
 	measure func(*bench) ([]result, error)
+	// formerly is an earlier name, which -only still matches.
+	formerly string
 	// onDemand rows take minutes. They only run if they are selected by name.
 	onDemand bool
+}
+
+// matches reports whether pick selects the row.
+func (r row) matches(pick *regexp.Regexp) bool {
+	return pick.MatchString(r.name) || (r.formerly != "" && pick.MatchString(r.formerly))
 }
 
 const applyRow = "operator: Apply"
@@ -27,12 +35,12 @@ func rows() []row {
 	return []row{
 		{name: "operator: CreateOrUpdate", measure: createOrUpdate.measure, onDemand: true},
 		{name: applyRow, measure: apply.measure},
-		{name: "operator: hand-written, compares first", measure: comparesFirst.measure},
-		{name: "operator: projects", measure: measureProjects},
+		{name: "operator: hand-written, compares first", measure: comparesFirst.measure, formerly: "operator: compares first"},
+		{name: "operator: projects", measure: measureProjects, formerly: "as taught"},
 		{name: "cache", measure: measureCache},
 		{name: "busy cache", measure: measureBusy},
-		{name: "small cluster", measure: measureSmallCluster},
-		{name: "binary size", measure: measureSizes},
+		{name: "small cluster", measure: measureSmallCluster, formerly: "project"},
+		{name: "binary size", measure: measureSizes, formerly: "weight"},
 		{name: "start", measure: measureStart},
 		{name: "Secrets", measure: measureSecrets},
 		{name: "admission", measure: measureAdmission},

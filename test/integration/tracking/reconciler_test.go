@@ -11,6 +11,7 @@ import (
 
 	ctrl "github.com/wherry-dev/wherry"
 	"github.com/wherry-dev/wherry/client"
+	"github.com/wherry-dev/wherry/controller/builder"
 	"github.com/wherry-dev/wherry/controller/keep"
 )
 
@@ -20,7 +21,7 @@ type Reconciler struct{ client.Client }
 
 func Setup(mgr ctrl.Manager) error {
 	return ctrl.NewControllerManagedBy(mgr).
-		For(&Site{}).
+		For(&Site{}, builder.IgnoreOwnStatus).
 		TrackReads().
 		Complete(&Reconciler{mgr.GetClient()})
 }

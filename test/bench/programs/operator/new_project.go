@@ -7,6 +7,8 @@ package main
 
 import (
 	"context"
+	"errors"
+	"flag"
 
 	appsv1 "k8s.io/api/apps/v1"
 	corev1 "k8s.io/api/core/v1"
@@ -20,16 +22,37 @@ import (
 	"github.com/wherry-dev/wherry/controller/keep"
 	"github.com/wherry-dev/wherry/controller/reconcile"
 	"github.com/wherry-dev/wherry/test/bench/internal/workload"
+	"github.com/wherry-dev/wherry/webhook"
+	"github.com/wherry-dev/wherry/webhook/certs"
+	"github.com/wherry-dev/wherry/webhook/local"
 )
 
 // This build does the same work in the form of a project from wherry new, whatever the flag -style says.
 func init() {
 	uncached = []client.Object{&corev1.Secret{}}
 	setUp = func(mgr ctrl.Manager, r *reconciler, m *meter) error {
+		if *webhooks != "" {
+			return linkWebhooks(mgr)
+		}
 		m.reconciler = reconcile.Func(r.reconcileWithKeep)
 		return ctrl.NewControllerManagedBy(mgr).For(&workload.App{}, builder.IgnoreOwnStatus).TrackReads().
 			WithOptions(controller.Options{MaxConcurrentReconciles: workers}).Complete(m)
 	}
+}
+
+var webhooks = flag.String("webhook-manifests", "", "never set: the flag only keeps the code for webhooks in the binary")
+
+// linkWebhooks uses the packages that a new project has for its webhooks, so that they count towards the size of the binary.
+func linkWebhooks(mgr ctrl.Manager) error {
+	server, err := certs.NewServer(mgr.GetConfig(), webhook.Options{}, certs.Options{})
+	if err != nil {
+		return err
+	}
+	development, err := local.New(*webhooks)
+	if err != nil {
+		return err
+	}
+	return errors.Join(mgr.Add(server), mgr.Add(development), ctrl.NewWebhookManagedBy(mgr, &workload.App{}).Complete())
 }
 
 var children = keep.Children{
