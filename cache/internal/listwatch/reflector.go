@@ -58,8 +58,8 @@ func (s *Source) listAll(ctx context.Context, opts metav1.ListOptions) (runtime.
 
 // pageSize returns how many objects a page of a whole list has.
 func (s *Source) pageSize() int64 {
-	if s.scope.HasOwnTransform() {
-		return transformedPageSize
+	if s.scope.HasOwnTransform() || s.gvk.GroupKind() == (schema.GroupKind{Kind: "Secret"}) {
+		return smallPageSize
 	}
 	return listPageSize
 }

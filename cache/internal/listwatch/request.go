@@ -56,9 +56,9 @@ const (
 	// listPageSize is the number of objects in a page of the reflector's lists. Its own 500 is meant for rare cases, while
 	// our first list always has pages.
 	listPageSize = 5000
-	// transformedPageSize is that number if a transform may shrink the objects. A whole page is in memory before that, so it
-	// decides the peak. Other objects stay about as large as they arrive, and each further request is one that can fail.
-	transformedPageSize = 500
+	// smallPageSize is that number where a page decides the peak: if a transform may shrink the objects, and for Secrets, which
+	// are often large. Other kinds get fewer pages, because each further request is one that can fail.
+	smallPageSize = 500
 
 	// metadataItems and metadataList are Accept headers for metadata: in protobuf or else in JSON.
 	metadataItems = "application/vnd.kubernetes.protobuf;as=PartialObjectMetadata;g=meta.k8s.io;v=v1," +
