@@ -276,3 +276,24 @@ func TestKindIsRemovedAndInstalledAgain(t *testing.T) {
 		w.want("created", "a")
 	})
 }
+
+// A reconcile reads a kind that is back, and the kind goes again before the watch or the upkeep has seen it.
+func TestKindIsBackOnlyBriefly(t *testing.T) {
+	cachedAndLive(t, func(w *world) {
+		w.track(w.getSecret)
+		w.want("at the start", "a")
+		touched := pod("a")
+		for installed := time.Duration(0); installed < 70*time.Second; installed += 1500 * time.Millisecond {
+			w.server.Uninstall("secrets")
+			time.Sleep(2*time.Minute + installed)
+			if w.ran(); !meta.IsNoMatchError(w.err) {
+				w.Fatalf("before an installation of %v: got %v, want a NoMatch error", installed, w.err)
+			}
+			w.server.Install(secrets)
+			time.Sleep(installed)
+			touched.Labels = map[string]string{"installed": installed.String()}
+			w.server.Put(touched)
+			w.ran()
+		}
+	})
+}

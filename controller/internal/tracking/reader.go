@@ -73,6 +73,9 @@ func (r *reader[request]) ObserveRead(ctx context.Context, read extension.Read, 
 		return err // the cache would have given the same reason
 	}
 	unwatched := w.feed.IsRemoved()
+	if !unwatched {
+		w.wasRemoved.Store(false) // the kind may go again before the upkeep has seen it back
+	}
 	err = do()
 	if read.Live && apierrors.IsNotFound(err) && !meta.IsNoMatchError(err) && w.feed.IsRemoved() {
 		err = do() // the client learns of the removal from the first answer

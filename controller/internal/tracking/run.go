@@ -46,7 +46,7 @@ type watch[request comparable] struct {
 	owns         []Owned
 	filters      []Filter
 	notes        index[*reader[request]]
-	wasRemoved   bool // when maintain last looked; only it uses this
+	wasRemoved   atomic.Bool // when maintain or a read last looked
 }
 
 // WaitForSync implements source.Run. Nothing is watched before the first read.

@@ -119,10 +119,10 @@ func (r *run[request]) noticeRemovals() {
 	r.mu.Unlock()
 	for _, w := range all {
 		removed := w.feed.IsRemoved()
-		if removed && !w.wasRemoved {
+		wasRemoved := w.wasRemoved.Swap(removed)
+		if removed && !wasRemoved {
 			r.wake(&w.notes, func() {})
 		}
-		w.wasRemoved = removed
 	}
 }
 

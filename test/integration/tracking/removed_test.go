@@ -61,15 +61,13 @@ func TestCRDIsRemoved(t *testing.T) {
 			})
 			lastResult := func() string { return fmt.Sprint(result.Load()) }
 			f.eventually(lastResult, "no match")
-			install := func() {
+			for range 2 {
 				f.must(live.Create(t.Context(), f.parse(monitorCRD, group)))
 				f.eventually(lastResult, "error: <nil>")
 				f.must(live.Get(t.Context(), client.ObjectKeyFromObject(monitor), monitor.DeepCopy()))
+				f.must(live.Delete(t.Context(), f.parse(monitorCRD, group)))
+				f.eventually(lastResult, "no match")
 			}
-			install()
-			f.must(live.Delete(t.Context(), f.parse(monitorCRD, group)))
-			f.eventually(lastResult, "no match")
-			install() // a second removal right after this can go unnoticed, as docs/references.md says
 		})
 	}
 }
