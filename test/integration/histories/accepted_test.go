@@ -27,13 +27,15 @@ var accepted = []string{
 	// An edit that does not fit the child is repaired only where two fields below the spec of a built-in kind exclude each other.
 	`^edit refused: (spec\.backup|spec\.defaultBackend|webhooks\.clientConfig|pod\.spec\.containers\.resources\.requests) `,
 	`^edit refused: .*(allowPrivilegeEscalation|maxUnavailable|maxSurge|localhostProfile|spec\.ports\[\d]\.name)`,
+	`^edit not replaced: immutable Forbidden `, // Replace deletes a child only when the operator asks for something new
 
 	// These change nothing that has a meaning.
 	`^(upgrade |edit )?differs: an empty object in a pod `,
 	`^(upgrade |edit )?differs: .* is missing, and after Create \[]`,
 	`^(upgrade |edit )?differs: .* spec\.routes is \[], and after Create missing`, // no field manager owns an empty list of type map
+	`^upgrade differs: .* spec\.behavior\.scaleUp\.stabilizationWindowSeconds is missing, and after Create 0$`,
 	`^(upgrade |edit )?written twice: \[(generation)?] `,
-	`^written each time: Service .*sessionAffinityConfig`,
+	`^written each time: Service .*(sessionAffinityConfig|internalTrafficPolicy.*ExternalName).* \| \[]$`, // the server drops these fields
 
 	// The server panics if a Service becomes headless, loses its selector and prefers two IP families at once.
 	`^not replaced: Service .*INTERNAL_ERROR`,
