@@ -4,10 +4,16 @@
 package main
 
 import (
+	"context"
+	"fmt"
+	"io"
+
 	"github.com/spf13/cobra"
 
 	"github.com/wherry-dev/wherry/cmd/wherry/internal/migrate"
 	"github.com/wherry-dev/wherry/cmd/wherry/internal/origin"
+	"github.com/wherry-dev/wherry/cmd/wherry/internal/project"
+	"github.com/wherry-dev/wherry/cmd/wherry/internal/rescaffold"
 )
 
 var folders = cobra.FixedCompletions(nil, cobra.ShellCompDirectiveFilterDirs)
@@ -43,7 +49,8 @@ exit status is 1 until the operator builds.`,
 }
 
 func upgradeCommand() *cobra.Command {
-	return &cobra.Command{
+	var withScaffold bool
+	cmd := &cobra.Command{
 		Use:   "upgrade [VERSION]",
 		Short: "Move the project in the current folder to a newer Wherry",
 		Long: `Move all modules of Wherry in the project together, tidy, compile, and say what has changed.
@@ -54,19 +61,52 @@ checkout, it gets that checkout. It never gets an older Wherry than it has.
 VERSION is what go get takes: a release, latest, a branch or a commit. It may be older.
 
 It changes go.mod, go.sum, vendor and the go line of go.work, or nothing if that fails.
-Other modules of the workspace that use Wherry move too. Your code is not changed.`,
-		Example:           "  wherry upgrade\n  wherry upgrade v0.2.0\n  " + origin.PinCommand,
+Other modules of the workspace that use Wherry move too. Your code is not changed.
+
+With --scaffold, git then merges the changes of the scaffold into the Makefile, the
+Dockerfile, cmd/main.go, config and the set-up of the tests. Your types, reconcilers,
+webhooks and samples are not changed. It needs a clean work tree, and commits nothing.
+Conflicts get git's markers, and the exit status is 1.`,
+		Example:           "  wherry upgrade\n  wherry upgrade --scaffold\n  wherry upgrade v0.2.0\n  " + origin.PinCommand,
 		Args:              cobra.MaximumNArgs(1),
 		ValidArgsFunction: cobra.NoFileCompletions,
 		RunE: func(cmd *cobra.Command, args []string) error {
-			// Without an origin of its own, the command can still look up a version.
-			o, err := origin.Find()
-			if err != nil && firstOr(args, "") == "" {
-				return err
+			if withScaffold {
+				return upgradeScaffold(cmd.Context(), cmd.OutOrStdout(), firstOr(args, ""))
 			}
-			return migrate.Upgrade(cmd.Context(), cmd.OutOrStdout(), o, ".", firstOr(args, ""))
+			return upgradeModules(cmd.Context(), cmd.OutOrStdout(), firstOr(args, ""))
 		},
 	}
+	cmd.Flags().BoolVar(&withScaffold, "scaffold", false, "also merge the fixes of the Makefile, the manifests and cmd/main.go")
+	return cmd
+}
+
+func upgradeModules(ctx context.Context, out io.Writer, query string) error {
+	// Without an origin of its own, the command can still look up a version.
+	o, err := origin.Find()
+	if err != nil && query == "" {
+		return err
+	}
+	err = migrate.Upgrade(ctx, out, o, ".", query)
+	if err != nil {
+		return err
+	}
+	if _, noScaffold := project.Open("."); noScaffold == nil {
+		_, err = fmt.Fprintln(out, "To get the fixes of the Makefile, the manifests and cmd/main.go too, add the flag --scaffold.")
+	}
+	return err
+}
+
+func upgradeScaffold(ctx context.Context, out io.Writer, query string) error {
+	o, err := origin.Find()
+	if err != nil {
+		return err
+	}
+	merge, err := rescaffold.Plan(ctx, out, ".")
+	if err != nil {
+		return err
+	}
+	return migrate.UpgradeScaffold(ctx, out, o, query, merge)
 }
 
 func pinCommand() *cobra.Command {

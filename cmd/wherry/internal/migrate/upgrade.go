@@ -34,29 +34,39 @@ type upgrade struct {
 // query is what go get takes as a version, and may name an older one. Without it, Upgrade takes the checkout of the command, or else
 // the latest version, but never an older Wherry than the module has.
 func Upgrade(ctx context.Context, out io.Writer, command origin.Origin, dir, query string) error {
-	dir, err := moduleOf(ctx, dir)
-	if err != nil {
+	u, err := prepareUpgrade(ctx, out, command, dir, query)
+	if u == nil {
 		return err
-	}
-	u, err := openUpgrade(ctx, out, dir)
-	if err != nil {
-		return err
-	}
-	if u.to = command; query != "" || command.Checkout == "" {
-		if err := u.download(ctx, cmp.Or(query, "latest")); err != nil {
-			return fmt.Errorf("nothing was changed: %w", err)
-		}
-	}
-	if query == "" {
-		if stays, err := u.staysNewer(ctx); stays || err != nil {
-			return err
-		}
 	}
 	if err := u.moveAll(ctx); err != nil {
 		return err
 	}
 	u.report(ctx)
 	return u.build(ctx)
+}
+
+// prepareUpgrade chooses the Wherry for Upgrade, and changes nothing. It returns neither an upgrade nor an error if the module stays
+// on a newer one.
+func prepareUpgrade(ctx context.Context, out io.Writer, command origin.Origin, dir, query string) (*upgrade, error) {
+	dir, err := moduleOf(ctx, dir)
+	if err != nil {
+		return nil, err
+	}
+	u, err := openUpgrade(ctx, out, dir)
+	if err != nil {
+		return nil, err
+	}
+	if u.to = command; query != "" || command.Checkout == "" {
+		if err := u.download(ctx, cmp.Or(query, "latest")); err != nil {
+			return nil, fmt.Errorf("nothing was changed: %w", err)
+		}
+	}
+	if query == "" {
+		if stays, err := u.staysNewer(ctx); stays || err != nil {
+			return nil, err
+		}
+	}
+	return u, nil
 }
 
 // Pin makes the module in dir, which uses Wherry, use this one. If this one is older, it says so.

@@ -66,6 +66,11 @@ func (o Origin) String() string { return cmp.Or(o.Version, "from "+o.Checkout) }
 // IsRelease reports whether this is neither a checkout nor an untagged commit.
 func (o Origin) IsRelease() bool { return o.Version != "" && !module.IsPseudoVersion(o.Version) }
 
+// Same reports whether both are one Wherry. A commit has several pseudo-versions.
+func (o Origin) Same(other Origin) bool {
+	return o.Checkout == other.Checkout && o.module(".") == other.module(".")
+}
+
 // Dir returns the files, for reading only, of the module in a folder of the repository, such as "examples/operator". It downloads
 // them if need be.
 func (o Origin) Dir(ctx context.Context, folder string) (string, error) {

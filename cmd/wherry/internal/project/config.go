@@ -17,7 +17,8 @@ import (
 	"github.com/wherry-dev/wherry/cmd/wherry/internal/yamlsource"
 )
 
-const configFile = "PROJECT"
+// ConfigFile is the name of the file that a Config stands for.
+const ConfigFile = "PROJECT"
 
 // Config is the file PROJECT. It has an entry for each version of the project's own kinds, and for each other kind with a controller.
 type Config struct {
@@ -25,23 +26,34 @@ type Config struct {
 	data  configv3.Cfg
 }
 
-func newConfig(files *draft.Draft, module, domain string) (*Config, error) {
+func newConfig(files *draft.Draft, module, name, domain string) (*Config, error) {
 	c := &Config{files: files, data: configv3.Cfg{
-		Version: configv3.Version, Domain: domain, Repository: module, Name: projectName(module), PluginChain: []string{"go.kubebuilder.io/v4"},
+		Version: configv3.Version, Domain: domain, Repository: module, Name: name, PluginChain: []string{"go.kubebuilder.io/v4"},
 	}}
 	text, err := c.data.MarshalYAML()
 	// The key stands where kubebuilder sorts it, so that its commands do not move the entries.
 	sorted := strings.Replace(string(text), "\nversion:", "\nresources:\nversion:", 1)
-	files.Write(configFile, []byte("# wherry add and kubebuilder keep this file.\n"+sorted))
+	files.Write(ConfigFile, []byte("# wherry add and kubebuilder keep this file.\n"+sorted))
 	return c, err
 }
 
 func loadConfig(files *draft.Draft) (*Config, error) {
-	c := &Config{files: files}
-	text, err := files.Read(configFile)
-	if err == nil {
-		err = c.data.UnmarshalYAML(text)
+	text, err := files.Read(ConfigFile)
+	if err != nil {
+		return nil, fmt.Errorf("correct the file PROJECT: %w", err)
 	}
+	c, err := ParseConfig(text)
+	if err != nil {
+		return nil, err
+	}
+	c.files = files
+	return c, nil
+}
+
+// ParseConfig returns the text of a file PROJECT as a Config that can only be read.
+func ParseConfig(text []byte) (*Config, error) {
+	c := &Config{}
+	err := c.data.UnmarshalYAML(text)
 	switch {
 	case err != nil:
 		return nil, fmt.Errorf("correct the file PROJECT: %w", err)
@@ -176,7 +188,7 @@ func asItem(r resource.Resource) string {
 }
 
 func (c *Config) editText(edit func(*yamlsource.File) error) error {
-	file, err := readYAML(c.files, configFile)
+	file, err := readYAML(c.files, ConfigFile)
 	if err != nil {
 		return err
 	}
@@ -184,6 +196,6 @@ func (c *Config) editText(edit func(*yamlsource.File) error) error {
 	if err != nil {
 		return fmt.Errorf("%w; write the file PROJECT with a dash for each entry, without anchors, and repeat the command", err)
 	}
-	c.files.Write(configFile, file.Bytes())
+	c.files.Write(ConfigFile, file.Bytes())
 	return nil
 }

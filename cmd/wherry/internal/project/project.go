@@ -10,6 +10,7 @@ package project
 
 import (
 	"bytes"
+	"cmp"
 	"errors"
 	"fmt"
 	"os"
@@ -36,10 +37,11 @@ type Project struct {
 	WithoutOwnStatus bool
 }
 
-// New returns a project that has only its file PROJECT, in memory. domain is empty if it has no kind yet.
-func New(dir, module, domain string) (*Project, error) {
+// New returns a project that has only its file PROJECT, in memory. name is empty for the last part of module, and domain is
+// empty if it has no kind yet.
+func New(dir, module, name, domain string) (*Project, error) {
 	files := draft.New(dir)
-	config, err := newConfig(files, module, domain)
+	config, err := newConfig(files, module, cmp.Or(name, projectName(module)), domain)
 	return &Project{Files: files, Config: config}, err
 }
 
@@ -66,7 +68,7 @@ func findRoot(dir string) (string, error) {
 		return "", err
 	}
 	for ; dir != filepath.Dir(dir); dir = filepath.Dir(dir) {
-		if info, err := os.Stat(filepath.Join(dir, configFile)); err == nil && !info.IsDir() {
+		if info, err := os.Stat(filepath.Join(dir, ConfigFile)); err == nil && !info.IsDir() {
 			return dir, nil
 		}
 	}

@@ -30,6 +30,7 @@ const FirstVersion = "v1alpha1"
 type New struct {
 	From   origin.Origin
 	Module string // github.com/you/backup
+	Name   string // backup; empty for the last part of Module
 
 	Group         string // storage.example.com
 	Kind          string // Backup
@@ -74,6 +75,7 @@ func (n New) Run(ctx context.Context, progress io.Writer, dir string) (Created, 
 	if err != nil {
 		return Created{}, err
 	}
+	BaseOf(p.Files).Record(p.Files)
 	created := draft.FirstMissing(dir)
 	_, _ = fmt.Fprintln(progress, "Getting the modules and generating the manifests. The first time this takes a minute or two.")
 	around, err := n.finish(ctx, p.Files)
@@ -126,7 +128,7 @@ func newFolder(from origin.Origin, dir string) (string, error) {
 // Draft returns the project in memory, without what tools make of it.
 func (n New) Draft(dir string) (*project.Project, error) {
 	group, domain, _ := strings.Cut(n.Group, ".")
-	p, err := project.New(dir, n.Module, domain)
+	p, err := project.New(dir, n.Module, n.Name, domain)
 	if err != nil {
 		return nil, err
 	}
@@ -191,7 +193,7 @@ func commitAll(ctx context.Context, dir string) error {
 			return err
 		}
 	}
-	commit := []string{"commit", "--quiet", "--no-verify", "--no-gpg-sign", "--message", "Write an operator with wherry new"}
+	commit := []string{"commit", "--quiet", "--no-verify", "--no-gpg-sign", "--message", FirstCommit}
 	_, err := tool.Run(ctx, dir, "git", "var", "GIT_COMMITTER_IDENT")
 	if err != nil { // git knows no name and address of the user
 		commit = append([]string{"-c", "user.name=wherry new", "-c", "user.email=new@wherry.invalid"}, commit...)

@@ -46,7 +46,7 @@ func (r *WebsiteReconciler) Reconcile(ctx context.Context, req ctrl.Request) (ct
 	return keep.Status(ctx, r.Client, &obj, r.sync)
 }
 
-// sync makes the cluster match the spec. After an error it is called again, with a growing delay.
+// sync makes the cluster match the spec. After an error it is called again, with backoff.
 func (r *WebsiteReconciler) sync(ctx context.Context, obj *v1alpha1.Website) (ctrl.Result, error) {
 	var secret corev1.Secret
 	if name := obj.Spec.SecretName; name != "" {

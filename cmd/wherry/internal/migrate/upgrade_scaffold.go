@@ -1,0 +1,63 @@
+// SPDX-FileCopyrightText: The Wherry Authors
+// SPDX-License-Identifier: Apache-2.0
+
+package migrate
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+
+	"github.com/wherry-dev/wherry/cmd/wherry/internal/origin"
+)
+
+// A Scaffold is that of this command, merged into a project but not written yet.
+type Scaffold interface {
+	// Dir returns the directory of the project.
+	Dir() string
+	// Write writes the files. It fails if they have conflicts.
+	Write() error
+	// Generate writes what is generated from them.
+	Generate(ctx context.Context) error
+}
+
+// UpgradeScaffold is Upgrade, but writes a scaffold after the modules have moved. It changes nothing if the project would not get the
+// Wherry of the command, because that is the one that the scaffold is made for.
+func UpgradeScaffold(ctx context.Context, out io.Writer, command origin.Origin, query string, scaffold Scaffold) error {
+	u, err := prepareUpgrade(ctx, out, command, scaffold.Dir(), query)
+	switch {
+	case err != nil:
+		return err
+	case u == nil:
+		return errors.New("the scaffold of this command is older than the project's Wherry: install a newer command")
+	case !u.to.Same(command):
+		return fmt.Errorf("nothing was changed: this command has the scaffold of Wherry %s. For that of Wherry %s, run its own:\n"+
+			"  go run %s/cmd/wherry@%[2]s upgrade --scaffold %[2]s", command, u.to, origin.Root)
+	}
+	err = u.moveAll(ctx)
+	if err != nil {
+		return err
+	}
+	u.report(ctx)
+	vendor := findVendor(u.project)
+	mayHaveEdits := vendor != nil && !vendor.isGenerated(ctx)
+	err = scaffold.Write()
+	if err != nil {
+		u.list(u.todo)
+		return err
+	}
+	err = u.tidy(ctx) // the scaffold may import more packages
+	if err == nil && vendor != nil {
+		err = vendor.replace(ctx, mayHaveEdits)
+	}
+	if err == nil {
+		u.say("Generating the manifests.")
+		err = scaffold.Generate(ctx)
+	}
+	if err != nil {
+		u.list(u.todo)
+		return fmt.Errorf("the scaffold is merged, but a later step failed; correct that, then run go mod tidy and make test: %w", err)
+	}
+	return u.build(ctx)
+}

@@ -1,0 +1,122 @@
+// SPDX-FileCopyrightText: The Wherry Authors
+// SPDX-License-Identifier: Apache-2.0
+
+package rescaffold
+
+import (
+	"bytes"
+	"path"
+	"regexp"
+	"strings"
+
+	"github.com/wherry-dev/wherry/cmd/wherry/internal/project"
+	"github.com/wherry-dev/wherry/cmd/wherry/internal/scaffold"
+)
+
+const (
+	mainFile   = project.Program + "/main.go"
+	rbacConfig = "config/rbac"
+	caRole     = "webhook-ca-editor-role"
+	caBinding  = rbacConfig + "/webhook_ca_binding.yaml"
+)
+
+// ownLines match the lines of cmd/main.go that the user's reconcilers depend on, in the scaffolds of all releases.
+var ownLines = []*regexp.Regexp{
+	// The fields of the reconciler. That of 71265eb has a Recorder.
+	regexp.MustCompile(`\(&controller\.\w+Reconciler\{[^}]*\}`),
+	// The permission for that Recorder.
+	regexp.MustCompile(`(?m)^// What every operator needs.*\n// \+kubebuilder:rbac:.*resources=events.*$`),
+	// Which writes are sent, and which kinds are cached: without the cache, a field index stops working.
+	regexp.MustCompile(`(?m)^(\t//.*\n)*\toptions\.Client\.Cache = .*$`),
+}
+
+// keepOwnLines gives the base the fresh text of ownLines. The merge then sees no change there, and keeps what the project has.
+func keepOwnLines(base, fresh scaffold.Base) {
+	for _, lines := range ownLines {
+		if text := lines.Find(fresh[mainFile]); text != nil {
+			base[mainFile] = lines.ReplaceAllLiteral(base[mainFile], text)
+		}
+	}
+}
+
+// fixUserRoles gives a project from before 64172a7 the viewer and editor roles. A merge would bring only those of the kind that it began
+// with.
+func (m *Merge) fixUserRoles() error {
+	if m.base[rbacConfig+"/metrics_reader_role.yaml"] != nil { // it came with them
+		return nil
+	}
+	for _, name := range m.fresh.Names() {
+		if !isUserRoles(name) {
+			continue
+		}
+		_, err := m.takeFromFresh(name)
+		if err != nil {
+			return err
+		}
+	}
+	for _, r := range m.project.Config.Own() {
+		err := m.addFromTemplate(m.project.Values(r), "kind", isUserRoles)
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func isUserRoles(name string) bool {
+	return path.Dir(name) == rbacConfig && strings.HasSuffix(name, "_roles.yaml")
+}
+
+// caMarker matches the RBAC markers for writing the CA of webhooks, as releases up to 64172a7 wrote them.
+var caMarker = regexp.MustCompile(`(?m)^(// \+kubebuilder:rbac:groups=[\w.]+,` +
+	`resources=(?:(?:mutating|validating)webhookconfigurations|customresourcedefinitions),resourceNames=[^,\s]+),verbs=get;patch(?:;watch)?$`)
+
+// fixCARole moves those permissions into the role that config/cert-manager empties. A merge would miss the markers that wherry add
+// webhook and wherry add version have inserted.
+func (m *Merge) fixCARole() error {
+	if bytes.Contains(m.base["config/cert-manager/kustomization.yaml"], []byte(caRole)) {
+		return nil
+	}
+	const moved = "$1,verbs=get;patch;watch,roleName=" + caRole
+	m.base[mainFile] = caMarker.ReplaceAll(m.base[mainFile], []byte(moved))
+	_, err := m.takeFromFresh(caBinding)
+	if err != nil {
+		return err
+	}
+	// Without a binding, the operator would lose the permissions.
+	if _, canBind := m.project.Kustomization(rbacConfig); !canBind {
+		return nil
+	}
+	files, err := m.project.GoFolder(project.Program)
+	if err != nil {
+		return err
+	}
+	hasRole := false
+	for _, file := range files {
+		text := caMarker.ReplaceAll(file.Bytes(), []byte(moved))
+		m.project.Files.Write(file.Name, text)
+		hasRole = hasRole || bytes.Contains(text, []byte("roleName="+caRole))
+	}
+	if !hasRole {
+		return nil
+	}
+	return m.addFromTemplate(project.Values{}, "ca_role", func(name string) bool { return name == caBinding })
+}
+
+// addFromTemplate adds some files of a template to the project, as resources of their kustomizations.
+func (m *Merge) addFromTemplate(v project.Values, template string, wanted func(name string) bool) error {
+	entries, err := project.Execute(v, template)
+	if err != nil {
+		return err
+	}
+	for _, entry := range entries {
+		if !wanted(entry.Name) {
+			continue
+		}
+		err := m.add(entry.Name, entry.Data, true)
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}

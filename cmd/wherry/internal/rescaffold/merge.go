@@ -1,0 +1,269 @@
+// SPDX-FileCopyrightText: The Wherry Authors
+// SPDX-License-Identifier: Apache-2.0
+
+package rescaffold
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"os"
+	"path"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"github.com/wherry-dev/wherry/cmd/wherry/internal/change"
+	"github.com/wherry-dev/wherry/cmd/wherry/internal/draft"
+	"github.com/wherry-dev/wherry/cmd/wherry/internal/project"
+	"github.com/wherry-dev/wherry/cmd/wherry/internal/scaffold"
+	"github.com/wherry-dev/wherry/cmd/wherry/internal/tool"
+	"github.com/wherry-dev/wherry/cmd/wherry/internal/yamlsource"
+)
+
+// A Merge is a project with a merged scaffold that is not written yet.
+type Merge struct {
+	out         io.Writer
+	project     *project.Project
+	base, fresh scaffold.Base
+
+	added, conflicts, deleted []string
+	advice                    []string
+}
+
+// Plan merges the scaffold into the project that dir is in, in memory. It fails if git could not take the result back. If the project
+// has no base, it prints how the files differ from a new scaffold, and fails.
+func Plan(ctx context.Context, out io.Writer, dir string) (*Merge, error) {
+	p, err := project.Open(dir)
+	if err != nil {
+		return nil, err
+	}
+	err = tool.Check("go", "make", "git")
+	if err != nil {
+		return nil, err
+	}
+	scratch, err := os.MkdirTemp("", "wherry-scaffold-")
+	if err != nil {
+		return nil, err
+	}
+	defer func() { _ = os.RemoveAll(scratch) }() // what is left only takes room
+	m := &Merge{out: out, project: p}
+	err = m.plan(ctx, scratch)
+	if err != nil {
+		return nil, fmt.Errorf("nothing was changed: %w", err)
+	}
+	return m, nil
+}
+
+func (m *Merge) plan(ctx context.Context, scratch string) error {
+	repo := repository{m.Dir()}
+	err := repo.checkClean(ctx)
+	if err != nil {
+		return err
+	}
+	m.base, err = scaffold.ReadBase(m.project.Files)
+	if errors.Is(err, fs.ErrNotExist) {
+		m.base, err = repo.firstCommit(ctx, m.project.Config.Name())
+	}
+	if errors.Is(err, errNoBase) {
+		return errors.Join(err, showDifferences(ctx, m.out, m.project, scratch))
+	}
+	if err != nil {
+		return err
+	}
+	m.fresh, err = freshLike(m.base, scratch)
+	if err != nil {
+		return err
+	}
+	m.fresh.Record(m.project.Files)
+	err = m.mergeAll(ctx, scratch)
+	if err != nil {
+		return err
+	}
+	return repo.checkTracked(ctx, m.project.Files.Written())
+}
+
+// freshLike returns today's scaffold with the names of a base.
+func freshLike(base scaffold.Base, scratch string) (scaffold.Base, error) {
+	config, err := project.ParseConfig(base[project.ConfigFile])
+	if err != nil {
+		return nil, fmt.Errorf("in the base of the merge: %w", err)
+	}
+	fresh, err := freshFor(config, scratch)
+	if err != nil {
+		return nil, err
+	}
+	fresh[project.ConfigFile] = base[project.ConfigFile] // the project's own is never merged
+	return fresh, nil
+}
+
+func freshFor(config *project.Config, scratch string) (scaffold.Base, error) {
+	p, err := scaffold.Like(config).Draft(filepath.Join(scratch, "unwritten"))
+	if err != nil {
+		return nil, err
+	}
+	return scaffold.BaseOf(p.Files), nil
+}
+
+func (m *Merge) mergeAll(ctx context.Context, scratch string) error {
+	keepOwnLines(m.base, m.fresh)
+	for _, step := range []func() error{m.fixUserRoles, m.fixCARole, m.addNewFiles} {
+		err := step()
+		if err != nil {
+			return err
+		}
+	}
+	for _, name := range m.fresh.Names() {
+		err := m.mergeFile(ctx, scratch, name)
+		if err != nil {
+			return err
+		}
+	}
+	m.adviseOnNamespaces()
+	return nil
+}
+
+// addNewFiles adds the files that the base lacks.
+func (m *Merge) addNewFiles() error {
+	for _, name := range m.fresh.Names() {
+		// If the user has a file of that name, the two are merged without a base.
+		if m.base[name] != nil || m.project.Files.Has(name) {
+			continue
+		}
+		text := m.fresh[name]
+		isResource, err := m.takeFromFresh(name)
+		if err != nil {
+			return err
+		}
+		err = m.add(name, text, isResource)
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// takeFromFresh keeps a file out of the merge, together with its line in the resources of its kustomization. git would see a conflict
+// between that line and those that wherry add has appended.
+func (m *Merge) takeFromFresh(name string) (isResource bool, err error) {
+	delete(m.fresh, name)
+	list := path.Join(path.Dir(name), project.KustomizationNames[0])
+	if m.base[list] == nil || m.fresh[list] == nil {
+		return false, nil
+	}
+	file, err := yamlsource.Parse(list, m.fresh[list])
+	if err != nil {
+		return false, err
+	}
+	k := yamlsource.Kustomization{File: file}
+	isResource = k.Has(path.Base(name))
+	err = k.Remove(path.Base(name))
+	m.fresh[list] = file.Bytes()
+	return isResource, err
+}
+
+// add gives the project a file, unless it has one of that name, or the user has deleted the directory or the kustomization for it.
+func (m *Merge) add(name string, text []byte, isResource bool) error {
+	dir := path.Dir(name)
+	inBase := slices.ContainsFunc(m.base.Names(), func(other string) bool { return path.Dir(other) == dir })
+	_, hasList := m.project.Kustomization(dir)
+	if m.project.Files.Has(name) || inBase && !m.project.Files.Has(dir) || isResource && !hasList {
+		return nil
+	}
+	m.project.Files.Write(name, text)
+	m.added = append(m.added, name)
+	if !isResource {
+		return nil
+	}
+	return m.project.EditKustomization(dir, func(k yamlsource.Kustomization) error { return k.Add("- " + path.Base(name) + "\n") })
+}
+
+func (m *Merge) mergeFile(ctx context.Context, scratch, name string) error {
+	if bytes.Equal(m.base[name], m.fresh[name]) {
+		return nil
+	}
+	own, err := m.project.Files.Read(name)
+	if errors.Is(err, fs.ErrNotExist) {
+		m.deleted = append(m.deleted, name)
+		return nil
+	}
+	if err != nil {
+		return err
+	}
+	merged, clean, err := mergeText(ctx, scratch, own, m.base[name], m.fresh[name])
+	if err != nil {
+		return fmt.Errorf("merge %s: %w", name, err)
+	}
+	if !clean {
+		m.conflicts = append(m.conflicts, name)
+	}
+	m.project.Files.Write(name, merged)
+	return nil
+}
+
+// adviseOnNamespaces tells the user of an overlay for some namespaces about new ClusterRoles, which that overlay may not know.
+func (m *Merge) adviseOnNamespaces() {
+	_, hasOverlay := m.project.Kustomization(project.NamespacesConfig)
+	if hasOverlay && slices.ContainsFunc(m.added, func(name string) bool { return path.Dir(name) == rbacConfig }) {
+		m.advice = append(m.advice, "Run wherry add namespaces again, so that config/namespaces leaves out the new ClusterRoles.")
+	}
+}
+
+// Dir returns the directory of the project.
+func (m *Merge) Dir() string { return m.project.Files.Dir }
+
+// Write writes all files or none, and lists them. Conflicts are an error, and stay in the files with git's markers.
+func (m *Merge) Write() error {
+	written := m.project.Files.Written()
+	err := m.project.Files.Commit(nil, func() error { return nil })
+	if err != nil {
+		return fmt.Errorf("the modules are upgraded; in the scaffold, %w", err)
+	}
+	merged := slices.DeleteFunc(slices.Clone(written), func(name string) bool {
+		return slices.Contains(m.added, name) || slices.Contains(m.conflicts, name)
+	})
+	last := "Nothing is committed: git diff shows the changes, and git stash --include-untracked takes them back."
+	if len(written) == 0 {
+		last = "The scaffold is up to date."
+	}
+	parts := slices.Concat([]string{
+		change.Listing("Updated:", merged),
+		change.Listing("Added:", m.added),
+		change.Listing("The scaffold has changed these files, which you have deleted or renamed. "+scaffold.BaseFile+" has them:", m.deleted),
+	}, m.advice, []string{last})
+	parts = slices.DeleteFunc(parts, func(part string) bool { return part == "" })
+	_, _ = fmt.Fprintf(m.out, "\n%s\n\n", strings.Join(parts, "\n")) // a closed output is no reason to stop halfway
+	if len(m.conflicts) == 0 {
+		return nil
+	}
+	return fmt.Errorf("%s\nIn each, edit the lines from <<<<<<< to >>>>>>>. Then run go mod tidy and make test, and commit all changes",
+		change.Listing("the project is upgraded, but your edits conflict with the new scaffold in these files:", m.conflicts))
+}
+
+// Generate runs make generate, because the merge may have changed markers.
+func (m *Merge) Generate(ctx context.Context) error { return change.Generate(ctx, m.Dir()) }
+
+// showDifferences prints a diff from the project's files to those of a new project with its names.
+func showDifferences(ctx context.Context, out io.Writer, p *project.Project, scratch string) error {
+	fresh, err := freshFor(p.Config, scratch)
+	if err != nil {
+		return err
+	}
+	delete(fresh, project.ConfigFile)
+	both := draft.New(scratch)
+	for name, text := range fresh {
+		both.Write("new/"+name, text)
+		own, err := p.Files.Read(name)
+		if err == nil { // a missing file is shown as a new one
+			both.Write("yours/"+name, own)
+		}
+	}
+	err = errors.Join(os.Mkdir(filepath.Join(scratch, "yours"), 0o700), both.Flush())
+	if err != nil {
+		return err
+	}
+	return diff(ctx, out, scratch, "yours", "new")
+}
