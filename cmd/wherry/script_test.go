@@ -22,16 +22,18 @@ import (
 )
 
 func TestMain(m *testing.M) {
-	testscript.Main(m, map[string]func(){"wherry": main, "stand-in-gen": standInGenerator})
+	testscript.Main(m, map[string]func(){"wherry": main, "stand-in-gen": standInGenerator, "merge-scaffold": mergeScaffold})
 }
 
 // TestScript runs the archives in testdata/script. Besides the commands of testscript, they have:
 //
 //	project [FLAGS]        goes to a new project like that of wherry new, but without modules, so nothing can be compiled
-//	replace FILE OLD NEW   edits a file; \n is a line feed
+//	replace FILE OLD NEW   edits a file; \n is a line feed, and \r a carriage return
 //	render [FOLDER]        prints the manifests, with the real kustomize
 //	remember               notes all files of the current folder
 //	unchanged [FILE...]    fails if these files differ from what was noted, or without names if any does
+//	record                 gives a new project the base for wherry upgrade --scaffold, from its files as they are now
+//	exec merge-scaffold    is wherry upgrade --scaffold without the modules and make generate
 //	! mentioned TEXT       fails if a file of the project has the text, or has it in its name
 //
 // To save time, make generate runs a stand-in for controller-gen, and the command's own make render does nothing. A script gets the real
@@ -76,7 +78,7 @@ func scriptParams(t *testing.T) testscript.Params {
 		},
 		Cmds: map[string]func(*testscript.TestScript, bool, []string){
 			"project": projectCommand, "replace": replaceCommand, "remember": rememberCommand, "unchanged": unchangedCommand,
-			"mentioned": mentionedCommand, "render": renderCommand,
+			"mentioned": mentionedCommand, "render": renderCommand, "record": recordCommand,
 		},
 	}
 }
@@ -102,7 +104,8 @@ func replaceCommand(ts *testscript.TestScript, _ bool, args []string) {
 	if len(args) != 3 {
 		ts.Fatalf("usage: replace FILE OLD NEW")
 	}
-	text, old, with := ts.ReadFile(args[0]), strings.ReplaceAll(args[1], `\n`, "\n"), strings.ReplaceAll(args[2], `\n`, "\n")
+	unescape := strings.NewReplacer(`\n`, "\n", `\r`, "\r").Replace
+	text, old, with := ts.ReadFile(args[0]), unescape(args[1]), unescape(args[2])
 	if !strings.Contains(text, old) {
 		ts.Fatalf("%s lacks %q", args[0], old)
 	}

@@ -1,0 +1,80 @@
+// SPDX-FileCopyrightText: The Wherry Authors
+// SPDX-License-Identifier: Apache-2.0
+
+//go:build unix
+
+package main
+
+import (
+	"flag"
+	"path/filepath"
+	"strings"
+	"testing"
+)
+
+var upgradeFrom = flag.String("upgrade-from", "71265eb", "the releases for TestUpgradeScaffold, such as 71265eb,6849005,64172a7")
+
+// TestUpgradeScaffold upgrades a project that a released command has written, with a second kind, a second version and edits.
+func TestUpgradeScaffold(t *testing.T) {
+	if testing.Short() {
+		t.Skip("building and testing a project takes a minute, and needs kubectl")
+	}
+	t.Parallel()
+	repo, err := top(t.Context())
+	must(t, err)
+	for release := range strings.SplitSeq(*upgradeFrom, ",") {
+		t.Run(release, func(t *testing.T) {
+			r := newReader(t, repo)
+			writeReleasedProject(t, r, release)
+			checkUpgrade(t, r)
+		})
+	}
+}
+
+// writeReleasedProject commits a project with its edits, and leaves the reader in its directory.
+func writeReleasedProject(t *testing.T, r *reader, release string) {
+	r.run(t, step{text: `mkdir released && git -C wherry archive ` + release + ` | tar -x -C released
+go -C released/cmd/wherry build -o "$PWD/released-wherry" .
+go -C wherry/cmd/wherry install
+export PATH="$GOBIN:$PATH"
+./released-wherry new backup --module example.com/backup --group storage.example.com --kind Backup
+cd backup
+../released-wherry add kind Restore
+../released-wherry add version Restore v1
+`})
+	for _, edit := range []struct{ name, old, with string }{
+		{"Makefile", "\nlint:", "\nhello:\n\t@echo mine\n\nlint:"},
+		{"cmd/main.go", "15*time.Minute", "45*time.Minute"},
+		{"config/manager/manager.yaml", "capabilities: {drop: [ALL]}", "capabilities: {drop: [ALL]} # mine"},
+		{"api/v1alpha1/backup_types.go", "BackupSpec struct {", "BackupSpec struct {\n\tMine string `json:\"mine,omitempty\"`"},
+	} {
+		name := filepath.Join(r.folder(t), edit.name)
+		contains(t, read(t, name), edit.old)
+		write(t, name, strings.Replace(read(t, name), edit.old, edit.with, 1))
+	}
+	mustGit(t, r.folder(t), "add", "--all")
+	mustGit(t, r.folder(t), "commit", "--quiet", "--message", "Make it mine")
+}
+
+func checkUpgrade(t *testing.T, r *reader) {
+	said := r.do(t, "wherry upgrade --scaffold")
+	t.Log(said)
+	contains(t, said, "It builds.")
+	contains(t, r.do(t, "git log -1 --format=%s"), "Make it mine")
+	own := r.do(t, "git status --porcelain api internal config/samples test ':!test/e2e/e2e_test.go' ':!*/zz_generated*'")
+	if own != "" {
+		t.Errorf("the user's own code was changed:\n%s", own)
+	}
+	contains(t, r.do(t, "cat Makefile cmd/main.go config/manager/manager.yaml"),
+		"@echo mine", "45*time.Minute", "# mine", "--dry-run=server", `"shutdown-delay"`, "PodDisruptionBudget")
+
+	rights := []string{"- mutatingwebhookconfigurations", "- validatingwebhookconfigurations", "- customresourcedefinitions"}
+	contains(t, r.do(t, "make -s render"), append(rights, "backup-backup-viewer-role", "backup-restore-viewer-role")...)
+	withCertManager := r.do(t, "make -s render CONFIG=config/cert-manager")
+	for _, right := range rights {
+		if strings.Contains(withCertManager, right) {
+			t.Errorf("with cert-manager, a role still has %q", right)
+		}
+	}
+	contains(t, r.do(t, "make -o generate test"), "ok  \texample.com/backup/test/e2e") // the upgrade has generated
+}
