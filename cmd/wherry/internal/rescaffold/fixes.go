@@ -39,6 +39,17 @@ func keepOwnLines(base, fresh scaffold.Base) {
 	}
 }
 
+// coreGroup matches the import of the core API group in cmd/main.go, and its line in the scheme.
+var coreGroup = regexp.MustCompile(`(?m)^\t(corev1 "k8s.io/api/core/v1"|utilruntime\.Must\(corev1\.AddToScheme\(scheme\)\))\n`)
+
+// keepScheme does not give the core group to a project of 71265eb. One that needs the group has added it elsewhere in the file, and a
+// second import would not compile.
+func keepScheme(base, fresh scaffold.Base) {
+	if !coreGroup.Match(base[mainFile]) {
+		fresh[mainFile] = coreGroup.ReplaceAll(fresh[mainFile], nil)
+	}
+}
+
 // fixUserRoles gives a project from before 64172a7 the viewer and editor roles. A merge would bring only those of the kind that it began
 // with.
 func (m *Merge) fixUserRoles() error {

@@ -110,6 +110,7 @@ func freshFor(config *project.Config, scratch string) (scaffold.Base, error) {
 
 func (m *Merge) mergeAll(ctx context.Context, scratch string) error {
 	keepOwnLines(m.base, m.fresh)
+	keepScheme(m.base, m.fresh)
 	for _, step := range []func() error{m.fixUserRoles, m.fixCARole, m.addNewFiles} {
 		err := step()
 		if err != nil {
@@ -225,7 +226,7 @@ func (m *Merge) Write() error {
 	merged := slices.DeleteFunc(slices.Clone(written), func(name string) bool {
 		return slices.Contains(m.added, name) || slices.Contains(m.conflicts, name)
 	})
-	last := "Nothing is committed: git diff shows the changes, and git stash --include-untracked takes them back."
+	last := "Nothing is committed. To take the changes back, run git stash --include-untracked -- . in " + m.Dir()
 	if len(written) == 0 {
 		last = "The scaffold is up to date."
 	}
