@@ -48,9 +48,7 @@ cd backup
 		{"config/manager/manager.yaml", "capabilities: {drop: [ALL]}", "capabilities: {drop: [ALL]} # mine"},
 		{"api/v1alpha1/backup_types.go", "BackupSpec struct {", "BackupSpec struct {\n\tMine string `json:\"mine,omitempty\"`"},
 	} {
-		name := filepath.Join(r.folder(t), edit.name)
-		contains(t, read(t, name), edit.old)
-		write(t, name, strings.Replace(read(t, name), edit.old, edit.with, 1))
+		replaceIn(t, filepath.Join(r.folder(t), edit.name), edit.old, edit.with)
 	}
 	mustGit(t, r.folder(t), "add", "--all")
 	mustGit(t, r.folder(t), "commit", "--quiet", "--message", "Make it mine")
@@ -76,5 +74,6 @@ func checkUpgrade(t *testing.T, r *reader) {
 			t.Errorf("with cert-manager, a role still has %q", right)
 		}
 	}
-	contains(t, r.do(t, "make -o generate test"), "ok  \texample.com/backup/test/e2e") // the upgrade has generated
+	// The upgrade has generated and compiled. TestFaults is slow, and uses neither cmd/main.go nor the manifests that were merged.
+	contains(t, r.do(t, "go test -vet=off -skip=TestFaults ./test/e2e"), "ok  \texample.com/backup/test/e2e")
 }
