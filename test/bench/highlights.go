@@ -19,12 +19,12 @@ var highlights = []struct {
 }{
 	{"new project: binary", "new project", probe.Size},
 	{"new project: peak memory with 50 resources", "new project with 50 resources", probe.Peak},
-	{"new project: heap", "new project: restart", probe.Heap},
+	{"new project: heap with 1,500 resources", "new project: restart", probe.Heap},
 	{"new project: CPU time to create all children", "new project: create", probe.CPU},
 	{"new project: CPU time of a restart", "new project: restart", probe.CPU},
 	{"migrated project: binary", "migrated project", probe.Size},
 	{"migrated project: peak memory with 50 resources", "migrated project with 50 resources", probe.Peak},
-	{"migrated project: heap", "migrated project: restart", probe.Heap},
+	{"migrated project: heap with 1,500 resources", "migrated project: restart", probe.Heap},
 	{"hand-written operator: CPU time of a restart", "hand-written: restart", probe.CPU},
 
 	{"hand-written operator: CPU time to create all children", "hand-written: create", probe.CPU},
