@@ -16,9 +16,10 @@ import (
 var withKubebuilder = flag.Bool("kubebuilder", false, "have TestShipping compile kubebuilder, and try its commands")
 
 // TestShipping gives two releases of a project to the real kubectl and helm. The second release adds an API version.
+// certificates.sh makes a third one, which promotes that version.
 func TestShipping(t *testing.T) {
 	if testing.Short() {
-		t.Skip("installing a project in three ways takes a minute or more, and needs kubectl, helm and openssl")
+		t.Skip("installing a project in four ways takes a minute or more, and needs kubectl, helm and openssl")
 	}
 	t.Parallel()
 	repo, err := top(t.Context())
@@ -30,15 +31,17 @@ func TestShipping(t *testing.T) {
 	server := lines[len(lines)-1]
 
 	t.Run("install", func(t *testing.T) {
-		for _, c := range []struct{ script, tool, namespace string }{
-			{"ship.sh", "make", "backup-system"},
-			{"ship.sh", "helm", "other"},
-			{"namespaces.sh", "helm", "other"},
+		for _, c := range []struct{ script, tool, namespace, project string }{
+			{"certificates.sh", "make", "backup-system", "copy"},
+			{"ship.sh", "make", "backup-system", "backup"},
+			{"ship.sh", "helm", "other", "backup"},
+			{"namespaces.sh", "helm", "other", "backup"},
 		} {
 			t.Run(c.script+" "+c.tool, func(t *testing.T) {
 				t.Parallel()
 				port, script := freePort(t), filepath.Join(repo, "test", "release", "testdata", "shipping", c.script)
-				r.do(t, fmt.Sprintf("'%s' --storage=memory --cluster --service=%s/backup-webhook-service=%s exec -- sh '%s' %[2]s %[3]s %[5]s '%s'",
+				r.do(t, "cd ../"+c.project+"\n"+fmt.Sprintf(
+					"'%s' --storage=memory --cluster --service=%s/backup-webhook-service=%s exec -- sh '%s' %[2]s %[3]s %[5]s '%s'",
 					server, c.namespace, port, script, c.tool, t.TempDir()))
 			})
 		}
@@ -48,8 +51,8 @@ func TestShipping(t *testing.T) {
 	}
 }
 
-// makeReleases writes a project, and leaves the reader in its folder. The folders bin/1 and bin/2 get the installer and the charts of
-// each release.
+// makeReleases writes a project, and leaves the reader in its folder. The folders bin/1 and bin/2 get the installers and the charts of
+// each release. The folder ../copy gets a copy of the project, for a script that changes it.
 func makeReleases(t *testing.T, r *reader) {
 	r.run(t, step{text: `go -C wherry/cmd/wherry install
 export PATH="$GOBIN:$PATH"
@@ -64,7 +67,7 @@ wherry add kind Restore
 	}
 	release := func(folder string) string {
 		return r.do(t, "to="+folder+`; mkdir -p $to
-make -o generate chart CONFIG=config/cert-manager IMG=backup:${to#bin/}; mv dist/chart $to/cert-manager
+make -o generate chart CONFIG=config/cert-manager IMG=backup:${to#bin/}; mv dist/chart $to/cert-manager; mv dist/install.yaml $to/cert-manager.yaml
 make -o generate chart IMG=backup:${to#bin/}; mv dist/chart dist/install.yaml $to
 cp -R config/crd/bases $to`)
 	}
@@ -83,7 +86,7 @@ cp -R config/crd/bases $to`)
 		`defer func() { obj.Spec.Description += " in v1" }(); return copyFields(hub, obj)`)
 	edit("config/samples/storage_v1_restore.yaml", "spec:", "spec:\n  pod: {metadata: {labels: {a: b}}, spec: {containers: []}}")
 	release("bin/2")
-	r.do(t, "helm lint --strict bin/2/chart bin/2/cert-manager; go build -o bin/manager ./cmd")
+	r.do(t, "helm lint --strict bin/2/chart bin/2/cert-manager; go build -o bin/manager ./cmd; cp -R . ../copy")
 }
 
 func tryKubebuilder(t *testing.T, r *reader) {

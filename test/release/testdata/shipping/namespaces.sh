@@ -1,42 +1,9 @@
 # Installs both releases for the namespaces 123 and no, tries the samples inside and outside of them, and goes back.
 set -eux
 . "$(dirname "$0")/operator.sh"
+. "$(dirname "$0")/injector.sh"
 
-# The cluster has no cert-manager. It gets the two kinds, and this script does their work.
-for kind in Certificate Issuer; do
-	plural=$(echo "$kind" | tr CI ci)s
-	kubectl create -f - <<END
-apiVersion: apiextensions.k8s.io/v1
-kind: CustomResourceDefinition
-metadata: {name: $plural.cert-manager.io}
-spec:
-  group: cert-manager.io
-  scope: Namespaced
-  names: {kind: $kind, plural: $plural}
-  versions: [{name: v1, served: true, storage: true, schema: {openAPIV3Schema: {type: object, x-kubernetes-preserve-unknown-fields: true}}}]
-END
-	retry kubectl get "$plural"
-done
-issue_certificate() {
-	host=$(kubectl -n "$namespace" get certificate backup-serving-cert -o 'jsonpath={.spec.dnsNames[0]}')
-	openssl req -x509 -newkey rsa:2048 -nodes -subj /CN=test -addext "subjectAltName=DNS:$host" -keyout "$work/tls.key" -out "$work/tls.crt"
-	secret=$(kubectl -n "$namespace" get certificate backup-serving-cert -o 'jsonpath={.spec.secretName}')
-	test "$secret" = backup-webhook-server-cert # another operator may share the namespace
-	kubectl -n "$namespace" create secret tls "$secret" --key "$work/tls.key" --cert "$work/tls.crt" # the pod waits for it
-	ca=$(openssl base64 -A <"$work/tls.crt")
-	inject mutatingwebhookconfiguration/backup-defaulting /webhooks/0 /webhooks/1
-	inject validatingwebhookconfiguration/backup-validation /webhooks/0 /webhooks/1
-	inject crd/restores.storage.acme.io /spec/conversion/webhook
-}
-inject() {
-	object=$1
-	shift
-	test "$(kubectl get "$object" -o 'jsonpath={.metadata.annotations.cert-manager\.io/inject-ca-from}')" = "$namespace/backup-serving-cert"
-	for hook; do
-		kubectl patch "$object" --type=json -p "[{op: add, path: $hook/clientConfig/caBundle, value: $ca}]"
-	done
-}
-
+install_cert_manager
 kubectl create namespace 123
 kubectl create namespace no
 for release in 1 2; do

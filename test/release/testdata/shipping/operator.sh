@@ -1,5 +1,5 @@
 # The arguments and functions of the scripts in this folder. They run in a project, each with a cluster and a folder of its own.
-namespace=$1 port=$2 tool=$3 work=$4
+namespace=$1 port=$2 tool=$3 work=$4 manager=bin/manager
 export KUBECACHEDIR="$work/cache"
 
 pod() { kubectl -n "$namespace" get deployment backup-controller-manager -o "jsonpath={.spec.template.spec.$1}"; }
@@ -12,7 +12,7 @@ start_operator() {
 	token=$(kubectl -n "$namespace" create token "$(pod serviceAccountName)")
 	kubectl --kubeconfig "$work/kubeconfig" config set-credentials pod --token "$token"
 	kubectl --kubeconfig "$work/kubeconfig" config set-context --current --user pod
-	POD_NAMESPACE=$namespace bin/manager $(pod 'containers[0].args[*]') --kubeconfig "$work/kubeconfig" --shutdown-delay=0 \
+	POD_NAMESPACE=$namespace "$manager" $(pod 'containers[0].args[*]') --kubeconfig "$work/kubeconfig" --shutdown-delay=0 \
 		--webhook-host=127.0.0.1 --webhook-port="$port" --metrics-bind-address=0 --health-probe-bind-address=0 "$@" &
 	operator=$!
 	trap stop_operator EXIT # the operator must end before its server

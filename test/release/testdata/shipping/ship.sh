@@ -16,20 +16,10 @@ if [ "$tool" = make ]; then
 	refused 'needs cert-manager' make -o generate deploy CONFIG=config/cert-manager
 	refused NotFound kubectl get namespace "$namespace"
 fi
-test -z "$(grep -rl -e '- mutatingwebhookconfigurations' -e '- validatingwebhookconfigurations' -e '- customresourcedefinitions' bin/2/cert-manager)"
+ca_rules() { grep -r -e '- mutatingwebhookconfigurations' -e '- validatingwebhookconfigurations' -e '- customresourcedefinitions' "$1" | wc -l; }
+test "$(ca_rules bin/2/chart)" -eq 3
+test "$(ca_rules bin/2/cert-manager)" -eq 0
 install 1
-if [ "$tool" = make ]; then
-	# cert-manager's injector co-owns each webhook, so a release that renames one is rejected. It must change nothing.
-	kubectl apply --server-side --force-conflicts --field-manager=injector -f - <<END
-apiVersion: admissionregistration.k8s.io/v1
-kind: MutatingWebhookConfiguration
-metadata: {name: backup-defaulting}
-webhooks: [{name: mbackup-v1alpha1.kb.io, clientConfig: {caBundle: Y2E=}}]
-END
-	sed s/mbackup-v1alpha1.kb.io/mbackup-v1.kb.io/ bin/2/install.yaml >dist/install.yaml
-	refused 'sideEffects: Required value' make -o build-installer deploy
-	test "$(restores '.spec.versions[*].name') $(pod 'containers[0].image')" = 'v1alpha1 backup:1'
-fi
 install 2
 start_operator
 
