@@ -23,7 +23,7 @@ replace_operator() {
 
 may_patch() {
 	for object in $objects; do
-		test "$(kubectl --kubeconfig "$work/kubeconfig" auth can-i --all-namespaces patch "$object")" = "$1" || return
+		test "$(kubectl --kubeconfig "$work/kubeconfig" auth can-i -A patch "$object")" = "$1" || return
 	done
 }
 

@@ -1,6 +1,7 @@
 # Installs both releases with make or helm, runs the operator as the Deployment would, tries the samples, and goes back.
 set -eux
 . "$(dirname "$0")/operator.sh"
+. "$(dirname "$0")/injector.sh"
 
 install() {
 	if [ "$tool" = make ]; then
@@ -73,6 +74,17 @@ if [ "$tool" = make ]; then
 	kubectl replace -f bin/1/bases/storage.acme.io_restores.yaml
 	install 1
 	test "$(restores '.spec.versions[*].name') $(pod 'containers[0].image')" = 'v1alpha1 backup:1'
+else
+	# The chart for cert-manager takes rights away. It gives each CRD a conversion webhook, which only a client-side apply removes.
+	may_patch() { test "$(kubectl --kubeconfig "$work/kubeconfig" auth can-i -A patch mutatingwebhookconfiguration/backup-defaulting)" = "$1"; }
+	install_cert_manager
+	helm upgrade any bin/1/cert-manager -n other
+	retry may_patch no
+	issue_certificate
+	refused 'spec.conversion.strategy: Required value' install 1
+	helm upgrade any bin/1/chart -n other --server-side=false
+	test "$(restores .spec.conversion.strategy)" = None
+	retry may_patch yes
 fi
 
 # An object that no operator has seen does not look ready.
