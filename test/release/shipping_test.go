@@ -67,7 +67,8 @@ wherry add kind Restore
 	}
 	release := func(folder string) string {
 		return r.do(t, "to="+folder+`; mkdir -p $to
-make -o generate chart CONFIG=config/cert-manager IMG=backup:${to#bin/}; mv dist/chart $to/cert-manager; mv dist/install.yaml $to/cert-manager.yaml
+make -o generate chart CONFIG=config/cert-manager IMG=backup:${to#bin/}
+mv dist/chart $to/cert-manager; mv dist/install.yaml $to/cert-manager.yaml
 make -o generate chart IMG=backup:${to#bin/}; mv dist/chart dist/install.yaml $to
 cp -R config/crd/bases $to`)
 	}
