@@ -17,7 +17,7 @@ var accepted = []string{
 
 	// The server keeps what it once derived.
 	`^(upgrade )?differs: .* \S+\.imagePullPolicy is `,
-	`^(upgrade )?differs: .* spec\.(ipFamilyPolicy|ipFamilies|dataSource|dataSourceRef)\S* is .*Update does no better`,
+	`^(upgrade )?differs: .* spec\.(ipFamilyPolicy|ipFamilies|dataSource|dataSourceRef|completions)\S* is .*Update does no better`,
 	`^(upgrade )?differs: .* spec\.updateStrategy\.rollingUpdate\.(partition|maxUnavailable) is \d, and after Create missing`,
 	`^(upgrade )?differs: spec\.allocateLoadBalancerNodePorts .*nodePort is allocated, and after Create missing`,
 
