@@ -33,7 +33,7 @@ func TestMain(m *testing.M) {
 //	remember               notes all files of the current folder
 //	unchanged [FILE...]    fails if these files differ from what was noted, or without names if any does
 //	record                 gives a new project the base for wherry upgrade --scaffold, from its files as they are now
-//	exec merge-scaffold    is wherry upgrade --scaffold without the modules and make generate
+//	exec merge-scaffold    is wherry upgrade --scaffold without the modules; make generate runs only with -generate
 //	! mentioned TEXT       fails if a file of the project has the text, or has it in its name
 //
 // To save time, make generate runs a stand-in for controller-gen, and the command's own make render does nothing. A script gets the real

@@ -7,6 +7,7 @@ import (
 	"context"
 	"log"
 	"os"
+	"slices"
 
 	"github.com/rogpeppe/go-internal/testscript"
 
@@ -20,6 +21,9 @@ func mergeScaffold() {
 	merge, err := rescaffold.Plan(context.Background(), os.Stdout, ".")
 	if err == nil {
 		err = merge.Write()
+	}
+	if err == nil && slices.Contains(os.Args, "-generate") {
+		err = merge.Generate(context.Background())
 	}
 	if err != nil {
 		log.Fatal(err)

@@ -44,7 +44,7 @@ func renderBefore(ctx context.Context, p *project.Project) renderCheck {
 		_, missing := os.Stat(filepath.Join(c.dir, folder))
 		works := slices.Contains(c.working, project.DefaultConfig) // a new overlay must work if its base does
 		if missing == nil {
-			works = render(ctx, c.dir, folder) == nil
+			works = Render(ctx, c.dir, folder) == nil
 		}
 		edited := slices.ContainsFunc(p.Files.Written(), func(name string) bool { return path.Dir(name) == folder })
 		if works {
@@ -59,14 +59,14 @@ func renderBefore(ctx context.Context, p *project.Project) renderCheck {
 // check returns an error if a folder no longer renders. The advice names those that did not render before, and still do not.
 func (c renderCheck) check(ctx context.Context) (advice string, err error) {
 	for _, folder := range c.working {
-		err := render(ctx, c.dir, folder)
+		err := Render(ctx, c.dir, folder)
 		if err != nil {
 			return "", fmt.Errorf("the manifests of %s would not render; change what they need, and repeat the command:\n%w", folder, err)
 		}
 	}
 	var still []string
 	for _, folder := range c.broken {
-		if render(ctx, c.dir, folder) != nil {
+		if Render(ctx, c.dir, folder) != nil {
 			still = append(still, "make render CONFIG="+folder)
 		}
 	}
@@ -76,7 +76,8 @@ func (c renderCheck) check(ctx context.Context) (advice string, err error) {
 	return "This failed before the change too, so correct it next: " + strings.Join(still, "; "), nil
 }
 
-func render(ctx context.Context, dir, folder string) error {
+// Render returns an error if a kustomization of the project in dir does not render.
+func Render(ctx context.Context, dir, folder string) error {
 	ctx, cancel := context.WithTimeout(ctx, ToolTimeout)
 	defer cancel()
 	_, err := tool.Run(ctx, dir, "make", "--silent", "render", "CONFIG="+folder)

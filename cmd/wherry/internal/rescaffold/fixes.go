@@ -7,6 +7,7 @@ import (
 	"bytes"
 	"path"
 	"regexp"
+	"slices"
 	"strings"
 
 	"github.com/wherry-dev/wherry/cmd/wherry/internal/project"
@@ -80,7 +81,33 @@ func isUserRoles(name string) bool {
 
 // caMarker matches the RBAC markers for writing the CA of webhooks, as releases up to 64172a7 wrote them.
 var caMarker = regexp.MustCompile(`(?m)^(// \+kubebuilder:rbac:groups=[\w.]+,` +
-	`resources=(?:(?:mutating|validating)webhookconfigurations|customresourcedefinitions),resourceNames=[^,\s]+),verbs=get;patch(?:;watch)?$`)
+	`resources=(?:(?:mutating|validating)webhookconfigurations|customresourcedefinitions),resourceNames=([^,\s]+)),verbs=get;patch(?:;watch)?$`)
+
+const movedMarker = "$1,verbs=get;patch;watch,roleName=" + caRole
+
+// moveMarkers moves the markers for these objects. A marker for another one is the user's, and is needed with cert-manager too.
+func moveMarkers(text []byte, names []string) []byte {
+	return caMarker.ReplaceAllFunc(text, func(marker []byte) []byte {
+		if name := caMarker.FindSubmatch(marker)[2]; !slices.Contains(names, string(name)) {
+			return marker
+		}
+		return caMarker.ReplaceAll(marker, []byte(movedMarker))
+	})
+}
+
+// namesWithCA returns the names of the project's webhook configurations and CRDs.
+func (m *Merge) namesWithCA() (names []string) {
+	prefix := m.project.Config.Name() + "-"
+	name, _ := m.project.Kustomization(project.DefaultConfig)
+	shipped, err := m.project.ReadYAML(name)
+	if err == nil { // the user may ship another directory
+		prefix = shipped.Field("namePrefix")
+	}
+	for _, r := range m.project.Config.Own() {
+		names = append(names, r.Plural+"."+r.QualifiedGroup())
+	}
+	return append(names, prefix+"defaulting", prefix+"validation")
+}
 
 // fixCARole moves those permissions into the role that config/cert-manager empties. A merge would miss the markers that wherry add
 // webhook and wherry add version have inserted.
@@ -88,8 +115,7 @@ func (m *Merge) fixCARole() error {
 	if bytes.Contains(m.base["config/cert-manager/kustomization.yaml"], []byte(caRole)) {
 		return nil
 	}
-	const moved = "$1,verbs=get;patch;watch,roleName=" + caRole
-	m.base[mainFile] = caMarker.ReplaceAll(m.base[mainFile], []byte(moved))
+	m.base[mainFile] = caMarker.ReplaceAll(m.base[mainFile], []byte(movedMarker))
 	_, err := m.takeFromFresh(caBinding)
 	if err != nil {
 		return err
@@ -104,7 +130,7 @@ func (m *Merge) fixCARole() error {
 	}
 	hasRole := false
 	for _, file := range files {
-		text := caMarker.ReplaceAll(file.Bytes(), []byte(moved))
+		text := moveMarkers(file.Bytes(), m.namesWithCA())
 		m.project.Files.Write(file.Name, text)
 		hasRole = hasRole || bytes.Contains(text, []byte("roleName="+caRole))
 	}

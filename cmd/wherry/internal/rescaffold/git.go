@@ -25,6 +25,7 @@ var errNoBase = errors.New("there is no base for a merge: the project has neithe
 	" nor the unchanged commit that wherry new made.\n" +
 	"In a shallow clone, run git fetch --unshallow and repeat the command.\n" +
 	"Otherwise, run wherry upgrade, and copy what you want from the differences above. " +
+	"They are to a project with only your first kind, so keep the lines for the others.\n" +
 	"For later upgrades, also copy " + scaffold.BaseFile + " from a new project with the same names")
 
 // A repository is the git repository that a project is in. Names are relative to the project.

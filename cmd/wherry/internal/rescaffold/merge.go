@@ -123,6 +123,7 @@ func (m *Merge) mergeAll(ctx context.Context, scratch string) error {
 			return err
 		}
 	}
+	m.adviseOnCollisions()
 	m.adviseOnNamespaces()
 	return nil
 }
@@ -205,14 +206,6 @@ func (m *Merge) mergeFile(ctx context.Context, scratch, name string) error {
 	return nil
 }
 
-// adviseOnNamespaces tells the user of an overlay for some namespaces about new ClusterRoles, which that overlay may not know.
-func (m *Merge) adviseOnNamespaces() {
-	_, hasOverlay := m.project.Kustomization(project.NamespacesConfig)
-	if hasOverlay && slices.ContainsFunc(m.added, func(name string) bool { return path.Dir(name) == rbacConfig }) {
-		m.advice = append(m.advice, "Run wherry add namespaces again, so that config/namespaces leaves out the new ClusterRoles.")
-	}
-}
-
 // Dir returns the directory of the project.
 func (m *Merge) Dir() string { return m.project.Files.Dir }
 
@@ -244,8 +237,15 @@ func (m *Merge) Write() error {
 		change.Listing("the project is upgraded, but your edits conflict with the new scaffold in these files:", m.conflicts))
 }
 
-// Generate runs make generate, because the merge may have changed markers.
-func (m *Merge) Generate(ctx context.Context) error { return change.Generate(ctx, m.Dir()) }
+// Generate runs make generate, because the merge may have changed markers. It fails if the manifests do not render then, as when a new
+// object has the name of one of the user's.
+func (m *Merge) Generate(ctx context.Context) error {
+	err := change.Generate(ctx, m.Dir())
+	if err != nil {
+		return err
+	}
+	return change.Render(ctx, m.Dir(), project.DefaultConfig)
+}
 
 // showDifferences prints a diff from the project's files to those of a new project with its names.
 func showDifferences(ctx context.Context, out io.Writer, p *project.Project, scratch string) error {
