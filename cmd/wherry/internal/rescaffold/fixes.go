@@ -81,7 +81,8 @@ func isUserRoles(name string) bool {
 
 // caMarker matches the RBAC markers for writing the CA of webhooks, as releases up to 64172a7 wrote them.
 var caMarker = regexp.MustCompile(`(?m)^(// \+kubebuilder:rbac:groups=[\w.]+,` +
-	`resources=(?:(?:mutating|validating)webhookconfigurations|customresourcedefinitions),resourceNames=([^,\s]+)),verbs=get;patch(?:;watch)?$`)
+	`resources=(?:(?:mutating|validating)webhookconfigurations|customresourcedefinitions),` +
+	`resourceNames=([^,\s]+)),verbs=get;patch(?:;watch)?$`)
 
 const movedMarker = "$1,verbs=get;patch;watch,roleName=" + caRole
 
