@@ -20,6 +20,7 @@ var accepted = []string{
 	`^(upgrade )?differs: .* spec\.(ipFamilyPolicy|ipFamilies|dataSource|dataSourceRef|completions)\S* is .*Update does no better`,
 	`^(upgrade )?differs: .* spec\.updateStrategy\.rollingUpdate\.(partition|maxUnavailable) is \d, and after Create missing`,
 	`^(upgrade )?differs: spec\.allocateLoadBalancerNodePorts .*nodePort is allocated, and after Create missing`,
+	`^refused: spec\.ipFamilies Invalid value .*"IPv6": not configured on this cluster`, // a headless Service without a selector got both
 
 	// Taking over in each reconcile would remove what an operator patches in on purpose.
 	`^after a rollback `,
