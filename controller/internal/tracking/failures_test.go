@@ -285,12 +285,12 @@ func TestKindIsBackOnlyBriefly(t *testing.T) {
 		touched := pod("a")
 		for installed := time.Duration(0); installed < 70*time.Second; installed += 1500 * time.Millisecond {
 			w.server.Uninstall("secrets")
-			time.Sleep(2*time.Minute + installed)
+			time.Sleep(2*time.Minute + installed) // virtual time, longer than the reflector's backoff
 			if w.ran(); !meta.IsNoMatchError(w.err) {
 				w.Fatalf("before an installation of %v: got %v, want a NoMatch error", installed, w.err)
 			}
 			w.server.Install(secrets)
-			time.Sleep(installed)
+			time.Sleep(installed) // in some rounds, the watch comes back just before the next removal
 			touched.Labels = map[string]string{"installed": installed.String()}
 			w.server.Put(touched)
 			w.ran()

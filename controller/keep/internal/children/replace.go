@@ -63,7 +63,8 @@ func (r replacement) run(ctx context.Context) error {
 func (r replacement) check(ctx context.Context) error {
 	if r.old.GetAnnotations()[desired.HashAnnotation] == r.manifest.GetAnnotations()[desired.HashAnnotation] {
 		return refused("%w (the child is not replaced, because the operator wants the same as before: "+
-			"if a webhook changes the child at its creation, use the rule Once; if somebody has edited it, delete it)", r.rejected)
+			"if a webhook changes the child at its creation, use the rule Once; "+
+			"if somebody has made a ConfigMap or Secret immutable, delete it)", r.rejected)
 	}
 	err := r.writer.dryRunCreate(ctx, &r.manifest.Unstructured)
 	if err != nil && !apierrors.IsAlreadyExists(err) {
