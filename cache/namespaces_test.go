@@ -214,6 +214,7 @@ func TestLateRoleBindingLeavesOtherTenantsCached(t *testing.T) {
 		granted := forbid(r.server, "a")
 		r.start()
 		time.Sleep(5 * time.Minute) // virtual time
+		synctest.Wait()             // a watch ends after a random number of seconds from 300 on, and is opened again
 		granted.Store(true)
 		r.must(r.client.Create(t.Context(), cm("a", "new")))
 		r.server.Refuse("configmaps", servertest.Failure(http.StatusInternalServerError, "", "no"))
