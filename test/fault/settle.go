@@ -42,6 +42,8 @@ type settling struct {
 func (r *run) settle(ctx context.Context, m moment) error {
 	s := &settling{run: r, began: time.Now(), moves: map[place]int{}}
 	for deadline := s.began.Add(r.limit); ; {
+		// A fault that comes from here on may come after the wait, so its effects can be judged only in the next round.
+		faultIsDue := r.traffic.faultIsDue(m.step)
 		a, err := r.wait(ctx, minQuiet, deadline)
 		if err != nil {
 			return err
@@ -58,7 +60,7 @@ func (r *run) settle(ctx context.Context, m moment) error {
 		}
 		s.note(l, a)
 		wrong := r.judge(ctx, m, l, a)
-		switch right := wrong == nil && !r.isFirst() && !m.skipped && !r.traffic.faultIsDue(m.step); {
+		switch right := wrong == nil && !r.isFirst() && !m.skipped && !faultIsDue; {
 		case right && r.needsAnotherRun(m.step) && len(a.planned) > 0 && s.hurried.IsZero():
 			s.hurry(a, time.Time{})
 		case right || s.ended(l, a, wrong):

@@ -223,7 +223,7 @@ func (t *traffic) received(resource string, events []byte) {
 func (t *traffic) quietFor() time.Duration {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	if t.open > 0 {
+	if t.open > 0 || t.heldCall != nil {
 		return 0
 	}
 	return time.Since(t.last)
