@@ -28,6 +28,10 @@ var errNoBase = errors.New("there is no base for a merge: the project has neithe
 	"They are to a project with only your first kind, so keep the lines for the others.\n" +
 	"For later upgrades, also copy " + scaffold.BaseFile + " from a new project with the same names")
 
+// amendedAdvice is for a commit that firstCommit cannot tell from the original, as after git commit --amend --reset-author.
+const amendedAdvice = "The base of this merge was the commit that wherry new made. " +
+	"If you have amended that commit with your own edits, the merge may have undone them, so check git diff."
+
 // A repository is the git repository that a project is in. Names are relative to the project.
 type repository struct{ dir string }
 

@@ -67,6 +67,7 @@ func (m *Merge) plan(ctx context.Context, scratch string) error {
 	m.base, err = scaffold.ReadBase(m.project.Files)
 	if errors.Is(err, fs.ErrNotExist) {
 		m.base, err = repo.firstCommit(ctx, m.project.Config.Name())
+		m.advice = append(m.advice, amendedAdvice)
 	}
 	if errors.Is(err, errNoBase) {
 		return errors.Join(err, showDifferences(ctx, m.out, m.project, scratch))
