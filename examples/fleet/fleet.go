@@ -19,6 +19,7 @@ import (
 	"k8s.io/apimachinery/pkg/fields"
 	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/client-go/rest"
+	"k8s.io/client-go/util/workqueue"
 
 	ctrl "github.com/wherry-dev/wherry"
 	"github.com/wherry-dev/wherry/cache"
@@ -72,6 +73,10 @@ func (f *fleet) client(name string) client.Client {
 
 // Start runs the clusters until ctx ends. The manager calls it when this process is the leader.
 func (f *fleet) Start(ctx context.Context) error {
+	err := f.waitForController(ctx)
+	if err != nil || ctx.Err() != nil {
+		return err
+	}
 	tick := time.NewTicker(pollInterval)
 	defer tick.Stop()
 	for {
@@ -87,6 +92,23 @@ func (f *fleet) Start(ctx context.Context) error {
 			return nil
 		}
 	}
+}
+
+// waitForController returns when the controller has started or ctx ends. A controller does no work until the sources from before its
+// start have synced, so a cluster that cannot be reached would block all others.
+func (f *fleet) waitForController(ctx context.Context) error {
+	waiting, started := context.WithCancel(ctx)
+	defer started()
+	signal := source.TypedFunc[request](func(context.Context, workqueue.TypedRateLimitingInterface[request]) error {
+		started()
+		return nil
+	})
+	err := f.controller.Watch(source.Until(waiting, signal))
+	if err != nil {
+		return err
+	}
+	<-waiting.Done()
+	return nil
 }
 
 // update adds and removes clusters, so that the fleet has those of the folder.

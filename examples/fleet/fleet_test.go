@@ -23,6 +23,7 @@ import (
 
 	ctrl "github.com/wherry-dev/wherry"
 	"github.com/wherry-dev/wherry/client/servertest"
+	"github.com/wherry-dev/wherry/manager"
 	metricsserver "github.com/wherry-dev/wherry/manager/metrics/server"
 )
 
@@ -81,6 +82,19 @@ func (w *world) wantInfo(server, namespace, want string) {
 	}
 }
 
+// lateController starts the controller after the fleet. A manager may start them in either order.
+type lateController struct{ ctrl.Manager }
+
+func (m lateController) Add(r manager.Runnable) error {
+	if _, ok := r.(*fleet); ok {
+		return m.Manager.Add(r)
+	}
+	return m.Manager.Add(manager.RunnableFunc(func(ctx context.Context) error {
+		time.Sleep(time.Millisecond) // virtual time
+		return r.Start(ctx)
+	}))
+}
+
 // start runs the program's manager, and returns a function that stops it.
 func (w *world) start() (stop func()) {
 	w.Helper()
@@ -89,7 +103,7 @@ func (w *world) start() (stop func()) {
 	if err != nil {
 		w.Fatal(err)
 	}
-	if err := setup(mgr, &fleet{folder: w.folder, connect: w.connect}); err != nil {
+	if err := setup(lateController{mgr}, &fleet{folder: w.folder, connect: w.connect}); err != nil {
 		w.Fatal(err)
 	}
 	ctx, cancel := context.WithCancel(context.Background())
