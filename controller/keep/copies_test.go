@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/go-logr/logr"
+	"github.com/go-logr/logr/funcr"
 	corev1 "k8s.io/api/core/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
@@ -246,6 +247,11 @@ func TestEarlierSecretIsNotACopy(t *testing.T) {
 	original.CreationTimestamp = metav1.Unix(1e9, 0)
 	copied.CreationTimestamp, copied.Finalizers = metav1.Unix(2e9, 0), []string{storedName}
 	check(errors.Join(n.Create(ctx, original), n.use(ctx, n, n.site, "original"), n.Create(ctx, copied)))
+	var logged string
+	ctx = logr.NewContext(ctx, funcr.New(func(_, line string) { logged += line }, funcr.Options{}))
 	check(errors.Join(n.Delete(ctx, n.site), n.use(ctx, n, n.site, "typo")))
 	n.wantGone(t, "original")
+	if !strings.Contains(logged, `"missing"="typo" "used"="original"`) {
+		t.Errorf("the log does not say which Secret the clean-up got: %q", logged)
+	}
 }
