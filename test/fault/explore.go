@@ -48,6 +48,7 @@ type exploration struct {
 	maxWrites      int                     // in one step
 	usualWrites    int                     // in a whole run
 	usualEvents    map[int]map[string]bool // the resources that have events, by step
+	usualEffects   map[int]effects         // by step
 }
 
 // options are what an exploration needs besides its scenario.
@@ -225,6 +226,7 @@ func (x *exploration) learn(ctx context.Context) (first, second *run, err error)
 		return nil, nil, err
 	}
 	x.usualWrites, x.usualEvents = min(len(first.traffic.requests), minWrites), first.traffic.events
+	x.usualEffects = first.traffic.effects()
 	x.expected.written = first.resources()
 	for _, l := range first.listings {
 		x.mentioned = append(x.mentioned, l.mentioned(x.expected.written)...)

@@ -51,6 +51,8 @@ func (r *run) settle(ctx context.Context, m moment) error {
 		if time.Now().After(deadline) {
 			return s.unrest(a)
 		}
+		// The objects can look right too early, because they show neither an outside call nor a write that Ignore hides.
+		effectIsDue := r.traffic.effects()[m.step].lacks(r.usualEffects[m.step])
 		l, err := r.objects.read(ctx, r.listed())
 		if r.process.ctx.Err() != nil { // the fault came meanwhile
 			continue
@@ -60,7 +62,7 @@ func (r *run) settle(ctx context.Context, m moment) error {
 		}
 		s.note(l, a)
 		wrong := r.judge(ctx, m, l, a)
-		switch right := wrong == nil && !r.isFirst() && !m.skipped && !faultIsDue; {
+		switch right := wrong == nil && !r.isFirst() && !m.skipped && !faultIsDue && !effectIsDue; {
 		case right && r.needsAnotherRun(m.step) && len(a.planned) > 0 && s.hurried.IsZero():
 			s.hurry(a, time.Time{})
 		case right || s.ended(l, a, wrong):

@@ -181,6 +181,25 @@ func (t *traffic) faultIsDue(step int) bool {
 	return !t.met && strings.HasSuffix(t.plan.place, fmt.Sprint(" of step ", step))
 }
 
+// effects says what the controllers have done in a step. It has no numbers, because those differ between runs.
+type effects struct{ changedObject, calledOutside bool }
+
+func (e effects) lacks(usual effects) bool {
+	return usual.changedObject && !e.changedObject || usual.calledOutside && !e.calledOutside
+}
+
+// effects returns those of each step.
+func (t *traffic) effects() map[int]effects {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	steps := map[int]effects{}
+	for _, r := range t.requests {
+		e := steps[r.step]
+		steps[r.step] = effects{e.changedObject || r.changed, e.calledOutside || r.outside != nil}
+	}
+	return steps
+}
+
 // read notes that a read begins, and returns what notes its end.
 func (t *traffic) read() func() {
 	t.mu.Lock()
