@@ -42,7 +42,7 @@ type settling struct {
 func (r *run) settle(ctx context.Context, m moment) error {
 	s := &settling{run: r, began: time.Now(), moves: map[place]int{}}
 	for deadline := s.began.Add(r.limit); ; {
-		// A fault that comes from here on may come after the wait, so its effects can be judged only in the next round.
+		// Read this before the wait: the fault may come just after it, and then only the next round shows its effects.
 		faultIsDue := r.traffic.faultIsDue(m.step)
 		a, err := r.wait(ctx, minQuiet, deadline)
 		if err != nil {

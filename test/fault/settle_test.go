@@ -50,7 +50,7 @@ func TestStepWaitsForWhatTheObjectsDoNotShow(t *testing.T) {
 	t.Parallel()
 	var called atomic.Bool
 	slowEvents := predicate.NewPredicateFuncs(func(client.Object) bool {
-		time.Sleep(8 * minQuiet)
+		time.Sleep(8 * minQuiet) // as on a busy machine: the controllers seem idle while the event is on its way
 		return true
 	})
 	s := scenarioOf(func(mgr ctrl.Manager) error {

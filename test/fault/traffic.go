@@ -181,7 +181,7 @@ func (t *traffic) faultIsDue(step int) bool {
 	return !t.met && strings.HasSuffix(t.plan.place, fmt.Sprint(" of step ", step))
 }
 
-// effects says what the controllers have done in a step. It has no numbers, because those differ between runs.
+// effects says what the controllers have done in a step. It does not count requests, because their number differs between runs.
 type effects struct{ changedObject, calledOutside bool }
 
 func (e effects) lacks(usual effects) bool {
