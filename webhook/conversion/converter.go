@@ -16,5 +16,8 @@ type Converter interface {
 	// another version with apiVersion and kind set. It must not change metadata
 	// other than labels and annotations: the API server would reject the
 	// response. It can modify src.
+	//
+	// During a server-side apply, src can be a fragment of an object, without
+	// a name and without required fields. That must not be an error.
 	ConvertObject(ctx context.Context, src, dst runtime.Object) error
 }

@@ -186,7 +186,31 @@ func (wh *webhook) convertOne(ctx context.Context, logger logr.Logger, object ru
 	}
 	// A converter that copies its whole source also copies the old version.
 	dst.GetObjectKind().SetGroupVersionKind(desired.WithKind(kind.Kind))
-	return runtime.RawExtension{Object: dst}, nil
+	return withMetadata(dst)
+}
+
+// withMetadata returns obj in a form whose JSON has the field metadata, without which the API server rejects the response.
+//
+// During a server-side apply, the API server converts fragments of an object, to find the fields that the manifest no longer has. Such a
+// fragment can lack all metadata, and then a Go type with the tag omitzero leaves the field out.
+func withMetadata(obj runtime.Object) (runtime.RawExtension, error) {
+	if named, ok := obj.(metav1.Object); ok && named.GetName() != "" {
+		return runtime.RawExtension{Object: obj}, nil
+	}
+	encoded, err := json.Marshal(obj)
+	if err != nil {
+		return runtime.RawExtension{}, err
+	}
+	var fields map[string]runtime.RawExtension
+	err = json.Unmarshal(encoded, &fields)
+	if err != nil {
+		return runtime.RawExtension{}, err
+	}
+	if fields["metadata"].Raw == nil {
+		fields["metadata"] = runtime.RawExtension{Raw: []byte("{}")}
+	}
+	encoded, err = json.Marshal(fields)
+	return runtime.RawExtension{Raw: encoded}, err
 }
 
 // describe returns the kind and name of an object for error messages.
