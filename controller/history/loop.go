@@ -87,7 +87,12 @@ func (l *loop) remedy() string {
 	if l.reorders {
 		return "sort what you build from a Go map: only the order changes"
 	}
-	return reasons[l.reason].remedy
+	remedy := reasons[l.reason].remedy
+	// Processes that disagree on a status, such as the agents of several nodes, are in a loop although each compares before it writes.
+	if inStatus(l.fields) && l.other == "" && l.reason != ignored {
+		remedy += "; if several processes write this status in turns, let each write only a part of its own"
+	}
+	return remedy
 }
 
 // loop returns the loop that the runs are, or nil.

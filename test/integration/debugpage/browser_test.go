@@ -1,7 +1,7 @@
 // SPDX-FileCopyrightText: The Wherry Authors
 // SPDX-License-Identifier: Apache-2.0
 
-// Package debugpage_test looks at the debug page with a real browser. The API
+// Package debugpage_test checks the reports of loops, and looks at the debug page with a real browser. For the page, the API
 // server is the one of package servertest.
 package debugpage_test
 
