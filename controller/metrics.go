@@ -27,6 +27,7 @@ type metricVectors struct {
 	duration                                   *prometheus.HistogramVec
 	maxConcurrentReconciles, activeReconcilers *prometheus.GaugeVec
 	unfinished                                 *prometheus.GaugeVec
+	looping                                    *loopGauge
 }
 
 // allMetrics registers the metrics when the first controller is created, so
@@ -61,9 +62,10 @@ var allMetrics = sync.OnceValue(func() *metricVectors {
 		unfinished: prometheus.NewGaugeVec(prometheus.GaugeOpts{
 			Name: "wherry_unfinished_objects", Help: "Objects whose last reconcile ended waiting, stalled or failing, by controller and state.",
 		}, []string{"controller", "state"}),
+		looping: newLoopGauge(),
 	}
 	metrics.Registry.MustRegister(v.results, v.errors, v.terminal, v.panics, v.timeouts, v.loops, v.duration,
-		v.maxConcurrentReconciles, v.activeReconcilers, v.unfinished)
+		v.maxConcurrentReconciles, v.activeReconcilers, v.unfinished, v.looping)
 	return v
 })
 

@@ -31,9 +31,13 @@ func stateAfter(o *outcome, a attempt) (state unfinished.State, known bool) {
 	return unfinished.Finished, true // also with RequeueAfter, which healthy objects use for a periodic check
 }
 
-// sweepUnfinished forgets objects that went without a reconcile, until the run ends: a predicate has dropped the deletion, or the
-// namespace has left the cache.
+// sweepUnfinished keeps the gauges of unfinished and looping objects right, until the run ends. It forgets objects that went without a
+// reconcile: a predicate has dropped the deletion, or the namespace has left the cache.
 func (c *controller[request]) sweepUnfinished(r *run[request]) {
+	looping := allMetrics().looping
+	looping.add(c.history)
+	defer looping.remove(c.history)
+
 	sweep := time.NewTicker(time.Minute)
 	defer sweep.Stop()
 	for {
