@@ -2,6 +2,13 @@
 groups:
 - name: wherry
   rules:
+  # An operator is known for a day after its last scrape. So this alert ends after a day, and also fires if you uninstall an operator.
+  - alert: OperatorIsDown
+    expr: |
+      count by (job, namespace) (last_over_time(controller_runtime_max_concurrent_reconciles[1d]))
+      unless count by (job, namespace) (controller_runtime_max_concurrent_reconciles)
+    for: 5m
+    annotations: {summary: "No replica of {{ $labels.job }} can be scraped."}
   - alert: OperatorObjectsStalled
     expr: sum by (job, namespace, controller) (wherry_unfinished_objects{state=~"stalled|failing"}) > 0
     for: 15m
@@ -10,12 +17,25 @@ groups:
     expr: max by (job, namespace, name) (leader_election_master_status) == 0
     for: 5m
     annotations: {summary: "No replica holds the lease {{ $labels.name }}."}
+  # With EnableWarmup, a replica that waits for the lease fills its queue, but has no busy worker. Such a queue does not count.
   - alert: OperatorQueueGrows
-    expr: sum by (job, namespace, controller) (workqueue_depth) > 100 and sum by (job, namespace, controller) (delta(workqueue_depth[10m])) > 0
+    expr: |
+      sum by (job, namespace, controller) (
+        workqueue_depth unless ignoring (name, priority) max_over_time(controller_runtime_active_workers[10m]) == 0
+      ) > 100
+      and sum by (job, namespace, controller) (
+        delta(workqueue_depth[10m]) unless ignoring (name, priority) max_over_time(controller_runtime_active_workers[10m]) == 0
+      ) > 0
     for: 15m
     annotations: {summary: "{{ $labels.controller }} is too slow for its events."}
+  # The five minutes bridge a pause in the loop. The counter is for operators on Wherry before 0.7.0, which lack the gauge.
   - alert: OperatorReconcileLoop
-    expr: sum by (job, namespace, controller) (increase(wherry_reconcile_loops_total[1h])) > 0
+    expr: |
+      sum by (job, namespace, controller) (max_over_time(wherry_looping_objects[5m])) > 0
+      or (
+        sum by (job, namespace, controller) (increase(wherry_reconcile_loops_total[1h])) > 0
+        unless sum by (job, namespace, controller) (max_over_time(wherry_looping_objects[1h]))
+      )
     annotations: {summary: "{{ $labels.controller }} reconciles an object in a loop. The log names it."}
   - alert: OperatorCertificateExpires
     expr: min by (job, namespace) (wherry_webhook_certificate_expiry_timestamp_seconds) - time() < 7 * 86400
