@@ -67,7 +67,7 @@ With --scaffold, git then merges the changes of the scaffold into the Makefile, 
 Dockerfile, cmd/main.go, config and the set-up of the tests. Your types, reconcilers,
 webhooks and samples are not changed. It needs a clean work tree, and commits nothing.
 Conflicts get git's markers, and the exit status is 1.`,
-		Example:           "  wherry upgrade\n  wherry upgrade --scaffold\n  wherry upgrade v0.2.0\n  " + origin.PinCommand,
+		Example:           "  wherry upgrade\n  wherry upgrade --scaffold\n  wherry upgrade v0.7.0\n  " + origin.PinCommand,
 		Args:              cobra.MaximumNArgs(1),
 		ValidArgsFunction: cobra.NoFileCompletions,
 		RunE: func(cmd *cobra.Command, args []string) error {
@@ -112,11 +112,19 @@ func upgradeScaffold(ctx context.Context, out io.Writer, query string) error {
 func pinCommand() *cobra.Command {
 	return &cobra.Command{
 		Use:   "pin [DIR]",
-		Short: "Make a project use the Wherry of this command",
-		Long: `Make the project in DIR, or in the current folder, use the Wherry that 'wherry version'
-prints. If that is older than the project's, it says so. To get a newer Wherry, use
-'wherry upgrade'.`,
-		Example:           "  wherry pin ../backup",
+		Short: "Make any Go module use the Wherry of this command",
+		Long: `Make the Go module in DIR, or in the current folder, use the Wherry that 'wherry version'
+prints. Its libraries that import controller-runtime get Wherry too.
+
+It changes go.mod, go.sum, vendor and the go line of go.work, or nothing if that fails.
+Your code is not changed.
+
+A module without Wherry gets it, with the Go and the Kubernetes that Wherry needs, and is
+compiled. Then import Wherry's packages, and run go mod tidy. A module that requires
+controller-runtime is migrated, as by 'wherry migrate'.
+
+If the module has a newer Wherry, it says so. To get a newer Wherry, use 'wherry upgrade'.`,
+		Example:           "  wherry pin\n  wherry pin ../backup",
 		Args:              cobra.MaximumNArgs(1),
 		ValidArgsFunction: folders,
 		RunE: func(cmd *cobra.Command, args []string) error {

@@ -1,7 +1,8 @@
 // SPDX-FileCopyrightText: The Wherry Authors
 // SPDX-License-Identifier: Apache-2.0
 
-// Package migrate moves a Go module from controller-runtime to Wherry, to another Wherry, and back.
+// Package migrate moves a Go module from controller-runtime to Wherry, to another Wherry, and back. It also adds Wherry to a module
+// that has neither.
 //
 // It changes go.mod, go.sum, the go line of go.work and the vendor folder, all or none. It never changes code: it lists the places.
 package migrate
@@ -29,7 +30,8 @@ func Run(ctx context.Context, out io.Writer, to origin.Origin, dir string) error
 	}
 	version := origin.Required(p.mod, origin.ControllerRuntime)
 	if version == "" {
-		return fmt.Errorf("%s does not require %s: there is nothing to migrate", p.path("go.mod"), origin.ControllerRuntime)
+		return fmt.Errorf("%s does not require %s: there is nothing to migrate. To add Wherry, run wherry pin %s",
+			p.path("go.mod"), origin.ControllerRuntime, tool.Quote(dir))
 	}
 	if err := (journal{p}).checkKept(); err != nil {
 		return err
@@ -107,15 +109,10 @@ func (p *project) use(ctx context.Context, to origin.Origin) error {
 	if again := usesWherry(p.mod) && (to.Checkout != "" || origin.UsedBy(p.mod, p.dir) == to); again && !p.alwaysTidy {
 		update = p.complete
 	}
-	// New requirements go into the last block. With a direct one there, tidy would begin another block for indirect ones.
-	for _, path := range []string{origin.Root, origin.Test} {
-		if origin.Required(p.mod, path) == "" {
-			p.mod.AddNewRequire(path, "v0.0.0", true) // Force sets the version
-		}
-	}
-	if err := to.Force(p.mod, p.dir); err != nil {
+	if err := p.require(to); err != nil {
 		return err
 	}
+	version := origin.Required(p.mod, origin.Root)
 	// An update can bring in further modules of Kubernetes, at the version that some library asks for.
 	for first := true; first || len(behind(p.mod, kubernetes)) > 0; first = false {
 		if err := raise(p.mod, kubernetes); err != nil {
@@ -126,6 +123,9 @@ func (p *project) use(ctx context.Context, to origin.Origin) error {
 		}
 		update = p.complete // it removes nothing, so the loop ends
 	}
+	if err := p.keepRequired(ctx, version); err != nil {
+		return err
+	}
 	if err := to.Loosen(p.mod, p.workspace.otherModules()...); err != nil {
 		return err
 	}
@@ -134,6 +134,36 @@ func (p *project) use(ctx context.Context, to origin.Origin) error {
 	}
 	p.todo = slices.Concat(p.todo, heldBack("go.mod", p.mod.Replace, kubernetes), p.workspace.findings(kubernetes))
 	return p.workspace.setGo(p.workspace.goVersion(), p.mod)
+}
+
+// require makes go.mod require a Wherry, with the replace lines of Origin.Force.
+func (p *project) require(to origin.Origin) error {
+	// The module Test would raise the versions of libraries that a program without envtest does not need. compat requires it anyway.
+	needsTest := origin.Required(p.mod, origin.Test) != "" || origin.Required(p.mod, origin.ControllerRuntime) != ""
+	// New requirements go into the last block. With a direct one there, tidy would begin another block for indirect ones.
+	for _, path := range []string{origin.Root, origin.Test} {
+		if origin.Required(p.mod, path) == "" {
+			p.mod.AddNewRequire(path, "v0.0.0", true) // Force sets the version
+		}
+	}
+	err := to.Force(p.mod, p.dir)
+	if err != nil || needsTest {
+		return err
+	}
+	err = p.mod.DropRequire(origin.Test)
+	p.mod.Cleanup()
+	return err
+}
+
+// keepRequired requires a version of the root module again if tidy has dropped it, because no code imports it yet. Otherwise the
+// user's next tidy would choose the latest release, and would raise Go and the libraries without a word.
+func (p *project) keepRequired(ctx context.Context, version string) error {
+	if origin.Required(p.mod, origin.Root) != "" {
+		return nil
+	}
+	p.mod.AddNewRequire(origin.Root, version, true)
+	// The go command reads the requirements of a module that provides no package only if it needs the whole graph, as for a pattern.
+	return p.update(ctx, "list", "-mod=mod", "-m", origin.Root+"/...")
 }
 
 // usesWherry reports whether mod has the replace lines of a migration.

@@ -239,7 +239,8 @@ func TestErrorsChangeNothing(t *testing.T) {
 		dir := write(t, operator(t, t.TempDir()), extra)
 		before := read(t, dir)
 		contains(t, fmt.Sprint(Run(t.Context(), io.Discard, to, dir)), want)
-		if Undo(t.Context(), io.Discard, dir) == nil || Pin(t.Context(), io.Discard, to, dir) == nil {
+		canPin := want == "nothing to migrate"
+		if Undo(t.Context(), io.Discard, dir) == nil || !canPin && Pin(t.Context(), io.Discard, to, dir) == nil {
 			t.Errorf("%s: undo or pin succeeds without a migration", want)
 		}
 		unchanged(t, dir, before)

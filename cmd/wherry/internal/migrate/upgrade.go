@@ -69,22 +69,6 @@ func prepareUpgrade(ctx context.Context, out io.Writer, command origin.Origin, d
 	return u, nil
 }
 
-// Pin makes the module in dir, which uses Wherry, use this one. If this one is older, it says so.
-func Pin(ctx context.Context, out io.Writer, to origin.Origin, dir string) error {
-	u, err := openUpgrade(ctx, out, dir)
-	if err != nil {
-		return err
-	}
-	u.to = to
-	if err := u.atomically(func() error { return withVendor(ctx, u.project, func() error { return u.move(ctx, to) }) }); err != nil {
-		return err
-	}
-	u.to = u.used(to)
-	u.report(ctx)
-	u.list(append(u.todo, u.workspace.overrides()...))
-	return nil
-}
-
 // moduleOf returns the folder of the module that dir is in.
 func moduleOf(ctx context.Context, dir string) (string, error) {
 	name, err := tool.Run(ctx, dir, "go", "env", "GOMOD")
@@ -100,7 +84,7 @@ func openUpgrade(ctx context.Context, out io.Writer, dir string) (*upgrade, erro
 		return nil, err
 	}
 	if !needsWherry(p.mod) {
-		return nil, fmt.Errorf("%s does not use Wherry: run wherry migrate", p.dir)
+		return nil, fmt.Errorf("%s does not use Wherry: run wherry pin to add it", p.dir)
 	}
 	return &upgrade{project: p, from: origin.UsedBy(p.mod, p.dir), before: directives(p.mod)}, nil
 }
@@ -114,7 +98,7 @@ func needsWherry(mod *modfile.File) bool {
 func (u *upgrade) download(ctx context.Context, query string) (err error) {
 	u.say("Looking up Wherry at %s.", query)
 	if u.to, err = origin.Resolve(ctx, query); err != nil {
-		return fmt.Errorf("%w\nVERSION is a published release such as v0.2.0, latest, a branch or a commit. "+
+		return fmt.Errorf("%w\nVERSION is a published release such as v0.7.0, latest, a branch or a commit. "+
 			"To use a checkout, build the command there and give no VERSION", err)
 	}
 	for _, folder := range []string{".", "test", "compat"} {
@@ -213,17 +197,21 @@ func (u *upgrade) report(ctx context.Context) {
 	} else if down {
 		u.say("This is a downgrade. To go back: %s", u.wayBack())
 	}
-	if moved := u.moved(); len(moved) > 0 {
-		u.say("These have moved too:")
-		for _, line := range moved {
-			u.say("  %s", line)
-		}
-	}
+	u.reportMoved()
 	if dir, err := u.to.Dir(ctx, "."); err == nil { // it was downloaded
 		changelog := filepath.Join(dir, "CHANGELOG.md")
 		u.say("The changelog is %s.", changelog)
 		if start := whereToRead(ctx, changelog, u.from, u.to); start != "" {
 			u.say("%s", start)
+		}
+	}
+}
+
+func (u *upgrade) reportMoved() {
+	if moved := u.moved(); len(moved) > 0 {
+		u.say("These have moved too:")
+		for _, line := range moved {
+			u.say("  %s", line)
 		}
 	}
 }
