@@ -10,14 +10,11 @@
 package main
 
 import (
-	"context"
 	"fmt"
 	"io"
 	"os"
-	"os/signal"
 	"runtime"
 	"strings"
-	"syscall"
 
 	"github.com/spf13/cobra"
 
@@ -25,9 +22,7 @@ import (
 )
 
 func main() {
-	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
-	context.AfterFunc(ctx, stop) // a second signal ends the program at once
-	if err := rootCommand(os.Stdout).ExecuteContext(ctx); err != nil {
+	if err := rootCommand(os.Stdout).ExecuteContext(untilSignal()); err != nil {
 		fmt.Fprintln(os.Stderr, "error:", err)
 		os.Exit(1)
 	}
@@ -141,6 +136,7 @@ func printVersion(cmd *cobra.Command, _ []string) error {
 	if err != nil {
 		return err
 	}
-	_, err = fmt.Fprintf(cmd.OutOrStdout(), "Wherry: %s\nAPI: controller-runtime %s\nGo: %s %s/%s\n", o, origin.API, runtime.Version(), runtime.GOOS, runtime.GOARCH)
+	_, err = fmt.Fprintf(cmd.OutOrStdout(), "Wherry: %s\nVersion: %s\nAPI: controller-runtime %s\nGo: %s %s/%s\n",
+		o, o.Numbered(cmd.Context()), origin.API, runtime.Version(), runtime.GOOS, runtime.GOARCH)
 	return err
 }

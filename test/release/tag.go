@@ -89,5 +89,5 @@ func releasable(ctx context.Context, repo, version string) error {
 			return nil
 		}
 	}
-	return fmt.Errorf("CHANGELOG.md has no section %q: move the entries under Unreleased there first", heading)
+	return fmt.Errorf("CHANGELOG.md has no section %q: release the version of its top heading", heading)
 }

@@ -37,6 +37,25 @@ func TestWhereToRead(t *testing.T) {
 	}
 }
 
+func TestWhereToReadInNumberedSections(t *testing.T) {
+	publishWherry(t)
+	clone := workingTree(t, "clone", "2026-02-15")
+	head, err := tool.Run(t.Context(), clone.Checkout, "git", "rev-parse", "--short", "HEAD")
+	must(t, err)
+	// The top section has no commit, and no tag yet. The second has a tag, and the commit of the third is in the clone only.
+	text := "# Changelog\n## 0.3.0\n## 0.2.0 (bbbbbbb)\n## 0.1.2 (" + head + ")\n## 0.1.1 (aaaaaaa)\n## 0.1.0 (1234567)\n"
+	changelog := filepath.Join(write(t, t.TempDir(), files{"CHANGELOG.md": text}), "CHANGELOG.md")
+	for from, want := range map[origin.Origin]string{
+		firstRelease:  "0.1.1 (aaaaaaa)",
+		earlyCommit:   "0.1.2 (" + head + ")",
+		clone:         "0.2.0 (bbbbbbb)",
+		latestRelease: "0.3.0",
+		headOfMain:    "0.3.0",
+	} {
+		contains(t, whereToRead(t.Context(), changelog, from, origin.Origin{Checkout: "/newer"}), `Start reading at "`+want+`"`)
+	}
+}
+
 func TestMigrateNamesTheControllersOfEnvtest(t *testing.T) {
 	for text, want := range map[string]bool{`import _ "sigs.k8s.io/controller-runtime/pkg/envtest"`: true, "": false} {
 		in, err := inspect(write(t, t.TempDir(), files{"x_test.go": "package x\n" + text}), false)
