@@ -102,6 +102,10 @@ func upgradeScaffold(ctx context.Context, out io.Writer, query string) error {
 	if err != nil {
 		return err
 	}
+	err = rescaffold.CheckCommand(o)
+	if err != nil {
+		return err
+	}
 	merge, err := rescaffold.Plan(ctx, out, ".")
 	if err != nil {
 		return err

@@ -33,6 +33,8 @@ func TestMain(m *testing.M) {
 //	remember               notes all files of the current folder
 //	unchanged [FILE...]    fails if these files differ from what was noted, or without names if any does
 //	record                 gives a new project the base for wherry upgrade --scaffold, from its files as they are now
+//	replace-base OLD NEW   edits the files of that base
+//	release NUMBER         says that this release has written the base; 0.6.0 also gives the project that release's scaffold
 //	exec merge-scaffold    is wherry upgrade --scaffold without the modules; make generate runs only with -generate
 //	! mentioned TEXT       fails if a file of the project has the text, or has it in its name
 //
@@ -79,6 +81,7 @@ func scriptParams(t *testing.T) testscript.Params {
 		Cmds: map[string]func(*testscript.TestScript, bool, []string){
 			"project": projectCommand, "replace": replaceCommand, "remember": rememberCommand, "unchanged": unchangedCommand,
 			"mentioned": mentionedCommand, "render": renderCommand, "record": recordCommand,
+			"replace-base": replaceBaseCommand, "release": releaseCommand,
 		},
 	}
 }

@@ -12,7 +12,7 @@ import (
 	"testing"
 )
 
-var upgradeFrom = flag.String("upgrade-from", "71265eb", "the releases for TestUpgradeScaffold, such as 71265eb,6849005,64172a7")
+var upgradeFrom = flag.String("upgrade-from", "71265eb", "the releases for TestUpgradeScaffold, such as 6849005,64172a7,fc9f192")
 
 // TestUpgradeScaffold upgrades a project that a released command has written, with a second kind, a second version and edits.
 func TestUpgradeScaffold(t *testing.T) {
@@ -50,6 +50,7 @@ cd backup
 	} {
 		replaceIn(t, filepath.Join(r.folder(t), edit.name), edit.old, edit.with)
 	}
+	r.run(t, step{text: "git grep -l 128Mi | xargs perl -pi -e s/128Mi/512Mi/\n"}) // as an editor does, in hack/scaffold.txtar too
 	mustGit(t, r.folder(t), "add", "--all")
 	mustGit(t, r.folder(t), "commit", "--quiet", "--message", "Make it mine")
 }
@@ -64,7 +65,7 @@ func checkUpgrade(t *testing.T, r *reader) {
 		t.Errorf("the user's own code was changed:\n%s", own)
 	}
 	contains(t, r.do(t, "cat Makefile cmd/main.go config/manager/manager.yaml"),
-		"@echo mine", "45*time.Minute", "# mine", "--dry-run=server", `"shutdown-delay"`, "PodDisruptionBudget")
+		"@echo mine", "45*time.Minute", "# mine", "memory: 512Mi", "--dry-run=server", `"shutdown-delay"`, "PodDisruptionBudget")
 
 	rights := []string{"- mutatingwebhookconfigurations", "- validatingwebhookconfigurations", "- customresourcedefinitions"}
 	contains(t, r.do(t, "make -s render"), append(rights, "backup-backup-viewer-role", "backup-restore-viewer-role")...)

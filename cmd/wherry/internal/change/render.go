@@ -26,8 +26,8 @@ type renderCheck struct {
 	broken  []string // only those that the change concerns; another may be a component, or need flags
 }
 
-// renderBefore tries each kustomization below config, the user's own overlays too.
-func renderBefore(ctx context.Context, p *project.Project) renderCheck {
+// Kustomizations returns the directories below config that a project can render, the user's own overlays too. What ships is the first.
+func Kustomizations(p *project.Project) []string {
 	folders := []string{project.DefaultConfig}
 	names, _ := p.Files.Walk("config", func(string) bool { return false }) // what cannot be read does not render either
 	for _, name := range names {
@@ -39,8 +39,13 @@ func renderBefore(ctx context.Context, p *project.Project) renderCheck {
 			folders = append(folders, folder)
 		}
 	}
+	return folders
+}
+
+// renderBefore tries each of the Kustomizations.
+func renderBefore(ctx context.Context, p *project.Project) renderCheck {
 	c := renderCheck{dir: p.Files.Dir}
-	for _, folder := range folders {
+	for _, folder := range Kustomizations(p) {
 		_, missing := os.Stat(filepath.Join(c.dir, folder))
 		works := slices.Contains(c.working, project.DefaultConfig) // a new overlay must work if its base does
 		if missing == nil {

@@ -12,7 +12,7 @@ import (
 	"github.com/wherry-dev/wherry/cmd/wherry/internal/origin"
 )
 
-// A Scaffold is that of this command, merged into a project but not written yet.
+// A Scaffold is the result of merging this command's templates into a project. It is only in memory until Write stores it.
 type Scaffold interface {
 	// Dir returns the directory of the project.
 	Dir() string

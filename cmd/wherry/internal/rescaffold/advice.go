@@ -6,8 +6,11 @@ package rescaffold
 import (
 	"bytes"
 	"path"
+	"regexp"
 	"slices"
+	"strings"
 
+	"github.com/wherry-dev/wherry/cmd/wherry/internal/change"
 	"github.com/wherry-dev/wherry/cmd/wherry/internal/project"
 )
 
@@ -40,4 +43,55 @@ func (m *Merge) adviseOnNamespaces() {
 		m.advice = append(m.advice,
 			"Run wherry add namespaces again with your namespaces, so that config/namespaces leaves out the new ClusterRoles.")
 	}
+}
+
+// patchByIndex matches the path of a JSON patch that counts the items of a list which the scaffold fills.
+var patchByIndex = regexp.MustCompile(`/(rules|args|env|ports|volumes|volumeMounts|webhooks)/\d`)
+
+// adviseOnIndexes names the user's patches that may still render after the merge, but change another item.
+func (m *Merge) adviseOnIndexes() {
+	changesManifests := func(name string) bool { return name == mainFile || strings.HasPrefix(name, "config/") }
+	if !slices.ContainsFunc(m.project.Files.Written(), changesManifests) {
+		return
+	}
+	names, _ := m.project.Files.Walk("config", func(string) bool { return false }) // what cannot be read does not render either
+	names = slices.DeleteFunc(names, func(name string) bool {
+		text, _ := m.project.Files.Read(name)
+		return !patchByIndex.Match(text)
+	})
+	m.advice = append(m.advice,
+		change.Listing("These files patch an item of a list by its index. The merge may have moved it, so check the manifests:", names))
+}
+
+// replacedNames returns the names that the base has and the project's files no longer have, such as a replaced namespace. It must be
+// called before the merge.
+func (m *Merge) replacedNames() []string {
+	config, err := project.ParseConfig(m.base[project.ConfigFile])
+	if err != nil { // freshLike has reported it
+		return nil
+	}
+	var had, has []byte
+	for name, text := range m.base {
+		if name != project.ConfigFile {
+			own, _ := m.project.Files.Read(name) // a deleted file has no names
+			had, has = append(had, text...), append(has, own...)
+		}
+	}
+	derived := regexp.MustCompile(regexp.QuoteMeta(config.Module()+"/") + `[\w/]+|` + regexp.QuoteMeta(config.Name()) + `(-\w+)+`)
+	names := slices.Compact(slices.Sorted(slices.Values(derived.FindAllString(string(had), -1))))
+	return slices.DeleteFunc(names, func(name string) bool { return bytes.Contains(has, []byte(name)) })
+}
+
+// adviseOnNames names the files into which the merge has brought replaced names again. The scaffold knows only those of the base.
+func (m *Merge) adviseOnNames(replaced []string) {
+	var places []string
+	for _, file := range m.project.Files.Written() {
+		text, _ := m.project.Files.Read(file) // it is in memory
+		for _, name := range replaced {
+			if bytes.Contains(text, []byte(name)) {
+				places = append(places, file+": "+name)
+			}
+		}
+	}
+	m.advice = append(m.advice, change.Listing("New lines have names that you have replaced elsewhere. Replace them here too:", places))
 }

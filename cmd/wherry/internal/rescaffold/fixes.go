@@ -117,12 +117,16 @@ func (m *Merge) fixCARole() error {
 		return nil
 	}
 	m.base[mainFile] = caMarker.ReplaceAll(m.base[mainFile], []byte(movedMarker))
+	binding := m.fresh[caBinding]
 	_, err := m.takeFromFresh(caBinding)
 	if err != nil {
 		return err
 	}
 	// Without a binding, the operator would lose the permissions.
 	if _, canBind := m.project.Kustomization(rbacConfig); !canBind {
+		if binding != nil {
+			m.miss(caBinding, nil, binding)
+		}
 		return nil
 	}
 	files, err := m.project.GoFolder(project.Program)

@@ -106,7 +106,7 @@ func (r repository) filesOf(ctx context.Context, commit string) (scaffold.Base, 
 	}
 	base := scaffold.Base{}
 	for _, name := range names {
-		if !scaffold.InBase(name) {
+		if !scaffold.InBase(name) && name != scaffold.BaseFile {
 			continue
 		}
 		base[name], err = tool.Command(ctx, r.dir, "git", "cat-file", "blob", commit+":"+name).Output()
@@ -114,7 +114,11 @@ func (r repository) filesOf(ctx context.Context, commit string) (scaffold.Base, 
 			return nil, fmt.Errorf("read %s of commit %s: %w", name, commit, err)
 		}
 	}
-	return base, nil
+	if base[scaffold.BaseFile] == nil {
+		return base, nil
+	}
+	record, err := scaffold.ParseRecord(base[scaffold.BaseFile]) // unlike the files, it has no amended edits
+	return record.Base, err
 }
 
 // mergeText returns the three-way merge of a file, and whether that is free of conflicts. It overwrites files in scratch.

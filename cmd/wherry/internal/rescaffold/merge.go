@@ -30,8 +30,11 @@ type Merge struct {
 	project     *project.Project
 	base, fresh scaffold.Base
 
-	added, conflicts, deleted []string
-	advice                    []string
+	added, conflicts []string
+	missed           map[string]missedChange // by the name of the file
+	onMissed         string                  // what to tell the user about them
+	advice           []string
+	mustRender       map[string]bool // by the directory of a kustomization
 }
 
 // Plan merges the scaffold into the project that dir is in, in memory. It fails if git could not take the result back. If the project
@@ -50,7 +53,7 @@ func Plan(ctx context.Context, out io.Writer, dir string) (*Merge, error) {
 		return nil, err
 	}
 	defer func() { _ = os.RemoveAll(scratch) }() // what is left only takes room
-	m := &Merge{out: out, project: p}
+	m := &Merge{out: out, project: p, missed: map[string]missedChange{}}
 	err = m.plan(ctx, scratch)
 	if err != nil {
 		return nil, fmt.Errorf("nothing was changed: %w", err)
@@ -64,27 +67,35 @@ func (m *Merge) plan(ctx context.Context, scratch string) error {
 	if err != nil {
 		return err
 	}
-	m.base, err = scaffold.ReadBase(m.project.Files)
-	if errors.Is(err, fs.ErrNotExist) {
-		m.base, err = repo.firstCommit(ctx, m.project.Config.Name())
-		m.advice = append(m.advice, amendedAdvice)
-	}
+	record, err := m.readRecord(ctx, repo)
 	if errors.Is(err, errNoBase) {
 		return errors.Join(err, showDifferences(ctx, m.out, m.project, scratch))
 	}
 	if err != nil {
 		return err
 	}
-	m.fresh, err = freshLike(m.base, scratch)
+	err = m.checkResolved(record.Base)
 	if err != nil {
 		return err
 	}
-	m.fresh.Record(m.project.Files)
+	err = m.chooseBase(record, scratch)
+	if err != nil {
+		return err
+	}
 	err = m.mergeAll(ctx, scratch)
 	if err != nil {
 		return err
 	}
-	return repo.checkTracked(ctx, m.project.Files.Written())
+	err = repo.checkTracked(ctx, m.project.Files.Written())
+	if err != nil {
+		return err
+	}
+	m.onMissed, err = m.describeMissed(ctx, scratch)
+	if err != nil {
+		return err
+	}
+	m.tryOverlays(ctx)
+	return context.Cause(ctx)
 }
 
 // freshLike returns today's scaffold with the names of a base.
@@ -110,6 +121,7 @@ func freshFor(config *project.Config, scratch string) (scaffold.Base, error) {
 }
 
 func (m *Merge) mergeAll(ctx context.Context, scratch string) error {
+	replaced := m.replacedNames()
 	keepOwnLines(m.base, m.fresh)
 	keepScheme(m.base, m.fresh)
 	for _, step := range []func() error{m.fixUserRoles, m.fixCARole, m.addNewFiles} {
@@ -126,17 +138,20 @@ func (m *Merge) mergeAll(ctx context.Context, scratch string) error {
 	}
 	m.adviseOnCollisions()
 	m.adviseOnNamespaces()
+	m.adviseOnIndexes()
+	m.adviseOnNames(replaced)
 	return nil
 }
 
 // addNewFiles adds the files that the base lacks.
 func (m *Merge) addNewFiles() error {
 	for _, name := range m.fresh.Names() {
-		// If the user has a file of that name, the two are merged without a base.
-		if m.base[name] != nil || m.project.Files.Has(name) {
+		text := m.fresh[name]
+		own, _ := m.project.Files.Read(name) // usually there is none
+		// If the user has another file of that name, the two are merged without a base.
+		if m.base[name] != nil || m.project.Files.Has(name) && !bytes.Equal(own, text) {
 			continue
 		}
-		text := m.fresh[name]
 		isResource, err := m.takeFromFresh(name)
 		if err != nil {
 			return err
@@ -173,11 +188,17 @@ func (m *Merge) add(name string, text []byte, isResource bool) error {
 	dir := path.Dir(name)
 	inBase := slices.ContainsFunc(m.base.Names(), func(other string) bool { return path.Dir(other) == dir })
 	_, hasList := m.project.Kustomization(dir)
-	if m.project.Files.Has(name) || inBase && !m.project.Files.Has(dir) || isResource && !hasList {
+	own, _ := m.project.Files.Read(name) // usually there is none
+	isUsers := m.project.Files.Has(name) && evidenceOf(nil, text, own) < 0
+	if isUsers || inBase && !m.project.Files.Has(dir) || isResource && !hasList {
+		m.miss(name, nil, text)
 		return nil
 	}
-	m.project.Files.Write(name, text)
-	m.added = append(m.added, name)
+	// A file that is left from a discarded merge still needs its line in the kustomization.
+	if !m.project.Files.Has(name) {
+		m.project.Files.Write(name, text)
+		m.added = append(m.added, name)
+	}
 	if !isResource {
 		return nil
 	}
@@ -190,7 +211,7 @@ func (m *Merge) mergeFile(ctx context.Context, scratch, name string) error {
 	}
 	own, err := m.project.Files.Read(name)
 	if errors.Is(err, fs.ErrNotExist) {
-		m.deleted = append(m.deleted, name)
+		m.miss(name, m.base[name], m.fresh[name])
 		return nil
 	}
 	if err != nil {
@@ -221,31 +242,26 @@ func (m *Merge) Write() error {
 		return slices.Contains(m.added, name) || slices.Contains(m.conflicts, name)
 	})
 	last := "Nothing is committed. To take the changes back, run git stash --include-untracked -- . in " + m.Dir()
-	if len(written) == 0 {
+	switch {
+	case len(written) > 0:
+	case m.onMissed != "":
+		last = "Apart from that, the scaffold is up to date."
+	default:
 		last = "The scaffold is up to date."
 	}
-	parts := slices.Concat([]string{
-		change.Listing("Updated:", merged),
-		change.Listing("Added:", m.added),
-		change.Listing("The scaffold has changed these files, which you have deleted or renamed. "+scaffold.BaseFile+" has them:", m.deleted),
-	}, m.advice, []string{last})
-	parts = slices.DeleteFunc(parts, func(part string) bool { return part == "" })
-	_, _ = fmt.Fprintf(m.out, "\n%s\n\n", strings.Join(parts, "\n")) // a closed output is no reason to stop halfway
+	report := paragraphs(m.onMissed, change.Listing("Updated:", merged), change.Listing("Added:", m.added), paragraphs(m.advice...), last)
+	_, _ = fmt.Fprintf(m.out, "\n%s\n\n", report) // a closed output is no reason to stop halfway
 	if len(m.conflicts) == 0 {
 		return nil
 	}
-	return fmt.Errorf("%s\nIn each, edit the lines from <<<<<<< to >>>>>>>. Then run go mod tidy and make test, and commit all changes",
+	return fmt.Errorf("%s\nIn each, edit the lines from <<<<<<< to >>>>>>>. Then run go mod tidy and make test, and commit all changes.\n"+
+		"After that, repeat this command, which checks your overlays",
 		change.Listing("the project is upgraded, but your edits conflict with the new scaffold in these files:", m.conflicts))
 }
 
-// Generate runs make generate, because the merge may have changed markers. It fails if the manifests do not render then, as when a new
-// object has the name of one of the user's.
-func (m *Merge) Generate(ctx context.Context) error {
-	err := change.Generate(ctx, m.Dir())
-	if err != nil {
-		return err
-	}
-	return change.Render(ctx, m.Dir(), project.DefaultConfig)
+// paragraphs joins the parts that are not empty.
+func paragraphs(parts ...string) string {
+	return strings.Join(slices.DeleteFunc(parts, func(part string) bool { return part == "" }), "\n")
 }
 
 // showDifferences prints a diff from the project's files to those of a new project with its names.

@@ -4,27 +4,20 @@
 package scaffold
 
 import (
-	"errors"
-	"fmt"
 	"maps"
 	"path"
 	"slices"
 	"strings"
-
-	"golang.org/x/tools/txtar"
 
 	"github.com/wherry-dev/wherry/cmd/wherry/internal/draft"
 	"github.com/wherry-dev/wherry/cmd/wherry/internal/project"
 )
 
 const (
-	// BaseFile is where a project keeps its Base. Projects depend on its name and its format.
+	// BaseFile is where a project keeps its Record. Projects depend on its name, and each released format must keep opening.
 	BaseFile = "hack/scaffold.txtar"
 	// FirstCommit is the message of the commit that New makes. In projects of earlier releases, that commit is the only Base.
 	FirstCommit = "Write an operator with wherry new"
-
-	baseComment = "These files are the scaffold without your edits. wherry upgrade --scaffold needs them as the base of its merge.\n" +
-		"Commit this file, and do not edit it.\n"
 )
 
 // A Base has the files of a scaffold that later releases may fix, by their names, as New has written them. Its file PROJECT has the
@@ -57,39 +50,11 @@ func BaseOf(files *draft.Draft) Base {
 	return base
 }
 
-// ReadBase returns the Base that a project has recorded. If it has none, the error is fs.ErrNotExist.
-func ReadBase(files *draft.Draft) (Base, error) {
-	text, err := files.Read(BaseFile)
-	if err != nil {
-		return nil, err
-	}
-	base := Base{}
-	for _, file := range txtar.Parse(text).Files {
-		base[file.Name] = file.Data
-	}
-	switch {
-	case base[project.ConfigFile] == nil:
-		err = errors.New("it lacks the file PROJECT")
-	case strings.Contains(string(text), "\n<<<<<<< "):
-		err = errors.New("it has conflict markers")
-	}
-	if err != nil {
-		return nil, fmt.Errorf("%s is damaged: %w; restore it from version control", BaseFile, err)
-	}
-	return base, nil
-}
-
 // Names returns the names of the files, sorted.
 func (b Base) Names() []string { return slices.Sorted(maps.Keys(b)) }
 
-// Record writes the Base into a project.
-func (b Base) Record(files *draft.Draft) {
-	archive := txtar.Archive{Comment: []byte(baseComment)}
-	for _, name := range b.Names() {
-		archive.Files = append(archive.Files, txtar.File{Name: name, Data: b[name]})
-	}
-	files.Write(BaseFile, txtar.Format(&archive))
-}
+// Record writes the Base into a new project.
+func (b Base) Record(files *draft.Draft) { Record{Base: b}.Write(files) }
 
 // Like returns what writes a project with the names and the first kind of an existing one.
 func Like(config *project.Config) New {

@@ -1,0 +1,97 @@
+// SPDX-FileCopyrightText: The Wherry Authors
+// SPDX-License-Identifier: Apache-2.0
+
+package rescaffold
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+	"maps"
+	"os"
+	"path/filepath"
+	"regexp"
+
+	"golang.org/x/mod/semver"
+
+	"github.com/wherry-dev/wherry/cmd/wherry/internal/change"
+	"github.com/wherry-dev/wherry/cmd/wherry/internal/origin"
+	"github.com/wherry-dev/wherry/cmd/wherry/internal/scaffold"
+	"github.com/wherry-dev/wherry/cmd/wherry/internal/scaffold/templates"
+)
+
+// CheckCommand returns an error if the command was built from a checkout whose templates have changed since, as after git pull. A
+// project would get the library of that checkout, but not the fixes of its scaffold.
+func CheckCommand(command origin.Origin) error {
+	if command.Checkout == "" {
+		return nil
+	}
+	source := filepath.Join(command.Checkout, "cmd", "wherry")
+	names, _ := fs.Glob(templates.Files, "*.txtar") // fails only for a bad pattern
+	for _, name := range names {
+		built, _ := templates.Files.ReadFile(name) // it is in memory
+		current, err := os.ReadFile(filepath.Join(source, "internal", "scaffold", "templates", name))
+		if err != nil || !bytes.Equal(built, current) {
+			return fmt.Errorf("nothing was changed: the scaffold has changed since this command was built: run go install in %s first", source)
+		}
+	}
+	return nil
+}
+
+// readRecord returns what the project has recorded, or else what its first commit tells. The Release of that is empty.
+func (m *Merge) readRecord(ctx context.Context, repo repository) (scaffold.Record, error) {
+	record, err := scaffold.ReadRecord(m.project.Files)
+	switch {
+	case errors.Is(err, fs.ErrNotExist):
+		m.advice = append(m.advice, amendedAdvice)
+		record.Base, err = repo.firstCommit(ctx, m.project.Config.Name())
+	case err != nil:
+	case semver.Compare("v"+record.Release, "v"+origin.Number) > 0:
+		err = fmt.Errorf("the project has the scaffold of Wherry %s, and that of Wherry %s would undo its fixes: install a newer command",
+			record.Release, origin.Number)
+	case record.Release == scaffold.PlainRelease:
+		// That release was the first with a record. If it has merged into this project, the first commit was its base.
+		record.Previous, err = repo.firstCommit(ctx, m.project.Config.Name())
+		if errors.Is(err, errNoBase) {
+			err = nil
+		}
+	}
+	return record, err
+}
+
+// chooseBase sets the two scaffolds of the merge, and records the fresh one in the project.
+func (m *Merge) chooseBase(record scaffold.Record, scratch string) (err error) {
+	m.base = record.Base
+	if m.reviewLastMerge(record) {
+		m.base = record.Previous
+		m.advice = append(m.advice, "The project had none of the changes of the last merge, so they are merged again.")
+	}
+	m.fresh, err = freshLike(m.base, scratch)
+	if err != nil {
+		return err
+	}
+	switch {
+	case !maps.EqualFunc(record.Base, m.fresh, bytes.Equal):
+		scaffold.Record{Base: m.fresh, Previous: m.base}.Write(m.project.Files)
+	case record.Release == "" || record.Release == scaffold.PlainRelease:
+		scaffold.Record{Base: m.fresh, Previous: record.Previous}.Write(m.project.Files)
+	}
+	return nil
+}
+
+// conflictMarker matches the lines that mergeText writes around a conflict.
+var conflictMarker = regexp.MustCompile(`(?m)^(<{7} yours|\|{7} old scaffold|>{7} new scaffold)$`)
+
+// checkResolved returns an error if the conflicts of an earlier merge were committed as they were.
+func (m *Merge) checkResolved(base scaffold.Base) error {
+	var unresolved []string
+	for _, name := range base.Names() {
+		text, _ := m.project.Files.Read(name) // a deleted file has no conflicts
+		if conflictMarker.Match(text) {
+			unresolved = append(unresolved, name)
+		}
+	}
+	return change.Refusal("these files have conflicts of an earlier merge; edit the lines from <<<<<<< to >>>>>>>, and commit:", unresolved)
+}
