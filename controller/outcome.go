@@ -135,6 +135,9 @@ type attempt struct {
 	panicked  bool
 	left      bool // see hasLeft
 	conflicts int  // rate-limited retries in a row before this one
+
+	// retryLimit is the longest delay after err that keep.Status allows, or zero.
+	retryLimit time.Duration
 }
 
 // requeueMode says how a key is added to the queue again.
@@ -270,7 +273,11 @@ func (o *outcome) apply(a attempt, m *controllerMetrics, logger logr.Logger, for
 		opts.After = o.delay(a)
 		opts.RateLimited = opts.After <= 0
 	}
-	if o.requeue != noRequeue {
+	isLimited := a.retryLimit > 0 && o.resultLabel != resultStopped
+	if isLimited && (opts.After <= 0 || a.retryLimit < opts.After) {
+		opts.After = a.retryLimit // together with RateLimited, the shorter delay counts
+	}
+	if o.requeue != noRequeue || isLimited {
 		requeue(opts, o.cause)
 	}
 }

@@ -48,9 +48,10 @@ func newKeyQueue[request comparable](q workqueue.TypedRateLimitingInterface[requ
 		k.requeue = func(o priorityqueue.AddOpts, _ priorityqueue.Cause, key request) {
 			if o.RateLimited {
 				q.AddRateLimited(key)
-				return
 			}
-			q.AddAfter(key, o.After)
+			if o.After > 0 { // the queue keeps the earlier of two times
+				q.AddAfter(key, o.After)
+			}
 		}
 	}
 	return k
@@ -111,6 +112,7 @@ func (c *controller[request]) finish(r *run[request], rc *reconcileContext[reque
 	key := rc.taken.Key
 	if a.err != nil {
 		a.conflicts, a.left = r.queue.NumRequeues(key), hasLeft(key, a.err)
+		a.retryLimit = rc.note.RetryLimit()
 	}
 	if a.err == nil && a.result.RequeueAfter < 0 {
 		reportNegativeRequeue(r.faults, key, a)

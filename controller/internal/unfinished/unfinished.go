@@ -8,6 +8,7 @@ import (
 	"maps"
 	"sync"
 	"sync/atomic"
+	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
 )
@@ -27,13 +28,40 @@ const (
 type Key struct{}
 
 // Note is what a reconcile has said of its object, beyond its result.
-type Note struct{ condition atomic.Pointer[string] }
+type Note struct {
+	condition   atomic.Pointer[string]
+	mu          sync.Mutex
+	retryWithin time.Duration
+}
 
 // NoteCondition tells the controller which condition of kstatus is true. It does nothing outside of a reconcile.
 func NoteCondition(ctx context.Context, condition string) {
 	if n, ok := ctx.Value(Key{}).(*Note); ok {
 		n.condition.Store(&condition)
 	}
+}
+
+// RetryWithin tells the controller to reconcile the object again within limit if this reconcile returns an error. A Result cannot say
+// that, because the controller ignores RequeueAfter beside an error, as controller-runtime does.
+//
+// Of several limits the shortest counts. RetryWithin does nothing outside of a reconcile, or if limit is not positive.
+func RetryWithin(ctx context.Context, limit time.Duration) {
+	n, ok := ctx.Value(Key{}).(*Note)
+	if !ok || limit <= 0 {
+		return
+	}
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	if n.retryWithin == 0 || limit < n.retryWithin {
+		n.retryWithin = limit
+	}
+}
+
+// RetryLimit returns the shortest limit that RetryWithin was given, or zero.
+func (n *Note) RetryLimit() time.Duration {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	return n.retryWithin
 }
 
 // Refine returns the state of an object, given the one that follows from the result of its reconcile.

@@ -67,10 +67,10 @@ func (r *Reconciler) Reconcile(ctx context.Context, req ctrl.Request) (ctrl.Resu
 		if provider.NeedsPerson(err) {
 			err = keep.Stalled("Refused", "%w", err)
 		}
-		if err != nil {
+		if _, reason, _ := keep.StateOf(err); reason == "Unavailable" {
 			return ctrl.Result{RequeueAfter: r.Poll / 10}, err
 		}
-		return ctrl.Result{RequeueAfter: r.Poll}, nil
+		return ctrl.Result{RequeueAfter: r.Poll}, err
 	})
 }
 

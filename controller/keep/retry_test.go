@@ -1,0 +1,45 @@
+// SPDX-FileCopyrightText: The Wherry Authors
+// SPDX-License-Identifier: Apache-2.0
+
+package keep_test
+
+import (
+	"context"
+	"errors"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/wherry-dev/wherry/controller/builder"
+	"github.com/wherry-dev/wherry/controller/keep"
+	"github.com/wherry-dev/wherry/controller/reconcile"
+)
+
+func TestRequeueAfterLimitsTheBackoff(t *testing.T) {
+	failure := errors.New("failure")
+	for name, test := range map[string]struct {
+		err          error
+		after        time.Duration
+		early, later int32 // the reconciles in the first second, and in the second hour
+	}{
+		"error":                    {failure, time.Minute, 8, 60},
+		"stalled":                  {keep.Stalled("Stall", "stall"), time.Minute, 8, 60},
+		"terminal":                 {reconcile.TerminalError(failure), time.Minute, 1, 60},
+		"terminal without a timer": {reconcile.TerminalError(failure), 0, 1, 0},
+		"the backoff is shorter":   {failure, 24 * time.Hour, 8, 3},
+		"negative":                 {failure, -time.Minute, 8, 3},
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				var o operator
+				o.start(t, func(context.Context, *Site) (reconcile.Result, error) {
+					return reconcile.Result{RequeueAfter: test.after}, test.err
+				}, builder.IgnoreOwnStatus)
+				o.wantRuns(t, time.Second, test.early)
+				time.Sleep(time.Hour)
+				o.runs.Store(0)
+				o.wantRuns(t, time.Hour, test.later)
+			})
+		})
+	}
+}
