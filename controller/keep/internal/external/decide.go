@@ -30,7 +30,7 @@ func StateOf(condition *metav1.Condition, createWait time.Duration, now time.Tim
 	if condition == nil {
 		return None
 	}
-	isRecent := now.Sub(condition.LastTransitionTime.Time)-time.Second < createWait // a stored time is rounded down to a second
+	isRecent := now.Before(EndOfWait(condition, createWait))
 	switch {
 	case condition.Status == metav1.ConditionFalse:
 		return Deleted
@@ -44,6 +44,11 @@ func StateOf(condition *metav1.Condition, createWait time.Duration, now time.Tim
 		return Sent
 	}
 	return Rejected
+}
+
+// EndOfWait returns the time from which an empty lookup is believed.
+func EndOfWait(condition *metav1.Condition, createWait time.Duration) time.Time {
+	return condition.LastTransitionTime.Add(createWait).Add(time.Second) // a stored time is rounded down to a second
 }
 
 func (s State) isOnItsWay() bool  { return s == Sent || s == Rejected }
