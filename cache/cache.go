@@ -94,7 +94,7 @@ func newCache(config *rest.Config, opts Options) (*informerCache, error) {
 		mapper: opts.Mapper, shard: opts.Shard, strict: opts.ReaderFailOnMissingInformer, stopUnusedAfter: opts.StopUnusedInformersAfter,
 		log: log.Log.WithName("cache"), kinds: map[kindKey]*kind{}, started: make(chan struct{}),
 	}
-	sources, err := newSourceConfig(config, &opts, c.log, c.optional.mayBeRemoved)
+	sources, err := newSourceConfig(config, &opts, c.log, c.optional.has)
 	if err != nil {
 		return nil, err
 	}

@@ -47,12 +47,11 @@ func (f feed) IsRemoved() bool {
 }
 
 func (f feed) Subscribe(h toolscache.ResourceEventHandler) (extension.Subscription, error) {
-	f.cache.optional.track(f.kind.gvk)
-	r, err := kindInformer{f.kind}.AddEventHandler(h)
+	r, err := kindInformer{f.kind}.register(h, toolscache.HandlerOptions{}, true)
 	if err != nil {
 		return nil, err
 	}
-	return subscription{f, r.(*registration)}, nil
+	return subscription{f, r}, nil
 }
 
 func (f feed) Version(key client.ObjectKey) (version string, known bool) {

@@ -42,7 +42,19 @@ func (k kindInformer) AddEventHandlerWithOptions(h toolscache.ResourceEventHandl
 	if apiutil.IsNil(h) {
 		return nil, errors.New("the event handler is nil")
 	}
-	r := &registration{of: k, user: h, options: opts, parts: map[*informer]toolscache.ResourceEventHandlerRegistration{}, removed: make(chan struct{})}
+	r, err := k.register(h, opts, false)
+	if err != nil {
+		return nil, err
+	}
+	return r, nil
+}
+
+// register adds a handler. tracksReads is set for those of TrackReads.
+func (k kindInformer) register(h toolscache.ResourceEventHandler, opts toolscache.HandlerOptions, tracksReads bool) (*registration, error) {
+	r := &registration{
+		of: k, user: h, options: opts, tracksReads: tracksReads,
+		parts: map[*informer]toolscache.ResourceEventHandlerRegistration{}, removed: make(chan struct{}),
+	}
 	if m, ok := h.(cacheapi.MetadataHandler); ok {
 		r.takesPacked = m.ReadsMetadataOnly()
 	}

@@ -16,7 +16,6 @@ import (
 // optionalKinds are the kinds that the server need not have. The zero value has none.
 type optionalKinds struct {
 	marked       sync.Map                          // by schema.GroupVersionKind
-	tracked      sync.Map                          // the same for the kinds that TrackReads watches
 	earlyIndexes map[earlyIndex]client.IndexerFunc // guarded by the cache's mu
 }
 
@@ -31,15 +30,6 @@ func (o *optionalKinds) mark(gvk schema.GroupVersionKind) { o.marked.Store(gvk, 
 func (o *optionalKinds) has(gvk schema.GroupVersionKind) bool {
 	_, marked := o.marked.Load(gvk)
 	return marked
-}
-
-// track lets a kind be removed like an optional one. Unlike mark, it makes no exception to ReaderFailOnMissingInformer.
-func (o *optionalKinds) track(gvk schema.GroupVersionKind) { o.tracked.Store(gvk, true) }
-
-// mayBeRemoved reports whether the informers of a kind should expect that the server loses it.
-func (o *optionalKinds) mayBeRemoved(gvk schema.GroupVersionKind) bool {
-	_, tracked := o.tracked.Load(gvk)
-	return tracked || o.has(gvk)
 }
 
 // indexLater keeps an index until its kind is cached. The caller holds the cache's mu.

@@ -18,6 +18,7 @@ type registration struct {
 	user        toolscache.ResourceEventHandler
 	options     toolscache.HandlerOptions
 	takesPacked bool       // the user reads only metadata, so objects need not be decoded
+	tracksReads bool       // the user is TrackReads
 	calling     sync.Mutex // each informer calls the user from a goroutine of its own
 
 	parts   map[*informer]toolscache.ResourceEventHandlerRegistration // guarded by the kind's mu
@@ -55,8 +56,9 @@ func (r *registration) addTo(i *informer) error {
 	return err
 }
 
-// count tells an informer that it has one more or one less handler, if that needs decoded objects.
+// count tells an informer that it has one more or one less handler.
 func (r *registration) count(i *informer, n int) {
+	i.source.CountHandlers(n, r.tracksReads)
 	if !r.takesPacked {
 		i.store.Events().AddHandlers(n)
 	}

@@ -104,9 +104,19 @@ func (s *Source) watch(ctx context.Context, opts metav1.ListOptions) (watch.Inte
 	return s.forward(ctx, w, streamsList, restored), nil
 }
 
-// isRemoved reports whether the error of a list or watch means that an optional kind is gone.
+// isRemoved reports whether the error of a list or watch is taken to mean that the kind is gone. The store is then emptied.
+//
+// TrackReads expects that of every kind that it watches. But the server gives the same answer if a CRD only stops serving this
+// version, and the objects still exist. Another handler would then get delete events for them, and might clean up after them. So
+// while there is such a handler, a kind counts as gone only if its objects were deleted first, as they are with their CRD.
 func (s *Source) isRemoved(err error) bool {
-	return apierrors.IsNotFound(err) && s.config.IsOptional(s.gvk)
+	switch {
+	case !apierrors.IsNotFound(err):
+		return false
+	case s.config.IsOptional(s.gvk):
+		return true
+	}
+	return s.trackers.Load() > 0 && (s.otherHandlers.Load() == 0 || len(s.store.Keys()) == 0)
 }
 
 // reflectorFailed is the reflector's error handler.

@@ -73,6 +73,8 @@ type Source struct {
 	// latestListed is the version of the last list that asked for the latest state.
 	latestListed atomic.Pointer[string]
 	removed      atomic.Bool // see IsRemoved
+	// trackers is the number of event handlers of TrackReads, and otherHandlers that of the rest.
+	trackers, otherHandlers atomic.Int32
 
 	versionWanted chan struct{} // see AskForVersion
 	listAgain     chan struct{} // see retryTransform
@@ -107,6 +109,15 @@ func (s *Source) Version() string { return s.restore.storeVersion() }
 // IsRemoved reports whether an optional kind was removed from the server, and no watch has worked since. It is cheap enough for
 // every read.
 func (s *Source) IsRemoved() bool { return s.removed.Load() }
+
+// CountHandlers adds n to the number of event handlers, which decides what happens when the server loses the kind.
+func (s *Source) CountHandlers(n int, trackReads bool) {
+	if trackReads {
+		s.trackers.Add(int32(n))
+	} else {
+		s.otherHandlers.Add(int32(n))
+	}
+}
 
 // Run fills the store until ctx is done. It returns when all event handlers have ended.
 func (s *Source) Run(ctx context.Context) {
