@@ -129,6 +129,10 @@ func TestReadyWhen(t *testing.T) {
 		{accepted + `, {type: Programmed, status: "False", message: no address}`, "Accepted Programmed", "is not ready: no address"},
 		{accepted + `, {type: Ready, status: "False"}`, "Accepted", ""},
 		{accepted + `, {type: Stalled, status: "True", message: no class}`, "Accepted", "has failed: no class"},
+		{accepted + `, {type: Ready, status: "True", observedGeneration: 1}`, "Accepted", ""},
+		{accepted + `, {type: Available, status: "False", observedGeneration: 1}`, "Accepted", ""},
+		{accepted + `, {type: Ready, status: "True", observedGeneration: 1}`, "Accepted Ready", "has not seen the last change"},
+		{`{type: Ready, status: "False", observedGeneration: 1}, {type: Stalled, status: "True"}`, "Ready", "has not seen the last change"},
 	} {
 		obj := &unstructured.Unstructured{}
 		check(yaml.Unmarshal([]byte(`{apiVersion: example.com/v1, kind: Other, metadata: {name: x, generation: 2, resourceVersion: "1"}, `+
