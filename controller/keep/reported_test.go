@@ -71,6 +71,38 @@ func TestRejectedCreationStaysStalled(t *testing.T) {
 	}
 }
 
+// An optional record is switched off, and on again while the provider still shows it. Then it goes.
+func TestResourceIsSwitchedOffAndOn(t *testing.T) {
+	for name, test := range map[string]struct {
+		deletions []error
+		reason    string
+		created   int
+	}{
+		"accepted":              {[]error{nil}, "Reconciled", 2},
+		"failed":                {[]error{errTimeout}, "Lost", 1},
+		"failed twice":          {[]error{errTimeout, errTimeout}, "Lost", 1},
+		"refused":               {[]error{errRateLimit}, "Lost", 1},
+		"failed, then refused":  {[]error{errTimeout, errRateLimit}, "Lost", 1},
+		"failed, then accepted": {[]error{errTimeout, nil}, "Reconciled", 2},
+		"accepted, then failed": {[]error{nil, errTimeout}, "Reconciled", 2},
+	} {
+		t.Run(name, func(t *testing.T) {
+			inZone(t, func(z *zone) {
+				z.ensure("Reconciled", 1)
+				for _, answer := range test.deletions {
+					_, _ = keep.Status(z.Context(), z.Client, z.site, func(ctx context.Context, site *Site) (reconcile.Result, error) {
+						return reconcile.Result{}, z.record.Delete(ctx, z.Client, site, func(*string) error { return answer })
+					})
+				}
+				z.ensure("Reconciled", 1)
+				z.shown = false
+				outlastCreateWait()
+				z.ensure(test.reason, test.created)
+			})
+		})
+	}
+}
+
 func TestSavedStatusOfAnotherObjectStartsAReconcile(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var o operator

@@ -16,13 +16,14 @@ const ReasonSent = "Sent"
 type State int
 
 const (
-	None     State = iota // there is no condition
-	Sent                  // Unknown: a creation is on its way
-	Rejected              // Unknown: the same, but its error needs a person
-	Overdue               // Unknown for longer than CreateWait
-	New                   // True, but a lookup may still miss the resource
-	Seen                  // True for longer than CreateWait
-	Deleted               // False: a deletion has been sent
+	None       State = iota // there is no condition
+	Sent                    // Unknown: a creation is on its way
+	Rejected                // Unknown: the same, but its error needs a person
+	Overdue                 // Unknown for longer than CreateWait
+	New                     // True, but a lookup may still miss the resource
+	Seen                    // True for longer than CreateWait
+	Deleted                 // False: a deletion has been sent
+	NotDeleted              // False with a message: each deletion so far has failed
 )
 
 // StateOf reads a condition, which may be nil.
@@ -32,6 +33,8 @@ func StateOf(condition *metav1.Condition, createWait time.Duration, now time.Tim
 	}
 	isRecent := now.Before(EndOfWait(condition, createWait))
 	switch {
+	case condition.Status == metav1.ConditionFalse && condition.Message != "":
+		return NotDeleted
 	case condition.Status == metav1.ConditionFalse:
 		return Deleted
 	case condition.Status == metav1.ConditionTrue && isRecent:
@@ -94,9 +97,9 @@ func (c Case) OnEnsure() Action {
 	switch {
 	case c.Lookup == Failed || c.Lookup == Refused:
 		return Fail
-	case c.Lookup == Found && (c.State == None || c.State == Overdue || c.State.isOnItsWay()):
+	case c.Lookup == Found && (c.State == None || c.State == Overdue || c.State == NotDeleted || c.State.isOnItsWay()):
 		return Confirm
-	case c.Lookup == Found: // a resource whose deletion was sent may still go, and is not lost then
+	case c.Lookup == Found: // a resource whose deletion was accepted may still go, and is not lost then
 		return Done
 	case c.State == Rejected:
 		return Stall
@@ -126,7 +129,7 @@ func (c Case) OnDelete() Action {
 		return Fail
 	case c.State.mayBeHidden():
 		return Wait
-	case c.State == None || c.State == Deleted:
+	case c.State == None || c.State == Deleted || c.State == NotDeleted:
 		return Done
 	}
 	return WriteOff

@@ -21,6 +21,7 @@ func TestStateOf(t *testing.T) {
 		{Status: "Unknown", Reason: "NameTaken"}: {Rejected, Overdue},
 		{Status: "True", Reason: "Found"}:        {New, Seen},
 		{Status: "False", Reason: "Deleting"}:    {Deleted, Deleted},
+		{Status: "False", Message: "failed"}:     {NotDeleted, NotDeleted},
 	} {
 		condition.LastTransitionTime = metav1.NewTime(start)
 		for i, age := range []time.Duration{createWait, createWait + time.Second} {
@@ -32,7 +33,7 @@ func TestStateOf(t *testing.T) {
 }
 
 // table has a row for each State, with the actions for Found, Missing, Failed and Refused.
-type table [Deleted + 1][Refused + 1]Action
+type table [NotDeleted + 1][Refused + 1]Action
 
 // each calls check with every case, and with its entry in the table.
 func (all table) each(check func(c Case, entry Action)) {
@@ -47,13 +48,14 @@ func (all table) each(check func(c Case, entry Action)) {
 
 func TestOnEnsure(t *testing.T) {
 	table{
-		None:     {Confirm, Create, Fail, Fail},
-		Sent:     {Confirm, Wait, Fail, Fail},
-		Rejected: {Confirm, Stall, Fail, Fail},
-		Overdue:  {Confirm, Create, Fail, Fail},
-		New:      {Done, Wait, Fail, Fail},
-		Seen:     {Done, Lost, Fail, Fail},
-		Deleted:  {Done, Create, Fail, Fail},
+		None:       {Confirm, Create, Fail, Fail},
+		Sent:       {Confirm, Wait, Fail, Fail},
+		Rejected:   {Confirm, Stall, Fail, Fail},
+		Overdue:    {Confirm, Create, Fail, Fail},
+		New:        {Done, Wait, Fail, Fail},
+		Seen:       {Done, Lost, Fail, Fail},
+		Deleted:    {Done, Create, Fail, Fail},
+		NotDeleted: {Confirm, Create, Fail, Fail},
 	}.each(func(c Case, want Action) {
 		if want == Lost && c.Recreate {
 			want = Create
@@ -70,22 +72,24 @@ func TestOnEnsure(t *testing.T) {
 func TestOnDelete(t *testing.T) {
 	for retain, all := range map[bool]table{
 		false: {
-			None:     {Delete, Done, Fail, Skip},
-			Sent:     {Delete, Wait, Fail, Fail},
-			Rejected: {Delete, Wait, Fail, Fail},
-			Overdue:  {Delete, WriteOff, Fail, Fail},
-			New:      {Delete, Wait, Fail, Fail},
-			Seen:     {Delete, WriteOff, Fail, Fail},
-			Deleted:  {Delete, Done, Fail, Fail},
+			None:       {Delete, Done, Fail, Skip},
+			Sent:       {Delete, Wait, Fail, Fail},
+			Rejected:   {Delete, Wait, Fail, Fail},
+			Overdue:    {Delete, WriteOff, Fail, Fail},
+			New:        {Delete, Wait, Fail, Fail},
+			Seen:       {Delete, WriteOff, Fail, Fail},
+			Deleted:    {Delete, Done, Fail, Fail},
+			NotDeleted: {Delete, Done, Fail, Fail},
 		},
 		true: {
-			None:     {Done, Done, Done, Done},
-			Sent:     {Done, Wait, Fail, Fail},
-			Rejected: {Done, Wait, Fail, Fail},
-			Overdue:  {Done, Done, Done, Done},
-			New:      {Done, Done, Done, Done},
-			Seen:     {Done, Done, Done, Done},
-			Deleted:  {Done, Done, Done, Done},
+			None:       {Done, Done, Done, Done},
+			Sent:       {Done, Wait, Fail, Fail},
+			Rejected:   {Done, Wait, Fail, Fail},
+			Overdue:    {Done, Done, Done, Done},
+			New:        {Done, Done, Done, Done},
+			Seen:       {Done, Done, Done, Done},
+			Deleted:    {Done, Done, Done, Done},
+			NotDeleted: {Done, Done, Done, Done},
 		},
 	} {
 		all.each(func(c Case, want Action) {
