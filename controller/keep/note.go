@@ -49,7 +49,10 @@ func (n resourceCondition) save(ctx context.Context, c client.Client, to metav1.
 	before := n.get()
 	to.LastTransitionTime = metav1.Now()
 	n.set(&to)
-	err := saveStatus(ctx, c, n.obj)
+	change, err := statusChangeOf(ctx, c, n.obj)
+	if err == nil {
+		err = change.save(ctx, c) // unlike SaveStatus, it lets the server drop other fields
+	}
 	if err == nil && n.get() == nil {
 		err = Stalled("Refused", "the server has dropped the condition %s: install a CRD that has status.conditions", n.name)
 	}

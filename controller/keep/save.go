@@ -19,32 +19,72 @@ import (
 // SaveStatus writes the status of obj at once. Call it before an action that must not be repeated, with a note of that action in
 // the status. If it returns nil, obj was up to date, and its status is stored. For a creation, use External.
 //
-// If the server drops a field, because the CRD is older than the operator, the error is Stalled with the reason Refused.
+// If the server would drop a field, because the CRD is older than the operator, SaveStatus stores nothing. The error is Stalled with
+// the reason Refused, and obj is the stored object again. SaveStatus finds that out with a dry run.
 //
-// It fails with a conflict if the object has changed since it was read, and with NotFound if it is gone. It sets no conditions, so
-// it also works outside Status, for any kind with the status subresource. It fills obj with the server's answer.
+// It fails with a conflict if the object has changed since it was read, and with NotFound if it is gone. After any other error the
+// note is still in obj, so remove it before you return to Status, which would write it.
+//
+// SaveStatus sets no conditions, so it also works outside Status, for any kind with the status subresource. It fills obj with the
+// server's answer.
 func SaveStatus(ctx context.Context, c client.Client, obj client.Object) error {
-	if apiutil.IsNil(obj) {
-		return errNotRead
-	}
-	sent, err := statusTreeOf(obj)
+	change, err := statusChangeOf(ctx, c, obj)
 	if err != nil {
 		return err
 	}
-	if err := saveStatus(ctx, c, obj); err != nil {
-		return err
-	}
-	stored, err := statusTreeOf(obj)
+	// The dropped field may be the note, and then the action must not run. Or it may be another field, and then the note must not be
+	// stored, because the next reconcile would take the action for done. So the status is stored whole or not at all.
+	path, err := change.wouldDrop(ctx, c)
 	if err != nil {
-		return err
+		return fmt.Errorf("save the status: %w", err)
 	}
-	if path := droppedField("status", sent, stored); path != "" {
+	if path != "" {
+		reflect.ValueOf(obj).Elem().Set(reflect.ValueOf(change.stored).Elem()) // or Status would write the note
 		return Stalled("Refused", "the server has dropped %s: install a CRD that has this field", path)
+	}
+	return change.save(ctx, c)
+}
+
+// statusChange is a status that is about to be saved.
+type statusChange struct {
+	obj, stored   client.Object
+	before, after jsontree.Object // the status of stored, and that of obj
+}
+
+func statusChangeOf(ctx context.Context, c client.Client, obj client.Object) (s statusChange, err error) {
+	if apiutil.IsNil(obj) || obj.GetResourceVersion() == "" {
+		return s, errors.New("keep.SaveStatus needs an object that was read with the client")
+	}
+	s.obj = obj
+	s.stored, err = storedObject(ctx, c, obj)
+	if err == nil {
+		s.before, err = statusTreeOf(s.stored)
+	}
+	if err == nil {
+		s.after, err = statusTreeOf(obj)
+	}
+	return s, err
+}
+
+// wouldDrop returns the path of a field that the server would not store, or "".
+func (s statusChange) wouldDrop(ctx context.Context, c client.Client) (path string, err error) {
+	if reflect.DeepEqual(s.before, s.after) {
+		return "", nil
+	}
+	answer := s.obj.DeepCopyObject().(client.Object)
+	if err := patchStatus(ctx, c, answer, s.before, s.after, client.DryRunAll); err != nil {
+		return "", err
+	}
+	kept, err := statusTreeOf(answer)
+	return droppedField("status", s.after, kept), err
+}
+
+func (s statusChange) save(ctx context.Context, c client.Client) error {
+	if err := sendStatus(ctx, c, s.obj, s.before, s.after); err != nil {
+		return fmt.Errorf("save the status: %w", err)
 	}
 	return nil
 }
-
-var errNotRead = errors.New("keep.SaveStatus needs an object that was read with the client")
 
 // droppedField returns the path of a JSON value that sent has and stored lacks, or "". Admission may change values and lists.
 func droppedField(path string, sent, stored any) string {
@@ -79,22 +119,3 @@ func droppedField(path string, sent, stored any) string {
 }
 
 func isZero(value any) bool { return value == nil || reflect.ValueOf(value).IsZero() }
-
-// saveStatus is SaveStatus for a caller that checks its own field in the answer.
-func saveStatus(ctx context.Context, c client.Client, obj client.Object) error {
-	if obj.GetResourceVersion() == "" {
-		return errNotRead
-	}
-	before, err := storedStatus(ctx, c, obj)
-	if err != nil {
-		return err
-	}
-	after, err := statusTreeOf(obj)
-	if err != nil {
-		return err
-	}
-	if err := sendStatus(ctx, c, obj, before, after); err != nil {
-		return fmt.Errorf("save the status: %w", err)
-	}
-	return nil
-}

@@ -5,6 +5,7 @@ package ownstatus
 
 import (
 	"context"
+	"sync/atomic"
 	"time"
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
@@ -24,11 +25,11 @@ const (
 	maxAnswerWait = time.Second
 )
 
-// Filter is the predicate of one controller. It is safe for concurrent use. Begin and IsOutdated can be called on nil.
+// Filter is the predicate of one controller. It is safe for concurrent use. Begin, BeginBatch and IsOutdated can be called on nil.
 type Filter struct {
 	predicate.Funcs
-	writes *lru.Cache // by the version that they replace
-	batch  *batch     // set in the result of For
+	writes *lru.Cache             // by the version that they replace
+	open   *atomic.Pointer[batch] // the batch that a write joins, if any
 }
 
 var _ extension.MetadataPredicate = (*Filter)(nil)
@@ -47,7 +48,7 @@ type write struct {
 }
 
 // New returns a filter that knows of no write.
-func New() *Filter { return &Filter{writes: lru.New(maxWrites)} }
+func New() *Filter { return &Filter{writes: lru.New(maxWrites), open: new(atomic.Pointer[batch])} }
 
 // ReadsMetadataOnly implements extension.MetadataPredicate.
 func (*Filter) ReadsMetadataOnly() {}
@@ -58,7 +59,7 @@ func (f *Filter) Begin(obj metav1.Object) (end func()) {
 	if f == nil {
 		return func() {}
 	}
-	base, w := versionOf(obj), &write{batch: f.batch, answered: make(chan struct{})}
+	base, w := versionOf(obj), &write{batch: f.open.Load(), answered: make(chan struct{})}
 	f.writes.Add(base, w)
 	return func() {
 		if versionOf(obj) != base {
@@ -98,7 +99,6 @@ type contextKey struct{}
 // reconciling is the value of contextKey.
 type reconciling struct {
 	filter *Filter
-	batch  *batch
 	key    types.NamespacedName
 }
 
@@ -106,9 +106,8 @@ type reconciling struct {
 func Wrap[request comparable](f *Filter, r reconcile.TypedReconciler[request]) reconcile.TypedReconciler[request] {
 	return reconcile.TypedFunc[request](func(ctx context.Context, req request) (reconcile.Result, error) {
 		key, _ := any(req).(reconcile.Request) // For accepts no other type
-		writes := &batch{}
-		defer writes.end()
-		return r.Reconcile(context.WithValue(ctx, contextKey{}, reconciling{filter: f, batch: writes, key: key.NamespacedName}), req)
+		filter := &Filter{writes: f.writes, open: new(atomic.Pointer[batch])}
+		return r.Reconcile(context.WithValue(ctx, contextKey{}, reconciling{filter: filter, key: key.NamespacedName}), req)
 	})
 }
 
@@ -119,5 +118,5 @@ func For(ctx context.Context, obj metav1.Object) *Filter {
 	if now.filter == nil || now.key != (types.NamespacedName{Namespace: obj.GetNamespace(), Name: obj.GetName()}) {
 		return nil
 	}
-	return &Filter{writes: now.filter.writes, batch: now.batch}
+	return now.filter
 }

@@ -53,7 +53,7 @@ func (r *run[request]) delayOwnMessages(w *watch[request]) predicate.Predicate {
 	return predicate.Funcs{UpdateFunc: func(e event.UpdateEvent) bool {
 		keys := append(r.keysOf(w, e.ObjectOld), r.keysOf(w, e.ObjectNew)...)
 		object := client.ObjectKeyFromObject(e.ObjectNew)
-		return !r.declared.OwnStatus.AfterReconcile(e.ObjectOld, e.ObjectNew, func(onlyMessages bool) {
+		return !r.declared.OwnStatus.AfterBatch(e.ObjectOld, e.ObjectNew, func(onlyMessages bool) {
 			var delay time.Duration
 			if onlyMessages {
 				delay = messageDelay
