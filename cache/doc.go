@@ -5,6 +5,10 @@
 // change. It is built on client-go's informers.
 //
 // The first read of a kind starts an informer for it and waits until the informer has listed all objects,
-// unless [Options.ReaderFailOnMissingInformer] is set. Later reads are answered from memory. Reads of a
-// client that has the cache as its CacheOptions.Reader also show the client's own writes: see docs/cache.md.
+// unless [Options.ReaderFailOnMissingInformer] is set. Later reads are answered from memory.
+//
+// The client of a manager or cluster also reads its own writes. If you give a cache to client.New yourself, set
+// CacheOptions.EnableReadYourWritesConsistency for that. The [guide] says what you can rely on.
+//
+// [guide]: https://github.com/wherry-dev/wherry/blob/main/docs/cache.md
 package cache

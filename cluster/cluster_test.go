@@ -6,7 +6,6 @@ package cluster_test
 import (
 	"context"
 	"errors"
-	"fmt"
 	"net/http"
 	"testing"
 	"testing/synctest"
@@ -32,16 +31,15 @@ func withServer(s *servertest.Server) cluster.Option {
 	}
 }
 
-func ExampleNew() {
-	c, err := cluster.New(&rest.Config{Host: "https://cluster.example.com"})
+func TestReadsFailBeforeStart(t *testing.T) {
+	c, err := cluster.New(servertest.New().Config())
 	if err != nil {
-		fmt.Println(err)
-		return
+		t.Fatal(err)
 	}
-	// The client reads from the cache, so reads fail until the cluster is started.
-	err = c.GetClient().Get(context.Background(), client.ObjectKey{Namespace: "a", Name: "p"}, &corev1.Pod{})
-	fmt.Println(errors.As(err, new(*cache.ErrCacheNotStarted)))
-	// Output: true
+	err = c.GetClient().Get(t.Context(), client.ObjectKey{Namespace: "a", Name: "p"}, &corev1.Pod{})
+	if !errors.As(err, new(*cache.ErrCacheNotStarted)) {
+		t.Errorf("Get returned %v, want ErrCacheNotStarted", err)
+	}
 }
 
 func TestAPIReaderNeedsNoStart(t *testing.T) {
