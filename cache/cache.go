@@ -16,6 +16,7 @@ import (
 	"k8s.io/apimachinery/pkg/runtime/schema"
 	"k8s.io/apimachinery/pkg/sharding"
 	"k8s.io/client-go/rest"
+	"k8s.io/client-go/util/workqueue"
 
 	"github.com/wherry-dev/wherry/cache/cacheapi"
 	"github.com/wherry-dev/wherry/cache/internal/store"
@@ -23,6 +24,7 @@ import (
 	"github.com/wherry-dev/wherry/client/apiutil"
 	"github.com/wherry-dev/wherry/client/log"
 	"github.com/wherry-dev/wherry/internal/extension"
+	"github.com/wherry-dev/wherry/manager/metrics"
 )
 
 // Cache reads objects from memory and gives access to the informers that keep them up to date. It is safe for concurrent
@@ -56,6 +58,9 @@ type NewCacheFunc func(config *rest.Config, opts Options) (Cache, error)
 // New creates a cache of the objects of an API server. The cache is empty until it is started. New sends no requests, except
 // for discovery if ByObject has namespaces. It copies config and opts.
 func New(config *rest.Config, opts Options) (Cache, error) {
+	// This gives metrics to the program's own queues. It has no effect if the program has set a provider, which an init function
+	// would not give it the time to do.
+	workqueue.SetProvider(metrics.WorkqueueMetricsProvider{})
 	c, err := newCache(config, opts)
 	if err != nil {
 		return nil, fmt.Errorf("make a cache: %w", err)
@@ -90,9 +95,12 @@ func newCache(config *rest.Config, opts Options) (*informerCache, error) {
 	if config == nil {
 		return nil, errors.New("the config must not be nil")
 	}
+	if opts.Logger.GetSink() == nil {
+		opts.Logger = log.Log
+	}
 	c := &informerCache{
 		mapper: opts.Mapper, shard: opts.Shard, strict: opts.ReaderFailOnMissingInformer, stopUnusedAfter: opts.StopUnusedInformersAfter,
-		log: log.Log.WithName("cache"), kinds: map[kindKey]*kind{}, started: make(chan struct{}),
+		log: opts.Logger.WithName("cache"), kinds: map[kindKey]*kind{}, started: make(chan struct{}),
 	}
 	sources, err := newSourceConfig(config, &opts, c.log, c.optional.has)
 	if err != nil {
@@ -104,7 +112,7 @@ func newCache(config *rest.Config, opts Options) (*informerCache, error) {
 			return nil, err
 		}
 	}
-	if c.settings, err = newSettings(&opts, sources.Scheme); err != nil {
+	if c.settings, err = newSettings(&opts, sources.Scheme, c.log); err != nil {
 		return nil, err
 	}
 	if opts.NamespaceSelector != nil {

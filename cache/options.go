@@ -7,6 +7,7 @@ import (
 	"net/http"
 	"time"
 
+	"github.com/go-logr/logr"
 	"k8s.io/apimachinery/pkg/api/meta"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/fields"
@@ -106,6 +107,9 @@ type Options struct {
 	// that cannot be decoded stops its whole kind. The informer gets the transform and the watch error handler of these options,
 	// if they have one.
 	NewInformer func(toolscache.ListerWatcher, runtime.Object, time.Duration, toolscache.Indexers) toolscache.SharedIndexInformer
+
+	// Logger gets the messages of the cache and its informers, under the name "cache". The zero value means log.Log.
+	Logger logr.Logger
 }
 
 // ByObject has the settings for one kind. Fields that are not set are taken from Options.

@@ -9,6 +9,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/go-logr/logr"
 	"k8s.io/apimachinery/pkg/api/meta"
 	"k8s.io/apimachinery/pkg/fields"
 	"k8s.io/apimachinery/pkg/labels"
@@ -18,7 +19,6 @@ import (
 	"github.com/wherry-dev/wherry/cache/internal/listwatch"
 	"github.com/wherry-dev/wherry/cache/internal/store"
 	"github.com/wherry-dev/wherry/client/apiutil"
-	"github.com/wherry-dev/wherry/client/log"
 )
 
 // defaultSyncPeriod is the time between resyncs unless the options set another.
@@ -33,7 +33,7 @@ type settings struct {
 }
 
 // newSettings groups the options by kind. It does not change opts.
-func newSettings(opts *Options, scheme *runtime.Scheme) (*settings, error) {
+func newSettings(opts *Options, scheme *runtime.Scheme, log logr.Logger) (*settings, error) {
 	s := &settings{
 		defaults: Config{
 			LabelSelector: opts.DefaultLabelSelector, FieldSelector: opts.DefaultFieldSelector,
@@ -53,9 +53,9 @@ func newSettings(opts *Options, scheme *runtime.Scheme) (*settings, error) {
 			s.byKind[gvk] = map[apiutil.Form]ByObject{}
 		}
 		if _, twice := s.byKind[gvk][form]; twice {
-			log.Log.WithName("cache").Info("A kind is in ByObject twice, and only one of the entries applies", "kind", gvk.String(), "advice", "merge them into one")
+			log.Info("A kind is in ByObject twice, and only one of the entries applies", "kind", gvk.String(), "advice", "merge them into one")
 		}
-		logOverrides(gvk, by, opts.DefaultNamespaces)
+		logOverrides(gvk, by, opts.DefaultNamespaces, log)
 		by.Namespaces = maps.Clone(by.Namespaces)
 		s.byKind[gvk][form] = by
 	}
@@ -63,11 +63,11 @@ func newSettings(opts *Options, scheme *runtime.Scheme) (*settings, error) {
 }
 
 // logOverrides names the one case in which controller-runtime gives the options another order than both libraries document.
-func logOverrides(gvk schema.GroupVersionKind, by ByObject, namespaces map[string]Config) {
+func logOverrides(gvk schema.GroupVersionKind, by ByObject, namespaces map[string]Config, log logr.Logger) {
 	for namespace, c := range namespaces {
 		both := []bool{by.Label != nil && c.LabelSelector != nil, by.Field != nil && c.FieldSelector != nil, by.Transform != nil && c.Transform != nil}
 		if by.Namespaces == nil && slices.Contains(both, true) {
-			log.Log.WithName("cache").Info("ByObject overrides a setting of DefaultNamespaces; in controller-runtime it is the other way round",
+			log.Info("ByObject overrides a setting of DefaultNamespaces; in controller-runtime it is the other way round",
 				"kind", gvk.String(), "namespace", namespace, "advice", "give the setting that you want in ByObject.Namespaces")
 		}
 	}

@@ -32,13 +32,13 @@ type Options struct {
 	// HTTPClient sends all requests. Nil means an HTTP client created from the config.
 	HTTPClient *http.Client
 
-	// Cache contains the cache's options. HTTPClient, Scheme and Mapper default to those of the cluster.
+	// Cache contains the cache's options. HTTPClient, Scheme, Mapper and Logger default to those of the cluster.
 	Cache cache.Options
 
 	// NewCache creates the cache. Nil means cache.New.
 	NewCache cache.NewCacheFunc
 
-	// Client contains the client's options. HTTPClient, Scheme and Mapper default to those of the cluster,
+	// Client contains the client's options. HTTPClient, Scheme, Mapper and Log default to those of the cluster,
 	// Cache.Reader to its cache, and Cache.EnableReadYourWritesConsistency to true.
 	Client client.Options
 
@@ -77,6 +77,13 @@ func (o *Options) setDefaults(config *rest.Config) error {
 	}
 	if o.NewClient == nil {
 		o.NewClient = client.New
+	}
+	// The parts have default loggers of their own, so they get the cluster's only if the user has set it.
+	if o.Cache.Logger.GetSink() == nil {
+		o.Cache.Logger = o.Logger
+	}
+	if o.Client.Log.GetSink() == nil {
+		o.Client.Log = o.Logger
 	}
 	if o.Logger.GetSink() == nil {
 		o.Logger = log.Log.WithName("cluster")

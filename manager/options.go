@@ -65,8 +65,8 @@ type Options struct {
 	// NewClient creates the client. Default: client.New.
 	NewClient client.NewClientFunc
 
-	// Logger is the logger of the manager and its runnables. Default:
-	// client/log.Log.
+	// Logger is the logger of the manager, its cluster and its runnables. The
+	// metrics and webhook servers use client/log.Log, which is also the default.
 	Logger logr.Logger
 
 	// LeaderElection ensures that runnables which need leadership run in only

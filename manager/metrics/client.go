@@ -6,6 +6,7 @@ package metrics
 import (
 	"context"
 	"net/url"
+	"reflect"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -55,15 +56,24 @@ var requestResult = prometheus.NewCounterVec(prometheus.CounterOpts{
 	Help: "HTTP requests to API servers, by status code, method and host",
 }, []string{"code", "method", "host"})
 
-// client-go accepts only the first registration, so this has no effect if the program has already registered its own
-// metrics.
+// client-go accepts only the first call of its Register, so that call is left to the program. Our hooks only replace the defaults,
+// which record nothing. The program's hooks win whether it registers them before or after this runs.
 func init() {
 	Registry.MustRegister(requestResult)
-	metrics.Register(metrics.RegisterOpts{
-		RequestResult:  resultMetric{newLabelLimiter()},
-		RequestLatency: requestLatency, RateLimiterLatency: rateLimiterLatency, ResolverLatency: resolverLatency,
-		RequestSize: requestSize, ResponseSize: responseSize, RequestRetry: requestRetry,
-	})
+	replaceDefault[metrics.ResultMetric](&metrics.RequestResult, resultMetric{newLabelLimiter()})
+	replaceDefault[metrics.LatencyMetric](&metrics.RequestLatency, requestLatency)
+	replaceDefault[metrics.LatencyMetric](&metrics.RateLimiterLatency, rateLimiterLatency)
+	replaceDefault[metrics.ResolverLatencyMetric](&metrics.ResolverLatency, resolverLatency)
+	replaceDefault[metrics.SizeMetric](&metrics.RequestSize, requestSize)
+	replaceDefault[metrics.SizeMetric](&metrics.ResponseSize, responseSize)
+	replaceDefault[metrics.RetryMetric](&metrics.RequestRetry, requestRetry)
+}
+
+// replaceDefault sets a hook of client-go unless the program has set it. Only the defaults have types of client-go's own package.
+func replaceDefault[Hook any](hook *Hook, ours Hook) {
+	if reflect.TypeOf(*hook).PkgPath() == reflect.TypeFor[Hook]().PkgPath() {
+		*hook = ours
+	}
 }
 
 // The hooks of the optional metrics. They are installed at init and record nothing until they are enabled, because client-go
@@ -140,7 +150,7 @@ var enablers = map[RESTClientMetric]func(RESTClientMetricsOptions){
 	},
 }
 
-// install sets a hook of client-go. It writes only if another registration was quicker than ours.
+// install sets a hook of client-go. It writes only if the program has registered its own.
 func install[Hook comparable](hook *Hook, ours Hook) {
 	if *hook != ours {
 		*hook = ours

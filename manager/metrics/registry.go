@@ -18,6 +18,9 @@ type RegistererGatherer interface {
 // exposes. It contains the collectors of the Go runtime and the process. It is
 // safe for concurrent use. Replace the variable only before anything was
 // registered.
+//
+// Prometheus' default registry has those two collectors too. To serve both registries
+// as prometheus.Gatherers, set promhttp.ContinueOnError, which skips the duplicates.
 var Registry RegistererGatherer = newRegistry()
 
 func newRegistry() *prometheus.Registry {

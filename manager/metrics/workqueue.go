@@ -46,12 +46,9 @@ var queueVecs = struct {
 	work:       queueHistogram(WorkDurationKey, "Duration of processing an item in seconds"),
 }
 
-// This also enables metrics for named queues that users create with client-go, like in controller-runtime. client-go
-// accepts only the first provider.
 func init() {
 	v := queueVecs
 	Registry.MustRegister(v.depth, v.unfinished, v.longest, v.adds, v.retries, v.latency, v.work)
-	workqueue.SetProvider(WorkqueueMetricsProvider{})
 }
 
 func queueGauge(key, help string, labels ...string) *prometheus.GaugeVec {

@@ -96,7 +96,7 @@ func New(config *Config, example runtime.Object, gvk schema.GroupVersionKind, ma
 	if s.shared, err = s.newSharedInformer(example); err != nil {
 		return nil, err
 	}
-	s.store = store.New(s.shared.GetIndexer(), gvk, r.namespaced)
+	s.store = store.New(s.shared.GetIndexer(), gvk, r.namespaced, config.Log)
 	return s, nil
 }
 

@@ -15,7 +15,6 @@ import (
 
 	"github.com/wherry-dev/wherry/cache/packed"
 	"github.com/wherry-dev/wherry/client/apiutil"
-	"github.com/wherry-dev/wherry/client/log"
 )
 
 // KeyOf returns the key of an object in the store.
@@ -60,7 +59,7 @@ func (s *Store) decode(stored any) (any, error) {
 func (s *Store) DecodedOrNil(stored any) any {
 	obj, err := s.decode(stored)
 	if err != nil {
-		log.Log.WithName("cache").Error(err, "An object is left out because it cannot be decoded", "kind", s.gvk.String())
+		s.log.Error(err, "An object is left out because it cannot be decoded", "kind", s.gvk.String())
 		return nil
 	}
 	return obj

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"sync"
 
+	"github.com/go-logr/logr"
 	"k8s.io/apimachinery/pkg/runtime/schema"
 	toolscache "k8s.io/client-go/tools/cache"
 
@@ -19,6 +20,7 @@ type Store struct {
 	inner      toolscache.Indexer
 	gvk        schema.GroupVersionKind
 	namespaced bool
+	log        logr.Logger
 
 	mu        sync.Mutex
 	functions map[string]toolscache.IndexFunc // the user's functions, by name of the index
@@ -30,12 +32,12 @@ type Store struct {
 }
 
 // New wraps the Indexer of an informer. That of a user's informer may have indexes of fields already, or be nil.
-func New(inner toolscache.Indexer, gvk schema.GroupVersionKind, namespaced bool) *Store {
+func New(inner toolscache.Indexer, gvk schema.GroupVersionKind, namespaced bool, log logr.Logger) *Store {
 	if apiutil.IsNil(inner) {
 		inner = toolscache.NewIndexer(toolscache.MetaNamespaceKeyFunc, toolscache.Indexers{toolscache.NamespaceIndex: toolscache.MetaNamespaceIndexFunc})
 	}
 	s := &Store{
-		inner: inner, gvk: gvk, namespaced: namespaced, functions: map[string]toolscache.IndexFunc{}, labels: map[string]bool{},
+		inner: inner, gvk: gvk, namespaced: namespaced, log: log, functions: map[string]toolscache.IndexFunc{}, labels: map[string]bool{},
 		sizes: map[bucket]int{}, cursors: cursors{byQuery: map[string]*cursor{}},
 	}
 	for name, function := range inner.GetIndexers() {
