@@ -119,7 +119,8 @@ func (r *reader[request]) follow(ctx context.Context, read extension.Read) (*wat
 		return w, nil // there is no such object
 	}
 	err = w.subscription.Await(ctx, read.Key.Namespace) // before the note, or the first list would queue the key
-	if r.note(w, read); w.feed.IsStopped() {            // the upkeep may have passed this watch already
+	r.note(w, read)
+	if w.feed.IsStopped() { // the upkeep may have passed this watch already
 		r.noteMissing(read)
 	}
 	return w, err
