@@ -68,18 +68,25 @@ func TestSavedStatusReachesItsReaders(t *testing.T) {
 				seen.Store(a.Status.Address)
 				return ctrl.Result{}, nil
 			}
-			a.Status.Address = a.Spec.Image
+			// The address comes from another object, so that only the write of the status can wake the reader.
+			address := f.configMap("address", "")
+			if err := c.Get(ctx, client.ObjectKeyFromObject(address), address); err != nil {
+				return ctrl.Result{}, err
+			}
+			a.Status.Address = address.Data["index.html"]
 			if err := keep.SaveStatus(ctx, c, &a); err != nil {
 				return ctrl.Result{}, err
 			}
 			return keep.Status(ctx, c, &a, func(context.Context, *Site) (ctrl.Result, error) { return ctrl.Result{}, nil })
 		})))
 	f.must(live.Create(t.Context(), &Site{ObjectMeta: f.named("reader")}))
+	address := f.configMap("address", "none")
+	f.must(live.Create(t.Context(), address))
 	f.start(mgr)
-	// That the reader is not woken a minute late is shown in virtual time, by TestChangedFieldWakesItsReadersAtOnce.
-	for _, image := range []string{"web:2", "web:3"} {
-		f.patch(f.site, `{"spec":{"image":"`+image+`"}}`)
-		f.until(func() bool { return seen.Load() == image })
+	// A reader that is woken only after a minute misses the time limit.
+	for _, text := range []string{"a.example.com", "b.example.com", "c.example.com"} {
+		f.patch(address, `{"data":{"index.html":"`+text+`"}}`)
+		f.until(func() bool { return seen.Load() == text })
 	}
 }
 
