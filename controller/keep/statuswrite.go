@@ -21,7 +21,7 @@ import (
 	"github.com/wherry-dev/wherry/controller/keep/internal/live"
 )
 
-// writeTimeout limits the write of a status, which the deadline of the reconcile does not.
+// writeTimeout limits the write of a status. The deadline of the reconcile does not apply to it, so that a timeout can be reported.
 const writeTimeout = 30 * time.Second
 
 // statusTreeOf returns the status of obj as JSON. It is never nil.
@@ -51,14 +51,18 @@ func withOnlyStatus(obj client.Object) client.Object {
 	return bare.Interface().(client.Object)
 }
 
-// writeStatus writes the status of obj if it differs from the stored one, or returns how long new messages have to wait. before is
-// the status that was stored at version.
+// writeStatus writes the status of obj if it differs from the stored status. before and version are the status and the resourceVersion
+// that obj had when Status was called.
+//
+// If only messages have changed and messageLimiter holds them back, it writes nothing, and returns how long they have to wait.
 func writeStatus(
 	reconcileCtx context.Context, c client.Client, obj client.Object, before jsontree.Object, version string,
 ) (pause time.Duration, err error) {
 	ctx, cancel := writeContext(reconcileCtx)
 	defer cancel()
-	if obj.GetResourceVersion() != version { // the work has written the object, and perhaps its status
+	if obj.GetResourceVersion() != version {
+		// The work has written the object, so before may no longer be the stored status. For example, the work has saved a note and
+		// then cleared it in memory. Compared with before, nothing has changed, and the note would stay on the server.
 		before, err = storedStatus(ctx, c, obj)
 		if err != nil {
 			return 0, client.IgnoreNotFound(err)
@@ -68,14 +72,17 @@ func writeStatus(
 	if err != nil {
 		return 0, err
 	}
-	changed, filter := !reflect.DeepEqual(before, after), ownstatus.For(ctx, obj)
+	changed := !reflect.DeepEqual(before, after)
+	filter := ownstatus.For(ctx, obj) // nil without builder.IgnoreOwnStatus
 	onlyMessages := changed && reflect.DeepEqual(withoutMessages(before), withoutMessages(after))
 	if !onlyMessages || filter != nil { // with the filter, a write starts no reconcile, so there is no loop to slow down
 		messages.forget(obj)
 	} else if pause := messages.admit(obj); pause > 0 {
 		return pause, nil
 	}
-	// An outdated object only seems unchanged. Its write has a conflict, which brings another reconcile.
+	// obj may come from a cache that lacks this controller's last write. Say that write has set Ready=False, obj still has Ready=True,
+	// and the work has now succeeded. The status seems unchanged, although the server has Ready=False, and the filter drops the event
+	// that would show it. So the write is sent anyway: it fails with a conflict, and the retry reads the current object.
 	if !changed && !filter.IsOutdated(obj) {
 		return 0, nil
 	}
@@ -85,7 +92,8 @@ func writeStatus(
 	return 0, nil
 }
 
-// writeContext outlasts the deadline of the reconcile, but not a stop of the controller that comes before it.
+// writeContext returns the context for the write of a status. It goes on when the deadline of the reconcile passes. It is cancelled if
+// the controller stops before that deadline.
 func writeContext(reconcileCtx context.Context) (context.Context, context.CancelFunc) {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(reconcileCtx), writeTimeout)
 	unregister := context.AfterFunc(reconcileCtx, func() {
@@ -123,7 +131,8 @@ func storedObject(ctx context.Context, c client.Client, obj client.Object) (clie
 	return stored, nil
 }
 
-// sendStatus replaces the stored status, before, with after. The error is NotFound only if the object is gone.
+// sendStatus replaces the stored status, before, with after. It announces the write to the filter of
+// builder.IgnoreOwnStatus, if the controller has one. The error is NotFound only if the object is gone.
 func sendStatus(ctx context.Context, c client.Client, obj client.Object, before, after jsontree.Object) error {
 	filter := ownstatus.For(ctx, obj)
 	end := filter.Begin(obj)
@@ -143,8 +152,11 @@ func sendStatus(ctx context.Context, c client.Client, obj client.Object, before,
 func patchStatus(
 	ctx context.Context, c client.Client, obj client.Object, before, after jsontree.Object, opts ...client.SubResourcePatchOption,
 ) error {
-	// The patch has the whole status, because a required field that is zero may not be stored yet. The version keeps the
-	// conditions that others have written since.
+	// The patch has the whole status and not only the difference. A required field whose value is zero looks the same in before and
+	// after, even if it was never stored, and the server would reject a status without it.
+	//
+	// A merge patch replaces the list of conditions as a whole. With the resourceVersion, the server answers with a conflict if another
+	// controller has written a condition since obj was read, so that condition is not lost.
 	jsontree.MarkRemovals(before, after)
 	patch, err := json.Marshal(jsontree.Object{"metadata": jsontree.Object{"resourceVersion": obj.GetResourceVersion()}, "status": after})
 	if err != nil {
@@ -157,10 +169,11 @@ func patchStatus(
 	if !apierrors.IsNotFound(err) {
 		return err
 	}
-	// The server gives the same answer for a missing object and a missing subresource.
+	// The server answers NotFound both if the object is gone and if its kind has no status subresource. A read tells which it is. In the
+	// second case the error has only the text of the answer, or the caller's IgnoreNotFound would hide it.
 	if apierrors.IsNotFound(live.Get(ctx, c, live.Blank(obj, schema.GroupVersionKind{}, client.ObjectKeyFromObject(obj)))) {
 		return err
 	}
 	return fmt.Errorf("%s: unless the object was just deleted, its kind has no status subresource: "+
-		"add one to the CRD, or call WithStatusSubresource for a fake client", err.Error()) // wrapped, IgnoreNotFound would hide it
+		"add one to the CRD, or call WithStatusSubresource for a fake client", err.Error())
 }

@@ -10,17 +10,25 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 )
 
-// batch is the status writes of one call of keep.Status. Only their sum says whether anything has changed: a note may be saved and
-// cleared again.
+// batch is the writes of a status within one call of keep.Status. It decides how soon the readers of the object hear of them.
+//
+// Take two Sites that list each other with TrackReads, and whose reconciles fail with a new request ID in each error. Each failure
+// writes a new message. If that write woke the other Site at once, the two would wake each other for ever, and neither would back off. So
+// TrackReads delays the news of a write that changes only messages.
+//
+// A single write cannot show that. For example, keep.External saves a condition before it calls the provider, and keep.Status removes the
+// condition again if the provider has refused the call. Each of these two writes changes more than messages, but together they do not.
+// So the events wait until the call of keep.Status has ended, and the status before its first write is compared with the status after
+// its last one.
 type batch struct {
 	mu           sync.Mutex
 	ended        bool
-	onlyMessages bool
-	first, last  map[string]any // the status before the first write and after the last one, without messages
-	waiting      []func(onlyMessages bool)
+	onlyMessages bool                      // the result of that comparison, once ended is set
+	first, last  map[string]any            // the status before the first write and after the last one, without messages
+	waiting      []func(onlyMessages bool) // one for each event that has arrived before the end
 }
 
-// BeginBatch makes the writes of this reconcile one batch, until end is called.
+// BeginBatch collects the writes of this reconcile in a new batch, until end is called. Batches can be nested.
 func (f *Filter) BeginBatch() (end func()) {
 	if f == nil {
 		return func() {}
@@ -33,7 +41,8 @@ func (f *Filter) BeginBatch() (end func()) {
 	}
 }
 
-// AddToBatch tells the open batch what a write has made of the status. Both arguments lack the messages of conditions.
+// AddToBatch tells the open batch, if there is one, what the status was before and after a successful write. The caller has removed the
+// messages of conditions from both.
 func (f *Filter) AddToBatch(before, after map[string]any) {
 	b := f.open.Load()
 	if b == nil {
@@ -47,6 +56,7 @@ func (f *Filter) AddToBatch(before, after map[string]any) {
 	b.last = after
 }
 
+// end gives the verdict to the events that have waited for it.
 func (b *batch) end() {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -58,7 +68,8 @@ func (b *batch) end() {
 	b.first, b.last, b.waiting = nil, nil, nil
 }
 
-// AfterBatch reports whether an update is an own write in a batch. If so, it calls then once that batch has ended.
+// AfterBatch reports whether the update from before to after is an own write that belongs to a batch. If so, the caller leaves the event
+// to the function then, which is called when the batch ends, or at once if it has ended. If not, the caller handles the event as usual.
 func (f *Filter) AfterBatch(before, after metav1.Object, then func(onlyMessages bool)) bool {
 	found, known := f.writes.Get(versionOf(before))
 	if !known || found.(*write).batch == nil || f.resultOf(before) != after.GetResourceVersion() {

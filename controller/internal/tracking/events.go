@@ -44,8 +44,8 @@ func (r *run[request]) eventHandler(w *watch[request]) toolscache.ResourceEventH
 	return metadataHandler{events}
 }
 
-// messageDelay is when the readers of an object hear that this controller has changed only the messages in its status. At once, objects
-// that list each other would never back off if their errors have a request ID.
+// messageDelay is when the readers of an object hear that this controller has changed only the messages in its status. The comment of
+// ownstatus.batch says why they must not hear it at once.
 const messageDelay = time.Minute
 
 // delayOwnMessages returns a predicate that takes the events of the controller's own status writes, and queues their readers itself.
