@@ -5,8 +5,11 @@ export GOWORK := off
 # Tests share the machine with builds: a server may take long to start and to stop, which is no failure.
 export KUBEBUILDER_CONTROLPLANE_START_TIMEOUT ?= 2m
 export KUBEBUILDER_CONTROLPLANE_STOP_TIMEOUT ?= 2m
-# Stamping the repository's state would make every build differ.
-export GOFLAGS := -buildvcs=false
+# Stamping the repository's state would make every build differ. The API server is built with this -gcflags too, so that
+# Kubernetes is compiled only once.
+export GOFLAGS := -buildvcs=false -gcflags=k8s.io/kubernetes/...=-dwarf=false
+# The compiler needs less CPU time if it collects its garbage less often.
+BUILD := GOGC=$${GOGC:-400} go build
 
 SERVER := $(CURDIR)/bin/apiserver
 DATA   := $(CURDIR)/.wherry
@@ -29,14 +32,14 @@ CLUSTER = exec "$${WHERRY_APISERVER:-$(SERVER)}" --data-dir $(DATA) --kubeconfig
 ITS_SERVER := $(if $(value WHERRY_APISERVER),,apiserver)
 
 run: $(ITS_SERVER) ## Run a small cluster with the ReplicaSet example as one of its controllers; Ctrl-C stops both, data stays in .wherry.
-	@go build -o bin/replicaset ./examples/replicaset
+	@$(BUILD) -o bin/replicaset ./examples/replicaset
 	@echo "This is a small cluster: a real API server, Kubernetes' own scheduler and controllers, and a node that simulates its pods."
 	@echo "One controller is ours: examples/replicaset keeps the pods of ReplicaSets, also of those that Deployments make."
 	@echo "Ctrl-C stops everything. The data stays in $(DATA)."
 	@$(CLUSTER) bin/replicaset --sample
 
 run-shards: $(ITS_SERVER) ## The same with three replicas of the example, which share 8 shards.
-	@go build -o bin/replicaset ./examples/replicaset
+	@$(BUILD) -o bin/replicaset ./examples/replicaset
 	@echo "Three replicas of examples/replicaset share the ReplicaSets of a small cluster. Ctrl-C stops everything."
 	@$(CLUSTER) sh -c 'trap : INT; trap "kill \$$replicas" TERM; \
 		for i in 1 2 3; do bin/replicaset --shards=8 --webhook-port=-1 & replicas="$$replicas $$!"; done; wait; wait'

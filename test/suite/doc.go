@@ -12,6 +12,7 @@
 //	suite [-long | -all] [-run TEST] PACKAGE...
 //	                           only these packages, such as ./cache
 //
+// It builds the API server only if a selected package imports envtest. It fails if no test is selected.
 // With -n, it prints the plan and runs nothing. The table in table.go says how each package is tested.
 //
 // The short form leaves out a package that has passed before with the same code, files, settings and API server. A package whose

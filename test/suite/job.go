@@ -11,7 +11,6 @@ import (
 	"fmt"
 	"io"
 	"path"
-	"path/filepath"
 	"slices"
 	"strings"
 	"time"
@@ -35,8 +34,7 @@ func jobsOf(root string, steps []step) []*job {
 		rest.packages = nil
 		for _, pkg := range s.packages {
 			folder := path.Join(s.dir, pkg)
-			tests, _ := filepath.Glob(filepath.Join(root, folder, "*_test.go")) // in doubt, go test decides
-			if s.dir == "." || len(tests) == 0 {
+			if s.dir == "." || !hasTests(root, folder) {
 				rest.packages = append(rest.packages, pkg)
 				continue
 			}

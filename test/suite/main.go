@@ -8,6 +8,7 @@ import (
 	"errors"
 	"flag"
 	"fmt"
+	"io"
 	"os"
 	"os/signal"
 	"path/filepath"
@@ -69,11 +70,8 @@ func runSuite(ctx context.Context, m mode, pattern string, packages []string, dr
 	}
 	out := progress.New(os.Stdout)
 	defer out.Clear()
-	server, err := program.Find(ctx, out)
+	server, err := serverFor(ctx, root, steps, out)
 	if err != nil {
-		return err
-	}
-	if err := os.Setenv(program.Env, server); err != nil {
 		return err
 	}
 	begun := time.Now()
@@ -88,13 +86,30 @@ func runSuite(ctx context.Context, m mode, pattern string, packages []string, dr
 		r.silence, r.stderr = 0, out
 	}
 	p := &pool{root: root, pattern: pattern, report: r}
-	if len(jobs) > 1 {
-		p.compile(ctx, steps)
-	}
+	p.compile(ctx, steps)
 	err = p.run(ctx, jobs)
 	r.summarize(time.Since(begun))
-	if err == nil && len(r.failures) > 0 {
+	switch {
+	case err != nil:
+		return err
+	case len(r.failures) > 0:
 		return errFailed
+	case r.tested == 0:
+		return nothingRan(root, steps, pattern)
 	}
-	return err
+	return nil
+}
+
+// serverFor returns the path of the API server, and names it in the environment for the tests. It builds the server if that is
+// missing, unless no step needs it. The path is then empty, or what the user has set.
+func serverFor(ctx context.Context, root string, steps []step, out io.Writer) (string, error) {
+	needed := slices.ContainsFunc(steps, func(s step) bool { return s.needsServer(ctx, root) })
+	if !needed {
+		return os.Getenv(program.Env), nil
+	}
+	server, err := program.Find(ctx, out)
+	if err != nil {
+		return "", err
+	}
+	return server, os.Setenv(program.Env, server)
 }

@@ -46,6 +46,7 @@ type report struct {
 	failed   map[*job]bool
 	outcomes []outcome
 	cached   int // packages whose earlier result was reused
+	tested   int // packages that have passed with at least one test
 	passed   int
 	skipped  int
 }
@@ -73,6 +74,10 @@ func (r *report) add(e event) {
 		}
 		if e.Test == "" && strings.Contains(e.Output, "\t(cached)") {
 			r.cached++
+		}
+		// Counting tests would not do: with a misspelt name of a subtest, its parent still passes.
+		if e.Test == "" && strings.HasPrefix(e.Output, "ok  \t") && !strings.Contains(e.Output, "[no tests to run]") {
+			r.tested++
 		}
 	case "pass", "skip", "fail":
 		r.end(id, e.Action)

@@ -11,6 +11,8 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"github.com/wherry-dev/wherry/test/internal/compiler"
 )
 
 // step is a set of packages of one module that are tested with the same flags.
@@ -31,11 +33,25 @@ func (s step) folder(pkg string) string {
 }
 
 // compile fills the build cache with what the tests of the step import. Calls of go test that run side by side would each compile it.
+// And go test would pass the compiler's GOGC on to the tests.
 // Errors are left to go test, which reports them with the package that they concern.
 func (s step) compile(ctx context.Context, root string) {
-	buildFlags := slices.DeleteFunc(slices.Clone(s.flags), func(f string) bool { return f != "-race" && !strings.HasPrefix(f, "-mod") })
-	args := slices.Concat([]string{"list", "-e", "-export", "-test", "-f={{.Export}}"}, buildFlags, s.packages)
-	_ = s.command(ctx, root, args).Run()
+	args := slices.Concat([]string{"list", "-e", "-export", "-test", "-f={{.Export}}"}, s.buildFlags(), s.packages)
+	cmd := s.command(ctx, root, args)
+	cmd.Env = compiler.WithFewerCollections(cmd.Env)
+	_ = cmd.Run()
+}
+
+// needsServer reports whether the tests of the step link the package that finds the API server. In doubt, they do.
+func (s step) needsServer(ctx context.Context, root string) bool {
+	args := slices.Concat([]string{"list", "-e", "-deps", "-test"}, s.buildFlags(), s.packages)
+	out, err := s.command(ctx, root, args).Output()
+	return err != nil || slices.Contains(strings.Fields(string(out)), modulePath+"/test/envtest/program")
+}
+
+// buildFlags returns the flags of the step that change what is compiled.
+func (s step) buildFlags() []string {
+	return slices.DeleteFunc(slices.Clone(s.flags), func(f string) bool { return f != "-race" && !strings.HasPrefix(f, "-mod") })
 }
 
 // command returns a call of the go command in the step's module.

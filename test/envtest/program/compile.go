@@ -14,7 +14,13 @@ import (
 	"runtime"
 	"strings"
 	"time"
+
+	"github.com/wherry-dev/wherry/test/internal/compiler"
 )
+
+// noDebugInfo saves the compiler from writing what the linker drops anyway. The flag is part of the key of the build cache, so it
+// covers only packages that no operator imports. The Makefile has the same flag, for the server's own tests.
+const noDebugInfo = "-gcflags=k8s.io/kubernetes/...=-dwarf=false"
 
 // tellEvery is how often a build says how far it is.
 const tellEvery = 5 * time.Second
@@ -37,10 +43,10 @@ func compile(ctx context.Context, source, target string, machine []string, progr
 	if err != nil {
 		return fmt.Errorf("build the API server program: %w", err)
 	}
-	cmd := exec.CommandContext(ctx, "go", "build", "-v", "-ldflags", strings.TrimSpace(string(ldflags)), "-o", target, ".")
+	cmd := exec.CommandContext(ctx, "go", "build", "-v", noDebugInfo, "-ldflags", strings.TrimSpace(string(ldflags)), "-o", target, ".")
 	cmd.Dir = source
 	cmd.Env = append(without("GOFLAGS", "GOOS", "GOARCH", "GOWORK"), "GOFLAGS=-buildvcs=false", "GOWORK=off")
-	cmd.Env = append(cmd.Env, machine...)
+	cmd.Env = compiler.WithFewerCollections(append(cmd.Env, machine...))
 	said, err := cmd.StderrPipe()
 	if err != nil {
 		return err

@@ -1,0 +1,93 @@
+// SPDX-FileCopyrightText: The Wherry Authors
+// SPDX-License-Identifier: Apache-2.0
+
+package main
+
+import (
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+)
+
+// nothingRan returns the error for a run in which PKG and RUN have selected no test. It says where the tests are.
+func nothingRan(root string, steps []step, pattern string) error {
+	var folders []string
+	for _, s := range steps {
+		for _, pkg := range s.packages {
+			folders = append(folders, path.Join(s.dir, pkg))
+		}
+	}
+	const table = "\n\"Find the package\" in CONTRIBUTING.md says what tests each part."
+	if !slices.ContainsFunc(folders, func(folder string) bool { return hasTests(root, folder) }) {
+		return errors.New("FAIL: PKG has no tests of its own." + suggestion(testersOf(root, folders), pattern) + table)
+	}
+	elsewhere := slices.DeleteFunc(packagesWithTest(root, pattern), func(folder string) bool { return slices.Contains(folders, folder) })
+	return fmt.Errorf("FAIL: no test matches RUN='%s'.%s%s", pattern, suggestion(elsewhere, pattern), table)
+}
+
+// suggestion returns a sentence with the command that tests the folders, or "" if there are none.
+func suggestion(folders []string, pattern string) string {
+	if len(folders) == 0 {
+		return ""
+	}
+	command := "make test PKG='./" + strings.Join(folders, " ./") + "'"
+	if pattern != "" {
+		command += " RUN='" + pattern + "'"
+	}
+	return " Try:\n  " + command
+}
+
+// testersOf returns the packages that test those without tests: the nearest one above each that has tests, and the integration
+// tests with its name. For controller/keep/internal/children, these are controller/keep and test/integration/keep.
+func testersOf(root string, folders []string) (testers []string) {
+	for _, folder := range folders {
+		parent := path.Dir(folder)
+		for parent != "." && !hasTests(root, parent) {
+			parent = path.Dir(parent)
+		}
+		for _, tester := range []string{parent, path.Join("test/integration", path.Base(parent))} {
+			if parent != "." && hasTests(root, tester) && !slices.Contains(testers, tester) {
+				testers = append(testers, tester)
+			}
+		}
+	}
+	return testers
+}
+
+func hasTests(root, folder string) bool {
+	tests, _ := filepath.Glob(filepath.Join(root, folder, "*_test.go")) // in doubt, go test decides
+	return len(tests) > 0
+}
+
+var testFunction = regexp.MustCompile(`(?m)^func ((?:Test|Example|Fuzz)\w*)\(`)
+
+// packagesWithTest returns the packages that have a test which the pattern of go test -run selects.
+func packagesWithTest(root, pattern string) (folders []string) {
+	topLevel, _, _ := strings.Cut(pattern, "/")
+	selected, err := regexp.Compile(topLevel)
+	if err != nil {
+		return nil
+	}
+	isSelected := func(match [][]byte) bool { return selected.Match(match[1]) }
+	// The result is only a hint, so what cannot be read is left out.
+	_ = fs.WalkDir(os.DirFS(root), ".", func(name string, d fs.DirEntry, err error) error {
+		switch {
+		case err != nil:
+		case d.IsDir() && name != "." && isIgnored(d.Name()):
+			return fs.SkipDir
+		case strings.HasSuffix(name, "_test.go") && !slices.Contains(folders, path.Dir(name)):
+			code, _ := os.ReadFile(filepath.Join(root, name))
+			if slices.ContainsFunc(testFunction.FindAllSubmatch(code, -1), isSelected) {
+				folders = append(folders, path.Dir(name))
+			}
+		}
+		return nil
+	})
+	return folders
+}
