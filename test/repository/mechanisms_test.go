@@ -1,0 +1,276 @@
+// SPDX-FileCopyrightText: The Wherry Authors
+// SPDX-License-Identifier: Apache-2.0
+
+package repository_test
+
+import (
+	"fmt"
+	"go/ast"
+	"go/importer"
+	"go/parser"
+	"go/token"
+	"go/types"
+	"maps"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+)
+
+// The imports do not show how packages talk through a context or a package variable. These lists do. They are closed: before you add
+// an entry, try an argument, a field or a clear error message.
+
+// reconcileKeys are the context keys through which the controller, keep and the client talk. controller/DESIGN.md has their table.
+var reconcileKeys = map[string]string{
+	"client.WriteObserverKey":   "the debug page must see the writes of every client, also of a wrapped one",
+	"extension.ReadObserverKey": "TrackReads must see the reads of every client, also of a wrapped one",
+	"reads.watcherKey":          "keep may skip a write only if the controller watches the kind",
+	"reads.liveKey":             "keep must pass the cache, and client.Client cannot get a method for that",
+	"reads.wholeKey":            "keep must not take a transformed object for the stored one",
+	"reads.repeatedKey":         "keep reads the same missing kind in each reconcile",
+	"applied.Key":               "two calls of Apply in one reconcile must not delete each other's children",
+	"unfinished.Key":            "the result of a reconcile does not say which condition keep.Status has set",
+	"ownstatus.contextKey":      "IgnoreOwnStatus must know which writes are those of keep.Status",
+	"keep.finalizerCallsKey":    "the message of keep.Status names a finalizer that the reconcile has not reached",
+}
+
+// otherKeys are the context keys that one layer keeps to itself.
+var otherKeys = map[string]string{
+	"admission.requestKey":           "controller-runtime's RequestFromContext",
+	"client.resultKey":               "client-go's rest.Request does not return the headers of a response",
+	"controller.reconcileContextKey": "controller-runtime's ReconcileIDFromContext, and the causes of a reconcile",
+	"history.contextKey":             "a source gets its controller's history, and Source.Start cannot get another argument",
+	"httpserver.stopSignalKey":       "a server learns when the manager begins to stop",
+	"leaderelection.termKey":         "a write is refused once the leadership under which it began has ended",
+	"recovery.contextKey":            "a source gets its controller's recorder of panics",
+	"shards.cacheOnlyKey":            "a shard asks its own cache whether it has an object",
+	"shards.handlerKey":              "a read in a map function belongs to the watch that called the function",
+}
+
+// statefulVariables are the package variables that hold state, apart from Prometheus collectors.
+var statefulVariables = map[string]string{
+	"controller/keep.cleanUps": "a clean-up gets no context that could say that it is one",
+	"controller/keep.inUse":    "which Secret a finalizer has used must outlast a reconcile, and must not be copied with annotations",
+	"controller/keep.messages": "the pauses between writes of a message must outlast a reconcile",
+	"internal/writes.contexts": "the debug page must see writes that are made with context.TODO()",
+	"internal/writes.bound":    "saves the lookup in contexts while that is empty",
+
+	"cache.runningCaches":           "one collector reports the metrics of all caches",
+	"cache/packed.dictionaries":     "all caches share the dictionary of a kind",
+	"client/apiutil.advised":        "advice about the scheme is logged once",
+	"client/fake/conformance.runs":  "gives each case a namespace of its own",
+	"controller.metricUsers":        "controllers of the same name share their series",
+	"controller/history.clock":      "orders the writes and events of all controllers",
+	"controller/history.versionsMu": "guards the table of authors, because controllers can wake each other",
+	"manager/debugpage.shared":      "a controller without a manager has a page too",
+	"manager/debugpage.hasPages":    "details are recorded only if the process serves a page",
+
+	"client/apiutil.protobufLock":        ofUpstreamAPI,
+	"client/apiutil.replacedScheme":      ofUpstreamAPI,
+	"client/config.registered":           ofUpstreamAPI,
+	"client/log.logRoot":                 ofUpstreamAPI,
+	"controller.usedNames":               ofUpstreamAPI,
+	"manager/metrics.enabledMetrics":     ofUpstreamAPI,
+	"manager/metrics.rateLimiterLatency": ofUpstreamAPI,
+	"manager/metrics.requestLatency":     ofUpstreamAPI,
+	"manager/metrics.requestRetry":       ofUpstreamAPI,
+	"manager/metrics.requestSize":        ofUpstreamAPI,
+	"manager/metrics.resolverLatency":    ofUpstreamAPI,
+	"manager/metrics.responseSize":       ofUpstreamAPI,
+	"manager/signals.handlerInstalled":   ofUpstreamAPI,
+
+	"cache.deepCopyIntos":                          savesWork,
+	"cache/packed.buffers":                         savesWork,
+	"cache/packed.unknownDecoders":                 savesWork,
+	"client/apiutil.apiTypes":                      savesWork,
+	"client/apiutil.kindSchemes":                   savesWork,
+	"controller/keep/internal/jsontree.jsonFields": savesWork,
+}
+
+const (
+	ofUpstreamAPI = "controller-runtime's API makes this a matter of the whole process"
+	savesWork     = "it only saves work, and changes no result"
+)
+
+func TestContextKeys(t *testing.T) {
+	var found []string
+	for _, p := range checkedPackages(t) {
+		found = append(found, contextKeys(p)...)
+	}
+	listed := maps.Clone(otherKeys)
+	maps.Copy(listed, reconcileKeys)
+	compareWithList(t, "context key", found, listed)
+
+	design, err := os.ReadFile("controller/DESIGN.md")
+	if err != nil {
+		t.Fatal(err)
+	}
+	for key := range reconcileKeys {
+		if !strings.Contains(string(design), "| `"+key+"` |") {
+			t.Errorf("the table in controller/DESIGN.md lacks %s", key)
+		}
+	}
+}
+
+// TestStatefulVariables finds state by its lock: what several goroutines change needs a type of package sync or sync/atomic.
+func TestStatefulVariables(t *testing.T) {
+	var found []string
+	for _, p := range checkedPackages(t) {
+		for _, spec := range packageVariables(p) {
+			// The checker has no type for atomic.Pointer[T] if T is from a dependency.
+			isAtomic := spec.Type != nil && strings.HasPrefix(types.ExprString(spec.Type), "atomic.")
+			for _, name := range spec.Names {
+				variable := p.types.Scope().Lookup(name.Name) // nil for _
+				if variable != nil && (isAtomic || isSynchronized(variable.Type(), map[types.Type]bool{})) {
+					found = append(found, strings.TrimPrefix(p.types.Path(), module+"/")+"."+name.Name)
+				}
+			}
+		}
+	}
+	compareWithList(t, "package variable with state", found, statefulVariables)
+}
+
+// compareWithList fails for each name that is in only one of found and listed, or has no reason.
+func compareWithList(t *testing.T, what string, found []string, listed map[string]string) {
+	t.Helper()
+	slices.Sort(found)
+	for _, name := range slices.Compact(found) {
+		if listed[name] == "" {
+			t.Errorf("%s is a new %s: do without it, or add it to this test's list with a reason", name, what)
+		}
+	}
+	for name := range listed {
+		if !slices.Contains(found, name) {
+			t.Errorf("%s is no %s any more: remove it from this test's list", name, what)
+		}
+	}
+}
+
+// contextKeys returns the keys that a package passes to context.WithValue or to a method Value, such as "reads.liveKey".
+func contextKeys(p checkedPackage) (keys []string) {
+	for _, file := range p.files {
+		for node := range ast.Preorder(file) {
+			call, ok := node.(*ast.CallExpr)
+			if !ok {
+				continue
+			}
+			var key ast.Expr
+			function := types.ExprString(call.Fun)
+			switch {
+			case function == "context.WithValue":
+				key = call.Args[1]
+			case strings.HasSuffix(function, ".Value") && len(call.Args) == 1 && isLiteral(call.Args[0]):
+				key = call.Args[0]
+			default:
+				continue
+			}
+			name := strings.TrimSuffix(types.ExprString(key), "{}")
+			if !strings.Contains(name, ".") {
+				name = file.Name.Name + "." + name
+			}
+			keys = append(keys, name)
+		}
+	}
+	return keys
+}
+
+func isLiteral(e ast.Expr) bool {
+	_, ok := e.(*ast.CompositeLit)
+	return ok
+}
+
+// packageVariables returns the declarations of variables outside functions.
+func packageVariables(p checkedPackage) (specs []*ast.ValueSpec) {
+	for _, file := range p.files {
+		for _, decl := range file.Decls {
+			group, ok := decl.(*ast.GenDecl)
+			if !ok || group.Tok != token.VAR {
+				continue
+			}
+			for _, spec := range group.Specs {
+				specs = append(specs, spec.(*ast.ValueSpec))
+			}
+		}
+	}
+	return specs
+}
+
+// isSynchronized reports whether a type is one of package sync or sync/atomic, or has such a field at any depth.
+func isSynchronized(t types.Type, seen map[types.Type]bool) bool {
+	if seen[t] {
+		return false
+	}
+	seen[t] = true
+	switch t := types.Unalias(t).(type) {
+	case *types.Named:
+		from := t.Obj().Pkg()
+		return from != nil && within(from.Path(), "sync") || isSynchronized(t.Underlying(), seen)
+	case *types.Pointer:
+		return isSynchronized(t.Elem(), seen)
+	case *types.Struct:
+		return slices.ContainsFunc(slices.Collect(t.Fields()), func(field *types.Var) bool { return isSynchronized(field.Type(), seen) })
+	}
+	return false
+}
+
+// checkedPackage is a package of the library with the types of its declarations.
+type checkedPackage struct {
+	files []*ast.File
+	types *types.Package
+}
+
+// checkedPackages returns the packages of the root module, without the examples.
+func checkedPackages(t *testing.T) (all []checkedPackage) {
+	t.Helper()
+	c := &checker{fset: token.NewFileSet(), standard: importer.Default(), listed: map[string]pkg{}, done: map[string]checkedPackage{}}
+	for _, p := range packages(t) {
+		c.listed[p.ImportPath] = p
+	}
+	for path, p := range c.listed {
+		if within(p.rel(), "examples") {
+			continue
+		}
+		_, err := c.Import(path)
+		if err != nil {
+			t.Fatal(err)
+		}
+		all = append(all, c.done[path])
+	}
+	return all
+}
+
+// checker finds the types of our own declarations. It loads no dependency, so that the test need not compile client-go.
+type checker struct {
+	fset     *token.FileSet
+	standard types.Importer
+	listed   map[string]pkg
+	done     map[string]checkedPackage
+}
+
+// Import implements types.Importer.
+func (c *checker) Import(path string) (*types.Package, error) {
+	if within(path, "sync") {
+		return c.standard.Import(path)
+	}
+	if done, ok := c.done[path]; ok {
+		return done.types, nil
+	}
+	p, ours := c.listed[path]
+	if !ours {
+		return nil, fmt.Errorf("%s is not loaded", path)
+	}
+	var files []*ast.File
+	for _, name := range p.GoFiles {
+		file, err := parser.ParseFile(c.fset, filepath.Join(p.Dir, name), nil, parser.SkipObjectResolution)
+		if err != nil {
+			return nil, err
+		}
+		files = append(files, file)
+	}
+	// Each use of a dependency is an error here. The checker goes on, and gives those uses an invalid type.
+	config := types.Config{Importer: c, IgnoreFuncBodies: true, Error: func(error) {}}
+	checked, _ := config.Check(path, c.fset, files, nil)
+	c.done[path] = checkedPackage{files, checked}
+	return checked, nil
+}
