@@ -16,34 +16,48 @@ import (
 	"github.com/wherry-dev/wherry/client/apiutil"
 )
 
-// way is how an informer answers a read.
+// way is how an informer answers a read. Its store is the copy of the objects that its watch keeps up to date. An own write is a
+// write by the client that reads from this cache. It is unconfirmed until the watch has brought it into the store.
 type way int
 
 const (
-	fromStore     way = iota // as the store is
-	withOwnWrites            // from the store, once that has the own writes; else from the API server
-	fromServer               // without the store
+	fromStore     way = iota // return what the store has, without waiting
+	withOwnWrites            // wait until the store has the own writes; if that takes too long, ask the API server
+	fromServer               // ask the API server, and leave the store alone
 )
 
-// chooseWay is the one place that decides how a Get or List is answered. inAllNamespaces is set for a List that may leave out a
-// forbidden namespace.
+// chooseWay decides how an informer answers a Get or its part of a List.
+//
+// Nearly all reads take one of two ways. If the store has every own write, the read uses the store. Right after a write, such as a
+// Get that follows a Create, the read waits for the event of that write.
+//
+// The other cases concern an informer whose watch does not run, so that waiting would be in vain. The most involved one is a
+// forbidden namespace: that of a tenant who has not given the operator a RoleBinding yet. The cache goes on without such a
+// namespace. inAllNamespaces is set for a List in all namespaces, which leaves that tenant out instead of failing.
+//
+// The callers get, find and syncedInformers still decide whether to wait for the first list, and which errors a List may ignore.
 func (k *kind) chooseWay(i *informer, ignoresOwnWrites, inAllNamespaces bool) way {
 	switch {
 	case k.uncached || i.joining || i.source.IsRemoved():
+		// No watch fills this store: see through.go, joining.go and optional.go.
 		return fromServer
 	case i.consistent.Unconfirmed() == 0:
 		return fromStore
 	case !inAllNamespaces && i.mayBeGranted():
-		return fromServer // the store may be empty
+		// The namespace was forbidden, but a write in it has just succeeded. The informer may not have listed it yet, so its
+		// store may be empty although the namespace has objects.
+		return fromServer
 	case ignoresOwnWrites:
 		return fromStore
 	case inAllNamespaces && i.isForbidden() && !i.mayBeGranted():
-		return fromStore // the event of the own write may never arrive
+		// The RoleBinding was removed after an own write, so the event of that write may never arrive. Waiting for it would delay
+		// each List of all tenants.
+		return fromStore
 	}
 	return withOwnWrites
 }
 
-// isForbidden reports whether the informer has no watch because its namespace is forbidden, and the cache goes on without it.
+// isForbidden reports whether the API server forbids the informer's watch at present, in a namespace that the cache may go on without.
 func (i *informer) isForbidden() bool {
 	if i.forbidden == nil {
 		return false
@@ -52,8 +66,11 @@ func (i *informer) isForbidden() bool {
 	return !status.Watching && apierrors.IsForbidden(status.Err)
 }
 
-// mayBeGranted reports whether an own write suggests that a forbidden namespace has got its role binding. The reflector finds that
-// out only up to a minute later.
+// mayBeGranted reports whether a forbidden namespace has probably got its RoleBinding. The sign is that the API server has accepted
+// an own write in the namespace since it last forbade a read there.
+//
+// For example, a tenant adds the RoleBinding, and a reconciler creates a ConfigMap in the tenant's namespace and reads it back. The
+// informer tries its list again only up to a minute later. Until then, the read must ask the API server.
 func (i *informer) mayBeGranted() bool {
 	if i.forbidden == nil || i.consistent.Unconfirmed() == 0 || !i.consistent.WroteSinceRefusal() {
 		return false
@@ -62,7 +79,7 @@ func (i *informer) mayBeGranted() bool {
 	return neverListed || i.isForbidden()
 }
 
-// read answers a request in one of the two ways that may ask the API server.
+// read answers a request in the way fromServer or withOwnWrites. Both may send a request to the API server.
 func (i *informer) read(ctx context.Context, how way, req consistency.Request) ([]store.Item, error) {
 	if how == fromServer {
 		return i.consistent.ReadServer(ctx, req)
@@ -70,7 +87,7 @@ func (i *informer) read(ctx context.Context, how way, req consistency.Request) (
 	return i.consistent.Read(ctx, req)
 }
 
-// get reads one object. It waits until the objects are listed.
+// get reads one object. Unless the API server answers the read, get first waits until the informer has listed its objects.
 func (k *kind) get(ctx context.Context, key client.ObjectKey, out client.Object, opts []client.GetOption) error {
 	var o client.GetOptions
 	o.ApplyOptions(opts)
@@ -78,7 +95,8 @@ func (k *kind) get(ctx context.Context, key client.ObjectKey, out client.Object,
 	if err != nil && !errors.Is(err, errNotInUse) {
 		return err
 	}
-	if len(informers) == 0 { // the key has no namespace
+	if len(informers) == 0 {
+		// The kind is namespaced, but the key has no namespace. No object has such a key, so this returns NotFound.
 		return (&CacheReader{groupVersionKind: k.gvk}).copyOut(nil, key, out, nil)
 	}
 	i := informers[0]
@@ -135,7 +153,8 @@ func (k *kind) find(ctx context.Context, i *informer, q *store.Query, o *client.
 	inAllNamespaces := o.Namespace == AllNamespaces
 	if how := k.chooseWay(i, o.DisableReadYourWritesConsistency, inAllNamespaces); how != fromStore {
 		found, err := i.read(ctx, how, consistency.Request{Query: q})
-		// One tenant's namespace must not fail the List of all.
+		// One tenant must not make a List in all namespaces fail. If the live read of the tenant's namespace was forbidden, or
+		// has failed while the namespace only seemed to be granted, the List takes what the store has of that namespace.
 		refused := i.forbidden != nil && apierrors.IsForbidden(err)
 		failedEarly := err != nil && i.mayBeGranted()
 		if skipped := refused || failedEarly; !skipped || !inAllNamespaces {
@@ -145,8 +164,11 @@ func (k *kind) find(ctx context.Context, i *informer, q *store.Query, o *client.
 	return i.store.Find(q)
 }
 
-// syncedInformers waits until the informers of a namespace have listed their objects. For AllNamespaces, it leaves out those
-// that leave meanwhile or are forbidden.
+// syncedInformers returns the informers that a List in the namespace reads from, once they have listed their objects. It does not
+// wait for an informer whose reads go to the API server.
+//
+// The wait fails for a namespace that is forbidden, or that stops matching NamespaceSelector meanwhile. A List in that one namespace
+// returns the error. A List in AllNamespaces leaves the namespace out.
 func (k *kind) syncedInformers(ctx context.Context, namespace string, ignoresOwnWrites bool) (synced []*informer, err error) {
 	informers, err := k.informersWithJoining(ctx, namespace, ignoresOwnWrites)
 	if err != nil || k.uncached {

@@ -16,14 +16,25 @@ import (
 	"github.com/wherry-dev/wherry/internal/extension"
 )
 
-// readThrough has the kinds that a cache reads from the API server.
+// readThrough lets a cache answer reads of some kinds from the API server, without caching those kinds.
+//
+// Only a program with shards needs that. There, each shard has a manager whose cache holds the shard's share of the objects. The
+// outer manager serves the webhooks. If a webhook read one Pod through the outer manager's client, an ordinary cache would start to
+// hold all Pods, and each replica would need the memory that the shards were meant to divide.
+//
+// Such a read must still give the result of a cached read, with the cache's selectors, transforms and field indexes. So an uncached
+// kind is an ordinary kind with ordinary informers. These informers never run, and chooseWay sends all their reads to the API server.
 type readThrough struct {
+	// uncached reports whether the shards divide a kind.
 	uncached func(kind schema.GroupKind, namespaced bool) bool
-	indexes  func(context.Context) (extension.Cache, error)
-	kinds    sync.Map // a *kind by its kindKey; they are never run
+	// indexes returns the cache on which the user's Setup function has registered the field indexes, or nil.
+	indexes func(context.Context) (extension.Cache, error)
+	// kinds has a *kind for the kindKey of each uncached kind that has been read.
+	kinds sync.Map
 }
 
-// kindFor returns the kind that answers a read of c: one that never runs if it is uncached, and otherwise the cached one.
+// kindFor returns the kind that answers a read from the cache c. For a kind that the shards divide, that is a kind whose informers
+// never run. Every other kind is cached in c as usual.
 func (t *readThrough) kindFor(c *informerCache, key kindKey, target runtime.Object) (*kind, error) {
 	known, ok := t.kinds.Load(key)
 	if !ok {
@@ -39,14 +50,19 @@ func (t *readThrough) kindFor(c *informerCache, key kindKey, target runtime.Obje
 	return known.(*kind), nil
 }
 
-// borrowIndexes adds the indexes that a List needs, as far as the other cache has them.
+// borrowIndexes copies the user's field indexes of a kind to k, if a List selects by a field that k has no index for.
+//
+// Users call IndexField in the Setup function of the shards, so the indexes are registered on a shard's cache and not on the outer
+// manager's. Without the copy, a webhook's List with MatchingFields would fail although the same List works in a reconciler. If the
+// shard's cache lacks the index too, nothing is copied, and the List fails with the usual error.
 func (t *readThrough) borrowIndexes(ctx context.Context, k *kind, list client.ObjectList, o *client.ListOptions) error {
 	if t == nil || o.FieldSelector == nil {
 		return nil
 	}
 	form := apiutil.FormOf(list)
 	if all := k.informers(); len(all) > 0 {
-		if _, err := all[len(all)-1].store.NewQuery(o, form); err == nil { // the last to get an index
+		// An index is added to the informers in their order. So if the last informer can answer the List, all of them can.
+		if _, err := all[len(all)-1].store.NewQuery(o, form); err == nil {
 			return nil
 		}
 	}
@@ -55,14 +71,16 @@ func (t *readThrough) borrowIndexes(ctx context.Context, k *kind, list client.Ob
 	if !ok {
 		return err
 	}
-	if other.optional.has(k.gvk) { // it has the kind only if that was installed before Setup
+	if other.optional.has(k.gvk) {
+		// The CRD of an optional kind may have been installed after Setup. The shard's cache then has only remembered the
+		// indexes. It adds them when it creates the kind.
 		if _, err := other.ensureKind(k.kindKey, list); err != nil {
 			return err
 		}
 	}
 	if from := other.ownKind(k.kindKey); from != nil {
 		for name, function := range from.usersIndexes() {
-			_ = k.addIndexers(toolscache.Indexers{name: function}) // it may have this one already
+			_ = k.addIndexers(toolscache.Indexers{name: function}) // fails only for an index that k has already
 		}
 	}
 	return nil

@@ -22,28 +22,44 @@ import (
 	"github.com/wherry-dev/wherry/manager/leaderelection"
 )
 
-// leaderLease is the lease for which replicas without shards compete. Replicas with shards hold it together, and for
-// longer than the lease of any shard. Only coversUntil is safe for concurrent use.
+// leaderLease keeps replicas with shards and replicas without shards from working at the same time. Both kinds of replica run during
+// the rollout that turns shards on or off, and they would reconcile the same objects.
+//
+// A replica without shards knows only ordinary leader election: it works while it holds the Lease named LeaderElectionID, the
+// leader's lease. So the replicas with shards hold that lease too. They hold it together, under the shared identity
+// routing.AllReplicas, and each of them renews it. A replica without shards sees a leader that keeps renewing, and waits.
+//
+// That is safe only if the leader's lease ends after the lease of every shard. Two rules ensure it:
+//
+//   - A replica writes a shard's lease only within margin after it has renewed the leader's lease.
+//   - The leader's lease lasts for margin plus the duration of a shard's lease.
+//
+// For example, with a RenewDeadline of 10 s and a LeaseDuration of 15 s, margin is 20 s. After a renewal at second 0, the replica may
+// renew its shards until second 20. Their leases then end by second 35, and the leader's lease ends at second 36.
+//
+// Only coversUntil is safe for concurrent use.
 type leaderLease struct {
 	client client.Client
 	key    client.ObjectKey
 	labels map[string]string
 	timing leaderelection.Timing
 
-	seen    sighting                  // of a leader
-	seconds int32                     // the duration in the lease; 0 if it must be read
+	seen    sighting                  // when this replica last saw the lease change; tells whether a leader's lease has expired
+	seconds int32                     // the leaseDurationSeconds that the lease has; 0 if the lease must be read first
 	renewed atomic.Pointer[time.Time] // when the last successful renewal was sent
 }
 
-// margin is for how long one renewal allows renewals of the leases of shards.
+// margin is how long the leases of shards may be written after each renewal of the leader's lease.
 func (l *leaderLease) margin() time.Duration { return 2 * l.timing.RenewDeadline }
 
-// coversUntil returns the latest time at which a shard's lease can be written, so that it ends before this one.
+// coversUntil returns the latest time at which this replica may write a shard's lease. A shard's lease that is written later could
+// outlast the leader's lease. Before the first renewal, that time is in the past.
 func (l *leaderLease) coversUntil() time.Time {
 	return ptr.Deref(l.renewed.Load(), time.Time{}).Add(l.margin())
 }
 
-// hold acquires or renews the lease. If a replica without shards has it, hold returns its identity.
+// hold acquires or renews the leader's lease for all replicas with shards. If a replica without shards is the leader, hold leaves
+// the lease alone and returns the identity of that replica.
 func (l *leaderLease) hold(ctx context.Context) (leader string, err error) {
 	sent := time.Now()
 	if l.seconds == 0 || l.renew(ctx) != nil {
@@ -56,7 +72,10 @@ func (l *leaderLease) hold(ctx context.Context) (leader string, err error) {
 	return "", nil
 }
 
-// renew tests the holder instead of the resourceVersion, so that replicas do not conflict with each other.
+// renew sets the renewTime, provided that the replicas with shards still hold the lease, with the duration that this replica knows.
+//
+// All replicas renew the same lease. With an Update, each renewal would conflict with that of another replica. So renew sends a JSON
+// patch, which tests the holder and the duration instead of the resourceVersion.
 func (l *leaderLease) renew(ctx context.Context) error {
 	patch := fmt.Appendf(nil, `[{"op":"test","path":"/spec/holderIdentity","value":%q},
 		{"op":"test","path":"/spec/leaseDurationSeconds","value":%d}, {"op":"add","path":"/spec/renewTime","value":%q}]`,
@@ -64,20 +83,24 @@ func (l *leaderLease) renew(ctx context.Context) error {
 	return l.client.Patch(ctx, l.empty(), client.RawPatch(types.JSONPatchType, patch))
 }
 
+// acquire reads the lease, and takes it for the replicas with shards if it is missing, free or expired. If other replicas with shards
+// hold it, acquire joins them. If a replica without shards holds it, acquire returns the identity of that replica.
 func (l *leaderLease) acquire(ctx context.Context) (leader string, err error) {
 	lease := l.empty()
 	err = l.client.Get(ctx, l.key, lease)
 	if client.IgnoreNotFound(err) != nil {
 		return "", err
 	}
-	// One second more, because client-go does not notice a second renewal within a second.
+	// client-go's leader election compares renewal times in whole seconds. If two renewals fall into the same second, a waiting
+	// replica counts from the first one, and would take over up to a second early. So the lease lasts one second longer.
 	needed := seconds(l.margin()+l.timing.LeaseDuration) + 1
 	spec := &lease.Spec
 	switch l.seen = l.seen.next(lease); {
 	case l.seen.holder == routing.AllReplicas && ptr.Deref(spec.LeaseDurationSeconds, 0) >= needed:
 		l.seconds = *spec.LeaseDurationSeconds
 		return "", l.renew(ctx)
-	case l.seen.holder == routing.AllReplicas: // of replicas with a shorter timing
+	case l.seen.holder == routing.AllReplicas:
+		// The holders have shorter timings, so their duration does not cover this replica's shards. The Update below raises it.
 	case l.seen.holder != "" && time.Now().Before(l.seen.end(lease)):
 		return l.seen.holder, nil
 	default:
@@ -91,8 +114,12 @@ func (l *leaderLease) acquire(ctx context.Context) (leader string, err error) {
 	return "", l.client.Update(ctx, lease)
 }
 
-// release releases the lease if no replica and no shard has one. A replica that starts after the list renews this lease
-// before it takes a shard, so that either its renewal or this update fails.
+// release frees the leader's lease when the last replica with shards stops, so that a replica without shards need not wait until the
+// lease expires. If any replica or shard still has a lease of its own, release does nothing.
+//
+// Another replica may start just after release has listed those leases. That replica renews the leader's lease before it takes a
+// shard. If its renewal comes first, the Update here conflicts, and the lease stays held. If the Update comes first, the renewal
+// fails its test of the holder, and the new replica must acquire the lease like any other.
 func (l *leaderLease) release(ctx context.Context, others *leases) error {
 	lease := l.empty()
 	if err := l.client.Get(ctx, l.key, lease); err != nil || ptr.Deref(lease.Spec.HolderIdentity, "") != routing.AllReplicas {

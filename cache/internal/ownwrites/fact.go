@@ -21,9 +21,10 @@ const (
 	Listed
 	// Deleting says that the fact's object was deleted after the version that it has there. It is gone or terminating.
 	Deleting
-	// Unknown says that any selected object may have changed.
+	// Unknown says that any selected object may have changed, for example because the response to a write was lost.
 	Unknown
-	// MaybeCreated says that there may be a new object whose name nobody knows. Only lists can miss it.
+	// MaybeCreated says that there may be a new object whose name nobody knows: the response to a Create with generateName was lost.
+	// No Get can ask for that object, so the fact concerns only lists.
 	MaybeCreated
 )
 
@@ -35,7 +36,8 @@ type Fact struct {
 	Selection
 	Claim   Claim
 	Objects map[string]Object // by the store's key
-	// Unclear is set if a store that is up to date may still fail to agree with the fact. A live read settles that.
+	// Unclear is set if waiting for the watch may not help, because a store that is up to date can still disagree with the fact.
+	// For example, somebody else may have created a deleted object again. A live read settles that.
 	Unclear bool
 
 	version    atomic.Pointer[string] // set once
@@ -45,7 +47,7 @@ type Fact struct {
 }
 
 // Version returns a resourceVersion from which on every state of the server includes the fact, or "" while none is known.
-// The answer to a deletion has none.
+// The response to a deletion has no version, so its fact gets one later, from another response of the server.
 func (f *Fact) Version() string {
 	if v := f.version.Load(); v != nil {
 		return *v
@@ -62,14 +64,18 @@ func (f *Fact) learnVersion(version string) {
 // Replaced reports whether a live read has taken the fact's place.
 func (f *Fact) Replaced() bool { return f.replacedBy.Load() != nil }
 
-// replaces reports whether f says what has become of all objects of an older fact.
+// replaces reports whether f, the result of a live read, says what has become of all objects of an older fact. The older fact is then
+// no longer needed.
 func (f *Fact) replaces(old *Fact) bool {
 	if !f.covers(old.Selection) {
 		return false
 	}
 	for key := range old.Objects {
 		if f.Labels != nil && f.Objects[key] == nil {
-			return false // it has other labels now, but so it may have had before the older fact
+			// The live read selected by labels, and did not return this object. So f says only that the object does not match now.
+			// A store from before the older write may agree with that too, because the object may not have matched then either.
+			// Such a store would pass the test of f although it lacks the write, so the older fact must stay.
+			return false
 		}
 	}
 	return true
@@ -78,8 +84,10 @@ func (f *Fact) replaces(old *Fact) bool {
 // IsKnown reports whether the fact says what its objects are.
 func (f *Fact) IsKnown() bool { return f.Claim != Unknown && f.Claim != MaybeCreated }
 
-// openAt returns the fact that a snapshot of the given version must agree with: f or its replacement. It returns nil if the
-// snapshot is new enough.
+// openAt returns the fact that a snapshot of the given version must still agree with, or nil if the snapshot is new enough.
+//
+// A live read may have replaced f since a reader took it, and a later live read may have replaced that one. The snapshot is new
+// enough if it has reached any fact of this chain. Otherwise the last fact of the chain counts.
 func (f *Fact) openAt(version string) *Fact {
 	for !AtLeast(version, f.Version()) {
 		next := f.replacedBy.Load()
@@ -91,17 +99,22 @@ func (f *Fact) openAt(version string) *Fact {
 	return nil
 }
 
-// agrees reports whether the object under a key, nil if there is none, is as the fact says. version is the snapshot's.
+// agrees reports whether a snapshot has under a key what the fact says. got is the snapshot's object, or nil if it has none. version
+// is the version of the snapshot.
 func (f *Fact) agrees(key string, got metav1.Object, version string) bool {
 	want, exists := f.Objects[key]
 	switch {
 	case !exists:
+		// The fact says that its selection has no such object. The snapshot may still have one outside the selection.
 		return got == nil || !f.has(got)
 	case f.Claim == Deleting && got == nil:
-		return AtLeast(version, want.GetResourceVersion()) // else the object has not arrived yet
+		// The object is missing either because it was deleted, or because its creation has not reached the snapshot yet. In the second
+		// case it would appear in a later read, after its deletion. So the snapshot must have reached the object's last version.
+		return AtLeast(version, want.GetResourceVersion())
 	case got == nil:
 		return false
 	case f.Claim == Deleting:
+		// The snapshot still has the object. That is right only if it shows the object as terminating, after the deletion.
 		return Older(want.GetResourceVersion(), got.GetResourceVersion()) && Lingers(got)
 	}
 	return got.GetResourceVersion() != "" && got.GetResourceVersion() == want.GetResourceVersion()

@@ -14,8 +14,8 @@ const (
 	// maxListAge is how long the result of a live read may answer other reads.
 	maxListAge = time.Minute
 
-	// maxUnorderedAge is how long after a write its facts are kept if versions are not numbers. The store cannot be seen to
-	// reach such a version.
+	// maxUnorderedAge is how long the facts of a write are kept if the server's resourceVersions are not numbers, as with some
+	// aggregated API servers. Nobody can tell when the store has reached such a version, so the facts expire instead.
 	maxUnorderedAge = 5 * time.Minute
 )
 
@@ -60,8 +60,10 @@ func (l *Ledger) Pending(s Selection) Pending {
 	return p
 }
 
-// RecordWrite records what a write has left, with the object's version or "". before was taken before the write was sent;
-// its facts about the same single object are replaced.
+// RecordWrite records the outcome of a write. version is that of the written object, or "" if the response has none.
+//
+// The caller took before from [Ledger.Pending] before it sent the write, so the facts in it are certainly older than f. If f is about
+// a single object, it takes the place of those older facts that are about the same object.
 func (l *Ledger) RecordWrite(f *Fact, version string, before Pending) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -69,14 +71,17 @@ func (l *Ledger) RecordWrite(f *Fact, version string, before Pending) {
 	l.add(f, version)
 	for _, old := range before.facts {
 		if f.key != "" && old.key == f.key {
-			old.learnVersion(version) // for the reads that have taken it
+			// A read that is waiting may still hold the old fact. If that fact has no version, the store could never reach it.
+			old.learnVersion(version)
 			l.remove(old)
 		}
 	}
 }
 
-// RecordList records the result of a live read of before's selection, which was taken before the request was sent. version
-// is that of the answer.
+// RecordList records the result of a live read, so that no later read shows an older state. version is that of the response.
+//
+// The caller took before from [Ledger.Pending], for the selection of the live read, before it sent the request. So the response
+// includes all facts in before, and replaces those whose objects it describes.
 func (l *Ledger) RecordList(objects map[string]Object, version string, before Pending) *Fact {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -96,8 +101,8 @@ func (l *Ledger) RecordList(objects map[string]Object, version string, before Pe
 	return f
 }
 
-// Lists returns recent live reads that have all objects of a selection and are not older than the store. A read may try
-// them as its [Snapshot].
+// Lists returns the results of recent live reads that cover a selection and are not older than the store. While the watch is late,
+// a read may try these as its [Snapshot], and need not ask the API server again.
 func (l *Ledger) Lists(s Selection) []*Fact {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -121,7 +126,8 @@ func (l *Ledger) Changed() <-chan struct{} {
 	return l.changed
 }
 
-// Event is called after the store has applied an event, with the key and version of its object.
+// Event removes the facts that an event has confirmed, and wakes the reads that wait. It must be called after the store has applied
+// the event, with the key and the version of the event's object.
 func (l *Ledger) Event(key, objectVersion string) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -149,7 +155,8 @@ func (l *Ledger) Prune() {
 	l.wake()
 }
 
-// Reset is for a server that has lost data. It replaces all facts by one: that anything may have changed. The store must
+// Reset is for an API server that was restored from a backup. The facts may then describe writes that the server has lost, with
+// versions that it will give out again. So Reset replaces all of them by one fact: anything may have changed. The store must
 // report no version until it has been filled again.
 func (l *Ledger) Reset() {
 	l.mu.Lock()
@@ -164,7 +171,11 @@ func (l *Ledger) Reset() {
 
 // The caller of the following methods holds mu.
 
-// add counts the fact before it looks at the store, so that no event is missed by those who check Len first.
+// add records a fact, unless the store has reached its version already.
+//
+// The order matters, because the writer races with the informer. The informer applies an event to the store, and then calls Event
+// only if Len is not 0. The writer counts the fact here, and then looks at the store. So at least one of them sees what the other
+// has done, and removes the fact. In the opposite order, both could miss it, and the fact would stay until the next Prune.
 func (l *Ledger) add(f *Fact, version string) {
 	f.recorded = time.Now()
 	f.learnVersion(version)

@@ -15,8 +15,8 @@ type Pending struct {
 	facts     []*Fact
 }
 
-// Snapshot is a state of the server as one read sees it: the store, or the result of a live read. It may move on between
-// calls, but never back.
+// Snapshot is a state of the server as one read sees it: the store, or the result of a live read. The store keeps getting events, so
+// a later call of a method may see a newer state than an earlier call, but never an older one.
 type Snapshot interface {
 	// Version returns the resourceVersion that the snapshot has reached, or "" if that is unknown.
 	Version() string
@@ -31,12 +31,16 @@ type Snapshot interface {
 // IsEmpty reports whether there are no facts, so that the store is good enough.
 func (p Pending) IsEmpty() bool { return len(p.facts) == 0 }
 
-// Behind returns facts that a read of the snapshot would contradict, not always all of them. If there are none, it has
-// called Read once, and that result may be used.
+// Behind returns facts that a read of the snapshot would contradict. It may stop early, and return only some of them. If it returns
+// none, it has called the snapshot's Read exactly once, and the caller may use the result of that call.
+//
+// A read can be wrong in two ways, and Behind checks one after the other. The result may lack an object that was written. Or the
+// result may have an object that has been changed or deleted since.
 func (p Pending) Behind(s Snapshot) []*Fact {
-	version := s.Version() // first, so that no object is older
+	// The store may move on during this call. Since the version is taken first, every object that is read later is at least that new.
+	version := s.Version()
 	var open, behind []*Fact
-	var last *Fact // one list replaces many facts
+	var last *Fact // one live read often replaces many facts, and needs to be checked only once
 	for _, f := range p.facts {
 		if f = f.openAt(version); f == nil || f == last || f.key == "" && slices.Contains(open, f) {
 			continue
@@ -48,7 +52,8 @@ func (p Pending) Behind(s Snapshot) []*Fact {
 	if len(behind) > 0 {
 		return behind
 	}
-	// There may be thousands of deleted objects. They are looked up in the result, not in the store.
+	// A deleted object matters only if the read would return it. After a large clean-up there are thousands of such facts, so they
+	// are compared with the result of the read, which is usually small, and not with the store.
 	found := s.Read()
 	return slices.DeleteFunc(open, func(f *Fact) bool { return !contradicts(found, version, f) })
 }
@@ -94,7 +99,8 @@ func (p Pending) LacksVersions() bool {
 	return slices.ContainsFunc(p.facts, func(f *Fact) bool { return f.Version() == "" })
 }
 
-// LearnVersion gives a version to the facts without one. It must be the server's latest at some time after p was taken.
+// LearnVersion gives a version to the facts that have none, such as those of deletions. The server must have reported the version as
+// its latest after p was taken. Every state from that version on then includes the facts.
 func (p Pending) LearnVersion(version string) {
 	for _, f := range p.facts {
 		f.learnVersion(version)

@@ -58,8 +58,8 @@ func (s Selection) has(obj metav1.Object) bool {
 	return s.hasName(obj.GetNamespace(), obj.GetName()) && (s.Labels == nil || s.Labels.Matches(labels.Set(obj.GetLabels())))
 }
 
-// ValidLabels returns the requirements of a selector that a server accepts, or nil if there are none. The cache also takes
-// keys and values that no label can have.
+// ValidLabels returns those requirements of a selector that an API server accepts, or nil if there are none. A cached List accepts
+// keys and values that no label can have, but the server would reject a live read with them.
 func ValidLabels(selector labels.Selector) labels.Selector {
 	requirements, _ := selector.Requirements()
 	valid := slices.DeleteFunc(slices.Clone(requirements), func(r labels.Requirement) bool {
