@@ -16,6 +16,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/apimachinery/pkg/runtime/schema"
+	"k8s.io/apimachinery/pkg/util/managedfields"
 	"k8s.io/apimachinery/pkg/util/uuid"
 	"k8s.io/apiserver/pkg/apis/flowcontrol/bootstrap"
 	"k8s.io/apiserver/pkg/registry/generic"
@@ -165,6 +166,11 @@ func creation(ctx context.Context, o generic.RESTOptions, object runtime.Object,
 		return file.Op{}, err
 	}
 	legacyscheme.Scheme.Default(object)
+	fields, err := managedFields(object)
+	if err != nil {
+		return file.Op{}, err
+	}
+	m.SetManagedFields(fields)
 	m.SetUID(uuid.NewUUID())
 	m.SetCreationTimestamp(now)
 	key := path.Join("/", o.StorageConfig.Prefix, o.ResourcePrefix, m.GetNamespace(), m.GetName())
@@ -178,4 +184,34 @@ func creation(ctx context.Context, o generic.RESTOptions, object runtime.Object,
 		}
 	}
 	return file.Op{Key: key, Value: data}, nil
+}
+
+// managedFields returns the entries that say that kube-apiserver has created the object. The server records the managers of
+// later updates only in an object that has such an entry.
+func managedFields(object runtime.Object) ([]metav1.ManagedFieldsEntry, error) {
+	scheme := legacyscheme.Scheme
+	kinds, _, err := scheme.ObjectKinds(object)
+	if err != nil {
+		return nil, err
+	}
+	kind := kinds[0]
+	empty, err := scheme.New(kind)
+	if err != nil {
+		return nil, err
+	}
+	// Loading the schemas would slow down the start. Without them, a list counts as one field.
+	converter := managedfields.NewDeducedTypeConverter()
+	manager, err := managedfields.NewDefaultFieldManager(converter, scheme, scheme, scheme, kind, kind.GroupVersion(), "", nil)
+	if err != nil {
+		return nil, err
+	}
+	created, err := manager.Update(empty, object.DeepCopyObject(), "kube-apiserver")
+	if err != nil {
+		return nil, err
+	}
+	m, err := meta.Accessor(created)
+	if err != nil {
+		return nil, err
+	}
+	return m.GetManagedFields(), nil
 }
