@@ -75,7 +75,9 @@ func logIfLarge(k *kind, log logr.Logger) {
 		return
 	}
 	if held := contentsOf(k); held.Bytes >= largeKind && !k.sizeLogged.Swap(true) {
-		log.Info("A read has started a large cache of a kind that nothing watches", "kind", k.gvk.String(), "objects", held.Objects, "megabytes", held.Bytes/1e6,
-			"advice", "add the kind to client.CacheOptions.DisableFor, read it with GetAPIReader, or restrict it in cache.Options.ByObject")
+		log.Info("A read has started a large cache of a kind that nothing watches, unless a controller has TrackReads",
+			"kind", k.gvk.String(), "objects", held.Objects, "megabytes", held.Bytes/1e6,
+			"advice", "restrict the kind in cache.Options.ByObject, or add it to client.CacheOptions.DisableFor; TrackReads notices "+
+				"changes in both cases. Without TrackReads, you can also read it with GetAPIReader")
 	}
 }

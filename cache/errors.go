@@ -21,7 +21,8 @@ type ErrCacheNotStarted struct{}
 
 // Error implements error.
 func (*ErrCacheNotStarted) Error() string {
-	return "the cache is not started, can not read objects"
+	// Programs match the words before the colon.
+	return "the cache is not started, can not read objects: start the manager or the cache first, or read with GetAPIReader until then"
 }
 
 // ErrResourceNotCached is returned by reads of a kind that has no informer, if Options.ReaderFailOnMissingInformer
@@ -56,7 +57,7 @@ func unknownNamespace(gvk schema.GroupVersionKind, cached []string) error {
 		gvk, strings.Join(cached, ", "))}
 }
 
-// noIndex returns the error of a List by a field that has no index.
+// noIndex returns the error of a List by a field that has no index. Programs match both the beginning and the end of its text.
 func noIndex(gvk schema.GroupVersionKind, missing store.NoIndexError) error {
 	return fixedError{missing.Error(),
 		fmt.Sprintf("%s has no index on field %q; register it with IndexField before use", gvk, missing.Field)}

@@ -84,6 +84,9 @@ func TestNotStarted(t *testing.T) {
 	r := prepare(t, cache.Options{})
 	err := r.client.Get(t.Context(), key("a", "m"), cm("", ""))
 	r.want(errors.As(err, new(*cache.ErrCacheNotStarted)), true)
+	released, remedy, _ := strings.Cut(err.Error(), ": ")
+	r.want(released, "the cache is not started, can not read objects")
+	r.want(strings.Contains(remedy, "GetAPIReader"), true)
 	r.want(r.informer(cm("", "")).HasSynced(), false)
 }
 
