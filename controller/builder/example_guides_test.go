@@ -44,7 +44,7 @@ func (r *labeller) Reconcile(ctx context.Context, req ctrl.Request) (ctrl.Result
 }
 
 func (r *labeller) SetupWithManager(mgr ctrl.Manager) error {
-	return ctrl.NewControllerManagedBy(mgr).For(&corev1.ConfigMap{}, builder.IgnoreOwnStatus).TrackReads().Complete(r)
+	return ctrl.NewControllerManagedBy(mgr).For(&corev1.ConfigMap{}).TrackReads().Complete(r)
 }
 
 // The example of docs/controllers.md.
