@@ -1,0 +1,79 @@
+// SPDX-FileCopyrightText: The Wherry Authors
+// SPDX-License-Identifier: Apache-2.0
+
+package patterns
+
+import (
+	"context"
+	"errors"
+
+	corev1 "k8s.io/api/core/v1"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+	"k8s.io/apimachinery/pkg/fields"
+	"k8s.io/apimachinery/pkg/types"
+
+	ctrl "github.com/wherry-dev/wherry"
+	"github.com/wherry-dev/wherry/cache"
+	"github.com/wherry-dev/wherry/client"
+	"github.com/wherry-dev/wherry/controller/builder"
+	"github.com/wherry-dev/wherry/controller/keep"
+	"github.com/wherry-dev/wherry/controller/predicate"
+	"github.com/wherry-dev/wherry/examples/patterns/api"
+)
+
+// +kubebuilder:rbac:groups=patterns.example.com,resources=traces,verbs=get;list;watch
+// +kubebuilder:rbac:groups=patterns.example.com,resources=traces/status,verbs=patch
+// +kubebuilder:rbac:groups="",resources=pods,verbs=get;list;watch
+
+// Agent runs on every node, without leader election. It reports in each Trace how far its node has got.
+type Agent struct {
+	client.Client
+	// Node is the name of this node. A DaemonSet gets it from the field spec.nodeName of the downward API.
+	Node string
+	// SetPods does the work on the node: it makes these pods the ones that a Trace covers. A deleted Trace has none.
+	SetPods func(ctx context.Context, trace types.NamespacedName, pods []corev1.Pod) error
+}
+
+// CacheOneNode keeps the pods of other nodes out of the cache.
+func CacheOneNode(options *ctrl.Options, node string) {
+	options.Cache.ByObject = map[client.Object]cache.ByObject{
+		&corev1.Pod{}: {Field: fields.OneTermEqualSelector("spec.nodeName", node)},
+	}
+}
+
+// SetupWithManager adds the controller. The predicate keeps the reports of all agents from starting a reconcile.
+func (r *Agent) SetupWithManager(mgr ctrl.Manager) error {
+	return ctrl.NewControllerManagedBy(mgr).
+		For(&api.Trace{}, builder.WithPredicates(predicate.GenerationChangedPredicate{})).
+		TrackReads().Complete(r)
+}
+
+// Reconcile implements reconcile.Reconciler.
+func (r *Agent) Reconcile(ctx context.Context, req ctrl.Request) (ctrl.Result, error) {
+	var trace api.Trace
+	if err := r.Get(ctx, req.NamespacedName, &trace); apierrors.IsNotFound(err) {
+		return ctrl.Result{}, r.SetPods(ctx, req.NamespacedName, nil)
+	} else if err != nil {
+		return ctrl.Result{}, err
+	}
+	var pods corev1.PodList
+	if err := r.List(ctx, &pods, client.InNamespace(trace.Namespace), client.MatchingLabels{"app": trace.Spec.App}); err != nil {
+		return ctrl.Result{}, err
+	}
+	failure := r.SetPods(ctx, req.NamespacedName, pods.Items)
+	reportErr := r.report(ctx, &trace, failure)
+	return ctrl.Result{}, errors.Join(failure, client.IgnoreNotFound(reportErr))
+}
+
+// report applies the entry of this node, and nothing else. The server merges it with the entries of the other field owners.
+func (r *Agent) report(ctx context.Context, trace *api.Trace, failure error) error {
+	_, reason, message := keep.StateOf(failure)
+	entry := map[string]any{"name": r.Node, "observedGeneration": trace.Generation, "reason": reason, "message": message}
+	report := &unstructured.Unstructured{Object: map[string]any{
+		"apiVersion": api.GroupVersion.String(), "kind": "Trace",
+		"metadata": map[string]any{"namespace": trace.Namespace, "name": trace.Name},
+		"status":   map[string]any{"nodes": []any{entry}},
+	}}
+	return r.Status().Apply(ctx, client.ApplyConfigurationFromUnstructured(report), client.FieldOwner("agent-"+r.Node), client.ForceOwnership)
+}

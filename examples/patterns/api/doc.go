@@ -1,0 +1,5 @@
+// SPDX-FileCopyrightText: The Wherry Authors
+// SPDX-License-Identifier: Apache-2.0
+
+// Package api has the kinds of the patterns. Their CustomResourceDefinitions are in crds.yaml.
+package api

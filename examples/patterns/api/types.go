@@ -1,0 +1,123 @@
+// SPDX-FileCopyrightText: The Wherry Authors
+// SPDX-License-Identifier: Apache-2.0
+
+package api
+
+import (
+	batchv1 "k8s.io/api/batch/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/types"
+)
+
+// Backup runs a Job at regular times.
+type Backup struct {
+	metav1.TypeMeta   `json:",inline"`
+	metav1.ObjectMeta `json:"metadata,omitzero"`
+	Spec              BackupSpec   `json:"spec"`
+	Status            BackupStatus `json:"status,omitzero"`
+}
+
+// BackupSpec says what to run, and when.
+type BackupSpec struct {
+	// Hours is the time between two runs. With 24, they start at midnight UTC.
+	Hours int `json:"hours"`
+	// History is how many of the newest Jobs are kept. It is at least 1.
+	History int             `json:"history"`
+	Job     batchv1.JobSpec `json:"job"`
+}
+
+// BackupStatus has the conditions of the newest Job.
+type BackupStatus struct {
+	ObservedGeneration int64              `json:"observedGeneration,omitempty"`
+	Conditions         []metav1.Condition `json:"conditions,omitempty"`
+	// LastRun is the time in the schedule for which the last Job was created.
+	LastRun metav1.Time `json:"lastRun,omitzero"`
+}
+
+// Restart replaces the pods of a StatefulSet once, one after the other.
+type Restart struct {
+	metav1.TypeMeta   `json:",inline"`
+	metav1.ObjectMeta `json:"metadata,omitzero"`
+	// +kubebuilder:validation:XValidation:rule="self == oldSelf",message="create a new Restart instead"
+	Spec   RestartSpec   `json:"spec"`
+	Status RestartStatus `json:"status,omitzero"`
+}
+
+// RestartSpec names a StatefulSet in the same namespace.
+type RestartSpec struct {
+	StatefulSet string `json:"statefulSet"`
+	// Job must be complete before the first pod is deleted.
+	Job *batchv1.JobSpec `json:"job,omitempty"`
+}
+
+// RestartStatus has all that a new process needs to go on.
+type RestartStatus struct {
+	ObservedGeneration int64              `json:"observedGeneration,omitempty"`
+	Conditions         []metav1.Condition `json:"conditions,omitempty"`
+	// Phase is Preparing, Planning, Deleting, Starting, Succeeded or Failed.
+	Phase string `json:"phase,omitempty"`
+	// Deadline is when the phase times out.
+	Deadline metav1.Time `json:"deadline,omitzero"`
+	// Pods are still to be replaced. The work is at the first one.
+	Pods []Pod `json:"pods,omitempty"`
+	// Attempts is how often the first pod has been deleted.
+	Attempts int `json:"attempts,omitempty"`
+	// Failure says why the phase is Failed.
+	Failure string `json:"failure,omitempty"`
+}
+
+// Pod identifies a pod. Its replacement has the same name, but another UID.
+type Pod struct {
+	Name string    `json:"name"`
+	UID  types.UID `json:"uid"`
+}
+
+// Trace asks the agents on all nodes to trace some pods.
+type Trace struct {
+	metav1.TypeMeta   `json:",inline"`
+	metav1.ObjectMeta `json:"metadata,omitzero"`
+	Spec              TraceSpec   `json:"spec"`
+	Status            TraceStatus `json:"status,omitzero"`
+}
+
+// TraceSpec selects the pods in the same namespace whose label app has this value.
+type TraceSpec struct {
+	App string `json:"app"`
+}
+
+// TraceStatus has an entry from each agent.
+type TraceStatus struct {
+	// +listType=map
+	// +listMapKey=name
+	Nodes []NodeStatus `json:"nodes,omitempty"`
+}
+
+// NodeStatus is what the agent of one node reports.
+type NodeStatus struct {
+	Name               string `json:"name"`
+	ObservedGeneration int64  `json:"observedGeneration"`
+	// Reason and Message are those that keep.Status would give the condition Ready.
+	Reason  string `json:"reason"`
+	Message string `json:"message,omitempty"`
+}
+
+// Route sends the requests for a host to a Service. Of several Routes with one host, the oldest counts.
+type Route struct {
+	metav1.TypeMeta   `json:",inline"`
+	metav1.ObjectMeta `json:"metadata,omitzero"`
+	Spec              RouteSpec   `json:"spec"`
+	Status            RouteStatus `json:"status,omitzero"`
+}
+
+// RouteSpec names a Service and a TLS Secret in the same namespace.
+type RouteSpec struct {
+	Host    string `json:"host"`
+	Service string `json:"service"`
+	Secret  string `json:"secret"`
+}
+
+// RouteStatus says whether the Route has got its host.
+type RouteStatus struct {
+	ObservedGeneration int64              `json:"observedGeneration,omitempty"`
+	Conditions         []metav1.Condition `json:"conditions,omitempty"`
+}

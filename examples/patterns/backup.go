@@ -1,0 +1,129 @@
+// SPDX-FileCopyrightText: The Wherry Authors
+// SPDX-License-Identifier: Apache-2.0
+
+package patterns
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"time"
+
+	batchv1 "k8s.io/api/batch/v1"
+	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/utils/clock"
+
+	ctrl "github.com/wherry-dev/wherry"
+	"github.com/wherry-dev/wherry/client"
+	"github.com/wherry-dev/wherry/controller/builder"
+	"github.com/wherry-dev/wherry/controller/keep"
+	"github.com/wherry-dev/wherry/examples/patterns/api"
+)
+
+// +kubebuilder:rbac:groups=patterns.example.com,resources=backups,verbs=get;list;watch
+// +kubebuilder:rbac:groups=patterns.example.com,resources=backups/status,verbs=patch
+// +kubebuilder:rbac:groups=patterns.example.com,resources=backups/finalizers,verbs=update
+// +kubebuilder:rbac:groups=batch,resources=jobs,verbs=get;list;watch;create;delete
+
+// backupLabel has the name of a Job's Backup.
+const backupLabel = "patterns.example.com/backup"
+
+// BackupReconciler creates a Job whenever a Backup is due, and deletes old Jobs.
+type BackupReconciler struct {
+	client.Client
+	// Clock is clock.RealClock{}, except in tests.
+	Clock clock.PassiveClock
+}
+
+// SetupWithManager adds the controller. It tracks the Jobs that it lists.
+func (r *BackupReconciler) SetupWithManager(mgr ctrl.Manager) error {
+	return ctrl.NewControllerManagedBy(mgr).For(&api.Backup{}, builder.IgnoreOwnStatus).TrackReads().Complete(r)
+}
+
+// Reconcile implements reconcile.Reconciler.
+func (r *BackupReconciler) Reconcile(ctx context.Context, req ctrl.Request) (ctrl.Result, error) {
+	var backup api.Backup
+	if err := r.Get(ctx, req.NamespacedName, &backup); err != nil {
+		return ctrl.Result{}, client.IgnoreNotFound(err)
+	}
+	if backup.DeletionTimestamp != nil {
+		return ctrl.Result{}, nil // a new Job would hold up the deletion
+	}
+	return keep.Status(ctx, r.Client, &backup, r.sync)
+}
+
+func (r *BackupReconciler) sync(ctx context.Context, backup *api.Backup) (ctrl.Result, error) {
+	now := r.Clock.Now()
+	due, next := schedule(backup, now) // due <= now < next
+	timer := ctrl.Result{RequeueAfter: next.Sub(now)}
+	jobs, err := r.ownJobs(ctx, backup)
+	if err != nil {
+		return timer, err
+	}
+	if due.After(backup.CreationTimestamp.Time) && due.After(backup.Status.LastRun.Time) {
+		name := fmt.Sprintf("%s-%d", backup.Name, due.Unix())
+		if !slices.ContainsFunc(jobs, func(job batchv1.Job) bool { return job.Name == name }) {
+			job, err := r.createJob(ctx, backup, name)
+			if err != nil {
+				return timer, err
+			}
+			jobs = append(jobs, *job)
+		}
+		backup.Status.LastRun = metav1.NewTime(due)
+	}
+	if err := r.prune(ctx, jobs, backup.Spec.History); err != nil || len(jobs) == 0 {
+		return timer, err
+	}
+	return timer, keep.Ready(&jobs[len(jobs)-1])
+}
+
+// schedule returns the latest time of the schedule that is not after now, and the one that follows it.
+func schedule(backup *api.Backup, now time.Time) (due, next time.Time) {
+	interval := time.Duration(backup.Spec.Hours) * time.Hour
+	due = now.Truncate(interval)
+	return due, due.Add(interval)
+}
+
+// ownJobs returns the Jobs of a Backup, the oldest first: a list is sorted by name, and the names end with the time.
+func (r *BackupReconciler) ownJobs(ctx context.Context, backup *api.Backup) ([]batchv1.Job, error) {
+	var jobs batchv1.JobList
+	if err := r.List(ctx, &jobs, client.InNamespace(backup.Namespace), client.MatchingLabels{backupLabel: backup.Name}); err != nil {
+		return nil, err
+	}
+	// Anybody can set the label, and an earlier Backup of the same name has done so.
+	return slices.DeleteFunc(jobs.Items, func(job batchv1.Job) bool { return !metav1.IsControlledBy(&job, backup) }), nil
+}
+
+// createJob returns AlreadyExists like any other error, because that Job may be somebody else's.
+func (r *BackupReconciler) createJob(ctx context.Context, backup *api.Backup, name string) (*batchv1.Job, error) {
+	job := &batchv1.Job{
+		ObjectMeta: metav1.ObjectMeta{Namespace: backup.Namespace, Name: name, Labels: map[string]string{backupLabel: backup.Name}},
+		Spec:       *backup.Spec.Job.DeepCopy(),
+	}
+	if err := ctrl.SetControllerReference(backup, job, r.Scheme()); err != nil {
+		return nil, err
+	}
+	return job, r.Create(ctx, job)
+}
+
+// prune deletes the finished Jobs that are not among the newest ones.
+func (r *BackupReconciler) prune(ctx context.Context, jobs []batchv1.Job, history int) error {
+	for _, job := range jobs[:max(0, len(jobs)-history)] {
+		if !isFinished(&job) || job.DeletionTimestamp != nil {
+			continue
+		}
+		// Without a policy, the pods of a Job stay.
+		err := r.Delete(ctx, &job, client.PropagationPolicy(metav1.DeletePropagationBackground))
+		if client.IgnoreNotFound(err) != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func isFinished(job *batchv1.Job) bool {
+	return slices.ContainsFunc(job.Status.Conditions, func(c batchv1.JobCondition) bool {
+		return (c.Type == batchv1.JobComplete || c.Type == batchv1.JobFailed) && c.Status == corev1.ConditionTrue
+	})
+}

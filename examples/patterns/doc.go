@@ -1,0 +1,13 @@
+// SPDX-FileCopyrightText: The Wherry Authors
+// SPDX-License-Identifier: Apache-2.0
+
+// Package patterns has a small reconciler for each section of docs/patterns.md. Copy the one that you need:
+//
+//   - backup.go runs Jobs on a schedule.
+//   - restart.go is a workflow in phases.
+//   - agent.go runs on every node.
+//   - gateway.go builds one table from many objects, and route.go writes their status.
+//   - secrets.go copies Secrets into all namespaces.
+//
+// The tests are in test/integration/patterns.
+package patterns

@@ -1,0 +1,104 @@
+// SPDX-FileCopyrightText: The Wherry Authors
+// SPDX-License-Identifier: Apache-2.0
+
+package patterns
+
+import (
+	"context"
+
+	corev1 "k8s.io/api/core/v1"
+	discoveryv1 "k8s.io/api/discovery/v1"
+	"k8s.io/apimachinery/pkg/fields"
+	"k8s.io/apimachinery/pkg/types"
+	"k8s.io/client-go/util/workqueue"
+
+	ctrl "github.com/wherry-dev/wherry"
+	"github.com/wherry-dev/wherry/cache"
+	"github.com/wherry-dev/wherry/client"
+	"github.com/wherry-dev/wherry/controller"
+	"github.com/wherry-dev/wherry/controller/predicate"
+	"github.com/wherry-dev/wherry/controller/source"
+	"github.com/wherry-dev/wherry/examples/patterns/api"
+)
+
+// +kubebuilder:rbac:groups=patterns.example.com,resources=routes,verbs=get;list;watch
+// +kubebuilder:rbac:groups=discovery.k8s.io,resources=endpointslices,verbs=get;list;watch
+// +kubebuilder:rbac:groups="",resources=secrets,verbs=get;list;watch
+
+// Gateway builds one table from all Routes, for the proxy in its own process.
+type Gateway struct {
+	client.Client
+	// Publish gives the proxy a new table, whose keys are the hosts.
+	Publish func(ctx context.Context, table map[string]Backend) error
+}
+
+// Backend is what the proxy needs to serve a host.
+type Backend struct {
+	// Certificate and Key are empty while the Secret is missing.
+	Certificate, Key []byte
+	Addresses        []string
+}
+
+// CacheTLSSecrets caches the Secrets that a gateway reads, and no others. Secrets must not be in DisableFor.
+func CacheTLSSecrets(options *ctrl.Options) {
+	options.Cache.ByObject = map[client.Object]cache.ByObject{
+		&corev1.Secret{}: {Field: fields.OneTermEqualSelector("type", string(corev1.SecretTypeTLS))},
+	}
+}
+
+// SetupWithManager adds a controller that has one key, and runs on every replica.
+func (r *Gateway) SetupWithManager(mgr ctrl.Manager) error {
+	firstRun := source.Func(func(_ context.Context, queue workqueue.TypedRateLimitingInterface[ctrl.Request]) error {
+		queue.Add(ctrl.Request{NamespacedName: types.NamespacedName{Name: "all"}})
+		return nil
+	})
+	return ctrl.NewControllerManagedBy(mgr).Named("gateway").
+		WatchesRawSource(firstRun).
+		TrackReads().WithTrackedEventFilter(&api.Route{}, predicate.GenerationChangedPredicate{}).
+		WithOptions(controller.Options{NeedLeaderElection: new(false)}).
+		Complete(r)
+}
+
+// Reconcile implements reconcile.Reconciler.
+func (r *Gateway) Reconcile(ctx context.Context, _ ctrl.Request) (ctrl.Result, error) {
+	var routes api.RouteList
+	if err := r.List(ctx, &routes); err != nil {
+		return ctrl.Result{}, err
+	}
+	sortByAge(routes.Items)
+	table := map[string]Backend{}
+	for _, route := range routes.Items {
+		if _, isTaken := table[route.Spec.Host]; isTaken {
+			continue
+		}
+		backend, err := r.backend(ctx, &route)
+		if err != nil {
+			return ctrl.Result{}, err
+		}
+		table[route.Spec.Host] = backend
+	}
+	return ctrl.Result{}, r.Publish(ctx, table)
+}
+
+// backend returns no error for a missing Secret or Service, because one Route must not hold up the others.
+func (r *Gateway) backend(ctx context.Context, route *api.Route) (Backend, error) {
+	var secret corev1.Secret
+	err := r.Get(ctx, client.ObjectKey{Namespace: route.Namespace, Name: route.Spec.Secret}, &secret)
+	if client.IgnoreNotFound(err) != nil {
+		return Backend{}, err
+	}
+	var list discoveryv1.EndpointSliceList
+	err = r.List(ctx, &list, client.InNamespace(route.Namespace), client.MatchingLabels{discoveryv1.LabelServiceName: route.Spec.Service})
+	if err != nil {
+		return Backend{}, err
+	}
+	backend := Backend{Certificate: secret.Data[corev1.TLSCertKey], Key: secret.Data[corev1.TLSPrivateKeyKey]}
+	for _, slice := range list.Items {
+		for _, endpoint := range slice.Endpoints {
+			if ready := endpoint.Conditions.Ready; ready == nil || *ready {
+				backend.Addresses = append(backend.Addresses, endpoint.Addresses...)
+			}
+		}
+	}
+	return backend, nil
+}

@@ -1,0 +1,241 @@
+// SPDX-FileCopyrightText: The Wherry Authors
+// SPDX-License-Identifier: Apache-2.0
+
+package patterns
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"time"
+
+	appsv1 "k8s.io/api/apps/v1"
+	batchv1 "k8s.io/api/batch/v1"
+	corev1 "k8s.io/api/core/v1"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/utils/clock"
+
+	ctrl "github.com/wherry-dev/wherry"
+	"github.com/wherry-dev/wherry/client"
+	"github.com/wherry-dev/wherry/controller/builder"
+	"github.com/wherry-dev/wherry/controller/keep"
+	"github.com/wherry-dev/wherry/controller/reconcile"
+	"github.com/wherry-dev/wherry/examples/patterns/api"
+)
+
+// +kubebuilder:rbac:groups=patterns.example.com,resources=restarts,verbs=get;list;watch
+// +kubebuilder:rbac:groups=patterns.example.com,resources=restarts/status,verbs=patch
+// +kubebuilder:rbac:groups=patterns.example.com,resources=restarts/finalizers,verbs=update
+// +kubebuilder:rbac:groups=batch,resources=jobs,verbs=get;list;watch;create
+// +kubebuilder:rbac:groups=apps,resources=statefulsets,verbs=get;list;watch
+// +kubebuilder:rbac:groups="",resources=pods,verbs=get;list;watch;delete
+
+const (
+	// phaseTimeout is how long a phase may wait.
+	phaseTimeout = 10 * time.Minute
+	// maxAttempts is how often a pod is deleted if its replacement does not become ready.
+	maxAttempts = 3
+)
+
+// RestartReconciler runs a Job, and then replaces the pods of a StatefulSet. It deletes a pod only while all the others are ready.
+type RestartReconciler struct {
+	client.Client
+	// Clock is clock.RealClock{}, except in tests.
+	Clock clock.PassiveClock
+}
+
+// SetupWithManager adds the controller. It tracks the Job and the pods that it reads, so their events end a wait.
+func (r *RestartReconciler) SetupWithManager(mgr ctrl.Manager) error {
+	return ctrl.NewControllerManagedBy(mgr).For(&api.Restart{}, builder.IgnoreOwnStatus).TrackReads().Complete(r)
+}
+
+// Reconcile implements reconcile.Reconciler.
+func (r *RestartReconciler) Reconcile(ctx context.Context, req ctrl.Request) (ctrl.Result, error) {
+	var restart api.Restart
+	if err := r.Get(ctx, req.NamespacedName, &restart); err != nil {
+		return ctrl.Result{}, client.IgnoreNotFound(err)
+	}
+	if restart.DeletionTimestamp != nil {
+		return ctrl.Result{}, nil // a deletion cancels the workflow
+	}
+	return keep.Status(ctx, r.Client, &restart, r.sync)
+}
+
+// sync runs phases until one has to wait. The function of a phase either enters another phase, or returns an error.
+func (r *RestartReconciler) sync(ctx context.Context, restart *api.Restart) (ctrl.Result, error) {
+	for {
+		now := r.Clock.Now() // before the phase checks its deadline, so that a wait always gets a timer
+		var err error
+		switch restart.Status.Phase {
+		case "":
+			r.enter(restart, "Preparing")
+		case "Preparing":
+			err = r.runJob(ctx, restart)
+		case "Planning":
+			err = r.notePods(ctx, restart)
+		case "Deleting":
+			err = r.deletePod(ctx, restart)
+		case "Starting":
+			err = r.awaitPod(ctx, restart)
+		case "Succeeded":
+			return ctrl.Result{}, nil
+		default: // Failed
+			return ctrl.Result{}, reconcile.TerminalError(keep.Stalled("RestartFailed", "%s", restart.Status.Failure))
+		}
+		if err == nil {
+			err = keep.SaveStatus(ctx, r.Client, restart)
+		}
+		if err != nil {
+			return ctrl.Result{RequeueAfter: restart.Status.Deadline.Sub(now)}, err
+		}
+	}
+}
+
+// runJob runs the Job of the spec, if there is one. A Job that times out goes on, unless it has activeDeadlineSeconds.
+func (r *RestartReconciler) runJob(ctx context.Context, restart *api.Restart) error {
+	if restart.Spec.Job == nil {
+		r.enter(restart, "Planning")
+		return nil
+	}
+	job, err := r.getOrCreateJob(ctx, restart, restart.Name+"-prepare")
+	if err != nil {
+		return err
+	}
+	switch condition, reason, message := keep.StateOf(keep.Ready(job)); condition {
+	case "Ready":
+		r.enter(restart, "Planning")
+	case "Stalled":
+		fail(restart, message)
+	default:
+		return r.waitOrFail(restart, reason, message)
+	}
+	return nil
+}
+
+// getOrCreateJob can be repeated, because the name is the same each time.
+func (r *RestartReconciler) getOrCreateJob(ctx context.Context, restart *api.Restart, name string) (*batchv1.Job, error) {
+	job := &batchv1.Job{ObjectMeta: metav1.ObjectMeta{Namespace: restart.Namespace, Name: name}}
+	switch err := r.Get(ctx, client.ObjectKeyFromObject(job), job); {
+	case apierrors.IsNotFound(err):
+		job.Spec = *restart.Spec.Job.DeepCopy()
+		if err := ctrl.SetControllerReference(restart, job, r.Scheme()); err != nil {
+			return nil, err
+		}
+		return job, r.Create(ctx, job)
+	case err != nil:
+		return nil, err
+	case !metav1.IsControlledBy(job, restart): // it may be that of an earlier Restart, and about to be deleted
+		return nil, keep.Stalled("NameTaken", "Job %s belongs to somebody else", name)
+	}
+	return job, nil
+}
+
+// notePods notes which pods are to be replaced.
+func (r *RestartReconciler) notePods(ctx context.Context, restart *api.Restart) error {
+	pods, replicas, err := r.pods(ctx, restart)
+	switch {
+	case apierrors.IsNotFound(err):
+		return r.waitOrFail(restart, "StatefulSetMissing", fmt.Sprintf("StatefulSet %s does not exist", restart.Spec.StatefulSet))
+	case err != nil:
+		return err
+	case len(pods) != replicas:
+		return r.waitOrFail(restart, "Scaling", fmt.Sprintf("there are %d pods instead of %d", len(pods), replicas))
+	}
+	for _, pod := range pods {
+		restart.Status.Pods = append(restart.Status.Pods, api.Pod{Name: pod.Name, UID: pod.UID})
+	}
+	r.nextPod(restart)
+	return nil
+}
+
+// deletePod deletes the first of the noted pods.
+func (r *RestartReconciler) deletePod(ctx context.Context, restart *api.Restart) error {
+	noted := restart.Status.Pods[0]
+	pods, replicas, err := r.pods(ctx, restart)
+	switch {
+	case apierrors.IsNotFound(err):
+		fail(restart, fmt.Sprintf("StatefulSet %s was deleted", restart.Spec.StatefulSet))
+		return nil
+	case err != nil:
+		return err
+	}
+	// The pods are judged, because the status of the StatefulSet may not show the last deletion yet.
+	others := slices.DeleteFunc(pods, func(pod corev1.Pod) bool { return pod.Name == noted.Name || keep.Ready(&pod) != nil })
+	if len(others) < replicas-1 {
+		return r.waitOrFail(restart, "PodsNotReady", fmt.Sprintf("not all pods besides %s are ready", noted.Name))
+	}
+	// After a stop, this phase can run again. The UID then protects the pod's replacement: the server answers with a conflict.
+	pod := &corev1.Pod{ObjectMeta: metav1.ObjectMeta{Namespace: restart.Namespace, Name: noted.Name}}
+	err = r.Delete(ctx, pod, client.Preconditions{UID: &noted.UID})
+	if client.IgnoreNotFound(err) != nil && !apierrors.IsConflict(err) {
+		return err
+	}
+	restart.Status.Attempts++
+	r.enter(restart, "Starting")
+	return nil
+}
+
+// awaitPod waits for the replacement of the first noted pod.
+func (r *RestartReconciler) awaitPod(ctx context.Context, restart *api.Restart) error {
+	status, noted := &restart.Status, &restart.Status.Pods[0]
+	var pod corev1.Pod
+	if err := r.Get(ctx, client.ObjectKey{Namespace: restart.Namespace, Name: noted.Name}, &pod); client.IgnoreNotFound(err) != nil {
+		return err
+	}
+	switch {
+	case pod.UID != noted.UID && keep.Ready(&pod) == nil:
+		status.Pods, status.Attempts = status.Pods[1:], 0
+		r.nextPod(restart)
+	case r.Clock.Now().Before(status.Deadline.Time):
+		return keep.Waiting("PodStarting", "pod %s is not ready yet", noted.Name)
+	case status.Attempts < maxAttempts:
+		noted.UID = pod.UID
+		r.enter(restart, "Deleting")
+	default:
+		fail(restart, fmt.Sprintf("pod %s is not ready after %d attempts", noted.Name, status.Attempts))
+	}
+	return nil
+}
+
+// pods returns the pods of the StatefulSet, and how many it should have. The error is NotFound if it does not exist.
+func (r *RestartReconciler) pods(ctx context.Context, restart *api.Restart) (pods []corev1.Pod, replicas int, err error) {
+	var set appsv1.StatefulSet
+	if err := r.Get(ctx, client.ObjectKey{Namespace: restart.Namespace, Name: restart.Spec.StatefulSet}, &set); err != nil {
+		return nil, 0, err
+	}
+	var list corev1.PodList
+	if err := r.List(ctx, &list, client.InNamespace(set.Namespace), client.MatchingLabels(set.Spec.Selector.MatchLabels)); err != nil {
+		return nil, 0, err
+	}
+	pods = slices.DeleteFunc(list.Items, func(pod corev1.Pod) bool { return !metav1.IsControlledBy(&pod, &set) })
+	return pods, int(*set.Spec.Replicas), nil
+}
+
+// enter sets the phase, and starts its timeout.
+func (r *RestartReconciler) enter(restart *api.Restart, phase string) {
+	restart.Status.Phase = phase
+	restart.Status.Deadline = metav1.NewTime(r.Clock.Now().Add(phaseTimeout))
+}
+
+func (r *RestartReconciler) nextPod(restart *api.Restart) {
+	if len(restart.Status.Pods) == 0 {
+		restart.Status.Phase, restart.Status.Deadline = "Succeeded", metav1.Time{}
+		return
+	}
+	r.enter(restart, "Deleting")
+}
+
+func fail(restart *api.Restart, failure string) {
+	restart.Status.Phase, restart.Status.Deadline = "Failed", metav1.Time{}
+	restart.Status.Failure = failure
+}
+
+// waitOrFail returns Waiting until the deadline of the phase. After that, it enters the phase Failed.
+func (r *RestartReconciler) waitOrFail(restart *api.Restart, reason, message string) error {
+	if r.Clock.Now().Before(restart.Status.Deadline.Time) {
+		return keep.Waiting(reason, "%s", message)
+	}
+	fail(restart, "timed out: "+message)
+	return nil
+}

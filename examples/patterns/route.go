@@ -1,0 +1,65 @@
+// SPDX-FileCopyrightText: The Wherry Authors
+// SPDX-License-Identifier: Apache-2.0
+
+package patterns
+
+import (
+	"context"
+	"sort"
+
+	ctrl "github.com/wherry-dev/wherry"
+	"github.com/wherry-dev/wherry/client"
+	"github.com/wherry-dev/wherry/controller/builder"
+	"github.com/wherry-dev/wherry/controller/keep"
+	"github.com/wherry-dev/wherry/controller/predicate"
+	"github.com/wherry-dev/wherry/controller/reconcile"
+	"github.com/wherry-dev/wherry/examples/patterns/api"
+)
+
+// +kubebuilder:rbac:groups=patterns.example.com,resources=routes,verbs=get;list;watch
+// +kubebuilder:rbac:groups=patterns.example.com,resources=routes/status,verbs=patch
+
+// RouteReconciler tells each Route whether it has got its host. It writes, so unlike Gateway it runs only on the leader.
+type RouteReconciler struct {
+	client.Client
+}
+
+// SetupWithManager adds the controller. With the index, a Route reads only the Routes of its host, so only those wake it.
+func (r *RouteReconciler) SetupWithManager(ctx context.Context, mgr ctrl.Manager) error {
+	err := mgr.GetFieldIndexer().IndexField(ctx, &api.Route{}, "host", func(route client.Object) []string {
+		return []string{route.(*api.Route).Spec.Host}
+	})
+	if err != nil {
+		return err
+	}
+	return ctrl.NewControllerManagedBy(mgr).For(&api.Route{}, builder.IgnoreOwnStatus).
+		TrackReads().WithTrackedEventFilter(&api.Route{}, predicate.GenerationChangedPredicate{}).
+		Complete(r)
+}
+
+// Reconcile implements reconcile.Reconciler.
+func (r *RouteReconciler) Reconcile(ctx context.Context, req ctrl.Request) (ctrl.Result, error) {
+	var route api.Route
+	if err := r.Get(ctx, req.NamespacedName, &route); err != nil {
+		return ctrl.Result{}, client.IgnoreNotFound(err)
+	}
+	return keep.Status(ctx, r.Client, &route, r.sync)
+}
+
+func (r *RouteReconciler) sync(ctx context.Context, route *api.Route) (ctrl.Result, error) {
+	var rivals api.RouteList
+	if err := r.List(ctx, &rivals, client.MatchingFields{"host": route.Spec.Host}); err != nil {
+		return ctrl.Result{}, err
+	}
+	sortByAge(rivals.Items)
+	if len(rivals.Items) > 0 && rivals.Items[0].UID != route.UID {
+		// No retry is needed: a change of the other Route starts a reconcile.
+		return ctrl.Result{}, reconcile.TerminalError(keep.Stalled("HostTaken", "an older Route has the host %s", route.Spec.Host))
+	}
+	return ctrl.Result{}, nil
+}
+
+// sortByAge puts the oldest Route first. Routes of the same second stay in the order of their list, so all replicas agree.
+func sortByAge(routes []api.Route) {
+	sort.SliceStable(routes, func(i, j int) bool { return routes[i].CreationTimestamp.Before(&routes[j].CreationTimestamp) })
+}
