@@ -59,7 +59,8 @@ func (r *run) checkOrder(ctx context.Context, step int) error {
 	if err != nil {
 		return err
 	}
-	for _, write := range r.traffic.changesSince(sent) {
+	writes := r.traffic.changesSince(sent)
+	for _, write := range writes {
 		var object unstructured.Unstructured
 		if object.UnmarshalJSON(write.result) != nil {
 			continue
@@ -73,7 +74,7 @@ func (r *run) checkOrder(ctx context.Context, step int) error {
 			}
 		}
 	}
-	return nil
+	return r.hintAtUnfinished(ctx, step, writes)
 }
 
 // repeat has each known object reconciled repetitions times, or as often as fits before the deadline.
