@@ -278,7 +278,7 @@ func (c *client) Get(ctx context.Context, key ObjectKey, obj Object, opts ...Get
 		return c.get(ctx, true, key, obj, opts)
 	}
 	if bypass && reads.AreRepeated(ctx) {
-		c.typedClient.sender.repeated.advise(ctx, c, obj)
+		c.typedClient.sender.repeated.adviseOnChild(ctx, c, obj)
 	}
 	if whole := reads.WholeOf(ctx); whole != nil && (bypass || c.cachesWhole(key, obj)) {
 		whole.Confirm()

@@ -15,6 +15,7 @@ import (
 	"github.com/wherry-dev/wherry/client/apiutil"
 	"github.com/wherry-dev/wherry/client/log"
 	"github.com/wherry-dev/wherry/internal/extension"
+	"github.com/wherry-dev/wherry/internal/reads"
 )
 
 // missingFor is how long a kind that was not installed is taken to be missing still.
@@ -23,12 +24,33 @@ const missingFor = time.Minute
 // repeatedReads saves requests in reads that are repeated in each reconcile, or says how to. Its zero value is ready.
 type repeatedReads struct {
 	advice  sync.Once
+	named   sync.Map // the kinds in DisableFor that have been logged
 	missing sync.Map // the missingKind of a schema.GroupVersionKind
 }
 
 type missingKind struct {
 	err   error
 	since time.Time
+}
+
+// adviseOnChild logs what it means that a child is read from the server.
+func (r *repeatedReads) adviseOnChild(ctx context.Context, c *client, child Object) {
+	kind, err := c.GroupVersionKindFor(child)
+	if err != nil {
+		return // the read says why
+	}
+	if c.cache == nil {
+		reads.ReportUntracked(ctx, kind.GroupKind())
+	}
+	if _, disabled := c.uncachedGVKs[kind]; !disabled {
+		r.advise(ctx, c, child)
+		return
+	}
+	_, named := r.named.LoadOrStore(kind, true)
+	if !named {
+		log.FromContext(ctx).Info("Each child of this kind costs requests in every reconcile, because the kind is in DisableFor",
+			"kind", kind.Kind, "remedy", "if there are many, take the kind out of DisableFor, and limit its cache with a selector in ByObject")
+	}
 }
 
 // advise logs once how to cache unstructured objects, if a client with a cache reads one from the server.

@@ -27,3 +27,16 @@ func IsWatched(ctx context.Context, kind schema.GroupKind) bool {
 	w, ok := ctx.Value(watcherKey{}).(Watcher)
 	return ok && w.Watches(kind)
 }
+
+// Tracker is the Watcher of a controller with TrackReads.
+type Tracker interface {
+	// ChildIsUntracked is told of a child that was read by a client without a cache.
+	ChildIsUntracked(context.Context, schema.GroupKind)
+}
+
+// ReportUntracked calls ChildIsUntracked if the controller of a reconcile has TrackReads.
+func ReportUntracked(ctx context.Context, kind schema.GroupKind) {
+	if t, ok := ctx.Value(watcherKey{}).(Tracker); ok {
+		t.ChildIsUntracked(ctx, kind)
+	}
+}

@@ -21,6 +21,9 @@ const (
 // Loops remembers the children that the calls of a controller create and delete again and again. One reconcile cannot tell that from a
 // replacement by hand. The zero value is ready, and nil remembers nothing.
 type Loops struct {
+	// Untracked lets the controller log only once that nothing repairs some children. Their client may be new in each reconcile.
+	Untracked sync.Once
+
 	once   sync.Once
 	counts *cache.Expiring // an int for each loopKey
 }

@@ -12,11 +12,13 @@ import (
 	"testing"
 
 	"github.com/go-logr/logr/funcr"
+	corev1 "k8s.io/api/core/v1"
 	"k8s.io/client-go/rest"
 
 	ctrl "github.com/wherry-dev/wherry"
 	"github.com/wherry-dev/wherry/cache"
 	"github.com/wherry-dev/wherry/client"
+	"github.com/wherry-dev/wherry/controller/builder"
 	"github.com/wherry-dev/wherry/controller/reconcile"
 	"github.com/wherry-dev/wherry/manager/metrics/server"
 )
@@ -58,8 +60,8 @@ func TestUnchangedRenderedChildrenCostNoRequest(t *testing.T) {
 	f.until(func() bool { return quiet.Load() >= 3 })
 }
 
-func TestLogSaysHowToCacheRenderedChildren(t *testing.T) {
-	f := newFixture(t)
+// recordLog returns a context with a logger, and a function that returns what has been logged.
+func recordLog(t *testing.T) (context.Context, func() string) {
 	var mu sync.Mutex
 	var log strings.Builder
 	ctx := ctrl.LoggerInto(t.Context(), funcr.New(func(_, line string) {
@@ -67,13 +69,74 @@ func TestLogSaysHowToCacheRenderedChildren(t *testing.T) {
 		defer mu.Unlock()
 		log.WriteString(line)
 	}, funcr.Options{}))
+	return ctx, func() string {
+		mu.Lock()
+		defer mu.Unlock()
+		return log.String()
+	}
+}
+
+func TestLogSaysHowToCacheRenderedChildren(t *testing.T) {
+	f := newFixture(t)
+	ctx, log := recordLog(t)
 	c, set := f.clientOf(ctrl.Options{}), setOf(unstructuredList("v1", "ServiceList"))
 	for range 2 {
 		f.must(set.Apply(ctx, c, f.site, f.object(serviceYAML)))
 	}
-	mu.Lock()
-	defer mu.Unlock()
-	f.equal(strings.Count(log.String(), "CacheOptions{Unstructured: true}"), 1)
+	f.equal(strings.Count(log(), "CacheOptions{Unstructured: true}"), 1)
+}
+
+func TestLogNamesAChildsKindInDisableFor(t *testing.T) {
+	f := newFixture(t)
+	ctx, log := recordLog(t)
+	c := f.clientOf(ctrl.Options{Client: client.Options{Cache: &client.CacheOptions{DisableFor: []client.Object{&corev1.Secret{}}}}})
+	set := setOf(&corev1.ConfigMapList{}, &corev1.SecretList{})
+	f.must(set.Apply(ctx, c, f.site, f.configMap("page", "x")))
+	f.must(client.IgnoreNotFound(c.Get(ctx, client.ObjectKey{Namespace: f.ns, Name: "no-child"}, &corev1.Secret{})))
+	f.equal(log(), "")
+	for range 2 {
+		f.must(set.Apply(ctx, c, f.site, &corev1.Secret{ObjectMeta: f.named("one")}, &corev1.Secret{ObjectMeta: f.named("two")}))
+	}
+	f.equal(strings.Count(log(), "is in DisableFor"), 1)
+	f.equal(strings.Contains(log(), `"kind"="Secret"`), true)
+}
+
+func TestLogSaysThatChildrenOfASecondClientAreNotTracked(t *testing.T) {
+	tracked := (*ctrl.Builder).TrackReads
+	owned := func(b *ctrl.Builder) *ctrl.Builder {
+		return b.TrackReads().Owns(&corev1.ConfigMap{}, builder.OnlyMetadata)
+	}
+	for name, test := range map[string]struct {
+		build  func(*ctrl.Builder) *ctrl.Builder
+		second bool
+		want   int
+	}{
+		"second client":    {tracked, true, 1},
+		"manager's client": {tracked, false, 0},
+		"with Owns":        {owned, true, 0},
+		"no TrackReads":    {func(b *ctrl.Builder) *ctrl.Builder { return b }, true, 0},
+	} {
+		t.Run(name, func(t *testing.T) {
+			f := newFixture(t)
+			logged, log := recordLog(t)
+			mgr := f.newManager(ctrl.Options{Logger: ctrl.LoggerFrom(logged)})
+			apply := reconcile.Func(func(ctx context.Context, _ ctrl.Request) (_ ctrl.Result, err error) {
+				c := mgr.GetClient()
+				if test.second { // a new one in each reconcile, as for impersonation
+					c, err = client.New(cfg, client.Options{Scheme: scheme, Mapper: mgr.GetRESTMapper()})
+				}
+				if err == nil {
+					err = setOf(&corev1.ConfigMapList{}).Apply(ctx, c, f.site, f.configMap("page", "x"))
+				}
+				f.reconciles.Add(1)
+				return ctrl.Result{RequeueAfter: pollInterval}, err
+			})
+			f.must(test.build(ctrl.NewControllerManagedBy(mgr).For(&Site{})).Complete(apply))
+			f.start(mgr)
+			f.until(func() bool { return f.reconciles.Load() >= 3 && f.pages() == "page=x" })
+			f.equal(strings.Count(log(), "TrackReads does not watch children"), test.want)
+		})
+	}
 }
 
 // The client remembers that a kind was missing. That must not keep it from pruning a child that it has created since.

@@ -1,0 +1,30 @@
+// SPDX-FileCopyrightText: The Wherry Authors
+// SPDX-License-Identifier: Apache-2.0
+
+package tracking
+
+import (
+	"context"
+	"slices"
+
+	"k8s.io/apimachinery/pkg/runtime/schema"
+
+	"github.com/wherry-dev/wherry/client/log"
+	"github.com/wherry-dev/wherry/controller/internal/applied"
+	"github.com/wherry-dev/wherry/internal/reads"
+)
+
+var _ reads.Tracker = watcher[string]{}
+
+// ChildIsUntracked logs once for the controller that it will not notice changes of such children.
+func (w watcher[request]) ChildIsUntracked(ctx context.Context, kind schema.GroupKind) {
+	loops, declared := applied.From(ctx).Loops, w.reader.run.declared
+	isOwned := slices.ContainsFunc(declared.Owns, func(own Owned) bool { return declared.hasKind(own.Object, kind) })
+	if loops == nil || isOwned || declared.watches(kind) {
+		return
+	}
+	loops.Untracked.Do(func() {
+		log.FromContext(ctx).Info("TrackReads does not watch children that are applied with a client without the manager's cache, "+
+			"so an edit or a deletion of one starts no reconcile", "kind", kind.Kind, "remedy", "add Owns or Watches for each of their kinds")
+	})
+}
