@@ -4,10 +4,13 @@
 package applied
 
 import (
+	"context"
 	"errors"
 	"fmt"
+	"reflect"
 	"slices"
 
+	"k8s.io/apimachinery/pkg/api/meta"
 	"k8s.io/apimachinery/pkg/runtime/schema"
 	"k8s.io/apimachinery/pkg/types"
 )
@@ -51,6 +54,14 @@ type Want struct {
 	IsUnique bool // it has the rule Once or Initial, so it would not be created again as it was
 	Content  Content
 	Fields   map[string]any // its manifest, or nil
+
+	// RetainIfHolding is for a Namespace or CRD that the garbage collector would delete with the owner. Otherwise it is nil.
+	RetainIfHolding func(context.Context) error
+}
+
+// endangers reports whether w may be deleted, and would take a retained child with it.
+func (w Want) endangers(other Want) bool {
+	return other.Retained && !w.Retained && w.Content.Has(other.Child)
 }
 
 // contradicts reports whether two applies would give one field different values, each time.
@@ -81,6 +92,7 @@ func differ(ours, theirs map[string]any) bool {
 // Call is a call of Apply.
 type Call struct {
 	Owner      Owner
+	Cluster    meta.RESTMapper // that of the client; it tells clusters apart, and wrappers pass it on
 	FieldOwner string
 	Kinds      []schema.GroupKind // those that it prunes
 	Wants      []Want
@@ -91,13 +103,24 @@ type Call struct {
 var ErrShared = errors.New("the child is also in the set")
 
 // Effects are what a call has done.
-type Effects struct{ Applied, Created, Deleted []Child }
+type Effects struct{ Created, Deleted []Child }
 
 // inAnyGeneration returns a call that stands for c whatever the owner's spec is.
 func (c *Call) inAnyGeneration() *Call {
 	all := *c
 	all.Owner.Generation = -1
 	return &all
+}
+
+// hasOwnerOf reports whether two calls are for one owner. In another cluster, another owner can have the same name.
+func (c *Call) hasOwnerOf(other *Call) bool {
+	return c.Owner.Child == other.Owner.Child && c.Owner.UID == other.Owner.UID
+}
+
+// isBeside reports whether two calls are for different sets of one owner, in one cluster.
+func (c *Call) isBeside(other *Call) bool {
+	isSameCluster := !reflect.ValueOf(c.Cluster).Comparable() || c.Cluster == other.Cluster
+	return c.hasOwnerOf(other) && c.FieldOwner != other.FieldOwner && isSameCluster
 }
 
 // prunedBy returns the children of c that other deletes.
@@ -110,21 +133,33 @@ func (c *Call) prunedBy(other *Call) (pruned []Want) {
 	return pruned
 }
 
-// conflictWith returns why a call cannot have a child beside c, which is for another set of the same owner.
-func (c *Call) conflictWith(want Want) error {
+// conflictWith returns why a call that is beside c cannot have a child.
+func (c *Call) conflictWith(call *Call, want Want) error {
 	if !c.Wanted[want.Child] && !want.Retained && want.Content == (Content{}) {
 		return nil
 	}
+	const unseen = "%s would be deleted with %s: add %s to the Kinds of the set %q, or give that %s the rule Retain too"
 	for _, other := range c.Wants {
 		switch {
 		case other.Child == want.Child && other.Retained && want.Retained && !other.contradicts(want): // the sets write the same labels
 		case other.Child == want.Child:
 			return fmt.Errorf("%w %q: pass it to only one of the sets", ErrShared, c.FieldOwner)
-		case want.Retained && !other.Retained && other.Content.Has(want.Child):
-			return fmt.Errorf("the child would be deleted with %s in the set %q: give that the rule Retain too", other, c.FieldOwner)
-		case other.Retained && !want.Retained && want.Content.Has(other.Child):
-			return fmt.Errorf("%s in the set %q would be deleted with this child: give it the rule Retain too", other, c.FieldOwner)
+		// Before a set deletes a Namespace or CRD, it looks for retained objects, but only for those of its own kinds.
+		case other.endangers(want) && !slices.Contains(c.Kinds, want.Kind):
+			return fmt.Errorf(unseen, "the child", other, want.Kind.Kind, c.FieldOwner, other.Kind.Kind)
+		case want.endangers(other) && !slices.Contains(call.Kinds, other.Kind):
+			return fmt.Errorf(unseen, other, "this child", other.Kind.Kind, call.FieldOwner, want.Kind.Kind)
 		}
 	}
 	return nil
+}
+
+// holdersOf returns the children of c that the garbage collector would delete together with a retained child of other.
+func (c *Call) holdersOf(other *Call) (holders []Want) {
+	for _, want := range c.Wants {
+		if want.RetainIfHolding != nil && slices.ContainsFunc(other.Wants, want.endangers) {
+			holders = append(holders, want)
+		}
+	}
+	return holders
 }

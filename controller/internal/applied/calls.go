@@ -47,10 +47,10 @@ func (c *Calls) Conflict(call *Call, want Want) error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	for _, earlier := range c.records {
-		if earlier.Owner.Child != call.Owner.Child || earlier.FieldOwner == call.FieldOwner {
+		if !earlier.isBeside(call) {
 			continue
 		}
-		if err := earlier.conflictWith(want); err != nil {
+		if err := earlier.conflictWith(call, want); err != nil {
 			return err
 		}
 	}
@@ -64,7 +64,7 @@ func (c *Calls) Begin(call *Call) (disputed Child, rejected bool) {
 	for _, earlier := range c.ofSameSet(call) {
 		theirs, ours := earlier.prunedBy(call), call.prunedBy(earlier.Call)
 		for _, want := range slices.Concat(theirs, ours) {
-			losesData := want.IsUnique || (want.HasData && slices.Contains(earlier.Applied, want.Child))
+			losesData := want.IsUnique || want.HasData
 			// Each call has children of its own, and the second would delete what the first has just created.
 			isNoStage := len(ours) > 0 && slices.Contains(earlier.Created, want.Child)
 			if isNoStage {
@@ -79,8 +79,9 @@ func (c *Calls) Begin(call *Call) (disputed Child, rejected bool) {
 	return Child{}, false
 }
 
-// End records what a call has done that Begin has accepted.
-func (c *Calls) End(call *Call, effects Effects) {
+// End records what a call has done that Begin has accepted. It returns the Namespaces and CRDs that need RetainIfHolding, because they
+// are in this call and a retained child is in one for another set, or the other way round.
+func (c *Calls) End(call *Call, effects Effects) (holders []Want) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	undone := map[Child]bool{}
@@ -89,24 +90,30 @@ func (c *Calls) End(call *Call, effects Effects) {
 			r.Effects = effects
 			continue
 		}
-		for _, child := range slices.Concat(both(r.Deleted, effects.Created), both(r.Created, effects.Deleted)) {
-			undone[child] = true
+		// It is enough that a deleted child is wanted. If it has a finalizer, only a later reconcile creates it again.
+		for _, child := range slices.Concat(r.Deleted, effects.Deleted) {
+			if call.Wanted[child] || slices.Contains(r.Created, child) {
+				undone[child] = true
+			}
 		}
+		r.Deleted = slices.DeleteFunc(r.Deleted, func(child Child) bool { return undone[child] }) // a deletion counts once
 	}
 	for child := range undone {
 		c.Loops.count(call, child)
 	}
+	for _, r := range c.records {
+		if r.isBeside(call) {
+			holders = slices.Concat(holders, r.holdersOf(call), call.holdersOf(r.Call))
+		}
+	}
+	return holders
 }
 
 func (c *Calls) ofSameSet(call *Call) (same []*record) {
 	for _, r := range c.records {
-		if r.Owner.Child == call.Owner.Child && r.FieldOwner == call.FieldOwner {
+		if r.hasOwnerOf(call) && r.FieldOwner == call.FieldOwner {
 			same = append(same, r)
 		}
 	}
 	return same
-}
-
-func both(a, b []Child) []Child {
-	return slices.DeleteFunc(slices.Clone(a), func(child Child) bool { return !slices.Contains(b, child) })
 }

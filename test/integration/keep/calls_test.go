@@ -5,9 +5,11 @@ package keep_test
 
 import (
 	"context"
+	"errors"
 	"testing"
 
 	corev1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/types"
 
 	ctrl "github.com/wherry-dev/wherry"
 	"github.com/wherry-dev/wherry/client"
@@ -57,9 +59,12 @@ func TestStagesAndReplacementsByHand(t *testing.T) {
 		rounds [][][]string
 		want   string
 	}{
-		"a stage is added":       {[][][]string{{{"db"}, {"db", "web"}}, {{"db", "web"}}}, "db=x web=x"},
-		"a stage follows":        {[][][]string{{{"job"}}, {{"job"}, {"web"}}, {{"web"}}}, "web=x"},
-		"a child is replaced":    {[][][]string{{{"db", "job"}}, {{"db"}, {"db", "job"}}, {{"db", "job"}}}, "db=x job=x"},
+		"a stage is added":    {[][][]string{{{"db"}, {"db", "web"}}, {{"db", "web"}}}, "db=x web=x"},
+		"a stage follows":     {[][][]string{{{"job"}}, {{"job"}, {"web"}}, {{"web"}}}, "web=x"},
+		"a child is replaced": {[][][]string{{{"db", "job"}}, {{"db"}, {"db", "job"}}, {{"db", "job"}}}, "db=x job=x"},
+		"stages follow a replacement": {
+			[][][]string{{{"job"}}, {{}, {"job"}, {"job", "a"}, {"job", "a", "b"}, {"job", "a", "b", "c"}}}, "a=x b=x c=x job=x",
+		},
 		"a child is run again":   {[][][]string{{{"job"}}, {{"job"}, {}, {"job"}}, {{"job"}}}, "job=x"},
 		"a new one is run again": {[][][]string{{{"job"}, {}, {"job"}}, {{"job"}}}, "job=x"},
 	} {
@@ -152,4 +157,48 @@ func TestSeparateCallsStayRefusedAfterAChangeOfTheSpec(t *testing.T) {
 		f.wantStalled(err, "Refused", "give each call its own FieldOwner")
 	}
 	f.equal(f.pages(), "first=x")
+}
+
+func TestFirstCallWouldDeleteTheDataOfTheSecond(t *testing.T) {
+	f := newFixture(t)
+	for _, err := range f.reconcileTimes(2, func(ctx context.Context, _ int) error {
+		err := everything.Apply(ctx, live, f.site, f.object(secretYAML))
+		if err != nil {
+			return err
+		}
+		return everything.Apply(ctx, live, f.site, f.object(secretYAML), f.object(claimYAML))
+	}) {
+		f.wantStalled(err, "Refused", "would delete the other's PersistentVolumeClaim")
+	}
+	f.equal(f.exists(f.object(claimYAML)), false)
+}
+
+func TestSecondCallDeletesNoDataThatTheFirstHasNotReached(t *testing.T) {
+	f := newFixture(t)
+	pvc := f.object(claimYAML)
+	f.must(f.apply(pvc))
+	errs := f.reconcileTimes(1, func(ctx context.Context, _ int) error {
+		waits := everything.ApplyStages(ctx, live, f.site, []client.Object{f.object(webYAML)}, []client.Object{f.object(claimYAML)})
+		return errors.Join(waits, everything.Apply(ctx, live, f.site, f.object(webYAML)))
+	})
+	f.wantError(errs[0], "would delete the other's PersistentVolumeClaim")
+	f.equal(f.stored(claimYAML).GetDeletionTimestamp().IsZero(), true)
+}
+
+// A child with a finalizer is deleted in one reconcile, and created in the next.
+func TestLoopWithSlowDeletionsIsStopped(t *testing.T) {
+	f := newFixture(t)
+	errs := f.reconcileTimes(10, func(ctx context.Context, _ int) error {
+		slow := f.configMap("slow", "x")
+		slow.Finalizers = []string{"example.com/slow"}
+		err := everything.Apply(ctx, live, f.site)
+		if err == nil {
+			err = everything.Apply(ctx, live, f.site, slow)
+		}
+		if slow.DeletionTimestamp != nil {
+			return live.Patch(ctx, slow, client.RawPatch(types.MergePatchType, []byte(`{"metadata":{"finalizers":null}}`)))
+		}
+		return err
+	})
+	f.wantStalled(errs[9], "Refused", "give each call its own FieldOwner")
 }

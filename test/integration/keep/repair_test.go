@@ -11,6 +11,7 @@ import (
 
 	"github.com/wherry-dev/wherry/client"
 	"github.com/wherry-dev/wherry/client/interceptor"
+	"github.com/wherry-dev/wherry/controller/keep"
 )
 
 const (
@@ -26,7 +27,17 @@ const (
 
 	probeEdit = `[{op: replace, path: ` + container + `/livenessProbe, value: {tcpSocket: {port: 80}}}]`
 	portEdit  = `[{op: replace, path: /spec/ports/0/port, value: 81}]`
+
+	volumeEdit = `[{op: replace, path: ` + podSpec + `/volumes/0, value: {name: tmp, hostPath: {path: /x}}}]`
+	surgeEdit  = `[{op: replace, path: /spec/strategy/rollingUpdate, value: {maxSurge: 0, maxUnavailable: 1}}]`
 )
+
+// commonYAML is webYAML with what most Deployments in a cluster have.
+var commonYAML = strings.NewReplacer(
+	"replicas: 1,", "replicas: 1, strategy: {rollingUpdate: {maxUnavailable: 0}},",
+	`image: "web:1",`, `image: "web:1", volumeMounts: [{name: tmp, mountPath: /tmp}], securityContext: {allowPrivilegeEscalation: false},`,
+	`image: "proxy:1",`, `image: "proxy:1", volumeMounts: [{name: tmp, mountPath: /tmp}],`,
+).Replace(webYAML)
 
 func TestEditsAreRepaired(t *testing.T) {
 	const budget = `{apiVersion: policy/v1, kind: PodDisruptionBudget, metadata: {name: web}, spec: {minAvailable: 1, selector: {}}}`
@@ -40,6 +51,10 @@ func TestEditsAreRepaired(t *testing.T) {
 		"variable":        {webYAML, addedToPods, `[{op: replace, path: ` + container + `/env/0, value: {name: POD, value: x}}]`},
 		"container port":  {webYAML, addedToPods, `[{op: replace, path: ` + container + `/ports/0/containerPort, value: 81}]`},
 		"volume":          {webYAML, addedToPods, `[{op: replace, path: ` + podSpec + `/volumes/0, value: {name: tmp, hostPath: {path: /x}}}]`},
+		"resources":       {webYAML, addedToPods, `[{op: replace, path: ` + container + `/resources, value: {requests: {cpu: "2"}}}]`},
+		"mounted volume":  {commonYAML, addedToPods, volumeEdit},
+		"privileged":      {commonYAML, addedToPods, `[{op: replace, path: ` + container + `/securityContext, value: {privileged: true}}]`},
+		"surge":           {commonYAML, addedToPods, surgeEdit},
 		"budget":          {budget, "[]", `[{op: move, from: /spec/minAvailable, path: /spec/maxUnavailable}]`},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -57,6 +72,35 @@ func TestEditsAreRepaired(t *testing.T) {
 			f.equal(child.GetUID(), want.GetUID())
 			f.must(f.apply(f.object(test.child)))
 			f.wantUnchanged(child)
+		})
+	}
+}
+
+func TestAdoptedDeploymentGetsAnotherVolumeSource(t *testing.T) {
+	f := newFixture(t)
+	f.must(live.Create(t.Context(), f.object(commonYAML), client.FieldOwner("helm")))
+	web := f.object(commonYAML, "emptyDir: {}", "secret: {secretName: web}", "web:1", "web:2")
+	f.must(f.apply(keep.With(web, keep.Adopt)))
+	f.equal(f.field(web, "spec.template.spec.volumes"), `[{"name":"tmp","secret":{"defaultMode":420,"secretName":"web"}}]`)
+	f.equal(strings.Contains(f.field(web, "spec"), "web:2"), true)
+}
+
+func TestRepairKeepsTheLimitsOfOthers(t *testing.T) {
+	for name, edit := range map[string]string{
+		"request":    `resources, value: {requests: {cpu: "2"}, limits: {cpu: "2", memory: 1Gi}}`,
+		"privileged": `securityContext, value: {privileged: true}`,
+	} {
+		t.Run(name, func(t *testing.T) {
+			f := newFixture(t)
+			web := f.object(commonYAML)
+			f.must(f.apply(web))
+			f.edit(web, `[{op: add, path: `+container+`/resources/limits/memory, value: 1Gi}]`)
+			want := f.field(web, "spec")
+			f.edit(web, `[{op: replace, path: `+container+`/`+edit+`}]`)
+			for range 2 { // the second apply would remove a limit that the repair has taken over
+				f.must(f.apply(f.object(commonYAML)))
+				f.equal(f.field(f.stored(commonYAML), "spec"), want)
+			}
 		})
 	}
 }

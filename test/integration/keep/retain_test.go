@@ -5,6 +5,7 @@ package keep_test
 
 import (
 	"context"
+	"errors"
 	"strings"
 	"testing"
 
@@ -169,4 +170,85 @@ func TestChildElsewhereIsRetainedWhenItChangesSets(t *testing.T) {
 	f.wantError(later.ApplyStages(t.Context(), live, f.site, []client.Object{waits}, []client.Object{retained}), "is not ready")
 	f.must(earlier.Apply(t.Context(), live, f.site))
 	tenant.wantOutlivesOwner(claimYAML)
+}
+
+func TestHolderInAnotherSet(t *testing.T) {
+	for _, ownerKind := range []string{"Namespace", "Site"} {
+		for _, order := range []string{"holder first", "holder last"} {
+			t.Run(ownerKind+" "+order, func(t *testing.T) {
+				f := newFixture(t)
+				outer, owner := f.withHolders()
+				outer.Anywhere = true
+				if ownerKind == "Site" {
+					owner, f.site.Finalizers = f.site, []string{"example.com/children"}
+				}
+				inner, pvc := outer, holders["Namespace"].held
+				inner.FieldOwner = "inner"
+				f.must(outer.Apply(t.Context(), live, owner, f.object(namespaceYAML)))
+				f.equal(f.reconcileTimes(2, func(ctx context.Context, _ int) error {
+					holder := func() error { return outer.Apply(ctx, live, owner, f.object(namespaceYAML)) }
+					held := func() error { return inner.Apply(ctx, live, owner, keep.With(f.object(pvc), keep.Retain)) }
+					if order == "holder first" {
+						return errors.Join(holder(), held())
+					}
+					return errors.Join(held(), holder())
+				}), make([]error, 2))
+				f.wantOutlivesOwner(namespaceYAML)
+				f.must(outer.Delete(t.Context(), live, owner))
+				f.wantOutlivesOwner(namespaceYAML)
+				f.wantOutlivesOwner(pvc)
+			})
+		}
+	}
+}
+
+func TestHolderInASetThatCannotSeeTheRetainedChild(t *testing.T) {
+	f := newFixture(t)
+	inner, owner := f.withHolders()
+	outer := keep.Children{FieldOwner: "outer", Kinds: []client.ObjectList{&corev1.NamespaceList{}}}
+	errs := f.reconcileTimes(1, func(ctx context.Context, _ int) error {
+		pvc := keep.With(f.object(holders["Namespace"].held), keep.Retain)
+		return errors.Join(outer.Apply(ctx, live, owner, f.object(namespaceYAML)), inner.Apply(ctx, live, owner, pvc))
+	})
+	f.wantStalled(errs[0], "Refused", `add PersistentVolumeClaim to the Kinds of the set "outer"`)
+}
+
+func TestRetainedObjectOfAnotherOwnerIsLogged(t *testing.T) {
+	f := newFixture(t)
+	set, owner := f.withHolders()
+	set.Anywhere = true
+	f.must(set.Apply(t.Context(), live, owner, f.object(namespaceYAML)))
+	f.must(set.Apply(t.Context(), live, f.site, keep.With(f.object(holders["Namespace"].held), keep.Retain)))
+	ctx, log := recordLog(t)
+	f.must(set.Delete(ctx, live, owner))
+	f.wantOutlivesOwner(namespaceYAML)
+	f.equal(strings.Contains(log(), "PersistentVolumeClaim "+f.ns+"-inner/data"), true)
+}
+
+// A renderer gives each object a namespace. That this one needs none is known only when its CRD is served.
+func TestClusterScopedResourceWithANamespace(t *testing.T) {
+	for _, ownerKind := range []string{"Namespace", "Site"} {
+		t.Run(ownerKind, func(t *testing.T) {
+			f := newFixture(t)
+			set, owner := f.withHolders()
+			set.Anywhere = true
+			if ownerKind == "Site" {
+				owner, f.site.Finalizers = f.site, []string{"example.com/children"}
+			}
+			c, err := client.NewWithWatch(cfg, client.Options{Scheme: scheme})
+			f.must(err)
+			servedAtOnce := interceptor.NewClient(c, interceptor.Funcs{
+				Patch: func(ctx context.Context, c client.WithWatch, obj client.Object, patch client.Patch, opts ...client.PatchOption) error {
+					defer f.until(func() bool { return c.List(t.Context(), unstructuredList(f.ns+".example.com/v1", "ThingList")) == nil })
+					return c.Patch(ctx, obj, patch, opts...)
+				},
+			})
+			first := f.object(thingYAML)
+			for _, thing := range []client.Object{first, f.object(thingYAML)} {
+				f.must(set.Apply(t.Context(), servedAtOnce, owner, f.object(crdYAML, "Namespaced", "Cluster"), thing))
+				f.must(c.Get(t.Context(), client.ObjectKey{Name: "a"}, thing))
+				f.equal(thing.GetResourceVersion(), first.GetResourceVersion())
+			}
+		})
+	}
 }

@@ -120,7 +120,7 @@ func TestNewStatefulSetEnlargesEarlierClaims(t *testing.T) {
 	const class = `{apiVersion: storage.k8s.io/v1, kind: StorageClass, metadata: {name: NS}, provisioner: a.b/c, allowVolumeExpansion: true}`
 	f := newFixture(t)
 	f.must(live.Create(t.Context(), f.object(class)))
-	claim := f.object(claimYAML, "name: data", "name: data-db-1", "accessModes", "storageClassName: NS, accessModes")
+	claim := f.object(claimYAML, "name: data", "name: data-db-7", "accessModes", "storageClassName: NS, accessModes")
 	f.must(live.Create(t.Context(), claim))
 	f.must(live.Status().Patch(t.Context(), claim, client.RawPatch(types.MergePatchType, []byte(`{"status":{"phase":"Bound"}}`))))
 	foreign := f.object(databaseYAML)

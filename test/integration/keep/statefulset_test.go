@@ -4,6 +4,7 @@
 package keep_test
 
 import (
+	"strings"
 	"testing"
 
 	corev1 "k8s.io/api/core/v1"
@@ -27,6 +28,10 @@ func (f *fixture) createClass() {
 func (f *fixture) boundPVC(metadata string) *unstructured.Unstructured {
 	pvc := f.object(claimYAML, "name: data", metadata, "accessModes", "storageClassName: NS, volumeName: disk, accessModes")
 	f.must(live.Create(f.Context(), pvc))
+	return f.bind(pvc)
+}
+
+func (f *fixture) bind(pvc *unstructured.Unstructured) *unstructured.Unstructured {
 	bound := `{"status":{"phase":"` + string(corev1.ClaimBound) + `","capacity":{"storage":"1Gi"}}}`
 	f.must(live.Status().Patch(f.Context(), pvc, client.RawPatch(types.MergePatchType, []byte(bound))))
 	return pvc
@@ -97,4 +102,41 @@ func TestMistypedSizeCanBeTakenBack(t *testing.T) {
 		f.must(err)
 	}
 	f.wantRequest(pvc, "200Gi")
+}
+
+func TestPVCsWithTheOwnersLabelsAreExpanded(t *testing.T) {
+	f := newFixture(t)
+	f.createClass()
+	const copied = "labels: {app: db, wherry.dev/children: of-the-parent, wherry.dev/owner: of-the-site}"
+	inAdvance := func(name string, rules ...keep.Rule) client.Object {
+		pvc := f.object(claimYAML, "name: data", "name: "+name, "accessModes", "storageClassName: NS, volumeName: disk, accessModes")
+		return keep.With(pvc, append(rules, keep.Once)...)
+	}
+	ctx, log := recordLog(t)
+	apply := func(size string) error {
+		db := f.object(databaseYAML, "1Gi", size, "replicas: 2", "replicas: 4", "name: data", "name: data, "+copied)
+		return everything.Apply(ctx, live, f.site, inAdvance("data-db-1"), inAdvance("data-db-2", keep.Retain), keep.With(db, keep.Replace))
+	}
+	f.must(apply("1Gi"))
+	sizes := map[*unstructured.Unstructured]string{
+		f.boundPVC("name: data-db-0, " + copied):                              "2Gi",
+		f.bind(f.stored(claimYAML, "name: data", "name: data-db-1")):          "2Gi",
+		f.bind(f.stored(claimYAML, "name: data", "name: data-db-2")):          "2Gi",
+		f.boundPVC("name: data-db-3, labels: {wherry.dev/owner: of-another}"): "1Gi",
+		f.boundPVC("name: data-db-01"):                                        "1Gi",
+	}
+	waitsForItsPod := f.object(claimYAML, "name: data", "name: data-db-4")
+	f.must(live.Create(t.Context(), waitsForItsPod))
+	sizes[waitsForItsPod] = "1Gi"
+
+	err := apply("2Gi")
+	if _, reason, _ := keep.StateOf(err); reason != "ChildDeleting" { // the garbage collector has yet to release the pods
+		f.must(err)
+	}
+	for pvc, size := range sizes {
+		f.wantRequest(pvc, size)
+	}
+	for name, isNamed := range map[string]bool{"data-db-0": false, "data-db-3": true, "data-db-4": true} {
+		f.equal(strings.Contains(log(), `"pvc"="`+name+`"`), isNamed)
+	}
 }

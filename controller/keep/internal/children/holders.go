@@ -44,12 +44,23 @@ func (s *Set) retainHolders(p *plan) {
 			c.addRetain()
 			continue
 		}
-		c.holdsRetained = func(ctx context.Context) (bool, error) { return s.holdsRetained(ctx, c.content) }
+		c.findRetained = func(ctx context.Context) (*member, error) { return s.findRetained(ctx, c.content) }
 	}
 }
 
-// holdsRetained reports whether the server has a retained object of one of the set's kinds in content.
-func (s *Set) holdsRetained(ctx context.Context, content applied.Content) (bool, error) {
+// retainIfHolding retains a holder after a call for another set has retained a child in it. Its own set will not take it back, because
+// that asks the server the same question. The receiver is a copy, because the calls may run at the same time.
+func (c child) retainIfHolding(ctx context.Context) error {
+	held, err := c.findRetained(ctx)
+	if held == nil {
+		return err
+	}
+	c.rules.Retain = true
+	return c.retain(ctx)
+}
+
+// findRetained asks the server for a retained object of one of the set's kinds in content. It returns nil if there is none.
+func (s *Set) findRetained(ctx context.Context, content applied.Content) (*member, error) {
 	ctx = new(reads.Live).Into(ctx)
 	for i, kind := range s.kinds {
 		if content.Namespace == "" && kind != content.Kind {
@@ -60,11 +71,13 @@ func (s *Set) holdsRetained(ctx context.Context, content applied.Content) (bool,
 			continue // the operator can have no children where it may not list them
 		}
 		if err != nil {
-			return false, fmt.Errorf("look for retained objects of kind %s: %w", kind.Kind, err)
+			return nil, fmt.Errorf("look for retained objects of kind %s: %w", kind.Kind, err)
 		}
-		if slices.ContainsFunc(members, func(m member) bool { return content.Has(m.ID) && !m.now.Terminating }) {
-			return true, nil
+		for _, m := range members {
+			if content.Has(m.ID) && !m.now.Terminating {
+				return &m, nil
+			}
 		}
 	}
-	return false, nil
+	return nil, nil
 }

@@ -6,13 +6,16 @@ package children
 import (
 	"context"
 	"fmt"
+	"slices"
 
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 
 	"github.com/wherry-dev/wherry/client"
+	"github.com/wherry-dev/wherry/client/log"
 	"github.com/wherry-dev/wherry/controller/keep/internal/jsontree"
 	"github.com/wherry-dev/wherry/controller/keep/internal/kinds"
+	"github.com/wherry-dev/wherry/controller/keep/internal/ownership"
 	"github.com/wherry-dev/wherry/internal/reads"
 )
 
@@ -49,12 +52,25 @@ func resizePVCs(ctx context.Context, c *child, old, desired kinds.StatefulSetFie
 	if err != nil {
 		return err
 	}
+	// A program may copy the labels of an owner that is a child itself. Kubernetes passes them on from the template to each PVC.
+	copied := []string{"", c.Owner.Object.GetLabels()[ownership.OwnerLabel]}
+	for _, template := range desired.Spec.Templates {
+		copied = append(copied, template.Metadata.Labels[ownership.OwnerLabel])
+	}
+	for i, pvc := range list.Items {
+		label, asChild := pvc.GetLabels()[ownership.OwnerLabel], ownership.ID{Kind: kinds.PVC, Key: client.ObjectKeyFromObject(&pvc)}
+		pvcs[i].OfAnotherOwner = !slices.Contains(copied, label) && label != c.Owner.Child(asChild).Label
+	}
 	resizes, err := kinds.PlanResizes(string(c.Owner.Object.GetUID()), old, desired, pvcs)
 	if err != nil {
 		return refused("%w", err)
 	}
 	for _, resize := range resizes {
 		pvc := &list.Items[resize.Index]
+		if resize.LeftOut != "" {
+			log.FromContext(ctx).Info("A PVC keeps its size", "child", c.String(), "pvc", pvc.GetName(), "reason", resize.LeftOut)
+			continue
+		}
 		requests := jsontree.Object{"requests": jsontree.Object{"storage": resize.Size.String()}}
 		err := c.writer.merge(ctx, pvc, jsontree.Object{"spec": jsontree.Object{"resources": requests}})
 		if err != nil {

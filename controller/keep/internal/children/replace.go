@@ -18,6 +18,9 @@ import (
 	"github.com/wherry-dev/wherry/controller/keep/internal/rejection"
 )
 
+// createdHeadless follows the hash of a Service that a webhook has made headless. A replacement would be headless again.
+const createdHeadless = "-headless"
+
 // replacement takes a child past an immutable field.
 type replacement struct {
 	*child
@@ -61,7 +64,11 @@ func (r replacement) run(ctx context.Context) error {
 
 // check returns why a replacement would not help, or is not needed.
 func (r replacement) check(ctx context.Context) error {
-	if r.old.GetAnnotations()[desired.HashAnnotation] == r.manifest.GetAnnotations()[desired.HashAnnotation] {
+	tried := r.manifest.GetAnnotations()[desired.HashAnnotation]
+	if rejection.IsHeadless(r.rejected) {
+		tried += createdHeadless // the hash alone proves nothing: the server has accepted the applies of earlier releases, and ignored them
+	}
+	if r.old.GetAnnotations()[desired.HashAnnotation] == tried {
 		return refused("%w (the child is not replaced, because the operator wants the same as before: "+
 			"if a webhook changes the child at its creation, use the rule Once; "+
 			"if somebody has made a ConfigMap or Secret immutable, delete it)", r.rejected)
@@ -77,7 +84,7 @@ func (r replacement) check(ctx context.Context) error {
 	switch {
 	case err != nil && !rejection.Is(err):
 		return err
-	case !rejection.ShareFieldError(r.rejected, err):
+	case len(rejection.FieldErrors(err)) == 0: // any field counts: the update may fail earlier, as for lack of a Pod's injected sidecar
 		return refused("%w (the child is not replaced, because no field is immutable: "+
 			"the change does not fit what others have set in the child)", r.rejected)
 	}

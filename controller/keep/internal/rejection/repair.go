@@ -4,29 +4,15 @@
 package rejection
 
 import (
+	"maps"
 	"slices"
 	"strings"
 
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/runtime/schema"
 
 	"github.com/wherry-dev/wherry/controller/keep/internal/jsontree"
 	"github.com/wherry-dev/wherry/controller/keep/internal/kinds"
 )
-
-// exclusionTexts are how validation says that two fields cannot both be present.
-var exclusionTexts = []string{
-	"may not specify more than", "may not have more than one", "may not be specified when", "cannot be both set", "cannot set both",
-	"may only be", "can only be set when", "only allowed for updateStrategy",
-}
-
-// isExclusion reports whether a field is rejected because another one is present. If only their values do not fit, such as a request
-// and a limit, somebody has chosen the other value, and a person must decide.
-func isExclusion(cause metav1.StatusCause) bool {
-	isOneOfSeveralPorts := cause.Type == metav1.CauseTypeFieldValueRequired && withoutIndexes(cause.Field) == "spec.ports.name"
-	mentions := func(text string) bool { return strings.Contains(cause.Message, text) }
-	return cause.Type == metav1.CauseTypeFieldValueDuplicate || isOneOfSeveralPorts || slices.ContainsFunc(exclusionTexts, mentions)
-}
 
 // EmptiedFields returns the objects in a custom resource whose last field an apply has removed, as paths without indexes. The server
 // makes such an object null, and then rejects it.
@@ -59,22 +45,23 @@ func DropEmptied(object jsontree.Object, path string, fields []string) {
 }
 
 // RepairPaths returns the path of the object or list around each rejected field, without indexes. It returns nil unless all are
-// exclusions below the spec of a built-in kind: resetting more would remove too much of what others have added.
+// below the spec of a built-in kind: resetting more would remove too much of what others have added.
 func RepairPaths(kind schema.GroupKind, err error) (paths [][]string) {
 	switch {
 	case !kinds.IsBuiltIn(kind) || kinds.HoldsData(kind):
 		return nil
 	case strings.Contains(err.Error(), duplicateNodePort):
 		return [][]string{{"spec", "ports"}}
-	case kind == kinds.PDB && slices.ContainsFunc(FieldErrors(err), isExclusion):
+	case kind == kinds.PDB && len(FieldErrors(err)) > 0:
 		return [][]string{{"spec"}} // minAvailable and maxUnavailable exclude each other, and the spec has little else
 	}
 	for _, cause := range FieldErrors(err) {
 		path := strings.Split(withoutIndexes(cause.Field), ".")
-		if !strings.HasSuffix(cause.Field, "]") {
+		// An item or a securityContext is itself the object whose fields do not fit.
+		if !strings.HasSuffix(cause.Field, "]") && !strings.HasSuffix(cause.Field, ".securityContext") {
 			path = path[:len(path)-1]
 		}
-		if len(path) < 2 || path[0] != "spec" || !isExclusion(cause) {
+		if len(path) < 2 || path[0] != "spec" {
 			return nil
 		}
 		paths = append(paths, path)
@@ -92,12 +79,36 @@ func Reset(ours, theirs any, path []string) any {
 		return resetItems(our, their, path)
 	}
 	if len(path) == 0 {
-		return ours
+		return withRestrictions(ours, theirs)
 	}
 	if their, isObject := theirs.(jsontree.Object); isObject && their[path[0]] != nil {
 		their[path[0]] = Reset(jsontree.At(ours, path[0]), their[path[0]], path[1:])
 	}
 	return theirs
+}
+
+// withRestrictions returns ours, with the resource limits and the ban on privilege escalation that only theirs has. An administrator has
+// chosen those. If they are why the child does not fit, the server rejects the repair too, and a person must decide.
+func withRestrictions(ours, theirs any) any {
+	our, isObject := ours.(jsontree.Object)
+	their, _ := theirs.(jsontree.Object)
+	if !isObject {
+		return ours
+	}
+	for name, value := range their {
+		limits, isMap := value.(jsontree.Object)
+		switch {
+		case name == "limits" && isMap:
+			ourLimits, _ := our[name].(jsontree.Object)
+			maps.Copy(limits, ourLimits)
+			our[name] = limits
+		case name == "allowPrivilegeEscalation" && value == false && our[name] == nil:
+			our[name] = false
+		case slices.Contains([]string{"containers", "initContainers", "resources", "securityContext"}, name):
+			our[name] = Reset(our[name], value, nil)
+		}
+	}
+	return our
 }
 
 // resetItems is Reset for lists. It pairs the items by name, and those with other names stay.
