@@ -25,9 +25,12 @@ var accepted = []string{
 	// Taking over in each reconcile would remove what an operator patches in on purpose.
 	`^after a rollback `,
 
-	// An edit that does not fit the child is repaired only where two fields below the spec of a built-in kind exclude each other.
-	`^edit refused: (spec\.backup|spec\.defaultBackend|webhooks\.clientConfig|pod\.spec\.containers\.resources\.requests) `,
-	`^edit refused: .*(allowPrivilegeEscalation|maxUnavailable|maxSurge|localhostProfile|spec\.ports\[\d]\.name)`,
+	// A repair resets neither a custom resource, nor a whole spec, nor anything outside the spec.
+	`^edit refused: (spec\.backup|spec\.defaultBackend|webhooks\.clientConfig) `,
+	// A repair keeps what somebody has added: a container's restrictions, and named ports, beside which ours needs a name too.
+	`^edit refused: .* edit\(.*limits:.*\) apply\(.*less than or equal to \w+ limit`,
+	`^edit refused: .* edit\(.*allowPrivilegeEscalation:false.*\) apply\(.*cannot set .allowPrivilegeEscalation`,
+	`^edit refused: .*spec\.ports\[\d]\.name: Required`,
 	`^edit not replaced: immutable Forbidden `, // Replace deletes a child only when the operator asks for something new
 
 	// These change nothing that has a meaning.
