@@ -47,7 +47,7 @@ func allCases(t *testing.T) map[string]testCase {
 	all := map[string]testCase{}
 	for _, cases := range [][]testCase{
 		clientCases(), fakeCases(), cacheCases(), controllerCases(), managerCases(), webhookCases(),
-		errorCases(), detailCases(), manifestCases(), processCases(), lifecycleCases(), clusterOptionCases(),
+		errorCases(), detailCases(), manifestCases(), processCases(), lifecycleCases(), clusterOptionCases(), guestCases(),
 	} {
 		for _, c := range cases {
 			name := c.area + ": " + c.name

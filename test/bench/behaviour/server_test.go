@@ -31,6 +31,8 @@ import (
 var (
 	// server is the config of the embedded API server. All cases share it; those that write have their own namespace.
 	server *rest.Config
+	// serverKubeconfig is the same for other programs.
+	serverKubeconfig string
 	// truth is a client that does not use the tested library.
 	truth *kubernetes.Clientset
 )
@@ -81,7 +83,7 @@ func runOnServer(m *testing.M) (int, error) {
 	if server, err = clientcmd.RESTConfigFromKubeConfig([]byte(ready.Kubeconfig)); err != nil {
 		return 0, err
 	}
-	server.QPS = -1
+	server.QPS, serverKubeconfig = -1, ready.Kubeconfig
 	if truth, err = kubernetes.NewForConfig(server); err != nil {
 		return 0, err
 	}
