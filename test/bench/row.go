@@ -38,6 +38,7 @@ func rows() []row {
 		{name: "operator: hand-written, compares first", measure: comparesFirst.measure, formerly: "operator: compares first"},
 		{name: "operator: projects", measure: measureProjects, formerly: "as taught"},
 		{name: "cache", measure: measureCache},
+		{name: "service", measure: measureService},
 		{name: "busy cache", measure: measureBusy},
 		{name: "small cluster", measure: measureSmallCluster, formerly: "project"},
 		{name: "binary size", measure: measureSizes, formerly: "weight"},

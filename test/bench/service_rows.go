@@ -1,0 +1,43 @@
+// SPDX-FileCopyrightText: The Wherry Authors
+// SPDX-License-Identifier: Apache-2.0
+
+package main
+
+import "github.com/wherry-dev/wherry/test/bench/internal/probe"
+
+// measureService compares a program that has a cached client and no manager, with Wherry's import paths and on compat.
+func measureService(b *bench) ([]result, error) {
+	c, err := b.cluster(b.resources)
+	if err != nil {
+		return nil, err
+	}
+	measured := map[library]samples{}
+	for _, lib := range []library{native, compat, upstream} {
+		measured[lib], err = b.serviceOn(c, lib)
+		if err != nil {
+			return nil, err
+		}
+	}
+	return append(
+		compare("service with a cached client", measured[native], measured[upstream]),
+		compare("service with a cached client, on compat", measured[compat], measured[upstream])...,
+	), nil
+}
+
+// serviceOn returns the size and the heap of the service. One run is enough, because neither depends on timing.
+func (b *bench) serviceOn(c *cluster, lib library) (samples, error) {
+	figures, err := b.size("service", lib)
+	if err != nil {
+		return nil, err
+	}
+	path, err := b.build("service", lib)
+	if err != nil {
+		return nil, err
+	}
+	err = c.run(path, nil, func(p process) error {
+		reported, err := p.report()
+		figures[0][probe.Heap] = reported[probe.Heap]
+		return err
+	})
+	return figures, err
+}
