@@ -1,0 +1,43 @@
+// SPDX-FileCopyrightText: The Wherry Authors
+// SPDX-License-Identifier: Apache-2.0
+
+package main
+
+import (
+	"context"
+
+	corev1 "k8s.io/api/core/v1"
+	"k8s.io/client-go/rest"
+
+	"github.com/wherry-dev/wherry/client"
+	"github.com/wherry-dev/wherry/client/log"
+	"github.com/wherry-dev/wherry/controller/builder"
+	"github.com/wherry-dev/wherry/controller/reconcile"
+	"github.com/wherry-dev/wherry/manager"
+	metricsserver "github.com/wherry-dev/wherry/manager/metrics/server"
+)
+
+// newManager returns a manager that opens no port. Its controller and the HTTP handler share one cache.
+func newManager(config *rest.Config) (manager.Manager, error) {
+	mgr, err := manager.New(config, manager.Options{Metrics: metricsserver.Options{BindAddress: "0"}})
+	if err != nil {
+		return nil, err
+	}
+	err = builder.ControllerManagedBy(mgr).For(&corev1.Pod{}).Complete(failureLogger{mgr.GetClient()})
+	return mgr, err
+}
+
+// failureLogger logs the pods that have failed.
+type failureLogger struct{ client.Reader }
+
+func (r failureLogger) Reconcile(ctx context.Context, req reconcile.Request) (reconcile.Result, error) {
+	var pod corev1.Pod
+	err := r.Get(ctx, req.NamespacedName, &pod)
+	if err != nil {
+		return reconcile.Result{}, client.IgnoreNotFound(err)
+	}
+	if pod.Status.Phase == corev1.PodFailed {
+		log.FromContext(ctx).Info("A pod has failed", "reason", pod.Status.Reason)
+	}
+	return reconcile.Result{}, nil
+}
