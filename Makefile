@@ -123,6 +123,7 @@ soak-faults: apiserver ## Try every fault on the examples and the explorer's cor
 	cd test && WHERRY_APISERVER=$(SERVER) go test -count=1 -run TestFaults ./integration/replicaset -plans 0
 	cd test && WHERRY_APISERVER=$(SERVER) go test -count=1 -timeout 2h ./integration/database -plans 0 -seeds 100
 	cd test && WHERRY_APISERVER=$(SERVER) go test -count=1 -timeout 1h -run TestFaults ./integration/hosted -plans 0
+	cd test && WHERRY_APISERVER=$(SERVER) go test -count=1 -timeout 1h ./integration/patterns -plans 0
 	cd test && WHERRY_APISERVER=$(SERVER) go test -count=1 -timeout 1h ./integration/combinations -seeds 600
 	cd test && for seed in 2 3 4; do WHERRY_APISERVER=$(SERVER) go test -count=1 -timeout 1h ./integration/histories -seed $$seed -histories 8 || exit 1; done
 	for example in greeter operator; do WHERRY_APISERVER=$(SERVER) go -C examples/$$example test -count=1 -run TestFaults ./... || exit 1; done

@@ -71,6 +71,17 @@ var suites = []suite{
 		{name: "TestNamespaceIsDeleted", reason: needsDeletion},
 		{name: "TestRetainedDatabaseComesBack", reason: needsCollector},
 	}},
+	{dir: "integration/patterns", oldestOnly: true, omitted: []omission{
+		{name: "TestFaults", reason: needsSnapshots},
+		{name: "TestDeletedJobsDoNotRunAgain", reason: needsCluster},
+		{name: "TestOnlyOwnFinishedJobsArePruned", reason: needsCluster},
+		{name: "TestFailedJobKeepsTheTimer", reason: needsCluster},
+		{name: "TestAtMostOnePodIsDown", reason: needsCluster},
+		{name: "TestNoStepIsRepeatedAfterAStop", reason: needsCluster},
+		{name: "TestFailedRestartStaysFailed", reason: needsCluster},
+		{name: "TestRestartWaitsForTheOtherPods", reason: needsCluster},
+		{name: "TestFailedJobFailsTheRestart", reason: needsCluster},
+	}},
 	{dir: "integration/manager", oldestOnly: true},
 	{dir: "integration/examples", oldestOnly: true, omitted: []omission{
 		{name: "TestReplicaSetInACluster", reason: needsCluster},
