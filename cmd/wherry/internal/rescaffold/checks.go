@@ -4,13 +4,42 @@
 package rescaffold
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"fmt"
+	"path"
+	"regexp"
+	"strconv"
+	"strings"
 
 	"github.com/wherry-dev/wherry/cmd/wherry/internal/change"
 	"github.com/wherry-dev/wherry/cmd/wherry/internal/project"
 )
+
+// flagDefinition matches the definition of a flag in the scaffold's cmd/main.go. The group is its name.
+var flagDefinition = regexp.MustCompile(`flags\.\w+\((?:&[\w.]+, )?"([\w-]+)",`)
+
+// doubleFlags returns the new flags of the scaffold that the user has defined too. git sees no conflict if the two definitions are in
+// different places, and the operator compiles. But it panics at its start.
+func (m *Merge) doubleFlags() (names []string) {
+	files, _ := m.project.Files.List(project.Program) // the compiler reports what cannot be read
+	var program []byte
+	for _, name := range files {
+		if path.Ext(name) == ".go" && !strings.HasSuffix(name, "_test.go") {
+			text, _ := m.project.Files.Read(name)
+			program = append(program, text...)
+		}
+	}
+	for _, match := range flagDefinition.FindAllSubmatch(m.fresh[mainFile], -1) {
+		name := string(match[1])
+		argument := []byte(strconv.Quote(name) + ",")
+		if !bytes.Contains(m.base[mainFile], argument) && bytes.Count(program, argument) > 1 {
+			names = append(names, "--"+name)
+		}
+	}
+	return names
+}
 
 // tryOverlays notes which kustomizations must render after the merge: what ships, and the others that render now. One that does not
 // may be a component, or need flags.
@@ -23,13 +52,14 @@ func (m *Merge) tryOverlays(ctx context.Context) {
 }
 
 // Generate runs make generate, because the merge may have changed markers. It fails if manifests no longer render then, as when a new
-// object has the name of one of the user's, or when an overlay patches a rule that has moved.
+// object has the name of one of the user's, or when an overlay patches a rule that has moved. It also fails for a flag that
+// is defined twice.
 func (m *Merge) Generate(ctx context.Context) error {
 	err := change.Generate(ctx, m.Dir())
 	if err != nil {
 		return err
 	}
-	var failures []error
+	failures := []error{change.Refusal("the scaffold has these flags now, and so has your code in cmd; delete one of each:", m.doubleFlags())}
 	for _, dir := range change.Kustomizations(m.project) {
 		err := change.Render(ctx, m.Dir(), dir)
 		switch {

@@ -71,7 +71,8 @@ func TestPackedRecord(t *testing.T) {
 
 	edited := []byte(packedRecord)
 	edited[len(edited)/2] ^= 'a' ^ 'A'
-	for _, text := range []string{"", "-- Makefile --\n", packedRecord[:len(packedRecord)-9], string(edited), packedRecord + "<<<<<<< HEAD\n"} {
+	cut := packedRecord[:len(packedRecord)-9]
+	for _, text := range []string{"", "-- Makefile --\n", cut, string(edited), packedRecord + "<<<<<<< HEAD\n"} {
 		_, err := ParseRecord([]byte(text))
 		if err == nil || !strings.Contains(err.Error(), "is damaged") {
 			t.Errorf("%q: %v", text, err)
