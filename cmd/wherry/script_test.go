@@ -8,9 +8,11 @@ import (
 	"io/fs"
 	"maps"
 	"os"
+	"os/signal"
 	"path/filepath"
 	"slices"
 	"strings"
+	"syscall"
 	"testing"
 
 	"github.com/rogpeppe/go-internal/goproxytest"
@@ -41,6 +43,10 @@ func TestMain(m *testing.M) {
 // To save time, make generate runs a stand-in for controller-gen, and the command's own make render does nothing. A script gets the real
 // tools with env -u CONTROLLER_GEN and env -u RENDER.
 func TestScript(t *testing.T) {
+	// Under nohup, the scripts would inherit that SIGHUP is ignored. A handler is not inherited.
+	if signal.Ignored(syscall.SIGHUP) {
+		signal.Notify(make(chan os.Signal, 1), syscall.SIGHUP)
+	}
 	params := scriptParams(t)
 	params.Dir = "testdata/script"
 	testscript.Run(t, params)
