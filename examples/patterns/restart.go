@@ -160,16 +160,20 @@ func (r *RestartReconciler) deletePod(ctx context.Context, restart *api.Restart)
 	case err != nil:
 		return err
 	}
+	// After a stop, this phase can run again. The noted pod is then gone, and its replacement must stay.
+	exists := slices.ContainsFunc(pods, func(pod corev1.Pod) bool { return pod.UID == noted.UID })
 	// The pods are judged, because the status of the StatefulSet may not show the last deletion yet.
 	others := slices.DeleteFunc(pods, func(pod corev1.Pod) bool { return pod.Name == noted.Name || keep.Ready(&pod) != nil })
 	if len(others) < replicas-1 {
 		return r.waitOrFail(restart, "PodsNotReady", fmt.Sprintf("not all pods besides %s are ready", noted.Name))
 	}
-	// After a stop, this phase can run again. The UID then protects the pod's replacement: the server answers with a conflict.
-	pod := &corev1.Pod{ObjectMeta: metav1.ObjectMeta{Namespace: restart.Namespace, Name: noted.Name}}
-	err = r.Delete(ctx, pod, client.Preconditions{UID: &noted.UID})
-	if client.IgnoreNotFound(err) != nil && !apierrors.IsConflict(err) {
-		return err
+	if exists {
+		// If the cache is behind, the precondition gives a conflict, which is retried.
+		pod := &corev1.Pod{ObjectMeta: metav1.ObjectMeta{Namespace: restart.Namespace, Name: noted.Name}}
+		err := r.Delete(ctx, pod, client.Preconditions{UID: &noted.UID})
+		if client.IgnoreNotFound(err) != nil {
+			return err
+		}
 	}
 	restart.Status.Attempts++
 	r.enter(restart, "Starting")
