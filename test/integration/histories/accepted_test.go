@@ -27,8 +27,7 @@ var accepted = []string{
 
 	// A repair resets neither a custom resource, nor a whole spec, nor anything outside the spec.
 	`^edit refused: (spec\.backup|spec\.defaultBackend|webhooks\.clientConfig) `,
-	// A repair keeps what somebody has added: a container's restrictions, and named ports, beside which ours needs a name too.
-	`^edit refused: .* edit\(.*limits:.*\) apply\(.*less than or equal to \w+ limit`,
+	// A repair keeps what somebody has added: a ban on privilege escalation, and named ports, beside which ours needs a name too.
 	`^edit refused: .* edit\(.*allowPrivilegeEscalation:false.*\) apply\(.*cannot set .allowPrivilegeEscalation`,
 	`^edit refused: .*spec\.ports\[\d]\.name: Required`,
 	`^edit not replaced: immutable Forbidden `, // Replace deletes a child only when the operator asks for something new
