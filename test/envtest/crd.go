@@ -47,7 +47,8 @@ type CRDInstallOptions struct {
 	// ErrorIfPathMissing makes a missing path an error. Otherwise it is ignored.
 	ErrorIfPathMissing bool
 
-	// MaxTime is the time limit until the CRDs are served. Each is checked at least once. The default is 10 s.
+	// MaxTime is the time limit until the CRDs are served. Each is checked at least once. The default is 10 s, and in
+	// Environment.Start its ControlPlaneStartTimeout if that is longer.
 	MaxTime time.Duration
 
 	// PollInterval is the time between two checks. The default is 100 ms.

@@ -115,7 +115,8 @@ type Environment struct {
 	UseExistingCluster *bool
 
 	// ControlPlaneStartTimeout is the time limit until the server is ready. If it is zero, the variable
-	// KUBEBUILDER_CONTROLPLANE_START_TIMEOUT is used. The default is 20 s.
+	// KUBEBUILDER_CONTROLPLANE_START_TIMEOUT is used. The default is 20 s. Start waits as long for the CRDs, and at least 10 s,
+	// unless CRDInstallOptions.MaxTime is set.
 	ControlPlaneStartTimeout time.Duration
 
 	// ControlPlaneStopTimeout is the time limit for stopping the server, after which it is killed. If it is zero, the variable
@@ -282,8 +283,12 @@ func (e *Environment) install() error {
 	}
 	o.ErrorIfPathMissing = o.ErrorIfPathMissing || e.ErrorIfCRDPathMissing
 	o.WebhookOptions = e.WebhookInstallOptions
+	// A machine that needs long to start the server also needs long for a large CRD. Starting the server has reported a bad variable.
+	startTimeout, _ := timeout(e.ControlPlaneStartTimeout, envStartTimeout)
+	limited := *o
+	limited.MaxTime = orDefault(o.MaxTime, max(startTimeout, defaultMaxTime))
 	var err error
-	if e.CRDs, err = InstallCRDs(e.Config, *o); err != nil {
+	if e.CRDs, err = InstallCRDs(e.Config, limited); err != nil {
 		return fmt.Errorf("unable to install CRDs onto control plane: %w", err) // programs match this text
 	}
 	o.CRDs = e.CRDs
