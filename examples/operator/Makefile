@@ -28,10 +28,14 @@ render: ## Print the manifests of CONFIG with the image IMG. The tests, make run
 	@all=$$($(RENDER)) && printf '%s\n' "$$all" | awk -v q=\' 'BEGIN { image = ENVIRON["IMG"]; gsub(q, q q, image) } \
 		/^[ -]*image: controller:latest$$/ { sub(/controller:latest/, ""); $$0 = $$0 q image q } 1'
 
+# go test hides the output of tests that pass, so their warnings go into a file.
+test: export WHERRY_WARNINGS = $(CURDIR)/bin/warnings.txt
 test: generate ## Vet and test, on a real API server. It is built first if it is missing, which takes minutes.
+	@mkdir -p bin && : >"$$WHERRY_WARNINGS"
 	go vet ./...
 	@$(APISERVER) >/dev/null
 	go test -short -count=1 ./... # without -short, TestFaults tries every fault, which takes a minute or two
+	@cat "$$WHERRY_WARNINGS"
 
 lint: ## Run golangci-lint.
 	$(GOLANGCI_LINT) run

@@ -4,8 +4,9 @@
 // Package operatortest tests a project that wherry new wrote as it ships.
 //
 // Start applies what make render prints to the embedded cluster. It builds ./cmd and runs it as a local process, with the
-// arguments, variables and service account of the container "manager". Only its addresses differ, and its metrics need no
-// authorization. The API server reaches its webhooks by their Service, and checks their certificate. Volumes are not mounted.
+// arguments, variables and service account of the container "manager" in a Deployment or else a DaemonSet. Only its addresses differ,
+// and its metrics need no authorization. The API server reaches its webhooks by their Service, and checks their certificate.
+// Volumes are not mounted.
 //
 // One run lists all markers and all lines for the scheme that the operator lacks, ready to paste. See [Main].
 //

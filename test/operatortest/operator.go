@@ -27,6 +27,9 @@ type Options struct {
 	Args []string
 	// Scheme has the types that the test uses. The default is that of client.New.
 	Scheme *runtime.Scheme
+	// FailOnPanic fails the test as soon as a reconciler panics, and shows the stack. Without it, the operator retries as it does
+	// in a cluster, and the stack is shown only if a wait runs out of time.
+	FailOnPanic bool
 }
 
 // Operator is a running operator in a cluster of its own.
@@ -45,11 +48,16 @@ type Operator struct {
 // The test fails if the operator exits. It fails at its end if the operator has sent a request that its roles forbid, or has used a type
 // that its scheme lacks. Until then the operator is given what it lacks, so that one run finds everything. See [Main] for the list.
 //
+// If the operator sets an owner reference that OpenShift would reject for a missing /finalizers marker, the test passes with a warning.
+// go test hides that without -v. So if the variable WHERRY_WARNINGS names a file, the warning is added to it, and make test prints it.
+//
 // The operator's log is shown with -v, and if the test fails for another reason.
 func Start(t testing.TB, options Options) *Operator {
 	t.Helper()
 	report := &report{t: t}
-	running, err := rehearsal.Start(t.Context(), rehearsal.Options{Dir: options.Dir, Args: options.Args, Log: report.output()})
+	running, err := rehearsal.Start(t.Context(), rehearsal.Options{
+		Dir: options.Dir, Args: options.Args, Log: report.output(), FailOnPanic: options.FailOnPanic,
+	})
 	if err != nil {
 		report.finish(err)
 		t.FailNow()
@@ -57,6 +65,7 @@ func Start(t testing.TB, options Options) *Operator {
 	t.Cleanup(func() {
 		t.Helper()
 		report.finish(running.Stop())
+		report.warn(running.OwnerWarning())
 	})
 	admin, err := newTestClient(running, options.Scheme, report)
 	if err != nil {

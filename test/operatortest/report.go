@@ -9,6 +9,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"os"
 	"sync"
 	"testing"
 
@@ -36,8 +37,9 @@ var found findings
 type findings struct {
 	atEnd bool // Main prints the list
 
-	mu   sync.Mutex
-	list missing.List
+	mu     sync.Mutex
+	list   missing.List
+	warned missing.List // lacking only on some clusters
 }
 
 // add returns the message of a test that has found something missing.
@@ -53,6 +55,15 @@ func (f *findings) add(list missing.List) string {
 		return "something is missing: see the list of an earlier test"
 	}
 	return "something is missing:\n" + fresh.String()
+}
+
+// addWarning returns the part of a warning that no test has reported yet.
+func (f *findings) addWarning(list missing.List) missing.List {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	fresh := list.Without(f.warned.With(f.list))
+	f.warned = f.warned.With(fresh)
+	return fresh
 }
 
 // report is what one call of Start tells its test.
@@ -117,4 +128,34 @@ func (r *report) finish(err error) {
 			r.t.Logf("the failure again: %v", failure)
 		}
 	}
+}
+
+// warningsVariable names the file whose content make test prints after the tests.
+const warningsVariable = "WHERRY_WARNINGS"
+
+// warn reports what the operator lacks only on some clusters. It does not fail the test.
+func (r *report) warn(list missing.List) {
+	r.t.Helper()
+	fresh := found.addWarning(list)
+	if fresh.IsEmpty() {
+		return
+	}
+	text := fmt.Sprintf("\n%s\n%s\n", rehearsal.OwnerHeading, fresh)
+	r.t.Logf("%s", text)
+	if name := os.Getenv(warningsVariable); name != "" {
+		err := appendTo(name, text)
+		if err != nil {
+			r.t.Logf("%s: %v", warningsVariable, err)
+		}
+	}
+}
+
+// appendTo adds text to a file, which the tests of other packages may write at the same time.
+func appendTo(name, text string) error {
+	file, err := os.OpenFile(name, os.O_WRONLY|os.O_CREATE|os.O_APPEND, 0o600)
+	if err != nil {
+		return err
+	}
+	_, err = file.WriteString(text)
+	return errors.Join(err, file.Close())
 }

@@ -6,6 +6,7 @@ package main
 import (
 	"os/exec"
 	"path/filepath"
+	"strings"
 	"testing"
 )
 
@@ -33,5 +34,44 @@ func TestScaffoldIsGenerated(t *testing.T) {
 	}
 	if changed != "" {
 		t.Errorf("make generate in examples/operator changes files; run it and commit what it writes:\n%s", changed)
+	}
+}
+
+// TestMakeTestShowsWarningsAndPanics has a cluster-scoped kind with a child, and without its /finalizers marker. Then its reconciler
+// gets a bug.
+func TestMakeTestShowsWarningsAndPanics(t *testing.T) {
+	if testing.Short() {
+		t.Skip("building a project and testing it twice takes a minute")
+	}
+	t.Parallel()
+	repo, err := top(t.Context())
+	must(t, err)
+	home := t.TempDir()
+	shell(t, home, "go -C '"+repo+`/cmd/wherry' build -o "$PWD/wherry" .
+		./wherry new 'my vault' --module example.com/vault --group storage.example.com --kind Vault --namespaced=false --webhooks=false`)
+	dir := filepath.Join(home, "my vault")
+	reconciler := filepath.Join(dir, "internal/controller/vault_controller.go")
+	const marker = "// +kubebuilder:rbac:groups=storage.example.com,resources=vaults/finalizers,verbs=update\n"
+	replaceIn(t, reconciler,
+		marker, `// +kubebuilder:rbac:groups="",resources=configmaps,verbs=get;list;watch;create;patch;delete`+"\n",
+		`"context"`, `"context"; corev1 "k8s.io/api/core/v1"`,
+		"var desired []client.Object",
+		`desired := []client.Object{&corev1.ConfigMap{ObjectMeta: ctrl.ObjectMeta{Namespace: "default", Name: obj.Name}}}`,
+		"[]client.ObjectList{}", "[]client.ObjectList{&corev1.ConfigMapList{}}")
+	said, err := makeTest(t, dir)
+	if err != nil {
+		t.Fatalf("a missing /finalizers marker fails the tests: %v\n%s", err, said)
+	}
+	contains(t, said, "Warning: on OpenShift", "\t"+marker)
+	shell(t, dir, "grep -q 'func TestFaults(' test/e2e/*_test.go; go test -short -run TestFaults ./test/e2e")
+
+	replaceIn(t, reconciler, "children := ", "_ = *obj.DeletionTimestamp\nchildren := ")
+	said, err = makeTest(t, dir)
+	if err == nil || strings.Contains(said, "after 2m") {
+		t.Errorf("after a panic, make test ends with %v, want a failure without a wait:\n%s", err, said)
+	}
+	_, report, _ := strings.Cut(said, "a reconciler has panicked:\n")
+	if lines := strings.Split(report, "\n"); len(lines) < 4 || !strings.Contains(lines[3], "/vault_controller.go:") {
+		t.Errorf("the stack does not begin at the panic:\n%s", said)
 	}
 }

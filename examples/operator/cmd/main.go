@@ -131,6 +131,13 @@ func newManager(args []string) (ctrl.Manager, error) {
 	flags.StringVar(&options.HealthProbeBindAddress, "health-probe-bind-address", ":8081", "The address of /healthz and /readyz; 0 turns them off.")
 	flags.StringVar(&options.PprofBindAddress, "pprof-bind-address", "0", "The address of profiles and /debug/controllers/; 0 turns them off.")
 	flags.BoolVar(&options.LeaderElection, "leader-elect", false, "Let only one replica reconcile at a time.")
+	flags.Func("leader-elect-lease-duration", "How long others wait after the leader's last renewal. Must exceed the renew deadline. Default: 15s.",
+		setDuration(&options.LeaseDuration))
+	flags.Func("leader-elect-renew-deadline", "How long the leader tries to renew its lease before it gives up. Default: 10s.",
+		setDuration(&options.RenewDeadline))
+	flags.Func("leader-elect-retry-period", "The time between attempts to get or renew the lease. Default: 2s.", setDuration(&options.RetryPeriod))
+	flags.BoolVar(&options.LeaderElectionStandDown, "leader-elect-stand-down", options.LeaderElectionStandDown,
+		"After losing the lease, stop only the controllers and try to lead again, instead of exiting.")
 	flags.StringVar(&options.LeaderElectionNamespace, "leader-elect-namespace", os.Getenv("POD_NAMESPACE"), "The namespace of the lease. Default: the pod's.")
 	flags.DurationVar(&options.ShutdownDelay, "shutdown-delay", 0, "How long to keep running after the stop signal, so that no webhook call fails.")
 	flags.Func("watch-namespaces", "The namespaces to work in, separated by commas. Default: all.", func(names string) error {
@@ -168,6 +175,18 @@ func newManager(args []string) (ctrl.Manager, error) {
 		}
 	}
 	return ctrl.NewManager(cfg, options)
+}
+
+// setDuration returns the function of a flag for an option that has a default while it is nil.
+func setDuration(option **time.Duration) func(string) error {
+	return func(text string) error {
+		value, err := time.ParseDuration(text)
+		if err != nil || value <= 0 {
+			return errors.New("want a positive duration with its unit, such as 60s")
+		}
+		*option = &value
+		return nil
+	}
 }
 
 // withLocalWebhooks returns a manager for --webhook-manifests.

@@ -2,7 +2,8 @@
 // SPDX-License-Identifier: Apache-2.0
 
 // Command run runs the project in the current folder as package operatortest does, until it is interrupted. Its arguments are added
-// to those of the operator. The data of the cluster stays in .wherry.
+// to those of the operator. The data of the cluster stays in .wherry. The operator runs without leader election, so that a debugger
+// can pause it. The argument --leader-elect turns that on again.
 package main
 
 import (
@@ -33,7 +34,9 @@ func run() error {
 		return err
 	}
 	fmt.Println("Building the operator and starting its cluster.")
-	running, err := rehearsal.Start(ctx, rehearsal.Options{Dir: ".", DataDir: data, Args: os.Args[1:], Log: os.Stderr})
+	running, err := rehearsal.Start(ctx, rehearsal.Options{
+		Dir: ".", DataDir: data, Args: os.Args[1:], Log: os.Stderr, WithoutLeaderElection: true,
+	})
 	if err != nil {
 		return err
 	}
@@ -44,7 +47,7 @@ func run() error {
 
 // showMissing prints what the operator lacks whenever that has grown and then stayed the same for a moment, until the run ends.
 func showMissing(ctx context.Context, running *rehearsal.Rehearsal) {
-	var shown, last missing.List
+	var shown, last, warned missing.List
 	for {
 		select {
 		case <-ctx.Done():
@@ -60,5 +63,10 @@ func showMissing(ctx context.Context, running *rehearsal.Rehearsal) {
 			shown = list
 		}
 		last = list
+		running.CheckOwners(ctx)
+		if fresh := running.OwnerWarning().Without(warned.With(list)); !fresh.IsEmpty() {
+			fmt.Fprintf(os.Stderr, "\n%s\n%s\n\n", rehearsal.OwnerHeading, fresh)
+			warned = warned.With(fresh)
+		}
 	}
 }

@@ -4,6 +4,7 @@
 package scaffold
 
 import (
+	"bytes"
 	"cmp"
 	"context"
 	"errors"
@@ -14,6 +15,8 @@ import (
 	"sigs.k8s.io/kubebuilder/v4/pkg/model/resource"
 
 	"github.com/wherry-dev/wherry/cmd/wherry/internal/change"
+	"github.com/wherry-dev/wherry/cmd/wherry/internal/gosource"
+	"github.com/wherry-dev/wherry/cmd/wherry/internal/origin"
 	"github.com/wherry-dev/wherry/cmd/wherry/internal/project"
 )
 
@@ -61,11 +64,27 @@ func (a AddKind) Apply(_ context.Context, p *project.Project) (result change.Res
 	if err != nil {
 		return result, err
 	}
-	err = project.Render(p, v, "kind", controller, "controller_test")
+	templates := []string{"kind", controller, "controller_test"}
+	if importsFault(p) {
+		templates = append(templates, "faults_test")
+	} else {
+		result.Advice = append(result.Advice, "The kind has no TestFaults, because no test in test/e2e imports package test/fault yet. "+
+			"Wherry's docs/faults.md shows how to write one. Run go mod tidy afterwards.")
+	}
+	err = project.Render(p, v, templates...)
 	if err != nil {
 		return result, err
 	}
 	return result, p.Config.Record(r)
+}
+
+// importsFault reports whether the project's tests import package test/fault. If not, a new test with it may not compile: go.mod and
+// the vendor directory can lack what the package needs, and the oldest Wherry has no such package.
+func importsFault(p *project.Project) bool {
+	files, _ := p.GoFolder("test/e2e") // a file that cannot be read is reported when the new test is written
+	return slices.ContainsFunc(files, func(file *gosource.File) bool {
+		return bytes.Contains(file.Bytes(), []byte(`"`+origin.Root+`/test/fault"`))
+	})
 }
 
 // entry returns what the file PROJECT is to say of the kind.

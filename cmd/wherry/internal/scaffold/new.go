@@ -146,6 +146,11 @@ func (n New) Draft(dir string) (*project.Project, error) {
 		v.PinCommand = origin.PinCommand
 	}
 	err = project.Render(p, v, append([]string{"project", "config"}, templates...)...)
+	if err == nil && !v.Namespaced {
+		first := v
+		first.Example = true // its test has the plain name TestFaults, as that of the example has
+		err = project.Render(p, first, "faults_test")
+	}
 	switch {
 	case err != nil || n.Kind == "":
 		return p, err

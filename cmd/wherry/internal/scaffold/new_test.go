@@ -141,3 +141,11 @@ func TestKindInTheSampleStaysText(t *testing.T) {
 		wantIn(t, files, "api/v2/"+strings.ToLower(kind)+"_types.go", "scope=Cluster")
 	}
 }
+
+func TestFirstKindHasTestFaults(t *testing.T) {
+	for clusterScoped, file := range map[bool]string{false: "test/e2e/box_controller_test.go", true: "test/e2e/box_faults_test.go"} {
+		files := contents(t, written(t, checkout(t), New{Module: "a.io/a", Group: "a.io", Kind: "Box", ClusterScoped: clusterScoped}))
+		wantIn(t, files, file, "func TestFaults(")
+		wantIn(t, files, "internal/controller/box_controller.go", "stops there, with Ready=True")
+	}
+}

@@ -32,7 +32,8 @@ type WebsiteReconciler struct {
 }
 
 // SetupWithManager has Reconcile called when an object changes, or anything that Reconcile has read for it: its Secret or a child.
-// The status that Reconcile has written is no reason to call it again.
+// With IgnoreOwnStatus, the status that keep.Status writes is no reason to call it again. So a reconciler that sets status.phase
+// and returns stops there, with Ready=True. Do the next phase in the same call instead.
 func (r *WebsiteReconciler) SetupWithManager(mgr ctrl.Manager) error {
 	return ctrl.NewControllerManagedBy(mgr).For(&v1alpha1.Website{}, builder.IgnoreOwnStatus).TrackReads().Complete(r)
 }

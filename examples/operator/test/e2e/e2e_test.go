@@ -26,7 +26,7 @@ func start(t *testing.T, groups ...func(*runtime.Scheme) error) *operatortest.Op
 // startWith gives the operator more arguments, such as the address of a fake.
 func startWith(t *testing.T, args []string, groups ...func(*runtime.Scheme) error) *operatortest.Operator {
 	t.Helper()
-	return operatortest.Start(t, operatortest.Options{Dir: "../..", Args: args, Scheme: schemeOf(t, groups...)})
+	return operatortest.Start(t, operatortest.Options{Dir: "../..", Args: args, Scheme: schemeOf(t, groups...), FailOnPanic: true})
 }
 
 func schemeOf(t *testing.T, groups ...func(*runtime.Scheme) error) *runtime.Scheme {

@@ -90,7 +90,8 @@ func (in *installer) findOperator() error {
 			return nil
 		}
 	}
-	return errors.New(`dist/install.yaml has no Deployment with a container "manager": see make render`)
+	return errors.New(`dist/install.yaml has no Deployment with a container "manager": see make render. ` +
+		"A chart cannot be made of an operator that is a DaemonSet: ship that with make deploy or make build-installer")
 }
 
 func (in *installer) namespace() string { return in.deployment.GetNamespace() }

@@ -12,6 +12,9 @@ import (
 	"k8s.io/apimachinery/pkg/api/resource"
 )
 
+// simulatedNode is the name of the embedded cluster's node.
+const simulatedNode = "node-1"
+
 // nodeResources stand in for the limits that a container lacks, as its node's do in a pod.
 var nodeResources = corev1.ResourceList{corev1.ResourceCPU: resource.MustParse("8"), corev1.ResourceMemory: resource.MustParse("32Gi")}
 
@@ -19,7 +22,9 @@ var nodeResources = corev1.ResourceList{corev1.ResourceCPU: resource.MustParse("
 func (m *manifests) valueOf(from *corev1.EnvVarSource) string {
 	switch {
 	case from.FieldRef != nil:
-		fields := map[string]string{"metadata.namespace": m.namespace, "metadata.name": m.container.Name, "spec.serviceAccountName": m.account}
+		fields := map[string]string{
+			"metadata.namespace": m.namespace, "metadata.name": m.container.Name, "spec.serviceAccountName": m.account, "spec.nodeName": m.node,
+		}
 		return fields[from.FieldRef.FieldPath]
 	case from.ResourceFieldRef != nil:
 		return amountOf(from.ResourceFieldRef, m.container.Resources)

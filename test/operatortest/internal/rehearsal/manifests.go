@@ -34,6 +34,7 @@ const crdKind = "CustomResourceDefinition"
 type manifests struct {
 	objects            []*unstructured.Unstructured
 	namespace, account string
+	node               string // on which a DaemonSet would run it; empty for a Deployment
 	labels             labels.Set
 	container          corev1.Container
 	services           []string // NAMESPACE/NAME of those that select the operator
@@ -94,21 +95,34 @@ func as[T any](object *unstructured.Unstructured) (typed T) {
 	return typed
 }
 
+// findOperator prefers a Deployment: a DaemonSet beside it is an agent of the operator.
 func (m *manifests) findOperator() error {
+	if m.findWorkload("Deployment") {
+		return nil
+	}
+	if m.findWorkload("DaemonSet") {
+		m.node = simulatedNode
+		return nil
+	}
+	return errors.New(`the manifests have no valid Deployment or DaemonSet with a container "manager": see make render`)
+}
+
+// findWorkload takes the first object of a kind that has a container "manager", and reports whether there is one.
+func (m *manifests) findWorkload(kind string) bool {
 	for _, object := range m.objects {
-		if object.GroupVersionKind() != appsv1.SchemeGroupVersion.WithKind("Deployment") {
+		if object.GroupVersionKind() != appsv1.SchemeGroupVersion.WithKind(kind) {
 			continue
 		}
-		pod := as[appsv1.Deployment](object).Spec.Template
+		pod := as[appsv1.Deployment](object).Spec.Template // a DaemonSet has the same field
 		for _, c := range pod.Spec.Containers {
 			if c.Name == "manager" {
 				m.namespace, m.account = object.GetNamespace(), cmp.Or(pod.Spec.ServiceAccountName, "default")
 				m.labels, m.container = pod.Labels, c
-				return nil
+				return true
 			}
 		}
 	}
-	return errors.New(`the manifests have no valid Deployment with a container "manager": see make render`)
+	return false
 }
 
 // findServices also checks that each webhook would reach the operator in a real cluster.
@@ -125,6 +139,10 @@ func (m *manifests) findServices() error {
 		for _, hook := range serviceHooks(object) {
 			if service := hook.Service.Namespace + "/" + hook.Service.Name; !slices.Contains(m.services, service) {
 				return fmt.Errorf("%s calls the Service %s, which is missing or does not select the operator's pods: see config/webhook", describe(object), service)
+			}
+			if m.node != "" && !strings.Contains(strings.Join(m.container.Args, " "), "--webhook-cert") {
+				return errors.New("the DaemonSet lacks the flags for its webhooks: " +
+					"in the patches of config/default and config/cert-manager, change kind: Deployment to kind: DaemonSet")
 			}
 		}
 	}

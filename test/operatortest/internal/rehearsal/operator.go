@@ -40,7 +40,7 @@ func (r *Rehearsal) startOperator(ctx context.Context) error {
 		"--metrics-bind-address=127.0.0.1:" + r.ports.metrics, "--metrics-secure=false",
 	})...)
 	log := newOperatorLog(r.options.Dir, r.fail)
-	output := io.MultiWriter(r.options.Log, &lineWriter{line: log.read})
+	output := io.MultiWriter(&probeFilter{out: r.options.Log}, &lineWriter{line: log.read}, &lineWriter{line: r.notePanic})
 	cmd.Dir, cmd.Stdout, cmd.Stderr, r.log = r.options.Dir, output, output, log
 	cmd.Env = slices.Concat(cmd.Environ(), env, []string{"KUBECONFIG=" + kubeconfig})
 	r.operator, err = launch("the operator", cmd, func(err error) {
@@ -50,6 +50,9 @@ func (r *Rehearsal) startOperator(ctx context.Context) error {
 	})
 	return err
 }
+
+// leaderElect matches the flag that turns leader election on, and none of those that tune it.
+var leaderElect = regexp.MustCompile(`^--?leader-elect(=|$)`)
 
 // commandLine returns the arguments and variables of the container.
 func (r *Rehearsal) commandLine() (args, env []string) {
@@ -66,7 +69,10 @@ func (r *Rehearsal) commandLine() (args, env []string) {
 		env, references = append(env, v.Name+"="+value), append(references, "$("+v.Name+")", value)
 	}
 	for _, arg := range m.container.Args {
-		if !strings.HasPrefix(arg, "--shutdown-delay=") { // no Service has to notice the stop
+		switch {
+		case strings.HasPrefix(arg, "--shutdown-delay="): // no Service has to notice the stop
+		case r.options.WithoutLeaderElection && leaderElect.MatchString(arg):
+		default:
 			args = append(args, strings.NewReplacer(references...).Replace(arg))
 		}
 	}

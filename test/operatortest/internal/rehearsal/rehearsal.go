@@ -35,6 +35,11 @@ type Options struct {
 	DataDir string    // of the cluster; empty keeps the data in memory
 	Args    []string  // further arguments of the operator
 	Log     io.Writer // for the output of operator and server; must be safe for concurrent use
+
+	// WithoutLeaderElection leaves --leader-elect out of the container's arguments, so that a debugger can pause the operator.
+	WithoutLeaderElection bool
+	// FailOnPanic makes a panic of a reconciler a failure, although the operator recovers from it.
+	FailOnPanic bool
 }
 
 // Rehearsal is a running cluster with its operator.
@@ -51,6 +56,8 @@ type Rehearsal struct {
 	healthy          context.Context // ends with the first failure as its cause
 	fail             context.CancelCauseFunc
 	authorizer       *authorizer
+	owners           owners
+	firstPanic       atomic.Pointer[error]
 	executable       executable   // that the operator runs
 	log              *operatorLog // of its latest start
 	restarts         restarts
@@ -112,7 +119,9 @@ func (e *Incomplete) Unwrap() error { return e.Other }
 
 // Stop ends both processes, and returns the first failure. If something is missing, the error is an *Incomplete.
 func (r *Rehearsal) Stop() error {
-	err := errors.Join(r.stopOperator(), r.server.stop(), r.authorizer.stop(), os.RemoveAll(r.temp))
+	err := r.stopOperator()
+	r.CheckOwners(context.Background()) // while the server still answers
+	err = errors.Join(err, r.server.stop(), r.authorizer.stop(), os.RemoveAll(r.temp))
 	err = cmp.Or(context.Cause(r.healthy), err)
 	if list := r.Missing(); !list.IsEmpty() {
 		return &Incomplete{list, err}
@@ -137,7 +146,7 @@ func (r *Rehearsal) Wait(ctx context.Context, check func(context.Context) error)
 		case <-ctx.Done():
 			return context.Cause(ctx)
 		case <-expired:
-			return fmt.Errorf("after %v: %w", timeout, err)
+			return errors.Join(fmt.Errorf("after %v: %w", timeout, err), r.panicked())
 		}
 	}
 }

@@ -15,6 +15,7 @@ import (
 	"sync/atomic"
 
 	authenticationv1 "k8s.io/api/authentication/v1"
+	authorizationv1 "k8s.io/api/authorization/v1"
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/client-go/tools/clientcmd"
@@ -23,11 +24,14 @@ import (
 	"github.com/wherry-dev/wherry/test/envtest/program"
 )
 
-// auditPolicy has the server report what one user does with roles and bindings. Their refusals do not pass the authorizer.
+// auditPolicy has the server report two things about one user that do not pass the authorizer: the objects that the user has written,
+// for their owner references, and the refusals of roles and bindings.
 const auditPolicy = `apiVersion: audit.k8s.io/v1
 kind: Policy
 omitStages: [RequestReceived]
-rules: [{level: Metadata, users: [%q], resources: [{group: rbac.authorization.k8s.io}]}]
+rules:
+- {level: RequestResponse, users: [%[1]q], verbs: [create, update, patch]}
+- {level: Metadata, users: [%[1]q], resources: [{group: rbac.authorization.k8s.io}]}
 `
 
 func (r *Rehearsal) startServer(ctx context.Context) error {
@@ -53,7 +57,7 @@ func (r *Rehearsal) startServer(ctx context.Context) error {
 	for _, service := range m.services {
 		cmd.Args = append(cmd.Args, "--service="+service+"="+r.ports.webhooks)
 	}
-	output := &serverOutput{fail: r.fail, forbidden: r.authorizer.forbidden}
+	output := &serverOutput{fail: r.fail, forbidden: r.authorizer.forbidden, wrote: r.owners.note}
 	cmd.Stdout, cmd.Stderr = &lineWriter{line: output.read}, r.options.Log
 	cmd.Env = append(cmd.Environ(), "NO_PROXY=*") // the webhooks are on this machine
 	if _, err := cmd.StdinPipe(); err != nil {    // closed if this process is killed
@@ -70,7 +74,7 @@ func (r *Rehearsal) startServer(ctx context.Context) error {
 	}
 	r.Config.QPS = -1
 	scheme := runtime.NewScheme()
-	if err := errors.Join(corev1.AddToScheme(scheme), authenticationv1.AddToScheme(scheme)); err != nil {
+	if err := errors.Join(corev1.AddToScheme(scheme), authenticationv1.AddToScheme(scheme), authorizationv1.AddToScheme(scheme)); err != nil {
 		return err
 	}
 	r.admin, err = client.New(r.Config, client.Options{Scheme: scheme})
@@ -81,6 +85,7 @@ func (r *Rehearsal) startServer(ctx context.Context) error {
 type serverOutput struct {
 	fail       func(error)
 	forbidden  func(auditEvent)
+	wrote      func(auditEvent)
 	kubeconfig atomic.Pointer[string]
 }
 
@@ -96,6 +101,8 @@ func (o *serverOutput) read(text []byte) {
 		o.kubeconfig.Store(&line.Kubeconfig)
 	case line.ResponseStatus.Code == http.StatusForbidden:
 		o.forbidden(line.auditEvent)
+	case len(line.ResponseObject) > 0:
+		o.wrote(line.auditEvent)
 	}
 }
 
@@ -108,7 +115,10 @@ func (o *serverOutput) ready(context.Context) error {
 
 // auditEvent is a part of Event in audit.k8s.io/v1, whose module no project should need.
 type auditEvent struct {
+	RequestURI     string
+	UserAgent      string
 	ObjectRef      struct{ Namespace string }
+	ResponseObject json.RawMessage
 	ResponseStatus struct {
 		Code    int
 		Message string
