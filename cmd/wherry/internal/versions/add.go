@@ -53,6 +53,7 @@ func (a Add) Apply(_ context.Context, p *project.Project) (result change.Result,
 	}
 	result.Advice = append(result.Advice,
 		fmt.Sprintf("If you change the fields of %s, convert them in %s.", a.Version, added.spoke.ConversionFile()),
+		"Deploy this release on its own. A GitOps tool can get stuck if the same release also promotes the version.",
 		fmt.Sprintf("When %s is ready to be stored, run: wherry promote %s %[1]s", a.Version, a.Kind))
 	hub.Webhooks = &resource.Webhooks{WebhookVersion: "v1", Conversion: true, Spoke: []string{a.Version}}
 	err = p.Config.Record(hub)
