@@ -208,8 +208,8 @@ func withMetadata(obj runtime.Object) (runtime.RawExtension, error) {
 	}
 	if fields["metadata"].Raw == nil {
 		fields["metadata"] = runtime.RawExtension{Raw: []byte("{}")}
+		encoded, err = json.Marshal(fields)
 	}
-	encoded, err = json.Marshal(fields)
 	return runtime.RawExtension{Raw: encoded}, err
 }
 
