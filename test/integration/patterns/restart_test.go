@@ -148,11 +148,15 @@ func TestNoStepIsRepeatedAfterAStop(t *testing.T) {
 	create(t, restart)
 	var jobs atomic.Int64
 	// Each process ends after its first write. The next one starts when the cluster has replaced a deleted pod.
-	for ever := 2; !meta.IsStatusConditionTrue(restart.Status.Conditions, "Ready"); {
+	for ever, processes := 2, 0; !meta.IsStatusConditionTrue(restart.Status.Conditions, "Ready"); processes++ {
+		if processes == 100 {
+			t.Fatalf("after %d writes, the restart is still in the phase %q", processes, restart.Status.Phase)
+		}
 		ctx, end := context.WithCancel(t.Context())
 		var deletions atomic.Int64
 		endAfterWrite := func(req *http.Request, res *http.Response) {
-			if req.Method != http.MethodGet && res.StatusCode < http.StatusMultipleChoices {
+			isWrite := req.Method != http.MethodGet && !req.URL.Query().Has("dryRun")
+			if isWrite && res.StatusCode < http.StatusMultipleChoices {
 				counting(&jobs, http.MethodPost, "jobs")(req, res)
 				counting(&deletions, http.MethodDelete, "pods")(req, res)
 				end()
