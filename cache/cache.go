@@ -102,6 +102,7 @@ func newCache(config *rest.Config, opts Options) (*informerCache, error) {
 		mapper: opts.Mapper, shard: opts.Shard, strict: opts.ReaderFailOnMissingInformer, stopUnusedAfter: opts.StopUnusedInformersAfter,
 		log: opts.Logger.WithName("cache"), kinds: map[kindKey]*kind{}, started: make(chan struct{}),
 	}
+	c.optional.log = c.log
 	sources, err := newSourceConfig(config, &opts, c.log, c.optional.has)
 	if err != nil {
 		return nil, err

@@ -6,17 +6,18 @@ package cache
 import (
 	"sync"
 
+	"github.com/go-logr/logr"
 	"k8s.io/apimachinery/pkg/runtime/schema"
 
 	"github.com/wherry-dev/wherry/cache/internal/store"
 	"github.com/wherry-dev/wherry/client"
-	"github.com/wherry-dev/wherry/client/log"
 )
 
 // optionalKinds are the kinds that the server need not have. The zero value has none.
 type optionalKinds struct {
 	marked       sync.Map                          // by schema.GroupVersionKind
 	earlyIndexes map[earlyIndex]client.IndexerFunc // guarded by the cache's mu
+	log          logr.Logger
 }
 
 // earlyIndex names a field index of an optional kind that is not installed yet.
@@ -51,7 +52,7 @@ func (o *optionalKinds) addEarlyIndexes(cached map[kindKey]*kind) {
 		if k := cached[index.kindKey]; k != nil {
 			delete(o.earlyIndexes, index)
 			if err := k.addIndexers(store.FieldIndex(index.field, values)); err != nil {
-				log.Log.WithName("cache").Error(err, "An index cannot be added to a kind that was installed")
+				o.log.Error(err, "An index cannot be added to a kind that was installed")
 			}
 		}
 	}
