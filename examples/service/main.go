@@ -70,6 +70,9 @@ func run(ctx context.Context, c cluster.Cluster, address string) error {
 		waiting, cancel := context.WithTimeout(ctx, time.Minute)
 		defer cancel()
 		synced := c.GetCache().WaitForCacheSync(waiting)
+		if ctx.Err() != nil {
+			return nil
+		}
 		if !synced {
 			return fmt.Errorf("wait for the cache: %w", waiting.Err())
 		}
