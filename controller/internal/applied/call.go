@@ -50,7 +50,7 @@ type Owner struct {
 type Want struct {
 	Child
 	Retained bool
-	HasData  bool // its kind stores data
+	HasData  bool // its deletion destroys stored data
 	IsUnique bool // it has the rule Once or Initial, so it would not be created again as it was
 	Content  Content
 	Fields   map[string]any // its manifest, or nil

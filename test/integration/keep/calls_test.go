@@ -202,3 +202,19 @@ func TestLoopWithSlowDeletionsIsStopped(t *testing.T) {
 	})
 	f.wantStalled(errs[9], "Refused", "give each call its own FieldOwner")
 }
+
+func TestSecondCallDeletesNoStatefulSetWithItsPVCs(t *testing.T) {
+	f := newFixture(t)
+	const policy = "persistentVolumeClaimRetentionPolicy: {whenDeleted: Delete}, replicas"
+	database := f.object(databaseYAML, "replicas", policy)
+	f.must(f.apply(database))
+	errs := f.reconcileTimes(1, func(ctx context.Context, _ int) error {
+		err := everything.Apply(ctx, live, f.site, f.object(databaseYAML, "replicas", policy))
+		if err != nil {
+			return err
+		}
+		return everything.Apply(ctx, live, f.site, f.object(secretYAML))
+	})
+	f.wantStalled(errs[0], "Refused", "would delete the other's StatefulSet")
+	f.wantUnchanged(database)
+}

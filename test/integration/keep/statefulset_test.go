@@ -140,3 +140,17 @@ func TestPVCsWithTheOwnersLabelsAreExpanded(t *testing.T) {
 		f.equal(strings.Contains(log(), `"pvc"="`+name+`"`), isNamed)
 	}
 }
+
+// With other ordinals, the new StatefulSet would scale the old pods away, and with whenScaled: Delete their PVCs too.
+func TestReplacementKeepsTheOrdinalsOfOthers(t *testing.T) {
+	f := newFixture(t)
+	f.must(f.applyDatabase("1Gi"))
+	old := f.stored(databaseYAML)
+	f.patch(old, `{"spec":{"ordinals":{"start":3}}}`)
+	f.wantStalled(f.applyDatabase("2Gi"), "Refused", "would start at the ordinal 0 instead of 3")
+	f.wantUnchanged(old)
+
+	err := f.apply(keep.With(f.object(databaseYAML, "1Gi", "2Gi", "replicas", "ordinals: {start: 3}, replicas"), keep.Replace))
+	_, reason, _ := keep.StateOf(err)
+	f.equal(reason, "ChildDeleting") // no garbage collector removes the finalizer orphan
+}

@@ -88,6 +88,6 @@ func (s StatefulSetFields) whyNotOwn(pvc PVCFields, ordinal int, owner string) s
 
 // hasReplica reports whether an ordinal would be in use with more replicas.
 func (s StatefulSetFields) hasReplica(ordinal, more int) bool {
-	first := int(s.Spec.Ordinals.Start)
+	first := int(ptr.Deref(s.Spec.Ordinals.Start, 0))
 	return ordinal >= first && ordinal < first+int(ptr.Deref(s.Spec.Replicas, 1))+more
 }
