@@ -139,6 +139,11 @@ func (b *safeBuffer) String() string {
 // start runs an example until it is stopped, or until the test ends.
 func start(t *testing.T, name string, args ...string) *program {
 	t.Helper()
+	return startWith(t, kubeconfig, name, args...)
+}
+
+func startWith(t *testing.T, kubeconfig, name string, args ...string) *program {
+	t.Helper()
 	p := &program{T: t, cmd: exec.Command(filepath.Join(binaries, name), args...), said: &safeBuffer{}, exited: make(chan struct{})}
 	p.cmd.Env = append(os.Environ(), "KUBECONFIG="+kubeconfig)
 	p.cmd.Stdout, p.cmd.Stderr = p.said, p.said

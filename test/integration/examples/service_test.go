@@ -8,13 +8,18 @@ import (
 	"fmt"
 	"net/http"
 	"os/exec"
+	"path/filepath"
 	"strings"
 	"testing"
+	"time"
 
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/client-go/tools/clientcmd"
+	clientcmdapi "k8s.io/client-go/tools/clientcmd/api"
 
 	"github.com/wherry-dev/wherry/client"
+	"github.com/wherry-dev/wherry/test/internal/harness"
 )
 
 func TestService(t *testing.T) {
@@ -24,6 +29,38 @@ func TestService(t *testing.T) {
 	}
 	t.Run("a cached client alone", func(t *testing.T) { testService(t, false) })
 	t.Run("with a controller", func(t *testing.T) { testService(t, true) })
+	t.Run("without a permission", func(t *testing.T) {
+		p := startWith(t, changedKubeconfig(t, func(c *clientcmdapi.Config) { c.AuthInfos["x"].Impersonate = "nobody" }), "service")
+		p.eventually("the log says why", func() error { return contains(p, "pods is forbidden") })
+		p.interrupt()
+	})
+	t.Run("without a server", func(t *testing.T) {
+		address := freeAddress(t)
+		p := startWith(t, changedKubeconfig(t, func(c *clientcmdapi.Config) { c.Clusters["x"].Server = "https://" + address }), "service")
+		select {
+		case <-p.exited:
+		case <-time.After(timeout):
+			t.Fatal("it still runs")
+		}
+		harness.Must(t, contains(p, "connection refused"))
+	})
+}
+
+// changedKubeconfig returns the path of a changed copy of the kubeconfig.
+func changedKubeconfig(t *testing.T, change func(*clientcmdapi.Config)) string {
+	config, err := clientcmd.LoadFromFile(kubeconfig)
+	harness.Must(t, err)
+	change(config)
+	path := filepath.Join(t.TempDir(), "kubeconfig")
+	harness.Must(t, clientcmd.WriteToFile(*config, path))
+	return path
+}
+
+func contains(p *program, text string) error {
+	if !strings.Contains(p.said.String(), text) {
+		return fmt.Errorf("the output lacks %q", text)
+	}
+	return nil
 }
 
 func testService(t *testing.T, withController bool) {
@@ -58,12 +95,7 @@ func testService(t *testing.T, withController bool) {
 	check(live.Status().Update(t.Context(), pod))
 	p.eventually("the new phase", func() error { return answers(ns.Name, `{"web":"Failed"}`) })
 	if withController {
-		p.eventually("the controller logs to slog", func() error {
-			if !strings.Contains(p.said.String(), "reason=OutOfLuck") {
-				return errors.New("no such line")
-			}
-			return nil
-		})
+		p.eventually("the controller logs to slog", func() error { return contains(p, "reason=OutOfLuck") })
 	}
 	check(live.Delete(t.Context(), pod, client.GracePeriodSeconds(0)))
 	p.eventually("the deletion", func() error { return answers(ns.Name, "{}") })
