@@ -18,7 +18,6 @@ import (
 	"github.com/wherry-dev/wherry/client"
 	"github.com/wherry-dev/wherry/client/servertest"
 	"github.com/wherry-dev/wherry/controller"
-	"github.com/wherry-dev/wherry/controller/builder"
 	"github.com/wherry-dev/wherry/controller/reconcile"
 	"github.com/wherry-dev/wherry/manager"
 )
