@@ -62,8 +62,7 @@ func (r *BackupReconciler) sync(ctx context.Context, backup *api.Backup) (ctrl.R
 		return timer, err
 	}
 	if due.After(backup.CreationTimestamp.Time) && due.After(backup.Status.LastRun.Time) {
-		name := fmt.Sprintf("%s-%d", backup.Name, due.Unix())
-		if !slices.ContainsFunc(jobs, func(job batchv1.Job) bool { return job.Name == name }) {
+		if name := jobName(backup, due); find(jobs, name) == nil {
 			job, err := r.createJob(ctx, backup, name)
 			if err != nil {
 				return timer, err
@@ -72,10 +71,42 @@ func (r *BackupReconciler) sync(ctx context.Context, backup *api.Backup) (ctrl.R
 		}
 		backup.Status.LastRun = metav1.NewTime(due)
 	}
-	if err := r.prune(ctx, jobs, backup.Spec.History); err != nil || len(jobs) == 0 {
+	err = r.prune(ctx, jobs, backup.Spec.History)
+	if err != nil {
 		return timer, err
 	}
-	return timer, keep.Ready(&jobs[len(jobs)-1])
+	return timer, checkLastRun(backup, jobs)
+}
+
+// checkLastRun returns nil if the last run has succeeded, and notes that in the status, because its Job can be deleted.
+func checkLastRun(backup *api.Backup, jobs []batchv1.Job) error {
+	status := &backup.Status
+	if status.LastSuccess.Equal(&status.LastRun) {
+		return nil
+	}
+	name := jobName(backup, status.LastRun.Time)
+	job := find(jobs, name)
+	if job == nil {
+		return keep.Waiting("JobMissing", "Job %s is gone, and was not seen to succeed", name)
+	}
+	err := keep.Ready(job)
+	if err == nil {
+		status.LastSuccess = status.LastRun
+	}
+	return err
+}
+
+func jobName(backup *api.Backup, due time.Time) string {
+	return fmt.Sprintf("%s-%d", backup.Name, due.Unix())
+}
+
+// find returns the Job with a name, or nil.
+func find(jobs []batchv1.Job, name string) *batchv1.Job {
+	i := slices.IndexFunc(jobs, func(job batchv1.Job) bool { return job.Name == name })
+	if i < 0 {
+		return nil
+	}
+	return &jobs[i]
 }
 
 // schedule returns the latest time of the schedule that is not after now, and the one that follows it.

@@ -4,7 +4,9 @@
 package patterns
 
 import (
+	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"time"
@@ -37,6 +39,8 @@ const (
 	// maxAttempts is how often a pod is deleted if its replacement does not become ready.
 	maxAttempts = 3
 )
+
+var errTooLate = errors.New("timed out: the Job could not be created, or was deleted")
 
 // RestartReconciler runs a Job, and then replaces the pods of a StatefulSet. It deletes a pod only while all the others are ready.
 type RestartReconciler struct {
@@ -92,14 +96,17 @@ func (r *RestartReconciler) sync(ctx context.Context, restart *api.Restart) (ctr
 	}
 }
 
-// runJob runs the Job of the spec, if there is one. A Job that times out goes on, unless it has activeDeadlineSeconds.
+// runJob runs the Job of the spec, if there is one.
 func (r *RestartReconciler) runJob(ctx context.Context, restart *api.Restart) error {
 	if restart.Spec.Job == nil {
 		r.enter(restart, "Planning")
 		return nil
 	}
 	job, err := r.getOrCreateJob(ctx, restart, restart.Name+"-prepare")
-	if err != nil {
+	if errors.Is(err, errTooLate) {
+		fail(restart, err.Error())
+		return nil
+	} else if err != nil {
 		return err
 	}
 	switch condition, reason, message := keep.StateOf(keep.Ready(job)); condition {
@@ -117,8 +124,13 @@ func (r *RestartReconciler) runJob(ctx context.Context, restart *api.Restart) er
 func (r *RestartReconciler) getOrCreateJob(ctx context.Context, restart *api.Restart, name string) (*batchv1.Job, error) {
 	job := &batchv1.Job{ObjectMeta: metav1.ObjectMeta{Namespace: restart.Namespace, Name: name}}
 	switch err := r.Get(ctx, client.ObjectKeyFromObject(job), job); {
+	case apierrors.IsNotFound(err) && !r.Clock.Now().Before(restart.Status.Deadline.Time):
+		return nil, errTooLate
 	case apierrors.IsNotFound(err):
 		job.Spec = *restart.Spec.Job.DeepCopy()
+		job.Spec.TTLSecondsAfterFinished = nil // if the Job were gone after an outage, it would run again
+		// Without a deadline of its own, the Job would go on after the phase has timed out.
+		job.Spec.ActiveDeadlineSeconds = cmp.Or(job.Spec.ActiveDeadlineSeconds, new(int64(phaseTimeout.Seconds())))
 		if err := ctrl.SetControllerReference(restart, job, r.Scheme()); err != nil {
 			return nil, err
 		}

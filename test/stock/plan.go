@@ -81,6 +81,8 @@ var suites = []suite{
 		{name: "TestFailedRestartStaysFailed", reason: needsCluster},
 		{name: "TestRestartWaitsForTheOtherPods", reason: needsCluster},
 		{name: "TestFailedJobFailsTheRestart", reason: needsCluster},
+		{name: "TestFailedBackupStaysFailedWithoutItsJob", reason: needsCluster},
+		{name: "TestJobOfARestartHasADeadlineAndNoTTL", reason: needsCluster},
 	}},
 	{dir: "integration/manager", oldestOnly: true},
 	{dir: "integration/examples", oldestOnly: true, omitted: []omission{

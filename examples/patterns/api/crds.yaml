@@ -36,6 +36,7 @@ spec:
                 type: array
                 items: {type: object, x-kubernetes-preserve-unknown-fields: true}
               lastRun: {type: string, format: date-time}
+              lastSuccess: {type: string, format: date-time}
 ---
 apiVersion: apiextensions.k8s.io/v1
 kind: CustomResourceDefinition

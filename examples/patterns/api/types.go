@@ -32,6 +32,8 @@ type BackupStatus struct {
 	Conditions         []metav1.Condition `json:"conditions,omitempty"`
 	// LastRun is the time in the schedule for which the last Job was created.
 	LastRun metav1.Time `json:"lastRun,omitzero"`
+	// LastSuccess is the time in the schedule of the last Job that was seen to succeed.
+	LastSuccess metav1.Time `json:"lastSuccess,omitzero"`
 }
 
 // Restart replaces the pods of a StatefulSet once, one after the other.

@@ -166,3 +166,16 @@ func TestFailedJobKeepsTheTimer(t *testing.T) {
 	b.clock.SetTime(b.midnight(1))
 	b.awaitJobs(b.jobName(1))
 }
+
+func TestFailedBackupStaysFailedWithoutItsJob(t *testing.T) {
+	t.Parallel()
+	b := newBackups(t, 5)
+	b.runNight(0, "Reconciled")
+	b.simulate("fail")
+	b.runNight(1, "ChildFailed")
+	failed := &batchv1.Job{ObjectMeta: named(b.Namespace, b.jobName(1))}
+	harness.Must(t, live.Delete(t.Context(), failed, client.PropagationPolicy(metav1.DeletePropagationBackground)))
+	b.await("JobMissing")
+	b.simulate("complete")
+	b.runNight(2, "Reconciled")
+}

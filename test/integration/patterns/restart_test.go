@@ -24,6 +24,7 @@ import (
 	"k8s.io/apimachinery/pkg/watch"
 	"k8s.io/utils/clock"
 	clocktesting "k8s.io/utils/clock/testing"
+	"k8s.io/utils/ptr"
 
 	ctrl "github.com/wherry-dev/wherry"
 	"github.com/wherry-dev/wherry/client"
@@ -252,4 +253,31 @@ func TestFailedJobFailsTheRestart(t *testing.T) {
 		t.Errorf("the error is %v, and the Job has the UID %q", err, job.UID)
 	}
 	pods.await(t, set, 1, 1)
+}
+
+func TestRejectedJobTimesOut(t *testing.T) {
+	t.Parallel()
+	set, restart := statefulSet(newNamespace(t), 1)
+	now := clocktesting.NewFakeClock(time.Now())
+	restart.Spec.Job = new(jobSpec())
+	restart.Spec.Job.Template.Spec.RestartPolicy = corev1.RestartPolicyAlways
+	create(t, restart)
+	run(t.Context(), t, optionsFor(set.Namespace), nil, restarter(now))
+	awaitReason(t, restart, &restart.Status.Conditions, "Retrying")
+	now.Step(11 * time.Minute)
+	wake(t, restart)
+	awaitReason(t, restart, &restart.Status.Conditions, "RestartFailed")
+}
+
+func TestJobOfARestartHasADeadlineAndNoTTL(t *testing.T) {
+	t.Parallel()
+	set, restart := statefulSet(newNamespace(t), 1)
+	restart.Spec.Job = new(jobSpec())
+	restart.Spec.Job.TTLSecondsAfterFinished = new(int32(0))
+	create(t, restart)
+	run(t.Context(), t, optionsFor(set.Namespace), nil, restarter(clock.RealClock{}))
+	awaitReason(t, restart, &restart.Status.Conditions, "StatefulSetMissing")
+	job := &batchv1.Job{ObjectMeta: named(set.Namespace, "once-prepare")}
+	harness.Must(t, read(t, job))
+	harness.Must(t, want(job.Spec.TTLSecondsAfterFinished, nil), want(ptr.Deref(job.Spec.ActiveDeadlineSeconds, 0), 600))
 }
