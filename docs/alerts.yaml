@@ -1,8 +1,10 @@
 # Alert rules for Prometheus. They cover every job with these metrics; add a job selector to narrow them.
+# If one Prometheus has several clusters, add their label to each "by".
 groups:
 - name: wherry
   rules:
   # An operator is known for a day after its last scrape. So this alert ends after a day, and also fires if you uninstall an operator.
+  # An operator that keeps crashing may be scraped in between. Kubernetes' own alert KubePodCrashLooping reports that.
   - alert: OperatorIsDown
     expr: |
       count by (job, namespace) (last_over_time(controller_runtime_max_concurrent_reconciles[1d]))

@@ -18,10 +18,13 @@ import (
 )
 
 // flagDefinition matches the definition of a flag in the scaffold's cmd/main.go. The group is its name.
-var flagDefinition = regexp.MustCompile(`flags\.\w+\((?:&[\w.]+, )?"([\w-]+)",`)
+var flagDefinition = regexp.MustCompile(`flags\.(?:\w*Var|\w*Func|Bool|Duration|Int|String)\((?:&[\w.]+, )?"([\w-]+)",`)
 
-// doubleFlags returns the new flags of the scaffold that the user has defined too. git sees no conflict if the two definitions are in
+// doubleFlags returns the flags of the scaffold that the user has defined too. git sees no conflict if the two definitions are in
 // different places, and the operator compiles. But it panics at its start.
+//
+// For a new flag, any second mention in the program counts. A flag that an earlier merge has brought counts only if cmd/main.go plainly
+// defines it twice, as when both sides of a conflict were kept: the user's code may mention it for other reasons by now.
 func (m *Merge) doubleFlags() (names []string) {
 	files, _ := m.project.Files.List(project.Program) // the compiler reports what cannot be read
 	var program []byte
@@ -31,10 +34,16 @@ func (m *Merge) doubleFlags() (names []string) {
 			program = append(program, text...)
 		}
 	}
+	own, _ := m.project.Files.Read(mainFile)
+	definitions := map[string]int{}
+	for _, match := range flagDefinition.FindAllSubmatch(own, -1) {
+		definitions[string(match[1])]++
+	}
 	for _, match := range flagDefinition.FindAllSubmatch(m.fresh[mainFile], -1) {
 		name := string(match[1])
 		argument := []byte(strconv.Quote(name) + ",")
-		if !bytes.Contains(m.base[mainFile], argument) && bytes.Count(program, argument) > 1 {
+		isNew := !bytes.Contains(m.base[mainFile], argument)
+		if definitions[name] > 1 || (isNew && bytes.Count(program, argument) > 1) {
 			names = append(names, "--"+name)
 		}
 	}
@@ -69,7 +78,8 @@ func (m *Merge) Generate(ctx context.Context) error {
 		case m.mustRender[dir]:
 			failures = append(failures, fmt.Errorf("the manifests of %s do not render:\n%w", dir, err))
 		default:
-			_, _ = fmt.Fprintf(m.out, "This fails, and failed before the merge too: make render CONFIG=%s\n", dir)
+			_, _ = fmt.Fprintf(m.out, "This fails, and failed before the merge too: make render CONFIG=%s\n"+
+				"If you have just resolved conflicts, that merge may be the cause.\n%v\n", dir, err)
 		}
 	}
 	return errors.Join(failures...)
