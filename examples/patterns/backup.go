@@ -132,6 +132,7 @@ func (r *BackupReconciler) createJob(ctx context.Context, backup *api.Backup, na
 		ObjectMeta: metav1.ObjectMeta{Namespace: backup.Namespace, Name: name, Labels: map[string]string{backupLabel: backup.Name}},
 		Spec:       *backup.Spec.Job.DeepCopy(),
 	}
+	job.Spec.TTLSecondsAfterFinished = nil // the Job must stay until its result is noted, even through an outage
 	if err := ctrl.SetControllerReference(backup, job, r.Scheme()); err != nil {
 		return nil, err
 	}
