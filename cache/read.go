@@ -29,7 +29,8 @@ const (
 // chooseWay decides how an informer answers a Get or its part of a List.
 //
 // Nearly all reads take one of two ways. If the store has every own write, the read uses the store. Right after a write, such as a
-// Get that follows a Create, the read waits for the event of that write.
+// Get that follows a Create, the read waits for the event of that write. ignoresOwnWrites is set if the caller has
+// turned that wait off.
 //
 // The other cases concern an informer whose watch does not run, so that waiting would be in vain. The most involved one is a
 // forbidden namespace: that of a tenant who has not given the operator a RoleBinding yet. The cache goes on without such a
@@ -165,7 +166,7 @@ func (k *kind) find(ctx context.Context, i *informer, q *store.Query, o *client.
 }
 
 // syncedInformers returns the informers that a List in the namespace reads from, once they have listed their objects. It does not
-// wait for an informer whose reads go to the API server.
+// wait for a kind that is not cached, for a namespace that is still joining, or for a forbidden one that may just have been granted.
 //
 // The wait fails for a namespace that is forbidden, or that stops matching NamespaceSelector meanwhile. A List in that one namespace
 // returns the error. A List in AllNamespaces leaves the namespace out.

@@ -70,6 +70,8 @@ func (b *batch) end() {
 
 // AfterBatch reports whether the update from before to after is an own write that belongs to a batch. If so, the caller leaves the event
 // to the function then, which is called when the batch ends, or at once if it has ended. If not, the caller handles the event as usual.
+//
+// then may be called while the batch is locked, so it must not use the batch.
 func (f *Filter) AfterBatch(before, after metav1.Object, then func(onlyMessages bool)) bool {
 	found, known := f.writes.Get(versionOf(before))
 	if !known || found.(*write).batch == nil || f.resultOf(before) != after.GetResourceVersion() {
