@@ -23,7 +23,7 @@ import (
 // the reason Refused, and obj is the stored object again. SaveStatus finds that out with a dry run.
 //
 // It fails with a conflict if the object has changed since it was read, and with NotFound if it is gone. After any other error the
-// note is still in obj, so remove it before you return to Status, which would write it.
+// note is still in obj, and Status would write it. So if the note says that an action is done which has not run, remove it first.
 //
 // SaveStatus sets no conditions, so it also works outside Status, for any kind with the status subresource. It fills obj with the
 // server's answer.
@@ -75,6 +75,9 @@ func (s statusChange) wouldDrop(ctx context.Context, c client.Client) (path stri
 	if err := patchStatus(ctx, c, answer, s.before, s.after, client.DryRunAll); err != nil {
 		return "", err
 	}
+	// A dry run keeps the resourceVersion. But if a wrapper of the client has dropped the option, the status is stored now. The write
+	// that follows must not conflict with that, or the caller would skip an action whose note is stored.
+	s.obj.SetResourceVersion(answer.GetResourceVersion())
 	kept, err := statusTreeOf(answer)
 	return droppedField("status", s.after, kept), err
 }

@@ -131,3 +131,24 @@ func TestReadyWhenIgnoresAnOldReady(t *testing.T) {
 	f.wantError(keep.Ready(child), "has not seen the last change")
 	f.must(keep.Ready(keep.With(child, keep.ReadyWhen("Synced"))))
 }
+
+// A wrapper that does not pass on its options turns the dry run of SaveStatus into a write.
+func TestSaveStatusThroughAWrapperThatDropsOptions(t *testing.T) {
+	f := newFixture(t)
+	f.site.Status.Available = 1
+	f.must(keep.SaveStatus(t.Context(), dropsOptions{live}, f.site))
+	var stored Site
+	f.must(live.Get(t.Context(), client.ObjectKeyFromObject(f.site), &stored))
+	f.equal(stored.Status.Available, int32(1))
+	f.equal(f.site.ResourceVersion, stored.ResourceVersion)
+}
+
+type dropsOptions struct{ client.Client }
+
+func (c dropsOptions) Status() client.SubResourceWriter { return statusDropsOptions{c.Client.Status()} }
+
+type statusDropsOptions struct{ client.SubResourceWriter }
+
+func (w statusDropsOptions) Patch(ctx context.Context, obj client.Object, patch client.Patch, _ ...client.SubResourcePatchOption) error {
+	return w.SubResourceWriter.Patch(ctx, obj, patch)
+}
