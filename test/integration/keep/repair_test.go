@@ -168,3 +168,18 @@ func TestInvalidChildIsNotRepaired(t *testing.T) {
 	f.wantStalled(f.apply(invalid), "Refused", "must be between 1 and 65535")
 	f.wantUnchanged(child)
 }
+
+// Without its request, a pod would request as much as the limit that the repair has kept.
+func TestRepairKeepsTheRequestOfALimit(t *testing.T) {
+	f := newFixture(t)
+	web := f.object(commonYAML)
+	f.must(f.apply(web))
+	const resources = `[{op: replace, path: ` + container + `/resources, value: `
+	f.edit(web, resources+`{requests: {memory: 64Mi}, limits: {cpu: "1", memory: 8Gi}}}]`)
+	want := f.field(web, "spec")
+	f.edit(web, resources+`{requests: {cpu: "2", memory: 64Mi}, limits: {cpu: "2", memory: 8Gi}}}]`)
+	for range 2 {
+		f.must(f.apply(f.object(commonYAML)))
+		f.equal(f.field(f.stored(commonYAML), "spec"), want)
+	}
+}

@@ -98,6 +98,8 @@ func TestResetKeepsRestrictions(t *testing.T) {
 	}
 	for _, test := range []struct{ ours, theirs, want string }{
 		{`{limits: {cpu: 1}}`, `{limits: {cpu: 2, memory: 1}, requests: {cpu: 2}}`, `{limits: {cpu: 1, memory: 1}}`},
+		{`{limits: {cpu: 1}}`, `{limits: {cpu: 2, memory: 4}, requests: {cpu: 2, memory: 1}}`,
+			`{limits: {cpu: 1, memory: 4}, requests: {memory: 1}}`},
 		{`{requests: {cpu: 2}}`, `{limits: {cpu: 1}, requests: {cpu: 1}}`, `{limits: {cpu: 1}, requests: {cpu: 2}}`},
 		{`{allowPrivilegeEscalation: false}`, `{privileged: true}`, `{allowPrivilegeEscalation: false}`},
 		{`{privileged: true}`, `{allowPrivilegeEscalation: false}`, `{privileged: true, allowPrivilegeEscalation: false}`},

@@ -99,9 +99,7 @@ func withRestrictions(ours, theirs any) any {
 		limits, isMap := value.(jsontree.Object)
 		switch {
 		case name == "limits" && isMap:
-			ourLimits, _ := our[name].(jsontree.Object)
-			maps.Copy(limits, ourLimits)
-			our[name] = limits
+			keepLimits(our, their, limits)
 		case name == "allowPrivilegeEscalation" && value == false && our[name] == nil:
 			our[name] = false
 		case slices.Contains([]string{"containers", "initContainers", "resources", "securityContext"}, name):
@@ -109,6 +107,24 @@ func withRestrictions(ours, theirs any) any {
 		}
 	}
 	return our
+}
+
+// keepLimits copies the limits that our resources lack. Each brings its request along, because a pod with a limit and no request
+// requests the whole limit, and may then fit on no node.
+func keepLimits(our, their, limits jsontree.Object) {
+	for resource := range limits {
+		if jsontree.At(our, "limits", resource) != nil {
+			continue
+		}
+		for _, list := range []string{"limits", "requests"} {
+			if quantity := jsontree.At(their, list, resource); quantity != nil {
+				merged := jsontree.Object{resource: quantity}
+				ourList, _ := our[list].(jsontree.Object)
+				maps.Copy(merged, ourList)
+				our[list] = merged
+			}
+		}
+	}
 }
 
 // resetItems is Reset for lists. It pairs the items by name, and those with other names stay.
