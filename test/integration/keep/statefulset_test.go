@@ -151,6 +151,23 @@ func TestReplacementKeepsTheOrdinalsOfOthers(t *testing.T) {
 	f.wantUnchanged(old)
 
 	err := f.apply(keep.With(f.object(databaseYAML, "1Gi", "2Gi", "replicas", "ordinals: {start: 3}, replicas"), keep.Replace))
-	_, reason, _ := keep.StateOf(err)
-	f.equal(reason, "ChildDeleting") // no garbage collector removes the finalizer orphan
+	f.wantReplacementBegun(old, err)
+}
+
+// wantReplacementBegun checks an apply that replaces a StatefulSet. The garbage collector may or may not have released the old one yet.
+func (f *fixture) wantReplacementBegun(old *unstructured.Unstructured, err error) {
+	f.Helper()
+	if _, reason, _ := keep.StateOf(err); reason != "ChildDeleting" {
+		f.must(err)
+	}
+	now := old.DeepCopy()
+	stays := f.exists(now) && now.GetUID() == old.GetUID() && now.GetDeletionTimestamp() == nil
+	f.equal(stays, false)
+}
+
+func TestReplacementDropsTheOperatorsOwnOrdinals(t *testing.T) {
+	f := newFixture(t)
+	f.must(f.apply(keep.With(f.object(databaseYAML, "replicas", "ordinals: {start: 3}, replicas"), keep.Replace)))
+	old := f.stored(databaseYAML)
+	f.wantReplacementBegun(old, f.applyDatabase("2Gi"))
 }

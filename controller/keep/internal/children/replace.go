@@ -100,7 +100,7 @@ func (r replacement) prepareStatefulSet(ctx context.Context) error {
 	if err := jsontree.Decode(r.manifest.Object, &want); err != nil {
 		return err
 	}
-	if err := kinds.CheckReplacement(have, want); err != nil {
+	if err := kinds.CheckReplacement(r.writer.fieldOwner, have, want); err != nil {
 		return refused("the StatefulSet is not replaced, because its pods and claims must stay: %w", err)
 	}
 	return resizePVCs(ctx, r.child, have, want)
