@@ -119,8 +119,12 @@ func (c *Call) hasOwnerOf(other *Call) bool {
 
 // isBeside reports whether two calls are for different sets of one owner, in one cluster.
 func (c *Call) isBeside(other *Call) bool {
-	isSameCluster := !reflect.ValueOf(c.Cluster).Comparable() || c.Cluster == other.Cluster
-	return c.hasOwnerOf(other) && c.FieldOwner != other.FieldOwner && isSameCluster
+	return c.hasOwnerOf(other) && c.FieldOwner != other.FieldOwner && c.hasClusterOf(other)
+}
+
+// hasClusterOf reports whether two calls have one RESTMapper. If not, they may still use two clients for one cluster.
+func (c *Call) hasClusterOf(other *Call) bool {
+	return !reflect.ValueOf(c.Cluster).Comparable() || c.Cluster == other.Cluster
 }
 
 // prunedBy returns the children of c that other deletes.

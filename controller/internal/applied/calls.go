@@ -64,7 +64,9 @@ func (c *Calls) Begin(call *Call) (disputed Child, rejected bool) {
 	for _, earlier := range c.ofSameSet(call) {
 		theirs, ours := earlier.prunedBy(call), call.prunedBy(earlier.Call)
 		for _, want := range slices.Concat(theirs, ours) {
-			losesData := want.IsUnique || want.HasData
+			// If this call would delete the data, it is rejected whatever its client is. If it only adds data that the earlier call
+			// lacks, that is harmless in another cluster.
+			losesData := want.IsUnique || (want.HasData && (earlier.Wanted[want.Child] || earlier.hasClusterOf(call)))
 			// Each call has children of its own, and the second would delete what the first has just created.
 			isNoStage := len(ours) > 0 && slices.Contains(earlier.Created, want.Child)
 			if isNoStage {
