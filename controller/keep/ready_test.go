@@ -56,6 +56,8 @@ func TestReady(t *testing.T) {
 
 		{job, "", "active: 1", "Reconciling: it is still running"},
 		{job, "", "", "Reconciling: it has no pods yet; if that lasts, its events say why"},
+		{job, "", `conditions: [{type: FailureTarget, status: "True", reason: DeadlineExceeded}]`,
+			"Reconciling: it is about to fail: DeadlineExceeded"},
 		{job, "suspend: true", "", "Reconciling: it is suspended"},
 		{job, "", `conditions: [{type: Complete, status: "True"}]`, "Ready"},
 		{job, "", `conditions: [{type: Failed, status: "True", reason: BackoffLimitExceeded}]`, "Stalled: BackoffLimitExceeded"},
