@@ -55,8 +55,14 @@ func (m *Merge) reviewLastMerge(record scaffold.Record) (discarded bool) {
 		case evidence < 0:
 			m.miss(name, before[name], after[name])
 			declined++
-		case evidence > 0:
-			taken++
+		default:
+			if evidence > 0 {
+				taken++
+			}
+			// A single fix can still be missing, as when the user has kept their side of one conflict.
+			if arrived := withoutMissingLines(before[name], after[name], own); !bytes.Equal(arrived, after[name]) {
+				m.miss(name, arrived, after[name])
+			}
 		}
 	}
 	discarded = taken == 0 && declined > 1
@@ -87,11 +93,24 @@ func evidenceOf(before, after, own []byte) (evidence int) {
 	return evidence
 }
 
+// withoutMissingLines returns after without the lines that the change has added and the user's own file lacks.
+func withoutMissingLines(before, after, own []byte) (arrived []byte) {
+	had, has := linesOf(before), linesOf(own)
+	for line := range strings.Lines(string(after)) {
+		if bare := withoutSpaces(line); bare == "" || had[bare] || has[bare] {
+			arrived = append(arrived, line...)
+		}
+	}
+	return arrived
+}
+
+func withoutSpaces(line string) string { return strings.Join(strings.Fields(line), "") }
+
 // linesOf returns the lines of a text without their spaces, which a formatter may have changed.
 func linesOf(text []byte) map[string]bool {
 	lines := map[string]bool{}
 	for line := range strings.Lines(string(text)) {
-		lines[strings.Join(strings.Fields(line), "")] = true
+		lines[withoutSpaces(line)] = true
 	}
 	return lines
 }
