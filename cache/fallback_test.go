@@ -89,6 +89,22 @@ func TestLiveReadsAreNarrow(t *testing.T) {
 	}
 }
 
+// A term with != must not narrow a live read to the very object or namespace that it excludes.
+func TestNegatedFieldsShowOwnWrites(t *testing.T) {
+	for terms, want := range map[string]string{
+		"metadata.name!=unrelated0": "[a/new]",
+		"metadata.namespace!=b":     "[a/new a/unrelated0]",
+		"node!=elsewhere":           "[a/new]",
+	} {
+		within(t, func(t *testing.T) {
+			r, _ := startCrowded(t, cache.Options{}, 1)
+			r.server.Hold("configmaps")
+			r.must(r.client.Create(t.Context(), cmOn("new", "n1")))
+			r.want(r.list(client.MatchingFieldsSelector{Selector: fields.ParseSelectorOrDie(terms)}), want)
+		})
+	}
+}
+
 // With a healthy watch, a write that brings no event costs one small request at most.
 func TestWritesWithoutEvents(t *testing.T) {
 	deleteAll := func(r *rig, node string) error {

@@ -13,6 +13,7 @@ import (
 	"maps"
 	"os"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -62,7 +63,8 @@ var statefulVariables = map[string]string{
 	"client/fake/conformance.runs":  "gives each case a namespace of its own",
 	"controller.metricUsers":        "controllers of the same name share their series",
 	"controller/history.clock":      "orders the writes and events of all controllers",
-	"controller/history.versionsMu": "guards the table of authors, because controllers can wake each other",
+	"controller/history.versions":   "says who wrote a version, because controllers can wake each other",
+	"controller/history.versionsMu": "guards versions",
 	"manager/debugpage.shared":      "a controller without a manager has a page too",
 	"manager/debugpage.hasPages":    "details are recorded only if the process serves a page",
 
@@ -120,15 +122,21 @@ func TestStatefulVariables(t *testing.T) {
 		for _, spec := range packageVariables(p) {
 			// The checker has no type for atomic.Pointer[T] if T is from a dependency.
 			isAtomic := spec.Type != nil && strings.HasPrefix(types.ExprString(spec.Type), "atomic.")
+			hasState := isAtomic || slices.ContainsFunc(spec.Values, createsContainer)
 			for _, name := range spec.Names {
 				variable := p.types.Scope().Lookup(name.Name) // nil for _
-				if variable != nil && (isAtomic || isSynchronized(variable.Type(), map[types.Type]bool{})) {
+				if variable != nil && (hasState || isSynchronized(variable.Type(), map[types.Type]bool{})) {
 					found = append(found, strings.TrimPrefix(p.types.Path(), module+"/")+"."+name.Name)
 				}
 			}
 		}
 	}
 	compareWithList(t, "package variable with state", found, statefulVariables)
+}
+
+// createsContainer reports whether an expression is a channel, or a cache of a dependency, whose lock the checker cannot see.
+func createsContainer(e ast.Expr) bool {
+	return regexp.MustCompile(`^(make\(chan |(lru|\w*cache|workqueue)\.New)`).MatchString(types.ExprString(e))
 }
 
 // compareWithList fails for each name that is in only one of found and listed, or has no reason.

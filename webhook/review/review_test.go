@@ -12,6 +12,7 @@ import (
 	"testing"
 
 	"github.com/go-logr/logr"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/wherry-dev/wherry/manager/metrics"
 	"github.com/wherry-dev/wherry/webhook/review"
@@ -111,5 +112,22 @@ func TestMetered(t *testing.T) {
 	}
 	if want := "map[200:3 409:1 500:0 in flight:0 latency:4]"; fmt.Sprint(got) != want {
 		t.Errorf("got %v, want %s", got, want)
+	}
+}
+
+func TestUnmarshalChecksGroupVersionAndKind(t *testing.T) {
+	for body, want := range map[string]string{ // the apiVersion, or "" if the review is rejected
+		`{}`: "example.com/v1",
+		`{"apiVersion": "example.com/v2", "kind": "Review"}`: "example.com/v2",
+		`{"apiVersion": "example.com/v3", "kind": "Review"}`: "",
+		`{"apiVersion": "example.org/v1", "kind": "Review"}`: "",
+		`{"apiVersion": "example.com/v1", "kind": "Pod"}`:    "",
+		`{"apiVersion": "example.com/v1", "kind"`:            "",
+	} {
+		var got metav1.TypeMeta
+		err := review.Unmarshal([]byte(body), &got, "example.com", "Review", "v1", "v2")
+		if (err != nil) != (want == "") || err == nil && got.APIVersion != want {
+			t.Errorf("%s: got %q and the error %v, want %q", body, got.APIVersion, err, want)
+		}
 	}
 }
