@@ -116,7 +116,8 @@ func storedStatus(ctx context.Context, c client.Client, obj client.Object) (json
 	return statusTreeOf(stored)
 }
 
-// storedObject returns obj as the server has it. It needs no request if the cache has the version of obj.
+// storedObject returns obj without the changes that were made in memory. If the cache has the version of obj, that is the result, even
+// if the server has a newer one. Otherwise it asks the server.
 func storedObject(ctx context.Context, c client.Client, obj client.Object) (client.Object, error) {
 	key := client.ObjectKeyFromObject(obj)
 	stored := live.Blank(obj, schema.GroupVersionKind{}, key)

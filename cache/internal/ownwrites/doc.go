@@ -28,4 +28,7 @@
 // Facts are never weighed against each other, so their order does not matter. A fact is removed when the store has reached its
 // version. It is also removed when a newer fact describes all of its objects. The request behind the newer fact must have begun
 // after the older fact was recorded. If two requests overlap, nobody knows which of them the server handled first, so both facts stay.
+//
+// Two cases cannot wait for a version. After the server was restored from a backup, [Ledger.Reset] replaces all facts. And if a
+// server's versions are not numbers, its facts expire.
 package ownwrites

@@ -47,7 +47,7 @@ type Fact struct {
 }
 
 // Version returns a resourceVersion from which on every state of the server includes the fact, or "" while none is known.
-// The response to a deletion has no version, so its fact gets one later, from another response of the server.
+// If a deletion removes the object at once, its response gives no version. The fact gets one later, from another response.
 func (f *Fact) Version() string {
 	if v := f.version.Load(); v != nil {
 		return *v

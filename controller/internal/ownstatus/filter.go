@@ -122,8 +122,9 @@ func Wrap[request comparable](f *Filter, r reconcile.TypedReconciler[request]) r
 	})
 }
 
-// For returns the filter of a reconcile if obj is the object that is reconciled, and otherwise nil. If the reconcile of one Site writes
-// the status of a second Site, then the second Site's reconcile has not seen that change, so its event must pass.
+// For returns the filter of a reconcile if obj has the namespace and name that are reconciled, and otherwise nil. It does not compare
+// kinds. If the reconcile of one Site writes the status of a second Site, then the second Site's reconcile has not seen that change, so
+// its event must pass.
 func For(ctx context.Context, obj metav1.Object) *Filter {
 	now, _ := ctx.Value(contextKey{}).(reconciling)
 	if now.filter == nil || now.key != (types.NamespacedName{Namespace: obj.GetNamespace(), Name: obj.GetName()}) {
