@@ -41,7 +41,7 @@ func clusterCommand() *cobra.Command {
 		Short: "Run a small cluster on this machine",
 		Long: `Run a real API server with Kubernetes' scheduler and controllers, and nodes that simulate
 their pods, until Ctrl-C. With COMMAND, run that with KUBECONFIG set, stop when it ends,
-and exit with its status.
+and exit with its status. The cluster also stops when the shell that started it ends.
 
 The server is downloaded or built once for each version. WHERRY_APISERVER names a
 program to use instead, and WHERRY_PREBUILT another place to download from.`,
