@@ -118,7 +118,7 @@ func (r *run) observe(ctx context.Context) (activity, error) {
 	a, err := mgr.activity(time.Now().Add(-r.traffic.quietFor()))
 	switch {
 	case a.panicked != "":
-		return a, problemf("a reconcile panics; the log has the stack, unless the test discards it with SetLogger: %s", a.panicked)
+		return a, problemf("a reconcile panics; the log has the stack, so remove any io.Discard from the test's SetLogger: %s", a.panicked)
 	case p.ctx.Err() != nil:
 		return activity{busy: "the manager does not stop"}, err
 	}
