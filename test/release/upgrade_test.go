@@ -77,4 +77,9 @@ func checkUpgrade(t *testing.T, r *reader) {
 	}
 	// The upgrade has generated and compiled. TestFaults is slow, and uses neither cmd/main.go nor the manifests that were merged.
 	contains(t, r.do(t, "go test -vet=off -skip=TestFaults ./test/e2e"), "ok  \texample.com/backup/test/e2e")
+
+	// After a clean merge, no fix may be reported as missing.
+	mustGit(t, r.folder(t), "add", "--all")
+	mustGit(t, r.folder(t), "commit", "--quiet", "--message", "Upgrade")
+	contains(t, r.do(t, "wherry upgrade --scaffold"), "The scaffold is up to date.")
 }
