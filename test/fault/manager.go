@@ -169,7 +169,7 @@ func (a *activity) add(c debugpage.Controller, changed time.Time) {
 		due := nextRun(o, last)
 		if !due.IsZero() {
 			a.planned = append(a.planned, plannedRun{c.Name, o.Name, due})
-			if last.Error != "" {
+			if last.Error != "" && last.Result != controller.Terminal.Name { // after a terminal error, the next run is a timer and no retry
 				a.failing = last.Error
 			}
 		}

@@ -17,7 +17,10 @@ import (
 
 	ctrl "github.com/wherry-dev/wherry"
 	"github.com/wherry-dev/wherry/client"
+	"github.com/wherry-dev/wherry/controller/keep"
+	"github.com/wherry-dev/wherry/controller/reconcile"
 	"github.com/wherry-dev/wherry/examples/patterns"
+	"github.com/wherry-dev/wherry/examples/patterns/api"
 	"github.com/wherry-dev/wherry/test/fault"
 )
 
@@ -70,6 +73,24 @@ func TestFaults(t *testing.T) {
 				return pods.check(stored, 2+2*fault.TimesCreated(ctx, restart), 2)
 			},
 		})
+	})
+}
+
+// A terminal error is not retried, although the timer of a schedule brings it up again.
+func TestExploreAcceptsATerminalErrorWithATimer(t *testing.T) {
+	setup := func(mgr ctrl.Manager) error {
+		r := reconcile.AsReconciler(mgr.GetClient(), givesUp{mgr.GetClient()})
+		return ctrl.NewControllerManagedBy(mgr).For(&api.Backup{}).Complete(r)
+	}
+	steps := []fault.Step{fault.Create(nightly("default", 1))}
+	fault.Explore(t, env, fault.Scenario{Options: optionsFor("default"), Setup: setup, Steps: steps, Plans: 1})
+}
+
+type givesUp struct{ client.Client }
+
+func (r givesUp) Reconcile(ctx context.Context, backup *api.Backup) (ctrl.Result, error) {
+	return keep.Status(ctx, r.Client, backup, func(context.Context, *api.Backup) (ctrl.Result, error) {
+		return ctrl.Result{RequeueAfter: day}, reconcile.TerminalError(errors.New("all attempts have failed"))
 	})
 }
 
