@@ -127,6 +127,9 @@ func (r *RestartReconciler) getOrCreateJob(ctx context.Context, restart *api.Res
 	case apierrors.IsNotFound(err) && !r.Clock.Now().Before(restart.Status.Deadline.Time):
 		return nil, errTooLate
 	case apierrors.IsNotFound(err):
+		if err := r.checkNoPodRuns(ctx, job); err != nil {
+			return nil, err
+		}
 		job.Spec = *restart.Spec.Job.DeepCopy()
 		job.Spec.TTLSecondsAfterFinished = nil // if the Job were gone after an outage, it would run again
 		// Without a deadline of its own, the Job would go on after the phase has timed out.
@@ -141,6 +144,21 @@ func (r *RestartReconciler) getOrCreateJob(ctx context.Context, restart *api.Res
 		return nil, keep.Stalled("NameTaken", "Job %s belongs to somebody else", name)
 	}
 	return job, nil
+}
+
+// checkNoPodRuns returns Waiting while a deleted Job of the same name still has a pod. The step would otherwise run twice at once.
+func (r *RestartReconciler) checkNoPodRuns(ctx context.Context, job *batchv1.Job) error {
+	var pods corev1.PodList
+	err := r.List(ctx, &pods, client.InNamespace(job.Namespace), client.MatchingLabels{batchv1.JobNameLabel: job.Name})
+	if err != nil {
+		return err
+	}
+	for _, pod := range pods.Items {
+		if pod.Status.Phase != corev1.PodSucceeded && pod.Status.Phase != corev1.PodFailed {
+			return keep.Waiting("PodStopping", "pod %s of a deleted Job has not ended yet", pod.Name)
+		}
+	}
+	return nil
 }
 
 // notePods notes which pods are to be replaced.

@@ -73,6 +73,8 @@ var suites = []suite{
 	}},
 	{dir: "integration/patterns", oldestOnly: true, omitted: []omission{
 		{name: "TestFaults", reason: needsSnapshots},
+		{name: "TestExploreAcceptsATerminalErrorWithATimer", reason: needsSnapshots},
+		{name: "TestDeletedJobRunsAgainOnlyAfterItsPod", reason: needsCluster},
 		{name: "TestDeletedJobsDoNotRunAgain", reason: needsCluster},
 		{name: "TestOnlyOwnFinishedJobsArePruned", reason: needsCluster},
 		{name: "TestFailedJobKeepsTheTimer", reason: needsCluster},

@@ -281,3 +281,26 @@ func TestJobOfARestartHasADeadlineAndNoTTL(t *testing.T) {
 	harness.Must(t, read(t, job))
 	harness.Must(t, want(job.Spec.TTLSecondsAfterFinished, nil), want(ptr.Deref(job.Spec.ActiveDeadlineSeconds, 0), 600))
 }
+
+func TestDeletedJobRunsAgainOnlyAfterItsPod(t *testing.T) {
+	t.Parallel()
+	set, restart := statefulSet(newNamespace(t), 1)
+	restart.Spec.Job = new(jobSpec())
+	restart.Spec.Job.Template.Annotations = map[string]string{"wherry.dev/simulate": "complete:1h,slow-stop"}
+	restart.Spec.Job.Template.Spec.TerminationGracePeriodSeconds = new(int64(3600))
+	create(t, restart)
+	run(t.Context(), t, optionsFor(set.Namespace), nil, restarter(clock.RealClock{}))
+	var pods corev1.PodList
+	harness.Within(t, harness.Timeout, "the pod of the Job runs", func() bool {
+		harness.Must(t, live.List(t.Context(), &pods, client.InNamespace(set.Namespace)))
+		return len(pods.Items) == 1 && pods.Items[0].Status.Phase == corev1.PodRunning
+	})
+
+	job := &batchv1.Job{ObjectMeta: named(set.Namespace, "once-prepare")}
+	harness.Must(t, live.Delete(t.Context(), job, client.PropagationPolicy(metav1.DeletePropagationBackground)))
+	awaitReason(t, restart, &restart.Status.Conditions, "PodStopping")
+	harness.Must(t, want(apierrors.IsNotFound(read(t, job)), true))
+
+	harness.Must(t, live.Delete(t.Context(), &pods.Items[0], client.GracePeriodSeconds(0)))
+	harness.Eventually(t, "the Job is created again", func() error { return read(t, job) })
+}
