@@ -174,6 +174,7 @@ func TestErrors(t *testing.T) {
 		"create again":            {c.Create(ctx, cm("a", "here")), apierrors.IsAlreadyExists, `configmaps "here" already exists`},
 		"create with a version":   {c.Create(ctx, versioned), apierrors.IsBadRequest, "resourceVersion"},
 		"create without a name":   {c.Create(ctx, cm("a", "")), apierrors.IsInvalid, "metadata.name: Required value"},
+		"text without Validation": {c.Create(ctx, cm("a", "")), apierrors.IsInvalid, "Required value: name is required"},
 		"update without a name":   {c.Update(ctx, cm("a", "")), apierrors.IsInvalid, "metadata.name: Required value"},
 		"owner that is too long":  {c.Update(ctx, cm("a", "here"), client.FieldOwner(strings.Repeat("x", 129))), apierrors.IsInvalid, "fieldManager"},
 		"owner of a patch":        {c.Patch(ctx, cm("a", "here"), client.RawPatch(types.MergePatchType, []byte(`{}`)), client.FieldOwner("a\nb")), apierrors.IsInvalid, "fieldManager"},
@@ -294,6 +295,7 @@ func TestBuildPanics(t *testing.T) {
 	gone.DeletionTimestamp = ptr.To(metav1.Now())
 	managed := cm("a", "m")
 	managed.ManagedFields = []metav1.ManagedFieldsEntry{{Manager: "x", Operation: "Guess", FieldsType: "FieldsV1"}}
+	withTracker := func(f *failingTracker) { NewClientBuilder().WithObjectTracker(f).WithObjects(cm("a", "b")).Build() }
 	for name, test := range map[string]struct {
 		build func()
 		says  string
@@ -303,6 +305,10 @@ func TestBuildPanics(t *testing.T) {
 		"broken managedFields":       {func() { NewFakeClient(managed) }, "managedFields"},
 		"second build":               {func() { b := NewClientBuilder(); b.Build(); b.Build() }, "must not be called multiple times"},
 		"unregistered":               {func() { NewFakeClient(&unregistered{}) }, "unregistered"},
+		"status of an unknown type":  {func() { NewClientBuilder().WithStatusSubresource(&unregistered{}).Build() }, "unregistered"},
+		"field of a wrong type":      {func() { NewFakeClient(manifest("v1 ConfigMap", "data: 5")) }, "cannot unmarshal"},
+		"tracker cannot read":        {func() { withTracker(&failingTracker{newTracker(), 1}) }, "broken"},
+		"tracker cannot write":       {func() { withTracker(&failingTracker{newTracker(), 2}) }, "broken"},
 		"index twice": {func() {
 			f := func(client.Object) []string { return nil }
 			NewClientBuilder().WithIndex(cm("", ""), "x", f).WithIndex(cm("", ""), "x", f).Build()

@@ -8,8 +8,10 @@ import (
 	"fmt"
 	"strings"
 	"testing"
+	"testing/synctest"
 
 	corev1 "k8s.io/api/core/v1"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/watch"
 	"k8s.io/utils/ptr"
@@ -172,4 +174,92 @@ func TestWatchForms(t *testing.T) {
 	if got, ok := (<-w.ResultChan()).Object.(*metav1.PartialObjectMetadata); !ok || got.Name != "b" || got.Kind != "ConfigMap" {
 		t.Errorf("got %T %s", got, text(got))
 	}
+}
+
+func TestHowAWatchStarts(t *testing.T) {
+	const match = metav1.ResourceVersionMatchNotOlderThan
+	for _, test := range []struct {
+		with    Behaviour
+		options metav1.ListOptions
+		want    string // the events, or the reason of an error
+	}{
+		{0, metav1.ListOptions{ResourceVersion: "text"}, ""},
+		{0, metav1.ListOptions{SendInitialEvents: new(true)}, "Invalid"},
+		{0, metav1.ListOptions{SendInitialEvents: new(false), ResourceVersionMatch: match}, ""},
+		{0, metav1.ListOptions{SendInitialEvents: new(true), ResourceVersionMatch: match}, "ADDED a@1, ADDED b@1"},
+		{InitialEvents, metav1.ListOptions{AllowWatchBookmarks: true}, "ADDED a@1, ADDED b@1"},
+		{InitialEvents, metav1.ListOptions{ResourceVersion: "0", FieldSelector: "metadata.name=b"}, "ADDED b@1"},
+		{InitialEvents | ListVersions, metav1.ListOptions{ResourceVersion: "2"}, "ADDED b@3"},
+		{ListVersions, metav1.ListOptions{}, ""},
+		{ListVersions, metav1.ListOptions{ResourceVersion: "0"}, ""},
+		{ListVersions, metav1.ListOptions{ResourceVersion: "text"}, "BadRequest"},
+		{ListVersions, metav1.ListOptions{SendInitialEvents: new(true), ResourceVersionMatch: match, AllowWatchBookmarks: true},
+			"ADDED a@2, ADDED b@3, BOOKMARK @3"},
+	} {
+		c := NewClientBuilder().WithServerBehaviour(test.with).WithObjects(widget("a", "w")).Build()
+		must(t, c.Create(t.Context(), cm("a", "a")))
+		must(t, c.Create(t.Context(), cm("a", "b")))
+		w, err := c.Watch(t.Context(), &corev1.ConfigMapList{}, &client.ListOptions{Raw: &test.options})
+		if err != nil {
+			failsWith(t, text(test.options), err, metav1.StatusReason(test.want))
+			continue
+		}
+		equal(t, text(test.options), bufferedEvents(w), test.want)
+	}
+}
+
+func TestWatchExpiresOnlyIfAChangeIsLost(t *testing.T) {
+	ctx, c := t.Context(), NewClientBuilder().WithGlobalResourceVersionCounter().WithObjects(widget("a", "1"), widget("a", "2")).Build()
+	from := func(version string) string {
+		options := &metav1.ListOptions{ResourceVersion: version, FieldSelector: "metadata.name=x"}
+		w, err := c.Watch(ctx, &corev1.ConfigMapList{}, &client.ListOptions{Raw: options})
+		if err != nil {
+			return string(apierrors.ReasonForError(err))
+		}
+		return bufferedEvents(w)
+	}
+	must(t, c.Create(ctx, cm("a", "x")))
+	must(t, c.Update(ctx, cm("a", "x")))
+	equal(t, "short history", from("1"), "ADDED x@3, MODIFIED x@4")
+	for i := range maxHistory - 1 {
+		must(t, c.Create(ctx, cm("a", fmt.Sprint(i))))
+	}
+	equal(t, "before the lost change", from("2"), "Expired")
+	equal(t, "after the lost change", from("3"), "MODIFIED x@4")
+}
+
+func TestStopEndsOnlyItsWatch(t *testing.T) {
+	ctx, c := t.Context(), NewClientBuilder().WithIndex(&corev1.ConfigMap{}, "field", func(client.Object) []string {
+		t.Error("the stopped watch still selects objects")
+		return nil
+	}).Build()
+	stopped, err := c.Watch(ctx, &corev1.ConfigMapList{}, client.MatchingFields{"field": "value"})
+	must(t, err)
+	open, err := c.Watch(ctx, &corev1.ConfigMapList{})
+	must(t, err)
+	stopped.Stop()
+	must(t, c.Create(ctx, cm("a", "x")))
+	equal(t, "events", bufferedEvents(open), "ADDED x@1")
+}
+
+func TestWatchGoesOnAfterItsReaderCatchesUp(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := NewFakeClient(cm("a", "x"))
+		w, err := c.Watch(t.Context(), &corev1.ConfigMapList{})
+		must(t, err)
+		version := preloadedVersion
+		// The last step leaves events in the queue, whose goroutine must end without a reader.
+		for _, step := range []struct{ writes, reads int }{{watchBuffer + 5, 3}, {3, watchBuffer + 5}, {1, 1}, {watchBuffer + 5, 0}} {
+			for range step.writes {
+				must(t, c.Update(t.Context(), cm("a", "x")))
+			}
+			synctest.Wait()
+			for range step.reads {
+				version++
+				event := <-w.ResultChan()
+				equal(t, "resourceVersion", event.Object.(client.Object).GetResourceVersion(), fmt.Sprint(version))
+			}
+			synctest.Wait()
+		}
+	})
 }

@@ -1,0 +1,58 @@
+// SPDX-FileCopyrightText: The Wherry Authors
+// SPDX-License-Identifier: Apache-2.0
+
+package fake
+
+import (
+	"strings"
+	"testing"
+
+	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+	"k8s.io/apimachinery/pkg/fields"
+
+	"github.com/wherry-dev/wherry/client"
+)
+
+func TestWhatAFieldSelectorSelects(t *testing.T) {
+	c := NewClientBuilder().WithObjects(cm("a", "ab"), cm("a", "bc"), cm("a", "cd")).
+		WithIndex(manifest("v1 ConfigMap", ""), "letter", func(obj client.Object) []string {
+			defer obj.SetName("changed") // the function has its own copy
+			return strings.Split(obj.(*unstructured.Unstructured).GetName(), "")
+		}).
+		WithIndex(&corev1.ConfigMap{}, "metadata.namespace", func(client.Object) []string { return []string{"indexed"} }).Build()
+	for selector, want := range map[string]string{
+		"": "ab bc cd", "letter=b": "ab bc", "letter!=b": "cd", "letter=b,letter==c": "bc", "metadata.namespace=indexed": "ab bc cd",
+	} {
+		options := &client.ListOptions{
+			FieldSelector: fields.ParseSelectorOrDie(selector), Raw: &metav1.ListOptions{FieldSelector: "letter=overridden"},
+		}
+		equal(t, selector, namesIn(listOf(t, c, "v1 ConfigMap", options)), want)
+	}
+}
+
+func TestInvalidSelectorsAreBadRequests(t *testing.T) {
+	ctx, c := t.Context(), NewFakeClient(cm("a", "x"))
+	for _, raw := range []*metav1.ListOptions{{LabelSelector: "a in"}, {FieldSelector: "a"}} {
+		options := client.ListOptions{Namespace: "a", Raw: raw}
+		_, err := c.Watch(ctx, &corev1.ConfigMapList{}, &options)
+		failsWith(t, "Watch", err, metav1.StatusReasonBadRequest)
+		failsWith(t, "List", c.List(ctx, &corev1.ConfigMapList{}, &options), metav1.StatusReasonBadRequest)
+		err = c.DeleteAllOf(ctx, &corev1.ConfigMap{}, &client.DeleteAllOfOptions{ListOptions: options})
+		failsWith(t, "DeleteAllOf", err, metav1.StatusReasonBadRequest)
+	}
+	equal(t, "the object exists", exists(t, c, cm("a", "x")), true)
+}
+
+func TestPagesOfAListThatShrinks(t *testing.T) {
+	c := NewFakeClient(cm("a", "1"), cm("a", "2"), cm("a", "3"))
+	first := listOf(t, c, "v1 ConfigMap", client.Limit(2))
+	equal(t, "remaining", text(first.GetRemainingItemCount()), "1")
+	selected := listOf(t, c, "v1 ConfigMap", client.Limit(2), client.MatchingFields{"metadata.namespace": "a"})
+	equal(t, "remaining with a selector", text(selected.GetRemainingItemCount()), "null")
+	must(t, c.Delete(t.Context(), cm("a", "2")))
+	equal(t, "second page", namesIn(listOf(t, c, "v1 ConfigMap", client.Continue(first.GetContinue()))), "3")
+	must(t, c.Delete(t.Context(), cm("a", "3")))
+	equal(t, "empty page", namesIn(listOf(t, c, "v1 ConfigMap", client.Continue(first.GetContinue()))), "")
+}
