@@ -5,6 +5,7 @@ package fake
 
 import (
 	"fmt"
+	"reflect"
 	"sync"
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
@@ -133,10 +134,14 @@ func (m *fieldManagers) applyPending(k *kind, r *record) error {
 			}
 		}
 		before = before.DeepCopyObject().(client.Object) // the field manager may change both objects
+		after := p.after.DeepCopyObject().(client.Object)
 		if i > 0 {
+			if reflect.DeepEqual(after.GetManagedFields(), before.GetManagedFields()) {
+				after.SetManagedFields(nil) // a patch has copied them from the stored object, where they lack the pending writes
+			}
 			before.SetManagedFields(fields)
 		}
-		obj = fm.UpdateNoErrors(before, p.after.DeepCopyObject(), p.manager).(client.Object)
+		obj = fm.UpdateNoErrors(before, after, p.manager).(client.Object)
 		fields = obj.GetManagedFields()
 	}
 	settled := r.obj.DeepCopyObject().(client.Object)

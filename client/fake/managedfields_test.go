@@ -146,3 +146,14 @@ func TestManagedFieldsAreComputedOnDemand(t *testing.T) {
 	failsWith(t, "field of the first write", c.Apply(ctx, configuration("v1 ConfigMap", "data: {a: c}"), me), metav1.StatusReasonConflict)
 	must(t, c.Apply(ctx, configuration("v1 ConfigMap", "data: {b: c}"), me))
 }
+
+func TestEachPatchAfterAnApplyKeepsItsFields(t *testing.T) {
+	for name, b := range map[string]*ClientBuilder{"on demand": schemaless(), "at once": schemaless().WithReturnManagedFields()} {
+		ctx, c := t.Context(), b.Build()
+		must(t, c.Apply(ctx, configuration("v1 ConfigMap", "data: {a: mine, b: mine, c: mine}"), me))
+		must(t, c.Patch(ctx, cm("a", "x"), mergePatch(`{"data":{"a":"yours"}}`), you))
+		must(t, c.Patch(ctx, cm("a", "x"), mergePatch(`{"data":{"b":"yours"}}`), you))
+		must(t, c.Apply(ctx, configuration("v1 ConfigMap", "data: {c: mine}"), me))
+		equal(t, name, storedAt(t, c, "v1 ConfigMap", "data"), `{"a":"yours","b":"yours","c":"mine"}`)
+	}
+}
