@@ -74,3 +74,13 @@ func TestGetRequiresANamespace(t *testing.T) {
 		t.Errorf("got %v", err)
 	}
 }
+
+func TestTerminatingNamespaceOutlastsAWrite(t *testing.T) {
+	ctx, ns, held := t.Context(), namespace("a", "example.com/f"), manifest("v1 Secret", "metadata: {"+finalizer+"}")
+	c := NewClientBuilder().WithServerBehaviour(Namespaces).WithObjects(ns, held).Build()
+	must(t, c.Delete(ctx, ns))
+	must(t, c.Patch(ctx, ns, removeFinalizers))
+	equal(t, "it exists with an object", exists(t, c, ns), true)
+	must(t, c.Patch(ctx, held, removeFinalizers))
+	equal(t, "it exists without objects", exists(t, c, ns), false)
+}

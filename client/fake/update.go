@@ -63,7 +63,7 @@ func (e *engine) replace(w *write, old *record, obj client.Object) (client.Objec
 	if err := e.updateGeneration(k, stored, next); err != nil {
 		return nil, err
 	}
-	if e.endsDeletion(k, stored, next) {
+	if e.endsDeletion(k, stored, next) && !e.isNonEmptyNamespace(w, next) {
 		return e.finishDeletion(w, old, next)
 	}
 	return e.commit(w, old, next)
