@@ -63,10 +63,11 @@ func (e *engine) terminateNamespace(w *write, old *record, next client.Object) (
 		ns.Status.Phase = corev1.NamespaceTerminating
 	}
 	shown, err := e.commit(w, old, next)
-	if err != nil || w.dryRun {
+	m, ok := e.storage.(memoryStorage) // a tracker cannot list the objects of all kinds
+	if err != nil || w.dryRun || !ok {
 		return shown, err
 	}
-	return shown, e.storage.(memoryStorage).eachIn(w.key.Name, func(id kindAndKey, r *record) error {
+	return shown, m.eachIn(w.key.Name, func(id kindAndKey, r *record) error {
 		one := &write{k: e.kindFor(id.gvk), key: id.key}
 		_, err := e.deleteLocked(one, r, &metav1.DeleteOptions{})
 		return err

@@ -84,3 +84,10 @@ func TestTerminatingNamespaceOutlastsAWrite(t *testing.T) {
 	must(t, c.Patch(ctx, held, removeFinalizers))
 	equal(t, "it exists without objects", exists(t, c, ns), false)
 }
+
+func TestNamespaceInATrackerTerminates(t *testing.T) {
+	ns := namespace("a", "example.com/f")
+	c := NewClientBuilder().WithServerBehaviour(Namespaces).WithObjectTracker(newTracker()).WithObjects(ns).Build()
+	must(t, c.Delete(t.Context(), ns))
+	failsWith(t, "create in it", c.Create(t.Context(), cm("a", "x")), metav1.StatusReasonForbidden)
+}
