@@ -11,6 +11,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/apimachinery/pkg/fields"
+	"k8s.io/apimachinery/pkg/runtime"
 
 	"github.com/wherry-dev/wherry/client"
 )
@@ -55,4 +56,17 @@ func TestPagesOfAListThatShrinks(t *testing.T) {
 	equal(t, "second page", namesIn(listOf(t, c, "v1 ConfigMap", client.Continue(first.GetContinue()))), "3")
 	must(t, c.Delete(t.Context(), cm("a", "3")))
 	equal(t, "empty page", namesIn(listOf(t, c, "v1 ConfigMap", client.Continue(first.GetContinue()))), "")
+}
+
+func TestBuiltinFieldsNeedNoIndex(t *testing.T) {
+	inBothForms(t, func(t *testing.T, s *runtime.Scheme) {
+		for kind, field := range map[string]string{"v1 Secret": "type", "v1 Namespace": "status.phase", "v1 Pod": "spec.nodeName"} {
+			with, without := manifest(kind, "metadata: {name: with}"), manifest(kind, "metadata: {name: without}")
+			must(t, unstructured.SetNestedField(with.Object, "value", strings.Split(field, ".")...))
+			c := NewClientBuilder().WithScheme(s).WithObjects(with, without).Build()
+			for value, want := range map[string]string{"value": "with", "": "without"} {
+				equal(t, kind, namesIn(listOf(t, c, kind, client.MatchingFields{field: value})), want)
+			}
+		}
+	})
 }

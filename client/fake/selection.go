@@ -6,8 +6,10 @@ package fake
 import (
 	"fmt"
 	"slices"
+	"strings"
 
 	corev1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/apimachinery/pkg/fields"
 	"k8s.io/apimachinery/pkg/labels"
 	"k8s.io/apimachinery/pkg/runtime/schema"
@@ -110,7 +112,13 @@ func builtinField(k *kind, field string) func(client.Object) []string {
 	if !ok {
 		return nil
 	}
-	return func(obj client.Object) []string { return []string{read(obj)} }
+	return func(obj client.Object) []string {
+		if u, ok := obj.(*unstructured.Unstructured); ok {
+			value, _, _ := unstructured.NestedString(u.Object, strings.Split(field, ".")...)
+			return []string{value}
+		}
+		return []string{read(obj)}
+	}
 }
 
 // builtinFields contains the fields that the server supports for some kinds only.
