@@ -181,8 +181,12 @@ func (s *Server) deleteOne(resource string, stored object) object {
 
 func (s *Server) deleteMatching(r *Request) (*http.Response, error) {
 	items := s.matching(r)
-	for _, o := range items {
-		s.deleteOne(r.Resource, s.objects[r.Resource][keyOf(o.meta().GetNamespace(), o.meta().GetName())])
+	var options metav1.DeleteOptions
+	_ = json.Unmarshal(r.Body, &options) // a body that is empty or not JSON has no options
+	if !r.dryRun() && len(options.DryRun) == 0 {
+		for _, o := range items {
+			s.deleteOne(r.Resource, s.objects[r.Resource][keyOf(o.meta().GetNamespace(), o.meta().GetName())])
+		}
 	}
 	return Reply(http.StatusOK, object{"apiVersion": "v1", "kind": "List", "metadata": object{}, "items": items}), nil
 }

@@ -13,6 +13,7 @@ import (
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/apimachinery/pkg/types"
 
+	"github.com/wherry-dev/wherry/client"
 	"github.com/wherry-dev/wherry/client/servertest"
 )
 
@@ -128,4 +129,13 @@ func TestFinalizersHoldADeletedObject(t *testing.T) {
 			equal(t, "changes", changes(s, "namespaces", 11), "12: x@11 to x@12, 13: x@12 to x@13, 14: x@13 to nil")
 		})
 	}
+}
+
+func TestDryRunDeletesNoCollection(t *testing.T) {
+	s := servertest.New()
+	s.Put(widget("x", ""))
+	must(newClient(t, s).DeleteAllOf(t.Context(), widget("", ""), client.InNamespace("a"), client.DryRunAll))
+	_, list := send(t, s, "DELETE "+widgets+"?dryRun=All", "")
+	equal(t, "response", items(list), "x@11")
+	equal(t, "changes", changes(s, "widgets", 11), "")
 }
