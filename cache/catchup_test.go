@@ -12,6 +12,8 @@ import (
 	"testing/synctest"
 	"time"
 
+	corev1 "k8s.io/api/core/v1"
+
 	"github.com/wherry-dev/wherry/cache"
 	"github.com/wherry-dev/wherry/client"
 	"github.com/wherry-dev/wherry/client/servertest"
@@ -105,4 +107,52 @@ func TestCatchUpEndsWithANewList(t *testing.T) {
 		r.want(r.catchUp() < 5*time.Second, true)
 		r.want(strings.Contains(log(), "writes of the last leader"), false)
 	})
+}
+
+// dataAsLabels is a transform after which the server cannot apply the label selectors of reads.
+func dataAsLabels(in any) (any, error) {
+	if m, ok := in.(*corev1.ConfigMap); ok {
+		m.Labels = m.Data
+	}
+	return in, nil
+}
+
+func TestCatchUpCoversEveryKindAndNamespace(t *testing.T) {
+	within(t, func(t *testing.T) {
+		r := startWithoutEvents(t, cache.Options{DefaultNamespaces: inAAndB.DefaultNamespaces, DefaultTransform: dataAsLabels})
+		r.informer(&corev1.Namespace{})
+		r.subscribe(r.feed(liveRead), new(eventLog), "a")
+		r.server.Hold("namespaces")
+		for _, obj := range []map[string]any{configMap("a", "m", data("k", "v")), configMap("b", "m", data("k", "v")), tenant("n", "no")} {
+			r.server.Put(obj)
+		}
+		r.want(r.catchUp(), "10s")
+		r.want(r.server.Count("LIST"), 3) // none for the feed, which answers no read
+		r.want(r.list(client.MatchingLabels{"k": "v"}), "[a/m b/m]")
+		r.must(r.client.Get(t.Context(), key("", "n"), &corev1.Namespace{}))
+	})
+}
+
+func TestCatchUpEndsWhenTheStoreHasPassedTheList(t *testing.T) {
+	within(t, func(t *testing.T) {
+		r := standBy(t)
+		r.server.Hold("configmaps")
+		r.server.Put(configMap("a", "missed"))
+		time.AfterFunc(time.Second, func() {
+			r.server.Put(configMap("a", "later"))
+			r.server.Release("configmaps")
+		})
+		r.want(r.catchUp().Truncate(100*time.Millisecond), "1s")
+	})
+}
+
+func TestRefusedOrCancelledCatchUpIsNotLogged(t *testing.T) {
+	for code, limit := range map[int]time.Duration{403: time.Minute, 500: time.Millisecond} {
+		within(t, func(t *testing.T) {
+			log, r := logged(), standBy(t)
+			r.server.Refuse("configmaps", servertest.Failure(code, "", "no"))
+			r.extended().CatchUp(r.timeout(limit))
+			r.want(log(), "")
+		})
+	}
 }

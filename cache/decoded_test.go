@@ -152,3 +152,19 @@ func TestNamespacesShareTheLimitOfDecodedObjects(t *testing.T) {
 		r.want(kept, 4<<20/size)
 	})
 }
+
+func TestReplacedAndDeletedObjectsAreReleased(t *testing.T) {
+	within(t, func(t *testing.T) {
+		r := start(t, packAll, configMap("a", "one"))
+		var seen []weak.Pointer[corev1.ConfigMap]
+		see := func(obj any) { seen = append(seen, weak.Make(obj.(*corev1.ConfigMap))) }
+		r.handle(r.informer(cm("", "")), toolscache.ResourceEventHandlerFuncs{UpdateFunc: func(old, _ any) { see(old) }, DeleteFunc: see})
+		r.get("a", "one", client.UnsafeDisableDeepCopy)
+		synctest.Wait()
+		r.server.Put(configMap("a", "one", data("k", "v")))
+		r.server.Remove("configmaps", "a", "one")
+		synctest.Wait()
+		runtime.GC()
+		r.want([]bool{seen[0].Value() == nil, seen[1].Value() == nil}, "[true true]")
+	})
+}

@@ -7,6 +7,8 @@ import (
 	"testing"
 
 	"github.com/wherry-dev/wherry/cache"
+	"github.com/wherry-dev/wherry/client"
+	"github.com/wherry-dev/wherry/client/apiutil"
 )
 
 func TestMetricsOfALateWatch(t *testing.T) {
@@ -23,5 +25,17 @@ func TestMetricsOfALateWatch(t *testing.T) {
 		r.want(values(), []float64{1, 1, 1})
 		r.wantAllConfirmed()
 		r.want(values(), []float64{0, 0, 1})
+	})
+}
+
+func TestCacheIsAWriteGateAndAKindReader(t *testing.T) {
+	within(t, func(t *testing.T) {
+		r := startWithoutEvents(t, cache.Options{})
+		write := client.Write{Verb: client.VerbCreate, GroupVersionKind: configMapKind, Namespace: "a", Name: "m"}
+		ctx, ended, err := r.cache.(client.WriteGate).Begin(t.Context(), write)
+		r.must(err)
+		r.want(ctx == t.Context(), true)
+		ended(client.Outcome{Sent: true, Object: r.server.Put(configMap("a", "m"))})
+		r.must(r.cache.(client.KindReader).OfKind(configMapKind, apiutil.Typed).Get(ctx, key("a", "m"), cm("", "")))
 	})
 }

@@ -20,3 +20,9 @@ func Packed(c Cache, obj client.Object) bool {
 	key, _ := c.(*informerCache).keyOf(obj)
 	return c.(*informerCache).findKind(key).informers()[0].source.Status().Packed
 }
+
+// ReaderOf returns the CacheReader of obj's kind, which the cache must hold.
+func ReaderOf(c Cache, obj client.Object) *CacheReader {
+	key, _ := c.(*informerCache).keyOf(obj)
+	return &c.(*informerCache).findKind(key).informers()[0].reader
+}

@@ -113,10 +113,12 @@ func TestHandlerThatNeverReturns(t *testing.T) {
 		synctest.Wait()
 		r.want(late.HasSynced(), false)
 		r.must(informer.RemoveEventHandler(stuck))
+		log := logged()
 		cancel()
 		began := time.Now()
 		r.must(<-done)
 		r.want(time.Since(began), 5*time.Second)
+		r.want(strings.Count(log(), "an event handler is still running"), 1)
 		close(free)
 	})
 }
@@ -421,5 +423,52 @@ func TestMetrics(t *testing.T) {
 		if size := r.gauge("bytes"); size < 30 || size > 1000 {
 			t.Errorf("one small ConfigMap is estimated at %v bytes", size)
 		}
+	})
+}
+
+func TestHandlerIsRemovedFromEveryNamespaceOfItsOwnInformer(t *testing.T) {
+	within(t, func(t *testing.T) {
+		r := start(t, inAAndB)
+		var h eventLog
+		informer := r.informer(cm("", ""))
+		registration := r.handle(informer, h.handler())
+		r.wantErrors("was not added", informer.RemoveEventHandler(nil))
+		r.must(r.informer(&corev1.Pod{}).RemoveEventHandler(registration))
+		r.server.Put(configMap("b", "before"))
+		r.want(h.take(), "[add before]")
+		for _, checker := range []toolscache.DoneChecker{informer.HasSyncedChecker(), registration.(toolscache.DoneChecker)} {
+			r.want(toolscache.IsDone(checker) && strings.Contains(checker.Name(), "ConfigMap"), true)
+		}
+		r.must(informer.RemoveEventHandler(registration))
+		r.server.Put(configMap("a", "after"))
+		r.server.Put(configMap("b", "after"))
+		r.want(h.take(), "[]")
+	})
+}
+
+func TestEventsHaveTheLastStateThatTheHandlerSaw(t *testing.T) {
+	within(t, func(t *testing.T) {
+		r := start(t, cache.Options{Scheme: widgetScheme()}, widgetEvery("w", "1s"))
+		var h eventLog
+		r.handle(r.informer(&Widget{}), toolscache.ResourceEventHandlerFuncs{
+			UpdateFunc: func(old, obj any) {
+				h.events = append(h.events, fmt.Sprint(old.(*Widget).Every, ">", obj.(*Widget).Every))
+			},
+			DeleteFunc: func(obj any) {
+				last := obj.(toolscache.DeletedFinalStateUnknown)
+				h.events = append(h.events, fmt.Sprint(last.Key, last.Obj.(*Widget).Every))
+			},
+		})
+		for _, every := range []string{"unreadable", "2s", "3s"} {
+			r.server.Put(widgetEvery("w", every))
+		}
+		r.want(h.take(), "[{1s}>{2s} {2s}>{3s}]")
+		r.server.Hold("widgets")
+		r.server.Remove("widgets", "a", "w")
+		r.server.Put(widgetEvery("w", "4s"))
+		r.server.Expire("widgets")
+		r.server.Release("widgets")
+		time.Sleep(10 * time.Second)
+		r.want(h.take(), "[a/w{3s}]")
 	})
 }

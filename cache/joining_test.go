@@ -5,15 +5,19 @@ package cache_test
 
 import (
 	"net/http"
+	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/runtime"
+	toolscache "k8s.io/client-go/tools/cache"
 
 	"github.com/wherry-dev/wherry/cache"
 	"github.com/wherry-dev/wherry/client"
+	"github.com/wherry-dev/wherry/client/apiutil"
 	"github.com/wherry-dev/wherry/client/servertest"
 )
 
@@ -105,5 +109,74 @@ func TestFailuresInANamespaceBeforeItsEvent(t *testing.T) {
 		forbid(r.server, "new") // its role binding has not arrived
 		r.want(r.list(), "[old/one]")
 		synctest.Wait()
+	})
+}
+
+func TestSeveralNamespacesJoinAtOnce(t *testing.T) {
+	within(t, func(t *testing.T) {
+		opts := cache.Options{NamespaceSelector: selector("managed"), DefaultNamespaces: map[string]cache.Config{"own": {}}}
+		r := start(t, opts, configMap("a", "m"), configMap("b", "m"), configMap("own", "m"))
+		r.list()
+		r.server.Hold("namespaces")
+		r.must(r.client.Create(t.Context(), &corev1.Node{ObjectMeta: managed("node", "yes").ObjectMeta}))
+		r.wantList("[own/m]", "0s")
+		for _, name := range []string{"a", "b", "own"} {
+			r.must(r.client.Create(t.Context(), managed(name, "yes")))
+		}
+		r.want(r.cost(func() {
+			r.informer(cm("", ""))
+			r.want(r.get("", "m") == nil && r.get("own", "m") != nil, true)
+			r.wantErrors("unknown namespace", r.client.Get(t.Context(), key("a", "m"), cm("", ""), client.DisableReadYourWritesConsistency))
+		}), "0s")
+		r.wantList("[a/m b/m own/m]", "100ms; * managed; a; b")
+		r.server.Release("namespaces")
+		synctest.Wait()
+
+		r.server.Hold("namespaces")
+		r.must(r.client.Create(t.Context(), managed("c", "yes")))
+		time.AfterFunc(time.Millisecond, func() { r.server.Release("namespaces") })
+		r.wantList("[]", "1ms", client.InNamespace("c"))
+	})
+}
+
+func TestJoiningNamespacesAreDividedAmongShards(t *testing.T) {
+	for _, field := range []string{"object.metadata.namespace", "object.metadata.uid"} {
+		within(t, func(t *testing.T) {
+			found, asked := 0, 0
+			for _, lower := range []bool{true, false} {
+				r := start(t, cache.Options{NamespaceSelector: selector("managed"), Shard: always(half(field, lower))}, configMap("a", "m"))
+				r.list()
+				r.server.Hold("namespaces")
+				r.must(r.client.Create(t.Context(), managed("a", "yes")))
+				found += len(r.list())
+				asked += r.server.Count("LIST configmaps")
+			}
+			r := rig{T: t}
+			r.want(found, 1)
+			r.want(asked == 1, field == "object.metadata.namespace")
+		})
+	}
+}
+
+func TestNamespaceThatGetsNoInformerIsReported(t *testing.T) {
+	within(t, func(t *testing.T) {
+		opts := cache.Options{NamespaceSelector: selector("managed")}
+		opts.NewInformer = func(
+			w toolscache.ListerWatcher, o runtime.Object, d time.Duration, i toolscache.Indexers,
+		) toolscache.SharedIndexInformer {
+			if apiutil.FormOf(o) == apiutil.Typed {
+				return nil
+			}
+			return toolscache.NewSharedIndexInformer(w, o, d, i)
+		}
+		log, r, list := logged(), start(t, opts), &corev1.ConfigMapList{}
+		r.informer(cm("", ""))
+		r.server.Hold("namespaces")
+		r.must(r.client.Create(t.Context(), managed("a", "yes")))
+		r.wantErrors("NewInformer", r.client.List(t.Context(), list))
+		r.server.Release("namespaces")
+		synctest.Wait()
+		r.wantErrors("NewInformer", r.client.List(t.Context(), list), r.cache.IndexField(t.Context(), &corev1.Pod{}, "node", node))
+		r.want(strings.Count(log(), "A selected namespace cannot be cached"), 1)
 	})
 }

@@ -4,9 +4,11 @@
 package cache_test
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"maps"
+	"net/http"
 	"slices"
 	"strings"
 	"sync"
@@ -29,6 +31,7 @@ import (
 	"github.com/wherry-dev/wherry/client/apiutil"
 	"github.com/wherry-dev/wherry/client/log"
 	"github.com/wherry-dev/wherry/client/servertest"
+	"github.com/wherry-dev/wherry/internal/extension"
 	"github.com/wherry-dev/wherry/manager/metrics"
 )
 
@@ -315,4 +318,87 @@ func merged(parts ...map[string]any) map[string]any {
 		maps.Copy(out, p)
 	}
 	return out
+}
+
+var (
+	inAAndB       = cache.Options{DefaultNamespaces: map[string]cache.Config{"a": {}, "b": {}}}
+	errOutOfOrder = servertest.Failure(500, metav1.StatusReasonInternalError, "out of order")
+)
+
+func errorOf[T any](_ T, err error) error { return err }
+
+// wantErrors fails the test unless the text of each error contains a part.
+func (r *rig) wantErrors(part string, errs ...error) {
+	r.Helper()
+	for n, err := range errs {
+		if err == nil || !strings.Contains(err.Error(), part) {
+			r.Fatalf("error %d is %v, want %q", n, err, part)
+		}
+	}
+}
+
+// extended returns the cache as the other layers see it.
+func (r *rig) extended() extension.Cache { return r.cache.(extension.Cache) }
+
+// timeout returns a context that ends after d.
+func (r *rig) timeout(d time.Duration) context.Context {
+	ctx, cancel := context.WithTimeout(r.Context(), d)
+	r.Cleanup(cancel)
+	return ctx
+}
+
+// cost returns the virtual time that a call takes, and the namespace and the selectors of each list that is sent meanwhile.
+func (r *rig) cost(call func()) string {
+	r.server.Forget()
+	began := time.Now()
+	call()
+	parts := []string{time.Since(began).String()}
+	for _, q := range r.server.Requests() {
+		if q.Verb == servertest.List {
+			words := strings.Fields(cmp.Or(q.Namespace, "*") + " " + q.Query.Get("labelSelector") + " " + q.Query.Get("fieldSelector"))
+			parts = append(parts, strings.Join(words, " "))
+		}
+	}
+	return strings.Join(parts, "; ")
+}
+
+// wantList checks the result and the cost of a List.
+func (r *rig) wantList(keys, cost string, opts ...client.ListOption) {
+	r.Helper()
+	var got []string
+	r.want(r.cost(func() { got = r.list(opts...) }), cost)
+	r.want(got, keys)
+}
+
+// failIn fails all requests for a resource in a namespace.
+func (r *rig) failIn(resource, namespace string) {
+	r.server.Intercept(func(req *servertest.Request, serve serveFunc) (*http.Response, error) {
+		if req.Resource == resource && req.Namespace == namespace {
+			return nil, errOutOfOrder
+		}
+		return serve()
+	})
+}
+
+// hookedMapper calls a function before each lookup, and fails if that does.
+type hookedMapper struct {
+	meta.RESTMapper
+	before func() error
+}
+
+func mapperWith(before func() error) hookedMapper {
+	return hookedMapper{servertest.New().Mapper(), before}
+}
+
+func (m hookedMapper) RESTMapping(kind schema.GroupKind, versions ...string) (*meta.RESTMapping, error) {
+	err := m.before()
+	if err != nil {
+		return nil, err
+	}
+	return m.RESTMapper.RESTMapping(kind, versions...)
+}
+
+func (m hookedMapper) RESTMappings(kind schema.GroupKind, versions ...string) ([]*meta.RESTMapping, error) {
+	mapping, err := m.RESTMapping(kind, versions...)
+	return []*meta.RESTMapping{mapping}, err
 }

@@ -17,10 +17,12 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	"k8s.io/apimachinery/pkg/labels"
+	toolscache "k8s.io/client-go/tools/cache"
 
 	"github.com/wherry-dev/wherry/cache"
 	"github.com/wherry-dev/wherry/client"
 	"github.com/wherry-dev/wherry/client/servertest"
+	"github.com/wherry-dev/wherry/internal/extension"
 	"github.com/wherry-dev/wherry/manager/metrics"
 )
 
@@ -231,5 +233,79 @@ func TestLateRoleBindingLeavesOtherTenantsCached(t *testing.T) {
 			r.want(r.list(), "[a/new b/two]")
 		}
 		r.want(r.server.Count("LIST") <= 2, true)
+	})
+}
+
+func TestForbiddenNamespaceFailsListsByDefault(t *testing.T) {
+	for _, listedBefore := range []bool{false, true} {
+		within(t, func(t *testing.T) {
+			r := start(t, inAAndB)
+			if listedBefore {
+				r.list()
+				r.server.Hold("configmaps")
+			}
+			r.must(r.client.Create(t.Context(), cm("b", "new")))
+			forbid(r.server, "b")
+			r.wantErrors("no role binding in b", r.client.List(t.Context(), &corev1.ConfigMapList{}))
+		})
+	}
+}
+
+func TestRevokedNamespaceIsAskedAgainOnlyAfterAWrite(t *testing.T) {
+	within(t, func(t *testing.T) {
+		opts := cache.Options{DefaultNamespaces: map[string]cache.Config{"a": {}}, SkipForbiddenNamespaces: true}
+		r, inA := startWithoutEvents(t, opts, configMap("a", "old")), client.InNamespace("a")
+		_, shared := r.informer(cm("", "")).(toolscache.SharedIndexInformer)
+		r.want(shared, false) // client-go's would not sync without the namespace
+		r.must(r.client.Create(t.Context(), cm("a", "one")))
+		r.wantList("[a/old]", "0s", inA, client.DisableReadYourWritesConsistency)
+		granted := forbid(r.server, "a")
+		r.wantErrors("no role binding", r.client.List(t.Context(), &corev1.ConfigMapList{}, inA))
+		r.server.Expire("configmaps")
+		time.Sleep(maxBackoff) // virtual time
+		synctest.Wait()
+		r.wantList("[a/old]", "0s")
+		granted.Store(true)
+		r.must(r.client.Create(t.Context(), cm("a", "two")))
+		r.wantList("[a/old a/one a/two]", "0s; a", inA, client.DisableReadYourWritesConsistency)
+
+		r.server.Release("configmaps")
+		time.Sleep(maxBackoff)
+		r.server.Hold("configmaps")
+		r.must(r.client.Delete(t.Context(), cm("a", "two")))
+		r.wantList("[a/old a/one a/two]", "0s", inA, client.DisableReadYourWritesConsistency) // the watch works again
+	})
+}
+
+func TestNamespaceLeavesWhileReadsWaitForIt(t *testing.T) {
+	within(t, func(t *testing.T) {
+		by := map[client.Object]cache.ByObject{&corev1.Pod{}: {Namespaces: map[string]cache.Config{"b": {}}}}
+		r := start(t, cache.Options{NamespaceSelector: selector("managed=yes"), ByObject: by}, tenant("a", "yes"), configMap("a", "m"))
+		_, shared := r.informer(cm("", "")).(toolscache.SharedIndexInformer)
+		r.want(shared, false) // more namespaces may come
+		r.handle(r.sharedInformer(&corev1.Node{}), new(eventLog).handler())
+		err := r.client.Get(t.Context(), key("a", "p"), &corev1.Pod{})
+		r.wantErrors("unknown namespace", err)
+		r.want(isUnwatched(err), false) // no label would bring it
+		r.informer(&corev1.Pod{})
+
+		r.failIn("configmaps", "b")
+		r.server.Put(tenant("b", "yes"))
+		synctest.Wait()
+		r.must(r.client.Create(t.Context(), cm("a", "gone")), r.client.Delete(t.Context(), cm("a", "gone")))
+		time.AfterFunc(time.Second, func() { r.server.Put(tenant("b", "no")) })
+		got := make(chan error, 1)
+		go func() { got <- r.client.Get(t.Context(), key("b", "m"), cm("", "")) }()
+		r.want(r.list(), "[a/m]")
+		unwatched, ok := errors.AsType[extension.UnwatchedError](<-got)
+		r.want(ok && unwatched.UnwatchedNamespace() == "b", true)
+
+		r.server.Put(tenant("a", "no"))
+		synctest.Wait()
+		r.want([]float64{r.gauge("reads_total"), r.gauge("unconfirmed_writes")}, "[1 0]") // only counters stay
+		r.server.Refuse("namespaces", errOutOfOrder)
+		r.server.Expire("namespaces")
+		time.Sleep(10 * time.Second) // virtual time
+		r.wantErrors("out of order", lastError(r.informer(cm("", ""))))
 	})
 }

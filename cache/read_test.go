@@ -20,6 +20,7 @@ import (
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/apimachinery/pkg/runtime/schema"
+	toolscache "k8s.io/client-go/tools/cache"
 
 	"github.com/wherry-dev/wherry/cache"
 	"github.com/wherry-dev/wherry/client"
@@ -252,5 +253,72 @@ func TestListOfPointers(t *testing.T) {
 		list.Items[0].Data["k"] = "changed"
 		r.must(r.cache.List(t.Context(), list))
 		r.want(list.Items[0].Data["k"], "v")
+	})
+}
+
+func TestNotFoundNamesTheKind(t *testing.T) {
+	within(t, func(t *testing.T) {
+		log, r := logged(), start(t, cache.Options{Scheme: widgetScheme(), DefaultNamespaces: inAAndB.DefaultNamespaces})
+		for _, namespace := range []string{"", "a"} {
+			r.want(r.cache.Get(t.Context(), key(namespace, "w"), &Widget{}), `Widget.example.com "w" not found`)
+		}
+		for range 50 {
+			r.wantErrors("unknown namespace", r.cache.Get(t.Context(), key("c", "w"), &Widget{}))
+		}
+		r.want(fmt.Sprint(strings.Count(log(), "\n"), strings.Contains(log(), "cached in a, b only")), "1 true")
+	})
+}
+
+func TestListOverwritesAUsedListAndSharesEveryItem(t *testing.T) {
+	within(t, func(t *testing.T) {
+		r := start(t, cache.Options{}, on("a", "m1", "n"), on("a", "m2", "n"))
+		list := &corev1.ConfigMapList{ListMeta: metav1.ListMeta{ResourceVersion: "1", Continue: "old", RemainingItemCount: new(int64(1))}}
+		r.must(r.cache.List(t.Context(), list, client.UnsafeDisableDeepCopy))
+		r.want(list.ListMeta, metav1.ListMeta{})
+		for _, m := range list.Items {
+			m.Data["node"] = "shared"
+			r.want(r.get("a", m.Name).Data, m.Data)
+		}
+	})
+}
+
+func TestMetadataIsListedByItsOwnIndexFirst(t *testing.T) {
+	within(t, func(t *testing.T) {
+		r := start(t, cache.Options{}, configMap("a", "data", data("node", "n")), configMap("a", "label", labelled("node", "n")))
+		obj, list := inForm(apiutil.Metadata)
+		r.must(r.cache.IndexField(t.Context(), cm("", ""), "node", node), r.cache.IndexField(t.Context(), obj, "node", node))
+		r.must(r.cache.List(t.Context(), list, client.MatchingFields{"node": "n"}))
+		r.want(keysOf(t, list), "[a/label]")
+	})
+}
+
+func TestReadsFailIfNoInformerCanBeMade(t *testing.T) {
+	for _, opts := range []cache.Options{{}, inAAndB} {
+		within(t, func(t *testing.T) {
+			opts.NewInformer = func(
+				toolscache.ListerWatcher, runtime.Object, time.Duration, toolscache.Indexers,
+			) toolscache.SharedIndexInformer {
+				return nil
+			}
+			r, ctx, list := start(t, opts), t.Context(), &corev1.ConfigMapList{}
+			subscription := r.subscribe(r.feed(cachedRead), new(eventLog))
+			r.wantErrors("NewInformer", r.cache.Get(ctx, key("a", "m"), cm("", "")), r.cache.List(ctx, list),
+				r.cache.List(ctx, list, client.InNamespace("a")))
+			r.wantErrors("NewInformer", subscription.Await(ctx, "a"), subscription.Await(ctx, cache.AllNamespaces))
+		})
+	}
+}
+
+func TestCacheReaderAppliesOptionsAndDoesNotWait(t *testing.T) {
+	within(t, func(t *testing.T) {
+		r := startWithoutEvents(t, cache.Options{}, on("a", "m", "n"), on("b", "m", "n"))
+		reader, m, list := cache.ReaderOf(r.cache, cm("", "")), cm("", ""), &corev1.ConfigMapList{}
+		r.must(r.client.Create(t.Context(), cm("b", "new")), reader.Get(t.Context(), key("b", "m"), m, client.UnsafeDisableDeepCopy))
+		r.must(reader.List(t.Context(), list, client.InNamespace("b"), client.UnsafeDisableDeepCopy))
+		m.Data["node"] = "shared"
+		r.want(fmt.Sprint(keysOf(t, list), list.Items[0].Data), "[b/m] map[node:shared]")
+		r.wantErrors("not found", reader.Get(t.Context(), key("b", "new"), m))
+		r.wantErrors("does not exist", reader.List(t.Context(), list, client.MatchingFields{"no": "index"}))
+		r.wantErrors("cannot be read into", reader.List(t.Context(), &corev1.PodList{}, client.UnsafeDisableDeepCopy))
 	})
 }

@@ -14,6 +14,7 @@ import (
 	"strings"
 	"syscall"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
@@ -26,6 +27,13 @@ import (
 // restoreFrom sends all later requests to a server with an older state. Like a real one, it accepts a watch from a version
 // that it has not reached, and sends nothing.
 func (r *rig) restoreFrom(backup *servertest.Server) {
+	r.switchTo(backup)
+	r.server.Cut("configmaps")
+	r.server.Cut("pods")
+}
+
+// switchTo is restoreFrom, but leaves the open watches alone.
+func (r *rig) switchTo(backup *servertest.Server) {
 	r.server.Intercept(func(req *servertest.Request, _ serveFunc) (*http.Response, error) {
 		if from, _ := strconv.ParseInt(req.Query.Get("resourceVersion"), 10, 64); from > backup.Version() {
 			return watchWith(time.Hour, internalErrorEvent)
@@ -33,8 +41,6 @@ func (r *rig) restoreFrom(backup *servertest.Server) {
 		req.HTTP.Body = io.NopCloser(bytes.NewReader(req.Body))
 		return backup.RoundTrip(req.HTTP)
 	})
-	r.server.Cut("configmaps")
-	r.server.Cut("pods")
 }
 
 func TestServerRestoredFromBackup(t *testing.T) {
@@ -154,6 +160,50 @@ func TestRequestForTheVersionNamesOneObject(t *testing.T) {
 			r.want(len(requests), 1)
 			r.want(requests[0].Namespace+" "+requests[0].Query.Get("fieldSelector"), want)
 			r.want(r.gauge("unconfirmed_writes"), 0)
+		})
+	}
+}
+
+// A restored server answers a write with a version that the store has passed. Here no watch breaks, so that is the only sign.
+func TestOldVersionInAnAnswerRevealsARestore(t *testing.T) {
+	for _, write := range []func(r *rig) error{
+		func(r *rig) error { return r.client.Patch(r.Context(), cm("a", "m1"), merge(`{"data":{"k":"v"}}`)) },
+		func(r *rig) error { return r.client.Create(r.Context(), cm("a", "not-selected")) },
+	} {
+		within(t, func(t *testing.T) {
+			r, backup := start(t, cache.Options{DefaultLabelSelector: selector("x")}, threeMaps...), servertest.New()
+			backup.Put(threeMaps[0])
+			r.server.Put(configMap("a", "lost", labelled("x", "1")))
+			r.server.Put(object(corev1.SchemeGroupVersion.WithKind("Pod"), "a", "lost", labelled("x", "1")))
+			var pods eventLog
+			r.handle(r.informer(&corev1.Pod{}), pods.handler())
+			r.want(r.list(), "[a/lost a/m1]")
+			time.Sleep(2 * time.Second)
+			r.switchTo(backup)
+			r.must(write(r))
+			synctest.Wait()
+			r.want(r.get("a", "lost") == nil, true) // before the reflector has listed again
+			time.Sleep(5 * time.Second)
+			r.want(pods.take(), "[initial lost missed the deletion of lost]")
+		})
+	}
+}
+
+func TestQuestionForTheVersionIsRepeatedUnlessRefused(t *testing.T) {
+	for code, cost := range map[int]string{500: "25s" + strings.Repeat(askForVersion, 3), 403: "25s" + askForVersion} {
+		within(t, func(t *testing.T) {
+			r := standBy(t)
+			time.Sleep(2 * time.Second)
+			r.server.Intercept(func(req *servertest.Request, serve serveFunc) (*http.Response, error) {
+				if req.Verb == servertest.List {
+					return nil, servertest.Failure(code, "", "no")
+				}
+				return serve()
+			})
+			r.want(r.cost(func() {
+				r.server.Cut("configmaps")
+				time.Sleep(25 * time.Second)
+			}), cost)
 		})
 	}
 }

@@ -4,6 +4,7 @@
 package cache_test
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"strings"
@@ -128,6 +129,47 @@ func TestInvalidShard(t *testing.T) {
 			if err := r.client.List(t.Context(), &corev1.ConfigMapList{}); err == nil || !strings.Contains(err.Error(), want) {
 				t.Errorf("got %v, want %q", err, want)
 			}
+		}
+	})
+}
+
+func always(shard sharding.Selector) func(schema.GroupVersionKind, bool) (sharding.Selector, error) {
+	return func(schema.GroupVersionKind, bool) (sharding.Selector, error) { return shard, nil }
+}
+
+func TestShardsHaveEachObjectOnce(t *testing.T) {
+	const uid, namespace = "object.metadata.uid", "object.metadata.namespace"
+	for _, shards := range [][]sharding.Selector{
+		{nil}, {sharding.NewSelector()}, {half(uid, true), half(uid, false)}, {half(namespace, true), half(namespace, false)},
+	} {
+		within(t, func(t *testing.T) {
+			var h eventLog
+			var r *rig
+			for _, shard := range shards {
+				r = start(t, cache.Options{DefaultNamespaces: inAAndB.DefaultNamespaces, Shard: always(shard)}, threeMaps...)
+				r.subscribe(r.feed(cachedRead), &h, cache.AllNamespaces)
+			}
+			r.want(sorted(h.take()), "[initial m1 initial m2 initial m3]")
+		})
+	}
+}
+
+// doubtingShard lets no object be reported as NotFound.
+type doubtingShard struct{ sharding.Selector }
+
+func (doubtingShard) Missed(_ context.Context, key client.ObjectKey) error {
+	return fmt.Errorf("missed %s", key)
+}
+func (doubtingShard) Listed(context.Context, string) {}
+
+func TestShardIsAskedOnlyAboutObjectsThatMayExist(t *testing.T) {
+	within(t, func(t *testing.T) {
+		shard := doubtingShard{half("object.metadata.uid", true)}
+		r := start(t, cache.Options{DefaultNamespaces: inAAndB.DefaultNamespaces, Shard: always(shard)})
+		for missing, want := range map[client.ObjectKey]string{
+			key("a", "m"): "missed a/m", key("a", ""): "not found", key("", "m"): "not found", key("c", "m"): "unknown namespace",
+		} {
+			r.wantErrors(want, r.cache.Get(t.Context(), missing, cm("", "")))
 		}
 	})
 }

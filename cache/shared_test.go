@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
@@ -125,5 +126,34 @@ func TestErrorTextsThatProgramsMatch(t *testing.T) {
 		}
 		r.want(strings.Count(log(), "DefaultNamespaces"), 1)
 		r.want(strings.Count(log(), "IndexField"), 1)
+	})
+}
+
+func TestProgramMayRunAnInformerItself(t *testing.T) {
+	within(t, func(t *testing.T) {
+		r := prepare(t, cache.Options{}, configMap("a", "one"))
+		shared := r.sharedInformer(cm("", ""))
+		registration := r.handle(shared, toolscache.ResourceEventHandlerFuncs{DeleteFunc: func(any) { time.Sleep(time.Second) }})
+		go shared.RunWithContext(t.Context())
+		synctest.Wait()
+		r.want(shared.(interface{ HasStarted() bool }).HasStarted(), true)
+		r.want([]bool{shared.HasSynced(), registration.HasSynced()}, "[true true]")
+		r.want(shared.GetStore().ListKeys(), "[a/one]")
+		r.wantErrors("already started", shared.SetTransform(keepEverything))
+		byNamespace := toolscache.Indexers{toolscache.NamespaceIndex: toolscache.MetaNamespaceIndexFunc}
+		r.wantErrors("register it once", shared.GetIndexer().AddIndexers(byNamespace))
+		r.server.Remove("configmaps", "a", "one")
+		synctest.Wait()
+		r.want(r.cost(func() { r.must(toolscache.ShutDownEventHandler(shared, registration)) }), "1s")
+	})
+}
+
+func TestObjectAddedToTheStoreIsReadWithItsKind(t *testing.T) {
+	within(t, func(t *testing.T) {
+		r := start(t, cache.Options{})
+		r.must(r.sharedInformer(cm("", "")).GetStore().Add(cm("a", "assumed")))
+		got := cm("", "")
+		r.must(r.cache.Get(t.Context(), key("a", "assumed"), got))
+		r.want(got.GroupVersionKind(), configMapKind)
 	})
 }

@@ -200,3 +200,22 @@ func TestSkippedWriteNeverReturnsAnOlderObject(t *testing.T) {
 		})
 	}
 }
+
+func TestCurrentObjectHasTheFormAndTheOwnWrites(t *testing.T) {
+	for form, unstructured := range map[apiutil.Form]bool{apiutil.Typed: false, apiutil.Unstructured: true} {
+		within(t, func(t *testing.T) {
+			r, obj := start(t, inAAndB, threeMaps...), newObject(form, "", "")
+			r.must(r.client.Get(t.Context(), key("a", "m1"), obj))
+			synctest.Wait()
+			c := r.extended()
+			for _, namespace := range []string{"a", "b", "c"} {
+				r.want(c.KeepsWhole(configMapKind, unstructured, namespace), namespace == "a")
+				r.want(c.KeepsWhole(configMapKind, !unstructured, namespace), false)
+			}
+			r.want(c.CurrentObject(configMapKind, unstructured, key("a", "m1")).Object, obj)
+			r.server.Hold("configmaps")
+			r.must(r.client.Delete(t.Context(), obj))
+			r.want(c.CurrentObject(configMapKind, unstructured, key("a", "m1")).Object, nil)
+		})
+	}
+}

@@ -8,6 +8,8 @@ import (
 	"testing"
 	"time"
 
+	corev1 "k8s.io/api/core/v1"
+
 	"github.com/wherry-dev/wherry/cache"
 	"github.com/wherry-dev/wherry/client/servertest"
 )
@@ -67,5 +69,37 @@ func TestStalledWatchOfSelectedNamespaces(t *testing.T) {
 		r.must(stalled(time.Minute))
 		time.Sleep(2 * time.Minute) // virtual time
 		r.want(stalled(time.Minute) != nil, true)
+	})
+}
+
+func TestStallCountsFromTheFirstQuestionUntilRecovery(t *testing.T) {
+	for _, opts := range []cache.Options{inAAndB, withHooks(storeHooks{func() {}, func() {}})} {
+		within(t, func(t *testing.T) {
+			r := startWithoutEvents(t, opts)
+			r.informer(&corev1.Pod{})
+			r.must(r.client.Create(t.Context(), cm("b", "one")))
+			r.get("b", "one")
+			r.want(r.cost(func() { time.Sleep(time.Minute) }), "1m0s") // virtual time
+			r.must(r.extended().Stalled(0))
+			time.Sleep(time.Minute)
+			r.must(r.extended().Stalled(time.Minute))
+			for range 50 { // the order of the kinds is random
+				r.want(r.extended().Stalled(59*time.Second) != nil, opts.NewInformer == nil)
+			}
+			r.server.Release("configmaps")
+			time.Sleep(10 * time.Second)
+			r.must(r.extended().Stalled(0))
+		})
+	}
+}
+
+func TestSlowFirstListIsNoStall(t *testing.T) {
+	within(t, func(t *testing.T) {
+		r := start(t, cache.Options{})
+		r.measure().delayEvents(time.Hour)
+		r.informer(cm("", ""), cache.BlockUntilSynced(false))
+		r.must(r.extended().Stalled(0))
+		time.Sleep(15 * time.Second) // virtual time
+		r.must(r.extended().Stalled(0))
 	})
 }
