@@ -29,9 +29,7 @@ func (c *informerCache) Start(ctx context.Context) error {
 		c.running.Go(func() { c.selected.run(ctx) })
 	}
 	for _, k := range c.kinds {
-		if err := c.startKind(k); err != nil {
-			break // ctx is done
-		}
+		_ = c.startKind(k) // fails only if ctx is done; it then stops the kind, so that nobody waits for it
 	}
 	close(c.started)
 	c.mu.Unlock()

@@ -84,3 +84,16 @@ func TestInformerInUseIsNotStopped(t *testing.T) {
 		})
 	}
 }
+
+func TestEveryInformerStopsIfTheContextHasEndedBeforeStart(t *testing.T) {
+	within(t, func(t *testing.T) {
+		r := prepare(t, inAAndB)
+		configMaps, pods := r.informer(cm("", "")), r.informer(&corev1.Pod{})
+		r.must(r.cache.Start(r.timeout(0)))
+		r.want([]bool{configMaps.IsStopped(), pods.IsStopped()}, "[true true]")
+		r.want(r.cost(func() {
+			r.want(r.cache.WaitForCacheSync(r.timeout(time.Hour)), false)
+			r.wantErrors("was stopped", r.cache.List(t.Context(), &corev1.ConfigMapList{}), r.cache.List(t.Context(), &corev1.PodList{}))
+		}), "0s")
+	})
+}
