@@ -95,6 +95,7 @@ func newReplica(config *rest.Config, o manager.Options, sharding Options) (*repl
 	// Only the outer manager has servers.
 	o.Metrics, o.HealthProbeBindAddress, o.PprofBindAddress = metricsserver.Options{BindAddress: "0"}, "", ""
 	o.WebhookServer = misplacedWebhooks{webhook.NewServer(webhook.Options{})}
+	o.ShutdownDelay = 0 // the shards run on during that of the outer manager; a second one would also hold up each move
 	o.LeaderElection, o.LeaderElectionReleaseOnCancel, o.LeaderElectionStandDown = true, true, false
 	if o.Controller.EnableWarmup == nil {
 		o.Controller.EnableWarmup = ptr.To(true) // shards move often, and should not pause long
