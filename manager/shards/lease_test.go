@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
+	"reflect"
 	"slices"
 	"strings"
 	"testing"
@@ -243,6 +244,17 @@ func TestShardNeedsTheOtherLeases(t *testing.T) {
 		r.wantNotAdmitted(lock.Update(r.Context(), record(21*time.Second)))
 		r.must(lock.Update(r.Context(), leaderelection.Record{}))
 	})
+	withLeaseRig(t, "a slow renewal outlasts the lease of the replica", func(r leaseRig) {
+		lock := r.admittedLock()
+		r.must(lock.Create(r.Context(), record(0)))
+		time.Sleep(9 * time.Second)
+		r.before("PUT", func() {
+			time.Sleep(2 * time.Second)
+			equal(r, "the error of the context", r.server.Requests()[0].HTTP.Context().Err(), nil)
+		})
+		r.server.Forget()
+		r.must(lock.Update(r.Context(), record(9*time.Second)))
+	})
 	withLeaseRig(t, "a slow acquisition ends with the replica's lease", func(r leaseRig) {
 		lock, began := r.admittedLock(), time.Now()
 		time.Sleep(9 * time.Second)
@@ -255,4 +267,177 @@ func TestShardNeedsTheOtherLeases(t *testing.T) {
 			r.Errorf("got %v after %s", err, time.Since(began))
 		}
 	})
+}
+
+// fail makes the requests with a prefix fail.
+func (r leaseRig) fail(prefix string) {
+	r.server.Intercept(func(req *servertest.Request, serve func() (*http.Response, error)) (*http.Response, error) {
+		if strings.HasPrefix(req.String(), prefix) {
+			return nil, apierrors.NewServiceUnavailable("down")
+		}
+		return serve()
+	})
+}
+
+func (r leaseRig) wantDown(err error) {
+	r.Helper()
+	if !apierrors.IsServiceUnavailable(err) {
+		r.Errorf("got %v, want the error of the server", err)
+	}
+}
+
+func (r leaseRig) load(name string) *coordinationv1.Lease {
+	lease := &coordinationv1.Lease{ObjectMeta: metav1.ObjectMeta{Namespace: "ns", Name: name}}
+	r.server.Load(lease)
+	return lease
+}
+
+func equal[T any](t testing.TB, what string, got, want T) {
+	t.Helper()
+	if !reflect.DeepEqual(got, want) {
+		t.Errorf("%s: got %+v, want %+v", what, got, want)
+	}
+}
+
+func TestFailedRequestsExtendNoLease(t *testing.T) {
+	for verb, holder := range map[string]*string{"GET": new(""), "PUT": new(""), "PATCH": new(routing.AllReplicas), "POST": nil} {
+		withLeaseRig(t, "leader "+verb, func(r leaseRig) {
+			if holder != nil {
+				r.put("op", *holder, 36)
+			}
+			r.fail(verb)
+			_, err := r.leader.hold(r.Context())
+			r.wantDown(err)
+			equal(r, "may write", r.leader.coversUntil().After(time.Now()), false)
+		})
+	}
+	for _, verb := range []string{"PATCH", "POST"} {
+		withLeaseRig(t, "replica "+verb, func(r leaseRig) {
+			r.fail(verb)
+			r.wantDown(r.leases.renew(r.Context()))
+			r.survey()
+			equal(r, "the last renewal", r.leases.renewed.Load(), nil)
+			equal(r, "admitted until", r.admittedUntil(), time.Time{})
+		})
+	}
+	withLeaseRig(t, "shard", func(r leaseRig) {
+		lock, renewal := r.admittedLock(), leaderelection.Record{HolderIdentity: "me", RenewTime: time.Now()}
+		r.fail("POST")
+		r.wantDown(lock.Create(r.Context(), renewal))
+		equal(r, "shown as acquired", r.acquiredSince(r.latest.Load(), 0), false)
+		time.Sleep(10 * time.Second)
+		r.wantNotAdmitted(lock.Update(r.Context(), renewal))
+	})
+}
+
+func TestLeasesCountFromWhenTheyWereSent(t *testing.T) {
+	withLeaseRig(t, "slow answers", func(r leaseRig) {
+		r.admittedLock()
+		r.before("", func() { time.Sleep(time.Second) })
+		r.hold("")
+		equal(r, "left of the leader's margin", time.Until(r.leader.coversUntil()), 18*time.Second) // a read and a patch
+		r.must(r.leases.renew(r.Context()))
+		equal(r, "left of the replica's lease", time.Until(r.admittedUntil()), 9*time.Second)
+	})
+}
+
+func TestFreeLeaseOfTheLeaderIsTakenOnce(t *testing.T) {
+	withLeaseRig(t, "and renewed with one request", func(r leaseRig) {
+		for transitions := range int32(2) {
+			acquired := time.Now()
+			for range 3 {
+				r.server.Forget()
+				r.hold("")
+				time.Sleep(time.Second)
+			}
+			spec := r.load("op").Spec
+			equal(r, "requests", r.server.Count(""), 1)
+			equal(r, "transitions", spec.LeaseTransitions, &transitions)
+			equal(r, "acquired", spec.AcquireTime.Sub(acquired), 0)
+			equal(r, "renewed", spec.RenewTime.Sub(acquired), 2*time.Second)
+			for _, verb := range []string{"GET", "PUT"} {
+				r.fail(verb)
+				r.wantDown(r.leader.release(r.Context(), r.leases))
+			}
+			r.server.Intercept(nil)
+			r.must(r.leader.release(r.Context(), r.leases))
+		}
+	})
+}
+
+func TestSurveyIsDueWhenTheFirstLeaseExpires(t *testing.T) {
+	withLeaseRig(t, "renewals move it", func(r leaseRig) {
+		r.put("a", "a", 3)
+		r.put("b", "b", 8)
+		r.put("released", "", 1)
+		r.survey()
+		time.Sleep(2 * time.Second)
+		equal(r, "due", time.Until(r.survey().expires), time.Second)
+		r.put("a", "a", 3)
+		equal(r, "due after a renewal", time.Until(r.survey().expires), 3*time.Second)
+		r.want("released", "/1s")
+	})
+}
+
+func TestLockKnowsOnlyTheRecordThatWasSurveyed(t *testing.T) {
+	for _, c := range []struct {
+		holder string
+		after  time.Duration
+		seen   bool
+	}{{"first", 0, true}, {"second", 0, false}, {"first", time.Second, false}} {
+		withLeaseRig(t, fmt.Sprint(c), func(r leaseRig) {
+			r.put("op-shard-0", "first", 15)
+			lock, surveyed := r.admittedLock(), time.Now()
+			time.Sleep(c.after)
+			r.put("op-shard-0", c.holder, 15)
+			time.Sleep(time.Second)
+			got, err := lock.Get(r.Context())
+			r.must(err)
+			equal(r, "SeenAt", got.SeenAt, map[bool]time.Time{true: surveyed}[c.seen])
+		})
+	}
+}
+
+func TestOldestCountGoesOn(t *testing.T) {
+	lease := func(holder, count, shard string, created int64) *coordinationv1.Lease {
+		return &coordinationv1.Lease{Spec: coordinationv1.LeaseSpec{HolderIdentity: &holder}, ObjectMeta: metav1.ObjectMeta{
+			CreationTimestamp: metav1.Unix(created, 0), Labels: map[string]string{countLabel: count, shardLabel: shard},
+		}}
+	}
+	type others = []*coordinationv1.Lease
+	for name, c := range map[string]struct {
+		others                      others
+		replicas, holders, conflict string
+	}{
+		"the same count":       {others{lease("a", "2", "", 1), lease("a/7", "2", "1", 1)}, "me,a", ",a", ""},
+		"a newer count":        {others{lease("a", "3", "", 6), lease("late", "2", "", 7)}, "me", ",", ""},
+		"from the same second": {others{lease("a", "3", "", 5)}, "", ",", "a"},
+		"an older count":       {others{lease("a", "3", "", 6), lease("b", "3", "", 4), lease("c", "3", "", 7)}, "", ",", "b"},
+		"a shard that is left": {others{lease("a/1", "3", "0", 1)}, "me", ",", "a"},
+		"invalid numbers":      {others{lease("a", "2", "2", 1), lease("a", "2", "-1", 1), lease("a", "2", "x", 1)}, "me", ",", ""},
+	} {
+		s := (&leases{count: 2, replica: "me"}).evaluate(append(others{lease("me", "2", "", 5)}, c.others...))
+		got := []string{strings.Join(s.replicas, ","), strings.Join(s.holders, ","), s.conflict}
+		equal(t, name, got, []string{c.replicas, c.holders, c.conflict})
+	}
+}
+
+func TestWaitingReplicaTakesNoShard(t *testing.T) {
+	for name, change := range map[string]func(*survey){
+		"another count":  func(s *survey) { s.conflict = "other" },
+		"a plain leader": func(s *survey) { s.leader = "other" },
+		"no own lease":   func(s *survey) { s.own = "" },
+	} {
+		withLeaseRig(t, name, func(r leaseRig) {
+			lock := r.admittedLock()
+			r.must(lock.Create(r.Context(), leaderelection.Record{}))
+			r.server.Remove("leases", "ns", "op-shard-0")
+			change(r.latest.Load())
+			r.wantNotAdmitted(lock.Create(r.Context(), leaderelection.Record{}))
+			stopped := false
+			r.running[1] = &shard{cancel: func() { stopped = true }}
+			r.balance(r.Context(), r.latest.Load())
+			equal(r, "only stopped its shard", len(r.running) == 1 && stopped && r.running[1].moved, true)
+		})
+	}
 }

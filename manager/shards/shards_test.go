@@ -16,12 +16,15 @@ import (
 
 	"github.com/go-logr/logr/funcr"
 	corev1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/apimachinery/pkg/types"
 
 	ctrl "github.com/wherry-dev/wherry"
 	"github.com/wherry-dev/wherry/client"
+	"github.com/wherry-dev/wherry/client/servertest"
 	"github.com/wherry-dev/wherry/controller/reconcile"
 	"github.com/wherry-dev/wherry/manager"
+	"github.com/wherry-dev/wherry/manager/leaderelection/fake"
 	"github.com/wherry-dev/wherry/manager/shards"
 )
 
@@ -249,4 +252,40 @@ func TestInvalidOptions(t *testing.T) {
 			t.Errorf("got %v, want %q", err, want)
 		}
 	}
+}
+
+func TestInvalidOptionsOfTheManager(t *testing.T) {
+	sharded := shards.Options{Count: 1, Setup: func(manager.Manager) error { return nil }, Whole: kinds{&corev1.Node{}}}
+	for want, o := range map[string]manager.Options{
+		"one lease each":        {LeaderElectionResourceLockInterface: (&fake.Board{}).Lock("a")},
+		"unknown resource lock": {LeaderElectionResourceLock: "configmaps"},
+		"RenewDeadline 1h":      {RenewDeadline: new(time.Hour)},
+		"v1.Node":               {Scheme: runtime.NewScheme()},
+		"missing port":          {HealthProbeBindAddress: "127.0.0.1"},
+	} {
+		o.LeaderElectionID, o.LeaderElectionNamespace = lease, "default"
+		_, err := shards.NewManager(servertest.New().Config(), o, sharded)
+		if !strings.Contains(fmt.Sprint(err), want) {
+			t.Errorf("got %v, want %q", err, want)
+		}
+	}
+	_, err := shards.NewManager(nil, manager.Options{}, sharded)
+	if !strings.Contains(fmt.Sprint(err), "config is nil") {
+		t.Errorf("without a config: %v", err)
+	}
+}
+
+func TestOuterManagerNeedsNoLeadership(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w := newWorld(t, 0)
+		p := w.start("a", 2, func(o *manager.Options, _ *shards.Options) { o.LeaderElection = true })
+		defer w.end(p)
+		settle()
+		w.has("with LeaderElection", map[string]int{"a": 2})
+		select {
+		case <-p.Elected():
+		default:
+			t.Error("the runnables of the outer manager do not run")
+		}
+	})
 }
