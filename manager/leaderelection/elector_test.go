@@ -6,6 +6,7 @@ package leaderelection
 import (
 	"context"
 	"errors"
+	"fmt"
 	"slices"
 	"strings"
 	"sync"
@@ -168,6 +169,8 @@ func TestTimingValidate(t *testing.T) {
 		{10, 10, 2, false},
 		{10, 15, 2, false},
 		{15, 10, 9, false},
+		{15, 12, 10, false},
+		{14, 13, 10, true},
 		{15, 10, 0, false},
 		{15, 10, -1, false},
 	} {
@@ -617,4 +620,118 @@ func TestOneLeaderAtATime(t *testing.T) {
 		}
 		time.Sleep(2 * time.Minute) // until the timers of the last round have fired
 	})
+}
+
+func TestRecordsOfATerm(t *testing.T) {
+	for transitions, before := range map[int]*Record{0: nil, 4: {LeaseDurationSeconds: 99, LeaderTransitions: 3, SeenAt: time.Unix(1, 0)}} {
+		synctest.Test(t, func(t *testing.T) {
+			b, began := &testBoard{record: before}, time.Now()
+			e, _ := candidate(t, b, "a")
+			e.timing.LeaseDuration += time.Nanosecond // rounded up
+			leaderIs := func(want string) {
+				t.Helper()
+				if got, self := e.Leader(); got != want || self != (want == "a") {
+					t.Errorf("the leader is %q (self: %t), want %q", got, self, want)
+				}
+			}
+			leaderIs("")
+			lead(t, e).End()
+			leaderIs("a")
+			time.Sleep(time.Second)
+			ended := time.Now()
+			err := e.Release(t.Context())
+			leaderIs("")
+			want := []Record{
+				{HolderIdentity: "a", LeaseDurationSeconds: 16, AcquireTime: began, RenewTime: began, LeaderTransitions: transitions},
+				{LeaseDurationSeconds: 1, AcquireTime: ended, RenewTime: ended, LeaderTransitions: transitions},
+			}
+			if _, got := b.state(); err != nil || !slices.Equal(got, want) {
+				t.Errorf("wrote %+v with %v, want %+v", got, err, want)
+			}
+		})
+	}
+}
+
+// Both candidates read before either writes.
+func TestOneOfTwoSimultaneousCandidatesWins(t *testing.T) {
+	for _, before := range []*Record{nil, {}} {
+		synctest.Test(t, func(t *testing.T) {
+			b := &testBoard{record: before}
+			quick, _ := candidate(t, b, "quick")
+			slow, l := candidate(t, b, "slow")
+			l.delay = time.Second
+			go func() {
+				time.Sleep(time.Millisecond)
+				_, _ = quick.tryAcquireOrRenew(t.Context(), nil)
+			}()
+			ctx, cancel := context.WithTimeout(t.Context(), 10*time.Second)
+			defer cancel()
+			_, err := slow.Campaign(ctx)
+			if leader, _ := slow.Leader(); !errors.Is(err, context.DeadlineExceeded) || leader != "quick" {
+				t.Errorf("got %v and the leader %q", err, leader)
+			}
+		})
+	}
+}
+
+func TestOnlyAStoredUpdateExtendsTheTerm(t *testing.T) {
+	for _, c := range []struct {
+		holder         string
+		stored, wantAt time.Duration
+	}{{"a", 0, 0}, {"a", time.Second, time.Second}, {"a", 2 * time.Second, 2 * time.Second}, {"other", time.Second, 0}} {
+		synctest.Test(t, func(t *testing.T) {
+			b, began := &testBoard{}, time.Now()
+			e, l := candidate(t, b, "a")
+			term := lead(t, e)
+			defer term.End()
+			l.fail = errors.New("no answer")
+			for range 2 {
+				time.Sleep(time.Second)
+				_, _ = e.tryAcquireOrRenew(t.Context(), term)
+			}
+			l.fail = nil
+			b.record.HolderIdentity, b.record.RenewTime = c.holder, began.Add(c.stored)
+			b.version++
+			time.Sleep(time.Second)
+			_, err := e.tryAcquireOrRenew(t.Context(), term)
+			if got := term.Expires().Sub(began) - defaults.LeaseDuration; err != nil || got != c.wantAt {
+				t.Errorf("%+v: the term counts from %s, with %v", c, got, err)
+			}
+		})
+	}
+}
+
+func TestOnlyCandidatesForAnOverdueShardTryMoreOften(t *testing.T) {
+	for _, c := range []struct {
+		holder    string
+		age, want time.Duration
+		err       error
+	}{
+		{"z", 3 * time.Second, 2 * time.Second, nil},
+		{"z", 5 * time.Second, time.Second / 2, nil},
+		{"z", 5 * time.Second, 2 * time.Second, errors.New("down")},
+		{"", 0, 2 * time.Second, errors.New("down")},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			e, _ := candidate(t, &testBoard{}, "a")
+			e.observe(&Record{HolderIdentity: c.holder, LeaseDurationSeconds: 15, SeenAt: time.Now().Add(-c.age)})
+			for range 100 {
+				within(t, fmt.Sprintf("%+v: next attempt", c), e.retryDelay(c.err), c.want, c.want*12/10)
+			}
+		})
+	}
+}
+
+func TestOnlyStoredValuesMakeARecordNew(t *testing.T) {
+	at, later := time.Unix(1, 0), time.Unix(2, 0)
+	for other, want := range map[Record]bool{
+		{AcquireTime: at.UTC(), RenewTime: at.UTC(), SeenAt: later}: true,
+		{AcquireTime: later, RenewTime: at}:                         false,
+		{AcquireTime: at, RenewTime: later}:                         false,
+		{AcquireTime: at, RenewTime: at, HolderIdentity: "b"}:       false,
+	} {
+		if got := other.same(Record{AcquireTime: at, RenewTime: at}); got != want {
+			t.Errorf("%+v is the same: %t", other, got)
+		}
+	}
 }

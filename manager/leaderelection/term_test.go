@@ -8,6 +8,7 @@ import (
 	"errors"
 	"io"
 	"net/http"
+	"net/http/httptest"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -155,6 +156,12 @@ func TestFence(t *testing.T) {
 			{"event", over, plain, "POST", newEvent, true},
 			{"event below a path of its own", over, plain, "POST", "/cluster/x" + newEvent, true},
 			{"a user's kind called events", over, plain, "POST", widgets, false},
+			{"head", over, plain, "HEAD", pods, true},
+			{"options", over, plain, "OPTIONS", pods, true},
+			{"namespace", over, plain, "DELETE", "/api/v1/namespaces/events", false},
+			{"subresource called events", over, plain, "POST", "/api/v1/nodes/n/events", false},
+			{"proxied path of an event", over, plain, "POST", "/apis/example.com/v1/clusters/x/proxy" + event, false},
+			{"no resource", over, plain, "POST", "/logs", false},
 			{"token review", over, plain, "POST", "/apis/authentication.k8s.io/v1/tokenreviews", true},
 			{"access review", over, plain, "POST", "/apis/authorization.k8s.io/v1/subjectaccessreviews", true},
 			{"elected only, over", nil, NewContext(plain, over), "POST", pods, false},
@@ -202,4 +209,58 @@ func TestFenceCancelsSlowWrites(t *testing.T) {
 			t.Errorf("%d writes under way", n)
 		}
 	})
+}
+
+type transportFunc func(*http.Request) (*http.Response, error)
+
+func (f transportFunc) RoundTrip(req *http.Request) (*http.Response, error) { return f(req) }
+
+// brokenBody counts the calls of Close, which fail.
+type brokenBody struct {
+	io.Reader
+	closed int
+}
+
+func (b *brokenBody) Close() error {
+	b.closed++
+	return io.ErrClosedPipe
+}
+
+func TestWriteLastsUntilItsResponseIsClosed(t *testing.T) {
+	term := newTerm(time.Now(), time.Hour, 2*time.Hour)
+	fenced := (&Fence{}).Wrap(transportFunc(func(req *http.Request) (*http.Response, error) {
+		return &http.Response{Body: &brokenBody{}, Request: req}, nil
+	}))
+	resp, err := fenced.RoundTrip(httptest.NewRequestWithContext(NewContext(t.Context(), term), http.MethodPost, "/", nil))
+	if err != nil {
+		t.Fatal(err)
+	}
+	writing := resp.Request.Context()
+	running := term.End()
+	if running != 1 || writing.Err() != nil {
+		t.Errorf("before Close: %d writes, and the context has %v", running, writing.Err())
+	}
+	err = errors.Join(resp.Body.Close(), resp.Body.Close())
+	running = term.End()
+	if running != 0 || writing.Err() == nil || !errors.Is(err, io.ErrClosedPipe) {
+		t.Errorf("after Close with %v: %d writes, and the context has %v", err, running, writing.Err())
+	}
+}
+
+func TestFenceIsAProperTransport(t *testing.T) {
+	term, body := newTerm(time.Now(), time.Hour, 2*time.Hour), &brokenBody{}
+	fenced := (&Fence{}).Wrap(transportFunc(func(*http.Request) (*http.Response, error) { return nil, io.EOF }))
+	req := httptest.NewRequestWithContext(NewContext(t.Context(), term), http.MethodPost, "/api/v1/namespaces/n/pods/x/exec", body)
+	expect := func(what string, want error, closed int) {
+		t.Helper()
+		_, err := fenced.RoundTrip(req)
+		if !errors.Is(err, want) || body.closed != closed {
+			t.Errorf("%s: got %v and %d calls of Close, want %v and %d", what, err, body.closed, want, closed)
+		}
+	}
+	expect("the error of the transport", io.EOF, 0)
+	term.End()
+	expect("a refused write", ErrTermOver, 1)
+	req.Header.Set("Upgrade", "SPDY/3.1")
+	expect("an upgraded connection", io.EOF, 1)
 }

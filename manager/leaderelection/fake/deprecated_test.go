@@ -49,6 +49,15 @@ func TestLeaseServer(t *testing.T) {
 			t.Errorf("got %v, want %v", err, want)
 		}
 	}
+	read, err := leases.Get(t.Context(), "lock", metav1.GetOptions{})
+	if err != nil || *read.Spec.LeaseDurationSeconds != 15 {
+		t.Errorf("read %v with %v", read, err)
+	}
+	unversioned.Name = "missing"
+	_, err = leases.Update(t.Context(), unversioned, metav1.UpdateOptions{})
+	if !apierrors.IsNotFound(err) {
+		t.Errorf("update of a missing lease: %v", err)
+	}
 	w := server.Writes()
 	if len(w) != 2 || w[0].Method != http.MethodPost || w[1].UserAgent != "me" || *w[1].Lease.Spec.HolderIdentity != "other" {
 		t.Errorf("the writes are %+v", w)

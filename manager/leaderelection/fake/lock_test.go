@@ -7,12 +7,15 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"testing"
 	"testing/synctest"
 	"time"
 
 	"github.com/go-logr/logr"
 	"go.uber.org/goleak"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/wherry-dev/wherry/manager/leaderelection"
 	"github.com/wherry-dev/wherry/manager/leaderelection/fake"
@@ -79,4 +82,35 @@ func ExampleBoard() {
 	now, _ := board.Record()
 	fmt.Println(now.HolderIdentity, "leads; b:", err)
 	// Output: a leads; b: context deadline exceeded
+}
+
+func TestBoardHasTheRulesOfAnAPIServer(t *testing.T) {
+	board, ctx := &fake.Board{}, t.Context()
+	a, b := board.Lock("a"), board.Lock("b")
+	first, second := leaderelection.Record{HolderIdentity: "a"}, leaderelection.Record{HolderIdentity: "b"}
+	expect := func(err error, want metav1.StatusReason) {
+		t.Helper()
+		if apierrors.ReasonForError(err) != want || (err == nil) != (want == "") {
+			t.Errorf("got %v, want %q", err, want)
+		}
+	}
+	expect(a.Update(ctx, first), metav1.StatusReasonNotFound)
+	expect(a.Create(ctx, first), "")
+	expect(b.Create(ctx, second), metav1.StatusReasonAlreadyExists)
+	expect(b.Update(ctx, second), metav1.StatusReasonConflict)
+	expect(a.Update(ctx, first), "")
+	_, err := b.Get(ctx)
+	expect(err, "")
+	expect(b.Update(ctx, second), "")
+	expect(a.Update(ctx, first), metav1.StatusReasonConflict)
+	board.Put(&first)
+	expect(b.Update(ctx, second), metav1.StatusReasonConflict)
+	board.Put(nil)
+	cancelled, cancel := context.WithCancel(ctx)
+	cancel()
+	err = a.Create(cancelled, first)
+	now, writes := board.Record()
+	if !errors.Is(err, context.Canceled) || now != nil || !slices.Equal(writes, []leaderelection.Record{first, first, second}) {
+		t.Errorf("got %v, the record %v and the writes %v", err, now, writes)
+	}
 }

@@ -12,6 +12,7 @@ import (
 	"github.com/go-logr/logr"
 	"go.uber.org/goleak"
 	coordinationv1 "k8s.io/api/coordination/v1"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	coordinationclient "k8s.io/client-go/kubernetes/typed/coordination/v1"
 	clientgo "k8s.io/client-go/tools/leaderelection"
@@ -188,4 +189,30 @@ func TestWaitForLeaseOfOtherLibrary(t *testing.T) {
 		}
 		term.End()
 	})
+}
+
+func TestBothLocksReadWhatTheOtherWrites(t *testing.T) {
+	plain := leaderelection.Record{
+		HolderIdentity: "a", LeaseDurationSeconds: 15, AcquireTime: time.Unix(1, 0), RenewTime: time.Unix(2, 3000), LeaderTransitions: 4,
+	}
+	coordinated := plain
+	coordinated.Strategy, coordinated.PreferredHolder = coordinationv1.OldestEmulationVersion, "b"
+	for i := range 2 {
+		s := servertest.New()
+		locks := []leaderelection.Lock{ourLock(t, s), resourcelock.New(clientGoLock(t, s, "a"))}
+		writer, reader := locks[i], locks[1-i]
+		write := writer.Create
+		for _, want := range []leaderelection.Record{coordinated, plain} {
+			writeErr := write(t.Context(), want)
+			got, err := reader.Get(t.Context())
+			if writeErr != nil || err != nil || *got != want {
+				t.Errorf("%T wrote %+v with %v, and the other read %+v with %v", writer, want, writeErr, got, err)
+			}
+			write = writer.Update
+		}
+		err := writer.Create(t.Context(), plain)
+		if !apierrors.IsAlreadyExists(err) {
+			t.Errorf("%T: a second Create returned %v", writer, err)
+		}
+	}
 }
