@@ -6,6 +6,7 @@ package metrics_test
 import (
 	"context"
 	"fmt"
+	"maps"
 	"net/url"
 	"slices"
 	"strings"
@@ -161,6 +162,7 @@ func TestRESTClientMetrics(t *testing.T) {
 	if clientmetrics.RequestSize != hook {
 		t.Error("a hook was replaced, which running clients read without a lock")
 	}
+	checkRESTClientValues(t)
 	u := url.URL{Host: "h"}
 	clientmetrics.RequestLatency.Observe(ctx, "GET", u, time.Second)
 	clientmetrics.ResolverLatency.Observe(ctx, "h", time.Second)
@@ -211,4 +213,70 @@ func Example() {
 	failures := prometheus.NewCounter(prometheus.CounterOpts{Name: "widget_failures_total", Help: "Widgets that failed"})
 	fmt.Println(metrics.Registry.Register(failures))
 	// Output: <nil>
+}
+
+// values returns the series that have a label with this value. The value of a histogram is its sum.
+func values(t *testing.T, label string) map[string]float64 {
+	t.Helper()
+	all, err := metrics.Registry.Gather()
+	if err != nil {
+		t.Fatal(err)
+	}
+	found := map[string]float64{}
+	for _, f := range all {
+		for _, m := range f.Metric {
+			var labels []string // sorted by their names
+			for _, l := range m.Label {
+				labels = append(labels, l.GetValue())
+			}
+			if slices.Contains(labels, label) {
+				series := fmt.Sprint(f.GetName(), labels)
+				found[series] = m.GetGauge().GetValue() + m.GetCounter().GetValue() + m.GetHistogram().GetSampleSum()
+			}
+		}
+	}
+	return found
+}
+
+func TestQueueHasItsValuesUntilTheyAreDeleted(t *testing.T) {
+	p := metrics.WorkqueueMetricsProvider{}
+	for _, name := range []string{"q", "ended"} {
+		p.NewDepthMetricWithPriority(name).Inc(-100)
+		p.NewAddsMetric(name).Inc()
+		p.NewRetriesMetric(name)
+		p.NewLatencyMetric(name).Observe(2)
+		p.NewWorkDurationMetric(name).Observe(3)
+		p.NewUnfinishedWorkSecondsMetric(name).Set(4)
+		p.NewLongestRunningProcessorSecondsMetric(name).Set(5)
+	}
+	defer p.DeleteMetrics("q")
+	p.DeleteMetrics("ended")
+	want := map[string]float64{
+		"workqueue_depth[q q -100]": 1, "workqueue_adds_total[q q]": 1, "workqueue_retries_total[q q]": 0,
+		"workqueue_queue_duration_seconds[q q]": 2, "workqueue_work_duration_seconds[q q]": 3,
+		"workqueue_unfinished_work_seconds[q q]": 4, "workqueue_longest_running_processor_seconds[q q]": 5,
+	}
+	if got, left := values(t, "q"), values(t, "ended"); !maps.Equal(got, want) || len(left) > 0 {
+		t.Errorf("got %v and %v, want only %v", got, left, want)
+	}
+}
+
+// checkRESTClientValues needs all optional metrics to be enabled.
+func checkRESTClientValues(t *testing.T) {
+	ctx, u, want := t.Context(), url.URL{Host: "h", Path: "/api"}, values(t, "h")
+	clientmetrics.RequestLatency.Observe(ctx, "PUT", u, 2500*time.Millisecond)
+	want["rest_client_request_duration_seconds[h PUT]"] += 2.5
+	clientmetrics.RateLimiterLatency.Observe(ctx, "PUT", u, 3*time.Second)
+	want["rest_client_rate_limiter_duration_seconds[h PUT]"] += 3
+	clientmetrics.ResolverLatency.Observe(ctx, "h", 4*time.Second)
+	want["rest_client_dns_resolution_duration_seconds[h]"] += 4
+	clientmetrics.RequestSize.Observe(ctx, "PUT", "h", 5)
+	want["rest_client_request_size_bytes[h PUT]"] += 5
+	clientmetrics.ResponseSize.Observe(ctx, "PUT", "h", 6)
+	want["rest_client_response_size_bytes[h PUT]"] += 6
+	clientmetrics.RequestRetry.IncrementRetry(ctx, "429", "PUT", "h")
+	want["rest_client_request_retries_total[429 h PUT]"]++
+	if got := values(t, "h"); !maps.Equal(got, want) {
+		t.Errorf("got %v, want %v", got, want)
+	}
 }

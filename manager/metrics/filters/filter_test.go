@@ -7,6 +7,7 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
+	"fmt"
 	"io"
 	"net/http"
 	"net/http/httptest"
@@ -17,10 +18,13 @@ import (
 	"time"
 
 	"github.com/go-logr/logr"
+	"github.com/go-logr/logr/funcr"
 	"go.uber.org/goleak"
 	authenticationv1 "k8s.io/api/authentication/v1"
 	authorizationv1 "k8s.io/api/authorization/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/runtime"
+	"k8s.io/client-go/rest"
 
 	"github.com/wherry-dev/wherry/client/servertest"
 )
@@ -128,6 +132,10 @@ func TestFilter(t *testing.T) {
 		{"malformed token", []string{"Bearer a\x01b"}, nil, 401, "Unauthorized"},
 		{"two words", []string{"Bearer token-of-ann x"}, nil, 401, "Unauthorized"},
 		{"a token that the server cannot read", []string{"Bearer y"}, status(400, metav1.StatusReasonBadRequest), 401, "Unauthorized"},
+		{"a token that the server finds invalid", []string{"Bearer y"}, status(422, metav1.StatusReasonInvalid), 401, "Unauthorized"},
+		{"a token that is too long", []string{"Bearer y"}, status(413, metav1.StatusReasonRequestEntityTooLarge), 401, "Unauthorized"},
+		{"a token with DEL", []string{"Bearer token-of-\x7f"}, nil, 401, "Unauthorized"},
+		{"an empty token is not reviewed", []string{"Bearer "}, status(403, metav1.StatusReasonForbidden), 401, "Unauthorized"},
 		{"no right to review", []string{"Bearer y"}, status(403, metav1.StatusReasonForbidden), 500, "Authentication failed"},
 		{"server down", []string{"Bearer y"}, status(500, metav1.StatusReasonInternalError), 500, "Authentication failed"},
 	} {
@@ -245,4 +253,103 @@ func FuzzBearer(f *testing.F) {
 			t.Errorf("%q gives the token %q", s, token)
 		}
 	})
+}
+
+// answer replaces the answers to one kind of review.
+func (s *apiServer) answer(resource string, review runtime.Object, err error) {
+	s.Intercept(func(r *servertest.Request, serve func() (*http.Response, error)) (*http.Response, error) {
+		switch {
+		case r.Resource != resource:
+			return s.review(r, serve)
+		case err != nil:
+			return nil, err
+		}
+		return servertest.Reply(http.StatusCreated, review), nil
+	})
+}
+
+func TestFailedReviewsAreLoggedAndNotCached(t *testing.T) {
+	for failure, attempts := range map[error]int{
+		servertest.Failure(403, metav1.StatusReasonForbidden, "why"):          1,
+		servertest.Failure(429, metav1.StatusReasonTooManyRequests, "why"):    5,
+		servertest.Failure(500, metav1.StatusReasonServerTimeout, "why"):      5,
+		servertest.Failure(503, metav1.StatusReasonServiceUnavailable, "why"): 5,
+		servertest.Failure(504, metav1.StatusReasonTimeout, "why"):            5,
+		errors.New("why"): 5,
+	} {
+		for resource, want := range map[string]string{
+			"tokenreviews": "Authentication failed", "subjectaccessreviews": "Authorization for user ann failed",
+		} {
+			synctest.Test(t, func(t *testing.T) {
+				s, logged := newAPIServer(nil), ""
+				filter, err := WithAuthenticationAndAuthorization(s.Config(), s.HTTPClient())
+				if err != nil {
+					t.Fatal(err)
+				}
+				h, err := filter(funcr.New(func(_, line string) { logged += line }, funcr.Options{}), http.NotFoundHandler())
+				if err != nil {
+					t.Fatal(err)
+				}
+				s.answer(resource, nil, failure)
+				code, body := call(h, "Bearer token-of-ann")
+				sent := s.Count("POST " + resource)
+				if code != 500 || body != want || sent != attempts || !strings.Contains(logged, "why") {
+					t.Errorf("%s with %#v: got %d %q after %d attempts, and logged %q", resource, failure, code, body, sent, logged)
+				}
+				s.Intercept(s.review)
+				code, _ = call(h, "Bearer token-of-ann")
+				if code != http.StatusNotFound {
+					t.Errorf("%s: got %d after the failure, and not the handler's answer", resource, code)
+				}
+			})
+		}
+	}
+}
+
+func TestAccessIsReviewedForEachVerbAndPath(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := newAPIServer(nil)
+		h := handler(t, s)
+		user := authenticationv1.UserInfo{Username: "ann", Extra: map[string]authenticationv1.ExtraValue{"a": {"1"}, "b": {"2", "3"}}}
+		known := authenticationv1.TokenReviewStatus{Authenticated: true, User: user}
+		s.answer("tokenreviews", &authenticationv1.TokenReview{Status: known}, nil)
+		call(h, "Bearer x")
+		denied := authorizationv1.SubjectAccessReviewStatus{Allowed: true, Denied: true}
+		s.answer("subjectaccessreviews", &authorizationv1.SubjectAccessReview{Status: denied}, nil)
+		for verb, path := range map[string]string{"post": "/metrics", "get": "/extra"} {
+			s.Forget()
+			w, req := httptest.NewRecorder(), httptest.NewRequest(strings.ToUpper(verb), path+"?q=1", nil)
+			req.Header.Set("Authorization", "Bearer x")
+			h.ServeHTTP(w, req)
+			want := fmt.Sprintf(`{"path":%q,"verb":%q},"user":"ann","extra":{"a":["1"],"b":["2","3"]}`, path, verb)
+			if sent := s.Requests(); w.Code != http.StatusForbidden || len(sent) != 1 || !strings.Contains(string(sent[0].Body), want) {
+				t.Errorf("got %d after %v, want 403 after a review of %s", w.Code, sent, want)
+			}
+		}
+	})
+}
+
+func TestReviewOutlivesItsFirstCaller(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := newAPIServer(context.Context.Err)
+		s.delay = 2 * time.Second
+		h, began := handler(t, s), time.Now()
+		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
+		defer cancel()
+		w, req := httptest.NewRecorder(), httptest.NewRequestWithContext(ctx, http.MethodGet, "/metrics", nil)
+		req.Header.Set("Authorization", "Bearer token-of-ann")
+		h.ServeHTTP(w, req)
+		waited := time.Since(began)
+		code, _ := call(h, "Bearer token-of-ann")
+		if tokens, _ := s.reviews(); w.Code != 500 || waited != time.Second || code != 200 || tokens != 1 {
+			t.Errorf("the first caller got %d after %s, and the second %d after %d reviews", w.Code, waited, code, tokens)
+		}
+	})
+}
+
+func TestBadConfigGivesNoFilter(t *testing.T) {
+	filter, err := WithAuthenticationAndAuthorization(&rest.Config{Host: "not a host"}, &http.Client{})
+	if filter != nil || err == nil {
+		t.Errorf("got a filter, or the error %v", err)
+	}
 }

@@ -9,6 +9,7 @@ import (
 	"crypto/x509"
 	"encoding/pem"
 	"errors"
+	"fmt"
 	"io"
 	"net"
 	"net/http"
@@ -16,11 +17,13 @@ import (
 	"path/filepath"
 	"strings"
 	"sync"
+	"syscall"
 	"testing"
 	"testing/synctest"
 	"time"
 
 	"github.com/go-logr/logr"
+	"github.com/go-logr/logr/funcr"
 	"github.com/prometheus/client_golang/prometheus/promhttp"
 	"go.uber.org/goleak"
 	"k8s.io/client-go/rest"
@@ -114,7 +117,7 @@ func TestNoServer(t *testing.T) {
 
 func TestServesMetricsAndExtraHandlers(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		s, c, stop := run(t, Options{ExtraHandlers: map[string]http.Handler{"/extra": text("extra")}})
+		s, c, stop := run(t, Options{ExtraHandlers: map[string]http.Handler{"/a": text("a"), "/extra": text("extra")}})
 		synctest.Wait()
 		if s.NeedLeaderElection() {
 			t.Error("waits for leadership")
@@ -145,6 +148,7 @@ func TestServesMetricsAndExtraHandlers(t *testing.T) {
 
 func TestHandlerOpts(t *testing.T) {
 	_, client, stop := run(t, Options{HandlerOpts: []func(*promhttp.HandlerOpts){
+		func(o *promhttp.HandlerOpts) { o.EnableOpenMetrics = false },
 		func(o *promhttp.HandlerOpts) { o.EnableOpenMetrics = true },
 	}})
 	req, err := http.NewRequestWithContext(t.Context(), http.MethodGet, "http://memory/metrics", nil)
@@ -395,5 +399,104 @@ func TestBadCertificateAtStart(t *testing.T) {
 	}
 	if err := made.Start(t.Context()); err == nil || !strings.Contains(err.Error(), filepath.Join(dir, "tls.crt")) {
 		t.Errorf("error %v does not name the file", err)
+	}
+}
+
+// servedCertificate returns the certificate that a client of such a server gets.
+func servedCertificate(t *testing.T, o Options) *x509.Certificate {
+	t.Helper()
+	o.SecureServing, o.ExtraHandlers = true, map[string]http.Handler{"/": text("")}
+	_, client, stop := run(t, o)
+	_, _, resp := get(t, client, "https://x/")
+	err := stop()
+	if err != nil {
+		t.Error(err)
+	}
+	return resp.TLS.PeerCertificates[0]
+}
+
+func TestCertificateNeedsBothFiles(t *testing.T) {
+	t.Setenv("TMPDIR", t.TempDir())
+	t.Setenv("TMP", t.TempDir()) // for Windows
+	dir := filepath.Join(os.TempDir(), "k8s-metrics-server", "serving-certs")
+	err := os.MkdirAll(dir, 0o700)
+	if err != nil {
+		t.Fatal(err)
+	}
+	writePair(t, dir)
+	stored, err := tls.LoadX509KeyPair(filepath.Join(dir, "tls.crt"), filepath.Join(dir, "tls.key"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, o := range []Options{{}, {CertName: "missing"}, {KeyName: "missing"}} {
+		got := servedCertificate(t, o)
+		if used := got.Equal(stored.Leaf); used != (o.CertName+o.KeyName == "") {
+			t.Errorf("CertName %q, KeyName %q: the stored certificate is served: %t", o.CertName, o.KeyName, used)
+		}
+	}
+}
+
+func TestSelfSignedCertificateFitsTheCipherSuites(t *testing.T) {
+	const forRSA, forECDSA = tls.TLS_ECDHE_RSA_WITH_AES_128_GCM_SHA256, tls.TLS_ECDHE_ECDSA_WITH_AES_128_GCM_SHA256
+	for _, c := range []struct {
+		suites []uint16
+		want   x509.PublicKeyAlgorithm
+	}{{nil, x509.ECDSA}, {[]uint16{forRSA, forECDSA}, x509.ECDSA}, {[]uint16{forRSA}, x509.RSA}} {
+		restrict := func(config *tls.Config) { config.CipherSuites = c.suites }
+		got := servedCertificate(t, Options{CertDir: t.TempDir(), TLSOpts: []func(*tls.Config){restrict}})
+		roots := x509.NewCertPool()
+		roots.AddCert(got)
+		_, err := got.Verify(x509.VerifyOptions{Roots: roots, DNSName: "localhost"})
+		err = errors.Join(err, got.VerifyHostname("127.0.0.1"))
+		if err != nil || got.PublicKeyAlgorithm != c.want {
+			t.Errorf("%v: got a key for %s and %v, want %s", c.suites, got.PublicKeyAlgorithm, err, c.want)
+		}
+	}
+}
+
+func TestDefaultBindAddress(t *testing.T) {
+	var o Options
+	o.setDefaults()
+	if o.BindAddress != ":8080" {
+		t.Errorf("got %q", o.BindAddress)
+	}
+}
+
+func TestErrorOfListenConfigEndsTheWatchOfTheCertificate(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		o := Options{BindAddress: "127.0.0.1:0", SecureServing: true, CertDir: t.TempDir()}
+		o.ListenConfig.Control = func(_, address string, _ syscall.RawConn) error { return errors.New("refused " + address) }
+		writePair(t, o.CertDir)
+		s, err := NewServer(o, nil, nil)
+		if err != nil {
+			t.Fatal(err)
+		}
+		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+		defer cancel()
+		err = s.Start(ctx)
+		if !strings.Contains(fmt.Sprint(err), "refused 127.0.0.1:0") || ctx.Err() != nil {
+			t.Errorf("got %v, and the context has %v", err, ctx.Err())
+		}
+	})
+}
+
+// The end-to-end tests of Kubebuilder's projects wait for "Serving metrics server".
+func TestStartAndStopAreLogged(t *testing.T) {
+	s, err := NewServer(Options{BindAddress: "127.0.0.1:0", SecureServing: true, CertDir: t.TempDir()}, nil, nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+	var logged string
+	s.(*server).log = funcr.New(func(_, line string) { logged += line }, funcr.Options{})
+	ctx, cancel := context.WithCancel(t.Context())
+	cancel()
+	err = s.Start(ctx)
+	for _, want := range []string{
+		"self-signed", "Starting metrics server", `"Serving metrics server" "bindAddress"="127.0.0.1:0" "secure"=true`,
+		"Shutting down metrics server",
+	} {
+		if err != nil || !strings.Contains(logged, want) {
+			t.Errorf("got %v and the log %s, want %s", err, logged, want)
+		}
 	}
 }
