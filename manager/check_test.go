@@ -6,6 +6,7 @@ package manager
 import (
 	"context"
 	"errors"
+	"net/http"
 	"net/http/httptest"
 	"testing"
 
@@ -30,7 +31,11 @@ type oneInformer struct {
 }
 
 func (o *oneInformer) GetInformer(_ context.Context, _ client.Object, opts ...cache.InformerGetOption) (cache.Informer, error) {
-	if len(opts) != 1 {
+	options := cache.InformerGetOptions{BlockUntilSynced: new(true)}
+	for _, apply := range opts {
+		apply(&options)
+	}
+	if len(opts) != 1 || *options.BlockUntilSynced {
 		return nil, errors.New("asked to block")
 	}
 	return o, o.get
@@ -136,3 +141,9 @@ func TestCacheSyncedCheckSkipsConvertedKinds(t *testing.T) {
 type nopConverter struct{}
 
 func (nopConverter) ConvertObject(context.Context, runtime.Object, runtime.Object) error { return nil }
+
+func TestCacheSyncedCheckFailsForAnUnknownType(t *testing.T) {
+	w := newTestServer(0)
+	err := CacheSyncedCheck(w.newManager(t, w.options()), &one{})(&http.Request{})
+	contains(t, text(err), "cache of *manager.one")
+}

@@ -6,6 +6,7 @@ package manager
 import (
 	"context"
 	"errors"
+	"fmt"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -286,4 +287,37 @@ func status(t *testing.T, name string) float64 {
 	}
 	t.Fatalf("no series for %s", name)
 	return 0
+}
+
+// The leader gives up 12 s after its last renewal, and the lease expires 3 s later.
+func TestGracePeriodAfterALostLease(t *testing.T) {
+	for grace, want := range map[time.Duration]time.Duration{0: 12 * time.Second, time.Second: 13 * time.Second, -1: 15 * time.Second} {
+		synctest.Test(t, func(t *testing.T) {
+			lock := (&fake.Board{}).Lock("a")
+			l := newLifecycle(logr.Discard(), background, grace, electionOn(t, lock, true))
+			mustAdd(t, l, &testRunnable{"stubborn", &eventLog{}, time.Hour})
+			time.AfterFunc(time.Second, func() { lock.Fail(errors.New("partition")) })
+			began := time.Now()
+			contains(t, text(l.run(t.Context())), "leader election lost")
+			within(t, fmt.Sprint("ended with the grace period ", grace), time.Since(began), want, want)
+			time.Sleep(2 * time.Hour)
+		})
+	}
+}
+
+func TestTroubleWithTheLeaseIsLogged(t *testing.T) {
+	for want, stopAfter := range map[string]time.Duration{"Could not release the lease": 0, "Lost the leadership": time.Minute} {
+		synctest.Test(t, func(t *testing.T) {
+			w := newTestServer(0)
+			o := w.electionOptions()
+			logger, logged := logTo()
+			o.Logger, o.LeaderElectionStandDown = logger, true
+			stop := start(t, w.newManager(t, o))
+			time.Sleep(time.Second)
+			w.partitioned.Store(true)
+			time.Sleep(stopAfter)
+			must(t, stop())
+			contains(t, logged(), want, "partition")
+		})
+	}
 }

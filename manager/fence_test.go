@@ -6,12 +6,14 @@ package manager
 import (
 	"context"
 	"errors"
+	"net/http"
 	"testing"
 	"testing/synctest"
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	utilnet "k8s.io/apimachinery/pkg/util/net"
 
 	"github.com/wherry-dev/wherry/client"
 	"github.com/wherry-dev/wherry/client/servertest"
@@ -43,4 +45,16 @@ func TestEachClientOfAFormerLeaderIsFenced(t *testing.T) {
 			}
 		}
 	})
+}
+
+func TestFenceKeepsTheTransportOfTheClient(t *testing.T) {
+	own := servertest.New()
+	for given, want := range map[http.RoundTripper]http.RoundTripper{nil: http.DefaultTransport, own: own} {
+		c := &http.Client{Transport: given, Timeout: time.Hour}
+		fenced := withFence(c, &leaderelection.Fence{})
+		got := fenced.Transport.(utilnet.RoundTripperWrapper).WrappedRoundTripper()
+		if got != want || fenced.Timeout != time.Hour || c.Transport != given {
+			t.Errorf("%T: got %T behind the fence and the timeout %s; the program's client has %T", given, got, fenced.Timeout, c.Transport)
+		}
+	}
 }

@@ -503,6 +503,11 @@ func TestErrorsNameTheRunnable(t *testing.T) {
 		{&oneShot{name: "shot", err: boom}, "runnable shot: boom"},
 		{RunnableFunc(func(context.Context) error { return boom }), "runnable github.com/wherry-dev/wherry/manager.TestErrorsNameTheRunnable.func1: boom"},
 		{&Server{Name: "x"}, "runnable server x: manager.Server: the field Server is nil"},
+		{&Server{}, "runnable server: manager.Server: the field Server is nil"},
+		{&Server{Listener: newMemListener()}, "runnable server at memory: manager.Server: the field Server is nil"},
+		{&Server{Server: &http.Server{Addr: "127.0.0.1"}},
+			"runnable server at 127.0.0.1: listen tcp: address 127.0.0.1: missing port in address"},
+		{failingWarmup{}, "runnable warm-up of manager.failingWarmup: cold"},
 		{failing{boom}, "runnable manager.failing: boom"},
 	} {
 		synctest.Test(t, func(t *testing.T) {
@@ -518,6 +523,10 @@ func TestErrorsNameTheRunnable(t *testing.T) {
 type failing struct{ err error }
 
 func (f failing) Start(context.Context) error { return f.err }
+
+type failingWarmup struct{ failing }
+
+func (failingWarmup) Warmup(context.Context) error { return errors.New("cold") }
 
 func TestCancelledIsNotAnError(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
@@ -627,3 +636,118 @@ type otherFunc func(context.Context) error
 
 func (f otherFunc) Start(ctx context.Context) error { return f(ctx) }
 func (otherFunc) NeedLeaderElection() bool          { return false }
+
+func TestNothingIsAddedWhileStopping(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w, j := newTestServer(0), &eventLog{}
+		o := w.options()
+		logger, logged := logTo()
+		o.Logger, o.WebhookServer = logger, webhookRunnable{testRunnable: &testRunnable{"webhook", j, 0}}
+		m := w.newManager(t, o)
+		must(t, m.Add(otherFunc(func(ctx context.Context) error {
+			<-ctx.Done()
+			contains(t, text(m.Add(&testRunnable{"late", j, 0})), "late: the manager is stopping")
+			contains(t, text(m.AddHealthzCheck("late", nil)), `healthz check "late"`)
+			contains(t, text(m.AddReadyzCheck("late", nil)), `readyz check "late"`)
+			m.GetWebhookServer()
+			return nil
+		})))
+		stop := start(t, m)
+		<-m.Elected()
+		must(t, stop())
+		contains(t, logged(), "Cannot add the webhook server")
+	})
+}
+
+// Add or the election can reach a group just after the stop has closed it.
+func TestClosedGroupStartsNothing(t *testing.T) {
+	l := newLifecycle(logr.Discard(), background, 0, nil)
+	l.groups[stageWarmup].close()
+	l.groups[stageOthers].close()
+	r := &testRunnable{name: "late"}
+	startErr := l.groups[stageOthers].start(t.Context(), t.Context())
+	for i, err := range []error{startErr, l.add(warmupTestRunnable{r}), l.add(replicaRunnable{r})} {
+		if !errors.Is(err, errManagerStopped) {
+			t.Errorf("call %d: got %v", i, err)
+		}
+	}
+}
+
+func TestLaterErrorsAreOnlyLogged(t *testing.T) {
+	for want, first := range map[string]error{"": nil, "runnable first: boom": errors.New("boom")} {
+		synctest.Test(t, func(t *testing.T) {
+			logger, logged := logTo()
+			l := newLifecycle(logger, background, time.Minute, nil)
+			mustAdd(t, l, &oneShot{"first", time.Second, first}, RunnableFunc(func(ctx context.Context) error {
+				<-ctx.Done()
+				return errors.New("could not flush")
+			}))
+			ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+			defer cancel()
+			err := l.run(ctx)
+			if text(err) != want {
+				t.Errorf("got %v, want %q", err, want)
+			}
+			contains(t, logged(), "could not flush")
+		})
+	}
+}
+
+func TestFailureIsReturnedWithTheLateRunnables(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		l := newLifecycle(logr.Discard(), background, time.Minute, nil)
+		mustAdd(t, l, &oneShot{"first", time.Second, errors.New("boom")}, &testRunnable{"slow", &eventLog{}, time.Hour})
+		contains(t, text(l.run(t.Context())), "first: boom", "slow (leader)")
+		time.Sleep(time.Hour)
+	})
+}
+
+func TestEachClusterIsWaitedFor(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		l, j := newLifecycle(logr.Discard(), background, time.Minute, nil), &eventLog{}
+		named := func(name string) Runnable {
+			return &cacheRunnable{testRunnable: &testRunnable{name, j, 0}, syncs: time.Second}
+		}
+		mustAdd(t, l, named("first"), named("second"))
+		r := startLifecycle(t, l)
+		<-l.elected
+		contains(t, j.String(), "synced first", "synced second")
+		mustAdd(t, l, named("late"))
+		time.Sleep(time.Minute)
+		contains(t, j.String(), "start late", "synced late")
+		r.cancel()
+		must(t, <-r.ended)
+	})
+}
+
+func TestStopDuringTheStartLogsNoFailure(t *testing.T) {
+	for _, after := range []time.Duration{0, time.Second} {
+		synctest.Test(t, func(t *testing.T) {
+			logger, logged := logTo()
+			l, j := newLifecycle(logger, background, time.Minute, nil), &eventLog{}
+			mustAdd(t, l, httpRunnable{&testRunnable{"http", j, 0}})
+			mustAdd(t, l, &cacheRunnable{testRunnable: &testRunnable{"cache", j, 0}, syncs: time.Hour})
+			ctx, cancel := context.WithTimeout(t.Context(), after)
+			defer cancel()
+			must(t, l.run(ctx))
+			if logged() != "" || j.has("start http") != (after > 0) {
+				t.Errorf("a stop after %s: logged %q, with the events %q", after, logged(), j)
+			}
+		})
+	}
+}
+
+type electedCache struct {
+	cache.Cache
+	needed bool
+}
+
+func (c electedCache) NeedLeaderElection() bool { return c.needed }
+
+func TestCacheThatAsksForLeadershipGetsIt(t *testing.T) {
+	for needed, want := range map[bool]stage{false: stageCaches, true: stageElected} {
+		if got := stageOf(electedCache{needed: needed}); got != want {
+			t.Errorf("NeedLeaderElection %t: got the stage %s", needed, stageRules[got].name)
+		}
+	}
+}

@@ -32,6 +32,10 @@ func TestNewErrors(t *testing.T) {
 	}{
 		{"a deadline longer than the lease", func(o *Options) { o.RenewDeadline = new(20 * time.Second) }, "LeaseDuration 15s must be greater than RenewDeadline 20s"},
 		{"an unknown lock", func(o *Options) { o.LeaderElectionResourceLock = "configmaps" }, `unknown resource lock "configmaps"`},
+		{"a failing NewClient", func(o *Options) {
+			o.NewClient = func(*rest.Config, client.Options) (client.Client, error) { return nil, errors.New("no client") }
+		}, "no client"},
+		{"a bad config for the lease", func(o *Options) { o.LeaderElectionConfig = withBadCA() }, "root certificates"},
 		{"no ID", func(o *Options) { o.LeaderElectionID = "" }, "LeaderElectionID must be configured"},
 		{"no namespace", func(o *Options) { o.LeaderElectionNamespace = "" }, "set LeaderElectionNamespace"},
 		{"a probe port in use", func(o *Options) {
@@ -52,6 +56,12 @@ func TestNewErrors(t *testing.T) {
 	if _, err := New(nil, Options{}); err == nil {
 		t.Error("made without a config")
 	}
+	_, err := New(withBadCA(), newTestServer(0).options())
+	contains(t, text(err), "root certificates")
+}
+
+func withBadCA() *rest.Config {
+	return &rest.Config{TLSClientConfig: rest.TLSClientConfig{CAData: []byte("junk")}}
 }
 
 func TestNewClosesListenersOnError(t *testing.T) {

@@ -9,6 +9,7 @@ import (
 	"io"
 	"net"
 	"net/http"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -145,4 +146,32 @@ func (w *testServer) electionOptions() Options {
 	o.LeaderElection, o.LeaderElectionID, o.LeaderElectionNamespace = true, "op", "ns"
 	o.LeaderElectionReleaseOnCancel = true
 	return o
+}
+
+func must(t *testing.T, errs ...error) {
+	t.Helper()
+	err := errors.Join(errs...)
+	if err != nil {
+		t.Fatal(err)
+	}
+}
+
+// newManager returns a manager with runnables, which is not started.
+func (w *testServer) newManager(t *testing.T, o Options, runnables ...Runnable) Manager {
+	t.Helper()
+	m, err := New(w.Config(), o)
+	must(t, err)
+	for _, r := range runnables {
+		must(t, m.Add(r))
+	}
+	return m
+}
+
+func contains(t *testing.T, got string, wants ...string) {
+	t.Helper()
+	for _, want := range wants {
+		if !strings.Contains(got, want) {
+			t.Errorf("%q is missing in:\n%s", want, got)
+		}
+	}
 }

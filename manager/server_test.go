@@ -5,11 +5,14 @@ package manager
 
 import (
 	"context"
+	"crypto/tls"
 	"errors"
 	"io"
 	"net"
 	"net/http"
+	"net/http/httptest"
 	"strings"
+	"sync"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -115,4 +118,75 @@ func TestServerStage(t *testing.T) {
 			t.Errorf("only when leader %v: stage %d, want %d", s.OnlyServeWhenLeader, got, want)
 		}
 	}
+}
+
+func TestServerUsesTLSWithACertificate(t *testing.T) {
+	issuer := httptest.NewTLSServer(nil) // for its certificate and its client
+	defer issuer.Close()
+	fixed := &tls.Config{Certificates: issuer.TLS.Certificates}
+	perClient := &tls.Config{GetConfigForClient: func(*tls.ClientHelloInfo) (*tls.Config, error) { return fixed, nil }}
+	own, err := net.Listen("tcp", "127.0.0.1:0")
+	must(t, err)
+	for name, c := range map[string]struct {
+		config   *tls.Config
+		listener net.Listener
+		scheme   string
+	}{
+		"no TLSConfig":       {nil, nil, "http"},
+		"no certificate":     {&tls.Config{}, nil, "http"},
+		"a Listener":         {fixed.Clone(), own, "http"},
+		"Certificates":       {fixed.Clone(), nil, "https"},
+		"GetConfigForClient": {perClient, nil, "https"},
+	} {
+		logger, logged := logTo()
+		ctx, cancel := context.WithTimeout(log.IntoContext(t.Context(), logger), time.Minute)
+		s := &Server{Listener: c.listener, Server: &http.Server{Addr: "127.0.0.1:0", TLSConfig: c.config, Handler: http.NotFoundHandler()}}
+		var got string
+		var asking sync.WaitGroup
+		s.Server.BaseContext = func(l net.Listener) context.Context {
+			asking.Go(func() {
+				defer cancel()
+				resp, err := issuer.Client().Head(c.scheme + "://" + l.Addr().String())
+				got = text(err)
+				if err == nil {
+					got = resp.Status + text(resp.Body.Close())
+				}
+			})
+			return t.Context()
+		}
+		err := s.Start(ctx)
+		asking.Wait()
+		if err != nil || got != "404 Not Found" || strings.Contains(logged(), "plain HTTP") != (name == "no certificate") {
+			t.Errorf("%s: got %q and %v, and logged:\n%s", name, got, err, logged())
+		}
+	}
+}
+
+func TestServerThatTheProgramClosesIsNoFailure(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := &Server{}
+		for range 2 { // with a new http.Server, it can start again
+			s.Server, s.Listener = &http.Server{}, newMemListener()
+			must(t, s.Server.Close())
+			began := time.Now()
+			ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+			defer cancel()
+			must(t, s.Start(ctx))
+			within(t, "returned", time.Since(began), time.Minute, time.Minute)
+		}
+	})
+}
+
+func TestFailingListenerEndsOpenConnections(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		l := newMemListener()
+		hangs := http.HandlerFunc(func(_ http.ResponseWriter, req *http.Request) {
+			_ = l.Close()
+			<-req.Context().Done()
+		})
+		answer := make(chan string)
+		go func() { answer <- ask(l) }()
+		contains(t, text((&Server{Server: &http.Server{Handler: hangs}, Listener: l}).Start(t.Context())), "serve at memory")
+		contains(t, <-answer, "EOF")
+	})
 }

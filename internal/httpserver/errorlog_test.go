@@ -14,6 +14,8 @@ func TestErrorLog(t *testing.T) {
 		"http: TLS handshake error from a: EOF":                                `{"logger":"","level":1,"msg":"http: TLS handshake error from a: EOF"}`,
 		"http: TLS handshake error from a: remote error: tls: bad certificate": `{"logger":"","level":0,"msg":"http: TLS handshake error from a: remote error: tls: bad certificate"}`,
 		"http: panic serving a: boom\ngoroutine 1\nmain.go":                    `{"logger":"","msg":"http: panic serving a: boom","error":null,"stack":"goroutine 1\nmain.go"}`,
+
+		"http: Accept error": `{"logger":"","level":0,"msg":"http: Accept error"}`,
 	} {
 		var got string
 		New(nil, funcr.NewJSON(func(line string) { got += line }, funcr.Options{Verbosity: 1})).ErrorLog.Print(text)

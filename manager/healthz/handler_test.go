@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"net/http"
 	"net/http/httptest"
+	"reflect"
 	"strings"
 	"testing"
 
@@ -43,6 +44,10 @@ func TestHandler(t *testing.T) {
 		{"excluding in one value", mixed, "/?exclude=b,a&verbose", 200, "[+]a excluded: ok\n[+]b excluded: ok\nhealthz check passed\n"},
 		{"excluding what is not there", mixed, "/?exclude=z", 500, "[+]a ok\n[-]b failed: reason withheld\n" +
 			"warn: some health checks cannot be excluded: no matches for \"z\"\nhealthz check failed\n"},
+		{"excluding a name with a comma", map[string]healthz.Checker{"a": healthz.Ping, "a,b": bad}, "/?exclude=a,b&verbose", 200,
+			"[+]a ok\n[+]a,b excluded: ok\nhealthz check passed\n"},
+		{"excluding several that are not there", nil, "/?exclude=z,,y&verbose", 200,
+			"[+]ping ok\nwarn: some health checks cannot be excluded: no matches for \"y\",\"z\"\nhealthz check passed\n"},
 		{"one check", mixed, "/a", 200, "ok"},
 		{"one check, odd path", mixed, "//x/../a/", 200, "ok"},
 		{"the bad check", mixed, "/b", 500, "internal server error: reason withheld\n"},
@@ -77,4 +82,15 @@ func ExampleHandler() {
 	// Output:
 	// [+]ping ok
 	// healthz check passed
+}
+
+func TestFailedChecksArePlainTextAndLogged(t *testing.T) {
+	var logged string
+	ctx := logr.NewContext(t.Context(), funcr.New(func(_, line string) { logged += line }, funcr.Options{}))
+	w, h := httptest.NewRecorder(), &healthz.Handler{Checks: map[string]healthz.Checker{"a": bad, "b": healthz.Ping, "c": bad}}
+	h.ServeHTTP(w, httptest.NewRequestWithContext(ctx, http.MethodGet, "/", nil))
+	want := http.Header{"Content-Type": {"text/plain; charset=utf-8"}, "X-Content-Type-Options": {"nosniff"}}
+	if got := w.Result().Header; !reflect.DeepEqual(got, want) || !strings.Contains(logged, `["a" "c"]`) {
+		t.Errorf("got the header %v, and logged %s", got, logged)
+	}
 }
