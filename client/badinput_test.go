@@ -5,6 +5,7 @@ package client
 
 import (
 	"errors"
+	"fmt"
 	"net/http"
 	"strings"
 	"testing"
@@ -167,5 +168,17 @@ func TestKindIsLookedUpAgainAfter404(t *testing.T) {
 	obj.SetGroupVersionKind(widgetKind)
 	if err := c.Get(t.Context(), ObjectKey{Namespace: "a", Name: "w"}, obj); err != nil || obj.GetName() != "w" {
 		t.Errorf("%v, %v", obj, err)
+	}
+}
+
+func TestBadConfigIsReportedWithAnOwnMapper(t *testing.T) {
+	for says, config := range map[string]*rest.Config{
+		"invalid host":    {Host: "https://%zz"},
+		"/does/not/exist": {Host: "https://server.test", TLSClientConfig: rest.TLSClientConfig{CAFile: "/does/not/exist"}},
+	} {
+		c, err := NewWithWatch(config, Options{Mapper: meta.NewDefaultRESTMapper(nil)})
+		if c != nil || !strings.Contains(fmt.Sprint(err), says) {
+			t.Errorf("got %v and %v, want an error with %q", c, err, says)
+		}
 	}
 }

@@ -163,3 +163,35 @@ func TestKindReaderIsAskedOnce(t *testing.T) {
 		t.Errorf("asked for %q, want %q", cache.kinds, want)
 	}
 }
+
+// bareGate returns no context.
+type bareGate struct{ settle func(Outcome) }
+
+func (g bareGate) Begin(context.Context, Write) (context.Context, func(Outcome), error) {
+	return nil, g.settle, nil
+}
+
+func TestGatesAreSettledInReverseOrder(t *testing.T) {
+	for _, refusal := range []error{nil, errInjected} {
+		settled := ""
+		gate := func(name string) WriteGate { return bareGate{func(Outcome) { settled += name }} }
+		c := newServer(t).client(Options{Gates: []WriteGate{gate("a"), bareGate{}, gate("b"), &testGate{refuse: refusal}}})
+		err := c.Create(t.Context(), inForm(t, "unstructured", widgetKind))
+		if !errors.Is(err, refusal) || settled != "ba" {
+			t.Errorf("got %v, want %v; settled %q", err, refusal, settled)
+		}
+	}
+}
+
+// oneKindReader has the same reader for all kinds.
+type oneKindReader struct {
+	Reader
+	ofKind Reader
+}
+
+func (r oneKindReader) OfKind(schema.GroupVersionKind, apiutil.Form) Reader { return r.ofKind }
+
+func TestKindReaderPassesOptionsAndErrors(t *testing.T) {
+	cache := &failingCache{}
+	cache.checkReadsThrough(t.Context(), t, oneKindReader{ofKind: cache})
+}

@@ -4,8 +4,11 @@
 package client
 
 import (
+	"bytes"
 	"context"
+	"errors"
 	"net/http"
+	"reflect"
 	"slices"
 	"testing"
 
@@ -95,6 +98,26 @@ func TestFinalizersNeedAResourceVersion(t *testing.T) {
 		err := change(t.Context(), c, nil, p, name)
 		if err == nil || len(s.Requests()) > 0 {
 			t.Errorf("%s: sent %v, and got %v", name, s.Requests(), err)
+		}
+	}
+}
+
+func TestFinalizersAreReadAgainWithTheGivenReader(t *testing.T) {
+	for name, change := range finalizerChanges {
+		s, c, p := podWithFinalizer(t)
+		theirs := p.DeepCopy()
+		theirs.Spec.NodeName = "n2"
+		s.Put(theirs)
+		before := p.DeepCopy()
+		err := change(t.Context(), c, &failingCache{}, p, name)
+		if !errors.Is(err, errInjected) || len(s.Requests()) != 1 || !reflect.DeepEqual(p, before) {
+			t.Errorf("%s: got %v after %v, and the pod has become %v", name, err, s.Requests(), p)
+		}
+		s.Forget()
+		p.UID = ""
+		err = change(t.Context(), c, c, p, name)
+		if err != nil || slices.Equal(p.Finalizers, before.Finalizers) || bytes.Contains(s.Requests()[0].Body, []byte("uid")) {
+			t.Errorf("%s without a UID: sent %s, and got %q and %v", name, s.Requests()[0].Body, p.Finalizers, err)
 		}
 	}
 }

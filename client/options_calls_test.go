@@ -161,6 +161,10 @@ var sentOptionCases = []struct {
 	{[]any{&CreateOptions{Raw: &metav1.CreateOptions{DryRun: allStages}}}, "Create", "dryRun=[All]"},
 	{[]any{&UpdateOptions{Raw: &metav1.UpdateOptions{DryRun: allStages}}}, "Update", "dryRun=[All]"},
 	{[]any{&PatchOptions{Raw: &metav1.PatchOptions{DryRun: allStages}}}, "Patch", "dryRun=[All]"},
+	{[]any{&PatchOptions{DryRun: []string{"a", "b"}}}, "Patch", "dryRun=[a b]"},
+	{[]any{&SubResourceGetOptions{}, &SubResourceGetOptions{Raw: &metav1.GetOptions{ResourceVersion: "0"}}},
+		"SubGet", "resourceVersion=[0]"},
+	{[]any{Limit(5), &ListOptions{Limit: -1}}, "List", "limit=[5]"},
 }
 
 var allStages = []string{metav1.DryRunAll}

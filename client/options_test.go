@@ -10,6 +10,9 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/fields"
 	"k8s.io/apimachinery/pkg/labels"
+	"k8s.io/apimachinery/pkg/runtime"
+
+	"github.com/wherry-dev/wherry/client/apiutil"
 )
 
 // Applying an options struct copies exactly the fields that are set.
@@ -127,5 +130,24 @@ func TestRawOptionsDoNotChange(t *testing.T) {
 	}
 	if raw.FieldValidation != "Warn" || raw.DryRun != nil {
 		t.Errorf("raw became %+v", raw)
+	}
+}
+
+func TestNilOptionsAreEmpty(t *testing.T) {
+	for _, got := range []runtime.Object{
+		(*GetOptions)(nil).AsGetOptions(), (*SubResourceGetOptions)(nil).AsGetOptions(), (*CreateOptions)(nil).AsCreateOptions(),
+		(*UpdateOptions)(nil).AsUpdateOptions(), (*PatchOptions)(nil).AsPatchOptions(), (*ApplyOptions)(nil).AsPatchOptions(),
+		(*DeleteOptions)(nil).AsDeleteOptions(),
+	} {
+		if apiutil.IsNil(got) || !reflect.ValueOf(got).Elem().IsZero() {
+			t.Errorf("got %#v", got)
+		}
+	}
+}
+
+func TestOptionsOfAWatchHaveNoPages(t *testing.T) {
+	options := &ListOptions{Limit: 5, Continue: "next", Raw: &metav1.ListOptions{Watch: true}}
+	if got := *options.AsListOptions(); got != (metav1.ListOptions{Watch: true}) {
+		t.Errorf("got %+v", got)
 	}
 }

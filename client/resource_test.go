@@ -4,12 +4,16 @@
 package client
 
 import (
+	"encoding/json"
 	"net/http"
 	"testing"
 	"testing/synctest"
 	"time"
 
+	corev1 "k8s.io/api/core/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	"k8s.io/apimachinery/pkg/api/meta"
+	"k8s.io/apimachinery/pkg/runtime/schema"
 
 	"github.com/wherry-dev/wherry/client/servertest"
 )
@@ -46,4 +50,60 @@ func TestStray404(t *testing.T) {
 			}
 		})
 	}
+}
+
+// countingMapper is a RESTMapper of a program.
+type countingMapper struct {
+	meta.RESTMapper
+	lookups, resets int
+	err             error
+}
+
+func (m *countingMapper) Reset() { m.resets++ }
+
+func (m *countingMapper) RESTMapping(kind schema.GroupKind, versions ...string) (*meta.RESTMapping, error) {
+	m.lookups++
+	if m.err != nil {
+		return nil, m.err
+	}
+	return m.RESTMapper.RESTMapping(kind, versions...)
+}
+
+func TestKindIsLookedUpAgainOnceAndOnlyAfterA404ForItsPath(t *testing.T) {
+	notFound := func(details string) *reply {
+		return object(404, json.RawMessage(`{"kind":"Status","apiVersion":"v1","status":"Failure","code":404,"details":`+details+`}`))
+	}
+	noObject := notFound(`{"name":"p"}`)
+	for answer, resets := range map[*reply]int{noObject: 0, textReply(403): 0, textReply(404): 1, notFound("{}"): 1, notFound("null"): 1} {
+		for _, lookupErr := range []error{nil, errInjected} {
+			s := newServer(t)
+			mapper := &countingMapper{RESTMapper: s.Mapper()}
+			c := s.client(Options{Mapper: mapper})
+			s.respondInOrder("GET "+podPath, answer, noObject, answer)
+			for range 3 {
+				err := c.Get(t.Context(), keyOfPod, &corev1.Pod{})
+				if _, ok := err.(*apierrors.StatusError); !ok {
+					t.Errorf("got %v, want only the server's error", err)
+				}
+				mapper.err = lookupErr
+			}
+			if mapper.resets != 2*resets || mapper.lookups != 1+resets || c.RESTMapper() != mapper {
+				t.Errorf("after %s: %d resets and %d lookups with the error %v", answer.body, mapper.resets, mapper.lookups, lookupErr)
+			}
+		}
+	}
+}
+
+func TestFirstRequestWaitsForSlowDiscovery(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := newServer(t)
+		s.Intercept(func(r *servertest.Request, serve func() (*http.Response, error)) (*http.Response, error) {
+			time.Sleep(time.Minute)
+			if r.HTTP.Context().Err() != nil {
+				return nil, r.HTTP.Context().Err()
+			}
+			return serve()
+		})
+		noError(t, s.client(Options{}).List(t.Context(), &corev1.PodList{}))
+	})
 }

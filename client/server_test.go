@@ -6,17 +6,24 @@ package client
 import (
 	"bytes"
 	"encoding/json"
+	"errors"
 	"io"
 	"maps"
 	"net/http"
 	"sync"
 	"testing"
+	"time"
 
+	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/apimachinery/pkg/runtime"
+	"k8s.io/apimachinery/pkg/runtime/schema"
 	"k8s.io/client-go/rest"
 
+	"github.com/wherry-dev/wherry/client/apiutil"
 	"github.com/wherry-dev/wherry/client/servertest"
+	"github.com/wherry-dev/wherry/internal/extension"
 )
 
 // server is a [servertest.Server] with prepared responses to some requests.
@@ -121,4 +128,53 @@ func (s *server) client(options Options) WithWatch {
 		s.t.Fatal(err)
 	}
 	return c
+}
+
+func noError(t testing.TB, err error) {
+	t.Helper()
+	if err != nil {
+		t.Fatal(err)
+	}
+}
+
+var (
+	kindOfPod   = corev1.SchemeGroupVersion.WithKind("Pod")
+	keyOfPod    = ObjectKey{Namespace: "a", Name: "p"}
+	everyForm   = []string{"typed", "unstructured", "metadata"}
+	errInjected = errors.New("injected")
+)
+
+// rawReply returns a successful response with a body that claims to be JSON.
+func rawReply(body string) *reply {
+	return &reply{code: http.StatusOK, header: http.Header{"Content-Type": {jsonType}}, body: []byte(body)}
+}
+
+func unstructuredOf(t testing.TB, obj Object) *unstructured.Unstructured {
+	t.Helper()
+	content, err := runtime.DefaultUnstructuredConverter.ToUnstructured(obj)
+	noError(t, err)
+	return &unstructured.Unstructured{Object: content}
+}
+
+// stubCache stands in for the informer cache. It has a transform in each namespace but "a", and for unstructured objects.
+type stubCache struct {
+	extension.Cache
+	testObserver
+	objects   []Object
+	doubtedAt time.Time
+	skipped   int
+}
+
+func (c *stubCache) CurrentObject(kind schema.GroupVersionKind, isUnstructured bool, key ObjectKey) extension.Current {
+	for _, obj := range c.objects {
+		hasForm := isUnstructured == (apiutil.FormOf(obj) == apiutil.Unstructured)
+		if hasForm && obj.GetObjectKind().GroupVersionKind() == kind && ObjectKeyFromObject(obj) == key {
+			return extension.Current{Object: obj, DoubtedAt: c.doubtedAt, CountSkipped: func() { c.skipped++ }}
+		}
+	}
+	return extension.Current{}
+}
+
+func (*stubCache) KeepsWhole(kind schema.GroupVersionKind, isUnstructured bool, namespace string) bool {
+	return kind == kindOfPod && !isUnstructured && namespace == "a"
 }

@@ -99,6 +99,7 @@ func TestStrategicDiff(t *testing.T) {
 		"embedded, then by name":   {&unusualObject{}, `{"inner":{"inner":{"spec":{"a":1}}}}`, `{"inner":{"inner":{"spec":{"a":2}}}}`, `{"inner":{"inner":{"spec":{"a":2}}}}`},
 		"hidden by an outer field": {&unusualObject{}, `{"spec":{"a":{"b":1}}}`, `{"spec":{"a":{"b":2}}}`, `{"spec":{"$patch":"replace","a":{"b":2}}}`},
 		"pointer to a list":        {&unusualObject{}, `{"Ports":[{}]}`, `{"Ports":[{},{}]}`, `{"Ports":[{},{}]}`},
+		"new and opaque":           {&unusualObject{}, `{}`, `{"a":{"b":1},"c":[1]}`, `{"a":{"b":1},"c":[1]}`},
 	} {
 		t.Run(name, func(t *testing.T) {
 			patch, err := strategicDiff([]byte(test.before), []byte(test.after), test.obj)
@@ -416,5 +417,31 @@ func BenchmarkStrategicDiff(b *testing.B) {
 				}
 			}
 		})
+	}
+}
+
+func TestStrategicDiffReplacesAnAmbiguousListInEachItem(t *testing.T) {
+	const (
+		format = `{"spec":{%s"containers":[{"name":"a","ports":[%[2]s]},{"name":"b","ports":[%[2]s]}]}}`
+		tcp    = `{"containerPort":53}`
+		both   = tcp + `,{"containerPort":53,"protocol":"UDP"}`
+	)
+	patch, err := strategicDiff(fmt.Appendf(nil, format, "", tcp), fmt.Appendf(nil, format, "", both), &corev1.Pod{})
+	noError(t, err)
+	want := fmt.Sprintf(format, `"$setElementOrder/containers":[{"name":"a"},{"name":"b"}],`, `{"$patch":"replace"},`+both)
+	wantJSON(t, "the patch", patch, want)
+}
+
+func TestStrategicDiffReportsAnItemWithoutAKeyInALongList(t *testing.T) {
+	keyed := &unusualObject{}
+	for i := range longList + 1 {
+		keyed.ByKind = append(keyed.ByKind, metav1.TypeMeta{Kind: fmt.Sprint(i)})
+	}
+	keyless := &unusualObject{ByKind: append([]metav1.TypeMeta{{}, {}}, keyed.ByKind...)}
+	for i, pair := range [][2]Object{{keyed, keyless}, {keyless, keyed}} {
+		_, err := StrategicMergeFrom(pair[0]).Data(pair[1])
+		if !strings.Contains(fmt.Sprint(err), "merge key: kind") {
+			t.Errorf("pair %d: got %v", i, err)
+		}
 	}
 }

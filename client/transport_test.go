@@ -9,7 +9,9 @@ import (
 	"io"
 	"net"
 	"net/http"
+	"net/http/httptest"
 	"net/http/httptrace"
+	"reflect"
 	"slices"
 	"strings"
 	"sync"
@@ -31,6 +33,8 @@ import (
 	"k8s.io/client-go/util/flowcontrol"
 
 	"github.com/wherry-dev/wherry/client/apiutil"
+	"github.com/wherry-dev/wherry/client/log"
+	"github.com/wherry-dev/wherry/client/servertest"
 )
 
 const podPath = "/api/v1/namespaces/a/pods/p"
@@ -498,6 +502,85 @@ func TestWarningsAreLogged(t *testing.T) {
 	for name, lines := range map[string][]string{"options": own, "context": ofCall} {
 		if len(lines) != 1 || !strings.Contains(lines[0], "this version is deprecated") {
 			t.Errorf("logged to the logger of the %s: %q", name, lines)
+		}
+	}
+}
+
+func TestUserAgentIsSentAndTheConfigStays(t *testing.T) {
+	for given, want := range map[string]string{"": rest.DefaultKubernetesUserAgent(), "mine": "mine"} {
+		s := newServer(t)
+		config := s.config()
+		config.UserAgent = given
+		before := *config
+		c, err := New(config, Options{})
+		noError(t, err)
+		noError(t, c.List(t.Context(), &corev1.PodList{}))
+		got := s.lastRequest().header.Get("User-Agent")
+		if got != want || !reflect.DeepEqual(*config, before) {
+			t.Errorf("sent %q, want %q; the config has become %v", got, want, config)
+		}
+	}
+}
+
+func TestWarningHandlerWithContextComesFirst(t *testing.T) {
+	s, answer, first, second := newServer(t), object(200, pod("p")), &warningRecorder{}, &warningRecorder{}
+	answer.header.Set("Warning", `299 - "old"`)
+	s.respond("GET "+podPath, answer)
+	config := s.config()
+	config.WarningHandlerWithContext, config.WarningHandler = warningHandlerAdapter{first}, second
+	c, err := New(config, Options{})
+	noError(t, err)
+	noError(t, c.Get(t.Context(), keyOfPod, &corev1.Pod{}))
+	if !slices.Equal(first.texts, []string{"old"}) || second.texts != nil {
+		t.Errorf("the handler with a context got %q, the other %q", first.texts, second.texts)
+	}
+}
+
+func TestSimpleHTTPClientsWorkAndStay(t *testing.T) {
+	refuse := func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(http.StatusUnsupportedMediaType) }
+	local := httptest.NewServer(http.HandlerFunc(refuse))
+	defer local.Close()
+	withoutRequest := roundTripper(func(*http.Request) (*http.Response, error) {
+		return &http.Response{StatusCode: http.StatusUnsupportedMediaType, Body: http.NoBody}, nil
+	})
+	for _, transport := range []http.RoundTripper{nil, &withoutRequest} {
+		own := &http.Client{Transport: transport}
+		c, err := New(&rest.Config{Host: local.URL, Timeout: time.Hour}, Options{HTTPClient: own, Mapper: newServer(t).Mapper()})
+		noError(t, err)
+		err = c.Update(t.Context(), pod("p"))
+		if !apierrors.IsUnsupportedMediaType(err) || own.Transport != transport || own.Timeout != 0 {
+			t.Errorf("got %v, and the HTTP client has become %+v", err, own)
+		}
+	}
+}
+
+func TestWarningsGoToTheRootLoggerByDefault(t *testing.T) {
+	original, logged := log.Log, ""
+	t.Cleanup(func() { log.Log = original })
+	log.Log = funcr.New(func(_, line string) { logged += line }, funcr.Options{})
+	s, answer := newServer(t), object(200, pod("p"))
+	answer.header.Set("Warning", `299 - "deprecated"`)
+	s.respond("GET "+podPath, answer)
+	noError(t, s.client(Options{}).Get(t.Context(), keyOfPod, &corev1.Pod{}))
+	if !strings.Contains(logged, "deprecated") {
+		t.Errorf("logged %q", logged)
+	}
+}
+
+func TestAnswerCountsAlthoughTheContextHasJustEnded(t *testing.T) {
+	for code, want := range map[int]error{http.StatusOK: nil, http.StatusConflict: &apierrors.StatusError{}} {
+		ctx, cancel := context.WithCancel(t.Context())
+		s := newServer(t)
+		config := s.config()
+		config.Transport = roundTripper(func(*http.Request) (*http.Response, error) {
+			cancel()
+			return servertest.Reply(code, pod("p")), nil
+		})
+		c, err := New(config, Options{Mapper: s.Mapper()})
+		noError(t, err)
+		err = c.Update(ctx, pod("p"))
+		if reflect.TypeOf(err) != reflect.TypeOf(want) {
+			t.Errorf("%d: got %v, want %T", code, err, want)
 		}
 	}
 }

@@ -4,13 +4,20 @@
 package client
 
 import (
+	"context"
+	"errors"
+	"fmt"
 	"net/http"
+	"slices"
 	"strings"
 	"testing"
 
 	corev1 "k8s.io/api/core/v1"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	"k8s.io/apimachinery/pkg/api/meta"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+	"k8s.io/apimachinery/pkg/runtime"
 )
 
 // everyWrite calls every method that writes and returns the requests. Apply gets the owner, if it is not empty.
@@ -162,5 +169,102 @@ func TestNamespaceLayer(t *testing.T) {
 	}
 	if config.GetNamespace() != "a" {
 		t.Errorf("the apply configuration has no namespace: %v", config)
+	}
+}
+
+func TestDryRunOfAClientOverridesThatOfACall(t *testing.T) {
+	for dryRun, want := range map[bool]string{false: "", true: "dryRun=[All]"} {
+		s, c := newForbiddingClient(t, Options{DryRun: &dryRun})
+		err := c.Delete(t.Context(), pod("p"), &DeleteOptions{DryRun: []string{}})
+		got := sentOptions(t, s)
+		if !apierrors.IsForbidden(err) || got != want {
+			t.Errorf("with DryRun %t: sent %q, and got %v", dryRun, got, err)
+		}
+	}
+}
+
+// unknownScopes is a client that works, but cannot tell whether a kind is namespaced.
+type unknownScopes struct{ WithWatch }
+
+func (unknownScopes) IsObjectNamespaced(runtime.Object) (bool, error) { return false, errInjected }
+
+func (unknownScopes) RESTMapper() meta.RESTMapper { return &countingMapper{err: errInjected} }
+
+// Otherwise DeleteAllOf would delete in another namespace.
+func TestNamespacedClientSendsNothingIfTheScopeIsUnknown(t *testing.T) {
+	s, c := newForbiddingClient(t, Options{})
+	for name, call := range everyCall(t.Context(), NewNamespacedClient(unknownScopes{c}, "a").(WithWatch), "b") {
+		_, err := call()
+		if !errors.Is(err, errInjected) || len(s.Requests()) > 0 {
+			t.Fatalf("%s: sent %v, and got %v", name, s.Requests(), err)
+		}
+	}
+}
+
+func TestNamespacedClientSetsTheNamespaceOnlyOfNamespacedKinds(t *testing.T) {
+	s, plain := newForbiddingClient(t, Options{})
+	c := NewNamespacedClient(plain, "a")
+	for kind, namespace := range map[string]string{"Pod": `,"namespace":"a"`, "Node": ""} {
+		s.Forget()
+		head := `{"apiVersion":"v1","kind":"` + kind + `","spec":{"a":1},"metadata":{"name":"p"`
+		for i, err := range []error{
+			c.Create(t.Context(), &unstructured.Unstructured{Object: exact(t, []byte(head+"}}"))}),
+			c.Apply(t.Context(), newConfig(t, head+"}}")),
+			c.Apply(t.Context(), newUnstructuredConfig(t, head+"}}")),
+		} {
+			if !apierrors.IsForbidden(err) {
+				t.Fatal(err)
+			}
+			wantJSON(t, "the request", s.Requests()[i].Body, head+namespace+"}}")
+		}
+	}
+	err := NewNamespacedClient(plain, "b").Delete(t.Context(), pod("p"))
+	if want := "namespace a of the object p does not match the namespace b on the client"; fmt.Sprint(err) != want {
+		t.Errorf("got %v, want %s", err, want)
+	}
+}
+
+// mockClient is a test double that panics on calls that it does not expect.
+type mockClient struct {
+	Client
+	calls []string
+}
+
+type mockSubResource struct{ SubResourceClient }
+
+func (mockSubResource) Get(context.Context, Object, Object, ...SubResourceGetOption) error {
+	return errInjected
+}
+
+func (*mockClient) IsObjectNamespaced(runtime.Object) (bool, error) { return true, nil }
+
+func (m *mockClient) Status() SubResourceWriter {
+	m.calls = append(m.calls, "Status")
+	return struct{ SubResourceWriter }{}
+}
+
+func (m *mockClient) SubResource(name string) SubResourceClient {
+	m.calls = append(m.calls, "SubResource "+name)
+	return mockSubResource{}
+}
+
+func TestWrappersCallWhatTestDoublesExpect(t *testing.T) {
+	mock := &mockClient{}
+	for c, want := range map[Client][]string{
+		NewDryRunClient(mock):             {"SubResource status", "SubResource scale"},
+		NewNamespacedClient(mock, "a"):    {"SubResource status", "SubResource scale"},
+		WithFieldOwner(mock, "me"):        {"Status", "SubResource status", "SubResource scale"},
+		WithFieldValidation(mock, "Warn"): {"Status", "SubResource status", "SubResource scale"},
+	} {
+		mock.calls = nil
+		statusErr := c.Status().(SubResourceReader).Get(t.Context(), pod("p"), pod("p"))
+		scaleErr := c.SubResource("scale").Get(t.Context(), pod("p"), pod("p"))
+		if !errors.Is(statusErr, errInjected) || !errors.Is(scaleErr, errInjected) || !slices.Equal(mock.calls, want) {
+			t.Errorf("got %v and %v after %q, want %q", statusErr, scaleErr, mock.calls, want)
+		}
+		_, err := c.(WithWatch).Watch(t.Context(), &corev1.PodList{})
+		if !strings.Contains(fmt.Sprint(err), "does not support watches") {
+			t.Errorf("a watch: got %v", err)
+		}
 	}
 }

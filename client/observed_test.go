@@ -1,0 +1,130 @@
+// SPDX-FileCopyrightText: The Wherry Authors
+// SPDX-License-Identifier: Apache-2.0
+
+package client
+
+import (
+	"context"
+	"errors"
+	"reflect"
+	"testing"
+
+	corev1 "k8s.io/api/core/v1"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/fields"
+	"k8s.io/apimachinery/pkg/labels"
+	"k8s.io/apimachinery/pkg/runtime/schema"
+
+	"github.com/wherry-dev/wherry/internal/extension"
+	"github.com/wherry-dev/wherry/internal/reads"
+)
+
+// readRecorder is a controller with TrackReads.
+type readRecorder struct {
+	reads.Watcher
+	observed  []extension.Read
+	untracked []schema.GroupKind
+}
+
+func (r *readRecorder) ObserveRead(_ context.Context, read extension.Read, do func() error) error {
+	r.observed = append(r.observed, read)
+	return do()
+}
+
+func (r *readRecorder) ChildIsUntracked(_ context.Context, kind schema.GroupKind) {
+	r.untracked = append(r.untracked, kind)
+}
+
+func (r *readRecorder) into(ctx context.Context) context.Context {
+	return reads.WithWatcher(context.WithValue(ctx, extension.ReadObserverKey{}, r), r)
+}
+
+func TestReadsAreObservedUnlessTheyAskForTheServer(t *testing.T) {
+	selectors := &ListOptions{Namespace: "a", LabelSelector: labels.Set{"l": "1"}.AsSelector(), FieldSelector: fields.Everything()}
+	for _, form := range everyForm {
+		for _, asks := range []bool{false, true} {
+			cache, recorder, live := &stubCache{}, &readRecorder{}, &reads.Live{}
+			s, c := newForbiddingClient(t, Options{Cache: &CacheOptions{Reader: cache}})
+			ctx, obj, list := recorder.into(t.Context()), inForm(t, form, kindOfPod), listInForm(form, kindOfPod)
+			sent := asks || form == "unstructured"
+			want := []extension.Read{{Cache: cache, Kind: kindOfPod, Into: obj, Live: sent, Key: keyOfPod}, {
+				Cache: cache, Kind: kindOfPod, Into: list, Live: sent, Key: ObjectKey{Namespace: "a"},
+				IsList: true, Labels: selectors.LabelSelector, Fields: selectors.FieldSelector,
+			}}
+			if asks {
+				ctx, want = live.Into(ctx), nil
+			}
+			check := func(err error, options string) {
+				if apierrors.IsForbidden(err) != sent || sent && sentOptions(t, s) != options {
+					t.Errorf("%s: got %v; want a request with %s: %t", form, err, options, sent)
+				}
+			}
+			check(c.Get(ctx, keyOfPod, obj, &GetOptions{Raw: &metav1.GetOptions{ResourceVersion: "7"}}), "resourceVersion=[7]")
+			check(c.List(ctx, list, selectors), "labelSelector=[l=1]")
+			if !reflect.DeepEqual(recorder.observed, want) || live.Granted() != asks {
+				t.Errorf("%s: granted is %t, observed %+v, want %+v", form, live.Granted(), recorder.observed, want)
+			}
+		}
+	}
+}
+
+func TestGetConfirmsOnlyObjectsWithoutATransform(t *testing.T) {
+	for name, test := range map[string]struct {
+		cache           CacheOptions
+		form, namespace string
+		want            bool
+	}{
+		"no cache":                     {CacheOptions{}, "typed", "b", true},
+		"a form that is not cached":    {CacheOptions{Reader: &stubCache{}}, "unstructured", "b", true},
+		"no transform":                 {CacheOptions{Reader: &stubCache{}}, "typed", "a", true},
+		"a transform in the namespace": {CacheOptions{Reader: &stubCache{}}, "typed", "b", false},
+		"a transform of the form":      {CacheOptions{Reader: &stubCache{}, Unstructured: true}, "unstructured", "a", false},
+		"another cache":                {CacheOptions{Reader: &recordingCache{}}, "typed", "a", false},
+	} {
+		c, whole := newServer(t).client(Options{Cache: &test.cache}), &reads.Whole{}
+		err := c.Get(whole.Into(t.Context()), ObjectKey{Namespace: test.namespace, Name: "p"}, inForm(t, test.form, kindOfPod))
+		if IgnoreNotFound(err) != nil || whole.Confirmed() != test.want {
+			t.Errorf("%s: got %v, and confirmed is %t", name, err, whole.Confirmed())
+		}
+	}
+}
+
+// failingCache records the options of its reads.
+type failingCache struct {
+	get  GetOptions
+	list ListOptions
+}
+
+func (c *failingCache) Get(_ context.Context, _ ObjectKey, _ Object, opts ...GetOption) error {
+	c.get.ApplyOptions(opts)
+	return errInjected
+}
+
+func (c *failingCache) List(_ context.Context, _ ObjectList, opts ...ListOption) error {
+	c.list.ApplyOptions(opts)
+	return errInjected
+}
+
+// checkReadsThrough checks that reads from a reader pass their options to the cache behind it, and return its errors.
+func (c *failingCache) checkReadsThrough(ctx context.Context, t *testing.T, reader Reader) {
+	t.Helper()
+	cached := newServer(t).client(Options{Cache: &CacheOptions{Reader: reader}})
+	getErr := cached.Get(ctx, keyOfPod, &corev1.Pod{}, UnsafeDisableDeepCopy)
+	listErr := cached.List(ctx, &corev1.PodList{}, InNamespace("a"), SkipUnreadable)
+	want := &failingCache{GetOptions{UnsafeDisableDeepCopy: new(true)}, ListOptions{Namespace: "a", SkipUnreadable: true}}
+	if !errors.Is(getErr, errInjected) || !errors.Is(listErr, errInjected) || !reflect.DeepEqual(c, want) {
+		t.Errorf("got %v and %v, and the cache got %+v", getErr, listErr, c)
+	}
+}
+
+// Some callers of event handlers pass no context.
+func TestCachedReadsPassOptionsAndErrors(t *testing.T) {
+	for _, ctx := range []context.Context{nil, t.Context(), new(readRecorder).into(reads.Repeated(t.Context()))} {
+		cache := &failingCache{}
+		cache.checkReadsThrough(ctx, t, struct {
+			Reader
+			extension.Cache
+		}{cache, &stubCache{}})
+	}
+}
