@@ -5,9 +5,11 @@ package unchanged
 
 import (
 	"fmt"
+	"strings"
 	"testing"
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/runtime/schema"
 	"k8s.io/apimachinery/pkg/util/json"
 )
 
@@ -42,6 +44,14 @@ var specCases = map[string]struct {
 	"an invalid key":    {`{"k:{":{}}`, `{}`, webItem, webItem, false},
 	"an empty key":      {`{"k:{}":{}}`, `{}`, webItem, webItem, false},
 	"an invalid body":   {ownsA, `{}`, `{"a":`, `{"a":1}`, false},
+	"a stored escape":   {ownsA, `{}`, `{"a":"/"}`, `{"a":"\/"}`, true},
+	"a keyless item":    {ownsItem, `{}`, webItem, `[{},{"name":"web","port":1}]`, true},
+	"two keys":          {`{"k:{\"a\":1,\"b\":2}":{}}`, `{}`, `[{"a":1,"b":2}]`, `[{"a":1,"b":1},{"a":1,"b":2}]`, true},
+	"one item twice":    {`{"k:{\"a\":1}":{},"k:{\"b\":2}":{}}`, `{}`, `[{"a":1,"b":2},{"b":2}]`, `[{"a":1,"b":2}]`, false},
+	"text for a list":   {`{".":{}}`, `{}`, `"a"`, `[]`, false},
+	"a missing object":  {`{"f:a":{".":{}}}`, `{}`, `{"a":{}}`, `{}`, false},
+	"a long list":       {ownsValues, `{}`, `[1,2]`, `[1,2` + strings.Repeat(",3", maxItems-2) + `]`, true},
+	"too long a list":   {ownsValues, `{}`, `[1,2]`, `[1,2` + strings.Repeat(",3", maxItems-1) + `]`, false},
 }
 
 func isApplied(t *testing.T, target Target, body, stored string) bool {
@@ -86,6 +96,54 @@ func TestApplyIsUnchangedOnlyForItsEntryAndPreconditions(t *testing.T) {
 	} {
 		target, body := Target{Manager: test.manager, SubResource: test.subresource}, fmt.Sprintf(bodyFormat, test.metadata, `{"a":1}`)
 		if got := isApplied(t, target, body, stored); got != test.unchanged {
+			t.Errorf("%s: got %t, want %t", name, got, test.unchanged)
+		}
+	}
+}
+
+// entry returns an entry of managedFields.
+func entry(manager, operation, fields string) string {
+	return fmt.Sprintf(`{"manager":%q,"operation":%q,"apiVersion":"v1","fieldsV1":%s}`, manager, operation, fields)
+}
+
+func TestApplyIsJudgedByAllEntries(t *testing.T) {
+	const (
+		spec     = `"metadata":{},"spec":{"a":1}`
+		labelled = `"metadata":{"labels":{"a":"b"}},"spec":{"a":1}`
+		fieldRef = `"metadata":{},"valueFrom":{"fieldRef":{"fieldPath":"p"}}`
+		ownsRef  = `{"f:valueFrom":{"f:fieldRef":{}}}`
+		stored   = `{"apiVersion":"v1","metadata":{"labels":{"a":"b"},"managedFields":[%s]},"spec":{"a":1},
+			"valueFrom":{"fieldRef":{"apiVersion":"v1","fieldPath":"p"}}}`
+	)
+	ofSpec, ofRef := entry("us", "Apply", `{"f:spec":{}}`), entry("us", "Apply", ownsRef)
+	ofLabel := entry("us", "Apply", `{"f:spec":{},"f:metadata":{"f:labels":{"f:a":{}}}}`)
+	update, apply := entry("them", "Update", "{}"), entry("them", "Apply", "{}")
+	ofStatus := `{"manager":"us","operation":"Apply","subresource":"status","fieldsV1":{}}`
+	for name, test := range map[string]struct {
+		group, body string
+		entries     []string
+		unchanged   bool
+	}{
+		"a label":                  {"", labelled, []string{ofLabel}, true},
+		"a dropped label":          {"", spec, []string{ofLabel}, false},
+		"dropped metadata":         {"", spec, []string{entry("us", "Apply", `{"f:spec":{},"f:metadata":{}}`)}, false},
+		"no metadata":              {"", `"spec":{"a":1}`, []string{ofSpec}, false},
+		"no entry of ours":         {"", `"metadata":{}`, []string{update}, false},
+		"another version":          {"", spec, []string{strings.Replace(ofSpec, "v1", "v2", 1)}, false},
+		"an entry without fields":  {"", spec, []string{ofSpec, "{}"}, false},
+		"unreadable fields":        {"", spec, []string{ofSpec, entry("them", "Update", "[]")}, false},
+		"parts of a third manager": {"", spec, []string{ofSpec, update, entry("third", "Update", `{"f:spec":`+ownsA+"}")}, false},
+		"a default":                {"", fieldRef, []string{apply, ofRef, update}, true},
+		"a default in apps":        {"apps", fieldRef, []string{ofRef}, true},
+		"a default in batch":       {"batch", fieldRef, []string{ofRef}, true},
+		"a default in a CRD":       {"example.com", fieldRef, []string{ofRef}, false},
+		"a shared default":         {"", fieldRef, []string{ofRef, entry("them", "Update", ownsRef)}, false},
+		"a default, then an apply": {"", fieldRef, []string{ofRef, apply}, false},
+		"a default, then a status": {"", fieldRef, []string{ofRef, ofStatus}, false},
+	} {
+		target := Target{Manager: "us", Kind: schema.GroupVersionKind{Group: test.group}}
+		got := isApplied(t, target, `{"apiVersion":"v1",`+test.body+"}", fmt.Sprintf(stored, strings.Join(test.entries, ",")))
+		if got != test.unchanged {
 			t.Errorf("%s: got %t, want %t", name, got, test.unchanged)
 		}
 	}
