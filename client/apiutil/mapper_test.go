@@ -323,3 +323,10 @@ func TestMapperNilArguments(t *testing.T) {
 		t.Error("nil client")
 	}
 }
+
+func TestMapperReportsAnInvalidHost(t *testing.T) {
+	m, err := NewDynamicRESTMapper(&rest.Config{Host: "https://%zz"}, servertest.New().HTTPClient())
+	if m != nil || err == nil {
+		t.Errorf("got %v and %v", m, err)
+	}
+}

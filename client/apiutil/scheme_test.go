@@ -9,7 +9,10 @@ import (
 	"testing"
 
 	"github.com/go-logr/logr/funcr"
+	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/runtime"
+	"k8s.io/apimachinery/pkg/runtime/schema"
 	clientgoscheme "k8s.io/client-go/kubernetes/scheme"
 
 	"github.com/wherry-dev/wherry/client/log"
@@ -60,5 +63,30 @@ func TestAPIPackagesAgreeWithClientGo(t *testing.T) {
 	}
 	if _, ok := apiPackageKind(reflect.TypeFor[strings.Builder]()); ok {
 		t.Error("found a kind for a type of another module")
+	}
+}
+
+func TestOnlyListedPackagesAndVersionsAreBuiltIn(t *testing.T) {
+	for _, path := range []string{"apps/v1", "k8s.io/api/apps", "k8s.io/api/apps/v1beta", "k8s.io/api/admission/v1"} {
+		if gv, ok := apiPackageVersion(path); ok {
+			t.Errorf("%s has the version %v", path, gv)
+		}
+	}
+	for version, want := range map[string]bool{"v1": true, "v1beta2": true, "v1beta": false, "v2": false} {
+		if SpeaksProtobuf(schema.GroupVersionKind{Group: "apps", Version: version, Kind: "Deployment"}) != want {
+			t.Errorf("apps/%s speaks protobuf: %t", version, !want)
+		}
+	}
+}
+
+func TestSchemeForKnowsWhatAWatchSends(t *testing.T) {
+	empty, kind := runtime.NewScheme(), widgetKind.WithVersion("v1")
+	for _, want := range []schema.GroupVersionKind{kind, kind.GroupVersion().WithKind("WatchEvent"), {Version: "v1", Kind: "WatchEvent"}} {
+		if !SchemeFor(&corev1.Pod{}, kind, empty).Recognizes(want) {
+			t.Errorf("%v is unknown", want)
+		}
+	}
+	if SchemeFor(&metav1.PartialObjectMetadata{}, kind, empty) != empty {
+		t.Error("a metadata object has got a scheme of its own")
 	}
 }

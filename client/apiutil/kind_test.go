@@ -1,0 +1,54 @@
+// SPDX-FileCopyrightText: The Wherry Authors
+// SPDX-License-Identifier: Apache-2.0
+
+package apiutil
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+
+	corev1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/api/meta"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/runtime"
+	"k8s.io/apimachinery/pkg/runtime/schema"
+)
+
+func TestTypeMetaChoosesAmongTheKindsOfAType(t *testing.T) {
+	scheme, kinds := runtime.NewScheme(), []schema.GroupVersionKind{podKind.WithVersion("v1"), podKind.WithVersion("v2")}
+	for _, kind := range kinds {
+		scheme.AddKnownTypeWithName(kind, &corev1.Pod{})
+	}
+	for _, want := range kinds {
+		pod := &corev1.Pod{}
+		pod.SetGroupVersionKind(want)
+		got, err := GVKForObject(pod, scheme)
+		if got != want {
+			t.Errorf("got %v and %v, want %v", got, err, want)
+		}
+	}
+}
+
+type emptyScope struct{}
+
+func (emptyScope) Name() meta.RESTScopeName { return "" }
+
+func TestScopeIsThatOfTheKindOrOfItsItems(t *testing.T) {
+	mapper, root := meta.NewDefaultRESTMapper(nil), meta.RESTScopeRoot
+	for kind, scope := range map[string]meta.RESTScope{"Pod": meta.RESTScopeNamespace, "AllowList": root, "Secret": emptyScope{}} {
+		mapper.Add(corev1.SchemeGroupVersion.WithKind(kind), scope)
+	}
+	allowList := &metav1.PartialObjectMetadata{TypeMeta: metav1.TypeMeta{APIVersion: "v1", Kind: "AllowList"}}
+	for obj, want := range map[runtime.Object]string{
+		&corev1.PodList{}: "true <nil>",
+		allowList:         "false <nil>",
+		&corev1.Node{}:    "false failed to get restmapping: no matches",
+		&corev1.Secret{}:  "false get the scope",
+		nil:               "false get the kind",
+	} {
+		if got := fmt.Sprint(IsObjectNamespaced(obj, nil, mapper)); !strings.HasPrefix(got, want) {
+			t.Errorf("%T: got %s, want %s", obj, got, want)
+		}
+	}
+}
