@@ -4,8 +4,11 @@
 package config
 
 import (
+	"errors"
 	"flag"
+	"fmt"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -59,6 +62,9 @@ func TestPrecedence(t *testing.T) {
 		"context by name, variable":   {environment{env: file, inCluster: noPod}, "two", "https://two:6443"},
 		"context by name, home":       {environment{home: file, inCluster: noPod}, "two", "https://two:6443"},
 		"context is ignored in a pod": {environment{inCluster: pod}, "two", "https://pod"},
+		"first file wins": {
+			environment{env: strings.Join([]string{other, file, gone}, string(filepath.ListSeparator))}, "", "https://other:6443",
+		},
 	} {
 		t.Run(name, func(t *testing.T) {
 			cfg, err := c.environment.config(c.context)
@@ -153,5 +159,28 @@ func TestRegisterFlags(t *testing.T) {
 	}
 	if *path != "/somewhere" {
 		t.Errorf("the other owner sees %q", *path)
+	}
+}
+
+func TestErrorWrapsThatOfClientGo(t *testing.T) {
+	_, err := environment{flag: write(t, "a", kubeconfig), inCluster: noPod}.config("three")
+	if !strings.Contains(fmt.Sprint(errors.Unwrap(err)), "three") {
+		t.Errorf("%v wraps %v", err, errors.Unwrap(err))
+	}
+}
+
+func TestGetConfigOrDieExitsWithOneLine(t *testing.T) {
+	if os.Getenv("WHERRY_TEST_DIE") != "" {
+		GetConfigOrDie()
+		return
+	}
+	var stderr strings.Builder
+	gone := filepath.Join(t.TempDir(), "gone")
+	child := exec.CommandContext(t.Context(), os.Args[0], "-test.run=^"+t.Name()+"$")
+	child.Env = append(os.Environ(), "WHERRY_TEST_DIE=1", "KUBECONFIG="+gone, "GOCOVERDIR="+t.TempDir())
+	child.Stderr = &stderr
+	err := child.Run()
+	if got := stderr.String(); child.ProcessState.ExitCode() != 1 || strings.Count(got, "\n") != 1 || !strings.Contains(got, gone) {
+		t.Errorf("got %v and %q", err, got)
 	}
 }

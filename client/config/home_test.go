@@ -4,6 +4,7 @@
 package config
 
 import (
+	"os/user"
 	"path/filepath"
 	"testing"
 
@@ -23,5 +24,17 @@ func TestRedirectedHomeFile(t *testing.T) {
 	clientcmd.RecommendedHomeFile = filepath.Join(home, "fixture")
 	if got := currentEnvironment().home; got != clientcmd.RecommendedHomeFile {
 		t.Errorf("with another RecommendedHomeFile: got %s, want %s", got, clientcmd.RecommendedHomeFile)
+	}
+}
+
+func TestHomeFileIsNotRelativeWithoutTheVariable(t *testing.T) {
+	t.Setenv("HOME", "")
+	want := ""
+	account, err := user.Current()
+	if err == nil {
+		want = filepath.Join(account.HomeDir, ".kube", "config")
+	}
+	if got := homeFile(); got != want {
+		t.Errorf("got %q, want %q", got, want)
 	}
 }

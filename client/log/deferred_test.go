@@ -153,3 +153,14 @@ func TestDeferredWarnsOnceWhenUnset(t *testing.T) {
 		}
 	})
 }
+
+// Libraries that wrap a sink call it without asking whether it is enabled.
+func TestSinksCanBeCalledDirectly(t *testing.T) {
+	r := newRoot(never(t))
+	sink := &deferredSink{root: r}
+	sink.Info(0, "dropped")
+	r.setSink(nil)
+	if got := sink.WithName("n").WithValues("k", "v"); got != (NullLogSink{}) {
+		t.Errorf("a zero logger has given %T", got)
+	}
+}

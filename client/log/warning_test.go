@@ -5,6 +5,7 @@ package log
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
 
@@ -64,5 +65,17 @@ func TestFromContext(t *testing.T) {
 	}
 	if l := FromContext(nil); l != Log { // callers do pass nil
 		t.Error("a nil context must give Log")
+	}
+}
+
+func TestWarningLoggerRemembersEachText(t *testing.T) {
+	var out lines
+	w := NewKubeAPIWarningLogger(KubeAPIWarningLoggerOptions{Deduplicate: true})
+	for _, text := range []string{"a", "b", "a", "b"} {
+		w.HandleWarningHeaderWithContext(IntoContext(t.Context(), out.logger(funcr.Options{})), 299, "-", text)
+	}
+	want := []string{`KubeAPIWarningLogger "level"=0 "msg"="a"`, `KubeAPIWarningLogger "level"=0 "msg"="b"`}
+	if !slices.Equal(out.all, want) {
+		t.Errorf("got %q, want %q", out.all, want)
 	}
 }

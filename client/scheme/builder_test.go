@@ -4,6 +4,7 @@
 package scheme_test
 
 import (
+	"errors"
 	"fmt"
 	"testing"
 
@@ -53,6 +54,15 @@ func TestRegisterAllIsASnapshot(t *testing.T) {
 	}
 	if s.Recognizes(gv.WithKind("Service")) {
 		t.Error("RegisterAll included a type that was registered later")
+	}
+}
+
+func TestBuildReturnsTheErrorOfARegistration(t *testing.T) {
+	want := errors.New("injected")
+	b := &scheme.Builder{SchemeBuilder: runtime.SchemeBuilder{func(*runtime.Scheme) error { return want }}}
+	_, err := b.Build()
+	if !errors.Is(err, want) {
+		t.Errorf("got %v", err)
 	}
 }
 

@@ -6,8 +6,10 @@ package zap
 import (
 	"bytes"
 	"errors"
+	"math"
 	"os"
 	"path/filepath"
+	"runtime"
 	"strings"
 	"testing"
 	"time"
@@ -38,6 +40,15 @@ func TestTerminalLines(t *testing.T) {
 		"a key like a value":         {values: []any{"user=admin ok", true}, want: `INFO done "user=admin ok"=true`},
 		"a duration":                 {values: []any{"a", time.Minute}, want: "INFO done a=1m0s"},
 		"a list":                     {values: []any{"a", []int{1, 2}}, want: "INFO done a=[1,2]"},
+		"an ID of something else":    {values: []any{"reconcileID", "1"}, want: "INFO done reconcileID=1"},
+		"of no kind": {
+			ahead: []any{"controller", "c", "object", "a", "name", "a"}, want: "INFO done controller=c object=a",
+		},
+		"no JSON": {values: []any{"a", math.Inf(1)}, want: `INFO done a="+Inf"`},
+		"more than a key": {
+			values: []any{"a", map[string]string{"name": "n", "x": "y"}, "b", map[string]string{"name": "n", "namespace": "s", "x": "y"}},
+			want:   `INFO done a={"name":"n","x":"y"} b={"name":"n","namespace":"s","x":"y"}`,
+		},
 	} {
 		t.Run(name, func(t *testing.T) {
 			var out bytes.Buffer
@@ -118,6 +129,36 @@ func TestTextsCannotStartALine(t *testing.T) {
 			if line := strings.TrimSuffix(out.String(), "\n"); strings.ContainsAny(line, end) || strings.Count(line, "forged") != 8 {
 				t.Errorf("%s, with %q: %q", name, end, line)
 			}
+		}
+	}
+}
+
+func TestDefaultsInATerminal(t *testing.T) {
+	device, err := os.OpenFile(os.DevNull, os.O_WRONLY, 0)
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { _ = device.Close() })
+	for o, want := range map[*Options]zapcore.Level{
+		{}: zapcore.DPanicLevel, {Development: true}: zapcore.WarnLevel,
+		{NewEncoder: newJSONEncoder}: zapcore.ErrorLevel, {Encoder: newJSONEncoder()}: zapcore.ErrorLevel,
+	} {
+		o.DestWriter = device
+		if got := zapcore.LevelOf(o.withDefaults().StacktraceLevel); got != want {
+			t.Errorf("%+v: stack traces begin at %v, want %v", o, got, want)
+		}
+	}
+	for env, colors := range map[[2]string]bool{{"", "xterm"}: runtime.GOOS != "windows", {"1", "xterm"}: false, {"", "dumb"}: false} {
+		t.Setenv("NO_COLOR", env[0])
+		t.Setenv("TERM", env[1])
+		want := "01:02:03 INFO done\n"
+		if colors {
+			want = "01:02:03 \x1b[34mINFO\x1b[0m done\n"
+		}
+		entry := zapcore.Entry{Time: time.Date(2000, 1, 1, 1, 2, 3, 0, time.UTC), Message: "done"}
+		got, err := Options{DestWriter: device}.withDefaults().Encoder.EncodeEntry(entry, nil)
+		if err != nil || got.String() != want {
+			t.Errorf("with NO_COLOR and TERM %q: got %q and %v, want %q", env, got, err, want)
 		}
 	}
 }

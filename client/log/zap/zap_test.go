@@ -288,3 +288,56 @@ func TestFlagDefaultsCanBePrinted(t *testing.T) {
 		}
 	}
 }
+
+func TestEachObjectOfALineIsNamed(t *testing.T) {
+	var out bytes.Buffer
+	secret := &corev1.Secret{ObjectMeta: metav1.ObjectMeta{Name: "s"}, StringData: map[string]string{"password": "p"}}
+	zap.NewRaw(zap.WriteTo(&out)).Info("x", uzap.Int("a", 1), uzap.Reflect("b", (*types.NamespacedName)(nil)), uzap.Any("c", secret),
+		uzap.Any("d", struct{ *corev1.Secret }{secret}), uzap.Any("e", &types.NamespacedName{Name: "k"}))
+	if want := `"a":1,"b":null,"c":{"name":"s"},"d":{"name":"s"},"e":{"name":"k"}}`; !strings.Contains(out.String(), want) {
+		t.Errorf("got %s, want %s", &out, want)
+	}
+	out.Reset()
+	zap.New(zap.WriteTo(&out), zap.UseDevMode(true)).WithValues("a", 1).Info("x", "b", secret)
+	if !strings.Contains(out.String(), "password") {
+		t.Errorf("a derived logger in development mode has written %s", &out)
+	}
+}
+
+func TestFlagsChooseTheFormat(t *testing.T) {
+	at := time.Date(2000, 1, 1, 0, 0, 0, 5e8, time.UTC)
+	for arg, want := range map[string]string{
+		"encoder=json":              `"ts":"2000-01-01T00:00:00Z",`,
+		"encoder=console":           "2000-01-01T00:00:00Z\tINFO\t{x}\n",
+		"time-encoding=epoch":       `"ts":946684800.5,`,
+		"time-encoding=millis":      `"ts":946684800500,`,
+		"time-encoding=nano":        `"ts":946684800500000000,`,
+		"time-encoding=nanos":       `"ts":946684800500000000,`,
+		"time-encoding=iso8601":     `"ts":"2000-01-01T00:00:00.500Z",`,
+		"time-encoding=rfc3339":     `"ts":"2000-01-01T00:00:00Z",`,
+		"time-encoding=RFC3339Nano": `"ts":"2000-01-01T00:00:00.5Z",`,
+	} {
+		var out bytes.Buffer
+		o, fs := &zap.Options{DestWriter: &out}, flag.NewFlagSet("", flag.ContinueOnError)
+		o.BindFlags(fs)
+		name, value, _ := strings.Cut(arg, "=")
+		err := fs.Set("zap-"+name, value)
+		if err == nil {
+			err = zap.NewRaw(zap.UseFlagOptions(o)).Core().Write(zapcore.Entry{Time: at, Message: "{x}"}, nil)
+		}
+		if err != nil || !strings.Contains(out.String(), want) {
+			t.Errorf("%s: got %q and %v, want %q", arg, &out, err, want)
+		}
+		if got := fs.Lookup("zap-" + name).Value; got.String() != value || got.(interface{ Type() string }).Type() != name {
+			t.Errorf("%s: the flag is %#v", arg, got)
+		}
+	}
+}
+
+func TestRawOptionsLeaveSharedOnesAlone(t *testing.T) {
+	shared := make([]uzap.Option, 1)
+	zap.New(zap.UseFlagOptions(&zap.Options{ZapOpts: shared[:0]}), zap.RawZapOpts(uzap.AddCaller()))
+	if shared[0] != nil {
+		t.Error("the slice of the caller has changed")
+	}
+}
