@@ -27,6 +27,7 @@ import (
 	"github.com/wherry-dev/wherry/controller/handler"
 	"github.com/wherry-dev/wherry/controller/reconcile"
 	"github.com/wherry-dev/wherry/controller/source"
+	"github.com/wherry-dev/wherry/manager"
 )
 
 // pods returns a source of pods and the informer with which the test sends
@@ -570,4 +571,108 @@ func TestInvalidOptions(t *testing.T) {
 	if _, err := New("c", nil, Options{Reconciler: ok}); err == nil {
 		t.Error("it is made without a manager")
 	}
+}
+
+func managed(t *testing.T, m manager.Manager, r reconcile.Func) *controller[reconcile.Request] {
+	t.Helper()
+	c, err := New(uniqueName("managed"), m, Options{Reconciler: r})
+	must(t, err)
+	return c.(*controller[reconcile.Request])
+}
+
+// queuing returns a source that adds keys when it starts.
+func queuing(names ...string) source.Func {
+	return func(_ context.Context, q queue) error {
+		for _, name := range names {
+			q.Add(request(name))
+		}
+		return nil
+	}
+}
+
+func TestStartSharesTheFailureOfARunningWarmup(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var lines logLines
+		c := unmanaged(t, "shared failure", nop, func(o *Options) { o.EnableWarmup, o.Logger = new(true), lines.logger(0) })
+		src, _ := pods(t)
+		must(t, c.Watch(src))
+		warmed := make(chan error, 1)
+		go func() { warmed <- c.Warmup(t.Context()) }()
+		time.Sleep(time.Second)
+		err := c.Start(t.Context())
+		warmErr := <-warmed
+		if err == nil || !errors.Is(warmErr, err) || len(lines.with("Could not wait for Cache to sync")) != 1 {
+			t.Errorf("Start returned %v, Warmup %v, and the log is %q", err, warmErr, lines.with(""))
+		}
+	})
+}
+
+func TestWatchAfterAFailedWarmupOnlyStoresTheSource(t *testing.T) {
+	var lines logLines
+	c := unmanaged(t, "stores", nop, func(o *Options) { o.EnableWarmup, o.Logger = new(true), lines.logger(0) })
+	must(t, c.Watch(nil))
+	err := c.Warmup(t.Context())
+	must(t, c.Watch(&source.Informer{}))
+	must(t, c.Watch(queuing()))
+	got := lines.with("looks invalid")
+	if err == nil || len(got) != 2 || !strings.Contains(got[0], "is nil") || !strings.Contains(got[1], "must specify") {
+		t.Errorf("Warmup returned %v, and the warnings are %q", err, got)
+	}
+}
+
+func TestQueueEndsWithItsWarmup(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := unmanaged(t, "never elected", nop, func(o *Options) { o.EnableWarmup = new(true) })
+		ctx, cancel := context.WithCancel(t.Context())
+		must(t, c.Warmup(ctx))
+		cancel()
+		synctest.Wait()
+		if !c.current.queue.ShuttingDown() {
+			t.Error("the queue is still running")
+		}
+	})
+}
+
+func TestStopWaitsTenSecondsForASource(t *testing.T) {
+	for blocks, want := range map[time.Duration]time.Duration{time.Second: time.Second, time.Minute: 10 * time.Second} {
+		for _, inStart := range []bool{true, false} {
+			synctest.Test(t, func(t *testing.T) {
+				var lines logLines
+				c := unmanaged(t, "slow source", nop, func(o *Options) { o.Logger = lines.logger(0) })
+				events := make(chan event.GenericEvent, 1)
+				events <- event.GenericEvent{}
+				slow := source.Channel(events, handler.Funcs{GenericFunc: func(context.Context, event.GenericEvent, queue) { time.Sleep(blocks) }})
+				if inStart {
+					slow = source.Func(func(context.Context, queue) error {
+						time.Sleep(blocks)
+						return nil
+					})
+				}
+				unsynced, _ := pods(t)
+				must(t, c.Watch(unsynced))
+				must(t, c.Watch(slow))
+				began := time.Now()
+				err := begin(t, c)()
+				if took := time.Since(began); err != nil || took != want || len(lines.with("workers"))+len(lines.with(`"error"=`)) != 0 {
+					t.Errorf("%s: Start returned %v after %s, want %s and neither workers nor errors in %q", slow, err, took, want, lines.with(""))
+				}
+				time.Sleep(blocks)
+			})
+		}
+	}
+}
+
+func TestManagedControllerKeepsItsHistoryAcrossRuns(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := managed(t, &fakeManager{}, nop)
+		end := begin(t, c)
+		c.history.RecordAll()
+		c.current.queue.Add(request("p"))
+		synctest.Wait()
+		must(t, end())
+		must(t, begin(t, c)())
+		if got := c.history.State().Objects; len(got) != 1 {
+			t.Errorf("the history has %+v, want the object of the first run", got)
+		}
+	})
 }

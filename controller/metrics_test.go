@@ -4,6 +4,7 @@
 package controller
 
 import (
+	"context"
 	"errors"
 	"flag"
 	"fmt"
@@ -12,12 +13,17 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"testing/synctest"
+	"time"
 
 	"github.com/go-logr/logr"
 
+	"github.com/wherry-dev/wherry/controller/handler"
 	"github.com/wherry-dev/wherry/controller/priorityqueue"
 	"github.com/wherry-dev/wherry/controller/reconcile"
 	"github.com/wherry-dev/wherry/controller/recovery"
+	"github.com/wherry-dev/wherry/controller/source"
+	"github.com/wherry-dev/wherry/manager/debugpage"
 	"github.com/wherry-dev/wherry/manager/metrics"
 )
 
@@ -135,4 +141,59 @@ func gather(t *testing.T, metric, controller, label string) (values []string) {
 		}
 	}
 	return values
+}
+
+type fixedState debugpage.Controller
+
+func (s *fixedState) State() debugpage.Controller { return debugpage.Controller(*s) }
+
+func TestLoopingObjectsAreSummedByName(t *testing.T) {
+	objects, g := []debugpage.Object{{}, {Loop: "status"}, {Loop: "labels"}}, allMetrics().looping
+	for _, name := range []string{"sharded", "sharded", "one", "two", "three"} {
+		s := &fixedState{Name: name, Objects: objects}
+		g.add(s)
+		defer g.remove(s)
+	}
+	for name, want := range map[string]float64{"sharded": 4, "one": 2, "two": 2, "three": 2} {
+		if got := valueOf(t, "wherry_looping_objects", name); got != want {
+			t.Errorf("%s has %v looping objects, want %v", name, got, want)
+		}
+	}
+}
+
+func TestLoopIsCountedAndLoggedInEachRun(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var lines logLines
+		c := unmanaged(t, uniqueName("loops"), reconcile.Func(func(context.Context, reconcile.Request) (reconcile.Result, error) {
+			time.Sleep(20 * time.Millisecond)
+			return reconcile.Result{RequeueAfter: 1}, nil
+		}), func(o *Options) { o.LogConstructor = func(*reconcile.Request) logr.Logger { return lines.logger(0) } })
+		must(t, c.Watch(queuing("p")))
+		for run := range 2 {
+			end := begin(t, c)
+			time.Sleep(10 * time.Second)
+			found, looping := valueOf(t, "wherry_reconcile_loops_total", c.name), valueOf(t, "wherry_looping_objects", c.name)
+			if logged := len(lines.with("in a loop")); found != 1 || looping != 1 || logged != run+1 {
+				t.Errorf("run %d: %v loops are counted, %v objects loop, and %d lines say so", run, found, looping, logged)
+			}
+			must(t, end())
+		}
+	})
+}
+
+func TestManagedControllerKeepsItsSeries(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := managed(t, &fakeManager{}, returning(reconcile.Result{}, reconcile.TerminalError(errTeapot)))
+		src, informer := pods(t)
+		informer.Synced()
+		informer.Add(pod("p"))
+		must(t, c.Watch(src))
+		must(t, c.Watch(&source.Informer{Informer: informer, Handler: handler.EnqueueRequestsFromMapFunc(nil)})) // it panics
+		must(t, begin(t, c)())
+		for _, metric := range []string{"controller_runtime_terminal_reconcile_errors_total", "wherry_contained_faults_total"} {
+			if got := valueOf(t, metric, c.name); got != 1 {
+				t.Errorf("%s is %v after the stop, want 1", metric, got)
+			}
+		}
+	})
 }

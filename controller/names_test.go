@@ -15,6 +15,7 @@ import (
 	"github.com/go-logr/logr"
 
 	"github.com/wherry-dev/wherry/controller/reconcile"
+	"github.com/wherry-dev/wherry/controller/source"
 	"github.com/wherry-dev/wherry/manager"
 	"github.com/wherry-dev/wherry/manager/config"
 )
@@ -176,5 +177,31 @@ func TestDefaults(t *testing.T) {
 		if d := o.RateLimiter.When(request("p")); d != want*time.Millisecond {
 			t.Errorf("the delay after %d failures is %s, want %dms", i, d, want)
 		}
+	}
+}
+
+func TestWhenNamesAreChecked(t *testing.T) {
+	for httpClient, checked := range map[*http.Client]bool{nil: false, http.DefaultClient: false, {}: true} {
+		m := &fakeManager{client: httpClient, config: config.Controller{SkipNameValidation: new(true)}}
+		o := Options{Reconciler: nop, SkipNameValidation: new(false)}
+		must(t, errOf(New("c", m, o)))
+		_, err := New("c", m, o)
+		if (err != nil) != checked {
+			t.Errorf("with the client %v, the second controller got %v", httpClient, err)
+		}
+	}
+}
+
+func TestEachFailedRunReleasesTheName(t *testing.T) {
+	m := &fakeManager{client: &http.Client{}, config: config.Controller{EnableWarmup: new(true)}}
+	c := managed(t, m, nop)
+	must(t, c.Watch(source.Func(func(context.Context, queue) error { return errTeapot })))
+	for i, run := range []func(context.Context) error{c.Warmup, c.Warmup, c.Start, c.Start} {
+		err := run(t.Context())
+		release, taken := claimName(m, c.name)
+		if !errors.Is(err, errTeapot) || taken != nil {
+			t.Fatalf("run %d ended with %v, and a claim of its name with %v", i, err, taken)
+		}
+		release()
 	}
 }

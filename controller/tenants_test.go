@@ -12,6 +12,8 @@ import (
 	"testing/synctest"
 	"time"
 
+	"k8s.io/apimachinery/pkg/types"
+
 	"github.com/wherry-dev/wherry/controller/reconcile"
 	"github.com/wherry-dev/wherry/manager/metrics"
 )
@@ -78,4 +80,19 @@ func TestEndedControllerLeavesNoSeries(t *testing.T) {
 			t.Errorf("%d of %d labels are back after a restart", series(), all)
 		}
 	})
+}
+
+func TestNamespacesTakeTurns(t *testing.T) {
+	c := unmanaged(t, uniqueName("fair"), nop, func(o *Options) { o.FairBy = ByNamespace })
+	r := c.beginRun(t.Context())
+	defer c.endRun(r)
+	other := reconcile.Request{NamespacedName: types.NamespacedName{Namespace: "b", Name: "3"}}
+	for _, req := range []reconcile.Request{request("1"), request("2"), other} {
+		r.queue.Add(req)
+	}
+	r.queue.Get()
+	got, _ := r.queue.Get()
+	if got != other {
+		t.Errorf("the second key is %s, want %s", got, other)
+	}
 }

@@ -7,9 +7,16 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"strings"
 	"testing"
 	"testing/synctest"
+	"time"
 
+	corev1 "k8s.io/api/core/v1"
+	"k8s.io/client-go/util/workqueue"
+
+	"github.com/wherry-dev/wherry/cache"
+	"github.com/wherry-dev/wherry/cache/informertest"
 	"github.com/wherry-dev/wherry/controller/internal/unfinished"
 	"github.com/wherry-dev/wherry/controller/reconcile"
 	"github.com/wherry-dev/wherry/controller/source"
@@ -70,4 +77,59 @@ func UnfinishedOf(t *testing.T, name string) (text string) {
 		}
 	}
 	return text
+}
+
+func TestObjectIsForgottenOnlyIfItIsCertainlyGone(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		empty := func() source.Source { return forPods(&stubCache{}) }
+		full := func() cache.Cache { return &stubCache{feed: stubFeed{version: "1"}} }
+		for name, test := range map[string]struct {
+			sources []source.Source
+			gone    bool
+		}{
+			"gone":                 {[]source.Source{empty(), empty()}, true},
+			"a child has its name": {[]source.Source{ownedBy(full(), &corev1.Secret{}, &corev1.Pod{}), empty()}, true},
+			"no kind":              {},
+			"in the second kind":   {sources: []source.Source{empty(), forPods(full())}},
+			"not listed":           {sources: []source.Source{empty(), forPods(&stubCache{feed: stubFeed{unlisted: true}})}},
+			"the cache fails":      {sources: []source.Source{empty(), forPods(&stubCache{err: errTeapot})}},
+			"a foreign cache":      {sources: []source.Source{empty(), forPods(&informertest.FakeInformers{})}},
+		} {
+			b := startController(t, uniqueName("sweep"), func(_ context.Context, req reconcile.Request) (reconcile.Result, error) {
+				if req.Name == "failing" {
+					return reconcile.Result{}, serverError(503, 3600)
+				}
+				return reconcile.Result{}, reconcile.TerminalError(errTeapot)
+			})
+			time.Sleep(61 * time.Second) // the first sweep finds nothing
+			for _, src := range append(test.sources, queuing("failing", "stalled")) {
+				must(t, b.Watch(src))
+			}
+			time.Sleep(time.Minute)
+			if got := UnfinishedOf(t, b.name); !strings.Contains(got, "failing=1") || strings.Contains(got, "stalled=1") == test.gone {
+				t.Errorf("%s: got %q", name, got)
+			}
+			b.stop()
+		}
+	})
+}
+
+func TestKeyWithoutANameIsNeverGone(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		name := uniqueName("numbers")
+		c, err := NewTypedUnmanaged(name, TypedOptions[int]{Reconciler: reconcile.TypedFunc[int](
+			func(context.Context, int) (reconcile.Result, error) {
+				return reconcile.Result{}, reconcile.TerminalError(leftError(""))
+			})})
+		must(t, err)
+		must(t, c.Watch(source.TypedFunc[int](func(_ context.Context, q workqueue.TypedRateLimitingInterface[int]) error {
+			q.Add(1)
+			return nil
+		})))
+		go func() { _ = c.Start(t.Context()) }() // the bubble waits for its end
+		time.Sleep(61 * time.Second)
+		if got := UnfinishedOf(t, name); got != "stalled=1" {
+			t.Errorf("got %q", got)
+		}
+	})
 }

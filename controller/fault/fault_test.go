@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/go-logr/logr/funcr"
+	"k8s.io/client-go/util/workqueue"
 )
 
 // panicking is a rate limiter whose methods panic.
@@ -36,5 +37,13 @@ func TestCallsReachRecovery(t *testing.T) {
 	}
 	if delay := (Limiter[string]{Of: panicking{}}).When("a/p"); delay != time.Second {
 		t.Errorf("the delay after a panic is %s, want 1s", delay)
+	}
+}
+
+func TestLimiterCountsRequeues(t *testing.T) {
+	l := Limiter[string]{Of: workqueue.DefaultTypedItemBasedRateLimiter[string]()}
+	l.When("a/p")
+	if got := l.NumRequeues("a/p"); got != 1 {
+		t.Errorf("%d requeues, want 1", got)
 	}
 }

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/apimachinery/pkg/types"
@@ -91,5 +92,16 @@ func TestAsReconciler(t *testing.T) {
 	odd := AsReconciler(c, objects[client.Object](func(context.Context, client.Object) (Result, error) { return Result{}, nil }))
 	if _, err := odd.Reconcile(t.Context(), request("p")); !errors.Is(err, TerminalError(nil)) {
 		t.Errorf("an interface as type: %v", err)
+	}
+}
+
+func TestAsReconcilerReturnsResultAndError(t *testing.T) {
+	pod := &corev1.Pod{ObjectMeta: metav1.ObjectMeta{Namespace: "a", Name: "p"}}
+	want, missing := Result{Priority: new(7)}, apierrors.NewNotFound(corev1.Resource("secrets"), "s")
+	r := AsReconciler(fake.NewClientBuilder().WithObjects(pod).Build(), objects[*corev1.Pod](
+		func(context.Context, *corev1.Pod) (Result, error) { return want, missing }))
+	got, err := r.Reconcile(t.Context(), Request{NamespacedName: client.ObjectKeyFromObject(pod)})
+	if got != want || !errors.Is(err, missing) {
+		t.Errorf("got %v and %v, want %v and %v", got, err, want, missing)
 	}
 }

@@ -55,3 +55,10 @@ func TestLimiter(t *testing.T) {
 		}
 	}
 }
+
+func TestZeroIsAValidDelay(t *testing.T) {
+	l := Limiter[string]{Limiter: workqueue.NewTypedItemFastSlowRateLimiter[string](0, time.Hour, 1)}
+	if got := l.When("a/p"); got != 0 {
+		t.Errorf("the delay is %s, want none", got)
+	}
+}

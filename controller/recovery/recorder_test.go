@@ -13,6 +13,8 @@ import (
 	"github.com/go-logr/logr"
 	"github.com/go-logr/logr/funcr"
 	"github.com/prometheus/client_golang/prometheus/testutil"
+
+	"github.com/wherry-dev/wherry/manager/metrics"
 )
 
 // nameCounter is the number of names that uniqueName has returned.
@@ -52,5 +54,19 @@ func TestFromContextWithoutRecorder(t *testing.T) {
 	FromContext(t.Context()).Record(RateLimiter, "k", errors.New("boom"))
 	if len(lines) != 1 {
 		t.Errorf("the lines are %q, want one", lines)
+	}
+}
+
+func TestDeleteMetricsKeepsOtherControllers(t *testing.T) {
+	ended, other := uniqueName("ended"), uniqueName("other")
+	r := NewRecorder(ended, logr.Discard())
+	r.Record(Handler, "k", nil)
+	r.Record(Predicate, "k", nil)
+	NewRecorder(other, logr.Discard()).Record(Handler, "k", nil)
+	r.DeleteMetrics()
+	(*Recorder)(nil).DeleteMetrics()
+	families, err := metrics.Registry.Gather()
+	if got := fmt.Sprint(families); err != nil || strings.Contains(got, `"`+ended+`"`) || !strings.Contains(got, `"`+other+`"`) {
+		t.Errorf("got %s and %v, want series of %q and none of %q", got, err, other, ended)
 	}
 }
