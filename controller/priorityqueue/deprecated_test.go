@@ -6,6 +6,7 @@ package priorityqueue_test
 import (
 	"testing"
 	"testing/synctest"
+	"time"
 
 	"k8s.io/apimachinery/pkg/types"
 
@@ -32,4 +33,30 @@ func TestBecauseAndNext(t *testing.T) {
 			t.Error("Next does not report the shutdown")
 		}
 	})
+}
+
+type ownNext struct{ priorityqueue.Causal[int] }
+
+func (ownNext) Next(last priorityqueue.Taken[int]) (priorityqueue.Taken[int], bool) {
+	return last, true
+}
+
+func TestNextOfAUsersQueue(t *testing.T) {
+	got, shutdown := priorityqueue.Trace(ownNext{}, true).Next(priorityqueue.Taken[int]{Key: 7})
+	if got.Key != 7 || !shutdown {
+		t.Errorf("got %v and %t, want the result of the queue's own Next", got, shutdown)
+	}
+}
+
+func TestInspectHasAllKeys(t *testing.T) {
+	type inspector interface {
+		Inspect() (map[int]int, map[string]time.Time)
+	}
+	q := priorityqueue.New[string]("")
+	defer q.ShutDown()
+	q.Add("now")
+	q.AddAfter("later", time.Hour)
+	if ready, due := q.(inspector).Inspect(); ready[0] != 1 || len(due) != 2 {
+		t.Errorf("got %v and %v", ready, due)
+	}
 }

@@ -10,6 +10,8 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"github.com/go-logr/logr/funcr"
 )
 
 func firstLetter(key string) string { return key[:1] }
@@ -97,4 +99,36 @@ func TestDrainedQueueShrinksAroundDelayedKey(t *testing.T) {
 			t.Errorf("got %d, want the delayed key", key)
 		}
 	})
+}
+
+func TestFairAgesTheOldestOfAllLowerPriorities(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		q := New("", FairBy(firstLetter))
+		defer q.ShutDown()
+		for _, priority := range []int{-2, -3, -1} {
+			q.AddWithOpts(AddOpts{Priority: &priority}, fmt.Sprint(priority))
+			time.Sleep(AgeAfter)
+		}
+		q.AddWithOpts(AddOpts{}, "a", "b", "c", "d", "e", "f", "g")
+		got := ""
+		for q.Len() > 0 {
+			key, _ := q.Get()
+			got += key
+		}
+		if want := "abc-2def-3g-1"; got != want {
+			t.Errorf("got %s, want %s", got, want)
+		}
+	})
+}
+
+func TestPanicInFairByIsLogged(t *testing.T) {
+	var logged string
+	q := New("", FairBy(func(key int) string { return fmt.Sprint(1 / key) }), func(o *Opts[int]) {
+		o.Log = funcr.New(func(_, line string) { logged += line }, funcr.Options{})
+	})
+	defer q.ShutDown()
+	q.AddWithOpts(AddOpts{}, 1, 0)
+	if !strings.Contains(logged, "FairBy") || !strings.Contains(logged, `"fault"="handler_panic" "key"=0`) {
+		t.Errorf("the log is %q", logged)
+	}
 }

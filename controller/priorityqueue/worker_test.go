@@ -4,6 +4,7 @@
 package priorityqueue
 
 import (
+	"fmt"
 	"sync"
 	"testing"
 	"testing/synctest"
@@ -138,4 +139,59 @@ func TestDurationMetrics(t *testing.T) {
 		}
 		c.stop()
 	})
+}
+
+func TestDoneAndDrainWakeAnIdleWorker(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		q, got := New[string](""), make(chan string, 1)
+		defer q.ShutDown()
+		q.Add("k")
+		q.Get()
+		q.Add("k")
+		for _, step := range []struct {
+			wake func()
+			want string
+		}{{func() { q.Done("k") }, "k false"}, {q.ShutDownWithDrain, " true"}} {
+			go func() {
+				key, shutdown := q.Get()
+				got <- fmt.Sprint(key, " ", shutdown)
+			}()
+			synctest.Wait()
+			began := time.Now()
+			go step.wake()
+			result := <-got
+			if result != step.want || time.Since(began) != 0 {
+				t.Errorf("Get returned %q after %s, want %q at once", result, time.Since(began), step.want)
+			}
+		}
+	})
+}
+
+func TestShutDownKeepsOnlyRunningKeys(t *testing.T) {
+	for _, shutDown := range []func(*queue[string]){(*queue[string]).ShutDown, (*queue[string]).ShutDownWithDrain} {
+		synctest.Test(t, func(t *testing.T) {
+			q := New[string]("").(*queue[string])
+			defer q.ShutDown()
+			q.Add("running")
+			q.Get()
+			q.AddWithOpts(AddOpts{After: time.Second}, "delayed", "running")
+			go shutDown(q)
+			synctest.Wait()
+			checkInvariants(t, q)
+			if _, delayed, due := q.InspectKeys([]string{"delayed", "running"}); delayed != 0 || len(due) != 0 {
+				t.Errorf("%d keys are delayed, and %v are due", delayed, due)
+			}
+		})
+	}
+}
+
+func TestShutDownDropsReadyKeys(t *testing.T) {
+	q := New[string]("").(*queue[string])
+	q.AddWithOpts(AddOpts{}, "running", "ready")
+	q.Get()
+	q.Add("running")
+	q.ShutDown()
+	if _, _, due := q.InspectKeys([]string{"running", "ready"}); len(due) != 0 {
+		t.Errorf("%v are still due", due)
+	}
 }
