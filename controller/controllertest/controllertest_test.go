@@ -6,11 +6,13 @@ package controllertest
 import (
 	"encoding/json"
 	"fmt"
+	"reflect"
 	"slices"
 	"testing"
 
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/apimachinery/pkg/types"
 	toolscache "k8s.io/client-go/tools/cache"
 	"k8s.io/client-go/util/workqueue"
@@ -105,5 +107,49 @@ func TestCopies(t *testing.T) {
 	var none *UnconventionalListType
 	if none.DeepCopy() != nil || (ErrorType{}).GetObjectKind() != nil || (ErrorType{}).DeepCopyObject() != nil {
 		t.Error("something came of nothing")
+	}
+}
+
+func TestExistingIndexesStay(t *testing.T) {
+	var f FakeInformer
+	for _, value := range []string{"first", "second"} {
+		index := func(any) ([]string, error) { return []string{value}, nil }
+		given := toolscache.Indexers{toolscache.NamespaceIndex: index, "own": index, value: index}
+		err := f.AddIndexers(given)
+		if err != nil || len(given) != 3 {
+			t.Fatalf("got %v, and the caller's map has %d of 3 indexes", err, len(given))
+		}
+	}
+	f.Add(pod("p"))
+	for index, want := range map[string]string{toolscache.NamespaceIndex: "a", "own": "first", "second": "second"} {
+		if got := f.GetIndexer().ListIndexFuncValues(index); !slices.Equal(got, []string{want}) {
+			t.Errorf("the index %s has %q, want %s", index, got, want)
+		}
+	}
+}
+
+func TestHandlerOfAnUpdateFindsTheNewObjectInTheStore(t *testing.T) {
+	f, before, after := NewFakeInformer(), pod("p"), pod("p")
+	var got []any
+	_, err := f.AddEventHandlerWithResyncPeriod(toolscache.ResourceEventHandlerFuncs{
+		UpdateFunc: func(oldObj, newObj any) { got = append(f.GetStore().List(), oldObj, newObj) },
+	}, 0)
+	f.Add(before)
+	f.Update(before, after)
+	if err != nil || !slices.Equal(got, []any{after, before, after}) {
+		t.Errorf("the stored, the old or the new object is wrong; the error is %v", err)
+	}
+}
+
+func TestCopiesAreComplete(t *testing.T) {
+	list := &UnconventionalListTypeList{Items: []*UnconventionalListType{{Spec: "one"}, {Spec: "two"}}}
+	list.RemainingItemCount = new(int64(1))
+	for _, obj := range []runtime.Object{list, list.Items[0], (*UnconventionalListTypeList)(nil)} {
+		if got := obj.DeepCopyObject(); !reflect.DeepEqual(got, obj) {
+			t.Errorf("got %+v, want %+v", got, obj)
+		}
+	}
+	if list.DeepCopy().RemainingItemCount == list.RemainingItemCount {
+		t.Error("the copy shares its metadata with the original")
 	}
 }

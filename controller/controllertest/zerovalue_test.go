@@ -19,3 +19,12 @@ func TestEventMayBeTheFirstCall(t *testing.T) {
 		t.Errorf("got %q, want team/web", got)
 	}
 }
+
+func TestGettersMayBeTheFirstCall(t *testing.T) {
+	var informer, other controllertest.FakeInformer
+	done := informer.Informer().HasSyncedChecker().Done()
+	informer.Synced()
+	if done != informer.Done() || other.GetIndexer() == nil {
+		t.Error("the zero value lacks its channel or its indexer")
+	}
+}

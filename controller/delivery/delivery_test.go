@@ -7,8 +7,11 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"strings"
 	"testing"
 
+	"github.com/go-logr/logr"
+	"github.com/go-logr/logr/funcr"
 	"go.uber.org/goleak"
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/api/meta"
@@ -21,9 +24,11 @@ import (
 	"github.com/wherry-dev/wherry/controller/delivery"
 	"github.com/wherry-dev/wherry/controller/event"
 	"github.com/wherry-dev/wherry/controller/handler"
+	"github.com/wherry-dev/wherry/controller/history"
 	"github.com/wherry-dev/wherry/controller/predicate"
 	"github.com/wherry-dev/wherry/controller/priorityqueue"
 	"github.com/wherry-dev/wherry/controller/reconcile"
+	"github.com/wherry-dev/wherry/controller/recovery"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
@@ -101,6 +106,9 @@ func TestReadsMetadataOnly(t *testing.T) {
 		"Owns, low priority":  {handler.WithLowPriorityWhenUnchanged(owner), nil, true},
 		"For with predicates": {&handler.EnqueueRequestForObject{}, []predicate.Predicate{all}, false},
 		"functions":           {handler.Funcs{}, nil, false},
+		"wrapped functions":   {handler.WithLowPriorityWhenUnchanged(handler.EventHandler(handler.Funcs{})), nil, false},
+		"metadata predicate":  {owner, []predicate.Predicate{metadataPredicate{}}, true},
+		"mixed predicates":    {owner, []predicate.Predicate{metadataPredicate{}, all}, false},
 		"a user's type":       {&users{}, nil, false},
 	} {
 		if got := delivery.New[client.Object](t.Context(), "test", c.handler, c.predicates, nil).ReadsMetadataOnly(); got != c.want {
@@ -109,5 +117,72 @@ func TestReadsMetadataOnly(t *testing.T) {
 	}
 	if delivery.New(t.Context(), "test", &handler.TypedEnqueueRequestForObject[*corev1.Pod]{}, nil, nil).ReadsMetadataOnly() {
 		t.Error("a handler of pods would be given something else")
+	}
+}
+
+type metadataPredicate struct{ predicate.Funcs }
+
+func (metadataPredicate) ReadsMetadataOnly() {}
+
+// The objects are no API objects, and the queue has no causes.
+func TestOtherTypesAreLoggedAndNotDelivered(t *testing.T) {
+	var logged string
+	var seen []string
+	ctx := logr.NewContext(t.Context(), funcr.New(func(_, line string) { logged += line }, funcr.Options{}))
+	h := handler.TypedEnqueueRequestsFromMapFunc(func(_ context.Context, name string) []string {
+		seen = append(seen, name)
+		return []string{name}
+	})
+	q := workqueue.NewTypedRateLimitingQueue(workqueue.DefaultTypedItemBasedRateLimiter[string]())
+	defer q.ShutDown()
+	d := delivery.New(ctx, "names", h, nil, q)
+	d.OnAdd(1, false)
+	d.OnUpdate(1, "x")
+	d.OnUpdate("x", 1)
+	d.OnDelete(1)
+	d.OnUpdate("old", "new")
+	if !slices.Equal(seen, []string{"old", "new"}) || q.Len() != 2 || strings.Count(logged, `"source"="names" "type"="int"`) != 4 {
+		t.Errorf("the handler got %q and queued %d keys, and the log is %s", seen, q.Len(), logged)
+	}
+}
+
+func TestPanicsAreRecordedByKind(t *testing.T) {
+	var lines []string
+	faults := recovery.NewRecorder(t.Name(), funcr.New(func(_, line string) { lines = append(lines, line) }, funcr.Options{}))
+	p := predicate.NewPredicateFuncs(func(client.Object) bool { panic("boom") })
+	h := handler.EnqueueRequestsFromMapFunc(func(context.Context, client.Object) []reconcile.Request { panic("boom") })
+	d := delivery.New(recovery.IntoContext(t.Context(), faults), "pods", h, []predicate.Predicate{p}, nil)
+	d.OnGeneric(event.GenericEvent{Object: (*corev1.Pod)(nil)})
+	for i, kind := range []string{"predicate_panic", "handler_panic"} {
+		if len(lines) != 2 || !strings.Contains(lines[i], kind) || !strings.Contains(lines[i], "pods: panic: boom") {
+			t.Errorf("line %d of %q should name %s, the source and the panic", i, lines, kind)
+		}
+	}
+}
+
+func TestChangeIsDescribedOnlyDuringItsEvent(t *testing.T) {
+	recorder := history.New[string]("test", logr.Discard(), nil)
+	recorder.RecordAll()
+	q := priorityqueue.New[string]("").(priorityqueue.Causal[string])
+	defer q.ShutDown()
+	var add func(string)
+	var h handler.TypedFuncs[client.Object, string]
+	h.UpdateFunc = func(_ context.Context, _ event.UpdateEvent, q workqueue.TypedRateLimitingInterface[string]) {
+		add = q.Add
+		add("during")
+	}
+	changed := pod("p", "2")
+	changed.Spec.NodeName = "n"
+	delivery.New(history.IntoContext(t.Context(), recorder), "test", h, nil, q).OnUpdate(pod("p", "1"), changed)
+	add("later")
+	change := func() *priorityqueue.Change {
+		taken, _ := q.Take()
+		causes, _ := taken.Causes()
+		return causes[0].Change
+	}
+	during := change()
+	later := change()
+	if during == nil || !slices.Equal(during.Fields, []string{"spec.nodeName"}) || later != nil {
+		t.Errorf("the changes are %+v and %+v, want spec.nodeName and none", during, later)
 	}
 }

@@ -42,6 +42,10 @@ func TestInline(t *testing.T) {
 		"own with functions": {predicate.GenerationChangedPredicate{TypedFuncs: predicate.Funcs{CreateFunc: func(event.CreateEvent) bool { return true }}}, false},
 		"and with functions": {predicate.And[client.Object](own, always(true)), false},
 		"not of functions":   {predicate.Not(always(true)), false},
+		"or of functions":    {predicate.Or[client.Object](own, always(true)), false},
+		"UpdateFunc":         {predicate.Funcs{UpdateFunc: own.Update}, false},
+		"DeleteFunc":         {predicate.Funcs{DeleteFunc: own.Delete}, false},
+		"GenericFunc":        {predicate.Funcs{GenericFunc: own.Generic}, false},
 		"user's, embedding":  {embedding{}, false},
 		"nil":                {nil, false},
 	} {

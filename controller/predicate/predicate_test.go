@@ -138,3 +138,41 @@ func TestLabelSelector(t *testing.T) {
 		t.Error("a selector that is not valid is accepted")
 	}
 }
+
+func TestLabelSelectorRejectsEachEvent(t *testing.T) {
+	p, err := LabelSelectorPredicate(metav1.LabelSelector{MatchExpressions: []metav1.LabelSelectorRequirement{
+		{Key: "l", Operator: metav1.LabelSelectorOpNotIn, Values: []string{"0", "1"}},
+	}})
+	if got := evaluate(p); err != nil || got != [4]bool{} {
+		t.Errorf("got %v and %v, want no event to pass", got, err)
+	}
+}
+
+func TestEachFuncFiltersOnlyItsEvent(t *testing.T) {
+	for want, p := range map[[4]bool]Funcs{
+		{false, true, true, true}: {CreateFunc: always(false).Create},
+		{true, false, true, true}: {UpdateFunc: always(false).Update},
+		{true, true, false, true}: {DeleteFunc: always(false).Delete},
+		{true, true, true, false}: {GenericFunc: always(false).Generic},
+	} {
+		if got := evaluate(p); got != want {
+			t.Errorf("got %v, want %v", got, want)
+		}
+	}
+}
+
+func TestFilterGetsTheNewObject(t *testing.T) {
+	after := pod()
+	p := NewPredicateFuncs(func(obj client.Object) bool { return obj == after })
+	if !p.Update(event.UpdateEvent{ObjectOld: pod(), ObjectNew: after}) {
+		t.Error("the filter did not get the new object")
+	}
+}
+
+// An informer that lists again reports an object that was deleted and created as updated.
+func TestLowerValuesAreChanges(t *testing.T) {
+	e := event.UpdateEvent{ObjectOld: pod(func(p *corev1.Pod) { p.Generation, p.ResourceVersion = 9, "9" }), ObjectNew: pod()}
+	if !And[client.Object](GenerationChangedPredicate{}, ResourceVersionChangedPredicate{}).Update(e) {
+		t.Error("the update is rejected")
+	}
+}

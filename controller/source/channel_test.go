@@ -134,3 +134,83 @@ func TestChannelOfOtherTypes(t *testing.T) {
 		stop()
 	})
 }
+
+// gated returns a handler that queues each object once the gate is closed.
+func gated(gate <-chan struct{}) handler.EventHandler {
+	return handler.EnqueueRequestsFromMapFunc(func(_ context.Context, obj client.Object) []reconcile.Request {
+		<-gate
+		return []reconcile.Request{{NamespacedName: client.ObjectKeyFromObject(obj)}}
+	})
+}
+
+// At the stop, one event is in the handler, two are in the buffer, and one is with the reader.
+func TestChannelDeliversLeftEventsOnceAndInOrder(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		events, gate, q := make(chan event.GenericEvent), make(chan struct{}), newQueue(t)
+		src := Channel(events, gated(gate), WithBufferSize[client.Object, reconcile.Request](2))
+		run, stop := start(t, t.Context(), src, q)
+		for _, name := range []string{"a", "b", "c", "d"} {
+			events <- generic(name)
+		}
+		go stop()
+		synctest.Wait()
+		close(gate)
+		<-run.Done()
+		wantQueued(t, q, "a@0 generic:a")
+		for _, want := range [][]string{{"b@0 generic:b", "c@0 generic:c", "d@0 generic:d"}, nil} {
+			_, stop := start(t, t.Context(), src, q)
+			wantQueued(t, q, want...)
+			stop()
+		}
+	})
+}
+
+func TestChannelKeepsNothingThatAnotherControllerGot(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		events, gate, other, late := make(chan event.GenericEvent), make(chan struct{}), newQueue(t), newQueue(t)
+		src := Channel(events, gated(gate))
+		_, stop := start(t, t.Context(), src, newQueue(t))
+		start(t, t.Context(), src, other)
+		events <- generic("a")
+		events <- generic("b")
+		synctest.Wait()
+		go stop()
+		synctest.Wait()
+		close(gate)
+		wantQueued(t, other, "a@0 generic:a", "b@0 generic:b")
+		start(t, t.Context(), src, late)
+		wantQueued(t, late)
+	})
+}
+
+func TestChannelBuffers1024EventsByDefault(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		events := make(chan event.GenericEvent, 2000)
+		for range cap(events) {
+			events <- generic("p")
+		}
+		start(t, t.Context(), Channel(events, gated(t.Context().Done())), newQueue(t))
+		synctest.Wait()
+		if got := cap(events) - len(events) - 2; got != 1024 { // the handler and the reader have one each
+			t.Errorf("%d events are buffered", got)
+		}
+	})
+}
+
+func TestChannelOptionsAddUpAndCloseIsNoEvent(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		not := func(rejected int) predicate.TypedPredicate[int] {
+			return predicate.NewTypedPredicateFuncs(func(n int) bool { return n != rejected })
+		}
+		h := handler.TypedEnqueueRequestsFromMapFunc(func(_ context.Context, n int) []reconcile.Request {
+			return []reconcile.Request{{NamespacedName: client.ObjectKey{Name: fmt.Sprint(n)}}}
+		})
+		events, q, with := make(chan event.TypedGenericEvent[int]), newQueue(t), WithPredicates[int, reconcile.Request]
+		start(t, t.Context(), Channel(events, h, WithBufferSize[int, reconcile.Request](0), with(not(1), not(2)), with(not(3))), q)
+		for n := range 4 {
+			events <- event.TypedGenericEvent[int]{Object: n + 1}
+		}
+		close(events)
+		wantQueued(t, q, "4@0 generic:")
+	})
+}

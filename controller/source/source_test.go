@@ -322,6 +322,12 @@ func TestValidate(t *testing.T) {
 		"channel, none":       Channel[client.Object](nil, object),
 		"channel, no handler": Channel[client.Object](events, nil),
 		"channel, size":       Channel(events, object, WithBufferSize[client.Object, reconcile.Request](-1)),
+		"informer, handler":   &Informer{Informer: controllertest.NewFakeInformer()},
+		"informer, no owner":  &Informer{Informer: controllertest.NewFakeInformer(), Handler: handler.EnqueueRequestForOwner(nil, nil, nil)},
+		"channel, no owner":   Channel(events, handler.EnqueueRequestForOwner(nil, nil, nil)),
+		"until, no source":    Until[reconcile.Request](t.Context(), nil),
+		"until, invalid":      Until(t.Context(), Source(&Informer{})),
+		"optional, no cache":  OptionalKind(nil, &corev1.Pod{}, h),
 	} {
 		if err := src.Start(t.Context(), newQueue(t)); err == nil {
 			t.Errorf("%s: it starts", name)
