@@ -533,3 +533,95 @@ func TestSingleReconcilePerEvent(t *testing.T) {
 		}
 	})
 }
+
+func TestTextOfErrors(t *testing.T) {
+	w := newFakeManager(t)
+	pods := func(m manager.Manager) *Builder { return ControllerManagedBy(m).For(&corev1.Pod{}) }
+	const both = "must provide a non-nil Reconciler\nmust provide a non-nil Manager"
+	corrected := pods(w)
+	for want, err := range map[string]error{
+		"must provide a non-nil Manager":    pods(nil).Complete(w.reconciler()),
+		"must provide a non-nil Reconciler": corrected.Complete(nil),
+		"controller: " + both:               ControllerManagedBy(nil).Complete(nil),
+		"controller for *v1.Pod: " + both:   pods(nil).Complete(nil),
+		`controller "c": ` + both:           pods(nil).Named("c").Complete(nil),
+	} {
+		if fmt.Sprint(err) != want {
+			t.Errorf("got %v, want %s", err, want)
+		}
+	}
+	err := corrected.Complete(w.reconciler())
+	if err != nil || len(w.added) != 1 {
+		t.Errorf("the corrected call returned %v, and the manager has %d controllers", err, len(w.added))
+	}
+	err = ControllerManagedBy(w).For(&unknown{}).Owns(&corev1.Pod{}).Complete(w.reconciler())
+	if !runtime.IsNotRegisteredError(err) {
+		t.Errorf("an unknown owner: %v", err)
+	}
+	err = ControllerManagedBy(w).For(&unknown{}).WithTrackedEventFilter(&corev1.Pod{}, red()).Complete(w.reconciler())
+	if !strings.Contains(fmt.Sprint(err), "TrackReads") {
+		t.Errorf("an unknown kind hides the second error: %v", err)
+	}
+}
+
+// runningManager starts each runnable when it is added.
+type runningManager struct{ *fakeManager }
+
+func (w runningManager) Add(r manager.Runnable) error {
+	w.added = []manager.Runnable{r}
+	w.t.Cleanup(w.start())
+	return nil
+}
+
+func TestCompleteReturnsTheErrorOfASourceThatItStarts(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w := runningManager{newFakeManager(t)}
+		err := ControllerManagedBy(w).Named("late").WatchesRawSource(nil).Complete(w.reconciler())
+		if !strings.Contains(fmt.Sprint(err), "source is nil") {
+			t.Errorf("got %v", err)
+		}
+	})
+}
+
+func TestKindsAreRequiredByDefault(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w := newFakeManager(t)
+		w.cache.Error = &meta.NoKindMatchError{}
+		c, err := ControllerManagedBy(w).For(set("")).Owns(&corev1.Pod{}).Watches(configMap(""), toItself).Build(w.reconciler())
+		if err != nil {
+			t.Fatal(err)
+		}
+		ctx, cancel := context.WithTimeout(t.Context(), time.Hour)
+		defer cancel()
+		err = c.Start(ctx)
+		if strings.Count(fmt.Sprint(err), "failed to wait") != 3 {
+			t.Errorf("got %v, want an error for each kind", err)
+		}
+	})
+}
+
+func TestWhichLoggerAndValuesAControllerGets(t *testing.T) {
+	var got string
+	logger := funcr.New(func(name, line string) { got = name + strings.TrimPrefix(line, `"level"=0 "msg"=""`) }, funcr.Options{})
+	own := controller.Options{Logger: logger.WithName("options"), LogValues: func(*reconcile.Request) []any { return []any{"own", 1} }}
+	for want, c := range map[string]struct {
+		kind    client.Object
+		options controller.Options
+		config  logr.Logger
+	}{
+		`manager "controller"="c"`:         {},
+		`config "controller"="c"`:          {config: logger.WithName("config")},
+		`options "controller"="c" "own"=1`: {kind: &corev1.Pod{}, options: own},
+	} {
+		w := newFakeManager(t)
+		w.log, w.config.Logger = logger.WithName("manager"), c.config
+		built, err := ControllerManagedBy(w).Named("c").For(c.kind).Watches(set(""), toItself).WithOptions(c.options).Build(w.reconciler())
+		if err != nil {
+			t.Fatal(err)
+		}
+		built.GetLogger().Info("")
+		if got != want {
+			t.Errorf("got %s, want %s", got, want)
+		}
+	}
+}

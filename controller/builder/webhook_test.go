@@ -8,6 +8,7 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
+	"fmt"
 	"net/http"
 	"net/http/httptest"
 	"strings"
@@ -339,4 +340,53 @@ func TestWebhookSettings(t *testing.T) {
 		}
 	}()
 	w.review("/mutate--v1-service", `{}`)
+}
+
+func TestFailedCompleteRegistersNothing(t *testing.T) {
+	w, boom := newFakeWebhookManager(t), errors.New("boom")
+	fails := func(*runtime.Scheme) (conversion.Converter, error) { return nil, boom }
+	err := WebhookManagedBy(w, &unknown{}).WithDefaulter(hooks[*unknown]{}).WithConverter(fails).Complete()
+	if !runtime.IsNotRegisteredError(err) {
+		t.Errorf("an unknown kind: %v", err)
+	}
+	err = WebhookManagedBy(w, &corev1.Pod{}).WithDefaulter(hooks[*corev1.Pod]{}).WithConverter(fails).Complete()
+	if !errors.Is(err, boom) || !strings.Contains(err.Error(), "webhook for *v1.Pod") {
+		t.Errorf("a converter that fails: %v", err)
+	}
+	err = WebhookManagedBy[runtime.Object](w, &corev1.Pod{}).WithValidator(hooks[runtime.Object]{}).Complete()
+	if !strings.Contains(fmt.Sprint(err), "pass an object") || w.asked != 0 {
+		t.Errorf("a validator without a type: %v; the server was used %d times", err, w.asked)
+	}
+}
+
+func TestOnlyTheSecondUseOfAPathIsLogged(t *testing.T) {
+	w := newFakeWebhookManager(t)
+	var lines []string
+	w.log = funcr.New(func(_, line string) { lines = append(lines, line) }, funcr.Options{})
+	w.server.Register("/", http.NotFoundHandler()) // it matches every path
+	converter := func(*runtime.Scheme) (conversion.Converter, error) { return nameConverter{}, nil }
+	err := errors.Join(
+		WebhookManagedBy(w, &corev1.Pod{}).WithConverter(converter).WithValidatorCustomPath("not used").Complete(),
+		WebhookManagedBy(w, &corev1.Secret{}).WithConverter(converter).Complete(),
+	)
+	if err != nil || len(lines) != 1 || !strings.Contains(lines[0], `already served" "path"="/convert"`) {
+		t.Errorf("got %v and %q", err, lines)
+	}
+}
+
+func TestPathAndLogOfACustomResource(t *testing.T) {
+	w, logged := newFakeWebhookManager(t), ""
+	w.log = funcr.New(func(_, line string) { logged += line }, funcr.Options{})
+	w.scheme.AddKnownTypeWithName(schema.GroupVersionKind{Group: "web.example.com", Version: "v2", Kind: "WebSite"}, &unknown{})
+	also := func(ctx context.Context) { log.FromContext(ctx).Info("Called") }
+	err := WebhookManagedBy(w, &unknown{}).WithDefaulter(hooks[*unknown]{also: also}).Complete()
+	w.post("/mutate-web-example-com-v2-website", []byte(`{"request":{"uid":"u","namespace":"ns","name":"n","operation":"CREATE",
+		"resource":{"resource":"websites"},"userInfo":{"username":"ann"},"object":{}}}`))
+	for _, want := range []string{
+		`"webhookGroup"="web.example.com" "webhookKind"="WebSite"`, `"WebSite"={"name"="n" "namespace"="ns"}`, "websites", `"user"="ann"`,
+	} {
+		if err != nil || !strings.Contains(logged, want) {
+			t.Errorf("got %v, want %s in %s", err, want, logged)
+		}
+	}
 }
