@@ -1,0 +1,152 @@
+// SPDX-FileCopyrightText: The Wherry Authors
+// SPDX-License-Identifier: Apache-2.0
+
+package listwatch
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+	"k8s.io/apimachinery/pkg/runtime"
+	toolscache "k8s.io/client-go/tools/cache"
+
+	"github.com/wherry-dev/wherry/cache/internal/ownwrites"
+	"github.com/wherry-dev/wherry/client/apiutil"
+)
+
+var usersConfig = Config{NewInformer: toolscache.NewSharedIndexInformer}
+
+// start runs the informer until the test ends. Its streamed list fails, and the answers are for the requests after that.
+func (r *rig) start(answers ...answer) {
+	r.answer(append([]answer{failure(400)}, answers...)...)
+	go r.Run(r.t.Context())
+	synctest.Wait()
+}
+
+func TestSettersWorkUntilTheInformerStarts(t *testing.T) {
+	for _, config := range []Config{{}, usersConfig} {
+		setup{config: config}.run(t, func(r *rig) {
+			shared := r.Informer().(informer)
+			equal(r, shared.SetTransform(func(in any) (any, error) {
+				r.record("transform of a " + in.(*corev1.ConfigMap).Kind)
+				return in, nil
+			}), nil)
+			equal(r, shared.SetWatchErrorHandlerWithContext(nil), nil)
+			equal(r, shared.HasStarted(), false)
+			r.start(page("7", "", object("a", "7")), failure(403))
+			equal(r, shared.HasStarted(), true)
+			equal(r, r.logged("transform of a ConfigMap"), 1)
+			equal(r, r.logged("cannot be filled"), 1)
+			r.wantError(shared.SetWatchErrorHandler(func(*toolscache.Reflector, error) {}), "already started")
+		})
+	}
+}
+
+func TestFailedListNamesTheTypeAsClientGoDoes(t *testing.T) {
+	for want, example := range map[string]runtime.Object{"*v1.ConfigMap": nil, "/v1, Kind=ConfigMap": &unstructured.Unstructured{}} {
+		setup{example: example}.run(t, func(r *rig) {
+			r.start(failure(500))
+			r.wantError(r.Status().Err, "failed to list "+want)
+		})
+	}
+}
+
+func TestResyncPeriodVariesByATenth(t *testing.T) {
+	var periods []time.Duration
+	for range 1000 {
+		periods = append(periods, spread(100))
+	}
+	if low, high := slices.Min(periods), slices.Max(periods); low < 90 || low > 95 || high < 105 || high > 110 {
+		t.Errorf("100 is spread from %d to %d", low, high)
+	}
+	for _, config := range []Config{{}, usersConfig} {
+		setup{config: config, scope: Scope{SyncPeriod: time.Minute}}.run(t, func(r *rig) {
+			must(r.Informer().AddEventHandler(toolscache.ResourceEventHandlerFuncs{UpdateFunc: func(_, _ any) { r.record("updated") }}))
+			r.start(page("7", "", object("a", "7")))
+			advance(67 * time.Second)
+			equal(r, r.logged("updated"), 1)
+		})
+	}
+}
+
+func TestUsersInformerKeepsItsHooksUnlessTheOptionsHaveThem(t *testing.T) {
+	for _, winner := range []string{"informer", "options"} {
+		calls := make(chan string, 4)
+		hooks := func(owner string) (toolscache.TransformFunc, toolscache.WatchErrorHandlerWithContext) {
+			return func(in any) (any, error) {
+				calls <- owner
+				return in, nil
+			}, func(context.Context, *toolscache.Reflector, error) { calls <- owner }
+		}
+		var s setup
+		if winner == "options" {
+			s.scope.Transform, s.config.WatchErrorHandler = hooks("options")
+		}
+		s.config.NewInformer = func(
+			lw toolscache.ListerWatcher, example runtime.Object, period time.Duration, indexers toolscache.Indexers,
+		) toolscache.SharedIndexInformer {
+			shared := toolscache.NewSharedIndexInformer(lw, example, period, indexers)
+			transform, handler := hooks("informer")
+			return must(shared, errors.Join(shared.SetTransform(transform), shared.SetWatchErrorHandlerWithContext(handler)))
+		}
+		s.run(t, func(r *rig) {
+			r.start(page("7", "", object("a", "7")), failure(403))
+			equal(r, len(calls), 2)
+			equal(r, []string{<-calls, <-calls}, []string{winner, winner})
+			equal[any](r, r.Store().Get("ns/a"), configMap("a"))
+			equal(r, codeOf(r.Status().Err), 403)
+		})
+	}
+}
+
+func TestUsersInformerGetsTheKindWhereTheTypeDoesNotTell(t *testing.T) {
+	for example, want := range map[runtime.Object][2]string{
+		&corev1.ConfigMap{}: {}, &metav1.PartialObjectMetadata{}: {"ConfigMap"}, &unstructured.Unstructured{}: {"ConfigMap", "ConfigMapList"},
+	} {
+		var kind string
+		create := func(lw toolscache.ListerWatcher, o runtime.Object, d time.Duration, i toolscache.Indexers) toolscache.SharedIndexInformer {
+			kind = o.GetObjectKind().GroupVersionKind().Kind
+			return toolscache.NewSharedIndexInformer(lw, o, d, i)
+		}
+		setup{example: example, config: Config{NewInformer: create}}.run(t, func(r *rig) {
+			r.answer(page("7", ""))
+			list := must(usersSource{r.Source}.list(r.t.Context(), metav1.ListOptions{}))
+			equal(r, [2]string{kind, list.GetObjectKind().GroupVersionKind().Kind}, want)
+		})
+	}
+}
+
+func TestFailedListsOfAUsersInformer(t *testing.T) {
+	setup{config: usersConfig}.run(t, func(r *rig) {
+		source := usersSource{r.Source}
+		r.config.Scheme.AddKnownTypeWithName(apiutil.ListKind(configMapKind), &corev1.SecretList{})
+		r.answer(failure(400), page("7", "", object("a", "7", `,"data":1`)), page("7", "", object("a", "7")))
+		equal(r, codeOf(errorOf(source.watch(r.t.Context(), streamed))), 400)
+		equal(r, r.Status().Err, nil) // a plain list follows
+		r.wantError(errorOf(source.list(r.t.Context(), metav1.ListOptions{})), "ConfigMap ns/a")
+		r.wantError(errorOf(source.list(r.t.Context(), metav1.ListOptions{})), "fill a *v1.SecretList")
+		equal(r, r.Informer().SetTransform(failing), nil)
+		r.answer(page("7", "", object("a", "7")))
+		r.wantError(errorOf(r.List(r.t.Context(), ownwrites.Selection{}, "", nil)), "broken")
+	})
+}
+
+func TestUsersInformerMustTakeTheErrorHandler(t *testing.T) {
+	setup{}.run(t, func(running *rig) {
+		running.start()
+		r, err := setup{config: Config{
+			WatchErrorHandler: toolscache.DefaultWatchErrorHandler,
+			NewInformer: func(toolscache.ListerWatcher, runtime.Object, time.Duration, toolscache.Indexers) toolscache.SharedIndexInformer {
+				return running.shared
+			},
+		}}.newRig(running.t)
+		r.wantError(err, "already started")
+	})
+}

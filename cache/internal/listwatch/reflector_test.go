@@ -1,0 +1,106 @@
+// SPDX-FileCopyrightText: The Wherry Authors
+// SPDX-License-Identifier: Apache-2.0
+
+package listwatch
+
+import (
+	"slices"
+	"testing"
+	"time"
+
+	corev1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/api/meta"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+)
+
+func TestListRequestsOfTheReflector(t *testing.T) {
+	type row struct {
+		setup
+		version string
+		limit   int64
+		want    string
+	}
+	secrets := setup{example: &corev1.Secret{}, gvk: corev1.SchemeGroupVersion.WithKind("Secret")}
+	each(t, map[string]row{
+		"first":           {setup{}, "0", 500, "configmaps?limit=5000"},
+		"no event since":  {setup{}, "7", 500, "configmaps?limit=5000"},
+		"after an event":  {setup{}, "8", 500, "configmaps?resourceVersion=8"},
+		"no limit":        {setup{}, "", 0, "configmaps"},
+		"transform":       {setup{scope: Scope{Transform: unchanged}}, "", 9, "configmaps?limit=500"},
+		"managedFields":   {setup{scope: Scope{Transform: StripManagedFields}}, "", 9, "configmaps?limit=5000"},
+		"Secrets":         {secrets, "", 9, "secrets?limit=500"},
+		"user's informer": {setup{config: usersConfig}, "", 9, "configmaps?limit=9"},
+	}, func(t *testing.T, c row) {
+		c.run(t, func(r *rig) {
+			r.fill("7")
+			for range 2 {
+				r.answer(page(c.version, "next"))
+				must(r.listAll(r.t.Context(), metav1.ListOptions{ResourceVersion: c.version, Limit: c.limit}))
+				equal(r, r.sent(), c.want)
+			}
+			equal(r, r.Status().Lists, 1) // only the last page counts
+		})
+	})
+}
+
+func TestWatchRequestsOfTheReflector(t *testing.T) {
+	for bookmarks, parameter := range map[bool]string{true: "allowWatchBookmarks=true&", false: ""} {
+		setup{scope: Scope{Bookmarks: bookmarks, Namespace: "ns"}}.run(t, func(r *rig) {
+			r.open(metav1.ListOptions{TimeoutSeconds: new(int64(9)), AllowWatchBookmarks: true})
+			equal(r, r.sent(), "namespaces/ns/configmaps?"+parameter+"timeout=9s&timeoutSeconds=9&watch=true")
+			r.open(streamed)
+			equal(r, r.sent(), "namespaces/ns/configmaps?allowWatchBookmarks=true&sendInitialEvents=true&watch=true")
+		})
+	}
+}
+
+// An empty list sends a delete event for each object, and handlers may clean up after them.
+func TestWhenAMissingKindIsListedAsEmpty(t *testing.T) {
+	type row struct {
+		optional, removed               bool
+		trackers, others, objects, code int
+	}
+	each(t, map[string]row{
+		"optional":                  {optional: true, others: 1, objects: 1, code: 404, removed: true},
+		"optional and forbidden":    {optional: true, code: 403},
+		"required":                  {code: 404},
+		"with a handler":            {others: 1, code: 404},
+		"tracked":                   {trackers: 1, objects: 1, code: 404, removed: true},
+		"tracked, with a handler":   {trackers: 1, others: 1, objects: 1, code: 404},
+		"the same, without objects": {trackers: 1, others: 1, code: 404, removed: true},
+	}, func(t *testing.T, c row) {
+		setup{optional: c.optional}.run(t, func(r *rig) {
+			r.fill("7", slices.Repeat([]string{object("a", "7")}, c.objects)...)
+			for tracks, n := range map[bool]int{true: c.trackers, false: c.others} {
+				r.CountHandlers(n+1, tracks)
+				r.CountHandlers(-1, tracks)
+			}
+			r.answer(failure(c.code), failure(c.code))
+			equal(r, codeOf(errorOf(r.listAll(r.t.Context(), metav1.ListOptions{Continue: "next"}))), c.code)
+			list, err := r.listAll(r.t.Context(), metav1.ListOptions{})
+			equal(r, err == nil && meta.LenList(list) == 0, c.removed)
+			equal(r, r.IsRemoved(), c.removed)
+			r.reflectorFailed(r.t.Context(), nil, statusError(c.code))
+			equal(r, codeOf(r.Status().Err), c.code)
+			equal(r, r.logged("cannot be filled") == 0, c.removed)
+		})
+	})
+}
+
+func TestKindIsRemovedUntilAWatchWorks(t *testing.T) {
+	setup{optional: true, example: &widget{}, gvk: widgetKind}.run(t, func(r *rig) {
+		for range 2 {
+			r.answer(failure(404))
+			must(r.listAll(r.t.Context(), metav1.ListOptions{}))
+			equal(r, r.logged("was removed"), 1)
+		}
+		_, err := r.watch(r.t.Context(), metav1.ListOptions{})
+		equal(r, codeOf(err), 404)
+		r.wantError(err, "widgets.example.com")
+		r.open(streamed)
+		r.open(resumed)
+		equal(r, r.IsRemoved(), true)
+		advance(time.Second)
+		equal(r, r.IsRemoved(), false)
+	})
+}
