@@ -6,6 +6,7 @@ package packed
 import (
 	"encoding/json"
 	"reflect"
+	"strings"
 	"testing"
 
 	corev1 "k8s.io/api/core/v1"
@@ -56,6 +57,64 @@ func TestBinaryForm(t *testing.T) {
 		}
 		if o.GetUID() != "u" || o.Labels().Get("l") != "v" || !reflect.DeepEqual(o.GetLabels(), original.Labels) {
 			t.Errorf("%s: the UID is %q and the labels are %v", fields, o.GetUID(), o.GetLabels())
+		}
+	}
+}
+
+func kindOf(obj runtime.Object) *Kind { return &Kind{Type: reflect.TypeOf(obj)} }
+
+// holder is a custom resource with a field of any type.
+type holder[T any] struct {
+	metav1.TypeMeta   `json:",inline"`
+	metav1.ObjectMeta `json:"metadata"`
+	Value             T `json:"value,omitempty"`
+}
+
+func (h *holder[T]) DeepCopyObject() runtime.Object { return h }
+
+// careless keeps the argument of its decoder.
+type careless struct{ data []byte }
+
+func (c *careless) UnmarshalJSON(data []byte) error {
+	c.data = data
+	return nil
+}
+
+type readsCBOR struct{}
+
+func (*readsCBOR) UnmarshalJSON([]byte) error { return nil }
+func (*readsCBOR) UnmarshalCBOR([]byte) error { return nil }
+
+type tree struct{ Children []tree }
+
+func TestWhichTypesArePackedAsJSON(t *testing.T) {
+	for obj, want := range map[runtime.Object]bool{
+		&holder[tree]{}: false, &holder[*readsCBOR]{}: false, &holder[[]careless]{}: true, &holder[map[string]careless]{}: true,
+		&struct{ custom }{}: true,
+	} {
+		obj.(metav1.Object).SetName("stored-once")
+		o := must(Of(kindOf(obj), obj))
+		same(t, o, obj)
+		if o.isJSON() != want || strings.Count(string(o.data), "stored-once") != 1 || !must(Of(podKind, obj)).isJSON() {
+			t.Errorf("%T is packed as %q", obj, o.data)
+		}
+	}
+	if got := must(Of(podKind, pod("p"))).Size(); got != pod("p").Size() {
+		t.Errorf("a pod has %d bytes, which is not the size of its protobuf", got)
+	}
+}
+
+type carelessProtobuf struct{ holder[careless] }
+
+func (c *carelessProtobuf) Unmarshal(data []byte) error { return c.Value.UnmarshalJSON(data) }
+
+func TestUnknownDecoderGetsACopy(t *testing.T) {
+	for _, data := range []string{`{"value":1}`, "\x0a\x00"} {
+		out := &carelessProtobuf{}
+		o := &Object{Kind: kindOf(out), data: []byte(data)}
+		clear(must(out, o.DecodeInto(out)).Value.data)
+		if len(out.Value.data) == 0 || string(o.data) != data {
+			t.Errorf("%q became %q, and the decoder kept %q", data, o.data, out.Value.data)
 		}
 	}
 }

@@ -6,8 +6,10 @@ package packed
 import (
 	"encoding/json"
 	"fmt"
+	"math"
 	"reflect"
 	"runtime"
+	"runtime/debug"
 	"strings"
 	"testing"
 	"time"
@@ -212,5 +214,103 @@ func TestDecodedIsShared(t *testing.T) {
 	}
 	if !apiequality.Semantic.DeepEqual(shared(), pod("p")) {
 		t.Error("a later reader got something else")
+	}
+}
+
+func TestOnlyTheFirstDecodingIsFresh(t *testing.T) {
+	defer debug.SetGCPercent(debug.SetGCPercent(-1))
+	o := compressed(sent(podKind, pod("p"), false))
+	for _, want := range []bool{true, false} {
+		_, fresh, err := o.Decoded()
+		if fresh != want || err != nil {
+			t.Errorf("got %t, %v; want %t", fresh, err, want)
+		}
+	}
+	o.Reset()
+	obj, fresh, err := o.Decoded()
+	if obj != nil || fresh || err == nil || o.Size() != 0 || o.GetNamespace()+o.GetName()+o.GetResourceVersion() != "" {
+		t.Errorf("after Reset, %+v is decoded as %v, %t, %v", o, obj, fresh, err)
+	}
+}
+
+func TestEmptyObjectHasNoMetadata(t *testing.T) {
+	o := &Object{Kind: podKind}
+	_, err := o.Metadata()
+	_, dropErr := o.DropManagedFields()
+	if err == nil || dropErr == nil || o.GetUID() != "" || o.GetAnnotations() != nil || !o.GetObjectKind().GroupVersionKind().Empty() {
+		t.Errorf("got %v and %v, or metadata", err, dropErr)
+	}
+}
+
+func TestDamagedStructureIsRefused(t *testing.T) {
+	for _, data := range []string{
+		"", "\x12\x00", "\x08\x00", "\x0a", "\x0a\x01", "\x0a\x01\xff", "\x0a\x02\x0a\x01",
+		"\x0a\x00\x12\x01", "\x0a\x00\x12\x00\x0a\x00\x12\x00",
+	} {
+		err := new(Object).Unmarshal([]byte(data))
+		if err == nil {
+			t.Errorf("%q was accepted", data)
+		}
+	}
+	for _, content := range []map[string]any{{"metadata": 1}, {"spec": math.NaN()}} {
+		_, err := Of(nil, &unstructured.Unstructured{Object: content})
+		if err == nil {
+			t.Errorf("%v was packed", content)
+		}
+	}
+}
+
+func TestDamagedContentFailsWhenItIsDecoded(t *testing.T) {
+	const emptyCBOR, damagedCBOR = "\x82\x7d\x01\xa0", "\x82\x7d\x01\xff"
+	whole := string(must(pod("p").Marshal()))
+	for data, kind := range map[string]*Kind{
+		whole + "\x12\x01\xff": podKind, whole: kindOf(&custom{}),
+		"\x0a\x00" + damagedCBOR: kindOf(&custom{}), "\x0a\x02\x08\x01" + emptyCBOR: kindOf(&custom{}),
+		"\x0a\x00" + emptyCBOR: kindOf(&unstructured.Unstructured{}),
+	} {
+		o := &Object{Kind: kind}
+		obj, fresh, err := compressed(must(o, o.Unmarshal([]byte(data)))).Decoded()
+		if obj != nil || fresh || err == nil {
+			t.Errorf("%q is decoded as %v, %t, %v", data, obj, fresh, err)
+		}
+	}
+}
+
+func TestObjectThatWouldGainNothingIsNotCompressed(t *testing.T) {
+	for name, o := range map[string]*Object{
+		"compressed": compressed(sent(podKind, pod("p"), false)), "no kind": sent(nil, pod("p"), false), "empty": {Kind: podKind},
+		"tiny": {Kind: podKind, data: []byte("\x0a\x00")},
+	} {
+		if o.Compressed() != o || o.DeepCopyObject() != o {
+			t.Errorf("%s: got another object", name)
+		}
+	}
+}
+
+func TestDictionaryIsMadeOnceOfSeveralObjects(t *testing.T) {
+	kind := &Kind{corev1.SchemeGroupVersion.WithKind("Large"), podKind.Type}
+	key := dictionaryKey{kind: kind.GroupVersionKind}
+	defer delete(dictionaries.complete, key)
+	p := pod("p")
+	p.Labels = nil // the UID is then the last field that is not compressed
+	p.Annotations["note"] = strings.Repeat("x", 100<<10)
+	p.Kind = kind.Kind
+	o := sent(kind, p, false)
+	for n := 1; n < 10; n++ {
+		less := o.Compressed()
+		if (less != o) != (n >= 8) {
+			t.Errorf("object %d has %d bytes", n, len(less.data))
+		}
+	}
+	same(t, o.Compressed(), p)
+	if dictionaries.samples[key] != nil {
+		t.Error("samples stay in memory")
+	}
+}
+
+func TestSelectorsDecodeNoMetadata(t *testing.T) {
+	o := compressed(sent(podKind, pod("p"), false))
+	if got := testing.AllocsPerRun(10, func() { o.Labels().Has(string(o.GetUID())) }); got > 2 {
+		t.Errorf("%v allocations", got)
 	}
 }
