@@ -4,14 +4,20 @@
 package local
 
 import (
+	"crypto/tls"
 	"errors"
+	"fmt"
 	"io/fs"
 	"os"
 	"path/filepath"
+	"reflect"
 	"strings"
 	"testing"
 
 	admissionregistrationv1 "k8s.io/api/admissionregistration/v1"
+
+	"github.com/wherry-dev/wherry/internal/pki"
+	"github.com/wherry-dev/wherry/webhook"
 )
 
 func TestReadConfigurations(t *testing.T) {
@@ -29,6 +35,7 @@ func TestReadConfigurations(t *testing.T) {
 		"another kind":                {text: "apiVersion: v1\nkind: Pod\n", wrong: `v1 "Pod" is not a webhook configuration`},
 		"an old version":              {text: strings.Replace(mutating, "/v1", "/v1beta1", 1), wrong: "is not a webhook configuration"},
 		"no YAML":                     {text: "a: b: c", wrong: "yaml"},
+		"a wrong field":               {text: validating + "webhooks: 1", wrong: "cannot unmarshal"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			file := filepath.Join(t.TempDir(), "manifests.yaml")
@@ -52,5 +59,36 @@ func TestReadConfigurations(t *testing.T) {
 	}
 	if _, err := New(filepath.Join(t.TempDir(), "missing.yaml")); !errors.Is(err, fs.ErrNotExist) {
 		t.Errorf("of a missing file: %v", err)
+	}
+}
+
+func TestEachWebhookOfAManifestCallsTheNewServer(t *testing.T) {
+	const text = "---\napiVersion: admissionregistration.k8s.io/v1\nkind: %sWebhookConfiguration\nwebhooks: [{name: a}, {name: b}]\n"
+	must := func(err error) {
+		t.Helper()
+		if err != nil {
+			t.Fatal(err)
+		}
+	}
+	file := filepath.Join(t.TempDir(), "manifests.yaml")
+	must(os.WriteFile(file, fmt.Appendf(nil, text+text, "Mutating", "Validating"), 0o600))
+	w, err := New(file)
+	must(err)
+	o, config := w.Server.(*webhook.DefaultServer).Options, &tls.Config{}
+	o.TLSOpts[0](config)
+	served, err := config.GetCertificate(nil)
+	must(err)
+	must(served.Leaf.VerifyHostname(o.Host))
+	all, err := w.localConfigurations()
+	must(err)
+	want := admissionregistrationv1.WebhookClientConfig{
+		URL: new(fmt.Sprintf("https://127.0.0.1:%d/", o.Port)), CABundle: pki.CertificatePEM(served.Leaf),
+	}
+	for n := range 2 {
+		mutating := all[0].(*admissionregistrationv1.MutatingWebhookConfiguration).Webhooks[n].ClientConfig
+		validating := all[1].(*admissionregistrationv1.ValidatingWebhookConfiguration).Webhooks[n].ClientConfig
+		if !reflect.DeepEqual(mutating, want) || !reflect.DeepEqual(validating, want) {
+			t.Errorf("got %v and %v, want %v", &mutating, &validating, &want)
+		}
 	}
 }
