@@ -5,6 +5,7 @@ package webhook
 
 import (
 	"crypto/tls"
+	"crypto/x509"
 	"errors"
 	"slices"
 	"testing"
@@ -67,4 +68,11 @@ func TestScrapeWithoutCertificate(t *testing.T) {
 		wantExpiry(t, name)
 		remove()
 	}
+}
+
+func TestSecondServerAtAnAddressLeavesTheMetricAlone(t *testing.T) {
+	served := &tls.Certificate{Certificate: [][]byte{nil}, Leaf: &x509.Certificate{NotAfter: time.Unix(7, 0)}}
+	defer exportExpiry(":9443", func(*tls.ClientHelloInfo) (*tls.Certificate, error) { return served, nil })()
+	exportExpiry(":9443", nil)()
+	wantExpiry(t, "after the second has stopped", 7)
 }

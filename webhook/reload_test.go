@@ -211,6 +211,8 @@ func TestCertificateCheck(t *testing.T) {
 			}
 		}
 		expect("there is no certificate")
+		served = &tls.Certificate{}
+		expect("there is no certificate")
 		served = &tls.Certificate{Certificate: [][]byte{[]byte("junk")}}
 		expect("certificate: x509")
 		served = &tls.Certificate{Certificate: pair.pair.Certificate}

@@ -159,3 +159,9 @@ func TestHTTP2IsOptional(t *testing.T) {
 		})
 	}
 }
+
+func TestStreamsOfAConnectionAreLimited(t *testing.T) {
+	if got := new(DefaultServer).httpServer(t.Context()).HTTP2; got == nil || got.MaxConcurrentStreams != 100 {
+		t.Errorf("got %+v", got)
+	}
+}

@@ -5,6 +5,7 @@ package admission_test
 
 import (
 	"context"
+	"errors"
 	"strings"
 	"testing"
 
@@ -13,6 +14,7 @@ import (
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/apimachinery/pkg/runtime"
 
+	"github.com/wherry-dev/wherry/client/apiutil"
 	"github.com/wherry-dev/wherry/webhook/admission"
 )
 
@@ -73,5 +75,35 @@ func TestSubResourceOfAnotherKind(t *testing.T) {
 				t.Errorf("%s: no %s in %s", name, want, answer.Result.Message)
 			}
 		}
+	}
+}
+
+func TestOnlyAFailedSubResourceGetsAdvice(t *testing.T) {
+	handler := admission.WithValidator(widgets(), &recordingValidator[*Widget]{}).Handler // must put the request into the context itself
+	for want, req := range map[string]admissionv1.AdmissionRequest{
+		"":                              {Operation: admissionv1.Delete, SubResource: "status", OldObject: widgetNamed("w")},
+		"there is no content to decode": {Operation: admissionv1.Delete},
+	} {
+		got := handler.Handle(t.Context(), admission.Request{AdmissionRequest: req})
+		if got.Result.Message != want {
+			t.Errorf("got %v, want %q", got.Result, want)
+		}
+	}
+}
+
+func TestTargetsWithoutAKindOfTheirOwn(t *testing.T) {
+	scheme := widgets()
+	scheme.AddKnownTypes(metav1.SchemeGroupVersion, &metav1.PartialObjectMetadata{})
+	d := admission.NewDecoder(scheme)
+	for _, into := range []runtime.Object{&metav1.PartialObjectMetadata{}, &unstructured.Unstructured{}} {
+		err := d.DecodeRaw(widgetNamed("w"), into)
+		invalid := d.DecodeRaw(raw("{"), into)
+		if err != nil || invalid == nil || nameOf(into) != "w" {
+			t.Errorf("got %v, with %v and then %v", into, err, invalid)
+		}
+	}
+	err := d.DecodeRaw(widgetNamed("w"), (*unstructured.Unstructured)(nil))
+	if !errors.Is(err, apiutil.ErrNilObject) {
+		t.Errorf("got %v for nil", err)
 	}
 }

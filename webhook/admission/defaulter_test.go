@@ -7,6 +7,8 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
+	"math"
+	"strings"
 	"testing"
 
 	jsonpatch "gopkg.in/evanphx/json-patch.v4"
@@ -221,5 +223,16 @@ func TestDecoder(t *testing.T) {
 	}
 	if _, err := json.Marshal(w); err != nil {
 		t.Error(err)
+	}
+}
+
+func TestResultThatCannotBeEncodedIsAnError(t *testing.T) {
+	hook := admission.WithDefaulter(widgets(), defaultWith[*Widget](func(_ context.Context, w *Widget) error {
+		w.Spec.Ratio = math.NaN()
+		return nil
+	}))
+	got := ask(t, hook, admissionv1.AdmissionRequest{Operation: admissionv1.Create, Object: widgetNamed("w")})
+	if got.Allowed || got.Result.Code != 500 || !strings.Contains(got.Result.Message, "NaN") {
+		t.Errorf("got %v", got)
 	}
 }

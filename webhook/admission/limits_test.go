@@ -166,3 +166,13 @@ func BenchmarkHardPatches(b *testing.B) {
 		}
 	}
 }
+
+func TestDamagedReviewIsDeniedOnlyIfItBeginsWithItsUID(t *testing.T) {
+	hook := &admission.Webhook{Handler: admission.HandlerFunc(allow)}
+	for body, want := range map[string]int{`{"request":{"uid":"u",`: 200, `{"request":{"name":"u",`: 400, `{"request":["uid","u",`: 400} {
+		rec := post(hook, []byte(body))
+		if got := answerIn(t, rec); rec.Code != want || got.Allowed || strings.Contains(got.Result.Message, "smaller") {
+			t.Errorf("%s: got %d %s", body, rec.Code, rec.Body)
+		}
+	}
+}

@@ -92,3 +92,21 @@ func TestMultiValidatingHandler(t *testing.T) {
 		t.Errorf("got %+v, last asked: %v", no, asked)
 	}
 }
+
+func TestNextHandlerGetsOnlyPatchesThatApply(t *testing.T) {
+	both := admission.Patched("", jsonpatch.NewOperation("add", "/a", 1))
+	both.Patch = []byte(`[{"op":"add","path":"/replaced","value":1}]`)
+	for _, test := range []struct {
+		first admission.Response
+		want  string
+	}{{both, `{"a":1}`}, {admission.Allowed(""), "{ }"}, {admission.Patched("", jsonpatch.NewOperation("add", "/a/b", 1)), "{ }"}} {
+		echo := admission.HandlerFunc(func(_ context.Context, req admission.Request) admission.Response {
+			return admission.Denied(string(req.Object.Raw))
+		})
+		req := admission.Request{AdmissionRequest: admissionv1.AdmissionRequest{Object: raw("{ }")}}
+		got := admission.MultiMutatingHandler(answering(test.first), echo).Handle(t.Context(), req).Result.Message
+		if got != test.want {
+			t.Errorf("after %v: got %q, want %q", test.first.Patches, got, test.want)
+		}
+	}
+}

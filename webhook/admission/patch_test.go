@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"reflect"
+	"slices"
 	"strings"
 	"testing"
 
@@ -44,6 +45,9 @@ func TestMerge(t *testing.T) {
 		"sorted":                         {`[{"a":2,"x":2},{"a":1,"x":1}]`, `[{"a":2},{"a":1}]`, `[{"a":1},{"a":2}]`, `[{"a":1,"x":1},{"a":2,"x":2}]`},
 		"changed into its neighbour":     {`[{"a":1,"x":1},{"a":2,"x":2}]`, `[{"a":1},{"a":2}]`, `[{"a":2},{"a":3}]`, `[{"a":2,"x":1},{"a":3,"x":2}]`},
 		"other length than the type's":   {`[1,2]`, `[1]`, `[1,3]`, `[1,3]`},
+		"shorter than the type's":        {`[1]`, `[1,0]`, `[1,2]`, `[1,2]`},
+		"short form of an object":        {`"a"`, `{"name":"a"}`, `{"name":"a"}`, `"a"`},
+		"long form of a string":          {`{"name":"a"}`, `"a"`, `{"id":1}`, `{"id":1}`},
 	}
 	for name, test := range tests {
 		got := merge(parsed(t, test.original), parsed(t, test.before), parsed(t, test.after), 0)
@@ -277,5 +281,43 @@ func changed(r *rand.Rand, v any) any {
 		return l
 	default:
 		return v
+	}
+}
+
+// Unknown fields would otherwise be copied to another item.
+func TestEachOldItemIsMatchedOnce(t *testing.T) {
+	for lists, want := range map[[2]string][]int{
+		{`[1,1,2]`, `[2,1,1]`}:                                  {2, 1, 0},
+		{`[1,1]`, `[2,3,1,1,1]`}:                                {noItem, noItem, 0, 1, noItem},
+		{`[{"name":"a"}]`, `[{"name":"a","n":1},{"name":"a"}]`}: {noItem, 0},
+		{`[1,2]`, `[2,3,4]`}:                                    {1, noItem, noItem},
+	} {
+		if got := matchItems(parsed(t, lists[0]).([]any), parsed(t, lists[1]).([]any), 0); !slices.Equal(got, want) {
+			t.Errorf("%s: got %v, want %v", lists, got, want)
+		}
+	}
+}
+
+func TestNumbersInAPatchKeepTheirValue(t *testing.T) {
+	got := PatchResponseFromRaw([]byte(`{}`), []byte(`{"a":[-9007199254740993,1e30,1e999]}`))
+	want := []jsonpatch.Operation{{Operation: "add", Path: "/a", Value: []any{int64(-9007199254740993), 1e30, json.Number("1e999")}}}
+	if !reflect.DeepEqual(got.Patches, want) || got.PatchType == nil {
+		t.Errorf("got %#v", got)
+	}
+}
+
+func TestPatchOfADeepDocument(t *testing.T) {
+	list := strings.Repeat("[", 40) + strings.Repeat("]", 40)
+	object := `{"a":` + list + `,"b/":1}`
+	for texts, want := range map[[2]string]string{
+		{object, "{}"}: "[{remove /b~1 <nil>} {remove /a <nil>}] <nil>",
+		{object, "[]"}: "[{replace  []}] <nil>",
+		{list, "{}"}:   "[{replace  map[]}] <nil>",
+		{list, list}:   "[] <nil>",
+		{object, "{"}:  "[] unexpected EOF",
+	} {
+		if got := fmt.Sprint(diff([]byte(texts[0]), []byte(texts[1]))); got != want {
+			t.Errorf("%s: got %s, want %s", texts, got, want)
+		}
 	}
 }

@@ -271,3 +271,21 @@ func TestRequestFromContext(t *testing.T) {
 		t.Errorf("got %v, %v", req, err)
 	}
 }
+
+func TestRequestWithoutABodyIsRefusedAndNotChanged(t *testing.T) {
+	for _, body := range []io.ReadCloser{nil, http.NoBody} {
+		req, rec := &http.Request{Header: http.Header{"Content-Type": {"application/json"}}, Body: body}, httptest.NewRecorder()
+		new(admission.Webhook).ServeHTTP(rec, req)
+		if rec.Code != http.StatusBadRequest || answerIn(t, rec).Result.Message != "request body is empty" || req.Body != body {
+			t.Errorf("got %d %s, and the body is now %v", rec.Code, rec.Body, req.Body)
+		}
+	}
+}
+
+func TestStandaloneWebhookWithoutAPathHasNoMetrics(t *testing.T) {
+	hook := &admission.Webhook{}
+	h, err := admission.StandaloneWebhook(hook, admission.StandaloneOptions{})
+	if h != hook || err != nil {
+		t.Errorf("got a %T and %v", h, err)
+	}
+}

@@ -330,3 +330,35 @@ func ExampleNew() {
 	fmt.Println(err)
 	// Output: open nowhere/tls.crt: no such file or directory
 }
+
+func TestProblemsAreLoggedAgainAfterARenewal(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		f := newFiles(t)
+		f.renew()
+		cw, err := certwatcher.New(f.cert, f.key)
+		must(t, err)
+		cw.RegisterCallback(nil)
+		defer start(t, cw)()
+		soon := func(text string, want int) {
+			t.Helper()
+			time.Sleep(within)
+			synctest.Wait()
+			if got := logged.with(text, f.cert); got != want {
+				t.Errorf("%q was logged %d times, want %d", text, got, want)
+			}
+		}
+		soon("Starting", 1)
+		for round := range 2 {
+			cert, key, _ := sign(t, nil, &x509.Certificate{}, 3*within)
+			f.write(key, cert)
+			soon("Updated", round+2)
+			soon("expired", round)
+			must(t, os.Remove(f.key))
+			soon("keeping the current one", round+1)
+			soon("expired", round+1)
+		}
+		if !strings.Contains(cw.String(), f.cert) {
+			t.Errorf("%s does not name its file", cw)
+		}
+	})
+}

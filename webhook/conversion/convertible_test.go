@@ -6,12 +6,15 @@ package conversion_test
 import (
 	"context"
 	"errors"
+	"fmt"
 	"strings"
 	"testing"
 
 	"k8s.io/apimachinery/pkg/runtime"
 
 	"github.com/wherry-dev/wherry/client"
+	"github.com/wherry-dev/wherry/client/apiutil"
+	hubs "github.com/wherry-dev/wherry/client/conversion"
 	"github.com/wherry-dev/wherry/webhook/conversion"
 )
 
@@ -186,6 +189,68 @@ func TestDecoder(t *testing.T) {
 	for _, bad := range []string{one("v3", "micros", 1), "{", `{"apiVersion":"example.com/v1","kind":"Gadget","seconds":"x"}`} {
 		if err := d.DecodeInto([]byte(bad), &GadgetV1{}); err == nil {
 			t.Errorf("%s is no GadgetV1", bad)
+		}
+	}
+}
+
+func TestDecodingIntoNilFails(t *testing.T) {
+	err := conversion.NewDecoder(gadgets()).DecodeInto([]byte("{}"), (*GadgetV1)(nil))
+	if !errors.Is(err, apiutil.ErrNilObject) {
+		t.Errorf("got %v", err)
+	}
+}
+
+// refusing is a spoke whose error has the versions that it was given.
+type refusing struct{ GadgetV3 }
+
+func (r *refusing) ConvertFrom(hub hubs.Hub) error {
+	return fmt.Errorf("%s refuses %s", r.APIVersion, hub.(*GadgetV2).APIVersion)
+}
+
+func TestErrorOfTheSecondStepIsReturned(t *testing.T) {
+	scheme := schemeOf(map[string]runtime.Object{"v1": &GadgetV1{}, "v2": &GadgetV2{}, "v3": &refusing{}})
+	fromHub := func(_ context.Context, hub *GadgetV2, spoke *refusing) error { return spoke.ConvertFrom(hub) }
+	c, err := conversion.NewHubSpokeConverter(&GadgetV2{}, v1Spoke(), conversion.NewSpokeConverter(&refusing{}, fromHub, nil))(scheme)
+	functions := conversion.NewRegistry()
+	err = errors.Join(err, functions.RegisterConverter(gadgetKind, c))
+	if err != nil {
+		t.Fatal(err)
+	}
+	fails := func(registry conversion.Registry, version, want string) {
+		t.Helper()
+		got := convert(t, conversion.NewWebhookHandler(scheme, registry), review("v1", "example.com/"+version, one("v1", "seconds", 1)))
+		if !strings.Contains(got.Response.Result.Message, want) {
+			t.Errorf("got %+v, want %q", got.Response.Result, want)
+		}
+	}
+	fails(nil, "v3", "example.com/v3 refuses example.com/v2")
+	fails(functions, "v3", "example.com/v3 refuses example.com/v2")
+	scheme.AddKnownTypeWithName(gadgetKind.WithVersion("v4"), &struct{ GadgetV2 }{})
+	fails(nil, "v3", "more than one hub")
+	fails(functions, "v4", "no converter for example.com/v4")
+}
+
+func TestErrorListsAllVersionsInOrder(t *testing.T) {
+	scheme := schemeOf(map[string]runtime.Object{"v9": &GadgetV2{}, "v4": &Plain{}, "v3": &Plain{}, "v2": &Plain{}, "v1": &Plain{}})
+	_, partial := conversion.IsConvertible(scheme, &GadgetV2{})
+	_, missing := conversion.NewHubSpokeConverter(&GadgetV2{})(scheme)
+	for _, err := range []error{partial, missing} {
+		if text := fmt.Sprint(err); !strings.Contains(text, "Gadget.example.com") || !strings.Contains(text, "[v1 v2 v3 v4]") {
+			t.Errorf("got %v", err)
+		}
+	}
+}
+
+func TestInternalVersionIsTheHubOnlyIfOneIsNeeded(t *testing.T) {
+	for want, versions := range map[string][]runtime.Object{
+		"true <nil>": {&GadgetV2{}, &GadgetV1{}}, "false <nil>": {&Plain{}, &fragment{}}, "hubs [__internal]": {&GadgetV1{}, &Plain{}},
+	} {
+		scheme := schemeOf(map[string]runtime.Object{runtime.APIVersionInternal: &struct{ GadgetV2 }{}})
+		for n, obj := range versions {
+			scheme.AddKnownTypeWithName(gadgetKind.WithVersion(fmt.Sprint("v", n+1)), obj)
+		}
+		if got := fmt.Sprint(conversion.IsConvertible(scheme, versions[0])); !strings.Contains(got, want) {
+			t.Errorf("got %s, want %s", got, want)
 		}
 	}
 }

@@ -14,10 +14,12 @@ import (
 	"strings"
 	"testing"
 
+	jsonpatch "gopkg.in/evanphx/json-patch.v4"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/runtime"
 	utilruntime "k8s.io/apimachinery/pkg/util/runtime"
 
+	"github.com/wherry-dev/wherry/client/apiutil"
 	"github.com/wherry-dev/wherry/manager/metrics"
 	"github.com/wherry-dev/wherry/webhook/conversion"
 )
@@ -198,6 +200,7 @@ func TestInvalidRequests(t *testing.T) {
 		"content type":    {good, []string{"Content-Type", "application/yaml"}, 415},
 		"no content type": {good, []string{"Content-Type", ""}, 200},
 		"encoded":         {good, []string{"Content-Encoding", "gzip"}, 415},
+		"only encoded":    {good, []string{"Content-Type", "", "Content-Encoding", "gzip"}, 415},
 		"good":            {good, nil, 200},
 	}
 	for name, test := range tests {
@@ -258,4 +261,44 @@ func FuzzConversion(f *testing.F) {
 			t.Fatalf("result %+v", r.Response.Result)
 		}
 	})
+}
+
+// fragment leaves out empty metadata.
+type fragment struct {
+	metav1.TypeMeta   `json:",inline"`
+	metav1.ObjectMeta `json:"metadata,omitzero"`
+}
+
+func (f *fragment) DeepCopyObject() runtime.Object { return new(*f) }
+
+func TestConvertedObjectAlwaysHasMetadata(t *testing.T) {
+	registry := conversion.NewRegistry()
+	refused := registry.RegisterConverter(gadgetKind, nil)
+	err := registry.RegisterConverter(gadgetKind, converterFunc(func(_ context.Context, src, dst runtime.Object) error {
+		dst.(*fragment).ObjectMeta = src.(*Plain).ObjectMeta
+		return nil
+	}))
+	if refused == nil || err != nil {
+		t.Fatal(refused, err)
+	}
+	h := conversion.NewWebhookHandler(schemeOf(map[string]runtime.Object{"v1": &Plain{}, "v2": &fragment{}}), registry)
+	for _, metadata := range []string{`{}`, `{"labels":{"a":"b"}}`} {
+		object := `{"apiVersion":"example.com/v1","kind":"Gadget","metadata":` + metadata + "}"
+		got := convert(t, h, review("v1", "example.com/v2", object)).Response.ConvertedObjects
+		if len(got) != 1 || !jsonpatch.Equal(got[0], []byte(strings.Replace(object, "v1", "v2", 1))) {
+			t.Errorf("got %s for %s", got, object)
+		}
+	}
+}
+
+func TestSchemeAndVersionOfTheReviewHaveDefaults(t *testing.T) {
+	apiutil.DefaultScheme().AddKnownTypeWithName(gadgetKind.WithVersion("v1"), &GadgetV1{})
+	apiutil.DefaultScheme().AddKnownTypeWithName(gadgetKind.WithVersion("v2"), &GadgetV2{})
+	object := one("v1", "seconds", 1)
+	body := `{"request":{"uid":"u1","desiredAPIVersion":"example.com/v2","objects":[` + object + "]}}"
+	got := convert(t, conversion.NewWebhookHandler(nil, nil), body)
+	_, _, err := conversion.NewDecoder(nil).Decode([]byte(object))
+	if got.APIVersion != "apiextensions.k8s.io/v1" || len(got.Response.ConvertedObjects) != 1 || err != nil {
+		t.Errorf("got %s, %+v and %v", got.APIVersion, got.Response, err)
+	}
 }

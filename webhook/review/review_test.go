@@ -5,13 +5,17 @@ package review_test
 
 import (
 	"fmt"
+	"io"
+	"math"
 	"net/http"
 	"net/http/httptest"
 	"strings"
 	"sync/atomic"
 	"testing"
+	"testing/iotest"
 
 	"github.com/go-logr/logr"
+	"github.com/go-logr/logr/funcr"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/wherry-dev/wherry/manager/metrics"
@@ -128,6 +132,31 @@ func TestUnmarshalChecksGroupVersionAndKind(t *testing.T) {
 		err := review.Unmarshal([]byte(body), &got, "example.com", "Review", "v1", "v2")
 		if (err != nil) != (want == "") || err == nil && got.APIVersion != want {
 			t.Errorf("%s: got %q and the error %v, want %q", body, got.APIVersion, err, want)
+		}
+	}
+}
+
+func TestRefusalSaysWhy(t *testing.T) {
+	cut := io.MultiReader(strings.NewReader("{}"), iotest.ErrReader(io.ErrUnexpectedEOF))
+	for want, req := range map[string]*http.Request{
+		"400 request body is empty":                       {Header: http.Header{"Content-Type": {"application/json"}}},
+		"400 request body cannot be read: unexpected EOF": {Header: http.Header{"Content-Type": {"application/json"}}, Body: io.NopCloser(cut)},
+		"415 contentType=application/json;=":              {Header: http.Header{"Content-Type": {"application/json;="}}},
+	} {
+		_, err := review.Read(httptest.NewRecorder(), req, 10)
+		if got := fmt.Sprint(review.CodeOf(err), err); !strings.HasPrefix(got, want) {
+			t.Errorf("got %s, want %s", got, want)
+		}
+	}
+}
+
+func TestFailedWriteIsLogged(t *testing.T) {
+	for want, content := range map[string]float64{"unsupported value": math.NaN(), "closed pipe": 1} {
+		var logged string
+		logger := funcr.New(func(_, line string) { logged += line }, funcr.Options{Verbosity: 1})
+		review.Write(closedConnection{httptest.NewRecorder()}, logger, 200, content)
+		if !strings.Contains(logged, want) {
+			t.Errorf("got %s, want %s", logged, want)
 		}
 	}
 }
