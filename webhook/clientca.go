@@ -33,6 +33,7 @@ type clientCA struct {
 // newClientCA reads the file.
 func newClientCA(file string, log logr.Logger) (*clientCA, error) {
 	c := &clientCA{file: file, log: log.WithValues("clientCA", file)}
+	c.current.Store(x509.NewCertPool()) // stays while the file is empty; nil would stand for the CAs of the system
 	return c, c.read()
 }
 
