@@ -4,8 +4,10 @@
 package history
 
 import (
+	"fmt"
 	"reflect"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -112,4 +114,54 @@ func TestIncomparableObjects(t *testing.T) {
 func changedFields(before, after any) []string {
 	all, _ := differences(before, after)
 	return paths(all)
+}
+
+func TestPathsFollowTheJSONOfAnyType(t *testing.T) {
+	type object struct {
+		metav1.TypeMeta `json:",inline"`
+		Skipped         int               `json:"-"`
+		Items           []*corev1.EnvVar  `json:"items"`
+		Labels          map[string]string `json:"labels"`
+		Data            []byte            `json:"data"`
+		Free            any               `json:"free"`
+		private         int
+	}
+	item := func(name, value string) object { return object{Items: []*corev1.EnvVar{{Name: name, Value: value}}} }
+	for want, pair := range map[string][2]object{
+		"kind":           {{}, {TypeMeta: metav1.TypeMeta{Kind: "A"}, Skipped: 1, private: 1}},
+		"items[a].value": {item("a", "1"), item("a", "2")},
+		"items[0].value": {item("", "1"), item("", "2")},
+		"labels":         {{}, {Labels: map[string]string{"a": "1", "b": "2"}}},
+		"data":           {{Data: []byte("secret1")}, {Data: []byte("secret2")}},
+		"free":           {{Free: map[string]int{"a": 1}}, {Free: "a"}},
+		"free[0].type":   {{Free: []map[string]int{{"type": 1}}}, {Free: []map[string]int{{"type": 2}}}},
+	} {
+		wantEqual(t, "forwards", changedFields(pair[0], pair[1]), []string{want})
+		wantEqual(t, "backwards", changedFields(pair[1], pair[0]), []string{want})
+	}
+	wantEqual(t, "without an old object", changedFields(nil, object{}), nil)
+}
+
+func TestValuesTellProgressFromNoise(t *testing.T) {
+	long := strings.Repeat("x", maxValue)
+	for _, c := range []struct {
+		before, after any
+		want          value
+	}{
+		{1, 0, value{path: "spec.a", counter: true}},
+		{1, 9, value{path: "spec.a", counter: true}},
+		{1, nil, value{path: "spec.a"}},
+		{false, true, value{path: "spec.a"}},
+		{"Running", "Succeeded", value{path: "spec.a"}},
+		{"Running", "Succeeded", value{path: "status.phase", counter: true, success: true}},
+		{"Succeeded", "Failed", value{path: "status.phase", counter: true}},
+		{"at 10:00:00.5 m=+1.5", "at 10:00:07 m=+8.0", value{path: "spec.a", timeOnly: true}},
+		{"1700000000", "1700000001000", value{path: "spec.a", timeOnly: true}},
+		{"up at 10:00:00", "down at 10:00:07", value{path: "spec.a"}},
+		{long + "ab", long + "ba", value{path: "spec.a"}},
+	} {
+		got := difference{c.want.path, reflect.ValueOf(c.before), reflect.ValueOf(c.after)}.value()
+		got.sum = 0
+		wantEqual(t, fmt.Sprintf("%.30v", []any{c.before, c.after}), got, c.want)
+	}
 }

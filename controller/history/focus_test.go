@@ -5,6 +5,7 @@ package history
 
 import (
 	"fmt"
+	"strconv"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -36,4 +37,63 @@ func TestEventsOfABusyOwnerAreNotCompared(t *testing.T) {
 			t.Errorf("%d of 3,000 events were compared, want the first few", compared)
 		}
 	})
+}
+
+func TestEventsOfWrittenObjectsAreComparedForTwoPeriods(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := newScene()
+		s.play(1, every(20, by("b", creates("Pod/theirs")), creates("Pod/foreign")), runs(every(20, creates("Pod/ours"))))
+		compared := func() (names []string) {
+			for _, name := range []string{"ours", "theirs", "foreign"} {
+				sets("Pod/"+name, "spec.a", times)(s)
+				change := s.causes[len(s.causes)-1].Change
+				wantEqual(t, "the kind", change.Kind, "Pod")
+				if change.Fields != nil {
+					names = append(names, name)
+				}
+			}
+			return names
+		}
+		wantEqual(t, "compared in the next period", compared(), []string{"ours", "theirs"})
+		s.play(1, runs())
+		wantEqual(t, "compared later", compared(), nil)
+	})
+}
+
+func TestOnlyKeysThatRunOftenAreFollowed(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s, four := newScene(), steps(runs(), runs(), runs(), runs())
+		another := func(s *scene) { s.Begin(priorityqueue.Taken[string]{Key: "another"}, time.Now()) }
+		check := func(when string, want bool, all ...step) {
+			t.Helper()
+			steps(all...)(s)
+			described := s.Describe("web", NewEvent(priorityqueue.Created, nil, &corev1.Pod{})) != nil
+			wantEqual(t, "active, followed and described "+when, []bool{s.Active(), s.Follows("web"), described}, []bool{want, want, want})
+		}
+		check("after four runs", false, four)
+		s.Forget("web")
+		check("after Forget and four runs", false, four)
+		check("after five runs", true, runs())
+		wantEqual(t, "the runs that are kept", s.State().Objects[0].Runs, nil)
+		runs(func(*scene) { check("in a long run", true, pause(period), another) })(s)
+		check("after a rest", false, pause(period), another)
+	})
+}
+
+func TestSearchForNoiseComparesOneEventOfARun(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := newScene()
+		steps(runs(), runs(), runs(), runs(), runs(), sets("Pod/a", "spec.a", texts), sets("Pod/b", "spec.a", texts))(s)
+		wantEqual(t, "the fields", [][]string{s.causes[0].Change.Fields, s.causes[1].Change.Fields}, [][]string{{"spec.a"}, nil})
+		s.Describe("web", s.latest)
+		wantEqual(t, "events, after a second watch has delivered one again", len(s.objects["web"].window.pending), 2)
+	})
+}
+
+func TestFocusKeepsOnlyTheLatestObjects(t *testing.T) {
+	var f focus
+	for i := range 3*maxTracked + 1 {
+		f.add(target{name: strconv.Itoa(i)})
+	}
+	wantEqual(t, "objects", len(f.written)+len(f.earlier), maxTracked+1)
 }

@@ -5,6 +5,7 @@ package history
 
 import (
 	"fmt"
+	"strconv"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -83,4 +84,15 @@ func TestEachLimit(t *testing.T) {
 		reconcileOften("next")
 		want("objects after a pause", len(r.objects), 1)
 	})
+}
+
+func TestKnownKeyIsCountedWhenNoMoreKeysFit(t *testing.T) {
+	s, now := newScene(), time.Now()
+	for i := range maxCounted {
+		s.runsOften(strconv.Itoa(i), now)
+	}
+	for run := 2; run <= oftenRuns; run++ {
+		wantEqual(t, "a known key runs often", s.runsOften("0", now), run == oftenRuns)
+		wantEqual(t, "a further key runs often", s.runsOften("further", now), false)
+	}
 }
