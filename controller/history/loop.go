@@ -145,7 +145,7 @@ func (w *window) churn() *loop {
 		}
 	}
 	if 2*w.grew >= w.runs && w.deleted == 0 {
-		return &loop{reason: growing, kind: w.lastCreated.kind, doubtful: true}
+		return &loop{reason: growing, kind: w.lastGrown.kind, doubtful: true}
 	}
 	return nil
 }

@@ -159,6 +159,7 @@ func TestLoopsOfCreations(t *testing.T) {
 		"more names than are tracked":  {runsAfter(10*time.Millisecond, deletes("Pod/<"), creates("Pod/#")), is(recreated, "Pod/503", "")},
 		"a rolling update":             {runs(deletes("Pod/old-#"), creates("Pod/#")), nil},
 		"ever more":                    {runs(creates("Secret/#"), creates("Pod/#")), maybe(is(growing, "Pod", ""))},
+		"ever more, and then a Secret": {runs(creates("Pod/#"), creates("Secret/#")), maybe(is(growing, "Pod", ""))},
 		"one for each of another kind": {steps(creates("Job/#"), runs(creates("Secret/#"))), nil},
 	}.check(t)
 }

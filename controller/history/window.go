@@ -41,7 +41,7 @@ type window struct {
 	streak                                  int // since the latest prompted run
 	lastEager                               bool
 	lastRest                                int
-	lastCreated, lastReplaced               target
+	lastCreated, lastReplaced, lastGrown    target
 
 	focus   focus
 	objects map[target]*activity
@@ -197,7 +197,9 @@ func (w *window) addEffects(r *Run) {
 		switch {
 		case e.created:
 			o.created, o.createdIn, w.lastCreated = o.created+1, w.runs, e.target
-			grew = grew || slices.ContainsFunc(r.events, func(s *sighting) bool { return s.event == priorityqueue.Created && s.kind == e.kind })
+			if slices.ContainsFunc(r.events, func(s *sighting) bool { return s.event == priorityqueue.Created && s.kind == e.kind }) {
+				grew, w.lastGrown = true, e.target
+			}
 		case e.deleted:
 			if o.createdIn > max(w.lastRest, w.runs-w.streak) {
 				replaced, w.lastReplaced = true, e.target
