@@ -1,0 +1,64 @@
+// SPDX-FileCopyrightText: The Wherry Authors
+// SPDX-License-Identifier: Apache-2.0
+
+package patterns
+
+import (
+	"fmt"
+	"testing"
+	"time"
+
+	batchv1 "k8s.io/api/batch/v1"
+	corev1 "k8s.io/api/core/v1"
+
+	"github.com/wherry-dev/wherry/client"
+	"github.com/wherry-dev/wherry/controller/keep"
+	"github.com/wherry-dev/wherry/examples/patterns/api"
+)
+
+func daily() *api.Backup {
+	return &api.Backup{ObjectMeta: named("web"), Spec: api.BackupSpec{Hours: 24, History: 1}}
+}
+
+func job(name string, condition batchv1.JobConditionType) *batchv1.Job {
+	job := &batchv1.Job{ObjectMeta: named(name)}
+	job.Status.Conditions = []batchv1.JobCondition{{Type: condition, Status: corev1.ConditionTrue}}
+	return ownedBy(labelled(job, backupLabel, "web"), "web")
+}
+
+func TestBackupRunsOnceAndPrunesOnlyFinishedJobs(t *testing.T) {
+	const complete = batchv1.JobComplete
+	today, notFailed := fmt.Sprint("web-", noon.Add(-12*time.Hour).Unix()), job("web-05", batchv1.JobFailed)
+	notFailed.Status.Conditions[0].Status = corev1.ConditionFalse
+	for name, c := range map[string]struct {
+		jobs   objects
+		writes []string
+		reason string
+	}{
+		"the status was lost": {objects{job(today, complete)}, nil, "Reconciled"},
+		"the name is taken":   {objects{ownedBy(job(today, complete), "another")}, []string{"create " + today}, "Retrying"},
+		"old Jobs": {objects{
+			job("web-01", batchv1.JobSuspended), job("web-02", complete), beingDeleted(job("web-03", complete)),
+			elsewhere(job("web-04", complete)), notFailed, ownedBy(job("web-06", complete), "another"), job("web-07", batchv1.JobFailed),
+		}, []string{"create " + today, "delete web-02", "delete web-07"}, "ChildNotReady"},
+	} {
+		backup := daily()
+		backup.Spec.Job.TTLSecondsAfterFinished = new(int32(1))
+		w := newWorld(t, append(c.jobs, backup)...)
+		result, err := (&BackupReconciler{w, atNoon}).sync(t.Context(), backup)
+		_, reason, _ := keep.StateOf(err)
+		wantEqual(t, name, reason, c.reason)
+		wantEqual(t, name, w.writes, c.writes)
+		wantEqual(t, name, result.RequeueAfter, 12*time.Hour)
+		wantEqual(t, name+": no run is noted", backup.Status.LastRun.IsZero(), reason == "Retrying")
+		var stored batchv1.Job
+		must(t, w.Get(t.Context(), client.ObjectKey{Namespace: "a", Name: today}, &stored))
+		wantEqual(t, name+": the TTL", stored.Spec.TTLSecondsAfterFinished, nil)
+	}
+}
+
+func TestPruningGoesOnAfterAJobThatIsGone(t *testing.T) {
+	w, gone := newWorld(t), []batchv1.Job{*job("1", batchv1.JobFailed), *job("2", batchv1.JobFailed)}
+	must(t, (&BackupReconciler{w, atNoon}).prune(t.Context(), gone, 0))
+	wantEqual(t, "the writes", w.writes, []string{"delete 1", "delete 2"})
+}

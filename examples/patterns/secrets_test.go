@@ -1,0 +1,52 @@
+// SPDX-FileCopyrightText: The Wherry Authors
+// SPDX-License-Identifier: Apache-2.0
+
+package patterns
+
+import (
+	"errors"
+	"fmt"
+	"testing"
+
+	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
+	ctrl "github.com/wherry-dev/wherry"
+	"github.com/wherry-dev/wherry/client"
+	"github.com/wherry-dev/wherry/controller/keep"
+)
+
+func TestSecretsAreCopiedPastATakenNameAndOutlastAFailedList(t *testing.T) {
+	secret := func(name string, labels map[string]string) *corev1.Secret {
+		return &corev1.Secret{ObjectMeta: metav1.ObjectMeta{Namespace: "a", Name: name, Labels: labels}, Type: "example.com/token"}
+	}
+	namespace := func(name string) *corev1.Namespace {
+		return &corev1.Namespace{ObjectMeta: metav1.ObjectMeta{Name: name}}
+	}
+	w := newWorld(t, namespace("a"), namespace("b"), beingDeleted(namespace("c")),
+		secret("1", shared()), secret("2", shared()), secret("private", nil), elsewhere(&corev1.Secret{ObjectMeta: named("1")}))
+	copyTo := func(name string) error {
+		_, err := (&SecretCopier{w, "a"}).Reconcile(t.Context(), ctrl.Request{NamespacedName: client.ObjectKey{Name: name}})
+		return err
+	}
+	must(t, errors.Join(copyTo("a"), copyTo("c")))
+	_, reason, _ := keep.StateOf(copyTo("b"))
+	wantEqual(t, "the reason", reason, "NameTaken")
+
+	next := "list SecretList"
+	w.before = func(call string) {
+		if call == "list SecretList" {
+			w.failing, next = next, ""
+		}
+	}
+	wantEqual(t, "the failed list is returned", errors.Is(copyTo("b"), errInjected), true)
+	var all corev1.SecretList
+	must(t, w.List(t.Context(), &all))
+	var copies []string
+	for _, s := range all.Items {
+		if len(s.OwnerReferences) > 0 {
+			copies = append(copies, fmt.Sprint(s.Namespace, "/", s.Name, " ", s.Type))
+		}
+	}
+	wantEqual(t, "the copies", copies, []string{"b/2 example.com/token"})
+}
