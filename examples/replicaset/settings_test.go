@@ -4,8 +4,11 @@
 package main
 
 import (
+	"crypto/tls"
 	"flag"
 	"io"
+	"reflect"
+	"slices"
 	"strings"
 	"testing"
 
@@ -87,6 +90,8 @@ func TestBadFlags(t *testing.T) {
 		{[]string{"run"}, `unexpected argument "run"`},
 		{[]string{"--webhook-port=-2"}, "--webhook-port -2 is not a port"},
 		{[]string{"--webhook-port=70000"}, "--webhook-port 70000 is not a port"},
+		{[]string{"--webhook-port=65536"}, "--webhook-port 65536 is not a port"},
+		{[]string{"--shards=-1"}, "--shards -1 is not a number of shards"},
 		{[]string{"--metrics=1"}, "not defined: -metrics"},
 	} {
 		set := flag.NewFlagSet("replicaset", flag.ContinueOnError)
@@ -94,5 +99,33 @@ func TestBadFlags(t *testing.T) {
 		if _, err := newSettings(set, c.args); err == nil || !strings.Contains(err.Error(), c.want) {
 			t.Errorf("%v: %v, want %q", c.args, err, c.want)
 		}
+	}
+}
+
+func TestDefaultsOfTheFlags(t *testing.T) {
+	got := parse(t, "--zap-devel")
+	want := &settings{
+		metricsAddress: "0", metricsSecure: true, metricsName: "tls.crt", metricsKey: "tls.key", probeAddress: "0",
+		pprofAddress: "127.0.0.1:0", leaseNamespace: "default", webhookName: "tls.crt", webhookKey: "tls.key",
+	}
+	want.logs.Development = true
+	if !reflect.DeepEqual(got, want) || got.manager().PprofBindAddress != want.pprofAddress {
+		t.Errorf("got %+v and the options %+v, want %+v", got, got.manager(), want)
+	}
+}
+
+func TestFlagsReachTheWebhookServer(t *testing.T) {
+	s := parse(t, "--webhook-cert-name=a", "--webhook-cert-key=b", "--webhook-port=65535", "--enable-http2")
+	server, configurations, err := s.webhooks("127.0.0.1:6443")
+	if err != nil {
+		t.Fatal(err)
+	}
+	o, c := server.(*webhook.DefaultServer).Options, &tls.Config{}
+	for _, set := range o.TLSOpts {
+		set(c)
+	}
+	got := append([]string{o.CertName, o.KeyName, configurations.Address}, c.NextProtos...)
+	if want := []string{"a", "b", "127.0.0.1:65535", "h2", "http/1.1"}; !slices.Equal(got, want) {
+		t.Errorf("got %q, want %q", got, want)
 	}
 }

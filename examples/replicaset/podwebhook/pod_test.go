@@ -67,6 +67,8 @@ func TestDefault(t *testing.T) {
 		"nobody's":        {pod(nobodys), ""},
 		"of a Job":        {pod(ofAJob), ""},
 		"only owned":      {pod(onlyOwned), ""},
+		"of a DaemonSet":  {pod(func(p *corev1.Pod) { p.OwnerReferences[0].Kind = "DaemonSet" }), ""},
+		"another group":   {pod(func(p *corev1.Pod) { p.OwnerReferences[0].APIVersion = "example.com/v1" }), ""},
 	} {
 		if err := webhook(t).Default(t.Context(), c.pod); err != nil || c.pod.Annotations[podwebhook.DefaultContainer] != c.want {
 			t.Errorf("%s: %v, %v", name, c.pod.Annotations, err)

@@ -6,15 +6,18 @@ package reconciler
 import (
 	"context"
 	"errors"
+	"fmt"
 	"reflect"
 	"slices"
 	"strconv"
+	"strings"
 	"testing"
 
 	appsv1 "k8s.io/api/apps/v1"
 	corev1 "k8s.io/api/core/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/runtime"
 
 	ctrl "github.com/wherry-dev/wherry"
 	"github.com/wherry-dev/wherry/client"
@@ -285,5 +288,43 @@ func TestConditionAddedAfterTheReadRemains(t *testing.T) {
 				t.Errorf("after the retry, the conditions are %v, want %v; error: %v", got, c.want, err)
 			}
 		})
+	}
+}
+
+func TestNoPodIsWrittenWithoutAKnownOwner(t *testing.T) {
+	unreadable := interceptor.NewClient(newTestCluster(t).Client.(client.WithWatch), interceptor.Funcs{
+		Get: func(context.Context, client.WithWatch, client.ObjectKey, client.Object, ...client.GetOption) error {
+			return errUnavailable
+		},
+	})
+	noKinds := func(r *ReplicaSet) { r.Scheme = runtime.NewScheme() }
+	for name, c := range map[string]struct {
+		spoil func(*ReplicaSet)
+		pod   *corev1.Pod
+		want  string
+	}{
+		"the cache fails":        {func(r *ReplicaSet) { r.Client = unreadable }, pod("p"), "try again later"},
+		"the server fails":       {func(r *ReplicaSet) { r.Live = unreadable }, pod("p"), "before adopting pods: try again later"},
+		"adoption without kinds": {noKinds, pod("p"), "adopt pod p"},
+		"release without kinds":  {noKinds, pod("p", owned, labelled("db")), "release pod p"},
+		"creation without kinds": {noKinds, pod("p", labelled("db")), "ReplicaSet"},
+	} {
+		tc := newTestCluster(t, set(1), c.pod)
+		before, r := tc.pods(), *tc.ReplicaSet
+		c.spoil(&r)
+		_, err := r.Reconcile(t.Context(), web)
+		if !strings.Contains(fmt.Sprint(err), c.want) {
+			t.Errorf("%s: got %v, want %q", name, err, c.want)
+		}
+		tc.expectPods(before)
+	}
+}
+
+func TestOwnPodsAndOrphansCountTogetherWithoutARecorder(t *testing.T) {
+	tc := newTestCluster(t, set(3), pod("p", owned), pod("q"))
+	tc.Recorder = nil
+	mine, _, err := tc.run()
+	if err != nil || len(mine) != 3 || tc.creates != 1 {
+		t.Errorf("it has %v after %d creations; error: %v", mine, tc.creates, err)
 	}
 }

@@ -4,13 +4,18 @@
 package reconciler
 
 import (
+	"context"
+	"errors"
 	"slices"
 	"strings"
 	"testing"
 
 	"github.com/go-logr/logr/funcr"
+	corev1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/runtime"
 
 	"github.com/wherry-dev/wherry/client"
+	"github.com/wherry-dev/wherry/client/interceptor"
 	"github.com/wherry-dev/wherry/client/log"
 )
 
@@ -42,5 +47,31 @@ func TestEachChangeOfThePodsIsLogged(t *testing.T) {
 				t.Errorf("logged %q, want %q; error: %v", lines, c.want, err)
 			}
 		})
+	}
+}
+
+// relatedEvents records the action and the related pod of each event in its note.
+type relatedEvents struct{ *testCluster }
+
+func (r relatedEvents) Eventf(regarding, related runtime.Object, eventType, reason, action, note string, args ...any) {
+	if related != nil {
+		action += " " + related.(*corev1.Pod).Name
+	}
+	r.testCluster.Eventf(regarding, related, eventType, reason, action, "("+action+") "+note, args...)
+}
+
+func TestDeletionHasAnEvent(t *testing.T) {
+	for want, answer := range map[string]error{
+		"Normal SuccessfulDelete (DeletePod p) Deleted pod: p":                                   nil,
+		"Warning FailedDelete (DeletePod) Error deleting: delete surplus pod p: try again later": errUnavailable,
+	} {
+		tc := newTestCluster(t, set(0), pod("p", owned))
+		tc.Recorder = relatedEvents{tc}
+		err := tc.reconcileWith(interceptor.Funcs{
+			Delete: func(context.Context, client.WithWatch, client.Object, ...client.DeleteOption) error { return answer },
+		})
+		if !errors.Is(err, answer) || !slices.Equal(tc.recorder, []string{want}) {
+			t.Errorf("got %v and the events %q, want %q", err, tc.recorder, want)
+		}
 	}
 }

@@ -394,6 +394,9 @@ func TestRank(t *testing.T) {
 		"the same: by ID": {running, running},
 	} {
 		goes, stays := pod("a", c.goes), pod("b", c.stays)
+		if !strings.HasSuffix(name, "by ID") && !strings.HasSuffix(name, "no sidecar") {
+			goes.UID = "z" // without the rule, the other pod would be deleted
+		}
 		for _, pods := range [][]corev1.Pod{{*goes, *stays}, {*stays, *goes}} {
 			if picked := podsToDelete(pods, pods, 1); len(picked) != 1 || picked[0].Name != "a" {
 				t.Errorf("%s: %s is deleted", name, picked[0].Name)
@@ -479,5 +482,9 @@ func TestRequireReadYourWrites(t *testing.T) {
 	on := ctrl.Options{Client: client.Options{Cache: &client.CacheOptions{}}}
 	if RequireReadYourWrites(off) == nil || RequireReadYourWrites(on) != nil || RequireReadYourWrites(ctrl.Options{}) != nil {
 		t.Error("it accepts or refuses the wrong options")
+	}
+	on.Client.Cache.EnableReadYourWritesConsistency = new(true)
+	if RequireReadYourWrites(on) != nil {
+		t.Error("it refuses an explicit true")
 	}
 }

@@ -4,9 +4,17 @@
 package reconciler
 
 import (
+	"fmt"
+	"strings"
 	"testing"
+	"time"
 
+	appsv1 "k8s.io/api/apps/v1"
+	coordinationv1 "k8s.io/api/coordination/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
+	"github.com/wherry-dev/wherry/client"
+	"github.com/wherry-dev/wherry/client/servertest"
 )
 
 // The Deployment controller writes the spec under the same name, also where the ReplicaSet controller is turned off.
@@ -18,6 +26,43 @@ func TestOnlyAStatusWriteShowsTheOtherController(t *testing.T) {
 	} {
 		if got := writtenByKube(entry); got != want {
 			t.Errorf("%v: got %t, want %t", entry, got, want)
+		}
+	}
+}
+
+func TestOtherControllerNeedsAHeldLeaseOrAStatusWrite(t *testing.T) {
+	lease := func(holder string, renewed *metav1.MicroTime) func(*servertest.Server) {
+		return func(s *servertest.Server) {
+			s.Put(&coordinationv1.Lease{
+				ObjectMeta: metav1.ObjectMeta{Namespace: "kube-system", Name: "kube-controller-manager"},
+				Spec:       coordinationv1.LeaseSpec{HolderIdentity: &holder, RenewTime: renewed, LeaseDurationSeconds: new(int32(3600))},
+			})
+		}
+	}
+	written := set(1)
+	written.Name, written.ManagedFields = "www", []metav1.ManagedFieldsEntry{{Manager: kubeController, Subresource: "status"}}
+	for name, c := range map[string]struct {
+		prepare func(*servertest.Server)
+		want    string
+	}{
+		"held":                {lease("node-1", new(metav1.NowMicro())), "node-1 holds the lease"},
+		"released":            {lease("", new(metav1.NowMicro())), "<nil>"},
+		"never renewed":       {lease("node-1", nil), "<nil>"},
+		"expired":             {lease("node-1", &metav1.MicroTime{Time: time.Now().Add(-61 * time.Minute)}), "<nil>"},
+		"a second ReplicaSet": {func(s *servertest.Server) { s.Put(written) }, "the status of a/www"},
+		"no leases":           {func(s *servertest.Server) { s.Refuse("leases", errUnavailable) }, "try again later"},
+		"no ReplicaSets":      {func(s *servertest.Server) { s.Refuse("replicasets", errUnavailable) }, "try again later"},
+	} {
+		s := servertest.New(servertest.Resource{Name: "replicasets", Kind: appsv1.SchemeGroupVersion.WithKind("ReplicaSet")})
+		s.Put(set(1))
+		c.prepare(s)
+		live, err := client.New(s.Config(), client.Options{Mapper: s.Mapper()})
+		if err != nil {
+			t.Fatal(err)
+		}
+		err = CheckNoOtherController(t.Context(), live)
+		if !strings.Contains(fmt.Sprint(err), c.want) {
+			t.Errorf("%s: got %v, want %s", name, err, c.want)
 		}
 	}
 }

@@ -1,0 +1,129 @@
+// SPDX-FileCopyrightText: The Wherry Authors
+// SPDX-License-Identifier: Apache-2.0
+
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net/http"
+	"os"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/go-logr/logr/funcr"
+	appsv1 "k8s.io/api/apps/v1"
+	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
+	"github.com/wherry-dev/wherry/client/servertest"
+)
+
+func newServer() *servertest.Server {
+	return servertest.New(servertest.Resource{Name: "replicasets", Kind: appsv1.SchemeGroupVersion.WithKind("ReplicaSet")})
+}
+
+// configFor returns the configuration of a program that opens no port.
+func configFor(t *testing.T, server *servertest.Server, args ...string) *config {
+	s := parse(t, append(args, "--pprof-bind-address=0")...)
+	cfg := &config{settings: s, rest: server.Config(), options: s.manager()}
+	scheme, err := newScheme()
+	if err != nil {
+		t.Fatal(err)
+	}
+	cfg.options.Scheme, cfg.options.Logger = scheme, funcr.New(func(_, _ string) {}, funcr.Options{})
+	return cfg
+}
+
+func TestProgramSaysWhyItCannotStart(t *testing.T) {
+	forbids := func(*servertest.Request) error {
+		return servertest.Failure(http.StatusForbidden, "Forbidden", "not allowed")
+	}
+	hangs := func(r *servertest.Request) error {
+		<-r.HTTP.Context().Done()
+		return r.HTTP.Context().Err()
+	}
+	const advice = "API server http://server.test is not reachable"
+	for _, c := range []struct {
+		flag, request string
+		answer        func(*servertest.Request) error
+		want          string
+	}{
+		{"--force", "LIST replicasets", forbids, "not allowed"},
+		{"--sample", "LIST replicasets", hangs, advice},
+		{"--sample", "LIST replicasets", func(*servertest.Request) error { return errors.New("connection refused") }, advice},
+		{"--sample", "GET leases", forbids, "look for the lease"},
+		{"--sample", "POST replicasets", forbids, "create the sample"},
+	} {
+		for _, program := range []func(context.Context, *config) error{run, runShards} {
+			synctest.Test(t, func(t *testing.T) {
+				server, start := newServer(), time.Now()
+				server.Intercept(func(r *servertest.Request, serve func() (*http.Response, error)) (*http.Response, error) {
+					if strings.HasPrefix(r.String(), c.request) {
+						return nil, c.answer(r)
+					}
+					return serve()
+				})
+				ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+				defer cancel()
+				err := program(ctx, configFor(t, server, c.flag, "--shards=2"))
+				text := fmt.Sprint(err)
+				if !strings.Contains(text, c.want) || strings.Contains(text, advice) != (c.want == advice) || time.Since(start) > 10*time.Second {
+					t.Errorf("%s: got %v after %v, want %q", c.request, err, time.Since(start), c.want)
+				}
+			})
+		}
+	}
+}
+
+// printed runs the program for two minutes of virtual time, and returns its standard output.
+func printed(t *testing.T, cfg *config) string {
+	out, err := os.CreateTemp(t.TempDir(), "")
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer func(before *os.File) { os.Stdout = before }(os.Stdout)
+	os.Stdout = out
+	ctx, cancel := context.WithTimeout(t.Context(), 2*time.Minute)
+	defer cancel()
+	runErr := run(ctx, cfg)
+	text, err := os.ReadFile(out.Name())
+	err = errors.Join(runErr, err, out.Close())
+	if err != nil {
+		t.Fatal(err)
+	}
+	return string(text)
+}
+
+func TestAdviceFollowsTheStatusOfTheSample(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		server, sample := newServer(), sampleSet()
+		server.Put(&corev1.Pod{ObjectMeta: metav1.ObjectMeta{Namespace: "default", Name: "orphan", Labels: sample.Spec.Template.Labels}})
+		text := printed(t, configFor(t, server))
+		if text != "" || server.Count("POST replicasets") > 0 {
+			t.Errorf("without --sample, it creates the sample or prints %q", text)
+		}
+		for _, want := range []string{"(new, with 3 replicas)", "(as you left it)"} {
+			text = printed(t, configFor(t, server, "--sample"))
+			if !strings.Contains(text, want) || server.Count("POST pods") != 2 {
+				t.Errorf("created %d pods beside the orphan and printed %q, want 2 and %q", server.Count("POST pods"), text, want)
+			}
+		}
+
+		sample.Generation, sample.Spec.Selector.MatchExpressions = 2, []metav1.LabelSelectorRequirement{{Operator: "Odd"}}
+		server.Put(sample)
+		var logged atomic.Bool
+		cfg := configFor(t, server, "--sample")
+		cfg.options.Logger = funcr.New(func(_, line string) {
+			logged.CompareAndSwap(false, strings.Contains(line, "no current status"))
+		}, funcr.Options{})
+		text = printed(t, cfg)
+		if text != "" || !logged.Load() {
+			t.Errorf("without a status, it prints %q; logged: %t", text, logged.Load())
+		}
+	})
+}

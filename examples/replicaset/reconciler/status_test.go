@@ -1,0 +1,71 @@
+// SPDX-FileCopyrightText: The Wherry Authors
+// SPDX-License-Identifier: Apache-2.0
+
+package reconciler
+
+import (
+	"context"
+	"reflect"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	appsv1 "k8s.io/api/apps/v1"
+	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
+	"github.com/wherry-dev/wherry/client"
+	"github.com/wherry-dev/wherry/client/interceptor"
+)
+
+func TestStatusIsWrittenOnlyIfItHasChanged(t *testing.T) {
+	for name, c := range map[string]struct {
+		terminating *int32
+		further     *corev1.Pod
+		want        string // a part of the patch
+	}{
+		"an old server":    {nil, pod("x", labelled("db")), ""},
+		"a pod terminates": {nil, pod("x", owned, beingDeleted), `"status":{"terminatingReplicas":1}`},
+		"it has finished":  {new(int32(1)), pod("x", owned, beingDeleted, phase(corev1.PodFailed)), `"status":{"terminatingReplicas":0}`},
+		"an orphan":        {new(int32(0)), pod("x", beingDeleted), ""},
+		"other labels":     {new(int32(0)), pod("x", owned, beingDeleted, labelled("db")), ""},
+	} {
+		rs, sent := set(1), ""
+		rs.Status = appsv1.ReplicaSetStatus{
+			ObservedGeneration: 4, Replicas: 1, ReadyReplicas: 1, AvailableReplicas: 1, FullyLabeledReplicas: 1, TerminatingReplicas: c.terminating,
+		}
+		err := newTestCluster(t, rs, pod("p", owned, readyFor(time.Hour)), c.further).reconcileWith(interceptor.Funcs{
+			SubResourcePatch: func(
+				_ context.Context, _ client.Client, _ string, o client.Object, p client.Patch, _ ...client.SubResourcePatchOption,
+			) error {
+				data, err := p.Data(o)
+				sent = string(data)
+				return err
+			},
+		})
+		if err != nil || (sent == "") != (c.want == "") || !strings.Contains(sent, c.want) {
+			t.Errorf("%s: sent %q, want %q; error: %v", name, sent, c.want, err)
+		}
+	}
+}
+
+func TestStatusHasTheFirstFailureAndTheNextAvailablePod(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		rs := set(3, func(rs *appsv1.ReplicaSet) { rs.Spec.MinReadySeconds = 60 })
+		pods := []corev1.Pod{*pod("a", readyFor(time.Minute)), *pod("b", readyFor(50*time.Second)), *pod("c", readyFor(0))}
+		want := appsv1.ReplicaSetStatus{
+			ObservedGeneration: 4, Replicas: 3, ReadyReplicas: 3, AvailableReplicas: 1, FullyLabeledReplicas: 3, TerminatingReplicas: new(int32(0)),
+			Conditions: []appsv1.ReplicaSetCondition{
+				{Type: "ReplicaFailure", Status: "True", Reason: "First", Message: "try again later", LastTransitionTime: metav1.Now()},
+			},
+		}
+		for _, reason := range []string{"First", "Second"} {
+			status, next := observe(rs, pods, 0, &failed{reason, errUnavailable}, time.Now())
+			if !reflect.DeepEqual(status, want) || next != 10*time.Second {
+				t.Errorf("%s: got %v and %v, want %v and 10s", reason, &status, next, &want)
+			}
+			rs.Status = status
+		}
+	})
+}
