@@ -5,8 +5,10 @@ package main
 
 import (
 	"context"
+	"net/http"
 	"os"
 	"regexp"
+	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -15,6 +17,8 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
+	ctrl "github.com/wherry-dev/wherry"
+	"github.com/wherry-dev/wherry/client"
 	"github.com/wherry-dev/wherry/client/servertest"
 )
 
@@ -66,5 +70,32 @@ func TestRootExampleIsThisProgram(t *testing.T) {
 	}
 	if code("main.go") != code("../../example_test.go") {
 		t.Error("main.go and example_test.go in the root differ")
+	}
+}
+
+func TestOnlyANewCountIsWrittenAndErrorsAreReturned(t *testing.T) {
+	for _, c := range []struct {
+		label, forbidden string
+		fails            bool
+	}{{"1", "GET replicasets", true}, {"1", "LIST pods", true}, {"1", "PATCH", true}, {"0", "PATCH", false}} {
+		server := servertest.New(servertest.Resource{Name: "replicasets", Kind: appsv1.SchemeGroupVersion.WithKind("ReplicaSet")})
+		rs := server.Put(&appsv1.ReplicaSet{
+			ObjectMeta: metav1.ObjectMeta{Namespace: "default", Name: "web", Labels: map[string]string{"pod-count": c.label}},
+			Spec:       appsv1.ReplicaSetSpec{Selector: &metav1.LabelSelector{}},
+		})
+		server.Intercept(func(r *servertest.Request, serve func() (*http.Response, error)) (*http.Response, error) {
+			if strings.HasPrefix(r.String(), c.forbidden) {
+				return nil, servertest.Failure(http.StatusForbidden, metav1.StatusReasonForbidden, "no")
+			}
+			return serve()
+		})
+		live, err := client.New(server.Config(), client.Options{})
+		if err != nil {
+			t.Fatal(err)
+		}
+		_, err = (&podCounter{live}).Reconcile(t.Context(), ctrl.Request{NamespacedName: client.ObjectKeyFromObject(rs)})
+		if (err != nil) != c.fails {
+			t.Errorf("%+v: got %v", c, err)
+		}
 	}
 }
