@@ -12,6 +12,7 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	utilerrors "k8s.io/apimachinery/pkg/util/errors"
 
 	"github.com/wherry-dev/wherry/client"
 )
@@ -81,5 +82,35 @@ func TestFinalizeUnusual(t *testing.T) {
 	p := &corev1.Pod{ObjectMeta: metav1.ObjectMeta{DeletionTimestamp: new(metav1.Now()), Finalizers: []string{"own", "nil"}}}
 	if r, err := all.Finalize(t.Context(), p); err == nil || !r.Updated || !slices.Equal(p.Finalizers, []string{"nil"}) {
 		t.Errorf("got %+v, %v and %v, want an update, and an error for the nil finalizer, whose key stays", r, err, p.Finalizers)
+	}
+}
+
+func TestAnyAddedKeyIsAnUpdate(t *testing.T) {
+	all := NewFinalizers()
+	err := errors.Join(all.Register("new", nil), all.Register("old", nil))
+	if err != nil {
+		t.Fatal(err)
+	}
+	got, err := all.Finalize(t.Context(), &corev1.Pod{ObjectMeta: metav1.ObjectMeta{Finalizers: []string{"old"}}})
+	if err != nil || got != (Result{Updated: true}) {
+		t.Errorf("got %+v, %v", got, err)
+	}
+}
+
+func TestFailedFinalizersReportTheirChangesAndErrors(t *testing.T) {
+	for _, want := range []Result{{}, {Updated: true}, {StatusUpdated: true}} {
+		all, failure := NewFinalizers(), &time.ParseError{}
+		first := finalize(func(context.Context, client.Object) (Result, error) { return want, context.Canceled })
+		second := finalize(func(context.Context, client.Object) (Result, error) { return Result{}, failure })
+		err := errors.Join(all.Register("nil", nil), all.Register("a", first), all.Register("b", second))
+		if err != nil {
+			t.Fatal(err)
+		}
+		p := &corev1.Pod{ObjectMeta: metav1.ObjectMeta{DeletionTimestamp: new(metav1.Now()), Finalizers: []string{"nil", "a", "b"}}}
+		got, err := all.Finalize(t.Context(), p)
+		found, _ := errors.AsType[*time.ParseError](err)
+		if got != want || found != failure || len(err.(utilerrors.Aggregate).Errors()) != 3 || len(p.Finalizers) != 3 {
+			t.Errorf("got %+v, %v and %q; want %+v, three errors and all keys", got, err, p.Finalizers, want)
+		}
 	}
 }
