@@ -80,7 +80,10 @@ func TestMemory(t *testing.T) {
 		m.Note(h, 2, objects[1])
 		time.Sleep(settleTime)
 		want("with a new spec", 2, [3]Use{UsesOther, UsesThis, UsesOther})
+		m.Note(h, 3, objects[1])
+		time.Sleep(settleTime)
+		want("with a new spec that names the same object", 3, [3]Use{UsesOther, UsesThis, UsesOther})
 		m.Forget(h)
-		want("after the clean-up", 2, [3]Use{})
+		want("after the clean-up", 3, [3]Use{})
 	})
 }

@@ -39,19 +39,23 @@ func TestClassify(t *testing.T) {
 		set, label      string
 		here, elsewhere Class
 	}{
-		"controller reference":      {controlled, ours, ours, Owned, Foreign},
-		"made before keep was used": {controlled, "", "", Owned, InvalidRef},
-		"only the labels":           {nil, ours, ours, Released, Owned},
-		"retained":                  {nil, RetainedSet, ours, Retained, Retained},
-		"restored":                  {nil, "earlier", ours, Orphaned, Orphaned},
-		"plain reference":           {plain, "", "", Orphaned, Orphaned},
-		"shared":                    {slices.Concat(plain, ref("shop", "other", false)), "", "", Unowned, Unowned},
-		"nothing":                   {nil, "", "", Unowned, Unowned},
-		"copied set label":          {nil, ours, "", Unowned, Unowned},
-		"copied labels":             {nil, ours, "sibling", ForeignLabel, ForeignLabel},
-		"retained by another owner": {nil, RetainedSet, "other", ForeignLabel, ForeignLabel},
-		"earlier owner":             {ref("blog", "earlier", true), "earlier", ours, Garbage, Foreign},
-		"another controller":        {ref("shop", "other", true), ours, ours, Foreign, Foreign},
+		"controller reference":       {controlled, ours, ours, Owned, Foreign},
+		"made before keep was used":  {controlled, "", "", Owned, InvalidRef},
+		"only the labels":            {nil, ours, ours, Released, Owned},
+		"retained":                   {nil, RetainedSet, ours, Retained, Retained},
+		"restored":                   {nil, "earlier", ours, Orphaned, Orphaned},
+		"plain reference":            {plain, "", "", Orphaned, Orphaned},
+		"shared":                     {slices.Concat(plain, ref("shop", "other", false)), "", "", Unowned, Unowned},
+		"nothing":                    {nil, "", "", Unowned, Unowned},
+		"copied from a retained one": {nil, RetainedSet, "", Unowned, Unowned},
+		"somebody's plain reference": {ref("shop", "other", false), "", "", Unowned, Unowned},
+		"controlled, copied labels":  {controlled, "other", "other", Owned, Foreign},
+		"another kind with our name": {[]metav1.OwnerReference{{Kind: "Site", Name: "blog", Controller: new(true)}}, "", "", Foreign, Foreign},
+		"copied set label":           {nil, ours, "", Unowned, Unowned},
+		"copied labels":              {nil, ours, "sibling", ForeignLabel, ForeignLabel},
+		"retained by another owner":  {nil, RetainedSet, "other", ForeignLabel, ForeignLabel},
+		"earlier owner":              {ref("blog", "earlier", true), "earlier", ours, Garbage, Foreign},
+		"another controller":         {ref("shop", "other", true), ours, ours, Foreign, Foreign},
 	} {
 		for namespace, want := range map[string]Class{"here": test.here, "elsewhere": test.elsewhere} {
 			child, labels := childIn(namespace), map[string]string{SetLabel: test.set, OwnerLabel: test.label}
@@ -111,12 +115,51 @@ func TestWhatNeverHappens(t *testing.T) {
 		"a deleted owner adopts or replaces":  func(c Case) bool { return c.Owner != Active && (c.Adopts() || does(c, Replace)) },
 		"a deleted object is adopted":         func(c Case) bool { return c.Terminating && c.Adopts() },
 		"an adoption trusts the cache":        func(c Case) bool { return c.Adopts() && (!c.NeedsTakeOver() || !c.NeedsLock()) },
+		"an ordinary apply has a version":     func(c Case) bool { return c.Class == Owned && c.Owner == Active && c.NeedsLock() },
+		"a child is deleted twice":            func(c Case) bool { return c.Terminating && (c.OnPrune() == Delete || does(c, Repair, Replace)) },
+		"a child stays without its marks":     func(c Case) bool { return !c.Marked && c.OnApply() == Skip },
 		"an orphaning is undone":              func(c Case) bool { return c.Owner == Orphaning && (c.OnPrune() == Delete || !c.NeedsLock()) },
 		"the garbage collector gets new work": func(c Case) bool { return (c.Owner == Foreground || c.Owner == Orphaning) && does(c, Create) },
 	} {
 		all := allCases()
 		if i := slices.IndexFunc(all, happens); i >= 0 {
 			t.Errorf("%s: %+v", what, all[i])
+		}
+	}
+}
+
+func TestLabelsOfAControlledChildSayWhatIsDue(t *testing.T) {
+	child := childIn("here")
+	for labels, want := range map[[2]string]Stored{
+		{owner.Set, child.Label}:   {Marked: true},
+		{owner.Set, ""}:            {},
+		{RetainedSet, child.Label}: {},
+		{"other", child.Label}:     {FirstApply: true},
+		{"", ""}:                   {FirstApply: true},
+	} {
+		want.Class, want.Referenced = Owned, true
+		got := child.Classify(&metav1.ObjectMeta{
+			Labels:          map[string]string{SetLabel: labels[0], OwnerLabel: labels[1]},
+			OwnerReferences: []metav1.OwnerReference{{UID: "ours", Controller: new(true)}},
+		})
+		if got != want {
+			t.Errorf("%q: got %+v, want %+v", labels, got, want)
+		}
+	}
+	if child.Classify(&metav1.ObjectMeta{Labels: map[string]string{SetLabel: "earlier", OwnerLabel: child.Label}}).FirstApply {
+		t.Error("the child of an earlier owner would be taken over again")
+	}
+}
+
+func TestRetainMarksWhatCouldBeDeleted(t *testing.T) {
+	for stored, want := range map[Stored]Action{
+		{Class: Orphaned}: Mark, {Class: Orphaned, Terminating: true}: Skip, {Class: Orphaned, Terminating: true, Referenced: true}: Mark,
+		{Class: Retained}: Skip, {Class: Retained, Referenced: true}: Mark, {Class: InvalidRef, Referenced: true}: Mark,
+		{Class: Unowned}: Skip, {Class: Unowned, Referenced: true}: Mark,
+	} {
+		with, without := Case{Stored: stored, Rules: Rules{Retain: true, Adopt: true}}, Case{Stored: stored}
+		if with.OnRetain() != want || without.OnRetain() != Skip {
+			t.Errorf("%+v: got %d, and %d without the rule", stored, with.OnRetain(), without.OnRetain())
 		}
 	}
 }

@@ -117,3 +117,16 @@ func TestResetKeepsRestrictions(t *testing.T) {
 		}
 	}
 }
+
+func TestAdviceDestroysNoData(t *testing.T) {
+	for name, want := range map[string]string{
+		"PersistentVolumeClaim": "cannot shrink", "StatefulSet.apps": "keep.Replace", "Job.batch": "a new name", "Secret": "undo",
+		"Service": "delete", "Deployment.apps": "delete",
+	} {
+		kind := schema.ParseGroupKind(name)
+		got, retained := Advice(kind, false), Advice(kind, true)
+		if !strings.Contains(got, want) || strings.Contains(got, "delete") != (want == "delete") || strings.Contains(retained, "delete") {
+			t.Errorf("%s: got %q, and with Retain %q", name, got, retained)
+		}
+	}
+}
