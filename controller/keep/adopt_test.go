@@ -4,12 +4,16 @@
 package keep_test
 
 import (
+	"errors"
 	"fmt"
+	"maps"
+	"strings"
 	"testing"
 
 	batchv1 "k8s.io/api/batch/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/runtime/schema"
 	"k8s.io/apimachinery/pkg/types"
 
 	"github.com/wherry-dev/wherry/client"
@@ -167,4 +171,63 @@ func TestAdoptedJobLosesItsTTL(t *testing.T) {
 			r.t.Error("the Job still has its TTL")
 		}
 	})
+}
+
+func TestAdviceForATakenName(t *testing.T) {
+	labeled := page("home")
+	labeled.Labels = map[string]string{"wherry.dev/owner": "other"}
+	for want, theirs := range map[string]client.Object{
+		"or give it a controller reference": page("home"), "another owner: use another name": labeled, "blog: use another name": teamPVC(),
+	} {
+		withRig(t, want, func(r *rig) {
+			r.put(theirs.DeepCopyObject().(client.Object))
+			err := r.apply(theirs)
+			if !strings.HasSuffix(fmt.Sprint(err), want) {
+				r.t.Errorf("got %v", err)
+			}
+		})
+	}
+}
+
+func TestAdoptionWithOnceWritesOnlyTheMarks(t *testing.T) {
+	withRig(t, "without the verb get", func(r *rig) {
+		created, adopted := page("home"), pageWith("home", "new")
+		r.must(r.apply(created))
+		r.remove(page("home"))
+		r.put(pageWith("home", "old"))
+		r.fail("live get ConfigMap home", apierrors.NewForbidden(schema.GroupResource{}, "home", errors.New("no role")))
+		adopted.OwnerReferences = []metav1.OwnerReference{{Kind: "Pod", Name: "other", UID: "other"}}
+		r.must(r.apply(keep.With(adopted, keep.Adopt, keep.Once)))
+		if !maps.Equal(adopted.Labels, created.Labels) || adopted.Data["text"] != "old" || strings.Contains(r.patches["patch"], "other") {
+			r.t.Errorf("got %v, want the old text and the labels %v", adopted, created.Labels)
+		}
+		r.wantOwners(adopted, "blog")
+	})
+	withRig(t, "a policy rejects that", func(r *rig) {
+		old := pageWith("home", "old")
+		r.createByHand(old)
+		r.fail("patch ConfigMap home", errDenied)
+		r.wantReason(r.apply(keep.With(pageWith("home", "new"), keep.Once)), "Refused")
+		r.wantUnchanged(old)
+	})
+}
+
+func TestInterruptedTakeOverIsFinished(t *testing.T) {
+	for _, labels := range []map[string]string{{"old": "x"}, {"old": "x", "wherry.dev/children": "copied"}} {
+		withRig(t, fmt.Sprint(labels), func(r *rig) {
+			old, home := pageWith("home", "old"), page("home")
+			old.Labels = maps.Clone(labels)
+			r.createByHand(old)
+			r.fail("patch ConfigMap home", errDenied)
+			r.wantReason(r.apply(page("home")), "Refused")
+			if got := r.load(old).GetLabels(); len(got) != len(labels)+1 {
+				r.t.Errorf("got the labels %v, want only that of the owner added", got)
+			}
+			clear(r.before)
+			r.must(r.apply(home))
+			if len(home.Data) > 0 || len(home.Labels) != 2 {
+				r.t.Errorf("got the data %v and the labels %v", home.Data, home.Labels)
+			}
+		})
+	}
 }

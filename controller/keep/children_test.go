@@ -6,18 +6,22 @@ package keep_test
 import (
 	"context"
 	"errors"
+	"fmt"
 	"reflect"
 	"strings"
 	"testing"
 
+	batchv1 "k8s.io/api/batch/v1"
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+	"k8s.io/apimachinery/pkg/runtime/schema"
 
 	"github.com/wherry-dev/wherry/client"
 	"github.com/wherry-dev/wherry/client/fake"
 	"github.com/wherry-dev/wherry/client/interceptor"
 	"github.com/wherry-dev/wherry/controller/controllerutil"
+	"github.com/wherry-dev/wherry/controller/internal/applied"
 	"github.com/wherry-dev/wherry/controller/keep"
 )
 
@@ -52,6 +56,8 @@ func TestBadChildWritesNothing(t *testing.T) {
 		"desired twice":                  page("good"),
 		"add an empty list of it":        &corev1.Secret{ObjectMeta: named("s")},
 		"cannot use generateName":        with(metav1.ObjectMeta{Namespace: "default", GenerateName: "x-"}),
+		"read or applied before":         with(metav1.ObjectMeta{Namespace: "default", Name: "x", UID: "1"}),
+		"may not contain '/'":            page("a/b"),
 		"build a new one":                with(metav1.ObjectMeta{Namespace: "default", Name: "x", ResourceVersion: "1"}),
 		"only objects in that namespace": with(metav1.ObjectMeta{Namespace: "other", Name: "x"}),
 		"no namespace can have":          with(metav1.ObjectMeta{Namespace: "Bad_NS", Name: "x"}),
@@ -69,6 +75,8 @@ func TestBadSet(t *testing.T) {
 	c, site := newSite()
 	wantError(t, keep.Children{}.Apply(t.Context(), c, site), "FieldOwner is empty")
 	wantError(t, keep.Children{FieldOwner: "x", Kinds: []client.ObjectList{nil}}.Apply(t.Context(), c, site), "Kinds[0] is nil")
+	wantError(t, pages.Delete(t.Context(), c, &batchv1.Job{}), "delete children: the owner: no kind")
+	wantError(t, keep.Children{FieldOwner: "x", Kinds: []client.ObjectList{&batchv1.JobList{}}}.Apply(t.Context(), c, site), "[0]: no kind")
 	wantError(t, pages.Apply(t.Context(), c, nil), "the owner is nil")
 }
 
@@ -139,4 +147,104 @@ func TestFakeDropsEarlierFields(t *testing.T) {
 	if len(home.Data) != 0 {
 		t.Errorf("the data is %v, want none", home.Data)
 	}
+}
+
+func TestChildHasOnlyItsFieldsAndMarks(t *testing.T) {
+	withRig(t, "a Service", func(r *rig) {
+		web := &corev1.Service{ObjectMeta: named("web"), Spec: corev1.ServiceSpec{Ports: []corev1.ServicePort{{Port: 80}}}}
+		r.must(r.apply(web))
+		want := metav1.NewControllerRef(r.site, schema.GroupVersionKind{Group: "example.com", Version: "v1", Kind: "Site"})
+		if !reflect.DeepEqual(metav1.GetControllerOf(web), want) || len(web.Annotations) > 0 || web.ManagedFields[0].Manager != "site" {
+			r.t.Errorf("got %+v", web.ObjectMeta)
+		}
+		if body := r.patches["apply"]; !strings.Contains(body, `"spec":{"ports":[{"port":80}]}}`) {
+			r.t.Errorf("the apply is %s", body)
+		}
+	})
+	withRig(t, "retained, with a reference from the program", func(r *rig) {
+		home := objectOf(r.t, `"apiVersion":"v1","kind":"ConfigMap","metadata":{"namespace":"default","name":"home","annotations":{}}`)
+		r.must(controllerutil.SetControllerReference(r.site, home, r.Scheme()))
+		r.must(r.apply(keep.With(home, keep.Retain)))
+		r.wantOwners(home)
+		if body := r.patches["apply"]; strings.Contains(body, "annotations") {
+			r.t.Errorf("the apply is %s", body)
+		}
+	})
+}
+
+func TestOnlyACleanUpCreatesChildrenForADeletedOwner(t *testing.T) {
+	for finalizer, want := range map[string]string{"example.com/other": "Reconciled", metav1.FinalizerDeleteDependents: "Deleting"} {
+		withRig(t, finalizer, func(r *rig) {
+			r.ctx = applied.Ensure(r.ctx)
+			r.edit(r.site, `{"metadata":{"finalizers":["example.com/children","`+finalizer+`"]}}`)
+			r.deleteSite()
+			other := r.site.DeepCopyObject().(*Site)
+			other.UID = "other"
+			r.must(onlyError(keep.Finalizer(r.ctx, r, r.site, "example.com/children", func() error {
+				r.wantReason(r.set.Apply(r.ctx, r, other, page("theirs")), "Deleting")
+				r.wantReason(r.apply(keep.With(page("backup"), keep.Once)), want)
+				return r.apply()
+			})))
+			r.wantReason(r.apply(page("late")), "Deleting")
+			wantPages(r.t, r.Client, "")
+		})
+	}
+}
+
+func TestEachStageWaitsForAllItsChildren(t *testing.T) {
+	for waiting, want := range []string{"0 old", "0 1 old", "0 1 2"} {
+		withRig(t, want, func(r *rig) {
+			r.must(r.apply(page("old")))
+			stages := [][]client.Object{{page("0")}, {page("1")}, {page("2")}}
+			stages[waiting] = append(stages[waiting], keep.With(teamPVC(), keep.ReadyWhen("Bound")))
+			r.wantReason(r.set.ApplyStages(r.ctx, r, r.site, stages...), "ChildNotReady")
+			wantPages(r.t, r.Client, want)
+			r.must(r.set.ApplyStages(r.ctx, r, r.site))
+			wantPages(r.t, r.Client, "")
+		})
+	}
+}
+
+func TestOnlyKeepGoingAppliesTheChildrenAfterAFailedOne(t *testing.T) {
+	withRig(t, "failed and invalid", func(r *rig) {
+		r.fail("apply ConfigMap a", errUnavailable)
+		r.wantUnavailable(r.apply(page("a"), page("b")))
+		wantPages(r.t, r.Client, "")
+		r.set.KeepGoing = true
+		err := r.apply(page("a"), page("b"), page("b"), page("c"))
+		wantError(r.t, err, "default/a: the server is restarting\nConfigMap default/b: the child is desired twice")
+		r.wantOwners(page("b"), "blog")
+		r.edit(page("c"), otherFinalizer)
+		r.remove(page("c"))
+		r.wantReason(r.apply(page("b"), page("c")), "ChildDeleting")
+	})
+}
+
+func TestScopeOfAKindDecidesAboutTheNamespace(t *testing.T) {
+	for _, known := range []bool{true, false} {
+		withRig(t, fmt.Sprint("known before the call: ", known), func(r *rig) {
+			r.knowsScopes = known
+			r.once("get Namespace team", func() { r.knowsScopes = true })
+			r.must(r.apply(page("home"), &corev1.Namespace{ObjectMeta: named("team")}))
+			r.wantOwners(teamNamespace())
+			wantError(r.t, r.apply(pvcOf("", "data", "1Gi")), "has no namespace")
+		})
+	}
+}
+
+func TestOwnerWithoutAUID(t *testing.T) {
+	withRig(t, "adopts, and is named as the cause of an invalid child", func(r *rig) {
+		for _, r.site = range []*Site{r.site, {ObjectMeta: named("unsaved")}} {
+			for _, answer := range []error{errImmutable, errDenied} {
+				r.fail("apply ConfigMap bad", answer)
+				err := r.apply(page("bad"))
+				r.wantReason(err, "Refused")
+				if strings.Contains(err.Error(), "has no UID") != (r.site.UID == "" && answer == errImmutable) {
+					r.t.Errorf("%s: got %v", r.site.Name, err)
+				}
+			}
+		}
+		r.put(page("home"))
+		r.must(r.apply(keep.With(page("home"), keep.Adopt)))
+	})
 }

@@ -6,6 +6,7 @@ package keep_test
 import (
 	"context"
 	"errors"
+	"fmt"
 	"net/http"
 	"net/http/httptest"
 	"strings"
@@ -188,5 +189,16 @@ func TestWaitIsOnTheDebugPage(t *testing.T) {
 		if shows("", "waiting") || !shows("site/default/blog", "waiting PageMissing: ConfigMap blog does not exist") {
 			t.Error("the wait is not only in the earlier run")
 		}
+	})
+}
+
+func TestIgnoreOwnStatusWritesEachMessage(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var o operator
+		o.start(t, func(context.Context, *Site) (reconcile.Result, error) {
+			return reconcile.Result{}, fmt.Errorf("request %d", o.runs.Load())
+		}, builder.IgnoreOwnStatus)
+		o.wantRuns(t, 900*time.Millisecond, 8)
+		wantMessage(t, o.site(t), "request 8")
 	})
 }

@@ -255,3 +255,24 @@ func TestEarlierSecretIsNotACopy(t *testing.T) {
 		t.Errorf("the log does not say which Secret the clean-up got: %q", logged)
 	}
 }
+
+func TestSecretStaysAfterASwitchWhoseAnswerWasLost(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		server, _ := startReleaser(t, cache.Options{})
+		c, err := client.NewWithWatch(server.Config(), client.Options{Scheme: newScheme()})
+		check(err)
+		ctx, n, next := t.Context(), &tenant{WithWatch: c, site: &Site{ObjectMeta: named("blog")}}, &corev1.Secret{ObjectMeta: named("b")}
+		check(errors.Join(c.Create(ctx, n.site), c.Create(ctx, &corev1.Secret{ObjectMeta: named("a")}), c.Create(ctx, next)))
+		check(n.use(ctx, c, n.site, "a"))
+		lossy := interceptor.NewClient(c, interceptor.Funcs{
+			Patch: func(ctx context.Context, c client.WithWatch, obj client.Object, patch client.Patch, opts ...client.PatchOption) error {
+				check(c.Patch(ctx, obj, patch, opts...))
+				return map[string]error{"b": errTimeout}[obj.GetName()]
+			},
+		})
+		wantError(t, n.use(ctx, lossy, n.site, "b"), "timeout")
+		check(c.Delete(ctx, next))
+		time.Sleep(time.Minute)
+		n.wantHeld(t, "b")
+	})
+}

@@ -13,6 +13,8 @@ import (
 
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	"k8s.io/apimachinery/pkg/api/meta"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	metav1validation "k8s.io/apimachinery/pkg/apis/meta/v1/validation"
 
 	"github.com/wherry-dev/wherry/client"
 	"github.com/wherry-dev/wherry/controller/keep"
@@ -301,4 +303,42 @@ func TestExternalRefusesBadInput(t *testing.T) {
 			}
 		})
 	}
+}
+
+func TestErrorsOfTheProviderReachTheCaller(t *testing.T) {
+	inZone(t, func(z *zone) {
+		ctx := z.Context()
+		z.record.Find = func() (*string, error) {
+			if z.findErr != nil {
+				return new("empty"), z.findErr // as many clients do
+			}
+			return z.find()
+		}
+		thenFail := func() error {
+			z.shown, z.findErr = true, errTimeout
+			return nil
+		}
+		found, created := z.record.Ensure(ctx, z.Client, z.site, thenFail)
+		z.findErr = nil
+		refused := z.record.Delete(ctx, z.Client, z.site, func(*string) error { return errToken })
+		deleted := z.record.Delete(ctx, z.Client, z.site, func(*string) error { return thenFail() })
+		if found != nil || created != errTimeout || refused != errToken || deleted != errTimeout {
+			z.Errorf("got %v, and the errors %v, %v and %v", found, created, refused, deleted)
+		}
+		wantError(z.T, onlyError(z.record.Ensure(ctx, z.Client, z.site, nil)), "a function that creates")
+		wantError(z.T, z.record.Delete(ctx, z.Client, z.site, nil), "or deletes")
+	})
+}
+
+func TestConditionsThatNeedNoRequestAreValid(t *testing.T) {
+	inZone(t, func(z *zone) {
+		z.site.CreationTimestamp, z.record.Known = metav1.Now(), true
+		for _, want := range []string{"Creating", "Reconciled"} {
+			_, got, _ := keep.StateOf(z.record.Delete(z.Context(), z.Client, z.site, z.remove))
+			if invalid := metav1validation.ValidateConditions(z.site.Status.Conditions, nil); got != want || len(invalid) > 0 {
+				z.Errorf("got %s with %v, want %s", got, invalid, want)
+			}
+			outlastCreateWait()
+		}
+	})
 }

@@ -5,9 +5,13 @@ package keep_test
 
 import (
 	"context"
+	"fmt"
+	"strings"
 	"testing"
 
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	"k8s.io/apimachinery/pkg/api/meta"
+	"k8s.io/apimachinery/pkg/runtime/schema"
 
 	"github.com/wherry-dev/wherry/controller/keep"
 	"github.com/wherry-dev/wherry/controller/reconcile"
@@ -37,6 +41,20 @@ func TestPanicIsReportedInTheStoredStatus(t *testing.T) {
 			r.t.Errorf("got %+v, want the old status, and not Ready", stored.Status)
 		}
 	})
+	withRig(t, "not for a newer spec", func(r *rig) {
+		r.site.Generation--
+		r.panicInStatus(r.ctx, func() {})
+		r.wantUnchanged(r.site)
+	})
+	for _, answer := range []error{nil, errUnavailable, apierrors.NewNotFound(schema.GroupResource{}, "blog")} {
+		withRig(t, fmt.Sprint("the log after ", answer), func(r *rig) {
+			r.freezeCache()
+			r.panicInStatus(r.ctx, func() { r.fail("live get Site blog", answer) })
+			if strings.Contains(r.logged, "Could not report") != (answer == errUnavailable) {
+				r.t.Errorf("the log has %q", r.logged)
+			}
+		})
+	}
 	withRig(t, "not during a stop", func(r *rig) {
 		ctx, stop := context.WithCancel(r.t.Context())
 		defer stop()

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"testing"
 
+	batchv1 "k8s.io/api/batch/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 
 	"github.com/wherry-dev/wherry/client"
@@ -49,4 +50,23 @@ func TestFinalizer(t *testing.T) {
 	}
 	_, err := keep.Finalizer(ctx, c, site, "", succeed)
 	wantError(t, err, "a name such as")
+}
+
+func TestBadArgumentsEndTheReconcile(t *testing.T) {
+	c, site := newSite()
+	ctx, name, cleanUp := t.Context(), "example.com/a", func() error { return nil }
+	wantEnd := func(done bool, err error) {
+		t.Helper()
+		wantError(t, err, "keep.Finalizer")
+		if !done || len(site.Finalizers) > 0 {
+			t.Errorf("done is %t, with the finalizers %q", done, site.Finalizers)
+		}
+	}
+	wantEnd(keep.Finalizer(ctx, c, nil, name, cleanUp))
+	wantEnd(keep.Finalizer(ctx, c, site, name, nil))
+	wantEnd(keep.FinalizerUsing(ctx, c, site, name, page("a"), nil))
+	for _, bad := range []client.Object{nil, (*Site)(nil), &batchv1.Job{}} {
+		wantEnd(keep.FinalizerUsing(ctx, c, bad, name, page("a"), cleanUp))
+		wantEnd(keep.FinalizerUsing(ctx, c, site, name, bad, cleanUp))
+	}
 }

@@ -9,11 +9,14 @@ import (
 	"strings"
 	"testing"
 
+	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/apimachinery/pkg/runtime/schema"
 	"k8s.io/apimachinery/pkg/util/json"
 
+	"github.com/wherry-dev/wherry/client"
+	"github.com/wherry-dev/wherry/controller/keep"
 	"github.com/wherry-dev/wherry/controller/keep/internal/desired"
 	"github.com/wherry-dev/wherry/controller/keep/internal/ownership"
 )
@@ -50,6 +53,12 @@ var bodyCases = map[string]struct{ kind, initial, given, stored, want string }{
 		kind: "ClusterRole.rbac.authorization.k8s.io", given: `"aggregationRule":{},"rules":[]`, stored: `"rules":[{}]`,
 		want: `"aggregationRule":{}`,
 	},
+	"own rules": {
+		kind: "ClusterRole.rbac.authorization.k8s.io", given: `"aggregationRule":{},"rules":[{}]`, want: `"aggregationRule":{},"rules":[{}]`,
+	},
+	"no rules":             {kind: "Role.rbac.authorization.k8s.io", given: `"rules":[]`, stored: `"rules":[{}]`, want: `"rules":[]`},
+	"no service account":   {kind: "Pod", given: `"serviceAccount":"a","containers":[{}]`, want: `"serviceAccount":"a","containers":[{}]`},
+	"malformed stringData": {kind: "Secret", given: `"stringData":"a"`, want: `"stringData":"a"`},
 	"service account": {
 		kind: "Pod", given: `"serviceAccountName":"a","spec":{"serviceAccountName":"b","containers":[{}]}`,
 		want: `"serviceAccountName":"a","spec":{"serviceAccountName":"b","serviceAccount":"b","containers":[{}]}`,
@@ -75,7 +84,10 @@ var bodyCases = map[string]struct{ kind, initial, given, stored, want string }{
 	"egress": {
 		kind: networkPolicy, given: `"spec":{"egress":[{}]}`, want: `"spec":{"egress":[{}],"policyTypes":["Ingress","Egress"]}`,
 	},
-	"types": {kind: networkPolicy, given: `"spec":{"policyTypes":["Egress"]}`, want: `"spec":{"policyTypes":["Egress"]}`},
+	"types":           {kind: networkPolicy, given: `"spec":{"policyTypes":["Egress"]}`, want: `"spec":{"policyTypes":["Egress"]}`},
+	"no spec":         {kind: networkPolicy},
+	"empty types":     {kind: networkPolicy, given: `"spec":{"policyTypes":[]}`, want: `"spec":{"policyTypes":["Ingress"]}`},
+	"malformed types": {kind: networkPolicy, given: `"spec":{"policyTypes":"Egress"}`, want: `"spec":{"policyTypes":"Egress"}`},
 	"egress closed by others": {
 		kind: networkPolicy, given: `"spec":{}`, stored: `"spec":{}` + writtenBy("kubectl", "Update", "policyTypes"), want: `"spec":{}`,
 	},
@@ -85,6 +97,26 @@ var bodyCases = map[string]struct{ kind, initial, given, stored, want string }{
 	},
 	"initial fields that were removed": {
 		kind: "Site.example.com", initial: "spec.a data.b.c", given: `"spec":{"a":1},"data":{"b":{"c":1}}`, want: `"spec":{},"data":{"b":{}}`,
+	},
+	"initial keys with dots": {
+		kind: "Secret", initial: "data.tls.key type", given: `"data":{"a":"1"},"type":"a"`, stored: `"data":{"tls.key":"old"}`,
+		want: `"data":{"a":"1","tls.key":"old"}`,
+	},
+	"initial fields of a custom kind": {
+		kind: "Site.example.com", initial: "stringData.a spec.a.b c.d.e metadata.labels.a metadata.annotations.b",
+		given: `"spec":{"a.b":1},"list":[]`, stored: `"stringData":{"a":2},"spec":{"a.b":2},"c":{"d":{"e":2}}`,
+		want: `"stringData":{"a":2},"spec":{"a.b":2},"c":{"d":{"e":2}},"list":[]`,
+	},
+	"an initial field of nobody": {
+		kind: "Site.example.com", initial: "spec.a", given: `"spec":{"a":1,"policyTypes":1}`,
+		stored: `"spec":{"a":2}` + writtenBy("hpa", "Apply", "policyTypes"), want: `"spec":{"a":2,"policyTypes":1}`,
+	},
+	"an initial field of our subresource": {
+		kind: "Pod", initial: "a", given: `"a":1`,
+		stored: `"a":2,"metadata":{"managedFields":[{"manager":"us","operation":"Apply","subresource":"scale","fieldsV1":{"f:a":{}}}]}`,
+	},
+	"an initial field with stripped managers": {
+		kind: "Pod", initial: "a", given: `"a":1`, stored: `"a":2,"metadata":{"managedFields":[{"manager":"us"}]}`, want: `"a":2`,
 	},
 	"an initial field of ours": {
 		kind: "Pod", initial: "spec.a", given: `"spec":{"a":1}`, stored: `"spec":{"a":2}` + writtenBy("us", "Apply", "a"),
@@ -125,4 +157,30 @@ func TestUpdateBody(t *testing.T) {
 			}
 		})
 	}
+}
+
+func TestMalformedChildIsRefused(t *testing.T) {
+	c, site := newSite()
+	set := keep.Children{FieldOwner: "x", Kinds: []client.ObjectList{&corev1.SecretList{}}}
+	for _, test := range []struct {
+		content string
+		rule    keep.Rule
+		want    string
+	}{
+		{`"stringData":{"a":1}`, "", "is not a string"},
+		{`"stringData":{"a":"1"},"data":1`, "", ".data is not a map"},
+		{`"metadata":{"labels":1}`, "", ".labels is not a map"},
+		{`"metadata":{"annotations":1}`, keep.Replace, ".annotations is not a map"},
+		{`"a":[]`, keep.Initial("a.b"), "name the whole list"},
+		{`"a":{}`, keep.Initial("a."), "names no field"},
+		{`"a":{}`, keep.Initial("kind"), "cannot be Initial"},
+		{`"a":{}`, keep.Initial("apiVersion"), "cannot be Initial"},
+		{`"a":{}`, keep.Initial("metadata.a.b"), "cannot be Initial"},
+	} {
+		child := objectOf(t, `"apiVersion":"v1","kind":"Secret",`+test.content)
+		child.SetNamespace("default")
+		child.SetName("x")
+		wantError(t, set.Apply(t.Context(), c, site, keep.With(child, test.rule)), test.want)
+	}
+	wantError(t, set.Apply(t.Context(), c, site, keep.With(nil).DeepCopyObject().(client.Object)), "a child is nil")
 }

@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	corev1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/api/meta"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/wherry-dev/wherry/client"
@@ -217,5 +218,64 @@ func TestOrphaningKeepsDataInOtherNamespaces(t *testing.T) {
 		r.load(r.site)
 		r.must(r.cleanUp())
 		r.wantGone(teamPVC())
+	})
+}
+
+func TestRetainNeedsNoCache(t *testing.T) {
+	withRig(t, "it fails", func(r *rig) {
+		r.must(r.apply(page("home")))
+		r.fail("get ConfigMap home", errUnavailable)
+		r.wantUnavailable(r.apply(keep.With(page("home"), keep.Retain)))
+		r.wantOwners(page("home"))
+	})
+	withRig(t, "it does not show an invalid child", func(r *rig) {
+		r.must(r.apply(page("home")))
+		r.freezeCache()
+		r.wantReason(r.apply(keep.With(page("home"), keep.Retain, "typo")), "Refused")
+		r.wantOwners(page("home"))
+	})
+}
+
+func TestFailureToRetainIsReportedOnlyIfItMatters(t *testing.T) {
+	for request, answer := range map[string]error{"live get ConfigMap home": &meta.NoKindMatchError{}, "patch ConfigMap home": errDenied} {
+		withRig(t, "a stage waits after the "+request, func(r *rig) {
+			r.must(r.apply(page("home")))
+			r.fail(request, answer)
+			first, second := keep.With(page("first"), keep.ReadyWhen("Never")), keep.With(page("home"), keep.Retain)
+			r.wantReason(r.set.ApplyStages(r.ctx, r, r.site, []client.Object{first}, []client.Object{second}), "ChildNotReady")
+		})
+	}
+	withRig(t, "the apply makes up for it", func(r *rig) {
+		r.must(r.apply(page("home")))
+		r.fail("patch ConfigMap home", errUnavailable)
+		r.wantUnavailable(r.apply(nil, page("first"), keep.With(page("home"), keep.Retain)))
+		r.must(r.apply(keep.With(page("home"), keep.Retain)))
+		r.wantOwners(page("home"))
+	})
+}
+
+func TestOnlyRetainedContentThatStaysHoldsANamespace(t *testing.T) {
+	withRig(t, "elsewhere, or being deleted", func(r *rig) {
+		going, staying := pvcOf("team", "a", "1Gi"), pvcOf("team", "b", "1Gi")
+		r.must(r.apply(teamNamespace(), keep.With(page("home"), keep.Retain)))
+		r.must(r.apply(teamPVC(), keep.With(going, keep.Retain), keep.With(staying, keep.Retain)))
+		r.wantLogged(`"child"="Namespace team" "holds"="PersistentVolumeClaim team/a"`)
+		for _, pvc := range []client.Object{going, staying} {
+			r.load(teamNamespace())
+			r.edit(pvc, otherFinalizer)
+			r.remove(pvc)
+			r.must(r.apply(teamNamespace()))
+			r.must(r.apply())
+		}
+		r.wantGone(teamNamespace())
+	})
+}
+
+func TestOnlyAnywherePrunesInOtherNamespaces(t *testing.T) {
+	eachPruning(t, "switched off", func(r *rig, prune func(...client.Object) error) {
+		r.must(r.apply(teamPVC()))
+		r.set.Anywhere = false
+		r.must(prune())
+		r.load(teamPVC())
 	})
 }

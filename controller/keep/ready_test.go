@@ -41,6 +41,9 @@ func TestReady(t *testing.T) {
 		{deployment, "", seen + "conditions: [" + quota + "," + deadline + "]",
 			"Stalled: exceeded quota, and the rollout has exceeded its deadline"},
 		{deployment, "", "observedGeneration: 1, conditions: [" + deadline + "]", unseen},
+		{deployment, "replicas: 0, paused: true", seen + "conditions: [" + quota + "," + deadline + "]", "Ready"},
+		{"apps/v1 ControllerRevision", "", "", "Ready"},
+		{"apps/v1 ReplicaSet", "replicas: 3", twoPods, "Reconciling: 2 of 3 pods are available"},
 		{"apps/v1 ReplicaSet", "replicas: 2", twoPods, "Ready"},
 
 		{statefulSet, "replicas: 2", twoPods + "updatedReplicas: 1", "Reconciling: 1 of 2 pods are up to date" + hint},
@@ -50,6 +53,7 @@ func TestReady(t *testing.T) {
 		{statefulSet, "", seen + "replicas: 1", "Reconciling: 0 of 1 pods are up to date" + hint +
 			"; Kubernetes does not update a pod that is not ready, so delete such a pod once its template is correct"},
 		{statefulSet, "podManagementPolicy: Parallel", seen + "replicas: 1", "Reconciling: 0 of 1 pods are up to date" + hint},
+		{statefulSet, "", seen + "replicas: 1, updatedReplicas: 1", "Reconciling: 0 of 1 pods are available" + hint},
 		{daemonSet, "", seen, "Ready"},
 		{daemonSet, "", seen + "desiredNumberScheduled: 2, numberAvailable: 2", "Reconciling: 0 of 2 pods are up to date" + hint},
 		{daemonSet, "updateStrategy: {type: OnDelete}", seen + "desiredNumberScheduled: 2", "Reconciling: 0 of 2 pods are available" + hint},
@@ -61,6 +65,12 @@ func TestReady(t *testing.T) {
 		{job, "suspend: true", "", "Reconciling: it is suspended"},
 		{job, "", `conditions: [{type: Complete, status: "True"}]`, "Ready"},
 		{job, "", `conditions: [{type: Failed, status: "True", reason: BackoffLimitExceeded}]`, "Stalled: BackoffLimitExceeded"},
+		{job, "", "failed: 1", "Reconciling: it is still running"},
+		{job, "", "succeeded: 1", "Reconciling: it is still running"},
+		{pod, "", "", "Reconciling: the condition Ready is missing"},
+		{pod, "", `conditions: [{type: Ready, status: "True"}], containerStatuses: [{state: {waiting: {reason: Old}}}]`, "Ready"},
+		{pod, "", "initContainerStatuses: [{}, {name: b, state: {waiting: {reason: Init}}}]", "Reconciling: the container b waits: Init"},
+		{pod, "", "phase: Failed", "Stalled: a container has ended with an error"},
 		{pod, "", "phase: Succeeded", "Ready"},
 		{pod, "", "phase: Failed, message: evicted", "Stalled: evicted"},
 		{pod, "", `conditions: [{type: PodScheduled, status: "False", message: no node fits}]`, "Reconciling: no node fits"},
@@ -70,8 +80,14 @@ func TestReady(t *testing.T) {
 		{"v1 PersistentVolumeClaim", "", "phase: Lost", "Stalled: its volume is lost"},
 		{"v1 Service", "type: LoadBalancer", "loadBalancer: {}", "Reconciling: its load balancer has no address"},
 		{"v1 Service", "type: LoadBalancer", "loadBalancer: {ingress: [{hostname: a}]}", "Ready"},
+		{"v1 Service", "", "", "Ready"},
+		{"apiextensions.k8s.io/v1 CustomResourceDefinition", "", `conditions: [{type: Established, status: "True"}]`, "Ready"},
+		{"apiextensions.k8s.io/v1 CustomResourceDefinition", "", `conditions: [{type: NamesAccepted, status: "False", message: in use}]`,
+			"Stalled: in use"},
 		{"apiextensions.k8s.io/v1 CustomResourceDefinition", "", "", "Reconciling: the condition Established is missing"},
 
+		{"example.com/v1 Site", "", `conditions: [{type: Ready, status: "True"}]`, "Ready"},
+		{custom, "", `conditions: [{type: Ready, status: "True"}, {type: Reconciling, status: "True", reason: Busy}]`, "Reconciling: Busy"},
 		{custom, "", "", "Ready"},
 		{custom, "replicas: many", `observedGeneration: 7f9c, phase: 3, conditions: [{type: Ready, status: "True"}]`, "Ready"},
 		{custom, "", "observedGeneration: -1", unseen},
@@ -117,6 +133,9 @@ func TestReadyOfSeveral(t *testing.T) {
 	wantError(t, keep.Ready(fresh, unapplied), "Site x is not ready: it has no conditions yet")
 	wantError(t, keep.Ready(unapplied, failed), "Pod x has failed")
 	wantError(t, keep.Ready(deleted), "Secret x is being deleted")
+	wantError(t, keep.Ready(&corev1.Pod{ObjectMeta: deleted.ObjectMeta, Status: failed.Status}), "Pod x is being deleted")
+	wantError(t, keep.Ready(deleted, failed), "Pod x has failed")
+	wantError(t, keep.Ready(fresh, deleted), "Site x is not ready")
 	wantError(t, keep.Ready(keep.With(nil)), "an object is nil")
 	wantError(t, keep.Ready(&metav1.PartialObjectMetadata{ObjectMeta: stored}), "read the whole object")
 }
@@ -127,6 +146,7 @@ func TestReadyWhen(t *testing.T) {
 		{"", "Ready", "the condition Ready is missing"},
 		{`{type: Ready, status: "True", observedGeneration: 2}`, "Ready", ""},
 		{`{type: Programmed, status: "True", observedGeneration: 1}`, "Programmed", "has not seen the last change"},
+		{accepted + `, {type: Bound, status: "False"}`, "Ready", "it has Accepted=True; Bound=False"},
 		{`{type: NotReady, status: "True", message: no brokers}`, "Ready", "Ready is missing; it has NotReady=True: no brokers"},
 		{accepted + `, {type: Programmed, status: "False", message: no address}`, "Accepted Programmed", "is not ready: no address"},
 		{accepted + `, {type: Ready, status: "False"}`, "Accepted", ""},
@@ -150,4 +170,18 @@ func TestReadyWhen(t *testing.T) {
 		wantError(t, keep.Ready(child), test.want)
 	}
 	wantError(t, keep.Ready(keep.With(page("home"), keep.ReadyWhen(""))), "is no rule")
+}
+
+// siteWith is a custom resource with another type of status.
+type siteWith[S any] struct {
+	Site
+	Status S `json:"status"`
+}
+
+func TestOnlyAGoTypeWithConditionsWaitsForThem(t *testing.T) {
+	type Pod struct{ siteWith[string] } // not that of Kubernetes
+	site := Site{ObjectMeta: metav1.ObjectMeta{ResourceVersion: "1"}}
+	check(keep.Ready(&siteWith[struct{ Phase string }]{Site: site}, &Pod{siteWith[string]{Site: site}}))
+	wantError(t, keep.Ready(&siteWith[*SiteStatus]{Site: site}), "no conditions yet")
+	wantError(t, keep.Ready(&siteWith[func()]{Site: site}), "unsupported type")
 }

@@ -4,14 +4,18 @@
 package keep_test
 
 import (
+	"errors"
+	"net/http"
 	"slices"
 	"testing"
 	"testing/synctest"
 	"time"
 
+	batchv1 "k8s.io/api/batch/v1"
 	corev1 "k8s.io/api/core/v1"
 
 	"github.com/wherry-dev/wherry/cache"
+	"github.com/wherry-dev/wherry/client"
 	"github.com/wherry-dev/wherry/controller/keep"
 )
 
@@ -70,5 +74,45 @@ func TestReleaserNeedsProofThatTheUserIsGone(t *testing.T) {
 		want("while the Site exists", "example.com/other", storedName)
 		server.Remove("sites", "default", "blog")
 		want("when the Site is gone", "example.com/other")
+	})
+}
+
+func TestReleaserRefusesBadArguments(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		_, mgr := startReleaser(t, cache.Options{})
+		synctest.Wait()
+		wantError(t, keep.ReleaseAbandoned(nil, &Site{}, &corev1.Secret{}), "needs a manager")
+		for want, bad := range map[string]client.Object{"needs a manager": nil, "no kind is registered": &batchv1.Job{}} {
+			wantError(t, keep.ReleaseAbandoned(mgr, bad, &corev1.Secret{}), want)
+			wantError(t, keep.ReleaseAbandoned(mgr, &Site{}, bad), want)
+		}
+		wantError(t, keep.ReleaseAbandoned(mgr, &Site{}, &corev1.Secret{}), "secret-used-by-site.example.com")
+	})
+}
+
+func TestReleaserReadsOnlyWhatAUserHoldsUp(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		server, mgr := startReleaser(t, cache.Options{})
+		ctx, c := t.Context(), mgr.GetClient()
+		used, foreign := &corev1.Secret{ObjectMeta: named("a")}, &corev1.Secret{ObjectMeta: named("b")}
+		used.Finalizers, foreign.Finalizers = []string{storedName}, []string{"example.com/other"}
+		check(errors.Join(c.Create(ctx, used), c.Create(ctx, foreign), c.Delete(ctx, foreign)))
+		time.Sleep(time.Minute)
+		for _, request := range server.Requests() {
+			if request.HTTP.Method == http.MethodGet && request.Name != "" {
+				t.Errorf("got the request %s", request)
+			}
+		}
+		check(errors.Join(c.Create(ctx, &Site{ObjectMeta: named("blog")}), c.Delete(ctx, used)))
+		time.Sleep(time.Second)
+		server.Remove("sites", "default", "blog")
+		server.Remove("secrets", "default", "a")
+		restored := &corev1.Secret{ObjectMeta: named("a")}
+		restored.Finalizers = []string{storedName}
+		check(c.Create(ctx, restored))
+		time.Sleep(time.Minute)
+		if len(server.Object("secrets", "default", "a").GetFinalizers()) != 1 {
+			t.Error("a Secret that is not being deleted has lost its finalizer")
+		}
 	})
 }

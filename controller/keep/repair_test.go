@@ -104,3 +104,35 @@ func TestHeadlessServiceIsReplacedOnlyForAnAddress(t *testing.T) {
 		})
 	}
 }
+
+func TestRepairResetsEachRejectedFieldOrNone(t *testing.T) {
+	const container = "spec.template.spec.containers[0]."
+	withRig(t, "a variable and a probe", func(r *rig) {
+		old := r.applyWithForeignProbe()
+		r.fail("apply StatefulSet db", invalidAt("", container+"env[0].value"))
+		wantError(r.t, r.apply(probedStatefulSet()), "keep.Replace")
+		r.fail("apply StatefulSet db", invalidAt("", container+"env[0].value", container+"readinessProbe.grpc"))
+		r.fail("patch StatefulSet db", errDenied)
+		wantError(r.t, r.apply(probedStatefulSet()), "readinessProbe.grpc")
+		r.wantUnchanged(old)
+		delete(r.before, "patch StatefulSet db")
+		r.deleteSite()
+		r.wantReason(r.apply(probedStatefulSet()), "Refused")
+		r.wantUnchanged(old)
+	})
+}
+
+func TestServiceThatAWebhookMakesHeadlessIsReplacedOnce(t *testing.T) {
+	withRig(t, "unstructured", func(r *rig) {
+		apply := r.applying(objectOf(r.t, `"apiVersion":"v1","kind":"Service","metadata":{"namespace":"default","name":"db"}`), keep.Replace)
+		r.must(apply())
+		r.admit = func(obj client.Object) { r.edit(obj, `{"spec":{"clusterIP":"None"}}`) }
+		r.admit(&corev1.Service{ObjectMeta: named("db")})
+		r.must(apply())
+		wantError(r.t, apply(), "the same as before")
+		if len(r.policies) != 1 {
+			r.t.Errorf("%d deletions were sent, want 1", len(r.policies))
+		}
+		r.must(r.apply(keep.With(&corev1.Service{ObjectMeta: named("db")}, keep.Initial("spec"))))
+	})
+}

@@ -6,6 +6,7 @@ package keep_test
 import (
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"testing"
 
@@ -15,6 +16,7 @@ import (
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/runtime/schema"
+	"k8s.io/apimachinery/pkg/types"
 	"k8s.io/apimachinery/pkg/util/validation/field"
 
 	"github.com/wherry-dev/wherry/client"
@@ -250,4 +252,50 @@ func TestStatefulSetStaysUntilItsPVCsHaveGrown(t *testing.T) {
 			r.wantUnchanged(old)
 		})
 	}
+}
+
+func TestDryRunBeforeAReplacementStandsForAnUpdate(t *testing.T) {
+	withRig(t, "a ConfigMap", func(r *rig) {
+		old, next, got := r.applyImmutable(pageWith("home", "1")), page("home"), page("home")
+		next.Labels, next.BinaryData = map[string]string{"new": "label"}, map[string][]byte{"new": {1}}
+		r.fail("delete ConfigMap home", errUnavailable)
+		r.wantUnavailable(r.replace(next))
+		update := client.RawPatch(types.JSONPatchType, []byte(r.patches["patch"]))
+		r.must(r.Client.Patch(r.ctx, got, update))
+		if len(got.Data) > 0 || len(got.BinaryData) != 1 || len(got.Labels) != 3 || maps.Equal(got.Annotations, old.GetAnnotations()) {
+			r.t.Errorf("the patch gives %v", got)
+		}
+		err := r.Client.Patch(r.ctx, got, update)
+		if !apierrors.IsConflict(err) {
+			r.t.Errorf("on a later version, the patch gives %v", err)
+		}
+	})
+}
+
+func TestPVCsWithOurLabelsGrowButDoNotShrink(t *testing.T) {
+	withRig(t, "own and copied labels", func(r *rig) {
+		labeled := func(name, owner string) *corev1.PersistentVolumeClaim {
+			pvc := pvcOf("default", name, "1Gi")
+			pvc.Labels = map[string]string{"wherry.dev/owner": owner}
+			r.put(pvc)
+			return pvc
+		}
+		child, ofSite, ofTemplate := pvcOf("default", "data-db-0", "1Gi"), labeled("data-db-1", "site"), labeled("log-db-0", "template")
+		foreign, db := labeled("log-db-1", "other"), statefulSetOf("2Gi")
+		r.site.Labels, db.Spec.VolumeClaimTemplates[1].Labels = ofSite.Labels, ofTemplate.Labels
+		r.must(r.apply(keep.With(child, keep.Retain)))
+		r.applyImmutable(db)
+		for _, pvc := range []*corev1.PersistentVolumeClaim{child, ofSite, ofTemplate} {
+			r.load(pvc)
+			if got := pvc.Spec.Resources.Requests.Storage().String(); got != "2Gi" {
+				r.t.Errorf("%s has %s", pvc.Name, got)
+			}
+		}
+		r.wantUnchanged(foreign)
+		r.wantLogged(`"pvc"="log-db-1" "reason"="it is the child of another owner"`)
+		child.Status.Capacity = child.Spec.Resources.Requests
+		r.must(r.Status().Update(r.ctx, child))
+		r.wantReason(r.replace(statefulSetOf("1Gi")), "Refused")
+		r.wantUnchanged(db)
+	})
 }

@@ -153,3 +153,23 @@ func TestSiblingsKeepTheirBackoff(t *testing.T) {
 		})
 	}
 }
+
+func TestSkippedCleanUpIsLogged(t *testing.T) {
+	withRig(t, "the lookup is refused", func(r *rig) {
+		lookups := 0
+		record := keep.External[int]{Condition: "Created", CreateWait: time.Hour, NeedsPerson: func(error) bool { return true }}
+		record.Find = func() (*int, error) {
+			lookups++
+			return nil, fmt.Errorf("lookup %d", lookups)
+		}
+		for _, record.Retain = range []bool{true, false} { // Retain needs no lookup
+			r.must(record.Delete(r.ctx, r, r.site, func(*int) error { return errTimeout }))
+		}
+		r.wantLogged(`"error"="lookup 1"`)
+	})
+	withRig(t, "the used object is missing", func(r *rig) {
+		r.deleteSite()
+		r.must(onlyError(keep.FinalizerUsing(r.ctx, r, r.site, "example.com/children", page("typo"), func() error { return errTimeout })))
+		r.wantLogged(`"kind"="ConfigMap" "used"="typo"`)
+	})
+}

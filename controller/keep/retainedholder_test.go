@@ -13,6 +13,13 @@ import (
 
 // With an owner reference, the garbage collector would delete the Namespace, and so the PVC.
 func TestNamespaceOfARetainedPVCIsCreatedWithoutAnOwner(t *testing.T) {
+	withRig(t, "after another child", func(r *rig) {
+		namespace := teamNamespace()
+		r.must(r.apply(page("home"), namespace, keep.With(teamPVC(), keep.Retain)))
+		if namespace.Labels["wherry.dev/children"] != "retained" {
+			r.t.Errorf("the Namespace has the labels %v", namespace.Labels)
+		}
+	})
 	withRig(t, "a cluster-scoped owner", func(r *rig) {
 		r.site = &Site{ObjectMeta: metav1.ObjectMeta{Name: "global"}}
 		r.put(r.site)

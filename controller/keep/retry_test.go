@@ -43,3 +43,21 @@ func TestRequeueAfterLimitsTheBackoff(t *testing.T) {
 		})
 	}
 }
+
+func TestStalledCreationIsSentAgainWhenCreateWaitEnds(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var o operator
+		sent := make(chan time.Time, 2)
+		record := keep.External[int]{Condition: "Created", CreateWait: createWait, Find: func() (*int, error) { return nil, nil }}
+		o.start(t, func(ctx context.Context, site *Site) (reconcile.Result, error) {
+			return reconcile.Result{}, onlyError(record.Ensure(ctx, o.Client, site, func() error {
+				sent <- time.Now()
+				return keep.Stalled("NameTaken", "already exists")
+			}))
+		}, builder.IgnoreOwnStatus)
+		first, second := <-sent, <-sent
+		if got := second.Sub(first); got < createWait || got > createWait+time.Second {
+			t.Errorf("the second creation comes after %s", got)
+		}
+	})
+}

@@ -11,6 +11,8 @@ import (
 	"sync"
 	"testing"
 
+	"github.com/go-logr/logr"
+	"github.com/go-logr/logr/funcr"
 	appsv1 "k8s.io/api/apps/v1"
 	batchv1 "k8s.io/api/batch/v1"
 	corev1 "k8s.io/api/core/v1"
@@ -23,6 +25,7 @@ import (
 	"github.com/wherry-dev/wherry/client"
 	"github.com/wherry-dev/wherry/client/fake"
 	"github.com/wherry-dev/wherry/controller/keep"
+	"github.com/wherry-dev/wherry/controller/reconcile"
 	"github.com/wherry-dev/wherry/internal/reads"
 )
 
@@ -39,6 +42,15 @@ type rig struct {
 	before   map[string]func() error      // by the name of the request; an error is its answer
 	cache    client.Reader                // answers the reads that are not live
 	policies []metav1.DeletionPropagation // of the deletions that were sent
+
+	ctx            context.Context // of apply and cleanUp; its logger writes to logged
+	logged         string
+	sent           []string            // the verb of each request
+	failAt         int                 // the number of the request in sent that gets errUnavailable, from 1
+	patches        map[string]string   // the last body for each verb
+	admit          func(client.Object) // may change the answer to an apply or to a write of the status
+	knowsScopes    bool                // unlike the fake client
+	hasNoTransform bool                // the cache confirms that its objects are whole
 }
 
 func withRig(t *testing.T, name string, test func(r *rig)) {
@@ -53,6 +65,8 @@ func withRig(t *testing.T, name string, test func(r *rig)) {
 			&batchv1.JobList{}, &appsv1.StatefulSetList{},
 		}}
 		r.site.Finalizers = []string{"example.com/children"}
+		r.ctx = logr.NewContext(t.Context(), funcr.New(func(_, line string) { r.logged += line }, funcr.Options{}))
+		r.patches, r.admit = map[string]string{}, func(client.Object) {}
 		r.put(r.site)
 		test(r)
 	})
@@ -71,6 +85,10 @@ func (r *rig) send(verb string, dryRun []string, obj runtime.Object, serve func(
 	if len(dryRun) > 0 {
 		verb = "dry-run " + verb
 	}
+	r.sent = append(r.sent, verb)
+	if len(r.sent) == r.failAt {
+		return errUnavailable
+	}
 	if do := r.before[verb+" "+r.nameOf(obj)]; do != nil {
 		err := do()
 		if err != nil {
@@ -83,6 +101,9 @@ func (r *rig) send(verb string, dryRun []string, obj runtime.Object, serve func(
 func (r *rig) Get(ctx context.Context, key client.ObjectKey, obj client.Object, opts ...client.GetOption) error {
 	if reads.GrantLive(ctx) {
 		return r.send("live get", nil, obj, func() error { return r.Client.Get(ctx, key, obj, opts...) })
+	}
+	if whole := reads.WholeOf(ctx); whole != nil && r.hasNoTransform {
+		whole.Confirm()
 	}
 	return r.send("get", nil, obj, func() error { return r.cache.Get(ctx, key, obj, opts...) })
 }
@@ -104,7 +125,41 @@ func (r *rig) Patch(ctx context.Context, obj client.Object, patch client.Patch, 
 	if patch.Type() == types.ApplyPatchType {
 		verb = "apply"
 	}
-	return r.send(verb, options.DryRun, obj, func() error { return r.Client.Patch(ctx, obj, patch, opts...) })
+	body, err := patch.Data(obj)
+	r.must(err)
+	r.patches[verb] = string(body)
+	err = r.send(verb, options.DryRun, obj, func() error { return r.Client.Patch(ctx, obj, patch, opts...) })
+	if verb == "apply" && (options.SkipUnchanged == nil || *options.SkipUnchanged) {
+		r.sent[len(r.sent)-1] = "skippable apply"
+	}
+	if verb == "apply" && err == nil {
+		r.admit(obj)
+	}
+	return err
+}
+
+func (r *rig) Status() client.SubResourceWriter { return rigStatus{r.Client.Status(), r} }
+
+type rigStatus struct {
+	client.SubResourceWriter
+	r *rig
+}
+
+func (s rigStatus) Patch(ctx context.Context, obj client.Object, patch client.Patch, opts ...client.SubResourcePatchOption) error {
+	options := new(client.SubResourcePatchOptions).ApplyOptions(opts)
+	err := s.r.send("status", options.DryRun, obj, func() error { return s.SubResourceWriter.Patch(ctx, obj, patch, opts...) })
+	if err == nil {
+		s.r.admit(obj)
+	}
+	return err
+}
+
+func (r *rig) IsObjectNamespaced(obj runtime.Object) (bool, error) {
+	if !r.knowsScopes {
+		return r.Client.IsObjectNamespaced(obj)
+	}
+	_, isNamespace := obj.(*corev1.Namespace)
+	return !isNamespace, nil
 }
 
 func (r *rig) Delete(ctx context.Context, obj client.Object, opts ...client.DeleteOption) error {
@@ -149,11 +204,11 @@ func (r *rig) freezeCache(objects ...client.Object) {
 }
 
 func (r *rig) apply(children ...client.Object) error {
-	return r.set.Apply(r.t.Context(), r, r.site, children...)
+	return r.set.Apply(r.ctx, r, r.site, children...)
 }
 
 func (r *rig) cleanUp(children ...client.Object) error {
-	return r.set.Delete(r.t.Context(), r, r.site, children...)
+	return r.set.Delete(r.ctx, r, r.site, children...)
 }
 
 func (r *rig) must(err error) {
@@ -239,6 +294,27 @@ func (r *rig) wantUnavailable(err error) {
 	if condition, _, _ := keep.StateOf(err); !errors.Is(err, errUnavailable) || condition == "Stalled" {
 		r.t.Errorf("got %s with the error %v, want a retry for %v", condition, err, errUnavailable)
 	}
+}
+
+func (r *rig) wantLogged(want string) {
+	r.t.Helper()
+	if !strings.Contains(r.logged, want) {
+		r.t.Errorf("the log has %q, want %q in it", r.logged, want)
+	}
+}
+
+// deleteSite begins the deletion of the owner.
+func (r *rig) deleteSite() {
+	r.t.Helper()
+	r.remove(r.site)
+	r.load(r.site)
+}
+
+// status calls keep.Status for the Site.
+func (r *rig) status(work func(context.Context) error) error {
+	return onlyError(keep.Status(r.ctx, r, r.site, func(ctx context.Context, _ *Site) (reconcile.Result, error) {
+		return reconcile.Result{}, work(ctx)
+	}))
 }
 
 func pageWith(name, text string) *corev1.ConfigMap {

@@ -10,7 +10,9 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"testing/synctest"
 
+	appsv1 "k8s.io/api/apps/v1"
 	corev1 "k8s.io/api/core/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	"k8s.io/apimachinery/pkg/api/meta"
@@ -21,6 +23,7 @@ import (
 	"github.com/wherry-dev/wherry/client"
 	"github.com/wherry-dev/wherry/client/apiutil"
 	"github.com/wherry-dev/wherry/controller/controllerutil"
+	"github.com/wherry-dev/wherry/controller/internal/applied"
 	"github.com/wherry-dev/wherry/controller/keep"
 	"github.com/wherry-dev/wherry/controller/reconcile"
 )
@@ -111,6 +114,10 @@ func TestCRDStaysForARetainedObject(t *testing.T) {
 		r.must(r.apply(crd("Backup"), crd("Report")))
 		backup.SetLabels(map[string]string{"wherry.dev/children": "retained"})
 		r.put(backup)
+		r.fail("live list Backup", errDenied)
+		wantError(r.t, prune(), "look for retained objects of kind Backup")
+		clear(r.before)
+		r.before["live list ConfigMap"] = func() error { return errUnavailable } // other kinds do not matter
 		r.must(prune())
 		r.load(crd("Backup"))
 		r.wantGone(crd("Report"))
@@ -160,4 +167,37 @@ func TestChildThatAPolicyRejectsIsTakenOver(t *testing.T) {
 			}
 		})
 	}
+}
+
+func TestSecondCallDeletesNothingThatWouldBeLost(t *testing.T) {
+	deletesPVCs := statefulSetOf("1Gi")
+	deletesPVCs.Spec.PersistentVolumeClaimRetentionPolicy = &appsv1.StatefulSetPersistentVolumeClaimRetentionPolicy{WhenDeleted: "Delete"}
+	for i, child := range []client.Object{
+		keep.With(page("home"), keep.Once), keep.With(page("home"), keep.Initial("data.a")), deletesPVCs, teamPVC(),
+	} {
+		withRig(t, fmt.Sprint(i), func(r *rig) {
+			r.ctx = applied.Ensure(r.ctx)
+			r.must(r.apply(page("first"), child))
+			wantError(r.t, r.apply(page("first")), "two calls of Apply")
+			r.must(r.set.Apply(r.ctx, r, &Site{ObjectMeta: named("blog")})) // with another UID
+			r.must(keep.Children{FieldOwner: "other", Kinds: r.set.Kinds}.Apply(r.ctx, r, r.site))
+		})
+	}
+}
+
+func TestLoopOfTwoCallsIsStoppedUntilTheSpecChanges(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c, site := newSite()
+		loops := &applied.Loops{}
+		for i, generation := range []int64{1, 1, 1, 1, 2} {
+			site.Generation = generation
+			ctx := context.WithValue(t.Context(), applied.Key{}, &applied.Calls{Loops: loops})
+			check(pages.Apply(ctx, c, site, page("home")))
+			check(pages.Apply(ctx, c, &Site{ObjectMeta: named("shop")}, page("cart")))
+			err := pages.Apply(ctx, c, site)
+			if (err != nil) != (i == 3) {
+				t.Errorf("reconcile %d: got %v", i, err)
+			}
+		}
+	})
 }

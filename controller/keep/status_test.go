@@ -7,6 +7,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"reflect"
 	"slices"
 	"strings"
 	"testing"
@@ -17,6 +18,7 @@ import (
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	"k8s.io/apimachinery/pkg/runtime/schema"
 	utilerrors "k8s.io/apimachinery/pkg/util/errors"
+	"k8s.io/apimachinery/pkg/util/validation/field"
 
 	"github.com/wherry-dev/wherry/client"
 	"github.com/wherry-dev/wherry/client/fake"
@@ -180,4 +182,100 @@ func TestUnusableObjects(t *testing.T) {
 	wantError(t, err, "of type []metav1.Condition")
 	_, err = keep.Status(t.Context(), c, &Site{}, nil)
 	wantError(t, err, "read it with the client first")
+}
+
+func TestMessageThatWaitsGetsAnotherReconcile(t *testing.T) {
+	for name, test := range map[string]struct {
+		err         error
+		asked, want time.Duration
+	}{
+		"waiting":      {keep.Waiting("Busy", "busy"), time.Hour, time.Second},
+		"a short poll": {keep.Waiting("Busy", "busy"), time.Millisecond, time.Millisecond},
+		"terminal":     {reconcile.TerminalError(errTimeout), 0, time.Second},
+		"retried":      {errTimeout, 0, 0},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			c, site := newSite()
+			for i := range 5 {
+				got, err := report(t.Context(), c, site, reconcile.Result{RequeueAfter: test.asked}, fmt.Errorf("%d: %w", i, test.err))
+				if i == 4 && (got.RequeueAfter != test.want || (err != nil) != (test.want == 0)) {
+					t.Errorf("%s: got %v, %v", name, got, err)
+				}
+			}
+			check(onlyError(report(t.Context(), c, site, reconcile.Result{}, keep.Waiting("New", "new"))))
+			storedConditions(c, site)
+			wantMessage(t, site, "new") // another reason does not wait
+		})
+	}
+}
+
+func TestRejectedStatusIsExplainedBesideTheErrorOfTheWork(t *testing.T) {
+	withRig(t, "a required field", func(r *rig) {
+		r.fail("status Site blog", apierrors.NewInvalid(schema.GroupKind{}, "", field.ErrorList{field.Required(field.NewPath("status.a"), "")}))
+		err := r.status(func(context.Context) error { return errUnavailable })
+		r.wantUnavailable(err)
+		wantError(r.t, err, "give it omitempty")
+	})
+}
+
+func TestObjectThatIsGoneNeedsNoStatus(t *testing.T) {
+	for want, work := range map[string]func(r *rig){
+		"[status live get]": func(r *rig) { r.edit(&Site{ObjectMeta: named("blog")}, dropFinalizers) },
+		"[get live get]": func(r *rig) {
+			r.edit(r.site, `{"metadata":{"labels":{"a":"b"}}}`)
+			r.edit(&Site{ObjectMeta: named("blog")}, dropFinalizers)
+		},
+		"[patch]": func(r *rig) {
+			r.must(onlyError(keep.Finalizer(r.ctx, r, r.site, "example.com/children", func() error { return nil })))
+		},
+	} {
+		withRig(t, want, func(r *rig) {
+			r.deleteSite()
+			r.must(r.status(func(context.Context) error {
+				work(r)
+				return nil
+			}))
+			if got := fmt.Sprint(r.sent); got != want {
+				r.t.Errorf("the requests are %s", got)
+			}
+		})
+	}
+}
+
+func TestNoteIsSavedWholeOrNotAtAll(t *testing.T) {
+	withRig(t, "an older CRD", func(r *rig) {
+		r.admit = func(obj client.Object) { obj.(*Site).Status = SiteStatus{ObservedGeneration: 1} }
+		r.site.Status = SiteStatus{ObservedGeneration: 1, Available: 1}
+		err := keep.SaveStatus(r.ctx, r, r.site)
+		r.wantReason(err, "Refused")
+		wantError(r.t, err, "dropped status.available")
+		r.wantUnchanged(r.site)
+		if !reflect.DeepEqual(r.site.Status, SiteStatus{}) {
+			r.t.Errorf("the object still has %+v", r.site.Status)
+		}
+		record := keep.External[int]{Condition: "Created", CreateWait: time.Hour, Find: func() (*int, error) { return nil, nil }}
+		wantError(r.t, onlyError(record.Ensure(r.ctx, r, r.site, func() error { return errTimeout })), "dropped the condition Created")
+	})
+	withRig(t, "a wrapper drops the dry run", func(r *rig) {
+		r.admit = func(obj client.Object) { r.must(r.Client.Status().Update(r.ctx, obj)) }
+		r.site.Status.Available = 1
+		r.must(keep.SaveStatus(r.ctx, r, r.site))
+	})
+	withRig(t, "unstructured", func(r *rig) {
+		site := objectOf(r.t, `"apiVersion":"example.com/v1","kind":"Site","metadata":{"namespace":"default","name":"blog"}`)
+		wantError(r.t, keep.SaveStatus(r.ctx, r, site), "read with the client")
+		r.load(site)
+		for _, want := range []int{3, 0} {
+			site.Object["status"] = map[string]int{"available": want}
+			if want == 0 {
+				delete(site.Object, "status")
+			}
+			r.must(keep.SaveStatus(r.ctx, r, site))
+			if got := r.load(r.site).(*Site).Status.Available; got != want {
+				r.t.Errorf("stored is %d, want %d", got, want)
+			}
+		}
+		site.Object["status"] = func() {}
+		wantError(r.t, keep.SaveStatus(r.ctx, r, site), "encode the status")
+	})
 }

@@ -183,3 +183,42 @@ func TestSaveStatus(t *testing.T) {
 		}
 	}
 }
+
+func TestOneFinalizerNameHoldsOneObjectInEachNamespace(t *testing.T) {
+	withRig(t, "in one reconcile", func(r *rig) {
+		r.put(teamPVC())
+		for _, name := range []string{"a", "b", "going"} {
+			r.put(pvcOf("default", name, "1Gi"))
+		}
+		r.edit(pvcOf("default", "going", "1Gi"), otherFinalizer)
+		r.remove(pvcOf("default", "going", "1Gi"))
+		r.must(r.status(func(ctx context.Context) error {
+			use := func(namespace, name string) error {
+				return onlyError(keep.FinalizerUsing(ctx, r, r.site, "example.com/a", pvcOf(namespace, name, "1Gi"), func() error { return nil }))
+			}
+			r.must(errors.Join(use("team", "data"), use("default", "a"), use("default", "a")))
+			for name, want := range map[string]string{"b": "for a and for b", "going": "being deleted", "c": "not exist", "": "is empty"} {
+				wantError(r.t, use("default", name), want)
+			}
+			return nil
+		}))
+		if len(r.load(teamPVC()).GetFinalizers()) != 1 {
+			r.t.Error("the object in the other namespace is not held")
+		}
+	})
+}
+
+// A real client rejects such a name, and that error would hold up the deletion for ever.
+func TestInvalidNameIsNeverRead(t *testing.T) {
+	for _, name := range []string{"", "other/a"} {
+		withRig(t, name, func(r *rig) {
+			r.deleteSite()
+			for range 2 {
+				r.must(onlyError(keep.FinalizerUsing(r.ctx, r, r.site, "example.com/children", page(name), func() error { return errTimeout })))
+			}
+			if got := fmt.Sprint(r.sent); got != "[list patch]" {
+				r.t.Errorf("the requests are %s", got)
+			}
+		})
+	}
+}

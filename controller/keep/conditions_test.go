@@ -1,0 +1,88 @@
+// SPDX-FileCopyrightText: The Wherry Authors
+// SPDX-License-Identifier: Apache-2.0
+
+package keep_test
+
+import (
+	"context"
+	"fmt"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	corev1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/api/meta"
+	metav1validation "k8s.io/apimachinery/pkg/apis/meta/v1/validation"
+
+	"github.com/wherry-dev/wherry/controller/keep"
+	"github.com/wherry-dev/wherry/controller/reconcile"
+)
+
+func TestNewConditionsAreMadeValid(t *testing.T) {
+	long := strings.Repeat("A", 1024)
+	for reason, want := range map[string]string{long: long, long + "A": "InvalidReason", "two words": "InvalidReason", "": "InvalidReason"} {
+		c, site := newSite()
+		site.Status.Conditions = Conditions{{Type: "Theirs", Reason: "as it was"}}
+		check(c.Status().Update(t.Context(), site))
+		check(onlyError(report(t.Context(), c, site, reconcile.Result{}, keep.Waiting(reason, "%s", strings.Repeat("€", 11000)))))
+		got := storedConditions(c, site)
+		invalid := metav1validation.ValidateConditions(site.Status.Conditions[1:], nil)
+		if got != "Theirs=/as it was Ready=False/"+want+" Reconciling=True/"+want || len(invalid) > 0 {
+			t.Errorf("got %s, with %v", got, invalid)
+		}
+	}
+}
+
+func TestConditionsHaveTheirTimeAndTheGenerationThatWasRead(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c, site := newSite()
+		check(onlyError(report(t.Context(), c, site, reconcile.Result{}, keep.Waiting("Busy", "busy"))))
+		time.Sleep(time.Minute)
+		check(onlyError(keep.Status(t.Context(), c, site, func(context.Context, *Site) (reconcile.Result, error) {
+			site.Generation++ // as the answer to a write may
+			return reconcile.Result{}, nil
+		})))
+		got := site.Status.Conditions[0]
+		if time.Since(got.LastTransitionTime.Time) != 0 || got.ObservedGeneration != 1 || site.Status.ObservedGeneration != 1 {
+			t.Errorf("got %+v", site.Status)
+		}
+	})
+}
+
+func TestStatusNeedsOnlyConditions(t *testing.T) {
+	withRig(t, "no observedGeneration", func(r *rig) {
+		web := &corev1.Service{ObjectMeta: named("web")}
+		r.put(web)
+		r.must(onlyError(keep.Status(r.ctx, r, web, func(context.Context, *corev1.Service) (reconcile.Result, error) {
+			return reconcile.Result{}, nil
+		})))
+		r.load(web)
+		if !meta.IsStatusConditionTrue(web.Status.Conditions, "Ready") {
+			r.t.Errorf("got %+v", web.Status)
+		}
+		wantError(r.t, onlyError(keep.Status(r.ctx, r, page("home"), nil)), "of type []metav1.Condition")
+	})
+}
+
+func TestMessageOfADeletedObject(t *testing.T) {
+	const left = "the deletion waits for these finalizers: example.com/a, other.example.com/b"
+	for work, want := range map[error]string{
+		nil: "Deleting: " + left, keep.Waiting("Busy", "busy"): "Busy: busy; " + left, errTimeout: "Retrying: timeout",
+	} {
+		withRig(t, fmt.Sprint(work), func(r *rig) {
+			r.edit(r.site, `{"metadata":{"finalizers":["example.com/a","other.example.com/b"]}}`)
+			r.deleteSite()
+			fail := func() error { return errUnavailable }
+			result, err := keep.Status(r.ctx, r, r.site, func(ctx context.Context, site *Site) (reconcile.Result, error) {
+				r.wantUnavailable(onlyError(keep.Finalizer(ctx, r, site, "example.com/a", fail)))
+				r.must(onlyError(keep.Finalizer(ctx, r, &corev1.Pod{ObjectMeta: site.ObjectMeta}, "other.example.com/c", fail)))
+				return reconcile.Result{}, work
+			})
+			got := r.site.Status.Conditions[0]
+			if got.Reason+": "+got.Message != want || got.Status != "False" || (result.RequeueAfter > 0) != (got.Reason == "Busy") {
+				r.t.Errorf("got %+v with %+v, %v", got, result, err)
+			}
+		})
+	}
+}
