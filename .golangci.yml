@@ -3,13 +3,16 @@ version: "2"
 linters:
   default: standard
   enable: [lll]
-  # make lint runs go vet, on older files too.
-  disable: [govet]
   settings:
+    govet:
+      # The rest are the analyzers of go vet.
+      disable: [inline]
     lll:
       line-length: 140
       tab-width: 1
   exclusions:
+    # go vet checks generated files too.
+    generated: disable
     rules:
       # Deprecated code and its tests may use deprecated names.
       - path: deprecated(_test)?\.go$

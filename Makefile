@@ -156,11 +156,10 @@ GOVULNCHECK = golang.org/x/vuln/cmd/govulncheck@v1.1.4
 # The systems to vet for beside this one.
 CROSS = darwin windows
 
-# With a higher GOGC, vet spends less time on garbage collection.
+# For this system, golangci-lint runs the analyzers of go vet, so that Kubernetes is type-checked only once.
 lint: ## gofmt, golangci-lint on new files, and vet, also for macOS and Windows (not with CROSS=); known vulnerabilities (not with GOVULNCHECK=).
 	@test -z "$$(gofmt -l .)" || { gofmt -l . ; echo "run gofmt -w on these" ; exit 1 ; }
 	@bash .ci/lint
-	@for m in $(MODULES); do echo "go vet in $$m" && GOGC=400 go -C $$m vet ./... || exit 1; done
 	@$(foreach os,$(CROSS),echo "go vet for $(os)" && GOOS=$(os) go vet ./... && GOOS=$(os) go -C test vet ./envtest/... &&) true
 ifneq ($(GOVULNCHECK),)
 	@GOBIN=$(CURDIR)/bin go install $(GOVULNCHECK) || { echo "vulnerabilities: not checked, govulncheck cannot be had" ; exit 0 ; } ; \
