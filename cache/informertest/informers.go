@@ -26,7 +26,7 @@ type FakeInformers struct {
 	InformersByGVK map[schema.GroupVersionKind]toolscache.SharedIndexInformer
 	// Scheme maps Go types to GroupVersionKinds. Nil means the default scheme.
 	Scheme *runtime.Scheme
-	// Error is returned by every method that returns an error.
+	// Error is returned by every method that returns an error, except RemoveInformer.
 	Error error
 	// Synced is the result of WaitForCacheSync, and sets whether new informers are synced. Nil means true. If it is false,
 	// GetInformer returns stopped informers, so that a controller that waits for them fails at once.

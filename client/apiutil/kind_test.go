@@ -30,6 +30,18 @@ func TestTypeMetaChoosesAmongTheKindsOfAType(t *testing.T) {
 	}
 }
 
+func TestListKindAndItemKindUndoEachOther(t *testing.T) {
+	for item, list := range map[string]string{"Pod": "PodList", "AllowList": "AllowListList", "Listener": "ListenerList"} {
+		itemKind, listKind := corev1.SchemeGroupVersion.WithKind(item), corev1.SchemeGroupVersion.WithKind(list)
+		if got := ListKind(itemKind); got != listKind {
+			t.Errorf("the list of %s is %v, want %s", item, got, list)
+		}
+		if got := ItemKind(listKind); got != itemKind {
+			t.Errorf("an item of %s is %v, want %s", list, got, item)
+		}
+	}
+}
+
 type emptyScope struct{}
 
 func (emptyScope) Name() meta.RESTScopeName { return "" }

@@ -67,6 +67,7 @@ func withLeader(t *testing.T, test func(*leader)) {
 		})
 		defer l.stop()
 		time.Sleep(pollInterval / 2) // the test acts between two looks into the folder
+		synctest.Wait()
 		test(l)
 	})
 }

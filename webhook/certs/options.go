@@ -53,11 +53,11 @@ func (o *Options) complete() error {
 	case o.Service == "" && len(o.Hosts) == 0:
 		return errors.New("set Service or Hosts to the name under which the API server calls the webhooks")
 	case o.Namespace == "":
-		own, err := os.ReadFile("/var/run/secrets/kubernetes.io/serviceaccount/namespace")
+		own, err := readNamespace("/var/run/secrets/kubernetes.io/serviceaccount/namespace")
 		if err != nil {
-			return fmt.Errorf("set Namespace if the program does not run in a pod: %w", err)
+			return err
 		}
-		o.Namespace = strings.TrimSpace(string(own))
+		o.Namespace = own
 	}
 	for _, name := range slices.Concat([]string{o.Namespace, o.Secret}, o.hosts(),
 		o.MutatingWebhookConfigurations, o.ValidatingWebhookConfigurations, o.CustomResourceDefinitions) {
@@ -66,6 +66,15 @@ func (o *Options) complete() error {
 		}
 	}
 	return nil
+}
+
+// readNamespace returns the pod's namespace from a file of its service account.
+func readNamespace(file string) (string, error) {
+	own, err := os.ReadFile(file)
+	if err != nil {
+		return "", fmt.Errorf("set Namespace if the program does not run in a pod: %w", err)
+	}
+	return strings.TrimSpace(string(own)), nil
 }
 
 // hosts returns the names for which the certificate must be valid.

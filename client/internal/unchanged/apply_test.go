@@ -42,6 +42,8 @@ var specCases = map[string]struct {
 	"a sidecar":         {ownsItem, `{}`, webItem, `[{"name":"proxy"},{"name":"web","port":1}]`, true},
 	"a changed item":    {ownsItem, `{}`, webItem, `[{"name":"web","port":2}]`, false},
 	"an invalid key":    {`{"k:{":{}}`, `{}`, webItem, webItem, false},
+	"text after a key":  {`{"k:{\"name\":\"web\"}x":{}}`, `{}`, webItem, webItem, false},
+	"a truncated key":   {`{"k:{\"name\":\"web":{}}`, `{}`, webItem, webItem, false},
 	"an empty key":      {`{"k:{}":{}}`, `{}`, webItem, webItem, false},
 	"an invalid body":   {ownsA, `{}`, `{"a":`, `{"a":1}`, false},
 	"a stored escape":   {ownsA, `{}`, `{"a":"/"}`, `{"a":"\/"}`, true},
