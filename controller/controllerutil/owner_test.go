@@ -24,8 +24,14 @@ func TestOwnersDifferByGroupKindAndName(t *testing.T) {
 		added := SetOwnerReference(owner, p, s)
 		taken, released := SetControllerReference(owner, p, s), RemoveControllerReference(owner, p, s)
 		removed := RemoveOwnerReference(owner, p, s)
-		if added != nil || released == nil || removed != nil || !reflect.DeepEqual(p, pod(theirs)) {
-			t.Errorf("%v: got %v, %v, %v and %v", theirs, added, released, removed, p.OwnerReferences)
+		if added != nil || removed != nil {
+			t.Errorf("beside %s: adding our reference returns %v, and removing it %v, want no error", &theirs, added, removed)
+		}
+		if released == nil {
+			t.Errorf("RemoveControllerReference accepts %s, want an error for another controller", &theirs)
+		}
+		if !reflect.DeepEqual(p, pod(theirs)) {
+			t.Errorf("the pod has the owners %v, want it unchanged, with %s", p.OwnerReferences, &theirs)
 		}
 		if want := "Object a/p is already owned by another " + theirs.Kind + " controller " + theirs.Name; fmt.Sprint(taken) != want {
 			t.Errorf("got %v, want %s", taken, want)

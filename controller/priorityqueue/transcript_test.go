@@ -17,6 +17,7 @@ import (
 
 	"github.com/go-logr/logr"
 	"k8s.io/apimachinery/pkg/types"
+	"k8s.io/apimachinery/pkg/util/diff"
 	"k8s.io/client-go/util/workqueue"
 
 	"github.com/wherry-dev/wherry/controller/recovery"
@@ -47,7 +48,7 @@ func TestTranscripts(t *testing.T) {
 				return
 			}
 			if got != string(want) {
-				t.Errorf("%s shows\n%s\nwant\n%s", file, got, want)
+				t.Errorf("%s differs (-want +got):\n%s", file, diff.Diff(strings.Split(string(want), "\n"), strings.Split(got, "\n")))
 			}
 		})
 	}
