@@ -38,7 +38,7 @@ func TestRunsWithoutATestAreNoticed(t *testing.T) {
 
 func TestErrorSaysWhereTheTestsAre(t *testing.T) {
 	for _, c := range []struct{ pkg, pattern, want string }{
-		{"./cache/internal/store", "", "no tests of its own. Try:\n  make test PKG='./cache ./test/integration/cache'\n"},
+		{"./cache/cacheapi", "", "no tests of its own. Try:\n  make test PKG='./cache ./test/integration/cache'\n"},
 		{"./controller/keep/internal/children", "", "make test PKG='./controller/keep ./test/integration/keep'\n"},
 		{"./controller/keep/...", "TestCacheIsBehind", "make test PKG='./test/integration/keep' RUN='TestCacheIsBehind'\n"},
 		{"./cache", "TestMisspelt", "no test matches RUN='TestMisspelt'.\n\"Find the package\""},
