@@ -66,7 +66,7 @@ test-long: ours.mod ## The packages that have a long form or need the race detec
 test-all: ours.mod ## Every test in full (30 minutes or more on 2 cores once the API server is built); PKG and RUN as above.
 	@cd test && go run ./suite -all -run '$(value RUN)' $(PKG)
 
-test-stock: ## Test on stock kube-apiserver and etcd: those in the directory WHERRY_STOCK, or 1.29 and 1.34 from micromamba (5 minutes); RUN as above.
+test-stock: ## Test on stock kube-apiserver and etcd: those in the directory WHERRY_STOCK, or 1.29 and 1.34 from micromamba (5 to 8 minutes); RUN as above.
 	@cd test && go run ./stock -run '$(value RUN)' $(PKG)
 
 .PHONY: test-shipping
