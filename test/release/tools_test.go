@@ -15,6 +15,7 @@ import (
 	"strconv"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 )
@@ -71,12 +72,23 @@ func (r *reader) do(t *testing.T, script string) string {
 	return out
 }
 
+var portsTried atomic.Int32
+
+// freePort returns a port that stays free until a program listens on it: no other call returns it,
+// and it is below the ranges of envtest and of outgoing connections.
 func freePort(t *testing.T) string {
 	t.Helper()
-	listener, err := net.Listen("tcp", "127.0.0.1:0")
-	must(t, err)
-	must(t, listener.Close())
-	return strconv.Itoa(listener.Addr().(*net.TCPAddr).Port)
+	const first, count = 11000, 9000
+	for range count {
+		port := strconv.Itoa(first + (os.Getpid()*100+int(portsTried.Add(1)))%count)
+		if listener, err := net.Listen("tcp", "127.0.0.1:"+port); err == nil {
+			must(t, listener.Close())
+			return port
+		}
+	}
+
+	t.Fatalf("no port from %d to %d is free", first, first+count-1)
+	return ""
 }
 
 // startRegistry returns the address of a registry on loopback. Its image base:v1 has the file /base, and becomes the reader's BASE_IMAGE.

@@ -114,6 +114,8 @@ func TestDirRefuses(t *testing.T) {
 			t.Fatal(err)
 		}
 		cases[closed] = "cannot write to the folder"
+	} else {
+		t.Run("read-only directory", func(t *testing.T) { t.Skip("root can write anywhere: run this as another user") })
 	}
 	for path, want := range cases {
 		err := private.Dir(path)

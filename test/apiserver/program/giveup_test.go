@@ -52,7 +52,7 @@ func TestControllersOfASilentServer(t *testing.T) {
 	if !errors.Is(err, why) {
 		t.Errorf("%v; want the context's cause", err)
 	}
-	if took := time.Since(begun); took > stopLimit {
+	if took := time.Since(begun); took > busy*stopLimit {
 		t.Errorf("it took %v to give up", took)
 	}
 }

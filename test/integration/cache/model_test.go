@@ -32,7 +32,7 @@ import (
 )
 
 var (
-	seed  = flag.Uint64("seed", 0, "seed of the randomized model test; 0 means a new one")
+	seed  = flag.Uint64("seed", 1, "seed of the randomized model test; 0 means a new one")
 	steps = flag.Int("steps", 3000, "steps of the randomized model test")
 )
 

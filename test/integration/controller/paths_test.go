@@ -119,13 +119,13 @@ func (f *fixture) secretOf(name, owner string, isController bool, labels map[str
 	}}}
 }
 
-// expectNone checks that a key is not reconciled again.
-func (s *seen) expectNone(t *testing.T, what, key string) {
+// expectCount checks that a key has been reconciled n times, and that no further reconcile follows.
+// Take n before the event, or it may include the reconcile that must not happen.
+func (s *seen) expectCount(t *testing.T, what, key string, n int) {
 	t.Helper()
-	before := s.count(key)
 	time.Sleep(quiet) // nothing to wait for
-	if n := s.count(key); n != before {
-		t.Errorf("%s: %q was reconciled %d times more", what, key, n-before)
+	if got := s.count(key); got != n {
+		t.Errorf("%s: %q was reconciled %d times, want %d", what, key, got, n)
 	}
 }
 
@@ -181,9 +181,9 @@ func TestPredicateScopeOnServer(t *testing.T) {
 	f.create(f.configMap("r", red))
 	f.create(f.configMap("u", blue))
 	guarded.want(t, "For with a predicate", "r")
-	guarded.expectNone(t, "For with a predicate", "u")
+	guarded.expectCount(t, "For with a predicate", "u", 0)
 	filtered.want(t, "WithEventFilter", "r")
-	filtered.expectNone(t, "WithEventFilter", "u")
+	filtered.expectCount(t, "WithEventFilter", "u", 0)
 
 	guarded.reset()
 	filtered.reset()
@@ -192,9 +192,9 @@ func TestPredicateScopeOnServer(t *testing.T) {
 	}
 	guarded.want(t, "Owns beside a predicate of For", "r")
 	guarded.want(t, "Owns beside a predicate of For", "u")
-	filtered.expectNone(t, "WithEventFilter judges the child itself", "r")
+	filtered.expectCount(t, "WithEventFilter judges the child itself", "r", 0)
 	everyOwner.want(t, "MatchEveryOwner", "plain")
-	controllers.expectNone(t, "Owns", "plain")
+	controllers.expectCount(t, "Owns", "plain", 0)
 	for _, name := range []string{"of-r", "of-u", "second", "free"} {
 		// The event may reach this predicate after the keys above were reconciled.
 		for deadline := time.Now().Add(timeout); ; time.Sleep(pollInterval) {
@@ -395,18 +395,19 @@ func TestUnmanaged(t *testing.T) {
 	s.want(t, "the first run", "m")
 	s.want(t, "a watch for a time", "secret")
 
+	secrets := s.count("secret")
 	unwatch()
-	s.expectNone(t, "a removed watch", "secret") // what was under way is over
+	s.expectCount(t, "a removed watch", "secret", secrets) // what was under way is over
 	n := s.count("m")
 	f.patch(secret, `{"metadata":{"labels":{"a":"b"}}}`)
 	f.patch(m, `{"metadata":{"labels":{"a":"b"}}}`)
 	s.expectMore(t, "the watch that stays", "m", n)
-	s.expectNone(t, "a watch taken away", "secret")
+	s.expectCount(t, "a watch taken away", "secret", secrets)
 
 	stop()
+	n = s.count("m")
 	f.patch(m, `{"metadata":{"labels":{"a":"c"}}}`)
-	s.expectNone(t, "a stopped controller", "m")
-	n, secrets := s.count("m"), s.count("secret")
+	s.expectCount(t, "a stopped controller", "m", n)
 	stop = f.run("the controller, again", c.Start)
 	s.expectMore(t, "the second run", "m", n)
 	if got := s.count("secret"); got != secrets {
@@ -447,7 +448,7 @@ func TestWarmup(t *testing.T) {
 			t.Fatal("the source of the waiting replica was not started")
 		}
 	}
-	second.expectNone(t, "the waiting replica", "m")
+	second.expectCount(t, "the waiting replica", "m", 0)
 	stop()
 	second.want(t, "the new leader", "m")
 }

@@ -28,6 +28,7 @@ import (
 	"github.com/wherry-dev/wherry/manager/healthz"
 	"github.com/wherry-dev/wherry/manager/metrics/filters"
 	metricsserver "github.com/wherry-dev/wherry/manager/metrics/server"
+	"github.com/wherry-dev/wherry/test/internal/harness"
 	"github.com/wherry-dev/wherry/webhook"
 	"github.com/wherry-dev/wherry/webhook/local"
 )
@@ -148,10 +149,12 @@ func TestHundredStartsAndStopsWithEverything(t *testing.T) {
 			before = settled() // without the goroutines that a process starts only once, such as those of connections
 		}
 	}
-	eventually(t, timeout, "as few goroutines as after the first cycle", func() bool { return runtime.NumGoroutine() <= before })
-	if after := runtime.NumGoroutine(); after > before {
-		t.Errorf("%d goroutines after the first cycle, %d after %d", before, after, cycles)
-	}
+	harness.Eventually(t, "as few goroutines as after the first cycle", func() error {
+		if after := runtime.NumGoroutine(); after > before {
+			return fmt.Errorf("%d goroutines after the first cycle, %d after %d", before, after, cycles)
+		}
+		return nil
+	})
 	if holder := *readLease(t, "cycles").Spec.HolderIdentity; holder != "" {
 		t.Errorf("the lease is held by %s", holder)
 	}

@@ -163,7 +163,12 @@ func (c *cell) must(errs ...error) {
 // eventually pauses longer than the harness does, because several rows poll the same server.
 func (c *cell) eventually(what string, check func() error) {
 	c.Helper()
-	harness.Eventually(c.T, what, func() error {
+	c.within(harness.Timeout, what, check)
+}
+
+func (c *cell) within(limit time.Duration, what string, check func() error) {
+	c.Helper()
+	harness.EventuallyWithin(c.T, limit, what, func() error {
 		err := check()
 		if err != nil {
 			time.Sleep(80 * time.Millisecond)

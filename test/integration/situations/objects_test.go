@@ -14,6 +14,7 @@ import (
 	"k8s.io/apimachinery/pkg/util/yaml"
 
 	"github.com/wherry-dev/wherry/client"
+	"github.com/wherry-dev/wherry/test/internal/harness"
 )
 
 type object = unstructured.Unstructured
@@ -131,7 +132,12 @@ func (c *cell) deleteAndWait(obj *object, options ...client.DeleteOption) {
 
 func (c *cell) awaitGone(obj *object) {
 	c.Helper()
-	c.eventually(describe(obj)+" is gone", func() error {
+	limit := harness.Timeout
+	if obj.GetKind() == "Namespace" {
+		limit *= 5 // all rows share the four workers of the namespace controller
+	}
+
+	c.within(limit, describe(obj)+" is gone", func() error {
 		stored, err := c.read(obj)
 		if err != nil {
 			return client.IgnoreNotFound(err)

@@ -27,9 +27,15 @@ func Must(t testing.TB, errs ...error) {
 // Eventually waits until check returns nil. After Timeout, it ends the test with the last error.
 func Eventually(t testing.TB, what string, check func() error) {
 	t.Helper()
+	EventuallyWithin(t, Timeout, what, check)
+}
+
+// EventuallyWithin is Eventually with another limit.
+func EventuallyWithin(t testing.TB, limit time.Duration, what string, check func() error) {
+	t.Helper()
 	var err error
-	if !poll(Timeout, func() bool { err = check(); return err == nil }) {
-		t.Fatalf("not after %s: %s: %v", Timeout, what, err)
+	if !poll(limit, func() bool { err = check(); return err == nil }) {
+		t.Fatalf("not after %s: %s: %v", limit, what, err)
 	}
 }
 
