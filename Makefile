@@ -64,28 +64,37 @@ migrate: bin/wherry ## Move the controller-runtime operator in DIR to Wherry; UN
 bin/wherry:
 	@go -C cmd/wherry build -o $(CLONE)/bin/wherry .
 
+SUITE    := cd test && go run ./suite
+SELECTED  = -flags $(call quote,$(value TEST_FLAGS)) -run $(call quote,$(value RUN)) $(PKG)
+
 # BEFORE_LONG=1 leaves out the packages that make test-long runs in full.
 test: ours.mod ## The short tests of the library and of a new project, unless they have passed since the last change; PKG=./cache RUN=TestName for some.
-	@cd test && go run ./suite $(if $(BEFORE_LONG),-before-long) -run $(call quote,$(value RUN)) $(PKG)
+	@$(SUITE) $(if $(BEFORE_LONG),-before-long) $(SELECTED)
 
-test-long: ours.mod ## The packages that have a long form or need the race detector, and those that make test leaves out. CI runs both.
-	@cd test && go run ./suite -long -run $(call quote,$(value RUN)) $(PKG)
+.PHONY: test-gate
+test-gate: ours.mod ## The tests that .ci/run adds to make test, such as the race detector on the root module.
+	@$(SUITE) -gate $(SELECTED)
+
+# PART names a part of .ci/full.
+test-long: ours.mod ## The packages that have a long form or need the race detector, and those that make test leaves out.
+	@$(SUITE) -long -part $(call quote,$(PART)) $(SELECTED)
 
 test-all: ours.mod ## Every test in full (30 minutes or more on 2 cores once the API server is built); PKG and RUN as above.
-	@cd test && go run ./suite -all -run $(call quote,$(value RUN)) $(PKG)
+	@$(SUITE) -all $(SELECTED)
 
+# OLDEST=1 leaves out 1.34.
 test-stock: ## Test on stock kube-apiserver and etcd: those in the directory WHERRY_STOCK, or 1.29 and 1.34 from micromamba (5 to 8 minutes); RUN as above.
-	@cd test && go run ./stock -run $(call quote,$(value RUN)) $(PKG)
+	@cd test && go run ./stock $(if $(OLDEST),-oldest) -run $(call quote,$(value RUN)) $(PKG)
 
 .PHONY: test-shipping
 test-shipping: ## Install a new project with kubectl and with helm, and try kubebuilder's commands on it.
-	go -C test/release test -count=1 -timeout 30m -run TestShipping . -kubebuilder
+	@$(SUITE) -long -flags -kubebuilder -run TestShipping ./test/release
 
 RACE_SERVER := ./storage/...
+WITH_RACE   := -race -short=false -timeout=60m
 
 race: ## Root module and storage engine, five times over with the race detector.
-	go test -race -count=5 ./...
-	cd test/apiserver && go test -race -count=5 -timeout 60m $(RACE_SERVER)
+	@$(SUITE) -flags '$(WITH_RACE) -count=5' ./... $(addprefix ./test/apiserver/,$(RACE_SERVER))
 
 FUZZTIME ?= 1m
 
@@ -110,6 +119,7 @@ soak-faults: apiserver ## Try every fault on the examples and the explorer's cor
 	cd test && for seed in 2 3 4; do $(WITH_SERVER) go test -count=1 -timeout 1h ./integration/histories -seed $$seed -histories 8 || exit 1; done
 	for example in greeter operator; do $(WITH_SERVER) go -C examples/$$example test -count=1 -run TestFaults ./... || exit 1; done
 	cd test && $(WITH_SERVER) go test -count=1 -run TestSkippedWritesChangeNothing ./integration/cache -skip.writes 2000
+	cd test && $(WITH_SERVER) go test -count=5 -timeout 1h -run TestModel ./integration/cache -seed 0
 	cd test/bench && go test -count=1 -timeout 1h ./failures -seeds 3000
 
 # The files that show the results.
@@ -174,6 +184,10 @@ ifneq ($(GOVULNCHECK),)
 		$(CLONE)/bin/govulncheck ./... ; status=$$? ; \
 		case $$status in 0) ;; 3) exit 3 ;; *) echo "vulnerabilities: not checked, see above" ;; esac
 endif
+
+.PHONY: vet-etcd
+vet-etcd: ## go vet for the files of the API server that need the build tag etcd.
+	GOGC=$${GOGC:-400} go -C test/apiserver vet -tags etcd ./server ./program
 
 tidy: ## go mod tidy in every module.
 	@for m in $(MODULES) test/release/testdata/memo; do (cd $$m && go mod tidy) || exit 1; done

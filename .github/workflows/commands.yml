@@ -1,4 +1,4 @@
-# The two commands of the README, with the oldest and the newest supported Go. .ci/run has the other tests.
+# The two commands of the README, with the oldest and the newest supported Go. full.yml has the other tests.
 name: make run and make test
 on:
   push:

@@ -5,6 +5,7 @@ package main
 
 import (
 	"context"
+	"encoding/json"
 	"fmt"
 	"os"
 	"os/exec"
@@ -14,6 +15,7 @@ import (
 	"time"
 
 	"github.com/wherry-dev/wherry/test/internal/compiler"
+	"github.com/wherry-dev/wherry/test/internal/failure"
 )
 
 const (
@@ -31,7 +33,7 @@ func (s suite) build(ctx context.Context, work string) (program string, err erro
 	cmd.Dir, cmd.Stdout, cmd.Stderr = s.dir, os.Stdout, os.Stderr
 	cmd.Env = compiler.WithFewerCollections(cmd.Environ())
 	if err := cmd.Run(); err != nil {
-		return "", fmt.Errorf("build the tests of test/%s: %w", s.dir, err)
+		return "", fmt.Errorf("build the tests of test/%s: %w\n  make test-stock PKG=./test/%[1]s", s.dir, err)
 	}
 	return program, nil
 }
@@ -83,8 +85,30 @@ func (r result) print() {
 	}
 }
 
-// runJobs runs the jobs and prints their results. It returns the number of passed tests, and a command for each failed job.
-func runJobs(ctx context.Context, jobs []job) (passed int, failures []string) {
+// failures returns the failed tests of a failed job.
+func (r result) failures(ctx context.Context) []failure.Failure {
+	root, _ := filepath.Abs("..") // it only picks the place from a stack
+	t := failure.Transcript{Root: root, Package: "./test/" + r.dir, Command: "make test-stock " + envFolders + "=" + failure.Quote(r.folder)}
+
+	convert := exec.CommandContext(ctx, "go", "tool", "test2json")
+	convert.Stdin = strings.NewReader(r.output)
+	events, err := convert.Output()
+	if err != nil {
+		t.Events = []failure.Event{{Action: "output", Output: r.output}}
+		return t.Failures()
+	}
+
+	for line := range strings.Lines(string(events)) {
+		var e failure.Event
+		if json.Unmarshal([]byte(line), &e) == nil {
+			t.Events = append(t.Events, e)
+		}
+	}
+	return t.Failures()
+}
+
+// runJobs runs the jobs and prints their results. It returns the number of passed tests, and the failures.
+func runJobs(ctx context.Context, jobs []job) (passed int, failures []failure.Failure) {
 	results := make(chan result)
 	for started, ended := 0, 0; ended < len(jobs); {
 		for ; started < min(len(jobs), ended+jobsAtOnce); started++ {
@@ -96,7 +120,7 @@ func runJobs(ctx context.Context, jobs []job) (passed int, failures []string) {
 			r.print()
 			passed += strings.Count(r.output, "--- PASS")
 			if r.err != nil {
-				failures = append(failures, fmt.Sprintf("make test-stock %s=%s PKG=./test/%s", envFolders, r.folder, r.dir))
+				failures = append(failures, r.failures(ctx)...)
 			}
 		case <-time.After(silence):
 			fmt.Printf("... %d of %d packages have ended\n", ended, len(jobs))

@@ -9,7 +9,7 @@
 //
 // Packages that test little of the wire run only on the oldest version, unless they are named. ./test/... names all.
 //
-//	go run ./stock [-run pattern] [./test/integration/cache ...]
+//	go run ./stock [-oldest] [-run pattern] [./test/integration/cache ...]
 package main
 
 import (
@@ -19,15 +19,21 @@ import (
 	"fmt"
 	"os"
 	"os/signal"
-	"slices"
 	"strings"
 	"syscall"
 	"time"
+
+	"github.com/wherry-dev/wherry/test/internal/failure"
 )
 
 func main() {
 	pattern := flag.String("run", "", "run only the tests that match this `pattern`, as go test -run does")
+	oldest := flag.Bool("oldest", false, "without "+envFolders+", test only the oldest version")
 	flag.Parse()
+	if *oldest {
+		testedVersions = testedVersions[:1]
+	}
+
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	defer stop()
 	if err := run(ctx, *pattern, flag.Args()); err != nil {
@@ -73,10 +79,9 @@ func run(ctx context.Context, pattern string, packages []string) (err error) {
 	fmt.Printf("\n%d tests and cases passed in %s.\n", passed, time.Since(begun).Round(time.Second))
 	switch {
 	case ctx.Err() != nil:
-		return errors.New("interrupted")
+		return errors.New(failure.Summary(failures) + "interrupted")
 	case len(failures) > 0:
-		slices.Sort(failures)
-		return fmt.Errorf("FAIL. To run each failed package alone:\n  %s", strings.Join(failures, "\n  "))
+		return errors.New(strings.TrimSpace(failure.Summary(failures)))
 	case passed == 0:
 		return fmt.Errorf("no test for a stock server matches %q", pattern)
 	}

@@ -90,7 +90,7 @@ func findReleases(ctx context.Context, work string) ([]release, error) {
 		}
 		releases = append(releases, release{folder: folder, minor: minor, launcher: script, etcd: etcd})
 	}
-	if byDefault {
+	if byDefault && len(releases) > 1 {
 		err := requireTestedEtcd(ctx, releases)
 		if err != nil {
 			return nil, err

@@ -12,6 +12,8 @@ import (
 	"strings"
 	"testing"
 	"testing/fstest"
+
+	"github.com/wherry-dev/wherry/test/internal/failure"
 )
 
 // TestPlanIsComplete checks that each package that starts a server runs or has a reason not to, and that omitted tests exist.
@@ -109,5 +111,25 @@ func TestMissingProgramsAreExplained(t *testing.T) {
 		if err == nil || !strings.Contains(err.Error(), want) || !strings.Contains(err.Error(), howToGet) {
 			t.Errorf("%s=%s: %v; want %s and how to get the programs", envFolders, folder, err, want)
 		}
+	}
+}
+
+func TestFailedTestIsNamed(t *testing.T) {
+	r := result{job: job{suite: suite{dir: "integration/cache"}, release: release{folder: "/my tools"}}, output: `=== RUN   TestA
+=== RUN   TestA/one
+    a_test.go:7: got 1, want 2
+--- FAIL: TestA (0.00s)
+    --- FAIL: TestA/one (0.00s)
+=== RUN   TestB
+--- PASS: TestB (0.00s)
+FAIL
+`}
+
+	want := `1 failed: TestA
+  TestA/one: a_test.go:7: got 1, want 2
+      make test-stock WHERRY_STOCK='/my tools' PKG=./test/integration/cache RUN='^TestA$/^one$'
+`
+	if got := failure.Summary(r.failures(t.Context())); got != want {
+		t.Errorf("got\n%s\nwant\n%s", got, want)
 	}
 }

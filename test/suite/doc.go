@@ -2,12 +2,14 @@
 // SPDX-License-Identifier: Apache-2.0
 
 // Command suite runs the tests of all modules, several packages at once. It prints the output of go test, and the name of a running
-// test if there is no output for some time; in a terminal, that is one line that is updated. At the end, it prints the times of the
-// slowest packages, and the command to run each failed test alone.
+// test if there is no output for some time; in a terminal, that is one line that is updated. At the end, it prints the times of each
+// job, and for each failed test its reason and the command to run it alone.
 //
 //	suite                      the short form of the tests, as in make test
+//	suite -gate                what .ci/run adds to that, as in make test-gate
 //	suite -long                long forms, the race detector and the remaining packages, as in make test-long
-//	suite -before-long         the short form without the packages of -long, as in CI
+//	suite -long -part PART     those of one part of .ci/full
+//	suite -before-long         the short form without the packages of -long, as in .ci/full
 //	suite -all                 all tests, as in make test-all
 //	suite [-long | -all] [-run TEST] PACKAGE...
 //	                           only these packages, such as ./cache

@@ -81,6 +81,9 @@ func (j *job) title() string {
 	default:
 		title = "packages without tests in ./" + j.dir
 	}
+	if slices.Contains(j.flags, "-short") {
+		title += ", short form"
+	}
 	if slices.Contains(j.flags, "-race") {
 		title += ", with the race detector"
 	}
@@ -89,7 +92,7 @@ func (j *job) title() string {
 
 // args returns the arguments of the go command.
 func (j *job) args(pattern string, all bool) []string {
-	args := slices.Concat([]string{"test", "-json", "-timeout=70m"}, j.flags)
+	args := slices.Concat([]string{"test", "-json"}, j.flags)
 	switch {
 	case j.dir == ".":
 	case j.inputs == "":
@@ -103,7 +106,7 @@ func (j *job) args(pattern string, all bool) []string {
 	if pattern != "" {
 		args = append(args, "-run", pattern)
 	}
-	return append(args, j.packages...)
+	return slices.Concat(args, j.packages, j.testFlags)
 }
 
 // withInputs makes go test reuse only results that had the same inputs. It has no flag for that, but the pattern of -skip is part of
@@ -141,11 +144,7 @@ func (j *job) run(ctx context.Context, p *pool, events chan<- event) outcome {
 	if err != nil {
 		err = fmt.Errorf("go test of %s: %w", j.title(), err)
 	}
-	o := outcome{job: j, wall: time.Since(begun), err: err}
-	if state := cmd.ProcessState; state != nil {
-		o.cpu = state.UserTime() + state.SystemTime()
-	}
-	return o
+	return outcome{job: j, wall: time.Since(begun), cpu: cpuTime(cmd), err: err}
 }
 
 // readEvents sends the events of go test -json until it ends.

@@ -22,6 +22,9 @@ import (
 
 func main() {
 	all := flag.Bool("all", false, "run every test in full")
+	gate := flag.Bool("gate", false, "run the tests that .ci/run adds to the short form")
+	part := flag.String("part", "", "run only this `part` of .ci/full")
+	testFlags := flag.String("flags", "", "further `flags` for go test, separated by spaces")
 	long := flag.Bool("long", false, "run long forms, the race detector, and the packages that the short form leaves out")
 	beforeLong := flag.Bool("before-long", false, "leave out of the short form what -long runs in full")
 	dry := flag.Bool("n", false, "print the plan, and run nothing")
@@ -33,12 +36,19 @@ func main() {
 	switch {
 	case *all:
 		m = fullMode
+	case *gate:
+		m = gateMode
 	case *long:
 		m = longMode
 	case *beforeLong:
 		m = beforeLongMode
 	}
-	if err := runSuite(ctx, m, *run, flag.Args(), *dry); err != nil {
+
+	m, err := m.only(*part)
+	if err == nil {
+		err = runSuite(ctx, m, *run, *testFlags, flag.Args(), *dry)
+	}
+	if err != nil {
 		fmt.Fprintln(os.Stderr, err)
 		os.Exit(1)
 	}
@@ -47,7 +57,7 @@ func main() {
 // errFailed is returned if tests failed. The report has already printed them.
 var errFailed = errors.New("FAIL")
 
-func runSuite(ctx context.Context, m mode, pattern string, packages []string, dry bool) error {
+func runSuite(ctx context.Context, m mode, pattern, testFlags string, packages []string, dry bool) error {
 	root, err := filepath.Abs("..")
 	if err != nil {
 		return err
@@ -59,9 +69,13 @@ func runSuite(ctx context.Context, m mode, pattern string, packages []string, dr
 	if err != nil {
 		return err
 	}
+	for i, s := range steps {
+		steps[i].testFlags = append(s.testFlags, strings.Fields(testFlags)...)
+	}
+
 	if dry {
 		for _, s := range steps {
-			fmt.Printf("%s\n  in %s: %s\n", s.name, s.dir, strings.Join(slices.Concat(s.flags, s.packages), " "))
+			fmt.Printf("%s\n  in %s: %s\n", s.name, s.dir, strings.Join(slices.Concat(s.flags, s.packages, s.testFlags), " "))
 		}
 		return nil
 	}
@@ -82,6 +96,7 @@ func runSuite(ctx context.Context, m mode, pattern string, packages []string, dr
 		}
 	}
 	r := newReport(out, m.all)
+	r.root, r.command = root, m.command(testFlags)
 	if out.Terminal() {
 		r.silence, r.stderr = 0, out
 	}

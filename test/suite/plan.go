@@ -18,7 +18,7 @@ import (
 // plan returns the steps of a mode. Patterns such as ./cache or ./client/... select packages, relative to the root of the
 // repository. Without patterns, the plan is a whole run.
 func plan(root string, m mode, patterns []string) ([]step, error) {
-	members, err := groupMembers(root)
+	members, err := groupMembers(root, m.groups)
 	if err != nil {
 		return nil, err
 	}
@@ -27,13 +27,19 @@ func plan(root string, m mode, patterns []string) ([]step, error) {
 		return nil, err
 	}
 	inWholeRun := map[string]bool{}
-	for i, g := range table {
+	for i, g := range m.groups {
 		for _, folder := range members[i] {
 			inWholeRun[folder] = inWholeRun[folder] || m.runs(g)
 		}
 	}
+	for _, folder := range wanted {
+		if _, known := inWholeRun[folder]; !known {
+			return nil, fmt.Errorf("make %s does not test ./%s: use make test-long", m.target, folder)
+		}
+	}
+
 	var steps []step
-	for i, g := range table {
+	for i, g := range m.groups {
 		for _, folder := range members[i] {
 			named := slices.Contains(wanted, folder)
 			selected := named || len(patterns) == 0
@@ -53,8 +59,14 @@ func addPackage(steps []step, m mode, g group, folder string) []step {
 	if m.race(g) {
 		name, flags = name+", with the race detector", append(flags, "-race")
 	}
-	if n := len(steps); n == 0 || steps[n-1].dir != g.dir || !slices.Equal(steps[n-1].flags, flags) {
-		steps = append(steps, step{name: name, dir: g.dir, flags: flags})
+	testFlags := []string{"-timeout=" + m.timeout}
+	if m.all {
+		testFlags = append(testFlags, g.longFlags...)
+	}
+
+	if n := len(steps); n == 0 || steps[n-1].dir != g.dir || !slices.Equal(steps[n-1].flags, flags) ||
+		!slices.Equal(steps[n-1].testFlags, testFlags) {
+		steps = append(steps, step{name: name, dir: g.dir, flags: flags, testFlags: testFlags})
 	}
 	last := &steps[len(steps)-1]
 	if !strings.HasSuffix(last.name, name) {
@@ -65,15 +77,15 @@ func addPackage(steps []step, m mode, g group, folder string) []step {
 	return steps
 }
 
-// groupMembers returns the folders of the packages of each group in the table.
-func groupMembers(root string) ([][]string, error) {
-	members := make([][]string, len(table))
+// groupMembers returns the folders of the packages of each group.
+func groupMembers(root string, groups []group) ([][]string, error) {
+	members := make([][]string, len(groups))
 	taken := map[string]bool{}
-	for i, g := range table {
+	for i, g := range groups {
 		for _, pattern := range g.packages {
 			folders, err := packageFolders(root, path.Join(g.dir, pattern))
 			if err != nil {
-				return nil, fmt.Errorf("the group %q in test/suite/table.go: %w", g.name, err)
+				return nil, fmt.Errorf("the group %q in test/suite: %w", g.name, err)
 			}
 			for _, folder := range folders {
 				if g.again || !taken[folder] {

@@ -84,13 +84,13 @@ func TestCIRunsEachPackageOnce(t *testing.T) {
 }
 
 func TestCIRunsAllSteps(t *testing.T) {
-	script, err := os.ReadFile(filepath.Join(root, ".ci", "run"))
-	if err != nil {
-		t.Fatal(err)
-	}
-	got := regexp.MustCompile(`(?m)^(step|nice make) \S+`).FindAllString(string(script), -1)
-	if want := []string{"step test", "step test-long", "nice make lint", "step test-stock"}; !slices.Equal(got, want) {
-		t.Errorf(".ci/run has %q, want %q", got, want)
+	for script, want := range map[string][]string{
+		".ci/run":  {"apiserver", "test", "lint", "test-gate", "test-stock"},
+		".ci/full": {"test", "test-stock", "lint", "vet-etcd", "test-long"},
+	} {
+		if got := found(t, script, `^\s*step make (\S+)`); !slices.Equal(got, want) {
+			t.Errorf("%s has %q, want %q", script, got, want)
+		}
 	}
 }
 

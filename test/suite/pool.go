@@ -26,11 +26,12 @@ func (p *pool) compile(ctx context.Context, steps []step) {
 	tick := time.NewTicker(time.Second)
 	defer tick.Stop()
 	begun := time.Now()
+	var cpu time.Duration
 	for _, s := range steps {
 		done := make(chan struct{})
 		go func() {
 			defer close(done)
-			s.compile(ctx, p.root)
+			cpu += s.compile(ctx, p.root)
 		}()
 		for compiling := true; compiling; {
 			select {
@@ -41,7 +42,7 @@ func (p *pool) compile(ctx context.Context, steps []step) {
 			}
 		}
 	}
-	p.report.printf("Compiling took %s.\n", time.Since(begun).Round(time.Second))
+	p.report.printf("Compiling took %s, and %.0f s of CPU time.\n", time.Since(begun).Round(time.Second), cpu.Seconds())
 }
 
 // run runs the jobs in their order, and reports their events. It returns an error if go test failed although no test did.

@@ -13,16 +13,18 @@ import (
 	"strings"
 	"time"
 
+	"github.com/wherry-dev/wherry/test/internal/failure"
 	"github.com/wherry-dev/wherry/test/internal/progress"
 )
 
 // event is a line of the output of go test -json; see go doc test2json.
 type event struct {
-	Action     string
-	Package    string
-	ImportPath string // of a package that does not compile
-	Test       string
-	Output     string
+	Action      string
+	Package     string
+	ImportPath  string // of a package that does not compile
+	FailedBuild string // the ImportPath that has made a package fail
+	Test        string
+	Output      string
 
 	job *job
 }
@@ -40,9 +42,13 @@ type report struct {
 	silence  time.Duration // the time without output after which the suite prints what is running
 	printed  time.Time     // the time of the last output
 	all      bool
-	output   map[testID][]string  // of tests that are still running
-	running  map[testID]time.Time // start times
-	failures []string             // the command for each failed test
+	root     string                     // of the repository
+	command  string                     // the make command of this run
+	events   map[testID][]failure.Event // of packages that are still running
+	builds   map[testID]string          // what the compiler has said about a package
+	output   map[testID][]string        // of tests that are still running
+	running  map[testID]time.Time       // start times
+	failures []failure.Failure
 	failed   map[*job]bool
 	outcomes []outcome
 	cached   int // packages whose earlier result was reused
@@ -53,13 +59,16 @@ type report struct {
 
 func newReport(out io.Writer, all bool) *report {
 	return &report{
-		out: out, stderr: os.Stderr, silence: 10 * time.Second, printed: time.Now(), all: all,
+		out: out, stderr: os.Stderr, silence: 10 * time.Second, printed: time.Now(), all: all, command: shortMode.command(""),
+		events: map[testID][]failure.Event{}, builds: map[testID]string{},
 		output: map[testID][]string{}, running: map[testID]time.Time{}, failed: map[*job]bool{},
 	}
 }
 
 // add processes an event of a job.
 func (r *report) add(e event) {
+	r.collect(e)
+
 	id := testID{e.job, e.Package, e.Test}
 	switch e.Action {
 	case "start", "run":
@@ -99,7 +108,6 @@ func (r *report) end(id testID, result string) {
 		r.printOutput(id)
 	default:
 		r.printOutput(id)
-		r.fail(id)
 	}
 }
 
@@ -112,29 +120,24 @@ func (r *report) endPackage(id testID) {
 			r.end(t, "fail")
 		}
 	}
-	named := func(command string) bool { return strings.Contains(command, "PKG="+id.job.folder(id.Package)+" ") }
-	if !slices.ContainsFunc(r.failures, named) {
-		r.fail(id)
-	}
 }
 
-// fail records how to run a failed test alone.
-func (r *report) fail(id testID) {
-	target := "test"
-	if r.all {
-		target = "test-all"
+// collect keeps the events of a package until it ends, and then notes its failures.
+func (r *report) collect(e event) {
+	pkg := testID{job: e.job, Package: e.Package}
+	switch {
+	case e.Package == "":
+		r.builds[testID{job: e.job, Package: e.ImportPath}] += e.Output
+	case e.Test != "" || e.Action == "output":
+		r.events[pkg] = append(r.events[pkg], failure.Event{Action: e.Action, Test: e.Test, Output: e.Output})
+	case e.Action == "fail":
+		build := failure.Event{Action: "output", Output: r.builds[testID{job: e.job, Package: e.FailedBuild}]}
+		t := failure.Transcript{Root: r.root, Package: e.job.folder(e.Package), Command: r.command, Events: append(r.events[pkg], build)}
+		r.failures = append(r.failures, t.Failures()...)
+		delete(r.events, pkg)
+	default:
+		delete(r.events, pkg)
 	}
-	command := fmt.Sprintf("make %s PKG=%s ", target, id.job.folder(id.Package))
-	if id.Test != "" {
-		// The failed subtests were already recorded, and are more specific.
-		for _, failed := range r.failures {
-			if strings.HasPrefix(failed, command+"RUN='^"+id.Test+"$/") {
-				return
-			}
-		}
-		command += "RUN='^" + strings.ReplaceAll(id.Test, "/", "$/^") + "$'"
-	}
-	r.failures = append(r.failures, command)
 }
 
 func (r *report) printf(format string, args ...any) {
@@ -176,11 +179,11 @@ func (r *report) activity(j *job) string {
 	return fmt.Sprintf("running %s of %s for %s", latest.Test, j.folder(latest.Package), time.Since(r.running[latest]).Round(time.Second))
 }
 
-// printTimes prints the times of the five slowest jobs.
+// printTimes prints the times of each job, the most expensive first.
 func (r *report) printTimes() {
-	slices.SortStableFunc(r.outcomes, func(a, b outcome) int { return cmp.Compare(b.wall, a.wall) })
-	r.printf("\n%7s %7s  the slowest packages\n", "wall, s", "CPU, s")
-	for _, o := range r.outcomes[:min(5, len(r.outcomes))] {
+	slices.SortStableFunc(r.outcomes, func(a, b outcome) int { return cmp.Compare(b.cpu, a.cpu) })
+	r.printf("\n%7s %7s\n", "wall, s", "CPU, s")
+	for _, o := range r.outcomes {
 		r.printf("%7.0f %7.0f  %s\n", o.wall.Seconds(), o.cpu.Seconds(), o.job.title())
 	}
 }
@@ -192,11 +195,5 @@ func (r *report) summarize(took time.Duration) {
 	if r.cached > 0 {
 		r.printf("Packages that were unchanged since they last passed: %d. To run them again: go clean -testcache\n", r.cached)
 	}
-	if len(r.failures) == 0 {
-		return
-	}
-	r.printf("%d failed. To run each of them alone:\n", len(r.failures))
-	for _, command := range r.failures {
-		r.printf("  %s\n", strings.TrimSpace(command))
-	}
+	r.printf("%s", failure.Summary(r.failures))
 }

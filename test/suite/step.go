@@ -21,6 +21,8 @@ type step struct {
 	dir      string   // the module's folder, relative to the root of the repository
 	flags    []string // in addition to those of all steps
 	packages []string // patterns for go test
+	// testFlags follow the packages, so they may be flags that the tests define.
+	testFlags []string
 }
 
 // folder returns the folder of a package for make test, relative to the root of the repository. Folders follow the import paths,
@@ -34,9 +36,20 @@ func (s step) folder(pkg string) string {
 
 // compile fills the build cache with what the tests of the step import. Calls of go test that run side by side would each compile it.
 // Errors are left to go test, which reports them with the package that they concern.
-func (s step) compile(ctx context.Context, root string) {
+// It returns its CPU time.
+func (s step) compile(ctx context.Context, root string) time.Duration {
 	args := slices.Concat([]string{"list", "-e", "-export", "-test", "-f={{.Export}}"}, s.buildFlags(), s.packages)
-	_ = s.command(ctx, root, args).Run()
+	cmd := s.command(ctx, root, args)
+	_ = cmd.Run()
+	return cpuTime(cmd)
+}
+
+// cpuTime returns the CPU time of a command that has ended, with that of the programs that it ran.
+func cpuTime(cmd *exec.Cmd) time.Duration {
+	if cmd.ProcessState == nil {
+		return 0
+	}
+	return cmd.ProcessState.UserTime() + cmd.ProcessState.SystemTime()
 }
 
 // needsServer reports whether the tests of the step link the package that finds the API server. In doubt, they do.
@@ -48,7 +61,7 @@ func (s step) needsServer(ctx context.Context, root string) bool {
 
 // buildFlags returns the flags of the step that change what is compiled.
 func (s step) buildFlags() []string {
-	return slices.DeleteFunc(slices.Clone(s.flags), func(f string) bool { return f != "-race" && !strings.HasPrefix(f, "-mod") })
+	return slices.DeleteFunc(slices.Concat(s.flags, s.testFlags), func(f string) bool { return f != "-race" && !strings.HasPrefix(f, "-mod") })
 }
 
 // command returns a call of the go command in the step's module.

@@ -5,13 +5,15 @@ package main
 
 // group is a row of the table: packages of one module that are tested in the same way.
 type group struct {
-	name     string
-	dir      string   // the module's folder, relative to the root of the repository
-	packages []string // patterns as for go test
-	in       targets
-	race     bool     // with the race detector, except in make test, where it would compile client-go again
-	flags    []string // for go test
-	again    bool     // the packages belong to another group too, which tests them in another way
+	name      string
+	dir       string   // the module's folder, relative to the root of the repository
+	packages  []string // patterns as for go test
+	in        targets
+	part      string   // of .ci/full, for a group with inLong
+	race      bool     // with the race detector, except in make test, where it would compile client-go again
+	flags     []string // for go test
+	longFlags []string // that the tests define, for their long form
+	again     bool     // the packages belong to another group too, which tests them in another way
 }
 
 // targets is a set of make targets. make test-all runs every group.
@@ -25,50 +27,58 @@ const (
 
 // table says how each package is tested. A package belongs to the first group that matches it.
 //
-// A group needs inLong if its tests have a long form or need the race detector. CI then runs it only there.
+// A group needs inLong if its tests have a long form or need the race detector. .ci/full then runs it only there.
 var table = []group{
 	// The race detector makes their many seeds ten times slower, so it gets only the short form.
-	{name: "Simulations", dir: ".", packages: simulations, in: inTest | inLong},
-	{name: "Root module", dir: ".", packages: everything, in: inTest | inLong, race: true},
-	{name: "Simulations, short form", dir: ".", packages: simulations, in: inLong, race: true, again: true, flags: []string{"-short"}},
+	{name: "Simulations", dir: ".", packages: simulations, in: inTest | inLong, part: "root"},
+	{name: "Root module", dir: ".", packages: everything, in: inTest | inLong, part: "root", race: true},
+	{name: "Simulations, short form", dir: ".", packages: simulations, in: inLong, part: "root", race: true, again: true, flags: short},
 
 	// In these, goroutines meet as they do only on a real server: in informers, elections, shards and the renewal of certificates.
-	{name: "Concurrent integration tests", dir: "test", in: inTest | inLong, race: true, packages: []string{
+	{name: "Concurrent integration tests", dir: "test", in: inTest | inLong, part: "integration", race: true, packages: []string{
 		"./integration/manager", "./integration/cache", "./integration/controller", "./integration/tracking", "./integration/webhook"}},
-	{name: "Generated cases, larger examples and the simulated cluster", dir: "test", in: inLong, packages: []string{
+	{name: "Generated cases, larger examples and the simulated cluster", dir: "test", in: inLong, part: "integration", packages: []string{
 		"./integration/histories", "./integration/combinations", "./integration/conformance", "./integration/debugpage",
 		"./integration/database", "./integration/hosted", "./integration/patterns", "./integration/tenants", "./integration/cluster",
 		"./integration/situations"}},
 	// Their goroutines are those of the concurrent tests, or of code whose own tests in the root module have the race detector.
-	{name: "Other integration tests, and rules", dir: "test", in: inTest | inLong, packages: []string{"./integration/...", "./repository"}},
-	{name: "Tools for tests", dir: "test", packages: everything, in: inLong},
+	{name: "Other integration tests, and rules", dir: "test",
+		in: inTest | inLong, part: "integration", packages: []string{"./integration/...", "./repository"}},
+	{name: "Tools for tests", dir: "test", packages: everything, in: inLong, part: "tools"},
 	// The long form mostly runs the same explorer on more controllers.
-	{name: "Fault explorer, short form", dir: "test", packages: []string{"./fault"}, in: inLong, race: true, again: true,
-		flags: []string{"-short"}},
+	{name: "Fault explorer, short form", dir: "test", packages: []string{"./fault"}, in: inLong, part: "tools", race: true, again: true, flags: short},
 
-	{name: "API server", dir: "test/apiserver", packages: everything, in: inLong},
+	{name: "API server", dir: "test/apiserver", packages: everything, in: inLong, part: "tools"},
 	// The long form is too slow with the race detector. The simulation does the same in each run.
-	{name: "Storage engine, short form", dir: "test/apiserver", packages: []string{"./storage/file"}, in: inLong, race: true, again: true,
+	{name: "Storage engine, short form", dir: "test/apiserver", packages: []string{"./storage/file"},
+		in: inLong, part: "tools", race: true, again: true,
 		flags: []string{"-short", "-skip=^TestSimulatedCrashes$"}},
 
 	// Their long form only tries more faults, which make soak-faults does.
 	{name: "Greeter example", dir: "examples/greeter", packages: everything, in: inTest},
 	{name: "Scaffold of an operator", dir: "examples/operator", packages: everything, in: inTest},
 	// It needs more modules than anything else in make test.
-	{name: "Tracing with OpenTelemetry", dir: "examples/tracing", packages: everything, in: inLong},
+	{name: "Tracing with OpenTelemetry", dir: "examples/tracing", packages: everything, in: inLong, part: "tools"},
 
-	{name: "Behaviour cases on Wherry", dir: "test/bench", packages: []string{"./behaviour"}, in: inLong, flags: onWherry},
-	{name: "Behaviour cases on controller-runtime", dir: "test/bench", packages: []string{"./behaviour"}, in: inLong, again: true},
+	{name: "Behaviour cases on Wherry", dir: "test/bench", packages: []string{"./behaviour"}, in: inLong, part: "tools", flags: onWherry},
+	{name: "Behaviour cases on controller-runtime", dir: "test/bench", packages: []string{"./behaviour"},
+		in: inLong, part: "tools", again: true},
 	{name: "Scenarios for stock servers", dir: "test/bench", packages: []string{"./stock"}, in: inStock},
-	{name: "Both libraries side by side", dir: "test/bench", packages: everything, in: inLong},
+	{name: "Both libraries side by side", dir: "test/bench", packages: everything, in: inLong, part: "tools"},
 
 	{name: "Import paths of controller-runtime", dir: "compat", packages: everything, in: inTest},
-	{name: "Exported and released API", dir: "test/apiparity", packages: everything, in: inLong},
+	{name: "Exported and released API", dir: "test/apiparity", packages: everything, in: inLong, part: "tools"},
 	// These run the go command hundreds of times, or wait for servers.
-	{name: "The wherry command", dir: "cmd/wherry", packages: []string{".", "./internal/migrate", "./internal/storage"}, in: inLong},
-	{name: "Parts of the wherry command", dir: "cmd/wherry", packages: everything, in: inTest | inLong},
-	{name: "Releases", dir: "test/release", packages: everything, in: inLong},
+	{name: "The wherry command", dir: "cmd/wherry", packages: []string{".", "./internal/migrate", "./internal/storage"},
+		in: inLong, part: "command"},
+	{name: "Parts of the wherry command", dir: "cmd/wherry", packages: everything, in: inTest | inLong, part: "command"},
+	{name: "Releases", dir: "test/release", packages: []string{"."}, in: inLong, part: "release",
+		longFlags: []string{"-upgrade-from=71265eb," + lastRelease, "-test-before-merge", "-cache-miss"}},
+	{name: "Tools for releases", dir: "test/release", packages: everything, in: inLong, part: "release"},
 }
+
+// lastRelease is the commit of the newest release.
+const lastRelease = "7b5d2b0"
 
 // slowest are the packages that start first, so that none of them runs alone at the end. "." is the whole root module.
 var slowest = []string{

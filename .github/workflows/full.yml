@@ -1,0 +1,37 @@
+# Each part of .ci/full as a job of its own.
+name: full run
+on:
+  push:
+    branches: [main]
+  pull_request:
+  workflow_dispatch:
+permissions:
+  contents: read
+concurrency:
+  group: ${{ github.workflow }}-${{ github.ref }}
+  cancel-in-progress: true
+jobs:
+  part:
+    strategy:
+      fail-fast: false
+      matrix:
+        part: [short, root, integration, tools, command, release, stock, lint]
+    runs-on: ubuntu-24.04
+    timeout-minutes: 150
+    env:
+      GOTOOLCHAIN: local
+    steps:
+    - uses: actions/checkout@de0fac2e4500dabe0009e67214ff5f5447ce83dd # v6.0.2
+      with:
+        fetch-depth: 0 # the linter and the tests of releases read the history
+        persist-credentials: false
+    - uses: actions/setup-go@4b73464bb391d4059bd26b0524d20df3927bd417 # v6.3.0
+      with:
+        go-version: '1.26'
+        check-latest: true
+        cache-dependency-path: '**/go.sum'
+    - name: Install micromamba, with which the tests get stock servers and tools
+      run: |
+        "$CONDA/bin/conda" create --yes --quiet --prefix "$RUNNER_TEMP/micromamba" --override-channels --channel conda-forge micromamba
+        sudo ln -sf "$RUNNER_TEMP/micromamba/bin/micromamba" /usr/local/bin/micromamba
+    - run: .ci/full ${{ matrix.part }}

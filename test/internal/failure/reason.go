@@ -1,0 +1,114 @@
+// SPDX-FileCopyrightText: The Wherry Authors
+// SPDX-License-Identifier: Apache-2.0
+
+package failure
+
+import (
+	"cmp"
+	"os"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+)
+
+// evidence is what is known about a failed test.
+type evidence struct {
+	root, dir, test string
+	isUnfinished    bool
+	own             string // the output of the test
+	// whole is the output of the package. The runtime's reports are looked for there, because
+	// go test attributes them to whichever test has printed last.
+	whole string
+}
+
+var (
+	// message matches what t.Error or t.Log prints. Further lines are indented more.
+	message = regexp.MustCompile(`(?m)^    ([\w.-]+\.go):(\d+): .*(?:\n        .*)*`)
+	logCall = regexp.MustCompile(`^\s*[\w.]+\.Logf?\(`)
+	// framing matches the lines that go test prints around the output of tests.
+	framing = regexp.MustCompile(`(?m)^(=== | *--- |FAIL\t|FAIL$|PASS$|# ).*`)
+	crash   = regexp.MustCompile(`(?m)^(panic|fatal error): .*`)
+	frame   = regexp.MustCompile(`(?m)^\s+(\S.*\.go:\d+)(?: \+0x.*)?$`)
+)
+
+// reason says in one line where and why the test has failed.
+func (e evidence) reason() string {
+	reasons := e.messages()
+
+	_, race, hasRace := strings.Cut(e.whole, "WARNING: DATA RACE\n")
+	if hasRace && (e.test == "" || strings.Contains(e.own, "race detected")) {
+		access, previous, _ := strings.Cut(race, "\n\n")
+		reasons = slices.Insert(reasons, 0, "data race between "+e.place(access)+" and "+e.place(previous))
+	}
+
+	if at := crash.FindStringIndex(e.whole); at != nil {
+		headline, stacks := e.whole[at[0]:at[1]], e.whole[at[1]:]
+		own := e.goroutine(stacks)
+		if strings.Contains(headline, "test timed out") {
+			stacks = cmp.Or(own, stacks) // the first stack is that of the timer
+		}
+		if e.isUnfinished || own != "" || len(reasons) == 0 {
+			reasons = slices.Insert(reasons, 0, e.place(stacks)+": "+oneLine(headline))
+		}
+	}
+
+	// Compilers, examples and TestMain have formats of their own.
+	return cmp.Or(strings.Join(reasons, " | "), oneLine(framing.ReplaceAllString(e.own, "")), "it ended without a message")
+}
+
+// messages returns the first and the last two errors of the test.
+func (e evidence) messages() []string {
+	var errs []string
+	for _, m := range message.FindAllStringSubmatch(e.own, -1) {
+		if !e.isLog(m[1], m[2]) {
+			errs = append(errs, oneLine(m[0]))
+		}
+	}
+
+	if len(errs) > 3 {
+		return slices.Delete(errs, 1, len(errs)-2)
+	}
+	return errs
+}
+
+// isLog reports whether a line of the package calls t.Log, whose output looks like that of t.Error.
+func (e evidence) isLog(file, line string) bool {
+	source, _ := os.ReadFile(filepath.Join(e.root, e.dir, file)) // in doubt, the message counts
+	lines := strings.Split(string(source), "\n")
+	n, _ := strconv.Atoi(line)
+	return 0 < n && n <= len(lines) && logCall.MatchString(lines[n-1])
+}
+
+// goroutine returns the stack of the test, or of its newest subtest. It is empty if there is none.
+func (e evidence) goroutine(stacks string) string {
+	function := regexp.MustCompile(`\.` + regexp.QuoteMeta(topLevel(e.test)) + `[.(]`)
+	for _, stack := range slices.Backward(strings.Split(stacks, "\n\n")) {
+		if function.MatchString(stack) && strings.Contains(stack, "testing.tRunner(") && !strings.Contains(stack, ").Parallel(") {
+			return stack
+		}
+	}
+	return ""
+}
+
+// place returns the innermost file and line of a stack that is in the repository.
+func (e evidence) place(stack string) string {
+	for _, m := range frame.FindAllStringSubmatch(stack, -1) {
+		if place, isOurs := strings.CutPrefix(m[1], filepath.ToSlash(e.root)+"/"); isOurs {
+			return place
+		}
+	}
+	return "code outside the repository"
+}
+
+// oneLine joins the lines of a text. Of a long one it keeps both ends, because the output of a
+// failed command has its error last.
+func oneLine(text string) string {
+	const end = 250
+	line := []rune(strings.Join(strings.Fields(text), " "))
+	if len(line) <= 2*end {
+		return string(line)
+	}
+	return string(line[:end]) + " […] " + string(line[len(line)-end:])
+}

@@ -1,0 +1,60 @@
+// SPDX-FileCopyrightText: The Wherry Authors
+// SPDX-License-Identifier: Apache-2.0
+
+package failure
+
+import (
+	"maps"
+	"slices"
+	"strings"
+)
+
+// Event is the part of a line of go test -json that tells what a test did; see go doc test2json.
+type Event struct {
+	Action, Test, Output string
+}
+
+// Transcript is one run of the tests of a package.
+type Transcript struct {
+	Root    string // the absolute path of the repository
+	Package string // as in Failure
+	Command string // as in Failure
+	Events  []Event
+}
+
+// Failures returns at least one failure, so call it only if the package has failed. It leaves out
+// the parents of failed subtests. After a panic or a timeout, the running tests count as failed.
+func (t Transcript) Failures() []Failure {
+	var whole strings.Builder
+	output, state := map[string][]string{}, map[string]string{}
+	for _, e := range t.Events {
+		switch e.Action {
+		case "output":
+			whole.WriteString(e.Output)
+			output[e.Test] = append(output[e.Test], e.Output)
+		case "run", "pause", "cont", "pass", "skip", "fail":
+			state[e.Test] = e.Action
+		}
+	}
+
+	isRunning := func(test string) bool { return state[test] == "run" || state[test] == "cont" }
+	failed := slices.DeleteFunc(slices.Sorted(maps.Keys(state)), func(test string) bool {
+		return test == "" || state[test] != "fail" && !isRunning(test)
+	})
+	if len(failed) == 0 {
+		failed = []string{""}
+	}
+
+	var failures []Failure
+	for _, test := range failed {
+		if slices.ContainsFunc(failed, func(other string) bool { return strings.HasPrefix(other, test+"/") }) {
+			continue
+		}
+		e := evidence{
+			root: t.Root, dir: t.Package, test: test, isUnfinished: isRunning(test),
+			own: strings.Join(output[test], ""), whole: whole.String(),
+		}
+		failures = append(failures, Failure{Package: t.Package, Test: test, Reason: e.reason(), Command: t.Command})
+	}
+	return failures
+}
