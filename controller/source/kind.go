@@ -59,8 +59,9 @@ func TypedKind[object client.Object, request comparable](
 // OptionalKind is TypedKind for a kind that need not be installed. Without the
 // kind, the source counts as synced, and reads from the cache fail with an error
 // for which meta.IsNoMatchError is true. Events begin within 5 seconds of the
-// first installation, and within a minute of a later one. When the kind is
-// removed, all its handlers in this cache see its objects deleted.
+// first installation, and within a minute of a later one. If the server stops serving
+// the kind or its version, the source sees the remaining objects deleted, unless a handler that
+// is not optional shares its informer.
 //
 // After this call, IndexField of the cache works without the kind.
 func OptionalKind[object client.Object, request comparable](
@@ -115,7 +116,7 @@ func newKind[object client.Object, request comparable](
 		if optional {
 			markOptional(from, obj) // again, because the type may have entered the scheme meanwhile
 		}
-		r := &kindRun{typeName: typeName(obj), optional: optional, synced: make(chan struct{}), done: make(chan struct{})}
+		r := &kindRun{typeName: typeName(obj), handler: progress{optional: optional}, synced: make(chan struct{}), done: make(chan struct{})}
 		r.handler.informerHandler = delivery.New(ctx, k.name, h, predicates, queue)
 		go r.run(ctx, func() (cache.Informer, error) { return from.GetInformer(ctx, obj, cache.BlockUntilSynced(false)) })
 		return r, nil
@@ -135,7 +136,6 @@ const (
 // kindRun is one run of a Kind. Its method run is the goroutine.
 type kindRun struct {
 	typeName string
-	optional bool
 	handler  progress
 	synced   chan struct{} // closed when the handler got all initial objects, or an optional kind is missing
 	done     chan struct{} // closed when run returns
@@ -175,7 +175,7 @@ func (r *kindRun) run(ctx context.Context, get func() (cache.Informer, error)) {
 			removeHandlerOnStop(ctx, informer, registration)
 			return
 		}
-		if r.optional && meta.IsNoMatchError(err) {
+		if r.handler.optional && meta.IsNoMatchError(err) {
 			synced.Do(func() {
 				logger.Info("An optional kind is missing, will watch it when it is installed", "reason", err.Error())
 				close(r.synced)

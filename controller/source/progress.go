@@ -25,6 +25,7 @@ type informerHandler interface {
 // progress follows a handler through the initial list, to tell a slow handler from one that hangs.
 type progress struct {
 	informerHandler
+	optional bool // its source is an OptionalKind
 
 	mu    sync.Mutex
 	last  time.Time // when a call last began or returned
@@ -35,6 +36,9 @@ type call struct {
 	object types.NamespacedName
 	began  time.Time
 }
+
+// KindIsOptional implements extension.OptionalHandler.
+func (p *progress) KindIsOptional() bool { return p.optional }
 
 // OnAdd implements toolscache.ResourceEventHandler.
 func (p *progress) OnAdd(obj any, isInInitialList bool) {
