@@ -117,6 +117,8 @@ func (s *Server) open() error {
 		return err
 	}
 	if p.identity == nil {
+		s.notes = append(s.notes, datadir.HideFromGit(p.options.DataDir)...)
+
 		// Do this after opening the store, whose lock prevents two servers from creating an identity.
 		if p.identity, err = identity.Open(p.options.DataDir); err != nil {
 			return err
