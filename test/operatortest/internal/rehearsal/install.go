@@ -4,9 +4,11 @@
 package rehearsal
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
+	"strings"
 
 	admissionv1 "k8s.io/api/admissionregistration/v1"
 	corev1 "k8s.io/api/core/v1"
@@ -20,27 +22,77 @@ import (
 	"github.com/wherry-dev/wherry/client"
 )
 
+// installManager is the field manager of all that install applies. Later runs recognize those
+// objects by it.
+const installManager = "operatortest"
+
 // install applies the manifests. Those of an earlier run are updated.
 func (r *Rehearsal) install(ctx context.Context) error {
 	if err := r.playCertManager(); err != nil {
 		return err
 	}
 	r.manifests.addNamespaces()
-	strict := client.WithFieldValidation(r.admin, metav1.FieldValidationStrict)
+
+	apply := r.apply
+	if r.options.DataDir != "" {
+		again := &reinstall{run: r}
+		if err := again.prepare(ctx); err != nil {
+			return err
+		}
+		apply = again.apply
+	}
+
 	byTurn := func(a, b *unstructured.Unstructured) int { return turn(a) - turn(b) }
 	for _, object := range slices.SortedStableFunc(slices.Values(r.manifests.objects), byTurn) {
-		err := strict.Apply(ctx, client.ApplyConfigurationFromUnstructured(object.DeepCopy()), client.FieldOwner("operatortest"), client.ForceOwnership)
-		if meta.IsNoMatchError(err) {
-			err = fmt.Errorf("%w: put its CRD into test/prerequisites", err)
-		}
-		if err == nil && object.GetKind() == crdKind {
-			err = r.Wait(ctx, func(context.Context) error { return r.served(object) })
-		}
-		if err != nil {
-			return fmt.Errorf("apply %s: %w", describe(object), err)
+		if err := apply(ctx, object); err != nil {
+			return err
 		}
 	}
 	return nil
+}
+
+// apply applies one object. For a CRD, it waits until the kind is served.
+func (r *Rehearsal) apply(ctx context.Context, object *unstructured.Unstructured) error {
+	strict := client.WithFieldValidation(r.admin, metav1.FieldValidationStrict)
+	err := strict.Apply(ctx, client.ApplyConfigurationFromUnstructured(object.DeepCopy()),
+		client.FieldOwner(installManager), client.ForceOwnership)
+	if meta.IsNoMatchError(err) {
+		err = fmt.Errorf("%w: put its CRD into test/prerequisites", err)
+	}
+	if err == nil && object.GetKind() == crdKind {
+		err = r.Wait(ctx, func(context.Context) error { return r.served(object) })
+	}
+	if err != nil {
+		return fmt.Errorf("apply %s: %w", describe(object), err)
+	}
+	return nil
+}
+
+// installPostponed applies the objects that had to wait for the operator's conversion webhook.
+func (r *Rehearsal) installPostponed(ctx context.Context) error {
+	// The server may not have seen the new CA yet.
+	unreachable := func(err error) bool {
+		return needsConversion(err) || strings.Contains(err.Error(), "failed calling webhook")
+	}
+	for _, object := range r.manifests.postponed {
+		if err := r.applyPatiently(ctx, object, unreachable); err != nil {
+			return err
+		}
+	}
+	r.manifests.postponed = nil
+	return nil
+}
+
+// applyPatiently repeats apply while its error is transient.
+func (r *Rehearsal) applyPatiently(ctx context.Context, object *unstructured.Unstructured, transient func(error) bool) error {
+	var last error
+	err := r.Wait(ctx, func(ctx context.Context) error {
+		if last = r.apply(ctx, object); last != nil && transient(last) {
+			return last
+		}
+		return nil
+	})
+	return cmp.Or(err, last)
 }
 
 // addNamespaces adds the namespaces that the manifests use without defining them, such as those that the operator is installed for.

@@ -38,6 +38,8 @@ type manifests struct {
 	labels             labels.Set
 	container          corev1.Container
 	services           []string // NAMESPACE/NAME of those that select the operator
+
+	postponed []*unstructured.Unstructured // the objects that can be applied only while the operator runs
 }
 
 // render returns the manifests of a project, with its prerequisites.

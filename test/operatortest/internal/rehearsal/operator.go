@@ -111,7 +111,10 @@ func (r *Rehearsal) waitForOperator(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	return r.checkTrust(ctx)
+	if err := r.checkTrust(ctx); err != nil {
+		return err
+	}
+	return r.installPostponed(ctx)
 }
 
 // checkTrust returns an error for a webhook without a CA. An operator serves only after it has written them.
