@@ -21,7 +21,7 @@ func dataDir(warnings io.Writer) (string, error) {
 	// The server's errors advise DATA in older projects too, where it may have another meaning.
 	if !passed && strings.Contains(" "+os.Getenv("MAKEFLAGS"), " DATA=") {
 		_, _ = fmt.Fprintf(warnings, "warning: with this Makefile, DATA does not move the cluster's data. "+
-			"Write %s in its place, or run: wherry upgrade --scaffold\n", dataVariable)
+			"To move it, write %s in its place.\n", dataVariable)
 	}
 	// zsh does not expand the tilde in make run DATA=~/x.
 	if dir == "~" || strings.HasPrefix(dir, "~/") {

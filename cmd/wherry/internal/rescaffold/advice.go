@@ -26,7 +26,7 @@ var collisions = []struct{ file, text, advice string }{
 	},
 	{
 		"Makefile", "\ndocker-push:",
-		"The Makefile has a target docker-push now, and the variables CONTAINER_TOOL and DATA. If you have your own, rename or delete them.",
+		"The Makefile has a target docker-push now, and the variable CONTAINER_TOOL. If you have your own, rename or delete them.",
 	},
 }
 

@@ -126,6 +126,7 @@ func (m *Merge) mergeAll(ctx context.Context, scratch string) error {
 	keepOwnLines(m.base, m.fresh)
 	keepScheme(m.base, m.fresh)
 	keepCPUUnlimited(m.base, m.fresh)
+	m.keepOwnData(m.base, m.fresh)
 	for _, step := range []func() error{m.fixUserRoles, m.fixCARole, m.addNewFiles} {
 		err := step()
 		if err != nil {

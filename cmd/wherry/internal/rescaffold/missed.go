@@ -44,6 +44,7 @@ func (m *Merge) reviewLastMerge(record scaffold.Record) (discarded bool) {
 	keepOwnLines(before, after)
 	keepScheme(before, after)
 	keepCPUUnlimited(before, after)
+	m.keepOwnData(before, after)
 	taken, declined := 0, 0
 	for _, name := range before.Names() {
 		if after[name] == nil || bytes.Equal(before[name], after[name]) {
