@@ -28,10 +28,36 @@ WITH_VENDOR := ! grep '^[^"]*=> "[^"]* ' go.mod || \
 help: ## List the targets.
 	@awk -F':.*## ' '/^[a-z-]+:.*## /{printf "  make %-16s %s\n", $$1, $$2}' $(MAKEFILE_LIST)
 
+# controller-gen never removes a manifest. It writes into a new directory, which shows what has lost
+# its markers. The checksum tells generated webhooks from those that were written or edited by hand.
+generate: GENERATE_TEMP := bin/generate$(shell echo $$$$)
 # Without pattern=, controller-gen would enter every nested module, and add its markers to the role.
 generate: ## Write deepcopy functions, CRDs, roles and webhook manifests from the types and +kubebuilder markers.
+	@rm -rf $(GENERATE_TEMP)
 	$(CONTROLLER_GEN) object:headerFile=hack/boilerplate.go.txt rbac:roleName=manager-role webhook paths=pattern=./... $(NESTED_MODULES:%=paths=./%/...) \
-		crd:generateEmbeddedObjectMeta=true output:crd:artifacts:config=config/crd/bases
+		crd:generateEmbeddedObjectMeta=true output:crd:dir=$(GENERATE_TEMP)/bases output:webhook:dir=$(GENERATE_TEMP)
+	@test ! -d $(GENERATE_TEMP)/bases || { mkdir -p config/crd/bases && cp $(GENERATE_TEMP)/bases/* config/crd/bases; }
+	@grep -ls controller-gen.kubebuilder.io/version config/crd/bases/*.yaml | while read -r crd; do \
+		test -f "$(GENERATE_TEMP)/bases/$${crd##*/}" || printf '%s\n' >&2 "warning: $$crd has no Go type, but is still installed." \
+			'  To remove the kind, delete this file and its entries in config and PROJECT: see docs/projects.md#remove in Wherry.' \
+			'  Deleting a CRD from a cluster deletes its objects. To keep the CRD, move the file out of config/crd/bases.'; \
+	done
+	@set -e; new=$(GENERATE_TEMP)/manifests.yaml; file=config/webhook/manifests.yaml; \
+	note='# make generate fills this file from the +kubebuilder:webhook markers.'; \
+	sum() { tr -d '\r' | grep -vF "$$note" | cksum | awk '{ print $$1 }'; }; \
+	old=; if grep -qs '^[^#]*kind' $$file; then old=$$(sum <$$file); fi; \
+	edited() { test -n "$$old" && ! grep -qF "$$note Checksum: $$old." $$file; }; \
+	if test -f $$new; then \
+		if edited && test $$old != $$(sum <$$new); then cp $$file bin/webhooks-$$old.yaml; \
+			echo "warning: the markers have replaced $$file, with any edits of yours. bin/webhooks-$$old.yaml is a copy." >&2; fi; \
+		mkdir -p config/webhook; { cat $$new; echo "$$note Checksum: $$(sum <$$new)."; } >$$file; \
+	elif edited; then printf '%s\n' >&2 "warning: $$file has webhooks without a marker, which are still installed." \
+		"  If you have removed their code, they make requests fail. Then run: echo >$$file" \
+		'  If you wrote them by hand, move them into another file, and list that in config/webhook/kustomization.yaml.'; \
+	elif test -n "$$old"; then echo "$$note" >$$file; \
+		echo 'warning: the last webhook marker is gone. Before make deploy, delete the webhook configurations from the cluster.' >&2; \
+	fi
+	@rm -rf $(GENERATE_TEMP)
 manifests: generate # kubebuilder's name for it
 
 render: ## Print the manifests of CONFIG with the image IMG. The tests, make run and the installer all use them.

@@ -13,6 +13,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"regexp"
 	"slices"
 	"strings"
 	"time"
@@ -78,7 +79,7 @@ func Run(ctx context.Context, progress io.Writer, dir string, verb Verb) (Report
 	}
 	_, _ = fmt.Fprintln(progress, "Generating the manifests.")
 	err = p.Files.Commit(project.Generated, func() error {
-		err := Generate(ctx, p.Files.Dir)
+		warnings, err := Generate(ctx, p.Files.Dir)
 		if err != nil {
 			return err
 		}
@@ -87,7 +88,7 @@ func Run(ctx context.Context, progress io.Writer, dir string, verb Verb) (Report
 			return cmp.Or(context.Cause(ctx), err)
 		}
 		onCode, err := code.check(ctx, result.LeftToUser)
-		result.Advice = append(result.Advice, onManifests, onCode)
+		result.Advice = append(result.Advice, warnings, onManifests, onCode)
 		return cmp.Or(context.Cause(ctx), err)
 	})
 	removed := slices.DeleteFunc(p.Files.Removed(), func(name string) bool { return strings.Contains(name, project.GeneratedPrefix) })
@@ -108,13 +109,20 @@ func canUse(ctx context.Context, dir, pkg, name string) bool {
 	return slices.ContainsFunc(files, func(file *gosource.File) bool { return slices.Contains(file.Declarations(), name) })
 }
 
+// warning matches a warning of the Makefile, with the indented lines below it.
+var warning = regexp.MustCompile(`(?m)^warning: .*(\n  .*)*`)
+
 // Generate runs make generate. It waits for it even if ctx ends: the children of a killed make would go on writing. Ctrl-C reaches
 // them all.
-func Generate(ctx context.Context, dir string) error {
+func Generate(ctx context.Context, dir string) (warnings string, err error) {
 	limited, cancel := context.WithTimeout(context.WithoutCancel(ctx), ToolTimeout)
 	defer cancel()
-	_, err := tool.RunInWorkspace(limited, dir, "make", "--silent", "generate")
-	return cmp.Or(context.Cause(ctx), err)
+
+	var stderr strings.Builder
+	cmd := tool.CommandInWorkspace(limited, dir, "make", "--silent", "generate")
+	cmd.Stderr = &stderr
+	_, err = tool.Output(cmd)
+	return strings.Join(warning.FindAllString(stderr.String(), -1), "\n"), cmp.Or(context.Cause(ctx), err)
 }
 
 // Listing returns a title with indented lines below it, sorted, or "" if there are no lines.

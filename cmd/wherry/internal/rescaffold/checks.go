@@ -67,10 +67,14 @@ func (m *Merge) tryOverlays(ctx context.Context) {
 // object has the name of one of the user's, or when an overlay patches a rule that has moved. It also fails for a flag that
 // is defined twice, and for a new binding to a service account that the user has renamed.
 func (m *Merge) Generate(ctx context.Context) error {
-	err := change.Generate(ctx, m.Dir())
+	warnings, err := change.Generate(ctx, m.Dir())
 	if err != nil {
 		return err
 	}
+	if warnings != "" {
+		_, _ = fmt.Fprintln(m.out, warnings)
+	}
+
 	failures := []error{change.Refusal("the scaffold has these flags now, and so has your code in cmd; delete one of each:", m.doubleFlags())}
 	var bindings []string
 	for _, dir := range change.Kustomizations(m.project) {

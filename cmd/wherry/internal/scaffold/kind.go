@@ -33,7 +33,7 @@ type AddKind struct {
 
 // Apply implements change.Verb.
 func (a AddKind) Apply(_ context.Context, p *project.Project) (result change.Result, err error) {
-	r, err := a.entry(p.Config)
+	r, err := a.entry(p)
 	if err != nil {
 		return result, err
 	}
@@ -83,18 +83,21 @@ func importsFault(p *project.Project) bool {
 }
 
 // entry returns what the file PROJECT is to say of the kind.
-func (a AddKind) entry(config *project.Config) (resource.Resource, error) {
-	gvk, wrongGroup := a.groupVersion(config)
+func (a AddKind) entry(p *project.Project) (resource.Resource, error) {
+	gvk, wrongGroup := a.groupVersion(p.Config)
 	gvk.Kind, gvk.Version = a.Kind, cmp.Or(a.Version, gvk.Version)
 	err := cmp.Or(project.CheckKind(a.Kind), wrongGroup, project.CheckPlural(a.Plural), project.CheckVersion(gvk.Version))
 	if err != nil {
 		return resource.Resource{}, err
 	}
 	r := newResource(gvk, a.Plural, !a.ClusterScoped)
-	for _, other := range config.InGroup(r.QualifiedGroup()) {
+	for _, other := range p.Config.InGroup(r.QualifiedGroup()) {
 		// The API server does not serve a kind whose singular or plural is either name of another.
 		taken := []string{strings.ToLower(other.Kind), other.Plural}
 		if slices.Contains(taken, strings.ToLower(a.Kind)) || slices.Contains(taken, r.Plural) {
+			if err := checkDeclared(p, other); err != nil {
+				return r, err
+			}
 			return r, fmt.Errorf("the project has the kind %s (%s) already in %s: choose another name or --group, or run wherry add version",
 				other.Kind, other.Plural, other.QualifiedGroup())
 		}

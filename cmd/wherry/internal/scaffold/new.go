@@ -190,7 +190,8 @@ func (n New) write(ctx context.Context, files *draft.Draft) error {
 	if err != nil {
 		return err
 	}
-	return change.Generate(ctx, files.Dir)
+	_, err = change.Generate(ctx, files.Dir) // a new project has nothing to warn of
+	return err
 }
 
 func commitAll(ctx context.Context, dir string) error {

@@ -4,6 +4,7 @@
 package scaffold
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"io"
@@ -39,10 +40,7 @@ func (a AddWebhook) Apply(ctx context.Context, p *project.Project) (result chang
 	if err != nil {
 		return result, err
 	}
-	if r.HasDefaultingWebhook() || r.HasValidationWebhook() {
-		return result, fmt.Errorf("%s has webhooks already: edit them in %s", a.Kind, p.Values(r).WebhookFolder())
-	}
-	err = p.CheckModule()
+	err = cmp.Or(checkDeclared(p, r), checkNoWebhookEntry(p, r), p.CheckModule())
 	if err != nil {
 		return result, err
 	}
@@ -85,7 +83,7 @@ func ServeWebhooks(p *project.Project, v project.Values) (advice string, err err
 	}
 	templates := []string{"webhook_manifests", "serving"}
 	v.HasCARole = p.HasCARole()
-	if v.HasCARole {
+	if v.HasCARole && !p.Files.Has("config/rbac/webhook_ca_binding.yaml") { // it outlives a removed webhook
 		templates = append(templates, "ca_role")
 	}
 	err = project.Render(p, v, templates...)

@@ -5,9 +5,11 @@
 package tool
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"os/exec"
 	"slices"
 	"strings"
@@ -35,9 +37,10 @@ func Run(ctx context.Context, dir, name string, args ...string) (string, error) 
 }
 
 // Output runs cmd and returns its standard output, trimmed, also if it fails. Its standard error is part of the error.
+// If cmd.Stderr is set, that gets a copy.
 func Output(cmd *exec.Cmd) (string, error) {
 	var complaint strings.Builder
-	cmd.Stderr = &complaint
+	cmd.Stderr = io.MultiWriter(&complaint, cmp.Or(cmd.Stderr, io.Discard))
 	out, err := cmd.Output()
 	if errors.Is(err, exec.ErrNotFound) {
 		return "", fmt.Errorf("there is no %s command: install it, or add its folder to PATH", cmd.Args[0])

@@ -50,3 +50,4 @@ webhooks:
     resources:
     - websites
   sideEffects: None
+# make generate fills this file from the +kubebuilder:webhook markers. Checksum: 976269590.

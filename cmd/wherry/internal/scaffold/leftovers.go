@@ -1,0 +1,67 @@
+// SPDX-FileCopyrightText: The Wherry Authors
+// SPDX-License-Identifier: Apache-2.0
+
+package scaffold
+
+import (
+	"fmt"
+	"path"
+	"slices"
+
+	"sigs.k8s.io/kubebuilder/v4/pkg/model/resource"
+
+	"github.com/wherry-dev/wherry/cmd/wherry/internal/change"
+	"github.com/wherry-dev/wherry/cmd/wherry/internal/gosource"
+	"github.com/wherry-dev/wherry/cmd/wherry/internal/project"
+)
+
+// checkDeclared returns an error if PROJECT lists a kind whose Go type is gone in all versions. The
+// error names what is left of the kind.
+func checkDeclared(p *project.Project, kind resource.Resource) error {
+	declares := func(file *gosource.File) bool { return slices.Contains(file.Declarations(), kind.Kind) }
+	left := []string{"its entry in " + project.ConfigFile}
+	for _, version := range p.Config.Versions(p.Values(kind).GroupKind()) {
+		v := p.Values(version)
+		files, err := p.GoFolder(v.APIFolder())
+		if err != nil || slices.ContainsFunc(files, declares) {
+			return err
+		}
+		left = append(left, filesOf(p, v)...)
+	}
+
+	title := fmt.Sprintf("PROJECT lists the kind %s, but %s has no such type. If you have renamed it, correct PROJECT.\n"+
+		"If you have deleted it, remove what is left, as Wherry's docs/projects.md#remove says:", kind.Kind, p.Values(kind).APIFolder())
+	return change.Refusal(title, left)
+}
+
+// filesOf returns the files that wherry add writes for a version of a kind, as far as they exist.
+func filesOf(p *project.Project, v project.Values) []string {
+	patch := v.Plural
+	if v.GroupFolder != "" {
+		patch = v.GroupFolder + "_" + patch
+	}
+
+	tests := "test/e2e/" + v.FileName()
+	names := []string{
+		v.ConversionFile(), path.Join(v.ControllerFolder(), controllerFile(v.Kind)), webhookFile(v),
+		v.ConversionTest(), tests + "_controller_test.go", tests + "_faults_test.go", tests + "_webhook_test.go",
+		"config/crd/bases/" + v.Group + "_" + v.Plural + ".yaml", "config/crd/patches/webhook_in_" + patch + ".yaml",
+		"config/rbac/" + v.FileName() + "_roles.yaml", v.SampleFile(),
+	}
+	return slices.DeleteFunc(names, func(name string) bool { return !p.Files.Has(name) })
+}
+
+func webhookFile(v project.Values) string { return path.Join(v.WebhookFolder(), v.Lower+"_webhook.go") }
+
+// checkNoWebhookEntry returns an error if PROJECT lists admission webhooks for a kind.
+func checkNoWebhookEntry(p *project.Project, r resource.Resource) error {
+	switch v := p.Values(r); {
+	case !r.HasDefaultingWebhook() && !r.HasValidationWebhook():
+		return nil
+	case p.Files.Has(webhookFile(v)):
+		return fmt.Errorf("%s has webhooks already: edit them in %s", r.Kind, v.WebhookFolder())
+	default:
+		return fmt.Errorf("PROJECT says that %s has webhooks already, but %s is missing: if you have deleted them, "+
+			"remove the lines defaulting and validation from the kind's entry in PROJECT, and repeat the command", r.Kind, webhookFile(v))
+	}
+}
