@@ -32,6 +32,7 @@ func TestUpgradeScaffold(t *testing.T) {
 				contains(t, r.do(t, "wherry upgrade; make test; git checkout ."), "ok  \texample.com/backup/test/e2e")
 			}
 			checkUpgrade(t, r)
+			checkWebhookRemoval(t, r)
 		})
 	}
 }
@@ -39,6 +40,8 @@ func TestUpgradeScaffold(t *testing.T) {
 // writeReleasedProject commits a project with its edits, and leaves the reader in its directory.
 func writeReleasedProject(t *testing.T, r *reader, release string) {
 	r.run(t, step{text: `mkdir released && git -C wherry archive ` + release + ` | tar -x -C released
+old=$(go -C released list -m)
+grep -rlIF "$old" released | OLD="$old" NEW=` + root + ` xargs perl -pi -e 's/\Q$ENV{OLD}\E/$ENV{NEW}/g'
 go -C released/cmd/wherry build -o "$PWD/released-wherry" .
 go -C wherry/cmd/wherry install
 export PATH="$GOBIN:$PATH"
@@ -49,12 +52,14 @@ cd backup
 `})
 	for _, edit := range []struct{ name, old, with string }{
 		{"Makefile", "\nlint:", "\nhello:\n\t@echo mine\n\nlint:"},
+		{"config/webhook/kustomization.yaml", "- manifests.yaml\n", "- manifests.yaml\n- mine.yaml\n"},
 		{"cmd/main.go", "15*time.Minute", "45*time.Minute"},
 		{"config/manager/manager.yaml", "capabilities: {drop: [ALL]}", "capabilities: {drop: [ALL]} # mine"},
 		{"api/v1alpha1/backup_types.go", "BackupSpec struct {", "BackupSpec struct {\n\tMine string `json:\"mine,omitempty\"`"},
 	} {
 		replaceIn(t, filepath.Join(r.folder(t), edit.name), edit.old, edit.with)
 	}
+	write(t, filepath.Join(r.folder(t), "config/webhook/mine.yaml"), handWrittenWebhook)
 	r.run(t, step{text: "git grep -l 128Mi | xargs perl -pi -e s/128Mi/512Mi/\n"}) // as an editor does, in hack/scaffold.txtar too
 	mustGit(t, r.folder(t), "add", "--all")
 	mustGit(t, r.folder(t), "commit", "--quiet", "--message", "Make it mine")
@@ -63,6 +68,7 @@ cd backup
 func checkUpgrade(t *testing.T, r *reader) {
 	said := r.do(t, "wherry upgrade --scaffold")
 	t.Log(said)
+	lacks(t, said, "warning: config/", "warning: the markers")
 	contains(t, said, "It builds.")
 	contains(t, r.do(t, "git log -1 --format=%s"), "Make it mine")
 	own := r.do(t, "git status --porcelain api internal config/samples test ':!test/e2e/e2e_test.go' ':!*/zz_generated*'")
@@ -72,7 +78,9 @@ func checkUpgrade(t *testing.T, r *reader) {
 	contains(t, r.do(t, "cat Makefile cmd/main.go config/manager/manager.yaml"),
 		"@echo mine", "45*time.Minute", "# mine", "memory: 512Mi", "--dry-run=server", `"shutdown-delay"`, "PodDisruptionBudget")
 
-	r.do(t, "test ! -e .github/workflows/release.yml; test ! -e .golangci.yml")
+	if changed := r.do(t, "git status --porcelain .github/workflows/release.yml .golangci.yml"); changed != "" {
+		t.Errorf("the upgrade must neither add nor change these files:\n%s", changed)
+	}
 
 	rights := []string{"- mutatingwebhookconfigurations", "- validatingwebhookconfigurations", "- customresourcedefinitions"}
 	contains(t, r.do(t, "make -s render"), append(rights, "backup-backup-viewer-role", "backup-restore-viewer-role")...)
@@ -89,4 +97,22 @@ func checkUpgrade(t *testing.T, r *reader) {
 	mustGit(t, r.folder(t), "add", "--all")
 	mustGit(t, r.folder(t), "commit", "--quiet", "--message", "Upgrade")
 	contains(t, r.do(t, "wherry upgrade --scaffold"), "The scaffold is up to date.")
+}
+
+// handWrittenWebhook has no rules, so it is never called.
+const handWrittenWebhook = `apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingWebhookConfiguration
+metadata: {name: mine}
+webhooks:
+- {name: mine.example.com, admissionReviewVersions: [v1], sideEffects: None, clientConfig: {url: "https://127.0.0.1:0"}}
+`
+
+// checkWebhookRemoval shows that the upgraded Makefile drops the webhooks with their last marker.
+func checkWebhookRemoval(t *testing.T, r *reader) {
+	contains(t, r.do(t, "make -s render"), "mbackup-v1alpha1.kb.io", "vbackup-v1alpha1.kb.io")
+
+	r.cut(t, "internal/webhook/v1alpha1/backup_webhook.go", linesWith("kubebuilder:webhook:"))
+	rendered := r.do(t, "make -s generate render")
+	lacks(t, rendered, ".kb.io")
+	contains(t, rendered, "mine.example.com")
 }
