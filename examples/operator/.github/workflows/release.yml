@@ -10,8 +10,15 @@ jobs:
     steps:
     - uses: actions/checkout@de0fac2e4500dabe0009e67214ff5f5447ce83dd # v6.0.2
       with: {persist-credentials: false, submodules: true}
+    # With go-version-file, "go 1.26.0" would install exactly that release, without later security fixes.
+    - name: Find the minor version of Go
+      id: go
+      run: sed -nE 's/^(go |toolchain go)(1\.[0-9]+).*/minor=\2/p' go.mod | tail -n 1 >>"$GITHUB_OUTPUT"
     - uses: actions/setup-go@4b73464bb391d4059bd26b0524d20df3927bd417 # v6.3.0
-      with: {go-version-file: go.mod, cache: false}
+      with:
+        go-version: ${{ steps.go.outputs.minor }}
+        check-latest: true
+        cache: false
     - name: Publish the image and the chart
       env:
         REPOSITORY: ghcr.io/${{ github.repository }}
