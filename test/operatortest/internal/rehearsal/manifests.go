@@ -16,6 +16,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"time"
 
 	admissionv1 "k8s.io/api/admissionregistration/v1"
 	appsv1 "k8s.io/api/apps/v1"
@@ -65,6 +66,7 @@ func output(ctx context.Context, dir, name string, args ...string) ([]byte, erro
 	cmd := exec.CommandContext(ctx, name, args...)
 	cmd.Dir, cmd.Stderr = dir, &complaint
 	cmd.Env = append(cmd.Environ(), "MAKEFLAGS=")
+	cmd.WaitDelay = 2 * time.Second // the children of a killed make keep its output open
 	text, err := cmd.Output()
 	if err != nil {
 		return nil, fmt.Errorf("%s in %s: %w\n%s", strings.Join(cmd.Args, " "), dir, err, &complaint)
