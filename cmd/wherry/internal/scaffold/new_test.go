@@ -55,6 +55,8 @@ func contents(t *testing.T, dir string) map[string]string {
 		switch {
 		case err != nil || name == ".":
 			return err
+		case entry.Name() == ".DS_Store":
+			return nil
 		case slices.Contains([]string{"bin", "dist", ".wherry"}, name):
 			return fs.SkipDir
 		case entry.IsDir():

@@ -20,7 +20,7 @@ import (
 	"sigs.k8s.io/yaml"
 )
 
-//go:embed all:files
+//go:embed files files/templates/_*.tpl
 var embedded embed.FS
 
 // folder has the contents of files by their paths.
