@@ -130,7 +130,7 @@ func exampleOf(target runtime.Object, key kindKey, scheme *runtime.Scheme) (runt
 	case apiutil.Metadata:
 		return listwatch.NewLike(&metav1.PartialObjectMetadata{}, key.gvk), nil
 	}
-	if !meta.IsListType(target) {
+	if _, isList := target.(client.ObjectList); !isList || !meta.IsListType(target) { // an object may have Items too
 		return listwatch.NewLike(target, key.gvk), nil
 	}
 	items, err := meta.GetItemsPtr(target)
