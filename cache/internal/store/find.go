@@ -33,6 +33,9 @@ func (s *Store) Find(q *Query) ([]Item, error) {
 func (s *Store) Filter(objects []any, q *Query) ([]Item, error) {
 	found := make([]Item, 0, len(objects))
 	for _, obj := range objects {
+		if obj == nil {
+			continue // an index keeps a deleted object's key if its function has changed the value
+		}
 		m, err := meta.Accessor(obj)
 		if err != nil {
 			return nil, err

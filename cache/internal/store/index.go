@@ -7,8 +7,11 @@ import (
 	"cmp"
 	"fmt"
 	"maps"
+	"runtime/debug"
 	"strings"
+	"time"
 
+	"golang.org/x/time/rate"
 	"k8s.io/apimachinery/pkg/api/meta"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/fields"
@@ -39,9 +42,13 @@ func (s *Store) AddIndexers(more toolscache.Indexers) error {
 	for name, usersFunction := range more {
 		function := s.ofStored(name, usersFunction)
 		functions[name] = function
+		limit := rate.Sometimes{First: 20, Interval: time.Second} // it may fail for every object
 		values := func(obj any) []string {
 			values, err := callIndex(function, obj)
 			if err != nil {
+				if _, logged := obj.(*Unreadable); !logged {
+					limit.Do(func() { s.logIndexFailure(name, obj, err) })
+				}
 				return []string{indexFailed}
 			}
 			return values
@@ -89,11 +96,22 @@ func IndexesFor(selector fields.Selector) (names []string) {
 	return names
 }
 
+type indexPanic struct {
+	error
+	stack string
+}
+
+func (s *Store) logIndexFailure(index string, obj any, err error) {
+	panicked, _ := err.(indexPanic)
+	s.log.Error(err, "An index function fails for an object, and so do lists by that index", "kind", s.gvk.String(),
+		"index", FieldOf(index), "object", KeyOf(obj), "resourceVersion", VersionOf(obj), "stack", panicked.stack)
+}
+
 // callIndex calls a user's index function, and turns a panic into an error.
 func callIndex(function toolscache.IndexFunc, obj any) (values []string, err error) {
 	defer func() {
 		if r := recover(); r != nil {
-			err = fmt.Errorf("the index function panicked: %v", r)
+			err = indexPanic{fmt.Errorf("the index function panicked: %v", r), string(debug.Stack())}
 		}
 	}()
 	return function(obj)

@@ -76,5 +76,5 @@ func (v view) many(objects []any, err error) ([]any, error) {
 			return nil, err
 		}
 	}
-	return objects, err
+	return slices.DeleteFunc(objects, func(obj any) bool { return obj == nil }), err // see Filter
 }
