@@ -87,6 +87,7 @@ type Options struct {
 	DefaultPacked *bool
 
 	// DefaultEnableWatchBookmarks requests bookmark events from the server. Nil means true.
+	// Without them, each own write that a selector hides keeps about 400 bytes until the next event.
 	DefaultEnableWatchBookmarks *bool
 
 	// Shard selects a part of a kind's objects by the hash of their namespace or UID. It is called when a kind is first used,

@@ -31,6 +31,9 @@ func (r *Reader) Run(ctx context.Context) {
 		if asked {
 			wanted = true
 		} else if r.trackStall(ctx); r.source.Status().Err != nil && r.source.Version() == "" {
+			if r.source.Status().Lists == 0 || r.source.IsRemoved() {
+				r.writes.Prune() // old writes expire: the list that fills the store will have them
+			}
 			continue // the store is not filled, and the server would not answer
 		}
 		if pending := r.writes.Pending(ownwrites.Selection{}); wanted || pending.LacksVersions() {

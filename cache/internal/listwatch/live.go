@@ -90,6 +90,11 @@ func (s *Source) Decoder(gvk schema.GroupVersionKind, form apiutil.Form, content
 	if !readable || onlyMetadata || gvk != s.gvk {
 		return nil
 	}
+	// No read needs the body while the first list is refused. Only a tenant's namespace is read then.
+	if tenant := s.config.SkipForbidden && s.scope.Namespace != ""; !tenant && s.refusesList(s.health.latestError()) {
+		return nil
+	}
+
 	return sync.OnceValue(func() metav1.Object {
 		obj := s.newItem()
 		if decodeObject(body, obj) != nil {
