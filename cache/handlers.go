@@ -103,6 +103,8 @@ type handler struct {
 	store *store.Store
 	// lastSeen has, for each unreadable object, the stored one that the user got before, or nil.
 	lastSeen map[string]any
+	from     *informer
+	arrivals arrivals
 }
 
 // handled releases the objects of an event.
@@ -123,6 +125,7 @@ func (h *handler) OnUpdate(before, after any) { h.changed(before, after, false) 
 // changed delivers a creation or an update. If an object was deleted and created again while the watch was interrupted,
 // client-go reports an update; the user gets a deletion and a creation.
 func (h *handler) changed(before, after any, isInInitialList bool) {
+	h.hold(after, isInInitialList)
 	h.calling.Lock()
 	defer h.calling.Unlock()
 	defer h.handled(before, after)
@@ -144,6 +147,7 @@ func (h *handler) changed(before, after any, isInInitialList bool) {
 
 // OnDelete implements toolscache.ResourceEventHandler.
 func (h *handler) OnDelete(obj any) {
+	h.hold(obj, false)
 	h.calling.Lock()
 	defer h.calling.Unlock()
 	defer h.handled(obj)

@@ -58,6 +58,9 @@ type kind struct {
 	newInformer func(listwatch.Scope) (*informer, error)
 	kept        decoded.Reads // for all its informers, so that their number does not raise the limit
 
+	otherForms atomic.Pointer[[]*kind] // see forms.go
+	lateLog    sync.Once
+
 	mu            sync.Mutex // guards the two maps, and is held while members is replaced
 	members       atomic.Pointer[members]
 	registrations map[*registration]bool

@@ -119,6 +119,7 @@ func (c *informerCache) ensureKind(ctx context.Context, key kindKey, target runt
 		return k, nil
 	}
 	c.kinds[key] = made
+	c.linkForms(key.gvk.GroupKind())
 	c.optional.addEarlyIndexes(c.kinds)
 	return made, c.startKind(made)
 }
@@ -173,6 +174,8 @@ func (c *informerCache) removeKind(key kindKey, only *kind) {
 	defer c.mu.Unlock()
 	if k := c.kinds[key]; k != nil && (only == nil || k == only) {
 		delete(c.kinds, key)
+		c.linkForms(key.gvk.GroupKind())
+		k.otherForms.Store(nil)
 		k.stop()
 	}
 }

@@ -48,7 +48,8 @@ func (r *registration) add() error {
 
 // addTo adds the handler to one informer. The caller holds the kind's mu.
 func (r *registration) addTo(i *informer) error {
-	part, err := i.source.Informer().AddEventHandlerWithOptions(&handler{registration: r, store: i.store, lastSeen: map[string]any{}}, r.options)
+	h := &handler{registration: r, from: i, store: i.store, lastSeen: map[string]any{}}
+	part, err := i.source.Informer().AddEventHandlerWithOptions(h, r.options)
 	if err == nil {
 		r.parts[i] = part
 		r.count(i, 1)

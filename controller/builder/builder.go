@@ -112,7 +112,8 @@ func (blder *TypedBuilder[request]) Watches(
 
 // WatchesMetadata is Watches with OnlyMetadata: the handler and the predicates
 // get a *metav1.PartialObjectMetadata. If the cache also holds the complete
-// objects of the kind, both use one store.
+// objects of the kind, there are two watches, and an event waits for up to five
+// seconds until both have it.
 func (blder *TypedBuilder[request]) WatchesMetadata(
 	object client.Object,
 	eventHandler handler.TypedEventHandler[client.Object, request],
