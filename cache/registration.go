@@ -10,6 +10,8 @@ import (
 	"sync"
 
 	toolscache "k8s.io/client-go/tools/cache"
+
+	"github.com/wherry-dev/wherry/internal/extension"
 )
 
 // registration represents a handler that is added to all informers of a kind, also to later ones.
@@ -60,6 +62,9 @@ func (r *registration) addTo(i *informer) error {
 // count tells an informer that it has one more or one less handler.
 func (r *registration) count(i *informer, n int) {
 	i.source.CountHandlers(n, r.tracksReads)
+	if h, ok := r.user.(extension.OptionalHandler); !r.tracksReads && (!ok || !h.KindIsOptional()) {
+		i.source.CountRequiring(n)
+	}
 	if !r.takesPacked {
 		i.store.Events().AddHandlers(n)
 	}

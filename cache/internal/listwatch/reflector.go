@@ -42,7 +42,9 @@ func (s *Source) listAll(ctx context.Context, opts metav1.ListOptions) (runtime.
 		if !s.removed.Swap(true) {
 			s.health.log.Info("An optional kind was removed, will watch it again when it is installed")
 		}
-		list, err = &internalversion.List{}, nil
+		if s.requiring.Load() == 0 || len(s.store.Keys()) == 0 {
+			list, err = &internalversion.List{}, nil
+		}
 	}
 	if err != nil {
 		return nil, err
@@ -109,6 +111,7 @@ func (s *Source) watch(ctx context.Context, opts metav1.ListOptions) (watch.Inte
 // TrackReads expects that of every kind that it watches. But the server gives the same answer if a CRD only stops serving this
 // version, and the objects still exist. Another handler would then get delete events for them, and might clean up after them. So
 // while there is such a handler, a kind counts as gone only if its objects were deleted first, as they are with their CRD.
+// An optional kind always counts as gone for reads, but keeps its objects for such a handler.
 func (s *Source) isRemoved(err error) bool {
 	switch {
 	case !apierrors.IsNotFound(err):

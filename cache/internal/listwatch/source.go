@@ -75,6 +75,7 @@ type Source struct {
 	removed      atomic.Bool // see IsRemoved
 	// trackers is the number of event handlers of TrackReads, and otherHandlers that of the rest.
 	trackers, otherHandlers atomic.Int32
+	requiring               atomic.Int32 // see CountRequiring
 
 	versionWanted chan struct{} // see AskForVersion
 	listAgain     chan struct{} // see retryTransform
@@ -118,6 +119,9 @@ func (s *Source) CountHandlers(n int, trackReads bool) {
 		s.otherHandlers.Add(int32(n))
 	}
 }
+
+// CountRequiring adds n to the number of handlers that do not expect the server to lose the kind.
+func (s *Source) CountRequiring(n int) { s.requiring.Add(int32(n)) }
 
 // Run fills the store until ctx is done. It returns when all event handlers have ended.
 func (s *Source) Run(ctx context.Context) {
