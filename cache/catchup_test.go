@@ -6,7 +6,6 @@ package cache_test
 import (
 	"context"
 	"net/http"
-	"strings"
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
@@ -45,7 +44,7 @@ func (r *rig) wantCachedReads() {
 	r.Helper()
 	r.server.Forget()
 	for range 100 {
-		r.want(r.get("a", "quiet") != nil, true)
+		r.wantFound("a", "quiet")
 		r.want(r.list(client.MatchingLabels{"quiet": "yes"}), "[a/quiet]")
 		time.Sleep(time.Second) // virtual time
 	}
@@ -65,9 +64,9 @@ func TestFailedCatchUpLeavesTheCacheOn(t *testing.T) {
 		within(t, func(t *testing.T) {
 			log, r := logged(), standBy(t)
 			r.failLists(failures)
-			r.want(r.catchUp() < time.Second, true)
+			wantBelow(r, "the wait", r.catchUp(), time.Second)
 			r.wantCachedReads()
-			r.want(strings.Contains(log(), "writes of the last leader"), logs)
+			r.wantInText(log(), "writes of the last leader", logs)
 		})
 	}
 }
@@ -84,7 +83,7 @@ func TestCatchUpWithALateWatch(t *testing.T) {
 		r.want(r.catchUp(), "10s")
 		r.wantCachedReads()
 		r.want(r.get("a", "changed").Data, "map[k:v]")
-		r.want(r.get("a", "deleted") == nil, true)
+		r.wantMissing("a", "deleted")
 		r.want(r.list(), "[a/changed a/created a/quiet]")
 
 		r.server.Release("configmaps")
@@ -105,8 +104,8 @@ func TestCatchUpEndsWithANewList(t *testing.T) {
 			return serve()
 		})
 		r.server.Expire("configmaps")
-		r.want(r.catchUp() < 5*time.Second, true)
-		r.want(strings.Contains(log(), "writes of the last leader"), false)
+		wantBelow(r, "the wait", r.catchUp(), 5*time.Second)
+		r.wantInText(log(), "writes of the last leader", false)
 	})
 }
 

@@ -130,7 +130,10 @@ func TestCostOfALateWatch(t *testing.T) {
 				workers.Wait()
 				share := float64(tr.bytes.Load()) / float64(fullList)
 				t.Logf("by %s, events %v late: %d reads, %d requests, %.2f of a full list", by, lag, reads.Load(), tr.requests.Load(), share)
-				r.want(share < 1 && (lag > 0 || share == 0), true)
+				wantBelow(r, "the share of a full list", share, 1)
+				if lag == 0 {
+					r.want(share, 0)
+				}
 			})
 		}
 	}

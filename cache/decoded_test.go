@@ -26,7 +26,9 @@ func TestObjectStaysDecodedWhileItIsRead(t *testing.T) {
 	within(t, func(t *testing.T) {
 		r := start(t, packAll, configMap("a", "one", data("k", "v")))
 		decodings := func() float64 {
-			r.want(r.get("a", "one", client.UnsafeDisableDeepCopy).Data["k"] != "", true)
+			if got := r.get("a", "one", client.UnsafeDisableDeepCopy); got.Data["k"] == "" {
+				r.Fatalf("got the data %v, want a value for k", got.Data)
+			}
 			runtime.GC()
 			return r.gauge("unpacked_objects_total")
 		}
@@ -66,9 +68,11 @@ func TestRepeatedGetCopiesNoStrings(t *testing.T) {
 			change()
 		}
 		runtime.GC()
-		r.want(allocated(change) < size, true)
+		wantBelow(r, "allocated bytes", allocated(change), size)
 		time.Sleep(25 * time.Second) // virtual time
-		r.want(allocated(change) > size, true)
+		if got := allocated(change); got <= size {
+			r.Fatalf("allocated bytes: got %v, want more than %v", got, size)
+		}
 	})
 }
 
@@ -105,7 +109,9 @@ func TestEventIsDecodedOnce(t *testing.T) {
 		r.want(len(seen), updates+1)
 		runtime.GC()
 		for obj := range seen {
-			r.want(obj.Value() == nil, true)
+			if kept := obj.Value(); kept != nil {
+				r.Fatalf("%.200s is still reachable, want it released", fmt.Sprint(kept))
+			}
 		}
 	})
 }

@@ -8,7 +8,6 @@ import (
 	"maps"
 	"net/http"
 	"slices"
-	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -43,12 +42,12 @@ func TestReadStartsOnlyItsNamespace(t *testing.T) {
 		r := start(t, cache.Options{DefaultNamespaces: map[string]cache.Config{"a": {}, "b": {}, cache.AllNamespaces: {}}}, threeMaps...)
 		r.want(r.get("a", "m1").Name, "m1")
 		r.must(r.client.Create(t.Context(), cm("b", "own")))
-		r.want(r.cache.WaitForCacheSync(t.Context()), true)
+		r.wantSync()
 		time.Sleep(time.Minute)
 		r.want(r.namespacesRead(), "[a]")
 		r.want(r.list(client.InNamespace("b")), "[b/m3 b/own]")
 		r.want(r.namespacesRead(), "[a b]")
-		r.want(r.get("c", "m") == nil, true)
+		r.wantMissing("c", "m")
 		r.want(r.namespacesRead(), "[* a b]")
 		r.want(r.list(), "[a/m1 a/m2 b/m3 b/own]")
 	})
@@ -59,7 +58,7 @@ func TestInformerAfterReadInOneNamespace(t *testing.T) {
 	within(t, func(t *testing.T) {
 		r := start(t, cache.Options{DefaultNamespaces: map[string]cache.Config{"a": {}, "b": {}}}, threeMaps...)
 		r.get("a", "m1")
-		r.want(r.get("", "m1") == nil, true)
+		r.wantMissing("", "m1")
 		r.want(r.namespacesRead(), "[a]")
 		r.server.Refuse("configmaps", servertest.Failure(500, "InternalError", "out of order"))
 		informer := r.informer(cm("", ""), cache.BlockUntilSynced(false))
@@ -83,9 +82,9 @@ func TestFieldSelectorOnTheNamespace(t *testing.T) {
 		r.must(r.client.Create(t.Context(), cm("a", "own")))
 		r.want(r.list(), "[a/m1 a/m2 a/own]")
 		r.server.Intercept(func(*servertest.Request, serveFunc) (*http.Response, error) { return nil, context.DeadlineExceeded })
-		r.want(r.client.Create(t.Context(), cm("b", "m1")) != nil, true) // its outcome is unknown
+		r.wantFailure(r.client.Create(t.Context(), cm("b", "m1"))) // its outcome is unknown
 		r.server.Intercept(nil)
-		r.want(r.get("b", "m1") == nil, true)
+		r.wantMissing("b", "m1")
 		r.want(r.namespacesRead(), "[a]")
 	})
 }
@@ -104,7 +103,7 @@ func TestKindTwiceInByObject(t *testing.T) {
 		log, by := logged(), cache.ByObject{Label: selector("x=1")}
 		r := start(t, cache.Options{ByObject: map[client.Object]cache.ByObject{&corev1.ConfigMap{}: by, &corev1.ConfigMap{}: by}}, threeMaps...)
 		r.want(r.list(), "[a/m1]")
-		r.want(strings.Contains(log(), "twice"), true)
+		r.wantInText(log(), "twice", true)
 	})
 }
 

@@ -127,8 +127,10 @@ func TestWritesWithoutEvents(t *testing.T) {
 				for range 10 {
 					r.must(r.client.List(t.Context(), &live))
 					r.want(r.list(client.MatchingFields{"node": "n1"}), "[]")
-					r.want(r.get("a", "new") == nil, true)
-					r.want(len(live.Items) > 0, r.server.Object("configmaps", "a", "unrelated0") != nil)
+					r.wantMissing("a", "new")
+					if stored := r.server.Object("configmaps", "a", "unrelated0"); (len(live.Items) > 0) != (stored != nil) {
+						r.Fatalf("the list has %d objects, but a/unrelated0 on the server is %v", len(live.Items), stored)
+					}
 				}
 				r.want(tr.objects.Load(), 0)
 				r.want(tr.requests.Load(), c.requests)
@@ -141,9 +143,9 @@ func TestGetAfterFailedDeleteAllOf(t *testing.T) {
 	within(t, func(t *testing.T) {
 		r, tr := startCrowded(t, cache.Options{}, 200)
 		r.loseNextAnswer(false)
-		r.want(r.client.DeleteAllOf(t.Context(), cm("", ""), client.InNamespace("a")) != nil, true)
+		r.wantFailure(r.client.DeleteAllOf(t.Context(), cm("", ""), client.InNamespace("a")))
 		r.server.Intercept(tr.intercept)
-		r.want(r.get("a", "unrelated0") != nil, true)
+		r.wantFound("a", "unrelated0")
 		r.want(tr.objects.Load(), 1)
 	})
 }
@@ -158,12 +160,14 @@ func TestLostAnswerToCreateWithGeneratedName(t *testing.T) {
 				m := cmOn("", "n1")
 				m.GenerateName = "new-"
 				r.loseNextAnswer(stored)
-				r.want(r.client.Create(t.Context(), m) != nil, true)
+				r.wantFailure(r.client.Create(t.Context(), m))
 				r.server.Intercept(tr.intercept)
-				r.want(r.get("a", "unrelated0") != nil, true)
-				r.want(len(r.list(option, client.InNamespace("a"))) == 1, stored)
+				r.wantFound("a", "unrelated0")
+				if got := r.list(option, client.InNamespace("a")); (len(got) == 1) != stored {
+					r.Fatalf("got %v; want one object: %t", got, stored)
+				}
 				r.want(tr.requests.Load(), 1)
-				r.want(tr.objects.Load() <= 1, true)
+				wantBelow(r, "transferred objects", tr.objects.Load(), 2)
 			})
 		}
 	}
@@ -265,7 +269,8 @@ func TestRefusedDeleteAllOf(t *testing.T) {
 				r.server.Put(object(widgetKind, "a", "other"))
 				return nil, servertest.Failure(403, metav1.StatusReasonForbidden, "denied")
 			})
-			r.want(apierrors.IsForbidden(r.client.DeleteAllOf(t.Context(), cm("", ""), client.InNamespace("a"), client.MatchingLabels{"node": "n1"})), true)
+			err := r.client.DeleteAllOf(t.Context(), cm("", ""), client.InNamespace("a"), client.MatchingLabels{"node": "n1"})
+			r.wantError("Forbidden", apierrors.IsForbidden, err)
 			r.want(r.list(client.MatchingFields{"node": "n1"}), "[a/stays]")
 			r.want(tr.objects.Load(), 1)
 		})

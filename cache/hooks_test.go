@@ -5,8 +5,6 @@ package cache_test
 
 import (
 	"context"
-	"fmt"
-	"strings"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -41,7 +39,7 @@ func TestTransformToAnotherType(t *testing.T) {
 			r.server.Put(configMap("a", "n"))
 			r.want(h.take(), "[initial m update m delete m add n]")
 			err := r.client.Get(t.Context(), key("a", "n"), cm("", ""))
-			r.want(strings.Contains(fmt.Sprint(err), "as *v1.PartialObjectMetadata"), true)
+			r.wantErrors("as *v1.PartialObjectMetadata", err)
 		})
 	}
 }
@@ -63,8 +61,8 @@ func TestReadsWithUsersInformer(t *testing.T) {
 		r.want(r.get("a", "own").Data["k"], "transformed")
 		r.server.Refuse("pods", servertest.Failure(403, metav1.StatusReasonForbidden, "no rights"))
 		began := time.Now()
-		r.want(apierrors.IsForbidden(r.client.List(t.Context(), &corev1.PodList{})), true)
-		r.want(time.Since(began) < time.Second, true)
+		r.wantError("Forbidden", apierrors.IsForbidden, r.client.List(t.Context(), &corev1.PodList{}))
+		wantBelow(r, "the wait", time.Since(began), time.Second)
 	})
 }
 
@@ -104,8 +102,8 @@ func TestNewInformerWithoutStore(t *testing.T) {
 		r.handle(r.informer(cm("", "")), h.handler())
 		r.want(h.take(), "[initial m]")
 		_, err := r.cache.GetInformer(t.Context(), &corev1.Pod{})
-		r.want(strings.Contains(fmt.Sprint(err), "NewInformer returned nil"), true)
-		r.want(r.cache.WaitForCacheSync(t.Context()), true)
+		r.wantErrors("NewInformer returned nil", err)
+		r.wantSync()
 	})
 }
 
@@ -118,6 +116,6 @@ func TestWatchErrorHandlerGetsTheLogger(t *testing.T) {
 		r.server.Refuse("configmaps", servertest.Failure(403, metav1.StatusReasonForbidden, "no rights"))
 		r.informer(cm("", ""), cache.BlockUntilSynced(false))
 		synctest.Wait()
-		r.want(strings.Contains(lines(), `"from the handler" "kind"="/v1, Kind=ConfigMap"`), true)
+		r.wantInText(lines(), `"from the handler" "kind"="/v1, Kind=ConfigMap"`, true)
 	})
 }

@@ -61,9 +61,9 @@ func TestReadsShowANamespaceBeforeItsEvent(t *testing.T) {
 					r.want(r.list(), "[new/two old/one]")
 					r.want(r.list(client.InNamespace("new")), "[new/two]")
 					r.want(r.list(client.MatchingFields{"name": "two"}), "[new/two]")
-					r.want(r.get("new", "two") != nil, true)
-					r.want(r.get("new", "absent") == nil, true)
-					r.want(isUnwatched(r.client.Get(t.Context(), key("unlabelled", "x"), cm("", ""))), true)
+					r.wantFound("new", "two")
+					r.wantMissing("new", "absent")
+					r.wantError("an unwatched namespace", isUnwatched, r.client.Get(t.Context(), key("unlabelled", "x"), cm("", "")))
 				}
 				check()
 				time.Sleep(5 * time.Minute) // virtual time
@@ -90,7 +90,7 @@ func TestLateNamespacesLeaveOtherReadsCached(t *testing.T) {
 
 		r.must(r.client.Create(t.Context(), managed("new", "yes")), r.client.Create(t.Context(), cm("new", "two")))
 		r.server.Forget()
-		r.want(r.get("old", "one") != nil, true)
+		r.wantFound("old", "one")
 		r.want(r.list(client.InNamespace("old")), "[old/one]")
 		r.want(r.list(client.DisableReadYourWritesConsistency), "[old/one]")
 		r.want(r.server.Count(""), 0)
@@ -104,7 +104,7 @@ func TestFailuresInANamespaceBeforeItsEvent(t *testing.T) {
 		r.must(r.client.Create(t.Context(), managed("new", "yes")), r.client.Create(t.Context(), cm("new", "two")))
 		for _, resource := range []string{"namespaces", "configmaps"} {
 			r.server.Refuse(resource, servertest.Failure(http.StatusInternalServerError, "", "broken"))
-			r.want(r.client.List(t.Context(), &corev1.ConfigMapList{}) != nil, true)
+			r.wantFailure(r.client.List(t.Context(), &corev1.ConfigMapList{}))
 			r.server.Refuse(resource, nil)
 		}
 		forbid(r.server, "new") // its role binding has not arrived

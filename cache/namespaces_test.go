@@ -84,9 +84,9 @@ func TestNamespacesComeAndGo(t *testing.T) {
 			r.want(r.list(indexed), "[a/one own/three]")
 			err := r.client.Get(t.Context(), key("b", "two"), cm("", ""))
 			r.want(err, "unable to get: b/two because of unknown namespace for the cache")
-			r.want(isUnwatched(err), true)
+			r.wantError("an unwatched namespace", isUnwatched, err)
 		}
-		r.want(runtime.NumGoroutine() < goroutines+10, true)
+		wantBelow(r, "goroutines", runtime.NumGoroutine(), goroutines+10)
 		r.want(r.gauge("relists_total"), 22)
 	})
 }
@@ -98,7 +98,9 @@ func TestNoNamespaceIsSelected(t *testing.T) {
 		r.want(r.list(), "[]")
 		r.must(r.client.Get(t.Context(), key("", "a"), &corev1.Namespace{}))
 		r.handle(r.informer(&corev1.Pod{}), new(eventLog).handler())
-		r.want(isUnwatched(r.client.Get(t.Context(), key("a", "one"), cm("", ""))), false) // a pod's key would not come back
+		if err := r.client.Get(t.Context(), key("a", "one"), cm("", "")); isUnwatched(err) { // a pod's key would not come back
+			r.Fatalf("the error %q marks the namespace as unwatched, want no such mark", err)
+		}
 	})
 }
 
@@ -109,7 +111,7 @@ func TestBadNamespaceSelector(t *testing.T) {
 			{NamespaceSelector: labels.Nothing()}, {NamespaceSelector: selector("a"), DefaultNamespaces: map[string]cache.Config{cache.AllNamespaces: {}}},
 		} {
 			_, err := cache.New(r.server.Config(), opts)
-			r.want(strings.Contains(fmt.Sprint(err), "NamespaceSelector"), true)
+			r.wantErrors("NamespaceSelector", err)
 		}
 		r.server.Refuse("namespaces", servertest.Failure(http.StatusForbidden, "Forbidden", "no"))
 		r.start()
@@ -133,12 +135,14 @@ func TestForbiddenNamespace(t *testing.T) {
 			registration := r.handle(r.informer(cm("", "")), h.handler())
 			r.start()
 			r.want(h.take(), "[initial two]")
-			r.want(registration.HasSynced(), true)
+			if !registration.HasSynced() {
+				r.Fatalf("the handler has not synced; the cache has %+v", r.contents())
+			}
 			r.want(r.list(), "[b/two]")
-			r.want(apierrors.IsForbidden(r.client.Get(t.Context(), key("a", "one"), cm("", ""))), true)
-			r.want(apierrors.IsForbidden(r.client.List(t.Context(), &corev1.ConfigMapList{}, client.InNamespace("a"))), true)
+			r.wantError("Forbidden", apierrors.IsForbidden, r.client.Get(t.Context(), key("a", "one"), cm("", "")))
+			r.wantError("Forbidden", apierrors.IsForbidden, r.client.List(t.Context(), &corev1.ConfigMapList{}, client.InNamespace("a")))
 			r.want(time.Since(began), "0s")
-			r.want(strings.Contains(log(), "no role binding in a"), true)
+			r.wantInText(log(), "no role binding in a", true)
 			r.want(r.series("forbidden_namespace"), "[ ConfigMap a]")
 
 			granted.Store(true)
@@ -180,7 +184,7 @@ func TestRevokedNamespaceDoesNotStopLists(t *testing.T) {
 		for range 50 {
 			r.want(r.list(), "[a/old b/two]")
 		}
-		r.want(apierrors.IsForbidden(r.client.Get(t.Context(), key("a", "one"), cm("", ""))), true)
+		r.wantError("Forbidden", apierrors.IsForbidden, r.client.Get(t.Context(), key("a", "one"), cm("", "")))
 		r.want(time.Since(began), "0s")
 	})
 }
@@ -203,8 +207,8 @@ func TestOwnWriteAfterALateRoleBinding(t *testing.T) {
 			r.must(r.client.Create(t.Context(), cm("a", "new")))
 			r.want(r.list(), "[a/new a/old b/two]")
 			r.want(r.list(client.InNamespace("a")), "[a/new a/old]")
-			r.want(r.get("a", "new") != nil, true)
-			r.want(time.Since(began) < time.Second, true)
+			r.wantFound("a", "new")
+			wantBelow(r, "the wait", time.Since(began), time.Second)
 		})
 	}
 }
@@ -233,7 +237,7 @@ func TestLateRoleBindingLeavesOtherTenantsCached(t *testing.T) {
 		for range 100 {
 			r.want(r.list(), "[a/new b/two]")
 		}
-		r.want(r.server.Count("LIST") <= 2, true)
+		wantBelow(r, "list requests", r.server.Count("LIST"), 3)
 	})
 }
 

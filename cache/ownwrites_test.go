@@ -32,7 +32,7 @@ func TestTimeoutOfAReadNamesTheOwnWrite(t *testing.T) {
 				err := r.client.List(r.timeout(limit), &corev1.ConfigMapList{}, client.Limit(1))
 
 				r.wantErrors("DisableReadYourWritesConsistency", err)
-				expect.Equal(t, "IsTimeout", apierrors.IsTimeout(err), true)
+				r.wantError("Timeout", apierrors.IsTimeout, err)
 				expect.ErrorIs(t, "List", err, context.DeadlineExceeded)
 				expect.Equal(t, "requests", tr.requests.Load(), 0)
 			})

@@ -145,7 +145,9 @@ func TestEachNamespaceDecidesOnCopies(t *testing.T) {
 			r.want(len(list.Items), 2)
 			for _, m := range list.Items {
 				m.Data["k"] = "changed"
-				r.want(r.get(m.Namespace, "m").Data["k"] == "changed", m.Namespace == shared)
+				if got := r.get(m.Namespace, "m").Data["k"]; (got == "changed") != (m.Namespace == shared) {
+					r.Fatalf("got %q in the namespace %s, want a change in %s alone", got, m.Namespace, shared)
+				}
 			}
 		})
 	}

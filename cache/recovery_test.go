@@ -88,7 +88,7 @@ func TestRestartAfterPagedList(t *testing.T) {
 			r.server.Forget()
 			r.server.Put(configMap("a", "new"))
 			time.Sleep(2 * time.Second)
-			r.want(r.get("a", "new") != nil, true)
+			r.wantFound("a", "new")
 			r.want(r.wholeLists(), 1)
 		})
 	}
@@ -116,7 +116,9 @@ func TestListAgainWithoutEvents(t *testing.T) {
 		time.Sleep(5 * time.Second)
 		r.want(r.wholeLists(), 2)
 		for _, req := range r.server.Requests() {
-			r.want(req.Verb == servertest.List && req.Query.Has("resourceVersion"), false)
+			if req.Verb == servertest.List && req.Query.Has("resourceVersion") {
+				r.Fatalf("got a list with %v, want no resourceVersion", req.Query)
+			}
 		}
 	})
 }
@@ -150,7 +152,7 @@ func TestStreamedListFallsBack(t *testing.T) {
 				began := time.Now()
 				r.want(r.list(), "[a/m]")
 				r.want(time.Since(began), c.takes)
-				r.want(strings.Contains(lines(), `"error"=`), false) // client-go warns of the missing bookmark
+				r.wantInText(lines(), `"error"=`, false) // client-go warns of the missing bookmark
 			})
 		})
 	}
@@ -224,7 +226,7 @@ func TestListWithoutWatchPermission(t *testing.T) {
 			r.server.Put(configMap("a", "n"))
 			time.Sleep(2 * time.Second)
 			r.want(r.list(), "[a/m a/n]")
-			r.want(strings.Contains(lines(), "allow list and watch"), true)
+			r.wantInText(lines(), "allow list and watch", true)
 		})
 	}
 }

@@ -50,7 +50,7 @@ func TestServerRestoredFromBackup(t *testing.T) {
 			r.restoreFrom(backup)
 			r.must(r.client.Create(r.Context(), cm("a", "new")))
 			for range 2 {
-				r.want(r.get("a", "new") != nil, true)
+				r.wantFound("a", "new")
 				r.want(r.list(), "[a/kept a/new]")
 			}
 			r.must(r.client.Delete(r.Context(), cm("a", "new")))

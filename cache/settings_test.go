@@ -197,7 +197,7 @@ func TestRequestsFollowTheConfigAndTheHTTPClient(t *testing.T) {
 
 				header := r.server.Requests()[0].Header
 				expect.Equal(t, "User-Agent", header.Get("User-Agent"), cmp.Or(agent, rest.DefaultKubernetesUserAgent()))
-				expect.Equal(t, "CBOR is accepted", strings.Contains(header.Get("Accept"), "cbor"), false)
+				expect.Equal(t, "CBOR is in "+header.Get("Accept"), strings.Contains(header.Get("Accept"), "cbor"), false)
 				expect.Equal(t, "UserAgent of the caller's config", config.UserAgent, agent)
 			})
 		})

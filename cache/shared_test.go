@@ -48,12 +48,14 @@ func TestListersOfClientGo(t *testing.T) {
 		r.must(err)
 		r.want(one.Data["k"], "v")
 		_, err = listers.NewNamespaced(all, "a").Get("two")
-		r.want(apierrors.IsNotFound(err), true)
+		r.wantError("NotFound", apierrors.IsNotFound, err)
 
 		r.must(store.Add(cm("a", "assumed")))
 		r.want(r.list(client.InNamespace("a")), "[a/assumed a/one]")
 		informers := map[cache.Informer]bool{r.informer(cm("", "")): true}
-		r.want(informers[r.informer(cm("", ""))], true)
+		if again := r.informer(cm("", "")); !informers[again] {
+			r.Fatalf("got the informer %v, want the key of %v", again, informers)
+		}
 	})
 }
 
@@ -110,8 +112,8 @@ func TestSettersOfSharedInformer(t *testing.T) {
 		r.server.Refuse("configmaps", servertest.Failure(403, "Forbidden", "no"))
 		r.server.Cut("configmaps")
 		time.Sleep(time.Minute) // virtual time, for the reflector's next attempt
-		r.want(apierrors.IsForbidden(<-failures), true)
-		r.want(apierrors.IsForbidden(shared.(interface{ LastError() error }).LastError()), true)
+		r.wantError("Forbidden", apierrors.IsForbidden, <-failures)
+		r.wantError("Forbidden", apierrors.IsForbidden, shared.(interface{ LastError() error }).LastError())
 	})
 }
 

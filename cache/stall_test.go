@@ -49,7 +49,9 @@ func TestStalled(t *testing.T) {
 				r.must(stalled(time.Minute))
 				c.cause(r)
 				time.Sleep(2 * time.Minute) // virtual time
-				r.want(stalled(time.Minute) != nil, c.stalled)
+				if err := stalled(time.Minute); (err != nil) != c.stalled {
+					r.Fatalf("Stalled returns %v; want an error: %t", err, c.stalled)
+				}
 				r.must(stalled(3 * time.Minute))
 			})
 		})
@@ -69,7 +71,7 @@ func TestStalledWatchOfSelectedNamespaces(t *testing.T) {
 		stalled := r.cache.(interface{ Stalled(time.Duration) error }).Stalled
 		r.must(stalled(time.Minute))
 		time.Sleep(2 * time.Minute) // virtual time
-		r.want(stalled(time.Minute) != nil, true)
+		r.wantFailure(stalled(time.Minute))
 	})
 }
 

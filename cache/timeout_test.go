@@ -58,7 +58,7 @@ func TestTimeoutLimitsRequestsWithoutAnAnswer(t *testing.T) {
 			time.Sleep(20 * time.Second) // virtual time
 			server.Put(configMap("a", "one"))
 			r.want(h.take(), "[add one]")
-			r.want(apierrors.IsNotFound(r.cache.Get(t.Context(), key("a", "two"), &corev1.ConfigMap{})), true)
+			r.wantError("NotFound", apierrors.IsNotFound, r.cache.Get(t.Context(), key("a", "two"), &corev1.ConfigMap{}))
 		})
 	}
 }

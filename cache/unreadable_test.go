@@ -7,7 +7,6 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"strings"
 	"testing"
 	"time"
 
@@ -94,10 +93,13 @@ func TestReadsOfAnUnreadableObject(t *testing.T) {
 		r.must(r.cache.IndexField(r.Context(), &Widget{}, "all", func(client.Object) []string { return []string{"x"} }))
 		r.must(r.cache.Get(r.Context(), key("a", "good"), &Widget{}))
 		err := r.cache.Get(r.Context(), key("a", "bad"), &Widget{})
-		r.want(client.IgnoreNotFound(err) != nil, true)
+		if client.IgnoreNotFound(err) == nil {
+			r.Fatalf("got the error %v, want one other than NotFound", err)
+		}
 		new(eventLog).take()
 		for _, text := range []string{err.Error(), log(), r.contents()[0].Unreadable} {
-			r.want(strings.Contains(text, "Widget a/bad") && strings.Contains(text, bad), true)
+			r.wantInText(text, "Widget a/bad", true)
+			r.wantInText(text, bad, true)
 		}
 		r.want(r.series("unreadable_object"), "[example.com Widget a/bad]")
 		for _, selects := range []client.ListOption{client.InNamespace("a"), client.HasLabels{"name"}, client.Limit(1)} {

@@ -54,7 +54,9 @@ func TestLiveListAsksForTheSelectionWithinTheScope(t *testing.T) {
 			_, err := r.List(r.t.Context(), c.selection, "", nil)
 
 			expect.Equal(r.t, "requests", r.sent(), c.want+"&limit=500")
-			expect.Equal(r.t, "the error is a timeout", apierrors.IsTimeout(err), true)
+			if !apierrors.IsTimeout(err) {
+				r.t.Errorf("got the error %v, want a timeout", err)
+			}
 			expect.Equal(r.t, "time taken", time.Since(start), 30*time.Second)
 		})
 	})
