@@ -24,11 +24,13 @@ func (k *kind) informersWithJoining(ctx context.Context, namespace string, ignor
 	if k.selected == nil || ignoresOwnWrites || k.selected.consistent.Unconfirmed() == 0 {
 		return k.informersToRead(ctx, namespace)
 	}
+
 	informers, err := k.informersToRead(ctx, namespace)
 	mayLackOne := errors.Is(err, errNotSelected) || err == nil && namespace == AllNamespaces
 	if !mayLackOne {
 		return informers, err
 	}
+
 	selected, selectedErr := k.selectedWithOwnWrites(ctx, namespace)
 	if selectedErr != nil {
 		return nil, fmt.Errorf("find the namespaces of NamespaceSelector: %w", selectedErr)
@@ -37,6 +39,8 @@ func (k *kind) informersWithJoining(ctx context.Context, namespace string, ignor
 	if err != nil && !errors.Is(err, errNotSelected) {
 		return nil, err
 	}
+
+	// A selected namespace that still has no informer is joining.
 	for _, i := range informers {
 		delete(selected, i.scope.Namespace)
 	}

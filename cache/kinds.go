@@ -30,6 +30,7 @@ func (c *informerCache) kindToRead(ctx context.Context, target runtime.Object, l
 	if err != nil {
 		return nil, err
 	}
+
 	var k *kind
 	if list != nil {
 		key.gvk = apiutil.ItemKind(key.gvk)
@@ -40,6 +41,7 @@ func (c *informerCache) kindToRead(ctx context.Context, target runtime.Object, l
 	if k == nil && c.strict && !c.optional.has(key.gvk) {
 		return nil, &ErrResourceNotCached{GVK: key.gvk}
 	}
+
 	select {
 	case <-c.started:
 	default:
@@ -48,6 +50,7 @@ func (c *informerCache) kindToRead(ctx context.Context, target runtime.Object, l
 		}
 		return nil, &ErrCacheNotStarted{}
 	}
+
 	switch {
 	case k != nil:
 		return k, nil
@@ -207,6 +210,7 @@ func (c *informerCache) newKind(key kindKey, example runtime.Object, mapping *me
 		changed: make(chan struct{}, 1), begun: make(chan struct{}), synced: make(chan struct{}), stopped: make(chan struct{}),
 	}
 	k.stop = sync.OnceFunc(func() { close(k.stopped) })
+
 	var err error
 	if k.shard, err = c.shardOf(key.gvk, k.namespaced); err != nil {
 		return nil, err
@@ -217,12 +221,14 @@ func (c *informerCache) newKind(key kindKey, example runtime.Object, mapping *me
 	if k.namespaced && c.settings.byObject(key.gvk, key.form).Namespaces == nil {
 		k.selected = c.selected
 	}
+
 	k.scopes = func(selected []string) []listwatch.Scope {
 		return c.settings.scopes(key, k.namespaced, selected)
 	}
 	k.newInformer = func(sc listwatch.Scope) (*informer, error) {
 		return c.informers.make(example, key.gvk, mapping, sc, &k.kept)
 	}
+
 	k.members.Store(&members{})
 	_, hasObjectMeta := example.(metav1.ObjectMetaAccessor)
 	k.hasPlainMetadata.Store(hasObjectMeta && c.informers.config.NewInformer == nil && !c.settings.transforms(key.gvk, key.form, k.namespaced))

@@ -91,6 +91,7 @@ func (k *kind) updateMembers() error { return k.setMembers(func(string) bool { r
 func (k *kind) setMembers(needed func(namespace string) bool) error {
 	k.mu.Lock()
 	defer k.mu.Unlock()
+
 	old, next := k.members.Load(), &members{byNamespace: map[string][]*informer{}, complete: true, counted: map[int]float64{}}
 	maps.Copy(next.counted, old.counted)
 	var selected []string
@@ -98,6 +99,7 @@ func (k *kind) setMembers(needed func(namespace string) bool) error {
 		next.selectedAt = k.selected.source.Version()
 		selected = k.selected.store.Keys()
 	}
+
 	for _, sc := range k.scopes(selected) {
 		if sc.Namespace != AllNamespaces && !hasNamespace(k.shard, sc.Namespace) {
 			continue
@@ -113,6 +115,8 @@ func (k *kind) setMembers(needed func(namespace string) bool) error {
 		next.complete = next.complete && member != nil
 		next.all, next.byNamespace[sc.Namespace] = append(next.all, member...), member
 	}
+
+	// Informers that were not taken over have lost their namespace.
 	for _, i := range old.all {
 		if next.byNamespace[i.scope.Namespace] == nil {
 			close(i.left)
@@ -122,6 +126,8 @@ func (k *kind) setMembers(needed func(namespace string) bool) error {
 			}
 		}
 	}
+
+	// Only kind.run starts informers. One pending signal is enough for it.
 	k.members.Store(next)
 	select {
 	case k.changed <- struct{}{}:
@@ -158,6 +164,8 @@ func (k *kind) memberChanges(ctx context.Context) iter.Seq[struct{}] {
 			}
 			return
 		}
+
+		// Events may be merged, because each update reads all selected namespaces.
 		changed := make(chan struct{}, 1)
 		notify := func(any) {
 			select {
@@ -170,6 +178,7 @@ func (k *kind) memberChanges(ctx context.Context) iter.Seq[struct{}] {
 			return // the cache has stopped
 		}
 		defer func() { _ = k.selected.source.Informer().RemoveEventHandler(r) }()
+
 		for next := k.selected.synced; k.selected.await(next, ctx.Done(), nil); next = changed {
 			if err := k.updateMembers(); err != nil {
 				k.selected.log.Error(err, "A selected namespace cannot be cached", "for", k.gvk.String())

@@ -66,6 +66,7 @@ func (t *readThrough) borrowIndexes(ctx context.Context, k *kind, list client.Ob
 			return nil
 		}
 	}
+
 	indexed, err := t.indexes(ctx)
 	other, ok := indexed.(*informerCache)
 	if !ok {
@@ -78,6 +79,7 @@ func (t *readThrough) borrowIndexes(ctx context.Context, k *kind, list client.Ob
 			return err
 		}
 	}
+
 	if from := other.ownKind(k.kindKey); from != nil {
 		for name, function := range from.usersIndexes() {
 			_ = k.addIndexers(toolscache.Indexers{name: function}) // fails only for an index that k has already

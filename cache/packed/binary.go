@@ -23,6 +23,8 @@ func inBinary(kind *Kind, original runtime.Object) *Object {
 	if kind == nil || reflect.TypeOf(original) != kind.Type || hasUnknownJSONDecoder(kind.Type) {
 		return nil
 	}
+
+	// The metadata is encoded apart, in protobuf, so that it can be read without the rest.
 	rest := reflect.New(kind.Type.Elem())
 	rest.Elem().Set(reflect.ValueOf(original).Elem())
 	meta := metadataField(rest)
@@ -35,12 +37,14 @@ func inBinary(kind *Kind, original runtime.Object) *Object {
 	if err != nil || metaErr != nil {
 		return nil
 	}
+
 	data := protowire.AppendBytes(protowire.AppendTag(nil, objectMetadata, protowire.BytesType), metadata)
 	data = protowire.AppendBytes(protowire.AppendTag(data, cborContent, protowire.BytesType), content)
 	binary := &Object{Kind: kind}
 	if binary.Unmarshal(data) != nil {
 		return nil
 	}
+
 	if back, _, err := binary.Decoded(); err != nil || !reflect.DeepEqual(back, original) {
 		return nil
 	}

@@ -62,13 +62,17 @@ func (r *consistentRead) askServer(ctx context.Context, behind []*ownwrites.Fact
 			r.of.lateSince.CompareAndSwap(0, time.Now().UnixNano())
 		}
 	}
+
 	if r.q == nil {
 		return r.tryOrAsk(ctx, r.selection)
 	}
+
+	// Asking for a few unclear objects may show that the store is good enough.
 	small := r.isSmall()
 	if result := r.clarify(ctx, small, downloadAt); result.done() {
 		return result
 	}
+
 	selection := r.of.selectionOf(r.q) // a written object may have shown meanwhile that the transform changes labels
 	if small && (selection.Labels == nil) == (r.selection.Labels == nil) {
 		if err := r.of.live.waitForBudget(ctx); err != nil {
@@ -76,6 +80,8 @@ func (r *consistentRead) askServer(ctx context.Context, behind []*ownwrites.Fact
 		}
 		return r.tryOrAsk(ctx, selection)
 	}
+
+	// A large list is costly, so the watch gets more time first.
 	if r.pending.LacksVersions() {
 		r.of.source.AskForVersion() // it lets any later event or bookmark end the wait
 	}

@@ -36,6 +36,7 @@ func (r *Reader) Run(ctx context.Context) {
 			}
 			continue // the store is not filled, and the server would not answer
 		}
+
 		if pending := r.writes.Pending(ownwrites.Selection{}); wanted || pending.LacksVersions() {
 			err := r.learnVersion(ctx, pending)
 			wanted = wanted && err != nil && !listwatch.IsRefusal(err)
@@ -45,6 +46,7 @@ func (r *Reader) Run(ctx context.Context) {
 			_ = listwatch.Sleep(ctx, minVersionPause)
 		}
 		r.writes.Prune()
+
 		if since := r.lateSince.Load(); since != logged && r.IsLate() && time.Since(time.Unix(0, since)) > maxSilence {
 			logged = since
 			r.log.Info("The watch of a kind does not bring the program's own writes, so reads of them go to the API server",

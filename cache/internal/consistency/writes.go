@@ -25,15 +25,20 @@ func ObserveWrite(write client.Write, readers func(*client.Write) []*Reader) (en
 	if write.DryRun || write.DisableReadYourWrites {
 		return nil
 	}
+
+	// If the response to a generateName is lost, only the labels can find the object.
 	var created labels.Selector
 	if write.Name == "" && write.Object != nil {
 		created = ownwrites.ValidLabels(labels.SelectorFromValidatedSet(write.Object.GetLabels()))
 	}
+
+	// Only what a reader knows before the request is certainly older than the write.
 	before := readers(&write)
 	starts := make([]writeStart, len(before))
 	for n, r := range before {
 		starts[n] = r.writeStarts(&write)
 	}
+
 	return func(o client.Outcome) {
 		if refused := o.Err != nil && !o.Unknown; refused || !o.Sent {
 			return // nothing was written
@@ -103,6 +108,7 @@ func (w *ownWrite) factAbout(one ownwrites.Selection) (fact *ownwrites.Fact, ver
 	if obj == nil {
 		return deleted, ""
 	}
+
 	ending := deletion || obj.GetDeletionTimestamp() != nil
 	switch {
 	case ending && w.write.GroupVersionKind.GroupKind() == namespaceKind:
@@ -112,6 +118,7 @@ func (w *ownWrite) factAbout(one ownwrites.Selection) (fact *ownwrites.Fact, ver
 	case obj.GetResourceVersion() == "":
 		return unknown, ""
 	}
+
 	version = obj.GetResourceVersion()
 	visible := w.visibility(obj)
 	creation := w.write.Verb == client.VerbCreate && w.write.SubResource == ""
@@ -120,6 +127,7 @@ func (w *ownWrite) factAbout(one ownwrites.Selection) (fact *ownwrites.Fact, ver
 		w.of.source.SuspectRestore() // the store had passed this version without the object
 		return unknown, ""
 	}
+
 	fact = &ownwrites.Fact{Selection: one, Unclear: visible == listwatch.Undecided || !ownwrites.IsNumber(version)}
 	if visible != listwatch.Hidden {
 		written := w.written(obj)

@@ -65,6 +65,7 @@ func (s *Source) readPage(ctx context.Context, namespace string, opts metav1.Lis
 		}
 		return metav1.ListMeta{}, err
 	}
+
 	// The store's copy of an object saves memory, unless the server has given out the same versions twice.
 	sameHistory := ownwrites.AtLeast(list.ResourceVersion, s.Version())
 	for _, listed := range list.Items {

@@ -85,11 +85,14 @@ func (r *requester) setKind(in any) {
 func (r *requester) callTransform(in any) (any, error) {
 	r.transforming.Lock()
 	defer r.transforming.Unlock()
+
+	// The transform may change the object in place, so its metadata is noted first.
 	m, err := meta.Accessor(in)
 	if err != nil {
 		return nil, err
 	}
 	namespace, name, version, labels := m.GetNamespace(), m.GetName(), m.GetResourceVersion(), maps.Clone(m.GetLabels())
+
 	out, err := r.scope.Transform(in)
 	if err != nil {
 		return nil, err
@@ -100,6 +103,7 @@ func (r *requester) callTransform(in any) (any, error) {
 	if m, err = meta.Accessor(out); err != nil {
 		return nil, fmt.Errorf("it returned a %T, which has no metadata", out)
 	}
+
 	// A transform with state may return an object that is stored already, and that others are reading.
 	if m.GetNamespace() != namespace || m.GetName() != name || m.GetResourceVersion() != version {
 		m.SetNamespace(namespace)
@@ -124,6 +128,7 @@ func (r *requester) preparePacked(in *packed.Object) (runtime.Object, error) {
 	case stripsManagedFields(r.scope.Transform):
 		return compressed(in.DropManagedFields())
 	}
+
 	obj := reflect.New(r.packed.Type.Elem()).Interface().(runtime.Object)
 	if err := in.DecodeInto(obj); err != nil {
 		return nil, err
@@ -135,6 +140,7 @@ func (r *requester) preparePacked(in *packed.Object) (runtime.Object, error) {
 	if reflect.TypeOf(changed) != r.packed.Type {
 		return store.Box(changed), nil
 	}
+
 	out, err := packed.Of(r.packed, store.Box(changed))
 	if typedJSON && (err != nil || !holds(out, changed)) {
 		return store.Box(changed), nil

@@ -34,6 +34,7 @@ func (s *Source) listAll(ctx context.Context, opts metav1.ListOptions) (runtime.
 	} else if opts.Limit > 0 && s.config.NewInformer == nil {
 		opts.Limit = s.pageSize()
 	}
+
 	if _, err := s.restore.admit(opts.ResourceVersion == "" && opts.Continue == ""); err != nil {
 		return nil, err
 	}
@@ -49,6 +50,7 @@ func (s *Source) listAll(ctx context.Context, opts metav1.ListOptions) (runtime.
 	if err != nil {
 		return nil, err
 	}
+
 	if opts.ResourceVersion == "" {
 		s.latestListed.Store(new(list.ResourceVersion))
 	}
@@ -85,6 +87,7 @@ func (s *Source) watch(ctx context.Context, opts metav1.ListOptions) (watch.Inte
 	if err != nil {
 		return nil, err
 	}
+
 	opts.Watch = true
 	opts.AllowWatchBookmarks = s.scope.Bookmarks || streamsList // a bookmark marks the end of a streamed list
 	req := s.request(s.namespace, opts)
@@ -93,6 +96,7 @@ func (s *Source) watch(ctx context.Context, opts metav1.ListOptions) (watch.Inte
 	if s.metadata {
 		req.SetHeader("Accept", metadataItems)
 	}
+
 	w, err := req.Watch(ctx)
 	if err != nil {
 		if utilnet.IsConnectionRefused(err) || apierrors.IsTooManyRequests(err) {
@@ -100,6 +104,7 @@ func (s *Source) watch(ctx context.Context, opts metav1.ListOptions) (watch.Inte
 		}
 		return nil, err
 	}
+
 	if direct := s.continuity.opened(timeout); !direct && !streamsList {
 		s.SuspectRestore() // the last watch was interrupted, as it is for a restore
 	}

@@ -94,6 +94,8 @@ func newRequester(c *Config, example runtime.Object, gvk schema.GroupVersionKind
 	if mapping.Scope.Name() == meta.RESTScopeNameNamespace {
 		r.namespace, r.namespaced = sc.RequestNamespace(), true
 	}
+
+	// The scheme decides which Go type client-go's decoder creates for an event.
 	config, scheme, httpClient := rest.CopyConfig(c.REST), metadataScheme, watchhttp.Client(c.HTTP, watchhttp.End)
 	switch {
 	case packs(c, example, gvk, sc):
@@ -109,6 +111,7 @@ func newRequester(c *Config, example runtime.Object, gvk schema.GroupVersionKind
 		config.ContentType = runtime.ContentTypeProtobuf
 	}
 	r.newItem = func() runtime.Object { return NewLike(example, gvk) }
+
 	var err error
 	getsJSON := config.ContentType == runtime.ContentTypeJSON || r.onlyJSON
 	if form == apiutil.Typed && r.packed == nil && getsJSON {
@@ -184,17 +187,20 @@ func (r *requester) listWith(ctx context.Context, namespace string, opts metav1.
 	if r.metadata {
 		req.SetHeader("Accept", metadataList)
 	}
+
 	result := req.Do(ctx)
 	body, err := result.Raw()
 	if err != nil {
 		return nil, result.Error()
 	}
+
 	var contentType string
 	result.ContentType(&contentType)
 	list, err := r.decodeList(body, contentType)
 	if err != nil {
 		return nil, fmt.Errorf("decode the list of %s: %w", r.gvk, err)
 	}
+
 	if r.scope.Shard != nil { // the server may have sent all objects
 		list.Items = slices.DeleteFunc(list.Items, func(obj runtime.Object) bool { return !InShard(r.scope.Shard, obj) })
 	}

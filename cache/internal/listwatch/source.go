@@ -167,6 +167,7 @@ func (s *Source) Status() Status {
 func (s *Source) WaitForList(ctx context.Context, stopped, left <-chan struct{}) error {
 	limit := time.NewTimer(MaxWait)
 	defer limit.Stop()
+
 	changed, earlier := s.health.latest()
 	if s.refusesList(earlier) {
 		if s.config.SkipForbidden && s.scope.Namespace != "" && s.health.everForbidden() {
@@ -179,6 +180,7 @@ func (s *Source) WaitForList(ctx context.Context, stopped, left <-chan struct{})
 		// is refused too, that counts as a new failure.
 		s.AskForVersion()
 	}
+
 	for {
 		select {
 		case <-s.shared.HasSyncedChecker().Done():

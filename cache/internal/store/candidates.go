@@ -52,6 +52,7 @@ func (s *Store) candidates(q *Query) (found []any, rest *Query, err error) {
 	if err := s.indexError(q); err != nil {
 		return nil, nil, err
 	}
+
 	var best bucket
 	var bestSize int
 	for b, unchecked := range s.buckets(q) {
@@ -67,6 +68,7 @@ func (s *Store) candidates(q *Query) (found []any, rest *Query, err error) {
 			best, bestSize, rest = b, size, unchecked
 		}
 	}
+
 	switch {
 	case rest != nil:
 		found, err = s.objectsIn(best)

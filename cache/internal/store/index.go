@@ -38,6 +38,7 @@ const indexFailed = "\x00"
 func (s *Store) AddIndexers(more toolscache.Indexers) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
+
 	functions, safe := toolscache.Indexers{}, toolscache.Indexers{}
 	for name, usersFunction := range more {
 		function := s.ofStored(name, usersFunction)
@@ -58,6 +59,7 @@ func (s *Store) AddIndexers(more toolscache.Indexers) error {
 			safe[name] = withNamespace(values)
 		}
 	}
+
 	if err := s.inner.AddIndexers(safe); err != nil {
 		return err
 	}

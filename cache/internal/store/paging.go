@@ -93,6 +93,8 @@ func (s *Store) sortedKeys(q *Query) (keys []string, ok bool) {
 			return nil, false
 		}
 	}
+
+	// The cursor is registered before the store is searched, so that it misses no change.
 	c, changed := all.take(fmt.Sprintf("%v %q %#v %#v %v %v", q.form, q.namespace, q.labels, q.fields, q.nothing, q.skipUnreadable))
 	if c == nil {
 		return nil, false
@@ -109,6 +111,7 @@ func (s *Store) sortedKeys(q *Query) (keys []string, ok bool) {
 		}
 		slices.Sort(c.keys)
 	}
+
 	for _, key := range changed {
 		if at, found := slices.BinarySearch(c.keys, key); !found {
 			c.keys = slices.Insert(c.keys, at, key)

@@ -71,6 +71,7 @@ func (s *Store) NewQuery(o *client.ListOptions, form apiutil.Form) (*Query, erro
 		}
 		q.nothing = len(q.fields) == 0 && !o.FieldSelector.Empty()
 	}
+
 	for n, t := range q.fields {
 		builtin := t.field == metav1.ObjectNameField || t.field == NamespaceField
 		_, function := s.function(t.field)
@@ -83,6 +84,7 @@ func (s *Store) NewQuery(o *client.ListOptions, form apiutil.Form) (*Query, erro
 			q.skipUnreadable = true
 		}
 	}
+
 	if o.Continue == "" {
 		return q, nil
 	}
