@@ -24,9 +24,8 @@ const (
 // linkForms tells each form and version of a kind which others answer reads. The caller holds mu.
 func (c *informerCache) linkForms(of schema.GroupKind) {
 	for _, k := range c.kinds {
-		// A user's informer may leave out any event, so nothing waits for it.
 		if k.gvk.GroupKind() != of || c.informers.config.NewInformer != nil {
-			continue
+			continue // a user's informer may leave out any event, so nothing waits for it
 		}
 		var others []*kind
 		for _, other := range c.kinds {
@@ -51,69 +50,54 @@ func (h *handler) hold(event any, isInInitialList bool) {
 	for _, k := range *others {
 		informers, _ := k.informersFor(obj.GetNamespace()) // a later one lists the latest state
 		for _, other := range informers {
-			if isInInitialList {
-				h.waitFor(k, other, obj, maxInitialHold)
-			} else if !h.waitFor(k, other, obj, maxHold) {
-				other.stuckAt.Store(new(other.source.Version()))
-				k.lateLog.Do(func() {
-					other.log.Info("A kind is cached in two forms or versions, and one is far behind: reconciles may miss changes",
-						"form", k.formName(), "advice", "watch the kind in the form and version in which you read it")
-				})
-			}
+			h.waitFor(k, other, obj, isInInitialList)
 		}
 	}
 }
 
-// waitFor waits while an informer of k lacks an event. It returns false at the time limit.
-func (h *handler) waitFor(k *kind, other *informer, obj metav1.Object, limit time.Duration) bool {
-	for next := other.nextEvent(); !k.isStopped() && other.expects(obj, h.from); next = other.nextEvent() {
-		left := limit - time.Since(h.arrivals.of(obj.GetResourceVersion(), h.store.Version()))
-		if left <= 0 {
-			return false
+// waitFor waits while an informer of k lacks an event, up to the time limit.
+func (h *handler) waitFor(k *kind, other *informer, obj metav1.Object, isInInitialList bool) {
+	for next := other.consistent.NextEvent(); other.expects(obj, h.from); next = other.consistent.NextEvent() {
+		waited := time.Since(h.arrivalOf(obj.GetResourceVersion()))
+		switch {
+		case k.isStopped(), h.of.kind.isStopped(), isClosed(h.removed), isInInitialList && waited >= maxInitialHold:
+			return
+		case waited >= maxHold:
+			other.stuckAt.Store(new(other.source.Version()))
+			k.lateLog.Do(func() {
+				other.log.Info("A kind is cached in two forms or versions, and one is far behind: reconciles may miss changes",
+					"form", k.formName(), "advice", "watch the kind in the form and version in which you read it")
+			})
+			return
 		}
+
 		select {
 		case <-next:
-		case <-time.After(min(left, holdRecheck)):
-		case <-h.of.kind.stopped:
-			return true
-		case <-h.removed:
-			return true
+		case <-time.After(min(maxHold-waited, holdRecheck)):
 		}
 	}
-	return true
 }
 
-// arrivals says when a store was first seen at each version. An event's time limit counts from
-// then, because otherwise the waits of queued events would add up.
-type arrivals []arrival
-
+// arrival says when a handler first saw its store at a version.
 type arrival struct {
 	version string
 	at      time.Time
 }
 
-// of records the version that the store has reached, and returns when it got that of an event.
-func (a *arrivals) of(event, reached string) time.Time {
-	if n := len(*a); n == 0 || ownwrites.Older(reached, (*a)[n-1].version) { // as after a restore
-		*a = arrivals{{reached, time.Now()}}
-	} else if reached != (*a)[n-1].version {
-		*a = append(*a, arrival{reached, time.Now()})
+// arrivalOf records the store's version, and returns when the store got an event. The time limit
+// counts from then, because otherwise the waits of queued events would add up.
+func (h *handler) arrivalOf(version string) time.Time {
+	now := arrival{h.store.Version(), time.Now()}
+	if n := len(h.arrivals); n == 0 || ownwrites.Older(now.version, h.arrivals[n-1].version) {
+		h.arrivals = []arrival{now} // a restore makes versions go back
+	} else if now.version != h.arrivals[n-1].version {
+		h.arrivals = append(h.arrivals, now)
 	}
 
-	for len(*a) > 1 && !ownwrites.AtLeast((*a)[0].version, event) {
-		*a = (*a)[1:]
+	for len(h.arrivals) > 1 && !ownwrites.AtLeast(h.arrivals[0].version, version) {
+		h.arrivals = h.arrivals[1:]
 	}
-	return (*a)[0].at
-}
-
-// nextEvent returns a channel that eventReceived closes.
-func (i *informer) nextEvent() <-chan struct{} {
-	for {
-		if c := i.awaited.Load(); c != nil {
-			return *c
-		}
-		i.awaited.CompareAndSwap(nil, new(make(chan struct{})))
-	}
+	return h.arrivals[0].at
 }
 
 // expects reports whether the store lacks an event of another informer, and is likely to get it.

@@ -20,6 +20,7 @@ import (
 	"k8s.io/apimachinery/pkg/fields"
 	"k8s.io/apimachinery/pkg/runtime/schema"
 	"k8s.io/apimachinery/pkg/sharding"
+	"k8s.io/apimachinery/pkg/types"
 	toolscache "k8s.io/client-go/tools/cache"
 
 	"github.com/wherry-dev/wherry/cache"
@@ -238,7 +239,9 @@ func TestFormsWithOptions(t *testing.T) {
 	runTwoForms(t, "shard", cache.Options{Shard: shard}, func(f *twoForms) {
 		f.delay(10 * time.Millisecond)
 		for n := range 200 {
-			f.put(fmt.Sprint(n), "1")
+			obj := cm("a", fmt.Sprint(n))
+			obj.UID, obj.Labels = types.UID(fmt.Sprint(n, "-with-a-spread-hash")), map[string]string{"v": "1"}
+			f.backend.Load().Put(obj)
 		}
 		time.Sleep(time.Minute)
 

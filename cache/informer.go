@@ -45,8 +45,7 @@ type informer struct {
 	// forbidden is closed when the server first forbids its namespace. It is nil unless the cache goes on without such a namespace.
 	forbidden chan struct{}
 
-	awaited atomic.Pointer[chan struct{}] // see nextEvent
-	stuckAt atomic.Pointer[string]        // the version at which other forms gave up waiting for it
+	stuckAt atomic.Pointer[string] // the version at which other forms gave up waiting for it
 
 	joining       bool // it serves one read and does not run; see joining.go
 	started       bool // used by kind.run alone
@@ -136,9 +135,6 @@ func (i *informer) objectReplaced(old, obj any) {
 func (i *informer) eventReceived(obj any) {
 	i.counts.lastEvent.Store(time.Now().UnixNano())
 	i.consistent.OnEvent(obj)
-	if c := i.awaited.Swap(nil); c != nil {
-		close(*c)
-	}
 }
 
 // run runs an informer until ctx is done or its namespace has left.

@@ -39,6 +39,7 @@ type Reader struct {
 	// accepted counts own writes, and acceptedAtRefusal is its value when a live read was last forbidden.
 	accepted, acceptedAtRefusal atomic.Int64
 
+	awaited      atomic.Bool // NextEvent has been called
 	tracksStalls atomic.Bool
 	stalledFor   atomic.Int64 // a time.Duration
 }
@@ -119,10 +120,16 @@ func (r *Reader) WroteSinceRefusal() bool { return r.accepted.Load() != r.accept
 // OnEvent must be called for each event after the store has applied it.
 func (r *Reader) OnEvent(obj any) {
 	r.lateSince.Store(0)
-	if r.writes.Len() > 0 {
+	if r.writes.Len() > 0 || r.awaited.Load() {
 		key, _ := toolscache.DeletionHandlingMetaNamespaceKeyFunc(obj)
 		r.writes.Event(key, store.VersionOf(obj))
 	}
+}
+
+// NextEvent returns a channel that is closed at the next event, or earlier.
+func (r *Reader) NextEvent() <-chan struct{} {
+	r.awaited.Store(true)
+	return r.writes.Changed()
 }
 
 // OnRestore must be called when the source has found the server restored from a backup. Reads then ask the server until the store
