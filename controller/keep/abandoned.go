@@ -81,21 +81,25 @@ func (r *releaser) Reconcile(ctx context.Context, req reconcile.Request) (reconc
 	if err != nil || used.DeletionTimestamp == nil {
 		return reconcile.Result{}, client.IgnoreNotFound(err)
 	}
+
 	for _, finalizer := range used.GetFinalizers() {
 		key, isOurs := userOf(finalizer, r.userKind.GroupKind())
 		if !isOurs {
 			continue
 		}
+
 		user := metadataOf(r.userKind)
 		err := r.live.Get(ctx, key, user)
 		if client.IgnoreNotFound(err) != nil {
 			return reconcile.Result{}, fmt.Errorf("look for %s %s: %w", r.userKind.Kind, key, err)
 		}
+
 		id := finalizers.Hold{User: user.UID, Finalizer: finalizer, Kind: r.usedKind.GroupKind()}
 		deleted := finalizers.Deleted{UserExists: err == nil, Use: inUse.Current(id, user.Generation, used)}
 		if deleted.OnRelease() == finalizers.Keep {
 			return reconcile.Result{RequeueAfter: abandonedPoll}, nil // the object has to stay, whatever became of the other users
 		}
+
 		log.FromContext(ctx).Info("Removing a finalizer whose user is gone or uses another object", "finalizer", finalizer)
 		used.SetGroupVersionKind(r.usedKind)
 		// The event of this write brings the reconcile for the next finalizer.

@@ -111,12 +111,14 @@ func droppedField(path string, sent, stored any) string {
 	if list, ok := sent.([]any); ok && len(list) == 0 {
 		return "" // protobuf makes it null
 	}
+
 	fields, _ := sent.(jsontree.Object) // those decide, because the server removes nulls
 	// A field without omitempty comes back as its zero value.
 	isGone := (sent != nil && stored == nil) || (!isZero(sent) && isZero(stored))
 	if isGone && len(fields) == 0 {
 		return path
 	}
+
 	switch sent := sent.(type) {
 	case jsontree.Object:
 		for _, name := range slices.Sorted(maps.Keys(sent)) {

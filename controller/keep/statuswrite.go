@@ -59,6 +59,7 @@ func writeStatus(
 ) (pause time.Duration, err error) {
 	ctx, cancel := writeContext(reconcileCtx)
 	defer cancel()
+
 	if obj.GetResourceVersion() != version {
 		// The work has written the object, so before may no longer be the stored status. For example, the work has saved a note and
 		// then cleared it in memory. Compared with before, nothing has changed, and the note would stay on the server.
@@ -67,24 +68,28 @@ func writeStatus(
 			return 0, client.IgnoreNotFound(err)
 		}
 	}
+
 	after, err := statusTreeOf(obj)
 	if err != nil {
 		return 0, err
 	}
 	changed := !reflect.DeepEqual(before, after)
 	filter := ownstatus.For(ctx, obj) // nil without builder.IgnoreOwnStatus
+
 	onlyMessages := changed && reflect.DeepEqual(withoutMessages(before), withoutMessages(after))
 	if !onlyMessages || filter != nil { // with the filter, a write starts no reconcile, so there is no loop to slow down
 		messages.forget(obj)
 	} else if pause := messages.admit(obj); pause > 0 {
 		return pause, nil
 	}
+
 	// obj may come from a cache that lacks this controller's last write. Say that write has set Ready=False, obj still has Ready=True,
 	// and the work has now succeeded. The status seems unchanged, although the server has Ready=False, and the filter drops the event
 	// that would show it. So the write is sent anyway: it fails with a conflict, and the retry reads the current object.
 	if !changed && !filter.IsOutdated(obj) {
 		return 0, nil
 	}
+
 	if err := sendStatus(ctx, c, obj, before, after); client.IgnoreNotFound(err) != nil {
 		return 0, fmt.Errorf("write the status: %w", err)
 	}
@@ -167,6 +172,7 @@ func patchStatus(
 	if err != nil {
 		return err
 	}
+
 	err = c.Status().Patch(ctx, obj, client.RawPatch(types.MergePatchType, patch), opts...)
 	if apierrors.HasStatusCause(err, metav1.CauseTypeFieldValueRequired) {
 		return fmt.Errorf("%w (if a reconcile can leave that field unset, give it omitempty, and generate and install the CRD again)", err)
@@ -174,6 +180,7 @@ func patchStatus(
 	if !apierrors.IsNotFound(err) {
 		return err
 	}
+
 	// The server answers NotFound both if the object is gone and if its kind has no status subresource. A read tells which it is. In the
 	// second case the error has only the text of the answer, or the caller's IgnoreNotFound would hide it.
 	if apierrors.IsNotFound(live.Get(ctx, c, blankOf(obj))) {

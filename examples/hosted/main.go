@@ -52,6 +52,7 @@ func run() error {
 	if err := errors.Join(corev1.AddToScheme(scheme), api.AddToScheme(scheme)); err != nil {
 		return err
 	}
+
 	mgr, err := ctrl.NewManager(ctrl.GetConfigOrDie(), ctrl.Options{
 		Scheme:  scheme,
 		Client:  client.Options{Cache: &client.CacheOptions{DisableFor: []client.Object{&corev1.Secret{}}}},
@@ -60,11 +61,13 @@ func run() error {
 	if err != nil {
 		return err
 	}
+
 	listener, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		return err
 	}
 	fake := &manager.Server{Name: "fake provider", Listener: listener, Server: &http.Server{Handler: &provider.Fake{}}}
+
 	r := &reconciler.Reconciler{
 		Client:   mgr.GetClient(),
 		Provider: &provider.Client{URL: "http://" + listener.Addr().String(), HTTP: &http.Client{Timeout: 30 * time.Second}},
@@ -73,5 +76,6 @@ func run() error {
 	if err := errors.Join(mgr.Add(fake), r.SetupWithManager(mgr)); err != nil {
 		return err
 	}
+
 	return mgr.Start(ctrl.SetupSignalHandler())
 }

@@ -75,11 +75,13 @@ func (r *RemoteAppReconciler) sync(ctx context.Context, app *api.RemoteApp) (ctr
 			return poll, err
 		}
 	}
+
 	cleanUp := func() error { return r.deleteAnchor(ctx, secret, app) }
 	done, err := keep.FinalizerUsing(ctx, r.Client, app, spokeFinalizer, secret, cleanUp) // reads the Secret
 	if done {
 		return poll, err
 	}
+
 	spoke, err := r.spokes.clientFor(secret)
 	if err != nil {
 		return poll, err
@@ -88,6 +90,7 @@ func (r *RemoteAppReconciler) sync(ctx context.Context, app *api.RemoteApp) (ctr
 	if err != nil {
 		return poll, err
 	}
+
 	deployment := remoteDeployment(app)
 	// Never pass app as the owner: it does not exist in the spoke.
 	if err := remoteChildren.Apply(ctx, spoke, anchor, deployment); err != nil {

@@ -92,6 +92,7 @@ func (r *RestartReconciler) sync(ctx context.Context, restart *api.Restart) (ctr
 		default: // Failed
 			return ctrl.Result{}, reconcile.TerminalError(keep.Stalled("RestartFailed", "%s", restart.Status.Failure))
 		}
+
 		if err == nil {
 			// If this write fails, the phase runs again. A phase with a result, such as the ID of a
 			// snapshot, must return instead.
@@ -196,6 +197,7 @@ func (r *RestartReconciler) deletePod(ctx context.Context, restart *api.Restart)
 	case err != nil:
 		return err
 	}
+
 	// After a stop, this phase can run again. The noted pod is then gone, and its replacement must stay.
 	exists := slices.ContainsFunc(pods, func(pod corev1.Pod) bool { return pod.UID == noted.UID })
 	// The pods are judged, because the status of the StatefulSet may not show the last deletion yet.
@@ -203,6 +205,7 @@ func (r *RestartReconciler) deletePod(ctx context.Context, restart *api.Restart)
 	if len(others) < replicas-1 {
 		return r.waitOrFail(restart, "PodsNotReady", fmt.Sprintf("not all pods besides %s are ready", noted.Name))
 	}
+
 	if exists {
 		// If the cache is behind, the precondition gives a conflict, which is retried.
 		pod := &corev1.Pod{ObjectMeta: metav1.ObjectMeta{Namespace: restart.Namespace, Name: noted.Name}}
@@ -210,6 +213,7 @@ func (r *RestartReconciler) deletePod(ctx context.Context, restart *api.Restart)
 			return err
 		}
 	}
+
 	restart.Status.Attempts++
 	r.enter(restart, "Starting")
 	return nil

@@ -81,6 +81,7 @@ func server(db *Database) *appsv1.StatefulSet {
 	pods.Spec.SecurityContext.FSGroup = new(int64(serverUser))
 	backups := &corev1.PersistentVolumeClaimVolumeSource{ClaimName: named(db, "backup").Name}
 	pods.Spec.Volumes = []corev1.Volume{{Name: "backup", VolumeSource: corev1.VolumeSource{PersistentVolumeClaim: backups}}}
+
 	return &appsv1.StatefulSet{
 		ObjectMeta: named(db, "server"),
 		Spec: appsv1.StatefulSetSpec{

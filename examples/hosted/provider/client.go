@@ -129,6 +129,7 @@ func (a Account) send(ctx context.Context, method, path string, db *Database) ([
 		}
 		a.client.pauses.CompareAndDelete(a.token, until)
 	}
+
 	req, err := a.newRequest(ctx, method, path, db)
 	if err != nil {
 		return nil, err
@@ -138,10 +139,12 @@ func (a Account) send(ctx context.Context, method, path string, db *Database) ([
 		return nil, err
 	}
 	defer func() { _ = res.Body.Close() }()
+
 	answer, err := io.ReadAll(io.LimitReader(res.Body, maxAnswer))
 	if err != nil || res.StatusCode < http.StatusMultipleChoices {
 		return answer, err
 	}
+
 	failure := &Error{Status: res.StatusCode, Message: string(bytes.TrimSpace(answer)), RetryAfter: pauseIn(res.Header)}
 	if failure.RetryAfter > 0 {
 		a.client.pauses.Store(a.token, time.Now().Add(failure.RetryAfter))

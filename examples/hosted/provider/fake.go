@@ -63,6 +63,7 @@ func (f *Fake) ServeHTTP(w http.ResponseWriter, req *http.Request) {
 		http.Error(w, "the token is wrong", http.StatusUnauthorized)
 		return
 	}
+
 	var sent Database
 	if req.Method == http.MethodPost || req.Method == http.MethodPut {
 		if err := json.NewDecoder(req.Body).Decode(&sent); err != nil || sent.Gigabytes > MaxGigabytes || sent.Password == "" {
@@ -70,6 +71,7 @@ func (f *Fake) ServeHTTP(w http.ResponseWriter, req *http.Request) {
 			return
 		}
 	}
+
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	id := strings.TrimPrefix(req.URL.Path, "/databases/")

@@ -84,12 +84,14 @@ func (r *Reconciler) sync(ctx context.Context, db *api.Database) error {
 		NeedsPerson: provider.NeedsPerson,
 		Retain:      db.Spec.DeletionPolicy != "Delete",
 	}
+
 	remove := func(found *provider.Database) error { return account().Delete(ctx, found.ID) }
 	cleanUp := func() error { return database.Delete(ctx, r.Client, db, remove) }
 	done, err := keep.FinalizerUsing(ctx, r.Client, db, "example.com/database", credentials, cleanUp) // fills credentials
 	if done {
 		return err
 	}
+
 	password, err := r.password(ctx, db)
 	if err != nil {
 		return err
@@ -97,6 +99,7 @@ func (r *Reconciler) sync(ctx context.Context, db *api.Database) error {
 	if len(password.Data["password"]) == 0 {
 		return keep.Stalled("PasswordMissing", "Secret %s needs a value for the key password", password.Name)
 	}
+
 	found, err := database.Ensure(ctx, r.Client, db, func() error { return account().Create(ctx, r.desired(db, password)) })
 	if err != nil {
 		return err
@@ -105,6 +108,7 @@ func (r *Reconciler) sync(ctx context.Context, db *api.Database) error {
 	if found.State != "available" {
 		return keep.Waiting("Unavailable", "the state of %s is %s", found.ID, found.State)
 	}
+
 	if err := r.update(ctx, account(), db, found, password); err != nil {
 		return err
 	}

@@ -41,6 +41,7 @@ func resizePVCs(ctx context.Context, c *child, old, desired kinds.StatefulSetFie
 	if len(desired.Spec.Templates) == 0 {
 		return nil
 	}
+
 	// The program need not have the kind in its scheme, nor the permission to watch it.
 	list := &unstructured.UnstructuredList{Object: jsontree.Object{"apiVersion": "v1", "kind": "PersistentVolumeClaimList"}}
 	err := c.writer.client.List(new(reads.Live).Into(ctx), list, client.InNamespace(desired.Metadata.Namespace))
@@ -52,6 +53,7 @@ func resizePVCs(ctx context.Context, c *child, old, desired kinds.StatefulSetFie
 	if err != nil {
 		return err
 	}
+
 	// A program may copy the labels of an owner that is a child itself. Kubernetes passes them on from the template to each PVC.
 	copied := []string{"", c.Owner.Object.GetLabels()[ownership.OwnerLabel]}
 	for _, template := range desired.Spec.Templates {
@@ -61,16 +63,19 @@ func resizePVCs(ctx context.Context, c *child, old, desired kinds.StatefulSetFie
 		label, asChild := pvc.GetLabels()[ownership.OwnerLabel], ownership.ID{Kind: kinds.PVC, Key: client.ObjectKeyFromObject(&pvc)}
 		pvcs[i].OfAnotherOwner = !slices.Contains(copied, label) && label != c.Owner.Child(asChild).Label
 	}
+
 	resizes, err := kinds.PlanResizes(string(c.Owner.Object.GetUID()), old, desired, pvcs)
 	if err != nil {
 		return refused("%w", err)
 	}
+
 	for _, resize := range resizes {
 		pvc := &list.Items[resize.Index]
 		if resize.LeftOut != "" {
 			log.FromContext(ctx).Info("A PVC keeps its size", "child", c.String(), "pvc", pvc.GetName(), "reason", resize.LeftOut)
 			continue
 		}
+
 		requests := jsontree.Object{"requests": jsontree.Object{"storage": resize.Size.String()}}
 		err := c.writer.merge(ctx, pvc, jsontree.Object{"spec": jsontree.Object{"resources": requests}})
 		if err != nil {

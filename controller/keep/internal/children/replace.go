@@ -34,6 +34,7 @@ func (r replacement) run(ctx context.Context) error {
 	if err := r.check(ctx); err != nil {
 		return err
 	}
+
 	policy := metav1.DeletePropagationBackground
 	switch r.Kind {
 	case kinds.Job:
@@ -44,11 +45,13 @@ func (r replacement) run(ctx context.Context) error {
 			return err
 		}
 	}
+
 	uid := r.old.GetUID()
 	if err := r.writer.delete(ctx, r.old, policy); client.IgnoreNotFound(err) != nil {
 		return err
 	}
 	log.FromContext(ctx).Info("Deleted a child to replace it", "child", r.String())
+
 	left, err := r.getLive(ctx)
 	switch {
 	case err != nil:
@@ -73,10 +76,13 @@ func (r replacement) check(ctx context.Context) error {
 			"if a webhook changes the child at its creation, use the rule Once; "+
 			"if somebody has made a ConfigMap or Secret immutable, delete it)", r.rejected)
 	}
+
+	// The server validates before it looks for the name, so AlreadyExists means a valid child.
 	err := r.writer.dryRunCreate(ctx, &r.manifest.Unstructured)
 	if err != nil && !apierrors.IsAlreadyExists(err) {
 		return refusedIfRejected(fmt.Errorf("the child is not replaced, because the new one would be refused: %w", err))
 	}
+
 	if rejection.IsHeadless(r.rejected) {
 		return nil // the server accepts that update, and ignores it
 	}

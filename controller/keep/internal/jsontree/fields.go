@@ -26,6 +26,8 @@ func jsonFieldsOf(t reflect.Type) []jsonField {
 	if known, found := jsonFields.Load(t); found {
 		return known.([]jsonField)
 	}
+
+	// The search is breadth-first, so that an outer field is found before those that it hides.
 	var fields []jsonField
 	seen := map[reflect.Type]bool{}
 	for queue := []reflect.StructField{{Type: t}}; len(queue) > 0; queue = queue[1:] {
@@ -34,6 +36,7 @@ func jsonFieldsOf(t reflect.Type) []jsonField {
 			continue
 		}
 		seen[outer.Type] = true
+
 		for field := range outer.Type.Fields() {
 			field.Index = slices.Concat(outer.Index, field.Index)
 			if field.Type.Kind() == reflect.Pointer {
@@ -49,6 +52,7 @@ func jsonFieldsOf(t reflect.Type) []jsonField {
 			}
 		}
 	}
+
 	jsonFields.Store(t, fields)
 	return fields
 }

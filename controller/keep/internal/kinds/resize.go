@@ -33,11 +33,13 @@ func PlanResizes(owner string, old, desired StatefulSetFields, pvcs []PVCFields)
 		size, before := template.Size(), old.template(template.Metadata.Name).Size()
 		shrinks := size.Cmp(before) < 0
 		for i, pvc := range pvcs {
+			// Kubernetes names the PVCs TEMPLATE-STATEFULSET-ORDINAL.
 			suffix, found := strings.CutPrefix(pvc.Metadata.Name, template.Metadata.Name+"-"+desired.Metadata.Name+"-")
 			ordinal, err := strconv.Atoi(suffix)
 			if !found || err != nil || strconv.Itoa(ordinal) != suffix || pvc.Metadata.DeletionTimestamp != nil {
 				continue
 			}
+
 			request, capacity := pvc.Size(), pvc.Status.Capacity[corev1.ResourceStorage]
 			resize := Resize{Index: i, Size: size, LeftOut: desired.whyNotOwn(pvc, ordinal, owner)}
 			switch {
@@ -50,6 +52,8 @@ func PlanResizes(owner string, old, desired StatefulSetFields, pvcs []PVCFields)
 			default:
 				continue
 			}
+
+			// The server lets only a bound PVC change its size.
 			switch {
 			case resize.LeftOut != "" || pvc.Status.Phase != corev1.ClaimPending || pvc.Spec.VolumeName != "":
 			case !desired.hasReplica(ordinal, 0):

@@ -141,6 +141,7 @@ func (c Child) Classify(obj metav1.Object) Stored {
 	if obj == nil {
 		return Stored{}
 	}
+
 	labels, refs := obj.GetLabels(), obj.GetOwnerReferences()
 	set, label := labels[SetLabel], labels[OwnerLabel]
 	inSet, labeled := set == c.Owner.Set, label == c.Label
@@ -152,6 +153,7 @@ func (c Child) Classify(obj metav1.Object) Stored {
 		FirstApply:       set == "" || (controlled && !inSet && set != RetainedSet),
 		UnfinishedRepair: slices.ContainsFunc(obj.GetManagedFields(), isRepair),
 	}
+
 	wasChild := !inSet && (labeled || (label == "" && s.Referenced && len(refs) == 1))
 	switch {
 	case controlled && !c.Elsewhere:
