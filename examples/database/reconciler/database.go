@@ -4,8 +4,6 @@
 package reconciler
 
 import (
-	"slices"
-
 	appsv1 "k8s.io/api/apps/v1"
 	autoscalingv2 "k8s.io/api/autoscaling/v2"
 	batchv1 "k8s.io/api/batch/v1"
@@ -18,59 +16,56 @@ import (
 )
 
 // Database is an application with its database. Its schema is in crd.yaml.
+// The names of its children are longer than its own, and some of them must be DNS labels.
+// +kubebuilder:object:root=true
+// +kubebuilder:subresource:status
+// +kubebuilder:validation:XValidation:rule="self.metadata.name.size() <= 40",message="the name must have at most 40 characters"
+// +kubebuilder:validation:XValidation:rule="self.metadata.name.matches('^[a-z]([-a-z0-9]*[a-z0-9])?$')",message="the name must be a DNS label that starts with a letter"
+// +kubebuilder:printcolumn:name=Ready,type=string,JSONPath=`.status.conditions[?(@.type=="Ready")].status`
+// +kubebuilder:printcolumn:name=Message,type=string,JSONPath=`.status.conditions[?(@.type=="Ready")].message`
 type Database struct {
 	metav1.TypeMeta   `json:",inline"`
 	metav1.ObjectMeta `json:"metadata,omitempty"`
-	Spec              Spec   `json:"spec"`
-	Status            Status `json:"status,omitzero"`
+	Spec              Spec `json:"spec"`
+	// +kubebuilder:default={observedGeneration:-1}
+	Status Status `json:"status,omitzero"`
 }
 
 // Spec is what a user asks for.
+// +kubebuilder:object:generate=true
 type Spec struct {
 	// Image is the application. With the argument "migrate", it brings the tables up to date and exits.
+	// +kubebuilder:validation:MinLength=1
 	Image string `json:"image"`
 	// Storage is the size of the volumes for data and for backups. It can grow if their class allows that.
+	// +kubebuilder:validation:Schemaless
+	// +kubebuilder:validation:Type=string
+	// +kubebuilder:validation:Pattern=`^[1-9][0-9]{0,5}(Mi|Gi|Ti)$`
 	Storage      resource.Quantity `json:"storage"`
 	StorageClass *string           `json:"storageClass,omitempty"`
 	// Replicas is the number of the application's pods. If MaxReplicas is larger, an autoscaler chooses between the two.
-	Replicas    int32 `json:"replicas,omitempty"`
+	// +kubebuilder:validation:Minimum=1
+	// +kubebuilder:default=1
+	Replicas int32 `json:"replicas,omitempty"`
+	// +kubebuilder:validation:Minimum=0
 	MaxReplicas int32 `json:"maxReplicas,omitempty"`
 }
 
 // Status is written by keep.Status.
+// +kubebuilder:object:generate=true
 type Status struct {
-	ObservedGeneration int64              `json:"observedGeneration,omitempty"`
-	Conditions         []metav1.Condition `json:"conditions,omitempty"`
+	ObservedGeneration int64 `json:"observedGeneration,omitempty"`
+	// +listType=map
+	// +listMapKey=type
+	Conditions []metav1.Condition `json:"conditions,omitempty"`
 }
 
 // DatabaseList is a list of Databases.
+// +kubebuilder:object:root=true
 type DatabaseList struct {
 	metav1.TypeMeta `json:",inline"`
 	metav1.ListMeta `json:"metadata,omitempty"`
 	Items           []Database `json:"items"`
-}
-
-// DeepCopyObject implements runtime.Object. In a project, controller-gen writes these methods.
-func (db *Database) DeepCopyObject() runtime.Object {
-	c := *db
-	db.DeepCopyInto(&c.ObjectMeta)
-	c.Spec.Storage = db.Spec.Storage.DeepCopy()
-	if class := db.Spec.StorageClass; class != nil {
-		c.Spec.StorageClass = new(*class)
-	}
-	c.Status.Conditions = slices.Clone(db.Status.Conditions)
-	return &c
-}
-
-// DeepCopyObject implements runtime.Object.
-func (l *DatabaseList) DeepCopyObject() runtime.Object {
-	c := *l
-	l.DeepCopyInto(&c.ListMeta)
-	c.Items = slices.Clone(l.Items)
-	for i := range c.Items {
-		c.Items[i] = *l.Items[i].DeepCopyObject().(*Database)
-	}
-	return &c
 }
 
 // NewScheme returns a scheme with Database and the kinds of its children.

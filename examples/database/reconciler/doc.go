@@ -5,4 +5,7 @@
 // application, and an optional autoscaler. The password and the claims outlive the Database, and a new one of that name gets them back.
 //
 // docs/children.md explains each step.
+//
+// +groupName=data.example.com
+// +versionName=v1
 package reconciler

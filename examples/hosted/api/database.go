@@ -4,28 +4,36 @@
 package api
 
 import (
-	"slices"
-
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/apimachinery/pkg/runtime/schema"
 )
 
 // Database is a database at a provider.
+// +kubebuilder:object:root=true
+// +kubebuilder:subresource:status
+// +kubebuilder:printcolumn:name=Ready,type=string,JSONPath=`.status.conditions[?(@.type=="Ready")].status`
+// +kubebuilder:printcolumn:name=Status,type=string,JSONPath=`.status.conditions[?(@.type=="Ready")].message`
+// +kubebuilder:printcolumn:name=ID,type=string,JSONPath=`.status.id`
 type Database struct {
 	metav1.TypeMeta   `json:",inline"`
 	metav1.ObjectMeta `json:"metadata,omitempty"`
-	Spec              DatabaseSpec   `json:"spec"`
-	Status            DatabaseStatus `json:"status,omitzero"`
+	Spec              DatabaseSpec `json:"spec"`
+	// +kubebuilder:default={observedGeneration:-1}
+	Status DatabaseStatus `json:"status,omitzero"`
 }
 
 // DatabaseSpec is what a user wants.
 type DatabaseSpec struct {
 	// Gigabytes is the size.
+	// +kubebuilder:validation:Minimum=1
 	Gigabytes int `json:"gigabytes"`
 	// Credentials names a Secret in the same namespace. Its key "token" has the token for the provider.
+	// +kubebuilder:validation:MinLength=1
 	Credentials string `json:"credentials"`
 	// DeletionPolicy says what becomes of the database when this object is deleted: Retain, which is the default, or Delete.
+	// +kubebuilder:validation:Enum=Retain;Delete
+	// +kubebuilder:default=Retain
 	DeletionPolicy string `json:"deletionPolicy,omitempty"`
 }
 
@@ -42,6 +50,7 @@ type DatabaseStatus struct {
 }
 
 // DatabaseList is a list of Databases.
+// +kubebuilder:object:root=true
 type DatabaseList struct {
 	metav1.TypeMeta `json:",inline"`
 	metav1.ListMeta `json:"metadata,omitempty"`
@@ -54,26 +63,4 @@ func AddToScheme(scheme *runtime.Scheme) error {
 	scheme.AddKnownTypes(version, &Database{}, &DatabaseList{})
 	metav1.AddToGroupVersion(scheme, version)
 	return nil
-}
-
-// DeepCopy returns a copy that shares nothing. In a project, make generate writes this method and the two below.
-func (d *Database) DeepCopy() *Database {
-	out := *d
-	d.DeepCopyInto(&out.ObjectMeta)
-	out.Status.Conditions = slices.Clone(d.Status.Conditions)
-	return &out
-}
-
-// DeepCopyObject implements runtime.Object.
-func (d *Database) DeepCopyObject() runtime.Object { return d.DeepCopy() }
-
-// DeepCopyObject implements runtime.Object.
-func (l *DatabaseList) DeepCopyObject() runtime.Object {
-	out := *l
-	l.DeepCopyInto(&out.ListMeta)
-	out.Items = make([]Database, len(l.Items))
-	for i := range l.Items {
-		out.Items[i] = *l.Items[i].DeepCopy()
-	}
-	return &out
 }

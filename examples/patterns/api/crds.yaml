@@ -1,197 +1,74 @@
+# Generated with controller-gen. Edit the Go types, and run:
+# go -C test/release test -run TestExamplesAreGenerated -update-examples
 apiVersion: apiextensions.k8s.io/v1
 kind: CustomResourceDefinition
 metadata:
   name: backups.patterns.example.com
 spec:
   group: patterns.example.com
+  names:
+    kind: Backup
+    listKind: BackupList
+    plural: backups
+    singular: backup
   scope: Namespaced
-  names: {kind: Backup, plural: backups}
   versions:
-  - name: v1
-    served: true
-    storage: true
-    subresources: {status: {}}
-    schema:
-      openAPIV3Schema:
-        type: object
-        required: [spec]
-        properties:
-          metadata:
-            type: object
-            properties:
-              name: {type: string, maxLength: 52} # the name of a Job has 11 more characters, and at most 63
-          spec:
-            type: object
-            required: [hours, history, job]
-            properties:
-              hours: {type: integer, minimum: 1, maximum: 8760}
-              history: {type: integer, minimum: 1}
-              job: {type: object, x-kubernetes-preserve-unknown-fields: true}
-          status:
-            type: object
-            default: {observedGeneration: -1}
-            properties:
-              observedGeneration: {type: integer, format: int64}
-              conditions:
-                type: array
-                items: {type: object, x-kubernetes-preserve-unknown-fields: true}
-              lastRun: {type: string, format: date-time}
-              lastSuccess: {type: string, format: date-time}
----
-apiVersion: apiextensions.k8s.io/v1
-kind: CustomResourceDefinition
-metadata:
-  name: restarts.patterns.example.com
-spec:
-  group: patterns.example.com
-  scope: Namespaced
-  names: {kind: Restart, plural: restarts}
-  versions:
-  - name: v1
-    served: true
-    storage: true
-    subresources: {status: {}}
-    schema:
-      openAPIV3Schema:
-        type: object
-        required: [spec]
-        properties:
-          metadata:
-            type: object
-            properties:
-              name: {type: string, maxLength: 55} # the name of the Job has 8 more characters, and at most 63
-          spec:
-            type: object
-            required: [statefulSet]
-            properties:
-              statefulSet: {type: string, minLength: 1, maxLength: 253}
-              job: {type: object, x-kubernetes-preserve-unknown-fields: true}
-            x-kubernetes-validations:
-            - {rule: self == oldSelf, message: create a new Restart instead}
-          status:
-            type: object
-            default: {observedGeneration: -1}
-            properties:
-              observedGeneration: {type: integer, format: int64}
-              conditions:
-                type: array
-                items: {type: object, x-kubernetes-preserve-unknown-fields: true}
-              phase: {type: string, enum: [Preparing, Planning, Deleting, Starting, Succeeded, Failed]}
-              deadline: {type: string, format: date-time}
-              pods:
-                type: array
-                items:
+    - name: v1
+      schema:
+        openAPIV3Schema:
+          properties:
+            apiVersion:
+              type: string
+            kind:
+              type: string
+            metadata:
+              type: object
+            spec:
+              properties:
+                history:
+                  minimum: 1
+                  type: integer
+                hours:
+                  maximum: 8760
+                  minimum: 1
+                  type: integer
+                job:
                   type: object
-                  properties: {name: {type: string}, uid: {type: string}}
-              attempts: {type: integer}
-              failure: {type: string}
----
-apiVersion: apiextensions.k8s.io/v1
-kind: CustomResourceDefinition
-metadata:
-  name: traces.patterns.example.com
-spec:
-  group: patterns.example.com
-  scope: Namespaced
-  names: {kind: Trace, plural: traces}
-  versions:
-  - name: v1
-    served: true
-    storage: true
-    subresources: {status: {}}
-    schema:
-      openAPIV3Schema:
-        type: object
-        required: [spec]
-        properties:
-          spec:
-            type: object
-            required: [app]
-            properties:
-              app: {type: string}
-          status:
-            type: object
-            properties:
-              nodes:
-                type: array
-                x-kubernetes-list-type: map
-                x-kubernetes-list-map-keys: [name]
-                items:
-                  type: object
-                  required: [name]
-                  properties:
-                    name: {type: string}
-                    observedGeneration: {type: integer, format: int64}
-                    reason: {type: string}
-                    message: {type: string}
----
-apiVersion: apiextensions.k8s.io/v1
-kind: CustomResourceDefinition
-metadata:
-  name: routes.patterns.example.com
-spec:
-  group: patterns.example.com
-  scope: Namespaced
-  names: {kind: Route, plural: routes}
-  versions:
-  - name: v1
-    served: true
-    storage: true
-    subresources: {status: {}}
-    schema:
-      openAPIV3Schema:
-        type: object
-        required: [spec]
-        properties:
-          spec:
-            type: object
-            required: [host, service, secret]
-            properties:
-              host: {type: string, minLength: 1}
-              service: {type: string, pattern: '^[a-z]([-a-z0-9]{0,61}[a-z0-9])?$'}
-              secret: {type: string, minLength: 1}
-          status:
-            type: object
-            default: {observedGeneration: -1}
-            properties:
-              observedGeneration: {type: integer, format: int64}
-              conditions:
-                type: array
-                items: {type: object, x-kubernetes-preserve-unknown-fields: true}
-              host: {type: string}
----
-apiVersion: apiextensions.k8s.io/v1
-kind: CustomResourceDefinition
-metadata:
-  name: tokens.patterns.example.com
-spec:
-  group: patterns.example.com
-  scope: Namespaced
-  names: {kind: Token, plural: tokens}
-  versions:
-  - name: v1
-    served: true
-    storage: true
-    subresources: {status: {}}
-    schema:
-      openAPIV3Schema:
-        type: object
-        required: [spec]
-        properties:
-          spec:
-            type: object
-            required: [hours]
-            properties:
-              hours: {type: integer, minimum: 1, maximum: 8760}
-          status:
-            type: object
-            default: {observedGeneration: -1}
-            properties:
-              observedGeneration: {type: integer, format: int64}
-              conditions:
-                type: array
-                items: {type: object, x-kubernetes-preserve-unknown-fields: true}
-              lastRotation: {type: string, format: date-time}
+                  x-kubernetes-preserve-unknown-fields: true
+              required:
+                - history
+                - hours
+                - job
+              type: object
+            status:
+              default:
+                observedGeneration: -1
+              properties:
+                conditions:
+                  items:
+                    type: object
+                    x-kubernetes-preserve-unknown-fields: true
+                  type: array
+                lastRun:
+                  format: date-time
+                  type: string
+                lastSuccess:
+                  format: date-time
+                  type: string
+                observedGeneration:
+                  format: int64
+                  type: integer
+              type: object
+          required:
+            - spec
+          type: object
+          x-kubernetes-validations:
+            - message: the name must have at most 52 characters
+              rule: self.metadata.name.size() <= 52
+      served: true
+      storage: true
+      subresources:
+        status: {}
 ---
 apiVersion: apiextensions.k8s.io/v1
 kind: CustomResourceDefinition
@@ -199,42 +76,334 @@ metadata:
   name: remoteapps.patterns.example.com
 spec:
   group: patterns.example.com
+  names:
+    kind: RemoteApp
+    listKind: RemoteAppList
+    plural: remoteapps
+    singular: remoteapp
   scope: Namespaced
-  names: {kind: RemoteApp, plural: remoteapps}
   versions:
-  - name: v1
-    served: true
-    storage: true
-    subresources: {status: {}}
-    additionalPrinterColumns:
-    - {name: Ready, type: string, jsonPath: '.status.conditions[?(@.type=="Ready")].status'}
-    - {name: Reason, type: string, jsonPath: '.status.conditions[?(@.type=="Ready")].reason'}
-    - {name: Message, type: string, jsonPath: '.status.conditions[?(@.type=="Ready")].message'}
-    schema:
-      openAPIV3Schema:
-        type: object
-        required: [spec]
-        properties:
-          metadata:
-            type: object
-            properties:
-              name: {type: string, maxLength: 63} # it is the value of a label
-          spec:
-            type: object
-            required: [kubeconfigSecret, image]
-            properties:
-              kubeconfigSecret:
-                type: string
-                minLength: 1
-                maxLength: 253
-                x-kubernetes-validations:
-                - {rule: self == oldSelf, message: create a new RemoteApp instead}
-              image: {type: string, minLength: 1}
-          status:
-            type: object
-            default: {observedGeneration: -1}
-            properties:
-              observedGeneration: {type: integer, format: int64}
-              conditions:
-                type: array
-                items: {type: object, x-kubernetes-preserve-unknown-fields: true}
+    - additionalPrinterColumns:
+        - jsonPath: .status.conditions[?(@.type=="Ready")].status
+          name: Ready
+          type: string
+        - jsonPath: .status.conditions[?(@.type=="Ready")].reason
+          name: Reason
+          type: string
+        - jsonPath: .status.conditions[?(@.type=="Ready")].message
+          name: Message
+          type: string
+      name: v1
+      schema:
+        openAPIV3Schema:
+          properties:
+            apiVersion:
+              type: string
+            kind:
+              type: string
+            metadata:
+              type: object
+            spec:
+              properties:
+                image:
+                  minLength: 1
+                  type: string
+                kubeconfigSecret:
+                  maxLength: 253
+                  minLength: 1
+                  type: string
+                  x-kubernetes-validations:
+                    - message: create a new RemoteApp instead
+                      rule: self == oldSelf
+              required:
+                - image
+                - kubeconfigSecret
+              type: object
+            status:
+              default:
+                observedGeneration: -1
+              properties:
+                conditions:
+                  items:
+                    type: object
+                    x-kubernetes-preserve-unknown-fields: true
+                  type: array
+                observedGeneration:
+                  format: int64
+                  type: integer
+              type: object
+          required:
+            - spec
+          type: object
+          x-kubernetes-validations:
+            - message: the name must have at most 63 characters
+              rule: self.metadata.name.size() <= 63
+      served: true
+      storage: true
+      subresources:
+        status: {}
+---
+apiVersion: apiextensions.k8s.io/v1
+kind: CustomResourceDefinition
+metadata:
+  name: restarts.patterns.example.com
+spec:
+  group: patterns.example.com
+  names:
+    kind: Restart
+    listKind: RestartList
+    plural: restarts
+    singular: restart
+  scope: Namespaced
+  versions:
+    - name: v1
+      schema:
+        openAPIV3Schema:
+          properties:
+            apiVersion:
+              type: string
+            kind:
+              type: string
+            metadata:
+              type: object
+            spec:
+              properties:
+                job:
+                  type: object
+                  x-kubernetes-preserve-unknown-fields: true
+                statefulSet:
+                  maxLength: 253
+                  minLength: 1
+                  type: string
+              required:
+                - statefulSet
+              type: object
+              x-kubernetes-validations:
+                - message: create a new Restart instead
+                  rule: self == oldSelf
+            status:
+              default:
+                observedGeneration: -1
+              properties:
+                attempts:
+                  type: integer
+                conditions:
+                  items:
+                    type: object
+                    x-kubernetes-preserve-unknown-fields: true
+                  type: array
+                deadline:
+                  format: date-time
+                  type: string
+                failure:
+                  type: string
+                observedGeneration:
+                  format: int64
+                  type: integer
+                phase:
+                  enum:
+                    - Preparing
+                    - Planning
+                    - Deleting
+                    - Starting
+                    - Succeeded
+                    - Failed
+                  type: string
+                pods:
+                  items:
+                    properties:
+                      name:
+                        type: string
+                      uid:
+                        type: string
+                    type: object
+                  type: array
+              type: object
+          required:
+            - spec
+          type: object
+          x-kubernetes-validations:
+            - message: the name must have at most 55 characters
+              rule: self.metadata.name.size() <= 55
+      served: true
+      storage: true
+      subresources:
+        status: {}
+---
+apiVersion: apiextensions.k8s.io/v1
+kind: CustomResourceDefinition
+metadata:
+  name: routes.patterns.example.com
+spec:
+  group: patterns.example.com
+  names:
+    kind: Route
+    listKind: RouteList
+    plural: routes
+    singular: route
+  scope: Namespaced
+  versions:
+    - name: v1
+      schema:
+        openAPIV3Schema:
+          properties:
+            apiVersion:
+              type: string
+            kind:
+              type: string
+            metadata:
+              type: object
+            spec:
+              properties:
+                host:
+                  minLength: 1
+                  type: string
+                secret:
+                  minLength: 1
+                  type: string
+                service:
+                  pattern: ^[a-z]([-a-z0-9]{0,61}[a-z0-9])?$
+                  type: string
+              required:
+                - host
+                - secret
+                - service
+              type: object
+            status:
+              default:
+                observedGeneration: -1
+              properties:
+                conditions:
+                  items:
+                    type: object
+                    x-kubernetes-preserve-unknown-fields: true
+                  type: array
+                host:
+                  type: string
+                observedGeneration:
+                  format: int64
+                  type: integer
+              type: object
+          required:
+            - spec
+          type: object
+      served: true
+      storage: true
+      subresources:
+        status: {}
+---
+apiVersion: apiextensions.k8s.io/v1
+kind: CustomResourceDefinition
+metadata:
+  name: tokens.patterns.example.com
+spec:
+  group: patterns.example.com
+  names:
+    kind: Token
+    listKind: TokenList
+    plural: tokens
+    singular: token
+  scope: Namespaced
+  versions:
+    - name: v1
+      schema:
+        openAPIV3Schema:
+          properties:
+            apiVersion:
+              type: string
+            kind:
+              type: string
+            metadata:
+              type: object
+            spec:
+              properties:
+                hours:
+                  maximum: 8760
+                  minimum: 1
+                  type: integer
+              required:
+                - hours
+              type: object
+            status:
+              default:
+                observedGeneration: -1
+              properties:
+                conditions:
+                  items:
+                    type: object
+                    x-kubernetes-preserve-unknown-fields: true
+                  type: array
+                lastRotation:
+                  format: date-time
+                  type: string
+                observedGeneration:
+                  format: int64
+                  type: integer
+              type: object
+          required:
+            - spec
+          type: object
+      served: true
+      storage: true
+      subresources:
+        status: {}
+---
+apiVersion: apiextensions.k8s.io/v1
+kind: CustomResourceDefinition
+metadata:
+  name: traces.patterns.example.com
+spec:
+  group: patterns.example.com
+  names:
+    kind: Trace
+    listKind: TraceList
+    plural: traces
+    singular: trace
+  scope: Namespaced
+  versions:
+    - name: v1
+      schema:
+        openAPIV3Schema:
+          properties:
+            apiVersion:
+              type: string
+            kind:
+              type: string
+            metadata:
+              type: object
+            spec:
+              properties:
+                app:
+                  type: string
+              required:
+                - app
+              type: object
+            status:
+              properties:
+                nodes:
+                  items:
+                    properties:
+                      message:
+                        type: string
+                      name:
+                        type: string
+                      observedGeneration:
+                        format: int64
+                        type: integer
+                      reason:
+                        type: string
+                    required:
+                      - name
+                    type: object
+                  type: array
+                  x-kubernetes-list-map-keys:
+                    - name
+                  x-kubernetes-list-type: map
+              type: object
+          required:
+            - spec
+          type: object
+      served: true
+      storage: true
+      subresources:
+        status: {}

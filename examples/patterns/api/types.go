@@ -10,11 +10,16 @@ import (
 )
 
 // Backup runs a Job at regular times.
+// The Job's name has 11 more characters than the Backup's, and can have at most 63.
+// +kubebuilder:object:root=true
+// +kubebuilder:subresource:status
+// +kubebuilder:validation:XValidation:rule="self.metadata.name.size() <= 52",message="the name must have at most 52 characters"
 type Backup struct {
 	metav1.TypeMeta   `json:",inline"`
 	metav1.ObjectMeta `json:"metadata,omitzero"`
-	Spec              BackupSpec   `json:"spec"`
-	Status            BackupStatus `json:"status,omitzero"`
+	Spec              BackupSpec `json:"spec"`
+	// +kubebuilder:default={observedGeneration:-1}
+	Status BackupStatus `json:"status,omitzero"`
 }
 
 // BackupSpec says what to run, and when.
@@ -40,16 +45,23 @@ type BackupStatus struct {
 }
 
 // Restart replaces the pods of a StatefulSet once, one after the other.
+// The name of its Job has 8 more characters than its own, and can have at most 63.
+// +kubebuilder:object:root=true
+// +kubebuilder:subresource:status
+// +kubebuilder:validation:XValidation:rule="self.metadata.name.size() <= 55",message="the name must have at most 55 characters"
 type Restart struct {
 	metav1.TypeMeta   `json:",inline"`
 	metav1.ObjectMeta `json:"metadata,omitzero"`
 	// +kubebuilder:validation:XValidation:rule="self == oldSelf",message="create a new Restart instead"
-	Spec   RestartSpec   `json:"spec"`
+	Spec RestartSpec `json:"spec"`
+	// +kubebuilder:default={observedGeneration:-1}
 	Status RestartStatus `json:"status,omitzero"`
 }
 
 // RestartSpec names a StatefulSet in the same namespace.
 type RestartSpec struct {
+	// +kubebuilder:validation:MinLength=1
+	// +kubebuilder:validation:MaxLength=253
 	StatefulSet string `json:"statefulSet"`
 	// Job must be complete before the first pod is deleted.
 	Job *batchv1.JobSpec `json:"job,omitempty"`
@@ -60,6 +72,7 @@ type RestartStatus struct {
 	ObservedGeneration int64              `json:"observedGeneration,omitempty"`
 	Conditions         []metav1.Condition `json:"conditions,omitempty"`
 	// Phase is Preparing, Planning, Deleting, Starting, Succeeded or Failed.
+	// +kubebuilder:validation:Enum=Preparing;Planning;Deleting;Starting;Succeeded;Failed
 	Phase string `json:"phase,omitempty"`
 	// Deadline is when the phase times out.
 	Deadline metav1.Time `json:"deadline,omitzero"`
@@ -73,11 +86,15 @@ type RestartStatus struct {
 
 // Pod identifies a pod. Its replacement has the same name, but another UID.
 type Pod struct {
-	Name string    `json:"name"`
-	UID  types.UID `json:"uid"`
+	// +optional
+	Name string `json:"name"`
+	// +optional
+	UID types.UID `json:"uid"`
 }
 
 // Trace asks the agents on all nodes to trace some pods.
+// +kubebuilder:object:root=true
+// +kubebuilder:subresource:status
 type Trace struct {
 	metav1.TypeMeta   `json:",inline"`
 	metav1.ObjectMeta `json:"metadata,omitzero"`
@@ -99,20 +116,25 @@ type TraceStatus struct {
 
 // NodeStatus is what the agent of one node reports.
 type NodeStatus struct {
-	Name               string `json:"name"`
-	ObservedGeneration int64  `json:"observedGeneration"`
+	Name string `json:"name"`
+	// +optional
+	ObservedGeneration int64 `json:"observedGeneration"`
 	// Reason and Message are those that keep.Status would give the condition Ready.
+	// +optional
 	Reason  string `json:"reason"`
 	Message string `json:"message,omitempty"`
 }
 
 // Route sends the requests for a host to a Service. A Route keeps the host that it has got, and a
 // free host goes to the oldest Route that asks for it.
+// +kubebuilder:object:root=true
+// +kubebuilder:subresource:status
 type Route struct {
 	metav1.TypeMeta   `json:",inline"`
 	metav1.ObjectMeta `json:"metadata,omitzero"`
-	Spec              RouteSpec   `json:"spec"`
-	Status            RouteStatus `json:"status,omitzero"`
+	Spec              RouteSpec `json:"spec"`
+	// +kubebuilder:default={observedGeneration:-1}
+	Status RouteStatus `json:"status,omitzero"`
 }
 
 // RouteSpec names a Service and a TLS Secret in the same namespace.
@@ -134,11 +156,14 @@ type RouteStatus struct {
 }
 
 // Token asks for a Secret of the same name, with a random token that is replaced at regular times.
+// +kubebuilder:object:root=true
+// +kubebuilder:subresource:status
 type Token struct {
 	metav1.TypeMeta   `json:",inline"`
 	metav1.ObjectMeta `json:"metadata,omitzero"`
-	Spec              TokenSpec   `json:"spec"`
-	Status            TokenStatus `json:"status,omitzero"`
+	Spec              TokenSpec `json:"spec"`
+	// +kubebuilder:default={observedGeneration:-1}
+	Status TokenStatus `json:"status,omitzero"`
 }
 
 // TokenSpec says after how many hours the token is replaced.
@@ -157,19 +182,30 @@ type TokenStatus struct {
 }
 
 // RemoteApp asks for a Deployment with the same namespace and name in another cluster.
+// The name becomes the value of a label, which limits its length.
+// +kubebuilder:object:root=true
+// +kubebuilder:subresource:status
+// +kubebuilder:validation:XValidation:rule="self.metadata.name.size() <= 63",message="the name must have at most 63 characters"
+// +kubebuilder:printcolumn:name=Ready,type=string,JSONPath=`.status.conditions[?(@.type=="Ready")].status`
+// +kubebuilder:printcolumn:name=Reason,type=string,JSONPath=`.status.conditions[?(@.type=="Ready")].reason`
+// +kubebuilder:printcolumn:name=Message,type=string,JSONPath=`.status.conditions[?(@.type=="Ready")].message`
 type RemoteApp struct {
 	metav1.TypeMeta   `json:",inline"`
 	metav1.ObjectMeta `json:"metadata,omitzero"`
-	Spec              RemoteAppSpec   `json:"spec"`
-	Status            RemoteAppStatus `json:"status,omitzero"`
+	Spec              RemoteAppSpec `json:"spec"`
+	// +kubebuilder:default={observedGeneration:-1}
+	Status RemoteAppStatus `json:"status,omitzero"`
 }
 
 // RemoteAppSpec says what to run, and where.
 type RemoteAppSpec struct {
 	// KubeconfigSecret names a Secret in the same namespace. Its key "kubeconfig" gives access to the other cluster.
 	// +kubebuilder:validation:XValidation:rule="self == oldSelf",message="create a new RemoteApp instead"
+	// +kubebuilder:validation:MinLength=1
+	// +kubebuilder:validation:MaxLength=253
 	KubeconfigSecret string `json:"kubeconfigSecret"`
-	Image            string `json:"image"`
+	// +kubebuilder:validation:MinLength=1
+	Image string `json:"image"`
 }
 
 // RemoteAppStatus says whether the Deployment is ready.

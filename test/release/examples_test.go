@@ -1,0 +1,132 @@
+// SPDX-FileCopyrightText: The Wherry Authors
+// SPDX-License-Identifier: Apache-2.0
+
+package main
+
+import (
+	"context"
+	"flag"
+	"os/exec"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"testing"
+
+	"go.yaml.in/yaml/v3"
+)
+
+var updateExamples = flag.Bool("update-examples", false, "write the CRDs and deep copies of the examples")
+
+const (
+	examplesDir        = "../../examples"
+	regenerateExamples = "go -C test/release test -run TestExamplesAreGenerated -update-examples"
+)
+
+// TestExamplesAreGenerated checks that the CRDs and deep copies agree with the types and markers.
+func TestExamplesAreGenerated(t *testing.T) {
+	if testing.Short() {
+		t.Skip("compiling controller-gen takes a minute or more")
+	}
+
+	for _, example := range []struct {
+		types, crds string
+		// loosen lets a CRD accept what its released form did. No marker can remove the rules
+		// that metav1.Condition brings.
+		loosen func(crdNode)
+	}{
+		{"patterns/api", "patterns/api/crds.yaml", acceptAnyJobOrCondition},
+		{"hosted/api", "hosted/api/crd.yaml", acceptAnyJobOrCondition},
+		{"database/reconciler", "database/crd.yaml", acceptAnyConditionValues},
+	} {
+		t.Run(example.types, func(t *testing.T) {
+			out := runControllerGen(t, example.types)
+			const copies = "zz_generated.deepcopy.go"
+			checkGenerated(t, filepath.Join(example.types, copies), read(t, filepath.Join(out, copies)))
+			checkGenerated(t, example.crds, joinCRDs(t, out, example.loosen))
+		})
+	}
+}
+
+// runControllerGen runs the scaffold's version on a package, and returns the output directory.
+func runControllerGen(t *testing.T, types string) string {
+	t.Helper()
+	tool := regexp.MustCompile(`\S+/controller-gen@\S+`).FindString(read(t, examplesDir+"/operator/Makefile"))
+	if tool == "" {
+		t.Fatal("examples/operator/Makefile names no version of controller-gen")
+	}
+
+	ctx, cancel := context.WithTimeout(t.Context(), commandTimeout)
+	defer cancel()
+	out := t.TempDir()
+	cmd := exec.CommandContext(ctx, "go", "run", tool, "object:headerFile=operator/hack/boilerplate.go.txt",
+		"crd:maxDescLen=0,omitToolVersion=true", "paths=./"+types, "output:dir=`"+out+"`")
+	cmd.Dir = examplesDir
+	if text, err := cmd.CombinedOutput(); err != nil {
+		t.Fatalf("%s: %v\n%s", cmd, err, text)
+	}
+	return out
+}
+
+func checkGenerated(t *testing.T, name, want string) {
+	t.Helper()
+	path := filepath.Join(examplesDir, name)
+	if *updateExamples {
+		write(t, path, want)
+	}
+	if read(t, path) != want {
+		t.Errorf("examples/%s is out of date: run %s, and read git diff", name, regenerateExamples)
+	}
+}
+
+// joinCRDs returns the CRDs of dir as one file, after loosen has changed their schemas.
+func joinCRDs(t *testing.T, dir string, loosen func(crdNode)) string {
+	t.Helper()
+	files, err := filepath.Glob(filepath.Join(dir, "*.yaml"))
+	must(t, err)
+
+	var text strings.Builder
+	text.WriteString("# Generated with controller-gen. Edit the Go types, and run:\n# " + regenerateExamples + "\n")
+	encoder := yaml.NewEncoder(&text)
+	encoder.SetIndent(2)
+	for _, file := range files {
+		var crd crdNode
+		must(t, yaml.Unmarshal([]byte(read(t, file)), &crd))
+		for _, version := range crd.at("spec")["versions"].([]any) {
+			loosen(version.(crdNode).at("schema", "openAPIV3Schema", "properties"))
+		}
+		must(t, encoder.Encode(crd))
+	}
+	must(t, encoder.Close())
+	return text.String()
+}
+
+// crdNode is a YAML mapping in a CRD.
+type crdNode map[string]any
+
+// at returns the mapping at a path, or nil if there is none.
+func (n crdNode) at(path ...string) crdNode {
+	for _, key := range path {
+		n, _ = n[key].(crdNode)
+	}
+	return n
+}
+
+// acceptAnyJobOrCondition also keeps the schema of a Job, with thousands of lines, out of the file.
+// A marker would do that too, but users copy the types, and their CRDs should check the Job.
+func acceptAnyJobOrCondition(fields crdNode) {
+	for _, schema := range []crdNode{fields.at("spec", "properties", "job"), fields.at("status", "properties", "conditions", "items")} {
+		if schema != nil {
+			clear(schema)
+			schema["type"], schema["x-kubernetes-preserve-unknown-fields"] = "object", true
+		}
+	}
+}
+
+func acceptAnyConditionValues(fields crdNode) {
+	condition := fields.at("status", "properties", "conditions", "items", "properties")
+	for name := range condition {
+		for _, rule := range []string{"enum", "pattern", "minLength", "maxLength", "minimum"} {
+			delete(condition.at(name), rule)
+		}
+	}
+}
