@@ -39,7 +39,7 @@ func BenchmarkLongLists(b *testing.B) {
 			pod.Containers = []corev1.Container{container}
 
 			for b.Loop() {
-				check(set.Apply(b.Context(), dropsPatches{c}, site, web))
+				must(b, set.Apply(b.Context(), dropsPatches{c}, site, web))
 			}
 			b.ReportMetric(float64(b.Elapsed().Nanoseconds())/float64(b.N*size), "ns/item")
 		})

@@ -33,7 +33,7 @@ func page(name string) *corev1.ConfigMap { return &corev1.ConfigMap{ObjectMeta: 
 func wantPages(t *testing.T, c client.Client, want string) {
 	t.Helper()
 	var list corev1.ConfigMapList
-	check(c.List(t.Context(), &list))
+	must(t, c.List(t.Context(), &list))
 	var names []string
 	for _, item := range list.Items {
 		names = append(names, item.Name)
@@ -66,7 +66,7 @@ func TestBadChildWritesNothing(t *testing.T) {
 		`child ""`:                       &unstructured.Unstructured{},
 	} {
 		c, site := newSite()
-		check(pages.Apply(t.Context(), c, site, page("old")))
+		must(t, pages.Apply(t.Context(), c, site, page("old")))
 		wantError(t, pages.Apply(t.Context(), c, site, page("good"), bad), want)
 		wantPages(t, c, "old")
 	}
@@ -86,13 +86,13 @@ func TestSetsAndOwnersAreSeparate(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			ctx, a, b := t.Context(), &Site{ObjectMeta: named("a")}, &Site{ObjectMeta: named("b")}
 			c := fake.NewClientBuilder().WithScheme(newScheme()).WithServerBehaviour(behaviour).Build()
-			check(errors.Join(c.Create(ctx, a), c.Create(ctx, b), c.Create(ctx, page("foreign"))))
+			must(t, errors.Join(c.Create(ctx, a), c.Create(ctx, b), c.Create(ctx, page("foreign"))))
 			other := keep.Children{FieldOwner: "other", Kinds: pages.Kinds}
-			check(errors.Join(pages.Apply(ctx, c, a, page("a1")), other.Apply(ctx, c, a, page("a2")), pages.Apply(ctx, c, b, page("b1"))))
+			must(t, errors.Join(pages.Apply(ctx, c, a, page("a1")), other.Apply(ctx, c, a, page("a2")), pages.Apply(ctx, c, b, page("b1"))))
 			wantPages(t, c, "a1 a2 b1 foreign")
 			wantError(t, pages.Apply(ctx, c, a, page("b1")), "controlled by Site b")
 			wantError(t, pages.Apply(ctx, c, a, page("foreign")), "not controlled by Site a")
-			check(pages.Apply(ctx, c, a))
+			must(t, pages.Apply(ctx, c, a))
 			wantPages(t, c, "a2 b1 foreign")
 		})
 	}
@@ -101,20 +101,20 @@ func TestSetsAndOwnersAreSeparate(t *testing.T) {
 func TestChildOfAnEarlierOwner(t *testing.T) {
 	c, site := newSite()
 	site.UID = "first"
-	check(pages.Apply(t.Context(), c, site, page("home")))
+	must(t, pages.Apply(t.Context(), c, site, page("home")))
 	site.UID = "second"
 	wantError(t, pages.Apply(t.Context(), c, site, page("home")), "belongs to an earlier Site")
-	check(pages.Apply(t.Context(), c, site))
+	must(t, pages.Apply(t.Context(), c, site))
 	wantPages(t, c, "home")
 }
 
 func TestDeletedOwnerGetsNoNewChildren(t *testing.T) {
 	c, site := newSite()
-	check(pages.Apply(t.Context(), c, site, page("home")))
+	must(t, pages.Apply(t.Context(), c, site, page("home")))
 	site.DeletionTimestamp = new(metav1.Now())
 	wantError(t, pages.Apply(t.Context(), c, site, page("home"), page("new")), "its owner is being deleted")
 	wantPages(t, c, "home")
-	check(pages.Apply(t.Context(), c, site))
+	must(t, pages.Apply(t.Context(), c, site))
 	wantPages(t, c, "")
 }
 
@@ -132,7 +132,7 @@ func TestFailedApplyCanBeRepeated(t *testing.T) {
 	if !reflect.DeepEqual(home, built) {
 		t.Errorf("the child has changed to %v", home)
 	}
-	check(pages.Apply(t.Context(), c, site, home))
+	must(t, pages.Apply(t.Context(), c, site, home))
 	if len(selector) != 1 || len(home.Labels) != 3 {
 		t.Errorf("the caller's map is %v and the labels are %v; want a new label only in the latter", selector, home.Labels)
 	}
@@ -142,9 +142,9 @@ func TestFakeDropsEarlierFields(t *testing.T) {
 	c, site := fake.NewClientBuilder().WithScheme(newScheme()).WithReturnManagedFields().Build(), &Site{ObjectMeta: named("blog")}
 	old, home := page("home"), page("home")
 	old.Data = map[string]string{"old": "x"}
-	check(controllerutil.SetControllerReference(site, old, c.Scheme()))
-	check(c.Create(t.Context(), old, client.FieldOwner(pages.FieldOwner)))
-	check(pages.Apply(t.Context(), c, site, home))
+	must(t, controllerutil.SetControllerReference(site, old, c.Scheme()))
+	must(t, c.Create(t.Context(), old, client.FieldOwner(pages.FieldOwner)))
+	must(t, pages.Apply(t.Context(), c, site, home))
 	if len(home.Data) != 0 {
 		t.Errorf("the data is %v, want none", home.Data)
 	}

@@ -22,9 +22,9 @@ func TestWaitingCleanUpIsCalledAgain(t *testing.T) {
 			return reconcile.Result{RequeueAfter: asked}, err
 		}
 		_, err := keep.Status(t.Context(), c, site, sync)
-		check(err)
-		check(c.Delete(t.Context(), site))
-		check(c.Get(t.Context(), client.ObjectKeyFromObject(site), site))
+		must(t, err)
+		must(t, c.Delete(t.Context(), site))
+		must(t, c.Get(t.Context(), client.ObjectKeyFromObject(site), site))
 		result, err := keep.Status(t.Context(), c, site, sync)
 		if err != nil || result.RequeueAfter != want {
 			t.Errorf("with RequeueAfter %s: got %v, %v; want %s", asked, result, err, want)

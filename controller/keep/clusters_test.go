@@ -53,14 +53,14 @@ func TestOnlyTheSecondClusterHasAPVC(t *testing.T) {
 	children := keep.Children{FieldOwner: "pages", Kinds: []client.ObjectList{&corev1.ConfigMapList{}, &corev1.PersistentVolumeClaimList{}}}
 	for range 5 {
 		_, err := keep.Status(t.Context(), local, site, func(ctx context.Context, site *Site) (reconcile.Result, error) {
-			check(children.Apply(ctx, local, site, page("home")))
+			must(t, children.Apply(ctx, local, site, page("home")))
 			return reconcile.Result{}, children.Apply(ctx, remote, site, page("home"), &corev1.PersistentVolumeClaim{ObjectMeta: named("data")})
 		})
 		if err != nil {
 			t.Fatal(err)
 		}
 	}
-	check(remote.Get(t.Context(), client.ObjectKey{Namespace: "default", Name: "data"}, &corev1.PersistentVolumeClaim{}))
+	must(t, remote.Get(t.Context(), client.ObjectKey{Namespace: "default", Name: "data"}, &corev1.PersistentVolumeClaim{}))
 }
 
 // secondClient is for the same cluster as its Client, but has a RESTMapper of its own, as one that impersonates a user may have.
@@ -75,9 +75,9 @@ func TestSecondClientDeletesNoPVC(t *testing.T) {
 	children := keep.Children{FieldOwner: "pages", Kinds: []client.ObjectList{&corev1.PersistentVolumeClaimList{}}}
 	pvc := &corev1.PersistentVolumeClaim{ObjectMeta: named("data")}
 	_, err := keep.Status(t.Context(), c, site, func(ctx context.Context, site *Site) (reconcile.Result, error) {
-		check(children.Apply(ctx, c, site, pvc))
+		must(t, children.Apply(ctx, c, site, pvc))
 		return reconcile.Result{}, children.Apply(ctx, secondClient{c}, site)
 	})
 	wantError(t, err, "two calls of Apply")
-	check(c.Get(t.Context(), client.ObjectKeyFromObject(pvc), pvc))
+	must(t, c.Get(t.Context(), client.ObjectKeyFromObject(pvc), pvc))
 }

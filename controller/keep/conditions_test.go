@@ -31,10 +31,10 @@ func TestNewConditionsAreMadeValid(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			c, site := newSite()
 			site.Status.Conditions = Conditions{{Type: "Theirs", Reason: "as it was"}}
-			check(c.Status().Update(t.Context(), site))
+			must(t, c.Status().Update(t.Context(), site))
 			// The message has 33,000 bytes, and a condition takes 32,768.
-			check(onlyError(report(t.Context(), c, site, reconcile.Result{}, keep.Waiting(test.reason, "%s", strings.Repeat("€", 11000)))))
-			got := storedConditions(c, site)
+			must(t, onlyError(report(t.Context(), t, c, site, reconcile.Result{}, keep.Waiting(test.reason, "%s", strings.Repeat("€", 11000)))))
+			got := storedConditions(t, c, site)
 			invalid := metav1validation.ValidateConditions(site.Status.Conditions[1:], nil)
 
 			expect.Equal(t, "conditions", got, "Theirs=/as it was Ready=False/"+test.want+" Reconciling=True/"+test.want)
@@ -46,9 +46,9 @@ func TestNewConditionsAreMadeValid(t *testing.T) {
 func TestConditionsHaveTheirTimeAndTheGenerationThatWasRead(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c, site := newSite()
-		check(onlyError(report(t.Context(), c, site, reconcile.Result{}, keep.Waiting("Busy", "busy"))))
+		must(t, onlyError(report(t.Context(), t, c, site, reconcile.Result{}, keep.Waiting("Busy", "busy"))))
 		time.Sleep(time.Minute)
-		check(onlyError(keep.Status(t.Context(), c, site, func(context.Context, *Site) (reconcile.Result, error) {
+		must(t, onlyError(keep.Status(t.Context(), c, site, func(context.Context, *Site) (reconcile.Result, error) {
 			site.Generation++ // as the answer to a write may
 			return reconcile.Result{}, nil
 		})))

@@ -26,6 +26,7 @@ import (
 	"github.com/wherry-dev/wherry/controller/builder"
 	"github.com/wherry-dev/wherry/controller/keep"
 	"github.com/wherry-dev/wherry/controller/reconcile"
+	"github.com/wherry-dev/wherry/internal/expect"
 	"github.com/wherry-dev/wherry/manager"
 	"github.com/wherry-dev/wherry/manager/config"
 	"github.com/wherry-dev/wherry/manager/debugpage"
@@ -68,27 +69,27 @@ func (o *operator) start(t *testing.T, work siteWork, options ...builder.ForOpti
 		Scheme: scheme, Logger: logr.Discard().WithName("quiet"), Metrics: metricsserver.Options{BindAddress: "0"},
 		Controller: config.Controller{DebugPage: o.page},
 	})
-	check(err)
+	must(t, err)
 	o.Client = mgr.GetClient()
-	check(builder.ControllerManagedBy(mgr).For(&Site{}, options...).TrackReads().Complete(reconcile.Func(
+	must(t, builder.ControllerManagedBy(mgr).For(&Site{}, options...).TrackReads().Complete(reconcile.Func(
 		func(ctx context.Context, req reconcile.Request) (reconcile.Result, error) {
 			o.runs.Add(1)
 			var site Site
-			check(o.Get(ctx, req.NamespacedName, &site))
+			expect.ErrorIs(t, "get the Site", o.Get(ctx, req.NamespacedName, &site), nil)
 			if o.read != nil {
 				o.read(&site)
 			}
 			return keep.Status(ctx, o.Client, &site, work)
 		})))
-	check(o.Create(t.Context(), &Site{ObjectMeta: named("blog")}))
+	must(t, o.Create(t.Context(), &Site{ObjectMeta: named("blog")}))
 	ended := make(chan error, 1)
 	go func() { ended <- mgr.Start(t.Context()) }()
-	t.Cleanup(func() { check(<-ended) })
+	t.Cleanup(func() { must(t, <-ended) })
 }
 
 func (o *operator) site(t *testing.T) *Site {
 	site := &Site{}
-	check(o.Get(t.Context(), client.ObjectKey{Namespace: "default", Name: "blog"}, site))
+	must(t, o.Get(t.Context(), client.ObjectKey{Namespace: "default", Name: "blog"}, site))
 	return site
 }
 
@@ -117,7 +118,7 @@ func TestIgnoreOwnStatus(t *testing.T) {
 		var o operator
 		o.start(t, func(ctx context.Context, site *Site) (reconcile.Result, error) {
 			site.Status.Available = 1
-			check(keep.SaveStatus(ctx, o.Client, site))
+			expect.ErrorIs(t, "SaveStatus", keep.SaveStatus(ctx, o.Client, site), nil)
 			site.Status.Available = 2
 			return reconcile.Result{RequeueAfter: 2 * time.Second}, keep.Waiting("Busy", "at %s", time.Now())
 		}, builder.IgnoreOwnStatus)
@@ -126,14 +127,14 @@ func TestIgnoreOwnStatus(t *testing.T) {
 
 		site := o.site(t)
 		site.Status.Conditions = nil
-		check(o.Status().Update(t.Context(), site))
+		must(t, o.Status().Update(t.Context(), site))
 		o.wantRuns(t, time.Millisecond, 1)
 		site = o.site(t)
 		if len(site.Status.Conditions) == 0 {
 			t.Error("the status that somebody else has written stays")
 		}
 		site.Labels = map[string]string{"new": "label"}
-		check(o.Update(t.Context(), site))
+		must(t, o.Update(t.Context(), site))
 		o.wantRuns(t, time.Millisecond, 1)
 	})
 }
@@ -184,7 +185,7 @@ func TestWaitIsOnTheDebugPage(t *testing.T) {
 		if !shows("", listed) || !shows("site/default/blog", "State: waiting: PageMissing.") {
 			t.Error("the page does not show the wait")
 		}
-		check(o.Create(t.Context(), &corev1.ConfigMap{ObjectMeta: named("blog")}))
+		must(t, o.Create(t.Context(), &corev1.ConfigMap{ObjectMeta: named("blog")}))
 		o.wantRuns(t, time.Second, 1)
 		if shows("", "waiting") || !shows("site/default/blog", "waiting PageMissing: ConfigMap blog does not exist") {
 			t.Error("the wait is not only in the earlier run")

@@ -36,10 +36,10 @@ const storedName = "blog.default.wherry.dev/used-by-site-cd39f4b5-9bd2046f"
 
 func TestSwitchToACopy(t *testing.T) {
 	ctx, n := t.Context(), newTenant(t)
-	check(n.use(ctx, n, n.site, "a"))
+	must(t, n.use(ctx, n, n.site, "a"))
 	copied := &corev1.Secret{ObjectMeta: named("copy")}
 	copied.Finalizers = []string{storedName}
-	check(errors.Join(n.Create(ctx, copied), n.use(ctx, n, n.site, "copy")))
+	must(t, errors.Join(n.Create(ctx, copied), n.use(ctx, n, n.site, "copy")))
 	n.wantHeld(t, "copy")
 }
 
@@ -52,11 +52,11 @@ func startReleaser(t *testing.T, options cache.Options) (*servertest.Server, man
 	mgr, err := manager.New(server.Config(), manager.Options{
 		Scheme: newScheme(), Logger: logr.Discard().WithName("quiet"), Metrics: metricsserver.Options{BindAddress: "0"}, Cache: options,
 	})
-	check(err)
-	check(keep.ReleaseAbandoned(mgr, &Site{}, &corev1.Secret{}))
+	must(t, err)
+	must(t, keep.ReleaseAbandoned(mgr, &Site{}, &corev1.Secret{}))
 	ended := make(chan error, 1)
 	go func() { ended <- mgr.Start(t.Context()) }()
-	t.Cleanup(func() { check(<-ended) })
+	t.Cleanup(func() { must(t, <-ended) })
 	return server, mgr
 }
 
@@ -74,7 +74,7 @@ func TestReleaserSharesTheStrippedWatch(t *testing.T) {
 			server, mgr := startReleaser(t, c.options)
 			secret := &corev1.Secret{ObjectMeta: named("a")}
 			secret.Finalizers = []string{storedName}
-			check(errors.Join(mgr.GetClient().Create(t.Context(), secret), mgr.GetClient().Delete(t.Context(), secret)))
+			must(t, errors.Join(mgr.GetClient().Create(t.Context(), secret), mgr.GetClient().Delete(t.Context(), secret)))
 			time.Sleep(time.Second)
 			var forms []string
 			for _, kind := range mgr.GetCache().(extension.Describer[cache.KindContents]).Contents() {
@@ -94,14 +94,14 @@ func TestUnusedCopyGoes(t *testing.T) {
 		ctx := t.Context()
 		server, _ := startReleaser(t, cache.Options{})
 		c, err := client.New(server.Config(), client.Options{Scheme: newScheme()})
-		check(err)
+		must(t, err)
 		site := &Site{ObjectMeta: named("blog")}
 		site.Finalizers = []string{"example.com/dns"}
-		check(c.Create(ctx, site))
+		must(t, c.Create(ctx, site))
 		for _, namespace := range []string{"default", "copy"} {
 			secret := &corev1.Secret{ObjectMeta: named("a")}
 			secret.Namespace, secret.Finalizers = namespace, []string{storedName}
-			check(errors.Join(c.Create(ctx, secret), c.Delete(ctx, secret)))
+			must(t, errors.Join(c.Create(ctx, secret), c.Delete(ctx, secret)))
 		}
 		wantLeft := func(wantCopy bool) {
 			t.Helper()
@@ -113,10 +113,10 @@ func TestUnusedCopyGoes(t *testing.T) {
 		}
 		wantLeft(true) // no reconcile has told which one the Site uses
 		_, err = keep.FinalizerUsing(ctx, c, site, "example.com/dns", &corev1.Secret{ObjectMeta: named("a")}, func() error { return nil })
-		check(err)
+		must(t, err)
 		wantLeft(false)
 		version := site.ResourceVersion
-		check(c.Get(ctx, client.ObjectKeyFromObject(site), site))
+		must(t, c.Get(ctx, client.ObjectKeyFromObject(site), site))
 		if len(site.Annotations) > 0 || site.ResourceVersion != version {
 			t.Errorf("the Site has become %+v", site)
 		}
@@ -127,7 +127,7 @@ func TestTwoSecretsWithOneFinalizerName(t *testing.T) {
 	n := newTenant(t)
 	for range 2 {
 		_, err := keep.Status(t.Context(), n, n.site, func(ctx context.Context, site *Site) (reconcile.Result, error) {
-			check(n.use(ctx, n, site, "a"))
+			must(t, n.use(ctx, n, site, "a"))
 			return reconcile.Result{}, n.use(ctx, n, site, "b")
 		})
 		wantError(t, err, "its own finalizer name")
@@ -160,7 +160,7 @@ func (n *tenant) useTwo(ctx context.Context, failure error) error {
 }
 
 func (n *tenant) reconcile(ctx context.Context, work func(context.Context) error) error {
-	check(n.Get(ctx, client.ObjectKeyFromObject(n.site), n.site))
+	must(n.t, n.Get(ctx, client.ObjectKeyFromObject(n.site), n.site))
 	_, err := keep.Status(ctx, n, n.site, func(ctx context.Context, _ *Site) (reconcile.Result, error) {
 		return reconcile.Result{}, work(ctx)
 	})
@@ -172,10 +172,10 @@ func TestTwoSecrets(t *testing.T) {
 	run := func(failure error) error {
 		return n.reconcile(t.Context(), func(ctx context.Context) error { return n.useTwo(ctx, failure) })
 	}
-	check(errors.Join(run(nil), n.Delete(t.Context(), n.site)))
+	must(t, errors.Join(run(nil), n.Delete(t.Context(), n.site)))
 	wantError(t, run(errTimeout), "timeout")
 	n.wantHeld(t, "a", "b")
-	check(run(nil))
+	must(t, run(nil))
 	n.wantGone(t, "work", "ab")
 }
 
@@ -198,13 +198,13 @@ func TestEarlyReturnIsExplained(t *testing.T) {
 			return nil
 		}
 	}
-	check(errors.Join(n.reconcile(t.Context(), work(true)), n.Delete(t.Context(), n.site)))
+	must(t, errors.Join(n.reconcile(t.Context(), work(true)), n.Delete(t.Context(), n.site)))
 	for range 2 {
-		check(n.reconcile(t.Context(), work(true)))
+		must(t, n.reconcile(t.Context(), work(true)))
 		wantMessage(t, n.site, "if example.com/b belongs to this reconciler")
 		wantMessage(t, n.site, "make each call")
 	}
-	check(n.reconcile(t.Context(), work(false)))
+	must(t, n.reconcile(t.Context(), work(false)))
 	n.wantGone(t, "a", "b")
 }
 
@@ -213,19 +213,19 @@ func TestSecondSecretIsRestored(t *testing.T) {
 	run := func(failure error) error {
 		return n.reconcile(ctx, func(ctx context.Context) error { return n.useTwo(ctx, failure) })
 	}
-	check(run(nil))
+	must(t, run(nil))
 	ca := &corev1.Secret{ObjectMeta: named("b")}
-	check(n.Patch(ctx, ca, client.RawPatch(types.MergePatchType, []byte(`{"metadata":{"finalizers":null}}`))))
-	check(errors.Join(n.Delete(ctx, ca), n.Delete(ctx, n.site)))
+	must(t, n.Patch(ctx, ca, client.RawPatch(types.MergePatchType, []byte(`{"metadata":{"finalizers":null}}`))))
+	must(t, errors.Join(n.Delete(ctx, ca), n.Delete(ctx, n.site)))
 	wantError(t, run(errTimeout), "timeout")
-	check(errors.Join(n.Create(ctx, &corev1.Secret{ObjectMeta: named("b"), Data: ca.Data}), run(nil)))
+	must(t, errors.Join(n.Create(ctx, &corev1.Secret{ObjectMeta: named("b"), Data: ca.Data}), run(nil)))
 	n.wantGone(t, "work", "a", "ab")
 }
 
 func TestFailedReadOfASecondSecretIsReported(t *testing.T) {
 	ctx, n := t.Context(), newTenant(t)
 	n.site.Finalizers = []string{"example.com/login"}
-	check(errors.Join(n.Update(ctx, n.site), n.Delete(ctx, n.site)))
+	must(t, errors.Join(n.Update(ctx, n.site), n.Delete(ctx, n.site)))
 	forbidden := apierrors.NewForbidden(corev1.Resource("secrets"), "b", errors.New("the role is gone"))
 	for failure, want := range map[error]error{errTimeout: errTimeout, forbidden: nil} {
 		failing := interceptor.NewClient(n.WithWatch, interceptor.Funcs{
@@ -246,10 +246,10 @@ func TestEarlierSecretIsNotACopy(t *testing.T) {
 	copied := &corev1.Secret{ObjectMeta: named("copy")}
 	original.CreationTimestamp = metav1.Unix(1e9, 0)
 	copied.CreationTimestamp, copied.Finalizers = metav1.Unix(2e9, 0), []string{storedName}
-	check(errors.Join(n.Create(ctx, original), n.use(ctx, n, n.site, "original"), n.Create(ctx, copied)))
+	must(t, errors.Join(n.Create(ctx, original), n.use(ctx, n, n.site, "original"), n.Create(ctx, copied)))
 	var logged string
 	ctx = logr.NewContext(ctx, funcr.New(func(_, line string) { logged += line }, funcr.Options{}))
-	check(errors.Join(n.Delete(ctx, n.site), n.use(ctx, n, n.site, "typo")))
+	must(t, errors.Join(n.Delete(ctx, n.site), n.use(ctx, n, n.site, "typo")))
 	n.wantGone(t, "original")
 	if !strings.Contains(logged, `"missing"="typo" "used"="original"`) {
 		t.Errorf("the log does not say which Secret the clean-up got: %q", logged)
@@ -260,18 +260,18 @@ func TestSecretStaysAfterASwitchWhoseAnswerWasLost(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		server, _ := startReleaser(t, cache.Options{})
 		c, err := client.NewWithWatch(server.Config(), client.Options{Scheme: newScheme()})
-		check(err)
-		ctx, n, next := t.Context(), &tenant{WithWatch: c, site: &Site{ObjectMeta: named("blog")}}, &corev1.Secret{ObjectMeta: named("b")}
-		check(errors.Join(c.Create(ctx, n.site), c.Create(ctx, &corev1.Secret{ObjectMeta: named("a")}), c.Create(ctx, next)))
-		check(n.use(ctx, c, n.site, "a"))
+		must(t, err)
+		ctx, n, next := t.Context(), &tenant{WithWatch: c, t: t, site: &Site{ObjectMeta: named("blog")}}, &corev1.Secret{ObjectMeta: named("b")}
+		must(t, errors.Join(c.Create(ctx, n.site), c.Create(ctx, &corev1.Secret{ObjectMeta: named("a")}), c.Create(ctx, next)))
+		must(t, n.use(ctx, c, n.site, "a"))
 		lossy := interceptor.NewClient(c, interceptor.Funcs{
 			Patch: func(ctx context.Context, c client.WithWatch, obj client.Object, patch client.Patch, opts ...client.PatchOption) error {
-				check(c.Patch(ctx, obj, patch, opts...))
+				must(t, c.Patch(ctx, obj, patch, opts...))
 				return map[string]error{"b": errTimeout}[obj.GetName()]
 			},
 		})
 		wantError(t, n.use(ctx, lossy, n.site, "b"), "timeout")
-		check(c.Delete(ctx, next))
+		must(t, c.Delete(ctx, next))
 		time.Sleep(time.Minute)
 		n.wantHeld(t, "b")
 	})

@@ -67,7 +67,7 @@ func (z *zone) find() (*string, error) {
 
 func (z *zone) create() error {
 	var stored Site
-	check(z.Get(z.Context(), client.ObjectKeyFromObject(z.site), &stored))
+	must(z.T, z.Get(z.Context(), client.ObjectKeyFromObject(z.site), &stored))
 	if !meta.IsStatusConditionPresentAndEqual(stored.Status.Conditions, "RecordCreated", "Unknown") {
 		z.Errorf("at the creation, the stored conditions are %+v", stored.Status.Conditions)
 	}
@@ -85,7 +85,7 @@ func (z *zone) remove(*string) error {
 // ensure runs a reconcile, and checks its reason and the number of creations so far.
 func (z *zone) ensure(reason string, created int) reconcile.Result {
 	z.Helper()
-	check(z.Get(z.Context(), client.ObjectKeyFromObject(z.site), z.site))
+	must(z.T, z.Get(z.Context(), client.ObjectKeyFromObject(z.site), z.site))
 	result, _ := keep.Status(z.Context(), z.Client, z.site, func(ctx context.Context, site *Site) (reconcile.Result, error) {
 		found, err := z.record.Ensure(ctx, z.Client, site, z.create)
 		if (found == nil) == (err == nil) {
@@ -103,7 +103,7 @@ func (z *zone) ensure(reason string, created int) reconcile.Result {
 // delete runs a reconcile that deletes the record, and checks its reason and the number of deletions so far.
 func (z *zone) delete(reason string, deleted int) reconcile.Result {
 	z.Helper()
-	check(z.Get(z.Context(), client.ObjectKeyFromObject(z.site), z.site))
+	must(z.T, z.Get(z.Context(), client.ObjectKeyFromObject(z.site), z.site))
 	result, _ := keep.Status(z.Context(), z.Client, z.site, func(ctx context.Context, site *Site) (reconcile.Result, error) {
 		return reconcile.Result{RequeueAfter: time.Hour}, z.record.Delete(ctx, z.Client, site, z.remove)
 	})
@@ -263,7 +263,7 @@ func TestThingOfAnEarlierRelease(t *testing.T) {
 func TestConditionSurvivesAnUpdateOfTheObject(t *testing.T) {
 	inZone(t, func(z *zone) {
 		_, err := z.record.Ensure(z.Context(), z.Client, z.site, z.create)
-		check(errors.Join(err, z.Update(z.Context(), z.site)))
+		must(z.T, errors.Join(err, z.Update(z.Context(), z.site)))
 		z.shown = false
 		outlastCreateWait()
 		z.ensure("Lost", 1)
@@ -274,12 +274,12 @@ func TestOutdatedOrDeletedObjectCreatesNothing(t *testing.T) {
 	inZone(t, func(z *zone) {
 		outdated := z.site.DeepCopyObject().(*Site)
 		z.site.Finalizers = []string{"example.com/other"}
-		check(z.Update(z.Context(), z.site))
+		must(z.T, z.Update(z.Context(), z.site))
 		_, err := z.record.Ensure(z.Context(), z.Client, outdated, z.create)
 		if !apierrors.IsConflict(err) || len(outdated.Status.Conditions) > 0 {
 			z.Errorf("got %v, and the status %+v", err, outdated.Status)
 		}
-		check(z.Delete(z.Context(), z.site))
+		must(z.T, z.Delete(z.Context(), z.site))
 		z.ensure("Retrying", 0)
 	})
 }

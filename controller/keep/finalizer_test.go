@@ -29,15 +29,15 @@ func TestFinalizer(t *testing.T) {
 		t.Errorf("adding to an outdated object: got %t, %v", done, err)
 	}
 
-	check(c.Delete(ctx, site))
-	check(c.Get(ctx, client.ObjectKeyFromObject(site), site))
+	must(t, c.Delete(ctx, site))
+	must(t, c.Get(ctx, client.ObjectKeyFromObject(site), site))
 	if done, err := keep.Finalizer(ctx, c, site, "example.com/b", fail); !done || err != nil {
 		t.Errorf("deleted without the finalizer: got %t, %v", done, err)
 	}
 	if done, err := keep.Finalizer(ctx, c, site, "example.com/a", fail); !done || !errors.Is(err, failure) {
 		t.Errorf("failing to clean up: got %t, %v", done, err)
 	}
-	check(c.Get(ctx, client.ObjectKeyFromObject(site), site))
+	must(t, c.Get(ctx, client.ObjectKeyFromObject(site), site))
 	if !slices.Equal(site.Finalizers, []string{"example.com/a"}) {
 		t.Errorf("the finalizers are %v", site.Finalizers)
 	}

@@ -32,7 +32,7 @@ import (
 // These tests cover the client and the cache too, so that one table has all calls.
 
 // newSlowCluster returns a cluster that has sent no request yet, and whose discovery requests take a time each.
-func newSlowCluster(delay time.Duration) cluster.Cluster {
+func newSlowCluster(t *testing.T, delay time.Duration) cluster.Cluster {
 	server := servertest.New()
 	server.Intercept(func(r *servertest.Request, serve func() (*http.Response, error)) (*http.Response, error) {
 		if r.Resource != "" {
@@ -46,14 +46,14 @@ func newSlowCluster(delay time.Duration) cluster.Cluster {
 		}
 	})
 	remote, err := cluster.New(server.Config(), func(o *cluster.Options) { o.Scheme = newScheme() })
-	check(err)
+	must(t, err)
 	return remote
 }
 
 func runCluster(t *testing.T, remote cluster.Cluster) {
 	ended := make(chan error, 1)
 	go func() { ended <- remote.Start(t.Context()) }()
-	t.Cleanup(func() { check(<-ended) })
+	t.Cleanup(func() { must(t, <-ended) })
 	synctest.Wait()
 }
 
@@ -61,12 +61,12 @@ type timedCalls map[string]func(context.Context) error
 
 func onlyError[T any](_ T, err error) error { return err }
 
-func callsOfClient(c client.Client) timedCalls {
+func callsOfClient(t *testing.T, c client.Client) timedCalls {
 	pod := &corev1.Pod{ObjectMeta: named("web")}
 	key, patch := client.ObjectKeyFromObject(pod), client.RawPatch(types.MergePatchType, []byte("{}"))
 	metadata := &metav1.PartialObjectMetadata{TypeMeta: metav1.TypeMeta{APIVersion: "v1", Kind: "Pod"}}
 	untyped := &unstructured.Unstructured{}
-	check(untyped.UnmarshalJSON([]byte(`{"apiVersion": "v1", "kind": "Pod", "metadata": {"namespace": "default", "name": "web"}}`)))
+	must(t, untyped.UnmarshalJSON([]byte(`{"apiVersion": "v1", "kind": "Pod", "metadata": {"namespace": "default", "name": "web"}}`)))
 	config, manager := client.ApplyConfigurationFromUnstructured(untyped), client.FieldOwner("test")
 	unchanged := func() error { return nil }
 	return timedCalls{
@@ -129,12 +129,12 @@ func TestEveryCallEndsWithItsContext(t *testing.T) {
 		t.Run(setup, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				defer outlastDiscovery()
-				remote := newSlowCluster(time.Hour)
+				remote := newSlowCluster(t, time.Hour)
 				if setup != "not started" {
 					runCluster(t, remote)
 				}
 				direct, err := client.NewWithWatch(remote.GetConfig(), client.Options{Scheme: newScheme()})
-				check(err)
+				must(t, err)
 				c := remote.GetClient()
 				switch setup {
 				case "direct":
@@ -142,7 +142,7 @@ func TestEveryCallEndsWithItsContext(t *testing.T) {
 				case "namespaced":
 					c = client.NewNamespacedClient(client.WithFieldOwner(direct, "test"), "default")
 				}
-				calls := callsOfClient(c)
+				calls := callsOfClient(t, c)
 				maps.Copy(calls, callsOfKeep(c))
 				maps.Copy(calls, callsOfCache(remote.GetCache()))
 
@@ -167,7 +167,7 @@ func TestStatusEndsAfterItsOwnLimit(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		defer outlastDiscovery()
 		_, site := newSite()
-		c, start := newSlowCluster(time.Hour).GetClient(), time.Now()
+		c, start := newSlowCluster(t, time.Hour).GetClient(), time.Now()
 		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
 		defer cancel()
 
@@ -185,7 +185,7 @@ func TestApplyDoesNotWaitForDiscoveryOncePerChild(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		_, site := newSite()
 		timeFor := func(children ...client.Object) time.Duration {
-			remote, start := newSlowCluster(time.Hour), time.Now()
+			remote, start := newSlowCluster(t, time.Hour), time.Now()
 			runCluster(t, remote)
 			wantError(t, pages.Apply(t.Context(), remote.GetClient(), site, children...), "deadline exceeded")
 			return time.Since(start)
@@ -207,7 +207,7 @@ func TestTimeoutOfOneCallerFailsNoOther(t *testing.T) {
 	for _, cached := range []bool{true, false} {
 		t.Run(fmt.Sprintf("cached=%t", cached), func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				remote := newSlowCluster(4 * time.Second)
+				remote := newSlowCluster(t, 4*time.Second)
 				runCluster(t, remote)
 				reader := remote.GetAPIReader()
 				if cached {
@@ -227,11 +227,11 @@ func TestTimeoutOfOneCallerFailsNoOther(t *testing.T) {
 
 func TestCacheFinishesADiscoveryThatNoCallerWaitsFor(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		remote := newSlowCluster(4 * time.Second)
+		remote := newSlowCluster(t, 4*time.Second)
 		runCluster(t, remote)
 		wantError(t, listWithin(t, remote.GetCache(), time.Second), "deadline exceeded")
 		time.Sleep(time.Minute)
-		check(listWithin(t, remote.GetCache(), time.Second))
+		must(t, listWithin(t, remote.GetCache(), time.Second))
 	})
 }
 
@@ -242,13 +242,13 @@ func TestInformerIsAddedWithoutAUsableContext(t *testing.T) {
 
 		for name := range callsOfCache(nil) {
 			for _, ctx := range []context.Context{nil, cancelled} {
-				err := callsOfCache(newSlowCluster(100 * time.Millisecond).GetCache())[name](ctx)
+				err := callsOfCache(newSlowCluster(t, 100*time.Millisecond).GetCache())[name](ctx)
 				if err != nil {
 					t.Errorf("%s with the context %v: %v", name, ctx, err)
 				}
 			}
 			start := time.Now()
-			err := callsOfCache(newSlowCluster(time.Hour).GetCache())[name](cancelled)
+			err := callsOfCache(newSlowCluster(t, time.Hour).GetCache())[name](cancelled)
 			if took := time.Since(start); err == nil || took != discoveryLimit {
 				t.Errorf("%s on a server that hangs: after %v: %v, want an error after %v", name, took, err, discoveryLimit)
 			}

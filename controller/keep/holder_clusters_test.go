@@ -66,7 +66,7 @@ func TestHolderAndRetainedChildInTwoClusters(t *testing.T) {
 			if test.holderLast {
 				slices.Reverse(calls)
 			}
-			check(calls[0]())
+			must(t, calls[0]())
 			err := calls[1]()
 			if test.rejection != "" {
 				wantError(t, err, test.rejection)

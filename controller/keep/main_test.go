@@ -4,6 +4,7 @@
 package keep_test
 
 import (
+	"fmt"
 	"slices"
 	"testing"
 
@@ -13,6 +14,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/apimachinery/pkg/runtime/schema"
+	utilruntime "k8s.io/apimachinery/pkg/util/runtime"
 
 	"github.com/wherry-dev/wherry/client"
 	"github.com/wherry-dev/wherry/client/fake"
@@ -45,8 +47,8 @@ func (s *Site) DeepCopyObject() runtime.Object {
 func newScheme() *runtime.Scheme {
 	scheme := runtime.NewScheme()
 	scheme.AddKnownTypes(schema.GroupVersion{Group: "example.com", Version: "v1"}, &Site{})
-	check(corev1.AddToScheme(scheme))
-	check(appsv1.AddToScheme(scheme))
+	utilruntime.Must(corev1.AddToScheme(scheme))
+	utilruntime.Must(appsv1.AddToScheme(scheme))
 	return scheme
 }
 
@@ -60,8 +62,17 @@ func newSite() (client.WithWatch, *Site) {
 
 func named(name string) metav1.ObjectMeta { return metav1.ObjectMeta{Namespace: "default", Name: name} }
 
+// must ends the test after an error. In another goroutine, such as a worker, use expect.ErrorIs.
+func must(t testing.TB, err error) {
+	t.Helper()
+	if err != nil {
+		t.Fatal(err)
+	}
+}
+
+// check is for examples, which have no testing.T. The extra output makes the example fail.
 func check(err error) {
 	if err != nil {
-		panic(err)
+		fmt.Println("unexpected error:", err)
 	}
 }

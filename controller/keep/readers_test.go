@@ -21,19 +21,23 @@ import (
 	"github.com/wherry-dev/wherry/controller/builder"
 	"github.com/wherry-dev/wherry/controller/keep"
 	"github.com/wherry-dev/wherry/controller/reconcile"
+	"github.com/wherry-dev/wherry/internal/expect"
 	"github.com/wherry-dev/wherry/manager"
 	metricsserver "github.com/wherry-dev/wherry/manager/metrics/server"
 )
 
 // siteWriter is a reconcile of one Site that changes its status.
 type siteWriter struct {
+	t    *testing.T
 	ctx  context.Context
 	c    client.Client
 	site *Site
 }
 
 func (w siteWriter) change() { w.site.Status.Available = 1 }
-func (w siteWriter) save()   { check(keep.SaveStatus(w.ctx, w.c, w.site)) }
+func (w siteWriter) save() {
+	expect.ErrorIs(w.t, "SaveStatus", keep.SaveStatus(w.ctx, w.c, w.site), nil)
+}
 
 func (w siteWriter) status(steps ...func()) {
 	_, err := keep.Status(w.ctx, w.c, w.site, func(context.Context, *Site) (reconcile.Result, error) {
@@ -42,7 +46,7 @@ func (w siteWriter) status(steps ...func()) {
 		}
 		return reconcile.Result{}, nil
 	})
-	check(err)
+	expect.ErrorIs(w.t, "Status", err, nil)
 }
 
 func TestChangedFieldWakesItsReadersAtOnce(t *testing.T) {
@@ -60,9 +64,9 @@ func TestChangedFieldWakesItsReadersAtOnce(t *testing.T) {
 				c := startWriterAndReader(t, write, &seen)
 				time.Sleep(time.Second)
 				blog := &Site{}
-				check(c.Get(t.Context(), client.ObjectKey{Namespace: "default", Name: "blog"}, blog))
+				must(t, c.Get(t.Context(), client.ObjectKey{Namespace: "default", Name: "blog"}, blog))
 				blog.Labels = map[string]string{"write": "now"}
-				check(c.Update(t.Context(), blog))
+				must(t, c.Update(t.Context(), blog))
 				time.Sleep(5 * time.Second)
 				if seen.Load() != 1 {
 					t.Error("the reader has not seen the changed field")
@@ -80,27 +84,28 @@ func startWriterAndReader(t *testing.T, write func(siteWriter), seen *atomic.Int
 	mgr, err := manager.New(servertest.New(servertest.Resource{Name: "sites", Kind: kind}).Config(), manager.Options{
 		Scheme: scheme, Logger: logr.Discard().WithName("quiet"), Metrics: metricsserver.Options{BindAddress: "0"},
 	})
-	check(err)
+	must(t, err)
 	c := mgr.GetClient()
 	twoWorkers := controller.Options{MaxConcurrentReconciles: 2}
-	check(builder.ControllerManagedBy(mgr).For(&Site{}, builder.IgnoreOwnStatus).TrackReads().WithOptions(twoWorkers).Complete(reconcile.Func(
-		func(ctx context.Context, req reconcile.Request) (reconcile.Result, error) {
-			w := siteWriter{ctx, c, &Site{}}
-			check(c.Get(ctx, client.ObjectKey{Namespace: "default", Name: "blog"}, w.site))
-			switch {
-			case req.Name == "shop":
-				seen.Store(int32(w.site.Status.Available))
-			case w.site.Labels == nil:
-				w.status()
-			default:
-				time.Sleep(time.Second) // the label wakes the reader too, which must have ended before the write
-				write(w)
-			}
-			return reconcile.Result{}, nil
-		})))
-	check(errors.Join(c.Create(t.Context(), &Site{ObjectMeta: named("blog")}), c.Create(t.Context(), &Site{ObjectMeta: named("shop")})))
+	must(t, builder.ControllerManagedBy(mgr).For(&Site{}, builder.IgnoreOwnStatus).TrackReads().WithOptions(twoWorkers).
+		Complete(reconcile.Func(
+			func(ctx context.Context, req reconcile.Request) (reconcile.Result, error) {
+				w := siteWriter{t, ctx, c, &Site{}}
+				expect.ErrorIs(t, "get the Site", c.Get(ctx, client.ObjectKey{Namespace: "default", Name: "blog"}, w.site), nil)
+				switch {
+				case req.Name == "shop":
+					seen.Store(int32(w.site.Status.Available))
+				case w.site.Labels == nil:
+					w.status()
+				default:
+					time.Sleep(time.Second) // the label wakes the reader too, which must have ended before the write
+					write(w)
+				}
+				return reconcile.Result{}, nil
+			})))
+	must(t, errors.Join(c.Create(t.Context(), &Site{ObjectMeta: named("blog")}), c.Create(t.Context(), &Site{ObjectMeta: named("shop")})))
 	ended := make(chan error, 1)
 	go func() { ended <- mgr.Start(t.Context()) }()
-	t.Cleanup(func() { check(<-ended) })
+	t.Cleanup(func() { must(t, <-ended) })
 	return c
 }

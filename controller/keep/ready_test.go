@@ -101,11 +101,11 @@ func TestReady(t *testing.T) {
 		text := fmt.Sprintf(`{apiVersion: %s, kind: %s, metadata: {name: x, generation: 2, resourceVersion: "1"}, spec: {%s}, status: {%s}}`,
 			version, kind, test.spec, test.status)
 		obj := &unstructured.Unstructured{}
-		check(yaml.Unmarshal([]byte(text), obj))
+		must(t, yaml.Unmarshal([]byte(text), obj))
 		forms := []client.Object{obj}
 		typed, err := newScheme().New(obj.GroupVersionKind())
 		if err == nil {
-			check(yaml.Unmarshal([]byte(text), typed))
+			must(t, yaml.Unmarshal([]byte(text), typed))
 			typed.GetObjectKind().SetGroupVersionKind(metav1.Unversioned.WithKind("")) // an answer of the server has none
 			forms = append(forms, typed.(client.Object))
 		}
@@ -127,8 +127,8 @@ func TestReadyOfSeveral(t *testing.T) {
 	failed := &corev1.Pod{ObjectMeta: stored, Status: corev1.PodStatus{Phase: corev1.PodFailed}}
 	deleted := fine.DeepCopy()
 	deleted.DeletionTimestamp = new(metav1.Now())
-	check(keep.Ready())
-	check(keep.Ready(keep.With(fine, keep.Once), &corev1.Namespace{ObjectMeta: stored}))
+	must(t, keep.Ready())
+	must(t, keep.Ready(keep.With(fine, keep.Once), &corev1.Namespace{ObjectMeta: stored}))
 	wantError(t, keep.Ready(fine, unapplied, fresh), "it has not been applied")
 	wantError(t, keep.Ready(fresh, unapplied), "Site x is not ready: it has no conditions yet")
 	wantError(t, keep.Ready(unapplied, failed), "Pod x has failed")
@@ -157,14 +157,14 @@ func TestReadyWhen(t *testing.T) {
 		{`{type: Ready, status: "False", observedGeneration: 1}, {type: Stalled, status: "True"}`, "Ready", "has not seen the last change"},
 	} {
 		obj := &unstructured.Unstructured{}
-		check(yaml.Unmarshal([]byte(`{apiVersion: example.com/v1, kind: Other, metadata: {name: x, generation: 2, resourceVersion: "1"}, `+
+		must(t, yaml.Unmarshal([]byte(`{apiVersion: example.com/v1, kind: Other, metadata: {name: x, generation: 2, resourceVersion: "1"}, `+
 			`status: {conditions: [`+test.conditions+`]}}`), obj))
 		child := keep.With(obj)
 		for name := range strings.FieldsSeq(test.names) {
 			child = keep.With(child, keep.ReadyWhen(name))
 		}
 		if test.want == "" {
-			check(keep.Ready(child))
+			must(t, keep.Ready(child))
 			continue
 		}
 		wantError(t, keep.Ready(child), test.want)
@@ -181,7 +181,7 @@ type siteWith[S any] struct {
 func TestOnlyAGoTypeWithConditionsWaitsForThem(t *testing.T) {
 	type Pod struct{ siteWith[string] } // not that of Kubernetes
 	site := Site{ObjectMeta: metav1.ObjectMeta{ResourceVersion: "1"}}
-	check(keep.Ready(&siteWith[struct{ Phase string }]{Site: site}, &Pod{siteWith[string]{Site: site}}))
+	must(t, keep.Ready(&siteWith[struct{ Phase string }]{Site: site}, &Pod{siteWith[string]{Site: site}}))
 	wantError(t, keep.Ready(&siteWith[*SiteStatus]{Site: site}), "no conditions yet")
 	wantError(t, keep.Ready(&siteWith[func()]{Site: site}), "unsupported type")
 }

@@ -64,12 +64,12 @@ func TestReleaserNeedsProofThatTheUserIsGone(t *testing.T) {
 			}
 		}
 		secret.Finalizers = []string{"example.com/other", storedName}
-		check(mgr.GetClient().Create(t.Context(), secret))
+		must(t, mgr.GetClient().Create(t.Context(), secret))
 		want("before the deletion", "example.com/other", storedName)
 		server.Refuse("sites", errUnavailable)
-		check(mgr.GetClient().Delete(t.Context(), secret))
+		must(t, mgr.GetClient().Delete(t.Context(), secret))
 		want("while Sites cannot be read", "example.com/other", storedName)
-		check(mgr.GetClient().Create(t.Context(), &Site{ObjectMeta: named("blog")}))
+		must(t, mgr.GetClient().Create(t.Context(), &Site{ObjectMeta: named("blog")}))
 		server.Refuse("sites", nil)
 		want("while the Site exists", "example.com/other", storedName)
 		server.Remove("sites", "default", "blog")
@@ -96,7 +96,7 @@ func TestReleaserReadsOnlyWhatAUserHoldsUp(t *testing.T) {
 		ctx, c := t.Context(), mgr.GetClient()
 		used, foreign := &corev1.Secret{ObjectMeta: named("a")}, &corev1.Secret{ObjectMeta: named("b")}
 		used.Finalizers, foreign.Finalizers = []string{storedName}, []string{"example.com/other"}
-		check(errors.Join(c.Create(ctx, used), c.Create(ctx, foreign), c.Delete(ctx, foreign)))
+		must(t, errors.Join(c.Create(ctx, used), c.Create(ctx, foreign), c.Delete(ctx, foreign)))
 		time.Sleep(time.Minute)
 
 		for _, request := range server.Requests() {
@@ -105,13 +105,13 @@ func TestReleaserReadsOnlyWhatAUserHoldsUp(t *testing.T) {
 			}
 		}
 
-		check(errors.Join(c.Create(ctx, &Site{ObjectMeta: named("blog")}), c.Delete(ctx, used)))
+		must(t, errors.Join(c.Create(ctx, &Site{ObjectMeta: named("blog")}), c.Delete(ctx, used)))
 		time.Sleep(time.Second)
 		server.Remove("sites", "default", "blog")
 		server.Remove("secrets", "default", "a")
 		restored := &corev1.Secret{ObjectMeta: named("a")}
 		restored.Finalizers = []string{storedName}
-		check(c.Create(ctx, restored))
+		must(t, c.Create(ctx, restored))
 		time.Sleep(time.Minute)
 		if len(server.Object("secrets", "default", "a").GetFinalizers()) != 1 {
 			t.Error("a Secret that is not being deleted has lost its finalizer")

@@ -32,10 +32,10 @@ func wantMessage(t *testing.T, site *Site, want string) {
 func TestDeletionNamesItsFinalizers(t *testing.T) {
 	c, site := newSite()
 	site.Finalizers = []string{"example.com/a", "example.com/b"}
-	check(errors.Join(c.Update(t.Context(), site), c.Delete(t.Context(), site)))
+	must(t, errors.Join(c.Update(t.Context(), site), c.Delete(t.Context(), site)))
 	for _, work := range []error{nil, keep.Waiting("Busy", "busy")} {
-		_, err := report(t.Context(), c, site, reconcile.Result{}, work)
-		check(err)
+		_, err := report(t.Context(), t, c, site, reconcile.Result{}, work)
+		must(t, err)
 		wantMessage(t, site, "example.com/a, example.com/b")
 	}
 }
@@ -49,7 +49,7 @@ func TestResourceInAnotherAccount(t *testing.T) {
 		wantMessage(z.T, z.site, "credentials or the name")
 		var logged string
 		ctx := log.IntoContext(z.Context(), funcr.New(func(_, line string) { logged += line }, funcr.Options{}))
-		check(z.record.Delete(ctx, z.Client, z.site, z.remove))
+		must(z.T, z.record.Delete(ctx, z.Client, z.site, z.remove))
 		if !strings.Contains(logged, "Deleted nothing") {
 			z.Errorf("the log has %q", logged)
 		}
@@ -117,7 +117,7 @@ func TestSavedStatusOfAnotherObjectStartsAReconcile(t *testing.T) {
 			return reconcile.Result{}, keep.SaveStatus(ctx, o.Client, blog)
 		}, builder.IgnoreOwnStatus)
 		o.wantRuns(t, time.Second, 1)
-		check(o.Create(t.Context(), &Site{ObjectMeta: named("shop")}))
+		must(t, o.Create(t.Context(), &Site{ObjectMeta: named("shop")}))
 		time.Sleep(time.Second)
 		if seen.Load() != 1 {
 			t.Error("no reconcile has seen the saved status")
@@ -145,7 +145,7 @@ func TestSiblingsKeepTheirBackoff(t *testing.T) {
 				_, err := record.Ensure(ctx, o.Client, site, call)
 				return reconcile.Result{}, err
 			}, builder.IgnoreOwnStatus)
-			check(o.Create(t.Context(), &Site{ObjectMeta: named("shop")}))
+			must(t, o.Create(t.Context(), &Site{ObjectMeta: named("shop")}))
 			time.Sleep(10 * time.Second)
 			if got := calls.Load(); got > 30 { // the default backoff allows 11 for each object
 				t.Errorf("%d calls, with creations: %t", got, creates)

@@ -56,7 +56,7 @@ type rig struct {
 func withRig(t *testing.T, name string, test func(r *rig)) {
 	t.Run(name, func(t *testing.T) {
 		scheme := newScheme()
-		check(batchv1.AddToScheme(scheme))
+		must(t, batchv1.AddToScheme(scheme))
 		server := fake.NewClientBuilder().WithScheme(scheme).WithServerBehaviour(fake.Identity).WithReturnManagedFields().
 			WithStatusSubresource(&Site{}).Build()
 		r := &rig{Client: server, t: t, site: &Site{ObjectMeta: named("blog")}, before: map[string]func() error{}, cache: server}

@@ -42,8 +42,8 @@ func TestBadRules(t *testing.T) {
 func TestRulesSurviveCopies(t *testing.T) {
 	c, site := newSite()
 	wrappedTwice := keep.With(keep.With(page("home"), keep.Retain), keep.Adopt)
-	check(pages.Apply(t.Context(), c, site, wrappedTwice.DeepCopyObject().(client.Object)))
-	check(pages.Apply(t.Context(), c, site))
+	must(t, pages.Apply(t.Context(), c, site, wrappedTwice.DeepCopyObject().(client.Object)))
+	must(t, pages.Apply(t.Context(), c, site))
 	wantPages(t, c, "home")
 }
 
@@ -66,11 +66,11 @@ func TestCallsInOneReconcile(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			c, site := newSite()
 			_, err := keep.Status(t.Context(), c, site, func(ctx context.Context, site *Site) (reconcile.Result, error) {
-				check(pages.Apply(ctx, c, site, page("first")))
+				must(t, pages.Apply(ctx, c, site, page("first")))
 				return reconcile.Result{}, test.set.Apply(ctx, c, site, test.children...)
 			})
 			if !test.refused {
-				check(err)
+				must(t, err)
 				return
 			}
 			wantError(t, err, "give each call its own FieldOwner")

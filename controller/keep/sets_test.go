@@ -214,8 +214,8 @@ func TestLoopOfTwoCallsIsStoppedUntilTheSpecChanges(t *testing.T) {
 		} {
 			site.Generation = step.generation
 			ctx := context.WithValue(t.Context(), applied.Key{}, &applied.Calls{Loops: loops})
-			check(pages.Apply(ctx, c, site, page("home")))
-			check(pages.Apply(ctx, c, &Site{ObjectMeta: named("shop")}, page("cart")))
+			must(t, pages.Apply(ctx, c, site, page("home")))
+			must(t, pages.Apply(ctx, c, &Site{ObjectMeta: named("shop")}, page("cart")))
 			err := pages.Apply(ctx, c, site)
 			expect.Equal(t, fmt.Sprintf("reconcile %d is rejected (%v)", i+1, err), err != nil, step.wantRejected)
 		}

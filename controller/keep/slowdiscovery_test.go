@@ -23,16 +23,16 @@ func outlastDiscovery() { time.Sleep(2 * discoveryLimit) }
 
 func TestLaterAttemptFindsTheDiscoveryDone(t *testing.T) {
 	callsOf := func(setup string) timedCalls {
-		remote := newSlowCluster(3 * time.Second)
+		remote := newSlowCluster(t, 3*time.Second)
 		if setup == "cache before its start" {
 			return callsOfCache(remote.GetCache())
 		}
 		c, err := client.New(remote.GetConfig(), client.Options{Scheme: newScheme()})
-		check(err)
+		must(t, err)
 		if setup == "namespaced" {
 			c = client.NewNamespacedClient(c, "default")
 		}
-		calls := callsOfClient(c)
+		calls := callsOfClient(t, c)
 		maps.Copy(calls, callsOfKeep(c))
 		delete(calls, "Watch") // it does not stop a watch that it gets
 		// The server lacks the kind Site, so each of these calls asks for it again.
@@ -66,7 +66,7 @@ func TestCancelledContextAddsAnInformerDespiteSlowDiscovery(t *testing.T) {
 		cancelled, cancel := context.WithCancel(t.Context())
 		cancel()
 		for name := range callsOfCache(nil) {
-			if err := callsOfCache(newSlowCluster(3 * time.Second).GetCache())[name](cancelled); err != nil {
+			if err := callsOfCache(newSlowCluster(t, 3*time.Second).GetCache())[name](cancelled); err != nil {
 				t.Errorf("%s: %v", name, err)
 			}
 		}
@@ -76,7 +76,7 @@ func TestCancelledContextAddsAnInformerDespiteSlowDiscovery(t *testing.T) {
 func TestCallsThatGiveUpOnDiscoveryDoNotPileUp(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		defer outlastDiscovery()
-		reader, before := newSlowCluster(time.Hour).GetAPIReader(), runtime.NumGoroutine()
+		reader, before := newSlowCluster(t, time.Hour).GetAPIReader(), runtime.NumGoroutine()
 		for range 500 {
 			wantError(t, listWithin(t, reader, time.Millisecond), "deadline exceeded")
 		}

@@ -36,7 +36,7 @@ func TestTwoFakeClientsAreTwoClusters(t *testing.T) {
 			hub, _ := newSite()
 			spoke, _ := newSite()
 			if test.hubHasNamespace {
-				check(hub.Create(ctx, defaultNamespace()))
+				must(t, hub.Create(ctx, defaultNamespace()))
 			}
 			calls := []func() error{
 				func() error { return inSpoke.Apply(ctx, spoke, owner, defaultNamespace()) },
@@ -70,8 +70,8 @@ func TestSpokeThatHangsLeavesTimeForTheHub(t *testing.T) {
 				defer outlastDiscovery()
 				reconcile, owner := applied.Ensure(t.Context()), &corev1.Node{ObjectMeta: metav1.ObjectMeta{Name: "owner"}}
 				hub, _ := newSite()
-				spoke, err := client.New(newSlowCluster(time.Hour).GetConfig(), client.Options{Scheme: newScheme()})
-				check(err)
+				spoke, err := client.New(newSlowCluster(t, time.Hour).GetConfig(), client.Options{Scheme: newScheme()})
+				must(t, err)
 				apply := func(set keep.Children, c client.Client, children ...client.Object) error {
 					ctx, cancel := context.WithTimeout(reconcile, test.timeout)
 					defer cancel()

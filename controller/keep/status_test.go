@@ -31,13 +31,15 @@ import (
 )
 
 // report reads a Site again, and runs Status with work that only returns.
-func report(ctx context.Context, c client.Client, site *Site, result reconcile.Result, err error) (reconcile.Result, error) {
-	check(c.Get(context.WithoutCancel(ctx), client.ObjectKeyFromObject(site), site))
+func report(ctx context.Context, t *testing.T, c client.Client, site *Site, result reconcile.Result, err error) (reconcile.Result, error) {
+	t.Helper()
+	must(t, c.Get(context.WithoutCancel(ctx), client.ObjectKeyFromObject(site), site))
 	return keep.Status(ctx, c, site, func(context.Context, *Site) (reconcile.Result, error) { return result, err })
 }
 
-func storedConditions(c client.Client, site *Site) string {
-	check(c.Get(context.Background(), client.ObjectKeyFromObject(site), site))
+func storedConditions(t *testing.T, c client.Client, site *Site) string {
+	t.Helper()
+	must(t, c.Get(context.Background(), client.ObjectKeyFromObject(site), site))
 	var all []string
 	for _, c := range site.Status.Conditions {
 		all = append(all, fmt.Sprintf("%s=%s/%s", c.Type, c.Status, c.Reason))
@@ -71,20 +73,20 @@ func TestOutcomes(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			c, site := newSite()
-			_, _ = report(t.Context(), c, site, reconcile.Result{}, keep.Stalled("Before", "before"))
+			_, _ = report(t.Context(), t, c, site, reconcile.Result{}, keep.Stalled("Before", "before"))
 			result := reconcile.Result{RequeueAfter: time.Hour, Priority: new(3)}
 			wantResult, wantErr := result, error(nil)
 			if test.returned {
 				wantResult.RequeueAfter, wantErr = 0, test.err
 			}
-			if got, err := report(t.Context(), c, site, result, test.err); got != wantResult || fmt.Sprint(err) != fmt.Sprint(wantErr) {
+			if got, err := report(t.Context(), t, c, site, result, test.err); got != wantResult || fmt.Sprint(err) != fmt.Sprint(wantErr) {
 				t.Errorf("got %v, %v; want %v, %v", got, err, wantResult, wantErr)
 			}
-			if got := storedConditions(c, site); got != test.conditions || site.Status.ObservedGeneration != 1 {
+			if got := storedConditions(t, c, site); got != test.conditions || site.Status.ObservedGeneration != 1 {
 				t.Errorf("got %q for generation %d, want %q for 1", got, site.Status.ObservedGeneration, test.conditions)
 			}
 			version := site.ResourceVersion
-			if _, _ = report(t.Context(), c, site, result, test.err); site.ResourceVersion != version {
+			if _, _ = report(t.Context(), t, c, site, result, test.err); site.ResourceVersion != version {
 				t.Error("the same status was written again")
 			}
 		})
@@ -95,8 +97,8 @@ func TestPausesBetweenMessages(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c, site := newSite()
 		say := func(text string) (pause time.Duration) {
-			result, err := report(t.Context(), c, site, reconcile.Result{}, keep.Waiting("Busy", "%s", text))
-			storedConditions(c, site)
+			result, err := report(t.Context(), t, c, site, reconcile.Result{}, keep.Waiting("Busy", "%s", text))
+			storedConditions(t, c, site)
 			if written := site.Status.Conditions[0].Message == text; err != nil || written != (result.RequeueAfter == 0) {
 				t.Fatalf("%q: written is %t, with %v, %v", text, written, result, err)
 			}
@@ -129,7 +131,7 @@ func TestClearedStatusKeepsItsTimes(t *testing.T) {
 				site.Status = SiteStatus{Available: 1}
 				return reconcile.Result{}, nil
 			})
-			check(err)
+			must(t, err)
 			versions = append(versions, site.ResourceVersion)
 			time.Sleep(time.Minute)
 		}
@@ -149,7 +151,7 @@ func TestFailedWriteIsRetried(t *testing.T) {
 	})
 	for _, work := range []error{nil, keep.Waiting("Wait", "wait"), errors.New("failure"), reconcile.TerminalError(errors.New("failure"))} {
 		synctest.Test(t, func(t *testing.T) {
-			_, err := report(t.Context(), failing, site, reconcile.Result{}, work)
+			_, err := report(t.Context(), t, failing, site, reconcile.Result{}, work)
 			wantError(t, err, "write the status: context deadline exceeded")
 			if controller.Terminal.Matches(err) || strings.Contains(fmt.Sprint(work), "failure") != strings.Contains(fmt.Sprint(err), "failure") {
 				t.Errorf("after %v, the error is %v", work, err)
@@ -159,7 +161,7 @@ func TestFailedWriteIsRetried(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		ctx, stop := context.WithCancel(t.Context())
 		time.AfterFunc(time.Second, stop)
-		_, err := report(ctx, failing, site, reconcile.Result{}, nil)
+		_, err := report(ctx, t, failing, site, reconcile.Result{}, nil)
 		wantError(t, err, "write the status: context canceled")
 	})
 }
@@ -168,15 +170,16 @@ func TestStopIsNotReported(t *testing.T) {
 	c, site := newSite()
 	ctx, stop := context.WithCancel(t.Context())
 	stop()
-	if _, err := report(ctx, c, site, reconcile.Result{}, ctx.Err()); !errors.Is(err, context.Canceled) || storedConditions(c, site) != "" {
-		t.Errorf("got %v and the conditions %q", err, storedConditions(c, site))
+	_, err := report(ctx, t, c, site, reconcile.Result{}, ctx.Err())
+	if !errors.Is(err, context.Canceled) || storedConditions(t, c, site) != "" {
+		t.Errorf("got %v and the conditions %q", err, storedConditions(t, c, site))
 	}
 }
 
 func TestUnusableObjects(t *testing.T) {
 	site := &Site{ObjectMeta: named("blog")}
 	c := fake.NewClientBuilder().WithScheme(newScheme()).WithObjects(site).Build()
-	_, err := report(t.Context(), c, site, reconcile.Result{}, nil)
+	_, err := report(t.Context(), t, c, site, reconcile.Result{}, nil)
 	wantError(t, client.IgnoreNotFound(err), "call WithStatusSubresource")
 	_, err = keep.Status(t.Context(), c, &corev1.Pod{}, nil)
 	wantError(t, err, "of type []metav1.Condition")
@@ -204,13 +207,13 @@ func TestMessageThatWaitsGetsAnotherReconcile(t *testing.T) {
 				var err error
 
 				for i := range 5 { // so many new messages that the last one has to wait
-					got, err = report(t.Context(), c, site, reconcile.Result{RequeueAfter: test.asked}, fmt.Errorf("%d: %w", i, test.err))
+					got, err = report(t.Context(), t, c, site, reconcile.Result{RequeueAfter: test.asked}, fmt.Errorf("%d: %w", i, test.err))
 				}
 				expect.Equal(t, "RequeueAfter", got.RequeueAfter, test.want)
 				expect.Equal(t, fmt.Sprintf("an error is returned (%v)", err), err != nil, test.wantError)
 
-				check(onlyError(report(t.Context(), c, site, reconcile.Result{}, keep.Waiting("New", "new"))))
-				storedConditions(c, site)
+				must(t, onlyError(report(t.Context(), t, c, site, reconcile.Result{}, keep.Waiting("New", "new"))))
+				storedConditions(t, c, site)
 				wantMessage(t, site, "new") // another reason does not wait
 			})
 		})

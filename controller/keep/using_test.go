@@ -24,6 +24,7 @@ import (
 // tenant has a Site, and the Secrets "a" and "b".
 type tenant struct {
 	client.WithWatch
+	t       *testing.T
 	site    *Site
 	cleaned []string // the content of the Secret in each clean-up
 }
@@ -31,9 +32,9 @@ type tenant struct {
 func newTenant(t *testing.T) *tenant {
 	c, site := newSite()
 	for _, name := range []string{"a", "b"} {
-		check(c.Create(t.Context(), &corev1.Secret{ObjectMeta: named(name), Data: map[string][]byte{"token": []byte(name)}}))
+		must(t, c.Create(t.Context(), &corev1.Secret{ObjectMeta: named(name), Data: map[string][]byte{"token": []byte(name)}}))
 	}
-	return &tenant{WithWatch: c, site: site}
+	return &tenant{WithWatch: c, t: t, site: site}
 }
 
 // use is a reconcile of a site that names a Secret.
@@ -56,7 +57,7 @@ func (n *tenant) use(ctx context.Context, c client.Client, site *Site, name stri
 func (n *tenant) wantHeld(t *testing.T, want ...string) {
 	t.Helper()
 	var all corev1.SecretList
-	check(n.List(t.Context(), &all))
+	must(t, n.List(t.Context(), &all))
 	var got []string
 	for _, secret := range all.Items {
 		for _, finalizer := range secret.Finalizers {
@@ -91,22 +92,22 @@ func TestUsedObjectNeverExists(t *testing.T) {
 	for name, condition := range map[string]string{"typo": "Reconciling", "": "Stalled", "other/a": "Stalled"} {
 		ctx, n := t.Context(), newTenant(t)
 		wantMissing(t, n.use(ctx, n, n.site, name), condition)
-		check(n.Delete(ctx, n.site))
-		check(n.use(ctx, n, n.site, name))
+		must(t, n.Delete(ctx, n.site))
+		must(t, n.use(ctx, n, n.site, name))
 		n.wantGone(t)
 	}
 }
 
 func TestAnotherObjectIsUsed(t *testing.T) {
 	ctx, n := t.Context(), newTenant(t)
-	check(n.use(ctx, n, n.site, "a"))
+	must(t, n.use(ctx, n, n.site, "a"))
 	n.wantHeld(t, "a")
-	check(n.use(ctx, n, n.site, "b"))
+	must(t, n.use(ctx, n, n.site, "b"))
 	n.wantHeld(t, "b")
 	wantMissing(t, n.use(ctx, n, n.site, "typo"), "Reconciling")
 	n.wantHeld(t, "b")
-	check(n.Delete(ctx, n.site))
-	check(n.use(ctx, n, n.site, "typo"))
+	must(t, n.Delete(ctx, n.site))
+	must(t, n.use(ctx, n, n.site, "typo"))
 	n.wantGone(t, "b")
 }
 
@@ -115,12 +116,12 @@ func TestUsedObjectIsShared(t *testing.T) {
 	long := strings.Repeat("x.", 100)
 	second, third, late := &Site{ObjectMeta: named(long + "a")}, &Site{ObjectMeta: named(long + "b")}, &Site{ObjectMeta: named("late")}
 	for _, site := range []*Site{second, third} {
-		check(n.Create(ctx, site))
-		check(n.use(ctx, n, site, "a"))
+		must(t, n.Create(ctx, site))
+		must(t, n.use(ctx, n, site, "a"))
 	}
 	n.wantHeld(t, "a", "a")
-	check(errors.Join(n.Delete(ctx, &corev1.Secret{ObjectMeta: named("a")}), n.Delete(ctx, second), n.Create(ctx, late)))
-	check(errors.Join(n.use(ctx, n, second, "a"), n.use(ctx, n, third, "a")))
+	must(t, errors.Join(n.Delete(ctx, &corev1.Secret{ObjectMeta: named("a")}), n.Delete(ctx, second), n.Create(ctx, late)))
+	must(t, errors.Join(n.use(ctx, n, second, "a"), n.use(ctx, n, third, "a")))
 	wantMissing(t, n.use(ctx, n, late, "a"), "Reconciling")
 	n.wantHeld(t, "a")
 }
@@ -139,7 +140,7 @@ func TestUsingSurvivesAFailedWrite(t *testing.T) {
 					return c.Patch(ctx, obj, patch, opts...)
 				}
 				if i%2 == 1 {
-					check(c.Patch(ctx, obj.DeepCopyObject().(client.Object), patch))
+					must(t, c.Patch(ctx, obj.DeepCopyObject().(client.Object), patch))
 				}
 				return errors.New("timeout")
 			},
@@ -148,12 +149,12 @@ func TestUsingSurvivesAFailedWrite(t *testing.T) {
 		twice := func(name string) {
 			if n.use(ctx, failing, n.site, name) != nil {
 				failures++
-				check(n.use(ctx, failing, n.site, name))
+				must(t, n.use(ctx, failing, n.site, name))
 			}
 		}
 		twice("a")
 		twice("b")
-		check(errors.Join(n.Delete(ctx, &corev1.Secret{ObjectMeta: named("b")}), n.Delete(ctx, n.site)))
+		must(t, errors.Join(n.Delete(ctx, &corev1.Secret{ObjectMeta: named("b")}), n.Delete(ctx, n.site)))
 		twice("b")
 		n.wantGone(t, "b")
 		if failures != 1 {
@@ -167,14 +168,14 @@ func TestSaveStatus(t *testing.T) {
 	c, site := newSite()
 	for _, want := range []int{3, 0} {
 		site.Status.Available = want
-		check(keep.SaveStatus(ctx, c, site))
+		must(t, keep.SaveStatus(ctx, c, site))
 		var stored Site
-		check(c.Get(ctx, client.ObjectKeyFromObject(site), &stored))
+		must(t, c.Get(ctx, client.ObjectKeyFromObject(site), &stored))
 		if stored.Status.Available != want || len(stored.Status.Conditions) > 0 {
 			t.Errorf("stored is %+v, want %d", stored.Status, want)
 		}
 	}
-	check(c.Delete(ctx, site))
+	must(t, c.Delete(ctx, site))
 	if err := keep.SaveStatus(ctx, c, site); !apierrors.IsNotFound(err) {
 		t.Errorf("an object that is gone has %v", err)
 	}

@@ -110,7 +110,7 @@ func TestSecondCallDeletesNoData(t *testing.T) {
 			return everything.Apply(ctx, live, f.site)
 		})
 		f.wantStalled(errs[0], "Refused", "would delete the other's "+data.GetKind())
-		f.equal(f.stored(text).GetDeletionTimestamp().IsZero(), true)
+		f.wantDeleting(f.stored(text), false)
 	}
 }
 
@@ -170,7 +170,7 @@ func TestFirstCallWouldDeleteTheDataOfTheSecond(t *testing.T) {
 	}) {
 		f.wantStalled(err, "Refused", "would delete the other's PersistentVolumeClaim")
 	}
-	f.equal(f.exists(f.object(claimYAML)), false)
+	f.wantGone(f.object(claimYAML))
 }
 
 func TestSecondCallDeletesNoDataThatTheFirstHasNotReached(t *testing.T) {
@@ -182,7 +182,7 @@ func TestSecondCallDeletesNoDataThatTheFirstHasNotReached(t *testing.T) {
 		return errors.Join(waits, everything.Apply(ctx, live, f.site, f.object(webYAML)))
 	})
 	f.wantError(errs[0], "would delete the other's PersistentVolumeClaim")
-	f.equal(f.stored(claimYAML).GetDeletionTimestamp().IsZero(), true)
+	f.wantDeleting(f.stored(claimYAML), false)
 }
 
 // A child with a finalizer is deleted in one reconcile, and created in the next.

@@ -10,8 +10,6 @@ import (
 	appsv1 "k8s.io/api/apps/v1"
 	corev1 "k8s.io/api/core/v1"
 	rbacv1 "k8s.io/api/rbac/v1"
-	apierrors "k8s.io/apimachinery/pkg/api/errors"
-	"k8s.io/apimachinery/pkg/api/meta"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 
@@ -111,7 +109,7 @@ func TestDesiredChildIsBeingDeleted(t *testing.T) {
 	f.patch(old, `{"metadata":{"finalizers":null}}`)
 	_, err = keep.Status(t.Context(), live, f.site, sync)
 	f.must(err)
-	f.equal(meta.IsStatusConditionTrue(f.site.Status.Conditions, "Ready"), true)
+	f.wantReady()
 	f.equal(f.pages(), "page=new second=text")
 }
 
@@ -178,13 +176,13 @@ func TestCacheIsBehind(t *testing.T) {
 		foreign := f.configMap("page", "theirs")
 		f.must(live.Create(t.Context(), foreign))
 		f.wantError(set.Apply(t.Context(), c, f.site, f.configMap("page", "ours")), "not controlled by Site a")
-		f.equal(apierrors.IsConflict(set.Apply(t.Context(), c, f.site)), true)
+		f.wantAPIError(set.Apply(t.Context(), c, f.site), metav1.StatusReasonConflict)
 		f.wantUnchanged(foreign)
 	})
 	t.Run("orphaned", func(t *testing.T) {
 		f, page, c := begin(t)
 		f.patch(page, `{"metadata":{"ownerReferences":null}}`)
-		f.equal(apierrors.IsConflict(set.Apply(t.Context(), c, f.site)), true)
+		f.wantAPIError(set.Apply(t.Context(), c, f.site), metav1.StatusReasonConflict)
 		f.site.DeletionTimestamp = new(metav1.Now())
 		f.wantError(set.Apply(t.Context(), c, f.site, f.configMap("page", "ours")), "not controlled by Site a")
 		f.wantUnchanged(page)
@@ -242,7 +240,7 @@ func TestCustomResourcesAsChildren(t *testing.T) {
 			blind := f.clientOf(f.selecting(&Site{}, "shown"))
 			f.wantError(set.Apply(t.Context(), blind, f.site, form.child(f, "c", nil)), "not controlled by Site a")
 			f.must(set.Apply(t.Context(), c, f.site))
-			f.equal(f.exists(stored), false)
+			f.wantGone(stored)
 			f.wantUnchanged(foreign)
 		})
 	}
@@ -263,9 +261,9 @@ func TestClusterScopedOwner(t *testing.T) {
 	f.wantError(set.Apply(t.Context(), c, owner, &corev1.ConfigMap{ObjectMeta: metav1.ObjectMeta{Name: "page"}}), "has no namespace")
 	uncached := &corev1.ConfigMap{ObjectMeta: metav1.ObjectMeta{Namespace: "default", Name: f.ns}}
 	f.wantError(set.Apply(t.Context(), c, owner, uncached), "unknown namespace for the cache")
-	f.equal(f.exists(uncached), false)
+	f.wantGone(uncached)
 	f.must(set.Apply(t.Context(), c, owner))
-	f.equal(f.exists(role()), false)
+	f.wantGone(role())
 	f.equal(f.pages(), "")
 
 	f.wantError(set.Apply(t.Context(), c, f.site, role()), "can own only objects in that namespace")

@@ -55,7 +55,9 @@ func TestCleanUpCreatesAJob(t *testing.T) {
 
 	result, err := reconcile()
 	f.must(err)
-	f.equal(result.RequeueAfter > 0, true)
+	if result.RequeueAfter <= 0 {
+		f.Fatalf("got the result %+v, want a RequeueAfter", result)
+	}
 	f.equal(f.conditions(), waiting("ChildNotReady"))
 	f.wantChild(backupJob(f.site))
 }
@@ -67,5 +69,5 @@ func TestCleanUpInADeletedNamespace(t *testing.T) {
 	f.until(func() bool { return live.Create(t.Context(), f.configMap("probe", ""), client.DryRunAll) != nil })
 	_, err := reconcile()
 	f.must(err)
-	f.equal(f.exists(f.site), false)
+	f.wantGone(f.site)
 }

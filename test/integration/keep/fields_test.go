@@ -131,5 +131,5 @@ func TestHeadlessServiceBecomesAnOrdinaryOne(t *testing.T) {
 
 	ordinary := f.object(serviceYAML)
 	f.must(f.apply(keep.With(ordinary, keep.Replace)))
-	f.equal(strings.Contains(f.field(ordinary, "spec.clusterIP"), "."), true)
+	f.wantText(f.field(ordinary, "spec.clusterIP"), ".")
 }

@@ -100,6 +100,12 @@ func (f *fixture) until(done func() bool) {
 	f.eventually(func() string { return fmt.Sprint(done()) }, "true")
 }
 
+// untilSuccess waits until try returns nil. A failure shows the last error.
+func (f *fixture) untilSuccess(try func() error) {
+	f.Helper()
+	f.eventually(func() string { return fmt.Sprint(try()) }, "<nil>")
+}
+
 func (f *fixture) named(name string) metav1.ObjectMeta {
 	return metav1.ObjectMeta{Namespace: f.ns, Name: name}
 }
@@ -120,7 +126,7 @@ func (f *fixture) exists(obj client.Object) bool {
 func (f *fixture) wantUnchanged(obj client.Object) {
 	f.Helper()
 	now := obj.DeepCopyObject().(client.Object)
-	f.equal(f.exists(now), true)
+	f.wantExists(now)
 	f.equal(now.GetResourceVersion(), obj.GetResourceVersion())
 }
 
@@ -202,7 +208,9 @@ func (f *fixture) start(mgr ctrl.Manager) (stop func()) {
 		}
 	})
 	f.Cleanup(stop)
-	f.equal(mgr.GetCache().WaitForCacheSync(f.Context()), true)
+	if !mgr.GetCache().WaitForCacheSync(f.Context()) {
+		f.Fatalf("the cache has not synced (error of the context: %v)", f.Context().Err())
+	}
 	return stop
 }
 

@@ -54,6 +54,6 @@ func TestTidiedJobDoesNotRunAgain(t *testing.T) {
 	reconcile()
 	f.must(live.Delete(t.Context(), restoreJob(f.site), client.PropagationPolicy(metav1.DeletePropagationBackground)))
 	reconcile()
-	f.equal(f.exists(restoreJob(f.site)), false)
-	f.equal(meta.IsStatusConditionTrue(f.site.Status.Conditions, "Ready"), true)
+	f.wantGone(restoreJob(f.site))
+	f.wantReady()
 }

@@ -119,7 +119,7 @@ func TestDeletionDuringAnError(t *testing.T) {
 	f.eventually(f.conditions, "Ready=False/Deleting")
 	f.equal(f.site.Finalizers, []string{"example.com/other"})
 	f.patch(f.site, `{"metadata":{"finalizers":null}}`)
-	f.equal(f.exists(f.site), false)
+	f.wantGone(f.site)
 	f.wantUnchanged(foreign)
 }
 

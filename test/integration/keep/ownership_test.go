@@ -6,7 +6,6 @@ package keep_test
 import (
 	"crypto/sha256"
 	"fmt"
-	"strings"
 	"sync"
 	"testing"
 
@@ -35,8 +34,8 @@ func (f *fixture) orphan(obj client.Object) {
 
 func (f *fixture) wantChild(obj client.Object) {
 	f.Helper()
-	f.equal(f.exists(obj), true)
-	f.equal(metav1.IsControlledBy(obj, f.site), true)
+	f.wantExists(obj)
+	f.wantControlled(obj, true)
 }
 
 func TestOwnerGetsItsChildrenBack(t *testing.T) {
@@ -104,7 +103,7 @@ func TestObjectsThatAreNotTakenBack(t *testing.T) {
 			before := f.stored(claimYAML)
 			err := f.apply(f.object(claimYAML))
 			f.wantStalled(err, "NameTaken", "use another name")
-			f.equal(strings.Contains(err.Error(), "delete"), false)
+			f.wantNoText(err.Error(), "delete")
 			f.wantUnchanged(before)
 		})
 	}
@@ -158,7 +157,7 @@ func TestRetain(t *testing.T) {
 			f.must(everything.Delete(t.Context(), live, f.site))
 			f.createAgain()
 			f.must(f.apply(keep.With(f.object(claimYAML), keep.Retain)))
-			f.equal(f.stored(claimYAML).GetDeletionTimestamp().IsZero(), true)
+			f.wantDeleting(f.stored(claimYAML), false)
 			f.equal(f.stored(claimYAML).GetUID(), claim.GetUID())
 
 			f.must(f.apply(f.object(claimYAML))) // without the rule, it is an ordinary child again
@@ -180,7 +179,7 @@ func TestRetainComesBeforeEverythingElse(t *testing.T) {
 		"the owner is deleted": func(f *fixture) {
 			f.site.DeletionTimestamp = new(metav1.Now())
 			f.must(everything.Delete(f.Context(), live, f.site, f.object(secretYAML), retained(f)))
-			f.equal(f.exists(f.object(secretYAML)), false)
+			f.wantGone(f.object(secretYAML))
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -189,7 +188,7 @@ func TestRetainComesBeforeEverythingElse(t *testing.T) {
 			call(f)
 			claim := f.stored(claimYAML)
 			f.equal(len(claim.GetOwnerReferences()), 0)
-			f.equal(claim.GetDeletionTimestamp().IsZero(), true)
+			f.wantDeleting(claim, false)
 		})
 	}
 }
@@ -224,11 +223,11 @@ func TestOnceChangesOnlyTheMarks(t *testing.T) {
 		secret := f.object(secretYAML, "first", "second")
 		f.must(f.apply(keep.With(secret, keep.Once, rule)))
 		f.equal(f.field(secret, "data"), f.field(old, "data"))
-		f.equal(metav1.IsControlledBy(secret, f.site), rule != keep.Retain)
+		f.wantControlled(secret, rule != keep.Retain)
 		f.wantUnchanged(secret)
 	}
 	f.must(f.apply())
-	f.equal(f.exists(old), false)
+	f.wantGone(old)
 }
 
 func TestChildrenAnywhere(t *testing.T) {
@@ -258,7 +257,7 @@ func TestChildrenAnywhere(t *testing.T) {
 	copied.SetLabels(tenant.stored(secretYAML).GetLabels())
 	f.must(live.Create(t.Context(), copied))
 	f.must(sync(desired()[:1]...))
-	f.equal(f.exists(tenant.object(secretYAML)), false)
+	f.wantGone(tenant.object(secretYAML))
 
 	binding := f.stored(bindingYAML)
 	f.patch(binding, `{"metadata":{"finalizers":["example.com/slow"]}}`)
@@ -266,7 +265,7 @@ func TestChildrenAnywhere(t *testing.T) {
 	f.wantError(sync(), "ClusterRoleBinding "+f.ns+" is being deleted")
 	f.patch(binding, `{"metadata":{"finalizers":null}}`)
 	f.must(sync())
-	f.equal(f.exists(f.site), false)
+	f.wantGone(f.site)
 	f.wantUnchanged(copied)
 }
 
@@ -302,8 +301,8 @@ func TestOrphanPolicyKeepsDataElsewhere(t *testing.T) {
 		} else {
 			f.wantError(set.Delete(t.Context(), live, f.site), "is being deleted") // no controller removes the claim's finalizer
 		}
-		f.equal(tenant.stored(claimYAML).GetDeletionTimestamp().IsZero(), orphaned)
-		f.equal(f.exists(f.object(bindingYAML)), false)
+		f.wantDeleting(tenant.stored(claimYAML), !orphaned)
+		f.wantGone(f.object(bindingYAML))
 	}
 }
 

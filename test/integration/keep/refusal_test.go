@@ -50,7 +50,7 @@ func TestNoAdviceDestroysData(t *testing.T) {
 			f.must(f.apply(f.object(test.child)))
 			err := f.apply(f.object(test.child, test.old, test.new))
 			f.wantStalled(err, "Refused", "undo the change")
-			f.equal(strings.Contains(err.Error(), "delete"), false)
+			f.wantNoText(err.Error(), "delete")
 		})
 	}
 }
@@ -140,7 +140,7 @@ func TestRepeatedItems(t *testing.T) {
 		"volumes", "imagePullSecrets: [{name: x}, {name: z}, {name: x}], volumes",
 		"volumes", "hostAliases: [{ip: 127.0.0.1, hostnames: [a]}, {ip: 127.0.0.1, hostnames: [b]}], volumes")
 	f.must(f.apply(web))
-	f.equal(strings.Contains(f.field(web, "spec"), `"env":[{"name":"B","value":"b"},{"name":"A","value":"theirs"},{"name":"POD"`), true)
+	f.wantText(f.field(web, "spec"), `"env":[{"name":"B","value":"b"},{"name":"A","value":"theirs"},{"name":"POD"`)
 	f.equal(f.field(web, "spec.template.spec.imagePullSecrets"), `[{"name":"x"},{"name":"z"}]`)
 	f.equal(f.field(web, "spec.template.spec.hostAliases"), `[{"hostnames":["a","b"],"ip":"127.0.0.1"}]`)
 }

@@ -82,7 +82,7 @@ func TestAdoptedDeploymentGetsAnotherVolumeSource(t *testing.T) {
 	web := f.object(commonYAML, "emptyDir: {}", "secret: {secretName: web}", "web:1", "web:2")
 	f.must(f.apply(keep.With(web, keep.Adopt)))
 	f.equal(f.field(web, "spec.template.spec.volumes"), `[{"name":"tmp","secret":{"defaultMode":420,"secretName":"web"}}]`)
-	f.equal(strings.Contains(f.field(web, "spec"), "web:2"), true)
+	f.wantText(f.field(web, "spec"), "web:2")
 }
 
 func TestRepairKeepsTheLimitsOfOthers(t *testing.T) {

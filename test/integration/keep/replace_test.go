@@ -9,7 +9,6 @@ import (
 	"encoding/json"
 	"encoding/pem"
 	"net/http/httptest"
-	"strings"
 	"testing"
 
 	corev1 "k8s.io/api/core/v1"
@@ -66,8 +65,10 @@ func TestPodWithAnInjectedContainerIsReplaced(t *testing.T) {
 			set, old, changed := setOf(&corev1.PodList{}), f.object(pod), f.object(pod, "old", "new")
 			f.must(set.Apply(t.Context(), live, f.site, keep.With(old, keep.Replace)))
 			f.must(set.Apply(t.Context(), live, f.site, keep.With(changed, keep.Replace)))
-			f.equal(changed.GetUID() == old.GetUID(), false)
-			f.equal(strings.Contains(f.field(changed, "spec"), `"args":["new"]`), true)
+			if changed.GetUID() == old.GetUID() {
+				f.Fatalf("the child still has the UID %s, want a new object", old.GetUID())
+			}
+			f.wantText(f.field(changed, "spec"), `"args":["new"]`)
 		})
 	}
 }
@@ -105,7 +106,7 @@ func TestServiceThatStayedHeadlessIsReplaced(t *testing.T) {
 
 	ordinary := f.object(serviceYAML)
 	f.must(f.apply(keep.With(ordinary, keep.Replace)))
-	f.equal(strings.Contains(f.field(ordinary, "spec.clusterIP"), "."), true)
+	f.wantText(f.field(ordinary, "spec.clusterIP"), ".")
 	f.must(f.apply(keep.With(f.object(serviceYAML), keep.Replace)))
 	f.wantUnchanged(ordinary)
 }

@@ -98,7 +98,7 @@ func TestLogNamesAChildsKindInDisableFor(t *testing.T) {
 		f.must(set.Apply(ctx, c, f.site, &corev1.Secret{ObjectMeta: f.named("one")}, &corev1.Secret{ObjectMeta: f.named("two")}))
 	}
 	f.equal(strings.Count(log(), "is in DisableFor"), 1)
-	f.equal(strings.Contains(log(), `"kind"="Secret"`), true)
+	f.wantText(log(), `"kind"="Secret"`)
 }
 
 func TestLogSaysThatChildrenOfASecondClientAreNotTracked(t *testing.T) {
@@ -145,9 +145,9 @@ func TestKindIsInstalledLater(t *testing.T) {
 	c, set := f.clientOf(ctrl.Options{}), setOf(unstructuredList(f.ns+".example.com/v1", "ThingList"))
 	f.must(set.Apply(t.Context(), c, f.site))
 	f.must(live.Create(t.Context(), f.object(crdYAML)))
-	f.until(func() bool { return set.Apply(t.Context(), c, f.site, f.object(thingYAML)) == nil })
+	f.untilSuccess(func() error { return set.Apply(t.Context(), c, f.site, f.object(thingYAML)) })
 	f.must(set.Apply(t.Context(), c, f.site))
-	f.equal(f.exists(f.object(thingYAML)), false)
+	f.wantGone(f.object(thingYAML))
 
 	f.must(live.Delete(t.Context(), f.object(crdYAML)))
 	f.until(func() bool {

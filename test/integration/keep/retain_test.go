@@ -45,7 +45,7 @@ func (f *fixture) withHolders() (keep.Children, client.Object) {
 func (f *fixture) wantOutlivesOwner(text string) {
 	f.Helper()
 	obj := f.stored(text)
-	f.equal(obj.GetDeletionTimestamp().IsZero(), true)
+	f.wantDeleting(obj, false)
 	f.equal(len(obj.GetOwnerReferences()), 0)
 }
 
@@ -55,7 +55,7 @@ func TestRetainedChildKeepsItsHolder(t *testing.T) {
 			f := newFixture(t)
 			set, owner := f.withHolders()
 			apply := func(children ...client.Object) error { return set.Apply(t.Context(), live, owner, children...) }
-			f.until(func() bool { return apply(f.object(test.holder), f.object(test.held)) == nil })
+			f.untilSuccess(func() error { return apply(f.object(test.holder), f.object(test.held)) })
 
 			f.must(apply(f.object(test.holder), keep.With(f.object(test.held), keep.Retain)))
 			f.wantOutlivesOwner(test.holder)
@@ -81,8 +81,8 @@ func TestDeleteKeepsTheHolderOfARetainedChild(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			f := newFixture(t)
 			set, owner := f.withHolders()
-			f.until(func() bool {
-				return set.Apply(t.Context(), live, owner, f.object(test.holder), f.object(test.held)) == nil
+			f.untilSuccess(func() error {
+				return set.Apply(t.Context(), live, owner, f.object(test.holder), f.object(test.held))
 			})
 			f.must(set.Delete(t.Context(), live, owner, keep.With(f.object(test.held), keep.Retain)))
 			f.wantOutlivesOwner(test.holder)
@@ -108,8 +108,8 @@ func TestRetainedChildNeedsAnEarlierStage(t *testing.T) {
 				return set.ApplyStages(t.Context(), c, owner, []client.Object{first}, []client.Object{second})
 			}
 			t.Log(apply()) // the second stage may have to wait
-			f.equal(f.exists(f.object(test.holder)), true)
-			f.until(func() bool { return apply() == nil })
+			f.wantExists(f.object(test.holder))
+			f.untilSuccess(func() error { return apply() })
 			f.wantOutlivesOwner(test.held)
 		})
 	}
@@ -155,7 +155,9 @@ func TestHolderOfAWantedChildIsNotPruned(t *testing.T) {
 	f.must(set.Apply(t.Context(), live, owner, f.object(pvc)))
 	f.wantUnchanged(namespace)
 	f.must(set.Apply(t.Context(), live, owner))
-	f.equal(f.exists(namespace) && namespace.GetDeletionTimestamp() == nil, false)
+	if f.exists(namespace) {
+		f.wantDeleting(namespace, true)
+	}
 }
 
 func TestChildElsewhereIsRetainedWhenItChangesSets(t *testing.T) {
@@ -222,7 +224,7 @@ func TestRetainedObjectOfAnotherOwnerIsLogged(t *testing.T) {
 	ctx, log := recordLog(t)
 	f.must(set.Delete(ctx, live, owner))
 	f.wantOutlivesOwner(namespaceYAML)
-	f.equal(strings.Contains(log(), "PersistentVolumeClaim "+f.ns+"-inner/data"), true)
+	f.wantText(log(), "PersistentVolumeClaim "+f.ns+"-inner/data")
 }
 
 // A renderer gives each object a namespace. That this one needs none is known only when its CRD is served.
@@ -239,7 +241,7 @@ func TestClusterScopedResourceWithANamespace(t *testing.T) {
 			f.must(err)
 			servedAtOnce := interceptor.NewClient(c, interceptor.Funcs{
 				Patch: func(ctx context.Context, c client.WithWatch, obj client.Object, patch client.Patch, opts ...client.PatchOption) error {
-					defer f.until(func() bool { return c.List(t.Context(), unstructuredList(f.ns+".example.com/v1", "ThingList")) == nil })
+					defer f.untilSuccess(func() error { return c.List(t.Context(), unstructuredList(f.ns+".example.com/v1", "ThingList")) })
 					return c.Patch(ctx, obj, patch, opts...)
 				},
 			})

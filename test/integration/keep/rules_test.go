@@ -32,8 +32,8 @@ func TestInitialLeavesReplicasToOthers(t *testing.T) {
 			}
 			initial := keep.Initial("spec.replicas")
 			f.equal(apply(3, initial), int32(3))
-			f.until(func() bool {
-				return c.Get(t.Context(), client.ObjectKeyFromObject(f.site), &appsv1.Deployment{}) == nil
+			f.untilSuccess(func() error {
+				return c.Get(t.Context(), client.ObjectKeyFromObject(f.site), &appsv1.Deployment{})
 			})
 			f.equal(apply(5, ""), int32(5))
 			f.equal(apply(1, initial), int32(5))
@@ -135,7 +135,7 @@ func TestNewStatefulSetEnlargesEarlierClaims(t *testing.T) {
 	f.wantUnchanged(claim)
 
 	f.must(live.Delete(t.Context(), foreign))
-	f.until(func() bool { return apply() == nil }) // admission may not know the class yet
+	f.untilSuccess(func() error { return apply() }) // admission may not know the class yet
 	f.exists(claim)
 	f.equal(f.field(claim, "spec.resources.requests.storage"), `"3Gi"`)
 }

@@ -6,7 +6,7 @@ package keep_test
 import (
 	"testing"
 
-	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 
 	"github.com/wherry-dev/wherry/controller/keep"
@@ -24,7 +24,7 @@ func TestSaveStatusOfAnUnstructuredObject(t *testing.T) {
 		f.must(keep.SaveStatus(t.Context(), live, pod))
 		f.equal(f.field(f.stored(podYAML), "status.message"), `"begun"`)
 	}
-	f.equal(apierrors.IsConflict(keep.SaveStatus(t.Context(), live, outdated.DeepCopy())), true)
+	f.wantAPIError(keep.SaveStatus(t.Context(), live, outdated.DeepCopy()), metav1.StatusReasonConflict)
 
 	unstructured.RemoveNestedField(pod.Object, "status", "message")
 	f.must(keep.SaveStatus(t.Context(), live, pod))
@@ -35,7 +35,7 @@ func TestSaveStatusOfAnUnstructuredObject(t *testing.T) {
 	f.equal(f.field(pod, "status"), f.field(outdated, "status"))
 
 	f.must(live.Delete(t.Context(), pod.DeepCopy()))
-	f.equal(apierrors.IsNotFound(keep.SaveStatus(t.Context(), live, pod)), true)
+	f.wantAPIError(keep.SaveStatus(t.Context(), live, pod), metav1.StatusReasonNotFound)
 }
 
 func TestSaveStatusWithGoValuesInAnUnstructuredObject(t *testing.T) {

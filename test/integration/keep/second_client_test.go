@@ -33,7 +33,7 @@ func TestHolderThroughASecondClient(t *testing.T) {
 	for _, err := range f.reconcileTimes(2, applyBoth) {
 		f.wantStalled(err, "Refused", `add PersistentVolumeClaim to the Kinds of the set "outer"`)
 	}
-	f.equal(f.exists(f.object(pvc)), false)
+	f.wantGone(f.object(pvc))
 
 	outer.Kinds = append(outer.Kinds, &corev1.PersistentVolumeClaimList{})
 	f.must(f.reconcileTimes(1, applyBoth)[0])

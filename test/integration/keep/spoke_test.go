@@ -41,7 +41,7 @@ func (f *fixture) tenantConfig() *rest.Config {
 	config := rest.CopyConfig(cfg)
 	config.Impersonate.UserName = f.ns
 	c := f.clientFor(config)
-	f.until(func() bool { return c.List(f.Context(), &corev1.SecretList{}, client.InNamespace(f.ns)) == nil })
+	f.untilSuccess(func() error { return c.List(f.Context(), &corev1.SecretList{}, client.InNamespace(f.ns)) })
 	return config
 }
 
@@ -94,7 +94,9 @@ func TestOneClusterIsRecognisedThroughAnyClient(t *testing.T) {
 		"a tenant at another address, with the CA in a file": func(f *fixture) *rest.Config {
 			config := f.tenantConfig()
 			config.Host, config.CAFile = strings.Replace(config.Host, "127.0.0.1", "localhost", 1), filepath.Join(f.TempDir(), "ca.crt")
-			f.equal(config.Host != cfg.Host, true)
+			if config.Host == cfg.Host {
+				f.Fatalf("both configs have the host %s, want two addresses", cfg.Host)
+			}
 			f.must(os.WriteFile(config.CAFile, config.CAData, 0o600))
 			config.CAData = nil
 			return config
@@ -117,7 +119,7 @@ func TestOneClusterIsRecognisedThroughAnyClient(t *testing.T) {
 			ofNamespace, ofSecret := f.applyNamespaceAndSecret(live, second)
 			f.must(ofNamespace)
 			f.wantStalled(ofSecret, "Refused", `add Secret to the Kinds of the set "outer"`)
-			f.equal(f.exists(f.object(secretYAML)), false)
+			f.wantGone(f.object(secretYAML))
 		})
 	}
 }

@@ -4,7 +4,6 @@
 package keep_test
 
 import (
-	"strings"
 	"testing"
 
 	corev1 "k8s.io/api/core/v1"
@@ -21,7 +20,7 @@ func (f *fixture) createClass() {
 	f.must(live.Create(f.Context(), f.object(class)))
 	probe := f.boundPVC("name: probe")
 	grow := client.RawPatch(types.MergePatchType, []byte(`{"spec":{"resources":{"requests":{"storage":"2Gi"}}}}`))
-	f.until(func() bool { return live.Patch(f.Context(), probe, grow) == nil })
+	f.untilSuccess(func() error { return live.Patch(f.Context(), probe, grow) })
 }
 
 // boundPVC creates a PVC with a volume of 1Gi.
@@ -136,9 +135,9 @@ func TestPVCsWithTheOwnersLabelsAreExpanded(t *testing.T) {
 	for pvc, size := range sizes {
 		f.wantRequest(pvc, size)
 	}
-	for name, isNamed := range map[string]bool{"data-db-0": false, "data-db-3": true, "data-db-4": true} {
-		f.equal(strings.Contains(log(), `"pvc"="`+name+`"`), isNamed)
-	}
+	f.wantNoText(log(), `"pvc"="data-db-0"`)
+	f.wantText(log(), `"pvc"="data-db-3"`)
+	f.wantText(log(), `"pvc"="data-db-4"`)
 }
 
 // With other ordinals, the new StatefulSet would scale the old pods away, and with whenScaled: Delete their PVCs too.
@@ -160,9 +159,9 @@ func (f *fixture) wantReplacementBegun(old *unstructured.Unstructured, err error
 	if _, reason, _ := keep.StateOf(err); reason != "ChildDeleting" {
 		f.must(err)
 	}
-	now := old.DeepCopy()
-	stays := f.exists(now) && now.GetUID() == old.GetUID() && now.GetDeletionTimestamp() == nil
-	f.equal(stays, false)
+	if now := old.DeepCopy(); f.exists(now) && now.GetUID() == old.GetUID() {
+		f.wantDeleting(now, true)
+	}
 }
 
 func TestReplacementDropsTheOperatorsOwnOrdinals(t *testing.T) {

@@ -9,7 +9,7 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 	rbacv1 "k8s.io/api/rbac/v1"
-	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/types"
 	"k8s.io/client-go/rest"
 
@@ -55,7 +55,7 @@ func TestDeletedObjectNeedsNoPermissionToPatch(t *testing.T) {
 	config.Impersonate.UserName = f.ns
 	c, err := client.New(config, client.Options{Scheme: scheme})
 	f.must(err)
-	f.until(func() bool { return c.Get(t.Context(), client.ObjectKeyFromObject(f.site), f.site) == nil })
+	f.untilSuccess(func() error { return c.Get(t.Context(), client.ObjectKeyFromObject(f.site), f.site) })
 
 	_, err = keep.Status(t.Context(), c, f.site, func(ctx context.Context, site *Site) (ctrl.Result, error) {
 		return ctrl.Result{}, live.Delete(ctx, site)
@@ -72,6 +72,6 @@ func TestConflictOfFieldManagersIsAnError(t *testing.T) {
 		page := &corev1.ConfigMap{ObjectMeta: f.named("page")}
 		return live.Patch(t.Context(), page, client.RawPatch(types.ApplyPatchType, []byte(body)), client.FieldOwner("operator"))
 	})
-	f.equal(apierrors.IsConflict(err), true)
+	f.wantAPIError(err, metav1.StatusReasonConflict)
 	f.equal(f.conditions(), waiting("Retrying"))
 }

@@ -12,7 +12,6 @@ import (
 	"testing"
 	"time"
 
-	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	"k8s.io/apimachinery/pkg/api/meta"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
@@ -90,7 +89,7 @@ func TestConditionsOfOthersStay(t *testing.T) {
 		meta.SetStatusCondition(&theirs.Status.Conditions, metav1.Condition{Type: "Audited", Status: metav1.ConditionTrue, Reason: "Fine"})
 		return live.Status().Update(t.Context(), theirs)
 	})
-	f.equal(apierrors.IsConflict(err), true)
+	f.wantAPIError(err, metav1.StatusReasonConflict)
 	f.exists(f.site)
 	f.must(f.report(func(*Site) error { return nil }))
 	f.equal(f.conditions(), "Audited=True/Fine Ready=True/Reconciled")

@@ -71,7 +71,7 @@ func (f *fixture) apply(objects ...client.Object) error {
 func (f *fixture) stored(text string, changes ...string) *unstructured.Unstructured {
 	f.Helper()
 	obj := f.object(text, changes...)
-	f.equal(f.exists(obj), true)
+	f.wantExists(obj)
 	return obj
 }
 
