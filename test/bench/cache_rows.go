@@ -31,15 +31,16 @@ func measureCache(b *bench) (results []result, err error) {
 	}
 	for _, way := range []struct {
 		name         string
+		rounds       int
 		ours, theirs []string
 	}{
-		{"pod", nil, nil},
-		{"pod, both without managedFields", []string{"-strip"}, []string{"-strip"}},
-		{"pod, not packed", []string{`-options={"DefaultPacked": false}`}, nil},
-		{"custom resource", []string{"-apps"}, []string{"-apps"}},
-		{"custom resource, packed", []string{"-apps", `-options={"DefaultPacked": true}`}, []string{"-apps"}},
+		{"pod", leastPairs, nil, nil}, // the README shows it
+		{"pod, both without managedFields", 3, []string{"-strip"}, []string{"-strip"}},
+		{"pod, not packed", 3, []string{`-options={"DefaultPacked": false}`}, nil},
+		{"custom resource", 3, []string{"-apps"}, []string{"-apps"}},
+		{"custom resource, packed", 3, []string{"-apps", `-options={"DefaultPacked": true}`}, []string{"-apps"}},
 	} {
-		more, err := inTurns(way.name, min(b.rounds, 3), side{compat, way.ours}, side{upstream, way.theirs}, read)
+		more, err := inTurns(way.name, min(b.rounds, way.rounds), side{compat, way.ours}, side{upstream, way.theirs}, read)
 		if err != nil {
 			return nil, err
 		}

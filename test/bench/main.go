@@ -109,7 +109,7 @@ func (b *bench) measure(pick *regexp.Regexp, named bool) (results []result, err 
 			return nil, fmt.Errorf("%s: %w", r.name, err)
 		}
 		for _, g := range got {
-			g.Row = r.name
+			g.Row, g.Setup = r.name, currentSetup()
 			fmt.Println(g)
 			results = append(results, g)
 		}

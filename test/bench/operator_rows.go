@@ -50,7 +50,7 @@ func (o *operator) compare(name string, other *operator) []result {
 func (s style) measure(b *bench) ([]result, error) {
 	theirs, ours, skipping := &operator{lib: upstream}, &operator{lib: compat}, &operator{lib: compat, skipping: true}
 	if !s.wasteful {
-		if err := s.run(b, b.resources, b.rounds, theirs, ours); err != nil {
+		if err := s.run(b, b.resources, min(b.rounds, leastPairs), theirs, ours); err != nil {
 			return nil, err
 		}
 		packing := &operator{lib: compat}
@@ -123,6 +123,17 @@ func (o *operator) createObjects() error {
 		return err
 	}
 	return o.start("create", &o.create, false)
+}
+
+// createAndRestart measures one creation, and one restart after the Deployments have rolled out.
+func (o *operator) createAndRestart(churn bool) error {
+	if err := o.createObjects(); err != nil {
+		return err
+	}
+	if err := o.cluster.reportRollouts(); err != nil {
+		return err
+	}
+	return o.start("restart", &o.restart, churn)
 }
 
 // restartInTurns restarts each operator once in a round. The last round has churn.

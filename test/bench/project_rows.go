@@ -26,24 +26,34 @@ func newProjects() projects {
 
 // measureProjects compares all phases of a new project, and the restart of a migrated one, with the project on controller-runtime.
 func measureProjects(b *bench) ([]result, error) {
-	p, rounds := newProjects(), min(b.rounds, 3)
-	err := comparesFirst.run(b, b.resources, rounds, p.theirs)
-	if err != nil {
-		return nil, err
+	p, rounds := newProjects(), min(b.rounds, leastPairs)
+	for _, o := range []*operator{p.theirs, p.migrated, p.fresh} {
+		if err := comparesFirst.prepare(b, b.resources, o); err != nil {
+			return nil, err
+		}
 	}
-	beside := kubebuilderProject(upstream) // takes turns with the migrated project
-	err = comparesFirst.restartOnly(b, b.resources, rounds, nil, beside, p.migrated)
-	if err != nil {
-		return nil, err
-	}
-	err = comparesFirst.run(b, b.resources, rounds, p.fresh) // with objects of its own, because labels and field managers differ
-	if err != nil {
-		return nil, err
+
+	for round := range rounds {
+		if err := p.runRound(round == rounds-1); err != nil {
+			return nil, err
+		}
 	}
 	return slices.Concat(
 		p.fresh.compare("new project", p.theirs),
-		compare("migrated project: restart", p.migrated.restart, beside.restart),
+		compare("migrated project: restart", p.migrated.restart, p.theirs.restart),
 	), nil
+}
+
+// runRound measures each project once. The migrated project restarts on the objects from
+// controller-runtime. The new one needs its own, because labels and field managers differ.
+func (p projects) runRound(churn bool) error {
+	if err := p.theirs.createAndRestart(churn); err != nil {
+		return err
+	}
+	if err := p.migrated.start("restart", &p.migrated.restart, false); err != nil {
+		return err
+	}
+	return p.fresh.createAndRestart(churn)
 }
 
 // measureSmallCluster compares the peak memory of the projects at a restart with few resources.

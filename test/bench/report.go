@@ -156,6 +156,7 @@ func onlyInJSON(r result) bool {
 func table(results []result) string {
 	results = slices.DeleteFunc(slices.Clone(results), onlyInJSON)
 	var b strings.Builder
+	b.WriteString(measuredWith(results))
 	group := func(r result) string { return strings.Split(r.Row, ":")[0] }
 	for _, section := range runs(results, group) {
 		title, lines := group(section[0]), runs(section, func(r result) string { return r.Name })
@@ -170,7 +171,7 @@ func table(results []result) string {
 		for _, line := range lines {
 			fmt.Fprintf(&b, "| %s |", line[0].Name)
 			for _, r := range line {
-				fmt.Fprintf(&b, " %s / %s = **%.2f** |", short(r.Ours), short(r.Theirs), r.Ratio)
+				fmt.Fprintf(&b, " %s / %s = **%.2f**%s |", short(r.Ours), short(r.Theirs), r.Ratio, r.Pairs.suffix())
 			}
 			b.WriteString("\n")
 		}

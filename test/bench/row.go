@@ -68,13 +68,17 @@ type result struct {
 	Ours   float64    `json:"ours"`
 	Theirs float64    `json:"theirs"`
 	Ratio  float64    `json:"ratio"`
+	// Pairs is set for a CPU time from at least leastPairs alternating pairs of runs.
+	Pairs pairs `json:"pairs,omitzero"`
+	// Setup names the version of Go and the machine. With -keep, it can differ between rows.
+	Setup string `json:"setup,omitempty"`
 }
 
 var heading = fmt.Sprintf("Wherry is compared with controller-runtime (\"other\"), or for growth with itself at a tenth of the size.\n"+
 	"%-48s %-18s %8s %8s %6s", "", "", "Wherry", "other", "ratio")
 
 func (r result) String() string {
-	return fmt.Sprintf("%-48s %-18s %8s %8s %6.2f", r.Name, r.Unit, short(r.Ours), short(r.Theirs), r.Ratio)
+	return fmt.Sprintf("%-48s %-18s %8s %8s %6.2f%s", r.Name, r.Unit, short(r.Ours), short(r.Theirs), r.Ratio, r.Pairs.suffix())
 }
 
 // samples has the figures of each round of one side.
@@ -94,7 +98,7 @@ func compare(name string, ours, theirs samples) (results []result) {
 	for _, u := range probe.Units {
 		if _, ok := ours[0][u]; ok {
 			a, b := ours.median(u), theirs.median(u)
-			results = append(results, result{Name: name, Unit: u, Ours: a, Theirs: b, Ratio: a / b})
+			results = append(results, result{Name: name, Unit: u, Ours: a, Theirs: b, Ratio: a / b, Pairs: pairsOf(u, ours, theirs)})
 		}
 	}
 	return results

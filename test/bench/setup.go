@@ -1,0 +1,44 @@
+// SPDX-FileCopyrightText: The Wherry Authors
+// SPDX-License-Identifier: Apache-2.0
+
+package main
+
+import (
+	"fmt"
+	"os"
+	"regexp"
+	"runtime"
+	"slices"
+	"strings"
+)
+
+var processorName = regexp.MustCompile(`(?m)^model name\s*: (.+)$`)
+
+// currentSetup names the version of Go and this machine. Under go run, the measured programs are
+// built with the same Go as the benchmark.
+func currentSetup() string {
+	cpuinfo, _ := os.ReadFile("/proc/cpuinfo") // without it, the processor has no name
+	return describeSetup(runtime.Version(), runtime.GOMAXPROCS(0), string(cpuinfo))
+}
+
+func describeSetup(goVersion string, cores int, cpuinfo string) string {
+	text := fmt.Sprintf("Go %s on %d cores", strings.TrimPrefix(goVersion, "go"), cores)
+	if name := processorName.FindStringSubmatch(cpuinfo); name != nil {
+		text += " (" + strings.TrimSpace(name[1]) + ")"
+	}
+	return text
+}
+
+// measuredWith returns a paragraph that names each setup of the results, if they record any.
+func measuredWith(results []result) string {
+	var setups []string
+	for _, r := range results {
+		if r.Setup != "" && !slices.Contains(setups, r.Setup) {
+			setups = append(setups, r.Setup)
+		}
+	}
+	if len(setups) == 0 {
+		return ""
+	}
+	return "\nMeasured with " + strings.Join(setups, ", and in part with ") + ".\n"
+}
