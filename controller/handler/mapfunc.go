@@ -46,8 +46,11 @@ func (m *enqueueMapped[object, request]) Create(ctx context.Context, e event.Typ
 }
 
 func (m *enqueueMapped[object, request]) Update(ctx context.Context, e event.TypedUpdateEvent[object], q workqueue.TypedRateLimitingInterface[request]) {
-	before := slices.Clone(m.fn(ctx, e.ObjectOld)) // the function may reuse its slice
-	enqueueAll(q, isResync(e), append(before, m.fn(ctx, e.ObjectNew)...))
+	// The later steps are deferred, so that a panic for one object does not lose the other's keys.
+	var keys []request
+	defer func() { enqueueAll(q, isResync(e), keys) }()
+	defer func() { keys = append(keys, m.fn(ctx, e.ObjectNew)...) }()
+	keys = slices.Clone(m.fn(ctx, e.ObjectOld)) // the function may reuse its slice
 }
 
 func (m *enqueueMapped[object, request]) Delete(ctx context.Context, e event.TypedDeleteEvent[object], q workqueue.TypedRateLimitingInterface[request]) {
