@@ -115,7 +115,7 @@ func (s *selector) required(namespace string) (all [][]property) {
 }
 
 func (x *index[reader]) add(r reader, s *selector, p property) *note[reader] {
-	if x.notes == nil {
+	if x.fields == nil {
 		x.notes, x.fields = map[property]*list.List{}, map[string]int{}
 	}
 	if x.notes[p] == nil {

@@ -36,6 +36,7 @@ type run[request comparable] struct {
 	watches map[extension.Feed]*watch[request]
 	missing map[missingKey]*missingKind[request]
 	readers map[request]*reader[request]
+	peak    int // the most readers since the maps were made
 }
 
 // watch is the handler of one kind, with the notes that its events look at.
@@ -68,6 +69,7 @@ func (r *run[request]) begin(key request) *reader[request] {
 		r.drop(last)
 	}
 	r.readers[key] = next
+	r.peak = max(r.peak, len(r.readers))
 	return next
 }
 

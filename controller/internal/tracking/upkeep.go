@@ -148,4 +148,11 @@ func (r *run[request]) dropGone() {
 			r.drop(reader)
 		}
 	}
+
+	if len(r.readers) < r.peak/4 { // a map never shrinks, not even in maps.Clone
+		r.readers, r.peak = maps.Collect(maps.All(r.readers)), len(r.readers)
+		for _, w := range r.watches {
+			w.notes.notes = maps.Collect(maps.All(w.notes.notes))
+		}
+	}
 }
