@@ -85,6 +85,7 @@ func (s *Server) watch(r *Request) (*http.Response, error) {
 	}
 	ctx, cancel := context.WithCancel(r.HTTP.Context())
 	if seconds, _ := strconv.Atoi(r.Query.Get("timeoutSeconds")); seconds > 0 {
+		cancel() // or the request's context would keep the one that is replaced
 		ctx, cancel = context.WithTimeout(r.HTTP.Context(), time.Duration(seconds)*time.Second)
 	}
 	body, pipe := io.Pipe()
