@@ -7,9 +7,11 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"maps"
 	"net/http"
 	"slices"
 
+	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/apimachinery/pkg/runtime/schema"
 
@@ -155,7 +157,16 @@ func withParentKey(body, obj Object) Object {
 	if body.GetName() == obj.GetName() && body.GetNamespace() == obj.GetNamespace() {
 		return body
 	}
-	out := body.DeepCopyObject().(Object)
+	var out Object
+	if u, ok := body.(runtime.Unstructured); ok { // its deep copy panics for values such as an int
+		content := maps.Clone(u.UnstructuredContent())
+		if metadata, ok := content["metadata"].(map[string]any); ok {
+			content["metadata"] = maps.Collect(maps.All(metadata))
+		}
+		out = &unstructured.Unstructured{Object: content}
+	} else {
+		out = body.DeepCopyObject().(Object)
+	}
 	out.SetName(cmp.Or(body.GetName(), obj.GetName()))
 	out.SetNamespace(cmp.Or(body.GetNamespace(), obj.GetNamespace()))
 	return out
