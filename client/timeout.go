@@ -15,6 +15,7 @@ import (
 // client or else that of the config. It limits a single request as a whole, but only the opening of a watch.
 func splitTimeout(original *http.Client, ofConfig time.Duration) (single, watches *http.Client) {
 	single = new(*original)
+	single.Transport = watchhttp.TransportOf{Client: original}
 	single.Timeout = cmp.Or(original.Timeout, max(ofConfig, 0))
 	return single, watchhttp.Client(single, watchhttp.Fail)
 }

@@ -17,6 +17,7 @@ import (
 
 	"github.com/wherry-dev/wherry/cluster"
 	"github.com/wherry-dev/wherry/internal/httpserver"
+	"github.com/wherry-dev/wherry/internal/watchhttp"
 	"github.com/wherry-dev/wherry/manager/config"
 	"github.com/wherry-dev/wherry/manager/debugpage"
 	"github.com/wherry-dev/wherry/manager/healthz"
@@ -200,10 +201,7 @@ func leaseCluster(o *Options) (cluster.Cluster, error) {
 // withFence returns a copy of c whose requests pass the fence.
 func withFence(c *http.Client, fence *leaderelection.Fence) *http.Client {
 	wrapped := *c
-	if wrapped.Transport == nil {
-		wrapped.Transport = http.DefaultTransport
-	}
-	wrapped.Transport = fence.Wrap(wrapped.Transport)
+	wrapped.Transport = fence.Wrap(watchhttp.TransportOf{Client: c})
 	return &wrapped
 }
 

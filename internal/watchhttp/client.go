@@ -4,6 +4,7 @@
 package watchhttp
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"io"
@@ -28,12 +29,21 @@ func Client(c *http.Client, late Late) *http.Client {
 	}
 	spared := *c
 	spared.Timeout = 0
-	limited := &headerTimeout{next: c.Transport, limit: c.Timeout, late: late}
-	if limited.next == nil {
-		limited.next = http.DefaultTransport
-	}
-	spared.Transport = limited
+	spared.Transport = &headerTimeout{next: TransportOf{c}, limit: c.Timeout, late: late}
 	return &spared
+}
+
+// TransportOf sends each request through the transport that Client has at that time. Copies of a
+// client use it, because programs wrap the original's transport later, for example for tracing.
+type TransportOf struct{ Client *http.Client }
+
+func (t TransportOf) RoundTrip(req *http.Request) (*http.Response, error) {
+	return t.WrappedRoundTripper().RoundTrip(req)
+}
+
+// WrappedRoundTripper returns that transport.
+func (t TransportOf) WrappedRoundTripper() http.RoundTripper {
+	return cmp.Or(t.Client.Transport, http.DefaultTransport)
 }
 
 // headerTimeout ends a request whose response does not begin in time.

@@ -9,6 +9,8 @@ import (
 	"net/http"
 	"strings"
 	"sync/atomic"
+
+	"github.com/wherry-dev/wherry/internal/watchhttp"
 )
 
 // Fence refuses writes to an API server after the leadership has ended. It is
@@ -40,7 +42,12 @@ type fencedTransport struct {
 
 // WrappedRoundTripper lets client-go find the wrapped transport, for example to
 // close idle connections.
-func (t *fencedTransport) WrappedRoundTripper() http.RoundTripper { return t.next }
+func (t *fencedTransport) WrappedRoundTripper() http.RoundTripper {
+	if own, ok := t.next.(watchhttp.TransportOf); ok {
+		return own.WrappedRoundTripper()
+	}
+	return t.next
+}
 
 func (t *fencedTransport) RoundTrip(req *http.Request) (*http.Response, error) {
 	term := t.fence.termOf(req)
