@@ -15,19 +15,20 @@ import (
 // catchUp returns when reads from the caches show the last writes of the former
 // leader. A cache that was filled before the election may lack them.
 func (l *lifecycle) catchUp(ctx context.Context) {
-	g := l.groups[stageCaches]
-	g.mu.Lock()
-	members := g.members
-	g.mu.Unlock()
 	var work sync.WaitGroup
-	for _, r := range members {
-		c, _ := r.(cache.Cache)
-		if cluster, ok := r.(cacheProvider); ok {
-			c = cluster.GetCache()
-		}
-		if ours, ok := embedded.Find[extension.Cache](c); ok {
+	for _, m := range l.groups[stageCaches].currentMembers() {
+		if ours, ok := cacheOf(m.Runnable); ok {
 			work.Go(func() { ours.CatchUp(ctx) })
 		}
 	}
 	work.Wait()
+}
+
+// cacheOf returns the result of cache.New that a cluster has, or that a cache is or embeds.
+func cacheOf(r Runnable) (extension.Cache, bool) {
+	c, _ := r.(cache.Cache)
+	if cluster, ok := r.(cacheProvider); ok {
+		c = cluster.GetCache()
+	}
+	return embedded.Find[extension.Cache](c)
 }

@@ -109,6 +109,7 @@ func (e *election) runTerm(runCtx, holdCtx context.Context, l *lifecycle, base c
 	if !e.standDown {
 		l.log.Error(err, "Lost the leadership, stopping the manager. If the API server is often slow, increase LeaseDuration and RenewDeadline")
 		l.runnableFailed(lostError{err})
+		elected.cancelAll() // stopOrder would first wait for the runnables of every replica
 		return false
 	}
 	l.log.Info("Lost the leadership, stopping the runnables that need it", "error", err.Error())

@@ -10,6 +10,10 @@ import (
 	"maps"
 	"slices"
 	"sync"
+
+	"github.com/wherry-dev/wherry/internal/embedded"
+	"github.com/wherry-dev/wherry/internal/extension"
+	"github.com/wherry-dev/wherry/manager/leaderelection"
 )
 
 // errManagerStopped is returned by Add after the manager has failed or stopped.
@@ -19,17 +23,24 @@ var errManagerStopped = errors.New("the manager is stopping or has stopped")
 // that are added later are started at once. A group can be stopped and started
 // again until it is closed.
 type group struct {
-	stage   stage
-	onError func(error) // called with each runnable's error; must not block
+	stage    stage
+	onError  func(error) // called with each runnable's error; must not block
+	restarts bool        // the next election starts all members again
 
 	mu          sync.Mutex
-	members     []Runnable
+	members     []*member
 	closed      bool
 	ctx         context.Context // of the runnables; nil if not started
 	cancel      context.CancelFunc
 	next        int            // next key of running
 	running     map[int]string // names of the running runnables
 	allReturned chan struct{}  // closed when running becomes empty; nil if it is empty
+}
+
+// member is a runnable that the group still needs.
+type member struct {
+	Runnable
+	spent func() bool // whether it can be forgotten; nil until its last Start has returned
 }
 
 func newGroup(s stage, fail func(error)) *group {
@@ -43,16 +54,17 @@ func (g *group) add(r Runnable) error {
 	if g.closed {
 		return fmt.Errorf("runnable %s not added: %w", runnableName(r), errManagerStopped)
 	}
-	g.members = append(g.members, r)
+	m := &member{Runnable: r}
+	g.members = append(g.members, m)
 	if g.ctx == nil {
 		return nil
 	}
-	g.launch(r)
+	g.launch(m)
 	if g.stage == stageCaches { // no stage waits for it, but a cache of the user's may count on the call
-		g.launch(RunnableFunc(func(ctx context.Context) error {
+		g.launch(&member{Runnable: RunnableFunc(func(ctx context.Context) error {
 			_ = waitForCache(ctx, r) // fails only when the manager stops
 			return nil
-		}))
+		})})
 	}
 	return nil
 }
@@ -67,8 +79,8 @@ func (g *group) start(ctx, limit context.Context) error {
 	}
 	g.ctx, g.cancel = context.WithCancel(ctx)
 	members := slices.Clone(g.members)
-	for _, r := range members {
-		g.launch(r)
+	for _, m := range members {
+		g.launch(m)
 	}
 	g.mu.Unlock()
 
@@ -76,17 +88,17 @@ func (g *group) start(ctx, limit context.Context) error {
 	if ready == nil {
 		return nil
 	}
-	for _, r := range members {
-		if err := ready(limit, r); err != nil {
-			return fmt.Errorf("runnable %s is not ready: %w", runnableName(r), err)
+	for _, m := range members {
+		if err := ready(limit, m.Runnable); err != nil {
+			return fmt.Errorf("runnable %s is not ready: %w", runnableName(m.Runnable), err)
 		}
 	}
 	return nil
 }
 
-// launch starts r in a goroutine. g.mu must be held.
-func (g *group) launch(r Runnable) {
-	ctx, name, key := g.ctx, runnableName(r), g.next
+// launch starts m in a goroutine. g.mu must be held.
+func (g *group) launch(m *member) {
+	ctx, name, key := g.ctx, runnableName(m.Runnable), g.next
 	g.next++
 	if len(g.running) == 0 {
 		g.allReturned = make(chan struct{})
@@ -95,10 +107,40 @@ func (g *group) launch(r Runnable) {
 	go func() {
 		// Deferred, because a runnable may call runtime.Goexit, for example through FailNow of a test.
 		defer g.returned(key)
-		if err := r.Start(ctx); err != nil {
+		if err := m.Start(ctx); err != nil && (!g.restarts || !stoodDown(ctx, err)) {
 			g.onError(fmt.Errorf("runnable %s: %w", name, err))
+		} else if !g.restarts && ctx.Err() == nil {
+			g.forget(m)
 		}
 	}()
+}
+
+// stoodDown reports whether a leader's runnable has failed only because its term ended.
+// The fence can tell it so before its context does.
+func stoodDown(ctx context.Context, err error) bool {
+	select {
+	case <-leaderelection.FromContext(ctx).Over():
+		return errors.Is(err, context.Canceled) || errors.Is(err, leaderelection.ErrTermOver)
+	default:
+		return false
+	}
+}
+
+// forget removes a member that has returned. If its cache runs on, a new leader must let that catch
+// up, so it stays until a later call finds the cache stopped.
+func (g *group) forget(m *member) {
+	ours, hasCache := cacheOf(m.Runnable)
+	c, tells := embedded.Find[extension.StoppableCache](ours)
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	m.spent = func() bool { return !hasCache || tells && c.CacheHasStopped() }
+	g.members = slices.DeleteFunc(g.members, func(m *member) bool { return m.spent != nil && m.spent() })
+}
+
+func (g *group) currentMembers() []*member {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	return slices.Clone(g.members)
 }
 
 // returned removes a runnable from running. Its error was reported before, so

@@ -45,6 +45,7 @@ func newLifecycle(logger logr.Logger, base func() context.Context, grace time.Du
 	for s := range stageCount {
 		l.groups[s] = newGroup(s, l.runnableFailed)
 	}
+	l.groups[stageElected].restarts = e != nil && e.standDown
 	return l
 }
 
@@ -168,11 +169,17 @@ func (l *lifecycle) stop(cause error) error {
 	for _, row := range stopOrder {
 		if row[0] == stageLease {
 			l.election.stop(len(l.groups[stageElected].stillRunning()) == 0)
+			if len(late) == 0 && l.election != nil && limit.Err() != nil {
+				late = append(late, "the leader election")
+			}
 			continue
 		}
 		for _, s := range row {
 			l.log.V(1).Info("Stopping and waiting for " + stageRules[s].name)
 			l.groups[s].close()
+		}
+		if len(late) > 0 {
+			continue // these had no time to stop, so they are not to blame
 		}
 		for _, s := range row {
 			for _, name := range l.groups[s].wait(limit) {

@@ -8,7 +8,6 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
-	"slices"
 	"sync/atomic"
 	"time"
 
@@ -83,12 +82,9 @@ var _ extension.Staller = (*controllerManager)(nil)
 func (m *controllerManager) Stalled(limit time.Duration) error {
 	var errs []error
 	for _, g := range m.lifecycle.groups {
-		g.mu.Lock()
-		members := slices.Clone(g.members)
-		g.mu.Unlock()
-		for _, r := range members {
-			s, found := embedded.Find[extension.Staller](r)
-			if cluster, ok := r.(cacheProvider); ok && !found {
+		for _, r := range g.currentMembers() {
+			s, found := embedded.Find[extension.Staller](r.Runnable)
+			if cluster, ok := r.Runnable.(cacheProvider); ok && !found {
 				s, found = embedded.Find[extension.Staller](cluster.GetCache())
 			}
 			if found && s != extension.Staller(m) { // a runnable may embed its manager
