@@ -31,7 +31,7 @@ type TypedController[request comparable] interface {
 	// Watch adds a source. Before Start, the source is only stored; after
 	// Start, it is started at once, and Watch does not wait until it has
 	// synced. If the source is invalid, the call that starts it returns the
-	// error.
+	// error. The controller forgets a source whose cache has stopped or whose channel is closed.
 	Watch(src source.TypedSource[request]) error
 
 	// Start runs the controller until the context ends. It returns when all
@@ -115,6 +115,7 @@ func newController[request comparable](name string, options TypedOptions[request
 		options:    options,
 		log:        sync.OnceValue(options.controllerLogger),
 		release:    func() {},
+		dynamic:    map[*source.TypedSource[request]]bool{},
 		reconciler: options.Reconciler,
 	}
 	c.holdMetrics()

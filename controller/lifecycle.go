@@ -6,6 +6,7 @@ package controller
 import (
 	"context"
 	"fmt"
+	"maps"
 	"slices"
 	"sync"
 	"time"
@@ -43,11 +44,12 @@ type controller[request comparable] struct {
 	applyLoops applied.Loops
 
 	mu      sync.Mutex
-	sources []*source.TypedSource[request] // pointers, because not all sources are comparable
-	current *run[request]                  // set from Start or Warmup until everything has stopped
-	started bool                           // Start is running
-	hasRun  bool                           // a run has begun
-	metered bool                           // between holdMetrics and releaseMetrics
+	sources []*source.TypedSource[request]        // pointers, because not all sources are comparable
+	dynamic map[*source.TypedSource[request]]bool // whether a source was added during a run
+	current *run[request]                         // set from Start or Warmup until everything has stopped
+	started bool                                  // Start is running
+	hasRun  bool                                  // a run has begun
+	metered bool                                  // between holdMetrics and releaseMetrics
 
 	claim   func() (release func(), err error) // reserves the name; nil for an unmanaged controller
 	release func()                             // releases the name
@@ -87,22 +89,31 @@ func (c *controller[request]) Watch(src source.TypedSource[request]) error {
 	if w := routing.WatchOf(src); w != nil && c.router != nil {
 		c.router.Add(w)
 	}
+	c.forget(nil)
 	c.mu.Lock()
-	c.sources = append(slices.DeleteFunc(c.sources, isExpired[request]), &src)
+	c.sources = append(c.sources, &src)
 	r := c.current
 	startNow := r != nil && r.sourcesStarted
+	c.dynamic[&src] = startNow
 	c.mu.Unlock()
 	if !startNow {
 		c.warnIfInvalid(src)
 		return nil // startAllSources will start it
 	}
-	_, err := c.startSource(r, src)
+	_, err := c.startSource(r, &src)
 	if err != nil { // the next Start must not fail because of it
-		c.mu.Lock()
-		defer c.mu.Unlock()
-		c.sources = slices.DeleteFunc(c.sources, func(other *source.TypedSource[request]) bool { return other == &src })
+		c.forget(&src)
 	}
 	return err
+}
+
+// forget removes the expired sources, and ended unless that is nil. A source holds its whole cache.
+func (c *controller[request]) forget(ended *source.TypedSource[request]) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	gone := func(src *source.TypedSource[request]) bool { return src == ended || isExpired(src) }
+	c.sources = slices.DeleteFunc(c.sources, gone)
+	maps.DeleteFunc(c.dynamic, func(src *source.TypedSource[request], _ bool) bool { return gone(src) })
 }
 
 // currentSources returns the sources that have not expired.
@@ -274,21 +285,8 @@ func (c *controller[request]) runWorkers(ctx context.Context, r *run[request]) {
 	c.log().Info("All workers finished")
 }
 
-// isExpired reports whether the context given to source.Until has ended. Such
-// sources are removed from the list; otherwise the list would grow for as long
-// as watches are added and ended.
 func isExpired[request comparable](src *source.TypedSource[request]) bool {
-	o, ok := (*src).(interface{ Expired() bool })
-	return ok && o.Expired()
-}
-
-func isDone(r source.Run) bool {
-	select {
-	case <-r.Done():
-		return true
-	default:
-		return false
-	}
+	return sources.IsExpired(*src)
 }
 
 // sourceStopTimeout is how long the end of a run waits for the sources to stop.

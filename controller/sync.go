@@ -16,6 +16,8 @@ import (
 	"github.com/wherry-dev/wherry/internal/routing"
 )
 
+const sourceEnded = "An EventSource has ended, the controller continues without it"
+
 // startAllSources starts all sources and waits until they have synced.
 func (c *controller[request]) startAllSources(r *run[request]) error {
 	c.mu.Lock()
@@ -25,7 +27,7 @@ func (c *controller[request]) startAllSources(r *run[request]) error {
 	errs := make([]error, len(all))
 	var wg sync.WaitGroup
 	for i, src := range all {
-		wg.Go(func() { errs[i] = c.startAndSync(r, *src) })
+		wg.Go(func() { errs[i] = c.startAndSync(r, src) })
 	}
 	wg.Wait()
 	if r.ctx.Err() != nil {
@@ -35,8 +37,8 @@ func (c *controller[request]) startAllSources(r *run[request]) error {
 }
 
 // startAndSync starts one source and waits until it has synced.
-func (c *controller[request]) startAndSync(r *run[request], src source.TypedSource[request]) error {
-	name, limit := sources.Name(src), c.options.CacheSyncTimeout
+func (c *controller[request]) startAndSync(r *run[request], src *source.TypedSource[request]) error {
+	name, limit := sources.Name(*src), c.options.CacheSyncTimeout
 	ctx, cancel := context.WithTimeout(r.ctx, limit)
 	defer cancel()
 	type started struct {
@@ -54,6 +56,11 @@ func (c *controller[request]) startAndSync(r *run[request], src source.TypedSour
 	case <-ctx.Done():
 		return fmt.Errorf("controller %q: timed out waiting for source %s to Start after %s; Start of a source must not block", c.name, name, limit)
 	}
+	if errors.Is(s.err, sources.ErrStopped) {
+		c.log().Info(sourceEnded, "source", name)
+		c.forget(src)
+		return nil
+	}
 	if s.err != nil {
 		return fmt.Errorf("controller %q: %s: %w", c.name, name, s.err)
 	}
@@ -61,7 +68,7 @@ func (c *controller[request]) startAndSync(r *run[request], src source.TypedSour
 	if deadline, _ := ctx.Deadline(); err != nil {
 		err = c.waitForSlowHandler(r.ctx, name, s.run, deadline, err)
 	}
-	if err == nil || r.ctx.Err() != nil {
+	if err == nil || r.ctx.Err() != nil || errors.Is(err, sources.ErrStopped) || isExpired(src) {
 		return nil
 	}
 	// Tests, alerts and runbooks match both texts.
@@ -91,18 +98,47 @@ func (c *controller[request]) waitForSlowHandler(ctx context.Context, name strin
 }
 
 // startSource starts a source and adds it to the run.
-func (c *controller[request]) startSource(r *run[request], src source.TypedSource[request]) (source.Run, error) {
-	c.log().Info("Starting EventSource", "source", sources.Name(src))
+func (c *controller[request]) startSource(r *run[request], src *source.TypedSource[request]) (source.Run, error) {
+	c.log().Info("Starting EventSource", "source", sources.Name(*src))
 	ctx := r.ctx
-	if w := routing.WatchOf(src); w != nil && c.router != nil {
+	if w := routing.WatchOf(*src); w != nil && c.router != nil {
 		ctx = c.router.Context(ctx, w)
 	}
-	run, err := source.StartRun(ctx, src, r.sourceQueue)
+	run, err := source.StartRun(ctx, *src, r.sourceQueue)
 	if err != nil {
 		return nil, err
 	}
 	r.mu.Lock()
-	r.sourceRuns = append(slices.DeleteFunc(r.sourceRuns, isDone), run)
+	r.sourceRuns = append(r.sourceRuns, run)
 	r.mu.Unlock()
+	go c.forgetWhenEnded(r, src, run)
 	return run, nil
+}
+
+// forgetWhenEnded releases a source that ends before r. It returns at the latest when r ends.
+func (c *controller[request]) forgetWhenEnded(r *run[request], src *source.TypedSource[request], run source.Run) {
+	select {
+	case <-run.Done():
+	case <-r.ctx.Done():
+	}
+	if r.ctx.Err() != nil {
+		return
+	}
+
+	r.mu.Lock()
+	r.sourceRuns = slices.DeleteFunc(r.sourceRuns, func(other source.Run) bool { return other.Done() == run.Done() })
+	r.mu.Unlock()
+	if !sources.EndsWithDone(run) && !isExpired(src) {
+		return
+	}
+	c.log().Info(sourceEnded, "source", sources.Name(*src))
+
+	// The kinds of the setup outlast RemoveInformer: the next Start watches them, as a new process would.
+	w := routing.WatchOf(*src)
+	c.mu.Lock()
+	resumes := w != nil && w.Cache != nil && !c.dynamic[src]
+	c.mu.Unlock()
+	if !resumes || isExpired(src) {
+		c.forget(src)
+	}
 }

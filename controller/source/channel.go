@@ -91,21 +91,24 @@ func (c *channel[object, request]) validateChannel() error {
 func (c *channel[object, request]) startRun(ctx context.Context, queue workqueue.TypedRateLimitingInterface[request]) (Run, error) {
 	d, s := delivery.New(ctx, c.name, c.handler, c.predicates, queue), c.subscribe(ctx)
 	var reader sync.WaitGroup
-	reader.Go(func() { c.read(ctx) })
+	reader.Go(func() { c.read(ctx, s) })
 	done := make(chan struct{})
 	go func() {
 		defer close(done)
-		for ctx.Err() == nil {
+		for open := true; open && ctx.Err() == nil; {
+			var e event.TypedGenericEvent[object]
 			select {
-			case e := <-s.events:
-				d.OnGeneric(e)
+			case e, open = <-s.events:
+				if open {
+					d.OnGeneric(e)
+				}
 			case <-ctx.Done():
 			}
 		}
 		reader.Wait()
 		c.unsubscribe(s)
 	}()
-	return simpleRun{done: done}, nil
+	return simpleRun{done: done, ends: true}, nil
 }
 
 // subscribe adds a run. It first gets the undelivered events.
@@ -122,7 +125,7 @@ func (c *channel[object, request]) subscribe(ctx context.Context) *subscriber[ob
 }
 
 // read broadcasts events to all subscribers while it holds readLock.
-func (c *channel[object, request]) read(ctx context.Context) {
+func (c *channel[object, request]) read(ctx context.Context, own *subscriber[object]) {
 	for open := true; open; {
 		select {
 		case c.readLock <- struct{}{}:
@@ -134,6 +137,8 @@ func (c *channel[object, request]) read(ctx context.Context) {
 		case e, open = <-c.source:
 			if open {
 				c.broadcast(e)
+			} else {
+				close(own.events) // readLock is held, so the last broadcast is over
 			}
 		case <-ctx.Done():
 			open = false

@@ -71,6 +71,9 @@ func (is *TypedInformer[object, request]) StartRun(ctx context.Context, queue wo
 	logger := log.FromContext(ctx)
 	h := delivery.New(ctx, is.String(), is.Handler, is.Predicates, queue)
 	registration, err := is.Informer.AddEventHandlerWithOptions(h, toolscache.HandlerOptions{Logger: &logger})
+	if err != nil && is.Informer.IsStopped() {
+		err = fmt.Errorf("%w: %w", sources.ErrStopped, err)
+	}
 	if err != nil {
 		return nil, err
 	}
@@ -79,5 +82,5 @@ func (is *TypedInformer[object, request]) StartRun(ctx context.Context, queue wo
 		defer close(done)
 		removeHandlerOnStop(ctx, is.Informer, registration)
 	}()
-	return simpleRun{done: done}, nil
+	return simpleRun{done: done, ends: true}, nil
 }

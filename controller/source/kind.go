@@ -36,7 +36,8 @@ import (
 //
 // If the cache cannot create an informer, for example because the
 // CustomResourceDefinition is not installed, the source retries. It logs the
-// reason at increasing intervals, and WaitForSync returns it.
+// reason at increasing intervals, and WaitForSync returns it. The watch ends when the cache stops
+// or the informer is removed.
 func Kind[object client.Object](
 	cache cache.Cache,
 	obj object,
@@ -101,6 +102,9 @@ func newKind[object client.Object, request comparable](
 	if queuer, ok := h.(sources.OwnerQueuer); ok && len(predicates) == 0 {
 		k.owner = queuer.QueuedOwner()
 	}
+	if c, ok := embedded.Find[extension.StoppableCache](from); ok {
+		k.expired = c.CacheHasStopped
+	}
 	k.validate = func() error {
 		switch {
 		case apiutil.IsNil(obj):
@@ -118,7 +122,7 @@ func newKind[object client.Object, request comparable](
 		}
 		r := &kindRun{typeName: typeName(obj), handler: progress{optional: optional}, synced: make(chan struct{}), done: make(chan struct{})}
 		r.handler.informerHandler = delivery.New(ctx, k.name, h, predicates, queue)
-		go r.run(ctx, func() (cache.Informer, error) { return from.GetInformer(ctx, obj, cache.BlockUntilSynced(false)) })
+		go r.run(ctx, k.Expired, func() (cache.Informer, error) { return from.GetInformer(ctx, obj, cache.BlockUntilSynced(false)) })
 		return r, nil
 	}
 	return k
@@ -146,16 +150,21 @@ type kindRun struct {
 }
 
 func (r *kindRun) Done() <-chan struct{} { return r.done }
+func (r *kindRun) EndsWithDone() bool    { return true }
 
-// run gets the informer, adds the handler, and removes it when the context
+// run gets the informer, adds the handler, and removes it when the context or the informer
 // ends. If the informer cannot list its objects, the informer logs the reason.
-func (r *kindRun) run(ctx context.Context, get func() (cache.Informer, error)) {
+func (r *kindRun) run(ctx context.Context, cacheStopped func() bool, get func() (cache.Informer, error)) {
 	defer close(r.done)
 	logger := log.FromContext(ctx)
 	var lastLog time.Time
 	var synced sync.Once
 	logInterval := minLogInterval
 	for delay := minRetryDelay; ctx.Err() == nil; delay = min(2*delay, maxRetryDelay) {
+		if cacheStopped() {
+			r.fail(sources.ErrStopped)
+			return
+		}
 		informer, err := get()
 		var registration toolscache.ResourceEventHandlerRegistration
 		if err == nil {
@@ -169,10 +178,13 @@ func (r *kindRun) run(ctx context.Context, get func() (cache.Informer, error)) {
 				r.fail(errors.New("the informer was stopped before it had listed the objects"))
 				return
 			}
-			if waitForHandler(ctx, registration) {
+			if waitForHandler(ctx, registration, stopOf(informer, registration)) {
 				synced.Do(func() { close(r.synced) })
 			}
 			removeHandlerOnStop(ctx, informer, registration)
+			if ctx.Err() == nil {
+				r.fail(sources.ErrStopped)
+			}
 			return
 		}
 		if r.handler.optional && meta.IsNoMatchError(err) {
@@ -199,8 +211,19 @@ func remedy(err error) string {
 	return "if it is a custom resource, install its CustomResourceDefinition"
 }
 
-// waitForHandler waits until a handler has got all initial objects. It returns false if ctx ends first.
-func waitForHandler(ctx context.Context, registration toolscache.ResourceEventHandlerRegistration) bool {
+// stopOf returns a channel that is closed when an informer stops, or nil if it does not tell.
+func stopOf(informer cache.Informer, registration toolscache.ResourceEventHandlerRegistration) <-chan struct{} {
+	if ours, ok := embedded.Find[extension.StoppableInformer](informer); ok {
+		return ours.InformerStopped()
+	}
+	if ofClientGo, ok := registration.(interface{ ShutdownChan() <-chan struct{} }); ok {
+		return ofClientGo.ShutdownChan()
+	}
+	return nil
+}
+
+// waitForHandler reports whether a handler gets all initial objects before ctx or its informer ends.
+func waitForHandler(ctx context.Context, registration toolscache.ResourceEventHandlerRegistration, stopped <-chan struct{}) bool {
 	if registration.HasSynced() {
 		return true
 	}
@@ -211,20 +234,24 @@ func waitForHandler(ctx context.Context, registration toolscache.ResourceEventHa
 	select {
 	case <-checker.Done():
 		return true
+	case <-stopped:
 	case <-ctx.Done():
-		return false
 	}
+	return false
 }
 
-// removeHandlerOnStop removes a handler from its informer when ctx ends.
+// removeHandlerOnStop removes a handler from its informer when that stops or ctx ends.
 func removeHandlerOnStop(ctx context.Context, informer cache.Informer, registration toolscache.ResourceEventHandlerRegistration) {
-	<-ctx.Done()
+	select {
+	case <-ctx.Done():
+	case <-stopOf(informer, registration):
+	}
 	if err := informer.RemoveEventHandler(registration); err != nil {
 		log.FromContext(ctx).Error(err, "Could not remove an event handler from its informer")
 	}
 }
 
-// fail sets the reason why the run ends without having synced.
+// fail sets the reason why the run ends early, and lets go of the informer.
 func (r *kindRun) fail(reason error) {
 	r.mu.Lock()
 	defer r.mu.Unlock()

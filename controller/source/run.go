@@ -21,8 +21,8 @@ type Run interface {
 	// queued. If the context ends first, it returns an error with the reason.
 	WaitForSync(ctx context.Context) error
 
-	// Done is closed after the context has ended, when the source has removed
-	// its handler and its goroutines have ended.
+	// Done is closed when the source has removed its handler and its goroutines have ended. That
+	// follows the end of the context, or of the informer or channel that the source reads.
 	Done() <-chan struct{}
 }
 
@@ -48,7 +48,7 @@ func StartRun[request comparable](ctx context.Context, src TypedSource[request],
 		return nil, err
 	}
 	if syncing, ok := src.(TypedSyncingSource[request]); ok {
-		return simpleRun{closedChannel, syncing.WaitForSync}, nil
+		return simpleRun{done: closedChannel, wait: syncing.WaitForSync}, nil
 	}
 	return simpleRun{done: closedChannel}, nil
 }
@@ -67,11 +67,11 @@ func embedsInformer[request comparable](src TypedSource[request]) bool {
 type simpleRun struct {
 	done <-chan struct{}
 	wait func(context.Context) error
+	ends bool // see sources.EndsWithDone
 }
 
-// Done is closed after the context has ended, when the source has removed its
-// handler and its goroutines have ended.
 func (r simpleRun) Done() <-chan struct{} { return r.done }
+func (r simpleRun) EndsWithDone() bool    { return r.ends }
 
 func (r simpleRun) WaitForSync(ctx context.Context) error {
 	if r.wait == nil {
@@ -93,10 +93,14 @@ type baseSource[request comparable] struct {
 	start    func(context.Context, workqueue.TypedRateLimitingInterface[request]) (Run, error)
 	watched  *routing.Watch // nil unless it watches a kind or a channel
 	owner    schema.GroupKind
+	expired  func() bool // may be nil
 	latest   atomic.Pointer[Run]
 }
 
 func (r *baseSource[request]) String() string { return r.name }
+
+// Expired serves sources.IsExpired.
+func (r *baseSource[request]) Expired() bool { return r.expired != nil && r.expired() }
 
 // Watched tells the manager of a shard what the source watches.
 func (r *baseSource[request]) Watched() *routing.Watch { return r.watched }

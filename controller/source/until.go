@@ -25,7 +25,8 @@ import (
 // cache until cache.Informers.RemoveInformer is called. If ctx has already
 // ended, the source starts but delivers nothing.
 func Until[request comparable](ctx context.Context, src TypedSource[request]) TypedSyncingSource[request] {
-	u := &until[request]{ctx: ctx}
+	u := &baseSource[request]{}
+	u.expired = func() bool { return !apiutil.IsNil(ctx) && ctx.Err() != nil || sources.IsExpired(src) }
 	u.name = sources.Name(src) + " (until its context ends)"
 	u.watched = routing.WatchOf(src)
 	u.validate = func() error {
@@ -52,7 +53,11 @@ func Until[request comparable](ctx context.Context, src TypedSource[request]) Ty
 			cancel()
 			return nil, err
 		}
-		return simpleRun{inner.Done(), func(waiting context.Context) error {
+		done := inner.Done()
+		if done == closedChannel { // a user's source, which runs until its context ends
+			done = running.Done()
+		}
+		return simpleRun{done: done, ends: sources.EndsWithDone(inner), wait: func(waiting context.Context) error {
 			waiting, cancel := context.WithCancel(waiting)
 			defer cancel()
 			defer context.AfterFunc(ctx, cancel)()
@@ -64,12 +69,3 @@ func Until[request comparable](ctx context.Context, src TypedSource[request]) Ty
 	}
 	return u
 }
-
-type until[request comparable] struct {
-	baseSource[request]
-	ctx context.Context
-}
-
-// Expired reports whether ctx has ended. The controller then forgets the
-// source.
-func (u *until[request]) Expired() bool { return u.ctx.Err() != nil }

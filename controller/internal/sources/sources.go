@@ -15,6 +15,22 @@ import (
 // ErrNil is the error of a source that is nil.
 var ErrNil = errors.New("the source is nil")
 
+// ErrStopped says that a source cannot sync because the program has ended what it watches.
+var ErrStopped = errors.New("the informer or its cache was stopped")
+
+// EndsWithDone reports whether no events follow the Done of a run. A user's source may outlast it.
+func EndsWithDone[R any](run R) bool {
+	ours, ok := any(run).(interface{ EndsWithDone() bool })
+	return ok && ours.EndsWithDone()
+}
+
+// IsExpired reports whether a source can never deliver events again, because its cache has stopped
+// or the context of source.Until has ended.
+func IsExpired[S any](src S) bool {
+	s, ok := any(src).(interface{ Expired() bool })
+	return ok && s.Expired()
+}
+
 // Name returns the name of a source for logs and errors. Of a source without a String method it returns only the type,
 // because the fields may hold credentials or change meanwhile.
 func Name[S any](src S) string {
