@@ -20,7 +20,6 @@ import (
 	"github.com/wherry-dev/wherry/client/apiutil"
 	"github.com/wherry-dev/wherry/internal/embedded"
 	"github.com/wherry-dev/wherry/internal/extension"
-	"github.com/wherry-dev/wherry/internal/reads"
 )
 
 // Options are the options of New. With the zero value, the client reads from and writes to the API server.
@@ -281,31 +280,17 @@ func (c *client) Get(ctx context.Context, key ObjectKey, obj Object, opts ...Get
 	if err != nil {
 		return err
 	}
-	if reads.GrantLive(ctx) { // keep asks for the server's copy, which is not tracked
-		return c.get(ctx, true, key, obj, opts)
+	if done, err := c.getForController(ctx, bypass, key, obj, opts); done {
+		return err
 	}
-	if bypass && reads.AreRepeated(ctx) { // keep reads this child in every reconcile
-		c.typedClient.sender.repeated.adviseOnChild(ctx, c, obj)
+
+	if bypass {
+		return c.getFromServer(ctx, key, obj, opts)
 	}
-	if whole := reads.WholeOf(ctx); whole != nil && (bypass || c.cachesWhole(key, obj)) {
-		whole.Confirm() // keep may rely on the result, because no transform has removed a field
-	}
-	if observer := c.readObserver(ctx); observer != nil { // TrackReads notes the read
-		return c.observedGet(ctx, observer, bypass, key, obj, opts)
-	}
-	return c.get(ctx, bypass, key, obj, opts)
+	return c.cache.Get(ctx, key, obj, opts...)
 }
 
-// cachesWhole reports whether the cache is known to keep an object without a transform.
-func (c *client) cachesWhole(key ObjectKey, obj Object) bool {
-	kind, err := c.GroupVersionKindFor(obj)
-	return err == nil && c.informers != nil && c.informers.KeepsWhole(kind, apiutil.FormOf(obj) == apiutil.Unstructured, key.Namespace)
-}
-
-func (c *client) get(ctx context.Context, bypass bool, key ObjectKey, obj Object, opts []GetOption) error {
-	if !bypass {
-		return c.cache.Get(ctx, key, obj, opts...)
-	}
+func (c *client) getFromServer(ctx context.Context, key ObjectKey, obj Object, opts []GetOption) error {
 	form, kind, err := c.resolve(obj)
 	if err != nil {
 		return err
@@ -319,25 +304,17 @@ func (c *client) List(ctx context.Context, list ObjectList, opts ...ListOption) 
 	if err != nil {
 		return err
 	}
-	if reads.GrantLive(ctx) {
-		return c.list(ctx, true, list, opts)
+	if done, err := c.listForController(ctx, bypass, list, opts); done {
+		return err
 	}
-	read := func() error {
-		if observer := c.readObserver(ctx); observer != nil {
-			return c.observedList(ctx, observer, bypass, list, opts)
-		}
-		return c.list(ctx, bypass, list, opts)
+
+	if bypass {
+		return c.listFromServer(ctx, list, opts)
 	}
-	if reads.AreRepeated(ctx) {
-		return c.typedClient.sender.repeated.list(ctx, c, list, read)
-	}
-	return read()
+	return c.cache.List(ctx, list, opts...)
 }
 
-func (c *client) list(ctx context.Context, bypass bool, list ObjectList, opts []ListOption) error {
-	if !bypass {
-		return c.cache.List(ctx, list, opts...)
-	}
+func (c *client) listFromServer(ctx context.Context, list ObjectList, opts []ListOption) error {
 	form, kind, err := c.resolve(list)
 	if err != nil {
 		return err

@@ -8,7 +8,49 @@ import (
 
 	"github.com/wherry-dev/wherry/client/apiutil"
 	"github.com/wherry-dev/wherry/internal/extension"
+	"github.com/wherry-dev/wherry/internal/reads"
 )
+
+// getForController does what a controller or keep asks of a Get through the context. It reports
+// whether that has included the read.
+func (c *client) getForController(ctx context.Context, live bool, key ObjectKey, obj Object, opts []GetOption) (done bool, err error) {
+	if reads.GrantLive(ctx) { // keep asks for the server's copy, which is not tracked
+		return true, c.getFromServer(ctx, key, obj, opts)
+	}
+
+	if live && reads.AreRepeated(ctx) { // keep reads this child in every reconcile
+		c.typedClient.sender.repeated.adviseOnChild(ctx, c, obj)
+	}
+	if whole := reads.WholeOf(ctx); whole != nil && (live || c.cachesWhole(key, obj)) {
+		whole.Confirm() // keep may rely on the result, because no transform has removed a field
+	}
+
+	if observer := c.readObserver(ctx); observer != nil { // TrackReads notes the read
+		return true, c.observedGet(ctx, observer, live, key, obj, opts)
+	}
+	return false, nil
+}
+
+// listForController is getForController for a List.
+func (c *client) listForController(ctx context.Context, live bool, list ObjectList, opts []ListOption) (done bool, err error) {
+	observer := c.readObserver(ctx)
+	read := func() error { return c.observedList(ctx, observer, live, list, opts) }
+	switch {
+	case reads.GrantLive(ctx):
+		return true, c.listFromServer(ctx, list, opts)
+	case reads.AreRepeated(ctx):
+		return true, c.typedClient.sender.repeated.list(ctx, c, list, read)
+	case observer != nil:
+		return true, read()
+	}
+	return false, nil
+}
+
+// cachesWhole reports whether the cache is known to keep an object without a transform.
+func (c *client) cachesWhole(key ObjectKey, obj Object) bool {
+	kind, err := c.GroupVersionKindFor(obj)
+	return err == nil && c.informers != nil && c.informers.KeepsWhole(kind, apiutil.FormOf(obj) == apiutil.Unstructured, key.Namespace)
+}
 
 // readObserver returns the observer of the reads with a context, or nil. A client without a cache has none.
 func (c *client) readObserver(ctx context.Context) extension.ReadObserver {
@@ -25,10 +67,19 @@ func (c *client) observedGet(ctx context.Context, observer extension.ReadObserve
 		return err
 	}
 	read := extension.Read{Cache: c.informers, Kind: kind, Into: obj, Live: live, Key: key}
-	return observer.ObserveRead(ctx, read, func() error { return c.get(ctx, live, key, obj, opts) })
+	return observer.ObserveRead(ctx, read, func() error {
+		if live {
+			return c.getFromServer(ctx, key, obj, opts)
+		}
+		return c.cache.Get(ctx, key, obj, opts...)
+	})
 }
 
 func (c *client) observedList(ctx context.Context, observer extension.ReadObserver, live bool, list ObjectList, opts []ListOption) error {
+	if observer == nil {
+		return c.list(ctx, live, list, opts)
+	}
+
 	kind, err := c.GroupVersionKindFor(list)
 	if err != nil {
 		return err
@@ -39,4 +90,11 @@ func (c *client) observedList(ctx context.Context, observer extension.ReadObserv
 		IsList: true, Labels: o.LabelSelector, Fields: o.FieldSelector,
 	}
 	return observer.ObserveRead(ctx, read, func() error { return c.list(ctx, live, list, opts) })
+}
+
+func (c *client) list(ctx context.Context, live bool, list ObjectList, opts []ListOption) error {
+	if live {
+		return c.listFromServer(ctx, list, opts)
+	}
+	return c.cache.List(ctx, list, opts...)
 }
