@@ -21,6 +21,7 @@ func (c *controller[request]) owns(ctx context.Context, r *run[request], taken p
 	if !ok {
 		return true
 	}
+
 	var sources []string
 	causes, _ := taken.Causes()
 	for _, cause := range causes {
@@ -28,6 +29,7 @@ func (c *controller[request]) owns(ctx context.Context, r *run[request], taken p
 			sources = append(sources, cause.Source)
 		}
 	}
+
 	owned, err := c.router.Owns(ctx, req.NamespacedName, sources)
 	if err != nil && ctx.Err() == nil && !hasLeft(req, err) {
 		c.log().Error(err, "Cannot find out which shard has an object, will retry", "namespace", req.Namespace, "name", req.Name)

@@ -41,6 +41,8 @@ func (c *controller[request]) startAndSync(r *run[request], src *source.TypedSou
 	name, limit := sources.Name(*src), c.options.CacheSyncTimeout
 	ctx, cancel := context.WithTimeout(r.ctx, limit)
 	defer cancel()
+
+	// A user's Start may block, so it runs in a goroutine while the time limit applies.
 	type started struct {
 		run source.Run
 		err error
@@ -64,6 +66,7 @@ func (c *controller[request]) startAndSync(r *run[request], src *source.TypedSou
 	if s.err != nil {
 		return fmt.Errorf("controller %q: %s: %w", c.name, name, s.err)
 	}
+
 	err := s.run.WaitForSync(ctx)
 	if deadline, _ := ctx.Deadline(); err != nil {
 		err = c.waitForSlowHandler(r.ctx, name, s.run, deadline, err)
@@ -71,6 +74,7 @@ func (c *controller[request]) startAndSync(r *run[request], src *source.TypedSou
 	if err == nil || r.ctx.Err() != nil || errors.Is(err, sources.ErrStopped) || isExpired(src) {
 		return nil
 	}
+
 	// Tests, alerts and runbooks match both texts.
 	err = fmt.Errorf("failed to wait for %s caches to sync %s: %w", c.name, name, err)
 	c.log().Error(err, "Could not wait for Cache to sync", "source", name, "CacheSyncTimeout", limit.String())

@@ -33,6 +33,7 @@ func StallCheck(m Manager, limit time.Duration) healthz.Checker {
 	all, found := embedded.Find[extension.Staller](m)
 	var excusedUntil atomic.Pointer[time.Time]
 	excusedUntil.Store(&time.Time{})
+
 	check := func(ctx context.Context) error {
 		switch {
 		case limit <= 0:
@@ -47,6 +48,7 @@ func StallCheck(m Manager, limit time.Duration) healthz.Checker {
 		}
 		return nil
 	}
+
 	return func(req *http.Request) error {
 		err := check(req.Context())
 		if err != nil { // the probe's answer has no reasons, and after the restart only the log is left

@@ -62,6 +62,7 @@ func lookup[T any](ctx context.Context, m *lazyMapper, q query, find func(*catal
 			return found, err
 		}
 	}
+
 	r := refresh{mapper: m, query: q, since: m.requests.Load(), answered: func() bool {
 		c := m.current.Load()
 		_, err := find(c)
@@ -72,6 +73,7 @@ func lookup[T any](ctx context.Context, m *lazyMapper, q query, find func(*catal
 		run = r.run // the lookup succeeds even if it is cut short
 	}
 	failure := run(ctx)
+
 	found, err := find(m.current.Load())
 	switch {
 	case failure == nil:
@@ -127,6 +129,7 @@ func (r *refresh) run(ctx context.Context) error {
 			return err
 		}
 	}
+
 	before, failed := current.Load(), ErrResourceDiscoveryFailed{}
 	var known []schema.GroupVersion
 	if !r.startsAtRoot(before) {
@@ -135,6 +138,7 @@ func (r *refresh) run(ctx context.Context) error {
 			return r.failure(failed)
 		}
 	}
+
 	path, needed := apiPath(r.query.group), func() bool { return r.needsRoot(before) }
 	if len(known) > 0 && !r.lostVersion(before) {
 		brief, cancel := context.WithTimeout(ctx, newVersionsTimeout)
@@ -143,6 +147,7 @@ func (r *refresh) run(ctx context.Context) error {
 	} else if err := r.readRoot(ctx, path, needed); err != nil {
 		return err
 	}
+
 	if !r.query.exact() {
 		failed = r.readVersions(ctx, r.versionsToRead())
 	}
@@ -246,6 +251,7 @@ func (r *refresh) readVersions(ctx context.Context, names []schema.GroupVersion)
 		})
 	}
 	_ = reads.Wait() // the errors are in errs
+
 	failed := ErrResourceDiscoveryFailed{}
 	for i, err := range errs {
 		if err != nil {

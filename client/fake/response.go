@@ -18,6 +18,7 @@ func (s *kinds) responseTo(k *kind, body, stored client.Object) (client.Object, 
 	if !k.typed || apiutil.FormOf(body) != apiutil.Unstructured {
 		return stored, nil
 	}
+
 	typed, err := s.toStored(k, body)
 	if err != nil {
 		return nil, err
@@ -32,6 +33,7 @@ func (s *kinds) responseTo(k *kind, body, stored client.Object) (client.Object, 
 	if after, err = toMap(k, stored); err != nil {
 		return nil, err
 	}
+
 	if isBuiltin(k.gvk.Group) {
 		// The server has the Go type too, so it drops unknown fields and respells values.
 		sent = onlyFieldsOf(sent, before).(map[string]any)

@@ -26,6 +26,7 @@ func (s *Server) list(r *Request) (*http.Response, error) {
 	if n, err := strconv.ParseInt(exact, 10, 64); err == nil {
 		version = min(n, version)
 	}
+
 	objects := s.objectsAt(r.Resource, version)
 	var keys []string
 	for key, o := range objects {
@@ -34,10 +35,12 @@ func (s *Server) list(r *Request) (*http.Response, error) {
 		}
 	}
 	slices.Sort(keys)
+
 	metadata := object{"resourceVersion": strconv.FormatInt(version, 10)}
 	if limit > 0 && len(keys) > limit {
 		keys, metadata["continue"] = keys[:limit], fmt.Sprint(version, ":", keys[limit-1])
 	}
+
 	items := make([]object, len(keys))
 	for n, key := range keys {
 		items[n] = r.render(objects[key])

@@ -148,6 +148,7 @@ func (s *seriesSender) dispatch(r *series, send func(*series) error) bool {
 		}
 		return false
 	}
+
 	s.pending++
 	s.running.Go(func() {
 		err := send(r)
@@ -159,6 +160,8 @@ func (s *seriesSender) dispatch(r *series, send func(*series) error) bool {
 			err = send(r)
 		}
 		s.logFailure(r, err)
+
+		// Wait until half are gone, so that a sender at its limit does not log for each event.
 		s.mu.Lock()
 		defer s.mu.Unlock()
 		if s.pending--; s.pending < maxPending/2 && s.dropped > 0 {

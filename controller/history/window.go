@@ -111,6 +111,7 @@ func (w *window) add(r *Run, now time.Time) {
 	for _, e := range r.events {
 		prompted = w.addEvent(e, r.controller) || prompted
 	}
+
 	if w.streak++; prompted {
 		w.streak = 0
 	}
@@ -118,6 +119,7 @@ func (w *window) add(r *Run, now time.Time) {
 	if rest {
 		w.lastRest = w.runs
 	}
+
 	count(&w.rests, rest)
 	count(&w.wrote, len(r.record.Writes) > 0)
 	count(&w.changed, len(r.effects) > 0)
@@ -125,6 +127,7 @@ func (w *window) add(r *Run, now time.Time) {
 	count(&w.conflicts, r.conflict)
 	count(&w.eager, r.eager)
 	count(&w.planned, timer && r.record.Error == "")
+
 	w.addEffects(r)
 	w.checkSearch()
 }
@@ -136,12 +139,14 @@ func (w *window) addEvent(e *sighting, controller string) (prompts bool) {
 	if author.controller != "" {
 		w.focus.add(e.target)
 	}
+
 	foreign := !own && !slices.Contains(author.wokenBy, controller)
 	if !own {
 		count(&o.othersCreated, e.event == priorityqueue.Created)
 		count(&o.othersDeleted, e.event == priorityqueue.Deleted)
 		o.by = cmp.Or(author.controller, o.by)
 	}
+
 	for _, v := range e.values {
 		t := entry(w.fields, field{e.target, v.path})
 		t.add(v, own)
@@ -153,9 +158,12 @@ func (w *window) addEvent(e *sighting, controller string) (prompts bool) {
 			o.changedIn = w.runs
 		}
 	}
+
+	// Somebody else has changed only times. Count that for the whole kind too.
 	if author.controller == "" && len(e.values) > 0 && !slices.ContainsFunc(e.values, func(v value) bool { return !v.timeOnly }) {
 		entry(w.fields, field{target{kind: e.kind}, e.values[0].path}).add(e.values[0], false)
 	}
+
 	// After a rest the controller waits for news of the object, unless it has deleted it.
 	since := max(w.runs-recent, 0)
 	reaction := foreign && (e.owned || e.part == statusPart) && !e.completes() &&
@@ -207,10 +215,12 @@ func (w *window) addEffects(r *Run) {
 			o.deleted, o.deletedIn, deleted = o.deleted+1, w.runs, true
 		}
 	}
+
 	count(&w.progress, progress && w.ended.Sub(w.since) > period/2)
 	count(&w.grew, grew)
 	count(&w.deleted, deleted)
 	count(&w.replaced, replaced)
+
 	if len(w.objects) == maxTracked { // make room for the next generated names
 		maps.DeleteFunc(w.objects, func(_ target, o *activity) bool { return o.writes == 0 || o.deleted == 1 && o.deletedIn < w.runs-1 })
 	}

@@ -82,11 +82,14 @@ func readFile(file string) ([]Document, error) {
 	if err != nil {
 		return nil, err
 	}
+
+	// Files from Windows may be in UTF-16, or begin with a byte order mark.
 	content, _, err = transform.Bytes(unicode.BOMOverride(unicode.UTF8.NewDecoder()), content)
 	if err != nil || bytes.IndexByte(content, 0) >= 0 {
 		return nil, fmt.Errorf("%s has an unknown encoding; save it as UTF-8", file)
 	}
 	text := lineEnds.Replace(string(content))
+
 	decoder := utilyaml.NewYAMLOrJSONDecoder(strings.NewReader(text), 4096)
 	var all []Document
 	for count := 0; ; {
@@ -136,6 +139,7 @@ func (d Document) Into(obj runtime.Object) error {
 	if bytes.ContainsRune(raw, '\uFFFD') {
 		Warn("An object has characters that could not be read; save the file as UTF-8", "file", d.File, "kind", d.Kind)
 	}
+
 	strict := json.NewDecoder(bytes.NewReader(raw))
 	strict.DisallowUnknownFields()
 	if err := strict.Decode(obj); err != nil {
@@ -147,6 +151,7 @@ func (d Document) Into(obj runtime.Object) error {
 		}
 		Warn("Ignoring a mistake for which kubectl would refuse an object", "file", d.File, "kind", d.Kind, "mistake", err.Error())
 	}
+
 	obj.GetObjectKind().SetGroupVersionKind(d.GroupVersionKind())
 	return nil
 }

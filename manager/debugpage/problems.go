@@ -19,6 +19,7 @@ func (o *Overview) problems(now time.Time, q query) section {
 	add := func(rank float64, link, note string, cells ...string) {
 		s.rows = append(s.rows, row{rank: rank, link: link, notes: strings.Split(strings.TrimSpace(note), "\n"), cells: cells, problem: true})
 	}
+
 	for _, k := range o.Cache {
 		if k.Error != "" {
 			add(3, "", k.Error, k.Kind, "cache", "cannot list or watch")
@@ -27,11 +28,13 @@ func (o *Overview) problems(now time.Time, q query) section {
 			add(3, "", k.Unreadable, k.Kind, "cache", "unreadable objects")
 		}
 	}
+
 	for _, shard := range o.Shards {
 		if shard.Owner == "" {
 			add(3, "", "Nobody reconciles its objects.", fmt.Sprint("shard ", shard.Number), "shards", "no owner")
 		}
 	}
+
 	for _, c := range o.Controllers {
 		for _, obj := range q.matching(c.Objects) {
 			link, name, in := escaped(Path+c.Name+"/"+obj.Name), plain(obj.Name), plain(c.Name)
@@ -46,6 +49,7 @@ func (o *Overview) problems(now time.Time, q query) section {
 			}
 		}
 	}
+
 	if len(s.rows) == 0 && q.Get("q") != "" {
 		return section{}
 	} else if len(s.rows) == 0 {

@@ -91,6 +91,7 @@ func (l *leaderLease) acquire(ctx context.Context) (leader string, err error) {
 	if client.IgnoreNotFound(err) != nil {
 		return "", err
 	}
+
 	// client-go's leader election compares renewal times in whole seconds. If two renewals fall into the same second, a waiting
 	// replica counts from the first one, and would take over up to a second early. So the lease lasts one second longer.
 	needed := seconds(l.margin()+l.timing.LeaseDuration) + 1
@@ -106,6 +107,7 @@ func (l *leaderLease) acquire(ctx context.Context) (leader string, err error) {
 	default:
 		spec.AcquireTime, spec.LeaseTransitions = new(metav1.NowMicro()), new(ptr.Deref(spec.LeaseTransitions, -1)+1)
 	}
+
 	spec.HolderIdentity, spec.LeaseDurationSeconds, spec.RenewTime = new(routing.AllReplicas), &needed, new(metav1.NowMicro())
 	if apierrors.IsNotFound(err) {
 		lease.Labels = maps.Clone(l.labels)

@@ -64,6 +64,7 @@ func (r *replica) setUp(shard, count int, holder string) (*part, error) {
 	if err != nil {
 		return nil, err
 	}
+
 	p := &part{replica: r, number: shard, count: count, cached: map[schema.GroupKind]layout{}, widened: maps.Clone(r.widened)}
 	o := r.options
 	o.LeaderElectionID, o.LeaderElectionResourceLockInterface = r.leaseName(shard), lock
@@ -72,12 +73,14 @@ func (r *replica) setUp(shard, count int, holder string) (*part, error) {
 	if r.status.page != nil {
 		o.Controller.DebugPage = debugpage.New(p.describe)
 	}
+
 	if p.Manager, err = manager.New(r.config, o); err != nil {
 		return nil, err
 	}
 	if err := r.sharding.Setup(p); err != nil {
 		return nil, fmt.Errorf("set up the controllers: %w", err)
 	}
+
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.complete = true

@@ -155,6 +155,7 @@ func (r *router) Owns(ctx context.Context, key client.ObjectKey, sources []strin
 	r.mu.Lock()
 	watches := r.watches
 	r.mu.Unlock()
+
 	replica, w := r.part.replica, r.kindOf(key, watches)
 	if w == nil {
 		replica.status.tell("unknown "+r.controller, 0, func() {
@@ -162,6 +163,7 @@ func (r *router) Owns(ctx context.Context, key client.ObjectKey, sources []strin
 		})
 		return true, nil
 	}
+
 	if field, listed := replica.fields[w.gvk.GroupKind()]; listed && field == notDivided {
 		if !r.needsElection { // without shards, it would see all objects in every replica
 			return true, nil
@@ -171,9 +173,12 @@ func (r *router) Owns(ctx context.Context, key client.ObjectKey, sources []strin
 				"If the controller loads them into memory for every shard, set its NeedLeaderElection to false", "controller", r.controller)
 		})
 	}
+
 	if owned, err := w.owns(ctx, key, sources); owned || err != nil {
 		return owned, err
 	}
+
+	// The key is dropped. Say so if its own shard may not get the event.
 	for _, source := range sources {
 		if i := slices.IndexFunc(watches, func(o *watch) bool { return o.Source == source && o != w }); i < 0 && source != w.Source {
 			replica.status.tell("source "+r.controller, 0, func() {
@@ -226,12 +231,14 @@ func (w *watch) ownsByUID(ctx context.Context, key client.ObjectKey, related boo
 		delete(w.others, key)
 		return err == nil, err
 	}
+
 	if time.Since(w.since) > forgetAfter {
 		w.others, w.since = map[client.ObjectKey]bool{}, time.Now()
 	}
 	if w.others[key] {
 		return false, nil
 	}
+
 	ask := client.ObjectKey{Namespace: key.Namespace}
 	single := !related || w.others[ask]
 	if single { // other workers need not wait for this answer
@@ -247,6 +254,7 @@ func (w *watch) ownsByUID(ctx context.Context, key client.ObjectKey, related boo
 	if err != nil {
 		return false, err
 	}
+
 	for _, other := range others {
 		w.others[other] = true
 	}

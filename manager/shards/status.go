@@ -58,6 +58,7 @@ func (r *replica) report(found *survey) {
 				"lease", r.leader.key.String(), "leader", found.leader)
 		})
 	}
+
 	if r.leases.unsupported {
 		s.tell("filter", 0, func() {
 			r.log.Info("The API server cannot filter by shard (Kubernetes 1.36 can, with the feature gate ShardedListAndWatch). " +
@@ -69,6 +70,8 @@ func (r *replica) report(found *survey) {
 			r.log.Info("A List returns only the objects of its shard. If it needs all, use the API reader, or list the kind in Whole of shards.Options", "kind", kind)
 		})
 	}
+
+	// A shard is free during each handover, so that is an error only if it lasts.
 	var free []int
 	for i, holder := range found.holders {
 		if holder == "" && found.admits() {

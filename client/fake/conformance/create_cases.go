@@ -29,6 +29,7 @@ func createCases() []Case {
 				}
 			}})
 		}
+
 		cases = append(cases,
 			Case{"create/" + f.name + "/exists", 0, func(r *Run) {
 				r.Made(f.make(r, "a", "x"))

@@ -24,6 +24,7 @@ func deleteCases() []Case {
 			_ = r.Get(obj)
 			return obj
 		}
+
 		cases = append(cases,
 			Case{"delete/" + f.name, answersCreated, func(r *Run) {
 				obj := begin(r)
@@ -101,12 +102,14 @@ func deleteAllCases() []Case {
 		}
 		r.Hide("metadata.managedFields", "metadata.labels.run")
 	}
+
 	left := func(r *Run) {
 		_ = r.List(&corev1.ConfigMapList{}, client.MatchingLabels{"run": r.id})
 		ws := &metav1.PartialObjectMetadataList{}
 		ws.SetGroupVersionKind(WidgetKind.GroupVersion().WithKind("WidgetList"))
 		_ = r.List(ws, client.MatchingLabels{"run": r.id})
 	}
+
 	needs := answersCreated | fake.Namespaces
 	return []Case{
 		{"delete all/CL-1 (1): no namespace", needs, func(r *Run) {

@@ -187,6 +187,7 @@ func (m *mask) fields(v map[string]any, list bool) {
 			m.name(name, name[:len(name)-generated]+"#")
 		}
 	}
+
 	if uid, ok := v["uid"].(string); ok {
 		v["uid"] = number(m.uids, "uid", uid)
 	}
@@ -197,17 +198,20 @@ func (m *mask) fields(v map[string]any, list bool) {
 			v["resourceVersion"] = number(m.versions, "version", version)
 		}
 	}
+
 	if token, ok := v["continue"].(string); ok && list {
 		v["continue"] = "token"
 		if token == "" {
 			delete(v, "continue")
 		}
 	}
+
 	for _, field := range []string{"creationTimestamp", "deletionTimestamp", "lastTransitionTime"} {
 		if _, ok := v[field].(string); ok {
 			v[field] = "time"
 		}
 	}
+
 	managed, _ := v["managedFields"].([]any)
 	for _, entry := range managed {
 		if e, ok := entry.(map[string]any); ok {

@@ -25,6 +25,7 @@ func patchCases() []Case {
 				_ = r.Get(f.make(r, "a", "x"))
 			}})
 		}
+
 		cases = append(cases,
 			Case{"patch/" + f.name + "/absent", 0, func(r *Run) {
 				_ = r.Patch(f.make(r, "a", "no"), merge(`{}`))
@@ -135,6 +136,7 @@ func listPatchCases() []Case {
 		r.hide = []string{"metadata.managedFields"}
 		return rs
 	}
+
 	containers := func(r *Run, rs *appsv1.ReplicaSet) {
 		var all []string
 		for _, c := range rs.Spec.Template.Spec.Containers {
@@ -142,6 +144,7 @@ func listPatchCases() []Case {
 		}
 		r.Say("containers", all)
 	}
+
 	patches := map[string]client.Patch{
 		"strategic, add":    strategic(`{"spec":{"template":{"spec":{"containers":[{"name":"d","image":"j"}]}}}}`),
 		"strategic, change": strategic(`{"spec":{"template":{"spec":{"containers":[{"name":"c","image":"j"}]}}}}`),
@@ -159,6 +162,7 @@ func listPatchCases() []Case {
 			containers(r, rs)
 		}})
 	}
+
 	return append(cases, Case{"patch/owner references by UID", answersCreated, func(r *Run) {
 		owner := func(uid types.UID) metav1.OwnerReference {
 			return metav1.OwnerReference{APIVersion: "v1", Kind: "ConfigMap", Name: string(uid), UID: uid, BlockOwnerDeletion: ptr.To(false)}
@@ -168,6 +172,7 @@ func listPatchCases() []Case {
 		owned.OwnerReferences = []metav1.OwnerReference{owner("one")}
 		r.Made(owned)
 		r.Hide("metadata.managedFields", "metadata.deletionTimestamp", "metadata.deletionGracePeriodSeconds", "metadata.resourceVersion")
+
 		other := owned.DeepCopy()
 		other.OwnerReferences = []metav1.OwnerReference{owner("two")}
 		patch := client.StrategicMergeFrom(owned.DeepCopy())

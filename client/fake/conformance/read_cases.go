@@ -41,6 +41,7 @@ func readCases() []Case {
 			}},
 		)
 	}
+
 	return append(cases,
 		Case{"get/unknown kind", fake.Validation, func(r *Run) {
 			u := r.widget("a", "x")
@@ -62,6 +63,7 @@ func scopeCases() []Case {
 		return &rbacv1.ClusterRole{ObjectMeta: metav1.ObjectMeta{Namespace: r.namespace(namespace), Name: r.Name(name), Labels: map[string]string{"t": r.id}}}
 	}
 	kind := rbacv1.SchemeGroupVersion.WithKind("ClusterRole")
+
 	return []Case{
 		{"scope/get", answersCreated, func(r *Run) {
 			r.Hide("metadata.managedFields", "metadata.labels")

@@ -69,6 +69,7 @@ func compare(at string, want, got any, all *[]string) {
 		}
 		return
 	}
+
 	ws, isList := want.([]any)
 	gs, both := got.([]any)
 	if isList && both && len(ws) == len(gs) {
@@ -77,6 +78,7 @@ func compare(at string, want, got any, all *[]string) {
 		}
 		return
 	}
+
 	if a, b := short(want), short(got); a != b {
 		*all = append(*all, fmt.Sprintf("%s: server %s, fake %s", at, a, b))
 	}

@@ -38,6 +38,7 @@ func updateCases() []Case {
 				_ = r.Get(f.make(r, "a", "x"))
 			}})
 		}
+
 		cases = append(cases,
 			Case{"update/" + f.name + "/absent", 0, func(r *Run) {
 				obj := f.make(r, "a", "no")

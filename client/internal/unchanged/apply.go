@@ -19,12 +19,14 @@ import (
 func applied(w *Write, obj metav1.Object, objJSON []byte) bool {
 	// structured-merge-diff panics at a RawExtension that is no JSON. The write is then sent.
 	defer func() { _ = recover() }()
+
 	want := maps.Clone(w.Tree)
 	if want == nil {
 		if repeated, err := kjson.UnmarshalStrict(w.Body, &want); err != nil || len(repeated) > 0 {
 			return false
 		}
 	}
+
 	all := ownersOf(w, want, obj)
 	wantMeta, hasMeta := want["metadata"].(object)
 	have, err := valueOf(obj, objJSON)
@@ -35,6 +37,7 @@ func applied(w *Write, obj metav1.Object, objJSON []byte) bool {
 	if !hasMeta {
 		return false
 	}
+
 	c := comparison{allocator: value.NewFreelistAllocator(), defaultsFieldRef: defaultsFieldRef(w, obj)}
 	// These name the object, or are preconditions. Nobody owns them.
 	wantMeta = maps.Clone(wantMeta)
@@ -43,6 +46,8 @@ func applied(w *Write, obj metav1.Object, objJSON []byte) bool {
 	if !c.sameFields(all.at([]byte("f:metadata")), wantMeta, haveMeta) {
 		return false
 	}
+
+	// The metadata is compared, so leave it out of the rest.
 	delete(want, "metadata")
 	if len(wantMeta) > 0 {
 		all.ours = slices.DeleteFunc(all.ours, func(m rawjson.Member) bool { return string(m.Name) == "f:metadata" })

@@ -128,6 +128,8 @@ func (c comparison) sameItems(o owners, want []any, have value.List) bool {
 	if len(want) != o.count() || have.Length() > maxItems {
 		return false
 	}
+
+	// Each item that the manager owns must match exactly one stored item.
 	items := make([]item, have.Length())
 	for i := range items {
 		items[i].value = have.At(i)
@@ -143,6 +145,8 @@ func (c comparison) sameItems(o owners, want []any, have value.List) bool {
 		}
 		items[at].element = element.Name
 	}
+
+	// Items of other managers may stand between ours.
 	for _, stored := range items {
 		if stored.element == nil {
 			continue

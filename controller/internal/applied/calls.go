@@ -88,6 +88,7 @@ func (c *Calls) Begin(call *Call) (disputed Child, rejected bool) {
 func (c *Calls) End(call *Call, effects Effects) (holders []Want) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
+
 	undone := map[Child]bool{}
 	for _, r := range c.ofSameSet(call) {
 		if r.Call == call {
@@ -105,6 +106,7 @@ func (c *Calls) End(call *Call, effects Effects) (holders []Want) {
 	for child := range undone {
 		c.Loops.count(call, child)
 	}
+
 	for _, r := range c.records {
 		if r.isBeside(call) && !call.isApartFrom(r.Call) {
 			holders = slices.Concat(holders, r.holdersOf(call), call.holdersOf(r.Call))

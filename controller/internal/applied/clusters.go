@@ -31,16 +31,20 @@ func (c *Call) unlessApart(ctx context.Context, later *Call, holder Want, confli
 	if later.isApartFrom(c) {
 		return nil
 	}
+
 	likelyApart := serversDiffer(c.Client, later.Client)
 	ctx, cancel := comparisonContext(ctx, likelyApart)
 	defer cancel()
 	ours, ourErr := c.ReadUID(ctx, holder)
 	theirs, theirErr := later.ReadUID(ctx, holder)
+
 	isOneObject := ourErr == nil && theirErr == nil && ours != "" && ours == theirs
 	if likelyApart && !isOneObject {
 		later.apart = append(later.apart, c)
 		return nil
 	}
+
+	// The configs have not settled it, so both answers are needed.
 	for _, err := range []error{ourErr, theirErr} {
 		if err != nil && !apierrors.IsNotFound(err) {
 			return fmt.Errorf("%w (if the sets are in different clusters, both clients must be able to get %s: %w)", conflict, holder, err)

@@ -95,6 +95,7 @@ func (s *selector) required(namespace string) (all [][]property) {
 			all = append(all, []property{{namespace, indexValue, r.Field, r.Value}})
 		}
 	}
+
 	var requirements labels.Requirements
 	if s.labels != nil {
 		requirements, _ = s.labels.Requirements()

@@ -63,6 +63,8 @@ func (r *reader[request]) ObserveRead(ctx context.Context, read extension.Read, 
 		r.noteMissing(read)
 		return do()
 	}
+
+	// The note comes before the read, so that no change falls between them.
 	w, err := r.follow(ctx, read)
 	switch {
 	case err != nil && r.run.ctx.Err() != nil:
@@ -72,6 +74,7 @@ func (r *reader[request]) ObserveRead(ctx context.Context, read extension.Read, 
 	case err != nil:
 		return err // the cache would have given the same reason
 	}
+
 	unwatched := w.feed.IsRemoved()
 	if !unwatched {
 		w.wasRemoved.Store(false) // the kind may go again before the upkeep has seen it back
@@ -80,6 +83,7 @@ func (r *reader[request]) ObserveRead(ctx context.Context, read extension.Read, 
 	if read.Live && apierrors.IsNotFound(err) && !meta.IsNoMatchError(err) && w.feed.IsRemoved() {
 		err = do() // the client learns of the removal from the first answer
 	}
+
 	switch {
 	case meta.IsNoMatchError(err): // the kind was removed, and may come back without an object
 		r.noteMissing(read)
@@ -133,6 +137,7 @@ func (r *reader[request]) note(w *watch[request], read extension.Read) {
 	if a == nil {
 		return
 	}
+
 	if r.isSubject(read) {
 		r.subject = w.feed
 	}
@@ -140,6 +145,7 @@ func (r *reader[request]) note(w *watch[request], read extension.Read) {
 	if len(w.owns)+len(w.filters) == 0 && !slices.Contains(a.followed, w.kind) {
 		a.followed = append(a.followed, w.kind)
 	}
+
 	if read.IsList {
 		s := &selector{labels: read.Labels, live: read.Live}
 		if s.labels != nil {

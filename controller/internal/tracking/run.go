@@ -113,8 +113,11 @@ func (r *run[request]) watchFor(ctx context.Context, read extension.Read) (*watc
 	if w := r.findWatch(feed); w != nil {
 		return w, nil
 	}
+
 	w := &watch[request]{feed: feed, kind: read.Kind.GroupKind(), owns: r.declared.ownsFor(ctx, read, feed)}
 	w.filters = r.declared.filtersOf(w.kind)
+
+	// Another worker may have added the watch meanwhile.
 	r.subscribing.Lock()
 	defer r.subscribing.Unlock()
 	if other := r.findWatch(feed); other != nil {
@@ -126,6 +129,7 @@ func (r *run[request]) watchFor(ctx context.Context, read extension.Read) (*watc
 	if w.subscription, err = feed.Subscribe(r.eventHandler(w)); err != nil {
 		return nil, err
 	}
+
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.watches[feed] = w
