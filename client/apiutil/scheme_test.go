@@ -32,7 +32,7 @@ func TestUnregisteredTypeError(t *testing.T) {
 			t.Errorf("got %v, want %v", err, want)
 		}
 	}
-	if len(lines) != 1 || !strings.Contains(lines[0], "AddToScheme") || !strings.Contains(lines[0], "wherry/client/apiutil") {
+	if len(lines) != 1 || !strings.Contains(lines[0], "AddToScheme") || !strings.Contains(lines[0], "github.com/wherry-dev/wherry/client/apiutil") {
 		t.Errorf("logged %q, want the advice once", lines)
 	}
 }
