@@ -27,7 +27,8 @@ import (
 // Cluster provides the clients, cache and event recorders of one Kubernetes cluster. All methods are safe for
 // concurrent use.
 type Cluster interface {
-	// GetHTTPClient returns the HTTP client that sends all requests. No other cluster uses it.
+	// GetHTTPClient returns the HTTP client that sends all requests. Its Transport may be wrapped
+	// before the start.
 	GetHTTPClient() *http.Client
 
 	// GetConfig returns the cluster's config, which must not be changed.

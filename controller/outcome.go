@@ -31,9 +31,8 @@ const (
 	resultStopped      = "stopped"
 )
 
-// ConflictPatience is how many conflicts in a row are retried quietly. The next
-// one is logged and counted as an error: a reconciler that reads an object
-// before it writes it does not get so many.
+// ConflictPatience is the number of rate-limited retries of a key after which a conflict is logged
+// and counted as an error. All retries in a row count, also those for other errors and for Requeue.
 const ConflictPatience = 10
 
 // RetryPolicy decides how a key is retried after an error of a certain class.
