@@ -212,7 +212,8 @@ func (f *ClientBuilder) engine() (*engine, error) {
 
 // preload adds an object, or the items of a list.
 func (c *fakeClient) preload(obj runtime.Object) error {
-	if meta.IsListType(obj) {
+	_, isObject := obj.(client.Object) // a custom resource may have a field Items
+	if _, isList := obj.(client.ObjectList); (isList || !isObject) && meta.IsListType(obj) {
 		return meta.EachListItem(obj, c.preload)
 	}
 	k, err := c.kindOf(obj)

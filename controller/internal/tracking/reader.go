@@ -90,7 +90,7 @@ func (r *reader[request]) ObserveRead(ctx context.Context, read extension.Read, 
 	case unwatched: // the kind is back before its watch, which would say nothing of what is deleted meanwhile
 		r.run.enqueue(r.key, retryInterval, read.Key)
 	case err == nil && read.Live:
-		r.recheckIfAhead(w, read.Into)
+		r.recheckIfAhead(w, read)
 	}
 	return err
 }
@@ -173,7 +173,7 @@ func (r *reader[request]) isSubject(read extension.Read) bool {
 
 // recheckIfAhead plans a reconcile if a live read has returned a state that the watch has not seen. Usually its event comes at
 // once and replaces the plan. But a watch that has to list again says nothing of an object that came and went meanwhile.
-func (r *reader[request]) recheckIfAhead(w *watch[request], result runtime.Object) {
+func (r *reader[request]) recheckIfAhead(w *watch[request], read extension.Read) {
 	check := func(item runtime.Object) error {
 		obj, ok := item.(client.Object)
 		if !ok {
@@ -186,10 +186,10 @@ func (r *reader[request]) recheckIfAhead(w *watch[request], result runtime.Objec
 		}
 		return nil
 	}
-	if meta.IsListType(result) {
-		_ = meta.EachListItem(result, check) // it fails only for what is no list
+	if read.IsList {
+		_ = meta.EachListItem(read.Into, check) // it fails only for what is no list
 	} else {
-		_ = check(result)
+		_ = check(read.Into)
 	}
 }
 
