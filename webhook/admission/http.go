@@ -134,6 +134,8 @@ func identify(head []byte) (metav1.TypeMeta, types.UID) {
 		text, _ := next().(string)
 		return text
 	}
+
+	// The text may end anywhere, so it is read token by token, and only up to the UID.
 	var reviewType metav1.TypeMeta
 	for open := next() == json.Delim('{'); open; {
 		switch nextString() {

@@ -55,6 +55,8 @@ func (m *matching) byKey(keyOf func(any) string) {
 			keys[i] = keyOf(item)
 		}
 	}
+
+	// An item that has kept its place must not be taken by an earlier one with the same key.
 	free := map[string][]int{}
 	for i, item := range m.before {
 		if m.taken[i] {
@@ -68,6 +70,7 @@ func (m *matching) byKey(keyOf func(any) string) {
 			free[key] = append(free[key], i)
 		}
 	}
+
 	for i, key := range keys {
 		if candidates := free[key]; m.old[i] == noItem && len(candidates) > 0 {
 			m.pair(i, candidates[0])

@@ -76,6 +76,7 @@ func (k *keeper) run(ctx context.Context) {
 	for _, t := range k.targets {
 		watches.Go(func() { k.follow(ctx, t, changed) })
 	}
+
 	// Another program may answer each write of the CA with a write of its own.
 	limit := rate.NewLimiter(rate.Every(k.options.retryInterval()), syncBurst)
 	for pause, retry := k.options.interval(), k.options.retryInterval(); ; {
@@ -87,6 +88,7 @@ func (k *keeper) run(ctx context.Context) {
 		if !sleep(ctx, limit.Reserve().Delay()) {
 			return
 		}
+
 		if _, err := k.sync(ctx); err != nil {
 			k.reportFailure(ctx, err)
 			pause, retry = retry, min(2*retry, k.options.interval())
@@ -211,6 +213,7 @@ func (k *keeper) syncSecret(ctx context.Context) (state, error) {
 	if klog.FromContext(ctx).V(bodyLogLevel).Enabled() {
 		ctx = logr.NewContext(ctx, logr.Discard()) // the bodies have the private key
 	}
+
 	secret := &corev1.Secret{}
 	err := k.client.Get(ctx, client.ObjectKey{Namespace: k.options.Namespace, Name: k.options.Secret}, secret)
 	if apierrors.IsNotFound(err) {
@@ -218,11 +221,13 @@ func (k *keeper) syncSecret(ctx context.Context) (state, error) {
 	} else if err != nil {
 		return state{}, err
 	}
+
 	now := k.clock.now()
 	stored, err := stateOf(secret, now)
 	if err != nil {
 		return state{}, err
 	}
+
 	s := stored
 	if s.current == nil { // other replicas may serve a certificate that the Secret does not know, such as cert-manager's
 		for _, t := range k.targets {
@@ -232,6 +237,8 @@ func (k *keeper) syncSecret(ctx context.Context) (state, error) {
 	if err := s.advance(&k.options, now, k.publishedFor(secret), k.served.Load()); err != nil {
 		return stored, err
 	}
+
+	// Both writes fail if another replica was faster, so its certificate is never overwritten.
 	before := secret.DeepCopy()
 	if s.writeTo(secret); secret.ResourceVersion == "" {
 		err = k.client.Create(ctx, secret)

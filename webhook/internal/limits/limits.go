@@ -24,6 +24,7 @@ func Check(what string, text []byte, objects int) error {
 	exceeded := func(limit int, of string) error {
 		return fmt.Errorf("%s has more than %d %s, which is the limit of this webhook; split it, or keep the data in a string", what, limit, of)
 	}
+
 	var level, values, fields, items int
 	var previous byte
 	for i := 0; i < len(text); i++ {
@@ -31,6 +32,8 @@ func Check(what string, text []byte, objects int) error {
 		if c <= ' ' {
 			continue
 		}
+
+		// A field or a list item begins here, unless the object or the list is empty.
 		if (previous == ',' || previous == '[' || previous == '{') && c != ']' && c != '}' {
 			if values++; values > objects*maxValues {
 				return exceeded(objects*maxValues, "values")
@@ -44,6 +47,7 @@ func Check(what string, text []byte, objects int) error {
 		if (c == ',' || c == ']') && values-fields > objects*maxAllItems { // here each field has had its colon
 			return exceeded(objects*maxAllItems, "list items")
 		}
+
 		switch previous = c; c {
 		case ':':
 			fields++
