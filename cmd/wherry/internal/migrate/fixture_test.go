@@ -85,6 +85,14 @@ func goIn(t *testing.T, dir, args string) string {
 	return out
 }
 
+// versionsDir returns the directory in which a proxy has the versions of a module.
+func versionsDir(t *testing.T, proxy, path string) string {
+	t.Helper()
+	escaped, err := module.EscapePath(path)
+	must(t, err)
+	return filepath.Join(proxy, escaped, "@v")
+}
+
 // serve adds a version of a module to a proxy. It is the only one that the proxy lists.
 func serve(t *testing.T, proxy string, m module.Version, committed time.Time, content files) {
 	t.Helper()
@@ -92,7 +100,7 @@ func serve(t *testing.T, proxy string, m module.Version, committed time.Time, co
 	var packed bytes.Buffer
 	must(t, zip.CreateFromDir(&packed, m, write(t, t.TempDir(), content)))
 	info := fmt.Sprintf(`{"Version":%q,"Time":%q}`, m.Version, committed.Format(time.RFC3339))
-	write(t, filepath.Join(proxy, m.Path, "@v"), files{
+	write(t, versionsDir(t, proxy, m.Path), files{
 		m.Version + ".mod": content["go.mod"], m.Version + ".zip": packed.String(), m.Version + ".info": info, "list": m.Version,
 	})
 }

@@ -17,6 +17,7 @@ import (
 	"golang.org/x/mod/modfile"
 
 	"github.com/wherry-dev/wherry/cmd/wherry/internal/draft"
+	"github.com/wherry-dev/wherry/cmd/wherry/internal/origin"
 	"github.com/wherry-dev/wherry/cmd/wherry/internal/tool"
 )
 
@@ -57,7 +58,8 @@ func open(ctx context.Context, out io.Writer, dir string) (*project, error) {
 }
 
 // bareFolder matches a line that the first make migrate wrote for a checkout inside the project: its folder lacks "./".
-var bareFolder = regexp.MustCompile(`(?m)((?:sigs\.k8s\.io/controller-runtime|wherry-dev/wherry(?:/test)?) => )(?:(")([^"]+")|(\S+))(\r?)$`)
+var bareFolder = regexp.MustCompile(`(?m)((?:sigs\.k8s\.io/controller-runtime|` + regexp.QuoteMeta(origin.Root) +
+	`(?:/test)?) => )(?:(")([^"]+")|(\S+))(\r?)$`)
 
 func readMod(name string) (*modfile.File, error) {
 	text, err := os.ReadFile(name)

@@ -54,7 +54,7 @@ func publishWherry(t *testing.T) string {
 				m.Version = v.compat
 			}
 			serve(t, proxy, m, time.Date(2026, time.Month(i+1), 1, 0, 0, 0, 0, time.UTC), content)
-			versions := filepath.Join(proxy, m.Path, "@v")
+			versions := versionsDir(t, proxy, m.Path)
 			write(t, versions, files{v.alias + ".info": read(t, versions)[m.Version+".info"], "list": "v0.1.0\nv0.2.0\n"})
 		}
 	}

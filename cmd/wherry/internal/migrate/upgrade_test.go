@@ -133,7 +133,7 @@ func TestFailedUpgradeChangesNothing(t *testing.T) {
 	serve(t, proxy, module.Version{Path: "example.com/modern", Version: "v1.0.0"}, time.Time{}, files{
 		"go.mod": "module example.com/modern\ngo 1.26.0\nrequire " + origin.Root + " v0.2.0\n", "x.go": "package x",
 	})
-	must(t, os.Remove(filepath.Join(proxy, origin.Test, "@v", headOfMain.Version+".zip")))
+	must(t, os.Remove(filepath.Join(versionsDir(t, proxy, origin.Test), headOfMain.Version+".zip")))
 	for _, c := range []struct{ query, imports, want string }{
 		{"v0.9.0", "fmt", "VERSION is a published release"},
 		{"../project", "fmt", "VERSION is a published release"},
