@@ -135,7 +135,7 @@ func (in *inspection) oldToolchains(mod *modfile.File) (found []string) {
 }
 
 // readsReplacement reports whether a line looks up controller-runtime's version in a way that also finds the replace line.
-// The field Version of go list stays as it was; kubebuilder's gomodver prefers that of Replace.
+// The field Version of go list is still one of controller-runtime; kubebuilder's gomodver prefers that of Replace.
 func readsReplacement(line string) bool {
 	has := func(part string) bool { return strings.Contains(line, part) }
 	return has("/controller-runtime") && (has("go.mod") || has("gomodver") || has(" list -m") && (has(".Replace") || !has(".Version")))

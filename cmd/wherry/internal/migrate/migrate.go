@@ -28,7 +28,7 @@ func Run(ctx context.Context, out io.Writer, to origin.Origin, dir string) error
 	if err != nil {
 		return err
 	}
-	version := origin.Required(p.mod, origin.ControllerRuntime)
+	version := journal{p}.formerRuntime()
 	if version == "" {
 		return fmt.Errorf("%s does not require %s: there is nothing to migrate. To add Wherry, run wherry pin %s",
 			p.path("go.mod"), origin.ControllerRuntime, tool.Quote(dir))
@@ -126,13 +126,16 @@ func (p *project) use(ctx context.Context, to origin.Origin) error {
 	if err := p.keepRequired(ctx, version); err != nil {
 		return err
 	}
+	if err := raiseRuntime(p.mod); err != nil { // after the updates, which can add the requirement
+		return err
+	}
 	if err := to.Loosen(p.mod, p.workspace.otherModules()...); err != nil {
 		return err
 	}
 	if err := p.complete(ctx); err != nil {
 		return err
 	}
-	p.todo = slices.Concat(p.todo, heldBack("go.mod", p.mod.Replace, kubernetes), p.workspace.findings(kubernetes))
+	p.todo = slices.Concat(p.todo, heldBack("go.mod", p.mod.Replace, kubernetes), p.workspace.findings(kubernetes), p.nestedFindings(to))
 	return p.workspace.setGo(p.workspace.goVersion(), p.mod)
 }
 

@@ -171,6 +171,11 @@ func (j journal) derive(ctx context.Context) (*record, error) {
 			}
 		}
 	}
+	if origin.Required(j.mod, origin.ControllerRuntime) == origin.API { // a later migration, whose record is lost
+		if err := raiseRuntime(mod); err != nil {
+			return nil, err
+		}
+	}
 	j.say("Finding out what the migration has changed. This may download modules.")
 	if tidied, err := j.tidyAside(ctx, mod); err == nil {
 		mod = tidied

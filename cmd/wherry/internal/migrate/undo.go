@@ -26,7 +26,8 @@ func Undo(ctx context.Context, out io.Writer, dir string) error {
 	j := journal{p}
 	if !j.migrated() && !exists(p.path(recordFile)) {
 		if usesWherry(p.mod) {
-			return fmt.Errorf("%s has no record of a migration: remove the lines with Wherry from go.mod, and run go mod tidy", p.dir)
+			return fmt.Errorf("%s has no record of a migration: remove the lines with Wherry from go.mod, "+
+				"and run go get %s@%s and go mod tidy", p.dir, origin.ControllerRuntime, origin.API)
 		}
 		return fmt.Errorf("%s does not use Wherry: nothing was migrated there, or it was restored already", p.dir)
 	}
@@ -38,12 +39,15 @@ func Undo(ctx context.Context, out io.Writer, dir string) error {
 	if err != nil {
 		return err
 	}
+	u := undoing{project: p, clientGo: r.Changes["require "+clientGo]}
 	if code.importsWherry != "" {
-		maps.DeleteFunc(r.Changes, func(key string, _ change) bool { return key != "replace "+origin.ControllerRuntime })
+		maps.DeleteFunc(r.Changes, func(key string, _ change) bool {
+			return key != "replace "+origin.ControllerRuntime && key != runtimeRequirement
+		})
 		p.todo = append(p.todo, code.importsWherry+": this imports Wherry itself, so its modules and the versions that they need stay in go.mod")
 	}
 	untouched := r.Fingerprint == j.fingerprint() && exists(p.path("go.mod"+kept)) && code.importsWherry == ""
-	if err := p.atomically(func() error { return undoing{p}.run(ctx, r, untouched) }); err != nil {
+	if err := p.atomically(func() error { return u.run(ctx, r, untouched) }); err != nil {
 		return err
 	}
 	if untouched {
@@ -55,12 +59,15 @@ func Undo(ctx context.Context, out io.Writer, dir string) error {
 		p.todo = append(p.todo, fmt.Sprintf("Code that you edited for Wherry may not compile with controller-runtime %s: take those edits back, or run `go get %s@%s`",
 			version, origin.ControllerRuntime, origin.API))
 	}
-	p.list(append(p.todo, p.workspace.stillMigrated()...))
+	p.list(slices.Concat(p.todo, p.workspace.stillMigrated(), p.nestedMigrations()))
 	return nil
 }
 
 // An undoing takes a migration back.
-type undoing struct{ *project }
+type undoing struct {
+	*project
+	clientGo change // what the migration did to its requirement
+}
 
 func (u undoing) run(ctx context.Context, r *record, untouched bool) (err error) {
 	v := findVendor(u.project)
@@ -114,5 +121,8 @@ func (u undoing) merge(ctx context.Context, r *record) error {
 		return err
 	}
 	u.say("Updating go.mod and go.sum. This may download modules.")
-	return u.complete(ctx)
+	if err := u.complete(ctx); err != nil {
+		return err
+	}
+	return u.fitRuntime(ctx)
 }

@@ -227,7 +227,7 @@ func (u *upgrade) moved() (lines []string) {
 		note("go", "go", u.mod.Go.Version)
 	}
 	for _, r := range u.mod.Require {
-		if !r.Indirect {
+		if !r.Indirect && r.Mod.Path != origin.ControllerRuntime { // that is Wherry at any version
 			note("require "+r.Mod.Path, r.Mod.Path, r.Mod.Version)
 		}
 	}
