@@ -109,7 +109,7 @@ func isVersionOf(ref gosource.Reference, v project.Values) bool {
 
 // isOfThisKind reports whether the version, where it stands among these texts, may be that of the kind. Other kinds may keep it.
 func (s search) isOfThisKind(beside, inFile []string) bool {
-	if namesKind(beside, s.v) {
+	if s.namesKind(beside, s.v) {
 		return true
 	}
 	shared := false
@@ -117,23 +117,28 @@ func (s search) isOfThisKind(beside, inFile []string) bool {
 		if r.Version != s.v.Version || r.Kind == s.v.Kind {
 			continue
 		}
-		if namesKind(beside, s.p.Values(r)) {
+		if s.namesKind(beside, s.p.Values(r)) {
 			return false
 		}
 		shared = true
 	}
-	return !shared || namesKind(inFile, s.v)
+	return !shared || s.namesKind(inFile, s.v)
 }
 
 // namesGroup reports whether texts have the kind's group, or else the kind without another group of the project.
 func (s search) namesGroup(texts []string) bool {
 	hasAnyGroup := slices.ContainsFunc(s.p.Config.Groups(), func(group string) bool { return slices.Contains(texts, group) })
-	return slices.Contains(texts, s.v.Group) || namesKind(texts, s.v) && !hasAnyGroup
+	return slices.Contains(texts, s.v.Group) || s.namesKind(texts, s.v) && !hasAnyGroup
 }
 
 // namesKind reports whether one of the texts has the kind or its plural as a word.
-func namesKind(texts []string, v project.Values) bool {
+func (s search) namesKind(texts []string, v project.Values) bool {
 	return slices.ContainsFunc(texts, func(text string) bool {
+		for _, other := range s.p.Config.InGroup(v.Group) {
+			if plural := s.p.Values(other).Plural; plural != v.Plural && hasWord(plural, v.Plural) { // network-links are no links
+				text = strings.ReplaceAll(text, plural, " ")
+			}
+		}
 		return hasWord(text, v.Kind) || hasWord(text, v.Kind+"List") || hasWord(text, v.Plural)
 	})
 }
@@ -200,7 +205,7 @@ func (s search) inManifest(name string, text []byte) (places []string) {
 	file, err := yamlsource.Parse(name, text)
 	if err != nil { // such as a template of Helm
 		for i, line := range strings.Split(string(text), "\n") {
-			if s.hasAPIVersion(line) && namesKind([]string{string(text)}, s.v) {
+			if s.hasAPIVersion(line) && s.namesKind([]string{string(text)}, s.v) {
 				places = append(places, place(name, i+1, s.v.APIVersion()))
 			}
 		}
