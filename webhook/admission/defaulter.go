@@ -105,7 +105,7 @@ func (h *defaulterHandler[T]) Handle(ctx context.Context, req Request) Response 
 	}
 	obj := h.object()
 	if err := decodeFor(req, h.decoder, req.Object, obj); err != nil {
-		return Errored(http.StatusBadRequest, err)
+		return Errored(http.StatusBadRequest, blameStored(err, req, h.decoder, h.object()))
 	}
 	before := obj.DeepCopyObject()
 	if err := h.defaulter.Default(NewContextWithRequest(ctx, req), obj); err != nil {

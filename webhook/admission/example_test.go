@@ -7,6 +7,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 
 	admissionv1 "k8s.io/api/admission/v1"
 	corev1 "k8s.io/api/core/v1"
@@ -34,8 +35,15 @@ func (noLatest) ValidateCreate(_ context.Context, pod *corev1.Pod) (admission.Wa
 	return nil, nil
 }
 
-func (v noLatest) ValidateUpdate(ctx context.Context, _, pod *corev1.Pod) (admission.Warnings, error) {
-	return v.ValidateCreate(ctx, pod)
+// ValidateUpdate checks only changed images, so a pod that is older than the rule can still lose
+// its finalizers.
+func (v noLatest) ValidateUpdate(ctx context.Context, old, pod *corev1.Pod) (admission.Warnings, error) {
+	changed := pod.DeepCopy()
+	for _, known := range old.Spec.Containers {
+		same := func(c corev1.Container) bool { return c.Name == known.Name && c.Image == known.Image }
+		changed.Spec.Containers = slices.DeleteFunc(changed.Spec.Containers, same)
+	}
+	return v.ValidateCreate(ctx, changed)
 }
 
 func (noLatest) ValidateDelete(context.Context, *corev1.Pod) (admission.Warnings, error) {

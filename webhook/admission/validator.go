@@ -83,7 +83,7 @@ func (h *validatorHandler[T]) Handle(ctx context.Context, req Request) Response 
 		err = decodeFor(req, h.decoder, req.OldObject, old)
 	}
 	if err != nil {
-		return Errored(http.StatusBadRequest, err)
+		return Errored(http.StatusBadRequest, blameStored(err, req, h.decoder, h.object()))
 	}
 	var warnings Warnings
 	ctx = NewContextWithRequest(ctx, req)
