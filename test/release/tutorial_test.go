@@ -24,7 +24,9 @@ func TestTutorial(t *testing.T) {
 	if testing.Short() {
 		t.Skip("building, running and testing a project takes a minute or more, and needs kubectl and helm")
 	}
-	followPage(t, "docs/tutorial.md")
+	followPage(t, "docs/tutorial.md",
+		step{action: "file", file: "internal/webhook/v1alpha1/older_test.go", text: read(t, "testdata/tutorial/older_test.go")},
+		step{text: "go test -vet=off ./internal/webhook/v1alpha1\n", output: "ok ...\n"})
 }
 
 // TestSecondMonth takes a project of a released command through an upgrade, a new version of its API, and an install with Roles only.
@@ -35,13 +37,14 @@ func TestSecondMonth(t *testing.T) {
 	followPage(t, "test/release/testdata/second-month.md")
 }
 
-func followPage(t *testing.T, page string) {
+// followPage takes the steps of a page, and then further ones that its readers are spared.
+func followPage(t *testing.T, page string, further ...step) {
 	t.Parallel() // a reader often waits
 	repo, err := top(t.Context())
 	must(t, err)
 	r := newReader(t, repo)
 	defer r.interrupt(t)
-	for _, s := range parseSteps(t, read(t, filepath.Join(repo, page))) {
+	for _, s := range append(parseSteps(t, read(t, filepath.Join(repo, page))), further...) {
 		begun := time.Now()
 		r.follow(t, s)
 		t.Logf("line %d took %.0f s: %s", s.line, time.Since(begun).Seconds(), strings.SplitN(s.text, "\n", 2)[0])

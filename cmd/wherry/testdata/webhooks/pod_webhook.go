@@ -29,7 +29,7 @@ func (*PodDefaulter) Default(_ context.Context, pod *corev1.Pod) error {
 	sidecar := corev1.Container{
 		Name:          "mesh-proxy",
 		Image:         "busybox:1.37",
-		Command:       []string{"httpd", "-f", "-p", "127.0.0.1:15000"},
+		Command:       []string{"sh", "-c", "trap exit TERM; httpd -f -p 127.0.0.1:15000 & wait $!"},
 		RestartPolicy: new(corev1.ContainerRestartPolicyAlways), // keeps an init container running beside the others
 		Resources:     corev1.ResourceRequirements{Requests: size, Limits: size},
 		SecurityContext: &corev1.SecurityContext{
