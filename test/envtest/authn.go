@@ -15,6 +15,8 @@ import (
 	"path/filepath"
 
 	"k8s.io/client-go/rest"
+
+	"github.com/wherry-dev/wherry/test/internal/deadline"
 )
 
 // usersPath is the path at which the embedded server creates users.
@@ -40,7 +42,7 @@ func (i *issued) AddUser(user User, baseCfg *rest.Config) (*rest.Config, error) 
 	if i.admin == nil {
 		return nil, errors.New("the API server does not run")
 	}
-	ctx, cancel := context.WithTimeout(context.Background(), requestTimeout)
+	ctx, cancel := deadline.WithGrace(context.Background(), requestTimeout)
 	defer cancel()
 	var pair struct{ Certificate, Key, Error string }
 	if err := ask(ctx, i.admin, http.MethodPost, usersPath, map[string]any{"name": user.Name, "groups": user.Groups}, &pair); err != nil {

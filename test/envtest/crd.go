@@ -20,6 +20,7 @@ import (
 
 	"github.com/wherry-dev/wherry/client"
 	"github.com/wherry-dev/wherry/internal/manifest"
+	"github.com/wherry-dev/wherry/test/internal/deadline"
 )
 
 const (
@@ -117,7 +118,7 @@ func CreateCRDs(config *rest.Config, crds []*apiextensionsv1.CustomResourceDefin
 // createOrReplace creates a copy of obj or updates the existing object. It retries after conflicts. stored is used to read the
 // existing object.
 func createOrReplace(c client.Client, obj, stored client.Object) error {
-	ctx, cancel := context.WithTimeout(context.Background(), requestTimeout)
+	ctx, cancel := deadline.WithGrace(context.Background(), requestTimeout)
 	defer cancel()
 	for {
 		wanted := obj.DeepCopyObject().(client.Object)
@@ -144,7 +145,7 @@ func WaitForCRDs(config *rest.Config, crds []*apiextensionsv1.CustomResourceDefi
 	if err != nil {
 		return err
 	}
-	limit := orDefault(options.MaxTime, defaultMaxTime)
+	limit := deadline.Limit(orDefault(options.MaxTime, defaultMaxTime))
 	ctx, cancel := context.WithTimeout(context.Background(), limit)
 	defer cancel()
 	for _, crd := range crds {
@@ -226,7 +227,7 @@ func UninstallCRDs(config *rest.Config, options CRDInstallOptions) error {
 	if err != nil {
 		return err
 	}
-	ctx, cancel := context.WithTimeout(context.Background(), requestTimeout)
+	ctx, cancel := deadline.WithGrace(context.Background(), requestTimeout)
 	defer cancel()
 	for _, crd := range options.CRDs {
 		if err := client.IgnoreNotFound(c.Delete(ctx, crd.DeepCopy())); err != nil {

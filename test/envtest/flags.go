@@ -9,6 +9,8 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"github.com/wherry-dev/wherry/test/internal/deadline"
 )
 
 // minimalFlags are flags of kube-apiserver that are always set. defaultFlags are set unless the deprecated Args are used. Both are
@@ -33,7 +35,7 @@ const endWatchesFlag = "shutdown-watch-termination-grace-period"
 
 // hasFlag reports whether the help of a program names a flag.
 func hasFlag(path, name string, limit time.Duration) bool {
-	ctx, cancel := context.WithTimeout(context.Background(), limit)
+	ctx, cancel := context.WithTimeout(context.Background(), deadline.Limit(limit))
 	defer cancel()
 	cmd := exec.CommandContext(ctx, path, "--help")
 	cmd.WaitDelay = time.Second     // a script may leave a child that holds the output open

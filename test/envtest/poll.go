@@ -6,10 +6,15 @@ package envtest
 import (
 	"context"
 	"time"
+
+	"github.com/wherry-dev/wherry/test/internal/deadline"
 )
 
-// poll calls try until it returns nil or ctx ends. Then it returns the last error that was not caused by the end of ctx.
+// poll calls try until it returns nil or ctx ends, or the test's time is used up. Then it returns
+// the last error that was not caused by that.
 func poll(ctx context.Context, interval time.Duration, try func() error) error {
+	ctx, cancel := context.WithTimeout(ctx, deadline.Limit(deadline.Never))
+	defer cancel()
 	tick := time.NewTicker(interval)
 	defer tick.Stop()
 	var last error
@@ -21,14 +26,14 @@ func poll(ctx context.Context, interval time.Duration, try func() error) error {
 		case ctx.Err() == nil:
 			last = err
 		case last == nil:
-			return err
+			return deadline.Explain(err)
 		default:
-			return last
+			return deadline.Explain(last)
 		}
 		select {
 		case <-tick.C:
 		case <-ctx.Done():
-			return last
+			return deadline.Explain(last)
 		}
 	}
 }
@@ -37,7 +42,7 @@ func poll(ctx context.Context, interval time.Duration, try func() error) error {
 // requestTimeout.
 func pollServer(ctx context.Context, interval time.Duration, check func(context.Context) error) error {
 	return poll(ctx, interval, func() error {
-		ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), requestTimeout)
+		ctx, cancel := deadline.WithGrace(context.WithoutCancel(ctx), requestTimeout)
 		defer cancel()
 		return check(ctx)
 	})

@@ -22,6 +22,8 @@ import (
 
 	"k8s.io/client-go/rest"
 	"k8s.io/client-go/tools/clientcmd"
+
+	"github.com/wherry-dev/wherry/test/internal/deadline"
 )
 
 const (
@@ -119,13 +121,14 @@ func (p *process) start() error {
 
 // awaitReadyLine reads the ready line of the embedded server, which contains the administrator's kubeconfig.
 func (p *process) awaitReadyLine(stdout *os.File, limit time.Duration) (*rest.Config, error) {
+	limit = deadline.Limit(limit)
 	if err := stdout.SetReadDeadline(time.Now().Add(limit)); err != nil {
 		return nil, err
 	}
 	line, err := bufio.NewReader(stdout).ReadBytes('\n')
 	switch {
 	case errors.Is(err, os.ErrDeadlineExceeded):
-		return nil, p.late(limit)
+		return nil, deadline.Explain(p.late(limit))
 	case err != nil:
 		<-p.exited // it has closed its output, so it is exiting
 		return nil, p.early()
@@ -145,6 +148,7 @@ func (p *process) awaitReadyLine(stdout *os.File, limit time.Duration) (*rest.Co
 
 // await calls healthy until it returns nil.
 func (p *process) await(healthy func(context.Context) error, limit time.Duration) error {
+	limit = deadline.Limit(limit)
 	ctx, cancel := context.WithTimeout(context.Background(), limit)
 	defer cancel()
 	go func() {
@@ -221,6 +225,7 @@ func probe(ctx context.Context, c *http.Client, u *url.URL) error {
 
 // stop asks the process to stop and waits for it. After limit, it makes the process print its stack traces and kills it.
 func (p *process) stop(limit time.Duration) error {
+	limit = deadline.Grace(limit)
 	_ = p.end() // it may have ended already
 	select {
 	case <-p.exited:

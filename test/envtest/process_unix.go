@@ -10,6 +10,8 @@ import (
 	"os/exec"
 	"syscall"
 	"time"
+
+	"github.com/wherry-dev/wherry/test/internal/deadline"
 )
 
 // interrupt asks a program to stop.
@@ -32,6 +34,6 @@ func (p *process) explain() {
 	}
 	select {
 	case <-p.exited:
-	case <-time.After(explainLimit):
+	case <-time.After(deadline.Grace(explainLimit)):
 	}
 }

@@ -13,6 +13,8 @@ import (
 	"strings"
 
 	admissionregistrationv1 "k8s.io/api/admissionregistration/v1"
+
+	"github.com/wherry-dev/wherry/test/internal/deadline"
 )
 
 // WaitUntilServed waits until this process serves all installed webhooks. Call it after starting the manager under test. If ctx
@@ -23,13 +25,16 @@ func (o *WebhookInstallOptions) WaitUntilServed(ctx context.Context) error {
 	roots.AppendCertsFromPEM(o.LocalServingCAData)
 	transport := &http.Transport{TLSClientConfig: &tls.Config{RootCAs: roots, MinVersion: tls.VersionTLS12}}
 	defer transport.CloseIdleConnections()
-	c := &http.Client{Transport: transport, Timeout: probeLimit}
+	c := &http.Client{Transport: transport}
 	calls, err := o.calls()
 	if err != nil {
 		return err
 	}
 	for _, w := range calls {
-		err := poll(ctx, orDefault(o.PollInterval, defaultPollInterval), func() error { return answers(c, w.url) })
+		err := poll(ctx, orDefault(o.PollInterval, defaultPollInterval), func() error {
+			c.Timeout = deadline.Grace(probeLimit)
+			return answers(c, w.url)
+		})
 		if err != nil {
 			return fmt.Errorf("envtest: webhook %s calls %s: %w", w.name, w.url, err)
 		}

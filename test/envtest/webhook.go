@@ -21,6 +21,7 @@ import (
 
 	"github.com/wherry-dev/wherry/client"
 	"github.com/wherry-dev/wherry/internal/manifest"
+	"github.com/wherry-dev/wherry/test/internal/deadline"
 )
 
 // WebhookInstallOptions contains the webhook configurations to install, and the address at which this process serves the webhooks.
@@ -253,7 +254,7 @@ func (o *WebhookInstallOptions) uninstall(config *rest.Config) error {
 	if err != nil {
 		return err
 	}
-	ctx, cancel := context.WithTimeout(context.Background(), requestTimeout)
+	ctx, cancel := deadline.WithGrace(context.Background(), requestTimeout)
 	defer cancel()
 	for _, w := range o.installed() {
 		if err := client.IgnoreNotFound(c.Delete(ctx, w)); err != nil {

@@ -17,6 +17,8 @@ import (
 	"k8s.io/apimachinery/pkg/types"
 	"k8s.io/client-go/dynamic"
 	"k8s.io/client-go/util/retry"
+
+	"github.com/wherry-dev/wherry/test/internal/deadline"
 )
 
 const (
@@ -44,6 +46,7 @@ func (r *run) createAgain(ctx context.Context, c creation) error {
 		return errors.Join(errNotApplicable, err) // it is gone, or a webhook protects it
 	}
 	key := keyOf(c.resource, c.object.GetNamespace(), name)
+	limit := deadline.Limit(r.limit)
 	for start, hurried := time.Now(), time.Now(); ; {
 		old, err := objects.Get(ctx, name, metav1.GetOptions{})
 		if apierrors.IsNotFound(err) {
@@ -72,8 +75,8 @@ func (r *run) createAgain(ctx context.Context, c creation) error {
 			r.report.addHints([]string{fmt.Sprintf("in the plan %q, %s; that is right only if another object uses it", r.plan, stuck)})
 			return errNotApplicable
 		}
-		if time.Since(start) > r.limit {
-			return problemf("%s for more than %s", stuck, r.limit)
+		if time.Since(start) > limit {
+			return problemf("%s for more than %s", stuck, limit)
 		}
 	}
 	object := c.object.DeepCopy()

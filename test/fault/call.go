@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/wherry-dev/wherry/manager"
+	"github.com/wherry-dev/wherry/test/internal/deadline"
 )
 
 // call is a call of the controllers to a system outside the cluster.
@@ -156,7 +157,7 @@ func (r *run) sendHeldCall(ctx context.Context, send func(context.Context)) erro
 	if err != nil {
 		return err
 	}
-	limited, cancel := context.WithTimeout(ctx, r.limit)
+	limited, cancel := context.WithTimeout(ctx, deadline.Limit(r.limit))
 	defer cancel()
 	send(limited)
 	r.process.manager.Load().hurry(a.planned, time.Time{})

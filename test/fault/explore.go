@@ -4,6 +4,7 @@
 package fault
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -17,6 +18,7 @@ import (
 	"k8s.io/client-go/rest"
 
 	"github.com/wherry-dev/wherry/test/envtest"
+	"github.com/wherry-dev/wherry/test/internal/deadline"
 )
 
 const (
@@ -68,6 +70,11 @@ type options struct {
 // The variable WHERRY_FAULT names a single plan to run, as reports do.
 func Explore(t testing.TB, env *envtest.Environment, s Scenario) {
 	t.Helper()
+	deadline.Learn(t)
+	if deadline.Near() {
+		t.Fatalf("fault: no plan is tried: %v", deadline.ErrNear)
+	}
+
 	if s.Plans == 0 && testing.Short() {
 		s.Plans = shortPlans
 	}
@@ -89,16 +96,27 @@ func Explore(t testing.TB, env *envtest.Environment, s Scenario) {
 		o.say("no objects are deleted and created again, because the server has no garbage collector; set WithoutControllers: []string{} in the Environment")
 		o.skip = []string{createdAgain}
 	}
-	r, err := explore(t.Context(), env, s, o)
-	if err != nil {
-		t.Fatalf("fault: %v", err)
+
+	ctx, cancel := deadline.WithGrace(t.Context(), deadline.Never)
+	defer cancel()
+	r, err := explore(ctx, env, s, o)
+	if r == nil {
+		t.Fatalf("fault: %v", deadline.Explain(err))
 	}
+
 	for _, f := range r.findings {
 		t.Errorf("fault: %s", f.describe(t.Name()))
+	}
+	if r.interrupted != nil {
+		t.Errorf("fault: the time ran out during this plan, so it may show no bug: %v", r.interrupted)
 	}
 	if r.untried > 0 {
 		t.Errorf("fault: no time is left for %d plans; give go test a longer -timeout, or set Plans in the Scenario", r.untried)
 	}
+	if err != nil { // the objects were not restored
+		t.Fatalf("fault: %v", deadline.Explain(err))
+	}
+
 	t.Logf("fault: %s", r.summary())
 	if !testing.Verbose() && !t.Failed() { // the log of a test that passes is not shown
 		for _, hint := range r.hints {
@@ -141,7 +159,8 @@ func explore(ctx context.Context, env *envtest.Environment, s Scenario, o option
 		return nil, err
 	}
 	defer func() {
-		ctx := context.WithoutCancel(ctx)
+		ctx, cancel := deadline.WithGrace(context.WithoutCancel(ctx), deadline.Never)
+		defer cancel()
 		err = errors.Join(err, env.Restore(ctx, x.snapshot), x.snapshot.Forget(ctx))
 	}()
 	r = x.report
@@ -172,12 +191,17 @@ func explore(ctx context.Context, env *envtest.Environment, s Scenario, o option
 	progress, longest := newProgress(o.say, len(plans)), time.Duration(0)
 	for _, p := range plans {
 		began := time.Now()
-		if !o.deadline.IsZero() && time.Until(o.deadline) < 2*longest { // a test that times out loses its findings
+		if deadline.Near() || !o.deadline.IsZero() && time.Until(o.deadline) < 2*longest { // a test that times out loses its findings
 			r.untried = len(plans) - r.plans
 			break
 		}
 		if err := x.try(ctx, p); err != nil {
 			return nil, fmt.Errorf("%s: %w", p, err)
+		}
+		if r.interrupted != nil {
+			r.plans--
+			r.untried = len(plans) - r.plans
+			break
 		}
 		if o.enough > 0 && len(r.findings) >= o.enough {
 			break
@@ -246,8 +270,13 @@ func (x *exploration) learn(ctx context.Context) (first, second *run, err error)
 func (x *exploration) try(ctx context.Context, p plan) error {
 	r := x.report
 	r.plans++
+	var unconfirmed error
 	for attempt := 1; ; attempt++ {
 		done, err := x.run(ctx, p, time.Duration(attempt)*x.scenario.Settle)
+		if err != nil && deadline.Near() { // a wait that is cut short proves nothing
+			r.interrupted = fmt.Errorf("%s\n%w", p, cmp.Or(unconfirmed, err))
+			return nil
+		}
 		if p == orderPlan {
 			err = onlyOrder(err)
 		}
@@ -267,6 +296,7 @@ func (x *exploration) try(ctx context.Context, p plan) error {
 		case attempt > 1:
 			r.findings = append(r.findings, &finding{plan: p, problem: wrong, trace: done.traffic.describe()})
 		default:
+			unconfirmed = wrong
 			// If this run fails, there is nothing to learn, and the plan has its second attempt all the same.
 			if control, err := x.run(ctx, plan{}, x.scenario.Settle); err == nil {
 				x.expected.add(control.listings)

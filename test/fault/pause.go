@@ -6,6 +6,8 @@ package fault
 import (
 	"context"
 	"time"
+
+	"github.com/wherry-dev/wherry/test/internal/deadline"
 )
 
 // A pause ends when the controllers are idle. These are the limits for controllers that wait for what is held back.
@@ -23,7 +25,7 @@ const (
 // pause lets the controllers react while something is held back, and returns what they do in the end. It counts how often
 // they were seen idle, because on a busy machine time passes in which they do not get to run.
 func (r *run) pause(ctx context.Context) (activity, error) {
-	deadline, enough := time.Now().Add(maxHeld), r.traffic.count()+r.usualWrites+maxHeldWrites
+	end, enough := time.Now().Add(deadline.Limit(maxHeld)), r.traffic.count()+r.usualWrites+maxHeldWrites
 	for looks, changed := 0, r.traffic.lastChange(); ; {
 		a, err := r.observe(ctx)
 		if err != nil {
@@ -34,7 +36,7 @@ func (r *run) pause(ctx context.Context) (activity, error) {
 			looks, changed = 0, last
 		}
 		idle := looks >= minLooks && r.traffic.quietFor() >= heldQuiet
-		if idle || r.traffic.count() > enough || time.Now().After(deadline) {
+		if idle || r.traffic.count() > enough || time.Now().After(end) {
 			return a, nil
 		}
 	}
@@ -60,7 +62,7 @@ func (r *run) awaitEvents(ctx context.Context, step int, held string, sent int) 
 
 // observeUntil returns when done is true, or after the limit.
 func (r *run) observeUntil(ctx context.Context, limit time.Duration, done func() bool) error {
-	for deadline := time.Now().Add(limit); !done() && time.Now().Before(deadline); {
+	for end := time.Now().Add(deadline.Limit(limit)); !done() && time.Now().Before(end); {
 		_, err := r.observe(ctx)
 		if err != nil {
 			return err

@@ -12,6 +12,8 @@ import (
 	"time"
 
 	"k8s.io/client-go/rest"
+
+	"github.com/wherry-dev/wherry/test/internal/deadline"
 )
 
 // process is a running manager. To the API server it ends when ctx does; the
@@ -76,11 +78,12 @@ func (r *run) stopProcess() error {
 		r.report.addHints(mgr.hints())
 	}
 	r.process.end()
+	limit := deadline.Grace(r.limit)
 	select {
 	case <-r.process.done:
 		return nil
-	case <-time.After(r.limit):
-		return problemf("the manager does not stop within %s", r.limit)
+	case <-time.After(limit):
+		return problemf("the manager does not stop within %s", limit)
 	}
 }
 
@@ -126,8 +129,8 @@ func (r *run) observe(ctx context.Context) (activity, error) {
 }
 
 // wait returns when no reconcile is under way and nothing has changed for a while. If that
-// is not so by the deadline, the activity is busy.
-func (r *run) wait(ctx context.Context, quiet time.Duration, deadline time.Time) (activity, error) {
+// is not so by end, the activity is busy.
+func (r *run) wait(ctx context.Context, quiet time.Duration, end time.Time) (activity, error) {
 	for {
 		if send := r.traffic.takeHeldCall(); send != nil {
 			if err := r.sendHeldCall(ctx, send); err != nil {
@@ -139,7 +142,7 @@ func (r *run) wait(ctx context.Context, quiet time.Duration, deadline time.Time)
 			_, most := r.traffic.writes()
 			a.busy = cmp.Or(a.busy, most, "events or requests do not end")
 		}
-		if err != nil || a.busy == "" || time.Now().After(deadline) {
+		if err != nil || a.busy == "" || time.Now().After(end) {
 			return a, err
 		}
 	}

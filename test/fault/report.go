@@ -15,15 +15,16 @@ import (
 
 // report is the result of an exploration.
 type report struct {
-	findings   []*finding
-	once       []plan   // showed a problem that did not show again
-	impossible []plan   // the fault could not be made
-	hints      []string // they fail nothing
-	plans      int
-	skipped    int // by Scenario.Skip
-	untried    int // for lack of time
-	seed       uint64
-	began      time.Time
+	findings    []*finding
+	once        []plan   // showed a problem that did not show again
+	impossible  []plan   // the fault could not be made
+	hints       []string // they fail nothing
+	plans       int
+	skipped     int   // by Scenario.Skip
+	untried     int   // for lack of time
+	interrupted error // the plan during which the time ran out, and how it ended
+	seed        uint64
+	began       time.Time
 }
 
 // finding is a problem, with the first plan that showed it.

@@ -11,6 +11,8 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"github.com/wherry-dev/wherry/test/internal/deadline"
 )
 
 // problem is something that a run shows to be wrong with the controllers.
@@ -44,6 +46,9 @@ type run struct {
 // run runs the scenario from the snapshot. The error is a *problem if the
 // controllers are wrong, and errNotApplicable if the plan is impossible.
 func (x *exploration) run(ctx context.Context, p plan, settle time.Duration) (r *run, err error) {
+	if deadline.Near() {
+		return nil, deadline.ErrNear
+	}
 	if err := x.env.Restore(ctx, x.snapshot); err != nil {
 		return nil, err
 	}
@@ -167,7 +172,7 @@ const minQuiet = 25 * time.Millisecond
 func (r *run) do(ctx context.Context, step int) error {
 	r.steps.current = step
 	r.traffic.beginStep(step)
-	ctx, cancel := context.WithTimeout(ctx, r.limit)
+	ctx, cancel := context.WithTimeout(ctx, deadline.Limit(r.limit))
 	defer cancel()
 	if err := r.scenario.Steps[step-1](ctx, r.steps.client); err != nil {
 		if r.process.ctx.Err() != nil { // it needs the controllers or their webhooks

@@ -4,11 +4,14 @@
 package fault
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
 	"strings"
 	"time"
+
+	"github.com/wherry-dev/wherry/test/internal/deadline"
 )
 
 // timing has the waits that follow from Scenario.Settle.
@@ -41,15 +44,16 @@ type settling struct {
 // settle waits until the objects are as they should be, and keeps them. It is a problem if they stop changing before.
 func (r *run) settle(ctx context.Context, m moment) error {
 	s := &settling{run: r, began: time.Now(), moves: map[place]int{}}
-	for deadline := s.began.Add(r.limit); ; {
+	limit := deadline.Limit(r.limit)
+	for end := s.began.Add(limit); ; {
 		// Read this before the wait: the fault may come just after it, and then only the next round shows its effects.
 		faultIsDue := r.traffic.faultIsDue(m.step)
-		a, err := r.wait(ctx, minQuiet, deadline)
+		a, err := r.wait(ctx, minQuiet, end)
 		if err != nil {
 			return err
 		}
-		if time.Now().After(deadline) {
-			return s.unrest(a)
+		if time.Now().After(end) {
+			return s.unrest(a, limit)
 		}
 		// The objects can look right too early, because they show neither an outside call nor a write that Ignore hides.
 		effectIsDue := r.traffic.effects()[m.step].lacks(r.usualEffects[m.step])
@@ -122,11 +126,11 @@ func (s *settling) ended(l listing, a activity, wrong *problem) bool {
 	return s.traffic.quietFor() >= s.timing.quiet/4 // without a poll, writes of the time are a loop
 }
 
-func (s *settling) unrest(a activity) error {
+func (s *settling) unrest(a activity, limit time.Duration) error {
 	if a.busy != "" || len(s.moved) == 0 {
-		return problemf("the controllers do not come to rest within %s: %s", s.limit, a.busy)
+		return problemf("the controllers do not come to rest within %s: %s", limit, cmp.Or(a.busy, a.failing, "the step has not ended"))
 	}
-	return problemf("the controllers do not come to rest within %s: %s still changes. If it should:\n%s", s.limit, s.moved[0].place, ignoreLine(s.moved))
+	return problemf("the controllers do not come to rest within %s: %s still changes. If it should:\n%s", limit, s.moved[0].place, ignoreLine(s.moved))
 }
 
 // judge returns what is wrong if the step ends like this, or nil.

@@ -15,6 +15,7 @@ import (
 	"github.com/wherry-dev/wherry/client"
 	"github.com/wherry-dev/wherry/client/apiutil"
 	"github.com/wherry-dev/wherry/internal/schemes"
+	"github.com/wherry-dev/wherry/test/internal/deadline"
 	"github.com/wherry-dev/wherry/test/operatortest/internal/rehearsal"
 )
 
@@ -43,7 +44,10 @@ func newTestClient(running *rehearsal.Rehearsal, scheme *runtime.Scheme, report 
 var errStaleCRD = errors.New("the Go type has a field that its CRD lacks: run make generate")
 
 // send makes a request about obj.
-func (c *testClient) send(obj runtime.Object, request func(client.Client) error) error {
+func (c *testClient) send(ctx context.Context, obj runtime.Object, request func(context.Context, client.Client) error) error {
+	ctx, cancel := deadline.WithGrace(ctx, deadline.Never) // a webhook may hang
+	defer cancel()
+
 	chosen, typed := c.Client, !apiutil.IsNil(obj) && apiutil.FormOf(obj) == apiutil.Typed
 	if typed && schemes.Lacks(c.Scheme(), apiutil.DefaultScheme(), obj) {
 		c.report.lacksPackage(schemes.PackageOf(obj))
@@ -51,7 +55,7 @@ func (c *testClient) send(obj runtime.Object, request func(client.Client) error)
 			chosen = c.builtIn
 		}
 	}
-	err := c.running.WithOperator(func() error { return request(chosen) })
+	err := c.running.WithOperator(func() error { return request(ctx, chosen) })
 	if !typed || err == nil || !strings.Contains(err.Error(), "strict decoding error: unknown field") {
 		return err
 	}
@@ -62,29 +66,29 @@ func (c *testClient) send(obj runtime.Object, request func(client.Client) error)
 }
 
 func (c *testClient) Get(ctx context.Context, key client.ObjectKey, obj client.Object, opts ...client.GetOption) error {
-	return c.send(obj, func(c client.Client) error { return c.Get(ctx, key, obj, opts...) })
+	return c.send(ctx, obj, func(ctx context.Context, c client.Client) error { return c.Get(ctx, key, obj, opts...) })
 }
 
 func (c *testClient) List(ctx context.Context, list client.ObjectList, opts ...client.ListOption) error {
-	return c.send(list, func(c client.Client) error { return c.List(ctx, list, opts...) })
+	return c.send(ctx, list, func(ctx context.Context, c client.Client) error { return c.List(ctx, list, opts...) })
 }
 
 func (c *testClient) Create(ctx context.Context, obj client.Object, opts ...client.CreateOption) error {
-	return c.send(obj, func(c client.Client) error { return c.Create(ctx, obj, opts...) })
+	return c.send(ctx, obj, func(ctx context.Context, c client.Client) error { return c.Create(ctx, obj, opts...) })
 }
 
 func (c *testClient) Update(ctx context.Context, obj client.Object, opts ...client.UpdateOption) error {
-	return c.send(obj, func(c client.Client) error { return c.Update(ctx, obj, opts...) })
+	return c.send(ctx, obj, func(ctx context.Context, c client.Client) error { return c.Update(ctx, obj, opts...) })
 }
 
 func (c *testClient) Patch(ctx context.Context, obj client.Object, patch client.Patch, opts ...client.PatchOption) error {
-	return c.send(obj, func(c client.Client) error { return c.Patch(ctx, obj, patch, opts...) })
+	return c.send(ctx, obj, func(ctx context.Context, c client.Client) error { return c.Patch(ctx, obj, patch, opts...) })
 }
 
 func (c *testClient) Delete(ctx context.Context, obj client.Object, opts ...client.DeleteOption) error {
-	return c.send(obj, func(c client.Client) error { return c.Delete(ctx, obj, opts...) })
+	return c.send(ctx, obj, func(ctx context.Context, c client.Client) error { return c.Delete(ctx, obj, opts...) })
 }
 
 func (c *testClient) DeleteAllOf(ctx context.Context, obj client.Object, opts ...client.DeleteAllOfOption) error {
-	return c.send(obj, func(c client.Client) error { return c.DeleteAllOf(ctx, obj, opts...) })
+	return c.send(ctx, obj, func(ctx context.Context, c client.Client) error { return c.DeleteAllOf(ctx, obj, opts...) })
 }

@@ -16,6 +16,7 @@ import (
 	"k8s.io/apimachinery/pkg/runtime"
 
 	"github.com/wherry-dev/wherry/client"
+	"github.com/wherry-dev/wherry/test/internal/deadline"
 	"github.com/wherry-dev/wherry/test/operatortest/internal/roundtrip"
 )
 
@@ -27,7 +28,9 @@ import (
 // without an index or a key.
 func (o *Operator) CheckConversion(t testing.TB, sample client.Object, except ...string) {
 	t.Helper()
-	if err := o.checkConversion(t.Context(), sample, except); err != nil {
+	ctx, cancel := deadline.WithGrace(t.Context(), deadline.Never)
+	defer cancel()
+	if err := o.checkConversion(ctx, sample, except); err != nil {
 		o.report.fatal(t, err)
 	}
 }

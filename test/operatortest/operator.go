@@ -16,6 +16,7 @@ import (
 	"k8s.io/client-go/rest"
 
 	"github.com/wherry-dev/wherry/client"
+	"github.com/wherry-dev/wherry/test/internal/deadline"
 	"github.com/wherry-dev/wherry/test/operatortest/internal/rehearsal"
 )
 
@@ -54,8 +55,15 @@ type Operator struct {
 // The operator's log is shown with -v, and if the test fails for another reason.
 func Start(t testing.TB, options Options) *Operator {
 	t.Helper()
+	deadline.Learn(t)
+	if deadline.Near() {
+		t.Fatalf("the operator is not started: %v", deadline.ErrNear)
+	}
+
+	ctx, cancel := deadline.WithGrace(t.Context(), deadline.Never)
+	defer cancel()
 	report := &report{t: t}
-	running, err := rehearsal.Start(t.Context(), rehearsal.Options{
+	running, err := rehearsal.Start(ctx, rehearsal.Options{
 		Dir: options.Dir, Args: options.Args, Log: report.output(), FailOnPanic: options.FailOnPanic,
 	})
 	if err != nil {
@@ -90,7 +98,9 @@ func (o *Operator) Stop(t testing.TB) {
 // Like [Start], it returns when the operator is ready and every controller has started.
 func (o *Operator) Restart(t testing.TB) {
 	t.Helper()
-	err := o.running.RestartOperator(t.Context())
+	ctx, cancel := deadline.WithGrace(t.Context(), deadline.Never)
+	defer cancel()
+	err := o.running.RestartOperator(ctx)
 	if err != nil {
 		o.report.fatal(t, err)
 	}
@@ -99,6 +109,8 @@ func (o *Operator) Restart(t testing.TB) {
 // Eventually calls check until it returns nil. It ends the test after two minutes. It does so at once if the operator has failed,
 // or if check fails for a type that the test's scheme lacks or a field that a CRD lacks. If the error of check says that the cluster
 // lacks a kind, it ends the test after ten seconds.
+//
+// Like all waits of this package, it ends a few seconds before go test's -timeout at the latest.
 func (o *Operator) Eventually(t testing.TB, check func() error) {
 	t.Helper()
 	var lasting error

@@ -13,6 +13,7 @@ import (
 	"sync"
 	"testing"
 
+	"github.com/wherry-dev/wherry/test/internal/deadline"
 	"github.com/wherry-dev/wherry/test/operatortest/internal/missing"
 	"github.com/wherry-dev/wherry/test/operatortest/internal/rehearsal"
 )
@@ -103,7 +104,7 @@ func (r *report) fatal(t testing.TB, err error) {
 	r.mu.Lock()
 	r.shown = err
 	r.mu.Unlock()
-	t.Fatal(err)
+	t.Fatal(deadline.Explain(err))
 }
 
 // finish reports the result of a rehearsal: what is missing, any other failure, and only for such a failure the log.
@@ -120,7 +121,7 @@ func (r *report) finish(err error) {
 		r.t.Error(found.add(list))
 	}
 	if err != nil && !errors.Is(r.shown, err) {
-		r.t.Error(err)
+		r.t.Error(deadline.Explain(err))
 	}
 	if needsLog && r.log.Len() > 0 {
 		r.t.Logf("the log of the operator and the API server:\n%s", &r.log)

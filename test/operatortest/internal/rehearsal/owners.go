@@ -19,6 +19,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/runtime/schema"
 
+	"github.com/wherry-dev/wherry/test/internal/deadline"
 	"github.com/wherry-dev/wherry/test/operatortest/internal/missing"
 )
 
@@ -96,7 +97,7 @@ func (o *owners) takeUnchecked() map[ownerKind]string {
 // CheckOwners asks the server whether the operator may update the finalizers of the owners that it has named since the last call.
 // Stop calls it too. OwnerWarning has the result.
 func (r *Rehearsal) CheckOwners(ctx context.Context) {
-	ctx, cancel := context.WithTimeout(ctx, timeout)
+	ctx, cancel := deadline.WithGrace(ctx, timeout)
 	defer cancel()
 	for kind, name := range r.owners.takeUnchecked() {
 		// An error is no failure, because the result is only a warning. Usually the owner's kind is not installed.

@@ -10,6 +10,8 @@ import (
 	"sync/atomic"
 	"syscall"
 	"time"
+
+	"github.com/wherry-dev/wherry/test/internal/deadline"
 )
 
 // process is a program that should run until it is stopped.
@@ -50,7 +52,7 @@ func (p *process) stop() error {
 		<-p.ended
 		return nil
 	}
-	defer time.AfterFunc(timeout, kill).Stop()
+	defer time.AfterFunc(deadline.Grace(timeout), kill).Stop()
 	if <-p.ended; p.err != nil {
 		return fmt.Errorf("%s did not stop cleanly after SIGTERM: %w", p.name, p.err)
 	}

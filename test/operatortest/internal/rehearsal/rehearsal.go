@@ -20,6 +20,7 @@ import (
 	"k8s.io/client-go/rest"
 
 	"github.com/wherry-dev/wherry/client"
+	"github.com/wherry-dev/wherry/test/internal/deadline"
 	"github.com/wherry-dev/wherry/test/operatortest/internal/missing"
 )
 
@@ -133,8 +134,9 @@ func (r *Rehearsal) Stop() error {
 
 // Wait calls check until it returns nil, the time is over, or something fails.
 func (r *Rehearsal) Wait(ctx context.Context, check func(context.Context) error) error {
-	expired := time.After(timeout)
-	limited, cancel := context.WithTimeout(ctx, timeout+10*time.Second) // later, so that the last answer is a real one
+	limit := deadline.Limit(timeout)
+	expired := time.After(limit)
+	limited, cancel := deadline.WithGrace(ctx, timeout+10*time.Second) // later, so that the last answer is a real one
 	defer cancel()
 	for {
 		err := check(limited)
@@ -148,7 +150,7 @@ func (r *Rehearsal) Wait(ctx context.Context, check func(context.Context) error)
 		case <-ctx.Done():
 			return context.Cause(ctx)
 		case <-expired:
-			return errors.Join(fmt.Errorf("after %v: %w", timeout, err), r.panicked())
+			return errors.Join(fmt.Errorf("after %v: %w", limit, err), r.panicked())
 		}
 	}
 }

@@ -8,6 +8,8 @@ import (
 	"errors"
 	"fmt"
 	"sync"
+
+	"github.com/wherry-dev/wherry/test/internal/deadline"
 )
 
 // restarts is the state of the goroutine that starts the operator again after its scheme has lacked a type.
@@ -45,7 +47,7 @@ func (r *Rehearsal) runOperator(ctx context.Context) error {
 
 // superviseOperator does the same for types that only a reconcile uses, until StopOperator.
 func (r *Rehearsal) superviseOperator() {
-	ctx, cancel := context.WithCancel(r.healthy)
+	ctx, cancel := deadline.WithGrace(r.healthy, deadline.Never)
 	r.restarts.cancel = cancel
 	r.restarts.running.Go(func() {
 		for ctx.Err() == nil {
@@ -100,7 +102,7 @@ func (r *Rehearsal) StopOperator() error {
 	if r.operator == nil {
 		return nil
 	}
-	ctx, cancel := context.WithTimeout(context.Background(), 2*timeout)
+	ctx, cancel := deadline.WithGrace(context.Background(), 2*timeout)
 	defer cancel()
 	err := r.operator.stop()
 	r.operator = nil

@@ -1,0 +1,62 @@
+// SPDX-FileCopyrightText: The Wherry Authors
+// SPDX-License-Identifier: Apache-2.0
+
+package harness
+
+import (
+	"fmt"
+	"runtime"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"time"
+)
+
+// LateTest is a test whose time runs out on request. It collects failures instead of failing.
+// The deadline counts for the whole process, so the real test must not be parallel.
+type LateTest struct {
+	*testing.T
+	// Late keeps the deadline a few seconds ahead, however slow the machine is.
+	Late atomic.Bool
+
+	failures strings.Builder
+}
+
+// Deadline is that of the real test unless Late is set.
+func (l *LateTest) Deadline() (time.Time, bool) {
+	if l.Late.Load() {
+		return time.Now().Add(4900 * time.Millisecond), true
+	}
+	return l.T.Deadline()
+}
+
+// WantFailure calls f, and fails the real test unless f reports all texts. It resets Late.
+func (l *LateTest) WantFailure(f func(), texts ...string) {
+	l.Helper()
+	l.failures.Reset()
+	var running sync.WaitGroup
+	running.Go(f) // Fatal ends its goroutine
+	running.Wait()
+	l.Late.Store(false)
+
+	for _, text := range texts {
+		if !strings.Contains(l.failures.String(), text) {
+			l.T.Errorf("got the failures %q, want %q in them", &l.failures, text)
+		}
+	}
+}
+
+// Errorf collects a failure.
+func (l *LateTest) Errorf(format string, args ...any) {
+	fmt.Fprintln(&l.failures, fmt.Sprintf(format, args...))
+}
+
+// Fatalf collects a failure, and ends the function of WantFailure.
+func (l *LateTest) Fatalf(format string, args ...any) {
+	l.Errorf(format, args...)
+	runtime.Goexit()
+}
+
+// Fatal is like Fatalf.
+func (l *LateTest) Fatal(args ...any) { l.Fatalf("%s", fmt.Sprint(args...)) }
