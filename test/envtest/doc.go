@@ -14,7 +14,7 @@
 // data in memory unless ControlPlane.Etcd.DataDir is set, and listens only on loopback addresses. It also deletes terminating namespaces
 // and collects garbage. It stops with the test process, even if that is killed.
 //
-// The program of the server is downloaded from the release page of this project, or from WHERRY_PREBUILT. If it is not there, it is
+// The program of the server is downloaded from a published release with the same source, or from WHERRY_PREBUILT. Otherwise it is
 // compiled, which takes minutes. `go run …/test/envtest/build` does this before the tests. See package program for details.
 //
 // ControlPlane.GetAPIServer().Configure() changes the flags of kube-apiserver. The defaults are the same as in controller-runtime: RBAC

@@ -11,20 +11,20 @@
 // side. Whatever is missing, half made or out of date is made under a lock, while
 // other processes wait.
 //
-// Programs to download are on the page of each release. WHERRY_PREBUILT names
+// A release records its address and the checksums of its binaries in this package.
+// Without such a record, no binary is downloaded unless WHERRY_PREBUILT names
 // another place: an http or https address, or an absolute path. There a folder for
 // each version, or for each state of a working tree, has the programs and their
 // checksums:
 //
-//	v0.1.0/apiserver-linux-amd64.gz
-//	v0.1.0/checksums.txt
+//	v0.10.0/apiserver-linux-amd64.gz
+//	v0.10.0/checksums.txt
 //
 // BuildFor fills such a place. A program is used only if it was built from the very
 // source that a build would use, so a changed working tree is always built. A wrong
 // checksum is an error. After a server's error or a broken connection the download
 // is tried again, for 15 s; anything else that keeps a program from being downloaded
-// is reported, and the program is built. WHERRY_PREBUILT=off always builds. A
-// working tree downloads nothing unless WHERRY_PREBUILT is set.
+// is reported, and the program is built. WHERRY_PREBUILT=off always builds.
 //
 // To build a released version its module is downloaded as the user's environment
 // says (GOPROXY, GOPRIVATE, GONOSUMDB, GOFLAGS and so on); the build itself has no

@@ -21,7 +21,11 @@ import (
 // returns that folder: EnvPrebuilt may name dir, or the place it is copied to. What
 // was built there before for other platforms stays.
 func BuildFor(ctx context.Context, dir string, platforms []string, progress io.Writer) (string, error) {
-	return here().buildFor(ctx, dir, platforms, progress)
+	s, err := here(ctx)
+	if err != nil {
+		return "", err
+	}
+	return s.buildFor(ctx, dir, platforms, progress)
 }
 
 // buildFor is BuildFor for one source.

@@ -24,12 +24,10 @@ import (
 
 // EnvPrebuilt names the environment variable that says where programs to download
 // are: an http or https address, or the absolute path of a folder. Empty means the
-// project's releases, and in a working tree nowhere; "off" means nowhere.
+// address of the last published release, if there is one; "off" means nowhere.
 const EnvPrebuilt = "WHERRY_PREBUILT"
 
 const (
-	// releases has a folder for each release of this project.
-	releases = "https://github.com/wherry-dev/wherry/releases/download"
 	// checksums is the file beside the programs that lists their SHA-256 checksums,
 	// in the format of sha256sum.
 	checksums = "checksums.txt"
@@ -41,38 +39,32 @@ const (
 // says.
 var errChecksum = errors.New("wrong checksum")
 
+// errNotListed is returned for a list of checksums that has only other platforms.
+var errNotListed = errors.New("does not list " + thisBinary)
+
+// thisBinary is the name of the file to download for this machine.
+var thisBinary = prebuiltName(runtime.GOOS, runtime.GOARCH)
+
 // prebuiltName is the name of the file to download for a kind of machine.
 func prebuiltName(goos, goarch string) string {
 	return executable("apiserver-"+goos+"-"+goarch, goos) + ".gz"
 }
 
-// prebuilt is a folder with programs built from one source, somewhere else.
+// prebuilt is a folder with programs, somewhere else.
 type prebuilt struct {
 	// address is the folder's URL or path, for messages; url is its URL for client.
 	address, url string
 	client       *http.Client
 }
 
-// prebuilt returns where the programs built from this source are, or nil if there
-// is nowhere to look.
-func (s source) prebuilt() (*prebuilt, error) {
-	place := os.Getenv(EnvPrebuilt)
-	if place == "" && s.folder == "" {
-		place = releases
-	}
-	if place == "" || place == "off" {
-		return nil, nil
-	}
-	id, err := s.id()
-	if err != nil {
-		return nil, err
-	}
+// openPrebuilt returns the directory that a value of EnvPrebuilt names.
+func openPrebuilt(place string) (*prebuilt, error) {
 	if strings.HasPrefix(place, "https://") || strings.HasPrefix(place, "http://") {
 		// The parser's error would quote the password.
 		if u, err := url.Parse(place); err != nil || strings.Contains(u.RawQuery+u.Fragment, "@") {
 			return nil, fmt.Errorf("%s=%s is not an address: correct it, and write special characters of a password with %%", EnvPrebuilt, redact(place))
 		}
-		url := strings.TrimSuffix(place, "/") + "/" + id
+		url := strings.TrimSuffix(place, "/")
 		// A connection that is kept open would be a leaked goroutine to some tests.
 		transport := &http.Transport{Proxy: http.ProxyFromEnvironment, DisableKeepAlives: true}
 		return &prebuilt{address: redact(url), url: url, client: &http.Client{Transport: transport}}, nil
@@ -80,8 +72,13 @@ func (s source) prebuilt() (*prebuilt, error) {
 	if !filepath.IsAbs(place) {
 		return nil, fmt.Errorf("%s=%s is neither an http or https address nor an absolute path: correct it, or set it to off to have the API server program built", EnvPrebuilt, redact(place))
 	}
-	folder := filepath.Join(place, id)
-	return &prebuilt{address: folder, url: "file://", client: &http.Client{Transport: http.NewFileTransportFS(os.DirFS(folder))}}, nil
+	client := &http.Client{Transport: http.NewFileTransportFS(os.DirFS(place))}
+	return &prebuilt{address: filepath.Clean(place), url: "file://", client: client}, nil
+}
+
+// sub returns a subdirectory.
+func (p *prebuilt) sub(name string) *prebuilt {
+	return &prebuilt{address: p.address + "/" + name, url: p.url + "/" + name, client: p.client}
 }
 
 // credentials matches a user and a password, also in a malformed address.
@@ -90,46 +87,35 @@ var credentials = regexp.MustCompile(`(?s)^(\w+://)?.*@`)
 // redact returns an address for messages. The user is hidden too: it can be a token.
 func redact(address string) string { return credentials.ReplaceAllString(address, "${1}xxxxx@") }
 
-// downloadProgram downloads the program that was built elsewhere from this source
-// into the file target. If it cannot be had it reports why to progress and returns
-// false. A program with a wrong checksum is an error.
-func (s source) downloadProgram(ctx context.Context, target string, progress io.Writer) (bool, error) {
-	from, err := s.prebuilt()
-	if from == nil || err != nil {
-		return false, err
-	}
-	fmt.Fprintf(progress, "downloading the API server program from %s\n", from.address)
-	err = from.install(ctx, target, progress)
-	switch {
-	case err == nil:
-		return true, nil
-	case ctx.Err() != nil:
-		return false, fmt.Errorf("download the API server program: %w", context.Cause(ctx))
-	case errors.Is(err, errChecksum):
-		return false, fmt.Errorf("download the API server program: %w", err)
-	}
-	fmt.Fprintf(progress, "the API server program cannot be downloaded: %v\n", err)
-	return false, nil
-}
+// checksum is the SHA-256 checksum that a binary must have, and the file that says so.
+type checksum struct{ value, listedIn string }
 
-// install writes the program for this machine to target if its checksum is right.
-func (p *prebuilt) install(ctx context.Context, target string, progress io.Writer) error {
+// installListed is install with the checksum that the directory itself lists.
+func (p *prebuilt) installListed(ctx context.Context, target string, progress io.Writer) error {
 	list, err := p.read(ctx, checksums, progress)
 	if err != nil {
 		return err
 	}
-	name := prebuiltName(runtime.GOOS, runtime.GOARCH)
-	want := findChecksum(string(list), name)
-	if want == "" {
-		return fmt.Errorf("%s/%s does not list %s", p.address, checksums, name)
+
+	want := checksum{value: findChecksum(string(list), thisBinary), listedIn: checksums + " beside it"}
+	if want.value == "" {
+		return fmt.Errorf("%s/%s %w", p.address, checksums, errNotListed)
 	}
-	packed, err := p.read(ctx, name, progress)
+	return p.install(ctx, want, target, progress)
+}
+
+// install writes the program for this machine to target if its checksum is right.
+func (p *prebuilt) install(ctx context.Context, want checksum, target string, progress io.Writer) error {
+	fmt.Fprintf(progress, "downloading the API server program from %s\n", p.address)
+	packed, err := p.read(ctx, thisBinary, progress)
 	if err != nil {
 		return err
 	}
+
 	sum := sha256.Sum256(packed)
-	if got := hex.EncodeToString(sum[:]); got != want {
-		return fmt.Errorf("%w: %s/%s has %s, and %s beside it says %s; it is not used: put the right files there, or set %s=off to have the program built", errChecksum, p.address, name, got, checksums, want, EnvPrebuilt)
+	if got := hex.EncodeToString(sum[:]); got != want.value {
+		return fmt.Errorf("%w: %s/%s has %s, and %s says %s; it is not used: put the right files there, or set %s=off to have the program built",
+			errChecksum, p.address, thisBinary, got, want.listedIn, want.value, EnvPrebuilt)
 	}
 	return unpack(packed, target)
 }

@@ -176,25 +176,32 @@ func TestWrongChecksum(t *testing.T) {
 }
 
 func TestWhereToDownload(t *testing.T) {
-	published, checkout := source{version: "v1.2.3"}, tree(t, "one")
+	address := serve(t, http.NotFoundHandler()).URL
+	unrecorded, checkout := source{version: "v1.2.3"}, tree(t, "one")
+	published := unrecorded
+	published.release = release{Address: address + "/releases", Tag: "v1.2.3", Checksums: map[string]string{thisBinary: "12ab"}}
+	target := filepath.Join(t.TempDir(), "apiserver")
 	for _, c := range []struct {
 		s            source
 		value, where string
 	}{
-		{published, "", releases + "/v1.2.3"},
+		{published, "", address + "/releases/v1.2.3/"},
 		{published, "off", ""},
-		{published, "https://example.com/wherry/", "https://example.com/wherry/v1.2.3"},
+		{published, address + "/wherry/", address + "/wherry/v1.2.3/"},
+		{unrecorded, "", ""},
+		{source{version: laterCommit}, "", ""}, // from a private git host
 		{checkout, "", ""},
 		{checkout, "off", ""},
 	} {
 		t.Setenv(EnvPrebuilt, c.value)
-		p, err := c.s.prebuilt()
-		if err != nil || (p == nil) != (c.where == "") || p != nil && p.address != c.where {
-			t.Errorf("%+v with %q: %+v, %v; want %q", c.s, c.value, p, err, c.where)
+		var told strings.Builder
+		_, err := c.s.downloadProgram(t.Context(), target, &told)
+		if err != nil || (told.Len() == 0) != (c.where == "") || !strings.Contains(told.String(), c.where) {
+			t.Errorf("%+v with %q: %q, %v; want %q", c.s, c.value, &told, err, c.where)
 		}
 	}
 	t.Setenv(EnvPrebuilt, "some/folder")
-	if _, err := published.prebuilt(); err == nil || !strings.Contains(err.Error(), "absolute path") {
+	if _, err := published.downloadProgram(t.Context(), target, io.Discard); err == nil || !strings.Contains(err.Error(), "absolute path") {
 		t.Errorf("a relative path: %v", err)
 	}
 }

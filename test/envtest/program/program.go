@@ -44,12 +44,20 @@ func Find(ctx context.Context, progress io.Writer) (string, error) {
 		}
 		return path, nil
 	}
-	return here().find(ctx, progress)
+	s, err := here(ctx)
+	if err != nil {
+		return "", err
+	}
+	return s.find(ctx, progress)
 }
 
 // Build makes the program as Find does, but in the file target.
 func Build(ctx context.Context, target string, progress io.Writer) error {
-	return here().build(ctx, target, progress)
+	s, err := here(ctx)
+	if err != nil {
+		return err
+	}
+	return s.build(ctx, target, progress)
 }
 
 // find is Find for one source.

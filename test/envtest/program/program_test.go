@@ -13,6 +13,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"sync"
 	"testing"
@@ -230,12 +231,17 @@ func findInProcesses(t *testing.T, s source) (everything string) {
 	return everything
 }
 
+// escaped returns a module path as proxies and the module cache write it.
+func escaped(path string) string {
+	return strings.ToLower(regexp.MustCompile(`[A-Z]`).ReplaceAllString(path, "!$0"))
+}
+
 // publish makes a module proxy of files with one version of the program's module
 // and has the go command use it.
 func publish(t *testing.T, version string, files map[string]string) {
 	t.Helper()
 	proxy := t.TempDir()
-	folder := filepath.Join(proxy, filepath.FromSlash(module), "@v")
+	folder := filepath.Join(proxy, filepath.FromSlash(escaped(module)), "@v")
 	if err := os.MkdirAll(folder, 0o700); err != nil {
 		t.Fatal(err)
 	}
@@ -368,7 +374,10 @@ func TestTimeEnough(t *testing.T) {
 
 // TestHere checks that this package knows the working tree it is part of.
 func TestHere(t *testing.T) {
-	s := here()
+	s, err := here(t.Context())
+	if err != nil {
+		t.Fatal(err)
+	}
 	if _, err := os.Stat(filepath.Join(s.folder, ldflagsFile)); err != nil {
 		t.Errorf("source %+v: %v", s, err)
 	}
@@ -382,10 +391,10 @@ func TestVersionOf(t *testing.T) {
 	}
 	write(t, vendor, map[string]string{"modules.txt": "# " + self + " v0.0.0-00010101000000-000000000000 => " + self + " v0.0.0-" + commit + "\n"})
 	for folder, want := range map[string]string{
-		"/go/pkg/mod/" + self + "@" + Version:       Version,
-		"/go/pkg/mod/" + self + "@v0.0.0-" + commit: "v0.0.0-" + commit,
-		self + "@v0.1.1-0." + commit:                "v0.0.0-" + commit, // with -trimpath
-		vendor + "/" + self:                         "v0.0.0-" + commit,
+		"/go/pkg/mod/" + escaped(self) + "@" + Version:       Version,
+		"/go/pkg/mod/" + escaped(self) + "@v0.0.0-" + commit: "v0.0.0-" + commit,
+		self + "@v0.1.1-0." + commit:                         "v0.0.0-" + commit, // with -trimpath
+		vendor + "/" + self:                                  "v0.0.0-" + commit,
 	} {
 		if got := versionOf(folder + "/envtest/program/source.go"); got != want {
 			t.Errorf("%s: got %s, want %s", folder, got, want)

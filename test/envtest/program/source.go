@@ -4,7 +4,6 @@
 package program
 
 import (
-	"bytes"
 	"context"
 	"crypto/sha256"
 	"encoding/hex"
@@ -13,7 +12,6 @@ import (
 	"io/fs"
 	"os"
 	"os/exec"
-	"path/filepath"
 	"runtime"
 	"slices"
 	"strings"
@@ -34,19 +32,8 @@ type source struct {
 	// bin is the folder for the built program; empty means one in the user's cache
 	// folder.
 	bin string
-}
-
-// here returns the source in the working tree this package was compiled from, or
-// else the published one. A package in the module cache has no other module in
-// its folder.
-func here() source {
-	_, file, _, _ := runtime.Caller(0) // test/envtest/program/source.go, or no path at all with -trimpath
-	folder := filepath.Join(filepath.Dir(file), "..", "..", "apiserver")
-	if _, err := os.Stat(filepath.Join(folder, "go.mod")); err != nil || !filepath.IsAbs(folder) {
-		return source{version: versionOf(file)}
-	}
-	// make apiserver puts it there too.
-	return source{folder: folder, bin: filepath.Join(folder, "..", "..", "bin")}
+	// release has the published binaries, which may be those of another source.
+	release release
 }
 
 // name is the folder's name in the cache: programs of several versions and
@@ -68,7 +55,7 @@ func (s source) stamp() (string, error) {
 	}
 	sum := sha256.New()
 	fmt.Fprintln(sum, runtime.Version())
-	err := s.walk(func(name string, d fs.DirEntry) error {
+	err := walk(s.folder, isBuildInput, func(name string, d fs.DirEntry) error {
 		info, err := d.Info()
 		if err != nil {
 			return err
@@ -85,32 +72,7 @@ func (s source) id() (string, error) {
 	if s.folder == "" {
 		return s.version, nil
 	}
-	sum := sha256.New()
-	err := s.walk(func(name string, _ fs.DirEntry) error {
-		content, err := os.ReadFile(filepath.Join(s.folder, name))
-		if err != nil {
-			return err
-		}
-		content = bytes.ReplaceAll(content, []byte("\r\n"), []byte("\n")) // Git writes these on Windows
-		fmt.Fprintf(sum, "%s %x\n", name, sha256.Sum256(content))
-		return nil
-	})
-	return "source-" + hex.EncodeToString(sum.Sum(nil)[:6]), err
-}
-
-// walk calls visit for each file of a working tree that is no test. Names are
-// relative and slash-separated.
-func (s source) walk(visit func(name string, d fs.DirEntry) error) error {
-	err := fs.WalkDir(os.DirFS(s.folder), ".", func(name string, d fs.DirEntry, err error) error {
-		if err != nil || d.IsDir() || strings.HasSuffix(name, "_test.go") {
-			return err
-		}
-		return visit(name, d)
-	})
-	if err != nil {
-		return fmt.Errorf("read the API server's source: %w", err)
-	}
-	return nil
+	return sourceID(s.folder, isBuildInput)
 }
 
 // fetch returns a folder to build in, and what removes it again. The folders of
@@ -140,6 +102,11 @@ func (s source) fetch(ctx context.Context, into string) (folder string, remove f
 // says (GOPROXY, GONOSUMDB, GOFLAGS and so on), and returns its folder in the
 // module cache. It runs in an empty folder, so that no go.mod has a say.
 func (s source) download(ctx context.Context, empty string) (string, error) {
+	if isPlaceholder(s.version) {
+		return "", fmt.Errorf("the API server's source is not found: this copy of Wherry is not a release, and go.mod leads to no clone; "+
+			"put the clone where go.mod expects it, or run make apiserver in a clone and name its bin/apiserver in %s", Env)
+	}
+
 	at := module + "@" + s.version
 	cmd := exec.CommandContext(ctx, "go", "mod", "download", "-json", at)
 	cmd.Dir, cmd.Env = empty, append(without("GOWORK"), "GOWORK=off")

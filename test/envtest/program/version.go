@@ -15,9 +15,15 @@ import (
 // Kubernetes' unpublished modules would break every importer.
 const Version = "v0.1.0"
 
+// isPlaceholder reports whether a version stands for a clone: it is Version before make release has
+// set it, or what go.mod requires beside a replace line. Whatever a host serves for it is not ours.
+func isPlaceholder(version string) bool {
+	return version == "v0.1.0" || version == "v0.0.0-00010101000000-000000000000"
+}
+
 // atCommit matches this module with a pseudo-version, as the folder in the module
 // cache or at the end of its line in vendor/modules.txt.
-var atCommit = regexp.MustCompile(`(?m)` + regexp.QuoteMeta(self) + `[@ ]v[^/\s]*[-.](\d{14}-[0-9a-f]{12})(/|\r?$)`)
+var atCommit = regexp.MustCompile(`(?im)` + regexp.QuoteMeta(self) + `[@ ]v[^/\s]*[-.](\d{14}-[0-9a-f]{12})(/|\r?$)`)
 
 // versionOf returns the version of the program's source that goes with a file of
 // this package: the same commit if this module is not used at a release. The build
@@ -27,7 +33,8 @@ func versionOf(file string) string {
 		list, _ := os.ReadFile(filepath.Join(vendor, "vendor", "modules.txt")) // without it, nothing matches
 		file = string(list)
 	}
-	if commit := atCommit.FindStringSubmatch(file); commit != nil {
+	// The module cache writes the capital A as !a.
+	if commit := atCommit.FindStringSubmatch(strings.ReplaceAll(file, "!", "")); commit != nil {
 		return "v0.0.0-" + commit[1] // valid whatever tags that module has
 	}
 	return Version
