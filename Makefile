@@ -129,7 +129,7 @@ FIGURES = -json $(CLONE)/docs/bench.json $(PAGES)
 bench: apiserver ## Compare the cost with controller-runtime's (15 minutes, Linux), and write the results to docs and the README.
 	@cd test/bench && $(WITH_SERVER) go run . $(FIGURES)
 
-bench-build: ## The same for compiling an operator with an empty build cache (4 minutes).
+bench-build: ## The same for compiling an operator with an empty build cache.
 	@cd test/bench && go run . -only '^build' -keep $(FIGURES)
 
 figures: ## Write the results of the last make bench to docs and the README again.
@@ -155,7 +155,7 @@ api: ## Compare our exported API with controller-runtime's, package by package; 
 compat: ## Generate the aliases of compat from the packages that they point to.
 	@cd test/apiparity && go run . alias $(CLONE)/$(API) $(CLONE) $(CLONE)/test $(CLONE)/compat
 
-apiserver: ## Download the embedded API server into bin/ if WHERRY_PREBUILT says from where, or build it (first time: several minutes).
+apiserver: ## Download the embedded API server into bin/ if a release or WHERRY_PREBUILT has it, or build it (first time: several minutes).
 	@cd test && go run ./envtest/build -o $(call path,$(SERVER)) >/dev/null
 
 PLATFORMS ?= linux/amd64 linux/arm64 darwin/amd64 darwin/arm64 windows/amd64 windows/arm64
@@ -163,10 +163,8 @@ PLATFORMS ?= linux/amd64 linux/arm64 darwin/amd64 darwin/arm64 windows/amd64 win
 prebuilt: ## Build the API server for others to download, for each of PLATFORMS, into bin/prebuilt (5 minutes each).
 	@cd test && go run ./envtest/build -prebuilt $(CLONE)/bin/prebuilt $(PLATFORMS)
 
-release: ## Tag all modules at VERSION, such as v0.1.0, on a commit beside the branch; then make prebuilt. Prints what to publish.
-	@cd test/release && go run . tag $(VERSION)
-	@$(MAKE) --no-print-directory prebuilt
-	@echo "upload the files in that folder to the page of release $(VERSION)"
+release: ## Build the API server for PLATFORMS, commit the checksums, and tag all modules at VERSION, the changelog's top version. Prints what to publish.
+	@cd test/release && go run . tag $(call quote,$(VERSION)) $(PLATFORMS)
 
 # Its exit status is 3 when it found something; any other means that it could not look, as without its data.
 GOVULNCHECK = golang.org/x/vuln/cmd/govulncheck@v1.1.4

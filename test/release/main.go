@@ -3,8 +3,10 @@
 
 // Command release prepares the modules of this repository for publication.
 //
-//	release tag VERSION          tag all modules at VERSION, on a commit next to the current branch
-//	release proxy VERSION DIR    write all modules at VERSION into DIR, as a module proxy
+//	release tag VERSION [PLATFORM...]   build and record the API server's binaries, and tag all modules
+//	release proxy VERSION DIR           write all modules at VERSION into DIR, as a module proxy
+//
+// The variable RELEASE_URL says where the binaries will be served: see MAINTAINING.md.
 //
 // In the repository, modules use each other by path, so that a commit can change several of them. For a release, this is replaced:
 // in a copy of the repository, each module requires the others at VERSION, without path replacements, and with their checksums.
@@ -21,9 +23,9 @@ import (
 	"os/signal"
 )
 
-const usage = `usage: release tag VERSION
+const usage = `usage: release tag VERSION [PLATFORM...]
        release proxy VERSION DIR
-VERSION is a semantic version such as v0.1.0; run it inside the repository.`
+VERSION is the top version of CHANGELOG.md, in the form vX.Y.Z; run it inside the repository.`
 
 func main() {
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt)
@@ -40,8 +42,8 @@ func run(ctx context.Context, args []string) error {
 		return err
 	}
 	switch {
-	case len(args) == 2 && args[0] == "tag":
-		return tag(ctx, repo, args[1])
+	case len(args) >= 2 && args[0] == "tag":
+		return release{repo: repo, version: args[1], platforms: args[2:], url: os.Getenv("RELEASE_URL"), out: os.Stdout}.tag(ctx)
 	case len(args) == 3 && args[0] == "proxy":
 		return publish(ctx, repo, args[1], args[2])
 	}

@@ -43,7 +43,7 @@ const upstreamPath = "sigs.k8s.io/controller-runtime"
 // checkVersion returns an error if a release version is invalid.
 func checkVersion(v string) error {
 	if !semver.IsValid(v) || semver.Canonical(v) != v {
-		return fmt.Errorf("%q is not a version: use one such as v0.1.0", v)
+		return fmt.Errorf("%q is not a version: use the top version of CHANGELOG.md, in the form vX.Y.Z", v)
 	}
 	return nil
 }

@@ -10,6 +10,7 @@ func TestVersions(t *testing.T) {
 	for _, c := range []struct{ release, dropIn string }{
 		{"v0.1.0", "v0.25.100"},
 		{"v0.1.7", "v0.25.107"},
+		{"v0.10.0", "v0.25.1000"},
 		{"v0.12.0", "v0.25.1200"},
 		{"v1.0.0", "v0.25.10000"},
 		{"v1.2.3-rc.1", "v0.25.10203-rc.1"},

@@ -30,7 +30,7 @@ func TestPublished(t *testing.T) {
 	changelog(t, repo, "## "+release[1:])
 	mustGit(t, repo, "commit", "--quiet", "--all", "--message", "changelog")
 	mustGit(t, repo, "branch", "-M", "main")
-	must(t, tag(t.Context(), repo, release))
+	tagWithoutBinaries(t, repo, release)
 	must(t, publish(t.Context(), repo, release, proxy))
 	commit := mustGit(t, repo, "rev-parse", "HEAD")[:12]
 	forgetAfterwards(t, commit, strings.TrimPrefix(release, "v0.0.0"))
@@ -99,6 +99,10 @@ func TestPublished(t *testing.T) {
 		atMain.run(t, memo(t), "go get "+root+"@main "+root+"/test@main && "+replace+"@main && go mod tidy"+complete)
 		atRelease.run(t, t.TempDir(), "go run "+gonew+" "+root+"/examples/operator@"+release+" example.com/operator && cd operator"+complete)
 	})
+}
+
+func tagWithoutBinaries(t *testing.T, repo, version string) {
+	must(t, release{repo: repo, version: version, out: t.Output()}.tag(t.Context()))
 }
 
 // gonew copies a module under another name.

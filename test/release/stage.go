@@ -5,6 +5,7 @@ package main
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -18,6 +19,7 @@ import (
 
 	"golang.org/x/mod/modfile"
 	xmodule "golang.org/x/mod/module"
+	"golang.org/x/mod/semver"
 	"golang.org/x/mod/sumdb/dirhash"
 	"golang.org/x/mod/zip"
 )
@@ -43,6 +45,9 @@ func newStage(ctx context.Context, repo, dir, version string) (*stage, error) {
 		return nil, err
 	}
 	if _, err := git(ctx, s.dir, "init", "--quiet"); err != nil {
+		return nil, err
+	}
+	if err := s.updateUnreleased(ctx); err != nil {
 		return nil, err
 	}
 	for i, m := range modules {
@@ -151,11 +156,7 @@ func (s *stage) add(ctx context.Context, m module, zipFile string) error {
 // released module.
 func (s *stage) rewriteMod(folder string) (*modfile.File, error) {
 	name := filepath.Join(folder, "go.mod")
-	b, err := os.ReadFile(name)
-	if err != nil {
-		return nil, err
-	}
-	mod, err := modfile.Parse(name, b, nil)
+	mod, err := readMod(name)
 	if err != nil {
 		return nil, err
 	}
@@ -172,16 +173,53 @@ func (s *stage) rewriteMod(folder string) (*modfile.File, error) {
 			return nil, err
 		}
 	}
+	return mod, s.writeMod(name, mod)
+}
+
+// updateUnreleased sets the versions of our modules in the examples and tools that are not released.
+// They keep their path replacements, but must not require less than the modules that they use.
+func (s *stage) updateUnreleased(ctx context.Context) error {
+	names, err := git(ctx, s.dir, "ls-files", "--others", "--", "*/go.mod", ":!*/testdata/*")
+	if err != nil {
+		return err
+	}
+
+	for name := range strings.SplitSeq(names, "\n") {
+		if slices.ContainsFunc(modules, func(m module) bool { return name == m.folder+"/go.mod" }) {
+			continue
+		}
+		name = filepath.Join(s.dir, name)
+		mod, err := readMod(name)
+		if err != nil {
+			return err
+		}
+		if err := s.writeMod(name, mod); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func readMod(name string) (*modfile.File, error) {
+	b, err := os.ReadFile(name)
+	if err != nil {
+		return nil, err
+	}
+	return modfile.Parse(name, b, nil)
+}
+
+// writeMod writes a go.mod in which our modules have their released versions.
+func (s *stage) writeMod(name string, mod *modfile.File) error {
 	for _, m := range modules {
 		if !slices.ContainsFunc(mod.Require, func(r *modfile.Require) bool { return r.Mod.Path == m.path }) {
 			continue
 		}
 		if err := mod.AddRequire(m.path, m.version(s.version)); err != nil {
-			return nil, err
+			return err
 		}
 	}
 	mod.Cleanup()
-	return mod, os.WriteFile(name, modfile.Format(mod.Syntax), 0o644)
+	return os.WriteFile(name, modfile.Format(mod.Syntax), 0o644)
 }
 
 // rewriteSum adds the checksums of our modules that mod requires.
@@ -198,8 +236,21 @@ func (s *stage) rewriteSum(folder string, mod *modfile.File) error {
 			lines = append(lines, line)
 		}
 	}
-	slices.Sort(lines)
+	slices.SortFunc(lines, compareSums)
 	return os.WriteFile(name, []byte(strings.Join(lines, "")), 0o644)
+}
+
+// compareSums orders lines of go.sum as go mod tidy does: v0.9.0 is before v0.10.0.
+func compareSums(a, b string) int {
+	split := func(line string) (path, version string) {
+		path, rest, _ := strings.Cut(line, " ")
+		version, _, _ = strings.Cut(rest, " ")
+		return path, strings.TrimSuffix(version, "/go.mod")
+	}
+
+	pathA, versionA := split(a)
+	pathB, versionB := split(b)
+	return cmp.Or(cmp.Compare(pathA, pathB), semver.Compare(versionA, versionB), cmp.Compare(a, b))
 }
 
 // sum records the two go.sum lines of a module.

@@ -4,44 +4,112 @@
 package main
 
 import (
+	"cmp"
 	"context"
+	"errors"
 	"fmt"
+	"io"
 	"os"
 	"path/filepath"
 	"strings"
 )
 
-// tag commits the copy as a child of the current commit, which is not on any branch, and creates a tag for each module. It creates
-// all tags or none.
-func tag(ctx context.Context, repo, version string) error {
-	if err := releasable(ctx, repo, version); err != nil {
+// release is what make release was asked for.
+type release struct {
+	repo, version string
+	// platforms are those to build the API server for. Without any, recordFile stays as it is.
+	platforms []string
+	// url will serve the binaries, at url/version. Empty means the releases of the repository.
+	url string
+	out io.Writer
+}
+
+func (r release) address() string {
+	return strings.TrimRight(cmp.Or(r.url, "https://"+root+"/releases/download"), "/")
+}
+
+// tag builds the binaries, and commits their record on the current branch. A child of that commit,
+// which is on no branch, gets a tag for each module. The branch and the tags change only after
+// everything else has succeeded.
+func (r release) tag(ctx context.Context) error {
+	if err := errors.Join(releasable(ctx, r.repo, r.version), checkAddress(r.address())); err != nil {
 		return err
 	}
+	warning := originWarning(ctx, r.repo)
+	fmt.Fprint(r.out, warning)
+
 	work, err := os.MkdirTemp("", "wherry-release-")
 	if err != nil {
 		return err
 	}
 	defer os.RemoveAll(work)
-	s, err := newStage(ctx, repo, work, version)
+	commit, err := r.prepare(ctx, work)
 	if err != nil {
+		return fmt.Errorf("%w; nothing was tagged", err)
+	}
+
+	if _, err := git(ctx, r.repo, "merge", "--quiet", "--ff-only", commit+"^"); err != nil {
+		return fmt.Errorf("%w\nnothing was tagged: try again, and leave the branch alone during the build", err)
+	}
+	if err := setTags(ctx, r.repo, r.version, commit); err != nil {
 		return err
 	}
-	if _, err := git(ctx, repo, "fetch", "--quiet", "--no-tags", s.dir, "HEAD"); err != nil {
-		return err
-	}
-	tree, err := git(ctx, repo, "rev-parse", "FETCH_HEAD^{tree}")
-	if err != nil {
-		return err
-	}
-	commit, err := git(ctx, repo, "commit-tree", tree, "-p", "HEAD", "-m", "Release "+version+"\n\nThe modules require each other at their released versions.")
-	if err != nil {
-		return err
-	}
-	if err := setTags(ctx, repo, version, commit); err != nil {
-		return err
-	}
-	fmt.Printf("tagged %s; publish it with\n\n\tgit push --atomic origin %s\n", commit, strings.Join(tags(version), " "))
+
+	r.printNextSteps(ctx, commit)
+	fmt.Fprint(r.out, warning) // the build has scrolled it away
 	return nil
+}
+
+// prepare returns the commit to tag. It works in a clone inside the directory work, so that neither
+// ignored files nor edits during the build reach the release.
+func (r release) prepare(ctx context.Context, work string) (string, error) {
+	clone := filepath.Join(work, "clone")
+	if _, err := git(ctx, work, "clone", "--quiet", "--shared", r.repo, clone); err != nil {
+		return "", err
+	}
+	if len(r.platforms) > 0 {
+		if err := r.buildBinaries(ctx, clone); err != nil {
+			return "", fmt.Errorf("build the binaries: %w", err)
+		}
+	}
+	s, err := newStage(ctx, clone, work, r.version)
+	if err != nil {
+		return "", err
+	}
+
+	parent, err := fetchHead(ctx, r.repo, clone)
+	if err != nil {
+		return "", err
+	}
+	staged, err := fetchHead(ctx, r.repo, s.dir)
+	if err != nil {
+		return "", err
+	}
+	return git(ctx, r.repo, "commit-tree", staged+"^{tree}", "-p", parent,
+		"-m", "Release "+r.version+"\n\nThe modules require each other at their released versions.")
+}
+
+// fetchHead copies the current commit of another repository into repo, and returns it.
+func fetchHead(ctx context.Context, repo, other string) (string, error) {
+	if _, err := git(ctx, repo, "fetch", "--quiet", "--no-tags", other, "HEAD"); err != nil {
+		return "", err
+	}
+	return git(ctx, other, "rev-parse", "HEAD")
+}
+
+func (r release) printNextSteps(ctx context.Context, commit string) {
+	branch, err := git(ctx, r.repo, "symbolic-ref", "--short", "HEAD")
+	if err != nil { // no branch is checked out
+		branch = "HEAD:refs/heads/main"
+	}
+	fmt.Fprintf(r.out, "tagged %s; publish it with\n\n\tgit push --atomic origin %s %s\n\n",
+		commit, branch, strings.Join(tags(r.version), " "))
+
+	if len(r.platforms) == 0 {
+		fmt.Fprintln(r.out, "no platform was named, so this release has no binaries")
+		return
+	}
+	fmt.Fprintf(r.out, "then upload the files in %s, so that they are served from %s/%s/\n", r.uploadDir(), r.address(), r.version)
 }
 
 // setTags creates all tags in one transaction.
@@ -83,11 +151,5 @@ func releasable(ctx context.Context, repo, version string) error {
 	if err != nil {
 		return err
 	}
-	heading := "## " + strings.TrimPrefix(version, "v")
-	for line := range strings.Lines(string(log)) {
-		if strings.HasPrefix(strings.TrimSpace(line)+" ", heading+" ") { // a date may follow
-			return nil
-		}
-	}
-	return fmt.Errorf("CHANGELOG.md has no section %q: release the version of its top heading", heading)
+	return checkChangelog(string(log), version)
 }

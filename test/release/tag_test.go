@@ -37,7 +37,7 @@ func changelog(t *testing.T, repo, heading string) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if err := os.WriteFile(name, append(b, "\n"+heading+"\n"...), 0o644); err != nil {
+	if err := os.WriteFile(name, append([]byte(heading+"\n"), b...), 0o644); err != nil {
 		t.Fatal(err)
 	}
 }
@@ -45,17 +45,18 @@ func changelog(t *testing.T, repo, heading string) {
 func TestTag(t *testing.T) {
 	const version = "v1.98.7"
 	ctx, repo := t.Context(), clone(t)
-	if err := tag(ctx, repo, version); err == nil || !strings.Contains(err.Error(), "CHANGELOG.md") {
+	r := release{repo: repo, version: version, out: t.Output()}
+	if err := r.tag(ctx); err == nil || !strings.Contains(err.Error(), "CHANGELOG.md") {
 		t.Errorf("without a section in the changelog: got %v", err)
 	}
 	changelog(t, repo, "## 1.98.7 - 2026-11-30")
-	if err := tag(ctx, repo, version); err == nil || !strings.Contains(err.Error(), "not committed") {
+	if err := r.tag(ctx); err == nil || !strings.Contains(err.Error(), "not committed") {
 		t.Errorf("with a change that is not committed: got %v", err)
 	}
 	if _, err := git(ctx, repo, "commit", "--quiet", "--all", "--message", "changelog"); err != nil {
 		t.Fatal(err)
 	}
-	if err := tag(ctx, repo, version); err != nil {
+	if err := r.tag(ctx); err != nil {
 		t.Fatal(err)
 	}
 	head, err := git(ctx, repo, "rev-parse", "HEAD")
@@ -85,7 +86,7 @@ func TestTag(t *testing.T) {
 	if dirty, err := git(ctx, repo, "status", "--porcelain"); err != nil || dirty != "" {
 		t.Errorf("tagging changed the working tree: %v\n%s", err, dirty)
 	}
-	if err := tag(ctx, repo, version); err == nil || !strings.Contains(err.Error(), "exists") {
+	if err := r.tag(ctx); err == nil || !strings.Contains(err.Error(), "exists") {
 		t.Errorf("a second time: got %v", err)
 	}
 }

@@ -13,6 +13,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	xmodule "golang.org/x/mod/module"
 )
 
 // user has Go, make and git, but not this repository. The build cache is that of the machine, and so is the module cache, whose
@@ -68,6 +70,8 @@ func (u *user) run(t *testing.T, dir, line string) string {
 // repository.
 func forgetAfterwards(t *testing.T, suffixes ...string) {
 	cache := goEnv(t, "GOMODCACHE")
+	escaped, err := xmodule.EscapePath(root)
+	must(t, err)
 	glob := func(parts ...string) []string {
 		found, err := filepath.Glob(filepath.Join(cache, filepath.Join(parts...)))
 		must(t, err)
@@ -77,7 +81,7 @@ func forgetAfterwards(t *testing.T, suffixes ...string) {
 		var madeUp []string
 		for _, suffix := range suffixes {
 			// go install also asks for a module at each folder above a package.
-			for _, path := range []string{root, root + "/*", root + "/*/*"} {
+			for _, path := range []string{escaped, escaped + "/*", escaped + "/*/*"} {
 				madeUp = slices.Concat(madeUp, glob(path+"@*"+suffix), glob("cache/download", path, "@v", "*"+suffix+".*"))
 				for _, list := range glob("cache/download", path, "@v", "list") {
 					versions := slices.Collect(strings.Lines(read(t, list)))

@@ -1,0 +1,74 @@
+// SPDX-FileCopyrightText: The Wherry Authors
+// SPDX-License-Identifier: Apache-2.0
+
+package main
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+)
+
+// recordFile tells envtest which binaries of the API server it may download.
+const recordFile = "test/envtest/program/release.json"
+
+// record is the content of recordFile. The type release beside that file explains the fields.
+type record struct {
+	Address   string            `json:"address"`
+	Tag       string            `json:"tag"`
+	Source    string            `json:"source"`
+	Checksums map[string]string `json:"checksums"`
+}
+
+// uploadDir is the directory with the files to publish.
+func (r release) uploadDir() string { return filepath.Join(r.repo, "bin", "prebuilt", r.version) }
+
+// buildBinaries builds the API server of a clone into uploadDir, and commits the record there.
+func (r release) buildBinaries(ctx context.Context, clone string) error {
+	args := []string{"run", "./envtest/build", "-prebuilt", filepath.Join(clone, "bin")}
+	cmd := exec.CommandContext(ctx, "go", append(args, r.platforms...)...)
+	cmd.Dir, cmd.Stderr = filepath.Join(clone, "test"), r.out
+	cmd.Env = append(cmd.Environ(), "GOWORK=off")
+	out, err := cmd.Output()
+	if err != nil {
+		return err
+	}
+	built := strings.TrimSpace(string(out))
+
+	// An earlier attempt may have left binaries of other platforms.
+	if err := os.RemoveAll(r.uploadDir()); err != nil {
+		return err
+	}
+	if err := os.CopyFS(r.uploadDir(), os.DirFS(built)); err != nil {
+		return err
+	}
+
+	if err := r.writeRecord(filepath.Join(clone, recordFile), built); err != nil {
+		return err
+	}
+	_, err = git(ctx, clone, "commit", "--quiet", "--allow-empty", "--message", "Record the binaries of "+r.version, recordFile)
+	return err
+}
+
+// writeRecord describes the binaries in the directory built, whose name is their source's hash.
+func (r release) writeRecord(file, built string) error {
+	list, err := os.ReadFile(filepath.Join(built, "checksums.txt"))
+	if err != nil {
+		return err
+	}
+	sums := map[string]string{}
+	for line := range strings.Lines(string(list)) {
+		sum, name, _ := strings.Cut(strings.TrimSpace(line), "  ")
+		sums[name] = sum
+	}
+
+	text, err := json.MarshalIndent(record{Address: r.address(), Tag: r.version, Source: filepath.Base(built), Checksums: sums}, "", "  ")
+	if err != nil {
+		return err
+	}
+	return os.WriteFile(file, fmt.Appendf(nil, "%s\n", text), 0o644)
+}

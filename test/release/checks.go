@@ -1,0 +1,65 @@
+// SPDX-FileCopyrightText: The Wherry Authors
+// SPDX-License-Identifier: Apache-2.0
+
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net/url"
+	"regexp"
+	"strings"
+
+	"golang.org/x/mod/semver"
+)
+
+var changelogHeading = regexp.MustCompile(`(?m)^## v?(\S+)`)
+
+// checkChangelog accepts the version of a changelog's top heading, and its pre-releases.
+func checkChangelog(changelog, version string) error {
+	heading := changelogHeading.FindStringSubmatch(changelog)
+	if heading == nil || checkVersion("v"+heading[1]) != nil {
+		return errors.New(`the top section of CHANGELOG.md has no version: give it a heading of the form "## X.Y.Z"`)
+	}
+
+	top := "v" + heading[1]
+	if version != top && version != top+semver.Prerelease(version) {
+		return fmt.Errorf("%s is not the top version of CHANGELOG.md: release %s, or a pre-release such as %[2]s-rc.1", version, top)
+	}
+	return nil
+}
+
+// checkAddress accepts a URL that can be committed, and to which a path can be appended.
+func checkAddress(address string) error {
+	u, err := url.Parse(address)
+	if err != nil || u.Host == "" || !plainURL.MatchString(address) {
+		return errors.New("RELEASE_URL must be an http or https URL without a user, a password or a query")
+	}
+	return nil
+}
+
+var plainURL = regexp.MustCompile(`^https?://[^@?#\s]+$`)
+
+// originWarning returns a warning unless a push to origin goes to where the module path points.
+func originWarning(ctx context.Context, repo string) string {
+	const consequence = "go install will not find this release, unless that path leads to where you push it."
+
+	origin, err := git(ctx, repo, "remote", "get-url", "--push", "origin")
+	if err != nil {
+		return fmt.Sprintf("warning: there is no remote origin, and the module path is %s.\n%s\n", root, consequence)
+	}
+
+	var location string
+	if u, err := url.Parse(origin); err == nil && u.Host != "" {
+		u.User = nil // it can be a token
+		origin, location = u.String(), u.Hostname()+u.Path
+	} else { // user@host:path, or a directory
+		location = strings.Replace(origin[strings.Index(origin, "@")+1:], ":", "/", 1)
+	}
+
+	if strings.EqualFold(strings.TrimSuffix(strings.TrimRight(location, "/"), ".git"), root) {
+		return ""
+	}
+	return fmt.Sprintf("warning: origin is %s, but the module path is %s.\n%s\n", origin, root, consequence)
+}

@@ -1,0 +1,60 @@
+// SPDX-FileCopyrightText: The Wherry Authors
+// SPDX-License-Identifier: Apache-2.0
+
+package main
+
+import (
+	"strings"
+	"testing"
+)
+
+func TestOnlyTheTopVersionIsReleased(t *testing.T) {
+	const changelog = "# Changelog\r\n\r\n## 0.10.0\r\n\r\n## 0.9.0 (7b5d2b0)\r\n\r\n## 0.1.0\r\n"
+	for version, want := range map[string]bool{
+		"v0.10.0": true, "v0.10.0-rc.1": true,
+		"v0.1.0": false, "v0.9.0": false, "v0.9.0-rc.1": false, "v0.10.1": false, "v0.100.0": false, "v1.0.0": false,
+	} {
+		if err := checkChangelog(changelog, version); (err == nil) != want {
+			t.Errorf("%s: got %v, want accepted=%t", version, err, want)
+		}
+	}
+
+	for _, text := range []string{"", "## Unreleased\n" + changelog} {
+		if err := checkChangelog(text, "v0.10.0"); err == nil {
+			t.Errorf("%q: got no error, want one for the missing version", text)
+		}
+	}
+}
+
+func TestCheckAddress(t *testing.T) {
+	for address, want := range map[string]bool{
+		release{}.address(): true, "http://127.0.0.1:8000": true,
+		"/srv/files": false, "example.com/a": false, "https:///a": false, "https://token@example.com": false, "https://example.com?a": false,
+	} {
+		if err := checkAddress(address); (err == nil) != want {
+			t.Errorf("%s: got %v, want accepted=%t", address, err, want)
+		}
+	}
+}
+
+func TestOriginWarning(t *testing.T) {
+	t.Setenv("GIT_CONFIG_GLOBAL", "") // it may redirect the module path
+	repo := t.TempDir()
+	mustGit(t, repo, "init", "--quiet")
+	contains(t, originWarning(t.Context(), repo), "no remote origin", root)
+
+	host, path, _ := strings.Cut(root, "/")
+	for _, origin := range []string{
+		"https://" + root, "https://token@" + root + ".git/", "git@" + host + ":" + path + ".git", "ssh://git@" + host + ":22/" + path,
+	} {
+		mustGit(t, repo, "config", "remote.origin.url", origin)
+		if got := originWarning(t.Context(), repo); got != "" {
+			t.Errorf("%s: got %q, want no warning", origin, got)
+		}
+	}
+
+	for _, origin := range []string{"https://" + root + "-fork", "git@other.invalid:" + path, "/srv/a.git", "https://token@other.invalid/a"} {
+		mustGit(t, repo, "config", "remote.origin.url", origin)
+		contains(t, originWarning(t.Context(), repo), "origin is "+strings.ReplaceAll(origin, "token@", ""), "path is "+root)
+	}
+}
