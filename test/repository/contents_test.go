@@ -43,7 +43,7 @@ func TestImportPathsAgreeWithCompat(t *testing.T) {
 			continue
 		}
 		seen++
-		if !strings.Contains(text, `/wherry/`+ours[file]+`"`) {
+		if !strings.Contains(text, module+"/"+ours[file]+`"`) {
 			t.Errorf("docs/imports.md lacks the right row for %s: it has %q", path.Dir(file), ours[file])
 		}
 	}

@@ -18,6 +18,7 @@ import (
 	"os"
 	"os/exec"
 	"path"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -77,6 +78,10 @@ func compiledPackages(t *testing.T, m module) types.Importer {
 // releasedPackages returns the packages of a module that export something in a release, by their folders.
 func releasedPackages(t *testing.T, files fs.FS, m module, compiled types.Importer) map[string]*types.Package {
 	from := &sourceImporter{files: files, others: compiled, positions: token.NewFileSet(), loaded: map[string]*types.Package{}}
+	mod, err := fs.ReadFile(files, "go.mod")
+	must(t, err)
+	from.modulePath = regexp.MustCompile(`(?m)^module (\S+)`).FindSubmatch(mod)[1]
+
 	found := map[string]*types.Package{}
 	inModule, err := fs.Sub(files, m.dir)
 	must(t, err)
@@ -104,6 +109,8 @@ type sourceImporter struct {
 	others    types.Importer
 	positions *token.FileSet
 	loaded    map[string]*types.Package
+	// modulePath is that of the release. It is read as today's, in case Wherry has moved since.
+	modulePath []byte
 }
 
 func (s *sourceImporter) Import(pkg string) (*types.Package, error) {
@@ -146,6 +153,7 @@ func (s *sourceImporter) parse(dir string) ([]*ast.File, error) {
 		if err != nil {
 			return nil, err
 		}
+		text = bytes.ReplaceAll(text, s.modulePath, []byte(modules[0].path))
 		file, err := parser.ParseFile(s.positions, name, text, parser.SkipObjectResolution)
 		if err != nil {
 			return nil, err

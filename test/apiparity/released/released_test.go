@@ -9,6 +9,7 @@ import (
 	"path"
 	"regexp"
 	"slices"
+	"strings"
 	"testing"
 
 	"golang.org/x/exp/apidiff"
@@ -56,7 +57,9 @@ func TestExportedNames(t *testing.T) {
 					continue
 				}
 				for _, change := range apidiff.Changes(before, now).Changes {
-					if !change.Compatible {
+					// make release sets this constant in the tagged tree.
+					stamped := dir == "test/envtest/program" && strings.HasPrefix(change.Message, "Version: value changed")
+					if !change.Compatible && !stamped {
 						found = append(found, commit+": "+dir+": "+change.Message)
 					}
 				}

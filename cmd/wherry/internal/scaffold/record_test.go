@@ -7,6 +7,7 @@ import (
 	"bytes"
 	"crypto/sha256"
 	"fmt"
+	"go/format"
 	"maps"
 	"strings"
 	"testing"
@@ -36,12 +37,28 @@ func TestPlainRecord(t *testing.T) {
 		delete(record.Base, project.ConfigFile)
 		var archive txtar.Archive
 		for _, name := range record.Base.Names() {
-			archive.Files = append(archive.Files, txtar.File{Name: name, Data: record.Base[name]})
+			archive.Files = append(archive.Files, txtar.File{Name: name, Data: withReleasedPath(t, name, record.Base[name])})
 		}
 		if got := fmt.Sprintf("%.8x", sha256.Sum256(txtar.Format(&archive))); got != want {
 			t.Errorf("%s: the sum is %s, want %s:\n%s", n.Module, got, want, txtar.Format(&archive))
 		}
 	}
+}
+
+// withReleasedPath returns a file as it would be with the module path of release 0.6.0.
+func withReleasedPath(t *testing.T, name string, text []byte) []byte {
+	const released = "github.com/" + "wherry-dev/wherry" // in two parts, so that a move to another path leaves it
+	if origin.Root == released {
+		return text
+	}
+
+	text = bytes.ReplaceAll(text, []byte(origin.Root), []byte(released))
+	if !strings.HasSuffix(name, ".go") {
+		return text
+	}
+	sorted, err := format.Source(text)
+	must(t, err)
+	return sorted
 }
 
 // packedRecord has the format of release 0.7.0, which must keep opening.
