@@ -46,13 +46,17 @@ func (r *runner) expand(t *testing.T, text string) string {
 	})
 }
 
-// runWorkflow runs the job of this name in the file of this name, and returns its output.
-func (r *runner) runWorkflow(t *testing.T, name string) (said string) {
+func stepsOf(t *testing.T, text, job string) []workflowStep {
 	var workflow struct {
 		Jobs map[string]struct{ Steps []workflowStep }
 	}
-	must(t, yaml.Unmarshal([]byte(mustGit(t, r.remote, "show", "HEAD:.github/workflows/"+name+".yml")), &workflow))
-	for _, s := range workflow.Jobs[name].Steps {
+	must(t, yaml.Unmarshal([]byte(text), &workflow))
+	return workflow.Jobs[job].Steps
+}
+
+// runWorkflow runs the job of this name in the file of this name, and returns its output.
+func (r *runner) runWorkflow(t *testing.T, name string) (said string) {
+	for _, s := range stepsOf(t, mustGit(t, r.remote, "show", "HEAD:.github/workflows/"+name+".yml"), name) {
 		switch action, _, _ := strings.Cut(s.Uses, "@"); action {
 		case "":
 			said += r.runCommands(t, s) + "\n"
@@ -95,4 +99,33 @@ func (r *runner) runCommands(t *testing.T, s workflowStep) string {
 		r.env = append(r.env, strings.TrimSpace(line))
 	}
 	return said
+}
+
+// setup-go installs the newest patch release only for a minor version, and with check-latest.
+func TestWorkflowsInstallTheNewestPatchOfGo(t *testing.T) {
+	for _, name := range []string{"test", "release"} {
+		steps := stepsOf(t, read(t, "../../examples/operator/.github/workflows/"+name+".yml"), name)
+		i := slices.IndexFunc(steps, func(s workflowStep) bool { return strings.HasPrefix(s.Uses, "actions/setup-go@") })
+		if i < 1 {
+			t.Fatalf("%s does not install Go after the checkout", name)
+		}
+		find, inputs := steps[i-1], steps[i].With
+		if inputs["go-version"] != "${{ steps."+find.ID+".outputs.minor }}" || inputs["check-latest"] != "true" {
+			t.Fatalf("%s: setup-go gets %v, want the minor version from the step before, and check-latest", name, inputs)
+		}
+
+		for lines, want := range map[string]string{
+			"go 1.26.0\n":                       "minor=1.26\n",
+			"go 1.30\r\n":                       "minor=1.30\n",
+			"go 1.26.0\n\ntoolchain go1.27.3\n": "minor=1.27\n",
+			"go 1.26.0\n\ntoolchain default\n":  "minor=1.26\n",
+		} {
+			dir := t.TempDir()
+			write(t, filepath.Join(dir, "go.mod"), "module a\n\n"+lines)
+			shell(t, dir, "GITHUB_OUTPUT=outputs\n"+find.Run)
+			if got := read(t, filepath.Join(dir, "outputs")); got != want {
+				t.Errorf("%s with %q: got %q, want %q", name, lines, got, want)
+			}
+		}
+	}
 }
