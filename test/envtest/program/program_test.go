@@ -265,6 +265,7 @@ func publish(t *testing.T, version string, files map[string]string) {
 		version + ".zip":  packed.String(),
 	})
 	t.Setenv("GOPROXY", "file://"+filepath.ToSlash(proxy))
+	t.Setenv("GONOPROXY", "none") // GOPRIVATE may name the module
 	t.Setenv("GONOSUMDB", module)
 	t.Setenv("GOMODCACHE", t.TempDir())
 	t.Setenv("GOTOOLCHAIN", "local")
