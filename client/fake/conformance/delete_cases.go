@@ -24,7 +24,6 @@ func deleteCases() []Case {
 			_ = r.Get(obj)
 			return obj
 		}
-
 		cases = append(cases,
 			Case{"delete/" + f.name, answersCreated, func(r *Run) {
 				obj := begin(r)
