@@ -6,6 +6,7 @@ package keep_test
 import (
 	"context"
 	"errors"
+	"fmt"
 	"testing"
 
 	corev1 "k8s.io/api/core/v1"
@@ -29,7 +30,7 @@ func (f *fixture) reconcileTimes(times int, work func(ctx context.Context, round
 	})
 	f.must(ctrl.NewControllerManagedBy(mgr).For(&Site{}).Complete(counting))
 	stop := f.start(mgr)
-	f.until(func() bool { return len(results) == times })
+	f.eventually(func() string { return fmt.Sprint(len(results)) }, fmt.Sprint(times))
 	stop()
 	errs := make([]error, times)
 	for i := range errs {

@@ -5,6 +5,7 @@ package keep_test
 
 import (
 	"context"
+	"fmt"
 	"testing"
 
 	appsv1 "k8s.io/api/apps/v1"
@@ -46,7 +47,7 @@ func TestOnlyWatchedChildrenAreSkipped(t *testing.T) {
 		return len(f.sent()) - before
 	}
 	f.equal(writesOf(t.Context()), 1)
-	f.until(func() bool { return writesOf(reads.WithWatcher(t.Context(), allKinds{})) == 0 })
+	f.eventually(func() string { return fmt.Sprint(writesOf(reads.WithWatcher(t.Context(), allKinds{}))) }, "0")
 	f.equal(writesOf(t.Context()), 1)
 }
 

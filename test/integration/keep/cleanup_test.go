@@ -66,7 +66,7 @@ func TestCleanUpInADeletedNamespace(t *testing.T) {
 	f := newFixture(t)
 	reconcile := f.deleteWithBackup()
 	f.must(live.Delete(t.Context(), &corev1.Namespace{ObjectMeta: metav1.ObjectMeta{Name: f.ns}}))
-	f.until(func() bool { return live.Create(t.Context(), f.configMap("probe", ""), client.DryRunAll) != nil })
+	f.untilError(func() error { return live.Create(t.Context(), f.configMap("probe", ""), client.DryRunAll) })
 	_, err := reconcile()
 	f.must(err)
 	f.wantGone(f.site)

@@ -95,9 +95,21 @@ func (f *fixture) eventually(get func() string, want string) {
 	}
 }
 
-func (f *fixture) until(done func() bool) {
+// untilAtLeast waits until count returns want or more.
+func (f *fixture) untilAtLeast(count func() int, want int) {
 	f.Helper()
-	f.eventually(func() string { return fmt.Sprint(done()) }, "true")
+	f.eventually(func() string { return fmt.Sprint(min(count(), want)) }, fmt.Sprint(want))
+}
+
+// untilError waits until try returns any error.
+func (f *fixture) untilError(try func() error) {
+	f.Helper()
+	f.eventually(func() string {
+		if try() == nil {
+			return "no error"
+		}
+		return "an error"
+	}, "an error")
 }
 
 // untilSuccess waits until try returns nil. A failure shows the last error.

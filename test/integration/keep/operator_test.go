@@ -130,7 +130,7 @@ func TestRestartSendsNoWrite(t *testing.T) {
 	stop()
 	writes, reconciles := len(f.sent()), f.reconciles.Load()
 	stop = f.operate(ctrl.Options{}, noCleanUp)
-	f.until(func() bool { return f.reconciles.Load() > reconciles })
+	f.untilAtLeast(func() int { return int(f.reconciles.Load() - reconciles) }, 1)
 	stop()
 	f.equal(f.sent()[writes:], []string{})
 	f.wantUnchanged(f.site)

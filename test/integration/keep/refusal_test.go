@@ -162,7 +162,7 @@ func TestTwoCallsWithOneFieldOwner(t *testing.T) {
 	})
 	f.must(ctrl.NewControllerManagedBy(mgr).For(&Site{}).Complete(applyTwice))
 	stop := f.start(mgr)
-	f.until(func() bool { return len(results) == cap(results) })
+	f.untilAtLeast(func() int { return len(results) }, cap(results))
 	stop()
 	for range cap(results) {
 		f.wantStalled(<-results, "Refused", "give each call its own FieldOwner")
@@ -185,7 +185,7 @@ func TestOldChildViolatesAPolicy(t *testing.T) {
 	}
 	f.must(live.Create(t.Context(), f.object(policy)))
 	f.must(live.Create(t.Context(), f.object(binding)))
-	f.until(func() bool { return live.Create(t.Context(), f.configMap("probe", "bad"), client.DryRunAll) != nil })
+	f.untilError(func() error { return live.Create(t.Context(), f.configMap("probe", "bad"), client.DryRunAll) })
 
 	plain, retained := f.configMap("plain", "good"), f.configMap("retained", "good")
 	f.must(f.apply(plain, keep.With(retained, keep.Retain)))

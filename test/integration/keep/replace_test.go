@@ -8,6 +8,7 @@ import (
 	"encoding/base64"
 	"encoding/json"
 	"encoding/pem"
+	"fmt"
 	"net/http/httptest"
 	"testing"
 
@@ -46,10 +47,13 @@ func (f *fixture) inject(resource, text, path, value string) {
 		return admission.Patched("", webhook.JSONPatchOp{Operation: "add", Path: path, Value: json.RawMessage(value)},
 			webhook.JSONPatchOp{Operation: "add", Path: "/metadata/generateName", Value: "injected"})
 	})
-	f.until(func() bool {
+	f.eventually(func() string {
 		probe := f.object(text)
-		return live.Create(f.Context(), probe, client.DryRunAll) == nil && probe.GetGenerateName() == "injected"
-	})
+		if err := live.Create(f.Context(), probe, client.DryRunAll); err != nil {
+			return err.Error()
+		}
+		return probe.GetGenerateName()
+	}, "injected")
 }
 
 func TestPodWithAnInjectedContainerIsReplaced(t *testing.T) {
@@ -90,7 +94,12 @@ func TestChildWithAnImmutableLabelIsReplaced(t *testing.T) {
 	})
 	old, moved := f.object(secretYAML, "login", "login, labels: {zone: a}"), f.object(secretYAML, "login", "login, labels: {zone: b}")
 	f.must(f.apply(keep.With(old, keep.Replace)))
-	f.until(func() bool { return apierrors.IsInvalid(live.Update(t.Context(), moved.DeepCopy(), client.DryRunAll)) })
+	f.eventually(func() string {
+		if err := live.Update(t.Context(), moved.DeepCopy(), client.DryRunAll); !apierrors.IsInvalid(err) {
+			return fmt.Sprint(err)
+		}
+		return "the error Invalid"
+	}, "the error Invalid")
 	f.must(f.apply(keep.With(moved, keep.Replace)))
 	f.equal(moved.GetLabels()["zone"], "b")
 }

@@ -57,7 +57,7 @@ func TestUnchangedRenderedChildrenCostNoRequest(t *testing.T) {
 	})
 	f.must(ctrl.NewControllerManagedBy(mgr).For(&Site{}).TrackReads().Complete(apply))
 	f.start(mgr)
-	f.until(func() bool { return quiet.Load() >= 3 })
+	f.untilAtLeast(func() int { return int(quiet.Load()) }, 3)
 }
 
 // recordLog returns a context with a logger, and a function that returns what has been logged.
@@ -133,7 +133,8 @@ func TestLogSaysThatChildrenOfASecondClientAreNotTracked(t *testing.T) {
 			})
 			f.must(test.build(ctrl.NewControllerManagedBy(mgr).For(&Site{})).Complete(apply))
 			f.start(mgr)
-			f.until(func() bool { return f.reconciles.Load() >= 3 && f.pages() == "page=x" })
+			f.untilAtLeast(func() int { return int(f.reconciles.Load()) }, 3)
+			f.eventually(f.pages, "page=x")
 			f.equal(strings.Count(log(), "TrackReads does not watch children"), test.want)
 		})
 	}
@@ -150,8 +151,8 @@ func TestKindIsInstalledLater(t *testing.T) {
 	f.wantGone(f.object(thingYAML))
 
 	f.must(live.Delete(t.Context(), f.object(crdYAML)))
-	f.until(func() bool {
-		return live.List(t.Context(), unstructuredList(f.ns+".example.com/v1", "ThingList")) != nil
+	f.untilError(func() error {
+		return live.List(t.Context(), unstructuredList(f.ns+".example.com/v1", "ThingList"))
 	})
 	f.must(set.Apply(t.Context(), c, f.site))
 }

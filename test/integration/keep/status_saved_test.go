@@ -6,6 +6,7 @@ package keep_test
 import (
 	"context"
 	"errors"
+	"fmt"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -86,7 +87,7 @@ func TestSavedStatusReachesItsReaders(t *testing.T) {
 	// A reader that is woken only after a minute misses the time limit.
 	for _, text := range []string{"a.example.com", "b.example.com", "c.example.com"} {
 		f.patch(address, `{"data":{"index.html":"`+text+`"}}`)
-		f.until(func() bool { return seen.Load() == text })
+		f.eventually(func() string { return fmt.Sprint(seen.Load()) }, text)
 	}
 }
 
@@ -113,7 +114,7 @@ func TestResourceIsSwitchedOnAfterAFailedDeletion(t *testing.T) {
 	f.equal(f.conditions(), "RecordCreated=True/Found Ready=True/Reconciled")
 
 	atProvider = nil
-	f.until(func() bool { return f.report(ensure) != nil }) // it waits until CreateWait has passed
+	f.untilError(func() error { return f.report(ensure) }) // it waits until CreateWait has passed
 	f.equal(meta.FindStatusCondition(f.site.Status.Conditions, "Ready").Reason, "Lost")
 	f.equal(created, 1)
 }

@@ -59,9 +59,16 @@ func TestChangingMessageIsNoLoop(t *testing.T) {
 					}
 					return ctrl.Result{}, errorOf(fmt.Sprint("another cause, request ", n))
 				})
-				f.until(func() bool {
-					return f.conditions() != "outdated" && strings.HasPrefix(f.site.Status.Conditions[0].Message, "another cause")
-				})
+				const cause = "another cause"
+				f.eventually(func() string {
+					if f.conditions() == "outdated" {
+						return "outdated"
+					}
+					if message := f.site.Status.Conditions[0].Message; !strings.HasPrefix(message, cause) {
+						return message
+					}
+					return cause
+				}, cause)
 				// Four writes need no pause, and each further one at least a second. A slow machine only raises the limit.
 				writes := len(f.sent())
 				if elapsed := time.Since(began); writes > 4+int(elapsed/time.Second) {
@@ -132,7 +139,12 @@ func TestLastFinalizerNeedsNoStatus(t *testing.T) {
 	stop := f.operate(ctrl.Options{}, noCleanUp)
 	f.eventually(f.conditions, waiting("ChildNotReady"))
 	f.must(live.Delete(t.Context(), f.site))
-	f.until(func() bool { return !f.exists(f.site) })
+	f.eventually(func() string {
+		if f.exists(f.site) {
+			return fmt.Sprint("a Site with the finalizers ", f.site.Finalizers)
+		}
+		return "no Site"
+	}, "no Site")
 	stop()
 	writes := f.sent()
 	f.equal(writes[len(writes)-1], "PATCH sites/a")
