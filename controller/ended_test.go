@@ -198,6 +198,11 @@ func TestWhichWatchesStartAgain(t *testing.T) {
 		"a later Func":            {func(o *operator, src source.Source) { o.start(); o.watch(source.Func(src.Start)) }, 1},
 		"a later one, removed":    {func(o *operator, src source.Source) { o.start(); o.watch(src); remove(o) }, 0},
 		"removed and added again": {func(o *operator, src source.Source) { o.start(); o.watch(src); remove(o); o.watch(src) }, 1},
+		"a later one, removed during an outage": {func(o *operator, src source.Source) {
+			o.start()
+			o.watch(src)
+			o.outage(o.removeInformer)
+		}, 1},
 		"of the setup, removed": {func(o *operator, src source.Source) {
 			o.watch(src)
 			o.start()
@@ -213,6 +218,18 @@ func TestWhichWatchesStartAgain(t *testing.T) {
 			expect.Equal(o, "reconciles in the second term", o.reconciles.Load(), c.reconciles)
 		})
 	}
+}
+
+func TestClusterOfEveryReplicaIsNotStartedAgain(t *testing.T) {
+	withOperator(t, "stand-down", true, func(o *operator) {
+		ctx, end := context.WithCancel(o.Context())
+		o.start()
+		o.must(o.mgr.Add(everyReplica{ownContext{ctx, o.cluster(nil)}}))
+
+		o.outage(end)
+
+		expect.Equal(o, "kept", o.kept(), nil)
+	})
 }
 
 func TestStoppedCacheBehindAUsersSource(t *testing.T) {
