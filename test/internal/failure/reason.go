@@ -26,7 +26,7 @@ type evidence struct {
 var (
 	// message matches what t.Error or t.Log prints. Further lines are indented more.
 	message = regexp.MustCompile(`(?m)^    ([\w.-]+\.go):(\d+): .*(?:\n        .*)*`)
-	logCall = regexp.MustCompile(`^\s*[\w.]+\.Logf?\(`)
+	logCall = regexp.MustCompile(`\.Logf?\(`)
 	// framing matches the lines that go test prints around the output of tests.
 	framing = regexp.MustCompile(`(?m)^(=== | *--- |FAIL\t|FAIL$|PASS$|# ).*`)
 	crash   = regexp.MustCompile(`(?m)^(panic|fatal error): .*`)
