@@ -3,21 +3,16 @@
 
 package main
 
-// gate has the tests that .ci/run adds to make test. Its time is limited, so besides the first
-// three groups it has only what has caught real faults. Each package is in table too.
+// gate has the tests that .ci/run adds to make test. From empty caches, all of .ci/run may take 4.5
+// times the CPU time of the API server's build, which leaves little room besides the first three
+// groups. Each package is in table too.
 var gate = []group{
 	{name: "Root module, short form", dir: ".", packages: everything, race: true, flags: short},
 	{name: "Exported and released API", dir: "test/apiparity", packages: everything},
 	{name: "Released data directories", dir: "test/apiserver", packages: []string{"./storage/file"}, flags: short},
 
-	{name: "The wherry command, and released projects", dir: "cmd/wherry", packages: []string{".", "./internal/migrate"}},
-	{name: "Generated cases, and the examples in all situations", dir: "test", packages: []string{
-		"./integration/histories", "./integration/combinations", "./integration/conformance", "./integration/situations"}},
-	{name: "Tools for tests, short form", dir: "test", packages: []string{"./envtest/...", "./suite", "./stock"}, flags: short},
+	{name: "The examples, and the parts of .ci/full", dir: "test", packages: []string{"./integration/situations", "./suite"}},
 	{name: "Behaviour cases on Wherry", dir: "test/bench", packages: []string{"./behaviour"}, flags: onWherry},
-	{name: "Releases, short form", dir: "test/release", packages: []string{"."}, flags: short},
-	{name: "The tutorial and the scaffold", dir: "test/release", packages: []string{"."}, again: true,
-		flags: []string{"-run=^TestTutorial$|^TestScaffoldIsGenerated$"}},
 }
 
 var short = []string{"-short"}
