@@ -33,11 +33,3 @@ func dataDir(warnings io.Writer) (string, error) {
 	}
 	return filepath.Abs(cmp.Or(dir, ".wherry"))
 }
-
-// quote returns a path as one word for sh, bash and zsh.
-func quote(path string) string {
-	if !strings.ContainsAny(path, "\"$`\\!") {
-		return `"` + path + `"`
-	}
-	return "'" + strings.ReplaceAll(path, "'", `'\''`) + "'"
-}

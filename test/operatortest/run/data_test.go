@@ -5,7 +5,6 @@ package main
 
 import (
 	"os"
-	"os/exec"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -40,14 +39,5 @@ func TestDataDir(t *testing.T) {
 				t.Errorf("got %q, %v and the warning %q; want %q, warns=%t", got, err, &warning, c.want, c.warns)
 			}
 		})
-	}
-}
-
-func TestQuotedPathSurvivesAShell(t *testing.T) {
-	for _, path := range []string{"/a", "/My  Projects (2) [a] & #1", "/Ann's", "/Ann's $HOME", `/"a"\b`, "/`a`", "/new!", "/私の\u3000仕事"} {
-		got, err := exec.CommandContext(t.Context(), "sh", "-c", "export KUBECONFIG="+quote(path)+`; printf %s "$KUBECONFIG"`).Output()
-		if err != nil || string(got) != path {
-			t.Errorf("%s gives %q, %v; want %q", quote(path), got, err, path)
-		}
 	}
 }

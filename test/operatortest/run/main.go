@@ -17,6 +17,7 @@ import (
 
 	"github.com/wherry-dev/wherry/test/operatortest/internal/missing"
 	"github.com/wherry-dev/wherry/test/operatortest/internal/rehearsal"
+	"github.com/wherry-dev/wherry/test/operatortest/internal/shell"
 )
 
 func main() {
@@ -40,7 +41,8 @@ func run() error {
 	if err != nil {
 		return err
 	}
-	fmt.Printf("Try in another terminal: export KUBECONFIG=%s; kubectl apply -k config/samples\n", quote(filepath.Join(data, "kubeconfig")))
+	fmt.Printf("Try in another terminal: export KUBECONFIG=%s; kubectl apply -k config/samples\n",
+		shell.Quote(filepath.Join(data, "kubeconfig")))
 	showMissing(ctx, running)
 	return running.Stop()
 }

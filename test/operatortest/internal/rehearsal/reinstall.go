@@ -20,6 +20,7 @@ import (
 	"k8s.io/apimachinery/pkg/runtime/schema"
 
 	"github.com/wherry-dev/wherry/client"
+	"github.com/wherry-dev/wherry/test/operatortest/internal/shell"
 )
 
 // admissionKinds are the only kinds that a reinstall deletes. They hold no data.
@@ -95,8 +96,10 @@ func (i *reinstall) reportOldCRDs(ctx context.Context) error {
 			return i.withAdvice(fmt.Errorf("the plural of %s has changed from %s to %s", served.Kind, served.Plural, plural))
 		}
 
+		// Without the flag, a new terminal would delete the CRD from the user's real cluster.
+		kubeconfig := shell.Quote(filepath.Join(i.run.options.DataDir, "kubeconfig"))
 		_, _ = fmt.Fprintf(i.run.options.Log, "The cluster still has a CRD that the manifests no longer have. "+
-			"To delete it with all its objects: kubectl delete crd %s\n", old.GetName())
+			"To delete it with all its objects: kubectl delete crd %s --kubeconfig=%s\n", old.GetName(), kubeconfig)
 	}
 	return nil
 }

@@ -155,7 +155,8 @@ func TestChangedCRDOnTheSameData(t *testing.T) {
 		var log strings.Builder
 		r.manifests, r.options.Log = p.with(t), &log
 		succeed(t, r.install(t.Context()))
-		if want := "kubectl delete crd notes.example.com\n"; strings.Count(log.String(), "\n") != 1 || !strings.HasSuffix(log.String(), want) {
+		want := `kubectl delete crd notes.example.com --kubeconfig="` + filepath.Join(p.data, "kubeconfig") + "\"\n"
+		if strings.Count(log.String(), "\n") != 1 || !strings.HasSuffix(log.String(), want) {
 			t.Errorf("without the CRD, the run says %q, want one line with %q", &log, want)
 		}
 		succeed(t, r.admin.Get(t.Context(), client.ObjectKeyFromObject(note), note))
