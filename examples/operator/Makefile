@@ -40,7 +40,8 @@ generate: ## Write deepcopy functions, CRDs, roles and webhook manifests from th
 	@grep -ls controller-gen.kubebuilder.io/version config/crd/bases/*.yaml | while read -r crd; do \
 		test -f "$(GENERATE_TEMP)/bases/$${crd##*/}" || printf '%s\n' >&2 "warning: $$crd has no Go type, but is still installed." \
 			'  To remove the kind, delete this file and its entries in config and PROJECT: see docs/projects.md#remove in Wherry.' \
-			'  Deleting a CRD from a cluster deletes its objects. To keep the CRD, move the file out of config/crd/bases.'; \
+			'  Deleting a CRD from a cluster deletes its objects.' \
+			'  To keep the CRD, move the file into config/crd, and correct its path in config/crd/kustomization.yaml.'; \
 	done
 	@set -e; new=$(GENERATE_TEMP)/manifests.yaml; file=config/webhook/manifests.yaml; \
 	note='# make generate fills this file from the +kubebuilder:webhook markers.'; \
