@@ -42,12 +42,12 @@ func checkAddress(address string) error {
 var plainURL = regexp.MustCompile(`^https?://[^@?#\s]+$`)
 
 // originWarning returns a warning unless a push to origin goes to where the module path points.
-func originWarning(ctx context.Context, repo string) string {
+func originWarning(ctx context.Context, repo, modulePath string) string {
 	const consequence = "go install will not find this release, unless that path leads to where you push it."
 
 	origin, err := git(ctx, repo, "remote", "get-url", "--push", "origin")
 	if err != nil {
-		return fmt.Sprintf("warning: there is no remote origin, and the module path is %s.\n%s\n", root, consequence)
+		return fmt.Sprintf("warning: there is no remote origin, and the module path is %s.\n%s\n", modulePath, consequence)
 	}
 
 	var location string
@@ -58,8 +58,10 @@ func originWarning(ctx context.Context, repo string) string {
 		location = strings.Replace(origin[strings.Index(origin, "@")+1:], ":", "/", 1)
 	}
 
-	if strings.EqualFold(strings.TrimSuffix(strings.TrimRight(location, "/"), ".git"), root) {
+	// A module path ends in .git if its host does not tell the go command where the repository is.
+	location = strings.TrimSuffix(strings.TrimRight(location, "/"), ".git")
+	if strings.EqualFold(location, strings.TrimSuffix(modulePath, ".git")) {
 		return ""
 	}
-	return fmt.Sprintf("warning: origin is %s, but the module path is %s.\n%s\n", origin, root, consequence)
+	return fmt.Sprintf("warning: origin is %s, but the module path is %s.\n%s\n", origin, modulePath, consequence)
 }

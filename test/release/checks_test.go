@@ -41,20 +41,21 @@ func TestOriginWarning(t *testing.T) {
 	t.Setenv("GIT_CONFIG_GLOBAL", "") // it may redirect the module path
 	repo := t.TempDir()
 	mustGit(t, repo, "init", "--quiet")
-	contains(t, originWarning(t.Context(), repo), "no remote origin", root)
+	contains(t, originWarning(t.Context(), repo, root), "no remote origin", root)
 
-	host, path, _ := strings.Cut(root, "/")
-	for _, origin := range []string{
-		"https://" + root, "https://token@" + root + ".git/", "git@" + host + ":" + path + ".git", "ssh://git@" + host + ":22/" + path,
-	} {
-		mustGit(t, repo, "config", "remote.origin.url", origin)
-		if got := originWarning(t.Context(), repo); got != "" {
-			t.Errorf("%s: got %q, want no warning", origin, got)
+	for _, path := range []string{"git.invalid/Acme/a", "git.invalid/Acme/a.git"} {
+		for _, origin := range []string{
+			"https://git.invalid/Acme/a", "https://token@git.invalid/Acme/a.git/", "git@git.invalid:Acme/a.git", "ssh://git@git.invalid:22/Acme/a",
+		} {
+			mustGit(t, repo, "config", "remote.origin.url", origin)
+			if got := originWarning(t.Context(), repo, path); got != "" {
+				t.Errorf("%s for %s: got %q, want no warning", origin, path, got)
+			}
 		}
-	}
 
-	for _, origin := range []string{"https://" + root + "-fork", "git@other.invalid:" + path, "/srv/a.git", "https://token@other.invalid/a"} {
-		mustGit(t, repo, "config", "remote.origin.url", origin)
-		contains(t, originWarning(t.Context(), repo), "origin is "+strings.ReplaceAll(origin, "token@", ""), "path is "+root)
+		for _, origin := range []string{"https://" + path + "-fork", "git@other.invalid:Acme/a", "/srv/a.git", "https://token@other.invalid/a"} {
+			mustGit(t, repo, "config", "remote.origin.url", origin)
+			contains(t, originWarning(t.Context(), repo, path), "origin is "+strings.ReplaceAll(origin, "token@", ""), "path is "+path)
+		}
 	}
 }
