@@ -42,14 +42,18 @@ ITS_SERVER := $(if $(value WHERRY_APISERVER),,apiserver)
 # In a terminal, the example logs short lines. In a pipe or a file, it would log JSON without this flag.
 TEXT_LOG = $$(test -t 2 || echo --zap-encoder=console)
 
+# go build prints nothing. After a download of the server, it has all of client-go to compile.
+BUILD_EXAMPLE = test -e bin/replicaset || echo "Compiling the example. The first time, this can take a few minutes."; \
+	$(BUILD) -o bin/replicaset ./examples/replicaset
+
 run: $(ITS_SERVER) ## Run the ReplicaSet example in a simulated cluster; Ctrl-C stops both, and the data stays in .wherry, or in DATA=DIR.
-	@$(BUILD) -o bin/replicaset ./examples/replicaset
+	@$(BUILD_EXAMPLE)
 	@echo "Starting a simulated cluster: a real API server, Kubernetes' own scheduler and controllers, and a node that pretends to run pods."
 	@echo "Its ReplicaSet controller is examples/replicaset, which has a README. The data stays in" $(call path,$(or $(DATA),.wherry)).
 	@$(CLUSTER) bin/replicaset --sample $(TEXT_LOG)
 
 run-shards: $(ITS_SERVER) ## The same with three replicas of the example, which share 8 shards.
-	@$(BUILD) -o bin/replicaset ./examples/replicaset
+	@$(BUILD_EXAMPLE)
 	@echo "Three replicas of examples/replicaset share the ReplicaSets of a simulated cluster. Ctrl-C stops everything."
 	@$(CLUSTER) sh -c 'trap : INT; trap "kill \$$replicas" TERM; \
 		for i in 1 2 3; do bin/replicaset --shards=8 --webhook-port=-1 $(TEXT_LOG) & replicas="$$replicas $$!"; done; wait; wait'
@@ -156,6 +160,7 @@ compat: ## Generate the aliases of compat from the packages that they point to.
 	@cd test/apiparity && go run . alias $(CLONE)/$(API) $(CLONE) $(CLONE)/test $(CLONE)/compat
 
 apiserver: ## Download the embedded API server into bin/ if a release or WHERRY_PREBUILT has it, or build it (first time: several minutes).
+	@test -e $(call path,$(SERVER)) || echo "Getting the API server." >&2
 	@cd test && go run ./envtest/build -o $(call path,$(SERVER)) >/dev/null
 
 PLATFORMS ?= linux/amd64 linux/arm64 darwin/amd64 darwin/arm64 windows/amd64 windows/arm64

@@ -129,3 +129,22 @@ func TestVariablesReachThePrograms(t *testing.T) {
 		}
 	}
 }
+
+func TestOnlyTheFirstRunAnnouncesItsBuilds(t *testing.T) {
+	for _, c := range []struct{ target, binary, want string }{
+		{"apiserver", "bin/apiserver", "Getting the API server"},
+		{"run", "bin/replicaset", "Compiling the example"},
+		{"run-shards", "bin/replicaset", "Compiling the example"},
+	} {
+		dir := skeleton(t, awkwardName)
+		harness.Must(t, os.WriteFile(filepath.Join(dir, c.binary), nil, 0o600))
+		if got := recorded(t, dir, c.target); strings.Contains(got, c.want) {
+			t.Errorf("make %s with %s: got\n%s\nwant no %q", c.target, c.binary, got, c.want)
+		}
+
+		harness.Must(t, os.Remove(filepath.Join(dir, c.binary)))
+		if got := recorded(t, dir, c.target); !strings.Contains(got, c.want) {
+			t.Errorf("make %s without %s: got\n%s\nwant %q", c.target, c.binary, got, c.want)
+		}
+	}
+}
