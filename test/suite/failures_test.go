@@ -28,6 +28,8 @@ var planted = []struct{ dir, imports, code, want string }{
 		want: "TestRaces: data race between races/x_test.go:4 and races/x_test.go:4"},
 	{dir: "broken", code: "func TestBroken(t *testing.T) { missing() }", want: "./broken: broken/x_test.go:3:33: undefined: missing"},
 	{dir: "exits", imports: `"os"`, code: `func TestMain(*testing.M) { println("no server"); os.Exit(1) }`, want: "./exits: no server"},
+	{dir: "example", imports: `"fmt"`, code: "func TestFine(*testing.T) {}\nfunc Example_sum() { fmt.Println(1)\n// Output: 2\n}",
+		want: "Example_sum: x_test.go:4: got: 1 want: 2\n"},
 	{dir: "many", code: `func TestMany(t *testing.T) { for i := range 99 { t.Run("", func(t *testing.T) { t.Error(i) }) } }`,
 		want: "TestMany/#00: x_test.go:3: 0"},
 }

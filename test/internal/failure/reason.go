@@ -5,6 +5,8 @@ package failure
 
 import (
 	"cmp"
+	"fmt"
+	"io/fs"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -54,8 +56,26 @@ func (e evidence) reason() string {
 		}
 	}
 
+	if len(reasons) > 0 {
+		return strings.Join(reasons, " | ")
+	}
+
 	// Compilers, examples and TestMain have formats of their own.
-	return cmp.Or(strings.Join(reasons, " | "), oneLine(framing.ReplaceAllString(e.own, "")), "it ended without a message")
+	return e.declaration() + cmp.Or(oneLine(framing.ReplaceAllString(e.own, "")), "it ended without a message")
+}
+
+// declaration returns the place of the test's function as a prefix, such as "a_test.go:7: ". It is
+// empty if there is no such function.
+func (e evidence) declaration() string {
+	dir := os.DirFS(filepath.Join(e.root, e.dir))
+	files, _ := fs.Glob(dir, "*_test.go")
+	for _, file := range files {
+		source, _ := fs.ReadFile(dir, file)
+		if before, _, found := strings.Cut(string(source), "\nfunc "+topLevel(e.test)+"("); found && e.test != "" {
+			return fmt.Sprintf("%s:%d: ", file, strings.Count(before, "\n")+2)
+		}
+	}
+	return ""
 }
 
 // messages returns the first and the last two errors of the test.
