@@ -110,21 +110,25 @@ fuzz: ## Run each fuzz target for as long as FUZZTIME says (1m).
 
 SOAK ?= 1h
 
+# Runs the long form with further flags for go test. Unlike make test-long, it adds no race detector.
+in_full = $(SUITE) -flags "-short=false -count=1 -timeout=1h $1"
+on_server = export $(WITH_SERVER) && $(in_full)
+
 soak: ## Simulate crashes of the storage engine for as long as SOAK says, each time with new seeds (1h).
-	cd test/apiserver && go test -count=1 -timeout 0 -v -run TestSimulatedCrashes ./storage/file -simulation.time=$(SOAK)
+	@$(call in_full,-timeout=0 -v -simulation.time=$(SOAK)) -run TestSimulatedCrashes ./test/apiserver/storage/file
 
 soak-faults: apiserver ## Try every fault on the examples and the explorer's correct controllers, check 2,000 skipped writes, and compare with controller-runtime under 3,000 seeds (an hour).
-	cd test && $(WITH_SERVER) go test -count=1 -timeout 1h -v -run TestCorpus ./fault -plans 0
-	cd test && $(WITH_SERVER) go test -count=1 -run TestFaults ./integration/replicaset -plans 0
-	cd test && $(WITH_SERVER) go test -count=1 -timeout 2h ./integration/database -plans 0 -seeds 100
-	cd test && $(WITH_SERVER) go test -count=1 -timeout 1h -run TestFaults ./integration/hosted -plans 0
-	cd test && $(WITH_SERVER) go test -count=1 -timeout 1h ./integration/patterns -plans 0
-	cd test && $(WITH_SERVER) go test -count=1 -timeout 1h ./integration/combinations -seeds 600
-	cd test && for seed in 2 3 4; do $(WITH_SERVER) go test -count=1 -timeout 1h ./integration/histories -seed $$seed -histories 8 || exit 1; done
-	for example in greeter operator; do $(WITH_SERVER) go -C examples/$$example test -count=1 -run TestFaults ./... || exit 1; done
-	cd test && $(WITH_SERVER) go test -count=1 -run TestSkippedWritesChangeNothing ./integration/cache -skip.writes 2000
-	cd test && $(WITH_SERVER) go test -count=5 -timeout 1h -run TestModel ./integration/cache -seed 0
-	cd test/bench && go test -count=1 -timeout 1h ./failures -seeds 3000
+	@$(call on_server,-v -plans=0) -run TestCorpus ./test/fault
+	@$(call on_server,-plans=0) -run TestFaults ./test/integration/replicaset
+	@$(call on_server,-timeout=2h -plans=0 -seeds=100) ./test/integration/database
+	@$(call on_server,-plans=0) -run TestFaults ./test/integration/hosted
+	@$(call on_server,-plans=0) ./test/integration/patterns
+	@$(call on_server,-seeds=600) ./test/integration/combinations
+	@for seed in 2 3 4; do ($(call on_server,-seed=$$seed -histories=8) ./test/integration/histories) || exit 1; done
+	@$(call on_server,) -run TestFaults ./examples/greeter/... ./examples/operator/...
+	@$(call on_server,-skip.writes=2000) -run TestSkippedWritesChangeNothing ./test/integration/cache
+	@for i in 1 2 3 4 5; do ($(call on_server,-seed=$$(date +%s)) -run TestModel ./test/integration/cache) || exit 1; done
+	@$(call in_full,-seeds=3000) ./test/bench/failures
 
 # The files that show the results.
 PAGES   = -table $(CLONE)/docs/figures.md -readme $(CLONE)/README.md -chart $(CLONE)/docs/bench.svg
@@ -154,7 +158,7 @@ ours.mod:
 	@go mod edit -replace sigs.k8s.io/controller-runtime=../../compat bin/ours.mod
 
 api: ## Compare our exported API with controller-runtime's, package by package; fail on a gap that is no listed exception.
-	@cd test/apiparity && go test . >/dev/null && go run . check -exceptions exceptions.txt $(CLONE)/$(API) $(CLONE) $(CLONE)/test
+	@cd test/apiparity && go test . >&2 && go run . check -exceptions exceptions.txt $(CLONE)/$(API) $(CLONE) $(CLONE)/test
 
 compat: ## Generate the aliases of compat from the packages that they point to.
 	@cd test/apiparity && go run . alias $(CLONE)/$(API) $(CLONE) $(CLONE)/test $(CLONE)/compat

@@ -103,6 +103,9 @@ func (r *report) end(id testID, result string) {
 	case id.Test == "":
 	case result == "pass":
 		r.passed++
+		if slices.Contains(id.job.testFlags, "-v") {
+			r.printOutput(id)
+		}
 	case result == "skip":
 		r.skipped++
 		r.printOutput(id)

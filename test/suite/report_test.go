@@ -58,3 +58,15 @@ func TestReport(t *testing.T) {
 		t.Log(text)
 	}
 }
+
+func TestVerboseFlagShowsPassedTests(t *testing.T) {
+	for flag, want := range map[string]string{"-v": "7 crashes\n", "-vet=off": ""} {
+		var out bytes.Buffer
+		r, j := newReport(&out, false), &job{step: step{testFlags: []string{flag}}}
+		r.add(event{job: j, Package: "a", Test: "TestA", Action: "output", Output: "7 crashes\n"})
+		r.add(event{job: j, Package: "a", Test: "TestA", Action: "pass"})
+		if got := out.String(); got != want {
+			t.Errorf("%s: got %q, want %q", flag, got, want)
+		}
+	}
+}
