@@ -37,6 +37,13 @@ rm wherry "$GOBIN/wherry"`)
 	r.workspace = r.folder(t)
 	mustGit(t, r.home, "clone", "--quiet", "--bare", r.workspace, r.remote)
 
+	if *cacheMiss {
+		uncached := *r
+		uncached.reader, uncached.server = new(*r.reader), "" // the next run must not inherit its variables
+		contains(t, uncached.runWorkflow(t, "test"), "ok  \texample.com/backup/test/e2e")
+		r.do(t, "test ! -e third_party/wherry/bin/apiserver")
+	}
+
 	// The last step of the workflow fails if the submodule has changed a CRD or the role.
 	contains(t, r.runWorkflow(t, "test"), "ok  \texample.com/backup/test/e2e")
 	contains(t, r.cacheKey, mustGit(t, hosted, "rev-parse", "HEAD:test/apiserver"))

@@ -17,7 +17,7 @@ import (
 	"go.yaml.in/yaml/v3"
 )
 
-var cacheMiss = flag.Bool("cache-miss", false, "have the workflow of TestSubmodule build the API server")
+var cacheMiss = flag.Bool("cache-miss", false, "have TestSubmodule run its workflow without a cached API server too")
 
 type workflowStep struct {
 	ID, Uses, Run string
@@ -28,7 +28,7 @@ type workflowStep struct {
 type runner struct {
 	*reader
 	remote, workspace string            // the repository, and where it is cloned to
-	server            string            // what the cache has
+	server            string            // what the cache has, if anything
 	registry          string            // takes the place of ghcr.io
 	context           map[string]string // the values of expressions
 	cacheKey          string            // the last one that was looked up
@@ -68,8 +68,10 @@ func (r *runner) runWorkflow(t *testing.T, name string) (said string) {
 			}
 		case "actions/cache":
 			r.cacheKey = r.expand(t, s.With["key"])
-			if !*cacheMiss {
-				must(t, os.Symlink(r.server, r.expand(t, s.With["path"])))
+			path := r.expand(t, s.With["path"])
+			must(t, os.RemoveAll(path))
+			if r.server != "" {
+				must(t, os.Symlink(r.server, path))
 			}
 		case "actions/setup-go":
 		default:
