@@ -102,10 +102,12 @@ race: ## Root module and storage engine, five times over with the race detector.
 
 FUZZTIME ?= 1m
 
+# go test saves a failing input in testdata. The suite runs it again for the summary.
 fuzz: ## Run each fuzz target for as long as FUZZTIME says (1m).
 	@grep -rno --include='*_test.go' '^func Fuzz[A-Za-z0-9]*' . | while IFS=: read -r file _ func; do \
 		echo "$$file: $${func#func }" ; \
-		go -C $$(dirname $$file) test -run '^$$' -fuzz "^$${func#func }$$" -fuzztime $(FUZZTIME) . || exit 1 ; \
+		go -C $$(dirname $$file) test -run '^$$' -fuzz "^$${func#func }$$" -fuzztime $(FUZZTIME) . || \
+			{ $(SUITE) -flags -count=1 -run "^$${func#func }$$" $$(dirname $$file) ; exit 1 ; } ; \
 	done
 
 SOAK ?= 1h

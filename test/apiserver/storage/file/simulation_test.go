@@ -102,7 +102,9 @@ type simulation struct {
 func (s *simulation) revision() int64 { return firstRevision + int64(len(s.expected)) }
 
 func (s *simulation) errorf(format string, args ...any) {
-	s.t.Errorf("seed %d, process %d: %s\nto run it alone: go test ./storage/file -run TestSimulatedCrashes -simulation.seed=%d",
+	s.t.Helper()
+	s.t.Errorf("seed %d, process %d: %s\nto run this seed alone: "+
+		"make test PKG=./test/apiserver/storage/file RUN=TestSimulatedCrashes TEST_FLAGS=-simulation.seed=%d",
 		s.seed, s.process, fmt.Sprintf(format, args...), s.seed)
 }
 
