@@ -12,13 +12,23 @@ import (
 	"testing"
 )
 
-func TestReadmeListsEachPageOnce(t *testing.T) {
-	_, table, _ := strings.Cut(readText(t, "README.md"), "\n## Pages\n")
+func TestContentsListEachPageOnce(t *testing.T) {
+	const contents = "docs/README.md"
+	if !strings.Contains(readText(t, "README.md"), "]("+contents+")") {
+		t.Errorf("README.md does not link to %s", contents)
+	}
+
+	_, table, _ := strings.Cut(readText(t, contents), "\n## Pages\n")
 	table, _, _ = strings.Cut(table, "\n## ")
+	entries := map[string]int{}
+	for _, m := range link.FindAllStringSubmatch(table, -1) {
+		entries[path.Join("docs", m[1])]++
+	}
+
 	for _, page := range pages(t) {
-		entries := strings.Count(table, "]("+filepath.ToSlash(page))
-		if entries != 1 && page != "README.md" {
-			t.Errorf("the section Pages of README.md has %d entries for %s, want one", entries, page)
+		page = filepath.ToSlash(page)
+		if entries[page] != 1 && page != "README.md" && page != contents {
+			t.Errorf("the section Pages of %s has %d entries for %s, want one", contents, entries[page], page)
 		}
 	}
 }
