@@ -8,7 +8,67 @@
 // unless [Options.ReaderFailOnMissingInformer] is set. Later reads are answered from memory.
 //
 // The client of a manager or cluster also reads its own writes. If you give a cache to client.New yourself, set
-// CacheOptions.EnableReadYourWritesConsistency for that. The [guide] says what you can rely on.
+// CacheOptions.EnableReadYourWritesConsistency for that. docs/cache.md in Wherry's repository says
+// what you can rely on.
 //
-// [guide]: https://github.com/wherry-dev/wherry/blob/main/docs/cache.md
+// # Reads after your own writes
+//
+// If the event of one of your writes is late, a read waits for a moment, and then asks the API
+// server for as little as it can:
+//
+//   - A Get waits up to 100 ms, and then asks for the object.
+//   - A List of up to about 100 objects, which it selects mainly by namespace, labels or name,
+//     waits up to 100 ms, and then asks for those objects.
+//   - Any other List, such as one that picks a few of many objects by a field index, waits 5 s. It
+//     then asks for all objects with the namespace and the labels of the List, in pages.
+//
+// If the event arrives in the meantime, the read returns at once. Other reads can use the server's
+// answer too, for up to a minute. If the request fails or takes 30 s, the read waits two more
+// seconds for the event, and then fails.
+//
+// For some writes, the cache cannot tell which event to wait for. Examples are an eviction, and a
+// write whose answer was lost. The next read then asks the server for the objects that the write
+// may have changed. After a DeleteAllOf or a Create with generateName, the read may have to list
+// the kind in the whole namespace.
+//
+// The metric wherry_cache_live_reads_total counts all these requests. The cache limits the rate of
+// the List requests; cache/DESIGN.md has the numbers.
+//
+// # A new leader
+//
+// A standby replica may have filled its cache before it is elected, so that cache may lack the old
+// leader's last writes. A new leader therefore compares its cache with the server, and waits up to
+// 10 s for missing events. After that, it reads the objects that are still behind from the server.
+// If the server does not answer, the leader logs that and starts with the cache as it is, as
+// controller-runtime always does.
+//
+// # One kind in several forms
+//
+// You can read a kind in three forms: typed, as metadata and unstructured. The cache keeps each
+// form that you read separately. But if the typed objects are already cached, a read of metadata is
+// usually answered from them, and takes no further memory.
+//
+// Each form has its own watch, and so has each API version. If you watch one and read another, the
+// reconcile could read the old object and miss the change. So the cache holds an event back until
+// the kind's other forms and versions have it. A late form therefore delays the handlers of the
+// others. A kind in one form never waits.
+//
+// A reconcile can still miss a change in the cases below. To rule that out, watch the kind in the
+// form and version in which you read it.
+//
+//   - The other form is over five seconds late. The cache then delivers the event, and logs this
+//     once. It does not wait again until that form makes progress.
+//   - The other form is over one second late when a handler gets its initial events. This is not
+//     logged.
+//   - An object was deleted while the watch was interrupted, and only a new list shows that.
+//   - The forms have different selectors, and the cache cannot tell from the metadata whether the
+//     other form selects a new object.
+//   - The server rejects the other form's watch, or you have set [Options.NewInformer].
+//
+// # A restore of etcd
+//
+// If etcd is restored without --bump-revision and --mark-compacted, resourceVersions go back. The
+// cache notices that after an interrupted watch. It logs the restore and lists again. But if new
+// writes have already raised the resourceVersion again, the cache cannot notice the restore, and
+// keeps outdated objects until the program is restarted.
 package cache

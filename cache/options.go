@@ -55,10 +55,21 @@ type Options struct {
 	// NamespaceSelector caches the namespaces with these labels, for as long as they have them, beside those of
 	// DefaultNamespaces. It needs list and watch on namespaces. When one leaves, handlers see no deletions, reads in it fail,
 	// and lists over all namespaces lack its objects.
+	//
+	// The cache opens one watch for each kind in each of these namespaces.
+	//
+	// Two other options take precedence. The cache always watches the namespaces in
+	// DefaultNamespaces, whatever labels they have. If ByObject names namespaces for a kind, the
+	// cache watches the kind in those namespaces, and ignores NamespaceSelector for that kind. To
+	// stop watching such a namespace, remove it from the option that names it.
 	NamespaceSelector labels.Selector
 
 	// SkipForbiddenNamespaces lets the cache start although it may not list a kind in one of the named or selected
 	// namespaces. That is logged and retried. Meanwhile reads in it fail, and lists over all namespaces lack its objects.
+	//
+	// The cache tries such a namespace again at least once a minute. The log has the error
+	// "The cache of a kind cannot be filled or kept up to date", with the name of the namespace.
+	// The metric wherry_cache_forbidden_namespace names it too.
 	SkipForbiddenNamespaces bool
 
 	// DefaultLabelSelector and DefaultFieldSelector restrict which objects are cached. To cache all objects of one kind or
@@ -69,6 +80,9 @@ type Options struct {
 	// DefaultTransform changes each object before it is stored. Its namespace, name and resourceVersion are always kept. Each
 	// informer calls it for one object at a time, also for its reads from the API server, so it must not read that kind from the
 	// cache. It may return another type with metadata: handlers then get that type, and reads into the original one fail.
+	//
+	// It must be safe for concurrent use, because the informers of several namespaces can call it
+	// at once.
 	DefaultTransform toolscache.TransformFunc
 
 	// DefaultWatchErrorHandler is called by client-go's reflector when a list or a watch request has failed, before it lists
@@ -79,11 +93,23 @@ type Options struct {
 	// that would corrupt the cache. Nil means false.
 	DefaultUnsafeDisableDeepCopy *bool
 
-	// DefaultPacked stores objects as the bytes that the server sent and decodes them for each read. That takes a fraction of the
-	// memory. Nil does it for Kubernetes' own typed kinds, whose reads then take about as long as before, unless they have a
-	// transform other than TransformStripManagedFields or are read without copies by default. True also does it for custom
-	// resources, whose reads then take up to seven times as long. False does it for no kind. Metadata is never packed.
-	// docs/figures.md has the figures.
+	// DefaultPacked stores objects as the bytes that the server sent and decodes them for each
+	// read. That takes a fraction of the memory, and costs CPU time. docs/figures.md in Wherry's
+	// repository has the figures.
+	//
+	// Nil does it for Kubernetes' own typed kinds, unless they have a transform other than
+	// TransformStripManagedFields or are read without copies by default. True does it for every
+	// kind, including custom resources. False does it for no kind. Metadata is never packed. A
+	// custom resource stays decoded if packing and unpacking would change it in any way.
+	//
+	// With your own transform and true, the cache decodes each object, transforms it and packs it
+	// again. The object loses the fields that your Go type does not have.
+	//
+	// The cache keeps frequently read objects decoded, up to 4 MiB for each kind, counted in the
+	// size in which the server sent them. It drops a decoded object 10 to 20 s after its last read.
+	// Objects that you read without a copy stay decoded too, and the limit does not apply to them.
+	// So a kind that you often list without a copy takes as much memory as a kind that is not
+	// packed.
 	DefaultPacked *bool
 
 	// DefaultEnableWatchBookmarks requests bookmark events from the server. Nil means true.
@@ -163,4 +189,7 @@ type Config struct {
 
 // TransformStripManagedFields returns a transform that removes managedFields, which are a large part of most objects and
 // which few programs read. Updates with such objects do not change the managedFields on the server.
+//
+// Code that reads managedFields from the cache finds none, so it cannot extract an apply
+// configuration.
 func TransformStripManagedFields() toolscache.TransformFunc { return listwatch.StripManagedFields }

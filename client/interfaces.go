@@ -90,6 +90,8 @@ type SubResourceWriter interface {
 	// Patch patches the subresource of obj. It creates the patch from obj, or from the body given by
 	// WithSubResourceBody, and updates that object from the response. A typed obj does not change if the
 	// response has another kind, such as Scale.
+	//
+	// So after a patch of the subresource scale, read obj again before you update it.
 	Patch(ctx context.Context, obj Object, patch Patch, opts ...SubResourcePatchOption) error
 
 	// Apply sends an apply configuration to the subresource and writes the server's response back into it.

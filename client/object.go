@@ -34,6 +34,10 @@ func ObjectKeyFromObject(obj Object) ObjectKey {
 
 // IndexerFunc returns the index values of an object, or none to leave the object out of the index. It is called
 // again whenever the object changes. It must not change the object and must be safe for concurrent use.
+//
+// It should depend only on its object. If it reads other objects, the index keeps outdated values
+// when those change. If it panics, lists by that index fail until the object is corrected or
+// deleted. The log names the object, with the stack.
 type IndexerFunc func(Object) []string
 
 // FieldIndexer adds indexes to a cache.

@@ -69,6 +69,9 @@ func MergeFromWithOptions(obj Object, opts ...MergeFromOption) Patch {
 // StrategicMergeFrom is like MergeFromWithOptions, but returns a strategic merge patch, which merges lists by
 // their keys. It needs the patch tags of a Go type, so use a typed or metadata object. The server does not
 // support it for custom resources.
+//
+// If two items of a changed list have the same key, the patch replaces the whole list. An example
+// is a Service with port 53 for both TCP and UDP.
 func StrategicMergeFrom(obj Object, opts ...MergeFromOption) Patch {
 	return newDiffPatch(types.StrategicMergePatchType, strategicDiff, obj, opts)
 }

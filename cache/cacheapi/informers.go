@@ -51,6 +51,10 @@ type Informers interface {
 
 // Informer calls event handlers when objects of one kind change. Each handler gets every event, in order and one at a time.
 // Handlers do not wait for one another. They must not change the objects.
+//
+// If a kind is cached for the whole cluster or for a single namespace, its informer is a
+// SharedIndexInformer of client-go. You can then use client-go's listers on its GetIndexer(). A
+// lister does not wait for your own writes.
 type Informer interface {
 	// AddEventHandler adds a handler. It first gets an add event for every object in the cache, and then all changes. Events for
 	// a slow handler are queued without a limit. The registration reports when the handler has got the first objects, and

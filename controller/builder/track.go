@@ -18,20 +18,65 @@ import (
 	"github.com/wherry-dev/wherry/controller/predicate"
 )
 
-// TrackReads reconciles a key again when something changes that its last
-// reconcile has read with the manager's client and the reconcile's context. That
-// includes a Get that found nothing, and an object that enters or leaves the
-// result of a List. For and Owns, with their predicates, still decide about the
-// key's own object and its children. WithTrackedEventFilter ignores other events.
+// TrackReads reconciles a key again when something changes that its last reconcile has read with
+// the manager's client and the reconcile's context. That includes a Get that found nothing, and an
+// object that enters or leaves the result of a List. For and Owns, with their predicates, still
+// decide about the key's own object and its children. WithTrackedEventFilter ignores other events.
 //
-// Nothing is tracked for an object before its first reconcile in this process. If
-// a predicate of For skips objects that are up to date, let it accept the creations
-// with IsInInitialList.
+// Nothing is tracked for an object before its first reconcile in this process. If a predicate of
+// For skips objects that are up to date, let it accept the creations with IsInInitialList.
+// TrackReads does not accept those events for you, because your predicate may be there to exclude
+// the objects of another operator.
 //
-// A kind in the client's DisableFor is still read from the API server, and only
-// its metadata is watched. Every kind that is read needs the permissions list and
-// watch: a read that cannot be watched fails. Reads with GetAPIReader, GetCache
-// and the clients of other clusters are not tracked.
+// Once TrackReads has started to watch a kind, it keeps watching until the controller stops.
+// Restart the operator to end the watch.
+//
+// # Reads that are not tracked
+//
+// A change of the object that was read starts no reconcile after these reads:
+//
+//   - reads with a context other than the reconcile's, such as context.TODO()
+//   - reads after Reconcile has returned
+//   - all reads of a reconcile whose own object does not exist
+//   - reads of subresources
+//   - reads with GetAPIReader, GetCache and the clients of other clusters
+//   - reads with a second, uncached client, such as one that impersonates a user; if you apply
+//     children with such a client, call Owns for each kind of child
+//
+// If you have written a NewClient function, it must pass the option Cache on to client.New. A
+// NewCache function must return the result of cache.New, or a struct that embeds that result.
+// TrackReads then watches the embedded cache, even if your struct gets the answers to reads from
+// somewhere else.
+//
+// # Kinds that are not cached
+//
+// A kind in the client's DisableFor is still read from the API server, and only its metadata is
+// watched. The client and TrackReads ignore the cache's selectors and transforms for such a kind.
+// Of unstructured objects too, only the metadata is watched, unless the client caches them.
+//
+// TrackReads then sees only names, namespaces and labels, so it cannot evaluate a selector on any
+// other field. Suppose that a reconcile lists the pods of a namespace by spec.nodeName. A change of
+// any pod in that namespace starts a reconcile, even if the pod is on another node. To get fewer
+// reconciles, add a label selector to the List.
+//
+// # Reads that fail
+//
+// If an object cannot be watched, its read fails with "TrackReads cannot watch", even if its kind
+// is in DisableFor. If you do not need a reconcile when the object changes, read it with
+// GetAPIReader. Otherwise remove the cause:
+//
+//   - The operator may not list the kind. Every kind that is read needs the permissions list and
+//     watch.
+//   - The cache does not cover the namespace. Add the namespace to the cache's options.
+//   - The kind is in DisableFor, and you list it across all namespaces, but the cache covers only
+//     some. Add the key cache.AllNamespaces to the kind's ByObject.Namespaces.
+//   - The object is in another shard. Add the kind to the shards' option Whole.
+//
+// A read of a kind whose CRD is not installed fails with "no matches for kind", which
+// meta.IsNoMatchError recognises. When you install the CRD, the controller repeats the reconciles
+// that tried to read the kind. If somebody removes a CRD while the operator runs, reads begin to
+// return this error after a few seconds. If the CRD is then installed again, the operator notices
+// within about a minute.
 func (blder *TypedBuilder[request]) TrackReads() *TypedBuilder[request] {
 	blder.trackReads = true
 	return blder
@@ -43,6 +88,9 @@ func (blder *TypedBuilder[request]) TrackReads() *TypedBuilder[request] {
 // The predicate gets objects of the same Go type as object. Events of another type
 // pass unfiltered, which is logged once. Those of a kind that the client reads from
 // the API server have the type *metav1.PartialObjectMetadata, without annotations.
+//
+// To filter such a kind, pass a *metav1.PartialObjectMetadata in which you have set the API version
+// and the kind.
 func (blder *TypedBuilder[request]) WithTrackedEventFilter(object client.Object, p predicate.Predicate) *TypedBuilder[request] {
 	blder.trackedFilters = append(blder.trackedFilters, tracking.Filter{Object: object, Predicate: p})
 	return blder

@@ -1,7 +1,8 @@
 // SPDX-FileCopyrightText: The Wherry Authors
 // SPDX-License-Identifier: Apache-2.0
 
-// Package patterns has a small reconciler for each section of docs/patterns.md. Copy the one that you need:
+// Package patterns has a small reconciler for each row of the table in docs/patterns.md.
+// Copy the one that you need:
 //
 //   - backup.go runs Jobs on a schedule.
 //   - token.go rotates a token in a Secret.

@@ -122,6 +122,9 @@ func anchorOf(app *api.RemoteApp) *corev1.ConfigMap {
 }
 
 // getOrCreateAnchor returns the ConfigMap that owns the children of app in the spoke.
+//
+// If somebody removes the anchor's label, the RemoteApp is Stalled, and its deletion leaves the
+// children behind. Putting the label back repairs that.
 func getOrCreateAnchor(ctx context.Context, spoke client.Client, app *api.RemoteApp) (*corev1.ConfigMap, error) {
 	anchor := anchorOf(app)
 	err := spoke.Get(ctx, client.ObjectKeyFromObject(anchor), anchor)
@@ -175,6 +178,7 @@ func remoteDeployment(app *api.RemoteApp) *appsv1.Deployment {
 }
 
 // remoteContainer is accepted in a namespace with Pod Security "restricted" and a quota.
+// Its image must name a numeric user other than root.
 func remoteContainer(app *api.RemoteApp) corev1.Container {
 	return corev1.Container{
 		Name:  "main",

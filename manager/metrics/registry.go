@@ -21,6 +21,9 @@ type RegistererGatherer interface {
 //
 // Prometheus' default registry has those two collectors too. To serve both registries
 // as prometheus.Gatherers, set promhttp.ContinueOnError, which skips the duplicates.
+//
+// If the HTTP handler has an ErrorLog, it logs the duplicates at each scrape. To remove them, call
+// prometheus.Unregister for the Go collector and for the process collector.
 var Registry RegistererGatherer = newRegistry()
 
 func newRegistry() *prometheus.Registry {

@@ -22,6 +22,39 @@ import (
 
 // Defaulter sets default values. Several goroutines can call it at the same
 // time.
+//
+// # What the patch contains
+//
+// If Default does not change the object, no patch is sent. Otherwise the patch contains its
+// changes, and this happens to the fields that it has not touched:
+//
+//   - A field that your Go type lacks, called an unknown field, stays. For a custom resource,
+//     keeping such fields allocates more than controller-runtime does. To remove them instead, use
+//     [DefaulterRemoveUnknownOrOmitableFields].
+//   - A value keeps its spelling. A duration of 1h stays 1h, although Go writes it as 1h0m0s.
+//   - A missing field without omitempty gets its zero value, such as false or {}. The API server
+//     then fills in the schema's defaults inside {}.
+//   - A missing list, map or pointer without omitempty stays missing, because the API server would
+//     reject null.
+//
+// To keep zero values out of the stored object, mark optional fields with omitempty, or with
+// omitzero if they are structs. If a field has neither tag, the schema must accept its zero value.
+//
+// A patch with very many or very deeply nested operations is slow to compute and to apply. Such a
+// patch replaces whole top-level fields instead, such as spec. The stored object is the same.
+//
+// # Lists
+//
+// If you set a list to nil that the incoming object has, and the list's Go field lacks omitempty,
+// the patch sets the list to null. The API server rejects null unless the schema marks the list as
+// nullable. The same happens with controller-runtime. To clear the list, assign an empty list such
+// as []string{}, or add omitempty to the field.
+//
+// An unknown field in a list stays with its item, even if you move the item. The items that you
+// return are matched with the original items by their content first, then by their name, and
+// finally by their position. So if an item has no name, and you both change and move it, its
+// unknown fields are lost or end up in another item. Either keep such items in their original
+// order, or add the unknown field to your Go type.
 type Defaulter[T runtime.Object] interface {
 	// Default modifies obj. An error rejects the request; if it wraps an API
 	// status, the user gets that. RequestFromContext returns the request.

@@ -25,6 +25,9 @@ func NewContextWithRequest(ctx context.Context, req Request) context.Context {
 
 // RequestFromContext returns the request for which a defaulter or validator was
 // called, or an error if there is none in ctx.
+//
+// Treat the request as read-only. If you need a part of it after your webhook has returned, make a
+// copy of that part.
 func RequestFromContext(ctx context.Context) (Request, error) {
 	if req, ok := ctx.Value(requestKey{}).(Request); ok {
 		return req, nil

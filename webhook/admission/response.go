@@ -86,6 +86,9 @@ func ValidationResponse(allowed bool, message string) Response {
 // original to current. If they are equal, or both empty as for DELETE, the
 // response has no patch. It is an Errored response if one of them is invalid.
 // Large integers are compared exactly.
+//
+// If you encode current from a Go type, it lacks the fields of original that the type does not
+// have, so the patch removes them. A [Defaulter] keeps such fields.
 func PatchResponseFromRaw(original, current []byte) Response {
 	patches, err := diff(original, current)
 	if err != nil {

@@ -23,6 +23,9 @@ type Options struct {
 
 	// Secret is the name of the Secret with the certificate. It is created if it does not exist. One that holds someone
 	// else's certificate is refused. Deleting it renews the certificate.
+	//
+	// To move from cert-manager to this package, remove cert-manager's inject-ca-from annotations
+	// from your manifests, and name a new Secret here.
 	Secret string
 
 	// Service is the name of the Service through which the API server calls the webhooks.

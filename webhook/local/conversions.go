@@ -45,7 +45,8 @@ type savedConversion struct {
 // definitions are not restored until the process is started again. Until then,
 // objects can be read only in their stored version. While a definition is
 // changed, kubectl apply fails for a manifest that refers to a Service, because
-// the definition would then have both a Service and a URL.
+// the definition would then have both a Service and a URL. Stop the process,
+// and then apply the manifest again.
 type Conversions struct {
 	// Client writes the definitions. It needs permission to patch them.
 	Client client.Client
