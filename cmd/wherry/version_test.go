@@ -4,14 +4,11 @@
 package main
 
 import (
-	"fmt"
 	"os"
 	"path/filepath"
 	"regexp"
 	"strings"
 	"testing"
-
-	"golang.org/x/mod/semver"
 
 	"github.com/wherry-dev/wherry/cmd/wherry/internal/origin"
 	"github.com/wherry-dev/wherry/cmd/wherry/internal/rescaffold"
@@ -37,32 +34,43 @@ func TestVersionIsTheSameEverywhere(t *testing.T) {
 	if !strings.Contains(printed.String(), want+"\n") {
 		t.Errorf("%q is not in:\n%s", want, &printed)
 	}
-	const replaceLine = `wherry/compat (v[\d.]*\d)`
 	for _, c := range []struct{ page, pattern, want string }{
 		{"CHANGELOG.md", `(?m)^## (\S+)`, origin.Number},
 		{"README.md", `Wherry is at version ([\d.]*\d)`, origin.Number},
-		{"README.md", replaceLine, compatVersion(t)},
-		{"compat/README.md", replaceLine, compatVersion(t)},
 	} {
-		text, err := os.ReadFile(filepath.Join("../..", c.page))
-		if err != nil {
-			t.Fatal(err)
-		}
-		if found := regexp.MustCompile(c.pattern).FindStringSubmatch(string(text)); found == nil || found[1] != c.want {
+		if found := regexp.MustCompile(c.pattern).FindStringSubmatch(readPage(t, c.page)); found == nil || found[1] != c.want {
 			t.Errorf("%s has %q, want %s, because Number in cmd/wherry/internal/origin is %s", c.page, found, c.want, origin.Number)
 		}
 	}
 }
 
-// compatVersion returns the version of the module compat in this release: 0.7.0 has v0.25.700.
-func compatVersion(t *testing.T) string {
+func readPage(t *testing.T, page string) string {
 	t.Helper()
-	var major, minor, patch int
-	_, err := fmt.Sscanf(origin.Number, "%d.%d.%d", &major, &minor, &patch)
+	text, err := os.ReadFile(filepath.Join("../..", page))
 	if err != nil {
 		t.Fatal(err)
 	}
-	return fmt.Sprintf("%s.%d", semver.MajorMinor(origin.API), major*10000+minor*100+patch)
+	return string(text)
+}
+
+// The number on main is that of the next release, which nobody can download yet.
+func TestReplaceLinesNameTheLatestRelease(t *testing.T) {
+	replaceLine := regexp.MustCompile(`(?m)^replace ` + origin.ControllerRuntime + ` => \S+/compat (.*)$`)
+	const want = "latest"
+	// Until the first publication, MAINTAINING.md keeps the line for the two READMEs.
+	published := !strings.Contains(readPage(t, "MAINTAINING.md"), "## The first publication")
+
+	for page, needed := range map[string]bool{"README.md": published, "compat/README.md": published, "MAINTAINING.md": !published} {
+		lines := replaceLine.FindAllStringSubmatch(readPage(t, page), -1)
+		if needed && len(lines) == 0 {
+			t.Errorf("%s has no replace line, want one with %s", page, want)
+		}
+		for _, line := range lines {
+			if line[1] != want && (published || line[1] != "v0.25.1100") { // the READMEs are about to lose that line
+				t.Errorf("%s has a replace line with %s, want %s", page, line[1], want)
+			}
+		}
+	}
 }
 
 func TestVersionOfEachOrigin(t *testing.T) {
