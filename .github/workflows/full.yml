@@ -34,4 +34,8 @@ jobs:
       run: |
         "$CONDA/bin/conda" create --yes --quiet --prefix "$RUNNER_TEMP/micromamba" --override-channels --channel conda-forge micromamba
         sudo ln -sf "$RUNNER_TEMP/micromamba/bin/micromamba" /usr/local/bin/micromamba
+    # Ubuntu's AppArmor denies user namespaces to the runner's Chromium, which then has no sandbox and stops.
+    - name: Let Chromium create its sandbox
+      if: matrix.part == 'integration'
+      run: sudo sysctl -w kernel.apparmor_restrict_unprivileged_userns=0
     - run: .ci/full ${{ matrix.part }}

@@ -113,9 +113,11 @@ func browse(t *testing.T, browser string, args ...string) string {
 	}
 	cmd := exec.CommandContext(ctx, browser, append(flags, args...)...)
 	cmd.WaitDelay = time.Second
+	var complaint strings.Builder // such as "No usable sandbox"
+	cmd.Stderr = &complaint
 	out, err := cmd.Output()
 	if err != nil {
-		t.Fatalf("%s %q: %v", browser, args, err)
+		t.Fatalf("%s %q: %v\n%s", browser, args, err, &complaint)
 	}
 	return string(out)
 }
