@@ -15,7 +15,7 @@ import (
 	"github.com/wherry-dev/wherry/controller/keep"
 )
 
-// This operator reads a Secret and lists ConfigMaps. docs/references.md shows withLiveSecrets.
+// This operator reads a Secret and lists ConfigMaps.
 
 type Reconciler struct{ client.Client }
 
