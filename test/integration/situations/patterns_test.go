@@ -145,7 +145,7 @@ var patternRows = []row{{
 	sample:    "docs/other-clusters.md",
 	children:  []child{{kind: "ConfigMap", prefix: "$name-anchor", keepsEdits: true}, {kind: "Deployment", prefix: "$name"}},
 	malformed: malformedRemoteApps(),
-	also:      cells{edit: see("docs/other-clusters.md", "If somebody removes the anchor's label")},
+	also:      cells{edit: see("examples/patterns/remote.go", "If somebody removes the anchor's label")},
 }}
 
 func rotationGoesOn(c *cell) {
