@@ -72,6 +72,10 @@ func otherShard(gvk schema.GroupVersionKind, ns string) error {
 // ErrUnreadable is returned by reads of an object that exists, but does not fit its Go type or makes the transform fail. A
 // List that would select such an object fails with it too, unless it has the option client.SkipUnreadable, or selects by a
 // field index across namespaces.
+//
+// A List by field index in the object's namespace fails, because the cache cannot compute the
+// object's index values. One across namespaces returns the other objects, so that map functions
+// still find them. A List that goes to the API server fails as a whole if one object is unreadable.
 type ErrUnreadable struct {
 	GVK schema.GroupVersionKind
 	Key client.ObjectKey

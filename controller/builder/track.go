@@ -61,9 +61,9 @@ import (
 //
 // # Reads that fail
 //
-// If an object cannot be watched, its read fails with "TrackReads cannot watch", even if its kind
-// is in DisableFor. If you do not need a reconcile when the object changes, read it with
-// GetAPIReader. Otherwise remove the cause:
+// If an object cannot be watched, its read fails, even if its kind is in DisableFor. For a kind
+// that is not cached, the error begins with "TrackReads cannot watch". If you do not need a
+// reconcile when the object changes, read it with GetAPIReader. Otherwise remove the cause:
 //
 //   - The operator may not list the kind. Every kind that is read needs the permissions list and
 //     watch.
