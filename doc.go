@@ -20,18 +20,19 @@
 //	err = mgr.Start(ctrl.SetupSignalHandler())
 //
 // [NewManager] connects to a cluster. [NewControllerManagedBy] has your reconciler called when a ReplicaSet or one of its pods
-// changes. The first example below is such a program in full. For an operator with a kind of its own, follow the [tutorial].
+// changes. The first example below is such a program in full. For an operator with a kind of its own, follow
+// docs/tutorial.md in Wherry's repository. docs/README.md there lists all guides.
 //
 // # Read a complete controller
 //
-// The [ReplicaSet example] does the work of Kubernetes' own ReplicaSet controller, with events, webhooks and shards. In a clone of
-// Wherry, make run starts it on a small cluster.
+// The program in examples/replicaset does the work of Kubernetes' own ReplicaSet controller, with
+// events, webhooks and shards. In a clone of Wherry, make run starts it on a small cluster.
 //
 // # Use it in an existing program
 //
-// [github.com/wherry-dev/wherry/cluster.New] gives any program a client that reads from a cache, without a manager. The
-// [embedding guide] shows how it fits in with your own flags, logger and metrics. A program that uses controller-runtime can
-// [keep its imports].
+// [github.com/wherry-dev/wherry/cluster.New] gives any program a client that reads from a cache, without a manager.
+// docs/embedding.md in Wherry's repository shows how it fits in with your own flags, logger and
+// metrics. A program that uses controller-runtime can keep its imports: see compat/README.md there.
 //
 // # The main packages
 //
@@ -53,9 +54,4 @@
 //
 //   - [github.com/wherry-dev/wherry/client/fake] is a client without a server.
 //   - [github.com/wherry-dev/wherry/test/envtest] starts a real API server.
-//
-// [tutorial]: https://github.com/wherry-dev/wherry/blob/main/docs/tutorial.md
-// [ReplicaSet example]: https://github.com/wherry-dev/wherry/tree/main/examples/replicaset
-// [embedding guide]: https://github.com/wherry-dev/wherry/blob/main/docs/embedding.md
-// [keep its imports]: https://github.com/wherry-dev/wherry/blob/main/compat/README.md
 package wherry
