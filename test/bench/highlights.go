@@ -23,17 +23,17 @@ var highlights = []struct {
 	{"new project: heap with 1,500 resources", "new project: restart", probe.Heap},
 	{creationLabel, "new project: create", probe.CPU},
 	{restartLabel, "new project: restart", probe.CPU},
+
 	{"migrated project: binary", "migrated project", probe.Size},
 	{"migrated project: peak memory with 50 resources", "migrated project with 50 resources", probe.Peak},
 	{"migrated project: heap with 1,500 resources", "migrated project: restart", probe.Heap},
 	{"hand-written operator: CPU time of a restart", "hand-written: restart", probe.CPU},
-
 	{"hand-written operator: peak memory at a restart", "hand-written: restart", probe.Peak},
 	{"any operator: heap of one cached pod", "pod", probe.PerObject},
 	{"any operator: CPU time to read one cached pod", "pod", probe.Get},
 }
 
-const inSummary = 9
+const inSummary = 5
 
 const (
 	creationLabel = "new project: CPU time to create all children"
