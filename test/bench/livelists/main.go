@@ -1,8 +1,8 @@
 // SPDX-FileCopyrightText: The Wherry Authors
 // SPDX-License-Identifier: Apache-2.0
 
-// Command livelists prints the table "Live lists" of docs/figures.md: how long an operator takes for 100 owners with a Secret child,
-// on a stock kube-apiserver. Run it in test/bench.
+// Command livelists prints how long an operator takes for 100 owners with a Secret child, on a stock
+// kube-apiserver. See "Live lists" in docs/figures.md. Run it in test/bench.
 //
 //	go run ./livelists KUBE-APISERVER ETCD
 package main
