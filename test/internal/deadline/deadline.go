@@ -8,10 +8,12 @@
 package deadline
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"flag"
 	"math"
+	"runtime"
 	"sync"
 	"testing"
 	"time"
@@ -32,9 +34,40 @@ type timedTest interface{ Deadline() (time.Time, bool) }
 // process is what is known about the deadline.
 var process = struct {
 	sync.Mutex
-	test  timedTest // nil before Learn
-	began time.Time // the tests did not begin earlier
+	test    timedTest // nil before Learn
+	began   time.Time // the tests did not begin earlier
+	running bool      // m.Run has been seen
 }{began: time.Now()}
+
+// Package testing does not tell when m.Run begins, from which -timeout counts. So a timer looks for
+// it, until TestMain has finished its set-up.
+func init() {
+	if testing.Testing() {
+		time.AfterFunc(lookInterval, lookForRun)
+	}
+}
+
+const lookInterval = 200 * time.Millisecond
+
+func lookForRun() {
+	process.Lock()
+	defer process.Unlock()
+	if !isRunning() {
+		time.AfterFunc(lookInterval, lookForRun)
+	}
+}
+
+// isRunning reports whether m.Run has begun. The caller holds the lock of process.
+func isRunning() bool {
+	if !process.running {
+		stacks := make([]byte, 64<<10) // the main goroutine comes first or second
+		process.running = bytes.Contains(stacks[:runtime.Stack(stacks, true)], []byte("testing.(*M).Run("))
+	}
+	if !process.running {
+		process.began = time.Now()
+	}
+	return process.running
+}
 
 // Learn takes the deadline from t. Until then it is estimated, because envtest is given no test.
 func Learn(t testing.TB) {
@@ -92,13 +125,13 @@ func current() budget {
 		end, _ := process.test.Deadline()
 		return budget{left: time.Until(end), reserve: reserve}
 	}
-	if timeout <= 0 { // also in TestMain, whose set-up does not count
+	if timeout <= 0 || !isRunning() { // the set-up in TestMain does not count
 		process.began = time.Now()
 		return budget{}
 	}
 
-	// The estimate is too early after a slow TestMain. So it leaves short waits alone: with the
-	// default -timeout, those of up to 30 s.
+	// The estimate is a little early, and far too early for a second m.Run. So it leaves short waits
+	// alone: with the default -timeout, those of up to 30 s.
 	return budget{left: time.Until(process.began.Add(timeout)), reserve: reserve, least: timeout / 20}
 }
 
