@@ -11,6 +11,7 @@ import (
 
 	toolscache "k8s.io/client-go/tools/cache"
 
+	"github.com/wherry-dev/wherry/internal/embedded"
 	"github.com/wherry-dev/wherry/internal/extension"
 )
 
@@ -23,9 +24,10 @@ type registration struct {
 	tracksReads bool       // the user is TrackReads
 	calling     sync.Mutex // each informer calls the user from a goroutine of its own
 
-	parts   map[*informer]toolscache.ResourceEventHandlerRegistration // guarded by the kind's mu
-	synced  toolscache.DoneChecker
-	removed chan struct{}
+	parts    map[*informer]toolscache.ResourceEventHandlerRegistration // guarded by the kind's mu
+	optional bool                                                      // the user expects the server to lose the kind; guarded by the kind's mu
+	synced   toolscache.DoneChecker
+	removed  chan struct{}
 }
 
 func (r *registration) add() error {
@@ -33,6 +35,9 @@ func (r *registration) add() error {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	k.registrations[r] = true
+	if h, ok := embedded.Find[extension.OptionalHandler](r.user); ok {
+		r.optional = h.KindIsOptional()
+	}
 	for _, i := range k.informers() {
 		if err := r.addTo(i); err != nil {
 			return fmt.Errorf("the informer of %s takes no handler: %w", k.gvk, err)
@@ -62,11 +67,24 @@ func (r *registration) addTo(i *informer) error {
 // count tells an informer that it has one more or one less handler.
 func (r *registration) count(i *informer, n int) {
 	i.source.CountHandlers(n, r.tracksReads)
-	if h, ok := r.user.(extension.OptionalHandler); !r.tracksReads && (!ok || !h.KindIsOptional()) {
+	if !r.tracksReads && !r.optional {
 		i.source.CountRequiring(n)
 	}
 	if !r.takesPacked {
 		i.store.Events().AddHandlers(n)
+	}
+}
+
+// MarkOptional implements extension.OptionalRegistration.
+func (r *registration) MarkOptional() {
+	k := r.of.kind
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	if k.registrations[r] && !r.optional {
+		for i := range r.parts {
+			i.source.CountRequiring(-1)
+		}
+		r.optional = true
 	}
 }
 

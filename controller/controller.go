@@ -31,13 +31,31 @@ type TypedController[request comparable] interface {
 	// Watch adds a source. Before Start, the source is only stored; after
 	// Start, it is started at once, and Watch does not wait until it has
 	// synced. If the source is invalid, the call that starts it returns the
-	// error. The controller forgets a source whose cache has stopped or whose channel is closed.
+	// error.
+	//
+	// A watch ends when its cache stops, its informer is removed, its channel is closed, or the
+	// context of source.Until ends. The controller logs that, and continues with the others. A
+	// watch that was added while the controller ran is then released, and does not return.
+	//
+	// The next Start tries the other watches again, except for closed channels and source.Until.
+	// So a kind returns after RemoveInformer, as it also does if its informer was removed while
+	// the controller was stopped. A wrapper of a cache has 30 seconds to get a new cache. Start
+	// logs an error for each watch that stays stopped, and forgets it. If no watch is left, Start
+	// fails, unless one is added within three seconds.
+	//
+	// The controller cannot tell when a source of your own has ended, such as a source.Func. It
+	// keeps such a source for the next Start, unless the source was added while the controller ran
+	// with the context of a manager that will not start it again. In other cases, wrap the source
+	// in source.Until.
 	Watch(src source.TypedSource[request]) error
 
 	// Start runs the controller until the context ends. It returns when all
 	// workers and all sources have stopped. It returns an error if a source
 	// cannot be started or does not sync in time. After Start has returned, the
 	// controller can be started again.
+	//
+	// Mistakes in a watch, such as a type that is not in the scheme, show only here, and not in
+	// the builder's Complete.
 	Start(ctx context.Context) error
 
 	// GetLogger returns the controller's logger. It has no values of a key.
@@ -115,7 +133,6 @@ func newController[request comparable](name string, options TypedOptions[request
 		options:    options,
 		log:        sync.OnceValue(options.controllerLogger),
 		release:    func() {},
-		dynamic:    map[*source.TypedSource[request]]bool{},
 		reconciler: options.Reconciler,
 	}
 	c.holdMetrics()

@@ -13,7 +13,6 @@ import (
 	"github.com/wherry-dev/wherry/client/apiutil"
 	"github.com/wherry-dev/wherry/controller/history"
 	"github.com/wherry-dev/wherry/controller/internal/sources"
-	"github.com/wherry-dev/wherry/controller/source"
 	"github.com/wherry-dev/wherry/internal/embedded"
 	"github.com/wherry-dev/wherry/internal/extension"
 	"github.com/wherry-dev/wherry/internal/reads"
@@ -24,7 +23,7 @@ import (
 // coverage compares what a controller watches with what its reconciles use. A nil one knows of no watch and no read.
 type coverage[request comparable] struct {
 	mgr     manager.Manager
-	sources func() []*source.TypedSource[request]
+	sources func() []*watch[request]
 	read    sync.Map // the kinds that reconciles have read, by schema.GroupKind
 }
 
@@ -58,7 +57,7 @@ func (c *coverage[request]) watches() (all []kindWatch) {
 		return nil
 	}
 	for _, src := range c.sources() {
-		w := routing.WatchOf(*src)
+		w := routing.WatchOf(src.source)
 		if w == nil || w.Channel != nil {
 			continue
 		}
@@ -68,7 +67,7 @@ func (c *coverage[request]) watches() (all []kindWatch) {
 			continue
 		}
 		one := kindWatch{Watch: w, kind: gvk.GroupKind()}
-		if queuer, ok := (*src).(sources.OwnerQueuer); ok {
+		if queuer, ok := src.source.(sources.OwnerQueuer); ok {
 			one.owner = queuer.QueuedOwner()
 		}
 		all = append(all, one)

@@ -6,8 +6,6 @@ package controller
 import (
 	"context"
 	"fmt"
-	"maps"
-	"slices"
 	"sync"
 	"time"
 
@@ -23,6 +21,7 @@ import (
 	"github.com/wherry-dev/wherry/controller/reconcile"
 	"github.com/wherry-dev/wherry/controller/recovery"
 	"github.com/wherry-dev/wherry/controller/source"
+	"github.com/wherry-dev/wherry/internal/extension"
 	"github.com/wherry-dev/wherry/internal/routing"
 	"github.com/wherry-dev/wherry/manager/debugpage"
 )
@@ -44,12 +43,12 @@ type controller[request comparable] struct {
 	applyLoops applied.Loops
 
 	mu      sync.Mutex
-	sources []*source.TypedSource[request]        // pointers, because not all sources are comparable
-	dynamic map[*source.TypedSource[request]]bool // whether a source was added during a run
-	current *run[request]                         // set from Start or Warmup until everything has stopped
-	started bool                                  // Start is running
-	hasRun  bool                                  // a run has begun
-	metered bool                                  // between holdMetrics and releaseMetrics
+	sources []*watch[request]
+	dropped int           // how many sources were forgotten because no further Start was expected
+	current *run[request] // set from Start or Warmup until everything has stopped
+	started bool          // Start is running
+	hasRun  bool          // a run has begun
+	metered bool          // between holdMetrics and releaseMetrics
 
 	claim   func() (release func(), err error) // reserves the name; nil for an unmanaged controller
 	release func()                             // releases the name
@@ -67,6 +66,7 @@ type run[request comparable] struct {
 	faults         *recovery.Recorder
 	startSources   func() error // starts the sources and waits until they have synced; only the first call does
 	sourcesStarted bool         // startSources has read the list of sources; guarded by controller.mu
+	last           bool         // no Start is expected after this run; guarded by controller.mu
 
 	workers sync.WaitGroup
 
@@ -83,45 +83,6 @@ func (c *controller[request]) NeedLeaderElection() bool { return *c.options.Need
 
 // String names the controller in the manager's log.
 func (c *controller[request]) String() string { return fmt.Sprintf("controller %q", c.name) }
-
-// Watch implements TypedController.
-func (c *controller[request]) Watch(src source.TypedSource[request]) error {
-	if w := routing.WatchOf(src); w != nil && c.router != nil {
-		c.router.Add(w)
-	}
-	c.forget(nil)
-	c.mu.Lock()
-	c.sources = append(c.sources, &src)
-	r := c.current
-	startNow := r != nil && r.sourcesStarted
-	c.dynamic[&src] = startNow
-	c.mu.Unlock()
-	if !startNow {
-		c.warnIfInvalid(src)
-		return nil // startAllSources will start it
-	}
-	_, err := c.startSource(r, &src)
-	if err != nil { // the next Start must not fail because of it
-		c.forget(&src)
-	}
-	return err
-}
-
-// forget removes the expired sources, and ended unless that is nil. A source holds its whole cache.
-func (c *controller[request]) forget(ended *source.TypedSource[request]) {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	gone := func(src *source.TypedSource[request]) bool { return src == ended || isExpired(src) }
-	c.sources = slices.DeleteFunc(c.sources, gone)
-	maps.DeleteFunc(c.dynamic, func(src *source.TypedSource[request], _ bool) bool { return gone(src) })
-}
-
-// currentSources returns the sources that have not expired.
-func (c *controller[request]) currentSources() []*source.TypedSource[request] {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	return slices.DeleteFunc(slices.Clone(c.sources), isExpired[request])
-}
 
 // Hints implements extension.Hinter.
 func (c *controller[request]) Hints() []string { return c.coverage.Hints() }
@@ -200,6 +161,11 @@ func (c *controller[request]) Start(ctx context.Context) error {
 	defer context.AfterFunc(ctx, r.cancel)()
 	if err := r.startSources(); err != nil || r.ctx.Err() != nil {
 		return err
+	}
+
+	// Only now, because a program may repeat a Start that has failed.
+	if extension.IsLastStart(ctx) {
+		c.markLast(r)
 	}
 	c.runWorkers(ctx, r)
 	return nil
@@ -283,10 +249,6 @@ func (c *controller[request]) runWorkers(ctx context.Context, r *run[request]) {
 	r.workers.Wait()
 	r.unfinished.Forget(func(request, unfinished.State) bool { return true }) // the next leader counts them
 	c.log().Info("All workers finished")
-}
-
-func isExpired[request comparable](src *source.TypedSource[request]) bool {
-	return sources.IsExpired(*src)
 }
 
 // sourceStopTimeout is how long the end of a run waits for the sources to stop.

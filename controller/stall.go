@@ -22,3 +22,12 @@ func (c *controller[request]) Stalled(limit time.Duration) error {
 	}
 	return nil
 }
+
+var _ extension.StoppableController = (*controller[string])(nil)
+
+// ControllerHasStopped implements extension.StoppableController.
+func (c *controller[request]) ControllerHasStopped() bool {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return c.hasRun && !c.started && c.current == nil
+}

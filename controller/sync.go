@@ -16,14 +16,17 @@ import (
 	"github.com/wherry-dev/wherry/internal/routing"
 )
 
-const sourceEnded = "An EventSource has ended, the controller continues without it"
-
 // startAllSources starts all sources and waits until they have synced.
 func (c *controller[request]) startAllSources(r *run[request]) error {
+	c.forget(nil)
 	c.mu.Lock()
-	all := slices.Clone(c.sources)
-	r.sourcesStarted = true
+	all, dropped := slices.Clone(c.sources), c.dropped
+	r.sourcesStarted, c.dropped = true, 0
 	c.mu.Unlock()
+	if dropped > 0 {
+		c.log().Error(errDropped, "The controller starts without some of its sources; pass them to Watch again", "count", dropped)
+	}
+
 	errs := make([]error, len(all))
 	var wg sync.WaitGroup
 	for i, src := range all {
@@ -33,12 +36,12 @@ func (c *controller[request]) startAllSources(r *run[request]) error {
 	if r.ctx.Err() != nil {
 		return nil // stopped on request: not an error
 	}
-	return errors.Join(errs...)
+	return c.withoutStopped(r, all, errs)
 }
 
 // startAndSync starts one source and waits until it has synced.
-func (c *controller[request]) startAndSync(r *run[request], src *source.TypedSource[request]) error {
-	name, limit := sources.Name(*src), c.options.CacheSyncTimeout
+func (c *controller[request]) startAndSync(r *run[request], src *watch[request]) error {
+	name, limit := src.name(), c.options.CacheSyncTimeout
 	ctx, cancel := context.WithTimeout(r.ctx, limit)
 	defer cancel()
 
@@ -58,11 +61,6 @@ func (c *controller[request]) startAndSync(r *run[request], src *source.TypedSou
 	case <-ctx.Done():
 		return fmt.Errorf("controller %q: timed out waiting for source %s to Start after %s; Start of a source must not block", c.name, name, limit)
 	}
-	if errors.Is(s.err, sources.ErrStopped) {
-		c.log().Info(sourceEnded, "source", name)
-		c.forget(src)
-		return nil
-	}
 	if s.err != nil {
 		return fmt.Errorf("controller %q: %s: %w", c.name, name, s.err)
 	}
@@ -71,13 +69,15 @@ func (c *controller[request]) startAndSync(r *run[request], src *source.TypedSou
 	if deadline, _ := ctx.Deadline(); err != nil {
 		err = c.waitForSlowHandler(r.ctx, name, s.run, deadline, err)
 	}
-	if err == nil || r.ctx.Err() != nil || errors.Is(err, sources.ErrStopped) || isExpired(src) {
+	if err == nil || r.ctx.Err() != nil || src.expired() {
 		return nil
 	}
 
 	// Tests, alerts and runbooks match both texts.
 	err = fmt.Errorf("failed to wait for %s caches to sync %s: %w", c.name, name, err)
-	c.log().Error(err, "Could not wait for Cache to sync", "source", name, "CacheSyncTimeout", limit.String())
+	if !src.failedAsStopped(err) { // withoutStopped decides about those
+		c.log().Error(err, "Could not wait for Cache to sync", "source", name, "CacheSyncTimeout", limit.String())
+	}
 	return err
 }
 
@@ -102,13 +102,13 @@ func (c *controller[request]) waitForSlowHandler(ctx context.Context, name strin
 }
 
 // startSource starts a source and adds it to the run.
-func (c *controller[request]) startSource(r *run[request], src *source.TypedSource[request]) (source.Run, error) {
-	c.log().Info("Starting EventSource", "source", sources.Name(*src))
-	ctx := r.ctx
-	if w := routing.WatchOf(*src); w != nil && c.router != nil {
+func (c *controller[request]) startSource(r *run[request], src *watch[request]) (source.Run, error) {
+	c.log().Info("Starting EventSource", "source", src.name())
+	ctx := sources.WithSetup(r.ctx, src.setup)
+	if w := routing.WatchOf(src.source); w != nil && c.router != nil {
 		ctx = c.router.Context(ctx, w)
 	}
-	run, err := source.StartRun(ctx, *src, r.sourceQueue)
+	run, err := source.StartRun(ctx, src.source, r.sourceQueue)
 	if err != nil {
 		return nil, err
 	}
@@ -117,32 +117,4 @@ func (c *controller[request]) startSource(r *run[request], src *source.TypedSour
 	r.mu.Unlock()
 	go c.forgetWhenEnded(r, src, run)
 	return run, nil
-}
-
-// forgetWhenEnded releases a source that ends before r. It returns at the latest when r ends.
-func (c *controller[request]) forgetWhenEnded(r *run[request], src *source.TypedSource[request], run source.Run) {
-	select {
-	case <-run.Done():
-	case <-r.ctx.Done():
-	}
-	if r.ctx.Err() != nil {
-		return
-	}
-
-	r.mu.Lock()
-	r.sourceRuns = slices.DeleteFunc(r.sourceRuns, func(other source.Run) bool { return other.Done() == run.Done() })
-	r.mu.Unlock()
-	if !sources.EndsWithDone(run) && !isExpired(src) {
-		return
-	}
-	c.log().Info(sourceEnded, "source", sources.Name(*src))
-
-	// The kinds of the setup outlast RemoveInformer: the next Start watches them, as a new process would.
-	w := routing.WatchOf(*src)
-	c.mu.Lock()
-	resumes := w != nil && w.Cache != nil && !c.dynamic[src]
-	c.mu.Unlock()
-	if !resumes || isExpired(src) {
-		c.forget(src)
-	}
 }

@@ -72,8 +72,8 @@ func isGone(name types.NamespacedName, feeds []extension.Feed) bool {
 // reconciledFeeds returns the cached kinds whose objects the requests name, or nil if one of them is out of reach.
 func (c *controller[request]) reconciledFeeds(ctx context.Context) (feeds []extension.Feed) {
 	for _, src := range c.currentSources() {
-		w := routing.WatchOf(*src)
-		if w == nil || !w.Reconciled || w.Object == nil {
+		w := routing.WatchOf(src.source)
+		if w == nil || !w.Reconciled || w.Object == nil || src.cacheStopped() {
 			continue
 		}
 		cache, ok := embedded.Find[extension.Cache](w.Cache)

@@ -78,6 +78,9 @@ func (g *group) start(ctx, limit context.Context) error {
 		return errManagerStopped
 	}
 	g.ctx, g.cancel = context.WithCancel(ctx)
+	if !g.restarts {
+		g.ctx = extension.WithLastStart(g.ctx)
+	}
 	members := slices.Clone(g.members)
 	for _, m := range members {
 		g.launch(m)
@@ -127,13 +130,17 @@ func stoodDown(ctx context.Context, err error) bool {
 }
 
 // forget removes a member that has returned. If its cache runs on, a new leader must let that catch
-// up, so it stays until a later call finds the cache stopped.
+// up, so it stays until a later call finds the cache stopped. The same holds for a controller that
+// may run on, which StallCheck must see.
 func (g *group) forget(m *member) {
 	ours, hasCache := cacheOf(m.Runnable)
 	c, tells := embedded.Find[extension.StoppableCache](ours)
+	controller, hasController := embedded.Find[extension.StoppableController](m.Runnable)
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	m.spent = func() bool { return !hasCache || tells && c.CacheHasStopped() }
+	m.spent = func() bool {
+		return (!hasCache || tells && c.CacheHasStopped()) && (!hasController || controller.ControllerHasStopped())
+	}
 	g.members = slices.DeleteFunc(g.members, func(m *member) bool { return m.spent != nil && m.spent() })
 }
 

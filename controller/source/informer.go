@@ -19,6 +19,7 @@ import (
 	"github.com/wherry-dev/wherry/controller/internal/sources"
 	"github.com/wherry-dev/wherry/controller/predicate"
 	"github.com/wherry-dev/wherry/controller/reconcile"
+	"github.com/wherry-dev/wherry/internal/extension"
 )
 
 // Informer delivers the events of an existing informer.
@@ -77,10 +78,18 @@ func (is *TypedInformer[object, request]) StartRun(ctx context.Context, queue wo
 	if err != nil {
 		return nil, err
 	}
-	done := make(chan struct{})
+	done, informer, name := make(chan struct{}), is.Informer, is.String() // the program may set the field for the next start
 	go func() {
 		defer close(done)
-		removeHandlerOnStop(ctx, is.Informer, registration)
+		waitForEnd(ctx, name, informer, registration)
+		removeHandler(ctx, informer, registration)
+		logStop(ctx, name)
 	}()
-	return simpleRun{done: done, ends: true}, nil
+	return simpleRun{done: done, ends: true, wait: func(context.Context) error {
+		// An informer that was stopped before it ran still accepts handlers.
+		if _, ours := informer.(extension.StoppableInformer); ours && informer.IsStopped() {
+			return sources.ErrStopped
+		}
+		return nil
+	}}, nil
 }

@@ -11,6 +11,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/go-logr/logr"
 	"k8s.io/apimachinery/pkg/api/meta"
 	"k8s.io/apimachinery/pkg/runtime"
 	toolscache "k8s.io/client-go/tools/cache"
@@ -37,7 +38,10 @@ import (
 // If the cache cannot create an informer, for example because the
 // CustomResourceDefinition is not installed, the source retries. It logs the
 // reason at increasing intervals, and WaitForSync returns it. The watch ends when the cache stops
-// or the informer is removed.
+// or the informer is removed; Watch of package controller says what follows.
+//
+// A wrapper of a cache may get a new cache, or move its handlers to one. The watch then goes on if
+// it was added before the controller started.
 func Kind[object client.Object](
 	cache cache.Cache,
 	obj object,
@@ -63,6 +67,11 @@ func TypedKind[object client.Object, request comparable](
 // first installation, and within a minute of a later one. If the server stops serving
 // the kind or its version, the source sees the remaining objects deleted, unless a handler that
 // is not optional shares its informer.
+//
+// The remaining objects may still exist in another version. If the CRD is installed again, it must
+// have the same plural and scope.
+//
+// The installation itself causes no reconcile, except of keys that have read the kind with TrackReads.
 //
 // After this call, IndexField of the cache works without the kind.
 func OptionalKind[object client.Object, request comparable](
@@ -102,9 +111,8 @@ func newKind[object client.Object, request comparable](
 	if queuer, ok := h.(sources.OwnerQueuer); ok && len(predicates) == 0 {
 		k.owner = queuer.QueuedOwner()
 	}
-	if c, ok := embedded.Find[extension.StoppableCache](from); ok {
-		k.expired = c.CacheHasStopped
-	}
+	end := cacheEndOf(from)
+	k.stopped = end.isCertain
 	k.validate = func() error {
 		switch {
 		case apiutil.IsNil(obj):
@@ -120,9 +128,10 @@ func newKind[object client.Object, request comparable](
 		if optional {
 			markOptional(from, obj) // again, because the type may have entered the scheme meanwhile
 		}
-		r := &kindRun{typeName: typeName(obj), handler: progress{optional: optional}, synced: make(chan struct{}), done: make(chan struct{})}
+		r := &kindRun{name: k.name, typeName: typeName(obj), synced: make(chan struct{}), done: make(chan struct{})}
+		r.handler.optional = optional
 		r.handler.informerHandler = delivery.New(ctx, k.name, h, predicates, queue)
-		go r.run(ctx, k.Expired, func() (cache.Informer, error) { return from.GetInformer(ctx, obj, cache.BlockUntilSynced(false)) })
+		go r.run(ctx, end, func() (cache.Informer, error) { return from.GetInformer(ctx, obj, cache.BlockUntilSynced(false)) })
 		return r, nil
 	}
 	return k
@@ -139,6 +148,7 @@ const (
 
 // kindRun is one run of a Kind. Its method run is the goroutine.
 type kindRun struct {
+	name     string // of the source
 	typeName string
 	handler  progress
 	synced   chan struct{} // closed when the handler got all initial objects, or an optional kind is missing
@@ -154,39 +164,39 @@ func (r *kindRun) EndsWithDone() bool    { return true }
 
 // run gets the informer, adds the handler, and removes it when the context or the informer
 // ends. If the informer cannot list its objects, the informer logs the reason.
-func (r *kindRun) run(ctx context.Context, cacheStopped func() bool, get func() (cache.Informer, error)) {
+func (r *kindRun) run(ctx context.Context, end cacheEnd, get func() (cache.Informer, error)) {
 	defer close(r.done)
+	defer logStop(ctx, r.name)
 	logger := log.FromContext(ctx)
 	var lastLog time.Time
 	var synced sync.Once
-	logInterval := minLogInterval
+	began, logInterval := time.Now(), minLogInterval
 	for delay := minRetryDelay; ctx.Err() == nil; delay = min(2*delay, maxRetryDelay) {
-		if cacheStopped() {
+		if end.isCertain() {
 			r.fail(sources.ErrStopped)
 			return
 		}
-		informer, err := get()
-		var registration toolscache.ResourceEventHandlerRegistration
-		if err == nil {
-			registration, err = informer.AddEventHandlerWithOptions(&r.handler, toolscache.HandlerOptions{Logger: &logger})
+
+		informer, registration, err := r.register(logger, get)
+		if err != nil && end.hasStopped() && !meta.IsNoMatchError(err) {
+			err = fmt.Errorf("%w: %w", sources.ErrStopped, err)
 		}
 		r.mu.Lock()
 		r.informer, r.reason = informer, err
 		r.mu.Unlock()
-		if err == nil {
-			if !registration.HasSynced() && informer.IsStopped() {
-				r.fail(errors.New("the informer was stopped before it had listed the objects"))
-				return
-			}
-			if waitForHandler(ctx, registration, stopOf(informer, registration)) {
-				synced.Do(func() { close(r.synced) })
-			}
-			removeHandlerOnStop(ctx, informer, registration)
-			if ctx.Err() == nil {
-				r.fail(sources.ErrStopped)
-			}
+
+		switch {
+		case err == nil:
+			r.deliver(ctx, informer, registration, func() { synced.Do(func() { close(r.synced) }) })
+			return
+		case end.givesUp(ctx, err, time.Since(began)):
+			r.fail(sources.ErrStopped)
+			return
+		case errors.Is(err, errUnlisted) && !end.hasStopped():
+			r.fail(err)
 			return
 		}
+
 		if r.handler.optional && meta.IsNoMatchError(err) {
 			synced.Do(func() {
 				logger.Info("An optional kind is missing, will watch it when it is installed", "reason", err.Error())
@@ -203,23 +213,52 @@ func (r *kindRun) run(ctx context.Context, cacheStopped func() bool, get func() 
 	}
 }
 
+var errUnlisted = errors.New("the informer was stopped before it had listed the objects")
+
+// register gets the informer and adds the handler.
+func (r *kindRun) register(
+	logger logr.Logger, get func() (cache.Informer, error),
+) (cache.Informer, toolscache.ResourceEventHandlerRegistration, error) {
+	informer, err := get()
+	if err != nil {
+		return informer, nil, err
+	}
+	registration, err := informer.AddEventHandlerWithOptions(&r.handler, toolscache.HandlerOptions{Logger: &logger})
+	if err != nil {
+		return informer, nil, err
+	}
+	if !registration.HasSynced() && informer.IsStopped() {
+		return informer, nil, errUnlisted
+	}
+
+	// A program's wrapper may have hidden the handler inside one of its own.
+	if ours, ok := embedded.Find[extension.OptionalRegistration](registration); ok && r.handler.optional {
+		ours.MarkOptional()
+	}
+	return informer, registration, nil
+}
+
+// deliver lets the handler get events until ctx or the informer ends.
+func (r *kindRun) deliver(ctx context.Context, informer cache.Informer, registration toolscache.ResourceEventHandlerRegistration, synced func()) {
+	if waitForHandler(ctx, registration, stopOf(informer, registration)) {
+		synced()
+		waitForEnd(ctx, r.name, informer, registration)
+	}
+	removeHandler(ctx, informer, registration)
+	if ctx.Err() == nil {
+		r.fail(sources.ErrStopped)
+	}
+}
+
 // remedy says what to do about an error of GetInformer.
 func remedy(err error) string {
+	if errors.Is(err, sources.ErrStopped) {
+		return "its wrapper needs a new cache"
+	}
 	if runtime.IsNotRegisteredError(err) {
 		return "add its type to the scheme before the start"
 	}
 	return "if it is a custom resource, install its CustomResourceDefinition"
-}
-
-// stopOf returns a channel that is closed when an informer stops, or nil if it does not tell.
-func stopOf(informer cache.Informer, registration toolscache.ResourceEventHandlerRegistration) <-chan struct{} {
-	if ours, ok := embedded.Find[extension.StoppableInformer](informer); ok {
-		return ours.InformerStopped()
-	}
-	if ofClientGo, ok := registration.(interface{ ShutdownChan() <-chan struct{} }); ok {
-		return ofClientGo.ShutdownChan()
-	}
-	return nil
 }
 
 // waitForHandler reports whether a handler gets all initial objects before ctx or its informer ends.
@@ -238,17 +277,6 @@ func waitForHandler(ctx context.Context, registration toolscache.ResourceEventHa
 	case <-ctx.Done():
 	}
 	return false
-}
-
-// removeHandlerOnStop removes a handler from its informer when that stops or ctx ends.
-func removeHandlerOnStop(ctx context.Context, informer cache.Informer, registration toolscache.ResourceEventHandlerRegistration) {
-	select {
-	case <-ctx.Done():
-	case <-stopOf(informer, registration):
-	}
-	if err := informer.RemoveEventHandler(registration); err != nil {
-		log.FromContext(ctx).Error(err, "Could not remove an event handler from its informer")
-	}
 }
 
 // fail sets the reason why the run ends early, and lets go of the informer.

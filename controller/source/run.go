@@ -94,6 +94,7 @@ type baseSource[request comparable] struct {
 	watched  *routing.Watch // nil unless it watches a kind or a channel
 	owner    schema.GroupKind
 	expired  func() bool // may be nil
+	stopped  func() bool // may be nil
 	latest   atomic.Pointer[Run]
 }
 
@@ -101,6 +102,9 @@ func (r *baseSource[request]) String() string { return r.name }
 
 // Expired serves sources.IsExpired.
 func (r *baseSource[request]) Expired() bool { return r.expired != nil && r.expired() }
+
+// CacheStopped serves sources.CacheHasStopped.
+func (r *baseSource[request]) CacheStopped() bool { return r.stopped != nil && r.stopped() }
 
 // Watched tells the manager of a shard what the source watches.
 func (r *baseSource[request]) Watched() *routing.Watch { return r.watched }

@@ -27,6 +27,7 @@ import (
 func Until[request comparable](ctx context.Context, src TypedSource[request]) TypedSyncingSource[request] {
 	u := &baseSource[request]{}
 	u.expired = func() bool { return !apiutil.IsNil(ctx) && ctx.Err() != nil || sources.IsExpired(src) }
+	u.stopped = func() bool { return sources.CacheHasStopped(src) }
 	u.name = sources.Name(src) + " (until its context ends)"
 	u.watched = routing.WatchOf(src)
 	u.validate = func() error {

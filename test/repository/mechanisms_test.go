@@ -41,12 +41,14 @@ var otherKeys = map[string]string{
 	"admission.requestKey":           "controller-runtime's RequestFromContext",
 	"client.resultKey":               "client-go's rest.Request does not return the headers of a response",
 	"controller.reconcileContextKey": "controller-runtime's ReconcileIDFromContext, and the causes of a reconcile",
+	"extension.lastStartKey":         "a controller keeps sources only if it can start again, and Runnable.Start cannot get another argument",
 	"history.contextKey":             "a source gets its controller's history, and Source.Start cannot get another argument",
 	"httpserver.stopSignalKey":       "a server learns when the manager begins to stop",
 	"leaderelection.termKey":         "a write is refused once the leadership under which it began has ended",
 	"recovery.contextKey":            "a source gets its controller's recorder of panics",
 	"shards.cacheOnlyKey":            "a shard asks its own cache whether it has an object",
 	"shards.handlerKey":              "a read in a map function belongs to the watch that called the function",
+	"sources.setupKey":               "only a watch of the setup waits for a wrapper's new cache, also inside a user's source",
 }
 
 // statefulVariables are the package variables that hold state, apart from Prometheus collectors.

@@ -4,6 +4,7 @@
 package sources
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"time"
@@ -24,12 +25,29 @@ func EndsWithDone[R any](run R) bool {
 	return ok && ours.EndsWithDone()
 }
 
-// IsExpired reports whether a source can never deliver events again, because its cache has stopped
-// or the context of source.Until has ended.
+// IsExpired reports whether the context of source.Until has ended.
 func IsExpired[S any](src S) bool {
 	s, ok := any(src).(interface{ Expired() bool })
 	return ok && s.Expired()
 }
+
+// CacheHasStopped reports whether a source can never deliver events again, because its cache has
+// stopped. That is never certain of a program's wrapper, which may get another cache.
+func CacheHasStopped[S any](src S) bool {
+	s, ok := any(src).(interface{ CacheStopped() bool })
+	return ok && s.CacheStopped()
+}
+
+type setupKey struct{}
+
+// WithSetup tells a source whether it was added before its controller started. Such a source holds
+// on to a wrapper whose cache has stopped, whereas a later one lets go of it.
+func WithSetup(ctx context.Context, setup bool) context.Context {
+	return context.WithValue(ctx, setupKey{}, setup)
+}
+
+// IsSetup returns what WithSetup has put into ctx.
+func IsSetup(ctx context.Context) bool { return ctx.Value(setupKey{}) == true }
 
 // Name returns the name of a source for logs and errors. Of a source without a String method it returns only the type,
 // because the fields may hold credentials or change meanwhile.

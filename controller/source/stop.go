@@ -1,0 +1,89 @@
+// SPDX-FileCopyrightText: The Wherry Authors
+// SPDX-License-Identifier: Apache-2.0
+
+package source
+
+import (
+	"context"
+	"time"
+
+	"k8s.io/apimachinery/pkg/api/meta"
+	toolscache "k8s.io/client-go/tools/cache"
+
+	"github.com/wherry-dev/wherry/cache"
+	"github.com/wherry-dev/wherry/client/log"
+	"github.com/wherry-dev/wherry/controller/internal/sources"
+	"github.com/wherry-dev/wherry/internal/embedded"
+	"github.com/wherry-dev/wherry/internal/extension"
+)
+
+// wrapperPatience is how long a watch of the setup waits for a wrapper to replace its stopped cache.
+const wrapperPatience = 30 * time.Second
+
+// cacheEnd tells whether the cache that a source was made with has stopped.
+type cacheEnd struct {
+	cache   extension.StoppableCache // nil if it does not tell
+	wrapped bool                     // the source has a wrapper, which may have another cache by now
+}
+
+func cacheEndOf(from cache.Cache) cacheEnd {
+	ours, _ := embedded.Find[extension.StoppableCache](from)
+	_, direct := from.(extension.StoppableCache)
+	return cacheEnd{cache: ours, wrapped: !direct}
+}
+
+func (e cacheEnd) hasStopped() bool { return e.cache != nil && e.cache.CacheHasStopped() }
+func (e cacheEnd) isCertain() bool  { return !e.wrapped && e.hasStopped() }
+
+// givesUp reports whether a source ends that has waited for an informer, and has now got err.
+func (e cacheEnd) givesUp(ctx context.Context, err error, waited time.Duration) bool {
+	if e.wrapped && sources.IsSetup(ctx) {
+		return e.hasStopped() && waited >= wrapperPatience && !meta.IsNoMatchError(err) // a new cache may lack the kind too
+	}
+	return e.hasStopped()
+}
+
+// stopOf returns a channel that is closed when an informer stops, or nil if it does not tell.
+func stopOf(informer cache.Informer, registration toolscache.ResourceEventHandlerRegistration) <-chan struct{} {
+	if ours, ok := embedded.Find[extension.StoppableInformer](informer); ok {
+		return ours.InformerStopped()
+	}
+	if ofClientGo, ok := registration.(interface{ ShutdownChan() <-chan struct{} }); ok {
+		return ofClientGo.ShutdownChan()
+	}
+	return nil
+}
+
+// waitForEnd waits until ctx ends or the informer stops. A watch of the setup outlasts any informer
+// but our own, because a wrapper may move the handler to another informer.
+func waitForEnd(ctx context.Context, name string, informer cache.Informer, registration toolscache.ResourceEventHandlerRegistration) {
+	select {
+	case <-ctx.Done():
+	case <-stopOf(informer, registration):
+	}
+	if _, ours := informer.(extension.StoppableInformer); ours || !sources.IsSetup(ctx) {
+		return
+	}
+
+	select {
+	case <-ctx.Done():
+	case <-time.After(wrapperPatience):
+		if informer.IsStopped() {
+			logStop(ctx, name)
+		}
+		<-ctx.Done()
+	}
+}
+
+// logStop reports a watch of the setup that has stopped while its controller needs it.
+func logStop(ctx context.Context, name string) {
+	if ctx.Err() == nil && sources.IsSetup(ctx) {
+		log.FromContext(ctx).Error(sources.ErrStopped, "An EventSource gets no more events", "source", name)
+	}
+}
+
+func removeHandler(ctx context.Context, informer cache.Informer, registration toolscache.ResourceEventHandlerRegistration) {
+	if err := informer.RemoveEventHandler(registration); err != nil {
+		log.FromContext(ctx).Error(err, "Could not remove an event handler from its informer")
+	}
+}
