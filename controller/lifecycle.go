@@ -38,7 +38,7 @@ type controller[request comparable] struct {
 	router     routing.Router     // nil unless the manager is that of a shard
 	coverage   *coverage[request] // nil without a manager
 	unmanaged  bool
-	workers    sync.Map // for each worker, a pointer to its current reconcile
+	workers    sync.Map // the keys are the *workerState of each worker
 	reconciler reconcile.TypedReconciler[request]
 	applyLoops applied.Loops
 

@@ -5,7 +5,6 @@ package controller
 
 import (
 	"fmt"
-	"sync/atomic"
 	"time"
 
 	"github.com/wherry-dev/wherry/internal/extension"
@@ -16,7 +15,7 @@ var _ extension.Staller = (*controller[string])(nil)
 // Stalled serves manager.StallCheck. It returns an error if a reconcile has run for longer than limit.
 func (c *controller[request]) Stalled(limit time.Duration) error {
 	for worker := range c.workers.Range {
-		if rc := worker.(*atomic.Pointer[reconcileContext[request]]).Load(); rc != nil && time.Since(rc.start) > limit {
+		if rc := worker.(*workerState[request]).current.Load(); rc != nil && time.Since(rc.start) > limit {
 			return fmt.Errorf("%s has been reconciling %v for more than %s", c, rc.taken.Key, limit)
 		}
 	}

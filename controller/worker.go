@@ -8,12 +8,10 @@ import (
 	"errors"
 	"fmt"
 	"runtime/debug"
-	"sync/atomic"
 	"time"
 
 	"github.com/go-logr/logr"
 	utilruntime "k8s.io/apimachinery/pkg/util/runtime"
-	"k8s.io/client-go/util/workqueue"
 
 	"github.com/wherry-dev/wherry/client/log"
 	"github.com/wherry-dev/wherry/controller/priorityqueue"
@@ -21,87 +19,42 @@ import (
 	"github.com/wherry-dev/wherry/internal/writes"
 )
 
-// keyQueue has the queue methods that a worker needs. It hides the differences
-// between the types of queues.
-type keyQueue[request comparable] struct {
-	take    func() (priorityqueue.Taken[request], bool)
-	done    func(priorityqueue.Taken[request])
-	requeue func(priorityqueue.AddOpts, priorityqueue.Cause, request)
-}
-
-func newKeyQueue[request comparable](q workqueue.TypedRateLimitingInterface[request]) keyQueue[request] {
-	if causal, ok := q.(priorityqueue.Causal[request]); ok {
-		return keyQueue[request]{take: causal.Take, done: causal.Finish, requeue: causal.AddWithCause}
-	}
-	k := keyQueue[request]{done: func(t priorityqueue.Taken[request]) { q.Done(t.Key) }}
-	if pq, ok := q.(priorityqueue.PriorityQueue[request]); ok {
-		k.take = func() (priorityqueue.Taken[request], bool) {
-			key, priority, shutdown := pq.GetWithPriority()
-			return priorityqueue.Taken[request]{Key: key, Priority: priority}, shutdown
-		}
-		k.requeue = func(o priorityqueue.AddOpts, _ priorityqueue.Cause, key request) { pq.AddWithOpts(o, key) }
-	} else {
-		k.take = func() (priorityqueue.Taken[request], bool) {
-			key, shutdown := q.Get()
-			return priorityqueue.Taken[request]{Key: key}, shutdown
-		}
-		k.requeue = func(o priorityqueue.AddOpts, _ priorityqueue.Cause, key request) {
-			if o.RateLimited {
-				q.AddRateLimited(key)
-			}
-			if o.After > 0 { // the queue keeps the earlier of two times
-				q.AddAfter(key, o.After)
-			}
-		}
-	}
-	return k
-}
-
 // worker reconciles keys until the queue is shut down.
 func (c *controller[request]) worker(ctx context.Context, r *run[request]) {
-	self := writes.Current()
-	var current atomic.Pointer[reconcileContext[request]]
-	c.workers.Store(&current, true)
-	defer c.workers.Delete(&current)
-	taken, shutdown := r.keys.take()
-	var rc *reconcileContext[request]
-	defer func() {
+	w := c.addWorker()
+	defer c.removeWorker(w)
+	defer c.replaceAfterGoexit(ctx, r, w)
+
+	for {
+		taken, shutdown := r.keys.take()
 		if shutdown {
 			return
 		}
-		if p := recover(); p != nil { // RecoverPanic is false: let the process crash
-			panic(p)
-		}
-		c.finish(r, rc, attempt{ctx: ctx, err: errGoexit})
+		c.process(ctx, r, w, taken)
 		r.keys.done(taken)
-		r.workers.Go(func() { c.worker(ctx, r) })
-	}()
-	for !shutdown {
-		if c.owns(ctx, r, taken) {
-			rc = c.newReconcileContext(ctx, taken)
-			current.Store(rc)
-			c.reconcileKey(r, rc, self)
-			current.Store(nil)
-		}
-		r.keys.done(taken)
-		taken, shutdown = r.keys.take()
 	}
 }
 
-// errGoexit is the error of a reconcile that ended its goroutine. The worker is
-// replaced: otherwise a controller with one worker would silently stop
-// reconciling.
-var errGoexit = errors.New("the reconciler called runtime.Goexit (as Fatal and FailNow of a test do); return an error instead")
+// process reconciles a key, unless it belongs to another shard.
+func (c *controller[request]) process(ctx context.Context, r *run[request], w *workerState[request], taken priorityqueue.Taken[request]) {
+	if !c.owns(ctx, r, taken) {
+		return
+	}
+
+	rc := c.newReconcileContext(ctx, taken)
+	w.noteReconcile(rc)
+	c.reconcileKey(r, rc, w.goroutine)
+	w.noteIdle()
+}
 
 // reconcileKey reconciles one key and decides what happens to it next.
 func (c *controller[request]) reconcileKey(r *run[request], rc *reconcileContext[request], worker writes.Goroutine) {
 	c.metrics.active.Inc()
 	defer c.metrics.active.Dec()
-
-	if rc.run = c.history.Begin(rc.taken, rc.start); rc.run != nil {
-		worker.Bind(rc)
+	if c.bindForDebugPage(rc, worker) {
 		defer worker.Unbind()
 	}
+
 	result, err, panicked := c.reconcile(rc, rc.taken.Key)
 	c.metrics.duration.Observe(time.Since(rc.start).Seconds())
 	c.finish(r, rc, attempt{ctx: rc.Context, result: result, err: err, panicked: panicked})
