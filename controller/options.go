@@ -87,6 +87,9 @@ type TypedOptions[request comparable] struct {
 	// tenants take turns, so that one with many keys does not delay the others.
 	// See priorityqueue.FairBy. It needs the default queue. Default: keys run
 	// in order of arrival.
+	//
+	// Once a key has waited for 10 seconds, the oldest keys get half of the reconciles. A tenant
+	// that floods the queue can have that whole half. If the others wait too long, add workers.
 	FairBy func(key request) string
 
 	// EnableWarmup starts the sources and fills the queue before the manager
