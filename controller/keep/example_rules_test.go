@@ -55,7 +55,7 @@ func ExampleReady() {
 	web.Status = appsv1.DeploymentStatus{Replicas: 1, UpdatedReplicas: 1, AvailableReplicas: 1}
 	fmt.Println(keep.Ready(web))
 	// Output:
-	// Deployment web is not ready: 0 of 1 pods are up to date
+	// Deployment web is not ready: 0 of 1 pods are up to date; to see why, run: kubectl describe pods -n default
 	// <nil>
 }
 
@@ -72,7 +72,7 @@ func ExampleChildren_ApplyStages() {
 	check(c.List(ctx, &services))
 	fmt.Println(len(services.Items), "Services")
 	// Output:
-	// Deployment web is not ready: 0 of 1 pods are up to date
+	// Deployment web is not ready: 0 of 1 pods are up to date; to see why, run: kubectl describe pods -n default
 	// 0 Services
 }
 

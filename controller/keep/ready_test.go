@@ -24,7 +24,10 @@ func TestReady(t *testing.T) {
 		job, pod, custom                   = "batch/v1 Job", "v1 Pod", "example.com/v1 Deployment"
 
 		unseen   = "Reconciling: its controller has not seen the last change"
-		hint     = "; if that lasts, look at its events and pods"
+		hint     = "; if that lasts, look at its events, and run: kubectl describe pods"
+		jobHint  = hint + " -l batch.kubernetes.io/job-name=x"
+		podsHint = "; to see why, run: kubectl describe pods"
+		podHint  = "; to see why, run: kubectl describe pod x"
 		seen     = "observedGeneration: 2, "
 		twoPods  = seen + "replicas: 2, availableReplicas: 2, "
 		deadline = `{type: Progressing, status: "False", reason: ProgressDeadlineExceeded}`
@@ -34,8 +37,8 @@ func TestReady(t *testing.T) {
 		{deployment, "replicas: 2", twoPods + "updatedReplicas: 2", "Ready"},
 		{deployment, "replicas: 0", seen, "Ready"},
 		{deployment, "replicas: 0", "", unseen},
-		{deployment, "", seen + "replicas: 2, updatedReplicas: 1, availableReplicas: 1", "Reconciling: it has 2 pods instead of 1"},
-		{deployment, "", seen + "replicas: 1, updatedReplicas: 1", "Reconciling: 0 of 1 pods are available"},
+		{deployment, "", seen + "replicas: 2, updatedReplicas: 1, availableReplicas: 1", "Reconciling: its new pods are not available" + podsHint},
+		{deployment, "", seen + "replicas: 1, updatedReplicas: 1", "Reconciling: 0 of 1 pods are available" + podsHint},
 		{deployment, "replicas: 2, paused: true", twoPods, "Reconciling: 0 of 2 pods are up to date, and the rollout is paused"},
 		{deployment, "", seen + "conditions: [" + quota + "]", "Reconciling: exceeded quota"},
 		{deployment, "", seen + "conditions: [" + quota + "," + deadline + "]",
@@ -43,42 +46,46 @@ func TestReady(t *testing.T) {
 		{deployment, "", "observedGeneration: 1, conditions: [" + deadline + "]", unseen},
 		{deployment, "replicas: 0, paused: true", seen + "conditions: [" + quota + "," + deadline + "]", "Ready"},
 		{"apps/v1 ControllerRevision", "", "", "Ready"},
-		{"apps/v1 ReplicaSet", "replicas: 3", twoPods, "Reconciling: 2 of 3 pods are available"},
+		{"apps/v1 ReplicaSet", "replicas: 3", twoPods, "Reconciling: 2 of 3 pods are available" + podsHint},
 		{"apps/v1 ReplicaSet", "replicas: 2", twoPods, "Ready"},
 
 		{statefulSet, "replicas: 2", twoPods + "updatedReplicas: 1", "Reconciling: 1 of 2 pods are up to date" + hint},
 		{statefulSet, "replicas: 2, updateStrategy: {rollingUpdate: {partition: 1}}", twoPods + "updatedReplicas: 1", "Ready"},
 		{statefulSet, "replicas: 2, updateStrategy: {type: OnDelete}", twoPods, "Ready"},
 		{statefulSet, "replicas: 2", seen, "Reconciling: 0 of 2 pods are up to date" + hint},
-		{statefulSet, "", seen + "replicas: 1", "Reconciling: 0 of 1 pods are up to date" + hint +
-			"; Kubernetes does not update a pod that is not ready, so delete such a pod once its template is correct"},
+		{statefulSet, "", seen + "replicas: 1", "Reconciling: 0 of 1 pods are up to date" +
+			"; Kubernetes does not update a pod that is not ready, so delete such a pod once its template is correct" + hint},
 		{statefulSet, "podManagementPolicy: Parallel", seen + "replicas: 1", "Reconciling: 0 of 1 pods are up to date" + hint},
 		{statefulSet, "", seen + "replicas: 1, updatedReplicas: 1", "Reconciling: 0 of 1 pods are available" + hint},
 		{daemonSet, "", seen, "Ready"},
 		{daemonSet, "", seen + "desiredNumberScheduled: 2, numberAvailable: 2", "Reconciling: 0 of 2 pods are up to date" + hint},
 		{daemonSet, "updateStrategy: {type: OnDelete}", seen + "desiredNumberScheduled: 2", "Reconciling: 0 of 2 pods are available" + hint},
 
-		{job, "", "active: 1", "Reconciling: it is still running"},
+		{job, "", "active: 1", "Reconciling: it is still running" + jobHint},
 		{job, "", "", "Reconciling: it has no pods yet; if that lasts, its events say why"},
 		{job, "", `conditions: [{type: FailureTarget, status: "True", reason: DeadlineExceeded}]`,
 			"Reconciling: it is about to fail: DeadlineExceeded"},
 		{job, "suspend: true", "", "Reconciling: it is suspended"},
 		{job, "", `conditions: [{type: Complete, status: "True"}]`, "Ready"},
-		{job, "", `conditions: [{type: Failed, status: "True", reason: BackoffLimitExceeded}]`, "Stalled: BackoffLimitExceeded"},
-		{job, "", "failed: 1", "Reconciling: it is still running"},
-		{job, "", "succeeded: 1", "Reconciling: it is still running"},
-		{pod, "", "", "Reconciling: the condition Ready is missing"},
+		{job, "", `conditions: [{type: Failed, status: "True", reason: BackoffLimitExceeded}]`,
+			"Stalled: BackoffLimitExceeded" + podsHint + " -l batch.kubernetes.io/job-name=x"},
+		{job, "", "failed: 1", "Reconciling: it is still running" + jobHint},
+		{job, "", "succeeded: 1", "Reconciling: it is still running" + jobHint},
+		{pod, "", "", "Reconciling: the condition Ready is missing" + podHint},
 		{pod, "", `conditions: [{type: Ready, status: "True"}], containerStatuses: [{state: {waiting: {reason: Old}}}]`, "Ready"},
-		{pod, "", "initContainerStatuses: [{}, {name: b, state: {waiting: {reason: Init}}}]", "Reconciling: the container b waits: Init"},
-		{pod, "", "phase: Failed", "Stalled: a container has ended with an error"},
+		{pod, "", "initContainerStatuses: [{}, {name: b, state: {waiting: {reason: Init}}}]",
+			"Reconciling: the container b waits: Init" + podHint},
+		{pod, "", "phase: Failed", "Stalled: a container has ended with an error" + podHint},
 		{pod, "", "phase: Succeeded", "Ready"},
 		{pod, "", "phase: Failed, message: evicted", "Stalled: evicted"},
 		{pod, "", `conditions: [{type: PodScheduled, status: "False", message: no node fits}]`, "Reconciling: no node fits"},
-		{pod, "", "containerStatuses: [{name: a, state: {waiting: {reason: ErrImagePull}}}]", "Reconciling: the container a waits: ErrImagePull"},
+		{pod, "", "containerStatuses: [{name: a, state: {waiting: {reason: ErrImagePull}}}]",
+			"Reconciling: the container a waits: ErrImagePull" + podHint},
 
 		{"v1 PersistentVolumeClaim", "", "phase: Pending", "Ready"},
 		{"v1 PersistentVolumeClaim", "", "phase: Lost", "Stalled: its volume is lost"},
-		{"v1 Service", "type: LoadBalancer", "loadBalancer: {}", "Reconciling: its load balancer has no address"},
+		{"v1 Service", "type: LoadBalancer", "loadBalancer: {}", "Reconciling: its load balancer has no address" +
+			"; if that lasts, look at its events, and check that the cluster provides load balancers"},
 		{"v1 Service", "type: LoadBalancer", "loadBalancer: {ingress: [{hostname: a}]}", "Ready"},
 		{"v1 Service", "", "", "Ready"},
 		{"apiextensions.k8s.io/v1 CustomResourceDefinition", "", `conditions: [{type: Established, status: "True"}]`, "Ready"},

@@ -1,0 +1,46 @@
+// SPDX-FileCopyrightText: The Wherry Authors
+// SPDX-License-Identifier: Apache-2.0
+
+package status
+
+import (
+	"context"
+	"errors"
+	"time"
+
+	appsv1 "k8s.io/api/apps/v1"
+	corev1 "k8s.io/api/core/v1"
+
+	ctrl "github.com/wherry-dev/wherry"
+	"github.com/wherry-dev/wherry/client"
+	"github.com/wherry-dev/wherry/controller/keep"
+)
+
+// +kubebuilder:rbac:groups="",resources=pods,verbs=list
+
+// ReadyWithPodReason is keep.Ready with the message of a pod that is not ready.
+func ReadyWithPodReason(ctx context.Context, live client.Reader, server *appsv1.Deployment) (ctrl.Result, error) {
+	notReady := keep.Ready(server)
+	if notReady == nil {
+		return ctrl.Result{}, nil
+	}
+
+	poll := ctrl.Result{RequeueAfter: 10 * time.Second} // nothing watches the pods
+	var pods corev1.PodList
+	err := live.List(ctx, &pods, client.InNamespace(server.Namespace), client.MatchingLabels(server.Spec.Selector.MatchLabels))
+	if err != nil {
+		return poll, errors.Join(notReady, err)
+	}
+
+	for _, pod := range pods.Items {
+		why := keep.Ready(&pod)
+		if _, reason, _ := keep.StateOf(why); reason != "ChildNotReady" {
+			continue // the pod is ready, has ended or is being deleted
+		}
+		if condition, reason, _ := keep.StateOf(notReady); condition == "Stalled" {
+			return poll, keep.Stalled(reason, "%w", why)
+		}
+		return poll, why
+	}
+	return poll, notReady
+}
