@@ -29,17 +29,21 @@ import (
 // abandonedPoll is how often the user of a deleted object is looked for.
 const abandonedPoll = 10 * time.Second
 
-// ReleaseAbandoned adds a controller that removes the finalizers which FinalizerUsing has left behind. Suppose that a Database uses
-// a Secret, and somebody removes the Database's finalizer by hand, or restores only the Secret. The Secret then keeps its finalizer,
-// which would block the deletion of the Secret and of its namespace.
+// ReleaseAbandoned adds a controller that removes the finalizers which [FinalizerUsing] has left
+// behind. Suppose that a Database uses a Secret, and somebody removes the Database's finalizer by
+// hand, or restores only the Secret. The Secret then keeps its finalizer, which would block the
+// deletion of the Secret and of its namespace.
 //
-// Call it once for each pair of kinds, with empty objects: user is &Database{} here, and used is &corev1.Secret{}. The controller
-// watches the metadata of Secrets without their annotations, and acts only on those that are being deleted. It asks the API server
-// whether the Database exists. It cannot do so if the Database's name and namespace together have more than 241 characters, or are
-// no DNS names.
+// Call it once for each pair of kinds, with empty objects. Here, user is &Database{}, and used is
+// &corev1.Secret{}.
 //
-// A copy of a used Secret has the finalizer too. It is released once this process has called FinalizerUsing for the Database's
-// current generation, and so knows which Secret that uses.
+// The controller watches the metadata of Secrets, without their annotations. It acts only on a
+// Secret that is being deleted, and asks the API server whether the Database exists. It cannot ask
+// if the Database's name and namespace together have more than 241 characters, or are no DNS names.
+//
+// A copy of a used Secret has the finalizer too. To release a deleted copy, the controller must
+// know which Secret is the original. It learns that when this process calls FinalizerUsing for the
+// Database's current generation.
 func ReleaseAbandoned(mgr manager.Manager, user, used client.Object) error {
 	if apiutil.IsNil(mgr) || apiutil.IsNil(user) || apiutil.IsNil(used) {
 		return errors.New("keep.ReleaseAbandoned needs a manager, an object of the kind that uses, and one of the kind that is used")

@@ -135,7 +135,7 @@ func TestTwoSecretsWithOneFinalizerName(t *testing.T) {
 	}
 }
 
-// useTwo is the form of docs/finalizers.md for a clean-up that needs two Secrets.
+// useTwo is the form of ExampleFinalizerUsing_twoSecrets for a clean-up that needs two Secrets.
 func (n *tenant) useTwo(ctx context.Context, failure error) error {
 	login, ca := &corev1.Secret{ObjectMeta: named("a")}, &corev1.Secret{ObjectMeta: named("b")}
 	cleanUp := func() error {

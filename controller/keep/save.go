@@ -18,20 +18,28 @@ import (
 	"github.com/wherry-dev/wherry/controller/keep/internal/jsontree"
 )
 
-// SaveStatus writes the status of obj at once. Call it before an action that must not be repeated, with a note of that action in
-// the status. If it returns nil, obj was up to date, and its status is stored. For a creation, use External.
+// SaveStatus writes the status of obj at once, and fills obj with the server's answer. If it
+// returns nil, obj was up to date, and its status is stored.
 //
-// If the server would drop a field, because the CRD is older than the operator, SaveStatus stores nothing. The error is Stalled with
-// the reason Refused, and obj is the stored object again. SaveStatus finds that out with a dry run.
+// Use it for an action that must not be repeated, such as taking a snapshot. Note in the status
+// that the action is about to start, call SaveStatus, and act only if that returns nil. If a later
+// reconcile finds the note but no result, it must first check whether the action has happened. To
+// create a resource at a provider, use [External] instead.
 //
-// So do not call SaveStatus after an action, to store its result: if it stores nothing, the result is lost, and each retry runs the
-// action again. Set the result in obj, and leave the write to Status, which stores the fields that the CRD has.
+// SaveStatus stores the whole status or nothing. If the CRD is older than the operator, the server
+// may drop a field. SaveStatus finds that out with a dry run, and returns [Stalled] with the reason
+// Refused. obj is then the stored object again. Install the current CRD.
 //
-// It fails with a conflict if the object has changed since it was read, and with NotFound if it is gone. After any other error the
-// note is still in obj, and Status would write it. So if the note says that an action is done which has not run, remove it first.
+// So do not call SaveStatus after an action, to store its result. If it stores nothing, the result
+// is lost, and each retry runs the action again. Set the result in obj, and leave the write to
+// [Status], which stores the fields that the CRD has.
 //
-// SaveStatus sets no conditions, so it also works outside Status, for any kind with the status subresource, typed or unstructured.
-// It fills obj with the server's answer.
+// SaveStatus fails with a conflict if the object has changed since it was read, and with NotFound
+// if it is gone. After any other error the note is still in obj, and Status would write it. So if
+// the note says that an action is done which has not run, remove the note first.
+//
+// SaveStatus sets no conditions. So it also works outside Status, for any kind with the status
+// subresource, typed or unstructured.
 func SaveStatus(ctx context.Context, c client.Client, obj client.Object) error {
 	change, err := statusChangeOf(ctx, c, obj)
 	if err != nil {
