@@ -33,6 +33,9 @@
 // The program also stops within a second after the program that started it has ended, unless --detach is set. With --exit-on-stdin-eof,
 // it stops when its standard input is closed. So a parent with the other end of this pipe need not do anything, even if it is killed.
 //
+// If the data folder is deleted or replaced, the program stops with an error. With exec, COMMAND gets
+// SIGTERM whenever the server fails, and is killed ten seconds later.
+//
 // The kubeconfig is kept, because kubectl would otherwise use another server. Only a temporary one is removed, which is used with
 // --storage memory. After a signal, the last line on standard error is the command that starts the server again, except with
 // --ready-json.

@@ -4,6 +4,7 @@
 package server
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -46,6 +47,8 @@ type Server struct {
 	config *rest.Config
 	notes  []string // of the start, beside those of the store
 
+	dataDir os.FileInfo // the directory that the store has locked; nil with storage in memory
+
 	loopback    *rest.Config                         // for the server's own parts
 	informed    map[string]cache.SharedIndexInformer // the server's own informers, by the prefix of their keys
 	restoring   sync.Mutex                           // held by Restore; protects controllers
@@ -80,7 +83,8 @@ func Start(ctx context.Context, o Options) (*Server, error) {
 		return nil, err
 	}
 	begun := time.Now()
-	if err := sheltered(func() error { return s.run(ctx) }); err != nil {
+	err := sheltered(func() error { return s.run(ctx) })
+	if err = cmp.Or(s.checkDataPath(), err); err != nil { // a lost directory explains other errors
 		s.shut()
 		if ctx.Err() != nil {
 			return nil, cutShort(ctx, time.Since(begun), err)
@@ -109,11 +113,16 @@ func (s *Server) open() error {
 		p.identity, err = identity.New()
 	} else if err = private.Dir(p.options.DataDir); err != nil {
 		return datadir.UnsuitableError{Err: err}
+	} else {
+		s.dataDir, err = os.Stat(p.options.DataDir)
 	}
 	if err != nil {
 		return err
 	}
 	if p.store, err = file.Open(file.Options{Dir: p.options.DataDir, Mode: p.options.Storage}); err != nil {
+		return err
+	}
+	if err := s.checkDataPath(); err != nil { // a large store takes a while to open
 		return err
 	}
 	if p.identity == nil {
@@ -192,6 +201,7 @@ func (s *Server) run(ctx context.Context) error {
 	s.loopback = config.KubeAPIs.ControlPlane.Generic.LoopbackClientConfig
 	s.enlist()
 	running = true
+	go s.watchDataDir()
 	go func() {
 		defer close(s.ran)
 		if err := prepared.Run(inner); err != nil && inner.Err() == nil {
@@ -239,6 +249,7 @@ func (s *Server) Notes() []string { return slices.Concat(s.parts.store.Notes(), 
 func (s *Server) UnexpectedEtcdCalls() []string { return s.parts.facade.Unexpected() }
 
 // Done is closed when the server has ended, after Stop or by itself. Err returns the reason.
+// A server ends by itself if its data folder is deleted or replaced, for example.
 func (s *Server) Done() <-chan struct{} { return s.done }
 
 // Err returns the reason why the server stopped by itself. It returns nil if the server is running or was stopped.

@@ -42,27 +42,30 @@ func (osFS) MkdirAll(dir string) error {
 }
 
 func (osFS) Create(name string) (File, error) {
-	f, err := os.OpenFile(name, os.O_RDWR|os.O_CREATE|os.O_EXCL|noFollow, 0o600)
-	if err != nil {
-		return nil, err
-	}
-	return osFile{f}, nil
+	return asFile(os.OpenFile(name, os.O_RDWR|os.O_CREATE|os.O_EXCL|noFollow, 0o600))
 }
 
 func (osFS) Open(name string, write bool) (File, error) {
-	flag := os.O_RDONLY
+	return asFile(os.OpenFile(name, openFlag(write)|noFollow, 0))
+}
+
+func openFlag(write bool) int {
 	if write {
-		flag = os.O_RDWR
+		return os.O_RDWR
 	}
-	f, err := os.OpenFile(name, flag|noFollow, 0)
+	return os.O_RDONLY
+}
+
+func asFile(f *os.File, err error) (File, error) {
 	if err != nil {
 		return nil, err
 	}
 	return osFile{f}, nil
 }
 
-func (osFS) Names(dir string) ([]string, error) {
-	entries, err := os.ReadDir(dir)
+func (osFS) Names(dir string) ([]string, error) { return entryNames(os.ReadDir(dir)) }
+
+func entryNames(entries []os.DirEntry, err error) ([]string, error) {
 	if err != nil {
 		return nil, err
 	}
@@ -75,12 +78,21 @@ func (osFS) Names(dir string) ([]string, error) {
 
 func (osFS) Rename(from, to string) error { return os.Rename(from, to) }
 func (osFS) Remove(name string) error     { return os.Remove(name) }
-func (osFS) SyncDir(dir string) error     { return syncDir(dir) }
+func (osFS) SyncDir(dir string) error     { return syncDir(os.Open, dir) }
 
 // lockName is the name of the file that is locked while a store uses the folder. It contains the process id.
 const lockName = "LOCK"
 
 func (osFS) Lock(dir string) (io.Closer, error) {
+	f, err := openLock(dir)
+	if err != nil {
+		return nil, err
+	}
+	return f, nil
+}
+
+// openLock returns the lock file of a folder, locked.
+func openLock(dir string) (*os.File, error) {
 	f, err := os.OpenFile(filepath.Join(dir, lockName), os.O_RDWR|os.O_CREATE|noFollow, 0o600)
 	if err != nil {
 		return nil, err

@@ -23,8 +23,8 @@ func lockFile(f *os.File) error {
 	return err
 }
 
-func syncDir(dir string) error {
-	d, err := os.Open(dir)
+func syncDir(open func(string) (*os.File, error), dir string) error {
+	d, err := open(dir)
 	if err != nil {
 		return err
 	}

@@ -13,7 +13,7 @@ import (
 const noFollow = 0
 
 // Windows cannot sync a folder. After a power cut, new files may be missing there.
-func syncDir(string) error { return nil }
+func syncDir(func(string) (*os.File, error), string) error { return nil }
 
 // The lock covers a byte far after the process id, because others cannot read a locked byte.
 var lockPlace = windows.Overlapped{OffsetHigh: 1}

@@ -105,6 +105,12 @@ func (l *log) append(kind frameType, count int, rev, now int64) error {
 		l.buf = nil
 		return &notWrittenError{fmt.Errorf("%w: %d bytes in one write, the store accepts %d", errTooLarge, size, l.maxFrame)}
 	}
+	// A write to a deleted file succeeds, and nobody could ever read it.
+	if dir, ok := l.fs.(*lockedDir); ok {
+		if err := dir.checkFile(l.name, l.file.(osFile).File); err != nil {
+			return err
+		}
+	}
 	sum := sealFrame(l.buf, kind, count, rev, now, l.id.seed(), l.lastSum)
 	end := l.end + int64(len(l.buf))
 	if err := l.reserve(end); err != nil {

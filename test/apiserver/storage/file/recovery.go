@@ -23,9 +23,10 @@ func (s *Store) openFolder() (err error) {
 	if err := fs.MkdirAll(dir); err != nil {
 		return fmt.Errorf("data folder: %w", err)
 	}
-	if s.lock, err = fs.Lock(dir); err != nil {
+	if fs, s.lock, err = lockFolder(fs, dir); err != nil {
 		return fmt.Errorf("data folder: %w", err)
 	}
+	s.opts.FS = fs
 	s.log = &log{fs: fs, dir: dir, mode: s.opts.Mode, maxFrame: maxFrameBytes}
 	files, err := listFiles(fs, dir)
 	if err != nil {

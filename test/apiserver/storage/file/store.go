@@ -132,8 +132,14 @@ func (s *Store) note(format string, args ...any) {
 }
 
 // Failure returns why the store accepts no more writes, or nil. That does not change until the store is opened again:
-// after a failed sync it is unknown what is on the disk.
+// after a failed sync it is unknown what is on the disk. A store also fails if its folder, its lock
+// file or the file that it appends to is deleted or replaced. It follows a folder that is renamed.
 func (s *Store) Failure() error {
+	if dir, ok := s.lock.(*lockedDir); ok {
+		if err := dir.checkLock(); err != nil {
+			s.fail(err)
+		}
+	}
 	if err := s.failure.Load(); err != nil {
 		return *err
 	}

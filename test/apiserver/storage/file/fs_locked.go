@@ -1,0 +1,127 @@
+// SPDX-FileCopyrightText: The Wherry Authors
+// SPDX-License-Identifier: Apache-2.0
+
+package file
+
+import (
+	"errors"
+	"fmt"
+	"io"
+	iofs "io/fs"
+	"os"
+	"path/filepath"
+
+	"github.com/wherry-dev/wherry/test/apiserver/internal/datadir"
+)
+
+// lockedDir is the file system of a store that has locked a real directory. It finds files through
+// a handle of that directory, because the path may later lead to the directory of another store.
+// So a store follows its directory when that is renamed.
+//
+// The handle is not enough: once the lock file is gone, another store can lock the same directory.
+// From then on, lockedDir opens and changes nothing.
+type lockedDir struct {
+	osFS
+	root *os.Root
+	lock *os.File
+}
+
+// lockDir locks a directory until the result is closed.
+func lockDir(dir string) (*lockedDir, error) {
+	root, err := os.OpenRoot(dir)
+	if err != nil {
+		return nil, err
+	}
+	lock, err := openLock(dir)
+	if err != nil {
+		return nil, errors.Join(err, root.Close())
+	}
+	return &lockedDir{root: root, lock: lock}, nil
+}
+
+func (d *lockedDir) Close() error { return errors.Join(d.lock.Close(), d.root.Close()) }
+
+// checkLock returns a *datadir.LostError if the lock no longer keeps other stores out.
+func (d *lockedDir) checkLock() error { return d.checkFile(lockName, d.lock) }
+
+// checkFile returns a *datadir.LostError if the directory no longer has an open file under its
+// name. Other errors prove no loss, and are left to the operation that follows.
+func (d *lockedDir) checkFile(name string, file *os.File) error {
+	name = filepath.Base(name)
+	open, err := file.Stat()
+	if err != nil {
+		return nil
+	}
+	named, err := d.root.Lstat(name)
+	if errors.Is(err, iofs.ErrNotExist) || err == nil && !os.SameFile(open, named) {
+		return &datadir.LostError{Dir: d.root.Name(), File: name}
+	}
+	return nil
+}
+
+// use runs an operation on one entry of the directory, if the lock still holds.
+func (d *lockedDir) use(operation func() error) error {
+	if err := d.checkLock(); err != nil {
+		return err
+	}
+	if err := operation(); err != nil {
+		return fmt.Errorf("%s: %w", d.root.Name(), err) // the errors of os.Root lack the directory
+	}
+	return nil
+}
+
+func (d *lockedDir) open(name string, flag int) (file *os.File, err error) {
+	err = d.use(func() error {
+		// os.Root follows a link that stays inside the directory.
+		if info, err := d.root.Lstat(name); err == nil && info.Mode()&iofs.ModeSymlink != 0 {
+			return fmt.Errorf("%s is a symbolic link: put the file itself there", name)
+		}
+		file, err = d.root.OpenFile(name, flag, 0o600)
+		return err
+	})
+	return file, err
+}
+
+func (d *lockedDir) Create(name string) (File, error) {
+	return asFile(d.open(filepath.Base(name), os.O_RDWR|os.O_CREATE|os.O_EXCL))
+}
+
+func (d *lockedDir) Open(name string, write bool) (File, error) {
+	return asFile(d.open(filepath.Base(name), openFlag(write)))
+}
+
+func (d *lockedDir) Names(string) (names []string, err error) {
+	err = d.use(func() error {
+		names, err = entryNames(iofs.ReadDir(d.root.FS(), "."))
+		return err
+	})
+	return names, err
+}
+
+func (d *lockedDir) Rename(from, to string) error {
+	return d.use(func() error { return d.root.Rename(filepath.Base(from), filepath.Base(to)) })
+}
+
+func (d *lockedDir) Remove(name string) error {
+	return d.use(func() error { return d.root.Remove(filepath.Base(name)) })
+}
+
+func (d *lockedDir) SyncDir(dir string) error {
+	if dir != d.root.Name() {
+		return d.osFS.SyncDir(dir) // a parent of a new directory
+	}
+	return d.use(func() error { return syncDir(d.root.Open, ".") })
+}
+
+// lockFolder locks the data folder. It returns the file system through which the store reaches it.
+func lockFolder(fs FS, dir string) (FS, io.Closer, error) {
+	if fs != OS() {
+		lock, err := fs.Lock(dir)
+		return fs, lock, err
+	}
+	locked, err := lockDir(dir)
+	if err != nil {
+		return fs, nil, err
+	}
+	return locked, locked, nil
+}
