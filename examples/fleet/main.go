@@ -8,6 +8,19 @@
 //
 // The controller writes the name of the cluster into each namespace, as the
 // ConfigMap "cluster-info". It leaves such a ConfigMap of others alone.
+//
+// Each reconcile request names the cluster of its object. Each cluster is a cluster.Cluster with
+// its own client and cache. controller.Watch adds the cluster's objects to the queue, and
+// source.Until ends that watch when the cluster leaves. The reconciler first looks up the client of
+// the request's cluster. The rest is an ordinary reconciler.
+//
+// The watches are added only after the controller has started. Otherwise the controller would wait
+// for every cluster, even one that is down.
+//
+// If a cluster does not answer, each reconcile for it can occupy a worker until
+// ReconciliationTimeout ends. That is the only way in which such a cluster delays the other
+// clusters. In a controller whose objects have their status in that cluster too, the worker stays
+// occupied for up to 30 seconds longer, while keep.Status tries to report the timeout there.
 package main
 
 import (

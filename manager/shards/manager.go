@@ -20,7 +20,10 @@ type Options struct {
 	// Count is the number of shards. Required. It should be a multiple of the
 	// number of replicas; more replicas than shards have no work. After a
 	// change, replicas with the new number wait until all with the old one have
-	// stopped.
+	// stopped. The old replicas go on working until they stop.
+	//
+	// An idle shard costs a little memory, a watch for each kind, and a request every 2 seconds to
+	// renew its lease.
 	Count int
 
 	// MaxPerReplica limits the shards, and so the memory, of this replica. Shards
@@ -34,6 +37,12 @@ type Options struct {
 	// only show which watches and indexes there are. Calls are not concurrent.
 	// An error ends the process's manager. Webhooks and health checks do not
 	// belong here, but to the manager that NewManager returns.
+	//
+	// Each shard reconciles only its own objects, and drops requests for other objects. So an event
+	// from a source.Channel is lost if it reaches only a shard that does not have the object. Make
+	// every event reach every shard: call source.Channel once, outside Setup, and let every replica
+	// send each event into its channel. If only one replica learns of the event, let it change an
+	// annotation on the object instead. The object's shard sees the change, and reconciles it.
 	Setup func(manager.Manager) error
 
 	// ByUID lists kinds that are divided by UID instead of namespace. A kind
@@ -44,6 +53,15 @@ type Options struct {
 	// Whole lists kinds of which each shard caches all objects. Each object is
 	// still reconciled by one shard, according to its namespace or else its name,
 	// unless the controller's NeedLeaderElection is false.
+	//
+	// So if a controller loads settings from such an object into memory, only one shard has them.
+	// Set NeedLeaderElection to false for that controller. Every shard then reconciles all objects of
+	// the kind.
+	//
+	// A shard drops the requests of other shards only for a controller that uses For or
+	// EnqueueRequestForObject. Any other controller, such as one with its own key type, keeps all its
+	// requests. If it watches one of these kinds, every shard reconciles the same requests. So do not
+	// watch these kinds in such a controller.
 	Whole []client.Object
 }
 
@@ -72,10 +90,17 @@ func (o *Options) validate(m *manager.Options) error {
 // for shards. Runnables that are added to the returned manager run in every
 // replica. Its client sees the objects of all shards, with the indexes of Setup:
 // it reads divided kinds from the API server, unless the manager itself watches
-// or indexes them.
+// or indexes them. To cache such a kind in each replica, call GetCache().GetInformer on the
+// returned manager.
 //
 // No shard runs while a manager without shards is the leader with the same
-// LeaderElectionID, and none becomes the leader while a shard runs.
+// LeaderElectionID, and none becomes the leader while a shard runs. If the last replica with
+// shards is killed, a manager without shards becomes the leader 36 seconds later.
+//
+// The metric leader_election_master_status is 1 for each shard that a replica has. The debug page
+// shows which replicas have the other shards. A controller's metrics are the sum over all shards of
+// the replica. The exceptions are workqueue_unfinished_work_seconds and
+// workqueue_longest_running_processor_seconds, which are not summed.
 //
 // If a shard's manager fails, Start returns its error, but not if only the lease
 // was lost or the shard did not stop in time for a move: then another replica
