@@ -109,6 +109,11 @@ type Options struct {
 	// process is not the leader. By default, Start returns an error when the
 	// leadership is lost, and the manager's client then refuses all writes
 	// except events.
+	//
+	// With this option, each election starts all of the leader's runnables again, also those that had
+	// finished. When the lease is lost, they may return the error of their context or of a rejected
+	// write. Any other error stops the manager. A cluster can start only once, so give a runnable that
+	// starts an existing cluster a method NeedLeaderElection that returns false.
 	LeaderElectionStandDown bool
 
 	// LeaseDuration is how long other replicas wait after the last renewal
@@ -117,6 +122,19 @@ type Options struct {
 
 	// RenewDeadline is how long the leader tries to renew the lease before it
 	// gives up. New writes wait while the last renewal is older. Default: 10 s.
+	//
+	// A leader that cannot reach the API server goes through these steps. The times are the defaults,
+	// and count from when it sent its last successful renewal:
+	//
+	//   - After 2 s (RetryPeriod), it tries to renew the lease.
+	//   - After 10 s (RenewDeadline), it holds back new writes until a renewal succeeds.
+	//   - After about 12 s, it gives up: it rejects writes and stops its controllers, and Start returns
+	//     "leader election lost".
+	//   - After 15 s (LeaseDuration), it has cancelled all running writes, and another replica can take
+	//     over.
+	//
+	// A leader that finds another holder in the lease gives up at once. It never releases a lease that
+	// it has lost.
 	RenewDeadline *time.Duration
 
 	// RetryPeriod is the time between attempts to acquire or renew the lease.
@@ -170,6 +188,8 @@ type Options struct {
 	// the webhook server closes each connection after its next response, so
 	// that the API server moves to another replica. The delay comes before
 	// GracefulShutdownTimeout. There is none after a failure. Default: none.
+	//
+	// A preStop hook is no substitute, because it cannot close these connections.
 	ShutdownDelay time.Duration
 
 	// Controller has the default options of all controllers.
