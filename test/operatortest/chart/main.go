@@ -5,6 +5,9 @@
 //
 // It checks that Helm renders the installer's objects from the new chart. If anything fails, the old chart stays.
 // It uses the helm in PATH. Without one, Go compiles Helm.
+//
+// The result must match exactly: even text that looks like a Helm template must come out unchanged.
+// If a field differs, the command names that field. Compiling Helm takes minutes the first time.
 package main
 
 import (
