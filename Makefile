@@ -34,6 +34,7 @@ help: ## Say what each target does.
 	@awk -F':.*## ' '/^[a-z-]+:.*## /{printf "  make %-14s %s\n", $$1, $$2}' $(MAKEFILE_LIST)
 
 # A simulated cluster without Kubernetes' own ReplicaSet controller, for as long as the command after it runs.
+# The example gets --force, because it would take an earlier run of wherry cluster on the same data for a rival.
 CLUSTER = export WHERRY_APISERVER_STARTED_BY='make $@' && exec $(call path,$(or $(value WHERRY_APISERVER),$(SERVER))) \
 	--data-dir $(call path,$(or $(DATA),.wherry)) --cluster --without replicaset exec --
 # WHERRY_APISERVER names a server to use, and then none is built.
@@ -50,13 +51,13 @@ run: $(ITS_SERVER) ## Run the ReplicaSet example in a simulated cluster; Ctrl-C 
 	@$(BUILD_EXAMPLE)
 	@echo "Starting a simulated cluster: a real API server, Kubernetes' own scheduler and controllers, and a node that pretends to run pods."
 	@echo "Its ReplicaSet controller is examples/replicaset, which has a README. The data stays in" $(call path,$(or $(DATA),.wherry)).
-	@$(CLUSTER) bin/replicaset --sample $(TEXT_LOG)
+	@$(CLUSTER) bin/replicaset --force --sample $(TEXT_LOG)
 
 run-shards: $(ITS_SERVER) ## The same with three replicas of the example, which share 8 shards.
 	@$(BUILD_EXAMPLE)
 	@echo "Three replicas of examples/replicaset share the ReplicaSets of a simulated cluster. Ctrl-C stops everything."
 	@$(CLUSTER) sh -c 'trap : INT; trap "kill \$$replicas" TERM; \
-		for i in 1 2 3; do bin/replicaset --shards=8 --webhook-port=-1 $(TEXT_LOG) & replicas="$$replicas $$!"; done; wait; wait'
+		for i in 1 2 3; do bin/replicaset --force --shards=8 --webhook-port=-1 $(TEXT_LOG) & replicas="$$replicas $$!"; done; wait; wait'
 
 new: bin/wherry ## Write a new operator, such as MODULE=github.com/you/backup GROUP=storage.example.com KIND=Backup DIR=../backup.
 	@bin/wherry new --module "$$MODULE" --group "$$GROUP" --kind "$$KIND" -- $(call path,$(DIR))

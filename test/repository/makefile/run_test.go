@@ -7,6 +7,7 @@ package makefile_test
 
 import (
 	"bufio"
+	"encoding/json"
 	"fmt"
 	"os"
 	"os/exec"
@@ -16,6 +17,7 @@ import (
 	"testing"
 
 	appsv1 "k8s.io/api/apps/v1"
+	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/apimachinery/pkg/types"
@@ -52,6 +54,57 @@ func TestRun(t *testing.T) {
 	}
 }
 
+// The data directory can be one of wherry cluster, where Kubernetes' own controller has written the
+// status of a ReplicaSet.
+func TestRunAfterAnotherController(t *testing.T) {
+	server, err := program.Find(t.Context(), t.Output())
+	harness.Must(t, err)
+	clone := linkedClone(t)
+	leaveReplicaSet(t, server, filepath.Join(clone, ".wherry"))
+
+	for target, want := range map[string]string{"run": "export KUBECONFIG=", "run-shards": "Starting workers"} {
+		t.Run(target, func(t *testing.T) {
+			cmd := makeCommand(t, clone, target)
+			cmd.Env = append(cmd.Env, program.Env+"="+server)
+			out, err := cmd.StdoutPipe()
+			harness.Must(t, err)
+			cmd.Stderr = cmd.Stdout
+			harness.Must(t, cmd.Start())
+			t.Cleanup(func() { _ = cmd.Wait() }) // make reports the interrupt as a failure
+			lines := bufio.NewScanner(out)
+
+			lineWith(t, lines, want)
+			harness.Must(t, syscall.Kill(-cmd.Process.Pid, syscall.SIGINT))
+			lineWith(t, lines, "start it again")
+		})
+	}
+}
+
+// leaveReplicaSet runs a whole cluster in a data directory until a ReplicaSet has a status.
+func leaveReplicaSet(t *testing.T, server, dir string) {
+	t.Helper()
+	cmd := exec.CommandContext(t.Context(), server, "--cluster", "--data-dir", dir, "--ready-json", "--exit-on-stdin-eof")
+	cmd.Stderr = t.Output()
+	stdin, inErr := cmd.StdinPipe()
+	stdout, outErr := cmd.StdoutPipe()
+	harness.Must(t, inErr, outErr, cmd.Start())
+	defer func() { harness.Must(t, stdin.Close(), cmd.Wait()) }()
+	var ready struct{ Kubeconfig string }
+	harness.Must(t, json.NewDecoder(stdout).Decode(&ready))
+
+	c, labels := clientFor(t, []byte(ready.Kubeconfig)), map[string]string{"app": "hello"}
+	hello := &appsv1.ReplicaSet{ObjectMeta: metav1.ObjectMeta{Namespace: "default", Name: "hello"}}
+	hello.Spec.Selector, hello.Spec.Template.Labels = &metav1.LabelSelector{MatchLabels: labels}, labels
+	hello.Spec.Template.Spec.Containers = []corev1.Container{{Name: "hello", Image: "hello"}}
+	harness.Must(t, c.Create(t.Context(), hello))
+	harness.Eventually(t, "the ReplicaSet has a status", func() error {
+		if err := c.Get(t.Context(), client.ObjectKeyFromObject(hello), hello); err != nil || hello.Status.Replicas == 1 {
+			return err
+		}
+		return fmt.Errorf("it has %d replicas, want 1", hello.Status.Replicas)
+	})
+}
+
 // linkedClone returns a directory with links to the sources, below a go.work that does not use it.
 func linkedClone(t *testing.T) string {
 	t.Helper()
@@ -82,13 +135,19 @@ func lineWith(t *testing.T, lines *bufio.Scanner, part string) string {
 	return ""
 }
 
-func scale(t *testing.T, kubeconfig []byte) {
+func clientFor(t *testing.T, kubeconfig []byte) client.Client {
 	t.Helper()
 	config, err := clientcmd.RESTConfigFromKubeConfig(kubeconfig)
 	scheme := runtime.NewScheme()
 	harness.Must(t, err, appsv1.AddToScheme(scheme))
 	c, err := client.New(config, client.Options{Scheme: scheme})
 	harness.Must(t, err)
+	return c
+}
+
+func scale(t *testing.T, kubeconfig []byte) {
+	t.Helper()
+	c := clientFor(t, kubeconfig)
 	web := &appsv1.ReplicaSet{ObjectMeta: metav1.ObjectMeta{Namespace: "default", Name: "web"}}
 	harness.Must(t, c.Patch(t.Context(), web, client.RawPatch(types.MergePatchType, []byte(`{"spec":{"replicas":5}}`))))
 	harness.Eventually(t, "the ReplicaSet is scaled", func() error {
