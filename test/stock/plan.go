@@ -25,6 +25,7 @@ type omission struct {
 	name   string
 	reason string
 	before int // if it is not zero, the test runs from this minor version of Kubernetes on
+	since  int // if it is not zero, the test runs on the minor versions before this one
 }
 
 const (
@@ -41,6 +42,7 @@ const (
 var suites = []suite{
 	{dir: "bench/stock", omitted: []omission{
 		{name: "TestCurrentEtcd", reason: "needs a server that streams lists", before: streamsLists},
+		{name: "TestRestart/WatchList=false", reason: "this feature gate can no longer be turned off", since: 38},
 	}},
 	{dir: "integration/replicaset", oldestOnly: true, omitted: []omission{
 		{name: "TestFaults", reason: needsSnapshots},
@@ -111,7 +113,9 @@ var omittedSuites = []omission{
 
 // omissions returns the tests that do not run on a version.
 func (s suite) omissions(minor int) []omission {
-	return slices.DeleteFunc(slices.Clone(s.omitted), func(o omission) bool { return o.before != 0 && minor >= o.before })
+	return slices.DeleteFunc(slices.Clone(s.omitted), func(o omission) bool {
+		return o.before != 0 && minor >= o.before || minor < o.since
+	})
 }
 
 // allSuites returns the listed suites, and one for each other folder in test/integration that is not omitted. The tests are below

@@ -133,3 +133,16 @@ FAIL
 		t.Errorf("got\n%s\nwant\n%s", got, want)
 	}
 }
+
+func TestOmissionsDependOnTheVersion(t *testing.T) {
+	s := suite{omitted: []omission{{name: "always"}, {name: "new", before: 34}, {name: "old", since: 38}}}
+	for minor, want := range map[int][]string{33: {"always", "new"}, 34: {"always"}, 37: {"always"}, 38: {"always", "old"}} {
+		var got []string
+		for _, o := range s.omissions(minor) {
+			got = append(got, o.name)
+		}
+		if !slices.Equal(got, want) {
+			t.Errorf("1.%d leaves out %q, want %q", minor, got, want)
+		}
+	}
+}

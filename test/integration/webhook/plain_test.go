@@ -18,6 +18,8 @@ import (
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/apimachinery/pkg/runtime"
+	"k8s.io/apimachinery/pkg/util/version"
+	"k8s.io/client-go/discovery"
 
 	"github.com/wherry-dev/wherry/client"
 	"github.com/wherry-dev/wherry/webhook/admission"
@@ -94,8 +96,21 @@ func TestPlainCases(t *testing.T) {
 		})
 	}
 	t.Run("conversion", func(t *testing.T) {
-		plainWrites{T: t, client: c, hook: "none", path: "/convert", version: "v2", unit: "millis"}.run()
+		p := plainWrites{T: t, client: c, hook: "none", path: "/convert", version: "v2", unit: "millis"}
+		p.cachedReads = getsFromWatchCache(t)
+		p.run()
 	})
+}
+
+// getsFromWatchCache reports whether the API server has the feature ConsistentGetFromCache. It then
+// gets single objects from its watch cache, where they are already converted.
+func getsFromWatchCache(t *testing.T) bool {
+	t.Helper()
+	server, err := discovery.NewDiscoveryClientForConfigOrDie(config).ServerVersion()
+	if err != nil {
+		t.Fatal(err)
+	}
+	return version.MustParseGeneric(server.GitVersion).AtLeast(version.MajorMinor(1, 38))
 }
 
 // plainWrites writes widgets that one webhook is called for.
@@ -106,6 +121,8 @@ type plainWrites struct {
 	version    string
 	unit       string // the field for the size in this version
 	colour     string // the default that the webhook sets, if any
+
+	cachedReads bool // whether a request that only reads an object may do without the webhook
 }
 
 func (p plainWrites) widget(name string, spec fields) *unstructured.Unstructured {
@@ -142,6 +159,24 @@ func (p plainWrites) write(what string, got, want *unstructured.Unstructured, do
 		}
 		return nil
 	})
+	p.compare(what, got, want)
+}
+
+// read is write for a request that only reads the stored object.
+func (p plainWrites) read(what string, got, want *unstructured.Unstructured, do func() error) {
+	p.Helper()
+	if !p.cachedReads {
+		p.write(what, got, want, do)
+		return
+	}
+	if err := do(); err != nil {
+		p.Fatalf("%s: %v", what, err)
+	}
+	p.compare(what, got, want)
+}
+
+func (p plainWrites) compare(what string, got, want *unstructured.Unstructured) {
+	p.Helper()
 	if got := withoutServerFields(got); !reflect.DeepEqual(got, want.Object) {
 		p.Errorf("%s:\ngot  %v\nwant %v", what, got, want.Object)
 	}
@@ -178,7 +213,7 @@ func (p plainWrites) run() {
 		w.Object["status"], want.Object["status"] = fields{"ready": true}, fields{"ready": true}
 		p.write(name+": status", w, want, func() error { return c.Status().Update(ctx, w) })
 
-		p.write(name+": delete as a dry run", w, want, func() error {
+		p.read(name+": delete as a dry run", w, want, func() error {
 			return errors.Join(c.Delete(ctx, w.DeepCopy(), client.DryRunAll), c.Get(ctx, client.ObjectKeyFromObject(w), w))
 		})
 		p.write(name+": delete", w, want, func() error { return c.Delete(ctx, w.DeepCopy()) })
