@@ -20,11 +20,24 @@
 //	v0.10.0/apiserver-linux-amd64.gz
 //	v0.10.0/checksums.txt
 //
-// BuildFor fills such a place. A program is used only if it was built from the very
+// BuildFor fills such a place. So a team can share its own binaries: build them with
+//
+//	go run github.com/wherry-dev/wherry/test/envtest/build -prebuilt /srv/wherry linux/amd64 darwin/arm64
+//
+// or with make prebuilt in Wherry's clone, and set WHERRY_PREBUILT to /srv/wherry, or to an https
+// URL that serves this directory. To mirror a release, copy its files into a subdirectory with the
+// name of its tag. A binary is verified against the checksums.txt beside it, so name only a
+// location that you trust.
+//
+// A program is used only if it was built from the very
 // source that a build would use, so a changed working tree is always built. A wrong
 // checksum is an error. After a server's error or a broken connection the download
 // is tried again, for 15 s; anything else that keeps a program from being downloaded
 // is reported, and the program is built. WHERRY_PREBUILT=off always builds.
+//
+// An answer that is no gzip file, such as a sign-in page, counts as a missing program. A download
+// waits ten seconds for a connection. Once connected, it waits through a minute of silence, because
+// a proxy may be scanning the file.
 //
 // To build a released version its module is downloaded as the user's environment
 // says (GOPROXY, GOPRIVATE, GONOSUMDB, GOFLAGS and so on); the build itself has no

@@ -105,5 +105,5 @@ func (s source) directoryNames() ([]string, error) {
 // isMissing reports whether a server works, but lacks a binary. Object stores answer 403 for that.
 func isMissing(err error) bool {
 	_, answered := errors.AsType[statusError](err)
-	return answered && !mayPass(err) || errors.Is(err, errNotListed)
+	return answered && !mayPass(err) || errors.Is(err, errNotListed) || errors.Is(err, errNotGzip)
 }

@@ -19,7 +19,7 @@ import (
 	"regexp"
 	"runtime"
 	"strings"
-	"time"
+	"sync"
 )
 
 // EnvPrebuilt names the environment variable that says where programs to download
@@ -27,13 +27,16 @@ import (
 // address of the last published release, if there is one; "off" means nowhere.
 const EnvPrebuilt = "WHERRY_PREBUILT"
 
-const (
-	// checksums is the file beside the programs that lists their SHA-256 checksums,
-	// in the format of sha256sum.
-	checksums = "checksums.txt"
-	// stallLimit is how long a download may go on without receiving anything.
-	stallLimit = 10 * time.Second
-)
+// checksums is the file beside the programs that lists their SHA-256 checksums,
+// in the format of sha256sum.
+const checksums = "checksums.txt"
+
+// gzipMagic is how each gzip file begins.
+const gzipMagic = "\x1f\x8b"
+
+// errNotGzip is returned for an answer that cannot be a program. Some hosts, such as GitLab,
+// answer an unknown path with a sign-in page and the status OK.
+var errNotGzip = errors.New("is no gzip file, but perhaps a sign-in page")
 
 // errChecksum is returned for a program that is not what the list of checksums
 // says.
@@ -112,6 +115,9 @@ func (p *prebuilt) install(ctx context.Context, want checksum, target string, pr
 		return err
 	}
 
+	if !bytes.HasPrefix(packed, []byte(gzipMagic)) {
+		return fmt.Errorf("%s/%s %w", p.address, thisBinary, errNotGzip)
+	}
 	sum := sha256.Sum256(packed)
 	if got := hex.EncodeToString(sum[:]); got != want.value {
 		return fmt.Errorf("%w: %s/%s has %s, and %s says %s; it is not used: put the right files there, or set %s=off to have the program built",
@@ -146,21 +152,33 @@ func unpack(packed []byte, target string) error {
 	return errors.Join(err, out.Close())
 }
 
-// readOnce returns a file of the folder. It fails if nothing arrives for stallLimit.
-func (p *prebuilt) readOnce(ctx context.Context, name string, progress io.Writer) (content []byte, err error) {
+// readOnce returns a file of the folder. It fails if watchSilence gives up.
+func (p *prebuilt) readOnce(ctx context.Context, name string, progress io.Writer) ([]byte, error) {
 	ctx, cancel := context.WithCancelCause(ctx)
+	activities := make(chan activity)
+	var watcher sync.WaitGroup
+	watcher.Go(func() { cancel(watchSilence(ctx, activities, progress)) })
+	defer watcher.Wait()
 	defer cancel(nil)
-	defer func() {
-		if ctx.Err() != nil {
-			err = context.Cause(ctx)
+
+	content, err := p.get(ctx, name, func(a activity) {
+		select {
+		case activities <- a:
+		case <-ctx.Done():
 		}
-		if err != nil {
-			err = fmt.Errorf("%s/%s: %w", p.address, name, err)
-		}
-	}()
-	stalled := time.AfterFunc(stallLimit, func() { cancel(errStalled) })
-	defer stalled.Stop()
-	req, err := http.NewRequestWithContext(ctx, http.MethodGet, p.url+"/"+name, nil)
+	})
+	if ctx.Err() != nil {
+		err = context.Cause(ctx)
+	}
+	if err != nil {
+		return nil, fmt.Errorf("%s/%s: %w", p.address, name, err)
+	}
+	return content, nil
+}
+
+// get sends one request for a file of the folder.
+func (p *prebuilt) get(ctx context.Context, name string, report func(activity)) ([]byte, error) {
+	req, err := http.NewRequestWithContext(traceConnections(ctx, report), http.MethodGet, p.url+"/"+name, nil)
 	if err != nil {
 		return nil, err
 	}
@@ -173,28 +191,7 @@ func (p *prebuilt) readOnce(ctx context.Context, name string, progress io.Writer
 	if resp.StatusCode != http.StatusOK {
 		return nil, statusError(resp.StatusCode)
 	}
-	return io.ReadAll(&download{Reader: resp.Body, stalled: stalled, told: time.Now(), progress: progress})
-}
 
-// download is the body of an answer. It reports progress, and restarts the timer
-// for a stalled download whenever something arrives.
-type download struct {
-	io.Reader
-	received int64
-	stalled  *time.Timer
-	told     time.Time
-	progress io.Writer
-}
-
-func (d *download) Read(p []byte) (int, error) {
-	n, err := d.Reader.Read(p)
-	if n > 0 {
-		d.stalled.Reset(stallLimit)
-	}
-	d.received += int64(n)
-	if time.Since(d.told) >= tellEvery {
-		d.told = time.Now()
-		fmt.Fprintf(d.progress, "downloading the API server program: %d MB so far\n", d.received>>20)
-	}
-	return n, err
+	report(activity{connected: true}) // the header has arrived
+	return io.ReadAll(reportingReader{Reader: resp.Body, report: report})
 }

@@ -227,7 +227,7 @@ func TestStalledDownload(t *testing.T) {
 		p := &prebuilt{url: "http://example.com", client: &http.Client{Transport: stalls{}}}
 		begun := time.Now()
 		_, err := p.read(t.Context(), checksums, io.Discard)
-		if err == nil || !strings.Contains(err.Error(), "nothing was received for 10s") {
+		if err == nil || !strings.Contains(err.Error(), "nothing was received for 1m0s") {
 			t.Errorf("error %v", err)
 		}
 		if took, want := time.Since(begun), 3*(stallLimit-time.Second)+stallLimit; took != want {

@@ -17,9 +17,6 @@ import (
 // longestPause is the last of the pauses between attempts, which double from a second.
 const longestPause = 8 * time.Second
 
-// errStalled is returned for a download that receives nothing.
-var errStalled = fmt.Errorf("nothing was received for %v", stallLimit)
-
 // statusError is an HTTP status other than OK.
 type statusError int
 
@@ -51,5 +48,5 @@ func mayPass(err error) bool {
 	}
 	// The errors of a broken HTTP/2 stream have no exported type, so the lasting ones are named.
 	_, untrusted := errors.AsType[*tls.CertificateVerificationError](err)
-	return !untrusted && !errors.Is(err, errStalled)
+	return !untrusted && !errors.Is(err, errStalled) && !errors.Is(err, errNoConnection)
 }
