@@ -139,3 +139,19 @@ func TestTaggedModulesAreTidy(t *testing.T) {
 		t.Run(mod, func(t *testing.T) { u.run(t, filepath.Join(r.repo, filepath.Dir(mod)), "go mod tidy -diff") })
 	}
 }
+
+func TestReleaseOutsideGitHubWarnsBeforeItBuilds(t *testing.T) {
+	r := newStandInRelease(t)
+	const moved = "git.invalid/acme/wherry"
+	name := filepath.Join(r.repo, "test", "release", "module.go")
+	write(t, name, strings.ReplaceAll(read(t, name), root, moved))
+	mustGit(t, r.repo, "commit", "--quiet", "--all", "--message", "Move the module")
+
+	// The platform fails the build, so that only what comes before it is printed.
+	said := newUser(t, "").run(t, r.repo, "! RELEASE_URL= make release PLATFORMS=linux/nothing VERSION="+r.version)
+	before, _, built := strings.Cut(said, "building the API server program")
+	if !built {
+		t.Fatalf("got no build:\n%s", said)
+	}
+	contains(t, before, "RELEASE_URL is not set", "https://"+moved+"/releases/download/"+r.version)
+}

@@ -41,6 +41,17 @@ func checkAddress(address string) error {
 
 var plainURL = regexp.MustCompile(`^https?://[^@?#\s]+$`)
 
+// addressWarning returns a warning if the release would record GitHub's address of the binaries for
+// another host. It is no error, because GitHub Enterprise and Gitea have the same layout.
+func (r release) addressWarning(modulePath string) string {
+	if r.url != "" || len(r.platforms) == 0 || strings.HasPrefix(modulePath, "github.com/") {
+		return ""
+	}
+	return fmt.Sprintf("warning: %s is not on GitHub, and RELEASE_URL is not set.\n"+
+		"This release will look for its binaries at https://%[1]s/releases/download/%s/ for ever.\n"+
+		"Unless your host serves them there, do not push it, but release with RELEASE_URL.\n", modulePath, r.version)
+}
+
 // originWarning returns a warning unless a push to origin goes to where the module path points.
 func originWarning(ctx context.Context, repo, modulePath string) string {
 	const consequence = "go install will not find this release, unless that path leads to where you push it."

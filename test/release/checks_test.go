@@ -59,3 +59,22 @@ func TestOriginWarning(t *testing.T) {
 		}
 	}
 }
+
+func TestAddressWarning(t *testing.T) {
+	linux := []string{"linux/amd64"}
+	for _, c := range []struct {
+		modulePath string
+		release    release
+		warns      bool
+	}{
+		{"github.com/Acme/a", release{platforms: linux}, false},
+		{"git.invalid/Acme/a", release{platforms: linux}, true},
+		{"github.com.invalid/Acme/a", release{platforms: linux}, true},
+		{"git.invalid/Acme/a", release{platforms: linux, url: "https://files.invalid"}, false},
+		{"git.invalid/Acme/a", release{}, false}, // no address is recorded
+	} {
+		if got := c.release.addressWarning(c.modulePath); strings.Contains(got, "RELEASE_URL is not set") != c.warns {
+			t.Errorf("%s, %+v: got %q, want a warning: %t", c.modulePath, c.release, got, c.warns)
+		}
+	}
+}

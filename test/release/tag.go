@@ -35,7 +35,7 @@ func (r release) tag(ctx context.Context) error {
 	if err := errors.Join(releasable(ctx, r.repo, r.version), checkAddress(r.address())); err != nil {
 		return err
 	}
-	warning := originWarning(ctx, r.repo, root)
+	warning := originWarning(ctx, r.repo, root) + r.addressWarning(root)
 	fmt.Fprint(r.out, warning)
 
 	work, err := os.MkdirTemp("", "wherry-release-")
