@@ -66,7 +66,26 @@ Other modules of the workspace that use Wherry move too. Your code is not change
 With --scaffold, git then merges the changes of the scaffold into the Makefile, the
 Dockerfile, cmd/main.go, config and the set-up of the tests. Your types, reconcilers,
 webhooks and samples are not changed. It needs a clean work tree, and commits nothing.
-Conflicts get git's markers, and the exit status is 1.`,
+Conflicts get git's markers, and the exit status is 1. Resolve them, commit, and run the
+command again. If you discard the whole merge, the next run offers the same changes again.
+
+The merge does not bring back files that you have deleted. It never adds or changes
+.golangci.yml and .github/workflows/release.yml. If your project lacks them, you can copy
+them from examples/operator in Wherry's repository. The base of the merge is
+hack/scaffold.txtar, which is compressed, so that a search and replace across the project
+cannot change it by accident.
+
+After the merge, the command checks the result:
+
+  - It renders your kustomize overlays in config, and fails if the merge has broken one.
+  - It fails if you have renamed a service account, and the merge has added a role binding
+    for the old name. Write the new name into that binding.
+  - It shows the fixes that your files still lack, for example because you renamed a file
+    or kept your side of a conflict.
+
+The first two checks fail only for what the current run has broken. If an overlay or a
+binding was already broken before the run, the command only prints a warning. That also
+holds for what a first run with conflicts has broken, so read the warnings of the second.`,
 		Example:           "  wherry upgrade\n  wherry upgrade --scaffold\n  wherry upgrade v0.7.0\n  " + origin.PinCommand,
 		Args:              cobra.MaximumNArgs(1),
 		ValidArgsFunction: cobra.NoFileCompletions,
@@ -127,7 +146,8 @@ A module without Wherry gets it, with the Go and the Kubernetes that Wherry need
 compiled. Then import Wherry's packages, and run go mod tidy. A module that requires
 controller-runtime is migrated, as by 'wherry migrate'.
 
-If the module has a newer Wherry, it says so. To get a newer Wherry, use 'wherry upgrade'.`,
+If the module has a newer Wherry, the command downgrades it, and says so. To get a newer
+Wherry, use 'wherry upgrade'.`,
 		Example:           "  wherry pin\n  wherry pin ../backup",
 		Args:              cobra.MaximumNArgs(1),
 		ValidArgsFunction: folders,

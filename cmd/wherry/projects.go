@@ -18,13 +18,17 @@ import (
 )
 
 const (
-	pluralUsage     = "resource name of the kind, such as redises (default: its English plural)"
+	pluralUsage     = "resource name of the kind, such as redises; it may have dashes (default: its English plural)"
 	namespacedUsage = "whether its objects are in namespaces"
 )
 
 // projectCommands returns the commands that write a project.
 func projectCommands() []*cobra.Command {
-	add := &cobra.Command{Use: "add", Short: "Add a kind, a controller, a webhook, a version or an install for some namespaces to the project in the current folder"}
+	add := &cobra.Command{
+		Use:   "add",
+		Short: "Add a kind, a controller, a webhook, a version or an install for some namespaces to the project in the current folder",
+		Long:  addHelp,
+	}
 	add.CompletionOptions.SetDefaultShellCompDirective(cobra.ShellCompDirectiveNoFileComp)
 	add.AddCommand(addKindCommand(), addControllerCommand(), addWebhookCommand(), addVersionCommand(), addNamespacesCommand())
 	return []*cobra.Command{newCommand(), add, promoteCommand(), migrateStorageCommand(), retireCommand()}
@@ -46,7 +50,7 @@ func newCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "new DIR --module MODULE [--group GROUP --kind KIND]",
 		Short: "Write an operator with its tests and its manifests",
-		Long:  "Write an operator with its tests and its manifests.\n\nWithout --group and --kind, it acts only on kinds that others define.",
+		Long:  newHelp,
 		Example: "  wherry new backup --module github.com/you/backup --group storage.example.com --kind Backup\n" +
 			"  wherry new labeler --module github.com/you/labeler",
 		Args:              namedArgs("DIR"),
@@ -66,7 +70,7 @@ func newCommand() *cobra.Command {
 		},
 	}
 	cmd.CompletionOptions.SetDefaultShellCompDirective(cobra.ShellCompDirectiveNoFileComp)
-	cmd.Flags().StringVar(&options.Module, "module", "", "Go module path; its last part names the operator")
+	cmd.Flags().StringVar(&options.Module, "module", "", "Go module path; its last part names the operator (required)")
 	cmd.Flags().StringVar(&options.Group, "group", "", "API group, with its domain")
 	cmd.Flags().StringVar(&options.Kind, "kind", "", "first kind, in CamelCase (default: the operator has no kind of its own)")
 	cmd.Flags().StringVar(&options.Plural, "plural", "", pluralUsage)
@@ -82,6 +86,7 @@ func addKindCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:               "kind KIND",
 		Short:             "Add a kind with its controller, test, sample, role and CRD",
+		Long:              addKindHelp,
 		Example:           "  wherry add kind Restore\n  wherry add kind User --group auth.example.com",
 		Args:              namedArgs("KIND"),
 		ValidArgsFunction: cobra.NoFileCompletions,
@@ -104,6 +109,7 @@ func addControllerCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "controller KIND",
 		Short: "Add a controller, with its test and role, for a kind of Kubernetes or of another module",
+		Long:  addControllerHelp,
 		Example: "  wherry add controller Ingress\n" +
 			"  wherry add controller HTTPRoute --package sigs.k8s.io/gateway-api/apis/v1",
 		Args:              namedArgs("KIND"),
@@ -137,6 +143,7 @@ func addVersionCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:               "version KIND VERSION",
 		Short:             "Add a version to a kind: a copy of the stored one, with a conversion webhook",
+		Long:              addVersionHelp + versionSteps,
 		Example:           "  wherry add version Backup v1beta1",
 		Args:              namedArgs("KIND", "VERSION"),
 		ValidArgsFunction: completeKind,

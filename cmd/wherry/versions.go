@@ -36,7 +36,11 @@ func promoteCommand() *cobra.Command {
 		Short: "Make a version of a kind the one that is stored and that your code uses",
 		Long: `Make VERSION the stored version of KIND, and mark the one before it as deprecated.
 The controller, the admission webhooks and the tests then use VERSION. If its fields
-differ, the command lists the places that no longer compile.` + versionSteps,
+differ, the command lists the places that no longer compile.
+
+The tests then read the sample of VERSION. So that they find the same objects as before,
+the command renames the object in that sample to match the old sample. If the old sample's
+file contains other objects, such as a Secret, it moves them to the new sample's file.` + versionSteps,
 		Example:           "  wherry promote Backup v1",
 		Args:              namedArgs("KIND", "VERSION"),
 		ValidArgsFunction: completeKind,
@@ -54,7 +58,12 @@ func retireCommand() *cobra.Command {
 		Use:   "retire KIND VERSION",
 		Short: "Remove a version of a kind from the project",
 		Long: `Remove the types, the conversion, the test and the sample of a version, and keep a copy
-in the folder bin. The command refuses the stored version, and one that code still uses.` + versionSteps,
+in the folder bin. The command refuses the stored version, and one that code still uses.
+
+It does not remove the conversion webhook, even if only one version is left. The reason is
+that the operator has written caBundle into the conversion settings of the installed CRD.
+A manifest without the webhook would remove the other settings but leave caBundle, and the
+API server would reject the result.` + versionSteps,
 		Example:           "  wherry retire Backup v1alpha1",
 		Args:              namedArgs("KIND", "VERSION"),
 		ValidArgsFunction: completeKind,
@@ -78,7 +87,21 @@ and then remove the other versions from the CRD's status.storedVersions. Managed
 and owner references that name an old version get the storage version too.
 
 Name a KIND in a project, or a CRD anywhere. The operator must be running, because it
-converts the objects. You can repeat the command at any time.` + versionSteps,
+converts the objects. You can repeat the command at any time.
+
+It uses Kubernetes' storage version migrator if the cluster has one, and otherwise rewrites
+the objects itself. If an object cannot be written, the command names that object, and
+leaves storedVersions unchanged.
+
+Once an old version is retired, it would make a server-side apply fail if it were still in
+managed fields. In an owner reference, it would keep the child from being deleted with its
+owner. Any object can have such a reference, so the command lists every resource in the
+cluster. It prints a warning for each resource that it cannot list. If you see this warning,
+run the command again as a cluster administrator. If it runs out of time, raise --timeout.
+
+If a version is still served and was never stored, the command regards it as old only when
+it is deprecated. Before you retire such a version, add the marker
++kubebuilder:deprecatedversion to its Go type, deploy, and run this command.` + versionSteps,
 		Example:           "  wherry migrate-storage Backup\n  wherry migrate-storage backups.storage.example.com --context production",
 		Args:              namedArgs("KIND or CRD"),
 		ValidArgsFunction: completeKind,
