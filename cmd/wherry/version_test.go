@@ -66,7 +66,7 @@ func TestReplaceLinesNameTheLatestRelease(t *testing.T) {
 			t.Errorf("%s has no replace line, want one with %s", page, want)
 		}
 		for _, line := range lines {
-			if line[1] != want && (published || line[1] != "v0.25.1100") { // the READMEs are about to lose that line
+			if line[1] != want {
 				t.Errorf("%s has a replace line with %s, want %s", page, line[1], want)
 			}
 		}
