@@ -46,7 +46,11 @@ func dialSlowHost(t *testing.T, parts []part) func(context.Context, string, stri
 				t.Errorf("read the request: %v", err)
 			}
 			for _, p := range parts {
-				time.Sleep(p.silence)
+				select {
+				case <-ended.Done():
+					return
+				case <-time.After(p.silence):
+				}
 				_, _ = io.WriteString(server, p.text) // the client may have given up
 			}
 		}()
