@@ -98,7 +98,7 @@ func TestLeaseOfTheControllerManager(t *testing.T) {
 	}
 }
 
-// BenchmarkCluster reports medians for a cluster in a process of its own. docs/figures.md has the command.
+// BenchmarkCluster reports medians for a cluster in a process of its own. test/bench/README.md has the command.
 func BenchmarkCluster(b *testing.B) {
 	const settling, quiet = 15 * time.Second, 10 * time.Second // before an idle cluster is measured, and how long
 	all := map[string][]float64{}
