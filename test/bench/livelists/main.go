@@ -2,7 +2,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 // Command livelists prints how long an operator takes for 100 owners with a Secret child, on a stock
-// kube-apiserver. See "Live lists" in docs/figures.md. Run it in test/bench.
+// kube-apiserver. See "Live lists" in test/bench/README.md. Run it in test/bench.
 //
 //	go run ./livelists KUBE-APISERVER ETCD
 package main
