@@ -133,6 +133,11 @@ func (s *APIServer) Start() error {
 	if err != nil {
 		return err
 	}
+	if path != "" && s.cluster {
+		by := named(apiServerName, s.Path, s.assets).by
+		return fmt.Errorf("the cluster of Environment.Cluster runs in the embedded API server only, and %s was named by %s: "+
+			"leave %s empty for this test, or leave out Cluster", path, by, by)
+	}
 	s.logChoice()
 	start := s.startEmbedded
 	if path != "" {
@@ -303,9 +308,6 @@ const (
 
 // startBinary starts a real kube-apiserver.
 func (s *APIServer) startBinary(path string) error {
-	if s.cluster {
-		return fmt.Errorf("the cluster of Environment.Cluster runs in the embedded API server only, and %s was named: leave out one of them", path)
-	}
 	if s.EtcdURL == nil {
 		return fmt.Errorf("%s needs an etcd: set APIServer.EtcdURL, or start it by ControlPlane.Start", path)
 	}

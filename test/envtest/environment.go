@@ -100,7 +100,8 @@ type Environment struct {
 	// Cluster has the embedded server run a small cluster: the scheduler, Kubernetes'
 	// own controllers and a simulated node. Pods become ready, Deployments available,
 	// and volume claims bound. See docs/simulated-cluster.md for how to make them misbehave.
-	// An existing cluster is used as it is. controller-runtime has nothing like it.
+	// Start fails if a setting names a real kube-apiserver, as kubebuilder's Makefile does with
+	// KUBEBUILDER_ASSETS. An existing cluster is used as it is. controller-runtime has nothing like it.
 	Cluster bool
 
 	// WithoutControllers are controllers that the embedded server does not run: "namespace" (deletes terminating namespaces),
