@@ -19,6 +19,7 @@ import (
 
 	"github.com/wherry-dev/wherry/test/envtest"
 	"github.com/wherry-dev/wherry/test/internal/deadline"
+	"github.com/wherry-dev/wherry/test/internal/warnings"
 )
 
 const (
@@ -67,7 +68,12 @@ type options struct {
 // use the server meanwhile, and in the end its objects are those from before.
 // If it starts env, it sets a nil WithoutControllers so that the garbage collector runs.
 //
-// The variable WHERRY_FAULT names a single plan to run, as reports do.
+// The variable WHERRY_FAULT names a single plan to run, as reports do. Its steps get an hour each,
+// for a debugger. The two runs without a fault, which come first, still get 30 s for a step.
+//
+// The waits of Explore, like those of operatortest and envtest, end about five seconds before go
+// test's -timeout, and say what they were waiting for. Editors often pass a short one. If a correct
+// test fails with that message, raise the limit, or add -short so that fewer faults are tried.
 func Explore(t testing.TB, env *envtest.Environment, s Scenario) {
 	t.Helper()
 	deadline.Learn(t)
@@ -118,6 +124,9 @@ func Explore(t testing.TB, env *envtest.Environment, s Scenario) {
 	}
 
 	t.Logf("fault: %s", r.summary())
+	for _, hint := range r.accepted {
+		warnings.Add(t, fmt.Sprintf("Warning: %s: %s\n", t.Name(), hint))
+	}
 	if !testing.Verbose() && !t.Failed() { // the log of a test that passes is not shown
 		for _, hint := range r.hints {
 			o.say("hint: " + hint)

@@ -128,6 +128,7 @@ func (m *observedManager) started(ctx context.Context) bool {
 type activity struct {
 	busy     string // what is under way, apart from polls that change nothing
 	failing  string // the error of a reconcile that will be retried
+	terminal string // the error of a reconcile that will not be retried
 	panicked string
 	planned  []plannedRun
 	known    []plannedRun // all objects that have been reconciled, as if they were due now
@@ -164,6 +165,9 @@ func (a *activity) add(c debugpage.Controller, changed time.Time) {
 			if last.Result == "panic" {
 				a.panicked = last.Error
 			}
+		}
+		if last.Result == controller.Terminal.Name {
+			a.terminal = last.Error
 		}
 		a.known = append(a.known, plannedRun{c.Name, o.Name, time.Now()})
 		due := nextRun(o, last)

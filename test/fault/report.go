@@ -19,6 +19,7 @@ type report struct {
 	once        []plan   // showed a problem that did not show again
 	impossible  []plan   // the fault could not be made
 	hints       []string // they fail nothing
+	accepted    []string // the hints about errors with which a step ends
 	plans       int
 	skipped     int   // by Scenario.Skip
 	untried     int   // for lack of time
@@ -39,6 +40,12 @@ func (r *report) addHints(more []string) {
 	r.hints = append(r.hints, more...)
 	slices.Sort(r.hints)
 	r.hints = slices.Compact(r.hints)
+}
+
+// accept notes an error that fails nothing, because a controller may wait with it on purpose.
+func (r *report) accept(hint string) {
+	r.accepted = append(r.accepted, hint)
+	r.addHints([]string{hint})
 }
 
 // find returns the finding with this problem, or nil.

@@ -41,6 +41,7 @@ type run struct {
 	timing    timing
 	listings  []listing // before the first step, and after each
 	recreated bool      // objects were deleted and created again
+	lastError string    // with which the latest step has ended; only the first run has it
 }
 
 // run runs the scenario from the snapshot. The error is a *problem if the
@@ -177,6 +178,9 @@ func (r *run) do(ctx context.Context, step int) error {
 	if err := r.scenario.Steps[step-1](ctx, r.steps.client); err != nil {
 		if r.process.ctx.Err() != nil { // it needs the controllers or their webhooks
 			return errNotApplicable
+		}
+		if r.lastError != "" { // probably the cause
+			err = fmt.Errorf("%w\n%s", err, r.lastError)
 		}
 		return problemf("step %d fails: %v", step, err)
 	}

@@ -165,6 +165,12 @@ func (r *run) conclude(ctx context.Context, step int, l listing, a activity, wro
 	}
 	if r.isFirst() { // a fault can make the controllers write any resource
 		r.waitsWithError[step] = a.failing != ""
+		if failure := cmp.Or(a.failing, a.terminal); failure != "" {
+			r.lastError = fmt.Sprintf("step %d ends with an error of a reconcile: %s", step, failure)
+			r.report.accept("without any fault, " + r.lastError)
+		} else {
+			r.lastError = ""
+		}
 		if l, err = r.objects.read(ctx, r.objects.all()); err != nil {
 			return err
 		}

@@ -9,11 +9,11 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"os"
 	"sync"
 	"testing"
 
 	"github.com/wherry-dev/wherry/test/internal/deadline"
+	"github.com/wherry-dev/wherry/test/internal/warnings"
 	"github.com/wherry-dev/wherry/test/operatortest/internal/missing"
 	"github.com/wherry-dev/wherry/test/operatortest/internal/rehearsal"
 )
@@ -131,9 +131,6 @@ func (r *report) finish(err error) {
 	}
 }
 
-// warningsVariable names the file whose content make test prints after the tests.
-const warningsVariable = "WHERRY_WARNINGS"
-
 // warn reports what the operator lacks only on some clusters. It does not fail the test.
 func (r *report) warn(list missing.List) {
 	r.t.Helper()
@@ -143,20 +140,5 @@ func (r *report) warn(list missing.List) {
 	}
 	text := fmt.Sprintf("\n%s\n%s\n", rehearsal.OwnerHeading, fresh)
 	r.t.Logf("%s", text)
-	if name := os.Getenv(warningsVariable); name != "" {
-		err := appendTo(name, text)
-		if err != nil {
-			r.t.Logf("%s: %v", warningsVariable, err)
-		}
-	}
-}
-
-// appendTo adds text to a file, which the tests of other packages may write at the same time.
-func appendTo(name, text string) error {
-	file, err := os.OpenFile(name, os.O_WRONLY|os.O_CREATE|os.O_APPEND, 0o600)
-	if err != nil {
-		return err
-	}
-	_, err = file.WriteString(text)
-	return errors.Join(err, file.Close())
+	warnings.Add(r.t, text)
 }
