@@ -10,5 +10,11 @@
 //
 // One run lists all markers and all lines for the scheme that the operator lacks, ready to paste. See [Main].
 //
-// What the operator expects in a cluster, such as the CRDs of others, goes into test/prerequisites/*.yaml.
+// What the operator expects in a cluster, such as the CRDs of others, goes into test/prerequisites.
+// As with kubectl apply, the files there end in .yaml, .yml or .json, and subdirectories are not
+// read. They may have lists, and the output of kubectl get. The default namespace is "default".
+//
+// With go test -cover, the operator is built with coverage of the project's own packages. It writes
+// its counters into the directory of the flag -test.gocoverdir, where go tool covdata reads them.
+// A project's make coverage does all that.
 package operatortest

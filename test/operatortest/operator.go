@@ -64,7 +64,7 @@ func Start(t testing.TB, options Options) *Operator {
 	defer cancel()
 	report := &report{t: t}
 	running, err := rehearsal.Start(ctx, rehearsal.Options{
-		Dir: options.Dir, Args: options.Args, Log: report.output(), FailOnPanic: options.FailOnPanic,
+		Dir: options.Dir, Args: options.Args, Log: report.output(), FailOnPanic: options.FailOnPanic, Coverage: coverageOf(t),
 	})
 	if err != nil {
 		report.finish(err)
@@ -96,6 +96,7 @@ func (o *Operator) Stop(t testing.TB) {
 
 // Restart stops the operator if it runs, and starts a new process with the same arguments in the same cluster.
 // Like [Start], it returns when the operator is ready and every controller has started.
+// The controllers may not have reconciled anything yet, so wait for the result that you expect.
 func (o *Operator) Restart(t testing.TB) {
 	t.Helper()
 	ctx, cancel := deadline.WithGrace(t.Context(), deadline.Never)

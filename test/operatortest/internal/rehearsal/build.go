@@ -51,6 +51,12 @@ func (r *Rehearsal) build(ctx context.Context) error {
 			return err
 		}
 		p.file, args = "manager-with-groups", append(args, "-overlay", overlay)
+	} else if r.options.Coverage.Mode != "" { // with an overlay the test fails anyway
+		flags, err := r.coverageFlags(ctx)
+		if err != nil {
+			return err
+		}
+		p.file, args = "manager-with-coverage", append(args, flags...)
 	}
 	if p.file = filepath.Join("bin", p.file); runtime.GOOS == "windows" {
 		p.file += ".exe"

@@ -53,6 +53,7 @@ func (r *Rehearsal) install(ctx context.Context) error {
 
 // apply applies one object. For a CRD, it waits until the kind is served.
 func (r *Rehearsal) apply(ctx context.Context, object *unstructured.Unstructured) error {
+	r.defaultNamespace(object)
 	strict := client.WithFieldValidation(r.admin, metav1.FieldValidationStrict)
 	err := strict.Apply(ctx, client.ApplyConfigurationFromUnstructured(object.DeepCopy()),
 		client.FieldOwner(installManager), client.ForceOwnership)
@@ -61,6 +62,9 @@ func (r *Rehearsal) apply(ctx context.Context, object *unstructured.Unstructured
 	}
 	if err == nil && object.GetKind() == crdKind {
 		err = r.Wait(ctx, func(context.Context) error { return r.served(object) })
+	}
+	if file := r.manifests.files[object]; err != nil && file != "" {
+		return fmt.Errorf("%s: apply %s: %w", file, describe(object), err)
 	}
 	if err != nil {
 		return fmt.Errorf("apply %s: %w", describe(object), err)

@@ -10,10 +10,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"io/fs"
-	"os"
 	"os/exec"
-	"path/filepath"
 	"slices"
 	"strings"
 	"time"
@@ -40,6 +37,8 @@ type manifests struct {
 	container          corev1.Container
 	services           []string // NAMESPACE/NAME of those that select the operator
 
+	files map[*unstructured.Unstructured]string // of the objects that are prerequisites
+
 	postponed []*unstructured.Unstructured // the objects that can be applied only while the operator runs
 }
 
@@ -49,15 +48,11 @@ func render(ctx context.Context, dir string) (*manifests, error) {
 	if err != nil {
 		return nil, err
 	}
-	names, _ := fs.Glob(os.DirFS(filepath.Clean(dir)), "test/prerequisites/*.yaml") // fails only for a bad pattern
-	for _, name := range names {
-		more, err := os.ReadFile(filepath.Join(dir, name))
-		if err != nil {
-			return nil, err
-		}
-		text = slices.Concat(text, []byte("\n---\n"), more)
+	prerequisites, err := readPrerequisites(dir)
+	if err != nil {
+		return nil, err
 	}
-	return parse(text)
+	return parse(text, prerequisites...)
 }
 
 // output runs a command in dir.
@@ -74,8 +69,8 @@ func output(ctx context.Context, dir, name string, args ...string) ([]byte, erro
 	return text, nil
 }
 
-func parse(text []byte) (*manifests, error) {
-	m := &manifests{}
+func parse(text []byte, prerequisites ...prerequisite) (*manifests, error) {
+	m := &manifests{files: map[*unstructured.Unstructured]string{}}
 	for decoder := yaml.NewYAMLToJSONDecoder(bytes.NewReader(text)); ; {
 		var object *unstructured.Unstructured
 		if err := decoder.Decode(&object); errors.Is(err, io.EOF) {
@@ -86,6 +81,9 @@ func parse(text []byte) (*manifests, error) {
 		if object != nil {
 			m.objects = append(m.objects, object)
 		}
+	}
+	for _, p := range prerequisites {
+		m.objects, m.files[p.object] = append(m.objects, p.object), p.file
 	}
 	if err := m.findOperator(); err != nil {
 		return nil, err
@@ -142,6 +140,10 @@ func (m *manifests) findServices() error {
 	for _, object := range m.objects {
 		for _, hook := range serviceHooks(object) {
 			if service := hook.Service.Namespace + "/" + hook.Service.Name; !slices.Contains(m.services, service) {
+				if file := m.files[object]; file != "" {
+					return fmt.Errorf("%s: %s calls the Service %s, which nobody answers in this cluster: remove the webhook from the file",
+						file, describe(object), service)
+				}
 				return fmt.Errorf("%s calls the Service %s, which is missing or does not select the operator's pods: see config/webhook", describe(object), service)
 			}
 			if m.node != "" && !strings.Contains(strings.Join(m.container.Args, " "), "--webhook-cert") {

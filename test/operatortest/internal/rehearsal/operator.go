@@ -43,6 +43,9 @@ func (r *Rehearsal) startOperator(ctx context.Context) error {
 	output := io.MultiWriter(&probeFilter{out: r.options.Log}, &lineWriter{line: log.read}, &lineWriter{line: r.notePanic})
 	cmd.Dir, cmd.Stdout, cmd.Stderr, r.log = r.options.Dir, output, output, log
 	cmd.Env = slices.Concat(cmd.Environ(), env, []string{"KUBECONFIG=" + kubeconfig})
+	if dir := r.options.Coverage.Dir; dir != "" {
+		cmd.Env = append(cmd.Env, "GOCOVERDIR="+dir)
+	}
 	r.operator, err = launch("the operator", cmd, func(err error) {
 		if log.incomplete.Err() == nil { // or else it is started again
 			r.fail(err)

@@ -43,6 +43,8 @@ type Options struct {
 	WithoutLeaderElection bool
 	// FailOnPanic makes a panic of a reconciler a failure, although the operator recovers from it.
 	FailOnPanic bool
+	// Coverage has the operator count the statements that it runs, unless it is the zero value.
+	Coverage Coverage
 }
 
 // Rehearsal is a running cluster with its operator.

@@ -1,0 +1,28 @@
+// SPDX-FileCopyrightText: The Wherry Authors
+// SPDX-License-Identifier: Apache-2.0
+
+package operatortest
+
+import (
+	"flag"
+	"path/filepath"
+	"testing"
+
+	"github.com/wherry-dev/wherry/test/operatortest/internal/rehearsal"
+)
+
+// coverageOf returns how this test binary measures coverage, so that the operator can do the same.
+// The variable GOCOVERDIR would not do: go test replaces it with a temporary directory.
+func coverageOf(t testing.TB) rehearsal.Coverage {
+	t.Helper()
+	given := flag.Lookup("test.gocoverdir")
+	if given == nil || given.Value.String() == "" || testing.CoverMode() == "" {
+		return rehearsal.Coverage{}
+	}
+
+	dir, err := filepath.Abs(given.Value.String()) // the operator runs in another directory
+	if err != nil {
+		t.Fatal(err)
+	}
+	return rehearsal.Coverage{Mode: testing.CoverMode(), Dir: dir}
+}
