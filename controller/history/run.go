@@ -175,6 +175,25 @@ var eventNames = map[priorityqueue.Event]string{
 	priorityqueue.Resynced: "resync", priorityqueue.Generic: "channel", priorityqueue.Requeued: "requeue", priorityqueue.Retried: "retry",
 }
 
+// The names for the causes that TrackReads gives without an event.
+const (
+	kindChanged = "kind added or removed" // in the server or in the cache
+	recheck     = "recheck"               // of an object that the last run has read
+)
+
+// trackedReads is the source of the causes that TrackReads gives.
+const trackedReads = "tracked reads"
+
+func eventName(c priorityqueue.Cause) string {
+	switch {
+	case c.Event != priorityqueue.Generic || c.Source != trackedReads:
+		return cmp.Or(eventNames[c.Event], "source")
+	case c.Object == types.NamespacedName{}:
+		return kindChanged
+	}
+	return recheck
+}
+
 // describeCauses finds out who made the changes. When the run has ended, this is
 // known for all writes of earlier runs: the event of a write can come before the
 // response.
@@ -197,7 +216,7 @@ func planned(c debugpage.Cause) bool { return c.Event == "requeue" || c.Event ==
 
 // describeCause divides events that the queue has merged by their objects.
 func (r *Run) describeCause(c priorityqueue.Cause) (all []debugpage.Cause) {
-	rest := debugpage.Cause{Event: cmp.Or(eventNames[c.Event], "source"), Count: c.Count}
+	rest := debugpage.Cause{Event: eventName(c), Count: c.Count}
 	if c.Change == nil {
 		rest.Object = nameOf(c.Object)
 		return append(all, rest)

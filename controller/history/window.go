@@ -106,7 +106,9 @@ func (w *window) add(r *Run, now time.Time) {
 	causes := r.record.Causes
 	timer := slices.ContainsFunc(causes, planned)
 	prompted := len(causes) == 0 || timer && !w.lastEager ||
-		slices.ContainsFunc(causes, func(c debugpage.Cause) bool { return c.Event == "source" || c.Event == "channel" })
+		slices.ContainsFunc(causes, func(c debugpage.Cause) bool {
+			return slices.Contains([]string{"source", "channel", kindChanged, recheck}, c.Event)
+		})
 	w.runs, w.busy, w.ended, w.lastEager = w.runs+1, w.busy+r.record.Took.Duration, now, r.eager
 	for _, e := range r.events {
 		prompted = w.addEvent(e, r.controller) || prompted
