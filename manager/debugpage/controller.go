@@ -28,6 +28,8 @@ type Object struct {
 	RunningSince time.Time `json:"runningSince,omitzero"`
 	NextRun      time.Time `json:"nextRun,omitzero"`
 	Runs         []Run     `json:"runs"` // oldest first
+
+	deleted bool // see extension.AbsenceChecker
 }
 
 // Run is one reconcile, or several in a row that were alike.

@@ -59,6 +59,9 @@ func (o *Overview) addControllers(p *Page) {
 	p.mu.Unlock() // a controller holds its own lock when it calls Show
 	for _, r := range reporters {
 		c := r.State()
+		if checker, ok := r.(extension.AbsenceChecker); ok {
+			markDeleted(c.Objects, checker)
+		}
 		i := slices.IndexFunc(o.Controllers, func(other Controller) bool { return other.Name == c.Name })
 		if i < 0 {
 			i, o.Controllers = len(o.Controllers), append(o.Controllers, Controller{Name: c.Name, Ready: map[int]int{}})

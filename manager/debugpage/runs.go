@@ -19,6 +19,9 @@ func (o *Object) view(now time.Time, controller string, q query) *document {
 	if o.Loop != "" {
 		s.facts = []string{"! In a loop: " + o.Loop}
 	}
+	if o.deleted {
+		s.facts = append(s.facts, deletedFact)
+	}
 	shown := o.Runs
 	if !q.Has("all") {
 		shown = folded(o.Runs)

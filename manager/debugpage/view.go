@@ -128,7 +128,7 @@ func (o *Object) failed() string {
 	return ""
 }
 
-func (o *Object) state(now time.Time) string {
+func (o *Object) activity(now time.Time) string {
 	switch {
 	case o.Loop != "":
 		return "in a loop"
