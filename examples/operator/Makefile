@@ -78,6 +78,15 @@ test: generate ## Vet and test, on a real API server. It is built first if it is
 lint: ## Run golangci-lint.
 	$(GOLANGCI_LINT) run
 
+# The operator runs in a process of its own, so go test counts only a part. The last lines have the whole.
+.PHONY: coverage
+coverage: generate ## Test, and print how much of each package has run. Then try: go tool cover -html=bin/cover.out
+	@rm -rf bin/coverage bin/cover.out && mkdir -p bin/coverage
+	@$(APISERVER) >/dev/null
+	go test -short -count=1 -coverpkg="$$(GOWORK=off go list -m)/..." ./... -args -test.gocoverdir="$$PWD/bin/coverage"
+	@go tool covdata textfmt -i=bin/coverage -o=bin/cover.out
+	@echo 'With the process of the operator:' && go tool covdata percent -i=bin/coverage
+
 run: export WHERRY_DATA_DIR = $(DATA)
 run: generate ## Run the operator under its role on a small cluster until Ctrl-C, with more flags in ARGS. The data stays in DATA, which is .wherry.
 	@go build -o bin/run github.com/wherry-dev/wherry/test/operatortest/run

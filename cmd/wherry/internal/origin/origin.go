@@ -36,7 +36,8 @@ const (
 	// API is the version of controller-runtime whose API Wherry has.
 	API = "v0.25.3"
 	// PinCommand makes the project in the current folder use the latest version instead of a checkout.
-	PinCommand = "go run " + Root + "/cmd/wherry@latest upgrade"
+	// It names the version, because a checkout of main is newer, and upgrade does not go down unasked.
+	PinCommand = "go run " + Root + "/cmd/wherry@latest upgrade latest"
 )
 
 // Origin is where Wherry comes from. Exactly one field is set.

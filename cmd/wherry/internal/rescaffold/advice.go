@@ -28,6 +28,10 @@ var collisions = []struct{ file, text, advice string }{
 		"Makefile", "\ndocker-push:",
 		"The Makefile has a target docker-push now, and the variable CONTAINER_TOOL. If you have your own, rename or delete them.",
 	},
+	{
+		"Makefile", "\ncoverage:",
+		"The Makefile has a target coverage now. If you have your own, rename or delete one.",
+	},
 }
 
 // adviseOnCollisions names the collisions that this merge brings.

@@ -4,13 +4,16 @@
 package e2e
 
 import (
+	"context"
 	"errors"
+	"fmt"
 	"io"
 	"testing"
 	"time"
 
 	appsv1 "k8s.io/api/apps/v1"
 	corev1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/api/meta"
 
 	ctrl "github.com/wherry-dev/wherry"
 	"github.com/wherry-dev/wherry/client"
@@ -61,12 +64,24 @@ func TestFaults(t *testing.T) {
 	secret := &corev1.Secret{ObjectMeta: ctrl.ObjectMeta{Namespace: sample.Namespace, Name: "settings"}}
 	scheme := apiutil.DefaultScheme() // it knows the kinds of Kubernetes
 	must(t, v1alpha1.AddToScheme(scheme))
-	env := &envtest.Environment{Cluster: true, ControlPlaneStartTimeout: 2 * time.Minute, CRDDirectoryPaths: []string{"../../config/crd/bases"}}
+	// Explore accepts an error that a later step ends. Without this step, a reconciler that always fails would pass.
+	isReady := func(ctx context.Context, c client.Client) error {
+		var obj v1alpha1.Website
+		err := c.Get(ctx, client.ObjectKeyFromObject(sample), &obj)
+		if err == nil && !meta.IsStatusConditionTrue(obj.Status.Conditions, "Ready") {
+			return fmt.Errorf("the sample is not ready: %+v", obj.Status.Conditions)
+		}
+		return err
+	}
+	crds := []string{"../../config/crd/bases", "../prerequisites"}
+	env := &envtest.Environment{Cluster: true, ControlPlaneStartTimeout: 2 * time.Minute, CRDDirectoryPaths: crds}
 	fault.Explore(t, env, fault.Scenario{
 		Options: ctrl.Options{Scheme: scheme, Client: client.Options{Cache: &client.CacheOptions{DisableFor: []client.Object{&corev1.Secret{}}}}},
 		Setup: func(mgr ctrl.Manager) error {
 			return (&controller.WebsiteReconciler{Client: mgr.GetClient()}).SetupWithManager(mgr)
 		},
-		Steps: []fault.Step{fault.Create(sample), fault.Patch(sample, `{"spec":{"secretName":"settings"}}`), fault.Create(secret), fault.Delete(sample)},
+		Steps: []fault.Step{
+			fault.Create(sample), fault.Patch(sample, `{"spec":{"secretName":"settings"}}`), fault.Create(secret), isReady, fault.Delete(sample),
+		},
 	})
 }
