@@ -28,6 +28,16 @@
 //     ends before or after it; it fails with a timeout or 500 (done or not), or with 429; or
 //     it arrives late, after the controllers or those of the next process have tried again.
 //
+// The plan in which the controllers miss the state after a step is called "skipped state". A GET to
+// an outside system changes nothing, so it gets only three faults: a timeout, 429 and 500. In each
+// step, the first eight outside calls with one name get faults.
+//
+// One more plan, "repeated reconciles", is always tried. It reconciles each object 64 times after
+// each step, and fails if these reconciles change the order of a list in an object. Lists in the
+// status are exempt. The usual cause is a list that is built from a Go map. If the extra reconciles
+// change a status, the report names the field in a hint. Such a change suggests that a workflow had
+// stopped halfway, and needed another reconcile to go on.
+//
 // The faults are made in the transport of the manager's rest.Config, so that the
 // controllers run unchanged. Reads from the API server are not disturbed.
 //
@@ -39,8 +49,50 @@
 // or the steps write are compared, except events and leases. Times, versions, generated
 // names and addresses are not compared. Values that differ between runs without a fault
 // are random: they must be equal to each other, stay or change as they do in those runs.
-// docs/faults.md has all the rules.
+//
+// A step before the last may end with an error, because a controller may wait with one for what a
+// later step brings. The report names that error, and a terminal error after any step, in a hint.
+// If the variable WHERRY_WARNINGS names a file, as in a project's make test, these hints are added
+// to it.
+//
+// Explore waits for running reconciles before it compares. It also runs the reconciles that
+// RequeueAfter has scheduled, without waiting for their time. So a state that a later RequeueAfter
+// repairs is not a bug.
+//
+// A report calls a plan impossible if its fault could not happen. Either the controllers did not
+// send the request in that run, or the plan stops the operator during a step that cannot succeed
+// without the operator. An impossible plan does not fail the test.
 //
 // A fault must show twice to be reported. The report has the command that runs
 // its plan alone, for example in a debugger.
+//
+// # What is not compared
+//
+// Some things differ between two correct runs, so Explore leaves them out:
+//
+//   - events and leases
+//   - times, addresses, and the random parts of names
+//   - the order in lists of plain values, and in lists whose items have names
+//   - whatever already differed before the fault
+//
+// In a status, it also leaves out:
+//
+//   - counters of retries
+//   - the message of a condition, unless the message still contains the error that the fault caused
+//   - the reason of a healthy condition
+//   - whether a condition such as Degraded is False or absent
+//
+// # Random values
+//
+// A generated password differs in every run, so Explore cannot compare its value. It compares how
+// the value behaves instead. The same rules apply to UIDs and times in pod templates.
+//
+//   - With a fault, the value must change in exactly those steps in which it changes without a
+//     fault. For example, a restart must not generate a new password.
+//   - Values that belong together without a fault must still belong together after a fault. For
+//     example, a connection string must still contain the password.
+//
+// Two values belong together if one contains the other, in plain text or in base64. A value also
+// belongs to its SHA-256 hash. A certificate belongs to its key and to its CA. Explore does not
+// recognize other hashes, such as bcrypt, so verify them in Check.
 package fault
