@@ -39,4 +39,11 @@
 // no garbage collection and no controllers: a delete does not affect dependents. Evictions ignore
 // PodDisruptionBudgets. Custom resources have no schema: unknown fields are kept, and server-side apply treats
 // lists as atomic unless type converters define them.
+//
+// A Secret's stringData is not converted to data. If your code writes StringData and later reads
+// Data, it does not find the value. Children of package keep are not affected, because their Apply
+// converts the field itself.
+//
+// Like a real client, the fake client returns an error if the context has ended. Go cancels
+// t.Context() before it runs the functions of t.Cleanup, so use context.Background() in those.
 package fake
