@@ -20,4 +20,8 @@
 // A controller that writes ever new objects, or follows what others change, makes
 // progress. What can be either, such as a number that rises in each run, is a loop
 // after a thousand runs.
+//
+// Two kinds of real loops are not found. One is a controller that keeps replacing pods after they
+// have run. The other is any loop in which events cause the reconciles, if the controller has
+// UsePriorityQueue: false.
 package history

@@ -13,4 +13,13 @@
 // Browsers get HTML, other clients plain text that fits 100 columns, and
 // ?format=json returns the same as JSON. The page has names of objects and
 // fields, but no values. The manager serves it; programs rarely need this package.
+//
+// For each controller, the page keeps at most 500 objects, and at most 20 runs of each object. It
+// forgets healthy objects first. In HTML and text, an object has the state "deleted" if the cache
+// does not have it.
+//
+// Most causes name an event and its object. "channel" is an event of a source.Channel. TrackReads
+// has two causes of its own. "kind added or removed" says that a kind which the reconciler reads has
+// come or gone, as when its CRD is installed. "recheck" says that an object which it has read may
+// have changed without an event for this reconciler.
 package debugpage
