@@ -9,7 +9,7 @@ import (
 )
 
 // accepted matches the known differences, in the line that the test would print for the smallest history. "Children" in
-// docs/troubleshooting.md names those that a user would notice.
+// docs/troubleshooting.md and the comment of keep.Children.Apply name those that a user would notice.
 var accepted = []string{
 	// Create derives these from what is not set. Sending them would change existing children at an upgrade.
 	`^differs: Job as created .* metadata\.labels\.\w+ is missing`,
