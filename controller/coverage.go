@@ -31,6 +31,7 @@ type coverage[request comparable] struct {
 type report[request comparable] struct {
 	*history.Recorder[request]
 	extension.Hinter
+	extension.AbsenceChecker
 }
 
 var _ extension.Hinter = (*controller[string])(nil)

@@ -88,7 +88,9 @@ func (c *controller[request]) String() string { return fmt.Sprintf("controller %
 func (c *controller[request]) Hints() []string { return c.coverage.Hints() }
 
 // report returns what the debug page shows of the controller.
-func (c *controller[request]) report() report[request] { return report[request]{c.history, c.coverage} }
+func (c *controller[request]) report() report[request] {
+	return report[request]{c.history, c.coverage, c}
+}
 
 // warnIfInvalid logs why a source will not start. That is no error yet, because
 // unit tests set up controllers that they never start.

@@ -58,6 +58,14 @@ func (c *controller[request]) sweepUnfinished(r *run[request]) {
 	}
 }
 
+// AbsenceCheck implements extension.AbsenceChecker.
+func (c *controller[request]) AbsenceCheck() func(types.NamespacedName) bool {
+	ctx, cancel := context.WithTimeout(context.Background(), time.Second) // a kind may have to be looked up
+	defer cancel()
+	feeds := c.reconciledFeeds(ctx)
+	return func(name types.NamespacedName) bool { return isGone(name, feeds) }
+}
+
 // isGone reports whether it is certain that none of the kinds has an object of that name.
 func isGone(name types.NamespacedName, feeds []extension.Feed) bool {
 	for _, feed := range feeds {

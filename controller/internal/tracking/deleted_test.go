@@ -1,0 +1,51 @@
+// SPDX-FileCopyrightText: The Wherry Authors
+// SPDX-License-Identifier: Apache-2.0
+
+package tracking_test
+
+import (
+	"strings"
+	"testing"
+
+	corev1 "k8s.io/api/core/v1"
+
+	"github.com/wherry-dev/wherry/controller/builder"
+	"github.com/wherry-dev/wherry/controller/event"
+	"github.com/wherry-dev/wherry/controller/handler"
+	"github.com/wherry-dev/wherry/controller/predicate"
+)
+
+func TestPageShowsThatAnObjectIsDeleted(t *testing.T) {
+	ignoreDeletions := predicate.Funcs{DeleteFunc: func(event.DeleteEvent) bool { return false }}
+	for name, options := range map[string][]builder.ForOption{
+		"reconciled":             nil,
+		"dropped by a predicate": {builder.WithPredicates(ignoreDeletions)},
+	} {
+		t.Run(name, func(t *testing.T) {
+			inWorld(t, withDebugPage(), func(w *world) {
+				wantDeleted := func(when string, want bool) {
+					w.Helper()
+					w.ran()
+					list, object := w.page("pod"), w.page("pod/ns/a")
+					if strings.HasSuffix(list, " deleted") != want || strings.Contains(object, "State: deleted.") != want {
+						w.Errorf("%s: want deleted to be %t, got %q and %q", when, want, list, object)
+					}
+				}
+				w.server.Put(secret("a", "1"))
+				watchSecrets := w.pods(options...).Watches(&corev1.Secret{}, &handler.EnqueueRequestForObject{})
+				w.must(watchSecrets.Complete(w.reconciler(w.getSecret)))
+				w.start(w.mgr)
+				wantDeleted("at the start", false)
+
+				w.server.Remove("secrets", "ns", "a")
+				wantDeleted("without an object of the same name", false)
+
+				w.server.Remove("pods", "ns", "a")
+				wantDeleted("after the deletion", true)
+
+				w.server.Put(pod("a"))
+				wantDeleted("created again", false)
+			})
+		})
+	}
+}
