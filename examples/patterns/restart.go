@@ -105,6 +105,10 @@ func (r *RestartReconciler) sync(ctx context.Context, restart *api.Restart) (ctr
 }
 
 // runJob runs the Job of the spec, if there is one.
+//
+// keep.Ready says whether the Job is complete, has failed or is still running. A failed Job leads
+// to the phase Failed. To try a Job again instead, put the number of the attempt into its name, so
+// that each attempt creates a new Job.
 func (r *RestartReconciler) runJob(ctx context.Context, restart *api.Restart) error {
 	if restart.Spec.Job == nil {
 		r.enter(restart, "Planning")
@@ -220,6 +224,17 @@ func (r *RestartReconciler) deletePod(ctx context.Context, restart *api.Restart)
 }
 
 // awaitPod waits for the replacement of the first noted pod.
+//
+// It looks for success first, then at the deadline, and then at the number of attempts. The
+// attempts are counted in the status. Do not count reconciles, because any event can start one.
+//
+// If a step of yours calls another system and fails, increase the count of attempts. Then pause, by
+// entering a phase that does nothing but wait for its deadline. Without that pause, the loop uses
+// up all attempts within milliseconds.
+//
+// A fake clock stands still, so it never ends such a pause. In TestFaults, shorten the pause to one
+// second, and use a clock that returns time.Now() plus an offset. A step of the test can then raise
+// the offset to reach a timeout.
 func (r *RestartReconciler) awaitPod(ctx context.Context, restart *api.Restart) error {
 	status, noted := &restart.Status, &restart.Status.Pods[0]
 	var pod corev1.Pod

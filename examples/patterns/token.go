@@ -28,6 +28,17 @@ import (
 const rotatedAnnotation = "patterns.example.com/rotated"
 
 // TokenReconciler keeps a random token in a Secret, and replaces it when it is too old.
+//
+// If the key token is removed or emptied, it generates a new token at once, and keeps previous. If
+// a token gets another value, or a key is added, it keeps the change, and rotates at the usual
+// time. It recognises a restored Secret by the annotation, takes it back with its tokens, and
+// rotates at the usual time. Any other Secret with the Token's name is left alone, and the Token is
+// Stalled with the reason NameTaken.
+//
+// It writes Data, and not StringData. Only an API server converts StringData, so a test with the
+// fake client would find no token. An outdated read of the Secret does no harm: CreateOrUpdate
+// sends the resourceVersion that it has read, so the API server rejects the update if the Secret
+// has changed since.
 type TokenReconciler struct {
 	client.Client
 	// Clock is clock.RealClock{}, except in tests.

@@ -27,6 +27,11 @@ func (r *Reconciler) desired(db *api.Database, password *corev1.Secret) provider
 }
 
 // update makes the database match the spec and the password.
+//
+// If the database differs from the spec, either the spec has changed, or somebody has changed the
+// database at the provider. The second case is called drift. To tell the two cases apart,
+// Status.Gigabytes keeps what the provider last accepted. ObservedGeneration is no substitute,
+// because keep.Status sets it even if the provider has rejected the change.
 func (r *Reconciler) update(
 	ctx context.Context, account provider.Account, db *api.Database, found *provider.Database, password *corev1.Secret,
 ) error {
