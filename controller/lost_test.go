@@ -241,6 +241,49 @@ func TestStandbyReleasesStoppedCaches(t *testing.T) {
 	})
 }
 
+func TestStoppedCacheOfTheSetupIsReleased(t *testing.T) {
+	withOperator(t, "while the controller runs", false, func(o *operator) {
+		ctx, stop := context.WithCancel(o.Context())
+		o.watch(o.kind(o.remote(ctx)))
+		o.start()
+
+		stop()
+
+		expect.Equal(o, "kept", o.kept(), nil)
+	})
+}
+
+func TestWatchThatASourceOfTheSetupStartsLaterIsReleased(t *testing.T) {
+	withOperator(t, "of a wrapped informer", false, func(o *operator) {
+		ctx, stop := context.WithCancel(o.Context())
+		o.watch(source.Func(func(running context.Context, queue workqueue.TypedRateLimitingInterface[reconcile.Request]) error {
+			time.AfterFunc(time.Second, func() { o.must(sourceKinds["Informer of a wrapper"].of(o, o.remote(ctx)).Start(running, queue)) })
+			return nil
+		}))
+		o.start()
+		expect.Equal(o, "reconciles", o.reconciles.Load(), 1)
+
+		stop()
+
+		expect.Equal(o, "kept", o.kept(), nil)
+	})
+}
+
+func TestStoppedWrapperLacksTheKind(t *testing.T) {
+	withOperator(t, "beside another watch", false, func(o *operator) {
+		ctx, stop := context.WithCancel(o.Context())
+		c := observe(o)
+		c.watch(idleWatch())
+		c.watch(source.Kind[client.Object](struct{ cache.Cache }{o.remote(ctx)}, &corev1.LimitRange{}, o.handler()))
+		time.Sleep(time.Second)
+		stop()
+
+		c.runFor(o.Context())
+
+		expect.Equal(o, "outcome", c.outcome(), logsError)
+	})
+}
+
 // ownSource is how multicluster-runtime watches a cluster, which leaves when ctx ends.
 func ownSource(ctx context.Context, o *operator) source.Source {
 	kind := o.kind(o.remote(ctx))

@@ -104,7 +104,8 @@ func (c *controller[request]) waitForSlowHandler(ctx context.Context, name strin
 // startSource starts a source and adds it to the run.
 func (c *controller[request]) startSource(r *run[request], src *watch[request]) (source.Run, error) {
 	c.log().Info("Starting EventSource", "source", src.name())
-	ctx := sources.WithSetup(r.ctx, src.setup)
+	ctx, started := sources.WithSetup(r.ctx, src.setup)
+	defer started()
 	if w := routing.WatchOf(src.source); w != nil && c.router != nil {
 		ctx = c.router.Context(ctx, w)
 	}

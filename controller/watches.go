@@ -4,9 +4,12 @@
 package controller
 
 import (
+	"context"
 	"errors"
 	"slices"
 	"time"
+
+	"k8s.io/client-go/util/workqueue"
 
 	"github.com/wherry-dev/wherry/controller/internal/sources"
 	"github.com/wherry-dev/wherry/controller/source"
@@ -35,6 +38,17 @@ func (w *watch[request]) cacheStopped() bool { return sources.CacheHasStopped(w.
 // failedAsStopped reports whether a source has failed to start because what it watches has stopped.
 func (w *watch[request]) failedAsStopped(err error) bool {
 	return errors.Is(err, sources.ErrStopped) || w.cacheStopped()
+}
+
+// stoppedSource is the name of a source of the setup whose cache has stopped. It takes that source's
+// place, so that the cache is released, and the next Start still misses the watch.
+type stoppedSource[request comparable] string
+
+func (s stoppedSource[request]) String() string   { return string(s) }
+func (stoppedSource[request]) CacheStopped() bool { return true }
+
+func (stoppedSource[request]) Start(context.Context, workqueue.TypedRateLimitingInterface[request]) error {
+	return sources.ErrStopped
 }
 
 // Watch implements TypedController.
@@ -85,7 +99,11 @@ func (c *controller[request]) forget(ended *watch[request]) {
 			c.dropped++
 			return true
 		}
-		return w == ended || w.expired() || !w.setup && w.cacheStopped()
+		if w != ended && !w.setup && w.cacheStopped() {
+			c.log().Info(sourceEnded, "source", w.name())
+			return true
+		}
+		return w == ended || w.expired()
 	})
 }
 
@@ -118,7 +136,7 @@ func (c *controller[request]) withoutStopped(r *run[request], all []*watch[reque
 	}
 
 	hasOther := func() bool {
-		return slices.ContainsFunc(c.currentSources(), func(w *watch[request]) bool { return stopped[w] == nil })
+		return slices.ContainsFunc(c.currentSources(), func(w *watch[request]) bool { return stopped[w] == nil && !w.cacheStopped() })
 	}
 	if hitsSetup && !hasOther() {
 		select {
@@ -162,5 +180,11 @@ func (c *controller[request]) forgetWhenEnded(r *run[request], w *watch[request]
 	case !w.setup || w.expired() || watched != nil && watched.Channel != nil:
 		c.log().Info(sourceEnded, "source", w.name())
 		c.forget(w)
+	case w.cacheStopped():
+		c.mu.Lock()
+		defer c.mu.Unlock()
+		if i := slices.Index(c.sources, w); i >= 0 {
+			c.sources[i] = &watch[request]{source: stoppedSource[request](w.name()), setup: true}
+		}
 	}
 }

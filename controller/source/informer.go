@@ -78,12 +78,13 @@ func (is *TypedInformer[object, request]) StartRun(ctx context.Context, queue wo
 	if err != nil {
 		return nil, err
 	}
-	done, informer, name := make(chan struct{}), is.Informer, is.String() // the program may set the field for the next start
+	done, ending := make(chan struct{}), endingOf(ctx, is.String())
+	informer := is.Informer // the program may set the field for the next start
 	go func() {
 		defer close(done)
-		waitForEnd(ctx, name, informer, registration)
+		ending.wait(ctx, informer, registration)
 		removeHandler(ctx, informer, registration)
-		logStop(ctx, name)
+		ending.report(ctx)
 	}()
 	return simpleRun{done: done, ends: true, wait: func(context.Context) error {
 		// An informer that was stopped before it ran still accepts handlers.

@@ -41,7 +41,7 @@ import (
 // or the informer is removed; Watch of package controller says what follows.
 //
 // A wrapper of a cache may get a new cache, or move its handlers to one. The watch then goes on if
-// it was added before the controller started.
+// it was added while the controller did not run.
 func Kind[object client.Object](
 	cache cache.Cache,
 	obj object,
@@ -128,7 +128,7 @@ func newKind[object client.Object, request comparable](
 		if optional {
 			markOptional(from, obj) // again, because the type may have entered the scheme meanwhile
 		}
-		r := &kindRun{name: k.name, typeName: typeName(obj), synced: make(chan struct{}), done: make(chan struct{})}
+		r := &kindRun{ending: endingOf(ctx, k.name), typeName: typeName(obj), synced: make(chan struct{}), done: make(chan struct{})}
 		r.handler.optional = optional
 		r.handler.informerHandler = delivery.New(ctx, k.name, h, predicates, queue)
 		go r.run(ctx, end, func() (cache.Informer, error) { return from.GetInformer(ctx, obj, cache.BlockUntilSynced(false)) })
@@ -148,7 +148,7 @@ const (
 
 // kindRun is one run of a Kind. Its method run is the goroutine.
 type kindRun struct {
-	name     string // of the source
+	ending   ending
 	typeName string
 	handler  progress
 	synced   chan struct{} // closed when the handler got all initial objects, or an optional kind is missing
@@ -166,7 +166,7 @@ func (r *kindRun) EndsWithDone() bool    { return true }
 // ends. If the informer cannot list its objects, the informer logs the reason.
 func (r *kindRun) run(ctx context.Context, end cacheEnd, get func() (cache.Informer, error)) {
 	defer close(r.done)
-	defer logStop(ctx, r.name)
+	defer r.ending.report(ctx)
 	logger := log.FromContext(ctx)
 	var lastLog time.Time
 	var synced sync.Once
@@ -178,7 +178,7 @@ func (r *kindRun) run(ctx context.Context, end cacheEnd, get func() (cache.Infor
 		}
 
 		informer, registration, err := r.register(logger, get)
-		if err != nil && end.hasStopped() && !meta.IsNoMatchError(err) {
+		if err != nil && end.hasStopped() {
 			err = fmt.Errorf("%w: %w", sources.ErrStopped, err)
 		}
 		r.mu.Lock()
@@ -189,7 +189,7 @@ func (r *kindRun) run(ctx context.Context, end cacheEnd, get func() (cache.Infor
 		case err == nil:
 			r.deliver(ctx, informer, registration, func() { synced.Do(func() { close(r.synced) }) })
 			return
-		case end.givesUp(ctx, err, time.Since(began)):
+		case end.hasStopped() && !r.waitsForWrapper(end, err, time.Since(began)):
 			r.fail(sources.ErrStopped)
 			return
 		case errors.Is(err, errUnlisted) && !end.hasStopped():
@@ -211,6 +211,12 @@ func (r *kindRun) run(ctx context.Context, end cacheEnd, get func() (cache.Infor
 		case <-ctx.Done():
 		}
 	}
+}
+
+// waitsForWrapper reports whether to try again after err, although the source's first cache has stopped.
+func (r *kindRun) waitsForWrapper(end cacheEnd, err error, waited time.Duration) bool {
+	mayStayMissing := r.handler.optional && meta.IsNoMatchError(err) // in a new cache too
+	return end.wrapped && r.ending.setup && (waited < wrapperPatience || mayStayMissing)
 }
 
 var errUnlisted = errors.New("the informer was stopped before it had listed the objects")
@@ -242,7 +248,7 @@ func (r *kindRun) register(
 func (r *kindRun) deliver(ctx context.Context, informer cache.Informer, registration toolscache.ResourceEventHandlerRegistration, synced func()) {
 	if waitForHandler(ctx, registration, stopOf(informer, registration)) {
 		synced()
-		waitForEnd(ctx, r.name, informer, registration)
+		r.ending.wait(ctx, informer, registration)
 	}
 	removeHandler(ctx, informer, registration)
 	if ctx.Err() == nil {
@@ -252,7 +258,7 @@ func (r *kindRun) deliver(ctx context.Context, informer cache.Informer, registra
 
 // remedy says what to do about an error of GetInformer.
 func remedy(err error) string {
-	if errors.Is(err, sources.ErrStopped) {
+	if errors.Is(err, sources.ErrStopped) && !meta.IsNoMatchError(err) {
 		return "its wrapper needs a new cache"
 	}
 	if runtime.IsNotRegisteredError(err) {

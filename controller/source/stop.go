@@ -7,7 +7,6 @@ import (
 	"context"
 	"time"
 
-	"k8s.io/apimachinery/pkg/api/meta"
 	toolscache "k8s.io/client-go/tools/cache"
 
 	"github.com/wherry-dev/wherry/cache"
@@ -35,14 +34,6 @@ func cacheEndOf(from cache.Cache) cacheEnd {
 func (e cacheEnd) hasStopped() bool { return e.cache != nil && e.cache.CacheHasStopped() }
 func (e cacheEnd) isCertain() bool  { return !e.wrapped && e.hasStopped() }
 
-// givesUp reports whether a source ends that has waited for an informer, and has now got err.
-func (e cacheEnd) givesUp(ctx context.Context, err error, waited time.Duration) bool {
-	if e.wrapped && sources.IsSetup(ctx) {
-		return e.hasStopped() && waited >= wrapperPatience && !meta.IsNoMatchError(err) // a new cache may lack the kind too
-	}
-	return e.hasStopped()
-}
-
 // stopOf returns a channel that is closed when an informer stops, or nil if it does not tell.
 func stopOf(informer cache.Informer, registration toolscache.ResourceEventHandlerRegistration) <-chan struct{} {
 	if ours, ok := embedded.Find[extension.StoppableInformer](informer); ok {
@@ -54,31 +45,46 @@ func stopOf(informer cache.Informer, registration toolscache.ResourceEventHandle
 	return nil
 }
 
-// waitForEnd waits until ctx ends or the informer stops. A watch of the setup outlasts any informer
-// but our own, because a wrapper may move the handler to another informer.
-func waitForEnd(ctx context.Context, name string, informer cache.Informer, registration toolscache.ResourceEventHandlerRegistration) {
+// ending decides what one start of a source does when its cache or informer stops.
+type ending struct {
+	name  string // of the source
+	setup bool   // see sources.WithSetup
+}
+
+func endingOf(ctx context.Context, name string) ending { return ending{name, sources.IsSetup(ctx)} }
+
+// wait waits until ctx ends or the informer stops. A watch of the setup outlasts any informer but
+// our own, because a wrapper may move the handler to another informer.
+func (e ending) wait(ctx context.Context, informer cache.Informer, registration toolscache.ResourceEventHandlerRegistration) {
 	select {
 	case <-ctx.Done():
 	case <-stopOf(informer, registration):
 	}
-	if _, ours := informer.(extension.StoppableInformer); ours || !sources.IsSetup(ctx) {
+	if _, ours := informer.(extension.StoppableInformer); ours || !e.setup {
 		return
 	}
 
-	select {
-	case <-ctx.Done():
-	case <-time.After(wrapperPatience):
-		if informer.IsStopped() {
-			logStop(ctx, name)
-		}
-		<-ctx.Done()
+	if outlasts(ctx, wrapperPatience) && informer.IsStopped() {
+		e.report(ctx)
+	}
+	<-ctx.Done()
+}
+
+// report logs a watch of the setup that has stopped while its controller needs it. It waits a
+// moment, because a program may be ending both.
+func (e ending) report(ctx context.Context) {
+	if e.setup && outlasts(ctx, 100*time.Millisecond) {
+		log.FromContext(ctx).Error(sources.ErrStopped, "An EventSource gets no more events", "source", e.name)
 	}
 }
 
-// logStop reports a watch of the setup that has stopped while its controller needs it.
-func logStop(ctx context.Context, name string) {
-	if ctx.Err() == nil && sources.IsSetup(ctx) {
-		log.FromContext(ctx).Error(sources.ErrStopped, "An EventSource gets no more events", "source", name)
+// outlasts waits for d, and returns false if ctx ends first.
+func outlasts(ctx context.Context, d time.Duration) bool {
+	select {
+	case <-ctx.Done():
+		return false
+	case <-time.After(d):
+		return true
 	}
 }
 

@@ -7,6 +7,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"sync/atomic"
 	"time"
 
 	"k8s.io/apimachinery/pkg/runtime/schema"
@@ -40,14 +41,20 @@ func CacheHasStopped[S any](src S) bool {
 
 type setupKey struct{}
 
-// WithSetup tells a source whether it was added before its controller started. Such a source holds
-// on to a wrapper whose cache has stopped, whereas a later one lets go of it.
-func WithSetup(ctx context.Context, setup bool) context.Context {
-	return context.WithValue(ctx, setupKey{}, setup)
+// WithSetup tells a source whether it was added while its controller did not run. Such a source
+// holds on to a wrapper whose cache has stopped, whereas a later one lets go of it. Call started
+// when its Start has returned: a user's source may later start many others with that context.
+func WithSetup(ctx context.Context, setup bool) (_ context.Context, started func()) {
+	var isSetup atomic.Bool
+	isSetup.Store(setup)
+	return context.WithValue(ctx, setupKey{}, &isSetup), func() { isSetup.Store(false) }
 }
 
-// IsSetup returns what WithSetup has put into ctx.
-func IsSetup(ctx context.Context) bool { return ctx.Value(setupKey{}) == true }
+// IsSetup returns what WithSetup has put into ctx. A source must ask in its Start.
+func IsSetup(ctx context.Context) bool {
+	isSetup, ok := ctx.Value(setupKey{}).(*atomic.Bool)
+	return ok && isSetup.Load()
+}
 
 // Name returns the name of a source for logs and errors. Of a source without a String method it returns only the type,
 // because the fields may hold credentials or change meanwhile.

@@ -263,8 +263,8 @@ func TestOwnersNamespaceIsTerminating(t *testing.T) {
 
 			f.wantState(err, "Reconciling/ChildDeleting")
 			f.wantError(err, "Namespace "+f.inner.ns+" is being deleted")
-			if strings.HasSuffix(order, "stage") {
-				f.equal(f.pages(), "old=1")
+			if strings.HasSuffix(order, "stage") || !f.set.KeepGoing {
+				f.equal(f.pages(), "old=1") // its successor may be the child that is missing
 			} else {
 				f.equal(f.pages(), "new=2")
 			}
@@ -279,7 +279,7 @@ func TestTerminatingNamespaceIsAwaitedAndCreatedAgain(t *testing.T) {
 	reconcile := func() (applyErr, left error) {
 		_, left = keep.Status(t.Context(), live, f.site, func(ctx context.Context, site *Site) (ctrl.Result, error) {
 			site.Finalizers = []string{"example.com/children"}
-			applyErr = f.set.Apply(ctx, live, site, f.namespace(), f.inner.configMap("new", "2"), f.inner.configMap("old", "2"))
+			applyErr = f.set.Apply(ctx, live, site, f.namespace(), f.inner.configMap("old", "2"), f.inner.configMap("new", "2"))
 			return ctrl.Result{}, applyErr
 		})
 		return applyErr, left
