@@ -71,4 +71,50 @@
 // cache notices that after an interrupted watch. It logs the restore and lists again. But if new
 // writes have already raised the resourceVersion again, the cache cannot notice the restore, and
 // keeps outdated objects until the program is restarted.
+//
+// # When a read does not show your own write
+//
+// If one of these exceptions matters to your code, read with mgr.GetAPIReader().
+//
+//   - The server has rejected your write, for example with NotFound or Conflict, because the object
+//     had been deleted or changed. The next read does not wait for that earlier change to reach the
+//     cache, so it can return the old object.
+//   - The response to your write was lost, or a DeleteAllOf has failed halfway. To learn what has
+//     happened, the cache looks up the affected objects by their labels. If somebody has changed
+//     those labels, the lookup misses the objects. Reads then show your write only after the watch
+//     has delivered it.
+//   - A label has changed, and the watch is late. Suppose that an object's label changes from app=a
+//     to app=b. Until the watch delivers that change, the object can be missing from both the list
+//     for app=a and the list for app=b.
+//   - The kind belongs to an aggregated API server whose resourceVersions are not numbers. For such
+//     a kind, the cache remembers your write for only five minutes.
+//   - Your NewCache function wraps the cache in a type of your own. The client then cannot tell the
+//     cache about writes, and the log has a warning about that. Embed the cache in your struct, or
+//     let your type implement client.WriteObserver.
+//
+// # Lists of the name wherry-version-probe
+//
+// The audit log can show these requests, which are harmless. After you delete an object, the cache
+// waits for the watch to confirm the deletion. While it waits, the cache sends a list request every
+// 10 seconds to learn the server's current resourceVersion. The request selects a name that no
+// object has, so it returns no objects.
+//
+// # Order, pages and indexes of a List
+//
+// A cached List has the same order as a list from the server: that of the text namespace/name. You
+// can read it in pages, with Limit and Continue. An object that exists from the first page to the
+// last is returned exactly once.
+//
+// You can combine several fields and labels in one List. The cache then searches the index that has
+// the fewest matching objects.
+//
+// # An informer that fails
+//
+// If an informer cannot list or watch, it logs the reason at once, and then at growing intervals.
+// It retries with pauses of up to a minute.
+//
+// When an informer starts, the API server can send it the existing objects as a stream. If no
+// object arrives for 10 s, the informer abandons the stream, and lists the kind again. If that
+// keeps happening, check whether the API server is overloaded, and check any proxy in front of the
+// server.
 package cache

@@ -72,6 +72,10 @@ type CacheOptions struct {
 	// EnableReadYourWritesConsistency makes cached reads include the client's own writes, even before the cache
 	// has received their events. It requires a Reader that is or embeds a WriteObserver. Nil means off; a manager
 	// turns it on.
+	//
+	// To turn it off for a manager, set it to new(false). Reads then behave as they do by default
+	// in controller-runtime: the first two promises of docs/cache.md in Wherry's repository no
+	// longer hold. To turn it off for one read or write, pass [DisableReadYourWritesConsistency].
 	EnableReadYourWritesConsistency *bool
 
 	// SkipUnchangedWrites answers an Update, Patch or Apply from the cache if it is known to change nothing. A write
@@ -85,6 +89,8 @@ type NewClientFunc func(config *rest.Config, options Options) (Client, error)
 
 // New returns a client for the API server that config points to. It sends no requests. It copies config and
 // options; the caller still owns the HTTP client and the cache.
+//
+// The client uses only protobuf and JSON, even if CBOR is enabled.
 func New(config *rest.Config, options Options) (Client, error) {
 	_, c, err := newClient(config, options)
 	if err != nil {

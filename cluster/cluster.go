@@ -29,6 +29,10 @@ import (
 type Cluster interface {
 	// GetHTTPClient returns the HTTP client that sends all requests. Its Transport may be wrapped
 	// before the start.
+	//
+	// A wrapper sees the requests of the client and the cache, for example to trace them. It must
+	// pass each request on to the former transport, which has the credentials and stops the writes
+	// of a former leader.
 	GetHTTPClient() *http.Client
 
 	// GetConfig returns the cluster's config, which must not be changed.

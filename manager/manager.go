@@ -103,6 +103,13 @@ var _ Manager = (*controllerManager)(nil)
 // already opens the ports of health probes and pprof, so that it can return an
 // error if one is in use. It does not modify config. The caller must not change
 // options afterwards.
+//
+// A leader that stops rejects writes once its controllers have ended. From then on, a request that
+// its [Server] still answers cannot write. An inner manager that was made from the leader's
+// GetConfig() cannot release its own lease either. Give such code your original rest.Config.
+//
+// A process can have several managers, each with its own cache. If controllers in different
+// managers have the same name, they report to the same metrics.
 func New(config *rest.Config, options Options) (Manager, error) {
 	if config == nil {
 		return nil, errors.New("must specify Config") // tests compare the text

@@ -29,6 +29,9 @@ const maxPing = 500 * time.Millisecond
 // A restart does not help while m's API server is down. So from half the limit
 // on, each call asks for its /readyz. If the server is not ready or takes over
 // half a second, the check succeeds for another limit.
+//
+// While the manager's Start waits for an indexed kind, the check succeeds, so the pod looks
+// healthy. To make the pod unready, add a [CacheSyncedCheck] for the kind.
 func StallCheck(m Manager, limit time.Duration) healthz.Checker {
 	all, found := embedded.Find[extension.Staller](m)
 	var excusedUntil atomic.Pointer[time.Time]

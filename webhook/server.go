@@ -66,6 +66,9 @@ func NewServer(o Options) Server { return &DefaultServer{Options: o} }
 
 // DefaultServer implements Server. Set only Options. It is safe for concurrent
 // use.
+//
+// A connection has 10 s to read the header, 30 s to read the body, and 65 s to respond. An idle
+// connection is closed after 90 s.
 type DefaultServer struct {
 	// Options must not be changed after the first call of a method.
 	Options Options

@@ -27,6 +27,16 @@ import (
 //
 // If the extension API server of a group is down, the other groups still work. A lookup that finds nothing for
 // this reason returns an error that wraps ErrResourceDiscoveryFailed; meta.IsNoMatchError is false for it.
+//
+// A discovery request may take 70 s, and the config's rate applies, with a burst of 300. To change
+// these limits, set Timeout, QPS, Burst or RateLimiter in config.
+//
+// If a discovery request hangs, later calls that need discovery wait behind it. A call of a client
+// or a cache returns when its context ends. But GetInformer and IndexField do wait if their context
+// was cancelled before the call, which can delay a stop.
+//
+// For a kind that is not installed, each call asks the server again, and needs a timeout that
+// leaves time for the response.
 func NewDynamicRESTMapper(config *rest.Config, httpClient *http.Client) (meta.RESTMapper, error) {
 	if config == nil {
 		return nil, errors.New("create RESTMapper: config is nil")

@@ -9,4 +9,12 @@
 //
 // Recording never blocks and returns no errors. Events are sent in the background by client-go's rules: repeated
 // events are counted instead of created again, and core/v1 events have a rate limit per object.
+//
+// These limits apply:
+//
+//   - Up to 1,000 core/v1 events wait to be sent. After 25 events of one type about an object,
+//     further such events are limited to one every five minutes.
+//   - Up to 10,000 events of events.k8s.io wait to be sent, without a rate limit and in any order.
+//   - The count of a repeated event of events.k8s.io is sent when it reaches 2, then every 30
+//     minutes, and when the repeats end.
 package recorder

@@ -147,6 +147,10 @@ type optional struct{}
 // Optional lets the controller run while the kind given to Owns or Watches is
 // not installed; see [source.OptionalKind]. Call IndexField for the kind after
 // Complete or Build.
+//
+// While the kind is missing, a read fails with an error for which meta.IsNoMatchError is true. With
+// TrackReads, the controller repeats such a reconcile after the installation. Without it, return
+// RequeueAfter.
 var Optional = optional{}
 
 // ApplyToOwns implements OwnsOption.

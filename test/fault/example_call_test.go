@@ -16,7 +16,7 @@ type executor interface {
 	Exec(ctx context.Context, query string) (sql.Result, error)
 }
 
-// faulty is the executor that the reconciler gets in a test. It is the example of docs/faults.md.
+// faulty is the executor that the reconciler gets in a test. docs/faults.md links to it.
 type faulty struct {
 	mgr  manager.Manager
 	next executor

@@ -33,6 +33,9 @@ type Webhook struct {
 
 	// RecoverPanic recovers panics of the handler and responds with status 500.
 	// Default: true. Otherwise the connection is closed.
+	//
+	// A recovered panic denies the write. The text of the panic goes only to the log, because it
+	// may contain secrets.
 	RecoverPanic *bool
 
 	// WithContextFunc derives the handler's context from the context of the

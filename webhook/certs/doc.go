@@ -9,4 +9,21 @@
 //
 // The right to patch a mutating webhook configuration is close to that of an administrator: its holder can add a webhook that
 // changes any object. With cert-manager, an operator does not need that right.
+//
+// # A CA that somebody has removed
+//
+// Webhook calls fail when the CA is removed from caBundle, as a GitOps tool may do. Normally, the
+// failures are brief. If the role does not allow the operator to read or patch the object, the CA
+// stays missing, and the calls keep failing. The replicas then log the error and keep trying, but
+// they still report that they are ready.
+//
+// # A renewal that fails
+//
+// Until the renewal succeeds, the replicas keep serving the old certificate for as long as it is
+// valid. They do so even after a restart.
+//
+// # An object that does not exist yet
+//
+// A webhook configuration or CRD that does not exist yet does not keep a replica from becoming
+// ready. The replica starts without that object, and adds the CA when the object is created.
 package certs
