@@ -40,8 +40,9 @@ type TypedController[request comparable] interface {
 	// The next Start tries the other watches again, except for closed channels and source.Until.
 	// So a kind returns after RemoveInformer, as it also does if its informer was removed while
 	// the controller was stopped. A wrapper of a cache has 30 seconds to get a new cache. Start
-	// logs an error for each watch that stays stopped, and forgets it. If no watch is left, Start
-	// fails, unless one is added within three seconds.
+	// logs an error for each of these watches that stays stopped, and forgets it. If that would
+	// leave no watch, Start fails, unless one is added within three seconds. A released watch
+	// never fails Start, which may thus run without any watch.
 	//
 	// The controller cannot tell when a source of your own has ended, such as a source.Func. It
 	// keeps such a source for the next Start, unless the source was added while the controller ran

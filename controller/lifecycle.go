@@ -66,6 +66,7 @@ type run[request comparable] struct {
 	faults         *recovery.Recorder
 	startSources   func() error // starts the sources and waits until they have synced; only the first call does
 	sourcesStarted bool         // startSources has read the list of sources; guarded by controller.mu
+	synced         bool         // startSources has succeeded; guarded by controller.mu
 	last           bool         // no Start is expected after this run; guarded by controller.mu
 
 	workers sync.WaitGroup

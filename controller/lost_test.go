@@ -253,6 +253,23 @@ func TestStoppedCacheOfTheSetupIsReleased(t *testing.T) {
 	})
 }
 
+func TestStartForgetsAStoppedWatchBesideAnother(t *testing.T) {
+	withOperator(t, "the third Start", false, func(o *operator) {
+		ctx, stop := context.WithCancel(o.Context())
+		c := observe(o)
+		c.watch(o.kind(o.remote(ctx)))
+		c.watch(o.kind(slowCache{o.remote(o.Context()), time.Second}))
+		c.runFor(o.Context())()
+		stop()
+		c.runFor(o.Context())()
+		c.logged = nil
+
+		c.runFor(o.Context())()
+
+		expect.Equal(o, "errors in the log", c.logged, nil)
+	})
+}
+
 func TestWatchThatASourceOfTheSetupStartsLaterIsReleased(t *testing.T) {
 	withOperator(t, "of a wrapped informer", false, func(o *operator) {
 		ctx, stop := context.WithCancel(o.Context())

@@ -36,7 +36,14 @@ func (c *controller[request]) startAllSources(r *run[request]) error {
 	if r.ctx.Err() != nil {
 		return nil // stopped on request: not an error
 	}
-	return c.withoutStopped(r, all, errs)
+	if err := c.withoutStopped(r, all, errs); err != nil {
+		return err
+	}
+
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	r.synced = true
+	return nil
 }
 
 // startAndSync starts one source and waits until it has synced.

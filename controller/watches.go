@@ -183,7 +183,7 @@ func (c *controller[request]) forgetWhenEnded(r *run[request], w *watch[request]
 	case w.cacheStopped():
 		c.mu.Lock()
 		defer c.mu.Unlock()
-		if i := slices.Index(c.sources, w); i >= 0 {
+		if i := slices.Index(c.sources, w); i >= 0 && r.synced { // until then, withoutStopped decides
 			c.sources[i] = &watch[request]{source: stoppedSource[request](w.name()), setup: true}
 		}
 	}
