@@ -5,6 +5,7 @@ package operatortest
 
 import (
 	"flag"
+	"os"
 	"path/filepath"
 	"testing"
 
@@ -18,6 +19,9 @@ func coverageOf(t testing.TB) rehearsal.Coverage {
 	given := flag.Lookup("test.gocoverdir")
 	if given == nil || given.Value.String() == "" || testing.CoverMode() == "" {
 		return rehearsal.Coverage{}
+	}
+	if own := os.Getenv("GOCOVERDIR"); own != "" && filepath.Base(own) != "gocoverdir" { // that name is go test's
+		return rehearsal.Coverage{} // the project collects the operator's counters itself
 	}
 
 	dir, err := filepath.Abs(given.Value.String()) // the operator runs in another directory

@@ -60,8 +60,9 @@ func TestExecAfterItsDataDirectoryIsDeleted(t *testing.T) {
 		status int
 		want   string
 	}{
-		"the command goes on": {`rm -r "$0" && exec sleep 600`, 1, lostText},
-		"the command ends":    {`rm -r "$0"`, 0, ""},
+		"the command goes on":        {`rm -r "$0" && exec sleep 600`, 1, lostText},
+		"a shell ignores the signal": {`trap "" TERM; rm -r "$0"; sleep 20; echo lived on`, 1, "lived on"},
+		"the command ends":           {`rm -r "$0"`, 0, ""},
 	} {
 		t.Run(name, func(t *testing.T) {
 			dir := filepath.Join(t.TempDir(), "data")

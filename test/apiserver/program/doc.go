@@ -34,7 +34,7 @@
 // it stops when its standard input is closed. So a parent with the other end of this pipe need not do anything, even if it is killed.
 //
 // If the data folder is deleted or replaced, the program stops with an error. With exec, COMMAND gets
-// SIGTERM whenever the server fails, and is killed ten seconds later.
+// SIGTERM whenever the server fails. It is not killed, because it may be a shell that is in use.
 //
 // The kubeconfig is kept, because kubectl would otherwise use another server. Only a temporary one is removed, which is used with
 // --storage memory. After a signal, the last line on standard error is the command that starts the server again, except with

@@ -15,6 +15,8 @@ import (
 	"strings"
 	"syscall"
 	"time"
+
+	"github.com/wherry-dev/wherry/test/apiserver/server"
 )
 
 const (
@@ -28,8 +30,9 @@ const (
 )
 
 // execute runs COMMAND with KUBECONFIG and returns its exit status. It forwards signals, so COMMAND decides when to exit. When the
-// context ends, COMMAND is asked to exit, and killed if it does not.
-func execute(ctx context.Context, stop *stopper, args []string, kubeconfig string) int {
+// context ends, COMMAND is asked to exit, and killed if it does not. If the server fails, COMMAND is only asked:
+// it may be a shell, in which the user has unsaved work.
+func execute(ctx context.Context, stop *stopper, args []string, kubeconfig string, s *server.Server) int {
 	cmd := exec.Command(args[0], args[1:]...)
 	cmd.Stdin, cmd.Stdout, cmd.Stderr = os.Stdin, os.Stdout, os.Stderr
 	cmd.Env = append(slices.DeleteFunc(os.Environ(), func(v string) bool {
@@ -68,6 +71,16 @@ func execute(ctx context.Context, stop *stopper, args []string, kubeconfig strin
 	select {
 	case err := <-ended:
 		return status(err)
+	case <-s.Done():
+		if err := s.Err(); err != nil {
+			fmt.Fprintf(os.Stderr, "apiserver: asking the command to exit, because the server has stopped: %v\n", err)
+			_ = cmd.Process.Signal(syscall.SIGTERM)
+		}
+		select {
+		case err := <-ended:
+			return status(err)
+		case <-ctx.Done():
+		}
 	case <-ctx.Done():
 	}
 	_ = cmd.Process.Signal(syscall.SIGTERM)

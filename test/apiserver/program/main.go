@@ -153,11 +153,7 @@ func attend(ctx context.Context, stop *stopper, c *commandLine, s *server.Server
 		defer written.clean()
 	}
 	if c.command == "exec" {
-		go func() { // ends with the server, which the caller stops
-			<-s.Done()
-			stop.cancel(s.Err())
-		}()
-		return execute(ctx, stop, c.args, written.path)
+		return execute(ctx, stop, c.args, written.path, s)
 	}
 	if err := c.announce(s.URL(), data, written); err != nil {
 		return complain(exitError, err)

@@ -13,7 +13,7 @@ import (
 
 	appsv1 "k8s.io/api/apps/v1"
 	corev1 "k8s.io/api/core/v1"
-	"k8s.io/apimachinery/pkg/api/meta"
+	apimeta "k8s.io/apimachinery/pkg/api/meta"
 
 	ctrl "github.com/wherry-dev/wherry"
 	"github.com/wherry-dev/wherry/client"
@@ -68,7 +68,7 @@ func TestFaults(t *testing.T) {
 	isReady := func(ctx context.Context, c client.Client) error {
 		var obj v1alpha1.Website
 		err := c.Get(ctx, client.ObjectKeyFromObject(sample), &obj)
-		if err == nil && !meta.IsStatusConditionTrue(obj.Status.Conditions, "Ready") {
+		if err == nil && !apimeta.IsStatusConditionTrue(obj.Status.Conditions, "Ready") {
 			return fmt.Errorf("the sample is not ready: %+v", obj.Status.Conditions)
 		}
 		return err

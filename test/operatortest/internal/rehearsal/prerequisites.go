@@ -4,6 +4,7 @@
 package rehearsal
 
 import (
+	"encoding/json"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -38,7 +39,7 @@ func readPrerequisites(project string) ([]prerequisite, error) {
 	var all []prerequisite
 	for _, d := range documents {
 		// Projects keep other data in such files, for example the values from which they render a chart.
-		if d.TypeMeta == (metav1.TypeMeta{}) && filepath.Ext(d.File) != ".yaml" {
+		if filepath.Ext(d.File) != ".yaml" && !hasMetadata(d) {
 			manifest.Warn("Ignoring a document that is no Kubernetes object", "file", d.File)
 			continue
 		}
@@ -49,6 +50,13 @@ func readPrerequisites(project string) ([]prerequisite, error) {
 		all = append(all, prerequisite{object, d.File})
 	}
 	return all, nil
+}
+
+// hasMetadata tells an object from a file that only has a kind, such as a kustomization.
+func hasMetadata(d manifest.Document) bool {
+	var raw runtime.Unknown
+	var fields map[string]json.RawMessage
+	return d.Into(&raw) == nil && json.Unmarshal(raw.Raw, &fields) == nil && fields["metadata"] != nil
 }
 
 // objectToApply returns the object of a document, without what ties it to the cluster from which

@@ -81,6 +81,9 @@ func TestPrerequisitesAsPeopleSaveThem(t *testing.T) {
 		"config.yaml":  "apiVersion: v1\nkind: ConfigMap\nmetadata: {name: without-namespace}\n",
 		"empty.yaml":   "# nothing yet\n",
 		"values.yml":   "installCRDs: true\n",
+		"kind.yml":     "apiVersion: kind.x-k8s.io/v1alpha4\nkind: Cluster\n",
+		"Chart.yml":    "apiVersion: v2\nname: notes\n",
+		"names.json":   `["a", "b"]`,
 		"README.md":    "kind: of a note",
 	}
 
