@@ -59,7 +59,7 @@ func TestInformerHasStoppedBeforeTheStart(t *testing.T) {
 			for _, start := range []string{"first Start", "second Start"} {
 				c.runFor(o.Context())()
 				expect.Equal(o, start, c.outcome(), startFails)
-				c.failure = nil
+				c.reset()
 			}
 		})
 	}
@@ -72,7 +72,7 @@ func TestCacheStopsBeforeItHasSynced(t *testing.T) {
 			connect := func(limit time.Duration) string {
 				ctx, cancel := context.WithTimeout(o.Context(), limit)
 				defer cancel()
-				c.failure = nil
+				c.reset()
 				c.watch(sourceKinds[name].of(o, o.remote(ctx)))
 				c.runFor(o.Context())()
 				return c.outcome()
@@ -262,10 +262,12 @@ func TestStartForgetsAStoppedWatchBesideAnother(t *testing.T) {
 		c.runFor(o.Context())()
 		stop()
 		c.runFor(o.Context())()
-		c.logged = nil
+		c.reset()
 
 		c.runFor(o.Context())()
 
+		c.mu.Lock()
+		defer c.mu.Unlock()
 		expect.Equal(o, "errors in the log", c.logged, nil)
 	})
 }

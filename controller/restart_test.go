@@ -62,6 +62,13 @@ func (c *observed) Start(ctx context.Context) error {
 
 func (c *observed) watch(src source.Source) { c.operator.must(c.Watch(src)) }
 
+// reset forgets the errors so far.
+func (c *observed) reset() {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.logged, c.failure = nil, nil
+}
+
 // runFor starts the controller, lets it sync, and returns the function that stops it.
 func (c *observed) runFor(ctx context.Context) (stop func()) {
 	ctx, cancel := context.WithCancel(ctx)
