@@ -32,7 +32,10 @@ var (
 
 func TestMain(m *testing.M) {
 	ctrl.SetLogger(zap.New())
-	os.Exit(harness.Run(m, &envtest.Environment{CRDDirectoryPaths: []string{"testdata"}}, connect))
+
+	// A deleted Namespace stays, with its content, for as long as a test needs it.
+	env := &envtest.Environment{CRDDirectoryPaths: []string{"testdata"}, WithoutControllers: []string{"namespace"}}
+	os.Exit(harness.Run(m, env, connect))
 }
 
 func connect(admin *rest.Config) (err error) {

@@ -56,7 +56,18 @@ func (f *tenant) applyFirstSpec() {
 // disown makes the Namespace somebody else's.
 func (f *tenant) disown() { f.patch(f.namespace(), `{"metadata":{"labels":null}}`) }
 
-// terminate deletes the Namespace, which then stays because no controller empties it.
+// giveAway gives the Namespace another controller. That exists, or the garbage collector would
+// delete the Namespace.
+func (f *tenant) giveAway() {
+	f.Helper()
+	controller := &corev1.Namespace{}
+	controller.Name = f.ns
+	f.wantExists(controller)
+	f.patch(f.namespace(), fmt.Sprintf(
+		`{"metadata":{"ownerReferences":[{"apiVersion":"v1","kind":"Namespace","name":%q,"uid":%q,"controller":true}]}}`, f.ns, controller.UID))
+}
+
+// terminate deletes the Namespace, which then stays because TestMain turns its controller off.
 func (f *tenant) terminate() {
 	f.Helper()
 	f.must(live.Delete(f.Context(), f.namespace()))
@@ -127,17 +138,14 @@ func (f *tenant) applySecondSpec(c client.Client, order string, namespace client
 }
 
 func TestNothingGoesIntoANamespaceThatMayBeForeign(t *testing.T) {
-	const otherController = `{"metadata":{"ownerReferences":[{"apiVersion":"v1","kind":"Node","name":"x","uid":"1","controller":true}]}}`
 	for name, test := range map[string]struct {
 		prepare func(f *tenant)
 		client  func(f *tenant) client.Client
 		rule    keep.Rule
 		want    string
 	}{
-		"nobody's": {prepare: (*tenant).disown, want: "Stalled/NameTaken"},
-		"controlled": {
-			prepare: func(f *tenant) { f.patch(f.namespace(), otherController) }, rule: keep.Adopt, want: "Stalled/NameTaken",
-		},
+		"nobody's":   {prepare: (*tenant).disown, want: "Stalled/NameTaken"},
+		"controlled": {prepare: (*tenant).giveAway, rule: keep.Adopt, want: "Stalled/NameTaken"},
 		"another owner's": {
 			prepare: func(f *tenant) { f.patch(f.namespace(), `{"metadata":{"labels":{"wherry.dev/owner":"other"}}}`) },
 			rule:    keep.Retain, want: "Stalled/NameTaken",
