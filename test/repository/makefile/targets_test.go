@@ -69,7 +69,8 @@ func skeleton(t *testing.T, name string) string {
 		"Makefile": read(t, "Makefile"), "test/deprecated.mk": read(t, "test/deprecated.mk"),
 		"test/bench/go.sum": "", "test/apiserver/LDFLAGS": "", "test/release/testdata/memo/go.mod": "", "a_test.go": "func FuzzA",
 	}
-	for _, program := range []string{"bin/go", "bin/gofmt", "bin/apiserver", "bin/wherry", "bin/govulncheck", ".ci/lint"} {
+	// The real date would give two runs of soak-faults different seeds.
+	for _, program := range []string{"bin/go", "bin/gofmt", "bin/date", "bin/apiserver", "bin/wherry", "bin/govulncheck", ".ci/lint"} {
 		files[program] = recorder
 	}
 	for module := range strings.FieldsSeq(regexp.MustCompile(`MODULES := (.*)`).FindStringSubmatch(files["Makefile"])[1]) {
