@@ -83,6 +83,21 @@ type Options struct {
 	//
 	// It must be safe for concurrent use, because the informers of several namespaces can call it
 	// at once.
+	//
+	// Do not Update an object that the transform has changed: that stores the change, so the fields
+	// that it has removed are erased on the server. CreateOrUpdate and Status().Update do the same.
+	// Send only your own change:
+	//
+	//	before := cm.DeepCopy()
+	//	metav1.SetMetaDataLabel(&cm.ObjectMeta, "seen", "yes")
+	//	err := c.Patch(ctx, cm, client.MergeFrom(before))
+	//
+	// Such a patch still erases hidden data if you change a list in which the transform has changed
+	// anything, or if you remove the last key that it has left in a map. An optimistic lock does
+	// not prevent that. For such a change, read the object with the manager's GetAPIReader. Do not
+	// transform a status that you write, because keep.Status sends the whole status.
+	//
+	// [TransformStripManagedFields] is safe, also with Update.
 	DefaultTransform toolscache.TransformFunc
 
 	// DefaultWatchErrorHandler is called by client-go's reflector when a list or a watch request has failed, before it lists
@@ -149,7 +164,9 @@ type ByObject struct {
 	Label labels.Selector
 	Field fields.Selector
 
-	// Transform changes each object before it is stored.
+	// Transform changes each object before it is stored. Do not Update such an object: that erases
+	// the removed fields on the server. Use Patch with client.MergeFrom, as
+	// [Options.DefaultTransform] shows, and mind its limits for lists and maps.
 	Transform toolscache.TransformFunc
 
 	// UnsafeDisableDeepCopy makes reads return the cached objects; see Options.DefaultUnsafeDisableDeepCopy.
@@ -171,7 +188,9 @@ type Config struct {
 	LabelSelector labels.Selector
 	FieldSelector fields.Selector
 
-	// Transform changes each object before it is stored.
+	// Transform changes each object before it is stored. Do not Update such an object: that erases
+	// the removed fields on the server. Use Patch with client.MergeFrom, as
+	// [Options.DefaultTransform] shows, and mind its limits for lists and maps.
 	Transform toolscache.TransformFunc
 
 	// UnsafeDisableDeepCopy makes reads return the cached objects; see Options.DefaultUnsafeDisableDeepCopy.

@@ -48,6 +48,9 @@ type Writer interface {
 
 	// Update replaces the object and updates obj from the server's response. Changes that the server ignored
 	// are lost in obj too, such as a changed status if status is a subresource.
+	//
+	// Fields that obj lacks are erased on the server. So do not update an object from a cache whose
+	// transform removes fields, other than managedFields. Use Patch with MergeFrom.
 	Update(ctx context.Context, obj Object, opts ...UpdateOption) error
 
 	// Patch patches the object with obj's kind, namespace and name and updates obj from the server's response.

@@ -59,6 +59,10 @@ type MergeFromOptions struct {
 // It keeps obj, which must not change before the patch is sent: pass a deep copy and change the original.
 //
 // A merge patch replaces whole lists. It cannot store null: a field that is set to nil is removed.
+//
+// If you remove the last key of a map in a typed object, the patch removes the whole map, with the
+// keys that others have added since your read. Use [MergeFromWithOptimisticLock] then, or name the
+// key in a [RawPatch], as in {"metadata":{"annotations":{"example.com/key":null}}}.
 func MergeFrom(obj Object) Patch { return MergeFromWithOptions(obj) }
 
 // MergeFromWithOptions is MergeFrom with options.
@@ -71,7 +75,10 @@ func MergeFromWithOptions(obj Object, opts ...MergeFromOption) Patch {
 // support it for custom resources.
 //
 // If two items of a changed list have the same key, the patch replaces the whole list. An example
-// is a Service with port 53 for both TCP and UDP.
+// is a Service with port 53 for both TCP and UDP. It also replaces a list for which Kubernetes
+// defines no key, such as a container's args. If you remove the last item of a list or the last key
+// of a map, the patch removes the whole list or map. In all these cases, what others have added
+// since your read is lost, unless you pass [MergeFromWithOptimisticLock].
 func StrategicMergeFrom(obj Object, opts ...MergeFromOption) Patch {
 	return newDiffPatch(types.StrategicMergePatchType, strategicDiff, obj, opts)
 }
