@@ -1,15 +1,36 @@
 // SPDX-FileCopyrightText: The Wherry Authors
 // SPDX-License-Identifier: Apache-2.0
 
-// Package cache keeps objects of the API server in memory, updates them by watch, and calls event handlers when they
-// change. It is built on client-go's informers.
+// Package cache keeps objects of the API server in memory, updates them by watch, and calls event
+// handlers when they change. It is built on client-go's informers.
 //
-// The first read of a kind starts an informer for it and waits until the informer has listed all objects,
-// unless [Options.ReaderFailOnMissingInformer] is set. Later reads are answered from memory.
+// A manager or cluster creates the cache, and its client reads from it:
 //
-// The client of a manager or cluster also reads its own writes. If you give a cache to client.New yourself, set
-// CacheOptions.EnableReadYourWritesConsistency for that. docs/cache.md in Wherry's repository says
-// what you can rely on.
+//	c := mgr.GetClient()
+//	if err := c.Create(ctx, settings); err != nil { // goes to the API server
+//		return err
+//	}
+//	var read corev1.ConfigMap
+//	err := c.Get(ctx, client.ObjectKeyFromObject(settings), &read) // finds it in the cache
+//
+// The first read of a kind starts an informer for it and waits until the informer has listed all
+// objects, unless [Options.ReaderFailOnMissingInformer] is set. Later reads are answered from
+// memory. [Options] restricts what is cached. The guide is docs/cache.md in Wherry's repository.
+//
+// # What you can rely on
+//
+//   - When a write of a client has succeeded, the later reads of that client show it.
+//   - An object that you wrote never goes back to an older state, even if a watch breaks.
+//   - A list shows all objects at the same moment. With several namespaces in [Options], that holds
+//     within each namespace.
+//   - The writes of others arrive by watch. Until then, a read shows an older state.
+//   - Selectors, transforms and field indexes apply to every read.
+//   - A read gives up when its context ends, or after two minutes.
+//
+// The first two promises hold for the client of a manager or cluster. If you give a cache to
+// client.New yourself, set CacheOptions.EnableReadYourWritesConsistency to get them.
+//
+// Most programs need no more than this. The other sections have the details and the rare cases.
 //
 // # Reads after your own writes
 //
@@ -34,13 +55,47 @@
 // The metric wherry_cache_live_reads_total counts all these requests. The cache limits the rate of
 // the List requests; cache/DESIGN.md has the numbers.
 //
-// # A new leader
+// # When a read does not show your own write
 //
-// A standby replica may have filled its cache before it is elected, so that cache may lack the old
-// leader's last writes. A new leader therefore compares its cache with the server, and waits up to
-// 10 s for missing events. After that, it reads the objects that are still behind from the server.
-// If the server does not answer, the leader logs that and starts with the cache as it is, as
-// controller-runtime always does.
+// If one of these exceptions matters to your code, read with mgr.GetAPIReader().
+//
+//   - The server has rejected your write, for example with NotFound or Conflict, because the object
+//     had been deleted or changed. The next read does not wait for that earlier change to reach the
+//     cache, so it can return the old object.
+//   - The response to your write was lost, or a DeleteAllOf has failed halfway. To learn what has
+//     happened, the cache looks up the affected objects by their labels. If somebody has changed
+//     those labels, the lookup misses the objects. Reads then show your write only after the watch
+//     has delivered it.
+//   - A label has changed, and the watch is late. Suppose that an object's label changes from app=a
+//     to app=b. Until the watch delivers that change, the object can be missing from both the list
+//     for app=a and the list for app=b.
+//   - The kind belongs to an aggregated API server whose resourceVersions are not numbers. For such
+//     a kind, the cache remembers your write for only five minutes.
+//   - Your NewCache function wraps the cache in a type of your own. The client then cannot tell the
+//     cache about writes, and the log has a warning about that. Embed the cache in your struct, or
+//     let your type implement client.WriteObserver.
+//
+// # Lists and watches
+//
+// A cached List has the same order as a list from the server: that of the text namespace/name. You
+// can read it in pages, with Limit and Continue. An object that exists from the first page to the
+// last is returned exactly once.
+//
+// You can combine several fields and labels in one List. The cache then searches the index that has
+// the fewest matching objects.
+//
+// If an informer cannot list or watch, it logs the reason at once, and then at growing intervals.
+// It retries with pauses of up to a minute.
+//
+// When an informer starts, the API server can send it the existing objects as a stream. If no
+// object arrives for 10 s, the informer abandons the stream, and lists the kind again. If that
+// keeps happening, check whether the API server is overloaded, and check any proxy in front of the
+// server.
+//
+// After you delete an object, the cache waits for the watch to confirm the deletion. Meanwhile it
+// sends a list request every 10 seconds, to learn the server's current resourceVersion. The audit
+// log can show these harmless requests. They select the name wherry-version-probe, which no object
+// has.
 //
 // # One kind in several forms
 //
@@ -65,56 +120,18 @@
 //     other form selects a new object.
 //   - The server rejects the other form's watch, or you have set [Options.NewInformer].
 //
+// # A new leader
+//
+// A standby replica may have filled its cache before it is elected, so that cache may lack the old
+// leader's last writes. A new leader therefore compares its cache with the server, and waits up to
+// 10 s for missing events. After that, it reads the objects that are still behind from the server.
+// If the server does not answer, the leader logs that and starts with the cache as it is, as
+// controller-runtime always does.
+//
 // # A restore of etcd
 //
 // If etcd is restored without --bump-revision and --mark-compacted, resourceVersions go back. The
 // cache notices that after an interrupted watch. It logs the restore and lists again. But if new
 // writes have already raised the resourceVersion again, the cache cannot notice the restore, and
 // keeps outdated objects until the program is restarted.
-//
-// # When a read does not show your own write
-//
-// If one of these exceptions matters to your code, read with mgr.GetAPIReader().
-//
-//   - The server has rejected your write, for example with NotFound or Conflict, because the object
-//     had been deleted or changed. The next read does not wait for that earlier change to reach the
-//     cache, so it can return the old object.
-//   - The response to your write was lost, or a DeleteAllOf has failed halfway. To learn what has
-//     happened, the cache looks up the affected objects by their labels. If somebody has changed
-//     those labels, the lookup misses the objects. Reads then show your write only after the watch
-//     has delivered it.
-//   - A label has changed, and the watch is late. Suppose that an object's label changes from app=a
-//     to app=b. Until the watch delivers that change, the object can be missing from both the list
-//     for app=a and the list for app=b.
-//   - The kind belongs to an aggregated API server whose resourceVersions are not numbers. For such
-//     a kind, the cache remembers your write for only five minutes.
-//   - Your NewCache function wraps the cache in a type of your own. The client then cannot tell the
-//     cache about writes, and the log has a warning about that. Embed the cache in your struct, or
-//     let your type implement client.WriteObserver.
-//
-// # Lists of the name wherry-version-probe
-//
-// The audit log can show these requests, which are harmless. After you delete an object, the cache
-// waits for the watch to confirm the deletion. While it waits, the cache sends a list request every
-// 10 seconds to learn the server's current resourceVersion. The request selects a name that no
-// object has, so it returns no objects.
-//
-// # Order, pages and indexes of a List
-//
-// A cached List has the same order as a list from the server: that of the text namespace/name. You
-// can read it in pages, with Limit and Continue. An object that exists from the first page to the
-// last is returned exactly once.
-//
-// You can combine several fields and labels in one List. The cache then searches the index that has
-// the fewest matching objects.
-//
-// # An informer that fails
-//
-// If an informer cannot list or watch, it logs the reason at once, and then at growing intervals.
-// It retries with pauses of up to a minute.
-//
-// When an informer starts, the API server can send it the existing objects as a stream. If no
-// object arrives for 10 s, the informer abandons the stream, and lists the kind again. If that
-// keeps happening, check whether the API server is overloaded, and check any proxy in front of the
-// server.
 package cache

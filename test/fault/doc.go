@@ -9,11 +9,20 @@
 // snapshot, each time with one fault at one of these places, and compares the
 // objects after each step with those of the first run:
 //
-//	fault.Explore(t, &envtest.Environment{}, fault.Scenario{
+//	hasChild := func(ctx context.Context, c client.Client) error {
+//		return c.Get(ctx, client.ObjectKeyFromObject(app), &appsv1.Deployment{})
+//	}
+//	fault.Explore(t, &envtest.Environment{CRDDirectoryPaths: crds}, fault.Scenario{
 //		Options: ctrl.Options{Scheme: scheme},
 //		Setup:   setup, // adds the controllers to a manager
-//		Steps:   []fault.Step{fault.Create(app), fault.Patch(app, `{"spec":{"size":3}}`), fault.Delete(app)},
+//		Steps: []fault.Step{
+//			fault.Create(app), fault.Patch(app, `{"spec":{"size":3}}`), hasChild, fault.Delete(app),
+//		},
 //	})
+//
+// Check that the operator works before a step deletes its object, as hasChild does. Otherwise a
+// reconciler that always fails ends alike in every run, and passes. The guide is docs/faults.md in
+// Wherry's repository.
 //
 // # Faults
 //
