@@ -22,6 +22,9 @@ const loopback = "127.0.0.1"
 // New returns Webhooks for an API server on this machine. The webhook configurations are read from the YAML file manifests, such
 // as the one that controller-gen writes. The server listens on a free port and has a self-signed certificate. The caller gives
 // Server to the manager, sets Client, and adds the Webhooks to the manager.
+//
+// The configurations keep the names that they have in the file, which many projects share. They
+// overwrite those of the same name in the cluster, and are deleted at the stop.
 func New(manifests string) (*Webhooks, error) {
 	configurations, err := readConfigurations(manifests)
 	if err != nil {

@@ -56,7 +56,10 @@ type Webhooks struct {
 	// Configurations are objects of type *MutatingWebhookConfiguration or
 	// *ValidatingWebhookConfiguration, like those for a cluster. Only the path
 	// of a webhook's Service or URL is used. The objects are not modified.
-	// Existing configurations with the same name are overwritten.
+	//
+	// An existing configuration with the same name is overwritten, whoever has
+	// created it, and is deleted at the stop. So on a shared cluster, use names
+	// that nobody else has.
 	Configurations []client.Object
 }
 
