@@ -60,6 +60,34 @@ func TestGuideDurationMarker(t *testing.T) {
 	}
 }
 
+func TestGuideImmutableOptionalField(t *testing.T) {
+	t.Parallel()
+	for _, row := range []struct{ name, bucket, patch, want string }{
+		{name: "changed", bucket: "a", patch: `{"spec":{"bucket":"b"}}`, want: "self == oldSelf"},
+		{name: "removed", bucket: "a", patch: `{"spec":{"bucket":null}}`, want: "cannot be added or removed"},
+		{name: "removed with the spec", bucket: "a", patch: `{"spec":null}`, want: "spec: Required"},
+		{name: "added", patch: `{"spec":{"bucket":"b"}}`, want: "cannot be added or removed"},
+		{name: "kept", bucket: "a", patch: `{"spec":{"replicas":2}}`},
+		{name: "never set", patch: `{"spec":{"replicas":2}}`},
+	} {
+		t.Run(row.name, func(t *testing.T) {
+			pool := newPool(t, "1h")
+			if row.bucket != "" {
+				harness.Must(t, unstructured.SetNestedField(pool.Object, row.bucket, "spec", "bucket"))
+			}
+			create(t, pool)
+
+			err := c.Patch(t.Context(), pool, client.RawPatch(types.MergePatchType, []byte(row.patch)))
+
+			if row.want == "" {
+				harness.Must(t, err)
+			} else if err == nil || !strings.Contains(err.Error(), row.want) {
+				t.Errorf("%s: got the error %v, want one with %q", row.patch, err, row.want)
+			}
+		})
+	}
+}
+
 func TestGuideScaleMarker(t *testing.T) {
 	t.Parallel()
 	pool := newPool(t, "1h")

@@ -51,6 +51,14 @@ var guideRows = []row{{
 	},
 	malformed: []string{siteWithoutImage, siteWithLongName},
 }, {
+	name: "server", sources: []string{"test/internal/guides/server.go"},
+	setUp:  withSync((*guides.SiteReconciler).SyncServer),
+	object: site,
+	children: []child{
+		{kind: "Job", prefix: "$name-migrate", keepsEdits: true}, {kind: "Deployment", prefix: "$name"}, {kind: "Service", prefix: "$name"},
+	},
+	malformed: []string{siteWithoutImage, siteWithLongName},
+}, {
 	name: "data", sources: []string{"test/internal/guides/data.go"},
 	setUp: withSync(func(r *guides.SiteReconciler, ctx context.Context, site *v1alpha1.Site) (ctrl.Result, error) {
 		return ctrl.Result{}, guides.ApplyStorage(ctx, r.Client, site)

@@ -53,11 +53,12 @@ func (r *SiteReconciler) sync(ctx context.Context, site *v1alpha1.Site) (ctrl.Re
 }
 
 func service(site *v1alpha1.Site) *corev1.Service {
+	labels := map[string]string{"site": site.Name}
 	return &corev1.Service{
-		ObjectMeta: metav1.ObjectMeta{Namespace: site.Namespace, Name: site.Name},
+		ObjectMeta: metav1.ObjectMeta{Namespace: site.Namespace, Name: site.Name, Labels: labels},
 		Spec: corev1.ServiceSpec{
-			Selector: map[string]string{"site": site.Name},
-			Ports:    []corev1.ServicePort{{Port: 80, TargetPort: intstr.FromInt32(8080)}},
+			Selector: labels,
+			Ports:    []corev1.ServicePort{{Name: "http", Port: 80, TargetPort: intstr.FromInt32(8080)}},
 		},
 	}
 }
@@ -67,6 +68,7 @@ func deployment(site *v1alpha1.Site) *appsv1.Deployment {
 	return &appsv1.Deployment{
 		ObjectMeta: metav1.ObjectMeta{Namespace: site.Namespace, Name: site.Name},
 		Spec: appsv1.DeploymentSpec{
+			Replicas: site.Spec.Replicas,
 			Selector: &metav1.LabelSelector{MatchLabels: labels},
 			Template: corev1.PodTemplateSpec{
 				ObjectMeta: metav1.ObjectMeta{Labels: labels},

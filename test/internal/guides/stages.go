@@ -23,13 +23,36 @@ import (
 // +kubebuilder:rbac:groups=batch,resources=jobs,verbs=get;list;watch;create;patch;delete
 
 func (r *SiteReconciler) SyncInStages(ctx context.Context, site *v1alpha1.Site) (ctrl.Result, error) {
-	children := keep.Children{
-		FieldOwner: "site-operator",
-		Kinds:      []client.ObjectList{&batchv1.JobList{}, &corev1.ServiceList{}, &appsv1.DeploymentList{}},
+	network := keep.Children{FieldOwner: "site-network", Kinds: []client.ObjectList{&corev1.ServiceList{}}}
+	if err := network.Apply(ctx, r.Client, site, service(site)); err != nil {
+		return ctrl.Result{}, err
 	}
-	migrate := []client.Object{keep.With(migration(site), keep.Once)} // Once: create the Job, and never change it
-	serve := []client.Object{service(site), deployment(site)}
+	job := migration(site)
+	if err := r.waitForOtherJobs(ctx, site, job); err != nil {
+		return ctrl.Result{}, err
+	}
+	children := keep.Children{FieldOwner: "site-operator", Kinds: []client.ObjectList{&batchv1.JobList{}, &appsv1.DeploymentList{}}}
+	migrate := []client.Object{keep.With(job, keep.Once)} // Once: create the Job, and never change it
+	serve := []client.Object{deployment(site)}
 	return ctrl.Result{}, children.ApplyStages(ctx, r.Client, site, migrate, serve)
+}
+
+// waitForOtherJobs returns keep.Waiting while the Site has an unfinished Job besides next. Without
+// it, a change of the image during a migration would start a second one beside the first.
+func (r *SiteReconciler) waitForOtherJobs(ctx context.Context, site *v1alpha1.Site, next *batchv1.Job) error {
+	var jobs batchv1.JobList
+	if err := r.List(ctx, &jobs, client.InNamespace(site.Namespace)); err != nil {
+		return err
+	}
+	for _, job := range jobs.Items {
+		if job.Name == next.Name || !metav1.IsControlledBy(&job, site) {
+			continue
+		}
+		if condition, _, _ := keep.StateOf(keep.Ready(&job)); condition == "Reconciling" { // neither complete nor failed
+			return keep.Waiting("OtherJob", "Job %s must end first: delete it if it is stuck", job.Name)
+		}
+	}
+	return nil
 }
 
 // migration has a hash of the image in its name, so that each new image gets a new Job.

@@ -11,7 +11,11 @@ import metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 //go:generate go run sigs.k8s.io/controller-tools/cmd/controller-gen@v0.23.0 crd:maxDescLen=0 paths=. output:dir=.
 
+// +kubebuilder:validation:XValidation:rule="has(self.bucket) == has(oldSelf.bucket)",message="bucket cannot be added or removed"
 type PoolSpec struct {
+	// +kubebuilder:validation:XValidation:rule="self == oldSelf"
+	Bucket string `json:"bucket,omitempty"`
+
 	// +kubebuilder:default=1
 	Replicas *int32 `json:"replicas,omitempty"`
 

@@ -26,6 +26,10 @@ spec:
             type: object
           spec:
             properties:
+              bucket:
+                type: string
+                x-kubernetes-validations:
+                - rule: self == oldSelf
               replicas:
                 default: 1
                 format: int32
@@ -36,6 +40,9 @@ spec:
                 - message: must be a positive duration, such as 90m or 168h
                   rule: duration(self) > duration('0s')
             type: object
+            x-kubernetes-validations:
+            - message: bucket cannot be added or removed
+              rule: has(self.bucket) == has(oldSelf.bucket)
           status:
             properties:
               replicas:

@@ -18,7 +18,15 @@ import (
 
 // +kubebuilder:rbac:groups="",resources=pods,verbs=list
 
-// ReadyWithPodReason is keep.Ready with the message of a pod that is not ready.
+// ReadyWithPodReason is keep.Ready with the message of a pod that is not ready, such as
+// "Pod blog-7c9d8f6b54-x7k2p is not ready: the container web waits: ImagePullBackOff".
+//
+// Pass mgr.GetAPIReader() as live. It lists the pods only while the Deployment is not ready. The
+// manager's client would cache all pods of the cluster from then on.
+//
+// With an empty last stage, ApplyStages itself returns an error while the Deployment is not ready.
+// Pass that error to keep.StateOf, and call this function if the reason is ChildNotReady or
+// ChildFailed.
 func ReadyWithPodReason(ctx context.Context, live client.Reader, server *appsv1.Deployment) (ctrl.Result, error) {
 	notReady := keep.Ready(server)
 	if notReady == nil {

@@ -32,6 +32,9 @@ func AddToScheme(scheme *runtime.Scheme) error {
 func (s *Site) DeepCopyObject() runtime.Object {
 	c := *s
 	s.DeepCopyInto(&c.ObjectMeta)
+	if s.Spec.Replicas != nil {
+		c.Spec.Replicas = new(*s.Spec.Replicas)
+	}
 	c.Status.Conditions = slices.Clone(s.Status.Conditions)
 	return &c
 }

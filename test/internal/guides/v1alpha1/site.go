@@ -9,6 +9,10 @@ import metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 type SiteSpec struct {
 	Image      string `json:"image,omitempty"`
 	SecretName string `json:"secretName,omitempty"`
+
+	// +kubebuilder:default=1
+	Replicas *int32 `json:"replicas,omitempty"`
+	Suspend  bool   `json:"suspend,omitempty"`
 }
 
 type SiteStatus struct {
@@ -20,8 +24,12 @@ type SiteStatus struct {
 
 	// User is an example of a field of your own.
 	User string `json:"user,omitempty"`
+
+	Replicas int32  `json:"replicas,omitempty"`
+	Selector string `json:"selector,omitempty"`
 }
 
+// +kubebuilder:subresource:scale:specpath=.spec.replicas,statuspath=.status.replicas,selectorpath=.status.selector
 // +kubebuilder:object:root=true
 // +kubebuilder:subresource:status
 // +kubebuilder:printcolumn:name=Ready,type=string,JSONPath=`.status.conditions[?(@.type=="Ready")].status`

@@ -10,7 +10,9 @@ spec:
   - name: v1alpha1
     served: true
     storage: true
-    subresources: {status: {}}
+    subresources:
+      status: {}
+      scale: {specReplicasPath: .spec.replicas, statusReplicasPath: .status.replicas, labelSelectorPath: .status.selector}
     additionalPrinterColumns:
     - {name: Ready, type: string, jsonPath: '.status.conditions[?(@.type=="Ready")].status'}
     - {name: Status, type: string, jsonPath: '.status.conditions[?(@.type=="Ready")].message'}
@@ -23,11 +25,15 @@ spec:
             properties:
               image: {type: string}
               secretName: {type: string}
+              replicas: {type: integer, format: int32, default: 1}
+              suspend: {type: boolean}
           status:
             type: object
             default: {observedGeneration: -1}
             properties:
               user: {type: string}
+              replicas: {type: integer, format: int32}
+              selector: {type: string}
               observedGeneration: {type: integer}
               conditions:
                 type: array
