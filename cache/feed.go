@@ -120,7 +120,9 @@ func (f feed) require(namespace string) error {
 	case k.forLiveReads && k.shard != nil:
 		return errors.New("the read covers all namespaces, but a shard has only some, unless shards.Options.Whole lists the kind")
 	case k.forLiveReads && !all:
-		return errors.New("the read covers all namespaces, but the cache has only some, unless the kind's ByObject.Namespaces has cache.AllNamespaces")
+		return errors.New("the read covers all namespaces, but the cache has only some. Cache the kind: " +
+			"remove it from the client's DisableFor, or set the client's option Unstructured if you read it unstructured. " +
+			"With a ClusterRole, you can instead add cache.AllNamespaces to the kind's ByObject.Namespaces")
 	}
 	return k.requireAll()
 }
