@@ -135,6 +135,7 @@ func newController[request comparable](name string, options TypedOptions[request
 		log:        sync.OnceValue(options.controllerLogger),
 		release:    func() {},
 		reconciler: options.Reconciler,
+		sources:    map[int]watch[request]{},
 	}
 	c.holdMetrics()
 	c.history = history.New[request](name, options.Logger, c.metrics.loops) // for the debug page until the first run

@@ -23,7 +23,7 @@ import (
 // coverage compares what a controller watches with what its reconciles use. A nil one knows of no watch and no read.
 type coverage[request comparable] struct {
 	mgr     manager.Manager
-	sources func() []*watch[request]
+	sources func() []watch[request]
 	read    sync.Map // the kinds that reconciles have read, by schema.GroupKind
 }
 

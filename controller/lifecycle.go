@@ -6,6 +6,7 @@ package controller
 import (
 	"context"
 	"fmt"
+	"maps"
 	"sync"
 	"time"
 
@@ -43,12 +44,14 @@ type controller[request comparable] struct {
 	applyLoops applied.Loops
 
 	mu      sync.Mutex
-	sources []*watch[request]
-	dropped int           // how many sources were forgotten because no further Start was expected
-	current *run[request] // set from Start or Warmup until everything has stopped
-	started bool          // Start is running
-	hasRun  bool          // a run has begun
-	metered bool          // between holdMetrics and releaseMetrics
+	sources map[int]watch[request] // by their IDs
+	lastID  int                    // of a watch
+	changes int                    // how many watches were added or have ended since the last sweep
+	dropped int                    // how many sources were forgotten because no further Start was expected
+	current *run[request]          // set from Start or Warmup until everything has stopped
+	started bool                   // Start is running
+	hasRun  bool                   // a run has begun
+	metered bool                   // between holdMetrics and releaseMetrics
 
 	claim   func() (release func(), err error) // reserves the name; nil for an unmanaged controller
 	release func()                             // releases the name
@@ -57,23 +60,21 @@ type controller[request comparable] struct {
 // run is one run of the controller, from Start or Warmup until everything has
 // stopped: its queue and its running sources.
 type run[request comparable] struct {
-	ctx            context.Context
-	cancel         context.CancelFunc
-	keys           keyQueue[request]
-	queue          workqueue.TypedRateLimitingInterface[request]
-	sourceQueue    workqueue.TypedRateLimitingInterface[request] // queue, as sources get it
-	unfinished     *unfinished.Set[request]
-	faults         *recovery.Recorder
-	startSources   func() error // starts the sources and waits until they have synced; only the first call does
-	sourcesStarted bool         // startSources has read the list of sources; guarded by controller.mu
-	synced         bool         // startSources has succeeded; guarded by controller.mu
-	last           bool         // no Start is expected after this run; guarded by controller.mu
+	ctx          context.Context
+	cancel       context.CancelFunc
+	keys         keyQueue[request]
+	queue        workqueue.TypedRateLimitingInterface[request]
+	sourceQueue  workqueue.TypedRateLimitingInterface[request] // queue, as sources get it
+	unfinished   *unfinished.Set[request]
+	faults       *recovery.Recorder
+	startSources func() error // starts the sources and waits until they have synced; only the first call does
+	phase        phase        // guarded by controller.mu
 
 	workers sync.WaitGroup
 
 	mu         sync.Mutex
-	sourceRuns []source.Run
-	starting   sync.WaitGroup // goroutines that start a source
+	sourceRuns map[int]source.Run // by the IDs of their watches
+	starting   sync.WaitGroup     // goroutines that start a source
 }
 
 // GetLogger implements TypedController.
@@ -168,7 +169,7 @@ func (c *controller[request]) Start(ctx context.Context) error {
 
 	// Only now, because a program may repeat a Start that has failed.
 	if extension.IsLastStart(ctx) {
-		c.markLast(r)
+		c.enter(r, lastRun)
 	}
 	c.runWorkers(ctx, r)
 	return nil
@@ -190,7 +191,7 @@ func (c *controller[request]) beginRun(ctx context.Context) *run[request] {
 		c.page.Show(c.report(), false)
 		c.history = history.New[request](c.name, c.log(), c.metrics.loops)
 	}
-	r := &run[request]{faults: recovery.NewRecorder(c.name, c.log())}
+	r := &run[request]{faults: recovery.NewRecorder(c.name, c.log()), sourceRuns: map[int]source.Run{}}
 	r.unfinished = unfinished.NewSet[request](allMetrics().unfinished, c.name)
 	r.queue = c.options.NewQueue(c.name, c.options.RateLimiter)
 	r.keys, r.sourceQueue = newKeyQueue(r.queue), forSources(r.queue)
@@ -281,7 +282,7 @@ func (r *run[request]) waitForSources() {
 		return
 	}
 	r.mu.Lock()
-	runs := append([]source.Run(nil), r.sourceRuns...)
+	runs := maps.Clone(r.sourceRuns)
 	r.mu.Unlock()
 	for _, src := range runs {
 		select {

@@ -7,7 +7,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"slices"
 	"sync"
 	"time"
 
@@ -18,10 +17,10 @@ import (
 
 // startAllSources starts all sources and waits until they have synced.
 func (c *controller[request]) startAllSources(r *run[request]) error {
-	c.forget(nil)
+	all := c.enter(r, running)
 	c.mu.Lock()
-	all, dropped := slices.Clone(c.sources), c.dropped
-	r.sourcesStarted, c.dropped = true, 0
+	dropped := c.dropped
+	c.dropped = 0
 	c.mu.Unlock()
 	if dropped > 0 {
 		c.log().Error(errDropped, "The controller starts without some of its sources; pass them to Watch again", "count", dropped)
@@ -36,18 +35,11 @@ func (c *controller[request]) startAllSources(r *run[request]) error {
 	if r.ctx.Err() != nil {
 		return nil // stopped on request: not an error
 	}
-	if err := c.withoutStopped(r, all, errs); err != nil {
-		return err
-	}
-
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	r.synced = true
-	return nil
+	return c.withoutStopped(r, all, errs)
 }
 
 // startAndSync starts one source and waits until it has synced.
-func (c *controller[request]) startAndSync(r *run[request], src *watch[request]) error {
+func (c *controller[request]) startAndSync(r *run[request], src watch[request]) error {
 	name, limit := src.name(), c.options.CacheSyncTimeout
 	ctx, cancel := context.WithTimeout(r.ctx, limit)
 	defer cancel()
@@ -109,7 +101,7 @@ func (c *controller[request]) waitForSlowHandler(ctx context.Context, name strin
 }
 
 // startSource starts a source and adds it to the run.
-func (c *controller[request]) startSource(r *run[request], src *watch[request]) (source.Run, error) {
+func (c *controller[request]) startSource(r *run[request], src watch[request]) (source.Run, error) {
 	c.log().Info("Starting EventSource", "source", src.name())
 	ctx, started := sources.WithSetup(r.ctx, src.setup)
 	defer started()
@@ -121,8 +113,8 @@ func (c *controller[request]) startSource(r *run[request], src *watch[request]) 
 		return nil, err
 	}
 	r.mu.Lock()
-	r.sourceRuns = append(r.sourceRuns, run)
+	r.sourceRuns[src.id] = run
 	r.mu.Unlock()
-	go c.forgetWhenEnded(r, src, run)
+	go c.follow(r, src, run)
 	return run, nil
 }

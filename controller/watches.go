@@ -4,12 +4,10 @@
 package controller
 
 import (
-	"context"
 	"errors"
 	"slices"
+	"sort"
 	"time"
-
-	"k8s.io/client-go/util/workqueue"
 
 	"github.com/wherry-dev/wherry/controller/internal/sources"
 	"github.com/wherry-dev/wherry/controller/source"
@@ -22,34 +20,10 @@ const sourceEnded = "An EventSource has ended, the controller continues without 
 // that adds a watch in each term starts at the same time as the controller.
 const watchPatience = 3 * time.Second
 
+// checksPerChange is how many watches a sweep may check for each one that was added or has ended.
+const checksPerChange = 100
+
 var errDropped = errors.New("the controller has released sources, because its manager was not going to start it again")
-
-// watch is a source that a controller remembers for its next Start. It may hold a whole cache.
-type watch[request comparable] struct {
-	source source.TypedSource[request]
-	setup  bool // it was added while the controller did not run; such watches are few
-	opaque bool // the controller cannot tell when it ends; guarded by controller.mu
-}
-
-func (w *watch[request]) name() string       { return sources.Name(w.source) }
-func (w *watch[request]) expired() bool      { return sources.IsExpired(w.source) }
-func (w *watch[request]) cacheStopped() bool { return sources.CacheHasStopped(w.source) }
-
-// failedAsStopped reports whether a source has failed to start because what it watches has stopped.
-func (w *watch[request]) failedAsStopped(err error) bool {
-	return errors.Is(err, sources.ErrStopped) || w.cacheStopped()
-}
-
-// stoppedSource is the name of a source of the setup whose cache has stopped. It takes that source's
-// place, so that the cache is released, and the next Start still misses the watch.
-type stoppedSource[request comparable] string
-
-func (s stoppedSource[request]) String() string   { return string(s) }
-func (stoppedSource[request]) CacheStopped() bool { return true }
-
-func (stoppedSource[request]) Start(context.Context, workqueue.TypedRateLimitingInterface[request]) error {
-	return sources.ErrStopped
-}
 
 // Watch implements TypedController.
 func (c *controller[request]) Watch(src source.TypedSource[request]) error {
@@ -57,21 +31,18 @@ func (c *controller[request]) Watch(src source.TypedSource[request]) error {
 		c.router.Add(w)
 	}
 
-	c.forget(nil)
-	earlier := c.currentSources()
 	c.mu.Lock()
-	r := c.current
-	added := &watch[request]{source: src, setup: r == nil || !r.sourcesStarted}
-	c.sources = append(c.sources, added)
+	r, now := c.current, standby
+	if r != nil {
+		now = r.phase
+	}
+	c.sweepIfDueLocked(now)
+	c.lastID++
+	added := watch[request]{id: c.lastID, source: src, setup: now == standby}
+	c.sources[added.id] = added
 	c.mu.Unlock()
 
 	if added.setup {
-		// A standby may see clusters come and go for days before it starts.
-		for _, w := range earlier {
-			if w.cacheStopped() {
-				c.giveUp(w, sources.ErrStopped)
-			}
-		}
 		c.warnIfInvalid(src)
 		return nil // startAllSources will start it
 	}
@@ -83,48 +54,112 @@ func (c *controller[request]) Watch(src source.TypedSource[request]) error {
 	return err
 }
 
-// currentSources returns the sources that have not expired.
-func (c *controller[request]) currentSources() []*watch[request] {
+// follow records the end of a source that ends before r. It returns at the latest when r ends.
+func (c *controller[request]) follow(r *run[request], w watch[request], run source.Run) {
+	select {
+	case <-run.Done():
+	case <-r.ctx.Done():
+	}
+	if r.ctx.Err() != nil {
+		return
+	}
+
+	r.mu.Lock()
+	delete(r.sourceRuns, w.id)
+	r.mu.Unlock()
+
+	w.state = watchOpaque
+	if sources.EndsWithDone(run) || w.expired() {
+		w.state = watchEnded
+	}
+
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	return slices.DeleteFunc(slices.Clone(c.sources), (*watch[request]).expired)
+	if _, remembered := c.sources[w.id]; remembered {
+		c.sources[w.id] = w
+	} else if !w.expired() { // a sweep discards an expired watch without the log of its end
+		return
+	}
+	c.settleLocked(w, r.phase)
+	c.sweepIfDueLocked(r.phase)
 }
 
-// forget removes ended, which may be nil, and the other watches that no Start will need.
-func (c *controller[request]) forget(ended *watch[request]) {
+// settleLocked carries out the fate of a watch.
+func (c *controller[request]) settleLocked(w watch[request], now phase) {
+	switch w.fate(now) {
+	case keepWatch:
+		return
+	case keepName:
+		w.source = stoppedSource[request](w.name())
+		c.sources[w.id] = w
+		return
+	case releaseWatch:
+		c.log().Info(sourceEnded, "source", w.name())
+	case discardWatch:
+	case giveUpWatch:
+		c.log().Error(sources.ErrStopped, sourceEnded, "source", w.name())
+	case dropWatch:
+		c.dropped++
+	}
+	delete(c.sources, w.id)
+}
+
+// sweepLocked settles all watches. It finds the ends that follow cannot see, such as that of a
+// watch which has not been started.
+func (c *controller[request]) sweepLocked(now phase) {
+	c.changes = 0
+	for _, w := range c.sources {
+		c.settleLocked(w, now)
+	}
+}
+
+// sweepIfDueLocked counts a watch that is added or has ended. It sweeps each time if there are few
+// watches, and less often if there are many, so that the cost of a change does not grow with them.
+func (c *controller[request]) sweepIfDueLocked(now phase) {
+	c.changes++
+	if c.changes*checksPerChange >= len(c.sources) {
+		c.sweepLocked(now)
+	}
+}
+
+// enter moves a run to its next phase. It returns the watches that are left, the oldest first.
+func (c *controller[request]) enter(r *run[request], next phase) (left []watch[request]) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.sources = slices.DeleteFunc(c.sources, func(w *watch[request]) bool {
-		if w.opaque && !w.setup && c.current != nil && c.current.last {
-			c.dropped++
-			return true
-		}
-		if w != ended && !w.setup && w.cacheStopped() {
-			c.log().Info(sourceEnded, "source", w.name())
-			return true
-		}
-		return w == ended || w.expired()
-	})
+	r.phase = next
+	c.sweepLocked(next)
+
+	for _, w := range c.sources {
+		left = append(left, w)
+	}
+	sort.Slice(left, func(i, j int) bool { return left[i].id < left[j].id })
+	return left
 }
 
-// giveUp forgets a watch whose events the program may still expect.
-func (c *controller[request]) giveUp(w *watch[request], reason error) {
-	c.log().Error(reason, sourceEnded, "source", w.name())
-	c.forget(w)
-}
-
-// markLast releases what the controller has kept only for a Start after r.
-func (c *controller[request]) markLast(r *run[request]) {
+// currentSources returns the watches that have not expired, in any order.
+func (c *controller[request]) currentSources() []watch[request] {
 	c.mu.Lock()
-	r.last = true
-	c.mu.Unlock()
-	c.forget(nil)
+	defer c.mu.Unlock()
+	current := make([]watch[request], 0, len(c.sources))
+	for _, w := range c.sources {
+		if !w.expired() {
+			current = append(current, w)
+		}
+	}
+	return current
+}
+
+// forget removes a watch that has failed to start.
+func (c *controller[request]) forget(w watch[request]) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	delete(c.sources, w.id)
 }
 
 // withoutStopped returns the result of a start in which each watch of all had the error in errs. The
 // controller starts without stopped watches, unless it would then have lost its setup and get no events.
-func (c *controller[request]) withoutStopped(r *run[request], all []*watch[request], errs []error) error {
-	stopped, hitsSetup := map[*watch[request]]error{}, false
+func (c *controller[request]) withoutStopped(r *run[request], all []watch[request], errs []error) error {
+	stopped, hitsSetup := map[int]bool{}, false
 	for i, w := range all {
 		if errs[i] == nil {
 			continue
@@ -132,11 +167,11 @@ func (c *controller[request]) withoutStopped(r *run[request], all []*watch[reque
 		if !w.failedAsStopped(errs[i]) {
 			return errors.Join(errs...)
 		}
-		stopped[w], hitsSetup = errs[i], hitsSetup || w.setup
+		stopped[w.id], hitsSetup = true, hitsSetup || w.setup
 	}
 
 	hasOther := func() bool {
-		return slices.ContainsFunc(c.currentSources(), func(w *watch[request]) bool { return stopped[w] == nil && !w.cacheStopped() })
+		return slices.ContainsFunc(c.currentSources(), func(w watch[request]) bool { return !stopped[w.id] && !w.cacheStopped() })
 	}
 	if hitsSetup && !hasOther() {
 		select {
@@ -149,42 +184,11 @@ func (c *controller[request]) withoutStopped(r *run[request], all []*watch[reque
 		}
 	}
 
-	for w, err := range stopped {
-		c.giveUp(w, err)
-	}
-	return nil
-}
-
-// forgetWhenEnded releases a source that ends before r, and returns at the latest when r ends. A
-// kind or an informer of the setup logs its own end, and stays: the next Start tries it again.
-func (c *controller[request]) forgetWhenEnded(r *run[request], w *watch[request], run source.Run) {
-	select {
-	case <-run.Done():
-	case <-r.ctx.Done():
-	}
-	if r.ctx.Err() != nil {
-		return
-	}
-
-	r.mu.Lock()
-	r.sourceRuns = slices.DeleteFunc(r.sourceRuns, func(other source.Run) bool { return other.Done() == run.Done() })
-	r.mu.Unlock()
-
-	watched := routing.WatchOf(w.source)
-	switch {
-	case !sources.EndsWithDone(run) && !w.expired():
-		c.mu.Lock()
-		w.opaque = true
-		c.mu.Unlock()
-		c.forget(nil)
-	case !w.setup || w.expired() || watched != nil && watched.Channel != nil:
-		c.log().Info(sourceEnded, "source", w.name())
-		c.forget(w)
-	case w.cacheStopped():
-		c.mu.Lock()
-		defer c.mu.Unlock()
-		if i := slices.Index(c.sources, w); i >= 0 && r.synced { // until then, withoutStopped decides
-			c.sources[i] = &watch[request]{source: stoppedSource[request](w.name()), setup: true}
+	for i, w := range all {
+		if stopped[w.id] {
+			c.log().Error(errs[i], sourceEnded, "source", w.name())
+			c.forget(w)
 		}
 	}
+	return nil
 }
