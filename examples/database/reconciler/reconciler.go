@@ -11,6 +11,7 @@ import (
 	batchv1 "k8s.io/api/batch/v1"
 	corev1 "k8s.io/api/core/v1"
 	rbacv1 "k8s.io/api/rbac/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	ctrl "github.com/wherry-dev/wherry"
 	"github.com/wherry-dev/wherry/client"
@@ -56,6 +57,10 @@ func (r *Reconciler) sync(ctx context.Context, db *Database) (ctrl.Result, error
 	if done {
 		return ctrl.Result{}, err
 	}
+	earlier, err := r.earlierMigrations(ctx, db)
+	if err != nil {
+		return ctrl.Result{}, err
+	}
 	storage := []client.Object{
 		keep.With(password(db), keep.Once, keep.Retain),
 		keep.With(backupClaim(db), keep.Retain),
@@ -67,5 +72,23 @@ func (r *Reconciler) sync(ctx context.Context, db *Database) (ctrl.Result, error
 	if db.Spec.MaxReplicas > db.Spec.Replicas {
 		app = []client.Object{account(db), binding(db), keep.With(application(db), keep.Initial("spec.replicas")), autoscaler(db)}
 	}
-	return ctrl.Result{}, children.ApplyStages(ctx, r.Client, db, storage, tables, app)
+	return ctrl.Result{}, children.ApplyStages(ctx, r.Client, db, storage, earlier, tables, app)
+}
+
+// earlierMigrations returns the unfinished Jobs of earlier images. They form a stage before the
+// current Job, so that only one migration runs at a time. If such a Job is stuck, delete it.
+func (r *Reconciler) earlierMigrations(ctx context.Context, db *Database) (stage []client.Object, err error) {
+	var jobs batchv1.JobList
+	if err := r.List(ctx, &jobs, client.InNamespace(db.Namespace)); err != nil {
+		return nil, err
+	}
+	for _, stored := range jobs.Items {
+		job := migration(db)
+		condition, _, _ := keep.StateOf(keep.Ready(&stored))
+		if stored.Name != job.Name && metav1.IsControlledBy(&stored, db) && condition == "Reconciling" {
+			job.Name = stored.Name // with Once, the stored Job keeps its image
+			stage = append(stage, keep.With(job, keep.Once))
+		}
+	}
+	return stage, nil
 }

@@ -125,4 +125,35 @@ func TestFailedMigrationHoldsBackTheApplication(t *testing.T) {
 	if !read(t, app) || app.Generation != 1 {
 		t.Errorf("the application was deleted or changed: %v", app)
 	}
+
+	migrationsRunOneAtATime(t, db)
+}
+
+// migrationsRunOneAtATime changes the image of a Database that has a complete and a failed Job.
+func migrationsRunOneAtATime(t *testing.T, db *reconciler.Database) {
+	ctx, ns := t.Context(), db.Namespace
+	awaitedJob := func(image string) (name string) {
+		harness.Must(t, merge(t, db, `{"spec":{"image":"`+image+`"}}`))
+		harness.Eventually(t, "a migration runs", func() error {
+			if err := hasReason(t, db, "ChildNotReady"); err != nil {
+				return err
+			}
+			_, err := fmt.Sscanf(db.Status.Conditions[0].Message, "Job %s is not ready", &name)
+			return err
+		})
+		return name
+	}
+
+	first, second := awaitedJob("Bad Image 1"), awaitedJob("Bad Image 2") // such pods never start
+	var jobs batchv1.JobList
+	harness.Must(t, live.List(ctx, &jobs, client.InNamespace(ns)))
+	if second != first || len(jobs.Items) != 3 {
+		t.Fatalf("the Database waits for %s, and has %d Jobs; want %s and 3", second, len(jobs.Items), first)
+	}
+
+	harness.Must(t, merge(t, db, `{"spec":{"image":"shop:2"}}`))
+	harness.Eventually(t, "the operator has seen the good image", func() error { return hasReason(t, db, "ChildNotReady") })
+	stuck := &batchv1.Job{ObjectMeta: named(ns, first)}
+	harness.Must(t, live.Delete(ctx, stuck, client.PropagationPolicy(metav1.DeletePropagationBackground)))
+	waitUntilReady(t, db)
 }
