@@ -244,3 +244,16 @@ func TestInterruptedTakeOverIsFinished(t *testing.T) {
 		})
 	}
 }
+
+func TestTakenNameOfDataAdvisesNoReference(t *testing.T) {
+	withRig(t, "PVC", func(r *rig) {
+		r.put(pvcOf("default", "data", "1Gi"))
+
+		got := fmt.Sprint(r.apply(pvcOf("default", "data", "1Gi")))
+
+		const want = "PersistentVolumeClaim default/data: the object exists and is not controlled by Site blog: use another name"
+		if got != want {
+			r.t.Errorf("got  %s\nwant %s", got, want)
+		}
+	})
+}

@@ -28,6 +28,15 @@ func IsWatched(ctx context.Context, kind schema.GroupKind) bool {
 	return ok && w.Watches(kind)
 }
 
+// MayMiss reports whether ctx is that of a controller that may not notice a change of an object of
+// this kind. Owns needs a controller reference in the object, and TrackReads does not.
+func MayMiss(ctx context.Context, kind schema.GroupKind, isControlled bool) bool {
+	w, inController := ctx.Value(watcherKey{}).(Watcher)
+	_, tracks := w.(Tracker)
+	isNoticed := inController && w.Watches(kind) && (isControlled || tracks)
+	return inController && !isNoticed
+}
+
 // Tracker is the Watcher of a controller with TrackReads.
 type Tracker interface {
 	// ChildIsUntracked is told of a child that was read by a client without a cache.

@@ -121,7 +121,7 @@ func (p *plan) waitForHolder(c *child, err error) error {
 		// The cache may not show the deletion yet.
 		serverSaysSo := holder.content.Namespace != "" && apierrors.HasStatusCause(err, corev1.NamespaceTerminatingCause)
 		if serverSaysSo || holder.object.GetDeletionTimestamp() != nil {
-			return outcome.Waiting("ChildDeleting", "%s is being deleted, and is created again when it is gone; %w", holder.ID, c.failure(err))
+			return outcome.Deleting("ChildDeleting", "%s is being deleted, and is created again when it is gone; %w", holder.ID, c.failure(err))
 		}
 	}
 	return nil
