@@ -8,11 +8,14 @@ import (
 	"fmt"
 	"testing"
 
+	"github.com/go-logr/logr"
 	appsv1 "k8s.io/api/apps/v1"
 	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/wherry-dev/wherry/client"
 	"github.com/wherry-dev/wherry/controller/keep"
+	"github.com/wherry-dev/wherry/internal/reads"
 )
 
 // dropsPatches leaves out the work of the server.
@@ -42,6 +45,43 @@ func BenchmarkLongLists(b *testing.B) {
 				must(b, set.Apply(b.Context(), dropsPatches{c}, site, web))
 			}
 			b.ReportMetric(float64(b.Elapsed().Nanoseconds())/float64(b.N*size), "ns/item")
+		})
+	}
+}
+
+// prunesNothing leaves out the server's deletions, and its searches for retained objects.
+type prunesNothing struct{ dropsPatches }
+
+func (prunesNothing) Delete(context.Context, client.Object, ...client.DeleteOption) error { return nil }
+
+func (c prunesNothing) List(ctx context.Context, list client.ObjectList, opts ...client.ListOption) error {
+	if reads.GrantLive(ctx) {
+		return nil
+	}
+	return c.Client.List(ctx, list, opts...)
+}
+
+// BenchmarkPruneNamespaces prunes half of an owner's Namespaces. The cost is linear if the time and
+// the memory grow tenfold with the size.
+func BenchmarkPruneNamespaces(b *testing.B) {
+	namespaces := func(count int) (all []client.Object) {
+		for i := range count {
+			all = append(all, &corev1.Namespace{ObjectMeta: metav1.ObjectMeta{Name: fmt.Sprint("team-", i)}})
+		}
+		return all
+	}
+	for _, size := range []int{500, 5000} {
+		b.Run(fmt.Sprint(size), func(b *testing.B) {
+			c, site := newSite()
+			site.Finalizers = []string{"example.com/children"}
+			set := keep.Children{FieldOwner: "site", Anywhere: true, Kinds: []client.ObjectList{&corev1.NamespaceList{}}}
+			must(b, set.Apply(b.Context(), c, site, namespaces(size)...))
+			ctx := logr.NewContext(b.Context(), logr.Discard())
+
+			b.ReportAllocs()
+			for b.Loop() {
+				must(b, set.Apply(ctx, prunesNothing{dropsPatches{c}}, site, namespaces(size/2)...))
+			}
 		})
 	}
 }

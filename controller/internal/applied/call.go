@@ -40,6 +40,17 @@ func (c Content) Has(child Child) bool {
 	return (c.Namespace != "" && c.Namespace == child.Key.Namespace) || c.Kind == child.Kind
 }
 
+// Contents has each Content that one of some children is part of.
+type Contents map[Content]bool
+
+// Add notes the namespace and the kind of a child.
+func (c Contents) Add(child Child) {
+	c[Content{Kind: child.Kind}] = true
+	if child.Key.Namespace != "" {
+		c[Content{Namespace: child.Key.Namespace}] = true
+	}
+}
+
 // Owner is an owner in one generation.
 type Owner struct {
 	Child
@@ -166,8 +177,15 @@ func (c *Call) conflictWith(ctx context.Context, call *Call, want Want) error {
 
 // holdersOf returns the children of c that the garbage collector would delete together with a retained child of other.
 func (c *Call) holdersOf(other *Call) (holders []Want) {
+	retained := Contents{}
+	for _, want := range other.Wants {
+		if want.Retained {
+			retained.Add(want.Child)
+		}
+	}
+
 	for _, want := range c.Wants {
-		if want.RetainIfHolding != nil && slices.ContainsFunc(other.Wants, want.endangers) {
+		if want.RetainIfHolding != nil && !want.Retained && retained[want.Content] {
 			holders = append(holders, want)
 		}
 	}

@@ -6,7 +6,6 @@ package children
 import (
 	"context"
 	"fmt"
-	"slices"
 
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
@@ -38,12 +37,18 @@ func contentOf(id ownership.ID, obj client.Object) (content applied.Content) {
 
 // retainHolders gives the rule Retain to the desired holders that need it.
 func (s *Set) retainHolders(p *plan) {
+	retained := applied.Contents{}
+	for _, c := range p.children {
+		if c.rules.Retain {
+			retained.Add(c.ID)
+		}
+	}
+
 	for _, c := range p.children {
 		if c.rules.Retain || c.content == (applied.Content{}) {
 			continue
 		}
-		isRetainedInside := func(other *child) bool { return other.rules.Retain && c.content.Has(other.ID) }
-		if slices.ContainsFunc(p.children, isRetainedInside) {
+		if retained[c.content] {
 			c.addRetain()
 			continue
 		}
