@@ -14,9 +14,11 @@ import (
 
 // parentRef names what a route of Gateway API attaches to.
 type parentRef struct {
-	Kind      string `json:"kind"`
-	Namespace string `json:"namespace"`
-	Name      string `json:"name"`
+	Kind        string `json:"kind"`
+	Namespace   string `json:"namespace"`
+	Name        string `json:"name"`
+	SectionName string `json:"sectionName"`
+	Port        int32  `json:"port"`
 }
 
 // parentStatus is what one controller reports about a route and one of its parents.
@@ -28,6 +30,7 @@ type parentStatus struct {
 // parentReport is one condition of a parentStatus.
 type parentReport struct {
 	condition
+	ref      parentRef
 	parent   string
 	outdated bool
 }
@@ -55,18 +58,53 @@ func (p *progress) wantedParents() (names []string) {
 // reports returns the parents' conditions of one type. Not each entry has one: the controller of a
 // policy adds entries with only its own conditions.
 func (p *progress) reports(conditionType string) (reports []parentReport) {
-	wanted := p.wantedParents()
+	var all []parentReport
 	for _, parent := range p.Status.Parents {
 		for _, c := range parent.Conditions {
-			r := parentReport{condition: c, parent: p.nameOf(parent.Ref), outdated: c.isOlderThan(p.Metadata.Generation)}
-			// A controller can leave its entry behind when the route moves to another parent.
-			isLeftOver := r.outdated && len(wanted) > 0 && !slices.Contains(wanted, r.parent)
-			if c.Type == conditionType && !isLeftOver {
-				reports = append(reports, r)
+			if c.Type == conditionType {
+				outdated := c.isOlderThan(p.Metadata.Generation)
+				all = append(all, parentReport{condition: c, ref: parent.Ref, parent: p.nameOf(parent.Ref), outdated: outdated})
 			}
 		}
 	}
+
+	for _, r := range all {
+		if !p.isLeftOver(r, all) {
+			reports = append(reports, r)
+		}
+	}
 	return reports
+}
+
+// isLeftOver reports whether r is about a parentRef that the spec no longer has. A controller can
+// leave its entry behind when the route moves to another parent, listener or port.
+func (p *progress) isLeftOver(r parentReport, all []parentReport) bool {
+	if len(p.Spec.ParentRefs) == 0 || slices.ContainsFunc(p.Spec.ParentRefs, func(ref parentRef) bool { return p.isAbout(r, ref) }) {
+		return false
+	}
+	if r.outdated {
+		return true
+	}
+
+	if !slices.Contains(p.wantedParents(), r.parent) {
+		// A default Gateway is not in the spec, but it reports the current generation.
+		_, isCurrent := generationIn(r.ObservedGeneration, p.Metadata.Generation)
+		return !isCurrent
+	}
+
+	// A controller may not repeat the listener or the port, so r stands in for a missing entry.
+	for _, ref := range p.Spec.ParentRefs {
+		hasEntry := slices.ContainsFunc(all, func(other parentReport) bool { return p.isAbout(other, ref) })
+		if p.nameOf(ref) == r.parent && !hasEntry {
+			return false
+		}
+	}
+	return true
+}
+
+// isAbout reports whether r has exactly this parentRef.
+func (p *progress) isAbout(r parentReport, ref parentRef) bool {
+	return r.parent == p.nameOf(ref) && r.ref.SectionName == ref.SectionName && r.ref.Port == ref.Port
 }
 
 func (r parentReport) problem() string {

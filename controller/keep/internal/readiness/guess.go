@@ -1,0 +1,86 @@
+// SPDX-FileCopyrightText: The Wherry Authors
+// SPDX-License-Identifier: Apache-2.0
+
+package readiness
+
+import (
+	"cmp"
+	"fmt"
+	"regexp"
+	"slices"
+	"strings"
+)
+
+// Many projects report a failure with words of their own. These lists have the endings that several
+// projects use. Words such as "Pending" are left out: such an object often waits for its consumer.
+var (
+	failureWords = []string{"failed", "failure", "error", "degraded", "invalid"}
+	successWords = []string{"Accepted", "Programmed", "Healthy", "Valid", "Synced", "Synchronized"}
+)
+
+// guessFailure returns the verdict for an object that is ready by the conventions of kstatus.
+func (p *progress) guessFailure() verdict {
+	hasMain := p.mainCondition().Status != ""
+
+	var problems []string
+	for _, c := range p.Status.Conditions {
+		if c.isOlderThan(p.Metadata.Generation) || c.isPaused() {
+			continue
+		}
+		if c.isFailedSync() || (!hasMain && c.suggestsFailure()) {
+			problems = append(problems, quote("it has "+c.Type+"="+c.Status, cmp.Or(c.Message, c.Reason)))
+		}
+	}
+
+	if len(problems) == 0 && !hasMain {
+		for name, value := range map[string]string{"phase": p.Status.Phase, "state": p.Status.State} {
+			if namesFailure(value) {
+				problems = append(problems, quote(fmt.Sprintf("its %s is %s", name, value), p.Status.Message))
+			}
+		}
+	}
+
+	v := firstOf(problems)
+	v.guessed = true
+	return v
+}
+
+// quote ends a problem with the object's own explanation, if it has one.
+func quote(problem, explanation string) string {
+	if explanation == "" {
+		return problem
+	}
+	return problem + ": " + explanation
+}
+
+// isFailedSync reports whether the last change could not be made. Crossplane says so beside
+// Ready=True, because the external resource still works as it did.
+func (c condition) isFailedSync() bool {
+	return c.Type == "Synced" && c.Status == "False" && namesFailure(c.Reason)
+}
+
+// isPaused reports whether the condition has its status only because somebody wants it so.
+func (c condition) isPaused() bool {
+	return strings.HasSuffix(c.Reason, "Paused") || strings.HasSuffix(c.Reason, "Suspended")
+}
+
+func (c condition) suggestsFailure() bool {
+	if c.isTrue() {
+		return namesFailure(c.Type) || strings.HasSuffix(c.Type, "NotReady")
+	}
+	return c.Status == "False" && !isNegated(c.Type) && endsWithOneOf(c.Type, successWords)
+}
+
+// namesFailure reports whether a name such as "DeployFailed" or "ERROR" ends in a word for failure.
+func namesFailure(name string) bool {
+	return !isNegated(name) && endsWithOneOf(strings.ToLower(name), failureWords)
+}
+
+func endsWithOneOf(name string, words []string) bool {
+	return slices.ContainsFunc(words, func(word string) bool { return strings.HasSuffix(name, word) })
+}
+
+// negation matches names such as "NoError", "PodsNotDegraded" and "NO_ERROR", but not "NodeError".
+var negation = regexp.MustCompile(`(No[nt]?|Without)[A-Z]|(?i:(^|[ _-])(no[nt]?|without)[ _-])`)
+
+func isNegated(name string) bool { return negation.MatchString(name) }
