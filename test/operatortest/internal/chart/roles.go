@@ -79,7 +79,7 @@ func (in *installer) namespacedRoles() (all []*object) {
 		if rules, ok := role.Object["rules"].([]any); ok { // the API server refuses a Role with URLs
 			role.Object["rules"] = slices.DeleteFunc(rules, func(rule any) bool {
 				f, _ := rule.(fields)
-				return f["nonResourceURLs"] != nil
+				return f["nonResourceURLs"] != nil || !in.grantsRights() && !removeReviews(f)
 			})
 		}
 		roles[clusterRole.GetName()] = role
