@@ -91,6 +91,7 @@ holds for what a first run with conflicts has broken, so read the warnings of th
 		ValidArgsFunction: cobra.NoFileCompletions,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if withScaffold {
+				warnOfProject(cmd)
 				return upgradeScaffold(cmd.Context(), cmd.OutOrStdout(), firstOr(args, ""))
 			}
 			return upgradeModules(cmd.Context(), cmd.OutOrStdout(), firstOr(args, ""))

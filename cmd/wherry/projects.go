@@ -36,12 +36,25 @@ func projectCommands() []*cobra.Command {
 
 // apply runs a verb on the project in the current folder, and prints its report.
 func apply(cmd *cobra.Command, verb change.Verb) error {
+	warnOfProject(cmd)
 	report, err := change.Run(cmd.Context(), cmd.OutOrStdout(), ".", verb)
 	if err != nil {
 		return err
 	}
 	_, err = fmt.Fprint(cmd.OutOrStdout(), report)
 	return err
+}
+
+// warnOfProject prints the warnings about the file PROJECT. They come before a command's work,
+// because they may explain its error.
+func warnOfProject(cmd *cobra.Command) {
+	p, err := project.Open(".")
+	if err != nil { // the command reports it
+		return
+	}
+	for _, line := range p.Config.Warnings() {
+		cmd.PrintErrln(line)
+	}
 }
 
 func newCommand() *cobra.Command {

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/spf13/cobra"
+	_ "k8s.io/client-go/plugin/pkg/client/auth" // for a kubeconfig with an auth-provider, such as oidc
 	"k8s.io/client-go/tools/clientcmd"
 
 	"github.com/wherry-dev/wherry/cmd/wherry/internal/project"
@@ -129,6 +130,7 @@ func migrateStorage(cmd *cobra.Command, name, group string, kubeconfig clientcmd
 		return errors.New("the name of a CRD has its group: leave --group out")
 	}
 	if inProject {
+		warnOfProject(cmd)
 		if options.CRD, options.Version, err = storedVersion(project.GroupKind(name, group)); err != nil {
 			return fmt.Errorf("%w; or name a CRD, such as backups.storage.example.com", err)
 		}

@@ -204,8 +204,29 @@ func asItem(r resource.Resource) string {
 	return string(text)
 }
 
+// Warnings returns a line for each key that the file has twice, as it may after a merge.
+func (c *Config) Warnings() (lines []string) {
+	file, err := c.source()
+	if err != nil { // an edit reports it
+		return nil
+	}
+	for _, r := range file.Repeats() {
+		lines = append(lines, fmt.Sprintf("warning: %s:%d: the key %s is ignored, because line %d has it again. "+
+			"Join the two, or give each entry its own dash.", ConfigFile, r.Line, r.Key, r.Again))
+	}
+	return lines
+}
+
+func (c *Config) source() (*yamlsource.File, error) {
+	text, err := c.files.Read(ConfigFile)
+	if err != nil {
+		return nil, err
+	}
+	return yamlsource.ParseWithRepeats(ConfigFile, text)
+}
+
 func (c *Config) editText(edit func(*yamlsource.File) error) error {
-	file, err := readYAML(c.files, ConfigFile)
+	file, err := c.source()
 	if err != nil {
 		return err
 	}

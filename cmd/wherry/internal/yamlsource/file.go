@@ -29,6 +29,8 @@ type File struct {
 
 	text      string
 	documents []*yaml.Node // their contents, without the empty ones
+
+	takesRepeats bool // see ParseWithRepeats
 }
 
 // Parse reads all documents of a file.
@@ -122,10 +124,10 @@ func (f *File) find(at position, keys ...string) position {
 
 // replace takes text as the file, if it has the data that change gives. change gets a node whose Content is a copy of the documents.
 func (f *File) replace(text string, change func(stream *yaml.Node)) error {
-	want, _ := parse(f.text) // it was parsed before
+	want, _ := f.parse(f.text) // it was parsed before
 	stream := &yaml.Node{Content: want}
 	change(stream)
-	got, err := parse(text)
+	got, err := f.parse(text)
 	if err != nil || !utf8.ValidString(f.text) || !slices.EqualFunc(got, stream.Content, sameData) {
 		return f.noPlace()
 	}

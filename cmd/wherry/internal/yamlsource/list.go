@@ -143,6 +143,9 @@ func (l List) Remove(index int) error {
 		return l.file.noPlace()
 	}
 	text, list := source(l.file.text), at.in(l.file.documents)
+	if err := l.file.keepRepeats(list.Content[index]); err != nil {
+		return err
+	}
 	edited := text.withoutLines(text.itemLines(list.Content[index]))
 	if isFlow(list) {
 		edited = removeInBrackets(text, list, index)
