@@ -78,13 +78,18 @@ func inspect(dir string, fromCheckout bool) (*inspection, error) {
 	})
 }
 
-// onTests returns a sentence for a project whose tests start an API server, or "".
+// onTests returns advice for a project whose tests start an API server, or "".
 func (in *inspection) onTests() string {
 	if !in.usesEnvtest {
 		return ""
 	}
+	// The variable replaces the default list, so without its name the garbage collector would start.
 	return " Wherry's API server empties deleted namespaces, which that of controller-runtime's tests does not. " +
-		"If a test fails because of that, run the tests with WHERRY_WITHOUT_CONTROLLERS=all."
+		"If a test fails because of that, run the tests with WHERRY_WITHOUT_CONTROLLERS=all.\n" +
+		"It also creates the ServiceAccount default in each namespace. " +
+		"If your tests create that account, run them with WHERRY_WITHOUT_CONTROLLERS=serviceaccount,garbagecollector.\n" +
+		"That server may be another version of Kubernetes than your tests had. " +
+		"To keep your version, set KUBEBUILDER_ASSETS to a directory with its kube-apiserver and etcd."
 }
 
 // foreign reports whether a folder has nothing that the project's authors wrote.
