@@ -41,8 +41,9 @@ type TypedController[request comparable] interface {
 	// So a kind returns after RemoveInformer, as it also does if its informer was removed while
 	// the controller was stopped. A wrapper of a cache has 30 seconds to get a new cache. Start
 	// logs an error for each of these watches that stays stopped, and forgets it. If that would
-	// leave no watch, Start fails, unless one is added within three seconds. A released watch
-	// never fails Start, which may thus run without any watch.
+	// leave no watch, Start logs that it waits for a new one. It fails if none is added within 30
+	// seconds, or within CacheSyncTimeout if that is shorter. A released watch never fails Start,
+	// which may thus run without any watch.
 	//
 	// The controller cannot tell when a source of your own has ended, such as a source.Func. It
 	// keeps such a source for the next Start, unless the source was added while the controller ran

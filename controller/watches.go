@@ -5,6 +5,7 @@ package controller
 
 import (
 	"errors"
+	"fmt"
 	"slices"
 	"sort"
 	"time"
@@ -18,7 +19,7 @@ const sourceEnded = "An EventSource has ended, the controller continues without 
 
 // watchPatience is how long a Start whose watches have all stopped waits for a new one. A runnable
 // that adds a watch in each term starts at the same time as the controller.
-const watchPatience = 3 * time.Second
+const watchPatience = 30 * time.Second
 
 // checksPerChange is how many watches a sweep may check for each one that was added or has ended.
 const checksPerChange = 100
@@ -47,11 +48,15 @@ func (c *controller[request]) Watch(src source.TypedSource[request]) error {
 		return nil // startAllSources will start it
 	}
 
-	_, err := c.startSource(r, added)
-	if err != nil { // the next Start must not fail because of it
-		c.forget(added)
+	if _, err := c.startSource(r, added); err != nil {
+		c.forget(added) // the next Start must not fail because of it
+		return err
 	}
-	return err
+	select {
+	case r.watchAdded <- struct{}{}:
+	default:
+	}
+	return nil
 }
 
 // follow records the end of a source that ends before r. It returns at the latest when r ends.
@@ -170,17 +175,10 @@ func (c *controller[request]) withoutStopped(r *run[request], all []watch[reques
 		stopped[w.id], hitsSetup = true, hitsSetup || w.setup
 	}
 
-	hasOther := func() bool {
-		return slices.ContainsFunc(c.currentSources(), func(w watch[request]) bool { return !stopped[w.id] && !w.cacheStopped() })
-	}
-	if hitsSetup && !hasOther() {
-		select {
-		case <-r.ctx.Done():
-			return nil
-		case <-time.After(min(watchPatience, c.options.CacheSyncTimeout)):
-		}
-		if !hasOther() {
-			return errors.Join(errs...) // the watches stay, so that the next Start fails too
+	if hitsSetup {
+		err := c.awaitOtherWatch(r, stopped, errors.Join(errs...))
+		if err != nil || r.ctx.Err() != nil {
+			return err // the watches stay, so that the next Start fails too
 		}
 	}
 
@@ -188,6 +186,34 @@ func (c *controller[request]) withoutStopped(r *run[request], all []watch[reques
 		if stopped[w.id] {
 			c.log().Error(errs[i], sourceEnded, "source", w.name())
 			c.forget(w)
+		}
+	}
+	return nil
+}
+
+// awaitOtherWatch waits until the controller has a watch besides the stopped ones, or r ends. After
+// watchPatience it returns an error with the reason why they have stopped.
+func (c *controller[request]) awaitOtherWatch(r *run[request], stopped map[int]bool, reason error) error {
+	hasOther := func() bool {
+		return slices.ContainsFunc(c.currentSources(), func(w watch[request]) bool { return !stopped[w.id] && !w.cacheStopped() })
+	}
+	if hasOther() {
+		return nil
+	}
+
+	limit := min(watchPatience, c.options.CacheSyncTimeout)
+	c.log().Info("All watches of the controller have stopped, waiting for a new one", "limit", limit.String(), "reason", reason.Error())
+	timeout := time.After(limit)
+	for timedOut := false; !hasOther(); {
+		if timedOut {
+			return fmt.Errorf("%w; no other watch was added within %s: pass a source of a running cache to Watch", reason, limit)
+		}
+		select {
+		case <-r.watchAdded:
+		case <-timeout:
+			timedOut = true
+		case <-r.ctx.Done():
+			return nil
 		}
 	}
 	return nil
