@@ -13,6 +13,11 @@
 // What the operator expects in a cluster, such as the CRDs of others, goes into test/prerequisites.
 // As with kubectl apply, the files there end in .yaml, .yml or .json, and subdirectories are not
 // read. They may have lists, and the output of kubectl get. The default namespace is "default".
+// As with kubectl, the status of most kinds is not installed: write it in the test.
+//
+// An object loses what ties it to another cluster: UIDs, references to owners of kinds that this
+// cluster has, the name of a missing node or volume, and the addresses and node ports of a Service
+// if this cluster rejects them. Except for the UIDs, the log names each such change.
 //
 // With go test -cover, the operator is built with coverage of the project's own packages. It writes
 // its counters into the directory of the flag -test.gocoverdir, where go tool covdata reads them.

@@ -34,12 +34,24 @@ func (r *Rehearsal) playCertManager() error {
 		}
 		injectCA(object.Object, base64.StdEncoding.EncodeToString(ca))
 	}
-	// The cluster does not know these kinds, and nobody would act on them.
-	m.objects = slices.DeleteFunc(m.objects, func(object *unstructured.Unstructured) bool {
-		gvk := object.GroupVersionKind()
-		return gvk.Group == certManagerGroup && (gvk.Kind == "Certificate" || gvk.Kind == "Issuer")
-	})
+	m.objects = slices.DeleteFunc(slices.Clone(m.objects), r.isForCertManager) // which reads m.objects
 	return nil
+}
+
+// isForCertManager reports whether an object is left out, because nobody would act on it. A
+// prerequisite is for the operator to read, so it stays if the cluster gets its CRD.
+func (r *Rehearsal) isForCertManager(object *unstructured.Unstructured) bool {
+	kind := object.GroupVersionKind().GroupKind()
+	switch {
+	case kind.Group != certManagerGroup || kind.Kind != "Certificate" && kind.Kind != "Issuer":
+		return false
+	case r.manifests.files[object] == "":
+		return true
+	case r.definition(kind).Group != "":
+		return false
+	}
+	r.warn(object, "is not installed: put its CRD into test/prerequisites")
+	return true
 }
 
 // issue returns the certificate for the Certificate NAMESPACE/NAME of the manifests. The operator has one webhook server, so the

@@ -54,9 +54,13 @@ func (r *Rehearsal) install(ctx context.Context) error {
 // apply applies one object. For a CRD, it waits until the kind is served.
 func (r *Rehearsal) apply(ctx context.Context, object *unstructured.Unstructured) error {
 	r.defaultNamespace(object)
+	r.settle(object)
 	strict := client.WithFieldValidation(r.admin, metav1.FieldValidationStrict)
 	err := strict.Apply(ctx, client.ApplyConfigurationFromUnstructured(object.DeepCopy()),
 		client.FieldOwner(installManager), client.ForceOwnership)
+	if r.releaseAddresses(object, err) {
+		return r.apply(ctx, object)
+	}
 	if meta.IsNoMatchError(err) {
 		err = fmt.Errorf("%w: put its CRD into test/prerequisites", err)
 	}
@@ -119,12 +123,12 @@ func (m *manifests) addNamespaces() {
 }
 
 // turn orders objects. Roles are early, so that the server enforces them when the operator starts. Webhooks are last, because nobody
-// answers them yet.
+// answers them yet. Service accounts are early, because a token without its account is deleted.
 func turn(object *unstructured.Unstructured) int {
 	switch gvk := object.GroupVersionKind(); {
 	case gvk.Kind == "Namespace":
 		return 0
-	case gvk.Group == rbacv1.GroupName:
+	case gvk.Group == rbacv1.GroupName, gvk == corev1.SchemeGroupVersion.WithKind("ServiceAccount"):
 		return 1
 	case gvk.Kind == crdKind:
 		return 2

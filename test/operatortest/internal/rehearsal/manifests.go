@@ -82,11 +82,12 @@ func parse(text []byte, prerequisites ...prerequisite) (*manifests, error) {
 			m.objects = append(m.objects, object)
 		}
 	}
-	for _, p := range prerequisites {
-		m.objects, m.files[p.object] = append(m.objects, p.object), p.file
-	}
+	// The prerequisites come afterwards, because they may have the Deployment of another operator.
 	if err := m.findOperator(); err != nil {
 		return nil, err
+	}
+	for _, p := range prerequisites {
+		m.objects, m.files[p.object] = append(m.objects, p.object), p.file
 	}
 	return m, m.findServices()
 }
@@ -179,7 +180,7 @@ func serviceHooks(object *unstructured.Unstructured) (all []admissionv1.WebhookC
 // install returns what the advice about permissions depends on.
 func (m *manifests) install() (i missing.Install) {
 	for _, object := range m.objects {
-		i.HasClusterRole = i.HasClusterRole || object.GetKind() == "ClusterRole"
+		i.HasClusterRole = i.HasClusterRole || object.GetKind() == "ClusterRole" && m.files[object] == ""
 		if len(serviceHooks(object)) > 0 {
 			i.Trusting = append(i.Trusting, object.GetName())
 		}

@@ -80,9 +80,7 @@ func objectToApply(d manifest.Document) (*unstructured.Unstructured, error) {
 		return nil, fmt.Errorf("%s: a %s lacks metadata.name", d.File, d.Kind)
 	}
 
-	for _, field := range []string{"uid", "resourceVersion", "generation", "creationTimestamp", "managedFields"} {
-		unstructured.RemoveNestedField(object.Object, "metadata", field)
-	}
+	removeIdentity(object)
 	return object, nil
 }
 
