@@ -30,6 +30,7 @@ help: ## List the targets.
 
 # controller-gen never removes a manifest. It writes into a new directory, which shows what has lost
 # its markers. The checksum tells generated webhooks from those that were written or edited by hand.
+# Keep your own webhook configurations in another file, and list that in config/webhook/kustomization.yaml.
 generate: GENERATE_TEMP := bin/generate$(shell echo $$$$)
 # Without pattern=, controller-gen would enter every nested module, and add its markers to the role.
 generate: ## Write deepcopy functions, CRDs, roles and webhook manifests from the types and +kubebuilder markers.
@@ -79,13 +80,17 @@ lint: ## Run golangci-lint.
 	$(GOLANGCI_LINT) run
 
 # The operator runs in a process of its own, so go test counts only a part. The last lines have the whole.
+# Only the profile of go test has the packages that nothing imports, so both profiles are joined.
 .PHONY: coverage
 coverage: generate ## Test, and print how much of each package has run. Then try: go tool cover -html=bin/cover.out
 	@rm -rf bin/coverage bin/cover.out && mkdir -p bin/coverage
 	@$(APISERVER) >/dev/null
-	go test -short -count=1 -coverpkg="$$(GOWORK=off go list -m)/..." ./... -args -test.gocoverdir="$$PWD/bin/coverage"
+	go test -short -count=1 -coverpkg="$$(GOWORK=off go list -m)/..." -coverprofile=bin/coverage/tests.out ./... -args -test.gocoverdir="$$PWD/bin/coverage"
 	@go tool covdata textfmt -i=bin/coverage -o=bin/cover.out
-	@echo 'With the process of the operator:' && go tool covdata percent -i=bin/coverage
+	@sed 1d bin/coverage/tests.out >>bin/cover.out
+	@echo 'With the process of the operator:' && awk 'NR > 1 && $$2 { package = $$1; sub("/[^/]*$$", "", package); \
+		if (!seen[$$1]++) all[package] += $$2; if ($$3 && !ran[$$1]++) covered[package] += $$2 } \
+		END { for (p in all) printf "\t%s\t\tcoverage: %.1f%% of statements\n", p, 100 * covered[p] / all[p] }' bin/cover.out | sort
 
 run: export WHERRY_DATA_DIR = $(DATA)
 run: generate ## Run the operator under its role on a small cluster until Ctrl-C, with more flags in ARGS. The data stays in DATA, which is .wherry.
@@ -135,12 +140,17 @@ chart: build-installer ## Replace dist/chart with a Helm chart of the installer,
 install: generate ## Install the CRDs, without conversion webhooks, into the cluster of your kubeconfig.
 	test ! -d config/crd/bases || kubectl apply --server-side --force-conflicts --field-manager=make-install -f config/crd/bases
 
+# Others may use a namespace too, so deploy and undeploy give kubectl the manifests without their Namespaces.
+# This command keeps the labels that others have set, and deletes only an unused namespace that it has created.
+NAMESPACE_TOOL := go run -mod=readonly github.com/wherry-dev/wherry/test/operatortest/namespaces
+
 # kubectl goes on after a rejected object, such as a CRD that lacks a stored version, so a dry run comes first.
 # The dry run creates no namespace or CRD, so it cannot judge the objects that need a new one.
 deploy: build-installer ## Deploy the image IMG to the cluster of your kubeconfig.
 	@! grep -q '^apiVersion: cert-manager.io/' dist/install.yaml || kubectl get crd certificates.cert-manager.io >/dev/null || \
 		{ echo 'Nothing was changed. $(CONFIG) needs cert-manager in the cluster.' >&2; exit 1; }
-	@errors=$$(kubectl apply --server-side --force-conflicts --dry-run=server -f dist/install.yaml 2>&1 >/dev/null) || \
+	@mkdir -p bin && $(NAMESPACE_TOOL) omit dist/install.yaml >bin/deploy.yaml
+	@errors=$$(kubectl apply --server-side --force-conflicts --dry-run=server -f bin/deploy.yaml 2>&1 >/dev/null) || \
 		! printf '%s\n' "$$errors" | grep -v -e '^Warning:' -e '(NotFound)' -e 'no matches for kind' -e '^ensure CRDs' >&2 || { printf '%s\n' >&2 \
 		'Nothing was changed. If the error above names' \
 		'  status.storedVersions: this release lacks an API version that objects may be stored in.' \
@@ -148,11 +158,17 @@ deploy: build-installer ## Deploy the image IMG to the cluster of your kubeconfi
 		'  webhooks[N].sideEffects: a webhook was renamed or removed, and cert-manager still owns a part of it.' \
 		'    Restore its name. Or delete that configuration and deploy again; its webhooks are not called in between.' \
 		'  spec.conversion: run kubectl replace -f config/crd/bases/FILE for that CRD, and deploy again.'; exit 1; }
-	kubectl apply --server-side --force-conflicts -f dist/install.yaml
+	@$(NAMESPACE_TOOL) apply dist/install.yaml operator kubectl
+	kubectl apply --server-side --force-conflicts -f bin/deploy.yaml
+
+undeploy: undeploy-objects ## Delete the operator from that cluster, with its CRDs and all their objects.
+	@$(NAMESPACE_TOOL) delete bin/rendered.yaml operator kubectl
 
 # The CRDs go first, while the operator can still remove the finalizers of their objects.
-undeploy: ## Delete the operator from that cluster, with its CRDs and all their objects.
-	@mkdir -p bin && $(RENDER) >bin/undeploy.yaml
+.PHONY: undeploy-objects
+undeploy-objects:
+	@mkdir -p bin && $(RENDER) >bin/rendered.yaml
+	@$(NAMESPACE_TOOL) omit bin/rendered.yaml >bin/undeploy.yaml
 	@crds=$$(kubectl get --ignore-not-found -o name -f bin/undeploy.yaml | grep ^customresourcedefinition); \
 		test -z "$$crds" || kubectl delete --timeout=5m $$crds
 	kubectl delete --ignore-not-found --timeout=5m -f bin/undeploy.yaml

@@ -29,6 +29,8 @@ func TestAProjectsTests(t *testing.T) {
 	vault, lock := filepath.Join(dir, "internal/controller/vault_controller.go"), filepath.Join(dir, "internal/controller/lock_controller.go")
 
 	t.Run("coverage", func(t *testing.T) { checkCoverage(t, dir) })
+	t.Run("samples", func(t *testing.T) { checkSamples(t, dir) })
+	t.Run("auth-provider", func(t *testing.T) { checkAuthProvider(t, dir) })
 
 	t.Run("prerequisites", func(t *testing.T) {
 		write(t, filepath.Join(dir, "test/prerequisites/keys.yml"), keyCRD)
@@ -59,9 +61,13 @@ func TestAProjectsTests(t *testing.T) {
 
 // checkCoverage leaves out TestFaults, so all that is covered has run in the operator's process.
 func checkCoverage(t *testing.T, dir string) {
+	write(t, filepath.Join(dir, "internal/unused/unused.go"), "package unused\n\nfunc One() int { return 1 }\n")
+	write(t, filepath.Join(dir, "internal/constants/constants.go"), "package constants\n\nconst One = 1\n\nfunc Nothing() {}\n")
+	write(t, filepath.Join(dir, "cmd/constants.go"), "package main\n\nimport _ \"example.com/vault/internal/constants\"\n")
+
 	cmd := exec.CommandContext(t.Context(), "make", "coverage")
 	cmd.Dir = dir
-	cmd.Env = append(os.Environ(), "MAKEFLAGS=", "GOFLAGS="+goEnv(t, "GOFLAGS")+" -skip=TestFaults")
+	cmd.Env = append(os.Environ(), "MAKEFLAGS=", "MAKELEVEL=", "GOFLAGS="+goEnv(t, "GOFLAGS")+" -skip=TestFaults")
 	said, err := cmd.CombinedOutput()
 	if err != nil {
 		t.Fatalf("make coverage: %v\n%s", err, said)
@@ -72,6 +78,11 @@ func checkCoverage(t *testing.T, dir string) {
 			t.Errorf("want a share of at least 40%% for %s, got:\n%s", name, said)
 		}
 	}
+	_, summary, _ := strings.Cut(string(said), "With the process of the operator:\n")
+	if !regexp.MustCompile(`^(\t\S+\s+coverage: \S+ of statements\n)+$`).MatchString(summary) {
+		t.Errorf("want one package in each line, got:\n%s", summary)
+	}
+	contains(t, summary, "example.com/vault/internal/unused\t\tcoverage: 0.0% of statements\n")
 	for line := range strings.Lines(read(t, filepath.Join(dir, "bin/cover.out"))) {
 		if !strings.HasPrefix(line, "example.com/vault/") && !strings.HasPrefix(line, "mode: ") {
 			t.Fatalf("the profile has %q, want only the project's own packages", line)

@@ -32,6 +32,12 @@ var collisions = []struct{ file, text, advice string }{
 		"Makefile", "\ncoverage:",
 		"The Makefile has a target coverage now. If you have your own, rename or delete one.",
 	},
+	{
+		"Makefile", "\nNAMESPACE_TOOL",
+		"make deploy and make undeploy now spare a namespace that others use, and give kubectl the manifests without Namespaces.\n" +
+			"Check your own commands: applying dist/install.yaml relabels the namespace, and deleting it deletes the namespace.\n" +
+			"So can kubectl apply --prune with bin/deploy.yaml.",
+	},
 }
 
 // adviseOnCollisions names the collisions that this merge brings.

@@ -6,6 +6,8 @@ package e2e
 
 import (
 	"os"
+	"reflect"
+	"regexp"
 	"testing"
 
 	"k8s.io/apimachinery/pkg/runtime"
@@ -38,14 +40,37 @@ func schemeOf(t *testing.T, groups ...func(*runtime.Scheme) error) *runtime.Sche
 	return scheme
 }
 
-// readSample fills obj from a file in config/samples, and returns it.
+// readSample fills obj from the first object of its kind in a file of config/samples, and returns it.
 func readSample[T client.Object](t *testing.T, file string, obj T) T {
 	t.Helper()
 	text, err := os.ReadFile("../../config/samples/" + file)
 	must(t, err)
 	obj.SetNamespace("default")
-	must(t, yaml.UnmarshalStrict(text, obj))
+	if err := yaml.UnmarshalStrict(sampleDocument(t, file, text, obj), obj); err != nil {
+		t.Fatalf("config/samples/%s: %v", file, err)
+	}
 	return obj
+}
+
+// sampleDocument returns the first YAML document that has the kind of obj, or names no kind.
+func sampleDocument(t *testing.T, file string, text []byte, obj client.Object) []byte {
+	t.Helper()
+	kind := reflect.TypeOf(obj).Elem().Name()
+	if kind == "Unstructured" || kind == "PartialObjectMetadata" {
+		kind = obj.GetObjectKind().GroupVersionKind().Kind // without one, any kind fits
+	}
+
+	for _, document := range regexp.MustCompile(`(?m)^---\s`).Split(string(text), -1) {
+		var head *struct{ Kind string } // nil for an empty document
+		if err := yaml.Unmarshal([]byte(document), &head); err != nil {
+			t.Fatalf("config/samples/%s: %v", file, err)
+		}
+		if head != nil && (head.Kind == kind || head.Kind == "" || kind == "") {
+			return []byte(document)
+		}
+	}
+	t.Fatalf("config/samples/%s has no object of the kind %s", file, kind)
+	return nil
 }
 
 func must(t *testing.T, err error) {

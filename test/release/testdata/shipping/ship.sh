@@ -98,6 +98,7 @@ if [ "$tool" = make ]; then # the operator outlives the objects with finalizers
 	test "$(kubectl get namespace "$namespace" -o 'jsonpath={.status.phase}')" = Active
 	kubectl patch backup backup-sample --type=merge -p '{"metadata":{"finalizers":null}}'
 	wait $!
+	refused NotFound kubectl get namespace "$namespace" # with the Lease and the certificate of the operator
 	make undeploy
 else
 	helm uninstall any -n other

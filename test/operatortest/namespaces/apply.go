@@ -1,0 +1,128 @@
+// SPDX-FileCopyrightText: The Wherry Authors
+// SPDX-License-Identifier: Apache-2.0
+
+package main
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"maps"
+	"os"
+	"slices"
+	"strings"
+
+	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+)
+
+const podSecurity = "pod-security.kubernetes.io/"
+
+// apply creates or patches a namespace. kubectl apply would not do: it takes over the labels of
+// an earlier kubectl apply, whoever has run that, and then removes those that it does not send.
+func (in installation) apply(ctx context.Context, wanted *object) error {
+	stored, err := in.kubectl.namespace(ctx, wanted.GetName())
+	if err != nil {
+		return fmt.Errorf("%w\nTo deploy without reading it, leave it out of the manifests: "+
+			"see docs/platforms.md#kustomize-overlays in Wherry", err)
+	}
+
+	if stored == nil || in.hasCreated(stored) {
+		annotations := map[string]string{}
+		maps.Copy(annotations, wanted.GetAnnotations())
+		annotations[createdBy] = in.project
+		wanted.SetAnnotations(annotations)
+	}
+	if stored != nil {
+		return in.patch(ctx, stored, wanted)
+	}
+
+	text, err := wanted.MarshalJSON()
+	if err != nil {
+		return err
+	}
+	return in.kubectl.write(ctx, text, "create", "--field-manager", in.fieldManager(), "--filename=-")
+}
+
+func (in installation) hasCreated(namespace *object) bool {
+	return namespace.GetAnnotations()[createdBy] == in.project
+}
+
+// fieldManager differs between projects, because several can share a namespace.
+func (in installation) fieldManager() string { return "make-deploy-" + in.project }
+
+func (in installation) patch(ctx context.Context, stored, wanted *object) error {
+	name := stored.GetName()
+	labels, withheldLabels := in.compare(stored, "labels", stored.GetLabels(), wanted.GetLabels())
+	annotations, withheldAnnotations := in.compare(stored, "annotations", stored.GetAnnotations(), wanted.GetAnnotations())
+
+	in.warn(name, "label", withheldLabels)
+	in.warn(name, "annotate", withheldAnnotations)
+	if len(labels)+len(annotations) == 0 {
+		return nil
+	}
+
+	patch, err := json.Marshal(map[string]any{"metadata": map[string]any{
+		"resourceVersion": stored.GetResourceVersion(), "labels": labels, "annotations": annotations,
+	}})
+	if err != nil {
+		return err
+	}
+	return in.kubectl.write(ctx, nil, "patch", "namespace", name, "--field-manager", in.fieldManager(),
+		"--type=merge", "--patch", string(patch))
+}
+
+// compare returns the merge patch for the labels or the annotations of a namespace, and as
+// KEY=VALUE those that the manifests want but do not get.
+func (in installation) compare(stored *object, field string, has, wants map[string]string) (patch map[string]*string, withheld []string) {
+	patch = map[string]*string{}
+	own := in.ownKeys(stored, field)
+
+	for _, key := range slices.Sorted(maps.Keys(wants)) {
+		wanted := wants[key]
+		value, exists := has[key]
+		// A missing label of Pod Security is a setting too: the cluster's default.
+		mayAdd := !strings.HasPrefix(key, podSecurity) || in.hasCreated(stored) && key != podSecurity+"enforce"
+		switch {
+		case exists && value == wanted:
+		case own[key] || !exists && mayAdd:
+			patch[key] = &wanted
+		default:
+			withheld = append(withheld, key+"="+wanted)
+		}
+	}
+
+	for key := range own {
+		if _, isWanted := wants[key]; !isWanted && key != "kubernetes.io/metadata.name" {
+			patch[key] = nil
+		}
+	}
+	return patch, withheld
+}
+
+// ownKeys returns the labels or annotations that apply has set, and nobody has changed since.
+func (in installation) ownKeys(stored *object, field string) map[string]bool {
+	own := map[string]bool{}
+	for _, entry := range stored.GetManagedFields() {
+		var fields map[string]any
+		if entry.Manager != in.fieldManager() || entry.FieldsV1 == nil || json.Unmarshal(entry.FieldsV1.GetRawBytes(), &fields) != nil {
+			continue
+		}
+
+		keys, _, _ := unstructured.NestedMap(fields, "f:metadata", "f:"+field)
+		for key := range keys {
+			if key, isKey := strings.CutPrefix(key, "f:"); isKey {
+				own[key] = true
+			}
+		}
+	}
+	return own
+}
+
+func (in installation) warn(namespace, verb string, withheld []string) {
+	if len(withheld) == 0 {
+		return
+	}
+	fmt.Fprintf(os.Stderr, "warning: the namespace %s differs from the manifests, and stays so, because others may rely on it.\n"+
+		"  If nobody else uses it, you can run: %s\n",
+		namespace, in.kubectl.line(append([]string{verb, "--overwrite", "namespace", namespace}, withheld...)...))
+}

@@ -1,0 +1,122 @@
+// SPDX-FileCopyrightText: The Wherry Authors
+// SPDX-License-Identifier: Apache-2.0
+
+package main
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+	"k8s.io/apimachinery/pkg/runtime/schema"
+	"k8s.io/apimachinery/pkg/types"
+)
+
+// delete deletes a namespace, or says why it stays.
+func (in installation) delete(ctx context.Context, namespace *object) error {
+	name := namespace.GetName()
+	stored, err := in.kubectl.namespace(ctx, name)
+
+	var reason string
+	switch {
+	case err != nil:
+		reason = fmt.Sprintf("it cannot be read (%v)", err)
+	case stored == nil:
+		return nil
+	case stored.GetDeletionTimestamp() != nil:
+		fmt.Printf("The namespace %s is already being deleted.\n", name)
+		return nil
+	case !in.hasCreated(stored):
+		reason = fmt.Sprintf("it lacks the annotation %s=%s, which make deploy gives a namespace that it creates", createdBy, in.project)
+	default:
+		fmt.Printf("Looking for other objects in the namespace %s.\n", name)
+		reason = in.inspect(ctx, name)
+	}
+
+	if ctx.Err() != nil {
+		return context.Cause(ctx)
+	}
+	if reason == "" {
+		return in.kubectl.write(ctx, nil, "delete", "namespace", name, "--ignore-not-found", "--timeout=5m")
+	}
+	fmt.Printf("The namespace %s stays, because %s.\n  To delete it with everything in it: %s\n",
+		name, reason, in.kubectl.line("delete", "namespace", name))
+	return nil
+}
+
+// inspect returns why the contents of a namespace keep it from being deleted, or "".
+func (in installation) inspect(ctx context.Context, namespace string) string {
+	objects, kinds, err := in.kubectl.contents(ctx, namespace)
+	if err != nil {
+		return fmt.Sprintf("its objects cannot be listed (%v)", err)
+	}
+
+	var names []string
+	for _, o := range withoutGarbage(objects, kinds) {
+		if !in.isLeftover(&o) {
+			names = append(names, kindOf(&o)+"/"+o.GetName())
+		}
+	}
+
+	const shown = 5
+	switch {
+	case len(names) == 0:
+		return ""
+	case len(names) > shown:
+		return fmt.Sprintf("it holds %s and %d more", strings.Join(names[:shown], ", "), len(names)-shown)
+	default:
+		return "it holds " + strings.Join(names, ", ")
+	}
+}
+
+// withoutGarbage drops the objects whose owners are all gone, such as the operator's pods. The
+// garbage collector deletes them anyway. An owner of a kind that was not listed may still exist.
+func withoutGarbage(objects []object, listed map[schema.GroupKind]bool) []object {
+	exists := map[types.UID]bool{}
+	for _, o := range objects {
+		exists[o.GetUID()] = true
+	}
+	mayExist := func(owner metav1.OwnerReference) bool {
+		return exists[owner.UID] || !listed[schema.FromAPIVersionAndKind(owner.APIVersion, owner.Kind).GroupKind()]
+	}
+
+	rest := slices.DeleteFunc(slices.Clone(objects), func(o object) bool {
+		owners := o.GetOwnerReferences()
+		return len(owners) > 0 && !slices.ContainsFunc(owners, mayExist)
+	})
+	if len(rest) == len(objects) {
+		return rest
+	}
+	return withoutGarbage(rest, listed)
+}
+
+// isLeftover reports whether Kubernetes or the operator has made an object that has no owner.
+func (in installation) isLeftover(o *object) bool {
+	name := o.GetName()
+	switch kindOf(o) {
+	case "ServiceAccount":
+		return name == "default"
+	case "ConfigMap":
+		return name == "kube-root-ca.crt"
+	case "Lease.coordination.k8s.io":
+		return name == in.project+"-leader" || strings.HasPrefix(name, in.project+"-leader.")
+	case "Endpoints":
+		return in.ships(o.GetNamespace(), "Service", func(service *object) bool { return service.GetName() == name })
+	case "Secret":
+		return in.ships(o.GetNamespace(), "Certificate.cert-manager.io", func(certificate *object) bool {
+			secret, _, _ := unstructured.NestedString(certificate.Object, "spec", "secretName")
+			return secret == name
+		}) || name == in.project+"-webhook-cert"
+	}
+	return false
+}
+
+// ships reports whether the manifests have a matching object.
+func (in installation) ships(namespace, kind string, matches func(*object) bool) bool {
+	return slices.ContainsFunc(in.manifests, func(m manifest) bool {
+		return m.GetNamespace() == namespace && kindOf(m.object) == kind && matches(m.object)
+	})
+}

@@ -1,0 +1,84 @@
+// SPDX-FileCopyrightText: The Wherry Authors
+// SPDX-License-Identifier: Apache-2.0
+
+// Command namespaces handles the Namespaces of a project's manifests for make deploy and make
+// undeploy, because other teams may use those namespaces too.
+//
+//	namespaces omit FILE
+//	namespaces apply FILE PROJECT KUBECTL...
+//	namespaces delete FILE PROJECT KUBECTL...
+//
+// FILE has the manifests. KUBECTL is the command that reaches the cluster, with its flags.
+//
+// omit prints the manifests without their Namespaces, for kubectl apply and kubectl delete.
+//
+// apply creates each missing namespace, with the annotation wherry.dev/created-by=PROJECT. In an
+// existing one, it adds missing labels and annotations, and changes or removes only those that it
+// has set itself. It adds no label of Pod Security to a namespace that it has not created, and the
+// label enforce to no existing namespace. It prints what it has left out.
+//
+// delete runs after the other objects are deleted. It deletes a namespace only if that has the
+// annotation, and holds nothing but what Kubernetes and the operator leave behind: events, the
+// default ServiceAccount, the cluster's CA, children of deleted objects, and the operator's Lease
+// and webhook certificate. Otherwise, or if it cannot find that out, it prints the command that
+// would delete the namespace, and succeeds. That Lease and certificate then stay too.
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"os/signal"
+	"syscall"
+)
+
+// createdBy is the annotation that names the project which has created a namespace. The manifests
+// must not have it: kubectl apply would put it on anybody's namespace.
+const createdBy = "wherry.dev/created-by"
+
+// An installation is a project in a cluster.
+type installation struct {
+	project   string
+	manifests manifests
+	kubectl   kubectl
+}
+
+func main() {
+	if err := run(os.Args[1:]); err != nil {
+		fmt.Fprintln(os.Stderr, "error:", err)
+		os.Exit(1)
+	}
+}
+
+func run(args []string) error {
+	omits := len(args) == 2 && args[0] == "omit"
+	changes := len(args) > 3 && (args[0] == "apply" || args[0] == "delete")
+	if !omits && !changes {
+		return errors.New("want the arguments omit FILE, or apply|delete FILE PROJECT KUBECTL")
+	}
+
+	all, err := readManifests(args[1])
+	if err != nil {
+		return err
+	}
+	if omits {
+		_, err := os.Stdout.Write(all.withoutNamespaces())
+		return err
+	}
+
+	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM, syscall.SIGHUP)
+	defer stop()
+
+	in := installation{project: args[2], manifests: all, kubectl: args[3:]}
+	handle := in.apply
+	if args[0] == "delete" {
+		handle = in.delete
+	}
+	for _, namespace := range all.namespaces() {
+		if err := handle(ctx, namespace); err != nil {
+			return fmt.Errorf("%s the namespace %s: %w", args[0], namespace.GetName(), err)
+		}
+	}
+	return nil
+}

@@ -1,0 +1,199 @@
+# Deploys and undeploys the project backup beside the objects of other teams. Each case is a
+# function with a namespace of its own. The arguments are a folder to work in, and the cases.
+set -eux
+cases=$2
+set -- '' '' '' "$1"
+. "$(dirname "$0")/operator.sh"
+
+enforce=pod-security.kubernetes.io/enforce
+overlay=config/neighbours
+mkdir -p $overlay
+
+# Writes the overlay for the case's namespace. The argument is the Namespace's further metadata.
+overlay() {
+	cat >$overlay/kustomization.yaml <<-END
+		namespace: $namespace
+		resources: [../default]
+		patches:
+		- target: {kind: Namespace}
+		  patch: '{kind: any, metadata: {name: any, ${1-}}}'
+	END
+}
+
+run() { make -o generate "$@" CONFIG=$overlay >"$work/said" 2>&1 || { cat "$work/said"; exit 1; }; }
+said() { grep -F -e "$1" "$work/said" || { cat "$work/said"; exit 1; }; }
+silent() { if grep -F -e "$1" "$work/said"; then exit 1; fi; }
+label() { kubectl get namespace "$namespace" -o "go-template={{or (index .metadata.labels \"$1\") \"none\"}}"; }
+
+undeploy() {
+	run undeploy "$@"
+	test -z "$(kubectl -n "$namespace" get deployment/backup-controller-manager crd/backups.storage.acme.io --ignore-not-found -o name)"
+}
+stays() {
+	test "$(kubectl get namespace "$namespace" -o 'jsonpath={.status.phase}')" = Active
+	said "The namespace $namespace stays, because $1"
+	said "delete namespace $namespace"
+}
+gone() { test -z "$(kubectl get namespace "$namespace" --ignore-not-found -o name)"; }
+
+# Applies a namespace as its team would. The arguments are its labels, and flags for kubectl.
+theirs() {
+	labels=$1
+	shift
+	kubectl apply "$@" -f - <<-END
+		apiVersion: v1
+		kind: Namespace
+		metadata: {name: $namespace, labels: {$labels}}
+	END
+}
+claim() {
+	kubectl -n "$namespace" create -f - <<-END
+		apiVersion: v1
+		kind: PersistentVolumeClaim
+		metadata: {name: data, ${1-}}
+		spec: {accessModes: [ReadWriteOnce], resources: {requests: {storage: 1Gi}}}
+	END
+}
+
+# The project's own namespace follows the manifests, and goes with what the operator has left.
+new() {
+	overlay 'labels: {tier: one, mesh: "on"}'
+	run deploy
+	test "$(label $enforce) $(label tier)" = 'restricted one'
+	overlay "labels: {tier: two, $enforce: baseline}"
+	run deploy
+	silent warning
+	test "$(label $enforce) $(label tier) $(label mesh)" = 'baseline two none'
+
+	kubectl -n "$namespace" create secret generic backup-webhook-cert
+	printf 'apiVersion: coordination.k8s.io/v1\nkind: Lease\nmetadata: {name: backup-leader.storage.acme.io}\n' | kubectl -n "$namespace" create -f -
+	undeploy
+	gone
+	undeploy
+	silent stays
+}
+
+# The neighbour uses the same field manager as kubectl apply --server-side in make deploy.
+shared() {
+	theirs "$enforce: privileged, team: theirs" --server-side
+	kubectl -n "$namespace" create deployment neighbour --image=any
+	claim
+	overlay 'labels: {team: ours, mesh: "on"}'
+	for _ in 1 2; do
+		run deploy
+		test "$(label $enforce) $(label team) $(label mesh)" = 'privileged theirs on'
+		said "kubectl label --overwrite namespace $namespace $enforce=restricted team=ours"
+	done
+	kubectl -n "$namespace" run root --image=any
+
+	for _ in 1 2; do
+		undeploy
+		stays 'it lacks the annotation'
+	done
+	kubectl -n "$namespace" get deployment/neighbour pvc/data pod/root
+}
+
+# An empty namespace of others stays too, and gets no Pod Security level.
+unlabelled() {
+	theirs 'team: theirs'
+	overlay 'labels: {mesh: "on"}'
+	run deploy
+	test "$(label $enforce) $(label team) $(label mesh)" = 'none theirs on'
+	undeploy
+	stays 'it lacks the annotation'
+}
+
+joined() {
+	overlay
+	run deploy
+	kubectl label --overwrite namespace "$namespace" $enforce=privileged
+	run deploy
+	test "$(label $enforce)" = privileged
+	kubectl label namespace "$namespace" $enforce-
+	run deploy
+	test "$(label $enforce)" = none
+
+	# The claim's owner is not in the namespace.
+	uid=$(kubectl create clusterrole neighbour --verb=get --resource=pods -o 'jsonpath={.metadata.uid}')
+	claim "ownerReferences: [{apiVersion: rbac.authorization.k8s.io/v1, kind: ClusterRole, name: neighbour, uid: $uid}]"
+	kubectl -n "$namespace" create secret generic password
+	undeploy
+	stays 'it holds PersistentVolumeClaim/data, Secret/password.'
+}
+
+# make deploy of earlier releases applied the whole installer.
+earlier() {
+	overlay
+	run build-installer
+	kubectl apply --server-side --force-conflicts -f dist/install.yaml
+	run deploy
+	silent warning
+	test "$(label $enforce)" = restricted
+	undeploy
+	stays 'it lacks the annotation'
+
+	kubectl annotate namespace "$namespace" wherry.dev/created-by=backup
+	undeploy
+	gone
+}
+
+terminating() {
+	overlay
+	run deploy
+	kubectl -n "$namespace" create configmap held
+	kubectl -n "$namespace" patch configmap held --type=merge -p '{"metadata":{"finalizers":["acme.io/test"]}}'
+	kubectl delete namespace "$namespace" --wait=false
+	undeploy
+	said 'is already being deleted'
+	refused 'Nothing was changed' make -o generate deploy CONFIG=$overlay
+	refused NotFound kubectl get crd backups.storage.acme.io
+}
+
+# The user may delete namespaces, but at first not read them, and then not list all their objects.
+restricted() {
+	overlay
+	run deploy
+	kubectl create clusterrole restricted --verb=delete --resource=namespaces
+	kubectl create clusterrolebinding restricted --clusterrole=restricted --user=restricted
+	tool='NAMESPACE_TOOL=sh -c '\''go run -mod=readonly github.com/wherry-dev/wherry/test/operatortest/namespaces "$$@" $${3:+--as=restricted}'\'' -'
+	undeploy "$tool"
+	stays 'it cannot be read'
+	refused 'To deploy without reading it' make -o generate deploy CONFIG=$overlay "$tool"
+	refused NotFound kubectl get crd backups.storage.acme.io
+
+	kubectl -n "$namespace" create role reader --verb=get --resource=namespaces
+	kubectl -n "$namespace" create rolebinding reader --role=reader --user=restricted
+	retry kubectl --as=restricted get namespace "$namespace"
+	undeploy "$tool"
+	stays 'its objects cannot be listed'
+}
+
+absent() {
+	theirs "$enforce: privileged"
+	overlay 'annotations: {config.kubernetes.io/local-config: "true"}'
+	run deploy
+	undeploy
+	silent "namespace $namespace"
+	test "$(label $enforce)" = privileged
+}
+
+# Each Namespace is judged by itself, also in a list.
+several() {
+	theirs 'team: theirs'
+	cat >$overlay/all.yaml <<-END
+		apiVersion: v1
+		kind: List
+		items:
+		- {apiVersion: v1, kind: Namespace, metadata: {name: several}}
+		- {apiVersion: v1, kind: Namespace, metadata: {name: second}}
+		- {apiVersion: v1, kind: ConfigMap, metadata: {name: settings, namespace: second}}
+	END
+	run deploy RENDER="cat $overlay/all.yaml"
+	kubectl -n second get configmap settings
+	undeploy RENDER="cat $overlay/all.yaml"
+	stays 'it lacks the annotation'
+	namespace=second
+	gone
+}
+
+for namespace in $cases; do "$namespace"; done
