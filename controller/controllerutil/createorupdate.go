@@ -44,6 +44,9 @@ type MutateFn func() error
 //
 // Do not reset fields to which the server applies defaults: if f sets such a
 // field to another value than the server does, every call writes the object.
+//
+// It does not check whose object it has found. If a transform of the cache has removed fields of
+// the object, the update erases them on the server, so use CreateOrPatch then.
 func CreateOrUpdate(ctx context.Context, c client.Client, obj client.Object, f MutateFn) (OperationResult, error) {
 	key := client.ObjectKeyFromObject(obj)
 	found, err := getIfExists(ctx, c, obj)
@@ -70,6 +73,9 @@ func CreateOrUpdate(ctx context.Context, c client.Client, obj client.Object, f M
 // CreateOrPatch creates the object, or patches it if it exists. f is called as
 // in CreateOrUpdate. Only the changes of f are sent; if it changed the status,
 // that is patched too. When the object is created, the status is not written.
+//
+// It does not check whose object it has found. The patch is that of client.MergeFrom, without a
+// lock. So it replaces a changed list, and removes a whole map if f removes the map's last key.
 func CreateOrPatch(ctx context.Context, c client.Client, obj client.Object, f MutateFn) (OperationResult, error) {
 	key := client.ObjectKeyFromObject(obj)
 	found, err := getIfExists(ctx, c, obj)

@@ -55,7 +55,9 @@ type CRDInstallOptions struct {
 	// PollInterval is the time between two checks. The default is 100 ms.
 	PollInterval time.Duration
 
-	// CleanUpAfterUse makes Environment.Stop delete the CRDs. Use it for existing clusters.
+	// CleanUpAfterUse makes Environment.Stop delete the CRDs with all their objects, and the webhook
+	// configurations. That includes those that existed before Start, so use it for an existing
+	// cluster only if that is yours alone.
 	CleanUpAfterUse bool
 
 	// WebhookOptions contains the address of this process's conversion webhooks. Environment sets it. If it is not prepared

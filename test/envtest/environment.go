@@ -113,6 +113,7 @@ type Environment struct {
 
 	// UseExistingCluster uses an existing cluster instead of starting a server: that of Config, or of package client/config. If it
 	// is nil, the variable USE_EXISTING_CLUSTER is used: only the word true, in any letter case, selects the existing cluster.
+	// Start overwrites the cluster's CRDs and webhook configurations that have the names of yours.
 	UseExistingCluster *bool
 
 	// ControlPlaneStartTimeout is the time limit until the server is ready. If it is zero, the variable
@@ -302,8 +303,7 @@ func (e *Environment) AddUser(user User, base *rest.Config) (*AuthenticatedUser,
 }
 
 // Stop stops the server and waits for it. If CRDInstallOptions.CleanUpAfterUse is set, it first deletes the CRDs and webhook
-// configurations that Start has installed, which is useful with an existing cluster. It does nothing if the Environment is not
-// running.
+// configurations that Start has created or overwritten. It does nothing if the Environment is not running.
 func (e *Environment) Stop() error {
 	var errs []error
 	if e.started && e.CRDInstallOptions.CleanUpAfterUse {

@@ -22,7 +22,8 @@ const (
 	ownedMark    = "wherry.dev/webhook-certificate"
 )
 
-var errForeignSecret = errors.New("it holds a certificate that this program did not create: delete it, or name another Secret")
+var errForeignSecret = errors.New("it holds a certificate that this program did not create: " +
+	"name another Secret, or delete this one if it is yours and nothing else uses it")
 
 // state is what the Secret holds.
 type state struct {
