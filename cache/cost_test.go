@@ -6,7 +6,6 @@ package cache_test
 import (
 	"flag"
 	"fmt"
-	"runtime"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -61,40 +60,6 @@ func TestPagingIsLinear(t *testing.T) {
 			t.Errorf("50 pages have looked at %d objects", looks)
 		}
 	})
-}
-
-// BenchmarkGrowth reports how many times longer a List takes among 100,000 pods than among 10,000.
-func BenchmarkGrowth(b *testing.B) {
-	clients := []client.Client{benchmarkClient(b, 10_000), benchmarkClient(b, 100_000)}
-	for _, c := range []struct {
-		name, labels string
-		limit        int64
-	}{
-		{"common and rare label", "app=web,percent=7", 0},
-		{"common and absent label", "app=web,zone=none", 0},
-		{"common label and set", "app=web,percent in (7,8)", 0},
-		{"no exact label", "app,percent notin (1,2)", 0},
-		{"pages", "", 500},
-		{"pages by label", "app=web", 500},
-	} {
-		b.Run(c.name, func(b *testing.B) {
-			best := []time.Duration{time.Hour, time.Hour}
-			for b.Loop() {
-				for n, reader := range clients {
-					runtime.GC()
-					began := time.Now()
-					for list, first := (&corev1.PodList{}), true; first || list.Continue != ""; first = false {
-						if err := reader.List(b.Context(), list, &client.ListOptions{LabelSelector: selector(c.labels), Limit: c.limit, Continue: list.Continue}); err != nil {
-							b.Fatal(err)
-						}
-					}
-					best[n] = min(best[n], time.Since(began))
-				}
-			}
-			b.ReportMetric(float64(best[1].Nanoseconds()), "ns/op")
-			b.ReportMetric(float64(best[1])/float64(best[0]), "growth")
-		})
-	}
 }
 
 var pods = flag.Int("pods", 1000, "the number of cached pods in TestCostOfALateWatch")

@@ -4,7 +4,6 @@
 package history
 
 import (
-	"fmt"
 	"strings"
 	"testing"
 
@@ -38,17 +37,6 @@ func TestWorkGrowsLinearlyWithDepth(t *testing.T) {
 			}
 			if ratio := work(600) / work(150); ratio > 6 {
 				t.Errorf("four times the depth takes %.1f times the allocations, want at most 6", ratio)
-			}
-		})
-	}
-}
-
-func BenchmarkDeepChange(b *testing.B) {
-	for _, depth := range []int{300, 3000} {
-		b.Run(fmt.Sprint(depth), func(b *testing.B) {
-			before, after := nestedObject(nestings["maps"], depth, "old"), nestedObject(nestings["maps"], depth, "new")
-			for b.Loop() {
-				differences(before, after)
 			}
 		})
 	}

@@ -5,10 +5,8 @@ package tracking_test
 
 import (
 	"context"
-	"encoding/base64"
 	"errors"
 	"fmt"
-	"math/rand/v2"
 	goruntime "runtime"
 	"testing"
 
@@ -23,24 +21,20 @@ import (
 )
 
 // runKeys reconciles Pods until the benchmark ends. It returns after the first run of each; the channel reports later ones.
-func runKeys(b *testing.B, server *servertest.Server, options manager.Options, keys int, tracks bool, read func(context.Context, client.Client, string) error) <-chan error {
+func runKeys(b *testing.B, server *servertest.Server, keys int, read func(context.Context, client.Client, string) error) <-chan error {
 	check := func(err error) {
 		if err != nil {
 			b.Fatal(err)
 		}
 	}
+	var options manager.Options
 	options.Scheme, options.Metrics.BindAddress, options.Controller.SkipNameValidation = runtime.NewScheme(), "0", new(true)
 	check(corev1.AddToScheme(options.Scheme))
 	mgr, err := manager.New(server.Config(), options)
 	check(err)
-	if options.Client.Cache == nil {
-		check(mgr.GetFieldIndexer().IndexField(b.Context(), &corev1.Secret{}, "value", indexValue))
-	}
+	check(mgr.GetFieldIndexer().IndexField(b.Context(), &corev1.Secret{}, "value", indexValue))
 	ran, ended := make(chan error, keys), make(chan error)
-	pods := builder.ControllerManagedBy(mgr).For(&corev1.Pod{})
-	if tracks {
-		pods.TrackReads()
-	}
+	pods := builder.ControllerManagedBy(mgr).For(&corev1.Pod{}).TrackReads()
 	check(pods.Complete(reconcile.Func(func(ctx context.Context, req reconcile.Request) (reconcile.Result, error) {
 		ran <- read(ctx, mgr.GetClient(), req.Name)
 		return reconcile.Result{}, nil
@@ -83,7 +77,7 @@ func BenchmarkEvent(b *testing.B) {
 		b.Run(fmt.Sprint(keys, " keys"), func(b *testing.B) {
 			server := serverWithPods(keys)
 			before := heap()
-			ran := runKeys(b, server, manager.Options{}, keys, true, fiveReads)
+			ran := runKeys(b, server, keys, fiveReads)
 			used, n := heap()-before, 0
 			for b.Loop() {
 				n++
@@ -93,52 +87,6 @@ func BenchmarkEvent(b *testing.B) {
 				}
 			}
 			b.ReportMetric(used/float64(keys), "heap-B/key")
-		})
-	}
-}
-
-// BenchmarkGet measures a cached Get inside a reconcile. It makes no copy, whose cost would hide that of tracking.
-func BenchmarkGet(b *testing.B) {
-	for _, tracks := range []bool{false, true} {
-		b.Run(fmt.Sprint("tracked ", tracks), func(b *testing.B) {
-			server := serverWithPods(1)
-			server.Put(secret("s", "1"))
-			b.ReportAllocs()
-			runKeys(b, server, manager.Options{}, 1, tracks, func(ctx context.Context, c client.Client, _ string) error {
-				var s corev1.Secret
-				err := c.Get(ctx, key("s"), &s)
-				b.ResetTimer()
-				for n := 0; n < b.N && err == nil; n++ {
-					err = c.Get(ctx, key("s"), &s, client.UnsafeDisableDeepCopy)
-				}
-				b.StopTimer()
-				return err
-			})
-		})
-	}
-}
-
-// BenchmarkSecrets reports the heap of a manager with 20 keys that each read one of 5,000 Secrets of 20 kB. A tenth of them has a copy
-// in an annotation, as kubectl apply leaves it. Run it with -benchtime 1x.
-func BenchmarkSecrets(b *testing.B) {
-	server := serverWithPods(20)
-	random := rand.NewChaCha8([32]byte{})
-	for i := range 5000 {
-		s := secret(fmt.Sprint(i), "")
-		s.Data["key"] = make([]byte, 20_000)
-		_, _ = random.Read(s.Data["key"]) // it never fails
-		if i%10 == 0 {
-			s.Annotations = map[string]string{corev1.LastAppliedConfigAnnotation: base64.StdEncoding.EncodeToString(s.Data["key"])}
-		}
-		server.Put(s)
-	}
-	for name, options := range map[string]manager.Options{"cached": {}, "DisableFor": liveSecrets()} {
-		b.Run(name, func(b *testing.B) {
-			before := heap()
-			runKeys(b, server, options, 20, true, func(ctx context.Context, c client.Client, name string) error {
-				return c.Get(ctx, key(name), &corev1.Secret{})
-			})
-			b.ReportMetric((heap()-before)/1e6, "heap-MB")
 		})
 	}
 }

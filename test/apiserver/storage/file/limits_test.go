@@ -256,16 +256,3 @@ func TestCloseWaitsForSnapshot(t *testing.T) {
 		}
 	})
 }
-
-func BenchmarkRestore(b *testing.B) {
-	const objects = 1000
-	s, snap := restorable(b, Options{Mode: Memory}, objects)
-	for b.Loop() {
-		if _, err := s.Restore(b.Context(), snap, nil); err != nil {
-			b.Fatal(err)
-		}
-		b.StopTimer()
-		change(b, s, objects)
-		b.StartTimer()
-	}
-}
