@@ -30,7 +30,8 @@ func TestGuideCopiesInSomeNamespaces(t *testing.T) {
 	}
 	awaitCopy := func(ns, token string) {
 		stored := copyIn(ns)
-		harness.Within(t, harness.Timeout, "the copy has "+token, func() bool { return f.exists(stored) && string(stored.Data["token"]) == token })
+		hasToken := func() bool { return f.exists(stored) && string(stored.Data["token"]) == token }
+		harness.Within(t, harness.Timeout, "the copy has "+token, hasToken)
 	}
 	copyTo := func(namespaces ...string) {
 		f.merge(f.site, `{"metadata":{"annotations":{"copy-to":"`+strings.Join(namespaces, " ")+`"}}}`)
@@ -50,7 +51,7 @@ func TestGuideCopiesInSomeNamespaces(t *testing.T) {
 
 	copyTo(red)
 	options.Client.Cache = nil
-	f.operate(options, sync)
+	stop = f.operate(options, sync)
 	f.waitFor("Ready", "Reconciled")
 	f.expect(f.exists(copyIn(red)) && !f.exists(copyIn(green)), "only the copy that is no longer wanted is pruned")
 
@@ -64,11 +65,17 @@ func TestGuideCopiesInSomeNamespaces(t *testing.T) {
 	awaitCopy(green, "second")
 	f.waitUntilGone(copyIn(red))
 
-	copyTo(taken, green)
+	copyTo(taken, green, red)
 	f.waitFor("Stalled", "NameTaken")
+	awaitCopy(red, "second")
+
+	stop()
+	delete(options.Cache.DefaultNamespaces, red)
+	f.operate(options, sync)
 
 	f.delete(f.site)
 	f.waitUntilGone(f.site)
 	f.expect(!f.exists(copyIn(green)) && f.exists(original), "the copy is deleted with the Site, and the original stays")
+	f.expect(f.exists(copyIn(red)), "the copy in a namespace that is no longer watched stays")
 	f.expectUnchanged(foreign)
 }
