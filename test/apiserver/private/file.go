@@ -28,7 +28,9 @@ const (
 // able to write to it, because they could replace our files. If only its group can write to it, as under umask 002, and all its
 // entries belong to this user, Dir takes that permission away.
 func Dir(path string) error {
-	if err := os.MkdirAll(path, dirMode); err != nil {
+	if err := os.MkdirAll(path, dirMode); datadir.NoRoom(err) {
+		return datadir.ExplainNoRoom(path, err)
+	} else if err != nil {
 		return fmt.Errorf("cannot create the folder %s (%w): use another one", path, bare(err))
 	}
 	info, err := os.Stat(path)
@@ -46,6 +48,9 @@ func Dir(path string) error {
 			info.Mode().Perm())
 	}
 	probe, err := create(filepath.Join(path, ".probe"))
+	if datadir.NoRoom(err) {
+		return datadir.ExplainNoRoom(path, bare(err))
+	}
 	if err != nil {
 		return fmt.Errorf("cannot write to the folder %s (%w): make it writable for this user, or use another one", path,
 			bare(err))
@@ -120,7 +125,7 @@ func ReadFile(path string) ([]byte, error) {
 func WriteFile(path string, data []byte) error {
 	f, err := create(path)
 	if err != nil {
-		return fmt.Errorf("cannot write %s: %w", path, bare(err))
+		return fmt.Errorf("cannot write %s: %w", path, datadir.ExplainNoRoom(filepath.Dir(path), bare(err)))
 	}
 	_, err = f.Write(data)
 	if err == nil {
@@ -137,7 +142,7 @@ func WriteFile(path string, data []byte) error {
 	}
 	if err != nil {
 		_ = os.Remove(f.Name())
-		return fmt.Errorf("cannot write %s: %w", path, bare(err))
+		return fmt.Errorf("cannot write %s: %w", path, datadir.ExplainNoRoom(filepath.Dir(path), bare(err)))
 	}
 	return nil
 }

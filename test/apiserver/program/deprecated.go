@@ -53,7 +53,7 @@ func repairTo(dir, to string) int {
 	credentials, damage, unusable := readCredentials(dir)
 	r, err := file.Repair(dir, to)
 	if err == nil && len(credentials) > 0 {
-		err = private.WriteFile(filepath.Join(to, identity.FileName), credentials)
+		err = addCredentials(r, credentials)
 	}
 	if err != nil {
 		return complain(exitError, err)
@@ -63,6 +63,18 @@ func repairTo(dir, to string) int {
 	}
 	printReport(r)
 	return 0
+}
+
+// addCredentials completes the folder that Repair has just written. If it fails, it removes the
+// store, which would keep the repair from being repeated.
+func addCredentials(r file.Report, credentials []byte) error {
+	err := private.WriteFile(filepath.Join(r.Dir, identity.FileName), credentials)
+	if err != nil {
+		for _, name := range []string{identity.FileName, "log-0000000000000001", fmt.Sprintf("snap-%016x", r.Revision)} {
+			_ = os.Remove(filepath.Join(r.Dir, name)) // the folder had none of them before
+		}
+	}
+	return err
 }
 
 func printReport(r file.Report) {

@@ -55,8 +55,8 @@ func (s *Server) awaitRoles(ctx context.Context) error {
 	if err == nil || ctx.Err() != nil || incomplete == nil {
 		return err
 	}
-	s.notes = append(s.notes, fmt.Sprintf("after %v, %v: check whether a webhook or an admission policy rejects changes of ClusterRoles",
-		rolesLimit, incomplete))
+	s.notes = append(s.notes, fmt.Sprintf("after %v, %v: check whether a webhook or an admission policy rejects changes of ClusterRoles, "+
+		"or the disk is full", rolesLimit, incomplete))
 	return nil
 }
 

@@ -11,6 +11,8 @@ import (
 	"math"
 	"os"
 	"path/filepath"
+
+	"github.com/wherry-dev/wherry/test/apiserver/internal/datadir"
 )
 
 // ErrReadOnly is wrapped by the errors of all writes to a store with Options.ReadOnly.
@@ -187,7 +189,7 @@ func checkSegment(name string) (int64, error) {
 
 // Repair writes the state that the store in dir had before its damage to the folder out, which must be outside dir and must
 // not contain a store. If writes are lost, the new revision is above all of them. Watches have to start again. Nothing in dir
-// is changed.
+// is changed. After an error, it removes what it has written, so that it can be repeated.
 //
 // Deprecated: Open a copy of the folder with Options.Repair.
 func Repair(dir, out string) (Report, error) {
@@ -207,15 +209,12 @@ func Repair(dir, out string) (Report, error) {
 		}
 		rev += repairGap
 	}
-	if err := s.copyTo(filepath.Clean(out), rev); err != nil {
-		return Report{}, fmt.Errorf("repair: %w", err)
+	r, err := s.copyTo(filepath.Clean(out), rev)
+	if err != nil {
+		return Report{}, fmt.Errorf("repair: %w", datadir.ExplainNoRoom(out, err))
 	}
-	r, err := Check(out)
-	if err == nil && len(r.Problems) > 0 {
-		err = fmt.Errorf("repair: the copy is damaged, try another disk: %s", r.Problems[0])
-	}
-	r.Notes, r.DroppedWrites = s.notes, dropped
-	return r, err
+	r.Dir, r.Notes, r.DroppedWrites = out, s.notes, dropped
+	return r, nil
 }
 
 // lostWrites returns the highest revision in the files, and the number of complete writes that the store could not load.
@@ -247,8 +246,8 @@ func (s *Store) lostWrites(files files) (last int64, count int, err error) {
 	return last, count, nil
 }
 
-// copyTo calls writeCopy if dir is a place for a new store. After an error it leaves no empty folder that it has created.
-func (s *Store) copyTo(dir string, rev int64) error {
+// copyTo calls createCopy if dir is a place for a new store. After an error it leaves no empty folder that it has created.
+func (s *Store) copyTo(dir string, rev int64) (Report, error) {
 	var missing []string
 	existing := dir
 	for ; existing != filepath.Dir(existing); existing = filepath.Dir(existing) {
@@ -258,15 +257,15 @@ func (s *Store) copyTo(dir string, rev int64) error {
 		missing = append(missing, existing)
 	}
 	if within(existing, s.opts.Dir) {
-		return fmt.Errorf("%s would change the data folder %s: name a new folder outside it", dir, s.opts.Dir)
+		return Report{}, fmt.Errorf("%s would change the data folder %s: name a new folder outside it", dir, s.opts.Dir)
 	}
-	err := s.writeCopy(dir, rev)
+	r, err := s.createCopy(dir, rev)
 	if err != nil {
 		for _, name := range missing {
 			_ = os.Remove(name)
 		}
 	}
-	return err
+	return r, err
 }
 
 // within reports whether the folder path is dir or is below it. It lets the system resolve "..", because of symbolic links.
@@ -287,29 +286,59 @@ func within(path, dir string) bool {
 	}
 }
 
-// writeCopy creates a store in dir with the content of s, at revision rev and without history.
-func (s *Store) writeCopy(dir string, rev int64) error {
+// createCopy creates a store in dir, which must not have one, and checks it. After an error, dir
+// has no store again.
+func (s *Store) createCopy(dir string, rev int64) (r Report, err error) {
 	fs := OS()
 	if err := fs.MkdirAll(dir); err != nil {
-		return err
+		return r, err
 	}
 	found, err := listFiles(fs, dir)
 	if err != nil {
-		return err
+		return r, err
 	}
 	if len(found.segments)+len(found.snapshots) > 0 {
-		return fmt.Errorf("folder %s holds a store already: name a new one", dir)
+		return r, fmt.Errorf("folder %s holds a store already: name a new one", dir)
 	}
 	l := &log{fs: fs, dir: dir, maxFrame: maxFrameBytes}
 	if _, err := rand.Read(l.id[:]); err != nil {
-		return err
+		return r, err
 	}
-	job := snapshotJob{store: &Store{opts: Options{FS: fs, Dir: dir}, log: l, ctx: s.ctx}, view: view{index: s.index, rev: rev}}
+
+	if err = s.writeCopy(l, rev); err == nil {
+		r, err = Check(dir)
+	}
+	if err == nil && len(r.Problems) > 0 {
+		err = fmt.Errorf("the copy is damaged, try another disk: %s", r.Problems[0])
+	}
+	if err != nil {
+		removeIfOf(l.id, filepath.Join(dir, segmentName(1)), segmentMagic)
+		removeIfOf(l.id, filepath.Join(dir, snapshotName(uint64(rev))), snapshotMagic)
+	}
+	return r, err
+}
+
+// writeCopy begins a new log with the content of s, at revision rev and without history.
+func (s *Store) writeCopy(l *log, rev int64) error {
+	job := snapshotJob{store: &Store{opts: Options{FS: l.fs, Dir: l.dir}, log: l, ctx: s.ctx}, view: view{index: s.index, rev: rev}}
 	if err := job.save(); err != nil {
 		return err
 	}
 	if err := l.beginSegment(rev); err != nil {
 		return err
 	}
-	return errors.Join(l.close(true, rev, s.now().UnixNano()), syncParents(fs, dir))
+	return errors.Join(l.close(true, rev, s.now().UnixNano()), syncParents(l.fs, l.dir))
+}
+
+// removeIfOf removes a file if its header has this id. A repair does not lock its target, so the
+// name alone does not show who has written a file.
+func removeIfOf(id storeID, name, magic string) {
+	f, err := OS().Open(name, false)
+	if err != nil {
+		return
+	}
+	head, err := readFileHeader(f, name, magic)
+	if errors.Join(err, f.Close()) == nil && head.id == id {
+		_ = os.Remove(name) // the next repair names a store that is left
+	}
 }

@@ -34,7 +34,3 @@ func syncDir(open func(string) (*os.File, error), dir string) error {
 	}
 	return nil
 }
-
-func noSpace(err error) bool {
-	return errors.Is(err, unix.ENOSPC) || errors.Is(err, unix.EDQUOT)
-}

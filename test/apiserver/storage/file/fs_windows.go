@@ -27,7 +27,3 @@ func lockFile(f *os.File) error {
 	}
 	return err
 }
-
-func noSpace(err error) bool {
-	return errors.Is(err, windows.ERROR_DISK_FULL) || errors.Is(err, windows.ERROR_HANDLE_DISK_FULL)
-}

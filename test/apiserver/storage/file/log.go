@@ -7,6 +7,8 @@ import (
 	"errors"
 	"fmt"
 	"path/filepath"
+
+	"github.com/wherry-dev/wherry/test/apiserver/internal/datadir"
 )
 
 const (
@@ -92,7 +94,7 @@ func isNotWritten(err error) bool {
 
 // fullError returns an ErrFull if err says that the disk is full. Otherwise it returns err.
 func (l *log) fullError(err error) error {
-	if noSpace(err) {
+	if datadir.NoSpace(err) {
 		return &notWrittenError{fmt.Errorf("%w: %s: %w; free some space there", ErrFull, l.dir, err)}
 	}
 	return err
@@ -117,7 +119,7 @@ func (l *log) append(kind frameType, count int, rev, now int64) error {
 		return err
 	}
 	if n, err := l.file.WriteAt(l.buf, l.end); err != nil {
-		if !noSpace(err) {
+		if !datadir.NoSpace(err) {
 			return fmt.Errorf("write %s: %w", l.name, err)
 		}
 		l.reserved = l.end
@@ -149,7 +151,7 @@ func (l *log) reserve(end int64) error {
 	}
 	size := (end/reserveStep + 1) * reserveStep
 	err := l.file.Reserve(size)
-	if err != nil && noSpace(err) {
+	if err != nil && datadir.NoSpace(err) {
 		size = end
 		err = l.file.Reserve(size)
 	}

@@ -287,6 +287,7 @@ func (r *recovery) repair(damage *CorruptError) error {
 	}
 	job := snapshotJob{store: s, view: view{index: s.nextIndex.clone(), rev: s.rev}}
 	if err := job.save(); err != nil {
+		_ = s.log.file.Truncate(s.log.end) // or each failed try would keep the space that it has reserved
 		return fmt.Errorf("write snapshot: %w", err)
 	}
 	s.note("%s was corrupt at byte %d: %s. The store continues with the %d objects from before that place; what was written "+

@@ -10,6 +10,8 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
+
+	"github.com/wherry-dev/wherry/test/apiserver/internal/datadir"
 )
 
 // Store holds all objects of one API server. Its methods may be called concurrently.
@@ -64,7 +66,7 @@ func Open(o Options) (*Store, error) {
 	if o.Mode != Memory {
 		if err := s.openFolder(); err != nil {
 			s.closeFiles()
-			return nil, fmt.Errorf("open store: %w", err)
+			return nil, fmt.Errorf("open store: %w", datadir.ExplainNoRoom(o.Dir, err))
 		}
 	}
 	s.index = s.nextIndex.clone()
