@@ -29,6 +29,7 @@ import (
 
 	"github.com/wherry-dev/wherry/test/apiserver/facade"
 	"github.com/wherry-dev/wherry/test/apiserver/identity"
+	"github.com/wherry-dev/wherry/test/apiserver/internal/datadir"
 	"github.com/wherry-dev/wherry/test/apiserver/storage/file"
 )
 
@@ -48,6 +49,7 @@ type parts struct {
 	options  Options
 	identity *identity.Identity
 	store    *file.Store
+	dataPath *datadir.Path // nil with storage in memory
 	facade   *facade.Facade
 	listener *listener
 	informer *cache.InformerName
@@ -222,6 +224,7 @@ func (p *parts) chain() (*aggregator.APIAggregator, *app.Config, error) {
 		// The other two servers are already configured. Building their documents takes almost no time.
 		config.KubeAPIs.ControlPlane.Generic.SkipOpenAPIInstallation = true
 	}
+	p.guardWrites(&config.Aggregator.GenericConfig.Config)
 	if p.options.Cluster {
 		refuseContainers(&config.Aggregator.GenericConfig.Config)
 	}

@@ -4,10 +4,17 @@
 package server
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
+	"net/http"
 	"os"
 	"time"
+
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	"k8s.io/apimachinery/pkg/runtime/schema"
+	"k8s.io/apiserver/pkg/endpoints/handlers/responsewriters"
+	genericapiserver "k8s.io/apiserver/pkg/server"
 
 	"github.com/wherry-dev/wherry/test/apiserver/internal/datadir"
 )
@@ -15,7 +22,24 @@ import (
 // dataDirPeriod is the time between two checks whether the data directory still exists.
 const dataDirPeriod = time.Second
 
-// lostDataDir returns an error if the data directory was deleted or replaced. The store then
+// guardWrites rejects all writes once the path of the data directory leads to another directory.
+// The store would follow its own, and the next start would lack those writes.
+func (p *parts) guardWrites(c *genericapiserver.Config) {
+	build := c.BuildHandlerChainFunc
+	c.BuildHandlerChainFunc = func(next http.Handler, c *genericapiserver.Config) http.Handler {
+		return build(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+			if r.Method != http.MethodGet && r.Method != http.MethodHead {
+				if err := p.dataPath.Check(); err != nil {
+					responsewriters.ErrorNegotiated(apierrors.NewInternalError(err), c.Serializer, schema.GroupVersion{Version: "v1"}, w, r)
+					return
+				}
+			}
+			next.ServeHTTP(w, r)
+		}), c)
+	}
+}
+
+// lostDataDir returns an error if the data directory or its files were deleted. The store then
 // rejects all writes.
 func (s *Server) lostDataDir() error {
 	if lost, ok := errors.AsType[*datadir.LostError](s.parts.store.Failure()); ok {
@@ -24,7 +48,8 @@ func (s *Server) lostDataDir() error {
 	return nil
 }
 
-// watchDataDir stops the server when its data directory is lost. It returns when the server stops.
+// watchDataDir stops the server when its data directory is lost or replaced. It returns when the
+// server stops.
 func (s *Server) watchDataDir() {
 	tick := time.NewTicker(dataDirPeriod)
 	defer tick.Stop()
@@ -42,7 +67,7 @@ func (s *Server) watchDataDir() {
 			s.fail(lost)
 			return
 		}
-		lost = s.lostDataDir()
+		lost = cmp.Or(s.lostDataDir(), s.parts.dataPath.Check())
 	}
 }
 

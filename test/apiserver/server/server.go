@@ -111,7 +111,9 @@ func (s *Server) open() error {
 	var err error
 	if p.options.Storage == file.Memory {
 		p.identity, err = identity.New()
-	} else if err = private.Dir(p.options.DataDir); err != nil {
+	} else if err = private.Dir(p.options.DataDir); datadir.NoRoom(err) {
+		return err
+	} else if err != nil {
 		return datadir.UnsuitableError{Err: err}
 	} else {
 		s.dataDir, err = os.Stat(p.options.DataDir)
@@ -126,6 +128,7 @@ func (s *Server) open() error {
 		return err
 	}
 	if p.identity == nil {
+		p.dataPath = datadir.PathOf(p.options.DataDir, s.dataDir)
 		s.notes = append(s.notes, datadir.HideFromGit(p.options.DataDir)...)
 
 		// Do this after opening the store, whose lock prevents two servers from creating an identity.

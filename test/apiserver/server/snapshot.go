@@ -44,6 +44,9 @@ func (s *Server) Snapshot() *Snapshot { return &Snapshot{state: s.parts.store.Sn
 func (s *Server) Restore(ctx context.Context, p *Snapshot) (Restored, error) {
 	s.restoring.Lock()
 	defer s.restoring.Unlock()
+	if err := s.parts.dataPath.Check(); err != nil {
+		return Restored{}, fmt.Errorf("restore: %w", err)
+	}
 	s.controllers.Stop()
 	done, err := s.parts.store.Restore(ctx, p.state, nil)
 	if err != nil {
