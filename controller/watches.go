@@ -6,6 +6,7 @@ package controller
 import (
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"sort"
 	"time"
@@ -128,15 +129,13 @@ func (c *controller[request]) sweepIfDueLocked(now phase) {
 }
 
 // enter moves a run to its next phase. It returns the watches that are left, the oldest first.
-func (c *controller[request]) enter(r *run[request], next phase) (left []watch[request]) {
+func (c *controller[request]) enter(r *run[request], next phase) []watch[request] {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	r.phase = next
 	c.sweepLocked(next)
 
-	for _, w := range c.sources {
-		left = append(left, w)
-	}
+	left := slices.Collect(maps.Values(c.sources))
 	sort.Slice(left, func(i, j int) bool { return left[i].id < left[j].id })
 	return left
 }
@@ -145,13 +144,8 @@ func (c *controller[request]) enter(r *run[request], next phase) (left []watch[r
 func (c *controller[request]) currentSources() []watch[request] {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	current := make([]watch[request], 0, len(c.sources))
-	for _, w := range c.sources {
-		if !w.expired() {
-			current = append(current, w)
-		}
-	}
-	return current
+	all := slices.AppendSeq(make([]watch[request], 0, len(c.sources)), maps.Values(c.sources))
+	return slices.DeleteFunc(all, watch[request].expired)
 }
 
 // forget removes a watch that has failed to start.
@@ -176,8 +170,7 @@ func (c *controller[request]) withoutStopped(r *run[request], all []watch[reques
 	}
 
 	if hitsSetup {
-		err := c.awaitOtherWatch(r, stopped, errors.Join(errs...))
-		if err != nil || r.ctx.Err() != nil {
+		if err := c.awaitOtherWatch(r, stopped, errors.Join(errs...)); err != nil || r.ctx.Err() != nil {
 			return err // the watches stay, so that the next Start fails too
 		}
 	}
