@@ -76,7 +76,8 @@ func checkUpgrade(t *testing.T, r *reader) {
 		t.Errorf("the user's own code was changed:\n%s", own)
 	}
 	contains(t, r.do(t, "cat Makefile cmd/main.go config/manager/manager.yaml"),
-		"@echo mine", "45*time.Minute", "# mine", "memory: 512Mi", "--dry-run=server", `"shutdown-delay"`, "PodDisruptionBudget")
+		"@echo mine", "45*time.Minute", "# mine", "memory: 512Mi", "--dry-run=server", `"shutdown-delay"`, "PodDisruptionBudget",
+		"$(NAMESPACE_TOOL) apply", "$(NAMESPACE_TOOL) delete", "client-go/plugin/pkg/client/auth")
 
 	if changed := r.do(t, "git status --porcelain .github/workflows/release.yml .golangci.yml"); changed != "" {
 		t.Errorf("the upgrade must neither add nor change these files:\n%s", changed)
