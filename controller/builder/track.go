@@ -69,7 +69,8 @@ import (
 //     watch.
 //   - The cache does not cover the namespace. Add the namespace to the cache's options.
 //   - The kind is in DisableFor, and you list it across all namespaces, but the cache covers only
-//     some. Add the key cache.AllNamespaces to the kind's ByObject.Namespaces.
+//     some. Remove the kind from DisableFor. With a ClusterRole, you can instead add the key
+//     cache.AllNamespaces to the kind's ByObject.Namespaces.
 //   - The object is in another shard. Add the kind to the shards' option Whole.
 //
 // A read of a kind whose CRD is not installed fails with "no matches for kind", which

@@ -2,7 +2,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 // Command database is an operator for an application with a PostgreSQL database. It shows how package keep treats children that hold
-// data, or that must come in order. In this folder, with a cluster in your kubeconfig:
+// data, or that must come in order. In this folder, with a test cluster in your kubeconfig:
 //
 //	kubectl apply -f crd.yaml
 //	go run . &

@@ -12,6 +12,7 @@
 //
 // In another terminal:
 //
+//	export KUBECONFIG=$PWD/.wherry/kubeconfig
 //	kubectl apply -f examples/hosted/sample.yaml
 //	kubectl wait --for=condition=Ready database/shop
 //	kubectl get databases,secrets,events
