@@ -33,7 +33,8 @@ func CopySecret(ctx context.Context, c client.Client, site *v1alpha1.Site, names
 	var original corev1.Secret
 	err := c.Get(ctx, client.ObjectKey{Namespace: site.Namespace, Name: site.Spec.SecretName}, &original)
 	if apierrors.IsNotFound(err) {
-		return keep.Waiting("SecretMissing", "Secret %s does not exist", site.Spec.SecretName) // the copies stay
+		// All copies stay meanwhile, even in a namespace that the spec no longer names.
+		return keep.Waiting("SecretMissing", "Secret %s does not exist", site.Spec.SecretName)
 	}
 	if err != nil {
 		return err

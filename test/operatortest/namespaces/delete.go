@@ -42,7 +42,7 @@ func (in installation) delete(ctx context.Context, namespace *object) error {
 	if reason == "" {
 		return in.kubectl.write(ctx, nil, "delete", "namespace", name, "--ignore-not-found", "--timeout=5m")
 	}
-	fmt.Printf("The namespace %s stays, because %s.\n  To delete it with everything in it: %s\n",
+	fmt.Printf("The namespace %s stays, because %s.\n  If nobody else uses it, you can delete it with everything in it: %s\n",
 		name, reason, in.kubectl.line("delete", "namespace", name))
 	return nil
 }
