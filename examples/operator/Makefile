@@ -161,14 +161,11 @@ deploy: build-installer ## Deploy the image IMG to the cluster of your kubeconfi
 	@$(NAMESPACE_TOOL) apply dist/install.yaml operator kubectl
 	kubectl apply --server-side --force-conflicts -f bin/deploy.yaml
 
-undeploy: undeploy-objects ## Delete the operator from that cluster, with its CRDs and all their objects.
-	@$(NAMESPACE_TOOL) delete bin/rendered.yaml operator kubectl
-
 # The CRDs go first, while the operator can still remove the finalizers of their objects.
-.PHONY: undeploy-objects
-undeploy-objects:
+undeploy: ## Delete the operator from that cluster, with its CRDs and all their objects.
 	@mkdir -p bin && $(RENDER) >bin/rendered.yaml
 	@$(NAMESPACE_TOOL) omit bin/rendered.yaml >bin/undeploy.yaml
 	@crds=$$(kubectl get --ignore-not-found -o name -f bin/undeploy.yaml | grep ^customresourcedefinition); \
 		test -z "$$crds" || kubectl delete --timeout=5m $$crds
 	kubectl delete --ignore-not-found --timeout=5m -f bin/undeploy.yaml
+	@$(NAMESPACE_TOOL) delete bin/rendered.yaml operator kubectl

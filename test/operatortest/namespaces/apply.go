@@ -12,6 +12,7 @@ import (
 	"slices"
 	"strings"
 
+	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 )
 
@@ -75,7 +76,7 @@ func (in installation) patch(ctx context.Context, stored, wanted *object) error 
 // KEY=VALUE those that the manifests want but do not get.
 func (in installation) compare(stored *object, field string, has, wants map[string]string) (patch map[string]*string, withheld []string) {
 	patch = map[string]*string{}
-	own := in.ownKeys(stored, field)
+	own := keysOf(stored, field, in.fieldManager())
 
 	for _, key := range slices.Sorted(maps.Keys(wants)) {
 		wanted := wants[key]
@@ -96,15 +97,32 @@ func (in installation) compare(stored *object, field string, has, wants map[stri
 			patch[key] = nil
 		}
 	}
-	return patch, withheld
+	return patch, append(withheld, formerKeys(stored, field, has, wants)...)
 }
 
-// ownKeys returns the labels or annotations that apply has set, and nobody has changed since.
-func (in installation) ownKeys(stored *object, field string) map[string]bool {
+// formerKeys returns as KEY- what make deploy of an earlier release seems to have set, and the
+// manifests no longer have. It is not removed, because others use the same field manager.
+func formerKeys(stored *object, field string, has, wants map[string]string) (former []string) {
+	seemsOurs := false
+	for _, key := range slices.Sorted(maps.Keys(keysOf(stored, field, "kubectl"))) {
+		wanted, isWanted := wants[key]
+		seemsOurs = seemsOurs || isWanted && wanted == has[key]
+		if !isWanted && key != "kubernetes.io/metadata.name" && key != corev1.LastAppliedConfigAnnotation {
+			former = append(former, key+"-")
+		}
+	}
+	if !seemsOurs {
+		return nil
+	}
+	return former
+}
+
+// keysOf returns the labels or annotations that a manager has set, and nobody has changed since.
+func keysOf(stored *object, field, manager string) map[string]bool {
 	own := map[string]bool{}
 	for _, entry := range stored.GetManagedFields() {
 		var fields map[string]any
-		if entry.Manager != in.fieldManager() || entry.FieldsV1 == nil || json.Unmarshal(entry.FieldsV1.GetRawBytes(), &fields) != nil {
+		if entry.Manager != manager || entry.FieldsV1 == nil || json.Unmarshal(entry.FieldsV1.GetRawBytes(), &fields) != nil {
 			continue
 		}
 

@@ -222,6 +222,11 @@ func (m *Merge) mergeFile(ctx context.Context, scratch, name string) error {
 		return err
 	}
 	merged, clean, err := mergeText(ctx, scratch, own, m.base[name], m.fresh[name])
+	if err == nil && !clean && name == "Makefile" {
+		if again, ok := mergeBeforeAppended(ctx, scratch, own, m.base[name], m.fresh[name]); ok {
+			merged, clean = again, true
+		}
+	}
 	if err != nil {
 		return fmt.Errorf("merge %s: %w", name, err)
 	}

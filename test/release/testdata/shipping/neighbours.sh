@@ -123,11 +123,14 @@ joined() {
 
 # make deploy of earlier releases applied the whole installer.
 earlier() {
-	overlay
+	overlay 'labels: {mesh: "on"}'
 	run build-installer
 	kubectl apply --server-side --force-conflicts -f dist/install.yaml
 	run deploy
 	silent warning
+	overlay
+	run deploy
+	said "kubectl label --overwrite namespace $namespace mesh-"
 	test "$(label $enforce)" = restricted
 	undeploy
 	stays 'it lacks the annotation'
