@@ -49,6 +49,7 @@ func TestFailuresUnderOtherNames(t *testing.T) {
 		conditionList("Accepted=True", "Programmed=Unknown"):                     "Ready",
 		conditionList("NoError=True", "PodsNotDegraded=True"):                    "Ready",
 		conditionList("NotHealthy=False", "Unhealthy=False", "NotReady=False"):   "Ready",
+		conditionList("UnHealthy=False", "InValid=False"):                        "Ready",
 		conditionList("Failed=True, observedGeneration: 1"):                      "Ready",
 		conditionList(`Accepted=False, observedGeneration: "1"`):                 "Ready",
 		conditionList("Synced=False, reason: ReconcilePaused"):                   "Ready",

@@ -81,6 +81,6 @@ func endsWithOneOf(name string, words []string) bool {
 }
 
 // negation matches names such as "NoError", "PodsNotDegraded" and "NO_ERROR", but not "NodeError".
-var negation = regexp.MustCompile(`(No[nt]?|Without)[A-Z]|(?i:(^|[ _-])(no[nt]?|without)[ _-])`)
+var negation = regexp.MustCompile(`(No[nt]?|Without|Un|In)[A-Z]|(?i:(^|[ _-])(no[nt]?|without)[ _-])`)
 
 func isNegated(name string) bool { return negation.MatchString(name) }
