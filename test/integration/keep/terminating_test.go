@@ -77,7 +77,15 @@ func TestKeepGoingReturnsTheWaitForACRD(t *testing.T) {
 		return live.Create(t.Context(), f.object(thingYAML, "name: a", "name: b"), client.DryRunAll)
 	})
 
-	err := set.Apply(t.Context(), live, owner, f.object(crdYAML), held(), f.object(thingYAML, "name: a", "name: b"))
+	// Kubernetes 1.29 rejects only a Create, and lets an apply through.
+	strict := f.intercepted(func(verb string, obj client.Object) error {
+		if verb == "patch" && obj.GetName() == "b" {
+			return live.Create(t.Context(), f.object(thingYAML, "name: a", "name: b"), client.DryRunAll)
+		}
+		return nil
+	})
+
+	err := set.Apply(t.Context(), strict, owner, f.object(crdYAML), held(), f.object(thingYAML, "name: a", "name: b"))
 
 	f.wantState(err, "Reconciling/ChildDeleting")
 	f.wantError(err, fmt.Sprintf("Thing %s/b", f.ns))
