@@ -17,7 +17,7 @@ import (
 
 // startAllSources starts all sources and waits until they have synced.
 func (c *controller[request]) startAllSources(r *run[request]) error {
-	all := c.enter(r, running)
+	all := c.enter(r, starting)
 	c.mu.Lock()
 	dropped := c.dropped
 	c.dropped = 0
@@ -35,7 +35,14 @@ func (c *controller[request]) startAllSources(r *run[request]) error {
 	if r.ctx.Err() != nil {
 		return nil // stopped on request: not an error
 	}
-	return c.withoutStopped(r, all, errs)
+	if err := c.withoutStopped(r, all, errs); err != nil {
+		return err
+	}
+
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	r.phase = running
+	return nil
 }
 
 // startAndSync starts one source and waits until it has synced.

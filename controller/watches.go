@@ -42,7 +42,7 @@ func (c *controller[request]) Watch(src source.TypedSource[request]) error {
 	c.lastID++
 	added := watch[request]{id: c.lastID, source: src, setup: now == standby}
 	c.sources[added.id] = added
-	c.mu.Unlock()
+	c.unlockAndLog()
 
 	if added.setup {
 		c.warnIfInvalid(src)
@@ -80,34 +80,51 @@ func (c *controller[request]) follow(r *run[request], w watch[request], run sour
 	}
 
 	c.mu.Lock()
-	defer c.mu.Unlock()
-	if _, remembered := c.sources[w.id]; remembered {
-		c.sources[w.id] = w
-	} else if !w.expired() { // a sweep discards an expired watch without the log of its end
+	defer c.unlockAndLog()
+	_, remembered := c.sources[w.id]
+	if !remembered && !w.expired() { // a sweep discards an expired watch without the log of its end
 		return
+	}
+	if remembered && w.state == watchOpaque {
+		c.sources[w.id] = w
 	}
 	c.settleLocked(w, r.phase)
 	c.sweepIfDueLocked(r.phase)
 }
 
-// settleLocked carries out the fate of a watch.
+// settleLocked carries out the fate of a watch. The caller must unlock with unlockAndLog.
 func (c *controller[request]) settleLocked(w watch[request], now phase) {
 	switch w.fate(now) {
 	case keepWatch:
 		return
 	case keepName:
-		w.source = stoppedSource[request](w.name())
+		w.source, w.state = stoppedSource[request](w.name()), watchAlive
 		c.sources[w.id] = w
 		return
 	case releaseWatch:
-		c.log().Info(sourceEnded, "source", w.name())
+		c.endings = append(c.endings, ending{source: w.name()})
 	case discardWatch:
 	case giveUpWatch:
-		c.log().Error(sources.ErrStopped, sourceEnded, "source", w.name())
+		c.endings = append(c.endings, ending{source: w.name(), err: sources.ErrStopped})
 	case dropWatch:
 		c.dropped++
 	}
 	delete(c.sources, w.id)
+}
+
+// unlockAndLog logs the settled watches without the lock, because a logger may block or call Watch.
+func (c *controller[request]) unlockAndLog() {
+	endings := c.endings
+	c.endings = nil
+	c.mu.Unlock()
+
+	for _, e := range endings {
+		if e.err != nil {
+			c.log().Error(e.err, sourceEnded, "source", e.source)
+		} else {
+			c.log().Info(sourceEnded, "source", e.source)
+		}
+	}
 }
 
 // sweepLocked settles all watches. It finds the ends that follow cannot see, such as that of a
@@ -131,7 +148,7 @@ func (c *controller[request]) sweepIfDueLocked(now phase) {
 // enter moves a run to its next phase. It returns the watches that are left, the oldest first.
 func (c *controller[request]) enter(r *run[request], next phase) []watch[request] {
 	c.mu.Lock()
-	defer c.mu.Unlock()
+	defer c.unlockAndLog()
 	r.phase = next
 	c.sweepLocked(next)
 

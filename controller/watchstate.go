@@ -28,14 +28,15 @@ type watchState int
 const (
 	watchAlive  watchState = iota // it waits for a Start, runs, or has stopped with the controller
 	watchOpaque                   // it was started, and the controller cannot tell when it ends
-	watchEnded                    // it has ended while the controller ran
+	watchEnded                    // it has just ended; a watch that is kept is alive again
 )
 
 // phase is the state of a controller, as far as it matters for its watches.
 type phase int
 
 const (
-	standby phase = iota // the next Start or Warmup will start the sources
+	standby  phase = iota // the next Start or Warmup will start the sources
+	starting              // the sources have not synced, and the start may still fail
 	running
 	lastRun // it runs, and no further Start is expected
 )
@@ -64,7 +65,7 @@ func (w watch[request]) fate(now phase) fate {
 		return dropWatch
 	case w.cacheStopped() && now == standby: // a standby may see clusters come and go for days
 		return giveUpWatch
-	case w.cacheStopped() && ended:
+	case w.cacheStopped() && ended && now != starting: // a start that fails leaves its watches
 		return keepName
 	}
 
@@ -85,6 +86,12 @@ func (w watch[request]) isChannel() bool {
 // failedAsStopped reports whether a source has failed to start because what it watches has stopped.
 func (w watch[request]) failedAsStopped(err error) bool {
 	return errors.Is(err, sources.ErrStopped) || w.cacheStopped()
+}
+
+// ending is the end of a watch, for the log. It is an error if err is set.
+type ending struct {
+	source string
+	err    error
 }
 
 // stoppedSource is what keepName leaves of a source.
