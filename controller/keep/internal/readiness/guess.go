@@ -68,7 +68,16 @@ func (c condition) suggestsFailure() bool {
 	if c.isTrue() {
 		return namesFailure(c.Type) || strings.HasSuffix(c.Type, "NotReady")
 	}
-	return c.Status == "False" && !isNegated(c.Type) && endsWithOneOf(c.Type, successWords)
+	return c.Status == "False" && namesSuccess(c.Type)
+}
+
+// namesSuccess reports whether a name such as "StorageHealthy" ends in a word for success.
+// "UnHealthy" and "InValid" do not.
+func namesSuccess(name string) bool {
+	return !isNegated(name) && slices.ContainsFunc(successWords, func(word string) bool {
+		before, found := strings.CutSuffix(name, word)
+		return found && !endsWithOneOf(before, []string{"Un", "In"})
+	})
 }
 
 // namesFailure reports whether a name such as "DeployFailed" or "ERROR" ends in a word for failure.
@@ -81,6 +90,6 @@ func endsWithOneOf(name string, words []string) bool {
 }
 
 // negation matches names such as "NoError", "PodsNotDegraded" and "NO_ERROR", but not "NodeError".
-var negation = regexp.MustCompile(`(No[nt]?|Without|Un|In)[A-Z]|(?i:(^|[ _-])(no[nt]?|without)[ _-])`)
+var negation = regexp.MustCompile(`(No[nt]?|Without)[A-Z]|(?i:(^|[ _-])(no[nt]?|without)[ _-])`)
 
 func isNegated(name string) bool { return negation.MatchString(name) }
