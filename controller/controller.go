@@ -31,8 +31,8 @@ type TypedController[request comparable] interface {
 	// Watch adds a source. Before Start, the source is only stored; after
 	// Start, it is started at once, and Watch does not wait until it has
 	// synced. If the source is invalid, the call that starts it returns the
-	// error. A kind that is not installed or not in the scheme is no such case
-	// after Start: Watch returns nil, and the source logs the error and retries.
+	// error. But if the watched kind is not installed or not in the scheme, a
+	// Watch after Start returns nil, and the source logs the error and retries.
 	//
 	// A watch ends when its cache stops, its informer is removed, its channel is closed, or the
 	// context of source.Until ends. The controller logs that, and continues with the others. A

@@ -68,9 +68,8 @@ type run[request comparable] struct {
 	sourceQueue  workqueue.TypedRateLimitingInterface[request] // queue, as sources get it
 	unfinished   *unfinished.Set[request]
 	faults       *recovery.Recorder
-	startSources func() error  // starts the sources and waits until they have synced; only the first call does
-	phase        phase         // guarded by controller.mu
-	watchAdded   chan struct{} // wakes awaitOtherWatch
+	startSources func() error // starts the sources and waits until they have synced; only the first call does
+	phase        phase        // guarded by controller.mu
 
 	workers sync.WaitGroup
 
@@ -193,7 +192,7 @@ func (c *controller[request]) beginRun(ctx context.Context) *run[request] {
 		c.page.Show(c.report(), false)
 		c.history = history.New[request](c.name, c.log(), c.metrics.loops)
 	}
-	r := &run[request]{faults: recovery.NewRecorder(c.name, c.log()), sourceRuns: map[int]source.Run{}, watchAdded: make(chan struct{}, 1)}
+	r := &run[request]{faults: recovery.NewRecorder(c.name, c.log()), sourceRuns: map[int]source.Run{}}
 	r.unfinished = unfinished.NewSet[request](allMetrics().unfinished, c.name)
 	r.queue = c.options.NewQueue(c.name, c.options.RateLimiter)
 	r.keys, r.sourceQueue = newKeyQueue(r.queue), forSources(r.queue)

@@ -13,7 +13,9 @@ import (
 
 	"github.com/go-logr/logr/funcr"
 
+	"github.com/wherry-dev/wherry/cache"
 	"github.com/wherry-dev/wherry/controller"
+	"github.com/wherry-dev/wherry/controller/event"
 	"github.com/wherry-dev/wherry/controller/source"
 	"github.com/wherry-dev/wherry/internal/expect"
 	"github.com/wherry-dev/wherry/manager"
@@ -93,6 +95,41 @@ func TestStartWaitsForANewWatch(t *testing.T) {
 			expect.Equal(o, "wait", time.Since(began).Round(time.Second), c.wait)
 			expect.Equal(o, fmt.Sprint("Start fails with ", err), err != nil, c.fails)
 			expect.Equal(o, "logs of the reason", logs.Load(), 1)
+		})
+	}
+}
+
+func TestStartFailsIfTheNewWatchEndsAtOnce(t *testing.T) {
+	closing := func(after time.Duration) func(*operator, cache.Cache) source.Source {
+		return func(o *operator, _ cache.Cache) source.Source {
+			events := make(chan event.GenericEvent)
+			time.AfterFunc(after, func() { close(events) })
+			return source.Channel(events, o.handler())
+		}
+	}
+	wrapped := func(o *operator, stopped cache.Cache) source.Source { return o.kind(struct{ cache.Cache }{stopped}) }
+
+	for name, c := range map[string]struct {
+		delay  time.Duration // after the start
+		source func(o *operator, stopped cache.Cache) source.Source
+	}{
+		"a closed channel":                     {time.Second, closing(0)},
+		"a closed channel, late":               {10 * time.Second, closing(0)},
+		"a channel that lasts a second":        {time.Second, closing(time.Second)},
+		"a wrapper of the stopped cache":       {time.Second, wrapped},
+		"a wrapper of the stopped cache, late": {10 * time.Second, wrapped},
+	} {
+		withOperator(t, name, false, func(o *operator) {
+			ctx, stopCache := context.WithCancel(o.Context())
+			remote, observed := o.remote(ctx), observe(o)
+			observed.watch(o.kind(remote))
+			stopCache()
+			time.Sleep(time.Minute)
+			time.AfterFunc(c.delay, func() { observed.watch(c.source(o, remote)) })
+
+			observed.runFor(o.Context())
+
+			expect.Equal(o, "outcome", observed.outcome(), startFails)
 		})
 	}
 }

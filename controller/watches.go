@@ -22,6 +22,13 @@ const sourceEnded = "An EventSource has ended, the controller continues without 
 // that adds a watch in each term starts at the same time as the controller.
 const watchPatience = 30 * time.Second
 
+// The new watch may be dead too, which takes a moment to show. Such a Start therefore waits at
+// least minWatchPatience, and until two checks in a row have found a watch.
+const (
+	minWatchPatience = 3 * time.Second
+	watchCheckPeriod = 200 * time.Millisecond
+)
+
 // checksPerChange is how many watches a sweep may check for each one that was added or has ended.
 const checksPerChange = 100
 
@@ -52,10 +59,6 @@ func (c *controller[request]) Watch(src source.TypedSource[request]) error {
 	if _, err := c.startSource(r, added); err != nil {
 		c.forget(added) // the next Start must not fail because of it
 		return err
-	}
-	select {
-	case r.watchAdded <- struct{}{}:
-	default:
 	}
 	return nil
 }
@@ -213,18 +216,24 @@ func (c *controller[request]) awaitOtherWatch(r *run[request], stopped map[int]b
 
 	limit := min(watchPatience, c.options.CacheSyncTimeout)
 	c.log().Info("All watches of the controller have stopped, waiting for a new one", "limit", limit.String(), "reason", reason.Error())
-	timeout := time.After(limit)
-	for timedOut := false; !hasOther(); {
-		if timedOut {
-			return fmt.Errorf("%w; no other watch was added within %s: pass a source of a running cache to Watch", reason, limit)
-		}
+
+	began, timeout := time.Now(), time.After(limit)
+	for foundBefore := false; ; {
 		select {
-		case <-r.watchAdded:
-		case <-timeout:
-			timedOut = true
 		case <-r.ctx.Done():
 			return nil
+		case <-timeout:
+			if hasOther() {
+				return nil
+			}
+			return fmt.Errorf("%w; no other watch was added within %s: pass a source of a running cache to Watch", reason, limit)
+		case <-time.After(watchCheckPeriod):
 		}
+
+		found := hasOther()
+		if found && foundBefore && time.Since(began) >= minWatchPatience {
+			return nil
+		}
+		foundBefore = found
 	}
-	return nil
 }
