@@ -124,7 +124,7 @@ func TestStartFailsIfTheNewWatchEndsAtOnce(t *testing.T) {
 			remote, observed := o.remote(ctx), observe(o)
 			observed.watch(o.kind(remote))
 			stopCache()
-			time.Sleep(time.Minute)
+			time.Sleep(time.Minute) // virtual time, until the cache has stopped
 			time.AfterFunc(c.delay, func() { observed.watch(c.source(o, remote)) })
 
 			observed.runFor(o.Context())

@@ -70,7 +70,7 @@ func TestFailedStartLeavesItsWatchAsItWas(t *testing.T) {
 		c := observe(o)
 		c.watch(source.Until(wanted, o.kind(o.remote(cacheCtx))))
 		stopCache()
-		time.Sleep(time.Minute)
+		time.Sleep(time.Minute) // virtual time, until the cache has stopped
 
 		for _, start := range []string{"first", "second"} {
 			ctx, cancel := context.WithTimeout(o.Context(), time.Hour)
@@ -99,11 +99,11 @@ func TestStartFailsIfItsWatchesHaveEndedInDifferentWays(t *testing.T) {
 			c.watch(source.Channel(events, &handler.EnqueueRequestForObject{}))
 			stop := c.runFor(o.Context())
 			o.must(remote.RemoveInformer(ctx, &corev1.ConfigMap{}))
-			time.Sleep(time.Minute)
+			time.Sleep(time.Minute) // virtual time, until the controller has seen the end
 			stop()
 			stopCache()
 			close(events)
-			time.Sleep(time.Minute)
+			time.Sleep(time.Minute) // virtual time, until the cache has stopped
 
 			c.runFor(o.Context())
 
@@ -128,7 +128,7 @@ func TestLoggerMayReplaceAWatchThatHasEnded(t *testing.T) {
 		c.runFor(o.Context())
 
 		close(events)
-		time.Sleep(time.Minute)
+		time.Sleep(time.Minute) // virtual time, until the new watch has synced
 
 		expect.Equal(o, "outcome", c.outcome(), getsEvents)
 	})

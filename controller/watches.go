@@ -22,8 +22,9 @@ const sourceEnded = "An EventSource has ended, the controller continues without 
 // that adds a watch in each term starts at the same time as the controller.
 const watchPatience = 30 * time.Second
 
-// The new watch may be dead too, which takes a moment to show. Such a Start therefore waits at
-// least minWatchPatience, and until two checks in a row have found a watch.
+// A new watch can end at once, as a closed channel does, and the controller needs a moment to see
+// that. So a Start that waits for a new watch waits at least minWatchPatience, and goes on only
+// when two checks in a row have found one.
 const (
 	minWatchPatience = 3 * time.Second
 	watchCheckPeriod = 200 * time.Millisecond
@@ -88,7 +89,7 @@ func (c *controller[request]) follow(r *run[request], w watch[request], run sour
 	if !remembered && !w.expired() { // a sweep discards an expired watch without the log of its end
 		return
 	}
-	if remembered && w.state == watchOpaque {
+	if remembered && w.state == watchOpaque { // watchEnded is not stored: the next Start tries again
 		c.sources[w.id] = w
 	}
 	c.settleLocked(w, r.phase)
@@ -115,7 +116,7 @@ func (c *controller[request]) settleLocked(w watch[request], now phase) {
 	delete(c.sources, w.id)
 }
 
-// unlockAndLog logs the settled watches without the lock, because a logger may block or call Watch.
+// unlockAndLog unlocks c.mu, and then logs c.endings. A logger may block, or call Watch.
 func (c *controller[request]) unlockAndLog() {
 	endings := c.endings
 	c.endings = nil

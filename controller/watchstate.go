@@ -28,7 +28,7 @@ type watchState int
 const (
 	watchAlive  watchState = iota // it waits for a Start, runs, or has stopped with the controller
 	watchOpaque                   // it was started, and the controller cannot tell when it ends
-	watchEnded                    // it has just ended; a watch that is kept is alive again
+	watchEnded                    // it has just ended while the controller ran; never stored
 )
 
 // phase is the state of a controller, as far as it matters for its watches.
@@ -65,7 +65,7 @@ func (w watch[request]) fate(now phase) fate {
 		return dropWatch
 	case w.cacheStopped() && now == standby: // a standby may see clusters come and go for days
 		return giveUpWatch
-	case w.cacheStopped() && ended && now != starting: // a start that fails leaves its watches
+	case w.cacheStopped() && ended && now != starting: // a Start may be repeated if it fails
 		return keepName
 	}
 
