@@ -26,7 +26,7 @@ import (
 
 const (
 	// Number is the release that this source belongs to, or leads to. The changelog's top heading and the README have it too.
-	Number = "0.12.0"
+	Number = "0.13.0"
 	// Root is the path of Wherry's root module.
 	Root = "github.com/wherry-dev/wherry"
 	// Test is the path of the module with envtest.
