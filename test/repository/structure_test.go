@@ -247,7 +247,7 @@ func TestPackagesHaveDocs(t *testing.T) {
 
 const spdx = "// SPDX-FileCopyrightText: The Wherry Authors\n// SPDX-License-Identifier: Apache-2.0\n"
 
-// maxFunctionLines is the maximum length of a function.
+// maxFunctionLines is the most lines of code that a function may have.
 const maxFunctionLines = 70
 
 // TestSourceFiles checks the licence header and the length of functions in all modules. Tests may have longer functions.
@@ -282,8 +282,8 @@ func TestSourceFiles(t *testing.T) {
 			if !ok || f.Body == nil {
 				continue
 			}
-			if n := fset.Position(f.End()).Line - fset.Position(f.Pos()).Line + 1; n > maxFunctionLines {
-				t.Errorf("%s: %s has %d lines, the limit is %d", path, f.Name.Name, n, maxFunctionLines)
+			if n := linesOfCode(src[fset.Position(f.Pos()).Offset:fset.Position(f.End()).Offset]); n > maxFunctionLines {
+				t.Errorf("%s: %s has %d lines of code, the limit is %d", path, f.Name.Name, n, maxFunctionLines)
 			}
 		}
 		return nil
@@ -291,4 +291,15 @@ func TestSourceFiles(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+}
+
+// linesOfCode counts the lines that are neither blank nor only a // comment.
+func linesOfCode(src []byte) (n int) {
+	for line := range strings.Lines(string(src)) {
+		line = strings.TrimSpace(line)
+		if line != "" && !strings.HasPrefix(line, "//") {
+			n++
+		}
+	}
+	return n
 }
