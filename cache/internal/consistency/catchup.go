@@ -14,17 +14,19 @@ import (
 	"github.com/wherry-dev/wherry/cache/internal/store"
 )
 
-// CatchUp makes later reads show all that was written before the call, by anyone. It waits for the watch until ctx is done, and
-// then treats what the store still lacks like own writes. If the server does not say what it has, CatchUp returns its error, and
-// reads use the store as it is.
-//
-// The store of a quiet kind reaches the server's version only with a bookmark, up to a minute later. So it is compared with a
-// list of the metadata.
+// CatchUp makes later reads reflect everything that was written before the call, by any client. It
+// waits for the watch until ctx is done, and then records the changes that the store still lacks as
+// if they were own writes. If the API server's state cannot be listed, CatchUp returns the error,
+// and reads use the store as it is.
 func (r *Reader) CatchUp(ctx context.Context) error {
+	// Waiting for the server's resourceVersion alone would be too slow: if a kind rarely changes,
+	// its store reaches that version only with a bookmark, up to a minute later. So list the
+	// metadata, and compare the objects themselves.
 	state, err := r.source.ServerState(ctx)
 	if state == nil {
-		return err
+		return err // nil if the informer has relisted in the meantime
 	}
+
 	for pause := time.Millisecond; len(r.differences(state)) > 0; pause = min(2*pause, maxEventWait) {
 		if listwatch.Sleep(ctx, pause) != nil {
 			r.recordMissing(state)
@@ -34,16 +36,21 @@ func (r *Reader) CatchUp(ctx context.Context) error {
 	return nil
 }
 
-// differences returns the keys in which the store is behind a state.
+// differences returns the keys of the objects that differ between the store and state. It returns
+// none once the store has reached the version of state.
 func (r *Reader) differences(state *listwatch.State) (keys []string) {
 	if ownwrites.AtLeast(r.source.Version(), state.Version) {
 		return nil
 	}
+
+	// Objects that were created or updated.
 	for key, entry := range state.Objects {
 		if store.VersionOf(r.store.Get(key)) != entry.Version {
 			keys = append(keys, key)
 		}
 	}
+
+	// Objects that were deleted.
 	for _, key := range r.store.Keys() {
 		if _, exists := state.Objects[key]; !exists {
 			keys = append(keys, key)
@@ -52,20 +59,27 @@ func (r *Reader) differences(state *listwatch.State) (keys []string) {
 	return keys
 }
 
-// recordMissing records what the store lacks of a state as own writes. Reads of other objects need not wait.
+// recordMissing records each difference between the store and state as an own write. Reads of other
+// objects therefore need not wait.
 func (r *Reader) recordMissing(state *listwatch.State) {
 	if r.source.Version() == "" {
-		return // reads wait for the list
+		return // the store has yet to be filled, and reads wait for that anyway
 	}
+
 	for _, key := range r.differences(state) {
+		// A fact without objects records a deletion. If the object exists, add it to the fact.
 		fact, version := &ownwrites.Fact{Selection: ownwrites.OfKey(key), Unclear: true}, state.Version
 		if entry, exists := state.Objects[key]; exists {
 			obj := &writtenObject{version: entry.Version}
+			// Leave the labels unknown if the transform might change them.
 			if !r.scope.HasOwnTransform() {
-				obj.labels = labels.Merge(nil, entry.Labels)
+				obj.labels = labels.Merge(nil, entry.Labels) // a copy, never nil
 			}
-			fact.Objects, fact.Unclear, version = map[string]ownwrites.Object{key: obj}, obj.labels == nil, entry.Version
+			fact.Objects = map[string]ownwrites.Object{key: obj}
+			fact.Unclear = obj.labels == nil
+			version = entry.Version
 		}
+
 		r.writes.RecordWrite(fact, version, ownwrites.Pending{})
 	}
 }

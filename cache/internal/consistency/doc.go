@@ -1,21 +1,27 @@
 // SPDX-FileCopyrightText: The Wherry Authors
 // SPDX-License-Identifier: Apache-2.0
 
-// Package consistency makes reads show the writes of the cache's own clients. It is the top layer of the cache's machinery, between a store that
-// may be behind and the API server.
+// Package consistency gives the cache read-your-writes consistency. It is the top layer of the
+// cache's machinery, and chooses between an informer's store, which may lag, and the API server.
+//
+// An own write is a write by one of the cache's own clients. A live read is a read that is sent to
+// the API server. Both are remembered as facts until the store reflects them. Package ownwrites
+// keeps the facts and decides whether a state is new enough. This package does the waiting, and
+// decides which requests to send.
 //
 // The contract:
 //
-//   - [ObserveWrite] is told of each write. Once the write has ended, [Reader.Read] returns its result, something newer, or an
-//     error. Dry runs and writes with DisableReadYourWritesConsistency do not count. [Reader.CatchUp] extends this to earlier
-//     writes of others.
-//   - Read returns objects as they were at one moment. Written objects are never laid over the store.
-//   - Read waits for the event of a write, and then asks the server for as little as it can, within limits for each reader.
-//     It does not wait if the watch is known to be late, or if the write may have no event. A read that no write
-//     concerns neither waits nor sends a request.
-//   - The results are stored objects, which nobody may change.
+//   - [ObserveWrite] is called for each write. Once the write has ended, [Reader.Read] returns its
+//     result, something newer, or an error. Dry runs and writes with
+//     DisableReadYourWritesConsistency are exempt. [Reader.CatchUp] extends the guarantee to
+//     earlier writes by other clients.
+//   - Read returns objects as they were at a single moment. It never mixes written objects with
+//     those of the store.
+//   - Read first waits for the watch event of a write. Then it requests as little as it can from
+//     the server, within rate limits for each reader. It skips the wait if the watch is known to
+//     lag, or if the write may produce no event. A read that no write affects neither waits nor
+//     sends a request.
+//   - The results are stored objects, which must not be modified.
 //   - The owner of a reader runs [Reader.Run], and calls [Reader.OnEvent] and [Reader.OnRestore].
 //   - All methods are safe for concurrent use.
-//
-// Package ownwrites decides whether a state is new enough. This package does the waiting and asking.
 package consistency

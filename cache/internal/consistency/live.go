@@ -17,22 +17,28 @@ import (
 )
 
 const (
-	// The live lists of an informer may transfer liveBurst objects at once, and liveRate each second in the long run. A
-	// request counts as requestCost objects more, because the server may have to look at all objects to answer it.
+	// The live lists of an informer may transfer a burst of liveBurst objects, and liveRate objects
+	// per second on average. Each request is charged requestCost extra objects, because the server
+	// may have to scan all objects to answer it.
 	liveRate    = 100
 	liveBurst   = 1000
 	requestCost = 5
 
-	// The pause after a download is as long as liveRate demands, within these limits.
+	// The pause after a download is long enough to keep to liveRate, but stays within these bounds.
 	minDownloadPause = time.Second
 	maxDownloadPause = time.Minute
 )
 
-// liveLimits keeps the live lists of one informer from overloading an API server that is slow already.
+// liveLimits keeps the live lists of one informer from overloading an API server that is already
+// slow. Small lists (see maxSmallList) draw on a budget of objects. Large lists, called downloads,
+// run one at a time with a pause between them.
 type liveLimits struct {
 	budget   *rate.Limiter
-	received atomic.Int64   // objects, in all
-	download chan time.Time // holds the earliest time of the next download while none is running
+	received atomic.Int64 // total number of objects that live lists have returned
+
+	// download acts as a lock. While no download is running, it holds one value: the earliest time
+	// at which the next download may start.
+	download chan time.Time
 }
 
 func newLiveLimits() *liveLimits {
@@ -43,7 +49,8 @@ func newLiveLimits() *liveLimits {
 
 // waitForBudget waits until a small list may be sent.
 func (l *liveLimits) waitForBudget(ctx context.Context) error {
-	// Limiter.Wait would fail at once if ctx ends too soon, although the watch may still answer the read.
+	// Avoid Limiter.Wait, which fails at once if the delay would exceed the deadline of ctx. The
+	// watch may still answer the read before that deadline.
 	reservation := l.budget.ReserveN(time.Now(), requestCost)
 	err := listwatch.Sleep(ctx, reservation.Delay())
 	if err != nil {
@@ -52,13 +59,15 @@ func (l *liveLimits) waitForBudget(ctx context.Context) error {
 	return err
 }
 
-// pay counts the objects of a list. A download counts as at most liveBurst, so that small lists can go on beside it.
+// pay charges the objects of a list to the budget. The charge is capped at liveBurst, so that a
+// download does not starve small lists.
 func (l *liveLimits) pay(objects int) {
 	l.received.Add(int64(objects))
 	l.budget.ReserveN(time.Now(), min(objects, liveBurst))
 }
 
-// waitToDownload waits until a large list may be sent. The caller calls release when that has ended.
+// waitToDownload waits until a large list may be sent. The caller must call release when the list
+// has ended.
 func (l *liveLimits) waitToDownload(ctx context.Context) (release func(), err error) {
 	var earliest time.Time
 	select {
@@ -66,36 +75,40 @@ func (l *liveLimits) waitToDownload(ctx context.Context) (release func(), err er
 	case <-ctx.Done():
 		return nil, ctx.Err()
 	}
+
 	if err := listwatch.Sleep(ctx, time.Until(earliest)); err != nil {
 		l.download <- earliest
 		return nil, err
 	}
-	before := l.received.Load()
+
+	receivedBefore := l.received.Load()
 	return func() {
-		pause := time.Duration(l.received.Load()-before) * time.Second / liveRate
+		pause := time.Duration(l.received.Load()-receivedBefore) * time.Second / liveRate
 		l.download <- time.Now().Add(min(max(pause, minDownloadPause), maxDownloadPause))
 	}, nil
 }
 
-// readLive reads a selection from the API server, and records the result.
+// readLive reads a selection from the API server. It records the result as a fact, so that no later
+// read returns an older state.
 func (r *Reader) readLive(ctx context.Context, s ownwrites.Selection) (*ownwrites.Fact, error) {
-	before, objects := r.writes.Pending(s), map[string]ownwrites.Object{}
-	if s.Key() == "" {
+	pending, objects := r.writes.Pending(s), map[string]ownwrites.Object{}
+	if s.Key() == "" { // reads of a single object are not charged
 		defer func() { r.live.pay(len(objects)) }()
 	}
-	version, err := r.list(ctx, s, before.Newest(r.source.Version()), objects)
+
+	version, err := r.list(ctx, s, pending.Newest(r.source.Version()), objects)
 	if err != nil {
 		return nil, fmt.Errorf("the cache of %s lacks an own write, and the API server does not answer instead: %w", r.gvk, err)
 	}
-	return r.writes.RecordList(objects, version, before), nil
+	return r.writes.RecordList(objects, version, pending), nil
 }
 
-// list is Source.List, and notes a refusal.
-func (r *Reader) list(ctx context.Context, s ownwrites.Selection, seen string, into map[string]ownwrites.Object) (string, error) {
-	accepted := r.accepted.Load()
-	version, err := r.source.List(ctx, s, seen, into)
+// list calls Source.List, and records a Forbidden response for WroteSinceRefusal.
+func (r *Reader) list(ctx context.Context, s ownwrites.Selection, seenVersion string, into map[string]ownwrites.Object) (string, error) {
+	writeCount := r.writeCount.Load()
+	version, err := r.source.List(ctx, s, seenVersion, into)
 	if apierrors.IsForbidden(err) {
-		r.acceptedAtRefusal.Store(accepted)
+		r.writeCountAtRefusal.Store(writeCount)
 	}
 	return version, err
 }

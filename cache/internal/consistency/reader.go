@@ -21,7 +21,8 @@ import (
 	"github.com/wherry-dev/wherry/cache/internal/store"
 )
 
-// Reader reads the objects of one source.
+// A Reader reads the objects of one source. It makes sure that the results reflect the writes by
+// the cache's own clients (own writes), even while the source's store lags behind them.
 type Reader struct {
 	gvk    schema.GroupVersionKind
 	scope  *listwatch.Scope
@@ -31,48 +32,59 @@ type Reader struct {
 	writes *ownwrites.Ledger
 	live   *liveLimits
 
-	// spansNamespaces says that the source has a namespaced kind in all namespaces.
+	// spansNamespaces is set if the kind is namespaced and the source watches all namespaces.
 	spansNamespaces bool
 
-	// lateSince is when a read first waited in vain since the last event, in Unix nanoseconds, or 0.
+	// lateSince is when a read first gave up waiting for the watch, in Unix nanoseconds. Every
+	// event resets it to 0.
 	lateSince atomic.Int64
-	// accepted counts own writes, and acceptedAtRefusal is its value when a live read was last forbidden.
-	accepted, acceptedAtRefusal atomic.Int64
 
-	awaited      atomic.Bool // NextEvent has been called
-	tracksStalls atomic.Bool
-	stalledFor   atomic.Int64 // a time.Duration
+	// writeCount counts the own writes that the server has, or may have, accepted.
+	// writeCountAtRefusal is its value at the start of the last live read that was forbidden.
+	writeCount, writeCountAtRefusal atomic.Int64
+
+	signalsEvents atomic.Bool  // set by the first call of NextEvent
+	tracksStalls  atomic.Bool  // set by the first call of StalledFor
+	stalledFor    atomic.Int64 // a time.Duration; see StalledFor
 }
 
-// New returns the reader of a source that was made with these arguments.
+// New returns a Reader for source. gvk, namespaced and scope must describe that source.
 func New(source *listwatch.Source, gvk schema.GroupVersionKind, namespaced bool, scope *listwatch.Scope, log logr.Logger) *Reader {
 	return &Reader{
-		gvk: gvk, scope: scope, source: source, store: source.Store(), log: log,
-		writes: ownwrites.NewLedger(source.Version), live: newLiveLimits(),
+		gvk:             gvk,
+		scope:           scope,
+		source:          source,
+		store:           source.Store(),
+		log:             log,
+		writes:          ownwrites.NewLedger(source.Version),
+		live:            newLiveLimits(),
 		spansNamespaces: namespaced && scope.RequestNamespace() == "",
 	}
 }
 
-// Request is a List if it has a query, and otherwise a Get.
+// A Request describes a read: a List if Query is set, and otherwise a Get of Key.
 type Request struct {
 	Key   types.NamespacedName
 	Query *store.Query
 }
 
-// begin starts a read.
-func (r *Reader) begin(req Request) *consistentRead {
+// newRead returns the read for req, without its pending facts.
+func (r *Reader) newRead(req Request) *consistentRead {
 	if req.Query == nil {
-		return &consistentRead{of: r, selection: ownwrites.One(req.Key.Namespace, req.Key.Name)}
+		return &consistentRead{reader: r, selection: ownwrites.One(req.Key.Namespace, req.Key.Name)}
 	}
-	return &consistentRead{of: r, q: req.Query, selection: r.selectionOf(req.Query)}
+	return &consistentRead{reader: r, query: req.Query, selection: r.selectionOf(req.Query)}
 }
 
-// Read returns the requested objects, with all own writes from before the call.
+// Read returns the requested objects. They reflect every own write that ended before the call.
 func (r *Reader) Read(ctx context.Context, req Request) ([]store.Item, error) {
-	read := r.begin(req)
-	if read.pending = r.writes.Pending(read.selection); read.pending.IsEmpty() {
-		return read.findIn(nil)
+	read := r.newRead(req)
+	read.pending = r.writes.Pending(read.selection)
+	if read.pending.IsEmpty() {
+		return read.findIn(nil) // the store is new enough
 	}
+
+	// Take the channel before the first attempt, so that no event in between is missed.
 	changed := r.writes.Changed()
 	result := read.try()
 	if !result.done() {
@@ -81,29 +93,36 @@ func (r *Reader) Read(ctx context.Context, req Request) ([]store.Item, error) {
 	return result.found, result.err
 }
 
-// ReadServer is Read without the store, for a source that does not run or cannot watch.
+// ReadServer is like Read, but always asks the API server. It is for a source that does not run or
+// cannot watch.
 func (r *Reader) ReadServer(ctx context.Context, req Request) ([]store.Item, error) {
-	read := r.begin(req)
+	read := r.newRead(req)
 	if r.scope.HasOwnTransform() {
-		read.selection.Labels = nil // it may change them
+		// The transform may change labels, so the selector can only be applied afterwards.
+		read.selection.Labels = nil
 	}
+
 	objects := map[string]ownwrites.Object{}
 	_, err := r.list(ctx, read.selection, r.source.Version(), objects)
 	switch {
 	case err == nil:
 		return read.findIn(&ownwrites.Fact{Objects: objects})
-	case apierrors.IsNotFound(err): // the error that the mapper has for a kind that was never installed
+	case apierrors.IsNotFound(err):
+		// The kind is gone. Return the error that the RESTMapper gives for a kind that was never
+		// installed.
 		return nil, &meta.NoKindMatchError{GroupKind: r.gvk.GroupKind(), SearchedVersions: []string{r.gvk.Version}}
 	}
 	return nil, fmt.Errorf("read %s from the API server: %w", r.gvk, err)
 }
 
-// Current returns the stored object under a key, or nil if there is any doubt that the server has the same. It does not wait.
+// Current returns the stored object with the given key, or nil if there is any doubt that the
+// server has the same object. It does not wait.
 func (r *Reader) Current(key types.NamespacedName) any {
 	if !r.source.Status().Current || r.IsLate() {
 		return nil
 	}
-	read := r.begin(Request{Key: key})
+
+	read := r.newRead(Request{Key: key})
 	read.pending = r.writes.Pending(read.selection)
 	if found := read.tryIn(nil).found; len(found) > 0 {
 		return found[0].Object
@@ -114,13 +133,16 @@ func (r *Reader) Current(key types.NamespacedName) any {
 // Unconfirmed returns the number of own writes that the store may lack. It is a single atomic load.
 func (r *Reader) Unconfirmed() int { return r.writes.Len() }
 
-// WroteSinceRefusal reports whether the server has accepted a write since it last forbade a live read.
-func (r *Reader) WroteSinceRefusal() bool { return r.accepted.Load() != r.acceptedAtRefusal.Load() }
+// WroteSinceRefusal reports whether the server has accepted an own write since it last forbade a
+// live read.
+func (r *Reader) WroteSinceRefusal() bool { return r.writeCount.Load() != r.writeCountAtRefusal.Load() }
 
 // OnEvent must be called for each event after the store has applied it.
 func (r *Reader) OnEvent(obj any) {
 	r.lateSince.Store(0)
-	if r.writes.Len() > 0 || r.awaited.Load() {
+
+	// Skip the ledger and its lock if there is no write to confirm and nobody to wake.
+	if r.writes.Len() > 0 || r.signalsEvents.Load() {
 		key, _ := toolscache.DeletionHandlingMetaNamespaceKeyFunc(obj)
 		r.writes.Event(key, store.VersionOf(obj))
 	}
@@ -128,12 +150,12 @@ func (r *Reader) OnEvent(obj any) {
 
 // NextEvent returns a channel that is closed at the next event, or earlier.
 func (r *Reader) NextEvent() <-chan struct{} {
-	r.awaited.Store(true)
+	r.signalsEvents.Store(true)
 	return r.writes.Changed()
 }
 
-// OnRestore must be called when the source has found the server restored from a backup. Reads then ask the server until the store
-// is filled again.
+// OnRestore must be called when the source detects that the server was restored from a backup.
+// Reads then go to the server until the store has been filled again.
 func (r *Reader) OnRestore() { r.writes.Reset() }
 
 // stored returns the stored object under a key, or nil.

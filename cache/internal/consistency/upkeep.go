@@ -13,78 +13,97 @@ import (
 )
 
 const (
-	// upkeepInterval is how often Run does its work if nobody asks for it.
+	// upkeepInterval is the period of Run's background work.
 	upkeepInterval = 10 * time.Second
 
-	// minVersionPause is the least time between two requests of a reader for the server's version.
+	// minVersionPause is how long Run pauses after it has requested the server's resourceVersion.
 	minVersionPause = time.Second
 
-	// maxSilence is how long a watch may owe the event of an own write before that is logged.
+	// maxSilence is how long the event of an own write may be overdue before Run logs that.
 	maxSilence = 30 * time.Second
 )
 
-// Run forgets the own writes that the store contains, and asks for the server's version when that is needed, until ctx is done.
+// Run does the reader's background work until ctx is done. It forgets the own writes that have
+// reached the store, requests the server's latest resourceVersion when that is needed, and logs a
+// watch that lags.
 func (r *Reader) Run(ctx context.Context) {
-	var logged int64 // the value of lateSince that the log has told of
-	wanted := false
+	var loggedLateSince int64 // ensures that each period of lag is logged only once
+	versionWanted := false    // a call of Source.AskForVersion has not been answered yet
+
+	// The loop runs after AskForVersion, with asked set, and otherwise once per interval.
 	for asked := range r.source.Questions(ctx, upkeepInterval) {
 		if asked {
-			wanted = true
-		} else if r.trackStall(ctx); r.source.Status().Err != nil && r.source.Version() == "" {
-			if r.source.Status().Lists == 0 || r.source.IsRemoved() {
-				r.writes.Prune() // old writes expire: the list that fills the store will have them
+			versionWanted = true
+		} else {
+			r.trackStall(ctx)
+
+			// While the source fails to fill the store, a request for the version would fail too.
+			if r.source.Status().Err != nil && r.source.Version() == "" {
+				if r.source.Status().Lists == 0 || r.source.IsRemoved() {
+					// Let old writes expire. The list that fills the store will include them.
+					r.writes.Prune()
+				}
+				continue
 			}
-			continue // the store is not filled, and the server would not answer
 		}
 
-		if pending := r.writes.Pending(ownwrites.Selection{}); wanted || pending.LacksVersions() {
+		if pending := r.writes.Pending(ownwrites.Selection{}); versionWanted || pending.LacksVersions() {
 			err := r.learnVersion(ctx, pending)
-			wanted = wanted && err != nil && !listwatch.IsRefusal(err)
+			// After a transient failure, ask again in the next iteration.
+			versionWanted = versionWanted && err != nil && !listwatch.IsRefusal(err)
 			if listwatch.IsRefusal(err) && r.source.Status().Lists == 0 {
-				continue // without a pause, because each read of a forbidden kind waits for this answer
+				// Skip the pause, because each read of a forbidden kind waits for such a request.
+				continue
 			}
 			_ = listwatch.Sleep(ctx, minVersionPause)
 		}
 		r.writes.Prune()
 
-		if since := r.lateSince.Load(); since != logged && r.IsLate() && time.Since(time.Unix(0, since)) > maxSilence {
-			logged = since
+		if since := r.lateSince.Load(); since != loggedLateSince && r.IsLate() && time.Since(time.Unix(0, since)) > maxSilence {
+			loggedLateSince = since
 			r.log.Info("The watch of a kind does not bring the program's own writes, so reads of them go to the API server",
 				"advice", "check the load of the API server, and that no proxy before it holds back the events of watches")
 		}
 	}
 }
 
-// learnVersion asks the API server for its latest version. That confirms deletions once the store has reached it.
+// learnVersion requests the API server's latest resourceVersion, and assigns it to the pending
+// facts that have none, such as deletions. They are confirmed once the store reaches that version.
 func (r *Reader) learnVersion(ctx context.Context, pending ownwrites.Pending) error {
 	ctx, cancel := context.WithTimeout(ctx, upkeepInterval)
 	defer cancel()
+
 	version, err := r.source.LatestVersion(ctx, pending.Newest(r.source.Version()))
 	if err != nil {
 		return err
 	}
+
 	pending.LearnVersion(version)
 	r.writes.Prune()
 	return nil
 }
 
-// IsLate reports whether a read has waited in vain, and the store still lacks something that the process knows.
+// IsLate reports whether the watch lags: a read has given up waiting for it, and the store still
+// lacks the result of an own write or a live read.
 func (r *Reader) IsLate() bool {
 	if r.lateSince.Load() == 0 || r.writes.Len() == 0 {
 		return false
 	}
-	all := &consistentRead{of: r, q: &store.Query{}, pending: r.writes.Pending(ownwrites.Selection{})}
-	return !all.tryIn(nil).done()
+
+	// Check whether the store could answer a List of all objects.
+	listAll := &consistentRead{reader: r, query: &store.Query{}, pending: r.writes.Pending(ownwrites.Selection{})}
+	return !listAll.tryIn(nil).done()
 }
 
-// StalledFor returns for how long the store has been behind although the API server has answered all that time. That takes
-// requests, so it is tracked only from the first call on.
+// StalledFor returns how long the store has been behind while the API server was responding.
+// Measuring that costs requests, so it begins only with the first call.
 func (r *Reader) StalledFor() time.Duration {
 	r.tracksStalls.Store(true)
 	return time.Duration(r.stalledFor.Load())
 }
 
-// trackStall is called once in each upkeepInterval.
+// trackStall updates stalledFor. It must be called once per upkeepInterval. The request for the
+// version serves to test whether the server responds.
 func (r *Reader) trackStall(ctx context.Context) {
 	if r.tracksStalls.Load() && r.mayNeedRestart() && r.learnVersion(ctx, r.writes.Pending(ownwrites.Selection{})) == nil {
 		r.stalledFor.Add(int64(upkeepInterval))
@@ -93,7 +112,9 @@ func (r *Reader) trackStall(ctx context.Context) {
 	}
 }
 
-// mayNeedRestart reports whether the store is behind. A restart would not help with the first list, nor with a refusal.
+// mayNeedRestart reports whether the store is behind in a way that restarting the process might
+// fix. A restart helps neither with an unfinished first list nor with requests that the server
+// refuses.
 func (r *Reader) mayNeedRestart() bool {
 	status := r.source.Status()
 	if !r.source.Informer().HasSynced() || listwatch.IsRefusal(status.Err) {
