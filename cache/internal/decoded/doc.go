@@ -1,9 +1,11 @@
 // SPDX-FileCopyrightText: The Wherry Authors
 // SPDX-License-Identifier: Apache-2.0
 
-// Package decoded keeps packed objects decoded while they are in use: [Reads] for reads that recur, and [Events] for the indexes and
-// handlers of one event.
+// Package decoded caches the decoded form of packed objects while they are in use. [Reads] does so
+// for objects that are read repeatedly, and [Events] for the index functions and handlers that
+// process one event.
 //
-// Both only save work. An object that they do not have is decoded again, with the same result. Sweep must be called regularly, and
-// releases whatever was not used since the last call. All methods are safe for concurrent use.
+// Both are only optimizations: an object that they do not hold is decoded again, with the same
+// result. Their Sweep methods must be called regularly to release objects that are no longer in
+// use. All methods are safe for concurrent use.
 package decoded

@@ -11,36 +11,41 @@ import (
 	"github.com/wherry-dev/wherry/cache/packed"
 )
 
-// Events keeps the objects of each event decoded from their first use until all handlers have seen them, however far the handlers
-// are behind. Its zero value is ready.
+// Events lets the index functions and handlers of a watch event share one decoded object. It keeps
+// the object from its first use until all handlers have seen it, or until Sweep gives up on them.
+// The zero value is ready to use.
 type Events struct {
 	mu       sync.Mutex
-	handlers int // that need decoded objects
+	handlers int // number of handlers that need decoded objects
 	objects  map[*packed.Object]*pending
 }
 
 // pending is an object that handlers have yet to see.
 type pending struct {
 	decoded runtime.Object // nil until it is needed
-	calls   int            // of handlers that are still to come
-	swept   bool
+	calls   int            // number of handler calls still to come
+	swept   bool           // the object has survived one Sweep, and the next one drops it
 }
 
-// AddHandlers changes the number of handlers that need decoded objects.
+// AddHandlers adds n, which may be negative, to the number of handlers that need decoded objects.
 func (e *Events) AddHandlers(n int) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	e.handlers += n
 }
 
-// Expect announces an object that each handler will get, as the new or the old one of an event. It is not called for lists, whose
-// objects would all be decoded at once.
+// Expect announces that every handler will receive o, as the new or the old object of an event. It
+// is not called for the objects of a list, which would then all be held decoded at once.
 func (e *Events) Expect(o *packed.Object) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
+
 	if e.handlers == 0 {
-		return // indexes run one right after the other, and share the object without help
+		// Index functions run back to back, so the weak reference that o keeps to its decoded form
+		// is enough for them.
+		return
 	}
+
 	if e.objects == nil {
 		e.objects = map[*packed.Object]*pending{}
 	}
@@ -50,7 +55,8 @@ func (e *Events) Expect(o *packed.Object) {
 	e.objects[o].calls += e.handlers
 }
 
-// Decode returns an object for an index or a handler. Callers share the result.
+// Decode returns the decoded form of o for an index function or a handler. The result is shared,
+// and must not be modified.
 func (e *Events) Decode(o *packed.Object) (runtime.Object, error) {
 	e.mu.Lock()
 	p := e.objects[o]
@@ -59,6 +65,8 @@ func (e *Events) Decode(o *packed.Object) (runtime.Object, error) {
 		return p.decoded, nil
 	}
 	e.mu.Unlock()
+
+	// Decode without holding the lock, and keep the result only if handlers expect the object.
 	obj, _, err := o.Decoded()
 	if p != nil {
 		e.mu.Lock()
@@ -68,26 +76,31 @@ func (e *Events) Decode(o *packed.Object) (runtime.Object, error) {
 	return obj, err
 }
 
-// Handled says that one handler is done with an object.
+// Handled records that one handler is done with o. The last such call releases the object.
 func (e *Events) Handled(o *packed.Object) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
+
 	if p := e.objects[o]; p != nil {
-		if p.calls--; p.calls <= 0 {
+		p.calls--
+		if p.calls <= 0 {
 			delete(e.objects, o)
 		}
 	}
 }
 
-// Sweep releases the objects that were there at the last call too, for example because their handler was removed or hangs.
+// Sweep releases the objects that have been pending since before the previous call, for example
+// because their handler was removed or hangs.
 func (e *Events) Sweep() {
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	still := map[*packed.Object]*pending{} // a new map, because maps do not shrink
+
+	remaining := map[*packed.Object]*pending{} // a new map, because maps do not shrink
 	for o, p := range e.objects {
 		if !p.swept {
-			p.swept, still[o] = true, p
+			p.swept = true
+			remaining[o] = p
 		}
 	}
-	e.objects = still
+	e.objects = remaining
 }

@@ -12,74 +12,88 @@ import (
 )
 
 const (
-	// oftenRead is the number of copying reads between two sweeps from which on an object is kept. A reconcile reads most objects
-	// once or twice, and they should not stay for that.
-	oftenRead = 8
+	// minReadsToKeep is how many copying reads an object needs between two sweeps to be kept. A
+	// reconcile reads most objects once or twice, which does not justify the memory.
+	minReadsToKeep = 8
 
-	// copyBudget limits the objects that are kept for copying reads, in bytes as the server sends them. Such reads cost about the
-	// same either way, unless objects have large strings or many small parts.
+	// copyBudget limits the total size of the objects kept for copying reads, in bytes as the
+	// server sends them. It can be small, because decoding costs about as much as copying unless an
+	// object has large strings or many small parts.
 	copyBudget = 4 << 20
 )
 
-// Reads keeps the objects of one kind that reads use again and again. Its zero value is ready.
+// Reads keeps the frequently read objects of one kind in decoded form. It serves both copying
+// reads, whose caller gets an object of its own, and reads with UnsafeDisableDeepCopy, whose
+// callers share one. The zero value is ready to use.
 type Reads struct {
 	mu      sync.Mutex
 	objects map[*packed.Object]use
-	spent   int // of copyBudget
+	spent   int // bytes of copyBudget in use
 }
 
 // use is what Reads knows of one object.
 type use struct {
-	decoded runtime.Object // nil unless it is kept
-	cost    int32          // its share of copyBudget
-	reads   uint8          // since the last sweep, up to oftenRead
+	decoded runtime.Object // nil unless the object is kept
+	cost    int32          // bytes charged to copyBudget
+	reads   uint8          // number of reads since the last sweep, capped at minReadsToKeep
 }
 
-// ToShare returns the object for a read without a copy, and keeps it. Callers share the result. fresh reports whether this call had
-// to decode it.
+// ToShare returns the decoded form of o for a read without a copy, and keeps it regardless of
+// copyBudget. Callers share the result. fresh reports whether this call had to decode it.
 func (r *Reads) ToShare(o *packed.Object) (obj runtime.Object, fresh bool, err error) {
 	if obj, _ = r.count(o); obj != nil {
 		return obj, false, nil
 	}
+
 	if obj, fresh, err = o.Decoded(); err == nil {
 		r.keep(o, obj, 0)
 	}
 	return obj, fresh, err
 }
 
-// ToCopy returns an object that a read can copy, or nil if the read should decode it.
+// ToCopy returns the decoded form of o for the caller to copy. It returns nil if o is not worth
+// keeping, in which case the caller decodes o itself.
 func (r *Reads) ToCopy(o *packed.Object) runtime.Object {
 	obj, worthKeeping := r.count(o)
 	if obj != nil || !worthKeeping {
 		return obj
 	}
+
 	obj, _, err := o.Decoded()
 	if err != nil {
-		return nil // the read reports that
+		return nil // the caller gets the same error when it decodes o
 	}
 	r.keep(o, obj, o.Size())
 	return obj
 }
 
-// count counts a read, and returns the object if it is kept.
+// count records a read of o. It returns the decoded object if one is kept. Otherwise, worthKeeping
+// reports whether o has been read often enough and fits into copyBudget.
 func (r *Reads) count(o *packed.Object) (kept runtime.Object, worthKeeping bool) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
+
 	u := r.objects[o]
-	if u.reads < oftenRead {
-		if u.reads++; r.objects == nil {
+	if u.reads < minReadsToKeep {
+		u.reads++
+		if r.objects == nil {
 			r.objects = map[*packed.Object]use{}
 		}
 		r.objects[o] = u
 	}
-	return u.decoded, u.decoded == nil && u.reads == oftenRead && r.spent+o.Size() <= copyBudget
+
+	return u.decoded, u.decoded == nil && u.reads == minReadsToKeep && r.spent+o.Size() <= copyBudget
 }
 
+// keep stores obj as the decoded form of o. The lock was released after count, so keep checks again
+// that o is still tracked, is not kept yet, and fits into the budget.
 func (r *Reads) keep(o *packed.Object, obj runtime.Object, cost int) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
+
 	if u, counted := r.objects[o]; counted && u.decoded == nil && r.spent+cost <= copyBudget {
-		u.decoded, u.cost, r.spent = obj, int32(cost), r.spent+cost
+		u.decoded, u.cost = obj, int32(cost)
+		r.spent += cost
 		r.objects[o] = u
 	}
 }
@@ -96,12 +110,14 @@ func (r *Reads) Forget(o *packed.Object) {
 func (r *Reads) Sweep() {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	still, spent := map[*packed.Object]use{}, 0 // a new map, because maps do not shrink
+
+	remaining, spent := map[*packed.Object]use{}, 0 // a new map, because maps do not shrink
 	for o, u := range r.objects {
 		if u.decoded != nil && u.reads > 0 {
-			u.reads, spent = 0, spent+int(u.cost)
-			still[o] = u
+			u.reads = 0
+			spent += int(u.cost)
+			remaining[o] = u
 		}
 	}
-	r.objects, r.spent = still, spent
+	r.objects, r.spent = remaining, spent
 }
