@@ -10,31 +10,42 @@ import (
 )
 
 const (
-	// maxSignAge is how long a list, an event or a bookmark shows that a watch is up to date. Servers send a bookmark each minute.
-	maxSignAge = 90 * time.Second
+	// maxActivityAge is how long a watch counts as up to date after a list, an event or a bookmark.
+	// Servers send a bookmark every minute.
+	maxActivityAge = 90 * time.Second
 
-	// maxWatchGap is how far from its expected time a watch may begin and still count as following directly.
+	// maxWatchGap is how much earlier or later than expected a watch may begin before that counts
+	// as an interruption.
 	maxWatchGap = 2 * time.Second
 )
 
-// continuity knows whether the store still follows the server. An open watch does not show that: a server that was restored
-// from a backup accepts a watch from a version that it has not reached, and sends nothing.
+// continuity tracks whether the store still follows the server without interruption. An open watch
+// does not prove that: a server that was restored from a backup accepts a watch from a
+// resourceVersion that it has not reached, and then sends nothing.
 type continuity struct {
-	mu        sync.Mutex
-	lastSign  time.Time // of the last list, or event of the open watch; zero after a watch has ended
-	resumed   time.Time // when a watch last began after an interruption; zero after a list
-	nextWatch time.Time // when the next watch begins if all goes well
-	untilList context.Context
-	endWait   context.CancelFunc // ends untilList
+	mu sync.Mutex
+
+	// lastActivity is the time of the last list, event or bookmark. The end of a watch clears it.
+	lastActivity time.Time
+	// resumedAt is when a watch last began after an interruption. A list clears it.
+	resumedAt time.Time
+	// nextWatchAt is when the latest watch times out, and so when the next one should begin.
+	nextWatchAt time.Time
+
+	// listCtx is the context that untilNextList returns. It is created on demand.
+	listCtx       context.Context
+	cancelListCtx context.CancelFunc
 }
 
 // listed is called when a list is complete.
 func (c *continuity) listed() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if c.lastSign, c.resumed = time.Now(), (time.Time{}); c.endWait != nil {
-		c.endWait()
-		c.untilList, c.endWait = nil, nil
+
+	c.lastActivity, c.resumedAt = time.Now(), time.Time{}
+	if c.cancelListCtx != nil {
+		c.cancelListCtx()
+		c.listCtx, c.cancelListCtx = nil, nil
 	}
 }
 
@@ -42,52 +53,58 @@ func (c *continuity) listed() {
 func (c *continuity) untilNextList() context.Context {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if c.untilList == nil {
-		c.untilList, c.endWait = context.WithCancel(context.Background())
+	if c.listCtx == nil {
+		c.listCtx, c.cancelListCtx = context.WithCancel(context.Background())
 	}
-	return c.untilList
+	return c.listCtx
 }
 
-// opened is called for a new watch that the server ends after timeout. It reports whether the watch follows directly on a list,
-// or on a watch that has lasted its time.
+// opened is called for a new watch, which the server will end after timeout. It reports whether the
+// watch directly follows a list, or a watch that ran until its timeout. Anything else is an
+// interruption.
 func (c *continuity) opened(timeout time.Duration) (direct bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if time.Since(c.lastSign) > maxWatchGap {
-		c.lastSign = time.Time{}
+
+	// The end of the previous watch has cleared lastActivity, so any value comes from a list. That
+	// list counts only if it has just finished.
+	if time.Since(c.lastActivity) > maxWatchGap {
+		c.lastActivity = time.Time{}
 	}
-	direct = !c.lastSign.IsZero() || time.Since(c.nextWatch).Abs() <= maxWatchGap
-	if c.nextWatch = time.Now().Add(timeout); !direct {
-		c.resumed = time.Now()
+	direct = !c.lastActivity.IsZero() || time.Since(c.nextWatchAt).Abs() <= maxWatchGap
+
+	c.nextWatchAt = time.Now().Add(timeout)
+	if !direct {
+		c.resumedAt = time.Now()
 	}
 	return direct
 }
 
 // received is called for each event and bookmark.
-func (c *continuity) received() { c.setLastSign(time.Now()) }
+func (c *continuity) received() { c.setLastActivity(time.Now()) }
 
 // ended is called when a watch has ended.
-func (c *continuity) ended() { c.setLastSign(time.Time{}) }
+func (c *continuity) ended() { c.setLastActivity(time.Time{}) }
 
-func (c *continuity) setLastSign(t time.Time) {
+func (c *continuity) setLastActivity(t time.Time) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.lastSign = t
+	c.lastActivity = t
 }
 
-// hasRecentSign reports whether the open watch has recently shown that it works, or has followed directly on a recent list. If no
-// watch is open, it reports whether a list has only just ended.
-func (c *continuity) hasRecentSign(watching bool) bool {
+// hasRecentActivity reports whether the open watch has recently delivered something, or directly
+// follows a recent list. If no watch is open, it reports whether a list has only just ended.
+func (c *continuity) hasRecentActivity(watching bool) bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if !watching {
-		return time.Since(c.lastSign) <= maxWatchGap
+		return time.Since(c.lastActivity) <= maxWatchGap
 	}
-	return time.Since(c.lastSign) <= maxSignAge
+	return time.Since(c.lastActivity) <= maxActivityAge
 }
 
 func (c *continuity) lastResumed() time.Time {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	return c.resumed
+	return c.resumedAt
 }

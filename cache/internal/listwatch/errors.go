@@ -15,9 +15,9 @@ import (
 )
 
 var (
-	// ErrAbandoned ends a wait for a list that will not come.
+	// ErrAbandoned is returned by a wait for the first list if the informer is stopped before then.
 	ErrAbandoned = errors.New("the informer was stopped")
-	// errWaitedTooLong ends a wait for an informer after MaxWait.
+	// errWaitedTooLong is the cause of a timeout if MaxWait has passed before the context ended.
 	errWaitedTooLong = errors.New("the informer has not listed the objects in time")
 )
 
@@ -26,34 +26,41 @@ type transformError struct{ error }
 
 func (e transformError) Unwrap() error { return e.error }
 
-// IsRefusal reports whether a retry is unlikely to help, so that waiting reads should fail with err: the server refuses the
-// request (forbidden, not installed, an unsupported selector), or the user's transform fails.
+// IsRefusal reports whether a retry is unlikely to help, so that waiting reads should fail with
+// err. That is the case if the user's transform fails, or if the server rejects the request, for
+// example because it is forbidden, the kind is not installed, or a selector is unsupported.
 func IsRefusal(err error) bool {
 	if errors.As(err, new(transformError)) {
 		return true
 	}
+
 	var status apierrors.APIStatus
 	if !errors.As(err, &status) {
 		return false
 	}
 	switch code := status.Status().Code; code {
 	case http.StatusRequestTimeout, http.StatusConflict, http.StatusGone, http.StatusTooManyRequests:
-		return false
+		return false // these client errors are transient
 	default:
 		return code >= 400 && code < 500
 	}
 }
 
-// TimeoutError returns the error of a wait that ended because ctx is done or its own limit was reached. apierrors.IsTimeout
-// is true for it, and errors.Is finds the context's error. reasons say why the informer is not up to date, or are nil.
+// TimeoutError returns the error for a wait that ended because ctx is done or its own time limit
+// was reached. apierrors.IsTimeout is true for it, and errors.Is finds the context's error. reasons
+// explain why the informer is not up to date; nil and duplicate reasons are left out.
 func TimeoutError(ctx context.Context, gvk schema.GroupVersionKind, reasons ...error) error {
-	err := fmt.Errorf("%w: %w", apierrors.NewTimeoutError("stopped waiting for the cache of "+gvk.String(), 0), cmp.Or(ctx.Err(), errWaitedTooLong))
-	for _, why := range append([]error{context.Cause(ctx)}, reasons...) {
-		if why != nil && !errors.Is(err, why) {
-			err = fmt.Errorf("%w: %w", err, why)
+	err := fmt.Errorf("%w: %w",
+		apierrors.NewTimeoutError("stopped waiting for the cache of "+gvk.String(), 0),
+		cmp.Or(ctx.Err(), errWaitedTooLong))
+
+	for _, reason := range append([]error{context.Cause(ctx)}, reasons...) {
+		if reason != nil && !errors.Is(err, reason) {
+			err = fmt.Errorf("%w: %w", err, reason)
 		}
 	}
 	return err
 }
 
+// isExpired reports whether err says that the requested resourceVersion is too old.
 func isExpired(err error) bool { return apierrors.IsResourceExpired(err) || apierrors.IsGone(err) }

@@ -14,33 +14,36 @@ import (
 	toolscache "k8s.io/client-go/tools/cache"
 )
 
-// health tracks whether the lists and watches of an informer work, and reports it if they do not.
+// health tracks whether the lists and watches of an informer work. It logs their failures, and
+// passes them on to the reads that wait for the informer.
 type health struct {
-	handler   toolscache.WatchErrorHandlerWithContext // the user's, or nil
-	log       logr.Logger
-	forbidden func() // is called when the server first says so
+	handler     toolscache.WatchErrorHandlerWithContext // the user's, or nil
+	log         logr.Logger
+	onForbidden func() // called at the first Forbidden error
 
 	mu           sync.Mutex
 	wasForbidden bool
-	err          error         // the latest failure; nil after a watch has worked since
+	err          error         // the latest failure, or nil if a watch has worked since
 	changed      chan struct{} // closed and replaced at each failure
-	logged       string        // the text of the latest failure in the log
-	logAgain     time.Time     // when the same text may be logged again
-	logInterval  time.Duration // between the latest entry and logAgain
+	loggedText   string        // the text of the last error that was logged
+	logAgainAt   time.Time     // when the same text may be logged again
+	logInterval  time.Duration // the current backoff for logging the same text
 }
 
 // maxLogInterval is the longest time between two log entries for a failure that persists.
 const maxLogInterval = 5 * time.Minute
 
-// succeeded is called when a watch has lasted for minWatch. A successful list is not enough: the watch after it may fail.
+// succeeded clears the failure. It is called when a watch has lasted for minWatch. A successful
+// list is not enough, because the watch after it may fail.
 func (h *health) succeeded() {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	h.err, h.logged = nil, ""
+	h.err, h.loggedText = nil, ""
 }
 
-// reflectorFailed is the reflector's error handler. client-go's default would delay the errors of all informers of the
-// process together.
+// reflectorFailed records an error of the reflector, and passes it to the user's handler or else
+// logs it. It replaces client-go's default handler, whose rate limit would make all informers of
+// the process delay each other.
 func (h *health) reflectorFailed(ctx context.Context, reflector *toolscache.Reflector, err error) {
 	if h.handler == nil || ctx.Err() != nil {
 		h.failed(ctx, err)
@@ -66,33 +69,38 @@ func (h *health) failed(ctx context.Context, err error) {
 	}
 }
 
-// record reports whether an error is a failure, and if so wakes the reads that wait for the informer. The caller holds mu.
+// record stores err and wakes the reads that wait for the informer. It returns false, and does
+// nothing, if err does not count as a failure. The caller must hold mu.
 func (h *health) record(err error) bool {
 	if isExpired(err) {
 		return false // normal after a long interruption; the reflector lists again
 	}
+
 	h.err = err
 	if apierrors.IsForbidden(err) && !h.wasForbidden {
 		h.wasForbidden = true
-		h.forbidden()
+		h.onForbidden()
 	}
+
 	close(h.changed)
 	h.changed = make(chan struct{})
 	return true
 }
 
-// logError logs a new error at once, and the same error again at growing intervals. The caller holds mu.
+// logError logs a new error at once, and repeats of it with exponential backoff. The caller must
+// hold mu.
 func (h *health) logError(err error) {
 	now := time.Now()
 	switch text := err.Error(); {
-	case text != h.logged:
-		h.logged, h.logInterval = text, 2*time.Second
-	case now.Before(h.logAgain):
+	case text != h.loggedText:
+		h.loggedText, h.logInterval = text, 2*time.Second
+	case now.Before(h.logAgainAt):
 		return
 	default:
 		h.logInterval = min(2*h.logInterval, maxLogInterval)
 	}
-	h.logAgain = now.Add(h.logInterval)
+
+	h.logAgainAt = now.Add(h.logInterval)
 	h.log.Error(err, "The cache of a kind cannot be filled or kept up to date, will keep trying", "advice", advice(err))
 }
 
@@ -113,7 +121,8 @@ func advice(err error) string {
 	return "if this persists, check the API server and the connection to it"
 }
 
-// latest returns a channel that is closed at the next failure, and the latest one, which is nil while watches work.
+// latest returns a channel that is closed at the next failure, along with the latest failure. err
+// is nil while watches work.
 func (h *health) latest() (next <-chan struct{}, err error) {
 	h.mu.Lock()
 	defer h.mu.Unlock()

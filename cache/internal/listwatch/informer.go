@@ -15,37 +15,49 @@ import (
 	"github.com/wherry-dev/wherry/client/apiutil"
 )
 
-// newSharedInformer makes the informer of client-go, or has the user's NewInformer make it.
+// newSharedInformer creates the client-go informer, with the user's NewInformer if that is set.
 func (s *Source) newSharedInformer(example runtime.Object) (toolscache.SharedIndexInformer, error) {
 	indexers := toolscache.Indexers{toolscache.NamespaceIndex: toolscache.MetaNamespaceIndexFunc}
 	if s.config.NewInformer != nil {
 		return s.newUsersInformer(indexers)
 	}
+
 	description := fmt.Sprintf("%T", example) // as client-go would describe it
 	if apiutil.FormOf(example) == apiutil.Unstructured {
 		description = s.gvk.String()
 	}
-	// Without an example, it also takes objects that are packed, transformed or set aside.
-	shared := toolscache.NewSharedIndexInformerWithOptions(&toolscache.ListWatch{ListWithContextFunc: s.listAll, WatchFuncWithContext: s.watch}, nil,
-		toolscache.SharedIndexInformerOptions{ResyncPeriod: spread(s.scope.SyncPeriod), Indexers: indexers, ObjectDescription: description})
+
+	// Pass no example object, which turns off the reflector's type check. The objects may be
+	// packed, transformed into another type, or placeholders for unreadable objects.
+	shared := toolscache.NewSharedIndexInformerWithOptions(
+		&toolscache.ListWatch{ListWithContextFunc: s.listAll, WatchFuncWithContext: s.watch},
+		nil,
+		toolscache.SharedIndexInformerOptions{
+			ResyncPeriod:      jitter(s.scope.SyncPeriod),
+			Indexers:          indexers,
+			ObjectDescription: description,
+		})
 	return shared, shared.SetWatchErrorHandlerWithContext(s.reflectorFailed)
 }
 
-// spread varies a resync period by up to 10 %, so that kinds are not resynced all at the same time.
-func spread(d time.Duration) time.Duration {
+// jitter varies a resync period by up to 10 %, so that not all kinds resync at the same time.
+func jitter(d time.Duration) time.Duration {
 	return time.Duration(float64(d) * (0.9 + 0.2*rand.Float64()))
 }
 
-// Informer returns the informer of client-go. Its handlers and its Indexer get objects as they are stored.
+// Informer returns the client-go informer. Its handlers and its Indexer see objects in their stored
+// form, which may be packed.
 func (s *Source) Informer() toolscache.SharedIndexInformer { return informer{s.shared, s} }
 
-// informer keeps the source's hooks in place when a program sets its own.
+// informer wraps the client-go informer, so that a program that sets its own error handler or
+// transform does not bypass the source.
 type informer struct {
 	toolscache.SharedIndexInformer
-	of *Source
+	source *Source
 }
 
-// HasStarted is a method of client-go's informer that its interface lacks.
+// HasStarted forwards a method that client-go's informer has, but that the SharedIndexInformer
+// interface does not declare.
 func (i informer) HasStarted() bool {
 	inner, ok := i.SharedIndexInformer.(interface{ HasStarted() bool })
 	return ok && inner.HasStarted()
@@ -55,22 +67,25 @@ func (i informer) SetWatchErrorHandler(handler toolscache.WatchErrorHandler) err
 	return i.SetWatchErrorHandlerWithContext(func(_ context.Context, r *toolscache.Reflector, err error) { handler(r, err) })
 }
 
-// SetWatchErrorHandlerWithContext replaces the handler of the options. Reads that wait still learn of each failure.
+// SetWatchErrorHandlerWithContext replaces Config.WatchErrorHandler, or restores it if handler is
+// nil. Reads that wait for the informer still learn of each failure.
 func (i informer) SetWatchErrorHandlerWithContext(handler toolscache.WatchErrorHandlerWithContext) error {
 	if handler == nil {
-		return i.SharedIndexInformer.SetWatchErrorHandlerWithContext(i.of.health.reflectorFailed)
+		return i.SharedIndexInformer.SetWatchErrorHandlerWithContext(i.source.health.reflectorFailed)
 	}
 	return i.SharedIndexInformer.SetWatchErrorHandlerWithContext(func(ctx context.Context, r *toolscache.Reflector, err error) {
 		handler(ctx, r, err)
-		i.of.health.failedQuietly(err)
+		i.source.health.failedQuietly(err)
 	})
 }
 
-// SetTransform replaces the transform of the scope, so that it gets decoded objects, also those of live reads.
+// SetTransform replaces the scope's transform. Unlike a transform on the client-go informer, that
+// one receives decoded objects, and also applies to live reads.
 func (i informer) SetTransform(transform toolscache.TransformFunc) error {
-	i.of.scope.Transform = transform
-	if i.of.config.NewInformer != nil {
-		return i.SharedIndexInformer.SetTransform(i.of.transform)
+	i.source.scope.Transform = transform
+	if i.source.config.NewInformer != nil {
+		// A user's informer applies the transform itself.
+		return i.SharedIndexInformer.SetTransform(i.source.transform)
 	}
 	return nil
 }

@@ -75,7 +75,7 @@ func TestResyncPeriodVariesByATenth(t *testing.T) {
 	var periods []time.Duration
 
 	for range 1000 {
-		periods = append(periods, spread(100))
+		periods = append(periods, jitter(100))
 	}
 
 	if low, high := slices.Min(periods), slices.Max(periods); low < 90 || low > 95 || high < 105 || high > 110 {

@@ -18,49 +18,58 @@ import (
 	"github.com/wherry-dev/wherry/internal/rawjson"
 )
 
-// fromJSON decodes one object of the kind, or sets it aside if only its metadata can be decoded.
+// fromJSON decodes one object of the kind. If only its metadata can be decoded, fromJSON returns a
+// placeholder (see setAside).
 func (r *requester) fromJSON(data []byte) (runtime.Object, error) {
 	obj := r.newItem()
 	err := decodeItem(data, obj)
 	if err == nil {
 		return obj, nil
 	}
-	var head metav1.PartialObjectMetadata
-	if utiljson.Unmarshal(data, &head) != nil || head.Name == "" {
+
+	var metadata metav1.PartialObjectMetadata
+	if utiljson.Unmarshal(data, &metadata) != nil || metadata.Name == "" {
 		return nil, err
 	}
-	return r.setAside(head.ObjectMeta, obj, err)
+	return r.setAside(metadata.ObjectMeta, obj, err)
 }
 
-// jsonClient returns the client for a typed kind that is sent as JSON. client-go runs its watches, with two decoders of ours.
-// Its own parse each event and each object once more to find their kind, and end the watch at an object that does not fit.
+// jsonClient returns the REST client for a typed kind that is sent as JSON. Its watches use
+// eventDecoder and objectDecoder. client-go's own decoders would parse each event and each object
+// an extra time to find its kind, and would end the watch at an object that does not fit the Go
+// type.
 func (r *requester) jsonClient(config *rest.Config, codecs runtime.NegotiatedSerializer, httpClient *http.Client) (rest.Interface, error) {
 	config.APIPath, config.GroupVersion = "/apis", new(r.gvk.GroupVersion())
 	if r.gvk.Group == "" {
 		config.APIPath = "/api"
 	}
-	config.ContentType, config.AcceptContentTypes, config.NegotiatedSerializer = runtime.ContentTypeJSON, "", jsonCodecs{codecs, r}
+
+	config.ContentType = runtime.ContentTypeJSON
+	config.AcceptContentTypes = ""
+	config.NegotiatedSerializer = jsonCodecs{codecs, r}
 	return rest.RESTClientForConfigAndClient(config, httpClient)
 }
 
+// jsonCodecs wraps a serializer, and replaces its JSON decoders by eventDecoder and objectDecoder.
 type jsonCodecs struct {
 	runtime.NegotiatedSerializer
-	r *requester
+	requester *requester
 }
 
 func (c jsonCodecs) SupportedMediaTypes() []runtime.SerializerInfo {
-	all := slices.Clone(c.NegotiatedSerializer.SupportedMediaTypes())
-	for n, info := range all {
+	mediaTypes := slices.Clone(c.NegotiatedSerializer.SupportedMediaTypes())
+	for n, info := range mediaTypes {
 		if info.MediaType == runtime.ContentTypeJSON {
 			stream := *info.StreamSerializer
 			stream.Serializer = eventDecoder{stream.Serializer}
-			all[n].Serializer, all[n].StreamSerializer = objectDecoder{info.Serializer, c.r}, &stream
+			mediaTypes[n].Serializer, mediaTypes[n].StreamSerializer = objectDecoder{info.Serializer, c.requester}, &stream
 		}
 	}
-	return all
+	return mediaTypes
 }
 
-// eventDecoder decodes a metav1.WatchEvent, which the watch supplies. client-go's framer has checked that data is valid JSON.
+// eventDecoder decodes the envelope of a watch event into the metav1.WatchEvent that the watch
+// passes in. client-go's framer has already checked that the data is valid JSON.
 type eventDecoder struct{ runtime.Serializer }
 
 func (eventDecoder) Decode(data []byte, _ *schema.GroupVersionKind, into runtime.Object) (runtime.Object, *schema.GroupVersionKind, error) {
@@ -70,34 +79,39 @@ func (eventDecoder) Decode(data []byte, _ *schema.GroupVersionKind, into runtime
 	return into, nil, utiljson.Unmarshal(data, into)
 }
 
-// splitEvent fills an event without parsing its object, and reports whether data is laid out as API servers write it.
+// splitEvent is the fast path of eventDecoder: it extracts the type and the raw object without
+// parsing the object. It returns false unless data has exactly the layout that API servers write.
 func splitEvent(data []byte, into *metav1.WatchEvent) bool {
-	for _, change := range []string{"ADDED", "MODIFIED", "DELETED"} {
-		rest, ok := bytes.CutPrefix(data, []byte(`{"type":"`+change+`","object":`))
+	for _, eventType := range []string{"ADDED", "MODIFIED", "DELETED"} {
+		rest, ok := bytes.CutPrefix(data, []byte(`{"type":"`+eventType+`","object":`))
 		if !ok {
 			continue
 		}
+
 		object, rest, err := rawjson.SplitValue(rest)
 		if err != nil || object[0] != '{' || string(rest) != "}" {
 			return false
 		}
-		into.Type, into.Object.Raw = change, bytes.Clone(object) // the watch reuses data
+		into.Type, into.Object.Raw = eventType, bytes.Clone(object) // the watch reuses data
 		return true
 	}
 	return false
 }
 
-// objectDecoder decodes objects of the kind, and leaves all else to client-go: a Status, for example.
+// objectDecoder decodes objects of the requester's kind. It leaves anything else, such as a Status,
+// to the embedded serializer.
 type objectDecoder struct {
 	runtime.Serializer
-	r *requester
+	requester *requester
 }
 
-func (d objectDecoder) Decode(data []byte, defaults *schema.GroupVersionKind, into runtime.Object) (runtime.Object, *schema.GroupVersionKind, error) {
-	obj, err := d.r.fromJSON(data)
+func (d objectDecoder) Decode(
+	data []byte, defaults *schema.GroupVersionKind, into runtime.Object,
+) (runtime.Object, *schema.GroupVersionKind, error) {
+	obj, err := d.requester.fromJSON(data)
 	if into == nil && err == nil {
-		if _, unreadable := obj.(*store.Unreadable); unreadable || obj.GetObjectKind().GroupVersionKind() == d.r.gvk {
-			return obj, &d.r.gvk, nil
+		if _, unreadable := obj.(*store.Unreadable); unreadable || obj.GetObjectKind().GroupVersionKind() == d.requester.gvk {
+			return obj, &d.requester.gvk, nil
 		}
 	}
 	return d.Serializer.Decode(data, defaults, into)

@@ -22,17 +22,25 @@ import (
 	"github.com/wherry-dev/wherry/client/apiutil"
 )
 
-// livePageSize is the number of objects in a page of a live list, and maxLiveWait how long one request may take.
 const (
+	// livePageSize is the number of objects per page of a live list.
 	livePageSize = 500
-	maxLiveWait  = 30 * time.Second
+	// maxLiveWait is the timeout for each page.
+	maxLiveWait = 30 * time.Second
 )
 
-// List reads a selection from the API server, and adds its objects to a map as the store would hold them. It sends a list also for
-// one object: unlike a Get, that applies the scope's selectors, and its answer has a version if there is no such object. seen is
-// the newest version that the process knows.
-func (s *Source) List(ctx context.Context, selection ownwrites.Selection, seen string, into map[string]ownwrites.Object) (version string, err error) {
-	checkRestore := s.expectVersion(seen)
+// List reads a selection from the API server (a live read), and returns the resourceVersion of the
+// response. It adds the results to objects, in the form in which the store would hold them.
+// seenVersion is the newest version that the process knows, and serves to detect a restore from a
+// backup.
+//
+// List sends a list request even for a single object. Unlike a get, a list applies the scope's
+// selectors, and its response has a version even if the object does not exist.
+func (s *Source) List(
+	ctx context.Context, selection ownwrites.Selection, seenVersion string, objects map[string]ownwrites.Object,
+) (version string, err error) {
+	checkRestore := s.expectVersion(seenVersion)
+
 	opts := metav1.ListOptions{Limit: livePageSize}
 	if selection.Name != "" {
 		opts.FieldSelector = fields.OneTermEqualSelector(metav1.ObjectNameField, selection.Name).String()
@@ -40,23 +48,30 @@ func (s *Source) List(ctx context.Context, selection ownwrites.Selection, seen s
 	if selection.Labels != nil {
 		opts.LabelSelector = selection.Labels.String()
 	}
+
 	for {
-		page, err := s.readPage(ctx, cmp.Or(selection.Namespace, s.namespace), opts, into)
+		page, err := s.readPage(ctx, cmp.Or(selection.Namespace, s.namespace), opts, objects)
 		if err != nil {
 			return "", err
 		}
-		if opts.Continue = page.Continue; opts.Continue == "" {
+
+		opts.Continue = page.Continue
+		if opts.Continue == "" {
 			checkRestore(page.ResourceVersion)
 			return page.ResourceVersion, nil
 		}
 	}
 }
 
-// readPage adds the objects of one answer to a map.
-func (s *Source) readPage(ctx context.Context, namespace string, opts metav1.ListOptions, into map[string]ownwrites.Object) (metav1.ListMeta, error) {
-	// client-go would log an error for each request that an event has made needless. Real failures are returned.
+// readPage sends one list request, and adds the results to objects.
+func (s *Source) readPage(
+	ctx context.Context, namespace string, opts metav1.ListOptions, objects map[string]ownwrites.Object,
+) (metav1.ListMeta, error) {
+	// Silence client-go, which would log an error whenever a request is canceled because the watch
+	// has answered the read first. Real failures are returned.
 	ctx, cancel := context.WithTimeout(logr.NewContext(ctx, logr.Discard()), maxLiveWait)
 	defer cancel()
+
 	s.liveReads.Add(1)
 	list, err := s.list(ctx, namespace, opts)
 	if err != nil {
@@ -66,33 +81,41 @@ func (s *Source) readPage(ctx context.Context, namespace string, opts metav1.Lis
 		return metav1.ListMeta{}, err
 	}
 
-	// The store's copy of an object saves memory, unless the server has given out the same versions twice.
+	// To save memory, reuse the store's copy of an object that has the same version. That is unsafe
+	// if the list is older than the store, because a restored server hands out versions again.
 	sameHistory := ownwrites.AtLeast(list.ResourceVersion, s.Version())
-	for _, listed := range list.Items {
-		obj, ok := listed.(metav1.Object)
+	for _, item := range list.Items {
+		obj, ok := item.(metav1.Object)
 		if !ok {
-			return metav1.ListMeta{}, fmt.Errorf("%T has no metadata", listed)
+			return metav1.ListMeta{}, fmt.Errorf("%T has no metadata", item)
 		}
+
 		key := store.KeyOf(obj)
 		if stored, ok := s.store.Get(key).(metav1.Object); ok && sameHistory && stored.GetResourceVersion() == obj.GetResourceVersion() {
 			obj = stored
 		}
-		into[key] = obj
+		objects[key] = obj
 	}
 	return list.ListMeta, nil
 }
 
-// Decoder returns a function that decodes the answer to a write as the store would hold it, or nil if the answer is in another
-// version or form. The function returns nil if that fails, which the informer reports when it gets the event.
+// Decoder returns a function that lazily decodes body, the response to a write, into the form in
+// which the store would hold it. Decoder returns nil if the response has an API version, form or
+// encoding that does not suit this source.
+//
+// The function returns nil if decoding fails. The informer reports that error when it receives the
+// object's event.
 func (s *Source) Decoder(gvk schema.GroupVersionKind, form apiutil.Form, contentType string, body []byte) func() metav1.Object {
 	readableProtobuf := strings.HasPrefix(contentType, runtime.ContentTypeProtobuf) && !s.onlyJSON
 	readable := readableProtobuf || strings.HasPrefix(contentType, runtime.ContentTypeJSON)
-	onlyMetadata := form == apiutil.Metadata && !s.metadata
+	onlyMetadata := form == apiutil.Metadata && !s.onlyMetadata
 	if !readable || onlyMetadata || gvk != s.gvk {
 		return nil
 	}
-	// No read needs the body while the first list is refused. Only a tenant's namespace is read then.
-	if tenant := s.config.SkipForbidden && s.scope.Namespace != ""; !tenant && s.refusesList(s.health.latestError()) {
+
+	// While the first list is refused, reads fail, so there is no reason to keep body in memory.
+	// The exception is a single namespace with SkipForbidden, which can still be read.
+	if skippable := s.config.SkipForbidden && s.scope.Namespace != ""; !skippable && s.refusesList(s.health.latestError()) {
 		return nil
 	}
 

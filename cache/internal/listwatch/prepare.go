@@ -20,36 +20,48 @@ import (
 	"github.com/wherry-dev/wherry/client/apiutil"
 )
 
-// prepare turns an object from the server into what is stored. It is called for every object that enters the store and for
-// every result of a live read.
+// prepare converts an object from the server into its stored form. It is called for every object
+// that enters the store, and for every result of a live read. An object that cannot be decoded or
+// transformed becomes a placeholder (see setAside).
 func (r *requester) prepare(in runtime.Object) (runtime.Object, error) {
 	switch in := in.(type) {
 	case *store.Unreadable:
 		return in, nil
 	case *packed.Object:
-		out, cause := r.preparePacked(in)
-		if cause == nil {
+		out, prepareErr := r.preparePacked(in)
+		if prepareErr == nil {
 			return out, nil
 		}
 		m, err := in.Metadata()
 		if err != nil {
 			return nil, err
 		}
-		return r.setAside(*m, in, cause)
+		return r.setAside(*m, in, prepareErr)
 	}
-	var before metav1.ObjectMeta // a transform that fails may have changed the object
+
+	// Save the metadata for a placeholder now, because a transform may modify the object before it
+	// fails.
+	var originalMeta metav1.ObjectMeta
 	if m, ok := in.(metav1.Object); ok && r.scope.HasOwnTransform() {
-		before = metav1.ObjectMeta{Namespace: m.GetNamespace(), Name: m.GetName(), UID: m.GetUID(), ResourceVersion: m.GetResourceVersion(), Labels: maps.Clone(m.GetLabels())}
+		originalMeta = metav1.ObjectMeta{
+			Namespace:       m.GetNamespace(),
+			Name:            m.GetName(),
+			UID:             m.GetUID(),
+			ResourceVersion: m.GetResourceVersion(),
+			Labels:          maps.Clone(m.GetLabels()),
+		}
 	}
+
 	out, err := r.transform(in)
 	if err != nil {
-		return r.setAside(before, in, err)
+		return r.setAside(originalMeta, in, err)
 	}
 	return store.Box(out), nil
 }
 
-// prepareForReflector is prepare, unless the informer is the user's. That one applies the transform itself, because it may get
-// its objects elsewhere.
+// prepareForReflector is like prepare, but only sets the kind if the informer comes from the user's
+// NewInformer. Such an informer applies the transform itself, because it may get its objects from
+// elsewhere.
 func (r *requester) prepareForReflector(in runtime.Object) (runtime.Object, error) {
 	if r.config.NewInformer != nil {
 		r.setKind(in)
@@ -58,12 +70,14 @@ func (r *requester) prepareForReflector(in runtime.Object) (runtime.Object, erro
 	return r.prepare(in)
 }
 
-// transform applies the user's transform, if there is one, and sets the kind. The result has metadata, but may be of any type.
+// transform applies the user's transform, if there is one, and sets the object's apiVersion and
+// kind. The result has metadata, but may be of any type.
 func (r *requester) transform(in any) (any, error) {
 	r.setKind(in)
 	if r.scope.Transform == nil {
 		return in, nil
 	}
+
 	out, err := r.callTransform(in)
 	if err != nil {
 		return nil, transformError{fmt.Errorf("the cache's transform failed: %w", err)}
@@ -80,11 +94,12 @@ func (r *requester) setKind(in any) {
 	}
 }
 
-// callTransform keeps the object's namespace, name and resourceVersion, whatever the transform does. The store finds the
-// object by them, the reflector resumes its watch from the version, and reads compare it with own writes.
+// callTransform calls the user's transform, and undoes any change to the object's namespace, name
+// and resourceVersion. The store finds the object by the first two. The reflector resumes its watch
+// from the version, and reads compare the version with those of the process's own writes.
 func (r *requester) callTransform(in any) (any, error) {
-	r.transforming.Lock()
-	defer r.transforming.Unlock()
+	r.transformMu.Lock()
+	defer r.transformMu.Unlock()
 
 	// The transform may change the object in place, so its metadata is noted first.
 	m, err := meta.Accessor(in)
@@ -104,7 +119,8 @@ func (r *requester) callTransform(in any) (any, error) {
 		return nil, fmt.Errorf("it returned a %T, which has no metadata", out)
 	}
 
-	// A transform with state may return an object that is stored already, and that others are reading.
+	// Write only if something differs. A stateful transform may return an object that is already in
+	// the store, and that other goroutines are reading.
 	if m.GetNamespace() != namespace || m.GetName() != name || m.GetResourceVersion() != version {
 		m.SetNamespace(namespace)
 		m.SetName(name)
@@ -116,13 +132,17 @@ func (r *requester) callTransform(in any) (any, error) {
 	return out, nil
 }
 
-// preparePacked is prepare for packed objects. An object stays decoded if the transform returns another type, or if its Go type
-// would lose something.
+// preparePacked transforms and compresses a packed object. It returns a decoded object instead if
+// the transform returns another type, or if packing the object again would lose data.
 func (r *requester) preparePacked(in *packed.Object) (runtime.Object, error) {
 	in.Kind = r.packed
+
+	// Avoid decoding the object where possible.
 	typedJSON := r.onlyJSON && r.packed.Type != reflect.TypeFor[*unstructured.Unstructured]()
 	switch {
-	case typedJSON: // it may not fit the Go type, and is slow to read as it is
+	case typedJSON:
+		// Always decode typed JSON. It may not fit the Go type, and it is faster to read once
+		// packed.Of has encoded it again.
 	case r.scope.Transform == nil:
 		return in.Compressed(), nil
 	case stripsManagedFields(r.scope.Transform):
@@ -133,27 +153,28 @@ func (r *requester) preparePacked(in *packed.Object) (runtime.Object, error) {
 	if err := in.DecodeInto(obj); err != nil {
 		return nil, err
 	}
-	changed, err := r.transform(obj)
+	transformed, err := r.transform(obj)
 	if err != nil {
 		return nil, err
 	}
-	if reflect.TypeOf(changed) != r.packed.Type {
-		return store.Box(changed), nil
+	if reflect.TypeOf(transformed) != r.packed.Type {
+		return store.Box(transformed), nil
 	}
 
-	out, err := packed.Of(r.packed, store.Box(changed))
-	if typedJSON && (err != nil || !holds(out, changed)) {
-		return store.Box(changed), nil
+	out, err := packed.Of(r.packed, store.Box(transformed))
+	if typedJSON && (err != nil || !decodesTo(out, transformed)) {
+		return store.Box(transformed), nil
 	}
 	return compressed(out, err)
 }
 
-// holds reports whether a packed object decodes to exactly obj.
-func holds(o *packed.Object, obj any) bool {
-	back, _, err := o.Decoded()
-	return err == nil && reflect.DeepEqual(back, obj)
+// decodesTo reports whether decoding o gives exactly obj.
+func decodesTo(o *packed.Object, obj any) bool {
+	decoded, _, err := o.Decoded()
+	return err == nil && reflect.DeepEqual(decoded, obj)
 }
 
+// compressed compresses o, or passes on the error of the call that produced o.
 func compressed(o *packed.Object, err error) (runtime.Object, error) {
 	if err != nil {
 		return nil, err
@@ -161,16 +182,22 @@ func compressed(o *packed.Object, err error) (runtime.Object, error) {
 	return o.Compressed(), nil
 }
 
-// setAside returns what is stored for an object that cannot be read. A user's own informer takes only the kind's Go type, so
-// there the object fails the whole list or watch.
+// setAside returns the placeholder to store for an object that cannot be decoded or transformed.
+// partial is as much of the object as is available.
+//
+// An informer from the user's NewInformer accepts only the kind's Go type. In that case setAside
+// returns an error, which fails the whole list or watch.
 func (r *requester) setAside(m metav1.ObjectMeta, partial runtime.Object, cause error) (runtime.Object, error) {
 	err := r.config.UnreadableError(r.gvk, types.NamespacedName{Namespace: m.Namespace, Name: m.Name}, cause)
 	if r.config.NewInformer != nil {
 		return nil, err
 	}
+
 	r.hadUnreadable.Store(true)
 	return &store.Unreadable{
 		PartialObjectMetadata: metav1.PartialObjectMetadata{ObjectMeta: m},
-		Err:                   err, TransformFailed: errors.As(cause, new(transformError)), Partial: partial,
+		Err:                   err,
+		TransformFailed:       errors.As(cause, new(transformError)),
+		Partial:               partial,
 	}, nil
 }

@@ -29,38 +29,46 @@ import (
 	"github.com/wherry-dev/wherry/internal/watchhttp"
 )
 
-// requester sends the requests for one scope, and decodes their answers. It knows nothing of the store.
+// A requester sends the requests for one scope, and decodes the responses. It knows nothing of the
+// store.
 type requester struct {
-	config   *Config
-	gvk      schema.GroupVersionKind
-	resource string
-	// namespace is empty for all namespaces and for kinds without.
-	namespace  string
+	config     *Config
+	gvk        schema.GroupVersionKind
+	resource   string
+	namespace  string // empty for all namespaces, and for cluster-scoped kinds
 	namespaced bool
 	scope      *Scope
 	client     rest.Interface
-	once       bool         // a list request is not retried
-	metadata   bool         // request metadata only
-	onlyJSON   bool         // the objects cannot be read from protobuf
-	packed     *packed.Kind // what packed objects decode into, nil if objects are stored decoded
-	newItem    func() runtime.Object
 
-	// changesLabels is set once the transform has changed a label. The server cannot apply the selectors of reads then.
+	noRetries    bool         // client-go must not retry list requests
+	onlyMetadata bool         // request PartialObjectMetadata instead of whole objects
+	onlyJSON     bool         // the objects cannot be read from protobuf
+	packed       *packed.Kind // what packed objects decode into; nil if objects are stored decoded
+
+	// newItem returns an empty object into which to decode one from the server.
+	newItem func() runtime.Object
+
+	// changesLabels is set once the transform has changed a label. From then on, the server cannot
+	// evaluate the label selectors of reads.
 	changesLabels atomic.Bool
+	// hadUnreadable is set once an object has been replaced by a store.Unreadable.
 	hadUnreadable atomic.Bool
-	// transforming is held while the transform runs, which live reads call too.
-	transforming sync.Mutex
+	// transformMu serializes the calls of the transform by the reflector and by live reads.
+	transformMu sync.Mutex
 }
 
 const (
-	// listPageSize is the number of objects in a page of the reflector's lists. Its own 500 is meant for rare cases, while
-	// our first list always has pages.
+	// listPageSize is the number of objects per page of the reflector's lists. client-go's default
+	// of 500 assumes that lists are rarely paginated, but our first list always is. Pages are large
+	// because each additional request can fail.
 	listPageSize = 5000
-	// smallPageSize is that number where a page decides the peak: if a transform may shrink the objects, and for Secrets, which
-	// are often large. Other kinds get fewer pages, because each further request is one that can fail.
+
+	// smallPageSize replaces listPageSize where the size of a page determines peak memory: if a
+	// transform may shrink the objects, and for Secrets, which are often large.
 	smallPageSize = 500
 
-	// metadataItems and metadataList are Accept headers for metadata: in protobuf or else in JSON.
+	// metadataItems and metadataList are the Accept headers for a watch and for a list of metadata.
+	// They prefer protobuf to JSON.
 	metadataItems = "application/vnd.kubernetes.protobuf;as=PartialObjectMetadata;g=meta.k8s.io;v=v1," +
 		"application/json;as=PartialObjectMetadata;g=meta.k8s.io;v=v1,application/json"
 	metadataList = "application/vnd.kubernetes.protobuf;as=PartialObjectMetadataList;g=meta.k8s.io;v=v1," +
@@ -73,7 +81,8 @@ var (
 	optionsCodec   = runtime.NewParameterCodec(metadataScheme)
 )
 
-// newMetadataScheme returns a scheme with the list options, the metadata types and the types of watch events.
+// newMetadataScheme returns a scheme with the list options, the metadata types and the types of
+// watch events.
 func newMetadataScheme() *runtime.Scheme {
 	s := runtime.NewScheme()
 	metav1.AddToGroupVersion(s, optionsGV)
@@ -83,14 +92,19 @@ func newMetadataScheme() *runtime.Scheme {
 	return s
 }
 
-// newRequester makes the requester of one scope. example is an empty object of the kind in the form to be stored.
-func newRequester(c *Config, example runtime.Object, gvk schema.GroupVersionKind, mapping *meta.RESTMapping, sc *Scope) (*requester, error) {
+// newRequester returns the requester for one scope. example is an empty object of the kind, in the
+// form to be stored: typed, unstructured or metadata.
+func newRequester(
+	c *Config, example runtime.Object, gvk schema.GroupVersionKind, mapping *meta.RESTMapping, sc *Scope,
+) (*requester, error) {
 	form := apiutil.FormOf(example)
-	r := &requester{config: c, gvk: gvk, resource: mapping.Resource.Resource, scope: sc, metadata: form == apiutil.Metadata}
+	r := &requester{config: c, gvk: gvk, resource: mapping.Resource.Resource, scope: sc, onlyMetadata: form == apiutil.Metadata}
+
 	_, readsProtobuf := example.(envelope.Unmarshaler)
 	asksForProtobuf := c.REST.ContentType != "" && readsProtobuf
 	customResource := form == apiutil.Typed && !apiutil.SpeaksProtobuf(gvk) && !asksForProtobuf
 	r.onlyJSON = form == apiutil.Unstructured || customResource
+
 	if mapping.Scope.Name() == meta.RESTScopeNameNamespace {
 		r.namespace, r.namespaced = sc.RequestNamespace(), true
 	}
@@ -98,7 +112,7 @@ func newRequester(c *Config, example runtime.Object, gvk schema.GroupVersionKind
 	// The scheme decides which Go type client-go's decoder creates for an event.
 	config, scheme, httpClient := rest.CopyConfig(c.REST), metadataScheme, watchhttp.Client(c.HTTP, watchhttp.End)
 	switch {
-	case packs(c, example, gvk, sc):
+	case shouldPack(c, example, gvk, sc):
 		r.packed = &packed.Kind{GroupVersionKind: gvk, Type: reflect.TypeOf(example)}
 		example = &packed.Object{}
 		scheme = apiutil.SchemeFor(example, gvk, metadataScheme)
@@ -118,13 +132,13 @@ func newRequester(c *Config, example runtime.Object, gvk schema.GroupVersionKind
 		r.client, err = r.jsonClient(config, serializer.NewCodecFactory(scheme).WithoutConversion(), httpClient)
 		return r, err
 	}
-	r.client, err = apiutil.RESTClientForGVK(gvk, false, form == apiutil.Unstructured && r.packed == nil, config, serializer.NewCodecFactory(scheme), httpClient)
+	r.client, err = apiutil.RESTClientForGVK(gvk, false, form == apiutil.Unstructured && r.packed == nil,
+		config, serializer.NewCodecFactory(scheme), httpClient)
 	return r, err
 }
 
-// packs reports whether the objects of a scope are stored packed. By default they are if reads copy objects anyway and decoding
-// an object costs about as much as copying it.
-func packs(c *Config, example runtime.Object, gvk schema.GroupVersionKind, sc *Scope) bool {
+// shouldPack reports whether the objects of a scope are stored packed, that is, still encoded.
+func shouldPack(c *Config, example runtime.Object, gvk schema.GroupVersionKind, sc *Scope) bool {
 	form := apiutil.FormOf(example)
 	if form == apiutil.Metadata || c.NewInformer != nil {
 		return false
@@ -132,12 +146,16 @@ func packs(c *Config, example runtime.Object, gvk schema.GroupVersionKind, sc *S
 	if sc.Packed != nil {
 		return *sc.Packed
 	}
+
+	// By default, pack if reads copy their results anyway, and decoding an object costs about as
+	// much as copying it, as it does for protobuf.
 	_, readsProtobuf := example.(envelope.Unmarshaler)
 	sendsProtobuf := apiutil.SpeaksProtobuf(gvk) && (c.REST.ContentType == "" || c.REST.ContentType == runtime.ContentTypeProtobuf)
 	return form == apiutil.Typed && readsProtobuf && sendsProtobuf && !sc.Share && !sc.HasOwnTransform()
 }
 
-// NewLike returns an empty object of example's Go type. Those that carry their kind get it.
+// NewLike returns an empty object of example's Go type. If that is Unstructured, its kind is set to
+// gvk.
 func NewLike(example runtime.Object, gvk schema.GroupVersionKind) runtime.Object {
 	obj := reflect.New(reflect.TypeOf(example).Elem()).Interface().(runtime.Object)
 	if u, ok := obj.(*unstructured.Unstructured); ok {
@@ -146,29 +164,35 @@ func NewLike(example runtime.Object, gvk schema.GroupVersionKind) runtime.Object
 	return obj
 }
 
-// request returns a list or watch request for the scope in a namespace.
+// request builds a list or watch request in namespace, and adds the scope's selectors to those of
+// opts.
 func (r *requester) request(namespace string, opts metav1.ListOptions) *rest.Request {
-	if r.namespace != "" && namespace != r.namespace { // the scope has no objects there, and the role may have no rights
+	if r.namespace != "" && namespace != r.namespace {
+		// The scope has no objects in that namespace, and RBAC may forbid a request there. Ask in
+		// the scope's own namespace, with a field selector that matches nothing in it.
 		opts.FieldSelector = strings.Trim(opts.FieldSelector+","+fields.OneTermEqualSelector(store.NamespaceField, namespace).String(), ",")
 		namespace = r.namespace
 	}
+
 	if !r.scope.Label.Empty() {
 		opts.LabelSelector = strings.Trim(r.scope.Label.String()+","+opts.LabelSelector, ",")
 	}
-	if scoped := r.scope.Field.String(); opts.FieldSelector == "" {
-		opts.FieldSelector = scoped
-	} else if scoped != "" {
-		opts.FieldSelector += "," + scoped
+	if scopeFields := r.scope.Field.String(); opts.FieldSelector == "" {
+		opts.FieldSelector = scopeFields
+	} else if scopeFields != "" {
+		opts.FieldSelector += "," + scopeFields
 	}
 	if r.scope.Shard != nil {
 		opts.ShardSelector = r.scope.Shard.String()
 	}
+
 	req := r.client.Get().
 		NamespaceIfScoped(namespace, namespace != "").
 		Resource(r.resource).
 		SpecificallyVersionedParams(&opts, optionsCodec, optionsGV)
 	if r.onlyJSON {
-		req.SetHeader("Accept", runtime.ContentTypeJSON) // client-go's feature gates may make CBOR the default
+		// Be explicit, because client-go's feature gates may make CBOR the default.
+		req.SetHeader("Accept", runtime.ContentTypeJSON)
 	}
 	return req
 }
@@ -179,19 +203,21 @@ func (r *requester) list(ctx context.Context, namespace string, opts metav1.List
 }
 
 // listWith sends one list request, and passes each object through prepare.
-func (r *requester) listWith(ctx context.Context, namespace string, opts metav1.ListOptions, prepare func(runtime.Object) (runtime.Object, error)) (*internalversion.List, error) {
+func (r *requester) listWith(
+	ctx context.Context, namespace string, opts metav1.ListOptions, prepare func(runtime.Object) (runtime.Object, error),
+) (*internalversion.List, error) {
 	req := r.request(namespace, opts).Timeout(r.config.HTTP.Timeout)
-	if r.once {
+	if r.noRetries {
 		req.MaxRetries(0)
 	}
-	if r.metadata {
+	if r.onlyMetadata {
 		req.SetHeader("Accept", metadataList)
 	}
 
 	result := req.Do(ctx)
 	body, err := result.Raw()
 	if err != nil {
-		return nil, result.Error()
+		return nil, result.Error() // unlike err, this tries to decode a Status from the body
 	}
 
 	var contentType string
@@ -201,7 +227,7 @@ func (r *requester) listWith(ctx context.Context, namespace string, opts metav1.
 		return nil, fmt.Errorf("decode the list of %s: %w", r.gvk, err)
 	}
 
-	if r.scope.Shard != nil { // the server may have sent all objects
+	if r.scope.Shard != nil { // the server may have ignored the shard selector
 		list.Items = slices.DeleteFunc(list.Items, func(obj runtime.Object) bool { return !InShard(r.scope.Shard, obj) })
 	}
 	for i := range list.Items {

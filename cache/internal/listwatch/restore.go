@@ -11,101 +11,128 @@ import (
 	"github.com/wherry-dev/wherry/cache/internal/ownwrites"
 )
 
-// errRestored makes the reflector list the latest state, as after any version that the server no longer has.
+// errRestored is a ResourceExpired error, to which the reflector responds by listing the latest
+// state.
 var errRestored = apierrors.NewResourceExpired("the API server has gone back to an older state")
 
-// restoreState follows an informer through a restore of the server's storage from a backup. The server then accepts a
-// watch from a version that it has not reached, and sends nothing, so the reflector cannot notice.
+// restoreState takes an informer through a restore of the server's storage from a backup. The
+// reflector cannot detect a restore by itself, because the server accepts a watch from a
+// resourceVersion that it has not reached, and just sends nothing.
+//
+// There are three steps. First, something unusual such as an interrupted watch raises a suspicion
+// (suspect). Next, the server reports a version older than one seen before, which proves the
+// restore (notice). Finally, the reflector's requests fail until it lists the latest state (admit).
 type restoreState struct {
-	store func() string // returns the version that the store has reached
+	rawVersion func() string // returns the version that the store has reached
 
 	mu       sync.Mutex
-	restores int
-	// suspicions counts the signs of a restore, and cleared those that a later answer of the server has refuted.
+	restores int // number of restores noticed
+
+	// suspicions counts the calls of suspect, and cleared counts those that have since been checked
+	// against a response of the server.
 	suspicions, cleared int
-	noticed             chan struct{} // closed from a restore until the reflector asks for the latest state
-	mustList            bool          // the same, as a value
-	outdated            string        // the store's version from then until it is filled again
+
+	// mustList is true, and noticed is closed, from when a restore is noticed until the reflector
+	// requests the latest state.
+	noticed  chan struct{}
+	mustList bool
+
+	// staleVersion is the store's version at the time of that request. While the store still has
+	// this version, it has not received the new list.
+	staleVersion string
 }
 
-// storeVersion returns the version that the store has reached, or "" while its objects are from before a restore.
+// storeVersion returns the version that the store has reached, or "" while its objects are from
+// before a restore.
 func (r *restoreState) storeVersion() string {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	version := r.store()
-	if r.mustList || version == r.outdated {
+
+	version := r.rawVersion()
+	if r.mustList || version == r.staleVersion {
 		return ""
 	}
-	r.outdated = ""
+	r.staleVersion = ""
 	return version
 }
 
-// admit is called before each request of the reflector. It refuses those that build on a version from before a restore.
-// The channel is closed when the next restore is noticed.
+// admit is called before each request of the reflector. After a restore, it rejects requests until
+// one asks for the latest state. The returned channel is closed when the next restore is noticed.
 func (r *restoreState) admit(asksForLatest bool) (<-chan struct{}, error) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
+
 	if r.mustList {
 		if !asksForLatest {
 			return nil, errRestored
 		}
-		r.mustList, r.noticed, r.outdated = false, make(chan struct{}), r.store()
+		r.mustList = false
+		r.noticed = make(chan struct{})
+		r.staleVersion = r.rawVersion()
 	}
 	return r.noticed, nil
 }
 
-// suspect records a sign of a restore. Without one, a low version proves nothing: some aggregated servers give a list the
-// version of its newest item.
+// suspect records a sign of a restore. Without such a sign, an old version proves nothing, because
+// some aggregated API servers give a list the version of its newest item.
 func (r *restoreState) suspect() {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.suspicions++
 }
 
-// counts returns how many restores have been noticed and suspected, and whether a suspicion is open.
+// counts returns how many restores have been noticed and suspected, and whether any suspicion has
+// yet to be checked.
 func (r *restoreState) counts() (restores, suspicions int, open bool) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	return r.restores, r.suspicions, r.suspicions > r.cleared
 }
 
-// clear closes the suspicions up to a count.
+// clear marks the given number of suspicions, an earlier result of counts, as checked. Those raised
+// since then stay open.
 func (r *restoreState) clear(suspicions int) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.cleared = max(r.cleared, suspicions)
 }
 
-// notice records the restore after the given count, and reports whether the caller is the first to do so.
-func (r *restoreState) notice(count int) bool {
+// notice records a restore. knownRestores is what counts returned before the caller sent its
+// request. notice returns false, and does nothing, if another caller has already recorded the
+// restore.
+func (r *restoreState) notice(knownRestores int) bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if r.restores != count || r.mustList {
+
+	if r.restores != knownRestores || r.mustList {
 		return false
 	}
-	r.restores, r.mustList = count+1, true
+	r.restores, r.mustList = knownRestores+1, true
 	close(r.noticed)
 	return true
 }
 
-// SuspectRestore has the source compare its version with the server's soon.
+// SuspectRestore schedules a check of whether the server was restored from a backup. It does not
+// wait for the check.
 func (s *Source) SuspectRestore() {
 	s.restore.suspect()
 	s.AskForVersion()
 }
 
-// expectVersion is called before a request for the server's latest state, with the newest version that the process has seen. The
-// function that it returns takes the version of the answer. If a restore was suspected and that version is older, it has the kind
-// listed again.
-func (s *Source) expectVersion(seen string) func(answered string) {
+// expectVersion must be called before a request for the server's latest state, with the newest
+// version that the process has seen. The caller passes the version of the response to the returned
+// function. If a restore was suspected and the response is older than seenVersion, that function
+// forces a relist.
+func (s *Source) expectVersion(seenVersion string) func(serverVersion string) {
 	restores, suspicions, suspected := s.restore.counts()
-	return func(answered string) {
+	return func(serverVersion string) {
 		defer s.restore.clear(suspicions)
-		if !suspected || !ownwrites.Older(answered, seen) || !s.restore.notice(restores) {
+		if !suspected || !ownwrites.Older(serverVersion, seenVersion) || !s.restore.notice(restores) {
 			return
 		}
+
 		s.health.log.Error(errRestored, "The API server's storage seems to be restored from a backup, will list the kind again",
-			"cachedVersion", seen, "serverVersion", answered,
+			"cachedVersion", seenVersion, "serverVersion", serverVersion,
 			"advice", "restore etcd with --bump-revision and --mark-compacted, or restart all programs that watch the cluster")
 		s.hooks.Restored()
 	}

@@ -23,27 +23,29 @@ import (
 
 // Scope is the configuration of one informer: which objects it caches, and how.
 type Scope struct {
-	Namespace  string // empty for all, and for kinds without namespaces
+	Namespace  string // empty for all namespaces, and for cluster-scoped kinds
 	Label      labels.Selector
 	Field      fields.Selector
 	Shard      sharding.Selector // nil for all objects
 	Transform  toolscache.TransformFunc
-	Packed     *bool // nil if the cache decides
-	Share      bool  // reads return shared objects by default
-	Bookmarks  bool
+	Packed     *bool // whether to store objects encoded; nil lets the cache decide
+	Share      bool  // by default, reads return shared objects instead of deep copies
+	Bookmarks  bool  // watches request bookmarks
 	SyncPeriod time.Duration
 }
 
-// RequestNamespace returns the only namespace that has objects of the scope, or "". Requests name it, because a role
-// may allow no more.
+// RequestNamespace returns the single namespace to which Namespace or the field selector limits the
+// scope, or "" if there is none. Requests are sent to that namespace, because RBAC may forbid
+// cluster-wide ones.
 func (sc *Scope) RequestNamespace() string {
-	if only, ok := sc.Field.RequiresExactMatch(store.NamespaceField); ok && sc.Namespace == metav1.NamespaceAll {
-		return only
+	if namespace, ok := sc.Field.RequiresExactMatch(store.NamespaceField); ok && sc.Namespace == metav1.NamespaceAll {
+		return namespace
 	}
 	return sc.Namespace
 }
 
-// HasOwnTransform reports whether stored objects may differ from the server's in more than their managedFields.
+// HasOwnTransform reports whether the scope has a transform other than StripManagedFields. Stored
+// objects may then differ from the server's in more than their managedFields.
 func (sc *Scope) HasOwnTransform() bool {
 	return sc.Transform != nil && !stripsManagedFields(sc.Transform)
 }
@@ -56,19 +58,19 @@ func StripManagedFields(in any) (any, error) {
 	return in, nil
 }
 
-// stripsManagedFields reports whether a transform is the one of TransformStripManagedFields, for which packed objects need
-// not be decoded.
+// stripsManagedFields reports whether transform is StripManagedFields, which can be applied to
+// packed objects without decoding them.
 func stripsManagedFields(transform toolscache.TransformFunc) bool {
 	return reflect.ValueOf(transform).Pointer() == reflect.ValueOf(StripManagedFields).Pointer()
 }
 
-// InShard reports whether a shard, nil for all objects, contains obj.
+// InShard reports whether obj belongs to shard. A nil shard contains all objects.
 func InShard(shard sharding.Selector, obj runtime.Object) bool {
 	if shard == nil {
 		return true
 	}
-	in, err := shard.Matches(obj)
-	return in && err == nil
+	matches, err := shard.Matches(obj)
+	return matches && err == nil
 }
 
 // Visibility says whether the selectors of an informer let an object into its store.
@@ -76,33 +78,38 @@ type Visibility int
 
 const (
 	Undecided Visibility = iota // only the server can tell
-	Selected
-	Hidden
+	Selected                    // the object matches all selectors
+	Hidden                      // at least one selector excludes the object
 )
 
-// Visibility applies the scope's selectors to an object. Fields outside the metadata count only if the object is in the
-// informer's API version.
+// Visibility evaluates the scope's selectors for obj. sameVersion says whether obj is in the
+// informer's API version. If it is not, the name and the namespace are the only fields that can be
+// evaluated.
 func (sc *Scope) Visibility(obj metav1.Object, sameVersion bool) Visibility {
 	if !sc.Label.Matches(labels.Set(obj.GetLabels())) {
 		return Hidden
 	}
-	if sc.Shard != nil && !InShard(sc.Shard, &metav1.PartialObjectMetadata{ObjectMeta: metav1.ObjectMeta{Namespace: obj.GetNamespace(), UID: obj.GetUID()}}) {
+	if sc.Shard != nil && !InShard(sc.Shard, &metav1.PartialObjectMetadata{
+		ObjectMeta: metav1.ObjectMeta{Namespace: obj.GetNamespace(), UID: obj.GetUID()},
+	}) {
 		return Hidden
 	}
+
 	result := Selected
-	for _, t := range sc.Field.Requirements() {
-		value, known := fieldOf(obj, t.Field, sameVersion)
+	for _, term := range sc.Field.Requirements() {
+		value, known := fieldOf(obj, term.Field, sameVersion)
 		if !known {
 			result = Undecided
-		} else if (value == t.Value) == (t.Operator == selection.NotEquals) {
-			return Hidden
+		} else if (value == term.Value) == (term.Operator == selection.NotEquals) {
+			return Hidden // the values are equal for "!=", or differ for "="
 		}
 	}
 	return result
 }
 
-// fieldOf returns the value that a field selector sees, if the object has a string at that path. A field that is absent
-// proves nothing: some kinds select by names that are no paths.
+// fieldOf returns the value of obj that a selector on field would compare. known is false unless
+// obj has a string at that path. A missing field does not count as empty, because some kinds have
+// selectable fields whose names are not paths in the object.
 func fieldOf(obj metav1.Object, field string, sameVersion bool) (value string, known bool) {
 	switch {
 	case field == metav1.ObjectNameField:
@@ -112,6 +119,7 @@ func fieldOf(obj metav1.Object, field string, sameVersion bool) (value string, k
 	case !sameVersion:
 		return "", false
 	}
+
 	content, err := runtime.DefaultUnstructuredConverter.ToUnstructured(obj)
 	if err != nil {
 		return "", false

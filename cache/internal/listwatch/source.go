@@ -32,15 +32,17 @@ type Config struct {
 	Scheme *runtime.Scheme
 	Log    logr.Logger
 
-	// WatchErrorHandler and NewInformer are the user's, or nil.
+	// WatchErrorHandler and NewInformer come from the user's options, and may be nil.
 	WatchErrorHandler toolscache.WatchErrorHandlerWithContext
 	NewInformer       func(toolscache.ListerWatcher, runtime.Object, time.Duration, toolscache.Indexers) toolscache.SharedIndexInformer
-	// SkipForbidden says that nobody should wait for a single namespace that is forbidden.
+	// SkipForbidden is set if the cache carries on without a namespace that the server forbids,
+	// instead of waiting for it.
 	SkipForbidden bool
 
-	// IsOptional reports whether the server need not have a kind.
+	// IsOptional reports whether a kind is allowed to be missing from the server.
 	IsOptional func(schema.GroupVersionKind) bool
-	// UnreadableError returns the error for reads of an object that cannot be read.
+	// UnreadableError builds the error that reads return for an object that cannot be decoded or
+	// transformed.
 	UnreadableError func(gvk schema.GroupVersionKind, key types.NamespacedName, cause error) error
 }
 
@@ -64,36 +66,54 @@ type Source struct {
 	continuity continuity
 	restore    *restoreState
 
-	lists, liveReads atomic.Uint64
-	watches          atomic.Int32 // that are open and past their list
+	lists, liveReads atomic.Uint64 // see Status
+	// watches is the number of open watches, apart from those that are still streaming a list.
+	watches atomic.Int32
 	// shortWatches is the number of watches in a row that ended before minWatch, without an event.
 	shortWatches atomic.Int32
-	// cutLists is the number of streamed lists in a row that were closed before their end.
-	cutLists atomic.Int32
+	// truncatedLists is the number of streamed lists in a row that were closed before their end.
+	truncatedLists atomic.Int32
 	// latestListed is the version of the last list that asked for the latest state.
 	latestListed atomic.Pointer[string]
 	removed      atomic.Bool // see IsRemoved
-	// trackers is the number of event handlers of TrackReads, and otherHandlers that of the rest.
-	trackers, otherHandlers atomic.Int32
-	requiring               atomic.Int32 // see CountRequiring
+
+	// trackingHandlers counts the event handlers of controllers' TrackReads option, and
+	// otherHandlers counts the rest.
+	trackingHandlers, otherHandlers atomic.Int32
+	requiringHandlers               atomic.Int32 // see CountRequiring
 
 	versionWanted chan struct{} // see AskForVersion
 	listAgain     chan struct{} // see retryTransform
 }
 
-// New returns a source. It sends no request. example is an empty object of the kind in the form to be stored. SetTransform of the
-// source's informer changes scope.
-func New(config *Config, example runtime.Object, gvk schema.GroupVersionKind, mapping *meta.RESTMapping, scope *Scope, hooks Hooks) (*Source, error) {
+// New returns a Source, without sending any request. example is an empty object of the kind, in the
+// form to be stored. The source keeps scope, and modifies it if SetTransform is called on its
+// informer.
+func New(
+	config *Config, example runtime.Object, gvk schema.GroupVersionKind, mapping *meta.RESTMapping, scope *Scope, hooks Hooks,
+) (*Source, error) {
 	r, err := newRequester(config, example, gvk, mapping, scope)
 	if err != nil {
 		return nil, err
 	}
-	s := &Source{requester: r, mapping: mapping, hooks: hooks, versionWanted: make(chan struct{}, 1), listAgain: make(chan struct{})}
-	s.health = &health{
-		handler: config.WatchErrorHandler, log: config.Log.WithValues("kind", gvk.String()), forbidden: hooks.Forbidden, changed: make(chan struct{}),
+
+	s := &Source{
+		requester:     r,
+		mapping:       mapping,
+		hooks:         hooks,
+		versionWanted: make(chan struct{}, 1),
+		listAgain:     make(chan struct{}),
 	}
-	// A user's NewInformer may list before it returns, and so before there is a store.
-	s.restore = &restoreState{store: func() string { return s.store.Version() }, noticed: make(chan struct{})}
+	s.health = &health{
+		handler:     config.WatchErrorHandler,
+		log:         config.Log.WithValues("kind", gvk.String()),
+		onForbidden: hooks.Forbidden,
+		changed:     make(chan struct{}),
+	}
+
+	// Set s.restore before creating the informer, because a user's NewInformer may list before it
+	// returns. The store does not exist yet, hence the closure.
+	s.restore = &restoreState{rawVersion: func() string { return s.store.Version() }, noticed: make(chan struct{})}
 	if s.shared, err = s.newSharedInformer(example); err != nil {
 		return nil, err
 	}
@@ -104,24 +124,28 @@ func New(config *Config, example runtime.Object, gvk schema.GroupVersionKind, ma
 // Store returns the store that the source fills.
 func (s *Source) Store() *store.Store { return s.store }
 
-// Version returns the resourceVersion that the store has reached, or "" if it has none that can be trusted.
+// Version returns the resourceVersion that the store has reached, or "" if it has none that can be
+// trusted.
 func (s *Source) Version() string { return s.restore.storeVersion() }
 
-// IsRemoved reports whether an optional kind was removed from the server, and no watch has worked since. It is cheap enough for
-// every read.
+// IsRemoved reports whether the kind was removed from the server (see isRemoved), and no watch has
+// worked since. It is cheap enough to call for every read.
 func (s *Source) IsRemoved() bool { return s.removed.Load() }
 
-// CountHandlers adds n to the number of event handlers, which decides what happens when the server loses the kind.
+// CountHandlers adds n, which may be negative, to the number of event handlers. trackReads says
+// whether they belong to TrackReads. The counts decide whether a NotFound error empties the store
+// (see isRemoved).
 func (s *Source) CountHandlers(n int, trackReads bool) {
 	if trackReads {
-		s.trackers.Add(int32(n))
+		s.trackingHandlers.Add(int32(n))
 	} else {
 		s.otherHandlers.Add(int32(n))
 	}
 }
 
-// CountRequiring adds n to the number of handlers that do not expect the server to lose the kind.
-func (s *Source) CountRequiring(n int) { s.requiring.Add(int32(n)) }
+// CountRequiring adds n to the number of handlers that require the kind, that is, do not expect it
+// to be removed from the server. While there are any, a removal does not empty the store.
+func (s *Source) CountRequiring(n int) { s.requiringHandlers.Add(int32(n)) }
 
 // Run fills the store until ctx is done. It returns when all event handlers have ended.
 func (s *Source) Run(ctx context.Context) {
@@ -133,18 +157,22 @@ func (s *Source) Run(ctx context.Context) {
 
 // Status says how a source is doing.
 type Status struct {
-	// Lists counts complete lists of the reflector, and LiveReads the requests of List.
+	// Lists counts the reflector's complete lists. LiveReads counts the requests of [Source.List].
 	Lists, LiveReads uint64
 	// Err is why the store is not up to date. It is nil again when a watch works.
 	Err error
 	// Watching says that a watch is open.
 	Watching bool
-	// Current says that nothing casts doubt on the store: the watch has recently shown that it works, and no restore is suspected.
+	// Current says that the store is believed to be up to date: the watch has recently shown that
+	// it works, and no restore from a backup is suspected.
 	Current bool
-	// Resumed is when a watch was last resumed after an interruption, or zero if the kind was listed since. A server that was
-	// restored in that gap, and has passed the old version, looks healthy although the store has objects that it lacks.
+	// Resumed is when a watch was last resumed after an interruption, or zero if the kind has been
+	// listed since. A restore during that interruption goes unnoticed if the server has already
+	// passed the old resourceVersion again. The store may then hold objects that the server has
+	// lost.
 	Resumed time.Time
-	// ChangesLabels says that the transform has changed a label, so that the server cannot apply the label selectors of reads.
+	// ChangesLabels says that the transform has changed a label, so the server cannot evaluate the
+	// label selectors of reads.
 	ChangesLabels bool
 	// Packed says that objects are stored packed.
 	Packed bool
@@ -153,31 +181,41 @@ type Status struct {
 // Status returns the state of the source.
 func (s *Source) Status() Status {
 	status := Status{
-		Lists: s.lists.Load(), LiveReads: s.liveReads.Load(), Err: s.health.latestError(), Watching: s.watches.Load() > 0,
-		ChangesLabels: s.changesLabels.Load(), Packed: s.packed != nil, Resumed: s.continuity.lastResumed(),
+		Lists:         s.lists.Load(),
+		LiveReads:     s.liveReads.Load(),
+		Err:           s.health.latestError(),
+		Watching:      s.watches.Load() > 0,
+		ChangesLabels: s.changesLabels.Load(),
+		Packed:        s.packed != nil,
+		Resumed:       s.continuity.lastResumed(),
 	}
+
 	_, _, mayBeRestored := s.restore.counts()
-	watchWorks := status.Err == nil && s.continuity.hasRecentSign(status.Watching)
+	watchWorks := status.Err == nil && s.continuity.hasRecentActivity(status.Watching)
 	status.Current = watchWorks && !mayBeRestored && s.Version() != ""
 	return status
 }
 
-// WaitForList waits until the store has the first list. It gives up when ctx is done, when the server refuses the kind, or after
-// MaxWait. If stopped or left is closed, it returns ErrAbandoned.
+// WaitForList waits until the store has received the first list. It gives up when ctx is done, when
+// the server refuses the list, or after MaxWait. It returns ErrAbandoned if stopped or left is
+// closed, which signal that the kind was stopped and that the namespace is no longer selected.
 func (s *Source) WaitForList(ctx context.Context, stopped, left <-chan struct{}) error {
-	limit := time.NewTimer(MaxWait)
-	defer limit.Stop()
+	timeout := time.NewTimer(MaxWait)
+	defer timeout.Stop()
 
-	changed, earlier := s.health.latest()
-	if s.refusesList(earlier) {
+	changed, lastErr := s.health.latest()
+	if s.refusesList(lastErr) {
 		if s.config.SkipForbidden && s.scope.Namespace != "" && s.health.everForbidden() {
-			return earlier // a worker that waits for the next attempt would be missed by other namespaces
+			// Fail at once, because waiting would tie up a worker that other namespaces need.
+			return lastErr
 		}
-		if errors.As(earlier, new(transformError)) {
-			return earlier // only a whole list would show whether it works now
+		if errors.As(lastErr, new(transformError)) {
+			return lastErr // only a full list would show whether the transform works now
 		}
-		// A permission may have been granted since, and the reflector's next attempt may be a minute away. If this request
-		// is refused too, that counts as a new failure.
+
+		// The permission may have been granted since, but the reflector's next attempt can be a
+		// minute away. So probe the server now. If it still refuses, that is recorded as a new
+		// failure, which ends the wait below.
 		s.AskForVersion()
 	}
 
@@ -191,17 +229,18 @@ func (s *Source) WaitForList(ctx context.Context, stopped, left <-chan struct{})
 			return ErrAbandoned
 		case <-ctx.Done():
 			return TimeoutError(ctx, s.gvk, s.health.latestError())
-		case <-limit.C:
+		case <-timeout.C:
 			return TimeoutError(ctx, s.gvk, s.health.latestError())
 		case <-changed:
 			var err error
-			if changed, err = s.health.latest(); s.refusesList(err) {
+			changed, err = s.health.latest()
+			if s.refusesList(err) {
 				return err
 			}
 		}
 	}
 }
 
-// refusesList reports whether err is a refusal that keeps the store from being filled. After the first list it can only be
-// about the watch, and the store is about to be ready.
+// refusesList reports whether err is a refusal that keeps the store from being filled. Once a list
+// has completed, the store is about to be ready, even if the watch is refused.
 func (s *Source) refusesList(err error) bool { return IsRefusal(err) && s.lists.Load() == 0 }

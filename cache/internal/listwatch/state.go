@@ -13,13 +13,15 @@ import (
 	"github.com/wherry-dev/wherry/cache/internal/store"
 )
 
-// stateAttempts is how often ServerState tries to list. The pauses between them add up to 700 ms.
+// stateAttempts is how many times ServerState tries to list. The pauses between the attempts add up
+// to 700 ms.
 const stateAttempts = 4
 
-// State is the metadata that the server has at one version.
+// A State summarizes the objects that the server has at one resourceVersion.
 type State struct {
 	Version string
-	// Objects has the versions and labels, by key. It is incomplete if the store has reached Version.
+	// Objects is indexed by store key. It may be incomplete if the store has already reached
+	// Version, because there is then no need to compare objects.
 	Objects map[string]Entry
 }
 
@@ -29,36 +31,46 @@ type Entry struct {
 	Labels  map[string]string
 }
 
-// ServerState lists the metadata of the scope, with a few retries. It returns neither a state nor an error if the reflector has
-// listed the kind meanwhile.
+// ServerState lists the metadata of all objects in scope, with a few retries. If the reflector
+// completes a list of its own in the meantime, the store is up to date, so ServerState stops and
+// returns nil, nil.
 func (s *Source) ServerState(ctx context.Context) (state *State, err error) {
 	scope := *s.scope
 	scope.Transform = nil
-	metadata, err := newRequester(s.config, &metav1.PartialObjectMetadata{}, s.gvk, s.mapping, &scope)
+	lister, err := newRequester(s.config, &metav1.PartialObjectMetadata{}, s.gvk, s.mapping, &scope)
 	if err != nil {
 		return nil, err
 	}
-	metadata.once = true // client-go would follow Retry-After ten times
+	lister.noRetries = true // client-go would follow Retry-After ten times
+
+	// Cancel the requests as soon as the reflector has relisted.
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	relisted := s.continuity.untilNextList()
-	defer context.AfterFunc(relisted, cancel)()
-	for attempt, pause := 1, 100*time.Millisecond; ; attempt, pause = attempt+1, 2*pause {
-		state, err = s.listState(ctx, metadata)
+	relistCtx := s.continuity.untilNextList()
+	defer context.AfterFunc(relistCtx, cancel)()
+
+	pause := 100 * time.Millisecond
+	for attempt := 1; ; attempt++ {
+		state, err = s.listState(ctx, lister)
 		if err == nil || attempt == stateAttempts || Sleep(ctx, pause) != nil {
 			break
 		}
+		pause *= 2
 	}
-	if relisted.Err() != nil {
+
+	if relistCtx.Err() != nil {
 		err = nil
 	}
 	return state, err
 }
 
-func (s *Source) listState(ctx context.Context, metadata *requester) (*State, error) {
+// listState makes one attempt for ServerState. It skips the remaining pages once the store has
+// reached the version of the list.
+func (s *Source) listState(ctx context.Context, lister *requester) (*State, error) {
 	state := &State{Objects: map[string]Entry{}}
-	for opts := (metav1.ListOptions{Limit: livePageSize}); ; opts.Limit = s.pageSize() {
-		list, err := metadata.list(ctx, metadata.namespace, opts)
+	opts := metav1.ListOptions{Limit: livePageSize} // start small, since one page may be enough
+	for {
+		list, err := lister.list(ctx, lister.namespace, opts)
 		if err != nil {
 			return nil, err
 		}
@@ -67,14 +79,16 @@ func (s *Source) listState(ctx context.Context, metadata *requester) (*State, er
 				state.Objects[store.KeyOf(m)] = Entry{m.GetResourceVersion(), m.GetLabels()}
 			}
 		}
+
 		state.Version, opts.Continue = list.ResourceVersion, list.Continue
 		if opts.Continue == "" || ownwrites.AtLeast(s.Version(), state.Version) {
 			return state, nil
 		}
+		opts.Limit = s.pageSize()
 	}
 }
 
-// Sleep returns the error of ctx if that ends first.
+// Sleep waits until d has passed or ctx is done, and returns ctx.Err().
 func Sleep(ctx context.Context, d time.Duration) error {
 	timer := time.NewTimer(d)
 	defer timer.Stop()

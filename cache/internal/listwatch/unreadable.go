@@ -16,14 +16,17 @@ import (
 	"github.com/wherry-dev/wherry/cache/internal/store"
 )
 
-// transformRetry is the time between two attempts to transform an object again.
+// transformRetry is the interval at which a failed transform is retried, and the timeout of each
+// attempt.
 const transformRetry = 10 * time.Second
 
-// Unreadables returns the objects of the store that cannot be read, sorted by key.
+// Unreadables returns the store's placeholders for objects that could not be decoded or
+// transformed, sorted by key.
 func (s *Source) Unreadables() (all []*store.Unreadable) {
 	if !s.hadUnreadable.Load() {
 		return nil
 	}
+
 	for _, stored := range s.store.List() {
 		if u, ok := stored.(*store.Unreadable); ok {
 			all = append(all, u)
@@ -33,6 +36,7 @@ func (s *Source) Unreadables() (all []*store.Unreadable) {
 	return all
 }
 
+// retryTransforms calls retryTransform periodically until ctx is done.
 func (s *Source) retryTransforms(ctx context.Context) {
 	tick := time.NewTicker(transformRetry)
 	defer tick.Stop()
@@ -46,21 +50,30 @@ func (s *Source) retryTransforms(ctx context.Context) {
 	}
 }
 
-// retryTransform tries one of the objects whose transform has failed, because the cause may have been outside the object. If
-// it works, the reflector is made to list again.
+// retryTransform picks a random object whose transform has failed, and transforms it again, because
+// the cause may have been temporary. If that succeeds, it makes the reflector relist, which retries
+// all such objects.
 func (s *Source) retryTransform(ctx context.Context) {
 	failed := slices.DeleteFunc(s.Unreadables(), func(u *store.Unreadable) bool { return !u.TransformFailed })
 	if len(failed) == 0 {
 		return
 	}
+
 	ctx, cancel := context.WithTimeout(ctx, transformRetry)
 	defer cancel()
+
+	// Fetch the object again. s.list applies the transform.
 	u := failed[rand.IntN(len(failed))]
-	list, err := s.list(ctx, u.Namespace, metav1.ListOptions{FieldSelector: fields.OneTermEqualSelector(metav1.ObjectNameField, u.Name).String()})
+	list, err := s.list(ctx, u.Namespace, metav1.ListOptions{
+		FieldSelector: fields.OneTermEqualSelector(metav1.ObjectNameField, u.Name).String(),
+	})
 	if err != nil || len(list.Items) != 1 || store.VersionOf(list.Items[0]) != u.ResourceVersion {
-		return // the watch reports a failure of the server, and brings a change
+		// Leave these cases to the watch, which reports a failing server and delivers changes to
+		// the object.
+		return
 	}
-	if _, still := list.Items[0].(*store.Unreadable); !still {
+
+	if _, stillFails := list.Items[0].(*store.Unreadable); !stillFails {
 		select {
 		case s.listAgain <- struct{}{}:
 		case <-ctx.Done():

@@ -18,18 +18,22 @@ import (
 	"github.com/wherry-dev/wherry/client/apiutil"
 )
 
-// newUsersInformer calls Options.NewInformer. The informer keeps its own watch error handler and transform, unless the options
-// have one.
+// newUsersInformer creates the informer with the user's Options.NewInformer. The informer keeps its
+// own watch error handler and transform, unless the cache's options set them.
 func (s *Source) newUsersInformer(indexers toolscache.Indexers) (toolscache.SharedIndexInformer, error) {
 	example := s.newItem()
-	if s.metadata {
+	if s.onlyMetadata {
 		s.setKind(example)
 	}
+
 	source := usersSource{s}
-	shared := s.config.NewInformer(&toolscache.ListWatch{ListWithContextFunc: source.list, WatchFuncWithContext: source.watch}, example, spread(s.scope.SyncPeriod), indexers)
+	shared := s.config.NewInformer(
+		&toolscache.ListWatch{ListWithContextFunc: source.list, WatchFuncWithContext: source.watch},
+		example, jitter(s.scope.SyncPeriod), indexers)
 	if apiutil.IsNil(shared) {
 		return nil, errors.New("NewInformer returned nil")
 	}
+
 	if s.config.WatchErrorHandler != nil {
 		if err := shared.SetWatchErrorHandlerWithContext(s.reflectorFailed); err != nil {
 			return nil, err
@@ -41,21 +45,23 @@ func (s *Source) newUsersInformer(indexers toolscache.Indexers) (toolscache.Shar
 	return shared, nil
 }
 
-// usersSource lists and watches for a user's informer, with the Go types that client-go's clients return. It tells waiting reads
-// of failures, because the informer's error handler may not.
+// usersSource provides the list and watch functions of a user's informer. They return the same Go
+// types as client-go's clients. They also record their own failures for the reads that wait,
+// because the informer's error handler may not be ours.
 type usersSource struct {
-	of *Source
+	source *Source
 }
 
 func (u usersSource) list(ctx context.Context, opts metav1.ListOptions) (runtime.Object, error) {
-	untyped, err := u.of.listAll(ctx, opts)
+	untyped, err := u.source.listAll(ctx, opts)
 	if err != nil {
 		u.failed(ctx, err)
 		return nil, err
 	}
+
 	typed, err := u.newList()
 	if err != nil {
-		return untyped, nil // the scheme need not have the list
+		return untyped, nil // registering the list type in the scheme is optional
 	}
 	if err := copyList(untyped, typed); err != nil {
 		return nil, fmt.Errorf("fill a %T: %w", typed, err)
@@ -64,23 +70,25 @@ func (u usersSource) list(ctx context.Context, opts metav1.ListOptions) (runtime
 }
 
 func (u usersSource) watch(ctx context.Context, opts metav1.ListOptions) (watch.Interface, error) {
-	w, err := u.of.watch(ctx, opts)
-	if err != nil && opts.SendInitialEvents == nil { // otherwise the reflector tries a plain list, whose result counts
+	w, err := u.source.watch(ctx, opts)
+	// Ignore the failure of a streamed list, because the reflector then tries a plain list.
+	if err != nil && opts.SendInitialEvents == nil {
 		u.failed(ctx, err)
 	}
 	return w, err
 }
 
+// failed records err without logging it, unless the informer is stopping.
 func (u usersSource) failed(ctx context.Context, err error) {
 	if ctx.Err() == nil {
-		u.of.health.failedQuietly(err)
+		u.source.health.failedQuietly(err)
 	}
 }
 
 // newList returns an empty list for the objects of the informer.
 func (u usersSource) newList() (runtime.Object, error) {
-	kind := apiutil.ListKind(u.of.gvk)
-	switch apiutil.FormOf(u.of.newItem()) {
+	kind := apiutil.ListKind(u.source.gvk)
+	switch apiutil.FormOf(u.source.newItem()) {
 	case apiutil.Unstructured:
 		list := &unstructured.UnstructuredList{}
 		list.SetGroupVersionKind(kind)
@@ -88,17 +96,18 @@ func (u usersSource) newList() (runtime.Object, error) {
 	case apiutil.Metadata:
 		return &metav1.PartialObjectMetadataList{}, nil
 	}
-	return u.of.config.Scheme.New(kind)
+	return u.source.config.Scheme.New(kind)
 }
 
-// copyList gives a list the items and metadata of one with another Go type.
+// copyList copies the items and the list metadata between two lists of different Go types.
 func copyList(from, to runtime.Object) error {
-	items, errItems := meta.ExtractList(from)
-	source, errSource := meta.ListAccessor(from)
-	target, errTarget := meta.ListAccessor(to)
-	if err := errors.Join(errItems, errSource, errTarget); err != nil {
+	items, itemsErr := meta.ExtractList(from)
+	source, sourceErr := meta.ListAccessor(from)
+	target, targetErr := meta.ListAccessor(to)
+	if err := errors.Join(itemsErr, sourceErr, targetErr); err != nil {
 		return err
 	}
+
 	target.SetResourceVersion(source.GetResourceVersion())
 	target.SetContinue(source.GetContinue())
 	target.SetRemainingItemCount(source.GetRemainingItemCount())
