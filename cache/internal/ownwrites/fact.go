@@ -19,35 +19,41 @@ const (
 	Written Claim = iota
 	// Listed says that a live read found exactly the fact's objects.
 	Listed
-	// Deleting says that the fact's object was deleted after the version that it has there. It is gone or terminating.
+	// Deleting says that the fact's object was deleted at some point after the version in Objects.
+	// It is now gone or terminating.
 	Deleting
-	// Unknown says that any selected object may have changed, for example because the response to a write was lost.
+	// Unknown says that any selected object may have changed, for example because the response to a
+	// write was lost.
 	Unknown
-	// MaybeCreated says that there may be a new object whose name nobody knows: the response to a Create with generateName was lost.
-	// No Get can ask for that object, so the fact concerns only lists.
+	// MaybeCreated says that there may be a new object whose name nobody knows: the response to a
+	// Create with generateName was lost. No Get can ask for that object, so the fact concerns only
+	// lists.
 	MaybeCreated
 )
 
 // Object is an object of a fact. Only its version is compared.
 type Object interface{ GetResourceVersion() string }
 
-// Fact is something that the process knows about the server. Its fields must not change once it is recorded.
+// Fact is something that the process knows about the server. Its fields must not change once it is
+// recorded.
 type Fact struct {
 	Selection
 	Claim   Claim
 	Objects map[string]Object // by the store's key
-	// Unclear is set if waiting for the watch may not help, because a store that is up to date can still disagree with the fact.
-	// For example, somebody else may have created a deleted object again. A live read settles that.
+	// Unclear is set if waiting for the watch may not help, because a store that is up to date can
+	// still disagree with the fact. For example, somebody else may have created a deleted object
+	// again. A live read settles that.
 	Unclear bool
 
 	version    atomic.Pointer[string] // set once
-	replacedBy atomic.Pointer[Fact]   // the live read that has taken the fact's place
-	recorded   time.Time
-	written    time.Time // of the latest write that led to the fact
+	replacedBy atomic.Pointer[Fact]   // the result of the live read that supersedes this fact
+	recordedAt time.Time              // when the fact was added to the ledger
+	writtenAt  time.Time              // when the latest write that led to the fact was recorded
 }
 
-// Version returns a resourceVersion from which on every state of the server includes the fact, or "" while none is known.
-// If a deletion removes the object at once, its response gives no version. The fact gets one later, from another response.
+// Version returns a resourceVersion such that every state of the server at or after it includes the
+// fact, or "" while none is known. For example, the response to a deletion that removes the object
+// at once has no version. Its fact gets one later, from another response.
 func (f *Fact) Version() string {
 	if v := f.version.Load(); v != nil {
 		return *v
@@ -55,6 +61,7 @@ func (f *Fact) Version() string {
 	return ""
 }
 
+// learnVersion sets the fact's version, unless it already has one.
 func (f *Fact) learnVersion(version string) {
 	if version != "" {
 		f.version.CompareAndSwap(nil, &version)
@@ -64,17 +71,19 @@ func (f *Fact) learnVersion(version string) {
 // Replaced reports whether a live read has taken the fact's place.
 func (f *Fact) Replaced() bool { return f.replacedBy.Load() != nil }
 
-// replaces reports whether f, the result of a live read, says what has become of all objects of an older fact. The older fact is then
-// no longer needed.
+// replaces reports whether f, the result of a live read, says what has become of all objects of an
+// older fact. The older fact is then no longer needed.
 func (f *Fact) replaces(old *Fact) bool {
 	if !f.covers(old.Selection) {
 		return false
 	}
+
 	for key := range old.Objects {
 		if f.Labels != nil && f.Objects[key] == nil {
-			// The live read selected by labels, and did not return this object. So f says only that the object does not match now.
-			// A store from before the older write may agree with that too, because the object may not have matched then either.
-			// Such a store would pass the test of f although it lacks the write, so the older fact must stay.
+			// The live read selected by labels, and did not return this object. So f says only that
+			// the object does not match now. A store from before the older write may agree with
+			// that too, because the object may not have matched then either. Such a store would
+			// pass the test of f although it lacks the write, so the older fact must stay.
 			return false
 		}
 	}
@@ -84,11 +93,13 @@ func (f *Fact) replaces(old *Fact) bool {
 // IsKnown reports whether the fact says what its objects are.
 func (f *Fact) IsKnown() bool { return f.Claim != Unknown && f.Claim != MaybeCreated }
 
-// openAt returns the fact that a snapshot of the given version must still agree with, or nil if the snapshot is new enough.
+// unconfirmedAt returns the fact that a snapshot of the given version must still agree with, or nil
+// if the snapshot is new enough.
 //
-// A live read may have replaced f since a reader took it, and a later live read may have replaced that one. The snapshot is new
-// enough if it has reached any fact of this chain. Otherwise the last fact of the chain counts.
-func (f *Fact) openAt(version string) *Fact {
+// A live read may have replaced f since a reader took it, and a later live read may have replaced
+// that one. The snapshot is new enough if it has reached any fact of this chain. Otherwise the last
+// fact of the chain counts.
+func (f *Fact) unconfirmedAt(version string) *Fact {
 	for !AtLeast(version, f.Version()) {
 		next := f.replacedBy.Load()
 		if next == nil {
@@ -99,35 +110,40 @@ func (f *Fact) openAt(version string) *Fact {
 	return nil
 }
 
-// agrees reports whether a snapshot has under a key what the fact says. got is the snapshot's object, or nil if it has none. version
-// is the version of the snapshot.
+// agrees reports whether a snapshot is consistent with the fact for one key. got is the snapshot's
+// object with that key, or nil if it has none. version is the version of the snapshot.
 func (f *Fact) agrees(key string, got metav1.Object, version string) bool {
 	want, exists := f.Objects[key]
 	switch {
 	case !exists:
-		// The fact says that its selection has no such object. The snapshot may still have one outside the selection.
+		// The fact says that its selection has no such object. The snapshot may still have one
+		// outside the selection.
 		return got == nil || !f.has(got)
 	case f.Claim == Deleting && got == nil:
-		// The object is missing either because it was deleted, or because its creation has not reached the snapshot yet. In the second
-		// case it would appear in a later read, after its deletion. So the snapshot must have reached the object's last version.
+		// The object is missing either because it was deleted, or because its creation has not
+		// reached the snapshot yet. In the second case it would appear in a later read, after its
+		// deletion. So the snapshot must have reached the object's last version.
 		return AtLeast(version, want.GetResourceVersion())
 	case got == nil:
 		return false
 	case f.Claim == Deleting:
-		// The snapshot still has the object. That is right only if it shows the object as terminating, after the deletion.
+		// The snapshot still has the object. That is right only if it shows the object as
+		// terminating, after the deletion.
 		return Older(want.GetResourceVersion(), got.GetResourceVersion()) && Lingers(got)
 	}
 	return got.GetResourceVersion() != "" && got.GetResourceVersion() == want.GetResourceVersion()
 }
 
-// Lingers reports whether a deleted object stays, for a finalizer or a grace period. Without either, the server removes it
-// before it answers, although a watch may show it as terminating first.
+// Lingers reports whether obj is terminating and is held back by a finalizer or a grace period.
+// Without either, the server removes a deleted object before it responds, although a watch may show
+// the object as terminating first.
 func Lingers(obj metav1.Object) bool {
 	grace := obj.GetDeletionGracePeriodSeconds()
 	return obj.GetDeletionTimestamp() != nil && (len(obj.GetFinalizers()) > 0 || grace != nil && *grace > 0)
 }
 
-// AtLeast reports whether both resourceVersions are numbers, and the first is the same as the other or newer.
+// AtLeast reports whether both resourceVersions are numbers, and the first is the same as the other
+// or newer.
 func AtLeast(version, other string) bool {
 	if version == "" || other == "" {
 		return false // common, and the comparison would allocate an error
@@ -139,5 +155,6 @@ func AtLeast(version, other string) bool {
 // Older reports whether both resourceVersions are numbers, and the first is older than the other.
 func Older(version, other string) bool { return version != other && AtLeast(other, version) }
 
-// IsNumber reports whether a resourceVersion can be ordered. Those of some aggregated API servers cannot.
+// IsNumber reports whether a resourceVersion can be ordered. Those of some aggregated API servers
+// cannot.
 func IsNumber(version string) bool { return AtLeast(version, version) }

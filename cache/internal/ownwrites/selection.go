@@ -11,15 +11,16 @@ import (
 	"k8s.io/apimachinery/pkg/labels"
 )
 
-// Selection is a set of objects that an API server can select. Fields that are not set select everything.
+// Selection is a set of objects that an API server can select. Fields that are not set select
+// everything.
 type Selection struct {
 	Namespace, Name string
 	Labels          labels.Selector
 
-	key string
+	key string // see Key
 }
 
-// One selects a single object. The namespace is empty for a kind without namespaces.
+// One selects a single object. The namespace is empty for a cluster-scoped kind.
 func One(namespace, name string) Selection {
 	s := Selection{Namespace: namespace, Name: name, key: name}
 	if namespace != "" {
@@ -39,27 +40,33 @@ func OfKey(key string) Selection {
 // Key returns the store's key for a selection that [One] made, and "" for all others.
 func (s Selection) Key() string { return s.key }
 
-// overlaps reports whether an object can be in both selections at some time. Labels can change, so they do not count.
+// overlaps reports whether an object can be in both selections at some time. Labels can change, so
+// they do not count.
 func (s Selection) overlaps(other Selection) bool {
 	agree := func(a, b string) bool { return a == b || a == "" || b == "" }
 	return agree(s.Namespace, other.Namespace) && agree(s.Name, other.Name)
 }
 
-// covers reports whether s certainly has all objects of other.
+// covers reports whether s is certain to include every object of other. Label selectors are
+// compared only by their text.
 func (s Selection) covers(other Selection) bool {
-	return s.hasName(other.Namespace, other.Name) && (s.Labels == nil || other.Labels != nil && s.Labels.String() == other.Labels.String())
+	return s.hasName(other.Namespace, other.Name) &&
+		(s.Labels == nil || other.Labels != nil && s.Labels.String() == other.Labels.String())
 }
 
+// hasName reports whether s admits the namespace and name, regardless of labels.
 func (s Selection) hasName(namespace, name string) bool {
 	return (s.Namespace == "" || s.Namespace == namespace) && (s.Name == "" || s.Name == name)
 }
 
+// has reports whether s selects obj.
 func (s Selection) has(obj metav1.Object) bool {
 	return s.hasName(obj.GetNamespace(), obj.GetName()) && (s.Labels == nil || s.Labels.Matches(labels.Set(obj.GetLabels())))
 }
 
-// ValidLabels returns those requirements of a selector that an API server accepts, or nil if there are none. A cached List accepts
-// keys and values that no label can have, but the server would reject a live read with them.
+// ValidLabels returns those requirements of a selector that an API server accepts, or nil if there
+// are none. A cached List accepts keys and values that no label can have, but the server would
+// reject a live read with them.
 func ValidLabels(selector labels.Selector) labels.Selector {
 	requirements, _ := selector.Requirements()
 	valid := slices.DeleteFunc(slices.Clone(requirements), func(r labels.Requirement) bool {
