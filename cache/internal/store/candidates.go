@@ -14,13 +14,15 @@ import (
 	toolscache "k8s.io/client-go/tools/cache"
 )
 
-// fewCandidates is the number of objects up to which a List does not look for a better index.
+// fewCandidates is the bucket size that is good enough: a List that finds at most this many objects
+// in one index does not look for a more selective one.
 const fewCandidates = 64
 
-// bucket names the objects that have a value in an index, or for a label one of several.
+// A bucket identifies the objects that an index holds under one value. In a label index it can also
+// span several values, for a selector such as "app in (a, b)".
 type bucket struct {
 	index, value string
-	several      bool // value is a list with commas, which no label value has
+	several      bool // value is a comma-separated list; valid label values have no commas
 }
 
 func (s *Store) objectsIn(b bucket) ([]any, error) {
@@ -30,45 +32,50 @@ func (s *Store) objectsIn(b bucket) ([]any, error) {
 	return s.inner.ByIndex(b.index, b.value)
 }
 
-// labelBucket returns the bucket with all objects that meet a requirement, if there is one.
+// labelBucket returns the bucket that holds all objects in namespace that meet r. ok is false if a
+// label index cannot answer r.
 func labelBucket(r labels.Requirement, namespace string) (b bucket, ok bool) {
 	if !slices.Contains([]selection.Operator{selection.Equals, selection.DoubleEquals, selection.In}, r.Operator()) {
 		return b, false
 	}
+
 	values := r.ValuesUnsorted()
 	for n, value := range values {
-		if values[n] = inNamespace(namespace, value); value == "" || strings.Contains(values[n], ",") {
-			return b, false // not indexed, or not valid
+		values[n] = inNamespace(namespace, value)
+		if value == "" || strings.Contains(values[n], ",") {
+			return b, false // empty values are not indexed, and a comma would split the value
 		}
 	}
 	return bucket{labelIndex + r.Key(), strings.Join(values, ","), len(values) > 1}, len(values) > 0
 }
 
-// candidates uses the best index to find the objects that a query may select. rest is the part of the query that must still
-// be checked for each of them.
-//
-// The store can tell the size of a bucket only by copying it. So the sizes of large ones are remembered for a while.
+// candidates uses the most selective index to find the objects that q may select. rest is the part
+// of q that the caller must still check for each of them.
 func (s *Store) candidates(q *Query) (found []any, rest *Query, err error) {
 	if err := s.indexError(q); err != nil {
 		return nil, nil, err
 	}
 
+	// Find the smallest bucket. The Indexer reveals a bucket's size only by copying its contents,
+	// so the sizes of large buckets are remembered until ForgetHints is called.
 	var best bucket
 	var bestSize int
-	for b, unchecked := range s.buckets(q) {
+	for b, bucketRest := range s.buckets(q) {
 		size := s.rememberedSize(b)
-		if size == 0 {
-			if found, err = s.objectsIn(b); err != nil || len(found) <= fewCandidates {
-				return found, unchecked, err
+		if size == 0 { // unknown
+			found, err = s.objectsIn(b)
+			if err != nil || len(found) <= fewCandidates {
+				return found, bucketRest, err
 			}
 			size = len(found)
 			s.rememberSize(b, size)
 		}
 		if rest == nil || size < bestSize {
-			best, bestSize, rest = b, size, unchecked
+			best, bestSize, rest = b, size, bucketRest
 		}
 	}
 
+	// Use the best bucket if there is one, or else the namespace, or else all objects.
 	switch {
 	case rest != nil:
 		found, err = s.objectsIn(best)
@@ -80,16 +87,19 @@ func (s *Store) candidates(q *Query) (found []any, rest *Query, err error) {
 	return s.List(), q, nil
 }
 
-// indexError returns the error of an index function that fails for an object which the query may select.
+// indexError returns an error if the function of a field index that q uses fails for an object that
+// q may select. Such an object is indexed under indexFailed, so a lookup by value would silently
+// miss it.
 func (s *Store) indexError(q *Query) error {
 	for _, t := range q.fields {
-		name, function := s.function(t.field)
+		name, function := s.indexOn(t.field)
 		if function == nil {
 			continue
 		}
+
 		failed, err := s.inner.ByIndex(name, inNamespace(q.namespace, indexFailed))
 		if err == nil {
-			_, err = s.Filter(failed, q) // it calls the function again
+			_, err = s.Filter(failed, q) // calls the index function again, to get its error
 		}
 		if err != nil {
 			return err
@@ -98,12 +108,13 @@ func (s *Store) indexError(q *Query) error {
 	return nil
 }
 
-// buckets yields each bucket that has all objects of a query, with the part of the query that it does not check. The index
-// of a label is built when it is reached.
+// buckets yields every bucket that contains all results of q, along with the part of q that remains
+// to be checked. Field indexes come first. A label index is built only when the iteration reaches
+// it.
 func (s *Store) buckets(q *Query) iter.Seq2[bucket, *Query] {
 	return func(yield func(bucket, *Query) bool) {
 		for n, t := range q.fields {
-			if name, function := s.function(t.field); function != nil && !t.not {
+			if name, function := s.indexOn(t.field); function != nil && !t.negated {
 				rest := *q
 				rest.fields = slices.Delete(slices.Clone(q.fields), n, n+1)
 				if !yield(bucket{index: name, value: inNamespace(q.namespace, t.value)}, &rest) {
@@ -111,12 +122,13 @@ func (s *Store) buckets(q *Query) iter.Seq2[bucket, *Query] {
 				}
 			}
 		}
+
 		if q.labels == nil {
 			return
 		}
 		requirements, _ := q.labels.Requirements()
 		for _, r := range requirements {
-			if b, ok := labelBucket(r, q.namespace); ok && s.indexLabel(r.Key()) && !yield(b, q) {
+			if b, ok := labelBucket(r, q.namespace); ok && s.ensureLabelIndex(r.Key()) && !yield(b, q) {
 				return
 			}
 		}
@@ -135,7 +147,8 @@ func (s *Store) rememberSize(b bucket, size int) {
 	s.sizes[b] = size
 }
 
-// ForgetHints drops what was remembered to make lists faster, before it gets old.
+// ForgetHints drops the remembered bucket sizes and the unused cursors, which only speed up lists.
+// It should be called regularly, because the sizes go stale.
 func (s *Store) ForgetHints() {
 	s.cursors.dropUnused()
 	s.mu.Lock()

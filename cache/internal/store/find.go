@@ -14,14 +14,17 @@ import (
 	"github.com/wherry-dev/wherry/cache/internal/ownwrites"
 )
 
-// Find returns the objects that a query selects, in no particular order. All are as they were at one moment. If the query
-// has a limit, it may leave out those after the first one beyond it.
+// Find returns the objects that q selects, as they were at a single moment and in no particular
+// order. If q has a limit, Find may return only the first limit+1 objects by key, which is enough
+// for [Query.Page] to tell whether another page follows.
 func (s *Store) Find(q *Query) ([]Item, error) {
+	// For pages after the first, try to avoid a scan of all candidates.
 	if q.after != "" && q.limit > 0 {
 		if found, ok := s.nextPage(q); ok {
 			return found, nil
 		}
 	}
+
 	candidates, rest, err := s.candidates(q)
 	if err != nil {
 		return nil, err
@@ -34,12 +37,15 @@ func (s *Store) Filter(objects []any, q *Query) ([]Item, error) {
 	found := make([]Item, 0, len(objects))
 	for _, obj := range objects {
 		if obj == nil {
-			continue // an index keeps a deleted object's key if its function has changed the value
+			// If an index function returns different values for the same object, the index can keep
+			// the key after the object is deleted. The Indexer returns nil for such a key.
+			continue
 		}
 		m, err := meta.Accessor(obj)
 		if err != nil {
 			return nil, err
 		}
+
 		key := KeyOf(obj)
 		if skipped := q.skipUnreadable && Hides(obj, q.form); skipped || !q.selects(key, m) {
 			continue
@@ -57,17 +63,19 @@ func (s *Store) Filter(objects []any, q *Query) ([]Item, error) {
 func (s *Store) matchesFields(obj any, key string, q *Query) (bool, error) {
 	for _, t := range q.fields {
 		var values []string
-		switch _, function := s.function(t.field); {
+		switch _, function := s.indexOn(t.field); {
 		case function != nil:
 			var err error
 			if values, err = callIndex(function, obj); err != nil {
 				return false, fmt.Errorf("the index on field %q of %s fails for %s: %w", t.field, s.gvk, key, err)
 			}
-		default: // the name or the namespace
+		default: // without an index, NewQuery allows only the name and the namespace
 			namespace, name, _ := toolscache.SplitMetaNamespaceKey(key)
 			values = []string{map[string]string{metav1.ObjectNameField: name, NamespaceField: namespace}[t.field]}
 		}
-		if slices.Contains(values, t.value) == t.not {
+
+		// The term fails if the value is missing for "=", or present for "!=".
+		if slices.Contains(values, t.value) == t.negated {
 			return false, nil
 		}
 	}
@@ -76,7 +84,8 @@ func (s *Store) matchesFields(obj any, key string, q *Query) (bool, error) {
 
 // Count returns the number of objects in a selection.
 func (s *Store) Count(selection ownwrites.Selection) int {
-	found, _ := s.Find(&Query{namespace: selection.Namespace, labels: selection.Labels}) // only field indexes fail
+	// Find can fail only in a field index, and this query uses none.
+	found, _ := s.Find(&Query{namespace: selection.Namespace, labels: selection.Labels})
 	if selection.Name != "" {
 		found = slices.DeleteFunc(found, func(it Item) bool { return ownwrites.OfKey(it.Key).Name != selection.Name })
 	}

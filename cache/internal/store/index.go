@@ -22,53 +22,62 @@ import (
 
 // Prefixes of the names of indexes.
 const (
-	fieldIndex = "field:"
-	ownIndex   = "wherry:"
-	labelIndex = ownIndex + "label:"
+	fieldIndex = "field:"            // the user's indexes for field selectors
+	ownIndex   = "wherry:"           // the store's internal indexes, which View hides
+	labelIndex = ownIndex + "label:" // the internal indexes for label selectors
 )
 
-// maxLabelIndexes limits the memory of label indexes. Selectors for labels without an index check each object.
+// maxLabelIndexes limits the number of label indexes, to bound their memory. A selector on any
+// other label is checked against each object.
 const maxLabelIndexes = 16
 
 // indexFailed is the index value of objects for which the index function failed.
 const indexFailed = "\x00"
 
-// AddIndexers adds all indexes, or none if it fails. Their functions get decoded objects. If one fails, client-go would panic;
-// here, only reads that use the index fail.
-func (s *Store) AddIndexers(more toolscache.Indexers) error {
+// AddIndexers adds all of the indexes, or none if it fails. Their functions receive decoded
+// objects. client-go panics if an index function fails; here, only the reads that use the index
+// fail.
+func (s *Store) AddIndexers(indexers toolscache.Indexers) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 
-	functions, safe := toolscache.Indexers{}, toolscache.Indexers{}
-	for name, usersFunction := range more {
-		function := s.ofStored(name, usersFunction)
+	// Each function is needed in two variants. Reads call the one in functions, which returns
+	// errors. client-go calls the one in safeFunctions, which returns the value indexFailed
+	// instead.
+	functions, safeFunctions := toolscache.Indexers{}, toolscache.Indexers{}
+	for name, usersFunction := range indexers {
+		function := s.adaptIndexFunc(name, usersFunction)
 		functions[name] = function
-		limit := rate.Sometimes{First: 20, Interval: time.Second} // it may fail for every object
-		values := func(obj any) []string {
+
+		logLimit := rate.Sometimes{First: 20, Interval: time.Second} // it may fail for every object
+		valuesOf := func(obj any) []string {
 			values, err := callIndex(function, obj)
 			if err != nil {
-				if _, logged := obj.(*Unreadable); !logged {
-					limit.Do(func() { s.logIndexFailure(name, obj, err) })
+				// The informer already logs unreadable objects.
+				if _, unreadable := obj.(*Unreadable); !unreadable {
+					logLimit.Do(func() { s.logIndexFailure(name, obj, err) })
 				}
 				return []string{indexFailed}
 			}
 			return values
 		}
-		safe[name] = func(obj any) ([]string, error) { return values(obj), nil }
+
+		safeFunctions[name] = func(obj any) ([]string, error) { return valuesOf(obj), nil }
 		if strings.HasPrefix(name, fieldIndex) {
-			safe[name] = withNamespace(values)
+			safeFunctions[name] = withNamespace(valuesOf)
 		}
 	}
 
-	if err := s.inner.AddIndexers(safe); err != nil {
+	if err := s.inner.AddIndexers(safeFunctions); err != nil {
 		return err
 	}
 	maps.Copy(s.functions, functions)
 	return nil
 }
 
-// ofStored adapts a user's index function to stored objects. For a field, it returns the plain values.
-func (s *Store) ofStored(name string, function toolscache.IndexFunc) toolscache.IndexFunc {
+// adaptIndexFunc wraps a user's index function so that it accepts stored objects, which may be
+// packed. For a field index, the wrapper returns the values without a namespace prefix.
+func (s *Store) adaptIndexFunc(name string, function toolscache.IndexFunc) toolscache.IndexFunc {
 	return func(stored any) ([]string, error) {
 		obj, err := s.decode(stored)
 		if err != nil {
@@ -85,7 +94,8 @@ func (s *Store) ofStored(name string, function toolscache.IndexFunc) toolscache.
 // FieldOf returns the name under which the user knows an index.
 func FieldOf(index string) string { return strings.TrimPrefix(index, fieldIndex) }
 
-// IndexesFor returns the names of the indexes that a List by a selector needs. The selector may be nil.
+// IndexesFor returns the names of the indexes that a List with the given field selector needs. The
+// selector may be nil.
 func IndexesFor(selector fields.Selector) (names []string) {
 	if selector == nil {
 		return nil
@@ -98,15 +108,16 @@ func IndexesFor(selector fields.Selector) (names []string) {
 	return names
 }
 
+// An indexPanic is the error for an index function that panicked.
 type indexPanic struct {
 	error
 	stack string
 }
 
 func (s *Store) logIndexFailure(index string, obj any, err error) {
-	panicked, _ := err.(indexPanic)
+	panicErr, _ := err.(indexPanic) // the stack is empty for other errors
 	s.log.Error(err, "An index function fails for an object, and so do lists by that index", "kind", s.gvk.String(),
-		"index", FieldOf(index), "object", KeyOf(obj), "resourceVersion", VersionOf(obj), "stack", panicked.stack)
+		"index", FieldOf(index), "object", KeyOf(obj), "resourceVersion", VersionOf(obj), "stack", panicErr.stack)
 }
 
 // callIndex calls a user's index function, and turns a panic into an error.
@@ -119,13 +130,16 @@ func callIndex(function toolscache.IndexFunc, obj any) (values []string, err err
 	return function(obj)
 }
 
-// inNamespace returns what an index of fields or labels holds for a value in a namespace, or in all. Programs that use
-// ByIndex know this format from controller-runtime.
+// inNamespace prefixes value with a namespace, as field and label indexes store it. An empty
+// namespace stands for all namespaces. The format is controller-runtime's, which programs that call
+// ByIndex rely on.
 func inNamespace(namespace, value string) string {
 	return cmp.Or(namespace, "__all_namespaces") + "/" + value
 }
 
-// withoutNamespace returns the plain values, if a user's function has returned them in the format of inNamespace.
+// withoutNamespace strips the prefixes if a user's function has returned its values in the format
+// of inNamespace. Each value then occurs once for all namespaces, and only that entry is kept.
+// Values in any other format are returned unchanged.
 func withoutNamespace(values []string) (plain []string) {
 	for _, value := range values {
 		if value, ok := strings.CutPrefix(value, inNamespace(metav1.NamespaceAll, "")); ok {
@@ -138,15 +152,17 @@ func withoutNamespace(values []string) (plain []string) {
 	return plain
 }
 
-// withNamespace returns an index function with two values for each one of values: for lists in a namespace and in all.
-func withNamespace(values func(any) []string) toolscache.IndexFunc {
+// withNamespace returns an index function that indexes each result of valuesOf twice: for lists
+// across all namespaces, and for lists in the object's own namespace.
+func withNamespace(valuesOf func(any) []string) toolscache.IndexFunc {
 	return func(obj any) ([]string, error) {
 		namespace := ""
 		if m, err := meta.Accessor(obj); err == nil {
 			namespace = m.GetNamespace()
 		}
+
 		var out []string
-		for _, value := range values(obj) {
+		for _, value := range valuesOf(obj) {
 			out = append(out, inNamespace(metav1.NamespaceAll, value))
 			if namespace != "" {
 				out = append(out, inNamespace(namespace, value))
@@ -156,15 +172,17 @@ func withNamespace(values func(any) []string) toolscache.IndexFunc {
 	}
 }
 
-// function returns the name and the function of the index on a field. The function is nil if there is no such index.
-func (s *Store) function(field string) (string, toolscache.IndexFunc) {
+// indexOn returns the name and the function of the index on a field. The function is nil if there
+// is no such index.
+func (s *Store) indexOn(field string) (string, toolscache.IndexFunc) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return fieldIndex + field, s.functions[fieldIndex+field]
 }
 
-// indexLabel adds an index on a label unless there is one, and reports whether there is one now.
-func (s *Store) indexLabel(key string) bool {
+// ensureLabelIndex adds an index on a label key if there is none and maxLabelIndexes allows it. It
+// reports whether the index exists afterwards.
+func (s *Store) ensureLabelIndex(key string) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if !s.labels[key] && len(s.labels) < maxLabelIndexes {
@@ -185,21 +203,24 @@ func FieldIndex(field string, values client.IndexerFunc) toolscache.Indexers {
 	}}
 }
 
-// anyOf stands in for an object that has several values in the index of a label. client-go's Index then finds the objects with any
-// of them, all at one moment.
+// anyOf is a fake object whose values in a label index are its elements. Passing it to
+// Indexer.Index finds the objects with any of those values in one atomic lookup, which repeated
+// calls of ByIndex would not be.
 type anyOf []string
 
+// labelFunction returns the index function for a label key. Empty values are not indexed.
 func labelFunction(key string) toolscache.IndexFunc {
-	ofObject := withNamespace(func(obj any) []string {
+	indexObject := withNamespace(func(obj any) []string {
 		if value := labelOf(obj, key); value != "" {
 			return []string{value}
 		}
 		return nil
 	})
+
 	return func(obj any) ([]string, error) {
 		if values, ok := obj.(anyOf); ok {
 			return values, nil
 		}
-		return ofObject(obj)
+		return indexObject(obj)
 	}
 }

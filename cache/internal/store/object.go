@@ -20,7 +20,8 @@ import (
 
 // KeyOf returns the key of an object in the store.
 func KeyOf(obj any) string {
-	key, _ := toolscache.MetaNamespaceKeyFunc(obj) // it fails only for objects without metadata, which are not stored
+	// This fails only for objects without metadata, which are never stored.
+	key, _ := toolscache.MetaNamespaceKeyFunc(obj)
 	return key
 }
 
@@ -32,7 +33,8 @@ func VersionOf(obj any) string {
 	return ""
 }
 
-// Decoded returns a stored object decoded. The result is shared: it must not be changed.
+// Decoded returns the decoded form of a stored object, or the error of an unreadable one. The
+// result is shared, and must not be modified.
 func Decoded(stored any) (any, error) {
 	if o, ok := stored.(*packed.Object); ok {
 		obj, _, err := o.Decoded()
@@ -47,20 +49,24 @@ func Decoded(stored any) (any, error) {
 	return stored, nil
 }
 
-// Unpack is Decoded, but decodes a packed object into a copy. It returns nil instead of an error.
+// Unpack is like Decoded, but decodes a packed object into a new object that the caller owns, which
+// isCopy reports. It returns nil if the object cannot be decoded.
 func Unpack(stored any) (obj metav1.Object, isCopy bool) {
 	if o, ok := stored.(*packed.Object); ok {
-		if into := reflect.New(o.Kind.Type.Elem()).Interface().(runtime.Object); o.DecodeInto(into) == nil {
-			obj, isCopy = into.(metav1.Object)
+		target := reflect.New(o.Kind.Type.Elem()).Interface().(runtime.Object)
+		if o.DecodeInto(target) == nil {
+			obj, isCopy = target.(metav1.Object)
 		}
 		return obj, isCopy
 	}
+
 	decoded, _ := Decoded(stored)
 	obj, _ = decoded.(metav1.Object)
 	return obj, false
 }
 
-// decode is Decoded for an index or a handler.
+// decode is like Decoded, but lets the index functions and handlers of an event share the work of
+// decoding.
 func (s *Store) decode(stored any) (any, error) {
 	if o, ok := stored.(*packed.Object); ok {
 		return s.events.Decode(o)
@@ -68,8 +74,8 @@ func (s *Store) decode(stored any) (any, error) {
 	return Decoded(stored)
 }
 
-// DecodedOrNil is decode for callers that cannot fail. If the object cannot be decoded, it logs that and returns nil; reads of
-// the object fail with the same error.
+// DecodedOrNil decodes a stored object for callers that cannot return an error. If decoding fails,
+// it logs the error and returns nil. Reads of the object fail with the same error.
 func (s *Store) DecodedOrNil(stored any) any {
 	obj, err := s.decode(stored)
 	if err != nil {
@@ -79,7 +85,8 @@ func (s *Store) DecodedOrNil(stored any) any {
 	return obj
 }
 
-// MetadataOf returns the metadata of a stored object. It shares maps and slices with it.
+// MetadataOf returns the metadata of a stored object. The result shares maps and slices with the
+// stored object.
 func MetadataOf(stored any, gvk schema.GroupVersionKind) (*metav1.PartialObjectMetadata, error) {
 	if o, ok := stored.(*packed.Object); ok {
 		m, err := o.Metadata()
@@ -90,9 +97,11 @@ func MetadataOf(stored any, gvk schema.GroupVersionKind) (*metav1.PartialObjectM
 		out.SetGroupVersionKind(gvk)
 		return out, nil
 	}
+
 	if Hides(stored, apiutil.Metadata) {
 		return nil, stored.(*Unreadable).Err
 	}
+
 	holder, ok := stored.(metav1.ObjectMetaAccessor)
 	if !ok {
 		return nil, fmt.Errorf("%T has no metadata", stored)
@@ -101,6 +110,7 @@ func MetadataOf(stored any, gvk schema.GroupVersionKind) (*metav1.PartialObjectM
 	if !ok {
 		return nil, fmt.Errorf("%T does not hold a metav1.ObjectMeta", stored)
 	}
+
 	out := &metav1.PartialObjectMetadata{ObjectMeta: *m}
 	out.SetGroupVersionKind(gvk)
 	return out, nil
@@ -114,7 +124,7 @@ func labelsOf(m metav1.Object) labels.Labels {
 	return labels.Set(m.GetLabels())
 }
 
-// labelOf returns a label of a stored object, empty if it has none of that key.
+// labelOf returns the value of a stored object's label, or "" if it has no such label.
 func labelOf(obj any, key string) string {
 	if m, err := meta.Accessor(obj); err == nil {
 		return labelsOf(m).Get(key)
@@ -122,7 +132,8 @@ func labelOf(obj any, key string) string {
 	return ""
 }
 
-// boxed holds a result of a transform that the reflector would not take. Decoded takes it out again.
+// boxed wraps a transform's result that is not a runtime.Object, because the reflector accepts
+// nothing else. Decoded unwraps it.
 type boxed struct {
 	metav1.Object
 	value any
@@ -132,11 +143,12 @@ func (b *boxed) GetObjectKind() schema.ObjectKind { return schema.EmptyObjectKin
 
 func (b *boxed) DeepCopyObject() runtime.Object { return b }
 
-// Box returns the result of a transform as it is stored. The result must have metadata.
+// Box returns the result of a transform as a runtime.Object that can be stored, wrapping it if
+// necessary. transformed must have metadata.
 func Box(transformed any) runtime.Object {
 	if obj, ok := transformed.(runtime.Object); ok {
 		return obj
 	}
-	m, _ := meta.Accessor(transformed) // the caller has checked that
+	m, _ := meta.Accessor(transformed) // cannot fail for an object with metadata
 	return &boxed{m, transformed}
 }

@@ -12,70 +12,85 @@ import (
 )
 
 const (
-	// maxCursors is how many different paged lists of an informer have a cursor at a time. Others look at all objects for
-	// each page.
+	// maxCursors is how many different paginated queries of an informer can have a cursor at a
+	// time. Further queries scan all their candidates for each page.
 	maxCursors = 16
 
-	// maxCursorChanges is how many objects may change between two pages before a cursor is made again.
+	// maxCursorChanges is how many changes a cursor may collect between two pages. Beyond that it
+	// is dropped, and the next page rebuilds it.
 	maxCursorChanges = 10_000
 
-	// maxPageAttempts is how often a page is read by its cursor, while events change the store during each attempt.
+	// maxPageAttempts is how many times nextPage tries to read a page without the store changing in
+	// the middle.
 	maxPageAttempts = 3
 
-	// cursorIndex has no values. The store calls its function for each object that enters, before any read can see that.
-	// An event handler would be told too late for a page that follows an own write.
+	// cursorIndex is an index without values, which serves as a hook: the Indexer calls its
+	// function for each new or changed object before any read can see that object. An event handler
+	// would run too late for a page that is read right after a write.
 	cursorIndex = "wherry:cursors"
 )
 
-// cursors lets a paged List go on where it has stopped, although the store has no order. They change no result.
+// cursors lets a paginated List continue where it stopped, without scanning and sorting the
+// unordered store for each page. Cursors are only an optimization, and never change a result.
 type cursors struct {
-	reading sync.Mutex // held while a page is read; guards indexed and the keys of all cursors
-	indexed bool
+	// pageMu is held while a page is read. It guards indexed, and the keys of all cursors.
+	pageMu  sync.Mutex
+	indexed bool // cursorIndex has been added to the Indexer
 
-	mu      sync.Mutex // the store's lock is never taken under it
+	// mu guards byQuery and the other fields of each cursor. The Indexer holds its own lock when it
+	// calls objectChanged, so it must never be called with mu held.
+	mu      sync.Mutex
 	byQuery map[string]*cursor
 }
 
-// cursor has the keys of all objects that a query selects, and perhaps more.
+// A cursor holds a superset of the keys of the objects that a query selects.
 type cursor struct {
 	keys    []string // sorted
-	changed []string // not yet among keys
-	used    bool     // since the last call of dropUnused
+	changed []string // keys of changed objects, yet to be merged into keys
+	used    bool     // a page was read since the last call of dropUnused
 }
 
-// nextPage returns the objects of a page after the first, and one more if there is one. If ok is false, the caller must
-// find them without a cursor.
+// nextPage uses a cursor to find the objects of a page other than the first. It includes one object
+// beyond the limit, if there is one. If ok is false, the caller must find the objects without a
+// cursor.
 func (s *Store) nextPage(q *Query) (found []Item, ok bool) {
-	s.cursors.reading.Lock()
-	defer s.cursors.reading.Unlock()
+	s.cursors.pageMu.Lock()
+	defer s.cursors.pageMu.Unlock()
+
 	for range maxPageAttempts {
 		version := s.inner.LastStoreSyncResourceVersion()
 		if version == "" {
-			break
+			break // without a version, concurrent changes cannot be detected
 		}
 		keys, ok := s.sortedKeys(q)
 		if !ok {
 			break
 		}
-		from, _ := slices.BinarySearch(keys, q.after)
-		found, err := s.firstOf(keys[from:], q)
-		if err != nil || s.inner.LastStoreSyncResourceVersion() == version { // all objects are from one moment
+
+		// The objects are fetched one by one. They form a consistent snapshot only if the store's
+		// version has not changed in the meantime.
+		start, _ := slices.BinarySearch(keys, q.after)
+		found, err := s.firstMatches(keys[start:], q)
+		if err != nil || s.inner.LastStoreSyncResourceVersion() == version {
 			return found, err == nil
 		}
 	}
 	return nil, false
 }
 
-// firstOf returns the first objects with these keys that a query selects: one more than its limit.
-func (s *Store) firstOf(keys []string, q *Query) (found []Item, err error) {
+// firstMatches looks up keys in order, and returns the first q.limit+1 objects that q selects.
+func (s *Store) firstMatches(keys []string, q *Query) (found []Item, err error) {
 	for len(keys) > 0 && len(found) <= q.limit {
+		// Fetch as many objects as are still missing. Adding 1 last avoids an overflow if the limit
+		// is the largest int.
 		n := min(len(keys)-1, q.limit-len(found)) + 1
 		objects := make([]any, 0, n)
 		for _, key := range keys[:n] {
-			if obj, exists, _ := s.inner.GetByKey(key); exists { // client-go's store returns no error
+			if obj, exists, _ := s.inner.GetByKey(key); exists { // GetByKey never fails
 				objects = append(objects, obj)
 			}
 		}
+
 		more, err := s.Filter(objects, q)
 		if err != nil {
 			return nil, err
@@ -85,24 +100,28 @@ func (s *Store) firstOf(keys []string, q *Query) (found []Item, err error) {
 	return found, nil
 }
 
-// sortedKeys returns the keys of a query's cursor, which it makes or brings up to date.
+// sortedKeys creates or updates the cursor for q, and returns its keys. ok is false if q cannot
+// have a cursor. The caller must hold pageMu.
 func (s *Store) sortedKeys(q *Query) (keys []string, ok bool) {
-	all := &s.cursors
-	if !all.indexed {
-		if all.indexed = s.inner.AddIndexers(toolscache.Indexers{cursorIndex: all.objectChanged}) == nil; !all.indexed {
+	cs := &s.cursors
+	if !cs.indexed {
+		cs.indexed = s.inner.AddIndexers(toolscache.Indexers{cursorIndex: cs.objectChanged}) == nil
+		if !cs.indexed {
 			return nil, false
 		}
 	}
 
 	// The cursor is registered before the store is searched, so that it misses no change.
-	c, changed := all.take(fmt.Sprintf("%v %q %#v %#v %v %v", q.form, q.namespace, q.labels, q.fields, q.nothing, q.skipUnreadable))
+	c, changed := cs.take(fmt.Sprintf("%v %q %#v %#v %v %v", q.form, q.namespace, q.labels, q.fields, q.nothing, q.skipUnreadable))
 	if c == nil {
 		return nil, false
 	}
+
+	// Fill a new cursor with the keys of all pages.
 	if c.keys == nil {
-		whole := *q
-		whole.after = ""
-		found, err := s.Find(&whole)
+		fullQuery := *q
+		fullQuery.after = ""
+		found, err := s.Find(&fullQuery)
 		if err != nil {
 			return nil, false
 		}
@@ -112,6 +131,7 @@ func (s *Store) sortedKeys(q *Query) (keys []string, ok bool) {
 		slices.Sort(c.keys)
 	}
 
+	// Add changed objects whether or not they match, since each page is filtered anyway.
 	for _, key := range changed {
 		if at, found := slices.BinarySearch(c.keys, key); !found {
 			c.keys = slices.Insert(c.keys, at, key)
@@ -120,41 +140,45 @@ func (s *Store) sortedKeys(q *Query) (keys []string, ok bool) {
 	return c.keys, true
 }
 
-// take returns the cursor of a query, which may be new, and the keys that have changed since the last call. It returns nil
-// if there are too many cursors.
-func (all *cursors) take(query string) (c *cursor, changed []string) {
-	all.mu.Lock()
-	defer all.mu.Unlock()
-	if c = all.byQuery[query]; c == nil {
-		if len(all.byQuery) >= maxCursors {
+// take returns the cursor of a query, which may be new, and the keys that have changed since the
+// last call. It returns nil if there are too many cursors.
+func (cs *cursors) take(query string) (c *cursor, changed []string) {
+	cs.mu.Lock()
+	defer cs.mu.Unlock()
+
+	if c = cs.byQuery[query]; c == nil {
+		if len(cs.byQuery) >= maxCursors {
 			return nil, nil
 		}
 		c = &cursor{}
-		all.byQuery[query] = c
+		cs.byQuery[query] = c
 	}
-	changed, c.changed, c.used = c.changed, nil, true
+
+	changed, c.changed = c.changed, nil
+	c.used = true
 	return c, changed
 }
 
-// objectChanged is the function of cursorIndex.
-func (all *cursors) objectChanged(obj any) ([]string, error) {
-	all.mu.Lock()
-	defer all.mu.Unlock()
-	for query, c := range all.byQuery {
-		if c.changed = append(c.changed, KeyOf(obj)); len(c.changed) > maxCursorChanges {
-			delete(all.byQuery, query)
+// objectChanged is the index function of cursorIndex. It records the object's key in every cursor.
+func (cs *cursors) objectChanged(obj any) ([]string, error) {
+	cs.mu.Lock()
+	defer cs.mu.Unlock()
+	for query, c := range cs.byQuery {
+		c.changed = append(c.changed, KeyOf(obj))
+		if len(c.changed) > maxCursorChanges {
+			delete(cs.byQuery, query)
 		}
 	}
 	return nil, nil
 }
 
 // dropUnused drops the cursors that no page has used since the last call.
-func (all *cursors) dropUnused() {
-	all.mu.Lock()
-	defer all.mu.Unlock()
-	for query, c := range all.byQuery {
+func (cs *cursors) dropUnused() {
+	cs.mu.Lock()
+	defer cs.mu.Unlock()
+	for query, c := range cs.byQuery {
 		if !c.used {
-			delete(all.byQuery, query)
+			delete(cs.byQuery, query)
 		}
 		c.used = false
 	}

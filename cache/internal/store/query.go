@@ -20,7 +20,8 @@ import (
 	"github.com/wherry-dev/wherry/client/apiutil"
 )
 
-// Query is a List call, as a store answers it. The zero value selects all objects.
+// A Query holds the options of a List in the form that a Store evaluates. The zero value selects
+// all objects.
 type Query struct {
 	form      apiutil.Form
 	namespace string          // empty for all, and for kinds that are not namespaced
@@ -30,7 +31,7 @@ type Query struct {
 	after     string // select only keys greater than this one
 	limit     int    // 0 means no limit
 
-	skipUnreadable bool
+	skipUnreadable bool // leave out unreadable objects instead of failing
 }
 
 // NamespaceField and metav1.ObjectNameField are the fields that can be selected without an index.
@@ -39,27 +40,29 @@ const NamespaceField = "metadata.namespace"
 // fieldTerm is one requirement of a field selector.
 type fieldTerm struct {
 	field, value string
-	not          bool
-	indexed      bool // by an index of the user's
+	negated      bool // the operator is "!="
+	indexed      bool // the user has registered an index on the field
 }
 
 // Item is a stored object that a query has found.
 type Item struct {
 	Key    string
 	Object any
-	// Share is for the reader: it says that the caller gets the object itself instead of a copy.
+	// Share is set if the caller of List gets the object itself instead of a deep copy. The store
+	// neither sets nor reads it.
 	Share bool
 }
 
 // NoIndexError is the error of a query by a field that has no index.
 type NoIndexError struct{ Field string }
 
-// Error has the text of controller-runtime, which programs match.
+// Error returns the same text as controller-runtime, because programs match it.
 func (e NoIndexError) Error() string {
 	return "Index with name " + fieldIndex + e.Field + " does not exist"
 }
 
-// NewQuery converts list options. It fails if there is no index on a field, or if the continue token is invalid.
+// NewQuery converts list options into a Query. It fails if a selected field needs an index and has
+// none, or if the continue token is invalid.
 func (s *Store) NewQuery(o *client.ListOptions, form apiutil.Form) (*Query, error) {
 	q := &Query{form: form, limit: int(o.Limit), labels: o.LabelSelector, skipUnreadable: o.SkipUnreadable}
 	if s.namespaced {
@@ -67,19 +70,23 @@ func (s *Store) NewQuery(o *client.ListOptions, form apiutil.Form) (*Query, erro
 	}
 	if o.FieldSelector != nil {
 		for _, t := range o.FieldSelector.Requirements() {
-			q.fields = append(q.fields, fieldTerm{field: t.Field, value: t.Value, not: t.Operator == selection.NotEquals})
+			q.fields = append(q.fields, fieldTerm{field: t.Field, value: t.Value, negated: t.Operator == selection.NotEquals})
 		}
+		// fields.Nothing has no requirements, but is not empty either.
 		q.nothing = len(q.fields) == 0 && !o.FieldSelector.Empty()
 	}
 
 	for n, t := range q.fields {
 		builtin := t.field == metav1.ObjectNameField || t.field == NamespaceField
-		_, function := s.function(t.field)
+		_, function := s.indexOn(t.field)
 		if function == nil && !builtin {
 			return nil, NoIndexError{t.field}
 		}
 		q.fields[n].indexed = function != nil
-		// An unreadable object may have any value. One tenant's would otherwise fail the map functions of all.
+
+		// The index values of an unreadable object are unknown, so it would fail every List by this
+		// index. Across namespaces, skip such objects. Otherwise one tenant's object would break
+		// the map functions for all tenants.
 		if function != nil && q.namespace == metav1.NamespaceAll {
 			q.skipUnreadable = true
 		}
@@ -93,7 +100,8 @@ func (s *Store) NewQuery(o *client.ListOptions, form apiutil.Form) (*Query, erro
 	return q, err
 }
 
-// selects reports whether an object matches the query, except for its field selector, which matchesFields checks.
+// selects reports whether an object matches the query, except for its field selector, which
+// matchesFields checks.
 func (q *Query) selects(key string, m metav1.Object) bool {
 	inNamespace := q.namespace == "" || q.namespace == m.GetNamespace()
 	onPage := q.after == "" || key > q.after
@@ -103,24 +111,27 @@ func (q *Query) selects(key string, m metav1.Object) bool {
 	return q.labels == nil || q.labels.Empty() || q.labels.Matches(labelsOf(m))
 }
 
-// MaySelect reports whether the query selects the object under a key if that has these labels. The answer is certain unless it is
-// true and the query selects by fields too.
+// MaySelect reports whether q selects an object with the given key and labels. It cannot check the
+// field selector, so certain is false if q has one and everything else matches.
 func (q *Query) MaySelect(key string, set labels.Set) (selected, certain bool) {
-	namespace, _, _ := toolscache.SplitMetaNamespaceKey(key) // it fails only for keys that no object has
+	namespace, _, _ := toolscache.SplitMetaNamespaceKey(key) // cannot fail for an object's key
 	selected = q.selects(key, &metav1.ObjectMeta{Namespace: namespace, Labels: set})
 	return selected, !selected || len(q.fields) == 0
 }
 
-// Selection returns the part of the query that an API server can apply, which may select more. byNamespaceField says whether
-// a term for metadata.namespace may become the namespace of the request.
+// Selection returns the part of q that an API server can evaluate, which may select more objects
+// than q. If byNamespaceField is set, a term on metadata.namespace may become the namespace of the
+// request.
 func (q *Query) Selection(byNamespaceField bool) ownwrites.Selection {
 	s := ownwrites.Selection{Namespace: q.namespace}
 	if q.labels != nil {
 		s.Labels = ownwrites.ValidLabels(q.labels)
 	}
+
 	for _, t := range q.fields {
 		switch {
-		case t.not || t.indexed:
+		case t.negated || t.indexed:
+			// A Selection cannot express "!=", and the server does not know the user's indexes.
 		case t.field == metav1.ObjectNameField:
 			s.Name = t.value
 		case t.field == NamespaceField && s.Namespace == "" && byNamespaceField:
@@ -130,9 +141,9 @@ func (q *Query) Selection(byNamespaceField bool) ownwrites.Selection {
 	return s
 }
 
-// Page sorts the objects by key, as the API server does, and returns as many as the query's limit allows. next is the
-// continue token for the rest, empty if there is none.
-func (q *Query) Page(found []Item) (cut []Item, next string) {
+// Page sorts the objects by key, as the API server does, and returns as many as the query's limit
+// allows. next is the continue token for the rest, empty if there is none.
+func (q *Query) Page(found []Item) (page []Item, next string) {
 	slices.SortFunc(found, func(a, b Item) int { return strings.Compare(a.Key, b.Key) })
 	if q.limit <= 0 || len(found) <= q.limit {
 		return found, ""
@@ -140,14 +151,16 @@ func (q *Query) Page(found []Item) (cut []Item, next string) {
 	return found[:q.limit], base64.RawURLEncoding.EncodeToString([]byte(continuePrefix + found[q.limit-1].Key))
 }
 
-// continuePrefix distinguishes the cache's continue tokens from a server's. The rest of a token is the last key of the page.
-// The next page begins after that key, so an object that exists all the time is listed exactly once, whatever else changes.
+// continuePrefix distinguishes the cache's continue tokens from a server's. The rest of a token is
+// the last key of the page. The next page begins after that key, so an object that exists all the
+// time is listed exactly once, whatever else changes.
 const continuePrefix = "wherry1:"
 
+// readContinue decodes a continue token, and returns the last key of the previous page.
 func readContinue(token string) (after string, err error) {
 	raw, err := base64.RawURLEncoding.DecodeString(token)
-	after, ours := strings.CutPrefix(string(raw), continuePrefix)
-	if err != nil || !ours {
+	after, hasPrefix := strings.CutPrefix(string(raw), continuePrefix)
+	if err != nil || !hasPrefix {
 		return "", apierrors.NewBadRequest(fmt.Sprintf("the continue token %q was not returned by a cached List", token))
 	}
 	return after, nil

@@ -15,34 +15,44 @@ import (
 	"github.com/wherry-dev/wherry/client/apiutil"
 )
 
-// Store is a client-go Indexer that can also find objects by labels and by several fields.
+// A Store wraps a client-go Indexer, and finds objects in it by label and field selectors.
 type Store struct {
 	inner      toolscache.Indexer
 	gvk        schema.GroupVersionKind
 	namespaced bool
 	log        logr.Logger
 
-	mu        sync.Mutex
-	functions map[string]toolscache.IndexFunc // the user's functions, by name of the index
-	labels    map[string]bool                 // label keys; true if there is an index
-	sizes     map[bucket]int                  // of buckets with more than fewCandidates objects
+	mu        sync.Mutex                      // guards the three maps
+	functions map[string]toolscache.IndexFunc // the user's index functions, by index name
+	labels    map[string]bool                 // whether a label key has an index
+	sizes     map[bucket]int                  // sizes of buckets larger than fewCandidates
 
 	cursors cursors
 	events  decoded.Events
 }
 
-// New wraps the Indexer of an informer. That of a user's informer may have indexes of fields already, or be nil.
+// New wraps the Indexer of an informer. If the informer comes from the user's NewInformer, inner
+// may be nil, or may already have field indexes.
 func New(inner toolscache.Indexer, gvk schema.GroupVersionKind, namespaced bool, log logr.Logger) *Store {
 	if apiutil.IsNil(inner) {
-		inner = toolscache.NewIndexer(toolscache.MetaNamespaceKeyFunc, toolscache.Indexers{toolscache.NamespaceIndex: toolscache.MetaNamespaceIndexFunc})
+		inner = toolscache.NewIndexer(toolscache.MetaNamespaceKeyFunc,
+			toolscache.Indexers{toolscache.NamespaceIndex: toolscache.MetaNamespaceIndexFunc})
 	}
+
 	s := &Store{
-		inner: inner, gvk: gvk, namespaced: namespaced, log: log, functions: map[string]toolscache.IndexFunc{}, labels: map[string]bool{},
-		sizes: map[bucket]int{}, cursors: cursors{byQuery: map[string]*cursor{}},
+		inner:      inner,
+		gvk:        gvk,
+		namespaced: namespaced,
+		log:        log,
+		functions:  map[string]toolscache.IndexFunc{},
+		labels:     map[string]bool{},
+		sizes:      map[bucket]int{},
+		cursors:    cursors{byQuery: map[string]*cursor{}},
 	}
+
 	for name, function := range inner.GetIndexers() {
 		if strings.HasPrefix(name, fieldIndex) {
-			s.functions[name] = s.ofStored(name, function)
+			s.functions[name] = s.adaptIndexFunc(name, function)
 		}
 	}
 	return s
@@ -54,7 +64,8 @@ func (s *Store) Get(key string) any {
 	return obj
 }
 
-// Events returns what keeps the objects of events decoded for the indexes and handlers of this store.
+// Events returns the cache of decoded objects that this store's index functions and event handlers
+// share.
 func (s *Store) Events() *decoded.Events { return &s.events }
 
 // List returns all stored objects, in no particular order.
@@ -63,5 +74,6 @@ func (s *Store) List() []any { return s.inner.List() }
 // Keys returns the keys of all objects, in no particular order.
 func (s *Store) Keys() []string { return s.inner.ListKeys() }
 
-// Version returns the resourceVersion of the last list, event or bookmark that the store has got.
+// Version returns the resourceVersion of the last list, event or bookmark that the store has
+// received.
 func (s *Store) Version() string { return s.inner.LastStoreSyncResourceVersion() }

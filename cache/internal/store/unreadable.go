@@ -12,25 +12,29 @@ import (
 	"github.com/wherry-dev/wherry/client/apiutil"
 )
 
-// Unreadable takes the place of an object that does not fit its Go type or makes the transform fail, so that the others of its
-// kind go on.
+// An Unreadable is the placeholder for an object that does not fit its Go type or makes the
+// transform fail. Storing a placeholder lets the informer carry on with the other objects of the
+// kind.
 type Unreadable struct {
 	metav1.PartialObjectMetadata
 	// Err is what reads of the object return.
 	Err error
 	// TransformFailed says that the transform is the cause.
 	TransformFailed bool
-	// Partial has the kind's Go type. It is for a deletion, which handlers must get even then.
+	// Partial is as much of the object as is available. Handlers must learn of the deletion even of
+	// an unreadable object, and receive Partial if they have never seen a readable version.
 	Partial runtime.Object
 
 	outdated atomic.Bool
 }
 
-// Outdate is called when the kind was listed again, before the store gets that list.
+// Outdate marks the placeholder as about to be replaced. It is called after a relist, before the
+// store receives the new list.
 func (u *Unreadable) Outdate() { u.outdated.Store(true) }
 
-// GetResourceVersion is empty once a new list may bring the same version in readable form. client-go would take that for a
-// resync, which not every handler gets.
+// GetResourceVersion returns the object's resourceVersion, or "" after Outdate. The new list may
+// contain the object in readable form, but with the same version. client-go treats an update
+// between equal versions as a resync, which it does not deliver to every handler.
 func (u *Unreadable) GetResourceVersion() string {
 	if u.outdated.Load() {
 		return ""
@@ -41,7 +45,8 @@ func (u *Unreadable) GetResourceVersion() string {
 // DeepCopyObject returns the placeholder itself.
 func (u *Unreadable) DeepCopyObject() runtime.Object { return u }
 
-// Hides reports whether a stored object cannot be read in a form. The metadata of one that does not fit its Go type can.
+// Hides reports whether stored is a placeholder for an object that cannot be read in the given
+// form. An object that merely does not fit its Go type can still be read as metadata.
 func Hides(stored any, form apiutil.Form) bool {
 	u, unreadable := stored.(*Unreadable)
 	return unreadable && (form != apiutil.Metadata || u.TransformFailed)

@@ -10,7 +10,8 @@ import (
 	toolscache "k8s.io/client-go/tools/cache"
 )
 
-// View returns the store as client-go's listers expect it: with decoded objects, and without the cache's own indexes.
+// View returns the store as client-go's listers expect it: with decoded objects, and without the
+// cache's own indexes.
 func (s *Store) View() toolscache.Indexer { return view{s.inner, s} }
 
 type view struct {
@@ -18,9 +19,9 @@ type view struct {
 	store *Store
 }
 
-func (v view) Get(obj any) (any, bool, error) { return v.one(v.Indexer.Get(obj)) }
+func (v view) Get(obj any) (any, bool, error) { return v.decodeOne(v.Indexer.Get(obj)) }
 
-func (v view) GetByKey(key string) (any, bool, error) { return v.one(v.Indexer.GetByKey(key)) }
+func (v view) GetByKey(key string) (any, bool, error) { return v.decodeOne(v.Indexer.GetByKey(key)) }
 
 // List cannot return an error, so it logs and leaves out an object that cannot be decoded.
 func (v view) List() []any {
@@ -32,25 +33,29 @@ func (v view) List() []any {
 }
 
 func (v view) Index(name string, obj any) ([]any, error) {
-	return v.many(v.Indexer.Index(name, obj))
+	return v.decodeAll(v.Indexer.Index(name, obj))
 }
 
 func (v view) ByIndex(name, value string) ([]any, error) {
-	return v.many(v.Indexer.ByIndex(name, value))
+	return v.decodeAll(v.Indexer.ByIndex(name, value))
 }
 
+// ListIndexFuncValues leaves out the marker for objects whose index function has failed.
 func (v view) ListIndexFuncValues(name string) []string {
 	return slices.DeleteFunc(v.Indexer.ListIndexFuncValues(name), func(value string) bool {
 		return strings.HasSuffix(value, indexFailed)
 	})
 }
 
-// GetIndexers takes the locks under which a List may add an index.
+// GetIndexers returns a copy of the indexers, without the store's internal ones.
 func (v view) GetIndexers() toolscache.Indexers {
-	v.store.cursors.reading.Lock()
-	defer v.store.cursors.reading.Unlock()
+	// client-go returns its map without copying it, and a concurrent List may add an index to that
+	// map under either of these locks.
+	v.store.cursors.pageMu.Lock()
+	defer v.store.cursors.pageMu.Unlock()
 	v.store.mu.Lock()
 	defer v.store.mu.Unlock()
+
 	visible := toolscache.Indexers{}
 	for name, function := range v.Indexer.GetIndexers() {
 		if !strings.HasPrefix(name, ownIndex) {
@@ -60,9 +65,10 @@ func (v view) GetIndexers() toolscache.Indexers {
 	return visible
 }
 
-func (v view) AddIndexers(more toolscache.Indexers) error { return v.store.AddIndexers(more) }
+func (v view) AddIndexers(indexers toolscache.Indexers) error { return v.store.AddIndexers(indexers) }
 
-func (v view) one(stored any, exists bool, err error) (any, bool, error) {
+// decodeOne decodes the result of an Indexer lookup, or passes on its error.
+func (v view) decodeOne(stored any, exists bool, err error) (any, bool, error) {
 	if !exists || err != nil {
 		return nil, false, err
 	}
@@ -70,11 +76,14 @@ func (v view) one(stored any, exists bool, err error) (any, bool, error) {
 	return obj, err == nil, err
 }
 
-func (v view) many(objects []any, err error) ([]any, error) {
+// decodeAll decodes the results of an Indexer lookup in place, or passes on its error.
+func (v view) decodeAll(objects []any, err error) ([]any, error) {
 	for n, stored := range objects {
 		if objects[n], err = Decoded(stored); err != nil {
 			return nil, err
 		}
 	}
-	return slices.DeleteFunc(objects, func(obj any) bool { return obj == nil }), err // see Filter
+
+	// Stale index entries yield nil objects, as Store.Filter explains.
+	return slices.DeleteFunc(objects, func(obj any) bool { return obj == nil }), err
 }
