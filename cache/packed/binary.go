@@ -13,27 +13,33 @@ import (
 	"k8s.io/apimachinery/pkg/runtime/serializer/cbor/direct"
 )
 
-// An object whose Go type has no protobuf is stored like one in protobuf: its metadata is field 1, so that labels, UID and owners are read
-// in the same way. The field cborContent has the rest as CBOR, which is decoded in half the time of JSON. No Kubernetes type has a
-// field with that number.
+// The binary form stores an object whose Go type has no protobuf encoding, such as a custom
+// resource. It is a protobuf message with two fields. Field 1 holds the metadata, as in built-in
+// types, so that labels, UID and owners can be read in the same way. Field cborContent holds the
+// rest of the object as CBOR, which decodes in half the time of JSON.
+
+// cborContent is a field number that no Kubernetes type uses, so it identifies the binary form.
 const cborContent = 2000
 
-// inBinary returns an object in that form, or nil unless it comes back from there without any difference.
+// inBinary packs original in the binary form. It returns nil if the Go type is unsuitable, or if
+// decoding would not reproduce original exactly.
 func inBinary(kind *Kind, original runtime.Object) *Object {
 	if kind == nil || reflect.TypeOf(original) != kind.Type || hasUnknownJSONDecoder(kind.Type) {
 		return nil
 	}
 
-	// The metadata is encoded apart, in protobuf, so that it can be read without the rest.
-	rest := reflect.New(kind.Type.Elem())
-	rest.Elem().Set(reflect.ValueOf(original).Elem())
-	meta := metadataField(rest)
+	// Encode the metadata and the rest separately. Use a shallow copy, so that clearing the
+	// metadata leaves original intact.
+	clone := reflect.New(kind.Type.Elem())
+	clone.Elem().Set(reflect.ValueOf(original).Elem())
+	meta := metadataField(clone)
 	if meta == nil {
 		return nil
 	}
+
 	metadata, metaErr := meta.Marshal()
 	*meta = metav1.ObjectMeta{}
-	content, err := direct.Marshal(rest.Interface())
+	content, err := direct.Marshal(clone.Interface())
 	if err != nil || metaErr != nil {
 		return nil
 	}
@@ -45,13 +51,14 @@ func inBinary(kind *Kind, original runtime.Object) *Object {
 		return nil
 	}
 
-	if back, _, err := binary.Decoded(); err != nil || !reflect.DeepEqual(back, original) {
+	if roundTrip, _, err := binary.Decoded(); err != nil || !reflect.DeepEqual(roundTrip, original) {
 		return nil
 	}
 	return binary
 }
 
-// metadataField returns the ObjectMeta that is a direct part of the struct behind a pointer, or nil.
+// metadataField returns the ObjectMeta field of the struct that pointer points to. It returns nil
+// if there is none, or if the field is promoted from an embedded struct.
 func metadataField(pointer reflect.Value) *metav1.ObjectMeta {
 	field, found := pointer.Type().Elem().FieldByName("ObjectMeta")
 	if !found || len(field.Index) != 1 {
@@ -63,18 +70,20 @@ func metadataField(pointer reflect.Value) *metav1.ObjectMeta {
 
 // splitBinary returns the two fields of data if it is in the binary form.
 func splitBinary(data []byte) (metadata, content []byte, ok bool) {
-	at, err := metadataIn(data, 0)
+	metaSpan, err := metadataIn(data, 0)
 	if err != nil {
 		return nil, nil, false
 	}
-	number, _, size := protowire.ConsumeTag(data[at.to:])
+
+	number, _, size := protowire.ConsumeTag(data[metaSpan.to:])
 	if size < 0 || number != cborContent {
 		return nil, nil, false
 	}
-	content, size = protowire.ConsumeBytes(data[at.to+size:])
-	return at.of(data), content, size >= 0
+	content, size = protowire.ConsumeBytes(data[metaSpan.to+size:])
+	return metaSpan.of(data), content, size >= 0
 }
 
+// decodeBinary decodes the two results of splitBinary into out.
 func decodeBinary(metadata, content []byte, out runtime.Object) error {
 	meta := metadataField(reflect.ValueOf(out))
 	if meta == nil {

@@ -15,10 +15,13 @@ import (
 	"github.com/wherry-dev/wherry/internal/envelope"
 )
 
-// A decoder such as UnmarshalJSON must copy what it keeps of its argument. Some do not, and work all the same with client-go, which
-// never uses that memory again. So only known decoders get memory that is used again or stored.
+// A method such as UnmarshalJSON must copy any part of its argument that it retains. Some
+// implementations do not, and get away with it because client-go never reuses that memory. This
+// package does reuse it, so it passes pooled or stored bytes only to decoders that are known to
+// copy.
 
-// copiesItsInput reports whether decoding an object is known to keep no part of the data.
+// copiesItsInput reports whether decoding o into out is known to retain no part of the input. That
+// is true of Unstructured, and of Kubernetes' own protobuf decoders.
 func (o *Object) copiesItsInput(out runtime.Object) bool {
 	if _, ok := out.(*unstructured.Unstructured); ok {
 		return true
@@ -27,28 +30,35 @@ func (o *Object) copiesItsInput(out runtime.Object) bool {
 	return !o.isJSON() && isProtobuf && strings.HasPrefix(o.Kind.Type.Elem().PkgPath(), "k8s.io/")
 }
 
-var unknownDecoders sync.Map // the results of hasUnknownJSONDecoder
+// unknownDecoders caches the results of hasUnknownJSONDecoder, by reflect.Type.
+var unknownDecoders sync.Map
 
-// hasUnknownJSONDecoder reports whether the CBOR library would call an UnmarshalJSON that is not Kubernetes' own for a part of a type.
-// It calls that method with memory from a pool.
+// hasUnknownJSONDecoder reports whether decoding CBOR into t would call an UnmarshalJSON method
+// from outside apimachinery. That is unsafe, because the CBOR library passes pooled memory to the
+// method.
 func hasUnknownJSONDecoder(t reflect.Type) bool {
-	has, known := unknownDecoders.Load(t)
-	if !known {
-		has = findJSONDecoder(t, map[reflect.Type]bool{})
-		unknownDecoders.Store(t, has)
+	result, cached := unknownDecoders.Load(t)
+	if !cached {
+		result = findJSONDecoder(t, map[reflect.Type]bool{})
+		unknownDecoders.Store(t, result)
 	}
-	return has.(bool)
+	return result.(bool)
 }
 
+// findJSONDecoder searches t and the types that it contains for hasUnknownJSONDecoder. seen keeps
+// it from looping on recursive types.
 func findJSONDecoder(t reflect.Type, seen map[reflect.Type]bool) bool {
 	if seen[t] || strings.HasPrefix(t.PkgPath(), "k8s.io/apimachinery/") {
 		return false
 	}
 	seen[t] = true
+
+	// The library falls back to UnmarshalJSON only if the type has no UnmarshalCBOR.
 	readsCBOR := reflect.PointerTo(t).Implements(reflect.TypeFor[interface{ UnmarshalCBOR([]byte) error }]())
 	if !readsCBOR && reflect.PointerTo(t).Implements(reflect.TypeFor[json.Unmarshaler]()) {
 		return true
 	}
+
 	switch t.Kind() {
 	case reflect.Map:
 		return findJSONDecoder(t.Key(), seen) || findJSONDecoder(t.Elem(), seen)
