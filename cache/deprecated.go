@@ -18,14 +18,14 @@ var (
 	_ client.KindReader = (*informerCache)(nil)
 )
 
-// Begin makes reads wait for a write. It refuses none.
+// Begin makes reads wait for a write. It never rejects the write.
 //
 // Deprecated: use client.WriteObserver.
 func (c *informerCache) Begin(ctx context.Context, write client.Write) (context.Context, func(client.Outcome), error) {
 	return ctx, c.ObserveWrite(write), nil
 }
 
-// OfKind returns the cache, which reads every kind.
+// OfKind returns the cache itself, which can read every kind.
 //
 // Deprecated: read from the cache itself.
 func (c *informerCache) OfKind(schema.GroupVersionKind, apiutil.Form) client.Reader { return c }

@@ -16,11 +16,13 @@ import (
 	"github.com/wherry-dev/wherry/internal/restmapping"
 )
 
-// lateDiscoveryLimit is how long GetInformer and IndexField wait for discovery if their deadline has passed before the call.
+// lateDiscoveryLimit is how long GetInformer and IndexField wait for discovery if they are called
+// with a context whose deadline has already passed.
 const lateDiscoveryLimit = time.Second
 
-// setupContext returns the context for the discovery of GetInformer and IndexField. In controller-runtime, they add their informer
-// even if the context is nil or has ended. Programs pass a cancelled one on purpose, to start an informer without waiting for it.
+// setupContext returns the context that GetInformer and IndexField use for discovery. As in
+// controller-runtime, these methods add their informer even if ctx is nil or already done. Programs
+// pass a canceled context on purpose, to start an informer without waiting for it to sync.
 func setupContext(ctx context.Context) (context.Context, context.CancelFunc) {
 	switch {
 	case ctx == nil:
@@ -33,18 +35,20 @@ func setupContext(ctx context.Context) (context.Context, context.CancelFunc) {
 	return ctx, func() {}
 }
 
-// mappingOf looks up a kind, and returns when ctx ends.
+// mappingOf returns the REST mapping of gvk.
 //
-// A running cache looks it up in a goroutine, because a program's own mapper takes no context.
+// A program's own RESTMapper takes no context. So while the cache is running, the lookup is done in
+// a goroutine, which lets mappingOf return as soon as ctx is done.
 func (c *informerCache) mappingOf(ctx context.Context, gvk schema.GroupVersionKind) (*meta.RESTMapping, error) {
 	ctx = cmp.Or(ctx, context.Background())
-	answer := c.startLookup(gvk)
-	if answer == nil {
+	results := c.startLookup(gvk)
+	if results == nil {
 		return restmapping.Lookup(ctx, c.mapper, gvk)
 	}
+
 	select {
-	case found := <-answer:
-		return found.mapping, found.err
+	case result := <-results:
+		return result.mapping, result.err
 	case <-ctx.Done():
 		return nil, listwatch.TimeoutError(ctx, gvk)
 	}
@@ -55,17 +59,19 @@ type lookupResult struct {
 	err     error
 }
 
-// startLookup looks up a kind in a goroutine that ends with the cache. It returns nil if the cache is not running.
+// startLookup looks up gvk in a goroutine that is tied to the cache's lifetime, and returns a
+// channel for the result. It returns nil if the cache is not running.
 func (c *informerCache) startLookup(gvk schema.GroupVersionKind) <-chan lookupResult {
 	c.mu.RLock()
 	defer c.mu.RUnlock()
 	if c.ctx == nil || c.ctx.Err() != nil {
 		return nil
 	}
-	answer := make(chan lookupResult, 1)
+
+	results := make(chan lookupResult, 1)
 	c.running.Go(func() {
 		mapping, err := restmapping.Lookup(c.ctx, c.mapper, gvk)
-		answer <- lookupResult{mapping, err}
+		results <- lookupResult{mapping, err}
 	})
-	return answer
+	return results
 }

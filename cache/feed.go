@@ -19,10 +19,13 @@ import (
 	"github.com/wherry-dev/wherry/internal/extension"
 )
 
-// forLiveReads replaces the settings of a kind whose informers only say that an object has changed. A live read ignores the
-// cache's selectors, so they must too. Annotations can hold a copy of the whole object.
+// forLiveReads overrides the user's settings for the informers that report changes to objects which
+// are read directly from the API server (live reads). A live read ignores the cache's selectors, so
+// these informers must ignore them too. They drop annotations, which can hold a copy of the whole
+// object.
 var forLiveReads = Config{
-	LabelSelector: labels.Everything(), FieldSelector: fields.Everything(),
+	LabelSelector: labels.Everything(),
+	FieldSelector: fields.Everything(),
 	Transform: func(in any) (any, error) {
 		if obj, ok := in.(metav1.Object); ok {
 			obj.SetAnnotations(nil)
@@ -32,7 +35,8 @@ var forLiveReads = Config{
 	},
 }
 
-// feed implements extension.Feed.
+// A feed gives a controller with TrackReads the events of a kind that it has read. It implements
+// extension.Feed, which documents the methods.
 type feed struct {
 	cache *informerCache
 	kind  *kind
@@ -57,8 +61,11 @@ func (f feed) Subscribe(h toolscache.ResourceEventHandler) (extension.Subscripti
 func (f feed) Version(key client.ObjectKey) (version string, known bool) {
 	informers, err := f.kind.informersFor(key.Namespace)
 	if err != nil || len(informers) == 0 {
+		// An object outside the cached namespaces is known not to be stored. But if its informer
+		// has merely not been created yet, nothing is known.
 		return "", !errors.Is(err, errNotInUse)
 	}
+
 	i := informers[0]
 	known = isClosed(i.synced)
 	return store.VersionOf(i.store.Get(i.reader.storeKey(key))), known
@@ -71,15 +78,19 @@ func (f feed) IndexValues(obj metav1.Object, field string) (values []string, kno
 	return nil, false
 }
 
-// Informer starts the informers of all namespaces that the cache has. ok is false if the user has selected the kind by fields: the feed
-// would ignore that, and a role may allow no more.
+// Informer starts the feed's informers for all cached namespaces, and returns them as one Informer.
+//
+// ok is false if the user has restricted the kind with a field selector. A feed for live reads
+// would ignore that selector, and RBAC may forbid listing the kind without it.
 func (f feed) Informer() (_ Informer, ok bool, _ error) {
-	ordinary := kindKey{gvk: f.kind.gvk, form: f.kind.form}
-	for _, scope := range f.cache.settings.scopes(ordinary, f.kind.namespaced, nil) {
+	// Use a key without forLiveReads, to get the user's own settings.
+	regularKey := kindKey{gvk: f.kind.gvk, form: f.kind.form}
+	for _, scope := range f.cache.settings.scopes(regularKey, f.kind.namespaced, nil) {
 		if !scope.Field.Empty() {
 			return nil, false, nil
 		}
 	}
+
 	return kindInformer{f.kind}, true, f.kind.requireAll()
 }
 
@@ -91,17 +102,22 @@ type subscription struct {
 
 func (s subscription) Cancel() error { return s.handler.remove() }
 
+// Await starts the informers for namespace, and waits until the handler has received their first
+// lists.
 func (s subscription) Await(ctx context.Context, namespace string) error {
 	k := s.kind
 	err := s.require(namespace)
 	if err != nil {
 		return err
 	}
-	// A joining namespace is no error: the handler gets its objects when it has joined.
+
+	// A namespace that is still joining (see joining.go) is not an error. The handler is not
+	// registered for it yet, and receives its objects once it has joined.
 	informers, err := k.syncedInformers(ctx, namespace, namespace == AllNamespaces)
 	if err != nil {
 		return s.cache.readError(ctx, err, "watch: "+namespace, namespace)
 	}
+
 	for _, i := range informers {
 		if part := s.handler.partFor(i); part != nil && !i.await(part.HasSyncedChecker().Done(), k.stopped, ctx.Done()) {
 			return errors.Join(fmt.Errorf("the wait for the events of %s has ended", k.gvk), ctx.Err())
@@ -110,16 +126,18 @@ func (s subscription) Await(ctx context.Context, namespace string) error {
 	return nil
 }
 
-// require makes the informers of a namespace.
+// require creates the informers for namespace. For AllNamespaces, it fails if a live read could
+// return objects whose changes the feed would miss.
 func (f feed) require(namespace string) error {
 	k := f.kind
 	if namespace != AllNamespaces {
 		return k.require(namespace)
 	}
-	switch _, all := k.members.Load().byNamespace[AllNamespaces]; {
+
+	switch _, clusterWide := k.members.Load().byNamespace[AllNamespaces]; {
 	case k.forLiveReads && k.shard != nil:
 		return errors.New("the read covers all namespaces, but a shard has only some, unless shards.Options.Whole lists the kind")
-	case k.forLiveReads && !all:
+	case k.forLiveReads && !clusterWide:
 		return errors.New("the read covers all namespaces, but the cache has only some. Cache the kind: " +
 			"remove it from the client's DisableFor, or set the client's option Unstructured if you read it unstructured. " +
 			"With a ClusterRole, you can instead add cache.AllNamespaces to the kind's ByObject.Namespaces")

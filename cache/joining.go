@@ -15,27 +15,32 @@ import (
 	"github.com/wherry-dev/wherry/client"
 )
 
-// A namespace is joining if an own write has given it the labels of NamespaceSelector, and the watch of namespaces has not brought
-// that yet. Only that watch changes the members of a kind. Until then, reads in the namespace go to the API server.
+// A namespace is joining if a write by the cache's own client (an own write) has made it match
+// NamespaceSelector, but the watch of Namespaces has not delivered that change yet. Only that watch
+// adds informers to a kind, so until then reads in the namespace go to the API server.
 
-// informersWithJoining is informersToRead, and adds an informer that does not run for each joining namespace of the read.
+// informersWithJoining is like informersToRead, but adds a temporary informer for each joining
+// namespace that the read covers.
 func (k *kind) informersWithJoining(ctx context.Context, namespace string, ignoresOwnWrites bool) ([]*informer, error) {
-	// This comes first. If no own write is unconfirmed now, the members that are read next have every namespace that has joined.
+	// Check for unconfirmed writes before looking up the informers. In the opposite order, a
+	// namespace whose event arrived between the two steps would be missed.
 	if k.selected == nil || ignoresOwnWrites || k.selected.consistent.Unconfirmed() == 0 {
 		return k.informersToRead(ctx, namespace)
 	}
 
 	informers, err := k.informersToRead(ctx, namespace)
-	mayLackOne := errors.Is(err, errNotSelected) || err == nil && namespace == AllNamespaces
-	if !mayLackOne {
+	mayLackNamespace := errors.Is(err, errNotSelected) || err == nil && namespace == AllNamespaces
+	if !mayLackNamespace {
 		return informers, err
 	}
 
+	// This waits for the events of the own writes. They usually arrive, so look up the informers
+	// again afterwards.
 	selected, selectedErr := k.selectedWithOwnWrites(ctx, namespace)
 	if selectedErr != nil {
 		return nil, fmt.Errorf("find the namespaces of NamespaceSelector: %w", selectedErr)
 	}
-	informers, err = k.informersToRead(ctx, namespace) // usually, the event has arrived meanwhile
+	informers, err = k.informersToRead(ctx, namespace)
 	if err != nil && !errors.Is(err, errNotSelected) {
 		return nil, err
 	}
@@ -51,12 +56,15 @@ func (k *kind) informersWithJoining(ctx context.Context, namespace string, ignor
 	return slices.Concat(informers, joining), err
 }
 
-// selectedWithOwnWrites returns the selected namespaces of the kind's shard that a read covers.
+// selectedWithOwnWrites returns the namespaces in the kind's shard that match NamespaceSelector
+// once own writes are taken into account. Unless namespace is AllNamespaces, it checks only that
+// namespace.
 func (k *kind) selectedWithOwnWrites(ctx context.Context, namespace string) (map[string]bool, error) {
 	req := consistency.Request{Key: client.ObjectKey{Name: namespace}}
 	if namespace == AllNamespaces {
 		req.Query = &store.Query{}
 	}
+
 	found, err := k.selected.consistent.Read(ctx, req)
 	selected := map[string]bool{}
 	for _, item := range found {
@@ -67,12 +75,15 @@ func (k *kind) selectedWithOwnWrites(ctx context.Context, namespace string) (map
 	return selected, err
 }
 
-// joiningInformers makes the informers for one read. They have the options and indexes that the members will have.
+// joiningInformers creates a temporary informer for each of the namespaces. They never run, and
+// serve a single read. They have the same options and indexes as the permanent informers will, so
+// that the read gives the same result.
 func (k *kind) joiningInformers(namespaces map[string]bool) (informers []*informer, err error) {
 	for _, sc := range k.scopes(slices.Collect(maps.Keys(namespaces))) {
 		if !namespaces[sc.Namespace] {
-			continue // one of DefaultNamespaces
+			continue // scopes also returns those of DefaultNamespaces
 		}
+
 		sc.Shard = k.shard
 		i, err := k.newInformer(sc)
 		if err == nil {
@@ -81,6 +92,7 @@ func (k *kind) joiningInformers(namespaces map[string]bool) (informers []*inform
 		if err != nil {
 			return nil, fmt.Errorf("cache %s: %w", k.gvk, err)
 		}
+
 		i.joining = true
 		informers = append(informers, i)
 	}

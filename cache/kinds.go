@@ -24,17 +24,18 @@ import (
 	"github.com/wherry-dev/wherry/client/apiutil"
 )
 
-// kindToRead returns the kind for a read into an object or, with options, a list. If it is not cached yet, kindToRead adds it.
-func (c *informerCache) kindToRead(ctx context.Context, target runtime.Object, list *client.ListOptions) (*kind, error) {
+// kindToRead returns the kind that answers a read into target, and adds it to the cache if
+// necessary. listOpts is nil for a Get.
+func (c *informerCache) kindToRead(ctx context.Context, target runtime.Object, listOpts *client.ListOptions) (*kind, error) {
 	key, err := c.keyOf(target)
 	if err != nil {
 		return nil, err
 	}
 
 	var k *kind
-	if list != nil {
+	if listOpts != nil {
 		key.gvk = apiutil.ItemKind(key.gvk)
-		k = c.findKindToList(key, list.FieldSelector)
+		k = c.findKindToList(key, listOpts.FieldSelector)
 	} else {
 		k = c.findKind(key)
 	}
@@ -46,7 +47,8 @@ func (c *informerCache) kindToRead(ctx context.Context, target runtime.Object, l
 	case <-c.started:
 	default:
 		if _, err := c.mappingOf(ctx, key.gvk); meta.IsNoMatchError(err) {
-			return nil, err // programs find out in this way whether a kind is installed
+			// Programs rely on this error to find out before Start whether a kind is installed.
+			return nil, err
 		}
 		return nil, &ErrCacheNotStarted{}
 	}
@@ -66,17 +68,17 @@ func (c *informerCache) keyOf(obj runtime.Object) (kindKey, error) {
 	return kindKey{gvk: gvk, form: apiutil.FormOf(obj)}, err
 }
 
-// ownKind returns a kind if it is cached in that form, or nil.
-func (c *informerCache) ownKind(key kindKey) *kind {
+// exactKind returns the kind that is cached in exactly the form of key, or nil.
+func (c *informerCache) exactKind(key kindKey) *kind {
 	c.mu.RLock()
 	defer c.mu.RUnlock()
 	return c.kinds[key]
 }
 
-// findKind returns the kind that answers reads, or nil. Metadata that is not cached is read from the typed objects, if that gives
-// the same result.
+// findKind returns the cached kind that answers reads for key, or nil. If metadata is not cached
+// separately, it is read from the typed objects, provided that this gives the same result.
 func (c *informerCache) findKind(key kindKey) *kind {
-	if k := c.ownKind(key); k != nil {
+	if k := c.exactKind(key); k != nil {
 		return k
 	}
 	if typed := c.typedKindFor(key); typed != nil && typed.hasPlainMetadata.Load() {
@@ -85,49 +87,57 @@ func (c *informerCache) findKind(key kindKey) *kind {
 	return nil
 }
 
-// findKindToList is findKind for a List. Metadata may be selected by an index that only the typed objects have.
+// findKindToList is like findKind, but for a List with the given field selector. A List of metadata
+// uses the typed objects if only they have the indexes that it needs.
 func (c *informerCache) findKindToList(key kindKey, selector fields.Selector) *kind {
 	if key.form != apiutil.Metadata || len(store.IndexesFor(selector)) == 0 {
 		return c.findKind(key)
 	}
-	answers := func(k *kind) bool { return k != nil && k.hasIndexes(selector) }
-	own, typed := c.ownKind(key), c.typedKindFor(key)
-	if !answers(own) && answers(typed) {
+
+	hasIndexes := func(k *kind) bool { return k != nil && k.hasIndexes(selector) }
+	metadata, typed := c.exactKind(key), c.typedKindFor(key)
+	if !hasIndexes(metadata) && hasIndexes(typed) {
 		return typed
 	}
-	return own
+	return metadata
 }
 
-// typedKindFor returns the typed kind for a key of metadata, or nil if it is not cached or has other settings.
+// typedKindFor returns the typed counterpart of a metadata key. It returns nil if key has another
+// form, if the typed objects are not cached, or if the two forms have separate settings.
 func (c *informerCache) typedKindFor(key kindKey) *kind {
 	if key.form != apiutil.Metadata || c.settings.separatesMetadata(key.gvk) {
 		return nil
 	}
-	return c.ownKind(kindKey{gvk: key.gvk, form: apiutil.Typed})
+	return c.exactKind(kindKey{gvk: key.gvk, form: apiutil.Typed})
 }
 
-// ensureKind returns a kind. If it is not cached yet, ensureKind creates it, and starts it if the cache is started. target is an
-// object or a list of the kind, in the form of key.
+// ensureKind returns the kind for key. If it is not cached yet, ensureKind adds it, and starts it
+// if the cache is running. target is an object or a list of the kind, in the form of key.
 func (c *informerCache) ensureKind(ctx context.Context, key kindKey, target runtime.Object) (*kind, error) {
-	if k := c.ownKind(key); k != nil {
+	if k := c.exactKind(key); k != nil {
 		return k, nil
 	}
-	made, err := c.makeKind(ctx, key, target)
+
+	// makeKind may send discovery requests, so call it without the lock.
+	newKind, err := c.makeKind(ctx, key, target)
 	if err != nil {
 		return nil, err
 	}
+
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if k := c.kinds[key]; k != nil {
-		return k, nil
+		return k, nil // another goroutine was faster
 	}
-	c.kinds[key] = made
+
+	c.kinds[key] = newKind
 	c.linkForms(key.gvk.GroupKind())
 	c.optional.addEarlyIndexes(c.kinds)
-	return made, c.startKind(made)
+	return newKind, c.startKind(newKind)
 }
 
-// ensureWholeKind is ensureKind, and makes the informers of all the kind's namespaces.
+// ensureWholeKind is like ensureKind, but also creates the informers for all of the kind's
+// namespaces.
 func (c *informerCache) ensureWholeKind(ctx context.Context, key kindKey, target runtime.Object) (*kind, error) {
 	ctx, cancel := setupContext(ctx)
 	defer cancel()
@@ -135,30 +145,33 @@ func (c *informerCache) ensureWholeKind(ctx context.Context, key kindKey, target
 	if err != nil {
 		return nil, err
 	}
+
 	return k, k.requireAll()
 }
 
-// makeKind returns a new kind, which the cache does not know yet.
+// makeKind looks up the REST mapping for key and creates its kind, without adding it to the cache.
 func (c *informerCache) makeKind(ctx context.Context, key kindKey, target runtime.Object) (*kind, error) {
 	mapping, err := c.mappingOf(ctx, key.gvk)
 	if meta.IsNoMatchError(err) {
-		return nil, err // as it is: programs assert its type
+		return nil, err // not wrapped, because programs assert its type
 	}
 	if err != nil {
 		return nil, fmt.Errorf("cache %s: %w", key.gvk, err)
 	}
+
 	example, err := exampleOf(target, key, c.informers.config.Scheme)
 	if err != nil {
 		return nil, err
 	}
-	made, err := c.newKind(key, example, mapping)
+	k, err := c.newKind(key, example, mapping)
 	if err != nil {
 		return nil, fmt.Errorf("cache %s: %w", key.gvk, err)
 	}
-	return made, nil
+	return k, nil
 }
 
-// startKind runs a kind if the cache is started. The caller holds mu.
+// startKind runs k if the cache is running. Before Start it does nothing, and after the cache has
+// stopped it stops k and fails. The caller must hold mu.
 func (c *informerCache) startKind(k *kind) error {
 	switch {
 	case c.ctx == nil:
@@ -171,11 +184,12 @@ func (c *informerCache) startKind(k *kind) error {
 	return nil
 }
 
-// removeKind stops and removes the kind under a key. If only is not nil, it does so only if that is the kind.
-func (c *informerCache) removeKind(key kindKey, only *kind) {
+// removeKind stops and removes the kind for key. If expected is not nil, it does nothing unless key
+// still refers to that kind.
+func (c *informerCache) removeKind(key kindKey, expected *kind) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if k := c.kinds[key]; k != nil && (only == nil || k == only) {
+	if k := c.kinds[key]; k != nil && (expected == nil || k == expected) {
 		delete(c.kinds, key)
 		c.linkForms(key.gvk.GroupKind())
 		k.otherForms.Store(nil)
@@ -190,7 +204,7 @@ func (c *informerCache) allKinds() []*kind {
 	return slices.Collect(maps.Values(c.kinds))
 }
 
-// allInformers returns the informers of all kinds, and that of the selected namespaces.
+// allInformers returns the informers of all kinds, and the informer behind NamespaceSelector.
 func (c *informerCache) allInformers() (all []*informer) {
 	if c.selected != nil {
 		all = append(all, c.selected)
@@ -201,13 +215,19 @@ func (c *informerCache) allInformers() (all []*informer) {
 	return all
 }
 
-// newKind makes a kind. Unless it follows selected namespaces, it has no informers yet. example is an empty object of the kind in the
-// form to be cached. No request is sent.
+// newKind creates a kind without sending any request. example is an empty object of the kind, in
+// the form to be cached.
 func (c *informerCache) newKind(key kindKey, example runtime.Object, mapping *meta.RESTMapping) (*kind, error) {
 	k := &kind{
-		kindKey: key, mapping: mapping, namespaced: mapping.Scope.Name() == meta.RESTScopeNameNamespace,
-		registrations: map[*registration]bool{}, indexers: toolscache.Indexers{},
-		changed: make(chan struct{}, 1), begun: make(chan struct{}), synced: make(chan struct{}), stopped: make(chan struct{}),
+		kindKey:       key,
+		mapping:       mapping,
+		namespaced:    mapping.Scope.Name() == meta.RESTScopeNameNamespace,
+		registrations: map[*registration]bool{},
+		indexers:      toolscache.Indexers{},
+		changed:       make(chan struct{}, 1),
+		begun:         make(chan struct{}),
+		synced:        make(chan struct{}),
+		stopped:       make(chan struct{}),
 	}
 	k.stop = sync.OnceFunc(func() { close(k.stopped) })
 
@@ -216,8 +236,10 @@ func (c *informerCache) newKind(key kindKey, example runtime.Object, mapping *me
 		return nil, err
 	}
 	if key.forLiveReads && !dividesNamespaces(k.shard) {
-		k.shard = nil // a live read finds the objects of all shards
+		k.shard = nil // a live read can return objects of any shard, so watch them all
 	}
+
+	// NamespaceSelector applies unless ByObject gives the kind namespaces of its own.
 	if k.namespaced && c.settings.byObject(key.gvk, key.form).Namespaces == nil {
 		k.selected = c.selected
 	}
@@ -230,20 +252,29 @@ func (c *informerCache) newKind(key kindKey, example runtime.Object, mapping *me
 	}
 
 	k.members.Store(&members{})
+
+	// These objects can answer reads of metadata only if no user code can have changed them.
 	_, hasObjectMeta := example.(metav1.ObjectMetaAccessor)
-	k.hasPlainMetadata.Store(hasObjectMeta && c.informers.config.NewInformer == nil && !c.settings.transforms(key.gvk, key.form, k.namespaced))
+	k.hasPlainMetadata.Store(hasObjectMeta && c.informers.config.NewInformer == nil &&
+		!c.settings.transforms(key.gvk, key.form, k.namespaced))
+
+	// A kind that follows NamespaceSelector gets its informers now, and any other on first use.
 	return k, k.setMembers(func(string) bool { return k.selected != nil })
 }
 
-// shardOf returns which objects of a kind the options select by hash, or nil for all.
+// shardOf returns the selector that Options.Shard gives for a kind, or nil if the cache holds all
+// of its objects.
 func (c *informerCache) shardOf(gvk schema.GroupVersionKind, namespaced bool) (sharding.Selector, error) {
 	if c.shard == nil {
 		return nil, nil
 	}
+
 	shard, err := c.shard(gvk, namespaced)
 	if err != nil || shard == nil || shard.Empty() {
 		return nil, err
 	}
+
+	// Validate the selector by trying it on an empty object.
 	if _, err := shard.Matches(&metav1.PartialObjectMetadata{}); err != nil {
 		return nil, fmt.Errorf("the shard selector %q is invalid: %w", shard, err)
 	}

@@ -15,25 +15,34 @@ import (
 	"github.com/wherry-dev/wherry/cache/internal/listwatch"
 )
 
-// members are the informers that a kind has at one time: one for each namespace that is named or selected, and one under
-// AllNamespaces if the others are cached. Each is made when it is first needed. There may be none. The value does not change.
+// members is an immutable snapshot of a kind's informers, of which there may be none. A kind has
+// one informer for each namespace that the options name or NamespaceSelector matches, and one under
+// AllNamespaces if the remaining namespaces are cached too. Each is created when it is first
+// needed.
 type members struct {
-	all         []*informer
-	byNamespace map[string][]*informer // one each, or nil if it has not been needed
-	complete    bool                   // all have been made
-	selectedAt  string                 // the version of the selected namespaces
-	// counted has the counters of informers that have left, by their place in kindMetrics, so that no sum falls.
+	// all holds the informers that have been created.
+	all []*informer
+	// byNamespace has an entry for every cached namespace: a slice with its one informer, or nil if
+	// that has not been created yet.
+	byNamespace map[string][]*informer
+	// complete is set if every entry of byNamespace has its informer.
+	complete bool
+	// selectedAt is the resourceVersion of the selected Namespaces on which the snapshot is based.
+	selectedAt string
+	// counted holds the final counts of removed informers, by their index in kindMetrics, so that
+	// the kind's counters never decrease.
 	counted map[int]float64
 }
 
 func (k *kind) informers() []*informer { return k.members.Load().all }
 
-// follows reports whether the members are those of the latest selected namespaces.
+// follows reports whether m is up to date with selected, the informer behind NamespaceSelector.
 func (m *members) follows(selected *informer) bool {
 	return m.selectedAt != "" && m.selectedAt == selected.source.Version()
 }
 
-// scopeOf returns the key of byNamespace under which a namespace is cached, if it is.
+// scopeOf returns the key of byNamespace that covers namespace: the namespace itself, or else
+// AllNamespaces. cached is false if there is neither.
 func (m *members) scopeOf(namespace string) (key string, cached bool) {
 	if _, named := m.byNamespace[namespace]; named {
 		return namespace, true
@@ -42,7 +51,8 @@ func (m *members) scopeOf(namespace string) (key string, cached bool) {
 	return AllNamespaces, cached
 }
 
-// informersFor returns the informers that cache a namespace. For AllNamespaces it returns all that have been made.
+// informersFor returns the informers that cache namespace, without creating any. For AllNamespaces,
+// it returns all that exist so far.
 func (k *kind) informersFor(namespace string) ([]*informer, error) {
 	m := k.members.Load()
 	wantsAll := !k.namespaced || namespace == AllNamespaces
@@ -63,12 +73,14 @@ func (k *kind) informersFor(namespace string) ([]*informer, error) {
 	return nil, unknownNamespace(k.gvk, slices.Collect(maps.Keys(m.byNamespace)))
 }
 
-// require makes the informer that caches a namespace. The others can wait: the program may have no rights there.
+// require creates the informer for namespace if it is missing. It creates no others, because the
+// program may lack permissions in their namespaces.
 func (k *kind) require(namespace string) error {
 	m := k.members.Load()
 	if m.complete {
 		return nil
 	}
+
 	key, cached := m.scopeOf(namespace)
 	if !cached || m.byNamespace[key] != nil {
 		return nil
@@ -76,7 +88,7 @@ func (k *kind) require(namespace string) error {
 	return k.setMembers(func(namespace string) bool { return namespace == key })
 }
 
-// requireAll makes all informers of the kind.
+// requireAll creates all of the kind's informers that are missing.
 func (k *kind) requireAll() error {
 	if k.members.Load().complete {
 		return nil
@@ -84,10 +96,12 @@ func (k *kind) requireAll() error {
 	return k.updateMembers()
 }
 
-// updateMembers makes all informers that are missing, and stops those of namespaces that have left.
+// updateMembers creates all missing informers, and stops those whose namespace is no longer
+// selected.
 func (k *kind) updateMembers() error { return k.setMembers(func(string) bool { return true }) }
 
-// setMembers is updateMembers, but makes only the informers that are needed.
+// setMembers is like updateMembers, but creates a missing informer only if needed returns true for
+// its namespace.
 func (k *kind) setMembers(needed func(namespace string) bool) error {
 	k.mu.Lock()
 	defer k.mu.Unlock()
@@ -100,10 +114,12 @@ func (k *kind) setMembers(needed func(namespace string) bool) error {
 		selected = k.selected.store.Keys()
 	}
 
+	// Carry over the existing informers, and create those that are needed.
 	for _, sc := range k.scopes(selected) {
 		if sc.Namespace != AllNamespaces && !hasNamespace(k.shard, sc.Namespace) {
 			continue
 		}
+
 		member := old.byNamespace[sc.Namespace]
 		if member == nil && needed(sc.Namespace) {
 			i, err := k.newMember(sc)
@@ -112,11 +128,13 @@ func (k *kind) setMembers(needed func(namespace string) bool) error {
 			}
 			member = []*informer{i}
 		}
+
 		next.complete = next.complete && member != nil
-		next.all, next.byNamespace[sc.Namespace] = append(next.all, member...), member
+		next.all = append(next.all, member...)
+		next.byNamespace[sc.Namespace] = member
 	}
 
-	// Informers that were not taken over have lost their namespace.
+	// Stop the informers that were not carried over. Their namespaces are no longer selected.
 	for _, i := range old.all {
 		if next.byNamespace[i.scope.Namespace] == nil {
 			close(i.left)
@@ -127,7 +145,7 @@ func (k *kind) setMembers(needed func(namespace string) bool) error {
 		}
 	}
 
-	// Only kind.run starts informers. One pending signal is enough for it.
+	// Signal kind.run, which starts the new informers. One pending signal is enough.
 	k.members.Store(next)
 	select {
 	case k.changed <- struct{}{}:
@@ -151,7 +169,9 @@ func (k *kind) newMember(sc listwatch.Scope) (*informer, error) {
 	return i, i.store.AddIndexers(k.indexers)
 }
 
-// memberChanges yields when the kind's first informers are known, and then whenever it may have new ones, until ctx is done.
+// memberChanges yields once when the kind's first informers are known, and again whenever it may
+// have new ones, until ctx is done. If the kind follows NamespaceSelector, memberChanges also
+// updates the members whenever the selected namespaces change.
 func (k *kind) memberChanges(ctx context.Context) iter.Seq[struct{}] {
 	return func(yield func(struct{}) bool) {
 		if k.selected == nil {
@@ -173,12 +193,14 @@ func (k *kind) memberChanges(ctx context.Context) iter.Seq[struct{}] {
 			default:
 			}
 		}
-		r, err := k.selected.source.Informer().AddEventHandlerWithResyncPeriod(toolscache.ResourceEventHandlerFuncs{AddFunc: notify, DeleteFunc: notify}, 0)
+		handle, err := k.selected.source.Informer().AddEventHandlerWithResyncPeriod(
+			toolscache.ResourceEventHandlerFuncs{AddFunc: notify, DeleteFunc: notify}, 0)
 		if err != nil {
 			return // the cache has stopped
 		}
-		defer func() { _ = k.selected.source.Informer().RemoveEventHandler(r) }()
+		defer func() { _ = k.selected.source.Informer().RemoveEventHandler(handle) }()
 
+		// Wait for the first list of Namespaces, and after that for each change.
 		for next := k.selected.synced; k.selected.await(next, ctx.Done(), nil); next = changed {
 			if err := k.updateMembers(); err != nil {
 				k.selected.log.Error(err, "A selected namespace cannot be cached", "for", k.gvk.String())
@@ -190,8 +212,9 @@ func (k *kind) memberChanges(ctx context.Context) iter.Seq[struct{}] {
 	}
 }
 
-// informersToRead is informersFor with the latest selected namespaces: the event of one kind may lead to a read of another
-// before that has followed.
+// informersToRead is like informersFor, but first brings the members up to date with the selected
+// namespaces. Each kind follows them on its own, so an event of one kind can lead to a read of
+// another kind that has not caught up yet.
 func (k *kind) informersToRead(ctx context.Context, namespace string) ([]*informer, error) {
 	if k.selected != nil && !k.members.Load().follows(k.selected) {
 		if err := k.selected.waitForSync(ctx, k.stopped); err != nil {

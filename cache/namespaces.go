@@ -18,25 +18,31 @@ import (
 	"github.com/wherry-dev/wherry/internal/extension"
 )
 
+// errNotSelected is the error for a read in a namespace that does not match NamespaceSelector.
 var errNotSelected = fixedError{unknownNamespaceText, "give the namespace the labels of NamespaceSelector, or read with the API reader"}
 
-// selectNamespaces makes the informer of the namespaces that match a selector. It belongs to no kind, so the user's options for
-// Namespaces do not apply to it.
+// selectNamespaces creates the informer that watches the Namespaces matching
+// opts.NamespaceSelector. It is separate from the cached kinds, so the user's options for Namespace
+// objects do not apply to it.
 func selectNamespaces(informers informerMaker, opts *Options) (*informer, error) {
 	selector := opts.NamespaceSelector
 	if _, all := opts.DefaultNamespaces[AllNamespaces]; all {
 		return nil, errors.New("NamespaceSelector has no effect while DefaultNamespaces has AllNamespaces: remove one of them")
 	}
-	if labels.MatchesNothing(selector) { // its text would select everything
+	// Such a selector is sent as an empty string, which the server takes to match everything.
+	if labels.MatchesNothing(selector) {
 		return nil, errors.New("NamespaceSelector can match no namespace: give it a label, or leave it nil")
 	}
+
 	gvk := schema.GroupVersionKind{Version: "v1", Kind: "Namespace"}
 	mapping := &meta.RESTMapping{Resource: gvk.GroupVersion().WithResource("namespaces"), Scope: meta.RESTScopeRoot}
 	scope := newScope(AllNamespaces, Config{LabelSelector: selector, Transform: listwatch.StripManagedFields})
 	return informers.make(&metav1.PartialObjectMetadata{}, gvk, mapping, scope, &decoded.Reads{})
 }
 
-// unwatchedError is the error of a read in a namespace that has left.
+// An unwatchedError is the error for a read in a namespace that is not selected, and from which no
+// handler receives events. A controller drops its keys in such a namespace, because it gets them
+// again if the namespace is selected again.
 type unwatchedError struct {
 	error
 	namespace string
@@ -47,12 +53,16 @@ var _ extension.UnwatchedError = unwatchedError{}
 func (e unwatchedError) Unwrap() error              { return e.error }
 func (e unwatchedError) UnwatchedNamespace() string { return e.namespace }
 
-// markUnwatched returns an unwatchedError for err if it is one.
+// markUnwatched wraps err in an unwatchedError if it is errNotSelected and none of the kinds still
+// delivers events from namespace. Otherwise it returns err unchanged.
 func markUnwatched(ctx context.Context, kinds []*kind, err error, namespace string) error {
 	watches := func(k *kind) bool {
-		_, unknown := k.informersToRead(ctx, namespace) // every kind must see it leave, to list it again later
-		return k.namespaced && unknown == nil && k.hasHandlers()
+		// As a side effect, informersToRead makes k drop the namespace now. That guarantees a new
+		// list, and so new events, if the namespace is selected again.
+		_, lookupErr := k.informersToRead(ctx, namespace)
+		return k.namespaced && lookupErr == nil && k.hasHandlers()
 	}
+
 	if !errors.Is(err, errNotSelected) || slices.ContainsFunc(kinds, watches) {
 		return err
 	}

@@ -13,9 +13,10 @@ import (
 	"github.com/wherry-dev/wherry/client"
 )
 
-// optionalKinds are the kinds that the server need not have. The zero value has none.
+// optionalKinds is the set of kinds that are allowed to be missing from the server, such as those
+// of a CRD that may be installed later. The zero value is an empty set.
 type optionalKinds struct {
-	marked       sync.Map                          // by schema.GroupVersionKind
+	marked       sync.Map                          // the keys are of type schema.GroupVersionKind
 	earlyIndexes map[earlyIndex]client.IndexerFunc // guarded by the cache's mu
 	log          logr.Logger
 }
@@ -33,23 +34,26 @@ func (o *optionalKinds) has(gvk schema.GroupVersionKind) bool {
 	return marked
 }
 
-// indexLater keeps an index until its kind is cached. The caller holds the cache's mu.
-func (o *optionalKinds) indexLater(index earlyIndex, values client.IndexerFunc, cached map[kindKey]*kind) error {
+// indexLater remembers a field index, and has it added once its kind is cached. The caller must
+// hold the cache's mu.
+func (o *optionalKinds) indexLater(index earlyIndex, values client.IndexerFunc, kinds map[kindKey]*kind) error {
 	if o.earlyIndexes[index] != nil {
 		return indexConflict(index.gvk, index.field)
 	}
+
 	if o.earlyIndexes == nil {
 		o.earlyIndexes = map[earlyIndex]client.IndexerFunc{}
 	}
 	o.earlyIndexes[index] = values
-	o.addEarlyIndexes(cached) // the kind may have come meanwhile
+	o.addEarlyIndexes(kinds) // the kind may have been installed and cached in the meantime
 	return nil
 }
 
-// addEarlyIndexes gives the cached kinds their indexes. The caller holds the cache's mu, so no read finds a kind without them.
-func (o *optionalKinds) addEarlyIndexes(cached map[kindKey]*kind) {
+// addEarlyIndexes adds the remembered indexes to those of their kinds that are now cached. The
+// caller must hold the cache's mu, so that no read finds a kind without its indexes.
+func (o *optionalKinds) addEarlyIndexes(kinds map[kindKey]*kind) {
 	for index, values := range o.earlyIndexes {
-		if k := cached[index.kindKey]; k != nil {
+		if k := kinds[index.kindKey]; k != nil {
 			delete(o.earlyIndexes, index)
 			if err := k.addIndexers(store.FieldIndex(index.field, values)); err != nil {
 				o.log.Error(err, "An index cannot be added to a kind that was installed")

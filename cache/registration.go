@@ -15,34 +15,47 @@ import (
 	"github.com/wherry-dev/wherry/internal/extension"
 )
 
-// registration represents a handler that is added to all informers of a kind, also to later ones.
+// A registration represents an event handler that is added to every informer of a kind, including
+// informers that are created later.
 type registration struct {
 	of          kindInformer
-	user        toolscache.ResourceEventHandler
+	user        toolscache.ResourceEventHandler // the handler that the caller has passed
 	options     toolscache.HandlerOptions
-	takesPacked bool       // the user reads only metadata, so objects need not be decoded
-	tracksReads bool       // the user is TrackReads
-	calling     sync.Mutex // each informer calls the user from a goroutine of its own
+	takesPacked bool // the handler reads only metadata, so objects need not be decoded
+	tracksReads bool // the handler belongs to a controller's TrackReads option
 
-	parts    map[*informer]toolscache.ResourceEventHandlerRegistration // guarded by the kind's mu
-	optional bool                                                      // the user expects the server to lose the kind; guarded by the kind's mu
-	synced   toolscache.DoneChecker
-	removed  chan struct{}
+	// calling serializes the calls of the handler, which each informer makes from its own
+	// goroutine.
+	calling sync.Mutex
+
+	// parts holds client-go's registration with each informer. It is guarded by the kind's mu.
+	parts map[*informer]toolscache.ResourceEventHandlerRegistration
+	// optional is set if the handler expects that the kind may be removed from the server. It is
+	// guarded by the kind's mu.
+	optional bool
+
+	synced  toolscache.DoneChecker // see HasSyncedChecker
+	removed chan struct{}          // closed by remove
 }
 
+// add registers the handler with the kind, and adds it to the informers that exist now.
 func (r *registration) add() error {
 	k := r.of.kind
 	k.mu.Lock()
 	defer k.mu.Unlock()
+
 	k.registrations[r] = true
 	if h, ok := embedded.Find[extension.OptionalHandler](r.user); ok {
 		r.optional = h.KindIsOptional()
 	}
+
 	for _, i := range k.informers() {
 		if err := r.addTo(i); err != nil {
 			return fmt.Errorf("the informer of %s takes no handler: %w", k.gvk, err)
 		}
 	}
+
+	// With a single informer, client-go's checker is enough. Otherwise a goroutine waits for all.
 	if i := k.onlyInformer(); i != nil {
 		r.synced = r.parts[i].HasSyncedChecker()
 		return nil
@@ -64,7 +77,8 @@ func (r *registration) addTo(i *informer) error {
 	return err
 }
 
-// count tells an informer that it has one more or one less handler.
+// count adjusts the informer's handler counts by n, which is 1 when the handler is added and -1
+// when it is removed.
 func (r *registration) count(i *informer, n int) {
 	i.source.CountHandlers(n, r.tracksReads)
 	if !r.tracksReads && !r.optional {
@@ -88,6 +102,7 @@ func (r *registration) MarkOptional() {
 	}
 }
 
+// remove removes the handler from the kind and from all its informers. It may be called repeatedly.
 func (r *registration) remove() (err error) {
 	k := r.of.kind
 	k.mu.Lock()
@@ -99,29 +114,34 @@ func (r *registration) remove() (err error) {
 		}
 	}
 	k.mu.Unlock()
+
 	for i, part := range r.currentParts() {
 		err = errors.Join(err, i.source.Informer().RemoveEventHandler(part))
 	}
 	return err
 }
 
+// currentParts returns a copy of parts that can be used without the lock.
 func (r *registration) currentParts() map[*informer]toolscache.ResourceEventHandlerRegistration {
 	r.of.kind.mu.Lock()
 	defer r.of.kind.mu.Unlock()
 	return maps.Clone(r.parts)
 }
 
-// partFor returns the handler's registration with one informer, or nil if that has left.
+// partFor returns the handler's registration with i, or nil if i is not one of the kind's
+// informers.
 func (r *registration) partFor(i *informer) toolscache.ResourceEventHandlerRegistration {
 	r.of.kind.mu.Lock()
 	defer r.of.kind.mu.Unlock()
 	return r.parts[i]
 }
 
-// watchSync closes done when the handler has got the first list of each informer. It also ends when the kind is stopped or the
-// handler is removed.
+// watchSync closes done when the handler has received the first list of each informer. It returns
+// without closing done if the kind is stopped or the handler is removed first.
 func (r *registration) watchSync(done chan<- struct{}) {
 	k := r.of.kind
+
+	// parts is not complete until the kind has started its first informers.
 	select {
 	case <-k.begun:
 	case <-k.stopped:
@@ -129,6 +149,7 @@ func (r *registration) watchSync(done chan<- struct{}) {
 	case <-r.removed:
 		return
 	}
+
 	for i, part := range r.currentParts() {
 		synced := part.HasSyncedChecker().Done()
 		if !i.await(synced, k.stopped, r.removed) {
@@ -141,14 +162,17 @@ func (r *registration) watchSync(done chan<- struct{}) {
 // HasSynced reports whether the handler has been called for all objects of the first list.
 func (r *registration) HasSynced() bool { return toolscache.IsDone(r.synced) }
 
-// HasSyncedChecker returns a checker that is done when the handler has been called for all objects of the first list.
+// HasSyncedChecker returns a checker that is done when the handler has been called for all objects
+// of the first list.
 func (r *registration) HasSyncedChecker() toolscache.DoneChecker { return r.synced }
 
 // Name and Done implement toolscache.DoneChecker.
 func (r *registration) Name() string          { return r.synced.Name() }
 func (r *registration) Done() <-chan struct{} { return r.synced.Done() }
 
-// ShutdownChan serves client-go's ShutDownEventHandler, which takes only a sharedInformer.
+// ShutdownChan supports client-go's ShutDownEventHandler. That function takes a SharedInformer,
+// which GetInformer returns only for a kind with a single informer. For other kinds, the channel is
+// closed as soon as the handler is removed.
 func (r *registration) ShutdownChan() <-chan struct{} {
 	if part, ok := r.currentParts()[r.of.kind.onlyInformer()].(interface{ ShutdownChan() <-chan struct{} }); ok {
 		return part.ShutdownChan()

@@ -9,26 +9,30 @@ import (
 	toolscache "k8s.io/client-go/tools/cache"
 )
 
-// sharedInformer is what GetInformer returns for a kind with a single informer. Many programs assert that it is a
-// SharedIndexInformer of client-go.
+// sharedInformer is what GetInformer returns for a kind with a single informer. It implements
+// client-go's SharedIndexInformer, because many programs assert that type.
 type sharedInformer struct {
 	kindInformer
 	clientGoInformer
 	cache *informerCache
 }
 
-// clientGoInformer is one level deeper than kindInformer, so it supplies only the methods that the latter lacks.
+// clientGoInformer adds a level of embedding. Go promotes the shallowest method, so those of
+// kindInformer take precedence, and client-go's informer supplies only the rest.
 type clientGoInformer struct{ toolscache.SharedIndexInformer }
 
 var _ toolscache.SharedIndexInformer = sharedInformer{}
 
-// HasSynced also works if the program runs the informer itself.
+// HasSynced asks the informer instead of the kind, so that it also works if the program runs the
+// informer itself, without starting the cache.
 func (s sharedInformer) HasSynced() bool { return toolscache.IsDone(s.HasSyncedChecker()) }
 
 func (s sharedInformer) HasSyncedChecker() toolscache.DoneChecker {
 	return checker{s.Name(), s.kind.informers()[0].synced}
 }
 
+// HasStarted forwards a method that client-go's informer has, but that the SharedIndexInformer
+// interface does not declare.
 func (s sharedInformer) HasStarted() bool {
 	inner, ok := s.SharedIndexInformer.(interface{ HasStarted() bool })
 	return ok && inner.HasStarted()
@@ -40,21 +44,26 @@ func (s sharedInformer) GetIndexer() toolscache.Indexer {
 	return storeView{s.kind.informers()[0].store.View(), s.kind}
 }
 
-// SetTransform replaces the transform of the options, so that it gets decoded objects, also those of live reads.
+// SetTransform replaces the transform from the cache's options. Like that one, transform receives
+// decoded objects, and also applies to those that a read fetches from the API server.
 func (s sharedInformer) SetTransform(transform toolscache.TransformFunc) error {
 	s.cache.mu.Lock()
 	defer s.cache.mu.Unlock()
 	if s.cache.ctx != nil || s.HasStarted() {
 		return errors.New("informer has already started")
 	}
+
+	// The transform may change the metadata, so this kind can no longer answer reads of metadata.
 	s.kind.hasPlainMetadata.Store(false)
 	return s.SharedIndexInformer.SetTransform(transform)
 }
 
-// storeView adds indexes through the kind, which must know them.
+// storeView is an Indexer that adds indexes through the kind, which must keep track of them.
 type storeView struct {
 	toolscache.Indexer
-	of *kind
+	kind *kind
 }
 
-func (v storeView) AddIndexers(more toolscache.Indexers) error { return v.of.addIndexers(more) }
+func (v storeView) AddIndexers(indexers toolscache.Indexers) error {
+	return v.kind.addIndexers(indexers)
+}
