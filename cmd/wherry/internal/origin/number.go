@@ -13,30 +13,35 @@ import (
 	"github.com/wherry-dev/wherry/cmd/wherry/internal/tool"
 )
 
-// Numbered returns the version of this program, whose Origin is o, as the changelog's headings have it: 0.7.0 for a release, and
-// otherwise with the commit, if that is known, as in 0.7.0 (1a2b3c4).
+// Numbered returns this program's version in the format of the changelog's headings. o must be the
+// program's own Origin. The result is "0.7.0" for a release. For any other build it includes the
+// commit if that is known, as in "0.7.0 (1a2b3c4)".
 func (o Origin) Numbered(ctx context.Context) string {
 	if o.IsRelease() {
 		return strings.TrimPrefix(o.Version, "v")
 	}
-	const short = 7
+
+	const shortHashLen = 7
 	commit := o.commit(ctx)
-	if len(commit) < short {
+	if len(commit) < shortHashLen {
 		return Number
 	}
-	return Number + " (" + commit[:short] + ")"
+	return Number + " (" + commit[:shortHashLen] + ")"
 }
 
-// commit returns the one that this program was built from, or "".
+// commit returns the hash of the commit that this program was built from, or "" if it is unknown.
 func (o Origin) commit(ctx context.Context) string {
 	if o.Checkout == "" {
-		revision, _ := module.PseudoVersionRev(o.Version) // Find has checked it
+		revision, _ := module.PseudoVersionRev(o.Version) // Find has validated the version
 		return revision
 	}
-	if !o.hasAge() { // the repository of a directory above it is not Wherry's
+	if !o.hasHistory() {
+		// git would search the parent directories, and might find an unrelated repository.
 		return ""
 	}
-	// The checkout may have moved on since the build, so it is asked only if the go command has noted nothing, as with go run.
+
+	// Prefer the commit recorded in the binary, because the checkout may have changed since the
+	// build. go run records none.
 	if info, ok := debug.ReadBuildInfo(); ok {
 		for _, setting := range info.Settings {
 			if setting.Key == "vcs.revision" {
@@ -44,6 +49,8 @@ func (o Origin) commit(ctx context.Context) string {
 			}
 		}
 	}
-	commit, _ := tool.Run(ctx, o.Checkout, "git", "rev-parse", "--verify", "--quiet", "HEAD") // the number alone is an answer too
+
+	// Ignore a failure, since the version number is useful without the commit.
+	commit, _ := tool.Run(ctx, o.Checkout, "git", "rev-parse", "--verify", "--quiet", "HEAD")
 	return commit
 }

@@ -1,7 +1,8 @@
 // SPDX-FileCopyrightText: The Wherry Authors
 // SPDX-License-Identifier: Apache-2.0
 
-// Package origin says which Wherry a project gets, a version or a checkout, and writes that into its go.mod.
+// Package origin determines where a project gets Wherry from, either a module version or a local
+// checkout, and writes that into the project's go.mod.
 package origin
 
 import (
@@ -25,18 +26,20 @@ import (
 )
 
 const (
-	// Number is the release that this source belongs to, or leads to. The changelog's top heading and the README have it too.
+	// Number is the release that this source belongs to or, between releases, the next one. It must
+	// match the changelog's top heading and the README.
 	Number = "0.13.0"
 	// Root is the path of Wherry's root module.
 	Root = "github.com/wherry-dev/wherry"
 	// Test is the path of the module with envtest.
 	Test = Root + "/test"
-	// ControllerRuntime is the path of the module that compat replaces.
+	// ControllerRuntime is the path of the module that Wherry's compat module replaces.
 	ControllerRuntime = "sigs.k8s.io/controller-runtime"
 	// API is the version of controller-runtime whose API Wherry has.
 	API = "v0.25.3"
-	// PinCommand makes the project in the current folder use the latest version instead of a checkout.
-	// It names the version, because a checkout of main is newer, and upgrade does not go down unasked.
+	// PinCommand switches the project in the current directory from a checkout to the latest
+	// version. It passes "latest" explicitly, because a checkout of main is newer, and upgrade
+	// downgrades only to a version that the user names.
 	PinCommand = "go run " + Root + "/cmd/wherry@latest upgrade latest"
 )
 
@@ -48,15 +51,18 @@ type Origin struct {
 	Checkout string
 }
 
-// Find returns what this program was built from.
+// Find returns the checkout or the version that this program was built from.
 func Find() (Origin, error) {
+	// Look for a checkout around this source file. The module cache never passes this test, because
+	// it would store the compat module in a directory named compat@version.
 	_, file, _, _ := runtime.Caller(0)
 	checkout := filepath.Join(file, "../../../../..")
-	// The module cache has no folder without a version in its name.
 	if _, err := os.Stat(filepath.Join(checkout, "compat", "go.mod")); err == nil && filepath.IsAbs(checkout) {
 		checkout, err := filepath.EvalSymlinks(checkout)
 		return Origin{Checkout: checkout}, err
 	}
+
+	// A version with build metadata, such as +dirty, cannot be downloaded.
 	if info, ok := debug.ReadBuildInfo(); ok && semver.IsValid(info.Main.Version) && semver.Build(info.Main.Version) == "" {
 		return Origin{Version: info.Main.Version}, nil
 	}
@@ -69,41 +75,47 @@ func (o Origin) String() string { return cmp.Or(o.Version, "from "+o.Checkout) }
 // IsRelease reports whether this is neither a checkout nor an untagged commit.
 func (o Origin) IsRelease() bool { return o.Version != "" && !module.IsPseudoVersion(o.Version) }
 
-// Same reports whether both are one Wherry. A commit has several pseudo-versions.
+// Same reports whether o and other refer to the same source. Unlike ==, it treats the different
+// pseudo-versions of one commit as equal.
 func (o Origin) Same(other Origin) bool {
 	return o.Checkout == other.Checkout && o.module(".") == other.module(".")
 }
 
-// Dir returns the files, for reading only, of the module in a folder of the repository, such as "examples/operator". It downloads
-// them if need be.
-func (o Origin) Dir(ctx context.Context, folder string) (string, error) {
+// Dir returns a directory with the files of one of Wherry's modules, which it downloads if
+// necessary. subdir is the module's place in the repository, such as "examples/operator". The
+// caller must not modify the files.
+func (o Origin) Dir(ctx context.Context, subdir string) (string, error) {
 	if o.Checkout != "" {
-		return filepath.Join(o.Checkout, folder), nil
+		return filepath.Join(o.Checkout, subdir), nil
 	}
-	// The go command ignores a go.mod in this folder, so no project has a say.
-	out, err := tool.Run(ctx, os.TempDir(), "go", "mod", "download", "-json", o.module(folder).String())
-	var answer struct{ Dir, Error string }
-	unreadable := json.Unmarshal([]byte(out), &answer)
-	if answer.Error != "" {
-		return "", fmt.Errorf("download %s", answer.Error)
+
+	// The go command ignores a go.mod in os.TempDir, so no project can affect the result.
+	out, err := tool.Run(ctx, os.TempDir(), "go", "mod", "download", "-json", o.module(subdir).String())
+	var result struct{ Dir, Error string }
+	decodeErr := json.Unmarshal([]byte(out), &result)
+	if result.Error != "" {
+		return "", fmt.Errorf("download %s", result.Error)
 	}
-	return answer.Dir, cmp.Or(err, unreadable)
+	return result.Dir, cmp.Or(err, decodeErr)
 }
 
-// module returns the path and version of the module in a folder of the repository.
-func (o Origin) module(folder string) module.Version {
-	m := module.Version{Path: path.Join(Root, folder), Version: o.Version}
+// module returns the path and version of the module in a subdirectory of the repository.
+func (o Origin) module(subdir string) module.Version {
+	m := module.Version{Path: path.Join(Root, subdir), Version: o.Version}
 	if revision, err := module.PseudoVersionRev(o.Version); err == nil {
-		// A pseudo-version begins with an earlier tag of its module, which the others may lack. That without a tag is always valid.
-		when, _ := module.PseudoVersionTime(o.Version) // the go command has checked it
-		m.Version = module.PseudoVersion("v0", "", when, revision)
-	} else if folder == "compat" {
+		// A pseudo-version is based on an earlier tag of its module, which Wherry's other modules
+		// may lack. Use the v0.0.0 form, which needs no tag and so is valid for all of them.
+		commitTime, _ := module.PseudoVersionTime(o.Version) // validated by the go command
+		m.Version = module.PseudoVersion("v0", "", commitTime, revision)
+	} else if subdir == "compat" {
 		m.Version = compatVersion(o.Version)
 	}
 	return m
 }
 
-// compatVersion returns the version that make release gives to compat: v0.1.0 has v0.25.100.
+// compatVersion returns the version with which "make release" tags the compat module. The major and
+// minor numbers are controller-runtime's. The patch number encodes Wherry's release with two digits
+// per part, so v0.1.0 becomes v0.25.100.
 func compatVersion(release string) string {
 	prerelease, patch := semver.Prerelease(release), 0
 	for part := range strings.SplitSeq(strings.TrimSuffix(strings.TrimPrefix(release, "v"), prerelease), ".") {

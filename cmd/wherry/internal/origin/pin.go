@@ -17,12 +17,16 @@ import (
 	"github.com/wherry-dev/wherry/cmd/wherry/internal/draft"
 )
 
-// untagged is the version at which Wherry's modules require each other outside of a release. It does not exist, and every version
-// that does is higher.
+// untagged is the placeholder version at which Wherry's modules require each other between
+// releases. It does not exist, and is lower than every real version.
 const untagged = "v0.0.0-00010101000000-000000000000"
 
-// Pin makes mod, the go.mod of a project in the absolute folder dir, use this Wherry until go get chooses another: it requires the
-// modules Root and Test, and replaces controller-runtime with compat. dir need not exist. Run go mod tidy afterwards.
+// Pin edits mod, a project's go.mod, so that the project uses o until "go get" selects another
+// version. It requires the modules Root and Test, and replaces controller-runtime with Wherry's
+// compat module.
+//
+// dir is the absolute path of the project, which need not exist yet. The caller must run "go mod
+// tidy" afterwards.
 func (o Origin) Pin(mod *modfile.File, dir string) error {
 	if err := o.Force(mod, dir); err != nil {
 		return err
@@ -30,58 +34,73 @@ func (o Origin) Pin(mod *modfile.File, dir string) error {
 	return o.Loosen(mod)
 }
 
-// Force is like Pin, but a checkout or a commit replaces all versions, also the higher one that a library may require. Run go mod
-// tidy afterwards, and then Loosen.
+// Force is like Pin, but if o is a checkout or a commit, its replace directives apply to all
+// versions, including a higher one that a library may require. The caller must run "go mod tidy"
+// afterwards, and then call Loosen.
 func (o Origin) Force(mod *modfile.File, dir string) error {
 	var errs []error
-	for _, m := range []struct{ path, folder string }{{ControllerRuntime, "compat"}, {Root, "."}, {Test, "test"}} {
-		to, required := module.Version{Path: seenFrom(dir, filepath.Join(o.Checkout, m.folder))}, o.mutualVersion()
+	for _, m := range []struct{ path, subdir string }{{ControllerRuntime, "compat"}, {Root, "."}, {Test, "test"}} {
+		target, requiredVersion := module.Version{Path: replacementPath(dir, filepath.Join(o.Checkout, m.subdir))}, o.mutualVersion()
 		if o.Checkout == "" {
-			to = o.module(m.folder)
-			required = to.Version
+			target = o.module(m.subdir)
+			requiredVersion = target.Version
 		}
 		if m.path != ControllerRuntime {
-			errs = append(errs, mod.AddRequire(m.path, required))
+			errs = append(errs, mod.AddRequire(m.path, requiredVersion))
 		}
-		// Only in a release do the modules require each other at a version that exists. Elsewhere replace lines lead to them.
-		if to.Path != m.path || !o.IsRelease() {
-			errs = append(errs, mod.AddReplace(m.path, "", to.Path, to.Version))
-			replacements(mod, m.path)[0].Old.Version = "" // AddReplace has changed only the text of the line
+
+		// controller-runtime always needs a replace directive. Root and Test need one unless o is a
+		// release, because only then do they require each other at a version that exists.
+		if target.Path != m.path || !o.IsRelease() {
+			errs = append(errs, mod.AddReplace(m.path, "", target.Path, target.Version))
+			// When AddReplace reuses a directive, it leaves the old version in the parsed form.
+			replacements(mod, m.path)[0].Old.Version = ""
 			continue
 		}
+
 		for _, r := range replacements(mod, m.path) {
 			errs = append(errs, mod.DropReplace(r.Old.Path, r.Old.Version))
 		}
 	}
+
 	mod.Cleanup()
 	return errors.Join(errs...)
 }
 
-// Loosen limits the replace lines that Force wrote for Root and Test to the versions that are required now: by Wherry itself, by
-// mod, and by the other modules of its workspace. So they stop applying when go get moves a requirement.
+// Loosen restricts the replace directives that Force wrote for Root and Test to the versions that
+// are currently required: by Wherry itself, by mod, and by the other modules of its workspace. The
+// directives then stop applying when "go get" changes a requirement.
 //
-// The line for controller-runtime stays as it is, or a library that requires a newer one would take Wherry out of the project.
+// The directive for controller-runtime keeps applying to all versions. Otherwise a library that
+// requires a newer controller-runtime would bring in the real one in place of Wherry.
 func (o Origin) Loosen(mod *modfile.File, workspace ...*modfile.File) error {
 	var errs []error
 	for _, r := range slices.Concat(replacements(mod, Root), replacements(mod, Test)) {
-		r.Old.Version = o.mutualVersion() // so that AddReplace rewrites this line, which keeps its comments
+		// Set the version first, so that AddReplace rewrites this directive and keeps its comments.
+		r.Old.Version = o.mutualVersion()
 		errs = append(errs, mod.AddReplace(r.Old.Path, r.Old.Version, r.New.Path, r.New.Version))
-		for _, user := range append([]*modfile.File{mod}, workspace...) {
-			if version := Required(user, r.Old.Path); version != "" && version != r.New.Version {
+
+		// Add a directive for each other version that is required.
+		for _, modFile := range append([]*modfile.File{mod}, workspace...) {
+			if version := Required(modFile, r.Old.Path); version != "" && version != r.New.Version {
 				errs = append(errs, mod.AddReplace(r.Old.Path, version, r.New.Path, r.New.Version))
 			}
 		}
 	}
+
 	mod.SortBlocks()
 	return errors.Join(errs...)
 }
 
-// mutualVersion returns the version at which the modules of a checkout or a commit require each other.
+// mutualVersion returns the version at which the modules of a checkout or a commit require each
+// other.
 func (o Origin) mutualVersion() string {
 	if o.Checkout == "" {
 		return untagged
 	}
-	// The checkout of a tag has the version of its release. If the file is not right, the go command says so next.
+
+	// In the checkout of a release tag, the modules require that release. Errors can be ignored
+	// here, because the next go command reports a missing or invalid go.mod.
 	text, _ := os.ReadFile(filepath.Join(o.Checkout, "compat", "go.mod"))
 	mod, err := modfile.ParseLax("go.mod", text, nil)
 	if err != nil {
@@ -100,12 +119,12 @@ func Required(mod *modfile.File, path string) string {
 	return ""
 }
 
-// replacements returns the replace lines for a module.
+// replacements returns the replace directives for a module.
 func replacements(mod *modfile.File, path string) []*modfile.Replace {
 	return slices.DeleteFunc(slices.Clone(mod.Replace), func(r *modfile.Replace) bool { return r.Old.Path != path })
 }
 
-// PinFile is Pin for the file go.mod in dir.
+// PinFile applies Pin to the go.mod file in dir, and saves it.
 func (o Origin) PinFile(dir string) error {
 	name := filepath.Join(dir, "go.mod")
 	text, err := os.ReadFile(name)
@@ -116,33 +135,40 @@ func (o Origin) PinFile(dir string) error {
 	if err != nil {
 		return err
 	}
+
 	if err := o.Pin(mod, dir); err != nil {
 		return err
 	}
 	return draft.Overwrite(name, modfile.Format(mod.Syntax))
 }
 
-// seenFrom returns how go.mod in dir names another folder: relative, so that both can move together, or absolute if dir is reached
-// by a symbolic link, where ".." leads elsewhere.
-func seenFrom(dir, other string) string {
-	if resolved, err := filepath.EvalSymlinks(dir); err == nil && strings.HasPrefix(other, resolved+string(filepath.Separator)) {
-		dir = resolved // a checkout inside the project needs no ".."
+// replacementPath returns the path by which the go.mod in dir refers to the directory target. The
+// path is relative, so that both directories can be moved together. It is absolute if dir is
+// reached through a symbolic link, because ".." would then lead elsewhere.
+func replacementPath(dir, target string) string {
+	if resolved, err := filepath.EvalSymlinks(dir); err == nil && strings.HasPrefix(target, resolved+string(filepath.Separator)) {
+		dir = resolved // the path to a checkout inside the project has no "..", so links do no harm
 	}
-	rel, err := filepath.Rel(dir, other)
-	if err != nil || linked(dir) {
-		return filepath.ToSlash(other)
+
+	rel, err := filepath.Rel(dir, target)
+	if err != nil || hasSymlink(dir) {
+		return filepath.ToSlash(target)
 	}
-	if rel = filepath.ToSlash(rel); modfile.IsDirectoryPath(rel) {
+
+	// In go.mod, a relative path must begin with a dot, or it is taken for a module path.
+	rel = filepath.ToSlash(rel)
+	if modfile.IsDirectoryPath(rel) {
 		return rel
 	}
 	return "./" + rel
 }
 
-// linked reports whether the part of dir that exists has a symbolic link.
-func linked(dir string) bool {
+// hasSymlink reports whether the path dir passes through a symbolic link. If dir does not exist, it
+// checks the nearest ancestor that does.
+func hasSymlink(dir string) bool {
 	resolved, err := filepath.EvalSymlinks(dir)
 	if parent := filepath.Dir(dir); err != nil && parent != dir {
-		return linked(parent)
+		return hasSymlink(parent)
 	}
 	return resolved != dir
 }

@@ -23,7 +23,7 @@ func TestCheckoutSeenThroughALink(t *testing.T) {
 		t.Fatal(err)
 	}
 	for checkout, want := range map[string]string{project + "/third_party/w": "./third_party/w", project + "-w": project + "-w"} {
-		if got := seenFrom(link, checkout); got != want {
+		if got := replacementPath(link, checkout); got != want {
 			t.Errorf("%s: got %s, want %s", checkout, got, want)
 		}
 	}

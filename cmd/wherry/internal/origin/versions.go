@@ -20,43 +20,52 @@ import (
 	"github.com/wherry-dev/wherry/cmd/wherry/internal/tool"
 )
 
-// lookupLimit is the time for one question about a version. Without a proxy, the go command clones the repository in it.
+// lookupLimit is the timeout for resolving one version. It is long because, without a module proxy,
+// the go command has to clone the repository.
 const lookupLimit = 5 * time.Minute
 
-// Resolve returns the version that go get would take for a query, such as v0.2.0, latest, a branch or a commit.
+// Resolve returns the version that go get would take for a query, such as v0.2.0, latest, a branch
+// or a commit.
 func Resolve(ctx context.Context, query string) (Origin, error) {
 	version, _, err := lookUp(ctx, query)
 	if err != nil {
 		return Origin{}, err
 	}
+
+	// Origin.module normalizes a pseudo-version.
 	return Origin{Version: Origin{Version: version}.module(".").Version}, nil
 }
 
-func lookUp(ctx context.Context, query string) (version string, committed time.Time, err error) {
+// lookUp asks the go command which version of Root a query resolves to, and when that was
+// committed.
+func lookUp(ctx context.Context, query string) (version string, commitTime time.Time, err error) {
 	ctx, cancel := context.WithTimeoutCause(ctx, lookupLimit, fmt.Errorf("no answer within %s", lookupLimit))
 	defer cancel()
-	// The go command ignores a go.mod in this folder, so no project has a say.
+
+	// The go command ignores a go.mod in os.TempDir, so no project can affect the result.
 	out, err := tool.Run(ctx, os.TempDir(), "go", "list", "-mod=readonly", "-m", "-json", Root+"@"+query)
 	if ctx.Err() != nil {
 		err = fmt.Errorf("look up %s@%s: %w", Root, query, context.Cause(ctx))
 	}
-	var answer struct {
+
+	var result struct {
 		Version string
 		Time    time.Time
 	}
 	if err == nil {
-		err = json.Unmarshal([]byte(out), &answer)
+		err = json.Unmarshal([]byte(out), &result)
 	}
-	return answer.Version, answer.Time, err
+	return result.Version, result.Time, err
 }
 
-// UsedBy returns the Wherry that mod, the go.mod in the absolute folder dir, builds with. If that is a fork under another module path,
-// the Version is that path with its version.
+// UsedBy returns the Origin that a project builds with, taking replace directives into account. mod
+// is the project's go.mod, and dir is its absolute directory. For a fork under another module path,
+// the result's Version has the form path@version.
 func UsedBy(mod *modfile.File, dir string) Origin {
 	used := module.Version{Path: Root, Version: Required(mod, Root)}
 	required := used
 	for _, r := range replacements(mod, Root) {
-		if r.Old == required { // it wins over a line for all versions
+		if r.Old == required { // a directive for the exact version wins over one for all versions
 			used = r.New
 			break
 		}
@@ -64,39 +73,46 @@ func UsedBy(mod *modfile.File, dir string) Origin {
 			used = r.New
 		}
 	}
+
 	switch {
 	case used.Path == Root:
 		return Origin{Version: used.Version}
-	case used.Version != "":
+	case used.Version != "": // a fork
 		return Origin{Version: used.String()}
 	case !filepath.IsAbs(used.Path):
 		used.Path = filepath.Join(dir, used.Path)
 	}
-	if resolved, err := filepath.EvalSymlinks(used.Path); err == nil { // the folder may be gone
+
+	// The replacement is a directory, which may no longer exist.
+	if resolved, err := filepath.EvalSymlinks(used.Path); err == nil {
 		used.Path = resolved
 	}
 	return Origin{Checkout: used.Path}
 }
 
-// OlderThan reports whether o is known to be older than another Wherry. Two releases are compared by their numbers. All others are
-// compared by the times of their commits, because the version of a commit says nothing about releases. A fork has no age, and neither
-// has a checkout without a git repository.
+// OlderThan reports whether o is known to be older than other. Two releases are compared by
+// version. Anything else is compared by commit time, because a commit's pseudo-version does not say
+// which releases precede it. The result is false if either side is a fork, or a checkout without a
+// git repository.
 func (o Origin) OlderThan(ctx context.Context, other Origin) (bool, error) {
-	if o == other || !o.hasAge() || !other.hasAge() {
+	if o == other || !o.hasHistory() || !other.hasHistory() {
 		return false, nil
 	}
 	if o.IsRelease() && other.IsRelease() {
 		return semver.Compare(o.Version, other.Version) < 0, nil
 	}
-	own, err := o.committed(ctx)
+
+	ownTime, err := o.commitTime(ctx)
 	if err != nil {
 		return false, err
 	}
-	others, err := other.committed(ctx)
-	return err == nil && own.Before(others), err
+	otherTime, err := other.commitTime(ctx)
+	return err == nil && ownTime.Before(otherTime), err
 }
 
-func (o Origin) hasAge() bool {
+// hasHistory reports whether o can be placed in Wherry's history. A fork cannot, and neither can a
+// checkout without a git repository.
+func (o Origin) hasHistory() bool {
 	if o.Checkout == "" {
 		return semver.IsValid(o.Version)
 	}
@@ -104,27 +120,29 @@ func (o Origin) hasAge() bool {
 	return err == nil
 }
 
-// committed returns the time of the commit.
-func (o Origin) committed(ctx context.Context) (time.Time, error) {
+// commitTime returns the time of o's commit, which for a checkout is HEAD.
+func (o Origin) commitTime(ctx context.Context) (time.Time, error) {
 	switch {
 	case o.IsRelease():
-		_, when, err := lookUp(ctx, o.Version)
-		return when, err
+		_, timestamp, err := lookUp(ctx, o.Version)
+		return timestamp, err
 	case o.Checkout == "":
 		return module.PseudoVersionTime(o.Version)
 	}
-	when, err := tool.Run(ctx, o.Checkout, "git", "log", "-1", "--no-show-signature", "--format=%cI")
+
+	timestamp, err := tool.Run(ctx, o.Checkout, "git", "log", "-1", "--no-show-signature", "--format=%cI")
 	if err != nil {
 		return time.Time{}, err
 	}
-	return time.Parse(time.RFC3339, when)
+	return time.Parse(time.RFC3339, timestamp)
 }
 
-// Includes reports whether o is known to be a release or to come after it. The release has a version, a commit, or both.
+// Includes reports whether o is known to be at or after a given release. The release is identified
+// by its version, its commit, or both.
 func (o Origin) Includes(ctx context.Context, version, commit string) bool {
 	release := cmp.Or(commit, version)
 	switch {
-	case release == "" || !o.hasAge():
+	case release == "" || !o.hasHistory():
 		return false
 	case o.IsRelease() && version != "":
 		return semver.Compare(o.Version, version) >= 0
@@ -132,13 +150,16 @@ func (o Origin) Includes(ctx context.Context, version, commit string) bool {
 		_, err := tool.Run(ctx, o.Checkout, "git", "merge-base", "--is-ancestor", "--", release, "HEAD")
 		return err == nil
 	}
-	own, err := o.committed(ctx)
+
+	// There is no repository to ask, so compare the commit times.
+	ownTime, err := o.commitTime(ctx)
 	if err != nil {
 		return false
 	}
-	if revision, _ := module.PseudoVersionRev(o.Version); strings.HasPrefix(revision, release) { // a release has no revision
+	// o may be the release's own commit. revision is empty unless o has a pseudo-version.
+	if revision, _ := module.PseudoVersionRev(o.Version); strings.HasPrefix(revision, release) {
 		return true
 	}
-	_, released, err := lookUp(ctx, release)
-	return err == nil && !own.Before(released)
+	_, releaseTime, err := lookUp(ctx, release)
+	return err == nil && !ownTime.Before(releaseTime)
 }

@@ -1,7 +1,7 @@
 // SPDX-FileCopyrightText: The Wherry Authors
 // SPDX-License-Identifier: Apache-2.0
 
-// Package tool runs the programs that the command needs: go, git and make.
+// Package tool runs the external programs that the wherry command needs: go, git and make.
 package tool
 
 import (
@@ -16,8 +16,10 @@ import (
 	"time"
 )
 
-// callersOwn are variables by which a make or a git hook that started this program would reach into another project.
-var callersOwn = []string{"MAKEFLAGS", "MFLAGS", "MAKEOVERRIDES", "MAKELEVEL", "GIT_DIR", "GIT_WORK_TREE", "GIT_INDEX_FILE"}
+// droppedEnv lists the environment variables that commands do not inherit. If make or a git hook
+// has started this program, they describe the caller's build or repository, and must not affect a
+// command in another project.
+var droppedEnv = []string{"MAKEFLAGS", "MFLAGS", "MAKEOVERRIDES", "MAKELEVEL", "GIT_DIR", "GIT_WORK_TREE", "GIT_INDEX_FILE"}
 
 // Command returns a command that runs in dir, outside of any Go workspace.
 func Command(ctx context.Context, dir, name string, args ...string) *exec.Cmd {
@@ -25,9 +27,9 @@ func Command(ctx context.Context, dir, name string, args ...string) *exec.Cmd {
 	cmd.Dir = dir
 	cmd.Env = append(slices.DeleteFunc(cmd.Environ(), func(kv string) bool {
 		name, _, _ := strings.Cut(kv, "=")
-		return slices.Contains(callersOwn, name)
+		return slices.Contains(droppedEnv, name)
 	}), "GOWORK=off")
-	cmd.WaitDelay = 5 * time.Second // its children may keep the pipes open
+	cmd.WaitDelay = 5 * time.Second // the command's child processes may keep its pipes open
 	return cmd
 }
 
@@ -36,22 +38,25 @@ func Run(ctx context.Context, dir, name string, args ...string) (string, error) 
 	return Output(Command(ctx, dir, name, args...))
 }
 
-// Output runs cmd and returns its standard output, trimmed, also if it fails. Its standard error is part of the error.
-// If cmd.Stderr is set, that gets a copy.
+// Output runs cmd and returns its standard output without surrounding white space, even if cmd
+// fails. The error then includes the standard error output. If cmd.Stderr is set, it receives that
+// output too.
 func Output(cmd *exec.Cmd) (string, error) {
-	var complaint strings.Builder
-	cmd.Stderr = io.MultiWriter(&complaint, cmp.Or(cmd.Stderr, io.Discard))
+	var stderr strings.Builder
+	cmd.Stderr = io.MultiWriter(&stderr, cmp.Or(cmd.Stderr, io.Discard))
+
 	out, err := cmd.Output()
 	if errors.Is(err, exec.ErrNotFound) {
 		return "", fmt.Errorf("there is no %s command: install it, or add its folder to PATH", cmd.Args[0])
 	}
 	if err != nil {
-		err = fmt.Errorf("%s: %w%s", strings.Join(cmd.Args, " "), err, strings.TrimRight("\n"+complaint.String(), "\n"))
+		err = fmt.Errorf("%s: %w%s", strings.Join(cmd.Args, " "), err, strings.TrimRight("\n"+stderr.String(), "\n"))
 	}
 	return strings.TrimSpace(string(out)), err
 }
 
-// Quote returns a path as one word for a shell, for a command that the user is to copy.
+// Quote quotes path, if necessary, so that a shell reads it as one word. It is for commands that
+// are printed for the user to copy.
 func Quote(path string) string {
 	specialStart := path == "" || strings.ContainsAny(path[:1], "#~=")
 	if !specialStart && !strings.ContainsAny(path, " \t\n\\'\"`$&;|<>()[]{}*?!") {

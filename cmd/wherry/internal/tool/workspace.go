@@ -11,30 +11,36 @@ import (
 	"strings"
 )
 
-// A Workspace is the go.work that the user's own go commands obey in a directory. The zero value stands for none.
+// A Workspace describes the go.work file that applies when the user runs the go command in a
+// directory. The zero value means that there is none.
 type Workspace struct {
+	// File is the path of the go.work file.
 	File string
-	// InUse is set if the go command accepts the file, and the module in that directory is one of its modules.
+	// InUse is set if the go command accepts the file, and the file lists the directory's module.
 	InUse bool
 }
 
-// FindWorkspace returns the workspace of the module in dir. It obeys the variable GOWORK.
+// FindWorkspace returns the workspace of the module in dir. It respects the GOWORK environment
+// variable.
 func FindWorkspace(ctx context.Context, dir string) Workspace {
-	ask := func(args ...string) (string, error) {
+	runGo := func(args ...string) (string, error) {
 		cmd := Command(ctx, dir, "go", args...)
-		cmd.Env = append(cmd.Env, "GOWORK="+os.Getenv("GOWORK"))
+		cmd.Env = append(cmd.Env, "GOWORK="+os.Getenv("GOWORK")) // undo Command's GOWORK=off
 		return Output(cmd)
 	}
-	file, err := ask("env", "GOWORK")
+
+	file, err := runGo("env", "GOWORK")
 	if err != nil || file == "" || file == "off" {
 		return Workspace{}
 	}
-	modules, err := ask("list", "-m", "-f", "{{.Dir}}")
-	isOwn := func(module string) bool { return SameFile(module, dir) }
-	return Workspace{File: file, InUse: err == nil && slices.ContainsFunc(strings.Split(modules, "\n"), isOwn)}
+
+	moduleDirs, err := runGo("list", "-m", "-f", "{{.Dir}}")
+	matchesDir := func(moduleDir string) bool { return SameFile(moduleDir, dir) }
+	return Workspace{File: file, InUse: err == nil && slices.ContainsFunc(strings.Split(moduleDirs, "\n"), matchesDir)}
 }
 
-// CommandInWorkspace is like Command, but runs in the workspace that uses the module in dir, if there is one.
+// CommandInWorkspace is like Command, but runs in the workspace that uses the module in dir, if
+// there is one.
 func CommandInWorkspace(ctx context.Context, dir, name string, args ...string) *exec.Cmd {
 	cmd := Command(ctx, dir, name, args...)
 	if w := FindWorkspace(ctx, dir); w.InUse {
@@ -50,7 +56,7 @@ func RunInWorkspace(ctx context.Context, dir, name string, args ...string) (stri
 
 // SameFile reports whether two paths lead to the same existing file or directory.
 func SameFile(a, b string) bool {
-	first, errFirst := os.Stat(a)
-	second, errSecond := os.Stat(b)
-	return errFirst == nil && errSecond == nil && os.SameFile(first, second)
+	first, firstErr := os.Stat(a)
+	second, secondErr := os.Stat(b)
+	return firstErr == nil && secondErr == nil && os.SameFile(first, second)
 }
