@@ -15,11 +15,13 @@ import (
 	"strings"
 )
 
-// A fileFilter selects files and directories by their slash-separated paths in the server's module.
+// A fileFilter selects files and directories by their slash-separated paths within the API server's
+// module.
 type fileFilter func(name string) bool
 
-// isBuildInput reports whether a file or directory can change the binary. An unknown one counts,
-// because it may be embedded, and a needless build is better than a wrong binary.
+// isBuildInput reports whether a file or directory can affect the API server binary. Files of
+// unknown types count as inputs, because they may be embedded, and a needless build is better than
+// a wrong binary.
 func isBuildInput(name string) bool {
 	// go.sum only verifies what go.mod selects. The go command adds LICENSE to a downloaded module.
 	if slices.Contains([]string{"go.sum", "LICENSE", "bin"}, name) {
@@ -33,34 +35,38 @@ func isBuildInput(name string) bool {
 	return isNotTest(name) && !slices.Contains([]string{".md", ".test", ".prof"}, path.Ext(base))
 }
 
-// isNotTest selects the files by which releases up to 0.9.0 named a directory of binaries.
+// isNotTest selects everything but test files. Releases up to 0.9.0 hashed this set of files to
+// name a directory of prebuilt binaries.
 func isNotTest(name string) bool { return !strings.HasSuffix(name, "_test.go") }
 
-// sourceID returns a hash of the selected files in dir, which is the same on every machine.
-func sourceID(dir string, selected fileFilter) (string, error) {
-	var list []byte
-	err := walk(dir, selected, func(name string, _ fs.DirEntry) error {
+// sourceID returns a hash of the names and contents of the files in dir that filter selects. The
+// hash is the same on every machine.
+func sourceID(dir string, filter fileFilter) (string, error) {
+	var manifest []byte
+	err := walk(dir, filter, func(name string, _ fs.DirEntry) error {
 		content, err := os.ReadFile(filepath.Join(dir, name))
 		if err != nil {
 			return err
 		}
 
-		content = bytes.ReplaceAll(content, []byte("\r\n"), []byte("\n")) // Git writes these on Windows
-		list = fmt.Appendf(list, "%s %x\n", name, sha256.Sum256(content))
+		// Normalize line endings, because Git may check files out with CRLF on Windows.
+		content = bytes.ReplaceAll(content, []byte("\r\n"), []byte("\n"))
+		manifest = fmt.Appendf(manifest, "%s %x\n", name, sha256.Sum256(content))
 		return nil
 	})
-	return fmt.Sprintf("source-%.6x", sha256.Sum256(list)), err
+	return fmt.Sprintf("source-%.6x", sha256.Sum256(manifest)), err
 }
 
-// walk calls visit for each selected file in dir, in lexical order.
-func walk(dir string, selected fileFilter, visit func(name string, d fs.DirEntry) error) error {
+// walk calls visit for each file below dir that filter selects, in lexical order. It skips the
+// directories that filter rejects.
+func walk(dir string, filter fileFilter, visit func(name string, d fs.DirEntry) error) error {
 	err := fs.WalkDir(os.DirFS(dir), ".", func(name string, d fs.DirEntry, err error) error {
 		switch {
 		case err != nil || name == ".":
 			return err
-		case d.IsDir() && !selected(name):
+		case d.IsDir() && !filter(name):
 			return fs.SkipDir
-		case d.IsDir() || !selected(name):
+		case d.IsDir() || !filter(name):
 			return nil
 		}
 		return visit(name, d)

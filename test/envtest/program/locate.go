@@ -13,29 +13,32 @@ import (
 	"time"
 )
 
-// listLimit is the time that the go command gets to name the directory of a module.
+// listLimit is the timeout for the "go list" in moduleDir.
 const listLimit = time.Minute
 
-// here returns the source that goes with this package.
+// here returns the location of the API server source that matches this copy of the package.
 func here(ctx context.Context) (source, error) {
-	released, err := recordedRelease()
+	lastRelease, err := recordedRelease()
 	if err != nil {
 		return source{}, err
 	}
 
 	_, file, _, _ := runtime.Caller(0)
 	s := locate(ctx, file)
-	s.release = released
+	s.release = lastRelease
 	return s, nil
 }
 
-// locate returns the source that goes with a file of this package: that in the clone from which the
-// file comes, or else a version to download.
+// locate finds the API server source, given the path that the compiler recorded for a file of this
+// package. If the file comes from a clone of Wherry, the source is in that clone. Otherwise it is a
+// module version to download.
 func locate(ctx context.Context, file string) source {
 	if s := inClone(filepath.Join(file, "..", "..", "..")); s.folder != "" {
 		return s
 	}
 
+	// The file may still come from a clone, through a replace directive, although vendoring or
+	// -trimpath hides that. In those cases, ask the go command.
 	var s source
 	if project, _, vendored := strings.Cut(file, "/vendor/"+self+"/"); vendored {
 		s = inClone(moduleDir(ctx, project))
@@ -46,14 +49,17 @@ func locate(ctx context.Context, file string) source {
 	return s
 }
 
-// inClone returns the source inside dir, the directory of this package's module. It is empty for
-// the module cache and for a vendor directory, which leave out nested modules.
+// inClone returns the API server source inside dir, the root of this package's module. It returns
+// the zero value if dir is in the module cache or in a vendor directory, because those leave out
+// nested modules.
 func inClone(dir string) source {
-	server := filepath.Join(dir, "apiserver")
-	if _, err := os.Stat(filepath.Join(server, "go.mod")); err != nil || !filepath.IsAbs(server) {
+	serverDir := filepath.Join(dir, "apiserver")
+	if _, err := os.Stat(filepath.Join(serverDir, "go.mod")); err != nil || !filepath.IsAbs(serverDir) {
 		return source{}
 	}
-	return source{folder: server, bin: filepath.Join(dir, "..", "bin")} // as for make apiserver
+
+	// Use the same bin directory as "make apiserver".
+	return source{folder: serverDir, bin: filepath.Join(dir, "..", "bin")}
 }
 
 // moduleDir returns the directory from which a project takes this package's module, or "" if the go

@@ -14,22 +14,24 @@ import (
 	"strings"
 )
 
-// downloadProgram downloads the binary that was built from this source into the file target. If it
-// is not available, it tells progress why and returns false. A wrong checksum is an error.
+// downloadProgram downloads the API server binary that was built from s into the file target, and
+// reports whether it succeeded. An unavailable binary is not an error, because the caller can build
+// it: downloadProgram writes the reason to progress and returns false. A wrong checksum is an
+// error.
 func (s source) downloadProgram(ctx context.Context, target string, progress io.Writer) (bool, error) {
 	location := cmp.Or(os.Getenv(EnvPrebuilt), s.release.Address)
 	if location == "" || location == "off" {
 		return false, nil
 	}
-	from, err := openPrebuilt(location)
+	remote, err := openPrebuilt(location)
 	if err != nil {
 		return false, err
 	}
 
 	if s.release.isAt(location) {
-		err = s.installFromRelease(ctx, from, target, progress)
+		err = s.installFromRelease(ctx, remote, target, progress)
 	} else {
-		err = s.installFromMirror(ctx, from, target, progress)
+		err = s.installFromMirror(ctx, remote, target, progress)
 	}
 
 	switch {
@@ -44,8 +46,9 @@ func (s source) downloadProgram(ctx context.Context, target string, progress io.
 	return false, nil
 }
 
-// installFromRelease trusts only the recorded checksums, and nothing that the address serves.
-func (s source) installFromRelease(ctx context.Context, from *prebuilt, target string, progress io.Writer) error {
+// installFromRelease downloads the binary from the release's own address. It trusts only the
+// checksums embedded in this package, and none that the address serves.
+func (s source) installFromRelease(ctx context.Context, remote *prebuilt, target string, progress io.Writer) error {
 	want := checksum{value: s.release.Checksums[thisBinary], listedIn: "Wherry's release.json"}
 	if want.value == "" {
 		return fmt.Errorf("release %s has no %s", s.release.Tag, thisBinary)
@@ -54,38 +57,39 @@ func (s source) installFromRelease(ctx context.Context, from *prebuilt, target s
 		return err
 	}
 
-	return from.sub(s.release.Tag).install(ctx, want, target, progress)
+	return remote.sub(s.release.Tag).install(ctx, want, target, progress)
 }
 
-// installFromMirror searches a location that the user has chosen. It trusts the checksums there,
-// because a team's own build of a release is not identical to the published one.
-func (s source) installFromMirror(ctx context.Context, from *prebuilt, target string, progress io.Writer) error {
+// installFromMirror downloads the binary from a location that the user has chosen. It trusts the
+// checksums there, because a team's own build of a release is not identical to the published one.
+func (s source) installFromMirror(ctx context.Context, remote *prebuilt, target string, progress io.Writer) error {
 	names, err := s.directoryNames()
 	if err != nil {
 		return err
 	}
 
-	var missing error
+	var missingErr error
 	for _, name := range names {
-		err := from.sub(name).installListed(ctx, target, progress)
+		err := remote.sub(name).installListed(ctx, target, progress)
 		if !isMissing(err) {
-			return err
+			return err // success, or a failure that ends the search
 		}
-		missing = errors.Join(missing, err)
+		missingErr = errors.Join(missingErr, err)
 	}
 
-	// The release is last, because the comparison can need the network.
+	// The binaries of the last release also do if the server's source has not changed since. Try
+	// them last, because comparing the source may need the network.
 	if s.release.Tag == "" || slices.Contains(names, s.release.Tag) {
-		return missing
+		return missingErr
 	}
 	if err := s.checkReleased(ctx); err != nil {
-		return errors.Join(missing, err)
+		return errors.Join(missingErr, err)
 	}
-	return from.sub(s.release.Tag).installListed(ctx, target, progress)
+	return remote.sub(s.release.Tag).installListed(ctx, target, progress)
 }
 
-// directoryNames returns the names of the directories that can have binaries of this source: the
-// one that BuildFor writes, and then those that releases up to 0.9.0 looked for.
+// directoryNames returns the subdirectories of a mirror that may hold binaries built from s. The
+// first is the one that BuildFor writes. The others are the names that releases up to 0.9.0 used.
 func (s source) directoryNames() ([]string, error) {
 	id, err := s.id()
 	if err != nil || s.folder == "" {
@@ -93,8 +97,8 @@ func (s source) directoryNames() ([]string, error) {
 	}
 
 	names := []string{id}
-	if old, err := sourceID(s.folder, isNotTest); err == nil && old != id {
-		names = append(names, old)
+	if oldID, err := sourceID(s.folder, isNotTest); err == nil && oldID != id {
+		names = append(names, oldID)
 	}
 	if isPlaceholder(s.version) {
 		names = append(names, s.version)
@@ -102,8 +106,10 @@ func (s source) directoryNames() ([]string, error) {
 	return names, nil
 }
 
-// isMissing reports whether a server works, but lacks a binary. Object stores answer 403 for that.
+// isMissing reports whether err means that the server works, but does not have the binary. Any
+// permanent HTTP error counts, because object stores respond with 403 to a request for a missing
+// file.
 func isMissing(err error) bool {
-	_, answered := errors.AsType[statusError](err)
-	return answered && !mayPass(err) || errors.Is(err, errNotListed) || errors.Is(err, errNotGzip)
+	_, hasStatus := errors.AsType[statusError](err)
+	return hasStatus && !isTransient(err) || errors.Is(err, errNotListed) || errors.Is(err, errNotGzip)
 }

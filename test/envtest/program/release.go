@@ -12,20 +12,21 @@ import (
 	"strings"
 )
 
-// releaseJSON is written by make release. It is embedded, so that it also reaches vendor
-// directories and builds with -trimpath.
+// releaseJSON is written by "make release". It is embedded so that it is also available in vendored
+// copies and in builds with -trimpath.
 //
 //go:embed release.json
 var releaseJSON []byte
 
-// release describes the binaries that were published last. It is empty if there are none.
+// A release describes the most recently published API server binaries. It is the zero value if none
+// have been published.
 type release struct {
 	// Address is a URL. The binaries are at Address/Tag.
 	Address string `json:"address"`
 	Tag     string `json:"tag"`
-	// Source is the sourceID of what they were built from.
+	// Source is the sourceID of the source that the binaries were built from.
 	Source string `json:"source"`
-	// Checksums has their SHA-256 checksums, by file name.
+	// Checksums holds the SHA-256 checksums of the binaries, by file name.
 	Checksums map[string]string `json:"checksums"`
 }
 
@@ -50,11 +51,13 @@ func (s source) checkReleased(ctx context.Context) error {
 			return nil
 		}
 
-		// Most commits do not change the server. A build would download its source too.
+		// Most commits do not change the server, so another version may have the same source.
+		// Download it to compare, as a build would have to anyway.
 		var err error
-		dir, err = s.download(ctx, os.TempDir()) // the go command ignores a go.mod in this directory
+		dir, err = s.download(ctx, os.TempDir()) // the go command ignores a go.mod there
 		if err != nil {
-			return fmt.Errorf("its source is not available to compare with release %s", s.release.Tag) // the build will say why
+			// Leave out the cause. The build that follows repeats the download, and reports it.
+			return fmt.Errorf("its source is not available to compare with release %s", s.release.Tag)
 		}
 	}
 

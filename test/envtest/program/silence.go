@@ -12,13 +12,13 @@ import (
 )
 
 const (
-	// connectLimit is the time for a connection, with the proxy's tunnel and the TLS handshake. It is
-	// short, so that a machine without a network soon begins to compile.
+	// connectLimit is the timeout for connecting, including the proxy's tunnel and the TLS
+	// handshake. It is short, so that an offline machine soon starts to build the binary instead.
 	connectLimit = 10 * time.Second
 	// stallLimit is how long a connection may be silent. A proxy that scans for viruses sends
 	// nothing until it has the whole file.
 	stallLimit = time.Minute
-	// tellSilenceAfter is when a download says that it waits.
+	// tellSilenceAfter is how long a connection may be silent before the user is told about it.
 	tellSilenceAfter = 10 * time.Second
 )
 
@@ -27,18 +27,21 @@ var (
 	errStalled      = fmt.Errorf("nothing was received for %v", stallLimit)
 )
 
-// activity is a sign that a download advances.
+// An activity is a sign that a download is making progress.
 type activity struct {
-	connected bool
-	bytes     int
+	connected bool // false while the request waits for a connection
+	bytes     int  // received since the previous activity
 }
 
-// watchSilence reports the progress of a download until ctx ends. It returns an error if the next
-// activity takes too long.
+// watchSilence writes the progress of a download to progress until ctx is done. It returns an error
+// if connecting exceeds connectLimit, or if the connection is silent for stallLimit.
 func watchSilence(ctx context.Context, activities <-chan activity, progress io.Writer) error {
 	var received int64
-	told := time.Now()
-	limit, failure := connectLimit, errNoConnection
+	reportedAt := time.Now()
+
+	// limit is how long to wait for the next activity, and timeoutErr is returned if none comes. If
+	// timeoutErr is nil, the user gets a notice instead, and the wait continues up to stallLimit.
+	limit, timeoutErr := connectLimit, errNoConnection
 
 	for {
 		select {
@@ -46,29 +49,31 @@ func watchSilence(ctx context.Context, activities <-chan activity, progress io.W
 			return nil
 
 		case a := <-activities:
-			limit, failure = connectLimit, errNoConnection
+			limit, timeoutErr = connectLimit, errNoConnection
 			if a.connected {
-				limit, failure = tellSilenceAfter, nil
+				limit, timeoutErr = tellSilenceAfter, nil
 			}
+
 			received += int64(a.bytes)
-			if a.bytes > 0 && time.Since(told) >= tellEvery {
-				told = time.Now()
+			if a.bytes > 0 && time.Since(reportedAt) >= tellEvery {
+				reportedAt = time.Now()
 				_, _ = fmt.Fprintf(progress, "downloading the API server program: %d MB so far\n", received>>20)
 			}
 
 		case <-time.After(limit):
-			if failure != nil {
-				return failure
+			if timeoutErr != nil {
+				return timeoutErr
 			}
-			limit, failure = stallLimit-tellSilenceAfter, errStalled
+			limit, timeoutErr = stallLimit-tellSilenceAfter, errStalled
 			_, _ = fmt.Fprintf(progress, "downloading the API server program: connected, but nothing arrives; "+
 				"waiting %v more, because a proxy may be scanning the file\n", limit)
 		}
 	}
 }
 
-// traceConnections returns a context whose requests report each connection that they wait for and
-// get. A redirect needs a new one, to a host that may be out of reach.
+// traceConnections returns a context whose HTTP requests call report when they start to connect,
+// and again when they are connected. That can happen more than once, because a redirect needs a new
+// connection, possibly to an unreachable host.
 func traceConnections(ctx context.Context, report func(activity)) context.Context {
 	return httptrace.WithClientTrace(ctx, &httptrace.ClientTrace{
 		GetConn: func(string) { report(activity{connected: false}) },
@@ -76,7 +81,7 @@ func traceConnections(ctx context.Context, report func(activity)) context.Contex
 	})
 }
 
-// reportingReader is the body of an answer. It reports whatever arrives.
+// A reportingReader wraps a response body, and reports each read that returns data.
 type reportingReader struct {
 	io.Reader
 	report func(activity)
