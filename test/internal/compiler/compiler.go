@@ -1,7 +1,7 @@
 // SPDX-FileCopyrightText: The Wherry Authors
 // SPDX-License-Identifier: Apache-2.0
 
-// Package compiler has the setting with which the Go compiler builds Kubernetes in less time.
+// Package compiler tunes the Go compiler's garbage collector, so that Kubernetes builds faster.
 package compiler
 
 import (
@@ -9,13 +9,17 @@ import (
 	"strings"
 )
 
-// WithFewerCollections returns the environment for a go command or a test. With GOGC=400, the compiler needs about a fifth
-// less CPU time and a third more memory. The variable is not part of the key of the build cache. If the user has set it, it stays.
+// WithFewerCollections returns env, the environment for a go command or a test, with GOGC=400 added
+// unless the user has set GOGC. The compiler then needs about a fifth less CPU time and a third
+// more memory. GOGC does not invalidate the build cache.
 //
-// Tests pass it on to their servers and tools, which save time too. Do not use it for a program of the user, or for a benchmark.
+// Tests pass the setting on to their servers and tools, which also run faster. Do not use it for a
+// user's program, or for a benchmark.
 func WithFewerCollections(env []string) []string {
-	chosen := slices.ContainsFunc(env, func(variable string) bool { return strings.HasPrefix(variable, "GOGC=") && variable != "GOGC=" })
-	if chosen {
+	alreadySet := slices.ContainsFunc(env, func(variable string) bool {
+		return strings.HasPrefix(variable, "GOGC=") && variable != "GOGC="
+	})
+	if alreadySet {
 		return env
 	}
 	return append(slices.Clip(env), "GOGC=400")

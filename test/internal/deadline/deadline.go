@@ -1,10 +1,15 @@
 // SPDX-FileCopyrightText: The Wherry Authors
 // SPDX-License-Identifier: Apache-2.0
 
-// Package deadline ends the waits of the test tools before go test's -timeout ends the process.
-// A wait can say what it was waiting for, whereas go test prints only the stacks of all goroutines.
+// Package deadline shortens the timeouts of the test tools, so that they expire before go test's
+// -timeout kills the process. A wait that times out can report what it was waiting for, whereas go
+// test prints only the stacks of all goroutines.
 //
-// All tests of a process share one deadline. Outside a test, no limit is changed.
+// The last seconds before the deadline are a reserve for reporting the failure and cleaning up.
+// Waits end before the reserve begins (see [Limit]), while cleanup may use part of it (see
+// [Grace]).
+//
+// All tests of a process share one deadline. Outside a test, no timeout is changed.
 package deadline
 
 import (
@@ -20,9 +25,9 @@ import (
 )
 
 const (
-	// Never is the limit of a wait that has none of its own.
+	// Never is the limit for a wait that has no timeout of its own.
 	Never time.Duration = math.MaxInt64
-	// maxReserve is the time for reporting a failure and stopping the processes.
+	// maxReserve is the most time that is reserved for reporting a failure and stopping processes.
 	maxReserve = 5 * time.Second
 )
 
@@ -31,55 +36,61 @@ var ErrNear = errors.New("the time limit of go test is almost used up; if the te
 
 type timedTest interface{ Deadline() (time.Time, bool) }
 
-// process is what is known about the deadline.
+// process holds what is known about the deadline of this test process.
 var process = struct {
 	sync.Mutex
-	test    timedTest // nil before Learn
-	began   time.Time // the tests did not begin earlier
-	running bool      // m.Run has been seen
-}{began: time.Now()}
+	test          timedTest // nil before Learn
+	earliestStart time.Time // the last time at which the tests were known not to have started
+	running       bool      // m.Run has been seen on a stack
+}{earliestStart: time.Now()}
 
-// Package testing does not tell when m.Run begins, from which -timeout counts. So a timer looks for
-// it, until TestMain has finished its set-up.
+// -timeout counts from the start of m.Run, which may follow a long setup in TestMain. Package
+// testing does not expose that moment, so poll for it.
 func init() {
 	if testing.Testing() {
-		time.AfterFunc(lookInterval, lookForRun)
+		time.AfterFunc(pollInterval, pollForRun)
 	}
 }
 
-const lookInterval = 200 * time.Millisecond
+const pollInterval = 200 * time.Millisecond
 
-func lookForRun() {
+// pollForRun reschedules itself until m.Run has started.
+func pollForRun() {
 	process.Lock()
 	defer process.Unlock()
 	if !isRunning() {
-		time.AfterFunc(lookInterval, lookForRun)
+		time.AfterFunc(pollInterval, pollForRun)
 	}
 }
 
-// isRunning reports whether m.Run has begun. The caller holds the lock of process.
+// isRunning reports whether m.Run has started, by searching the goroutines' stacks for it. If not,
+// it advances process.earliestStart. The caller must hold the lock of process.
 func isRunning() bool {
 	if !process.running {
-		stacks := make([]byte, 64<<10) // the main goroutine comes first or second
+		// A truncated dump is enough, because the main goroutine comes first or second.
+		stacks := make([]byte, 64<<10)
 		process.running = bytes.Contains(stacks[:runtime.Stack(stacks, true)], []byte("testing.(*M).Run("))
 	}
 	if !process.running {
-		process.began = time.Now()
+		process.earliestStart = time.Now()
 	}
 	return process.running
 }
 
-// Learn takes the deadline from t. Until then it is estimated, because envtest is given no test.
+// Learn takes the exact deadline from t. Until it is called, the deadline is estimated from
+// -timeout, because envtest's API has no testing.T.
 func Learn(t testing.TB) {
 	process.Lock()
 	defer process.Unlock()
 	process.test, _ = t.(timedTest)
 }
 
-// Limit returns the limit of a wait for a condition: the usual one, or less, down to zero.
+// Limit returns the timeout for waiting for a condition. That is usual, unless the deadline leaves
+// less time. The result may be zero.
 func Limit(usual time.Duration) time.Duration { return min(usual, current().forWait()) }
 
-// Grace is Limit for what must still work after a wait has ended: a request, or a process's stop.
+// Grace is like Limit, but may use part of the reserve. It is for operations that must still work
+// after a wait has timed out, such as sending a request or stopping a process.
 func Grace(usual time.Duration) time.Duration { return min(usual, current().forGrace()) }
 
 // WithGrace returns a context that ends after Grace(usual).
@@ -105,13 +116,14 @@ func Explain(err error) error {
 	return errors.Join(err, ErrNear)
 }
 
-// A budget is the time of the tests at one moment.
+// A budget describes how much time the tests have left.
 type budget struct {
-	left    time.Duration // not positive without a deadline, or if the process has outlived it
-	reserve time.Duration // the last part of it, which no wait gets
-	least   time.Duration // what each wait gets anyway
+	left     time.Duration // until the deadline; not positive if there is none or it has passed
+	reserve  time.Duration // the final part of left, which waits may not use
+	minLimit time.Duration // no timeout is shortened to less than this
 }
 
+// current returns the budget as of now.
 func current() budget {
 	process.Lock()
 	defer process.Unlock()
@@ -126,17 +138,17 @@ func current() budget {
 		return budget{left: time.Until(end), reserve: reserve}
 	}
 	if timeout <= 0 || !isRunning() { // the set-up in TestMain does not count
-		process.began = time.Now()
+		process.earliestStart = time.Now()
 		return budget{}
 	}
 
-	// The estimate is a little early, and far too early for a second m.Run. So it leaves short waits
-	// alone: with the default -timeout, those of up to 30 s.
-	return budget{left: time.Until(process.began.Add(timeout)), reserve: reserve, least: timeout / 20}
+	// The estimated deadline is a little early, and far too early if m.Run is called a second time.
+	// So leave short timeouts alone: with the default -timeout, those of up to 30 s.
+	return budget{left: time.Until(process.earliestStart.Add(timeout)), reserve: reserve, minLimit: timeout / 20}
 }
 
-// timeoutFlag returns zero outside a test, before the flags are parsed, and for benchmarks and
-// fuzzing, to which -timeout does not apply.
+// timeoutFlag returns the value of -timeout. It returns zero outside a test, before the flags are
+// parsed, and for benchmarks and fuzzing, to which -timeout does not apply.
 func timeoutFlag() time.Duration {
 	value := func(name string) string {
 		if f := flag.Lookup(name); f != nil {
@@ -144,6 +156,7 @@ func timeoutFlag() time.Duration {
 		}
 		return ""
 	}
+
 	timeout, err := time.ParseDuration(value("test.timeout"))
 	if err != nil || value("test.bench") != "" || value("test.fuzz") != "" {
 		return 0
@@ -151,19 +164,25 @@ func timeoutFlag() time.Duration {
 	return timeout
 }
 
+// forWait returns the longest timeout that Limit allows.
 func (b budget) forWait() time.Duration {
 	if b.left <= 0 {
 		return Never
 	}
-	// Errors print the limit. It is rounded up, so that Near is true when it is over.
+
+	// Round the timeout, because error messages print it. Round up, so that Near is true once it
+	// has expired.
 	const unit = 100 * time.Millisecond
-	return max((b.left - b.reserve + unit - 1).Truncate(unit), b.least)
+	return max((b.left - b.reserve + unit - 1).Truncate(unit), b.minLimit)
 }
 
+// forGrace returns the longest timeout that Grace allows.
 func (b budget) forGrace() time.Duration {
 	if b.left <= 0 {
 		return Never
 	}
-	// Several things may hang in turn, so each leaves some time to the next.
-	return max(b.left-b.reserve*3/5, b.left/2, b.least).Round(time.Millisecond)
+
+	// Several operations may hang one after another, so each must leave time for the next: 3/5 of
+	// the reserve, or half of the remaining time if that is less.
+	return max(b.left-b.reserve*3/5, b.left/2, b.minLimit).Round(time.Millisecond)
 }

@@ -12,26 +12,29 @@ import (
 	"sync"
 )
 
-// Prefix begins a line that reports progress.
+// Prefix marks a line as a progress line.
 const Prefix = "... "
 
-// prefixes also has those of package envtest/program.
+// prefixes lists all beginnings of progress lines, including those that package envtest/program
+// writes.
 var prefixes = []string{Prefix, "building the API server program: ", "downloading the API server program: "}
 
+// ANSI escape sequences.
 const (
+	// erase clears the current line, and moves the cursor to its start.
 	erase = "\r\x1b[K"
-	// A line that wraps could not be erased.
+	// Wrapping is turned off for a progress line, because erase clears only one row.
 	wrapOff, wrapOn = "\x1b[?7l", "\x1b[?7h"
 )
 
-// Writer passes text on. In a terminal, a line that reports progress is replaced by whatever is written next. It is safe for
-// concurrent use.
+// A Writer forwards text to a file. If the file is a terminal, each progress line is overwritten by
+// whatever is written next. A Writer is safe for concurrent use.
 type Writer struct {
 	out      io.Writer
 	terminal bool
 
-	mu    sync.Mutex
-	shown bool // the last line reports progress
+	mu            sync.Mutex
+	showsProgress bool // the terminal's current line is a progress line
 }
 
 // New returns a Writer for a file such as os.Stdout.
@@ -41,27 +44,33 @@ func New(f *os.File) *Writer {
 	return &Writer{out: f, terminal: err == nil && info.Mode()&os.ModeCharDevice != 0 && term != "" && term != "dumb"}
 }
 
-// Terminal reports whether lines are replaced, so that frequent ones do no harm.
+// Terminal reports whether the output is a terminal, where frequent progress lines do no harm
+// because they overwrite each other.
 func (w *Writer) Terminal() bool { return w.terminal }
 
-// Write implements io.Writer. A line that reports progress must be written by a call of its own.
+// Write implements io.Writer. A progress line is recognized only if it is the only line in p.
 func (w *Writer) Write(p []byte) (int, error) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	text, replaces := string(p), w.shown
+
+	text, mustErase := string(p), w.showsProgress
 	line, rest, _ := strings.Cut(text, "\n")
-	w.shown = w.terminal && rest == "" && slices.ContainsFunc(prefixes, func(p string) bool { return strings.HasPrefix(line, p) })
-	if w.shown {
-		text = wrapOff + line + wrapOn
+	w.showsProgress = w.terminal && rest == "" && slices.ContainsFunc(prefixes, func(prefix string) bool {
+		return strings.HasPrefix(line, prefix)
+	})
+
+	if w.showsProgress {
+		text = wrapOff + line + wrapOn // no newline, so that the next write can erase the line
 	}
-	if replaces {
+	if mustErase {
 		text = erase + text
 	}
+
 	if _, err := io.WriteString(w.out, text); err != nil {
 		return 0, err
 	}
 	return len(p), nil
 }
 
-// Clear erases the line that reports progress. Call it before the command ends.
+// Clear erases the progress line, if one is shown. Call it before the command exits.
 func (w *Writer) Clear() { _, _ = w.Write(nil) }

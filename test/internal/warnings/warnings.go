@@ -1,8 +1,8 @@
 // SPDX-FileCopyrightText: The Wherry Authors
 // SPDX-License-Identifier: Apache-2.0
 
-// Package warnings keeps what a test that passes has to say. go test hides that, so a project's
-// make test names a file for it, and prints the file after the tests.
+// Package warnings collects warnings from passing tests, whose output go test hides. A project's
+// "make test" names a file in WHERRY_WARNINGS, and prints that file after the tests.
 package warnings
 
 import (
@@ -13,7 +13,8 @@ import (
 
 const variable = "WHERRY_WARNINGS"
 
-// Add appends text to that file, if one is named. Tests of other packages may do so at the same time.
+// Add appends text to the file that WHERRY_WARNINGS names, and does nothing if the variable is
+// unset. Tests of other packages may append at the same time.
 func Add(t testing.TB, text string) {
 	t.Helper()
 	name := os.Getenv(variable)
