@@ -20,27 +20,30 @@ import (
 	"github.com/wherry-dev/wherry/internal/reads"
 )
 
-// A holder is a Namespace or a CRD: its deletion takes other objects with it. It has the rule Retain while one of those is retained.
+// A holder is a Namespace or a CRD. Deleting a holder also deletes its content: the objects in the
+// namespace, or the custom resources of the CRD. So a holder gets the rule Retain for as long as
+// any of its content is retained.
 
-// contentOf returns what is deleted with obj.
+// contentOf describes the objects that are deleted with obj. It is zero unless obj is a holder.
 func contentOf(id ownership.ID, obj client.Object) (content applied.Content) {
 	switch id.Kind {
 	case kinds.Namespace:
 		content.Namespace = id.Key.Name
 	case kinds.CRD:
-		crd, _ := jsontree.Of(obj) // a malformed one is never stored
+		crd, _ := jsontree.Of(obj) // a malformed CRD is never stored, so it has no content
 		content.Kind.Group = jsontree.StringAt(crd, "spec", "group")
 		content.Kind.Kind = jsontree.StringAt(crd, "spec", "names", "kind")
 	}
 	return content
 }
 
-// retainHolders gives the rule Retain to the desired holders that need it.
+// retainHolders gives the rule Retain to each holder that contains a retained child of the plan.
+// The remaining holders get a findRetained function, so that the server can be asked when needed.
 func (s *Set) retainHolders(p *plan) {
-	retained := applied.Contents{}
+	hasRetainedChild := applied.Contents{}
 	for _, c := range p.children {
 		if c.rules.Retain {
-			retained.Add(c.ID)
+			hasRetainedChild.Add(c.ID)
 		}
 	}
 
@@ -48,7 +51,7 @@ func (s *Set) retainHolders(p *plan) {
 		if c.rules.Retain || c.content == (applied.Content{}) {
 			continue
 		}
-		if retained[c.content] {
+		if hasRetainedChild[c.content] {
 			c.addRetain()
 			continue
 		}
@@ -56,24 +59,30 @@ func (s *Set) retainHolders(p *plan) {
 	}
 }
 
-// retainIfHolding retains a holder after a call for another set has retained a child in it. Its own set will not take it back, because
-// that asks the server the same question. The receiver is a copy, because the calls may run at the same time.
+// retainIfHolding retains the holder c if the server has a retained object in it. It is called when
+// a call for another set has retained a child in c. The next apply of c's own set does not undo
+// this, because it runs the same search first.
+//
+// The receiver is a copy, because the calls for the two sets may run concurrently.
 func (c child) retainIfHolding(ctx context.Context) error {
-	held, err := c.findRetained(ctx)
-	if held == nil {
+	retainedMember, err := c.findRetained(ctx)
+	if retainedMember == nil {
 		return err
 	}
+
 	c.rules.Retain = true
 	return c.retain(ctx)
 }
 
-// findRetained asks the server for a retained object of one of the set's kinds in content. It returns nil if there is none.
+// findRetained asks the server for a retained object in content that is not being deleted, and
+// returns nil if there is none. It searches only the set's kinds, but accepts any owner.
 func (s *Set) findRetained(ctx context.Context, content applied.Content) (*member, error) {
 	ctx = new(reads.Live).Into(ctx)
 	for i, kind := range s.kinds {
 		if content.Namespace == "" && kind != content.Kind {
-			continue
+			continue // a CRD holds only objects of its own kind
 		}
+
 		members, err := s.list(ctx, i, content.Namespace, ownership.RetainedSet, nil)
 		if apierrors.IsForbidden(err) && content.Namespace != "" {
 			continue // the operator can have no children where it may not list them
@@ -81,8 +90,9 @@ func (s *Set) findRetained(ctx context.Context, content applied.Content) (*membe
 		if err != nil {
 			return nil, fmt.Errorf("look for retained objects of kind %s: %w", kind.Kind, err)
 		}
+
 		for _, m := range members {
-			if content.Has(m.ID) && !m.now.Terminating {
+			if content.Has(m.ID) && !m.state.Terminating {
 				return &m, nil
 			}
 		}

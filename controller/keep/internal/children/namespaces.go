@@ -16,13 +16,14 @@ import (
 	"github.com/wherry-dev/wherry/controller/keep/internal/rejection"
 )
 
-// access says whether a call may apply and prune the objects in a Namespace that it has as a child.
+// access says whether a call may apply and prune objects in a Namespace that is itself one of the
+// call's children. It keeps the call from writing into a namespace that belongs to somebody else.
 type access int
 
 const (
-	undecided access = iota // the call has not come to the Namespace yet
-	allowed
-	denied // the Namespace has failed, and may be somebody else's
+	undecided access = iota // the call has not checked or applied the Namespace yet
+	allowed                 // the Namespace belongs to the owner, or can become its child
+	denied                  // the check or apply failed, and somebody else may own the Namespace
 )
 
 // cachedRead is a result of getForApply.
@@ -31,19 +32,21 @@ type cachedRead struct {
 	trusted bool
 }
 
-// isOffLimits reports whether the call must leave alone the objects in a namespace.
+// isOffLimits reports whether the call must neither apply nor prune objects in namespace.
 func (p *plan) isOffLimits(namespace string) bool {
 	c := p.namespaces[namespace]
 	return c != nil && c.access == denied
 }
 
-// checkNamespaceOf finds out whose the Namespace of a child is, if the call applies that Namespace
-// only later. The order stays, because a program may label a Namespace once its content is ready.
+// checkNamespaceOf decides the access to c's namespace if that Namespace is a child that comes
+// later in the call. It only reads the Namespace. Applying it early would be wrong, because a
+// program may want to label a Namespace only once its content is ready.
 func (s *Set) checkNamespaceOf(ctx context.Context, p *plan, c *child) error {
 	namespace := p.namespaces[c.Key.Namespace]
 	if namespace == nil || namespace.access != undecided {
 		return nil
 	}
+
 	err := namespace.checkName(ctx)
 	if err != nil {
 		return s.deny(namespace, err)
@@ -52,46 +55,52 @@ func (s *Set) checkNamespaceOf(ctx context.Context, p *plan, c *child) error {
 	return nil
 }
 
-// checkName returns an error unless the child's name is free, or its object may be written.
+// checkName returns an error if the child is invalid, or if its name is taken by an object that
+// cannot become the child.
 func (c *child) checkName(ctx context.Context) error {
-	if c.invalid != nil {
-		return c.invalid
+	if c.invalidErr != nil {
+		return c.invalidErr
 	}
+
 	current, trusted, err := c.getForApply(ctx)
 	if err != nil {
 		return err
 	}
 	c.readAhead = &cachedRead{object: current, trusted: trusted}
 
-	if current == nil { // the cache's selector may hide it
+	if current == nil { // the cache's selector may hide the object
 		current, err = c.getLive(ctx)
 		if err != nil {
 			return err
 		}
 	}
-	now := c.caseOf(current)
-	c.owned = now.BelongsToOwner()
-	if now.OnApply() == ownership.Fail && !c.isLeavingHolder(now) {
-		return nameTaken(c.Child, current, now)
+
+	state := c.caseOf(current)
+	c.owned = state.BelongsToOwner()
+	if state.OnApply() == ownership.Fail && !c.isLeavingHolder(state) {
+		return nameTaken(c.Child, current, state)
 	}
 	return nil
 }
 
-// decideAccess follows the apply of a Namespace, and returns its error with its name. If the
-// Namespace is the owner's, the work in it goes on: a rejected label must not delay the removal of a
-// RoleBinding.
-func (s *Set) decideAccess(namespace *child, err error) error {
-	if err != nil && !namespace.owned {
-		return s.deny(namespace, err)
+// decideAccess sets the access to a Namespace from the result of its apply. It returns applyErr
+// prefixed with the Namespace's name, or nil.
+//
+// A failure does not stop the work in a Namespace that is known to belong to the owner. For
+// example, a rejected label on the Namespace must not delay the removal of a RoleBinding in it.
+func (s *Set) decideAccess(namespace *child, applyErr error) error {
+	if applyErr != nil && !namespace.owned {
+		return s.deny(namespace, applyErr)
 	}
+
 	namespace.access = allowed
-	if err != nil {
-		return namespace.failure(err)
+	if applyErr != nil {
+		return namespace.failure(applyErr)
 	}
 	return nil
 }
 
-// deny puts a Namespace off limits, and returns its error with its name.
+// deny puts a Namespace off limits, and returns err prefixed with the Namespace's name.
 func (s *Set) deny(namespace *child, err error) error {
 	namespace.access = denied
 	if s.KeepGoing {
@@ -100,27 +109,31 @@ func (s *Set) deny(namespace *child, err error) error {
 	return namespace.failure(err)
 }
 
-// isLeavingHolder reports whether the child is a Namespace or CRD that is being deleted, and that
-// was retained for its content. It is the owner's, although it cannot be taken back any more.
-func (c *child) isLeavingHolder(now ownership.Case) bool {
-	return c.isHolder() && now.Class == ownership.Retained && now.Terminating
+// isLeavingHolder reports whether the child is a retained Namespace or CRD that is being deleted.
+// Such an object can no longer be adopted, but it still belongs to the owner, so it must not be
+// reported as NameTaken.
+func (c *child) isLeavingHolder(state ownership.Case) bool {
+	return c.isHolder() && state.Class == ownership.Retained && state.Terminating
 }
 
-// waitForHolder returns Waiting if a child has failed only because its Namespace or CRD is a child
-// that is being deleted. Otherwise it returns nil. The server's error stays in the chain, because
-// clean-ups look for its cause.
+// waitForHolder returns a Waiting error if the apply of c failed with err only because c's
+// Namespace or CRD is a child that is being deleted. Otherwise it returns nil. The result wraps
+// err, because a finalizer's clean-up may look for the cause NamespaceTerminating.
 func (p *plan) waitForHolder(c *child, err error) error {
-	noNewObjects := apierrors.IsForbidden(err) || apierrors.IsNotFound(err) || apierrors.IsMethodNotSupported(err)
-	if !noNewObjects || rejection.Is(err) {
+	// These are the errors for a creation in a Namespace or CRD that is terminating or gone.
+	creationBlocked := apierrors.IsForbidden(err) || apierrors.IsNotFound(err) || apierrors.IsMethodNotSupported(err)
+	if !creationBlocked || rejection.Is(err) {
 		return nil
 	}
+
 	for _, holder := range p.children {
 		if !holder.owned || !holder.content.Has(c.ID) {
 			continue
 		}
-		// The cache may not show the deletion yet.
-		serverSaysSo := holder.content.Namespace != "" && apierrors.HasStatusCause(err, corev1.NamespaceTerminatingCause)
-		if serverSaysSo || holder.object.GetDeletionTimestamp() != nil {
+
+		// Check the server's error too, because the cache may not show the deletion yet.
+		namespaceTerminating := holder.content.Namespace != "" && apierrors.HasStatusCause(err, corev1.NamespaceTerminatingCause)
+		if namespaceTerminating || holder.object.GetDeletionTimestamp() != nil {
 			return outcome.Deleting("ChildDeleting", "%s is being deleted, and is created again when it is gone; %w", holder.ID, c.failure(err))
 		}
 	}

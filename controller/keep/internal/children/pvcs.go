@@ -19,13 +19,16 @@ import (
 	"github.com/wherry-dev/wherry/internal/reads"
 )
 
-// expandEarlierPVCs prepares the creation of a StatefulSet with the rule Replace. An earlier one may have left smaller PVCs.
+// expandEarlierPVCs runs before a StatefulSet with the rule Replace is created. It expands the PVCs
+// that an earlier StatefulSet of the same name has left behind, if they are too small.
 func expandEarlierPVCs(ctx context.Context, c *child) error {
 	var want kinds.StatefulSetFields
 	if jsontree.Decode(c.manifest.Object, &want) != nil || len(want.Spec.Templates) == 0 {
-		return nil // if it is malformed, the server says how
+		return nil // the server reports a malformed manifest when it is applied
 	}
-	// The PVCs of a StatefulSet that has the name are not ours.
+
+	// Make sure that the name is free. Otherwise the PVCs may belong to somebody else's
+	// StatefulSet.
 	err := c.writer.dryRunCreate(ctx, &c.manifest.Unstructured)
 	if apierrors.IsAlreadyExists(err) {
 		return conflict(c.ID)
@@ -33,16 +36,19 @@ func expandEarlierPVCs(ctx context.Context, c *child) error {
 	if err != nil {
 		return refusedIfRejected(err)
 	}
+
 	return resizePVCs(ctx, c, kinds.StatefulSetFields{}, want)
 }
 
-// resizePVCs gives the existing PVCs of a StatefulSet the sizes in its templates. old is the one that it replaces, or zero.
+// resizePVCs resizes the existing PVCs of a StatefulSet to match the claim templates of desired.
+// old is the StatefulSet that is being replaced, or the zero value if there is none.
 func resizePVCs(ctx context.Context, c *child, old, desired kinds.StatefulSetFields) error {
 	if len(desired.Spec.Templates) == 0 {
 		return nil
 	}
 
-	// The program need not have the kind in its scheme, nor the permission to watch it.
+	// Use a live, unstructured list, so that the program needs neither PVCs in its scheme nor the
+	// permission to watch them.
 	list := &unstructured.UnstructuredList{Object: jsontree.Object{"apiVersion": "v1", "kind": "PersistentVolumeClaimList"}}
 	err := c.writer.client.List(new(reads.Live).Into(ctx), list, client.InNamespace(desired.Metadata.Namespace))
 	if err != nil {
@@ -54,14 +60,17 @@ func resizePVCs(ctx context.Context, c *child, old, desired kinds.StatefulSetFie
 		return err
 	}
 
-	// A program may copy the labels of an owner that is a child itself. Kubernetes passes them on from the template to each PVC.
-	copied := []string{"", c.Owner.Object.GetLabels()[ownership.OwnerLabel]}
+	// Find the PVCs whose OwnerLabel shows that they are children of another owner. An absent or
+	// inherited label shows nothing: if the owner is itself a child, the program may copy its
+	// labels into a claim template, and Kubernetes passes them on to each PVC.
+	ignoredLabels := []string{"", c.Owner.Object.GetLabels()[ownership.OwnerLabel]}
 	for _, template := range desired.Spec.Templates {
-		copied = append(copied, template.Metadata.Labels[ownership.OwnerLabel])
+		ignoredLabels = append(ignoredLabels, template.Metadata.Labels[ownership.OwnerLabel])
 	}
 	for i, pvc := range list.Items {
-		label, asChild := pvc.GetLabels()[ownership.OwnerLabel], ownership.ID{Kind: kinds.PVC, Key: client.ObjectKeyFromObject(&pvc)}
-		pvcs[i].OfAnotherOwner = !slices.Contains(copied, label) && label != c.Owner.Child(asChild).Label
+		label := pvc.GetLabels()[ownership.OwnerLabel]
+		id := ownership.ID{Kind: kinds.PVC, Key: client.ObjectKeyFromObject(&pvc)}
+		pvcs[i].OfAnotherOwner = !slices.Contains(ignoredLabels, label) && label != c.Owner.Child(id).Label
 	}
 
 	resizes, err := kinds.PlanResizes(string(c.Owner.Object.GetUID()), old, desired, pvcs)

@@ -18,18 +18,20 @@ import (
 	"github.com/wherry-dev/wherry/controller/keep/internal/rejection"
 )
 
-// createdHeadless follows the hash of a Service that a webhook has made headless. A replacement would be headless again.
+// createdHeadless is a suffix for the hash annotation of a Service that a webhook made headless at
+// its creation. Replacing such a Service is pointless, because the new one would be headless too.
 const createdHeadless = "-headless"
 
-// replacement takes a child past an immutable field.
+// A replacement deletes a child and creates it again, in order to change an immutable field.
 type replacement struct {
 	*child
-	old      client.Object // what the server has
-	rejected error         // why that cannot be applied over
+	old      client.Object // the stored object
+	applyErr error         // the rejection of the apply to old
 }
 
-// run deletes the child and creates it again. Every step that can be rejected comes before the deletion. If the old child is not
-// gone at once, the caller gets it, and a later call creates the new one.
+// run performs the replacement. All checks come before the deletion, so that a rejection leaves the
+// old child in place. If the old child is not gone at once, run fills the caller's object with it,
+// and a later call creates the new one.
 func (r replacement) run(ctx context.Context) error {
 	if err := r.check(ctx); err != nil {
 		return err
@@ -40,7 +42,7 @@ func (r replacement) run(ctx context.Context) error {
 	case kinds.Job:
 		policy = metav1.DeletePropagationForeground // two runs must not overlap
 	case kinds.StatefulSet:
-		policy = metav1.DeletePropagationOrphan
+		policy = metav1.DeletePropagationOrphan // the pods keep running
 		if err := r.prepareStatefulSet(ctx); err != nil {
 			return err
 		}
@@ -52,52 +54,61 @@ func (r replacement) run(ctx context.Context) error {
 	}
 	log.FromContext(ctx).Info("Deleted a child to replace it", "child", r.String())
 
-	left, err := r.getLive(ctx)
+	current, err := r.getLive(ctx)
 	switch {
 	case err != nil:
 		return err
-	case left == nil:
+	case current == nil:
 		return r.create(ctx)
-	case left.GetUID() != uid:
+	case current.GetUID() != uid:
 		return conflict(r.ID)
 	}
-	r.fill(left)
+	r.fill(current)
 	return nil
 }
 
-// check returns why a replacement would not help, or is not needed.
+// check returns an error if a replacement would not help, or is not needed.
 func (r replacement) check(ctx context.Context) error {
-	tried := r.manifest.GetAnnotations()[desired.HashAnnotation]
-	if rejection.IsHeadless(r.rejected) {
-		tried += createdHeadless // the hash alone proves nothing: the server has accepted the applies of earlier releases, and ignored them
+	// Do not replace a child for a manifest that the server has already accepted. A child that
+	// admission rewrites would otherwise be replaced forever.
+	hash := r.manifest.GetAnnotations()[desired.HashAnnotation]
+	if rejection.IsHeadless(r.applyErr) {
+		// For a headless Service, an equal hash proves nothing: earlier releases sent applies that
+		// the server accepted without assigning a cluster IP.
+		hash += createdHeadless
 	}
-	if r.old.GetAnnotations()[desired.HashAnnotation] == tried {
+	if r.old.GetAnnotations()[desired.HashAnnotation] == hash {
 		return refused("%w (the child is not replaced, because the operator wants the same as before: "+
 			"if a webhook changes the child at its creation, use the rule Once; "+
-			"if somebody has made a ConfigMap or Secret immutable, delete it)", r.rejected)
+			"if somebody has made a ConfigMap or Secret immutable, delete it)", r.applyErr)
 	}
 
-	// The server validates before it looks for the name, so AlreadyExists means a valid child.
+	// The server validates an object before it checks whether the name is free, so AlreadyExists
+	// means that the new child is valid.
 	err := r.writer.dryRunCreate(ctx, &r.manifest.Unstructured)
 	if err != nil && !apierrors.IsAlreadyExists(err) {
 		return refusedIfRejected(fmt.Errorf("the child is not replaced, because the new one would be refused: %w", err))
 	}
 
-	if rejection.IsHeadless(r.rejected) {
-		return nil // the server accepts that update, and ignores it
+	// Confirm that a field is immutable: a full update must be rejected too. Any field error
+	// counts, because the update may fail for another field first, as when it lacks a Pod's
+	// injected sidecar.
+	if rejection.IsHeadless(r.applyErr) {
+		return nil // the server would accept the update, but leave the Service headless
 	}
 	err = r.writer.dryRunUpdate(ctx, r.old, r.manifest.Object)
 	switch {
 	case err != nil && !rejection.Is(err):
 		return err
-	case len(rejection.FieldErrors(err)) == 0: // any field counts: the update may fail earlier, as for lack of a Pod's injected sidecar
+	case len(rejection.FieldErrors(err)) == 0:
 		return refused("%w (the child is not replaced, because no field is immutable: "+
-			"the change does not fit what others have set in the child)", r.rejected)
+			"the change does not fit what others have set in the child)", r.applyErr)
 	}
 	return nil
 }
 
-// prepareStatefulSet checks that the desired StatefulSet can take over the pods and PVCs of the former one, and resizes the PVCs.
+// prepareStatefulSet checks that the desired StatefulSet can take over the pods and PVCs of the old
+// one, and resizes the PVCs.
 func (r replacement) prepareStatefulSet(ctx context.Context) error {
 	var have, want kinds.StatefulSetFields
 	if err := jsontree.Decode(r.old, &have); err != nil {
@@ -106,6 +117,7 @@ func (r replacement) prepareStatefulSet(ctx context.Context) error {
 	if err := jsontree.Decode(r.manifest.Object, &want); err != nil {
 		return err
 	}
+
 	if err := kinds.CheckReplacement(r.writer.fieldOwner, have, want); err != nil {
 		return refused("the StatefulSet is not replaced, because its pods and claims must stay: %w", err)
 	}

@@ -14,23 +14,28 @@ import (
 	"github.com/wherry-dev/wherry/controller/keep/internal/rejection"
 )
 
-// retain takes a child that has got the rule Retain out of the reach of pruning and of the garbage collector. It changes no content.
+// retain protects the stored object of a child with the rule Retain from pruning and from the
+// garbage collector. It changes only metadata.
 func (c *child) retain(ctx context.Context) error {
-	// The cache may not cover an invalid child, or one whose namespace an earlier stage creates.
-	if c.invalid == nil {
+	// Avoid the live read if the cache shows that there is nothing to do. The cache may not cover
+	// an invalid child, or one whose namespace an earlier stage creates, so those are read live.
+	if c.invalidErr == nil {
 		cached, err := c.get(ctx)
 		if err == nil && c.caseOf(cached).OnRetain() == ownership.Skip {
 			return nil
 		}
 	}
+
 	err := c.retainLive(ctx)
 	if rejection.Is(err) {
-		return nil // a policy rejects the child as it is: write tries again after the apply
+		// An admission policy rejects the child's current content. [child.write] tries again after
+		// it has applied the desired content.
+		return nil
 	}
 	return err
 }
 
-// retainLive is retain for the object that the server has.
+// retainLive is like retain, but always reads from the server, and also returns rejections.
 func (c *child) retainLive(ctx context.Context) error {
 	return retryStaleRead(func() error {
 		current, err := c.getLive(ctx)
@@ -40,7 +45,10 @@ func (c *child) retainLive(ctx context.Context) error {
 		if err != nil || c.caseOf(current).OnRetain() == ownership.Skip {
 			return err
 		}
-		err = c.takeOverFields(ctx, current) // the new label would hide that it is due
+
+		// Take over the fields first, because mark overwrites the SetLabel that shows whether this
+		// is still needed.
+		err = c.takeOverFields(ctx, current)
 		if err != nil {
 			return err
 		}
@@ -48,18 +56,20 @@ func (c *child) retainLive(ctx context.Context) error {
 	})
 }
 
-// mark gives obj the labels and the owner reference of the child in one request, and changes nothing else. An apply could not remove
-// a reference that another field manager has written.
+// mark sets the child's two labels on obj, and adds or removes the reference to the owner, in one
+// request that changes nothing else. It uses a merge patch, because an apply cannot remove a
+// reference that another field manager has written.
 func (c *child) mark(ctx context.Context, obj client.Object) error {
-	set, refs := ownership.RetainedSet, c.Owner.Others(obj)
+	setValue, refs := ownership.RetainedSet, c.Owner.Others(obj)
 	if !c.rules.Retain {
-		set = c.Owner.Set
+		setValue = c.Owner.Set
 		for _, ref := range c.manifest.GetOwnerReferences() {
 			if c.Owner.Is(ref) {
 				refs = append(refs, ref)
 			}
 		}
 	}
-	labels := jsontree.Object{ownership.SetLabel: set, ownership.OwnerLabel: c.Label}
+
+	labels := jsontree.Object{ownership.SetLabel: setValue, ownership.OwnerLabel: c.Label}
 	return c.writer.merge(ctx, obj, jsontree.Object{"metadata": jsontree.Object{"labels": labels, "ownerReferences": refs}})
 }

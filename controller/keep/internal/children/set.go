@@ -23,17 +23,21 @@ type Options struct {
 	Anywhere   bool
 }
 
-// Set is the children of one owner, during one call.
+// A Set applies or deletes the children that one owner has under one FieldOwner. It serves a single
+// call of Apply or Delete.
 type Set struct {
 	Options
 	writer writer
 	owner  *ownership.Owner
 	kinds  []schema.GroupKind // in the order of Options.Kinds
 
+	// discoveryFailed is set after the first failure of API discovery, so that the call does not
+	// wait for discovery again.
 	discoveryFailed bool
 }
 
-// NewSet checks the arguments of a call. cleaningUp says that it comes from the clean-up of the owner's finalizer.
+// NewSet validates its arguments and returns the Set for owner. cleaningUp says whether the caller
+// is the clean-up function of the owner's finalizer.
 func NewSet(c client.Client, owner client.Object, options Options, cleaningUp bool) (*Set, error) {
 	if options.FieldOwner == "" {
 		return nil, errors.New("the FieldOwner is empty: set Children.FieldOwner to the name of your controller")
@@ -45,8 +49,13 @@ func NewSet(c client.Client, owner client.Object, options Options, cleaningUp bo
 	if err != nil {
 		return nil, fmt.Errorf("the owner: %w", err)
 	}
-	s := &Set{Options: options, writer: writer{client: c, fieldOwner: options.FieldOwner, effects: &applied.Effects{}}}
+
+	s := &Set{
+		Options: options,
+		writer:  writer{client: c, fieldOwner: options.FieldOwner, effects: &applied.Effects{}},
+	}
 	s.owner = ownership.NewOwner(owner, ownerKind, options.FieldOwner, cleaningUp)
+
 	for i, list := range options.Kinds {
 		if apiutil.IsNil(list) {
 			return nil, fmt.Errorf("the list Children.Kinds[%d] is nil: use an empty list, such as &corev1.ServiceList{}", i)
@@ -60,5 +69,5 @@ func NewSet(c client.Client, owner client.Object, options Options, cleaningUp bo
 	return s, nil
 }
 
-// endsCall reports whether nothing more is done after err.
+// endsCall reports whether Apply or Delete must stop after err.
 func (s *Set) endsCall(err error) bool { return err != nil && !s.KeepGoing }

@@ -13,18 +13,23 @@ import (
 	"github.com/wherry-dev/wherry/controller/keep/internal/jsontree"
 )
 
-// The server derives some fields when it creates an object, and then keeps them whatever else changes.
+// This file handles fields that the server fills in when it creates an object, and does not
+// recompute when the object changes.
 
+// policyTypes is the path of that field in a NetworkPolicy.
 var policyTypes = []string{"spec", "policyTypes"}
 
-// addPolicyTypes gives a NetworkPolicy the server's default, so that it follows the rules.
+// addPolicyTypes sets a NetworkPolicy's policyTypes to the server's default, unless the program has
+// set the field. Sending the default keeps it up to date when egress rules are added or removed.
 func (m *Manifest) addPolicyTypes() {
 	spec, _ := m.Object["spec"].(jsontree.Object)
 	types, isList := spec["policyTypes"].([]any)
+	// A malformed value counts as set, and is left for the server to reject.
 	isSet := len(types) > 0 || (spec["policyTypes"] != nil && !isList)
 	if spec == nil || isSet {
 		return
 	}
+
 	egress, _ := spec["egress"].([]any)
 	m.onlyIngress = len(egress) == 0
 	spec["policyTypes"] = []any{"Ingress", "Egress"}
@@ -33,8 +38,9 @@ func (m *Manifest) addPolicyTypes() {
 	}
 }
 
-// StaysHeadless reports whether a Service is headless although the manifest asks for a cluster IP. The server would accept the apply,
-// and keep the Service as it is.
+// StaysHeadless reports whether the Service current is headless although the manifest expects the
+// server to allocate a cluster IP. The server would accept the apply, but leave the Service
+// headless.
 func (m *Manifest) StaysHeadless(current client.Object) bool {
 	var clusterIP string
 	switch current := current.(type) {
@@ -43,10 +49,13 @@ func (m *Manifest) StaysHeadless(current client.Object) bool {
 	case *unstructured.Unstructured:
 		clusterIP = jsontree.StringAt(current.Object, "spec", "clusterIP")
 	}
+
 	spec := jsontree.At(m.Object, "spec")
 	addresses, _ := jsontree.At(spec, "clusterIPs").([]any)
 	isUnset := jsontree.StringAt(spec, "clusterIP") == "" && len(addresses) == 0
 	needsAddress := jsontree.StringAt(spec, "type") != string(corev1.ServiceTypeExternalName)
+
+	// With the rule Initial on spec or spec.clusterIP, the stored value is meant to stay.
 	isInitial := slices.ContainsFunc(m.initial, func(path []string) bool { return len(path) == 1 || path[1] == "clusterIP" })
 	return clusterIP == corev1.ClusterIPNone && isUnset && needsAddress && !isInitial
 }

@@ -11,20 +11,23 @@ import (
 	"sync"
 )
 
-// jsonField is a field of a struct as encoding/json sees it. Its Index leads through embedded structs.
+// A jsonField is a struct field as encoding/json sees it. Its Index is the whole path from the
+// outermost struct, through any embedded structs.
 type jsonField struct {
 	reflect.StructField
 	name      string
 	omitEmpty bool
 }
 
-// jsonFields has the []jsonField of each struct type. Reading the tags again for each child would cost more than encoding it.
+// jsonFields caches the results of jsonFieldsOf, as a map from reflect.Type to []jsonField. Parsing
+// the tags again for each object would cost more than encoding the object.
 var jsonFields sync.Map
 
-// jsonFieldsOf returns the fields of a struct and of those that it embeds. Of several with one name, the outermost hides the others.
+// jsonFieldsOf returns the fields of the struct type t, including those of embedded structs. If
+// several fields have the same JSON name, the outermost one hides the others.
 func jsonFieldsOf(t reflect.Type) []jsonField {
-	if known, found := jsonFields.Load(t); found {
-		return known.([]jsonField)
+	if cached, found := jsonFields.Load(t); found {
+		return cached.([]jsonField)
 	}
 
 	// The search is breadth-first, so that an outer field is found before those that it hides.
@@ -42,13 +45,19 @@ func jsonFieldsOf(t reflect.Type) []jsonField {
 			if field.Type.Kind() == reflect.Pointer {
 				field.Type = field.Type.Elem()
 			}
+
 			tag := strings.Split(field.Tag.Get("json"), ",")
 			name := cmp.Or(tag[0], field.Name)
 			switch {
 			case field.Anonymous && tag[0] == "" && field.Type.Kind() == reflect.Struct:
+				// An embedded struct without a JSON name is inlined.
 				queue = append(queue, field)
 			case field.IsExported() && !slices.ContainsFunc(fields, func(f jsonField) bool { return f.name == name }):
-				fields = append(fields, jsonField{StructField: field, name: name, omitEmpty: slices.Contains(tag[1:], "omitempty")})
+				fields = append(fields, jsonField{
+					StructField: field,
+					name:        name,
+					omitEmpty:   slices.Contains(tag[1:], "omitempty"),
+				})
 			}
 		}
 	}

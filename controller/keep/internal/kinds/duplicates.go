@@ -11,12 +11,14 @@ import (
 	"github.com/wherry-dev/wherry/controller/keep/internal/jsontree"
 )
 
-// withoutDuplicates returns a list with the same effect, but fewer repeated keys. Create accepts
-// those, and an apply does not. The result reuses the memory of items.
+// withoutDuplicates removes duplicates from items, the list in the named field, where that does not
+// change the list's meaning. Create accepts items with the same key, but server-side apply does
+// not. The result reuses the memory of items.
 func withoutDuplicates(field string, items []any) []any {
 	if len(items) < 2 {
 		return items
 	}
+
 	switch field {
 	case "env":
 		return withoutOverridden(items)
@@ -25,7 +27,7 @@ func withoutDuplicates(field string, items []any) []any {
 	case "imagePullSecrets", "ports", "secrets":
 		seen := map[string]bool{}
 		return slices.DeleteFunc(items, func(item any) bool {
-			text, _ := json.Marshal(item) // it was made from JSON
+			text, _ := json.Marshal(item) // cannot fail, because item is decoded JSON
 			repeated := seen[string(text)]
 			seen[string(text)] = true
 			return repeated
@@ -34,9 +36,11 @@ func withoutDuplicates(field string, items []any) []any {
 	return items
 }
 
-// withoutOverridden removes each variable that is set again before any value refers to it.
+// withoutOverridden removes each environment variable that is set again before any value refers to
+// it with $(NAME).
 func withoutOverridden(variables []any) []any {
-	overridden := map[string]bool{} // by the variables after the current one
+	// Walk backwards, and collect the variables to keep in variables[first:].
+	overridden := map[string]bool{} // names that a later variable sets again
 	first := len(variables)
 	for _, variable := range slices.Backward(variables) {
 		name := jsontree.StringAt(variable, "name")
@@ -45,17 +49,19 @@ func withoutOverridden(variables []any) []any {
 			variables[first] = variable
 		}
 		overridden[name] = true
+
+		// A reference needs the preceding definition of its name, so that definition must stay.
 		_, references, _ := strings.Cut(jsontree.StringAt(variable, "value"), "$(")
 		for reference := range strings.SplitSeq(references, "$(") {
-			if used, _, closed := strings.Cut(reference, ")"); closed {
-				delete(overridden, used)
+			if referencedName, _, closed := strings.Cut(reference, ")"); closed {
+				delete(overridden, referencedName)
 			}
 		}
 	}
 	return variables[first:]
 }
 
-// mergeAliases moves the hostnames of each alias to the first one with its address.
+// mergeAliases merges the hostAliases that have the same IP address into the first of them.
 func mergeAliases(aliases []any) []any {
 	byAddress := map[string]jsontree.Object{}
 	return slices.DeleteFunc(aliases, func(alias any) bool {
@@ -65,9 +71,10 @@ func mergeAliases(aliases []any) []any {
 			byAddress[address], _ = alias.(jsontree.Object)
 			return false
 		}
+
 		names, _ := first["hostnames"].([]any)
-		more, _ := jsontree.At(alias, "hostnames").([]any)
-		first["hostnames"] = append(names, more...)
+		extraNames, _ := jsontree.At(alias, "hostnames").([]any)
+		first["hostnames"] = append(names, extraNames...)
 		return true
 	})
 }

@@ -15,23 +15,28 @@ import (
 	"k8s.io/utils/ptr"
 )
 
-// laterReplicas is how many PVCs beyond the last replica may have been made in advance. A higher number is rather a year or a date.
+// laterReplicas is the number of ordinals beyond the last replica for which somebody may have
+// created PVCs in advance. A higher number in a PVC's name is more likely a year or a date.
 const laterReplicas = 100
 
-// Resize is a new request for one PVC.
+// A Resize is a planned change to the storage request of one PVC.
 type Resize struct {
-	Index   int // of the PVC
-	Size    resource.Quantity
-	Verb    string // for messages
-	LeftOut string // why the PVC does not get it, or empty
+	Index   int               // the PVC's position in the slice passed to PlanResizes
+	Size    resource.Quantity // the new storage request
+	Verb    string            // describes the change in messages, such as "enlarge"
+	LeftOut string            // if not empty, the reason why the change must be skipped
 }
 
-// PlanResizes returns what gives the PVCs of a StatefulSet the sizes in its templates, or why one of them cannot have that size.
-// owner is the UID of the StatefulSet's owner. old is the StatefulSet that is replaced, or zero.
-func PlanResizes(owner string, old, desired StatefulSetFields, pvcs []PVCFields) (resizes []Resize, err error) {
+// PlanResizes returns the changes that bring a StatefulSet's PVCs to the sizes in the claim
+// templates of desired. It returns an error if one of the PVCs cannot get its size.
+//
+// ownerUID identifies the StatefulSet's owner. old is the StatefulSet that is being replaced, or
+// the zero value. pvcs may include unrelated PVCs.
+func PlanResizes(ownerUID string, old, desired StatefulSetFields, pvcs []PVCFields) (resizes []Resize, err error) {
 	for _, template := range desired.Spec.Templates {
-		size, before := template.Size(), old.template(template.Metadata.Name).Size()
-		shrinks := size.Cmp(before) < 0
+		size, oldSize := template.Size(), old.template(template.Metadata.Name).Size()
+		shrinks := size.Cmp(oldSize) < 0
+
 		for i, pvc := range pvcs {
 			// Kubernetes names the PVCs TEMPLATE-STATEFULSET-ORDINAL.
 			suffix, found := strings.CutPrefix(pvc.Metadata.Name, template.Metadata.Name+"-"+desired.Metadata.Name+"-")
@@ -41,13 +46,14 @@ func PlanResizes(owner string, old, desired StatefulSetFields, pvcs []PVCFields)
 			}
 
 			request, capacity := pvc.Size(), pvc.Status.Capacity[corev1.ResourceStorage]
-			resize := Resize{Index: i, Size: size, LeftOut: desired.whyNotOwn(pvc, ordinal, owner)}
+			resize := Resize{Index: i, Size: size, LeftOut: desired.whyNotOwn(pvc, ordinal, ownerUID)}
 			switch {
 			case resize.LeftOut == "" && shrinks && size.Cmp(capacity) < 0:
 				return nil, fmt.Errorf("a claim cannot shrink: ask for at least %s in the claim template %s", &capacity, template.Metadata.Name)
 			case size.Cmp(request) > 0:
 				resize.Verb = "enlarge"
-			case shrinks && request.Cmp(before) == 0: // its volume has not reached the old size
+			case shrinks && request.Cmp(oldSize) == 0:
+				// Take back an expansion that the volume has not completed.
 				resize.Verb = "lower the request of"
 			default:
 				continue
@@ -56,6 +62,7 @@ func PlanResizes(owner string, old, desired StatefulSetFields, pvcs []PVCFields)
 			// The server lets only a bound PVC change its size.
 			switch {
 			case resize.LeftOut != "" || pvc.Status.Phase != corev1.ClaimPending || pvc.Spec.VolumeName != "":
+				// The PVC is skipped anyway, or it is not waiting for a volume.
 			case !desired.hasReplica(ordinal, 0):
 				resize.LeftOut = "it was never bound, and no replica needs it yet"
 			default:
@@ -69,17 +76,20 @@ func PlanResizes(owner string, old, desired StatefulSetFields, pvcs []PVCFields)
 	return resizes, nil
 }
 
-// whyNotOwn returns why a PVC with the name for an ordinal is not the StatefulSet's, or "". The name alone does not prove that it is:
-// data-db-2024 may be anybody's.
-func (s StatefulSetFields) whyNotOwn(pvc PVCFields, ordinal int, owner string) string {
+// whyNotOwn returns the reason why pvc does not belong to the StatefulSet, or "" if it does. The
+// PVC's name is known to match the given ordinal, but that is no proof: data-db-2024 may belong to
+// anybody.
+func (s StatefulSetFields) whyNotOwn(pvc PVCFields, ordinal int, ownerUID string) string {
 	if ref := metav1.GetControllerOfNoCopy(&pvc.Metadata); ref != nil {
-		isThis := ref.Kind == StatefulSet.Kind && ref.Name == s.Metadata.Name
+		isThisStatefulSet := ref.Kind == StatefulSet.Kind && ref.Name == s.Metadata.Name
 		isItsPod := ref.Kind == "Pod" && ref.Name == fmt.Sprint(s.Metadata.Name, "-", ordinal)
-		if !isThis && !isItsPod && string(ref.UID) != owner {
+		if !isThisStatefulSet && !isItsPod && string(ref.UID) != ownerUID {
 			return "it is controlled by " + ref.Kind + " " + ref.Name
 		}
 	}
-	// Kubernetes gives these labels to each PVC that it creates, so they show those of replicas that were scaled away.
+
+	// Kubernetes puts the selector's labels on each PVC that it creates. They identify the PVCs
+	// that are left over from a scale-down, however high their ordinals are.
 	isSelected := labels.SelectorFromValidatedSet(s.Spec.Selector.MatchLabels).Matches(labels.Set(pvc.Metadata.Labels))
 	switch {
 	case pvc.OfAnotherOwner:
@@ -90,8 +100,9 @@ func (s StatefulSetFields) whyNotOwn(pvc PVCFields, ordinal int, owner string) s
 	return ""
 }
 
-// hasReplica reports whether an ordinal would be in use with more replicas.
-func (s StatefulSetFields) hasReplica(ordinal, more int) bool {
+// hasReplica reports whether ordinal would be in use if the StatefulSet were scaled up by
+// extraReplicas.
+func (s StatefulSetFields) hasReplica(ordinal, extraReplicas int) bool {
 	first := int(ptr.Deref(s.Spec.Ordinals.Start, 0))
-	return ordinal >= first && ordinal < first+int(ptr.Deref(s.Spec.Replicas, 1))+more
+	return ordinal >= first && ordinal < first+int(ptr.Deref(s.Spec.Replicas, 1))+extraReplicas
 }

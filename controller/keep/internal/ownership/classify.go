@@ -16,29 +16,40 @@ import (
 	"github.com/wherry-dev/wherry/controller/internal/applied"
 )
 
-// These are stored data, and so are the values that Hash makes for them.
+// These names are stored in clusters, as are the hashes in the labels, so neither may change.
 const (
-	SetLabel      = "wherry.dev/children" // finds the children of one owner and FieldOwner; proves nothing, because others copy labels
-	OwnerLabel    = "wherry.dev/owner"    // says whose child an object is when it has no controller reference
-	RetainedSet   = "retained"            // the SetLabel of retained children; no set has it, so none prunes them
-	RepairManager = "wherry-repair"       // writes repairs; is taken over at once, so an entry of it shows one that was cut short
+	// SetLabel is used to list a set: the children of one owner and FieldOwner. It does not prove
+	// ownership, because other controllers copy labels.
+	SetLabel = "wherry.dev/children"
+
+	// OwnerLabel identifies the owner of a child that has no controller reference.
+	OwnerLabel = "wherry.dev/owner"
+
+	// RetainedSet is the value of SetLabel on retained children. No set has this value, so no set
+	// prunes them.
+	RetainedSet = "retained"
+
+	// RepairManager is the field manager that resets fields which make an apply invalid. The set
+	// takes its fields over right afterwards, so an entry in managedFields means that a repair was
+	// interrupted.
+	RepairManager = "wherry-repair"
 )
 
-// Hash returns a valid value for a label.
+// Hash returns a hash of data that is a valid label value.
 func Hash(data []byte) string {
 	sum := sha256.Sum256(data)
 	return hex.EncodeToString(sum[:16])
 }
 
-// Phase says how far the deletion of an owner is.
+// Phase says how far the deletion of an owner has progressed.
 type Phase int
 
 const (
-	Active      Phase = iota // it is not being deleted
-	Terminating              // finalizers hold it
-	CleaningUp               // the call comes from the clean-up of its own finalizer
+	Active      Phase = iota // the owner is not being deleted
+	Terminating              // its deletion is waiting for finalizers
+	CleaningUp               // like Terminating, but the caller is its finalizer's clean-up
 	Foreground               // the garbage collector is deleting its children
-	Orphaning                // the garbage collector is releasing its children
+	Orphaning                // the garbage collector is orphaning its children
 )
 
 // ID names an object in any version of its kind.
@@ -53,10 +64,18 @@ type Owner struct {
 	Set    string // the value of SetLabel
 }
 
-// NewOwner returns obj as the owner of the set with the name fieldOwner.
+// NewOwner returns obj as the owner of the set named fieldOwner. cleaningUp says whether the caller
+// is the clean-up function of obj's finalizer.
 func NewOwner(obj metav1.Object, gvk schema.GroupVersionKind, fieldOwner string, cleaningUp bool) *Owner {
 	id := ID{Kind: gvk.GroupKind(), Key: types.NamespacedName{Namespace: obj.GetNamespace(), Name: obj.GetName()}}
-	o := &Owner{ID: id, Object: obj, GVK: gvk, Phase: Terminating, Set: Hash([]byte(string(obj.GetUID()) + "/" + fieldOwner))}
+	o := &Owner{
+		ID:     id,
+		Object: obj,
+		GVK:    gvk,
+		Phase:  Terminating,
+		Set:    Hash([]byte(string(obj.GetUID()) + "/" + fieldOwner)),
+	}
+
 	switch {
 	case obj.GetDeletionTimestamp() == nil:
 		o.Phase = Active
@@ -70,7 +89,8 @@ func NewOwner(obj metav1.Object, gvk schema.GroupVersionKind, fieldOwner string,
 	return o
 }
 
-// Is reports whether a reference is to the owner. Objects in a fake client have no UID by default.
+// Is reports whether ref refers to the owner. If both UIDs are empty, which is the default with a
+// fake client, the kind and name decide.
 func (o *Owner) Is(ref metav1.OwnerReference) bool {
 	return ref.UID == o.Object.GetUID() && (ref.UID != "" || o.isNamedBy(ref))
 }
@@ -89,90 +109,116 @@ func (o *Owner) isNamedBy(ref metav1.OwnerReference) bool {
 	return ref.Name == o.Key.Name && schema.FromAPIVersionAndKind(ref.APIVersion, ref.Kind).GroupKind() == o.Kind
 }
 
-// Child is a name under which an owner has or wants a child.
+// A Child identifies an existing or desired child of an owner.
 type Child struct {
 	ID
-	Owner     *Owner
-	Label     string // the value of OwnerLabel
-	Elsewhere bool   // Kubernetes forbids a reference to the owner there
+	Owner *Owner
+	Label string // the value of OwnerLabel
+
+	// Elsewhere is set if the owner is namespaced, and the child is cluster-scoped or in another
+	// namespace. Kubernetes does not allow an owner reference in that case.
+	Elsewhere bool
 }
 
-// Child returns the child with a name. Its label has no UID, and namespaces only if they differ, so it is still right after a restore.
-// It has the child's kind and name, so a copy on another object proves nothing.
+// Child returns the owner's child with the given ID, and computes its OwnerLabel.
+//
+// The label stays valid after a restore from a backup, because the hash covers no UID, and covers
+// the two namespaces only if they differ. It does cover the child's kind and name, so the label
+// proves nothing when it is copied to another object.
 func (o *Owner) Child(id ID) Child {
-	from, to := o.Key.Namespace, id.Key.Namespace
-	elsewhere := from != "" && from != to
-	if from == to {
-		from, to = "", ""
+	ownerNamespace, childNamespace := o.Key.Namespace, id.Key.Namespace
+	elsewhere := ownerNamespace != "" && ownerNamespace != childNamespace
+	if ownerNamespace == childNamespace {
+		ownerNamespace, childNamespace = "", ""
 	}
-	label := Hash(fmt.Appendf(nil, "%s/%s/%s/%s/%s/%s", o.Kind, from, o.Key.Name, id.Kind, to, id.Key.Name))
+
+	label := Hash(fmt.Appendf(nil, "%s/%s/%s/%s/%s/%s", o.Kind, ownerNamespace, o.Key.Name, id.Kind, childNamespace, id.Key.Name))
 	return Child{ID: id, Owner: o, Label: label, Elsewhere: elsewhere}
 }
 
-// Class says whose a stored object is.
+// Class describes how a stored object relates to the owner.
 type Class int
 
 const (
-	Missing      Class = iota // no object has the name
-	Owned                     // the owner controls it or, elsewhere, it has the labels of this set
-	Retained                  // Retain has kept it, for this owner or an earlier one with its name
-	Orphaned                  // it was this child of an earlier owner, or has only a plain reference to this one
-	Released                  // somebody has removed its controller reference to this very owner
-	Unowned                   // it has no controller and no owner label
-	InvalidRef                // it was made as this child, with a controller reference that Kubernetes forbids there
-	Garbage                   // an earlier owner with this name controls it, so the garbage collector will delete it
-	Foreign                   // it has another controller
-	ForeignLabel              // it has no controller, but the label of another owner
+	// Missing means that no object has the child's name.
+	Missing Class = iota
+	// An Owned object is controlled by the owner or, if it is Elsewhere, has the set's labels.
+	Owned
+	// A Retained object was kept by the rule Retain, for this owner or an earlier one of its name.
+	Retained
+	// An Orphaned object has no controller. Either it has this child's OwnerLabel from an earlier
+	// owner or another set, or its only owner reference is to this owner.
+	Orphaned
+	// A Released object has the set's labels, but somebody has removed its controller reference.
+	Released
+	// An Unowned object has neither a controller nor an OwnerLabel.
+	Unowned
+	// An InvalidRef object was created as this child, but with a controller reference that is not
+	// allowed because the child is Elsewhere.
+	InvalidRef
+	// A Garbage object is controlled by an earlier owner of the same name, so the garbage collector
+	// will delete it.
+	Garbage
+	// A Foreign object has another controller.
+	Foreign
+	// A ForeignLabel object has no controller, but the OwnerLabel of another owner or child.
+	ForeignLabel
 )
 
-// Stored is all that the decisions need to know of an object. The zero value is a free name.
+// Stored holds the facts about a stored object that the decisions depend on. The zero value means
+// that there is no object.
 type Stored struct {
 	Class            Class
-	Terminating      bool // it is being deleted
-	Referenced       bool // it has a reference to the owner, so it may be deleted with it
-	Marked           bool // it is Owned or Retained, and has exactly the labels and the reference for that
-	Copy             bool // it is Owned, but its OwnerLabel was made for another object
-	FirstApply       bool // it was never applied as part of this set, so it may have fields from Create or Update
-	UnfinishedRepair bool // RepairManager has fields in it
+	Terminating      bool // the object is being deleted
+	Referenced       bool // it refers to the owner, so it may be deleted with the owner
+	Marked           bool // it is Owned or Retained, with the right labels and owner reference
+	Copy             bool // it is Owned, but its OwnerLabel was computed for another object
+	FirstApply       bool // this set never applied it, so it may have fields from Create or Update
+	UnfinishedRepair bool // RepairManager still manages some of its fields
 }
 
-// Classify says whose obj is, which has the name of the child. obj is nil if there is none.
+// Classify determines who owns obj, the stored object with the child's name. obj is nil if there is
+// no such object.
 func (c Child) Classify(obj metav1.Object) Stored {
 	if obj == nil {
 		return Stored{}
 	}
 
 	labels, refs := obj.GetLabels(), obj.GetOwnerReferences()
-	set, label := labels[SetLabel], labels[OwnerLabel]
-	inSet, labeled := set == c.Owner.Set, label == c.Label
+	setLabel, ownerLabel := labels[SetLabel], labels[OwnerLabel]
+	inSet, labelMatches := setLabel == c.Owner.Set, ownerLabel == c.Label
 	controller := metav1.GetControllerOfNoCopy(obj)
 	controlled := controller != nil && c.Owner.Is(*controller)
+
 	s := Stored{
 		Terminating:      obj.GetDeletionTimestamp() != nil,
 		Referenced:       slices.ContainsFunc(refs, c.Owner.Is),
-		FirstApply:       set == "" || (controlled && !inSet && set != RetainedSet),
+		FirstApply:       setLabel == "" || (controlled && !inSet && setLabel != RetainedSet),
 		UnfinishedRepair: slices.ContainsFunc(obj.GetManagedFields(), isRepair),
 	}
 
-	wasChild := !inSet && (labeled || (label == "" && s.Referenced && len(refs) == 1))
+	// An object outside the set counts as a former child if it has the right OwnerLabel, or if it
+	// has none and the owner is its only owner.
+	wasChild := !inSet && (labelMatches || (ownerLabel == "" && s.Referenced && len(refs) == 1))
 	switch {
 	case controlled && !c.Elsewhere:
-		s.Class, s.Marked = Owned, inSet && labeled
-		// A child of 0.4.0 has no OwnerLabel, unless the program has passed on that of the owner.
-		s.Copy = !labeled && label != "" && label != c.Owner.Object.GetLabels()[OwnerLabel]
+		s.Class, s.Marked = Owned, inSet && labelMatches
+		// A child written by Wherry 0.4.0 must not look like a copy. It has no OwnerLabel, or has
+		// the owner's own if the program passes the owner's labels on.
+		s.Copy = !labelMatches && ownerLabel != "" && ownerLabel != c.Owner.Object.GetLabels()[OwnerLabel]
 	case controlled && wasChild:
 		s.Class = InvalidRef
 	case controller != nil && c.Owner.isNamedBy(*controller) && !c.Elsewhere:
 		s.Class = Garbage
 	case controller != nil:
 		s.Class = Foreign
-	case label != "" && !labeled:
+	case ownerLabel != "" && !labelMatches:
 		s.Class = ForeignLabel
-	case labeled && inSet && c.Elsewhere:
+	case labelMatches && inSet && c.Elsewhere:
 		s.Class, s.Marked = Owned, !s.Referenced
-	case labeled && inSet:
+	case labelMatches && inSet:
 		s.Class = Released
-	case labeled && set == RetainedSet:
+	case labelMatches && setLabel == RetainedSet:
 		s.Class, s.Marked = Retained, !s.Referenced
 	case wasChild:
 		s.Class = Orphaned

@@ -14,8 +14,9 @@ import (
 	"github.com/wherry-dev/wherry/controller/keep/internal/kinds"
 )
 
-// EmptiedFields returns the objects in a custom resource whose last field an apply has removed, as paths without indexes. The server
-// makes such an object null, and then rejects it.
+// EmptiedFields returns the paths, without list indexes, of the objects that err rejects for being
+// null. When an apply removes the last field of an object in a custom resource, the server turns
+// the object into null, which then fails validation.
 func EmptiedFields(err error) (fields []string) {
 	for _, cause := range FieldErrors(err) {
 		if strings.Contains(cause.Message, `must be of type object: "null"`) {
@@ -25,19 +26,21 @@ func EmptiedFields(err error) (fields []string) {
 	return fields
 }
 
-// DropEmptied removes the empty objects at fields from an object at path, and the parents that this leaves empty.
+// DropEmptied removes the empty objects whose paths are in fields, and any parent that becomes
+// empty as a result. path is the path of object itself, or "" for the root.
 func DropEmptied(object jsontree.Object, path string, fields []string) {
 	for name, value := range object {
-		at := strings.TrimPrefix(path+"."+name, ".")
+		fieldPath := strings.TrimPrefix(path+"."+name, ".")
 		items, _ := value.([]any)
 		for _, item := range items {
 			inner, _ := item.(jsontree.Object)
-			DropEmptied(inner, at, fields)
+			DropEmptied(inner, fieldPath, fields)
 		}
+
 		if inner, isObject := value.(jsontree.Object); isObject {
 			hadFields := len(inner) > 0
-			DropEmptied(inner, at, fields)
-			if len(inner) == 0 && (hadFields || slices.Contains(fields, at)) {
+			DropEmptied(inner, fieldPath, fields)
+			if len(inner) == 0 && (hadFields || slices.Contains(fields, fieldPath)) {
 				delete(object, name)
 			}
 		}
@@ -47,8 +50,12 @@ func DropEmptied(object jsontree.Object, path string, fields []string) {
 // wholeSpecs are the names of the fields that are or contain a whole spec.
 var wholeSpecs = []string{"spec", "template", "jobTemplate"}
 
-// RepairPaths returns the path of the object or list around each rejected field, without indexes. It returns nil unless all are
-// parts of the spec of a built-in kind. Resetting a whole spec, such as that of a pod template, would remove unrelated settings of others.
+// RepairPaths returns the paths to pass to Reset after an apply has failed with err. Each is the
+// path, without list indexes, of the object or list that encloses a rejected field.
+//
+// It returns nil unless all paths are inside the spec of a built-in kind that holds no data. It
+// also returns nil if a path is a whole spec, such as that of a pod template, because resetting it
+// would remove unrelated settings that others have made. A PodDisruptionBudget is the exception.
 func RepairPaths(kind schema.GroupKind, err error) (paths [][]string) {
 	switch {
 	case !kinds.IsBuiltIn(kind) || kinds.HoldsData(kind):
@@ -56,11 +63,15 @@ func RepairPaths(kind schema.GroupKind, err error) (paths [][]string) {
 	case strings.Contains(err.Error(), duplicateNodePort):
 		return [][]string{{"spec", "ports"}}
 	case kind == kinds.PDB && len(FieldErrors(err)) > 0:
-		return [][]string{{"spec"}} // minAvailable and maxUnavailable exclude each other; Reset keeps the eviction policy
+		// minAvailable and maxUnavailable exclude each other, and are directly in the spec. Reset
+		// preserves the eviction policy.
+		return [][]string{{"spec"}}
 	}
+
 	for _, cause := range FieldErrors(err) {
 		path := strings.Split(withoutIndexes(cause.Field), ".")
-		// An item or a securityContext is itself the object whose fields do not fit.
+		// Go up to the enclosing object, unless the error names a list item or a securityContext.
+		// Those are already the object whose fields conflict.
 		if !strings.HasSuffix(cause.Field, "]") && !strings.HasSuffix(cause.Field, ".securityContext") {
 			path = path[:len(path)-1]
 		}
@@ -72,80 +83,90 @@ func RepairPaths(kind schema.GroupKind, err error) (paths [][]string) {
 	return paths
 }
 
-// Reset returns theirs with our content at path, unless they have all of it already. It may change both arguments.
-func Reset(ours, theirs any, path []string) any {
-	if ours == nil || theirs == nil || jsontree.Contains(theirs, ours) {
-		return theirs
+// Reset returns stored with the value at path replaced by the one in desired. It leaves a value
+// alone if it is missing on either side, or already contains all that is desired. Reset may modify
+// both arguments.
+func Reset(desired, stored any, path []string) any {
+	if desired == nil || stored == nil || jsontree.Contains(stored, desired) {
+		return stored
 	}
-	if our, isList := ours.([]any); isList {
-		their, _ := theirs.([]any)
-		return resetItems(our, their, path)
+	if desiredItems, isList := desired.([]any); isList {
+		storedItems, _ := stored.([]any)
+		return resetItems(desiredItems, storedItems, path)
 	}
 	if len(path) == 0 {
-		return withRestrictions(ours, theirs)
+		return withRestrictions(desired, stored)
 	}
-	if their, isObject := theirs.(jsontree.Object); isObject && their[path[0]] != nil {
-		their[path[0]] = Reset(jsontree.At(ours, path[0]), their[path[0]], path[1:])
+	if storedObject, isObject := stored.(jsontree.Object); isObject && storedObject[path[0]] != nil {
+		storedObject[path[0]] = Reset(jsontree.At(desired, path[0]), storedObject[path[0]], path[1:])
 	}
-	return theirs
+	return stored
 }
 
-// withRestrictions returns ours, with the resource limits, the ban on privilege escalation and the eviction policy that only theirs has.
-// An administrator has chosen those. If they are why the child does not fit, the server rejects the repair too.
-func withRestrictions(ours, theirs any) any {
-	our, isObject := ours.(jsontree.Object)
-	their, _ := theirs.(jsontree.Object)
+// withRestrictions returns desired, extended by the restrictions that only stored has: resource
+// limits, "allowPrivilegeEscalation: false" and the eviction policy. A repair must not remove what
+// an administrator has chosen. If a restriction caused the rejection, the server rejects the repair
+// too.
+func withRestrictions(desired, stored any) any {
+	desiredObject, isObject := desired.(jsontree.Object)
+	storedObject, _ := stored.(jsontree.Object)
 	if !isObject {
-		return ours
+		return desired
 	}
-	for name, value := range their {
+
+	for name, value := range storedObject {
 		limits, isMap := value.(jsontree.Object)
 		switch {
 		case name == "limits" && isMap:
-			keepLimits(our, their, limits)
-		case name == "allowPrivilegeEscalation" && value == false && our[name] == nil:
-			our[name] = false
-		case name == "unhealthyPodEvictionPolicy" && our[name] == nil:
-			our[name] = value
+			keepLimits(desiredObject, storedObject, limits)
+		case name == "allowPrivilegeEscalation" && value == false && desiredObject[name] == nil:
+			desiredObject[name] = false
+		case name == "unhealthyPodEvictionPolicy" && desiredObject[name] == nil:
+			desiredObject[name] = value
 		case slices.Contains([]string{"containers", "initContainers", "resources", "securityContext"}, name):
-			our[name] = Reset(our[name], value, nil)
+			// These fields can contain further restrictions.
+			desiredObject[name] = Reset(desiredObject[name], value, nil)
 		}
 	}
-	return our
+	return desiredObject
 }
 
-// keepLimits copies the limits that our resources lack. Each brings its request along, because a pod with a limit and no request
-// requests the whole limit, and may then fit on no node.
-func keepLimits(our, their, limits jsontree.Object) {
+// keepLimits copies the limits that desired lacks from stored. Both are the resources field of a
+// container or pod. The matching request is copied too, unless desired has one. A pod with a limit
+// and no request would request the whole limit, and might then fit on no node.
+func keepLimits(desired, stored, limits jsontree.Object) {
 	for resource := range limits {
-		if jsontree.At(our, "limits", resource) != nil {
+		if jsontree.At(desired, "limits", resource) != nil {
 			continue
 		}
 		for _, list := range []string{"limits", "requests"} {
-			if quantity := jsontree.At(their, list, resource); quantity != nil {
+			if quantity := jsontree.At(stored, list, resource); quantity != nil {
 				merged := jsontree.Object{resource: quantity}
-				ourList, _ := our[list].(jsontree.Object)
-				maps.Copy(merged, ourList)
-				our[list] = merged
+				desiredList, _ := desired[list].(jsontree.Object)
+				maps.Copy(merged, desiredList)
+				desired[list] = merged
 			}
 		}
 	}
 }
 
-// resetItems is Reset for lists. It pairs the items by name, and those with other names stay.
-func resetItems(ours, theirs []any, path []string) (items []any) {
-	for _, item := range theirs {
+// resetItems is Reset for lists. It pairs the items by name, and keeps stored items that have no
+// partner. If path is empty, the list itself is being reset: unpaired stored items without a name
+// are then dropped, and unpaired desired items are appended.
+func resetItems(desired, stored []any, path []string) (items []any) {
+	for _, item := range stored {
 		name := jsontree.StringAt(item, "name")
-		i := slices.IndexFunc(ours, func(our any) bool { return jsontree.StringAt(our, "name") == name })
+		i := slices.IndexFunc(desired, func(candidate any) bool { return jsontree.StringAt(candidate, "name") == name })
 		if i >= 0 {
-			items = append(items, Reset(ours[i], item, path))
-			ours = slices.Delete(ours, i, i+1)
+			items = append(items, Reset(desired[i], item, path))
+			desired = slices.Delete(desired, i, i+1)
 		} else if name != "" || len(path) > 0 {
 			items = append(items, item)
 		}
 	}
+
 	if len(path) == 0 {
-		items = append(items, ours...)
+		items = append(items, desired...)
 	}
 	return items
 }

@@ -13,17 +13,20 @@ import (
 	"github.com/wherry-dev/wherry/controller/keep/internal/jsontree"
 )
 
-// minRedacted is the length from which a value is looked for. Shorter ones occur in any text.
+// minRedacted is the length in bytes of the shortest value that is redacted. Shorter values would
+// match ordinary text by chance.
 const minRedacted = 4
 
 var (
-	// The server prints a value of the wrong type without quotes, so nothing shows where it ends.
+	// wrongType matches the error for a value of the wrong type, and captures the part before the
+	// value. The server prints the value without quotes, so the whole rest of the text must go.
 	wrongType = regexp.MustCompile(`(?s)(failed to create typed patch object.*?: expected [^,]+), got .*`)
-	// What follows is the text of a webhook or an admission policy.
+
+	// denial matches the words that precede the message of a webhook or an admission policy.
 	denial = regexp.MustCompile(`denied (the )?request`)
 )
 
-// redactedError is an error with another text.
+// A redactedError wraps an error, and replaces its message.
 type redactedError struct {
 	error
 	text string
@@ -32,34 +35,40 @@ type redactedError struct {
 func (e *redactedError) Error() string { return e.text }
 func (e *redactedError) Unwrap() error { return e.error }
 
-// WithoutValues returns the error about a Secret without the values that the server has quoted.
-// secret is the manifest, after kinds.Normalize.
+// WithoutValues returns err with the values of a Secret removed from its message. secret is the
+// Secret's manifest after kinds.Normalize, which moves stringData into data.
 func WithoutValues(err error, secret jsontree.Object) error {
 	text := wrongType.ReplaceAllString(err.Error(), "$1")
-	// Elsewhere a value is a coincidence, such as a user who is named like the namespace.
-	if at := denial.FindStringIndex(text); at != nil {
-		text = text[:at[1]] + redactor(secret).Replace(text[at[1]:])
+
+	// Search for values only in the message of a webhook or policy. A match elsewhere is a
+	// coincidence, such as a user name in the Secret that equals the name of the namespace.
+	if match := denial.FindStringIndex(text); match != nil {
+		text = text[:match[1]] + redactor(secret).Replace(text[match[1]:])
 	}
+
 	if text == err.Error() {
 		return err
 	}
 	return &redactedError{error: err, text: text}
 }
 
-// redactor replaces the values of a Secret, whether they are plain, quoted or in base64.
+// redactor returns a Replacer that redacts the values of secret in plain, escaped and base64 form.
 func redactor(secret jsontree.Object) *strings.Replacer {
 	var forms []string
 	data, _ := secret["data"].(jsontree.Object)
 	for key := range data {
 		encoded := jsontree.StringAt(data, key)
-		decoded, _ := base64.StdEncoding.DecodeString(encoded) // admission sees no malformed Secret
+		// The error can be ignored, because a malformed Secret never reaches admission.
+		decoded, _ := base64.StdEncoding.DecodeString(encoded)
 		if plain := strings.TrimSpace(string(decoded)); len(plain) >= minRedacted {
 			quoted := strconv.Quote(plain)
 			forms = append(forms, encoded, plain, quoted[1:len(quoted)-1])
 		}
 	}
-	// One value may begin with another.
+
+	// Try the longest forms first, because one value may be a prefix of another.
 	sort.Slice(forms, func(i, j int) bool { return len(forms[i]) > len(forms[j]) })
+
 	var pairs []string
 	for _, form := range forms {
 		pairs = append(pairs, form, "[redacted]")
