@@ -7,19 +7,19 @@ package finalizers
 type Action int
 
 const (
-	Keep    Action = iota // nothing: the finalizer is where it belongs
-	Stop                  // nothing, and the reconcile ends
-	Wait                  // nothing, until there is an object to use
-	Add                   // store the finalizer
-	Move                  // remove it from the objects that were used earlier, and then Add
+	Keep    Action = iota // do nothing, because the finalizer is where it belongs
+	Stop                  // do nothing, and end the reconcile
+	Wait                  // do nothing until the used object is available
+	Add                   // add the finalizer
+	Move                  // remove the finalizer from previously used objects, and then Add
 	CleanUp               // call the clean-up, and then Remove
 	Remove                // remove the finalizer
 )
 
-// Own is the state of an object whose reconciler calls Finalizer.
+// Own is the state of an object whose reconciler calls keep.Finalizer.
 type Own struct{ Deleting, HasFinalizer bool }
 
-// OnReconcile decides about the object's own finalizer.
+// OnReconcile returns the action for the object's own finalizer.
 func (o Own) OnReconcile() Action {
 	switch {
 	case o.Deleting && o.HasFinalizer:
@@ -32,29 +32,34 @@ func (o Own) OnReconcile() Action {
 	return Add
 }
 
-// Use is what this process knows about an object and a user. The finalizer does not tell, because a copy of the object has it too.
+// Use says whether a user (such as a Database) uses a given object (such as a Secret), as far as
+// this process knows. The user's finalizer on the object is no proof, because a copy of the object
+// has the finalizer too.
 type Use int
 
 const (
-	Unknown   Use = iota // no reconcile has told
+	Unknown   Use = iota // no reconcile has shown which object is used
 	UsesThis             // the user has asked for this object
-	UsesOther            // the user has asked only for others
+	UsesOther            // the user has asked only for other objects
 )
 
-// Used is the state of the object that a user asks for. The user is not being deleted.
+// Used is the state of the used object in a call of keep.FinalizerUsing, while the user is not
+// being deleted.
 type Used struct {
 	Exists, Deleting, HasFinalizer bool
-	Earlier                        Use // before this call
+	Earlier                        Use // what was known before this call
 }
 
-// OnReconcile decides about the user's finalizer on the object.
+// OnReconcile returns the action for the user's finalizer on the used object.
 func (u Used) OnReconcile() Action {
 	switch {
 	case !u.Exists, u.Deleting && !u.HasFinalizer:
 		return Wait
 	case !u.HasFinalizer:
 		return Move
-	case u.Earlier == UsesOther && !u.Deleting: // a deleted copy may be about to lose the finalizer, so the original keeps it
+	case u.Earlier == UsesOther && !u.Deleting:
+		// The user has switched to a copy that already has the finalizer, so release the original.
+		// A copy that is being deleted is excluded, because it may be about to lose the finalizer.
 		return Move
 	}
 	return Keep
@@ -66,7 +71,7 @@ type Deleted struct {
 	Use        Use
 }
 
-// OnRelease decides whether the finalizer is abandoned.
+// OnRelease returns Remove if the user is gone or uses another object, and Keep otherwise.
 func (d Deleted) OnRelease() Action {
 	if !d.UserExists || d.Use == UsesOther {
 		return Remove

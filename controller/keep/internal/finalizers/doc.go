@@ -1,6 +1,9 @@
 // SPDX-FileCopyrightText: The Wherry Authors
 // SPDX-License-Identifier: Apache-2.0
 
-// Package finalizers decides about the finalizer of an object, and about the one that it puts on an object that it uses. It sends no
-// request.
+// Package finalizers makes the decisions for keep.Finalizer, keep.FinalizerUsing and
+// keep.ReleaseAbandoned. It sends no requests.
+//
+// A user is an object whose clean-up needs another object, such as a Database that needs a Secret.
+// The user has a finalizer of its own, and puts a second finalizer on the used object.
 package finalizers

@@ -15,60 +15,71 @@ import (
 )
 
 const (
-	// maxHolds limits a Memory, because nothing tells it of a user that goes without its clean-up.
+	// maxHolds limits the size of a Memory. The entry of a user that disappears without its
+	// clean-up would otherwise stay forever.
 	maxHolds = 1 << 16
-	// settleTime lets a reconcile make its other calls before the first one counts as the only one.
+
+	// settleTime is how long Current distrusts an entry after it has changed. The same reconcile
+	// may still record used objects in other namespaces.
 	settleTime = 10 * time.Second
 )
 
-// Hold identifies the finalizer of one user on objects of one kind.
+// A Hold identifies the finalizer that one user (such as a Database) puts on the objects of one
+// kind that it uses (such as Secrets).
 type Hold struct {
 	User      types.UID
 	Finalizer string
 	Kind      schema.GroupKind
 }
 
-// Memory has the objects that users have asked for in this process. What it lacks is Unknown. It is safe for concurrent use.
+// Memory records which objects each user has asked for in this process, in order to tell them from
+// copies that have the same finalizer. It is safe for concurrent use.
 type Memory struct {
-	mu    sync.Mutex
-	holds *lru.Cache
+	mu    sync.Mutex // makes the read and write in Note atomic
+	holds *lru.Cache // maps Hold to asked; has its own lock
 }
 
-// asked is what one generation of a user has asked for. It is not changed once it is stored.
+// asked records the objects that one generation of a user has asked for. It is immutable once it is
+// stored.
 type asked struct {
 	generation int64
-	names      map[string]string // by namespace, because a finalizer moves only within one
-	since      time.Time
+	names      map[string]string // the name of the used object in each namespace
+	since      time.Time         // when generation or names last changed
 }
 
 // NewMemory returns an empty Memory.
 func NewMemory() *Memory { return &Memory{holds: lru.New(maxHolds)} }
 
+// get returns the entry for h, or the zero value if there is none.
 func (m *Memory) get(h Hold) asked {
 	value, _ := m.holds.Get(h)
-	found, _ := value.(asked)
-	return found
+	entry, _ := value.(asked)
+	return entry
 }
 
-// Note remembers that a generation of the user holds an object.
+// Note records that the given generation of the user uses the object. It discards what was recorded
+// for any other generation.
 func (m *Memory) Note(h Hold, generation int64, used metav1.Object) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	before := m.get(h)
+
+	previous := m.get(h)
 	names := map[string]string{}
-	if before.generation == generation {
-		maps.Copy(names, before.names)
+	if previous.generation == generation {
+		maps.Copy(names, previous.names)
 	}
 	names[used.GetNamespace()] = used.GetName()
-	if before.generation != generation || !maps.Equal(names, before.names) {
+
+	if previous.generation != generation || !maps.Equal(names, previous.names) {
 		m.holds.Add(h, asked{generation: generation, names: names, since: time.Now()})
 	}
 }
 
-// Forget drops what is known of a hold.
+// Forget removes the entry for h.
 func (m *Memory) Forget(h Hold) { m.holds.Remove(h) }
 
-// Last returns what the user has last asked for in the namespace of obj.
+// Last says whether obj is the object that the user last asked for in obj's namespace, regardless
+// of the user's generation.
 func (m *Memory) Last(h Hold, obj metav1.Object) Use {
 	switch m.get(h).names[obj.GetNamespace()] {
 	case "":
@@ -79,12 +90,14 @@ func (m *Memory) Last(h Hold, obj metav1.Object) Use {
 	return UsesOther
 }
 
-// Current returns whether this generation of the user uses obj.
+// Current says whether the given generation of the user uses obj. It returns Unknown unless the
+// entry is for that generation, and has been unchanged for settleTime.
 func (m *Memory) Current(h Hold, generation int64, obj metav1.Object) Use {
-	switch now := m.get(h); {
-	case now.names == nil || now.generation != generation || time.Since(now.since) < settleTime:
+	entry := m.get(h)
+	switch {
+	case entry.names == nil || entry.generation != generation || time.Since(entry.since) < settleTime:
 		return Unknown
-	case now.names[obj.GetNamespace()] == obj.GetName():
+	case entry.names[obj.GetNamespace()] == obj.GetName():
 		return UsesThis
 	}
 	return UsesOther
