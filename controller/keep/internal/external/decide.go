@@ -9,28 +9,31 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 )
 
-// ReasonSent is the reason of a creation that is on its way. Any other reason of an Unknown condition is that of a Stalled error.
+// ReasonSent is the reason of the condition while a creation is pending. If an Unknown condition
+// has any other reason, the creation has failed with a Stalled error of that reason.
 const ReasonSent = "Sent"
 
-// State is what the condition says about the external resource.
+// State is the state of an external resource, as recorded in the condition of keep.External. The
+// comment on each value starts with the status of that condition.
 type State int
 
 const (
 	None       State = iota // there is no condition
-	Sent                    // Unknown: a creation is on its way
-	Rejected                // Unknown: the same, but its error needs a person
-	Overdue                 // Unknown for longer than CreateWait
-	New                     // True, but a lookup may still miss the resource
-	Seen                    // True for longer than CreateWait
+	Sent                    // Unknown: a creation is pending
+	Rejected                // Unknown: like Sent, but with an error that a person must fix
+	Overdue                 // Unknown: the creation was sent more than CreateWait ago
+	New                     // True: found so recently that a lookup may still miss it
+	Seen                    // True: first found more than CreateWait ago
 	Deleted                 // False: a deletion has been sent
 	NotDeleted              // False with a message: each deletion so far has failed
 )
 
-// StateOf reads a condition, which may be nil.
+// StateOf returns the state that condition records. condition may be nil.
 func StateOf(condition *metav1.Condition, createWait time.Duration, now time.Time) State {
 	if condition == nil {
 		return None
 	}
+
 	isRecent := now.Before(EndOfWait(condition, createWait))
 	switch {
 	case condition.Status == metav1.ConditionFalse && condition.Message != "":
@@ -49,33 +52,38 @@ func StateOf(condition *metav1.Condition, createWait time.Duration, now time.Tim
 	return Rejected
 }
 
-// EndOfWait returns the time from which an empty lookup is believed.
+// EndOfWait returns the time after which a lookup that finds nothing is taken to mean that the
+// resource does not exist.
 func EndOfWait(condition *metav1.Condition, createWait time.Duration) time.Time {
-	return condition.LastTransitionTime.Add(createWait).Add(time.Second) // a stored time is rounded down to a second
+	// Add a second, because a stored time is rounded down to whole seconds.
+	return condition.LastTransitionTime.Add(createWait).Add(time.Second)
 }
 
-func (s State) isOnItsWay() bool  { return s == Sent || s == Rejected }
-func (s State) mayBeHidden() bool { return s.isOnItsWay() || s == New }
+// isPending reports whether a creation has been sent, and may still take effect.
+func (s State) isPending() bool { return s == Sent || s == Rejected }
 
-// Lookup is the result of Find.
+// mayBeHidden reports whether the resource may exist even though a lookup does not find it.
+func (s State) mayBeHidden() bool { return s.isPending() || s == New }
+
+// Lookup classifies the result of keep.External's Find function.
 type Lookup int
 
 const (
 	Found   Lookup = iota // the provider shows the resource
-	Missing               // it does not
-	Failed                // an error that a retry may cure
-	Refused               // an error that needs a person
+	Missing               // the provider does not show the resource
+	Failed                // an error that a retry may fix
+	Refused               // an error that a person must fix
 )
 
 // Action is what to do after a lookup.
 type Action int
 
 const (
-	Done     Action = iota // nothing
+	Done     Action = iota // do nothing
 	Fail                   // return the error of the lookup
 	Confirm                // set the condition to True
 	Wait                   // wait for the creation
-	Stall                  // the same, with the error of the creation
+	Stall                  // wait, and report the creation's error as Stalled
 	Lost                   // report that the resource has vanished
 	Forbid                 // report that nothing is created during a deletion
 	Create                 // set the condition to Unknown, and create the resource
@@ -84,22 +92,24 @@ const (
 	WriteOff               // log that nothing was deleted, and set the condition to False
 )
 
-// Case is all that a decision depends on.
+// A Case holds the inputs of a decision.
 type Case struct {
 	State            State
 	Lookup           Lookup
-	Recreate, Retain bool
-	Deleting         bool // the object is being deleted
+	Recreate, Retain bool // the options of keep.External
+	Deleting         bool // the Kubernetes object is being deleted
 }
 
-// OnEnsure decides for Ensure.
+// OnEnsure returns the action for keep.External.Ensure.
 func (c Case) OnEnsure() Action {
 	switch {
 	case c.Lookup == Failed || c.Lookup == Refused:
 		return Fail
-	case c.Lookup == Found && (c.State == None || c.State == Overdue || c.State == NotDeleted || c.State.isOnItsWay()):
+	case c.Lookup == Found && (c.State == None || c.State == Overdue || c.State == NotDeleted || c.State.isPending()):
 		return Confirm
-	case c.Lookup == Found: // a resource whose deletion was accepted may still go, and is not lost then
+	case c.Lookup == Found:
+		// The state Deleted is left unchanged on purpose. The accepted deletion may still finish,
+		// and the resource must not be reported as Lost then.
 		return Done
 	case c.State == Rejected:
 		return Stall
@@ -113,10 +123,11 @@ func (c Case) OnEnsure() Action {
 	return Create
 }
 
-// DeleteNeedsLookup reports whether OnDelete depends on Lookup. If not, it is Done.
-func (c Case) DeleteNeedsLookup() bool { return !c.Retain || c.State.isOnItsWay() }
+// DeleteNeedsLookup reports whether the result of OnDelete depends on c.Lookup. If it does not, the
+// result is Done.
+func (c Case) DeleteNeedsLookup() bool { return !c.Retain || c.State.isPending() }
 
-// OnDelete decides for Delete.
+// OnDelete returns the action for keep.External.Delete.
 func (c Case) OnDelete() Action {
 	switch {
 	case !c.DeleteNeedsLookup(), c.Lookup == Found && c.Retain:
@@ -124,6 +135,7 @@ func (c Case) OnDelete() Action {
 	case c.Lookup == Found:
 		return Delete
 	case c.Lookup == Refused && c.State == None:
+		// No creation is on record, so an error such as a wrong token does not block the deletion.
 		return Skip
 	case c.Lookup != Missing:
 		return Fail

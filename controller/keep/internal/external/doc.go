@@ -1,5 +1,6 @@
 // SPDX-FileCopyrightText: The Wherry Authors
 // SPDX-License-Identifier: Apache-2.0
 
-// Package external decides what keep.External does, from its condition and the result of a lookup. It sends no request.
+// Package external decides what keep.External does next, based on the status condition that tracks
+// the external resource and on a lookup at the provider. It sends no requests.
 package external
