@@ -10,12 +10,15 @@ import (
 	"k8s.io/apimachinery/pkg/labels"
 )
 
-// The hints in this file end a message whose object does not know the cause. They follow from the
-// object's name and spec alone, so they cause no further write of the owner's status.
+// This file builds the hints that are appended to a message when an object's status does not say
+// why the object is not ready. The message ends up in the owner's status. A hint depends only on
+// the object's name and spec, so it causes no additional writes of that status.
 
+// toSeeWhy returns a hint to run command.
 func toSeeWhy(command string) string { return "; to see why, run: " + command }
 
-// eventsAnd is for the kinds whose status does not say that a pod was refused. Their events do.
+// eventsAnd returns a hint to look at the object's events and to run command. It is for workloads
+// that report a rejected pod only in an event, and not in their status.
 func eventsAnd(command string) string {
 	return "; if that lasts, look at its events, and run: " + command
 }
@@ -28,13 +31,14 @@ func (p *progress) describePod() string {
 // describePods returns the command that shows the state and the events of a workload's pods.
 func (p *progress) describePods() string {
 	selector, err := metav1.LabelSelectorAsSelector(p.Spec.Selector)
-	if err != nil { // only a fake client stores such a selector
+	if err != nil { // only a fake client stores an invalid selector
 		selector = labels.Everything()
 	}
 	return p.describeSelected(selector.String())
 }
 
-// describeJobPods is describePods for a Job, whose generated selector is a long UID.
+// describeJobPods is like describePods, but for a Job. It selects by the Job's name where it can,
+// because the generated selector contains a long UID.
 func (p *progress) describeJobPods() string {
 	if p.Spec.ManualSelector {
 		return p.describePods()
@@ -46,6 +50,7 @@ func (p *progress) describeSelected(selector string) string {
 	return "kubectl describe pods" + flag("-n", p.Metadata.Namespace) + flag("-l", selector)
 }
 
+// flag formats a command-line flag with a leading space. It returns "" if value is empty.
 func flag(name, value string) string {
 	if value == "" {
 		return ""
@@ -53,10 +58,10 @@ func flag(name, value string) string {
 	return " " + name + " " + shellWord(value)
 }
 
-// shellWord quotes a text unless sh and zsh read it as it is.
+// shellWord quotes text as one shell argument, unless sh and zsh take it literally anyway.
 func shellWord(text string) string {
-	const plain = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789-_./,="
-	if strings.Trim(text, plain) == "" {
+	const safeChars = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789-_./,="
+	if strings.Trim(text, safeChars) == "" {
 		return text
 	}
 	return "'" + strings.ReplaceAll(text, "'", `'\''`) + "'"

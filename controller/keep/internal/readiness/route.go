@@ -12,7 +12,7 @@ import (
 	"k8s.io/apimachinery/pkg/runtime/schema"
 )
 
-// parentRef names what a route of Gateway API attaches to.
+// A parentRef names the parent, usually a Gateway, to which a Gateway API route attaches.
 type parentRef struct {
 	Kind        string `json:"kind"`
 	Namespace   string `json:"namespace"`
@@ -27,22 +27,24 @@ type parentStatus struct {
 	Conditions []condition `json:"conditions"`
 }
 
-// parentReport is one condition of a parentStatus.
+// A parentReport is one condition from a route's status.parents, with the parent that it is about.
 type parentReport struct {
 	condition
 	ref      parentRef
-	parent   string
-	outdated bool
+	parent   string // ref as formatted by nameOf
+	outdated bool   // the condition describes an earlier generation of the route
 }
 
-// isRoute reports whether the object is a route of Gateway API, which has conditions only for each
-// parent. The fields decide, because a typed object does not tell its API group.
+// isRoute reports whether the object is a Gateway API route, which has conditions per parent and
+// none at the top of its status. It goes by the object's fields, because the API group of a typed
+// object is not known here.
 func (p *progress) isRoute(kind schema.GroupKind) bool {
 	hasParents := len(p.Spec.ParentRefs)+len(p.Status.Parents) > 0
 	return strings.HasSuffix(kind.Kind, "Route") && hasParents && len(p.Status.Conditions) == 0
 }
 
-// nameOf fills in the defaults, which a controller may or may not repeat in the status.
+// nameOf formats ref as "Kind namespace/name". It fills in the default kind and namespace, so that
+// names from the spec and the status are equal whether or not the controller spells those out.
 func (p *progress) nameOf(ref parentRef) string {
 	return cmp.Or(ref.Kind, "Gateway") + " " + cmp.Or(ref.Namespace, p.Metadata.Namespace) + "/" + ref.Name
 }
@@ -55,15 +57,21 @@ func (p *progress) wantedParents() (names []string) {
 	return names
 }
 
-// reports returns the parents' conditions of one type. Not each entry has one: the controller of a
-// policy adds entries with only its own conditions.
+// reports returns the conditions of the given type from status.parents, except those left over from
+// an earlier spec. An entry may lack the condition, because the controller of a policy adds entries
+// with only its own conditions.
 func (p *progress) reports(conditionType string) (reports []parentReport) {
 	var all []parentReport
 	for _, parent := range p.Status.Parents {
 		for _, c := range parent.Conditions {
 			if c.Type == conditionType {
 				outdated := c.isOlderThan(p.Metadata.Generation)
-				all = append(all, parentReport{condition: c, ref: parent.Ref, parent: p.nameOf(parent.Ref), outdated: outdated})
+				all = append(all, parentReport{
+					condition: c,
+					ref:       parent.Ref,
+					parent:    p.nameOf(parent.Ref),
+					outdated:  outdated,
+				})
 			}
 		}
 	}
@@ -87,12 +95,14 @@ func (p *progress) isLeftOver(r parentReport, all []parentReport) bool {
 	}
 
 	if !slices.Contains(p.wantedParents(), r.parent) {
-		// A default Gateway is not in the spec, but it reports the current generation.
+		// A default Gateway is a valid parent although the spec does not name it. Unlike a former
+		// parent, it reports the current generation. Earlier generations were ruled out above.
 		_, isCurrent := generationIn(r.ObservedGeneration, p.Metadata.Generation)
 		return !isCurrent
 	}
 
-	// A controller may not repeat the listener or the port, so r stands in for a missing entry.
+	// The spec names r's parent, but with another listener or port. Some controllers omit those in
+	// the status, so keep r if a reference to that parent has no exact entry of its own.
 	for _, ref := range p.Spec.ParentRefs {
 		hasEntry := slices.ContainsFunc(all, func(other parentReport) bool { return p.isAbout(other, ref) })
 		if p.nameOf(ref) == r.parent && !hasEntry {
@@ -102,11 +112,12 @@ func (p *progress) isLeftOver(r parentReport, all []parentReport) bool {
 	return true
 }
 
-// isAbout reports whether r has exactly this parentRef.
+// isAbout reports whether r has the same parent, listener and port as ref.
 func (p *progress) isAbout(r parentReport, ref parentRef) bool {
 	return r.parent == p.nameOf(ref) && r.ref.SectionName == ref.SectionName && r.ref.Port == ref.Port
 }
 
+// problem describes a report that is outdated or not True.
 func (r parentReport) problem() string {
 	if r.outdated {
 		return r.parent + " has not seen the last change"
@@ -114,8 +125,9 @@ func (r parentReport) problem() string {
 	return fmt.Sprintf("%s reports %s=%s: %s", r.parent, r.Type, r.Status, r.explain())
 }
 
-// judgeRoute returns the verdict for a route without the rule ReadyWhen. A route that no parent has
-// seen is ready, because tests have no gateway.
+// judgeRoute returns the verdict for a route without the rule ReadyWhen. The route is ready unless
+// every reporting parent has rejected its current generation. A route without any report is ready
+// too, because no gateway controller runs in tests.
 func (p *progress) judgeRoute() verdict {
 	var problems []string
 	for _, r := range p.reports("Accepted") {
@@ -137,6 +149,7 @@ func (p *progress) judgeRouteNamed(conditionTypes []string) verdict {
 	return verdict{}
 }
 
+// requireOfEachParent returns the verdict for a condition that every parent must report as True.
 func (p *progress) requireOfEachParent(conditionType string) verdict {
 	var problems []string
 	reports := p.reports(conditionType)
@@ -148,17 +161,20 @@ func (p *progress) requireOfEachParent(conditionType string) verdict {
 
 	for _, parent := range p.wantedParents() {
 		if !slices.ContainsFunc(reports, func(r parentReport) bool { return r.parent == parent }) {
-			problems = append(problems, parent+" has not reported "+conditionType+"; if that lasts, check that it exists and has a controller")
+			problems = append(problems, parent+" has not reported "+conditionType+
+				"; if that lasts, check that it exists and has a controller")
 		}
 	}
 
+	// With no parent in the spec and no report, the condition counts as missing.
 	if len(reports)+len(problems) == 0 {
 		return condition{Type: conditionType}.required()
 	}
 	return firstOf(problems)
 }
 
-// firstOf picks a cause that does not depend on the order of the parents, which controllers change.
+// firstOf returns a verdict with the alphabetically first problem, or a ready verdict if there is
+// none. That keeps the message stable when controllers reorder the entries of a status.
 func firstOf(problems []string) verdict {
 	if len(problems) == 0 {
 		return verdict{}
