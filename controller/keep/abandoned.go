@@ -26,7 +26,8 @@ import (
 	"github.com/wherry-dev/wherry/manager"
 )
 
-// abandonedPoll is how often the user of a deleted object is looked for.
+// abandonedPoll is the interval at which the releaser checks whether a terminating object is still
+// in use.
 const abandonedPoll = 10 * time.Second
 
 // ReleaseAbandoned adds a controller that removes the finalizers which [FinalizerUsing] has left
@@ -38,8 +39,9 @@ const abandonedPoll = 10 * time.Second
 // &corev1.Secret{}.
 //
 // The controller watches the metadata of Secrets, without their annotations. It acts only on a
-// Secret that is being deleted, and asks the API server whether the Database exists. It cannot ask
-// if the Database's name and namespace together have more than 241 characters, or are no DNS names.
+// Secret that is being deleted, and asks the API server whether the Database exists. It reads the
+// Database's name and namespace from the finalizer, which is not possible if together they have
+// more than 241 characters, or if they are not DNS names.
 //
 // A copy of a used Secret has the finalizer too. To release a deleted copy, the controller must
 // know which Secret is the original. It learns that when this process calls FinalizerUsing for the
@@ -48,7 +50,8 @@ func ReleaseAbandoned(mgr manager.Manager, user, used client.Object) error {
 	if apiutil.IsNil(mgr) || apiutil.IsNil(user) || apiutil.IsNil(used) {
 		return errors.New("keep.ReleaseAbandoned needs a manager, an object of the kind that uses, and one of the kind that is used")
 	}
-	r := &releaser{client: mgr.GetClient(), live: mgr.GetAPIReader()}
+
+	r := &releaser{client: mgr.GetClient(), apiReader: mgr.GetAPIReader()}
 	var err error
 	r.userKind, err = r.client.GroupVersionKindFor(user)
 	if err != nil {
@@ -58,20 +61,21 @@ func ReleaseAbandoned(mgr manager.Manager, user, used client.Object) error {
 	if err != nil {
 		return fmt.Errorf("keep.ReleaseAbandoned: %w", err)
 	}
+
 	name := strings.ToLower(r.usedKind.Kind + "-used-by-" + r.userKind.GroupKind().String())
 	events := source.Kind[client.Object](strippedCache{mgr.GetCache()}, metadataOf(r.usedKind), &handler.EnqueueRequestForObject{},
 		predicate.NewPredicateFuncs(r.isHeldUp))
 	return builder.ControllerManagedBy(mgr).Named(name).WatchesRawSource(events).Complete(r)
 }
 
-// releaser is the reconciler of ReleaseAbandoned.
+// A releaser is the reconciler of ReleaseAbandoned. It reconciles the used objects.
 type releaser struct {
 	client             client.Client
-	live               client.Reader
+	apiReader          client.Reader
 	userKind, usedKind schema.GroupVersionKind
 }
 
-// isHeldUp reports whether the deletion of an object waits for a user.
+// isHeldUp reports whether used is being deleted, and has the finalizer of a user of r.userKind.
 func (r *releaser) isHeldUp(used client.Object) bool {
 	return used.GetDeletionTimestamp() != nil && slices.ContainsFunc(used.GetFinalizers(), func(finalizer string) bool {
 		_, isOurs := userOf(finalizer, r.userKind.GroupKind())
@@ -79,9 +83,12 @@ func (r *releaser) isHeldUp(used client.Object) bool {
 	})
 }
 
+// Reconcile checks the first finalizer of a user on a terminating object, and removes it if that
+// user is gone or uses another object.
 func (r *releaser) Reconcile(ctx context.Context, req reconcile.Request) (reconcile.Result, error) {
 	used := metadataOf(r.usedKind)
-	err := r.live.Get(ctx, req.NamespacedName, used) // a cached read would start a watch that keeps annotations
+	// Bypass the cache, because a cached read would start a watch that keeps annotations.
+	err := r.apiReader.Get(ctx, req.NamespacedName, used)
 	if err != nil || used.DeletionTimestamp == nil {
 		return reconcile.Result{}, client.IgnoreNotFound(err)
 	}
@@ -93,21 +100,22 @@ func (r *releaser) Reconcile(ctx context.Context, req reconcile.Request) (reconc
 		}
 
 		user := metadataOf(r.userKind)
-		err := r.live.Get(ctx, key, user)
+		err := r.apiReader.Get(ctx, key, user)
 		if client.IgnoreNotFound(err) != nil {
 			return reconcile.Result{}, fmt.Errorf("look for %s %s: %w", r.userKind.Kind, key, err)
 		}
 
 		id := finalizers.Hold{User: user.UID, Finalizer: finalizer, Kind: r.usedKind.GroupKind()}
-		deleted := finalizers.Deleted{UserExists: err == nil, Use: inUse.Current(id, user.Generation, used)}
-		if deleted.OnRelease() == finalizers.Keep {
-			return reconcile.Result{RequeueAfter: abandonedPoll}, nil // the object has to stay, whatever became of the other users
+		state := finalizers.Deleted{UserExists: err == nil, Use: inUse.Current(id, user.Generation, used)}
+		if state.OnRelease() == finalizers.Keep {
+			// This user still holds the object, so there is no point in checking the others yet.
+			return reconcile.Result{RequeueAfter: abandonedPoll}, nil
 		}
 
 		log.FromContext(ctx).Info("Removing a finalizer whose user is gone or uses another object", "finalizer", finalizer)
 		used.SetGroupVersionKind(r.usedKind)
-		// The event of this write brings the reconcile for the next finalizer.
-		return reconcile.Result{}, client.IgnoreNotFound(client.RemoveFinalizer(ctx, r.client, r.live, used, finalizer))
+		// This write triggers another reconcile, which handles the next finalizer.
+		return reconcile.Result{}, client.IgnoreNotFound(client.RemoveFinalizer(ctx, r.client, r.apiReader, used, finalizer))
 	}
 	return reconcile.Result{}, nil
 }

@@ -13,24 +13,27 @@ import (
 	"github.com/wherry-dev/wherry/controller/keep/internal/finalizers"
 )
 
-// finalizerCalls are the calls of Finalizer and FinalizerUsing in one call of Status. They serve only to explain mistakes.
+// finalizerCalls records the calls of Finalizer and FinalizerUsing during one call of Status. The
+// record is used only to detect and explain mistakes in the reconciler.
 type finalizerCalls struct {
-	id objectID
+	id objectID // the object passed to Status
 
 	mu    sync.Mutex
-	names []string
-	uses  []usedKey
+	names []string  // the finalizer name of each call
+	uses  []usedKey // the used object of each call of FinalizerUsing
 }
 
-// usedKey is the object that a call holds.
+// A usedKey identifies a used object, and the finalizer that FinalizerUsing puts on it.
 type usedKey struct {
 	hold finalizers.Hold
 	client.ObjectKey
 }
 
+// finalizerCallsKey is the context key under which Status stores its *finalizerCalls.
 type finalizerCallsKey struct{}
 
-// callsFor returns the calls so far. Outside the Status of obj, there are none.
+// callsFor returns the record for obj. If ctx does not come from a call of Status for obj, it
+// returns a new, empty record.
 func callsFor(ctx context.Context, obj client.Object) *finalizerCalls {
 	calls, _ := ctx.Value(finalizerCallsKey{}).(*finalizerCalls)
 	if calls == nil || calls.id != idOf(obj) {
@@ -45,10 +48,12 @@ func (f *finalizerCalls) add(name string) {
 	f.names = append(f.names, name)
 }
 
-// addUse notes a use, unless it would release the object of an earlier call.
+// addUse records a use. It returns an error if an earlier call has used the same finalizer for
+// another object in the namespace, because this call would remove the finalizer from that object.
 func (f *finalizerCalls) addUse(use usedKey) error {
 	f.mu.Lock()
 	defer f.mu.Unlock()
+
 	for _, earlier := range f.uses {
 		if use.hold == earlier.hold && use.Namespace == earlier.Namespace && use.Name != earlier.Name {
 			return Stalled("Refused", "keep.FinalizerUsing was called with one finalizer name for %s and for %s: "+
@@ -59,23 +64,28 @@ func (f *finalizerCalls) addUse(use usedKey) error {
 	return nil
 }
 
-// explainDeletion adds to a message which finalizers are left. If the work had no error, it points out one that the work may have missed.
-func (f *finalizerCalls) explainDeletion(message string, left []string) string {
-	text := "the deletion waits for these finalizers: " + strings.Join(left, ", ")
+// explainDeletion appends the remaining finalizers to the status message of an object that is being
+// deleted. An empty message means that the reconcile has succeeded. In that case the result also
+// points out a finalizer that the reconciler may have skipped by returning early.
+func (f *finalizerCalls) explainDeletion(message string, remaining []string) string {
+	text := "the deletion waits for these finalizers: " + strings.Join(remaining, ", ")
 	if message != "" {
 		return message + "; " + text
 	}
-	if i := slices.IndexFunc(left, f.mayHaveMissed); i >= 0 {
-		text += "; if " + left[i] + " belongs to this reconciler, the reconciler skips the call for it: " +
+
+	if i := slices.IndexFunc(remaining, f.mayHaveMissed); i >= 0 {
+		text += "; if " + remaining[i] + " belongs to this reconciler, the reconciler skips the call for it: " +
 			"make each call of keep.Finalizer or keep.FinalizerUsing in each reconcile, check err after each, and done only after the last"
 	}
 	return text
 }
 
-// mayHaveMissed reports whether a finalizer had no call, but has the domain of one that had.
+// mayHaveMissed reports whether finalizer was not handled in this reconcile, but probably belongs
+// to the reconciler because it shares its domain with a finalizer that was.
 func (f *finalizerCalls) mayHaveMissed(finalizer string) bool {
 	f.mu.Lock()
 	defer f.mu.Unlock()
+
 	domain, _, _ := strings.Cut(finalizer, "/")
 	hasDomain := func(name string) bool { return strings.HasPrefix(name, domain+"/") }
 	return !slices.Contains(f.names, finalizer) && slices.ContainsFunc(f.names, hasDomain)

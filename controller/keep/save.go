@@ -21,22 +21,22 @@ import (
 // SaveStatus writes the status of obj at once, and fills obj with the server's answer. If it
 // returns nil, obj was up to date, and its status is stored.
 //
-// Use it for an action that must not be repeated, such as taking a snapshot. Note in the status
-// that the action is about to start, call SaveStatus, and act only if that returns nil. If a later
-// reconcile finds the note but no result, it must first check whether the action has happened. To
-// create a resource at a provider, use [External] instead.
+// Use it for an action that must not be repeated, such as taking a snapshot. Put a note into the
+// status that the action is about to start, call SaveStatus, and act only if that returns nil. If a
+// later reconcile finds the note but no result, it must first check whether the action has
+// happened. To create a resource at a provider, use [External] instead.
 //
 // SaveStatus stores the whole status or nothing. If the CRD is older than the operator, the server
-// may drop a field. SaveStatus finds that out with a dry run, and returns [Stalled] with the reason
-// Refused. obj is then the stored object again. Install the current CRD.
+// may drop a field. SaveStatus detects that with a dry run, resets obj to the stored object, and
+// returns [Stalled] with the reason Refused. To fix that, install the current CRD.
 //
 // So do not call SaveStatus after an action, to store its result. If it stores nothing, the result
 // is lost, and each retry runs the action again. Set the result in obj, and leave the write to
 // [Status], which stores the fields that the CRD has.
 //
 // SaveStatus fails with a conflict if the object has changed since it was read, and with NotFound
-// if it is gone. After any other error the note is still in obj, and Status would write it. So if
-// the note says that an action is done which has not run, remove the note first.
+// if it is gone. After any other error the note is still in obj, and Status would write it. If the
+// note would wrongly mark the action as done, remove it before you return the error.
 //
 // SaveStatus sets no conditions. So it also works outside Status, for any kind with the status
 // subresource, typed or unstructured.
@@ -45,60 +45,72 @@ func SaveStatus(ctx context.Context, c client.Client, obj client.Object) error {
 	if err != nil {
 		return err
 	}
-	// The dropped field may be the note, and then the action must not run. Or it may be another field, and then the note must not be
-	// stored, because the next reconcile would take the action for done. So the status is stored whole or not at all.
+
+	// Store nothing if the server would drop any field. That field may be the caller's note, so
+	// SaveStatus has to fail, and the action does not run. But if it is another field, a partial
+	// write would store the note, and the next reconcile would assume that the action has run.
 	path, err := change.wouldDrop(ctx, c)
 	if err != nil {
 		return fmt.Errorf("save the status: %w", err)
 	}
 	if path != "" {
-		reflect.ValueOf(obj).Elem().Set(reflect.ValueOf(change.stored).Elem()) // or Status would write the note
+		// Reset obj, or Status would write the note later.
+		reflect.ValueOf(obj).Elem().Set(reflect.ValueOf(change.stored).Elem())
 		return Stalled("Refused", "the server has dropped %s: install a CRD that has this field", path)
 	}
+
 	return change.save(ctx, c)
 }
 
-// statusChange is a status that is about to be saved.
+// A statusChange is a status write that has been prepared, but not sent yet.
 type statusChange struct {
-	obj, stored   client.Object
-	before, after jsontree.Object // the status of stored, and that of obj
+	obj, stored          client.Object   // the caller's object, and the one on the server
+	oldStatus, newStatus jsontree.Object // the status of stored, and that of obj
 }
 
+// statusChangeOf reads the stored object, and prepares the write of obj's status.
 func statusChangeOf(ctx context.Context, c client.Client, obj client.Object) (s statusChange, err error) {
 	if apiutil.IsNil(obj) || obj.GetResourceVersion() == "" {
 		return s, errors.New("keep.SaveStatus needs an object that was read with the client")
 	}
+
 	s.obj = obj
 	s.stored, err = storedObject(ctx, c, obj)
 	if err == nil {
-		s.before, err = statusTreeOf(s.stored)
+		s.oldStatus, err = statusTreeOf(s.stored)
 	}
 	if err == nil {
-		s.after, err = statusTreeOf(obj)
+		s.newStatus, err = statusTreeOf(obj)
 	}
 	return s, err
 }
 
-// wouldDrop returns the path of a field that the server would not store, or "".
+// wouldDrop sends the change as a dry run. It returns the path of a field that the server would not
+// store, or "" if there is none.
 func (s statusChange) wouldDrop(ctx context.Context, c client.Client) (path string, err error) {
-	if reflect.DeepEqual(s.before, s.after) {
+	if reflect.DeepEqual(s.oldStatus, s.newStatus) {
 		return "", nil
 	}
-	answer, err := copyOf(s.obj)
+
+	response, err := copyOf(s.obj)
 	if err != nil {
 		return "", err
 	}
-	if err := patchStatus(ctx, c, answer, s.before, s.after, client.DryRunAll); err != nil {
+	if err := patchStatus(ctx, c, response, s.oldStatus, s.newStatus, client.DryRunAll); err != nil {
 		return "", err
 	}
-	// A dry run keeps the resourceVersion. But if a wrapper of the client has dropped the option, the status is stored now. The write
-	// that follows must not conflict with that, or the caller would skip an action whose note is stored.
-	s.obj.SetResourceVersion(answer.GetResourceVersion())
-	kept, err := statusTreeOf(answer)
-	return droppedField("status", s.after, kept), err
+
+	// A dry run leaves the resourceVersion unchanged. But if a wrapper of the client has dropped
+	// the dry-run option, the status is stored now. The real write must not conflict with that one,
+	// or the caller would skip an action whose note is stored.
+	s.obj.SetResourceVersion(response.GetResourceVersion())
+
+	responseStatus, err := statusTreeOf(response)
+	return droppedField("status", s.newStatus, responseStatus), err
 }
 
-// copyOf is DeepCopyObject, except that an unstructured object may hold any value that has a JSON form. An int would make that panic.
+// copyOf returns a deep copy of obj. It copies an unstructured object by way of JSON, because
+// DeepCopyObject panics on values such as an int.
 func copyOf(obj client.Object) (client.Object, error) {
 	if _, ok := obj.(*unstructured.Unstructured); !ok {
 		return obj.DeepCopyObject().(client.Object), nil
@@ -108,20 +120,24 @@ func copyOf(obj client.Object) (client.Object, error) {
 }
 
 func (s statusChange) save(ctx context.Context, c client.Client) error {
-	if err := sendStatus(ctx, c, s.obj, s.before, s.after); err != nil {
+	if err := sendStatus(ctx, c, s.obj, s.oldStatus, s.newStatus); err != nil {
 		return fmt.Errorf("save the status: %w", err)
 	}
 	return nil
 }
 
-// droppedField returns the path of a JSON value that sent has and stored lacks, or "". Admission may change values and lists.
+// droppedField returns the path of a JSON value that sent has and stored lacks, or "" if there is
+// none. path is the path of sent itself. Admission may modify the status, so a different non-zero
+// value, or a list of a different length, does not count as dropped.
 func droppedField(path string, sent, stored any) string {
 	if list, ok := sent.([]any); ok && len(list) == 0 {
-		return "" // protobuf makes it null
+		return "" // protobuf turns an empty list into null
 	}
 
-	fields, _ := sent.(jsontree.Object) // those decide, because the server removes nulls
-	// A field without omitempty comes back as its zero value.
+	// A dropped value comes back as nil, or as its zero value if the Go field lacks omitempty. An
+	// object with fields is judged by those below, because they may all be nulls, which the server
+	// is meant to remove.
+	fields, _ := sent.(jsontree.Object)
 	isGone := (sent != nil && stored == nil) || (!isZero(sent) && isZero(stored))
 	if isGone && len(fields) == 0 {
 		return path

@@ -20,10 +20,11 @@ import (
 	"github.com/wherry-dev/wherry/controller/keep/internal/live"
 )
 
-// writeTimeout limits the write of a status. The deadline of the reconcile does not apply to it, so that a timeout can be reported.
+// writeTimeout limits a status write. The write ignores the deadline of the reconcile, so that a
+// timeout can still be reported in the status.
 const writeTimeout = 30 * time.Second
 
-// statusTreeOf returns the status of obj as JSON. It is never nil.
+// statusTreeOf returns the status of obj as decoded JSON, or an empty map if obj has no status.
 func statusTreeOf(obj client.Object) (jsontree.Object, error) {
 	content, err := jsontree.Of(withOnlyStatus(obj))
 	if err != nil {
@@ -35,69 +36,77 @@ func statusTreeOf(obj client.Object) (jsontree.Object, error) {
 	return jsontree.Object{}, nil
 }
 
-// withOnlyStatus returns an object that shares the status of obj, and is otherwise empty. It is much quicker to encode.
+// withOnlyStatus returns an otherwise empty object that shares the status of obj, and is much
+// faster to encode. It returns obj itself if the Go type does not allow that.
 func withOnlyStatus(obj client.Object) client.Object {
-	whole := reflect.Indirect(reflect.ValueOf(obj))
-	if whole.Kind() != reflect.Struct || jsontree.EncodesItself(whole.Type()) {
+	value := reflect.Indirect(reflect.ValueOf(obj))
+	if value.Kind() != reflect.Struct || jsontree.EncodesItself(value.Type()) {
 		return obj
 	}
-	bare := reflect.New(whole.Type())
-	from, to := fieldOf(whole, "Status"), fieldOf(bare.Elem(), "Status")
-	if !from.IsValid() || !to.CanSet() {
+
+	result := reflect.New(value.Type())
+	src, dst := fieldOf(value, "Status"), fieldOf(result.Elem(), "Status")
+	if !src.IsValid() || !dst.CanSet() {
 		return obj
 	}
-	to.Set(from)
-	return bare.Interface().(client.Object)
+	dst.Set(src)
+	return result.Interface().(client.Object)
 }
 
-// writeStatus writes the status of obj if it differs from the stored status. before and version are the status and the resourceVersion
-// that obj had when Status was called.
+// writeStatus writes the status of obj if it differs from the stored status. oldStatus and
+// oldVersion are the status and the resourceVersion that obj had when Status was called.
 //
-// If only messages have changed and messageLimiter holds them back, it writes nothing, and returns how long they have to wait.
+// If only messages have changed, the messageLimiter may postpone the write. writeStatus then writes
+// nothing, and returns the time until a write is allowed.
 func writeStatus(
-	reconcileCtx context.Context, c client.Client, obj client.Object, before jsontree.Object, version string,
+	reconcileCtx context.Context, c client.Client, obj client.Object, oldStatus jsontree.Object, oldVersion string,
 ) (pause time.Duration, err error) {
 	ctx, cancel := writeContext(reconcileCtx)
 	defer cancel()
 
-	if obj.GetResourceVersion() != version {
-		// The work has written the object, so before may no longer be the stored status. For example, the work has saved a note and
-		// then cleared it in memory. Compared with before, nothing has changed, and the note would stay on the server.
-		before, err = storedStatus(ctx, c, obj)
+	if obj.GetResourceVersion() != oldVersion {
+		// The work has written the object, so oldStatus may no longer be what is stored. Suppose
+		// that the work has saved a field, and then cleared it in memory. A comparison with
+		// oldStatus would show no change, and the field would stay on the server.
+		oldStatus, err = storedStatus(ctx, c, obj)
 		if err != nil {
 			return 0, client.IgnoreNotFound(err)
 		}
 	}
 
-	after, err := statusTreeOf(obj)
+	newStatus, err := statusTreeOf(obj)
 	if err != nil {
 		return 0, err
 	}
-	changed := !reflect.DeepEqual(before, after)
+	changed := !reflect.DeepEqual(oldStatus, newStatus)
 	filter := ownstatus.For(ctx, obj) // nil without builder.IgnoreOwnStatus
 
-	onlyMessages := changed && reflect.DeepEqual(withoutMessages(before), withoutMessages(after))
-	if !onlyMessages || filter != nil { // with the filter, a write starts no reconcile, so there is no loop to slow down
+	// Rate limit the writes that change only messages. That is unnecessary with the filter, because
+	// a write then triggers no reconcile, and cannot cause a loop.
+	onlyMessages := changed && reflect.DeepEqual(withoutMessages(oldStatus), withoutMessages(newStatus))
+	if !onlyMessages || filter != nil {
 		messages.forget(obj)
 	} else if pause := messages.admit(obj); pause > 0 {
 		return pause, nil
 	}
 
-	// obj may come from a cache that lacks this controller's last write. Say that write has set Ready=False, obj still has Ready=True,
-	// and the work has now succeeded. The status seems unchanged, although the server has Ready=False, and the filter drops the event
-	// that would show it. So the write is sent anyway: it fails with a conflict, and the retry reads the current object.
+	// Skip an unchanged status, unless obj comes from a cache that lacks this controller's last
+	// write. Suppose that write set Ready=False, obj still has Ready=True, and the work has now
+	// succeeded. The status seems unchanged although the server has Ready=False, and the filter
+	// drops the event that would reveal it. Writing anyway causes a conflict, and the retry reads
+	// the current object.
 	if !changed && !filter.IsOutdated(obj) {
 		return 0, nil
 	}
 
-	if err := sendStatus(ctx, c, obj, before, after); client.IgnoreNotFound(err) != nil {
+	if err := sendStatus(ctx, c, obj, oldStatus, newStatus); client.IgnoreNotFound(err) != nil {
 		return 0, fmt.Errorf("write the status: %w", err)
 	}
 	return 0, nil
 }
 
-// writeContext returns the context for the write of a status. It goes on when the deadline of the reconcile passes. It is cancelled if
-// the controller stops before that deadline.
+// writeContext returns the context for a status write. It outlives the deadline of the reconcile,
+// but is cancelled if the controller stops before that deadline.
 func writeContext(reconcileCtx context.Context) (context.Context, context.CancelFunc) {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(reconcileCtx), writeTimeout)
 	unregister := context.AfterFunc(reconcileCtx, func() {
@@ -120,8 +129,9 @@ func storedStatus(ctx context.Context, c client.Client, obj client.Object) (json
 	return statusTreeOf(stored)
 }
 
-// storedObject returns obj without the changes that were made in memory. If the cache has the version of obj, that is the result, even
-// if the server has a newer one. Otherwise it asks the server.
+// storedObject reads obj again, to get it without the changes that were made in memory. It uses the
+// cached object if that has the resourceVersion of obj, even if the server has a newer one.
+// Otherwise it reads from the server.
 func storedObject(ctx context.Context, c client.Client, obj client.Object) (client.Object, error) {
 	key := client.ObjectKeyFromObject(obj)
 	stored := blankOf(obj)
@@ -136,39 +146,49 @@ func storedObject(ctx context.Context, c client.Client, obj client.Object) (clie
 	return stored, nil
 }
 
-// blankOf returns an object to read obj into. It keeps the kind, which the Go type of an unstructured object does not tell.
+// blankOf returns an empty object to read obj into. It copies the kind, which cannot be derived
+// from the Go type of an unstructured object.
 func blankOf(obj client.Object) client.Object {
 	return live.Blank(obj, obj.GetObjectKind().GroupVersionKind(), client.ObjectKeyFromObject(obj))
 }
 
-// sendStatus replaces the stored status, before, with after. It announces the write to the filter of
-// builder.IgnoreOwnStatus, if the controller has one. The error is NotFound only if the object is gone.
-func sendStatus(ctx context.Context, c client.Client, obj client.Object, before, after jsontree.Object) error {
+// sendStatus replaces the stored oldStatus with newStatus. It announces the write to the filter of
+// builder.IgnoreOwnStatus, if the controller has one. The error is NotFound only if the object is
+// gone.
+func sendStatus(ctx context.Context, c client.Client, obj client.Object, oldStatus, newStatus jsontree.Object) error {
 	filter := ownstatus.For(ctx, obj)
 	end := filter.Begin(obj)
-	err := patchStatus(ctx, c, obj, before, after)
+	err := patchStatus(ctx, c, obj, oldStatus, newStatus)
 	end()
 	if err != nil || filter == nil {
 		return err
 	}
+
+	// Tell the filter what was stored, so that it can recognise a change of only messages.
 	stored, err := statusTreeOf(obj)
 	if err == nil {
-		filter.AddToBatch(withoutMessages(before), withoutMessages(stored))
+		filter.AddToBatch(withoutMessages(oldStatus), withoutMessages(stored))
 	}
 	return err
 }
 
-// patchStatus is the request of sendStatus. It fills obj with the answer.
+// patchStatus sends the merge patch from oldStatus to newStatus, and fills obj with the response.
+// It modifies newStatus, by adding a null for each removed field.
 func patchStatus(
-	ctx context.Context, c client.Client, obj client.Object, before, after jsontree.Object, opts ...client.SubResourcePatchOption,
+	ctx context.Context, c client.Client, obj client.Object, oldStatus, newStatus jsontree.Object, opts ...client.SubResourcePatchOption,
 ) error {
-	// The patch has the whole status and not only the difference. A required field whose value is zero looks the same in before and
-	// after, even if it was never stored, and the server would reject a status without it.
+	// The patch contains the whole status, and not just the difference. A required field with a
+	// zero value looks unchanged even if it was never stored, and the server would reject a status
+	// without it.
 	//
-	// A merge patch replaces the list of conditions as a whole. With the resourceVersion, the server answers with a conflict if another
-	// controller has written a condition since obj was read, so that condition is not lost.
-	jsontree.MarkRemovals(before, after)
-	patch, err := json.Marshal(jsontree.Object{"metadata": jsontree.Object{"resourceVersion": obj.GetResourceVersion()}, "status": after})
+	// A merge patch replaces the list of conditions as a whole. The resourceVersion causes a
+	// conflict if another controller has written a condition since obj was read, so that condition
+	// is not lost.
+	jsontree.MarkRemovals(oldStatus, newStatus)
+	patch, err := json.Marshal(jsontree.Object{
+		"metadata": jsontree.Object{"resourceVersion": obj.GetResourceVersion()},
+		"status":   newStatus,
+	})
 	if err != nil {
 		return err
 	}
@@ -181,8 +201,9 @@ func patchStatus(
 		return err
 	}
 
-	// The server answers NotFound both if the object is gone and if its kind has no status subresource. A read tells which it is. In the
-	// second case the error has only the text of the answer, or the caller's IgnoreNotFound would hide it.
+	// NotFound means either that the object is gone or that its kind has no status subresource. A
+	// read tells which. In the second case err is not wrapped, because the caller's IgnoreNotFound
+	// would hide it.
 	if apierrors.IsNotFound(live.Get(ctx, c, blankOf(obj))) {
 		return err
 	}

@@ -12,22 +12,31 @@ import (
 	"github.com/wherry-dev/wherry/internal/extension"
 )
 
-// strippedCache gives a source the informer that TrackReads uses for live reads. That keeps no annotations, which can hold the data
-// of a Secret.
+// A strippedCache is a cache whose GetInformer returns a metadata informer that strips annotations,
+// because an annotation can contain the data of a Secret. TrackReads uses the same informer to
+// watch objects that were read from the API server, so the two share one watch.
 type strippedCache struct{ cache.Cache }
 
-// informerFeed is an extension.Feed of package cache.
+// informerFeed is implemented by the extension.Feed of package cache. ok is false if the stripped
+// informer cannot be used, because the cache has a field selector for the kind.
 type informerFeed interface {
 	Informer() (_ cache.Informer, ok bool, _ error)
 }
 
-// GetInformer takes a PartialObjectMetadata. It returns the ordinary informer if the cache has no stripped one.
+// GetInformer returns the stripped informer for obj, which must be a PartialObjectMetadata. It
+// falls back to the ordinary informer if the cache offers no stripped one.
 func (c strippedCache) GetInformer(ctx context.Context, obj client.Object, opts ...cache.InformerGetOption) (cache.Informer, error) {
-	ours, ok := embedded.Find[extension.Cache](c.Cache)
+	wherryCache, ok := embedded.Find[extension.Cache](c.Cache)
 	if !ok {
 		return c.Cache.GetInformer(ctx, obj, opts...)
 	}
-	feed, err := ours.FeedOf(ctx, extension.Read{Kind: obj.GetObjectKind().GroupVersionKind(), Into: obj, Live: true})
+
+	// Describing the read as live selects the stripped informer.
+	feed, err := wherryCache.FeedOf(ctx, extension.Read{
+		Kind: obj.GetObjectKind().GroupVersionKind(),
+		Into: obj,
+		Live: true,
+	})
 	if err != nil {
 		return nil, err
 	}
@@ -37,5 +46,6 @@ func (c strippedCache) GetInformer(ctx context.Context, obj client.Object, opts 
 			return informer, err
 		}
 	}
+
 	return c.Cache.GetInformer(ctx, obj, opts...)
 }

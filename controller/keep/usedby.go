@@ -14,44 +14,52 @@ import (
 	"github.com/wherry-dev/wherry/client"
 )
 
-// The finalizer on a used object is stored data. It names its user, so that people and ReleaseAbandoned can find that:
+// FinalizerUsing puts a finalizer on a used object (such as a Secret) on behalf of its user (such
+// as a Database). The finalizer names the user, so that people and ReleaseAbandoned can find it. It
+// is stored in clusters, so its format must not change:
 //
 //	NAME.NAMESPACE.wherry.dev/used-by-KIND-USER-PURPOSE
 //
-// USER is a hash of the user's group, kind, namespace and name. The UID is left out, because a backup restores the finalizer but not
-// the UID. PURPOSE is a hash of the user's own finalizer.
+// USER is a hash of the user's group, kind, namespace and name. The UID is left out, because a
+// backup restores the finalizer but not the UID. PURPOSE is a hash of the user's own finalizer.
 const (
 	usedByDomain = "wherry.dev"
 	maxKindName  = 37 // keeps the part after the slash within 63 characters
 )
 
-// usedBy returns the finalizer that a user puts on a used object, for the clean-up of its own finalizer.
+// usedBy returns the finalizer that user puts on an object which the clean-up for ownFinalizer
+// needs. kind is the user's kind.
 func usedBy(kind schema.GroupKind, user client.ObjectKey, ownFinalizer string) string {
 	purpose := sha256.Sum256([]byte(ownFinalizer))
 	return fmt.Sprintf("%s%x", usedByPrefix(kind, user), purpose[:4])
 }
 
-// usedByPrefix returns how the finalizers of a user begin.
+// usedByPrefix returns the part before PURPOSE, which all finalizers of one user share.
 func usedByPrefix(kind schema.GroupKind, user client.ObjectKey) string {
 	domain := usedByDomain
 	if user.Namespace != "" {
 		domain = user.Namespace + "." + domain
 	}
 	domain = user.Name + "." + domain
-	if len(validation.IsDNS1123Subdomain(domain)) > 0 { // the name is too long, or has other characters
+	if len(validation.IsDNS1123Subdomain(domain)) > 0 {
+		// The name is too long or has invalid characters, so only the hash identifies the user.
 		domain = usedByDomain
 	}
+
 	sum := sha256.Sum256(fmt.Appendf(nil, "%s %s", kind, user))
 	return fmt.Sprintf("%s/used-by-%.*s-%x-", domain, maxKindName, strings.ToLower(kind.Kind), sum[:4])
 }
 
-// userOf returns the user that a finalizer names, if that is of this kind.
+// userOf returns the user that finalizer names. found is false unless the finalizer was made by
+// usedBy for a user of the given kind, and contains the user's name.
 func userOf(finalizer string, kind schema.GroupKind) (user client.ObjectKey, found bool) {
 	names, _, found := strings.Cut(finalizer, "."+usedByDomain+"/")
 	if !found {
 		return client.ObjectKey{}, false
 	}
-	// A name may have dots, and a user may have no namespace. The hash tells which it is.
+
+	// "a.b" is either the cluster-scoped user "a.b", or the user "a" in the namespace "b". Only the
+	// right one reproduces the hash.
 	candidates := []client.ObjectKey{{Name: names}}
 	if dot := strings.LastIndex(names, "."); dot >= 0 {
 		candidates = append(candidates, client.ObjectKey{Name: names[:dot], Namespace: names[dot+1:]})

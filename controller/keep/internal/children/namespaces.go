@@ -26,7 +26,7 @@ const (
 	denied                  // the check or apply failed, and somebody else may own the Namespace
 )
 
-// cachedRead is a result of getForApply.
+// A cachedRead holds the results of [child.getForApply].
 type cachedRead struct {
 	object  client.Object
 	trusted bool
@@ -134,7 +134,8 @@ func (p *plan) waitForHolder(c *child, err error) error {
 		// Check the server's error too, because the cache may not show the deletion yet.
 		namespaceTerminating := holder.content.Namespace != "" && apierrors.HasStatusCause(err, corev1.NamespaceTerminatingCause)
 		if namespaceTerminating || holder.object.GetDeletionTimestamp() != nil {
-			return outcome.Deleting("ChildDeleting", "%s is being deleted, and is created again when it is gone; %w", holder.ID, c.failure(err))
+			return outcome.Deleting("ChildDeleting", "%s is being deleted, and is created again when it is gone; %w",
+				holder.ID, c.failure(err))
 		}
 	}
 	return nil

@@ -49,7 +49,8 @@ func PlanResizes(ownerUID string, old, desired StatefulSetFields, pvcs []PVCFiel
 			resize := Resize{Index: i, Size: size, LeftOut: desired.whyNotOwn(pvc, ordinal, ownerUID)}
 			switch {
 			case resize.LeftOut == "" && shrinks && size.Cmp(capacity) < 0:
-				return nil, fmt.Errorf("a claim cannot shrink: ask for at least %s in the claim template %s", &capacity, template.Metadata.Name)
+				return nil, fmt.Errorf("a claim cannot shrink: ask for at least %s in the claim template %s",
+					&capacity, template.Metadata.Name)
 			case size.Cmp(request) > 0:
 				resize.Verb = "enlarge"
 			case shrinks && request.Cmp(oldSize) == 0:
