@@ -26,6 +26,7 @@ type inspection struct {
 	findings      []string // places that need a look although they compile
 	importsWherry string   // one place that does
 	usesEnvtest   bool
+	wrapsLock     bool // a file imports lockAdapter
 	toolchains    []toolchain
 
 	imports map[string][]string // the places that import a package of a third party, by its path
@@ -47,7 +48,7 @@ func inspect(dir string, fromCheckout bool) (*inspection, error) {
 	if os.Getenv("KUBEBUILDER_ASSETS") != "" {
 		in.findings = append(in.findings, "KUBEBUILDER_ASSETS is set in your environment: "+stockServer)
 	}
-	return in, fs.WalkDir(files, ".", func(name string, d fs.DirEntry, err error) error {
+	err := fs.WalkDir(files, ".", func(name string, d fs.DirEntry, err error) error {
 		var text []byte
 		switch {
 		case err != nil:
@@ -76,6 +77,12 @@ func inspect(dir string, fromCheckout bool) (*inspection, error) {
 		}
 		return nil
 	})
+
+	// The lock may be wrapped far from where it is set. The compiler rejects one that is not.
+	if in.wrapsLock {
+		in.findings = slices.DeleteFunc(in.findings, func(finding string) bool { return strings.HasSuffix(finding, lockAdvice) })
+	}
+	return in, err
 }
 
 // onTests returns advice for a project whose tests start an API server, or "".

@@ -56,3 +56,28 @@ func TestMigrateNamesTheServiceAccountAndTheVersion(t *testing.T) {
 	must(t, err)
 	contains(t, in.onTests(), "WHERRY_WITHOUT_CONTROLLERS=serviceaccount,garbagecollector", "another version of Kubernetes")
 }
+
+func TestWrappedLockIsNotListed(t *testing.T) {
+	t.Setenv("KUBEBUILDER_ASSETS", "")
+	const (
+		header   = `package x; import ctrl "sigs.k8s.io/controller-runtime";`
+		clientGo = `import "k8s.io/client-go/tools/leaderelection/resourcelock";`
+		adapter  = `import adapter "github.com/wherry-dev/wherry/manager/leaderelection/resourcelock";`
+		options  = `var _ = ctrl.Options{LeaderElectionResourceLockInterface: lock};`
+		wrapped  = `var lock = adapter.New(theirs)`
+	)
+	for name, c := range map[string]struct {
+		project files
+		want    int
+	}{
+		"not wrapped":             {files{"a.go": header + clientGo + options + "var lock, _ = resourcelock.New()"}, 1},
+		"wrapped":                 {files{"a.go": header + adapter + options + wrapped}, 0},
+		"wrapped in another file": {files{"a.go": header + options, "b.go": "package x;" + adapter + wrapped}, 0},
+	} {
+		in, err := inspect(write(t, t.TempDir(), c.project), true)
+		must(t, err)
+		if len(in.findings) != c.want {
+			t.Errorf("%s: got the findings %q, want %d", name, in.findings, c.want)
+		}
+	}
+}

@@ -24,6 +24,11 @@ var withoutEffect = map[string]string{
 	"client.Merge": "pass your own patch to Patch",
 }
 
+// lockAdapter is the package that converts a resource lock of client-go.
+const lockAdapter = origin.Root + "/manager/leaderelection/resourcelock"
+
+const lockAdvice = "a lock of client-go needs " + lockAdapter + ".New around it"
+
 // sourceFile is a Go file under inspection.
 type sourceFile struct {
 	*inspection
@@ -46,6 +51,7 @@ func (in *inspection) source(name string, text []byte) {
 		switch p := strings.Trim(i.Path.Value, "\"`"); {
 		case strings.HasPrefix(p+"/", origin.Root+"/"):
 			in.importsWherry = f.place(i)
+			in.wrapsLock = in.wrapsLock || p == lockAdapter
 		case !strings.HasPrefix(p+"/", origin.ControllerRuntime+"/"):
 			in.imports[p] = append(in.imports[p], f.place(i))
 		case i.Name != nil:
@@ -119,7 +125,7 @@ func (f *sourceFile) literal(l *ast.CompositeLit) {
 func (f *sourceFile) field(name ast.Expr) {
 	switch types.ExprString(name) {
 	case "LeaderElectionResourceLockInterface":
-		f.find(name, "a lock of client-go needs "+origin.Root+"/manager/leaderelection/resourcelock.New around it")
+		f.find(name, lockAdvice)
 	case "DownloadBinaryAssets":
 		f.find(name, "DownloadBinaryAssets has no effect: tests start Wherry's API server. For another version of Kubernetes, set KUBEBUILDER_ASSETS")
 	case "BinaryAssetsDirectory":
