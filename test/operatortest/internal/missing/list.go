@@ -21,6 +21,7 @@ const (
 	notGenerated
 	notGranted
 	rolesOnly
+	statusNote // has only its heading
 )
 
 var headings = [...]string{
@@ -37,6 +38,8 @@ var headings = [...]string{
 		"Check the roles and bindings that make render prints:",
 	rolesOnly: "The manifests have no ClusterRole, so no marker can permit these requests.\n" +
 		"Keep the operator to the namespaces of its Roles, or ship a ClusterRole and bind it:",
+	statusNote: "Update and Patch do not write the status, even with that permission. If the call is meant to write it, remove the call:\n" +
+		"keep.Status writes what sync has set. Without keep.Status, call Status().Update or Status().Patch.",
 }
 
 // entry is a line of the list. Entries that differ only in their verb share a line.
@@ -99,7 +102,9 @@ func (l List) String() string {
 		}
 		part := headings[section]
 		for _, text := range slices.Sorted(maps.Keys(lines)) {
-			part += "\n\t" + text + joinVerbs(lines[text])
+			if text != "" {
+				part += "\n\t" + text + joinVerbs(lines[text])
+			}
 		}
 		parts = append(parts, part)
 	}

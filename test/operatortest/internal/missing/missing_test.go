@@ -130,3 +130,27 @@ func TestMarkersInNestedModules(t *testing.T) {
 		}
 	}
 }
+
+func TestNoteThatUpdateDoesNotWriteTheStatus(t *testing.T) {
+	example := Read("../../../../examples/operator")
+	for _, c := range []struct {
+		project               *Project
+		verb, group, resource string
+		want                  bool
+	}{
+		{example, "update", "web.example.com", "websites", true},
+		{example, "patch", "web.example.com", "websites", true},
+		{example, "delete", "web.example.com", "websites", false},
+		{example, "update", "web.example.com", "websites/status", false},
+		{example, "update", "apps", "deployments", false},
+		{project, "update", "a.io", "as", false}, // has no status subresource
+	} {
+		list := c.project.Permissions([]Permission{{Verb: c.verb, Group: c.group, Resource: c.resource}}, Install{HasClusterRole: true})
+		if got := strings.Contains(list.String(), "do not write the status"); got != c.want {
+			t.Errorf("%s %s: has the note: %t, want %t:\n%s", c.verb, c.resource, got, c.want, list)
+		}
+		if got, want := pasted(list), "groups="+c.group+",resources="+c.resource+",verbs="+c.verb; got != want {
+			t.Errorf("%s %s: the lines to paste are %q, want %q", c.verb, c.resource, got, want)
+		}
+	}
+}

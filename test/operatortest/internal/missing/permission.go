@@ -136,6 +136,11 @@ func (p *Project) newMarkers(request Permission) (entries []entry) {
 	if kind, ok := strings.CutSuffix(rule.Resource, "/status"); ok && p.defines(rule.Group, kind) {
 		add(kind+"/finalizers", "update")
 	}
+
+	// With the marker alone, a call that is meant to write the status would succeed and do nothing.
+	if (rule.Verb == "update" || rule.Verb == "patch") && p.hasStatusSubresource(rule.Group, rule.Resource) {
+		entries = append(entries, entry{section: statusNote})
+	}
 	return entries
 }
 
