@@ -64,6 +64,7 @@ func (r *Rehearsal) apply(ctx context.Context, object *unstructured.Unstructured
 	if meta.IsNoMatchError(err) {
 		err = fmt.Errorf("%w: put its CRD into test/prerequisites", err)
 	}
+	err = explainRequiredStatus(err)
 	if err == nil && object.GetKind() == crdKind {
 		err = r.Wait(ctx, func(context.Context) error { return r.served(object) })
 	}
