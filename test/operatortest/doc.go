@@ -18,6 +18,7 @@
 // An object loses what ties it to another cluster: UIDs, references to owners of kinds that this
 // cluster has, the name of a missing node or volume, and the addresses and node ports of a Service
 // if this cluster rejects them. Except for the UIDs, the log names each such change.
+// It also warns of a PVC whose StorageClass is missing, or has a provisioner that does not run here.
 //
 // With go test -cover, the operator is built with coverage of the project's own packages. It writes
 // its counters into the directory of the flag -test.gocoverdir, where go tool covdata reads them.

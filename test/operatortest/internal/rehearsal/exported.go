@@ -67,15 +67,7 @@ func (r *Rehearsal) settle(object *unstructured.Unstructured) {
 			r.warn(object, "is installed without its nodeName, because this cluster has no node "+node)
 		}
 	case "PersistentVolumeClaim":
-		claim := as[corev1.PersistentVolumeClaim](object)
-		if claim.Annotations[bindCompleted] == "" {
-			return
-		}
-		unstructured.RemoveNestedField(object.Object, "metadata", "annotations", bindCompleted)
-		if volume := claim.Spec.VolumeName; !r.manifests.has("PersistentVolume", "", volume) {
-			unstructured.RemoveNestedField(object.Object, "spec", "volumeName")
-			r.warn(object, "is installed without its volumeName, because this cluster has no volume "+volume)
-		}
+		r.adaptPVC(object)
 	case "Secret":
 		account := object.GetAnnotations()[corev1.ServiceAccountNameKey]
 		if as[corev1.Secret](object).Type == corev1.SecretTypeServiceAccountToken && account != "default" &&
@@ -84,9 +76,6 @@ func (r *Rehearsal) settle(object *unstructured.Unstructured) {
 		}
 	}
 }
-
-// bindCompleted marks a claim that has its volume. Without that volume, the claim counts as lost.
-const bindCompleted = "pv.kubernetes.io/bind-completed"
 
 // removeOwners removes the references for which the garbage collector would delete an object: no
 // owner here has the UID in a file. The collector leaves references to unknown kinds alone.

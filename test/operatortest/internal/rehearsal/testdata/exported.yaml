@@ -153,6 +153,64 @@ metadata:
 spec: {volumeName: volume, storageClassName: nfs, accessModes: [ReadWriteOnce], resources: {requests: {storage: 1Gi}}}
 ---
 apiVersion: v1
+kind: PersistentVolumeClaim
+metadata:
+  name: on-another-node
+  annotations:
+    print: "{.status.phase}"
+    want: Bound
+    warning: is installed with the selected-node node-1
+    volume.kubernetes.io/selected-node: worker-7
+    pv.kubernetes.io/bind-completed: "yes"
+    pv.kubernetes.io/bound-by-controller: "yes"
+    volume.beta.kubernetes.io/storage-provisioner: rancher.io/local-path
+    volume.kubernetes.io/storage-provisioner: rancher.io/local-path
+spec: {volumeName: pvc-8b1f7c0e, storageClassName: standard, accessModes: [ReadWriteOnce], resources: {requests: {storage: 1Gi}}}
+---
+apiVersion: storage.k8s.io/v1
+kind: StorageClass
+metadata: {name: simulated}
+provisioner: wherry.dev/simulated
+volumeBindingMode: WaitForFirstConsumer
+---
+apiVersion: v1
+kind: PersistentVolumeClaim
+metadata:
+  name: with-its-class
+  annotations:
+    print: "{.status.phase}"
+    want: Bound
+    warning: is installed with the selected-node node-1
+    volume.kubernetes.io/selected-node: worker-7
+spec: {storageClassName: simulated, accessModes: [ReadWriteOnce], resources: {requests: {storage: 1Gi}}}
+---
+apiVersion: v1
+kind: PersistentVolumeClaim
+metadata:
+  name: without-its-class
+  annotations:
+    print: "{.status.phase}"
+    want: Pending
+    warning: stays Pending unless the StorageClass gp2 exists
+spec: {storageClassName: gp2, accessModes: [ReadWriteOnce], resources: {requests: {storage: 1Gi}}}
+---
+apiVersion: storage.k8s.io/v1
+kind: StorageClass
+metadata: {name: gp3}
+provisioner: ebs.csi.aws.com
+volumeBindingMode: WaitForFirstConsumer
+---
+apiVersion: v1
+kind: PersistentVolumeClaim
+metadata:
+  name: without-its-provisioner
+  annotations:
+    print: "{.status.phase}"
+    want: Pending
+    warning: stays Pending unless the StorageClass gp3 exists with the provisioner wherry.dev/simulated
+spec: {storageClassName: gp3, accessModes: [ReadWriteOnce], resources: {requests: {storage: 1Gi}}}
+---
+apiVersion: v1
 kind: PersistentVolume
 metadata:
   name: volume
