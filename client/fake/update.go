@@ -10,6 +10,7 @@ import (
 	"k8s.io/apimachinery/pkg/util/validation/field"
 
 	"github.com/wherry-dev/wherry/client"
+	"github.com/wherry-dev/wherry/internal/semantic"
 )
 
 // update replaces the stored object with obj, which must be in stored form. The engine takes ownership of it.
@@ -171,7 +172,7 @@ func sameContent(stored, next client.Object, managed bool) bool {
 		}
 		o.SetManagedFields(fields)
 	}
-	return apiequality.Semantic.DeepEqual(a, b)
+	return semantic.Equal(a, b)
 }
 
 // checkURL returns an error if a patch changes the name or namespace.

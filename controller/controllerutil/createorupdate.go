@@ -10,10 +10,11 @@ import (
 	"maps"
 	"reflect"
 
-	"k8s.io/apimachinery/pkg/api/equality"
 	"k8s.io/apimachinery/pkg/runtime"
+	"k8s.io/apimachinery/pkg/util/json"
 
 	"github.com/wherry-dev/wherry/client"
+	"github.com/wherry-dev/wherry/internal/semantic"
 )
 
 // OperationResult says what CreateOrUpdate or CreateOrPatch did.
@@ -61,7 +62,7 @@ func CreateOrUpdate(ctx context.Context, c client.Client, obj client.Object, f M
 		return OperationResultNone, err
 	}
 	// The strict comparison is three times as quick, and usually enough.
-	if reflect.DeepEqual(existing, obj) || equality.Semantic.DeepEqual(existing, obj) {
+	if reflect.DeepEqual(existing, obj) || semantic.Equal(existing, obj) {
 		return OperationResultNone, nil
 	}
 	if err := c.Update(ctx, obj); err != nil {
@@ -170,7 +171,7 @@ func mutate(f MutateFn, requested client.ObjectKey, obj client.Object) error {
 
 // splitStatus returns the status of an object and everything else.
 func splitStatus(obj client.Object) (rest map[string]any, status any, err error) {
-	rest, err = runtime.DefaultUnstructuredConverter.ToUnstructured(obj)
+	rest, err = contentOf(obj)
 	if err != nil {
 		return nil, nil, err
 	}
@@ -182,7 +183,7 @@ func splitStatus(obj client.Object) (rest map[string]any, status any, err error)
 
 // setStatus replaces the status of an object.
 func setStatus(obj client.Object, status any) error {
-	content, err := runtime.DefaultUnstructuredConverter.ToUnstructured(obj)
+	content, err := contentOf(obj)
 	if err != nil {
 		return err
 	}
@@ -198,6 +199,26 @@ func setStatus(obj client.Object, status any) error {
 	if v.Kind() != reflect.Pointer || v.IsNil() {
 		return errors.New("the object is not a pointer")
 	}
+	data, err := json.Marshal(content)
+	if err != nil {
+		return err
+	}
 	v.Elem().SetZero()
-	return runtime.DefaultUnstructuredConverter.FromUnstructured(content, obj)
+	return json.Unmarshal(data, obj)
+}
+
+// contentOf returns the fields of an object. For an unstructured object, that is its own map.
+func contentOf(obj client.Object) (map[string]any, error) {
+	if u, ok := obj.(runtime.Unstructured); ok {
+		return u.UnstructuredContent(), nil
+	}
+
+	// Unlike JSON, runtime.DefaultUnstructuredConverter visits unexported fields, and can panic there.
+	data, err := json.Marshal(obj)
+	if err != nil {
+		return nil, err
+	}
+	var content map[string]any
+	err = json.Unmarshal(data, &content)
+	return content, err
 }

@@ -7,10 +7,10 @@ import (
 	"context"
 	"fmt"
 	"maps"
+	"reflect"
 	"testing"
 
 	corev1 "k8s.io/api/core/v1"
-	"k8s.io/apimachinery/pkg/api/equality"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/types"
@@ -32,7 +32,7 @@ func markSeen(ctx context.Context, c client.Client, key client.ObjectKey) error 
 	}
 	before := cm.DeepCopy()
 	metav1.SetMetaDataLabel(&cm.ObjectMeta, "seen", "yes")
-	if equality.Semantic.DeepEqual(before, cm) {
+	if reflect.DeepEqual(before, cm) {
 		return nil
 	}
 	return c.Patch(ctx, cm, client.MergeFrom(before))
