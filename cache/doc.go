@@ -81,8 +81,11 @@
 // can read it in pages, with Limit and Continue. An object that exists from the first page to the
 // last is returned exactly once.
 //
-// You can combine several fields and labels in one List. The cache then searches the index that has
-// the fewest matching objects.
+// One List can select by several fields and labels. The cache then searches the index that has the
+// fewest matching objects. But not all options add up. As in controller-runtime,
+// MatchingLabelsSelector replaces an earlier MatchingLabels, and each option for fields replaces
+// the one before it. DeleteAllOf can then delete more than you meant. So pass
+// MatchingLabelsSelector first, and put all fields into one option.
 //
 // If an informer cannot list or watch, it logs the reason at once, and then at growing intervals.
 // It retries with pauses of up to a minute.

@@ -273,6 +273,9 @@ func (h HasLabels) ApplyToDeleteAllOf(o *DeleteAllOfOptions) { h.ApplyToList(&o.
 
 // MatchingLabelsSelector selects by a label selector and replaces earlier label selectors. A nil selector
 // selects nothing.
+//
+// Pass it before MatchingLabels and HasLabels. Otherwise their labels are ignored, and DeleteAllOf
+// can delete objects that lack them.
 type MatchingLabelsSelector struct {
 	labels.Selector
 }
