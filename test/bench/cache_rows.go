@@ -34,7 +34,7 @@ func measureCache(b *bench) (results []result, err error) {
 		rounds       int
 		ours, theirs []string
 	}{
-		{"pod", leastPairs, nil, nil}, // the README shows it
+		{"pod", leastPairs, nil, nil},
 		{"pod, both without managedFields", 3, []string{"-strip"}, []string{"-strip"}},
 		{"pod, not packed", 3, []string{`-options={"DefaultPacked": false}`}, nil},
 		{"custom resource", 3, []string{"-apps"}, []string{"-apps"}},

@@ -11,7 +11,7 @@ import (
 
 // Sizes in the chart, in pixels.
 const (
-	chartLabel  = 390 // left of the bars
+	chartLabel  = 310 // left of the bars
 	chartBars   = 390 // length of a bar with the ratio chartMax
 	chartAfter  = 10  // right of the bars
 	chartLine   = 22  // height of a row
@@ -57,7 +57,11 @@ func chart(results []result) string {
 		if r.Ratio > 0.5 { // after the bar, the figure could cross the dashed line
 			place, at = "inside", x(r.Ratio)-4
 		}
-		fmt.Fprintf(&b, "<text class=\"%s\" x=\"%.1f\" y=\"%d\">%.2f</text>\n", place, at, y+12, r.Ratio)
+		figure := fmt.Sprintf("%.2f", r.Ratio)
+		if r.Ratio > chartMax {
+			figure += " (the bar is cut off)"
+		}
+		fmt.Fprintf(&b, "<text class=\"%s\" x=\"%.1f\" y=\"%d\">%s</text>\n", place, at, y+12, figure)
 	}
 	b.WriteString("</svg>\n")
 	return b.String()

@@ -11,34 +11,22 @@ import (
 	"github.com/wherry-dev/wherry/test/bench/internal/probe"
 )
 
-// highlights are the figures that the README shows, with labels that need no knowledge of this program. All are in the chart, the
-// first inSummary also in a table. They include figures in which Wherry is worse.
-// A CPU time belongs here only if it is measured in at least leastPairs pairs.
+// highlights are the figures in the README's table and chart. Each two are a row of the table: the
+// same code on Wherry, and a new project. They include the figures in which Wherry is worse. A CPU
+// time belongs here only if it is measured in at least leastPairs pairs.
 var highlights = []struct {
 	label, name string
 	unit        probe.Unit
 }{
-	{"new project: binary", "new project", probe.Size},
-	{"new project: peak memory with 50 resources", "new project with 50 resources", probe.Peak},
-	{"new project: heap with 1,500 resources", "new project: restart", probe.Heap},
-	{creationLabel, "new project: create", probe.CPU},
-	{restartLabel, "new project: restart", probe.CPU},
-
-	{"migrated project: binary", "migrated project", probe.Size},
-	{"migrated project: peak memory with 50 resources", "migrated project with 50 resources", probe.Peak},
-	{"migrated project: heap with 1,500 resources", "migrated project: restart", probe.Heap},
-	{"hand-written operator: CPU time of a restart", "hand-written: restart", probe.CPU},
-	{"hand-written operator: peak memory at a restart", "hand-written: restart", probe.Peak},
-	{"any operator: heap of one cached pod", "pod", probe.PerObject},
-	{"any operator: CPU time to read one cached pod", "pod", probe.Get},
+	{"binary: the same code", "migrated project", probe.Size},
+	{"binary: a new project", "new project", probe.Size},
+	{"heap: the same code", "migrated project: restart", probe.Heap},
+	{"heap: a new project", "new project: restart", probe.Heap},
+	{"CPU time of a restart: the same code", "migrated project: restart", probe.CPU},
+	{"CPU time of a restart: a new project", "new project: restart", probe.CPU},
+	{"requests of a restart: the same code", "migrated project: restart", probe.Requests},
+	{"requests of a restart: a new project", "new project: restart", probe.Requests},
 }
-
-const inSummary = 5
-
-const (
-	creationLabel = "new project: CPU time to create all children"
-	restartLabel  = "new project: CPU time of a restart"
-)
 
 // highlighted returns the results of the highlights, named by their labels. It fails if one was not measured.
 func highlighted(results []result) ([]result, error) {
@@ -55,22 +43,29 @@ func highlighted(results []result) ([]result, error) {
 	return found, nil
 }
 
-// summary returns a Markdown table of highlighted results, and the sentences below it.
+// summary returns the README's table of the highlighted results, and the sentence below it.
 func summary(highlighted []result) string {
 	var b strings.Builder
-	b.WriteString("| | Wherry | controller-runtime | ratio |\n|---|--:|--:|--:|\n")
-	for _, r := range highlighted {
-		ours, theirs := withUnit(r.Ours, r.Unit), withUnit(r.Theirs, r.Unit)
-		fmt.Fprintf(&b, "| %s | %s | %s | **%.2f**%s |\n", r.Name, ours, theirs, r.Ratio, r.Pairs.suffix())
+	b.WriteString("| Wherry / controller-runtime | the same code | a new project |\n|---|--:|--:|\n")
+
+	for cells := range slices.Chunk(highlighted, 2) {
+		title, _, _ := strings.Cut(cells[0].Name, ":")
+		fmt.Fprintf(&b, "| %s |", title)
+		for _, r := range cells {
+			fmt.Fprintf(&b, " **%.2f** (%s/%s) |", r.Ratio, short(r.Ours), withUnit(r.Theirs, r.Unit))
+		}
+		b.WriteString("\n")
 	}
-	return b.String() + costPerResource(highlighted) + measuredWith(highlighted)
+	return b.String() + measuredWith(highlighted)
 }
 
 // costPerResource returns a paragraph about a new project's extra CPU time, if that was measured.
-// Like the labels, it is for defaultResources.
-func costPerResource(highlighted []result) string {
-	creation := slices.IndexFunc(highlighted, func(r result) bool { return r.Name == creationLabel })
-	restart := slices.IndexFunc(highlighted, func(r result) bool { return r.Name == restartLabel })
+// It assumes defaultResources.
+func costPerResource(results []result) string {
+	indexOf := func(name string) int {
+		return slices.IndexFunc(results, func(r result) bool { return r.Name == name && r.Unit == probe.CPU })
+	}
+	creation, restart := indexOf("new project: create"), indexOf("new project: restart")
 	if creation < 0 || restart < 0 {
 		return ""
 	}
@@ -83,7 +78,7 @@ func costPerResource(highlighted []result) string {
 		return fmt.Sprintf("%.1f ms more", milliseconds)
 	}
 	return fmt.Sprintf("\nFor each resource, a new project needs **%s** CPU time to create the children, and **%s** at a restart.\n",
-		difference(highlighted[creation]), difference(highlighted[restart]))
+		difference(results[creation]), difference(results[restart]))
 }
 
 // withUnit returns a figure with the symbol of its unit, if that has one.

@@ -17,7 +17,7 @@ import (
 type report struct {
 	json   string // all results
 	table  string // a page with the tables of all rows
-	readme string // a page with the first highlights
+	readme string // a page with the highlights
 	chart  string // all highlights, as SVG
 	// keep keeps the results in the JSON file for rows that were not measured.
 	keep bool
@@ -96,7 +96,7 @@ func (r report) write(results []result) error {
 		}
 	}
 	if r.readme != "" {
-		return insertInto(r.readme, summary(shown[:inSummary]))
+		return insertInto(r.readme, summary(shown))
 	}
 	return nil
 }
@@ -156,7 +156,7 @@ func onlyInJSON(r result) bool {
 func table(results []result) string {
 	results = slices.DeleteFunc(slices.Clone(results), onlyInJSON)
 	var b strings.Builder
-	b.WriteString(measuredWith(results))
+	b.WriteString(costPerResource(results) + measuredWith(results))
 	group := func(r result) string { return strings.Split(r.Row, ":")[0] }
 	for _, section := range runs(results, group) {
 		title, lines := group(section[0]), runs(section, func(r result) string { return r.Name })

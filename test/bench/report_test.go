@@ -75,15 +75,15 @@ func TestChartIsXML(t *testing.T) {
 
 func TestSummary(t *testing.T) {
 	got := summary([]result{
-		{Name: "memory", Unit: probe.Peak, Ours: 435.6, Theirs: 1214, Ratio: 0.359},
-		{Name: "start", Unit: probe.Start, Ours: 10.997, Theirs: 219.27, Ratio: 0.05},
-		{Name: "read", Unit: probe.Call, Ours: 9.571, Theirs: 6.25, Ratio: 1.531},
+		{Name: "memory: same", Unit: probe.Peak, Ours: 435.6, Theirs: 1214, Ratio: 0.359},
+		{Name: "memory: new", Unit: probe.Peak, Ours: 10.997, Theirs: 219.27, Ratio: 0.05},
+		{Name: "read: same", Unit: probe.Call, Ours: 9.571, Theirs: 6.25, Ratio: 1.531},
+		{Name: "read: new", Unit: probe.Call, Ours: 25, Theirs: 6.25, Ratio: 4},
 	})
-	want := `| | Wherry | controller-runtime | ratio |
-|---|--:|--:|--:|
-| memory | 436 MB | 1214 MB | **0.36** |
-| start | 11.0 ms | 219 ms | **0.05** |
-| read | 9.57 µs | 6.25 µs | **1.53** |
+	want := `| Wherry / controller-runtime | the same code | a new project |
+|---|--:|--:|
+| memory | **0.36** (436/1214 MB) | **0.05** (11.0/219 MB) |
+| read | **1.53** (9.57/6.25 µs) | **4.00** (25/6.25 µs) |
 `
 	if got != want {
 		t.Errorf("got\n%s\nwant\n%s", got, want)
@@ -115,7 +115,7 @@ func TestReport(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	for page, table := range map[string]string{to.table: table(results), to.readme: summary(shown[:inSummary])} {
+	for page, table := range map[string]string{to.table: table(results), to.readme: summary(shown)} {
 		got, err := os.ReadFile(page)
 		if err != nil {
 			t.Fatal(err)
@@ -149,7 +149,7 @@ func TestPagesShowTheResults(t *testing.T) {
 	for page, part := range map[string]string{
 		"docs/bench.svg":  chart(shown),
 		"docs/figures.md": tableBegin + table(results) + tableEnd,
-		"README.md":       tableBegin + summary(shown[:inSummary]) + tableEnd,
+		"README.md":       tableBegin + summary(shown) + tableEnd,
 	} {
 		text, err := os.ReadFile(filepath.Join(root, page))
 		if err != nil {
