@@ -12,19 +12,20 @@ import (
 	"github.com/wherry-dev/wherry/internal/extension"
 )
 
-// catchUp returns when reads from the caches show the last writes of the former
-// leader. A cache that was filled before the election may lack them.
+// catchUp returns when reads from the manager's caches reflect the last writes of the previous
+// leader. A cache that was filled before the election may not have received those writes yet.
 func (l *lifecycle) catchUp(ctx context.Context) {
-	var work sync.WaitGroup
+	var wg sync.WaitGroup
 	for _, m := range l.groups[stageCaches].currentMembers() {
-		if ours, ok := cacheOf(m.Runnable); ok {
-			work.Go(func() { ours.CatchUp(ctx) })
+		if c, ok := cacheOf(m.Runnable); ok {
+			wg.Go(func() { c.CatchUp(ctx) })
 		}
 	}
-	work.Wait()
+	wg.Wait()
 }
 
-// cacheOf returns the result of cache.New that a cluster has, or that a cache is or embeds.
+// cacheOf returns the result of cache.New behind r, if there is one. r may be that cache itself, a
+// wrapper that embeds it, or a cluster that uses it.
 func cacheOf(r Runnable) (extension.Cache, bool) {
 	c, _ := r.(cache.Cache)
 	if cluster, ok := r.(cacheProvider); ok {

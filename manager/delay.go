@@ -10,29 +10,37 @@ import (
 	"github.com/go-logr/logr"
 )
 
-// withShutdownDelay returns a context that ends some time after signal. stop ends it at once, and waits for its goroutine.
+// withShutdownDelay returns a context that ends when delay has passed since signal ended. Calling
+// stop cancels that context at once, and waits for the goroutine that times the delay.
+//
+// If there is no delay, or signal has already ended, it returns signal itself, and stop does
+// nothing.
 func withShutdownDelay(signal context.Context, delay time.Duration, log logr.Logger) (ctx context.Context, stop func()) {
 	if delay <= 0 || signal.Err() != nil {
 		return signal, func() {}
 	}
+
 	ctx, cancel := context.WithCancel(context.WithoutCancel(signal))
-	ended := make(chan struct{})
+	done := make(chan struct{})
 	go func() {
-		defer close(ended)
+		defer close(done)
 		defer cancel()
+
 		select {
 		case <-signal.Done():
 		case <-ctx.Done():
 			return
 		}
+
 		log.Info("Got the stop signal, will stop after the delay", "shutdownDelay", delay.String())
 		select {
 		case <-time.After(delay):
 		case <-ctx.Done():
 		}
 	}()
+
 	return ctx, func() {
 		cancel()
-		<-ended
+		<-done
 	}
 }

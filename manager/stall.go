@@ -18,7 +18,8 @@ import (
 	"github.com/wherry-dev/wherry/manager/healthz"
 )
 
-// maxPing is how long StallCheck waits for the API server. By default, the kubelet waits a second for the whole probe.
+// maxPing is how long StallCheck waits for the API server. It must stay below the kubelet's default
+// probe timeout of one second.
 const maxPing = 500 * time.Millisecond
 
 // StallCheck returns a liveness check that fails when a reconcile has run, or a
@@ -26,14 +27,16 @@ const maxPing = 500 * time.Millisecond
 // clusters and caches that were added to m, and those of its shards, and logs
 // which one has stalled.
 //
-// A restart does not help while m's API server is down. So from half the limit
-// on, each call asks for its /readyz. If the server is not ready or takes over
-// half a second, the check succeeds for another limit.
+// A restart does not help while m's API server is down. So once a stall has lasted for half the
+// limit, each call requests the server's /readyz. If the server is not ready, or takes more than
+// half a second to respond, the check succeeds until limit has passed again.
 //
 // While the manager's Start waits for an indexed kind, the check succeeds, so the pod looks
 // healthy. To make the pod unready, add a [CacheSyncedCheck] for the kind.
 func StallCheck(m Manager, limit time.Duration) healthz.Checker {
-	all, found := embedded.Find[extension.Staller](m)
+	staller, found := embedded.Find[extension.Staller](m)
+
+	// Stalls are tolerated until this time, because the API server was recently down.
 	var excusedUntil atomic.Pointer[time.Time]
 	excusedUntil.Store(&time.Time{})
 
@@ -43,28 +46,32 @@ func StallCheck(m Manager, limit time.Duration) healthz.Checker {
 			return fmt.Errorf("the limit of StallCheck is %s: pass more than the longest reconcile takes", limit)
 		case !found:
 			return fmt.Errorf("StallCheck cannot look into a %T: pass the manager that New returned", m)
-		case all.Stalled(limit/2) == nil:
+		case staller.Stalled(limit/2) == nil:
+			// Nothing is close to the limit, so there is no need to ask the server.
 		case !serverIsUp(ctx, m):
 			excusedUntil.Store(new(time.Now().Add(limit)))
 		case time.Now().After(*excusedUntil.Load()):
-			return all.Stalled(limit)
+			return staller.Stalled(limit)
 		}
 		return nil
 	}
 
 	return func(req *http.Request) error {
 		err := check(req.Context())
-		if err != nil { // the probe's answer has no reasons, and after the restart only the log is left
+		if err != nil {
+			// The probe's response omits the reason, and only the log survives the restart.
 			m.GetLogger().Error(err, "The check for stalls fails")
 		}
 		return err
 	}
 }
 
-// serverIsUp takes a refusal for an answer, because a cluster may hide /readyz.
+// serverIsUp reports whether the API server responds to /readyz with a status below 500, other than
+// 429. A rejection such as 403 counts as up, because a cluster may deny access to /readyz.
 func serverIsUp(ctx context.Context, m Manager) bool {
 	ctx, cancel := context.WithTimeout(ctx, maxPing)
 	defer cancel()
+
 	server, _, err := rest.DefaultServerUrlFor(m.GetConfig())
 	if err != nil {
 		return false
@@ -73,12 +80,13 @@ func serverIsUp(ctx context.Context, m Manager) bool {
 	if err != nil {
 		return false
 	}
-	answer, err := m.GetHTTPClient().Do(req)
+
+	resp, err := m.GetHTTPClient().Do(req)
 	if err != nil {
 		return false
 	}
-	_ = answer.Body.Close()
-	return answer.StatusCode < http.StatusInternalServerError && answer.StatusCode != http.StatusTooManyRequests
+	_ = resp.Body.Close()
+	return resp.StatusCode < http.StatusInternalServerError && resp.StatusCode != http.StatusTooManyRequests
 }
 
 var _ extension.Staller = (*controllerManager)(nil)
@@ -92,7 +100,9 @@ func (m *controllerManager) Stalled(limit time.Duration) error {
 			if cluster, ok := r.Runnable.(cacheProvider); ok && !found {
 				s, found = embedded.Find[extension.Staller](cluster.GetCache())
 			}
-			if found && s != extension.Staller(m) { // a runnable may embed its manager
+
+			// A runnable may embed its manager, which would make this method recurse forever.
+			if found && s != extension.Staller(m) {
 				errs = append(errs, s.Stalled(limit))
 			}
 		}

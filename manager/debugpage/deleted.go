@@ -12,14 +12,17 @@ import (
 	"github.com/wherry-dev/wherry/internal/extension"
 )
 
+// deletedFact is shown on the page of an object that is marked as deleted.
 const deletedFact = "The cache does not have this object. It was deleted, has never existed, or is not selected by the cache's options."
 
-// markDeleted asks the cache, because the causes do not tell: a predicate may drop the deletion,
-// and a child may have the name of its owner.
+// markDeleted marks the objects that are not in the cache. The recorded events cannot be used for
+// this: a predicate may have dropped the delete event, and a deleted child may have the same name
+// as its owner.
 func markDeleted(objects []Object, checker extension.AbsenceChecker) {
 	if len(objects) == 0 {
 		return
 	}
+
 	isAbsent := checker.AbsenceCheck()
 	for i, o := range objects {
 		name, err := toolscache.ParseObjectName(o.Name)
@@ -27,10 +30,10 @@ func markDeleted(objects []Object, checker extension.AbsenceChecker) {
 	}
 }
 
-// state says whether the object is deleted, and what the controller does with it.
+// state describes what the controller is doing with o, preceded by "deleted" if o is gone.
 func (o *Object) state(now time.Time) string {
 	if o.deleted {
-		return strings.TrimSuffix("deleted, "+o.activity(now), ", ")
+		return strings.TrimSuffix("deleted, "+o.activity(now), ", ") // the activity may be empty
 	}
 	return o.activity(now)
 }

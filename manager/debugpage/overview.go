@@ -23,22 +23,24 @@ type Shard struct {
 	Page   *Page  `json:"-"`     // nil unless the shard runs or warms up in this process
 }
 
-// ShowShards adds a table of shards to the page, and the controllers and caches
-// of their pages. shards is called for each request. It does nothing if p is nil.
+// ShowShards adds a table of shards to p, along with the controllers and caches from each shard's
+// own page. shards is called for each HTTP request. ShowShards does nothing if p is nil.
 func (p *Page) ShowShards(shards func() []Shard) {
 	if p != nil {
 		p.shards.Store(&shards)
 	}
 }
 
-// overview collects the state of the page, of its shards and of the shared page.
+// overview merges the current state of p, of the process-wide shared page, and of the shards that
+// run in this process.
 func (p *Page) overview() Overview {
 	o := Overview{Process: p.process(), Controllers: []Controller{}}
-	o.Cache = slices.Clone(o.Cache)
+	o.Cache = slices.Clone(o.Cache) // addCache modifies the slice
 	o.addControllers(p)
 	if p != shared {
 		o.addControllers(shared)
 	}
+
 	if shards := p.shards.Load(); shards != nil {
 		o.Shards = (*shards)()
 	}
@@ -48,26 +50,36 @@ func (p *Page) overview() Overview {
 			o.addCache(s.Page.process().Cache)
 		}
 	}
+
 	sort.Slice(o.Controllers, func(i, j int) bool { return o.Controllers[i].Name < o.Controllers[j].Name })
 	return o
 }
 
-// addControllers adds the controllers of a page. Those with one name become one.
+// addControllers adds the controllers of p to o. Controllers with the same name, such as the
+// instances in different shards, are merged into one entry.
 func (o *Overview) addControllers(p *Page) {
+	// Do not call the controllers while holding p.mu. That could deadlock, because a controller
+	// holds its own lock when it calls Show.
 	p.mu.Lock()
 	reporters := slices.Collect(maps.Keys(p.reporters))
-	p.mu.Unlock() // a controller holds its own lock when it calls Show
+	p.mu.Unlock()
+
 	for _, r := range reporters {
 		c := r.State()
 		if checker, ok := r.(extension.AbsenceChecker); ok {
 			markDeleted(c.Objects, checker)
 		}
+
 		i := slices.IndexFunc(o.Controllers, func(other Controller) bool { return other.Name == c.Name })
 		if i < 0 {
-			i, o.Controllers = len(o.Controllers), append(o.Controllers, Controller{Name: c.Name, Ready: map[int]int{}})
+			i = len(o.Controllers)
+			o.Controllers = append(o.Controllers, Controller{Name: c.Name, Ready: map[int]int{}})
 		}
+
 		sum := &o.Controllers[i]
-		sum.Workers, sum.Delayed, sum.Objects = sum.Workers+c.Workers, sum.Delayed+c.Delayed, append(sum.Objects, c.Objects...)
+		sum.Workers += c.Workers
+		sum.Delayed += c.Delayed
+		sum.Objects = append(sum.Objects, c.Objects...)
 		sort.SliceStable(sum.Objects, func(i, j int) bool { return sum.Objects[i].Name < sum.Objects[j].Name })
 		if h, ok := r.(extension.Hinter); ok {
 			sum.hints = slices.Compact(slices.Sorted(slices.Values(append(sum.hints, h.Hints()...))))
@@ -78,6 +90,7 @@ func (o *Overview) addControllers(p *Page) {
 	}
 }
 
+// addCache adds the contents of a shard's cache to o, merging entries of the same kind and form.
 func (o *Overview) addCache(kinds []cache.KindContents) {
 	for _, k := range kinds {
 		i := slices.IndexFunc(o.Cache, func(other cache.KindContents) bool { return other.Kind == k.Kind && other.Form == k.Form })
@@ -85,17 +98,21 @@ func (o *Overview) addCache(kinds []cache.KindContents) {
 			o.Cache = append(o.Cache, k)
 			continue
 		}
+
 		sum := &o.Cache[i]
-		sum.Objects, sum.Bytes = sum.Objects+k.Objects, sum.Bytes+k.Bytes
-		sum.Synced, sum.Error = sum.Synced && k.Synced, cmp.Or(sum.Error, k.Error)
-		sum.SkippedWrites, sum.Unreadable = sum.SkippedWrites+k.SkippedWrites, strings.TrimSpace(sum.Unreadable+"\n"+k.Unreadable)
+		sum.Objects += k.Objects
+		sum.Bytes += k.Bytes
+		sum.Synced = sum.Synced && k.Synced
+		sum.Error = cmp.Or(sum.Error, k.Error)
+		sum.SkippedWrites += k.SkippedWrites
+		sum.Unreadable = strings.TrimSpace(sum.Unreadable + "\n" + k.Unreadable)
 		if k.LastEvent.After(sum.LastEvent) {
 			sum.LastEvent = k.LastEvent
 		}
 	}
 }
 
-// shardSection has a row for each owner.
+// shardSection returns a table with one row per owner, which lists the numbers of its shards.
 func shardSection(shards []Shard) section {
 	s := section{title: "Shards", columns: []column{{"Owner", 52, ""}, {"Shards", 44, ""}}}
 	for _, shard := range shards {
@@ -105,6 +122,7 @@ func shardSection(shards []Shard) section {
 		} else if shard.Page != nil {
 			number += " (warms up here)"
 		}
+
 		if i := slices.IndexFunc(s.rows, func(r row) bool { return r.cells[0] == owner }); i >= 0 {
 			s.rows[i].cells[1] += ", " + number
 		} else {

@@ -12,12 +12,21 @@ import (
 // hangsAfter is how long a reconcile runs before it is shown as a problem.
 const hangsAfter = 30 * time.Second
 
-// problems shows what is wrong. What is rare comes first, so that many failing
-// objects do not hide it.
+// problems returns the table of everything that needs attention.
+//
+// Rows with a higher rank come first: problems of caches and shards (3), hanging reconciles (2),
+// reconcile loops (1), and failed reconciles (0). That way, many failing objects cannot push a
+// rarer problem off the page.
 func (o *Overview) problems(now time.Time, q query) section {
 	s := section{title: "Problems", columns: []column{{"Object", 40, ""}, {"In", 25, ""}, {"Problem", 31, ""}}}
 	add := func(rank float64, link, note string, cells ...string) {
-		s.rows = append(s.rows, row{rank: rank, link: link, notes: strings.Split(strings.TrimSpace(note), "\n"), cells: cells, problem: true})
+		s.rows = append(s.rows, row{
+			rank:    rank,
+			link:    link,
+			notes:   strings.Split(strings.TrimSpace(note), "\n"),
+			cells:   cells,
+			problem: true,
+		})
 	}
 
 	for _, k := range o.Cache {
@@ -37,24 +46,27 @@ func (o *Overview) problems(now time.Time, q query) section {
 
 	for _, c := range o.Controllers {
 		for _, obj := range q.matching(c.Objects) {
-			link, name, in := escaped(Path+c.Name+"/"+obj.Name), plain(obj.Name), plain(c.Name)
+			link, name, controller := escaped(Path+c.Name+"/"+obj.Name), plain(obj.Name), plain(c.Name)
 			switch result := obj.failed(); {
 			case obj.hangs(now):
-				add(2, link, "/debug/pprof/goroutine?debug=2 shows where it waits.", name, in, obj.state(now))
+				add(2, link, "/debug/pprof/goroutine?debug=2 shows where it waits.", name, controller, obj.state(now))
 			case obj.Loop != "":
-				add(1, link, obj.Loop, name, in, obj.state(now))
+				add(1, link, obj.Loop, name, controller, obj.state(now))
 			case result != "" && result != "conflict" && result != "stopped":
-				obj.RunningSince = time.Time{} // the retry that runs is not the problem
-				add(0, link, obj.Runs[len(obj.Runs)-1].Error, name, in, obj.state(now))
+				// Show the failure even while a retry is running. obj is a copy.
+				obj.RunningSince = time.Time{}
+				add(0, link, obj.Runs[len(obj.Runs)-1].Error, name, controller, obj.state(now))
 			}
 		}
 	}
 
+	// A search may have filtered out problems, so do not claim that there are none.
 	if len(s.rows) == 0 && q.Get("q") != "" {
 		return section{}
 	} else if len(s.rows) == 0 {
 		return section{facts: []string{"No problems."}}
 	}
+
 	s.rank(!q.Has("all"), q.with("all", "1"))
 	return s
 }

@@ -11,32 +11,48 @@ import (
 	"time"
 )
 
-// view shows the runs of an object, the latest first.
+// view returns the page of one object, which lists its runs (reconciles), newest first. Unless the
+// query has the parameter "all", similar runs are merged.
 func (o *Object) view(now time.Time, controller string, q query) *document {
-	s := section{facts: []string{"State: " + cmp.Or(o.state(now), "no run is planned") + "."}, columns: []column{
-		{"Started", 12, ""}, {"Took", 6, ""}, {"Cause", 36, ""}, {"Wrote", 24, ""}, {"Result", 14, ""},
-	}}
+	s := section{
+		facts: []string{"State: " + cmp.Or(o.state(now), "no run is planned") + "."},
+		columns: []column{
+			{"Started", 12, ""}, {"Took", 6, ""}, {"Cause", 36, ""}, {"Wrote", 24, ""}, {"Result", 14, ""},
+		},
+	}
 	if o.Loop != "" {
 		s.facts = []string{"! In a loop: " + o.Loop}
 	}
 	if o.deleted {
 		s.facts = append(s.facts, deletedFact)
 	}
-	shown := o.Runs
+
+	runs := o.Runs
 	if !q.Has("all") {
-		shown = folded(o.Runs)
+		runs = folded(o.Runs)
 	}
-	for _, r := range slices.Backward(shown) {
+	for _, r := range slices.Backward(runs) {
 		s.rows = append(s.rows, r.row(now, o.Name))
 	}
-	if !q.Has("all") && (len(shown) < len(o.Runs) || slices.ContainsFunc(s.rows, hasFold)) {
+
+	// Link to the full view if this one hides anything.
+	if !q.Has("all") && (len(runs) < len(o.Runs) || slices.ContainsFunc(s.rows, hasFold)) {
 		s.more, s.moreLink = "All runs and fields", q.with("all", "1")
 	}
-	return &document{title: controller + " " + o.Name, up: escaped(Path + controller), updated: now, query: q, sections: []section{s}}
+
+	return &document{
+		title:    controller + " " + o.Name,
+		up:       escaped(Path + controller),
+		updated:  now,
+		query:    q,
+		sections: []section{s},
+	}
 }
 
+// hasFold reports whether a cell of r has text that is collapsed by default.
 func hasFold(r row) bool { return strings.Contains(strings.Join(r.cells, ""), fold) }
 
+// row returns the table row for r. object is the name of the reconciled object.
 func (r *Run) row(now time.Time, object string) row {
 	var causes, writes []string
 	for _, c := range joined(r.Causes, object) {
@@ -45,51 +61,67 @@ func (r *Run) row(now time.Time, object string) row {
 	for _, w := range r.Writes {
 		writes = append(writes, plain(w.text(object)))
 	}
+
 	result := r.Result
 	if r.Waiting != "" {
+		// "waiting" replaces the result "done", and precedes any other result.
 		result = strings.TrimSuffix("waiting, "+r.Result, ", done")
 	}
-	shown := row{id: fmt.Sprint(r.Start.UnixNano()), problem: r.Error != "", cells: []string{
-		clock(now, r.Start), rounded(r.Took.Duration), strings.Join(causes, "\n"), strings.Join(writes, "\n"), result,
-	}}
+
+	tableRow := row{
+		id:      fmt.Sprint(r.Start.UnixNano()),
+		problem: r.Error != "",
+		cells: []string{
+			clock(now, r.Start),
+			rounded(r.Took.Duration),
+			strings.Join(causes, "\n"),
+			strings.Join(writes, "\n"),
+			result,
+		},
+	}
 	if note := cmp.Or(r.Error, r.Waiting); note != "" {
-		shown.notes = strings.Split(note, "\n")
+		tableRow.notes = strings.Split(note, "\n")
 	}
 	if r.Count > 1 {
-		shown.notes = append(shown.notes, fmt.Sprintf("and %d more runs like this one, the last at %s", r.Count-1, clock(now, r.Last)))
+		tableRow.notes = append(tableRow.notes,
+			fmt.Sprintf("and %d more runs like this one, the last at %s", r.Count-1, clock(now, r.Last)))
 	}
-	return shown
+	return tableRow
 }
 
-// folded makes one run of those in a row that wrote nothing and ended alike.
-func folded(runs []Run) (all []Run) {
+// folded merges consecutive runs that wrote nothing and had the same outcome.
+func folded(runs []Run) (result []Run) {
 	for _, r := range runs {
-		n := len(all) - 1
-		if n < 0 || !all[n].isQuietLike(&r) {
-			all = append(all, r)
+		last := len(result) - 1
+		if last < 0 || !result[last].isQuietLike(&r) {
+			result = append(result, r)
 			continue
 		}
-		sum := &all[n]
+
+		sum := &result[last]
 		sum.Count, sum.Last = sum.Count+r.Count, r.Last
 		sum.Took.Duration = max(sum.Took.Duration, r.Took.Duration)
 		sum.Causes = briefCauses(slices.Concat(sum.Causes, r.Causes))
 	}
-	return all
+	return result
 }
 
+// isQuietLike reports whether neither run wrote anything, and both had the same outcome.
 func (r *Run) isQuietLike(other *Run) bool {
-	return len(r.Writes)+len(other.Writes) == 0 && r.Result == other.Result && r.Error == other.Error && r.Waiting == other.Waiting
+	return len(r.Writes)+len(other.Writes) == 0 &&
+		r.Result == other.Result && r.Error == other.Error && r.Waiting == other.Waiting
 }
 
-// briefCauses names each sort of event of an object once, without fields, authors and counts.
-func briefCauses(causes []Cause) (all []Cause) {
+// briefCauses reduces causes to one entry per object and event type. It drops the details: which
+// fields changed, who changed them, and how often.
+func briefCauses(causes []Cause) (result []Cause) {
 	for _, c := range causes {
 		same := func(other Cause) bool {
 			return other.Event == c.Event && other.Kind == c.Kind && other.Object == c.Object
 		}
-		if !slices.ContainsFunc(all, same) {
-			all = append(all, Cause{Event: c.Event, Kind: c.Kind, Object: c.Object, Count: 1})
+		if !slices.ContainsFunc(result, same) {
+			result = append(result, Cause{Event: c.Event, Kind: c.Kind, Object: c.Object, Count: 1})
 		}
 	}
-	return all
+	return result
 }

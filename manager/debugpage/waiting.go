@@ -8,7 +8,8 @@ import (
 	"time"
 )
 
-// waiting returns what the latest run has left the object waiting for, or "".
+// waiting returns what o is waiting for after its latest run, in the form "Reason: message". It
+// returns "" if o is not waiting.
 func (o *Object) waiting() string {
 	if n := len(o.Runs); n > 0 {
 		return o.Runs[n-1].Waiting
@@ -16,40 +17,46 @@ func (o *Object) waiting() string {
 	return ""
 }
 
-// waitingState returns the reason of a wait in the form of a state, or "".
+// waitingState returns the state to display for a waiting object, such as "waiting: SecretMissing".
+// It returns "" if o is not waiting.
 func (o *Object) waitingState() string {
-	reason, _, waits := strings.Cut(o.waiting(), ": ")
-	if !waits {
+	reason, _, isWaiting := strings.Cut(o.waiting(), ": ")
+	if !isWaiting {
 		return ""
 	}
 	return "waiting: " + plain(reason)
 }
 
-// waits lists the objects that wait. That is no problem, but it is the first thing to know about an object that is not ready.
+// waits returns the table of waiting objects. Waiting does not count as a problem, but it is the
+// first thing that a user needs to know about an object that is not ready.
 func (o *Overview) waits(now time.Time, q query) section {
 	s := section{title: "Waiting", columns: []column{{"Object", 40, ""}, {"In", 25, ""}, {"State", 31, ""}}}
 	for _, c := range o.Controllers {
 		for _, obj := range q.matching(c.Objects) {
-			_, message, waits := strings.Cut(obj.waiting(), ": ")
-			if !waits {
+			_, message, isWaiting := strings.Cut(obj.waiting(), ": ")
+			if !isWaiting {
 				continue
 			}
-			obj.RunningSince = time.Time{} // a poll does not end the wait
+
+			// Show the wait even while a reconcile is checking on it. obj is a copy.
+			obj.RunningSince = time.Time{}
 			s.rows = append(s.rows, row{
-				link: escaped(Path + c.Name + "/" + obj.Name), notes: strings.Split(message, "\n"),
+				link:  escaped(Path + c.Name + "/" + obj.Name),
+				notes: strings.Split(message, "\n"),
 				cells: []string{plain(obj.Name), plain(c.Name), obj.state(now)},
 			})
 		}
 	}
+
 	s.rank(!q.Has("all"), q.with("all", "1"))
 	return s
 }
 
-// summary returns the sections with which a page begins.
+// summary returns the sections at the top of a page: the problems, and any waiting objects.
 func (o *Overview) summary(now time.Time, q query) []section {
-	all := []section{o.problems(now, q)}
+	sections := []section{o.problems(now, q)}
 	if waits := o.waits(now, q); len(waits.rows) > 0 {
-		all = append(all, waits)
+		sections = append(sections, waits)
 	}
-	return all
+	return sections
 }

@@ -22,20 +22,23 @@ import (
 	"github.com/wherry-dev/wherry/manager/leaderelection"
 )
 
-// leaderLease keeps replicas with shards and replicas without shards from working at the same time. Both kinds of replica run during
-// the rollout that turns shards on or off, and they would reconcile the same objects.
+// leaderLease keeps replicas with shards and replicas without shards from working at the same time.
+// Both kinds of replica run during the rollout that turns shards on or off, and they would
+// reconcile the same objects.
 //
-// A replica without shards knows only ordinary leader election: it works while it holds the Lease named LeaderElectionID, the
-// leader's lease. So the replicas with shards hold that lease too. They hold it together, under the shared identity
-// routing.AllReplicas, and each of them renews it. A replica without shards sees a leader that keeps renewing, and waits.
+// A replica without shards knows only ordinary leader election: it works while it holds the Lease
+// named LeaderElectionID, the leader's lease. So the replicas with shards hold that lease too. They
+// hold it together, under the shared identity routing.AllReplicas, and each of them renews it. A
+// replica without shards sees a leader that keeps renewing, and waits.
 //
 // That is safe only if the leader's lease ends after the lease of every shard. Two rules ensure it:
 //
 //   - A replica writes a shard's lease only within margin after it has renewed the leader's lease.
 //   - The leader's lease lasts for margin plus the duration of a shard's lease.
 //
-// For example, with a RenewDeadline of 10 s and a LeaseDuration of 15 s, margin is 20 s. After a renewal at second 0, the replica may
-// renew its shards until second 20. Their leases then end by second 35, and the leader's lease ends at second 36.
+// For example, with a RenewDeadline of 10 s and a LeaseDuration of 15 s, margin is 20 s. After a
+// renewal at second 0, the replica may renew its shards until second 20. Their leases then end by
+// second 35, and the leader's lease ends at second 36 (acquire explains the extra second).
 //
 // Only coversUntil is safe for concurrent use.
 type leaderLease struct {
@@ -44,38 +47,50 @@ type leaderLease struct {
 	labels map[string]string
 	timing leaderelection.Timing
 
-	seen    sighting                  // when this replica last saw the lease change; tells whether a leader's lease has expired
-	seconds int32                     // the leaseDurationSeconds that the lease has; 0 if the lease must be read first
-	renewed atomic.Pointer[time.Time] // when the last successful renewal was sent
+	// seen records when this replica last saw the lease change. acquire uses it to tell whether
+	// another holder has let the lease expire.
+	seen sighting
+
+	// seconds is the leaseDurationSeconds of the stored lease, or 0 if the lease must be read
+	// first.
+	seconds int32
+
+	// renewedAt is when the last successful renewal was sent.
+	renewedAt atomic.Pointer[time.Time]
 }
 
 // margin is how long the leases of shards may be written after each renewal of the leader's lease.
 func (l *leaderLease) margin() time.Duration { return 2 * l.timing.RenewDeadline }
 
-// coversUntil returns the latest time at which this replica may write a shard's lease. A shard's lease that is written later could
-// outlast the leader's lease. Before the first renewal, that time is in the past.
+// coversUntil returns the latest time at which this replica may write a shard's lease. A shard's
+// lease that is written later could outlast the leader's lease. Before the first renewal, the
+// result is in the past.
 func (l *leaderLease) coversUntil() time.Time {
-	return ptr.Deref(l.renewed.Load(), time.Time{}).Add(l.margin())
+	return ptr.Deref(l.renewedAt.Load(), time.Time{}).Add(l.margin())
 }
 
-// hold acquires or renews the leader's lease for all replicas with shards. If a replica without shards is the leader, hold leaves
-// the lease alone and returns the identity of that replica.
+// hold acquires or renews the leader's lease for all replicas with shards. If a replica without
+// shards is the leader, hold leaves the lease alone and returns the identity of that replica.
 func (l *leaderLease) hold(ctx context.Context) (leader string, err error) {
-	sent := time.Now()
+	sentAt := time.Now()
 	if l.seconds == 0 || l.renew(ctx) != nil {
+		// The state of the lease is unknown, so start over by reading it.
 		l.seconds = 0
 		if leader, err = l.acquire(ctx); leader != "" || err != nil {
 			return leader, err
 		}
 	}
-	l.renewed.Store(&sent)
+
+	l.renewedAt.Store(&sentAt)
 	return "", nil
 }
 
-// renew sets the renewTime, provided that the replicas with shards still hold the lease, with the duration that this replica knows.
+// renew sets the renewTime, provided that the replicas with shards still hold the lease, and its
+// duration is still l.seconds.
 //
-// All replicas renew the same lease. With an Update, each renewal would conflict with that of another replica. So renew sends a JSON
-// patch, which tests the holder and the duration instead of the resourceVersion.
+// All replicas renew the same lease. With an Update, each renewal would conflict with that of
+// another replica. So renew sends a JSON patch, which tests the holder and the duration instead of
+// the resourceVersion.
 func (l *leaderLease) renew(ctx context.Context) error {
 	patch := fmt.Appendf(nil, `[{"op":"test","path":"/spec/holderIdentity","value":%q},
 		{"op":"test","path":"/spec/leaseDurationSeconds","value":%d}, {"op":"add","path":"/spec/renewTime","value":%q}]`,
@@ -83,8 +98,9 @@ func (l *leaderLease) renew(ctx context.Context) error {
 	return l.client.Patch(ctx, l.empty(), client.RawPatch(types.JSONPatchType, patch))
 }
 
-// acquire reads the lease, and takes it for the replicas with shards if it is missing, free or expired. If other replicas with shards
-// hold it, acquire joins them. If a replica without shards holds it, acquire returns the identity of that replica.
+// acquire reads the lease, and takes it for the replicas with shards if it is missing, free or
+// expired. If other replicas with shards hold it, acquire joins them. If a replica without shards
+// holds it, acquire returns the identity of that replica.
 func (l *leaderLease) acquire(ctx context.Context) (leader string, err error) {
 	lease := l.empty()
 	err = l.client.Get(ctx, l.key, lease)
@@ -92,23 +108,31 @@ func (l *leaderLease) acquire(ctx context.Context) (leader string, err error) {
 		return "", err
 	}
 
-	// client-go's leader election compares renewal times in whole seconds. If two renewals fall into the same second, a waiting
-	// replica counts from the first one, and would take over up to a second early. So the lease lasts one second longer.
-	needed := seconds(l.margin()+l.timing.LeaseDuration) + 1
+	// client-go's leader election compares renewal times in whole seconds. If two renewals fall
+	// into the same second, a waiting replica counts from the first one, and would take over up to
+	// a second early. So the lease lasts one second longer.
+	minSeconds := seconds(l.margin()+l.timing.LeaseDuration) + 1
+
 	spec := &lease.Spec
-	switch l.seen = l.seen.next(lease); {
-	case l.seen.holder == routing.AllReplicas && ptr.Deref(spec.LeaseDurationSeconds, 0) >= needed:
+	l.seen = l.seen.next(lease)
+	switch {
+	case l.seen.holder == routing.AllReplicas && ptr.Deref(spec.LeaseDurationSeconds, 0) >= minSeconds:
 		l.seconds = *spec.LeaseDurationSeconds
 		return "", l.renew(ctx)
 	case l.seen.holder == routing.AllReplicas:
-		// The holders have shorter timings, so their duration does not cover this replica's shards. The Update below raises it.
+		// The other replicas use shorter timings, so their duration does not cover this replica's
+		// shards. The Update below raises it.
 	case l.seen.holder != "" && time.Now().Before(l.seen.end(lease)):
 		return l.seen.holder, nil
 	default:
-		spec.AcquireTime, spec.LeaseTransitions = new(metav1.NowMicro()), new(ptr.Deref(spec.LeaseTransitions, -1)+1)
+		// The lease is missing, free or expired. A new lease starts with 0 transitions.
+		spec.AcquireTime = new(metav1.NowMicro())
+		spec.LeaseTransitions = new(ptr.Deref(spec.LeaseTransitions, -1) + 1)
 	}
 
-	spec.HolderIdentity, spec.LeaseDurationSeconds, spec.RenewTime = new(routing.AllReplicas), &needed, new(metav1.NowMicro())
+	spec.HolderIdentity = new(routing.AllReplicas)
+	spec.LeaseDurationSeconds = &minSeconds
+	spec.RenewTime = new(metav1.NowMicro())
 	if apierrors.IsNotFound(err) {
 		lease.Labels = maps.Clone(l.labels)
 		return "", l.client.Create(ctx, lease)
@@ -116,21 +140,27 @@ func (l *leaderLease) acquire(ctx context.Context) (leader string, err error) {
 	return "", l.client.Update(ctx, lease)
 }
 
-// release frees the leader's lease when the last replica with shards stops, so that a replica without shards need not wait until the
-// lease expires. If any replica or shard still has a lease of its own, release does nothing.
+// release frees the leader's lease when the last replica with shards stops, so that a replica
+// without shards need not wait until the lease expires. If any replica or shard still has a lease
+// of its own, release does nothing.
 //
-// Another replica may start just after release has listed those leases. That replica renews the leader's lease before it takes a
-// shard. If its renewal comes first, the Update here conflicts, and the lease stays held. If the Update comes first, the renewal
-// fails its test of the holder, and the new replica must acquire the lease like any other.
+// Another replica may start just after release has listed those leases. That replica renews the
+// leader's lease before it takes a shard. If its renewal comes first, the Update here conflicts,
+// and the lease stays held. If the Update comes first, the renewal fails its test of the holder,
+// and the new replica must acquire the lease like any other.
 func (l *leaderLease) release(ctx context.Context, others *leases) error {
 	lease := l.empty()
 	if err := l.client.Get(ctx, l.key, lease); err != nil || ptr.Deref(lease.Spec.HolderIdentity, "") != routing.AllReplicas {
 		return client.IgnoreNotFound(err)
 	}
+
 	list, err := others.list(ctx)
-	if err != nil || slices.ContainsFunc(list.Items, func(o coordinationv1.Lease) bool { return ptr.Deref(o.Spec.HolderIdentity, "") != "" }) {
+	if err != nil || slices.ContainsFunc(list.Items, func(other coordinationv1.Lease) bool {
+		return ptr.Deref(other.Spec.HolderIdentity, "") != ""
+	}) {
 		return err
 	}
+
 	lease.Spec.HolderIdentity, lease.Spec.LeaseDurationSeconds = new(""), new(int32(1))
 	if err := l.client.Update(ctx, lease); !apierrors.IsConflict(err) {
 		return err

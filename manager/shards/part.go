@@ -17,55 +17,74 @@ import (
 	"github.com/wherry-dev/wherry/manager/debugpage"
 )
 
-// part is the manager of one shard, as Setup gets it.
+// A part is the manager of one shard. It is the value that is passed to Options.Setup.
+//
+// Most kinds are divided, which means that each shard caches only its own share of the objects. To
+// widen a kind is to cache all of its objects in every shard instead. The router does that if an
+// object's events may concern an object in another shard.
 type part struct {
 	manager.Manager
 	replica       *replica
-	number, count int
+	number, count int // the index of this shard, and the total number of shards
 
-	mu       sync.Mutex
-	cached   map[schema.GroupKind]layout
-	widened  map[schema.GroupKind]bool
-	outdated bool // a kind was widened after the cache had divided it
-	complete bool // Setup has returned
+	mu        sync.Mutex
+	cached    map[schema.GroupKind]layout // the kinds that the cache has set up so far
+	widened   map[schema.GroupKind]bool
+	outdated  bool // a kind was widened after the cache had divided it
+	setupDone bool // Options.Setup has returned
 }
 
-// layout is how the cache of a shard holds a kind.
+// A layout describes how a shard's cache stores a kind.
 type layout struct{ namespaced, divided bool }
 
+// layoutOf returns the layout of kind, or the zero layout if the cache has not set the kind up yet.
 func (p *part) layoutOf(kind schema.GroupKind) layout {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	return p.cached[kind]
 }
 
-// hasAll reports whether each shard caches all objects of a kind. Unlike layoutOf, it needs no informer.
+// hasAll reports whether every shard caches all objects of kind. Unlike layoutOf, it works before
+// the kind has an informer.
 func (p *part) hasAll(kind schema.GroupKind) bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	return p.widened[kind] || !p.replica.divides(kind, true)
 }
 
-// widen has the cache hold all objects of a kind that is not listed. It returns false if it is too late for that.
+// widen makes the cache hold all objects of a kind that is in neither Options.ByUID nor
+// Options.Whole.
+//
+// If the cache has already divided the kind, only a new manager can undo that. During Setup, widen
+// marks p as outdated, so that setUp starts over. After Setup, it is too late, and widen returns
+// false.
 func (p *part) widen(kind schema.GroupKind) bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	late := p.cached[kind].divided
-	if late && p.complete {
+
+	alreadyDivided := p.cached[kind].divided
+	if alreadyDivided && p.setupDone {
 		return false
 	}
-	p.widened[kind], p.outdated = true, p.outdated || late
+	p.widened[kind], p.outdated = true, p.outdated || alreadyDivided
 	return true
 }
 
-// setUp returns the manager of a shard with the user's controllers. The caller has filled settingUp.
+// setUp creates the manager of a shard, and calls Options.Setup to add the user's controllers.
+// holder is the identity for the shard's lease. The caller must hold the semaphore r.settingUp.
 func (r *replica) setUp(shard, count int, holder string) (*part, error) {
 	lock, err := r.lockOf(shard, holder)
 	if err != nil {
 		return nil, err
 	}
 
-	p := &part{replica: r, number: shard, count: count, cached: map[schema.GroupKind]layout{}, widened: maps.Clone(r.widened)}
+	p := &part{
+		replica: r,
+		number:  shard,
+		count:   count,
+		cached:  map[schema.GroupKind]layout{},
+		widened: maps.Clone(r.widened),
+	}
 	o := r.options
 	o.LeaderElectionID, o.LeaderElectionResourceLockInterface = r.leaseName(shard), lock
 	o.Logger = o.Logger.WithValues("shard", shard)
@@ -83,16 +102,21 @@ func (r *replica) setUp(shard, count int, holder string) (*part, error) {
 
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	p.complete = true
+	p.setupDone = true
 	maps.Copy(r.widened, p.widened)
-	if p.outdated { // usually by an index, which Setup adds before the controller
+	if p.outdated {
+		// Start over with the kinds widened from the beginning. This usually happens because Setup
+		// added an index for a kind before the controller that watches it.
 		return r.setUp(shard, count, holder)
 	}
 	return p, nil
 }
 
-// indexes returns a cache with the indexes of Setup, for the outer manager. It is not that of a running shard, because
-// a replica without shards serves webhooks too.
+// indexes returns a cache with the field indexes that Options.Setup adds. The manager from
+// NewManager needs them for its own Lists.
+//
+// The cache belongs to a template manager that is never started. The cache of a running shard would
+// not do, because a replica must serve webhooks even while it owns no shard.
 func (r *replica) indexes(ctx context.Context) (_ extension.Cache, err error) {
 	select {
 	case r.settingUp <- struct{}{}:
@@ -100,11 +124,13 @@ func (r *replica) indexes(ctx context.Context) (_ extension.Cache, err error) {
 	case <-ctx.Done():
 		return nil, fmt.Errorf("wait until Setup of shards.Options has returned: %w", ctx.Err())
 	}
+
 	if r.template == nil {
 		if r.template, err = r.setUp(0, 1, r.leases.replica); err != nil {
 			return nil, err
 		}
 	}
-	found, _ := embedded.Find[extension.Cache](r.template.GetCache())
-	return found, nil
+
+	templateCache, _ := embedded.Find[extension.Cache](r.template.GetCache())
+	return templateCache, nil
 }

@@ -16,55 +16,71 @@ import (
 	"github.com/wherry-dev/wherry/internal/extension"
 )
 
-// Keys of values in the context of a read.
 type (
-	handlerKey   struct{} // the *watch whose event handler reads
-	cacheOnlyKey struct{} // set if NotFound may mean that another shard has the object
+	// handlerKey is the context key for the *watch whose event handler is making a read.
+	handlerKey struct{}
+
+	// cacheOnlyKey is the context key that makes a Get return NotFound even if another shard has
+	// the object.
+	cacheOnlyKey struct{}
 )
 
-// dividedKind selects the objects of a kind for the cache of a shard. The cache tells it of reads whose result may differ
-// from that without shards.
+// A dividedKind selects one shard's share of the objects of a kind, for that shard's cache. The
+// cache also notifies it of reads whose results may lack the objects of other shards.
 type dividedKind struct {
 	sharding.Selector
 	part  *part
 	gvk   schema.GroupVersionKind
-	byUID bool
+	byUID bool // whether the kind is divided by UID instead of by namespace
 }
 
 var _ extension.ShardObserver = (*dividedKind)(nil)
 
-// Missed returns an error if an object that the cache lacks may be in another shard.
+// Missed is called when a Get finds no object in the cache. For a kind that is divided by UID, it
+// returns an error if another shard has the object, or if that cannot be ruled out. NotFound would
+// wrongly tell the caller that the object does not exist.
 func (k *dividedKind) Missed(ctx context.Context, key client.ObjectKey) error {
 	if !k.byUID || ctx.Value(cacheOnlyKey{}) != nil {
 		return nil
 	}
+
 	others, err := k.part.elsewhere(ctx, k.gvk, key)
 	if len(others) > 0 {
-		return fmt.Errorf("%s %q is in another shard: read it with the API reader, or move the kind from ByUID to Whole in shards.Options", k.gvk.Kind, key.Name)
+		return fmt.Errorf("%s %q is in another shard: read it with the API reader, or move the kind from ByUID to Whole in shards.Options",
+			k.gvk.Kind, key.Name)
 	}
 	return err
 }
 
-// Listed logs a List that lacks the objects of other shards, unless each shard makes it for the same event.
+// Listed warns the user about a List that lacks the objects of other shards. There is no warning
+// for a List in the event handler of an undivided kind: every shard receives that event, so
+// together they see all objects.
 func (k *dividedKind) Listed(ctx context.Context, namespace string) {
 	if namespace != "" && !k.byUID {
-		return
+		return // all objects of a namespace are in the same shard
 	}
-	if w, ok := ctx.Value(handlerKey{}).(*watch); !ok {
-		k.part.replica.status.listed.LoadOrStore(k.gvk.Kind, true) // for report: the caller may hold a lock of its logger
+
+	if w, inHandler := ctx.Value(handlerKey{}).(*watch); !inHandler {
+		// Leave the logging to replica.report, because the caller may hold a lock of the logger.
+		k.part.replica.status.listed.LoadOrStore(k.gvk.Kind, true)
 	} else if k.part.layoutOf(w.gvk.GroupKind()).divided {
 		w.reportLoss()
 	}
 }
 
-// elsewhere asks the API server which objects with a key are in other shards by their UID. An empty name matches all.
+// elsewhere lists the objects that match key on the API server, and returns the keys of those whose
+// UID assigns them to another shard. An empty key.Name matches all objects in the namespace.
 func (p *part) elsewhere(ctx context.Context, gvk schema.GroupVersionKind, key client.ObjectKey) (keys []client.ObjectKey, err error) {
 	ctx, cancel := context.WithTimeout(ctx, time.Minute)
 	defer cancel()
+
+	// Use a List even for a single object. A cache needs only the verbs list and watch, so the
+	// operator may not be allowed to get.
 	o := &client.ListOptions{Namespace: key.Namespace, Limit: 5000}
-	if key.Name != "" { // a List, because the cache needs no permission to get
+	if key.Name != "" {
 		client.MatchingFields{metav1.ObjectNameField: key.Name}.ApplyToList(o)
 	}
+
 	for {
 		var list metav1.PartialObjectMetadataList
 		list.SetGroupVersionKind(gvk.GroupVersion().WithKind(gvk.Kind + "List"))
@@ -76,7 +92,9 @@ func (p *part) elsewhere(ctx context.Context, gvk schema.GroupVersionKind, key c
 				keys = append(keys, client.ObjectKeyFromObject(&obj))
 			}
 		}
-		if o.Continue = list.Continue; o.Continue == "" {
+
+		o.Continue = list.Continue
+		if o.Continue == "" {
 			return keys, nil
 		}
 	}

@@ -23,27 +23,33 @@ import (
 	"github.com/wherry-dev/wherry/internal/routing"
 )
 
-// forgetAfter is how long a shard remembers the names of objects in other shards. It hears nothing of their deletion.
+// forgetAfter is how long a shard remembers which objects belong to other shards. The entries must
+// expire, because the shard receives no event when such an object is deleted.
 const forgetAfter = 10 * time.Minute
 
-// maxChannels is how many channels of a controller are checked. It may add and end sources for as long as it runs.
+// maxChannels is how many of a controller's channel sources are checked. The limit bounds memory
+// use, because a controller may keep adding and removing sources while it runs.
 const maxChannels = 16
 
-// lost is logged if events cannot reach their shard.
-const lost = "Objects of other shards are not reconciled"
+// lostEventsMessage is logged if events cannot reach the shard that needs them.
+const lostEventsMessage = "Objects of other shards are not reconciled"
 
-// router implements routing.Router.
+// A router implements routing.Router for one controller in one shard. It drops the requests that
+// belong to other shards, and warns about watches that would lose or duplicate requests.
+//
+// Below, a reconciled kind is one that the controller's requests refer to, as with For. Any other
+// watched kind is a related kind. See part for divided and widened kinds.
 type router struct {
 	part          *part
 	controller    string
 	needsElection bool
 
 	mu       sync.Mutex
-	watches  []*watch // only appended to
-	channels int      // how many were added
+	watches  []*watch // append-only, so a copy of the slice can be read without mu
+	channels int      // the number of channel sources checked so far
 }
 
-// channelKey names the same source of a controller in all shards.
+// A channelKey identifies a controller's nth channel source across all shards.
 type channelKey struct {
 	controller string
 	number     int
@@ -55,9 +61,15 @@ type watch struct {
 	router *router
 	gvk    schema.GroupVersionKind
 
-	turn   chan struct{}             // full while the next two are used
-	others map[client.ObjectKey]bool // objects of other shards; without a name, a namespace whose objects were listed
-	since  time.Time
+	// lock guards the fields below. A send acquires it, and a receive releases it.
+	lock chan struct{}
+
+	// others holds the keys of objects that are known to belong to other shards. A key without a
+	// name records that its whole namespace has been listed.
+	others map[client.ObjectKey]bool
+
+	// clearedAt is when others was last emptied.
+	clearedAt time.Time
 }
 
 // NewRouter implements routing.Shard.
@@ -65,78 +77,110 @@ func (p *part) NewRouter(controller string, needsElection bool) routing.Router {
 	return &router{part: p, controller: controller, needsElection: needsElection}
 }
 
-// newWatch returns nil for a watch of a channel, of another cache, or of an unknown type, which its source reports.
+// newWatch returns the router's view of w. It returns nil if w watches a channel, a cache other
+// than the shard's, or a type that the scheme lacks. The source itself reports the last case.
 func (r *router) newWatch(w *routing.Watch) *watch {
 	if w.Channel != nil {
 		return nil
 	}
-	own, _ := embedded.Find[extension.Cache](r.part.GetCache())
-	used, _ := embedded.Find[extension.Cache](w.Cache)
+
+	shardCache, _ := embedded.Find[extension.Cache](r.part.GetCache())
+	watchedCache, _ := embedded.Find[extension.Cache](w.Cache)
 	gvk, err := apiutil.GVKForObject(w.Object, r.part.GetScheme())
-	if used != own || err != nil {
+	if watchedCache != shardCache || err != nil {
 		return nil
 	}
-	return &watch{Watch: w, router: r, gvk: gvk, turn: make(chan struct{}, 1)}
+	return &watch{Watch: w, router: r, gvk: gvk, lock: make(chan struct{}, 1)}
 }
 
+// Context implements routing.Router. It stores the watch in the context, so that dividedKind.Listed
+// can tell which event handler is making a List.
 func (r *router) Context(ctx context.Context, source *routing.Watch) context.Context {
 	if w := r.newWatch(source); w != nil {
-		r.Add(source) // again, because the type may have entered the scheme meanwhile
+		// Add the watch again, in case the scheme lacked its type the first time.
+		r.Add(source)
 		r.checkDuplicates()
 		return context.WithValue(ctx, handlerKey{}, w)
 	}
 	return ctx
 }
 
-// checkDuplicates reports a controller that gets the same events in all shards, and cannot drop any request.
+// checkDuplicates logs an error if every shard would reconcile the same requests. That happens if
+// all watched kinds are undivided, and there is no reconciled kind by which to assign a request to
+// one shard.
 func (r *router) checkDuplicates() {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if r.needsElection && !slices.ContainsFunc(r.watches, func(w *watch) bool { return w.Reconciled || !r.part.hasAll(w.gvk.GroupKind()) }) {
-		r.report("Every shard reconciles the same requests", errors.New("the controller watches only kinds that each shard caches whole, and the kind of its requests is unknown: "+
-			"use For and reconcile.Request, or move it from Setup of shards.Options to a manager with another LeaderElectionID"))
+
+	if r.needsElection && !slices.ContainsFunc(r.watches, func(w *watch) bool {
+		return w.Reconciled || !r.part.hasAll(w.gvk.GroupKind())
+	}) {
+		r.report("Every shard reconciles the same requests", errors.New(
+			"the controller watches only kinds that each shard caches whole, and the kind of its requests is unknown: "+
+				"use For and reconcile.Request, or move it from Setup of shards.Options to a manager with another LeaderElectionID"))
 	}
 }
 
-// checkChannel reports a channel that the sources of several shards read. One source for all of them copies its events.
+// checkChannel logs an error if several shards read one channel through separate sources, which
+// would compete for its events. A single source that all shards share is fine, because it copies
+// each event to all of them. The caller must hold r.mu.
 func (r *router) checkChannel(source *routing.Watch) {
 	r.channels++
 	last, _ := r.part.replica.channels.Swap(channelKey{r.controller, r.channels}, source)
 	if last, ok := last.(*routing.Watch); ok && last != source && last.Channel == source.Channel {
-		r.report(lost, errors.New("only one shard gets each event of a channel: call source.Channel once, outside Setup of shards.Options, and send the events in every replica"))
+		r.report(lostEventsMessage, errors.New(
+			"only one shard gets each event of a channel: call source.Channel once, outside Setup of shards.Options, and send the events in every replica"))
 	}
 }
 
+// Add implements routing.Router. Adding the same watch of a kind again has no effect.
 func (r *router) Add(source *routing.Watch) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
+
 	if source.Channel != nil && r.channels < maxChannels {
 		r.checkChannel(source)
 	}
+
 	w := r.newWatch(source)
-	if w == nil || slices.ContainsFunc(r.watches, func(o *watch) bool { return o.gvk == w.gvk && o.Source == w.Source && o.Reconciled == w.Reconciled }) {
+	if w == nil || slices.ContainsFunc(r.watches, func(other *watch) bool {
+		return other.gvk == w.gvk && other.Source == w.Source && other.Reconciled == w.Reconciled
+	}) {
 		return
 	}
+
+	// Watches are added in any order, so either of a pair may be the reconciled one.
 	for _, other := range r.watches {
 		if err := errors.Join(r.connect(other, w), r.connect(w, other)); err != nil {
-			r.report(lost, err)
+			r.report(lostEventsMessage, err)
 		}
 	}
 	r.watches = append(r.watches, w)
 }
 
-// connect makes the events of a related kind reach the shards of a reconciled kind.
+// connect ensures that the events of a related kind reach the shard of the reconciled object, by
+// widening the related kind if necessary. It returns an error if the kind cannot be widened. It
+// does nothing unless the two watches really have those roles.
 func (r *router) connect(reconciled, related *watch) error {
 	replica, parent, child := r.part.replica, reconciled.gvk.GroupKind(), related.gvk.GroupKind()
 	field, listed := replica.fields[child]
-	if !reconciled.Reconciled || related.Reconciled || parent == child || listed && field == notDivided || !listed && reconciled.byNamespace() {
+
+	// The events already reach the right shard if the related kind is in Options.Whole, or if both
+	// kinds are divided by namespace.
+	if !reconciled.Reconciled || related.Reconciled || parent == child ||
+		listed && field == notDivided ||
+		!listed && reconciled.byNamespace() {
 		return nil
 	}
+
+	// At this point, a listed kind is in Options.ByUID, so the user has asked to divide it.
 	if listed || !r.part.widen(child) {
-		return fmt.Errorf("a %s can be in another shard than the %s that it concerns: list %[1]s in Whole of shards.Options, and not in ByUID", child.Kind, parent.Kind)
+		return fmt.Errorf("a %s can be in another shard than the %s that it concerns: list %[1]s in Whole of shards.Options, and not in ByUID",
+			child.Kind, parent.Kind)
 	}
 	replica.status.tell("widen "+child.Kind, 0, func() {
-		replica.log.Info("Each shard caches all objects of a kind, because they concern objects that are not divided by namespace", "kind", child.Kind, "reconciled", parent.Kind)
+		replica.log.Info("Each shard caches all objects of a kind, because they concern objects that are not divided by namespace",
+			"kind", child.Kind, "reconciled", parent.Kind)
 	})
 	return nil
 }
@@ -145,12 +189,16 @@ func (r *router) connect(reconciled, related *watch) error {
 func (w *watch) byNamespace() bool {
 	p := w.router.part
 	if field, listed := p.replica.fields[w.gvk.GroupKind()]; !listed || field == byUID {
-		return !listed
+		return !listed // dividing by namespace is the default
 	}
+
+	// A kind in Options.Whole is assigned by namespace if it has one. After an error, false is the
+	// safe answer, because it leads to caching more.
 	namespaced, err := apiutil.IsGVKNamespaced(w.gvk, p.GetRESTMapper())
-	return namespaced && err == nil // in doubt, caching more is correct
+	return namespaced && err == nil
 }
 
+// Owns implements routing.Router.
 func (r *router) Owns(ctx context.Context, key client.ObjectKey, sources []string) (bool, error) {
 	r.mu.Lock()
 	watches := r.watches
@@ -159,13 +207,16 @@ func (r *router) Owns(ctx context.Context, key client.ObjectKey, sources []strin
 	replica, w := r.part.replica, r.kindOf(key, watches)
 	if w == nil {
 		replica.status.tell("unknown "+r.controller, 0, func() {
-			replica.log.Info("Every shard that gets a request of this controller reconciles it, because its kind is unknown. Name it with For", "controller", r.controller)
+			replica.log.Info("Every shard that gets a request of this controller reconciles it, because its kind is unknown. Name it with For",
+				"controller", r.controller)
 		})
 		return true, nil
 	}
 
 	if field, listed := replica.fields[w.gvk.GroupKind()]; listed && field == notDivided {
-		if !r.needsElection { // without shards, it would see all objects in every replica
+		if !r.needsElection {
+			// Such a controller expects to see all objects in every replica, as it would without
+			// shards.
 			return true, nil
 		}
 		replica.status.tell("whole "+r.controller, 0, func() {
@@ -178,11 +229,14 @@ func (r *router) Owns(ctx context.Context, key client.ObjectKey, sources []strin
 		return owned, err
 	}
 
-	// The key is dropped. Say so if its own shard may not get the event.
+	// The request belongs to another shard, and is dropped. Warn if that shard may not receive the
+	// same event: because the source is not a watch of the shard's cache, or because it watches a
+	// divided kind.
 	for _, source := range sources {
 		if i := slices.IndexFunc(watches, func(o *watch) bool { return o.Source == source && o != w }); i < 0 && source != w.Source {
 			replica.status.tell("source "+r.controller, 0, func() {
-				replica.log.Info("Requests for other shards are dropped, so this source in Setup of shards.Options must send its events to every shard of every replica", "controller", r.controller, "source", source)
+				replica.log.Info("Requests for other shards are dropped, so this source in Setup of shards.Options must send its events to every shard of every replica",
+					"controller", r.controller, "source", source)
 			})
 		} else if i >= 0 && r.part.layoutOf(watches[i].gvk.GroupKind()).divided {
 			watches[i].reportLoss()
@@ -191,65 +245,79 @@ func (r *router) Owns(ctx context.Context, key client.ObjectKey, sources []strin
 	return false, nil
 }
 
-// kindOf returns the watch of the kind that a key names, or nil. A controller may reconcile one kind with namespaces and
-// one without. Reads of the latter ignore a namespace in the key.
-func (r *router) kindOf(key client.ObjectKey, watches []*watch) (found *watch) {
+// kindOf returns the watch of the reconciled kind that key refers to, or nil.
+//
+// A controller may reconcile both a namespaced and a cluster-scoped kind, so kindOf prefers the one
+// whose scope fits the key. Failing that, it takes a cluster-scoped kind, because reads of such a
+// kind ignore the namespace in a key.
+func (r *router) kindOf(key client.ObjectKey, watches []*watch) (fallback *watch) {
 	for _, w := range watches {
 		switch namespaced := r.part.layoutOf(w.gvk.GroupKind()).namespaced; {
 		case !w.Reconciled:
+			// Requests do not refer to related kinds.
 		case namespaced == (key.Namespace != ""):
 			return w
-		case !namespaced && found == nil:
-			found = w
+		case !namespaced && fallback == nil:
+			fallback = w
 		}
 	}
-	return found
+	return fallback
 }
 
+// owns reports whether the object of w's kind with the given key belongs to this shard.
 func (w *watch) owns(ctx context.Context, key client.ObjectKey, sources []string) (bool, error) {
 	p, kind := w.router.part, w.gvk.GroupKind()
 	if !p.layoutOf(kind).namespaced {
 		key.Namespace = ""
 	}
+
 	switch {
 	case p.replica.fields[kind] == byUID:
 		return w.ownsByUID(ctx, key, slices.ContainsFunc(sources, func(s string) bool { return s != w.Source }))
 	case key.Namespace == "":
+		// A cluster-scoped kind in Options.Whole is assigned by name.
 		return crc32.ChecksumIEEE([]byte(key.Name))%uint32(p.count) == uint32(p.number), nil
 	}
 	return p.has(byNamespace, metav1.ObjectMeta{Namespace: key.Namespace}), nil
 }
 
-// ownsByUID is true for an object of the shard, and for one that is gone and not known to have been in another. related
-// says that another kind has queued the key. Many keys of other shards will follow then, so it asks for all at once.
-func (w *watch) ownsByUID(ctx context.Context, key client.ObjectKey, related bool) (bool, error) {
+// ownsByUID is like owns, for a kind that is divided by UID. A key has no UID, so ownsByUID looks
+// for the object in the shard's cache, and then on the API server. An object that no longer exists
+// counts as owned, unless it is known to have belonged to another shard.
+//
+// fromRelated says that a source other than w queued the key.
+func (w *watch) ownsByUID(ctx context.Context, key client.ObjectKey, fromRelated bool) (bool, error) {
 	p := w.router.part
 	err := p.GetCache().Get(context.WithValue(ctx, cacheOnlyKey{}, true), key, w.Object.DeepCopyObject().(client.Object))
-	w.turn <- struct{}{}
-	defer func() { <-w.turn }()
+
+	w.lock <- struct{}{}
+	defer func() { <-w.lock }()
 	if !apierrors.IsNotFound(err) {
 		delete(w.others, key)
 		return err == nil, err
 	}
 
-	if time.Since(w.since) > forgetAfter {
-		w.others, w.since = map[client.ObjectKey]bool{}, time.Now()
+	if time.Since(w.clearedAt) > forgetAfter {
+		w.others, w.clearedAt = map[client.ObjectKey]bool{}, time.Now()
 	}
 	if w.others[key] {
 		return false, nil
 	}
 
-	ask := client.ObjectKey{Namespace: key.Namespace}
-	single := !related || w.others[ask]
-	if single { // other workers need not wait for this answer
-		ask = key
-		<-w.turn
-	}
-	others, err := p.elsewhere(ctx, w.gvk, ask)
+	// A related kind will queue many more keys of other shards, so list the whole namespace once.
+	// In all other cases, ask only about this object.
+	queryKey := client.ObjectKey{Namespace: key.Namespace}
+	single := !fromRelated || w.others[queryKey]
 	if single {
-		w.turn <- struct{}{}
+		// Release the lock during the request, because other workers do not need its result.
+		queryKey = key
+		<-w.lock
+	}
+	others, err := p.elsewhere(ctx, w.gvk, queryKey)
+	if single {
+		w.lock <- struct{}{}
 	} else {
-		others = append(others, ask)
+		others = append(others, queryKey) // marks the namespace as listed
 	}
 	if err != nil {
 		return false, err
@@ -261,14 +329,20 @@ func (w *watch) ownsByUID(ctx context.Context, key client.ObjectKey, related boo
 	return !w.others[key], nil
 }
 
-// reportLoss logs that events of a divided kind concern objects of other shards.
+// reportLoss logs that the events of w's kind, which is divided, concern objects in shards that do
+// not receive them.
 func (w *watch) reportLoss() {
-	w.router.report(lost, fmt.Errorf("only one shard gets the events of a %s, but their handler looks for objects of all: list %[1]s in Whole of shards.Options", w.gvk.Kind))
+	w.router.report(lostEventsMessage, fmt.Errorf(
+		"only one shard gets the events of a %s, but their handler looks for objects of all: list %[1]s in Whole of shards.Options",
+		w.gvk.Kind))
 }
 
-// report logs what the user must change. It does not end the replica: the controller may not depend on these events,
-// and one object could stop the work on all.
+// report logs a configuration error, at most once a minute. It does not stop the replica, because
+// the controller may not depend on the affected events, and a single object could otherwise halt
+// the work on all others.
 func (r *router) report(message string, err error) {
 	replica := r.part.replica
-	replica.status.tell(r.controller+": "+err.Error(), time.Minute, func() { replica.log.Error(err, message, "controller", r.controller) })
+	replica.status.tell(r.controller+": "+err.Error(), time.Minute, func() {
+		replica.log.Error(err, message, "controller", r.controller)
+	})
 }

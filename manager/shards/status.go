@@ -26,36 +26,43 @@ var unowned = prometheus.NewGaugeVec(prometheus.GaugeOpts{
 
 func init() { metrics.Registry.MustRegister(unowned) }
 
-// status is what a replica needs to tell the user about its shards.
+// status holds the state behind a replica's log messages, metrics and debug page.
 type status struct {
-	page     *debugpage.Page // of the outer manager; nil if it has none
-	parts    sync.Map        // the running *part by its number
-	acquired sync.Map        // when this replica last acquired a lease, by its name
-	listed   sync.Map        // the names of the kinds of which a List has returned a part
-	told     sync.Map        // a *rate.Sometimes for each subject of the log
+	// page is the debug page of the manager from NewManager, or nil if it has none.
+	page *debugpage.Page
 
-	free      []int // the shards without an owner; used only by report
+	parts    sync.Map // shard number -> *part, for the shards that run in this replica
+	acquired sync.Map // lease name -> time.Time at which this replica last acquired the lease
+	listed   sync.Map // the set of kind names for which a List saw only one shard's objects
+	limiters sync.Map // subject -> *rate.Sometimes; see tell
+
+	// free holds the shards without an owner, and freeSince is when that list last changed. Only
+	// replica.report uses them.
+	free      []int
 	freeSince time.Time
 }
 
-// tell calls log at most once in an interval for each subject, or only once if the interval is 0.
+// tell rate-limits a log message. It calls log at most once per interval for each subject, or only
+// once in all if interval is 0.
 func (s *status) tell(subject string, interval time.Duration, log func()) {
-	limit, _ := s.told.LoadOrStore(subject, &rate.Sometimes{First: 1, Interval: interval})
-	limit.(*rate.Sometimes).Do(log)
+	limiter, _ := s.limiters.LoadOrStore(subject, &rate.Sometimes{First: 1, Interval: interval})
+	limiter.(*rate.Sometimes).Do(log)
 }
 
-// report logs what the user should know about the leases and the server.
-func (r *replica) report(found *survey) {
+// report is called after each survey of the leases. It logs why this replica is waiting, which
+// limitations apply, and which shards have no owner. It also updates the metric for the latter.
+func (r *replica) report(survey *survey) {
 	s := &r.status
-	if found.conflict != "" {
+	if survey.conflict != "" {
 		s.tell("conflict", time.Minute, func() {
-			r.log.Info("Waiting until replicas with another number of shards have stopped", "shards", r.sharding.Count, "replica", found.conflict)
+			r.log.Info("Waiting until replicas with another number of shards have stopped",
+				"shards", r.sharding.Count, "replica", survey.conflict)
 		})
 	}
-	if found.leader != "" {
+	if survey.leader != "" {
 		s.tell("leader", time.Minute, func() {
 			r.log.Info("Waiting until the leader without shards has stopped. If it is meant to run beside the shards, give it another LeaderElectionID",
-				"lease", r.leader.key.String(), "leader", found.leader)
+				"lease", r.leader.key.String(), "leader", survey.leader)
 		})
 	}
 
@@ -67,51 +74,56 @@ func (r *replica) report(found *survey) {
 	}
 	for kind := range s.listed.Range {
 		s.tell("list "+kind.(string), 0, func() {
-			r.log.Info("A List returns only the objects of its shard. If it needs all, use the API reader, or list the kind in Whole of shards.Options", "kind", kind)
+			r.log.Info("A List returns only the objects of its shard. If it needs all, use the API reader, or list the kind in Whole of shards.Options",
+				"kind", kind)
 		})
 	}
 
-	// A shard is free during each handover, so that is an error only if it lasts.
+	// Count the shards without an owner, unless this replica is not yet allowed to run any.
 	var free []int
-	for i, holder := range found.holders {
-		if holder == "" && found.admits() {
+	for i, holder := range survey.holders {
+		if holder == "" && survey.admits() {
 			free = append(free, i)
 		}
 	}
 	unowned.WithLabelValues(r.leases.operator).Set(float64(len(free)))
+
+	// A shard has no owner during every handover, so log an error only if that state persists.
 	if !slices.Equal(free, s.free) {
 		s.free, s.freeSince = free, time.Now()
 	}
 	if len(free) > 0 && time.Since(s.freeSince) > r.timing.LeaseDuration {
 		s.tell("free", time.Minute, func() {
 			r.log.Error(nil, "Shards have no owner, so their objects are not reconciled. Unless their caches are still being filled, start more replicas or raise MaxPerReplica",
-				"shards", free, "replicas", len(found.replicas), "MaxPerReplica", r.sharding.MaxPerReplica)
+				"shards", free, "replicas", len(survey.replicas), "MaxPerReplica", r.sharding.MaxPerReplica)
 		})
 	}
 }
 
 // describe returns the shards for the debug page.
 func (r *replica) describe() []debugpage.Shard {
-	all, found := make([]debugpage.Shard, r.sharding.Count), r.latest.Load()
-	for i := range all {
-		all[i].Number = i
-		if found != nil {
-			all[i].Owner, all[i].Self = found.holders[i], found.holders[i] == r.leases.replica
+	shards, survey := make([]debugpage.Shard, r.sharding.Count), r.latest.Load()
+	for i := range shards {
+		shards[i].Number = i
+		if survey != nil {
+			shards[i].Owner, shards[i].Self = survey.holders[i], survey.holders[i] == r.leases.replica
 		}
+
 		if p, ok := r.status.parts.Load(i); ok {
-			all[i].Page = p.(*part).GetControllerOptions().DebugPage
-			if r.acquiredSince(found, i) {
-				all[i].Owner, all[i].Self = r.leases.replica, true
+			shards[i].Page = p.(*part).GetControllerOptions().DebugPage
+			if r.acquiredSince(survey, i) {
+				shards[i].Owner, shards[i].Self = r.leases.replica, true
 			}
 		}
 	}
-	return all
+	return shards
 }
 
-// acquiredSince reports whether this replica has acquired a shard too late for a survey to show it.
-func (r *replica) acquiredSince(found *survey, shard int) bool {
-	at, ok := r.status.acquired.Load(r.leaseName(shard))
-	return ok && found != nil && !at.(time.Time).Before(found.began)
+// acquiredSince reports whether this replica acquired the shard after the survey began. The survey
+// may then still show the previous owner.
+func (r *replica) acquiredSince(survey *survey, shard int) bool {
+	acquiredAt, ok := r.status.acquired.Load(r.leaseName(shard))
+	return ok && survey != nil && !acquiredAt.(time.Time).Before(survey.began)
 }
 
 // describe returns the cache of a shard for the debug page.
@@ -124,7 +136,7 @@ func (p *part) describe() (process debugpage.Process) {
 
 var _ extension.Staller = (*replica)(nil)
 
-// Stalled serves manager.StallCheck.
+// Stalled implements extension.Staller, so that manager.StallCheck covers the running shards.
 func (r *replica) Stalled(limit time.Duration) (err error) {
 	for _, p := range r.status.parts.Range {
 		if m, ok := p.(*part).Manager.(extension.Staller); ok {

@@ -17,15 +17,16 @@ import (
 	"github.com/wherry-dev/wherry/client/servertest"
 )
 
-// LeaseServer is an API server for Leases that is used as the transport of a client. It supports get, create and update, and refuses
-// an update that does not have the current resourceVersion. The zero value has no leases.
+// LeaseServer is an in-memory API server for Leases, to be used as the transport of a client. It
+// supports get, create and update, and rejects an update that does not have the current
+// resourceVersion. The zero value is a server without leases.
 //
 // Deprecated: Use [servertest.Server].
 type LeaseServer struct {
-	mu     sync.Mutex
-	server *servertest.Server
-	fail   error
-	writes []Write
+	mu      sync.Mutex
+	server  *servertest.Server
+	failErr error
+	writes  []Write
 }
 
 // Write is a write that a [LeaseServer] has stored.
@@ -38,7 +39,7 @@ type Write struct {
 
 var leaseKind = coordinationv1.SchemeGroupVersion.WithKind("Lease")
 
-// lock locks mu, and creates the server if it does not exist.
+// lock locks s.mu, and creates the underlying server on first use.
 func (s *LeaseServer) lock() {
 	s.mu.Lock()
 	if s.server == nil {
@@ -47,11 +48,11 @@ func (s *LeaseServer) lock() {
 	}
 }
 
-// Fail makes all requests fail with err. Nil ends that.
+// Fail makes all later requests fail with err. Pass nil to let them succeed again.
 func (s *LeaseServer) Fail(err error) {
 	s.lock()
 	defer s.mu.Unlock()
-	s.fail = err
+	s.failErr = err
 }
 
 // Lease returns a copy of a lease, or nil if it does not exist.
@@ -79,8 +80,8 @@ func (s *LeaseServer) Writes() []Write {
 func (s *LeaseServer) RoundTrip(req *http.Request) (*http.Response, error) {
 	s.lock()
 	defer s.mu.Unlock()
-	if s.fail != nil && req.Context().Err() == nil {
-		return nil, s.fail
+	if s.failErr != nil && req.Context().Err() == nil {
+		return nil, s.failErr
 	}
 	return s.server.RoundTrip(req)
 }
@@ -93,7 +94,7 @@ func (s *LeaseServer) load(namespace, name string) *coordinationv1.Lease {
 	return lease
 }
 
-// intercept validates and records writes. RoundTrip holds mu.
+// intercept validates and records writes. It runs inside RoundTrip, which holds s.mu.
 func (s *LeaseServer) intercept(r *servertest.Request, serve func() (*http.Response, error)) (*http.Response, error) {
 	if r.Resource != leases.Resource {
 		return nil, apierrors.NewBadRequest("no such path " + r.Path)
@@ -101,6 +102,7 @@ func (s *LeaseServer) intercept(r *servertest.Request, serve func() (*http.Respo
 	if r.Verb != http.MethodPost && r.Verb != http.MethodPut {
 		return serve()
 	}
+
 	var lease coordinationv1.Lease
 	if err := json.Unmarshal(r.Body, &lease); err != nil {
 		return nil, apierrors.NewBadRequest(err.Error())
@@ -111,6 +113,7 @@ func (s *LeaseServer) intercept(r *servertest.Request, serve func() (*http.Respo
 	if r.Verb == http.MethodPut && lease.ResourceVersion == "" && s.load(r.Namespace, r.Name) != nil {
 		return nil, apierrors.NewConflict(leases, r.Name, errors.New("the update has no resourceVersion"))
 	}
+
 	response, err := serve()
 	if err == nil {
 		s.writes = append(s.writes, Write{r.Verb, r.Header.Get("User-Agent"), s.load(r.Namespace, lease.Name)})
