@@ -19,19 +19,26 @@ import (
 	"k8s.io/client-go/rest"
 )
 
-// sendLimit is the timeout of a request if the HTTP client has none. The API server gives up after one minute.
+// sendLimit is the request timeout if the HTTP client has none. It is longer than the API server's
+// own timeout of one minute.
 const sendLimit = 2 * time.Minute
 
-// endpoint sends requests to one of the two event APIs.
+// An endpoint sends requests to one of the two event APIs, core/v1 or events.k8s.io/v1.
 type endpoint struct{ client *rest.RESTClient }
 
-func newEndpoint(config *rest.Config, httpClient *http.Client, path string, gv schema.GroupVersion, event runtime.Object) (endpoint, error) {
+// newEndpoint returns the endpoint for the API version gv under path, such as "/apis". event is an
+// object of that API's Event type. If httpClient is nil, one is created from config.
+func newEndpoint(
+	config *rest.Config, httpClient *http.Client, path string, gv schema.GroupVersion, event runtime.Object,
+) (endpoint, error) {
 	scheme := runtime.NewScheme()
 	scheme.AddKnownTypes(gv, event)
 	metav1.AddToGroupVersion(scheme, gv)
+
 	config = rest.CopyConfig(config)
 	config.APIPath, config.GroupVersion = path, &gv
 	config.NegotiatedSerializer = rest.CodecFactoryForGeneratedClient(scheme, serializer.NewCodecFactory(scheme)).WithoutConversion()
+
 	if httpClient == nil {
 		var err error
 		if httpClient, err = rest.HTTPClientFor(config); err != nil {
@@ -42,8 +49,12 @@ func newEndpoint(config *rest.Config, httpClient *http.Client, path string, gv s
 	return endpoint{client}, err
 }
 
+// prepare adds the settings that all requests for event have in common.
 func (e endpoint) prepare(r *rest.Request, event metav1.Object) *rest.Request {
-	return r.UseProtobufAsDefault().Namespace(event.GetNamespace()).Resource("events").Timeout(cmp.Or(e.client.Client.Timeout, sendLimit))
+	return r.UseProtobufAsDefault().
+		Namespace(event.GetNamespace()).
+		Resource("events").
+		Timeout(cmp.Or(e.client.Client.Timeout, sendLimit))
 }
 
 func (e endpoint) create(ctx context.Context, event metav1.Object) rest.Result {
@@ -58,8 +69,8 @@ func (e endpoint) patch(ctx context.Context, event metav1.Object, patch []byte) 
 	return e.prepare(e.client.Patch(types.StrategicMergePatchType), event).Name(event.GetName()).Body(patch).Do(ctx)
 }
 
-// unanswered reports whether a request failed without a status from the server. Only such a request is worth
-// repeating: rest.Request has already done so if the server asked for it.
+// unanswered reports whether a request failed without a status from the server. Only such a request
+// is worth retrying, because rest.Request has already retried if the server asked for that.
 func unanswered(err error) bool {
 	var status *apierrors.StatusError
 	return err != nil && !errors.As(err, &status)

@@ -20,23 +20,28 @@ import (
 	"k8s.io/utils/ptr"
 )
 
-// These are client-go's numbers.
+// These values match those of client-go's event broadcaster.
 const (
 	// seriesEnd is how long a series lasts after its last event, and how often that is checked.
 	seriesEnd = 6 * time.Minute
-	// seriesPeriod is how often the counts of all series are sent, which also keeps their events from expiring.
+
+	// seriesPeriod is how often the counts of all series are sent. Sending them also keeps the
+	// stored events from expiring.
 	seriesPeriod = 30 * time.Minute
-	// An event is sent up to maxTries times, with retryAfter and up to retryJitter of it in between.
+
+	// An event is sent up to maxTries times. The pause between attempts is retryAfter, extended at
+	// random by up to the fraction retryJitter.
 	maxTries    = 12
 	retryAfter  = 10 * time.Second
 	retryJitter = 0.25
 )
 
-// maxPending is how many events can wait for the server. It limits the memory that an outage takes.
+// maxPending is how many events can be waiting to reach the server. It limits memory use during an
+// outage.
 const maxPending = 10_000
 
-// seriesKey is equal for events that repeat each other. The references include the resourceVersions: an event
-// about an object that has changed is no repetition.
+// A seriesKey identifies a series: events with equal keys count as repetitions. The references
+// include resourceVersions, so an event about an object that has changed starts a new series.
 type seriesKey struct {
 	eventtype, action, reason, controller string
 	regarding, related                    corev1.ObjectReference
@@ -48,58 +53,74 @@ func keyOf(e *eventsv1.Event) seriesKey {
 
 // series is an event and its repetitions.
 type series struct {
-	first *eventsv1.Event      // never changed
-	turn  chan struct{}        // full while a count is sent, so that a lower one cannot overtake it
-	seen  eventsv1.EventSeries // guarded by seriesSender.mu
-	sent  int32                // likewise: the last count that the server has answered
+	// first is the event that started the series. It is never modified.
+	first *eventsv1.Event
+
+	// sendLock is held (full) while a count is being sent, so that a lower count cannot overwrite a
+	// higher one.
+	sendLock chan struct{}
+
+	// The remaining fields are guarded by seriesSender.mu.
+	seen      eventsv1.EventSeries // how often the event has occurred, and when it last did
+	sentCount int32                // the last count to which the server has responded; at first 1
 }
 
-// seriesSender sends events.k8s.io/v1 events by the rules of client-go's tools/events, which links every API
-// group. The first event is created. The second one makes it a series. Further ones only increase the count, which
-// is sent periodically and at the end. No event waits for another one.
+// A seriesSender sends events.k8s.io/v1 events. It follows the rules of client-go's tools/events,
+// which is not used here because it would link every API group into the binary.
+//
+// The first occurrence of an event creates an Event object, and the second turns that into a
+// series. Later occurrences only increase a count in memory, which is sent periodically and when
+// the series ends. Events are sent concurrently, so none waits for another.
 type seriesSender struct {
 	api      endpoint
 	log      logr.Logger
-	ctx      context.Context // of the requests
-	stopping context.Context // ends when the program stops
+	ctx      context.Context // used for requests; stop does not cancel it
+	stopping context.Context // done once stop is called or ctx ends
 	running  sync.WaitGroup
 
 	mu               sync.Mutex
 	active           map[seriesKey]*series
-	stamp            int64 // the number in the name of the last event
-	pending, dropped int
+	nameSuffix       int64 // the number at the end of the newest event's name
+	pending, dropped int   // sends in progress, and sends dropped since the last report
 }
 
-// start sends events until ctx ends or stop is called. stop sends the remaining counts and waits for all requests.
+// start starts the sender, which runs until ctx ends or stop is called. stop sends the remaining
+// counts, and waits for all requests.
 func (s *seriesSender) start(ctx context.Context) (stop func()) {
 	stopping, cancel := context.WithCancel(ctx)
 	s.ctx, s.stopping, s.active = ctx, stopping, map[seriesKey]*series{}
+
 	s.every(seriesEnd, s.finish)
 	s.every(seriesPeriod, func(r *series) {
 		if s.seen(r).Count > 1 {
 			s.logFailure(r, s.sendCount(r))
 		}
 	})
+
 	return func() {
 		cancel()
+
 		s.mu.Lock()
 		for _, r := range s.active {
-			if r.seen.Count > r.sent {
+			if r.seen.Count > r.sentCount {
 				s.dispatch(r, s.sendCount)
 			}
 		}
 		s.mu.Unlock()
+
 		s.running.Wait()
 	}
 }
 
-// every calls visit for all series, once in each period.
+// every starts a goroutine that calls visit for each active series once per period, until the
+// sender stops.
 func (s *seriesSender) every(period time.Duration, visit func(*series)) {
 	s.running.Go(func() {
 		for s.pause(period) {
 			s.mu.Lock()
 			all := slices.Collect(maps.Values(s.active))
 			s.mu.Unlock()
+
 			for _, r := range all {
 				if s.stopping.Err() == nil {
 					visit(r)
@@ -109,7 +130,7 @@ func (s *seriesSender) every(period time.Duration, visit func(*series)) {
 	})
 }
 
-// pause waits for d. It returns false if the program stops first.
+// pause waits for d. It returns false if the sender stops first.
 func (s *seriesSender) pause(d time.Duration) bool {
 	select {
 	case <-time.After(d):
@@ -119,10 +140,12 @@ func (s *seriesSender) pause(d time.Duration) bool {
 	}
 }
 
-// add sends an event or counts it.
+// add counts event as a repetition if its series is active. Otherwise it sends the event, and
+// starts a new series.
 func (s *seriesSender) add(event *eventsv1.Event) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
+
 	key := keyOf(event)
 	if r := s.active[key]; r != nil {
 		r.seen = eventsv1.EventSeries{Count: r.seen.Count + 1, LastObservedTime: event.EventTime}
@@ -131,19 +154,28 @@ func (s *seriesSender) add(event *eventsv1.Event) {
 		}
 		return
 	}
-	s.stamp = max(s.stamp+1, event.EventTime.UnixNano()) // unique even if the clock is coarse
-	event.Name = util.GenerateEventName(truncate(event.Regarding.Name, 200), s.stamp)
-	r := &series{first: event, turn: make(chan struct{}, 1), seen: eventsv1.EventSeries{Count: 1, LastObservedTime: event.EventTime}, sent: 1}
+
+	// The suffix always increases, so that names are unique even if the clock is coarse.
+	s.nameSuffix = max(s.nameSuffix+1, event.EventTime.UnixNano())
+	event.Name = util.GenerateEventName(truncate(event.Regarding.Name, 200), s.nameSuffix)
+
+	r := &series{
+		first:     event,
+		sendLock:  make(chan struct{}, 1),
+		seen:      eventsv1.EventSeries{Count: 1, LastObservedTime: event.EventTime},
+		sentCount: 1,
+	}
 	if s.dispatch(r, s.sendFirst) {
 		s.active[key] = r
 	}
 }
 
-// dispatch calls send in a goroutine until the server answers. It returns false if too many events are pending.
-// s.mu must be held.
+// dispatch calls send in a new goroutine, up to maxTries times, until the server responds. If too
+// many events are pending, it sends nothing and returns false. The caller must hold s.mu.
 func (s *seriesSender) dispatch(r *series, send func(*series) error) bool {
 	if s.pending >= maxPending {
-		if s.dropped++; s.dropped == 1 {
+		s.dropped++
+		if s.dropped == 1 {
 			s.log.Error(nil, "Too many events wait for the API server, dropping new ones", "waiting", s.pending)
 		}
 		return false
@@ -156,15 +188,19 @@ func (s *seriesSender) dispatch(r *series, send func(*series) error) bool {
 			if try == 1 {
 				s.log.Info("Could not send an event, will retry", "error", err.Error())
 			}
-			s.pause(wait.Jitter(retryAfter, retryJitter)) // if the program stops, there is one last try
+			// A stop cuts the pause short, and leaves one last attempt.
+			s.pause(wait.Jitter(retryAfter, retryJitter))
 			err = send(r)
 		}
 		s.logFailure(r, err)
 
-		// Wait until half are gone, so that a sender at its limit does not log for each event.
 		s.mu.Lock()
 		defer s.mu.Unlock()
-		if s.pending--; s.pending < maxPending/2 && s.dropped > 0 {
+		s.pending--
+
+		// Report dropped events only once the backlog has halved. Otherwise a sender at its limit
+		// would log for every event.
+		if s.pending < maxPending/2 && s.dropped > 0 {
 			s.log.Info("Dropped events because too many were waiting", "count", s.dropped)
 			s.dropped = 0
 		}
@@ -175,7 +211,10 @@ func (s *seriesSender) dispatch(r *series, send func(*series) error) bool {
 // logFailure logs err, unless the event is already stored or its namespace is being deleted.
 func (s *seriesSender) logFailure(r *series, err error) {
 	if err != nil && !apierrors.IsAlreadyExists(err) && !apierrors.HasStatusCause(err, corev1.NamespaceTerminatingCause) {
-		s.log.Error(err, "Could not send an event", "event", r.first.Namespace+"/"+r.first.Name, "reason", r.first.Reason, "note", r.first.Note)
+		s.log.Error(err, "Could not send an event",
+			"event", r.first.Namespace+"/"+r.first.Name,
+			"reason", r.first.Reason,
+			"note", r.first.Note)
 	}
 }
 
@@ -185,17 +224,20 @@ func (s *seriesSender) seen(r *series) eventsv1.EventSeries {
 	return r.seen
 }
 
-// finish sends the final count of a series that has ended, and forgets the series once the server has answered.
+// finish sends the final count of r and forgets the series, if it has had no event for seriesEnd.
 func (s *seriesSender) finish(r *series) {
 	seen := s.seen(r)
 	if time.Since(seen.LastObservedTime.Time) <= seriesEnd {
 		return
 	}
+
 	var err error
 	if seen.Count > 1 {
 		err = s.sendCount(r)
 		s.logFailure(r, err)
 	}
+
+	// Keep the series if the server did not respond, or the event has occurred again meanwhile.
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if !unanswered(err) && r.seen.Count == seen.Count {
@@ -204,31 +246,34 @@ func (s *seriesSender) finish(r *series) {
 }
 
 func (s *seriesSender) sendFirst(r *series) error {
-	event := *r.first // encoding sets its kind
+	event := *r.first // a copy, because encoding sets the object's kind
 	return s.api.create(s.ctx, &event).Error()
 }
 
 // sendCount sends the current count of a series.
 func (s *seriesSender) sendCount(r *series) error {
-	r.turn <- struct{}{}
-	defer func() { <-r.turn }()
+	r.sendLock <- struct{}{}
+	defer func() { <-r.sendLock }()
+
 	event := *r.first
 	event.Series = new(s.seen(r))
 	patch, err := json.Marshal(map[string]*eventsv1.EventSeries{"series": event.Series})
 	if err != nil {
 		return err
 	}
+
 	err = s.api.patch(s.ctx, &event, patch).Error()
 	if apierrors.IsNotFound(err) { // the first event has expired, or has not arrived
 		err = s.api.create(s.ctx, &event).Error()
 	}
-	if apierrors.IsAlreadyExists(err) { // it has arrived in the meantime
+	if apierrors.IsAlreadyExists(err) { // the first event has arrived in the meantime
 		err = s.api.patch(s.ctx, &event, patch).Error()
 	}
+
 	if !unanswered(err) {
 		s.mu.Lock()
 		defer s.mu.Unlock()
-		r.sent = event.Series.Count
+		r.sentCount = event.Series.Count
 	}
 	return err
 }
