@@ -11,30 +11,40 @@ import (
 	"github.com/wherry-dev/wherry/internal/reads"
 )
 
-// getForController does what a controller or keep asks of a Get through the context. It reports
-// whether that has included the read.
+// getForController handles the instructions that a controller or package keep has attached to the
+// context of a Get. live says that the client does not read obj from its cache.
+//
+// If done is true, getForController has performed the Get, and err is its result. Otherwise the
+// caller must still perform it.
 func (c *client) getForController(ctx context.Context, live bool, key ObjectKey, obj Object, opts []GetOption) (done bool, err error) {
-	if reads.GrantLive(ctx) { // keep asks for the server's copy, which is not tracked
+	// keep wants the server's copy of the object. Such a read is not tracked.
+	if reads.GrantLive(ctx) {
 		return true, c.getFromServer(ctx, key, obj, opts)
 	}
 
-	if live && reads.AreRepeated(ctx) { // keep reads this child in every reconcile
+	// keep reads this child object in every reconcile, which costs a request each time.
+	if live && reads.AreRepeated(ctx) {
 		c.typedClient.sender.repeated.adviseOnChild(ctx, c, obj)
 	}
+
+	// keep wants to know whether the result is complete, because a cache's transform may remove
+	// fields.
 	if whole := reads.WholeOf(ctx); whole != nil && (live || c.cachesWhole(key, obj)) {
-		whole.Confirm() // keep may rely on the result, because no transform has removed a field
+		whole.Confirm()
 	}
 
-	if observer := c.readObserver(ctx); observer != nil { // TrackReads notes the read
+	// The controller wants to record the read, for example for TrackReads.
+	if observer := c.readObserver(ctx); observer != nil {
 		return true, c.observedGet(ctx, observer, live, key, obj, opts)
 	}
 	return false, nil
 }
 
-// listForController is getForController for a List.
+// listForController is like getForController, but for a List.
 func (c *client) listForController(ctx context.Context, live bool, list ObjectList, opts []ListOption) (done bool, err error) {
 	observer := c.readObserver(ctx)
 	read := func() error { return c.observedList(ctx, observer, live, list, opts) }
+
 	switch {
 	case reads.GrantLive(ctx):
 		return true, c.listFromServer(ctx, list, opts)
@@ -46,13 +56,15 @@ func (c *client) listForController(ctx context.Context, live bool, list ObjectLi
 	return false, nil
 }
 
-// cachesWhole reports whether the cache is known to keep an object without a transform.
+// cachesWhole reports whether the cache is known to store obj without a transform.
 func (c *client) cachesWhole(key ObjectKey, obj Object) bool {
 	kind, err := c.GroupVersionKindFor(obj)
-	return err == nil && c.informers != nil && c.informers.KeepsWhole(kind, apiutil.FormOf(obj) == apiutil.Unstructured, key.Namespace)
+	return err == nil && c.informers != nil &&
+		c.informers.KeepsWhole(kind, apiutil.FormOf(obj) == apiutil.Unstructured, key.Namespace)
 }
 
-// readObserver returns the observer of the reads with a context, or nil. A client without a cache has none.
+// readObserver returns the ReadObserver in ctx, or nil. It always returns nil for a client without
+// an informer cache.
 func (c *client) readObserver(ctx context.Context) extension.ReadObserver {
 	if c.informers == nil || ctx == nil {
 		return nil
@@ -61,11 +73,15 @@ func (c *client) readObserver(ctx context.Context) extension.ReadObserver {
 	return observer
 }
 
-func (c *client) observedGet(ctx context.Context, observer extension.ReadObserver, live bool, key ObjectKey, obj Object, opts []GetOption) error {
+// observedGet performs a Get through observer.
+func (c *client) observedGet(
+	ctx context.Context, observer extension.ReadObserver, live bool, key ObjectKey, obj Object, opts []GetOption,
+) error {
 	kind, err := c.GroupVersionKindFor(obj)
 	if err != nil {
 		return err
 	}
+
 	read := extension.Read{Cache: c.informers, Kind: kind, Into: obj, Live: live, Key: key}
 	return observer.ObserveRead(ctx, read, func() error {
 		if live {
@@ -75,6 +91,7 @@ func (c *client) observedGet(ctx context.Context, observer extension.ReadObserve
 	})
 }
 
+// observedList performs a List through observer, or directly if observer is nil.
 func (c *client) observedList(ctx context.Context, observer extension.ReadObserver, live bool, list ObjectList, opts []ListOption) error {
 	if observer == nil {
 		return c.list(ctx, live, list, opts)
@@ -84,10 +101,17 @@ func (c *client) observedList(ctx context.Context, observer extension.ReadObserv
 	if err != nil {
 		return err
 	}
+
 	o := new(ListOptions).ApplyOptions(opts)
 	read := extension.Read{
-		Cache: c.informers, Kind: apiutil.ItemKind(kind), Into: list, Live: live, Key: ObjectKey{Namespace: o.Namespace},
-		IsList: true, Labels: o.LabelSelector, Fields: o.FieldSelector,
+		Cache:  c.informers,
+		Kind:   apiutil.ItemKind(kind),
+		Into:   list,
+		Live:   live,
+		Key:    ObjectKey{Namespace: o.Namespace},
+		IsList: true,
+		Labels: o.LabelSelector,
+		Fields: o.FieldSelector,
 	}
 	return observer.ObserveRead(ctx, read, func() error { return c.list(ctx, live, list, opts) })
 }

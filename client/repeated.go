@@ -18,27 +18,32 @@ import (
 	"github.com/wherry-dev/wherry/internal/reads"
 )
 
-// missingFor is how long a kind that was not installed is taken to be missing still.
-const missingFor = time.Minute
+// missingKindTTL is how long the client remembers that a kind is not installed.
+const missingKindTTL = time.Minute
 
-// repeatedReads saves requests in reads that are repeated in each reconcile, or says how to. Its zero value is ready.
+// repeatedReads handles the reads of child objects that package keep repeats in every reconcile. It
+// saves requests for kinds that are not installed, and logs advice if a read could have been
+// cached. The zero value is ready to use.
 type repeatedReads struct {
-	advice  sync.Once
-	named   sync.Map // the kinds in DisableFor that have been logged
-	missing sync.Map // the missingKind of a schema.GroupVersionKind
+	unstructuredAdvice sync.Once
+	loggedKinds        sync.Map // the set of kinds in DisableFor for which advice was logged
+	missingKinds       sync.Map // schema.GroupVersionKind -> missingKind
 }
 
+// A missingKind records the NoMatch error of a List, and when it occurred.
 type missingKind struct {
 	err   error
 	since time.Time
 }
 
-// adviseOnChild logs what it means that a child is read from the server.
+// adviseOnChild is called when a child object is read from the API server instead of a cache. It
+// tells the user about the consequences, and how to avoid them.
 func (r *repeatedReads) adviseOnChild(ctx context.Context, c *client, child Object) {
 	kind, err := c.GroupVersionKindFor(child)
 	if err != nil {
-		return // the read says why
+		return // the read itself returns this error
 	}
+
 	if c.cache == nil {
 		reads.ReportUntracked(ctx, kind.GroupKind())
 	}
@@ -46,56 +51,65 @@ func (r *repeatedReads) adviseOnChild(ctx context.Context, c *client, child Obje
 		r.advise(ctx, c, child)
 		return
 	}
-	_, named := r.named.LoadOrStore(kind, true)
-	if !named {
+
+	_, logged := r.loggedKinds.LoadOrStore(kind, true)
+	if !logged {
 		log.FromContext(ctx).Info("Each child of this kind costs requests in every reconcile, because the kind is in DisableFor",
-			"kind", kind.Kind, "remedy", "if there are many, take the kind out of DisableFor, and limit its cache with a selector in ByObject")
+			"kind", kind.Kind,
+			"remedy", "if there are many, take the kind out of DisableFor, and limit its cache with a selector in ByObject")
 	}
 }
 
-// advise logs once how to cache unstructured objects, if a client with a cache reads one from the server.
+// advise logs how to cache unstructured objects, if obj is one and the client bypasses its cache
+// for them. It logs at most once.
 func (r *repeatedReads) advise(ctx context.Context, c *client, obj runtime.Object) {
 	if c.cache == nil || c.cacheUnstructured || apiutil.FormOf(obj) != apiutil.Unstructured {
 		return
 	}
-	r.advice.Do(func() {
+
+	r.unstructuredAdvice.Do(func() {
 		log.FromContext(ctx).Info("Unstructured objects cost requests in every reconcile, because the client does not cache them",
 			"remedy", "in the manager's options, set Client: client.Options{Cache: &client.CacheOptions{Unstructured: true}}")
 	})
 }
 
-// list calls read, unless the kind was not installed a moment ago. Each such read would ask the server again. A kind that the
-// client has written since is listed at once.
+// list calls read, unless the kind was recently found not to be installed. In that case it returns
+// the remembered error, because every attempt would cost a discovery request. If the client has
+// written an object of the kind in the meantime, the kind exists, and list calls read at once.
 func (r *repeatedReads) list(ctx context.Context, c *client, list ObjectList, read func() error) error {
 	kind, err := c.GroupVersionKindFor(list)
 	if err != nil {
 		return err
 	}
 	kind = apiutil.ItemKind(kind)
-	missing := r.recentError(kind)
-	if missing == nil || c.typedClient.sender.resources.has(kind) {
+
+	noMatchErr := r.recentError(kind)
+	if noMatchErr == nil || c.typedClient.sender.resources.has(kind) {
 		err = read()
 		if meta.IsNoMatchError(err) {
-			r.missing.Store(kind, missingKind{err, time.Now()})
+			r.missingKinds.Store(kind, missingKind{err, time.Now()})
 		} else {
 			r.advise(ctx, c, list)
 		}
 		return err
 	}
+
 	observer := c.readObserver(ctx)
 	if observer == nil {
-		return missing
+		return noMatchErr
 	}
-	// The controller must still hear when the kind is installed.
+
+	// Report the skipped read anyway, so that the controller learns when the kind is installed.
 	live, _ := c.shouldBypassCache(list)
-	noted := extension.Read{Cache: c.informers, Kind: kind, Into: list, Live: live, IsList: true, IsMissing: true}
-	return observer.ObserveRead(ctx, noted, func() error { return missing })
+	skippedRead := extension.Read{Cache: c.informers, Kind: kind, Into: list, Live: live, IsList: true, IsMissing: true}
+	return observer.ObserveRead(ctx, skippedRead, func() error { return noMatchErr })
 }
 
+// recentError returns the NoMatch error that a List of kind got within missingKindTTL, or nil.
 func (r *repeatedReads) recentError(kind schema.GroupVersionKind) error {
-	stored, _ := r.missing.Load(kind)
+	stored, _ := r.missingKinds.Load(kind)
 	missing, _ := stored.(missingKind)
-	if time.Since(missing.since) >= missingFor {
+	if time.Since(missing.since) >= missingKindTTL {
 		return nil
 	}
 	return missing.err

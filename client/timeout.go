@@ -11,11 +11,12 @@ import (
 	"github.com/wherry-dev/wherry/internal/watchhttp"
 )
 
-// splitTimeout returns copies of an HTTP client for single requests and for watches. The timeout is that of the HTTP
-// client or else that of the config. It limits a single request as a whole, but only the opening of a watch.
-func splitTimeout(original *http.Client, ofConfig time.Duration) (single, watches *http.Client) {
+// splitTimeout derives two HTTP clients from original: one for single requests, and one for
+// watches. Both use the timeout of original, or configTimeout if original has none. The timeout
+// limits a single request as a whole, but only the opening of a watch.
+func splitTimeout(original *http.Client, configTimeout time.Duration) (single, watches *http.Client) {
 	single = new(*original)
 	single.Transport = watchhttp.TransportOf{Client: original}
-	single.Timeout = cmp.Or(original.Timeout, max(ofConfig, 0))
+	single.Timeout = cmp.Or(original.Timeout, max(configTimeout, 0))
 	return single, watchhttp.Client(single, watchhttp.Fail)
 }

@@ -8,9 +8,12 @@ import (
 	"k8s.io/apimachinery/pkg/runtime"
 )
 
-// DecodeUnstructured replaces the content of an unstructured object or list with a JSON object. Integers become
-// int64 where they fit, other numbers float64. If there is no kind, runtime.IsMissingKind is true for the error.
-// After an error the content is undefined. data is not kept.
+// DecodeUnstructured replaces the content of an unstructured object or list with the JSON object in
+// data. Integers become int64 where they fit, and other numbers become float64. It does not retain
+// data.
+//
+// If the JSON has no kind, runtime.IsMissingKind is true for the error. After any error, the
+// content of into is undefined.
 //
 // Deprecated: Use unstructured.UnstructuredJSONScheme.
 func DecodeUnstructured(data []byte, into runtime.Object) error {
@@ -21,14 +24,16 @@ func DecodeUnstructured(data []byte, into runtime.Object) error {
 	return err
 }
 
-// TypeTellsKind reports whether all objects of obj's Go type have the same kind: they are typed, and the type is
-// not registered for several kinds. GVKForObject must succeed for obj. A nil scheme means the default scheme.
+// TypeTellsKind reports whether all objects of obj's Go type have the same kind. That is the case
+// if obj is a typed object whose type is not registered for several kinds. GVKForObject must
+// succeed for obj. A nil scheme means the default scheme.
 //
 // Deprecated: Call GVKForObject for each object.
 func TypeTellsKind(obj runtime.Object, scheme *runtime.Scheme) bool {
 	if FormOf(obj) != Typed {
 		return false
 	}
+
 	if scheme == nil {
 		scheme = DefaultScheme()
 	}

@@ -15,26 +15,34 @@ import (
 	"k8s.io/apimachinery/pkg/runtime/schema"
 )
 
+// This file fills the mapper's catalog on demand from the server's discovery documents. The two
+// root documents, /api and /apis, list the API groups and their versions. Each version has a
+// document of its own that lists its resources. With aggregated discovery, the roots contain the
+// resources too.
+
 // maxDiscoveryFetches limits the concurrent requests of one lookup.
 const maxDiscoveryFetches = 8
 
-// newVersionsTimeout limits the search for new versions of a group whose known versions all lack a kind.
+// newVersionsTimeout limits the search for new versions of a group, after none of its known
+// versions had the wanted kind.
 const newVersionsTimeout = time.Second
 
 // anyNamedGroup is the group of a query for all groups under /apis.
 const anyNamedGroup = "*"
 
-// errNoGroups is the error of a server that lists no groups, which proves nothing about a kind.
+// errNoGroups is returned in place of a NoMatch error if the server lists no API groups at all.
+// Such a response does not prove that a kind is missing.
 var errNoGroups = errors.New("the server lists no API groups: check that the kubeconfig has the address of an API server")
 
 var errAbandoned = errors.New("stopped waiting for discovery")
 
-// A query says where a lookup can find a match.
+// A query selects the group versions in which a lookup can find a match.
 type query struct {
 	group    string
 	versions []string // none means all
 }
 
+// newQuery returns a query for the given versions of group. An empty version selects all versions.
 func newQuery(group string, versions ...string) query {
 	if slices.Contains(versions, "") {
 		versions = nil
@@ -47,63 +55,80 @@ func (q query) covers(gv schema.GroupVersion) bool {
 	return inGroup && (len(q.versions) == 0 || slices.Contains(q.versions, gv.Version))
 }
 
-// exact reports whether the query names the documents to read. Otherwise only the root knows them.
+// exact reports whether q names a single group and its versions. For any other query, only the root
+// document can tell which versions to read.
 func (q query) exact() bool { return len(q.versions) > 0 && q.group != anyNamedGroup }
 
-// readIn reports whether a catalog has read all that the query covers.
+// readIn reports whether c has read the root document and every version that q covers.
 func (q query) readIn(c *catalog) bool {
 	return c.hasRoot(apiPath(q.group)) && !slices.ContainsFunc(c.unread, q.covers)
 }
 
-// lookup calls find with the current catalog and, if it finds nothing, again after asking the server.
+// lookup calls find with the current catalog. If the catalog has no match, or has not read all that
+// q covers, lookup refreshes it from the server and calls find again.
 func lookup[T any](ctx context.Context, m *lazyMapper, q query, find func(*catalog) (T, error)) (T, error) {
-	if known := m.current.Load(); q.readIn(known) {
-		if found, err := find(known); !meta.IsNoMatchError(err) {
+	if c := m.current.Load(); q.readIn(c) {
+		if found, err := find(c); !meta.IsNoMatchError(err) {
 			return found, err
 		}
 	}
 
-	r := refresh{mapper: m, query: q, since: m.requests.Load(), answered: func() bool {
-		c := m.current.Load()
-		_, err := find(c)
-		return q.readIn(c) && !meta.IsNoMatchError(err)
-	}}
+	r := refresh{
+		mapper: m,
+		query:  q,
+		since:  m.requests.Load(),
+		answered: func() bool {
+			c := m.current.Load()
+			_, err := find(c)
+			return q.readIn(c) && !meta.IsNoMatchError(err)
+		},
+	}
 	run := r.runDetached
 	if _, err := find(m.current.Load()); err == nil {
-		run = r.run // the lookup succeeds even if it is cut short
+		// There is an older match to fall back on, so the refresh need not outlive ctx.
+		run = r.run
 	}
-	failure := run(ctx)
+	refreshErr := run(ctx)
 
 	found, err := find(m.current.Load())
 	switch {
-	case failure == nil:
+	case refreshErr == nil:
 		return found, err
-	case err == nil: // what was known serves again, so that not every lookup waits for a server that is down
+	case err == nil:
+		// Fall back on the known match. Clear the unread flags too, so that later lookups do not
+		// each wait for a server that is down.
 		m.mark(q.covers, false)
 		return found, nil
-	default: // the kind may exist, but callers take a NoMatch error as proof that it does not
-		return found, failure
+	default:
+		// Callers take a NoMatch error as proof that the kind does not exist, but it may.
+		return found, refreshErr
 	}
 }
 
-// A refresh reads the documents that one lookup needs.
+// A refresh reads the discovery documents that one lookup needs.
 type refresh struct {
 	mapper *lazyMapper
 	query  query
-	// since is the number of the last request before the lookup. Its answer, and older ones, may lack a new kind.
+
+	// since is the number of the last request that started before the lookup. The responses up to
+	// that number may lack a kind that was just installed.
 	since int64
+
 	// answered reports whether the lookup needs no more requests.
 	answered func() bool
+
 	// abandoned is closed when the caller of runDetached has stopped waiting.
 	abandoned <-chan struct{}
 }
 
-// runDetached is run, whose requests go on under their own time limits after ctx has ended.
-// Otherwise a discovery that takes longer than each caller's timeout would never finish.
+// runDetached calls run in a goroutine, and waits until it returns or ctx ends. In the latter case,
+// the requests continue under their own timeouts. Otherwise a discovery that takes longer than
+// every caller's timeout would never finish.
 func (r *refresh) runDetached(ctx context.Context) error {
 	if ctx.Done() == nil || ctx.Err() != nil {
 		return r.run(ctx)
 	}
+
 	r.abandoned = ctx.Done()
 	result := make(chan error, 1)
 	go func() { result <- r.run(context.WithoutCancel(ctx)) }()
@@ -114,55 +139,68 @@ func (r *refresh) runDetached(ctx context.Context) error {
 		}
 	case <-ctx.Done():
 	}
+
+	// Make errors.Is match both the context's error and its cause.
 	if cause := context.Cause(ctx); !errors.Is(cause, ctx.Err()) {
 		return fmt.Errorf("%w: %w: %w", errAbandoned, cause, ctx.Err())
 	}
 	return fmt.Errorf("%w: %w", errAbandoned, context.Cause(ctx))
 }
 
-// run returns nil if the catalog answers the lookup, or proves that there is no match.
+// run updates the catalog. It returns nil if the catalog then either answers the lookup or proves
+// that there is no match.
 func (r *refresh) run(ctx context.Context) error {
 	current := &r.mapper.current
-	// The first lookup reads both roots: with aggregated discovery, later lookups then work without the server.
+
+	// The first lookup reads both roots. With aggregated discovery, later lookups can then find
+	// every listed kind without a request.
 	for _, path := range []string{corePath, namedPath} {
 		if err := r.readRoot(ctx, path, func() bool { return !current.Load().hasRoot(path) }); err != nil {
 			return err
 		}
 	}
 
-	before, failed := current.Load(), ErrResourceDiscoveryFailed{}
-	var known []schema.GroupVersion
+	// Try the versions that the catalog or the query already names.
+	before, versionErrs := current.Load(), ErrResourceDiscoveryFailed{}
+	var knownVersions []schema.GroupVersion
 	if !r.startsAtRoot(before) {
-		known = r.versionsToRead()
-		if failed = r.readVersions(ctx, known); len(failed) > 0 {
-			return r.failure(failed)
+		knownVersions = r.versionsToRead()
+		versionErrs = r.readVersions(ctx, knownVersions)
+		if len(versionErrs) > 0 {
+			return r.failure(versionErrs)
 		}
 	}
 
+	// Read the root again, if that can still change the result.
 	path, needed := apiPath(r.query.group), func() bool { return r.needsRoot(before) }
-	if len(known) > 0 && !r.lostVersion(before) {
-		brief, cancel := context.WithTimeout(ctx, newVersionsTimeout)
+	if len(knownVersions) > 0 && !r.lostVersion(before) {
+		// This is only a search for new versions. If it fails, the responses for the known versions
+		// decide the lookup.
+		shortCtx, cancel := context.WithTimeout(ctx, newVersionsTimeout)
 		defer cancel()
-		_ = r.readRoot(brief, path, needed) // without the root, the answers of the known versions stand
+		_ = r.readRoot(shortCtx, path, needed)
 	} else if err := r.readRoot(ctx, path, needed); err != nil {
 		return err
 	}
 
+	// The root may have listed versions that this lookup has not read yet.
 	if !r.query.exact() {
-		failed = r.readVersions(ctx, r.versionsToRead())
+		versionErrs = r.readVersions(ctx, r.versionsToRead())
 	}
-	return r.failure(failed)
+	return r.failure(versionErrs)
 }
 
-// startsAtRoot reports whether to read the root before any version: for all groups it saves requests, and in a group
-// that has changed it tells the preferred version.
+// startsAtRoot reports whether to read the root document before any version's document. For a query
+// of all groups, that saves requests. For a group that may have changed, the root tells which
+// version is now preferred.
 func (r *refresh) startsAtRoot(c *catalog) bool {
 	changed := func(v version) bool { return (v.unlisted || v.unread && v.kinds != nil) && r.query.covers(v.name) }
 	return r.query.group == anyNamedGroup || !r.query.exact() && slices.ContainsFunc(c.versions, changed)
 }
 
-// needsRoot reports whether the root must be read again: to find new versions, or because one stray 404 must not
-// remove a version that the aggregated document still has.
+// needsRoot reports whether the root document must be read again. A query that is not exact needs
+// it to find new versions. An exact query needs it only to confirm that a version is gone, because
+// one stray 404 must not remove a version that an aggregated root still lists.
 func (r *refresh) needsRoot(before *catalog) bool {
 	c := r.mapper.current.Load()
 	last := c.roots[apiPath(r.query.group)]
@@ -172,32 +210,42 @@ func (r *refresh) needsRoot(before *catalog) bool {
 	return !r.query.exact() || last.aggregated && r.lostVersion(before)
 }
 
-// lostVersion reports whether a version of the query was removed since an earlier catalog.
+// lostVersion reports whether the query covers a version that the catalog before had, and the
+// current catalog lacks.
 func (r *refresh) lostVersion(before *catalog) bool {
 	c := r.mapper.current.Load()
-	return slices.ContainsFunc(before.versions, func(v version) bool { return r.query.covers(v.name) && c.byName[v.name] == nil })
+	return slices.ContainsFunc(before.versions, func(v version) bool {
+		return r.query.covers(v.name) && c.byName[v.name] == nil
+	})
+
 }
 
-// failure returns why the catalog may lack a match, or nil. It adds the stale versions to failed.
-func (r *refresh) failure(failed ErrResourceDiscoveryFailed) error {
+// failure returns an error if the catalog may lack a match that the server has. versionErrs holds
+// the errors from reading versions. failure adds one for each stale version, which is a version
+// whose extension API server is unreachable.
+func (r *refresh) failure(versionErrs ErrResourceDiscoveryFailed) error {
 	if r.answered() {
 		return nil
 	}
+
 	c := r.mapper.current.Load()
 	for _, v := range c.versions {
-		if v.stale && r.query.covers(v.name) && failed[v.name] == nil {
-			failed[v.name] = errStale
+		if v.stale && r.query.covers(v.name) && versionErrs[v.name] == nil {
+			versionErrs[v.name] = errStale
 		}
 	}
+
 	switch {
-	case len(failed) > 0:
-		return fmt.Errorf("failed to get API group resources: %w", &failed) // programs match the text
+	case len(versionErrs) > 0:
+		// Keep this text, because programs match on it.
+		return fmt.Errorf("failed to get API group resources: %w", &versionErrs)
 	case len(c.versions) == 0:
 		return errNoGroups
 	}
 	return nil
 }
 
+// readRoot reads the root document at path into the catalog, unless needed returns false.
 func (r *refresh) readRoot(ctx context.Context, path string, needed func() bool) error {
 	return r.share(ctx, path, needed, func(request int64) error {
 		listed, aggregated, err := r.mapper.discovery.root(ctx, path)
@@ -208,11 +256,13 @@ func (r *refresh) readRoot(ctx context.Context, path string, needed func() bool)
 	})
 }
 
-// versionsToRead returns the versions of the query that the server has not reported on during the lookup.
+// versionsToRead returns the versions that the query covers, except those that the server has
+// reported on since the lookup began.
 func (r *refresh) versionsToRead() []schema.GroupVersion {
 	if r.answered() {
 		return nil
 	}
+
 	c := r.mapper.current.Load()
 	var names []schema.GroupVersion
 	for _, v := range c.versions {
@@ -220,9 +270,13 @@ func (r *refresh) versionsToRead() []schema.GroupVersion {
 			names = append(names, v.name)
 		}
 	}
-	if listing := c.roots[apiPath(r.query.group)]; !r.query.exact() || listing.aggregated && listing.request > r.since {
+
+	// An exact query may name versions that the catalog lacks. Try those too, unless an aggregated
+	// root has just shown that they do not exist.
+	if lastRoot := c.roots[apiPath(r.query.group)]; !r.query.exact() || lastRoot.aggregated && lastRoot.request > r.since {
 		return names
 	}
+
 	for _, name := range r.query.versions {
 		if gv := (schema.GroupVersion{Group: r.query.group, Version: name}); c.byName[gv] == nil {
 			names = append(names, gv)
@@ -231,19 +285,22 @@ func (r *refresh) versionsToRead() []schema.GroupVersion {
 	return names
 }
 
-// readVersions reads the documents of versions, a few at a time, and returns the failures.
+// readVersions reads the documents of the named versions into the catalog, a few at a time. It
+// returns the error of each version that could not be read.
 func (r *refresh) readVersions(ctx context.Context, names []schema.GroupVersion) ErrResourceDiscoveryFailed {
 	errs := make([]error, len(names))
 	var reads errgroup.Group
 	reads.SetLimit(maxDiscoveryFetches)
 	for i, gv := range names {
-		// Among several versions, a match in one does not settle which is the best.
+		// With several versions, keep reading after a match, because another may be preferred.
 		needed := func() bool { return len(names) > 1 || !r.answered() }
 		reads.Go(func() error {
 			errs[i] = r.share(ctx, versionPath(gv), needed, func(request int64) error {
 				found, err := r.mapper.discovery.version(ctx, gv)
 				if err == nil {
-					r.mapper.update(func(c *catalog) *catalog { return c.withVersion(version{name: gv, kinds: found, request: request}) })
+					r.mapper.update(func(c *catalog) *catalog {
+						return c.withVersion(version{name: gv, kinds: found, request: request})
+					})
 				}
 				return err
 			})
@@ -252,50 +309,57 @@ func (r *refresh) readVersions(ctx context.Context, names []schema.GroupVersion)
 	}
 	_ = reads.Wait() // the errors are in errs
 
-	failed := ErrResourceDiscoveryFailed{}
+	versionErrs := ErrResourceDiscoveryFailed{}
 	for i, err := range errs {
 		if err != nil {
-			failed[names[i]] = err
+			versionErrs[names[i]] = err
 		}
 	}
-	return failed
+	return versionErrs
 }
 
-// share reads a document if that is needed, one lookup at a time. If another lookup has sent a request for it since
-// this one began, it returns that result instead.
+// share calls read to fetch the document at path, unless needed returns false. Lookups that want
+// the same document take turns. If another lookup has requested the document since this lookup
+// began, share returns the result of that request instead of sending a new one.
 func (r *refresh) share(ctx context.Context, path string, needed func() bool, read func(request int64) error) error {
 	if !needed() {
 		return nil
 	}
+
 	line, leave := r.mapper.join(path)
 	defer leave()
 	if err := r.takeTurn(ctx, line); err != nil {
 		return fmt.Errorf("wait for %s: %w", path, err)
 	}
 	defer func() { <-line.turn }()
+
+	// The lookups that were ahead in the line may have done the work already.
 	switch {
 	case !needed():
 		return nil
 	case line.request > r.since:
 		return line.err
 	}
+
 	request := r.mapper.requests.Add(1)
 	err := read(request)
 	if cause := context.Cause(ctx); err != nil && cause != nil {
-		return fmt.Errorf("%w: %w", cause, err) // not shared: other callers may have more time
+		// Do not share this error, because the other lookups may have more time left.
+		return fmt.Errorf("%w: %w", cause, err)
 	}
 	line.request, line.err = request, err
 	return err
 }
 
-// takeTurn waits until no other lookup reads a document. An abandoned lookup takes only a turn that
-// is free, so that such lookups do not pile up while the server hangs.
+// takeTurn waits until no other lookup is reading the document of l. An abandoned lookup takes the
+// turn only if it is free right away, so that such lookups do not pile up while the server hangs.
 func (r *refresh) takeTurn(ctx context.Context, l *line) error {
 	select {
 	case l.turn <- struct{}{}:
 		return nil
 	default:
 	}
+
 	select {
 	case l.turn <- struct{}{}:
 		return nil

@@ -12,8 +12,12 @@ import (
 	"github.com/wherry-dev/wherry/client/apiutil"
 )
 
-// responseTo returns the response to a create or update of body. That is the stored object, except for an unstructured body whose
-// kind has a Go type: it gets the changes of the write, but not the zero values of that type.
+// responseTo returns the response to a create or update of body. Normally that is the stored
+// object.
+//
+// The exception is an unstructured body whose kind has a Go type. It is stored in that type, which
+// adds zero values that the caller never sent. To leave those out, the response is the body plus
+// the changes that the write made.
 func (s *kinds) responseTo(k *kind, body, stored client.Object) (client.Object, error) {
 	if !k.typed || apiutil.FormOf(body) != apiutil.Unstructured {
 		return stored, nil
@@ -23,6 +27,9 @@ func (s *kinds) responseTo(k *kind, body, stored client.Object) (client.Object, 
 	if err != nil {
 		return nil, err
 	}
+
+	// before and after have both passed through the Go type, so they differ only in what the write
+	// changed.
 	var sent, before, after map[string]any
 	if sent, err = toMap(k, body); err != nil {
 		return nil, err
@@ -35,53 +42,58 @@ func (s *kinds) responseTo(k *kind, body, stored client.Object) (client.Object, 
 	}
 
 	if isBuiltin(k.gvk.Group) {
-		// The server has the Go type too, so it drops unknown fields and respells values.
+		// A real server decodes a built-in kind into its Go type too, which drops unknown fields
+		// and normalizes values.
 		sent = onlyFieldsOf(sent, before).(map[string]any)
 	}
+
 	content := withChanges(sent, before, after)
-	content["metadata"] = after["metadata"] // it has a Go type in all kinds
+	content["metadata"] = after["metadata"] // metadata is typed even in a custom resource
 	return &unstructured.Unstructured{Object: content}, nil
 }
 
-// withChanges makes the changes between before and after in sent, and returns sent.
+// withChanges applies the difference between before and after to sent, in place, and returns sent.
 func withChanges(sent, before, after map[string]any) map[string]any {
 	for name := range before {
 		if _, kept := after[name]; !kept {
 			delete(sent, name)
 		}
 	}
+
 	for name, value := range after {
 		if old, had := before[name]; had && reflect.DeepEqual(old, value) {
 			continue
 		}
-		s, _ := sent[name].(map[string]any)
-		b, _ := before[name].(map[string]any)
-		a, _ := value.(map[string]any)
-		if s != nil && b != nil && a != nil {
-			value = withChanges(s, b, a)
+
+		sentMap, _ := sent[name].(map[string]any)
+		beforeMap, _ := before[name].(map[string]any)
+		afterMap, _ := value.(map[string]any)
+		if sentMap != nil && beforeMap != nil && afterMap != nil {
+			value = withChanges(sentMap, beforeMap, afterMap)
 		}
 		sent[name] = value
 	}
 	return sent
 }
 
-// onlyFieldsOf returns the JSON value full without the fields that sent lacks.
+// onlyFieldsOf returns the decoded JSON value full, reduced at every level to the fields that sent
+// has too. A list whose length differs between the two is kept whole.
 func onlyFieldsOf(sent, full any) any {
 	switch full := full.(type) {
 	case map[string]any:
-		given, _ := sent.(map[string]any)
+		sentFields, _ := sent.(map[string]any)
 		fields := map[string]any{}
 		for name, value := range full {
-			if part, ok := given[name]; ok {
-				fields[name] = onlyFieldsOf(part, value)
+			if sentValue, ok := sentFields[name]; ok {
+				fields[name] = onlyFieldsOf(sentValue, value)
 			}
 		}
 		return fields
 	case []any:
-		if given, _ := sent.([]any); len(given) == len(full) {
+		if sentItems, _ := sent.([]any); len(sentItems) == len(full) {
 			items := make([]any, len(full))
 			for i := range full {
-				items[i] = onlyFieldsOf(given[i], full[i])
+				items[i] = onlyFieldsOf(sentItems[i], full[i])
 			}
 			return items
 		}

@@ -12,25 +12,30 @@ import (
 	"strings"
 )
 
-// list serves a list request. As on a real server, all pages show the state at the first one, a limit together with a
-// version asks for exactly that version, and version 0 ignores the limit.
+// list serves a list request. It follows these rules of a real server:
+//
+//   - All pages show the state at the time of the first page.
+//   - A limit together with a resourceVersion asks for exactly that version.
+//   - With resourceVersion 0, the limit is ignored.
 func (s *Server) list(r *Request) (*http.Response, error) {
 	limit, _ := strconv.Atoi(r.Query.Get("limit")) // 0 if there is none
-	exact, after, _ := strings.Cut(r.Query.Get("continue"), ":")
-	if asked := r.Query.Get("resourceVersion"); asked == "0" {
+
+	// A continue token has the form "version:key", with the last key of the previous page.
+	exactVersion, lastKey, _ := strings.Cut(r.Query.Get("continue"), ":")
+	if queryVersion := r.Query.Get("resourceVersion"); queryVersion == "0" {
 		limit = 0
-	} else if asked != "" && limit > 0 && r.Query.Get("resourceVersionMatch") != "NotOlderThan" {
-		exact = asked
+	} else if queryVersion != "" && limit > 0 && r.Query.Get("resourceVersionMatch") != "NotOlderThan" {
+		exactVersion = queryVersion
 	}
 	version := s.version
-	if n, err := strconv.ParseInt(exact, 10, 64); err == nil {
+	if n, err := strconv.ParseInt(exactVersion, 10, 64); err == nil {
 		version = min(n, version)
 	}
 
 	objects := s.objectsAt(r.Resource, version)
 	var keys []string
 	for key, o := range objects {
-		if key > after && r.matches(o) {
+		if key > lastKey && r.matches(o) {
 			keys = append(keys, key)
 		}
 	}
@@ -50,18 +55,22 @@ func (s *Server) list(r *Request) (*http.Response, error) {
 	return Reply(http.StatusOK, list), nil
 }
 
-// objectsAt returns the objects that a resource had at a version. The caller must hold the lock.
+// objectsAt returns the objects that a resource had at the given version. The caller must hold the
+// server's lock.
 func (s *Server) objectsAt(resource string, version int64) map[string]object {
 	if version == s.version {
 		return s.objects[resource]
 	}
+
+	// Start from the current state, and undo the later events, newest first.
 	objects := maps.Clone(s.objects[resource])
 	for _, e := range slices.Backward(s.since(version)) {
 		switch {
 		case e.resource != resource:
-		case e.before == nil:
+		// The event belongs to another resource.
+		case e.before == nil: // a creation
 			delete(objects, keyOf(e.after.meta().GetNamespace(), e.after.meta().GetName()))
-		default:
+		default: // an update or a deletion
 			objects[keyOf(e.before.meta().GetNamespace(), e.before.meta().GetName())] = e.before
 		}
 	}

@@ -15,22 +15,24 @@ import (
 	"github.com/wherry-dev/wherry/internal/rawjson"
 )
 
-// applied reports whether the manager of an apply owns exactly the fields of its body, and they have these values.
+// applied reports whether the apply w is already in effect: its field manager owns exactly the
+// fields in the body, and obj has the same values in them. objJSON is the result of jsonIfCustom.
 func applied(w *Write, obj metav1.Object, objJSON []byte) bool {
-	// structured-merge-diff panics at a RawExtension that is no JSON. The write is then sent.
+	// structured-merge-diff panics on a RawExtension that is not JSON. applied then returns false,
+	// so the write is sent.
 	defer func() { _ = recover() }()
 
 	want := maps.Clone(w.Tree)
 	if want == nil {
-		if repeated, err := kjson.UnmarshalStrict(w.Body, &want); err != nil || len(repeated) > 0 {
+		if strictErrs, err := kjson.UnmarshalStrict(w.Body, &want); err != nil || len(strictErrs) > 0 {
 			return false
 		}
 	}
 
-	all := ownersOf(w, want, obj)
+	fieldSets := ownersOf(w, want, obj)
 	wantMeta, hasMeta := want["metadata"].(object)
 	have, err := valueOf(obj, objJSON)
-	if all.ours == nil || !hasMeta || err != nil {
+	if fieldSets.ours == nil || !hasMeta || err != nil {
 		return false
 	}
 	haveMeta, hasMeta := have.AsMap().Get("metadata")
@@ -39,67 +41,79 @@ func applied(w *Write, obj metav1.Object, objJSON []byte) bool {
 	}
 
 	c := comparison{allocator: value.NewFreelistAllocator(), defaultsFieldRef: defaultsFieldRef(w, obj)}
-	// These name the object, or are preconditions. Nobody owns them.
+
+	// These fields identify the object or are preconditions, so no manager owns them. One that
+	// differs is not dropped, and makes sameFields fail.
 	wantMeta = maps.Clone(wantMeta)
 	c.dropEqual(wantMeta, haveMeta, "name", "namespace", "uid", "resourceVersion")
 	c.dropEqual(want, have, "apiVersion", "kind")
-	if !c.sameFields(all.at([]byte("f:metadata")), wantMeta, haveMeta) {
+	if !c.sameFields(fieldSets.at([]byte("f:metadata")), wantMeta, haveMeta) {
 		return false
 	}
 
-	// The metadata is compared, so leave it out of the rest.
+	// Compare everything else. If the body sets no other metadata, f:metadata stays in the field
+	// set, so that the comparison fails if the manager still owns some.
 	delete(want, "metadata")
 	if len(wantMeta) > 0 {
-		all.ours = slices.DeleteFunc(all.ours, func(m rawjson.Member) bool { return string(m.Name) == "f:metadata" })
+		fieldSets.ours = slices.DeleteFunc(fieldSets.ours, func(m rawjson.Member) bool {
+			return string(m.Name) == "f:metadata"
+		})
 	}
-	return c.sameFields(all, want, have)
+	return c.sameFields(fieldSets, want, have)
 }
 
-// ownersOf returns the field sets of an object, or none if one is unreadable.
-func ownersOf(w *Write, body object, obj metav1.Object) (all owners) {
+// ownersOf splits the managedFields of obj into the field set of the apply w and all the others. It
+// returns no field sets if any entry is unreadable.
+func ownersOf(w *Write, body object, obj metav1.Object) (fieldSets owners) {
 	for _, entry := range obj.GetManagedFields() {
 		if entry.FieldsV1 == nil {
 			return owners{}
 		}
+
 		fields, ok := rawjson.ObjectOf(entry.FieldsV1.GetRawBytes())
 		switch {
 		case !ok:
 			return owners{}
 		case isEntryOf(w, body, entry):
-			all.ours = fields
+			fieldSets.ours = fields
 		default:
-			all.others = append(all.others, fields)
+			fieldSets.others = append(fieldSets.others, fields)
 		}
 	}
-	return all
+	return fieldSets
 }
 
-// isEntryOf reports whether an entry of managedFields is the one that an apply replaces.
+// isEntryOf reports whether entry is the managedFields entry that the apply w would replace.
 func isEntryOf(w *Write, body object, entry metav1.ManagedFieldsEntry) bool {
 	return entry.Manager == w.Manager && entry.Operation == metav1.ManagedFieldsOperationApply &&
 		entry.Subresource == w.SubResource && body["apiVersion"] == entry.APIVersion
 }
 
-// defaultsFieldRef reports whether the body may lack the one common default inside an atomic value:
-// the apiVersion of a variable's fieldRef. The server sees a change there at first, so it would
-// take the field from other owners, and renew the entry's time.
+// defaultsFieldRef reports whether the comparison may fill in the default apiVersion of a fieldRef,
+// as in an environment variable. That is the only common default inside an atomic value.
+//
+// If the body omits that apiVersion, the server sees a change until it has applied the defaults. It
+// then takes the field away from other managers, and updates the timestamp of the managedFields
+// entry. So skipping is safe only if a single manager owns fieldRefs, and the entries would keep
+// their order.
 func defaultsFieldRef(w *Write, obj metav1.Object) bool {
-	owners := 0
+	ownerCount := 0
 	for _, entry := range obj.GetManagedFields() {
 		if entry.FieldsV1 != nil && bytes.Contains(entry.FieldsV1.GetRawBytes(), []byte(`"f:fieldRef"`)) {
-			owners++
+			ownerCount++
 		}
 	}
-	return owners == 1 && slices.Contains([]string{"", "apps", "batch"}, w.Kind.Group) && !mayReorder(w, obj)
+	return ownerCount == 1 && slices.Contains([]string{"", "apps", "batch"}, w.Kind.Group) && !mayReorder(w, obj)
 }
 
-// mayReorder reports whether another apply follows this one in managedFields. The server sorts them by their time, so a new
-// time for this one would change their order.
-func mayReorder(w *Write, obj metav1.Object) (followed bool) {
+// mayReorder reports whether the last apply entry in managedFields belongs to another manager or
+// subresource than w. The server sorts the entries by time, so a new timestamp on the entry of w
+// would then change their order.
+func mayReorder(w *Write, obj metav1.Object) (otherIsLast bool) {
 	for _, entry := range obj.GetManagedFields() {
 		if entry.Operation == metav1.ManagedFieldsOperationApply {
-			followed = entry.Manager != w.Manager || entry.Subresource != w.SubResource
+			otherIsLast = entry.Manager != w.Manager || entry.Subresource != w.SubResource
 		}
 	}
-	return followed
+	return otherIsLast
 }

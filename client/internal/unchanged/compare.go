@@ -18,32 +18,39 @@ import (
 // object is a decoded JSON object.
 type object = map[string]any
 
-// comparison walks three documents together: the sets of fields in managedFields, what an apply
-// wants, and what the object has. structured-merge-diff only reads the values, because it would
-// need the kind's schema to do more. Almost nothing is converted: a restart compares every child.
+// A comparison checks whether an apply is already in effect. It walks three trees together: the
+// field sets in managedFields, the body of the apply (want), and the cached object (have).
+//
+// It uses structured-merge-diff only to read values, because anything more would need the kind's
+// schema. It converts as little as possible, because an operator compares every child object after
+// a restart.
 type comparison struct {
 	allocator        value.Allocator
-	defaultsFieldRef bool
+	defaultsFieldRef bool // whether a fieldRef without an apiVersion counts as having "v1"
 }
 
-// owners are the field sets at one place of an object.
+// owners holds the field sets from managedFields at one path in an object.
+//
+// A field set is a JSON object whose keys are path elements: f:name for a field, k:{...} for the
+// list item with those keys, v:value for the list item with that value, and "." for the enclosing
+// value itself.
 type owners struct {
-	ours   rawjson.Object   // of the apply's manager; nil if it owns nothing there
-	others []rawjson.Object // of the other managers that own something below
+	ours   rawjson.Object   // the set of the applying manager; nil if it owns nothing here
+	others []rawjson.Object // the sets of the other managers that own something below this path
 }
 
-// at returns the owners of an element, such as f:spec.
-func (o owners) at(element []byte) (below owners) {
-	below.ours = objectOf(o.ours.Get(element))
+// at descends by one path element, such as f:spec.
+func (o owners) at(element []byte) (child owners) {
+	child.ours = objectOf(o.ours.Get(element))
 	for _, fields := range o.others {
-		if parts := objectOf(fields.Get(element)); len(parts) > 0 {
-			below.others = append(below.others, parts)
+		if subset := objectOf(fields.Get(element)); len(subset) > 0 {
+			child.others = append(child.others, subset)
 		}
 	}
-	return below
+	return child
 }
 
-// count returns the number of our elements, without the one that stands for the value itself.
+// count returns how many fields or list items the applying manager owns at this path.
 func (o owners) count() int {
 	if o.ours.Get([]byte(".")) != nil {
 		return len(o.ours) - 1
@@ -51,7 +58,7 @@ func (o owners) count() int {
 	return len(o.ours)
 }
 
-// objectOf returns nil for anything but an object.
+// objectOf returns the members of the JSON object in text, or nil if text is not an object.
 func objectOf(text []byte) rawjson.Object {
 	object, _ := rawjson.ObjectOf(text)
 	return object
@@ -64,11 +71,12 @@ func (c comparison) isEqual(want any, have value.Value) bool {
 	return value.EqualsUsing(c.allocator, value.NewValueInterface(want), have)
 }
 
-// hasField reports whether the JSON of have has a field, and its value passes a test.
+// hasField reports whether have is a map with the named field, and the field's value passes test.
 func (c comparison) hasField(have value.Value, name string, test func(value.Value) bool) bool {
 	if !have.IsMap() {
 		return false
 	}
+
 	fields := have.AsMapUsing(c.allocator)
 	defer c.allocator.Free(fields)
 	actual, found := fields.GetUsing(c.allocator, name)
@@ -80,19 +88,23 @@ func (c comparison) hasEqual(have value.Value, name string, want any) bool {
 	return c.hasField(have, name, func(actual value.Value) bool { return c.isEqual(want, actual) })
 }
 
-// dropEqual removes those of the named members of want that have has too.
+// dropEqual deletes each of the named fields from want if it has the same value in have.
 func (c comparison) dropEqual(want object, have value.Value, names ...string) {
-	maps.DeleteFunc(want, func(name string, wanted any) bool {
-		return slices.Contains(names, name) && c.hasEqual(have, name, wanted)
+	maps.DeleteFunc(want, func(name string, wantValue any) bool {
+		return slices.Contains(names, name) && c.hasEqual(have, name, wantValue)
 	})
 }
 
-// same compares the values at one place.
+// same reports whether applying want at the path of o would change neither the value have nor its
+// owners.
 func (c comparison) same(o owners, want any, have value.Value) bool {
 	if len(o.ours) == 0 {
-		// If others own parts of the value, it is not atomic: the manager has applied an empty one, and would now share them.
+		// The manager owns either nothing here (nil), or the value as a whole (an empty set). But
+		// if other managers own parts of the value, it is not atomic. The empty set then means that
+		// the manager last applied an empty value, and this apply would make it a co-owner.
 		return o.ours != nil && o.others == nil && c.isEqual(want, have)
 	}
+
 	if fields, ok := want.(object); ok {
 		return c.sameFields(o, fields, have)
 	}
@@ -100,30 +112,33 @@ func (c comparison) same(o owners, want any, have value.Value) bool {
 	return ok && have.IsList() && c.sameItems(o, items, have.AsList())
 }
 
+// sameFields is like same for a map. The manager must own exactly the fields in want.
 func (c comparison) sameFields(o owners, want object, have value.Value) bool {
-	var room [64]byte
-	for name, wanted := range want {
-		if ref, _ := wanted.(object); c.defaultsFieldRef && name == "fieldRef" && len(ref) == 1 {
-			wanted = object{"apiVersion": "v1", "fieldPath": ref["fieldPath"]}
+	var buf [64]byte // avoids allocating the path element
+	for name, wantValue := range want {
+		if ref, _ := wantValue.(object); c.defaultsFieldRef && name == "fieldRef" && len(ref) == 1 {
+			wantValue = object{"apiVersion": "v1", "fieldPath": ref["fieldPath"]}
 		}
-		below := o.at(append(append(room[:0], "f:"...), name...))
-		if !c.hasField(have, name, func(actual value.Value) bool { return c.same(below, wanted, actual) }) {
+
+		child := o.at(append(append(buf[:0], "f:"...), name...))
+		if !c.hasField(have, name, func(actual value.Value) bool { return c.same(child, wantValue, actual) }) {
 			return false
 		}
 	}
 	return len(want) == o.count()
 }
 
-// maxItems limits the lists that are compared, because that takes quadratic time.
+// maxItems is the length of the longest list that is compared. Comparing takes quadratic time.
 const maxItems = 256
 
-// item is a stored item of a list.
+// An item is an entry of a list in the cached object.
 type item struct {
 	value   value.Value
-	element []byte // its name in our field set, or nil
+	element []byte // its path element; nil if the applying manager does not own the item
 }
 
-// sameItems also compares the order of the manager's items, which an apply restores.
+// sameItems is like same for a list. It also compares the order of the manager's items, because an
+// apply would restore that order.
 func (c comparison) sameItems(o owners, want []any, have value.List) bool {
 	if len(want) != o.count() || have.Length() > maxItems {
 		return false
@@ -139,14 +154,14 @@ func (c comparison) sameItems(o owners, want []any, have value.List) bool {
 			continue
 		}
 		matches := c.itemMatcher(element.Name)
-		at := slices.IndexFunc(items, matches)
-		if at < 0 || slices.ContainsFunc(items[at+1:], matches) {
+		i := slices.IndexFunc(items, matches)
+		if i < 0 || slices.ContainsFunc(items[i+1:], matches) {
 			return false
 		}
-		items[at].element = element.Name
+		items[i].element = element.Name
 	}
 
-	// Items of other managers may stand between ours.
+	// Compare the manager's items with want in order, skipping the items of other managers.
 	for _, stored := range items {
 		if stored.element == nil {
 			continue
@@ -159,16 +174,19 @@ func (c comparison) sameItems(o owners, want []any, have value.List) bool {
 	return len(want) == 0
 }
 
-// itemMatcher returns a test for the item that an element names: by its keys, such as k:{"name":"web"}, or by its value.
+// itemMatcher returns a predicate for the list item that a path element identifies, either by its
+// keys, as in k:{"name":"web"}, or by its value, as in v:"web".
 func (c comparison) itemMatcher(element []byte) func(item) bool {
-	by, identity, _ := bytes.Cut(element, []byte(":"))
+	prefix, identity, _ := bytes.Cut(element, []byte(":"))
 	if !json.Valid(identity) {
 		return func(item) bool { return false }
 	}
-	if string(by) == "v" {
+
+	if string(prefix) == "v" {
 		want := decode(identity)
 		return func(stored item) bool { return c.isEqual(want, stored.value) }
 	}
+
 	var keys []key
 	for _, member := range objectOf(identity) {
 		keys = append(keys, key{string(member.Name), decode(member.Value)})
@@ -179,18 +197,18 @@ func (c comparison) itemMatcher(element []byte) func(item) bool {
 	}
 }
 
-// key is a field that identifies an item.
+// A key is one of the fields that identify a list item.
 type key struct {
 	name  string
 	value any
 }
 
-// decode returns the value of valid JSON.
+// decode decodes text, which must be valid JSON.
 func decode(text []byte) any {
 	if text[0] == '"' && text[len(text)-1] == '"' && bytes.IndexByte(text, '\\') < 0 {
 		return string(text[1 : len(text)-1]) // most keys need no decoder
 	}
 	var decoded any
-	_ = utiljson.Unmarshal(text, &decoded) // it is valid
+	_ = utiljson.Unmarshal(text, &decoded) // the caller has validated text
 	return decoded
 }

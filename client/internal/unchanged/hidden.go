@@ -13,38 +13,49 @@ import (
 	"github.com/wherry-dev/wherry/client/apiutil"
 )
 
-// hidesNewTime reports whether an apply may have changed nothing only because it came in the same second as an earlier write.
-// The server renews the time in managedFields if it has to rewrite a value, and those times have whole seconds.
+// This file detects cases in which a write looks like a no-op, but may not be one.
+
+// hidesNewTime reports whether w is an apply that may have left obj unchanged only because it came
+// within a second of an earlier write. The server updates the timestamp in managedFields whenever
+// it has to rewrite a value, but those timestamps have whole seconds. So the same apply could
+// change the object a second later.
 func hidesNewTime(w *Write, obj metav1.Object) bool {
 	return w.isApply() && slices.ContainsFunc(obj.GetManagedFields(), func(entry metav1.ManagedFieldsEntry) bool {
 		return entry.Time != nil && w.Began.Sub(entry.Time.Time) < time.Second
 	})
 }
 
-// mayHideValues reports whether the object may show other values than the server has. The Go type of a custom resource is not the
-// server's: it can leave out a false, or turn 60s into 1m0s. Then only an apply that was sent before is known to be in place.
+// mayHideValues reports whether the values in obj may differ from those on the server. That can
+// happen with a typed custom resource, because the server does not use its Go type. The type can
+// omit a false, or turn 60s into 1m0s. Comparing an apply with such an object is reliable only if
+// the same apply was sent before.
 func mayHideValues(w *Write, obj metav1.Object) bool {
 	return apiutil.FormOf(obj) != apiutil.Unstructured && !apiutil.SpeaksProtobuf(w.Kind)
 }
 
-// hidesEmptyField reports whether a custom resource may be stored with an empty map or list in its metadata, such as
-// "labels: {}". No reader sees that, but the next write removes it. The only sign is that the field still has an owner.
+// hidesEmptyField reports whether obj is a custom resource that may be stored with an empty map or
+// list in its metadata, such as "labels: {}". Readers never see that field, but the next write
+// removes it, and so changes the object. The only sign of the field is that managedFields still
+// lists it.
 func hidesEmptyField(w *Write, obj metav1.Object) bool {
 	if apiutil.SpeaksProtobuf(w.Kind) {
-		return false
+		return false // not a custom resource
 	}
+
 	sizes := map[string]int{
-		"f:labels": len(obj.GetLabels()), "f:annotations": len(obj.GetAnnotations()),
-		"f:finalizers": len(obj.GetFinalizers()), "f:ownerReferences": len(obj.GetOwnerReferences()),
+		"f:labels":          len(obj.GetLabels()),
+		"f:annotations":     len(obj.GetAnnotations()),
+		"f:finalizers":      len(obj.GetFinalizers()),
+		"f:ownerReferences": len(obj.GetOwnerReferences()),
 	}
 	for _, entry := range obj.GetManagedFields() {
-		var owned struct {
+		var fieldSet struct {
 			Metadata map[string]struct{} `json:"f:metadata"`
 		}
-		if entry.FieldsV1 == nil || utiljson.Unmarshal(entry.FieldsV1.GetRawBytes(), &owned) != nil {
-			return true
+		if entry.FieldsV1 == nil || utiljson.Unmarshal(entry.FieldsV1.GetRawBytes(), &fieldSet) != nil {
+			return true // an unreadable entry could list anything
 		}
-		for field := range owned.Metadata {
+		for field := range fieldSet.Metadata {
 			if size, listed := sizes[field]; listed && size == 0 {
 				return true
 			}

@@ -14,9 +14,11 @@ import (
 	"sigs.k8s.io/structured-merge-diff/v6/value"
 )
 
-// jsonIfCustom returns the JSON of an object with a Go type of the program's own, and otherwise
-// nil. structured-merge-diff reads Kubernetes' types without that, as it does in the API server.
-// But it lacks some rules of encoding/json, such as MarshalText and the tag ",string".
+// jsonIfCustom returns obj as JSON, or nil if obj is unstructured or has a type from k8s.io/api.
+//
+// structured-merge-diff can read the types from k8s.io/api by reflection, as it does in the API
+// server. It could misread other types, because it lacks some rules of encoding/json, such as
+// MarshalText and the ",string" tag option.
 func jsonIfCustom(obj metav1.Object) ([]byte, error) {
 	_, isUnstructured := obj.(*unstructured.Unstructured)
 	if isUnstructured || strings.HasPrefix(reflect.Indirect(reflect.ValueOf(obj)).Type().PkgPath(), "k8s.io/api/") {
@@ -25,13 +27,14 @@ func jsonIfCustom(obj metav1.Object) ([]byte, error) {
 	return json.Marshal(obj)
 }
 
-// valueOf returns an object for the comparison. objJSON is the result of jsonIfCustom.
+// valueOf returns obj as a structured-merge-diff value. objJSON is the result of jsonIfCustom.
 func valueOf(obj metav1.Object, objJSON []byte) (value.Value, error) {
 	if objJSON != nil {
 		var content object
 		err := utiljson.Unmarshal(objJSON, &content)
 		return value.NewValueInterface(content), err
 	}
+
 	if u, ok := obj.(*unstructured.Unstructured); ok {
 		return value.NewValueInterface(u.Object), nil
 	}
