@@ -11,17 +11,20 @@ import (
 	"github.com/wherry-dev/wherry/manager/metrics"
 )
 
-// expiryCollector reports when the certificate expires that a server has at the time of a scrape.
+// expiryCollector is a Prometheus collector for the expiry time of a server's certificate. It gets
+// the current certificate on every scrape.
 type expiryCollector struct {
-	desc   *prometheus.Desc
-	served func(*tls.ClientHelloInfo) (*tls.Certificate, error)
+	desc           *prometheus.Desc
+	getCertificate func(*tls.ClientHelloInfo) (*tls.Certificate, error)
 }
 
-// exportExpiry adds the metric for the server at an address, until remove is called.
-func exportExpiry(address string, served func(*tls.ClientHelloInfo) (*tls.Certificate, error)) (remove func()) {
+// exportExpiry registers the expiry metric for the server at address, and returns a function that
+// unregisters it.
+func exportExpiry(address string, getCertificate func(*tls.ClientHelloInfo) (*tls.Certificate, error)) (remove func()) {
 	desc := prometheus.NewDesc("wherry_webhook_certificate_expiry_timestamp_seconds",
 		"When the certificate of the webhook server expires, in Unix time.", nil, prometheus.Labels{"address": address})
-	c := &expiryCollector{desc: desc, served: served}
+	c := &expiryCollector{desc: desc, getCertificate: getCertificate}
+
 	err := metrics.Registry.Register(c)
 	if err != nil { // another server has the same address
 		return func() {}
@@ -29,13 +32,15 @@ func exportExpiry(address string, served func(*tls.ClientHelloInfo) (*tls.Certif
 	return func() { metrics.Registry.Unregister(c) }
 }
 
-func (c *expiryCollector) Describe(to chan<- *prometheus.Desc) { to <- c.desc }
+func (c *expiryCollector) Describe(ch chan<- *prometheus.Desc) { ch <- c.desc }
 
 // Collect reports nothing if there is no certificate.
-func (c *expiryCollector) Collect(to chan<- prometheus.Metric) {
-	defer func() { _ = recover() }() // a user's GetCertificate may use the connection, and a scrape has none
-	leaf, err := leafCertificate(c.served)
+func (c *expiryCollector) Collect(ch chan<- prometheus.Metric) {
+	// A user's GetCertificate may panic if it uses the TLS connection, because there is none here.
+	defer func() { _ = recover() }()
+
+	leaf, err := leafCertificate(c.getCertificate)
 	if err == nil {
-		to <- prometheus.MustNewConstMetric(c.desc, prometheus.GaugeValue, float64(leaf.NotAfter.Unix()))
+		ch <- prometheus.MustNewConstMetric(c.desc, prometheus.GaugeValue, float64(leaf.NotAfter.Unix()))
 	}
 }

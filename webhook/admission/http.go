@@ -20,36 +20,40 @@ import (
 )
 
 const (
-	// maxBody is the maximal size of a review. An object can have 3 MiB, and an
-	// update contains two of them.
+	// maxBody is the maximum size of an AdmissionReview. An object can be as large as 3 MiB, and
+	// the review of an update contains two objects.
 	maxBody = 7 << 20
-	// maxHead is how much of a review is searched for its version and UID. API
-	// servers send them first.
+
+	// maxHead is how many bytes at the start of an unreadable review are searched for its version
+	// and UID. API servers send those fields first.
 	maxHead = 512
-	// maxDiscarded is how much of an oversized review is read and dropped. A
-	// request of 3 MiB in protobuf can become some hundred MiB in JSON.
+
+	// maxDiscarded is how much of an oversized review is read and discarded. A protobuf request of
+	// 3 MiB can grow to several hundred MiB as JSON.
 	maxDiscarded = 1 << 30
 )
 
-// exclusionAdvice is the way out for an object that cannot be brought within the limits.
+// exclusionAdvice tells the user what to do with an object that cannot be made to fit the limits.
 const exclusionAdvice = "exclude it with the webhook's namespaceSelector or objectSelector"
 
 var defaultReviewType = metav1.TypeMeta{APIVersion: admissionv1.SchemeGroupVersion.String(), Kind: "AdmissionReview"}
 
-// ServeHTTP handles an admission review of version v1 or v1beta1. The HTTP
-// status is 200, also if the request is rejected, or if the review is too large
-// or too deep to be decoded. For a request that no API server would send, the
-// status is 400, 408, 413 or 415.
+// ServeHTTP handles an AdmissionReview of version v1 or v1beta1. The HTTP status is 200 even if the
+// request is denied, or if the review is too large or too deeply nested to decode. For a request
+// that no API server would send, the status is 400, 408, 413 or 415.
 func (wh *Webhook) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	ctx := r.Context()
 	if wh.WithContextFunc != nil {
 		ctx = wh.WithContextFunc(ctx, r)
 	}
+
+	// Keep the start of the body, so that refuse can find the UID if decoding fails.
 	body := &headRecorder{ReadCloser: r.Body}
 	if r.Body != nil {
 		r = r.WithContext(ctx) // a copy, because a handler must not change its request
 		r.Body = body
 	}
+
 	incoming, err := readReview(w, r)
 	if err != nil {
 		wh.refuse(w, body, err)
@@ -58,12 +62,13 @@ func (wh *Webhook) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	wh.write(w, http.StatusOK, incoming.TypeMeta, wh.Handle(ctx, Request{AdmissionRequest: *incoming.Request}))
 }
 
-// readReview returns a review with a request.
+// readReview decodes the body of r. On success, the Request of the result is not nil.
 func readReview(w http.ResponseWriter, r *http.Request) (*admissionv1.AdmissionReview, error) {
 	body, err := review.Read(w, r, maxBody)
 	if err != nil {
 		return nil, err
 	}
+
 	incoming := &admissionv1.AdmissionReview{}
 	if err := kubejson.Unmarshal(body, incoming); err != nil {
 		return nil, fmt.Errorf("couldn't decode the AdmissionReview: %w", err)
@@ -74,10 +79,12 @@ func readReview(w http.ResponseWriter, r *http.Request) (*admissionv1.AdmissionR
 	return incoming, nil
 }
 
-// refuse answers a review that could not be read. A user can cause one, for
-// example with many "<", each of which takes six bytes. The API server accepts
-// the denial only with status 200 and the UID of the request. It takes anything
-// else for a failed call, and under failurePolicy Ignore admits the object.
+// refuse denies a review that could not be read. An ordinary user can cause such a review, for
+// example with an object full of "<" characters, each of which takes six bytes in JSON.
+//
+// The API server accepts a denial only if it has HTTP status 200 and the UID of the request. It
+// treats any other response as a failed call, and with failurePolicy Ignore it then admits the
+// object.
 func (wh *Webhook) refuse(w http.ResponseWriter, body *headRecorder, err error) {
 	status := review.CodeOf(err)
 	reviewType, uid := identify(body.head)
@@ -86,8 +93,10 @@ func (wh *Webhook) refuse(w http.ResponseWriter, body *headRecorder, err error) 
 	}
 	response := Errored(int32(status), err)
 	wh.logger(nil).Error(err, "Cannot read the admission review", "code", status, "requestID", uid)
+
 	if uid != "" {
-		// A caller that is still sending would see a broken connection instead of the response.
+		// Drain the body. Otherwise a caller that is still sending would see a broken connection
+		// instead of the response.
 		_, _ = io.CopyN(io.Discard, body, maxDiscarded)
 		status, response.UID = http.StatusOK, uid
 	}
@@ -100,10 +109,12 @@ func isPastLimit(err error) bool {
 	return review.CodeOf(err) == http.StatusRequestEntityTooLarge || strings.Contains(err.Error(), "exceeded max depth")
 }
 
+// write sends response in an AdmissionReview of the given type, or of version v1 if that is empty.
 func (wh *Webhook) write(w http.ResponseWriter, status int, reviewType metav1.TypeMeta, response Response) {
 	if reviewType == (metav1.TypeMeta{}) {
 		reviewType = defaultReviewType
 	}
+
 	logger := wh.logger(nil)
 	logger.V(5).Info("Answering an admission request", "requestID", response.UID, "allowed", response.Allowed,
 		"code", response.Result.Code, "reason", response.Result.Reason, "message", response.Result.Message)
@@ -122,8 +133,9 @@ func (h *headRecorder) Read(p []byte) (int, error) {
 	return n, err
 }
 
-// identify returns the type and the UID from the beginning of a review. Both are
-// empty unless the request begins with its UID.
+// identify extracts the type and the request UID from the first bytes of a review. Both results are
+// empty unless "uid" is the first field of the request, and only "kind" and "apiVersion" precede
+// the request.
 func identify(head []byte) (metav1.TypeMeta, types.UID) {
 	decoder := json.NewDecoder(bytes.NewReader(head))
 	next := func() json.Token {
@@ -135,9 +147,10 @@ func identify(head []byte) (metav1.TypeMeta, types.UID) {
 		return text
 	}
 
-	// The text may end anywhere, so it is read token by token, and only up to the UID.
+	// head may be cut off anywhere, so read it token by token, and only as far as the UID.
 	var reviewType metav1.TypeMeta
-	for open := next() == json.Delim('{'); open; {
+	searching := next() == json.Delim('{')
+	for searching {
 		switch nextString() {
 		case "kind":
 			reviewType.Kind = nextString()
@@ -147,9 +160,9 @@ func identify(head []byte) (metav1.TypeMeta, types.UID) {
 			if next() == json.Delim('{') && nextString() == "uid" {
 				return reviewType, types.UID(nextString())
 			}
-			open = false
+			searching = false
 		default:
-			open = false
+			searching = false
 		}
 	}
 	return metav1.TypeMeta{}, ""

@@ -9,86 +9,101 @@ import (
 )
 
 const (
-	// noItem is the old index of an item that is new.
+	// noItem is the index for an item that has no counterpart in the old list.
 	noItem = -1
-	// maxSearchedLists is the number of lists in each other in which moved items are
-	// searched by content. Each of them reads all values below it.
+
+	// maxSearchedLists is the number of nested list levels at which items are matched by content.
+	// It limits the cost, because each level encodes all the values below it again.
 	maxSearchedLists = 8
 )
 
-// matchItems returns, for each item of after, its index in before or noItem. An
-// item is recognized by its content, else by its name, else by its position.
-func matchItems(before, after []any, lists int) []int {
+// matchItems pairs the items of a list before and after a defaulter has changed it. For each item
+// of after, it returns the index of that item in before, or noItem if the item is new. depth is the
+// number of lists that enclose this one.
+//
+// Items are matched by content first, then by name, and finally by position.
+func matchItems(before, after []any, depth int) []int {
 	m := newMatching(before, after)
-	if lists < maxSearchedLists && len(before) > 0 && len(before)+len(after) > 2 {
+
+	// Comparing contents is expensive, so skip it if there is at most one possible pair.
+	if depth < maxSearchedLists && len(before) > 0 && len(before)+len(after) > 2 {
 		m.byKey(contentOf)
-		if len(before) == len(after) && slices.Contains(m.old, noItem) {
-			// Items were probably changed in place. One that equals another old item does so by chance.
+		if len(before) == len(after) && slices.Contains(m.oldIndex, noItem) {
+			// The length is the same but some items differ, so they were probably changed in place.
+			// If one now equals a different old item, that is a coincidence. Start over.
 			m = newMatching(before, after)
 		}
 	}
+
 	m.byKey(nameOf)
 	m.byPosition()
-	return m.old
+	return m.oldIndex
 }
 
-// matching pairs the items of two lists.
+// A matching holds the pairs that have been found so far between the items of two lists.
 type matching struct {
 	before, after []any
-	old           []int  // by index in after
-	taken         []bool // by index in before
+	oldIndex      []int  // for each item of after, its index in before, or noItem
+	taken         []bool // for each item of before, whether it is paired
 }
 
 func newMatching(before, after []any) *matching {
-	return &matching{before: before, after: after, old: slices.Repeat([]int{noItem}, len(after)), taken: make([]bool, len(before))}
+	return &matching{
+		before:   before,
+		after:    after,
+		oldIndex: slices.Repeat([]int{noItem}, len(after)),
+		taken:    make([]bool, len(before)),
+	}
 }
 
-func (m *matching) pair(now, old int) { m.old[now], m.taken[old] = old, true }
+// pair records that after[i] corresponds to before[j].
+func (m *matching) pair(i, j int) { m.oldIndex[i], m.taken[j] = j, true }
 
-// byKey pairs free items that have the same key, unless it is empty. Of several
-// with one key, those at the same index are paired first, then the others in
-// their order.
+// byKey pairs the remaining items that have the same non-empty key.
 func (m *matching) byKey(keyOf func(any) string) {
 	keys := make([]string, len(m.after))
 	for i, item := range m.after {
-		if m.old[i] == noItem {
+		if m.oldIndex[i] == noItem {
 			keys[i] = keyOf(item)
 		}
 	}
 
-	// An item that has kept its place must not be taken by an earlier one with the same key.
-	free := map[string][]int{}
+	// First pair the items that kept their index, so that an earlier item with the same key cannot
+	// take their partner. Collect the indexes of the other old items by key.
+	unpaired := map[string][]int{}
 	for i, item := range m.before {
 		if m.taken[i] {
 			continue
 		}
 		switch key := keyOf(item); {
 		case key == "":
+			// An item without a key cannot be matched here.
 		case i < len(keys) && keys[i] == key:
 			m.pair(i, i)
 		default:
-			free[key] = append(free[key], i)
+			unpaired[key] = append(unpaired[key], i)
 		}
 	}
 
+	// Then pair the items that moved, in order.
 	for i, key := range keys {
-		if candidates := free[key]; m.old[i] == noItem && len(candidates) > 0 {
+		if candidates := unpaired[key]; m.oldIndex[i] == noItem && len(candidates) > 0 {
 			m.pair(i, candidates[0])
-			free[key] = candidates[1:]
+			unpaired[key] = candidates[1:]
 		}
 	}
 }
 
-// byPosition pairs each free item with the old item that followed its
-// predecessor, if that is free too.
+// byPosition pairs the remaining items by their place after the previous pair. If that pair used
+// before[j], the next unpaired item of after gets before[j+1], unless that is taken.
 func (m *matching) byPosition() {
 	next := 0
 	for i := range m.after {
-		if m.old[i] == noItem && next < len(m.before) && !m.taken[next] {
+		if m.oldIndex[i] == noItem && next < len(m.before) && !m.taken[next] {
 			m.pair(i, next)
 		}
-		if m.old[i] != noItem {
-			next = m.old[i] + 1
+		if m.oldIndex[i] != noItem {
+			next = m.oldIndex[i] + 1
 		}
 	}
 }

@@ -11,25 +11,30 @@ import (
 	"k8s.io/apimachinery/pkg/runtime"
 )
 
-// blameStored returns the error for a request that could not be decoded. If the cause is a value
-// in the stored object, it says so: the user would search the manifest, which may be correct.
-// Otherwise it returns err. It decodes into empty.
-func blameStored(err error, req Request, decoder Decoder, empty runtime.Object) error {
-	// An object of another kind is a mistake in the webhook configuration.
-	var kind runtime.TypeMeta
-	if json.Unmarshal(req.OldObject.Raw, &kind) != nil {
+// blameStored takes the error from decoding an object in req, and checks whether a value in the
+// stored object (req.OldObject) caused it. If so, it returns an error that says so, because the
+// user would otherwise look for the mistake in a manifest that may be correct. If not, it returns
+// err.
+//
+// scratch is an empty object of the webhook's type, which blameStored overwrites.
+func blameStored(err error, req Request, decoder Decoder, scratch runtime.Object) error {
+	// First decode only apiVersion and kind. If even that fails, the webhook is configured for the
+	// wrong kind, and the stored values are not to blame.
+	var typeMeta runtime.TypeMeta
+	if json.Unmarshal(req.OldObject.Raw, &typeMeta) != nil {
 		return err
 	}
-	onlyKind, _ := json.Marshal(kind) // two strings cannot fail
-	if decoder.DecodeRaw(runtime.RawExtension{Raw: onlyKind}, empty) != nil {
+	typeJSON, _ := json.Marshal(typeMeta) // encoding two strings cannot fail
+	if decoder.DecodeRaw(runtime.RawExtension{Raw: typeJSON}, scratch) != nil {
 		return err
 	}
 
-	// After a patch of another field, the new object has the same error as the stored one.
-	stored := decoder.DecodeRaw(req.OldObject, empty)
-	if stored == nil || !strings.HasSuffix(err.Error(), stored.Error()) {
+	// The stored object is to blame if it fails with the same error. That includes a patch of an
+	// unrelated field, where the new object inherits the bad value.
+	storedErr := decoder.DecodeRaw(req.OldObject, scratch)
+	if storedErr == nil || !strings.HasSuffix(err.Error(), storedErr.Error()) {
 		return err
 	}
 	return fmt.Errorf("the object that is stored in the cluster does not fit the operator's Go type "+
-		`(see "Correct a stored object" in Wherry's docs/debugging.md): %w`, stored)
+		`(see "Correct a stored object" in Wherry's docs/debugging.md): %w`, storedErr)
 }

@@ -17,23 +17,27 @@ import (
 	"github.com/wherry-dev/wherry/internal/pki"
 )
 
-// certificate is a serving certificate with a CA of its own. The CA's key is not kept, so it can sign nothing else.
+// A certificate is a serving certificate together with the CA that was created for it. The CA's key
+// is discarded, so the CA can sign nothing else.
 type certificate struct {
 	tls.Certificate
 	ca               *x509.Certificate
 	chainPEM, keyPEM []byte
 }
 
-// issue creates a certificate and its CA. now is the time of the API server. That time can come from a proxy whose clock is
-// ahead, so the validity begins by the local clock if that is earlier.
+// issue creates a certificate for hosts, and its CA. Both expire when lifetime has passed since
+// now, which is the API server's time.
 func issue(hosts []string, now time.Time, lifetime time.Duration) (*certificate, error) {
-	earlier := max(0, time.Until(now))
-	valid := pki.Validity{Now: now.Add(-earlier), Lifetime: earlier + lifetime}
-	ca, err := pki.NewAuthority("webhook CA "+rand.Text(), valid)
+	// now may come from a proxy whose clock is ahead. So start the validity period at the local
+	// time if that is earlier, without moving its end.
+	clockLead := max(0, time.Until(now))
+	validity := pki.Validity{Now: now.Add(-clockLead), Lifetime: clockLead + lifetime}
+
+	ca, err := pki.NewAuthority("webhook CA "+rand.Text(), validity)
 	if err != nil {
 		return nil, err
 	}
-	leaf, err := pki.NewServer("webhook server", slices.Compact(slices.Sorted(slices.Values(hosts))), valid, ca)
+	leaf, err := pki.NewServer("webhook server", slices.Compact(slices.Sorted(slices.Values(hosts))), validity, ca)
 	if err != nil {
 		return nil, err
 	}
@@ -41,20 +45,24 @@ func issue(hosts []string, now time.Time, lifetime time.Duration) (*certificate,
 	if err != nil {
 		return nil, err
 	}
+
 	c := parse(bundle(leaf.Certificate, ca.Certificate), keyPEM, now)
 	if c == nil {
-		return nil, fmt.Errorf("a new certificate is not valid at %s: check the clocks of this node and the API server", now.Format(time.RFC3339))
+		return nil, fmt.Errorf("a new certificate is not valid at %s: check the clocks of this node and the API server",
+			now.Format(time.RFC3339))
 	}
 	return c, nil
 }
 
-// parse returns nil for a certificate that is absent, damaged, expired or not valid yet.
+// parse decodes a certificate and its key. chainPEM must hold the serving certificate followed by
+// its CA. parse returns nil if the certificate is absent, damaged, expired or not yet valid.
 func parse(chainPEM, keyPEM []byte, now time.Time) *certificate {
 	pair, err := tls.X509KeyPair(chainPEM, keyPEM)
 	chain := unexpired(chainPEM, now)
 	if err != nil || len(chain) != 2 || chain[0].CheckSignatureFrom(chain[1]) != nil {
 		return nil
 	}
+
 	pair.Leaf = chain[0]
 	c := &certificate{Certificate: pair, ca: chain[1], chainPEM: chainPEM, keyPEM: keyPEM}
 	if !c.validAt(now) {
@@ -63,18 +71,21 @@ func parse(chainPEM, keyPEM []byte, now time.Time) *certificate {
 	return c
 }
 
-// validAt is false for nil.
+// validAt reports whether now is within the validity period of c. It returns false if c is nil.
 func (c *certificate) validAt(now time.Time) bool {
 	return c != nil && !now.Before(c.Leaf.NotBefore) && !now.After(c.Leaf.NotAfter)
 }
 
-// due reports whether two thirds of the certificate's life are over. Its life counts as lifetime at most, because a clock
-// that is behind makes the validity begin long before the certificate was issued.
+// due reports whether c should be renewed, because less than a third of its life remains.
+//
+// Its life is the validity period without the backdating by pki.ClockSkew, but at most lifetime.
+// The cap is needed because a local clock that is behind makes the period start long before the
+// certificate was issued.
 func (c *certificate) due(now time.Time, lifetime time.Duration) bool {
 	return c.Leaf.NotAfter.Sub(now) < min(lifetime, c.Leaf.NotAfter.Sub(c.Leaf.NotBefore)-pki.ClockSkew)/3
 }
 
-// covers is false for nil.
+// covers reports whether c is valid for all of the hosts. It returns false if c is nil.
 func (c *certificate) covers(hosts []string) bool {
 	return c != nil && !slices.ContainsFunc(hosts, func(host string) bool { return c.Leaf.VerifyHostname(host) != nil })
 }
@@ -87,17 +98,18 @@ func (c *certificate) hosts() []string {
 	return hosts
 }
 
-// unexpired returns the certificates in a PEM text that have not expired. A damaged text has none.
+// unexpired parses the PEM certificates in text, and returns those that have not expired. It
+// ignores parse errors.
 func unexpired(text []byte, now time.Time) []*x509.Certificate {
 	all, _ := cert.ParseCertsPEM(text)
 	return slices.DeleteFunc(all, func(c *x509.Certificate) bool { return now.After(c.NotAfter) })
 }
 
-// bundle returns certificates as PEM, each one once.
+// bundle encodes certificates as PEM, leaving out duplicates.
 func bundle(certificates ...*x509.Certificate) (text []byte) {
 	for _, c := range certificates {
-		if one := pki.CertificatePEM(c); !bytes.Contains(text, one) {
-			text = append(text, one...)
+		if block := pki.CertificatePEM(c); !bytes.Contains(text, block) {
+			text = append(text, block...)
 		}
 	}
 	return text

@@ -9,11 +9,13 @@ import (
 	"time"
 )
 
-// clockTolerance is the least difference between two clocks that counts. A Date header has only seconds, and takes time to arrive.
+// clockTolerance is the precision of the offset between the two clocks. Smaller differences are
+// ignored, because a Date header has only whole seconds, and takes time to arrive.
 const clockTolerance = time.Minute
 
-// serverClock tells the time of the API server, from the Date header of its responses. The API server verifies the certificate,
-// so its clock decides what is valid. Without that header, the time is the local one.
+// A serverClock estimates the API server's time from the Date header of its responses. The API
+// server verifies the webhook certificate, so its clock decides whether the certificate is valid.
+// Until a Date header has arrived, a serverClock shows the local time.
 type serverClock struct {
 	ahead atomic.Int64 // a time.Duration: how far the API server's clock is ahead of the local one
 }
@@ -25,6 +27,7 @@ func (c *serverClock) now() time.Time { return time.Now().Add(c.offset()) }
 // wrap returns a transport whose responses set the clock.
 func (c *serverClock) wrap(next http.RoundTripper) http.RoundTripper { return &dateReader{next, c} }
 
+// dateReader is an http.RoundTripper that updates clock from the Date header of each response.
 type dateReader struct {
 	next  http.RoundTripper
 	clock *serverClock
@@ -32,14 +35,16 @@ type dateReader struct {
 
 func (d *dateReader) RoundTrip(req *http.Request) (*http.Response, error) {
 	response, err := d.next.RoundTrip(req)
-	if err != nil || response.StatusCode >= http.StatusInternalServerError { // such a status can come from a load balancer
+	// Ignore the date of a 5xx response, which may come from a load balancer.
+	if err != nil || response.StatusCode >= http.StatusInternalServerError {
 		return response, err
 	}
+
 	if date, err := http.ParseTime(response.Header.Get("Date")); err == nil {
 		d.clock.ahead.Store(int64(time.Until(date).Truncate(clockTolerance)))
 	}
 	return response, nil
 }
 
-// WrappedRoundTripper lets client-go find the transport below.
+// WrappedRoundTripper lets client-go find the underlying transport.
 func (d *dateReader) WrappedRoundTripper() http.RoundTripper { return d.next }

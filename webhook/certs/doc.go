@@ -1,14 +1,18 @@
 // SPDX-FileCopyrightText: The Wherry Authors
 // SPDX-License-Identifier: Apache-2.0
 
-// Package certs gives a webhook server its certificate without cert-manager. The certificate lives in a Secret, all replicas
-// serve it from memory, and its CA is written into the webhook configurations and CRDs that call them.
+// Package certs gives a webhook server its certificate without cert-manager. The certificate is
+// stored in a Secret, and all replicas serve it from memory. Its CA is written into the webhook
+// configurations and CRDs that call the server. The package needs neither caches nor leader
+// election.
 //
-// It needs get, create and update on the Secret, and get and patch on those objects. With watch on them, a CA that someone removes
-// is written again at once instead of within ten seconds. It needs neither caches nor leadership.
+// The operator needs the RBAC verbs get, create and update on the Secret, and get and patch on
+// those webhook configurations and CRDs. If it may also watch them, it restores a removed CA at
+// once instead of within ten seconds.
 //
-// The right to patch a mutating webhook configuration is close to that of an administrator: its holder can add a webhook that
-// changes any object. With cert-manager, an operator does not need that right.
+// Permission to patch a mutating webhook configuration is nearly as powerful as being an
+// administrator, because it allows adding a webhook that changes any object. With cert-manager, an
+// operator does not need that permission.
 //
 // # A CA that somebody has removed
 //

@@ -18,11 +18,12 @@ import (
 
 // Options say where the certificate is kept, and who must trust it.
 type Options struct {
-	// Namespace is that of Secret and Service. Default: the pod's.
+	// Namespace is the namespace of the Secret and the Service. It defaults to the pod's namespace.
 	Namespace string
 
-	// Secret is the name of the Secret with the certificate. It is created if it does not exist. One that holds someone
-	// else's certificate is refused. Deleting it renews the certificate.
+	// Secret is the name of the Secret that stores the certificate. The Secret is created if it
+	// does not exist, and rejected if it holds someone else's certificate. Deleting the Secret
+	// renews the certificate.
 	//
 	// To move from cert-manager to this package, remove cert-manager's inject-ca-from annotations
 	// from your manifests, and name a new Secret here.
@@ -34,12 +35,13 @@ type Options struct {
 	// Hosts are further DNS names or IP addresses, for webhooks that are called by URL.
 	Hosts []string
 
-	// These name the objects that get the CA, in each webhook that calls Service or one of Hosts. An object that does not
-	// exist gets it when it appears.
+	// These fields name the objects into which the CA is written. Within each object, only the
+	// webhooks that call Service or one of Hosts receive the CA. An object that does not exist yet
+	// receives the CA when it is created.
 	MutatingWebhookConfigurations, ValidatingWebhookConfigurations, CustomResourceDefinitions []string
 
-	// Lifetime is how long a certificate and its CA are valid. Both are renewed after two thirds of it. Default: a year.
-	// The minimum, meant for tests, is 30 seconds.
+	// Lifetime is how long a certificate and its CA are valid. Both are renewed after two thirds of
+	// that time. The default is a year. The minimum, meant for tests, is 30 seconds.
 	Lifetime time.Duration
 }
 
@@ -56,12 +58,13 @@ func (o *Options) complete() error {
 	case o.Service == "" && len(o.Hosts) == 0:
 		return errors.New("set Service or Hosts to the name under which the API server calls the webhooks")
 	case o.Namespace == "":
-		own, err := readNamespace("/var/run/secrets/kubernetes.io/serviceaccount/namespace")
+		namespace, err := readNamespace("/var/run/secrets/kubernetes.io/serviceaccount/namespace")
 		if err != nil {
 			return err
 		}
-		o.Namespace = own
+		o.Namespace = namespace
 	}
+
 	for _, name := range slices.Concat([]string{o.Namespace, o.Secret}, o.hosts(),
 		o.MutatingWebhookConfigurations, o.ValidatingWebhookConfigurations, o.CustomResourceDefinitions) {
 		if net.ParseIP(name) == nil && len(validation.IsDNS1123Subdomain(name)) > 0 {
@@ -73,11 +76,11 @@ func (o *Options) complete() error {
 
 // readNamespace returns the pod's namespace from a file of its service account.
 func readNamespace(file string) (string, error) {
-	own, err := os.ReadFile(file)
+	content, err := os.ReadFile(file)
 	if err != nil {
 		return "", fmt.Errorf("set Namespace if the program does not run in a pod: %w", err)
 	}
-	return strings.TrimSpace(string(own)), nil
+	return strings.TrimSpace(string(content)), nil
 }
 
 // hosts returns the names for which the certificate must be valid.
@@ -88,14 +91,17 @@ func (o *Options) hosts() []string {
 	return append([]string{o.Service + "." + o.Namespace + ".svc"}, o.Hosts...)
 }
 
-// interval is the time between two looks at the Secret and the named objects.
+// interval returns how often the Secret and the objects that receive the CA are checked. Like the
+// durations below, it shrinks with a short Lifetime, so that a renewal still finishes in time.
 func (o *Options) interval() time.Duration { return min(10*time.Second, o.Lifetime/100) }
 
 // retryInterval is the time before the first retry after a failure.
 func (o *Options) retryInterval() time.Duration { return o.interval() / 10 }
 
-// leadTime is how long a CA is published before its certificate is served, so that every API server knows it.
+// leadTime is how long a new CA is published before its certificate is served, so that every API
+// server has time to load the CA.
 func (o *Options) leadTime() time.Duration { return min(time.Minute, o.Lifetime/10) }
 
-// overlap is how long an old CA stays trusted, for replicas that have not read the new certificate.
+// overlap is how long the old CA stays trusted after a renewal, for the sake of replicas that have
+// not read the new certificate yet.
 func (o *Options) overlap() time.Duration { return min(time.Hour, o.Lifetime/10) }

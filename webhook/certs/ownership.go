@@ -14,41 +14,49 @@ import (
 	"github.com/wherry-dev/wherry/client"
 )
 
-// conversionCA is how managedFields list the CA of a CRD's conversion webhook.
+// conversionCA is the managedFields field set that contains only the caBundle of a CRD's conversion
+// webhook.
 const conversionCA = `{"f:spec":{"f:conversion":{"f:webhook":{"f:clientConfig":{"f:caBundle":{}}}}}}`
 
-// disownCAs leaves the CA in each CRD without a field manager.
+// disownCAs removes the field manager of the caBundle from each CRD, so that the CRD can be rolled
+// back to a release without a conversion webhook.
 //
-// An earlier release of a CRD may have no conversion webhook. A server-side apply of that release would keep a CA that has a
-// manager, and the API server would refuse the result. A CA without one is removed with its webhook, and stays in any other apply.
-func (k *keeper) disownCAs(ctx context.Context) (failed error) {
+// A server-side apply of such a release would keep a caBundle that has another manager, and the API
+// server would reject the resulting CRD. A caBundle without a manager is removed together with its
+// webhook, and survives any other apply.
+func (k *keeper) disownCAs(ctx context.Context) (errs error) {
 	ctx, cancel := context.WithTimeout(ctx, syncLimit)
 	defer cancel()
+
 	for _, t := range k.targets {
 		err := t.disownCA(ctx, k.client)
 		if err != nil {
-			failed = errors.Join(failed, fmt.Errorf("patch the managedFields of %s: %w", t, err))
+			errs = errors.Join(errs, fmt.Errorf("patch the managedFields of %s: %w", t, err))
 		}
 	}
-	return failed
+	return errs
 }
 
-// disownCA takes a request of its own, because the writer of a field always becomes its manager.
+// disownCA removes the managedFields entries of t that own only the caBundle. This cannot be part
+// of the patch that writes the CA, because the writer of a field always becomes its manager.
 func (t *target) disownCA(ctx context.Context, c client.Writer) error {
-	ours, _ := t.clientConfigs(t.object)
+	configs, _ := t.clientConfigs(t.object)
 	managers := t.object.GetManagedFields()
-	others := slices.DeleteFunc(slices.Clone(managers), managesOnlyTheCA)
-	// The API server ignores a patch that leaves no manager.
-	if len(ours) == 0 || len(others) == len(managers) || len(others) == 0 {
+	otherManagers := slices.DeleteFunc(slices.Clone(managers), managesOnlyTheCA)
+
+	// There is nothing to do if t does not call this server, or has no such entry. Nor can the last
+	// entry be removed, because the API server ignores a patch that leaves no manager.
+	if len(configs) == 0 || len(otherManagers) == len(managers) || len(otherManagers) == 0 {
 		return nil
 	}
-	changed := t.object.DeepCopy()
-	changed.SetManagedFields(others)
-	err := c.Patch(ctx, changed, client.MergeFromWithOptions(t.object, client.MergeFromWithOptimisticLock{}))
+
+	obj := t.object.DeepCopy()
+	obj.SetManagedFields(otherManagers)
+	err := c.Patch(ctx, obj, client.MergeFromWithOptions(t.object, client.MergeFromWithOptimisticLock{}))
 	if err != nil {
 		return err
 	}
-	t.keep(changed)
+	t.keep(obj)
 	return nil
 }
 

@@ -14,30 +14,35 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 )
 
-// The Secret has these keys beside tls.crt and tls.key, and this annotation.
+// These are the Secret's data keys in addition to tls.crt and tls.key, and its annotation.
 const (
-	trustedKey   = "ca.crt"
-	nextChainKey = "next.crt"
-	nextKeyKey   = "next.key"
-	ownedMark    = "wherry.dev/webhook-certificate"
+	trustedKey   = "ca.crt"   // all CAs that the targets must trust
+	nextChainKey = "next.crt" // during a renewal, the new certificate and its CA
+	nextKeyKey   = "next.key" // during a renewal, the new private key
+
+	// ownedMark is the annotation that marks a Secret as managed by this package.
+	ownedMark = "wherry.dev/webhook-certificate"
 )
 
 var errForeignSecret = errors.New("it holds a certificate that this program did not create: " +
 	"name another Secret, or delete this one if it is yours and nothing else uses it")
 
-// state is what the Secret holds.
+// state is the decoded content of the Secret.
 type state struct {
-	current *certificate // is served
-	next    *certificate // will be served once its CA is known everywhere; usually nil
-	trusted []*x509.Certificate
+	current *certificate        // the certificate to serve
+	next    *certificate        // its successor during a renewal; otherwise nil
+	trusted []*x509.Certificate // CAs to keep publishing, such as that of the previous certificate
 }
 
-// stateOf leaves out certificates that cannot be served now.
+// stateOf decodes secret, and leaves out certificates that are damaged or not valid at now. It
+// returns errForeignSecret if the Secret holds certificate data that this package did not write.
 func stateOf(secret *corev1.Secret, now time.Time) (state, error) {
 	data := secret.Data
-	if !metav1.HasAnnotation(secret.ObjectMeta, ownedMark) && len(data[corev1.TLSCertKey])+len(data[corev1.TLSPrivateKeyKey])+len(data[trustedKey]) > 0 {
+	if !metav1.HasAnnotation(secret.ObjectMeta, ownedMark) &&
+		len(data[corev1.TLSCertKey])+len(data[corev1.TLSPrivateKeyKey])+len(data[trustedKey]) > 0 {
 		return state{}, errForeignSecret
 	}
+
 	s := state{
 		current: parse(data[corev1.TLSCertKey], data[corev1.TLSPrivateKeyKey], now),
 		next:    parse(data[nextChainKey], data[nextKeyKey], now),
@@ -49,7 +54,7 @@ func stateOf(secret *corev1.Secret, now time.Time) (state, error) {
 	return s, nil
 }
 
-// cas returns the CAs that the named objects must have, as PEM.
+// cas returns the PEM bundle of the CAs that every target must trust.
 func (s *state) cas() []byte {
 	all := append(slices.Clone(s.trusted), s.current.ca)
 	if s.next != nil {
@@ -58,8 +63,8 @@ func (s *state) cas() []byte {
 	return bundle(all...)
 }
 
-// certificateFor returns the certificate to serve under these names, or nil. The next one is served before its time if calls
-// would fail with the current one.
+// certificateFor returns the certificate to serve for hosts, or nil if none covers them all. It
+// returns the next certificate ahead of time if calls would fail with the current one.
 func (s *state) certificateFor(hosts []string) *certificate {
 	for _, c := range []*certificate{s.current, s.next} {
 		if c.covers(hosts) {
@@ -69,12 +74,13 @@ func (s *state) certificateFor(hosts []string) *certificate {
 	return nil
 }
 
-// writeTo keeps the other keys of the Secret.
+// writeTo stores s in secret, and leaves unrelated keys as they are.
 func (s *state) writeTo(secret *corev1.Secret) {
 	metav1.SetMetaDataAnnotation(&secret.ObjectMeta, ownedMark, "true")
 	if secret.Data == nil {
 		secret.Data = map[string][]byte{}
 	}
+
 	data := secret.Data
 	data[corev1.TLSCertKey], data[corev1.TLSPrivateKeyKey] = s.current.chainPEM, s.current.keyPEM
 	delete(data, nextChainKey)
@@ -85,25 +91,35 @@ func (s *state) writeTo(secret *corev1.Secret) {
 	data[trustedKey] = s.cas()
 }
 
-// advance takes the next step of a renewal, if it is time for one. published says for how long all named objects have had
-// the CAs of this state. served is the certificate of this replica, or nil.
-func (s *state) advance(o *Options, now time.Time, published time.Duration, served *certificate) (err error) {
+// advance issues the first certificate, or takes the next step of a renewal if one is due. A
+// renewal has three steps:
+//
+//  1. Issue the next certificate, whose CA the keeper then publishes to the targets.
+//  2. After o.leadTime, make that certificate the current one.
+//  3. After o.overlap, stop trusting the old CA.
+//
+// publishedFor is how long every target has had the CAs of s. served is the certificate that this
+// replica is serving, or nil.
+func (s *state) advance(o *Options, now time.Time, publishedFor time.Duration, served *certificate) (err error) {
 	switch newest := cmp.Or(s.next, s.current); {
 	case s.current == nil && served.validAt(now):
-		s.current = served // the Secret was deleted or damaged, which must not interrupt the webhooks
+		// The Secret was deleted or damaged. Keep the served certificate during an ordinary
+		// renewal, so that the webhooks are not interrupted.
+		s.current = served
 		s.next, err = issue(o.hosts(), now, o.Lifetime)
 	case s.current == nil:
 		s.current, err = issue(o.hosts(), now, o.Lifetime)
 	case !newest.covers(o.hosts()):
-		// During a rolling update, other replicas still need the old names.
+		// The options have a new host. Include the old hosts too, because other replicas still need
+		// them during a rolling update.
 		s.next, err = issue(slices.Concat(s.current.hosts(), newest.hosts(), o.hosts()), now, o.Lifetime)
 	case s.next != nil:
-		if published >= o.leadTime() {
+		if publishedFor >= o.leadTime() { // step 2
 			s.current, s.next = s.next, nil
 		}
-	case s.current.due(now, o.Lifetime):
+	case s.current.due(now, o.Lifetime): // step 1
 		s.next, err = issue(o.hosts(), now, o.Lifetime)
-	case published >= o.overlap():
+	case publishedFor >= o.overlap(): // step 3
 		s.trusted = nil
 	}
 	return err

@@ -17,8 +17,8 @@ import (
 	"github.com/wherry-dev/wherry/client"
 )
 
-// target is a webhook configuration or a CRD that gets the CAs. It is unstructured, so that a write keeps the fields of newer
-// API servers.
+// A target is a webhook configuration or a CRD into which the CAs are written. The object is kept
+// unstructured, so that a write preserves fields that only newer API servers know.
 type target struct {
 	kind    metav1.TypeMeta
 	name    string
@@ -26,12 +26,19 @@ type target struct {
 	object  *unstructured.Unstructured // as last read or written; empty if the read failed
 }
 
+// targetsOf returns a target for each object that o names.
 func targetsOf(o *Options) (all []*target) {
 	add := func(apiVersion, kind string, names []string) {
 		for _, name := range names {
-			all = append(all, &target{metav1.TypeMeta{APIVersion: apiVersion, Kind: kind}, name, o, &unstructured.Unstructured{}})
+			all = append(all, &target{
+				kind:    metav1.TypeMeta{APIVersion: apiVersion, Kind: kind},
+				name:    name,
+				options: o,
+				object:  &unstructured.Unstructured{},
+			})
 		}
 	}
+
 	add("apiextensions.k8s.io/v1", "CustomResourceDefinition", o.CustomResourceDefinitions)
 	add("admissionregistration.k8s.io/v1", "MutatingWebhookConfiguration", o.MutatingWebhookConfigurations)
 	add("admissionregistration.k8s.io/v1", "ValidatingWebhookConfiguration", o.ValidatingWebhookConfigurations)
@@ -40,12 +47,14 @@ func targetsOf(o *Options) (all []*target) {
 
 func (t *target) String() string { return t.kind.Kind + " " + t.name }
 
-// read updates object. A CRD can have megabytes, so it is downloaded only if it has changed.
+// read refreshes t.object. A CRD can be megabytes in size, so read first fetches only the metadata,
+// and downloads the whole object only if its resourceVersion has changed.
 func (t *target) read(ctx context.Context, c client.Reader) error {
-	key, head := client.ObjectKey{Name: t.name}, &metav1.PartialObjectMetadata{TypeMeta: t.kind}
-	if known := t.object.GetResourceVersion(); known != "" && c.Get(ctx, key, head) == nil && head.ResourceVersion == known {
+	key, metadata := client.ObjectKey{Name: t.name}, &metav1.PartialObjectMetadata{TypeMeta: t.kind}
+	if version := t.object.GetResourceVersion(); version != "" && c.Get(ctx, key, metadata) == nil && metadata.ResourceVersion == version {
 		return nil
 	}
+
 	obj := &unstructured.Unstructured{}
 	obj.SetGroupVersionKind(t.kind.GroupVersionKind())
 	err := c.Get(ctx, key, obj)
@@ -53,18 +62,23 @@ func (t *target) read(ctx context.Context, c client.Reader) error {
 	return err
 }
 
-// keep stores an object without the schemas of a CRD.
+// keep stores obj as t.object. It drops the versions of a CRD, whose schemas are large and not
+// needed here.
 func (t *target) keep(obj *unstructured.Unstructured) {
 	unstructured.RemoveNestedField(obj.Object, "spec", "versions")
 	t.object = obj
 }
 
-// clientConfigs returns those parts of an object that call this server, and the number that call others.
+// clientConfigs returns the clientConfig of each webhook in obj that calls this server, and the
+// number of webhooks that call other servers. The maps are not copies, so changing them changes
+// obj.
 func (t *target) clientConfigs(obj *unstructured.Unstructured) (ours []map[string]any, others int) {
+	// A webhook configuration has a list of webhooks, whereas a CRD has at most one.
 	hooks, _ := obj.Object["webhooks"].([]any)
 	if conversion, found, _ := unstructured.NestedFieldNoCopy(obj.Object, "spec", "conversion", "webhook"); found {
 		hooks = []any{conversion}
 	}
+
 	for _, hook := range hooks {
 		fields, _ := hook.(map[string]any)
 		if config, _ := fields["clientConfig"].(map[string]any); slices.Contains(t.options.hosts(), hostOf(config)) {
@@ -74,7 +88,8 @@ func (t *target) clientConfigs(obj *unstructured.Unstructured) (ours []map[strin
 	return ours, len(hooks) - len(ours)
 }
 
-// hostOf returns the name that the API server expects in the certificate.
+// hostOf returns the host that a clientConfig calls, which is the name that the API server expects
+// in the certificate.
 func hostOf(config map[string]any) string {
 	if u, err := url.Parse(textAt(config, "url")); err == nil && u.Host != "" {
 		return u.Hostname()
@@ -96,12 +111,14 @@ func (t *target) hosts() (all []string) {
 	return all
 }
 
+// casOf returns the unexpired CAs in the caBundle of a clientConfig.
 func casOf(config map[string]any, now time.Time) []*x509.Certificate {
-	text, _ := base64.StdEncoding.DecodeString(textAt(config, "caBundle")) // the API server has encoded it
+	// The API server always sends valid base64.
+	text, _ := base64.StdEncoding.DecodeString(textAt(config, "caBundle"))
 	return unexpired(text, now)
 }
 
-// trusted returns the CAs that the object has for this server.
+// trusted returns the unexpired CAs of all the webhooks in t that call this server.
 func (t *target) trusted(now time.Time) (all []*x509.Certificate) {
 	configs, _ := t.clientConfigs(t.object)
 	for _, config := range configs {
@@ -110,26 +127,30 @@ func (t *target) trusted(now time.Time) (all []*x509.Certificate) {
 	return all
 }
 
-// distrusts reports whether a webhook of the object calls this server without the CA of c.
+// distrusts reports whether any webhook in t calls this server, but lacks the CA of c.
 func (t *target) distrusts(c *certificate, now time.Time) bool {
 	configs, _ := t.clientConfigs(t.object)
-	return slices.ContainsFunc(configs, func(config map[string]any) bool { return !slices.ContainsFunc(casOf(config, now), c.ca.Equal) })
+	return slices.ContainsFunc(configs, func(config map[string]any) bool {
+		return !slices.ContainsFunc(casOf(config, now), c.ca.Equal)
+	})
 }
 
-// publish writes the CAs if the object has others. That fails with a conflict if it has changed since it was read.
+// publish sets the caBundle to cas in each webhook that calls this server. It sends a patch only if
+// a caBundle differed. The patch fails with a conflict if the object has changed since it was read.
 func (t *target) publish(ctx context.Context, c client.Writer, cas []byte) (differed bool, err error) {
-	changed, text := t.object.DeepCopy(), base64.StdEncoding.EncodeToString(cas)
-	configs, _ := t.clientConfigs(changed)
+	obj, caBundle := t.object.DeepCopy(), base64.StdEncoding.EncodeToString(cas)
+	configs, _ := t.clientConfigs(obj)
 	for _, config := range configs {
-		differed = differed || config["caBundle"] != text
-		config["caBundle"] = text
+		differed = differed || config["caBundle"] != caBundle
+		config["caBundle"] = caBundle
 	}
 	if !differed {
 		return false, nil
 	}
-	if err := c.Patch(ctx, changed, client.MergeFromWithOptions(t.object, client.MergeFromWithOptimisticLock{})); err != nil {
+
+	if err := c.Patch(ctx, obj, client.MergeFromWithOptions(t.object, client.MergeFromWithOptimisticLock{})); err != nil {
 		return true, err
 	}
-	t.keep(changed)
+	t.keep(obj)
 	return true, nil
 }

@@ -14,13 +14,16 @@ import (
 	"github.com/wherry-dev/wherry/client"
 )
 
-// refusedWatchPause is the time between two watches that the role does not allow. Each refusal is a line in the audit log.
+// refusedWatchPause is how long to wait before retrying a watch that RBAC forbids. It is long
+// because every rejected attempt adds a line to the audit log.
 const refusedWatchPause = 10 * time.Minute
 
-// follow signals on changed whenever a target may have changed, until ctx ends. It only brings the next sync forward, so a
-// watch that fails or hangs costs no more than one interval.
+// follow watches t until ctx ends, and signals on changed whenever t may have changed. The signal
+// only makes the next periodic sync happen sooner. So if the watch fails or hangs, a change is
+// still noticed within one interval.
 func (k *keeper) follow(ctx context.Context, t *target, changed chan<- struct{}) {
-	for reported := false; ; {
+	wasFailing := false
+	for {
 		err := t.watch(ctx, k.client, changed)
 		pause := k.options.retryInterval()
 		if apierrors.IsForbidden(err) {
@@ -28,29 +31,35 @@ func (k *keeper) follow(ctx context.Context, t *target, changed chan<- struct{})
 		} else if err != nil {
 			pause = k.options.interval()
 		}
-		if err != nil && ctx.Err() == nil && !reported {
+
+		// Log only the first of several failures in a row.
+		if err != nil && ctx.Err() == nil && !wasFailing {
 			k.log.Info("Cannot watch an object that gets the webhook CA, so a removed CA is noticed later; the role needs the verb watch",
 				"object", t.String(), "interval", k.options.interval(), "error", err.Error())
 		}
-		reported = err != nil
+		wasFailing = err != nil
+
 		if !sleep(ctx, pause) {
 			return
 		}
 	}
 }
 
-// watch signals each event of one watch. The watch names no version, so its first event is the current object, and no change
-// between two watches is missed. The field selector is what a role with resourceNames requires.
+// watch runs a single watch of t until it ends, and signals on changed for each event. The watch
+// sets no resourceVersion, so it begins with an event for the current object. That covers any
+// change since the previous watch.
 func (t *target) watch(ctx context.Context, c client.WithWatch, changed chan<- struct{}) error {
 	list := &metav1.PartialObjectMetadataList{TypeMeta: metav1.TypeMeta{APIVersion: t.kind.APIVersion, Kind: t.kind.Kind + "List"}}
+	// A role with resourceNames allows a watch only with this field selector.
 	events, err := c.Watch(ctx, list, client.MatchingFields{"metadata.name": t.name})
 	if err != nil {
 		return err
 	}
 	defer events.Stop()
+
 	for event := range events.ResultChan() {
 		if event.Type == watch.Error {
-			return nil // an expired watch or a lost connection; the next one starts afresh
+			return nil // the watch expired or lost its connection; follow starts a new one
 		}
 		select {
 		case changed <- struct{}{}:
@@ -60,7 +69,7 @@ func (t *target) watch(ctx context.Context, c client.WithWatch, changed chan<- s
 	return nil
 }
 
-// sleep reports whether d has passed before ctx ended.
+// sleep waits for d or until ctx ends, and returns false if ctx has ended.
 func sleep(ctx context.Context, d time.Duration) bool {
 	select {
 	case <-ctx.Done():

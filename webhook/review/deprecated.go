@@ -9,16 +9,17 @@ import (
 	"github.com/go-logr/logr"
 )
 
-// Check checks the group, kind and version of a review. If the review has none
-// of them, the first version is assumed and set. The error is always a *Refusal.
+// Check verifies that review has the given group and kind, and one of the versions. If the review
+// has no group, kind or version at all, Check assumes the first version and sets it. Any error is a
+// *Refusal.
 //
 // Deprecated: Use [Unmarshal], which also decodes the review.
 func Check(review Typed, group, kind string, versions ...string) error {
 	return checkKind(review, group, kind, versions)
 }
 
-// Send sends a JSON body with the given status, and reports whether it could be
-// written. If not, the server may still read body, so it must not be changed.
+// Send sends a JSON body with the given status, and reports whether the body could be written. If
+// not, the server may still be reading body, so the caller must not modify it.
 //
 // Deprecated: Use [Write], which also encodes the review.
 func Send(w http.ResponseWriter, log logr.Logger, status int, body []byte) (taken bool) {

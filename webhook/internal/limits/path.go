@@ -3,42 +3,46 @@
 
 package limits
 
-// indexLength is the length that a list index is taken to add to a path.
+// indexLength is an estimate of how many bytes a list index adds to a path.
 const indexLength = len("/1000")
 
-// HasLongPath reports whether the JSON text has an object or list whose path is
-// longer than about length bytes, or that lies more than levels deep. It does not
-// validate text.
-func HasLongPath(text []byte, length, levels int) bool {
-	paths := []int{0} // the lengths for the open objects and lists
-	step := 0         // what the next value adds to the path
+// HasLongPath reports whether the JSON in text has an object or list that is nested more than
+// maxDepth levels deep, or whose path is longer than about maxLength bytes. A path is a JSON
+// Pointer, such as /spec/containers/0. HasLongPath does not validate text.
+func HasLongPath(text []byte, maxLength, maxDepth int) bool {
+	stack := []int{0}  // the path lengths of the enclosing objects and lists
+	segmentLength := 0 // how many bytes the next value's key or index adds to the path
 	for i := 0; i < len(text); i++ {
 		switch text[i] {
 		case '"':
+			// Treat every string as a key. After a string value, a comma resets segmentLength
+			// before it is used.
 			end := endOfString(text, i)
-			step, i = end-i, end
+			segmentLength, i = end-i, end
 		case ',':
-			step = indexLength
+			// Assume that a list item follows. In an object, the next key corrects that.
+			segmentLength = indexLength
 		case '{', '[':
-			path := paths[len(paths)-1] + step
-			if path > length || len(paths) > levels {
+			pathLength := stack[len(stack)-1] + segmentLength
+			if pathLength > maxLength || len(stack) > maxDepth {
 				return true
 			}
-			paths, step = append(paths, path), indexLength
+			stack, segmentLength = append(stack, pathLength), indexLength
 		case '}', ']':
-			paths = paths[:max(len(paths)-1, 1)]
+			// Keep the bottom entry, even if the brackets are unbalanced.
+			stack = stack[:max(len(stack)-1, 1)]
 		}
 	}
 	return false
 }
 
-// endOfString returns the index of the quote that ends the string which begins
-// at start. Without such a quote, the index is past the text.
+// endOfString returns the index of the closing quote of the string that begins at start. If the
+// string is unterminated, the result is at least len(text).
 func endOfString(text []byte, start int) int {
 	i := start + 1
 	for ; i < len(text) && text[i] != '"'; i++ {
 		if text[i] == '\\' {
-			i++
+			i++ // skip the escaped character
 		}
 	}
 	return i
