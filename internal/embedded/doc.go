@@ -1,6 +1,7 @@
 // SPDX-FileCopyrightText: The Wherry Authors
 // SPDX-License-Identifier: Apache-2.0
 
-// Package embedded finds optional interfaces behind wrappers. A struct that embeds an interface hides all other methods of
-// the value in it.
+// Package embedded finds optional interfaces behind wrappers. A type assertion cannot do that: a
+// struct that embeds an interface gets only the methods of that interface, and hides all other
+// methods of the embedded value.
 package embedded

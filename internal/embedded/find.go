@@ -5,10 +5,11 @@ package embedded
 
 import "reflect"
 
-// maxDepth ends the search in wrappers that embed each other.
+// maxDepth limits the search, so that it ends even if wrappers embed each other in a cycle.
 const maxDepth = 8
 
-// Find returns the wrapper if it is a T, or else the first T that it embeds, directly or through other wrappers.
+// Find returns wrapper itself if it is a T. Otherwise it returns the first T that wrapper embeds,
+// directly or through other wrappers. It does not look into named fields.
 func Find[T, W any](wrapper W) (found T, ok bool) { return find[T](reflect.ValueOf(wrapper), maxDepth) }
 
 func find[T any](v reflect.Value, depth int) (found T, ok bool) {
@@ -18,12 +19,16 @@ func find[T any](v reflect.Value, depth int) (found T, ok bool) {
 	if !v.IsValid() || v.Kind() == reflect.Pointer && v.IsNil() || depth == 0 {
 		return found, false
 	}
+
+	// An unexported embedded field cannot be returned, but may in turn embed an exported one.
 	if v.CanInterface() {
 		if found, ok = reflect.TypeAssert[T](v); ok {
 			return found, true
 		}
 	}
-	if v = reflect.Indirect(v); v.Kind() != reflect.Struct {
+
+	v = reflect.Indirect(v)
+	if v.Kind() != reflect.Struct {
 		return found, false
 	}
 	for n := 0; n < v.NumField() && !ok; n++ {

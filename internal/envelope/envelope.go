@@ -14,7 +14,7 @@ import (
 
 const prefix = "k8s\x00"
 
-// The fields of runtime.Unknown that Open reads.
+// These are the protobuf field numbers of TypeMeta and Raw in runtime.Unknown.
 const (
 	kindField    = 1
 	contentField = 2
@@ -23,14 +23,16 @@ const (
 // Unmarshaler is a Go type that can be read from protobuf.
 type Unmarshaler interface{ Unmarshal([]byte) error }
 
-// Is reports whether a body is an envelope.
+// Is reports whether body begins with the prefix of an envelope.
 func Is(body []byte) bool { return bytes.HasPrefix(body, []byte(prefix)) }
 
-// Open returns what an envelope holds. content is a part of body, because a list may be large.
+// Open returns the kind and the encoded object from the envelope in body. content is a subslice of
+// body, which avoids copying a large list.
 func Open(body []byte) (kind runtime.TypeMeta, content []byte, err error) {
 	if !Is(body) {
 		return kind, nil, errors.New("the body does not begin like protobuf of Kubernetes")
 	}
+
 	err = EachField(body[len(prefix):], func(field protowire.Number, value []byte) error {
 		switch field {
 		case kindField:
@@ -47,13 +49,15 @@ func Open(body []byte) (kind runtime.TypeMeta, content []byte, err error) {
 func Seal(kind schema.GroupVersionKind, content []byte) ([]byte, error) {
 	unknown := runtime.Unknown{Raw: content}
 	unknown.APIVersion, unknown.Kind = kind.ToAPIVersionAndKind()
+
 	body := make([]byte, len(prefix)+unknown.Size())
 	_, err := unknown.MarshalTo(body[copy(body, prefix):])
 	return body, err
 }
 
-// EachField calls do for each field of a message that has length-delimited fields only. Values are not copied.
-func EachField(message []byte, do func(field protowire.Number, value []byte) error) error {
+// EachField calls visit for each field of a protobuf message, and stops at the first error. All
+// fields must be length-delimited. The values are subslices of message.
+func EachField(message []byte, visit func(field protowire.Number, value []byte) error) error {
 	for len(message) > 0 {
 		field, _, tagSize := protowire.ConsumeTag(message)
 		if tagSize < 0 {
@@ -63,7 +67,8 @@ func EachField(message []byte, do func(field protowire.Number, value []byte) err
 		if size < 0 {
 			return protowire.ParseError(size)
 		}
-		if err := do(field, value); err != nil {
+
+		if err := visit(field, value); err != nil {
 			return err
 		}
 		message = message[tagSize+size:]

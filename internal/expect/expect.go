@@ -12,8 +12,8 @@ import (
 	"github.com/google/go-cmp/cmp"
 )
 
-// Equal compares with cmp.Diff, unexported fields included. It follows pointers, and a nil slice or
-// map differs from an empty one.
+// Equal checks that got equals want according to cmp.Diff, including unexported fields. It follows
+// pointers, and treats a nil slice or map as different from an empty one.
 func Equal[T any](t testing.TB, what string, got, want T) {
 	t.Helper()
 	if diff := cmp.Diff(want, got, cmp.Exporter(func(reflect.Type) bool { return true })); diff != "" {
@@ -21,7 +21,7 @@ func Equal[T any](t testing.TB, what string, got, want T) {
 	}
 }
 
-// Contains checks that want is a part of got.
+// Contains checks that want is a substring of got.
 func Contains(t testing.TB, what, got, want string) {
 	t.Helper()
 	if !strings.Contains(got, want) {
@@ -29,7 +29,7 @@ func Contains(t testing.TB, what, got, want string) {
 	}
 }
 
-// ErrorIs compares with errors.Is, so a nil want stands for success.
+// ErrorIs checks that errors.Is(got, want) is true. Pass a nil want to expect no error.
 func ErrorIs(t testing.TB, what string, got, want error) {
 	t.Helper()
 	if !errors.Is(got, want) {

@@ -5,9 +5,10 @@ package extension
 
 import "k8s.io/apimachinery/pkg/types"
 
-// AbsenceChecker is a controller that knows which of its requests name no object.
+// AbsenceChecker is implemented by a controller that can tell which of its requests refer to
+// objects that are not in the cache. The debug page uses it to mark objects as deleted.
 type AbsenceChecker interface {
-	// AbsenceCheck returns a function that reports whether it is certain that the cache has no
-	// reconciled object of a name. That function reads only memory.
+	// AbsenceCheck returns a function that takes the name of a reconciled object, and returns true
+	// only if the cache certainly does not have that object. The function sends no requests.
 	AbsenceCheck() func(types.NamespacedName) bool
 }

@@ -5,8 +5,9 @@ package extension
 
 import "k8s.io/client-go/rest"
 
-// Client is what the result of client.New and the fake client offer beyond client.Client. Find it
-// with embedded.Find, because programs wrap clients.
+// Client holds the methods that the result of client.New and the fake client have in addition to
+// those of client.Client. Use embedded.Find instead of a type assertion to obtain it, because
+// programs wrap clients.
 type Client interface {
 	APIServer() APIServer
 }

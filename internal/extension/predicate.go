@@ -3,7 +3,8 @@
 
 package extension
 
-// MetadataPredicate is a predicate that reads only the metadata of objects, so that the cache need not decode them for it.
+// MetadataPredicate marks a predicate that reads only the metadata of objects. The cache need not
+// decode whole objects to evaluate it.
 type MetadataPredicate interface {
 	ReadsMetadataOnly()
 }

@@ -18,12 +18,13 @@ import (
 // Read describes a Get or a List of a client that has a Cache.
 type Read struct {
 	Cache Cache
-	Kind  schema.GroupVersionKind // of a list: that of its items
+	Kind  schema.GroupVersionKind // for a List, the kind of the items
 	Into  runtime.Object          // the caller's object or list
-	Live  bool                    // the API server answers, not the cache
-	Key   types.NamespacedName    // of a List: only the namespace
+	Live  bool                    // whether the read goes to the API server instead of the cache
+	Key   types.NamespacedName    // for a List, only the namespace is set
 
-	// IsMissing says that the kind was not installed a moment ago, so that the read fails without a request.
+	// IsMissing is set if the kind was recently found not to be installed. The read then fails
+	// without sending a request.
 	IsMissing bool
 
 	IsList bool
@@ -31,43 +32,49 @@ type Read struct {
 	Fields fields.Selector // may be nil
 }
 
-// ReadObserver is told of the reads that are made with a context. It must be safe for concurrent use.
+// ReadObserver intercepts the reads whose context carries it. It must be safe for concurrent use.
 type ReadObserver interface {
-	// ObserveRead calls do, which makes the read, and returns its error. It may refuse the read instead.
+	// ObserveRead calls do to perform the read, and returns the error from do. It may instead
+	// reject the read by returning an error of its own.
 	ObserveRead(ctx context.Context, read Read, do func() error) error
 }
 
-// ReadObserverKey is the key of a ReadObserver in a context.
+// ReadObserverKey is the context key for a ReadObserver.
 type ReadObserverKey struct{}
 
-// Feed is a kind in a cache, as the source of the changes that can affect a read. Two values are equal if they stand for the
-// same informers.
+// A Feed represents a cache's informers for one kind, and delivers the changes that can affect a
+// read of that kind. Two Feeds compare equal if they represent the same informers.
 type Feed interface {
-	// Subscribe adds a handler to the present and later informers. It starts none.
+	// Subscribe adds a handler to the current and all future informers. It starts no informer.
 	Subscribe(toolscache.ResourceEventHandler) (Subscription, error)
 
-	// Namespaced reports whether the objects have namespaces.
+	// Namespaced reports whether the kind is namespaced.
 	Namespaced() bool
 
-	// IsStopped reports whether the kind has left the cache. It delivers no more events then.
+	// IsStopped reports whether the cache has dropped the kind. A stopped Feed delivers no more
+	// events.
 	IsStopped() bool
 
-	// IsRemoved reports whether the kind was removed from the server, and is not watched again yet.
+	// IsRemoved reports whether the kind was removed from the server, and is not being watched
+	// again yet.
 	IsRemoved() bool
 
-	// Version returns the resourceVersion of a stored object, which is empty if there is none. known is false if the objects
-	// have not been listed.
+	// Version returns the resourceVersion of a cached object, or "" if there is no such object.
+	// known is false if the objects have not been listed yet.
 	Version(types.NamespacedName) (version string, known bool)
 
-	// IndexValues returns the values of an object in the index on a field. known is false if there is no such index, or if
-	// its function fails.
+	// IndexValues returns the values that the index on field computes for obj. known is false if
+	// there is no such index, or if the index function fails.
 	IndexValues(obj metav1.Object, field string) (values []string, known bool)
 }
 
-// Subscription is a handler of a Feed.
+// A Subscription is the registration of a handler with a Feed.
 type Subscription interface {
-	// Await starts the informers of a namespace, or of all if that is empty, and waits until the handler has got their first
-	// list. It fails like a cached read, and if the handler would not hear of all that a read in the namespace can return.
+	// Await starts the informers for namespace, and waits until the handler has received their
+	// initial lists. An empty namespace means all namespaces.
+	//
+	// Await fails whenever a cached read would. It also fails if a read in the namespace could
+	// return objects for which the handler would receive no events.
 	Await(ctx context.Context, namespace string) error
 
 	// Cancel removes the handler.

@@ -7,17 +7,19 @@ import "context"
 
 type lastStartKey struct{}
 
-// WithLastStart returns the context for runnables that are not started again after ctx has ended.
+// WithLastStart marks ctx as final: the runnables that are started with the returned context will
+// not be started again after it ends.
 func WithLastStart(ctx context.Context) context.Context {
 	return context.WithValue(ctx, lastStartKey{}, ctx.Done())
 }
 
-// IsLastStart reports whether ctx ends together with a context from WithLastStart. One that can end
-// earlier does not count, because a runnable may stop and start what it runs.
+// IsLastStart reports whether ctx was marked by WithLastStart, and ends exactly when the marked
+// context does. A derived context that can be cancelled earlier does not count, because a runnable
+// may use one to stop and restart its own components.
 func IsLastStart(ctx context.Context) bool {
 	done, ok := ctx.Value(lastStartKey{}).(<-chan struct{})
 	return ok && done == ctx.Done()
 }
 
-// StoppableController is a controller that tells whether its last Start has returned.
+// StoppableController is a controller that reports whether its most recent Start has returned.
 type StoppableController interface{ ControllerHasStopped() bool }

@@ -3,8 +3,10 @@
 
 package extension
 
-// WaitObserver is the client.WriteObserver of a reconcile that is recorded for the debug page.
+// WaitObserver is implemented by the client.WriteObserver that records a reconcile for the debug
+// page.
 type WaitObserver interface {
-	// ObserveWait notes what the object waits for. The reconcile returns no error for that, so the controller cannot tell.
+	// ObserveWait records what the reconciled object is waiting for. The controller cannot find
+	// that out by itself, because a reconcile that waits returns no error.
 	ObserveWait(reason, message string)
 }

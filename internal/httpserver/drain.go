@@ -10,20 +10,23 @@ import (
 
 type stopSignalKey struct{}
 
-// WithStopSignal returns a context for a server that keeps running for a while after signal has ended.
+// WithStopSignal returns a copy of ctx that carries signal, for use by Draining. signal ends when
+// the process is asked to stop. The server keeps running until ctx ends, which may be later.
 func WithStopSignal(ctx, signal context.Context) context.Context {
 	return context.WithValue(ctx, stopSignalKey{}, signal)
 }
 
-// Draining returns a handler that tells clients to close their connections, once the stop signal of ctx has come. Their next
-// connections then go to another replica.
+// Draining wraps next so that, once the stop signal in ctx has ended, every response tells the
+// client to close its connection. The client's next connection then goes to another replica.
 //
-// The server must not close idle connections for that, as SetKeepAlivesEnabled does: a request that is just being sent would fail.
+// http.Server.SetKeepAlivesEnabled is no substitute. It closes idle connections from the server's
+// side, which fails any request that a client is sending at that moment.
 func Draining(ctx context.Context, next http.Handler) http.Handler {
 	signal, found := ctx.Value(stopSignalKey{}).(context.Context)
 	if !found {
 		return next
 	}
+
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if signal.Err() != nil {
 			w.Header().Set("Connection", "close") // with HTTP/2, net/http sends GOAWAY instead

@@ -10,7 +10,8 @@ import (
 	"github.com/go-logr/logr"
 )
 
-// errorLog passes the messages of net/http to a logger. They would otherwise be plain text on standard error.
+// errorLog is an io.Writer that forwards the messages of net/http to a logger. By default, net/http
+// prints them as plain text on standard error.
 type errorLog struct{ log logr.Logger }
 
 func newErrorLog(log logr.Logger) *stdlog.Logger { return stdlog.New(errorLog{log}, "", 0) }
@@ -18,7 +19,7 @@ func newErrorLog(log logr.Logger) *stdlog.Logger { return stdlog.New(errorLog{lo
 func (e errorLog) Write(text []byte) (int, error) {
 	message, stack, _ := strings.Cut(strings.TrimSpace(string(text)), "\n")
 	switch {
-	case stack != "":
+	case stack != "": // net/http logs a panic with its stack trace on the following lines
 		e.log.Error(nil, message, "stack", stack)
 	case isStrayConnection(message):
 		e.log.V(1).Info(message)
@@ -28,8 +29,9 @@ func (e errorLog) Write(text []byte) (int, error) {
 	return len(text), nil
 }
 
-// isStrayConnection reports whether a message is about a failed handshake such as port scans and TCP probes cause. It is false
-// if the client has sent an alert, as one does that does not trust the certificate.
+// isStrayConnection reports whether message is about the kind of failed TLS handshake that port
+// scans and TCP probes cause. A "remote error" does not count. It means that the client sent a TLS
+// alert, for example because it does not trust the certificate.
 func isStrayConnection(message string) bool {
 	return strings.Contains(message, "TLS handshake error") && !strings.Contains(message, "remote error")
 }

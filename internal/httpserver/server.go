@@ -14,15 +14,15 @@ import (
 	"github.com/go-logr/logr"
 )
 
-// These limit what a client can use without sending a request.
+// These constants limit the time and memory that a client can take up without sending a request.
 const (
 	headerTimeout  = 32 * time.Second
 	IdleTimeout    = 90 * time.Second
 	maxHeaderBytes = 1 << 20
 )
 
-// New returns a server that reports its errors to log. It has no limit for responses, because a profile takes as long as
-// its caller wants.
+// New returns a server that reports its errors to log. The server has no write timeout, because a
+// profile takes as long as the client asks for.
 func New(handler http.Handler, log logr.Logger) *http.Server {
 	return &http.Server{
 		Handler:           handler,
@@ -35,46 +35,55 @@ func New(handler http.Handler, log logr.Logger) *http.Server {
 
 // Run is one run of a server, from the first connection to the end of the last request.
 type Run struct {
-	// Name and Log are for the line that says that the server stops.
+	// Name identifies the server in the message that Log receives at shutdown. Log is also added to
+	// the Requests context.
 	Name string
 	Log  logr.Logger
 
 	Server   *http.Server
 	Listener net.Listener
 
-	// UseTLSConfig serves HTTPS with the TLSConfig of Server. It is not needed for a Listener of package tls.
+	// UseTLSConfig makes the server serve HTTPS with Server.TLSConfig. It is not needed if Listener
+	// already handles TLS.
 	UseTLSConfig bool
 
-	// Requests is the parent of the requests' contexts, unless Server has a BaseContext. If it is the context of Serve,
-	// running requests are asked to end when the server stops.
+	// Requests is the parent of every request's context, unless Server has a BaseContext. To cancel
+	// running requests when the server stops, use the context that is passed to Serve.
 	Requests context.Context
 
-	// ShutdownTimeout is how long running requests can take when the server stops. Nil means no limit.
+	// ShutdownTimeout is how long the server waits for running requests when it stops. Nil means no
+	// limit.
 	ShutdownTimeout *time.Duration
 }
 
-// Serve serves until ctx ends, and then waits for running requests. It returns an error if the listener fails, or if it had to
-// close requests after the ShutdownTimeout. It closes the listener.
+// Serve serves until ctx ends, and then waits for running requests. It returns an error if the
+// listener fails, or if requests had to be aborted after ShutdownTimeout. It always closes the
+// listener.
 func (r Run) Serve(ctx context.Context) error {
 	defer func() { _ = r.Listener.Close() }() // ServeTLS leaves it open if it cannot start
+
 	if r.Server.BaseContext == nil {
 		r.Server.BaseContext = func(net.Listener) context.Context { return logr.NewContext(r.Requests, r.Log) }
 	}
-	ended := make(chan error, 1)
-	go func() { ended <- r.accept() }()
+
+	acceptErr := make(chan error, 1)
+	go func() { acceptErr <- r.accept() }()
 	select {
-	case err := <-ended:
+	case err := <-acceptErr:
 		if !errors.Is(err, http.ErrServerClosed) {
 			_ = r.Server.Close() // ends the open connections
 			return fmt.Errorf("serve at %s: %w", r.Listener.Addr(), err)
 		}
-		<-ctx.Done() // the program has stopped its own server, which is no failure
+		// The program has closed the server itself, which is not a failure.
+		<-ctx.Done()
 	case <-ctx.Done():
-		defer func() { <-ended }() //nolint:errcheck // shutDown reports the result
+		// Wait for the goroutine, which returns once shutDown has closed the listener.
+		defer func() { <-acceptErr }() //nolint:errcheck // shutDown reports the result
 	}
 	return r.shutDown(context.WithoutCancel(ctx))
 }
 
+// accept serves connections until the server is closed or the listener fails.
 func (r Run) accept() error {
 	if r.UseTLSConfig {
 		return r.Server.ServeTLS(r.Listener, "", "")
@@ -82,13 +91,16 @@ func (r Run) accept() error {
 	return r.Server.Serve(r.Listener)
 }
 
+// shutDown stops the server gracefully, and closes the remaining connections after ShutdownTimeout.
 func (r Run) shutDown(ctx context.Context) error {
 	r.Log.Info("Shutting down "+r.Name, "addr", r.Listener.Addr().String())
+
 	if r.ShutdownTimeout != nil {
 		var cancel context.CancelFunc
 		ctx, cancel = context.WithTimeout(ctx, *r.ShutdownTimeout)
 		defer cancel()
 	}
+
 	err := r.Server.Shutdown(ctx)
 	if errors.Is(err, context.DeadlineExceeded) && ctx.Err() != nil {
 		return errors.Join(fmt.Errorf("closed running requests after %s: %w", *r.ShutdownTimeout, err), r.Server.Close())

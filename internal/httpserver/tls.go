@@ -5,19 +5,21 @@ package httpserver
 
 import "crypto/tls"
 
-// TLSConfig returns the default configuration, changed by a user's options. It offers HTTP/2 only if one of them does.
+// TLSConfig returns the default TLS configuration with the user's options applied. HTTP/2 is off
+// unless an option enables it.
 //
-// Complete and serve this very value, not a copy: an option can keep the pointer, and clone it in GetConfigForClient.
+// The caller must complete and serve the returned value itself, not a copy. An option may have kept
+// the pointer in order to clone the final configuration in GetConfigForClient.
 func TLSConfig(options []func(*tls.Config)) *tls.Config {
 	config := &tls.Config{MinVersion: tls.VersionTLS12, NextProtos: []string{"http/1.1"}}
-	for _, change := range options {
-		change(config)
+	for _, option := range options {
+		option(config)
 	}
 	return config
 }
 
-// HasCertificate reports whether config has a certificate for every client. GetConfigForClient does not count, because it can
-// return nil or a clone of config.
+// HasCertificate reports whether config has a certificate for every client. GetConfigForClient does
+// not count, because it can return nil or a clone of config.
 func HasCertificate(config *tls.Config) bool {
 	return config.GetCertificate != nil || len(config.Certificates) > 0
 }

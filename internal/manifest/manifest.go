@@ -27,8 +27,8 @@ import (
 
 var logger = log.Log.WithName("manifests")
 
-// Warn reports something that is ignored. Many test suites set no logger, so
-// it uses that of the standard library if ours would drop the line.
+// Warn logs a problem that is being ignored. Many test suites set no logger, so Warn falls back on
+// log/slog if Wherry's logger would drop the message.
 func Warn(message string, keysAndValues ...any) {
 	if logger.Enabled() {
 		logger.WithCallDepth(1).Info(message, keysAndValues...)
@@ -37,35 +37,40 @@ func Warn(message string, keysAndValues ...any) {
 	}
 }
 
-// Document is a document of a file, or an item of a list in it. Its kind is
-// empty if it is not a Kubernetes object.
+// A Document is one YAML or JSON document from a file, or one item of a list in such a document.
+// Its Kind is empty if it is not a Kubernetes object.
 type Document struct {
 	metav1.TypeMeta
 	File string
 	raw  []byte // JSON
 }
 
-// Read returns the documents of a file, or of the files in a folder that end in
-// .yaml, .yml or .json, in any case. Those are read in the order of their names.
-// Subfolders and empty documents are left out.
+// Read returns the non-empty documents in the file or directory at path. In a directory, it reads
+// the files that end in .yaml, .yml or .json, ignoring case, in the order of their names. It does
+// not descend into subdirectories.
 func Read(path string) ([]Document, error) {
 	if info, err := os.Stat(path); err != nil || !info.IsDir() {
 		return readFile(path)
 	}
+
 	entries, err := os.ReadDir(path)
 	if err != nil {
 		return nil, err
 	}
+
 	var all []Document
 	for _, entry := range entries {
 		extension := strings.ToLower(filepath.Ext(entry.Name()))
 		if entry.IsDir() || !slices.Contains([]string{".yaml", ".yml", ".json"}, extension) {
 			continue
 		}
+
 		documents, err := readFile(filepath.Join(path, entry.Name()))
 		if err != nil && strings.HasSuffix(entry.Name(), extension) {
 			return nil, err
-		} else if err != nil { // kubectl accepts this folder, because it skips X.YAML
+		} else if err != nil {
+			// The extension is not in lower case, as in X.YAML. kubectl skips such a file, so an
+			// error in it must not fail the whole directory.
 			Warn("Ignoring a file", "error", err.Error())
 		}
 		all = append(all, documents...)
@@ -73,8 +78,9 @@ func Read(path string) ([]Document, error) {
 	return all, nil
 }
 
-// lineEnds makes the decoder see each separator: it looks only after "\n".
-// Joined files have byte order marks at the start of a line.
+// lineEnds normalizes line endings, because the decoder recognizes the separator "---" only right
+// after "\n". It also removes the byte order marks that concatenating files leaves at the start of
+// a line.
 var lineEnds = strings.NewReplacer("\r\n\uFEFF", "\n", "\n\uFEFF", "\n", "\r\n", "\n", "\r", "\n")
 
 func readFile(file string) ([]Document, error) {
@@ -92,10 +98,12 @@ func readFile(file string) ([]Document, error) {
 
 	decoder := utilyaml.NewYAMLOrJSONDecoder(strings.NewReader(text), 4096)
 	var all []Document
-	for count := 0; ; {
+	count := 0 // non-empty documents so far
+	for {
 		var raw runtime.RawExtension
 		switch err := decoder.Decode(&raw); {
 		case errors.Is(err, io.EOF):
+			// More top-level kinds than documents means that a separator is missing.
 			if strings.Count("\n"+text, "\nkind:") > count {
 				Warn("A document has several kinds, and only one counts; separate objects with ---", "file", file)
 			}
@@ -109,7 +117,7 @@ func readFile(file string) ([]Document, error) {
 	}
 }
 
-// flatten returns d with its kind or, if it has items, those.
+// flatten returns d with its TypeMeta filled in. If d is a list, flatten returns its items instead.
 func (d Document) flatten() (all []Document) {
 	head := struct {
 		*metav1.TypeMeta
@@ -118,16 +126,19 @@ func (d Document) flatten() (all []Document) {
 	if json.Unmarshal(d.raw, &head) != nil || head.Items == nil {
 		return []Document{d}
 	}
-	d.Kind = strings.TrimSuffix(d.Kind, "List") // in a list from a server, the items have no kind
+
+	// The items of a list from a server have no kind, so they inherit Pod from PodList, for
+	// example. d is a copy, and serves as the template for each item.
+	d.Kind = strings.TrimSuffix(d.Kind, "List")
 	for _, d.raw = range head.Items {
 		all = append(all, d.flatten()...)
 	}
 	return all
 }
 
-// Into decodes d into an empty object. It does not check the kind.
+// Into decodes d into obj, which must be empty. It does not check that obj has the right kind.
 func (d Document) Into(obj runtime.Object) error {
-	// Encoding it again turns 1.0 into 1, which an integer field takes.
+	// A round trip through a map turns 1.0 into 1, which an integer field accepts.
 	var content map[string]any
 	if err := utiljson.Unmarshal(d.raw, &content); err != nil {
 		return fmt.Errorf("%s: a %s: %w", d.File, d.Kind, err)
@@ -140,16 +151,18 @@ func (d Document) Into(obj runtime.Object) error {
 		Warn("An object has characters that could not be read; save the file as UTF-8", "file", d.File, "kind", d.Kind)
 	}
 
-	strict := json.NewDecoder(bytes.NewReader(raw))
-	strict.DisallowUnknownFields()
-	if err := strict.Decode(obj); err != nil {
-		// Only the decoder for YAML takes a number for a string, but it does not take all JSON.
+	strictDecoder := json.NewDecoder(bytes.NewReader(raw))
+	strictDecoder.DisallowUnknownFields()
+	if strictErr := strictDecoder.Decode(obj); strictErr != nil {
+		// Fall back on more lenient decoders. Only the YAML decoder accepts a number for a string
+		// field, but it rejects some valid JSON, so it comes last.
 		if json.Unmarshal(raw, obj) != nil {
 			if err := utilyaml.Unmarshal(raw, obj); err != nil {
 				return fmt.Errorf("%s: a %s: %w", d.File, d.Kind, err)
 			}
 		}
-		Warn("Ignoring a mistake for which kubectl would refuse an object", "file", d.File, "kind", d.Kind, "mistake", err.Error())
+		Warn("Ignoring a mistake for which kubectl would refuse an object",
+			"file", d.File, "kind", d.Kind, "mistake", strictErr.Error())
 	}
 
 	obj.GetObjectKind().SetGroupVersionKind(d.GroupVersionKind())

@@ -16,10 +16,12 @@ import (
 	"time"
 )
 
-// ClockSkew is how far the clock of whoever verifies a certificate can be behind.
+// ClockSkew is how far certificates are backdated, so that a verifier whose clock is behind still
+// accepts them.
 const ClockSkew = time.Hour
 
-// ProcessLifetime is longer than any process runs. It is for certificates that are kept in memory and never renewed.
+// ProcessLifetime is longer than any process runs. It is the lifetime of certificates that are kept
+// in memory and never renewed.
 const ProcessLifetime = 10 * 365 * 24 * time.Hour
 
 // Validity says when a certificate is valid: from ClockSkew before Now, until Lifetime after it.
@@ -40,12 +42,13 @@ func (p *Pair) TLS() tls.Certificate {
 }
 
 // NewAuthority returns a self-signed CA.
-func NewAuthority(name string, valid Validity) (*Pair, error) {
-	return sign(&x509.Certificate{Subject: pkix.Name{CommonName: name}, IsCA: true, KeyUsage: x509.KeyUsageCertSign}, valid, nil)
+func NewAuthority(name string, validity Validity) (*Pair, error) {
+	return sign(&x509.Certificate{Subject: pkix.Name{CommonName: name}, IsCA: true, KeyUsage: x509.KeyUsageCertSign}, validity, nil)
 }
 
-// NewServer returns a certificate for DNS names and IP addresses; empty ones are left out. If ca is nil, it is self-signed.
-func NewServer(name string, hosts []string, valid Validity, ca *Pair) (*Pair, error) {
+// NewServer returns a server certificate for hosts, which are DNS names or IP addresses. Empty
+// hosts are ignored. If ca is nil, the certificate is self-signed.
+func NewServer(name string, hosts []string, validity Validity, ca *Pair) (*Pair, error) {
 	template := leaf(pkix.Name{CommonName: name}, x509.ExtKeyUsageServerAuth)
 	for _, host := range hosts {
 		if ip := net.ParseIP(host); ip != nil {
@@ -54,22 +57,30 @@ func NewServer(name string, hosts []string, valid Validity, ca *Pair) (*Pair, er
 			template.DNSNames = append(template.DNSNames, host)
 		}
 	}
-	return sign(template, valid, ca)
+	return sign(template, validity, ca)
 }
 
-// NewClient returns a certificate from which an API server takes a user's name and groups.
-func NewClient(user string, groups []string, valid Validity, ca *Pair) (*Pair, error) {
-	return sign(leaf(pkix.Name{CommonName: user, Organization: groups}, x509.ExtKeyUsageClientAuth), valid, ca)
+// NewClient returns a client certificate that an API server authenticates as user, with the given
+// groups.
+func NewClient(user string, groups []string, validity Validity, ca *Pair) (*Pair, error) {
+	return sign(leaf(pkix.Name{CommonName: user, Organization: groups}, x509.ExtKeyUsageClientAuth), validity, ca)
 }
 
+// leaf returns the template for a certificate that is not a CA.
 func leaf(subject pkix.Name, usage x509.ExtKeyUsage) *x509.Certificate {
-	return &x509.Certificate{Subject: subject, KeyUsage: x509.KeyUsageDigitalSignature, ExtKeyUsage: []x509.ExtKeyUsage{usage}}
+	return &x509.Certificate{
+		Subject:     subject,
+		KeyUsage:    x509.KeyUsageDigitalSignature,
+		ExtKeyUsage: []x509.ExtKeyUsage{usage},
+	}
 }
 
-// sign creates a key and its certificate. Package x509 chooses a random serial number.
-func sign(template *x509.Certificate, valid Validity, ca *Pair) (*Pair, error) {
-	template.NotBefore, template.NotAfter = valid.Now.Add(-ClockSkew), valid.Now.Add(valid.Lifetime)
+// sign generates a key, and issues a certificate for it from template. The certificate is signed by
+// ca, or self-signed if ca is nil. Package x509 chooses a random serial number.
+func sign(template *x509.Certificate, validity Validity, ca *Pair) (*Pair, error) {
+	template.NotBefore, template.NotAfter = validity.Now.Add(-ClockSkew), validity.Now.Add(validity.Lifetime)
 	template.BasicConstraintsValid = true
+
 	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
 	if err != nil {
 		return nil, fmt.Errorf("create a key for %q: %w", template.Subject.CommonName, err)
@@ -77,6 +88,7 @@ func sign(template *x509.Certificate, valid Validity, ca *Pair) (*Pair, error) {
 	if ca == nil {
 		ca = &Pair{template, key}
 	}
+
 	pair := &Pair{Key: key}
 	der, err := x509.CreateCertificate(rand.Reader, template, ca.Certificate, key.Public(), ca.Key)
 	if err == nil {

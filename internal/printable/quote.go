@@ -9,13 +9,14 @@ import (
 	"unicode"
 )
 
-// Quote replaces control characters, other than line feeds and tabs, with escapes
-// such as \u001b. JSON keeps its meaning.
+// Quote replaces control characters, including those for bidirectional text, with escapes such as
+// \u001b. It keeps line feeds and tabs. The escapes are those of JSON, so JSON keeps its meaning.
 func Quote(text string) string {
 	var out strings.Builder
 	out.Grow(len(text))
 	for _, r := range text {
-		if unicode.IsControl(r) && r != '\n' && r != '\t' || r > unicode.MaxASCII && unicode.Is(unicode.Bidi_Control, r) {
+		if unicode.IsControl(r) && r != '\n' && r != '\t' ||
+			r > unicode.MaxASCII && unicode.Is(unicode.Bidi_Control, r) {
 			fmt.Fprintf(&out, `\u%04x`, r)
 		} else {
 			out.WriteRune(r)
@@ -26,5 +27,5 @@ func Quote(text string) string {
 
 var lineBreaks = strings.NewReplacer("\n", `\n`, "\u2028", `\u2028`, "\u2029", `\u2029`)
 
-// Line is Quote for a text that must not start a new line.
+// Line is like Quote, but also escapes line breaks, so that the result is a single line.
 func Line(text string) string { return lineBreaks.Replace(Quote(text)) }

@@ -1,5 +1,5 @@
 // SPDX-FileCopyrightText: The Wherry Authors
 // SPDX-License-Identifier: Apache-2.0
 
-// Package rawjson takes valid JSON apart without decoding it, which is several times quicker.
+// Package rawjson splits valid JSON into its parts, which is several times faster than decoding it.
 package rawjson

@@ -11,8 +11,9 @@ const maxDepth = 10000
 // ErrSyntax is the error for text in which the end of a value cannot be found.
 var ErrSyntax = errors.New("invalid JSON")
 
-// SplitValue splits off the JSON value at the start of text. It only finds the end of the value and relies on
-// text being valid JSON, as the output of json.Marshal is.
+// SplitValue splits text into the JSON value at its start and the rest. It only looks for the end
+// of the value, so text must be valid JSON, such as the output of json.Marshal. A number, boolean
+// or null must be followed by a delimiter, as it is inside an object or array.
 func SplitValue(text []byte) (value, rest []byte, err error) {
 	depth := 0
 	for i := 0; i < len(text); i++ {
@@ -27,14 +28,16 @@ func SplitValue(text []byte) (value, rest []byte, err error) {
 				return text[:i+1], text[i+1:], nil
 			}
 		case '{', '[':
-			if depth++; depth > maxDepth {
+			depth++
+			if depth > maxDepth {
 				return nil, nil, ErrSyntax
 			}
 		case '}', ']':
-			if depth == 0 {
+			if depth == 0 { // the bracket closes the enclosing object or array
 				return endOfScalar(text, i)
 			}
-			if depth--; depth == 0 {
+			depth--
+			if depth == 0 {
 				return text[:i+1], text[i+1:], nil
 			}
 		case ',', ' ', '\n', '\t', '\r':
@@ -46,6 +49,7 @@ func SplitValue(text []byte) (value, rest []byte, err error) {
 	return nil, nil, ErrSyntax
 }
 
+// endOfScalar splits text at the delimiter that follows a number, boolean or null.
 func endOfScalar(text []byte, end int) (value, rest []byte, err error) {
 	if end == 0 {
 		return nil, nil, ErrSyntax
@@ -58,7 +62,7 @@ func stringEnd(text []byte, start int) int {
 	for i := start + 1; i < len(text); i++ {
 		switch text[i] {
 		case '\\':
-			i++
+			i++ // skip the escaped character
 		case '"':
 			return i
 		}

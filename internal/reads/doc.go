@@ -1,5 +1,7 @@
 // SPDX-FileCopyrightText: The Wherry Authors
 // SPDX-License-Identifier: Apache-2.0
 
-// Package reads lets code inside a reconcile learn from its context what the controller watches, and ask for a read that passes the cache.
+// Package reads defines context values that connect the code in a reconcile with its controller and
+// its client. With them, that code can find out what the controller watches, or ask for a read that
+// bypasses the cache.
 package reads

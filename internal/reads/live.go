@@ -8,27 +8,32 @@ import (
 	"sync/atomic"
 )
 
-// Live asks a client to pass its cache. It travels in the context, so it reaches the client through any wrapper.
+// Live is a request to a client to bypass its cache. The request is carried in the context, so it
+// reaches the client through any wrapper.
 type Live struct{ granted atomic.Bool }
 
 type liveKey struct{}
 
-// Into returns a context whose reads go to the API server, and are not tracked.
+// Into returns a copy of ctx that carries l. Reads with that context go to the API server, and
+// TrackReads does not record them.
 func (l *Live) Into(ctx context.Context) context.Context {
 	return context.WithValue(ctx, liveKey{}, l)
 }
 
-// Granted reports whether a client has followed the request. A fake client or another cache does not know of it.
+// Granted reports whether a client has honoured the request. Other readers, such as a fake client,
+// ignore it.
 func (l *Live) Granted() bool { return l.granted.Load() }
 
-// GrantLive reports whether ctx asks for a live read. If so, the caller must read from the API server.
+// GrantLive reports whether ctx carries a Live request, and marks that request as granted. If it
+// returns true, the caller must read from the API server.
 func GrantLive(ctx context.Context) bool {
 	if ctx == nil {
 		return false
 	}
-	l, asked := ctx.Value(liveKey{}).(*Live)
-	if asked {
+
+	l, ok := ctx.Value(liveKey{}).(*Live)
+	if ok {
 		l.granted.Store(true)
 	}
-	return asked
+	return ok
 }

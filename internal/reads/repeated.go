@@ -7,11 +7,12 @@ import "context"
 
 type repeatedKey struct{}
 
-// Repeated returns a context for reads that a controller repeats in each reconcile. A client may then remember for a while that a
-// kind is not installed.
+// Repeated returns a copy of ctx for reads that a controller repeats in every reconcile. For such
+// reads, a client may remember for a while that a kind is not installed, instead of asking the
+// server each time.
 func Repeated(ctx context.Context) context.Context {
 	return context.WithValue(ctx, repeatedKey{}, true)
 }
 
-// AreRepeated reports whether ctx is from Repeated.
+// AreRepeated reports whether ctx was derived from a result of Repeated.
 func AreRepeated(ctx context.Context) bool { return ctx != nil && ctx.Value(repeatedKey{}) != nil }

@@ -17,33 +17,38 @@ type Watcher interface {
 
 type watcherKey struct{}
 
-// WithWatcher returns a context in which IsWatched asks w.
+// WithWatcher returns a copy of ctx that carries w, for IsWatched, MayMiss and ReportUntracked.
 func WithWatcher(ctx context.Context, w Watcher) context.Context {
 	return context.WithValue(ctx, watcherKey{}, w)
 }
 
-// IsWatched reports whether the controller of a reconcile watches a kind. It is false if ctx has no Watcher.
+// IsWatched reports whether the controller that is reconciling with ctx watches kind. It returns
+// false if ctx has no Watcher.
 func IsWatched(ctx context.Context, kind schema.GroupKind) bool {
 	w, ok := ctx.Value(watcherKey{}).(Watcher)
 	return ok && w.Watches(kind)
 }
 
-// MayMiss reports whether ctx is that of a controller that may not notice a change of an object of
-// this kind. Owns needs a controller reference in the object, and TrackReads does not.
+// MayMiss reports whether the controller that is reconciling with ctx may miss a change to an
+// object of the given kind. It returns false if ctx has no Watcher.
+//
+// isControlled says whether the object has a controller reference. A watch from Owns needs that
+// reference to find the owner, whereas TrackReads does not.
 func MayMiss(ctx context.Context, kind schema.GroupKind, isControlled bool) bool {
 	w, inController := ctx.Value(watcherKey{}).(Watcher)
-	_, tracks := w.(Tracker)
-	isNoticed := inController && w.Watches(kind) && (isControlled || tracks)
+	_, tracksReads := w.(Tracker)
+	isNoticed := inController && w.Watches(kind) && (isControlled || tracksReads)
 	return inController && !isNoticed
 }
 
-// Tracker is the Watcher of a controller with TrackReads.
+// Tracker is implemented by the Watcher of a controller that uses TrackReads.
 type Tracker interface {
-	// ChildIsUntracked is told of a child that was read by a client without a cache.
+	// ChildIsUntracked is called when a child object is read by a client without a cache, whose
+	// reads cannot be tracked.
 	ChildIsUntracked(context.Context, schema.GroupKind)
 }
 
-// ReportUntracked calls ChildIsUntracked if the controller of a reconcile has TrackReads.
+// ReportUntracked calls ChildIsUntracked if the Watcher in ctx is a Tracker.
 func ReportUntracked(ctx context.Context, kind schema.GroupKind) {
 	if t, ok := ctx.Value(watcherKey{}).(Tracker); ok {
 		t.ChildIsUntracked(ctx, kind)

@@ -8,23 +8,28 @@ import (
 	"sync/atomic"
 )
 
-// Whole asks a client whether a Get returns the object as the server has sent it. A cache's transform may remove or change fields.
+// Whole lets the caller of a Get find out whether it received the whole object, as the server sent
+// it. That is not always so, because a cache's transform may remove or change fields.
+//
+// The caller passes the context from Into to the Get, and checks Confirmed afterwards. The client
+// uses WholeOf and Confirm.
 type Whole struct{ confirmed atomic.Bool }
 
 type wholeKey struct{}
 
-// Into returns a context for the Get.
+// Into returns a copy of ctx that carries w.
 func (w *Whole) Into(ctx context.Context) context.Context {
 	return context.WithValue(ctx, wholeKey{}, w)
 }
 
-// Confirmed reports whether the client has said yes. A fake client or another cache says nothing.
+// Confirmed reports whether the client has called Confirm. That never happens with a fake client,
+// or for an object from a cache other than Wherry's.
 func (w *Whole) Confirmed() bool { return w.confirmed.Load() }
 
-// Confirm says yes.
+// Confirm records that the Get returns the whole object.
 func (w *Whole) Confirm() { w.confirmed.Store(true) }
 
-// WholeOf returns the question in ctx, or nil.
+// WholeOf returns the Whole that ctx carries, or nil.
 func WholeOf(ctx context.Context) *Whole {
 	if ctx == nil {
 		return nil

@@ -1,5 +1,6 @@
 // SPDX-FileCopyrightText: The Wherry Authors
 // SPDX-License-Identifier: Apache-2.0
 
-// Package restmapping looks up kinds within the time that a context allows. The methods of meta.RESTMapper take none.
+// Package restmapping provides RESTMapper lookups that return when a context ends. The methods of
+// meta.RESTMapper take no context.
 package restmapping

@@ -11,15 +11,20 @@ import (
 	"k8s.io/apimachinery/pkg/runtime/schema"
 )
 
-// contextMapper is the RESTMapper of apiutil.NewDynamicRESTMapper, whose lookups can be cancelled. ResetVersion tells it from other
-// mappers. Those may have RESTMappingWithContext only from a type that they embed, and it would bypass their own RESTMapping.
+// contextMapper matches the result of apiutil.NewDynamicRESTMapper, whose lookups can be cancelled.
+//
+// ResetVersion is listed only to rule out other mappers. Such a mapper may have inherited
+// RESTMappingWithContext from an embedded type, and calling that would bypass the mapper's own
+// RESTMapping.
 type contextMapper interface {
 	ResetVersion(gv schema.GroupVersion)
 	RESTMappingWithContext(ctx context.Context, kind schema.GroupKind, versions ...string) (*meta.RESTMapping, error)
 }
 
-// Lookup returns the mapping of a kind. With Wherry's own mapper, it returns when ctx ends, but a known kind is found even then.
-// ctx may be nil, because some callers of event handlers pass none.
+// Lookup returns the REST mapping of kind. With Wherry's own mapper, it stops waiting for the
+// server when ctx ends, but still finds a kind that the mapper already knows.
+//
+// ctx may be nil, because some callers of event handlers pass a nil context.
 func Lookup(ctx context.Context, mapper meta.RESTMapper, kind schema.GroupVersionKind) (*meta.RESTMapping, error) {
 	if m, ok := mapper.(contextMapper); ok && ctx != nil {
 		return m.RESTMappingWithContext(ctx, kind.GroupKind(), kind.Version)
@@ -27,15 +32,20 @@ func Lookup(ctx context.Context, mapper meta.RESTMapper, kind schema.GroupVersio
 	return mapper.RESTMapping(kind.GroupKind(), kind.Version)
 }
 
-// Discover does the waiting for a lookup that takes no context, such as a client's IsObjectNamespaced. It returns nil once the server
-// has said whether it has the kind. It does nothing with a mapper that cannot be cancelled.
+// Discover loads kind into the mapper, waiting no longer than ctx allows. Call it before a lookup
+// that takes no context, such as a client's IsObjectNamespaced.
+//
+// It returns nil once the server has answered, whether or not the kind exists. It does nothing if
+// the mapper's lookups cannot be cancelled.
 func Discover(ctx context.Context, mapper meta.RESTMapper, kind schema.GroupVersionKind) error {
 	if _, ok := mapper.(contextMapper); !ok {
 		return nil
 	}
+
 	_, err := Lookup(ctx, mapper, kind)
 	if err == nil || meta.IsNoMatchError(err) {
 		return nil
 	}
-	return fmt.Errorf("failed to get restmapping: %w", err) // the text of apiutil.IsGVKNamespaced, which programs match
+	// Use the same text as apiutil.IsGVKNamespaced, because programs match on it.
+	return fmt.Errorf("failed to get restmapping: %w", err)
 }

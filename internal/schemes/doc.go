@@ -1,6 +1,7 @@
 // SPDX-FileCopyrightText: The Wherry Authors
 // SPDX-License-Identifier: Apache-2.0
 
-// Package schemes asks a scheme about a type without the advice that apiutil.GVKForObject logs. It is for callers that work without the
-// kind, where that advice would be false.
+// Package schemes checks whether a scheme knows a type. Unlike apiutil.GVKForObject, it logs no
+// advice about an unregistered type. That advice would be wrong for callers that can do without the
+// kind.
 package schemes

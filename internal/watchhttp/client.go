@@ -12,41 +12,47 @@ import (
 	"time"
 )
 
-// Late says what client-go does with a watch whose response does not begin in time.
+// Late selects what client-go does with a watch whose response headers do not arrive in time.
 type Late bool
 
 const (
-	// Fail returns an error.
+	// Fail makes client-go return an error.
 	Fail Late = false
-	// End returns a watch that has ended, so that a reflector resumes it instead of listing again.
+
+	// End makes client-go return a watch that has already ended. A reflector then resumes watching,
+	// instead of listing again.
 	End Late = true
 )
 
-// Client returns a client like c whose Timeout limits only the wait for a response, not the reading of its body.
+// Client returns a client like c, except that c.Timeout limits only the wait for the response
+// headers. Reading the body, which streams the events of a watch, can take any time.
 func Client(c *http.Client, late Late) *http.Client {
 	if c.Timeout <= 0 {
 		return c
 	}
-	spared := *c
-	spared.Timeout = 0
-	spared.Transport = &headerTimeout{next: TransportOf{c}, limit: c.Timeout, late: late}
-	return &spared
+
+	clone := *c
+	clone.Timeout = 0
+	clone.Transport = &headerTimeout{next: TransportOf{c}, limit: c.Timeout, late: late}
+	return &clone
 }
 
-// TransportOf sends each request through the transport that Client has at that time. Copies of a
-// client use it, because programs wrap the original's transport later, for example for tracing.
+// TransportOf is an http.RoundTripper that looks up Client.Transport anew for each request. Copies
+// of a client use it, because a program may wrap the original's transport later, for example for
+// tracing.
 type TransportOf struct{ Client *http.Client }
 
 func (t TransportOf) RoundTrip(req *http.Request) (*http.Response, error) {
 	return t.WrappedRoundTripper().RoundTrip(req)
 }
 
-// WrappedRoundTripper returns that transport.
+// WrappedRoundTripper returns the current transport of t.Client.
 func (t TransportOf) WrappedRoundTripper() http.RoundTripper {
 	return cmp.Or(t.Client.Transport, http.DefaultTransport)
 }
 
-// headerTimeout ends a request whose response does not begin in time.
+// headerTimeout is a transport that cancels a request if its response headers do not arrive within
+// limit.
 type headerTimeout struct {
 	next  http.RoundTripper
 	limit time.Duration
@@ -58,21 +64,25 @@ func (t *headerTimeout) RoundTrip(req *http.Request) (*http.Response, error) {
 	timer := time.AfterFunc(t.limit, cancel)
 	resp, err := t.next.RoundTrip(req.WithContext(ctx))
 	inTime, hasBody := timer.Stop(), err == nil && resp != nil && resp.Body != nil
+
 	if inTime && hasBody {
+		// The context must stay alive for as long as the caller reads the body.
 		resp.Body = cancelOnClose{resp.Body, cancel}
 		return resp, nil
 	}
+
 	cancel()
 	if inTime {
 		return resp, err
 	}
 	if hasBody {
-		_ = resp.Body.Close() // it is cancelled already
+		_ = resp.Body.Close() // the response came too late, and its context is cancelled
 	}
 	return nil, timeoutError{fmt.Errorf("no response within the timeout of %v: %w", t.limit, context.DeadlineExceeded), t.late}
 }
 
-// timeoutError tells client-go by its method Timeout what to do.
+// timeoutError is the error for a late response. client-go returns an ended watch if the Timeout
+// method reports true, and the error otherwise.
 type timeoutError struct {
 	error
 	late Late
@@ -81,6 +91,7 @@ type timeoutError struct {
 func (e timeoutError) Timeout() bool { return e.late == End }
 func (e timeoutError) Unwrap() error { return e.error }
 
+// cancelOnClose is a response body that cancels the context of its request when it is closed.
 type cancelOnClose struct {
 	io.ReadCloser
 	cancel context.CancelFunc
