@@ -5,5 +5,5 @@ package controllerruntime
 
 import "sigs.k8s.io/controller-runtime/pkg/client/config"
 
-// GetConfig is config.GetConfig.
+// GetConfig loads the configuration for the API server. It is an alias of [config.GetConfig].
 var GetConfig = config.GetConfig

@@ -9,5 +9,6 @@ import (
 	"k8s.io/client-go/kubernetes/scheme"
 )
 
-// Suites for controller-runtime read CRDs with client-go's scheme, to which its envtest adds them.
+// controller-runtime's envtest adds the CRD types to client-go's global scheme. Test suites rely on
+// that to read CRDs, so do the same here.
 func init() { utilruntime.Must(apiextensionsv1.AddToScheme(scheme.Scheme)) }

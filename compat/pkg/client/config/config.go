@@ -16,19 +16,26 @@ import (
 	"github.com/wherry-dev/wherry/client/log"
 )
 
-// GetConfig loads the configuration for the API server. It returns client-go's own errors, because
-// clientcmd.IsEmptyConfig and IsConfigurationInvalid do not unwrap. The file and what to do are logged.
+// GetConfig loads the configuration for the API server.
+//
+// It returns client-go's errors unwrapped, because clientcmd.IsEmptyConfig and
+// clientcmd.IsConfigurationInvalid do not recognize wrapped errors. The fuller message, which names
+// the file and says what to do, is logged instead.
 func GetConfig() (*rest.Config, error) { return GetConfigWithContext("") }
 
-// GetConfigWithContext is like GetConfig, but uses the named context of the kubeconfig instead of the current one.
+// GetConfigWithContext is like GetConfig, but uses the named context of the kubeconfig instead of
+// the current one.
 func GetConfigWithContext(context string) (*rest.Config, error) {
 	cfg, err := config.GetConfigWithContext(context)
 	if err == nil {
 		return cfg, nil
 	}
+
 	log.Log.WithName("config").Info("Cannot load a kubeconfig", "reason", err.Error())
+
 	if strings.HasPrefix(err.Error(), "invalid configuration: no configuration has been provided") {
-		// There is no file. Only client-go can make the error for that.
+		// There is no kubeconfig. Only client-go can construct the error for that case, so let it
+		// validate an empty configuration.
 		return nil, clientcmd.Validate(clientcmdapi.Config{})
 	}
 	if cause := errors.Unwrap(err); cause != nil && !os.IsNotExist(err) {
