@@ -15,35 +15,43 @@ import (
 	metrics "k8s.io/component-base/metrics/prometheus/controllers"
 )
 
-// startLoadBalancers gives an address to each Service of type LoadBalancer that names no class.
+// startLoadBalancers runs Kubernetes' service controller with a simulated cloud provider. It
+// assigns an address to each Service of type LoadBalancer that has no loadBalancerClass.
 func startLoadBalancers(s *Set) error {
-	c, err := service.New(cloud{}, s.client, s.shared.Core().V1().Services(), s.shared.Core().V1().Nodes(), "simulated", feature.DefaultFeatureGate)
+	c, err := service.New(cloud{}, s.client, s.shared.Core().V1().Services(), s.shared.Core().V1().Nodes(),
+		"simulated", feature.DefaultFeatureGate)
 	if err != nil {
 		return err
 	}
+
 	s.running.Go(func() { c.Run(s.ctx, 1, metrics.NewControllerManagerMetrics(ManagerName)) })
 	return nil
 }
 
-// cloud has only load balancers. The controller calls no method of the interface but those below.
+// cloud is a cloud provider that offers only load balancers. The embedded interface is nil, which
+// is safe because the controller calls only the two methods below.
 type cloud struct{ cloudprovider.Interface }
 
 func (cloud) ProviderName() string                             { return provisioner }
 func (cloud) LoadBalancer() (cloudprovider.LoadBalancer, bool) { return balancers{}, true }
 
-// balancers are load balancers that consist of an address.
+// balancers implements cloudprovider.LoadBalancer. It assigns addresses, but forwards no traffic.
 type balancers struct{}
 
-// EnsureLoadBalancer returns the address that the Service asks for, or one that is reserved for tests. That ends like the
-// ClusterIP, so it is unique and survives a restart.
+// EnsureLoadBalancer returns the address that the Service requests, or else one in 198.18.0.0/16,
+// which is reserved for tests. The last two bytes come from the ClusterIP, so the address is unique
+// and stays the same after a restart.
 func (balancers) EnsureLoadBalancer(_ context.Context, _ string, s *core.Service, _ []*core.Node) (*core.LoadBalancerStatus, error) {
-	inner, err := netip.ParseAddr(s.Spec.ClusterIP)
+	clusterIP, err := netip.ParseAddr(s.Spec.ClusterIP)
 	if err != nil {
 		return nil, err
 	}
-	b := inner.As16()
-	outer := netip.AddrFrom4([4]byte{198, 18, b[14], b[15]})
-	return &core.LoadBalancerStatus{Ingress: []core.LoadBalancerIngress{{IP: cmp.Or(s.Spec.LoadBalancerIP, outer.String())}}}, nil
+
+	b := clusterIP.As16()
+	externalIP := netip.AddrFrom4([4]byte{198, 18, b[14], b[15]})
+	return &core.LoadBalancerStatus{
+		Ingress: []core.LoadBalancerIngress{{IP: cmp.Or(s.Spec.LoadBalancerIP, externalIP.String())}},
+	}, nil
 }
 
 func (balancers) GetLoadBalancer(_ context.Context, _ string, s *core.Service) (*core.LoadBalancerStatus, bool, error) {

@@ -8,8 +8,13 @@ package controllers
 // Deprecated: Use [GarbageCollector].
 const Garbage = "garbage"
 
-// deprecatedNames are names that Start accepts and Names does not return.
-var deprecatedNames = map[string]string{Garbage: GarbageCollector, "namespaces": Namespaces, "serviceaccounts": ServiceAccounts}
+// deprecatedNames maps old controller names to current ones. Start accepts the old names, but Names
+// does not return them.
+var deprecatedNames = map[string]string{
+	Garbage:           GarbageCollector,
+	"namespaces":      Namespaces,
+	"serviceaccounts": ServiceAccounts,
+}
 
 // startFunc returns the function that starts a controller, or nil if the name is unknown.
 func startFunc(name string) func(*Set) error {

@@ -18,31 +18,41 @@ import (
 // migratorName is the field manager of the storage version migrator, as in a real cluster.
 const migratorName = "storage-version-migrator-controller"
 
-// startMigrator starts the three controllers that carry out a StorageVersionMigration. They find the objects in the cache of the
-// garbage collector, so they do not run without it.
+// startMigrator starts the three controllers that carry out a StorageVersionMigration. They find
+// the objects to migrate in the garbage collector's cache, so they run only if the garbage
+// collector does.
 func startMigrator(s *Set) error {
-	objects, objectsErr := dynamic.NewForConfig(s.config)
-	contents, contentsErr := metadata.NewForConfig(s.config)
-	extensions, extensionsErr := apiextensions.NewForConfig(s.config)
-	if err := errors.Join(objectsErr, contentsErr, extensionsErr); err != nil {
+	dynamicClient, dynamicErr := dynamic.NewForConfig(s.config)
+	metadataClient, metadataErr := metadata.NewForConfig(s.config)
+	crdClient, crdErr := apiextensions.NewForConfig(s.config)
+	if err := errors.Join(dynamicErr, metadataErr, crdErr); err != nil {
 		return err
 	}
+
 	s.running.Go(func() {
-		<-s.started // the garbage collector may be later in the list
+		// The garbage collector sets s.graph, and may be started after this controller.
+		<-s.started
 		if s.graph == nil || !utilfeature.DefaultFeatureGate.Enabled(features.StorageVersionMigrator) {
 			return
 		}
-		// The server does not wait for this factory, so it also starts if a flag turns the API off.
-		own := informers.NewSharedInformerFactory(s.client, 0)
-		defer own.Shutdown()
-		migrations := own.Storagemigration().V1().StorageVersionMigrations()
-		writer := storageversionmigrator.NewSVMController(s.ctx, s.client, objects, migrations, migratorName, s.mapper, s.graph)
-		marker := storageversionmigrator.NewResourceVersionController(s.ctx, s.client, s.client.Discovery(), contents, migrations, s.mapper)
-		runner := storageversionmigrator.NewCustomResourceController(s.ctx, s.client, migrations, extensions.ApiextensionsV1().CustomResourceDefinitions())
-		own.Start(s.ctx.Done())
-		s.running.Go(func() { writer.Run(s.ctx) })
-		s.running.Go(func() { marker.Run(s.ctx) })
-		runner.Run(s.ctx)
+
+		// Use a separate factory, for which the server does not wait. Otherwise the server could
+		// not start if a flag has turned off the migration API.
+		factory := informers.NewSharedInformerFactory(s.client, 0)
+		defer factory.Shutdown()
+		migrations := factory.Storagemigration().V1().StorageVersionMigrations()
+
+		migrationController := storageversionmigrator.NewSVMController(
+			s.ctx, s.client, dynamicClient, migrations, migratorName, s.mapper, s.graph)
+		versionController := storageversionmigrator.NewResourceVersionController(
+			s.ctx, s.client, s.client.Discovery(), metadataClient, migrations, s.mapper)
+		crdController := storageversionmigrator.NewCustomResourceController(
+			s.ctx, s.client, migrations, crdClient.ApiextensionsV1().CustomResourceDefinitions())
+
+		factory.Start(s.ctx.Done())
+		s.running.Go(func() { migrationController.Run(s.ctx) })
+		s.running.Go(func() { versionController.Run(s.ctx) })
+		crdController.Run(s.ctx)
 	})
 	return nil
 }

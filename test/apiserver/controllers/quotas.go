@@ -15,26 +15,32 @@ import (
 )
 
 const (
-	// quotaDiscoveryPeriod is the time between two checks for new kinds: 30 seconds in Kubernetes.
+	// quotaDiscoveryPeriod is how often the controller checks for new kinds. Kubernetes uses 30
+	// seconds.
 	quotaDiscoveryPeriod = 5 * time.Second
-	// quotaResyncPeriod is the time between two recounts of all quotas: 5 minutes in Kubernetes. A
-	// quota on a new kind waits for it. It must not be very short, because a recount misses an
-	// object that is admitted but not yet stored, and then leaves room for one too many.
+
+	// quotaResyncPeriod is how often the usage of all quotas is recounted. Kubernetes uses 5
+	// minutes, but a quota on a new kind has to wait for the next recount.
+	//
+	// The period must not be very short either. A recount misses any object that is admitted but
+	// not yet stored, and the quota then allows one object too many.
 	quotaResyncPeriod = 10 * time.Second
 )
 
-// startQuotas keeps the status of ResourceQuotas up to date, which is what admission enforces.
+// startQuotas starts the controller that keeps the status of ResourceQuotas up to date. Admission
+// enforces a quota on the basis of that status.
 func startQuotas(s *Set) error {
-	counted := quotaInformers{whole: s.shared, metadata: s.metadata}
-	config, err := install.NewQuotaConfigurationForControllers(generic.ListerFuncForResourceFunc(counted.ForResource), s.shared)
+	factory := quotaInformers{typed: s.shared, metadata: s.metadata}
+	config, err := install.NewQuotaConfigurationForControllers(generic.ListerFuncForResourceFunc(factory.ForResource), s.shared)
 	if err != nil {
 		return err
 	}
+
 	discover := s.client.Discovery().ServerPreferredNamespacedResources
 	c, err := resourcequota.NewController(s.ctx, &resourcequota.ControllerOptions{
 		QuotaClient:               s.client.CoreV1(),
 		ResourceQuotaInformer:     s.shared.Core().V1().ResourceQuotas(),
-		InformerFactory:           counted,
+		InformerFactory:           factory,
 		InformersStarted:          s.started,
 		DiscoveryFunc:             discover,
 		Registry:                  generic.NewRegistry(config.Evaluators()),
@@ -46,9 +52,11 @@ func startQuotas(s *Set) error {
 	if err != nil {
 		return err
 	}
+
 	s.running.Go(func() { c.Run(s.ctx, workers) })
 	s.running.Go(func() {
-		// The controller has just read the kinds, and Sync would pause its workers.
+		// Delay the first Sync, which would pause the workers. NewController has only just
+		// discovered the kinds.
 		select {
 		case <-time.After(quotaDiscoveryPeriod):
 			c.Sync(s.ctx, discover, quotaDiscoveryPeriod)
@@ -58,22 +66,24 @@ func startQuotas(s *Set) error {
 	return nil
 }
 
-// quotaInformers gives the quota controller the informers that other controllers have anyway.
+// quotaInformers is the quota controller's informer factory. It saves memory by reusing the
+// informers of the other controllers.
 type quotaInformers struct {
-	whole    informers.SharedInformerFactory
+	typed    informers.SharedInformerFactory
 	metadata metadataOnly
 }
 
 func (q quotaInformers) ForResource(resource schema.GroupVersionResource) (informers.GenericInformer, error) {
-	// Kubernetes' evaluators read the spec of these kinds, and only count the objects of all others.
+	// Kubernetes' quota evaluators read the spec of these kinds. They merely count the objects of
+	// all other kinds, for which metadata is enough.
 	switch resource.GroupResource().String() {
 	case "pods", "services", "persistentvolumeclaims", "resourceclaims.resource.k8s.io":
-		return q.whole.ForResource(resource)
+		return q.typed.ForResource(resource)
 	}
 	return q.metadata.ForResource(resource)
 }
 
 func (q quotaInformers) Start(stop <-chan struct{}) {
-	q.whole.Start(stop)
+	q.typed.Start(stop)
 	q.metadata.Start(stop)
 }

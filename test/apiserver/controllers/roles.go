@@ -8,13 +8,16 @@ import (
 	"k8s.io/kubernetes/pkg/controller/clusterroleaggregation"
 )
 
-// startRoleAggregation fills the ClusterRoles that have an aggregation rule, such as edit.
+// startRoleAggregation starts the controller that fills in the rules of aggregated ClusterRoles,
+// such as "edit".
 func startRoleAggregation(s *Set) error {
 	roles := s.shared.Rbac().V1().ClusterRoles()
 	c := clusterroleaggregation.NewClusterRoleAggregation(roles, s.client.RbacV1())
 	synced := roles.Informer().HasSyncedChecker()
+
 	s.running.Go(func() {
-		// Run would poll every 100 ms, and the start of a cluster waits for these roles.
+		// Run waits for the informer too, but polls only every 100 ms. That would delay the start
+		// of a cluster, which waits for these roles.
 		cache.WaitFor(s.ctx, "", synced)
 		c.Run(s.ctx, workers)
 	})

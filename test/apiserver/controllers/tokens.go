@@ -12,24 +12,31 @@ import (
 	"k8s.io/kubernetes/pkg/serviceaccount"
 )
 
-// startTokens fills Secrets of the type service-account-token, and deletes them with their account.
+// startTokens starts the controller that writes tokens into Secrets of type service-account-token.
+// It also deletes such a Secret when its ServiceAccount is deleted.
 func startTokens(s *Set) error {
 	signer, err := serviceaccount.JWTTokenGenerator(serviceaccount.LegacyIssuer, s.identity.ServiceAccountKey())
 	if err != nil {
 		return err
 	}
-	// The shared factory would keep all other Secrets in memory too.
-	own := informers.NewSharedInformerFactoryWithOptions(s.client, 0, informers.WithTweakListOptions(func(o *metav1.ListOptions) {
+
+	// Watch only the token Secrets. The shared factory would keep all Secrets in memory.
+	factory := informers.NewSharedInformerFactoryWithOptions(s.client, 0, informers.WithTweakListOptions(func(o *metav1.ListOptions) {
 		o.FieldSelector = "type=" + string(core.SecretTypeServiceAccountToken)
 	}))
-	c, err := tokens.NewTokensController(klog.FromContext(s.ctx), s.shared.Core().V1().ServiceAccounts(), own.Core().V1().Secrets(),
-		s.client, tokens.TokensControllerOptions{TokenGenerator: signer, RootCA: s.identity.CA()})
+	c, err := tokens.NewTokensController(
+		klog.FromContext(s.ctx),
+		s.shared.Core().V1().ServiceAccounts(),
+		factory.Core().V1().Secrets(),
+		s.client,
+		tokens.TokensControllerOptions{TokenGenerator: signer, RootCA: s.identity.CA()})
 	if err != nil {
 		return err
 	}
+
 	s.running.Go(func() {
-		defer own.Shutdown()
-		own.Start(s.ctx.Done())
+		defer factory.Shutdown()
+		factory.Start(s.ctx.Done())
 		c.Run(s.ctx, workers)
 	})
 	return nil

@@ -16,24 +16,28 @@ import (
 	podutil "k8s.io/kubernetes/pkg/api/v1/pod"
 )
 
-// admit reports whether a pod may run on its node, and fails a new one that may not.
-func (k *Kubelets) admit(ctx context.Context, pod *core.Pod, cached *core.Node) (bool, error) {
+// admit simulates the kubelet's admission check, and reports whether pod may run on its node. If
+// not, it marks the pod as failed. A pod that has already started or finished is not checked again.
+func (k *Kubelets) admit(ctx context.Context, pod *core.Pod, cachedNode *core.Node) (bool, error) {
 	if pod.Status.StartTime != nil || podutil.IsPodTerminal(pod) {
 		return true, nil
 	}
-	if reason, _ := rejection(pod, cached); reason == "" {
+	if reason, _ := rejection(pod, cachedNode); reason == "" {
 		return true, nil
 	}
-	// A rejection is final, and the node may have been changed just before the pod was created.
-	node, err := k.kubelet.CoreV1().Nodes().Get(ctx, cached.Name, metav1.GetOptions{})
+
+	// A rejection is final, so check again with the node from the server. The cache may lack a
+	// change that was made just before the pod was created.
+	node, err := k.kubelet.CoreV1().Nodes().Get(ctx, cachedNode.Name, metav1.GetOptions{})
 	if err != nil {
 		return false, err
 	}
-	Register(node, metav1.Now())
+	Register(node, metav1.Now()) // fills in what a kubelet would report, only in this copy
 	reason, message := rejection(pod, node)
 	if reason == "" {
 		return true, nil
 	}
+
 	status := pod.Status.DeepCopy()
 	status.Phase, status.Reason, status.Message = core.PodFailed, reason, "Pod was rejected: "+message
 	status.StartTime, status.ObservedGeneration = new(metav1.Now()), podutil.CalculatePodStatusObservedGeneration(pod)
@@ -41,19 +45,24 @@ func (k *Kubelets) admit(ctx context.Context, pod *core.Pod, cached *core.Node) 
 	return false, updateStatus(ctx, k.kubelet, pod, status)
 }
 
-// rejection returns why a pod could not run on a node even if it was alone there. The scheduler does not see pods that name
-// their node, and ignores spec.os.
+// rejection returns why pod could not run on node even as its only pod, or empty strings if it
+// could. The scheduler does not catch all of these cases: it never sees a pod that is created with
+// spec.nodeName, and it ignores spec.os.
 func rejection(pod *core.Pod, node *core.Node) (reason, message string) {
 	if os := pod.Spec.OS; os != nil && string(os.Name) != node.Labels[core.LabelOSStable] {
 		return "PodOSNotSupported", "Failed to admit pod as the OS field doesn't match node OS"
 	}
+
 	requests := resource.PodRequests(pod, resource.PodResourcesOptions{})
 	for _, name := range slices.Sorted(maps.Keys(requests)) {
-		if size, known := node.Status.Allocatable[name]; known && size.Cmp(requests[name]) < 0 {
-			return "OutOf" + string(name), fmt.Sprintf("Node didn't have enough resource: %s, requested: %s, capacity: %s", name, new(requests[name]), &size)
+		if capacity, known := node.Status.Allocatable[name]; known && capacity.Cmp(requests[name]) < 0 {
+			return "OutOf" + string(name), fmt.Sprintf("Node didn't have enough resource: %s, requested: %s, capacity: %s",
+				name, new(requests[name]), &capacity)
 		}
 	}
-	if matches, _ := nodeaffinity.GetRequiredNodeAffinity(pod).Match(node); !matches { // an invalid term matches nothing
+
+	// The error can be ignored, because an invalid term matches no node.
+	if matches, _ := nodeaffinity.GetRequiredNodeAffinity(pod).Match(node); !matches {
 		return "NodeAffinity", "Predicate NodeAffinity failed: node(s) didn't match Pod's node affinity/selector"
 	}
 	return "", ""

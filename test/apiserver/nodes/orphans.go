@@ -12,27 +12,37 @@ import (
 	"k8s.io/kubernetes/pkg/util/taints"
 )
 
-// This file does what kube-controller-manager does about pods for which no kubelet reports. Its pod garbage collector is not
-// used, because that imports cAdvisor and much of the kubelet.
+// This file handles pods whose node is missing or unreachable, as kube-controller-manager would.
+// Kubernetes' own pod garbage collector is not used, because it imports cAdvisor and much of the
+// kubelet.
 
-// orphanLimit is how long a pod may be on a node that is not there: the node may have been created a moment ago.
+// orphanLimit is how long a pod may stay bound to a node that is not in the cache. The grace period
+// is needed because the node may have been created only a moment ago.
 const orphanLimit = time.Second
 
-// removeOrphan removes a pod whose node is not there.
+// removeOrphan deletes a pod whose node does not exist. If the pod was bound less than orphanLimit
+// ago, removeOrphan instead returns how long to wait before the next attempt.
 func (k *Kubelets) removeOrphan(ctx context.Context, pod *core.Pod) (time.Duration, error) {
 	c := clock{now: time.Now()}
-	since := pod.CreationTimestamp
-	if _, bound := podutil.GetPodCondition(&pod.Status, core.PodScheduled); bound != nil && since.Before(&bound.LastTransitionTime) {
-		since = bound.LastTransitionTime
+	boundAt := pod.CreationTimestamp
+	if _, cond := podutil.GetPodCondition(&pod.Status, core.PodScheduled); cond != nil && boundAt.Before(&cond.LastTransitionTime) {
+		boundAt = cond.LastTransitionTime
 	}
-	if !c.passed(since, orphanLimit) {
+	if !c.passed(boundAt, orphanLimit) {
 		return c.next, nil
 	}
-	return 0, k.collect(ctx, pod, core.PodCondition{Type: core.DisruptionTarget, Status: core.ConditionTrue,
-		Reason: "DeletionByPodGC", Message: "PodGC: node no longer exists", ObservedGeneration: pod.Generation})
+
+	return 0, k.collect(ctx, pod, core.PodCondition{
+		Type:               core.DisruptionTarget,
+		Status:             core.ConditionTrue,
+		Reason:             "DeletionByPodGC",
+		Message:            "PodGC: node no longer exists",
+		ObservedGeneration: pod.Generation,
+	})
 }
 
-// collect fails a pod with these conditions and removes it. A Job may keep its finalizer on a pod until that has failed.
+// collect deletes pod. If the pod has not finished, collect first marks it as failed and sets the
+// given conditions, because a Job may keep its finalizer on the pod until then.
 func (k *Kubelets) collect(ctx context.Context, pod *core.Pod, conditions ...core.PodCondition) error {
 	if !podutil.IsPodTerminal(pod) {
 		status := pod.Status.DeepCopy()
@@ -44,23 +54,26 @@ func (k *Kubelets) collect(ctx context.Context, pod *core.Pod, conditions ...cor
 			return err
 		}
 	}
+
 	return remove(ctx, k.manager, pod)
 }
 
-// outOfService reports whether somebody has declared that the pods of an unreachable node do not run.
+// outOfService reports whether n has the out-of-service taint, with which a user declares that the
+// pods of an unreachable node are no longer running.
 func outOfService(n *core.Node) bool {
 	return taints.TaintKeyExists(n.Spec.Taints, core.TaintNodeOutOfService)
 }
 
-// markNotReady marks a pod whose node does not answer as not ready.
+// markNotReady sets the Ready condition to False on a ready pod whose node is unreachable.
 func (k *Kubelets) markNotReady(ctx context.Context, pod *core.Pod) error {
 	status := pod.Status.DeepCopy()
 	_, ready := podutil.GetPodCondition(status, core.PodReady)
 	if ready == nil || ready.Status != core.ConditionTrue {
 		return nil
 	}
-	lost := *ready
-	lost.Status, lost.Reason = core.ConditionFalse, "NodeNotReady"
-	podutil.UpdatePodCondition(status, &lost)
+
+	notReady := *ready
+	notReady.Status, notReady.Reason = core.ConditionFalse, "NodeNotReady"
+	podutil.UpdatePodCondition(status, &notReady)
 	return updateStatus(ctx, k.manager, pod, status)
 }

@@ -23,26 +23,36 @@ import (
 	"k8s.io/utils/ptr"
 )
 
-// rootCA is a ConfigMap that each namespace of a real cluster has, and that the volume of a service account's token needs.
+// rootCA is the name of a ConfigMap that every namespace of a real cluster has. The volume for a
+// service account token refers to it, so the checks below assume that it exists.
 const rootCA = "kube-root-ca.crt"
 
-// references checks the Secrets, ConfigMaps and claims that one pod needs to start. It asks the server, because a cache may not
-// have an object yet that was created just before the pod.
+// references checks the Secrets, ConfigMaps and PVCs that one pod needs in order to start. It reads
+// them from the server, because a cache may still lack an object that was created just before the
+// pod.
 type references struct {
 	ctx    context.Context
 	client typed.CoreV1Interface
 	pod    *core.Pod
-	failed error // of a request; the results of the checks mean nothing then
+
+	// failed holds the last request error other than NotFound. If it is set, the caller must
+	// discard the results of the checks.
+	failed error
 }
 
-// check gets an object and returns what is wrong with it. The kind is spelled as in the messages of the kubelet.
-func check[T any](r *references, kind string, get func(context.Context, string, metav1.GetOptions) (T, error), name string, wrong func(T) error) error {
+// check fetches the named object with get, and returns an error if it is missing or fails validate.
+// kind must be spelled as in the kubelet's messages.
+func check[T any](
+	r *references, kind string, get func(context.Context, string, metav1.GetOptions) (T, error), name string, validate func(T) error,
+) error {
+	// The API server does not validate the names that volumes refer to.
 	if name == "" || len(rest.IsValidPathSegmentName(name)) > 0 {
-		return fmt.Errorf("invalid resource name %q", name) // the server does not validate the names in volumes
+		return fmt.Errorf("invalid resource name %q", name)
 	}
-	o, err := get(r.ctx, name, metav1.GetOptions{})
+
+	obj, err := get(r.ctx, name, metav1.GetOptions{})
 	if err == nil {
-		return wrong(o)
+		return validate(obj)
 	}
 	if apierrors.IsNotFound(err) {
 		return fmt.Errorf("%s %q not found", kind, name)
@@ -51,25 +61,31 @@ func check[T any](r *references, kind string, get func(context.Context, string, 
 	return err
 }
 
-// secret checks that a Secret exists, with the key of a variable and the items of a volume, if there are any.
+// secret checks that the named Secret exists, unless it is optional. The Secret must also contain
+// key, which an environment variable refers to, and items, which a volume refers to. Both may be
+// empty.
 func (r *references) secret(name string, optional *bool, key string, items ...core.KeyToPath) error {
 	if ptr.Deref(optional, false) {
 		return nil
 	}
+
 	return check(r, "secret", r.client.Secrets(r.pod.Namespace).Get, name, func(s *core.Secret) error {
 		if _, ok := s.Data[key]; key != "" && !ok {
 			return fmt.Errorf("couldn't find key %s in Secret %s/%s", key, s.Namespace, name)
 		}
+		// Build the volume's content only to get the kubelet's error for a missing item.
 		_, err := secret.MakePayload(items, s, new(int32), nil, false)
 		return err
 	})
 }
 
-// configMap is like secret. Only volumes can use binary data.
+// configMap is like secret, but for a ConfigMap. Only items may refer to binaryData; key must be in
+// data.
 func (r *references) configMap(name string, optional *bool, key string, items ...core.KeyToPath) error {
 	if ptr.Deref(optional, false) || name == rootCA {
 		return nil
 	}
+
 	return check(r, "configmap", r.client.ConfigMaps(r.pod.Namespace).Get, name, func(m *core.ConfigMap) error {
 		if _, ok := m.Data[key]; key != "" && !ok {
 			return fmt.Errorf("couldn't find key %s in ConfigMap %s/%s", key, m.Namespace, name)
@@ -79,24 +95,25 @@ func (r *references) configMap(name string, optional *bool, key string, items ..
 	})
 }
 
-// environment returns the first reason why the variables of a container cannot be set.
+// environment returns the first error that keeps the environment variables of c from being set.
 func (r *references) environment(c *core.Container) (err error) {
-	for _, from := range c.EnvFrom {
+	for _, source := range c.EnvFrom {
 		switch {
-		case err != nil:
-		case from.SecretRef != nil:
-			err = r.secret(from.SecretRef.Name, from.SecretRef.Optional, "")
-		case from.ConfigMapRef != nil:
-			err = r.configMap(from.ConfigMapRef.Name, from.ConfigMapRef.Optional, "")
+		case err != nil: // keep the first error
+		case source.SecretRef != nil:
+			err = r.secret(source.SecretRef.Name, source.SecretRef.Optional, "")
+		case source.ConfigMapRef != nil:
+			err = r.configMap(source.ConfigMapRef.Name, source.ConfigMapRef.Optional, "")
 		}
 	}
+
 	for _, variable := range c.Env {
-		switch from := variable.ValueFrom; {
-		case err != nil, from == nil:
-		case from.SecretKeyRef != nil:
-			err = r.secret(from.SecretKeyRef.Name, from.SecretKeyRef.Optional, from.SecretKeyRef.Key)
-		case from.ConfigMapKeyRef != nil:
-			err = r.configMap(from.ConfigMapKeyRef.Name, from.ConfigMapKeyRef.Optional, from.ConfigMapKeyRef.Key)
+		switch source := variable.ValueFrom; {
+		case err != nil, source == nil:
+		case source.SecretKeyRef != nil:
+			err = r.secret(source.SecretKeyRef.Name, source.SecretKeyRef.Optional, source.SecretKeyRef.Key)
+		case source.ConfigMapKeyRef != nil:
+			err = r.configMap(source.ConfigMapKeyRef.Name, source.ConfigMapKeyRef.Optional, source.ConfigMapKeyRef.Key)
 		}
 	}
 	return err
@@ -109,9 +126,12 @@ func (r *references) unmountable() (messages []string) {
 		if !mounts.Has(v.Name) && !devices.Has(v.Name) {
 			continue
 		}
+
 		if name := claimName(r.pod, &v); name != "" {
-			if err := check(r, "persistentvolumeclaims", r.client.PersistentVolumeClaims(r.pod.Namespace).Get, name, unbound); err != nil {
-				messages = append(messages, fmt.Sprintf("Unable to attach or mount volumes: error processing PVC %s/%s: %v", r.pod.Namespace, name, err))
+			if err := check(r, "persistentvolumeclaims",
+				r.client.PersistentVolumeClaims(r.pod.Namespace).Get, name, checkBound); err != nil {
+				messages = append(messages,
+					fmt.Sprintf("Unable to attach or mount volumes: error processing PVC %s/%s: %v", r.pod.Namespace, name, err))
 			}
 		} else if err := r.files(&v); err != nil {
 			messages = append(messages, fmt.Sprintf("MountVolume.SetUp failed for volume %q : %v", v.Name, err))
@@ -120,7 +140,7 @@ func (r *references) unmountable() (messages []string) {
 	return messages
 }
 
-// files returns the first reason why a volume cannot be filled.
+// files checks the Secrets and ConfigMaps that provide the files of v, and returns the first error.
 func (r *references) files(v *core.Volume) (err error) {
 	switch {
 	case v.Secret != nil:
@@ -130,26 +150,27 @@ func (r *references) files(v *core.Volume) (err error) {
 	case v.Projected == nil:
 		return nil
 	}
-	for _, from := range v.Projected.Sources {
+
+	for _, source := range v.Projected.Sources {
 		switch {
-		case err != nil:
-		case from.Secret != nil:
-			err = r.secret(from.Secret.Name, from.Secret.Optional, "", from.Secret.Items...)
-		case from.ConfigMap != nil:
-			err = r.configMap(from.ConfigMap.Name, from.ConfigMap.Optional, "", from.ConfigMap.Items...)
+		case err != nil: // keep the first error
+		case source.Secret != nil:
+			err = r.secret(source.Secret.Name, source.Secret.Optional, "", source.Secret.Items...)
+		case source.ConfigMap != nil:
+			err = r.configMap(source.ConfigMap.Name, source.ConfigMap.Optional, "", source.ConfigMap.Items...)
 		}
 	}
 	return err
 }
 
-func unbound(claim *core.PersistentVolumeClaim) error {
+func checkBound(claim *core.PersistentVolumeClaim) error {
 	if claim.Status.Phase != core.ClaimBound {
 		return errors.New("PVC is not bound")
 	}
 	return nil
 }
 
-// claimName returns "" for a volume without a claim.
+// claimName returns the name of the PVC behind v, or "" if v does not use one.
 func claimName(pod *core.Pod, v *core.Volume) string {
 	switch {
 	case v.PersistentVolumeClaim != nil:
@@ -160,16 +181,18 @@ func claimName(pod *core.Pod, v *core.Volume) string {
 	return ""
 }
 
-// awaited returns the keys of the objects whose change may start a container of the pod.
+// awaited returns the namespace/name keys of the Secrets, ConfigMaps and PVCs that pod refers to,
+// if any of its containers is waiting. A change to one of them may let that container start.
 func awaited(pod *core.Pod) (keys []string) {
 	s := &pod.Status
-	waits := func(c core.ContainerStatus) bool { return c.State.Waiting != nil }
-	if !slices.ContainsFunc(slices.Concat(s.InitContainerStatuses, s.ContainerStatuses, s.EphemeralContainerStatuses), waits) {
+	isWaiting := func(c core.ContainerStatus) bool { return c.State.Waiting != nil }
+	if !slices.ContainsFunc(slices.Concat(s.InitContainerStatuses, s.ContainerStatuses, s.EphemeralContainerStatuses), isWaiting) {
 		return nil
 	}
+
 	add := func(name string) bool {
 		keys = append(keys, cache.NewObjectName(pod.Namespace, name).String())
-		return true
+		return true // continue visiting
 	}
 	podutil.VisitPodSecretNames(pod, add)
 	podutil.VisitPodConfigmapNames(pod, add)

@@ -10,27 +10,36 @@ import (
 	"k8s.io/apimachinery/pkg/util/resourceversion"
 )
 
-// nodeHistory keeps the last version of each node. One version cannot tell whether a user has raised the capacity or reserved a
-// part of it.
+// nodeHistory remembers the previous version of each node, so that a node's allocatable resources
+// can follow changes to its capacity.
+//
+// The current version alone is ambiguous. If allocatable is below capacity, the user may either
+// have raised the capacity, or have lowered allocatable to reserve resources.
 type nodeHistory struct {
 	mu   sync.Mutex
-	last map[string]*core.Node
+	last map[string]*core.Node // by name
 }
 
-// follow removes allocatable sizes that were the whole capacity and that nobody has changed, so that Register sets them again. It
-// returns false for an outdated node.
+// follow deletes from n each allocatable quantity that equalled the capacity in the previous
+// version, and that nobody has changed since. Register then sets it again from the current
+// capacity.
+//
+// follow returns false if n is older than the remembered version. The caller must then discard n.
 func (h *nodeHistory) follow(n *core.Node) bool {
 	h.mu.Lock()
 	defer h.mu.Unlock()
+
 	last := h.last[n.Name]
 	if last == nil || last.UID != n.UID {
 		return true
 	}
-	for name, size := range last.Status.Allocatable {
-		if size.Equal(last.Status.Capacity[name]) && size.Equal(n.Status.Allocatable[name]) {
+
+	for name, quantity := range last.Status.Allocatable {
+		if quantity.Equal(last.Status.Capacity[name]) && quantity.Equal(n.Status.Allocatable[name]) {
 			delete(n.Status.Allocatable, name)
 		}
 	}
+
 	order, err := resourceversion.CompareResourceVersion(n.ResourceVersion, last.ResourceVersion)
 	return err != nil || order >= 0
 }

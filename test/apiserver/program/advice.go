@@ -14,39 +14,47 @@ import (
 	"github.com/wherry-dev/wherry/test/apiserver/internal/shell"
 )
 
+// startedByMake reports whether the command that the user typed was a make target.
 func (c *commandLine) startedByMake() bool { return strings.HasPrefix(c.startedBy, "make ") }
 
-// withDataAdvice adds to the error for an unsuitable data directory how to choose another one.
+// withDataAdvice extends a datadir.UnsuitableError with advice on choosing another data directory,
+// to suit the command that the user typed. It returns other errors unchanged.
 func (c *commandLine) withDataAdvice(err error) error {
 	if !errors.As(err, new(datadir.UnsuitableError)) {
 		return err
 	}
+
 	err = fmt.Errorf("%w. The data needs a local disk with Unix permissions, so not NFS or WSL's /mnt/c", err)
 	switch {
 	case c.startedByMake():
-		project, _ := os.Getwd() // only keeps the data of two projects apart
-		return fmt.Errorf("%w. To use another directory: %s%s", err, c.startedBy, dataArgument("/var/tmp/wherry-"+filepath.Base(project)))
+		// The name only keeps the data of different projects apart, so an error does not matter.
+		projectDir, _ := os.Getwd()
+		return fmt.Errorf("%w. To use another directory: %s%s",
+			err, c.startedBy, dataArgument("/var/tmp/wherry-"+filepath.Base(projectDir)))
 	case c.startedBy != "":
 		return fmt.Errorf("%w. Name another directory with --data-dir", err)
 	}
 	return err
 }
 
-// dataVariable returns what make needs after its target to use the same data directory again.
+// dataVariable returns the argument to append to a make command so that it uses the current data
+// directory. It returns "" if the program was not started by make, or no argument is needed.
 func (c *commandLine) dataVariable() string {
 	if !c.startedByMake() || c.dataDir == "" {
 		return ""
 	}
-	// The paths can differ for the same directory, because make resolves symbolic links.
-	used, usedErr := os.Stat(c.dataDir)
-	usual, usualErr := os.Stat(defaultDir)
-	if usedErr == nil && usualErr == nil && os.SameFile(used, usual) {
+
+	// The default directory needs no argument. Compare the directories instead of their paths,
+	// because make resolves symbolic links.
+	dataInfo, dataErr := os.Stat(c.dataDir)
+	defaultInfo, defaultErr := os.Stat(defaultDir)
+	if dataErr == nil && defaultErr == nil && os.SameFile(dataInfo, defaultInfo) {
 		return ""
 	}
 	return dataArgument(c.dataDir)
 }
 
-// dataArgument quotes a directory for both the shell and make.
+// dataArgument returns " DATA=dir", with dir escaped for both make and the shell.
 func dataArgument(dir string) string {
 	return " DATA=" + shell.Quote(strings.ReplaceAll(dir, "$", "$$"))
 }

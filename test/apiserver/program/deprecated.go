@@ -15,23 +15,28 @@ import (
 	"github.com/wherry-dev/wherry/test/apiserver/storage/file"
 )
 
-// check reports whether a data folder is damaged, and changes nothing in it.
+// check runs the check command, which prints whether a data directory is damaged, and changes
+// nothing in it. It returns the exit code.
 func check(c *commandLine) int {
 	dir, err := c.storeDir()
 	if err != nil {
 		return complain(exitError, err)
 	}
-	r, err := file.Check(dir)
+	report, err := file.Check(dir)
 	if err != nil {
 		return complain(exitError, err)
 	}
+
+	// An error from the credentials is handled last, so that the report is printed in any case.
 	_, damage, err := readCredentials(dir)
 	if damage != "" {
-		r.Problems = append(r.Problems, damage)
+		report.Problems = append(report.Problems, damage)
 	}
-	printReport(r)
-	if len(r.Problems) > 0 {
-		return complain(exitError, fmt.Errorf("%s is damaged: apiserver repair --data-dir %s --to NEW saves what can be saved", dir, shell.Quote(dir)))
+	printReport(report)
+
+	if len(report.Problems) > 0 {
+		return complain(exitError, fmt.Errorf("%s is damaged: apiserver repair --data-dir %s --to NEW saves what can be saved",
+			dir, shell.Quote(dir)))
 	}
 	if err != nil {
 		return complain(exitError, err)
@@ -39,46 +44,54 @@ func check(c *commandLine) int {
 	return 0
 }
 
-// repairTo writes what can be read of a data folder to a new one, with the same credentials if they are sound.
-func repairTo(dir, to string) int {
-	if _, err := os.Lstat(filepath.Join(to, identity.FileName)); err == nil {
-		return complain(exitError, fmt.Errorf("repair: folder %s holds an %s already: name a new one", to, identity.FileName))
+// repairTo copies the readable data in dir to newDir, along with the credentials if they are
+// usable. It returns the exit code.
+func repairTo(dir, newDir string) int {
+	if _, err := os.Lstat(filepath.Join(newDir, identity.FileName)); err == nil {
+		return complain(exitError, fmt.Errorf("repair: folder %s holds an %s already: name a new one", newDir, identity.FileName))
 	}
-	// A missing folder is left to Repair, which creates it only when it has something to write.
-	if _, err := os.Lstat(to); err == nil {
-		if err := private.Dir(to); err != nil {
+
+	// An existing directory must be private. A missing one is left to Repair, which creates it only
+	// when there is something to write.
+	if _, err := os.Lstat(newDir); err == nil {
+		if err := private.Dir(newDir); err != nil {
 			return complain(exitError, err)
 		}
 	}
-	credentials, damage, unusable := readCredentials(dir)
-	r, err := file.Repair(dir, to)
+
+	credentials, damage, credentialsErr := readCredentials(dir)
+	report, err := file.Repair(dir, newDir)
 	if err == nil && len(credentials) > 0 {
-		err = addCredentials(r, credentials)
+		err = addCredentials(report, credentials)
 	}
 	if err != nil {
 		return complain(exitError, err)
 	}
-	if unusable != nil {
-		r.Notes = append(r.Notes, "the new folder gets new credentials: "+cmp.Or(damage, unusable.Error()))
+
+	if credentialsErr != nil {
+		report.Notes = append(report.Notes, "the new folder gets new credentials: "+cmp.Or(damage, credentialsErr.Error()))
 	}
-	printReport(r)
+	printReport(report)
 	return 0
 }
 
-// addCredentials completes the folder that Repair has just written. If it fails, it removes the
-// store, which would keep the repair from being repeated.
-func addCredentials(r file.Report, credentials []byte) error {
-	err := private.WriteFile(filepath.Join(r.Dir, identity.FileName), credentials)
+// addCredentials writes the identity file into the directory that Repair has just filled. If that
+// fails, it removes the new store too, because a second repair would reject a directory that has
+// one.
+func addCredentials(report file.Report, credentials []byte) error {
+	err := private.WriteFile(filepath.Join(report.Dir, identity.FileName), credentials)
 	if err != nil {
-		for _, name := range []string{identity.FileName, "log-0000000000000001", fmt.Sprintf("snap-%016x", r.Revision)} {
-			_ = os.Remove(filepath.Join(r.Dir, name)) // the folder had none of them before
+		for _, name := range []string{identity.FileName, "log-0000000000000001", fmt.Sprintf("snap-%016x", report.Revision)} {
+			// None of these files existed before the repair.
+			_ = os.Remove(filepath.Join(report.Dir, name))
 		}
 	}
 	return err
 }
 
 func printReport(r file.Report) {
-	fmt.Printf("%s: %d keys, %d bytes, revision %d, log files %d, snapshots %d\n", r.Dir, r.Keys, r.Bytes, r.Revision, r.Segments, r.Snapshots)
+	fmt.Printf("%s: %d keys, %d bytes, revision %d, log files %d, snapshots %d\n",
+		r.Dir, r.Keys, r.Bytes, r.Revision, r.Segments, r.Snapshots)
 	for _, note := range r.Notes {
 		fmt.Println("note:", note)
 	}

@@ -19,15 +19,16 @@ import (
 	"github.com/wherry-dev/wherry/test/apiserver/internal/datadir"
 )
 
-// dataDirPeriod is the time between two checks whether the data directory still exists.
+// dataDirPeriod is how often the server checks whether its data directory was deleted or replaced.
 const dataDirPeriod = time.Second
 
-// guardWrites rejects all writes once the path of the data directory leads to another directory.
-// The store would follow its own, and the next start would lack those writes.
+// guardWrites adds an HTTP filter that rejects all writes once another directory has replaced the
+// data directory at its path. The store would keep writing to the old directory, so the next start
+// would not see those writes.
 func (p *parts) guardWrites(c *genericapiserver.Config) {
-	build := c.BuildHandlerChainFunc
+	buildChain := c.BuildHandlerChainFunc
 	c.BuildHandlerChainFunc = func(next http.Handler, c *genericapiserver.Config) http.Handler {
-		return build(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		return buildChain(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 			if r.Method != http.MethodGet && r.Method != http.MethodHead {
 				if err := p.dataPath.Check(); err != nil {
 					responsewriters.ErrorNegotiated(apierrors.NewInternalError(err), c.Serializer, schema.GroupVersion{Version: "v1"}, w, r)
@@ -42,8 +43,8 @@ func (p *parts) guardWrites(c *genericapiserver.Config) {
 // lostDataDir returns an error if the data directory or its files were deleted. The store then
 // rejects all writes.
 func (s *Server) lostDataDir() error {
-	if lost, ok := errors.AsType[*datadir.LostError](s.parts.store.Failure()); ok {
-		return lost
+	if lostErr, ok := errors.AsType[*datadir.LostError](s.parts.store.Failure()); ok {
+		return lostErr
 	}
 	return nil
 }
@@ -54,36 +55,37 @@ func (s *Server) watchDataDir() {
 	tick := time.NewTicker(dataDirPeriod)
 	defer tick.Stop()
 
-	// The server fails one period after it has noticed the loss. A test may remove its temporary
-	// directory just before it stops the server, and that must not be an error now and then.
-	var lost error
+	// Fail only one period after noticing the loss. A test may remove its temporary directory just
+	// before it stops the server, and failing at once would make that test flaky.
+	var lostErr error
 	for {
 		select {
 		case <-s.halting.Done():
 			return
 		case <-tick.C:
 		}
-		if lost != nil {
-			s.fail(lost)
+
+		if lostErr != nil {
+			s.fail(lostErr)
 			return
 		}
-		lost = cmp.Or(s.lostDataDir(), s.parts.dataPath.Check())
+		lostErr = cmp.Or(s.lostDataDir(), s.parts.dataPath.Check())
 	}
 }
 
-// checkDataPath returns an error unless the path of the data directory still leads to the directory
-// that the store has locked. The store does not need that, but the files that are written by their
-// paths during a start do: the identity, .gitignore and the kubeconfig.
+// checkDataPath returns an error unless the DataDir option still refers to the directory that the
+// store has locked. The store itself uses a directory handle, and tolerates a move. But the
+// identity, .gitignore and the kubeconfig are written by path while the server starts.
 func (s *Server) checkDataPath() error {
 	if s.dataDir == nil {
-		return nil
+		return nil // the storage is in memory
 	}
 	if err := s.lostDataDir(); err != nil {
 		return err
 	}
 
 	path := s.parts.options.DataDir
-	if now, err := os.Stat(path); err != nil || !os.SameFile(now, s.dataDir) {
+	if info, err := os.Stat(path); err != nil || !os.SameFile(info, s.dataDir) {
 		return fmt.Errorf("the data folder %s was moved while the server was starting: start the server again", path)
 	}
 	return nil

@@ -20,15 +20,18 @@ import (
 	"github.com/wherry-dev/wherry/test/apiserver/controllers"
 )
 
-// rolesLimit is how long a start waits for aggregated roles. envtest gives a start 20 seconds.
+// rolesLimit is how long the server waits for aggregated ClusterRoles when it starts. It must leave
+// room within envtest's start timeout of 20 seconds.
 const rolesLimit = 10 * time.Second
 
-// aggregateRoles runs only the controller for aggregated roles, until they are complete. Beside the
-// first lists of all other controllers, that would take several times as long.
+// aggregateRoles runs the role aggregation controller on its own until the aggregated ClusterRoles
+// are complete. That would take several times as long if it had to compete with the initial lists
+// of all the other controllers.
 func (s *Server) aggregateRoles(ctx context.Context) error {
 	if !slices.Contains(s.parts.options.controllerNames(), controllers.RoleAggregation) {
 		return nil
 	}
+
 	set, err := controllers.Start(ctx, s.loopback, controllers.RoleAggregation)
 	if err != nil {
 		return err
@@ -37,34 +40,42 @@ func (s *Server) aggregateRoles(ctx context.Context) error {
 	return s.awaitRoles(ctx)
 }
 
-// awaitRoles waits until aggregated roles such as edit have all their rules. After rolesLimit, it
-// leaves a note instead: a stored webhook or policy may reject the controller's writes, and only a
-// running server lets the user remove it.
+// awaitRoles waits until aggregated ClusterRoles, such as "edit", have all their rules.
+//
+// If they are still incomplete after rolesLimit, it adds a note for the user and lets the start
+// continue. A stored webhook or admission policy may be rejecting the controller's writes, and the
+// user needs a running server to remove it.
 func (s *Server) awaitRoles(ctx context.Context) error {
-	limited, cancel := context.WithTimeout(ctx, rolesLimit)
+	pollCtx, cancel := context.WithTimeout(ctx, rolesLimit)
 	defer cancel()
-	var incomplete error
-	err := poll(limited, func() error {
-		roles, err := s.clusterRoles(limited)
+
+	var aggregationErr error
+	err := poll(pollCtx, func() error {
+		roles, err := s.clusterRoles(pollCtx)
 		if err != nil {
 			return err
 		}
-		incomplete = checkAggregation(roles)
-		return incomplete
+		aggregationErr = checkAggregation(roles)
+		return aggregationErr
 	})
-	if err == nil || ctx.Err() != nil || incomplete == nil {
+
+	// The start does fail if it was cancelled, or if the roles could never be read.
+	if err == nil || ctx.Err() != nil || aggregationErr == nil {
 		return err
 	}
+
 	s.notes = append(s.notes, fmt.Sprintf("after %v, %v: check whether a webhook or an admission policy rejects changes of ClusterRoles, "+
-		"or the disk is full", rolesLimit, incomplete))
+		"or the disk is full", rolesLimit, aggregationErr))
 	return nil
 }
 
-// clusterRoles returns the roles as the RBAC authorizer sees them, or as stored if there is none.
+// clusterRoles returns the ClusterRoles from the RBAC authorizer's informer. If there is no such
+// informer, it lists them through the API.
 func (s *Server) clusterRoles(ctx context.Context) ([]*rbacv1.ClusterRole, error) {
 	if informer, ok := s.informed["/registry/clusterroles/"]; ok {
 		return rbaclisters.NewClusterRoleLister(informer.GetIndexer()).List(labels.Everything())
 	}
+
 	client, err := rbacclient.NewForConfig(s.loopback)
 	if err != nil {
 		return nil, err
@@ -76,6 +87,7 @@ func (s *Server) clusterRoles(ctx context.Context) ([]*rbacv1.ClusterRole, error
 	if err != nil {
 		return nil, err
 	}
+
 	roles := make([]*rbacv1.ClusterRole, len(list.Items))
 	for i := range list.Items {
 		roles[i] = &list.Items[i]
@@ -83,7 +95,8 @@ func (s *Server) clusterRoles(ctx context.Context) ([]*rbacv1.ClusterRole, error
 	return roles, nil
 }
 
-// checkAggregation returns an error if a role lacks a rule of a role that it selects.
+// checkAggregation returns an error unless each aggregated role contains all the rules of the roles
+// that its selectors match.
 func checkAggregation(roles []*rbacv1.ClusterRole) error {
 	for _, role := range roles {
 		if role.AggregationRule == nil {
@@ -94,9 +107,10 @@ func checkAggregation(roles []*rbacv1.ClusterRole) error {
 			if err != nil {
 				return fmt.Errorf("the ClusterRole %s has an invalid selector: %w", role.Name, err)
 			}
-			for _, part := range roles {
-				if selector.Matches(labels.Set(part.Labels)) && !hasRules(role, part.Rules) {
-					return fmt.Errorf("the ClusterRole %s lacks the rules of %s", role.Name, part.Name)
+
+			for _, source := range roles {
+				if selector.Matches(labels.Set(source.Labels)) && !hasRules(role, source.Rules) {
+					return fmt.Errorf("the ClusterRole %s lacks the rules of %s", role.Name, source.Name)
 				}
 			}
 		}
@@ -106,7 +120,7 @@ func checkAggregation(roles []*rbacv1.ClusterRole) error {
 
 func hasRules(role *rbacv1.ClusterRole, rules []rbacv1.PolicyRule) bool {
 	for _, rule := range rules {
-		if !slices.ContainsFunc(role.Rules, func(own rbacv1.PolicyRule) bool { return reflect.DeepEqual(own, rule) }) {
+		if !slices.ContainsFunc(role.Rules, func(r rbacv1.PolicyRule) bool { return reflect.DeepEqual(r, rule) }) {
 			return false
 		}
 	}

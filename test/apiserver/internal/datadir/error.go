@@ -1,11 +1,12 @@
 // SPDX-FileCopyrightText: The Wherry Authors
 // SPDX-License-Identifier: Apache-2.0
 
-// Package datadir marks the errors that another data directory would avoid, and keeps the server's
-// files out of git.
+// Package datadir defines the errors for a data directory that is unsuitable, full or lost. It also
+// keeps the server's files out of git.
 package datadir
 
-// UnsuitableError says that the owner, permissions or file system of a directory rule it out.
+// UnsuitableError reports that a directory cannot hold the server's data because of its owner,
+// permissions or file system.
 type UnsuitableError struct{ Err error }
 
 func (e UnsuitableError) Error() string { return e.Err.Error() }

@@ -9,7 +9,8 @@ import (
 	"syscall"
 )
 
-// NoRoomError says that a file could not be written for lack of room.
+// NoRoomError reports that a write in Dir failed for one of the reasons that NoRoom recognizes. Its
+// message tells the user what to do.
 type NoRoomError struct {
 	Dir string
 	Err error
@@ -25,11 +26,11 @@ func (e *NoRoomError) Error() string {
 	return fmt.Sprintf("the disk of %s is full (%v): free some space there, and try again; a new log file needs 8 MiB", e.Dir, e.Err)
 }
 
-// NoRoom reports whether a write has failed because of a full disk, a quota or a limit for file sizes.
+// NoRoom reports whether err was caused by a full disk, a disk quota or a file size limit.
 func NoRoom(err error) bool { return NoSpace(err) || errors.Is(err, syscall.EFBIG) }
 
-// ExplainNoRoom returns a *NoRoomError if a write into dir has failed for lack of room, and
-// otherwise err.
+// ExplainNoRoom wraps err, from a write in dir, in a *NoRoomError if NoRoom is true for it. It
+// returns err unchanged if it has another cause or is already wrapped.
 func ExplainNoRoom(dir string, err error) error {
 	if _, explained := errors.AsType[*NoRoomError](err); explained || !NoRoom(err) {
 		return err

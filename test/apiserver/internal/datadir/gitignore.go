@@ -12,11 +12,12 @@ import (
 	"strings"
 )
 
-// ignoreHeading begins our part of a .gitignore. A file that has it is left as it is.
+// ignoreHeading is the first line of the server's section in a .gitignore. A file that already
+// contains this line is left unchanged.
 const ignoreHeading = "# The credentials and the data of Wherry's API server."
 
-// ignoreRules match only the server's files, because the directory may hold the user's too. The
-// names with a suffix are those of files that are being written.
+// ignoreRules lists the server's files one by one, because the directory may also hold the user's
+// files. The names that end in .NUMBER or .tmp are temporary files, used during a write.
 var ignoreRules = strings.ReplaceAll(ignoreHeading+`
 /LOCK
 /identity.pem
@@ -29,8 +30,9 @@ var ignoreRules = strings.ReplaceAll(ignoreHeading+`
 /snap-NUMBER.tmp
 `, "NUMBER", strings.Repeat("[0-9a-f]", 16))
 
-// HideFromGit lists the server's files in the .gitignore of a data directory. It returns a note if
-// it has extended the user's own .gitignore, or has failed, which is no reason to stop a server.
+// HideFromGit adds the server's files to the .gitignore in dir. It returns a note for the user if
+// it has extended an existing .gitignore. A failure also yields only a note, because it is no
+// reason to stop the server.
 func HideFromGit(dir string) (notes []string) {
 	name := filepath.Join(dir, ".gitignore")
 	extended, err := addRules(name)
@@ -43,14 +45,17 @@ func HideFromGit(dir string) (notes []string) {
 	return nil
 }
 
+// addRules writes ignoreRules to the named file, unless they are there already. extended reports
+// whether the rules were appended to an existing file.
 func addRules(name string) (extended bool, err error) {
 	info, err := os.Lstat(name)
 	switch {
 	case errors.Is(err, fs.ErrNotExist):
+		// The new file belongs to the server, so it ignores itself too.
 		return false, appendText(name, ignoreRules+"/.gitignore\n")
 	case err != nil:
 		return false, err
-	case !info.Mode().IsRegular(): // git does not follow a link
+	case !info.Mode().IsRegular(): // git does not read a .gitignore that is a symbolic link
 		return false, fmt.Errorf("%s is not a plain file", name)
 	}
 

@@ -5,10 +5,14 @@ package datadir
 
 import "fmt"
 
-// LostError says that a running server's data directory is no longer the one that it has locked.
+// LostError reports that the data directory, or a file in it, was deleted or replaced while the
+// server was running.
 type LostError struct {
-	Dir  string
-	File string // the name of the file that shows it; empty if Dir leads to another directory
+	Dir string
+
+	// File is the name of the file that was found to be deleted or replaced. It is empty if the
+	// path Dir now refers to a different directory.
+	File string
 }
 
 func (e *LostError) Error() string {

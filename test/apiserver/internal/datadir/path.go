@@ -9,31 +9,36 @@ import (
 	"sync/atomic"
 )
 
-// Path notices when the path of a data directory comes to lead to another directory, which the next
-// start would use. A nil Path notices nothing.
+// A Path detects that the data directory has been replaced by another one at the same path, for
+// example with mv. The running server would keep writing to the old directory, but the next start
+// would use the new one. A nil *Path detects nothing.
 type Path struct {
 	absolute string
-	dir      os.FileInfo
+	dir      os.FileInfo // the directory that the path originally referred to
 	replaced atomic.Bool
 }
 
-// PathOf remembers that a path leads to dir. The program may later change its working directory.
+// PathOf records that path currently refers to dir. It makes the path absolute, because the program
+// may later change its working directory.
 func PathOf(path string, dir os.FileInfo) *Path {
-	// filepath.Abs may name another directory: it removes ".." without regard to symbolic links.
+	// Avoid filepath.Abs. It removes ".." without regard to symbolic links, so its result may refer
+	// to a different directory.
 	p := &Path{absolute: path, dir: dir}
-	if working, err := os.Getwd(); err == nil && !filepath.IsAbs(path) {
-		p.absolute = working + string(filepath.Separator) + path
+	if workDir, err := os.Getwd(); err == nil && !filepath.IsAbs(path) {
+		p.absolute = workDir + string(filepath.Separator) + path
 	}
 	return p
 }
 
-// Check returns a *LostError if the path leads to another directory, or did so in an earlier call.
-// A path that leads to no directory is no error: its own may have been renamed.
+// Check returns a *LostError if the path refers to a different directory now, or did so in an
+// earlier call. It is not an error if there is no directory at the path, because the original may
+// only have been renamed.
 func (p *Path) Check() error {
 	if p == nil {
 		return nil
 	}
-	if now, err := os.Stat(p.absolute); err == nil && now.IsDir() && !os.SameFile(now, p.dir) {
+
+	if info, err := os.Stat(p.absolute); err == nil && info.IsDir() && !os.SameFile(info, p.dir) {
 		p.replaced.Store(true)
 	}
 	if p.replaced.Load() {

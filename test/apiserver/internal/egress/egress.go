@@ -1,8 +1,9 @@
 // SPDX-FileCopyrightText: The Wherry Authors
 // SPDX-License-Identifier: Apache-2.0
 
-// Package egress keeps the API server from connecting to Services, pods and nodes. No network stands behind their addresses, so
-// a connection would reach whichever host has the same address on the user's network.
+// Package egress keeps the API server from connecting to Services, pods and nodes. Their addresses
+// are simulated, so a connection would reach whichever host has the same address on the user's
+// network.
 package egress
 
 import (
@@ -21,47 +22,54 @@ import (
 	listers "k8s.io/client-go/listers/core/v1"
 )
 
+// advice ends each error about a rejected connection.
 const advice = "map a webhook's Service to a local port with --service namespace/name=port, or give the webhook a " +
 	"clientConfig.url, as envtest's WebhookInstallOptions do; give an aggregated API a Service of " +
 	"type ExternalName that names localhost; use a real cluster for logs, exec, port-forward and proxies"
 
-// Dial makes the connections that a guard allows. Tests replace it before they call Guard or start a server.
+// Dial opens the connections that Guard allows. Tests replace it before they call Guard or start a
+// server.
 var Dial utilnet.DialFunc = (&net.Dialer{Timeout: 30 * time.Second}).DialContext
 
-// Guard returns the dialer for connections into the cluster. It connects to this machine and to the hosts that Services of type
-// ExternalName name. It refuses any other address without looking it up.
+// Guard returns the dialer for connections into the cluster. The dialer connects only to this
+// machine and to the hosts of ExternalName Services. It rejects any other address without a DNS
+// lookup.
 func Guard(services listers.ServiceLister) utilnet.DialFunc {
 	dial, proxies := Dial, proxyAddresses()
 	return func(ctx context.Context, network, address string) (net.Conn, error) {
-		// A dialer does not learn what the proxy would be asked for.
+		// Reject connections to an HTTP proxy, because a dialer cannot see their final destination.
 		if slices.Contains(proxies, address) {
 			return nil, fmt.Errorf("the embedded API server does not send requests for Services, pods and nodes to the proxy %s, "+
 				"because their addresses are simulated: list a real host in NO_PROXY, and for --service also .svc and the "+
 				"range of ClusterIPs (by default 10.0.0.0/16); %s", address, advice)
 		}
+
 		host, _, err := net.SplitHostPort(address)
 		if err != nil {
 			return nil, err
 		}
-		all, err := services.List(labels.Everything())
+		allServices, err := services.List(labels.Everything())
 		if err != nil {
 			return nil, err
 		}
-		if simulated(host, all) {
+		if simulated(host, allServices) {
 			return nil, fmt.Errorf("the embedded API server does not connect to %s, because the addresses of Services, pods and "+
 				"nodes are simulated and may belong to other hosts on your network: %s", address, advice)
 		}
+
 		return dial(ctx, network, address)
 	}
 }
 
-// simulated reports whether a host exists only in the cluster. Objects can contain any address, so that is the default.
+// simulated reports whether host exists only in the simulated cluster. Objects can contain any
+// address, so a host counts as simulated unless it is known to be real.
 func simulated(host string, services []*core.Service) bool {
 	ip, name := net.ParseIP(host), strings.TrimSuffix(host, ".")
 	hasClusterIP := func(s *core.Service) bool { return slices.Contains(s.Spec.ClusterIPs, host) }
 	hasExternalName := func(s *core.Service) bool {
 		return s.Spec.Type == core.ServiceTypeExternalName && s.Spec.ExternalName == host
 	}
+
 	switch {
 	case name == "localhost", ip.IsLoopback():
 		return false
@@ -71,9 +79,10 @@ func simulated(host string, services []*core.Service) bool {
 	return !slices.ContainsFunc(services, hasExternalName) && !local(ip)
 }
 
-// local reports whether ip belongs to this machine. Endpoints name it that way, because they may not have loopback addresses.
+// local reports whether ip belongs to a network interface of this machine. Endpoints must use such
+// an address to refer to this machine, because Kubernetes forbids loopback addresses in them.
 func local(ip net.IP) bool {
-	addresses, _ := net.InterfaceAddrs() // without them, the connection is refused
+	addresses, _ := net.InterfaceAddrs() // after an error, no address counts as local
 	return slices.ContainsFunc(addresses, func(a net.Addr) bool {
 		network, ok := a.(*net.IPNet)
 		return ok && network.IP.Equal(ip)
@@ -88,14 +97,17 @@ func IsProxied(host string) bool {
 
 // proxyAddresses returns the addresses that net/http dials for HTTP_PROXY and HTTPS_PROXY.
 func proxyAddresses() []string {
+	// Without NO_PROXY, any host that is not a loopback address yields the proxy for its scheme.
 	config := httpproxy.FromEnvironment()
 	config.NoProxy = ""
+
 	var addresses []string
 	for _, scheme := range []string{"http", "https"} {
 		proxy, err := config.ProxyFunc()(&url.URL{Scheme: scheme, Host: "cluster.invalid"})
 		if err != nil || proxy == nil {
 			continue
 		}
+
 		port := proxy.Port()
 		if port == "" {
 			port = map[string]string{"http": "80", "https": "443", "socks5": "1080", "socks5h": "1080"}[proxy.Scheme]

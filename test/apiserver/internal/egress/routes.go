@@ -21,10 +21,11 @@ type Routes map[servicePort]int
 
 type servicePort struct {
 	namespace, name string
-	port            int // zero for all ports without a route of their own
+	port            int // 0 matches every port that has no route of its own
 }
 
-// ParseRoutes reads texts such as "system/webhooks=9443" and "system/webhooks:443=9443".
+// ParseRoutes parses routes of the form namespace/name[:port]=localPort, such as
+// "system/webhooks=9443" and "system/webhooks:443=9443".
 func ParseRoutes(texts []string) (Routes, error) {
 	routes := Routes{}
 	for _, text := range texts {
@@ -32,8 +33,10 @@ func ParseRoutes(texts []string) (Routes, error) {
 		service, port, hasPort := strings.Cut(service, ":")
 		namespace, name, _ := strings.Cut(service, "/")
 		from, to := servicePort{namespace, name, parsePort(port)}, parsePort(target)
+
 		switch {
-		case len(validation.IsDNS1123Label(namespace))+len(validation.IsDNS1123Label(name)) > 0, hasPort && from.port == 0:
+		case len(validation.IsDNS1123Label(namespace))+len(validation.IsDNS1123Label(name)) > 0,
+			hasPort && from.port == 0:
 			return nil, fmt.Errorf("service %q is not of the form namespace/name[:port]=port, such as system/webhooks=9443", text)
 		case to == 0:
 			return nil, fmt.Errorf("service %q: name a port from 1 to 65535 after \"=\"; the host is always 127.0.0.1", text)
@@ -45,7 +48,7 @@ func ParseRoutes(texts []string) (Routes, error) {
 	return routes, nil
 }
 
-// parsePort returns zero if the text is no port.
+// parsePort returns the port number in text, or 0 if text is not a valid port.
 func parsePort(text string) int {
 	port, err := strconv.ParseUint(text, 10, 16)
 	if err != nil {
@@ -54,8 +57,9 @@ func parsePort(text string) int {
 	return int(port)
 }
 
-// Dialer returns a dialer that connects to 127.0.0.1 for the ClusterIP of a Service with a route, and leaves other addresses to
-// next. Like kube-proxy it works below TLS, so certificates are still checked for the name of the Service.
+// Dialer returns a dialer that redirects connections to 127.0.0.1 if they are for the ClusterIP of
+// a Service with a route. It passes all other addresses to next. Like kube-proxy, it works below
+// TLS, so certificates are still verified against the name of the Service.
 func (r Routes) Dialer(services listers.ServiceLister, next utilnet.DialFunc) utilnet.DialFunc {
 	dial := Dial
 	return func(ctx context.Context, network, address string) (net.Conn, error) {
@@ -63,10 +67,12 @@ func (r Routes) Dialer(services listers.ServiceLister, next utilnet.DialFunc) ut
 		if err != nil {
 			return nil, err
 		}
-		for _, wanted := range []int{parsePort(port), 0} {
+
+		// A route for the exact port takes precedence over a route for all ports.
+		for _, routePort := range []int{parsePort(port), 0} {
 			for from, to := range r {
 				service, err := services.Services(from.namespace).Get(from.name)
-				if err == nil && from.port == wanted && slices.Contains(service.Spec.ClusterIPs, host) {
+				if err == nil && from.port == routePort && slices.Contains(service.Spec.ClusterIPs, host) {
 					return dial(ctx, network, net.JoinHostPort("127.0.0.1", strconv.Itoa(to)))
 				}
 			}

@@ -17,7 +17,7 @@ import (
 
 // ErrReadOnly is wrapped by the errors of all writes to a store with Options.ReadOnly.
 //
-// Deprecated: So is that option.
+// Deprecated: Options.ReadOnly is deprecated too.
 var ErrReadOnly = errors.New("the store is open for reading only")
 
 // Mode returns the mode in which the store was opened.
@@ -29,25 +29,27 @@ func (s *Store) Mode() Mode { return s.opts.Mode }
 //
 // Deprecated: Use [Storage.Stats].
 func (s *Store) Size() (keys int, bytes int64) {
-	x := s.Snapshot().index
-	return x.tree.Len(), x.bytes
+	index := s.Snapshot().index
+	return index.tree.Len(), index.bytes
 }
 
-// Range returns the first limit keys with a prefix (0 means all), the number of all of them, and the revision of the store.
+// Range returns up to limit entries whose keys begin with prefix, or all of them if limit is 0. It
+// also returns the total number of such keys, and the revision of the store.
 //
 // Deprecated: Use [Storage.GetList].
 func (s *Store) Range(prefix string, limit int) (kvs []*KV, count int, rev int64) {
-	now := s.Snapshot()
-	now.index.ascend(prefix, "", func(v *version) bool {
-		if count++; limit == 0 || count <= limit {
+	snapshot := s.Snapshot()
+	snapshot.index.ascend(prefix, "", func(v *version) bool {
+		count++
+		if limit == 0 || count <= limit {
 			kvs = append(kvs, kvOf(v))
 		}
 		return true
 	})
-	return kvs, count, now.rev
+	return kvs, count, snapshot.rev
 }
 
-// Verify returns an error if the store is inconsistent. Writers wait meanwhile.
+// Verify returns an error if the store is inconsistent. Writes are blocked while it runs.
 //
 // Deprecated: Only tests of the store itself need it.
 func (s *Store) Verify() error { return s.verify() }
@@ -59,16 +61,20 @@ func (s *Store) verifyIfAsked() error {
 	return s.verify()
 }
 
-// readFolder is openFolder for Options.ReadOnly. A corrupt store has the state before the damage, which Failure describes.
+// readFolder loads the store like openFolder, but writes nothing, for Options.ReadOnly. Corruption
+// is not an error here: the store then holds the state before the damage, and Failure describes the
+// damage.
 func (s *Store) readFolder() (err error) {
 	r := recovery{store: s, fs: s.opts.FS, dir: s.opts.Dir}
 	if s.lock, err = lockUnchanged(r.fs, r.dir); err != nil {
 		return fmt.Errorf("data folder: %w", err)
 	}
+
 	s.log = &log{}
 	if r.files, err = listFiles(r.fs, r.dir); err != nil || len(r.files.segments)+len(r.files.snapshots) == 0 {
 		return err
 	}
+
 	if err = r.loadSnapshot(); err == nil {
 		err = r.replay()
 	}
@@ -79,11 +85,13 @@ func (s *Store) readFolder() (err error) {
 	return err
 }
 
-// lockUnchanged locks a folder without writing to it. The result is nil if it has no lock file: then no store uses it.
+// lockUnchanged locks dir without writing to it. It returns a nil Closer if dir has no lock file,
+// which means that no store is using it.
 func lockUnchanged(fs FS, dir string) (io.Closer, error) {
 	if fs != OS() {
 		return fs.Lock(dir)
 	}
+
 	f, err := os.OpenFile(filepath.Join(dir, lockName), os.O_RDONLY|noFollow, 0)
 	if errors.Is(err, os.ErrNotExist) {
 		return nil, nil
@@ -91,14 +99,16 @@ func lockUnchanged(fs FS, dir string) (io.Closer, error) {
 	if err != nil {
 		return nil, err
 	}
+
 	if lockFile(f) != nil {
 		_ = f.Close()
-		return fs.Lock(dir) // its error names the other process
+		// Try the ordinary way, whose error names the process that holds the lock.
+		return fs.Lock(dir)
 	}
 	return f, nil
 }
 
-// Report is what Check has found in a data folder, or what Repair has written.
+// Report describes what Check has found in a data directory, or what Repair has written.
 //
 // Deprecated: Use the error of [Open], and [Store.Notes].
 type Report struct {
@@ -106,18 +116,21 @@ type Report struct {
 	Revision        int64
 	CompactRevision int64
 	Keys            int
-	Bytes           int64    // in values
-	Segments        int      // files of the log
-	Snapshots       int      // files
+	Bytes           int64    // the total size of the values
+	Segments        int      // the number of log files
+	Snapshots       int      // the number of snapshot files
 	Notes           []string // damage that needs no action
-	Problems        []string // what is corrupt
-	// DroppedWrites is the number of complete writes after the damage, which Repair has left out. It is a lower bound, even
-	// if it is 0: writes in a damaged or missing part cannot be counted. Notes says if there is such a part.
+	Problems        []string // descriptions of what is corrupt
+
+	// DroppedWrites is the number of complete writes after the damage, which Repair has left out.
+	// It is a lower bound, even if it is 0, because writes in a damaged or missing part cannot be
+	// counted. Notes says whether there is such a part.
 	DroppedWrites int
 }
 
-// Check reads all files of the store in dir and changes none. Damage is in the report. An error means that the folder cannot
-// be read at all, for example because it is in use.
+// Check reads all files of the store in dir, without changing them, and lists any damage in the
+// report. It returns an error if the directory cannot be read at all, for example because it is in
+// use.
 //
 // Deprecated: [Open] checks all files that the store needs.
 func Check(dir string) (Report, error) {
@@ -125,10 +138,20 @@ func Check(dir string) (Report, error) {
 	if err != nil {
 		return Report{}, fmt.Errorf("check: %w", err)
 	}
-	r := Report{Dir: dir, Revision: s.rev, CompactRevision: s.history.compacted, Notes: s.notes,
-		Segments: len(files.segments), Snapshots: len(files.snapshots)}
+
+	r := Report{
+		Dir:             dir,
+		Revision:        s.rev,
+		CompactRevision: s.history.compacted,
+		Notes:           s.notes,
+		Segments:        len(files.segments),
+		Snapshots:       len(files.snapshots),
+	}
 	r.Keys, r.Bytes = s.Size()
-	add := func(rev int64, err error) {
+
+	// addResult records the result of checking data from revision rev. A repair raises the revision
+	// by repairGap, so a file that is so far behind predates a repair.
+	addResult := func(rev int64, err error) {
 		switch {
 		case err == nil:
 		case s.rev-rev >= repairGap:
@@ -137,17 +160,19 @@ func Check(dir string) (Report, error) {
 			r.Problems = append(r.Problems, describeDamage(err))
 		}
 	}
-	add(s.rev, s.Failure())
-	add(s.rev, s.verify())
+
+	addResult(s.rev, s.Failure())
+	addResult(s.rev, s.verify())
 	for _, rev := range files.snapshots {
 		_, err := readSnapshot(OS(), filepath.Join(dir, snapshotName(rev)), func(*version) error { return nil })
-		add(int64(rev), err)
+		addResult(int64(rev), err)
 	}
-	// Open has read the last segment, and the one that it failed at.
-	failure, failed := errors.AsType[*CorruptError](s.Failure())
+
+	// Skip the last segment and any segment at which Open failed, because Open has checked those.
+	corruptErr, isCorrupt := errors.AsType[*CorruptError](s.Failure())
 	for i := range len(files.segments) - 1 {
-		if name := filepath.Join(dir, segmentName(files.segments[i])); !failed || name != failure.File {
-			add(checkSegment(name))
+		if name := filepath.Join(dir, segmentName(files.segments[i])); !isCorrupt || name != corruptErr.File {
+			addResult(checkSegment(name))
 		}
 	}
 	return r, s.Close()
@@ -159,6 +184,7 @@ func inspect(dir string) (*Store, files, error) {
 	if err != nil {
 		return nil, files{}, err
 	}
+
 	found, err := listFiles(OS(), dir)
 	if err != nil {
 		return nil, files{}, errors.Join(err, s.Close())
@@ -166,19 +192,23 @@ func inspect(dir string) (*Store, files, error) {
 	return s, found, nil
 }
 
-// checkSegment reads all frames of a segment that is not the last one. It returns the revision at which that begins.
+// checkSegment reads all frames of a log segment, which must not be the last one. It returns the
+// revision at which the segment begins.
 func checkSegment(name string) (int64, error) {
 	f, err := OS().Open(name, false)
 	if err != nil {
 		return 0, err
 	}
 	defer func() { _ = f.Close() }()
+
 	head, err := readFileHeader(f, name, segmentMagic)
 	if err != nil {
 		return 0, err
 	}
+
 	r := frameReader{file: f, offset: fileHeaderSize, seed: head.id.seed(), previous: head.sum}
-	for r.size, err = f.Size(); err == nil; {
+	r.size, err = f.Size()
+	for err == nil {
 		_, err = r.next()
 	}
 	if errors.Is(err, io.EOF) {
@@ -187,20 +217,25 @@ func checkSegment(name string) (int64, error) {
 	return head.rev, &CorruptError{File: name, Offset: r.offset, Reason: err.Error()}
 }
 
-// Repair writes the state that the store in dir had before its damage to the folder out, which must be outside dir and must
-// not contain a store. If writes are lost, the new revision is above all of them. Watches have to start again. Nothing in dir
-// is changed. After an error, it removes what it has written, so that it can be repeated.
+// Repair recovers the state that the store in dir had before its damage, and writes it as a new
+// store to the directory out. out must be outside dir, and must not contain a store. Nothing in dir
+// is changed.
+//
+// If writes are lost, the new store's revision is higher than all of theirs. Watches have to start
+// again. After an error, Repair removes what it has written, so that it can be repeated.
 //
 // Deprecated: Open a copy of the folder with Options.Repair.
 func Repair(dir, out string) (Report, error) {
 	if out == "" {
 		return Report{}, errors.New("repair: name a new folder")
 	}
+
 	s, files, err := inspect(dir)
 	if err != nil {
 		return Report{}, fmt.Errorf("repair: %w", err)
 	}
-	defer func() { _ = s.Close() }() // it has written nothing
+	defer func() { _ = s.Close() }() // the store is read-only
+
 	rev, dropped := s.rev, 0
 	if damage, ok := errors.AsType[*CorruptError](s.Failure()); ok {
 		s.note("%s. An unknown number of writes is lost there, and what was written later is left out", describeDamage(damage))
@@ -209,6 +244,7 @@ func Repair(dir, out string) (Report, error) {
 		}
 		rev += repairGap
 	}
+
 	r, err := s.copyTo(filepath.Clean(out), rev)
 	if err != nil {
 		return Report{}, fmt.Errorf("repair: %w", datadir.ExplainNoRoom(out, err))
@@ -217,12 +253,14 @@ func Repair(dir, out string) (Report, error) {
 	return r, nil
 }
 
-// lostWrites returns the highest revision in the files, and the number of complete writes that the store could not load.
-func (s *Store) lostWrites(files files) (last int64, count int, err error) {
-	last = s.rev
+// lostWrites scans all files, including the parts after the damage. It returns the highest revision
+// in them, and the number of complete writes that the store could not load.
+func (s *Store) lostWrites(files files) (lastRev int64, count int, err error) {
+	lastRev = s.rev
 	for _, rev := range files.snapshots {
-		last = max(last, int64(rev))
+		lastRev = max(lastRev, int64(rev))
 	}
+
 	for _, seq := range files.segments {
 		f, err := OS().Open(filepath.Join(s.opts.Dir, segmentName(seq)), false)
 		if err != nil {
@@ -232,62 +270,72 @@ func (s *Store) lostWrites(files files) (last int64, count int, err error) {
 		if err := errors.Join(err, f.Close()); err != nil {
 			return 0, 0, err
 		}
+
+		// The checksums of the frames depend on the store's ID. If no header could be loaded, take
+		// the ID from its place in this file's header, where it may be intact.
 		id := s.log.id
 		if id == (storeID{}) && len(data) >= fileHeaderSize {
-			id = storeID(data[16:32]) // no header was loaded, but this part of one may be intact
+			id = storeID(data[16:32])
 		}
 		scanFrames(data, id.seed(), func(f frame) bool {
 			if f.kind == frameWrites && f.rev > s.rev {
-				last, count = max(last, f.rev+int64(f.count)-1), count+int(f.count)
+				lastRev, count = max(lastRev, f.rev+int64(f.count)-1), count+int(f.count)
 			}
 			return true
 		})
 	}
-	return last, count, nil
+	return lastRev, count, nil
 }
 
-// copyTo calls createCopy if dir is a place for a new store. After an error it leaves no empty folder that it has created.
+// copyTo calls createCopy, after checking that dir is outside the store's own directory. After an
+// error, it removes the empty directories that were created for the copy.
 func (s *Store) copyTo(dir string, rev int64) (Report, error) {
-	var missing []string
-	existing := dir
-	for ; existing != filepath.Dir(existing); existing = filepath.Dir(existing) {
-		if _, err := os.Lstat(existing); err == nil {
+	// Walk up from dir to the first directory that exists.
+	var missingDirs []string
+	ancestor := dir
+	for ; ancestor != filepath.Dir(ancestor); ancestor = filepath.Dir(ancestor) {
+		if _, err := os.Lstat(ancestor); err == nil {
 			break
 		}
-		missing = append(missing, existing)
+		missingDirs = append(missingDirs, ancestor)
 	}
-	if within(existing, s.opts.Dir) {
+	if within(ancestor, s.opts.Dir) {
 		return Report{}, fmt.Errorf("%s would change the data folder %s: name a new folder outside it", dir, s.opts.Dir)
 	}
+
 	r, err := s.createCopy(dir, rev)
 	if err != nil {
-		for _, name := range missing {
+		for _, name := range missingDirs {
 			_ = os.Remove(name)
 		}
 	}
 	return r, err
 }
 
-// within reports whether the folder path is dir or is below it. It lets the system resolve "..", because of symbolic links.
+// within reports whether the directory at path is dir or lies below it. It walks up by appending
+// ".." instead of shortening the path, so that the operating system resolves symbolic links.
 func within(path, dir string) bool {
 	target, err := os.Stat(dir)
 	if err != nil {
 		return false
 	}
-	for child := os.FileInfo(nil); ; path += string(filepath.Separator) + ".." {
+
+	var child os.FileInfo
+	for {
 		info, err := os.Stat(path)
-		if err != nil || os.SameFile(info, child) {
+		if err != nil || os.SameFile(info, child) { // the root is its own parent
 			return false
 		}
 		if os.SameFile(info, target) {
 			return true
 		}
 		child = info
+		path += string(filepath.Separator) + ".."
 	}
 }
 
-// createCopy creates a store in dir, which must not have one, and checks it. After an error, dir
-// has no store again.
+// createCopy writes a copy of s to dir, which must not contain a store, and checks the copy. After
+// an error, it removes the files that it has written.
 func (s *Store) createCopy(dir string, rev int64) (r Report, err error) {
 	fs := OS()
 	if err := fs.MkdirAll(dir); err != nil {
@@ -300,6 +348,7 @@ func (s *Store) createCopy(dir string, rev int64) (r Report, err error) {
 	if len(found.segments)+len(found.snapshots) > 0 {
 		return r, fmt.Errorf("folder %s holds a store already: name a new one", dir)
 	}
+
 	l := &log{fs: fs, dir: dir, maxFrame: maxFrameBytes}
 	if _, err := rand.Read(l.id[:]); err != nil {
 		return r, err
@@ -318,27 +367,33 @@ func (s *Store) createCopy(dir string, rev int64) (r Report, err error) {
 	return r, err
 }
 
-// writeCopy begins a new log with the content of s, at revision rev and without history.
+// writeCopy writes the content of s as a snapshot at revision rev, followed by the first segment of
+// the new log l. The history of s is not copied.
 func (s *Store) writeCopy(l *log, rev int64) error {
-	job := snapshotJob{store: &Store{opts: Options{FS: l.fs, Dir: l.dir}, log: l, ctx: s.ctx}, view: view{index: s.index, rev: rev}}
+	job := snapshotJob{
+		store: &Store{opts: Options{FS: l.fs, Dir: l.dir}, log: l, ctx: s.ctx},
+		view:  view{index: s.index, rev: rev},
+	}
 	if err := job.save(); err != nil {
 		return err
 	}
+
 	if err := l.beginSegment(rev); err != nil {
 		return err
 	}
 	return errors.Join(l.close(true, rev, s.now().UnixNano()), syncParents(l.fs, l.dir))
 }
 
-// removeIfOf removes a file if its header has this id. A repair does not lock its target, so the
-// name alone does not show who has written a file.
+// removeIfOf removes the named file if its header shows that it belongs to the store id. A repair
+// does not lock its target directory, so another process may have written a file of that name.
 func removeIfOf(id storeID, name, magic string) {
 	f, err := OS().Open(name, false)
 	if err != nil {
 		return
 	}
+
 	head, err := readFileHeader(f, name, magic)
 	if errors.Join(err, f.Close()) == nil && head.id == id {
-		_ = os.Remove(name) // the next repair names a store that is left
+		_ = os.Remove(name) // if this fails, the next repair reports the leftover store
 	}
 }

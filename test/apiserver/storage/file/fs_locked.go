@@ -14,12 +14,13 @@ import (
 	"github.com/wherry-dev/wherry/test/apiserver/internal/datadir"
 )
 
-// lockedDir is the file system of a store that has locked a real directory. It finds files through
-// a handle of that directory, because the path may later lead to the directory of another store.
-// So a store follows its directory when that is renamed.
+// lockedDir is the FS of a store that has locked a directory on disk. It accesses files through a
+// handle of that directory, and uses only the last element of their paths, because the directory's
+// path may later refer to the directory of another store. As a result, a store keeps working when
+// its directory is renamed.
 //
-// The handle is not enough: once the lock file is gone, another store can lock the same directory.
-// From then on, lockedDir opens and changes nothing.
+// The handle alone is not enough: if the lock file is deleted, another store can lock the same
+// directory. So lockedDir checks the lock file before it opens or changes anything.
 type lockedDir struct {
 	osFS
 	root *os.Root
@@ -44,22 +45,24 @@ func (d *lockedDir) Close() error { return errors.Join(d.lock.Close(), d.root.Cl
 // checkLock returns a *datadir.LostError if the lock no longer keeps other stores out.
 func (d *lockedDir) checkLock() error { return d.checkFile(lockName, d.lock) }
 
-// checkFile returns a *datadir.LostError if the directory no longer has an open file under its
-// name. Other errors prove no loss, and are left to the operation that follows.
+// checkFile returns a *datadir.LostError if name no longer refers to the open file, because it was
+// deleted or replaced. It ignores other errors: they do not prove a loss, and are left for the next
+// operation to report.
 func (d *lockedDir) checkFile(name string, file *os.File) error {
 	name = filepath.Base(name)
-	open, err := file.Stat()
+	fileInfo, err := file.Stat()
 	if err != nil {
 		return nil
 	}
-	named, err := d.root.Lstat(name)
-	if errors.Is(err, iofs.ErrNotExist) || err == nil && !os.SameFile(open, named) {
+
+	entryInfo, err := d.root.Lstat(name)
+	if errors.Is(err, iofs.ErrNotExist) || err == nil && !os.SameFile(fileInfo, entryInfo) {
 		return &datadir.LostError{Dir: d.root.Name(), File: name}
 	}
 	return nil
 }
 
-// use runs an operation on one entry of the directory, if the lock still holds.
+// use checks that the lock still holds, and then runs operation.
 func (d *lockedDir) use(operation func() error) error {
 	if err := d.checkLock(); err != nil {
 		return err
@@ -72,7 +75,7 @@ func (d *lockedDir) use(operation func() error) error {
 
 func (d *lockedDir) open(name string, flag int) (file *os.File, err error) {
 	err = d.use(func() error {
-		// os.Root follows a link that stays inside the directory.
+		// Reject symbolic links here, because os.Root follows those that stay inside the directory.
 		if info, err := d.root.Lstat(name); err == nil && info.Mode()&iofs.ModeSymlink != 0 {
 			return fmt.Errorf("%s is a symbolic link: put the file itself there", name)
 		}
@@ -108,17 +111,20 @@ func (d *lockedDir) Remove(name string) error {
 
 func (d *lockedDir) SyncDir(dir string) error {
 	if dir != d.root.Name() {
-		return d.osFS.SyncDir(dir) // a parent of a new directory
+		// The parents of a newly created directory are synced too, and lie outside d.root.
+		return d.osFS.SyncDir(dir)
 	}
 	return d.use(func() error { return syncDir(d.root.Open, ".") })
 }
 
-// lockFolder locks the data folder. It returns the file system through which the store reaches it.
+// lockFolder locks the data directory. It returns the FS that the store must use from then on, and
+// a Closer that releases the lock. Only the real file system is replaced with a lockedDir.
 func lockFolder(fs FS, dir string) (FS, io.Closer, error) {
 	if fs != OS() {
 		lock, err := fs.Lock(dir)
 		return fs, lock, err
 	}
+
 	locked, err := lockDir(dir)
 	if err != nil {
 		return fs, nil, err
