@@ -45,7 +45,7 @@ func UpgradeScaffold(ctx context.Context, out io.Writer, command origin.Origin, 
 	err = scaffold.Write()
 	if err != nil {
 		u.list(u.todo)
-		return err
+		return withVendorStep(err, vendor, mayHaveEdits)
 	}
 	err = u.tidy(ctx) // the scaffold may import more packages
 	if err == nil && vendor != nil {
@@ -57,7 +57,25 @@ func UpgradeScaffold(ctx context.Context, out io.Writer, command origin.Origin, 
 	}
 	if err != nil {
 		u.list(u.todo)
-		return fmt.Errorf("the scaffold is merged, but a later step failed; correct that, then run go mod tidy and make test: %w", err)
+		err = fmt.Errorf("the scaffold is merged, but a later step failed; correct that, then run go mod tidy and make test: %w", err)
+		return withVendorStep(err, vendor, mayHaveEdits)
 	}
 	return u.build(ctx)
+}
+
+// withVendorStep adds the update of the vendor directory, if there is one, to the steps that err
+// gives the user. The new scaffold may import packages that the directory lacks.
+func withVendorStep(err error, vendor *vendorFolder, mayHaveEdits bool) error {
+	if vendor == nil {
+		return err
+	}
+
+	step := "GOWORK=off go mod vendor"
+	if vendor.command == "work" {
+		step = "go work vendor"
+	}
+	if mayHaveEdits {
+		step += "\nThat overwrites " + vendor.path + ", so first save any edits that you have made there"
+	}
+	return fmt.Errorf("%w\nThe project is vendored. Between go mod tidy and make test, run: %s", err, step)
 }

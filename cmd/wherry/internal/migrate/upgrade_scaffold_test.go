@@ -74,3 +74,16 @@ func TestConflictLeavesTheModulesUpgraded(t *testing.T) {
 	}
 	wantCode(t, s.dir, "v0.2.0")
 }
+
+func TestStepsAfterAConflictUpdateVendor(t *testing.T) {
+	publishWherry(t)
+	s := &importingScaffold{t: t, dir: newProject(t, t.TempDir(), firstRelease), conflict: errors.New("conflict")}
+	goIn(t, s.dir, "mod vendor")
+
+	err := UpgradeScaffold(t.Context(), io.Discard, latestRelease, "", s)
+	contains(t, fmt.Sprint(err), "go mod vendor")
+
+	goIn(t, s.dir, "mod tidy")
+	goIn(t, s.dir, "mod vendor")
+	goIn(t, s.dir, "list -mod=vendor -deps .")
+}
