@@ -3,6 +3,9 @@
 
 // Command wherry writes operators, moves them from controller-runtime to Wherry, and runs the embedded cluster.
 //
+// README.md in Wherry's repository shows how to install it from a clone. Once Wherry is published,
+// you can run:
+//
 //	go install github.com/wherry-dev/wherry/cmd/wherry@latest
 //	wherry help
 //

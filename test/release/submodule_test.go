@@ -98,6 +98,7 @@ func withLogin(t *testing.T, registry, user, password string) string {
 
 func TestGenerateLeavesOutNestedModules(t *testing.T) {
 	r := tinyProject(t)
+	r.do(t, "cp -R wherry/examples/operator/hack .")
 	must(t, os.Remove(filepath.Join(r.home, "wherry")))
 	write(t, filepath.Join(r.home, "hack", "boilerplate.go.txt"), "")
 	for _, dir := range []string{"pkg", "api", "tools", "internal/other"} {

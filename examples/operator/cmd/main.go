@@ -114,7 +114,13 @@ func newManager(args []string) (ctrl.Manager, error) {
 	options := ctrl.Options{Scheme: scheme, LeaderElectionID: "operator-leader.web.example.com", LeaderElectionReleaseOnCancel: true}
 	// Without this, one read of a Secret would keep all Secrets of the cluster in memory.
 	options.Client.Cache = &client.CacheOptions{DisableFor: []client.Object{&corev1.Secret{}}}
-	hooks, logs, http2, manifests := webhook.Options{}, zap.Options{}, false, ""
+
+	var (
+		hooks     webhook.Options
+		logs      zap.Options
+		http2     bool
+		manifests string
+	)
 	flags := flag.NewFlagSet("manager", flag.ExitOnError)
 	flags.StringVar(&options.Metrics.BindAddress, "metrics-bind-address", "0", "The address of the metrics, such as :8443; 0 turns them off.")
 	flags.BoolVar(&options.Metrics.SecureServing, "metrics-secure", true, "Serve metrics over HTTPS, to clients that may get /metrics.")

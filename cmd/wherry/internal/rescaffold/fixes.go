@@ -51,6 +51,18 @@ func keepScheme(base, fresh scaffold.Base) {
 	}
 }
 
+// flagVariables matches the var block for the flags in cmd/main.go.
+var flagVariables = regexp.MustCompile(`\n\tvar \(\n\t\thooks [^)]*\)\n`)
+
+// keepFlagVariables does not give the var block to a project from before 0.13.0. The block fixes
+// nothing, and would conflict with edits of the cache options on the line above it.
+func keepFlagVariables(base, fresh scaffold.Base) {
+	const oneLine = "\thooks, logs, http2, manifests := webhook.Options{}, zap.Options{}, false, \"\"\n"
+	if !flagVariables.Match(base[mainFile]) {
+		fresh[mainFile] = flagVariables.ReplaceAllLiteral(fresh[mainFile], []byte(oneLine))
+	}
+}
+
 // keepCPUUnlimited does not give a CPU limit to an operator that has run without one. The limit is
 // for namespaces with a quota, and could slow down a busy operator.
 func keepCPUUnlimited(base, fresh scaffold.Base) {

@@ -125,9 +125,10 @@ func (m *Merge) mergeAll(ctx context.Context, scratch string) error {
 	replaced := m.replacedNames()
 	keepOwnLines(m.base, m.fresh)
 	keepScheme(m.base, m.fresh)
+	keepFlagVariables(m.base, m.fresh)
 	keepCPUUnlimited(m.base, m.fresh)
 	m.keepOwnData(m.base, m.fresh)
-	for _, step := range []func() error{m.fixUserRoles, m.fixCARole, m.addNewFiles} {
+	for _, step := range []func() error{m.checkScriptNames, m.fixUserRoles, m.fixCARole, m.addNewFiles} {
 		err := step()
 		if err != nil {
 			return err
@@ -139,6 +140,7 @@ func (m *Merge) mergeAll(ctx context.Context, scratch string) error {
 			return err
 		}
 	}
+	m.adviseOnIgnored(ctx)
 	m.adviseOnCollisions()
 	m.adviseOnNamespaces()
 	m.adviseOnIndexes()

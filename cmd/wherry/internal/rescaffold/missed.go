@@ -43,6 +43,7 @@ func (m *Merge) reviewLastMerge(record scaffold.Record) (discarded bool) {
 	before, after := maps.Clone(record.Previous), maps.Clone(record.Base)
 	keepOwnLines(before, after)
 	keepScheme(before, after)
+	keepFlagVariables(before, after)
 	keepCPUUnlimited(before, after)
 	m.keepOwnData(before, after)
 	taken, declined := 0, 0

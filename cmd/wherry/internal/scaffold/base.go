@@ -29,7 +29,7 @@ type Base map[string][]byte
 // anything, or fail on new lint rules.
 func InBase(name string) bool {
 	if !strings.HasPrefix(name, "config/") {
-		return slices.Contains([]string{
+		return path.Dir(name) == "hack/make" || slices.Contains([]string{
 			project.ConfigFile, "Makefile", "Dockerfile", ".dockerignore", ".gitignore", ".github/workflows/test.yml",
 			"cmd/main.go", "test/e2e/e2e_test.go",
 		}, name)
