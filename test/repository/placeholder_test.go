@@ -8,6 +8,7 @@ import (
 	"go/token"
 	"regexp"
 	"slices"
+	"strings"
 	"testing"
 )
 
@@ -58,6 +59,64 @@ func TestPlaceholderLinks(t *testing.T) {
 	} {
 		if got := placeholderLinks(source); !slices.Equal(got, want) {
 			t.Errorf("%q: got %q, want %q", source, got, want)
+		}
+	}
+}
+
+var (
+	// placeholderFetch matches a command that downloads from the placeholder address.
+	placeholderFetch = regexp.MustCompile(`(go get|git clone) .*github\.com[/:]wherry-dev\b|go (install|run) .*github\.com/wherry-dev/\S*@`)
+	// fetchCondition matches the words that limit such a command to a published or private Wherry.
+	fetchCondition = regexp.MustCompile(`(?i)once Wherry is published|latest published version|\.insteadOf `)
+)
+
+// placeholderLines returns the lines that link to the placeholder address, and those that fetch
+// from it without a condition in the same line or the five before it.
+func placeholderLines(text string) (found []string) {
+	lines := strings.Split(text, "\n")
+	for i, line := range lines {
+		links := placeholderLink.MatchString(line) && !strings.Contains(line, ".insteadOf ")
+		fetches := placeholderFetch.MatchString(line) && !slices.ContainsFunc(lines[max(0, i-5):i+1], fetchCondition.MatchString)
+		if links || fetches {
+			found = append(found, line)
+		}
+	}
+	return found
+}
+
+func TestNoTextSendsReadersToThePlaceholder(t *testing.T) {
+	for _, ext := range []string{".md", ".txtar", ".txt", ".sh", ".go"} {
+		files := readAll(t, ext)
+		if len(files) == 0 {
+			t.Errorf("found no %s files", ext)
+		}
+
+		for path, text := range files {
+			if strings.HasSuffix(path, "_test.go") {
+				continue
+			}
+			for _, line := range placeholderLines(text) {
+				t.Errorf(`%s has %q: name a file instead of a link, and put "once Wherry is published" before a command`, path, line)
+			}
+		}
+	}
+}
+
+func TestPlaceholderLines(t *testing.T) {
+	const module = "github.com/" + "wherry-dev/wherry" // in two parts, so that a move to another path leaves it
+	for _, c := range []struct {
+		text string
+		want int
+	}{
+		{"[Wherry](https://" + module + ")", 1},
+		{"go get " + module, 1},
+		{"go install " + module + "/cmd/wherry@latest", 1},
+		{"Once Wherry is published:\n\ngo get " + module, 0},
+		{"git config url.mine.insteadOf https://" + module + "\ngo get " + module, 0},
+		{"go run " + module + "/test/envtest/build", 0}, // go.mod says where the module is
+	} {
+		if got := placeholderLines(c.text); len(got) != c.want {
+			t.Errorf("%q: got %q, want %d lines", c.text, got, c.want)
 		}
 	}
 }
