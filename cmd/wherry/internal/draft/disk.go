@@ -17,13 +17,17 @@ import (
 	"github.com/rogpeppe/go-internal/lockedfile"
 )
 
-// Commit writes the changes, and calls finish, which may write the files that match the patterns in generated. If either fails, all
-// those files are put back, and the error says whether that worked. Other files are left alone: the user may be editing them.
+// Commit writes the changes to disk and then calls finish, which may write the files that match the
+// glob patterns in generated.
+//
+// If either step fails, Commit restores both the changed and the generated files, and the error
+// says whether that worked. Other files are left alone, because the user may be editing them.
 func (d *Draft) Commit(generated []string, finish func() error) error {
 	before, err := d.snapshot(generated)
 	if err != nil {
 		return fmt.Errorf("nothing was changed: %w", err)
 	}
+
 	err = d.Flush()
 	if err == nil {
 		err = finish()
@@ -31,32 +35,37 @@ func (d *Draft) Commit(generated []string, finish func() error) error {
 	if err == nil {
 		return nil
 	}
-	failed := before.restore()
-	if failed != nil {
-		return fmt.Errorf("%w\nand not all files could be put back: %w", err, failed)
+
+	restoreErr := before.restore()
+	if restoreErr != nil {
+		return fmt.Errorf("%w\nand not all files could be put back: %w", err, restoreErr)
 	}
 	return fmt.Errorf("nothing was changed: %w", err)
 }
 
-// Flush writes the changes.
+// Flush writes the changes to disk. Unlike Commit, it restores nothing after a failure.
 func (d *Draft) Flush() error {
 	for _, name := range d.Written() {
+		// Use the line endings of the file named by SaveLike, or else the file's previous ones.
 		err := replaceFile(d.onDisk(name), savedLike(d.written[name], d.seen[cmp.Or(d.models[name], name)]))
 		if err != nil {
 			return err
 		}
 	}
+
 	for _, name := range d.Removed() {
 		err := os.Remove(d.onDisk(name))
 		if err != nil {
 			return err
 		}
+		// The trailing separator keeps d.Dir itself from being removed.
 		RemoveEmpty(filepath.Dir(d.onDisk(name)), d.Dir+string(filepath.Separator))
 	}
 	return nil
 }
 
-// replaceFile writes a file whole or not at all, also on a full disk. It keeps permissions and symbolic links.
+// replaceFile writes a file completely or not at all, even on a full disk. It keeps the file's
+// permissions. If name is a symbolic link, it replaces the target and keeps the link.
 func replaceFile(name string, text []byte) error {
 	err := os.MkdirAll(filepath.Dir(name), 0o755)
 	if err != nil {
@@ -65,13 +74,15 @@ func replaceFile(name string, text []byte) error {
 	if target, err := filepath.EvalSymlinks(name); err == nil {
 		name = target
 	}
+
 	temporary := name + ".wherry"
-	defer func() { _ = os.Remove(temporary) }() // gone if all went well
+	defer func() { _ = os.Remove(temporary) }() // already gone after a successful rename
 	err = os.WriteFile(temporary, text, 0o644)
 	if err != nil {
 		return err
 	}
-	if info, missing := os.Stat(name); missing == nil {
+
+	if info, statErr := os.Stat(name); statErr == nil {
 		err = os.Chmod(temporary, info.Mode())
 	}
 	if err != nil {
@@ -87,22 +98,26 @@ func Overwrite(name string, text []byte) error {
 	return lockedfile.Transform(name, func([]byte) ([]byte, error) { return text, nil })
 }
 
-// A snapshot has the files that a commit may touch, as they were.
+// A snapshot holds the state, before a commit, of the files that the commit may touch.
 type snapshot struct {
 	dir       string
-	generated []string
-	files     map[string]savedFile
-	missing   []string          // the files that did not exist
-	folders   map[string]string // FirstMissing of each folder that may get a file
+	generated []string             // glob patterns, relative to dir
+	files     map[string]savedFile // by path on disk
+	missing   []string             // the paths of the files that did not exist
+
+	// folders maps each directory that may receive a file to its FirstMissing, which tells restore
+	// how many levels of it the commit has created.
+	folders map[string]string
 }
 
 type savedFile struct {
 	text []byte
 	mode fs.FileMode
-	link string // where it points, if it is a symbolic link
+	link string // the target, if the file is a symbolic link
 }
 
-// snapshot fails if somebody has saved one of the draft's files since the draft read it, because Flush would undo their edit.
+// snapshot saves the files that the draft changes and those that match generated. It fails if a
+// changed file was modified on disk since the draft read it, because Flush would undo that edit.
 func (d *Draft) snapshot(generated []string) (*snapshot, error) {
 	s := &snapshot{dir: d.Dir, generated: generated, files: map[string]savedFile{}, folders: map[string]string{}}
 	changed := slices.Concat(d.Written(), d.Removed())
@@ -116,10 +131,12 @@ func (d *Draft) snapshot(generated []string) (*snapshot, error) {
 		default:
 			return nil, err
 		}
+
 		if slices.Contains(changed, name) && !bytes.Equal(file.text, d.seen[name]) {
 			return nil, fmt.Errorf("%s was saved while this command ran: repeat the command", name)
 		}
 	}
+
 	for _, name := range slices.Concat(changed, generated) {
 		folder := filepath.Dir(d.onDisk(name))
 		s.folders[folder] = FirstMissing(folder)
@@ -132,16 +149,19 @@ func saveFile(name string) (savedFile, error) {
 	if err != nil {
 		return savedFile{}, err
 	}
+
 	text, err := os.ReadFile(name)
-	link, _ := os.Readlink(name) // fails for a plain file
+	link, _ := os.Readlink(name) // empty for a regular file
 	return savedFile{text, info.Mode(), link}, err
 }
 
+// restore removes the files and directories that the commit has created, and writes the saved files
+// back. It continues after errors, and returns all of them.
 func (s *snapshot) restore() error {
 	var errs []error
 	for _, name := range Matching(s.dir, s.generated) {
 		name = filepath.Join(s.dir, name)
-		if _, was := s.files[name]; !was {
+		if _, existed := s.files[name]; !existed {
 			errs = append(errs, os.Remove(name))
 		}
 	}
@@ -151,15 +171,18 @@ func (s *snapshot) restore() error {
 			errs = append(errs, err)
 		}
 	}
+
 	for folder, created := range s.folders {
 		RemoveEmpty(folder, created)
 	}
+
 	for name, file := range s.files {
 		errs = append(errs, file.restore(name))
 	}
 	return errors.Join(errs...)
 }
 
+// restore writes the saved file back to name, unless the content there is unchanged.
 func (f savedFile) restore(name string) error {
 	current, err := os.ReadFile(name)
 	if err == nil && bytes.Equal(current, f.text) {
@@ -168,8 +191,10 @@ func (f savedFile) restore(name string) error {
 	if errors.Is(err, fs.ErrNotExist) && f.link != "" {
 		return errors.Join(os.MkdirAll(filepath.Dir(name), 0o755), os.Symlink(f.link, name))
 	}
+
 	err = replaceFile(name, f.text)
-	if err != nil && current != nil { // the compiler may have filled the disk
+	if err != nil && current != nil {
+		// The compiler may have filled the disk, leaving no room for a temporary file.
 		err = Overwrite(name, f.text)
 	}
 	if err != nil {
@@ -187,8 +212,10 @@ func Matching(dir string, patterns []string) (names []string) {
 	return names
 }
 
-// FirstMissing returns the highest folder on the way to dir that does not exist, or "".
+// FirstMissing returns the topmost directory that os.MkdirAll(dir) would create, or "" if dir
+// exists.
 func FirstMissing(dir string) (missing string) {
+	// The two variables become equal at the root, which is its own parent.
 	for ; dir != missing; missing, dir = dir, filepath.Dir(dir) {
 		if _, err := os.Lstat(dir); !errors.Is(err, fs.ErrNotExist) {
 			break
@@ -197,11 +224,12 @@ func FirstMissing(dir string) (missing string) {
 	return missing
 }
 
-// RemoveEmpty removes the empty folders from dir up to top. An empty top means none.
+// RemoveEmpty removes dir and its parents up to and including top, and stops at the first one that
+// is not empty. If top is "", it removes nothing.
 func RemoveEmpty(dir, top string) {
 	for top != "" && strings.HasPrefix(dir, top) {
 		info, err := os.Lstat(dir)
-		if err != nil || !info.IsDir() { // Remove would take a link to a folder too
+		if err != nil || !info.IsDir() { // os.Remove would also remove a link to a directory
 			return
 		}
 		err = os.Remove(dir)

@@ -1,10 +1,11 @@
 // SPDX-FileCopyrightText: The Wherry Authors
 // SPDX-License-Identifier: Apache-2.0
 
-// Package draft keeps changes to a folder in memory, writes them, and takes them back.
+// Package draft collects changes to a directory in memory, writes them to disk, and rolls them back
+// after a failure.
 //
-// Names are relative to the folder, with slashes. Callers see text with plain line feeds and without a byte order mark. On disk, a file
-// keeps the line endings and the mark that it had.
+// File names are slash-separated and relative to the directory. Callers see text with LF line
+// endings and without a byte order mark. On disk, each file keeps its line endings and its mark.
 package draft
 
 import (
@@ -19,28 +20,41 @@ import (
 	"slices"
 )
 
-// A Draft is a folder with changes that are not written yet.
+// A Draft is a directory together with pending changes. Its methods show the files as they will be
+// once the changes are written.
 type Draft struct {
 	Dir string
 
 	written map[string][]byte
 	removed map[string]bool
-	seen    map[string][]byte // what was on disk when a file was first read or changed; nil if it was missing
-	models  map[string]string // for a copy, the file whose line endings it gets
+
+	// seen holds each file's content on disk at the time when the draft first read or changed it.
+	// The value is nil if the file was missing.
+	seen map[string][]byte
+
+	// models maps a copied file to its source, whose line endings it gets. See SaveLike.
+	models map[string]string
 }
 
 // New returns a draft without changes. dir need not exist.
 func New(dir string) *Draft {
-	return &Draft{Dir: dir, written: map[string][]byte{}, removed: map[string]bool{}, seen: map[string][]byte{}, models: map[string]string{}}
+	return &Draft{
+		Dir:     dir,
+		written: map[string][]byte{},
+		removed: map[string]bool{},
+		seen:    map[string][]byte{},
+		models:  map[string]string{},
+	}
 }
 
 func (d *Draft) onDisk(name string) string { return filepath.Join(d.Dir, filepath.FromSlash(name)) }
 
-// original returns a file as it was when the draft first looked at it.
+// original returns a file's content on disk as the draft first saw it.
 func (d *Draft) original(name string) ([]byte, error) {
 	if text := d.seen[name]; text != nil {
 		return text, nil
 	}
+
 	text, err := os.ReadFile(d.onDisk(name))
 	d.seen[name] = text
 	if errors.Is(err, fs.ErrNotExist) {
@@ -49,12 +63,14 @@ func (d *Draft) original(name string) ([]byte, error) {
 	return text, err
 }
 
+// A missingError is an fs.ErrNotExist for the file that it names.
 type missingError string
 
 func (e missingError) Error() string { return string(e) + " is missing" }
 func (missingError) Unwrap() error   { return fs.ErrNotExist }
 
-// Read returns a file as it will be. The error for a missing one is fs.ErrNotExist.
+// Read returns a file's content, including pending changes. If the file is missing, the error
+// matches fs.ErrNotExist.
 func (d *Draft) Read(name string) ([]byte, error) {
 	if text, ok := d.written[name]; ok {
 		return slices.Clone(text), nil
@@ -62,11 +78,13 @@ func (d *Draft) Read(name string) ([]byte, error) {
 	if d.removed[name] {
 		return nil, missingError(name)
 	}
+
 	text, err := d.original(name)
 	return plain(text), err
 }
 
-// Has reports whether there will be a file or folder of this name.
+// Has reports whether the draft writes name, or name is a file or directory on disk that the draft
+// does not remove.
 func (d *Draft) Has(name string) bool {
 	if _, ok := d.written[name]; ok {
 		return true
@@ -75,7 +93,7 @@ func (d *Draft) Has(name string) bool {
 	return err == nil && !d.removed[name]
 }
 
-// Write gives a file this text. A file that has it already is not touched.
+// Write sets a file's content. If the file on disk already has that content, it is not rewritten.
 func (d *Draft) Write(name string, text []byte) {
 	delete(d.removed, name)
 	before, err := d.original(name)
@@ -86,7 +104,7 @@ func (d *Draft) Write(name string, text []byte) {
 	d.written[name] = plain(text)
 }
 
-// Create writes a file that must be new.
+// Create is like Write, but fails if the file already exists.
 func (d *Draft) Create(name string, text []byte) error {
 	if d.Has(name) {
 		return fmt.Errorf("%s exists already: move it away first", name)
@@ -95,7 +113,8 @@ func (d *Draft) Create(name string, text []byte) error {
 	return nil
 }
 
-// SaveLike gives a new file the line endings and the byte order mark of the file that it was copied from.
+// SaveLike gives the new file name the line endings and the byte order mark of model, the file that
+// it was copied from. The draft must have read model by the time it is written to disk.
 func (d *Draft) SaveLike(name, model string) { d.models[name] = model }
 
 // Remove removes a file, if there is one.
@@ -113,21 +132,24 @@ func (d *Draft) Written() []string { return slices.Sorted(maps.Keys(d.written)) 
 // Removed returns the files that are removed, sorted.
 func (d *Draft) Removed() []string { return slices.Sorted(maps.Keys(d.removed)) }
 
-// List returns the files that a folder will have, sorted. A missing folder has none.
+// List returns the files directly in dir, sorted. A missing directory has none.
 func (d *Draft) List(dir string) ([]string, error) {
 	return d.Walk(dir, func(string) bool { return true })
 }
 
-// Walk returns the files that will be in and below dir, sorted. It leaves out the folders below dir for which skip is true.
+// Walk returns the files in and below dir, sorted. It leaves out the subdirectories for which skip
+// returns true.
 func (d *Draft) Walk(dir string, skip func(folder string) bool) ([]string, error) {
 	entries, err := os.ReadDir(d.onDisk(dir))
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return nil, err
 	}
+
+	// Collect the entries on disk. Symbolic links are followed to files, but not to directories.
 	files, folders := map[string]bool{}, map[string]bool{}
 	for _, entry := range entries {
 		name := path.Join(dir, entry.Name())
-		info, err := os.Stat(d.onDisk(name)) // follows a link
+		info, err := os.Stat(d.onDisk(name))
 		switch {
 		case entry.IsDir():
 			folders[name] = true
@@ -135,6 +157,8 @@ func (d *Draft) Walk(dir string, skip func(folder string) bool) ([]string, error
 			files[name] = true
 		}
 	}
+
+	// Add the files and subdirectories that so far exist only in the draft.
 	for name := range d.written {
 		if path.Dir(name) == dir {
 			files[name] = true
@@ -145,17 +169,19 @@ func (d *Draft) Walk(dir string, skip func(folder string) bool) ([]string, error
 			}
 		}
 	}
+
 	names := slices.Collect(maps.Keys(files))
 	for folder := range folders {
 		if skip(folder) {
 			continue
 		}
-		below, err := d.Walk(folder, skip)
+		nestedNames, err := d.Walk(folder, skip)
 		if err != nil {
 			return nil, err
 		}
-		names = append(names, below...)
+		names = append(names, nestedNames...)
 	}
+
 	slices.Sort(names)
 	return names, nil
 }

@@ -10,37 +10,43 @@ import (
 
 const byteOrderMark = "\uFEFF"
 
-// plain returns a copy of text with line feeds only, and without a byte order mark.
+// plain returns a copy of text with LF line endings and without a byte order mark.
 func plain(text []byte) []byte {
 	return bytes.ReplaceAll(bytes.TrimPrefix(text, []byte(byteOrderMark)), []byte("\r\n"), []byte("\n"))
 }
 
-// savedLike returns plain text with the byte order mark and the line endings of model. If model has both kinds of ending, each of its
-// lines keeps its own, and new lines get the more frequent one.
+// savedLike is the reverse of plain: it returns text with the byte order mark and the line endings
+// of model. If model mixes LF and CRLF, each line that also occurs in model keeps its ending, and
+// new lines get the more frequent one.
 func savedLike(text, model []byte) []byte {
 	var saved bytes.Buffer
 	if bytes.HasPrefix(model, []byte(byteOrderMark)) {
 		saved.WriteString(byteOrderMark)
 	}
-	usual := "\n"
+
+	defaultEnding := "\n"
 	if 2*bytes.Count(model, []byte("\r\n")) > bytes.Count(model, []byte("\n")) {
-		usual = "\r\n"
+		defaultEnding = "\r\n"
 	}
+
+	// Lines are matched by content. The same content can occur several times, so each has a queue
+	// of endings, in the order of the file.
 	endings := map[string][]string{}
 	for line := range strings.Lines(strings.TrimPrefix(string(model), byteOrderMark)) {
-		if content, ended := strings.CutSuffix(line, "\n"); ended {
+		if content, hasEnding := strings.CutSuffix(line, "\n"); hasEnding {
 			content = strings.TrimSuffix(content, "\r")
 			endings[content] = append(endings[content], line[len(content):])
 		}
 	}
+
 	for line := range strings.Lines(string(text)) {
-		content, ended := strings.CutSuffix(line, "\n")
+		content, hasEnding := strings.CutSuffix(line, "\n")
 		saved.WriteString(content)
-		if own := endings[content]; ended && len(own) > 0 {
-			saved.WriteString(own[0])
-			endings[content] = own[1:]
-		} else if ended {
-			saved.WriteString(usual)
+		if queue := endings[content]; hasEnding && len(queue) > 0 {
+			saved.WriteString(queue[0])
+			endings[content] = queue[1:]
+		} else if hasEnding {
+			saved.WriteString(defaultEnding)
 		}
 	}
 	return saved.Bytes()
