@@ -18,7 +18,7 @@ const scaffoldAccount = "controller-manager"
 const OnBrokenBindings = "These bindings name a service account that the manifests lack, so the operator does not get their roles.\n" +
 	"In their files below config, write the name of the operator's account into subjects:"
 
-// manifest has the fields of an object that name service accounts.
+// A manifest holds the fields of a Kubernetes object that can name a service account.
 type manifest struct {
 	Kind     string
 	Metadata struct{ Name string }
@@ -32,24 +32,31 @@ type manifest struct {
 	}
 }
 
-// BrokenBindings returns the bindings in rendered manifests that name the scaffold's service account, although the user has renamed it.
-// Other accounts are not checked, because they may exist in the cluster, as that of Prometheus does.
+// BrokenBindings describes the role bindings in the rendered manifests that still refer to the
+// scaffold's service account, although the user has renamed it.
+//
+// References to other accounts, such as Prometheus's, are not checked, because those accounts may
+// already exist in the cluster.
 func BrokenBindings(rendered, projectName string) (broken []string) {
 	var objects []manifest
-	var accounts []string
+	var knownAccounts []string
 	for document := range strings.SplitSeq(rendered, "\n---\n") {
 		var o manifest
-		_ = yaml.Unmarshal([]byte(document), &o) // an object whose fields have other types names no account
+		// An object that does not fit the type manifest names no account, so ignore the error.
+		_ = yaml.Unmarshal([]byte(document), &o)
 		objects = append(objects, o)
-		accounts = append(accounts, o.Spec.Template.Spec.Account) // an administrator may create the account of the pods
+
+		// An account that pods use counts as existing, because an administrator may create it.
+		knownAccounts = append(knownAccounts, o.Spec.Template.Spec.Account)
 		if o.Kind == "ServiceAccount" {
-			accounts = append(accounts, o.Metadata.Name)
+			knownAccounts = append(knownAccounts, o.Metadata.Name)
 		}
 	}
+
 	for _, o := range objects {
 		for _, subject := range o.Subjects {
-			isScaffolds := subject.Name == scaffoldAccount || subject.Name == projectName+"-"+scaffoldAccount
-			if subject.Kind == "ServiceAccount" && isScaffolds && !slices.Contains(accounts, subject.Name) {
+			hasScaffoldName := subject.Name == scaffoldAccount || subject.Name == projectName+"-"+scaffoldAccount
+			if subject.Kind == "ServiceAccount" && hasScaffoldName && !slices.Contains(knownAccounts, subject.Name) {
 				broken = append(broken, fmt.Sprintf("%s %s names %s", o.Kind, o.Metadata.Name, subject.Name))
 			}
 		}

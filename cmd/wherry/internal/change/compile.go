@@ -18,80 +18,104 @@ import (
 	"github.com/wherry-dev/wherry/cmd/wherry/internal/tool"
 )
 
-// A compileCheck knows which places of a project did not compile before a change.
+// A compileCheck remembers a project's compile errors before a change, to tell them from the errors
+// that the change introduces.
 type compileCheck struct {
 	dir      string
 	vendored bool
 	before   compilation
 }
 
+// A compilation is the result of type-checking a project.
 type compilation struct {
 	errors []compileError
-	// incomplete says why the errors tell nothing: a package could not be found, or the go command has failed.
+	// incomplete is set if a package could not be found or the go command failed. The list of
+	// errors is then unreliable.
 	incomplete error
 }
 
+// A compileError is a message with its place, which is file:line:column or empty.
 type compileError struct{ place, message string }
 
 func (e compileError) String() string { return strings.TrimPrefix(e.place+": "+e.message, ": ") }
 
-// sameAs reports whether two errors are the same, although lines may have been inserted above.
+// sameAs reports whether two errors have the same file and message. It ignores line numbers,
+// because a change may have inserted lines above the error.
 func (e compileError) sameAs(other compileError) bool {
 	file, _, _ := strings.Cut(e.place, ":")
 	otherFile, _, _ := strings.Cut(other.place, ":")
 	return file == otherFile && e.message == other.message
 }
 
+// compileBefore compiles the project as it is on disk, without the changes in its draft.
 func compileBefore(ctx context.Context, p *project.Project) compileCheck {
 	return compileCheck{p.Files.Dir, p.Files.Has("vendor/modules.txt"), compile(ctx, p.Files.Dir)}
 }
 
-// check returns an error if a place does not compile that did before. With the title leftToUser, it returns all places as advice instead.
+// check compiles the project again, and fails if there are new compile errors. Errors that were
+// there before are returned as advice.
+//
+// If leftToUser is not empty, new errors are no failure either, and the advice lists all errors
+// under that title.
 func (c compileCheck) check(ctx context.Context, leftToUser string) (advice string, err error) {
 	if c.before.incomplete != nil {
 		return fmt.Sprintf("The new code was not compiled, because the project did not compile before: %v", c.before.incomplete), nil
 	}
+
 	after := compile(ctx, c.dir)
 	if len(after.errors) == 0 {
 		return "", after.incomplete
 	}
-	var all, added []string
+
+	var allErrors, newErrors []string
 	for _, e := range after.errors {
-		all = append(all, e.String())
+		allErrors = append(allErrors, e.String())
 		if !slices.ContainsFunc(c.before.errors, e.sameAs) {
-			added = append(added, e.String())
+			newErrors = append(newErrors, e.String())
 		}
 	}
+
 	title := "the project would not compile; change what these places need, and repeat the command:"
 	switch {
 	case leftToUser != "":
-		return Listing(leftToUser, all), nil
+		return Listing(leftToUser, allErrors), nil
 	case after.incomplete != nil && c.vendored:
 		title = "the folder vendor lacks a package; move it away, repeat the command, and run go mod vendor:"
 	}
-	return Listing("These places did not compile before either:", all), Refusal(title, added)
+	return Listing("These places did not compile before either:", allErrors), Refusal(title, newErrors)
 }
 
-// compile checks the packages in dir with their tests. Unlike the compiler, it goes on to the packages that import a broken one.
+// compile type-checks the packages in and below dir, with their tests. Unlike the compiler, it also
+// checks the packages that import a broken one.
 func compile(ctx context.Context, dir string) compilation {
 	ctx, cancel := context.WithTimeout(ctx, ToolTimeout)
 	defer cancel()
-	loaded, err := packages.Load(&packages.Config{
-		Context: ctx, Dir: dir, Env: tool.CommandInWorkspace(ctx, dir, "go").Env, Tests: true,
-		Mode: packages.NeedName | packages.NeedImports | packages.NeedTypes | packages.NeedSyntax,
+
+	pkgs, err := packages.Load(&packages.Config{
+		Context: ctx,
+		Dir:     dir,
+		Env:     tool.CommandInWorkspace(ctx, dir, "go").Env,
+		Tests:   true,
+		Mode:    packages.NeedName | packages.NeedImports | packages.NeedTypes | packages.NeedSyntax,
 	}, "./...")
 	result := compilation{incomplete: cmp.Or(context.Cause(ctx), err)}
-	inProject := strings.NewReplacer(dir+string(filepath.Separator), "")
-	for pkg := range packages.Postorder(loaded) {
+
+	trimDir := strings.NewReplacer(dir+string(filepath.Separator), "")
+	for pkg := range packages.Postorder(pkgs) {
 		isMissing := pkg.Name == ""
 		for _, e := range pkg.Errors {
-			if e.Kind == packages.ListError && len(pkg.TypeErrors) > 0 { // the compiler's words for the same errors
+			// go list repeats the type errors in the compiler's words. Report them only once.
+			if e.Kind == packages.ListError && len(pkg.TypeErrors) > 0 {
 				continue
 			}
-			found := compileError{inProject.Replace(strings.TrimPrefix(e.Pos, "-")), inProject.Replace(e.Msg)}
-			result.errors = append(result.errors, found)
+
+			// A position of "-" means that it is unknown.
+			compileErr := compileError{trimDir.Replace(strings.TrimPrefix(e.Pos, "-")), trimDir.Replace(e.Msg)}
+			result.errors = append(result.errors, compileErr)
+
 			if isMissing && result.incomplete == nil {
-				line, _, _ := strings.Cut(found.String(), "\n")
+				// Keep the first line, without the go command's hint on how to add the package.
+				line, _, _ := strings.Cut(compileErr.String(), "\n")
 				line, _, _ = strings.Cut(line, "; to add")
 				result.incomplete = errors.New(line)
 			}

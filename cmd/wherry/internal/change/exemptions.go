@@ -19,7 +19,7 @@ const onStaleExemptions = "Warning: these webhooks exempt the wrong namespace, s
 	"kustomize takes the name from the operator's Namespace object. Do not delete that object in an overlay.\n" +
 	`To leave it out, give it the annotation config.kubernetes.io/local-config: "true".`
 
-// webhook has the fields of an admission webhook that name namespaces.
+// A webhook holds the fields of an admission webhook that name namespaces.
 type webhook struct {
 	Name   string
 	Client struct {
@@ -33,7 +33,7 @@ type webhook struct {
 	} `yaml:"namespaceSelector"`
 }
 
-// exempts reports whether the selector excludes a namespace by its name.
+// exempts reports whether the webhook's namespaceSelector excludes namespace by name.
 func (w webhook) exempts(namespace string) bool {
 	for _, e := range w.Selector.Expressions {
 		if e.Key == "kubernetes.io/metadata.name" && e.Operator == "NotIn" && slices.Contains(e.Values, namespace) {
@@ -43,15 +43,19 @@ func (w webhook) exempts(namespace string) bool {
 	return false
 }
 
-// staleExemptions returns the webhooks in the manifests of a kustomization that have moved out of
-// the namespace original, but still exempt that one in place of their own.
-func staleExemptions(folder, rendered, original string) (stale []string) {
+// staleExemptions describes the webhooks whose Service an overlay has moved to another namespace,
+// but which still exempt originalNamespace instead of the new one. rendered is the output of the
+// kustomization in folder.
+func staleExemptions(folder, rendered, originalNamespace string) (stale []string) {
 	for document := range strings.SplitSeq(rendered, "\n---\n") {
 		var configuration struct{ Webhooks []webhook }
-		_ = yaml.Unmarshal([]byte(document), &configuration) // an object whose fields have other types has no webhooks
+		// An object that does not fit this type has no webhooks, so ignore the error.
+		_ = yaml.Unmarshal([]byte(document), &configuration)
+
 		for _, w := range configuration.Webhooks {
-			if own := w.Client.Service.Namespace; own != "" && w.exempts(original) && !w.exempts(own) {
-				stale = append(stale, fmt.Sprintf("%s: %s exempts %s, but the operator runs in %s", folder, w.Name, original, own))
+			if namespace := w.Client.Service.Namespace; namespace != "" && w.exempts(originalNamespace) && !w.exempts(namespace) {
+				stale = append(stale, fmt.Sprintf("%s: %s exempts %s, but the operator runs in %s",
+					folder, w.Name, originalNamespace, namespace))
 			}
 		}
 	}
@@ -61,9 +65,11 @@ func staleExemptions(folder, rendered, original string) (stale []string) {
 // ShippedNamespace returns the operator's namespace in the manifests of config/default.
 func ShippedNamespace(p *project.Project) (string, error) {
 	name, _ := p.Kustomization(project.DefaultConfig)
-	shipped, err := p.ReadYAML(name)
+	kustomization, err := p.ReadYAML(name)
 	if err != nil {
 		return "", err
 	}
-	return cmp.Or(shipped.Field("namespace"), "system"), nil
+
+	// Unless the kustomization overrides it, the manifests keep their placeholder, system.
+	return cmp.Or(kustomization.Field("namespace"), "system"), nil
 }

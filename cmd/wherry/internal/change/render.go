@@ -18,38 +18,47 @@ import (
 	"github.com/wherry-dev/wherry/cmd/wherry/internal/tool"
 )
 
-// partsOfDefault are rendered with what ships, and need no check of their own.
+// partsOfDefault are the directories that are rendered as part of config/default, and so need no
+// check of their own.
 var partsOfDefault = []string{"config/crd", "config/rbac", "config/manager", "config/webhook", "config/network-policy"}
 
-// A renderCheck knows which kustomizations did render before a change.
+// A renderCheck remembers which kustomizations rendered successfully before a change.
 type renderCheck struct {
 	dir         string
 	projectName string
-	namespace   string // the operator's, in config/default
-	working     []string
-	broken      []string // only those that the change concerns; another may be a component, or need flags
+	namespace   string // the operator's namespace in config/default
+
+	// working holds the directories that must render after the change.
+	working []string
+
+	// broken holds the directories that failed to render, but only config/default and those that
+	// the change edits. Any other may fail merely because it is a component or needs flags.
+	broken []string
 }
 
-// Kustomizations returns the directories below config that a project can render, the user's own overlays too. What ships is the first.
+// Kustomizations returns the directories below config that a project can render, including the
+// user's own overlays. The first is always config/default.
 func Kustomizations(p *project.Project) []string {
 	folders := []string{project.DefaultConfig}
-	names, _ := p.Files.Walk("config", func(string) bool { return false }) // what cannot be read does not render either
+
+	// Ignore the error, because an unreadable directory would not render anyway.
+	names, _ := p.Files.Walk("config", func(string) bool { return false })
 	for _, name := range names {
 		folder := path.Dir(name)
-		// The Makefile gives the name to a shell.
-		isWord := tool.Quote(folder) == folder
+		// The Makefile passes the directory to a shell, so skip names that would need quotes.
+		isShellSafe := tool.Quote(folder) == folder
 		isCovered := slices.Contains(folders, folder) || slices.Contains(partsOfDefault, folder)
-		if slices.Contains(project.KustomizationNames, path.Base(name)) && isWord && !isCovered && !isEmpty(p, name) {
+		if slices.Contains(project.KustomizationNames, path.Base(name)) && isShellSafe && !isCovered && !isEmpty(p, name) {
 			folders = append(folders, folder)
 		}
 	}
 	return folders
 }
 
-// isEmpty reports whether a kustomization has only empty lists, as that of the samples has in a project without a kind. kustomize
-// rejects such a file.
+// isEmpty reports whether the kustomization file consists only of empty lists, which kustomize
+// rejects. That is the case for config/samples in a project without a kind.
 func isEmpty(p *project.Project, name string) bool {
-	text, _ := p.Files.Read(name) // what cannot be read has no lists
+	text, _ := p.Files.Read(name) // an unreadable file does not count as empty
 	var lists map[string][]yaml.Node
 	err := yaml.Unmarshal(text, &lists)
 	for _, list := range lists {
@@ -60,17 +69,22 @@ func isEmpty(p *project.Project, name string) bool {
 	return err == nil && len(lists) > 0
 }
 
-// renderBefore tries each of the Kustomizations.
+// renderBefore tries to render each of the Kustomizations as it is on disk, without the changes in
+// the project's draft.
 func renderBefore(ctx context.Context, p *project.Project) renderCheck {
 	c := renderCheck{dir: p.Files.Dir, projectName: p.Config.Name()}
-	c.namespace, _ = ShippedNamespace(p) // what cannot be read does not render either
+	c.namespace, _ = ShippedNamespace(p) // on error, config/default does not render either
+
 	for _, folder := range Kustomizations(p) {
-		_, missing := os.Stat(filepath.Join(c.dir, folder))
-		works := slices.Contains(c.working, project.DefaultConfig) // a new overlay must work if its base does
-		if missing == nil {
+		// An overlay that exists only in the draft cannot be rendered yet. It is expected to work
+		// if its base, config/default, does.
+		_, statErr := os.Stat(filepath.Join(c.dir, folder))
+		works := slices.Contains(c.working, project.DefaultConfig)
+		if statErr == nil {
 			_, err := Render(ctx, c.dir, folder)
 			works = err == nil
 		}
+
 		edited := slices.ContainsFunc(p.Files.Written(), func(name string) bool { return path.Dir(name) == folder })
 		if works {
 			c.working = append(c.working, folder)
@@ -81,8 +95,8 @@ func renderBefore(ctx context.Context, p *project.Project) renderCheck {
 	return c
 }
 
-// check returns an error if a folder no longer renders. The advice names BrokenBindings, staleExemptions,
-// and the folders that did not render before and still do not.
+// check renders the kustomizations again, and fails if one that worked no longer does. The advice
+// lists BrokenBindings, staleExemptions, and the directories that were broken and still are.
 func (c renderCheck) check(ctx context.Context) (advice string, err error) {
 	var bindings, exemptions []string
 	for _, folder := range c.working {
@@ -94,20 +108,22 @@ func (c renderCheck) check(ctx context.Context) (advice string, err error) {
 		exemptions = append(exemptions, staleExemptions(folder, rendered, c.namespace)...)
 	}
 	advice = strings.TrimSpace(Listing(OnBrokenBindings, bindings) + "\n" + Listing(onStaleExemptions, exemptions))
-	var still []string
+
+	var failingCommands []string
 	for _, folder := range c.broken {
 		_, err := Render(ctx, c.dir, folder)
 		if err != nil {
-			still = append(still, "make render CONFIG="+folder)
+			failingCommands = append(failingCommands, "make render CONFIG="+folder)
 		}
 	}
-	if len(still) > 0 {
-		advice += "\nThis failed before the change too, so correct it next: " + strings.Join(still, "; ")
+	if len(failingCommands) > 0 {
+		advice += "\nThis failed before the change too, so correct it next: " + strings.Join(failingCommands, "; ")
 	}
 	return strings.TrimSpace(advice), nil
 }
 
-// Render returns the manifests of a kustomization of the project in dir.
+// Render returns the manifests of the kustomization in folder, which is relative to the project in
+// dir.
 func Render(ctx context.Context, dir, folder string) (string, error) {
 	ctx, cancel := context.WithTimeout(ctx, ToolTimeout)
 	defer cancel()
