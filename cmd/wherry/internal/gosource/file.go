@@ -1,10 +1,11 @@
 // SPDX-FileCopyrightText: The Wherry Authors
 // SPDX-License-Identifier: Apache-2.0
 
-// Package gosource reads and edits Go code that people have written.
+// Package gosource reads and edits hand-written Go code.
 //
-// An edit finds its place in the syntax tree, and replaces only that text, so comments stay where they are. The result is parsed again.
-// Imports are not followed: nothing here needs the go command, or code that compiles.
+// An edit locates its target in the syntax tree and replaces only that range of the text, so
+// comments stay where they are. The file is then parsed again. Imported packages are not loaded, so
+// nothing here needs the go command or code that compiles.
 package gosource
 
 import (
@@ -23,55 +24,59 @@ import (
 	"strings"
 )
 
-// A File is the text of a Go file with its syntax. Its lines must end in plain line feeds.
+// A File is the text of a Go file with its syntax tree. The text must have LF line endings.
 type File struct {
 	Name string
 
 	text      []byte
-	formatted bool // gofmt would have left the file alone before any edit
+	formatted bool // whether the original text was formatted as by gofmt
 	positions *token.FileSet
 	syntax    *ast.File
 	info      *types.Info
-	scope     *types.Scope
+	scope     *types.Scope // the package scope, with only this file's declarations
 }
 
-// Parse reads a file.
+// Parse parses text as the Go file with the given name.
 func Parse(name string, text []byte) (*File, error) {
 	f := &File{Name: name}
 	err := f.parse(text)
 	if err != nil {
 		return nil, fmt.Errorf("correct this first: %w", err)
 	}
-	formatted, _ := format.Source(text) // it was parsed
+
+	formatted, _ := format.Source(text) // cannot fail for text that parses
 	f.formatted = bytes.Equal(formatted, text)
 	return f, nil
 }
 
+// parse replaces the file's text and everything derived from it. On error, f is unchanged.
 func (f *File) parse(text []byte) error {
 	positions := token.NewFileSet()
 	syntax, err := parser.ParseFile(positions, f.Name, text, parser.ParseComments|parser.SkipObjectResolution)
 	if err != nil {
 		return err
 	}
+
 	f.text, f.positions, f.syntax = text, positions, syntax
 	f.info = &types.Info{Defs: map[*ast.Ident]types.Object{}, Uses: map[*ast.Ident]types.Object{}}
 	f.scope = resolve(positions, f.info, syntax)
 	return nil
 }
 
-// resolve returns what the files of one package declare, and fills info.
+// resolve type-checks the files of one package, fills info, and returns the package scope.
 func resolve(positions *token.FileSet, info *types.Info, files ...*ast.File) *types.Scope {
 	pkg := types.NewPackage(files[0].Name.Name, files[0].Name.Name)
-	_ = types.NewChecker(&types.Config{Error: func(error) {}}, positions, pkg, info).Files(files) // each import is an error
+	// Without an importer, every import is an error. The Error function makes the checker continue.
+	_ = types.NewChecker(&types.Config{Error: func(error) {}}, positions, pkg, info).Files(files)
 	return pkg.Scope()
 }
 
-// Bytes returns the text with all edits. It is formatted if the file was.
+// Bytes returns the text with all edits. It applies gofmt only if the original text was formatted.
 func (f *File) Bytes() []byte {
 	if !f.formatted {
 		return f.text
 	}
-	text, _ := format.Source(f.text) // it was parsed
+	text, _ := format.Source(f.text) // cannot fail for text that parses
 	return text
 }
 
@@ -81,13 +86,16 @@ type edit struct {
 	text       string
 }
 
-// apply makes edits that do not overlap. All nodes are invalid afterwards.
+// apply applies edits, which must not overlap, and parses the file again. That invalidates all
+// syntax nodes obtained earlier.
 func (f *File) apply(edits ...edit) error {
+	// Work from the end of the file, so that the offsets of the remaining edits stay valid.
 	slices.SortStableFunc(edits, func(a, b edit) int { return cmp.Compare(b.start, a.start) })
 	text := slices.Clone(f.text)
 	for _, e := range edits {
 		text = slices.Replace(text, e.start, e.end, []byte(e.text)...)
 	}
+
 	err := f.parse(text)
 	if err != nil {
 		return fmt.Errorf("this command cannot edit %s as it is laid out; run gofmt on it, and repeat the command: %w", f.Name, err)
@@ -102,31 +110,35 @@ func (f *File) source(node ast.Node) string {
 	return string(f.text[f.offset(node.Pos()):f.offset(node.End())])
 }
 
+// replacing returns an edit that replaces node with text.
 func (f *File) replacing(node ast.Node, text string) edit {
 	return edit{f.offset(node.Pos()), f.offset(node.End()), text}
 }
 
+// inserting returns an edit that inserts text at pos.
 func (f *File) inserting(pos token.Pos, text string) edit {
 	return edit{f.offset(pos), f.offset(pos), text}
 }
 
-// around returns what stands before a node in its first line, and after it in its last, with the line feed.
+// around returns the text before node on its first line, and the text after it on its last line,
+// including the line feed.
 func (f *File) around(node ast.Node) (before, after string) {
 	start, end := f.offset(node.Pos()), f.offset(node.End())
 	before = string(f.text[bytes.LastIndexByte(f.text[:start], '\n')+1 : start])
 	for line := range bytes.Lines(f.text[end:]) {
-		return before, string(line)
+		return before, string(line) // only the first line is needed
 	}
 	return before, ""
 }
 
-// indent returns the space at the start of a node's line.
+// indent returns the leading white space of the line on which node begins.
 func (f *File) indent(node ast.Node) string {
 	before, _ := f.around(node)
 	return before[:len(before)-len(strings.TrimLeft(before, " \t"))]
 }
 
-// removing removes a node. If only a comment shares its lines, they go too.
+// removing returns an edit that removes node, with a semicolon that follows it. If node is alone on
+// its lines, apart from a trailing comment, the edit removes those lines entirely.
 func (f *File) removing(node ast.Node) edit {
 	e := f.replacing(node, "")
 	before, after := f.around(node)
@@ -156,10 +168,10 @@ func (f *File) Constraint() string {
 	return ""
 }
 
-// SetConstraint gives a file without a //go:build line this one.
+// SetConstraint puts a //go:build line at the top of the file, which must not have one yet.
 func (f *File) SetConstraint(line string) error { return f.apply(edit{0, 0, line + "\n\n"}) }
 
-// Declarations returns the names that the file declares for its package. A nil file has none.
+// Declarations returns the package-level names that the file declares. A nil file has none.
 func (f *File) Declarations() []string {
 	if f == nil {
 		return nil
@@ -171,34 +183,37 @@ func (f *File) Declarations() []string {
 type Text struct {
 	Value string
 	Line  int
-	// Beside has the values of all string literals in the same statement or declaration.
+	// Beside holds the values of all string literals in the same statement or declaration,
+	// including this one.
 	Beside []string
 
 	literal *ast.BasicLit
 }
 
-// Texts returns the string literals, without the paths of imports.
+// Texts returns the file's string literals, except for import paths.
 func (f *File) Texts() (texts []Text) {
-	var owners []ast.Node
-	beside := map[ast.Node][]string{}
+	var owners []ast.Node // owners[i] is the statement or declaration that contains texts[i]
+	valuesByOwner := map[ast.Node][]string{}
 	ast.PreorderStack(f.syntax, nil, func(node ast.Node, stack []ast.Node) bool {
 		if literal, ok := node.(*ast.BasicLit); ok && literal.Kind == token.STRING {
-			value, _ := strconv.Unquote(literal.Value) // it was parsed
+			value, _ := strconv.Unquote(literal.Value) // the parser has validated the literal
 			owner := statementOf(stack)
 			texts = append(texts, Text{Value: value, Line: f.line(literal.Pos()), literal: literal})
 			owners = append(owners, owner)
-			beside[owner] = append(beside[owner], value)
+			valuesByOwner[owner] = append(valuesByOwner[owner], value)
 		}
 		_, isImport := node.(*ast.ImportSpec)
 		return !isImport
 	})
+
 	for i, owner := range owners {
-		texts[i].Beside = beside[owner]
+		texts[i].Beside = valuesByOwner[owner]
 	}
 	return texts
 }
 
-// statementOf returns the innermost statement or declaration in a path from the root.
+// statementOf returns the innermost statement or declaration in stack, which is a path from the
+// root of the syntax tree.
 func statementOf(stack []ast.Node) ast.Node {
 	for _, node := range slices.Backward(stack) {
 		switch node.(type) {
@@ -209,25 +224,28 @@ func statementOf(stack []ast.Node) ast.Node {
 	return nil
 }
 
-// ReplaceFileName changes the string literals that are a file's name, or a path that ends in it.
-func (f *File) ReplaceFileName(old, with string) error {
+// ReplaceFileName replaces oldName with newName in each string literal that is either that file
+// name or a path that ends in it.
+func (f *File) ReplaceFileName(oldName, newName string) error {
 	var edits []edit
 	for _, text := range f.Texts() {
-		if text.Value == old || strings.HasSuffix(text.Value, "/"+old) {
-			edits = append(edits, f.replacing(text.literal, strconv.Quote(strings.TrimSuffix(text.Value, old)+with)))
+		if text.Value == oldName || strings.HasSuffix(text.Value, "/"+oldName) {
+			edits = append(edits, f.replacing(text.literal, strconv.Quote(strings.TrimSuffix(text.Value, oldName)+newName)))
 		}
 	}
 	return f.apply(edits...)
 }
 
-// SameCode reports whether two files have the same code. Comments, layout and the package clause do not count.
+// SameCode reports whether two files have the same code, ignoring comments, layout and the package
+// clause.
 func SameCode(a, b []byte) bool {
-	const clause = 2 // words
+	const clause = 2 // the number of tokens in "package name"
 	x, y := words(string(a)), words(string(b))
 	return len(x) >= clause && len(y) >= clause && slices.Equal(x[clause:], y[clause:])
 }
 
-// words returns the tokens of Go code, without those that depend on where its lines break.
+// words returns the tokens of code as strings for comparison. It omits semicolons and commas, which
+// depend on where the lines break.
 func words(code string) (all []string) {
 	for _, t := range scan(code) {
 		if t.kind != token.SEMICOLON && t.kind != token.COMMA {
@@ -237,12 +255,14 @@ func words(code string) (all []string) {
 	return all
 }
 
+// A scanned is a token with its offset in the code.
 type scanned struct {
 	offset int
 	kind   token.Token
 	text   string
 }
 
+// scan splits code into tokens, and skips comments.
 func scan(code string) (tokens []scanned) {
 	var s scanner.Scanner
 	file := token.NewFileSet().AddFile("", -1, len(code))

@@ -14,11 +14,12 @@ import (
 )
 
 func importPath(spec *ast.ImportSpec) string {
-	pkg, _ := strconv.Unquote(spec.Path.Value) // it was parsed
+	pkg, _ := strconv.Unquote(spec.Path.Value) // the parser has validated the literal
 	return pkg
 }
 
-// localName assumes that a package has the name of its folder.
+// localName returns the name that an import declares in its file. Without an alias, it assumes that
+// the package is named after its directory.
 func localName(spec *ast.ImportSpec) string {
 	if spec.Name != nil {
 		return spec.Name.Name
@@ -39,12 +40,14 @@ func (f *File) importNames(pkg string) (names []string) {
 // ImportName returns the name under which the file imports a package, or "".
 func (f *File) ImportName(pkg string) string { return append(f.importNames(pkg), "")[0] }
 
-// ChooseImportName returns the name under which the file imports a package, or else the first of names that the file does not use, or
-// else a variant of the last.
+// ChooseImportName returns the name under which the file should refer to pkg. If the file already
+// imports pkg, that is the existing name. Otherwise it is the first of names that the file does not
+// use. If all are taken, the last one is prefixed with "other" until it is free.
 func (f *File) ChooseImportName(pkg string, names ...string) string {
 	if name := f.ImportName(pkg); name != "" {
 		return name
 	}
+
 	taken := map[string]bool{}
 	for _, spec := range f.syntax.Imports {
 		taken[localName(spec)] = true
@@ -54,6 +57,7 @@ func (f *File) ChooseImportName(pkg string, names ...string) string {
 			taken[ident.Name] = true
 		}
 	}
+
 	for {
 		if i := slices.IndexFunc(names, func(name string) bool { return !taken[name] }); i >= 0 {
 			return names[i]
@@ -62,48 +66,56 @@ func (f *File) ChooseImportName(pkg string, names ...string) string {
 	}
 }
 
-// addImport imports a package, unless the file does so already. The line goes beside the most similar import.
+// addImport imports pkg under name, unless the file already imports it. The new import goes above
+// the most similar one. If none is similar, the comment +kubebuilder:scaffold:imports is preferred.
 func (f *File) addImport(name, pkg string) error {
 	if f.ImportName(pkg) != "" {
 		return nil
 	}
+
 	line := strconv.Quote(pkg)
 	if name != path.Base(pkg) {
 		line = name + " " + line
 	}
+
 	if len(f.syntax.Imports) == 0 {
-		_, after := f.around(f.syntax.Name)
-		return f.apply(f.inserting(f.syntax.Name.End()+token.Pos(len(after)), "\nimport "+line+"\n"))
+		_, restOfLine := f.around(f.syntax.Name)
+		return f.apply(f.inserting(f.syntax.Name.End()+token.Pos(len(restOfLine)), "\nimport "+line+"\n"))
 	}
-	beside := slices.MaxFunc(f.syntax.Imports, func(a, b *ast.ImportSpec) int {
+
+	closest := slices.MaxFunc(f.syntax.Imports, func(a, b *ast.ImportSpec) int {
 		return similarity(importPath(a), pkg) - similarity(importPath(b), pkg)
 	})
-	block, marker := f.declarationOf(beside), f.scaffoldMarker("imports")
-	inBlock := marker != nil && block.Lparen < marker.Pos() && marker.Pos() < block.Rparen
+	block, marker := f.declarationOf(closest), f.scaffoldMarker("imports")
+	blockHasMarker := marker != nil && block.Lparen < marker.Pos() && marker.Pos() < block.Rparen
 	switch {
-	case inBlock && similarity(importPath(beside), pkg) < 2:
+	case blockHasMarker && similarity(importPath(closest), pkg) < 2:
 		return f.apply(f.insertingAt(marker, line))
-	case !block.Lparen.IsValid():
+	case !block.Lparen.IsValid(): // a single import without parentheses
 		return f.apply(f.inserting(startWithDoc(block, block.Doc), "import "+line+"\n"))
 	default:
-		return f.apply(f.inserting(startWithDoc(beside, beside.Doc), line+"\n"+f.indent(beside)))
+		return f.apply(f.inserting(startWithDoc(closest, closest.Doc), line+"\n"+f.indent(closest)))
 	}
 }
 
-// similarity returns how many folders two import paths begin with alike. Two packages of the standard library count as two.
+// similarity returns the number of leading path elements that two import paths share. Two packages
+// of the standard library that share none score 2, so that they still count as similar.
 func similarity(a, b string) int {
 	x, y := strings.Split(a, "/"), strings.Split(b, "/")
 	n := 0
 	for n < min(len(x), len(y)) && x[n] == y[n] {
 		n++
 	}
-	// A module path needs no dot either, but the packages of a project have at least three parts.
+
+	// Standard packages have no dot in their first element. A module path may lack one too, but the
+	// paths of a project's packages have at least three elements.
 	if n == 0 && !strings.Contains(x[0]+y[0], ".") && max(len(x), len(y)) < 3 {
 		return 2
 	}
 	return n
 }
 
+// startWithDoc returns the position where node begins, including its doc comment.
 func startWithDoc(node ast.Node, doc *ast.CommentGroup) token.Pos {
 	if doc != nil {
 		return doc.Pos()
@@ -125,6 +137,7 @@ func (f *File) dropImport(pkg string) error {
 	if len(f.References(pkg)) > 0 {
 		return nil
 	}
+
 	var edits []edit
 	for _, spec := range f.syntax.Imports {
 		if importPath(spec) != pkg || !slices.Contains(f.importNames(pkg), localName(spec)) {
@@ -139,16 +152,16 @@ func (f *File) dropImport(pkg string) error {
 	return f.apply(edits...)
 }
 
-// A Reference is a place where a file names something of an imported package.
+// A Reference is a use of a name from an imported package, such as v1.AddToScheme.
 type Reference struct {
-	Name string
+	Name string // the part after the dot
 	Line int
 
 	selector *ast.SelectorExpr
 	stack    []ast.Node // from the file down to the selector's parent
 }
 
-// References returns the places that name something of a package.
+// References returns the file's references to the package with the import path pkg.
 func (f *File) References(pkg string) (all []Reference) {
 	names := f.importNames(pkg)
 	ast.PreorderStack(f.syntax, nil, func(node ast.Node, stack []ast.Node) bool {
@@ -156,7 +169,9 @@ func (f *File) References(pkg string) (all []Reference) {
 		if !ok {
 			return true
 		}
+
 		if ident, ok := selector.X.(*ast.Ident); ok && slices.Contains(names, ident.Name) {
+			// A variable may shadow the name of the package.
 			if _, isVariable := f.info.Uses[ident].(*types.Var); !isVariable {
 				all = append(all, Reference{selector.Sel.Name, f.line(selector.Pos()), selector, slices.Clone(stack)})
 			}
@@ -166,47 +181,52 @@ func (f *File) References(pkg string) (all []Reference) {
 	return all
 }
 
-// A Move leads from one package to another.
+// A Move describes a switch from one imported package to another.
 type Move struct {
 	From, To string // import paths
 	As       string // the name of To in the file
 }
 
-// Redirect has the file take some references from the other package. It keeps the old import only if it is still used.
-func (f *File) Redirect(m Move, moves func(Reference) bool) error {
+// Redirect points those references to m.From for which shouldMove returns true at m.To instead. It
+// keeps the old import only if it is still used.
+func (f *File) Redirect(m Move, shouldMove func(Reference) bool) error {
 	var edits []edit
 	for _, ref := range f.References(m.From) {
-		if moves(ref) {
+		if shouldMove(ref) {
 			edits = append(edits, f.replacing(ref.selector.X, m.As))
 		}
 	}
 	return f.applyMove(m, edits)
 }
 
-// Repeat has the file use a function of both packages: wherever the old one is passed in a list, or is called in a statement.
+// Repeat adds a use of m.To's function next to each use of m.From's function of the same name. It
+// handles a function that is passed in a list or called in a statement, and skips other uses.
 func (f *File) Repeat(m Move, function string) error {
 	var edits []edit
 	for _, ref := range f.References(m.From) {
 		if ref.Name != function {
 			continue
 		}
-		other := m.As + "." + function
+
+		otherFunc := m.As + "." + function
 		if statement := ref.statement(); statement != nil {
-			repeated := strings.Replace(f.source(statement), f.source(ref.selector), other, 1)
-			edits = append(edits, f.inserting(statement.Pos(), repeated+"\n"+f.indent(statement)))
+			newStatement := strings.Replace(f.source(statement), f.source(ref.selector), otherFunc, 1)
+			edits = append(edits, f.inserting(statement.Pos(), newStatement+"\n"+f.indent(statement)))
 		} else if ref.isListed() {
-			edits = append(edits, f.inserting(ref.selector.End(), ", "+other))
-		} else if checked, ok := f.repeatingChecked(ref, other); ok {
-			edits = append(edits, checked)
+			edits = append(edits, f.inserting(ref.selector.End(), ", "+otherFunc))
+		} else if e, ok := f.repeatingChecked(ref, otherFunc); ok {
+			edits = append(edits, e)
 		}
 	}
 	return f.applyMove(m, edits)
 }
 
+// applyMove applies edits and updates the imports to match. Without edits, it does nothing.
 func (f *File) applyMove(m Move, edits []edit) error {
 	if len(edits) == 0 {
 		return nil
 	}
+
 	err := f.apply(edits...)
 	if err != nil {
 		return err
@@ -218,7 +238,8 @@ func (f *File) applyMove(m Move, edits []edit) error {
 	return f.dropImport(m.From)
 }
 
-// RemoveCalls removes each statement that only calls a function of a package, and the import if nothing else needs it.
+// RemoveCalls removes each statement that only calls the given function of pkg. It also removes the
+// import if nothing else needs it.
 func (f *File) RemoveCalls(pkg, function string) error {
 	var edits []edit
 	for _, ref := range f.References(pkg) {
@@ -226,6 +247,7 @@ func (f *File) RemoveCalls(pkg, function string) error {
 			edits = append(edits, f.removing(statement))
 		}
 	}
+
 	err := f.apply(edits...)
 	if err != nil {
 		return err
@@ -233,24 +255,26 @@ func (f *File) RemoveCalls(pkg, function string) error {
 	return f.dropImport(pkg)
 }
 
-// Beside returns the values of the string literals in the innermost call around the reference, or else in its statement.
+// Beside returns the values of the string literals in the innermost call that contains the
+// reference. If its statement has no such call, it returns those of the whole statement.
 func (r Reference) Beside() (values []string) {
-	around := statementOf(r.stack)
-	for _, node := range r.stack[slices.Index(r.stack, around):] {
+	container := statementOf(r.stack)
+	for _, node := range r.stack[slices.Index(r.stack, container):] {
 		if _, isCall := node.(*ast.CallExpr); isCall {
-			around = node
+			container = node
 		}
 	}
-	for node := range ast.Preorder(around) {
+
+	for node := range ast.Preorder(container) {
 		if literal, ok := node.(*ast.BasicLit); ok && literal.Kind == token.STRING {
-			value, _ := strconv.Unquote(literal.Value) // it was parsed
+			value, _ := strconv.Unquote(literal.Value) // the parser has validated the literal
 			values = append(values, value)
 		}
 	}
 	return values
 }
 
-// isListed reports whether the reference is an argument, or an element of a slice.
+// isListed reports whether the reference is an argument of a call or an element of a slice literal.
 func (r Reference) isListed() bool {
 	switch parent := r.stack[len(r.stack)-1].(type) {
 	case *ast.CallExpr:
@@ -261,23 +285,32 @@ func (r Reference) isListed() bool {
 	return false
 }
 
-// statement returns the statement that does nothing but call the reference and handle its error, or nil.
+// statement returns the statement that does nothing but call the reference and handle its error, or
+// nil if there is none. It recognizes these forms:
+//
+//	pkg.F(x)
+//	Must(pkg.F(x))
+//	_ = pkg.F(x)
+//	if err := pkg.F(x); err != nil { ... }
 func (r Reference) statement() ast.Stmt {
 	call, ok := r.stack[len(r.stack)-1].(*ast.CallExpr)
 	if !ok || call.Fun != r.selector {
 		return nil
 	}
+
 	statement, _ := statementOf(r.stack).(ast.Stmt)
-	if statement == nil || countCalls(statement) > 2 { // the call, and one such as Must around it
+	if statement == nil || countCalls(statement) > 2 { // allow one wrapper, such as Must
 		return nil
 	}
-	outer := r.stack[slices.Index(r.stack, ast.Node(statement))-1]
-	if check, ok := outer.(*ast.IfStmt); ok && check.Init == statement && check.Else == nil {
+
+	parent := r.stack[slices.Index(r.stack, ast.Node(statement))-1]
+	if check, ok := parent.(*ast.IfStmt); ok && check.Init == statement && check.Else == nil {
 		return check
 	}
-	assignment, assigns := statement.(*ast.AssignStmt)
-	_, calls := statement.(*ast.ExprStmt)
-	if calls || assigns && len(assignment.Lhs) == 1 && types.ExprString(assignment.Lhs[0]) == "_" {
+
+	assignment, isAssignment := statement.(*ast.AssignStmt)
+	_, isExprStmt := statement.(*ast.ExprStmt)
+	if isExprStmt || isAssignment && len(assignment.Lhs) == 1 && types.ExprString(assignment.Lhs[0]) == "_" {
 		return statement
 	}
 	return nil
@@ -292,16 +325,19 @@ func countCalls(root ast.Node) (n int) {
 	return n
 }
 
-// Qualify has the file take the names at these places, which are its own, from another package.
+// Qualify turns the unqualified identifiers at uses into references to pkg. It imports pkg, under
+// name if that is free. All uses must be in this file.
 func (f *File) Qualify(uses []Use, name, pkg string) error {
 	if len(uses) == 0 {
 		return nil
 	}
+
 	name = f.ChooseImportName(pkg, name)
 	var edits []edit
 	for _, use := range uses {
 		edits = append(edits, edit{use.offset, use.offset, name + "."})
 	}
+
 	err := f.apply(edits...)
 	if err != nil {
 		return err

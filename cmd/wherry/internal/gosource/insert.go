@@ -14,38 +14,58 @@ import (
 	"strings"
 )
 
-// A Snippet is code for a program that its author may have changed. It is inserted with the names that the program uses.
+// A Snippet is code to insert into a scaffolded program that the user may have changed. On
+// insertion, its variable and package names are adapted to those that the program uses.
 type Snippet struct {
-	// Code has statements, elements of a list, or comments. It calls the manager mgr, the scheme scheme, the set of flags flags, and the
-	// manager's options options.
+	// Code holds statements, list elements or comments. It uses four placeholder variables: "mgr"
+	// for the manager, "scheme" for the scheme, "flags" for the flag set, and "options" for the
+	// manager's options.
 	Code string
-	// Imports has the path of each package that Code may use, by its name in Code.
+	// Imports maps each package name that Code may use to its import path.
 	Imports map[string]string
-	// PackageNames has the names of packages that may not be named after their directories, by their paths.
+	// PackageNames maps import paths to package names, for packages that may not be named after
+	// their directories.
 	PackageNames map[string]string
 }
 
-// A role says how to recognise a variable, whatever its name is.
+// A role describes how to recognize the variable that a placeholder stands for, by the way in which
+// the program uses it.
 type role struct {
-	what       string
-	passedTo   []string // ends of the names of functions that get it as their first argument
-	methods    []string // called on it
-	comesFrom  []string // functions and types whose result or literal is assigned to it
-	declaredAs string   // its type as a parameter
+	description string   // for error messages
+	passedTo    []string // name suffixes of functions that take the variable as first argument
+	methods     []string // methods that are called on the variable
+	comesFrom   []string // functions and types whose result or literal is assigned to the variable
+	declaredAs  string   // the name of the variable's type, if it is a parameter
 }
 
-// roles are by the name in a Snippet.
+// roles maps each placeholder in Snippet.Code to its role.
 var roles = map[string]role{
 	"mgr": {
-		what: "the manager", passedTo: []string{"WithManager", "ManagedBy"}, comesFrom: []string{"NewManager", "newManager"},
-		methods: []string{"GetWebhookServer", "AddHealthzCheck", "AddReadyzCheck"}, declaredAs: "Manager",
+		description: "the manager",
+		passedTo:    []string{"WithManager", "ManagedBy"},
+		comesFrom:   []string{"NewManager", "newManager"},
+		methods:     []string{"GetWebhookServer", "AddHealthzCheck", "AddReadyzCheck"},
+		declaredAs:  "Manager",
 	},
-	"scheme":  {what: "the scheme", passedTo: []string{"AddToScheme"}, comesFrom: []string{"NewScheme"}, declaredAs: "Scheme"},
-	"flags":   {what: "the set of flags", passedTo: []string{"BindFlags"}, comesFrom: []string{"NewFlagSet"}},
-	"options": {what: "the manager's options", comesFrom: []string{"ctrl.Options", "wherry.Options", "manager.Options"}},
+	"scheme": {
+		description: "the scheme",
+		passedTo:    []string{"AddToScheme"},
+		comesFrom:   []string{"NewScheme"},
+		declaredAs:  "Scheme",
+	},
+	"flags": {
+		description: "the set of flags",
+		passedTo:    []string{"BindFlags"},
+		comesFrom:   []string{"NewFlagSet"},
+	},
+	"options": {
+		description: "the manager's options",
+		comesFrom:   []string{"ctrl.Options", "wherry.Options", "manager.Options"},
+	},
 }
 
-// InsertAtMarker inserts the snippet at the comment +kubebuilder:scaffold:NAME, unless it is there already.
+// InsertAtMarker inserts the snippet at the comment +kubebuilder:scaffold:NAME, unless the code is
+// already there.
 func (s Snippet) InsertAtMarker(f *File, name string) error {
 	marker := f.scaffoldMarker(name)
 	if marker == nil {
@@ -54,7 +74,8 @@ func (s Snippet) InsertAtMarker(f *File, name string) error {
 	return s.insert(f, marker)
 }
 
-// InsertBeforeCall inserts the snippet before the first statement that only calls a method of this name.
+// InsertBeforeCall inserts the snippet before the first statement that consists of a call of the
+// named method.
 func (s Snippet) InsertBeforeCall(f *File, method string) error {
 	for node := range ast.Preorder(f.syntax) {
 		statement, ok := node.(*ast.ExprStmt)
@@ -68,13 +89,17 @@ func (s Snippet) InsertBeforeCall(f *File, method string) error {
 	return s.refusal("%s has no call of %s, before which code is inserted; add this by hand", f.Name, method)
 }
 
+// refusal returns an error that ends with the snippet's code, for the user to add by hand.
 func (s Snippet) refusal(format string, args ...any) error {
 	return fmt.Errorf("%s, and repeat the command:\n%s", fmt.Sprintf(format, args...), strings.TrimSpace(s.Code))
 }
 
-func (s Snippet) insert(f *File, at ast.Node) error {
-	place := fmt.Sprintf("%s:%d", f.Name, f.line(at.Pos()))
-	function := enclosingFunction(f, at.Pos())
+// insert adapts the snippet to f, inserts it at anchor, and adds the imports that it needs.
+func (s Snippet) insert(f *File, anchor ast.Node) error {
+	place := fmt.Sprintf("%s:%d", f.Name, f.line(anchor.Pos()))
+	function := enclosingFunction(f, anchor.Pos())
+
+	// Replace the package names and placeholders. Going backward keeps the offsets valid.
 	code, imports := s.Code, map[string]string{}
 	for _, t := range slices.Backward(freeNames(s.Code)) {
 		name := t.text
@@ -82,21 +107,24 @@ func (s Snippet) insert(f *File, at ast.Node) error {
 			name = s.importName(f, pkg, name)
 			imports[pkg] = name
 		} else if r, hasRole := roles[name]; hasRole {
-			name = r.find(f, function, at.Pos(), name)
+			name = r.find(f, function, anchor.Pos(), name)
 			if name == "" {
-				return s.refusal("%s: it is not clear which variable there is %s; name it %s, as in this code", place, r.what, t.text)
+				return s.refusal("%s: it is not clear which variable there is %s; name it %s, as in this code",
+					place, r.description, t.text)
 			}
 		}
 		code = code[:t.offset] + name + code[t.offset+len(t.text):]
 	}
-	code = withoutPresent(f, at, code)
+
+	code = withoutPresent(f, anchor, code)
 	if code == "" {
 		return nil
 	}
 	if strings.HasPrefix(code, "if err") && !returnsOnlyError(function) {
 		return s.refusal("%s: the function must return only an error; move the marker into one that does, where this belongs", place)
 	}
-	err := f.apply(f.insertingAt(at, code))
+
+	err := f.apply(f.insertingAt(anchor, code))
 	for _, pkg := range slices.Sorted(maps.Keys(imports)) {
 		if err == nil {
 			err = f.addImport(imports[pkg], pkg)
@@ -106,15 +134,15 @@ func (s Snippet) insert(f *File, at ast.Node) error {
 }
 
 // importName returns the name under which the inserted code refers to a package.
-func (s Snippet) importName(f *File, pkg, usual string) string {
+func (s Snippet) importName(f *File, pkg, defaultName string) string {
 	hasNoAlias := func(spec *ast.ImportSpec) bool { return spec.Name == nil && importPath(spec) == pkg }
 	if s.PackageNames[pkg] != "" && slices.ContainsFunc(f.syntax.Imports, hasNoAlias) {
 		return s.PackageNames[pkg]
 	}
-	return f.ChooseImportName(pkg, usual)
+	return f.ChooseImportName(pkg, defaultName)
 }
 
-// freeNames returns the identifiers of code that follow no dot.
+// freeNames returns the identifiers in code that do not follow a dot.
 func freeNames(code string) (names []scanned) {
 	previous := token.ILLEGAL
 	for _, t := range scan(code) {
@@ -126,30 +154,34 @@ func freeNames(code string) (names []scanned) {
 	return names
 }
 
-// withoutPresent returns "" if the declaration around a place has the code already. Of comments, it returns those that the file lacks.
-func withoutPresent(f *File, at ast.Node, code string) string {
-	if wanted := words(code); len(wanted) > 0 {
+// withoutPresent returns the part of code that f does not contain yet.
+//
+// Go code is all or nothing: the result is "" if the declaration around anchor already contains the
+// same tokens. If code consists only of comments, just the markers that f has are dropped.
+func withoutPresent(f *File, anchor ast.Node, code string) string {
+	if tokens := words(code); len(tokens) > 0 {
 		for _, declaration := range f.syntax.Decls {
-			has := strings.Join(words(f.source(declaration)), " ") + " "
-			if contains(declaration, at.Pos()) && strings.Contains(has, " "+strings.Join(wanted, " ")+" ") {
+			existingCode := strings.Join(words(f.source(declaration)), " ") + " "
+			if contains(declaration, anchor.Pos()) && strings.Contains(existingCode, " "+strings.Join(tokens, " ")+" ") {
 				return ""
 			}
 		}
 		return code
 	}
-	lacking := ""
+
+	newLines := ""
 	for line := range strings.Lines(code) {
 		marker := markerText(&ast.Comment{Text: strings.TrimSpace(line)})
 		if marker == "" || !slices.ContainsFunc(f.comments(), func(c *ast.Comment) bool { return markerText(c) == marker }) {
-			lacking += line
+			newLines += line
 		}
 	}
-	return lacking
+	return newLines
 }
 
 func contains(node ast.Node, pos token.Pos) bool { return node.Pos() <= pos && pos < node.End() }
 
-// enclosingFunction returns the innermost function declaration or literal around a place, or nil.
+// enclosingFunction returns the innermost function declaration or literal around pos, or nil.
 func enclosingFunction(f *File, pos token.Pos) (function ast.Node) {
 	for node := range ast.Preorder(f.syntax) {
 		switch node.(type) {
@@ -173,41 +205,48 @@ func returnsOnlyError(function ast.Node) bool {
 	return results.NumFields() == 1 && lastName(results.List[0].Type) == "error"
 }
 
-// find returns the expression that has the role at a place. A variable of the usual name wins. Otherwise the function, or else the file,
-// must show exactly one: a guess could compile, and still be wrong. It returns "" if there is none.
-func (r role) find(f *File, function ast.Node, pos token.Pos, usual string) string {
-	visible := func(name string) types.Object {
+// find returns the expression that has the role at pos, which is inside function.
+//
+// A variable that is named like the placeholder wins. Otherwise find looks for candidates in the
+// function and, if it has none, in the whole file. It returns "" unless there is exactly one,
+// because a guess could compile and still be wrong.
+func (r role) find(f *File, function ast.Node, pos token.Pos, placeholder string) string {
+	lookup := func(name string) types.Object {
 		_, object := f.scope.Innermost(pos).LookupParent(name, pos)
 		return object
 	}
+
 	if function == nil {
 		return ""
 	}
-	if _, isVariable := visible(usual).(*types.Var); isVariable {
-		return usual
+	if _, isVariable := lookup(placeholder).(*types.Var); isVariable {
+		return placeholder
 	}
-	for _, within := range []ast.Node{function, f.syntax} {
-		found := map[string]bool{}
-		for node := range ast.Preorder(within) {
+
+	for _, searchRoot := range []ast.Node{function, f.syntax} {
+		candidates := map[string]bool{}
+		for node := range ast.Preorder(searchRoot) {
 			candidate := r.candidate(node)
-			// A variable of another file is unknown in both places.
-			if root := rootOf(candidate); root != nil && f.info.ObjectOf(root) == visible(root.Name) {
-				found[types.ExprString(candidate)] = true
+			// The candidate's name must mean the same variable at pos. For a variable that is
+			// declared in another file, both sides are nil, so it is accepted too.
+			if root := rootOf(candidate); root != nil && f.info.ObjectOf(root) == lookup(root.Name) {
+				candidates[types.ExprString(candidate)] = true
 			}
 		}
+
 		switch {
-		case found[usual]:
-			return usual
-		case len(found) == 1:
-			return slices.Collect(maps.Keys(found))[0]
-		case len(found) > 1:
+		case candidates[placeholder]:
+			return placeholder
+		case len(candidates) == 1:
+			return slices.Collect(maps.Keys(candidates))[0]
+		case len(candidates) > 1:
 			return ""
 		}
 	}
 	return ""
 }
 
-// candidate returns the expression that a node shows to have the role, or nil.
+// candidate returns the expression that node uses or declares in this role, or nil.
 func (r role) candidate(node ast.Node) ast.Expr {
 	switch node := node.(type) {
 	case *ast.CallExpr:
@@ -215,7 +254,7 @@ func (r role) candidate(node ast.Node) ast.Expr {
 		if selector, ok := node.Fun.(*ast.SelectorExpr); ok && slices.Contains(r.methods, name) {
 			return selector.X
 		}
-		if len(node.Args) > 0 && slices.ContainsFunc(r.passedTo, func(end string) bool { return strings.HasSuffix(name, end) }) {
+		if len(node.Args) > 0 && slices.ContainsFunc(r.passedTo, func(suffix string) bool { return strings.HasSuffix(name, suffix) }) {
 			return node.Args[0]
 		}
 	case *ast.AssignStmt:
@@ -234,6 +273,7 @@ func (r role) candidate(node ast.Node) ast.Expr {
 	return nil
 }
 
+// isSource reports whether value is a call or a literal that r.comesFrom lists.
 func (r role) isSource(value ast.Expr) bool {
 	switch value := value.(type) {
 	case *ast.CallExpr:
@@ -244,7 +284,7 @@ func (r role) isSource(value ast.Expr) bool {
 	return false
 }
 
-// rootOf returns a in a, a.b and a.b(). It returns nil for other expressions.
+// rootOf returns the identifier x for the expressions x, x.y and x.y(), and nil for others.
 func rootOf(expression ast.Expr) *ast.Ident {
 	switch expression := expression.(type) {
 	case *ast.Ident:
@@ -259,7 +299,7 @@ func rootOf(expression ast.Expr) *ast.Ident {
 	return nil
 }
 
-// lastName returns b in b, a.b and *a.b, or else "".
+// lastName returns "y" for the expressions y, x.y and *x.y, and "" for others.
 func lastName(expression ast.Expr) string {
 	switch expression := expression.(type) {
 	case *ast.Ident:

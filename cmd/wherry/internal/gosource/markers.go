@@ -13,7 +13,7 @@ import (
 
 const markerPrefix = "+kubebuilder:"
 
-// markerText returns what follows +kubebuilder: in a comment, or "".
+// markerText returns the text after "+kubebuilder:", or "" if comment is not a marker.
 func markerText(comment *ast.Comment) string {
 	text, isMarker := strings.CutPrefix(strings.TrimSpace(strings.TrimPrefix(comment.Text, "//")), markerPrefix)
 	if !isMarker {
@@ -22,7 +22,7 @@ func markerText(comment *ast.Comment) string {
 	return text
 }
 
-// isMarker reports whether a comment is the marker of this name, with any arguments.
+// isMarker reports whether comment is the named marker, with or without arguments.
 func isMarker(comment *ast.Comment, name string) bool {
 	rest, found := strings.CutPrefix(markerText(comment), name)
 	return found && (rest == "" || rest[0] == ':' || rest[0] == '=')
@@ -48,10 +48,12 @@ func (f *File) scaffoldMarker(name string) *ast.Comment {
 // HasScaffoldMarker reports whether the file has the comment +kubebuilder:scaffold:NAME.
 func (f *File) HasScaffoldMarker(name string) bool { return f.scaffoldMarker(name) != nil }
 
-// insertingAt puts lines above a node. If the node is a comment behind code, they go below it.
+// insertingAt returns an edit that inserts lines above node, with the same indentation. If node is
+// a comment at the end of a line of code, the lines go below it instead.
 func (f *File) insertingAt(node ast.Node, lines string) edit {
 	indent := f.indent(node)
 	lines = strings.ReplaceAll(strings.TrimSpace(lines), "\n", "\n"+indent)
+
 	before, _ := f.around(node)
 	if _, isComment := node.(*ast.Comment); isComment && before != indent {
 		return f.inserting(node.End(), "\n"+indent+lines)
@@ -59,45 +61,48 @@ func (f *File) insertingAt(node ast.Node, lines string) edit {
 	return f.inserting(node.Pos(), lines+"\n"+indent)
 }
 
-// typeHead returns the node that begins the declaration of a type, and the end of the code before it. The node is nil without the type.
-func (f *File) typeHead(name string) (head ast.Node, after token.Pos) {
-	after = f.syntax.Name.End()
+// typeHead returns the node that begins the declaration of the named type, and the position where
+// the preceding code ends. The type's markers lie between the two. head is nil if the file does not
+// declare the type.
+func (f *File) typeHead(name string) (head ast.Node, previousEnd token.Pos) {
+	previousEnd = f.syntax.Name.End()
 	for _, declaration := range f.syntax.Decls {
 		if block, ok := declaration.(*ast.GenDecl); ok && block.Tok == token.TYPE {
 			for _, spec := range block.Specs {
 				switch {
 				case spec.(*ast.TypeSpec).Name.Name != name:
-					after = spec.End()
-				case block.Lparen.IsValid():
-					return spec, after
+					previousEnd = spec.End()
+				case block.Lparen.IsValid(): // inside type ( ... )
+					return spec, previousEnd
 				default:
-					return block, after
+					return block, previousEnd
 				}
 			}
 		}
-		after = declaration.End()
+		previousEnd = declaration.End()
 	}
 	return nil, token.NoPos
 }
 
-// typeMarkers returns the markers of one name that stand above a type.
+// typeMarkers returns each occurrence of the named marker above a type's declaration.
 func (f *File) typeMarkers(typeName, marker string) []*ast.Comment {
-	head, after := f.typeHead(typeName)
+	head, previousEnd := f.typeHead(typeName)
 	return slices.DeleteFunc(f.comments(), func(c *ast.Comment) bool {
-		return head == nil || c.Pos() < after || c.Pos() > head.Pos() || !isMarker(c, marker)
+		return head == nil || c.Pos() < previousEnd || c.Pos() > head.Pos() || !isMarker(c, marker)
 	})
 }
 
-// IsMarked reports whether a type has a marker of kubebuilder, such as storageversion.
+// IsMarked reports whether a type has a kubebuilder marker, such as storageversion.
 func (f *File) IsMarked(typeName, marker string) bool {
 	return len(f.typeMarkers(typeName, marker)) > 0
 }
 
-// Mark gives a type a marker, unless it has it.
+// Mark adds a marker to a type, unless the type already has it.
 func (f *File) Mark(typeName, marker string) error {
 	head, _ := f.typeHead(typeName)
 	if head == nil {
-		return fmt.Errorf("%s lacks the type %s, which needs the line \"// %s%s\": declare it there", f.Name, typeName, markerPrefix, marker)
+		return fmt.Errorf("%s lacks the type %s, which needs the line \"// %s%s\": declare it there",
+			f.Name, typeName, markerPrefix, marker)
 	}
 	if f.IsMarked(typeName, marker) {
 		return nil
@@ -105,7 +110,7 @@ func (f *File) Mark(typeName, marker string) error {
 	return f.apply(f.insertingAt(head, "// "+markerPrefix+marker))
 }
 
-// Unmark takes a marker from a type, if it has it.
+// Unmark removes a marker from a type, if present.
 func (f *File) Unmark(typeName, marker string) error {
 	var edits []edit
 	for _, comment := range f.typeMarkers(typeName, marker) {
@@ -114,12 +119,12 @@ func (f *File) Unmark(typeName, marker string) error {
 	return f.apply(edits...)
 }
 
-// ReplaceInComments replaces a text in comments that are no markers.
-func (f *File) ReplaceInComments(old, with string) error {
+// ReplaceInComments replaces oldText with newText in all comments except kubebuilder markers.
+func (f *File) ReplaceInComments(oldText, newText string) error {
 	var edits []edit
 	for _, comment := range f.comments() {
-		if markerText(comment) == "" && strings.Contains(comment.Text, old) {
-			edits = append(edits, f.replacing(comment, strings.ReplaceAll(comment.Text, old, with)))
+		if markerText(comment) == "" && strings.Contains(comment.Text, oldText) {
+			edits = append(edits, f.replacing(comment, strings.ReplaceAll(comment.Text, oldText, newText)))
 		}
 	}
 	return f.apply(edits...)
@@ -132,13 +137,13 @@ type Marker struct {
 	values []markerValue
 }
 
-// A markerValue is the value of an argument, or one element of it.
+// A markerValue is the value of a marker's argument, or one element if the value is a list.
 type markerValue struct {
 	key, text string
-	offset    int // in the file
+	offset    int // where text begins in the file
 }
 
-// Markers returns the markers of one name, such as webhook.
+// Markers returns the file's markers with the given name, such as webhook.
 func (f *File) Markers(name string) (markers []Marker) {
 	for _, comment := range f.comments() {
 		if arguments, found := strings.CutPrefix(markerText(comment), name+":"); found {
@@ -149,24 +154,29 @@ func (f *File) Markers(name string) (markers []Marker) {
 	return markers
 }
 
-// markerValues reads arguments like a=b;c,d={"e", f}. A word before an equals sign is a key, and all other words are its values.
+// markerValues parses marker arguments such as a=b;c,d={"e", f}. A word before an equals sign is a
+// key, and the words up to the next key are its values. offset is the position of arguments in the
+// file.
 func markerValues(arguments string, offset int) (values []markerValue) {
 	const separators = "=,;{} \t\"`"
 	key := ""
-	for at := 0; at < len(arguments); at++ {
-		ends := separators
-		if quote := arguments[at]; quote == '"' || quote == '`' {
-			ends = string(quote)
-			at++
+	for i := 0; i < len(arguments); i++ {
+		// A quoted word ends at the closing quote, and any other word at the next separator.
+		terminators := separators
+		if quote := arguments[i]; quote == '"' || quote == '`' {
+			terminators = string(quote)
+			i++
 		}
-		length := strings.IndexAny(arguments[at:]+ends, ends)
-		word := arguments[at : at+length]
-		if strings.HasPrefix(arguments[at+length:], "=") {
+
+		// Appending the terminators guarantees a match for the last word too.
+		length := strings.IndexAny(arguments[i:]+terminators, terminators)
+		word := arguments[i : i+length]
+		if strings.HasPrefix(arguments[i+length:], "=") {
 			key = word
 		} else if word != "" {
-			values = append(values, markerValue{key, word, offset + at})
+			values = append(values, markerValue{key, word, offset + i})
 		}
-		at += length
+		i += length
 	}
 	return values
 }
@@ -181,7 +191,7 @@ func (m Marker) Values(key string) (texts []string) {
 	return texts
 }
 
-// EditMarkers gives each value in the markers of one name the text that change returns for it.
+// EditMarkers replaces each value in the named markers with the text that change returns for it.
 func (f *File) EditMarkers(name string, change func(m Marker, key, value string) string) error {
 	var edits []edit
 	for _, marker := range f.Markers(name) {

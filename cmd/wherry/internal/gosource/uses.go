@@ -11,35 +11,40 @@ import (
 	"go/types"
 )
 
-// A Use is a place where one file names what another file of its package declares.
+// A Use is an occurrence of an identifier that another file of the same package declares.
 type Use struct {
 	Name       string
 	File       string
 	Line       int
-	DeclaredIn string
-	// TopLevel is false for a field and for a method.
+	DeclaredIn string // the name of the declaring file
+	// TopLevel is true for a package-level name, and false for a field or a method.
 	TopLevel bool
 
-	offset int
+	offset int // where the identifier begins in File
 }
 
 func (u Use) String() string { return fmt.Sprintf("%s:%d: %s", u.File, u.Line, u.Name) }
 
-// Uses returns the uses between the files of one folder, in no order.
+// Uses returns every Use among files, which must belong to one directory. The order is unspecified.
 func Uses(files []*File) (uses []Use) {
+	// Parse the files again, because the type checker needs them in one FileSet. That cannot fail.
 	positions := token.NewFileSet()
-	byPackage := map[string][]*ast.File{} // a folder may have a test package too
+	byPackage := map[string][]*ast.File{} // a directory may also have an external test package
 	for _, f := range files {
-		syntax, _ := parser.ParseFile(positions, f.Name, f.text, parser.SkipObjectResolution) // it was parsed before
+		syntax, _ := parser.ParseFile(positions, f.Name, f.text, parser.SkipObjectResolution)
 		byPackage[f.Package()] = append(byPackage[f.Package()], syntax)
 	}
+
 	for _, syntax := range byPackage {
 		info := &types.Info{Uses: map[*ast.Ident]types.Object{}}
 		scope := resolve(positions, info, syntax...)
-		for ident, declared := range info.Uses {
-			at, declaredIn := positions.PositionFor(ident.Pos(), false), positions.PositionFor(declared.Pos(), false).Filename
-			if declaredIn != "" && declaredIn != at.Filename {
-				uses = append(uses, Use{ident.Name, at.Filename, at.Line, declaredIn, declared.Parent() == scope, at.Offset})
+		for ident, object := range info.Uses {
+			position, declaredIn := positions.PositionFor(ident.Pos(), false), positions.PositionFor(object.Pos(), false).Filename
+			// Predeclared identifiers, such as len, have no declaring file.
+			if declaredIn != "" && declaredIn != position.Filename {
+				uses = append(uses, Use{
+					ident.Name, position.Filename, position.Line, declaredIn, object.Parent() == scope, position.Offset,
+				})
 			}
 		}
 	}
