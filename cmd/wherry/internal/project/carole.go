@@ -5,15 +5,20 @@ package project
 
 import "bytes"
 
-// HasCARole reports whether the permissions to write the webhooks' CA belong into a ClusterRole of their own.
+// HasCARole reports whether the permissions to write the webhooks' CA bundle belong in a separate
+// ClusterRole.
 //
-// Projects of earlier releases keep them in the manager's role. Their overlays do not know the other one, so an install with Roles
-// only would get a ClusterRole.
+// Projects from earlier releases keep those permissions in the manager's role. Their overlays do
+// not know about the separate one, so an install that should have only Roles would get a
+// ClusterRole.
 func (p *Project) HasCARole() bool {
 	if p.Config.HasWebhooks() {
 		return p.Files.Has("config/rbac/webhook_ca_binding.yaml")
 	}
+
+	// The binding is only written with the first webhook. Until then, check whether the
+	// cert-manager overlay knows about the role.
 	name, _ := p.Kustomization("config/cert-manager")
-	overlay, _ := p.Files.Read(name) // the user may have deleted it
+	overlay, _ := p.Files.Read(name) // the user may have deleted the overlay
 	return bytes.Contains(overlay, []byte("webhook-ca-editor-role"))
 }

@@ -16,25 +16,37 @@ import (
 	"github.com/wherry-dev/wherry/cmd/wherry/internal/yamlsource"
 )
 
-// ConfigFile is the name of the file that a Config stands for.
+// ConfigFile is the name of the file that a Config represents.
 const ConfigFile = "PROJECT"
 
-// Config is the file PROJECT. It has an entry for each version of the project's own kinds, and for each other kind with a controller.
+// A Config represents kubebuilder's PROJECT file. Its list of resources has an entry for each
+// version of the project's own kinds, and for each other kind with a controller or webhooks.
 type Config struct {
 	files *draft.Draft
 	data  configv3.Cfg
-	// grouped is true for the entries that are in the layout for several groups.
+	// grouped is true for the entries that use the multi-group layout. See groups.go.
 	grouped map[resource.GVK]bool
 }
 
+// newConfig writes a PROJECT file without entries into files.
 func newConfig(files *draft.Draft, module, name, domain string) (*Config, error) {
-	c := &Config{files: files, grouped: map[resource.GVK]bool{}, data: configv3.Cfg{
-		Version: configv3.Version, Domain: domain, Repository: module, Name: name, PluginChain: []string{"go.kubebuilder.io/v4"},
-	}}
+	c := &Config{
+		files:   files,
+		grouped: map[resource.GVK]bool{},
+		data: configv3.Cfg{
+			Version:     configv3.Version,
+			Domain:      domain,
+			Repository:  module,
+			Name:        name,
+			PluginChain: []string{"go.kubebuilder.io/v4"},
+		},
+	}
 	text, err := c.data.MarshalYAML()
-	// The key stands where kubebuilder sorts it, so that its commands do not move the entries.
-	sorted := strings.Replace(string(text), "\nversion:", "\nresources:\nversion:", 1)
-	files.Write(ConfigFile, []byte("# wherry add and kubebuilder keep this file.\n"+sorted))
+
+	// Put the empty resources key where kubebuilder would sort it, so that kubebuilder's commands
+	// do not move the entries later.
+	content := strings.Replace(string(text), "\nversion:", "\nresources:\nversion:", 1)
+	files.Write(ConfigFile, []byte("# wherry add and kubebuilder keep this file.\n"+content))
 	return c, err
 }
 
@@ -51,7 +63,7 @@ func loadConfig(files *draft.Draft) (*Config, error) {
 	return c, nil
 }
 
-// ParseConfig returns the text of a file PROJECT as a Config that can only be read.
+// ParseConfig parses the text of a PROJECT file. The returned Config is read-only.
 func ParseConfig(text []byte) (*Config, error) {
 	c := &Config{}
 	err := c.data.UnmarshalYAML(text)
@@ -67,12 +79,12 @@ func ParseConfig(text []byte) (*Config, error) {
 // Module returns the path of the project's Go module.
 func (c *Config) Module() string { return c.data.Repository }
 
-// Name returns what the names of the operator's objects begin with.
+// Name returns the project's name, which prefixes the names of the operator's Kubernetes objects.
 func (c *Config) Name() string { return c.data.Name }
 
 // Entries returns a copy of all entries.
 func (c *Config) Entries() []resource.Resource {
-	all, _ := c.data.GetResources() // it cannot fail
+	all, _ := c.data.GetResources() // never fails
 	return all
 }
 
@@ -81,7 +93,8 @@ func (c *Config) Own() []resource.Resource {
 	return slices.DeleteFunc(c.Entries(), func(r resource.Resource) bool { return !r.HasAPI() })
 }
 
-// Kinds returns the kinds that the project defines, sorted. A name that several groups have is given as GroupKind.
+// Kinds returns the kinds that the project defines, sorted. A name that occurs in several groups is
+// qualified as by GroupKind.
 func (c *Config) Kinds() (kinds []string) {
 	for _, r := range c.Own() {
 		name := r.Kind
@@ -94,7 +107,8 @@ func (c *Config) Kinds() (kinds []string) {
 	return slices.Compact(kinds)
 }
 
-// Versions returns the entries of a kind that the project defines. Here and in the other methods, kind may be a GroupKind.
+// Versions returns the entries of a kind that the project defines. As in the other methods, kind
+// may be a plain name or the result of GroupKind.
 func (c *Config) Versions(kind string) []resource.Resource {
 	return slices.DeleteFunc(c.Own(), func(r resource.Resource) bool {
 		return r.Kind != kind && GroupKind(r.Kind, r.QualifiedGroup()) != kind
@@ -113,7 +127,9 @@ func (c *Config) Version(kind, version string) (resource.Resource, error) {
 	return resource.Resource{}, fmt.Errorf("%s has no version %q, only %s", kind, version, strings.Join(names, ", "))
 }
 
-// Hub returns the version of a kind that others are converted to, or else its first. It fails if several groups have the kind.
+// Hub returns the version of a kind that the other versions convert to. For a kind without
+// conversion, it returns the first version. It fails if the kind is unknown or is in several
+// groups.
 func (c *Config) Hub(kind string) (resource.Resource, error) {
 	versions := c.Versions(kind)
 	if groups := groupsOf(versions); len(groups) > 1 {
@@ -122,9 +138,12 @@ func (c *Config) Hub(kind string) (resource.Resource, error) {
 	if len(versions) > 0 {
 		return versions[max(0, slices.IndexFunc(versions, resource.Resource.HasConversionWebhook))], nil
 	}
+
+	// The kind is unknown. Suggest the groups that have it, or else the kinds that exist.
 	name, group, _ := strings.Cut(kind, ".")
 	if groups := groupsOf(c.Versions(name)); len(groups) > 0 {
-		return resource.Resource{}, fmt.Errorf("the group %q has no kind %s: write --group %s", group, name, strings.Join(groups, " or --group "))
+		return resource.Resource{}, fmt.Errorf("the group %q has no kind %s: write --group %s",
+			group, name, strings.Join(groups, " or --group "))
 	}
 	choice := ""
 	if kinds := c.Kinds(); len(kinds) > 0 {
@@ -138,21 +157,23 @@ func (c *Config) HasWebhooks() bool {
 	return slices.ContainsFunc(c.Entries(), func(r resource.Resource) bool { return r.Webhooks != nil && !r.Webhooks.IsEmpty() })
 }
 
-// SetDomain sets the domain that kubebuilder gives to further kinds.
+// SetDomain sets the domain that kubebuilder uses for kinds that are added later.
 func (c *Config) SetDomain(domain string) error {
 	c.data.Domain = domain
 	return c.editText(func(file *yamlsource.File) error { return file.SetField("domain", domain) })
 }
 
-// Record adds an entry, or merges it with the one of its kind and version.
+// Record adds r as an entry, or merges it into the existing entry for its kind and version.
 func (c *Config) Record(r resource.Resource) error {
 	if r.HasAPI() {
 		c.grouped[r.GVK] = c.isGrouped(r)
 		r.Path = resource.APIPackagePath(c.Module(), r.Group, r.Version, c.grouped[r.GVK])
 	}
+
 	merged := configv3.Cfg{Resources: c.copyEntries()}
 	if i := slices.IndexFunc(merged.Resources, func(old resource.Resource) bool { return old.IsEqualTo(r.GVK) }); i >= 0 {
-		merged.Resources[i].Path = r.Path // it is outdated if the module was renamed, or the group was moved
+		// The recorded path is outdated if the user has renamed the module or moved the group.
+		merged.Resources[i].Path = r.Path
 	}
 	err := merged.UpdateResource(r)
 	if err != nil {
@@ -168,22 +189,28 @@ func (c *Config) copyEntries() (all []resource.Resource) {
 	return all
 }
 
-// Edit changes the entries. The text of those that stay the same is not touched.
+// Edit replaces the entries with the result of edit, which receives a copy of them. The text of
+// unchanged entries is left as it is.
 func (c *Config) Edit(edit func([]resource.Resource) []resource.Resource) error {
-	before, after := c.data.Resources, edit(c.copyEntries())
-	c.data.Resources = after
+	oldEntries, newEntries := c.data.Resources, edit(c.copyEntries())
+	c.data.Resources = newEntries
+
 	return c.editText(func(file *yamlsource.File) (err error) {
 		list := file.List("resources")
-		for i := len(before) - 1; i >= 0 && err == nil; i-- {
-			if !c.data.HasResource(before[i].GVK) {
+
+		// Remove the deleted entries. Going backward keeps the indexes valid.
+		for i := len(oldEntries) - 1; i >= 0 && err == nil; i-- {
+			if !c.data.HasResource(oldEntries[i].GVK) {
 				err = list.Remove(i)
-				before = slices.Delete(before, i, i+1)
+				oldEntries = slices.Delete(oldEntries, i, i+1)
 			}
 		}
-		for i := 0; i < len(after) && err == nil; i++ {
-			if item := asItem(after[i]); i >= len(before) {
+
+		// Compare the rest by position: append new entries, and rewrite those that differ.
+		for i := 0; i < len(newEntries) && err == nil; i++ {
+			if item := asItem(newEntries[i]); i >= len(oldEntries) {
 				err = list.Insert(i, item)
-			} else if item != asItem(before[i]) {
+			} else if item != asItem(oldEntries[i]) {
 				err = list.Replace(i, item)
 			}
 		}
@@ -191,25 +218,29 @@ func (c *Config) Edit(edit func([]resource.Resource) []resource.Resource) error 
 	})
 }
 
-// asItem returns an entry as an item of a list.
+// asItem formats an entry as an item of a YAML list.
 func asItem(r resource.Resource) string {
 	if r.Webhooks != nil && r.Webhooks.IsEmpty() {
 		r.Webhooks = nil
 	}
-	// operator-sdk rejects the list, so it is written only if it says more than the flag.
+
+	// operator-sdk rejects the controllers list. So write "controller: true" instead if the list
+	// has only the default name.
 	if slices.Equal(r.GetControllerNames(), []string{strings.ToLower(r.Kind)}) {
 		r.Controller, r.Controllers = true, nil
 	}
-	text, _ := yaml.Marshal([]resource.Resource{r}) // it has only plain fields
+
+	text, _ := yaml.Marshal([]resource.Resource{r}) // cannot fail for these plain fields
 	return string(text)
 }
 
-// Warnings returns a line for each key that the file has twice, as it may after a merge.
+// Warnings returns a line for each duplicate key in the file. A git merge can leave such keys.
 func (c *Config) Warnings() (lines []string) {
 	file, err := c.source()
-	if err != nil { // an edit reports it
+	if err != nil { // editText reports this error
 		return nil
 	}
+
 	for _, r := range file.Repeats() {
 		lines = append(lines, fmt.Sprintf("warning: %s:%d: the key %s is ignored, because line %d has it again. "+
 			"Join the two, or give each entry its own dash.", ConfigFile, r.Line, r.Key, r.Again))
@@ -217,6 +248,7 @@ func (c *Config) Warnings() (lines []string) {
 	return lines
 }
 
+// source parses the current text of the PROJECT file for editing.
 func (c *Config) source() (*yamlsource.File, error) {
 	text, err := c.files.Read(ConfigFile)
 	if err != nil {
@@ -225,15 +257,18 @@ func (c *Config) source() (*yamlsource.File, error) {
 	return yamlsource.ParseWithRepeats(ConfigFile, text)
 }
 
+// editText applies edit to the text of the PROJECT file. It does not update c.data.
 func (c *Config) editText(edit func(*yamlsource.File) error) error {
 	file, err := c.source()
 	if err != nil {
 		return err
 	}
+
 	err = edit(file)
 	if err != nil {
 		return fmt.Errorf("%w; write the file PROJECT with a dash for each entry, without anchors, and repeat the command", err)
 	}
+
 	c.files.Write(ConfigFile, file.Bytes())
 	return nil
 }

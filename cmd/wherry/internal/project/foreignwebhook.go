@@ -5,15 +5,22 @@ package project
 
 // ForeignWebhook describes the admission webhooks of a kind that the project does not define.
 type ForeignWebhook struct {
-	// Exempt are the namespaces for which the webhooks are not called. It is empty if no namespaceSelector applies to the kind.
+	// Exempt lists the namespaces for which the webhooks are not called. It is empty if no
+	// namespaceSelector applies to the kind.
 	Exempt []string
-	// IgnoreFailure admits writes while the operator is down.
+
+	// IgnoreFailure sets failurePolicy=ignore, which admits writes while the operator is down.
 	IgnoreFailure bool
-	// Subresources are those that change the spec and take the whole object, so that the validator
-	// can check them. Only a Pod has them.
+
+	// Subresources lists the subresources that the validator checks too. Their requests change the
+	// spec and carry the whole object. Only Pods have such subresources.
 	Subresources []string
-	// Unseen is a sentence about a subresource that changes the spec without the validator, or "".
+
+	// Unseen is a sentence for a comment in the generated code. It names a subresource through
+	// which the spec can change without validation, and is empty if none is known.
 	Unseen string
-	// Sample is a valid object for the test, as YAML. It has a name only if the kind needs a certain one.
+
+	// Sample is a valid object for the generated test, as YAML. It sets metadata.name only if the
+	// kind requires a particular name.
 	Sample string
 }

@@ -17,11 +17,15 @@ import (
 	"github.com/wherry-dev/wherry/cmd/wherry/internal/yamlsource"
 )
 
-// kubebuilder has two layouts. The flat one has api/v1 and internal/controller, and the one for several groups has api/auth/v1 and
-// internal/controller/auth. A project can have both, because no tool moves the first group when a second one is added.
+// kubebuilder has two directory layouts:
+//
+//	flat         api/v1       internal/controller
+//	multi-group  api/auth/v1  internal/controller/auth
+//
+// A project can mix them, because no tool moves the first group when a second one is added.
 
-// GroupKind returns a kind's name for the methods of Config and Project, such as User.auth.example.com. If group is empty, the name
-// stands for that kind in any group.
+// GroupKind returns a qualified name, such as User.auth.example.com, that the methods of Config and
+// Project accept as a kind. If group is empty, the name matches that kind in any group.
 func GroupKind(kind, group string) string {
 	if group == "" {
 		return kind
@@ -29,7 +33,7 @@ func GroupKind(kind, group string) string {
 	return kind + "." + group
 }
 
-// Groups returns the API groups that the project defines, in the order of the file PROJECT.
+// Groups returns the API groups that the project defines, in their order in the PROJECT file.
 func (c *Config) Groups() []string { return groupsOf(c.Own()) }
 
 func groupsOf(entries []resource.Resource) (groups []string) {
@@ -48,7 +52,8 @@ func (c *Config) InGroup(group string) []resource.Resource {
 
 func (c *Config) isAmbiguous(kind string) bool { return len(groupsOf(c.Versions(kind))) > 1 }
 
-// GroupFlag returns the end of a command line for a kind: " --group GROUP" if another group has a kind of that name, and otherwise "".
+// GroupFlag returns the text to append to a suggested command line for r's kind. That is " --group
+// GROUP" if another group has a kind of the same name, and "" otherwise.
 func (c *Config) GroupFlag(r resource.Resource) string {
 	if !c.isAmbiguous(r.Kind) {
 		return ""
@@ -56,13 +61,17 @@ func (c *Config) GroupFlag(r resource.Resource) string {
 	return " --group " + r.QualifiedGroup()
 }
 
-// AddGroup prepares the file PROJECT for the first kind of an API group. It returns the group and the domain for that kind's entry.
+// AddGroup prepares the PROJECT file for the first kind of a new API group. It returns a GVK with
+// the Group and Domain for that kind's entry.
+//
+// The project's first group sets its domain. Any later group turns on multigroup.
 func (c *Config) AddGroup(name string) (resource.GVK, error) {
 	isFirst := len(c.Own()) == 0
 	if isFirst && !c.data.MultiGroup {
 		group, domain, _ := strings.Cut(name, ".")
 		return resource.GVK{Group: group, Domain: domain}, c.SetDomain(domain)
 	}
+
 	gvk, err := c.splitGroup(name)
 	if err != nil {
 		return gvk, err
@@ -70,18 +79,23 @@ func (c *Config) AddGroup(name string) (resource.GVK, error) {
 	if isFirst {
 		return gvk, c.SetDomain(gvk.Domain)
 	}
+
 	c.data.MultiGroup = true
 	return gvk, c.editText(func(file *yamlsource.File) error { return file.SetTrue("multigroup") })
 }
 
-// splitGroup divides an API group into the part that names its directories, and a domain. It prefers the project's domain, as kubebuilder
-// does. The first part gets more labels until it is free, so auth.acme.io beside auth.example.com gets the directory auth.acme.
+// splitGroup splits the name of an API group into Group, which names its directories, and Domain.
+// Like kubebuilder, it prefers the project's domain.
+//
+// If the directory name is taken or reserved, Group grows by one DNS label at a time. For example,
+// auth.acme.io gets the directory auth.acme if the project already has auth.example.com.
 func (c *Config) splitGroup(name string) (resource.GVK, error) {
-	labels, shortest := strings.Split(name, "."), 1
+	labels, minLabels := strings.Split(name, "."), 1
 	if group, inDomain := strings.CutSuffix(name, "."+c.data.Domain); inDomain {
-		shortest += strings.Count(group, ".")
+		minLabels += strings.Count(group, ".")
 	}
-	for n := shortest; n <= len(labels); n++ {
+
+	for n := minLabels; n <= len(labels); n++ {
 		r := resource.Resource{GVK: resource.GVK{Group: strings.Join(labels[:n], "."), Domain: strings.Join(labels[n:], ".")}}
 		isTaken := slices.ContainsFunc(c.Own(), func(other resource.Resource) bool { return other.PackageName() == r.PackageName() })
 		if !isTaken && canNameFolder(r.Group) {
@@ -91,38 +105,48 @@ func (c *Config) splitGroup(name string) (resource.GVK, error) {
 	return resource.GVK{}, fmt.Errorf("the group %s would share its directories with another group: choose another name", name)
 }
 
-// canNameFolder reports whether a directory of this name is neither special to Go nor a version's.
+// canNameFolder reports whether name is usable for a group's directory. It must neither be special
+// to the go command nor look like an API version.
 func canNameFolder(name string) bool {
 	return !slices.Contains([]string{"internal", "testdata", "vendor"}, name) && !validVersion.MatchString(name)
 }
 
-// findLayouts notes the layout of each entry. It asks the files, because whoever moves a group can forget the paths in PROJECT.
+// findLayouts fills p.Config.grouped. It inspects the Go files rather than the paths in PROJECT,
+// because a user who moves a group may forget to update those.
 func (p *Project) findLayouts() error {
 	p.Config.grouped = map[resource.GVK]bool{}
 	if !p.Config.data.MultiGroup && len(p.Config.Groups()) < 2 {
 		return nil
 	}
+
 	for _, r := range p.Config.Own() {
-		types, err := p.declaring(Values{GroupFolder: r.Group, Version: r.Version, Kind: r.Kind})
+		groupedTypesFile, err := p.declaring(Values{GroupFolder: r.Group, Version: r.Version, Kind: r.Kind})
 		if err != nil {
 			return err
 		}
-		flat, err := p.GoFolder(path.Join("api", r.Version))
+
+		flatFiles, err := p.GoFolder(path.Join("api", r.Version))
 		if err != nil {
 			return err
 		}
 		marker := regexp.MustCompile(`\+groupName="?` + regexp.QuoteMeta(r.QualifiedGroup()) + `["\s]`)
-		hasFlatPackage := slices.ContainsFunc(flat, func(file *gosource.File) bool { return marker.Match(file.Bytes()) })
-		p.Config.grouped[r.GVK] = types != nil || !hasFlatPackage
+		hasFlatPackage := slices.ContainsFunc(flatFiles, func(file *gosource.File) bool { return marker.Match(file.Bytes()) })
+
+		// An entry is flat only if its type is not in api/GROUP/VERSION, and api/VERSION belongs to
+		// its group.
+		p.Config.grouped[r.GVK] = groupedTypesFile != nil || !hasFlatPackage
 	}
 	return nil
 }
 
-// isGrouped reports whether a version of a kind is in the layout for several groups. A new one goes beside the others of its group.
+// isGrouped reports whether r uses the multi-group layout.
 func (c *Config) isGrouped(r resource.Resource) bool {
 	if c.data.HasResource(r.GVK) {
 		return c.grouped[r.GVK]
 	}
+
+	// A new entry follows its group: an entry of the same version if there is one, or else the
+	// first.
 	others := c.InGroup(r.QualifiedGroup())
 	if len(others) == 0 {
 		return c.data.MultiGroup
@@ -131,19 +155,23 @@ func (c *Config) isGrouped(r resource.Resource) bool {
 	return c.grouped[others[max(0, sameVersion)].GVK]
 }
 
-// isFirstGroup reports whether a kind is in the group that the project began with. That is the flat one, unless the user has moved it.
+// isFirstGroup reports whether r is in the group that the project began with. That is the group in
+// the flat layout or, if the user has moved it, the group of the first entry.
 func (c *Config) isFirstGroup(r resource.Resource) bool {
 	own := c.Own()
-	flat := slices.IndexFunc(own, func(other resource.Resource) bool { return !c.isGrouped(other) })
-	return len(own) == 0 || own[max(0, flat)].QualifiedGroup() == r.QualifiedGroup()
+	flatIndex := slices.IndexFunc(own, func(other resource.Resource) bool { return !c.isGrouped(other) })
+	return len(own) == 0 || own[max(0, flatIndex)].QualifiedGroup() == r.QualifiedGroup()
 }
 
-// controllerPackageName returns the name for the package clause of a kind's controller. Moved files may have kept the name controller.
+// controllerPackageName returns the package name for a kind's controller. Existing files in the
+// directory decide, because files that the user has moved there may still be in package controller.
 func (p *Project) controllerPackageName(v Values) string {
-	files, _ := p.GoFolder(v.ControllerFolder()) // a file that cannot be read is reported when the controller is written
+	// An unreadable file is reported later, when the controller is written.
+	files, _ := p.GoFolder(v.ControllerFolder())
 	if len(files) > 0 {
 		return strings.TrimSuffix(files[0].Package(), "_test")
 	}
+
 	if name := v.groupIdentifier(); token.IsIdentifier(name) && name != "main" {
 		return name
 	}

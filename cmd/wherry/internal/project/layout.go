@@ -15,89 +15,109 @@ import (
 )
 
 const (
-	// GeneratedPrefix begins the names of the Go files that controller-gen writes.
+	// GeneratedPrefix is the prefix of the names of the Go files that controller-gen writes.
 	GeneratedPrefix = "zz_generated"
 
-	// DefaultConfig is the folder of the manifests that ship.
+	// DefaultConfig is the directory of the kustomization that is deployed by default.
 	DefaultConfig = "config/default"
-	// NamespacesConfig is the folder of an install for some namespaces.
+	// NamespacesConfig is the directory of the overlay that limits the operator to some namespaces.
 	NamespacesConfig = "config/namespaces"
-	// Samples is the folder of the samples.
+	// Samples is the directory of the sample objects.
 	Samples = "config/samples"
-	// Program is the folder of the operator's package main.
+	// Program is the directory of the operator's main package.
 	Program = "cmd"
 )
 
-// Generated matches the files that make generate writes.
+// Generated holds glob patterns for the files that make generate writes.
 var Generated = []string{
 	"api/*/" + GeneratedPrefix + "*", "api/*/*/" + GeneratedPrefix + "*",
 	"config/crd/bases/*.yaml", "config/rbac/role.yaml", "config/webhook/manifests.yaml",
 }
 
-// Values describe one version of a kind, and are what templates can use. Without a kind, those of the kind are empty.
+// Values is the data that templates receive. It describes the project and one version of a kind.
+// Where no kind is involved, the kind's fields are empty.
 type Values struct {
+	// The names, each with an example. Alias is the import name of the kind's API package.
 	Module, Project     string // github.com/you/backup, backup
 	Group, DashedGroup  string // storage.example.com, storage-example-com
 	Version, Alias      string // v1, storagev1
 	Kind, Lower, Plural string // Backup, backup, backups
 	Sample              string // storage_v1_backup.yaml
-	Namespaced          bool
-	Example             bool   // the first kind, which serves a page
-	Hub                 string // the version that this one is converted to
-	PinCommand          string // for a project made from a checkout
-	CanCheckConversion  bool   // the project's Wherry has Operator.CheckConversion, which is as new as package keep
-	IgnoreOwnStatus     bool   // the project's Wherry has builder.IgnoreOwnStatus
 
-	// For a project with several groups.
-	GroupFolder           string // auth, if the kind is in api/auth/v1 and not in api/v1
-	namesakeFolder        string // auth, if only the controller and the webhooks are in such directories
-	Qualifier             string // auth, which keeps names apart from those of a kind in another group; empty for the first group
-	ControllerPackageName string // auth; controller in the flat layout
+	Namespaced bool
+	Example    bool   // the kind is the project's first, and gets the example that serves a page
+	Hub        string // the version that this one is converted to
+	PinCommand string // set only if the project was created from a checkout of Wherry
+
+	// What the project's version of Wherry provides.
+	CanCheckConversion bool // Operator.CheckConversion, which was added with package keep
+	IgnoreOwnStatus    bool // builder.IgnoreOwnStatus
+
+	// GroupFolder is "auth" if the kind is in api/auth/v1, and empty if it is in api/v1.
+	GroupFolder string
+	// namesakeFolder is like GroupFolder, but applies only to the controller and the webhooks. It
+	// is set if another kind has the same name. See namesakes.go.
+	namesakeFolder string
+	// Qualifier is a prefix, such as "auth", that keeps generated names distinct from those of a
+	// kind in another group. It is normally empty for the project's first group.
+	Qualifier string
+	// ControllerPackageName is a name such as "auth", or "controller" in the flat layout.
+	ControllerPackageName string
 
 	// For a kind that the project does not define.
-	Package      string
-	TrackReads   bool // the project's Wherry has it
-	OnlyMetadata bool // the objects must stay out of the cache
+	Package      string // the import path of the kind's Go type
+	TrackReads   bool   // the project's version of Wherry provides TrackReads
+	OnlyMetadata bool   // the objects must stay out of the cache
 	Webhook      ForeignWebhook
 
 	// For the first webhook.
-	Prefix       string // backup-, which config/default puts before names
-	WebhookPatch string // manager_webhook_patch.yaml
+	Prefix       string // the namePrefix of config/default, such as backup-
+	WebhookPatch string // a file in config/default, usually manager_webhook_patch.yaml
 
 	// For a webhook of any sort.
 	HasCARole bool // see Project.HasCARole
 
-	// For an install for some namespaces.
-	Namespaces   []string
-	OwnNamespace string // of the operator
-	Webhooks     bool   // the project has some
+	// For the overlay in NamespacesConfig.
+	Namespaces   []string // the namespaces to watch
+	OwnNamespace string   // the namespace that the operator runs in
+	Webhooks     bool     // the project has webhooks
 }
 
-// Values returns those of a version of one of the project's own kinds.
+// Values returns the template data for r, which is a version of one of the project's own kinds.
 func (p *Project) Values(r resource.Resource) Values {
-	alias := r.ImportAlias() // kubebuilder's, so that neither tool imports a package twice
-	takenInMain := slices.Contains([]string{"admissionregistration", "apps", "batch", "core", "webhook"}, r.PackageName())
-	if !token.IsIdentifier(alias) || takenInMain {
+	// Prefer kubebuilder's alias, so that the two tools do not import a package under two names.
+	// Fall back if it is invalid, or could collide with another import, such as appsv1.
+	alias := r.ImportAlias()
+	mayCollide := slices.Contains([]string{"admissionregistration", "apps", "batch", "core", "webhook"}, r.PackageName())
+	if !token.IsIdentifier(alias) || mayCollide {
 		alias = "api" + r.Version
 	}
+
 	lower := strings.ToLower(r.Kind)
 	v := Values{
-		Module: p.Config.Module(), Project: p.Config.Name(),
-		Group: r.QualifiedGroup(), DashedGroup: strings.ReplaceAll(r.QualifiedGroup(), ".", "-"),
-		Version: r.Version, Alias: alias,
-		Kind: r.Kind, Lower: lower, Plural: r.Plural,
-		Sample:     r.Group + "_" + r.Version + "_" + lower + ".yaml",
-		Namespaced: r.API.Namespaced,
+		Module:      p.Config.Module(),
+		Project:     p.Config.Name(),
+		Group:       r.QualifiedGroup(),
+		DashedGroup: strings.ReplaceAll(r.QualifiedGroup(), ".", "-"),
+		Version:     r.Version,
+		Alias:       alias,
+		Kind:        r.Kind,
+		Lower:       lower,
+		Plural:      r.Plural,
+		Sample:      r.Group + "_" + r.Version + "_" + lower + ".yaml",
+		Namespaced:  r.API.Namespaced,
 
 		CanCheckConversion: !p.WithoutKeep,
 		IgnoreOwnStatus:    !p.WithoutOwnStatus,
 
 		ControllerPackageName: "controller",
 	}
+
 	if p.Config.isGrouped(r) {
 		v.GroupFolder = r.Group
 		v.ControllerPackageName = p.controllerPackageName(v)
 	}
+
 	if !p.Config.isFirstGroup(r) {
 		v.Qualifier = r.PackageName()
 	} else if p.followsNamesake(r) {
@@ -106,25 +126,28 @@ func (p *Project) Values(r resource.Resource) Values {
 	return v
 }
 
-// KindInYAML returns the kind as a YAML value. Without quotes, a kind such as No or Null would not be read as text.
+// KindInYAML returns the kind as a YAML string, quoted if necessary. Without quotes, a kind such as
+// No or Null would be read as a boolean or as null.
 func (v Values) KindInYAML() (string, error) {
 	text, err := yaml.Marshal(v.Kind)
 	return strings.TrimSpace(string(text)), err
 }
 
-// APIVersion returns the group with the version, as objects have it.
+// APIVersion returns the apiVersion of the kind's objects, such as storage.example.com/v1.
 func (v Values) APIVersion() string { return v.Group + "/" + v.Version }
 
 // GroupKind returns the kind with its group, as the function GroupKind does.
 func (v Values) GroupKind() string { return GroupKind(v.Kind, v.Group) }
 
-// FileName begins the names of the kind's files in the directories that all groups share: user, or auth_user.
+// FileName returns the prefix of the kind's files in the directories that all groups share, such as
+// "user" or "auth_user".
 func (v Values) FileName() string { return strings.TrimPrefix(v.Qualifier+"_"+v.Lower, "_") }
 
-// ObjectName stands for the kind in the names of roles, webhooks and controllers: user, or auth-user.
+// ObjectName returns the kind as it appears in the names of roles, webhooks and controllers, such
+// as "user" or "auth-user".
 func (v Values) ObjectName() string { return strings.TrimPrefix(v.Qualifier+"-"+v.Lower, "-") }
 
-// TestName stands for the kind in the names of tests: User, or AuthUser.
+// TestName returns the kind as it appears in the names of tests, such as "User" or "AuthUser".
 func (v Values) TestName() string {
 	if v.Qualifier == "" {
 		return v.Kind
@@ -132,10 +155,10 @@ func (v Values) TestName() string {
 	return strings.ToUpper(v.Qualifier[:1]) + v.Qualifier[1:] + v.Kind
 }
 
-// ControllerAlias is the name under which other packages import ControllerPackage. It is kubebuilder's.
+// ControllerAlias returns the import name for ControllerPackage, which matches kubebuilder's.
 func (v Values) ControllerAlias() string { return v.groupIdentifier() + "controller" }
 
-// WebhookAlias is the name under which other packages import WebhookPackage. It is kubebuilder's.
+// WebhookAlias returns the import name for WebhookPackage, which matches kubebuilder's.
 func (v Values) WebhookAlias() string { return "webhook" + v.groupIdentifier() + v.Version }
 
 // groupIdentifier returns CodeFolder without the characters that a Go identifier cannot have.
@@ -143,10 +166,12 @@ func (v Values) groupIdentifier() string {
 	return strings.TrimLeft(strings.Join(word.FindAllString(v.CodeFolder(), -1), ""), "0123456789")
 }
 
-// CodeFolder is the kind's directory in internal/controller and internal/webhook, or "" for none.
+// CodeFolder returns the kind's subdirectory of internal/controller and internal/webhook, or "" if
+// it has none.
 func (v Values) CodeFolder() string { return cmp.Or(v.GroupFolder, v.namesakeFolder) }
 
-// The places of one version of a kind.
+// The methods below locate the files of one version of a kind. Those that end in Package return
+// import paths. The others return paths relative to the project's root.
 
 func (v Values) APIFolder() string      { return path.Join("api", v.GroupFolder, v.Version) }
 func (v Values) APIPackage() string     { return v.Module + "/" + v.APIFolder() }
@@ -154,13 +179,17 @@ func (v Values) GroupFile() string      { return v.APIFolder() + "/groupversion_
 func (v Values) CopyFieldsFile() string { return v.APIFolder() + "/conversion.go" }
 func (v Values) TypesFile() string      { return v.APIFolder() + "/" + v.Lower + "_types.go" }
 func (v Values) ConversionFile() string { return v.APIFolder() + "/" + v.Lower + "_conversion.go" }
+
 func (v Values) ConversionTest() string {
 	return "test/e2e/" + v.FileName() + "_" + v.Version + "_test.go"
 }
+
 func (v Values) SampleFile() string { return Samples + "/" + v.Sample }
+
 func (v Values) WebhookFolder() string {
 	return path.Join("internal/webhook", v.CodeFolder(), v.Version)
 }
+
 func (v Values) WebhookPackage() string { return v.Module + "/" + v.WebhookFolder() }
 
 func (v Values) ControllerFolder() string  { return path.Join("internal/controller", v.CodeFolder()) }

@@ -15,15 +15,16 @@ import (
 	"github.com/wherry-dev/wherry/cmd/wherry/internal/origin"
 )
 
+// Length limits for names. A DNS label has at most 63 characters, and a domain name 253.
 const (
-	// longestKind leaves room in a DNS label for what is added in the name of a webhook.
-	longestKind = 50
-	// longestLabel is the limit of the API server for a kind.
-	longestLabel = 63
-	// longestProject leaves room in a DNS label for what config/ adds in the name of a Service.
-	longestProject = 45
-	// longestGroup leaves room in a domain name for the plural of a kind.
-	longestGroup = 150
+	// maxKindLength leaves room in a DNS label for the rest of a webhook's name.
+	maxKindLength = 50
+	// maxLabelLength is the API server's own limit for a kind.
+	maxLabelLength = 63
+	// maxProjectLength leaves room in a DNS label for the rest of a Service's name in config/.
+	maxProjectLength = 45
+	// maxGroupLength leaves room in a domain name for the plural of a kind.
+	maxGroupLength = 150
 )
 
 var (
@@ -36,7 +37,7 @@ var (
 	word          = regexp.MustCompile(`[A-Za-z0-9]+`)
 )
 
-// CheckModule returns an error if a module path cannot be that of an operator.
+// CheckModule returns an error if name is not usable as the module path of an operator.
 func CheckModule(name string) error {
 	if name == "" {
 		return errors.New("the module is missing: give the Go module path of the operator, such as github.com/you/backup")
@@ -47,21 +48,21 @@ func CheckModule(name string) error {
 	if name == origin.Root || name == origin.Test {
 		return fmt.Errorf("the module %q is Wherry's: use a path of yours", name)
 	}
-	if p := projectName(name); !validProject.MatchString(p) || len(p) > longestProject {
+	if p := projectName(name); !validProject.MatchString(p) || len(p) > maxProjectLength {
 		return fmt.Errorf("the module %q ends in %q, which names objects in the cluster: "+
-			"it must begin with a letter and have at most %d characters", name, p, longestProject)
+			"it must begin with a letter and have at most %d characters", name, p, maxProjectLength)
 	}
 	return nil
 }
 
-// CheckGroup returns an error if a name cannot be an API group of the user.
+// CheckGroup returns an error if group is not usable as the API group of a custom resource.
 func CheckGroup(group string) error {
 	switch {
 	case group == "":
 		return errors.New("the group is missing: give the API group of the custom resource, such as storage.example.com")
 	case !strings.Contains(group, "."):
 		return fmt.Errorf("the group %q has no dot: add a domain of yours, such as %q", group, strings.ToLower(group)+".example.com")
-	case !validGroup.MatchString(group) || len(group) > longestGroup:
+	case !validGroup.MatchString(group) || len(group) > maxGroupLength:
 		return fmt.Errorf("the group %q is not a domain name: use small letters, digits and dashes between the dots", group)
 	case reservedGroup.MatchString(group):
 		return fmt.Errorf("the group %q is reserved for Kubernetes: use a domain of yours", group)
@@ -69,25 +70,26 @@ func CheckGroup(group string) error {
 	return nil
 }
 
-// CheckKind returns an error if a name cannot be a kind.
-func CheckKind(kind string) error { return checkKind(kind, longestKind) }
+// CheckKind returns an error if kind is not usable as the name of one of the project's own kinds.
+func CheckKind(kind string) error { return checkKind(kind, maxKindLength) }
 
-// CheckForeignKind is CheckKind for a kind whose name others have chosen.
-func CheckForeignKind(kind string) error { return checkKind(kind, longestLabel) }
+// CheckForeignKind is like CheckKind for a kind that the project does not define. It allows longer
+// names, because the user cannot choose them.
+func CheckForeignKind(kind string) error { return checkKind(kind, maxLabelLength) }
 
-func checkKind(kind string, longest int) error {
+func checkKind(kind string, maxLength int) error {
 	switch {
 	case kind == "":
 		return errors.New("the kind is missing: give the kind of the custom resource, such as Backup")
 	case !validKind.MatchString(kind):
 		return fmt.Errorf("the kind %q is not CamelCase: write it like %s", kind, camelCase(kind))
-	case len(kind) > longest:
-		return fmt.Errorf("the kind %q is too long: use at most %d letters", kind, longest)
+	case len(kind) > maxLength:
+		return fmt.Errorf("the kind %q is too long: use at most %d letters", kind, maxLength)
 	}
 	return nil
 }
 
-// CheckPlural returns an error if a name is neither empty nor a resource name.
+// CheckPlural returns an error if plural is neither empty nor a valid resource name.
 func CheckPlural(plural string) error {
 	if plural != "" && !validPlural.MatchString(plural) {
 		return fmt.Errorf("the plural %q is not a resource name: write it like backups or network-links, "+
@@ -96,7 +98,7 @@ func CheckPlural(plural string) error {
 	return nil
 }
 
-// CheckVersion returns an error if a name is no API version.
+// CheckVersion returns an error if version is not a valid API version.
 func CheckVersion(version string) error {
 	if !validVersion.MatchString(version) {
 		return fmt.Errorf("%q is not an API version: write it like v1, v1beta1 or v2alpha1", version)
@@ -104,7 +106,8 @@ func CheckVersion(version string) error {
 	return nil
 }
 
-// camelCase is what the user may have meant.
+// camelCase turns an invalid kind into a suggestion for an error message. If that is still invalid,
+// it returns a fixed example.
 func camelCase(s string) string {
 	var b strings.Builder
 	for _, w := range word.FindAllString(s, -1) {
@@ -116,7 +119,8 @@ func camelCase(s string) string {
 	return b.String()
 }
 
-// projectName is the last part of a module path that is not a version, as a DNS label.
+// projectName returns the last element of modulePath, ignoring a version suffix such as /v2, in the
+// form of a DNS label.
 func projectName(modulePath string) string {
 	prefix, _, _ := module.SplitPathVersion(modulePath)
 	return strings.Join(word.FindAllString(strings.ToLower(path.Base(prefix)), -1), "-")

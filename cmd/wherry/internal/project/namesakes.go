@@ -11,15 +11,19 @@ import (
 )
 
 // Namesakes are kinds of the same name in different API groups. Files, Go types, tests and
-// controllers are named after the kind, so only one of them can have the plain names.
+// controllers are named after the kind, so only one namesake can use the unqualified names. The
+// others get a subdirectory and a name prefix (Values.Qualifier) derived from their group.
+//
+// A foreign kind is one that the project does not define.
 
-// Named returns the entries of all kinds whose files would have the same names as those of kind.
+// Named returns the entries with the given kind, in any group. It ignores case, because file names
+// use the kind in lower case.
 func (c *Config) Named(kind string) []resource.Resource {
 	return slices.DeleteFunc(c.Entries(), func(r resource.Resource) bool { return !strings.EqualFold(r.Kind, kind) })
 }
 
-// PlaceForeign completes the Values of a kind that the project does not define. If the project has
-// a namesake, the kind's code goes into directories that are named after its group.
+// PlaceForeign completes v with the location of the code for the foreign kind r. If the project has
+// a namesake, the code goes into directories that are named after r's group.
 func (p *Project) PlaceForeign(v Values, r resource.Resource) Values {
 	namesakes := slices.DeleteFunc(p.Config.Named(r.Kind), func(other resource.Resource) bool {
 		return other.QualifiedGroup() == r.QualifiedGroup()
@@ -28,6 +32,9 @@ func (p *Project) PlaceForeign(v Values, r resource.Resource) Values {
 		v.ControllerPackageName = "controller"
 		return v
 	}
+
+	// Take the shortest prefix of the group that no namesake may use: auth, then auth.acme, and so
+	// on.
 	labels := strings.Split(r.QualifiedGroup(), ".")
 	for n := range labels {
 		folder := strings.Join(labels[:n+1], ".")
@@ -38,30 +45,37 @@ func (p *Project) PlaceForeign(v Values, r resource.Resource) Values {
 	return p.inFolder(v, r.QualifiedGroup()+".other")
 }
 
-// mayUse reports whether a kind has, or can get, the names that come with a directory.
+// mayUse reports whether r uses, or could use, the directory folder or the qualifier derived from
+// it.
 func (p *Project) mayUse(r resource.Resource, folder string) bool {
 	if !r.HasAPI() {
+		// PlaceForeign may have chosen any prefix of a foreign kind's group.
 		return strings.HasPrefix(r.QualifiedGroup()+".", folder+".")
 	}
 	return qualifierOf(p.Values(r).CodeFolder()) == qualifierOf(folder)
 }
 
-// followsNamesake reports whether one of the project's own kinds has come after a foreign namesake.
+// followsNamesake reports whether r, one of the project's own kinds, needs qualified names because
+// a foreign namesake was added before it.
 func (p *Project) followsNamesake(r resource.Resource) bool {
-	named := p.Config.Named(r.Kind)
-	if len(named) == 0 || named[0].HasAPI() || named[0].QualifiedGroup() == r.QualifiedGroup() {
+	entries := p.Config.Named(r.Kind)
+	if len(entries) == 0 || entries[0].HasAPI() || entries[0].QualifiedGroup() == r.QualifiedGroup() {
 		return false
 	}
-	// Releases up to 0.8.0 gave such a kind the plain names where they were free, and it keeps them.
+
+	// Releases up to 0.8.0 gave such a kind the unqualified names if they were free, and it keeps
+	// them. The name of its roles file shows whether that happened.
 	return !p.Files.Has("config/rbac/" + strings.ToLower(r.Kind) + "_roles.yaml")
 }
 
+// inFolder returns v with its controller and webhooks placed in the subdirectory folder.
 func (p *Project) inFolder(v Values, folder string) Values {
 	v.namesakeFolder, v.Qualifier = folder, qualifierOf(folder)
 	v.ControllerPackageName = p.controllerPackageName(v)
 	return v
 }
 
+// qualifierOf returns folder in the form of a Go package name, without dots and dashes.
 func qualifierOf(folder string) string {
 	return resource.Resource{GVK: resource.GVK{Group: folder}}.PackageName()
 }

@@ -1,11 +1,13 @@
 // SPDX-FileCopyrightText: The Wherry Authors
 // SPDX-License-Identifier: Apache-2.0
 
-// Package project knows the layout of an operator: the file PROJECT with its kinds and versions, where their files are, and how templates
-// become files. All changes go into a draft.
+// Package project models the layout of an operator project: the PROJECT file with its kinds and
+// versions, the locations of their files, and how templates become files. All changes go into a
+// draft in memory.
 //
-// The layout and the file PROJECT are kubebuilder's, so both tools can work on one project. Its plugins are not used: their templates are
-// internal, they require cert-manager, and they edit the current folder directly.
+// The layout and the PROJECT file are kubebuilder's, so both tools can work on one project.
+// kubebuilder's plugins are not used, because their templates are internal, they require
+// cert-manager, and they edit the current directory directly.
 package project
 
 import (
@@ -24,33 +26,36 @@ import (
 	"github.com/wherry-dev/wherry/cmd/wherry/internal/gosource"
 )
 
-// StorageMarker stands above the type of the version that the API server stores.
+// StorageMarker is the kubebuilder marker on the type of the version that the API server stores.
 const StorageMarker = "storageversion"
 
-// A Project is an operator's folder, with changes that are not written yet.
+// A Project is an operator's directory, together with changes that are not written yet.
 type Project struct {
 	Files  *draft.Draft
 	Config *Config
-	// WithoutKeep is set if new code must not import package keep, which came together with TrackReads.
+
+	// WithoutKeep is set if new code must not import package keep. That also rules out TrackReads,
+	// which was added in the same release of Wherry.
 	WithoutKeep bool
 	// WithoutOwnStatus is set if new code must not use builder.IgnoreOwnStatus.
 	WithoutOwnStatus bool
 }
 
-// New returns a project that has only its file PROJECT, in memory. name is empty for the last part of module, and domain is
-// empty if it has no kind yet.
+// New returns a project in memory that has only a PROJECT file. If name is empty, it defaults to
+// the last element of module. domain is empty if the project has no kind yet.
 func New(dir, module, name, domain string) (*Project, error) {
 	files := draft.New(dir)
 	config, err := newConfig(files, module, cmp.Or(name, projectName(module)), domain)
 	return &Project{Files: files, Config: config}, err
 }
 
-// Open returns the project that dir is in.
+// Open returns the project that contains dir.
 func Open(dir string) (*Project, error) {
 	dir, err := findRoot(dir)
 	if err != nil {
 		return nil, err
 	}
+
 	files := draft.New(dir)
 	config, err := loadConfig(files)
 	if err != nil {
@@ -59,15 +64,18 @@ func Open(dir string) (*Project, error) {
 	if !hasOperatorTests(files) {
 		return nil, errors.New("this command needs the layout that wherry new writes, with its test/e2e/e2e_test.go: use kubebuilder create here")
 	}
+
 	p := &Project{Files: files, Config: config}
 	return p, p.findLayouts()
 }
 
+// findRoot returns the nearest directory at or above dir that has a PROJECT file.
 func findRoot(dir string) (string, error) {
 	dir, err := filepath.Abs(dir)
 	if err != nil {
 		return "", err
 	}
+
 	for ; dir != filepath.Dir(dir); dir = filepath.Dir(dir) {
 		if info, err := os.Stat(filepath.Join(dir, ConfigFile)); err == nil && !info.IsDir() {
 			return dir, nil
@@ -76,17 +84,20 @@ func findRoot(dir string) (string, error) {
 	return "", errors.New("there is no file PROJECT here or above: go to the folder of a project, or write one with wherry new")
 }
 
+// hasOperatorTests reports whether a file in test/e2e mentions package operatortest. That tells a
+// project written by wherry new from one written by kubebuilder.
 func hasOperatorTests(files *draft.Draft) bool {
-	names, _ := files.List("test/e2e") // what cannot be read has no tests
+	names, _ := files.List("test/e2e") // treat an unreadable directory as empty
 	return slices.ContainsFunc(names, func(name string) bool {
 		text, _ := files.Read(name)
 		return bytes.Contains(text, []byte("operatortest"))
 	})
 }
 
-// CheckModule returns an error if go.mod and PROJECT name different modules. New imports would then lead nowhere.
+// CheckModule returns an error if go.mod and PROJECT name different modules. New import paths are
+// built from PROJECT, so they would not resolve.
 func (p *Project) CheckModule() error {
-	text, _ := p.Files.Read("go.mod") // the module may begin in a folder above
+	text, _ := p.Files.Read("go.mod") // missing if the module's root is a parent directory
 	if module := modfile.ModulePath(text); module != "" && module != p.Config.Module() {
 		return fmt.Errorf("go.mod names the module %s, but repo in the file PROJECT is %s: write \"repo: %[1]s\" there",
 			module, p.Config.Module())
@@ -94,12 +105,14 @@ func (p *Project) CheckModule() error {
 	return nil
 }
 
-// Stored returns the version of a kind that the API server stores and the project's code uses.
+// Stored returns the version of a kind that the API server stores and the project's code uses. That
+// is the version with the StorageMarker, or the hub if none has it.
 func (p *Project) Stored(kind string) (resource.Resource, error) {
 	hub, err := p.Config.Hub(kind)
 	if err != nil {
 		return hub, err
 	}
+
 	for _, r := range p.Config.Versions(kind) {
 		file, err := p.declaring(p.Values(r))
 		if err != nil {
@@ -112,7 +125,8 @@ func (p *Project) Stored(kind string) (resource.Resource, error) {
 	return hub, nil
 }
 
-// TypesFile returns the file that declares a version of a kind. That is v.TypesFile(), unless the user has moved it.
+// TypesFile returns the file that declares the Go type of v's kind and version. That is
+// v.TypesFile(), unless the user has moved the type.
 func (p *Project) TypesFile(v Values) (*gosource.File, error) {
 	file, err := p.declaring(v)
 	if err == nil && file == nil {
@@ -121,6 +135,7 @@ func (p *Project) TypesFile(v Values) (*gosource.File, error) {
 	return file, err
 }
 
+// declaring is like TypesFile, but returns nil without an error if no file declares the type.
 func (p *Project) declaring(v Values) (*gosource.File, error) {
 	files, err := p.GoFolder(v.APIFolder())
 	for _, file := range files {

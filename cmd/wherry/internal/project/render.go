@@ -22,13 +22,15 @@ import (
 	"github.com/wherry-dev/wherry/cmd/wherry/internal/yamlsource"
 )
 
-// Execute returns the entries of templates.
+// Execute executes the named templates with v, and returns the entries of the resulting txtar
+// archives.
 func Execute(v Values, names ...string) (entries []txtar.File, err error) {
 	for _, name := range names {
 		t, err := template.ParseFS(templates.Files, name+".txtar")
 		if err != nil {
 			return nil, err
 		}
+
 		var text bytes.Buffer
 		err = t.Execute(&text, v)
 		if err != nil {
@@ -39,13 +41,21 @@ func Execute(v Values, names ...string) (entries []txtar.File, err error) {
 	return entries, nil
 }
 
-// Render applies templates to a project.
+// Render executes the named templates and applies their entries to p. An entry named "PATH" creates
+// a file, and one named "PATH @MARKER" is inserted into an existing file. Package templates
+// describes the format.
 func Render(p *Project, v Values, names ...string) error {
 	entries, err := Execute(v, names...)
 	if err != nil {
 		return err
 	}
-	imports := map[string]string{"ctrl": origin.Root, "utilruntime": "k8s.io/apimachinery/pkg/util/runtime", v.Alias: v.APIPackage()}
+
+	// Collect the packages that inserted Go code may refer to.
+	imports := map[string]string{
+		"ctrl":        origin.Root,
+		"utilruntime": "k8s.io/apimachinery/pkg/util/runtime",
+		v.Alias:       v.APIPackage(),
+	}
 	for _, entry := range entries {
 		if strings.HasSuffix(entry.Name, ".go @imports") {
 			name, pkg := gosource.ParseImport(string(entry.Data))
@@ -53,16 +63,17 @@ func Render(p *Project, v Values, names ...string) error {
 		}
 	}
 	packageNames := map[string]string{v.ControllerPackage(): v.ControllerPackageName}
+
 	for _, entry := range entries {
-		name, marker, inserted := strings.Cut(entry.Name, " @")
+		name, marker, hasMarker := strings.Cut(entry.Name, " @")
 		switch isGo := path.Ext(name) == ".go"; {
-		case !inserted && isGo:
+		case !hasMarker && isGo:
 			err = createGo(p, name, entry.Data)
-		case !inserted:
+		case !hasMarker:
 			err = p.Files.Create(name, entry.Data)
 		case !isGo:
 			err = p.EditKustomization(path.Dir(name), func(k yamlsource.Kustomization) error { return k.Add(string(entry.Data)) })
-		case marker != "imports": // a package is imported with the code that uses it
+		case marker != "imports": // an import is only added together with code that uses it
 			err = insertGo(p, name, marker, gosource.Snippet{Code: string(entry.Data), Imports: imports, PackageNames: packageNames})
 		}
 		if err != nil {
@@ -74,12 +85,13 @@ func Render(p *Project, v Values, names ...string) error {
 
 // createGo creates a Go file, formatted and with the project's licence header.
 func createGo(p *Project, name string, text []byte) error {
-	header, _ := p.Files.Read("hack/boilerplate.go.txt") // a project need not have one
+	header, _ := p.Files.Read("hack/boilerplate.go.txt") // the header is optional
 	header = bytes.ReplaceAll(header, []byte(" YEAR"), []byte(" "+strconv.Itoa(time.Now().Year())))
 	text, err := format.Source(slices.Concat(header, []byte("\n\n"), text))
 	if err != nil {
 		return fmt.Errorf("%s with the header in hack/boilerplate.go.txt: %w", name, err)
 	}
+
 	file, err := gosource.Parse(name, text)
 	if err != nil {
 		return err
@@ -90,39 +102,47 @@ func createGo(p *Project, name string, text []byte) error {
 	if err != nil {
 		return err
 	}
+
 	return p.CreateGo(name, file)
 }
 
-// joinTests gives a new test the package and the build constraint of the file with the function start, which it calls.
+// joinTests gives a new test file the package name and the build constraint of the file that
+// declares the helper function start, so that the test can call it. It does nothing if the
+// directory has no such file.
 func joinTests(p *Project, test *gosource.File) error {
-	others, err := p.GoFolder(path.Dir(test.Name))
-	i := slices.IndexFunc(others, func(other *gosource.File) bool { return slices.Contains(other.Declarations(), "start") })
+	siblings, err := p.GoFolder(path.Dir(test.Name))
+	i := slices.IndexFunc(siblings, func(other *gosource.File) bool { return slices.Contains(other.Declarations(), "start") })
 	if i < 0 {
 		return err
 	}
-	err = test.SetPackage(others[i].Package())
-	if err != nil || others[i].Constraint() == "" {
+
+	err = test.SetPackage(siblings[i].Package())
+	if err != nil || siblings[i].Constraint() == "" {
 		return err
 	}
-	return test.SetConstraint(others[i].Constraint())
+	return test.SetConstraint(siblings[i].Constraint())
 }
 
-// insertGo inserts code at a marker, which the user may have moved to another file of the same folder.
+// insertGo inserts snippet at a scaffold marker. The marker is normally in the named file, but the
+// user may have moved it to another file in the same directory.
 func insertGo(p *Project, name, marker string, snippet gosource.Snippet) error {
 	files, err := p.GoFolder(path.Dir(name))
 	if err != nil {
 		return err
 	}
+
 	if i := slices.IndexFunc(files, func(file *gosource.File) bool { return file.HasScaffoldMarker(marker) }); i >= 0 {
 		name = files[i].Name
 	}
 	return p.EditGo(name, func(file *gosource.File) error { return snippet.InsertAtMarker(file, marker) })
 }
 
-// HandWritten reports whether a project has this Go file, with other code than a template gives it. Comments and layout do not count.
+// HandWritten reports whether the named Go file exists and its code differs from what template
+// generates, ignoring comments and layout. If the two cannot be compared, the file counts as
+// hand-written.
 func HandWritten(p *Project, name string, v Values, template string) bool {
 	text, readErr := p.Files.Read(name)
 	entries, templateErr := Execute(v, template)
-	asGiven := slices.ContainsFunc(entries, func(e txtar.File) bool { return e.Name == name && gosource.SameCode(e.Data, text) })
-	return p.Files.Has(name) && (readErr != nil || templateErr != nil || !asGiven)
+	matchesTemplate := slices.ContainsFunc(entries, func(e txtar.File) bool { return e.Name == name && gosource.SameCode(e.Data, text) })
+	return p.Files.Has(name) && (readErr != nil || templateErr != nil || !matchesTemplate)
 }

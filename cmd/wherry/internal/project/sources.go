@@ -14,20 +14,22 @@ import (
 	"github.com/wherry-dev/wherry/cmd/wherry/internal/yamlsource"
 )
 
-// KustomizationNames are the names that kustomize accepts for the file of a folder.
+// KustomizationNames are the file names that kustomize accepts for a kustomization.
 var KustomizationNames = []string{"kustomization.yaml", "kustomization.yml", "Kustomization"}
 
-// AllFiles returns the files of the project's own module, without the folders of tools.
+// AllFiles returns the files of the project. It skips nested modules, directories whose names begin
+// with a dot or an underscore, and those that hold build output or dependencies.
 func (p *Project) AllFiles() ([]string, error) {
 	return p.Files.Walk(".", func(folder string) bool {
-		ofTools := slices.Contains([]string{"bin", "dist", "vendor"}, folder) || path.Base(folder) == "node_modules"
-		return ofTools || ignoredByGo(folder) || p.Files.Has(folder+"/go.mod")
+		isToolOutput := slices.Contains([]string{"bin", "dist", "vendor"}, folder) || path.Base(folder) == "node_modules"
+		return isToolOutput || ignoredByGo(folder) || p.Files.Has(folder+"/go.mod")
 	})
 }
 
+// ignoredByGo reports whether the base name begins with a dot or an underscore.
 func ignoredByGo(name string) bool { return strings.ContainsAny(path.Base(name)[:1], "._") }
 
-// GoFiles returns the Go files of the project, without generated ones.
+// GoFiles parses the Go files of the project, except for generated files and testdata.
 func (p *Project) GoFiles() ([]*gosource.File, error) {
 	names, err := p.AllFiles()
 	if err != nil {
@@ -36,7 +38,7 @@ func (p *Project) GoFiles() ([]*gosource.File, error) {
 	return p.parseGo(slices.DeleteFunc(names, func(name string) bool { return strings.Contains("/"+name, "/testdata/") }))
 }
 
-// GoFolder returns the Go files of a folder, without generated ones. A missing folder has none.
+// GoFolder parses the Go files in dir, except for generated ones. A missing directory has none.
 func (p *Project) GoFolder(dir string) ([]*gosource.File, error) {
 	names, err := p.Files.List(dir)
 	if err != nil {
@@ -59,7 +61,7 @@ func (p *Project) parseGo(names []string) (files []*gosource.File, err error) {
 	return files, nil
 }
 
-// ReadGo returns one Go file.
+// ReadGo parses one Go file.
 func (p *Project) ReadGo(name string) (*gosource.File, error) {
 	text, err := p.Files.Read(name)
 	if err != nil {
@@ -68,12 +70,13 @@ func (p *Project) ReadGo(name string) (*gosource.File, error) {
 	return gosource.Parse(name, text)
 }
 
-// EditGo changes a Go file.
+// EditGo applies edit to a Go file, and writes the result into the draft.
 func (p *Project) EditGo(name string, edit func(*gosource.File) error) error {
 	file, err := p.ReadGo(name)
 	if err != nil {
 		return err
 	}
+
 	err = edit(file)
 	if err != nil {
 		return err
@@ -82,27 +85,30 @@ func (p *Project) EditGo(name string, edit func(*gosource.File) error) error {
 	return nil
 }
 
-// CreateGo writes a new Go file. It refuses one that declares a name that its package has already.
+// CreateGo writes a new Go file into the draft. It fails if the file exists, or declares a name
+// that its package already has.
 func (p *Project) CreateGo(name string, file *gosource.File) error {
 	others, err := p.GoFolder(path.Dir(name))
 	if err != nil {
 		return err
 	}
+
 	err = p.Files.Create(name, file.Bytes())
 	if err != nil {
 		return err
 	}
+
 	for _, other := range others {
-		for _, declared := range file.Declarations() {
-			if other.Package() == file.Package() && slices.Contains(other.Declarations(), declared) {
-				return fmt.Errorf("%s declares %s already: choose another name", other.Name, declared)
+		for _, identifier := range file.Declarations() {
+			if other.Package() == file.Package() && slices.Contains(other.Declarations(), identifier) {
+				return fmt.Errorf("%s declares %s already: choose another name", other.Name, identifier)
 			}
 		}
 	}
 	return nil
 }
 
-// ReadYAML returns one YAML file.
+// ReadYAML parses one YAML file.
 func (p *Project) ReadYAML(name string) (*yamlsource.File, error) { return readYAML(p.Files, name) }
 
 func readYAML(files *draft.Draft, name string) (*yamlsource.File, error) {
@@ -113,7 +119,8 @@ func readYAML(files *draft.Draft, name string) (*yamlsource.File, error) {
 	return yamlsource.Parse(name, text)
 }
 
-// Kustomization returns the path of a folder's kustomization, and whether that exists.
+// Kustomization returns the path of the kustomization file in dir, and whether it exists. If there
+// is none, the path has the usual name.
 func (p *Project) Kustomization(dir string) (name string, exists bool) {
 	for _, name := range KustomizationNames {
 		if p.Files.Has(path.Join(dir, name)) {
@@ -123,7 +130,7 @@ func (p *Project) Kustomization(dir string) (name string, exists bool) {
 	return path.Join(dir, KustomizationNames[0]), false
 }
 
-// EditKustomization changes the kustomization of a folder.
+// EditKustomization applies edit to the kustomization in dir, and writes the result into the draft.
 func (p *Project) EditKustomization(dir string, edit func(yamlsource.Kustomization) error) error {
 	name, exists := p.Kustomization(dir)
 	if !exists {
@@ -133,6 +140,7 @@ func (p *Project) EditKustomization(dir string, edit func(yamlsource.Kustomizati
 	if err != nil {
 		return err
 	}
+
 	err = edit(yamlsource.Kustomization{File: file})
 	if err != nil {
 		return err
