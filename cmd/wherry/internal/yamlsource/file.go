@@ -1,11 +1,14 @@
 // SPDX-FileCopyrightText: The Wherry Authors
 // SPDX-License-Identifier: Apache-2.0
 
-// Package yamlsource reads and edits YAML that people have written.
+// Package yamlsource reads and edits hand-written YAML.
 //
-// A library parses the file into nodes, which know where they begin. An edit replaces only the text of its own node, so comments,
-// indentation and quotes elsewhere stay as they are. The library then parses the result. If that is not exactly the data that the edit
-// was to give, the edit fails with ErrNoPlace, and the file stays as it was.
+// The YAML library parses a file into nodes, each of which records where it begins. An edit
+// replaces only the text of its own node, so comments, indentation and quotes elsewhere stay as
+// they are.
+//
+// Every edit is verified by parsing the new text. If that does not yield exactly the intended data,
+// the edit fails with ErrNoPlace, and the file stays as it was.
 package yamlsource
 
 import (
@@ -20,15 +23,16 @@ import (
 	"go.yaml.in/yaml/v3"
 )
 
-// ErrNoPlace is the reason why an edit was not made: the file lacks the place, or spells it in a way that cannot be edited safely.
+// ErrNoPlace means that an edit was not made, because its target is missing from the file or is
+// written in a way that cannot be edited safely.
 var ErrNoPlace = errors.New("this command finds no safe place for its edit")
 
-// A File is the text of a YAML file with its documents. Its lines must end in plain line feeds.
+// A File is the text of a YAML file with its parsed documents. The text must have LF line endings.
 type File struct {
 	Name string
 
 	text      string
-	documents []*yaml.Node // their contents, without the empty ones
+	documents []*yaml.Node // the root node of each document that is not empty
 
 	takesRepeats bool // see ParseWithRepeats
 }
@@ -62,7 +66,7 @@ func parse(text string) (documents []*yaml.Node, err error) {
 // Bytes returns the text with all edits.
 func (f *File) Bytes() []byte { return []byte(f.text) }
 
-// Field returns the text of a field of the first document, or "".
+// Field returns the value of a top-level scalar field of the first document, or "".
 func (f *File) Field(key string) string {
 	if len(f.documents) == 0 {
 		return ""
@@ -70,30 +74,32 @@ func (f *File) Field(key string) string {
 	return textOf(f.documents[0], key)
 }
 
-// SetField sets a field of the first document to a text.
+// SetField sets a top-level field of the first document to a string, and adds it if necessary.
 func (f *File) SetField(key, value string) error {
-	at := f.find(position{0}, key)
-	if at == nil {
+	pos := f.find(position{0}, key)
+	if pos == nil {
 		return f.addField(key, quoted(value, 0))
 	}
-	return f.setText(at, value)
+	return f.setText(pos, value)
 }
 
-// SetTrue sets a boolean field of the first document.
+// SetTrue sets a top-level field of the first document to true, and adds it if necessary.
 func (f *File) SetTrue(key string) error {
-	at := f.find(position{0}, key)
-	if at == nil {
+	pos := f.find(position{0}, key)
+	if pos == nil {
 		return f.addField(key, "true")
 	}
-	return f.setScalar(at, "true", func(node *yaml.Node) { node.Tag, node.Value = "!!bool", "true" })
+	return f.setScalar(pos, "true", func(node *yaml.Node) { node.Tag, node.Value = "!!bool", "true" })
 }
 
-// A position leads to a node: the number of its document, and then an index into the Content of each node on the way. Unlike a node,
-// it stays valid when an edit has the file parsed again.
+// A position is the path to a node: the index of its document, followed by an index into the
+// Content of each node on the way. Unlike a node, it stays valid when the file is parsed again
+// after an edit.
 type position []int
 
 func (p position) child(i int) position { return append(slices.Clone(p), i) }
 
+// in returns the node at position p in documents.
 func (p position) in(documents []*yaml.Node) *yaml.Node {
 	node := &yaml.Node{Content: documents}
 	for _, i := range p {
@@ -102,40 +108,49 @@ func (p position) in(documents []*yaml.Node) *yaml.Node {
 	return node
 }
 
-// find follows keys from a mapping. It returns nil if one is missing, or if it comes from an alias.
-func (f *File) find(at position, keys ...string) position {
+// find follows keys from the mapping at pos, and returns the position of the last key's value. It
+// returns nil if a key is missing or can only be reached through an alias.
+func (f *File) find(pos position, keys ...string) position {
 	if len(f.documents) == 0 {
 		return nil
 	}
+
 	for _, key := range keys {
-		node, found := at.in(f.documents), -1
+		node, valueIndex := pos.in(f.documents), -1
+		// The Content of a mapping alternates between keys and values.
 		for i := 0; node.Kind == yaml.MappingNode && i < len(node.Content); i += 2 {
 			if node.Content[i].Value == key {
-				found = i + 1
+				valueIndex = i + 1
 			}
 		}
-		if found < 0 {
+		if valueIndex < 0 {
 			return nil
 		}
-		at = at.child(found)
+		pos = pos.child(valueIndex)
 	}
-	return at
+	return pos
 }
 
-// replace takes text as the file, if it has the data that change gives. change gets a node whose Content is a copy of the documents.
+// replace makes text the file's new content, after verifying that it has the intended data.
+//
+// The caller states its intention with change, which makes the same edit on nodes. change receives
+// a node whose Content is a copy of the current documents.
 func (f *File) replace(text string, change func(stream *yaml.Node)) error {
-	want, _ := f.parse(f.text) // it was parsed before
+	want, _ := f.parse(f.text) // cannot fail, because this text was parsed before
 	stream := &yaml.Node{Content: want}
 	change(stream)
+
 	got, err := f.parse(text)
 	if err != nil || !utf8.ValidString(f.text) || !slices.EqualFunc(got, stream.Content, sameData) {
 		return f.noPlace()
 	}
+
 	f.text = text
 	f.documents = got
 	return nil
 }
 
+// noPlace returns ErrNoPlace with the name of the file.
 func (f *File) noPlace() error {
 	if !utf8.ValidString(f.text) {
 		return fmt.Errorf("%s: %w, because the file is not saved as UTF-8", f.Name, ErrNoPlace)
@@ -143,60 +158,69 @@ func (f *File) noPlace() error {
 	return fmt.Errorf("%s: %w", f.Name, ErrNoPlace)
 }
 
-// setText replaces a scalar, and keeps its quotes. It refuses an anchor and an alias, because they tie the value to others.
-func (f *File) setText(at position, value string) error {
-	return f.setScalar(at, quoted(value, at.in(f.documents).Style), func(node *yaml.Node) { node.SetString(value) })
+// setText sets the scalar at pos to a string, and keeps its style of quotes. It rejects anchors and
+// aliases, because they share the value with other fields.
+func (f *File) setText(pos position, value string) error {
+	return f.setScalar(pos, quoted(value, pos.in(f.documents).Style), func(node *yaml.Node) { node.SetString(value) })
 }
 
-// setScalar replaces a scalar with YAML of one line. set makes the same change in its node.
-func (f *File) setScalar(at position, text string, set func(*yaml.Node)) error {
-	node := at.in(f.documents)
+// setScalar replaces the scalar at pos with text, which is one line of YAML. set must make the same
+// change to the node, so that replace can verify the edit.
+func (f *File) setScalar(pos position, text string, set func(*yaml.Node)) error {
+	node := pos.in(f.documents)
 	start, end := source(f.text).span(node)
 	if node.Kind != yaml.ScalarNode || node.Anchor != "" || end < 0 {
 		return f.noPlace()
 	}
-	return f.replace(f.text[:start]+text+f.text[end:], func(stream *yaml.Node) { set(at.in(stream.Content)) })
+	return f.replace(f.text[:start]+text+f.text[end:], func(stream *yaml.Node) { set(pos.in(stream.Content)) })
 }
 
-// addField adds a field to the first document. value is YAML of one line, or empty.
+// addField adds a top-level field to the first document. value is one line of YAML, or empty.
 func (f *File) addField(key, value string) error {
 	field := strings.TrimSpace(key + ": " + value)
-	added, err := parse(field)
+	fieldDocuments, err := parse(field)
 	if err != nil {
 		return err
 	}
+
 	if len(f.documents) == 0 {
-		return f.replace(source(f.text).withLines(len(f.text), field+"\n"), func(stream *yaml.Node) { stream.Content = added })
+		return f.replace(source(f.text).withLines(len(f.text), field+"\n"), func(stream *yaml.Node) { stream.Content = fieldDocuments })
 	}
+
 	root, text := f.documents[0], source(f.text)
 	if root.Kind != yaml.MappingNode {
 		return f.noPlace()
 	}
+
+	// In block style, the field goes at the end of the document. In flow style, as in {a: b}, it
+	// goes right after the opening brace.
 	_, end := text.document(root)
-	edited := text.withLines(end, indented(field, text.indent(root.Line)))
+	newText := text.withLines(end, indented(field, text.indent(root.Line)))
 	if isFlow(root) {
-		inside := min(text.offset(root)+1, len(text))
-		edited = f.text[:inside] + key + ": " + value + ", " + f.text[inside:]
+		afterBrace := min(text.offset(root)+1, len(text))
+		newText = f.text[:afterBrace] + key + ": " + value + ", " + f.text[afterBrace:]
 	}
-	return f.replace(edited, func(stream *yaml.Node) {
-		stream.Content[0].Content = append(stream.Content[0].Content, added[0].Content...)
+
+	return f.replace(newText, func(stream *yaml.Node) {
+		stream.Content[0].Content = append(stream.Content[0].Content, fieldDocuments[0].Content...)
 	})
 }
 
 func isNull(node *yaml.Node) bool { return node.Kind == yaml.ScalarNode && node.Tag == "!!null" }
 func isFlow(node *yaml.Node) bool { return node.Style&yaml.FlowStyle != 0 }
 
-// sameData reports whether two nodes mean the same, however they are spelled.
+// sameData reports whether two nodes decode to the same data, regardless of their formatting.
 func sameData(a, b *yaml.Node) bool {
 	var x, y any
 	return a.Decode(&x) == nil && b.Decode(&y) == nil && reflect.DeepEqual(x, y)
 }
 
-// valueOf follows keys from a mapping, also through aliases and merges. It returns an empty node if one is missing.
+// valueOf follows keys from a mapping, and returns an empty node if one is missing. Unlike find, it
+// also follows aliases and merge keys.
 func valueOf(node *yaml.Node, keys ...string) *yaml.Node {
 	for _, key := range keys {
 		var fields map[string]yaml.Node
-		_ = node.Decode(&fields) // what is no mapping has no fields
+		_ = node.Decode(&fields) // fields stays empty if node is not a mapping
 		node = new(fields[key])
 	}
 	if node.Kind == yaml.AliasNode {
@@ -207,7 +231,8 @@ func valueOf(node *yaml.Node, keys ...string) *yaml.Node {
 
 func textOf(node *yaml.Node, keys ...string) string { return valueOf(node, keys...).Value }
 
-// quoted returns a text as a scalar, in the quotes of style, or in those that it needs.
+// quoted formats value as a YAML string. It uses the quotes of style, if any, and otherwise adds
+// quotes only if they are needed.
 func quoted(value string, style yaml.Style) string {
 	var node yaml.Node
 	_ = node.Encode(value) // every string can be encoded
@@ -221,7 +246,7 @@ func encode(node *yaml.Node) string {
 	var text strings.Builder
 	encoder := yaml.NewEncoder(&text)
 	encoder.SetIndent(2)
-	// The nodes come from the parser, and the result is checked by parsing it.
+	// Errors can be ignored, because the nodes come from the library and replace verifies the text.
 	_ = encoder.Encode(node)
 	_ = encoder.Close()
 	return text.String()

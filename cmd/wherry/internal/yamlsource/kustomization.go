@@ -12,21 +12,25 @@ import (
 	"go.yaml.in/yaml/v3"
 )
 
-// A Kustomization is a kustomization.yaml. Its errors say what to edit by hand. After such an edit, the method succeeds.
+// A Kustomization edits a kustomization.yaml. If a method cannot make its edit, the error tells the
+// user what to change by hand. After that change, the same call succeeds.
 type Kustomization struct{ File *File }
 
-// Add adds items, which are given as a list with dashes. A path goes into resources, and a mapping into patches. An item that is there
-// already is left as it is. If the file has the item as a comment, the item takes the comment's place.
+// Add adds items, which is a YAML list in block style (with dashes). A path goes into resources,
+// and a mapping into patches. An item that is already present is left as it is. If the file has the
+// item commented out, the item replaces that comment.
 func (k Kustomization) Add(items string) error {
 	documents, err := parse(items)
 	if err != nil || len(documents) != 1 || documents[0].Kind != yaml.SequenceNode {
 		return fmt.Errorf("%q is not a list for %s", items, k.File.Name)
 	}
+
 	for _, node := range documents[0].Content {
 		text, key := source(items), "resources"
 		if node.Kind == yaml.MappingNode {
 			key = "patches"
 		}
+
 		first, last := text.itemLines(node)
 		item := items[text.lineStart(first):text.lineStart(last+1)]
 		err := k.add(k.File.List(key), item, node)
@@ -37,17 +41,22 @@ func (k Kustomization) Add(items string) error {
 	return nil
 }
 
+// add adds one item to list, as described at Add. item is its text, and node its parsed form.
 func (k Kustomization) add(list List, item string, node *yaml.Node) error {
 	if slices.ContainsFunc(list.items(), func(other *yaml.Node) bool { return sameEntry(node, other) }) {
 		return nil
 	}
+
 	index := len(list.items())
 	text := source(k.File.text)
 	if first, last := commentedOut(text, node); first > 0 {
-		later := slices.IndexFunc(list.items(), func(other *yaml.Node) bool { return other.Line > first })
-		if later >= 0 {
-			index = later
+		// Insert before the first item that follows the comment.
+		nextIndex := slices.IndexFunc(list.items(), func(other *yaml.Node) bool { return other.Line > first })
+		if nextIndex >= 0 {
+			index = nextIndex
 		}
+
+		// Remove the comment, which must not change any data.
 		err := k.File.replace(text.withoutLines(first, last), func(*yaml.Node) {})
 		if err != nil {
 			return err
@@ -56,7 +65,8 @@ func (k Kustomization) add(list List, item string, node *yaml.Node) error {
 	return list.Insert(index, item)
 }
 
-// sameEntry reports whether two items name the same file, or else have the same data.
+// sameEntry reports whether two items name the same file. Items that name no file, such as inline
+// patches, are compared by their data.
 func sameEntry(a, b *yaml.Node) bool {
 	if file := fileOf(a); file != "" {
 		return file == fileOf(b)
@@ -64,6 +74,7 @@ func sameEntry(a, b *yaml.Node) bool {
 	return sameData(a, b)
 }
 
+// fileOf returns the path in an item of the form "- PATH" or "- path: PATH", and otherwise "".
 func fileOf(item *yaml.Node) string {
 	name := textOf(item)
 	if name == "" {
@@ -75,8 +86,10 @@ func fileOf(item *yaml.Node) string {
 	return path.Clean(name)
 }
 
-// commentedOut returns the lines of a comment that is this item without its number signs, or zeros.
+// commentedOut returns the first and last line of a commented-out copy of item, or zeros if there
+// is none.
 func commentedOut(text source, item *yaml.Node) (first, last int) {
+	// From each line, uncomment more and more lines for as long as they parse as one item.
 	for first, count := 1, text.lineCount(); first <= count; first++ {
 		uncommented := ""
 		for last := first; last <= count && text.isComment(last); last++ {
@@ -93,6 +106,7 @@ func commentedOut(text source, item *yaml.Node) (first, last int) {
 	return 0, 0
 }
 
+// index returns the index of a path among the resources, or -1.
 func (k Kustomization) index(resource string) int {
 	return slices.IndexFunc(k.File.List("resources").items(), func(item *yaml.Node) bool { return fileOf(item) == path.Clean(resource) })
 }
@@ -111,18 +125,20 @@ func (k Kustomization) Remove(resource string) error {
 	return nil
 }
 
-// Replace puts another path in the place of one of the resources, unless that other is there already.
-func (k Kustomization) Replace(resource, with string) error {
-	if k.Has(with) {
+// Replace replaces a path among the resources with replacement. It does nothing if replacement is
+// already listed.
+func (k Kustomization) Replace(resource, replacement string) error {
+	if k.Has(replacement) {
 		return nil
 	}
-	err := k.File.noPlace()
-	at := k.File.List("resources").position()
-	if k.Has(resource) && at != nil && at.in(k.File.documents).Kind == yaml.SequenceNode {
-		err = k.File.setText(at.child(k.index(resource)), with)
+
+	err := k.File.noPlace() // stays set unless the resource is in a list that can be edited
+	pos := k.File.List("resources").position()
+	if k.Has(resource) && pos != nil && pos.in(k.File.documents).Kind == yaml.SequenceNode {
+		err = k.File.setText(pos.child(k.index(resource)), replacement)
 	}
 	if err != nil {
-		return fmt.Errorf("%w; put %s in the place of %s in its resources by hand, and repeat the command", err, with, resource)
+		return fmt.Errorf("%w; put %s in the place of %s in its resources by hand, and repeat the command", err, replacement, resource)
 	}
 	return nil
 }

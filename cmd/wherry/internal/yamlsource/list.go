@@ -11,16 +11,17 @@ import (
 	"go.yaml.in/yaml/v3"
 )
 
-// A List is a field at the top of a document that holds a list. The field may be empty or missing.
+// A List is a top-level field of a document that holds a list. The field may be empty or missing.
 //
-// An item is given as a list of one, with its dash: "- name: a\n". It is written in the style of the list.
+// The methods take an item as a one-element list with its dash, such as "- name: a\n". They write
+// it in the style of the existing list: block style (with dashes) or flow style (in brackets).
 type List struct {
 	file     *File
-	document int
+	document int // an index into file.documents
 	key      string
 }
 
-// List returns a list of the first document.
+// List returns the list under key in the first document.
 func (f *File) List(key string) List { return List{file: f, key: key} }
 
 func (l List) position() position { return l.file.find(position{l.document}, l.key) }
@@ -36,36 +37,41 @@ func (l List) items() []*yaml.Node {
 	return list.Content
 }
 
-// Insert makes item the one with this index.
+// Insert inserts item at index. It adds the list's field if that is missing.
 func (l List) Insert(index int, item string) error {
 	node, err := parseItem(item)
 	if err != nil {
 		return err
 	}
+
+	// A list without a position can still have items, through a merge key. Adding the field would
+	// hide those.
 	if l.position() == nil && len(l.items()) == 0 {
 		err = l.file.addField(l.key, "")
 	}
-	at := l.position()
-	if err != nil || at == nil || index > len(l.items()) {
+	pos := l.position()
+	if err != nil || pos == nil || index > len(l.items()) {
 		return l.file.noPlace()
 	}
-	var edited string
-	switch text, list := source(l.file.text), at.in(l.file.documents); {
+
+	var newText string
+	switch text, list := source(l.file.text), pos.in(l.file.documents); {
 	case isNull(list):
-		edited = l.withFirstItem(list, item, node)
+		newText = l.withFirstItem(list, item, node)
 	case list.Kind != yaml.SequenceNode:
 		return l.file.noPlace()
 	case isFlow(list):
-		edited = insertInBrackets(text, list, index, inFlowStyle(node))
+		newText = insertInBrackets(text, list, index, inFlowStyle(node))
 	case index == 0:
 		first, _ := text.itemLines(list.Content[0])
-		edited = text.withLines(text.lineStart(first), indented(item, text.indent(first)))
+		newText = text.withLines(text.lineStart(first), indented(item, text.indent(first)))
 	default:
 		first, last := text.itemLines(list.Content[index-1])
-		edited = text.withLines(text.lineStart(last+1), indented(item, text.indent(first)))
+		newText = text.withLines(text.lineStart(last+1), indented(item, text.indent(first)))
 	}
-	return l.file.replace(edited, func(stream *yaml.Node) {
-		list := at.in(stream.Content)
+
+	return l.file.replace(newText, func(stream *yaml.Node) {
+		list := pos.in(stream.Content)
 		*list = yaml.Node{Kind: yaml.SequenceNode, Content: slices.Insert(list.Content, index, node)}
 	})
 }
@@ -78,20 +84,27 @@ func parseItem(item string) (*yaml.Node, error) {
 	return documents[0].Content[0], nil
 }
 
-// withFirstItem returns the text with an item in a field that has no value.
+// withFirstItem returns the file's text with item as the only element of a field that has no value
+// yet. null is the field's current value, and node is the parsed item.
 func (l List) withFirstItem(null *yaml.Node, item string, node *yaml.Node) string {
-	text, root, at := source(l.file.text), l.file.documents[l.document], l.position()
-	key := root.Content[at[len(at)-1]-1]
-	if null.Value != "" { // null or ~
+	text, root, pos := source(l.file.text), l.file.documents[l.document], l.position()
+	key := root.Content[pos[len(pos)-1]-1] // a key directly precedes its value
+
+	// An explicit null or ~ is replaced with [item].
+	if null.Value != "" {
 		start := text.offset(null)
 		return string(text[:start]) + "[" + inFlowStyle(node) + "]" + strings.TrimPrefix(string(text[start:]), null.Value)
 	}
+
+	// Inside braces, only flow style is allowed.
 	if isFlow(root) {
 		before, after, _ := strings.Cut(string(text[text.offset(key):]), ":")
 		return string(text[:text.offset(key)]) + before + ": [" + inFlowStyle(node) + "]" + strings.TrimLeft(after, " ")
 	}
+
+	// Otherwise use block style, indented like the document's other lists.
 	indent := text.indent(key.Line)
-	for _, other := range root.Content { // as the other lists of the file
+	for _, other := range root.Content {
 		if other.Kind == yaml.SequenceNode && !isFlow(other) {
 			first, _ := text.itemLines(other.Content[0])
 			indent = text.indent(first)
@@ -100,17 +113,21 @@ func (l List) withFirstItem(null *yaml.Node, item string, node *yaml.Node) strin
 	return text.withLines(text.lineStart(key.Line+1), indented(item, indent))
 }
 
+// inFlowStyle formats item as an element of a flow-style list, without the brackets.
 func inFlowStyle(item *yaml.Node) string {
 	list := strings.TrimSpace(encode(&yaml.Node{Kind: yaml.SequenceNode, Style: yaml.FlowStyle, Content: []*yaml.Node{item}}))
 	return strings.TrimSuffix(strings.TrimPrefix(list, "["), "]")
 }
 
-// insertInBrackets returns the text with an item in a list like [a, b]. If the items have lines of their own, the new one gets one too.
+// insertInBrackets returns text with item inserted into a flow-style list, such as [a, b]. If the
+// existing items are on separate lines, the new one gets its own line too.
 func insertInBrackets(text source, list *yaml.Node, index int, item string) string {
 	if len(list.Content) == 0 {
 		before, after, _ := strings.Cut(string(text[text.offset(list):]), "[")
 		return string(text[:text.offset(list)]) + before + "[" + item + after
 	}
+
+	// Insert before an existing item.
 	if index < len(list.Content) {
 		next, separator := list.Content[index], ", "
 		if text.beginsLine(next) {
@@ -118,77 +135,91 @@ func insertInBrackets(text source, list *yaml.Node, index int, item string) stri
 		}
 		return string(text[:text.offset(next)]) + item + separator + string(text[text.offset(next):])
 	}
+
+	// Append after the last item.
 	last := list.Content[index-1]
 	_, end := text.span(last)
 	if end < 0 {
-		return string(text)
+		return string(text) // File.replace rejects the unchanged text
 	}
+
 	nextLine := text.lineStart(text.lineOf(end) + 1)
 	rest, hasComma := strings.CutPrefix(strings.TrimSpace(string(text[end:nextLine])), ",")
 	rest = strings.TrimSpace(rest)
 	switch endsLine := rest == "" || strings.HasPrefix(rest, "#"); {
-	case !text.beginsLine(last) || !endsLine:
+	case !text.beginsLine(last) || !endsLine: // the last item shares its line
 		return string(text[:end]) + ", " + item + string(text[end:])
-	case hasComma:
+	case hasComma: // one item per line, with a trailing comma
 		return text.withLines(nextLine, indented(item+",", last.Column-1))
-	default:
+	default: // one item per line, and the last one needs a comma now
 		return string(text[:end]) + "," + text[end:].withLines(nextLine-end, indented(item, last.Column-1))
 	}
 }
 
-// Remove removes an item, with the comments inside it.
+// Remove removes the item at index, with the comments inside it.
 func (l List) Remove(index int) error {
-	at := l.position()
-	if at == nil || index >= len(at.in(l.file.documents).Content) {
+	pos := l.position()
+	if pos == nil || index >= len(pos.in(l.file.documents).Content) {
 		return l.file.noPlace()
 	}
-	text, list := source(l.file.text), at.in(l.file.documents)
+
+	text, list := source(l.file.text), pos.in(l.file.documents)
 	if err := l.file.keepRepeats(list.Content[index]); err != nil {
 		return err
 	}
-	edited := text.withoutLines(text.itemLines(list.Content[index]))
+
+	newText := text.withoutLines(text.itemLines(list.Content[index]))
 	if isFlow(list) {
-		edited = removeInBrackets(text, list, index)
+		newText = removeInBrackets(text, list, index)
 	}
-	return l.file.replace(edited, func(stream *yaml.Node) {
-		list := at.in(stream.Content)
+
+	return l.file.replace(newText, func(stream *yaml.Node) {
+		list := pos.in(stream.Content)
 		list.Content = slices.Delete(list.Content, index, index+1)
 		if len(list.Content) == 0 && !isFlow(list) {
+			// A key without any items below it parses as null.
 			*list = yaml.Node{Kind: yaml.ScalarNode, Tag: "!!null"}
 		}
 	})
 }
 
+// removeInBrackets returns text without the item at index of a flow-style list.
 func removeInBrackets(text source, list *yaml.Node, index int) string {
 	item := list.Content[index]
 	start, end := text.span(item)
 	if end < 0 {
-		return string(text)
+		return string(text) // File.replace rejects the unchanged text
 	}
+
 	before := string(text[:start])
 	after, hasComma := strings.CutPrefix(strings.TrimLeft(string(text[end:]), " "), ",")
 	rest, _, _ := strings.Cut(after, "\n")
 	rest = strings.TrimSpace(rest)
 	switch {
 	case text.beginsLine(item) && (rest == "" || strings.HasPrefix(rest, "#")):
+		// The item is alone on its lines, apart from a comment.
 		return text.withoutLines(item.Line, text.lineOf(end))
 	case hasComma:
 		return before + strings.TrimLeft(after, " ")
 	default:
+		// No comma follows the item, so remove the one before it.
 		return strings.TrimSuffix(strings.TrimRight(before, " "), ",") + string(text[end:])
 	}
 }
 
-// Replace puts another item in the place of one. The comments inside the old item then stand above the new one.
+// Replace replaces the item at index. In a block-style list, the comments inside the old item are
+// moved above the new one.
 func (l List) Replace(index int, item string) error {
-	at := l.position()
-	if at == nil || index >= len(at.in(l.file.documents).Content) {
+	pos := l.position()
+	if pos == nil || index >= len(pos.in(l.file.documents).Content) {
 		return l.file.noPlace()
 	}
+
 	comments := ""
-	if list := at.in(l.file.documents); !isFlow(list) {
+	if list := pos.in(l.file.documents); !isFlow(list) {
 		comments = commentsIn(source(l.file.text), list.Content[index])
 	}
+
 	err := l.Insert(index+1, comments+item)
 	if err != nil {
 		return err
@@ -196,20 +227,21 @@ func (l List) Replace(index int, item string) error {
 	return l.Remove(index)
 }
 
-// commentsIn returns the comments of an item of a list with dashes, each on a line.
+// commentsIn returns the comments inside an item of a block-style list, one per line.
 func commentsIn(text source, item *yaml.Node) string {
-	trailing := map[int]string{}
+	lineComments := map[int]string{}
 	for node := range descendants(item) {
 		if node.LineComment != "" {
-			trailing[node.Line] = node.LineComment
+			lineComments[node.Line] = node.LineComment
 		}
 	}
+
 	var comments strings.Builder
 	first, last := text.itemLines(item)
 	for line := first; line <= last; line++ {
 		if text.isComment(line) {
 			comments.WriteString(strings.TrimSpace(text.line(line)) + "\n")
-		} else if comment := trailing[line]; comment != "" {
+		} else if comment := lineComments[line]; comment != "" {
 			comments.WriteString(comment + "\n")
 		}
 	}

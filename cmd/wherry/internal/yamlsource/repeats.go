@@ -11,23 +11,26 @@ import (
 	"go.yaml.in/yaml/v3"
 )
 
-// hiddenMark is appended to a key that a later one hides. The library decodes no mapping that has a
-// key twice, so it could not check an edit otherwise.
+// hiddenMark is appended to a key that a later duplicate overrides, in the parsed nodes only. The
+// YAML library does not decode a mapping with duplicate keys, so File.replace could not verify an
+// edit otherwise.
 const hiddenMark = "\x00"
 
-// A Repeat is a key that a mapping has again in a later line.
+// A Repeat is a duplicate key in a mapping. It occurs on Line, and next on the line Again.
 type Repeat struct {
 	Key         string
 	Line, Again int
 }
 
-// ParseWithRepeats is Parse for a file whose readers take the last of equal keys. Edits do that
-// too. They keep the text of the other keys, and fail rather than remove one.
+// ParseWithRepeats is like Parse for a file that may have duplicate keys, of which the last one
+// counts. Edits apply to that last key. They keep the text of the earlier ones, and fail rather
+// than remove one.
 func ParseWithRepeats(name string, text []byte) (*File, error) {
 	f, err := Parse(name, text)
 	if err != nil {
 		return nil, err
 	}
+
 	f.takesRepeats = true
 	hideRepeats(f.documents...)
 	return f, nil
@@ -36,7 +39,7 @@ func ParseWithRepeats(name string, text []byte) (*File, error) {
 // Repeats returns the repeated keys of a file, in the order of their lines.
 func (f *File) Repeats() []Repeat { return repeats(f.documents...) }
 
-// parse reads an edited text in the way in which the file was read.
+// parse parses an edited text, and treats duplicate keys in the same way as for the original.
 func (f *File) parse(text string) ([]*yaml.Node, error) {
 	documents, err := parse(text)
 	if f.takesRepeats {
@@ -53,17 +56,21 @@ func repeats(nodes ...*yaml.Node) (all []Repeat) {
 	return all
 }
 
-// hideRepeats gives every key but the last of equal ones a name of its own.
+// hideRepeats makes duplicate keys unique. The last one keeps its name, and each earlier one gets
+// one more hiddenMark than its successor.
 func hideRepeats(nodes ...*yaml.Node) {
 	eachRepeat(nodes, func(earlier, later *yaml.Node) { earlier.Tag, earlier.Value = "!!str", later.Value+hiddenMark })
 }
 
-// eachRepeat visits each key that its mapping has again, with the next such key, from the end.
+// eachRepeat calls visit for each key that occurs again in the same mapping, together with that
+// next occurrence. It goes through each mapping from the end.
 func eachRepeat(nodes []*yaml.Node, visit func(earlier, later *yaml.Node)) {
 	for node := range descendants(nodes...) {
 		if node.Kind != yaml.MappingNode {
 			continue
 		}
+
+		// The Content of a mapping alternates between keys and values.
 		next := map[string]*yaml.Node{}
 		for i := len(node.Content) - 2; i >= 0; i -= 2 {
 			key := node.Content[i]
@@ -75,10 +82,12 @@ func eachRepeat(nodes []*yaml.Node, visit func(earlier, later *yaml.Node)) {
 	}
 }
 
+// keyText returns a key as it is written in the file, without any hiddenMark.
 func keyText(key *yaml.Node) string { return strings.TrimRight(key.Value, hiddenMark) }
 
-// keepRepeats returns an error if an item that is to be removed has a key twice. Nobody has read
-// the first value, which may belong to an item that has lost its dash.
+// keepRepeats guards the removal of a list item: it returns an error if item has a duplicate key.
+// The overridden value was never read, and may belong to another item that was merged with this one
+// when a dash got lost.
 func (f *File) keepRepeats(item *yaml.Node) error {
 	if all := repeats(item); len(all) > 0 {
 		return fmt.Errorf("%w, because it would drop the first of two keys %s", f.noPlace(), all[0].Key)

@@ -11,11 +11,14 @@ import (
 	"go.yaml.in/yaml/v3"
 )
 
-// source finds the text that belongs to nodes. Lines count from 1, as in nodes. Its answers may be wrong for odd spellings, but they
-// are always within the text.
+// A source is the text of a YAML file, with methods that locate nodes in it. Offsets count bytes,
+// and lines count from 1, as in yaml.Node.
+//
+// The results may be wrong for unusual formatting, but always lie within the text. File.replace
+// rejects an edit that changes the wrong data.
 type source string
 
-// lineStart returns the offset of a line, or the length of the text if it has fewer.
+// lineStart returns the offset at which line begins, or len(s) if the text has fewer lines.
 func (s source) lineStart(line int) int {
 	offset := 0
 	for text := range strings.Lines(string(s)) {
@@ -47,7 +50,8 @@ func (s source) isComment(line int) bool {
 	return strings.HasPrefix(strings.TrimSpace(s.line(line)), "#")
 }
 
-// offset returns where a node begins. Its column counts characters.
+// offset returns the offset at which node begins. It decodes the line, because node.Column counts
+// characters rather than bytes.
 func (s source) offset(node *yaml.Node) int {
 	offset := s.lineStart(node.Line)
 	for range node.Column - 1 {
@@ -57,17 +61,19 @@ func (s source) offset(node *yaml.Node) int {
 	return offset
 }
 
-// beginsLine reports whether only spaces stand before a node in its line.
+// beginsLine reports whether only spaces precede node on its line.
 func (s source) beginsLine(node *yaml.Node) bool { return s.indent(node.Line) == node.Column-1 }
 
-// span returns the offsets of a scalar or of a collection in brackets. Nodes do not know their end, so it takes the shortest text that
-// the parser reads as the same data. end is -1 if there is none, as for an alias.
+// span returns the start and end offsets of a scalar or a flow-style collection. A node does not
+// record its end, so span looks for the shortest text that parses to the same data. end is -1 if
+// there is no such text, as for an alias.
 func (s source) span(node *yaml.Node) (start, end int) {
 	start = s.offset(node)
 	for end = start + 1; end <= len(s); end++ {
 		if node.Kind != yaml.ScalarNode && s[end-1] != '}' && s[end-1] != ']' {
-			continue
+			continue // a collection can only end at a closing bracket
 		}
+
 		var part yaml.Node
 		err := yaml.Unmarshal([]byte(s[start:end]), &part)
 		if err == nil && sameData(&part, node) {
@@ -77,18 +83,22 @@ func (s source) span(node *yaml.Node) (start, end int) {
 	return start, -1
 }
 
-// itemLines returns the first and the last line of an item of a list with dashes.
+// itemLines returns the first and the last line of an item in a block-style list.
 func (s source) itemLines(item *yaml.Node) (first, last int) {
+	// The dash may be on an earlier line than the item's content.
 	first = item.Line
 	for first > 1 && !strings.HasPrefix(strings.TrimSpace(s.line(first)), "-") {
 		first--
 	}
+
+	// The item continues for as long as lines are indented more than its dash.
 	last = first
 	for line, count := first+1, s.lineCount(); line <= count; line++ {
-		deeper := s.indent(line) > s.indent(first)
+		isDeeper := s.indent(line) > s.indent(first)
 		switch {
-		case s.isBlank(line) || s.isComment(line) && !deeper:
-		case deeper:
+		case s.isBlank(line) || s.isComment(line) && !isDeeper:
+			// Such a line belongs to the item only if more of the item follows.
+		case isDeeper:
 			last = line
 		default:
 			return first, last
@@ -97,15 +107,16 @@ func (s source) itemLines(item *yaml.Node) (first, last int) {
 	return first, last
 }
 
-// document returns the offsets of the document that a node is in, with its opening dashes.
+// document returns the start and end offsets of the document that contains node, including its
+// opening "---".
 func (s source) document(node *yaml.Node) (start, end int) {
-	number, offset := 0, 0
+	lineNumber, offset := 0, 0
 	for line := range strings.Lines(string(s)) {
-		number++
+		lineNumber++
 		opens, closes := isMarker(line, "---"), isMarker(line, "...")
-		if opens && number <= node.Line {
+		if opens && lineNumber <= node.Line {
 			start = offset
-		} else if (opens || closes) && number > node.Line {
+		} else if (opens || closes) && lineNumber > node.Line {
 			break
 		}
 		offset += len(line)
@@ -113,12 +124,14 @@ func (s source) document(node *yaml.Node) (start, end int) {
 	return start, offset
 }
 
-// isMarker reports whether a line begins with the word that opens or closes a document. No scalar can have such a line.
+// isMarker reports whether line begins with marker, "---" or "...", as a whole word. YAML forbids
+// such lines inside scalars, so a match is always a document boundary.
 func isMarker(line, marker string) bool {
 	return strings.HasPrefix(line, marker) && strings.Fields(line)[0] == marker
 }
 
-// withLines returns the text with whole lines inserted at the start of a line, or at its end.
+// withLines returns the text with whole lines inserted at offset, which must be the start of a line
+// or the end of the text.
 func (s source) withLines(offset int, lines string) string {
 	if offset > 0 && s[offset-1] != '\n' {
 		lines = "\n" + lines
@@ -131,7 +144,8 @@ func (s source) withoutLines(first, last int) string {
 	return string(s[:s.lineStart(first)] + s[s.lineStart(last+1):])
 }
 
-// indented returns lines with spaces before each, and a line feed after each.
+// indented returns lines with each line indented by the given number of spaces and ended by a line
+// feed.
 func indented(lines string, spaces int) string {
 	var text strings.Builder
 	for line := range strings.Lines(lines) {
