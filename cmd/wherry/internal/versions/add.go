@@ -19,7 +19,8 @@ import (
 	"github.com/wherry-dev/wherry/cmd/wherry/internal/scaffold"
 )
 
-// Add adds a version to a kind, as a copy of the stored one. That stays the version that is stored and reconciled.
+// Add adds a version to a kind, as a copy of the stored version. It does not change which version
+// is stored and reconciled.
 type Add struct {
 	Kind, Version string
 	Group         string // needed only if several groups have the kind
@@ -33,21 +34,24 @@ func (a Add) Apply(_ context.Context, p *project.Project) (result change.Result,
 	if err != nil {
 		return result, err
 	}
-	if _, lacks := p.Config.Version(kind, a.Version); lacks == nil {
+	if _, lookupErr := p.Config.Version(kind, a.Version); lookupErr == nil {
 		return result, fmt.Errorf("%s has the version %s already: choose another", a.Kind, a.Version)
 	}
 	stored, err := p.Stored(kind)
 	if err != nil {
 		return result, err
 	}
+
 	spoke := resource.Resource{GVK: hub.GVK, Plural: hub.Plural, API: hub.API}
 	spoke.Version = a.Version
-	added := addition{p, withSample(p, stored), withSample(p, spoke)}
-	added.spoke.Hub = hub.Version
-	err = inOrder(added.copyTypes, added.addSampleAndTest, added.addConversion)
+	add := addition{p, withSample(p, stored), withSample(p, spoke)}
+	add.spoke.Hub = hub.Version
+	err = inOrder(add.copyTypes, add.addSampleAndTest, add.addConversion)
 	if err != nil {
 		return result, err
 	}
+
+	// The kind's second version also needs the conversion webhook to be set up.
 	if !hub.HasConversionWebhook() {
 		advice, err := addHub(p, p.Values(hub))
 		if err != nil {
@@ -55,10 +59,13 @@ func (a Add) Apply(_ context.Context, p *project.Project) (result change.Result,
 		}
 		result.Advice = append(result.Advice, advice)
 	}
+
 	result.Advice = append(result.Advice,
-		fmt.Sprintf("If you change the fields of %s, convert them in %s.", a.Version, added.spoke.ConversionFile()),
+		fmt.Sprintf("If you change the fields of %s, convert them in %s.", a.Version, add.spoke.ConversionFile()),
 		"Deploy this release on its own. A GitOps tool can get stuck if the same release also promotes the version.",
 		fmt.Sprintf("When %s is ready to be stored, run: wherry promote %s %[1]s", a.Version, hub.Kind)+p.Config.GroupFlag(hub))
+
+	// Record merges the new spoke with those that the hub's entry already lists.
 	hub.Webhooks = &resource.Webhooks{WebhookVersion: "v1", Conversion: true, Spoke: []string{a.Version}}
 	err = p.Config.Record(hub)
 	if err != nil {
@@ -78,7 +85,7 @@ func inOrder(steps ...func() error) error {
 	return nil
 }
 
-// An addition writes the files of a new version.
+// An addition writes the files of a new version, spoke, by copying those of the stored version.
 type addition struct {
 	p             *project.Project
 	stored, spoke project.Values
@@ -89,11 +96,11 @@ func (a addition) copyTypes() error {
 	if err != nil {
 		return err
 	}
-	types, err := a.p.TypesFile(a.stored)
+	typesFile, err := a.p.TypesFile(a.stored)
 	if err != nil {
 		return err
 	}
-	return a.copyFile(types.Name, a.spoke.TypesFile())
+	return a.copyFile(typesFile.Name, a.spoke.TypesFile())
 }
 
 func (a addition) addSampleAndTest() error {
@@ -104,8 +111,10 @@ func (a addition) addSampleAndTest() error {
 	return project.Render(a.p, a.spoke, "spoke_test")
 }
 
+// addConversion writes the conversion between the new version and the hub.
 func (a addition) addConversion() (err error) {
-	// The new version has the fields of the stored one, so it needs the same conversion.
+	// The new version has the same fields as the stored one. So if the stored version is a spoke
+	// with a hand-written conversion, the new one needs a copy of that.
 	if a.stored.Version != a.spoke.Hub && project.HandWritten(a.p, a.stored.ConversionFile(), a.stored, "spoke") {
 		err = a.copyFile(a.stored.ConversionFile(), a.spoke.ConversionFile())
 	} else {
@@ -114,6 +123,8 @@ func (a addition) addConversion() (err error) {
 	if err != nil {
 		return err
 	}
+
+	// Add the helper copyFields if the conversion calls it and the package lacks it.
 	text, err := a.p.Files.Read(a.spoke.ConversionFile())
 	if err != nil || a.p.Files.Has(a.spoke.CopyFieldsFile()) || !bytes.Contains(text, []byte("copyFields(")) {
 		return err
@@ -121,47 +132,55 @@ func (a addition) addConversion() (err error) {
 	return project.Render(a.p, a.spoke, "copyfields")
 }
 
-// copyFile copies a Go file of the stored version into the package of the new one. What it uses from other files stays shared, except
-// for the kind's types and what each version has of its own.
+// copyFile copies a Go file of the stored version into the package of the new version.
+//
+// Where the file uses declarations from other files of its package, the copy imports them from the
+// stored version. The exceptions are the files that each version has for itself: the kind's types,
+// groupversion_info.go and conversion.go.
 func (a addition) copyFile(name, newName string) error {
 	files, err := a.p.GoFolder(a.stored.APIFolder())
 	if err != nil {
 		return err
 	}
-	types, err := a.p.TypesFile(a.stored)
+	typesFile, err := a.p.TypesFile(a.stored)
 	if err != nil {
 		return err
 	}
-	inEachVersion := []string{types.Name, a.stored.GroupFile(), a.stored.CopyFieldsFile()}
-	shared := slices.DeleteFunc(gosource.Uses(files), func(u gosource.Use) bool {
-		return u.File != name || !u.TopLevel || slices.Contains(inEachVersion, u.DeclaredIn)
+
+	perVersionFiles := []string{typesFile.Name, a.stored.GroupFile(), a.stored.CopyFieldsFile()}
+	sharedUses := slices.DeleteFunc(gosource.Uses(files), func(u gosource.Use) bool {
+		return u.File != name || !u.TopLevel || slices.Contains(perVersionFiles, u.DeclaredIn)
 	})
-	if i := slices.IndexFunc(shared, func(u gosource.Use) bool { return !token.IsExported(u.Name) }); i >= 0 {
+	if i := slices.IndexFunc(sharedUses, func(u gosource.Use) bool { return !token.IsExported(u.Name) }); i >= 0 {
 		return fmt.Errorf("%s uses %s, which its copy in %s cannot reach: export it, or move it into that file",
-			name, shared[i].Name, a.spoke.Version)
+			name, sharedUses[i].Name, a.spoke.Version)
 	}
+
 	file, err := a.p.ReadGo(name)
 	if err != nil {
 		return err
 	}
 	a.p.Files.SaveLike(newName, name)
 	return inOrder(
-		func() error { return file.Qualify(shared, a.stored.Alias, a.stored.APIPackage()) },
+		func() error { return file.Qualify(sharedUses, a.stored.Alias, a.stored.APIPackage()) },
 		func() error { return file.SetPackage(a.spoke.Version) },
 		func() error { return file.Unmark(a.stored.Kind, project.StorageMarker) },
 		func() error { return a.p.CreateGo(newName, file) },
 	)
 }
 
-// addHub makes the only version of a kind the one that is stored and that others are converted to.
+// addHub makes the only version of a kind its stored version and its hub, and sets up the
+// conversion webhook.
 func addHub(p *project.Project, hub project.Values) (advice string, err error) {
 	if len(p.Config.Versions(hub.GroupKind())) > 1 {
 		return "", errWithoutConversion(hub.Kind)
 	}
+
 	err = editTypes(p, hub, func(file *gosource.File) error { return file.Mark(hub.Kind, project.StorageMarker) })
 	if err != nil {
 		return "", err
 	}
+
 	hub.HasCARole = p.HasCARole()
 	err = project.Render(p, hub, "hub", "converting")
 	if err != nil {

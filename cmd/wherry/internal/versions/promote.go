@@ -23,8 +23,9 @@ const (
 	addToScheme       = "AddToScheme"
 )
 
-// Promote makes a version of a kind the one that is stored, and that the project's code uses. The version that was stored is marked as
-// deprecated. Code that no longer compiles is reported, and is no failure.
+// Promote makes a version of a kind the stored version, and switches the project's code to it. The
+// previous stored version is marked as deprecated. Code that no longer compiles is reported, but
+// does not make the command fail.
 type Promote struct {
 	Kind, Version string
 	Group         string // needed only if several groups have the kind
@@ -38,41 +39,45 @@ func (v Promote) Apply(_ context.Context, p *project.Project) (result change.Res
 	if err != nil {
 		return result, err
 	}
-	migrate := "wherry migrate-storage " + from.Kind + p.Config.GroupFlag(from)
+
+	migrateCommand := "wherry migrate-storage " + from.Kind + p.Config.GroupFlag(from)
 	to, err := p.Config.Version(kind, v.Version)
 	switch {
 	case err != nil:
 		return result, fmt.Errorf("%w: add it with wherry add version", err)
 	case from.Version == v.Version:
-		return result, fmt.Errorf("%s is the stored version of %s already: deploy, and run %s", v.Version, v.Kind, migrate)
+		return result, fmt.Errorf("%s is the stored version of %s already: deploy, and run %s", v.Version, v.Kind, migrateCommand)
 	case !slices.ContainsFunc(p.Config.Versions(kind), resource.Resource.HasConversionWebhook):
 		return result, errWithoutConversion(v.Kind)
 	}
+
 	m := promotion{p, withSample(p, from), withSample(p, to), to.HasDefaultingWebhook() || to.HasValidationWebhook()}
 	err = inOrder(m.moveMarkers, m.swapTests, m.switchCode, m.updateReadme)
 	if err != nil {
 		return result, err
 	}
-	onPaths, err := m.switchWebhookMarkers()
+
+	pathAdvice, err := m.switchWebhookMarkers()
 	if err != nil {
 		return result, err
 	}
-	onWebhooks, err := m.moveWebhooks()
+	webhookAdvice, err := m.moveWebhooks()
 	if err != nil {
 		return result, err
 	}
-	onSchemes, err := m.incompleteSchemes()
+	schemeAdvice, err := m.incompleteSchemes()
 	if err != nil {
 		return result, err
 	}
-	onSamples, err := swapSamples(p, m.from, m.to)
+	sampleAdvice, err := swapSamples(p, m.from, m.to)
 	if err != nil {
 		return result, err
 	}
-	done := fmt.Sprintf("%s is stored as %s from the next deployment on, and %s is deprecated.", v.Kind, v.Version, from.Version)
+
+	summary := fmt.Sprintf("%s is stored as %s from the next deployment on, and %s is deprecated.", v.Kind, v.Version, from.Version)
 	result = change.Result{
-		Advice:     []string{onPaths, onWebhooks, onSchemes, onSamples, done},
-		Next:       "make test, deploy, and then: " + migrate,
+		Advice:     []string{pathAdvice, webhookAdvice, schemeAdvice, sampleAdvice, summary},
+		Next:       "make test, deploy, and then: " + migrateCommand,
 		LeftToUser: "These places do not compile with " + v.Version + ". Correct them first:",
 	}
 	return result, p.Config.Edit(func(all []resource.Resource) []resource.Resource {
@@ -84,10 +89,12 @@ func (v Promote) Apply(_ context.Context, p *project.Project) (result change.Res
 type promotion struct {
 	p        *project.Project
 	from, to project.Values
-	// keepWebhooks is set if both versions have admission webhooks of their own.
+	// keepWebhooks is set if the promoted version already has admission webhooks. Those of the old
+	// version are then left as they are.
 	keepWebhooks bool
 }
 
+// moveMarkers marks the old version as deprecated, and the promoted version as stored.
 func (m promotion) moveMarkers() error {
 	err := m.replaceMarker(m.from, project.StorageMarker, deprecationMarker)
 	if err != nil {
@@ -96,22 +103,23 @@ func (m promotion) moveMarkers() error {
 	return m.replaceMarker(m.to, deprecationMarker, project.StorageMarker)
 }
 
-func (m promotion) replaceMarker(v project.Values, old, with string) error {
+func (m promotion) replaceMarker(v project.Values, oldMarker, newMarker string) error {
 	return editTypes(m.p, v, func(file *gosource.File) error {
-		err := file.Unmark(v.Kind, old)
+		err := file.Unmark(v.Kind, oldMarker)
 		if err != nil {
 			return err
 		}
-		return file.Mark(v.Kind, with)
+		return file.Mark(v.Kind, newMarker)
 	})
 }
 
-// updateReadme corrects the place where the README tells its reader to edit the fields.
+// updateReadme updates the path of the types file, which the README tells its reader to edit.
 func (m promotion) updateReadme() error {
 	const name = "README.md"
 	if !m.p.Files.Has(name) {
 		return nil
 	}
+
 	text, err := m.p.Files.Read(name)
 	if err != nil {
 		return err
@@ -120,46 +128,54 @@ func (m promotion) updateReadme() error {
 	return nil
 }
 
-// swapTests has the old version test the conversion, because an object of the stored version is not converted. Without a sample for
-// that, the test of the promoted version stays.
+// swapTests replaces the conversion test of the promoted version with one for the old version,
+// because objects of the stored version are not converted.
+//
+// The promoted version keeps its test if the user has edited it, or if the old version has neither
+// a test nor the sample that a new test needs.
 func (m promotion) swapTests() error {
 	hasTest, hasSample := m.p.Files.Has(m.from.ConversionTest()), m.p.Files.Has(m.from.SampleFile())
 	if (hasTest || hasSample) && !project.HandWritten(m.p, m.to.ConversionTest(), m.to, "spoke_test") {
 		m.p.Files.Remove(m.to.ConversionTest())
 	}
+
 	if hasTest || !hasSample {
 		return nil
 	}
 	return project.Render(m.p, m.from, "spoke_test")
 }
 
-// movable are the names of the old package that the new one has too.
+// movable holds the identifiers that both API packages declare, so that code can switch from the
+// old package to the new one.
 type movable struct {
-	ofKind   []string
-	unshared []string // those of ofKind that no other kind uses
-	ofGroup  []string // such as AddToScheme
+	ofKind   []string // declared in the kind's types file
+	unshared []string // the subset of ofKind that no other kind uses, and the kind itself
+	ofGroup  []string // declared in groupversion_info.go, such as AddToScheme
 }
 
 func (m promotion) movableNames() (names movable, err error) {
-	files, err := m.p.GoFolder(m.from.APIFolder())
+	oldFiles, err := m.p.GoFolder(m.from.APIFolder())
 	if err != nil {
 		return names, err
 	}
-	promoted, err := m.p.GoFolder(m.to.APIFolder())
+	newFiles, err := m.p.GoFolder(m.to.APIFolder())
 	if err != nil {
 		return names, err
 	}
-	types, err := m.p.TypesFile(m.from)
+	typesFile, err := m.p.TypesFile(m.from)
 	if err != nil {
 		return names, err
 	}
-	inBoth := func(file *gosource.File) []string {
+
+	// commonNames returns the names in a file of the old package that the new one declares too.
+	commonNames := func(file *gosource.File) []string {
 		return slices.DeleteFunc(file.Declarations(), func(name string) bool {
-			return !slices.ContainsFunc(promoted, func(other *gosource.File) bool { return slices.Contains(other.Declarations(), name) })
+			return !slices.ContainsFunc(newFiles, func(other *gosource.File) bool { return slices.Contains(other.Declarations(), name) })
 		})
 	}
-	uses := gosource.Uses(files)
-	names = movable{ofKind: inBoth(types), ofGroup: inBoth(named(files, m.from.GroupFile()))}
+
+	uses := gosource.Uses(oldFiles)
+	names = movable{ofKind: commonNames(typesFile), ofGroup: commonNames(findFile(oldFiles, m.from.GroupFile()))}
 	names.unshared = slices.DeleteFunc(slices.Clone(names.ofKind), func(name string) bool {
 		inOtherKind := func(u gosource.Use) bool { return u.Name == name && strings.HasSuffix(u.File, "_types.go") }
 		return name != m.from.Kind && slices.ContainsFunc(uses, inOtherKind)
@@ -167,15 +183,16 @@ func (m promotion) movableNames() (names movable, err error) {
 	return names, nil
 }
 
-// named returns the file of this name, or nil.
-func named(files []*gosource.File, name string) *gosource.File {
+// findFile returns the file with the given name, or nil.
+func findFile(files []*gosource.File, name string) *gosource.File {
 	if i := slices.IndexFunc(files, func(file *gosource.File) bool { return file.Name == name }); i >= 0 {
 		return files[i]
 	}
 	return nil
 }
 
-// switchCode has all code use the new version, except for the API packages and the tests of single versions.
+// switchCode switches the project's Go files to the new version, except for those that staysAsItIs
+// excludes.
 func (m promotion) switchCode() error {
 	names, err := m.movableNames()
 	if err != nil {
@@ -185,6 +202,7 @@ func (m promotion) switchCode() error {
 	if err != nil {
 		return err
 	}
+
 	for _, file := range files {
 		if m.staysAsItIs(file.Name) {
 			continue
@@ -201,10 +219,13 @@ func (m promotion) switchCode() error {
 	return nil
 }
 
+// isOfKind reports whether a file is named after the kind, as backup_controller.go is.
 func (m promotion) isOfKind(name string) bool {
 	return strings.HasPrefix(path.Base(name), m.from.Lower+"_") || strings.HasPrefix(path.Base(name), m.from.FileName()+"_")
 }
 
+// staysAsItIs reports whether a file is tied to a particular version, and so must not be switched.
+// That applies to conversion tests, API packages and, with keepWebhooks, webhooks.
 func (m promotion) staysAsItIs(name string) bool {
 	testsOneVersion := slices.ContainsFunc(m.p.Config.Versions(m.from.GroupKind()), func(r resource.Resource) bool {
 		return m.p.Values(r).ConversionTest() == name
@@ -212,49 +233,61 @@ func (m promotion) staysAsItIs(name string) bool {
 	return testsOneVersion || strings.HasPrefix(name, "api/") || m.keepWebhooks && strings.HasPrefix(name, "internal/webhook/")
 }
 
-// switchPackage has a file take the names of the kind from the new package. The names of the group, such as AddToScheme, follow unless
-// the file may still need the old package. In that case, the new one is registered beside it.
+// switchPackage redirects a file's references to the kind from the old API package to the new one.
+//
+// Group-level names, such as AddToScheme, are redirected too, unless the file may still need the
+// old package. In that case, the file adds both packages to its scheme.
 func (m promotion) switchPackage(file *gosource.File, names movable) error {
-	// A type that another kind has too is that kind's, outside of the files of this one.
-	moving := names.unshared
+	// A type that is shared with another kind moves only in the files named after this kind.
+	// Elsewhere it is assumed to be used for the other kind.
+	namesToMove := names.unshared
 	if m.isOfKind(file.Name) {
-		moving = names.ofKind
+		namesToMove = names.ofKind
 	}
-	moves := func(ref gosource.Reference) bool {
-		return slices.Contains(moving, ref.Name) || slices.Contains(names.ofGroup, ref.Name) && isVersionOf(ref, m.from)
+	shouldMove := func(ref gosource.Reference) bool {
+		return slices.Contains(namesToMove, ref.Name) || slices.Contains(names.ofGroup, ref.Name) && isVersionOf(ref, m.from)
 	}
+
+	// Find out whether the file uses the old package for this kind, for anything else, or both.
 	usesKind, usesOthers := false, false
 	for _, ref := range file.References(m.from.APIPackage()) {
-		if moves(ref) {
+		if shouldMove(ref) {
 			usesKind = true
 		} else if !slices.Contains(names.ofGroup, ref.Name) || m.namesOtherKind(ref) {
 			usesOthers = true
 		}
 	}
-	similar := strings.Replace(file.ImportName(m.from.APIPackage()), m.from.Version, m.to.Version, 1)
+
+	similarAlias := strings.Replace(file.ImportName(m.from.APIPackage()), m.from.Version, m.to.Version, 1)
 	move := gosource.Move{From: m.from.APIPackage(), To: m.to.APIPackage()}
-	move.As = file.ChooseImportName(move.To, similar, m.to.Alias, "api"+m.to.Version)
+	move.As = file.ChooseImportName(move.To, similarAlias, m.to.Alias, "api"+m.to.Version)
+
 	registersNew := slices.ContainsFunc(file.References(move.To), func(ref gosource.Reference) bool { return ref.Name == addToScheme })
 	switch {
 	case registersNew || usesOthers && !usesKind:
+		// The file already registers the new package, or does not need it.
 	case usesKind && !usesOthers:
-		moving = slices.Concat(moving, names.ofGroup)
-	default: // it uses several kinds, or builds a scheme for other files
+		// The file no longer needs the old package. This also widens shouldMove.
+		namesToMove = slices.Concat(namesToMove, names.ofGroup)
+	default:
+		// The file uses several kinds, or builds a scheme for other files.
 		err := file.Repeat(move, addToScheme)
 		if err != nil {
 			return err
 		}
 	}
-	return file.Redirect(move, moves)
+	return file.Redirect(move, shouldMove)
 }
 
-// namesOtherKind reports whether a reference is like SchemeGroupVersion.WithKind("Other").
+// namesOtherKind reports whether ref names another kind of the group, as in
+// SchemeGroupVersion.WithKind("Other").
 func (m promotion) namesOtherKind(ref gosource.Reference) bool {
 	return slices.ContainsFunc(m.p.Config.InGroup(m.from.Group), func(r resource.Resource) bool {
 		return r.Kind != m.from.Kind && isVersionOf(ref, m.p.Values(r))
 	})
 }
 
+// switchSample makes file refer to the sample of the new version, if there is one.
 func (m promotion) switchSample(file *gosource.File) error {
 	if !m.p.Files.Has(m.to.SampleFile()) {
 		return nil

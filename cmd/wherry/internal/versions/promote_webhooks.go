@@ -16,17 +16,18 @@ import (
 
 const webhookMarker = "webhook"
 
-// calls reports whether the marker of a webhook names this version of the kind.
-func calls(marker gosource.Marker, v project.Values) bool {
+// matchesVersion reports whether a webhook marker applies to v's group, version and resource, or to
+// one of its subresources.
+func matchesVersion(marker gosource.Marker, v project.Values) bool {
 	forKind := slices.ContainsFunc(marker.Values("resources"), func(name string) bool { return strings.HasPrefix(name+"/", v.Plural+"/") })
 	return forKind && slices.Contains(marker.Values("groups"), v.Group) && slices.Contains(marker.Values("versions"), v.Version)
 }
 
-// switchWebhookMarkers changes the version of the kind's admission webhooks, and the paths that are made from it. The advice lists the
-// manifests that have a former path.
+// switchWebhookMarkers updates the version in the markers of the kind's admission webhooks, and in
+// the URL paths derived from it. The advice lists the user's manifests that still have an old path.
 //
-// The names stay. cert-manager's injector co-owns each webhook by its name, so a server-side apply would leave an invalid stub
-// under the old one.
+// The names of the webhooks do not change. cert-manager's CA injector co-owns each webhook by name,
+// so after a rename, server-side apply would leave an invalid stub under the old name.
 func (m promotion) switchWebhookMarkers() (advice string, err error) {
 	manifests, err := readManifests(m.p)
 	if err != nil {
@@ -36,16 +37,19 @@ func (m promotion) switchWebhookMarkers() (advice string, err error) {
 	if err != nil {
 		return "", err
 	}
-	var outdated []string
+
+	// switchValue returns the new value, and also notes the manifests that mention a changed path.
+	var stalePaths []string
 	switchValue := func(marker gosource.Marker, key, value string) string {
-		switched := m.switchedValue(marker, key, value)
+		newValue := m.switchedValue(marker, key, value)
 		for name, text := range manifests {
-			if key == "path" && switched != value && hasWord(string(text), strings.TrimPrefix(value, "/")) {
-				outdated = append(outdated, name+": "+value+" is now "+switched)
+			if key == "path" && newValue != value && hasWord(string(text), strings.TrimPrefix(value, "/")) {
+				stalePaths = append(stalePaths, name+": "+value+" is now "+newValue)
 			}
 		}
-		return switched
+		return newValue
 	}
+
 	for _, file := range slices.DeleteFunc(files, func(file *gosource.File) bool { return m.staysAsItIs(file.Name) }) {
 		err := file.EditMarkers(webhookMarker, switchValue)
 		if err != nil {
@@ -53,56 +57,63 @@ func (m promotion) switchWebhookMarkers() (advice string, err error) {
 		}
 		m.p.Files.Write(file.Name, file.Bytes())
 	}
-	return change.Listing("These files have the former path of a webhook. Correct them before you deploy:", outdated), nil
+	return change.Listing("These files have the former path of a webhook. Correct them before you deploy:", stalePaths), nil
 }
 
-// switchedValue returns what a value in the marker of a webhook is for the new version.
+// switchedValue returns the value that an argument of a webhook marker has after the promotion.
 func (m promotion) switchedValue(marker gosource.Marker, key, value string) string {
-	if !calls(marker, m.from) {
+	if !matchesVersion(marker, m.from) {
 		return value
 	}
-	// Any other path is in the Go code too.
-	prefix, usualPath := strings.CutSuffix(value, "-"+m.from.Version+"-"+m.from.Lower)
+
+	// Change a path only if it has the default form. A custom path also appears in the Go code, and
+	// the two must keep matching.
+	prefix, isDefaultPath := strings.CutSuffix(value, "-"+m.from.Version+"-"+m.from.Lower)
 	switch {
 	case key == "versions" && value == m.from.Version:
 		return m.to.Version
-	case key == "path" && usualPath:
+	case key == "path" && isDefaultPath:
 		return prefix + "-" + m.to.Version + "-" + m.to.Lower
 	}
 	return value
 }
 
-// moveWebhooks moves the kind's admission webhooks to the folder of the new version. They stay where they are if they share code
-// with other files there: they work in any folder.
+// moveWebhooks moves the kind's admission webhooks to the directory of the new version. If they
+// share code with other files in the old directory, it returns advice instead. That is harmless,
+// because webhooks work in any directory.
 func (m promotion) moveWebhooks() (advice string, err error) {
 	files, err := m.p.GoFolder(m.from.WebhookFolder())
 	if err != nil || m.keepWebhooks {
 		return "", err
 	}
+
 	if slices.ContainsFunc(gosource.Uses(files), func(u gosource.Use) bool { return m.isOfKind(u.File) != m.isOfKind(u.DeclaredIn) }) {
 		return fmt.Sprintf("The webhooks use %s, but stay in %s: they share code with other files there.",
 			m.to.Version, m.from.WebhookFolder()), nil
 	}
-	var moved []string
+
+	var movedNames []string
 	for _, file := range files {
 		if !m.isOfKind(file.Name) {
 			continue
 		}
-		moved = append(moved, file.Declarations()...)
+		movedNames = append(movedNames, file.Declarations()...)
 		err := m.moveWebhookFile(file)
 		if err != nil {
 			return "", err
 		}
 	}
-	return "", m.followWebhooks(moved)
+	return "", m.followWebhooks(movedNames)
 }
 
+// moveWebhookFile moves one file, and updates its package clause and package comment.
 func (m promotion) moveWebhookFile(file *gosource.File) error {
 	name := path.Join(m.to.WebhookFolder(), path.Base(file.Name))
 	pkg := m.to.Version
 	if strings.HasSuffix(file.Package(), "_test") {
 		pkg += "_test"
 	}
+
 	m.p.Files.Remove(file.Name)
 	m.p.Files.SaveLike(name, file.Name)
 	return inOrder(
@@ -117,16 +128,17 @@ func (m promotion) moveWebhookFile(file *gosource.File) error {
 	)
 }
 
-// followWebhooks has all code take the moved names from the folder of the new version.
-func (m promotion) followWebhooks(moved []string) error {
+// followWebhooks redirects all references to movedNames to the webhook package of the new version.
+func (m promotion) followWebhooks(movedNames []string) error {
 	files, err := m.p.GoFiles()
 	if err != nil {
 		return err
 	}
+
 	for _, file := range files {
 		move := gosource.Move{From: m.from.WebhookPackage(), To: m.to.WebhookPackage()}
 		move.As = file.ChooseImportName(move.To, m.to.WebhookAlias())
-		err := file.Redirect(move, func(ref gosource.Reference) bool { return slices.Contains(moved, ref.Name) })
+		err := file.Redirect(move, func(ref gosource.Reference) bool { return slices.Contains(movedNames, ref.Name) })
 		if err != nil {
 			return err
 		}

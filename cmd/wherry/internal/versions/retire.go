@@ -19,11 +19,12 @@ import (
 	"github.com/wherry-dev/wherry/cmd/wherry/internal/project"
 )
 
-// Retire removes a version of a kind. It refuses the stored version, and one that is still used. It leaves a copy of what it removes in
-// the folder bin.
+// Retire removes a version of a kind. It fails for the stored version, and for a version that the
+// project still uses. It saves a copy of the version's files in the bin directory.
 //
-// The CRD keeps its conversion webhook even if one version is left. The operator owns the field caBundle in it, so the API server would
-// refuse a manifest without the rest.
+// The CRD keeps its conversion webhook even if only one version is left. The operator owns the
+// field caBundle, which would remain if a manifest dropped the other conversion settings. The API
+// server would then reject that manifest.
 type Retire struct {
 	Kind, Version string
 	Group         string // needed only if several groups have the kind
@@ -45,15 +46,18 @@ func (v Retire) Apply(_ context.Context, p *project.Project) (result change.Resu
 		return result, fmt.Errorf("%s is the stored version of %s: make another one the stored version first, with wherry promote",
 			v.Version, v.Kind)
 	}
+
 	r := &retirement{p: p, old: withSample(p, old), stored: withSample(p, stored), wasHub: old.HasConversionWebhook()}
 	err = inOrder(r.findFiles, r.checkUnused, r.removeFiles, r.moveHub, r.removeCopyFields, r.removePackage)
 	if err != nil {
 		return result, err
 	}
-	migrate := "wherry migrate-storage " + old.Kind + p.Config.GroupFlag(old)
+
+	migrateCommand := "wherry migrate-storage " + old.Kind + p.Config.GroupFlag(old)
 	result.Advice = append(r.advice, "This operator cannot read objects that are stored as "+v.Version+".",
-		fmt.Sprintf("So in each cluster, deploy a release that stores %s and run %s before you deploy this one.", stored.Version, migrate))
-	result.Next = "make test, deploy, and once more, for what clients have written in " + v.Version + " meanwhile: " + migrate
+		fmt.Sprintf("So in each cluster, deploy a release that stores %s and run %s before you deploy this one.",
+			stored.Version, migrateCommand))
+	result.Next = "make test, deploy, and once more, for what clients have written in " + v.Version + " meanwhile: " + migrateCommand
 	return result, p.Config.Edit(func(all []resource.Resource) []resource.Resource { return withoutEntry(all, old, stored.GVK) })
 }
 
@@ -61,37 +65,41 @@ func (v Retire) Apply(_ context.Context, p *project.Project) (result change.Resu
 type retirement struct {
 	p           *project.Project
 	old, stored project.Values
-	wasHub      bool
+	wasHub      bool // whether old is the hub
 
-	own    []string // the files that go with the version
-	advice []string
+	ownFiles []string // the files that are removed with the version
+	advice   []string
 }
 
-// findFiles fills own. If the version is the hub, the stored one takes over, and loses its conversion.
+// findFiles fills r.ownFiles. It fails if the version's types file also declares another kind.
 func (r *retirement) findFiles() error {
-	types, err := r.p.TypesFile(r.old)
+	typesFile, err := r.p.TypesFile(r.old)
 	if err != nil {
 		return err
 	}
+
 	for _, other := range r.p.Config.InGroup(r.old.Group) {
-		if other.Version == r.old.Version && other.Kind != r.old.Kind && slices.Contains(types.Declarations(), other.Kind) {
-			return fmt.Errorf("%s declares the kind %s too: move that to a file of its own first", types.Name, other.Kind)
+		if other.Version == r.old.Version && other.Kind != r.old.Kind && slices.Contains(typesFile.Declarations(), other.Kind) {
+			return fmt.Errorf("%s declares the kind %s too: move that to a file of its own first", typesFile.Name, other.Kind)
 		}
 	}
-	names := []string{types.Name, r.old.ConversionFile(), r.old.ConversionTest(), r.old.SampleFile()}
+
+	names := []string{typesFile.Name, r.old.ConversionFile(), r.old.ConversionTest(), r.old.SampleFile()}
 	if r.wasHub {
+		// The stored version becomes the hub, so its conversion to the old hub is removed too.
 		names = append(names, r.stored.ConversionFile())
 	}
-	r.own = slices.DeleteFunc(names, func(name string) bool { return !r.p.Files.Has(name) })
+	r.ownFiles = slices.DeleteFunc(names, func(name string) bool { return !r.p.Files.Has(name) })
 	return nil
 }
 
-// checkUnused returns an error that names the places that need the version.
+// checkUnused returns an error that lists the places that still use the version, if there are any.
 func (r *retirement) checkUnused() error {
-	places, err := search{r.p, r.old, r.own}.uses()
+	places, err := search{r.p, r.old, r.ownFiles}.uses()
 	if err != nil {
 		return err
 	}
+
 	title := fmt.Sprintf("%s %s is still used; change or remove these places first:", r.old.Kind, r.old.Version)
 	inConversion := func(place string) bool { return strings.Contains(place, "/"+path.Base(r.old.ConversionFile())+":") }
 	if r.wasHub && slices.ContainsFunc(places, inConversion) {
@@ -101,12 +109,15 @@ func (r *retirement) checkUnused() error {
 	return change.Refusal(title, places)
 }
 
-// removeFiles removes the version's own files, and keeps a copy: they may have work that is in no commit.
+// removeFiles removes r.ownFiles. It archives them first, because they may hold uncommitted work.
 func (r *retirement) removeFiles() error {
 	err := retireSample(r.p, r.old, r.stored)
 	if err != nil {
 		return err
 	}
+
+	// Find the files that the user has edited, to point them out. The old version's conversion came
+	// from either the spoke or the hub template, so it is edited if it matches neither.
 	handWritten := func(name string, v project.Values, template string) bool {
 		return project.HandWritten(r.p, name, v, template)
 	}
@@ -115,8 +126,9 @@ func (r *retirement) removeFiles() error {
 		r.old.ConversionTest():    handWritten(r.old.ConversionTest(), r.old, "spoke_test"),
 		r.stored.ConversionFile(): handWritten(r.stored.ConversionFile(), r.stored, "spoke"),
 	}
+
 	var copies txtar.Archive
-	for _, name := range r.own {
+	for _, name := range r.ownFiles {
 		text, err := r.p.Files.Read(name)
 		if err != nil {
 			return err
@@ -126,20 +138,23 @@ func (r *retirement) removeFiles() error {
 	}
 	archive := "bin/retired-" + r.old.ObjectName() + "-" + r.old.Version + ".txt"
 	r.p.Files.Write(archive, txtar.Format(&copies))
-	ofUser := slices.DeleteFunc(slices.Clone(r.own), func(name string) bool { return !edited[name] })
-	r.advice = append(r.advice, change.Listing("Your own code in these files was removed:", ofUser),
+
+	editedFiles := slices.DeleteFunc(slices.Clone(r.ownFiles), func(name string) bool { return !edited[name] })
+	r.advice = append(r.advice, change.Listing("Your own code in these files was removed:", editedFiles),
 		archive+" has a copy of the types, the conversion, the test and the sample.")
 	return nil
 }
 
-// moveHub makes the stored version the hub, if the retired one was.
+// moveHub makes the stored version the hub, if the retired version was the hub.
 func (r *retirement) moveHub() error {
 	if !r.wasHub {
 		return nil
 	}
+
+	// The remaining spokes get a new hub. Update their comments, and ask the user to check them.
 	for _, other := range r.p.Config.Versions(r.old.GroupKind()) {
 		name := r.p.Values(other).ConversionFile()
-		if !r.p.Files.Has(name) { // such as those of the old and the new hub
+		if !r.p.Files.Has(name) { // removeFiles has removed the files of the old and the new hub
 			continue
 		}
 		r.advice = append(r.advice, fmt.Sprintf("%s is the hub now: check that %s fits its fields.", r.stored.Version, name))
@@ -150,10 +165,12 @@ func (r *retirement) moveHub() error {
 			return err
 		}
 	}
+
 	return project.Render(r.p, r.stored, "hub")
 }
 
-// removeCopyFields removes what the conversions of a package share, if none is left that uses it.
+// removeCopyFields removes the file with the conversion helper copyFields from the old and the
+// stored version's package, unless it is still used there or the user has edited it.
 func (r *retirement) removeCopyFields() error {
 	for _, v := range []project.Values{r.old, r.stored} {
 		files, err := r.p.GoFolder(v.APIFolder())
@@ -168,10 +185,13 @@ func (r *retirement) removeCopyFields() error {
 	return nil
 }
 
-// removePackage removes the version's package, and the statements that add it to a scheme, if nothing else is in it.
+// removePackage removes the version's API package, and the statements that add it to a scheme. If
+// the package still has other content, it stays, and the advice says so.
 func (r *retirement) removePackage() error {
-	// make generate writes this again, but would leave it as it is if no type is left.
+	// Always remove the deepcopy file. make generate writes it again if needed, but would leave a
+	// stale one in a package without types.
 	r.p.Files.Remove(r.old.APIFolder() + "/" + project.GeneratedPrefix + ".deepcopy.go")
+
 	files, err := r.p.GoFiles()
 	if err != nil {
 		return err
@@ -180,6 +200,7 @@ func (r *retirement) removePackage() error {
 		r.advice = append(r.advice, fmt.Sprintf("%s stays, because it has %s.", r.old.APIFolder(), strings.Join(rest, ", ")))
 		return nil
 	}
+
 	var places []string
 	for _, file := range files {
 		err := file.RemoveCalls(r.old.APIPackage(), addToScheme)
@@ -189,6 +210,8 @@ func (r *retirement) removePackage() error {
 		r.p.Files.Write(file.Name, file.Bytes())
 	}
 	r.p.Files.Remove(r.old.GroupFile())
+
+	// Any reference that remains would not compile.
 	for _, file := range files {
 		for _, ref := range file.References(r.old.APIPackage()) {
 			places = append(places, place(file.Name, ref.Line, ref.Name))
@@ -197,15 +220,20 @@ func (r *retirement) removePackage() error {
 	return change.Refusal("the package "+r.old.APIFolder()+" is still used; change or remove these places first:", places)
 }
 
-// restOfPackage returns what the version's package has besides the usual declarations of groupversion_info.go.
+// restOfPackage describes what the version's package contains besides the standard declarations of
+// groupversion_info.go.
 func (r *retirement) restOfPackage(files []*gosource.File) (rest []string) {
 	for _, file := range files {
 		if path.Dir(file.Name) == r.old.APIFolder() && file.Name != r.old.GroupFile() {
 			rest = append(rest, path.Base(file.Name))
 		}
 	}
-	usual := []string{"SchemeGroupVersion", "GroupVersion", "SchemeBuilder", addToScheme} // in the templates of Wherry and kubebuilder
-	if slices.ContainsFunc(named(files, r.old.GroupFile()).Declarations(), func(name string) bool { return !slices.Contains(usual, name) }) {
+
+	// These are the names that the templates of Wherry and kubebuilder declare.
+	standardNames := []string{"SchemeGroupVersion", "GroupVersion", "SchemeBuilder", addToScheme}
+	if slices.ContainsFunc(findFile(files, r.old.GroupFile()).Declarations(), func(name string) bool {
+		return !slices.Contains(standardNames, name)
+	}) {
 		rest = append(rest, "your declarations in "+path.Base(r.old.GroupFile()))
 	}
 	return rest

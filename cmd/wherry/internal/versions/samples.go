@@ -15,24 +15,31 @@ import (
 	"github.com/wherry-dev/wherry/cmd/wherry/internal/yamlsource"
 )
 
-// The samples of all versions are applied together, so their objects need different names, and the other objects in them, such as a
-// Secret, may stand in only one. The sample of the stored version has the names that the user gave, and those other objects. So the
-// tests, which read that sample, see the same after a promotion.
+// Each version of a kind has a sample file. Its "own" objects are those of that kind and version.
+// It may also have "other" objects, such as a Secret that they need.
+//
+// The samples of all versions are applied together. So the own objects need different names in each
+// sample, and each other object may appear in only one.
+//
+// The sample of the stored version always has the names that the user chose, and the other objects.
+// The tests read that sample, so they see the same objects after a promotion.
 
-// A sample is the file of one version.
+// A sample is the parsed sample file of the version v.
 type sample struct {
 	*yamlsource.File
 	v project.Values
 }
 
-// withSample returns the values of a version, with the name that the user has given its sample. That is the only file among the samples
-// whose objects of the project's group are all of this version and kind.
+// withSample is like p.Values, but also finds a sample that the user has renamed. If the usual file
+// is missing, it looks for one whose objects of r's group all have r's kind and version, and takes
+// that file if there is exactly one.
 func withSample(p *project.Project, r resource.Resource) project.Values {
 	v := p.Values(r)
 	if p.Files.Has(v.SampleFile()) {
 		return v
 	}
-	names, _ := p.Files.List(project.Samples) // what cannot be read is no sample
+
+	names, _ := p.Files.List(project.Samples) // treat an unreadable directory as empty
 	names = slices.DeleteFunc(names, func(name string) bool {
 		file, err := p.ReadYAML(name)
 		if err != nil || !isManifest(name) {
@@ -42,6 +49,7 @@ func withSample(p *project.Project, r resource.Resource) project.Values {
 		isOther := func(o yamlsource.Object) bool { return strings.HasPrefix(o.APIVersion, v.Group+"/") && !s.isOwn(o) }
 		return len(s.own()) == 0 || slices.ContainsFunc(s.Objects(), isOther)
 	})
+
 	if len(names) == 1 {
 		v.Sample = path.Base(names[0])
 	}
@@ -62,8 +70,9 @@ func (s sample) own() []yamlsource.Object {
 	return slices.DeleteFunc(s.Objects(), func(o yamlsource.Object) bool { return !s.isOwn(o) })
 }
 
-// removeOthers leaves only the own objects.
+// removeOthers removes all objects but the sample's own.
 func (s sample) removeOthers() error {
+	// Go backward, because a removal invalidates the objects after it.
 	for _, o := range slices.Backward(s.Objects()) {
 		if s.isOwn(o) {
 			continue
@@ -76,20 +85,24 @@ func (s sample) removeOthers() error {
 	return nil
 }
 
-// copyOthersTo gives another sample the objects that are not this one's own, on the same side of its own objects.
-func (s sample) copyOthersTo(to sample) error {
+// copyOthersTo copies the other objects of s to dst, unless dst already has them. Those that
+// precede the first own object go to the start of dst, and the rest to its end.
+func (s sample) copyOthersTo(dst sample) error {
 	objects := s.Objects()
-	first := max(0, slices.IndexFunc(objects, s.isOwn))
-	slices.Reverse(objects[:first]) // each is put in front of the next
+	firstOwn := max(0, slices.IndexFunc(objects, s.isOwn))
+	// The leading objects are prepended one by one, so reversing them preserves their order.
+	slices.Reverse(objects[:firstOwn])
+
 	for i, o := range objects {
 		isSame := func(other yamlsource.Object) bool {
 			sameGroup := path.Dir(other.APIVersion) == path.Dir(o.APIVersion)
 			return sameGroup && other.Kind == o.Kind && other.Namespace == o.Namespace && other.Name == o.Name
 		}
-		if s.isOwn(o) || slices.ContainsFunc(to.Objects(), isSame) {
+		if s.isOwn(o) || slices.ContainsFunc(dst.Objects(), isSame) {
 			continue
 		}
-		err := o.CopyTo(to.File, i < first)
+
+		err := o.CopyTo(dst.File, i < firstOwn)
 		if err != nil {
 			return err
 		}
@@ -102,11 +115,13 @@ func nameOfCopy(name string, from, to project.Values) string {
 	return strings.TrimSuffix(name, "-"+from.Version) + "-" + to.Version
 }
 
-// copySample writes the sample of a new version, unless the user has written it.
+// copySample creates the sample of a new version from an existing one, unless the user has already
+// written it.
 func copySample(p *project.Project, from, to project.Values) error {
-	if written, err := readSample(p, to); err == nil && len(written.own()) > 0 {
+	if userSample, err := readSample(p, to); err == nil && len(userSample.own()) > 0 {
 		return nil
 	}
+
 	s, err := readSample(p, from)
 	if err == nil {
 		err = s.changeVersion(to)
@@ -115,15 +130,18 @@ func copySample(p *project.Project, from, to project.Values) error {
 		return fmt.Errorf("%w; write %s by hand, with a %s of %s under a name of its own, and repeat the command",
 			err, to.SampleFile(), to.Kind, to.APIVersion())
 	}
+
 	p.Files.SaveLike(to.SampleFile(), from.SampleFile())
 	return p.Files.Create(to.SampleFile(), s.Bytes())
 }
 
-// changeVersion turns the sample into that of another version.
+// changeVersion rewrites s in memory for another version. It keeps only the own objects, and
+// changes their apiVersion and names.
 func (s sample) changeVersion(to project.Values) error {
 	if len(s.own()) == 0 {
 		return fmt.Errorf("%s has no %s of %s to copy", s.Name, s.v.Kind, s.v.APIVersion())
 	}
+
 	err := s.removeOthers()
 	for _, o := range s.own() {
 		if err == nil {
@@ -136,12 +154,14 @@ func (s sample) changeVersion(to project.Values) error {
 	return err
 }
 
-// swapSamples gives the sample of the promoted version the names and the other objects of the one that was stored. If a file is spelled
-// in a way that cannot be edited, both stay as they are, and the advice says so.
+// swapSamples gives the sample of the promoted version the object names and the other objects of
+// the previously stored version. If either file cannot be edited safely, both stay as they are, and
+// the advice tells the user what to rename.
 func swapSamples(p *project.Project, from, to project.Values) (advice string, err error) {
 	if !p.Files.Has(from.SampleFile()) || !p.Files.Has(to.SampleFile()) {
 		return "", nil
 	}
+
 	old, err := readSample(p, from)
 	if err != nil {
 		return "", err
@@ -150,12 +170,15 @@ func swapSamples(p *project.Project, from, to project.Values) (advice string, er
 	if err != nil || len(old.own()) == 0 {
 		return "", err
 	}
+
 	name, renamed := old.own()[0].Name, false
 	err = inOrder(
 		func() (err error) { renamed, err = swapNames(old, promoted); return err },
 		func() error { return old.copyOthersTo(promoted) },
 		old.removeOthers,
 	)
+
+	// A failed edit only results in advice, and does not stop the promotion.
 	if err != nil || !renamed {
 		advice = fmt.Sprintf("The tests now read %s. If they expect the name %s, give it to the %s in that file, and rename the one in %s.",
 			promoted.Name, name, to.Kind, old.Name)
@@ -167,7 +190,9 @@ func swapSamples(p *project.Project, from, to project.Values) (advice string, er
 	return advice, nil
 }
 
-// swapNames renames the objects that still have the names that copySample gave them. It reports whether there was one.
+// swapNames gives each copy in promoted the name of its original in old, and appends the old
+// version to the original's name. It skips copies that no longer have the name from copySample, and
+// reports whether it renamed anything.
 func swapNames(old, promoted sample) (renamed bool, err error) {
 	for _, o := range old.own() {
 		copies := promoted.own()
@@ -175,6 +200,7 @@ func swapNames(old, promoted sample) (renamed bool, err error) {
 		if i < 0 {
 			continue
 		}
+
 		err = copies[i].Set(o.Name, "metadata", "name")
 		if err != nil {
 			return false, err
@@ -188,15 +214,18 @@ func swapNames(old, promoted sample) (renamed bool, err error) {
 	return renamed, nil
 }
 
-// retireSample takes the sample of a version off the list. What it has besides its own objects goes to that of the stored version.
+// retireSample removes the old version's sample from the kustomization of the samples, after
+// copying its other objects to the sample of the stored version.
 func retireSample(p *project.Project, old, stored project.Values) error {
 	err := rescueOthers(p, old, stored)
 	if _, hasList := p.Kustomization(project.Samples); err != nil || !hasList {
 		return err
 	}
+
 	return p.EditKustomization(project.Samples, func(k yamlsource.Kustomization) error {
 		if k.Has(old.Sample) && p.Files.Has(stored.SampleFile()) {
-			err := k.Replace(old.Sample, stored.Sample) // kustomize refuses an empty list
+			// List the stored sample instead, because kustomize rejects an empty list.
+			err := k.Replace(old.Sample, stored.Sample)
 			if err != nil {
 				return err
 			}
@@ -205,6 +234,7 @@ func retireSample(p *project.Project, old, stored project.Values) error {
 	})
 }
 
+// rescueOthers copies the other objects of the old sample, if any, to the stored version's sample.
 func rescueOthers(p *project.Project, old, stored project.Values) error {
 	if !p.Files.Has(old.SampleFile()) {
 		return nil
@@ -213,6 +243,7 @@ func rescueOthers(p *project.Project, old, stored project.Values) error {
 	if err != nil || len(from.own()) == len(from.Objects()) {
 		return err
 	}
+
 	to, err := readSample(p, stored)
 	if err == nil {
 		err = from.copyOthersTo(to)

@@ -15,54 +15,65 @@ import (
 	"github.com/wherry-dev/wherry/cmd/wherry/internal/yamlsource"
 )
 
-// A search finds the places that need a version of a kind, also those that no compiler finds.
+// A search finds the places in a project that use one version of a kind. That includes uses that
+// the compiler does not check, in markers, strings and manifests.
 type search struct {
-	p   *project.Project
-	v   project.Values
-	own []string // the version's own files, which do not count
+	p        *project.Project
+	v        project.Values // the kind and version to look for
+	ownFiles []string       // the version's own files, in which uses do not count
 }
 
-func place(file string, line int, what string) string {
-	return fmt.Sprintf("%s:%d: %s", file, line, what)
+func place(file string, line int, description string) string {
+	return fmt.Sprintf("%s:%d: %s", file, line, description)
 }
 
+// uses returns a line of the form "file:line: description" for each use of the version.
 func (s search) uses() (places []string, err error) {
 	files, err := s.p.GoFiles()
 	if err != nil {
 		return nil, err
 	}
+
 	places = s.declaredNames(files)
 	for _, file := range files {
-		if !slices.Contains(s.own, file.Name) && file.Name != s.v.GroupFile() {
+		if !slices.Contains(s.ownFiles, file.Name) && file.Name != s.v.GroupFile() {
 			places = append(places, s.inGoText(file)...)
 		}
 	}
+
+	// Skip the kustomization of the samples, because retireSample updates it.
 	manifests, err := readManifests(s.p)
-	listOfSamples, _ := s.p.Kustomization(project.Samples)
+	samplesKustomization, _ := s.p.Kustomization(project.Samples)
 	for name, text := range manifests {
-		if name != listOfSamples && !slices.Contains(s.own, name) {
+		if name != samplesKustomization && !slices.Contains(s.ownFiles, name) {
 			places = append(places, s.inManifest(name, text)...)
 		}
 	}
 	return places, err
 }
 
-// declaredNames returns the places in other files that name what the version's own files declare.
+// declaredNames returns the places in other files that use an identifier declared in s.ownFiles.
 func (s search) declaredNames(files []*gosource.File) (places []string) {
-	for _, name := range s.own {
-		declaring := named(files, name)
-		if declaring == nil {
+	for _, name := range s.ownFiles {
+		ownFile := findFile(files, name)
+		if ownFile == nil {
 			continue
 		}
-		folder := slices.DeleteFunc(slices.Clone(files), func(file *gosource.File) bool { return path.Dir(file.Name) != path.Dir(name) })
-		for _, u := range gosource.Uses(folder) {
-			if u.DeclaredIn == name && !slices.Contains(s.own, u.File) {
+
+		// Find uses within the same package.
+		packageFiles := slices.DeleteFunc(slices.Clone(files), func(file *gosource.File) bool {
+			return path.Dir(file.Name) != path.Dir(name)
+		})
+		for _, u := range gosource.Uses(packageFiles) {
+			if u.DeclaredIn == name && !slices.Contains(s.ownFiles, u.File) {
 				places = append(places, u.String())
 			}
 		}
+
+		// Find uses through an import.
 		for _, file := range files {
 			for _, ref := range file.References(s.v.Module + "/" + path.Dir(name)) {
-				if slices.Contains(declaring.Declarations(), ref.Name) && !slices.Contains(s.own, file.Name) {
+				if slices.Contains(ownFile.Declarations(), ref.Name) && !slices.Contains(s.ownFiles, file.Name) {
 					places = append(places, place(file.Name, ref.Line, ref.Name))
 				}
 			}
@@ -71,71 +82,83 @@ func (s search) declaredNames(files []*gosource.File) (places []string) {
 	return places
 }
 
-// inGoText returns the markers and the string literals that name the version.
+// inGoText returns the webhook markers and the strings in file that refer to the version.
 func (s search) inGoText(file *gosource.File) (places []string) {
 	for _, marker := range file.Markers(webhookMarker) {
-		if calls(marker, s.v) {
+		if matchesVersion(marker, s.v) {
 			places = append(places, place(file.Name, marker.Line, "the marker of a webhook"))
 		}
 	}
+
 	for _, ref := range file.References(s.v.APIPackage()) {
 		if isVersionOf(ref, s.v) {
 			places = append(places, place(file.Name, ref.Line, ref.Name))
 		}
 	}
+
 	texts := file.Texts()
-	var inFile []string
+	var fileStrings []string
 	for _, text := range texts {
-		inFile = append(inFile, text.Value)
+		fileStrings = append(fileStrings, text.Value)
 	}
+
 	for _, text := range texts {
-		// The version alone is a common word, as in the apiVersion of a Secret.
+		// A bare version such as "v1" is too common to count, since it is also the apiVersion of a
+		// Secret. The same statement must name the group or the kind.
 		isVersion := strings.Trim(text.Value, "/") == s.v.Version && s.namesGroup(text.Beside)
 		switch {
 		case s.namesSample(text.Value):
 			places = append(places, place(file.Name, text.Line, s.v.Sample))
-		case (isVersion || s.hasAPIVersion(text.Value)) && s.isOfThisKind(text.Beside, inFile):
+		case (isVersion || s.hasAPIVersion(text.Value)) && s.isOfThisKind(text.Beside, fileStrings):
 			places = append(places, place(file.Name, text.Line, "a string with "+s.v.Version))
 		}
 	}
 	return places
 }
 
-// isVersionOf reports whether a reference to an API package stands for its version of a kind, as in SchemeGroupVersion.WithKind("Backup").
+// isVersionOf reports whether ref combines the version of its API package with the name of v's
+// kind, as in SchemeGroupVersion.WithKind("Backup").
 func isVersionOf(ref gosource.Reference, v project.Values) bool {
 	isName := func(text string) bool { return text == v.Kind || text == v.Kind+"List" || text == v.Plural }
-	return slices.Contains([]string{"SchemeGroupVersion", "GroupVersion", "Resource"}, ref.Name) && slices.ContainsFunc(ref.Beside(), isName)
+	return slices.Contains([]string{"SchemeGroupVersion", "GroupVersion", "Resource"}, ref.Name) &&
+		slices.ContainsFunc(ref.Beside(), isName)
 }
 
-// isOfThisKind reports whether the version, where it stands among these texts, may be that of the kind. Other kinds may keep it.
-func (s search) isOfThisKind(beside, inFile []string) bool {
-	if s.namesKind(beside, s.v) {
+// isOfThisKind reports whether a string with the version may refer to the kind being searched for,
+// rather than to another kind that has the same version. It judges by the strings in the same
+// statement and, if those name no kind, by all strings in the file.
+func (s search) isOfThisKind(statementStrings, fileStrings []string) bool {
+	if s.namesKind(statementStrings, s.v) {
 		return true
 	}
-	shared := false
+
+	isVersionShared := false
 	for _, r := range s.p.Config.InGroup(s.v.Group) {
 		if r.Version != s.v.Version || r.Kind == s.v.Kind {
 			continue
 		}
-		if s.namesKind(beside, s.p.Values(r)) {
+		if s.namesKind(statementStrings, s.p.Values(r)) {
 			return false
 		}
-		shared = true
+		isVersionShared = true
 	}
-	return !shared || s.namesKind(inFile, s.v)
+	return !isVersionShared || s.namesKind(fileStrings, s.v)
 }
 
-// namesGroup reports whether texts have the kind's group, or else the kind without another group of the project.
+// namesGroup reports whether texts point to the kind's API group. They do if they include the group
+// itself, or if they name the kind and none of the project's groups.
 func (s search) namesGroup(texts []string) bool {
 	hasAnyGroup := slices.ContainsFunc(s.p.Config.Groups(), func(group string) bool { return slices.Contains(texts, group) })
 	return slices.Contains(texts, s.v.Group) || s.namesKind(texts, s.v) && !hasAnyGroup
 }
 
-// namesKind reports whether one of the texts has the kind or its plural as a word.
+// namesKind reports whether any of the texts has v's kind, list kind or plural as a whole word.
 func (s search) namesKind(texts []string, v project.Values) bool {
 	return slices.ContainsFunc(texts, func(text string) bool {
+		// Blank out longer plurals that contain this one, so that "links" does not match
+		// "network-links".
 		for _, other := range s.p.Config.InGroup(v.Group) {
-			if plural := s.p.Values(other).Plural; plural != v.Plural && hasWord(plural, v.Plural) { // network-links are no links
+			if plural := s.p.Values(other).Plural; plural != v.Plural && hasWord(plural, v.Plural) {
 				text = strings.ReplaceAll(text, plural, " ")
 			}
 		}
@@ -143,44 +166,48 @@ func (s search) namesKind(texts []string, v project.Values) bool {
 	})
 }
 
-// namesSample reports whether a text has the sample's file, alone or in a command line.
+// namesSample reports whether text has the path of the sample file, alone or in a command line.
 func (s search) namesSample(text string) bool {
 	return slices.ContainsFunc(strings.Fields(text), func(word string) bool { return path.Base(word) == s.v.Sample })
 }
 
-// hasAPIVersion reports whether a text has the version with its group, as in an object or as kubectl takes it after a resource.
+// hasAPIVersion reports whether text has the version with its group, either as GROUP/VERSION or as
+// in kubectl's RESOURCE.VERSION.GROUP.
 func (s search) hasAPIVersion(text string) bool {
+	// Remove longer groups that contain this one, so that "acme.io/v1" does not match
+	// "auth.acme.io/v1".
 	for _, other := range s.p.Config.Groups() {
-		if other != s.v.Group && strings.Contains(other, s.v.Group) { // auth.acme.io/v1 is no version of acme.io
+		if other != s.v.Group && strings.Contains(other, s.v.Group) {
 			text = strings.ReplaceAll(text, other, "")
 		}
 	}
 	return hasWord(text, s.v.APIVersion()) || hasWord(text, s.v.Version+"."+s.v.Group)
 }
 
-// hasWord reports whether a text has a part that no letter or digit touches.
+// hasWord reports whether word occurs in text with no letter or digit directly before or after it.
 func hasWord(text, word string) bool {
-	isLetter := func(b byte) bool { return unicode.IsLetter(rune(b)) || unicode.IsDigit(rune(b)) }
-	text = " " + text + " "
-	for at := 1; word != ""; at++ {
-		distance := strings.Index(text[at:len(text)-1], word)
+	isAlphanumeric := func(b byte) bool { return unicode.IsLetter(rune(b)) || unicode.IsDigit(rune(b)) }
+	text = " " + text + " " // so that every match has a byte on both sides
+	for start := 1; word != ""; start++ {
+		distance := strings.Index(text[start:len(text)-1], word)
 		if distance < 0 {
 			break
 		}
-		at += distance
-		if !isLetter(text[at-1]) && !isLetter(text[at+len(word)]) {
+		start += distance
+		if !isAlphanumeric(text[start-1]) && !isAlphanumeric(text[start+len(word)]) {
 			return true
 		}
 	}
 	return false
 }
 
-// readManifests returns the YAML and JSON files that the user has written, by their names.
+// readManifests returns the content of the project's hand-written YAML and JSON files, by name.
 func readManifests(p *project.Project) (map[string][]byte, error) {
 	names, err := p.AllFiles()
 	if err != nil {
 		return nil, err
 	}
+
 	manifests := map[string][]byte{}
 	for _, name := range slices.DeleteFunc(names, func(name string) bool { return !isManifest(name) }) {
 		manifests[name], err = p.Files.Read(name)
@@ -191,6 +218,7 @@ func readManifests(p *project.Project) (map[string][]byte, error) {
 	return manifests, nil
 }
 
+// isManifest reports whether name is a YAML or JSON file that make generate does not write.
 func isManifest(name string) bool {
 	isGenerated := slices.ContainsFunc(project.Generated, func(pattern string) bool {
 		matches, _ := path.Match(pattern, name) // fails only for a bad pattern
@@ -200,10 +228,12 @@ func isManifest(name string) bool {
 	return !isGenerated && (isKustomization || slices.Contains([]string{".yaml", ".yml", ".json"}, path.Ext(name)))
 }
 
-// inManifest returns the objects of the version, the references to such objects, and the places that name its sample.
+// inManifest returns the places in a manifest that have an object of the version, a reference to
+// such an object, or the name of its sample file.
 func (s search) inManifest(name string, text []byte) (places []string) {
 	file, err := yamlsource.Parse(name, text)
-	if err != nil { // such as a template of Helm
+	if err != nil {
+		// The file is not valid YAML, but may be a Helm template. Search it as plain text.
 		for i, line := range strings.Split(string(text), "\n") {
 			if s.hasAPIVersion(line) && s.namesKind([]string{string(text)}, s.v) {
 				places = append(places, place(name, i+1, s.v.APIVersion()))
@@ -211,11 +241,13 @@ func (s search) inManifest(name string, text []byte) (places []string) {
 		}
 		return places
 	}
+
 	for _, r := range file.References() {
 		if r.APIVersion == s.v.APIVersion() && (r.Kind == s.v.Kind || r.Kind == s.v.Kind+"List") {
 			places = append(places, place(name, r.Line, "the version of an object, an owner or a target"))
 		}
 	}
+
 	for line, value := range file.Texts() {
 		if s.namesSample(value) {
 			places = append(places, place(name, line, s.v.Sample))
