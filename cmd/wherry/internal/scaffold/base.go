@@ -14,19 +14,24 @@ import (
 )
 
 const (
-	// BaseFile is where a project keeps its Record. Projects depend on its name, and each released format must keep opening.
+	// BaseFile is the file in which a project keeps its Record. Existing projects depend on this
+	// name, and every released format of the file must stay readable.
 	BaseFile = "hack/scaffold.txtar"
-	// FirstCommit is the message of the commit that New makes. In projects of earlier releases, that commit is the only Base.
+	// FirstCommit is the message of the commit that New makes. Projects from earlier releases have
+	// no BaseFile, so that commit is the only source of their Base.
 	FirstCommit = "Write an operator with wherry new"
 )
 
-// A Base has the files of a scaffold that later releases may fix, by their names, as New has written them. Its file PROJECT has the
-// names that New was given.
+// A Base is the merge base for wherry upgrade --scaffold. It maps the name of each scaffolded file
+// that a later release may fix to the content that New wrote, without the user's edits. Its PROJECT
+// file records the names that were passed to New.
 type Base map[string][]byte
 
-// InBase reports whether a file of a new project belongs into its Base. The others are generated, or are the user's from the start.
-// Among those are release.yml and .golangci.yml: an upgrade must not make a project publish
-// anything, or fail on new lint rules.
+// InBase reports whether a file of a new project belongs in its Base.
+//
+// The other files are either generated or left to the user from the start. They include release.yml
+// and .golangci.yml, because an upgrade must not make a project publish anything, or fail on new
+// lint rules.
 func InBase(name string) bool {
 	if !strings.HasPrefix(name, "config/") {
 		return path.Dir(name) == "hack/make" || slices.Contains([]string{
@@ -34,6 +39,7 @@ func InBase(name string) bool {
 			"cmd/main.go", "test/e2e/e2e_test.go",
 		}, name)
 	}
+
 	isGenerated := slices.ContainsFunc(project.Generated, func(pattern string) bool {
 		matches, _ := path.Match(pattern, name) // fails only for a bad pattern
 		return matches
@@ -46,7 +52,7 @@ func BaseOf(files *draft.Draft) Base {
 	base := Base{}
 	for _, name := range files.Written() {
 		if InBase(name) {
-			base[name], _ = files.Read(name) // it is in memory
+			base[name], _ = files.Read(name) // cannot fail for a file in memory
 		}
 	}
 	return base
@@ -55,10 +61,11 @@ func BaseOf(files *draft.Draft) Base {
 // Names returns the names of the files, sorted.
 func (b Base) Names() []string { return slices.Sorted(maps.Keys(b)) }
 
-// Record writes the Base into a new project.
+// Record writes b into the BaseFile of a new project.
 func (b Base) Record(files *draft.Draft) { Record{Base: b}.Write(files) }
 
-// Like returns what writes a project with the names and the first kind of an existing one.
+// Like returns the New command that would recreate an existing project, with its names and its
+// first kind.
 func Like(config *project.Config) New {
 	n := New{Module: config.Module(), Name: config.Name()}
 	if own := config.Own(); len(own) > 0 {

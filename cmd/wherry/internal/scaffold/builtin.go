@@ -12,7 +12,9 @@ import (
 	"sigs.k8s.io/kubebuilder/v4/pkg/model/resource"
 )
 
-// builtinGroups has the stable kinds of Kubernetes that can be watched, in namespaces and outside of them. Event is that of the core group.
+// builtinGroups lists the stable built-in kinds of Kubernetes that can be watched. Each group has
+// two space-separated lists: its namespaced kinds, and its cluster-scoped ones. Event is listed
+// only for the core group, not for events.k8s.io.
 var builtinGroups = []struct{ group, version, namespaced, clusterScoped string }{
 	{"", "v1", "ConfigMap Endpoints Event LimitRange PersistentVolumeClaim Pod PodTemplate ReplicationController ResourceQuota Secret Service ServiceAccount",
 		"Namespace Node PersistentVolume"},
@@ -46,16 +48,18 @@ func builtins() (all []foreignKind) {
 			if gvk.Group == "apiextensions" {
 				pkg = "k8s.io/apiextensions-apiserver/pkg/apis/apiextensions/" + g.version
 			}
+
 			all = append(all, foreignKind{
-				Resource: resource.Resource{GVK: gvk, Plural: resource.RegularPlural(kind), Path: pkg, Core: true},
-				group:    g.group, namespaced: slices.Contains(namespaced, kind),
+				Resource:   resource.Resource{GVK: gvk, Plural: resource.RegularPlural(kind), Path: pkg, Core: true},
+				group:      g.group,
+				namespaced: slices.Contains(namespaced, kind),
 			})
 		}
 	}
 	return all
 }
 
-// builtin returns the kind of Kubernetes that has this name.
+// builtin looks up a built-in kind by its exact name.
 func builtin(kind string) (foreignKind, bool) {
 	all := builtins()
 	if i := slices.IndexFunc(all, func(k foreignKind) bool { return k.Kind == kind }); i >= 0 {
@@ -64,7 +68,7 @@ func builtin(kind string) (foreignKind, bool) {
 	return foreignKind{}, false
 }
 
-// builtinLike returns the kind of Kubernetes that a name such as pod or pods stands for, or "".
+// builtinLike returns the built-in kind that a name such as "pod" or "pods" stands for, or "".
 func builtinLike(name string) string {
 	for _, k := range builtins() {
 		if strings.EqualFold(name, k.Kind) || strings.EqualFold(name, k.Plural) {
@@ -82,7 +86,8 @@ func BuiltinKinds() (kinds []string) {
 	return kinds
 }
 
-// foreignGVK divides an API group as the file PROJECT does.
+// foreignGVK returns a GVK in the form of the PROJECT file, which splits the API group at its first
+// dot and calls the empty group "core".
 func foreignGVK(group, version, kind string) resource.GVK {
 	first, domain, _ := strings.Cut(group, ".")
 	return resource.GVK{Group: cmp.Or(first, "core"), Domain: domain, Version: version, Kind: kind}

@@ -22,22 +22,26 @@ import (
 	"github.com/wherry-dev/wherry/cmd/wherry/internal/yamlsource"
 )
 
-// AddController adds a controller for a kind of Kubernetes or of another module.
+// AddController adds a controller for a foreign kind: one that is built into Kubernetes, or that
+// another Go module defines.
 type AddController struct {
 	Kind string
-	// Package is the import path of its Go type, and may end in @VERSION of its module. It is empty for a kind of Kubernetes.
+	// Package is the import path of the kind's Go type, optionally followed by @VERSION of its
+	// module. It is empty for a built-in kind.
 	Package string
-	// Plural and ClusterScoped describe the kind in Package, whose code does not tell them. An empty plural is the regular one.
+	// Plural and ClusterScoped describe the kind in Package, because they cannot be derived from
+	// its Go type. An empty Plural means the regular English plural.
 	Plural        string
 	ClusterScoped bool
-	// Progress is told when the module has to be downloaded.
+	// Progress receives a message before Package is downloaded and compiled.
 	Progress io.Writer
 }
 
-// foreignKind is the entry in PROJECT of a kind that the project does not define, and what that entry lacks.
+// A foreignKind is a kind that the project does not define. It extends the kind's entry in the
+// PROJECT file with what that entry cannot hold.
 type foreignKind struct {
 	resource.Resource
-	group      string // as the API server knows it
+	group      string // the API group as the API server knows it: empty for the core group
 	namespaced bool
 }
 
@@ -61,60 +65,71 @@ func (a AddController) Apply(ctx context.Context, p *project.Project) (result ch
 	if err := checkNoController(p, k); err != nil {
 		return result, err
 	}
-	onCRD, err := addPrerequisite(p, k)
+
+	crdAdvice, err := addPrerequisite(p, k)
 	if err != nil {
 		return result, err
 	}
-	advice = append(advice, onCRD)
+	advice = append(advice, crdAdvice)
 	if !k.namespaced {
 		advice = append(advice, tooWideForRoles(p, k.Kind))
 	}
+
 	v := foreignValues(p, k)
 	if v.Qualifier != "" {
-		advice = append(advice, fmt.Sprintf("This controller is for the %s of %s. The project has another kind of that name.", k.Kind, k.Path))
+		advice = append(advice,
+			fmt.Sprintf("This controller is for the %s of %s. The project has another kind of that name.", k.Kind, k.Path))
 	}
 	err = project.Render(p, v, "foreign")
 	if err != nil {
 		return result, err
 	}
+
 	k.Controllers = &resource.Controllers{{Name: v.Lower}}
 	return change.Result{Advice: advice}, p.Config.Record(k.Resource)
 }
 
 func (a AddController) checkNames() error {
 	if strings.ContainsAny(a.Kind, "./") {
-		return fmt.Errorf("%q is not a kind: write only its name, such as Ingress, and choose another group or version with --package", a.Kind)
+		return fmt.Errorf("%q is not a kind: write only its name, such as Ingress, and choose another group or version with --package",
+			a.Kind)
 	}
 	return cmp.Or(project.CheckForeignKind(a.Kind), project.CheckPlural(a.Plural))
 }
 
-// check returns the errors that need no download.
+// check rejects the bad input that can be detected without downloading the package.
 func (a AddController) check(p *project.Project) error {
 	if err := a.checkNames(); err != nil {
 		return err
 	}
+
+	// An existing controller file may belong to a kind of the same name in another group. In that
+	// case checkNoController decides, once the group is known.
 	_, isBuiltin := builtin(a.Kind)
 	mayBeNamesake := (isBuiltin || a.Package != "") && len(p.Config.Named(a.Kind)) > 0
 	if name := "internal/controller/" + controllerFile(a.Kind); p.Files.Has(name) && !mayBeNamesake {
-		return fmt.Errorf(hasController, a.Kind, name)
+		return fmt.Errorf(controllerExistsFormat, a.Kind, name)
 	}
 	return nil
 }
 
-const hasController = "%s has a controller already: edit %s"
+const controllerExistsFormat = "%s has a controller already: edit %s"
 
 func controllerFile(kind string) string { return strings.ToLower(kind) + "_controller.go" }
 
-// checkNoController returns an error if a version of the kind has a controller. PROJECT alone does
-// not tell, because the user may have deleted one, or written one by hand.
+// checkNoController returns an error if any version of the kind has a controller. It checks the
+// files as well as PROJECT, because the user may have deleted a controller or written one by hand.
 func checkNoController(p *project.Project, k foreignKind) error {
 	if name := path.Join(foreignValues(p, k).ControllerFolder(), controllerFile(k.Kind)); p.Files.Has(name) {
-		return fmt.Errorf(hasController, k.Kind, name)
+		return fmt.Errorf(controllerExistsFormat, k.Kind, name)
 	}
+
+	// If PROJECT lists a controller, its file may be in another directory.
 	for _, r := range p.Config.Named(k.Kind) {
 		if r.QualifiedGroup() != k.QualifiedGroup() || !r.HasController() {
 			continue
 		}
+
 		files, err := p.GoFiles()
 		if err != nil {
 			return err
@@ -122,14 +137,15 @@ func checkNoController(p *project.Project, k foreignKind) error {
 		isKind := func(ref gosource.Reference) bool { return ref.Name == k.Kind }
 		for _, file := range files {
 			if path.Base(file.Name) == controllerFile(k.Kind) && slices.ContainsFunc(file.References(r.Path), isKind) {
-				return fmt.Errorf(hasController, k.Kind, file.Name)
+				return fmt.Errorf(controllerExistsFormat, k.Kind, file.Name)
 			}
 		}
 	}
 	return nil
 }
 
-// find returns the kind. The advice says what it has changed in go.mod for that.
+// find resolves a.Kind among the built-in kinds or in a.Package. The latter may change go.mod in
+// the draft, which the advice then describes.
 func (a AddController) find(ctx context.Context, p *project.Project) (k foreignKind, advice []string, err error) {
 	k, isBuiltin := builtin(a.Kind)
 	switch {
@@ -142,41 +158,48 @@ func (a AddController) find(ctx context.Context, p *project.Project) (k foreignK
 	case len(p.Config.Versions(a.Kind)) > 0:
 		return k, nil, fmt.Errorf("%s is a kind of this project: this command is for the kinds of others", a.Kind)
 	}
-	if meant := builtinLike(a.Kind); meant != "" {
-		return k, nil, fmt.Errorf("there is no kind %s: write %s", a.Kind, meant)
+
+	if suggestion := builtinLike(a.Kind); suggestion != "" {
+		return k, nil, fmt.Errorf("there is no kind %s: write %s", a.Kind, suggestion)
 	}
 	return k, nil, fmt.Errorf("%s is no stable kind of Kubernetes: "+
 		"give the import path of its Go type with --package, or define it with wherry add kind", a.Kind)
 }
 
+// findInPackage downloads a.Package, and looks for a.Kind among the kinds that it registers.
 func (a AddController) findInPackage(ctx context.Context, p *project.Project) (foreignKind, []string, error) {
 	pkg, _, _ := strings.Cut(a.Package, "@")
 	err := checkVendored(p, pkg)
 	if err != nil {
 		return foreignKind{}, nil, err
 	}
-	found, err := probePackage(ctx, a.Progress, p.Files, a.Package)
+	result, err := probePackage(ctx, a.Progress, p.Files, a.Package)
 	if err != nil {
 		return foreignKind{}, nil, err
 	}
-	var kinds []string
-	for _, gvk := range found.kinds {
+
+	var otherKinds []string
+	for _, gvk := range result.kinds {
 		if gvk.Kind == a.Kind {
 			isCore := strings.HasPrefix(pkg, "k8s.io/api/")
 			r := resource.Resource{
-				GVK: foreignGVK(gvk.Group, gvk.Version, a.Kind), Plural: cmp.Or(a.Plural, resource.RegularPlural(a.Kind)),
-				Path: pkg, Core: isCore, External: !isCore,
+				GVK:      foreignGVK(gvk.Group, gvk.Version, a.Kind),
+				Plural:   cmp.Or(a.Plural, resource.RegularPlural(a.Kind)),
+				Path:     pkg,
+				Core:     isCore,
+				External: !isCore,
 			}
-			return foreignKind{Resource: r, group: gvk.Group, namespaced: !a.ClusterScoped}, found.advice, nil
+			return foreignKind{Resource: r, group: gvk.Group, namespaced: !a.ClusterScoped}, result.advice, nil
 		}
-		kinds = append(kinds, gvk.Kind)
+		otherKinds = append(otherKinds, gvk.Kind)
 	}
-	slices.Sort(kinds)
+
+	slices.Sort(otherKinds)
 	return foreignKind{}, nil, fmt.Errorf("%s in %s has no kind %s that can be watched: it has %s",
-		pkg, found.module, a.Kind, cmp.Or(strings.Join(kinds, ", "), "none"))
+		pkg, result.module, a.Kind, cmp.Or(strings.Join(otherKinds, ", "), "none"))
 }
 
-// checkVendored returns an error if the project's vendor folder would hide a package.
+// checkVendored returns an error if the project has a vendor directory that lacks pkg.
 func checkVendored(p *project.Project, pkg string) error {
 	if p.Files.Has("vendor/modules.txt") && !p.Files.Has(path.Join("vendor", pkg)) {
 		return errors.New("the folder vendor lacks " + pkg + ": move it away, repeat this command, and run go mod vendor")
@@ -184,30 +207,45 @@ func checkVendored(p *project.Project, pkg string) error {
 	return nil
 }
 
+// foreignValues returns the template data for a foreign kind.
 func foreignValues(p *project.Project, k foreignKind) project.Values {
-	// kubebuilder would take these names for a version that the project may get later.
+	// Avoid the import aliases that kubebuilder would use if the project later got an API version
+	// of the same name as k's.
 	reserved := []string{"webhook" + k.Version}
 	for _, own := range p.Config.Own() {
 		own.Version = k.Version
 		reserved = append(reserved, p.Values(own).Alias)
 	}
+
 	alias := k.ImportAlias()
 	if slices.Contains(reserved, alias) || !token.IsIdentifier(alias) {
 		alias = "other" + alias
 	}
+
 	return p.PlaceForeign(project.Values{
-		Module: p.Config.Module(), Project: p.Config.Name(), Group: k.group, Version: k.Version, Alias: alias,
-		Kind: k.Kind, Lower: strings.ToLower(k.Kind), Plural: k.Plural, Namespaced: k.namespaced,
-		Package: k.Path, TrackReads: !p.WithoutKeep, OnlyMetadata: k.Path == "k8s.io/api/core/v1" && k.Kind == "Secret",
+		Module:       p.Config.Module(),
+		Project:      p.Config.Name(),
+		Group:        k.group,
+		Version:      k.Version,
+		Alias:        alias,
+		Kind:         k.Kind,
+		Lower:        strings.ToLower(k.Kind),
+		Plural:       k.Plural,
+		Namespaced:   k.namespaced,
+		Package:      k.Path,
+		TrackReads:   !p.WithoutKeep,
+		OnlyMetadata: k.Path == "k8s.io/api/core/v1" && k.Kind == "Secret",
 	}, k.Resource)
 }
 
-// addPrerequisite gives the project's tests a CRD for the kind, unless their cluster serves it already.
+// addPrerequisite writes a placeholder CRD for the kind into test/prerequisites, so that the test
+// cluster serves it. It does nothing if the kind is built in or already has a CRD there.
 func addPrerequisite(p *project.Project, k foreignKind) (advice string, err error) {
 	v := foreignValues(p, k)
 	if k.Core || hasPrerequisite(p, v) {
 		return "", nil
 	}
+
 	advice = fmt.Sprintf("The new files assume that the CRD is named %s.%s, and is %s. If that is wrong, correct them.",
 		v.Plural, v.Group, k.scope())
 	return advice, project.Render(p, v, "prerequisite")
@@ -215,7 +253,8 @@ func addPrerequisite(p *project.Project, k foreignKind) (advice string, err erro
 
 // hasPrerequisite reports whether the project's tests have a CRD for the kind.
 func hasPrerequisite(p *project.Project, v project.Values) bool {
-	names, _ := p.Files.List("test/prerequisites") // what cannot be read has no CRD, and make test reports it
+	// Treat unreadable files as having no CRD. make test reports them.
+	names, _ := p.Files.List("test/prerequisites")
 	return slices.ContainsFunc(names, func(name string) bool {
 		file, err := p.ReadYAML(name)
 		return err == nil && slices.ContainsFunc(file.Objects(), func(o yamlsource.Object) bool {

@@ -1,16 +1,18 @@
 // SPDX-FileCopyrightText: The Wherry Authors
 // SPDX-License-Identifier: Apache-2.0
 
-// Package scaffold has the verbs that write a project and add to it: new, add kind, add controller, add webhook and add namespaces.
-// Each is one type in one file. Package versions has the other verbs.
+// Package scaffold implements the commands (verbs) that create a project and add to it: new, add
+// kind, add controller, add webhook and add namespaces. Each verb is a type of its own. Package
+// versions implements the other verbs.
 //
-// The layers below the verbs, from the top:
+// The verbs are built on these packages, from the highest layer to the lowest:
 //
-//	change      runs a verb, checks the result, and puts the files back if it is worse than before
-//	project     the file PROJECT, the paths of the layout, and how templates become files
-//	gosource    edits Go as syntax
-//	yamlsource  edits YAML as nodes
-//	draft       files in memory, their line endings, and writing them all or not at all
+//	change      runs a verb, checks the result, and restores the files if something broke
+//	project     knows the PROJECT file and the directory layout, and renders templates
+//	gosource    edits Go code through its syntax tree
+//	yamlsource  edits YAML through its parsed nodes
+//	draft       holds changes in memory, keeps line endings, and writes all files or none
 //
-// The verbs are tested as users run them, by the scripts in cmd/wherry/testdata. Package templates says how to update examples/operator.
+// The scripts in cmd/wherry/testdata test the verbs as users run them. Package templates explains
+// how to update examples/operator.
 package scaffold

@@ -23,11 +23,12 @@ import (
 // AddKind adds a kind with its controller.
 type AddKind struct {
 	Kind          string
-	Group         string // empty for the project's first group; the project gets it if it is new
-	Version       string // empty for that of the group's first kind
-	Plural        string // empty for the regular one
+	Group         string // defaults to the project's first group; a new group is added
+	Version       string // defaults to the version of the group's first kind
+	Plural        string // defaults to the regular English plural
 	ClusterScoped bool
-	// Own says that the user knows if Kubernetes has a kind of this name.
+	// Own confirms that the user wants a new kind even if Kubernetes has one of the same name. It
+	// suppresses the hint about wherry add controller.
 	Own bool
 }
 
@@ -41,10 +42,11 @@ func (a AddKind) Apply(_ context.Context, p *project.Project) (result change.Res
 	if err != nil {
 		return result, err
 	}
-	result.Advice = append(result.Advice, a.onGroup(p.Config, r))
-	v, controller := p.Values(r), "controller"
+
+	result.Advice = append(result.Advice, a.groupAdvice(p.Config, r))
+	v, controllerTemplate := p.Values(r), "controller"
 	if p.WithoutKeep {
-		controller = "controller_plain"
+		controllerTemplate = "controller_plain"
 		result.Advice = append(result.Advice,
 			"The controller does without package keep, which this project cannot import. To upgrade its Wherry, run wherry upgrade.")
 	}
@@ -55,11 +57,13 @@ func (a AddKind) Apply(_ context.Context, p *project.Project) (result change.Res
 	if a.ClusterScoped {
 		result.Advice = append(result.Advice, tooWideForRoles(p, a.Kind))
 	}
+
 	err = AddPackage(p, v)
 	if err != nil {
 		return result, err
 	}
-	templates := []string{"kind", controller, "controller_test"}
+
+	templates := []string{"kind", controllerTemplate, "controller_test"}
 	if importsFault(p) {
 		templates = append(templates, "faults_test")
 	} else {
@@ -73,28 +77,33 @@ func (a AddKind) Apply(_ context.Context, p *project.Project) (result change.Res
 	return result, p.Config.Record(r)
 }
 
-// importsFault reports whether the project's tests import package test/fault. If not, a new test with it may not compile: go.mod and
-// the vendor directory can lack what the package needs, and the oldest Wherry has no such package.
+// importsFault reports whether the project's tests already import package test/fault. If they do
+// not, a new test that imports it may not compile: go.mod and the vendor directory may lack its
+// dependencies, and the oldest Wherry has no such package.
 func importsFault(p *project.Project) bool {
-	files, _ := p.GoFolder("test/e2e") // a file that cannot be read is reported when the new test is written
+	// An unreadable file is reported later, when the new test is written.
+	files, _ := p.GoFolder("test/e2e")
 	return slices.ContainsFunc(files, func(file *gosource.File) bool {
 		return bytes.Contains(file.Bytes(), []byte(`"`+origin.Root+`/test/fault"`))
 	})
 }
 
-// entry returns what the file PROJECT is to say of the kind.
+// entry validates the options, and returns the kind's entry for the PROJECT file.
 func (a AddKind) entry(p *project.Project) (resource.Resource, error) {
-	gvk, wrongGroup := a.groupVersion(p.Config)
+	gvk, groupErr := a.groupVersion(p.Config)
 	gvk.Kind, gvk.Version = a.Kind, cmp.Or(a.Version, gvk.Version)
-	err := cmp.Or(project.CheckKind(a.Kind), wrongGroup, project.CheckPlural(a.Plural), project.CheckVersion(gvk.Version))
+	err := cmp.Or(project.CheckKind(a.Kind), groupErr, project.CheckPlural(a.Plural), project.CheckVersion(gvk.Version))
 	if err != nil {
 		return resource.Resource{}, err
 	}
+
 	r := newResource(gvk, a.Plural, !a.ClusterScoped)
 	for _, other := range p.Config.InGroup(r.QualifiedGroup()) {
-		// The API server does not serve a kind whose singular or plural is either name of another.
-		taken := []string{strings.ToLower(other.Kind), other.Plural}
-		if slices.Contains(taken, strings.ToLower(a.Kind)) || slices.Contains(taken, r.Plural) {
+		// The API server does not serve a kind whose singular or plural equals the singular or
+		// plural of another kind in the group.
+		takenNames := []string{strings.ToLower(other.Kind), other.Plural}
+		if slices.Contains(takenNames, strings.ToLower(a.Kind)) || slices.Contains(takenNames, r.Plural) {
+			// If the other kind's type has been deleted, explain how to remove the rest.
 			if err := checkDeclared(p, other); err != nil {
 				return r, err
 			}
@@ -105,18 +114,20 @@ func (a AddKind) entry(p *project.Project) (resource.Resource, error) {
 	return r, nil
 }
 
-// groupVersion returns the kind's group, with the version of that group's first kind. It adds a group that the project lacks.
+// groupVersion returns the kind's group and its default version, which is that of the group's first
+// kind. If the group is new, groupVersion adds it to config.
 func (a AddKind) groupVersion(config *project.Config) (resource.GVK, error) {
-	others := config.Own()
+	entries := config.Own()
 	if a.Group != "" {
-		others = config.InGroup(a.Group)
+		entries = config.InGroup(a.Group)
 	}
 	switch {
-	case len(others) > 0:
-		return others[0].GVK, nil
+	case len(entries) > 0:
+		return entries[0].GVK, nil
 	case a.Group == "":
 		return resource.GVK{}, errors.New("the project has no API group yet: name it with --group, such as --group storage.example.com")
 	}
+
 	err := project.CheckGroup(a.Group)
 	if err != nil {
 		return resource.GVK{}, err
@@ -126,8 +137,8 @@ func (a AddKind) groupVersion(config *project.Config) (resource.GVK, error) {
 	return gvk, err
 }
 
-// onGroup returns the advice for a user who may have misspelled or forgotten --group, or "".
-func (a AddKind) onGroup(config *project.Config, r resource.Resource) string {
+// groupAdvice returns a hint for a user who may have misspelled or forgotten --group, or "".
+func (a AddKind) groupAdvice(config *project.Config, r resource.Resource) string {
 	switch groups := config.Groups(); {
 	case len(groups) > 0 && !slices.Contains(groups, r.QualifiedGroup()):
 		return fmt.Sprintf("%s is a new API group of this project, beside %s.", r.QualifiedGroup(), strings.Join(groups, ", "))
@@ -137,21 +148,24 @@ func (a AddKind) onGroup(config *project.Config, r resource.Resource) string {
 	return ""
 }
 
-// newResource returns the entry in PROJECT of a kind with a controller.
+// newResource returns the PROJECT entry for one of the project's own kinds, with a controller.
 func newResource(gvk resource.GVK, plural string, namespaced bool) resource.Resource {
 	return resource.Resource{
-		GVK: gvk, Plural: cmp.Or(plural, resource.RegularPlural(gvk.Kind)),
+		GVK:         gvk,
+		Plural:      cmp.Or(plural, resource.RegularPlural(gvk.Kind)),
 		API:         &resource.API{CRDVersion: "v1", Namespaced: namespaced},
 		Controllers: &resource.Controllers{{Name: strings.ToLower(gvk.Kind)}},
 	}
 }
 
-// AddPackage adds the package of an API version, if it is missing.
+// AddPackage creates the Go package of an API version, unless its directory already declares
+// AddToScheme.
 func AddPackage(p *project.Project, v project.Values) error {
 	files, err := p.GoFolder(v.APIFolder())
 	if err != nil {
 		return err
 	}
+
 	for _, file := range files {
 		if slices.Contains(file.Declarations(), "AddToScheme") {
 			return nil

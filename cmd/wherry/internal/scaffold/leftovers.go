@@ -15,38 +15,46 @@ import (
 	"github.com/wherry-dev/wherry/cmd/wherry/internal/project"
 )
 
-// checkDeclared returns an error if PROJECT lists a kind whose Go type is gone in all versions. The
-// error names what is left of the kind.
+// checkDeclared returns an error if PROJECT lists a kind, but no version declares its Go type any
+// more. The error lists the leftovers that the user still has to remove.
 func checkDeclared(p *project.Project, kind resource.Resource) error {
-	declares := func(file *gosource.File) bool { return slices.Contains(file.Declarations(), kind.Kind) }
-	left := []string{"its entry in " + project.ConfigFile}
+	declaresKind := func(file *gosource.File) bool { return slices.Contains(file.Declarations(), kind.Kind) }
+	leftovers := []string{"its entry in " + project.ConfigFile}
 	for _, version := range p.Config.Versions(p.Values(kind).GroupKind()) {
 		v := p.Values(version)
 		files, err := p.GoFolder(v.APIFolder())
-		if err != nil || slices.ContainsFunc(files, declares) {
+		if err != nil || slices.ContainsFunc(files, declaresKind) {
 			return err
 		}
-		left = append(left, filesOf(p, v)...)
+		leftovers = append(leftovers, filesOf(p, v)...)
 	}
 
 	title := fmt.Sprintf("PROJECT lists the kind %s, but %s has no such type. If you have renamed it, correct PROJECT.\n"+
 		"If you have deleted it, remove what is left, as Wherry's docs/projects.md#remove says:", kind.Kind, p.Values(kind).APIFolder())
-	return change.Refusal(title, left)
+	return change.Refusal(title, leftovers)
 }
 
-// filesOf returns the files that wherry add writes for a version of a kind, as far as they exist.
+// filesOf returns those of the files that wherry add writes for a version of a kind that still
+// exist.
 func filesOf(p *project.Project, v project.Values) []string {
-	patch := v.Plural
+	patchName := v.Plural
 	if v.GroupFolder != "" {
-		patch = v.GroupFolder + "_" + patch
+		patchName = v.GroupFolder + "_" + patchName
 	}
 
-	tests := "test/e2e/" + v.FileName()
+	testPrefix := "test/e2e/" + v.FileName()
 	names := []string{
-		v.ConversionFile(), path.Join(v.ControllerFolder(), controllerFile(v.Kind)), webhookFile(v),
-		v.ConversionTest(), tests + "_controller_test.go", tests + "_faults_test.go", tests + "_webhook_test.go",
-		"config/crd/bases/" + v.Group + "_" + v.Plural + ".yaml", "config/crd/patches/webhook_in_" + patch + ".yaml",
-		"config/rbac/" + v.FileName() + "_roles.yaml", v.SampleFile(),
+		v.ConversionFile(),
+		path.Join(v.ControllerFolder(), controllerFile(v.Kind)),
+		webhookFile(v),
+		v.ConversionTest(),
+		testPrefix + "_controller_test.go",
+		testPrefix + "_faults_test.go",
+		testPrefix + "_webhook_test.go",
+		"config/crd/bases/" + v.Group + "_" + v.Plural + ".yaml",
+		"config/crd/patches/webhook_in_" + patchName + ".yaml",
+		"config/rbac/" + v.FileName() + "_roles.yaml",
+		v.SampleFile(),
 	}
 	return slices.DeleteFunc(names, func(name string) bool { return !p.Files.Has(name) })
 }

@@ -24,7 +24,8 @@ import (
 
 var validNamespace = regexp.MustCompile(`^[a-z0-9]([-a-z0-9]{0,61}[a-z0-9])?$`)
 
-// watchFlag is what cmd/main.go of a new project has, and that of an older one lacks.
+// watchFlag defines the flag --watch-namespaces. New projects already have this code in
+// cmd/main.go, and addWatchFlag inserts it into older ones.
 var watchFlag = gosource.Snippet{
 	Imports: map[string]string{"strings": "strings", "cache": origin.Root + "/cache"},
 	Code: `flags.Func("watch-namespaces", "The namespaces to work in, separated by commas. Default: all.", func(names string) error {
@@ -36,74 +37,94 @@ var watchFlag = gosource.Snippet{
 })`,
 }
 
-// AddNamespaces writes the overlay config/namespaces, which installs the operator for these namespaces with Roles only. It replaces an
-// earlier one. An operator that lacks the flag --watch-namespaces gets it.
+// AddNamespaces writes the overlay config/namespaces, which installs the operator for the given
+// namespaces with Roles instead of ClusterRoles. It replaces any earlier overlay, and adds the flag
+// --watch-namespaces to an operator that lacks it.
 type AddNamespaces struct{ Names []string }
 
 // Apply implements change.Verb.
 func (a AddNamespaces) Apply(_ context.Context, p *project.Project) (result change.Result, err error) {
+	// Each argument may itself be a comma-separated list.
 	names := strings.Fields(strings.ReplaceAll(strings.Join(a.Names, " "), ",", " "))
 	slices.Sort(names)
-	own, err := ownNamespace(p)
+	operatorNamespace, err := ownNamespace(p)
 	err = cmp.Or(checkNamespaces(names), checkNamespaced(p.Config), err)
 	if err != nil {
 		return result, err
 	}
+
 	err = addWatchFlag(p)
 	if err != nil {
 		return result, err
 	}
-	v := project.Values{Project: p.Config.Name(), Namespaces: slices.Compact(names), OwnNamespace: own, Webhooks: p.Config.HasWebhooks()}
+
+	v := project.Values{
+		Project:      p.Config.Name(),
+		Namespaces:   slices.Compact(names),
+		OwnNamespace: operatorNamespace,
+		Webhooks:     p.Config.HasWebhooks(),
+	}
 	result.Advice, err = writeOverlay(p, v)
 	result.Advice = append(result.Advice,
 		"To install it for these namespaces, which must exist: make deploy CONFIG=config/namespaces IMG=...",
 		"If it was installed for all before, take its old rights away: kubectl delete clusterrolebinding "+v.Project+"-manager-rolebinding")
 	if v.Webhooks {
-		result.Advice = append(result.Advice, onCertManager(p, own))
+		result.Advice = append(result.Advice, certManagerAdvice(p, operatorNamespace))
 	}
 	return result, err
 }
 
-// writeOverlay writes config/namespaces. It keeps a copy of the files that it replaces, which the user may have edited.
+// writeOverlay writes config/namespaces. It archives the files that it replaces, because the user
+// may have edited them.
 func writeOverlay(p *project.Project, v project.Values) (advice []string, err error) {
 	const archive = "bin/replaced-namespaces.txt"
-	entries, err := project.Execute(v, "namespaces")
-	var replaced txtar.Archive
-	var dropped []string
+	entries, err := project.Execute(v, "namespaces") // on error, there are no entries
+
+	var backup txtar.Archive
+	var droppedNamespaces []string
 	for _, entry := range entries {
+		// Keep the file name of an existing kustomization, which may be kustomization.yml.
 		if slices.Contains(project.KustomizationNames, path.Base(entry.Name)) {
 			entry.Name, _ = p.Kustomization(path.Dir(entry.Name))
 		}
-		if text, missing := p.Files.Read(entry.Name); missing == nil && !bytes.Equal(text, entry.Data) {
-			replaced.Files = append(replaced.Files, txtar.File{Name: entry.Name, Data: text})
+
+		if text, readErr := p.Files.Read(entry.Name); readErr == nil && !bytes.Equal(text, entry.Data) {
+			backup.Files = append(backup.Files, txtar.File{Name: entry.Name, Data: text})
 		}
-		if former, missing := p.ReadYAML(entry.Name); missing == nil {
-			for _, o := range former.Objects() {
+
+		// The old RoleBindings show which namespaces the operator has watched so far.
+		if oldFile, readErr := p.ReadYAML(entry.Name); readErr == nil {
+			for _, o := range oldFile.Objects() {
 				if o.Kind == "RoleBinding" && !slices.Contains(v.Namespaces, o.Namespace) {
-					dropped = append(dropped, o.Namespace)
+					droppedNamespaces = append(droppedNamespaces, o.Namespace)
 				}
 			}
 		}
+
 		p.Files.Write(entry.Name, entry.Data)
 	}
-	if len(replaced.Files) == 0 {
+
+	if len(backup.Files) == 0 {
 		return nil, err
 	}
-	p.Files.Write(archive, txtar.Format(&replaced))
+	p.Files.Write(archive, txtar.Format(&backup))
 	return []string{
 		"This has replaced the former overlay, with any edits of yours. " + archive + " has a copy.",
-		change.Listing("The operator no longer watches these namespaces. To keep one, name it too:", dropped),
+		change.Listing("The operator no longer watches these namespaces. To keep one, name it too:", droppedNamespaces),
 	}, nil
 }
 
-// onCertManager returns the advice for an overlay with webhooks. namespace is that of the operator.
-func onCertManager(p *project.Project, namespace string) string {
+// certManagerAdvice returns the advice for a project that has both config/namespaces and webhooks.
+// namespace is the operator's namespace.
+func certManagerAdvice(p *project.Project, namespace string) string {
 	advice := "config/namespaces needs cert-manager in the cluster: " +
 		"with Roles only, the operator cannot tell the API server the CA of its webhooks."
+
 	file, err := p.ReadYAML("config/cert-manager/certificate.yaml")
-	if err != nil { // the user has arranged that folder in another way
+	if err != nil { // the user may have reorganized that directory
 		return advice
 	}
+
 	for _, o := range file.Objects() {
 		if o.Namespace != "" && o.Namespace != namespace {
 			return fmt.Sprintf("%s\nconfig/cert-manager is still for the namespace %s. Write %s in its files before you deploy.",
@@ -113,7 +134,8 @@ func onCertManager(p *project.Project, namespace string) string {
 	return advice
 }
 
-// tooWideForRoles returns the advice for a new cluster-scoped kind, or "" if the project has no install for some namespaces.
+// tooWideForRoles returns a warning that a new cluster-scoped kind does not work with
+// config/namespaces, or "" if the project has no such overlay.
 func tooWideForRoles(p *project.Project, kind string) string {
 	if _, hasOverlay := p.Kustomization(project.NamespacesConfig); !hasOverlay {
 		return ""
@@ -133,7 +155,8 @@ func checkNamespaces(names []string) error {
 	return nil
 }
 
-// checkNamespaced returns an error if a controller of the project is known to watch a cluster-scoped kind.
+// checkNamespaced returns an error if one of the project's controllers is known to watch a
+// cluster-scoped kind. The scope of another module's kind is unknown, so such a kind passes.
 func checkNamespaced(config *project.Config) error {
 	for _, r := range config.Entries() {
 		k, isBuiltin := builtin(r.Kind)
@@ -145,24 +168,30 @@ func checkNamespaced(config *project.Config) error {
 	return nil
 }
 
+// ownNamespace returns the namespace that config/default sets for the operator. It also requires
+// the standard namePrefix, because the overlay selects objects by their prefixed names.
 func ownNamespace(p *project.Project) (string, error) {
 	name, _ := p.Kustomization(project.DefaultConfig)
 	file, err := p.ReadYAML(name)
 	if err != nil {
 		return "", err
 	}
+
 	if prefix := p.Config.Name() + "-"; file.Field("namePrefix") != prefix || file.Field("namespace") == "" {
-		return "", fmt.Errorf("%s needs a namespace, and the namePrefix %s, which is the projectName in PROJECT: make them agree", name, prefix)
+		return "", fmt.Errorf("%s needs a namespace, and the namePrefix %s, which is the projectName in PROJECT: make them agree",
+			name, prefix)
 	}
 	return file.Field("namespace"), nil
 }
 
-// addWatchFlag defines the flag --watch-namespaces in cmd/main.go, unless the project has it.
+// addWatchFlag defines the flag --watch-namespaces in cmd/main.go, unless any Go file already has
+// the flag's name as a string.
 func addWatchFlag(p *project.Project) error {
 	files, err := p.GoFiles()
 	if err != nil {
 		return err
 	}
+
 	for _, file := range files {
 		if slices.ContainsFunc(file.Texts(), func(text gosource.Text) bool { return text.Value == "watch-namespaces" }) {
 			return nil

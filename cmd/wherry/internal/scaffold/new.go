@@ -26,83 +26,92 @@ import (
 // FirstVersion is the API version of a project's first kind, unless the user names another.
 const FirstVersion = "v1alpha1"
 
-// New writes a project. Without Group and Kind, it has no kind of its own.
+// New is the command that creates a project. Without Group and Kind, the project has no kind of its
+// own.
 type New struct {
-	From   origin.Origin
-	Module string // github.com/you/backup
-	Name   string // backup; empty for the last part of Module
+	From   origin.Origin // the version or checkout of Wherry that the project will use
+	Module string        // such as github.com/you/backup
+	Name   string        // such as backup; defaults to the last element of Module
 
-	Group         string // storage.example.com
-	Kind          string // Backup
-	Plural        string // backups; empty for the regular one
-	Version       string // v1; empty for FirstVersion
+	Group         string // such as storage.example.com
+	Kind          string // such as Backup
+	Plural        string // such as backups; defaults to the regular English plural
+	Version       string // such as v1; defaults to FirstVersion
 	ClusterScoped bool
-	Webhooks      bool
+	Webhooks      bool // give the kind a defaulting and a validating webhook
 }
 
 // Created is the result of New.
 type Created struct {
 	Dir, Group, Kind string
 
-	around surroundings
+	env surroundings
 }
 
+// String returns the closing message for the user, with the commands to try next.
 func (c Created) String() string {
 	const steps = "  make test\n  make run\n\n" +
 		"The tests run the whole operator on a real API server. The last command runs it until Ctrl-C, for you to try.\n"
-	enter := "  cd " + tool.Quote(c.Dir) + "\n" + c.around.steps()
+	setupSteps := "  cd " + tool.Quote(c.Dir) + "\n" + c.env.steps()
 	if c.Kind == "" {
 		return fmt.Sprintf("%s\n%s has an operator without a kind of its own. Try next:\n\n%s"+
 			"  wherry add controller Ingress\n%sInstead of Ingress, you can name another kind that it is to act on.\n",
-			c.around.notes(), c.Dir, enter, steps)
+			c.env.notes(), c.Dir, setupSteps, steps)
 	}
-	pointer := ""
+
+	builtinHint := ""
 	if _, isBuiltin := builtin(c.Kind); isBuiltin {
-		pointer = fmt.Sprintf("\nThis %s is a new kind of your own. To reconcile the %[1]s of Kubernetes, "+
+		builtinHint = fmt.Sprintf("\nThis %s is a new kind of your own. To reconcile the %[1]s of Kubernetes, "+
 			"write the project without --group and --kind, and run wherry add controller %[1]s in it.\n", c.Kind)
 	}
 	return fmt.Sprintf("%s%s\n%s has an operator for %s in %s. Try next:\n\n%s%s",
-		pointer, c.around.notes(), c.Dir, c.Kind, c.Group, enter, steps)
+		builtinHint, c.env.notes(), c.Dir, c.Kind, c.Group, setupSteps, steps)
 }
 
-// Run writes the project into dir, which is empty or missing. It commits it to a new git repository there, unless dir is part of one
-// already: that is left as it is. If Run fails, it leaves nothing behind.
+// Run writes the project into dir, which must be empty or missing, and commits it to a new git
+// repository. If dir is already part of a repository (see outerRepository), Run stages and commits
+// nothing. If Run fails, it leaves nothing behind.
 func (n New) Run(ctx context.Context, progress io.Writer, dir string) (Created, error) {
-	dir, wrong := newFolder(n.From, dir)
-	err := cmp.Or(n.check(), wrong, tool.Check("go", "make", "git"))
+	dir, dirErr := newFolder(n.From, dir)
+	err := cmp.Or(n.check(), dirErr, tool.Check("go", "make", "git"))
 	if err != nil {
 		return Created{}, err
 	}
+
 	p, err := n.Draft(dir)
 	if err != nil {
 		return Created{}, err
 	}
 	BaseOf(p.Files).Record(p.Files)
-	created := draft.FirstMissing(dir)
+
+	topNewDir := draft.FirstMissing(dir)
 	_, _ = fmt.Fprintln(progress, "Getting the modules and generating the manifests. The first time this takes a minute or two.")
-	around, err := n.finish(ctx, p.Files)
+	env, err := n.finish(ctx, p.Files)
 	if err != nil {
-		return Created{}, errors.Join(err, removeProject(dir, created))
+		return Created{}, errors.Join(err, removeProject(dir, topNewDir))
 	}
-	return Created{dir, n.Group, n.Kind, around}, nil
+	return Created{dir, n.Group, n.Kind, env}, nil
 }
 
 func (n New) version() string { return cmp.Or(n.Version, FirstVersion) }
 
+// check validates the options. Those that describe a kind are an error without Kind.
 func (n New) check() error {
 	err := project.CheckModule(n.Module)
 	switch describesKind := n.Plural != "" || n.ClusterScoped || n.version() != FirstVersion; {
 	case err != nil:
 		return err
 	case n.Kind != "":
-		return cmp.Or(project.CheckGroup(n.Group), project.CheckKind(n.Kind), project.CheckPlural(n.Plural), project.CheckVersion(n.version()))
+		return cmp.Or(project.CheckGroup(n.Group), project.CheckKind(n.Kind),
+			project.CheckPlural(n.Plural), project.CheckVersion(n.version()))
 	case n.Group != "" || describesKind:
 		return fmt.Errorf("%w; for an operator without a kind of its own, give only --module", project.CheckKind(""))
 	}
 	return nil
 }
 
-// newFolder returns the absolute path of a folder that does not exist yet, or is empty.
+// newFolder returns the absolute path of dir, after checking that it can hold a new project: it
+// must be missing or empty, and outside of Wherry's checkout.
 func newFolder(from origin.Origin, dir string) (string, error) {
 	if dir == "" {
 		return "", errors.New("DIR is missing: give a new folder, such as ../backup")
@@ -110,13 +119,15 @@ func newFolder(from origin.Origin, dir string) (string, error) {
 	if strings.HasPrefix(dir, "~") {
 		return "", fmt.Errorf("the folder %q begins with ~, which your shell did not replace: write $HOME", dir)
 	}
+
 	abs, err := filepath.Abs(dir)
 	if err != nil {
 		return "", err
 	}
-	if in, err := filepath.Rel(from.Checkout, abs); err == nil && filepath.IsLocal(in) {
+	if relPath, err := filepath.Rel(from.Checkout, abs); err == nil && filepath.IsLocal(relPath) {
 		return "", fmt.Errorf("the folder %q is inside the checkout of Wherry: choose one outside, such as ../backup", dir)
 	}
+
 	entries, err := os.ReadDir(abs)
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return "", fmt.Errorf("the folder %q cannot be used: %w", dir, err)
@@ -127,56 +138,65 @@ func newFolder(from origin.Origin, dir string) (string, error) {
 	return abs, nil
 }
 
-// Draft returns the project in memory, without what tools make of it.
+// Draft returns the project in memory, without the output of go mod tidy and make generate.
 func (n New) Draft(dir string) (*project.Project, error) {
 	group, domain, _ := strings.Cut(n.Group, ".")
 	p, err := project.New(dir, n.Module, n.Name, domain)
 	if err != nil {
 		return nil, err
 	}
+
 	r := newResource(resource.GVK{Group: group, Domain: domain, Version: n.version(), Kind: n.Kind}, n.Plural, !n.ClusterScoped)
 	v, templates := p.Values(r), []string{"package", "kind", "controller", "controller_test"}
 	switch {
 	case n.Kind == "":
 		v = project.Values{Module: v.Module, Project: v.Project, Namespaced: true}
 		templates = []string{"no_kind"}
-	case v.Namespaced: // the example puts its children into the namespace of their owner
+	case v.Namespaced:
+		// The example needs a namespaced kind, because it creates children in their owner's
+		// namespace.
 		v.Example = true
 		templates = []string{"package", "kind", "example"}
 	}
 	if n.From.Checkout != "" {
 		v.PinCommand = origin.PinCommand
 	}
+
 	err = project.Render(p, v, append([]string{"project", "config"}, templates...)...)
 	if err == nil && !v.Namespaced {
-		first := v
-		first.Example = true // its test has the plain name TestFaults, as that of the example has
-		err = project.Render(p, first, "faults_test")
+		// A cluster-scoped kind gets no example, so add its fault test separately. Setting Example
+		// names that test TestFaults, as in the example.
+		testValues := v
+		testValues.Example = true
+		err = project.Render(p, testValues, "faults_test")
 	}
+
 	switch {
 	case err != nil || n.Kind == "":
 		return p, err
 	case n.Webhooks:
-		_, err = addWebhook(p, r, v)
+		_, err = addWebhook(p, r, v) // also records r
 		return p, err
 	}
 	return p, p.Config.Record(r)
 }
 
-// finish writes the project, and commits it unless a repository of the user is around it.
+// finish writes the project to disk, and commits it unless it is inside one of the user's
+// repositories.
 func (n New) finish(ctx context.Context, files *draft.Draft) (surroundings, error) {
 	err := n.write(ctx, files)
 	if err != nil {
 		return surroundings{}, err
 	}
-	around := findSurroundings(ctx, files.Dir)
-	if around.repository != "" {
-		return around, nil
+
+	env := findSurroundings(ctx, files.Dir)
+	if env.repository != "" {
+		return env, nil
 	}
-	return around, commitAll(ctx, files.Dir)
+	return env, commitAll(ctx, files.Dir)
 }
 
-// write writes the project, with what tools make of it.
+// write writes the draft to disk, pins Wherry in go.mod, and runs go mod tidy and make generate.
 func (n New) write(ctx context.Context, files *draft.Draft) error {
 	err := files.Flush()
 	if err != nil {
@@ -186,14 +206,16 @@ func (n New) write(ctx context.Context, files *draft.Draft) error {
 	if err != nil {
 		return err
 	}
+
 	_, err = tool.Run(ctx, files.Dir, "go", "mod", "tidy")
 	if err != nil {
 		return err
 	}
-	_, err = change.Generate(ctx, files.Dir) // a new project has nothing to warn of
+	_, err = change.Generate(ctx, files.Dir) // a new project has no warnings
 	return err
 }
 
+// commitAll creates a git repository in dir, and commits all files.
 func commitAll(ctx context.Context, dir string) error {
 	for _, args := range [][]string{{"init", "--quiet"}, {"add", "--all"}} {
 		_, err := tool.Run(ctx, dir, "git", args...)
@@ -201,22 +223,24 @@ func commitAll(ctx context.Context, dir string) error {
 			return err
 		}
 	}
+
 	commit := []string{"commit", "--quiet", "--no-verify", "--no-gpg-sign", "--message", FirstCommit}
 	_, err := tool.Run(ctx, dir, "git", "var", "GIT_COMMITTER_IDENT")
-	if err != nil { // git knows no name and address of the user
+	if err != nil { // the user has configured no name or email address
 		commit = append([]string{"-c", "user.name=wherry new", "-c", "user.email=new@wherry.invalid"}, commit...)
 	}
 	_, err = tool.Run(ctx, dir, "git", commit...)
 	return err
 }
 
-// removeProject empties dir, and removes the folders from there up to created.
-func removeProject(dir, created string) error {
-	entries, _ := os.ReadDir(dir) // it may never have been made
+// removeProject empties dir. It then removes dir and its parents up to topNewDir, the topmost
+// directory that Run has created. topNewDir is "" if dir already existed.
+func removeProject(dir, topNewDir string) error {
+	entries, _ := os.ReadDir(dir) // dir may not have been created yet
 	var errs []error
 	for _, entry := range entries {
 		errs = append(errs, os.RemoveAll(filepath.Join(dir, entry.Name())))
 	}
-	draft.RemoveEmpty(dir, created)
+	draft.RemoveEmpty(dir, topNewDir)
 	return errors.Join(errs...)
 }

@@ -27,165 +27,196 @@ import (
 	"github.com/wherry-dev/wherry/cmd/wherry/internal/tool"
 )
 
-// probeFolder is where the go command is made to see templates/probe.go.txt.
+// probeFolder is the directory in which the go command sees the probe's source. It exists only in
+// an -overlay file, so nothing is written into the project.
 const probeFolder = "./internal/wherryprobe"
 
-// A probe is a program that asks a package for its kinds. It is built with copies of go.mod and go.sum.
+// A probe builds and runs a small program, templates/probe.go.txt, that imports a package and
+// prints the kinds that it registers. The build uses temporary copies of go.mod and go.sum.
 type probe struct {
-	files *draft.Draft
-	temp  string
-	pkg   string
-	query string // pkg, with the version of its module if the user has given one
+	files   *draft.Draft
+	tempDir string
+	pkg     string // the import path of the package
+	query   string // pkg, followed by @VERSION if the user has given one
 
 	workspace tool.Workspace
-	// fromWorkspace is set if a module of the workspace has the package. Then go.mod and go.sum stay as they are.
+	// fromWorkspace is set if pkg belongs to a module of the workspace. go.mod and go.sum then need
+	// no change.
 	fromWorkspace bool
 }
 
-// probed is what a probe has found.
+// probed is the result of a probe.
 type probed struct {
 	kinds  []schema.GroupVersionKind
-	module string   // with its version and date
+	module string   // describes the package's module, with its version and date
 	advice []string // what has changed in go.mod
 }
 
-// probePackage gets the module of a package, and returns the kinds in that package. go.mod and go.sum are changed in the draft.
-func probePackage(ctx context.Context, progress io.Writer, files *draft.Draft, query string) (found probed, err error) {
+// probePackage downloads the module of the package that query names, and returns the kinds in that
+// package. It updates go.mod and go.sum in the draft.
+func probePackage(ctx context.Context, progress io.Writer, files *draft.Draft, query string) (result probed, err error) {
 	pkg, _, _ := strings.Cut(query, "@")
 	err = module.CheckImportPath(pkg)
 	if err != nil {
-		return found, fmt.Errorf("--package %q is not an import path: %w", pkg, errors.Unwrap(err))
+		return result, fmt.Errorf("--package %q is not an import path: %w", pkg, errors.Unwrap(err))
 	}
+
 	_, _ = fmt.Fprintf(progress, "Getting and compiling %s.\n", query)
 	ctx, cancel := context.WithTimeout(ctx, change.ToolTimeout)
 	defer cancel()
-	temp, err := os.MkdirTemp("", "wherry-probe")
+
+	tempDir, err := os.MkdirTemp("", "wherry-probe")
 	if err != nil {
-		return found, err
+		return result, err
 	}
-	defer func() { err = errors.Join(err, os.RemoveAll(temp)) }()
-	p := probe{files: files, temp: temp, pkg: pkg, query: query, workspace: tool.FindWorkspace(ctx, files.Dir)}
+	defer func() { err = errors.Join(err, os.RemoveAll(tempDir)) }()
+
+	p := probe{files: files, tempDir: tempDir, pkg: pkg, query: query, workspace: tool.FindWorkspace(ctx, files.Dir)}
 	if p.workspace.InUse && query == pkg {
-		isMain, _ := tool.RunInWorkspace(ctx, files.Dir, "go", "list", "-find", "-f", "{{.Module.Main}}", pkg) // or it must be downloaded
+		// An error means that the package still has to be downloaded.
+		isMain, _ := tool.RunInWorkspace(ctx, files.Dir, "go", "list", "-find", "-f", "{{.Module.Main}}", pkg)
 		p.fromWorkspace = isMain == "true"
 	}
 	return p.run(ctx)
 }
 
-func (p probe) run(ctx context.Context) (found probed, err error) {
+func (p probe) run(ctx context.Context) (result probed, err error) {
 	err = p.write()
 	if err != nil {
-		return found, err
+		return result, err
 	}
-	found.module, err = p.download(ctx)
+
+	result.module, err = p.download(ctx)
 	if err != nil {
-		return found, fmt.Errorf("the package %s cannot be had: give the path of the package with the type, such as MODULE/api/v1, "+
+		return result, fmt.Errorf("the package %s cannot be had: give the path of the package with the type, such as MODULE/api/v1, "+
 			"or choose a version of its module with @VERSION\n%w", p.query, err)
 	}
-	said, err := p.goCommand(ctx, []string{"run", "-mod=mod"}, probeFolder)
+
+	output, err := p.goCommand(ctx, []string{"run", "-mod=mod"}, probeFolder)
 	if err != nil {
-		return found, fmt.Errorf("the package %s in %s must compile with this project's modules, and have the function AddToScheme; "+
-			"choose another version with @VERSION\n%w", p.pkg, found.module, err)
+		return result, fmt.Errorf("the package %s in %s must compile with this project's modules, and have the function AddToScheme; "+
+			"choose another version with @VERSION\n%w", p.pkg, result.module, err)
 	}
-	for line := range strings.Lines(said) {
+
+	for line := range strings.Lines(output) {
 		var gvk schema.GroupVersionKind
 		_, err := fmt.Sscanf(line, "%q %s %s", &gvk.Group, &gvk.Version, &gvk.Kind)
-		if err == nil { // or else the package has printed something itself
-			found.kinds = append(found.kinds, gvk)
+		if err == nil { // skip lines that the package itself has printed
+			result.kinds = append(result.kinds, gvk)
 		}
 	}
-	moved, err := p.keepModules()
-	chosen := "The kind comes from " + found.module + "."
+
+	goModAdvice, err := p.keepModules()
+	versionAdvice := "The kind comes from " + result.module + "."
 	if p.query == p.pkg && !p.fromWorkspace {
-		chosen += " If you want another version, run: go get " + p.pkg + "@VERSION"
+		versionAdvice += " If you want another version, run: go get " + p.pkg + "@VERSION"
 	}
-	found.advice = append([]string{chosen}, moved...)
-	return found, err
+	result.advice = append([]string{versionAdvice}, goModAdvice...)
+	return result, err
 }
 
-// write fills the temporary folder with the probe, its overlay, and copies of go.mod and go.sum.
+// write fills the temporary directory with the probe's source, the -overlay file, and copies of
+// go.mod and go.sum.
 func (p probe) write() error {
-	program, err1 := templates.Files.ReadFile("probe.go.txt")
-	overlay, err2 := json.Marshal(map[string]map[string]string{"Replace": {probeFolder + "/main.go": filepath.Join(p.temp, "main.go")}})
-	mod, err3 := p.files.Read("go.mod")
-	sum, _ := p.files.Read("go.sum") // tidy writes a missing one
-	errs := []error{err1, err2, err3}
+	program, programErr := templates.Files.ReadFile("probe.go.txt")
+	overlay, overlayErr := json.Marshal(map[string]map[string]string{
+		"Replace": {probeFolder + "/main.go": filepath.Join(p.tempDir, "main.go")},
+	})
+	mod, modErr := p.files.Read("go.mod")
+	sum, _ := p.files.Read("go.sum") // go mod tidy recreates a missing go.sum
+	errs := []error{programErr, overlayErr, modErr}
+
 	program = bytes.ReplaceAll(program, []byte("PACKAGE"), []byte(p.pkg))
 	for name, text := range map[string][]byte{"main.go": program, "overlay.json": overlay, "go.mod": mod, "go.sum": sum} {
-		errs = append(errs, os.WriteFile(filepath.Join(p.temp, name), text, 0o600))
+		errs = append(errs, os.WriteFile(filepath.Join(p.tempDir, name), text, 0o600))
 	}
 	return errors.Join(errs...)
 }
 
-// goCommand runs the go command on the copies.
+// goCommand runs the go command with the overlay and the copy of go.mod. verb is the subcommand
+// with its flags.
 func (p probe) goCommand(ctx context.Context, verb []string, args ...string) (string, error) {
-	flags := append(verb, "-modfile="+filepath.Join(p.temp, "go.mod"), "-overlay="+filepath.Join(p.temp, "overlay.json"))
+	flags := append(verb, "-modfile="+filepath.Join(p.tempDir, "go.mod"), "-overlay="+filepath.Join(p.tempDir, "overlay.json"))
 	run := tool.Run
-	if p.fromWorkspace { // a workspace allows neither -mod=mod nor -modfile
+	if p.fromWorkspace {
+		// A workspace allows neither -mod=mod nor -modfile, so keep only -overlay.
 		run, flags = tool.RunInWorkspace, []string{verb[0], flags[len(flags)-1]}
 	}
-	said, err := run(ctx, p.files.Dir, "go", append(flags, args...)...)
+
+	output, err := run(ctx, p.files.Dir, "go", append(flags, args...)...)
 	if err != nil {
-		_, complaint, _ := strings.Cut(err.Error(), "\n") // the command line has only temporary names
-		return "", errors.New(cmp.Or(complaint, err.Error()))
+		// Drop the error's first line. It is the command line, which is full of temporary paths.
+		_, stderr, _ := strings.Cut(err.Error(), "\n")
+		return "", errors.New(cmp.Or(stderr, err.Error()))
 	}
-	return said, nil
+	return output, nil
 }
 
-// download adds the package's module to the copy of go.mod, and describes it.
+// download adds the package's module to the copy of go.mod, and returns a description of the
+// module.
 func (p probe) download(ctx context.Context) (string, error) {
 	if p.fromWorkspace {
 		return "a module of " + p.workspace.File, nil
 	}
-	if p.query != p.pkg { // without a version, go get would upgrade a module that the project has already
+
+	// Run go get only for an explicit version. Without one, it would upgrade a module that the
+	// project already requires.
+	if p.query != p.pkg {
 		_, err := p.goCommand(ctx, []string{"get"}, p.query)
 		if err != nil {
 			return "", err
 		}
 	}
-	// tidy would look for the other modules of a workspace on the network.
-	add, args := []string{"mod", "tidy"}, []string(nil)
+
+	// Add the missing requirements. In a workspace, use go list for that, because go mod tidy would
+	// look for the workspace's other modules on the network.
+	verb, args := []string{"mod", "tidy"}, []string(nil)
 	if p.workspace.InUse {
-		add, args = []string{"list", "-mod=mod", "-deps"}, []string{probeFolder}
+		verb, args = []string{"list", "-mod=mod", "-deps"}, []string{probeFolder}
 	}
-	_, err := p.goCommand(ctx, add, args...)
+	_, err := p.goCommand(ctx, verb, args...)
 	if err != nil {
 		return "", err
 	}
-	const described = `{{with .Module}}{{.Path}}{{with .Replace}} => {{.Path}}{{end}}{{with or .Replace .}}` +
+
+	// This prints, for example, "example.com/m v1.2.0 of March 2026".
+	const moduleFormat = `{{with .Module}}{{.Path}}{{with .Replace}} => {{.Path}}{{end}}{{with or .Replace .}}` +
 		`{{with .Version}} {{.}}{{end}}{{with .Time}} of {{.Format "January 2006"}}{{end}}{{end}}{{end}}`
-	return p.goCommand(ctx, []string{"list", "-e", "-mod=mod"}, "-f", described, p.pkg)
+	return p.goCommand(ctx, []string{"list", "-e", "-mod=mod"}, "-f", moduleFormat, p.pkg)
 }
 
-// keepModules puts the copies of go.mod and go.sum into the draft. It says which versions of Go and of direct requirements have moved.
+// keepModules writes the updated copies of go.mod and go.sum into the draft. The advice lists the
+// direct requirements whose versions have changed, and any change of the Go version.
 func (p probe) keepModules() (advice []string, err error) {
-	before, err := p.draftedGoMod()
+	oldMod, err := p.draftedGoMod()
 	if err != nil {
 		return nil, err
 	}
 	for _, name := range []string{"go.mod", "go.sum"} {
-		text, err := os.ReadFile(filepath.Join(p.temp, name))
+		text, err := os.ReadFile(filepath.Join(p.tempDir, name))
 		if err != nil {
 			return nil, err
 		}
 		p.files.Write(name, text)
 	}
-	after, err := p.draftedGoMod()
+	newMod, err := p.draftedGoMod()
 	if err != nil {
 		return nil, err
 	}
-	var moved []string
-	for _, r := range before.Require {
-		if now := origin.Required(after, r.Mod.Path); !r.Indirect && now != "" && now != r.Mod.Version {
-			moved = append(moved, r.Mod.Path+" "+r.Mod.Version+" => "+now)
+
+	var changes []string
+	for _, r := range oldMod.Require {
+		if newVersion := origin.Required(newMod, r.Mod.Path); !r.Indirect && newVersion != "" && newVersion != r.Mod.Version {
+			changes = append(changes, r.Mod.Path+" "+r.Mod.Version+" => "+newVersion)
 		}
 	}
-	advice = []string{change.Listing("These requirements in go.mod have moved:", moved)}
-	if before.Go == nil || after.Go == nil || before.Go.Version == after.Go.Version {
+	advice = []string{change.Listing("These requirements in go.mod have moved:", changes)}
+
+	if oldMod.Go == nil || newMod.Go == nil || oldMod.Go.Version == newMod.Go.Version {
 		return advice, nil
 	}
-	raised := "go.mod now asks for Go " + after.Go.Version + " instead of " + before.Go.Version + "."
-	return append(advice, raised, change.Listing("So change these places:", migrate.OldToolchains(p.files.Dir, after))), nil
+	goAdvice := "go.mod now asks for Go " + newMod.Go.Version + " instead of " + oldMod.Go.Version + "."
+	return append(advice, goAdvice, change.Listing("So change these places:", migrate.OldToolchains(p.files.Dir, newMod))), nil
 }
 
 func (p probe) draftedGoMod() (*modfile.File, error) {

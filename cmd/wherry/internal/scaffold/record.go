@@ -25,7 +25,7 @@ import (
 )
 
 const (
-	// PlainRelease is the one release that wrote BaseFile as plain text.
+	// PlainRelease is the only release that wrote BaseFile as plain text.
 	PlainRelease = "0.6.0"
 
 	packedEntry   = "scaffold.txtar.gz.base64"
@@ -39,16 +39,19 @@ const (
 //go:embed base-0.6.0.txtar
 var plainBase string
 
-// A Record is what a project keeps in BaseFile.
+// A Record is the content of a project's BaseFile.
 //
-// That file is a txtar archive with one entry, which is another archive, compressed with gzip and encoded in base64. The comment of the
-// inner archive is Release. Its files are those of Base below base/, and those of Previous below previous/.
+// That file is a txtar archive with a single entry, which is another txtar archive, compressed with
+// gzip and encoded in base64. The inner archive has Release as its comment, the files of Base under
+// base/, and the files of Previous under previous/.
 type Record struct {
-	// Release is the number of the Wherry that wrote the record. Write takes that of this command if it is empty.
+	// Release is the release of Wherry that wrote the record. If it is empty, Write uses the
+	// release of this command.
 	Release string
-	// Base is the scaffold that the project got last.
+	// Base is the scaffold that the project received most recently.
 	Base Base
-	// Previous is the scaffold that the project had before that, if it is known. The two tell what the last merge has offered.
+	// Previous is the scaffold before that, if it is known. The difference between the two is what
+	// the last merge offered.
 	Previous Base
 }
 
@@ -61,7 +64,7 @@ func ReadRecord(files *draft.Draft) (Record, error) {
 	return ParseRecord(text)
 }
 
-// ParseRecord returns the Record in a BaseFile of any release.
+// ParseRecord parses a BaseFile in the format of any release.
 func ParseRecord(text []byte) (record Record, err error) {
 	entries := entriesOf(txtar.Parse(text), "")
 	switch {
@@ -72,6 +75,7 @@ func ParseRecord(text []byte) (record Record, err error) {
 	case entries[project.ConfigFile] != nil:
 		record, err = restorePlain(entries[project.ConfigFile])
 	}
+
 	if err == nil && record.Base[project.ConfigFile] == nil {
 		err = errors.New("it lacks the file PROJECT")
 	}
@@ -81,7 +85,7 @@ func ParseRecord(text []byte) (record Record, err error) {
 	return record, nil
 }
 
-// entriesOf returns the files of an archive whose names have a prefix, without it.
+// entriesOf returns the files of archive whose names begin with prefix, with the prefix removed.
 func entriesOf(archive *txtar.Archive, prefix string) Base {
 	entries := Base{}
 	for _, file := range archive.Files {
@@ -92,15 +96,17 @@ func entriesOf(archive *txtar.Archive, prefix string) Base {
 	return entries
 }
 
+// unpack decodes the inner archive of a BaseFile.
 func unpack(packed []byte) (Record, error) {
 	reader, err := gzip.NewReader(base64.NewDecoder(base64.StdEncoding, bytes.NewReader(packed)))
 	if err != nil {
 		return Record{}, err
 	}
-	text, err := io.ReadAll(reader) // it verifies gzip's checksum
+	text, err := io.ReadAll(reader) // reading to the end verifies gzip's checksum
 	if err != nil {
 		return Record{}, err
 	}
+
 	archive := txtar.Parse(text)
 	return Record{
 		Release:  strings.TrimSpace(string(archive.Comment)),
@@ -109,34 +115,41 @@ func unpack(packed []byte) (Record, error) {
 	}, nil
 }
 
-// restorePlain returns the Record that PlainRelease wrote for a project with the names in a file PROJECT.
+// restorePlain rebuilds the Record that PlainRelease wrote, from that release's template and the
+// names in the record's PROJECT file.
 //
-// The other files in a plain record cannot be trusted. Whoever replaces the memory limit in all files of a project replaces it there
-// too. A merge would take the new limit for that of the old scaffold, and "fix" it. The history of the repository is no help, because
-// the edit may be older than the first commit of the record. Edited names do no harm: today's scaffold is written with the same ones.
+// The other files in a plain-text record cannot be trusted, because a search and replace across the
+// project changes them too. If the user has raised the memory limit that way, a merge would mistake
+// the new limit for the old scaffold's, and revert it. The git history is no help, because the edit
+// may be older than the record's first commit.
+//
+// Edited names in PROJECT do no harm, because the new scaffold is written with the same names.
 func restorePlain(configFile []byte) (Record, error) {
 	config, err := project.ParseConfig(configFile)
 	if err != nil {
 		return Record{}, err
 	}
+
 	values := project.Values{Module: config.Module(), Project: config.Name()}
 	if own := config.Own(); len(own) > 0 {
 		values = (&project.Project{Config: config}).Values(own[0])
 		values.Webhooks = Like(config).Webhooks
 	}
+
 	var text bytes.Buffer
 	err = template.Must(template.New(PlainRelease).Parse(plainBase)).Execute(&text, values)
 	if err != nil {
 		return Record{}, err
 	}
+
 	base := entriesOf(txtar.Parse(text.Bytes()), "")
 	base[project.ConfigFile] = configFile
 	const program = project.Program + "/main.go"
-	base[program], err = format.Source(base[program]) // the order of the imports depends on the names
+	base[program], err = format.Source(base[program]) // the import order depends on the names
 	return Record{Release: PlainRelease, Base: base}, err
 }
 
-// Write writes the Record into a project.
+// Write writes r into the project's BaseFile.
 func (r Record) Write(files *draft.Draft) {
 	inner := txtar.Archive{Comment: []byte(cmp.Or(r.Release, origin.Number))}
 	for _, name := range r.Base.Names() {
@@ -145,9 +158,10 @@ func (r Record) Write(files *draft.Draft) {
 	for _, name := range r.Previous.Names() {
 		inner.Files = append(inner.Files, txtar.File{Name: "previous/" + name, Data: r.Previous[name]})
 	}
+
 	var compressed bytes.Buffer
 	writer := gzip.NewWriter(&compressed)
-	_, _ = writer.Write(txtar.Format(&inner)) // a buffer takes everything
+	_, _ = writer.Write(txtar.Format(&inner)) // writing to a bytes.Buffer cannot fail
 	_ = writer.Close()
 
 	const lineLength = 120

@@ -12,15 +12,18 @@ import (
 	"github.com/wherry-dev/wherry/cmd/wherry/internal/tool"
 )
 
-// surroundings are what a new project finds in the directories above it.
+// surroundings describes the git repository and the Go workspace that enclose a new project.
 type surroundings struct {
-	// repository describes the user's git repository that is to keep the project, or is empty.
+	// repository describes the enclosing git repository for a message, or is empty if the project
+	// needs one of its own.
 	repository string
-	// workspace is a go.work that keeps the go command from working in the project, or is empty.
+	// workspace is the path of a go.work file that applies to the project but does not include it,
+	// which makes go commands fail there. It is empty if there is no such file.
 	workspace string
 }
 
-// findSurroundings looks around the project in dir, which has no git repository of its own yet.
+// findSurroundings returns the surroundings of the project in dir, which must not have its own git
+// repository yet.
 func findSurroundings(ctx context.Context, dir string) surroundings {
 	found := surroundings{repository: outerRepository(ctx, dir)}
 	if w := tool.FindWorkspace(ctx, dir); !w.InUse {
@@ -29,25 +32,30 @@ func findSurroundings(ctx context.Context, dir string) surroundings {
 	return found
 }
 
-// outerRepository describes the git repository around dir. One that ignores the project does not count, and neither does a home
-// directory, whose repository is for dotfiles.
+// outerRepository describes the git repository that contains dir, or returns "" if there is none. A
+// repository does not count if it ignores the project, or if its root is the home directory, where
+// it is presumably for dotfiles.
 func outerRepository(ctx context.Context, dir string) string {
-	top, err := tool.Run(ctx, dir, "git", "rev-parse", "--show-toplevel")
+	root, err := tool.Run(ctx, dir, "git", "rev-parse", "--show-toplevel")
 	if err != nil && strings.Contains(err.Error(), "safe.directory") {
+		// git has found a repository, but refuses to use it because of its owner.
 		return "a git repository of another user"
 	}
-	home, _ := os.UserHomeDir() // without one, no repository is there
-	if err != nil || tool.SameFile(top, home) {
+
+	home, _ := os.UserHomeDir() // on error, home is empty and matches nothing
+	if err != nil || tool.SameFile(root, home) {
 		return ""
 	}
+
 	_, err = tool.Run(ctx, dir, "git", "check-ignore", "--quiet", "go.mod")
 	if isIgnored := err == nil; isIgnored {
 		return ""
 	}
-	return "the git repository " + top
+	return "the git repository " + root
 }
 
-// notes returns a paragraph for each thing that the user should know.
+// notes returns a paragraph for the user about the repository and one about the workspace, where
+// they apply.
 func (s surroundings) notes() string {
 	notes := ""
 	if s.repository != "" {
@@ -61,7 +69,7 @@ func (s surroundings) notes() string {
 	return notes
 }
 
-// steps returns the command lines that must come before all others in the project.
+// steps returns the command lines that the user must run in the project before any others.
 func (s surroundings) steps() string {
 	if s.workspace == "" {
 		return ""

@@ -19,12 +19,15 @@ import (
 	"github.com/wherry-dev/wherry/cmd/wherry/internal/yamlsource"
 )
 
-// AddWebhook adds defaulting and validation to a kind. The API server calls them for all of its versions.
+// AddWebhook adds a defaulting and a validating webhook to a kind. The API server calls them for
+// all versions of the kind.
 type AddWebhook struct {
 	Kind string
-	// Group chooses among kinds of the same name. Without it and without Package, a kind of the project wins over one of others.
+	// Group chooses among kinds of the same name. If both Group and Package are empty, the
+	// project's own kind is preferred.
 	Group string
-	// These describe a kind of another module, as in AddController.
+
+	// The remaining fields describe a kind of another module, as in AddController.
 	Package, Plural string
 	ClusterScoped   bool
 	Progress        io.Writer
@@ -36,6 +39,7 @@ func (a AddWebhook) Apply(ctx context.Context, p *project.Project) (result chang
 	if a.Package != "" || a.Plural != "" || a.ClusterScoped || len(p.Config.Versions(name)) == 0 {
 		return a.applyToForeign(ctx, p)
 	}
+
 	r, err := p.Stored(name)
 	if err != nil {
 		return result, err
@@ -44,10 +48,12 @@ func (a AddWebhook) Apply(ctx context.Context, p *project.Project) (result chang
 	if err != nil {
 		return result, err
 	}
+
 	advice, err := addWebhook(p, r, p.Values(r))
 	return change.Result{Advice: []string{advice}}, err
 }
 
+// addWebhook writes and enables the admission webhooks of one of the project's own kinds.
 func addWebhook(p *project.Project, r resource.Resource, v project.Values) (advice string, err error) {
 	err = project.Render(p, v, "webhook")
 	if err != nil {
@@ -56,7 +62,8 @@ func addWebhook(p *project.Project, r resource.Resource, v project.Values) (advi
 	return serveAdmission(p, r, v)
 }
 
-// serveAdmission turns the operator's webhooks on, and records that a kind has a defaulter and a validator.
+// serveAdmission enables the operator's webhook server, and records in PROJECT that r has a
+// defaulter and a validator.
 func serveAdmission(p *project.Project, r resource.Resource, v project.Values) (advice string, err error) {
 	advice, err = ServeWebhooks(p, v)
 	if err != nil {
@@ -66,42 +73,53 @@ func serveAdmission(p *project.Project, r resource.Resource, v project.Values) (
 	return advice, p.Config.Record(r)
 }
 
-// ServeWebhooks gives the operator a Service, a port and a certificate, if the file PROJECT has no webhook yet.
+// ServeWebhooks sets up the Service, the port and the certificate that the operator needs to serve
+// webhooks. It does nothing if PROJECT already lists a webhook.
 func ServeWebhooks(p *project.Project, v project.Values) (advice string, err error) {
 	if p.Config.HasWebhooks() {
 		return "", nil
 	}
+
 	name, _ := p.Kustomization(project.DefaultConfig)
-	shipped, err := p.ReadYAML(name)
+	defaultConfig, err := p.ReadYAML(name)
 	if err != nil {
 		return "", err
 	}
-	v.Prefix = shipped.Field("namePrefix")
+	v.Prefix = defaultConfig.Field("namePrefix")
 	v.WebhookPatch, err = findWebhookPatch(p)
 	if err != nil {
 		return "", err
 	}
+
 	templates := []string{"webhook_manifests", "serving"}
 	v.HasCARole = p.HasCARole()
-	if v.HasCARole && !p.Files.Has("config/rbac/webhook_ca_binding.yaml") { // it outlives a removed webhook
+	// The role may be left over from a webhook that the user has removed.
+	if v.HasCARole && !p.Files.Has("config/rbac/webhook_ca_binding.yaml") {
 		templates = append(templates, "ca_role")
 	}
 	err = project.Render(p, v, templates...)
 	if _, hasOverlay := p.Kustomization(project.NamespacesConfig); err != nil || !hasOverlay {
 		return "", err
 	}
-	return onCertManager(p, shipped.Field("namespace")), p.EditKustomization(project.NamespacesConfig, func(k yamlsource.Kustomization) error {
-		return k.Replace("../default", "../cert-manager")
-	})
+
+	// With only the Roles of config/namespaces, the operator cannot publish its own CA. So base
+	// that overlay on config/cert-manager.
+	return certManagerAdvice(p, defaultConfig.Field("namespace")),
+		p.EditKustomization(project.NamespacesConfig, func(k yamlsource.Kustomization) error {
+			return k.Replace("../default", "../cert-manager")
+		})
 }
 
-// findWebhookPatch returns the file in config/default that gives the operator the port of its webhooks. The user may have renamed it.
+// findWebhookPatch returns the name of the patch in config/default that sets the operator's webhook
+// port.
 func findWebhookPatch(p *project.Project) (string, error) {
-	const usual = "manager_webhook_patch.yaml"
-	if p.Files.Has(path.Join(project.DefaultConfig, usual)) {
-		return usual, nil
+	const defaultName = "manager_webhook_patch.yaml"
+	if p.Files.Has(path.Join(project.DefaultConfig, defaultName)) {
+		return defaultName, nil
 	}
-	names, _ := p.Files.List(project.DefaultConfig) // its kustomization was read
+
+	// The user may have renamed the file, so look for the flag that it sets.
+	names, _ := p.Files.List(project.DefaultConfig) // the caller has just read from there
 	for _, name := range names {
 		file, err := p.ReadYAML(name)
 		if err != nil || slices.Contains(project.KustomizationNames, path.Base(name)) {
@@ -114,5 +132,5 @@ func findWebhookPatch(p *project.Project) (string, error) {
 		}
 	}
 	return "", fmt.Errorf("%s/%s is missing, which turns the webhooks on: copy it from a new project, and repeat the command",
-		project.DefaultConfig, usual)
+		project.DefaultConfig, defaultName)
 }

@@ -11,31 +11,37 @@ import (
 	"github.com/wherry-dev/wherry/cmd/wherry/internal/yamlsource"
 )
 
-// keepExempt makes the exemption of the operator's namespace hold in overlays, and after that namespace is renamed.
+// keepExempt makes sure that the operator's namespace stays exempt from its webhooks when an
+// overlay or the user changes that namespace.
 //
-// The markers have the namespace's present name, and kustomize treats that as a reference to the Namespace. The usual placeholder,
-// system, would silently stay if an overlay deleted the Namespace, or included a second operator.
+// The webhook markers contain the namespace's current name. keepExempt tells kustomize to treat
+// that name as a reference to the Namespace object, so that both are renamed together. The markers
+// do not use the usual placeholder, "system", because it would silently remain if an overlay
+// deleted the Namespace or included a second operator.
 func keepExempt(p *project.Project, v project.Values) error {
 	if len(v.Webhook.Exempt) == 0 {
 		return nil
 	}
-	const dir, reference = "config/webhook", "namespace_reference.yaml"
+
+	const dir, referenceFile = "config/webhook", "namespace_reference.yaml"
 	templates := []string{"webhook_namespace"}
-	if !p.Files.Has(dir + "/" + reference) {
+	if !p.Files.Has(dir + "/" + referenceFile) {
 		templates = append(templates, "webhook_reference")
 	}
 	err := project.Render(p, v, templates...)
 	if err != nil {
 		return err
 	}
-	err = p.EditKustomization(dir, func(k yamlsource.Kustomization) error { return k.AddConfiguration(reference) })
+
+	err = p.EditKustomization(dir, func(k yamlsource.Kustomization) error { return k.AddConfiguration(referenceFile) })
 	if err != nil {
 		return err
 	}
 	return keepSelectors(p)
 }
 
-// keepSelectors updates a config/namespaces of an earlier release, which replaces each namespaceSelector instead of adding to it.
+// keepSelectors upgrades a config/namespaces overlay that an earlier release wrote. Such an overlay
+// replaces each webhook's whole namespaceSelector, which would remove the exemption.
 func keepSelectors(p *project.Project) error {
 	name, exists := p.Kustomization(project.NamespacesConfig)
 	if !exists {
@@ -45,11 +51,19 @@ func keepSelectors(p *project.Project) error {
 	if err != nil {
 		return err
 	}
+
+	// Make the overlay append a single expression instead. kustomize appends it because no existing
+	// expression has the key WATCHED.
 	const source, target = "{kind: WatchedNamespaces, fieldPath: selector", "webhooks.*.namespaceSelector"
 	if strings.Contains(string(text), source+"}") {
-		update := strings.NewReplacer(source+"}", source+".matchExpressions.0}", "["+target+"]", `["`+target+`.matchExpressions.[key=WATCHED]"]`)
+		update := strings.NewReplacer(
+			source+"}", source+".matchExpressions.0}",
+			"["+target+"]", `["`+target+`.matchExpressions.[key=WATCHED]"]`,
+		)
 		p.Files.Write(name, []byte(update.Replace(string(text))))
 	}
+
+	// The text replacement misses an overlay that the user has reformatted, so check the result.
 	file, err := p.ReadYAML(name)
 	if err != nil {
 		return err

@@ -26,6 +26,7 @@ func (a AddWebhook) applyToForeign(ctx context.Context, p *project.Project) (res
 	if err != nil {
 		return result, err
 	}
+
 	v := foreignValues(p, k)
 	v.DashedGroup = strings.ReplaceAll(k.group, ".", "-")
 	v.OwnNamespace, err = change.ShippedNamespace(p)
@@ -37,23 +38,26 @@ func (a AddWebhook) applyToForeign(ctx context.Context, p *project.Project) (res
 	if err != nil {
 		return result, err
 	}
-	onServing, err := serveAdmission(p, k.Resource, v)
+
+	servingAdvice, err := serveAdmission(p, k.Resource, v)
 	if err != nil {
 		return result, err
 	}
-	onCRD, err := addPrerequisite(p, k)
+	crdAdvice, err := addPrerequisite(p, k)
 	if err != nil {
 		return result, err
 	}
-	onSelectors, err := claimSelectors(p, v)
+	selectorAdvice, err := claimSelectors(p, v)
 	if err != nil {
 		return result, err
 	}
-	result.Advice = append(advice, onCRD, onServing, onOutage(v), onSelectors, onSample(k))
+
+	result.Advice = append(advice, crdAdvice, servingAdvice, outageAdvice(v), selectorAdvice, sampleAdvice(k))
 	return result, keepExempt(p, v)
 }
 
-// findForeign returns the kind. One that has a controller in the project needs no package.
+// findForeign resolves a.Kind. a.Package is not needed for a built-in kind, or for one that PROJECT
+// already lists because the project has a controller for it.
 func (a AddWebhook) findForeign(ctx context.Context, p *project.Project) (k foreignKind, advice []string, err error) {
 	if a.Package != "" || a.Plural != "" || a.ClusterScoped {
 		query := AddController{Kind: a.Kind, Package: a.Package, Plural: a.Plural, ClusterScoped: a.ClusterScoped, Progress: a.Progress}
@@ -63,26 +67,32 @@ func (a AddWebhook) findForeign(ctx context.Context, p *project.Project) (k fore
 		}
 		return query.find(ctx, p)
 	}
-	var found []foreignKind
+
+	var candidates []foreignKind
 	if k, isBuiltin := builtin(a.Kind); isBuiltin {
-		found = append(found, k)
+		candidates = append(candidates, k)
 	}
 	for _, r := range p.Config.Entries() {
 		if r.External && r.Kind == a.Kind {
-			// PROJECT lacks the scope. A namespaceSelector does no harm to a cluster-scoped kind.
+			// PROJECT does not record the scope. Assume that the kind is namespaced, because a
+			// namespaceSelector does no harm to a cluster-scoped kind.
 			entry := resource.Resource{GVK: r.GVK, Plural: r.Plural, Path: r.Path, External: true}
-			found = append(found, foreignKind{Resource: entry, group: r.QualifiedGroup(), namespaced: true})
+			candidates = append(candidates, foreignKind{Resource: entry, group: r.QualifiedGroup(), namespaced: true})
 		}
 	}
-	found = slices.DeleteFunc(found, func(k foreignKind) bool { return !a.allowsGroup(k) })
-	switch meant := builtinLike(a.Kind); {
-	case len(found) == 1:
-		return found[0], nil, checkVendored(p, found[0].Path)
-	case len(found) > 1:
-		return k, nil, fmt.Errorf("both %s and %s have a kind %s: choose one with --package", found[0].Path, found[1].Path, a.Kind)
-	case meant != "" && meant != a.Kind:
-		return k, nil, fmt.Errorf("there is no kind %s: write %s", a.Kind, meant)
+	candidates = slices.DeleteFunc(candidates, func(k foreignKind) bool { return !a.allowsGroup(k) })
+
+	switch suggestion := builtinLike(a.Kind); {
+	case len(candidates) == 1:
+		return candidates[0], nil, checkVendored(p, candidates[0].Path)
+	case len(candidates) > 1:
+		return k, nil, fmt.Errorf("both %s and %s have a kind %s: choose one with --package",
+			candidates[0].Path, candidates[1].Path, a.Kind)
+	case suggestion != "" && suggestion != a.Kind:
+		return k, nil, fmt.Errorf("there is no kind %s: write %s", a.Kind, suggestion)
 	}
+
+	// The kind is unknown. Call Stored only for its error, which lists the project's kinds.
 	_, err = p.Stored(project.GroupKind(a.Kind, a.Group))
 	return k, nil, fmt.Errorf("%w; if you mean a kind of Kubernetes, check its spelling; "+
 		"for a kind of another module, give the import path of its Go type with --package", err)
@@ -92,6 +102,7 @@ func (a AddWebhook) allowsGroup(k foreignKind) bool {
 	return a.Group == "" || a.Group == k.QualifiedGroup()
 }
 
+// checkForeign returns an error if k contradicts the flags, or cannot have webhooks.
 func (a AddWebhook) checkForeign(p *project.Project, k foreignKind) error {
 	switch {
 	case !a.allowsGroup(k):
@@ -105,7 +116,8 @@ func (a AddWebhook) checkForeign(p *project.Project, k foreignKind) error {
 	return nil
 }
 
-// checkNoWebhook returns an error if a marker names the kind. PROJECT would not know a webhook that was written by hand.
+// checkNoWebhook returns an error if a webhook marker already names the kind. It checks the markers
+// because PROJECT does not list hand-written webhooks.
 func checkNoWebhook(p *project.Project, k foreignKind) error {
 	files, err := p.GoFiles()
 	for _, file := range files {
@@ -120,50 +132,61 @@ func checkNoWebhook(p *project.Project, k foreignKind) error {
 	return err
 }
 
-// foreignWebhook returns settings with which the operator can start again although its webhooks are down.
+// foreignWebhook returns the settings for the webhooks of k. They are chosen so that the operator,
+// which runs in namespace, can restart while its own webhooks are down.
 func foreignWebhook(k foreignKind, namespace string) (w project.ForeignWebhook) {
-	is := func(kinds ...string) bool { return k.Core && slices.Contains(kinds, k.Kind) }
-	if k.namespaced || is("Namespace") { // the selector is matched with the labels of the Namespace itself
+	isBuiltin := func(kinds ...string) bool { return k.Core && slices.Contains(kinds, k.Kind) }
+
+	// For a Namespace, the namespaceSelector is matched against the object's own labels.
+	if k.namespaced || isBuiltin("Namespace") {
 		w.Exempt = slices.Compact([]string{"kube-system", namespace})
 	}
-	if is("Lease") {
+	if isBuiltin("Lease") {
 		w.Exempt = append(w.Exempt, "kube-node-lease") // the heartbeats of nodes
 	}
-	// The operator needs a Node and a ClusterRole, and reaches the API server through endpoints in the namespace default.
-	w.IgnoreFailure = k.Core && len(w.Exempt) == 0 || is("Endpoints", "EndpointSlice")
+
+	// Where no exemption helps, admit writes during an outage. The operator depends on
+	// cluster-scoped objects such as Nodes and ClusterRoles, and it reaches the API server through
+	// endpoints in the namespace "default".
+	w.IgnoreFailure = k.Core && len(w.Exempt) == 0 || isBuiltin("Endpoints", "EndpointSlice")
+
+	// Note the subresources through which the spec can change.
 	switch {
-	case is("Pod"):
+	case isBuiltin("Pod"):
 		w.Subresources = []string{"ephemeralcontainers", "resize"}
 		w.Unseen = "The scheduler sets spec.nodeName that way, through binding."
-	case is("Deployment", "ReplicaSet", "ReplicationController", "StatefulSet"):
+	case isBuiltin("Deployment", "ReplicaSet", "ReplicationController", "StatefulSet"):
 		w.Unseen = "kubectl scale and autoscalers change spec.replicas that way, through scale."
-	case is("Namespace"):
+	case isBuiltin("Namespace"):
 		w.Unseen = "Kubernetes changes spec.finalizers that way, through finalize."
 	case !k.Core:
 		w.Unseen = "If the kind has the subresource scale, kubectl scale changes the replicas that way."
 	}
+
 	if k.Core {
 		w.Sample = builtinSamples[k.Kind]
 	}
 	return w
 }
 
-// onOutage returns the advice about what happens to writes while the operator is down.
-func onOutage(v project.Values) string {
+// outageAdvice explains what happens to writes while the operator is down.
+func outageAdvice(v project.Values) string {
 	if v.Webhook.IgnoreFailure {
 		return "While the operator is down, " + v.Plural + " are admitted unchecked (failurePolicy=ignore), so that the cluster can recover."
 	}
-	except := ""
+
+	exemptions := ""
 	if len(v.Webhook.Exempt) > 0 {
-		except = "\nThese namespaces are exempt: " + strings.Join(v.Webhook.Exempt, ", ") +
+		exemptions = "\nThese namespaces are exempt: " + strings.Join(v.Webhook.Exempt, ", ") +
 			", and those with the labels that the markers name.\n" +
 			"An overlay that sets another namespace must keep the Namespace object, or the exemption keeps the old name."
 	}
-	return "While the operator is down, nobody can write " + v.Plural + ". So run two replicas: see config/manager/manager.yaml." + except
+	return "While the operator is down, nobody can write " + v.Plural +
+		". So run two replicas: see config/manager/manager.yaml." + exemptions
 }
 
-// onSample returns the advice for a kind of which no valid object is known, or "".
-func onSample(k foreignKind) string {
+// sampleAdvice returns a hint to complete the test's sample, or "" if a valid sample is known.
+func sampleAdvice(k foreignKind) string {
 	if k.Core && builtinSamples[k.Kind] != "" {
 		return ""
 	}

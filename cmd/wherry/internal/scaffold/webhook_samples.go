@@ -3,6 +3,7 @@
 
 package scaffold
 
+// YAML fragments that several samples share.
 const (
 	sampleContainers = "containers: [{name: app, image: app}]"
 	sampleTemplate   = "template: {metadata: {labels: {app: a}}, spec: {" + sampleContainers + "}}"
@@ -11,9 +12,11 @@ const (
 	sampleBinding    = "roleRef: {kind: ClusterRole, name: view}"
 )
 
-// builtinSamples has a valid object of each kind of Kubernetes, for the test of its webhooks. The kinds of certificates.k8s.io are
-// missing, because their objects need a signature.
+// builtinSamples maps each built-in kind to a minimal valid object in YAML, for the generated test
+// of its webhooks. The kinds of certificates.k8s.io are missing because their objects need a
+// signature, and those of admissionregistration.k8s.io because they cannot have webhooks.
 var builtinSamples = map[string]string{
+	// These kinds are valid with only a name.
 	"ConfigMap": "{}", "CSIDriver": "{}", "CSINode": "{}", "ClusterRole": "{}", "DeviceClass": "{}", "Endpoints": "{}", "Event": "{}",
 	"Lease": "{}", "LimitRange": "{}", "Namespace": "{}", "NetworkPolicy": "{}", "Node": "{}", "PodDisruptionBudget": "{}",
 	"PriorityClass": "{}", "ResourceClaim": "{}", "ResourceClaimTemplate": "{}", "ResourceQuota": "{}", "Role": "{}", "Secret": "{}",

@@ -1,16 +1,21 @@
 // SPDX-FileCopyrightText: The Wherry Authors
 // SPDX-License-Identifier: Apache-2.0
 
-// Package templates holds the files that the command writes.
+// Package templates holds the templates of the files that the wherry command writes.
 //
-// Each .txtar file is a text/template of a txtar archive, and gets a project.Values. Its entries are:
+// Each .txtar file is a text/template that receives a project.Values and produces a txtar archive.
+// The name of each entry in the archive says what to do with its content:
 //
-//	PATH                           a new file
-//	cmd/main.go @NAME              code for the marker +kubebuilder:scaffold:NAME, as gosource.Snippet describes it
-//	cmd/main.go @imports           a package that such code uses
-//	DIR/kustomization.yaml @NAME   items: a path goes into resources, a mapping into patches; no marker is needed
+//	PATH                           create this file
+//	cmd/main.go @NAME              insert the code at the marker +kubebuilder:scaffold:NAME;
+//	                               see gosource.Snippet
+//	cmd/main.go @imports           import this package if inserted code uses it
+//	DIR/kustomization.yaml @NAME   add the list items: paths to resources, and mappings to
+//	                               patches; the file needs no marker
 //
-// Nothing is inserted twice. examples/operator is what the templates give: after a change, run this in cmd/wherry:
+// Content that is already present is not inserted again.
+//
+// examples/operator is generated from the templates. After changing one, run this in cmd/wherry:
 //
 //	go test ./internal/scaffold -run TestExample -update
 package templates
