@@ -21,7 +21,7 @@ import (
 	"github.com/wherry-dev/wherry/cmd/wherry/internal/tool"
 )
 
-// serverFlags are handed to the server, which checks their values.
+// serverFlags are passed through to the server binary, which validates their values.
 var serverFlags = []struct{ name, usage string }{
 	{"data-dir", "`folder` with the data (default .wherry)"},
 	{"kubeconfig", "`file` to write the kubeconfig to (default kubeconfig in the data folder)"},
@@ -57,16 +57,21 @@ program to use instead, and WHERRY_PREBUILT another place to download from.`,
 			if err != nil {
 				return err
 			}
-			// The server takes the place of this process, so it is the one to print the export line and how to start again.
+
+			// The server replaces this process, so it is the server that prints the export line for
+			// KUBECONFIG and how to restart the cluster. Tell it the command line for that.
 			if err := os.Setenv("WHERRY_APISERVER_STARTED_BY", clusterLine(os.Args[0], flags)); err != nil {
 				return err
 			}
+
 			if len(args) > 0 {
 				args = slices.Concat([]string{"exec", "--"}, args)
 			}
+			// become returns only if it fails.
 			return fmt.Errorf("run %s: %w", server, become(server, slices.Concat([]string{"--cluster"}, flags, args)))
 		},
 	}
+
 	for _, f := range serverFlags {
 		cmd.Flags().Func(f.name, f.usage, func(value string) error {
 			flags = append(flags, "--"+f.name+"="+value)
@@ -76,7 +81,7 @@ program to use instead, and WHERRY_PREBUILT another place to download from.`,
 	return cmd
 }
 
-// clusterLine returns the line for a shell that starts the same cluster.
+// clusterLine returns a shell command line that starts the same cluster again.
 func clusterLine(program string, flags []string) string {
 	line := tool.Quote(program) + " cluster"
 	for _, flag := range flags {
@@ -85,8 +90,11 @@ func clusterLine(program string, flags []string) string {
 	return line
 }
 
-// findServer returns the path of the server that envtest uses. This module cannot import the package that gets it, so it runs
-// that package's program.
+// findServer returns the path of the API server binary that envtest uses.
+//
+// The code that downloads or builds that binary is in the test module, which this module cannot
+// import. So findServer builds and runs a small program from there, the finder, which prints the
+// path.
 func findServer(ctx context.Context, progress io.Writer) (string, error) {
 	if path := os.Getenv("WHERRY_APISERVER"); path != "" {
 		if _, err := os.Stat(path); err != nil {
@@ -94,28 +102,34 @@ func findServer(ctx context.Context, progress io.Writer) (string, error) {
 		}
 		return path, nil
 	}
+
 	o, err := origin.Find()
 	if err != nil {
 		return "", err
 	}
-	cache, err := os.UserCacheDir()
+	cacheDir, err := os.UserCacheDir()
 	if err != nil {
 		return "", fmt.Errorf("no folder for the server: %w", err)
 	}
-	// Only Windows needs the suffix.
-	finder := filepath.Join(cache, "wherry", o.Version, "find-apiserver.exe")
+
+	// Only Windows needs the .exe suffix, but it does no harm elsewhere.
+	finder := filepath.Join(cacheDir, "wherry", o.Version, "find-apiserver.exe")
 	if o.Checkout != "" {
 		finder = filepath.Join(o.Checkout, "bin", filepath.Base(finder))
 	}
+
+	// The finder is built once per version, but every time for a checkout, which can change.
 	if _, err := os.Stat(finder); err != nil || o.Checkout != "" {
 		_, _ = fmt.Fprintln(progress, "looking for the API server program of Wherry", o)
 		if err := buildFinder(ctx, o, finder); err != nil {
 			return "", err
 		}
 	}
+
 	cmd := exec.CommandContext(ctx, finder)
 	cmd.Stderr = progress
-	cmd.Cancel = func() error { return cmd.Process.Signal(os.Interrupt) } // so that it stops its compiler
+	// Interrupt the finder rather than kill it, so that it can stop a running compiler.
+	cmd.Cancel = func() error { return cmd.Process.Signal(os.Interrupt) }
 	path, err := cmd.Output()
 	if err != nil {
 		return "", fmt.Errorf("get the API server program: %w", err)
@@ -123,7 +137,8 @@ func findServer(ctx context.Context, progress io.Writer) (string, error) {
 	return strings.TrimSpace(string(path)), nil
 }
 
-// buildFinder compiles test/envtest/build into target, in an empty project.
+// buildFinder compiles test/envtest/build into target. It does so in a temporary module that is
+// pinned to o.
 func buildFinder(ctx context.Context, o origin.Origin, target string) (err error) {
 	if err := os.MkdirAll(filepath.Dir(target), 0o755); err != nil {
 		return err
@@ -133,17 +148,19 @@ func buildFinder(ctx context.Context, o origin.Origin, target string) (err error
 		return err
 	}
 	defer func() { err = errors.Join(err, os.RemoveAll(dir)) }()
+
 	if _, err := tool.Run(ctx, dir, "go", "mod", "init", "finder"); err != nil {
 		return err
 	}
 	if err := o.PinFile(dir); err != nil {
 		return err
 	}
-	fresh := filepath.Join(dir, filepath.Base(target))
-	cmd := tool.Command(ctx, dir, "go", "build", "-o", fresh, origin.Test+"/envtest/build")
+
+	tempBinary := filepath.Join(dir, filepath.Base(target))
+	cmd := tool.Command(ctx, dir, "go", "build", "-o", tempBinary, origin.Test+"/envtest/build")
 	cmd.Env = append(cmd.Env, "GOFLAGS=-mod=mod -buildvcs=false", "GOOS="+runtime.GOOS, "GOARCH="+runtime.GOARCH)
 	if _, err := tool.Output(cmd); err != nil {
 		return err
 	}
-	return os.Rename(fresh, target)
+	return os.Rename(tempBinary, target)
 }

@@ -3,7 +3,7 @@
 
 package main
 
-// These are the texts of wherry help for the commands that write a project. They have the exact
+// This file holds the long help texts of the commands that write a project. They state the exact
 // rules that docs/projects.md leaves out.
 
 const newHelp = `Write an operator with its tests and its manifests into a new or empty directory.

@@ -1,7 +1,8 @@
 // SPDX-FileCopyrightText: The Wherry Authors
 // SPDX-License-Identifier: Apache-2.0
 
-// Command wherry writes operators, moves them from controller-runtime to Wherry, and runs the embedded cluster.
+// Command wherry writes operators, migrates them from controller-runtime to Wherry, and runs the
+// embedded cluster.
 //
 // README.md in Wherry's repository shows how to install it from a clone. Once Wherry is published,
 // you can run:
@@ -9,7 +10,7 @@
 //	go install github.com/wherry-dev/wherry/cmd/wherry@latest
 //	wherry help
 //
-// A project gets the Wherry that the command was built from: its version, or its checkout.
+// The command pins projects to the version or checkout of Wherry that it was built from.
 package main
 
 import (
@@ -41,6 +42,9 @@ func rootCommand(out io.Writer) *cobra.Command {
 	root.SetOut(out)
 	root.AddCommand(projectCommands()...)
 	root.AddCommand(migrateCommand(), upgradeCommand(), pinCommand(), clusterCommand(), versionCommand())
+
+	// cobra normally adds its completion and help commands on execution. They are added early here,
+	// so that checkUsage covers them too.
 	root.InitDefaultCompletionCmd()
 	checkHelpTopics(root)
 	root.SetFlagErrorFunc(usageError)
@@ -49,13 +53,15 @@ func rootCommand(out io.Writer) *cobra.Command {
 	return root
 }
 
-// checkUsage makes wrong arguments of cmd and its subcommands an error of one line. By itself, cobra answers an unknown subcommand
-// below the top with help and success.
+// checkUsage makes cmd and its subcommands report wrong arguments with a one-line error.
 func checkUsage(cmd *cobra.Command) {
+	// For a command that only groups others, such as add, cobra would answer an unknown subcommand
+	// by printing the help and exiting with success. Making it runnable enables the check of Args.
 	if !cmd.Runnable() {
 		cmd.Args, cmd.SuggestionsMinimumDistance = noSubcommand, 2
 		cmd.RunE = func(cmd *cobra.Command, _ []string) error { return cmd.Help() }
 	}
+
 	if check := cmd.Args; check != nil {
 		cmd.Args = func(cmd *cobra.Command, args []string) error { return usageError(cmd, check(cmd, args)) }
 	}
@@ -64,10 +70,10 @@ func checkUsage(cmd *cobra.Command) {
 	}
 }
 
-// checkHelpTopics makes help for an unknown command an error.
+// checkHelpTopics makes "wherry help COMMAND" fail if the command is unknown.
 func checkHelpTopics(root *cobra.Command) {
 	root.InitDefaultHelpCmd()
-	help, _, _ := root.Find([]string{"help"}) // it was just added
+	help, _, _ := root.Find([]string{"help"}) // cannot fail, since help was just added
 	help.Args = func(_ *cobra.Command, args []string) error {
 		topic, rest, err := root.Find(args)
 		if err != nil || !topic.HasSubCommands() {
@@ -77,22 +83,26 @@ func checkHelpTopics(root *cobra.Command) {
 	}
 }
 
+// noSubcommand rejects any argument as an unknown subcommand of cmd, and suggests similar ones.
 func noSubcommand(cmd *cobra.Command, args []string) error {
 	if len(args) == 0 {
 		return nil
 	}
-	if similar := cmd.SuggestionsFor(args[0]); len(similar) > 0 {
-		return fmt.Errorf("unknown command %q (did you mean %s?)", args[0], strings.Join(similar, " or "))
+	if suggestions := cmd.SuggestionsFor(args[0]); len(suggestions) > 0 {
+		return fmt.Errorf("unknown command %q (did you mean %s?)", args[0], strings.Join(suggestions, " or "))
 	}
 	return fmt.Errorf("unknown command %q", args[0])
 }
 
-// namedArgs requires one argument for each name.
+// namedArgs requires exactly one argument for each name. The names appear in error messages.
 func namedArgs(names ...string) cobra.PositionalArgs {
 	return func(_ *cobra.Command, args []string) error {
 		if len(args) < len(names) {
 			return fmt.Errorf("%s is missing", names[len(args)])
 		}
+
+		// A surplus true or false probably comes from "--flag false", which boolean flags do not
+		// accept.
 		for _, arg := range args {
 			if len(args) > len(names) && (arg == "true" || arg == "false") {
 				return fmt.Errorf("unexpected argument %q (write --flag=%[1]s)", arg)
@@ -105,6 +115,7 @@ func namedArgs(names ...string) cobra.PositionalArgs {
 	}
 }
 
+// usageError adds a pointer to cmd's help to err, unless err is nil.
 func usageError(cmd *cobra.Command, err error) error {
 	if err == nil {
 		return nil
@@ -122,15 +133,16 @@ func versionCommand() *cobra.Command {
 	}
 }
 
-// addVersionFlag gives root, and none of its subcommands, the flag --version. Cobra's own would need the answer before every command,
-// and could not fail.
+// addVersionFlag adds the flag --version to root, but not to its subcommands. cobra's built-in flag
+// is not used, because it needs the version computed before every command, and cannot report an
+// error.
 func addVersionFlag(root *cobra.Command) {
-	asked, otherwise := root.Flags().Bool("version", false, "print the version of Wherry that projects get"), root.RunE
+	showVersion, defaultRun := root.Flags().Bool("version", false, "print the version of Wherry that projects get"), root.RunE
 	root.RunE = func(cmd *cobra.Command, args []string) error {
-		if *asked {
+		if *showVersion {
 			return printVersion(cmd, args)
 		}
-		return otherwise(cmd, args)
+		return defaultRun(cmd, args)
 	}
 }
 

@@ -16,7 +16,8 @@ import (
 	"github.com/wherry-dev/wherry/cmd/wherry/internal/rescaffold"
 )
 
-var folders = cobra.FixedCompletions(nil, cobra.ShellCompDirectiveFilterDirs)
+// completeDirs makes the shell complete an argument with directory names.
+var completeDirs = cobra.FixedCompletions(nil, cobra.ShellCompDirectiveFilterDirs)
 
 func migrateCommand() *cobra.Command {
 	var undo bool
@@ -31,12 +32,13 @@ controller-runtime v0.22 and later, each place that needs an edit is listed, and
 exit status is 1 until the operator builds.`,
 		Example:           "  wherry migrate .\n  wherry migrate . --undo",
 		Args:              cobra.MaximumNArgs(1),
-		ValidArgsFunction: folders,
+		ValidArgsFunction: completeDirs,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			dir := firstOr(args, "")
 			if undo {
 				return migrate.Undo(cmd.Context(), cmd.OutOrStdout(), dir)
 			}
+
 			o, err := origin.Find()
 			if err != nil {
 				return err
@@ -101,22 +103,27 @@ holds for what a first run with conflicts has broken, so read the warnings of th
 	return cmd
 }
 
+// upgradeModules runs wherry upgrade without --scaffold. query is the VERSION argument, or empty.
 func upgradeModules(ctx context.Context, out io.Writer, query string) error {
-	// Without an origin of its own, the command can still look up a version.
+	// With an explicit version, the command need not know which Wherry it was built from.
 	o, err := origin.Find()
 	if err != nil && query == "" {
 		return err
 	}
+
 	err = migrate.Upgrade(ctx, out, o, ".", query)
 	if err != nil {
 		return err
 	}
-	if _, noScaffold := project.Open("."); noScaffold == nil {
+
+	// Suggest --scaffold only in a project that wherry new has written.
+	if _, openErr := project.Open("."); openErr == nil {
 		_, err = fmt.Fprintln(out, "To get the fixes of the Makefile, the manifests and cmd/main.go too, add the flag --scaffold.")
 	}
 	return err
 }
 
+// upgradeScaffold runs wherry upgrade --scaffold. query is the VERSION argument, or empty.
 func upgradeScaffold(ctx context.Context, out io.Writer, query string) error {
 	o, err := origin.Find()
 	if err != nil {
@@ -126,6 +133,7 @@ func upgradeScaffold(ctx context.Context, out io.Writer, query string) error {
 	if err != nil {
 		return err
 	}
+
 	merge, err := rescaffold.Plan(ctx, out, ".")
 	if err != nil {
 		return err
@@ -151,7 +159,7 @@ If the module has a newer Wherry, the command downgrades it, and says so. To get
 Wherry, use 'wherry upgrade'.`,
 		Example:           "  wherry pin\n  wherry pin ../backup",
 		Args:              cobra.MaximumNArgs(1),
-		ValidArgsFunction: folders,
+		ValidArgsFunction: completeDirs,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			o, err := origin.Find()
 			if err != nil {
@@ -162,9 +170,9 @@ Wherry, use 'wherry upgrade'.`,
 	}
 }
 
-func firstOr(args []string, otherwise string) string {
+func firstOr(args []string, fallback string) string {
 	if len(args) == 0 {
-		return otherwise
+		return fallback
 	}
 	return args[0]
 }

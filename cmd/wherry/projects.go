@@ -34,7 +34,7 @@ func projectCommands() []*cobra.Command {
 	return []*cobra.Command{newCommand(), add, promoteCommand(), migrateStorageCommand(), retireCommand()}
 }
 
-// apply runs a verb on the project in the current folder, and prints its report.
+// apply runs verb on the project in the current directory, and prints its report.
 func apply(cmd *cobra.Command, verb change.Verb) error {
 	warnOfProject(cmd)
 	report, err := change.Run(cmd.Context(), cmd.OutOrStdout(), ".", verb)
@@ -45,11 +45,11 @@ func apply(cmd *cobra.Command, verb change.Verb) error {
 	return err
 }
 
-// warnOfProject prints the warnings about the file PROJECT. They come before a command's work,
-// because they may explain its error.
+// warnOfProject prints any warnings about the PROJECT file. Commands call it before they start
+// their work, because the warnings may explain a later error.
 func warnOfProject(cmd *cobra.Command) {
 	p, err := project.Open(".")
-	if err != nil { // the command reports it
+	if err != nil { // the command itself reports this error
 		return
 	}
 	for _, line := range p.Config.Warnings() {
@@ -73,6 +73,7 @@ func newCommand() *cobra.Command {
 			if err != nil {
 				return err
 			}
+
 			options.From, options.ClusterScoped = from, !namespaced
 			created, err := options.Run(cmd.Context(), cmd.OutOrStdout(), args[0])
 			if err != nil {
@@ -82,6 +83,7 @@ func newCommand() *cobra.Command {
 			return err
 		},
 	}
+
 	cmd.CompletionOptions.SetDefaultShellCompDirective(cobra.ShellCompDirectiveNoFileComp)
 	cmd.Flags().StringVar(&options.Module, "module", "", "Go module path; its last part names the operator (required)")
 	cmd.Flags().StringVar(&options.Group, "group", "", "API group, with its domain")
@@ -108,6 +110,7 @@ func addKindCommand() *cobra.Command {
 			return apply(cmd, kind)
 		},
 	}
+
 	cmd.Flags().StringVar(&kind.Group, "group", "", "API group, with its domain; it may be a new one (default: the project's first group)")
 	cmd.Flags().StringVar(&kind.Plural, "plural", "", pluralUsage)
 	cmd.Flags().StringVar(&kind.Version, "version", "", "API version (default: that of the group's first kind, or v1alpha1)")
@@ -117,7 +120,7 @@ func addKindCommand() *cobra.Command {
 }
 
 func addControllerCommand() *cobra.Command {
-	var foreign scaffold.AddController
+	var controller scaffold.AddController
 	var namespaced bool
 	cmd := &cobra.Command{
 		Use:   "controller KIND",
@@ -128,13 +131,15 @@ func addControllerCommand() *cobra.Command {
 		Args:              namedArgs("KIND"),
 		ValidArgsFunction: cobra.FixedCompletions(scaffold.BuiltinKinds(), cobra.ShellCompDirectiveNoFileComp),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			foreign.Kind, foreign.ClusterScoped = args[0], !namespaced
-			foreign.Progress = cmd.OutOrStdout()
-			return apply(cmd, foreign)
+			controller.Kind, controller.ClusterScoped = args[0], !namespaced
+			controller.Progress = cmd.OutOrStdout()
+			return apply(cmd, controller)
 		},
 	}
-	cmd.Flags().StringVar(&foreign.Package, "package", "", "import `path` of the kind's Go type, with @VERSION if you like (default: the stable kind of Kubernetes)")
-	cmd.Flags().StringVar(&foreign.Plural, "plural", "", "with --package: "+pluralUsage)
+
+	cmd.Flags().StringVar(&controller.Package, "package", "",
+		"import `path` of the kind's Go type, with @VERSION if you like (default: the stable kind of Kubernetes)")
+	cmd.Flags().StringVar(&controller.Plural, "plural", "", "with --package: "+pluralUsage)
 	cmd.Flags().BoolVar(&namespaced, "namespaced", true, "with --package: "+namespacedUsage)
 	return cmd
 }
@@ -168,19 +173,21 @@ func addVersionCommand() *cobra.Command {
 	return cmd
 }
 
-// addGroupFlag gives --group to a command that takes one of the project's kinds.
+// addGroupFlag adds the flag --group to a command that takes one of the project's kinds.
 func addGroupFlag(cmd *cobra.Command, group *string) {
 	cmd.Flags().StringVar(group, "group", "", "API group, with its domain, if several groups of the project have the kind")
 }
 
+// completeKind offers the project's kinds as shell completions for the first argument.
 func completeKind(_ *cobra.Command, args []string, _ string) ([]string, cobra.ShellCompDirective) {
 	p, err := project.Open(".")
 	if len(args) > 0 || err != nil {
 		return nil, cobra.ShellCompDirectiveNoFileComp
 	}
+
 	kinds := p.Config.Kinds()
 	for i, kind := range kinds {
-		kinds[i], _, _ = strings.Cut(kind, ".") // the group belongs into --group
+		kinds[i], _, _ = strings.Cut(kind, ".") // the group is passed separately, with --group
 	}
 	return slices.Compact(kinds), cobra.ShellCompDirectiveNoFileComp
 }

@@ -10,18 +10,24 @@ import (
 	"syscall"
 )
 
-// untilSignal returns a context that ends at Ctrl-C, at SIGTERM, or when the terminal is closed. A command then puts back the files that
-// it has edited. A second Ctrl-C or SIGTERM ends the program at once.
+// untilSignal returns a context that is canceled on Ctrl-C, on SIGTERM, or when the terminal is
+// closed (SIGHUP). The running command then restores the files that it has edited. A second Ctrl-C
+// or SIGTERM ends the program at once.
 func untilSignal() context.Context {
-	// Two signals must never end the program halfway. SIGHUP often comes twice, from the shell and from the kernel. SIGPIPE comes with the
-	// next line of output if a program such as tee has ended first. signal.Ignore would be inherited by make and by the API server.
-	ending, survived := []os.Signal{os.Interrupt, syscall.SIGTERM}, []os.Signal{syscall.SIGPIPE}
-	if !signal.Ignored(syscall.SIGHUP) { // under nohup, the command is to go on
-		ending = append(ending, syscall.SIGHUP)
-		survived = append(survived, syscall.SIGHUP)
+	// SIGHUP and SIGPIPE must never kill the program halfway through. SIGHUP often arrives twice,
+	// from the shell and from the kernel. SIGPIPE arrives with the next line of output if a reader
+	// such as tee has exited first.
+	cancelSignals, nonFatalSignals := []os.Signal{os.Interrupt, syscall.SIGTERM}, []os.Signal{syscall.SIGPIPE}
+	if !signal.Ignored(syscall.SIGHUP) { // under nohup, the command should keep running
+		cancelSignals = append(cancelSignals, syscall.SIGHUP)
+		nonFatalSignals = append(nonFatalSignals, syscall.SIGHUP)
 	}
-	signal.Notify(make(chan os.Signal, 1), survived...)
-	ctx, stop := signal.NotifyContext(context.Background(), ending...)
-	context.AfterFunc(ctx, stop)
+
+	// Catch these signals in a channel that nobody reads. signal.Ignore is not an option, because
+	// make and the API server would inherit it.
+	signal.Notify(make(chan os.Signal, 1), nonFatalSignals...)
+
+	ctx, stop := signal.NotifyContext(context.Background(), cancelSignals...)
+	context.AfterFunc(ctx, stop) // restores the default handling for the second signal
 	return ctx
 }

@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"github.com/spf13/cobra"
-	_ "k8s.io/client-go/plugin/pkg/client/auth" // for a kubeconfig with an auth-provider, such as oidc
+	_ "k8s.io/client-go/plugin/pkg/client/auth" // for kubeconfig auth providers, such as oidc
 	"k8s.io/client-go/tools/clientcmd"
 
 	"github.com/wherry-dev/wherry/cmd/wherry/internal/project"
@@ -18,7 +18,7 @@ import (
 	"github.com/wherry-dev/wherry/cmd/wherry/internal/versions"
 )
 
-// versionSteps is the end of the help of each step.
+// versionSteps is appended to the help of each command that takes part in replacing a version.
 const versionSteps = `
 
 To replace v1alpha1 with v1:
@@ -79,7 +79,7 @@ API server would reject the result.` + versionSteps,
 func migrateStorageCommand() *cobra.Command {
 	var group string
 	options := storage.Options{Settle: 2 * time.Second, MigratorStart: 10 * time.Second}
-	files, overrides := clientcmd.NewDefaultClientConfigLoadingRules(), &clientcmd.ConfigOverrides{}
+	loadingRules, overrides := clientcmd.NewDefaultClientConfigLoadingRules(), &clientcmd.ConfigOverrides{}
 	cmd := &cobra.Command{
 		Use:   "migrate-storage KIND|CRD",
 		Short: "Have a cluster store all objects of a kind in its stored version",
@@ -107,34 +107,41 @@ it is deprecated. Before you retire such a version, add the marker
 		Args:              namedArgs("KIND or CRD"),
 		ValidArgsFunction: completeKind,
 		RunE: func(cmd *cobra.Command, args []string) error {
-			return migrateStorage(cmd, args[0], group, clientcmd.NewNonInteractiveDeferredLoadingClientConfig(files, overrides), options)
+			return migrateStorage(cmd, args[0], group,
+				clientcmd.NewNonInteractiveDeferredLoadingClientConfig(loadingRules, overrides), options)
 		},
 	}
+
 	addGroupFlag(cmd, &group)
-	cmd.Flags().StringVar(&files.ExplicitPath, "kubeconfig", "", "`file` with the cluster (default: as for kubectl)")
+	cmd.Flags().StringVar(&loadingRules.ExplicitPath, "kubeconfig", "", "`file` with the cluster (default: as for kubectl)")
 	cmd.Flags().StringVar(&overrides.CurrentContext, "context", "", "`name` of a context in the kubeconfig (default: its current one)")
 	cmd.Flags().DurationVar(&options.Timeout, "timeout", 30*time.Minute, "time limit of the whole migration")
 	return cmd
 }
 
+// migrateStorage runs wherry migrate-storage. name is a kind of the project in the current
+// directory, optionally with its group, or else the name of a CRD.
 func migrateStorage(cmd *cobra.Command, name, group string, kubeconfig clientcmd.ClientConfig, options storage.Options) (err error) {
 	if options.Timeout <= 0 {
 		return errors.New("--timeout must be more than zero, such as 1h")
 	}
-	if group == "" && name != strings.ToLower(name) { // such as Backup.storage.acme.io: the name of a CRD has no capitals
+
+	// The name of a CRD has no capitals, so Backup.storage.acme.io is a kind with its group.
+	if group == "" && name != strings.ToLower(name) {
 		name, group, _ = strings.Cut(name, ".")
 	}
 	options.CRD = name
-	inProject := !strings.Contains(name, ".")
-	if !inProject && group != "" {
+	isProjectKind := !strings.Contains(name, ".")
+	if !isProjectKind && group != "" {
 		return errors.New("the name of a CRD has its group: leave --group out")
 	}
-	if inProject {
+	if isProjectKind {
 		warnOfProject(cmd)
 		if options.CRD, options.Version, err = storedVersion(project.GroupKind(name, group)); err != nil {
 			return fmt.Errorf("%w; or name a CRD, such as backups.storage.example.com", err)
 		}
 	}
+
 	config, err := kubeconfig.ClientConfig()
 	if clientcmd.IsEmptyConfig(err) {
 		return errors.New("there is no kubeconfig: set KUBECONFIG, or pass --kubeconfig")
@@ -142,13 +149,15 @@ func migrateStorage(cmd *cobra.Command, name, group string, kubeconfig clientcmd
 	if err != nil {
 		return fmt.Errorf("read the kubeconfig: %w", err)
 	}
+
 	result, err := storage.Migrate(cmd.Context(), cmd.OutOrStdout(), config, options)
 	if err != nil {
 		return err
 	}
+
 	for _, version := range result.Old {
 		next := "deploy a release without " + version
-		if inProject {
+		if isProjectKind {
 			next = "wherry retire " + result.Kind + " " + version
 		}
 		if group != "" {
@@ -161,7 +170,8 @@ func migrateStorage(cmd *cobra.Command, name, group string, kubeconfig clientcmd
 	return nil
 }
 
-// storedVersion returns the name of the CRD of a kind of the project in the current folder, and the version that its manifest stores.
+// storedVersion looks up a kind in the project in the current directory, and returns the name of
+// its CRD and its storage version.
 func storedVersion(kind string) (crd, version string, err error) {
 	p, err := project.Open(".")
 	if err != nil {

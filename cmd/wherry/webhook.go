@@ -26,16 +26,18 @@ func addWebhookCommand() *cobra.Command {
 			return apply(cmd, webhook)
 		},
 	}
+
 	addGroupFlag(cmd, &webhook.Group)
-	cmd.Flags().StringVar(&webhook.Package, "package", "", "import `path` of the Go type of another module's kind, with @VERSION if you like")
+	cmd.Flags().StringVar(&webhook.Package, "package", "",
+		"import `path` of the Go type of another module's kind, with @VERSION if you like")
 	cmd.Flags().StringVar(&webhook.Plural, "plural", "", "with --package: "+pluralUsage)
 	cmd.Flags().BoolVar(&namespaced, "namespaced", true, "with --package: "+namespacedUsage)
 	return cmd
 }
 
-// completeAnyKind offers the project's kinds, and then those of Kubernetes.
-func completeAnyKind(cmd *cobra.Command, args []string, typed string) ([]string, cobra.ShellCompDirective) {
-	kinds, directive := completeKind(cmd, args, typed)
+// completeAnyKind is like completeKind, but also offers the built-in kinds of Kubernetes.
+func completeAnyKind(cmd *cobra.Command, args []string, toComplete string) ([]string, cobra.ShellCompDirective) {
+	kinds, directive := completeKind(cmd, args, toComplete)
 	if len(args) == 0 {
 		kinds = append(kinds, scaffold.BuiltinKinds()...)
 	}
