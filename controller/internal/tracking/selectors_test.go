@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/fields"
 	"k8s.io/apimachinery/pkg/labels"
 
@@ -75,6 +76,34 @@ func TestEachValueOfAnIndex(t *testing.T) {
 		w.wantEventsOf(secret("second", "y x"), true)
 		w.wantEventsOf(secret("neither", "y z"), false)
 	})
+}
+
+// The API server evaluates the selector of a live List. An index that has the name of the field, but
+// other values, must not hide the events of the selected objects.
+func TestIndexHidesNoEventOfALiveList(t *testing.T) {
+	for _, text := range []string{"type=Opaque", "type!=other", "metadata.name=x", "metadata.namespace=ns"} {
+		t.Run(text, func(t *testing.T) {
+			inWorld(t, liveSecrets(), func(w *world) {
+				selector := fields.ParseSelectorOrDie(text)
+				field := selector.Requirements()[0].Field
+				otherValue := func(client.Object) []string { return []string{"other"} }
+				metadata := &metav1.PartialObjectMetadata{}
+				metadata.SetGroupVersionKind(secrets.Kind)
+				for _, obj := range []client.Object{&corev1.Secret{}, metadata} {
+					w.must(w.mgr.GetFieldIndexer().IndexField(w.Context(), obj, field, otherValue))
+				}
+
+				w.track(func(ctx context.Context, _ reconcile.Request) error {
+					return w.client.List(ctx, &corev1.SecretList{}, client.MatchingFieldsSelector{Selector: selector})
+				})
+				w.want("at the start", "a")
+
+				s := secret("x", "1")
+				s.Type = corev1.SecretTypeOpaque
+				w.wantEventsOf(s, true)
+			})
+		})
+	}
 }
 
 // wantEventsOf creates and deletes a Secret, and checks whether each event reconciles the Pod "a".
