@@ -10,14 +10,15 @@ import (
 	"k8s.io/client-go/util/workqueue"
 )
 
-// backoffSlack is how much longer than its key has been failing a backoff may be.
+// backoffSlack is the most by which a delay may exceed the time that its key has been failing.
 const backoffSlack = time.Second
 
 // backoff is client-go's exponential backoff, limited by how long a key has been failing.
 //
-// client-go doubles the delay after each failure, also if an event has started the reconcile early. So a few events during an outage
-// of seconds would put off the next retry by a quarter of an hour. Without events, each delay is 5 ms longer than all earlier ones
-// together, and the limit has no effect.
+// client-go doubles the delay after each failure, even if an event started the reconcile early. A
+// few events during an outage of seconds could thus put off the next retry by a quarter of an hour.
+// Without such events the limit has no effect, because each delay is only 5 ms longer than the sum
+// of all earlier ones.
 type backoff[request comparable] struct {
 	workqueue.TypedRateLimiter[request]
 
@@ -36,6 +37,7 @@ func newBackoff[request comparable]() *backoff[request] {
 func (b *backoff[request]) When(key request) time.Duration {
 	b.mu.Lock()
 	defer b.mu.Unlock()
+
 	since, failing := b.failingSince[key]
 	if !failing {
 		since = time.Now()
@@ -44,7 +46,7 @@ func (b *backoff[request]) When(key request) time.Duration {
 	return min(b.TypedRateLimiter.When(key), time.Since(since)+backoffSlack)
 }
 
-// Forget makes the next failure of a key its first.
+// Forget resets the backoff of key.
 func (b *backoff[request]) Forget(key request) {
 	b.mu.Lock()
 	defer b.mu.Unlock()

@@ -20,14 +20,18 @@ import (
 	"github.com/wherry-dev/wherry/manager"
 )
 
-// coverage compares what a controller watches with what its reconciles use. A nil one knows of no watch and no read.
+// coverage compares the kinds that a controller watches with those that its reconciles use. Package
+// keep asks it whether an unchanged child may be skipped, and the debug page gets hints from it
+// about kinds that are read but not watched.
+//
+// A nil *coverage reports no watches and no reads.
 type coverage[request comparable] struct {
-	mgr     manager.Manager
-	sources func() []watch[request]
-	read    sync.Map // the kinds that reconciles have read, by schema.GroupKind
+	mgr       manager.Manager
+	sources   func() []watch[request]
+	readKinds sync.Map // the set of schema.GroupKinds that reconciles have read
 }
 
-// report is a controller on the debug page.
+// A report combines everything that the debug page shows about a controller.
 type report[request comparable] struct {
 	*history.Recorder[request]
 	extension.Hinter
@@ -36,7 +40,9 @@ type report[request comparable] struct {
 
 var _ extension.Hinter = (*controller[string])(nil)
 
-// into returns the context for all reconciles of a run. It hides the values of a controller that has started this one.
+// into returns the parent context for all reconciles of a run, with c as its watcher and, if
+// recordReads is set, its read observer. It sets both values even if they are nil, so that a
+// controller started from another controller's reconcile does not inherit them.
 func (c *coverage[request]) into(ctx context.Context, recordReads bool) context.Context {
 	var observer extension.ReadObserver
 	if c != nil && recordReads {
@@ -49,40 +55,45 @@ func (c *coverage[request]) into(ctx context.Context, recordReads bool) context.
 type kindWatch struct {
 	*routing.Watch
 	kind  schema.GroupKind
-	owner schema.GroupKind // see sources.OwnerQueuer
+	owner schema.GroupKind // the kind of owner that every event queues, if any
 }
 
-// watches is computed for each call, because sources come and go, and their types may enter the scheme late.
+// watches returns the sources that watch a kind in the manager's cache. The result is not cached,
+// because sources come and go, and their types may be added to the scheme later.
 func (c *coverage[request]) watches() (all []kindWatch) {
 	if c == nil {
 		return nil
 	}
+
 	for _, src := range c.sources() {
 		w := routing.WatchOf(src.source)
 		if w == nil || w.Channel != nil {
 			continue
 		}
-		used, _ := embedded.Find[extension.Cache](w.Cache)
+
+		sourceCache, _ := embedded.Find[extension.Cache](w.Cache)
 		gvk, err := apiutil.GVKForObject(w.Object, c.mgr.GetScheme())
-		if err != nil || !c.isManagers(used) {
+		if err != nil || !c.isManagerCache(sourceCache) {
 			continue
 		}
-		one := kindWatch{Watch: w, kind: gvk.GroupKind()}
+
+		kw := kindWatch{Watch: w, kind: gvk.GroupKind()}
 		if queuer, ok := src.source.(sources.OwnerQueuer); ok {
-			one.owner = queuer.QueuedOwner()
+			kw.owner = queuer.QueuedOwner()
 		}
-		all = append(all, one)
+		all = append(all, kw)
 	}
 	return all
 }
 
-func (c *coverage[request]) isManagers(cache extension.Cache) bool {
-	own, found := embedded.Find[extension.Cache](c.mgr.GetCache())
-	return found && own == cache
+func (c *coverage[request]) isManagerCache(cache extension.Cache) bool {
+	managerCache, found := embedded.Find[extension.Cache](c.mgr.GetCache())
+	return found && managerCache == cache
 }
 
-// Watches implements reads.Watcher. It is true if every change of a child queues its owner. A watch of metadata does not
-// count: its event can come before the cache of whole objects has the change.
+// Watches implements reads.Watcher. It reports whether every change to a child of this kind queues
+// its owner, and the controller reconciles that owner's kind. A metadata-only watch does not count,
+// because its event can arrive before the cache of whole objects has the change.
 func (c *coverage[request]) Watches(kind schema.GroupKind) bool {
 	all := c.watches()
 	return slices.ContainsFunc(all, func(child kindWatch) bool {
@@ -91,25 +102,28 @@ func (c *coverage[request]) Watches(kind schema.GroupKind) bool {
 	})
 }
 
-// ObserveRead implements extension.ReadObserver. With TrackReads it is not called.
+// ObserveRead implements extension.ReadObserver by recording the kind for Hints. It is not called
+// with TrackReads, which installs its own observer.
 func (c *coverage[request]) ObserveRead(_ context.Context, read extension.Read, do func() error) error {
-	if _, known := c.read.Load(read.Kind.GroupKind()); !known && c.isManagers(read.Cache) {
-		c.read.Store(read.Kind.GroupKind(), true)
+	if _, known := c.readKinds.Load(read.Kind.GroupKind()); !known && c.isManagerCache(read.Cache) {
+		c.readKinds.Store(read.Kind.GroupKind(), true)
 	}
 	return do()
 }
 
-// Hints implements extension.Hinter.
+// Hints implements extension.Hinter. It names each kind that is read but not watched.
 func (c *coverage[request]) Hints() (hints []string) {
 	if c == nil {
 		return nil
 	}
-	for key := range c.read.Range {
+
+	for key := range c.readKinds.Range {
 		kind := key.(schema.GroupKind)
 		if !slices.ContainsFunc(c.watches(), func(w kindWatch) bool { return w.kind == kind }) {
 			hints = append(hints, "reads "+kind.String()+", but does not watch it")
 		}
 	}
+
 	slices.Sort(hints)
 	return hints
 }

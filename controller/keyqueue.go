@@ -12,15 +12,18 @@ import (
 // keyQueue has the queue methods that a worker needs. It hides the differences
 // between the types of queues.
 type keyQueue[request comparable] struct {
-	take    func() (priorityqueue.Taken[request], bool)
+	take    func() (priorityqueue.Taken[request], bool) // blocks; returns true after shutdown
 	done    func(priorityqueue.Taken[request])
 	requeue func(priorityqueue.AddOpts, priorityqueue.Cause, request)
 }
 
+// newKeyQueue adapts q, which may support causes and priorities, only priorities, or neither.
+// Whatever q does not support is ignored.
 func newKeyQueue[request comparable](q workqueue.TypedRateLimitingInterface[request]) keyQueue[request] {
 	if causal, ok := q.(priorityqueue.Causal[request]); ok {
 		return keyQueue[request]{take: causal.Take, done: causal.Finish, requeue: causal.AddWithCause}
 	}
+
 	k := keyQueue[request]{done: func(t priorityqueue.Taken[request]) { q.Done(t.Key) }}
 	if pq, ok := q.(priorityqueue.PriorityQueue[request]); ok {
 		k.take = func() (priorityqueue.Taken[request], bool) {
@@ -37,7 +40,7 @@ func newKeyQueue[request comparable](q workqueue.TypedRateLimitingInterface[requ
 			if o.RateLimited {
 				q.AddRateLimited(key)
 			}
-			if o.After > 0 { // the queue keeps the earlier of two times
+			if o.After > 0 { // if both delays apply, the queue keeps the shorter one
 				q.AddAfter(key, o.After)
 			}
 		}

@@ -13,13 +13,13 @@ import (
 	"github.com/wherry-dev/wherry/manager/debugpage"
 )
 
-// loopGauge is the metric wherry_looping_objects. It asks the running controllers at each scrape, because no event says that a loop has
-// ended: the object is just not reconciled any more.
+// loopGauge collects the metric wherry_looping_objects. It queries the running controllers at each
+// scrape, because no event marks the end of a loop: the object simply stops being reconciled.
 type loopGauge struct {
 	desc *prometheus.Desc
 
 	mu      sync.Mutex
-	running map[debugpage.Reporter]bool // the history of each controller whose workers run
+	running map[debugpage.Reporter]bool // the history recorders of the running controllers
 }
 
 func newLoopGauge() *loopGauge {
@@ -30,32 +30,34 @@ func newLoopGauge() *loopGauge {
 	}
 }
 
-func (g *loopGauge) add(s debugpage.Reporter) {
+func (g *loopGauge) add(reporter debugpage.Reporter) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	g.running[s] = true
+	g.running[reporter] = true
 }
 
-func (g *loopGauge) remove(s debugpage.Reporter) {
+func (g *loopGauge) remove(reporter debugpage.Reporter) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	delete(g.running, s)
+	delete(g.running, reporter)
 }
 
 // Describe implements prometheus.Collector.
 func (g *loopGauge) Describe(descs chan<- *prometheus.Desc) { descs <- g.desc }
 
-// Collect implements prometheus.Collector. Controllers with the same name, such as those of several shards, share a series.
+// Collect implements prometheus.Collector. Controllers with the same name, such as those of several
+// shards, share a series.
 func (g *loopGauge) Collect(series chan<- prometheus.Metric) {
 	g.mu.Lock()
 	running := slices.Collect(maps.Keys(g.running))
 	g.mu.Unlock()
 
 	byName := map[string]int{}
-	for _, s := range running {
-		state := s.State()
+	for _, reporter := range running {
+		state := reporter.State()
 		byName[state.Name] += loopingObjects(state)
 	}
+
 	for name, n := range byName {
 		series <- prometheus.MustNewConstMetric(g.desc, prometheus.GaugeValue, float64(n), name)
 	}

@@ -11,8 +11,9 @@ import (
 	"github.com/wherry-dev/wherry/controller/reconcile"
 )
 
-// owns reports whether to reconcile a key. In the manager of a shard, keys of other shards are dropped, and a key whose
-// shard cannot be found out is queued again.
+// owns reports whether this controller should reconcile the taken key. Without sharding, that is
+// always so. With sharding, owns drops a key that belongs to another shard, and requeues one whose
+// shard cannot be determined.
 func (c *controller[request]) owns(ctx context.Context, r *run[request], taken priorityqueue.Taken[request]) bool {
 	if c.router == nil {
 		return true
@@ -22,6 +23,7 @@ func (c *controller[request]) owns(ctx context.Context, r *run[request], taken p
 		return true
 	}
 
+	// Tell the router which sources queued the key. Requeues and retries come from no source.
 	var sources []string
 	causes, _ := taken.Causes()
 	for _, cause := range causes {
@@ -35,6 +37,7 @@ func (c *controller[request]) owns(ctx context.Context, r *run[request], taken p
 		c.log().Error(err, "Cannot find out which shard has an object, will retry", "namespace", req.Namespace, "name", req.Name)
 		r.queue.AddRateLimited(taken.Key)
 	} else if !owned {
+		// The key is not this shard's responsibility, so discard all state that is kept for it.
 		r.queue.Forget(taken.Key)
 		r.unfinished.Put(taken.Key, unfinished.Finished)
 		c.history.Forget(taken.Key)

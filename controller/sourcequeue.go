@@ -13,30 +13,37 @@ import (
 	"github.com/wherry-dev/wherry/controller/priorityqueue"
 )
 
-// forSources returns the queue as sources get it. A user's type of queue is left as it is, because the user's source may
-// expect it.
+// forSources returns the view of q that is passed to sources. client-go's queue is adapted to the
+// PriorityQueue interface, and the default queue is wrapped to record causes. Any other queue is
+// returned unchanged, because a user's source may rely on its type.
 func forSources[request comparable](q workqueue.TypedRateLimitingInterface[request]) workqueue.TypedRateLimitingInterface[request] {
 	if isClientGoQueue(q) {
 		return ignoringPriorities[request]{q}
 	}
-	ours, ok := q.(interface {
+
+	// The default queue's type is unexported, so recognize it by its methods.
+	defaultQueue, ok := q.(interface {
 		priorityqueue.Causal[request]
 		InspectKeys([]request) (map[int]int, int, map[request]time.Time)
 	})
 	if !ok {
 		return q
 	}
-	traced := priorityqueue.Trace(ours, false)
-	traced.SetCause("source", priorityqueue.Unknown, types.NamespacedName{}) // for keys that are added without a cause
+
+	// Set a default for keys that a source adds without a cause.
+	traced := priorityqueue.Trace(defaultQueue, false)
+	traced.SetCause("source", priorityqueue.Unknown, types.NamespacedName{})
 	return traced
 }
 
+// isClientGoQueue reports whether the type of q is declared in client-go's package workqueue. That
+// type is unexported, so MetricsProvider serves only to get the package path.
 func isClientGoQueue[request comparable](q workqueue.TypedRateLimitingInterface[request]) bool {
 	t := reflect.TypeOf(q)
 	return t.Kind() == reflect.Pointer && t.Elem().PkgPath() == reflect.TypeFor[workqueue.MetricsProvider]().PkgPath()
 }
 
-// ignoringPriorities lets handlers that assume a PriorityQueue work with a queue that has no priorities.
+// ignoringPriorities adapts a queue without priorities for handlers that assume a PriorityQueue.
 type ignoringPriorities[request comparable] struct {
 	workqueue.TypedRateLimitingInterface[request]
 }
@@ -46,7 +53,7 @@ func (q ignoringPriorities[request]) AddWithOpts(o priorityqueue.AddOpts, keys .
 		if o.RateLimited {
 			q.AddRateLimited(key)
 		} else {
-			q.AddAfter(key, o.After) // at once without a delay
+			q.AddAfter(key, o.After) // adds immediately if After is zero
 		}
 	}
 }

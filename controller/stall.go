@@ -12,7 +12,8 @@ import (
 
 var _ extension.Staller = (*controller[string])(nil)
 
-// Stalled serves manager.StallCheck. It returns an error if a reconcile has run for longer than limit.
+// Stalled implements extension.Staller for manager.StallCheck. It returns an error if a reconcile
+// has been running for longer than limit.
 func (c *controller[request]) Stalled(limit time.Duration) error {
 	for worker := range c.workers.Range {
 		if rc := worker.(*workerState[request]).current.Load(); rc != nil && time.Since(rc.start) > limit {
@@ -24,7 +25,8 @@ func (c *controller[request]) Stalled(limit time.Duration) error {
 
 var _ extension.StoppableController = (*controller[string])(nil)
 
-// ControllerHasStopped implements extension.StoppableController.
+// ControllerHasStopped implements extension.StoppableController. It reports whether the controller
+// has run before, and is now neither started nor warming up.
 func (c *controller[request]) ControllerHasStopped() bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()

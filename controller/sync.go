@@ -17,7 +17,9 @@ import (
 
 // startAllSources starts all sources and waits until they have synced.
 func (c *controller[request]) startAllSources(r *run[request]) error {
-	all := c.enter(r, starting)
+	watches := c.enter(r, starting)
+
+	// Report the sources that an earlier run released because it expected no further Start.
 	c.mu.Lock()
 	dropped := c.dropped
 	c.dropped = 0
@@ -26,16 +28,17 @@ func (c *controller[request]) startAllSources(r *run[request]) error {
 		c.log().Error(errDropped, "The controller starts without some of its sources; pass them to Watch again", "count", dropped)
 	}
 
-	errs := make([]error, len(all))
+	errs := make([]error, len(watches))
 	var wg sync.WaitGroup
-	for i, src := range all {
+	for i, src := range watches {
 		wg.Go(func() { errs[i] = c.startAndSync(r, src) })
 	}
 	wg.Wait()
+
 	if r.ctx.Err() != nil {
 		return nil // stopped on request: not an error
 	}
-	if err := c.withoutStopped(r, all, errs); err != nil {
+	if err := c.withoutStopped(r, watches, errs); err != nil {
 		return err
 	}
 
@@ -61,48 +64,54 @@ func (c *controller[request]) startAndSync(r *run[request], src watch[request]) 
 		run, err := c.startSource(r, src)
 		done <- started{run, err}
 	})
-	var s started
+
+	var result started
 	select {
-	case s = <-done:
+	case result = <-done:
 	case <-ctx.Done():
-		return fmt.Errorf("controller %q: timed out waiting for source %s to Start after %s; Start of a source must not block", c.name, name, limit)
+		return fmt.Errorf("controller %q: timed out waiting for source %s to Start after %s; Start of a source must not block",
+			c.name, name, limit)
 	}
-	if s.err != nil {
-		return fmt.Errorf("controller %q: %s: %w", c.name, name, s.err)
+	if result.err != nil {
+		return fmt.Errorf("controller %q: %s: %w", c.name, name, result.err)
 	}
 
-	err := s.run.WaitForSync(ctx)
+	err := result.run.WaitForSync(ctx)
 	if deadline, _ := ctx.Deadline(); err != nil {
-		err = c.waitForSlowHandler(r.ctx, name, s.run, deadline, err)
+		err = c.waitForSlowHandler(r.ctx, name, result.run, deadline, err)
 	}
 	if err == nil || r.ctx.Err() != nil || src.expired() {
 		return nil
 	}
 
-	// Tests, alerts and runbooks match both texts.
+	// Keep the wording of this error and this log message: tests, alerts and runbooks match them.
 	err = fmt.Errorf("failed to wait for %s caches to sync %s: %w", c.name, name, err)
-	if !src.failedAsStopped(err) { // withoutStopped decides about those
+	if !src.failedAsStopped(err) { // withoutStopped reports stopped sources
 		c.log().Error(err, "Could not wait for Cache to sync", "source", name, "CacheSyncTimeout", limit.String())
 	}
 	return err
 }
 
-// waitForSlowHandler waits beyond the deadline, at which WaitForSync returned err, as long as the source's handler makes
-// progress. That ends, because the initial list does.
+// waitForSlowHandler extends the wait for a source after WaitForSync has returned err at deadline.
+// If only the source's handler is behind, it waits until the source syncs or the handler has made
+// no progress for CacheSyncTimeout. The wait is finite because the initial list is.
 func (c *controller[request]) waitForSlowHandler(ctx context.Context, name string, run source.Run, deadline time.Time, err error) error {
 	for {
 		behind, ok := errors.AsType[*sources.BehindError](err)
 		if !ok {
 			return err
 		}
-		later := behind.Progress.Add(c.options.CacheSyncTimeout)
-		if !later.After(deadline) {
+
+		newDeadline := behind.Progress.Add(c.options.CacheSyncTimeout)
+		if !newDeadline.After(deadline) {
 			return err
 		}
-		c.log().Info("Waiting longer than CacheSyncTimeout for a source whose predicates or handler are slow", "source", name, "object", behind.Object.String())
-		deadline = later
-		waiting, cancel := context.WithDeadline(ctx, deadline)
-		err = run.WaitForSync(waiting)
+
+		c.log().Info("Waiting longer than CacheSyncTimeout for a source whose predicates or handler are slow",
+			"source", name, "object", behind.Object.String())
+		deadline = newDeadline
+		waitCtx, cancel := context.WithDeadline(ctx, deadline)
+		err = run.WaitForSync(waitCtx)
 		cancel()
 	}
 }
@@ -110,15 +119,18 @@ func (c *controller[request]) waitForSlowHandler(ctx context.Context, name strin
 // startSource starts a source and adds it to the run.
 func (c *controller[request]) startSource(r *run[request], src watch[request]) (source.Run, error) {
 	c.log().Info("Starting EventSource", "source", src.name())
-	ctx, started := sources.WithSetup(r.ctx, src.setup)
-	defer started()
+
+	ctx, markStarted := sources.WithSetup(r.ctx, src.setup)
+	defer markStarted()
 	if w := routing.WatchOf(src.source); w != nil && c.router != nil {
 		ctx = c.router.Context(ctx, w)
 	}
+
 	run, err := source.StartRun(ctx, src.source, r.sourceQueue)
 	if err != nil {
 		return nil, err
 	}
+
 	r.mu.Lock()
 	r.sourceRuns[src.id] = run
 	r.mu.Unlock()

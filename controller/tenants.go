@@ -16,13 +16,14 @@ import (
 // ByNamespace is a value for Options.FairBy: each namespace is a tenant.
 func ByNamespace(req reconcile.Request) string { return req.Namespace }
 
-// hasLeft reports whether err says that the namespace of a key is not watched. If the namespace comes back, its events
-// bring the key again.
+// hasLeft reports whether err says that the cache does not watch the namespace of key. Such a key
+// needs no retry: if the namespace is watched again, its events queue the key.
 func hasLeft[request comparable](key request, err error) bool {
-	unwatched, ok := errors.AsType[extension.UnwatchedError](err)
+	unwatchedErr, ok := errors.AsType[extension.UnwatchedError](err)
 	if !ok {
 		return false
 	}
+
 	name, ok := embedded.Find[types.NamespacedName](key)
-	return ok && name.Namespace == unwatched.UnwatchedNamespace()
+	return ok && name.Namespace == unwatchedErr.UnwatchedNamespace()
 }

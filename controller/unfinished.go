@@ -15,10 +15,11 @@ import (
 	"github.com/wherry-dev/wherry/internal/routing"
 )
 
-// stateAfter returns the state of an object after an outcome. known is false if the outcome says nothing, as a conflict does.
+// stateAfter returns the state in which a reconcile leaves its object, for the metric of unfinished
+// objects. known is false after a conflict or a shutdown, which say nothing about the object.
 func stateAfter(o *outcome, a attempt) (state unfinished.State, known bool) {
 	switch {
-	case a.left:
+	case a.left: // the object's namespace is no longer watched
 		return unfinished.Finished, true
 	case o.resultLabel == resultConflict || o.resultLabel == resultStopped:
 		return unfinished.Finished, false
@@ -29,11 +30,14 @@ func stateAfter(o *outcome, a attempt) (state unfinished.State, known bool) {
 	case a.err != nil || o.requeue == requeueRateLimited:
 		return unfinished.Waiting, true
 	}
-	return unfinished.Finished, true // also with RequeueAfter, which healthy objects use for a periodic check
+
+	// This includes RequeueAfter, which healthy objects use for a periodic check.
+	return unfinished.Finished, true
 }
 
-// sweepUnfinished keeps the gauges of unfinished and looping objects right, until the run ends. It forgets objects that went without a
-// reconcile: a predicate has dropped the deletion, or the namespace has left the cache.
+// sweepUnfinished maintains the gauges of unfinished and looping objects, and blocks until the run
+// ends. Once a minute, it forgets objects that disappeared without a reconcile. That happens if a
+// predicate rejects the delete event, or the namespace leaves the cache.
 func (c *controller[request]) sweepUnfinished(r *run[request]) {
 	looping := allMetrics().looping
 	looping.add(c.history)
@@ -50,23 +54,28 @@ func (c *controller[request]) sweepUnfinished(r *run[request]) {
 		if r.unfinished.IsEmpty() {
 			continue
 		}
+
 		feeds := c.reconciledFeeds(r.ctx)
 		r.unfinished.Forget(func(key request, state unfinished.State) bool {
-			name, named := embedded.Find[types.NamespacedName](key)
-			return named && state != unfinished.Failing && isGone(name, feeds) // a failing key is retried, even without an object
+			// A failing key still counts, because it is retried even if its object is gone.
+			name, hasName := embedded.Find[types.NamespacedName](key)
+			return hasName && state != unfinished.Failing && isGone(name, feeds)
 		})
 	}
 }
 
-// AbsenceCheck implements extension.AbsenceChecker.
+// AbsenceCheck implements extension.AbsenceChecker. The function that it returns reports whether
+// the cache is certain that a reconciled object does not exist.
 func (c *controller[request]) AbsenceCheck() func(types.NamespacedName) bool {
-	ctx, cancel := context.WithTimeout(context.Background(), time.Second) // a kind may have to be looked up
+	// Looking up a kind may need a discovery request, so limit the wait.
+	ctx, cancel := context.WithTimeout(context.Background(), time.Second)
 	defer cancel()
+
 	feeds := c.reconciledFeeds(ctx)
 	return func(name types.NamespacedName) bool { return isGone(name, feeds) }
 }
 
-// isGone reports whether it is certain that none of the kinds has an object of that name.
+// isGone reports whether it is certain that none of the feeds has an object with this name.
 func isGone(name types.NamespacedName, feeds []extension.Feed) bool {
 	for _, feed := range feeds {
 		version, known := feed.Version(name)
@@ -77,13 +86,15 @@ func isGone(name types.NamespacedName, feeds []extension.Feed) bool {
 	return len(feeds) > 0
 }
 
-// reconciledFeeds returns the cached kinds whose objects the requests name, or nil if one of them is out of reach.
+// reconciledFeeds returns a feed (a view of the cache) for each kind whose objects the controller's
+// keys name. It returns nil if any of them is unavailable, so that no object counts as gone.
 func (c *controller[request]) reconciledFeeds(ctx context.Context) (feeds []extension.Feed) {
 	for _, src := range c.currentSources() {
 		w := routing.WatchOf(src.source)
 		if w == nil || !w.Reconciled || w.Object == nil || src.cacheStopped() {
 			continue
 		}
+
 		cache, ok := embedded.Find[extension.Cache](w.Cache)
 		if !ok {
 			return nil

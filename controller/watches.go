@@ -18,19 +18,21 @@ import (
 
 const sourceEnded = "An EventSource has ended, the controller continues without it"
 
-// watchPatience is how long a Start whose watches have all stopped waits for a new one. A runnable
-// that adds a watch in each term starts at the same time as the controller.
+// watchPatience is how long Start waits for a new watch if all existing ones have stopped. A
+// runnable that adds a watch in each leadership term starts concurrently with the controller, so
+// its watch may be about to arrive.
 const watchPatience = 30 * time.Second
 
-// A new watch can end at once, as a closed channel does, and the controller needs a moment to see
-// that. So a Start that waits for a new watch waits at least minWatchPatience, and goes on only
-// when two checks in a row have found one.
+// A new watch can end immediately, for example on a closed channel, and the controller needs a
+// moment to notice. So when Start waits for a new watch, it waits at least minWatchPatience, and
+// continues only when two consecutive checks, watchCheckPeriod apart, have found one.
 const (
 	minWatchPatience = 3 * time.Second
 	watchCheckPeriod = 200 * time.Millisecond
 )
 
-// checksPerChange is how many watches a sweep may check for each one that was added or has ended.
+// checksPerChange bounds the amortized cost of sweepLocked: each watch that is added or ends pays
+// for checking this many watches.
 const checksPerChange = 100
 
 var errDropped = errors.New("the controller has released sources, because its manager was not going to start it again")
@@ -42,29 +44,30 @@ func (c *controller[request]) Watch(src source.TypedSource[request]) error {
 	}
 
 	c.mu.Lock()
-	r, now := c.current, standby
+	r, currentPhase := c.current, standby
 	if r != nil {
-		now = r.phase
+		currentPhase = r.phase
 	}
-	c.sweepIfDueLocked(now)
+	c.sweepIfDueLocked(currentPhase)
 	c.lastID++
-	added := watch[request]{id: c.lastID, source: src, setup: now == standby}
-	c.sources[added.id] = added
+	newWatch := watch[request]{id: c.lastID, source: src, setup: currentPhase == standby}
+	c.sources[newWatch.id] = newWatch
 	c.unlockAndLog()
 
-	if added.setup {
+	if newWatch.setup {
 		c.warnIfInvalid(src)
 		return nil // startAllSources will start it
 	}
 
-	if _, err := c.startSource(r, added); err != nil {
-		c.forget(added) // the next Start must not fail because of it
+	if _, err := c.startSource(r, newWatch); err != nil {
+		c.forget(newWatch) // the next Start must not fail because of it
 		return err
 	}
 	return nil
 }
 
-// follow records the end of a source that ends before r. It returns at the latest when r ends.
+// follow waits until the source of w is done, and then decides whether to keep the watch. If the
+// controller's run r ends first, follow does nothing.
 func (c *controller[request]) follow(r *run[request], w watch[request], run source.Run) {
 	select {
 	case <-run.Done():
@@ -78,6 +81,7 @@ func (c *controller[request]) follow(r *run[request], w watch[request], run sour
 	delete(r.sourceRuns, w.id)
 	r.mu.Unlock()
 
+	// A user's source may keep delivering events after Done, so its end is not certain.
 	w.state = watchOpaque
 	if sources.EndsWithDone(run) || w.expired() {
 		w.state = watchEnded
@@ -85,20 +89,26 @@ func (c *controller[request]) follow(r *run[request], w watch[request], run sour
 
 	c.mu.Lock()
 	defer c.unlockAndLog()
+
+	// Stop if the watch has been removed meanwhile. An expired watch is the exception: a sweep
+	// removes it silently, so its end still has to be logged.
 	_, remembered := c.sources[w.id]
-	if !remembered && !w.expired() { // a sweep discards an expired watch without the log of its end
+	if !remembered && !w.expired() {
 		return
 	}
-	if remembered && w.state == watchOpaque { // watchEnded is not stored: the next Start tries again
+
+	// Never store watchEnded, because the next Start retries any watch that is kept.
+	if remembered && w.state == watchOpaque {
 		c.sources[w.id] = w
 	}
 	c.settleLocked(w, r.phase)
 	c.sweepIfDueLocked(r.phase)
 }
 
-// settleLocked carries out the fate of a watch. The caller must unlock with unlockAndLog.
-func (c *controller[request]) settleLocked(w watch[request], now phase) {
-	switch w.fate(now) {
+// settleLocked keeps or removes w, as [watch.fate] decides. It may queue a log message, so the
+// caller must release c.mu with unlockAndLog.
+func (c *controller[request]) settleLocked(w watch[request], currentPhase phase) {
+	switch w.fate(currentPhase) {
 	case keepWatch:
 		return
 	case keepName:
@@ -108,6 +118,7 @@ func (c *controller[request]) settleLocked(w watch[request], now phase) {
 	case releaseWatch:
 		c.endings = append(c.endings, ending{source: w.name()})
 	case discardWatch:
+		// Remove the watch without a log message.
 	case giveUpWatch:
 		c.endings = append(c.endings, ending{source: w.name(), err: sources.ErrStopped})
 	case dropWatch:
@@ -116,7 +127,8 @@ func (c *controller[request]) settleLocked(w watch[request], now phase) {
 	delete(c.sources, w.id)
 }
 
-// unlockAndLog unlocks c.mu, and then logs c.endings. A logger may block, or call Watch.
+// unlockAndLog unlocks c.mu and logs the watches that have ended. They cannot be logged under the
+// lock, because a logger may block or call Watch.
 func (c *controller[request]) unlockAndLog() {
 	endings := c.endings
 	c.endings = nil
@@ -131,34 +143,34 @@ func (c *controller[request]) unlockAndLog() {
 	}
 }
 
-// sweepLocked settles all watches. It finds the ends that follow cannot see, such as that of a
-// watch which has not been started.
-func (c *controller[request]) sweepLocked(now phase) {
+// sweepLocked calls settleLocked for every watch. This catches watches that end unnoticed by
+// follow, such as those that were never started.
+func (c *controller[request]) sweepLocked(currentPhase phase) {
 	c.changes = 0
 	for _, w := range c.sources {
-		c.settleLocked(w, now)
+		c.settleLocked(w, currentPhase)
 	}
 }
 
-// sweepIfDueLocked counts a watch that is added or has ended. It sweeps each time if there are few
-// watches, and less often if there are many, so that the cost of a change does not grow with them.
-func (c *controller[request]) sweepIfDueLocked(now phase) {
+// sweepIfDueLocked is called whenever a watch is added or ends. It sweeps every time while there
+// are few watches, and less often when there are many, which keeps the average cost constant.
+func (c *controller[request]) sweepIfDueLocked(currentPhase phase) {
 	c.changes++
 	if c.changes*checksPerChange >= len(c.sources) {
-		c.sweepLocked(now)
+		c.sweepLocked(currentPhase)
 	}
 }
 
-// enter moves a run to its next phase. It returns the watches that are left, the oldest first.
+// enter moves r to the phase next and sweeps. It returns the remaining watches, oldest first.
 func (c *controller[request]) enter(r *run[request], next phase) []watch[request] {
 	c.mu.Lock()
 	defer c.unlockAndLog()
 	r.phase = next
 	c.sweepLocked(next)
 
-	left := slices.Collect(maps.Values(c.sources))
-	sort.Slice(left, func(i, j int) bool { return left[i].id < left[j].id })
-	return left
+	watches := slices.Collect(maps.Values(c.sources))
+	sort.Slice(watches, func(i, j int) bool { return watches[i].id < watches[j].id })
+	return watches
 }
 
 // currentSources returns the watches that have not expired, in any order.
@@ -176,27 +188,31 @@ func (c *controller[request]) forget(w watch[request]) {
 	delete(c.sources, w.id)
 }
 
-// withoutStopped returns the result of a start in which each watch of all had the error in errs. The
-// controller starts without stopped watches, unless it would then have lost its setup and get no events.
-func (c *controller[request]) withoutStopped(r *run[request], all []watch[request], errs []error) error {
-	stopped, hitsSetup := map[int]bool{}, false
-	for i, w := range all {
+// withoutStopped decides whether the controller can start, given that starting watches[i] returned
+// errs[i]. Watches that failed because their cache or informer has stopped are logged and removed.
+// Any other failure is returned.
+//
+// If a stopped watch was added before the controller started, at least one other watch must remain
+// or be added soon. Otherwise the controller would run without ever getting an event.
+func (c *controller[request]) withoutStopped(r *run[request], watches []watch[request], errs []error) error {
+	stopped, setupStopped := map[int]bool{}, false
+	for i, w := range watches {
 		if errs[i] == nil {
 			continue
 		}
 		if !w.failedAsStopped(errs[i]) {
 			return errors.Join(errs...)
 		}
-		stopped[w.id], hitsSetup = true, hitsSetup || w.setup
+		stopped[w.id], setupStopped = true, setupStopped || w.setup
 	}
 
-	if hitsSetup {
+	if setupStopped {
 		if err := c.awaitOtherWatch(r, stopped, errors.Join(errs...)); err != nil || r.ctx.Err() != nil {
 			return err // the watches stay, so that the next Start fails too
 		}
 	}
 
-	for i, w := range all {
+	for i, w := range watches {
 		if stopped[w.id] {
 			c.log().Error(errs[i], sourceEnded, "source", w.name())
 			c.forget(w)
@@ -205,8 +221,9 @@ func (c *controller[request]) withoutStopped(r *run[request], all []watch[reques
 	return nil
 }
 
-// awaitOtherWatch waits until the controller has a watch besides the stopped ones, or r ends. After
-// watchPatience it returns an error with the reason why they have stopped.
+// awaitOtherWatch waits until the controller has a watch other than the stopped ones, or until r
+// ends. After watchPatience, or CacheSyncTimeout if that is shorter, it returns an error that wraps
+// reason.
 func (c *controller[request]) awaitOtherWatch(r *run[request], stopped map[int]bool, reason error) error {
 	hasOther := func() bool {
 		return slices.ContainsFunc(c.currentSources(), func(w watch[request]) bool { return !stopped[w.id] && !w.cacheStopped() })
@@ -219,7 +236,8 @@ func (c *controller[request]) awaitOtherWatch(r *run[request], stopped map[int]b
 	c.log().Info("All watches of the controller have stopped, waiting for a new one", "limit", limit.String(), "reason", reason.Error())
 
 	began, timeout := time.Now(), time.After(limit)
-	for foundBefore := false; ; {
+	foundBefore := false
+	for {
 		select {
 		case <-r.ctx.Done():
 			return nil

@@ -14,63 +14,79 @@ import (
 	"github.com/wherry-dev/wherry/internal/routing"
 )
 
-// watch is a source that a controller remembers for its next Start. It may hold a whole cache.
-// Only controller.sources has its present state. Everybody else has a copy.
+// A watch is a source that the controller remembers, so that the next Start can start it again. A
+// source can keep a whole cache in memory, so the controller forgets those that it no longer needs.
+//
+// Watches are passed by value. Only the entry in controller.sources is kept up to date.
 type watch[request comparable] struct {
 	id     int
 	source source.TypedSource[request]
-	setup  bool // it was added in the phase standby
+	setup  bool // it is a setup watch: one that was added while the controller was not running
 	state  watchState
 }
 
+// A watchState says what the controller knows about whether a watch has ended.
 type watchState int
 
 const (
-	watchAlive  watchState = iota // it waits for a Start, runs, or has stopped with the controller
-	watchOpaque                   // it was started, and the controller cannot tell when it ends
-	watchEnded                    // it has just ended while the controller ran; never stored
+	watchAlive  watchState = iota // not started yet, running, or stopped with the controller
+	watchOpaque                   // started, but the controller cannot tell when it ends
+	watchEnded                    // just ended during a run; never stored in controller.sources
 )
 
-// phase is the state of a controller, as far as it matters for its watches.
+// A phase is the stage of a controller's life cycle, as far as it affects the watches.
 type phase int
 
 const (
 	standby  phase = iota // the next Start or Warmup will start the sources
 	starting              // the sources have not synced, and the start may still fail
-	running
-	lastRun // it runs, and no further Start is expected
+	running               // the sources have synced
+	lastRun               // like running, but no further Start is expected
 )
 
-// fate is what a controller does with a watch that it remembers.
+// A fate says whether the controller keeps a watch or forgets it, and what it logs.
 type fate int
 
 const (
-	keepWatch    fate = iota
-	keepName          // release the cache, but let the next Start miss the watch
-	releaseWatch      // forget it, and log its end
-	discardWatch      // forget it without a log: the program has called it off
-	giveUpWatch       // forget it, and log an error: the program may still expect its events
-	dropWatch         // forget it although it may be alive; a further Start logs an error
+	// keepWatch keeps the watch for the next Start.
+	keepWatch fate = iota
+	// keepName replaces the source with a stoppedSource. That frees the cache, while the next Start
+	// still reports that the watch has stopped.
+	keepName
+	// releaseWatch forgets the watch, and logs that it has ended.
+	releaseWatch
+	// discardWatch forgets the watch silently, because the program has cancelled it.
+	discardWatch
+	// giveUpWatch forgets the watch and logs an error, because the program may still expect events.
+	giveUpWatch
+	// dropWatch forgets a watch that may still be running. Any further Start logs an error.
+	dropWatch
 )
 
-// fate has all rules for forgetting a watch, except those for one that fails to start.
-func (w watch[request]) fate(now phase) fate {
+// fate decides what happens to w in the controller's current phase. It holds all rules for
+// forgetting a watch, except for watches that fail to start.
+func (w watch[request]) fate(current phase) fate {
 	ended := w.state == watchEnded
 	switch {
 	case !w.setup && (ended || w.cacheStopped()), ended && (w.expired() || w.isChannel()):
+		// A watch that was added during a run is never restarted once it has ended. Nor is a setup
+		// watch whose source.Until has expired or whose channel was closed.
 		return releaseWatch
 	case w.expired():
 		return discardWatch
-	case !w.setup && w.state == watchOpaque && now == lastRun:
+	case !w.setup && w.state == watchOpaque && current == lastRun:
+		// The end of this source will never be known, and no further Start needs it.
 		return dropWatch
-	case w.cacheStopped() && now == standby: // a standby may see clusters come and go for days
+	case w.cacheStopped() && current == standby:
+		// A standby may see clusters come and go for days, and must not pile up their caches.
 		return giveUpWatch
-	case w.cacheStopped() && ended && now != starting: // a Start may be repeated if it fails
+	case w.cacheStopped() && ended && current != starting:
+		// The phase starting is excluded because that Start may still fail and be repeated.
 		return keepName
 	}
 
-	// Also a kind or an informer of the setup that has ended. It logs that itself, and the next
-	// Start tries it again.
+	// This includes a setup watch whose informer has stopped. Its source logs that itself, and the
+	// next Start retries it.
 	return keepWatch
 }
 
@@ -83,18 +99,19 @@ func (w watch[request]) isChannel() bool {
 	return watched != nil && watched.Channel != nil
 }
 
-// failedAsStopped reports whether a source has failed to start because what it watches has stopped.
+// failedAsStopped reports whether w failed to start with err because its cache or informer stopped.
 func (w watch[request]) failedAsStopped(err error) bool {
 	return errors.Is(err, sources.ErrStopped) || w.cacheStopped()
 }
 
-// ending is the end of a watch, for the log. It is an error if err is set.
+// An ending is a pending log message about a watch that has ended. If err is set, it is logged as
+// an error.
 type ending struct {
 	source string
 	err    error
 }
 
-// stoppedSource is what keepName leaves of a source.
+// A stoppedSource stands in for a source whose cache has stopped. It holds only the name.
 type stoppedSource[request comparable] string
 
 func (s stoppedSource[request]) String() string   { return string(s) }

@@ -11,13 +11,13 @@ import (
 	"github.com/wherry-dev/wherry/internal/writes"
 )
 
-// workerState is what others need to know of a worker.
+// workerState is the state of a worker that StallCheck and the debug page need.
 type workerState[request comparable] struct {
-	current   atomic.Pointer[reconcileContext[request]] // for StallCheck; nil between two reconciles
+	current   atomic.Pointer[reconcileContext[request]] // for StallCheck; nil between reconciles
 	goroutine writes.Goroutine                          // for the debug page
 }
 
-// addWorker makes the calling goroutine known as a worker.
+// addWorker registers the calling goroutine as a worker.
 func (c *controller[request]) addWorker() *workerState[request] {
 	w := &workerState[request]{goroutine: writes.Current()}
 	c.workers.Store(w, true)
@@ -26,14 +26,14 @@ func (c *controller[request]) addWorker() *workerState[request] {
 
 func (c *controller[request]) removeWorker(w *workerState[request]) { c.workers.Delete(w) }
 
-// noteReconcile tells StallCheck which reconcile the worker runs, until noteIdle.
+// noteReconcile records that the worker is running rc, until noteIdle is called.
 func (w *workerState[request]) noteReconcile(rc *reconcileContext[request]) { w.current.Store(rc) }
 
 func (w *workerState[request]) noteIdle() { w.current.Store(nil) }
 
-// bindForDebugPage begins the record of a reconcile, and reports whether there is one. It then binds
-// the reconcile to the worker's goroutine, so that the record also gets writes with context.TODO().
-// The caller must unbind it.
+// bindForDebugPage starts recording rc in the history, and returns false if the history does not
+// record this reconcile. Otherwise it binds rc to the worker's goroutine, so that even writes made
+// with context.TODO() are attributed to rc. The caller must then call worker.Unbind.
 func (c *controller[request]) bindForDebugPage(rc *reconcileContext[request], worker writes.Goroutine) bool {
 	rc.run = c.history.Begin(rc.taken, rc.start)
 	if rc.run == nil {
@@ -46,12 +46,13 @@ func (c *controller[request]) bindForDebugPage(rc *reconcileContext[request], wo
 // errGoexit is the error of a reconcile that ended its goroutine.
 var errGoexit = errors.New("the reconciler called runtime.Goexit (as Fatal and FailNow of a test do); return an error instead")
 
-// replaceAfterGoexit fails a reconcile that has ended its worker, and starts a new worker. Otherwise
-// a controller with one worker would silently stop reconciling. The worker must defer the call.
+// replaceAfterGoexit handles a reconciler that called runtime.Goexit: it marks the reconcile as
+// failed and starts a new worker. Otherwise a controller with one worker would silently stop
+// reconciling. The worker must defer this call.
 func (c *controller[request]) replaceAfterGoexit(ctx context.Context, r *run[request], w *workerState[request]) {
 	rc := w.current.Load()
 	if rc == nil {
-		return
+		return // the worker did not end in the middle of a reconcile
 	}
 	if p := recover(); p != nil { // RecoverPanic is false: let the process crash
 		panic(p)

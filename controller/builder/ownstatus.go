@@ -11,11 +11,15 @@ import (
 // ignoreOwnStatus is the type of IgnoreOwnStatus.
 type ignoreOwnStatus struct{}
 
-// IgnoreOwnStatus is an option for For: an object is not reconciled again only because this controller has written its status with
-// keep.Status or keep.SaveStatus. That saves a reconcile for each write, and the delay of a retry or a RequeueAfter holds.
+// IgnoreOwnStatus is an option for For. With it, an object is not reconciled again merely because
+// this controller has written its status with keep.Status or keep.SaveStatus. That saves a
+// reconcile for each write, and keeps the write from cutting short a backoff or a RequeueAfter.
 //
-// Every other change still starts a reconcile, also a write of the status by somebody else or with the client's own methods.
-// Leave the option out if the reconciler moves from phase to phase by writing the status and returning.
+// Every other change still starts a reconcile. That includes a status write by somebody else, and
+// one that the reconciler makes directly with the client.
+//
+// Leave the option out if the reconciler moves from phase to phase by writing the status and
+// returning.
 var IgnoreOwnStatus = ignoreOwnStatus{}
 
 // ApplyToFor implements ForOption.

@@ -101,52 +101,61 @@ func (blder *TypedBuilder[request]) checkTrackedFilters() {
 	if len(blder.trackedFilters) > 0 && !blder.trackReads {
 		blder.addError("WithTrackedEventFilter() can only be used together with TrackReads()")
 	}
+
 	isIncomplete := func(f tracking.Filter) bool { return apiutil.IsNil(f.Object) || apiutil.IsNil(f.Predicate) }
 	if slices.ContainsFunc(blder.trackedFilters, isIncomplete) {
 		blder.addError("WithTrackedEventFilter() needs an object, such as &corev1.Node{}, and a predicate")
 	}
 }
 
-// forPredicates returns all predicates of For. If nothing would notice that the children of a skipped object change, they log that.
+// forPredicates returns all predicates of For. With TrackReads, they log a warning once if they
+// skip an object of the initial list: that object is not reconciled, so its children and references
+// are not tracked.
 func (blder *TypedBuilder[request]) forPredicates() []predicate.Predicate {
 	predicates := blder.withFilters(blder.forInput.predicates)
 	if !blder.trackReads {
 		return predicates
 	}
+
 	logger, object := blder.mgr.GetLogger(), blder.forInput.object
-	skipped := sync.OnceFunc(func() {
+	onSkip := sync.OnceFunc(func() {
 		logger.Info("A predicate skips existing objects at the start, so TrackReads does not know their children and references. "+
 			"If the controller is responsible for them, accept creations with IsInInitialList", "for", fmt.Sprintf("%T", object))
 	})
+
 	for i, p := range predicates {
-		if _, isOurs := p.(*ownstatus.Filter); !isOurs { // it skips no creation, and saves decoding as long as it is not wrapped
-			predicates[i] = reportsSkips{p, skipped}
+		// The own-status filter skips no creation. Wrapping it would also hide that it reads only
+		// metadata, which saves the cache from decoding objects.
+		if _, isOurs := p.(*ownstatus.Filter); !isOurs {
+			predicates[i] = reportsSkips{p, onSkip}
 		}
 	}
 	return predicates
 }
 
-// reportsSkips is a predicate that calls skipped when it drops an object of the first list.
+// reportsSkips wraps a predicate, and calls onSkip when it rejects an object of the initial list.
 type reportsSkips struct {
 	predicate.Predicate
-	skipped func()
+	onSkip func()
 }
 
 func (p reportsSkips) Create(e event.CreateEvent) bool {
 	accepted := p.Predicate.Create(e)
 	if !accepted && e.IsInInitialList {
-		p.skipped()
+		p.onSkip()
 	}
 	return accepted
 }
 
-// newTracker must be called after sources, which reports the errors of the projections.
+// newTracker returns the tracker for TrackReads. It ignores errors from project, so it must be
+// called after sources, which reports them.
 func (blder *TypedBuilder[request]) newTracker(forKind schema.GroupVersionKind) *tracking.Tracker[request] {
 	declared := tracking.Declared{Scheme: blder.mgr.GetScheme(), ForKind: forKind.GroupKind(), Filters: blder.trackedFilters}
 	if blder.hasFor() {
 		declared.OwnStatus = blder.forInput.ownStatus
 		declared.For, _ = blder.project(blder.forInput.object, blder.forInput.projection)
 	}
+
 	for _, own := range blder.owns {
 		object, _ := blder.project(own.object, own.projection)
 		declared.Owns = append(declared.Owns, tracking.Owned{Object: object, EveryOwner: own.everyOwner})
@@ -154,5 +163,6 @@ func (blder *TypedBuilder[request]) newTracker(forKind schema.GroupVersionKind) 
 	for _, w := range blder.watches {
 		declared.Watches = append(declared.Watches, w.object)
 	}
+
 	return tracking.New[request](blder.mgr.GetCache(), declared)
 }

@@ -11,10 +11,13 @@ import (
 	"github.com/wherry-dev/wherry/controller/priorityqueue"
 )
 
-// eventPriority says how the keys of an event get into a priority queue.
+// An eventPriority says how the keys of an event are added to a priority queue.
 type eventPriority struct {
-	withOpts bool // by AddWithOpts, which is all that a user's wrapper of the queue may override
-	value    *int
+	// withOpts adds keys with AddWithOpts instead of Add, even if value is nil. A user's wrapper of
+	// the queue may override only that method.
+	withOpts bool
+
+	value *int // nil for the queue's default priority
 }
 
 var (
@@ -22,7 +25,7 @@ var (
 	defaultPriority = eventPriority{withOpts: true} // for creations and updates
 )
 
-// lowIf returns the priority of a creation or an update.
+// lowIf returns the priority for a create or update event, which is low if the object is unchanged.
 func lowIf(unchanged bool) eventPriority {
 	if unchanged {
 		return eventPriority{withOpts: true, value: &lowPriority}
@@ -30,16 +33,21 @@ func lowIf(unchanged bool) eventPriority {
 	return defaultPriority
 }
 
-// needsOpts returns q as a priority queue, and false if a plain Add does the same.
-func needsOpts[request comparable](q workqueue.TypedRateLimitingInterface[request], p eventPriority) (priorityqueue.PriorityQueue[request], bool) {
-	if _, ours := q.(priorityqueue.Causal[request]); !p.withOpts || ours && p.value == nil {
+// needsOpts reports whether keys with priority p must be added with AddWithOpts, and if so returns
+// q as a PriorityQueue.
+func needsOpts[request comparable](
+	q workqueue.TypedRateLimitingInterface[request], p eventPriority,
+) (priorityqueue.PriorityQueue[request], bool) {
+	// For the built-in queue, Add is equivalent to AddWithOpts without a priority.
+	if _, isBuiltin := q.(priorityqueue.Causal[request]); !p.withOpts || isBuiltin && p.value == nil {
 		return nil, false
 	}
+
 	pq, ok := q.(priorityqueue.PriorityQueue[request])
 	return pq, ok
 }
 
-// enqueue adds a key, with the priority if the queue has priorities.
+// enqueue adds req to q, with priority p if q supports priorities.
 func enqueue[request comparable](q workqueue.TypedRateLimitingInterface[request], p eventPriority, req request) {
 	if pq, ok := needsOpts(q, p); ok {
 		pq.AddWithOpts(priorityqueue.AddOpts{Priority: p.value}, req)
@@ -48,8 +56,10 @@ func enqueue[request comparable](q workqueue.TypedRateLimitingInterface[request]
 	q.Add(req)
 }
 
-// withPriority returns a queue that adds keys with the priority, unless the caller sets one.
-func withPriority[request comparable](q workqueue.TypedRateLimitingInterface[request], p eventPriority) workqueue.TypedRateLimitingInterface[request] {
+// withPriority returns a view of q that adds keys with priority p, unless the caller sets another.
+func withPriority[request comparable](
+	q workqueue.TypedRateLimitingInterface[request], p eventPriority,
+) workqueue.TypedRateLimitingInterface[request] {
 	if pq, ok := needsOpts(q, p); ok {
 		return queueWithPriority[request]{pq, p.value}
 	}

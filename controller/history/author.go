@@ -12,54 +12,64 @@ import (
 	"k8s.io/utils/lru"
 )
 
+// This file works out which controller of the process made a change, by matching the versions in
+// watch events with those in the responses to writes. Either can arrive first.
+
+// maxVersions is the number of recent changes that are remembered.
 const maxVersions = 4096
 
 // part is the part of an object that a change or a write is limited to.
 type part uint8
 
 const (
-	anyPart part = iota
-	statusPart
-	mainPart
+	anyPart    part = iota // unknown, or both parts
+	statusPart             // only the status
+	mainPart               // anything but the status
 )
 
-// claim is a write of a controller. The version in its response need not be its
-// work: a write that changes nothing returns the version of an earlier writer.
+// A claim describes a controller's write that may have produced the version in its response. That
+// is not certain, because a write that changes nothing returns the version of an earlier writer.
 type claim struct {
 	controller string
-	wokenBy    []string // the controllers whose writes led to this one, if nothing else did
-	sent       int64
+	wokenBy    []string // the controllers whose writes led to this one; nil if it had other causes
+	sent       int64    // the value of clock when the request was sent
 	part       part
 }
 
-// version is what is known of a change, from its event and from responses.
+// A version holds what is known about one change to an object.
 type version struct {
-	seen  int64 // 0 until the event has come
-	part  part
-	claim claim
+	seen  int64 // the value of clock when the event arrived; 0 until then
+	part  part  // the part that changed, according to the event
+	claim claim // the write that is believed to have made the change
 }
 
 var (
-	clock      atomic.Int64 // orders the events and writes of the process
+	// clock is a logical clock that orders the events and writes of the process.
+	clock atomic.Int64
+
+	// versions maps the IDs of recent changes to their *version. All clusters can share it, because
+	// a versionID contains the object's UID.
 	versionsMu sync.Mutex
-	versions   = lru.New(maxVersions) // the latest ones, by ID; the UID in it tells servers apart
+	versions   = lru.New(maxVersions)
 )
 
-// An ID begins with the name of the object and this separator.
+// separator follows the object's name at the start of the ID of a change.
 const separator = "\x00"
 
 // versionID identifies the change that gave an object its resourceVersion.
 func versionID(obj metav1.Object) string {
-	return nameOf(types.NamespacedName{Namespace: obj.GetNamespace(), Name: obj.GetName()}) + separator + string(obj.GetUID()) + "@" + obj.GetResourceVersion()
+	return nameOf(types.NamespacedName{Namespace: obj.GetNamespace(), Name: obj.GetName()}) +
+		separator + string(obj.GetUID()) + "@" + obj.GetResourceVersion()
 }
 
-// deletionID identifies a deletion: the server does not return its version.
+// deletionID identifies a deletion by name and kind, because the server returns no version for it.
 func deletionID(obj target) string { return obj.name + separator + obj.kind }
 
 // withVersion calls f with the record of a change, which f may modify.
 func withVersion(id string, f func(*version)) {
 	versionsMu.Lock()
 	defer versionsMu.Unlock()
+
 	v, known := versions.Get(id)
 	if !known {
 		v = &version{}
@@ -68,16 +78,19 @@ func withVersion(id string, f func(*version)) {
 	f(v.(*version))
 }
 
-// madeBy reports whether a write can have made the version.
+// madeBy reports whether the write c could have produced v. It must have been sent before the event
+// arrived, and to the part of the object that changed.
 func (v *version) madeBy(c claim) bool {
 	return c.controller != "" && (v.seen == 0 || c.sent < v.seen) && (v.part == anyPart || v.part == c.part)
 }
 
-// claimVersion records the version in a response, and reports whether the write
-// can have changed something.
+// claimVersion credits the write c with the version id from its response, and reports whether it
+// did. It does not if an earlier claim holds or c cannot have produced the version, which means
+// that c changed nothing.
 func claimVersion(id string, c claim) (changed bool) {
 	withVersion(id, func(v *version) {
-		if changed = !v.madeBy(v.claim) && v.madeBy(c); changed {
+		changed = !v.madeBy(v.claim) && v.madeBy(c)
+		if changed {
 			v.claim = c
 		}
 	})

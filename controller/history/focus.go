@@ -3,40 +3,52 @@
 
 package history
 
-// restPeriods is how many periods pass after a search for noise that has found none.
+// restPeriods is the number of periods to wait after a search for noise has found none.
 const restPeriods = 12
 
-// focus says which events of a busy key are compared field by field. That decodes two objects, and most events of a busy owner
-// are news from outside, which no loop needs.
+// A focus selects the events of a frequently reconciled key whose old and new objects are compared
+// field by field. A comparison decodes both objects, and most events are outside changes that play
+// no part in a loop. So only two sorts of events are compared:
+//
+//   - those of objects that controllers of this process have recently changed
+//   - the first event of each reconcile during a search for noise, that is, for frequent events
+//     that lead to no write (see window.noise)
 type focus struct {
-	// written are the objects that controllers of this process have changed in this period, and earlier those of the last one.
-	written, earlier map[target]bool
-	// rest is the number of periods until the next search for noise. During a search, the first event of each run is compared.
-	rest int
+	// written holds the objects that controllers of this process have changed in this period, and
+	// writtenEarlier those of the previous period.
+	written, writtenEarlier map[target]bool
+
+	// periodsToSearch counts down to the next search for noise. It is 0 during a search.
+	periodsToSearch int
 }
 
-// compares reports whether the window needs the fields of an event.
+// compares reports whether the event s should be compared field by field.
 func (w *window) compares(s *sighting) bool {
-	searching := w.focus.rest == 0 && len(w.pending) == 0
-	return searching || w.focus.written[s.target] || w.focus.earlier[s.target]
+	searching := w.focus.periodsToSearch == 0 && len(w.pending) == 0
+	return searching || w.focus.written[s.target] || w.focus.writtenEarlier[s.target]
 }
 
-// checkSearch ends the search for noise if the first runs show none.
+// checkSearch ends the search for noise if the window's first loopRuns reconciles show none.
 func (w *window) checkSearch() {
-	if w.focus.rest == 0 && w.runs == loopRuns && w.noise(w.sortedFields()) == nil {
-		w.focus.rest = restPeriods
+	if w.focus.periodsToSearch == 0 && w.runs == loopRuns && w.noise(w.sortedFields()) == nil {
+		w.focus.periodsToSearch = restPeriods
 	}
 }
 
-func (f *focus) add(written target) {
-	if len(f.written) >= maxTracked { // make room for the next generated names
-		f.written, f.earlier = nil, f.written
+// add records that a controller of this process has changed obj.
+func (f *focus) add(obj target) {
+	// Generated names can fill the map. Rotate it early to make room for new ones.
+	if len(f.written) >= maxTracked {
+		f.written, f.writtenEarlier = nil, f.written
 	}
+
 	if f.written == nil {
 		f.written = map[target]bool{}
 	}
-	f.written[written] = true
+	f.written[obj] = true
 }
 
 // next returns the focus of the next period.
-func (f *focus) next() focus { return focus{earlier: f.written, rest: max(f.rest-1, 0)} }
+func (f *focus) next() focus {
+	return focus{writtenEarlier: f.written, periodsToSearch: max(f.periodsToSearch-1, 0)}
+}

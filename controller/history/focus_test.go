@@ -105,5 +105,5 @@ func TestFocusKeepsOnlyTheLatestObjects(t *testing.T) {
 		f.add(target{name: strconv.Itoa(i)})
 	}
 
-	expect.Equal(t, "objects", len(f.written)+len(f.earlier), maxTracked+1)
+	expect.Equal(t, "objects", len(f.written)+len(f.writtenEarlier), maxTracked+1)
 }

@@ -13,31 +13,37 @@ import (
 	"strings"
 )
 
-// maxValue is the size up to which the content of a value is examined.
+// maxValue is the size in bytes of the largest JSON value that is checked for changes of only
+// timestamps or order.
 const maxValue = 4096
 
-// value is what tells progress from a loop in a changed field. It does not hold
-// the value itself.
+// A value summarizes the change of one field, with the properties that distinguish progress from a
+// loop. It does not hold the field's content.
 type value struct {
 	path      string
-	sum       uint32 // of the new value
+	sum       uint32 // the checksum of the new content
 	timeOnly  bool   // nothing but timestamps has changed
-	reordered bool
-	counter   bool // it can be a record of progress: a number, or a part of the status
-	success   bool // it says that a pod or a job has succeeded
+	reordered bool   // the old and new JSON consist of the same bytes
+	counter   bool   // the field may record progress: it is a number, or part of the status
+	success   bool   // the field says that a pod or a Job has succeeded
 }
 
 // timestamps matches times of day, readings of Go's monotonic clock, and Unix times.
 var timestamps = regexp.MustCompile(`\d\d:\d\d:\d\d[.\d]*|m=\+[.\d]+|\b[12]\d{9}(\d{3})*\b`)
 
+// value returns the summary of d.
 func (d difference) value() value {
 	before, after := encode(d.before), encode(d.after)
 	v := value{path: d.path, sum: crc32.ChecksumIEEE(after)}
-	// Generations count the writes of a loop as well.
+
+	// A field such as observedGeneration is no sign of progress, because it rises in a loop too.
 	v.counter = (inStatus(d.path) || len(after) > 0 && after[0] >= '0' && after[0] <= '9') && !strings.HasSuffix(d.path, "Generation")
 	v.success = d.path == "status.succeeded" || inStatus(d.path) && bytes.Contains(after, []byte(`"Succeeded"`))
+
 	if max(len(before), len(after)) <= maxValue {
 		v.timeOnly = d.path != managedFields && bytes.Equal(timestamps.ReplaceAll(before, nil), timestamps.ReplaceAll(after, nil))
+
+		// Comparing the sorted bytes is a cheap approximation of "same items, different order".
 		slices.Sort(before)
 		slices.Sort(after)
 		v.reordered = bytes.Equal(before, after)
@@ -45,9 +51,10 @@ func (d difference) value() value {
 	return v
 }
 
+// encode returns v as JSON, or nil if the field is missing.
 func encode(v reflect.Value) (data []byte) {
 	if v.IsValid() {
-		data, _ = json.Marshal(v.Interface()) // it has come from the server as JSON
+		data, _ = json.Marshal(v.Interface()) // fields of API objects can always be marshaled
 	}
 	return data
 }

@@ -15,48 +15,69 @@ import (
 )
 
 const (
-	maxEvents  = 100 // events and writes of a run that are examined
-	maxTracked = 200 // objects and fields in a window
+	maxEvents  = 100 // the most events, and the most writes, that are examined for one run
+	maxTracked = 200 // the most objects, and the most fields, that a window keeps
 
-	recent = 8 // values of a field that are remembered; runs in which others react to a write
-	chain  = 4 // runs in a row from which on a controller keeps itself busy
+	// recent is how many values of a field are remembered. It is also the number of runs after a
+	// write during which somebody else's change can count as a reaction to it.
+	recent = 8
+
+	// chain is the number of consecutive unprompted runs after which the controller is considered
+	// to be keeping itself busy.
+	chain = 4
 )
 
-// window counts why an object is reconciled, for a period.
+// A window collects statistics about the runs (reconciles) of one key during one period. The rules
+// in loop.go use them to decide whether the key is in a loop.
 //
-// A run is prompted if something from outside has caused it. Own writes do not
-// prompt, nor does what others do in reaction to them.
+// A run is "prompted" if it has an outside cause. The controller's own writes are not such a cause.
+// Nor are "reactions", the changes that others make in response to those writes, such as the status
+// update of a Deployment that the controller has just changed.
+//
+// A "rest" is an unprompted run that changes nothing, which suggests that the key has converged.
 type window struct {
-	since, ended time.Time
-	busy         time.Duration
-	pending      []*sighting // the events for the next run
+	since, ended time.Time     // when the window began, and when its latest run ended
+	busy         time.Duration // the total duration of the runs
+	pending      []*sighting   // the events for the next run
 
-	// Numbers of runs.
-	runs, wrote, changed, failed, conflicts int
-	eager, planned                          int // they asked for a run at once; no event caused them
-	rests                                   int // they were not prompted, and changed nothing
-	reactions                               int
-	progress                                int // they changed a new object, in the second half of the period
-	grew, deleted, replaced                 int // see addEffects
-	streak                                  int // since the latest prompted run
-	lastEager                               bool
-	lastRest                                int
-	lastCreated, lastReplaced, lastGrown    target
+	runs      int // all runs; also serves as the number of the latest run
+	wrote     int // runs that sent a write
+	changed   int // runs whose writes changed something
+	failed    int // runs that returned an error
+	conflicts int // runs in which a write had a conflict
+	eager     int // runs that asked to be requeued without a pause
+	planned   int // successful runs that a requeue or retry started, not an event
+	rests     int // runs that were rests
+	reactions int // events that were reactions
+	progress  int // runs in the second half of the period that moved on to a new object
+
+	grew, deleted, replaced int // runs with these effects, as defined at addEffects
+
+	streak    int  // the number of runs since the latest prompted one
+	lastEager bool // the latest run asked to be requeued without a pause
+	lastRest  int  // the number of the latest run that was a rest
+
+	// The objects that the controller most recently created, replaced and grew by.
+	lastCreated, lastReplaced, lastGrown target
 
 	focus   focus
 	objects map[target]*activity
 	fields  map[field]*tally
 }
 
-// activity is what has happened to an object.
+// An activity counts what has happened to one object during a window.
 type activity struct {
-	writes, created, deleted        int // by the controller
-	othersCreated, othersDeleted    int
-	createdIn, changedIn, deletedIn int // the latest runs that did so; changes of the status do not count
-	by                              string
+	writes, created, deleted     int // by the controller
+	othersCreated, othersDeleted int // by anybody else
+
+	// The numbers of the latest runs in which the controller created, changed and deleted the
+	// object. Status changes do not count.
+	createdIn, changedIn, deletedIn int
+
+	by string // another controller of this process that has written the object
 }
 
-// field is a field of an object. Without a name it is that of all objects of a kind.
+// A field identifies a field of one object or, if the name is empty, of all objects of a kind.
 type field struct {
 	target
 	path string
@@ -64,37 +85,42 @@ type field struct {
 
 // tally counts the changes of a field.
 type tally struct {
-	own, others    writer
-	foreign        int // changes of others that no write of the controller has led to
-	chained        int // the remaining ones, in a chain of runs that were not prompted
-	news, timeOnly int // news are values that are new, and not by time or order alone
-	reordered      int // changes of the order alone
-	shared         int // changes to a value that the other side has written too
-	counter        bool
-	by             string // another controller that has changed it
+	own, others writer // the changes by the controller, and those by anybody else
+	foreign     int    // changes by others that no write of the controller has led to
+	chained     int    // changes that are not foreign and follow at least chain unprompted runs
+	news        int    // changes to a new value that differs in more than timestamps or order
+	timeOnly    int    // changes of timestamps alone
+	reordered   int    // changes of the order alone
+	shared      int    // changes to a value that the opposite writer has recently written too
+	counter     bool   // the field may record progress (see value.counter)
+	by          string // another controller of this process that has changed the field
 }
 
-// writer is one of the sides that change a field.
+// A writer counts the changes that one side, the controller or everybody else, makes to a field.
 type writer struct {
-	changes, repeats int
-	sums             [recent]uint32
+	changes int
+	repeats int            // changes back to one of this writer's recent values
+	sums    [recent]uint32 // a ring buffer with the checksums of those values
 }
 
 func newWindow(now time.Time) *window {
 	return &window{since: now, ended: now, objects: map[target]*activity{}, fields: map[field]*tally{}}
 }
 
-// entry returns the value of a key. If the map is full, a new one is not kept.
+// entry returns m[key], creating it if necessary. If m is full, the new value is not stored, so
+// updates to it are discarded.
 func entry[K comparable, V any](m map[K]*V, key K) *V {
 	v := m[key]
 	if v == nil {
-		if v = new(V); len(m) < maxTracked {
+		v = new(V)
+		if len(m) < maxTracked {
 			m[key] = v
 		}
 	}
 	return v
 }
 
+// count increments *n if condition is true.
 func count(n *int, condition bool) {
 	if condition {
 		*n++
@@ -103,18 +129,22 @@ func count(n *int, condition bool) {
 
 // add counts a run that has ended.
 func (w *window) add(r *Run, now time.Time) {
+	// A timer prompts the run, unless the previous run asked for no pause. So does any cause that
+	// cannot be traced to a write. addEvent judges the remaining causes.
 	causes := r.record.Causes
-	timer := slices.ContainsFunc(causes, planned)
-	prompted := len(causes) == 0 || timer && !w.lastEager ||
+	byTimer := slices.ContainsFunc(causes, planned)
+	prompted := len(causes) == 0 || byTimer && !w.lastEager ||
 		slices.ContainsFunc(causes, func(c debugpage.Cause) bool {
 			return slices.Contains([]string{"source", "channel", kindChanged, recheck}, c.Event)
 		})
+
 	w.runs, w.busy, w.ended, w.lastEager = w.runs+1, w.busy+r.record.Took.Duration, now, r.eager
 	for _, e := range r.events {
 		prompted = w.addEvent(e, r.controller) || prompted
 	}
 
-	if w.streak++; prompted {
+	w.streak++
+	if prompted {
 		w.streak = 0
 	}
 	rest := !prompted && len(r.effects) == 0 && !r.conflict
@@ -128,13 +158,13 @@ func (w *window) add(r *Run, now time.Time) {
 	count(&w.failed, r.record.Error != "")
 	count(&w.conflicts, r.conflict)
 	count(&w.eager, r.eager)
-	count(&w.planned, timer && r.record.Error == "")
+	count(&w.planned, byTimer && r.record.Error == "")
 
 	w.addEffects(r)
 	w.checkSearch()
 }
 
-// addEvent counts an event, and reports whether it prompts.
+// addEvent counts an event that controller has received, and reports whether it prompts the run.
 func (w *window) addEvent(e *sighting, controller string) (prompts bool) {
 	author, o := authorOf(e.id), entry(w.objects, e.target)
 	own := author.controller == controller
@@ -142,6 +172,7 @@ func (w *window) addEvent(e *sighting, controller string) (prompts bool) {
 		w.focus.add(e.target)
 	}
 
+	// The change is foreign unless this controller made it, or woke the controller that did.
 	foreign := !own && !slices.Contains(author.wokenBy, controller)
 	if !own {
 		count(&o.othersCreated, e.event == priorityqueue.Created)
@@ -161,49 +192,62 @@ func (w *window) addEvent(e *sighting, controller string) (prompts bool) {
 		}
 	}
 
-	// Somebody else has changed only times. Count that for the whole kind too.
+	// If an outside client has changed only timestamps, count that for the whole kind too, so that
+	// the heartbeats of many objects add up.
 	if author.controller == "" && len(e.values) > 0 && !slices.ContainsFunc(e.values, func(v value) bool { return !v.timeOnly }) {
 		entry(w.fields, field{target{kind: e.kind}, e.values[0].path}).add(e.values[0], false)
 	}
 
-	// After a rest the controller waits for news of the object, unless it has deleted it.
-	since := max(w.runs-recent, 0)
+	// A foreign change is a reaction if the controller has recently written the object. A creation
+	// or update counts only until the next rest, after which the controller is just waiting for
+	// news. A deletion counts regardless of rests.
+	cutoff := max(w.runs-recent, 0)
 	reaction := foreign && (e.owned || e.part == statusPart) && !e.completes() &&
-		(max(o.changedIn, o.createdIn) > max(since, w.lastRest) || o.deletedIn > since)
+		(max(o.changedIn, o.createdIn) > max(cutoff, w.lastRest) || o.deletedIn > cutoff)
 	count(&w.reactions, reaction)
 	return foreign && !reaction
 }
 
+// add counts a change to the value v. own says whether the controller made it.
 func (t *tally) add(v value, own bool) {
 	side, opposite := &t.own, &t.others
 	if !own {
 		side, opposite = opposite, side
 	}
+
 	repeat := side.wrote(v)
 	count(&side.repeats, repeat)
 	count(&t.shared, opposite.wrote(v))
 	count(&t.timeOnly, v.timeOnly)
 	count(&t.reordered, v.reordered)
 	count(&t.news, !repeat && !v.timeOnly && !v.reordered)
+
 	side.sums[side.changes%recent], t.counter = v.sum, v.counter
 	side.changes++
 }
 
+// wrote reports whether v is one of the writer's recent values.
 func (w *writer) wrote(v value) bool { return slices.Contains(w.sums[:min(w.changes, recent)], v.sum) }
 
-// addEffects counts the writes of a run. It has replaced an object if it deletes
-// one that was created since the last prompt or rest. It has grown if it creates one after
-// the event of a new object of the same kind.
+// addEffects counts the writes of a run that changed something. The run counts as:
+//
+//   - progress if it wrote an object for the first or second time
+//   - grew if the create event of one object led it to create another of the same kind
+//   - deleted if it deleted any object
+//   - replaced if it deleted an object that was created since the latest prompted run or rest
 func (w *window) addEffects(r *Run) {
 	var progress, grew, deleted, replaced bool
 	for _, e := range r.effects {
 		if e.deleted && e.kind == w.lastCreated.kind && (e.name == "" || strings.HasSuffix(e.name, "/")) {
-			e.target = w.lastCreated // DeleteAllOf
+			// DeleteAllOf names no object, so assume that it deleted the one created last.
+			e.target = w.lastCreated
 		}
+
 		o := entry(w.objects, e.target)
 		o.writes++
 		w.focus.add(e.target)
 		progress = progress || o.writes <= 2
+
 		switch {
 		case e.created:
 			o.created, o.createdIn, w.lastCreated = o.created+1, w.runs, e.target
@@ -223,7 +267,9 @@ func (w *window) addEffects(r *Run) {
 	count(&w.deleted, deleted)
 	count(&w.replaced, replaced)
 
-	if len(w.objects) == maxTracked { // make room for the next generated names
+	// Generated names can fill the map. Make room by dropping objects that the controller has never
+	// written, or has deleted once, before the previous run.
+	if len(w.objects) == maxTracked {
 		maps.DeleteFunc(w.objects, func(_ target, o *activity) bool { return o.writes == 0 || o.deleted == 1 && o.deletedIn < w.runs-1 })
 	}
 }

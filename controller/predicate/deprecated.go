@@ -17,7 +17,8 @@ func Inline[object any](p TypedPredicate[object]) bool {
 	if !ok {
 		return false
 	}
-	// A user's type that embeds one of ours also has the method.
+
+	// Check the package too, because a user's type inherits the method if it embeds one of ours.
 	t := reflect.TypeOf(p)
 	if t.Kind() == reflect.Pointer {
 		t = t.Elem()

@@ -17,12 +17,14 @@ func (t *Traced[T]) Because(source string, e Event, object types.NamespacedName)
 //
 // Deprecated: Use Finish and Take.
 func (t *Traced[T]) Next(last Taken[T]) (next Taken[T], shutdown bool) {
-	// A user's queue may have its own, and only that knows its zero Taken.
+	// Prefer the Next method of a user's queue, because only that queue can recognize its own zero
+	// Taken.
 	if q, ok := t.Causal.(interface {
 		Next(Taken[T]) (Taken[T], bool)
 	}); ok {
 		return q.Next(last)
 	}
+
 	t.Finish(last)
 	return t.Take()
 }

@@ -15,9 +15,9 @@ import (
 // have. The keys of one tenant keep their order. tenant is called for each add,
 // without the queue's lock. If it is nil, all keys have the same tenant.
 //
-// Turns alone would make a tenant with many keys wait for all others again and
-// again. So while a key has waited for AgeAfter, every second key of its
-// priority is the one that came first.
+// With turns alone, a tenant with many keys would wait for all other tenants again and again. So
+// once a key has waited for AgeAfter, every second key that is taken from its priority is the
+// oldest one, whichever tenant it belongs to.
 func FairBy[T comparable](tenant func(key T) string) Opt[T] {
 	return func(o *Opts[T]) { o.tenant = &tenant }
 }
@@ -27,6 +27,7 @@ func (q *queue[T]) tenantOf(key T) string {
 	if q.tenant == nil {
 		return ""
 	}
+
 	defer func() {
 		if p := recover(); p != nil {
 			q.limiter.Recorder.Record(recovery.Handler, key, fmt.Errorf("panic in FairBy: %v", p))
@@ -35,13 +36,21 @@ func (q *queue[T]) tenantOf(key T) string {
 	return q.tenant(key)
 }
 
-// line orders the ready entries of one priority. It is a list, or the turns of a fair queue.
+// A line orders the ready entries of one priority. It is implemented by list (first in, first out)
+// and, for a fair queue, by turns.
 type line[T comparable] interface {
 	pushBack(*entry[T])
 	remove(*entry[T])
-	take(*entry[T])                              // remove, for a worker
-	firstIdle() *entry[T]                        // in order of arrival
-	choose(first *entry[T], now int64) *entry[T] // the entry for a worker: first, or one that may pass it
+
+	// take removes an entry because a worker is about to process it.
+	take(*entry[T])
+
+	// firstIdle returns the oldest entry that no worker is processing, or nil.
+	firstIdle() *entry[T]
+
+	// choose returns the entry to process next, given first, the result of firstIdle.
+	choose(first *entry[T], now int64) *entry[T]
+
 	size() int
 }
 
@@ -58,18 +67,20 @@ func (l *list[T]) size() int                                 { return l.len }
 
 // turns has a list for each tenant with ready entries, and serves them round robin.
 type turns[T comparable] struct {
-	order     linked.List // of *list[T]
-	byTenant  map[string]*linked.Element
-	all       list[T] // in order of arrival
-	tookFirst bool    // the last worker got the first of all
+	order      linked.List                // each tenant's *list[T]; the front has the next turn
+	byTenant   map[string]*linked.Element // each tenant's element in order
+	all        list[T]                    // the entries of all tenants, oldest first
+	tookOldest bool                       // the entry taken last was the oldest idle one
 }
 
 func (t *turns[T]) size() int { return t.all.len }
 
 func (t *turns[T]) pushBack(e *entry[T]) {
-	if t.all.pushBack(e); t.all.len == 1 {
+	t.all.pushBack(e)
+	if t.all.len == 1 {
 		t.byTenant = map[string]*linked.Element{}
 	}
+
 	if t.byTenant[e.tenant] == nil {
 		t.byTenant[e.tenant] = t.order.PushBack(&list[T]{link: tenantLink})
 	}
@@ -79,17 +90,20 @@ func (t *turns[T]) pushBack(e *entry[T]) {
 func (t *turns[T]) remove(e *entry[T]) {
 	turn := t.byTenant[e.tenant]
 	entries := turn.Value.(*list[T])
-	if entries.remove(e); entries.len == 0 {
+	entries.remove(e)
+	if entries.len == 0 {
 		t.order.Remove(turn)
 		delete(t.byTenant, e.tenant)
 	}
-	if t.all.remove(e); t.all.len == 0 {
-		t.byTenant = nil // a map never shrinks
+
+	t.all.remove(e)
+	if t.all.len == 0 {
+		t.byTenant = nil // free the memory, because a map never shrinks
 	}
 }
 
 func (t *turns[T]) take(e *entry[T]) {
-	t.tookFirst = e == t.all.firstIdle()
+	t.tookOldest = e == t.all.firstIdle()
 	t.order.MoveToBack(t.byTenant[e.tenant])
 	t.remove(e)
 }
@@ -97,9 +111,11 @@ func (t *turns[T]) take(e *entry[T]) {
 func (t *turns[T]) firstIdle() *entry[T] { return t.all.firstIdle() }
 
 func (t *turns[T]) choose(first *entry[T], now int64) *entry[T] {
-	if !t.tookFirst && now-first.readySince >= int64(AgeAfter) {
+	// An entry that has waited too long goes out of turn, but never twice in a row.
+	if !t.tookOldest && now-first.readySince >= int64(AgeAfter) {
 		return first
 	}
+
 	for turn := t.order.Front(); turn != nil; turn = turn.Next() {
 		if e := turn.Value.(*list[T]).firstIdle(); e != nil {
 			return e
@@ -108,8 +124,9 @@ func (t *turns[T]) choose(first *entry[T], now int64) *entry[T] {
 	return first
 }
 
-// oldestBelow returns the oldest entry of the lower priorities, or else top. The oldest of all entries would
-// belong to the tenant that floods the queue.
+// oldestBelow returns the oldest idle entry with a lower priority than top, or top if there is
+// none. A fair queue uses it to keep low priorities from starving. The oldest entry overall would
+// not do, because it would belong to whichever tenant floods the queue.
 func (q *queue[T]) oldestBelow(top *entry[T]) *entry[T] {
 	oldest := top
 	for _, l := range q.levels[:q.levels.find(top.priority)] {

@@ -11,10 +11,15 @@ import (
 	"github.com/wherry-dev/wherry/manager/metrics"
 )
 
-// This gives metrics to the named queues that an operator creates with client-go, like in controller-runtime.
+// init provides metrics for the named queues that an operator creates with client-go, as
+// controller-runtime does.
 //
-// client-go accepts only the first provider, so one that the program imports must come before ours. Of all packages whose imports
-// are initialized, Go takes the first by import path. Our path comes before k8s.io/component-base and most others, whereas
-// controller-runtime's comes after them. So we wait for httputil, which has no effects and a late path. Like every package with
-// Prometheus metrics it waits for net/http, so it cannot pass them.
+// client-go accepts only the first provider. If the program imports another one, that one should
+// win, so this init must run late. Among the packages whose imports are initialized, Go picks the
+// first by import path. Unlike controller-runtime's path, ours sorts before k8s.io/component-base
+// and most others.
+//
+// Importing net/http/httputil delays this package. httputil has no side effects, and its path sorts
+// late. It also cannot be ready before the other providers, because it depends on net/http, as
+// every package with Prometheus metrics does.
 func init() { workqueue.SetProvider(metrics.WorkqueueMetricsProvider{}) }

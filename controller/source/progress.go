@@ -16,22 +16,27 @@ import (
 	"github.com/wherry-dev/wherry/controller/internal/sources"
 )
 
-// informerHandler is a delivery.Delivery of any type.
+// informerHandler is the interface of a delivery.Delivery, whatever its type parameters are.
 type informerHandler interface {
 	toolscache.ResourceEventHandler
 	cacheapi.MetadataHandler
 }
 
-// progress follows a handler through the initial list, to tell a slow handler from one that hangs.
+// progress wraps a handler and records its calls for the objects of the initial list. This lets the
+// controller distinguish a slow handler from one that hangs.
 type progress struct {
 	informerHandler
 	optional bool // its source is an OptionalKind
 
-	mu    sync.Mutex
-	last  time.Time // when a call last began or returned
-	calls []*call   // those that have not returned, oldest first; each namespace can have its own informer
+	mu         sync.Mutex
+	lastActive time.Time // when a call last began or returned
+
+	// calls are the running calls, oldest first. There can be several, because each namespace can
+	// have its own informer.
+	calls []*call
 }
 
+// A call is one running call of the handler's OnAdd.
 type call struct {
 	object types.NamespacedName
 	began  time.Time
@@ -52,24 +57,26 @@ func (p *progress) begin(object types.NamespacedName) *call {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	c := &call{object, time.Now()}
-	p.last, p.calls = c.began, append(p.calls, c)
+	p.lastActive, p.calls = c.began, append(p.calls, c)
 	return c
 }
 
 func (p *progress) end(c *call) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	p.last, p.calls = time.Now(), slices.DeleteFunc(p.calls, func(other *call) bool { return other == c })
+	p.lastActive, p.calls = time.Now(), slices.DeleteFunc(p.calls, func(other *call) bool { return other == c })
 }
 
-// behind describes where the handler is. It returns nil if the handler has got no object yet.
+// behind returns an error that describes how far the handler has got. It returns nil if the handler
+// has not been called yet.
 func (p *progress) behind() *sources.BehindError {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if p.last.IsZero() {
+	if p.lastActive.IsZero() {
 		return nil
 	}
-	e := &sources.BehindError{Progress: p.last}
+
+	e := &sources.BehindError{Progress: p.lastActive}
 	if len(p.calls) > 0 {
 		e.Object, e.Since = p.calls[0].object, p.calls[0].began
 	}

@@ -16,45 +16,50 @@ import (
 	"github.com/wherry-dev/wherry/internal/extension"
 )
 
-// wrapperPatience is how long a watch of the setup waits for a wrapper to replace its stopped cache.
+// wrapperPatience is how long a setup watch waits for a program's cache wrapper to replace a
+// stopped cache. A setup watch is one that was added while its controller was not running.
 const wrapperPatience = 30 * time.Second
 
-// cacheEnd tells whether the cache that a source was made with has stopped.
+// A cacheEnd detects whether the cache that a source was created with has stopped.
 type cacheEnd struct {
-	cache   extension.StoppableCache // nil if it does not tell
-	wrapped bool                     // the source has a wrapper, which may have another cache by now
+	cache   extension.StoppableCache // nil if the cache cannot report that it has stopped
+	wrapped bool                     // the source was given a wrapper around the cache
 }
 
-func cacheEndOf(from cache.Cache) cacheEnd {
-	ours, _ := embedded.Find[extension.StoppableCache](from)
-	_, direct := from.(extension.StoppableCache)
-	return cacheEnd{cache: ours, wrapped: !direct}
+func cacheEndOf(c cache.Cache) cacheEnd {
+	stoppable, _ := embedded.Find[extension.StoppableCache](c)
+	_, direct := c.(extension.StoppableCache)
+	return cacheEnd{cache: stoppable, wrapped: !direct}
 }
 
 func (e cacheEnd) hasStopped() bool { return e.cache != nil && e.cache.CacheHasStopped() }
-func (e cacheEnd) isCertain() bool  { return !e.wrapped && e.hasStopped() }
 
-// stopOf returns a channel that is closed when an informer stops, or nil if it does not tell.
+// isCertain reports whether the source has lost its cache for good. That is never certain with a
+// wrapper, which may have switched to another cache.
+func (e cacheEnd) isCertain() bool { return !e.wrapped && e.hasStopped() }
+
+// stopOf returns a channel that is closed when informer stops. It returns nil, which blocks for
+// ever, if neither the informer nor the registration offers one.
 func stopOf(informer cache.Informer, registration toolscache.ResourceEventHandlerRegistration) <-chan struct{} {
-	if ours, ok := embedded.Find[extension.StoppableInformer](informer); ok {
-		return ours.InformerStopped()
+	if stoppable, ok := embedded.Find[extension.StoppableInformer](informer); ok {
+		return stoppable.InformerStopped()
 	}
-	if ofClientGo, ok := registration.(interface{ ShutdownChan() <-chan struct{} }); ok {
-		return ofClientGo.ShutdownChan()
+	if clientGoRegistration, ok := registration.(interface{ ShutdownChan() <-chan struct{} }); ok {
+		return clientGoRegistration.ShutdownChan()
 	}
 	return nil
 }
 
-// ending decides what one start of a source does when its cache or informer stops.
+// An ending decides how one run of a source reacts when its cache or informer stops.
 type ending struct {
-	name  string // of the source
-	setup bool   // see sources.WithSetup
+	name  string // the source's name, for the log
+	setup bool   // the source is a setup watch
 }
 
 func endingOf(ctx context.Context, name string) ending { return ending{name, sources.IsSetup(ctx)} }
 
-// wait waits until ctx ends or the informer stops. A watch of the setup outlasts any informer but
-// our own, because a wrapper may move the handler to another informer.
+// wait blocks for as long as the handler should stay registered: normally until ctx ends or the
+// informer stops.
 func (e ending) wait(ctx context.Context, informer cache.Informer, registration toolscache.ResourceEventHandlerRegistration) {
 	select {
 	case <-ctx.Done():
@@ -64,21 +69,23 @@ func (e ending) wait(ctx context.Context, informer cache.Informer, registration 
 		return
 	}
 
+	// This is a setup watch on an informer that may be a wrapper, which could move the handler to a
+	// new informer. Keep the handler, but log an error if the informer stays stopped.
 	if outlasts(ctx, wrapperPatience) && informer.IsStopped() {
 		e.report(ctx)
 	}
 	<-ctx.Done()
 }
 
-// report logs a watch of the setup that has stopped while its controller needs it. It waits a
-// moment, because a program may be ending both.
+// report logs an error if a setup watch has stopped while its controller is still running. It first
+// waits a moment, because the program may be stopping the controller too.
 func (e ending) report(ctx context.Context) {
 	if e.setup && outlasts(ctx, 100*time.Millisecond) {
 		log.FromContext(ctx).Error(sources.ErrStopped, "An EventSource gets no more events", "source", e.name)
 	}
 }
 
-// outlasts waits for d, and returns false if ctx ends first.
+// outlasts reports whether ctx is still active after d. It blocks until that is known.
 func outlasts(ctx context.Context, d time.Duration) bool {
 	select {
 	case <-ctx.Done():

@@ -13,17 +13,23 @@ import (
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 )
 
-// maxComparison is how long a call waits for reads that are likely to confirm two clusters.
+// maxComparison limits the reads that compare an object on two servers, if the clients' configs
+// already suggest different clusters.
 const maxComparison = 2 * time.Second
 
-// hasClusterOf reports whether two calls have one RESTMapper. If not, they may still use two clients for one cluster.
+// hasClusterOf reports whether c and other use the same RESTMapper, and thus the same cluster.
+// Wrappers of a client pass its mapper on. Mappers that cannot be compared count as the same.
+//
+// A false result proves nothing, because two clients for one cluster can have separate mappers.
 func (c *Call) hasClusterOf(other *Call) bool {
 	return !reflect.ValueOf(c.Cluster).Comparable() || c.Cluster == other.Cluster
 }
 
-// unlessApart returns conflict, which is about a Namespace or CRD, unless c and a later call are
-// for different clusters. Retained data is at stake, so their servers are asked first: only one of
-// them has the holder, or its UIDs differ. If the answers cannot tell, the clients' configs decide.
+// unlessApart returns conflict, unless c and the later call are for different clusters. The
+// conflict is about holder, a Namespace or CRD whose deletion would destroy retained data.
+//
+// Because data is at stake, both servers are asked for holder. The clusters differ if only one has
+// it, or if its UIDs differ. If the responses are inconclusive, the clients' configs decide.
 func (c *Call) unlessApart(ctx context.Context, later *Call, holder Want, conflict error) error {
 	if c.hasClusterOf(later) {
 		return conflict
@@ -35,12 +41,12 @@ func (c *Call) unlessApart(ctx context.Context, later *Call, holder Want, confli
 	likelyApart := serversDiffer(c.Client, later.Client)
 	ctx, cancel := comparisonContext(ctx, likelyApart)
 	defer cancel()
-	ours, ourErr := c.ReadUID(ctx, holder)
-	theirs, theirErr := later.ReadUID(ctx, holder)
+	ourUID, ourErr := c.ReadUID(ctx, holder)
+	theirUID, theirErr := later.ReadUID(ctx, holder)
 
-	isOneObject := ourErr == nil && theirErr == nil && ours != "" && ours == theirs
+	isOneObject := ourErr == nil && theirErr == nil && ourUID != "" && ourUID == theirUID
 	if likelyApart && !isOneObject {
-		later.apart = append(later.apart, c)
+		later.otherClusterCalls = append(later.otherClusterCalls, c)
 		return nil
 	}
 
@@ -50,41 +56,49 @@ func (c *Call) unlessApart(ctx context.Context, later *Call, holder Want, confli
 			return fmt.Errorf("%w (if the sets are in different clusters, both clients must be able to get %s: %w)", conflict, holder, err)
 		}
 	}
+
 	onlyOneHasIt := (ourErr == nil) != (theirErr == nil)
-	if onlyOneHasIt || ours != theirs {
+	if onlyOneHasIt || ourUID != theirUID {
 		return nil
 	}
 	return conflict
 }
 
-// sharesChild reports whether two children of one name are known to be the same object. Such children are common in two clusters, so
-// the servers are asked only if one call would take back the other's rule Retain.
-func (c *Call) sharesChild(ctx context.Context, later *Call, our, their Want) bool {
+// sharesChild reports whether ourChild and theirChild, which have the same name, are known to be
+// the same object. Equal names in two clusters are common, so the servers are asked only if it
+// matters for data: when just one of the calls has the rule Retain, which the other would undo.
+func (c *Call) sharesChild(ctx context.Context, later *Call, ourChild, theirChild Want) bool {
 	if c.hasClusterOf(later) {
 		return true
 	}
-	if our.Retained == their.Retained || slices.Contains(later.silent, c) {
+	if ourChild.Retained == theirChild.Retained || slices.Contains(later.timedOutCalls, c) {
 		return false
 	}
+
 	likelyApart := serversDiffer(c.Client, later.Client)
 	ctx, cancel := comparisonContext(ctx, likelyApart)
 	defer cancel()
-	ours, ourErr := c.ReadUID(ctx, our)
-	theirs, theirErr := later.ReadUID(ctx, their)
+	ourUID, ourErr := c.ReadUID(ctx, ourChild)
+	theirUID, theirErr := later.ReadUID(ctx, theirChild)
 	if likelyApart && ctx.Err() != nil {
-		later.silent = append(later.silent, c)
+		later.timedOutCalls = append(later.timedOutCalls, c)
 	}
-	return ourErr == nil && theirErr == nil && ours != "" && ours == theirs // a fake client sets no UID
+
+	// Two empty UIDs prove nothing, because a fake client sets none.
+	return ourErr == nil && theirErr == nil && ourUID != "" && ourUID == theirUID
 }
 
-// isApartFrom reports whether c has taken an earlier call to be for another cluster.
-func (c *Call) isApartFrom(earlier *Call) bool { return slices.Contains(c.apart, earlier) }
+// isApartFrom reports whether unlessApart has recorded that earlier is for another cluster than c.
+func (c *Call) isApartFrom(earlier *Call) bool { return slices.Contains(c.otherClusterCalls, earlier) }
 
-// comparisonContext keeps a cluster that hangs from using up the time of a call for another one.
+// comparisonContext returns the context for reading an object from both servers. If they are
+// probably different clusters, it has a short timeout, so that an unresponsive cluster cannot use
+// up the time of a call for the other one.
 func comparisonContext(ctx context.Context, likelyApart bool) (context.Context, context.CancelFunc) {
 	if !likelyApart {
 		return ctx, func() {}
 	}
+
 	limit := maxComparison
 	if deadline, ok := ctx.Deadline(); ok {
 		limit = min(limit, time.Until(deadline)/2)

@@ -13,24 +13,27 @@ import (
 	"github.com/wherry-dev/wherry/internal/extension"
 )
 
-// serversDiffer reports whether the configs of two clients suggest two clusters. That is no proof,
-// because a proxy has its own address and CA. It is false if a client is nil.
+// serversDiffer reports whether the configs of a and b suggest different clusters. That is not
+// proof, because a proxy has its own address and CA. It returns false if either client is nil.
 func serversDiffer(a, b extension.Client) bool {
 	if a == nil || b == nil {
 		return false
 	}
+
 	ours, theirs := a.APIServer().Config, b.APIServer().Config
 	if ours == nil || theirs == nil {
 		return true // a fake client is a cluster of its own
 	}
 	if ours.Insecure || theirs.Insecure {
-		return false // it would accept the other's server under any name
+		return false // without TLS verification, any address could lead to the other's server
 	}
+
 	// A pod and a kubeconfig reach one cluster at two addresses, but usually trust the same CA.
 	return addressOf(ours) != addressOf(theirs) && !shareCA(caOf(ours), caOf(theirs))
 }
 
-// addressOf includes the path, by which a gateway tells its clusters apart.
+// addressOf returns the normalized address of the API server. It includes the URL path, because a
+// gateway can serve several clusters under one host.
 func addressOf(config *rest.Config) string {
 	server, _, err := rest.DefaultServerUrlFor(config)
 	if err != nil {
@@ -39,11 +42,11 @@ func addressOf(config *rest.Config) string {
 	return strings.TrimSuffix(strings.ToLower(server.Host), ":443") + strings.TrimSuffix(server.Path, "/")
 }
 
-// caOf returns the PEM of the CAs that a config names, without white space.
+// caOf returns the PEM bundle of the CAs that config trusts, with all white space removed.
 func caOf(config *rest.Config) []byte {
 	bundle := config.CAData
 	if len(bundle) == 0 && config.CAFile != "" {
-		bundle, _ = os.ReadFile(config.CAFile) // if it is gone, the addresses decide
+		bundle, _ = os.ReadFile(config.CAFile) // after an error, only addresses are compared
 	}
 	return bytes.Join(bytes.Fields(bundle), nil)
 }

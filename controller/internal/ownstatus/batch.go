@@ -10,29 +10,38 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 )
 
-// batch is the writes of a status within one call of keep.Status. It decides how soon the readers of the object hear of them.
+// A batch groups the status writes within one call of keep.Status. It determines how soon
+// TrackReads queues the other objects that have read the written one.
 //
-// Take two Sites that list each other with TrackReads, and whose reconciles fail with a new request ID in each error. Each failure
-// writes a new message. If that write woke the other Site at once, the two would wake each other for ever, and neither would back off. So
-// TrackReads delays the news of a write that changes only messages.
+// Take two objects that read each other, and whose reconciles fail with a new request ID in each
+// error. Each failure writes a new message. If that write queued the other object at once, the two
+// would wake each other for ever, and neither would back off. So TrackReads delays the event of a
+// write that changes only messages.
 //
-// A single write cannot show that. For example, keep.External saves a condition before it calls the provider, and keep.Status removes the
-// condition again if the provider has refused the call. Each of these two writes changes more than messages, but together they do not.
-// So the events wait until the call of keep.Status has ended, and the status before its first write is compared with the status after
-// its last one.
+// Writes cannot be judged one by one. For example, keep.External saves a condition before it calls
+// the provider, and keep.Status removes that condition if the provider rejects the call. Each write
+// changes more than messages, but together they do not. So the events wait until keep.Status has
+// returned, and the status before its first write is compared with the status after its last.
 type batch struct {
 	mu           sync.Mutex
 	ended        bool
-	onlyMessages bool                      // the result of that comparison, once ended is set
-	first, last  map[string]any            // the status before the first write and after the last one, without messages
-	waiting      []func(onlyMessages bool) // one for each event that has arrived before the end
+	onlyMessages bool // the writes changed nothing but messages; valid once ended is set
+
+	// first is the status before the first write, and last the status after the latest one. Both
+	// have their messages removed.
+	first, last map[string]any
+
+	// callbacks has an entry for each event that arrived before the batch ended.
+	callbacks []func(onlyMessages bool)
 }
 
-// BeginBatch collects the writes of this reconcile in a new batch, until end is called. Batches can be nested.
+// BeginBatch collects the writes of this reconcile in a new batch, until end is called. Batches can
+// be nested.
 func (f *Filter) BeginBatch() (end func()) {
 	if f == nil {
 		return func() {}
 	}
+
 	b := &batch{}
 	outer := f.open.Swap(b)
 	return func() {
@@ -41,13 +50,14 @@ func (f *Filter) BeginBatch() (end func()) {
 	}
 }
 
-// AddToBatch tells the open batch, if there is one, what the status was before and after a successful write. The caller has removed the
-// messages of conditions from both.
+// AddToBatch records the status before and after a successful write in the open batch, if there is
+// one. The caller must have removed the messages of conditions from both.
 func (f *Filter) AddToBatch(before, after map[string]any) {
 	b := f.open.Load()
 	if b == nil {
 		return
 	}
+
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	if b.first == nil {
@@ -56,34 +66,37 @@ func (f *Filter) AddToBatch(before, after map[string]any) {
 	b.last = after
 }
 
-// end gives the verdict to the events that have waited for it.
+// end determines whether only messages have changed, and passes the result to the callbacks.
 func (b *batch) end() {
 	b.mu.Lock()
 	defer b.mu.Unlock()
+
 	b.ended = true
 	b.onlyMessages = b.first != nil && reflect.DeepEqual(b.first, b.last)
-	for _, then := range b.waiting {
-		then(b.onlyMessages)
+	for _, callback := range b.callbacks {
+		callback(b.onlyMessages)
 	}
-	b.first, b.last, b.waiting = nil, nil, nil
+	b.first, b.last, b.callbacks = nil, nil, nil
 }
 
-// AfterBatch reports whether the update from before to after is an own write that belongs to a batch. If so, the caller leaves the event
-// to the function then, which is called when the batch ends, or at once if it has ended. If not, the caller handles the event as usual.
+// AfterBatch reports whether the update from before to after is a write by this controller that
+// belongs to a batch. If so, callback takes over the event: it is called when the batch ends, or at
+// once if it has already ended. If not, the caller must handle the event as usual.
 //
-// then may be called while the batch is locked, so it must not use the batch.
-func (f *Filter) AfterBatch(before, after metav1.Object, then func(onlyMessages bool)) bool {
+// callback is called with the batch locked, so it must not use the batch.
+func (f *Filter) AfterBatch(before, after metav1.Object, callback func(onlyMessages bool)) bool {
 	found, known := f.writes.Get(versionOf(before))
 	if !known || found.(*write).batch == nil || f.resultOf(before) != after.GetResourceVersion() {
 		return false
 	}
+
 	b := found.(*write).batch
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	if b.ended {
-		then(b.onlyMessages)
+		callback(b.onlyMessages)
 	} else {
-		b.waiting = append(b.waiting, then)
+		b.callbacks = append(b.callbacks, callback)
 	}
 	return true
 }

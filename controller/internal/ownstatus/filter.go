@@ -19,27 +19,31 @@ import (
 )
 
 const (
-	// maxWrites is how many writes a controller remembers. The event of a forgotten write starts a reconcile.
+	// maxWrites is how many writes a controller remembers. The event of a forgotten write starts a
+	// reconcile.
 	maxWrites = 512
-	// maxAnswerWait is how long an event waits for the answer to a write. The event and the answer travel separately, so the event can
-	// arrive first. If the answer takes longer than this, the event starts a reconcile.
+
+	// maxAnswerWait is how long an event waits for the response to a write. The two travel
+	// separately, so the event can arrive first. If the response takes longer than this, the event
+	// starts a reconcile.
 	maxAnswerWait = time.Second
 )
 
-// Filter is the predicate of one controller, and remembers that controller's latest writes. Each reconcile gets a Filter of its own from
-// Wrap, which shares these writes but has its own batches.
+// A Filter is a predicate that rejects the events of one controller's own status writes. Wrap gives
+// each reconcile a copy, which shares the record of recent writes but has its own batches.
 //
-// A Filter is safe for concurrent use. Begin, BeginBatch and IsOutdated can be called on nil, which stands for a controller without
-// IgnoreOwnStatus.
+// A Filter is safe for concurrent use. Begin, BeginBatch and IsOutdated can be called on a nil
+// Filter, which stands for a controller without IgnoreOwnStatus.
 type Filter struct {
 	predicate.Funcs
-	writes *lru.Cache             // each *write, by the version that it replaces
+	writes *lru.Cache             // maps a version to the *write that replaces it
 	open   *atomic.Pointer[batch] // the batch that a write joins, if any
 }
 
 var _ extension.MetadataPredicate = (*Filter)(nil)
 
-// version names one state of one object. The UID tells an object from an earlier one of the same name.
+// A version identifies one state of one object. The UID distinguishes the object from an earlier
+// one with the same name.
 type version struct {
 	uid             types.UID
 	resourceVersion string
@@ -49,9 +53,12 @@ func versionOf(obj metav1.Object) version { return version{obj.GetUID(), obj.Get
 
 // write is one request that writes a status.
 type write struct {
-	batch    *batch        // nil for a write outside of keep.Status
-	answered chan struct{} // closed when the request has ended
-	result   string        // the new resourceVersion, set before answered is closed; empty if the write failed or changed nothing
+	batch *batch        // nil for a write outside of keep.Status
+	done  chan struct{} // closed when the request has ended
+
+	// result is the new resourceVersion, or empty if the write failed or changed nothing. It is set
+	// before done is closed.
+	result string
 }
 
 // New returns a filter that knows of no write.
@@ -60,32 +67,34 @@ func New() *Filter { return &Filter{writes: lru.New(maxWrites), open: new(atomic
 // ReadsMetadataOnly implements extension.MetadataPredicate.
 func (*Filter) ReadsMetadataOnly() {}
 
-// Begin notes that the status of obj is about to be written, on condition of its resourceVersion. Call end when the write has
-// ended, and obj has the answer.
+// Begin records that the status of obj is about to be written, with its resourceVersion as a
+// precondition. Call end when the request has finished and obj has been updated from the response.
 func (f *Filter) Begin(obj metav1.Object) (end func()) {
 	if f == nil {
 		return func() {}
 	}
-	base, w := versionOf(obj), &write{batch: f.open.Load(), answered: make(chan struct{})}
+
+	base, w := versionOf(obj), &write{batch: f.open.Load(), done: make(chan struct{})}
 	f.writes.Add(base, w)
 	return func() {
 		if versionOf(obj) != base {
 			w.result = obj.GetResourceVersion()
 		}
-		close(w.answered)
+		close(w.done)
 	}
 }
 
-// resultOf returns the resourceVersion that obj got from an own write, or "" if no own write has replaced this version of obj. If such a
-// write is still under way, it waits for the answer.
+// resultOf returns the resourceVersion that obj got from an own write, or "" if no own write has
+// replaced this version of obj. If such a write is still in flight, it waits up to maxAnswerWait.
 func (f *Filter) resultOf(obj metav1.Object) string {
 	found, known := f.writes.Get(versionOf(obj))
 	if !known {
 		return ""
 	}
+
 	w := found.(*write)
 	select {
-	case <-w.answered:
+	case <-w.done:
 		return w.result
 	case <-time.After(maxAnswerWait):
 		return ""
@@ -94,12 +103,12 @@ func (f *Filter) resultOf(obj metav1.Object) string {
 
 // IsOutdated reports whether an own write has replaced this version of obj.
 //
-// A cache that does not wait for own writes can give a reconcile the object from before the last write. Normally the event of that write
-// would start another reconcile, which would see the current object. But this filter drops that event, so the caller must bring about
-// the next reconcile itself.
+// A cache that does not wait for own writes can give a reconcile the object from before the last
+// write. Normally the event of that write would start another reconcile, which would see the
+// current object. But this filter drops that event, so the caller must request the next reconcile.
 func (f *Filter) IsOutdated(obj metav1.Object) bool { return f != nil && f.resultOf(obj) != "" }
 
-// Update implements predicate.Predicate. It rejects an update that consists of exactly one own write.
+// Update implements predicate.Predicate. It rejects an update that is exactly one own write.
 func (f *Filter) Update(e event.UpdateEvent) bool {
 	result := f.resultOf(e.ObjectOld)
 	return result == "" || result != e.ObjectNew.GetResourceVersion()
@@ -107,13 +116,13 @@ func (f *Filter) Update(e event.UpdateEvent) bool {
 
 type contextKey struct{}
 
-// reconciling is the value of contextKey.
+// reconciling describes the current reconcile. It is stored in the context under contextKey.
 type reconciling struct {
 	filter *Filter
 	key    types.NamespacedName
 }
 
-// Wrap returns a reconciler in whose context For finds f.
+// Wrap returns a reconciler that calls r with a copy of f in the context, where [For] finds it.
 func Wrap[request comparable](f *Filter, r reconcile.TypedReconciler[request]) reconcile.TypedReconciler[request] {
 	return reconcile.TypedFunc[request](func(ctx context.Context, req request) (reconcile.Result, error) {
 		key, _ := any(req).(reconcile.Request) // the builder's For accepts no other type of request
@@ -122,13 +131,15 @@ func Wrap[request comparable](f *Filter, r reconcile.TypedReconciler[request]) r
 	})
 }
 
-// For returns the filter of a reconcile if obj has the namespace and name that are reconciled, and otherwise nil. It does not compare
-// kinds. If the reconcile of one Site writes the status of a second Site, then the second Site's reconcile has not seen that change, so
-// its event must pass.
+// For returns the filter of the current reconcile if obj has the namespace and name that are being
+// reconciled, and otherwise nil. It does not compare kinds.
+//
+// A write to any other object must not be filtered, because that object's own reconcile has not
+// seen the change.
 func For(ctx context.Context, obj metav1.Object) *Filter {
-	now, _ := ctx.Value(contextKey{}).(reconciling)
-	if now.filter == nil || now.key != (types.NamespacedName{Namespace: obj.GetNamespace(), Name: obj.GetName()}) {
+	current, _ := ctx.Value(contextKey{}).(reconciling)
+	if current.filter == nil || current.key != (types.NamespacedName{Namespace: obj.GetNamespace(), Name: obj.GetName()}) {
 		return nil
 	}
-	return now.filter
+	return current.filter
 }

@@ -20,20 +20,21 @@ var ErrNil = errors.New("the source is nil")
 // ErrStopped says that a source cannot sync because the program has ended what it watches.
 var ErrStopped = errors.New("the informer or its cache was stopped")
 
-// EndsWithDone reports whether no events follow the Done of a run. A user's source may outlast it.
+// EndsWithDone reports whether a source.Run is certain to deliver no more events once its Done
+// channel is closed. A user's source may keep running after that.
 func EndsWithDone[R any](run R) bool {
 	ours, ok := any(run).(interface{ EndsWithDone() bool })
 	return ok && ours.EndsWithDone()
 }
 
-// IsExpired reports whether the context of source.Until has ended.
+// IsExpired reports whether src was made by source.Until and its context has ended.
 func IsExpired[S any](src S) bool {
 	s, ok := any(src).(interface{ Expired() bool })
 	return ok && s.Expired()
 }
 
-// CacheHasStopped reports whether a source can never deliver events again, because its cache has
-// stopped. That is never certain of a program's wrapper, which may get another cache.
+// CacheHasStopped reports whether src can never deliver events again because its cache has stopped.
+// It returns false if the program has wrapped the cache, since the wrapper may switch to a new one.
 func CacheHasStopped[S any](src S) bool {
 	s, ok := any(src).(interface{ CacheStopped() bool })
 	return ok && s.CacheStopped()
@@ -41,23 +42,26 @@ func CacheHasStopped[S any](src S) bool {
 
 type setupKey struct{}
 
-// WithSetup tells a source whether it was added while its controller did not run. Such a source
-// holds on to a wrapper whose cache has stopped, whereas a later one lets go of it. Call started
-// when its Start has returned: a user's source may later start many others with that context.
+// WithSetup returns a context that tells a source whether it is a setup watch, that is, one added
+// while its controller was not running. When a wrapped cache stops, a setup watch waits for the
+// wrapper to get a new cache, whereas any other watch ends.
+//
+// Call started when the source's Start has returned. It clears the flag, so that sources which a
+// user's source starts later with the same context do not inherit it.
 func WithSetup(ctx context.Context, setup bool) (_ context.Context, started func()) {
 	var isSetup atomic.Bool
 	isSetup.Store(setup)
 	return context.WithValue(ctx, setupKey{}, &isSetup), func() { isSetup.Store(false) }
 }
 
-// IsSetup returns what WithSetup has put into ctx. A source must ask in its Start.
+// IsSetup returns the flag set by WithSetup. A source must call it before its Start returns.
 func IsSetup(ctx context.Context) bool {
 	isSetup, ok := ctx.Value(setupKey{}).(*atomic.Bool)
 	return ok && isSetup.Load()
 }
 
-// Name returns the name of a source for logs and errors. Of a source without a String method it returns only the type,
-// because the fields may hold credentials or change meanwhile.
+// Name returns the name of a source for logs and errors. If the source has no String method, Name
+// returns only its type, because its fields may hold credentials or change concurrently.
 func Name[S any](src S) string {
 	if named, ok := any(src).(fmt.Stringer); ok {
 		return fmt.Sprint(named) // fmt copes with a nil pointer
@@ -65,26 +69,30 @@ func Name[S any](src S) string {
 	return fmt.Sprintf("%T", src)
 }
 
-// OwnerQueuer is a handler or a source that may queue the controlling owner of each changed object.
+// An OwnerQueuer is a handler or source that may queue the controlling owner of a changed object.
 type OwnerQueuer interface {
-	// QueuedOwner returns the kind of that owner. It is empty unless this is certain for every change.
+	// QueuedOwner returns the kind of that owner. The result is empty unless the owner is certain
+	// to be queued for every change.
 	QueuedOwner() schema.GroupKind
 }
 
-// BehindError says that a source has not synced only because its handler has not got through the listed objects.
+// A BehindError reports that a source's cache has synced, but its handler has not yet processed all
+// objects of the initial list.
 type BehindError struct {
 	Progress time.Time            // when a call of the handler last began or returned
-	Object   types.NamespacedName // the object that the handler has had for the longest time; empty between two calls
-	Since    time.Time            // when the handler got that object
+	Object   types.NamespacedName // the object of the oldest running call; empty if there is none
+	Since    time.Time            // when that call began
 }
 
 func (e *BehindError) Error() string {
 	if e.Object.Name == "" {
 		return "the cache is filled, but the predicates and the event handler have not seen all objects"
 	}
+
 	name := e.Object.Name
 	if e.Object.Namespace != "" {
 		name = e.Object.String()
 	}
-	return fmt.Sprintf("the cache is filled, but a predicate or the event handler has not returned for %s since %s", name, e.Since.Format(time.RFC3339))
+	return fmt.Sprintf("the cache is filled, but a predicate or the event handler has not returned for %s since %s",
+		name, e.Since.Format(time.RFC3339))
 }

@@ -18,10 +18,13 @@ import (
 	"github.com/wherry-dev/wherry/internal/extension"
 )
 
-// Declared are the watches that the builder was given.
+// Declared holds the watches and filters that were passed to the builder. The tracker leaves events
+// that For and Owns cover to those watches, so that their predicates still apply.
+//
+// The objects of For and Owns are in the form that is watched: typed, unstructured or metadata.
 type Declared struct {
 	Scheme  *runtime.Scheme
-	For     client.Object // in the form that is watched; nil without For
+	For     client.Object // nil if For was not called
 	ForKind schema.GroupKind
 	Owns    []Owned
 	Watches []client.Object
@@ -30,10 +33,10 @@ type Declared struct {
 	OwnStatus *ownstatus.Filter // nil without IgnoreOwnStatus
 }
 
-// Owned is a call of Owns.
+// Owned describes one call of the builder's Owns.
 type Owned struct {
-	Object     client.Object // in the form that is watched
-	EveryOwner bool
+	Object     client.Object
+	EveryOwner bool // queue all owners of a child, not only its controller
 }
 
 func (d *Declared) hasKind(obj client.Object, kind schema.GroupKind) bool {
@@ -41,7 +44,7 @@ func (d *Declared) hasKind(obj client.Object, kind schema.GroupKind) bool {
 	return err == nil && gvk.GroupKind() == kind
 }
 
-// isOwnObject reports whether an object is the one that For queues under a key.
+// isOwnObject reports whether kind and object identify the For object that key stands for.
 func (d *Declared) isOwnObject(key types.NamespacedName, kind schema.GroupKind, object types.NamespacedName) bool {
 	return kind == d.ForKind && key == object
 }
@@ -56,28 +59,32 @@ func (d *Declared) filtersOf(kind schema.GroupKind) []Filter {
 	return slices.DeleteFunc(slices.Clone(d.Filters), func(f Filter) bool { return !d.hasKind(f.Object, kind) })
 }
 
-// ownsFor returns the calls of Owns that stand in for tracking the children in a read. For a cached read, they must use the
-// same informers: the event of another may come before the read can show the change.
+// ownsFor returns the Owns watches that already cover the children among the results of read, whose
+// events come from feed.
+//
+// For a cached read, an Owns watch counts only if it uses the same informers. Another informer
+// could deliver its event before the change is visible to the read.
 func (d *Declared) ownsFor(ctx context.Context, read extension.Read, feed extension.Feed) (owns []Owned) {
 	for _, own := range d.Owns {
 		if !d.hasKind(own.Object, read.Kind.GroupKind()) {
 			continue
 		}
-		if watched, _ := read.Cache.FeedOf(ctx, extension.Read{Into: own.Object}); read.Live || watched == feed {
+		if ownsFeed, _ := read.Cache.FeedOf(ctx, extension.Read{Into: own.Object}); read.Live || ownsFeed == feed {
 			owns = append(owns, own)
 		}
 	}
 	return owns
 }
 
-// isChild reports whether one of owns queues a key for the events of an object.
+// isChild reports whether one of the watches in owns queues key for the events of obj.
 func (d *Declared) isChild(owns []Owned, key types.NamespacedName, obj metav1.Object) bool {
 	if len(owns) == 0 || key.Namespace != "" && key.Namespace != obj.GetNamespace() {
 		return false
 	}
+
 	everyOwner := slices.ContainsFunc(owns, func(own Owned) bool { return own.EveryOwner })
 	return slices.ContainsFunc(obj.GetOwnerReferences(), func(ref metav1.OwnerReference) bool {
-		counts := everyOwner || ref.Controller != nil && *ref.Controller
-		return counts && ref.Name == key.Name && schema.FromAPIVersionAndKind(ref.APIVersion, ref.Kind).GroupKind() == d.ForKind
+		isQueued := everyOwner || ref.Controller != nil && *ref.Controller
+		return isQueued && ref.Name == key.Name && schema.FromAPIVersionAndKind(ref.APIVersion, ref.Kind).GroupKind() == d.ForKind
 	})
 }

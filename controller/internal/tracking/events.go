@@ -21,15 +21,17 @@ import (
 	"github.com/wherry-dev/wherry/controller/predicate"
 )
 
-// Filter is a call of WithTrackedEventFilter.
+// A Filter holds the arguments of one call of WithTrackedEventFilter.
 type Filter struct {
 	Object    client.Object
 	Predicate predicate.Predicate
 }
 
-// eventHandler returns the handler that queues the readers of a watch.
+// eventHandler returns the informer handler for w. For each event, it queues the keys that have
+// read the object.
 func (r *run[request]) eventHandler(w *watch[request]) toolscache.ResourceEventHandler {
 	keysOf := handler.TypedEnqueueRequestsFromMapFunc(func(_ context.Context, obj client.Object) []request { return r.keysOf(w, obj) })
+
 	var predicates []predicate.Predicate
 	for _, f := range w.filters {
 		predicates = append(predicates, f.onlyForItsType(r.ctx))
@@ -37,22 +39,27 @@ func (r *run[request]) eventHandler(w *watch[request]) toolscache.ResourceEventH
 	if r.declared.OwnStatus != nil && w.kind == r.declared.ForKind {
 		predicates = append(predicates, r.delayOwnMessages(w))
 	}
+
 	events := delivery.New(r.ctx, sourceName, keysOf, predicates, r.queue)
 	if len(w.filters) > 0 {
-		return events
+		return events // a user's filter may need the whole object
 	}
 	return metadataHandler{events}
 }
 
-// messageDelay is when the readers of an object hear that this controller has changed only the messages in its status. The comment of
-// ownstatus.batch says why they must not hear it at once.
+// messageDelay is how long to wait before queueing the readers of an object when this controller
+// has changed only the messages in its status. Without a delay, two failing objects that read each
+// other would never back off (see ownstatus.batch).
 const messageDelay = time.Minute
 
-// delayOwnMessages returns a predicate that takes the events of the controller's own status writes, and queues their readers itself.
+// delayOwnMessages returns a predicate that intercepts the events of the controller's own status
+// writes. It rejects such an event, and queues the object's readers itself once the batch of writes
+// has ended. All other events pass.
 func (r *run[request]) delayOwnMessages(w *watch[request]) predicate.Predicate {
 	return predicate.Funcs{UpdateFunc: func(e event.UpdateEvent) bool {
 		keys := append(r.keysOf(w, e.ObjectOld), r.keysOf(w, e.ObjectNew)...)
 		object := client.ObjectKeyFromObject(e.ObjectNew)
+
 		return !r.declared.OwnStatus.AfterBatch(e.ObjectOld, e.ObjectNew, func(onlyMessages bool) {
 			var delay time.Duration
 			if onlyMessages {
@@ -65,7 +72,8 @@ func (r *run[request]) delayOwnMessages(w *watch[request]) predicate.Predicate {
 	}}
 }
 
-// metadataHandler saves the decoding of packed objects. keysOf reads only metadata, and the cache decodes an object for an index.
+// A metadataHandler tells the cache that it need not decode objects for the wrapped handler. keysOf
+// reads only metadata, and the cache decodes an object itself when asked for its index values.
 type metadataHandler struct {
 	toolscache.ResourceEventHandler
 }
@@ -73,25 +81,28 @@ type metadataHandler struct {
 // ReadsMetadataOnly implements cacheapi.MetadataHandler.
 func (metadataHandler) ReadsMetadataOnly() bool { return true }
 
-// onlyForItsType returns a predicate that lets events pass whose objects have another form or version than the filter's. The user's
-// predicate might drop all of them, because it does not find its fields.
+// onlyForItsType returns a predicate that applies f only to objects with the Go type and version of
+// f.Object. Other events pass unfiltered, which is logged once. The user's predicate would not find
+// its fields in them, and might reject them all.
 func (f Filter) onlyForItsType(ctx context.Context) predicate.Predicate {
-	var logged sync.Once
-	isOther := func(obj client.Object) bool {
+	var logOnce sync.Once
+	isOtherType := func(obj client.Object) bool {
 		kind := obj.GetObjectKind().GroupVersionKind()
 		otherVersion := apiutil.FormOf(obj) == apiutil.Unstructured && kind != f.Object.GetObjectKind().GroupVersionKind()
 		same := reflect.TypeOf(obj) == reflect.TypeOf(f.Object) && !otherVersion
 		if !same {
-			logged.Do(func() {
-				log.FromContext(ctx).Info("Tracked events pass unfiltered, because WithTrackedEventFilter was given another type than they have",
+			logOnce.Do(func() {
+				log.FromContext(ctx).Info(
+					"Tracked events pass unfiltered, because WithTrackedEventFilter was given another type than they have",
 					"kind", kind.String(), "given", fmt.Sprintf("%T", f.Object), "events", fmt.Sprintf("%T", obj))
 			})
 		}
 		return !same
 	}
+
 	return predicate.Funcs{
-		CreateFunc: func(e event.CreateEvent) bool { return isOther(e.Object) || f.Predicate.Create(e) },
-		UpdateFunc: func(e event.UpdateEvent) bool { return isOther(e.ObjectNew) || f.Predicate.Update(e) },
-		DeleteFunc: func(e event.DeleteEvent) bool { return isOther(e.Object) || f.Predicate.Delete(e) },
+		CreateFunc: func(e event.CreateEvent) bool { return isOtherType(e.Object) || f.Predicate.Create(e) },
+		UpdateFunc: func(e event.UpdateEvent) bool { return isOtherType(e.ObjectNew) || f.Predicate.Update(e) },
+		DeleteFunc: func(e event.DeleteEvent) bool { return isOtherType(e.Object) || f.Predicate.Delete(e) },
 	}
 }

@@ -20,32 +20,39 @@ import (
 	"github.com/wherry-dev/wherry/internal/reads"
 )
 
-// recheckAfter is when a key is reconciled again if a live read was ahead of the watch.
+// recheckAfter is the delay before a key is reconciled again if a live read (one from the API
+// server) was ahead of the watch. See recheckIfAhead.
 const recheckAfter = time.Minute
 
-// reader is the latest reconcile of a key. The client finds it in the context.
+// A reader records what the latest reconcile of a key has read. The client finds it in the
+// reconcile's context, and passes each read through ObserveRead.
 type reader[request comparable] struct {
 	run     *run[request]
 	key     request
-	name    types.NamespacedName // what the key is or embeds, or empty
-	subject extension.Feed       // has the object that name stands for; nil if that is unknown
-	notes   []*note[*reader[request]]
-	active  *activity // nil when the reconcile has ended
+	name    types.NamespacedName      // the NamespacedName in key; empty if key has none
+	subject extension.Feed            // the informers with the key's own object; nil if unknown
+	notes   []*note[*reader[request]] // the dependencies, which events are matched against
+	active  *activity                 // nil when the reconcile has ended
 }
 
-// activity is what a reader needs only during its reconcile.
+// An activity is the state that a reader needs only while its reconcile is running.
 type activity struct {
-	got      map[gotObject]bool
-	hasRead  bool
-	followed []schema.GroupKind // the kinds of which every change that was read queues the key
+	notedGets map[gotObject]bool // prevents a second note for a repeated Get
+	hasRead   bool               // at least one read has been noted
+
+	// followedKinds are the kinds that were read and have neither an Owns watch nor a filter, so
+	// that every change to what was read queues the key.
+	followedKinds []schema.GroupKind
 }
 
+// A gotObject identifies the object of a Get.
 type gotObject struct {
 	feed extension.Feed
 	key  types.NamespacedName
 }
 
-// isGone reports whether the object of the key does not exist. If it comes back, another source queues the key.
+// isGone reports whether the key's own object is known not to exist. The notes can then be dropped,
+// because another source queues the key if the object is created again.
 func (r *reader[request]) isGone() bool {
 	if r.subject == nil {
 		return false
@@ -54,7 +61,8 @@ func (r *reader[request]) isGone() bool {
 	return known && version == ""
 }
 
-// ObserveRead implements extension.ReadObserver.
+// ObserveRead implements extension.ReadObserver. It arranges for the key to be queued when the
+// result of the read changes, and then calls do to perform the read.
 func (r *reader[request]) ObserveRead(ctx context.Context, read extension.Read, do func() error) error {
 	if !r.tracks(read) {
 		return do()
@@ -64,30 +72,38 @@ func (r *reader[request]) ObserveRead(ctx context.Context, read extension.Read, 
 		return do()
 	}
 
-	// The note comes before the read, so that no change falls between them.
+	// Add the note before reading, so that no change can slip in between.
 	w, err := r.follow(ctx, read)
 	switch {
 	case err != nil && r.run.ctx.Err() != nil:
-		return do() // the controller stops, and the reconcile may finish its work
+		return do() // the controller is stopping, so let the reconcile finish untracked
 	case err != nil && read.Live && !meta.IsNoMatchError(err):
-		return fmt.Errorf("TrackReads cannot watch %s: %w; let the manager's cache list and watch it there, or read it with the API reader", read.Kind.Kind, err)
+		return fmt.Errorf("TrackReads cannot watch %s: %w; let the manager's cache list and watch it there, or read it with the API reader",
+			read.Kind.Kind, err)
 	case err != nil:
-		return err // the cache would have given the same reason
+		return err // the read itself would fail for the same reason
 	}
 
 	unwatched := w.feed.IsRemoved()
 	if !unwatched {
-		w.wasRemoved.Store(false) // the kind may go again before the upkeep has seen it back
+		// The kind exists. Record that now, or noticeRemovals would miss a second removal that
+		// happens before its next check.
+		w.wasRemoved.Store(false)
 	}
+
 	err = do()
 	if read.Live && apierrors.IsNotFound(err) && !meta.IsNoMatchError(err) && w.feed.IsRemoved() {
-		err = do() // the client learns of the removal from the first answer
+		// The client has only just learned that the kind was removed. Read again to get the "no
+		// matches for kind" error.
+		err = do()
 	}
 
 	switch {
-	case meta.IsNoMatchError(err): // the kind was removed, and may come back without an object
+	case meta.IsNoMatchError(err):
+		// The kind was removed. If it comes back without objects, no event will announce that.
 		r.noteMissing(read)
-	case unwatched: // the kind is back before its watch, which would say nothing of what is deleted meanwhile
+	case unwatched:
+		// The kind is back, but its watch has not resumed yet and would miss a deletion.
 		r.run.enqueue(r.key, retryInterval, read.Key)
 	case err == nil && read.Live:
 		r.recheckIfAhead(w, read)
@@ -95,41 +111,51 @@ func (r *reader[request]) ObserveRead(ctx context.Context, read extension.Read, 
 	return err
 }
 
-// tracks reports whether a read needs a note.
+// tracks reports whether a read needs a note. It needs none if it uses another cache, has no name
+// to get, gets the key's own object, or comes after the reconcile has ended.
 func (r *reader[request]) tracks(read extension.Read) bool {
 	if read.Cache != r.run.cache {
 		return false
 	}
+
 	r.run.sawRead.Store(true)
 	if !read.IsList && (read.Key.Name == "" || r.run.declared.isOwnObject(r.name, read.Kind.GroupKind(), read.Key)) {
 		return false
 	}
+
 	r.run.mu.Lock()
 	defer r.run.mu.Unlock()
 	return r.active != nil // a goroutine may outlive the reconcile
 }
 
-// follow makes later changes to the result of a read queue the key. Even if it fails, it leaves a note: the reconciler may
-// ignore the error, and must hear when the kind is installed or allowed.
+// follow arranges for later changes to the result of read to queue the key. It leaves a note even
+// if it fails, because the reconciler may ignore the error and must still run again when the kind
+// is installed or access is granted.
 func (r *reader[request]) follow(ctx context.Context, read extension.Read) (*watch[request], error) {
 	w, err := r.run.watchFor(ctx, read)
 	if err != nil {
 		r.noteMissing(read)
 		return nil, err
 	}
+
 	if !w.feed.Namespaced() {
-		read.Key.Namespace = "" // reads ignore it
+		read.Key.Namespace = "" // reads of a cluster-scoped kind ignore the namespace
 	} else if !read.IsList && read.Key.Namespace == "" {
-		return w, nil // there is no such object
+		return w, nil // a Get without a namespace can never find an object
 	}
-	err = w.subscription.Await(ctx, read.Key.Namespace) // before the note, or the first list would queue the key
+
+	// Wait for the initial list before adding the note, or its events would queue the key.
+	err = w.subscription.Await(ctx, read.Key.Namespace)
 	r.note(w, read)
-	if w.feed.IsStopped() { // the upkeep may have passed this watch already
+
+	if w.feed.IsStopped() {
+		// endWatches may already have woken this watch's readers, and missed the new note.
 		r.noteMissing(read)
 	}
 	return w, err
 }
 
+// note records read in the index of w, unless the reconcile has ended.
 func (r *reader[request]) note(w *watch[request], read extension.Read) {
 	r.run.mu.Lock()
 	defer r.run.mu.Unlock()
@@ -142,37 +168,39 @@ func (r *reader[request]) note(w *watch[request], read extension.Read) {
 		r.subject = w.feed
 	}
 	a.hasRead = true
-	if len(w.owns)+len(w.filters) == 0 && !slices.Contains(a.followed, w.kind) {
-		a.followed = append(a.followed, w.kind)
+	if len(w.owns)+len(w.filters) == 0 && !slices.Contains(a.followedKinds, w.kind) {
+		a.followedKinds = append(a.followedKinds, w.kind)
 	}
 
 	if read.IsList {
 		s := &selector{labels: read.Labels, live: read.Live}
 		if s.labels != nil {
-			s.labels = s.labels.DeepCopySelector() // it may be a map of the caller's
+			s.labels = s.labels.DeepCopySelector() // it may share a map with the caller
 		}
 		if read.Fields != nil {
 			s.fields = read.Fields.Requirements()
 		}
 		r.notes = append(r.notes, w.notes.addList(r, read.Key.Namespace, s)...)
-	} else if got := (gotObject{w.feed, read.Key}); !a.got[got] {
-		if a.got == nil {
-			a.got = map[gotObject]bool{}
+	} else if object := (gotObject{w.feed, read.Key}); !a.notedGets[object] {
+		if a.notedGets == nil {
+			a.notedGets = map[gotObject]bool{}
 		}
-		a.got[got] = true
+		a.notedGets[object] = true
 		r.notes = append(r.notes, w.notes.addGet(r, read.Key.Namespace, read.Key.Name))
 	}
 }
 
-// isSubject reports whether a read is that of the key's own object in a controller without For: the first read, of a
-// watched kind, and with the name of the key. The caller holds the run's mu.
+// isSubject guesses whether read gets the key's own object, in a controller that has no For. It
+// must be the reconcile's first read, have the key's name, and be of a kind passed to Watches. The
+// caller must hold r.run.mu.
 func (r *reader[request]) isSubject(read extension.Read) bool {
 	d := r.run.declared
 	return d.For == nil && !r.active.hasRead && !read.IsList && read.Key == r.name && d.watches(read.Kind.GroupKind())
 }
 
-// recheckIfAhead plans a reconcile if a live read has returned a state that the watch has not seen. Usually its event comes at
-// once and replaces the plan. But a watch that has to list again says nothing of an object that came and went meanwhile.
+// recheckIfAhead schedules another reconcile if a live read returned a version that the watch has
+// not seen. Usually the event arrives at once, and its reconcile replaces the scheduled one. But a
+// watch that has to relist sends no event for an object that was created and deleted meanwhile.
 func (r *reader[request]) recheckIfAhead(w *watch[request], read extension.Read) {
 	check := func(item runtime.Object) error {
 		obj, ok := item.(client.Object)
@@ -180,14 +208,15 @@ func (r *reader[request]) recheckIfAhead(w *watch[request], read extension.Read)
 			return nil
 		}
 		key := client.ObjectKeyFromObject(obj)
-		declared := r.run.declared.isOwnObject(r.name, w.kind, key) || r.run.declared.isChild(w.owns, r.name, obj)
-		if version, _ := w.feed.Version(key); version != obj.GetResourceVersion() && !declared {
+		hasOwnWatch := r.run.declared.isOwnObject(r.name, w.kind, key) || r.run.declared.isChild(w.owns, r.name, obj)
+		if version, _ := w.feed.Version(key); version != obj.GetResourceVersion() && !hasOwnWatch {
 			r.run.enqueue(r.key, recheckAfter, key)
 		}
 		return nil
 	}
+
 	if read.IsList {
-		_ = meta.EachListItem(read.Into, check) // it fails only for what is no list
+		_ = meta.EachListItem(read.Into, check) // fails only if Into is not a list
 	} else {
 		_ = check(read.Into)
 	}
@@ -196,13 +225,15 @@ func (r *reader[request]) recheckIfAhead(w *watch[request], read extension.Read)
 // watcher implements reads.Watcher for one reconcile.
 type watcher[request comparable] struct {
 	reader     *reader[request]
-	controller context.Context // has the Watcher for the other sources
+	controller context.Context // carries the controller's Watcher, which knows the other sources
 }
 
+// Watches reports whether every change to a child of this kind queues the key, either through
+// tracking or through another source of the controller.
 func (w watcher[request]) Watches(kind schema.GroupKind) bool {
 	r := w.reader
 	r.run.mu.Lock()
-	followed := r.active != nil && slices.Contains(r.active.followed, kind)
+	followed := r.active != nil && slices.Contains(r.active.followedKinds, kind)
 	r.run.mu.Unlock()
 	return followed || reads.IsWatched(w.controller, kind)
 }

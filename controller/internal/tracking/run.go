@@ -20,26 +20,28 @@ import (
 	"github.com/wherry-dev/wherry/internal/extension"
 )
 
-// run has the watches and notes of one run of a controller.
+// A run is the state of a Tracker from the start of its controller until the controller stops.
 type run[request comparable] struct {
 	ctx      context.Context // ends when the controller stops
 	queue    workqueue.TypedRateLimitingInterface[request]
 	cache    extension.Cache
 	declared *Declared
-	done     chan struct{}
-	sawRead  atomic.Bool // or has logged that it did not
+	done     chan struct{} // closed when all handlers have been removed
+	sawRead  atomic.Bool   // a read was observed, or the lack of one has been logged
 
-	// subscribing is held while a watch is added. That waits for the informer, so events must not wait for it.
-	subscribing sync.Mutex
+	// subscribeMu is held while a handler is added or removed. It is separate from mu because that
+	// can block on the informer, and event handlers need mu in the meantime.
+	subscribeMu sync.Mutex
 
 	mu      sync.Mutex // also guards all readers and indexes
 	watches map[extension.Feed]*watch[request]
-	missing map[missingKey]*missingKind[request]
-	readers map[request]*reader[request]
-	peak    int // the most readers since the maps were made
+	missing map[missingKey]*missingKind[request] // kinds that cannot be watched yet
+	readers map[request]*reader[request]         // the latest reconcile of each key
+	peak    int                                  // the maximum of len(readers), for dropGone
 }
 
-// watch is the handler of one kind, with the notes that its events look at.
+// A watch is the subscription to one kind, together with the notes (the recorded reads) that its
+// events are matched against.
 type watch[request comparable] struct {
 	feed         extension.Feed
 	subscription extension.Subscription
@@ -47,7 +49,7 @@ type watch[request comparable] struct {
 	owns         []Owned
 	filters      []Filter
 	notes        index[*reader[request]]
-	wasRemoved   atomic.Bool // when maintain or a read last looked
+	wasRemoved   atomic.Bool // the result of feed.IsRemoved at the last check
 }
 
 // WaitForSync implements source.Run. Nothing is watched before the first read.
@@ -56,13 +58,16 @@ func (r *run[request]) WaitForSync(context.Context) error { return nil }
 // Done implements source.Run.
 func (r *run[request]) Done() <-chan struct{} { return r.done }
 
-// begin drops the notes of a key. What the new reconcile does not read cannot affect it.
+// begin returns the reader for a new reconcile of key. It drops the notes of the previous
+// reconcile, because only what the new one reads can affect its result.
 func (r *run[request]) begin(key request) *reader[request] {
 	next := &reader[request]{run: r, key: key, active: &activity{}}
 	next.name, _ = embedded.Find[types.NamespacedName](key)
 	if r.declared.For != nil {
-		next.subject, _ = r.cache.FeedOf(r.ctx, extension.Read{Into: r.declared.For}) // without one, the notes stay
+		// After an error, subject stays nil and the key's object never counts as deleted.
+		next.subject, _ = r.cache.FeedOf(r.ctx, extension.Read{Into: r.declared.For})
 	}
+
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if last := r.readers[key]; last != nil {
@@ -73,17 +78,19 @@ func (r *run[request]) begin(key request) *reader[request] {
 	return next
 }
 
-// end keeps the notes of a reconcile, unless its key is gone.
-func (r *run[request]) end(ended *reader[request]) {
+// end marks the reconcile of rd as finished. Its notes stay in effect, unless the key's own object
+// no longer exists.
+func (r *run[request]) end(rd *reader[request]) {
 	if !r.sawRead.Load() && !r.sawRead.Swap(true) {
 		log.FromContext(r.ctx).Info("TrackReads has seen no read in the first reconcile. " +
 			"It tracks only reads with the reconcile's context, by a client that reads from the manager's cache")
 	}
+
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	ended.active = nil
-	if len(ended.notes) == 0 || ended.isGone() {
-		r.drop(ended)
+	rd.active = nil
+	if len(rd.notes) == 0 || rd.isGone() {
+		r.drop(rd)
 	}
 }
 
@@ -104,7 +111,7 @@ func (r *run[request]) findWatch(feed extension.Feed) *watch[request] {
 	return r.watches[feed]
 }
 
-// watchFor returns the watch that tells of changes to the result of a read. It adds one if there is none.
+// watchFor returns the watch that reports changes to the result of read, creating it if necessary.
 func (r *run[request]) watchFor(ctx context.Context, read extension.Read) (*watch[request], error) {
 	feed, err := r.cache.FeedOf(ctx, read)
 	if err != nil {
@@ -118,12 +125,12 @@ func (r *run[request]) watchFor(ctx context.Context, read extension.Read) (*watc
 	w.filters = r.declared.filtersOf(w.kind)
 
 	// Another worker may have added the watch meanwhile.
-	r.subscribing.Lock()
-	defer r.subscribing.Unlock()
+	r.subscribeMu.Lock()
+	defer r.subscribeMu.Unlock()
 	if other := r.findWatch(feed); other != nil {
 		return other, nil
 	}
-	if err := r.ctx.Err(); err != nil { // nobody would remove the handler
+	if err := r.ctx.Err(); err != nil { // the run has ended, so a new handler would leak
 		return nil, err
 	}
 	if w.subscription, err = feed.Subscribe(r.eventHandler(w)); err != nil {
@@ -136,9 +143,11 @@ func (r *run[request]) watchFor(ctx context.Context, read extension.Read) (*watc
 	return w, nil
 }
 
-// keysOf returns the keys that depend on an object, except those for which For or Owns decides.
+// keysOf returns the keys that depend on obj. It omits a key if obj is that key's own object or one
+// of its children, because For and Owns handle those events with their own predicates.
 func (r *run[request]) keysOf(w *watch[request], obj client.Object) (keys []request) {
 	state := &changed{Object: obj, labels: obj.GetLabels(), indexValues: w.feed.IndexValues}
+
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	for _, reader := range w.notes.readersOf(state) {
@@ -149,10 +158,12 @@ func (r *run[request]) keysOf(w *watch[request], obj client.Object) (keys []requ
 	return keys
 }
 
-// enqueue adds a key for another reason than an event.
+// enqueue queues key after a delay, bypassing the event handler. If the queue records causes, it
+// names object as the cause.
 func (r *run[request]) enqueue(key request, after time.Duration, object types.NamespacedName) {
 	if causal, ok := r.queue.(priorityqueue.Causal[request]); ok {
-		causal.AddWithCause(priorityqueue.AddOpts{After: after}, priorityqueue.Cause{Source: sourceName, Event: priorityqueue.Generic, Object: object}, key)
+		causal.AddWithCause(priorityqueue.AddOpts{After: after},
+			priorityqueue.Cause{Source: sourceName, Event: priorityqueue.Generic, Object: object}, key)
 	} else {
 		r.queue.AddAfter(key, after)
 	}

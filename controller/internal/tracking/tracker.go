@@ -18,10 +18,10 @@ import (
 	"github.com/wherry-dev/wherry/internal/reads"
 )
 
-// sourceName is the source in the causes of a reconcile.
+// sourceName identifies the tracker in logs and in the causes of a reconcile.
 const sourceName = "tracked reads"
 
-// Tracker is the source that queues keys for what they have read.
+// A Tracker is a source that queues a key when an object that its last reconcile has read changes.
 type Tracker[request comparable] struct {
 	cache    cache.Cache
 	declared Declared
@@ -30,7 +30,8 @@ type Tracker[request comparable] struct {
 
 var _ source.TypedRunner[string] = (*Tracker[string])(nil)
 
-// New returns a tracker for the clients of a cache. The controller must watch it, and call the result of Wrap.
+// New returns a Tracker for the reads of clients that use c. The caller must add it to the
+// controller as a source, and wrap the controller's reconciler with [Tracker.Wrap].
 func New[request comparable](c cache.Cache, declared Declared) *Tracker[request] {
 	return &Tracker[request]{cache: c, declared: declared}
 }
@@ -51,17 +52,26 @@ func (t *Tracker[request]) Start(ctx context.Context, queue workqueue.TypedRateL
 	return err
 }
 
-// StartRun implements source.TypedRunner. A controller that starts again reconciles all keys, so it needs no old notes.
+// StartRun implements source.TypedRunner. Each run begins with no recorded reads, because a
+// restarted controller reconciles all keys anyway.
 func (t *Tracker[request]) StartRun(ctx context.Context, queue workqueue.TypedRateLimitingInterface[request]) (source.Run, error) {
 	informers, ok := embedded.Find[extension.Cache](t.cache)
 	if !ok {
 		return nil, t.Validate()
 	}
+
 	r := &run[request]{
-		ctx: ctx, queue: queue, cache: informers, declared: &t.declared, done: make(chan struct{}),
-		watches: map[extension.Feed]*watch[request]{}, missing: map[missingKey]*missingKind[request]{}, readers: map[request]*reader[request]{},
+		ctx:      ctx,
+		queue:    queue,
+		cache:    informers,
+		declared: &t.declared,
+		done:     make(chan struct{}),
+		watches:  map[extension.Feed]*watch[request]{},
+		missing:  map[missingKey]*missingKind[request]{},
+		readers:  map[request]*reader[request]{},
 	}
 	t.current.Store(r)
+
 	go func() {
 		defer close(r.done)
 		r.maintain()
@@ -77,8 +87,12 @@ func (t *Tracker[request]) Wrap(inner reconcile.TypedReconciler[request]) reconc
 		if r == nil {
 			return inner.Reconcile(ctx, key)
 		}
+
 		reader := r.begin(key)
 		defer r.end(reader)
+
+		// Package keep asks the watcher which kinds are watched, and the client reports each read
+		// to the observer.
 		ctx = reads.WithWatcher(ctx, watcher[request]{reader, ctx})
 		return inner.Reconcile(context.WithValue(ctx, extension.ReadObserverKey{}, reader), key)
 	})

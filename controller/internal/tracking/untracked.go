@@ -16,15 +16,19 @@ import (
 
 var _ reads.Tracker = watcher[string]{}
 
-// ChildIsUntracked logs once for the controller that it will not notice changes of such children.
+// ChildIsUntracked implements reads.Tracker. It is called when a child is applied with a client
+// whose reads cannot be tracked. Unless Owns or Watches covers the kind, it warns that changes to
+// such children go unnoticed. The warning is logged only once for each controller.
 func (w watcher[request]) ChildIsUntracked(ctx context.Context, kind schema.GroupKind) {
 	loops, declared := applied.From(ctx).Loops, w.reader.run.declared
 	isOwned := slices.ContainsFunc(declared.Owns, func(own Owned) bool { return declared.hasKind(own.Object, kind) })
 	if loops == nil || isOwned || declared.watches(kind) {
 		return
 	}
+
 	loops.Untracked.Do(func() {
 		log.FromContext(ctx).Info("TrackReads does not watch children that are applied with a client without the manager's cache, "+
-			"so an edit or a deletion of one starts no reconcile", "kind", kind.Kind, "remedy", "add Owns or Watches for each of their kinds")
+			"so an edit or a deletion of one starts no reconcile",
+			"kind", kind.Kind, "remedy", "add Owns or Watches for each of their kinds")
 	})
 }

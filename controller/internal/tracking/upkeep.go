@@ -19,28 +19,30 @@ import (
 )
 
 const (
-	// retryInterval is how often missing and stopped kinds are looked at.
+	// retryInterval is how often to check for kinds that were installed, removed or stopped.
 	retryInterval = 5 * time.Second
 
-	// sweepInterval is how often keys are looked for that went without a reconcile: a predicate has dropped the deletion, or
-	// the namespace has left the cache.
+	// sweepInterval is how often to look for keys whose object disappeared without a reconcile.
+	// That happens if a predicate rejects the delete event, or the namespace leaves the cache.
 	sweepInterval = time.Minute
 )
 
-// missingKey names a kind that could not be watched, in the form of a read.
+// A missingKey identifies a kind that could not be watched. It includes how the kind was read,
+// because that determines which informers are needed.
 type missingKey struct {
 	kind schema.GroupVersionKind
 	into reflect.Type
 	live bool
 }
 
-// missingKind has the readers that wait for a kind, usually for its installation.
+// A missingKind holds the readers that wait until a kind can be watched, which usually means until
+// its CRD is installed.
 type missingKind[request comparable] struct {
-	read  extension.Read
+	read  extension.Read // a read of the kind, with which retryMissing tries again
 	notes index[*reader[request]]
 }
 
-// noteMissing has the key queued when the kind of a read can be watched.
+// noteMissing arranges for the key to be queued once the kind of read can be watched.
 func (r *reader[request]) noteMissing(read extension.Read) {
 	key := missingKey{read.Kind, reflect.TypeOf(read.Into), read.Live}
 	r.run.mu.Lock()
@@ -48,9 +50,11 @@ func (r *reader[request]) noteMissing(read extension.Read) {
 	if r.active == nil {
 		return
 	}
+
 	m := r.run.missing[key]
 	if m == nil {
-		blank := reflect.New(key.into.Elem()).Interface().(runtime.Object) // the caller goes on using its own
+		// The read is kept, so replace the caller's object with an empty one of the same type.
+		blank := reflect.New(key.into.Elem()).Interface().(runtime.Object)
 		if apiutil.FormOf(blank) != apiutil.Typed {
 			blank.GetObjectKind().SetGroupVersionKind(read.Into.GetObjectKind().GroupVersionKind())
 		}
@@ -58,14 +62,17 @@ func (r *reader[request]) noteMissing(read extension.Read) {
 		m = &missingKind[request]{read: read}
 		r.run.missing[key] = m
 	}
+
 	r.notes = append(r.notes, m.notes.add(r, nil, property{}))
 }
 
-// maintain does what no event prompts, until the controller stops. Then it removes the handlers.
+// maintain runs the periodic checks for changes that produce no event. When the controller stops,
+// it removes all handlers and returns.
 func (r *run[request]) maintain() {
 	retry, sweep := time.NewTicker(retryInterval), time.NewTicker(sweepInterval)
 	defer retry.Stop()
 	defer sweep.Stop()
+
 	for {
 		select {
 		case <-retry.C:
@@ -81,15 +88,18 @@ func (r *run[request]) maintain() {
 	}
 }
 
-// endWatches removes the handlers of some kinds. Their readers are queued, so that they watch again what they still need.
-func (r *run[request]) endWatches(ends func(extension.Feed) bool) {
-	r.subscribing.Lock()
-	defer r.subscribing.Unlock()
+// endWatches removes the watches for which shouldEnd returns true. It queues their readers, whose
+// next reconciles set up new watches for the kinds that they still read.
+func (r *run[request]) endWatches(shouldEnd func(extension.Feed) bool) {
+	r.subscribeMu.Lock()
+	defer r.subscribeMu.Unlock()
+
 	r.mu.Lock()
-	all := slices.Collect(maps.Values(r.watches))
+	watches := slices.Collect(maps.Values(r.watches))
 	r.mu.Unlock()
-	for _, w := range all {
-		if !ends(w.feed) {
+
+	for _, w := range watches {
+		if !shouldEnd(w.feed) {
 			continue
 		}
 		if err := w.subscription.Cancel(); err != nil {
@@ -99,12 +109,14 @@ func (r *run[request]) endWatches(ends func(extension.Feed) bool) {
 	}
 }
 
-// retryMissing queues the readers of each kind that can be watched now, and forgets kinds that nobody waits for.
+// retryMissing queues the readers of each missing kind that can now be watched. It also forgets the
+// kinds that no reader waits for.
 func (r *run[request]) retryMissing() {
 	r.mu.Lock()
 	maps.DeleteFunc(r.missing, func(_ missingKey, m *missingKind[request]) bool { return len(m.notes.notes) == 0 })
 	waiting := maps.Clone(r.missing)
 	r.mu.Unlock()
+
 	for key, m := range waiting {
 		if feed, err := r.cache.FeedOf(r.ctx, m.read); err == nil && !feed.IsRemoved() {
 			r.wake(&m.notes, func() { delete(r.missing, key) })
@@ -112,12 +124,14 @@ func (r *run[request]) retryMissing() {
 	}
 }
 
-// noticeRemovals queues the readers of each kind that the server has just lost. Their reads fail now, and so they wait for it.
+// noticeRemovals queues the readers of each kind that was removed from the server since the last
+// check. Their reads then fail, which registers them with noteMissing.
 func (r *run[request]) noticeRemovals() {
 	r.mu.Lock()
-	all := slices.Collect(maps.Values(r.watches))
+	watches := slices.Collect(maps.Values(r.watches))
 	r.mu.Unlock()
-	for _, w := range all {
+
+	for _, w := range watches {
 		removed := w.feed.IsRemoved()
 		wasRemoved := w.wasRemoved.Swap(removed)
 		if removed && !wasRemoved {
@@ -126,12 +140,14 @@ func (r *run[request]) noticeRemovals() {
 	}
 }
 
-// wake queues all readers in an index. It calls forget under the same lock as it collects them, so that no note comes between.
+// wake queues all readers in notes. It calls forget and collects the readers in one critical
+// section, so that no note can be added in between.
 func (r *run[request]) wake(notes *index[*reader[request]], forget func()) {
 	r.mu.Lock()
 	forget()
 	readers := notes.allReaders()
 	r.mu.Unlock()
+
 	for _, reader := range readers {
 		if r.ctx.Err() == nil {
 			r.enqueue(reader.key, 0, types.NamespacedName{})
@@ -143,13 +159,15 @@ func (r *run[request]) wake(notes *index[*reader[request]], forget func()) {
 func (r *run[request]) dropGone() {
 	r.mu.Lock()
 	defer r.mu.Unlock()
+
 	for _, reader := range r.readers {
 		if reader.active == nil && reader.isGone() {
 			r.drop(reader)
 		}
 	}
 
-	if len(r.readers) < r.peak/4 { // a map never shrinks, not even in maps.Clone
+	// Go maps never shrink, not even in maps.Clone, so rebuild them once they are mostly empty.
+	if len(r.readers) < r.peak/4 {
 		r.readers, r.peak = maps.Collect(maps.All(r.readers)), len(r.readers)
 		for _, w := range r.watches {
 			w.notes.notes = maps.Collect(maps.All(w.notes.notes))

@@ -27,30 +27,35 @@ const (
 // Key is the context key of a reconcile's *Note.
 type Key struct{}
 
-// Note is what a reconcile has said of its object, beyond its result.
+// A Note carries what a reconcile tells the controller about its object in addition to its result.
 type Note struct {
-	condition   atomic.Pointer[string]
+	condition atomic.Pointer[string]
+
 	mu          sync.Mutex
 	retryWithin time.Duration
 }
 
-// NoteCondition tells the controller which condition of kstatus is true. It does nothing outside of a reconcile.
+// NoteCondition tells the controller which kstatus condition of the object is true, such as
+// "Stalled" or "Reconciling". It does nothing outside of a reconcile.
 func NoteCondition(ctx context.Context, condition string) {
 	if n, ok := ctx.Value(Key{}).(*Note); ok {
 		n.condition.Store(&condition)
 	}
 }
 
-// RetryWithin tells the controller to reconcile the object again within limit if this reconcile returns an error. A Result cannot say
-// that, because the controller ignores RequeueAfter beside an error, as controller-runtime does.
+// RetryWithin tells the controller to reconcile the object again within limit if this reconcile
+// returns an error. A Result cannot express that, because the controller ignores a RequeueAfter
+// that comes with an error, as controller-runtime does.
 //
-// A longer pause that the error or a retry policy asks for is kept.
-// Of several limits the shortest counts. RetryWithin does nothing outside of a reconcile, or if limit is not positive.
+// The limit does not shorten a delay that the error or a retry policy asks for. If RetryWithin is
+// called several times, the shortest limit applies. It does nothing outside of a reconcile, or if
+// limit is not positive.
 func RetryWithin(ctx context.Context, limit time.Duration) {
 	n, ok := ctx.Value(Key{}).(*Note)
 	if !ok || limit <= 0 {
 		return
 	}
+
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	if n.retryWithin == 0 || limit < n.retryWithin {
@@ -65,7 +70,7 @@ func (n *Note) RetryLimit() time.Duration {
 	return n.retryWithin
 }
 
-// Refine returns the state of an object, given the one that follows from the result of its reconcile.
+// Refine adjusts s, the state derived from a reconcile's result, by the noted condition.
 func (n *Note) Refine(s State) State {
 	switch condition := n.condition.Load(); {
 	case condition != nil && *condition == "Stalled":
@@ -76,8 +81,9 @@ func (n *Note) Refine(s State) State {
 	return s
 }
 
-// Set has the unfinished objects of one run of a controller. It only adds to the gauges and subtracts from them, because the
-// controllers of several shards share them.
+// A Set holds the unfinished objects of one run of a controller, and counts them in gauges. It
+// increments and decrements the gauges instead of setting them, because the controllers of several
+// shards share them.
 type Set[K comparable] struct {
 	gauges map[State]prometheus.Gauge
 	mu     sync.Mutex
@@ -97,6 +103,7 @@ func NewSet[K comparable](gauges *prometheus.GaugeVec, controller string) *Set[K
 func (s *Set[K]) Put(key K, state State) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
+
 	if old, had := s.states[key]; had {
 		s.gauges[old].Dec()
 		delete(s.states, key)
