@@ -15,25 +15,28 @@ import (
 	"github.com/wherry-dev/wherry/test/internal/deadline"
 )
 
-// call is a call of the controllers to a system outside the cluster.
+// A call is a request from the controllers to a system outside the cluster.
 type call struct {
 	name string
 	kind callKind
-	// send makes the call. answer is for the report, and content tells the call from others of its name.
+
+	// send performs the call. answer is shown in the report, and content distinguishes the call
+	// from others with the same name.
 	send func() (answer, content string, err error)
-	// late makes it after the caller has given up.
-	late func(context.Context)
+
+	// sendLate performs the call after the caller has given up on it, and discards the result.
+	sendLate func(context.Context)
 }
 
 type callKind int
 
 const (
-	anyCall callKind = iota
-	writingRequest
-	readingRequest
+	anyCall        callKind = iota // made with Call, so its protocol and effect are unknown
+	writingRequest                 // an HTTP request other than GET or HEAD
+	readingRequest                 // an HTTP GET or HEAD
 )
 
-// faults returns those that make a difference to such a call.
+// faults returns the faults that are worth injecting into a call of this kind.
 func (k callKind) faults() []string {
 	switch k {
 	case readingRequest:
@@ -44,7 +47,7 @@ func (k callKind) faults() []string {
 	return []string{endsBefore, endsAfter, timeoutStored, timeoutUnsent, arrivesLate, leaderChanges, serverError, serverErrorStored}
 }
 
-// outsideCall is what a request has in addition if it goes to a system outside the cluster.
+// outsideCall holds the extra fields of a request that goes to a system outside the cluster.
 type outsideCall struct {
 	kind    callKind
 	content string
@@ -52,7 +55,8 @@ type outsideCall struct {
 
 var errOtherManager = errors.New("fault.Transport and fault.Call need the manager that Explore gives to Setup, not a wrapper of it")
 
-// timeoutError is a timeout, whichever way a client asks.
+// timeoutError is an injected timeout. Clients recognize it both as a net.Error and as
+// context.DeadlineExceeded.
 type timeoutError struct{}
 
 func (timeoutError) Error() string        { return errorMark + "the call timed out" }
@@ -60,11 +64,13 @@ func (timeoutError) Timeout() bool        { return true }
 func (timeoutError) Temporary() bool      { return true }
 func (timeoutError) Is(target error) bool { return target == context.DeadlineExceeded }
 
+// isFault reports whether err was injected, as opposed to returned by the outside system.
 func isFault(err error) bool {
 	return errors.Is(err, timeoutError{}) || errors.Is(err, errProcessEnded)
 }
 
-// make makes the call with its fault, if it has one. If status is not 0, the caller gets that instead of the real answer.
+// make performs the call, and injects the plan's fault if it applies to this call. A non-zero
+// status is an HTTP error that the controller must get in place of the real response.
 func (c call) make(ctx context.Context, mgr manager.Manager) (status int, err error) {
 	observed, ok := mgr.(*observedManager)
 	if !ok {
@@ -74,6 +80,8 @@ func (c call) make(ctx context.Context, mgr manager.Manager) (status int, err er
 	if p.ctx.Err() != nil {
 		return 0, errProcessEnded
 	}
+
+	// Decide what the outside system sees: the call arrives now, later or never.
 	r, fault := t.beginCall(ctx, c, p.number)
 	answer, content := "not sent", ""
 	switch fault {
@@ -84,8 +92,10 @@ func (c call) make(ctx context.Context, mgr manager.Manager) (status int, err er
 		}
 	case arrivesLate, leaderChanges:
 		answer = "on its way"
-		t.holdCall(r, c.late)
+		t.holdCall(r, c.sendLate)
 	}
+
+	// Decide what the controller sees.
 	switch fault {
 	case endsBefore, endsAfter, leaderChanges:
 		p.end()
@@ -97,6 +107,8 @@ func (c call) make(ctx context.Context, mgr manager.Manager) (status int, err er
 	case tooMany:
 		status = http.StatusTooManyRequests
 	}
+
+	// Describe both for the report.
 	if status != 0 {
 		answer = fmt.Sprintf("%s%s, but the caller gets %d", faultMark, answer, status)
 	} else if fault != "" {
@@ -106,7 +118,8 @@ func (c call) make(ctx context.Context, mgr manager.Manager) (status int, err er
 	return status, err
 }
 
-// beginCall notes a call that is about to be made, and returns the fault it gets.
+// beginCall records a call that is about to be made. It returns the record, and the fault to inject
+// or "".
 func (t *traffic) beginCall(ctx context.Context, c call, process int) (*request, string) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -114,7 +127,8 @@ func (t *traffic) beginCall(ctx context.Context, c call, process int) (*request,
 	return r, t.add(ctx, r)
 }
 
-// endCall notes its answer. A call does not count as a change, or controllers that poll would never come to rest.
+// endCall records the result of a call. A call does not count as a change, or controllers that poll
+// would never appear idle.
 func (t *traffic) endCall(r *request, answer, content string) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -122,22 +136,24 @@ func (t *traffic) endCall(r *request, answer, content string) {
 	r.answer, r.outside.content = answer, timePattern.ReplaceAllString(content, someTime)
 }
 
-// holdCall keeps a call until takeHeldCall asks for it.
+// holdCall stores a call that is to arrive late, for takeHeldCall. When the call is finally sent,
+// its arrival gets a line of its own in the report.
 func (t *traffic) holdCall(r *request, send func(context.Context)) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	t.heldCall = func(ctx context.Context) {
 		send(ctx)
+
 		t.mu.Lock()
 		defer t.mu.Unlock()
-		arrived := &request{name: r.name, inStep: r.inStep, step: t.step, process: r.process, outside: r.outside}
-		arrived.answer = "<== it arrives now"
-		t.requests = append(t.requests, arrived)
+		arrival := &request{name: r.name, inStep: r.inStep, step: t.step, process: r.process, outside: r.outside}
+		arrival.answer = "<== it arrives now"
+		t.requests = append(t.requests, arrival)
 		t.touch()
 	}
 }
 
-// takeHeldCall returns the call that arrives late, once.
+// takeHeldCall removes and returns the call that holdCall has stored, or nil if there is none.
 func (t *traffic) takeHeldCall() func(context.Context) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -146,20 +162,24 @@ func (t *traffic) takeHeldCall() func(context.Context) {
 	return send
 }
 
-// sendHeldCall lets a late call arrive after the controllers have tried again, and has them look at the result.
+// sendHeldCall delivers a late call after the controllers have retried it.
 func (r *run) sendHeldCall(ctx context.Context, send func(context.Context)) error {
 	a, err := r.pause(ctx)
 	if err != nil {
 		return err
 	}
+
+	// Run the scheduled retries now, and wait for them to finish.
 	r.process.manager.Load().hurry(a.planned, time.Time{})
 	a, err = r.pause(ctx)
 	if err != nil {
 		return err
 	}
-	limited, cancel := context.WithTimeout(ctx, deadline.Limit(r.limit))
+
+	// Deliver the original call, and reconcile again so that the controllers see its effect.
+	sendCtx, cancel := context.WithTimeout(ctx, deadline.Limit(r.limit))
 	defer cancel()
-	send(limited)
+	send(sendCtx)
 	r.process.manager.Load().hurry(a.planned, time.Time{})
 	return nil
 }

@@ -10,17 +10,21 @@ import (
 	"github.com/wherry-dev/wherry/client"
 )
 
+// stepsKey is the context key under which check passes the run's *steps to TimesCreated.
 type stepsKey struct{}
 
-// TimesCreated returns how often an object of this kind and name has been created in the run. That is 1 for an object that one
-// step creates, but 2 in the plan that deletes it and creates it again. Compare it with what an outside system has counted.
+// TimesCreated returns how often an object of this kind and name has been created in the run. That
+// is 1 for an object that one step creates, but 2 in the plan that deletes it and creates it again.
+// Compare it with the number of creations that an outside system has counted.
 //
-// ctx must be the one that Check gets. With another one, or for a kind that the scheme lacks, TimesCreated panics.
+// ctx must be the context that was passed to Check. TimesCreated panics if it is not, or if the
+// scheme lacks the object's kind.
 func TimesCreated(ctx context.Context, object client.Object) int {
 	s, ok := ctx.Value(stepsKey{}).(*steps)
 	if !ok {
 		panic("fault.TimesCreated needs the context that Check gets")
 	}
+
 	kind, err := s.client.GroupVersionKindFor(object)
 	if err != nil {
 		panic(fmt.Sprintf("fault.TimesCreated: %v", err))
@@ -29,6 +33,7 @@ func TimesCreated(ctx context.Context, object client.Object) int {
 	if err != nil {
 		panic(fmt.Sprintf("fault.TimesCreated: %v", err))
 	}
+
 	return s.times[keyOf(mapping.Resource.GroupResource().String(), object.GetNamespace(), object.GetName())]
 }
 
@@ -43,4 +48,5 @@ func (r *run) check(ctx context.Context) *problem {
 	return nil
 }
 
+// checkFails is the prefix of a problem that the scenario's Check has reported.
 const checkFails = "the check fails: "

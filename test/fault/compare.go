@@ -15,8 +15,8 @@ import (
 // change is a difference between two states.
 type change struct {
 	place
-	want, got string // empty for what is not there
-	broken    string // instead of them: the rule that a random value breaks
+	want, got string // the field's values, or the numbers of objects; empty if absent
+	broken    string // describes a violated rule, in place of want and got
 }
 
 func (c change) String() string {
@@ -37,16 +37,17 @@ func (c change) String() string {
 	}
 }
 
-// excerpts shortens long texts to where they begin to differ.
+// excerpts shortens two long texts to the region where they begin to differ.
 func excerpts(a, b string) (string, string) {
-	const width, lead = 100, 20
+	const width, lead = 100, 20 // lead is the context that is kept before the first difference
 	if max(len(a), len(b)) <= width {
 		return a, b
 	}
-	from := max(0, len(commonPrefix(a, b))-lead)
+
+	start := max(0, len(commonPrefix(a, b))-lead)
 	cut := func(text string) string {
-		if from > 0 {
-			text = "…" + text[from:]
+		if start > 0 {
+			text = "…" + text[start:]
 		}
 		if len(text) > width {
 			text = text[:width] + "…"
@@ -64,41 +65,54 @@ func commonPrefix(a, b string) string {
 	return a[:n]
 }
 
-// sortChanges puts causes before their effects: a missing object explains a wrong status.
+// sortChanges sorts likely causes before their effects. For example, a missing object explains a
+// wrong status.
 func sortChanges(changes []change) {
+	// The rank of a change is the index of the first condition that it meets.
 	rank := func(c change) int {
 		return slices.Index([]bool{
-			c.field == "", c.field == uidField || c.field == ".metadata.deletionTimestamp",
-			!c.inStatus() && !strings.Contains(c.field, ".metadata."), !c.inStatus(),
-			strings.HasSuffix(c.field, "].status") || c.field == ".status.phase", true,
+			c.field == "",
+			c.field == uidField || c.field == ".metadata.deletionTimestamp",
+			!c.inStatus() && !strings.Contains(c.field, ".metadata."),
+			!c.inStatus(),
+			strings.HasSuffix(c.field, "].status") || c.field == ".status.phase",
+			true,
 		}, true)
 	}
+
 	slices.SortFunc(changes, func(a, b change) int { return cmp.Or(rank(a)-rank(b), cmp.Compare(a.String(), b.String())) })
 }
 
 // compare returns the differences between two states.
 func compare(want, got state) (changes []change) {
+	// count formats the number of objects, with "" for none.
 	count := func(objects []fields) string { return strings.TrimPrefix(fmt.Sprint(len(objects)), "0") }
+
 	for key := range merged(want, got) {
 		if len(want[key]) != len(got[key]) {
 			changes = append(changes, change{place: place{object: key}, want: count(want[key]), got: count(got[key])})
 			continue
 		}
-		left := slices.Clone(got[key])
-		for _, object := range want[key] { // of several, the most similar one is meant
-			at, least := 0, compareFields(key, object, left[0])
-			for i := 1; i < len(left) && len(least) > 0; i++ {
-				if found := compareFields(key, object, left[i]); len(found) < len(least) {
-					at, least = i, found
+
+		// Objects with generated names share a key. Pair each wanted object with the most similar
+		// one that is still unmatched.
+		unmatched := slices.Clone(got[key])
+		for _, object := range want[key] {
+			best, bestDiff := 0, compareFields(key, object, unmatched[0])
+			for i := 1; i < len(unmatched) && len(bestDiff) > 0; i++ {
+				if diff := compareFields(key, object, unmatched[i]); len(diff) < len(bestDiff) {
+					best, bestDiff = i, diff
 				}
 			}
-			changes, left = append(changes, least...), slices.Delete(left, at, at+1)
+			changes, unmatched = append(changes, bestDiff...), slices.Delete(unmatched, best, best+1)
 		}
 	}
+
 	sortChanges(changes)
 	return changes
 }
 
+// compareFields returns the significant differences between two versions of an object.
 func compareFields(object string, want, got fields) (changes []change) {
 	for field := range merged(want, got) {
 		c := change{place: place{object, field}, want: want[field].plain, got: got[field].plain}
@@ -110,33 +124,48 @@ func compareFields(object string, want, got fields) (changes []change) {
 }
 
 var (
-	faultError     = regexp.MustCompile(`\b` + errorMark)
+	// faultError matches the text of an injected error.
+	faultError = regexp.MustCompile(`\b` + errorMark)
+
+	// conditionField matches the path of a field in a condition. Its groups are the condition's
+	// path, the condition's type and the field's name.
 	conditionField = regexp.MustCompile(`^(.*[cC]onditions\[([^]]*)\])\.(\w+)$`)
-	// abnormal are the conditions for which False says as much as none.
+
+	// abnormal matches the condition types for which False means the same as being absent.
 	abnormal = regexp.MustCompile(`Degraded|Fail|Error|Stalled|Suspended|Paused|Blocked|Progress|Pending|Waiting|Reconciling|Provisioning|(Creat|Updat|Upgrad|Scal)ing`)
+
+	// attempts matches the paths of retry counters.
 	attempts = regexp.MustCompile(`(?i)(retries|attempts?|failures|reconciles|(retry|attempt|failure|error|reconcile)Count)$`)
 )
 
-// isTrace reports whether a difference in a status tells only how the object got to its state.
+// isTrace reports whether c is a harmless trace in the status: it shows how the object reached its
+// state, not that the state is different. A leftover injected error is never harmless.
 func isTrace(c change, want, got fields) bool {
 	if !c.inStatus() || faultError.MatchString(c.got) {
 		return false
 	}
+
+	// A retry may add a timestamp, update observedGeneration or increase a counter.
 	if c.want == "" && c.got == someTime || c.want == oldGeneration && c.got == newGeneration || attempts.MatchString(c.field) {
 		return true
 	}
+
 	m := conditionField.FindStringSubmatch(c.field)
 	if m == nil {
 		return false
 	}
-	wanted, status, isAbnormal := want[m[1]+".status"].plain, got[m[1]+".status"].plain, abnormal.MatchString(m[2])
-	if wanted != status {
-		return isAbnormal && wanted+status == "False"
+
+	wantStatus, gotStatus, isAbnormal := want[m[1]+".status"].plain, got[m[1]+".status"].plain, abnormal.MatchString(m[2])
+	if wantStatus != gotStatus {
+		return isAbnormal && wantStatus+gotStatus == "False" // one is False, the other absent
 	}
-	healthy := isAbnormal == (status == "False")
+
+	// With the same status, the message may differ, and so may the reason of a healthy condition.
+	healthy := isAbnormal == (gotStatus == "False")
 	return m[3] == "message" || m[3] == "reason" && healthy
 }
 
+// merged returns the union of two maps.
 func merged[M ~map[string]V, V any](a, b M) M {
 	all := M{}
 	maps.Copy(all, a)

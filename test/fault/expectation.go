@@ -10,40 +10,49 @@ import (
 	"strings"
 )
 
-// expectation is what runs without a fault have shown about the objects after each step.
+// An expectation describes what the objects should look like after each step. It is learned from
+// runs without a fault. Whatever differs between those runs is noise, and is not blamed on a fault.
 type expectation struct {
 	naming
 	ignored  []*regexp.Regexp // from Scenario.Ignore
 	restless map[place]bool   // fields that each poll changes
 	written  []string         // the resources that are compared
-	runs     [][]listing      // before the first step, and after each; the first run has all resources and all steps
 
-	// These follow from runs:
-	states   [][]state
-	random   map[place]bool // fields that are always there, with different values
+	// runs[i][step] holds the objects of run i after a step, where step 0 is the initial state.
+	// Only the first run is certain to have all resources and all steps.
+	runs [][]listing
+
+	// add derives these fields from runs.
+	states   [][]state      // runs, normalized for comparison
+	random   map[place]bool // fields that are always present, but with different values
 	optional map[place]bool // objects and fields that only some runs have
-	links    [][]link       // by step
+	links    [][]link       // the relations between random values, by step
 }
 
+// newExpectation returns an empty expectation that ignores the entries of Scenario.Ignore.
 func newExpectation(ignore []string) *expectation {
 	e := &expectation{naming: naming{map[string][]string{}, map[string]bool{}}, restless: map[place]bool{}}
 	for _, text := range ignore {
+		// Expand ".field" and "resource: .field" to the full form "resource name: .field".
 		if strings.HasPrefix(text, ".") {
 			text = "*: " + text
 		}
 		if resource, field, ok := strings.Cut(text, ": "); ok && !strings.Contains(resource, " ") {
 			text = resource + " *: " + field
 		}
-		below := `($|[ :])`
+
+		// An entry also covers everything inside what it names, but must end at a separator.
+		boundary := `($|[ :])`
 		if strings.Contains(text, ": ") {
-			below = `($|[.[])`
+			boundary = `($|[.[])`
 		}
-		e.ignored = append(e.ignored, wildcard(text, below))
+		e.ignored = append(e.ignored, wildcard(text, boundary))
 	}
 	return e
 }
 
-// wildcard compiles a text in which * stands for anything. end is the expression that must follow it.
+// wildcard compiles a pattern in which * matches any text. The match is anchored at the start, and
+// must be followed by the regular expression end.
 func wildcard(text, end string) *regexp.Regexp {
 	return regexp.MustCompile("^" + strings.ReplaceAll(regexp.QuoteMeta(strings.ToValidUTF8(text, "*")), `\*`, ".*") + end)
 }
@@ -56,6 +65,8 @@ func (e *expectation) add(run []listing) {
 			e.learn(e.runs[0][step], l)
 		}
 	}
+
+	// Newly learned name patterns affect earlier runs too, so derive everything again.
 	e.states, e.links, e.random, e.optional = make([][]state, len(e.runs)), nil, map[place]bool{}, map[place]bool{}
 	for i, run := range e.runs {
 		for step, l := range run {
@@ -63,11 +74,13 @@ func (e *expectation) add(run []listing) {
 			e.addNoise(compare(e.states[0][step], e.states[i][step]))
 		}
 	}
+
 	for step := range e.runs[0] {
 		e.links = append(e.links, e.findLinks(step))
 	}
 }
 
+// addNoise marks the differences between two runs without a fault as random or optional.
 func (e *expectation) addNoise(changes []change) {
 	for _, c := range changes {
 		if c.field != "" && c.want != "" && c.got != "" {
@@ -75,61 +88,73 @@ func (e *expectation) addNoise(changes []change) {
 			continue
 		}
 		e.optional[c.place] = true
-		// If one field has taken the place of another, their map or list has random keys.
+
+		// If one field has vanished and another has appeared, their closest common parent is a map
+		// or list with random keys. Make all of it optional.
 		parent := ""
 		for _, other := range changes {
 			if p := commonPrefix(c.field, other.field); c.object == other.object && c.got == "" && other.want == "" && len(p) > len(parent) {
 				parent = p
 			}
 		}
-		if parent = parentOf(parent); parent != "" {
+		parent = parentOf(parent)
+		if parent != "" {
 			e.optional[place{c.object, parent}] = true
 		}
 	}
 }
 
+// parentOf removes the last element from a field path.
 func parentOf(field string) string { return field[:max(0, strings.LastIndexAny(field, ".["))] }
 
-// excluded reports whether Scenario.Ignore has a place.
+// excluded reports whether Scenario.Ignore covers p.
 func (e *expectation) excluded(p place) bool {
 	return slices.ContainsFunc(e.ignored, func(r *regexp.Regexp) bool { return r.MatchString(p.String()) })
 }
 
-// ignores reports whether nothing is expected of a place.
+// ignores reports whether p is left out of comparisons, for any reason.
 func (e *expectation) ignores(p place) bool {
-	for above := p; above.field != ""; above.field = parentOf(above.field) {
-		if e.optional[above] {
+	for ancestor := p; ancestor.field != ""; ancestor.field = parentOf(ancestor.field) {
+		if e.optional[ancestor] {
 			return true
 		}
 	}
 	return e.optional[p] || e.restless[p] || e.excluded(p)
 }
 
-// moment says where a run is when its objects are compared.
+// A moment is the point in a run at which its objects are compared.
 type moment struct {
 	step      int
-	from      int     // an earlier step of the run, or the same one before a restart
-	before    listing // the objects after that step; nil if random values may have changed since
+	from      int     // the baseline for random values: step-1, or step itself after a restart
+	before    listing // the objects at that baseline; nil if random values are free to change
 	recreated bool    // objects were deleted and created again
-	skipped   bool    // the controllers have not seen the step before
+	skipped   bool    // the controllers never saw the state after the previous step
 }
 
-// differences returns what is wrong with the objects of some resources, the deciding difference first.
+// differences returns how the objects of the given resources in l deviate from what is expected at
+// m. The likeliest cause comes first.
 func (e *expectation) differences(m moment, l listing, resources []string) []change {
 	want, got := e.states[0][m.step], e.state(l, resources)
 	if !slices.Equal(resources, e.written) {
 		want = e.state(e.runs[0][m.step], resources)
 	}
+
+	// Random values, and the serial IDs of recreated objects, may differ as long as they exist.
 	changes := slices.DeleteFunc(compare(want, got), func(c change) bool {
 		return e.ignores(c.place) || c.want != "" && c.got != "" && (e.random[c.place] || m.recreated && isSerial(c))
 	})
+
 	if m.skipped {
-		// A state that was never seen leaves no conditions, revisions or Jobs. But what the last step removes must go all the same.
+		// A state that the controllers never saw leaves no conditions, revisions or Jobs behind, so
+		// most differences are legitimate. Report only resources that have too many objects
+		// although this step should have removed some.
 		return slices.DeleteFunc(changes, func(c change) bool {
-			wanted := len(e.runs[0][m.step][c.resource()])
-			return c.field != "" || len(l[c.resource()]) <= wanted || len(e.runs[0][m.step-1][c.resource()]) <= wanted
+			wantCount := len(e.runs[0][m.step][c.resource()])
+			return c.field != "" || len(l[c.resource()]) <= wantCount || len(e.runs[0][m.step-1][c.resource()]) <= wantCount
 		})
 	}
+
+	// Random values cannot be compared directly, so check how they behave.
 	changes = append(changes, e.brokenLinks(m.step, got)...)
 	if !m.recreated {
 		changes = append(changes, e.wrongFrames(m.step, got)...)
@@ -137,22 +162,26 @@ func (e *expectation) differences(m moment, l listing, resources []string) []cha
 	if m.before != nil {
 		changes = append(changes, e.wrongCourse(m.from, m.step, e.state(m.before, resources), got)...)
 	}
+
 	sortChanges(changes)
 	return changes
 }
 
 var digits = regexp.MustCompile(`\d+`)
 
-// isSerial reports whether a difference is that of IDs such as "disk-1" and "disk-2", which an external system counts.
+// isSerial reports whether c is a difference between serial IDs from an external system, such as
+// "disk-1" and "disk-2". A bare number counts only if the field's name ends in "id".
 func isSerial(c change) bool {
 	shape := digits.ReplaceAllString(c.want, "0")
 	return shape == digits.ReplaceAllString(c.got, "0") && (shape != "0" || strings.HasSuffix(strings.ToLower(c.field), "id"))
 }
 
-// disagreement returns an error if the first two runs have different objects.
+// disagreement returns an error if the first two runs differ in which objects exist.
 func (e *expectation) disagreement() error {
 	for step, second := range e.states[1] {
-		changes := slices.DeleteFunc(compare(e.states[0][step], second), func(c change) bool { return c.field != "" || e.excluded(c.place) })
+		changes := slices.DeleteFunc(compare(e.states[0][step], second), func(c change) bool {
+			return c.field != "" || e.excluded(c.place)
+		})
 		if len(changes) > 0 {
 			return fmt.Errorf("two runs end differently in step %d, so nothing can be compared:\n%s\n"+
 				"Use Reset for what outlives a run, a longer Settle for what takes time, or:\n%s", step, list(changes), ignoreLine(changes))

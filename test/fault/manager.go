@@ -30,7 +30,8 @@ import (
 
 type queue = workqueue.TypedRateLimitingInterface[reconcile.Request]
 
-// observedManager is the manager that Setup gets. It tells what its controllers do and plan.
+// An observedManager wraps the manager that is passed to Setup. It lets Explore see what the
+// controllers are doing, and start their scheduled reconciles early.
 type observedManager struct {
 	manager.Manager
 	hasWebhooks atomic.Bool
@@ -42,16 +43,20 @@ type observedManager struct {
 	hinters []extension.Hinter
 }
 
+// newManager creates the manager for the process p. It gets a debug page of its own, from which
+// activity reads the state of the controllers.
 func (r *run) newManager(p *process, config *rest.Config) (*observedManager, error) {
 	options := r.scenario.Options
 	options.Metrics.BindAddress = "0"
 	options.WebhookServer = r.newWebhookServer()
 	options.Controller.DebugPage = debugpage.New(func() debugpage.Process { return debugpage.Process{} })
+
 	mgr, err := manager.New(config, options)
 	return &observedManager{Manager: mgr, process: p, traffic: r.traffic, queues: map[string][]queue{}}, err
 }
 
-// newWebhookServer returns a server for one process, because a server starts only once.
+// newWebhookServer returns the webhook server for a new process. A server can be started only once,
+// so the scenario's server is copied if its type allows that.
 func (x *exploration) newWebhookServer() webhook.Server {
 	switch given := x.scenario.Options.WebhookServer.(type) {
 	case nil:
@@ -60,6 +65,7 @@ func (x *exploration) newWebhookServer() webhook.Server {
 	case *webhook.DefaultServer:
 		options := given.Options
 		if options.WebhookMux != nil {
+			// Each process registers its paths again, which a shared mux would reject.
 			options.WebhookMux = http.NewServeMux()
 			options.WebhookMux.Handle("/", given.Options.WebhookMux)
 		}
@@ -75,13 +81,15 @@ func (m *observedManager) GetWebhookServer() webhook.Server {
 	return m.Manager.GetWebhookServer()
 }
 
-// Add implements manager.Manager. It gives a controller a source that only keeps its queue.
+// Add implements manager.Manager. To get access to a controller's queue, it adds keepQueue to the
+// controller as a source.
 func (m *observedManager) Add(r manager.Runnable) error {
 	if h, ok := r.(extension.Hinter); ok {
 		m.mu.Lock()
 		m.hinters = append(m.hinters, h)
 		m.mu.Unlock()
 	}
+
 	if c, ok := r.(controller.Controller); ok {
 		if err := c.Watch(source.Func(m.keepQueue)); err != nil {
 			return err
@@ -90,7 +98,8 @@ func (m *observedManager) Add(r manager.Runnable) error {
 	return m.Manager.Add(r)
 }
 
-// hints returns the advice of the controllers, such as `controller "app" reads Secret, but does not watch it`.
+// hints returns the advice of the controllers, such as `controller "app" reads Secret, but does not
+// watch it`.
 func (m *observedManager) hints() (all []string) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -102,6 +111,7 @@ func (m *observedManager) hints() (all []string) {
 	return all
 }
 
+// keepQueue is a source that sends no events, and only stores the controller's queue.
 func (m *observedManager) keepQueue(ctx context.Context, q queue) error {
 	if recorder := history.FromContext[reconcile.Request](ctx); recorder != nil {
 		name := recorder.State().Name
@@ -119,48 +129,55 @@ func (m *observedManager) started(ctx context.Context) bool {
 	default:
 		return false
 	}
+
 	ctx, cancel := context.WithTimeout(ctx, minQuiet)
 	defer cancel()
 	return (!m.hasWebhooks.Load() || m.GetWebhookServer().StartedChecker()(nil) == nil) && m.GetCache().WaitForCacheSync(ctx)
 }
 
-// activity is what the controllers do at one moment. Each text is empty if it does not apply.
+// An activity is a snapshot of what the controllers are doing. A string is empty if it does not
+// apply.
 type activity struct {
 	busy     string // what is under way, apart from polls that change nothing
 	failing  string // the error of a reconcile that will be retried
 	terminal string // the error of a reconcile that will not be retried
-	panicked string
-	planned  []plannedRun
-	known    []plannedRun // all objects that have been reconciled, as if they were due now
+	panicked string // the error of a reconcile that has panicked
+
+	planned []plannedRun // the scheduled reconciles
+	known   []plannedRun // all objects that have been reconciled, as if they were due now
 }
 
-// plannedRun is a reconcile that waits for its time, after an error or a RequeueAfter.
+// A plannedRun is a reconcile that is scheduled for later, after an error or a RequeueAfter.
 type plannedRun struct {
 	controller, object string
 	due                time.Time
 }
 
-// activity reads the debug page. changed is when an object changed last.
-func (m *observedManager) activity(changed time.Time) (a activity, err error) {
-	answer := httptest.NewRecorder()
-	m.GetControllerOptions().DebugPage.ServeHTTP(answer, httptest.NewRequest(http.MethodGet, debugpage.Path+"?format=json", nil))
+// activity reads the state of the controllers from the debug page. lastChange is when any object
+// last changed.
+func (m *observedManager) activity(lastChange time.Time) (a activity, err error) {
+	response := httptest.NewRecorder()
+	m.GetControllerOptions().DebugPage.ServeHTTP(response, httptest.NewRequest(http.MethodGet, debugpage.Path+"?format=json", nil))
 	var page debugpage.Overview
-	if err := json.Unmarshal(answer.Body.Bytes(), &page); err != nil {
+	if err := json.Unmarshal(response.Body.Bytes(), &page); err != nil {
 		return a, fmt.Errorf("read the state of the controllers: %w", err)
 	}
+
 	for _, c := range page.Controllers {
-		a.add(c, changed)
+		a.add(c, lastChange)
 	}
 	return a, nil
 }
 
-func (a *activity) add(c debugpage.Controller, changed time.Time) {
+// add merges the state of one controller into a.
+func (a *activity) add(c debugpage.Controller, lastChange time.Time) {
 	queued := 0
 	for _, n := range c.Ready {
 		queued += n
 	}
+
 	for _, o := range c.Objects {
-		var last debugpage.Run
+		var last debugpage.Run // the loop leaves the latest run here
 		for _, last = range o.Runs {
 			if last.Result == "panic" {
 				a.panicked = last.Error
@@ -169,55 +186,68 @@ func (a *activity) add(c debugpage.Controller, changed time.Time) {
 		if last.Result == controller.Terminal.Name {
 			a.terminal = last.Error
 		}
+
 		a.known = append(a.known, plannedRun{c.Name, o.Name, time.Now()})
 		due := nextRun(o, last)
 		if !due.IsZero() {
 			a.planned = append(a.planned, plannedRun{c.Name, o.Name, due})
-			if last.Error != "" && last.Result != controller.Terminal.Name { // after a terminal error, the next run is a timer and no retry
+			// A run that is scheduled after a terminal error is a timer, not a retry.
+			if last.Error != "" && last.Result != controller.Terminal.Name {
 				a.failing = last.Error
 			}
 		}
-		// Slow polls of several objects can keep all workers busy for ever.
-		polls := !due.IsZero() && last.Count > 1 && last.Last.After(changed)
+
+		// An object is polling if it repeats the same run although nothing has changed. Slow polls
+		// can occupy all workers for ever, so a poll counts as work only if it takes more than
+		// twice as long as usual. A poll that waits in the queue does not count either.
+		isPolling := !due.IsZero() && last.Count > 1 && last.Last.After(lastChange)
 		switch running := !o.RunningSince.IsZero(); {
-		case running && (!polls || time.Since(o.RunningSince) > 2*last.Took.Duration):
+		case running && (!isPolling || time.Since(o.RunningSince) > 2*last.Took.Duration):
 			a.busy = fmt.Sprintf("controller %s is reconciling %s", c.Name, o.Name)
-		case !running && polls && due.Before(time.Now()):
+		case !running && isPolling && due.Before(time.Now()):
 			queued--
 		}
 	}
+
 	if queued > 0 && a.busy == "" {
 		a.busy = fmt.Sprintf("controller %s has objects in its queue", c.Name)
 	}
 }
 
-// nextRun returns when an object is reconciled again, or zero. Only the default queue says so itself, and only between runs.
+// nextRun returns when o will be reconciled again, or the zero time. Only the default queue reports
+// that, and only between runs. Otherwise the time is estimated from the result of the last run.
 func nextRun(o debugpage.Object, last debugpage.Run) time.Time {
 	if !o.NextRun.IsZero() {
 		return o.NextRun
 	}
+
 	if delay, err := time.ParseDuration(strings.TrimPrefix(last.Result, "requeue after ")); err == nil {
 		return last.Last.Add(last.Took.Duration + delay)
 	}
 	if slices.Contains([]string{"error", "conflict", "throttled", "requeue"}, last.Result) {
-		return last.Last.Add(time.Hour) // unknown, so it is not waited for but brought forward
+		// The backoff is unknown. A distant time makes settle start the run instead of waiting.
+		return last.Last.Add(time.Hour)
 	}
 	return time.Time{}
 }
 
-// hurry starts the planned runs that are due after a time. A controller must expect a reconcile at any moment.
+// hurry immediately queues those planned runs that are due after the given time, or all of them for
+// the zero time. That is legitimate, because a controller must expect a reconcile at any moment.
 func (m *observedManager) hurry(planned []plannedRun, after time.Time) {
-	if len(planned) == 0 { // m is nil while a process starts
+	if len(planned) == 0 { // return before using m, which is nil while a process starts
 		return
 	}
+
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	for _, p := range planned {
 		var key reconcile.Request
 		var namespaced bool
-		if key.Namespace, key.Name, namespaced = strings.Cut(p.object, "/"); !namespaced {
+		key.Namespace, key.Name, namespaced = strings.Cut(p.object, "/")
+		if !namespaced {
 			key.Namespace, key.Name = "", p.object
 		}
+
 		for _, q := range m.queues[p.controller] {
 			if p.due.After(after) {
 				q.Add(key)

@@ -14,13 +14,14 @@ import (
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 )
 
-// naming knows the names that controllers make up, from a random text, a time or a hash.
+// naming recognizes object names that differ from run to run, because a controller builds them from
+// random text, a time or a hash.
 type naming struct {
-	patterns map[string][]string // by resource, such as "backup-*"
-	fixed    map[string]bool     // resource and name of objects that two runs had
+	patterns map[string][]string // patterns such as "backup-*", by resource, longest first
+	fixed    map[string]bool     // "resource name" for each name that two runs had in common
 }
 
-// learn finds the patterns of the names that only one of two runs has.
+// learn compares the objects of two runs, and derives patterns from the names that differ.
 func (n *naming) learn(a, b listing) {
 	for resource := range b {
 		first, second := n.plainNames(a, resource), n.plainNames(b, resource)
@@ -29,6 +30,8 @@ func (n *naming) learn(a, b listing) {
 				n.fixed[resource+" "+name] = true
 			}
 		}
+
+		// Pair each remaining name with the name in the other run that gives the longest pattern.
 		isFixed := func(name string) bool { return n.fixed[resource+" "+name] }
 		second = slices.DeleteFunc(second, isFixed)
 		for _, name := range slices.DeleteFunc(first, isFixed) {
@@ -46,7 +49,7 @@ func (n *naming) learn(a, b listing) {
 	}
 }
 
-// plainNames returns the names of a resource, without the random parts that are known.
+// plainNames returns the names of a resource's objects, with * for the parts known to be random.
 func (n *naming) plainNames(l listing, resource string) (names []string) {
 	aliases := n.aliases(l)
 	for _, object := range l[resource] {
@@ -55,12 +58,14 @@ func (n *naming) plainNames(l listing, resource string) (names []string) {
 	return names
 }
 
-// commonPattern returns a name with * for each part in which two differ, or "" if they have different shapes.
+// commonPattern splits a and b at dashes, and replaces the parts that differ by *. For example,
+// "db-x7" and "db-k2" give "db-*". It returns "" if the numbers of parts differ.
 func commonPattern(a, b string) string {
 	parts, others := strings.Split(a, "-"), strings.Split(b, "-")
 	if len(parts) != len(others) {
 		return ""
 	}
+
 	for i := range parts {
 		if parts[i] != others[i] {
 			parts[i] = "*"
@@ -76,10 +81,13 @@ const maxPrefix = 58
 func (n *naming) stable(resource string, object *unstructured.Unstructured) string {
 	name, prefix := object.GetName(), object.GetGenerateName()
 	prefix = prefix[:min(len(prefix), maxPrefix)]
-	// The pods of a StatefulSet have a generateName too, but end with their number.
+
+	// The server appends five random characters. Check the length, because the pods of a
+	// StatefulSet also have a generateName, but end with their ordinal.
 	if prefix != "" && strings.HasPrefix(name, prefix) && len(name) == len(prefix)+5 {
 		name = prefix + "*"
 	}
+
 	for _, p := range n.patterns[resource] {
 		if !n.fixed[resource+" "+name] && commonPattern(p, name) == p {
 			return p
@@ -88,27 +96,30 @@ func (n *naming) stable(resource string, object *unstructured.Unstructured) stri
 	return name
 }
 
-// aliases say what random names, UIDs and addresses stand for.
+// aliases maps random names, UIDs and IP addresses to placeholders that are the same in every run.
 type aliases struct {
 	names     *strings.Replacer
 	addresses map[string]string
 }
 
+// aliases returns the aliases for all objects in l.
 func (n *naming) aliases(l listing) aliases {
 	names, addresses := map[string]string{}, map[string]string{}
 	for resource, object := range l.all() {
-		stable := n.stable(resource, object)
-		if stable != object.GetName() {
-			names[object.GetName()] = stable
+		stableName := n.stable(resource, object)
+		if stableName != object.GetName() {
+			names[object.GetName()] = stableName
 		}
-		key := keyOf(resource, object.GetNamespace(), stable)
+		key := keyOf(resource, object.GetNamespace(), stableName)
 		names[string(object.GetUID())] = "<UID of " + key + ">"
 		addresses[addressOf(resource, object)] = "<address of " + key + ">"
 	}
-	delete(names, "")
+
+	delete(names, "") // an empty UID would match everywhere
 	return aliases{replacerOf(names), addresses}
 }
 
+// replacerOf returns a Replacer from the keys of names to their values that prefers longer keys.
 func replacerOf(names map[string]string) *strings.Replacer {
 	var pairs []string
 	for _, name := range slices.SortedFunc(maps.Keys(names), longestFirst) {
@@ -121,9 +132,12 @@ func longestFirst(a, b string) int { return cmp.Or(len(b)-len(a), cmp.Compare(a,
 
 var addressPattern = regexp.MustCompile(`\b\d+\.\d+\.\d+\.\d+\b`)
 
+// replace substitutes the placeholders for all random names, UIDs and addresses in text.
 func (a aliases) replace(text string) string {
 	text = addressPattern.ReplaceAllStringFunc(text, func(ip string) string { return cmp.Or(a.addresses[ip], ip) })
-	for range 3 { // a name can be made of another one, which is made of a third
+
+	// Repeat, because a generated name can contain another one, which can contain a third.
+	for range 3 {
 		text = a.names.Replace(text)
 	}
 	return text
@@ -140,16 +154,20 @@ func addressOf(resource string, object *unstructured.Unstructured) (address stri
 	return address
 }
 
+// keyOf returns the key of an object in states and reports, such as "pods default/web".
 func keyOf(resource, namespace, name string) string {
 	return resource + " " + strings.TrimPrefix(namespace+"/"+name, "/")
 }
 
-// mentioned returns the resources whose UIDs, generated names or addresses are in the objects of the given ones.
-func (l listing) mentioned(by []string) (resources []string) {
-	text := fmt.Sprint(l.only(by))
-	in := func(part string) bool { return part != "" && strings.Contains(text, part) }
+// mentioned returns the resources of the objects whose UID, generated name or address occurs in an
+// object of the resources in referrers. The result may contain duplicates.
+func (l listing) mentioned(referrers []string) (resources []string) {
+	text := fmt.Sprint(l.only(referrers))
+	occurs := func(part string) bool { return part != "" && strings.Contains(text, part) }
+
 	for resource, object := range l.all() {
-		if in(string(object.GetUID())) || in(addressOf(resource, object)) || object.GetGenerateName() != "" && in(object.GetName()) {
+		if occurs(string(object.GetUID())) || occurs(addressOf(resource, object)) ||
+			object.GetGenerateName() != "" && occurs(object.GetName()) {
 			resources = append(resources, resource)
 		}
 	}

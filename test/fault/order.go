@@ -16,19 +16,23 @@ import (
 	"k8s.io/apimachinery/pkg/types"
 )
 
-// repetitions is how often each object is reconciled again. Go iterates over a map of two in the same order seven times of eight,
-// which is then missed in one step of 5,000.
+// repetitions is how often orderPlan reconciles each object after a step. Go iterates over a map
+// with two entries in the same order seven times out of eight. With 64 repetitions, the chance of
+// never seeing the other order is about 1 in 5,000.
 const repetitions = 64
 
-// orderPlan reconciles all objects again and again after each step. It finds lists that are built from a map.
+// orderPlan reconciles all objects repeatedly after each step. It finds lists whose order is
+// unstable, usually because they are built from a Go map.
 var orderPlan = plan{repeated, controllers}
 
 const reorderedRule = "has changed its order"
 
-// onlyOrder makes orderPlan impossible after any other problem: so many reconciles at once may exhaust a fake, or a limit of retries.
+// onlyOrder filters the result of orderPlan: any problem other than a reordered list becomes
+// errNotApplicable. Such a problem need not be a bug, because so many reconciles may exhaust a fake
+// or a retry limit.
 func onlyOrder(err error) error {
-	wrong, isProblem := errors.AsType[*problem](err)
-	if isProblem && !slices.ContainsFunc(wrong.changes, func(c change) bool { return c.broken == reorderedRule }) {
+	prob, isProblem := errors.AsType[*problem](err)
+	if isProblem && !slices.ContainsFunc(prob.changes, func(c change) bool { return c.broken == reorderedRule }) {
 		return errNotApplicable
 	}
 	return err
@@ -42,53 +46,63 @@ func (r *run) writeLimit() int {
 	return r.maxWrites
 }
 
-// checkOrder is the fault of orderPlan after a step. It is a problem if a write changes the order of a list.
+// checkOrder carries out orderPlan after a step. It returns a problem if one of the extra
+// reconciles changes the order of a list.
 func (r *run) checkOrder(ctx context.Context, step int) error {
-	if step == len(r.scenario.Steps) { // until then, a difference does not end the run
+	// Mark the fault as injected only in the last step. From then on, any difference in the objects
+	// ends the run, which would leave later steps unchecked.
+	if step == len(r.scenario.Steps) {
 		r.traffic.meet(step)
 	}
-	stored := map[types.UID]map[string]any{}
+
+	oldObjects := map[types.UID]map[string]any{}
 	for _, objects := range r.listings[step] {
 		for _, object := range objects {
-			stored[object.GetUID()] = object.Object
+			oldObjects[object.GetUID()] = object.Object
 		}
 	}
-	sent := r.traffic.count()
+
+	requestsBefore := r.traffic.count()
 	r.process.manager.Load().repeat(ctx, time.Now().Add(r.timing.patience))
 	_, err := r.pause(ctx)
 	if err != nil {
 		return err
 	}
-	writes := r.traffic.changesSince(sent)
+
+	writes := r.traffic.changesSince(requestsBefore)
 	for _, write := range writes {
 		var object unstructured.Unstructured
 		if object.UnmarshalJSON(write.result) != nil {
 			continue
 		}
-		delete(object.Object, "status") // its order restarts no pod
+		delete(object.Object, "status") // reordering a list in the status restarts no pod
+
 		key := keyOf(write.resource, object.GetNamespace(), object.GetName())
-		for _, field := range reordered("", stored[object.GetUID()], object.Object) {
+		for _, field := range reordered("", oldObjects[object.GetUID()], object.Object) {
 			if c := (change{place: place{key, field}, broken: reorderedRule}); !r.expected.excluded(c.place) {
 				text := "after step %d, a reconcile without a cause reorders a list; if you build it from a Go map, sort it:\n%s"
 				return &problem{fmt.Sprintf(text, step, list([]change{c})), []change{c}}
 			}
 		}
 	}
+
 	return r.hintAtUnfinished(ctx, step, writes)
 }
 
-// repeat has each known object reconciled repetitions times, or as often as fits before the deadline.
+// repeat reconciles each known object repetitions times, or until the deadline.
 func (m *observedManager) repeat(ctx context.Context, deadline time.Time) {
-	a, _ := m.activity(time.Time{}) // the wait that follows reports the error
+	a, _ := m.activity(time.Time{}) // the caller's next pause reports any error
 	for range repetitions {
 		m.hurry(a.known, time.Time{})
-		for m.hasQueued() { // a queue merges equal keys
+
+		// Let the queues drain, or they would merge the next round with this one.
+		for m.hasQueued() {
 			if ctx.Err() != nil || time.Now().After(deadline) {
 				return
 			}
 			time.Sleep(time.Millisecond)
 		}
-		time.Sleep(2 * time.Millisecond) // for the reconcile that has just begun
+		time.Sleep(2 * time.Millisecond) // give the last reconcile time to run
 	}
 }
 
@@ -103,7 +117,7 @@ func (m *observedManager) hasQueued() bool {
 	return false
 }
 
-// changesSince returns the writes that have changed an object, apart from the first requests.
+// changesSince returns the writes that changed an object, starting at the request with index first.
 func (t *traffic) changesSince(first int) (writes []request) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -115,7 +129,8 @@ func (t *traffic) changesSince(first int) (writes []request) {
 	return writes
 }
 
-// reordered returns the lists in two JSON values that have the same items in another order.
+// reordered compares two decoded JSON values at path. It returns the paths of the lists that have
+// the same items in a different order.
 func reordered(path string, before, after any) (fields []string) {
 	switch after := after.(type) {
 	case map[string]any:
@@ -125,6 +140,7 @@ func reordered(path string, before, after any) (fields []string) {
 				fields = append(fields, reordered(path+"."+name, before[name], after[name])...)
 			}
 		}
+
 	case []any:
 		before, _ := before.([]any)
 		if len(before) != len(after) || reflect.DeepEqual(before, after) {
@@ -133,6 +149,8 @@ func reordered(path string, before, after any) (fields []string) {
 		if slices.Equal(sortedItems(before), sortedItems(after)) {
 			return []string{path}
 		}
+
+		// The items themselves differ, perhaps by a reordered list inside them.
 		for i, item := range after {
 			var name any = i
 			if named, _ := item.(map[string]any); named["name"] != nil {
@@ -146,7 +164,7 @@ func reordered(path string, before, after any) (fields []string) {
 
 func sortedItems(items []any) (texts []string) {
 	for _, item := range items {
-		texts = append(texts, fmt.Sprint(item)) // it sorts the keys of maps
+		texts = append(texts, fmt.Sprint(item)) // deterministic, because fmt sorts map keys
 	}
 	slices.Sort(texts)
 	return texts

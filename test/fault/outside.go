@@ -16,12 +16,14 @@ import (
 	"github.com/wherry-dev/wherry/manager"
 )
 
-// Transport makes the HTTP requests to a system outside the cluster places for faults. Call it in Setup, with the manager that
-// Setup gets, and give the result to the client of that system. next sends the requests; nil means http.DefaultTransport.
+// Transport lets Explore inject faults into the HTTP requests to a system outside the cluster. Call
+// it in Setup, with the manager that Setup gets, and give the result to the client of that system.
+// next sends the requests; nil means http.DefaultTransport.
 //
-// Plans know a request by its method and path. A part of the path that has a digit, other than a version, counts as an ID
-// and is written as *. Answers are read
-// whole, so leave the transport out of a client that streams.
+// Plans identify a request by its method and path. A path segment that contains a digit counts as
+// an ID and is written as *, unless it is a version such as v1.
+//
+// The transport reads each response to its end, so do not use it for a client that streams.
 func Transport(mgr manager.Manager, next http.RoundTripper) http.RoundTripper {
 	if next == nil {
 		next = http.DefaultTransport
@@ -29,24 +31,26 @@ func Transport(mgr manager.Manager, next http.RoundTripper) http.RoundTripper {
 	return &outsideTransport{mgr, next}
 }
 
-// Call is Transport for a client that does not use HTTP. It calls do, unless the plan has a fault there. name is how plans know
-// the call, such as "CreateBucket", and must be the same in each run.
+// Call is like [Transport], for a client that does not use HTTP. It calls do, unless the plan's
+// fault prevents that. name identifies the call in plans, such as "CreateBucket", and must be the
+// same in each run.
 //
-// do must use the context that it gets, and must not change variables of the caller: a call that arrives late runs after Call has
-// returned a timeout.
+// do must use the context that it gets, and must not change variables of the caller. To simulate a
+// call that arrives late, Explore runs do after Call has returned a timeout.
 func Call[T any](ctx context.Context, mgr manager.Manager, name string, do func(context.Context) (T, error)) (T, error) {
-	var result, none T
-	c := call{name: name, late: func(ctx context.Context) { _, _ = do(ctx) }}
+	var result, zero T
+	c := call{name: name, sendLate: func(ctx context.Context) { _, _ = do(ctx) }}
 	c.send = func() (answer, content string, err error) {
 		result, err = do(ctx)
 		return "ok", "", err
 	}
+
 	status, err := c.make(ctx, mgr)
 	if status != 0 {
-		return none, fmt.Errorf("%s%s", errorMark, http.StatusText(status))
+		return zero, fmt.Errorf("%s%s", errorMark, http.StatusText(status))
 	}
 	if isFault(err) {
-		return none, err
+		return zero, err
 	}
 	return result, err
 }
@@ -58,25 +62,30 @@ type outsideTransport struct {
 
 // RoundTrip implements http.RoundTripper.
 func (t *outsideTransport) RoundTrip(req *http.Request) (*http.Response, error) {
-	sent, err := readAndClose(req.Body)
+	requestBody, err := readAndClose(req.Body)
 	if err != nil {
 		return nil, err
 	}
+
 	var res *http.Response
 	c := call{name: req.Method + " " + withoutIDs(req.URL.Path), kind: writingRequest}
 	if req.Method == "" || req.Method == http.MethodGet || req.Method == http.MethodHead {
 		c.kind = readingRequest
 	}
 	c.send = func() (answer, content string, err error) {
-		var received []byte
-		res, received, err = t.exchange(req.Context(), req, sent)
+		var responseBody []byte
+		res, responseBody, err = t.exchange(req.Context(), req, requestBody)
 		if err != nil {
 			return "", "", err
 		}
-		return fmt.Sprint(res.StatusCode), fmt.Sprintf("%s %s", sent, received), nil
+		return fmt.Sprint(res.StatusCode), fmt.Sprintf("%s %s", requestBody, responseBody), nil
 	}
-	unshared := req.Clone(req.Context())                                             // the caller may use req again
-	c.late = func(ctx context.Context) { _, _, _ = t.exchange(ctx, unshared, sent) } // nobody waits for the answer
+
+	// A late call needs its own copy of the request, because the caller may have reused req by
+	// then. Nobody waits for its response.
+	lateReq := req.Clone(req.Context())
+	c.sendLate = func(ctx context.Context) { _, _, _ = t.exchange(ctx, lateReq, requestBody) }
+
 	status, err := c.make(req.Context(), t.mgr)
 	switch {
 	case err != nil:
@@ -87,23 +96,26 @@ func (t *outsideTransport) RoundTrip(req *http.Request) (*http.Response, error) 
 	return res, nil
 }
 
-// exchange sends a request with a body, and returns the answer with a copy of its body.
+// exchange sends a copy of req with the given body. It returns the response and the content of its
+// body, which can also still be read from the response.
 func (t *outsideTransport) exchange(ctx context.Context, req *http.Request, body []byte) (*http.Response, []byte, error) {
 	req = req.Clone(ctx)
 	req.Body = http.NoBody
 	if len(body) > 0 {
 		req.Body = io.NopCloser(bytes.NewReader(body))
 	}
+
 	res, err := t.next.RoundTrip(req)
 	if err != nil {
 		return nil, nil, err
 	}
-	received, err := readAndClose(res.Body)
+
+	responseBody, err := readAndClose(res.Body)
 	if err != nil {
 		return nil, nil, err
 	}
-	res.Body = io.NopCloser(bytes.NewReader(received))
-	return res, received, nil
+	res.Body = io.NopCloser(bytes.NewReader(responseBody))
+	return res, responseBody, nil
 }
 
 func readAndClose(body io.ReadCloser) ([]byte, error) {
@@ -114,26 +126,34 @@ func readAndClose(body io.ReadCloser) ([]byte, error) {
 	return content, errors.Join(err, body.Close())
 }
 
-// failureResponse has no Retry-After, which a server need not send, and for which a client would wait in real time.
+// failureResponse returns an injected error response. It omits the optional Retry-After header,
+// which would make the client wait in real time.
 func failureResponse(req *http.Request, status int) *http.Response {
 	body := fmt.Sprintf(`{"message":%q}`, errorMark+http.StatusText(status))
 	return &http.Response{
-		StatusCode: status, Status: fmt.Sprint(status, " ", http.StatusText(status)), Proto: "HTTP/1.1", ProtoMajor: 1, ProtoMinor: 1,
-		Header: http.Header{"Content-Type": {"application/json"}}, Body: io.NopCloser(strings.NewReader(body)),
-		ContentLength: int64(len(body)), Request: req,
+		StatusCode:    status,
+		Status:        fmt.Sprint(status, " ", http.StatusText(status)),
+		Proto:         "HTTP/1.1",
+		ProtoMajor:    1,
+		ProtoMinor:    1,
+		Header:        http.Header{"Content-Type": {"application/json"}},
+		Body:          io.NopCloser(strings.NewReader(body)),
+		ContentLength: int64(len(body)),
+		Request:       req,
 	}
 }
 
 var (
-	likeID      = regexp.MustCompile(`\d|^[A-Z]{16,}$`)
-	likeVersion = regexp.MustCompile(`^v\d{1,2}((alpha|beta)\d*)?$`)
+	idSegment      = regexp.MustCompile(`\d|^[A-Z]{16,}$`)
+	versionSegment = regexp.MustCompile(`^v\d{1,2}((alpha|beta)\d*)?$`)
 )
 
-// withoutIDs replaces the parts of a path that may differ between runs.
+// withoutIDs replaces the path segments that look like IDs by *, since they may differ between
+// runs.
 func withoutIDs(path string) string {
 	parts := strings.Split(strings.TrimPrefix(path, "/"), "/")
 	for i, part := range parts {
-		if likeID.MatchString(part) && !likeVersion.MatchString(part) {
+		if idSegment.MatchString(part) && !versionSegment.MatchString(part) {
 			parts[i] = "*"
 		}
 	}

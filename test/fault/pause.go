@@ -10,48 +10,60 @@ import (
 	"github.com/wherry-dev/wherry/test/internal/deadline"
 )
 
-// A pause ends when the controllers are idle. These are the limits for controllers that wait for what is held back.
+// Some faults hold back events or a call, and pause until the controllers are idle. Controllers
+// that wait for what is held back may never become idle, so the pause has limits.
 const (
-	// heldQuiet is how long nothing must have changed.
+	// heldQuiet is how long nothing must have changed for the controllers to count as idle.
 	heldQuiet = 100 * time.Millisecond
-	// maxHeldWrites is how often they may write meanwhile, beyond the writes of a run without a fault.
+
+	// maxHeldWrites ends the pause for a controller that keeps writing. It is allowed this many
+	// requests more than a whole run without a fault has.
 	maxHeldWrites = 20
-	// maxHeld is for one that waits inside its reconcile.
+
+	// maxHeld ends the pause for a controller that blocks inside its reconcile.
 	maxHeld = 10 * time.Second
-	// maxReaction is how long they get to write after an event. They may need what is held back for that.
+
+	// maxReaction is how long to wait for a write after an event. The write may never come, because
+	// it may depend on what is held back.
 	maxReaction = 2 * time.Second
 )
 
-// pause lets the controllers react while something is held back, and returns what they do in the end. It counts how often
-// they were seen idle, because on a busy machine time passes in which they do not get to run.
+// pause waits until the controllers are idle or a limit is reached, and returns their last
+// activity. They must be seen idle minLooks times in a row. Elapsed time alone is not enough,
+// because on a busy machine they may not have had a chance to run.
 func (r *run) pause(ctx context.Context) (activity, error) {
-	end, enough := time.Now().Add(deadline.Limit(maxHeld)), r.traffic.count()+r.usualWrites+maxHeldWrites
-	for looks, changed := 0, r.traffic.lastChange(); ; {
+	end, maxRequests := time.Now().Add(deadline.Limit(maxHeld)), r.traffic.count()+r.usualWrites+maxHeldWrites
+	idleChecks, changedAt := 0, r.traffic.lastChange()
+	for {
 		a, err := r.observe(ctx)
 		if err != nil {
 			return a, err
 		}
-		looks++
-		if last := r.traffic.lastChange(); a.busy != "" || last.After(changed) {
-			looks, changed = 0, last
+
+		idleChecks++
+		if last := r.traffic.lastChange(); a.busy != "" || last.After(changedAt) {
+			idleChecks, changedAt = 0, last
 		}
-		idle := looks >= minLooks && r.traffic.quietFor() >= heldQuiet
-		if idle || r.traffic.count() > enough || time.Now().After(end) {
+
+		idle := idleChecks >= minLooks && r.traffic.quietFor() >= heldQuiet
+		if idle || r.traffic.count() > maxRequests || time.Now().After(end) {
 			return a, nil
 		}
 	}
 }
 
-// awaitEvents waits for the events of a step that are not held back, and then for a write. Before that, the controllers may only
-// seem idle. sent is the number of their requests before the step.
-func (r *run) awaitEvents(ctx context.Context, step int, held string, sent int) error {
+// awaitEvents waits until the controllers have received the events of a step, except those of
+// heldResource, and have reacted with a request. Until then they would only seem to be idle.
+// requestsBefore is the number of their requests before the step.
+func (r *run) awaitEvents(ctx context.Context, step int, heldResource string, requestsBefore int) error {
 	for resource := range r.steps.written[step] {
-		if resource == held || !r.usualEvents[step][resource] {
+		if resource == heldResource || !r.usualEvents[step][resource] {
 			continue
 		}
+
 		err := r.observeUntil(ctx, maxHeld, func() bool { return r.traffic.hasEvents(step, resource) })
 		if err == nil {
-			err = r.observeUntil(ctx, maxReaction, func() bool { return r.traffic.count() > sent })
+			err = r.observeUntil(ctx, maxReaction, func() bool { return r.traffic.count() > requestsBefore })
 		}
 		if err != nil {
 			return err
@@ -60,9 +72,10 @@ func (r *run) awaitEvents(ctx context.Context, step int, held string, sent int) 
 	return nil
 }
 
-// observeUntil returns when done is true, or after the limit.
+// observeUntil observes the controllers until done returns true. Reaching limit is not an error.
 func (r *run) observeUntil(ctx context.Context, limit time.Duration, done func() bool) error {
-	for end := time.Now().Add(deadline.Limit(limit)); !done() && time.Now().Before(end); {
+	end := time.Now().Add(deadline.Limit(limit))
+	for !done() && time.Now().Before(end) {
 		_, err := r.observe(ctx)
 		if err != nil {
 			return err
@@ -71,7 +84,7 @@ func (r *run) observeUntil(ctx context.Context, limit time.Duration, done func()
 	return nil
 }
 
-// hasEvents reports whether events of a resource have come since a step began.
+// hasEvents reports whether events of resource arrived during step or during the current step.
 func (t *traffic) hasEvents(step int, resource string) bool {
 	t.mu.Lock()
 	defer t.mu.Unlock()

@@ -8,14 +8,14 @@ import (
 	"time"
 )
 
-// progressEvery is the time between two lines about the progress.
+// progressEvery is the minimum interval between two progress messages.
 const progressEvery = 10 * time.Second
 
-// progress tells how far an exploration is.
+// progress prints how many plans an exploration has tried, and estimates the remaining time.
 type progress struct {
-	say         func(line string)
-	total       int
-	began, last time.Time
+	say                  func(line string)
+	total                int // the number of plans to try
+	startedAt, printedAt time.Time
 }
 
 func newProgress(say func(string), total int) *progress {
@@ -23,12 +23,13 @@ func newProgress(say func(string), total int) *progress {
 	return &progress{say, total, time.Now(), time.Now()}
 }
 
-// tried is called after each plan.
+// tried is called after each plan. It prints a message unless one was printed recently.
 func (p *progress) tried(r *report) {
-	if time.Since(p.last) < progressEvery {
+	if time.Since(p.printedAt) < progressEvery {
 		return
 	}
-	p.last = time.Now()
-	left := time.Since(p.began) / time.Duration(r.plans) * time.Duration(p.total-r.plans)
-	p.say(fmt.Sprintf("%d of %d plans, %d problems, about %s left", r.plans, p.total, len(r.findings), left.Round(time.Second)))
+	p.printedAt = time.Now()
+
+	remaining := time.Since(p.startedAt) / time.Duration(r.plans) * time.Duration(p.total-r.plans)
+	p.say(fmt.Sprintf("%d of %d plans, %d problems, about %s left", r.plans, p.total, len(r.findings), remaining.Round(time.Second)))
 }

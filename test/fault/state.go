@@ -15,13 +15,15 @@ import (
 	"time"
 )
 
-// state is a listing in the form in which runs are compared. Its keys are such as "pods default/web". One with a generated name,
-// such as "pods default/web-*", can have several objects.
+// A state holds objects in the normalized form in which runs are compared. Its keys look like "pods
+// default/web". A key with a generated name, such as "pods default/web-*", can have several
+// objects.
 type state map[string][]fields
 
 // fields are the values of an object by path, such as ".spec.ports[http].port".
 type fields map[string]value
 
+// A value is the content of a scalar field, both as it is and normalized.
 type value struct {
 	raw   string
 	plain string // with times, UIDs, generated names and addresses replaced
@@ -47,7 +49,8 @@ func (s state) at(p place) value {
 	return s[p.object][0][p.field]
 }
 
-// state returns the objects of some resources. The others in l only explain names.
+// state normalizes the objects of the given resources. The other objects in l serve only to
+// recognize their names, UIDs and addresses.
 func (n *naming) state(l listing, resources []string) state {
 	s, aliases := state{}, n.aliases(l)
 	for resource, object := range l.only(resources).all() {
@@ -66,35 +69,49 @@ const (
 )
 
 var (
-	// bookkeeping says how often an object was written, or is in its key.
+	// bookkeeping matches the fields that are left out, because they only show when and how often
+	// an object was written, or repeat its key.
 	bookkeeping = regexp.MustCompile(`^\.(apiVersion|kind|metadata\.(creationTimestamp|generation|managedFields|name|resourceVersion|` +
 		`annotations\.(deployment\.kubernetes\.io/revision|deprecated\.daemonset\.template\.generation)))$`)
-	// assigned is what the cluster chooses anew for an object that is created again.
+
+	// assigned matches the fields that the cluster chooses anew when an object is recreated.
 	assigned = regexp.MustCompile(`^(pods\.(spec\.nodeName|status\.(hostIP|podIP|.*containerID))|services\.status\.loadBalancer|` +
 		`persistentvolumeclaims\..*/selected-node)`)
+
+	// tokenVolume matches the random name of a pod's service account token volume.
 	tokenVolume = regexp.MustCompile(`kube-api-access-\w{5}`)
 
+	// timePattern matches a time of day, with an optional RFC 3339 or RFC 1123 date, zone and
+	// monotonic clock reading. It also matches compact timestamps such as 20240131T120000Z.
 	timePattern = regexp.MustCompile(`(\d{4}-\d\d-\d\d[T ]|\w{3}, \d\d \w{3} \d{4} |\b)\d\d:\d\d:\d\d(\.\d+)?(Z| ?[+-]\d\d:?\d\d)?( \w+ m=\+[\d.]+)?|` +
 		`\b20\d\d[01]\d[0-3]\d[T-]?[0-2]\d[0-5]\d[0-5]\dZ?\b`)
+
+	// unixPattern matches a Unix time in seconds, milliseconds, microseconds or nanoseconds.
 	unixPattern = regexp.MustCompile(`\b\d{10}(\d{3}){0,3}\b`)
+
+	// spanPattern matches a formatted time.Duration.
 	spanPattern = regexp.MustCompile(`\b(\d+h)?(\d+m)?\d+(\.\d+)?[nµm]?s\b`)
-	uidPattern  = regexp.MustCompile(`[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}`)
+
+	uidPattern = regexp.MustCompile(`[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}`)
 )
 
-// nearby is how far from today a number counts as a Unix time. It includes the end of a certificate for a year.
+// nearby is how close to the present a number must be to count as a Unix time. It is long enough to
+// cover the expiry of a one-year certificate.
 const nearby = 400 * 24 * time.Hour
 
-// flattener collects the fields of one object.
+// A flattener converts one object into a flat map from paths to values.
 type flattener struct {
 	aliases              aliases
 	resource, generation string
 	out                  fields
 }
 
+// add stores all scalars in content, the decoded JSON value at path, in f.out.
 func (f flattener) add(path string, content any) {
 	if bookkeeping.MatchString(path) {
 		return
 	}
+
 	switch v := content.(type) {
 	case nil:
 	case map[string]any:
@@ -105,8 +122,10 @@ func (f flattener) add(path string, content any) {
 	case []any:
 		f.addList(path, v)
 	default:
+		// Decode base64 fields, so that their content can be matched with other values.
 		raw := fmt.Sprint(v)
-		if f.resource == "secrets" && strings.HasPrefix(path, ".data.") || strings.HasPrefix(path, ".binaryData.") || strings.HasSuffix(path, ".caBundle") {
+		if f.resource == "secrets" && strings.HasPrefix(path, ".data.") ||
+			strings.HasPrefix(path, ".binaryData.") || strings.HasSuffix(path, ".caBundle") {
 			if decoded, err := base64.StdEncoding.DecodeString(raw); err == nil {
 				raw = string(decoded)
 			}
@@ -115,21 +134,25 @@ func (f flattener) add(path string, content any) {
 	}
 }
 
-// numbered makes a key unique.
+// numbered makes key unique by appending " (2)", " (3)" and so on if it has been seen before.
 func numbered(seen map[string]int, key string) string {
-	if seen[key]++; seen[key] > 1 {
+	seen[key]++
+	if seen[key] > 1 {
 		return fmt.Sprintf("%s (%d)", key, seen[key])
 	}
 	return key
 }
 
-// addList names the items by their keys or sorts them, because the order of most lists tells only what was written first.
+// addList adds the items of a list. The order of most lists shows only what was written first, so
+// items are sorted and, where possible, addressed by a key instead of an index. The few lists whose
+// order has a meaning keep it.
 func (f flattener) addList(path string, items []any) {
 	ordered := slices.Contains([]string{"args", "command", "initContainers"}, path[strings.LastIndex(path, ".")+1:])
 	if !ordered {
 		items = slices.Clone(items)
 		slices.SortStableFunc(items, func(a, b any) int { return cmp.Compare(f.itemKey(a), f.itemKey(b)) })
 	}
+
 	seen := map[string]int{}
 	for i, item := range items {
 		key := f.itemKey(item)
@@ -146,10 +169,13 @@ func (f flattener) itemKey(item any) string {
 	if !isMap {
 		return f.plain("", fmt.Sprint(item))
 	}
+
+	// Use the first identifying field, qualified by kind and namespace if the item has them.
 	var parts []string
 	for _, key := range []string{"kind", "namespace", "name", "type", "key", "port", "containerPort", "host", "ip"} {
 		if v, ok := object[key]; ok {
-			if parts = append(parts, fmt.Sprint(v)); key != "kind" && key != "namespace" {
+			parts = append(parts, fmt.Sprint(v))
+			if key != "kind" && key != "namespace" {
 				break
 			}
 		}
@@ -157,7 +183,8 @@ func (f flattener) itemKey(item any) string {
 	return f.plain("", strings.Join(parts, "/"))
 }
 
-// plain replaces what differs between two runs by nature.
+// plain normalizes text, the value at path, by putting placeholders in place of whatever differs
+// between two correct runs.
 func (f flattener) plain(path, text string) string {
 	switch {
 	case strings.HasSuffix(path, ".observedGeneration") && text == f.generation:
@@ -167,10 +194,12 @@ func (f flattener) plain(path, text string) string {
 	case assigned.MatchString(f.resource + path):
 		return "<chosen by the cluster>"
 	}
+
 	text = tokenVolume.ReplaceAllString(f.aliases.replace(text), "kube-api-access-*")
 	if !strings.ContainsAny(text, "0123456789") {
-		return text
+		return text // it cannot contain a time or a duration
 	}
+
 	if strings.HasPrefix(path, ".status.") {
 		text = spanPattern.ReplaceAllString(text, "<duration>")
 	}

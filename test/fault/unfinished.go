@@ -13,8 +13,12 @@ import (
 const unfinishedHint = "a reconcile without a cause changes %s; if the reconciler relies on its write of the status to be called again, " +
 	"go on in the same reconcile, or remove IgnoreOwnStatus or the predicate that drops this event"
 
-// hintAtUnfinished adds a hint for each status that the repeated reconciles after a step have changed, with these writes. In a cluster
-// those reconciles may never come. It is no problem, because so many of them may also exhaust a fake, or a limit of retries.
+// hintAtUnfinished adds a hint for each object whose status was changed by the extra reconciles of
+// orderPlan after a step. writes are the writes of those reconciles.
+//
+// Such a change suggests that the reconciler stopped halfway, and relies on a reconcile that may
+// never come in a cluster. It does not fail the test, because so many reconciles may also have
+// exhausted a fake or a retry limit.
 func (r *run) hintAtUnfinished(ctx context.Context, step int, writes []request) error {
 	var resources []string
 	for _, write := range writes {
@@ -25,25 +29,30 @@ func (r *run) hintAtUnfinished(ctx context.Context, step int, writes []request) 
 	if len(resources) == 0 {
 		return nil
 	}
-	now, err := r.objects.read(ctx, r.listed())
+
+	current, err := r.objects.read(ctx, r.listed())
 	if err != nil {
 		return err
 	}
-	changes := compare(r.expected.state(r.listings[step], resources), r.expected.state(now, resources))
+	changes := compare(r.expected.state(r.listings[step], resources), r.expected.state(current, resources))
 	changes = slices.DeleteFunc(changes, func(c change) bool {
 		return !c.inStatus() || r.expected.restless[c.place] || r.expected.excluded(c.place)
 	})
+
 	for _, p := range tellingPlaces(changes) {
 		r.report.addHints([]string{fmt.Sprintf(unfinishedHint, p)})
 	}
 	return nil
 }
 
-// tellingPlaces returns one changed field for each object: its phase, or else another field, or else a condition.
+// tellingPlaces returns the most informative changed field of each object. It prefers the phase,
+// then any field outside the conditions, and then a condition.
 func tellingPlaces(changes []change) map[string]place {
+	// The rank is the index of the first expression that is true. Lower is better.
 	rank := func(p place) int {
 		return slices.Index([]bool{p.field == ".status.phase", !strings.HasPrefix(p.field, ".status.conditions["), true}, true)
 	}
+
 	places := map[string]place{}
 	for _, c := range changes {
 		if best, found := places[c.object]; !found || rank(c.place) < rank(best) {
