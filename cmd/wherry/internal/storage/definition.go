@@ -19,7 +19,7 @@ import (
 
 var definitions = schema.GroupVersionResource{Group: "apiextensions.k8s.io", Version: "v1", Resource: "customresourcedefinitions"}
 
-// definition is what a migration reads of a CustomResourceDefinition.
+// A definition holds the fields of a CustomResourceDefinition that a migration needs.
 type definition struct {
 	metav1.ObjectMeta `json:"metadata"`
 	Spec              struct {
@@ -35,7 +35,8 @@ type definition struct {
 
 type definitionStatus struct {
 	StoredVersions []string `json:"storedVersions"`
-	// Conditions are written back, so they keep the fields of newer API servers.
+
+	// Conditions are untyped so that writing them back preserves fields of newer API servers.
 	Conditions []map[string]any `json:"conditions"`
 }
 
@@ -63,12 +64,13 @@ func (d *definition) servedVersions() []string {
 	return d.versionsWith(func(v definedVersion) bool { return v.Served })
 }
 
-// storageVersion returns the one version that the API server requires to be stored.
+// storageVersion returns the storage version. The API server ensures that there is exactly one.
 func (d *definition) storageVersion() string {
 	return d.versionsWith(func(v definedVersion) bool { return v.Storage })[0]
 }
 
-// isOld reports whether a version is gone or on its way out.
+// isOld reports whether version has been removed from the CRD or is being phased out. Any version
+// but the storage version is old if it is not served, is deprecated, or is in storedVersions.
 func (d *definition) isOld(version string) bool {
 	current := d.versionsWith(func(v definedVersion) bool {
 		return v.Storage || v.Served && !v.Deprecated && !slices.Contains(d.Status.StoredVersions, v.Name)
@@ -96,33 +98,37 @@ func (m *migration) readDefinition(ctx context.Context) (*definition, error) {
 	if err != nil {
 		return nil, fmt.Errorf("read the CRD %s: %w", m.CRD, err)
 	}
+
 	var d definition
 	return &d, runtime.DefaultUnstructuredConverter.FromUnstructured(obj.Object, &d)
 }
 
-// setStoredVersions records that only the storage version is stored. It refuses if the spec of the CRD has changed since the start:
-// even if the storage version is the same now, it may have been another in between.
+// setStoredVersions reduces status.storedVersions to the storage version. It fails if the CRD's
+// spec has changed since the migration began: even if the storage version is the same now, objects
+// may have been stored in another one in between.
 func (m *migration) setStoredVersions(ctx context.Context) error {
-	return m.editStatus(ctx, func(now *definition) error {
-		if now.UID != m.crd.UID || now.Generation != m.crd.Generation {
+	return m.editStatus(ctx, func(crd *definition) error {
+		if crd.UID != m.crd.UID || crd.Generation != m.crd.Generation {
 			return fmt.Errorf("the CRD %s was changed during the migration, so storedVersions stays: run the command again", m.CRD)
 		}
-		now.Status.StoredVersions = []string{now.storageVersion()}
+		crd.Status.StoredVersions = []string{crd.storageVersion()}
 		return nil
 	})
 }
 
-// editStatus changes the status of the newest CRD. If someone else writes in between, it begins again.
+// editStatus reads the CRD, calls edit on it and writes its status back. It retries on a conflict.
 func (m *migration) editStatus(ctx context.Context, edit func(*definition) error) error {
 	return retry.RetryOnConflict(retry.DefaultBackoff, func() error {
-		now, err := m.readDefinition(ctx)
+		crd, err := m.readDefinition(ctx)
 		if err != nil {
 			return err
 		}
-		if err := edit(now); err != nil {
+		if err := edit(crd); err != nil {
 			return err
 		}
-		patch, err := json.Marshal(map[string]any{"metadata": changes{ResourceVersion: now.ResourceVersion}, "status": now.Status})
+
+		// The resourceVersion makes the patch fail if the CRD has changed since the read.
+		patch, err := json.Marshal(map[string]any{"metadata": changes{ResourceVersion: crd.ResourceVersion}, "status": crd.Status})
 		if err != nil {
 			return err
 		}

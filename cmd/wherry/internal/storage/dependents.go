@@ -16,15 +16,19 @@ import (
 	"k8s.io/apimachinery/pkg/runtime/schema"
 )
 
-// rewriteDependents puts the storage version into owner references that name an old one. The garbage collector looks an owner up in the
-// version of the reference, so it would never delete such a dependent. Resources that cannot be listed are reported, and are no failure:
-// most clusters have one that is down or forbidden.
+// rewriteDependents updates all owner references that name an old version of the CRD to the storage
+// version. The garbage collector looks up an owner in the version that the reference names, so once
+// that version is removed, it would never delete the dependent.
+//
+// A resource that cannot be listed causes only a warning, because most clusters have one that is
+// unavailable or forbidden.
 func rewriteDependents(ctx context.Context, m *migration) error {
 	m.say("Looking for owner references to an old version, in all resources.")
 	resources, unchecked, err := discover(ctx, m)
 	if err != nil {
 		return err
 	}
+
 	p := &pass{migration: m, edit: m.crd.moveOwnerReferences}
 	for _, resource := range resources {
 		err := m.eachObject(ctx, resource, func(obj *metav1.PartialObjectMetadata) error { return p.patch(ctx, resource, obj) })
@@ -35,13 +39,17 @@ func rewriteDependents(ctx context.Context, m *migration) error {
 			unchecked = append(unchecked, err.Error())
 		}
 	}
+
 	m.say("Objects whose owner references named an old version: %d.", p.written)
 	if len(unchecked) > 0 {
-		m.say("Warning: some resources were not checked. If a %s owns objects there, they may outlive it.\n  %s", m.crd.Spec.Names.Kind, strings.Join(unchecked, "\n  "))
+		m.say("Warning: some resources were not checked. If a %s owns objects there, they may outlive it.\n  %s",
+			m.crd.Spec.Names.Kind, strings.Join(unchecked, "\n  "))
 	}
 	return p.outcome(nil)
 }
 
+// moveOwnerReferences returns the changes that update the owner references of obj to the storage
+// version, and whether any reference needs that.
 func (d *definition) moveOwnerReferences(obj *metav1.PartialObjectMetadata) (changes, bool) {
 	owners := slices.Clone(obj.OwnerReferences)
 	moved := false
@@ -53,20 +61,25 @@ func (d *definition) moveOwnerReferences(obj *metav1.PartialObjectMetadata) (cha
 	return changes{ResourceVersion: obj.ResourceVersion, OwnerReferences: owners}, moved
 }
 
-// discover returns one version of each resource that can have dependents, and the errors of groups that did not answer.
-// client-go's discovery client would link the types of all API groups.
-func discover(ctx context.Context, m *migration) (resources []schema.GroupVersionResource, unanswered []string, err error) {
+// discover returns one version of each resource that can be listed and patched, and an error
+// message for each group version whose discovery failed.
+//
+// It avoids client-go's discovery client, which would link the types of all API groups into the
+// binary.
+func discover(ctx context.Context, m *migration) (resources []schema.GroupVersionResource, failures []string, err error) {
 	groups, err := get[metav1.APIGroupList](ctx, m, "/apis")
 	if err != nil {
 		return nil, nil, err
 	}
+
 	versions := []schema.GroupVersion{{Version: "v1"}}
 	for _, group := range groups.Groups {
 		for _, version := range group.Versions { // the preferred one is first
 			versions = append(versions, schema.GroupVersion{Group: group.Name, Version: version.Version})
 		}
 	}
-	// The garbage collector ignores events, of which there are many.
+
+	// Skip events by marking them as seen. There are many, and the garbage collector ignores them.
 	seen := map[schema.GroupResource]bool{{Resource: "events"}: true, {Group: "events.k8s.io", Resource: "events"}: true}
 	for _, version := range versions {
 		url := "/apis/" + version.String()
@@ -75,8 +88,9 @@ func discover(ctx context.Context, m *migration) (resources []schema.GroupVersio
 		}
 		list, err := get[metav1.APIResourceList](ctx, m, url)
 		if err != nil {
-			unanswered = append(unanswered, err.Error())
+			failures = append(failures, err.Error())
 		}
+
 		for _, r := range list.APIResources {
 			resource := version.WithResource(r.Name)
 			if slices.Contains(r.Verbs, "list") && slices.Contains(r.Verbs, "patch") && !seen[resource.GroupResource()] {
@@ -85,16 +99,17 @@ func discover(ctx context.Context, m *migration) (resources []schema.GroupVersio
 			}
 		}
 	}
-	return resources, unanswered, nil
+	return resources, failures, nil
 }
 
-func get[T any](ctx context.Context, m *migration, url string) (answer T, err error) {
-	text, err := m.raw.Get().AbsPath(url).SetHeader("Accept", "application/json").DoRaw(ctx)
+// get requests a path from the API server and decodes the JSON response.
+func get[T any](ctx context.Context, m *migration, url string) (result T, err error) {
+	body, err := m.raw.Get().AbsPath(url).SetHeader("Accept", "application/json").DoRaw(ctx)
 	if err == nil {
-		err = json.Unmarshal(text, &answer)
+		err = json.Unmarshal(body, &result)
 	}
 	if err != nil {
 		err = fmt.Errorf("get %s: %w", url, err)
 	}
-	return answer, err
+	return result, err
 }

@@ -22,19 +22,22 @@ import (
 )
 
 const (
-	// pollPeriod is the time between two looks at a StorageVersionMigration.
+	// pollPeriod is how often the status of a StorageVersionMigration is read.
 	pollPeriod = 250 * time.Millisecond
-	// cleanupLimit is the time to withdraw one.
+
+	// cleanupLimit is the timeout for cleaning up after a StorageVersionMigration.
 	cleanupLimit = 15 * time.Second
 )
 
-// migratorVersions are those of storagemigration.k8s.io with the same fields, newest first. The alpha version had others.
+// migratorVersions are the supported versions of storagemigration.k8s.io, newest first. The alpha
+// version is left out because its fields differ.
 var migratorVersions = []string{"v1", "v1beta1"}
 
-// A migrator is the part of a migration that Kubernetes' storage version migrator does.
+// A migrator delegates the rewriting of objects to Kubernetes' storage version migrator.
 type migrator struct{ *migration }
 
-// ask has Kubernetes' storage version migrator store the objects, and reports whether it did. If not, it prints the reason.
+// ask asks Kubernetes' migrator to rewrite all objects, and reports whether it succeeded. If not,
+// ask prints the reason, and the caller must rewrite the objects itself.
 func (m migrator) ask(ctx context.Context) bool {
 	err := m.request(ctx)
 	if err != nil && ctx.Err() == nil {
@@ -43,29 +46,36 @@ func (m migrator) ask(ctx context.Context) bool {
 	return err == nil
 }
 
+// request creates a StorageVersionMigration, waits for its result and deletes it again.
 func (m migrator) request(ctx context.Context) error {
-	// The migrator would wait in silence for objects that cannot be read.
+	// List the objects first. If they cannot be read, the migrator would wait without saying why.
 	count := 0
-	if err := m.eachObject(ctx, m.crd.resource(m.crd.storageVersion()), func(*metav1.PartialObjectMetadata) error { count++; return nil }); err != nil {
+	if err := m.eachObject(ctx, m.crd.resource(m.crd.storageVersion()), func(*metav1.PartialObjectMetadata) error {
+		count++
+		return nil
+	}); err != nil {
 		return err
 	}
 	if count == 0 {
 		return errors.New("there are no objects")
 	}
+
 	for _, version := range migratorVersions {
 		resource := schema.GroupVersionResource{Group: "storagemigration.k8s.io", Version: version, Resource: "storageversionmigrations"}
 		requests := m.objects.Resource(resource)
 		request, err := requests.Create(ctx, &unstructured.Unstructured{Object: map[string]any{
-			"apiVersion": resource.GroupVersion().String(), "kind": "StorageVersionMigration",
-			"metadata": map[string]any{"generateName": m.crd.Spec.Names.Plural + "-"},
-			"spec":     map[string]any{"resource": map[string]any{"group": m.crd.Spec.Group, "resource": m.crd.Spec.Names.Plural}},
+			"apiVersion": resource.GroupVersion().String(),
+			"kind":       "StorageVersionMigration",
+			"metadata":   map[string]any{"generateName": m.crd.Spec.Names.Plural + "-"},
+			"spec":       map[string]any{"resource": map[string]any{"group": m.crd.Spec.Group, "resource": m.crd.Spec.Names.Plural}},
 		}}, metav1.CreateOptions{FieldManager: fieldManager})
 		if apierrors.IsNotFound(err) {
-			continue
+			continue // the server does not serve this version of the API
 		}
 		if err != nil {
 			return err
 		}
+
 		m.say("Objects: %d. Waiting for Kubernetes' storage version migrator (StorageVersionMigration %s).", count, request.GetName())
 		err = m.await(ctx, requests, request.GetName())
 		m.withdraw(ctx, requests, request.GetName())
@@ -77,7 +87,9 @@ func (m migrator) request(ctx context.Context) error {
 // migratorStatus is the status of a StorageVersionMigration.
 type migratorStatus struct {
 	Conditions []metav1.Condition `json:"conditions"`
-	// ResourceVersion is the state that the migrator's cache must reach before it begins.
+
+	// ResourceVersion is the version that the migrator's cache must reach before it rewrites
+	// objects. It is empty until the migrator has picked up the request.
 	ResourceVersion string `json:"resourceVersion"`
 }
 
@@ -100,10 +112,12 @@ func readStatus(ctx context.Context, requests dynamic.ResourceInterface, name st
 	return request.Status, err
 }
 
-// await returns nil when a StorageVersionMigration has succeeded.
+// await polls a StorageVersionMigration until it has succeeded. It gives up after half of the
+// timeout, which leaves time to rewrite the objects without the migrator.
 func (m migrator) await(ctx context.Context, requests dynamic.ResourceInterface, name string) error {
 	woken := false
-	for start := time.Now(); time.Since(start) < m.Timeout/2; {
+	start := time.Now()
+	for time.Since(start) < m.Timeout/2 {
 		status, err := readStatus(ctx, requests, name)
 		switch {
 		case err != nil:
@@ -113,11 +127,13 @@ func (m migrator) await(ctx context.Context, requests dynamic.ResourceInterface,
 			return nil
 		case status.is("Failed"):
 			return fmt.Errorf("it failed: %s", status.message("Failed"))
-		case status.is("Running") && strings.Contains(status.message("Running"), "transient error"): // it would try for ever, and name no object
+		case status.is("Running") && strings.Contains(status.message("Running"), "transient error"):
+			// The migrator would retry for ever, without naming the object that fails.
 			return errors.New(status.message("Running"))
 		case status.ResourceVersion == "" && time.Since(start) > m.MigratorStart:
 			return fmt.Errorf("it has not begun after %v", m.MigratorStart)
 		case status.ResourceVersion != "" && !woken:
+			// The migrator has just picked up the request.
 			if err := m.keepStoredVersions(ctx); err != nil {
 				return err
 			}
@@ -126,6 +142,7 @@ func (m migrator) await(ctx context.Context, requests dynamic.ResourceInterface,
 			}
 			woken = true
 		}
+
 		m.progress("Still waiting for the migrator, after %v.", time.Since(start).Round(time.Second))
 		if err := sleep(ctx, pollPeriod); err != nil {
 			return err
@@ -134,41 +151,51 @@ func (m migrator) await(ctx context.Context, requests dynamic.ResourceInterface,
 	return fmt.Errorf("it has not finished after %v", m.Timeout/2)
 }
 
-// wake stores one object. The migrator waits until its cache has seen a newer state than that of its start. If no object
-// changes, that takes more than a minute.
+// wake sends empty patches until one object has changed. The migrator waits until its cache has
+// seen a newer resourceVersion than the one at its start, which takes more than a minute if no
+// object changes.
 func (m migrator) wake(ctx context.Context) error {
-	resource, written := m.crd.resource(m.crd.storageVersion()), errors.New("written")
+	resource, errWritten := m.crd.resource(m.crd.storageVersion()), errors.New("written")
 	err := m.eachObject(ctx, resource, func(obj *metav1.PartialObjectMetadata) error {
-		now, err := m.metadata.Resource(resource).Namespace(obj.Namespace).Patch(ctx, obj.Name, types.MergePatchType, []byte("{}"), patchOptions)
-		if apierrors.IsNotFound(err) || err == nil && now.ResourceVersion != obj.ResourceVersion {
-			return written
+		result, err := m.metadata.Resource(resource).Namespace(obj.Namespace).
+			Patch(ctx, obj.Name, types.MergePatchType, []byte("{}"), patchOptions)
+		if apierrors.IsNotFound(err) || err == nil && result.ResourceVersion != obj.ResourceVersion {
+			return errWritten // stop iterating: a write or a deletion has produced an event
 		}
 		return err
 	})
-	if errors.Is(err, written) {
+	if errors.Is(err, errWritten) {
 		return nil
 	}
 	return err
 }
 
-// keepStoredVersions takes status.storedVersions out of the migrator's hands, and puts back what it has removed there. The migrator of
-// Kubernetes 1.37 removes the old versions even if it has failed, but only while the CRD has the condition that it sets at its start.
+// keepStoredVersions stops the migrator from editing status.storedVersions, and restores any
+// versions that it has already removed.
+//
+// The migrator of Kubernetes 1.37 removes the old versions even if it has failed. It does so only
+// while the CRD has the StorageMigrating condition, so removing that condition prevents it.
 func (m migrator) keepStoredVersions(ctx context.Context) error {
-	return m.editStatus(ctx, func(now *definition) error {
-		now.Status.Conditions = slices.DeleteFunc(now.Status.Conditions, func(c map[string]any) bool { return c["type"] == "StorageMigrating" })
+	return m.editStatus(ctx, func(crd *definition) error {
+		crd.Status.Conditions = slices.DeleteFunc(crd.Status.Conditions, func(c map[string]any) bool {
+			return c["type"] == "StorageMigrating"
+		})
+
 		for _, version := range slices.Backward(m.crd.Status.StoredVersions) {
-			if slices.Contains(now.versions(), version) && !slices.Contains(now.Status.StoredVersions, version) {
-				now.Status.StoredVersions = slices.Insert(now.Status.StoredVersions, 0, version)
+			if slices.Contains(crd.versions(), version) && !slices.Contains(crd.Status.StoredVersions, version) {
+				crd.Status.StoredVersions = slices.Insert(crd.Status.StoredVersions, 0, version)
 			}
 		}
 		return nil
 	})
 }
 
-// withdraw deletes a StorageVersionMigration, also after Ctrl-C: an unfinished one would hold up later ones.
+// withdraw deletes a StorageVersionMigration and restores storedVersions. It does so even after
+// Ctrl-C, because an unfinished migration would block later ones.
 func (m migrator) withdraw(ctx context.Context, requests dynamic.ResourceInterface, name string) {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), cleanupLimit)
 	defer cancel()
+
 	if err := requests.Delete(ctx, name, metav1.DeleteOptions{}); err != nil && !apierrors.IsNotFound(err) {
 		m.say("Warning: delete the StorageVersionMigration %s yourself: %v.", name, err)
 	}

@@ -1,11 +1,14 @@
 // SPDX-FileCopyrightText: The Wherry Authors
 // SPDX-License-Identifier: Apache-2.0
 
-// Package storage has a cluster store all objects of a CRD in the CRD's storage version, so that older versions can be removed.
+// Package storage migrates all objects of a CRD to the CRD's storage version, so that older
+// versions can be removed.
 //
-// Kubernetes' storage version migrator does the work where it runs. Otherwise each object gets a patch that changes nothing, which makes
-// the API server store it again. Two more things name a version, and break when it is gone: the managed fields of the objects, and the
-// owner references of their dependents. Both are moved to the storage version too.
+// If the cluster runs Kubernetes' storage version migrator, that does the work. Otherwise each
+// object gets an empty patch, which makes the API server store it again.
+//
+// The managed fields of the objects and the owner references of their dependents also name a
+// version, and break when it is removed. Both are updated to the storage version too.
 package storage
 
 import (
@@ -23,11 +26,15 @@ import (
 )
 
 const (
-	// requestLimit is longer than the API server waits for a webhook.
+	// requestLimit is the timeout of one request. It is longer than the API server waits for a
+	// webhook.
 	requestLimit = time.Minute
-	// requestsPerSecond leaves room for others: each write also wakes the operator and its webhooks.
+
+	// requestsPerSecond limits the load on the cluster, where each write also wakes the operator
+	// and its webhooks.
 	requestsPerSecond = 100
-	// progressPeriod is the time between two lines of progress.
+
+	// progressPeriod is the minimum interval between two progress messages.
 	progressPeriod = 5 * time.Second
 )
 
@@ -41,7 +48,8 @@ type Options struct {
 	Timeout time.Duration
 	// Settle is how long API servers may take to notice a storage version that was just deployed.
 	Settle time.Duration
-	// MigratorStart is how long Kubernetes' migrator may take to begin. A server may have its API while nobody runs it.
+	// MigratorStart is how long Kubernetes' migrator may take to begin. A cluster may serve the
+	// migrator's API without running its controller.
 	MigratorStart time.Duration
 }
 
@@ -49,28 +57,32 @@ type Options struct {
 type Result struct {
 	// Kind is the kind of the objects.
 	Kind string
-	// Old are the versions that the CRD still has, and that were stored or are deprecated or not served.
+	// Old lists the versions that the CRD still has, but is phasing out: they were used for storage
+	// before, are deprecated, or are not served.
 	Old []string
 }
 
 // A migration is one run for one CRD.
 type migration struct {
 	Options
-	out      io.Writer
-	reported time.Time // when progress was last printed
-	host     string
-	raw      rest.Interface
-	objects  dynamic.Interface
-	metadata metadata.Interface
-	crd      *definition // as it was at the start
+	out       io.Writer
+	printedAt time.Time // when progress was last printed
+	host      string
+	raw       rest.Interface
+	objects   dynamic.Interface
+	metadata  metadata.Interface
+	crd       *definition // as it was at the start
 }
 
-// Migrate has all objects of a CRD stored in its storage version, and then removes the other versions from status.storedVersions.
-// It prints its progress to out. It can be repeated after a failure, and changes no spec or status of an object.
+// Migrate rewrites all objects of a CRD in its storage version, and then removes the other versions
+// from status.storedVersions. It prints its progress to out. It is safe to repeat after a failure,
+// and does not change the spec or status of any object.
 func Migrate(ctx context.Context, out io.Writer, config *rest.Config, o Options) (Result, error) {
-	ctx, cancel := context.WithTimeoutCause(ctx, o.Timeout, fmt.Errorf("not finished after %v: run the command again with a longer --timeout", o.Timeout))
+	ctx, cancel := context.WithTimeoutCause(ctx, o.Timeout,
+		fmt.Errorf("not finished after %v: run the command again with a longer --timeout", o.Timeout))
 	defer cancel()
-	m := &migration{Options: o, out: out, reported: time.Now(), host: config.Host}
+
+	m := &migration{Options: o, out: out, printedAt: time.Now(), host: config.Host}
 	if err := m.connect(config); err != nil {
 		return Result{}, err
 	}
@@ -80,17 +92,23 @@ func Migrate(ctx context.Context, out io.Writer, config *rest.Config, o Options)
 		}
 		return Result{}, err
 	}
-	return Result{Kind: m.crd.Spec.Names.Kind, Old: slices.DeleteFunc(m.crd.versions(), func(v string) bool { return !m.crd.isOld(v) })}, nil
+
+	return Result{
+		Kind: m.crd.Spec.Names.Kind,
+		Old:  slices.DeleteFunc(m.crd.versions(), func(v string) bool { return !m.crd.isOld(v) }),
+	}, nil
 }
 
+// connect creates the migration's clients, which share one HTTP client.
 func (m *migration) connect(config *rest.Config) error {
 	config = dynamic.ConfigFor(config)
 	config.Timeout, config.QPS, config.Burst = requestLimit, requestsPerSecond, requestsPerSecond
-	config.WarningHandler = rest.NoWarnings{} // about deprecated versions, once for each request
+	config.WarningHandler = rest.NoWarnings{} // each request for a deprecated version would warn
 	client, err := rest.HTTPClientFor(config)
 	if err != nil {
 		return err
 	}
+
 	var errs [3]error
 	m.raw, errs[0] = rest.UnversionedRESTClientForConfigAndClient(config, client)
 	m.objects, errs[1] = dynamic.NewForConfigAndClient(config, client)
@@ -98,27 +116,35 @@ func (m *migration) connect(config *rest.Config) error {
 	return errors.Join(errs[:]...)
 }
 
+// run performs the steps of the migration. It reduces storedVersions last, once all else has
+// succeeded.
 func (m *migration) run(ctx context.Context) (err error) {
 	if m.crd, err = m.readDefinition(ctx); err != nil {
 		return err
 	}
+
 	version := m.crd.storageVersion()
 	switch {
 	case m.Version != "" && m.Version != version:
-		return fmt.Errorf("the cluster at %s stores %s as %s, and the project as %s: deploy the project first", m.host, m.CRD, version, m.Version)
+		return fmt.Errorf("the cluster at %s stores %s as %s, and the project as %s: deploy the project first",
+			m.host, m.CRD, version, m.Version)
 	case !slices.Contains(m.crd.servedVersions(), version):
 		return fmt.Errorf("the CRD %s does not serve its storage version %s: serve it first", m.CRD, version)
 	}
-	m.say("%s at %s: the storage version is %s, and storedVersions is [%s].", m.CRD, m.host, version, strings.Join(m.crd.Status.StoredVersions, " "))
-	// If storedVersions has no old version, the objects are rewritten all the same: a failed migrator may have removed it.
-	stored := false
+	m.say("%s at %s: the storage version is %s, and storedVersions is [%s].",
+		m.CRD, m.host, version, strings.Join(m.crd.Status.StoredVersions, " "))
+
+	// Use Kubernetes' migrator only if storedVersions lists an old version. Otherwise the objects
+	// are still rewritten below, because a failed migrator may have removed that entry.
+	alreadyStored := false
 	if len(m.crd.Status.StoredVersions) > 1 {
 		if err := sleep(ctx, m.Settle); err != nil {
 			return err
 		}
-		stored = migrator{m}.ask(ctx)
+		alreadyStored = migrator{m}.ask(ctx)
 	}
-	if err := m.rewriteObjects(ctx, stored); err != nil {
+
+	if err := m.rewriteObjects(ctx, alreadyStored); err != nil {
 		return err
 	}
 	if err := rewriteDependents(ctx, m); err != nil {
@@ -127,18 +153,19 @@ func (m *migration) run(ctx context.Context) (err error) {
 	if err := m.setStoredVersions(ctx); err != nil {
 		return err
 	}
+
 	m.say("Every object is stored as %s, and storedVersions is [%[1]s].", version)
 	return nil
 }
 
 func (m *migration) say(format string, args ...any) {
-	m.reported = time.Now()
+	m.printedAt = time.Now()
 	_, _ = fmt.Fprintf(m.out, format+"\n", args...)
 }
 
-// progress is like say, but silent if the last line is recent.
+// progress is like say, but prints nothing within progressPeriod of the previous message.
 func (m *migration) progress(format string, args ...any) {
-	if time.Since(m.reported) >= progressPeriod {
+	if time.Since(m.printedAt) >= progressPeriod {
 		m.say(format, args...)
 	}
 }
