@@ -14,7 +14,8 @@ import (
 	"github.com/wherry-dev/wherry/cmd/wherry/internal/project"
 )
 
-// collisions are additions to the scaffold that a user may have made too. git sees no conflict if the two are in different places.
+// collisions lists additions to the scaffold that a user may have made too. git reports no conflict
+// if the two are in different places, so the user gets advice when a merge adds text to file.
 var collisions = []struct{ file, text, advice string }{
 	{
 		"config/manager/manager.yaml", "kind: PodDisruptionBudget",
@@ -40,7 +41,7 @@ var collisions = []struct{ file, text, advice string }{
 	},
 }
 
-// adviseOnCollisions names the collisions that this merge brings.
+// adviseOnCollisions adds the advice for each entry of collisions that this merge introduces.
 func (m *Merge) adviseOnCollisions() {
 	for _, c := range collisions {
 		isNew := !bytes.Contains(m.base[c.file], []byte(c.text)) && bytes.Contains(m.fresh[c.file], []byte(c.text))
@@ -50,7 +51,8 @@ func (m *Merge) adviseOnCollisions() {
 	}
 }
 
-// adviseOnNamespaces tells the user of an overlay for some namespaces about new ClusterRoles, which that overlay may not know.
+// adviseOnNamespaces advises regenerating the overlay of wherry add namespaces if the merge adds
+// RBAC files. The overlay may not know about their ClusterRoles.
 func (m *Merge) adviseOnNamespaces() {
 	_, hasOverlay := m.project.Kustomization(project.NamespacesConfig)
 	if hasOverlay && slices.ContainsFunc(m.added, func(name string) bool { return path.Dir(name) == rbacConfig }) {
@@ -59,16 +61,19 @@ func (m *Merge) adviseOnNamespaces() {
 	}
 }
 
-// patchByIndex matches the path of a JSON patch that counts the items of a list which the scaffold fills.
+// patchByIndex matches a JSON patch path that addresses an item of a scaffolded list by its index.
 var patchByIndex = regexp.MustCompile(`/(rules|args|env|ports|volumes|volumeMounts|webhooks)/\d`)
 
-// adviseOnIndexes names the user's patches that may still render after the merge, but change another item.
+// adviseOnIndexes lists the user's patches that address a list item by index. After the merge they
+// may still render, but change the wrong item.
 func (m *Merge) adviseOnIndexes() {
 	changesManifests := func(name string) bool { return name == mainFile || strings.HasPrefix(name, "config/") }
 	if !slices.ContainsFunc(m.project.Files.Written(), changesManifests) {
 		return
 	}
-	names, _ := m.project.Files.Walk("config", func(string) bool { return false }) // what cannot be read does not render either
+
+	// Ignore read errors, because an unreadable manifest also fails to render.
+	names, _ := m.project.Files.Walk("config", func(string) bool { return false })
 	names = slices.DeleteFunc(names, func(name string) bool {
 		text, _ := m.project.Files.Read(name)
 		return !patchByIndex.Match(text)
@@ -77,30 +82,35 @@ func (m *Merge) adviseOnIndexes() {
 		change.Listing("These files patch an item of a list by its index. The merge may have moved it, so check the manifests:", names))
 }
 
-// replacedNames returns the names that the base has and the project's files no longer have, such as a replaced namespace. It must be
-// called before the merge.
+// replacedNames returns the scaffolded names that the user has replaced everywhere, such as the
+// namespace. These are the names that occur in the base, but no longer in the project's files. It
+// must be called before the files are merged.
 func (m *Merge) replacedNames() []string {
 	config, err := project.ParseConfig(m.base[project.ConfigFile])
-	if err != nil { // freshLike has reported it
+	if err != nil { // freshLike has already reported this error
 		return nil
 	}
-	var had, has []byte
+
+	var baseText, projectText []byte
 	for name, text := range m.base {
 		if name != project.ConfigFile {
 			own, _ := m.project.Files.Read(name) // a deleted file has no names
-			had, has = append(had, text...), append(has, own...)
+			baseText, projectText = append(baseText, text...), append(projectText, own...)
 		}
 	}
-	derived := regexp.MustCompile(regexp.QuoteMeta(config.Module()+"/") + `[\w/]+|` + regexp.QuoteMeta(config.Name()) + `(-\w+)+`)
-	names := slices.Compact(slices.Sorted(slices.Values(derived.FindAllString(string(had), -1))))
-	return slices.DeleteFunc(names, func(name string) bool { return bytes.Contains(has, []byte(name)) })
+
+	// Match import paths within the module, and object names that begin with the project's name.
+	namePattern := regexp.MustCompile(regexp.QuoteMeta(config.Module()+"/") + `[\w/]+|` + regexp.QuoteMeta(config.Name()) + `(-\w+)+`)
+	names := slices.Compact(slices.Sorted(slices.Values(namePattern.FindAllString(string(baseText), -1))))
+	return slices.DeleteFunc(names, func(name string) bool { return bytes.Contains(projectText, []byte(name)) })
 }
 
-// adviseOnNames names the files into which the merge has brought replaced names again. The scaffold knows only those of the base.
+// adviseOnNames lists the files in which the merge has reintroduced a replaced name. That happens
+// because the new scaffold is rendered with the names of the base.
 func (m *Merge) adviseOnNames(replaced []string) {
 	var places []string
 	for _, file := range m.project.Files.Written() {
-		text, _ := m.project.Files.Read(file) // it is in memory
+		text, _ := m.project.Files.Read(file) // a written file is in memory, so this cannot fail
 		for _, name := range replaced {
 			if bytes.Contains(text, []byte(name)) {
 				places = append(places, file+": "+name)

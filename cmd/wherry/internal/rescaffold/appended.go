@@ -8,11 +8,12 @@ import (
 	"context"
 )
 
-// mergeBeforeAppended merges a Makefile without what the user has appended, and then puts that
-// back. git would see a conflict between it and a new last line of the scaffold's last recipe. ok
-// is false if that does not give a clean merge.
+// mergeBeforeAppended merges a Makefile without the lines that the user has appended, and then puts
+// them back. Otherwise they would conflict with a line that the new scaffold adds to its last
+// recipe. ok is false if even this merge is not clean.
 func mergeBeforeAppended(ctx context.Context, scratch string, own, base, fresh []byte) (merged []byte, ok bool) {
-	end := endOfLastLine(own, fresh) // the user may have copied the fix already
+	// Try the new scaffold's last line first, because the user may have copied it already.
+	end := endOfLastLine(own, fresh)
 	if end < 0 {
 		end = endOfLastLine(own, base)
 	}
@@ -24,15 +25,16 @@ func mergeBeforeAppended(ctx context.Context, scratch string, own, base, fresh [
 	return append(merged, own[end:]...), err == nil && clean
 }
 
-// endOfLastLine returns the offset in own that follows the last line of scaffold, or -1.
+// endOfLastLine looks for the last line of scaffold in own, the user's file. It returns the offset
+// just past that line, or -1 if it is missing.
 func endOfLastLine(own, scaffold []byte) int {
 	scaffold = bytes.TrimRight(scaffold, "\r\n")
-	last := scaffold[bytes.LastIndexByte(scaffold, '\n')+1:]
+	lastLine := scaffold[bytes.LastIndexByte(scaffold, '\n')+1:]
 
 	end := 0
 	for line := range bytes.Lines(own) {
 		end += len(line)
-		if bytes.Equal(bytes.TrimRight(line, "\r\n"), last) {
+		if bytes.Equal(bytes.TrimRight(line, "\r\n"), lastLine) {
 			return end
 		}
 	}

@@ -23,16 +23,18 @@ import (
 	"github.com/wherry-dev/wherry/cmd/wherry/internal/tool"
 )
 
-// CheckCommand returns an error if the command was built from a checkout whose templates have changed since, as after git pull. A
-// project would get the library of that checkout, but not the fixes of its scaffold.
+// CheckCommand returns an error if the command was built from a checkout whose templates have since
+// changed, for example by git pull. A project would then get the checkout's current library
+// together with an outdated scaffold.
 func CheckCommand(command origin.Origin) error {
 	if command.Checkout == "" {
 		return nil
 	}
+
 	source := filepath.Join(command.Checkout, "cmd", "wherry")
 	names, _ := fs.Glob(templates.Files, "*.txtar") // fails only for a bad pattern
 	for _, name := range names {
-		built, _ := templates.Files.ReadFile(name) // it is in memory
+		built, _ := templates.Files.ReadFile(name) // an embedded file is always readable
 		current, err := os.ReadFile(filepath.Join(source, "internal", "scaffold", "templates", name))
 		if err != nil || !bytes.Equal(built, current) {
 			return fmt.Errorf("nothing was changed: the scaffold has changed since this command was built: "+
@@ -42,7 +44,8 @@ func CheckCommand(command origin.Origin) error {
 	return nil
 }
 
-// readRecord returns what the project has recorded, or else what its first commit tells. The Release of that is empty.
+// readRecord returns the record of the scaffold that the project last received. For a project
+// without a record, it takes the base from the first commit, and leaves Release empty.
 func (m *Merge) readRecord(ctx context.Context, repo repository) (scaffold.Record, error) {
 	record, err := scaffold.ReadRecord(m.project.Files)
 	switch {
@@ -54,7 +57,8 @@ func (m *Merge) readRecord(ctx context.Context, repo repository) (scaffold.Recor
 		err = fmt.Errorf("the project has the scaffold of Wherry %s, and that of Wherry %s would undo its fixes: install a newer command",
 			record.Release, origin.Number)
 	case record.Release == scaffold.PlainRelease:
-		// That release was the first with a record. If it has merged into this project, the first commit was its base.
+		// This release was the first to write a record, and did not store the previous base. If it
+		// merged into this project, that base was the first commit.
 		record.Previous, err = repo.firstCommit(ctx, m.project.Config.Name())
 		if errors.Is(err, errNoBase) {
 			err = nil
@@ -63,21 +67,25 @@ func (m *Merge) readRecord(ctx context.Context, repo repository) (scaffold.Recor
 	return record, err
 }
 
-// chooseBase sets the two scaffolds of the merge, and records the fresh one in the project.
+// chooseBase sets m.base and m.fresh, the old and new scaffolds of the merge. It also updates the
+// project's record, so that m.fresh is the base of the next merge.
 func (m *Merge) chooseBase(record scaffold.Record, scratch string) (err error) {
 	m.base = record.Base
 	if m.reviewLastMerge(record) {
 		m.base = record.Previous
 		m.advice = append(m.advice, "The project had none of the changes of the last merge, so they are merged again.")
 	}
+
 	m.fresh, err = freshLike(m.base, scratch)
 	if err != nil {
 		return err
 	}
+
 	switch {
 	case !maps.EqualFunc(record.Base, m.fresh, bytes.Equal):
 		scaffold.Record{Base: m.fresh, Previous: m.base}.Write(m.project.Files)
 	case record.Release == "" || record.Release == scaffold.PlainRelease:
+		// The scaffold is unchanged, but the record is missing or in the old format.
 		scaffold.Record{Base: m.fresh, Previous: record.Previous}.Write(m.project.Files)
 	}
 	return nil
@@ -86,7 +94,7 @@ func (m *Merge) chooseBase(record scaffold.Record, scratch string) (err error) {
 // conflictMarker matches the lines that mergeText writes around a conflict.
 var conflictMarker = regexp.MustCompile(`(?m)^(<{7} yours|\|{7} old scaffold|>{7} new scaffold)$`)
 
-// checkResolved returns an error if the conflicts of an earlier merge were committed as they were.
+// checkResolved returns an error if a file still has the conflict markers of an earlier merge.
 func (m *Merge) checkResolved(base scaffold.Base) error {
 	var unresolved []string
 	for _, name := range base.Names() {

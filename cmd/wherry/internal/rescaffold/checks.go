@@ -18,16 +18,15 @@ import (
 	"github.com/wherry-dev/wherry/cmd/wherry/internal/project"
 )
 
-// flagDefinition matches the definition of a flag in the scaffold's cmd/main.go. The group is its name.
+// flagDefinition matches a flag definition in the scaffold's cmd/main.go, and captures the name.
 var flagDefinition = regexp.MustCompile(`flags\.(?:\w*Var|\w*Func|Bool|Duration|Int|String)\((?:&[\w.]+, )?"([\w-]+)",`)
 
-// doubleFlags returns the flags of the scaffold that the user has defined too. git sees no conflict if the two definitions are in
-// different places, and the operator compiles. But it panics at its start.
-//
-// For a new flag, any second mention in the program counts. A flag that an earlier merge has brought counts only if cmd/main.go plainly
-// defines it twice, as when both sides of a conflict were kept: the user's code may mention it for other reasons by now.
+// doubleFlags returns the scaffold's flags that the user has defined too. If the two definitions
+// are in different places, git reports no conflict and the operator compiles, but it panics at
+// startup.
 func (m *Merge) doubleFlags() (names []string) {
-	files, _ := m.project.Files.List(project.Program) // the compiler reports what cannot be read
+	// Ignore read errors, which the compiler will report.
+	files, _ := m.project.Files.List(project.Program)
 	var program []byte
 	for _, name := range files {
 		if path.Ext(name) == ".go" && !strings.HasSuffix(name, "_test.go") {
@@ -35,11 +34,16 @@ func (m *Merge) doubleFlags() (names []string) {
 			program = append(program, text...)
 		}
 	}
-	own, _ := m.project.Files.Read(mainFile)
+
+	mainSource, _ := m.project.Files.Read(mainFile)
 	definitions := map[string]int{}
-	for _, match := range flagDefinition.FindAllSubmatch(own, -1) {
+	for _, match := range flagDefinition.FindAllSubmatch(mainSource, -1) {
 		definitions[string(match[1])]++
 	}
+
+	// For a flag that this merge adds, any second mention in the program counts. The user's code
+	// may have other reasons to mention an older flag, so that counts only if cmd/main.go defines
+	// it twice, as it does when both sides of a conflict were kept.
 	for _, match := range flagDefinition.FindAllSubmatch(m.fresh[mainFile], -1) {
 		name := string(match[1])
 		argument := []byte(strconv.Quote(name) + ",")
@@ -51,10 +55,12 @@ func (m *Merge) doubleFlags() (names []string) {
 	return names
 }
 
-// tryOverlays notes which kustomizations must render after the merge: what ships, and the others that render now. One that does not
-// may be a component, or need flags.
+// tryOverlays renders each kustomization before the merge is written, so that Generate can tell new
+// failures from old ones. After the merge, the default one must render, and so must any that
+// renders now. One that already fails may be a component, or need flags.
 func (m *Merge) tryOverlays(ctx context.Context) {
 	_, _ = fmt.Fprintln(m.out, "Checking the manifests. The first time this may take minutes.")
+
 	m.mustRender = map[string]bool{}
 	for _, dir := range change.Kustomizations(m.project) {
 		rendered, err := change.Render(ctx, m.Dir(), dir)
@@ -63,9 +69,13 @@ func (m *Merge) tryOverlays(ctx context.Context) {
 	}
 }
 
-// Generate runs make generate, because the merge may have changed markers. It fails if manifests no longer render then, as when a new
-// object has the name of one of the user's, or when an overlay patches a rule that has moved. It also fails for a flag that
-// is defined twice, and for a new binding to a service account that the user has renamed.
+// Generate runs make generate, because the merge may have changed markers, and checks the result.
+// It returns an error in these cases:
+//
+//   - Manifests no longer render, for example because a new object has the name of one of the
+//     user's, or an overlay patches a rule that has moved.
+//   - A flag is defined twice.
+//   - A new binding refers to a service account that the user has renamed.
 func (m *Merge) Generate(ctx context.Context) error {
 	warnings, err := change.Generate(ctx, m.Dir())
 	if err != nil {
@@ -75,7 +85,9 @@ func (m *Merge) Generate(ctx context.Context) error {
 		_, _ = fmt.Fprintln(m.out, warnings)
 	}
 
-	failures := []error{change.Refusal("the scaffold has these flags now, and so has your code in cmd; delete one of each:", m.doubleFlags())}
+	failures := []error{
+		change.Refusal("the scaffold has these flags now, and so has your code in cmd; delete one of each:", m.doubleFlags()),
+	}
 	var bindings []string
 	for _, dir := range change.Kustomizations(m.project) {
 		rendered, err := change.Render(ctx, m.Dir(), dir)
@@ -94,7 +106,8 @@ func (m *Merge) Generate(ctx context.Context) error {
 	return errors.Join(append(failures, m.reportBindings(bindings))...)
 }
 
-// reportBindings returns an error if this merge has brought one of the broken bindings. Older ones are only printed.
+// reportBindings returns an error if this merge has introduced any of the broken bindings. If all
+// of them were broken before, it only prints them.
 func (m *Merge) reportBindings(broken []string) error {
 	if slices.ContainsFunc(broken, func(binding string) bool { return !slices.Contains(m.brokenBefore, binding) }) {
 		return change.Refusal(change.OnBrokenBindings, broken)

@@ -10,7 +10,8 @@ import (
 	"github.com/wherry-dev/wherry/cmd/wherry/internal/scaffold"
 )
 
-// The lines by which a Makefile tells make run where the cluster's data is.
+// These Makefile lines tell make run where to keep the cluster's data. The first uses DATA wherever
+// it was set, and the second only if it was set on the command line.
 const (
 	dataFromVariable    = "run: export WHERRY_DATA_DIR = $(DATA)\n"
 	dataFromCommandLine = "run: export WHERRY_DATA_DIR = $(if $(filter command,$(origin DATA)),$(DATA),.wherry)\n"
@@ -19,13 +20,16 @@ const (
 var (
 	// dataDefinition matches the scaffold's variable DATA with its comment.
 	dataDefinition = regexp.MustCompile(`(?m)^#.*\nDATA = .*\n`)
+
 	// dataForOperator matches a line by which make run passes the user's DATA to the operator.
 	dataForOperator = regexp.MustCompile(`(?m)^(export|(override +)?ARGS|run:|\t.*bin/run)[^#\n]*\bDATA\b`)
 )
 
-// keepOwnData does not define DATA in a project from before 0.9.0, which may have a variable of
-// that name in its Makefile, in an included file or in the environment. Only make run DATA=DIR
-// moves its cluster, and not even that if the command already has another meaning.
+// keepOwnData removes the definition of DATA from the fresh Makefile if the project predates 0.9.0.
+// Such a project may already use that name in its Makefile, an included file or the environment.
+//
+// Only an explicit make run DATA=DIR then moves the cluster's data. If the project already passes
+// DATA to the operator, that command has another meaning, and the data stays where it is.
 func (m *Merge) keepOwnData(base, fresh scaffold.Base) {
 	const name = "Makefile"
 	own, err := m.project.Files.Read(name)
@@ -33,12 +37,12 @@ func (m *Merge) keepOwnData(base, fresh scaffold.Base) {
 		return
 	}
 
-	line := dataFromCommandLine
+	exportLine := dataFromCommandLine
 	if dataForOperator.Match(own) {
-		line = ""
+		exportLine = ""
 	}
 
 	text := dataDefinition.ReplaceAll(fresh[name], nil)
-	text = bytes.Replace(text, []byte(dataFromVariable), []byte(line), 1)
+	text = bytes.Replace(text, []byte(dataFromVariable), []byte(exportLine), 1)
 	fresh[name] = bytes.Replace(text, []byte("stays in DATA, which is .wherry"), []byte("stays in .wherry"), 1)
 }

@@ -3,12 +3,17 @@
 
 // Package rescaffold merges the scaffold of this command into an existing project.
 //
-// Each file has three versions: the base, which is the scaffold that the project got last; the project's own; and the fresh one, which
-// is what wherry new would write today with the names of the base. git merge-file merges them. The repository is only read.
+// Each file has three versions, which git merge-file merges:
 //
-// A fix that did not arrive, or that no longer fits the project, is never reported as a success. missed.go finds the first kind, and
-// checks.go and advice.go the second.
+//   - base is the scaffold that the project last received.
+//   - own is the project's file, with the user's edits.
+//   - fresh is what wherry new would write today, given the same names as in the base.
 //
-// A change of a template needs nothing here, with two exceptions that fixes.go has examples of: lines that wherry add inserts, and
-// lines that the user's own code depends on.
+// The git repository itself is only read.
+//
+// The merge never reports success for a scaffold fix that did not reach the project (see
+// missed.go), or that does not fit it (see checks.go and advice.go).
+//
+// Changing a template normally needs no change here. The exceptions are lines that wherry add
+// inserts, and lines that the user's code depends on. fixes.go has examples of both.
 package rescaffold

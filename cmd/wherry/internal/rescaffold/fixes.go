@@ -14,6 +14,10 @@ import (
 	"github.com/wherry-dev/wherry/cmd/wherry/internal/scaffold"
 )
 
+// This file handles the scaffold changes that a plain three-way merge would get wrong. The keep
+// functions withhold a change, by making the old scaffold (base) and the new one (fresh) agree on
+// it. The fix methods apply a change directly. Hashes such as 71265eb identify early releases.
+
 const (
 	mainFile   = project.Program + "/main.go"
 	rbacConfig = "config/rbac"
@@ -21,21 +25,24 @@ const (
 	caBinding  = rbacConfig + "/webhook_ca_binding.yaml"
 )
 
-// ownLines match the lines of cmd/main.go that the user's reconcilers depend on, in the scaffolds of all releases.
+// ownLines match the lines of cmd/main.go that the user's reconcilers depend on, in the scaffolds
+// of all releases.
 var ownLines = []*regexp.Regexp{
-	// The fields of the reconciler. That of 71265eb has a Recorder.
+	// The fields of the reconciler, which include a Recorder in release 71265eb.
 	regexp.MustCompile(`\(&controller\.\w+Reconciler\{[^}]*\}`),
 	// The permission for that Recorder.
 	regexp.MustCompile(`(?m)^// What every operator needs.*\n// \+kubebuilder:rbac:.*resources=events.*$`),
-	// Which writes are sent, and which kinds are cached: without the cache, a field index stops working.
+	// The client's cache options, which decide which writes are sent and which kinds are cached. A
+	// field index stops working if its kind is no longer cached.
 	regexp.MustCompile(`(?m)^(\t//.*\n)*\toptions\.Client\.Cache = .*$`),
 }
 
-// keepOwnLines gives the base the fresh text of ownLines. The merge then sees no change there, and keeps what the project has.
+// keepOwnLines copies the ownLines of fresh into base. The merge then sees no change in them, and
+// keeps the project's version.
 func keepOwnLines(base, fresh scaffold.Base) {
-	for _, lines := range ownLines {
-		if text := lines.Find(fresh[mainFile]); text != nil {
-			base[mainFile] = lines.ReplaceAllLiteral(base[mainFile], text)
+	for _, pattern := range ownLines {
+		if text := pattern.Find(fresh[mainFile]); text != nil {
+			base[mainFile] = pattern.ReplaceAllLiteral(base[mainFile], text)
 		}
 	}
 }
@@ -43,8 +50,8 @@ func keepOwnLines(base, fresh scaffold.Base) {
 // coreGroup matches the import of the core API group in cmd/main.go, and its line in the scheme.
 var coreGroup = regexp.MustCompile(`(?m)^\t(corev1 "k8s.io/api/core/v1"|utilruntime\.Must\(corev1\.AddToScheme\(scheme\)\))\n`)
 
-// keepScheme does not give the core group to a project of 71265eb. One that needs the group has added it elsewhere in the file, and a
-// second import would not compile.
+// keepScheme withholds the core API group from a project of release 71265eb. If such a project
+// needs the group, it has added it elsewhere in the file, and a second import would not compile.
 func keepScheme(base, fresh scaffold.Base) {
 	if !coreGroup.Match(base[mainFile]) {
 		fresh[mainFile] = coreGroup.ReplaceAll(fresh[mainFile], nil)
@@ -72,12 +79,14 @@ func keepCPUUnlimited(base, fresh scaffold.Base) {
 	}
 }
 
-// fixUserRoles gives a project from before 64172a7 the viewer and editor roles. A merge would bring only those of the kind that it began
-// with.
+// fixUserRoles adds viewer and editor roles for each kind to a project that predates release
+// 64172a7. A plain merge would add them only for the project's first kind.
 func (m *Merge) fixUserRoles() error {
-	if m.base[rbacConfig+"/metrics_reader_role.yaml"] != nil { // it came with them
+	// The metrics reader role was introduced together with the user roles.
+	if m.base[rbacConfig+"/metrics_reader_role.yaml"] != nil {
 		return nil
 	}
+
 	for _, name := range m.fresh.Names() {
 		if !isUserRoles(name) {
 			continue
@@ -87,6 +96,7 @@ func (m *Merge) fixUserRoles() error {
 			return err
 		}
 	}
+
 	for _, r := range m.project.Config.Own() {
 		err := m.addFromTemplate(m.project.Values(r), "kind", isUserRoles)
 		if err != nil {
@@ -100,14 +110,17 @@ func isUserRoles(name string) bool {
 	return path.Dir(name) == rbacConfig && strings.HasSuffix(name, "_roles.yaml")
 }
 
-// caMarker matches the RBAC markers for writing the CA of webhooks, as releases up to 64172a7 wrote them.
+// caMarker matches the RBAC markers that allow writing a webhook's CA bundle, as releases up to
+// 64172a7 wrote them. Its groups are the marker without its verbs, and the resource name.
 var caMarker = regexp.MustCompile(`(?m)^(// \+kubebuilder:rbac:groups=[\w.]+,` +
 	`resources=(?:(?:mutating|validating)webhookconfigurations|customresourcedefinitions),` +
 	`resourceNames=([^,\s]+)),verbs=get;patch(?:;watch)?$`)
 
+// movedMarker is the replacement for caMarker that assigns the permission to caRole.
 const movedMarker = "$1,verbs=get;patch;watch,roleName=" + caRole
 
-// moveMarkers moves the markers for these objects. A marker for another one is the user's, and is needed with cert-manager too.
+// moveMarkers assigns the CA markers for the named objects to caRole. A marker for any other object
+// was written by the user, and stays because it is needed even with cert-manager.
 func moveMarkers(text []byte, names []string) []byte {
 	return caMarker.ReplaceAllFunc(text, func(marker []byte) []byte {
 		if name := caMarker.FindSubmatch(marker)[2]; !slices.Contains(names, string(name)) {
@@ -121,35 +134,41 @@ func moveMarkers(text []byte, names []string) []byte {
 func (m *Merge) namesWithCA() (names []string) {
 	prefix := m.project.Config.Name() + "-"
 	name, _ := m.project.Kustomization(project.DefaultConfig)
-	shipped, err := m.project.ReadYAML(name)
-	if err == nil { // the user may ship another directory
-		prefix = shipped.Field("namePrefix")
+	kustomization, err := m.project.ReadYAML(name)
+	if err == nil { // the default kustomization may be gone, if the user deploys another one
+		prefix = kustomization.Field("namePrefix")
 	}
+
 	for _, r := range m.project.Config.Own() {
 		names = append(names, r.Plural+"."+r.QualifiedGroup())
 	}
 	return append(names, prefix+"defaulting", prefix+"validation")
 }
 
-// fixCARole moves those permissions into the role that config/cert-manager empties. A merge would miss the markers that wherry add
-// webhook and wherry add version have inserted.
+// fixCARole moves the permissions to write CA bundles into caRole, which config/cert-manager
+// empties. A plain merge would miss the markers that wherry add webhook and wherry add version have
+// inserted.
 func (m *Merge) fixCARole() error {
 	if bytes.Contains(m.base["config/cert-manager/kustomization.yaml"], []byte(caRole)) {
-		return nil
+		return nil // the base already has this fix
 	}
+
+	// Keep the markers and the binding out of the plain merge.
 	m.base[mainFile] = caMarker.ReplaceAll(m.base[mainFile], []byte(movedMarker))
 	binding := m.fresh[caBinding]
 	_, err := m.takeFromFresh(caBinding)
 	if err != nil {
 		return err
 	}
-	// Without a binding, the operator would lose the permissions.
+
+	// If the binding cannot be added, moving the markers would cost the operator its permissions.
 	if _, canBind := m.project.Kustomization(rbacConfig); !canBind {
 		if binding != nil {
 			m.miss(caBinding, nil, binding)
 		}
 		return nil
 	}
+
 	files, err := m.project.GoFolder(project.Program)
 	if err != nil {
 		return err
@@ -160,18 +179,21 @@ func (m *Merge) fixCARole() error {
 		m.project.Files.Write(file.Name, text)
 		hasRole = hasRole || bytes.Contains(text, []byte("roleName="+caRole))
 	}
+
 	if !hasRole {
 		return nil
 	}
 	return m.addFromTemplate(project.Values{}, "ca_role", func(name string) bool { return name == caBinding })
 }
 
-// addFromTemplate adds some files of a template to the project, as resources of their kustomizations.
+// addFromTemplate renders a template and adds the wanted files to the project, each as a resource
+// of the kustomization in its directory.
 func (m *Merge) addFromTemplate(v project.Values, template string, wanted func(name string) bool) error {
 	entries, err := project.Execute(v, template)
 	if err != nil {
 		return err
 	}
+
 	for _, entry := range entries {
 		if !wanted(entry.Name) {
 			continue

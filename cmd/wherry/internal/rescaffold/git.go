@@ -28,82 +28,95 @@ var errNoBase = errors.New("there is no base for a merge: the project has neithe
 	"They are to a project with only your first kind, so keep the lines for the others.\n" +
 	"For later upgrades, also copy " + scaffold.BaseFile + " from a new project with the same names")
 
-// amendedAdvice is for a commit that firstCommit cannot tell from the original, as after git commit --amend --reset-author.
+// amendedAdvice is shown whenever the first commit is the base, because firstCommit cannot detect
+// every amended commit (for example, after git commit --amend --reset-author).
 const amendedAdvice = "The base of this merge was the commit that wherry new made. " +
 	"If you have amended that commit with your own edits, the merge may have undone them, so check git diff."
 
 // A repository is the git repository that a project is in. Names are relative to the project.
 type repository struct{ dir string }
 
-// list returns the entries that a git command prints with -z.
+// list runs git with args, which must include -z, and returns the NUL-separated entries.
 func (r repository) list(ctx context.Context, args ...string) ([]string, error) {
 	out, err := tool.Run(ctx, r.dir, "git", args...)
 	return strings.FieldsFunc(out, func(c rune) bool { return c == 0 }), err
 }
 
-// checkClean returns an error if the project has changes that are not committed. Those that a plain wherry upgrade leaves do not count,
-// and neither does the rest of a larger repository.
+// checkClean returns an error if the project has uncommitted changes. It ignores the module files
+// that a plain wherry upgrade changes, and anything outside the project's directory.
 func (r repository) checkClean(ctx context.Context) error {
 	_, err := tool.Run(ctx, r.dir, "git", "rev-parse", "--show-toplevel")
 	if err != nil {
 		return fmt.Errorf("the project must be committed to a git repository, so that you can take the merge back: %w", err)
 	}
+
 	changed, err := r.list(ctx, "--no-optional-locks", "status", "--porcelain", "-z", "--no-renames", "--untracked-files=normal",
 		"--", ".", ":!go.mod", ":!go.sum", ":!go.work", ":!go.work.sum", ":!vendor")
 	if err != nil {
 		return err
 	}
 	for i, entry := range changed {
-		_, name, _ := strings.Cut(strings.TrimSpace(entry), " ") // the status comes first
+		_, name, _ := strings.Cut(strings.TrimSpace(entry), " ") // drop the status code
 		changed[i] = strings.TrimSpace(name)
 	}
 	return change.Refusal("the merge needs a clean work tree; commit or stash these first:", changed)
 }
 
-// checkTracked returns an error if git could not restore one of the files, because it is ignored or is behind a symbolic link.
+// checkTracked returns an error if git could not restore one of the named files after the merge,
+// because the file is ignored or is behind a symbolic link. Files that do not exist yet are fine.
 func (r repository) checkTracked(ctx context.Context, names []string) error {
 	tracked, err := r.list(ctx, "ls-files", "-z")
 	if err != nil {
 		return err
 	}
+
 	return change.Refusal("git could not take back a merge into these; commit each as a regular file, or move it away:",
 		slices.DeleteFunc(names, func(name string) bool {
-			info, missing := os.Lstat(filepath.Join(r.dir, name))
-			return missing != nil || info.Mode().IsRegular() && slices.Contains(tracked, name)
+			info, statErr := os.Lstat(filepath.Join(r.dir, name))
+			return statErr != nil || info.Mode().IsRegular() && slices.Contains(tracked, name)
 		}))
 }
 
-// firstCommit returns the files of the commit that wherry new made for the project of this name, or errNoBase.
+// firstCommit returns the files of the commit that wherry new made for the named project. It
+// returns errNoBase if there is no such commit.
 func (r repository) firstCommit(ctx context.Context, name string) (scaffold.Base, error) {
 	roots, err := r.list(ctx, "log", "-z", "--max-parents=0", "--no-show-signature", "--format=%H %at %ct %B", "HEAD", "--")
 	if err != nil {
 		return nil, err
 	}
+
 	for _, root := range roots {
-		// An amended or squashed commit may have the user's edits, which the merge would take for the old scaffold and undo. Such a
-		// commit has two different times.
+		// The fields are the hash, the author time, the commit time and the message.
+		//
+		// If the two times differ, the commit was amended or squashed. It may then contain the
+		// user's edits, which the merge would mistake for the old scaffold and undo.
 		fields := strings.SplitN(root, " ", 4)
 		if subject, _, _ := strings.Cut(fields[3], "\n"); subject != scaffold.FirstCommit || fields[1] != fields[2] {
 			continue
 		}
+
 		base, err := r.filesOf(ctx, fields[0])
 		if err != nil {
 			return nil, err
 		}
+
+		// Check the name, because a repository can contain the histories of several projects.
 		config, err := project.ParseConfig(base[project.ConfigFile])
-		if err == nil && config.Name() == name { // a repository may have the histories of several projects
+		if err == nil && config.Name() == name {
 			return base, nil
 		}
 	}
 	return nil, errNoBase
 }
 
-// filesOf returns the Base at the top of a commit. The project may have been moved since.
+// filesOf returns the scaffold's files in commit. It reads them from the root of the tree, because
+// the project may have been moved to a subdirectory since.
 func (r repository) filesOf(ctx context.Context, commit string) (scaffold.Base, error) {
 	names, err := r.list(ctx, "ls-tree", "-r", "-z", "--full-tree", "--name-only", commit)
 	if err != nil {
 		return nil, err
 	}
+
 	base := scaffold.Base{}
 	for _, name := range names {
 		if !scaffold.InBase(name) && name != scaffold.BaseFile {
@@ -117,26 +130,33 @@ func (r repository) filesOf(ctx context.Context, commit string) (scaffold.Base, 
 	if base[scaffold.BaseFile] == nil {
 		return base, nil
 	}
-	record, err := scaffold.ParseRecord(base[scaffold.BaseFile]) // unlike the files, it has no amended edits
+
+	// Prefer the commit's record, which has no user edits even if the commit was amended.
+	record, err := scaffold.ParseRecord(base[scaffold.BaseFile])
 	return record.Base, err
 }
 
-// mergeText returns the three-way merge of a file, and whether that is free of conflicts. It overwrites files in scratch.
+// mergeText returns the three-way merge of a file, and whether it is free of conflicts. It
+// overwrites files in the directory scratch.
 func mergeText(ctx context.Context, scratch string, own, base, fresh []byte) (merged []byte, clean bool, err error) {
-	names := []string{"yours", "old scaffold", "new scaffold"} // they are the labels of the markers
+	// git uses the file names to label the conflict markers.
+	names := []string{"yours", "old scaffold", "new scaffold"}
 	for i, text := range [][]byte{own, base, fresh} {
 		err := os.WriteFile(filepath.Join(scratch, names[i]), text, 0o600)
 		if err != nil {
 			return nil, false, err
 		}
 	}
-	// Only with the old lines can the user see what the scaffold has changed.
+
+	// With --diff3, a conflict includes the old lines, so the user can see what the scaffold
+	// changed.
 	_, err = tool.Run(ctx, scratch, "git", append([]string{"merge-file", "--diff3"}, names...)...)
-	const mostConflicts = 127 // the exit status is their number
-	if status := exitStatus(err); status < 0 || status > mostConflicts {
+	const maxConflicts = 127 // up to this value, the exit status is the number of conflicts
+	if status := exitStatus(err); status < 0 || status > maxConflicts {
 		return nil, false, cmp.Or(context.Cause(ctx), err)
 	}
 	clean = err == nil
+
 	merged, err = os.ReadFile(filepath.Join(scratch, names[0]))
 	return merged, clean, err
 }
@@ -151,13 +171,14 @@ func diff(ctx context.Context, out io.Writer, dir, from, to string) error {
 	return err
 }
 
-// exitStatus returns that of a program, or -1 if it has not ended by itself.
+// exitStatus returns the exit status of a command that returned err, or -1 if the command did not
+// start or was killed.
 func exitStatus(err error) int {
 	if err == nil {
 		return 0
 	}
-	if exit, ok := errors.AsType[*exec.ExitError](err); ok {
-		return exit.ExitCode()
+	if exitErr, ok := errors.AsType[*exec.ExitError](err); ok {
+		return exitErr.ExitCode()
 	}
 	return -1
 }

@@ -24,22 +24,27 @@ import (
 	"github.com/wherry-dev/wherry/cmd/wherry/internal/yamlsource"
 )
 
-// A Merge is a project with a merged scaffold that is not written yet.
+// A Merge holds the result of merging the new scaffold into a project. The result stays in memory
+// until Write is called.
 type Merge struct {
 	out         io.Writer
 	project     *project.Project
-	base, fresh scaffold.Base
+	base, fresh scaffold.Base // the old and the new scaffold
 
-	added, conflicts []string
-	missed           map[string]missedChange // by the name of the file
-	onMissed         string                  // what to tell the user about them
+	// These fields collect what Write reports.
+	added, conflicts []string                // file names
+	missed           map[string]missedChange // by file name
+	missedReport     string                  // missed, formatted for the user
 	advice           []string
-	mustRender       map[string]bool // by the directory of a kustomization
-	brokenBefore     []string        // the change.BrokenBindings from before the merge
+
+	// These fields describe the manifests before the merge, for Generate.
+	mustRender   map[string]bool // the directories of the kustomizations that must still render
+	brokenBefore []string        // the bindings that were already broken
 }
 
-// Plan merges the scaffold into the project that dir is in, in memory. It fails if git could not take the result back. If the project
-// has no base, it prints how the files differ from a new scaffold, and fails.
+// Plan merges the scaffold into the project that contains dir, without writing to the project. It
+// fails if git could not undo the result. If the project has no base to merge from, Plan prints how
+// its files differ from a new scaffold, and fails.
 func Plan(ctx context.Context, out io.Writer, dir string) (*Merge, error) {
 	p, err := project.Open(dir)
 	if err != nil {
@@ -49,11 +54,13 @@ func Plan(ctx context.Context, out io.Writer, dir string) (*Merge, error) {
 	if err != nil {
 		return nil, err
 	}
+
 	scratch, err := os.MkdirTemp("", "wherry-scaffold-")
 	if err != nil {
 		return nil, err
 	}
-	defer func() { _ = os.RemoveAll(scratch) }() // what is left only takes room
+	defer func() { _ = os.RemoveAll(scratch) }() // a leftover directory is harmless
+
 	m := &Merge{out: out, project: p, missed: map[string]missedChange{}}
 	err = m.plan(ctx, scratch)
 	if err != nil {
@@ -62,12 +69,14 @@ func Plan(ctx context.Context, out io.Writer, dir string) (*Merge, error) {
 	return m, nil
 }
 
+// plan does the work of Plan. scratch is a directory for temporary files.
 func (m *Merge) plan(ctx context.Context, scratch string) error {
 	repo := repository{m.Dir()}
 	err := repo.checkClean(ctx)
 	if err != nil {
 		return err
 	}
+
 	record, err := m.readRecord(ctx, repo)
 	if errors.Is(err, errNoBase) {
 		return errors.Join(err, showDifferences(ctx, m.out, m.project, scratch))
@@ -75,6 +84,7 @@ func (m *Merge) plan(ctx context.Context, scratch string) error {
 	if err != nil {
 		return err
 	}
+
 	err = m.checkResolved(record.Base)
 	if err != nil {
 		return err
@@ -83,6 +93,7 @@ func (m *Merge) plan(ctx context.Context, scratch string) error {
 	if err != nil {
 		return err
 	}
+
 	err = m.mergeAll(ctx, scratch)
 	if err != nil {
 		return err
@@ -91,7 +102,8 @@ func (m *Merge) plan(ctx context.Context, scratch string) error {
 	if err != nil {
 		return err
 	}
-	m.onMissed, err = m.describeMissed(ctx, scratch)
+
+	m.missedReport, err = m.describeMissed(ctx, scratch)
 	if err != nil {
 		return err
 	}
@@ -99,7 +111,7 @@ func (m *Merge) plan(ctx context.Context, scratch string) error {
 	return context.Cause(ctx)
 }
 
-// freshLike returns today's scaffold with the names of a base.
+// freshLike renders the current scaffold with the project names found in base.
 func freshLike(base scaffold.Base, scratch string) (scaffold.Base, error) {
 	config, err := project.ParseConfig(base[project.ConfigFile])
 	if err != nil {
@@ -109,10 +121,13 @@ func freshLike(base scaffold.Base, scratch string) (scaffold.Base, error) {
 	if err != nil {
 		return nil, err
 	}
-	fresh[project.ConfigFile] = base[project.ConfigFile] // the project's own is never merged
+
+	// Making both sides equal keeps the project's config file out of the merge.
+	fresh[project.ConfigFile] = base[project.ConfigFile]
 	return fresh, nil
 }
 
+// freshFor renders the current scaffold in memory, for a project with the given config.
 func freshFor(config *project.Config, scratch string) (scaffold.Base, error) {
 	p, err := scaffold.Like(config).Draft(filepath.Join(scratch, "unwritten"))
 	if err != nil {
@@ -121,8 +136,11 @@ func freshFor(config *project.Config, scratch string) (scaffold.Base, error) {
 	return scaffold.BaseOf(p.Files), nil
 }
 
+// mergeAll merges every file of the scaffold, and collects advice for the user.
 func (m *Merge) mergeAll(ctx context.Context, scratch string) error {
 	replaced := m.replacedNames()
+
+	// First deal with the changes that a plain merge would get wrong.
 	keepOwnLines(m.base, m.fresh)
 	keepScheme(m.base, m.fresh)
 	keepFlagVariables(m.base, m.fresh)
@@ -134,12 +152,14 @@ func (m *Merge) mergeAll(ctx context.Context, scratch string) error {
 			return err
 		}
 	}
+
 	for _, name := range m.fresh.Names() {
 		err := m.mergeFile(ctx, scratch, name)
 		if err != nil {
 			return err
 		}
 	}
+
 	m.adviseOnIgnored(ctx)
 	m.adviseOnCollisions()
 	m.adviseOnNamespaces()
@@ -149,15 +169,17 @@ func (m *Merge) mergeAll(ctx context.Context, scratch string) error {
 	return nil
 }
 
-// addNewFiles adds the files that the base lacks.
+// addNewFiles adds the files that are new in the scaffold to the project.
 func (m *Merge) addNewFiles() error {
 	for _, name := range m.fresh.Names() {
 		text := m.fresh[name]
-		own, _ := m.project.Files.Read(name) // usually there is none
-		// If the user has another file of that name, the two are merged without a base.
+		own, _ := m.project.Files.Read(name) // the file usually does not exist
+
+		// If the user has a different file of that name, mergeFile merges the two without a base.
 		if m.base[name] != nil || m.project.Files.Has(name) && !bytes.Equal(own, text) {
 			continue
 		}
+
 		isResource, err := m.takeFromFresh(name)
 		if err != nil {
 			return err
@@ -170,51 +192,62 @@ func (m *Merge) addNewFiles() error {
 	return nil
 }
 
-// takeFromFresh keeps a file out of the merge, together with its line in the resources of its kustomization. git would see a conflict
-// between that line and those that wherry add has appended.
+// takeFromFresh removes a file from m.fresh, so that the caller can add it outside the merge. It
+// also removes the file from the resources of its kustomization, where git would see a conflict
+// with the entries that wherry add has appended. isResource reports whether it was listed there.
 func (m *Merge) takeFromFresh(name string) (isResource bool, err error) {
 	delete(m.fresh, name)
-	list := path.Join(path.Dir(name), project.KustomizationNames[0])
-	if m.base[list] == nil || m.fresh[list] == nil {
+
+	kustomization := path.Join(path.Dir(name), project.KustomizationNames[0])
+	if m.base[kustomization] == nil || m.fresh[kustomization] == nil {
 		return false, nil
 	}
-	file, err := yamlsource.Parse(list, m.fresh[list])
+
+	file, err := yamlsource.Parse(kustomization, m.fresh[kustomization])
 	if err != nil {
 		return false, err
 	}
 	k := yamlsource.Kustomization{File: file}
 	isResource = k.Has(path.Base(name))
 	err = k.Remove(path.Base(name))
-	m.fresh[list] = file.Bytes()
+	m.fresh[kustomization] = file.Bytes()
 	return isResource, err
 }
 
-// add gives the project a file, unless it has one of that name, or the user has deleted the directory or the kustomization for it.
+// add adds a file to the project and, if isResource is set, to its directory's kustomization. It
+// records a missed change instead if the user has an unrelated file of that name, or has deleted
+// the directory or the kustomization.
 func (m *Merge) add(name string, text []byte, isResource bool) error {
 	dir := path.Dir(name)
-	inBase := slices.ContainsFunc(m.base.Names(), func(other string) bool { return path.Dir(other) == dir })
-	_, hasList := m.project.Kustomization(dir)
-	own, _ := m.project.Files.Read(name) // usually there is none
-	isUsers := m.project.Files.Has(name) && evidenceOf(nil, text, own) < 0
-	if isUsers || inBase && !m.project.Files.Has(dir) || isResource && !hasList {
+	dirInBase := slices.ContainsFunc(m.base.Names(), func(other string) bool { return path.Dir(other) == dir })
+	_, hasKustomization := m.project.Kustomization(dir)
+	own, _ := m.project.Files.Read(name) // the file usually does not exist
+	isUserFile := m.project.Files.Has(name) && evidenceOf(nil, text, own) < 0
+	if isUserFile || dirInBase && !m.project.Files.Has(dir) || isResource && !hasKustomization {
 		m.miss(name, nil, text)
 		return nil
 	}
-	// A file that is left from a discarded merge still needs its line in the kustomization.
+
+	// The file may be left over from a discarded merge. It then still needs its kustomization
+	// entry.
 	if !m.project.Files.Has(name) {
 		m.project.Files.Write(name, text)
 		m.added = append(m.added, name)
 	}
+
 	if !isResource {
 		return nil
 	}
 	return m.project.EditKustomization(dir, func(k yamlsource.Kustomization) error { return k.Add("- " + path.Base(name) + "\n") })
 }
 
+// mergeFile merges the scaffold's changes to one file into the project. If the user has deleted the
+// file, it records a missed change.
 func (m *Merge) mergeFile(ctx context.Context, scratch, name string) error {
 	if bytes.Equal(m.base[name], m.fresh[name]) {
 		return nil
 	}
+
 	own, err := m.project.Files.Read(name)
 	if errors.Is(err, fs.ErrNotExist) {
 		m.miss(name, m.base[name], m.fresh[name])
@@ -223,15 +256,17 @@ func (m *Merge) mergeFile(ctx context.Context, scratch, name string) error {
 	if err != nil {
 		return err
 	}
+
 	merged, clean, err := mergeText(ctx, scratch, own, m.base[name], m.fresh[name])
 	if err == nil && !clean && name == "Makefile" {
-		if again, ok := mergeBeforeAppended(ctx, scratch, own, m.base[name], m.fresh[name]); ok {
-			merged, clean = again, true
+		if text, ok := mergeBeforeAppended(ctx, scratch, own, m.base[name], m.fresh[name]); ok {
+			merged, clean = text, true
 		}
 	}
 	if err != nil {
 		return fmt.Errorf("merge %s: %w", name, err)
 	}
+
 	if !clean {
 		m.conflicts = append(m.conflicts, name)
 	}
@@ -242,26 +277,31 @@ func (m *Merge) mergeFile(ctx context.Context, scratch, name string) error {
 // Dir returns the directory of the project.
 func (m *Merge) Dir() string { return m.project.Files.Dir }
 
-// Write writes all files or none, and lists them. Conflicts are an error, and stay in the files with git's markers.
+// Write writes either all merged files or none, and prints a report. If there are conflicts, it
+// leaves git's markers in the files and returns an error.
 func (m *Merge) Write() error {
 	written := m.project.Files.Written()
 	err := m.project.Files.Commit(nil, func() error { return nil })
 	if err != nil {
 		return fmt.Errorf("the modules are upgraded; in the scaffold, %w", err)
 	}
+
 	merged := slices.DeleteFunc(slices.Clone(written), func(name string) bool {
 		return slices.Contains(m.added, name) || slices.Contains(m.conflicts, name)
 	})
-	last := "Nothing is committed. To take the changes back, run git stash --include-untracked -- . in " + m.Dir()
+	summary := "Nothing is committed. To take the changes back, run git stash --include-untracked -- . in " + m.Dir()
 	switch {
 	case len(written) > 0:
-	case m.onMissed != "":
-		last = "Apart from that, the scaffold is up to date."
+		// Keep the advice on how to undo the changes.
+	case m.missedReport != "":
+		summary = "Apart from that, the scaffold is up to date."
 	default:
-		last = "The scaffold is up to date."
+		summary = "The scaffold is up to date."
 	}
-	report := paragraphs(m.onMissed, change.Listing("Updated:", merged), change.Listing("Added:", m.added), paragraphs(m.advice...), last)
+	report := paragraphs(m.missedReport, change.Listing("Updated:", merged), change.Listing("Added:", m.added),
+		paragraphs(m.advice...), summary)
 	_, _ = fmt.Fprintf(m.out, "\n%s\n\n", report) // a closed output is no reason to stop halfway
+
 	if len(m.conflicts) == 0 {
 		return nil
 	}
@@ -282,17 +322,19 @@ func showDifferences(ctx context.Context, out io.Writer, p *project.Project, scr
 		return err
 	}
 	delete(fresh, project.ConfigFile)
-	both := draft.New(scratch)
+
+	trees := draft.New(scratch)
 	for name, text := range fresh {
-		both.Write("new/"+name, text)
+		trees.Write("new/"+name, text)
 		own, err := p.Files.Read(name)
 		if err == nil { // a missing file is shown as a new one
-			both.Write("yours/"+name, own)
+			trees.Write("yours/"+name, own)
 		}
 	}
-	err = errors.Join(os.Mkdir(filepath.Join(scratch, "yours"), 0o700), both.Flush())
+	err = errors.Join(os.Mkdir(filepath.Join(scratch, "yours"), 0o700), trees.Flush())
 	if err != nil {
 		return err
 	}
+
 	return diff(ctx, out, scratch, "yours", "new")
 }

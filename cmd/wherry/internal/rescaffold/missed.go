@@ -17,12 +17,14 @@ import (
 	"github.com/wherry-dev/wherry/cmd/wherry/internal/scaffold"
 )
 
-// A missedChange is a change of one file of the scaffold that the project lacks, and that the merge does not make.
+// A missedChange is a change to one scaffold file that the project lacks, and that the merge does
+// not apply. It is shown to the user as a diff.
 type missedChange struct {
 	before, after []byte // before is nil for a new file
 }
 
-// miss notes a missedChange. Two changes of one file, which must come in their order, become one.
+// miss records a missedChange. Several changes to one file are combined, so they must be recorded
+// oldest first.
 func (m *Merge) miss(name string, before, after []byte) {
 	if earlier, ok := m.missed[name]; ok {
 		before = earlier.before
@@ -30,27 +32,31 @@ func (m *Merge) miss(name string, before, after []byte) {
 	m.missed[name] = missedChange{before, after}
 }
 
-// reviewLastMerge reports whether the last merge was discarded, although its record was kept. If only a part of it is missing, that was
-// probably the user's choice, and it is noted as missed.
+// reviewLastMerge checks how much of the previous merge is in the project's files, and reports
+// whether that merge was discarded as a whole. If only parts are missing, the user has probably
+// declined them, and they are recorded as missed changes.
 //
-// A record can outlive its merge. For example, the first record of an older project is a new file, which git reset --hard leaves alone.
-// So the files decide, and not the record. If the merge has changed only one file, keeping the old text counts as a choice too.
-// Otherwise there would be no way to decline that change.
+// The record does not prove that its merge was kept. For example, an older project's first record
+// is an untracked file, which survives git reset --hard.
 func (m *Merge) reviewLastMerge(record scaffold.Record) (discarded bool) {
 	if len(record.Previous) == 0 {
 		return false
 	}
+
+	// Leave out the changes that a merge withholds on purpose.
 	before, after := maps.Clone(record.Previous), maps.Clone(record.Base)
 	keepOwnLines(before, after)
 	keepScheme(before, after)
 	keepFlagVariables(before, after)
 	keepCPUUnlimited(before, after)
 	m.keepOwnData(before, after)
-	taken, declined := 0, 0
+
+	accepted, declined := 0, 0
 	for _, name := range before.Names() {
 		if after[name] == nil || bytes.Equal(before[name], after[name]) {
 			continue
 		}
+
 		own, err := m.project.Files.Read(name)
 		switch evidence := evidenceOf(before[name], after[name], own); {
 		case err != nil:
@@ -60,56 +66,65 @@ func (m *Merge) reviewLastMerge(record scaffold.Record) (discarded bool) {
 			declined++
 		default:
 			if evidence > 0 {
-				taken++
+				accepted++
 			}
-			// A single fix can still be missing, as when the user has kept their side of one conflict.
-			if arrived := withoutMissingLines(before[name], after[name], own); !bytes.Equal(arrived, after[name]) {
-				m.miss(name, arrived, after[name])
+			// Single lines can still be missing, for example if the user kept their side of one
+			// conflict.
+			if presentText := withoutMissingLines(before[name], after[name], own); !bytes.Equal(presentText, after[name]) {
+				m.miss(name, presentText, after[name])
 			}
 		}
 	}
-	discarded = taken == 0 && declined > 1
+
+	// A single declined file counts as a choice. Otherwise the user could never decline a merge
+	// that changes only one file.
+	discarded = accepted == 0 && declined > 1
 	if discarded {
 		clear(m.missed)
 	}
 	return discarded
 }
 
-// evidenceOf returns a positive number if the user's own file has most of a change, and a negative one if it lacks most of it. A line
-// that the change has removed and the file lacks says nothing, because the user may have edited it.
+// evidenceOf scores whether own, the user's file, contains the change from before to after. The
+// score is positive if own has most of the change, and negative if it lacks most of it.
 func evidenceOf(before, after, own []byte) (evidence int) {
-	had, wants, has := linesOf(before), linesOf(after), linesOf(own)
-	for line := range wants {
+	inBefore, inAfter, inOwn := linesOf(before), linesOf(after), linesOf(own)
+	for line := range inAfter {
 		switch {
-		case had[line]:
-		case has[line]:
+		case inBefore[line]:
+			// The change did not add this line.
+		case inOwn[line]:
 			evidence++
 		default:
 			evidence--
 		}
 	}
-	for line := range had {
-		if !wants[line] && has[line] {
+
+	// A removed line that is still there counts against the change. Its absence proves nothing,
+	// because the user may have edited it.
+	for line := range inBefore {
+		if !inAfter[line] && inOwn[line] {
 			evidence--
 		}
 	}
 	return evidence
 }
 
-// withoutMissingLines returns after without the lines that the change has added and the user's own file lacks.
-func withoutMissingLines(before, after, own []byte) (arrived []byte) {
-	had, has := linesOf(before), linesOf(own)
+// withoutMissingLines returns the text of after, minus the added lines that own does not have.
+func withoutMissingLines(before, after, own []byte) (presentText []byte) {
+	inBefore, inOwn := linesOf(before), linesOf(own)
 	for line := range strings.Lines(string(after)) {
-		if bare := withoutSpaces(line); bare == "" || had[bare] || has[bare] {
-			arrived = append(arrived, line...)
+		if key := withoutSpaces(line); key == "" || inBefore[key] || inOwn[key] {
+			presentText = append(presentText, line...)
 		}
 	}
-	return arrived
+	return presentText
 }
 
 func withoutSpaces(line string) string { return strings.Join(strings.Fields(line), "") }
 
-// linesOf returns the lines of a text without their spaces, which a formatter may have changed.
+// linesOf returns the set of lines in text, without white space, which a formatter may have
+// changed.
 func linesOf(text []byte) map[string]bool {
 	lines := map[string]bool{}
 	for line := range strings.Lines(string(text)) {
@@ -118,17 +133,20 @@ func linesOf(text []byte) map[string]bool {
 	return lines
 }
 
-// describeMissed returns the missed changes as a diff, followed by the names of their files. It returns "" if there are none.
+// describeMissed returns the missed changes as a diff, followed by the names of their files. It
+// returns "" if there are none.
 func (m *Merge) describeMissed(ctx context.Context, scratch string) (string, error) {
 	if len(m.missed) == 0 {
 		return "", nil
 	}
+
+	// Write the old and new versions into two directories for git diff.
 	var deleted, lacking []string
-	both := draft.New(scratch)
+	trees := draft.New(scratch)
 	for name, missed := range m.missed {
-		both.Write("new/"+name, missed.after)
+		trees.Write("new/"+name, missed.after)
 		if missed.before != nil {
-			both.Write("old/"+name, missed.before)
+			trees.Write("old/"+name, missed.before)
 		}
 		if m.project.Files.Has(name) {
 			lacking = append(lacking, name)
@@ -136,10 +154,11 @@ func (m *Merge) describeMissed(ctx context.Context, scratch string) (string, err
 			deleted = append(deleted, name)
 		}
 	}
-	err := errors.Join(os.Mkdir(filepath.Join(scratch, "old"), 0o700), both.Flush())
+	err := errors.Join(os.Mkdir(filepath.Join(scratch, "old"), 0o700), trees.Flush())
 	if err != nil {
 		return "", err
 	}
+
 	var differences strings.Builder
 	err = diff(ctx, &differences, scratch, "old", "new")
 	return paragraphs(
