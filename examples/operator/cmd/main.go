@@ -115,12 +115,10 @@ func newManager(args []string) (ctrl.Manager, error) {
 	// Without this, one read of a Secret would keep all Secrets of the cluster in memory.
 	options.Client.Cache = &client.CacheOptions{DisableFor: []client.Object{&corev1.Secret{}}}
 
-	var (
-		hooks     webhook.Options
-		logs      zap.Options
-		http2     bool
-		manifests string
-	)
+	var hooks webhook.Options
+	var logs zap.Options
+	var http2 bool
+	var manifests string
 	flags := flag.NewFlagSet("manager", flag.ExitOnError)
 	flags.StringVar(&options.Metrics.BindAddress, "metrics-bind-address", "0", "The address of the metrics, such as :8443; 0 turns them off.")
 	flags.BoolVar(&options.Metrics.SecureServing, "metrics-secure", true, "Serve metrics over HTTPS, to clients that may get /metrics.")

@@ -58,11 +58,11 @@ func keepScheme(base, fresh scaffold.Base) {
 	}
 }
 
-// flagVariables matches the var block for the flags in cmd/main.go.
-var flagVariables = regexp.MustCompile(`\n\tvar \(\n\t\thooks [^)]*\)\n`)
+// flagVariables matches the declarations of the flags' variables in cmd/main.go.
+var flagVariables = regexp.MustCompile(`\n\tvar hooks .*\n(\tvar .*\n)+`)
 
-// keepFlagVariables does not give the var block to a project from before 0.13.0. The block fixes
-// nothing, and would conflict with edits of the cache options on the line above it.
+// keepFlagVariables leaves those variables on one line in a project from before 0.13.0. Splitting
+// the line fixes nothing, and would conflict with edits of the cache options just above it.
 func keepFlagVariables(base, fresh scaffold.Base) {
 	const oneLine = "\thooks, logs, http2, manifests := webhook.Options{}, zap.Options{}, false, \"\"\n"
 	if !flagVariables.Match(base[mainFile]) {
