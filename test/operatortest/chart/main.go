@@ -1,13 +1,15 @@
 // SPDX-FileCopyrightText: The Wherry Authors
 // SPDX-License-Identifier: Apache-2.0
 
-// Command chart replaces dist/chart of the project in the current folder with a Helm chart of dist/install.yaml.
+// Command chart generates a Helm chart from dist/install.yaml, the installer of the project in the
+// current directory, and replaces dist/chart with it.
 //
-// It checks that Helm renders the installer's objects from the new chart. If anything fails, the old chart stays.
-// It uses the helm in PATH. Without one, Go compiles Helm.
+// It first checks that Helm renders the installer's objects from the new chart. They must match
+// exactly: even text that looks like a Helm template must come out unchanged. If a field differs,
+// the command names that field. If anything fails, the old chart is kept.
 //
-// The result must match exactly: even text that looks like a Helm template must come out unchanged.
-// If a field differs, the command names that field. Compiling Helm takes minutes the first time.
+// The check uses the helm binary in PATH. If there is none, the go command compiles Helm, which
+// takes minutes the first time.
 package main
 
 import (
@@ -32,6 +34,7 @@ func run() error {
 	if len(os.Args) > 1 {
 		return errors.New("this command takes no arguments: run it in a project, after make build-installer")
 	}
+
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM, syscall.SIGHUP)
 	defer stop()
 	return chart.Make(ctx, os.Stdout, ".")

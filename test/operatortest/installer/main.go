@@ -1,8 +1,8 @@
 // SPDX-FileCopyrightText: The Wherry Authors
 // SPDX-License-Identifier: Apache-2.0
 
-// Command installer warns if dist/install.yaml of the project in the current folder has objects that are too large for a
-// client-side kubectl apply.
+// Command installer checks dist/install.yaml of the project in the current directory, and warns
+// about objects that are too large for a client-side kubectl apply.
 package main
 
 import (

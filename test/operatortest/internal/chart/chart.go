@@ -1,10 +1,12 @@
 // SPDX-FileCopyrightText: The Wherry Authors
 // SPDX-License-Identifier: Apache-2.0
 
-// Package chart makes a Helm chart of a project's installer, and warns if either is too large to install.
+// Package chart generates a Helm chart from a project's installer, dist/install.yaml, and warns if
+// either is too large to install.
 //
-// The installer's objects are data files of the chart, so Helm never reads their text as a template. The templates in the folder
-// files are the same for every project. They load the objects, change the fields that values ask for, and print them.
+// The chart stores the installer's objects as data files, so Helm never evaluates their text as a
+// template. The templates, in files/templates, are the same for every project. They load the
+// objects, apply the chart's values to them, and print them.
 package chart
 
 import (
@@ -17,8 +19,11 @@ import (
 	"path/filepath"
 )
 
-// Make replaces dist/chart of the project in dir with a chart of dist/install.yaml, and tells out about it.
-// It fails unless Helm renders the installer's objects from that chart. After a failure, dist/chart is as it was.
+// Make generates a chart from dist/install.yaml of the project in dir, and replaces dist/chart with
+// it. It writes progress and warnings to out.
+//
+// Make fails unless Helm renders the installer's objects from the new chart. If the chart cannot be
+// generated or checked, dist/chart is left unchanged.
 func Make(ctx context.Context, out io.Writer, dir string) error {
 	in, err := readInstaller(dir)
 	if err != nil {
@@ -28,12 +33,15 @@ func Make(ctx context.Context, out io.Writer, dir string) error {
 	if err != nil {
 		return err
 	}
-	work, err := os.MkdirTemp(filepath.Join(dir, "dist"), ".chart-")
+
+	// Write and check the chart next to dist/chart, so that a rename can move it into place.
+	tempDir, err := os.MkdirTemp(filepath.Join(dir, "dist"), ".chart-")
 	if err != nil {
 		return err
 	}
-	defer func() { _ = os.RemoveAll(work) }() // a leftover does no harm
-	draft := filepath.Join(work, in.project)
+	defer func() { _ = os.RemoveAll(tempDir) }() // a leftover does no harm
+
+	draft := filepath.Join(tempDir, in.project)
 	if err := files.write(draft); err != nil {
 		return err
 	}
@@ -41,9 +49,11 @@ func Make(ctx context.Context, out io.Writer, dir string) error {
 	if err != nil {
 		return fmt.Errorf("dist/chart was not changed: %w", err)
 	}
+
 	if err := replace(filepath.Join(dir, "dist", "chart"), draft, draft+".old"); err != nil {
 		return err
 	}
+
 	_, err = fmt.Fprintln(out, "Wrote dist/chart. Helm renders the objects of dist/install.yaml from it. Its settings are in dist/chart/values.yaml.")
 	if err != nil {
 		return err
@@ -51,15 +61,17 @@ func Make(ctx context.Context, out io.Writer, dir string) error {
 	return warnOfLargeRelease(out, files, rendered)
 }
 
-// replace moves the folder target to aside, and draft into its place.
-func replace(target, draft, aside string) error {
-	if err := os.Rename(target, aside); errors.Is(err, fs.ErrNotExist) {
+// replace moves the directory draft to target. An existing target is first renamed to backup, and
+// is restored if draft cannot be moved.
+func replace(target, draft, backup string) error {
+	if err := os.Rename(target, backup); errors.Is(err, fs.ErrNotExist) {
 		return os.Rename(draft, target)
 	} else if err != nil {
 		return err
 	}
+
 	if err := os.Rename(draft, target); err != nil {
-		return errors.Join(err, os.Rename(aside, target))
+		return errors.Join(err, os.Rename(backup, target))
 	}
 	return nil
 }

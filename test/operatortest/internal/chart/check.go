@@ -20,20 +20,23 @@ import (
 )
 
 const (
-	// helmPackage is compiled if PATH has no helm.
+	// helmPackage is run with go run if there is no helm binary in PATH.
 	helmPackage = "helm.sh/helm/v4/cmd/helm@v4.2.4"
 
 	renderTimeout  = 5 * time.Minute
 	compileTimeout = time.Hour
 )
 
-// standardLabels are those that the chart adds to each object, and to the operator's pods.
+// standardLabels are the labels that the chart adds to each object and to the operator's pods.
 var standardLabels = []string{
 	"app.kubernetes.io/name", "app.kubernetes.io/instance", "app.kubernetes.io/version", "app.kubernetes.io/managed-by", "helm.sh/chart",
 }
 
-// check returns what the chart in dir renders with its default values, and an error unless those are the installer's objects.
-// The intended differences are the standard labels, and the annotation that keeps CRDs when the release is uninstalled.
+// check renders the chart in dir with its default values, and returns Helm's output. It returns an
+// error if the rendered objects differ from those of the installer.
+//
+// Two differences are intended: the standard labels, and the annotation that keeps CRDs when the
+// release is uninstalled.
 func (in *installer) check(ctx context.Context, out io.Writer, dir string) ([]byte, error) {
 	args := []string{"template", "check", dir, "--namespace", in.namespace()}
 	var want []*object
@@ -45,13 +48,17 @@ func (in *installer) check(ctx context.Context, out io.Writer, dir string) ([]by
 				return nil, fmt.Errorf("%s: %w", describe(o), err)
 			}
 		}
+
+		// With several replicas, the chart makes further changes, such as adding a
+		// PodDisruptionBudget. Compare at one replica, so that those do not count as differences.
 		replicas, _, _ := unstructured.NestedInt64(o.Object, "spec", "replicas")
-		if original == in.deployment && replicas > 1 { // the chart would add what several replicas need
+		if original == in.deployment && replicas > 1 {
 			args = append(args, "--set", "manager.replicas=1")
 			find(o.Object, "spec")[0]["replicas"] = int64(1)
 		}
 		want = append(want, o)
 	}
+
 	text, err := helm(ctx, out, args...)
 	if err != nil {
 		return nil, err
@@ -60,27 +67,33 @@ func (in *installer) check(ctx context.Context, out io.Writer, dir string) ([]by
 	if err != nil {
 		return nil, fmt.Errorf("read what Helm has rendered: %w", err)
 	}
-	if found := compare(want, got); len(found) > 0 {
+
+	if diffs := compare(want, got); len(diffs) > 0 {
 		return nil, errors.New("the new chart does not render the objects of dist/install.yaml. " +
-			"Change these in your manifests, or ship the installer:\n\t" + strings.Join(found, "\n\t"))
+			"Change these in your manifests, or ship the installer:\n\t" + strings.Join(diffs, "\n\t"))
 	}
 	return text, nil
 }
 
-// adoptStandardLabels gives an object of the installer those standard labels of the rendered one that it lacks.
-func adoptStandardLabels(installed, rendered *object) {
+// adoptStandardLabels copies the standard labels from got, a rendered object, to want, its
+// counterpart in the installer, so that they do not count as differences. Labels that want already
+// has keep their values.
+func adoptStandardLabels(want, got *object) {
 	for _, path := range [][]string{{"metadata", "labels"}, {"spec", "template", "metadata", "labels"}} {
-		added, _, _ := unstructured.NestedStringMap(rendered.Object, path...)
-		own, _, _ := unstructured.NestedStringMap(installed.Object, path...)
-		maps.DeleteFunc(added, func(name, _ string) bool { return !slices.Contains(standardLabels, name) })
-		if len(added) > 0 {
-			maps.Copy(added, own)
-			_ = unstructured.SetNestedStringMap(installed.Object, added, path...) // a failure shows as a difference
+		labels, _, _ := unstructured.NestedStringMap(got.Object, path...)
+		existing, _, _ := unstructured.NestedStringMap(want.Object, path...)
+		maps.DeleteFunc(labels, func(name, _ string) bool { return !slices.Contains(standardLabels, name) })
+		if len(labels) > 0 {
+
+			maps.Copy(labels, existing)
+			// If this fails, compare reports the labels as a difference.
+			_ = unstructured.SetNestedStringMap(want.Object, labels, path...)
 		}
 	}
 }
 
-// helm runs Helm and returns its output. It tells out if that may take long.
+// helm runs Helm and returns its standard output. If Helm has to be compiled first, it writes a
+// notice to out.
 func helm(ctx context.Context, out io.Writer, args ...string) ([]byte, error) {
 	command, timeout := []string{"helm"}, renderTimeout
 	if _, err := exec.LookPath("helm"); err != nil {
@@ -89,73 +102,86 @@ func helm(ctx context.Context, out io.Writer, args ...string) ([]byte, error) {
 			return nil, err
 		}
 	}
+
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
-	var complaint strings.Builder
+
+	var stderr strings.Builder
 	cmd := exec.CommandContext(ctx, command[0], append(command[1:], args...)...)
-	cmd.Stderr, cmd.WaitDelay = &complaint, 10*time.Second
+	cmd.Stderr = &stderr
+	cmd.WaitDelay = 10 * time.Second
 	text, err := cmd.Output()
 	if err != nil {
-		return nil, fmt.Errorf("%s %s: %w\n%s", strings.Join(command, " "), args[0], errors.Join(err, ctx.Err()), &complaint)
+		return nil, fmt.Errorf("%s %s: %w\n%s", strings.Join(command, " "), args[0], errors.Join(err, ctx.Err()), &stderr)
 	}
 	return text, nil
 }
 
 // compare returns one line for each object or field in which the chart differs from the installer.
-func compare(installer, chart []*object) (found []string) {
+// As a side effect, it adds the standard labels to the objects in installer.
+func compare(installer, chart []*object) (diffs []string) {
 	chart = slices.Clone(chart)
 	for _, want := range installer {
 		i := slices.IndexFunc(chart, func(o *object) bool {
 			return describe(o) == describe(want) && o.GetAPIVersion() == want.GetAPIVersion()
 		})
 		if i < 0 {
-			found = append(found, describe(want)+": missing in the chart")
+			diffs = append(diffs, describe(want)+": missing in the chart")
 			continue
 		}
+
 		adoptStandardLabels(want, chart[i])
 		for _, line := range differences("", want.Object, chart[i].Object) {
-			found = append(found, describe(want)+": "+line)
+			diffs = append(diffs, describe(want)+": "+line)
 		}
 		chart = slices.Delete(chart, i, i+1)
 	}
+
+	// The loop above removed each object that has a counterpart in the installer.
 	for _, o := range chart {
-		found = append(found, describe(o)+": only in the chart")
+		diffs = append(diffs, describe(o)+": only in the chart")
 	}
-	return found
+	return diffs
 }
 
-func differences(path string, want, got any) (found []string) {
+// differences compares two JSON values recursively, and returns one line for each field that
+// differs. path is the position of the values in their object. Lists of different lengths are
+// reported as a whole.
+func differences(path string, want, got any) (diffs []string) {
 	if reflect.DeepEqual(want, got) {
 		return nil
 	}
+
 	wantMap, _ := want.(fields)
 	gotMap, _ := got.(fields)
 	wantList, _ := want.([]any)
 	gotList, _ := got.([]any)
 	switch {
 	case wantMap != nil && gotMap != nil:
-		both := maps.Clone(wantMap)
-		maps.Copy(both, gotMap)
-		for _, key := range slices.Sorted(maps.Keys(both)) {
-			found = append(found, differences(path+"."+key, wantMap[key], gotMap[key])...)
+		union := maps.Clone(wantMap)
+		maps.Copy(union, gotMap)
+		for _, key := range slices.Sorted(maps.Keys(union)) {
+			diffs = append(diffs, differences(path+"."+key, wantMap[key], gotMap[key])...)
 		}
 	case len(wantList) > 0 && len(wantList) == len(gotList):
 		for i := range wantList {
-			found = append(found, differences(fmt.Sprintf("%s[%d]", path, i), wantList[i], gotList[i])...)
+			diffs = append(diffs, differences(fmt.Sprintf("%s[%d]", path, i), wantList[i], gotList[i])...)
 		}
 	default:
-		found = []string{fmt.Sprintf("%s is %s in the installer, but %s in the chart", path, show(want), show(got))}
+		diffs = []string{fmt.Sprintf("%s is %s in the installer, but %s in the chart", path, show(want), show(got))}
 	}
-	return found
+	return diffs
 }
 
+// show formats a JSON value for an error message.
 func show(value any) string {
 	switch value := value.(type) {
 	case nil:
 		return "missing"
 	case string:
-		return fmt.Sprintf("%q", value) // shows invisible characters
+		return fmt.Sprintf("%q", value) // quoting reveals invisible characters
 	}
-	text, _ := json.Marshal(value) // it was read from JSON
+
+	text, _ := json.Marshal(value) // cannot fail, because value was decoded from JSON
 	return string(text)
 }

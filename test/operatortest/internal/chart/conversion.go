@@ -8,20 +8,26 @@ import (
 	"k8s.io/apimachinery/pkg/runtime"
 )
 
-// reserveConversions gives a conversion webhook to each CRD that has one version and gets its CA from cert-manager.
-// The API server never calls it.
+// reserveConversions adds a conversion webhook to each CRD that has a single version and gets its
+// CA from cert-manager. With only one version, the API server never calls that webhook.
 //
-// It is there for a rollback from a later release with two versions. cert-manager then manages the field caBundle, so Helm's
-// server-side apply keeps that field, and the API server would refuse a CA without a webhook. Helm would go on to the old operator.
+// The webhook makes it possible to roll back to this release from a later one with two versions. By
+// then cert-manager owns the CRD's caBundle field, so Helm's server-side apply leaves the field in
+// place. Without a webhook to go with the caBundle, the API server would reject the CRD, and Helm
+// would still roll back the operator.
 func (in *installer) reserveConversions() error {
 	for _, crd := range in.ofKind(crdKind) {
-		isPlain := len(find(crd.Object, "spec.versions")) == 1 && find(crd.Object, "spec.conversion") == nil
+		needsNoConversion := len(find(crd.Object, "spec.versions")) == 1 && find(crd.Object, "spec.conversion") == nil
 		service := in.serviceWithTheCAOf(crd)
-		if !isPlain || service == nil {
+		if !needsNoConversion || service == nil {
 			continue
 		}
+
 		service["path"] = "/convert"
-		webhook := fields{"conversionReviewVersions": []any{"v1"}, "clientConfig": fields{"service": service}}
+		webhook := fields{
+			"conversionReviewVersions": []any{"v1"},
+			"clientConfig":             fields{"service": service},
+		}
 		err := unstructured.SetNestedMap(crd.Object, fields{"strategy": "Webhook", "webhook": webhook}, "spec", "conversion")
 		if err != nil {
 			return err
@@ -30,12 +36,14 @@ func (in *installer) reserveConversions() error {
 	return nil
 }
 
-// serviceWithTheCAOf returns a copy of the reference to a Service, from a webhook that gets the same CA as the CRD, or nil.
+// serviceWithTheCAOf finds a webhook into which cert-manager injects the same CA as into crd, and
+// returns a copy of its clientConfig.service. It returns nil if there is no such webhook.
 func (in *installer) serviceWithTheCAOf(crd *object) fields {
 	for _, o := range in.webhooks() {
 		for _, key := range caAnnotations {
 			ca := crd.GetAnnotations()[key]
 			if ca != "" && ca == o.GetAnnotations()[key] {
+				// in.webhooks returns only objects with at least one Service reference.
 				services := append(find(o.Object, admissionService), find(o.Object, conversionService)...)
 				return runtime.DeepCopyJSON(services[0])
 			}

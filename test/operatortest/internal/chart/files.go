@@ -23,72 +23,107 @@ import (
 //go:embed files files/templates/_*.tpl
 var embedded embed.FS
 
-// folder has the contents of files by their paths.
+// A folder is a directory tree in memory. It maps relative paths to file contents.
 type folder map[string][]byte
 
-// facts are what the templates know about the installer besides its objects.
+// facts describes the installer to the chart's templates, which read it from facts.json.
 type facts struct {
-	Placeholders     placeholders `json:"placeholders"`
-	Project          string       `json:"project"`
-	Deployment       string       `json:"deployment"`
-	ServiceAccount   string       `json:"serviceAccount"`
-	MetricsService   string       `json:"metricsService"`
-	DisruptionBudget string       `json:"disruptionBudget"`
-	CRDs             []string     `json:"crds"`
-	Webhooks         bool         `json:"webhooks"`
-	CertManager      bool         `json:"certManager"`
-	Watched          string       `json:"watched"`
-	WhyNotNamespaced string       `json:"whyNotNamespaced"`
+	Placeholders placeholders `json:"placeholders"`
+	Project      string       `json:"project"`
+
+	// The names of objects in the installer. A name is empty if there is no such object.
+	Deployment       string   `json:"deployment"`
+	ServiceAccount   string   `json:"serviceAccount"`
+	MetricsService   string   `json:"metricsService"`
+	DisruptionBudget string   `json:"disruptionBudget"`
+	CRDs             []string `json:"crds"`
+
+	Webhooks    bool `json:"webhooks"`    // some webhook calls a Service
+	CertManager bool `json:"certManager"` // cert-manager injects a CA into some object
+
+	// Watched is the value of --watch-namespaces in the installer, if any.
+	Watched string `json:"watched"`
+	// WhyNotNamespaced explains why the chart rejects the value watchNamespaces. It is empty if the
+	// value is supported.
+	WhyNotNamespaced string `json:"whyNotNamespaced"`
 }
 
+// chartFiles generates all files of the chart.
 func (in *installer) chartFiles() (folder, error) {
 	marks, err := newPlaceholders(in.objects)
 	if err != nil {
 		return nil, err
 	}
+
 	_, tag := in.image()
 	files := folder{}
 	settings := in.settings()
+
 	var errs [5]error
-	files["Chart.yaml"], errs[0] = yaml.Marshal(map[string]string{"apiVersion": "v2", "name": in.project, "version": "0.1.0",
-		"appVersion": strings.Split(tag, "@")[0], "description": "The operator " + in.project})
+	files["Chart.yaml"], errs[0] = yaml.Marshal(map[string]string{
+		"apiVersion":  "v2",
+		"name":        in.project,
+		"version":     "0.1.0",
+		"appVersion":  strings.Split(tag, "@")[0], // without the digest
+		"description": "The operator " + in.project,
+	})
 	files["values.yaml"], errs[1] = valuesFile(settings)
 	files["values.schema.json"], errs[2] = schemaFile(settings)
 	files["README.md"], errs[3] = readmeFile(in.project, settings)
 	files["facts.json"], errs[4] = json.MarshalIndent(in.facts(marks), "", "  ")
-	return files, errors.Join(errors.Join(errs[:]...), files.addTemplates(in.project),
-		files.addObjects("objects", in.objects, in.namespace(), marks), files.addObjects("namespaced", in.namespacedRoles(), in.namespace(), marks))
+
+	return files, errors.Join(
+		errors.Join(errs[:]...),
+		files.addTemplates(in.project),
+		files.addObjects("objects", in.objects, in.namespace(), marks),
+		// The templates load these only if the value watchNamespaces is set.
+		files.addObjects("namespaced", in.namespacedRoles(), in.namespace(), marks),
+	)
 }
 
 func (in *installer) facts(marks placeholders) facts {
-	f := facts{Placeholders: marks, Project: in.project, Deployment: in.deployment.GetName(), ServiceAccount: textAt(in.pod, "serviceAccountName"),
-		MetricsService: in.metricsService(), Webhooks: len(in.webhooks()) > 0, WhyNotNamespaced: in.whyNotNamespaced(),
-		CertManager: slices.ContainsFunc(in.objects, hasCertManager), DisruptionBudget: in.disruptionBudget()}
+	f := facts{
+		Placeholders:     marks,
+		Project:          in.project,
+		Deployment:       in.deployment.GetName(),
+		ServiceAccount:   textAt(in.pod, "serviceAccountName"),
+		MetricsService:   in.metricsService(),
+		Webhooks:         len(in.webhooks()) > 0,
+		WhyNotNamespaced: in.whyNotNamespaced(),
+		CertManager:      slices.ContainsFunc(in.objects, hasCertManager),
+		DisruptionBudget: in.disruptionBudget(),
+	}
 	f.Watched = relocation{from: in.namespace(), to: marks.Namespace}.names(in.watched())
+
 	for _, crd := range in.ofKind(crdKind) {
 		f.CRDs = append(f.CRDs, crd.GetName())
 	}
 	return f
 }
 
+// addTemplates adds the embedded Helm templates to f.
 func (f folder) addTemplates(project string) error {
 	entries, err := fs.ReadDir(embedded, "files/templates")
 	if err != nil {
 		return err
 	}
+
 	for _, entry := range entries {
 		name := "templates/" + entry.Name()
 		text, err := embedded.ReadFile("files/" + name)
 		if err != nil {
 			return err
 		}
-		// All charts of a release share the names of their templates.
+
+		// Template names are global to all charts of a release, so prefix them with the name of the
+		// project.
 		f[name] = bytes.ReplaceAll(text, []byte(`"PROJECT.`), []byte(`"`+project+"."))
 	}
 	return nil
 }
 
-// addObjects adds one file for each object, because Helm limits the size of a file.
+// addObjects adds the objects to f, below dir, with placeholders in place of namespace and of large
+// integers. Each object gets its own file, because Helm limits the size of a file.
 func (f folder) addObjects(dir string, objects []*object, namespace string, marks placeholders) error {
 	for _, o := range objects {
 		o = o.DeepCopy()
@@ -102,11 +137,12 @@ func (f folder) addObjects(dir string, objects []*object, namespace string, mark
 	return nil
 }
 
-var unfitForAFileName = regexp.MustCompile(`[^-.a-z0-9]`)
+var unsafeFileNameChar = regexp.MustCompile(`[^-.a-z0-9]`)
 
-// unusedName returns a path such as objects/role-backup.yaml, which any file system can hold.
+// unusedName returns a path for o that is not yet in f, such as objects/role-backup.yaml. The
+// characters and length of the name are limited, so that it is valid on any file system.
 func (f folder) unusedName(dir string, o *object) string {
-	stem := fmt.Sprintf("%s/%.200s", dir, unfitForAFileName.ReplaceAllString(strings.ToLower(o.GetKind()+"-"+o.GetName()), "_"))
+	stem := fmt.Sprintf("%s/%.200s", dir, unsafeFileNameChar.ReplaceAllString(strings.ToLower(o.GetKind()+"-"+o.GetName()), "_"))
 	name := stem + ".yaml"
 	for i := 2; f[name] != nil; i++ {
 		name = fmt.Sprintf("%s-%d.yaml", stem, i)
@@ -114,6 +150,7 @@ func (f folder) unusedName(dir string, o *object) string {
 	return name
 }
 
+// write writes the files to disk, below dir.
 func (f folder) write(dir string) error {
 	for name, text := range f {
 		name = filepath.Join(dir, name)
@@ -127,24 +164,28 @@ func (f folder) write(dir string) error {
 	return nil
 }
 
-// placeholders are words that the templates replace. The installer does not contain them.
+// placeholders are strings in the chart's data files that the templates replace when rendering.
 type placeholders struct {
 	Namespace string `json:"namespace"` // stands for the namespace of the release
-	Number    string `json:"number"`    // is followed by the digits of an integer
+	Number    string `json:"number"`    // prefixes an integer that is stored as a string
 }
 
+// newPlaceholders chooses placeholders that occur nowhere in objects, so that the templates cannot
+// replace any of the user's text.
 func newPlaceholders(objects []*object) (placeholders, error) {
 	text, err := json.Marshal(objects)
-	unused := func(word string) string {
+	makeUnique := func(word string) string {
 		for bytes.Contains(text, []byte(word)) {
 			word += "_"
 		}
 		return word
 	}
-	return placeholders{Namespace: unused("RELEASE_NAMESPACE"), Number: unused("EXACT_NUMBER")}, err
+	return placeholders{Namespace: makeUnique("RELEASE_NAMESPACE"), Number: makeUnique("EXACT_NUMBER")}, err
 }
 
-// protectNumbers replaces the integers that Helm would round, because it reads every number as a float64.
+// protectNumbers replaces each integer in value that Helm would round with a string of p.Number and
+// the integer's digits. Helm reads every number as a float64, which is exact only up to 2^53. Maps
+// and lists are modified in place.
 func (p placeholders) protectNumbers(value any) any {
 	switch value := value.(type) {
 	case fields:

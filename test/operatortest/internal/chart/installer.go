@@ -20,16 +20,20 @@ import (
 	"sigs.k8s.io/yaml"
 )
 
-// installer is what a project ships.
+// An installer holds the objects of a project's dist/install.yaml, from which the chart is
+// generated.
 type installer struct {
-	project    string
-	canWatch   bool      // the operator has the flag --watch-namespaces
-	objects    []*object // without the operator's Namespace, which Helm or the user creates
-	deployment *object   // the operator's
-	pod        fields    // its pod spec
-	container  fields    // its container "manager"
+	project      string    // projectName in the PROJECT file
+	hasWatchFlag bool      // the operator supports --watch-namespaces
+	objects      []*object // all but the operator's Namespace, which Helm or the user creates
+
+	// These fields point into objects.
+	deployment *object // the operator's Deployment
+	pod        fields  // the pod spec of deployment
+	container  fields  // the container named "manager" in pod
 }
 
+// readInstaller reads the installer of the project in dir, and prepares its objects for the chart.
 func readInstaller(dir string) (*installer, error) {
 	project, err := projectName(dir)
 	if err != nil {
@@ -39,11 +43,15 @@ func readInstaller(dir string) (*installer, error) {
 	if err != nil {
 		return nil, err
 	}
-	in := &installer{project: project, canWatch: mentionsWatchFlag(os.DirFS(dir)), objects: objects}
+
+	in := &installer{project: project, hasWatchFlag: mentionsWatchFlag(os.DirFS(dir)), objects: objects}
 	if err := in.findOperator(); err != nil {
 		return nil, err
 	}
-	in.objects = slices.DeleteFunc(in.objects, func(o *object) bool { return o.GetKind() == "Namespace" && o.GetName() == in.namespace() })
+
+	in.objects = slices.DeleteFunc(in.objects, func(o *object) bool {
+		return o.GetKind() == "Namespace" && o.GetName() == in.namespace()
+	})
 	return in, in.reserveConversions()
 }
 
@@ -52,6 +60,7 @@ func readObjects(dir string) ([]*object, error) {
 	if err != nil {
 		return nil, fmt.Errorf("run make build-installer first: %w", err)
 	}
+
 	objects, err := parse(text)
 	if err != nil {
 		return nil, fmt.Errorf("read dist/install.yaml: %w", err)
@@ -59,24 +68,29 @@ func readObjects(dir string) ([]*object, error) {
 	return objects, nil
 }
 
+// projectName reads the name from the PROJECT file in dir, and checks that it is a valid chart
+// name.
 func projectName(dir string) (string, error) {
 	text, err := os.ReadFile(filepath.Join(dir, "PROJECT"))
 	if err != nil {
 		return "", fmt.Errorf("go to the folder of a project: %w", err)
 	}
+
 	var project struct {
 		Name string `json:"projectName"`
 	}
 	if err := yaml.Unmarshal(text, &project); err != nil {
 		return "", fmt.Errorf("correct the file PROJECT: %w", err)
 	}
+
 	if len(validation.IsDNS1123Subdomain(project.Name)) > 0 {
 		return "", fmt.Errorf("correct projectName in the file PROJECT: %q cannot name a chart; use lower-case letters, digits and hyphens", project.Name)
 	}
 	return project.Name, nil
 }
 
-// findOperator takes the first Deployment with a container "manager", as package operatortest does.
+// findOperator sets in.deployment, in.pod and in.container. As in package operatortest, the
+// operator is the first Deployment with a container named "manager".
 func (in *installer) findOperator() error {
 	for _, o := range in.ofKind("Deployment") {
 		for _, container := range find(o.Object, "spec.template.spec.containers") {
@@ -86,10 +100,12 @@ func (in *installer) findOperator() error {
 			if o.GetNamespace() == "" {
 				return fmt.Errorf("%s has no namespace: set one in config/default/kustomization.yaml", describe(o))
 			}
+
 			in.deployment, in.pod, in.container = o, find(o.Object, "spec.template.spec")[0], container
 			return nil
 		}
 	}
+
 	return errors.New(`dist/install.yaml has no Deployment with a container "manager": see make render. ` +
 		"A chart cannot be made of an operator that is a DaemonSet: ship that with make deploy or make build-installer")
 }
@@ -107,7 +123,7 @@ func (in *installer) webhooks() []*object {
 	})
 }
 
-// hasCertManager reports whether cert-manager writes the CA into an object.
+// hasCertManager reports whether o is annotated for CA injection by cert-manager.
 func hasCertManager(o *object) bool {
 	return slices.ContainsFunc(caAnnotations, func(key string) bool { return o.GetAnnotations()[key] != "" })
 }
@@ -122,25 +138,31 @@ func (in *installer) metricsService() string {
 	return ""
 }
 
-// disruptionBudget returns the name of the PodDisruptionBudget that selects the operator's pods, or "".
+// disruptionBudget returns the name of the PodDisruptionBudget that selects the operator's pods, or
+// "" if there is none.
 func (in *installer) disruptionBudget() string {
-	pods, _, _ := unstructured.NestedStringMap(in.deployment.Object, "spec", "template", "metadata", "labels")
+	podLabels, _, _ := unstructured.NestedStringMap(in.deployment.Object, "spec", "template", "metadata", "labels")
 	for _, o := range in.ofKind("PodDisruptionBudget") {
 		var budget policyv1.PodDisruptionBudget
-		_ = runtime.DefaultUnstructuredConverter.FromUnstructured(o.Object, &budget) // the API server explains wrong fields
+		// Invalid fields are left for the API server to report at installation.
+		_ = runtime.DefaultUnstructuredConverter.FromUnstructured(o.Object, &budget)
+
 		selector, err := metav1.LabelSelectorAsSelector(budget.Spec.Selector)
-		if err == nil && o.GetNamespace() == in.namespace() && selector.Matches(labels.Set(pods)) {
+		if err == nil && o.GetNamespace() == in.namespace() && selector.Matches(labels.Set(podLabels)) {
 			return o.GetName()
 		}
 	}
 	return ""
 }
 
-// image returns the parts of the operator's image. A digest belongs to the tag, as in v1@sha256:… or @sha256:….
+// image splits the operator's image reference into repository and tag. A digest is returned as part
+// of the tag, as in v1@sha256:… or @sha256:….
 func (in *installer) image() (repository, tag string) {
 	image := textAt(in.container, "image")
 	repository, _, _ = strings.Cut(image, "@")
-	if colon := strings.LastIndex(repository, ":"); colon > strings.LastIndex(repository, "/") { // an earlier one belongs to a port
+
+	// A colon before the last slash introduces the registry's port, not a tag.
+	if colon := strings.LastIndex(repository, ":"); colon > strings.LastIndex(repository, "/") {
 		repository = repository[:colon]
 	}
 	return repository, strings.TrimPrefix(image[len(repository):], ":")

@@ -16,26 +16,30 @@ import (
 const crdKind = "CustomResourceDefinition"
 
 type (
-	object = unstructured.Unstructured
-	fields = map[string]any
+	object = unstructured.Unstructured // a whole Kubernetes object
+	fields = map[string]any            // a JSON object, such as a pod spec
 )
 
-// parse returns the objects of a YAML stream.
-func parse(text []byte) (all []*object, err error) {
-	for decoder := yaml.NewYAMLToJSONDecoder(bytes.NewReader(text)); ; {
+// parse returns the objects in a YAML stream. It skips empty documents.
+func parse(text []byte) (objects []*object, err error) {
+	decoder := yaml.NewYAMLToJSONDecoder(bytes.NewReader(text))
+	for {
 		var o *object
 		if err := decoder.Decode(&o); errors.Is(err, io.EOF) {
-			return all, nil
+			return objects, nil
 		} else if err != nil {
 			return nil, err
 		}
+
 		if o != nil {
-			all = append(all, o)
+			objects = append(objects, o)
 		}
 	}
 }
 
-// find returns the maps at a path such as webhooks.clientConfig, without copying them. It looks into every item of a list.
+// find returns the maps at a dot-separated path in value, such as webhooks.clientConfig. Where the
+// path leads through a list, find follows it into every item. The maps are not copies, so changing
+// them changes value.
 func find(value any, path string) (found []fields) {
 	switch value := value.(type) {
 	case []any:
@@ -52,13 +56,13 @@ func find(value any, path string) (found []fields) {
 	return found
 }
 
-// textAt returns the string at a path, or "".
+// textAt returns the string at path in f, or "" if there is none.
 func textAt(f fields, path ...string) string {
 	text, _, _ := unstructured.NestedString(f, path...)
 	return text
 }
 
-// describe returns a text that identifies an object, such as "Role a/b".
+// describe returns the kind, namespace and name of o, as in "Role a/b".
 func describe(o *object) string {
 	return o.GetKind() + " " + strings.TrimPrefix(o.GetNamespace()+"/"+o.GetName(), "/")
 }

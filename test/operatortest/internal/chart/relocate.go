@@ -8,17 +8,21 @@ import (
 )
 
 const (
+	// The paths of the Service reference in a webhook configuration and in a CRD.
 	admissionService  = "webhooks.clientConfig.service"
 	conversionService = "spec.conversion.webhook.clientConfig.service"
-	namespaceLabel    = "kubernetes.io/metadata.name"
-	watchFlag         = "--watch-namespaces="
+
+	namespaceLabel = "kubernetes.io/metadata.name"
+	watchFlag      = "--watch-namespaces="
 )
 
-// caAnnotations tell cert-manager the NAMESPACE/NAME of the CA for an object.
+// caAnnotations are the annotations that ask cert-manager to inject a CA into an object. Their
+// values have the form NAMESPACE/NAME.
 var caAnnotations = []string{"cert-manager.io/inject-ca-from", "cert-manager.io/inject-ca-from-secret"}
 
-// references are, by kind, the paths of the maps whose field "namespace" refers to a namespace.
-var references = map[string][]string{
+// referencePaths lists, for each kind, the paths of references to other objects. Each reference has
+// a "namespace" field.
+var referencePaths = map[string][]string{
 	"RoleBinding":                      {"subjects"},
 	"ClusterRoleBinding":               {"subjects"},
 	"MutatingWebhookConfiguration":     {admissionService},
@@ -29,8 +33,8 @@ var references = map[string][]string{
 	"ValidatingAdmissionPolicyBinding": {"spec.paramRef"},
 }
 
-// selectors are, by kind, the paths of the label selectors for namespaces.
-var selectors = map[string][]string{
+// selectorPaths lists, for each kind, the paths of the label selectors that select namespaces.
+var selectorPaths = map[string][]string{
 	"MutatingWebhookConfiguration":     {"webhooks.namespaceSelector"},
 	"ValidatingWebhookConfiguration":   {"webhooks.namespaceSelector"},
 	"NetworkPolicy":                    {"spec.ingress.from.namespaceSelector", "spec.egress.to.namespaceSelector"},
@@ -40,19 +44,23 @@ var selectors = map[string][]string{
 	"ValidatingAdmissionPolicyBinding": {"spec.matchResources.namespaceSelector"},
 }
 
-// relocation moves objects from one namespace to another. It changes only fields that are known to refer to a namespace, so
-// other text with the same letters stays.
+// A relocation moves objects from one namespace to another. It changes only fields that are known
+// to refer to a namespace, and leaves alone any other text that happens to contain the name.
 type relocation struct{ from, to string }
 
+// apply rewrites, in place, the namespace of o and its references to r.from.
 func (r relocation) apply(o *object) {
 	kind := o.GetKind()
-	for _, path := range append([]string{"metadata"}, references[kind]...) {
+	for _, path := range append([]string{"metadata"}, referencePaths[kind]...) {
 		rewrite(o.Object, path, "namespace", r.name)
 	}
 	for _, key := range caAnnotations {
 		rewrite(o.Object, "metadata.annotations", key, r.part("/", 0))
 	}
-	for _, path := range selectors[kind] {
+
+	// A selector can pick a namespace by name, through the label that the API server puts on every
+	// namespace.
+	for _, path := range selectorPaths[kind] {
 		rewrite(o.Object, path+".matchLabels", namespaceLabel, r.name)
 		for _, expression := range find(o.Object, path+".matchExpressions") {
 			if expression["key"] == namespaceLabel {
@@ -60,19 +68,21 @@ func (r relocation) apply(o *object) {
 			}
 		}
 	}
-	host := r.part(".", 1) // SERVICE.NAMESPACE.svc
+
+	relocateHost := r.part(".", 1) // SERVICE.NAMESPACE.svc
 	switch kind {
 	case "Certificate":
-		rewrite(o.Object, "spec", "dnsNames", host)
-		rewrite(o.Object, "spec", "commonName", host)
+		rewrite(o.Object, "spec", "dnsNames", relocateHost)
+		rewrite(o.Object, "spec", "commonName", relocateHost)
 	case "ServiceMonitor":
 		rewrite(o.Object, "spec.namespaceSelector", "matchNames", r.name)
-		rewrite(o.Object, "spec.endpoints.tlsConfig", "serverName", host)
+		rewrite(o.Object, "spec.endpoints.tlsConfig", "serverName", relocateHost)
 	case "Deployment":
-		rewrite(o.Object, "spec.template.spec.containers", "args", r.watched)
+		rewrite(o.Object, "spec.template.spec.containers", "args", r.watchArg)
 	}
 }
 
+// name maps r.from to r.to, and returns any other namespace unchanged.
 func (r relocation) name(namespace string) string {
 	if namespace == r.from {
 		return r.to
@@ -80,7 +90,7 @@ func (r relocation) name(namespace string) string {
 	return namespace
 }
 
-// names changes a list with commas.
+// names relocates each namespace in a comma-separated list.
 func (r relocation) names(list string) string {
 	names := strings.Split(list, ",")
 	for i, name := range names {
@@ -89,7 +99,8 @@ func (r relocation) names(list string) string {
 	return strings.Join(names, ",")
 }
 
-// part returns a function for texts that have a namespace as one of their parts.
+// part returns a function that splits a string at separator, and relocates the namespace at the
+// given index.
 func (r relocation) part(separator string, index int) func(string) string {
 	return func(text string) string {
 		parts := strings.Split(text, separator)
@@ -100,15 +111,17 @@ func (r relocation) part(separator string, index int) func(string) string {
 	}
 }
 
-// watched lets the flag with the watched namespaces follow their Roles.
-func (r relocation) watched(arg string) string {
+// watchArg relocates the namespaces in a --watch-namespaces argument, so that the operator watches
+// the namespaces that its Roles end up in. Other arguments are returned unchanged.
+func (r relocation) watchArg(arg string) string {
 	if list, ok := strings.CutPrefix(arg, watchFlag); ok {
 		return watchFlag + r.names(list)
 	}
 	return arg
 }
 
-// rewrite changes the string, or the list of strings, that the maps at path have under key.
+// rewrite applies change to the value of key in each map at path. The value may be a string or a
+// list of strings. An empty path means root itself.
 func rewrite(root fields, path, key string, change func(string) string) {
 	for _, f := range find(root, path) {
 		switch value := f[key].(type) {

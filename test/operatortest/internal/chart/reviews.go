@@ -9,30 +9,39 @@ import (
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 )
 
-// removeReviews takes the cluster-scoped reviews, which protect the metrics, out of a rule. It
-// reports whether the rule is still needed. A Role cannot permit these reviews, and they would keep
-// a namespace's admin from creating it, because RBAC lets users grant only the rights they have.
+// removeReviews removes tokenreviews and subjectaccessreviews from an RBAC rule that is moving from
+// a ClusterRole into a Role. It reports whether the rule is still needed.
 //
-// Rules for other cluster-scoped resources stay. Some have an effect in a Role, such as those for
-// namespaces. For the others, the server's error shows that the operator would lack a right.
+// The operator uses these reviews to protect its metrics endpoint. They are cluster-scoped, so a
+// Role cannot permit them. Listing them would only prevent a namespace admin from creating the
+// Role, because RBAC lets users grant only the permissions that they hold.
+//
+// Other cluster-scoped resources are kept. Some, such as namespaces, do have an effect in a Role.
+// For the rest, the API server's error tells the admin that the operator would lack a permission.
 func removeReviews(rule fields) (needed bool) {
-	isOtherGroup := func(group string) bool { return group != "authentication.k8s.io" && group != "authorization.k8s.io" }
+	isOtherGroup := func(group string) bool {
+		return group != "authentication.k8s.io" && group != "authorization.k8s.io"
+	}
 	resources := texts(rule, "resources")
 	if len(resources) == 0 || slices.ContainsFunc(texts(rule, "apiGroups"), isOtherGroup) {
 		return true
 	}
 
-	resources = slices.DeleteFunc(resources, func(name string) bool { return name == "tokenreviews" || name == "subjectaccessreviews" })
-	_ = unstructured.SetNestedStringSlice(rule, resources, "resources") // it cannot fail for a single key
+	resources = slices.DeleteFunc(resources, func(name string) bool {
+		return name == "tokenreviews" || name == "subjectaccessreviews"
+	})
+	_ = unstructured.SetNestedStringSlice(rule, resources, "resources") // cannot fail at depth 1
 	return len(resources) > 0
 }
 
-// grantsRights reports whether a role of the installer may write Roles or RoleBindings. The
-// operator then needs every rule that it passes on, even one that permits nothing.
+// grantsRights reports whether any role in the installer permits writing Roles or RoleBindings.
+// Such an operator must keep its rules for reviews, because RBAC requires it to hold every
+// permission that it grants, even one that has no effect in a Role.
 func (in *installer) grantsRights() bool {
 	for _, role := range slices.Concat(in.ofKind("ClusterRole"), in.ofKind("Role")) {
 		for _, rule := range find(role.Object, "rules") {
-			if covers(rule, "apiGroups", "rbac.authorization.k8s.io") && covers(rule, "resources", "roles", "rolebindings") &&
+			if covers(rule, "apiGroups", "rbac.authorization.k8s.io") &&
+				covers(rule, "resources", "roles", "rolebindings") &&
 				covers(rule, "verbs", "create", "update", "patch") {
 				return true
 			}
@@ -41,12 +50,12 @@ func (in *installer) grantsRights() bool {
 	return false
 }
 
-// covers reports whether a list in a rule has one of the names, or the wildcard.
+// covers reports whether the list rule[key] contains one of names, or the wildcard.
 func covers(rule fields, key string, names ...string) bool {
 	return slices.ContainsFunc(texts(rule, key), func(name string) bool { return name == "*" || slices.Contains(names, name) })
 }
 
-// texts returns a copy of a list of strings, or nil.
+// texts returns a copy of f[key], or nil if that is not a list of strings.
 func texts(f fields, key string) []string {
 	list, _, _ := unstructured.NestedStringSlice(f, key)
 	return list

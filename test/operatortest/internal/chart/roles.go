@@ -13,13 +13,16 @@ import (
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 )
 
-// mentionsWatchFlag reports whether a Go file of a project has the name of the flag. Older projects lack it, and their
-// operator would not start with it.
+// mentionsWatchFlag reports whether any Go file in the project contains the name of the
+// --watch-namespaces flag. Older projects do not define the flag, and their operator would fail to
+// start if the chart passed it.
 func mentionsWatchFlag(project fs.FS) (found bool) {
-	_ = fs.WalkDir(project, ".", func(path string, entry fs.DirEntry, err error) error { // what cannot be read is not compiled either
+	// Read errors are ignored, because an unreadable file is not compiled into the operator either.
+	_ = fs.WalkDir(project, ".", func(path string, entry fs.DirEntry, err error) error {
 		if err == nil && entry.IsDir() && path != "." && (path == "vendor" || strings.HasPrefix(entry.Name(), ".")) {
 			return fs.SkipDir
 		}
+
 		if !found && strings.HasSuffix(path, ".go") {
 			text, _ := fs.ReadFile(project, path)
 			found = bytes.Contains(text, []byte(`"watch-namespaces"`))
@@ -29,7 +32,8 @@ func mentionsWatchFlag(project fs.FS) (found bool) {
 	return found
 }
 
-// watched returns the namespaces that the installer restricts the operator to, with commas between them.
+// watched returns the comma-separated namespaces that the installer restricts the operator to, or
+// "" if there is no restriction. If the flag is repeated, the last value wins.
 func (in *installer) watched() (list string) {
 	args, _, _ := unstructured.NestedStringSlice(in.container, "args")
 	for _, arg := range args {
@@ -40,24 +44,29 @@ func (in *installer) watched() (list string) {
 	return list
 }
 
-// whyNotNamespaced returns why the operator cannot work with Roles alone, and what to do. It returns "" if it can.
+// whyNotNamespaced explains why the chart cannot restrict the operator to the namespaces in the
+// value watchNamespaces, and what the user can do about it. It returns "" if the chart can.
 func (in *installer) whyNotNamespaced() string {
 	if in.watched() != "" {
 		return "the chart's manifests already name the namespaces. Leave the value empty, or make the chart with another CONFIG."
 	}
+
 	for _, crd := range in.ofKind(crdKind) {
 		if textAt(crd.Object, "spec", "scope") == "Cluster" {
 			return fmt.Sprintf("%s is cluster-scoped, and a Role gives no rights to such objects. Leave the value empty.", crd.GetName())
 		}
 	}
+
 	for _, role := range in.ofKind("ClusterRole") {
 		if role.Object["aggregationRule"] != nil {
 			return fmt.Sprintf("%s is aggregated, which a Role cannot be. Leave the value empty, or list the rules in that role.", describe(role))
 		}
 	}
-	if !in.canWatch {
+
+	if !in.hasWatchFlag {
 		return "the operator has no flag --watch-namespaces. Run wherry add namespaces, which adds it, and make the image and the chart again."
 	}
+
 	for _, o := range in.webhooks() {
 		if !hasCertManager(o) {
 			return fmt.Sprintf("an operator with only Roles cannot write the CA of its webhooks into %s. "+
@@ -67,27 +76,37 @@ func (in *installer) whyNotNamespaced() string {
 	return ""
 }
 
-// namespacedRoles returns the objects that take the place of the installer's ClusterRoles and ClusterRoleBindings. Those without
-// a namespace are for each watched namespace. The others take the place of the RoleBindings that refer to these ClusterRoles.
-func (in *installer) namespacedRoles() (all []*object) {
+// namespacedRoles returns the Roles and RoleBindings that replace the installer's ClusterRoles and
+// ClusterRoleBindings when watchNamespaces is set. If a returned object has no namespace, the
+// templates create a copy of it in each watched namespace.
+func (in *installer) namespacedRoles() (objects []*object) {
 	if in.whyNotNamespaced() != "" {
 		return nil
 	}
+
 	roles := map[string]*object{} // by the name of the ClusterRole
 	for _, clusterRole := range in.ofKind("ClusterRole") {
 		role := in.demote(clusterRole, "Role")
-		if rules, ok := role.Object["rules"].([]any); ok { // the API server refuses a Role with URLs
+		if rules, ok := role.Object["rules"].([]any); ok {
+			// Drop rules with nonResourceURLs, which the API server rejects in a Role. Unless the
+			// operator grants permissions itself, also remove the cluster-scoped reviews, and drop
+			// the rules that this leaves empty.
 			role.Object["rules"] = slices.DeleteFunc(rules, func(rule any) bool {
 				f, _ := rule.(fields)
 				return f["nonResourceURLs"] != nil || !in.grantsRights() && !removeReviews(f)
 			})
 		}
+
 		roles[clusterRole.GetName()] = role
+		// A Role without rules is needed only if a binding refers to it.
 		if len(find(role.Object, "rules")) > 0 || in.binds(clusterRole) {
-			all = append(all, role)
+			objects = append(objects, role)
 		}
 	}
-	// rebind makes a binding refer to the Role for its ClusterRole, and returns that Role. A ClusterRole of others, such as view, stays.
+
+	// rebind points a binding at the Role that replaces its ClusterRole, and returns a copy of that
+	// Role. If the binding refers to anything else, such as the built-in ClusterRole view, rebind
+	// leaves it alone and returns nil.
 	rebind := func(binding *object) *object {
 		for _, ref := range find(binding.Object, "roleRef") {
 			if role := roles[textAt(ref, "name")]; role != nil && ref["kind"] == "ClusterRole" {
@@ -97,29 +116,34 @@ func (in *installer) namespacedRoles() (all []*object) {
 		}
 		return nil
 	}
+
 	for _, clusterBinding := range in.ofKind("ClusterRoleBinding") {
 		binding := in.demote(clusterBinding, "RoleBinding")
 		rebind(binding)
-		all = append(all, binding)
+		objects = append(objects, binding)
 	}
+
+	// An existing RoleBinding may refer to a replaced ClusterRole too. It then needs the Role in
+	// its own namespace, and the updated binding supersedes the installer's.
 	for _, binding := range in.ofKind("RoleBinding") {
 		binding = binding.DeepCopy()
 		if role := rebind(binding); role != nil {
 			role.SetNamespace(binding.GetNamespace())
-			all = append(all, role, binding)
+			objects = append(objects, role, binding)
 		}
 	}
-	return all
+	return objects
 }
 
-// binds reports whether a ClusterRoleBinding of the installer refers to a ClusterRole.
+// binds reports whether any ClusterRoleBinding in the installer refers to role.
 func (in *installer) binds(role *object) bool {
 	return slices.ContainsFunc(in.ofKind("ClusterRoleBinding"), func(binding *object) bool {
 		return textAt(binding.Object, "roleRef", "name") == role.GetName()
 	})
 }
 
-// demote returns a copy of a cluster-scoped object with another kind, under a name that the installer does not use for that kind.
+// demote returns a copy of the cluster-scoped object o as the given namespaced kind. The name gets
+// a suffix if the installer already has an object of that kind and name.
 func (in *installer) demote(o *object, kind string) *object {
 	o = o.DeepCopy()
 	o.SetKind(kind)

@@ -9,50 +9,62 @@ import (
 	"strings"
 )
 
-// setting is a value of the chart. values.yaml, its schema and the README are all made from the settings.
+// A setting describes one of the chart's values. values.yaml, values.schema.json and the README are
+// all generated from the settings.
 type setting struct {
 	path   string // such as manager.image.tag
-	schema fields
+	schema fields // the JSON schema of the value
 	value  any    // the default; nil stands for the empty value of the schema's type
-	help   string // without one, only the schema has the setting
+	help   string // if empty, the schema accepts the setting, but it is not documented
 }
 
-// The schemas of settings. Null is always allowed, because that is how Helm removes a default.
+// The JSON schemas of settings. All allow null, which Helm users set to remove a default.
 var (
-	booleanType = fields{"enum": []any{true, false, "true", "false", nil}} // --set-string gives strings
-	integerType = fields{"type": []string{"integer", "null"}, "minimum": 0}
-	policyType  = fields{"type": []string{"string", "null"}, "enum": []any{"Always", "IfNotPresent", "Never", "", nil}}
-	portType    = fields{"type": []string{"integer", "string", "null"}, "minimum": 1, "maximum": 65535, "pattern": `^[0-9]*$`}
-	textType    = typed("string")
-	wordType    = typed("string", "number", "boolean") // Helm reads a tag or a name such as 123 as a number
-	mapType     = typed("object")
-	listType    = fields{"type": []string{"array", "null"}, "items": fields{"type": "object"}}
-	digestType  = fields{"type": []string{"string", "null"}, "pattern": `^(sha256:[0-9a-f]{64}|sha512:[0-9a-f]{128})?$`}
-	// unchecked is for values that the templates check, with better advice than a schema can give, or that other charts share.
-	unchecked = fields{}
+	// booleanType also accepts strings, which is what helm --set-string produces.
+	booleanType    = fields{"enum": []any{true, false, "true", "false", nil}}
+	integerType    = fields{"type": []string{"integer", "null"}, "minimum": 0}
+	pullPolicyType = fields{"type": []string{"string", "null"}, "enum": []any{"Always", "IfNotPresent", "Never", "", nil}}
+	portType       = fields{"type": []string{"integer", "string", "null"}, "minimum": 1, "maximum": 65535, "pattern": `^[0-9]*$`}
+	textType       = typed("string")
+	// wordType is for strings that Helm may parse as another type, such as the image tag 123.
+	wordType   = typed("string", "number", "boolean")
+	mapType    = typed("object")
+	listType   = fields{"type": []string{"array", "null"}, "items": fields{"type": "object"}}
+	digestType = fields{"type": []string{"string", "null"}, "pattern": `^(sha256:[0-9a-f]{64}|sha512:[0-9a-f]{128})?$`}
+
+	// anyType accepts everything. It is for values that are shared with other charts, and for
+	// values that the templates validate with better error messages than a schema can give.
+	anyType = fields{}
 )
 
+// typed returns a schema that accepts the given JSON types and null.
 func typed(types ...string) fields { return fields{"type": append(types, "null")} }
 
-// settings returns the values of the chart, with the installer's fields as defaults. Those of one section follow each other.
+// settings returns all settings of the chart, with defaults taken from the installer. Documented
+// settings of the same section must be adjacent, because valuesFile writes them in this order.
 func (in *installer) settings() []setting {
-	watch := "The namespaces that the operator works in, such as [team-a, team-b]. They must exist. An empty list means all.\n" +
+	watchHelp := "The namespaces that the operator works in, such as [team-a, team-b]. They must exist. An empty list means all.\n" +
 		"With a list, the operator gets a Role in each of them and no ClusterRole, and its metrics are off."
-	if why := in.whyNotNamespaced(); why != "" {
-		watch = "The namespaces that the operator works in.\nThis chart cannot take a list: " + why
+	if reason := in.whyNotNamespaced(); reason != "" {
+		watchHelp = "The namespaces that the operator works in.\nThis chart cannot take a list: " + reason
 	}
+
 	all := []setting{
-		{"watchNamespaces", unchecked, []any{}, watch},
+		{"watchNamespaces", anyType, []any{}, watchHelp},
 		{"commonLabels", mapType, nil, "More labels for all objects, and for the operator's pods."},
 	}
 	all = append(all, in.managerSettings()...)
 	all = append(all, in.objectSettings()...)
 	return append(all,
-		setting{"global.imageRegistry", unchecked, "", "A registry that replaces that of every image in the chart."},
-		setting{"global.imagePullSecrets", unchecked, []any{}, "More pull secrets for every pod in the chart."},
+		setting{"global.imageRegistry", anyType, "", "A registry that replaces that of every image in the chart."},
+		setting{"global.imagePullSecrets", anyType, []any{}, "More pull secrets for every pod in the chart."},
 
-		setting{path: "enabled", schema: booleanType}, // for the condition of a parent chart
-		// Charts from kubebuilder have these, and helm upgrade --reuse-values brings them along.
+		// A parent chart can use this value as the condition of its dependency on this chart.
+		setting{path: "enabled", schema: booleanType},
+
+		// Charts generated by kubebuilder have these values. The schema must accept them, because
+		// helm upgrade --reuse-values carries them over from such a release.
+
 		setting{path: "nameOverride", schema: wordType},
 		setting{path: "fullnameOverride", schema: wordType},
 		setting{path: "certManager.enabled", schema: booleanType},
@@ -63,23 +75,28 @@ func (in *installer) settings() []setting {
 	)
 }
 
+// managerSettings returns the settings of the operator's Deployment.
 func (in *installer) managerSettings() []setting {
 	spec, pod, container := find(in.deployment.Object, "spec")[0], in.pod, in.container
+
+	// Leave the tag empty, so that it defaults to the chart's appVersion. That way helm upgrade
+	// --reuse-values picks up the new image, and helm package can choose the tag. A tag with a
+	// digest is kept, because appVersion omits the digest.
 	repository, tag := in.image()
-	// The chart's appVersion has the tag. So helm upgrade --reuse-values brings the new image, and helm package can choose one.
 	if !strings.Contains(tag, "@") {
 		tag = ""
 	}
+
 	return []setting{
 		{"manager.enabled", booleanType, true, "false leaves out the operator's Deployment."},
 		{"manager.replicas", integerType, spec["replicas"], "With webhooks, run two, so that one answers while the other is replaced."},
 		{"manager.image.repository", textType, repository, "The operator's image, without its tag."},
 		{"manager.image.tag", wordType, tag, "If the tag is empty, the chart's appVersion is used."},
 		{"manager.image.digest", digestType, "", "A digest, which begins with sha256:, pins the image. The tag is then only a label."},
-		{"manager.image.pullPolicy", policyType, container["imagePullPolicy"], "Always, IfNotPresent or Never."},
+		{"manager.image.pullPolicy", pullPolicyType, container["imagePullPolicy"], "Always, IfNotPresent or Never."},
 		{"manager.imagePullSecrets", typed("array"), pod["imagePullSecrets"], "A list of pull secrets, each as NAME or as {name: NAME}."},
-		{"manager.args", unchecked, []any{}, "More flags, such as [--zap-log-level=debug]. They follow the flags that the operator needs."},
-		{"manager.env", unchecked, []any{}, "More variables, as in a container. Each replaces the operator's variable of the same name."},
+		{"manager.args", anyType, []any{}, "More flags, such as [--zap-log-level=debug]. They follow the flags that the operator needs."},
+		{"manager.env", anyType, []any{}, "More variables, as in a container. Each replaces the operator's variable of the same name."},
 		{"manager.envOverrides", mapType, nil, "The same as a map, for --set manager.envOverrides.NAME=value. It wins over env."},
 		{"manager.extraVolumes", listType, nil, "More volumes of the pod."},
 		{"manager.extraVolumeMounts", listType, nil, "More mounts of the container."},
@@ -106,13 +123,14 @@ func (in *installer) managerSettings() []setting {
 	}
 }
 
-// objectSettings returns the settings of the objects besides the Deployment.
+// objectSettings returns the settings of all objects other than the Deployment.
 func (in *installer) objectSettings() []setting {
 	hasPolicy := len(in.ofKind("NetworkPolicy")) > 0
-	policy := "true adds a NetworkPolicy. It opens the webhooks to all, and the metrics to namespaces with the label metrics=enabled."
+	policyHelp := "true adds a NetworkPolicy. It opens the webhooks to all, and the metrics to namespaces with the label metrics=enabled."
 	if hasPolicy {
-		policy = "false leaves out the NetworkPolicies."
+		policyHelp = "false leaves out the NetworkPolicies."
 	}
+
 	return []setting{
 		{"podDisruptionBudget.enabled", booleanType, true,
 			"A PodDisruptionBudget lets a drain take only one of several replicas at a time. Set false if you have your own."},
@@ -132,17 +150,19 @@ func (in *installer) objectSettings() []setting {
 			"A ServiceMonitor for the metrics. It needs the Prometheus operator, and Prometheus needs the right to get the URL /metrics."},
 		{"prometheus.labels", mapType, nil, "More labels for the ServiceMonitor."},
 		{"prometheus.annotations", mapType, nil, "More annotations for the ServiceMonitor."},
-		{"networkPolicy.enabled", booleanType, hasPolicy, policy},
+		{"networkPolicy.enabled", booleanType, hasPolicy, policyHelp},
 		{"networkPolicy.labels", mapType, nil, "More labels for the NetworkPolicies."},
 		{"networkPolicy.annotations", mapType, nil, "More annotations for the NetworkPolicies."},
 	}
 }
 
+// quotedAccount returns the name of the operator's ServiceAccount in quotes.
 func (in *installer) quotedAccount() string {
 	return strconv.Quote(cmp.Or(textAt(in.pod, "serviceAccountName"), "default"))
 }
 
-// portSetting returns the setting for a named port. If the container lacks that port, only the schema has it.
+// portSetting returns the setting for the container port with the given name. If there is no such
+// port, the setting is accepted but not documented.
 func (in *installer) portSetting(path, name, help string) setting {
 	for _, p := range find(in.container, "ports") {
 		if p["name"] == name {
@@ -152,10 +172,10 @@ func (in *installer) portSetting(path, name, help string) setting {
 	return setting{path: path, schema: portType}
 }
 
-// exemptSetting returns the setting that exempts namespaces. Without admission webhooks, only the
-// schema has it.
+// exemptSetting returns the setting that exempts namespaces from admission webhooks. If the
+// installer has no such webhooks, the setting is accepted but not documented.
 func (in *installer) exemptSetting() setting {
-	s := setting{path: "webhook.exemptNamespaces", schema: unchecked, value: []any{}}
+	s := setting{path: "webhook.exemptNamespaces", schema: anyType, value: []any{}}
 	if len(in.ofKind("MutatingWebhookConfiguration"))+len(in.ofKind("ValidatingWebhookConfiguration")) > 0 {
 		s.help = "More namespaces for which no admission webhook is called, such as that of the network plugin."
 	}

@@ -16,17 +16,19 @@ import (
 	"k8s.io/apimachinery/pkg/api/validation"
 )
 
-const shrinkCRDs = "To make the CRDs smaller, leave out the descriptions of their fields: " +
+const shrinkCRDsAdvice = "To make the CRDs smaller, leave out the descriptions of their fields: " +
 	"in the Makefile, change crd:generateEmbeddedObjectMeta=true to crd:generateEmbeddedObjectMeta=true,maxDescLen=0."
 
-// CheckInstaller warns out of each object in dist/install.yaml of the project in dir that a client-side apply cannot create.
+// CheckInstaller reads dist/install.yaml of the project in dir, and writes a warning to out for
+// each object that is too large for a client-side kubectl apply.
 func CheckInstaller(out io.Writer, dir string) error {
-	all, err := readObjects(dir)
+	objects, err := readObjects(dir)
 	if err != nil {
 		return err
 	}
+
 	var warning string
-	for _, o := range all {
+	for _, o := range objects {
 		size, err := appliedSize(o)
 		if err != nil {
 			return err
@@ -38,44 +40,52 @@ func CheckInstaller(out io.Writer, dir string) error {
 	if warning == "" {
 		return nil
 	}
+
 	_, err = fmt.Fprintf(out, "%sInstall with make deploy, with kubectl apply --server-side, or in Argo CD with ServerSideApply=true.\n%s\n",
-		warning, shrinkCRDs)
+		warning, shrinkCRDsAdvice)
 	return err
 }
 
-// appliedSize returns the size of an object's annotations after kubectl has added one with the whole object.
+// appliedSize returns the total size in bytes of o's annotations after a client-side apply, which
+// stores the JSON of the whole object in one more annotation.
 func appliedSize(o *object) (int, error) {
-	whole, err := json.Marshal(o)
-	size := len(corev1.LastAppliedConfigAnnotation) + len(whole) + len(`"annotations":{},`)
+	objectJSON, err := json.Marshal(o)
+	// kubectl's copy includes an annotations field even if the object has no annotations.
+	size := len(corev1.LastAppliedConfigAnnotation) + len(objectJSON) + len(`"annotations":{},`)
 	for key, value := range o.GetAnnotations() {
 		size += len(key) + len(value)
 	}
 	return size, err
 }
 
-// warnOfLargeRelease warns out if Helm may be unable to store a release of the chart. That is no error, because helm template
-// and Argo CD store none.
+// warnOfLargeRelease writes a warning to out if a release of the chart may not fit into the Secret
+// in which Helm stores it. This is not an error, because helm template and Argo CD store no
+// release.
 func warnOfLargeRelease(out io.Writer, files folder, rendered []byte) error {
 	size, err := releaseSize(files, rendered)
-	if err != nil || size < corev1.MaxSecretSize*95/100 { // the size is an estimate, and the user's values add to it
+	// Leave a margin of 5%, because the size is an estimate and the user's values add to it.
+	if err != nil || size < corev1.MaxSecretSize*95/100 {
 		return err
 	}
+
 	_, err = fmt.Fprintf(out, "warning: a release of this chart takes about %d KiB. "+
-		"Above %d KiB, helm install fails with \"data: Too long\".\n%s\n", size>>10, corev1.MaxSecretSize>>10, shrinkCRDs)
+		"Above %d KiB, helm install fails with \"data: Too long\".\n%s\n", size>>10, corev1.MaxSecretSize>>10, shrinkCRDsAdvice)
 	return err
 }
 
-// releaseSize estimates the Secret in which Helm stores a chart with what it renders: as JSON, compressed, in base64.
+// releaseSize estimates the size in bytes of a release Secret. Helm encodes the chart's files and
+// the rendered manifest as JSON, compresses that with gzip, and encodes the result in base64.
 func releaseSize(files folder, rendered []byte) (int, error) {
 	var compressed bytes.Buffer
 	w, err := gzip.NewWriterLevel(&compressed, gzip.BestCompression)
 	if err != nil {
 		return 0, err
 	}
-	encoded := json.NewEncoder(w).Encode(struct {
+
+	encodeErr := json.NewEncoder(w).Encode(struct {
 		Files    folder
 		Manifest string
 	}{files, string(rendered)})
-	closed := w.Close()
-	return base64.StdEncoding.EncodedLen(compressed.Len()), errors.Join(encoded, closed)
+	closeErr := w.Close()
+	return base64.StdEncoding.EncodedLen(compressed.Len()), errors.Join(encodeErr, closeErr)
 }
