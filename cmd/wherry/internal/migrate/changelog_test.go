@@ -60,8 +60,8 @@ func TestMigrateNamesTheControllersOfEnvtest(t *testing.T) {
 	for text, want := range map[string]bool{`import _ "sigs.k8s.io/controller-runtime/pkg/envtest"`: true, "": false} {
 		in, err := inspect(write(t, t.TempDir(), files{"x_test.go": "package x\n" + text}), false)
 		must(t, err)
-		if got := strings.Contains(in.onTests(), "WHERRY_WITHOUT_CONTROLLERS=all"); got != want {
-			t.Errorf("with %q: %q", text, in.onTests())
+		if got := strings.Contains(in.envtestAdvice(), "WHERRY_WITHOUT_CONTROLLERS=all"); got != want {
+			t.Errorf("with %q: %q", text, in.envtestAdvice())
 		}
 	}
 }

@@ -19,25 +19,33 @@ import (
 	"github.com/wherry-dev/wherry/cmd/wherry/internal/origin"
 )
 
-// compile compiles all packages and their tests, without linking them, and returns the compiler's complaints.
+// compile compiles all packages of p and their tests, without linking them. It returns the
+// compiler's error messages, or "" if everything compiles.
 func compile(ctx context.Context, p *project) string {
+	// -export makes go list compile the packages, and -gcflags=-e lifts the limit on the number of
+	// reported errors.
 	err := p.goInWorkspace(ctx, "list", "-mod=readonly", "-buildvcs=false", "-export", "-test", "-gcflags=-e", "./...")
 	if err == nil {
 		return ""
 	}
-	_, said, _ := strings.Cut(err.Error(), "\n")
-	// A package is compiled with and without its tests, so a complaint can come twice. Its further lines are indented.
-	var once []string
-	for _, c := range regexp.MustCompile(`(?m)^[^#\s].*(\n\t.*)*`).FindAllString(said, -1) {
-		if !slices.Contains(once, c) {
-			once = append(once, c)
+
+	// The first line of the error names the command, and the rest is its standard error.
+	_, stderr, _ := strings.Cut(err.Error(), "\n")
+
+	// Match each message with its indented continuation lines, skipping the "# package" headers. A
+	// message can appear twice, because a package is compiled both with and without its tests.
+	var messages []string
+	for _, message := range regexp.MustCompile(`(?m)^[^#\s].*(\n\t.*)*`).FindAllString(stderr, -1) {
+		if !slices.Contains(messages, message) {
+			messages = append(messages, message)
 		}
 	}
-	return cmp.Or(strings.Join(once, "\n"), err.Error())
+	return cmp.Or(strings.Join(messages, "\n"), err.Error())
 }
 
-// remedies are for the changes of controller-runtime since v0.22, and of Kubernetes, that it takes a compiler to find.
-var remedies = []struct{ complaint, remedy string }{
+// remedies maps compiler errors, as regular expressions, to advice. It covers the API changes in
+// Kubernetes, and in controller-runtime since v0.22, that inspect cannot find from syntax alone.
+var remedies = []struct{ pattern, remedy string }{
 	{`(SubResource|Status)\w+ \(missing method Apply\)`, "give that type the method Apply(context.Context, runtime.ApplyConfiguration, ...client.SubResourceApplyOption) error"},
 	{`\.(Client|Writer|WithWatch) \(missing method Apply\)`, "give that type the method Apply(context.Context, runtime.ApplyConfiguration, ...client.ApplyOption) error"},
 	{`method GetEventRecorder\)`, "give that type the method GetEventRecorder(name string) recorder.EventRecorder"},
@@ -50,20 +58,27 @@ var remedies = []struct{ complaint, remedy string }{
 	{`provid(es|ing) package k8s\.io/(api|client-go)/`, "Kubernetes has removed this package: use another version of its API"},
 }
 
-// explain returns what to do about those complaints of the compiler that are known.
-func explain(complaints string, mod *modfile.File) (found []string) {
-	for _, m := range regexp.MustCompile(`(?m)^(\S.*?\.go:\d+):\d+: (.*)`).FindAllStringSubmatch(complaints, -1) {
+// explain returns advice for each error that it recognizes in the output of compile.
+func explain(diagnostics string, mod *modfile.File) (found []string) {
+	// The groups are the "file:line" of an error and its message.
+	for _, m := range regexp.MustCompile(`(?m)^(\S.*?\.go:\d+):\d+: (.*)`).FindAllStringSubmatch(diagnostics, -1) {
 		place, advice := filepath.ToSlash(m[1]), ""
 		for _, r := range remedies {
-			if regexp.MustCompile(r.complaint).MatchString(m[2]) {
+			if regexp.MustCompile(r.pattern).MatchString(m[2]) {
 				advice = strings.TrimPrefix(place, "./") + ": " + r.remedy
 			}
 		}
+
+		// An error in the module cache, where paths contain "/MODULE@", means that a dependency
+		// does not compile. Suggest upgrading it, except for k8s.io modules, whose versions have to
+		// suit Wherry.
 		for _, r := range mod.Require {
-			if folder, err := module.EscapePath(r.Mod.Path); err == nil && strings.Contains(place, "/"+folder+"@") && !strings.HasPrefix(folder, "k8s.io/") {
+			if escapedPath, err := module.EscapePath(r.Mod.Path); err == nil &&
+				strings.Contains(place, "/"+escapedPath+"@") && !strings.HasPrefix(escapedPath, "k8s.io/") {
 				advice = fmt.Sprintf("go.mod:%d: %s does not compile with these versions: try `go get %s@latest`", r.Syntax.Start.Line, r.Mod, r.Mod.Path)
 			}
 		}
+
 		if advice != "" && !slices.Contains(found, advice) {
 			found = append(found, advice)
 		}
@@ -71,23 +86,26 @@ func explain(complaints string, mod *modfile.File) (found []string) {
 	return found
 }
 
-// editsSince returns advice for a version of controller-runtime whose differences are not all found place by place.
+// editsSince returns general advice for an operator written for the given version of
+// controller-runtime. It returns nothing for v0.22 up to the version whose API Wherry has, because
+// inspect and explain point to the individual lines to edit for those.
 func editsSince(version string) []string {
-	minor, ours := semver.MajorMinor(version), semver.MajorMinor(origin.API)
-	written := fmt.Sprintf("This operator is written for controller-runtime %s, and Wherry has the API of %s", minor, ours)
-	if semver.Compare(minor, ours) > 0 {
-		return []string{written + ": do without what was added since"}
+	minor, wherryMinor := semver.MajorMinor(version), semver.MajorMinor(origin.API)
+	mismatch := fmt.Sprintf("This operator is written for controller-runtime %s, and Wherry has the API of %s", minor, wherryMinor)
+	if semver.Compare(minor, wherryMinor) > 0 {
+		return []string{mismatch + ": do without what was added since"}
 	}
-	var all []string
+
+	var edits []string
 	for _, e := range []struct{ version, edit string }{
-		{"v0.22", written + ": see controller-runtime's release notes for the edits up to v0.22"},
+		{"v0.22", mismatch + ": see controller-runtime's release notes for the edits up to v0.22"},
 		{"v0.16", "Manager options: Metrics: metricsserver.Options{BindAddress: …} instead of MetricsBindAddress, WebhookServer: webhook.NewServer(…) " +
 			"instead of Port, and Cache: cache.Options{DefaultNamespaces: …} instead of Namespace"},
 		{"v0.20", "Webhooks: move the methods Default and Validate… from the API type to a type of their own"},
 	} {
 		if semver.Compare(minor, e.version) < 0 {
-			all = append(all, e.edit)
+			edits = append(edits, e.edit)
 		}
 	}
-	return all
+	return edits
 }

@@ -13,27 +13,41 @@ import (
 	"github.com/wherry-dev/wherry/cmd/wherry/internal/origin"
 )
 
-// directive is what a line of go.mod says. The zero value is a line that is not there.
+// A directive holds the value and comments of one line of go.mod. The zero value stands for a line
+// that does not exist.
+//
+// A directive is identified by its key, which is the line without the value. For example, "require
+// k8s.io/api v0.34.0" has the key "require k8s.io/api".
 type directive struct {
-	// Value is a version, or for replace a folder or path@version.
+	// Value is a version. For a replace directive, it is a directory or path@version.
 	Value string `json:"value"`
-	// Above and Beside are its comments, such as "// indirect".
+	// Above holds the comments above the line, and Beside the comment at its end, such as "//
+	// indirect".
 	Above  string `json:"above,omitempty"`
 	Beside string `json:"beside,omitempty"`
 }
 
-// pins are the keys of the directives that say which Wherry is used.
-var pins = []string{"replace " + origin.ControllerRuntime, "replace " + origin.Root, "replace " + origin.Test, "require " + origin.Root, "require " + origin.Test}
-
-// isPin reports whether key is one of pins, or such a replace line for one version.
-func isPin(key string) bool {
-	key, _, _ = strings.Cut(key, "@")
-	return slices.Contains(pins, key)
+// pinKeys are the keys of the pins: the directives that select the version or checkout of Wherry.
+var pinKeys = []string{
+	"replace " + origin.ControllerRuntime,
+	"replace " + origin.Root,
+	"replace " + origin.Test,
+	"require " + origin.Root,
+	"require " + origin.Test,
 }
 
-// eachLine visits the lines that a migration can change. A key is a line without its value, such as "require k8s.io/api".
+// isPin reports whether key is in pinKeys, ignoring the @version in the key of a replace directive
+// that applies to only one version.
+func isPin(key string) bool {
+	key, _, _ = strings.Cut(key, "@")
+	return slices.Contains(pinKeys, key)
+}
+
+// eachLine calls visit for each line of mod that a migration can change: the go, toolchain, require
+// and replace directives.
 func eachLine(mod *modfile.File, visit func(key, value string, line *modfile.Line)) {
-	mod.Cleanup()
+	mod.Cleanup() // dropped directives linger as empty entries until this call
+
 	if mod.Go != nil {
 		visit("go", mod.Go.Version, mod.Go.Syntax)
 	}
@@ -48,6 +62,7 @@ func eachLine(mod *modfile.File, visit func(key, value string, line *modfile.Lin
 	}
 }
 
+// directives returns a snapshot of the lines that eachLine visits, by key.
 func directives(mod *modfile.File) map[string]directive {
 	all := map[string]directive{}
 	eachLine(mod, func(key, value string, line *modfile.Line) {
@@ -56,6 +71,7 @@ func directives(mod *modfile.File) map[string]directive {
 	return all
 }
 
+// joinComments returns the comments as one string, one per line. splitComments is its inverse.
 func joinComments(comments []modfile.Comment) (text string) {
 	for _, c := range comments {
 		text += c.Token + "\n"
@@ -70,37 +86,43 @@ func splitComments(text string) (comments []modfile.Comment) {
 	return comments
 }
 
-// set adds, changes or removes a line.
-func set(mod *modfile.File, key string, to directive) (err error) {
+// setDirective adds or updates the line of mod with the given key, including its comments. If
+// d.Value is empty, it removes the line.
+func setDirective(mod *modfile.File, key string, d directive) (err error) {
 	verb, subject, _ := strings.Cut(key, " ")
-	old, remove := splitModule(subject), to.Value == ""
+	old, remove := splitModule(subject), d.Value == ""
+
 	switch {
 	case verb == "go" && remove:
 		mod.DropGoStmt()
 	case verb == "go":
-		err = mod.AddGoStmt(to.Value)
+		err = mod.AddGoStmt(d.Value)
 	case verb == "toolchain" && remove:
 		mod.DropToolchainStmt()
 	case verb == "toolchain":
-		err = mod.AddToolchainStmt(to.Value)
+		err = mod.AddToolchainStmt(d.Value)
 	case verb == "require" && remove:
 		err = mod.DropRequire(subject)
 	case verb == "require":
-		err = mod.AddRequire(subject, to.Value)
-	case remove:
+		err = mod.AddRequire(subject, d.Value)
+	case remove: // the only verb left is replace
 		err = mod.DropReplace(old.Path, old.Version)
 	default:
-		by := splitModule(to.Value)
-		err = mod.AddReplace(old.Path, old.Version, by.Path, by.Version)
+		replacement := splitModule(d.Value)
+		err = mod.AddReplace(old.Path, old.Version, replacement.Path, replacement.Version)
 	}
+
+	// The Add methods take no comments, so find the line and set them afterwards.
 	eachLine(mod, func(k, _ string, line *modfile.Line) {
 		if k == key {
-			line.Before, line.Suffix = splitComments(to.Above), splitComments(to.Beside)
+			line.Before, line.Suffix = splitComments(d.Above), splitComments(d.Beside)
 		}
 	})
 	return err
 }
 
+// splitModule parses path@version, where the version is optional. A directory is not split, because
+// its name may contain an @.
 func splitModule(s string) module.Version {
 	if modfile.IsDirectoryPath(s) {
 		return module.Version{Path: s}

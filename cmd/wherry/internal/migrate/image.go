@@ -12,81 +12,105 @@ import (
 	"strings"
 )
 
-// Instructions of Dockerfiles.
+// Patterns for the instructions of a Dockerfile.
 var (
-	buildsGo     = regexp.MustCompile(`\bgo (build|install \.)|(RUN|&&|=\S+)\s+make\b`)
-	downloadsGo  = regexp.MustCompile(`(?m)^ENV .*\bGOTOOLCHAIN=auto\b`)
+	// buildsGo matches go build, go install of a local package, and any call of make.
+	buildsGo = regexp.MustCompile(`\bgo (build|install \.)|(RUN|&&|=\S+)\s+make\b`)
+	// downloadsGo matches the setting that lets the go command download a newer toolchain.
+	downloadsGo = regexp.MustCompile(`(?m)^ENV .*\bGOTOOLCHAIN=auto\b`)
+	// readsModules and skipsVendor match the commands and flags that ignore the vendor directory.
 	readsModules = regexp.MustCompile(`\bgo mod (download|verify|tidy)\b`)
 	skipsVendor  = regexp.MustCompile(`-mod=(mod|readonly)\b`)
+	// copiesVendor matches a COPY or ADD of "." or of vendor, and a bind mount of the build
+	// context.
 	copiesVendor = regexp.MustCompile(`^\s*(?i:COPY|ADD)\s+(--\S+\s+)*\[?"?(\./?|(\./)?vendor/?)"?[\s,]|--mount=(type=bind,)?target=[^\s,]+(,rw)?\s`)
 )
 
-// image adds the steps by which a Dockerfile builds with a checkout of Wherry, which its container does not see: from a vendor folder.
-func (in *inspection) image(files fs.FS, name string, text []byte) {
+// checkDockerfile inspects a Dockerfile of a project that uses a local checkout of Wherry. The
+// build container cannot see that checkout, so checkDockerfile adds a finding for each change that
+// is needed to build from a vendor directory instead.
+func (in *inspection) checkDockerfile(files fs.FS, name string, text []byte) {
 	var edits []string
-	first, copied := "", false
+	firstGoPlace, vendorCopied := "", false
 	for place, instruction := range instructions(name, text) {
-		command, builds := readsModules.FindString(instruction), buildsGo.MatchString(instruction)
-		if first == "" && (command != "" || builds) {
-			first = place
+		modCommand, builds := readsModules.FindString(instruction), buildsGo.MatchString(instruction)
+		if firstGoPlace == "" && (modCommand != "" || builds) {
+			firstGoPlace = place
 		}
-		if command != "" {
-			edits = append(edits, place+": remove `"+command+"`, which looks for the checkout")
+
+		if modCommand != "" {
+			edits = append(edits, place+": remove `"+modCommand+"`, which looks for the checkout")
 		}
 		if flag := skipsVendor.FindString(instruction); flag != "" {
 			edits = append(edits, place+": remove `"+flag+"`, which ignores vendor")
 		}
-		if copied = copied || copiesVendor.MatchString(instruction); builds && !copied {
-			edits, copied = append(edits, place+": add `COPY vendor/ vendor/` above this line"), true
+
+		vendorCopied = vendorCopied || copiesVendor.MatchString(instruction)
+		if builds && !vendorCopied {
+			edits = append(edits, place+": add `COPY vendor/ vendor/` above this line")
+			vendorCopied = true // one COPY also serves later builds
 		}
 	}
-	if first == "" {
-		return
+	if firstGoPlace == "" {
+		return // this Dockerfile builds no Go code
 	}
+
 	if _, err := fs.Stat(files, "vendor/modules.txt"); err != nil {
-		// With a vendor folder in place, envtest does not find the source of the API server in the checkout.
-		in.findings = append(in.findings, first+": a container does not see the checkout of Wherry. Run `go mod vendor` before each build of the image, "+
-			"and delete vendor after it")
+		// The advice is to delete vendor again because, while it exists, envtest cannot find the
+		// source of the API server in the checkout.
+		in.findings = append(in.findings,
+			firstGoPlace+": a container does not see the checkout of Wherry. Run `go mod vendor` before each build of the image, "+
+				"and delete vendor after it")
 	}
 	in.findings = append(in.findings, edits...)
-	for _, ignore := range []string{name + ".dockerignore", ".dockerignore", ".containerignore"} {
-		finding := ignore + ": add `!vendor` as the last line, or files of vendor do not reach the container"
-		if text, _ := fs.ReadFile(files, ignore); hidesVendor(text) && !slices.Contains(in.findings, finding) { // a missing file hides nothing
+
+	for _, ignoreFile := range []string{name + ".dockerignore", ".dockerignore", ".containerignore"} {
+		finding := ignoreFile + ": add `!vendor` as the last line, or files of vendor do not reach the container"
+		// A missing file excludes nothing, so the read error is irrelevant.
+		if text, _ := fs.ReadFile(files, ignoreFile); hidesVendor(text) && !slices.Contains(in.findings, finding) {
 			in.findings = append(in.findings, finding)
 		}
 	}
 }
 
-// instructions yields the place and the text of each instruction of a Dockerfile, with the lines that continue it.
+// instructions yields the place ("file:line") and text of each instruction in a Dockerfile. Lines
+// that are continued with a backslash are joined.
 func instructions(name string, text []byte) iter.Seq2[string, string] {
 	return func(yield func(place, instruction string) bool) {
-		var start, whole string
+		var start, instruction string
 		for place, line := range scriptLines(name, text) {
-			if whole == "" {
+			if instruction == "" {
 				start = place
 			}
+
 			line, continued := strings.CutSuffix(strings.TrimSpace(line), `\`)
-			if whole += line + " "; continued {
+			instruction += line + " "
+			if continued {
 				continue
 			}
-			if !yield(start, whole) {
+
+			if !yield(start, instruction) {
 				return
 			}
-			whole = ""
+			instruction = ""
 		}
 	}
 }
 
-// hidesVendor reports whether an ignore file may keep some file of the vendor folder from a container.
-func hidesVendor(ignore []byte) (hides bool) {
-	for _, line := range scriptLines("", ignore) {
-		pattern, included := strings.CutPrefix(strings.TrimSpace(line), "!")
-		top, below, _ := strings.Cut(path.Clean("/" + pattern)[1:], "/")
-		matches, _ := path.Match(top, "vendor") // Docker reports a bad pattern
+// hidesVendor reports whether the patterns of a .dockerignore file may exclude any file in vendor
+// from the build context. As in Docker, later patterns override earlier ones.
+func hidesVendor(patterns []byte) (hides bool) {
+	for _, line := range scriptLines("", patterns) {
+		pattern, isException := strings.CutPrefix(strings.TrimSpace(line), "!")
+		// Cleaning makes "vendor", "/vendor" and "./vendor/" equivalent.
+		topDir, rest, _ := strings.Cut(path.Clean("/" + pattern)[1:], "/")
+		matches, _ := path.Match(topDir, "vendor") // a malformed pattern is for Docker to report
+
 		switch {
-		case matches && !included:
+		case matches && !isException:
 			hides = true
-		case matches && (below == "" || below == "**"):
+		case matches && (rest == "" || rest == "**"):
+			// An exception counts only if it brings back the whole directory.
 			hides = false
 		}
 	}

@@ -19,78 +19,97 @@ import (
 	"github.com/wherry-dev/wherry/cmd/wherry/internal/origin"
 )
 
-// inspection is what the files of a project show without a compiler, which stops at the first packages with errors. Entries begin
-// with their file and line.
+// An inspection holds what can be learned by reading a project's files. It complements the
+// compiler, which does not get past the first packages with errors.
+//
+// A place is a string of the form "file:line". Most edits and findings begin with one.
 type inspection struct {
-	edits         []string // places that do not compile
-	findings      []string // places that need a look although they compile
-	importsWherry string   // one place that does
+	edits         []string // advice for code that will not compile with Wherry
+	findings      []string // advice for things that compile, but need the user's attention
+	importsWherry string   // the place of one direct import of Wherry, or "" if there is none
 	usesEnvtest   bool
 	wrapsLock     bool // a file imports lockAdapter
 	toolchains    []toolchain
 
-	imports map[string][]string // the places that import a package of a third party, by its path
+	imports map[string][]string // the places that import each third-party package, by import path
 }
 
-// toolchain is a place that chooses a minor version of Go, such as 1.25.
+// A toolchain is a place that selects a minor version of Go, such as 1.25.
 type toolchain struct{ place, minor string }
 
-// Lines of Makefiles, scripts, workflows and Dockerfiles.
+// Patterns for the lines of Makefiles, scripts, CI workflows and Dockerfiles.
 var (
+	// setsAssets matches a mention of KUBEBUILDER_ASSETS, or a call of setup-envtest that prints
+	// it.
 	setsAssets = regexp.MustCompile(`KUBEBUILDER_ASSETS|(?i:envtest).* (-p|--print)[ =]env\b`)
-	choosesGo  = regexp.MustCompile(`(?i)\b(?:golang:|go(?:lang)?[-_]version\s*[:?=]+[\s"'\[]*)(1\.\d+)`)
+	// choosesGo matches "golang:1.25", "go-version: 1.25" and the like. The group is the version.
+	choosesGo = regexp.MustCompile(`(?i)\b(?:golang:|go(?:lang)?[-_]version\s*[:?=]+[\s"'\[]*)(1\.\d+)`)
 )
 
+// stockServer is the advice for a project that points envtest at stock Kubernetes binaries.
 const stockServer = "tests go on using kube-apiserver and etcd from that folder, if they are there. Without it, they start Wherry's API server"
 
+// inspect reads the Go files, scripts and Dockerfiles below dir. fromCheckout says that the project
+// is to use a local checkout of Wherry, for which Dockerfiles need changes. A file that cannot be
+// read results in a finding, not in an error.
 func inspect(dir string, fromCheckout bool) (*inspection, error) {
 	in, files := &inspection{imports: map[string][]string{}}, os.DirFS(dir)
 	if os.Getenv("KUBEBUILDER_ASSETS") != "" {
 		in.findings = append(in.findings, "KUBEBUILDER_ASSETS is set in your environment: "+stockServer)
 	}
+
 	err := fs.WalkDir(files, ".", func(name string, d fs.DirEntry, err error) error {
 		var text []byte
 		switch {
-		case err != nil:
-		case d.IsDir() && name != "." && foreign(files, name):
+		case err != nil: // reported below
+		case d.IsDir() && name != "." && isForeignDir(files, name):
 			return fs.SkipDir
 		case !d.Type().IsRegular():
 		case path.Ext(name) == ".go":
 			text, err = fs.ReadFile(files, name)
-			in.source(name, text)
+			in.checkGoFile(name, text)
 		case d.Name() == "Makefile" || slices.Contains([]string{".mk", ".sh", ".yml", ".yaml", ".envrc"}, path.Ext(name)):
 			text, err = fs.ReadFile(files, name)
-			in.firstLine(name, text, readsReplacement, "the version of controller-runtime is read from go.mod, which names Wherry: write it here, or remove what needs it, such as setup-envtest")
-			in.firstLine(name, text, setsAssets.MatchString, "KUBEBUILDER_ASSETS: "+stockServer)
+			in.reportFirstMatch(name, text, readsReplacement,
+				"the version of controller-runtime is read from go.mod, which names Wherry: write it here, or remove what needs it, such as setup-envtest")
+			in.reportFirstMatch(name, text, setsAssets.MatchString, "KUBEBUILDER_ASSETS: "+stockServer)
 			in.addToolchains(name, text)
 		case strings.Contains(d.Name(), "Dockerfile") || strings.Contains(d.Name(), "Containerfile"):
 			text, err = fs.ReadFile(files, name)
+			// The Go version of the image does not matter if it may download a newer one.
 			if !downloadsGo.Match(text) {
 				in.addToolchains(name, text)
 			}
 			if fromCheckout {
-				in.image(files, name, text)
+				in.checkDockerfile(files, name, text)
 			}
 		}
+
 		if err != nil {
 			in.findings = append(in.findings, name+": not checked: "+err.Error())
 		}
 		return nil
 	})
 
-	// The lock may be wrapped far from where it is set. The compiler rejects one that is not.
+	// If any file imports the adapter for resource locks, drop the advice to use it. The lock may
+	// be wrapped far from where the option is set, and the compiler rejects one that is not.
 	if in.wrapsLock {
-		in.findings = slices.DeleteFunc(in.findings, func(finding string) bool { return strings.HasSuffix(finding, lockAdvice) })
+		in.findings = slices.DeleteFunc(in.findings, func(finding string) bool {
+			return strings.HasSuffix(finding, lockAdvice)
+		})
 	}
 	return in, err
 }
 
-// onTests returns advice for a project whose tests start an API server, or "".
-func (in *inspection) onTests() string {
+// envtestAdvice describes how Wherry's API server differs, or returns "" if the project does not
+// use envtest.
+func (in *inspection) envtestAdvice() string {
 	if !in.usesEnvtest {
 		return ""
 	}
-	// The variable replaces the default list, so without its name the garbage collector would start.
+
+	// WHERRY_WITHOUT_CONTROLLERS replaces the default list of disabled controllers, so the advice
+	// has to name garbagecollector too, or that controller would start.
 	return " Wherry's API server empties deleted namespaces, which that of controller-runtime's tests does not. " +
 		"If a test fails because of that, run the tests with WHERRY_WITHOUT_CONTROLLERS=all.\n" +
 		"It also creates the ServiceAccount default in each namespace. " +
@@ -99,15 +118,19 @@ func (in *inspection) onTests() string {
 		"To keep your version, set KUBEBUILDER_ASSETS to a directory with its kube-apiserver and etcd."
 }
 
-// foreign reports whether a folder has nothing that the project's authors wrote.
-func foreign(files fs.FS, folder string) bool {
-	name := path.Base(folder)
-	mod, _ := fs.ReadFile(files, folder+"/go.mod") // most have none
-	return name[0] == '.' && name != ".github" || name[0] == '_' || slices.Contains([]string{"vendor", "testdata", "bin", "node_modules"}, name) ||
+// isForeignDir reports whether inspect should skip dir because it is not the project's own source:
+// it is hidden, is ignored by the go command, holds binaries or dependencies, or is a checkout of
+// Wherry.
+func isForeignDir(files fs.FS, dir string) bool {
+	name := path.Base(dir)
+	mod, _ := fs.ReadFile(files, dir+"/go.mod") // most directories have none
+	return name[0] == '.' && name != ".github" ||
+		name[0] == '_' ||
+		slices.Contains([]string{"vendor", "testdata", "bin", "node_modules"}, name) ||
 		modfile.ModulePath(mod) == origin.Root
 }
 
-// scriptLines yields the place and the text of each line that is no comment.
+// scriptLines yields the place and text of each line of a file, skipping # comments.
 func scriptLines(name string, text []byte) iter.Seq2[string, string] {
 	return func(yield func(place, line string) bool) {
 		for i, line := range strings.Split(string(text), "\n") {
@@ -118,8 +141,8 @@ func scriptLines(name string, text []byte) iter.Seq2[string, string] {
 	}
 }
 
-// firstLine adds a finding for the first line of a file that matches.
-func (in *inspection) firstLine(name string, text []byte, matches func(string) bool, finding string) {
+// reportFirstMatch adds finding at the first line of the file that matches, if there is one.
+func (in *inspection) reportFirstMatch(name string, text []byte, matches func(string) bool, finding string) {
 	for place, line := range scriptLines(name, text) {
 		if matches(line) {
 			in.findings = append(in.findings, place+": "+finding)
@@ -136,7 +159,8 @@ func (in *inspection) addToolchains(name string, text []byte) {
 	}
 }
 
-// oldToolchains returns a finding for each Go that is older than mod asks for. Go's images do not download a newer one.
+// oldToolchains returns a finding for each place that selects an older Go than mod requires. That
+// matters because the official Go images do not download a newer toolchain.
 func (in *inspection) oldToolchains(mod *modfile.File) (found []string) {
 	for _, t := range in.toolchains {
 		if mod.Go != nil && version.Compare("go"+t.minor, version.Lang("go"+mod.Go.Version)) < 0 {
@@ -146,15 +170,20 @@ func (in *inspection) oldToolchains(mod *modfile.File) (found []string) {
 	return found
 }
 
-// readsReplacement reports whether a line looks up controller-runtime's version in a way that also finds the replace line.
-// The field Version of go list is still one of controller-runtime; kubebuilder's gomodver prefers that of Replace.
+// readsReplacement reports whether a script line looks up the version of controller-runtime in a
+// way that sees the replace directive, and so would get Wherry's version.
+//
+// Searching go.mod does that, and so does kubebuilder's gomodver, which prefers the replacement. go
+// list -m is safe only if it prints .Version and not .Replace.
 func readsReplacement(line string) bool {
 	has := func(part string) bool { return strings.Contains(line, part) }
-	return has("/controller-runtime") && (has("go.mod") || has("gomodver") || has(" list -m") && (has(".Replace") || !has(".Version")))
+	return has("/controller-runtime") &&
+		(has("go.mod") || has("gomodver") || has(" list -m") && (has(".Replace") || !has(".Version")))
 }
 
-// OldToolchains returns the places in a project, such as its Dockerfile, that choose an older Go than mod asks for.
+// OldToolchains returns a to-do item for each place in the project in dir, such as its Dockerfile,
+// that selects an older Go than mod requires.
 func OldToolchains(dir string, mod *modfile.File) []string {
-	code, _ := inspect(dir, false) // what cannot be read is a finding of another sort
+	code, _ := inspect(dir, false) // inspect reports unreadable files as findings, not as errors
 	return code.oldToolchains(mod)
 }

@@ -54,7 +54,7 @@ func TestGoThatIsTooOld(t *testing.T) {
 func TestMigrateNamesTheServiceAccountAndTheVersion(t *testing.T) {
 	in, err := inspect(write(t, t.TempDir(), files{"x_test.go": `package x; import _ "sigs.k8s.io/controller-runtime/pkg/envtest"`}), false)
 	must(t, err)
-	contains(t, in.onTests(), "WHERRY_WITHOUT_CONTROLLERS=serviceaccount,garbagecollector", "another version of Kubernetes")
+	contains(t, in.envtestAdvice(), "WHERRY_WITHOUT_CONTROLLERS=serviceaccount,garbagecollector", "another version of Kubernetes")
 }
 
 func TestWrappedLockIsNotListed(t *testing.T) {

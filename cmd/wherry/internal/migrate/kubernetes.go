@@ -18,20 +18,22 @@ import (
 	"github.com/wherry-dev/wherry/cmd/wherry/internal/origin"
 )
 
-// staging are the modules below k8s.io that are released together, and compile only with each other's minor version.
+// staging names the k8s.io modules that are published with each Kubernetes release, as
+// v0.X.Y for Kubernetes v1.X.Y. They compile together only if all have the same minor version.
 var staging = strings.Fields(`api apiextensions-apiserver apimachinery apiserver cli-runtime client-go cloud-provider cluster-bootstrap
 	code-generator component-base component-helpers controller-manager cri-api cri-client cri-streaming csi-translation-lib
 	dynamic-resource-allocation endpointslice externaljwt kms kube-aggregator kube-controller-manager kube-proxy kube-scheduler kubectl
 	kubelet metrics mount-utils pod-security-admission sample-apiserver sample-cli-plugin sample-controller streaming`)
 
-const kubernetesItself = "k8s.io/kubernetes"
+const kubernetesModule = "k8s.io/kubernetes"
 
-// kubernetesOf returns the version of the staging modules that a Wherry requires.
+// kubernetesOf returns the version of the staging modules that the Wherry at o requires.
 func kubernetesOf(ctx context.Context, o origin.Origin) (string, error) {
 	dir, err := o.Dir(ctx, "compat")
 	if err != nil {
 		return "", err
 	}
+
 	mod, err := readMod(filepath.Join(dir, "go.mod"))
 	if err != nil {
 		return "", err
@@ -39,60 +41,70 @@ func kubernetesOf(ctx context.Context, o origin.Origin) (string, error) {
 	return origin.Required(mod, "k8s.io/client-go"), nil
 }
 
-// wanted returns the version of a module that goes with this one of the staging modules, or "" if any does.
-func wanted(path, kubernetes string) string {
-	if path == kubernetesItself {
-		return "v1" + strings.TrimPrefix(kubernetes, "v0")
+// matchingVersion returns the version of the module path that belongs to the same Kubernetes
+// release as stagingVersion. It returns "" if the module is not released with Kubernetes.
+func matchingVersion(path, stagingVersion string) string {
+	if path == kubernetesModule {
+		return "v1" + strings.TrimPrefix(stagingVersion, "v0")
 	}
 	if name, ok := strings.CutPrefix(path, "k8s.io/"); ok && slices.Contains(staging, name) {
-		return kubernetes
+		return stagingVersion
 	}
 	return ""
 }
 
-func tooOld(m module.Version, kubernetes string) bool {
-	return semver.Compare(m.Version, wanted(m.Path, kubernetes)) < 0
+// tooOld reports whether m is from an older Kubernetes release than stagingVersion. It is false for
+// other modules, because semver orders no version before "".
+func tooOld(m module.Version, stagingVersion string) bool {
+	return semver.Compare(m.Version, matchingVersion(m.Path, stagingVersion)) < 0
 }
 
-// behind returns the requirements of mod that are too old, each with the version that it needs.
-func behind(mod *modfile.File, kubernetes string) (needed []module.Version) {
+// neededUpgrades returns the Kubernetes modules that mod requires at too old a version, each with
+// the version to upgrade it to.
+func neededUpgrades(mod *modfile.File, stagingVersion string) (upgrades []module.Version) {
 	for _, r := range mod.Require {
-		if tooOld(r.Mod, kubernetes) {
-			needed = append(needed, module.Version{Path: r.Mod.Path, Version: wanted(r.Mod.Path, kubernetes)})
+		if tooOld(r.Mod, stagingVersion) {
+			upgrades = append(upgrades, module.Version{Path: r.Mod.Path, Version: matchingVersion(r.Mod.Path, stagingVersion)})
 		}
 	}
-	return needed
+	return upgrades
 }
 
-// raise brings the modules of Kubernetes to a version, also those that replace lines hold at another.
-func raise(mod *modfile.File, kubernetes string) error {
+// raiseKubernetes upgrades the Kubernetes modules in mod that are older than stagingVersion, in
+// both require and replace directives. It fails if mod excludes a version that it has to require.
+func raiseKubernetes(mod *modfile.File, stagingVersion string) error {
 	var errs []error
-	for _, m := range behind(mod, kubernetes) {
+	for _, m := range neededUpgrades(mod, stagingVersion) {
 		if slices.ContainsFunc(mod.Exclude, func(e *modfile.Exclude) bool { return e.Mod == m }) {
 			return fmt.Errorf("go.mod excludes %s, which Wherry needs: remove that line", m)
 		}
 		errs = append(errs, mod.AddRequire(m.Path, m.Version))
 	}
-	replaced := map[string]bool{}
+
+	isReplaced := map[string]bool{}
 	for _, r := range slices.Clone(mod.Replace) {
-		replaced[r.Old.Path] = true
-		if tooOld(r.New, kubernetes) {
-			errs = append(errs, mod.AddReplace(r.Old.Path, r.Old.Version, r.New.Path, wanted(r.New.Path, kubernetes)))
+		isReplaced[r.Old.Path] = true
+		if tooOld(r.New, stagingVersion) {
+			errs = append(errs, mod.AddReplace(r.Old.Path, r.Old.Version, r.New.Path, matchingVersion(r.New.Path, stagingVersion)))
 		}
 	}
-	// Kubernetes itself requires each staging module at v0.0.0, which does not exist, and a newer one may have more of them.
+
+	// k8s.io/kubernetes requires each staging module at v0.0.0, which does not exist, so a project
+	// that depends on it must replace them all. Add the missing replacements, because the new
+	// release may have more staging modules than the old one.
 	for _, name := range staging {
-		if path := "k8s.io/" + name; !replaced[path] && origin.Required(mod, kubernetesItself) != "" {
-			errs = append(errs, mod.AddReplace(path, "v0.0.0", path, kubernetes))
+		if path := "k8s.io/" + name; !isReplaced[path] && origin.Required(mod, kubernetesModule) != "" {
+			errs = append(errs, mod.AddReplace(path, "v0.0.0", path, stagingVersion))
 		}
 	}
 	return errors.Join(errs...)
 }
 
-// heldBack returns a finding for each line of a file that replaces a module of Kubernetes by a fork or an old version.
-func heldBack(file string, replacements []*modfile.Replace, kubernetes string) (found []string) {
+// replacementFindings returns a finding for each of the replacements that substitutes a fork or an
+// old version for a Kubernetes module. file names the go.mod or go.work that contains them.
+func replacementFindings(file string, replacements []*modfile.Replace, stagingVersion string) (found []string) {
 	for _, r := range replacements {
-		if want := wanted(r.Old.Path, kubernetes); want != "" && (r.New.Path != r.Old.Path || tooOld(r.New, kubernetes)) {
+		if want := matchingVersion(r.Old.Path, stagingVersion); want != "" && (r.New.Path != r.Old.Path || tooOld(r.New, stagingVersion)) {
 			found = append(found, fmt.Sprintf("%s:%d: %s is replaced by %s: it must have the API of %s", file, r.Syntax.Start.Line, r.Old.Path, r.New, want))
 		}
 	}

@@ -256,9 +256,9 @@ func TestRaise(t *testing.T) {
 replace k8s.io/api => example.com/fork v0.36.0
 `), nil)
 	must(t, err)
-	must(t, raise(mod, "v0.37.3"))
+	must(t, raiseKubernetes(mod, "v0.37.3"))
 	contains(t, string(modfile.Format(mod.Syntax)), "kubernetes v1.37.3", "kubectl v0.37.9", "klog v0.4.0", "fork v0.36.0", "v0.0.0 => k8s.io/streaming v0.37.3")
-	contains(t, fmt.Sprint(heldBack("go.mod", mod.Replace, "v0.37.3")), "[go.mod:6: k8s.io/api is replaced")
+	contains(t, fmt.Sprint(replacementFindings("go.mod", mod.Replace, "v0.37.3")), "[go.mod:6: k8s.io/api is replaced")
 }
 
 func TestStagingModulesAreThoseOfTheServer(t *testing.T) {

@@ -18,10 +18,13 @@ import (
 	"github.com/wherry-dev/wherry/cmd/wherry/internal/tool"
 )
 
-// nestedModules returns the modules below the project that require it from its directory. They get
-// its requirements, but not its replace lines. Those of its workspace get both, and are left out.
-func (p *project) nestedModules() (found []*modfile.File) {
-	// A directory or a go.mod that cannot be read was not part of a working build before either.
+// nestedModules returns the modules in the project's subdirectories that depend on the project
+// through a replace directive with its directory. Such a module inherits the project's
+// requirements, but not its replace directives, so a migration can break it. Members of the
+// project's workspace inherit both, and are left out.
+func (p *project) nestedModules() (modules []*modfile.File) {
+	// Errors are ignored, because an unreadable directory or go.mod cannot have been part of a
+	// working build.
 	_ = fs.WalkDir(os.DirFS(p.dir), ".", func(name string, d fs.DirEntry, err error) error {
 		switch {
 		case err != nil:
@@ -29,16 +32,19 @@ func (p *project) nestedModules() (found []*modfile.File) {
 			return fs.SkipDir
 		case d.Name() == "go.mod" && name != "go.mod":
 			if mod, err := readMod(p.path(name)); err == nil && requiresDirectory(mod, p.dir) {
-				found = append(found, mod)
+				modules = append(modules, mod)
 			}
 		}
 		return nil
 	})
 
+	// Syntax.Name is the path from which a go.mod was read.
 	for _, member := range p.workspace.otherModules() {
-		found = slices.DeleteFunc(found, func(mod *modfile.File) bool { return sameFile(mod.Syntax.Name, member.Syntax.Name) })
+		modules = slices.DeleteFunc(modules, func(mod *modfile.File) bool {
+			return sameFile(mod.Syntax.Name, member.Syntax.Name)
+		})
 	}
-	return found
+	return modules
 }
 
 // requiresDirectory reports whether mod requires a module that it replaces with dir.
@@ -53,39 +59,42 @@ func requiresDirectory(mod *modfile.File, dir string) bool {
 }
 
 func sameFile(a, b string) bool {
-	first, err1 := os.Stat(a)
-	second, err2 := os.Stat(b)
-	return err1 == nil && err2 == nil && os.SameFile(first, second)
+	infoA, errA := os.Stat(a)
+	infoB, errB := os.Stat(b)
+	return errA == nil && errB == nil && os.SameFile(infoA, infoB)
 }
 
-// nestedFindings names each nested module that has not followed the project to a Wherry, with the
-// command for it.
-func (p *project) nestedFindings(to origin.Origin) (found []string) {
+// nestedFindings returns a to-do item for each nested module that is out of step with the project,
+// now that the project uses the Wherry at target. Each item includes the command that fixes it.
+func (p *project) nestedFindings(target origin.Origin) (found []string) {
 	for _, mod := range p.nestedModules() {
 		dir := filepath.Dir(mod.Syntax.Name)
-		used := origin.UsedBy(mod, dir)
+		current := origin.UsedBy(mod, dir)
 
 		var problem, command string
 		switch {
 		case !usesWherry(mod) && origin.Required(mod, origin.ControllerRuntime) != "":
 			problem, command = "still uses controller-runtime", "wherry migrate "+tool.Quote(dir)
-		case used != origin.Origin{} && !used.Same(to):
-			problem, command = "uses Wherry "+used.String(), "wherry pin "+tool.Quote(dir)
-			if to.Checkout == "" { // pin would choose the version of the command
-				command = "cd " + tool.Quote(dir) + " && wherry upgrade " + to.Version
+		case current != origin.Origin{} && !current.Same(target):
+			problem, command = "uses Wherry "+current.String(), "wherry pin "+tool.Quote(dir)
+			if target.Checkout == "" {
+				// wherry pin would choose the version of the wherry binary, which may not be
+				// target.
+				command = "cd " + tool.Quote(dir) + " && wherry upgrade " + target.Version
 			}
 		case hasOlderVersions(mod, p.mod):
 			problem, command = "requires older versions", "go -C "+tool.Quote(dir)+" mod tidy"
 		default:
 			continue
 		}
+
 		found = append(found, fmt.Sprintf("%s: this module imports yours, but %s: run `%s`", mod.Syntax.Name, problem, command))
 	}
 	return found
 }
 
-// hasOlderVersions reports whether mod asks for an older Go or library than its dependency does.
-// The go command does not build such a module.
+// hasOlderVersions reports whether mod requires an older version of Go or of any library than
+// dependency does. The go command refuses to build such a module.
 func hasOlderVersions(mod, dependency *modfile.File) bool {
 	if mod.Go != nil && dependency.Go != nil && version.Compare("go"+mod.Go.Version, "go"+dependency.Go.Version) < 0 {
 		return true
@@ -95,7 +104,8 @@ func hasOlderVersions(mod, dependency *modfile.File) bool {
 	})
 }
 
-// nestedMigrations names the nested modules that stay on Wherry after an undo of the project.
+// nestedMigrations returns a to-do item for each nested module that still uses Wherry after the
+// project's migration has been undone.
 func (p *project) nestedMigrations() (found []string) {
 	for _, mod := range p.nestedModules() {
 		if name := mod.Syntax.Name; usesWherry(mod) && directives(mod)["replace "+origin.ControllerRuntime].Value != "" {

@@ -15,15 +15,21 @@ import (
 	"github.com/wherry-dev/wherry/cmd/wherry/internal/tool"
 )
 
-// Pin makes the module in dir use this Wherry, also in the place of controller-runtime.
+// Pin makes the module in dir use the given version or checkout of Wherry, both directly and as the
+// replacement for controller-runtime. What it does depends on the module:
 //
-// If the module has a newer Wherry, Pin says so. If it has controller-runtime, Pin is Run. If it has neither, Pin adds Wherry and
-// compiles the module. If it does not compile, that is an error, and Wherry stays. After any other error nothing has changed.
+//   - If the module already uses Wherry, Pin switches it over, and says so if that is a downgrade.
+//   - If the module uses controller-runtime, Pin calls [Run].
+//   - If the module uses neither, Pin adds Wherry and compiles the module.
+//
+// If the module does not compile, Pin returns an error but leaves Wherry in place. After any other
+// error, nothing has changed.
 func Pin(ctx context.Context, out io.Writer, to origin.Origin, dir string) error {
 	p, err := open(ctx, out, dir)
 	if err != nil {
 		return err
 	}
+
 	u := &upgrade{project: p, from: origin.UsedBy(p.mod, p.dir), to: to, before: directives(p.mod)}
 	switch {
 	case needsWherry(p.mod):
@@ -31,6 +37,7 @@ func Pin(ctx context.Context, out io.Writer, to origin.Origin, dir string) error
 	case isWherry(p.mod):
 		return fmt.Errorf("%s is a module of Wherry itself: give the directory of your own module", p.dir)
 	}
+
 	err = p.workspace.checkSameWherry(to)
 	if err != nil {
 		return err
@@ -41,7 +48,7 @@ func Pin(ctx context.Context, out io.Writer, to origin.Origin, dir string) error
 	return u.add(ctx)
 }
 
-// pinAgain is Pin for a module that has a Wherry.
+// pinAgain implements Pin for a module that already uses Wherry.
 func (u *upgrade) pinAgain(ctx context.Context) error {
 	err := u.atomically(func() error {
 		return withVendor(ctx, u.project, func() error { return u.move(ctx, u.to) })
@@ -49,61 +56,68 @@ func (u *upgrade) pinAgain(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	u.to = u.used(u.to)
+
+	u.to = u.selectedOrigin(u.to) // a library may have forced a later release
 	u.report(ctx)
-	u.list(append(u.todo, u.workspace.overrides()...))
+	u.printTodo(append(u.todo, u.workspace.overrides()...))
 	return nil
 }
 
-// add is Pin for a module that has neither Wherry nor controller-runtime. It leaves no record for Undo, because there is no library to
-// go back to.
+// add implements Pin for a module that uses neither Wherry nor controller-runtime. It writes no
+// record for Undo, because there is no library to go back to.
 func (u *upgrade) add(ctx context.Context) error {
 	err := u.workspace.checkReplacements()
 	if err != nil {
 		return err
 	}
+
 	err = u.atomically(func() error {
 		return withVendor(ctx, u.project, func() error { return u.use(ctx, u.to) })
 	})
 	if err != nil {
 		return err
 	}
-	u.say("%s uses Wherry %s. So do its libraries that import controller-runtime.", u.dir, u.used(u.to))
+
+	u.say("%s uses Wherry %s. So do its libraries that import controller-runtime.", u.dir, u.selectedOrigin(u.to))
 	u.reportMoved()
 	return u.buildAdded(ctx)
 }
 
-// buildAdded compiles the module, because Wherry may have raised the versions of its libraries, and says how to go on.
+// buildAdded compiles the module and prints the next steps. Although no code imports Wherry yet,
+// adding it may have broken the build by raising the versions of libraries.
 func (u *upgrade) buildAdded(ctx context.Context) error {
 	u.say("Compiling the module and its tests. This may take minutes.")
-	complaints := compile(ctx, u.project)
+	diagnostics := compile(ctx, u.project)
 	if ctx.Err() != nil {
 		return fmt.Errorf("added, but not compiled: %w", context.Cause(ctx))
 	}
-	todo := slices.Concat(explain(complaints, u.mod), u.todo, u.workspace.overrides(), OldToolchains(u.dir, u.mod))
-	if complaints != "" {
-		u.say("It does not build yet:\n\n%s", complaints)
-		u.list(todo)
+
+	todo := slices.Concat(explain(diagnostics, u.mod), u.todo, u.workspace.overrides(), OldToolchains(u.dir, u.mod))
+	if diagnostics != "" {
+		u.say("It does not build yet:\n\n%s", diagnostics)
+		u.printTodo(todo)
 		return errors.New("the module does not build yet: edit the places above. To go back: " + u.wayBack())
 	}
-	next := "go mod tidy"
+
+	nextCommands := "go mod tidy"
 	if vendor := findVendor(u.project); vendor != nil {
-		next += " and go " + vendor.command + " vendor"
+		nextCommands += " and go " + vendor.command + " vendor"
 	}
-	u.say("It builds. Import the packages of Wherry that you need, and then run %s.", next)
-	u.list(todo)
+	u.say("It builds. Import the packages of Wherry that you need, and then run %s.", nextCommands)
+	u.printTodo(todo)
 	return nil
 }
 
-// checkSameWherry returns an error if another module of the workspace uses another Wherry. The go command would reject the whole
-// workspace, because two modules would replace controller-runtime in different ways.
-func (w *workspace) checkSameWherry(to origin.Origin) error {
+// checkSameWherry returns an error if another module of the workspace uses a version or checkout of
+// Wherry other than target. The two modules would have conflicting replacements for
+// controller-runtime, and the go command would reject the whole workspace.
+func (w *workspace) checkSameWherry(target origin.Origin) error {
 	for _, mod := range w.otherModules() {
 		dir := filepath.Dir(mod.Syntax.Name)
-		used := origin.UsedBy(mod, dir)
-		if usesWherry(mod) && !isWherry(mod) && used != (origin.Origin{}) && !used.Same(to) {
+		current := origin.UsedBy(mod, dir)
+		if usesWherry(mod) && !isWherry(mod) && current != (origin.Origin{}) && !current.Same(target) {
 			return fmt.Errorf("nothing was changed: %s is in the same workspace, and uses Wherry %s. "+
-				"To give it Wherry %s, first run wherry pin %s", dir, used, to, tool.Quote(dir))
+				"To give it Wherry %s, first run wherry pin %s", dir, current, target, tool.Quote(dir))
 		}
 	}
 	return nil

@@ -21,20 +21,21 @@ import (
 	"github.com/wherry-dev/wherry/cmd/wherry/internal/tool"
 )
 
-// project is the user's module.
+// A project is the user's Go module that a command operates on.
 type project struct {
-	dir       string // absolute
-	mod       *modfile.File
-	workspace *workspace // nil if it is in none
-	out       io.Writer
-	todo      []string // what is left to the user
+	dir       string        // absolute
+	mod       *modfile.File // the parsed go.mod, which update writes back
+	workspace *workspace    // nil if the module is not in a workspace
+	out       io.Writer     // receives messages for the user
+	todo      []string      // what the user has to do by hand, printed at the end
 
-	// alwaysTidy is whether go.mod is tidied even if its Wherry stays the same.
+	// alwaysTidy forces go mod tidy even if the version of Wherry does not change.
 	alwaysTidy bool
 	// checkpoint, if set, records the changes so far for Undo.
 	checkpoint func() error
 }
 
+// open reads the module in dir, and its workspace if it has one.
 func open(ctx context.Context, out io.Writer, dir string) (*project, error) {
 	if dir == "" {
 		return nil, errors.New("DIR is missing: give the folder of your operator, such as ../my-operator")
@@ -43,6 +44,7 @@ func open(ctx context.Context, out io.Writer, dir string) (*project, error) {
 	if err != nil {
 		return nil, err
 	}
+
 	p := &project{dir: abs, out: out}
 	if !exists(p.path("go.mod")) {
 		if exists(p.path("go.work")) {
@@ -50,6 +52,7 @@ func open(ctx context.Context, out io.Writer, dir string) (*project, error) {
 		}
 		return nil, fmt.Errorf("%s is not the folder of a Go module: give the one with go.mod", dir)
 	}
+
 	if p.mod, err = readMod(p.path("go.mod")); err != nil {
 		return nil, err
 	}
@@ -57,18 +60,26 @@ func open(ctx context.Context, out io.Writer, dir string) (*project, error) {
 	return p, err
 }
 
-// bareFolder matches a line that the first make migrate wrote for a checkout inside the project: its folder lacks "./".
-var bareFolder = regexp.MustCompile(`(?m)((?:sigs\.k8s\.io/controller-runtime|` + regexp.QuoteMeta(origin.Root) +
+// bareReplacePath matches a replace directive that the first version of make migrate wrote for a
+// checkout of Wherry inside the project. Its directory lacks the leading "./", so go.mod does not
+// parse.
+//
+// Group 1 ends with the arrow. Groups 2 and 3 are the opening quote and the rest of a quoted path,
+// group 4 is an unquoted path, and group 5 is an optional carriage return.
+var bareReplacePath = regexp.MustCompile(`(?m)((?:sigs\.k8s\.io/controller-runtime|` + regexp.QuoteMeta(origin.Root) +
 	`(?:/test)?) => )(?:(")([^"]+")|(\S+))(\r?)$`)
 
+// readMod parses a go.mod file. If that fails, it tries again with "./" inserted into the
+// directives that bareReplacePath matches. It does not change the file.
 func readMod(name string) (*modfile.File, error) {
 	text, err := os.ReadFile(name)
 	if err != nil {
 		return nil, err
 	}
+
 	mod, err := modfile.Parse(name, text, nil)
 	if err != nil {
-		if repaired, err := modfile.Parse(name, bareFolder.ReplaceAll(text, []byte("$1$2./$3$4$5")), nil); err == nil {
+		if repaired, err := modfile.Parse(name, bareReplacePath.ReplaceAll(text, []byte("$1$2./$3$4$5")), nil); err == nil {
 			return repaired, nil
 		}
 	}
@@ -87,11 +98,12 @@ func exists(name string) bool {
 
 func (p *project) path(name string) string { return filepath.Join(p.dir, name) }
 
+// say prints a line for the user.
 func (p *project) say(format string, args ...any) {
 	_, _ = fmt.Fprintf(p.out, format+"\n", args...) // a closed output is no reason to stop halfway
 }
 
-func (p *project) list(todo []string) {
+func (p *project) printTodo(todo []string) {
 	if len(todo) > 0 {
 		p.say("\nTo do:")
 	}
@@ -102,26 +114,34 @@ func (p *project) list(todo []string) {
 
 // tidy writes go.mod and runs go mod tidy.
 func (p *project) tidy(ctx context.Context) error {
-	if p.workspace != nil { // tidy does not see its other modules
+	if p.workspace != nil {
+		// tidy ignores go.work, so it may not find the packages of the other modules. -e makes it
+		// continue despite such errors.
 		return p.update(ctx, "mod", "tidy", "-e")
 	}
 	return p.update(ctx, "mod", "tidy")
 }
 
-// complete writes go.mod and adds what it and go.sum lack. Unlike tidy, it keeps requirements that no code uses yet.
+// complete writes go.mod, and lets the go command add any missing requirements and checksums.
+// Unlike tidy, it keeps requirements that no code uses yet.
 func (p *project) complete(ctx context.Context) error {
 	return p.update(ctx, "list", "-mod=mod", "-buildvcs=false", "-e", "all")
 }
 
+// update writes p.mod to go.mod, runs the go command with args outside of any workspace, and reads
+// the resulting go.mod back into p.mod.
 func (p *project) update(ctx context.Context, args ...string) (err error) {
 	if err := writeMod(p.path("go.mod"), p.mod); err != nil {
 		return err
 	}
-	if p.checkpoint != nil { // downloads take minutes, in which the process may be killed
+
+	// Record the changes first, because the process may be killed during minutes of downloads.
+	if p.checkpoint != nil {
 		if err := p.checkpoint(); err != nil {
 			return err
 		}
 	}
+
 	if _, err := tool.Run(ctx, p.dir, "go", args...); err != nil {
 		return explainRemoved(p, err)
 	}
@@ -139,37 +159,44 @@ func (p *project) goInWorkspace(ctx context.Context, args ...string) error {
 	return err
 }
 
-// atomically runs change. If that fails, it puts back the files of the module, and of the others. change must replace the vendor
-// folder last.
+// atomically calls change. If change fails, atomically restores go.mod, go.sum and the files for
+// Undo, both in p and in others, as well as go.work and go.work.sum. It cannot restore the vendor
+// directory, so change must replace that as its last step.
 func (p *project) atomically(change func() error, others ...*project) error {
 	var names []string
 	for _, m := range append([]*project{p}, others...) {
-		names = append(names, m.path("go.mod"), m.path("go.sum"), m.path("go.mod"+kept), m.path("go.sum"+kept), m.path(recordFile))
+		names = append(names, m.path("go.mod"), m.path("go.sum"),
+			m.path("go.mod"+backupSuffix), m.path("go.sum"+backupSuffix), m.path(recordFile))
 	}
 	if p.workspace != nil {
 		names = append(names, p.workspace.name, p.workspace.name+".sum")
 	}
-	before := make([][]byte, len(names))
+
+	originals := make([][]byte, len(names))
 	for i, name := range names {
 		var err error
-		if before[i], err = content(name); err != nil {
+		if originals[i], err = content(name); err != nil {
 			return err
 		}
 	}
-	failure := change()
-	if failure == nil {
+
+	changeErr := change()
+	if changeErr == nil {
 		return nil
 	}
+
 	for i, name := range names {
-		if err := setContent(name, before[i]); err != nil { // the copies come later in the list, and stay
-			return errors.Join(failure, fmt.Errorf("restore %s: %w\nCorrect that, then repeat the command, "+
+		if err := setContent(name, originals[i]); err != nil {
+			// Stop at the first error. The backups follow go.mod and go.sum in names, so they
+			// survive if those cannot be restored.
+			return errors.Join(changeErr, fmt.Errorf("restore %s: %w\nCorrect that, then repeat the command, "+
 				"or restore go.mod and go.sum from version control", name, err))
 		}
 	}
-	return fmt.Errorf("nothing was changed: %w", failure)
+	return fmt.Errorf("nothing was changed: %w", changeErr)
 }
 
-// content returns nil for a file that does not exist.
+// content reads a file. It returns nil and no error if the file does not exist.
 func content(name string) ([]byte, error) {
 	text, err := os.ReadFile(name)
 	if errors.Is(err, fs.ErrNotExist) {
@@ -178,21 +205,25 @@ func content(name string) ([]byte, error) {
 	return text, err
 }
 
-// setContent removes the file if text is nil.
+// setContent writes text to a file, or removes the file if text is nil. It does nothing if the file
+// is already in that state.
 func setContent(name string, text []byte) error {
-	if has, err := content(name); err != nil || bytes.Equal(has, text) && (has == nil) == (text == nil) {
+	// bytes.Equal alone would not distinguish a missing file (nil) from an empty one.
+	if current, err := content(name); err != nil || bytes.Equal(current, text) && (current == nil) == (text == nil) {
 		return err
 	}
+
 	if text == nil {
 		return os.Remove(name)
 	}
 	return draft.Overwrite(name, text)
 }
 
-func copyContent(from, to string) error {
-	text, err := content(from)
+// copyContent copies the file src to dst. If src does not exist, it removes dst.
+func copyContent(src, dst string) error {
+	text, err := content(src)
 	if err != nil {
 		return err
 	}
-	return setContent(to, text)
+	return setContent(dst, text)
 }

@@ -24,60 +24,83 @@ import (
 )
 
 const (
-	// kept is the suffix under which go.mod and go.sum are kept as they were.
-	kept       = ".orig"
+	// backupSuffix is appended to go.mod and go.sum to name their copies from before the migration.
+	backupSuffix = ".orig"
+	// recordFile is the file that holds the record, as JSON.
 	recordFile = "go.mod.undo"
 )
 
-// record tells the changes of a migration from later ones of the user.
+// A record lists what migrations have changed in go.mod, so that Undo can tell those changes from
+// the user's later edits.
 type record struct {
+	// Changes is keyed by directive, such as "require k8s.io/api". It always includes the pins,
+	// which are the directives that select Wherry (see pinKeys).
 	Changes map[string]change `json:"changes"`
-	// Fingerprint is that of go.mod and go.sum if only migrations have changed them: then the kept copies lack nothing.
+
+	// Fingerprint is the hash of go.mod and go.sum after the last migration. It is empty if the
+	// user had edited them since the backups were made. As long as it matches the files, restoring
+	// the backups loses nothing.
 	Fingerprint string `json:"fingerprint,omitempty"`
-	// WorkspaceGo is the former go line of go.work.
+
+	// WorkspaceGo is the Go version in go.work before the migration.
 	WorkspaceGo string `json:"workspaceGo,omitempty"`
 }
 
+// A change holds a line of go.mod before and after the migration. From is zero for an added line,
+// and To is zero for a removed one.
 type change struct {
 	From directive `json:"from,omitzero"`
 	To   directive `json:"to,omitzero"`
 }
 
-// add records one more run of a migration.
+// add merges one run of a migration into r, given the directives of go.mod before and after the
+// run.
 func (r *record) add(before, after map[string]directive) {
-	keys := slices.Concat(pins, slices.Collect(maps.Keys(before)), slices.Collect(maps.Keys(after)))
+	keys := slices.Concat(pinKeys, slices.Collect(maps.Keys(before)), slices.Collect(maps.Keys(after)))
 	slices.Sort(keys)
+
 	for _, key := range slices.Compact(keys) {
 		c, pin := change{From: before[key], To: after[key]}, isPin(key)
 		if c.From == c.To && !pin {
 			continue
 		}
-		if earlier, ok := r.Changes[key]; ok && (pin || earlier.To == c.From) {
-			c.From = earlier.From
-			if pin { // other comments on it are the user's
-				c.To.Above, c.To.Beside = earlier.To.Above, earlier.To.Beside
+
+		// If an earlier run changed this line too, Undo should go back to the original line. But if
+		// the user edited the line between the runs, Undo should go back to that edit, unless the
+		// line is a pin.
+		if previous, ok := r.Changes[key]; ok && (pin || previous.To == c.From) {
+			c.From = previous.From
+			if pin {
+				// Comments added since the earlier run are the user's, so do not record them.
+				c.To.Above, c.To.Beside = previous.To.Above, previous.To.Beside
 			}
 		}
 		r.Changes[key] = c
 	}
 }
 
-// revert takes back each change to a line that the user has not changed since, and the pins in any case.
+// revert undoes the recorded changes in mod. It keeps values that the user has changed since,
+// except in pins, which are always reverted.
 func (r *record) revert(mod *modfile.File) error {
 	current := directives(mod)
 	for _, key := range slices.Sorted(maps.Keys(r.Changes)) {
-		c, has := r.Changes[key], current[key]
-		back := c.From
-		if has != c.To {
-			if !isPin(key) && (has.Value != c.To.Value || back.Value == "") {
+		c, line := r.Changes[key], current[key]
+		original := c.From
+		if line != c.To {
+			// The line was edited after the migration. Leave it alone if its value has changed, or
+			// if reverting would delete it. Otherwise revert the value, but keep the comments.
+			if !isPin(key) && (line.Value != c.To.Value || original.Value == "") {
 				continue
 			}
-			back.Above, back.Beside = has.Above, has.Beside
+			original.Above, original.Beside = line.Above, line.Beside
 		}
-		if note := strings.TrimSpace(has.Above + "\n" + strings.TrimSuffix(has.Beside, "// indirect")); back.Value == "" && note != "" {
-			mod.AddComment(note) // the user's words outlive the line
+
+		// If the line is about to be deleted, preserve the user's comments at the end of the file.
+		note := strings.TrimSpace(line.Above + "\n" + strings.TrimSuffix(line.Beside, "// indirect"))
+		if original.Value == "" && note != "" {
+			mod.AddComment(note)
 		}
-		if err := set(mod, key, back); err != nil {
+		if err := setDirective(mod, key, original); err != nil {
 			return err
 		}
 	}
@@ -92,56 +115,70 @@ func (r *record) write(name string) error {
 	return draft.Overwrite(name, append(text, '\n'))
 }
 
-// A journal is what a project keeps so that its migration can be taken back: the record, and copies of go.mod and go.sum.
+// A journal manages the files that Undo needs in a project: the record, and the backups of go.mod
+// and go.sum.
 type journal struct{ *project }
 
+// fingerprint returns a hash of go.mod and go.sum as they are on disk.
 func (j journal) fingerprint() string {
-	// atomically has found both readable or absent.
+	// Read errors are left to project.atomically, which reports them before anything is changed.
 	mod, _ := content(j.path("go.mod"))
 	sum, _ := content(j.path("go.sum"))
 	return fmt.Sprintf("%x", sha256.Sum256(append(mod, sum...)))
 }
 
-// migrated reports whether there is a migration to take back.
+// migrated reports whether the project has a migration that can be undone.
 func (j journal) migrated() bool {
-	return usesWherry(j.mod) && (exists(j.path(recordFile)) || exists(j.path("go.mod"+kept)))
+	return usesWherry(j.mod) && (exists(j.path(recordFile)) || exists(j.path("go.mod"+backupSuffix)))
 }
 
-// hasOnlyCopies reports whether the first make migrate has moved the project, which wrote no record. A merge leaves files of the same
-// names, but those have Wherry already.
+// hasOnlyCopies reports whether a project without a record has the backups of a migration. The
+// first version of make migrate left projects in that state. Merge tools also leave a go.mod.orig
+// behind, but theirs can be recognized because it already uses Wherry.
 func (j journal) hasOnlyCopies() bool {
-	former, err := readMod(j.path("go.mod" + kept))
-	return err == nil && j.migrated() && !needsWherry(former)
+	backup, err := readMod(j.path("go.mod" + backupSuffix))
+	return err == nil && j.migrated() && !needsWherry(backup)
 }
 
-// checkKept refuses to write the copies over other files of their names, such as those of a merge.
-func (j journal) checkKept() error {
+// checkBackupPaths returns an error if writing the backups would overwrite unrelated files, such as
+// the .orig files of a merge tool.
+func (j journal) checkBackupPaths() error {
 	for _, name := range []string{"go.mod", "go.sum"} {
-		text, err1 := content(j.path(name))
-		other, err2 := content(j.path(name + kept))
-		if err := errors.Join(err1, err2); err != nil {
+		text, readErr := content(j.path(name))
+		backup, backupErr := content(j.path(name + backupSuffix))
+		if err := errors.Join(readErr, backupErr); err != nil {
 			return err
 		}
-		if other != nil && !bytes.Equal(text, other) && !j.migrated() {
-			return fmt.Errorf("%s is where a migration keeps its copy of %s: move it away first", j.path(name+kept), name)
+
+		if backup != nil && !bytes.Equal(text, backup) && !j.migrated() {
+			return fmt.Errorf("%s is where a migration keeps its copy of %s: move it away first", j.path(name+backupSuffix), name)
 		}
 	}
 	return nil
 }
 
-// begin returns the record of earlier runs. In the first one it makes the copies.
+// begin returns the record for a run of a migration to add to. On the first run, it makes the
+// backups and returns a record without changes.
 func (j journal) begin(ctx context.Context) (*record, error) {
 	if j.migrated() {
 		return j.read(ctx)
 	}
-	for _, name := range []string{"go.sum", "go.mod"} { // go.mod last: it shows that both are kept
-		if err := copyContent(j.path(name), j.path(name+kept)); err != nil {
+
+	// Copy go.mod last, so that the existence of its backup shows that both copies are complete.
+	for _, name := range []string{"go.sum", "go.mod"} {
+		if err := copyContent(j.path(name), j.path(name+backupSuffix)); err != nil {
 			return nil, err
 		}
 	}
-	return &record{Changes: map[string]change{}, Fingerprint: j.fingerprint(), WorkspaceGo: j.workspace.goVersion()}, nil
+
+	return &record{
+		Changes:     map[string]change{},
+		Fingerprint: j.fingerprint(),
+		WorkspaceGo: j.workspace.goVersion(),
+	}, nil
 }
 
+// read loads the record, or derives it from the backup of go.mod if the record file is missing.
 func (j journal) read(ctx context.Context) (*record, error) {
 	text, err := content(j.path(recordFile))
 	if err != nil {
@@ -150,20 +187,25 @@ func (j journal) read(ctx context.Context) (*record, error) {
 	if text == nil {
 		return j.derive(ctx)
 	}
+
 	var r record
 	if err := json.Unmarshal(text, &r); err != nil || len(r.Changes) == 0 {
-		return nil, fmt.Errorf("%s is damaged: remove it, go.mod%s is enough", j.path(recordFile), kept)
+		return nil, fmt.Errorf("%s is damaged: remove it, go.mod%s is enough", j.path(recordFile), backupSuffix)
 	}
 	return &r, nil
 }
 
-// derive is for a migration that left only the copies, as the first make migrate did. It repeats that one on the side.
+// derive reconstructs a record that was lost, or that the first version of make migrate never
+// wrote. It replays the migration on a temporary copy of the original go.mod, and records what
+// changes.
 func (j journal) derive(ctx context.Context) (*record, error) {
-	mod, err := readMod(j.path("go.mod" + kept))
+	mod, err := readMod(j.path("go.mod" + backupSuffix))
 	if err != nil {
 		return nil, err
 	}
-	before, lines := directives(mod), statements(mod)
+	before, originalLines := directives(mod), statements(mod)
+
+	// Replay the migration: add Wherry's replace directives, then tidy.
 	for _, r := range j.mod.Replace {
 		if slices.Contains([]string{origin.ControllerRuntime, origin.Root, origin.Test}, r.Old.Path) {
 			if err := mod.AddReplace(r.Old.Path, r.Old.Version, r.New.Path, r.New.Version); err != nil {
@@ -171,23 +213,32 @@ func (j journal) derive(ctx context.Context) (*record, error) {
 			}
 		}
 	}
-	if origin.Required(j.mod, origin.ControllerRuntime) == origin.API { // a later migration, whose record is lost
+
+	// Later versions of the migration also raise the requirement on controller-runtime.
+	if origin.Required(j.mod, origin.ControllerRuntime) == origin.API {
 		if err := raiseRuntime(mod); err != nil {
 			return nil, err
 		}
 	}
+
 	j.say("Finding out what the migration has changed. This may download modules.")
 	if tidied, err := j.tidyAside(ctx, mod); err == nil {
 		mod = tidied
 	} else {
 		j.todo = append(j.todo, fmt.Sprintf("go.mod: check its versions. Those that the migration raised cannot be told from yours, and stay: %v", err))
 	}
+
 	r := &record{Changes: map[string]change{}}
 	r.add(before, directives(mod))
-	// A new direct requirement is for an import that the user has added.
+
+	// tidy saw today's code, so a new direct requirement (one without "// indirect") comes from an
+	// import that the user has added, not from the migration.
 	maps.DeleteFunc(r.Changes, func(key string, c change) bool {
 		return strings.HasPrefix(key, "require ") && c.From.Value == "" && c.To.Beside == "" && !isPin(key)
 	})
+
+	// If reverting these changes yields the original go.mod, the user has not edited it. Undo can
+	// then restore the backups, and there are no versions left for the user to check.
 	reverted, err := readMod(j.path("go.mod"))
 	if err != nil {
 		return nil, err
@@ -195,19 +246,21 @@ func (j journal) derive(ctx context.Context) (*record, error) {
 	if err := r.revert(reverted); err != nil {
 		return nil, err
 	}
-	if slices.Equal(statements(reverted), lines) {
+	if slices.Equal(statements(reverted), originalLines) {
 		r.Fingerprint, j.todo = j.fingerprint(), nil
 	}
 	return r, ctx.Err()
 }
 
-// tidyAside returns what go mod tidy would make of mod, if that were the project's.
+// tidyAside returns the result of running go mod tidy with mod as the project's go.mod. It works on
+// temporary files, and leaves the project unchanged.
 func (j journal) tidyAside(ctx context.Context, mod *modfile.File) (*modfile.File, error) {
 	dir, err := os.MkdirTemp("", "wherry-undo-")
 	if err != nil {
 		return nil, err
 	}
-	defer func() { _ = os.RemoveAll(dir) }() // what is left only takes room
+	defer func() { _ = os.RemoveAll(dir) }() // a leftover temporary directory is harmless
+
 	name := filepath.Join(dir, "go.mod")
 	if err := errors.Join(writeMod(name, mod), copyContent(j.path("go.sum"), filepath.Join(dir, "go.sum"))); err != nil {
 		return nil, err
@@ -218,10 +271,12 @@ func (j journal) tidyAside(ctx context.Context, mod *modfile.File) (*modfile.Fil
 	return readMod(name)
 }
 
-// statements returns the lines and comments of mod, regardless of their order and of how requirements are grouped.
+// statements returns the lines and comments of mod in a form for comparison, which does not depend
+// on their order or on how they are grouped into blocks.
 func statements(mod *modfile.File) (all []string) {
 	for line := range strings.Lines(string(modfile.Format(mod.Syntax))) {
-		if line = strings.Trim(strings.TrimPrefix(strings.TrimPrefix(line, "require "), "replace "), "() \t\n"); line != "" {
+		line = strings.Trim(strings.TrimPrefix(strings.TrimPrefix(line, "require "), "replace "), "() \t\n")
+		if line != "" {
 			all = append(all, line)
 		}
 	}

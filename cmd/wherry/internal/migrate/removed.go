@@ -12,21 +12,28 @@ import (
 	"github.com/wherry-dev/wherry/cmd/wherry/internal/origin"
 )
 
-// lookedFor matches what the go command says of a package that no required module has. The groups are the package and its module.
-var lookedFor = regexp.MustCompile(`(?m)finding module for package ((k8s\.io/[\w-]+)\S*)$`)
+// missingPackage matches the line that the go command prints for a k8s.io package that no required
+// module provides. The groups are the package path and the module path.
+var missingPackage = regexp.MustCompile(`(?m)finding module for package ((k8s\.io/[\w-]+)\S*)$`)
 
-// explainRemoved returns an error that names the imports of packages which Kubernetes has removed, if the go command has failed
-// over them. Its own words are about the latest Kubernetes, in which it looks for them. Any other failure is returned as it is.
-func explainRemoved(p *project, failure error) error {
-	code, _ := inspect(p.dir, false) // what cannot be read is a finding of another sort
+// explainRemoved improves goErr, an error of the go command, if it was caused by imports of
+// packages that Kubernetes has removed. The returned error lists those imports. Any other error is
+// returned unchanged.
+//
+// The go command's own message is misleading in this case: it is about the latest version of
+// Kubernetes, where the command went looking for the packages, rather than the required version.
+func explainRemoved(p *project, goErr error) error {
+	code, _ := inspect(p.dir, false) // inspect reports unreadable files as findings, not as errors
+
 	var places []string
-	kubernetes := ""
-	for _, m := range lookedFor.FindAllStringSubmatch(failure.Error(), -1) {
+	release := ""
+	for _, m := range missingPackage.FindAllStringSubmatch(goErr.Error(), -1) {
 		pkg, version := m[1], origin.Required(p.mod, m[2])
-		if version == "" || wanted(m[2], version) == "" {
-			continue
+		if version == "" || matchingVersion(m[2], version) == "" {
+			continue // the module is not required, or is not released with Kubernetes
 		}
-		kubernetes = "1." + strings.Split(version, ".")[1]
+
+		release = "1." + strings.Split(version, ".")[1] // v0.X.Y belongs to Kubernetes 1.X
 		for _, place := range code.imports[pkg] {
 			places = append(places, place+": "+pkg)
 		}
@@ -35,9 +42,10 @@ func explainRemoved(p *project, failure error) error {
 		}
 	}
 	if len(places) == 0 {
-		return failure
+		return goErr
 	}
+
 	slices.Sort(places)
 	return fmt.Errorf("these packages are not in Kubernetes %s; use another version of their API, and repeat the command:\n  %s",
-		kubernetes, strings.Join(slices.Compact(places), "\n  "))
+		release, strings.Join(slices.Compact(places), "\n  "))
 }

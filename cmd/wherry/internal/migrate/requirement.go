@@ -14,28 +14,34 @@ import (
 	"github.com/wherry-dev/wherry/cmd/wherry/internal/origin"
 )
 
-// The required version of controller-runtime does not matter to a module that replaces it. But a
-// module that imports that one ignores the replace line, and compiles the required version with
-// the k8s.io modules that the migration has raised.
+// This file maintains the version in the require directive for controller-runtime ("runtime" in the
+// names below).
+//
+// That version does not matter to the migrated module itself, which replaces controller-runtime
+// with Wherry. But replace directives do not apply to modules that import the migrated one. They
+// compile the required version of controller-runtime against the k8s.io modules that the migration
+// has upgraded, so the two must be compatible.
 
 const (
-	// runtimeRequirement is the key of that directive.
+	// runtimeRequirement is the key of the require directive for controller-runtime.
 	runtimeRequirement = "require " + origin.ControllerRuntime
-	// oldestFitting is the oldest controller-runtime that compiles with Wherry's k8s.io modules.
+	// oldestFitting is the oldest version of controller-runtime that compiles with the
+	// k8s.io modules that Wherry requires.
 	oldestFitting = "v0.24"
 
 	clientGo = "k8s.io/client-go"
 )
 
-// raiseRuntime makes mod require the controller-runtime whose API Wherry has, if it requires an
-// older one and does not exclude that version.
+// raiseRuntime upgrades mod's requirement on controller-runtime to origin.API, the version whose
+// API Wherry implements. It does nothing if mod excludes that version, or does not require an older
+// one.
 func raiseRuntime(mod *modfile.File) error {
-	wanted := module.Version{Path: origin.ControllerRuntime, Version: origin.API}
-	excluded := slices.ContainsFunc(mod.Exclude, func(e *modfile.Exclude) bool { return e.Mod == wanted })
-	if excluded || !requiresRuntimeBefore(mod, wanted.Version) {
+	target := module.Version{Path: origin.ControllerRuntime, Version: origin.API}
+	excluded := slices.ContainsFunc(mod.Exclude, func(e *modfile.Exclude) bool { return e.Mod == target })
+	if excluded || !requiresRuntimeBefore(mod, target.Version) {
 		return nil
 	}
-	return mod.AddRequire(wanted.Path, wanted.Version)
+	return mod.AddRequire(target.Path, target.Version)
 }
 
 func requiresRuntimeBefore(mod *modfile.File, version string) bool {
@@ -47,28 +53,35 @@ func requiresRuntimeBefore(mod *modfile.File, version string) bool {
 // It is empty if the project requires none.
 func (j journal) formerRuntime() string {
 	required := origin.Required(j.mod, origin.ControllerRuntime)
-	former, err := readMod(j.path("go.mod" + kept))
-	if err == nil && j.migrated() && required == origin.API && requiresRuntimeBefore(former, required) {
-		return origin.Required(former, origin.ControllerRuntime)
+
+	// If a migration has raised the requirement, the original version is in the backup of go.mod.
+	backup, err := readMod(j.path("go.mod" + backupSuffix))
+	if err == nil && j.migrated() && required == origin.API && requiresRuntimeBefore(backup, required) {
+		return origin.Required(backup, origin.ControllerRuntime)
 	}
 	return required
 }
 
-// fitRuntime raises an old controller-runtime again if client-go has not gone back with it.
+// fitRuntime keeps controller-runtime compatible with client-go after an undo. client-go can remain
+// at the migrated version, for example because a library that was added since needs it. If the
+// restored controller-runtime is too old for that version, fitRuntime raises it again, unless the
+// project replaces it with a fork.
 func (u undoing) fitRuntime(ctx context.Context) error {
-	before, migrated := semver.MajorMinor(u.clientGo.From.Value), semver.MajorMinor(u.clientGo.To.Value)
-	current := origin.Required(u.mod, clientGo)
-	staysRaised := before != migrated && semver.MajorMinor(current) == migrated
-	isFork := slices.ContainsFunc(u.mod.Replace, func(r *modfile.Replace) bool { return r.Old.Path == origin.ControllerRuntime })
+	originalMinor, migratedMinor := semver.MajorMinor(u.clientGo.From.Value), semver.MajorMinor(u.clientGo.To.Value)
+	clientGoVersion := origin.Required(u.mod, clientGo)
+	staysRaised := originalMinor != migratedMinor && semver.MajorMinor(clientGoVersion) == migratedMinor
+	isFork := slices.ContainsFunc(u.mod.Replace, func(r *modfile.Replace) bool {
+		return r.Old.Path == origin.ControllerRuntime
+	})
 	if !staysRaised || isFork || !requiresRuntimeBefore(u.mod, oldestFitting) {
 		return nil
 	}
 
-	former := origin.Required(u.mod, origin.ControllerRuntime)
+	oldRuntime := origin.Required(u.mod, origin.ControllerRuntime)
 	if err := raiseRuntime(u.mod); err != nil {
 		return err
 	}
 	u.say("client-go stays at %s, with which controller-runtime %s does not compile. go.mod requires controller-runtime %s.",
-		current, former, origin.Required(u.mod, origin.ControllerRuntime))
+		clientGoVersion, oldRuntime, origin.Required(u.mod, origin.ControllerRuntime))
 	return u.complete(ctx)
 }

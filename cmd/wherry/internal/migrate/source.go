@@ -15,8 +15,9 @@ import (
 	"github.com/wherry-dev/wherry/cmd/wherry/internal/origin"
 )
 
-// withoutEffect are variables of controller-runtime's packages that Wherry does not read again, and what to do in their place.
-// compat/README.md has the whole list of what is different.
+// withoutEffect lists package variables of controller-runtime that can be assigned to, but whose
+// new value Wherry ignores. Each maps to what the user should do instead. See compat/README.md for
+// all differences.
 var withoutEffect = map[string]string{
 	"log.Log":      "call log.SetLogger",
 	"healthz.Ping": "pass your own checker to AddHealthzCheck",
@@ -29,136 +30,165 @@ const lockAdapter = origin.Root + "/manager/leaderelection/resourcelock"
 
 const lockAdvice = "a lock of client-go needs " + lockAdapter + ".New around it"
 
-// sourceFile is a Go file under inspection.
+// A sourceFile is a Go file under inspection. Its checks use only syntax, without type information,
+// and add their results to the embedded inspection.
 type sourceFile struct {
 	*inspection
-	set *token.FileSet
-	// packages are the imports of controller-runtime: by their name in this file, the last part of their path.
+	fset *token.FileSet
+
+	// packages holds the file's imports of controller-runtime. It maps the name that the file uses
+	// for each package to the last element of its import path.
 	packages map[string]string
-	// untypedWebhooks is whether a webhook builder was made as in v0.22.
+
+	// untypedWebhooks is set if the most recent webhook builder in the file was created in the
+	// style of controller-runtime v0.22, without an object as the second argument.
 	untypedWebhooks bool
 }
 
-// source inspects a Go file. One with syntax errors is left to the compiler.
-func (in *inspection) source(name string, text []byte) {
-	f := &sourceFile{inspection: in, set: token.NewFileSet(), packages: map[string]string{}}
-	file, err := parser.ParseFile(f.set, name, text, parser.SkipObjectResolution)
+// checkGoFile inspects one Go file. It skips a file with syntax errors, which the compiler reports.
+func (in *inspection) checkGoFile(name string, text []byte) {
+	f := &sourceFile{inspection: in, fset: token.NewFileSet(), packages: map[string]string{}}
+	file, err := parser.ParseFile(f.fset, name, text, parser.SkipObjectResolution)
 	if err != nil {
 		return
 	}
-	for _, i := range file.Imports {
-		in.usesEnvtest = in.usesEnvtest || strings.Trim(i.Path.Value, "\"`") == origin.ControllerRuntime+"/pkg/envtest"
-		switch p := strings.Trim(i.Path.Value, "\"`"); {
-		case strings.HasPrefix(p+"/", origin.Root+"/"):
-			in.importsWherry = f.place(i)
-			in.wrapsLock = in.wrapsLock || p == lockAdapter
-		case !strings.HasPrefix(p+"/", origin.ControllerRuntime+"/"):
-			in.imports[p] = append(in.imports[p], f.place(i))
-		case i.Name != nil:
-			f.packages[i.Name.Name] = path.Base(p)
+
+	for _, spec := range file.Imports {
+		in.usesEnvtest = in.usesEnvtest || strings.Trim(spec.Path.Value, "\"`") == origin.ControllerRuntime+"/pkg/envtest"
+		switch importPath := strings.Trim(spec.Path.Value, "\"`"); {
+		case strings.HasPrefix(importPath+"/", origin.Root+"/"):
+			in.importsWherry = f.place(spec)
+			in.wrapsLock = in.wrapsLock || importPath == lockAdapter
+		case !strings.HasPrefix(importPath+"/", origin.ControllerRuntime+"/"):
+			in.imports[importPath] = append(in.imports[importPath], f.place(spec))
+		case spec.Name != nil:
+			f.packages[spec.Name.Name] = path.Base(importPath)
 		default:
-			f.packages[strings.ReplaceAll(path.Base(p), "-", "")] = path.Base(p)
+			// The root package, controller-runtime, is named controllerruntime.
+			f.packages[strings.ReplaceAll(path.Base(importPath), "-", "")] = path.Base(importPath)
 		}
 	}
-	in.firstLine(name, text, func(line string) bool { return strings.Contains(line, `Setenv("KUBEBUILDER_ASSETS"`) }, "KUBEBUILDER_ASSETS: "+stockServer)
+
+	in.reportFirstMatch(name, text, func(line string) bool {
+		return strings.Contains(line, `Setenv("KUBEBUILDER_ASSETS"`)
+	}, "KUBEBUILDER_ASSETS: "+stockServer)
 	if len(f.packages) == 0 {
 		return
 	}
-	// Children come first, so that the calls of a chain are seen in the order in which they are written.
+
+	// Check each node after its children, so that the calls in a chain such as a().b().c() are seen
+	// in the order in which they are written. ast.Inspect passes nil when it leaves a node.
 	var parents []ast.Node
 	ast.Inspect(file, func(node ast.Node) bool {
 		if node != nil {
 			parents = append(parents, node)
 			return true
 		}
+
 		node, parents = parents[len(parents)-1], parents[:len(parents)-1]
 		switch node := node.(type) {
 		case *ast.AssignStmt:
-			f.assignment(node)
+			f.checkAssignment(node)
 		case *ast.CompositeLit:
-			f.literal(node)
+			f.checkLiteral(node)
 		case *ast.CallExpr:
-			f.call(node, parents)
+			f.checkCall(node, parents)
 		}
 		return true
 	})
 }
 
-func (f *sourceFile) place(at ast.Node) string {
-	position := f.set.Position(at.Pos())
+// place returns the position of node as "file:line".
+func (f *sourceFile) place(node ast.Node) string {
+	position := f.fset.Position(node.Pos())
 	return fmt.Sprintf("%s:%d", position.Filename, position.Line)
 }
 
-func (f *sourceFile) edit(at ast.Node, how string) { f.edits = append(f.edits, f.place(at)+": "+how) }
-
-func (f *sourceFile) find(at ast.Node, what string) {
-	f.findings = append(f.findings, f.place(at)+": "+what)
+// addEdit records advice for code that will not compile.
+func (f *sourceFile) addEdit(node ast.Node, advice string) {
+	f.edits = append(f.edits, f.place(node)+": "+advice)
 }
 
-func (f *sourceFile) assignment(a *ast.AssignStmt) {
+// addFinding records advice that is shown even if the project compiles.
+func (f *sourceFile) addFinding(node ast.Node, advice string) {
+	f.findings = append(f.findings, f.place(node)+": "+advice)
+}
+
+func (f *sourceFile) checkAssignment(a *ast.AssignStmt) {
 	for _, left := range a.Lhs {
 		variable := f.qualified(left)
-		if remedy, is := withoutEffect[variable]; is {
-			f.find(left, "assigning to "+variable+" has no effect: "+remedy)
+		if remedy, ok := withoutEffect[variable]; ok {
+			f.addFinding(left, "assigning to "+variable+" has no effect: "+remedy)
 		} else if strings.HasPrefix(variable, "envtest.Default") {
-			f.find(left, "assigning to "+variable+" has no effect: set the field of envtest.Environment")
-		} else if field, is := left.(*ast.SelectorExpr); is {
-			f.field(field.Sel)
+			f.addFinding(left, "assigning to "+variable+" has no effect: set the field of envtest.Environment")
+		} else if field, ok := left.(*ast.SelectorExpr); ok {
+			f.checkField(field.Sel)
 		}
 	}
 }
 
-func (f *sourceFile) literal(l *ast.CompositeLit) {
-	for _, element := range l.Elts {
-		pair, is := element.(*ast.KeyValueExpr)
-		if !is {
+func (f *sourceFile) checkLiteral(lit *ast.CompositeLit) {
+	for _, element := range lit.Elts {
+		pair, ok := element.(*ast.KeyValueExpr)
+		if !ok {
 			continue
 		}
-		f.field(pair.Key)
-		if f.qualified(l.Type) == "controllertest.FakeInformer" && types.ExprString(pair.Key) == "Synced" {
-			f.edit(l, "write controllertest.NewFakeInformer(), with the argument controllertest.Synced for one that has synced")
+
+		f.checkField(pair.Key)
+		if f.qualified(lit.Type) == "controllertest.FakeInformer" && types.ExprString(pair.Key) == "Synced" {
+			f.addEdit(lit, "write controllertest.NewFakeInformer(), with the argument controllertest.Synced for one that has synced")
 		}
 	}
 }
 
-// field inspects the name of a field that is set.
-func (f *sourceFile) field(name ast.Expr) {
+// checkField checks a struct field that is being set. Without type information, it goes by the
+// field's name alone.
+func (f *sourceFile) checkField(name ast.Expr) {
 	switch types.ExprString(name) {
 	case "LeaderElectionResourceLockInterface":
-		f.find(name, lockAdvice)
+		f.addFinding(name, lockAdvice)
 	case "DownloadBinaryAssets":
-		f.find(name, "DownloadBinaryAssets has no effect: tests start Wherry's API server. For another version of Kubernetes, set KUBEBUILDER_ASSETS")
+		f.addFinding(name,
+			"DownloadBinaryAssets has no effect: tests start Wherry's API server. For another version of Kubernetes, set KUBEBUILDER_ASSETS")
 	case "BinaryAssetsDirectory":
-		f.find(name, "BinaryAssetsDirectory: "+stockServer)
+		f.addFinding(name, "BinaryAssetsDirectory: "+stockServer)
 	}
 }
 
-func (f *sourceFile) call(c *ast.CallExpr, parents []ast.Node) {
-	called, is := c.Fun.(*ast.SelectorExpr)
-	if !is {
+// checkCall reports calls of webhook APIs that have changed since controller-runtime v0.22. parents
+// holds the nodes that enclose c.
+func (f *sourceFile) checkCall(c *ast.CallExpr, parents []ast.Node) {
+	callee, ok := c.Fun.(*ast.SelectorExpr)
+	if !ok {
 		return
 	}
-	name, function := called.Sel.Name, f.qualified(called)
+
+	name, function := callee.Sel.Name, f.qualified(callee)
 	switch {
 	case strings.HasSuffix(function, "WebhookManagedBy"):
-		if f.untypedWebhooks = len(c.Args) == 1; f.untypedWebhooks {
-			f.edit(c, fmt.Sprintf("write %s(%s, %s), and remove .For(%[3]s)", types.ExprString(called), types.ExprString(c.Args[0]), argumentOfFor(parents)))
+		f.untypedWebhooks = len(c.Args) == 1
+		if f.untypedWebhooks {
+			f.addEdit(c, fmt.Sprintf("write %s(%s, %s), and remove .For(%[3]s)",
+				types.ExprString(callee), types.ExprString(c.Args[0]), argumentOfFor(parents)))
 		}
 	case function == "conversion.NewWebhookHandler" && len(c.Args) == 1:
-		f.edit(c, "give NewWebhookHandler the second argument mgr.GetConverterRegistry()")
+		f.addEdit(c, "give NewWebhookHandler the second argument mgr.GetConverterRegistry()")
 	case function != "":
+		// Other package-level functions need no edit. The remaining cases are for methods.
 	case f.untypedWebhooks && (name == "WithDefaulter" || name == "WithValidator"):
-		f.edit(called.Sel, fmt.Sprintf("write WithCustom%s instead of %s, or let its methods take your kind instead of runtime.Object", strings.TrimPrefix(name, "With"), name))
+		f.addEdit(callee.Sel, fmt.Sprintf("write WithCustom%s instead of %s, or let its methods take your kind instead of runtime.Object",
+			strings.TrimPrefix(name, "With"), name))
 	case name == "WithCustomPath":
-		f.edit(called.Sel, "write WithDefaulterCustomPath or WithValidatorCustomPath instead of WithCustomPath")
+		f.addEdit(callee.Sel, "write WithDefaulterCustomPath or WithValidatorCustomPath instead of WithCustomPath")
 	}
 }
 
-// argumentOfFor returns the argument of For in a chain of calls, or an example.
+// argumentOfFor returns the source text of x in a call .For(x) among the nodes of chain, or a
+// placeholder if there is no such call.
 func argumentOfFor(chain []ast.Node) string {
 	for _, node := range chain {
-		if c, is := node.(*ast.CallExpr); is && len(c.Args) == 1 {
-			if called, is := c.Fun.(*ast.SelectorExpr); is && called.Sel.Name == "For" {
+		if c, ok := node.(*ast.CallExpr); ok && len(c.Args) == 1 {
+			if callee, ok := c.Fun.(*ast.SelectorExpr); ok && callee.Sel.Name == "For" {
 				return types.ExprString(c.Args[0])
 			}
 		}
@@ -166,10 +196,11 @@ func argumentOfFor(chain []ast.Node) string {
 	return "&YourKind{}"
 }
 
-// qualified returns an expression such as log.Log with the package's own name, or "".
+// qualified returns "package.Name", such as "log.Log", if e refers to a name in a package of
+// controller-runtime, and "" otherwise. The result does not depend on any import alias.
 func (f *sourceFile) qualified(e ast.Expr) string {
-	if selector, is := e.(*ast.SelectorExpr); is {
-		if x, is := selector.X.(*ast.Ident); is && f.packages[x.Name] != "" {
+	if selector, ok := e.(*ast.SelectorExpr); ok {
+		if x, ok := selector.X.(*ast.Ident); ok && f.packages[x.Name] != "" {
 			return f.packages[x.Name] + "." + selector.Sel.Name
 		}
 	}

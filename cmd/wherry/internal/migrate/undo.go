@@ -17,12 +17,14 @@ import (
 	"github.com/wherry-dev/wherry/cmd/wherry/internal/origin"
 )
 
-// Undo takes back what Run has changed in dir, and keeps what the user has changed since.
+// Undo reverts the changes that [Run] made to the module in dir. It keeps any edits that the user
+// has made since.
 func Undo(ctx context.Context, out io.Writer, dir string) error {
 	p, err := open(ctx, out, dir)
 	if err != nil {
 		return err
 	}
+
 	j := journal{p}
 	if !j.migrated() && !exists(p.path(recordFile)) {
 		if usesWherry(p.mod) {
@@ -31,6 +33,7 @@ func Undo(ctx context.Context, out io.Writer, dir string) error {
 		}
 		return fmt.Errorf("%s does not use Wherry: nothing was migrated there, or it was restored already", p.dir)
 	}
+
 	code, err := inspect(p.dir, false)
 	if err != nil {
 		return err
@@ -39,40 +42,52 @@ func Undo(ctx context.Context, out io.Writer, dir string) error {
 	if err != nil {
 		return err
 	}
+
 	u := undoing{project: p, clientGo: r.Changes["require "+clientGo]}
 	if code.importsWherry != "" {
+		// Code that imports Wherry directly still needs its modules, so revert only the directives
+		// for controller-runtime.
 		maps.DeleteFunc(r.Changes, func(key string, _ change) bool {
 			return key != "replace "+origin.ControllerRuntime && key != runtimeRequirement
 		})
 		p.todo = append(p.todo, code.importsWherry+": this imports Wherry itself, so its modules and the versions that they need stay in go.mod")
 	}
-	untouched := r.Fingerprint == j.fingerprint() && exists(p.path("go.mod"+kept)) && code.importsWherry == ""
-	if err := p.atomically(func() error { return u.run(ctx, r, untouched) }); err != nil {
+
+	// The backups can simply be restored if go.mod and go.sum have not been edited since the
+	// migration.
+	useBackups := r.Fingerprint == j.fingerprint() && exists(p.path("go.mod"+backupSuffix)) && code.importsWherry == ""
+	if err := p.atomically(func() error { return u.run(ctx, r, useBackups) }); err != nil {
 		return err
 	}
-	if untouched {
+
+	if useBackups {
 		p.say("go.mod and go.sum in %s are as they were before the migration.", p.dir)
 	} else {
 		p.say("The migration of %s is taken back. Your later edits are kept; go mod tidy removes what is not used.", p.dir)
 	}
+
 	if version := origin.Required(p.mod, origin.ControllerRuntime); version != "" && semver.Compare(version, "v0.24") < 0 {
 		p.todo = append(p.todo, fmt.Sprintf("Code that you edited for Wherry may not compile with controller-runtime %s: take those edits back, or run `go get %s@%s`",
 			version, origin.ControllerRuntime, origin.API))
 	}
-	p.list(slices.Concat(p.todo, p.workspace.stillMigrated(), p.nestedMigrations()))
+	p.printTodo(slices.Concat(p.todo, p.workspace.stillMigrated(), p.nestedMigrations()))
 	return nil
 }
 
-// An undoing takes a migration back.
+// An undoing holds the state of one call of Undo.
 type undoing struct {
 	*project
-	clientGo change // what the migration did to its requirement
+	clientGo change // how the migration changed the required version of client-go
 }
 
-func (u undoing) run(ctx context.Context, r *record, untouched bool) (err error) {
-	v := findVendor(u.project)
-	generated := v != nil && v.isGenerated(ctx)
-	if untouched {
+// run reverts go.mod, go.sum and go.work, deletes the backups and the record, and brings the vendor
+// directory up to date.
+func (u undoing) run(ctx context.Context, r *record, useBackups bool) (err error) {
+	// Check the vendor directory for manual edits now, while it still matches go.mod.
+	vendor := findVendor(u.project)
+	isGenerated := vendor != nil && vendor.isGenerated(ctx)
+
+	if useBackups {
 		err = u.restore()
 	} else {
 		err = u.merge(ctx, r)
@@ -80,46 +95,55 @@ func (u undoing) run(ctx context.Context, r *record, untouched bool) (err error)
 	if err != nil {
 		return err
 	}
+
+	// Revert the Go version in go.work only if it is still the one that the migration set.
 	if r.WorkspaceGo != "" && u.workspace.goVersion() == r.Changes["go"].To.Value {
 		if err := u.workspace.setGo(r.WorkspaceGo, u.mod); err != nil {
 			return err
 		}
 	}
-	for _, name := range []string{"go.mod" + kept, "go.sum" + kept, recordFile} {
+
+	for _, name := range []string{"go.mod" + backupSuffix, "go.sum" + backupSuffix, recordFile} {
 		if err := setContent(u.path(name), nil); err != nil {
 			return err
 		}
 	}
-	if v == nil || v.fits(ctx) {
+
+	if vendor == nil || vendor.matchesGoMod(ctx) {
 		return nil
 	}
-	return v.replace(ctx, !generated)
+	return vendor.replace(ctx, !isGenerated)
 }
 
-// restore puts the copies back.
+// restore replaces go.mod and go.sum with their backups, and reloads u.mod.
 func (u undoing) restore() (err error) {
 	for _, name := range []string{"go.sum", "go.mod"} {
-		if err := copyContent(u.path(name+kept), u.path(name)); err != nil {
+		if err := copyContent(u.path(name+backupSuffix), u.path(name)); err != nil {
 			return err
 		}
 	}
+
 	u.mod, err = readMod(u.path("go.mod"))
 	return err
 }
 
-// merge takes the recorded changes out of go.mod, and adds the former checksums to go.sum.
+// merge reverts the recorded changes in go.mod line by line, so that the user's later edits are
+// kept.
 func (u undoing) merge(ctx context.Context, r *record) error {
-	former, err1 := content(u.path("go.sum" + kept))
-	current, err2 := content(u.path("go.sum"))
-	if err := errors.Join(err1, err2, r.revert(u.mod)); err != nil {
+	oldSums, backupErr := content(u.path("go.sum" + backupSuffix))
+	currentSums, readErr := content(u.path("go.sum"))
+	if err := errors.Join(backupErr, readErr, r.revert(u.mod)); err != nil {
 		return err
 	}
 	u.mod.SortBlocks()
-	sums := strings.FieldsFunc(string(former)+"\n"+string(current), func(r rune) bool { return r == '\n' || r == '\r' })
+
+	// go.mod may now mix old and new versions, so go.sum needs the checksums from both files.
+	sums := strings.FieldsFunc(string(oldSums)+"\n"+string(currentSums), func(r rune) bool { return r == '\n' || r == '\r' })
 	slices.Sort(sums)
 	if err := setContent(u.path("go.sum"), []byte(strings.Join(slices.Compact(sums), "\n")+"\n")); err != nil {
 		return err
 	}
+
 	u.say("Updating go.mod and go.sum. This may download modules.")
 	if err := u.complete(ctx); err != nil {
 		return err

@@ -20,24 +20,28 @@ import (
 	"github.com/wherry-dev/wherry/cmd/wherry/internal/tool"
 )
 
-// upgrade moves a project from one Wherry to another.
+// An upgrade moves a project from one version or checkout of Wherry to another.
 type upgrade struct {
 	*project
 	from, to origin.Origin
-	before   map[string]directive // go.mod as it was
+	before   map[string]directive // the lines of go.mod before the upgrade
 }
 
-// Upgrade moves the module that dir is in to another Wherry, together with the modules of its workspace that use Wherry. Then it
-// compiles the module, and prints what has changed. If it does not compile, that is an error, and it stays upgraded. After any other
-// error nothing has changed.
+// Upgrade moves the module that contains dir to another version of Wherry, along with the other
+// modules in its workspace that use Wherry. It then prints what has changed, and compiles the
+// module. If the module does not compile, Upgrade returns an error but leaves it upgraded. After
+// any other error, nothing has changed.
 //
-// query is what go get takes as a version, and may name an older one. Without it, Upgrade takes the checkout of the command, or else
-// the latest version, but never an older Wherry than the module has.
+// command is the version or checkout that the running wherry command was built from. query is a
+// version query as accepted by go get, and may select an older version. If query is empty, Upgrade
+// chooses the command's checkout if there is one, and otherwise the latest version, but it never
+// downgrades the module.
 func Upgrade(ctx context.Context, out io.Writer, command origin.Origin, dir, query string) error {
 	u, err := prepareUpgrade(ctx, out, command, dir, query)
 	if u == nil {
-		return err
+		return err // nil if the module keeps its newer version
 	}
+
 	if err := u.moveAll(ctx); err != nil {
 		return err
 	}
@@ -45,8 +49,8 @@ func Upgrade(ctx context.Context, out io.Writer, command origin.Origin, dir, que
 	return u.build(ctx)
 }
 
-// prepareUpgrade chooses the Wherry for Upgrade, and changes nothing. It returns neither an upgrade nor an error if the module stays
-// on a newer one.
+// prepareUpgrade chooses the target version as described at Upgrade, without changing the project.
+// It returns nil, nil if query is empty and the module already uses a newer version.
 func prepareUpgrade(ctx context.Context, out io.Writer, command origin.Origin, dir, query string) (*upgrade, error) {
 	dir, err := moduleOf(ctx, dir)
 	if err != nil {
@@ -56,11 +60,14 @@ func prepareUpgrade(ctx context.Context, out io.Writer, command origin.Origin, d
 	if err != nil {
 		return nil, err
 	}
-	if u.to = command; query != "" || command.Checkout == "" {
+
+	u.to = command
+	if query != "" || command.Checkout == "" {
 		if err := u.download(ctx, cmp.Or(query, "latest")); err != nil {
 			return nil, fmt.Errorf("nothing was changed: %w", err)
 		}
 	}
+
 	if query == "" {
 		if stays, err := u.staysNewer(ctx); stays || err != nil {
 			return nil, err
@@ -69,7 +76,7 @@ func prepareUpgrade(ctx context.Context, out io.Writer, command origin.Origin, d
 	return u, nil
 }
 
-// moduleOf returns the folder of the module that dir is in.
+// moduleOf returns the root directory of the module that contains dir.
 func moduleOf(ctx context.Context, dir string) (string, error) {
 	name, err := tool.Run(ctx, dir, "go", "env", "GOMOD")
 	if err == nil && (name == "" || name == os.DevNull) {
@@ -78,6 +85,7 @@ func moduleOf(ctx context.Context, dir string) (string, error) {
 	return filepath.Dir(name), err
 }
 
+// openUpgrade opens the module in dir, which must already use Wherry. The caller sets the target.
 func openUpgrade(ctx context.Context, out io.Writer, dir string) (*upgrade, error) {
 	p, err := open(ctx, out, dir)
 	if err != nil {
@@ -89,43 +97,51 @@ func openUpgrade(ctx context.Context, out io.Writer, dir string) (*upgrade, erro
 	return &upgrade{project: p, from: origin.UsedBy(p.mod, p.dir), before: directives(p.mod)}, nil
 }
 
-// needsWherry reports whether mod is that of a project which was migrated, or imports Wherry itself.
+// needsWherry reports whether mod depends on Wherry, through a migration or a direct requirement.
 func needsWherry(mod *modfile.File) bool {
 	return usesWherry(mod) || origin.Required(mod, origin.Root) != ""
 }
 
-// download makes a published version the goal. It gets all its modules now, because in a workspace tidy goes on without one.
+// download resolves query to a published version, stores that in u.to, and downloads all of its
+// modules. A failed download has to be noticed here, because in a workspace tidy runs with -e and
+// would ignore it.
 func (u *upgrade) download(ctx context.Context, query string) (err error) {
 	u.say("Looking up Wherry at %s.", query)
 	if u.to, err = origin.Resolve(ctx, query); err != nil {
 		return fmt.Errorf("%w\nVERSION is a published release such as v0.7.0, latest, a branch or a commit. "+
 			"To use a checkout, build the command there and give no VERSION", err)
 	}
-	for _, folder := range []string{".", "test", "compat"} {
-		if _, err := u.to.Dir(ctx, folder); err != nil {
+
+	for _, moduleDir := range []string{".", "test", "compat"} {
+		if _, err := u.to.Dir(ctx, moduleDir); err != nil {
 			return fmt.Errorf("%w\nIf that Wherry is newer than this command, try its own: go run %s/cmd/wherry@%s upgrade %[3]s", err, origin.Root, u.to)
 		}
 	}
 	return nil
 }
 
-// staysNewer reports whether the project has a newer Wherry than the goal, and then says how to go down.
+// staysNewer reports whether the project already uses a newer version than u.to. If so, it prints
+// the command that forces a downgrade.
 func (u *upgrade) staysNewer(ctx context.Context) (bool, error) {
-	insist := "wherry upgrade " + u.to.Version
+	forceCommand := "wherry upgrade " + u.to.Version
 	if u.to.Checkout != "" {
-		insist = "wherry pin " + tool.Quote(u.dir)
+		forceCommand = "wherry pin " + tool.Quote(u.dir)
 	}
-	down, err := u.to.OlderThan(ctx, u.from)
+
+	isDowngrade, err := u.to.OlderThan(ctx, u.from)
 	if err != nil {
-		return false, fmt.Errorf("nothing was changed: Wherry %s may be older than the project's: %w\nTo use it anyway: %s", u.to, err, insist)
+		return false, fmt.Errorf("nothing was changed: Wherry %s may be older than the project's: %w\nTo use it anyway: %s",
+			u.to, err, forceCommand)
 	}
-	if down {
-		u.say("Nothing was changed: %s uses Wherry %s, which is newer than Wherry %s.\nTo go down: %s", u.dir, u.from, u.to, insist)
+	if isDowngrade {
+		u.say("Nothing was changed: %s uses Wherry %s, which is newer than Wherry %s.\nTo go down: %s", u.dir, u.from, u.to, forceCommand)
 	}
-	return down, nil
+	return isDowngrade, nil
 }
 
-// moveAll changes the project and the modules beside it, all or none: the go command refuses a workspace with two Wherrys.
+// moveAll moves the project, and the other modules in its workspace that use Wherry, to u.to.
+// Either all of them move or none does, because the go command rejects a workspace with conflicting
+// replacements.
 func (u *upgrade) moveAll(ctx context.Context) error {
 	var others []*project
 	for _, mod := range u.workspace.otherModules() {
@@ -133,6 +149,7 @@ func (u *upgrade) moveAll(ctx context.Context) error {
 			others = append(others, &project{dir: filepath.Dir(mod.Syntax.Name), mod: mod, out: u.out})
 		}
 	}
+
 	return u.atomically(func() error {
 		return withFreshVendor(ctx, u.project, u.to, func() error {
 			for _, other := range others {
@@ -140,6 +157,9 @@ func (u *upgrade) moveAll(ctx context.Context) error {
 				if err := other.moveExactly(ctx, u.to); err != nil {
 					return err
 				}
+
+				// A vendor directory next to go.work is left to withFreshVendor. Any other has to
+				// be updated by the user.
 				if exists(other.path("vendor/modules.txt")) && !exists(other.path("go.work")) {
 					u.todo = append(u.todo, fmt.Sprintf("%s: it has the former Wherry: run `GOWORK=off go -C %s mod vendor`", other.path("vendor"), tool.Quote(other.dir)))
 				}
@@ -149,56 +169,67 @@ func (u *upgrade) moveAll(ctx context.Context) error {
 	}, others...)
 }
 
-// moveExactly is move, but it always tidies, and fails if the module ends up with another Wherry.
-func (p *project) moveExactly(ctx context.Context, to origin.Origin) (err error) {
-	if p.workspace, err = findWorkspace(ctx, p.dir); err != nil { // its other modules may have moved by now
+// moveExactly is like move, but always runs go mod tidy, and fails if a library forces a later
+// version of Wherry than target.
+func (p *project) moveExactly(ctx context.Context, target origin.Origin) (err error) {
+	// Reload the workspace, because its other modules may have been moved in the meantime.
+	if p.workspace, err = findWorkspace(ctx, p.dir); err != nil {
 		return err
 	}
+
 	p.alwaysTidy = true
-	if err := p.move(ctx, to); err != nil {
+	if err := p.move(ctx, target); err != nil {
 		return err
 	}
-	if used := p.used(to); used != to {
-		return fmt.Errorf("a library of %s requires Wherry %s: choose that or a later one. `go mod graph` shows the library", p.dir, used)
+
+	if actual := p.selectedOrigin(target); actual != target {
+		return fmt.Errorf("a library of %s requires Wherry %s: choose that or a later one. `go mod graph` shows the library", p.dir, actual)
 	}
 	return nil
 }
 
-// move is use for a module that has Wherry already.
-func (p *project) move(ctx context.Context, to origin.Origin) error {
-	if exists(p.path(recordFile)) || (journal{p}).hasOnlyCopies() { // undo must not take these changes for the user's
-		return p.useRecorded(ctx, to)
+// move switches a module that already uses Wherry to target.
+func (p *project) move(ctx context.Context, target origin.Origin) error {
+	// In a migrated project, record the changes so that Undo does not mistake them for the user's.
+	if exists(p.path(recordFile)) || (journal{p}).hasOnlyCopies() {
+		return p.useRecorded(ctx, target)
 	}
-	return p.use(ctx, to)
+	return p.use(ctx, target)
 }
 
-// used returns the Wherry that the project has after a move. That is the goal, unless a library requires a later release.
-func (p *project) used(goal origin.Origin) origin.Origin {
-	if version := origin.Required(p.mod, origin.Root); goal.IsRelease() && version != "" {
+// selectedOrigin returns the version or checkout of Wherry that the project uses after a move to
+// target. That is target itself, unless a library requires a later release.
+func (p *project) selectedOrigin(target origin.Origin) origin.Origin {
+	if version := origin.Required(p.mod, origin.Root); target.IsRelease() && version != "" {
 		return origin.Origin{Version: version}
 	}
-	return goal
+	return target
 }
 
-// report says what has changed.
+// report prints which versions have changed, and where to start reading the changelog.
 func (u *upgrade) report(ctx context.Context) {
-	// go get may have moved the root module already, but it never moves compat.
-	const compat = "replace " + origin.ControllerRuntime
+	// Equal versions do not prove that nothing changed. An earlier go get may have upgraded
+	// Wherry's root module, but go get never updates the directive that replaces controller-runtime
+	// with the compat module.
+	const compatKey = "replace " + origin.ControllerRuntime
 	switch {
-	case u.from == u.to && u.before[compat] == directives(u.mod)[compat]:
+	case u.from == u.to && u.before[compatKey] == directives(u.mod)[compatKey]:
 		u.say("%s uses Wherry %s, as before.", u.dir, u.to)
 	case u.from == u.to || u.from == origin.Origin{}:
 		u.say("%s uses Wherry %s, now for all its modules.", u.dir, u.to)
 	default:
 		u.say("%s uses Wherry %s instead of Wherry %s.", u.dir, u.to, u.from)
 	}
-	if down, err := u.to.OlderThan(ctx, u.from); err != nil {
+
+	if isDowngrade, err := u.to.OlderThan(ctx, u.from); err != nil {
 		u.say("This may be a downgrade. The two cannot be compared: %v", err)
-	} else if down {
+	} else if isDowngrade {
 		u.say("This is a downgrade. To go back: %s", u.wayBack())
 	}
+
 	u.reportMoved()
-	if dir, err := u.to.Dir(ctx, "."); err == nil { // it was downloaded
+
+	if dir, err := u.to.Dir(ctx, "."); err == nil { // the move has already downloaded the module
 		changelog := filepath.Join(dir, "CHANGELOG.md")
 		u.say("The changelog is %s.", changelog)
 		if start := whereToRead(ctx, changelog, u.from, u.to); start != "" {
@@ -207,34 +238,38 @@ func (u *upgrade) report(ctx context.Context) {
 	}
 }
 
+// reportMoved prints the versions that have changed along with Wherry's.
 func (u *upgrade) reportMoved() {
-	if moved := u.moved(); len(moved) > 0 {
+	if lines := u.versionChanges(); len(lines) > 0 {
 		u.say("These have moved too:")
-		for _, line := range moved {
+		for _, line := range lines {
 			u.say("  %s", line)
 		}
 	}
 }
 
-// moved returns a line for the version of Go and for each direct requirement that has changed, except for Wherry's own.
-func (u *upgrade) moved() (lines []string) {
-	note := func(key, name, now string) {
-		if was := u.before[key].Value; was != "" && was != now && !isPin(key) {
-			lines = append(lines, fmt.Sprintf("%s %s => %s", name, was, now))
+// versionChanges returns a line "NAME OLD => NEW" for the Go version and for each direct
+// requirement, if it has changed. Wherry's own modules are left out.
+func (u *upgrade) versionChanges() (lines []string) {
+	addIfChanged := func(key, name, newVersion string) {
+		if oldVersion := u.before[key].Value; oldVersion != "" && oldVersion != newVersion && !isPin(key) {
+			lines = append(lines, fmt.Sprintf("%s %s => %s", name, oldVersion, newVersion))
 		}
 	}
+
 	if u.mod.Go != nil {
-		note("go", "go", u.mod.Go.Version)
+		addIfChanged("go", "go", u.mod.Go.Version)
 	}
 	for _, r := range u.mod.Require {
-		if !r.Indirect && r.Mod.Path != origin.ControllerRuntime { // that is Wherry at any version
-			note("require "+r.Mod.Path, r.Mod.Path, r.Mod.Version)
+		// Wherry replaces controller-runtime whichever version is required.
+		if !r.Indirect && r.Mod.Path != origin.ControllerRuntime {
+			addIfChanged("require "+r.Mod.Path, r.Mod.Path, r.Mod.Version)
 		}
 	}
 	return lines
 }
 
-// wayBack says how to get the former Wherry again.
+// wayBack returns instructions for returning to the previous version of Wherry.
 func (u *upgrade) wayBack() string {
 	if semver.IsValid(u.from.Version) {
 		return "wherry upgrade " + u.from.Version
@@ -245,22 +280,25 @@ func (u *upgrade) wayBack() string {
 // build compiles the upgraded project, and lists what is left to do.
 func (u *upgrade) build(ctx context.Context) error {
 	u.say("Compiling the operator and its tests. This may take minutes.")
-	complaints := compile(ctx, u.project)
+	diagnostics := compile(ctx, u.project)
 	if ctx.Err() != nil {
 		return fmt.Errorf("upgraded, but not compiled: %w", context.Cause(ctx))
 	}
+
 	code, err := inspect(u.dir, false)
 	if err != nil {
 		return fmt.Errorf("upgraded, but not checked: %w", err)
 	}
-	todo := slices.Concat(explain(complaints, u.mod), u.todo, u.workspace.overrides(), code.oldToolchains(u.mod))
-	if complaints == "" {
+
+	todo := slices.Concat(explain(diagnostics, u.mod), u.todo, u.workspace.overrides(), code.oldToolchains(u.mod))
+	if diagnostics == "" {
 		u.say("It builds. Run your tests next.")
-		u.list(todo)
+		u.printTodo(todo)
 		return nil
 	}
-	u.say("It does not build yet:\n\n%s", complaints)
-	u.list(todo)
+
+	u.say("It does not build yet:\n\n%s", diagnostics)
+	u.printTodo(todo)
 	if u.from == u.to {
 		return errors.New("the operator does not build yet: edit the places above")
 	}

@@ -12,41 +12,51 @@ import (
 	"github.com/wherry-dev/wherry/cmd/wherry/internal/origin"
 )
 
-// A Scaffold is the result of merging this command's templates into a project. It is only in memory until Write stores it.
+// A Scaffold is the result of merging the wherry command's templates into a project. It exists only
+// in memory until Write is called.
 type Scaffold interface {
 	// Dir returns the directory of the project.
 	Dir() string
-	// Write writes the files. It fails if they have conflicts.
+	// Write writes the merged files. It returns an error if they have merge conflicts.
 	Write() error
-	// Generate writes what is generated from them.
+	// Generate regenerates the files that are derived from the merged ones, such as the manifests.
 	Generate(ctx context.Context) error
 }
 
-// UpgradeScaffold is Upgrade, but writes a scaffold after the modules have moved. It changes nothing if the project would not get the
-// Wherry of the command, because that is the one that the scaffold is made for.
+// UpgradeScaffold is like [Upgrade], but also writes scaffold once the modules are upgraded.
+//
+// The scaffold is made for command, the version of Wherry that the running command was built from.
+// If the project would end up with any other version, UpgradeScaffold returns an error and changes
+// nothing.
 func UpgradeScaffold(ctx context.Context, out io.Writer, command origin.Origin, query string, scaffold Scaffold) error {
 	u, err := prepareUpgrade(ctx, out, command, scaffold.Dir(), query)
 	switch {
 	case err != nil:
 		return err
-	case u == nil:
+	case u == nil: // the project already uses a newer version
 		return errors.New("the scaffold of this command is older than the project's Wherry: install a newer command")
 	case !u.to.Same(command):
 		return fmt.Errorf("nothing was changed: this command has the scaffold of Wherry %s. For that of Wherry %s, run its own:\n"+
 			"  go run %s/cmd/wherry@%[2]s upgrade --scaffold %[2]s", command, u.to, origin.Root)
 	}
+
 	err = u.moveAll(ctx)
 	if err != nil {
 		return err
 	}
 	u.report(ctx)
+
+	// Check the vendor directory for manual edits before the scaffold changes the imports.
+	// Afterwards it could differ from a fresh one even without edits.
 	vendor := findVendor(u.project)
 	mayHaveEdits := vendor != nil && !vendor.isGenerated(ctx)
+
 	err = scaffold.Write()
 	if err != nil {
-		u.list(u.todo)
+		u.printTodo(u.todo)
 		return withVendorStep(err, vendor, mayHaveEdits)
 	}
+
 	err = u.tidy(ctx) // the scaffold may import more packages
 	if err == nil && vendor != nil {
 		err = vendor.replace(ctx, mayHaveEdits)
@@ -56,10 +66,11 @@ func UpgradeScaffold(ctx context.Context, out io.Writer, command origin.Origin, 
 		err = scaffold.Generate(ctx)
 	}
 	if err != nil {
-		u.list(u.todo)
+		u.printTodo(u.todo)
 		err = fmt.Errorf("the scaffold is merged, but a later step failed; correct that, then run go mod tidy and make test: %w", err)
 		return withVendorStep(err, vendor, mayHaveEdits)
 	}
+
 	return u.build(ctx)
 }
 

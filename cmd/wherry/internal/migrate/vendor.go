@@ -17,97 +17,121 @@ import (
 	"github.com/wherry-dev/wherry/cmd/wherry/internal/origin"
 )
 
-// A vendorFolder is where the go command takes vendored modules from.
+// A vendorFolder is the vendor directory of a module or of a workspace.
 type vendorFolder struct {
-	owner   *project // as the folder sees it: without a workspace, unless the folder is that of the workspace
+	// owner is the project in which go commands for this directory run. Its workspace is set only
+	// if the directory belongs to the workspace.
+	owner   *project
 	path    string
-	command string // the subcommand of go that writes it
+	command string // "mod" for go mod vendor, or "work" for go work vendor
 }
 
-// findVendor returns the vendor folder of a project, or nil. A module in a workspace can have a folder of its own, for builds outside.
+// findVendor returns the vendor directory of p's workspace, or else that of p itself, or nil if
+// neither has one. A module in a workspace can have its own for builds outside the workspace.
 func findVendor(p *project) *vendorFolder {
 	candidates := []*vendorFolder{{&project{dir: p.dir, out: p.out}, p.path("vendor"), "mod"}}
 	if p.workspace != nil {
 		candidates = slices.Insert(candidates, 0, &vendorFolder{p, filepath.Join(filepath.Dir(p.workspace.name), "vendor"), "work"})
 	}
+
 	for _, v := range candidates {
-		list, err := os.ReadFile(filepath.Join(v.path, "modules.txt"))
-		if err == nil && bytes.HasPrefix(list, []byte("## workspace")) == (v.owner.workspace != nil) {
+		// Both candidates may have the same path. The header of modules.txt tells whether go work
+		// vendor wrote the directory.
+		manifest, err := os.ReadFile(filepath.Join(v.path, "modules.txt"))
+		if err == nil && bytes.HasPrefix(manifest, []byte("## workspace")) == (v.owner.workspace != nil) {
 			return v
 		}
 	}
 	return nil
 }
 
-// withVendor runs change, and then updates the vendor folder, unless that has edits.
+// withVendor calls change, and then regenerates the vendor directory if it no longer matches
+// go.mod. A directory that may contain manual edits is left alone, and the user gets a to-do item
+// instead.
 func withVendor(ctx context.Context, p *project, change func() error) error {
+	// Edits can be detected only before change, while the directory still matches go.mod.
 	v := findVendor(p)
-	generated := v != nil && v.isGenerated(ctx)
-	if err := change(); err != nil || v == nil || v.fits(ctx) {
+	isGenerated := v != nil && v.isGenerated(ctx)
+	if err := change(); err != nil || v == nil || v.matchesGoMod(ctx) {
 		return err
 	}
-	if generated {
+
+	if isGenerated {
 		return v.replace(ctx, false)
 	}
 	p.todo = append(p.todo, fmt.Sprintf("%s: it is not what `go %s vendor` writes, and was left alone. Builds from it fail: save your edits in it, then run that", v.path, v.command))
 	return nil
 }
 
-// withFreshVendor runs change, and then updates the vendor folder in any case. One that may have edits is kept beside it.
-func withFreshVendor(ctx context.Context, p *project, to origin.Origin, change func() error) error {
+// withFreshVendor is like withVendor, but regenerates the vendor directory even if it may contain
+// manual edits. In that case the old directory is kept as a backup. target is the version or
+// checkout of Wherry that change switches to.
+func withFreshVendor(ctx context.Context, p *project, target origin.Origin, change func() error) error {
 	v := findVendor(p)
-	generated := v != nil && v.isGenerated(ctx)
+	isGenerated := v != nil && v.isGenerated(ctx)
 	if err := change(); err != nil || v == nil {
 		return err
 	}
-	if to.Checkout == "" && v.fits(ctx) { // the code of a checkout changes without a trace in go.mod
+
+	// Always vendor a local checkout again, because its code can change while go.mod stays the
+	// same.
+	if target.Checkout == "" && v.matchesGoMod(ctx) {
 		return nil
 	}
-	return v.replace(ctx, !generated)
+	return v.replace(ctx, !isGenerated)
 }
 
-// isGenerated reports whether the go command is known to write the same vendor folder again.
+// isGenerated reports whether the directory is identical to a freshly generated one, and so has no
+// manual edits. It returns false if that cannot be determined.
 func (v *vendorFolder) isGenerated(ctx context.Context) bool {
 	v.owner.say("Checking %s for edits.", v.path)
-	fresh, err := os.MkdirTemp("", "wherry-vendor-")
+	newDir, err := os.MkdirTemp("", "wherry-vendor-")
 	if err != nil {
 		return false
 	}
-	defer func() { _ = os.RemoveAll(fresh) }() // what is left only takes room
-	if v.owner.goInWorkspace(ctx, v.command, "vendor", "-o", fresh) != nil {
+	defer func() { _ = os.RemoveAll(newDir) }() // a leftover temporary directory is harmless
+
+	if v.owner.goInWorkspace(ctx, v.command, "vendor", "-o", newDir) != nil {
 		return false
 	}
-	has, err1 := dirhash.HashDir(v.path, "", dirhash.Hash1)
-	want, err2 := dirhash.HashDir(fresh, "", dirhash.Hash1)
-	return err1 == nil && err2 == nil && has == want
+
+	got, gotErr := dirhash.HashDir(v.path, "", dirhash.Hash1)
+	want, wantErr := dirhash.HashDir(newDir, "", dirhash.Hash1)
+	return gotErr == nil && wantErr == nil && got == want
 }
 
-// fits reports whether the vendor folder has the modules of go.mod.
-func (v *vendorFolder) fits(ctx context.Context) bool {
+// matchesGoMod reports whether the go command accepts the directory as consistent with go.mod.
+func (v *vendorFolder) matchesGoMod(ctx context.Context) bool {
 	return v.owner.goInWorkspace(ctx, "list", "-mod=vendor", "-buildvcs=false", "-e", ".") == nil
 }
 
-// replace writes the vendor folder again. If it fails, the old one is in place.
+// replace regenerates the vendor directory. If it fails, the old directory stays in place. With
+// keepOld, the old directory is moved to a backup rather than deleted.
 func (v *vendorFolder) replace(ctx context.Context, keepOld bool) error {
 	v.owner.say("Running go %s vendor.", v.command)
-	aside, err := os.MkdirTemp(filepath.Dir(v.path), "_vendor-") // the go command ignores such a name
+
+	// Work next to the vendor directory, so that renames can swap the two. The go command ignores
+	// directories whose names begin with an underscore.
+	tempDir, err := os.MkdirTemp(filepath.Dir(v.path), "_vendor-")
 	if err != nil {
 		return err
 	}
-	fresh, old := filepath.Join(aside, "new"), filepath.Join(aside, "vendor")
-	if err = v.owner.goInWorkspace(ctx, v.command, "vendor", "-o", fresh); err == nil {
-		err = os.Rename(v.path, old)
+
+	newDir, oldDir := filepath.Join(tempDir, "new"), filepath.Join(tempDir, "vendor")
+	if err = v.owner.goInWorkspace(ctx, v.command, "vendor", "-o", newDir); err == nil {
+		err = os.Rename(v.path, oldDir)
 	}
 	if err != nil {
-		return errors.Join(err, os.RemoveAll(aside))
+		return errors.Join(err, os.RemoveAll(tempDir))
 	}
-	if err := os.Rename(fresh, v.path); err != nil {
-		return errors.Join(err, os.Rename(old, v.path))
+	if err := os.Rename(newDir, v.path); err != nil {
+		return errors.Join(err, os.Rename(oldDir, v.path))
 	}
+
 	if keepOld {
-		v.owner.say("The former vendor folder may have edits of yours. It is kept as %s.", old)
-	} else if err := os.RemoveAll(aside); err != nil {
-		v.owner.say("Please remove %s: %v", aside, err)
+		v.owner.say("The former vendor folder may have edits of yours. It is kept as %s.", oldDir)
+	} else if err := os.RemoveAll(tempDir); err != nil {
+		v.owner.say("Please remove %s: %v", tempDir, err)
 	}
 	return nil
 }

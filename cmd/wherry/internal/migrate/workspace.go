@@ -17,21 +17,24 @@ import (
 	"github.com/wherry-dev/wherry/cmd/wherry/internal/tool"
 )
 
-// workspace is the go.work that uses a project. Its methods do nothing on nil.
+// A workspace is the Go workspace that a project belongs to. A nil *workspace stands for no
+// workspace: its methods do nothing and return zero values.
 type workspace struct {
-	name   string
+	name   string // the path of go.work
 	file   *modfile.WorkFile
-	others []*modfile.File // the modules beside the project
+	others []*modfile.File // the go.mod files of all modules except the project
 }
 
 // findWorkspace returns the workspace that uses the module in dir, or nil.
 func findWorkspace(ctx context.Context, dir string) (*workspace, error) {
+	// tool.Command sets GOWORK=off, so restore the user's setting.
 	cmd := tool.Command(ctx, dir, "go", "env", "GOWORK")
 	cmd.Env = append(cmd.Env, "GOWORK="+os.Getenv("GOWORK"))
 	name, err := tool.Output(cmd)
 	if err != nil || name == "" || name == "off" {
 		return nil, err
 	}
+
 	text, err := os.ReadFile(name)
 	if err != nil {
 		return nil, err
@@ -40,30 +43,37 @@ func findWorkspace(ctx context.Context, dir string) (*workspace, error) {
 	if w.file, err = modfile.ParseWork(name, text, nil); err != nil {
 		return nil, err
 	}
-	own, err := os.Stat(dir)
+
+	projectInfo, err := os.Stat(dir)
 	if err != nil {
 		return nil, err
 	}
-	var found *workspace
+
+	var result *workspace // stays nil unless go.work lists the project
 	for _, use := range w.file.Use {
-		folder := use.Path
-		if !filepath.IsAbs(folder) {
-			folder = filepath.Join(filepath.Dir(name), folder)
+		moduleDir := use.Path
+		if !filepath.IsAbs(moduleDir) {
+			moduleDir = filepath.Join(filepath.Dir(name), moduleDir)
 		}
-		if info, err := os.Stat(folder); err == nil && os.SameFile(info, own) {
-			found = w
-		} else if mod, err := readMod(filepath.Join(folder, "go.mod")); err == nil { // else the compiler reports it
+
+		// A module with an unreadable go.mod is skipped. Compiling the project reports it later.
+		if info, err := os.Stat(moduleDir); err == nil && os.SameFile(info, projectInfo) {
+			result = w
+		} else if mod, err := readMod(filepath.Join(moduleDir, "go.mod")); err == nil {
 			w.others = append(w.others, mod)
 		}
 	}
-	return found, nil
+	return result, nil
 }
 
-// checkReplacements refuses a workspace in which the project's replace line would not count.
+// checkReplacements returns an error if go.work or another module replaces controller-runtime with
+// something other than Wherry. That directive would override the project's, or conflict with it.
 func (w *workspace) checkReplacements() error {
 	if w == nil {
 		return nil
 	}
+
+	// Wrap go.work in a modfile.File, so that one loop can check both kinds of file.
 	files := []*modfile.File{{Replace: w.file.Replace, Syntax: w.file.Syntax}}
 	for _, f := range append(files, w.others...) {
 		for _, r := range f.Replace {
@@ -75,35 +85,43 @@ func (w *workspace) checkReplacements() error {
 	return nil
 }
 
-// findings says what a migration of the project means for the rest of the workspace.
-func (w *workspace) findings(kubernetes string) []string {
+// findings returns to-do items for the rest of the workspace after the project has been migrated.
+// stagingVersion is the version of the k8s.io modules that Wherry requires.
+func (w *workspace) findings(stagingVersion string) []string {
 	if w == nil {
 		return nil
 	}
-	found := heldBack(w.name, w.file.Replace, kubernetes)
+
+	found := replacementFindings(w.name, w.file.Replace, stagingVersion)
 	for _, mod := range w.others {
 		dir := tool.Quote(filepath.Dir(mod.Syntax.Name))
 		if origin.Required(mod, origin.ControllerRuntime) != "" && !usesWherry(mod) {
 			found = append(found, fmt.Sprintf("%s: by go.work this module uses Wherry too, but not outside the workspace: run `wherry migrate %s`", mod.Syntax.Name, dir))
 			continue
 		}
-		found = append(found, heldBack(mod.Syntax.Name, mod.Replace, kubernetes)...)
-		command := ""
-		for _, m := range behind(mod, kubernetes) {
-			command += " " + m.String()
+
+		found = append(found, replacementFindings(mod.Syntax.Name, mod.Replace, stagingVersion)...)
+
+		goGetArgs := ""
+		for _, m := range neededUpgrades(mod, stagingVersion) {
+			goGetArgs += " " + m.String()
 		}
-		if command != "" {
-			found = append(found, fmt.Sprintf("%s: the modules of go.work share one Kubernetes: run `go -C %s get%s`", mod.Syntax.Name, dir, command))
+		if goGetArgs != "" {
+			found = append(found, fmt.Sprintf("%s: the modules of go.work share one Kubernetes: run `go -C %s get%s`",
+				mod.Syntax.Name, dir, goGetArgs))
 		}
 	}
 	return found
 }
 
-// stillMigrated names the other modules whose replace lines keep the project on Wherry after an undo.
+// stillMigrated returns a to-do item for each other module that replaces controller-runtime with
+// Wherry. Such a directive applies to the whole workspace, so it keeps the project on Wherry even
+// after an undo.
 func (w *workspace) stillMigrated() (found []string) {
 	if w == nil {
 		return nil
 	}
+
 	for _, mod := range w.others {
 		if name := mod.Syntax.Name; usesWherry(mod) && directives(mod)["replace "+origin.ControllerRuntime].Value != "" {
 			found = append(found, fmt.Sprintf("%s: by this file the whole workspace still uses Wherry: run `wherry migrate --undo %s`", name, tool.Quote(filepath.Dir(name))))
@@ -112,16 +130,19 @@ func (w *workspace) stillMigrated() (found []string) {
 	return found
 }
 
-// overrides names the lines by which the workspace takes Wherry from elsewhere than the project's go.mod says.
+// overrides returns a to-do item for each replace or use directive in go.work that overrides the
+// version of Wherry in the project's go.mod.
 func (w *workspace) overrides() (found []string) {
 	if w == nil {
 		return nil
 	}
+
 	for _, r := range w.file.Replace {
 		if isPin("replace " + r.Old.Path) {
 			found = append(found, fmt.Sprintf("%s:%d: by this line the workspace uses %s, whatever go.mod says: remove it", w.name, r.Syntax.Start.Line, r.New))
 		}
 	}
+
 	for _, mod := range w.others {
 		if isWherry(mod) {
 			found = append(found, fmt.Sprintf("%s: the workspace uses %s, whatever go.mod says: remove its use line", w.name, filepath.Dir(mod.Syntax.Name)))
@@ -130,7 +151,8 @@ func (w *workspace) overrides() (found []string) {
 	return found
 }
 
-// isWherry reports whether mod is that of a module which projects take from Wherry.
+// isWherry reports whether mod is the go.mod of one of Wherry's own modules that projects depend
+// on.
 func isWherry(mod *modfile.File) bool {
 	return mod.Module != nil && isPin("replace "+mod.Module.Mod.Path)
 }
@@ -149,20 +171,24 @@ func (w *workspace) goVersion() string {
 	return w.file.Go.Version
 }
 
-// setGo sets the go line to a version, or to the highest of the modules: the go command refuses a lower one.
-func (w *workspace) setGo(atLeast string, own *modfile.File) error {
+// setGo sets the Go version in go.work to minVersion, or to the highest version that any module
+// declares if that is higher. The go command rejects a go.work that is older than one of its
+// modules.
+func (w *workspace) setGo(minVersion string, projectMod *modfile.File) error {
 	if w == nil {
 		return nil
 	}
-	for _, mod := range append([]*modfile.File{own}, w.others...) {
-		if mod.Go != nil && version.Compare("go"+mod.Go.Version, "go"+atLeast) > 0 {
-			atLeast = mod.Go.Version
+
+	for _, mod := range append([]*modfile.File{projectMod}, w.others...) {
+		if mod.Go != nil && version.Compare("go"+mod.Go.Version, "go"+minVersion) > 0 {
+			minVersion = mod.Go.Version
 		}
 	}
-	if atLeast == w.goVersion() || atLeast == "" {
+	if minVersion == w.goVersion() || minVersion == "" {
 		return nil
 	}
-	if err := w.file.AddGoStmt(atLeast); err != nil {
+
+	if err := w.file.AddGoStmt(minVersion); err != nil {
 		return err
 	}
 	return draft.Overwrite(w.name, modfile.Format(w.file.Syntax))
