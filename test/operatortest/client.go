@@ -19,44 +19,60 @@ import (
 	"github.com/wherry-dev/wherry/test/operatortest/internal/rehearsal"
 )
 
-// testClient is the client of a test. It explains the mistakes of a project, and goes on after them where it can.
+// A testClient is the client behind Operator.Client. It adds advice to errors that come from common
+// mistakes in a project. Where it can, it works around a mistake and reports it at the end of the
+// test, so that one run finds as many as possible.
 type testClient struct {
-	client.Client               // with the scheme of the test
-	builtIn       client.Client // for the types of k8s.io/api that this scheme lacks
-	running       *rehearsal.Rehearsal
-	report        *report
+	client.Client // uses the test's scheme
+
+	builtIn client.Client // serves the k8s.io/api types that the test's scheme lacks
+	running *rehearsal.Rehearsal
+	report  *report
 }
 
 func newTestClient(running *rehearsal.Rehearsal, scheme *runtime.Scheme, report *report) (*testClient, error) {
-	own, err := client.New(running.Config, client.Options{Scheme: scheme})
+	primary, err := client.New(running.Config, client.Options{Scheme: scheme})
 	if err != nil {
 		return nil, err
 	}
-	builtIn, err := client.New(running.Config, client.Options{Mapper: own.RESTMapper()})
+	builtIn, err := client.New(running.Config, client.Options{Mapper: primary.RESTMapper()})
 	if err != nil {
 		return nil, err
 	}
+
+	// With strict validation, the API server rejects an unknown field instead of dropping it.
 	const strict = metav1.FieldValidationStrict
-	return &testClient{client.WithFieldValidation(own, strict), client.WithFieldValidation(builtIn, strict), running, report}, nil
+	return &testClient{
+		client.WithFieldValidation(primary, strict),
+		client.WithFieldValidation(builtIn, strict),
+		running,
+		report,
+	}, nil
 }
 
-// errStaleCRD is added to the refusal of a field that a Go type has.
+// errStaleCRD is added to the error when the API server rejects a field of a typed object as
+// unknown.
 var errStaleCRD = errors.New("the Go type has a field that its CRD lacks: run make generate")
 
-// send makes a request about obj.
+// send calls request with the client that can handle obj, and adds advice if the API server rejects
+// an unknown field.
 func (c *testClient) send(ctx context.Context, obj runtime.Object, request func(context.Context, client.Client) error) error {
-	ctx, cancel := deadline.WithGrace(ctx, deadline.Never) // a webhook may hang
+	// A webhook may hang, so give up shortly before go test's -timeout.
+	ctx, cancel := deadline.WithGrace(ctx, deadline.Never)
 	defer cancel()
 
-	chosen, typed := c.Client, !apiutil.IsNil(obj) && apiutil.FormOf(obj) == apiutil.Typed
-	if typed && schemes.Lacks(c.Scheme(), apiutil.DefaultScheme(), obj) {
+	delegate, isTyped := c.Client, !apiutil.IsNil(obj) && apiutil.FormOf(obj) == apiutil.Typed
+	if isTyped && schemes.Lacks(c.Scheme(), apiutil.DefaultScheme(), obj) {
 		c.report.lacksPackage(schemes.PackageOf(obj))
 		if schemes.IsBuiltIn(obj) {
-			chosen = c.builtIn
+			delegate = c.builtIn
 		}
 	}
-	err := c.running.WithOperator(func() error { return request(ctx, chosen) })
-	if !typed || err == nil || !strings.Contains(err.Error(), "strict decoding error: unknown field") {
+
+	// Wait out any automatic restart of the operator, because the request may need its webhooks.
+	err := c.running.WithOperator(func() error { return request(ctx, delegate) })
+
+	if !isTyped || err == nil || !strings.Contains(err.Error(), "strict decoding error: unknown field") {
 		return err
 	}
 	if strings.Contains(err.Error(), "conversion webhook") {

@@ -20,16 +20,20 @@ import (
 	"github.com/wherry-dev/wherry/test/operatortest/internal/roundtrip"
 )
 
-// CheckConversion fails the test if the operator loses a field when it converts an object to the stored version of its kind, and back.
-// An object of the stored version is converted to each other one.
+// CheckConversion fails the test if the operator loses a field when it converts an object to the
+// storage version of its kind and back. If sample is already in the storage version, it makes a
+// round trip through each of the other versions.
 //
-// It converts a copy of sample in which every field of the CRD is set. If the conversion needs certain values, such as a text that
-// it parses, set them in sample. except names the fields that may be lost, such as "spec.old". A name goes through lists and maps
-// without an index or a key.
+// The object is a copy of sample in which every field of the CRD has been filled in. If the
+// conversion needs particular values, such as a string that it parses, set them in sample.
+//
+// except lists the paths of fields that may be lost, such as "spec.old". A path omits list indexes
+// and map keys, as in "spec.ports.name".
 func (o *Operator) CheckConversion(t testing.TB, sample client.Object, except ...string) {
 	t.Helper()
 	ctx, cancel := deadline.WithGrace(t.Context(), deadline.Never)
 	defer cancel()
+
 	if err := o.checkConversion(ctx, sample, except); err != nil {
 		o.report.fatal(t, err)
 	}
@@ -40,6 +44,7 @@ func (o *Operator) checkConversion(ctx context.Context, sample client.Object, ex
 	if err != nil {
 		return err
 	}
+
 	versions := o.running.Versions(gvk.GroupKind())
 	i := slices.IndexFunc(versions, func(v apiextensionsv1.CustomResourceDefinitionVersion) bool {
 		return v.Name == gvk.Version && v.Schema != nil
@@ -47,32 +52,37 @@ func (o *Operator) checkConversion(ctx context.Context, sample client.Object, ex
 	if i < 0 {
 		return fmt.Errorf("the manifests have no CRD for %s %s: run make generate", gvk.Kind, gvk.Version)
 	}
-	own, sent := versions[i], &unstructured.Unstructured{}
+
+	sampleVersion, sent := versions[i], &unstructured.Unstructured{}
 	if sent.Object, err = runtime.DefaultUnstructuredConverter.ToUnstructured(sample.DeepCopyObject()); err != nil {
 		return err
 	}
 	sent.SetGroupVersionKind(gvk)
-	roundtrip.Fill(sent.Object, own.Schema.OpenAPIV3Schema, except)
+	roundtrip.Fill(sent.Object, sampleVersion.Schema.OpenAPIV3Schema, except)
+
 	var errs []error
 	for _, other := range versions {
-		if other.Name != own.Name && (own.Storage || other.Storage) {
+		if other.Name != sampleVersion.Name && (sampleVersion.Storage || other.Storage) {
 			errs = append(errs, o.checkRoundTrip(ctx, sent, other.Name))
 		}
 	}
 	return errors.Join(errs...)
 }
 
-func (o *Operator) checkRoundTrip(ctx context.Context, sent *unstructured.Unstructured, other string) (err error) {
+// checkRoundTrip converts sent to otherVersion and back, and returns an error if that loses data.
+func (o *Operator) checkRoundTrip(ctx context.Context, sent *unstructured.Unstructured, otherVersion string) (err error) {
 	gvk, got := sent.GroupVersionKind(), sent
 	advice := "Correct the conversion in " + o.running.ConversionFiles(gvk.GroupKind()) + "."
-	for _, version := range []string{other, gvk.Version} {
+
+	for _, version := range []string{otherVersion, gvk.Version} {
 		if got, err = o.running.Convert(ctx, got, version); err != nil {
 			return fmt.Errorf("a %s %s with every field set: %w\n%s If it needs certain values, set them in the sample", gvk.Kind, gvk.Version, err, advice)
 		}
 	}
+
 	if lost := roundtrip.Lost(sent.Object, got.Object); len(lost) > 0 {
 		return fmt.Errorf("a %s loses data on its way from %s to %s and back:\n\t%s\n%s If a field may be lost, pass its name to CheckConversion",
-			gvk.Kind, gvk.Version, other, strings.Join(lost, "\n\t"), advice)
+			gvk.Kind, gvk.Version, otherVersion, strings.Join(lost, "\n\t"), advice)
 	}
 	return nil
 }

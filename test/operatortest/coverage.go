@@ -12,19 +12,25 @@ import (
 	"github.com/wherry-dev/wherry/test/operatortest/internal/rehearsal"
 )
 
-// coverageOf returns how this test binary measures coverage, so that the operator can do the same.
-// The variable GOCOVERDIR would not do: go test replaces it with a temporary directory.
+// coverageOf returns the coverage settings of this test binary, so that the operator can use the
+// same ones. It returns the zero value if this package should not set up coverage.
+//
+// The directory comes from the flag -test.gocoverdir rather than from GOCOVERDIR, because go test
+// points that variable at a temporary directory.
 func coverageOf(t testing.TB) rehearsal.Coverage {
 	t.Helper()
-	given := flag.Lookup("test.gocoverdir")
-	if given == nil || given.Value.String() == "" || testing.CoverMode() == "" {
+	dirFlag := flag.Lookup("test.gocoverdir")
+	if dirFlag == nil || dirFlag.Value.String() == "" || testing.CoverMode() == "" {
 		return rehearsal.Coverage{}
 	}
-	if own := os.Getenv("GOCOVERDIR"); own != "" && filepath.Base(own) != "gocoverdir" { // that name is go test's
-		return rehearsal.Coverage{} // the project collects the operator's counters itself
+
+	// The directory of go test is named "gocoverdir". Any other GOCOVERDIR was set by the project,
+	// which then collects the operator's coverage itself.
+	if envDir := os.Getenv("GOCOVERDIR"); envDir != "" && filepath.Base(envDir) != "gocoverdir" {
+		return rehearsal.Coverage{}
 	}
 
-	dir, err := filepath.Abs(given.Value.String()) // the operator runs in another directory
+	dir, err := filepath.Abs(dirFlag.Value.String()) // the operator runs in another directory
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -1,26 +1,39 @@
 // SPDX-FileCopyrightText: The Wherry Authors
 // SPDX-License-Identifier: Apache-2.0
 
-// Package operatortest tests a project that wherry new wrote as it ships.
+// Package operatortest tests a project created by wherry new, with the manifests and the binary
+// that it ships.
 //
-// Start applies what make render prints to the embedded cluster. It builds ./cmd and runs it as a local process, with the
-// arguments, variables and service account of the container "manager" in a Deployment or else a DaemonSet. Only its addresses differ,
-// and its metrics need no authorization. The API server reaches its webhooks by their Service, and checks their certificate.
-// Volumes are not mounted.
+// [Start] applies the output of make render to the embedded cluster, builds ./cmd, and runs it as a
+// local process. The process gets the arguments, environment variables and service account of the
+// container named "manager" in a Deployment or, failing that, a DaemonSet. Unlike in a pod, it
+// listens on local addresses, serves its metrics without authorization, and has no volumes mounted.
+// The API server reaches its webhooks through their Service, and verifies their certificate.
 //
-// One run lists all markers and all lines for the scheme that the operator lacks, ready to paste. See [Main].
+// A single run lists all RBAC markers and scheme registrations that the operator lacks, ready to
+// paste. See [Main].
 //
-// What the operator expects in a cluster, such as the CRDs of others, goes into test/prerequisites.
-// As with kubectl apply, the files there end in .yaml, .yml or .json, and subdirectories are not
-// read. They may have lists, and the output of kubectl get. The default namespace is "default".
-// As with kubectl, the status of most kinds is not installed: write it in the test.
+// # Prerequisites
 //
-// An object loses what ties it to another cluster: UIDs, references to owners of kinds that this
-// cluster has, the name of a missing node or volume, and the addresses and node ports of a Service
-// if this cluster rejects them. Except for the UIDs, the log names each such change.
-// It also warns of a PVC whose StorageClass is missing, or has a provisioner that does not run here.
+// Put objects that the operator expects in its cluster, such as other projects' CRDs, into
+// test/prerequisites. As with kubectl apply, the files must end in .yaml, .yml or .json, and
+// subdirectories are not read. They may contain lists and the output of kubectl get. The default
+// namespace is "default". As with kubectl, the status of most kinds is not installed, so write it
+// in the test.
+//
+// Each object is installed without the fields that tie it to another cluster:
+//
+//   - UIDs
+//   - owner references to kinds that this cluster has
+//   - the name of a node or volume that does not exist here
+//   - the addresses and node ports of a Service, if this cluster rejects them
+//
+// The log reports each such change, except for the UIDs. It also warns about a PVC whose
+// StorageClass is missing, or has a provisioner that does not run here.
+//
+// # Coverage
 //
 // With go test -cover, the operator is built with coverage of the project's own packages. It writes
-// its counters into the directory of the flag -test.gocoverdir, where go tool covdata reads them.
-// A project's make coverage does all that.
+// its counters to the directory given by -test.gocoverdir, where go tool covdata can read them. A
+// project's make coverage does all of this.
 package operatortest

@@ -20,51 +20,64 @@ import (
 	"github.com/wherry-dev/wherry/test/operatortest/internal/rehearsal"
 )
 
-// Options say what Start runs.
+// Options configure [Start].
 type Options struct {
-	// Dir is the folder of the project, with its Makefile.
+	// Dir is the project's root directory, which contains its Makefile.
 	Dir string
-	// Args are added to the arguments of the operator.
+	// Args are appended to the operator's command-line arguments.
 	Args []string
-	// Scheme has the types that the test uses. The default is that of client.New.
+	// Scheme holds the types that the test uses. The default is the same as for client.New.
 	Scheme *runtime.Scheme
-	// FailOnPanic fails the test as soon as a reconciler panics, and shows the stack. Without it, the operator retries as it does
-	// in a cluster, and the stack is shown only if a wait runs out of time.
+	// FailOnPanic fails the test as soon as a reconciler panics, and shows the stack trace. By
+	// default the operator retries, as it does in a real cluster, and the stack trace is shown only
+	// if a wait times out.
 	FailOnPanic bool
 }
 
 // Operator is a running operator in a cluster of its own.
 type Operator struct {
-	// Client has all permissions and no cache. A field that the CRD lacks is an error.
+	// Client has all permissions and no cache. Writing a field that the CRD lacks is an error.
 	client.Client
-	// Config is that of Client.
+	// Config is the configuration that Client uses.
 	Config *rest.Config
 
 	running *rehearsal.Rehearsal
 	report  *report
 }
 
-// Start returns when the operator is ready and every controller has started. Everything is stopped at the end of the test.
+// Start starts a cluster, installs the project's manifests, and builds and runs the operator. It
+// returns when the operator is ready and every controller has started. Everything is stopped at the
+// end of the test.
 //
-// The test fails if the operator exits. It fails at its end if the operator has sent a request that its roles forbid, or has used a type
-// that its scheme lacks. Until then the operator is given what it lacks, so that one run finds everything. See [Main] for the list.
+// The test fails if the operator exits. It also fails if the operator sends a request that its
+// roles forbid, or uses a type that its scheme lacks, but only at the end of the test. Until then
+// the operator is given the missing permission or type, so that one run finds all of them. See
+// [Main] for how they are reported.
 //
-// If the operator sets an owner reference that OpenShift would reject for a missing /finalizers marker, the test passes with a warning.
-// go test hides that without -v. So if the variable WHERRY_WARNINGS names a file, the warning is added to it, and make test prints it.
+// If the operator sets an owner reference that OpenShift would reject because an RBAC marker for
+// /finalizers is missing, the test passes with a warning. Since go test hides that without -v, the
+// warning is also appended to the file named by the environment variable WHERRY_WARNINGS, if that
+// is set. A project's make test prints that file.
 //
-// The operator's log is shown with -v, and if the test fails for another reason.
+// The operator's log is shown with -v, or if the test fails for any reason other than a missing
+// permission or type.
 func Start(t testing.TB, options Options) *Operator {
 	t.Helper()
-	deadline.Learn(t)
+	deadline.Learn(t) // gives all waits the exact deadline of go test's -timeout
 	if deadline.Near() {
 		t.Fatalf("the operator is not started: %v", deadline.ErrNear)
 	}
 
 	ctx, cancel := deadline.WithGrace(t.Context(), deadline.Never)
 	defer cancel()
+
 	report := &report{t: t}
 	running, err := rehearsal.Start(ctx, rehearsal.Options{
-		Dir: options.Dir, Args: options.Args, Log: report.output(), FailOnPanic: options.FailOnPanic, Coverage: coverageOf(t),
+		Dir:         options.Dir,
+		Args:        options.Args,
+		Log:         report.output(),
+		FailOnPanic: options.FailOnPanic,
+		Coverage:    coverageOf(t),
 	})
 	if err != nil {
 		report.finish(err)
@@ -75,6 +88,7 @@ func Start(t testing.TB, options Options) *Operator {
 		report.finish(running.Stop())
 		report.warn(running.OwnerWarning())
 	})
+
 	admin, err := newTestClient(running, options.Scheme, report)
 	if err != nil {
 		t.Fatal(err)
@@ -82,8 +96,9 @@ func Start(t testing.TB, options Options) *Operator {
 	return &Operator{Client: admin, Config: running.Config, running: running, report: report}
 }
 
-// Stop sends the operator SIGTERM, and returns when it has exited. The cluster keeps running, so the test can change objects that
-// the operator finds after [Operator.Restart]. Until then, requests that need its webhooks fail. Stopping twice does nothing.
+// Stop sends SIGTERM to the operator, and waits for it to exit. The cluster keeps running, so the
+// test can change objects for the operator to find after [Operator.Restart]. While the operator is
+// stopped, requests that need its webhooks fail, and calling Stop again does nothing.
 //
 // Do not call Stop or Restart from several goroutines at once.
 func (o *Operator) Stop(t testing.TB) {
@@ -94,48 +109,57 @@ func (o *Operator) Stop(t testing.TB) {
 	}
 }
 
-// Restart stops the operator if it runs, and starts a new process with the same arguments in the same cluster.
-// Like [Start], it returns when the operator is ready and every controller has started.
-// The controllers may not have reconciled anything yet, so wait for the result that you expect.
+// Restart stops the operator if it is running, and starts a new process with the same arguments in
+// the same cluster. Like [Start], it returns when the operator is ready and every controller has
+// started. The controllers may not have reconciled anything yet, so wait for the result that you
+// expect.
 func (o *Operator) Restart(t testing.TB) {
 	t.Helper()
 	ctx, cancel := deadline.WithGrace(t.Context(), deadline.Never)
 	defer cancel()
+
 	err := o.running.RestartOperator(ctx)
 	if err != nil {
 		o.report.fatal(t, err)
 	}
 }
 
-// Eventually calls check until it returns nil. It ends the test after two minutes. It does so at once if the operator has failed,
-// or if check fails for a type that the test's scheme lacks or a field that a CRD lacks. If the error of check says that the cluster
-// lacks a kind, it ends the test after ten seconds.
+// Eventually calls check until it returns nil, and fails the test with t.Fatal if that takes more
+// than two minutes. It gives up sooner when waiting cannot help:
 //
-// Like all waits of this package, it ends a few seconds before go test's -timeout at the latest.
+//   - at once, if the operator has failed;
+//   - at once, if check fails because the test's scheme lacks a type or a CRD lacks a field;
+//   - after ten seconds, if the error from check keeps saying that the cluster lacks a kind.
+//
+// Like all waits in this package, it ends at the latest a few seconds before go test's -timeout.
 func (o *Operator) Eventually(t testing.TB, check func() error) {
 	t.Helper()
-	var lasting error
+
+	var permanentErr error
 	var kind unknownKind
 	err := o.running.Wait(t.Context(), func(context.Context) error {
 		err := check()
 		switch {
 		case errors.Is(err, errStaleCRD):
-			lasting = err
+			permanentErr = err
 		case err != nil && strings.HasPrefix(err.Error(), "no kind is registered for the type"):
-			lasting = fmt.Errorf("%w: add its package to the scheme of the test", err)
+			permanentErr = fmt.Errorf("%w: add its package to the scheme of the test", err)
 		case kind.staysUnknown(err):
-			lasting = fmt.Errorf("the cluster has no kind %s: put its CRD into test/prerequisites\n%w", kind.name, err)
+			permanentErr = fmt.Errorf("the cluster has no kind %s: put its CRD into test/prerequisites\n%w", kind.name, err)
 		default:
 			return err
 		}
-		return nil
+		return nil // stop waiting, and report permanentErr below
 	})
-	if err = cmp.Or(err, lasting); err != nil {
+
+	if err = cmp.Or(err, permanentErr); err != nil {
 		o.report.fatal(t, err)
 	}
 }
 
-// WaitForCondition reads obj until a condition, such as "Ready", is true and not of an older generation. It fails as Eventually does.
+// WaitForCondition reads obj repeatedly until its condition of the given type, such as "Ready", is
+// true. It ignores conditions from an older generation of obj. It fails as [Operator.Eventually]
+// does.
 func (o *Operator) WaitForCondition(t testing.TB, obj client.Object, conditionType string) {
 	t.Helper()
 	o.waitForStatus(t, obj, "is not "+conditionType, func(c metav1.Condition) bool {
@@ -143,20 +167,22 @@ func (o *Operator) WaitForCondition(t testing.TB, obj client.Object, conditionTy
 	})
 }
 
-// WaitForReason reads obj until one of its conditions has a reason, such as that of a keep.Waiting, and is not of an older
-// generation. It fails as Eventually does.
+// WaitForReason reads obj repeatedly until any of its conditions has the given reason, such as one
+// passed to keep.Waiting. It ignores conditions from an older generation of obj. It fails as
+// [Operator.Eventually] does.
 func (o *Operator) WaitForReason(t testing.TB, obj client.Object, reason string) {
 	t.Helper()
 	o.waitForStatus(t, obj, "has no reason "+reason, func(c metav1.Condition) bool { return c.Reason == reason })
 }
 
-// WaitUntilGone reads obj until it does not exist. It fails as Eventually does, and then names the finalizers that are left.
+// WaitUntilGone waits until obj no longer exists. It fails as [Operator.Eventually] does, with a
+// message that names the remaining finalizers.
 func (o *Operator) WaitUntilGone(t testing.TB, obj client.Object) {
 	t.Helper()
 	o.Eventually(t, func() error { return checkGone(t.Context(), o.Client, obj) })
 }
 
-func (o *Operator) waitForStatus(t testing.TB, obj client.Object, complaint string, wanted func(metav1.Condition) bool) {
+func (o *Operator) waitForStatus(t testing.TB, obj client.Object, problem string, matches func(metav1.Condition) bool) {
 	t.Helper()
-	o.Eventually(t, func() error { return checkConditions(t.Context(), o.Client, obj, complaint, wanted) })
+	o.Eventually(t, func() error { return checkConditions(t.Context(), o.Client, obj, problem, matches) })
 }

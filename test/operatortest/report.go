@@ -18,66 +18,72 @@ import (
 	"github.com/wherry-dev/wherry/test/operatortest/internal/rehearsal"
 )
 
-// Main runs the tests of a package, and then prints one list of all that they have found missing. Call it in TestMain:
+// Main runs the tests of a package, and then prints a single list of the RBAC permissions and
+// scheme registrations that they found to be missing. Call it from TestMain:
 //
 //	func TestMain(m *testing.M) { operatortest.Main(m) }
 //
-// Without it, each test prints what no earlier test has.
+// Without Main, each test prints the items that no earlier test has printed.
 func Main(m *testing.M) {
-	found.atEnd = true
-	m.Run() // its result is the exit code when TestMain returns
+	found.printAtEnd = true
+	m.Run() // package testing exits with this result when TestMain returns
 	if !found.list.IsEmpty() {
 		fmt.Printf("\n%s\n\n", found.list)
 	}
 }
 
-// found is for all tests of the process.
+// found is shared by all tests in the process.
 var found findings
 
-// findings are what tests have found missing.
+// findings accumulates what tests have found to be missing, so that each item is printed only once.
 type findings struct {
-	atEnd bool // Main prints the list
+	printAtEnd bool // set by Main, which prints list after the last test
 
 	mu     sync.Mutex
-	list   missing.List
-	warned missing.List // lacking only on some clusters
+	list   missing.List // items that fail a test
+	warned missing.List // items that only some clusters need, already reported as warnings
 }
 
-// add returns the message of a test that has found something missing.
+// add records the items that a test has found to be missing, and returns the message with which
+// that test should fail.
 func (f *findings) add(list missing.List) string {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	fresh := list.Without(f.list)
+
+	newItems := list.Without(f.list)
 	f.list = f.list.With(list)
+
 	switch {
-	case f.atEnd:
+	case f.printAtEnd:
 		return "something is missing: see the list after the last test"
-	case fresh.IsEmpty():
+	case newItems.IsEmpty():
 		return "something is missing: see the list of an earlier test"
 	}
-	return "something is missing:\n" + fresh.String()
+	return "something is missing:\n" + newItems.String()
 }
 
-// addWarning returns the part of a warning that no test has reported yet.
+// addWarning records the items of a warning, and returns those that no test has reported yet.
 func (f *findings) addWarning(list missing.List) missing.List {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	fresh := list.Without(f.warned.With(f.list))
-	f.warned = f.warned.With(fresh)
-	return fresh
+
+	newItems := list.Without(f.warned.With(f.list))
+	f.warned = f.warned.With(newItems)
+	return newItems
 }
 
-// report is what one call of Start tells its test.
+// A report collects the log and the failures of one call of Start, and passes them on to its test.
 type report struct {
 	t testing.TB
 
-	mu     sync.Mutex
-	log    bytes.Buffer // of the operator and the server
-	inTest missing.List // from the test's own scheme
-	shown  error        // the failure that has ended the test
+	mu            sync.Mutex
+	log           bytes.Buffer // output of the operator and the API server
+	missingInTest missing.List // packages that the test's own scheme lacks
+	fatalErr      error        // the error that fatal has already reported
 }
 
-// output returns where the log goes. Without -v it is held back, so that it cannot bury the list.
+// output returns the writer for the log. Without -v the log is buffered, and finish decides whether
+// to print it, so that it does not bury the list of missing items.
 func (r *report) output() io.Writer {
 	if testing.Verbose() {
 		return r.t.Output()
@@ -85,60 +91,72 @@ func (r *report) output() io.Writer {
 	return r
 }
 
+// Write appends p to the buffered log.
 func (r *report) Write(p []byte) (int, error) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	return r.log.Write(p)
 }
 
-// lacksPackage notes that the test has used a type that is not in its scheme.
+// lacksPackage records that the test has used a type from a package that its scheme lacks.
 func (r *report) lacksPackage(importPath string) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	r.inTest = r.inTest.With(missing.InTest(r.t.Name(), importPath))
+	r.missingInTest = r.missingInTest.With(missing.InTest(r.t.Name(), importPath))
 }
 
-// fatal ends a test. finish does not repeat the error.
+// fatal fails and stops the test t. It remembers err, so that finish does not report it as another
+// failure.
 func (r *report) fatal(t testing.TB, err error) {
 	t.Helper()
 	r.mu.Lock()
-	r.shown = err
+	r.fatalErr = err
 	r.mu.Unlock()
 	t.Fatal(deadline.Explain(err))
 }
 
-// finish reports the result of a rehearsal: what is missing, any other failure, and only for such a failure the log.
+// finish reports the outcome of the run, given the error from starting or stopping it. Missing
+// items and any other error fail the test. The buffered log is printed only if the test has failed
+// for a reason other than missing items.
 func (r *report) finish(err error) {
 	r.t.Helper()
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	list := r.inTest
+
+	// Split err into the missing items and the remaining error.
+	list := r.missingInTest
 	if incomplete, ok := errors.AsType[*rehearsal.Incomplete](err); ok {
 		list, err = list.With(incomplete.Missing), incomplete.Other
 	}
+
+	// Decide this before reporting the missing items, which marks the test as failed.
 	needsLog := err != nil || r.t.Failed()
 	if !list.IsEmpty() {
 		r.t.Error(found.add(list))
 	}
-	if err != nil && !errors.Is(r.shown, err) {
+	if err != nil && !errors.Is(r.fatalErr, err) {
 		r.t.Error(deadline.Explain(err))
 	}
+
 	if needsLog && r.log.Len() > 0 {
 		r.t.Logf("the log of the operator and the API server:\n%s", &r.log)
-		if failure := cmp.Or(r.shown, err); failure != nil { // the log has pushed it out of sight
+		// Repeat the failure, because the log has scrolled it out of sight.
+		if failure := cmp.Or(r.fatalErr, err); failure != nil {
 			r.t.Logf("the failure again: %v", failure)
 		}
 	}
 }
 
-// warn reports what the operator lacks only on some clusters. It does not fail the test.
+// warn reports permissions that the operator needs only on some clusters, such as OpenShift. It
+// does not fail the test.
 func (r *report) warn(list missing.List) {
 	r.t.Helper()
-	fresh := found.addWarning(list)
-	if fresh.IsEmpty() {
+	newItems := found.addWarning(list)
+	if newItems.IsEmpty() {
 		return
 	}
-	text := fmt.Sprintf("\n%s\n%s\n", rehearsal.OwnerHeading, fresh)
+
+	text := fmt.Sprintf("\n%s\n%s\n", rehearsal.OwnerHeading, newItems)
 	r.t.Logf("%s", text)
 	warnings.Add(r.t, text)
 }

@@ -14,8 +14,9 @@ import (
 	"github.com/wherry-dev/wherry/client"
 )
 
-// checkConditions reads obj, and returns nil if it has a wanted condition that is not of an older generation.
-func checkConditions(ctx context.Context, c client.Reader, obj client.Object, complaint string, wanted func(metav1.Condition) bool) error {
+// checkConditions reads obj, and returns nil if it has a matching condition that is not from an
+// older generation. Otherwise the error includes problem, a phrase such as "is not Ready".
+func checkConditions(ctx context.Context, c client.Reader, obj client.Object, problem string, matches func(metav1.Condition) bool) error {
 	if err := c.Get(ctx, client.ObjectKeyFromObject(obj), obj); err != nil {
 		return err
 	}
@@ -23,36 +24,42 @@ func checkConditions(ctx context.Context, c client.Reader, obj client.Object, co
 	if err != nil {
 		return err
 	}
+
+	// observedGeneration is optional, so a condition without it counts as current.
 	isCurrent := func(c metav1.Condition) bool {
 		return c.ObservedGeneration == 0 || c.ObservedGeneration >= obj.GetGeneration()
 	}
-	if !slices.ContainsFunc(conditions, func(c metav1.Condition) bool { return wanted(c) && isCurrent(c) }) {
-		return fmt.Errorf("%s %s in generation %d: %+v", obj.GetName(), complaint, obj.GetGeneration(), conditions)
+	if !slices.ContainsFunc(conditions, func(c metav1.Condition) bool { return matches(c) && isCurrent(c) }) {
+		return fmt.Errorf("%s %s in generation %d: %+v", obj.GetName(), problem, obj.GetGeneration(), conditions)
 	}
 	return nil
 }
 
-// checkGone returns nil if obj does not exist. An object of its name with another UID does not count.
+// checkGone returns nil if obj no longer exists, and otherwise an error that says why it still
+// does.
 func checkGone(ctx context.Context, c client.Reader, obj client.Object) error {
-	now := obj.DeepCopyObject().(client.Object)
-	if err := c.Get(ctx, client.ObjectKeyFromObject(obj), now); err != nil {
+	current := obj.DeepCopyObject().(client.Object)
+	if err := c.Get(ctx, client.ObjectKeyFromObject(obj), current); err != nil {
 		return client.IgnoreNotFound(err)
 	}
-	if obj.GetUID() != "" && now.GetUID() != obj.GetUID() {
-		return nil
+	if obj.GetUID() != "" && current.GetUID() != obj.GetUID() {
+		return nil // obj is gone, and a new object has taken its name
 	}
-	if now.GetDeletionTimestamp() == nil {
+
+	if current.GetDeletionTimestamp() == nil {
 		return fmt.Errorf("%s is not being deleted", obj.GetName())
 	}
-	conditions, _ := conditionsOf(now) // they only explain
-	return fmt.Errorf("%s is being deleted, but has the finalizers %q: %+v", obj.GetName(), now.GetFinalizers(), conditions)
+	conditions, _ := conditionsOf(current) // needed only for the message
+	return fmt.Errorf("%s is being deleted, but has the finalizers %q: %+v", obj.GetName(), current.GetFinalizers(), conditions)
 }
 
+// conditionsOf returns status.conditions of obj. Going through JSON makes it work for any type.
 func conditionsOf(obj client.Object) ([]metav1.Condition, error) {
 	text, err := json.Marshal(obj)
 	if err != nil {
 		return nil, err
 	}
+
 	var fields struct {
 		Status struct{ Conditions []metav1.Condition }
 	}

@@ -8,27 +8,32 @@ import (
 	"time"
 )
 
-// kindPatience is how long an operator may take to notice a CRD that a test has just installed.
-const kindPatience = 10 * time.Second
+// unknownKindTimeout is how long an operator may take to notice a CRD that a test has just
+// installed.
+const unknownKindTimeout = 10 * time.Second
 
+// noMatch matches the RESTMapper's error for a kind that the cluster does not serve. Matching text
+// also finds the error where it is only quoted, as in the message of a condition.
 var noMatch = regexp.MustCompile(`no matches for kind "(\w+)"`)
 
-// unknownKind follows the errors of one wait, such as the message of a condition.
+// unknownKind tracks, during one wait, how long the errors have been naming the same unknown kind.
 type unknownKind struct {
-	name  string
-	since time.Time
+	name  string    // the kind in the latest error, or "" if that error named none
+	since time.Time // when name last changed
 }
 
-// staysUnknown reports whether all errors have named the same unknown kind for kindPatience.
+// staysUnknown records err, the result of the latest check. It reports whether every check for the
+// last unknownKindTimeout has failed because of the same unknown kind.
 func (k *unknownKind) staysUnknown(err error) bool {
 	name := ""
 	if err != nil {
-		if found := noMatch.FindStringSubmatch(err.Error()); found != nil {
-			name = found[1]
+		if match := noMatch.FindStringSubmatch(err.Error()); match != nil {
+			name = match[1]
 		}
 	}
+
 	if name != k.name {
 		*k = unknownKind{name, time.Now()}
 	}
-	return name != "" && time.Since(k.since) >= kindPatience
+	return name != "" && time.Since(k.since) >= unknownKindTimeout
 }

@@ -21,7 +21,7 @@ func TestAKindMustStayUnknown(t *testing.T) {
 			if got, want := kind.staysUnknown(err), i == 7; got != want {
 				t.Errorf("error %d: got %v, want %v", i, got, want)
 			}
-			time.Sleep(kindPatience / 2) // in the time of synctest
+			time.Sleep(unknownKindTimeout / 2) // in the time of synctest
 		}
 	})
 }

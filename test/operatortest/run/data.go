@@ -12,17 +12,22 @@ import (
 	"strings"
 )
 
-// dataVariable is how a project's Makefile passes on its DATA.
+// dataVariable is the environment variable through which a project's Makefile passes on the
+// directory in make run DATA=DIR.
 const dataVariable = "WHERRY_DATA_DIR"
 
-// dataDir returns the absolute path of the cluster's data directory.
+// dataDir returns the absolute path of the cluster's data directory, which defaults to .wherry.
 func dataDir(warnings io.Writer) (string, error) {
-	dir, passed := os.LookupEnv(dataVariable)
-	// The server's errors advise DATA in older projects too, where it may have another meaning.
-	if !passed && strings.Contains(" "+os.Getenv("MAKEFLAGS"), " DATA=") {
+	dir, isSet := os.LookupEnv(dataVariable)
+
+	// The API server's errors suggest make run DATA=DIR, but the Makefiles of older projects do not
+	// pass DATA on. Only warn in that case, because such a Makefile may use DATA for something
+	// else. MAKEFLAGS contains the variables from make's command line.
+	if !isSet && strings.Contains(" "+os.Getenv("MAKEFLAGS"), " DATA=") {
 		_, _ = fmt.Fprintf(warnings, "warning: with this Makefile, DATA does not move the cluster's data. "+
 			"To move it, write %s in its place.\n", dataVariable)
 	}
+
 	// zsh does not expand the tilde in make run DATA=~/x.
 	if dir == "~" || strings.HasPrefix(dir, "~/") {
 		home, err := os.UserHomeDir()
@@ -31,5 +36,6 @@ func dataDir(warnings io.Writer) (string, error) {
 		}
 		dir = filepath.Join(home, dir[1:])
 	}
+
 	return filepath.Abs(cmp.Or(dir, ".wherry"))
 }

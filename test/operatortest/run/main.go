@@ -1,9 +1,14 @@
 // SPDX-FileCopyrightText: The Wherry Authors
 // SPDX-License-Identifier: Apache-2.0
 
-// Command run runs the project in the current folder as package operatortest does, until it is interrupted. Its arguments are added
-// to those of the operator. The data of the cluster stays in .wherry, or in the directory that WHERRY_DATA_DIR names. The operator
-// runs without leader election, so that a debugger can pause it. The argument --leader-elect turns that on again.
+// Command run runs the operator of the project in the current directory against an embedded
+// cluster, as package operatortest does, until it is interrupted. Its arguments are appended to the
+// operator's.
+//
+// The cluster's data is kept in .wherry, or in the directory named by WHERRY_DATA_DIR.
+//
+// The operator runs without leader election, so that it can be paused in a debugger. Pass
+// --leader-elect to turn leader election back on.
 package main
 
 import (
@@ -30,26 +35,35 @@ func main() {
 func run() error {
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM, syscall.SIGHUP)
 	defer stop()
-	data, err := dataDir(os.Stderr)
+
+	dir, err := dataDir(os.Stderr)
 	if err != nil {
 		return err
 	}
+
 	fmt.Println("Building the operator and starting its cluster.")
 	running, err := rehearsal.Start(ctx, rehearsal.Options{
-		Dir: ".", DataDir: data, Args: os.Args[1:], Log: os.Stderr, WithoutLeaderElection: true, StartedBy: "make run",
+		Dir:                   ".",
+		DataDir:               dir,
+		Args:                  os.Args[1:],
+		Log:                   os.Stderr,
+		WithoutLeaderElection: true,
+		StartedBy:             "make run",
 	})
 	if err != nil {
 		return err
 	}
+
 	fmt.Printf("Try in another terminal: export KUBECONFIG=%s; kubectl apply -k config/samples\n",
-		shell.Quote(filepath.Join(data, "kubeconfig")))
+		shell.Quote(filepath.Join(dir, "kubeconfig")))
 	showMissing(ctx, running)
 	return running.Stop()
 }
 
-// showMissing prints what the operator lacks whenever that has grown and then stayed the same for a moment, until the run ends.
+// showMissing polls for the permissions and scheme registrations that the operator lacks, and
+// prints them when there are new ones. It returns when ctx is done or the run fails.
 func showMissing(ctx context.Context, running *rehearsal.Rehearsal) {
-	var shown, last, warned missing.List
+	var printed, previous, warned missing.List
 	for {
 		select {
 		case <-ctx.Done():
@@ -58,17 +72,24 @@ func showMissing(ctx context.Context, running *rehearsal.Rehearsal) {
 			return
 		case <-time.After(time.Second):
 		}
-		_ = running.WithOperator(func() error { return nil }) // after a restart there will be more
+
+		// Wait for a restart in progress, because the new process may reveal more missing items.
+		_ = running.WithOperator(func() error { return nil })
+
+		// Print only once the list has stopped growing, so that a burst of items is printed
+		// together.
 		list := running.Missing()
-		if list.Without(last).IsEmpty() && !list.Without(shown).IsEmpty() {
+		if list.Without(previous).IsEmpty() && !list.Without(printed).IsEmpty() {
 			fmt.Fprintf(os.Stderr, "\nSomething is missing. The operator goes on here, but would fail in a real cluster.\n\n%s\n\n", list)
-			shown = list
+			printed = list
 		}
-		last = list
+		previous = list
+
+		// Warn once about each further permission that only clusters such as OpenShift require.
 		running.CheckOwners(ctx)
-		if fresh := running.OwnerWarning().Without(warned.With(list)); !fresh.IsEmpty() {
-			fmt.Fprintf(os.Stderr, "\n%s\n%s\n\n", rehearsal.OwnerHeading, fresh)
-			warned = warned.With(fresh)
+		if newWarnings := running.OwnerWarning().Without(warned.With(list)); !newWarnings.IsEmpty() {
+			fmt.Fprintf(os.Stderr, "\n%s\n%s\n\n", rehearsal.OwnerHeading, newWarnings)
+			warned = warned.With(newWarnings)
 		}
 	}
 }

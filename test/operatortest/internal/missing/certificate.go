@@ -9,29 +9,39 @@ import (
 	"slices"
 )
 
-// CARole is the ClusterRole with the permissions to write the CA of the webhooks. config/cert-manager removes its rules.
+// CARole is the name of the ClusterRole that lets the operator write the caBundle of its webhooks.
+// A project's config/cert-manager overlay removes the role's rules, because cert-manager does that
+// job instead.
 const CARole = "webhook-ca-editor-role"
 
+// caBindingText is the manifest that binds CARole to the operator. Its lines are indented with a
+// tab, like all lines to paste in a List.
 const caBindingText = `apiVersion: rbac.authorization.k8s.io/v1
 	kind: ClusterRoleBinding
 	metadata: {name: ` + CARole + `}
 	roleRef: {apiGroup: rbac.authorization.k8s.io, kind: ClusterRole, name: ` + CARole + `}
 	subjects: [{kind: ServiceAccount, name: controller-manager, namespace: system}]`
 
-// isForCertificate reports whether package certs sends such a request.
+// isForCertificate reports whether request is one that package webhook/certs sends, either to
+// inject the CA or to store the webhooks' certificate in a Secret.
 func (p *Project) isForCertificate(request Permission, install Install) bool {
 	if request.GetsCA() {
-		// certs.Options may name a configuration that the manifests do not have yet.
+		// Search the code too, because certs.Options may name a webhook configuration that is not
+		// in the manifests yet.
 		inOptions := regexp.MustCompile(`WebhookConfigurations:\s*\[\]string\{[^}]*"` + regexp.QuoteMeta(request.Name) + `"`)
 		return slices.Contains(install.Trusting, request.Name) || inOptions.Match(p.code)
 	}
+
 	if install.CertificateSecret == "" || request.Group != "" || request.Resource != "secrets" || request.Namespace != OwnNamespace {
 		return false
 	}
+	// A create request carries no name when it is authorized.
 	return request.Name == install.CertificateSecret || request.Name == "" && request.Verb == "create"
 }
 
-// certificateMarkers returns the markers for a request of package certs. They include those for a renewal, which no test lives to see.
+// certificateMarkers returns the missing RBAC markers for a request from package webhook/certs. It
+// includes the markers for renewing the certificate, because no test runs long enough to reveal
+// those.
 func (p *Project) certificateMarkers(request Permission, install Install) (entries []entry) {
 	if install.CertificateSecret != "" {
 		secret := Permission{Resource: "secrets", Namespace: OwnNamespace}
@@ -42,7 +52,10 @@ func (p *Project) certificateMarkers(request Permission, install Install) (entri
 	if !request.GetsCA() {
 		return append(entries, p.lacking(request, "", request.Verb)...)
 	}
-	// The overlays of earlier releases do not know CARole, so an install with Roles only would get a ClusterRole.
+
+	// Put the permissions into CARole only if the project knows that role, and otherwise into the
+	// manager's role. The overlays from earlier releases do not handle CARole, so it would add a
+	// ClusterRole to an install that is meant to have only Roles.
 	role := ""
 	if install.BindsCARole || bytes.Contains(p.text("config/cert-manager/[kK]ustomization*"), []byte(CARole)) {
 		role = CARole

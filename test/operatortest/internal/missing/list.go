@@ -9,7 +9,8 @@ import (
 	"strings"
 )
 
-// section is a part of the list, with one remedy.
+// A section groups the entries of a List that have the same fix. Sections are printed in the order
+// of these constants, each under its text in headings.
 type section int
 
 const (
@@ -42,14 +43,15 @@ var headings = [...]string{
 		"keep.Status writes what sync has set. Without keep.Status, call Status().Update or Status().Patch.",
 }
 
-// entry is a line of the list. Entries that differ only in their verb share a line.
+// An entry is one missing item. It is printed as its text followed by its verb, and entries that
+// differ only in the verb share a line.
 type entry struct {
 	section    section
-	text, verb string
-	rule       Permission // of a marker
+	text, verb string     // verb is an RBAC verb, or empty if the entry is not a permission
+	rule       Permission // what the marker grants; set only in the section markers
 }
 
-// List is a set of things that a project lacks. The zero value is empty. Its methods do not change it.
+// A List is an immutable set of things that a project lacks. The zero value is an empty list.
 type List struct{ entries map[entry]bool }
 
 func listOf(entries ...entry) List {
@@ -63,17 +65,21 @@ func listOf(entries ...entry) List {
 // IsEmpty reports whether nothing is missing.
 func (l List) IsEmpty() bool { return len(l.entries) == 0 }
 
-// With returns what is in either list.
+// With returns the union of l and other.
 func (l List) With(other List) List {
 	return listOf(slices.AppendSeq(slices.Collect(maps.Keys(l.entries)), maps.Keys(other.entries))...)
 }
 
-// Without returns what is still missing after other has been followed.
+// Without returns the entries of l that would still be missing once the user has added everything
+// in other.
 func (l List) Without(other List) List {
-	return listOf(slices.DeleteFunc(slices.Collect(maps.Keys(l.entries)), func(e entry) bool { return other.entries[e] || other.hasWider(e) })...)
+	return listOf(slices.DeleteFunc(slices.Collect(maps.Keys(l.entries)), func(e entry) bool {
+		return other.entries[e] || other.hasWider(e)
+	})...)
 }
 
-// hasWider reports whether another marker in the list permits all that e does.
+// hasWider reports whether e is a marker that is redundant, because a different marker in l grants
+// everything that e does.
 func (l List) hasWider(e entry) bool {
 	for other := range l.entries {
 		if e.section == markers && other.section == markers && other != e && other.rule.covers(e.rule) {
@@ -83,9 +89,10 @@ func (l List) hasWider(e entry) bool {
 	return false
 }
 
-// String returns the list for the user. Each line to paste begins with a tab.
+// String formats the list for the user. Each line to paste begins with a tab.
 func (l List) String() string {
-	var verbs [len(headings)]map[string][]string // by section and text
+	// Collect the verbs of each line in verbs[section][text].
+	var verbs [len(headings)]map[string][]string
 	for e := range l.entries {
 		if l.hasWider(e) {
 			continue
@@ -95,14 +102,16 @@ func (l List) String() string {
 		}
 		verbs[e.section][e.text] = append(verbs[e.section][e.text], e.verb)
 	}
+
 	var parts []string
 	for section, lines := range verbs {
 		if len(lines) == 0 {
 			continue
 		}
+
 		part := headings[section]
 		for _, text := range slices.Sorted(maps.Keys(lines)) {
-			if text != "" {
+			if text != "" { // the entry for statusNote has no text
 				part += "\n\t" + text + joinVerbs(lines[text])
 			}
 		}
@@ -111,11 +120,15 @@ func (l List) String() string {
 	return strings.Join(parts, "\n\n")
 }
 
-// verbOrder is the order in which markers usually have their verbs.
+// verbOrder is the conventional order of the verbs in an RBAC marker.
 var verbOrder = []string{"get", "list", "watch", "create", "update", "patch", "delete", "deletecollection"}
 
+// joinVerbs formats verbs for a marker, as in "get;list;watch". Verbs that are not in verbOrder
+// come first, in alphabetical order.
 func joinVerbs(verbs []string) string {
 	slices.Sort(verbs)
-	slices.SortStableFunc(verbs, func(a, b string) int { return slices.Index(verbOrder, a) - slices.Index(verbOrder, b) })
+	slices.SortStableFunc(verbs, func(a, b string) int {
+		return slices.Index(verbOrder, a) - slices.Index(verbOrder, b)
+	})
 	return strings.Join(slices.Compact(verbs), ";")
 }

@@ -10,47 +10,53 @@ import (
 	"strings"
 )
 
-// OwnNamespace stands for the namespace of the operator, as in markers.
+// OwnNamespace is the placeholder that RBAC markers use for the operator's own namespace.
 const OwnNamespace = "system"
 
 // Permission is the right to use one verb on one resource or URL.
 type Permission struct {
 	Verb      string
 	Group     string
-	Resource  string // with its subresource, as in a role
-	Namespace string // empty for all
-	Name      string // empty for all
-	URL       string // instead of all but Verb
+	Resource  string // may include a subresource, as in "pods/status"
+	Namespace string // empty for all namespaces
+	Name      string // empty for all objects
+	URL       string // a non-resource URL; if set, Verb is the only other field in use
 }
 
-// covers reports whether who has p may also do other.
+// covers reports whether holding p also grants other.
 func (p Permission) covers(other Permission) bool {
 	matches := func(rule, value string) bool { return rule == "*" || rule == value }
 	if !matches(p.Verb, other.Verb) {
 		return false
 	}
+
 	if p.URL != "" || other.URL != "" {
-		prefix, open := strings.CutSuffix(p.URL, "*")
-		return p.URL == other.URL || open && other.URL != "" && strings.HasPrefix(other.URL, prefix)
+		prefix, isWildcard := strings.CutSuffix(p.URL, "*")
+		return p.URL == other.URL || isWildcard && other.URL != "" && strings.HasPrefix(other.URL, prefix)
 	}
-	return matches(p.Group, other.Group) && matches(p.Resource, other.Resource) &&
-		(p.Namespace == "" || p.Namespace == other.Namespace) && (p.Name == "" || p.Name == other.Name)
+
+	return matches(p.Group, other.Group) &&
+		matches(p.Resource, other.Resource) &&
+		(p.Namespace == "" || p.Namespace == other.Namespace) &&
+		(p.Name == "" || p.Name == other.Name)
 }
 
 func anyCovers(rules []Permission, p Permission) bool {
 	return slices.ContainsFunc(rules, func(rule Permission) bool { return rule.covers(p) })
 }
 
-// marker returns the line that permits p, up to its verb. role is empty for the manager's role.
+// marker returns the RBAC marker that grants p in the given role, or in the manager's role if role
+// is empty. The result ends with "verbs=", so that List.String can append several verbs.
 func (p Permission) marker(role string) string {
 	if p.URL != "" {
 		return "// " + markerPrefix + "urls=" + p.URL + ",verbs="
 	}
+
 	text := "// " + markerPrefix + "groups=" + cmp.Or(p.Group, `""`) + ",resources=" + p.Resource
 	if p.Namespace != "" {
 		text += ",namespace=" + p.Namespace
 	}
-	if strings.ContainsAny(p.Name, ":;, ") { // controller-gen would end the name there
+	if strings.ContainsAny(p.Name, ":;, ") { // these would end an unquoted name in controller-gen
 		text += ",resourceNames=" + strconv.Quote(p.Name)
 	} else if p.Name != "" {
 		text += ",resourceNames=" + p.Name
@@ -61,26 +67,28 @@ func (p Permission) marker(role string) string {
 	return text + ",verbs="
 }
 
-// describe returns p in words, up to its verb.
+// describe returns p in words. Like marker, it leaves the verb for List.String to append.
 func (p Permission) describe() string {
-	what := strings.TrimSuffix(p.Resource+"."+p.Group, ".")
+	resource := strings.TrimSuffix(p.Resource+"."+p.Group, ".")
 	switch {
 	case p.URL != "":
 		return p.URL + ": "
 	case p.Namespace == "":
-		return what + " in the whole cluster: "
+		return resource + " in the whole cluster: "
 	case p.Namespace == OwnNamespace:
-		return what + " in the operator's namespace: "
+		return resource + " in the operator's namespace: "
 	}
-	return what + " in the namespace " + p.Namespace + ": "
+	return resource + " in the namespace " + p.Namespace + ": "
 }
 
-// Install says what the manifests install.
+// Install holds the facts about a project's manifests that affect the advice on permissions.
 type Install struct {
+	// HasClusterRole is set if the project ships at least one ClusterRole.
 	HasClusterRole bool
-	// Trusting are the names of the webhook configurations and CRDs that need the operator's CA.
+	// Trusting holds the names of the webhook configurations and CRDs that need the operator's CA.
 	Trusting []string
-	// CertificateSecret is the Secret in which the operator keeps the certificate of its webhooks, or empty if it makes none.
+	// CertificateSecret names the Secret in which the operator stores its webhook certificate. It
+	// is empty if the operator does not generate a certificate.
 	CertificateSecret string
 	// BindsCARole is set if there is a binding for CARole.
 	BindsCARole bool
@@ -88,21 +96,27 @@ type Install struct {
 
 // GetsCA reports whether p is for a named object of a kind that can have a caBundle.
 func (p Permission) GetsCA() bool {
-	return p.Name != "" && slices.Contains([]string{"mutatingwebhookconfigurations", "validatingwebhookconfigurations", "customresourcedefinitions"}, p.Resource)
+	return p.Name != "" && slices.Contains([]string{
+		"mutatingwebhookconfigurations",
+		"validatingwebhookconfigurations",
+		"customresourcedefinitions",
+	}, p.Resource)
 }
 
-// Permissions returns what to do about requests that the operator's roles do not permit.
+// Permissions returns advice for the requests that the operator's roles did not allow. The advice
+// is usually an RBAC marker to add. Where a new marker would not help, the request is described in
+// words, in the section that explains why.
 func (p *Project) Permissions(refused []Permission, install Install) List {
 	var entries []entry
 	for _, request := range refused {
-		inWords := entry{text: request.describe(), verb: request.Verb}
+		description := entry{text: request.describe(), verb: request.Verb}
 		switch {
 		case !install.HasClusterRole && request.Namespace == "":
-			inWords.section = rolesOnly
+			description.section = rolesOnly
 		case anyCovers(p.role, request):
-			inWords.section = notGranted
+			description.section = notGranted
 		case anyCovers(p.markers, request):
-			inWords.section = notGenerated
+			description.section = notGenerated
 		case p.isForCertificate(request, install):
 			entries = append(entries, p.certificateMarkers(request, install)...)
 			continue
@@ -110,21 +124,23 @@ func (p *Project) Permissions(refused []Permission, install Install) List {
 			entries = append(entries, p.newMarkers(request)...)
 			continue
 		}
-		entries = append(entries, inWords)
+		entries = append(entries, description)
 	}
 	return listOf(entries...)
 }
 
-// newMarkers returns the markers for a request, and for those that will follow it.
+// newMarkers returns the markers that allow request, and the requests that are likely to follow it.
 func (p *Project) newMarkers(request Permission) (entries []entry) {
-	rule := request // the names and namespaces of a test are not those of a real cluster
-	// Without its name, bind would let the operator make itself cluster-admin.
+	// Generalize the request, because a real cluster has other names and namespaces than a test.
+	// Only bind keeps its name: without one, the operator could make itself cluster-admin.
+	rule := request
 	if request.Verb != "bind" {
 		rule.Name = ""
 	}
 	if request.Namespace != OwnNamespace {
 		rule.Namespace = ""
 	}
+
 	add := func(resource string, verbs ...string) {
 		r := rule
 		r.Resource = resource
@@ -132,9 +148,11 @@ func (p *Project) newMarkers(request Permission) (entries []entry) {
 	}
 	add(rule.Resource, request.Verb)
 	add(rule.Resource, p.laterVerbs(request)...)
-	// Some clusters demand this from whoever sets an owner reference.
-	if kind, ok := strings.CutSuffix(rule.Resource, "/status"); ok && p.defines(rule.Group, kind) {
-		add(kind+"/finalizers", "update")
+
+	// An operator that writes the status of one of its own kinds is likely to use those objects as
+	// owners. Some clusters then require permission to update their finalizers.
+	if resource, ok := strings.CutSuffix(rule.Resource, "/status"); ok && p.defines(rule.Group, resource) {
+		add(resource+"/finalizers", "update")
 	}
 
 	// With the marker alone, a call that is meant to write the status would succeed and do nothing.
@@ -144,7 +162,8 @@ func (p *Project) newMarkers(request Permission) (entries []entry) {
 	return entries
 }
 
-// lacking returns the markers for those verbs of a rule that no marker of the project permits.
+// lacking returns a marker for rule with each of verbs, leaving out those that the project's
+// markers already cover.
 func (p *Project) lacking(rule Permission, role string, verbs ...string) (entries []entry) {
 	for _, verb := range verbs {
 		rule.Verb = verb
@@ -155,23 +174,26 @@ func (p *Project) lacking(rule Permission, role string, verbs ...string) (entrie
 	return entries
 }
 
-// laterVerbs returns what the operator will need after a request, although a short test may not get that far.
+// laterVerbs returns the verbs that the operator is likely to need on the same resource after
+// request, even if a short test does not get that far.
 func (p *Project) laterVerbs(request Permission) (verbs []string) {
 	switch {
 	case request.Verb == "list" || request.Verb == "watch":
-		return []string{"get", "list", "watch"} // a cache
+		return []string{"get", "list", "watch"} // the usual verbs for reading through a cache
 	case request.Verb != "create" || strings.Contains(request.Resource, "/") || strings.HasSuffix(request.Resource, "reviews"):
-		return nil
+		return nil // everything below is about creating an object that is stored
 	case request.Resource == "events":
-		return []string{"patch"} // an event that repeats
+		return []string{"patch"} // a repeated event is patched
 	case request.Resource == "leases":
-		return []string{"get", "update"}
-	case request.Name != "": // only an apply has a name before its object exists
+		return []string{"get", "update"} // for renewing the lease
+	case request.Name != "":
+		// A create that is authorized with a name comes from a server-side apply.
 		if p.mentions("keep.Children") {
 			return []string{"patch", "delete"}
 		}
 		return nil
 	}
+
 	if p.mentions("CreateOrUpdate(") {
 		verbs = append(verbs, "update")
 	}

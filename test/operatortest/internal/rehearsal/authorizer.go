@@ -24,34 +24,42 @@ import (
 	"github.com/wherry-dev/wherry/test/operatortest/internal/missing"
 )
 
-// authorizer is the webhook that the API server asks when RBAC has not permitted a request. It notes what the operator asks for and
-// permits it, so that the operator goes on and shows what else it needs. Nothing of it is stored in the cluster.
+// An authorizer is the authorization webhook that the API server consults when RBAC does not allow
+// a request. If the request is from the operator, the authorizer records the missing permission and
+// allows the request anyway, so that the operator carries on and reveals what else it needs. No
+// role in the cluster is changed.
 type authorizer struct {
-	user, namespace string // of the operator
+	user, namespace string // the user name and namespace of the operator's ServiceAccount
 	server          http.Server
 	serving         sync.WaitGroup
 
 	mu       sync.Mutex
-	refused  map[missing.Permission]bool
-	mayGrant bool // the operator may give others what it lacks itself
+	refused  map[missing.Permission]bool // what the operator needed, and RBAC did not allow
+	mayGrant bool                        // lets the operator grant permissions that it lacks
 	bindings bindings
 }
 
 func newAuthorizer(namespace, account string) *authorizer {
 	return &authorizer{
-		user: "system:serviceaccount:" + namespace + ":" + account, namespace: namespace,
-		refused: map[missing.Permission]bool{}, bindings: newBindings(),
+		user:      "system:serviceaccount:" + namespace + ":" + account,
+		namespace: namespace,
+		refused:   map[missing.Permission]bool{},
+		bindings:  newBindings(),
 	}
 }
 
-// start writes a kubeconfig file, and returns the flags with which the API server uses it.
+// start serves the webhook on a loopback port, and writes a kubeconfig for it to file. It returns
+// the flags that make the API server use the webhook.
 func (a *authorizer) start(ctx context.Context, file string) ([]string, error) {
 	listener, err := new(net.ListenConfig).Listen(ctx, "tcp", "127.0.0.1:0")
 	if err != nil {
 		return nil, err
 	}
-	a.server.Handler, a.server.ReadHeaderTimeout = a, timeout
-	a.serving.Go(func() { _ = a.server.Serve(listener) }) // until stop
+
+	a.server.Handler = a
+	a.server.ReadHeaderTimeout = timeout
+	a.serving.Go(func() { _ = a.server.Serve(listener) }) // returns when stop closes the server
+
 	const name = "authorizer"
 	return []string{
 			"--apiserver-flag=authorization-mode=RBAC,Webhook",
@@ -77,48 +85,67 @@ func (a *authorizer) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		http.Error(w, err.Error(), http.StatusBadRequest)
 		return
 	}
+
 	review.Status.Allowed = review.Spec.User == a.user && a.permits(review.Spec)
 	w.Header().Set("Content-Type", "application/json")
-	_ = json.NewEncoder(w).Encode(review) // the API server asks again
+	_ = json.NewEncoder(w).Encode(review) // if this fails, the API server asks again
 }
 
+// permits reports whether to allow an action of the operator that RBAC did not allow.
 func (a *authorizer) permits(spec authorizationv1.SubjectAccessReviewSpec) bool {
 	if url := spec.NonResourceAttributes; url != nil {
 		return a.note(missing.Permission{Verb: url.Verb, URL: url.Path})
 	}
-	r := spec.ResourceAttributes
-	// A request names its version. Without one, somebody only asks what the operator may do: the operator itself, or a check that
-	// has a second way to succeed. The new verbs of impersonation are tried first in the same way.
-	if r == nil || r.Version == "*" || strings.Contains(r.Verb, ":") {
+
+	// Not every review stands for a request that would fail in a real cluster. One without an API
+	// version, which arrives as "*", only asks what the operator may do. It comes from the operator
+	// itself, or from a check in the server that has another way to succeed. Likewise, the server
+	// tries the newer impersonation verbs, which contain a colon, before it falls back to the plain
+	// verb. None of these reviews is recorded as a missing permission.
+	attrs := spec.ResourceAttributes
+	if attrs == nil || attrs.Version == "*" || strings.Contains(attrs.Verb, ":") {
 		a.mu.Lock()
 		defer a.mu.Unlock()
-		if r != nil && r.Verb == "bind" {
-			a.bindings.noteQuestion(r)
-			if r.Resource == clusterRoles && !a.bindings.written[r.Name] {
-				return a.refused[a.asInMarkers(bindPermission(r.Name, r.Namespace))]
+
+		// Allow bind and escalate only after noteForbidden has recorded what the operator lacks.
+		if attrs != nil && attrs.Verb == "bind" {
+			a.bindings.noteQuestion(attrs)
+			if attrs.Resource == clusterRoles && !a.bindings.written[attrs.Name] {
+				return a.refused[a.asInMarkers(bindPermission(attrs.Name, attrs.Namespace))]
 			}
 		}
-		return r != nil && a.mayGrant && (r.Verb == "escalate" || r.Verb == "bind")
+		return attrs != nil && a.mayGrant && (attrs.Verb == "escalate" || attrs.Verb == "bind")
 	}
-	return a.note(missing.Permission{Verb: r.Verb, Group: r.Group, Resource: path.Join(r.Resource, r.Subresource), Namespace: r.Namespace, Name: r.Name})
+
+	return a.note(missing.Permission{
+		Verb:      attrs.Verb,
+		Group:     attrs.Group,
+		Resource:  path.Join(attrs.Resource, attrs.Subresource),
+		Namespace: attrs.Namespace,
+		Name:      attrs.Name,
+	})
 }
 
-// note reports whether the operator needs a permission, and then keeps it.
+// note records p as missing and returns true, unless the operator can do without p.
 func (a *authorizer) note(p missing.Permission) bool {
-	// Package certs works without this watch, and the roles of older projects lack it.
+	// Package webhook/certs watches the objects that it injects its CA into, but also works without
+	// that watch. The roles of older projects do not allow it.
 	if p.Verb == "watch" && p.GetsCA() {
 		return false
 	}
+
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	a.refused[a.asInMarkers(p)] = true
 	return true
 }
 
-// asInMarkers returns p with the namespace that a marker would name.
+// asInMarkers returns p with its namespace as it would be written in an RBAC marker.
 func (a *authorizer) asInMarkers(p missing.Permission) missing.Permission {
 	switch {
-	case p.Resource == "namespaces": // a request for a namespace counts as one in it
+	case p.Resource == "namespaces":
+		// The server treats a request for a Namespace as being in that namespace, but the resource
+		// is cluster-scoped.
 		p.Namespace = ""
 	case p.Namespace == a.namespace:
 		p.Namespace = missing.OwnNamespace
@@ -126,27 +153,32 @@ func (a *authorizer) asInMarkers(p missing.Permission) missing.Permission {
 	return p
 }
 
-// wrote takes note of a successful write of the operator.
-func (a *authorizer) wrote(e auditEvent) {
+// noteWrite handles the audit event of a successful write by the operator.
+func (a *authorizer) noteWrite(e auditEvent) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	a.bindings.noteWrite(e)
 }
 
+// noted returns the missing permissions that have been recorded so far.
 func (a *authorizer) noted() []missing.Permission {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	return slices.Collect(maps.Keys(a.refused))
 }
 
-// ruleField matches a part of a rule in an error of the API server, such as Verbs:["get" "list"].
+// ruleField matches one field of an RBAC rule in an API server error, such as Verbs:["get" "list"].
 var ruleField = regexp.MustCompile(`(\w+):\[([^]]*)\]`)
 
-// forbidden notes the permissions that the operator must have to give them to others. Its next try is let through.
-func (a *authorizer) forbidden(e auditEvent) {
+// noteForbidden handles the audit event of a request that failed with Forbidden. If the operator
+// tried to grant permissions that it does not hold, noteForbidden records what it lacks, and
+// arranges for its next attempt to be allowed.
+func (a *authorizer) noteForbidden(e auditEvent) {
 	if !strings.Contains(e.ResponseStatus.Message, "attempting to grant RBAC permissions not currently held") {
-		return // admission, whose refusal an operator may expect
+		return // rejected by admission control, which the operator may well expect
 	}
+
+	// To bind a ClusterRole that someone else provides, the operator needs only the bind verb.
 	a.mu.Lock()
 	role := a.bindings.foreignClusterRole(e)
 	a.mu.Unlock()
@@ -154,6 +186,8 @@ func (a *authorizer) forbidden(e auditEvent) {
 		a.note(bindPermission(role, e.ObjectRef.Namespace))
 		return
 	}
+
+	// Otherwise it must hold the permissions itself. The message lists them, one rule per line.
 	for line := range strings.Lines(e.ResponseStatus.Message) {
 		fields := map[string][]string{}
 		for _, field := range ruleField.FindAllStringSubmatch(line, -1) {
@@ -163,13 +197,18 @@ func (a *authorizer) forbidden(e auditEvent) {
 				}
 			}
 		}
+
 		for _, p := range missing.Expand(rbacv1.PolicyRule{
-			Verbs: fields["Verbs"], APIGroups: fields["APIGroups"], Resources: fields["Resources"],
-			ResourceNames: fields["ResourceNames"], NonResourceURLs: fields["NonResourceURLs"],
+			Verbs:           fields["Verbs"],
+			APIGroups:       fields["APIGroups"],
+			Resources:       fields["Resources"],
+			ResourceNames:   fields["ResourceNames"],
+			NonResourceURLs: fields["NonResourceURLs"],
 		}, e.ObjectRef.Namespace) {
 			a.note(p)
 		}
 	}
+
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	a.mayGrant = true

@@ -65,7 +65,7 @@ Check the roles and bindings that make render prints:
 		}
 	}()
 
-	own, err := clientcmd.BuildConfigFromFlags("", filepath.Join(r.temp, "kubeconfig"))
+	own, err := clientcmd.BuildConfigFromFlags("", filepath.Join(r.tempDir, "kubeconfig"))
 	must(t, err)
 	another := rest.CopyConfig(r.Config)
 	another.Impersonate.UserName = "another"
@@ -114,7 +114,7 @@ func TestWatchForTheCAIsOptional(t *testing.T) {
 
 func TestRefusalOfAdmissionIsNoMissingPermission(t *testing.T) {
 	a := newAuthorizer("own", "operator")
-	output := &lineWriter{line: (&serverOutput{forbidden: a.forbidden}).read}
+	output := &lineWriter{onLine: (&serverOutput{onForbidden: a.noteForbidden}).read}
 	for _, part := range []string{`{"responseStatus":{"code":403,`, `"message":"denied: {APIGroups:[\"\"], Resources:[\"pods\"], Verbs:[\"get\"]}"}}` + "\n"} {
 		_, err := output.Write([]byte(part))
 		must(t, err)

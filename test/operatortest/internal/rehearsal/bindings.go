@@ -15,54 +15,77 @@ import (
 
 const clusterRoles = "clusterroles"
 
-// bindings decides whether the verb bind is the remedy for a rejected binding. It is for a
-// ClusterRole that others provide, such as edit. The names of other roles often come from a test's
-// objects, and an operator that writes a role needs its permissions anyway.
+// bindings decides what to advise when the API server rejects one of the operator's role bindings.
+// RBAC lets a user bind a role if the user either holds all of its permissions, or has the bind
+// verb for it.
+//
+// The bind verb is the right advice only for a foreign ClusterRole, which is one that the operator
+// has not written itself, such as edit. The names of other roles often derive from a test's
+// objects, so a marker cannot name them. And an operator that writes a role has to hold its
+// permissions anyway.
+//
+// All access is guarded by authorizer.mu.
 type bindings struct {
-	written   map[string]bool           // the ClusterRoles that the operator has written
-	lastAsked map[string]rbacv1.RoleRef // by the namespace of the binding
+	// written holds the names of the ClusterRoles that the operator has written.
+	written map[string]bool
+
+	// lastAsked holds the role in the latest check for the bind verb, keyed by the namespace of the
+	// binding.
+	lastAsked map[string]rbacv1.RoleRef
 }
 
 func newBindings() bindings {
 	return bindings{written: map[string]bool{}, lastAsked: map[string]rbacv1.RoleRef{}}
 }
 
-// noteQuestion records that the server has asked whether the operator may bind a role.
-func (b bindings) noteQuestion(r *authorizationv1.ResourceAttributes) {
-	role := rbacv1.RoleRef{Kind: "Role", Name: r.Name}
-	if r.Resource == clusterRoles {
+// noteQuestion records that the API server has asked whether the operator may bind a role.
+func (b bindings) noteQuestion(attrs *authorizationv1.ResourceAttributes) {
+	role := rbacv1.RoleRef{Kind: "Role", Name: attrs.Name}
+	if attrs.Resource == clusterRoles {
 		role.Kind = "ClusterRole"
 	}
-	b.lastAsked[r.Namespace] = role
+	b.lastAsked[attrs.Namespace] = role
 }
 
+// noteWrite records the ClusterRole that the operator wrote in e. It ignores other resources.
 func (b bindings) noteWrite(e auditEvent) {
 	if e.ObjectRef.Resource != clusterRoles {
 		return
 	}
+
 	var role metav1.PartialObjectMetadata
 	if err := json.Unmarshal(e.ResponseObject, &role); err == nil {
 		b.written[role.Name] = true
 	}
 }
 
-// foreignClusterRole returns the ClusterRole of a rejected binding, unless the operator has written
-// that role. It returns "" for all other requests.
+// foreignClusterRole returns the name of the foreign ClusterRole that the rejected request in e
+// tried to bind. It returns "" if the request was not for a binding, or if the role is not a
+// foreign ClusterRole.
 func (b bindings) foreignClusterRole(e auditEvent) string {
 	if e.ObjectRef.Resource != "rolebindings" && e.ObjectRef.Resource != "clusterrolebindings" {
 		return ""
 	}
-	var sent struct{ RoleRef rbacv1.RoleRef }
-	if err := json.Unmarshal(e.RequestObject, &sent); err != nil || sent.RoleRef.Name == "" {
-		// A patch need not name the role, but the server has asked about it just before.
-		sent.RoleRef = b.lastAsked[e.ObjectRef.Namespace]
+
+	var binding struct{ RoleRef rbacv1.RoleRef }
+	if err := json.Unmarshal(e.RequestObject, &binding); err != nil || binding.RoleRef.Name == "" {
+		// A patch need not include roleRef. But just before it rejected the request, the server
+		// asked whether the operator may bind that role.
+		binding.RoleRef = b.lastAsked[e.ObjectRef.Namespace]
 	}
-	if sent.RoleRef.Kind != "ClusterRole" || b.written[sent.RoleRef.Name] {
+
+	if binding.RoleRef.Kind != "ClusterRole" || b.written[binding.RoleRef.Name] {
 		return ""
 	}
-	return sent.RoleRef.Name
+	return binding.RoleRef.Name
 }
 
 func bindPermission(clusterRole, namespace string) missing.Permission {
-	return missing.Permission{Verb: "bind", Group: rbacv1.GroupName, Resource: clusterRoles, Namespace: namespace, Name: clusterRole}
+	return missing.Permission{
+		Verb:      "bind",
+		Group:     rbacv1.GroupName,
+		Resource:  clusterRoles,
+		Namespace: namespace,
+		Name:      clusterRole,
+	}
 }

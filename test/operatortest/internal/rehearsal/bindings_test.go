@@ -58,7 +58,7 @@ func TestOneMarkerForEachBoundRole(t *testing.T) {
 			t.Errorf("got %v, want:\n%s", err, bindingAdvice)
 		}
 	}()
-	config, err := clientcmd.BuildConfigFromFlags("", filepath.Join(r.temp, "kubeconfig"))
+	config, err := clientcmd.BuildConfigFromFlags("", filepath.Join(r.tempDir, "kubeconfig"))
 	must(t, err)
 	operator := clientOf(t, config)
 

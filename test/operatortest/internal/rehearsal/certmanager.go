@@ -20,42 +20,52 @@ const (
 	injectCAFrom     = certManagerGroup + "/inject-ca-from"
 )
 
-// playCertManager does for the webhooks what cert-manager does in a real cluster, if the manifests count on that. It makes the
-// certificate, in a folder that the operator gets instead of its volume, and puts the CA into the annotated objects.
-func (r *Rehearsal) playCertManager() error {
+// simulateCertManager stands in for cert-manager if the manifests rely on it for their webhooks. It
+// issues the serving certificate, injects the CA into the annotated objects, and removes the
+// objects that only cert-manager would act on.
+func (r *Rehearsal) simulateCertManager() error {
 	m := r.manifests
 	for _, object := range m.objects {
 		if len(serviceHooks(object)) == 0 || object.GetAnnotations()[injectCAFrom] == "" {
 			continue
 		}
+
 		ca, err := r.issue(object.GetAnnotations()[injectCAFrom])
 		if err != nil {
 			return fmt.Errorf("%s: %w", describe(object), err)
 		}
 		injectCA(object.Object, base64.StdEncoding.EncodeToString(ca))
 	}
-	m.objects = slices.DeleteFunc(slices.Clone(m.objects), r.isForCertManager) // which reads m.objects
+
+	// Delete from a copy, because isForCertManager reads m.objects in the meantime.
+	m.objects = slices.DeleteFunc(slices.Clone(m.objects), r.isForCertManager)
 	return nil
 }
 
-// isForCertManager reports whether an object is left out, because nobody would act on it. A
-// prerequisite is for the operator to read, so it stays if the cluster gets its CRD.
+// isForCertManager reports whether object is a Certificate or Issuer that should not be installed,
+// because no cert-manager runs here to act on it. One from test/prerequisites is there for the
+// operator to read, so it is installed if its CRD is. If not, isForCertManager logs a warning.
 func (r *Rehearsal) isForCertManager(object *unstructured.Unstructured) bool {
 	kind := object.GroupVersionKind().GroupKind()
 	switch {
 	case kind.Group != certManagerGroup || kind.Kind != "Certificate" && kind.Kind != "Issuer":
 		return false
-	case r.manifests.files[object] == "":
-		return true
-	case r.definition(kind).Group != "":
-		return false
+	case r.manifests.prerequisiteFiles[object] == "":
+		return true // shipped by the project
+	case r.crdSpec(kind).Group != "":
+		return false // a prerequisite whose CRD is in the manifests
 	}
+
 	r.warn(object, "is not installed: put its CRD into test/prerequisites")
 	return true
 }
 
-// issue returns the certificate for the Certificate NAMESPACE/NAME of the manifests. The operator has one webhook server, so the
-// first call makes it.
+// issue returns a self-signed certificate chain, in PEM, for the Certificate object that name
+// identifies as NAMESPACE/NAME.
+//
+// The first call writes the certificate and its key to r.tempDir, and points the operator at that
+// directory in place of its volume. Later calls return the same chain, because the operator has
+// only one webhook server.
 func (r *Rehearsal) issue(name string) ([]byte, error) {
 	i := slices.IndexFunc(r.manifests.objects, func(object *unstructured.Unstructured) bool {
 		return object.GetKind() == "Certificate" && object.GetNamespace()+"/"+object.GetName() == name
@@ -63,10 +73,12 @@ func (r *Rehearsal) issue(name string) ([]byte, error) {
 	if i < 0 {
 		return nil, fmt.Errorf("its annotation %s names the Certificate %s, which the manifests lack: see config/cert-manager", injectCAFrom, name)
 	}
-	file := filepath.Join(r.temp, "tls.crt")
-	if chain, err := os.ReadFile(file); err == nil {
+
+	certFile := filepath.Join(r.tempDir, "tls.crt")
+	if chain, err := os.ReadFile(certFile); err == nil {
 		return chain, nil
 	}
+
 	hosts, _, _ := unstructured.NestedStringSlice(r.manifests.objects[i].Object, "spec", "dnsNames")
 	if len(hosts) == 0 {
 		return nil, fmt.Errorf("the Certificate %s has no dnsNames: give it that of the webhooks' Service", name)
@@ -75,17 +87,22 @@ func (r *Rehearsal) issue(name string) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	r.options.Args = append(slices.Clip(r.options.Args), "--webhook-cert-path="+r.temp)
-	return chain, errors.Join(os.WriteFile(file, chain, 0o600), os.WriteFile(filepath.Join(r.temp, "tls.key"), key, 0o600))
+
+	r.options.Args = append(slices.Clip(r.options.Args), "--webhook-cert-path="+r.tempDir)
+	return chain, errors.Join(
+		os.WriteFile(certFile, chain, 0o600),
+		os.WriteFile(filepath.Join(r.tempDir, "tls.key"), key, 0o600),
+	)
 }
 
-// injectCA sets the caBundle of each webhook in a configuration or a CRD.
+// injectCA sets the caBundle of each webhook in a webhook configuration or a CRD.
 func injectCA(object map[string]any, ca string) {
 	hooks, _ := object["webhooks"].([]any)
 	conversion, _, _ := unstructured.NestedFieldNoCopy(object, "spec", "conversion", "webhook")
 	for _, hook := range append(hooks, conversion) {
 		if fields, ok := hook.(map[string]any); ok {
-			_ = unstructured.SetNestedField(fields, ca, "clientConfig", "caBundle") // the API server explains a wrong clientConfig
+			// This fails only for a malformed clientConfig, which the API server will report.
+			_ = unstructured.SetNestedField(fields, ca, "clientConfig", "caBundle")
 		}
 	}
 }

@@ -26,21 +26,26 @@ import (
 
 // Versions returns the versions that the manifests define for a kind.
 func (r *Rehearsal) Versions(kind schema.GroupKind) []apiextensionsv1.CustomResourceDefinitionVersion {
-	return r.definition(kind).Versions
+	return r.crdSpec(kind).Versions
 }
 
-// ConversionFiles returns a pattern for the files that convert a kind. A further API group has a directory of its own below api.
+// ConversionFiles returns a glob pattern for the project's source files that convert kind. They are
+// in api/<version>, or in api/<group>/<version> for additional API groups.
 func (r *Rehearsal) ConversionFiles(kind schema.GroupKind) string {
 	group, _, _ := strings.Cut(kind.Group, ".")
-	files := "/*/" + strings.ToLower(kind.Kind) + "_conversion.go"
-	found, _ := fs.Glob(os.DirFS(filepath.Clean(r.options.Dir)), "api/"+group+files) // fails only for a bad pattern
-	if len(found) > 0 {
-		return "api/" + group + files
+	suffix := "/*/" + strings.ToLower(kind.Kind) + "_conversion.go"
+
+	// Glob fails only for a malformed pattern.
+	matches, _ := fs.Glob(os.DirFS(filepath.Clean(r.options.Dir)), "api/"+group+suffix)
+	if len(matches) > 0 {
+		return "api/" + group + suffix
 	}
-	return "api" + files
+	return "api" + suffix
 }
 
-func (r *Rehearsal) definition(kind schema.GroupKind) apiextensionsv1.CustomResourceDefinitionSpec {
+// crdSpec returns the spec of the CRD for kind in the manifests, or the zero value if there is
+// none.
+func (r *Rehearsal) crdSpec(kind schema.GroupKind) apiextensionsv1.CustomResourceDefinitionSpec {
 	for _, object := range r.manifests.objects {
 		if object.GetKind() != crdKind {
 			continue
@@ -52,28 +57,42 @@ func (r *Rehearsal) definition(kind schema.GroupKind) apiextensionsv1.CustomReso
 	return apiextensionsv1.CustomResourceDefinitionSpec{}
 }
 
-// Convert asks the operator's conversion webhook for an object in another version. Unlike the API server, it validates nothing.
+// Convert converts object to another version by calling the operator's conversion webhook directly.
+// This bypasses the API server, so nothing is validated.
 func (r *Rehearsal) Convert(ctx context.Context, object *unstructured.Unstructured, version string) (*unstructured.Unstructured, error) {
 	kind := object.GroupVersionKind().GroupKind()
-	hook := ptr.Deref(r.definition(kind).Conversion, apiextensionsv1.CustomResourceConversion{}).Webhook
+	hook := ptr.Deref(r.crdSpec(kind).Conversion, apiextensionsv1.CustomResourceConversion{}).Webhook
 	if hook == nil || hook.ClientConfig == nil || hook.ClientConfig.Service == nil {
 		return nil, errors.New("the CRD has no conversion webhook: see config/crd/kustomization.yaml")
 	}
+
 	review := apiextensionsv1.ConversionReview{
-		TypeMeta: metav1.TypeMeta{APIVersion: apiextensionsv1.SchemeGroupVersion.String(), Kind: "ConversionReview"},
-		Request:  &apiextensionsv1.ConversionRequest{UID: "test", DesiredAPIVersion: kind.Group + "/" + version, Objects: []runtime.RawExtension{{Object: object}}},
+		TypeMeta: metav1.TypeMeta{
+			APIVersion: apiextensionsv1.SchemeGroupVersion.String(),
+			Kind:       "ConversionReview",
+		},
+		Request: &apiextensionsv1.ConversionRequest{
+			UID:               "test",
+			DesiredAPIVersion: kind.Group + "/" + version,
+			Objects:           []runtime.RawExtension{{Object: object}},
+		},
 	}
-	if err := r.WithOperator(func() error { return r.callWebhook(ctx, ptr.Deref(hook.ClientConfig.Service.Path, "/"), &review) }); err != nil {
+	if err := r.WithOperator(func() error {
+		return r.callWebhook(ctx, ptr.Deref(hook.ClientConfig.Service.Path, "/"), &review)
+	}); err != nil {
 		return nil, err
 	}
-	answer := ptr.Deref(review.Response, apiextensionsv1.ConversionResponse{})
-	if len(answer.ConvertedObjects) != 1 {
-		return nil, fmt.Errorf("convert to %s: %s", version, answer.Result.Message)
+
+	response := ptr.Deref(review.Response, apiextensionsv1.ConversionResponse{})
+	if len(response.ConvertedObjects) != 1 {
+		return nil, fmt.Errorf("convert to %s: %s", version, response.Result.Message)
 	}
 	converted := &unstructured.Unstructured{}
-	return converted, converted.UnmarshalJSON(answer.ConvertedObjects[0].Raw)
+	return converted, converted.UnmarshalJSON(response.ConvertedObjects[0].Raw)
 }
 
+// callWebhook posts review to path on the operator's webhook server, and decodes the response back
+// into review.
 func (r *Rehearsal) callWebhook(ctx context.Context, path string, review *apiextensionsv1.ConversionReview) error {
 	body, err := json.Marshal(review)
 	if err != nil {
@@ -84,13 +103,19 @@ func (r *Rehearsal) callWebhook(ctx context.Context, path string, review *apiext
 		return err
 	}
 	request.Header.Set("Content-Type", "application/json")
-	// The server is this test's own process.
-	transport := &http.Transport{TLSClientConfig: &tls.Config{InsecureSkipVerify: true}, DisableKeepAlives: true}
+
+	// The certificate need not be verified, because the server is a local process that this package
+	// has started.
+	transport := &http.Transport{
+		TLSClientConfig:   &tls.Config{InsecureSkipVerify: true},
+		DisableKeepAlives: true,
+	}
 	response, err := (&http.Client{Transport: transport, Timeout: timeout}).Do(request)
 	if err != nil {
 		return err
 	}
 	defer func() { _ = response.Body.Close() }()
+
 	if response.StatusCode != http.StatusOK {
 		return fmt.Errorf("the operator answers %s at %s", response.Status, path)
 	}

@@ -8,18 +8,23 @@ import (
 	"strings"
 )
 
-// Coverage says how the operator counts the statements that it runs.
+// Coverage configures code coverage for the operator's binary.
 type Coverage struct {
 	Mode string // as in go build -covermode
-	Dir  string // for the counters; it must be absolute
+	Dir  string // the absolute path of the directory that receives the coverage data
 }
 
-// coverageFlags returns the flags for go build. They select the packages by the module's path:
-// ./... would include a Wherry or a module cache below the project's directory.
+// coverageFlags returns the go build flags that enable coverage of the project's own packages.
 func (r *Rehearsal) coverageFlags(ctx context.Context) ([]string, error) {
 	module, err := output(ctx, r.options.Dir, "go", "list", "-buildvcs=false", "-f", "{{.Module.Path}}", "./cmd")
 	if err != nil {
 		return nil, err
 	}
-	return []string{"-covermode=" + r.options.Coverage.Mode, "-coverpkg=" + strings.TrimSpace(string(module)) + "/..."}, nil
+
+	// Select the packages by module path. The pattern ./... would also match a checkout of Wherry
+	// or a module cache inside the project's directory.
+	return []string{
+		"-covermode=" + r.options.Coverage.Mode,
+		"-coverpkg=" + strings.TrimSpace(string(module)) + "/...",
+	}, nil
 }

@@ -15,32 +15,43 @@ import (
 // simulatedNode is the name of the embedded cluster's node.
 const simulatedNode = "node-1"
 
-// nodeResources stand in for the limits that a container lacks, as its node's do in a pod.
-var nodeResources = corev1.ResourceList{corev1.ResourceCPU: resource.MustParse("8"), corev1.ResourceMemory: resource.MustParse("32Gi")}
+// nodeResources stands in for the allocatable resources of the node. The downward API reports those
+// for a container that has no limits.
+var nodeResources = corev1.ResourceList{
+	corev1.ResourceCPU:    resource.MustParse("8"),
+	corev1.ResourceMemory: resource.MustParse("32Gi"),
+}
 
-// valueOf returns what the kubelet would give a variable of the operator, or "" if that is not known here.
-func (m *manifests) valueOf(from *corev1.EnvVarSource) string {
+// valueOf simulates the downward API for an environment variable of the operator. It returns "" if
+// it does not know the value, as for a Secret or a ConfigMap.
+func (m *manifests) valueOf(source *corev1.EnvVarSource) string {
 	switch {
-	case from.FieldRef != nil:
+	case source.FieldRef != nil:
 		fields := map[string]string{
-			"metadata.namespace": m.namespace, "metadata.name": m.container.Name, "spec.serviceAccountName": m.account, "spec.nodeName": m.node,
+			"metadata.namespace":      m.namespace,
+			"metadata.name":           m.container.Name, // stands in for the pod's name
+			"spec.serviceAccountName": m.account,
+			"spec.nodeName":           m.node,
 		}
-		return fields[from.FieldRef.FieldPath]
-	case from.ResourceFieldRef != nil:
-		return amountOf(from.ResourceFieldRef, m.container.Resources)
+		return fields[source.FieldRef.FieldPath]
+	case source.ResourceFieldRef != nil:
+		return amountOf(source.ResourceFieldRef, m.container.Resources)
 	}
 	return ""
 }
 
-// amountOf returns a limit or a request in units of the divisor, rounded up.
+// amountOf returns the limit or request that field selects, such as limits.cpu, in units of the
+// field's divisor and rounded up.
 func amountOf(field *corev1.ResourceFieldSelector, resources corev1.ResourceRequirements) string {
-	list, name, _ := strings.Cut(field.Resource, ".")
+	section, name, _ := strings.Cut(field.Resource, ".")
 	amount := resources.Requests[corev1.ResourceName(name)]
-	if list == "limits" {
-		if amount = resources.Limits[corev1.ResourceName(name)]; amount.IsZero() {
+	if section == "limits" {
+		amount = resources.Limits[corev1.ResourceName(name)]
+		if amount.IsZero() {
 			amount = nodeResources[corev1.ResourceName(name)]
 		}
 	}
-	divisor := cmp.Or(field.Divisor.MilliValue(), 1000)
+
+	divisor := cmp.Or(field.Divisor.MilliValue(), 1000) // the default divisor is 1
 	return strconv.FormatInt((amount.MilliValue()+divisor-1)/divisor, 10)
 }

@@ -39,7 +39,7 @@ func TestExportedPrerequisites(t *testing.T) {
 		if err := awaitCollector(t.Context(), r); err != nil {
 			t.Error(err)
 		}
-		for object := range m.files {
+		for object := range m.prerequisiteFiles {
 			if err := r.Wait(t.Context(), func(ctx context.Context) error { return hasWantedFields(ctx, r, object) }); err != nil {
 				t.Errorf("%s: %v", describe(object), err)
 			}
@@ -48,7 +48,7 @@ func TestExportedPrerequisites(t *testing.T) {
 
 		text, err := os.ReadFile(log.Name())
 		succeed(t, err)
-		for object := range m.files {
+		for object := range m.prerequisiteFiles {
 			want, prefix := object.GetAnnotations()["warning"], "exported.yaml: "+describe(object)+" "
 			if got := strings.Contains(string(text), prefix+want); got != (want != "") {
 				t.Errorf("%s: the log has a warning: %v, want %q", describe(object), got, want)
@@ -120,7 +120,7 @@ func TestPrerequisiteIsNotTheOperator(t *testing.T) {
 	if m.namespace != "own" {
 		t.Errorf("the operator runs in the namespace %q, want own", m.namespace)
 	}
-	if m.install().HasClusterRole {
+	if m.summary().HasClusterRole {
 		t.Error("the ClusterRole of a prerequisite counts as the operator's")
 	}
 

@@ -13,53 +13,68 @@ import (
 )
 
 var (
-	// schemeAdvice matches what apiutil.GVKForObject logs, in the formats of zap, slog and klog.
+	// schemeAdvice matches the message that apiutil.GVKForObject logs for an unregistered type, in
+	// the formats of zap, slog and klog. The groups are the type's name and its import path.
 	schemeAdvice = regexp.MustCompile(`A type is not in the scheme.*\btype"?[:=] ?"?(\w+).*\bpackage"?[:=] ?"?([\w./~+-]+)`)
-	// schemeError matches the error that follows. It is all there is if the level of the log hides the advice.
+
+	// schemeError matches the error that follows that message. It has no import path, but is the
+	// only clue if the log level hides the message.
 	schemeError = regexp.MustCompile(`no kind is registered for the type (\w+\.\w+)`)
-	// unknownField matches the warning about a field that the API server drops, and the error of an apply. It gives the last name.
+
+	// unknownField matches the API server's warning that it has dropped a field, and the
+	// corresponding error of a server-side apply. In each alternative, the group is the last
+	// element of the field's path.
 	unknownField = regexp.MustCompile(`unknown field \\*"(?:spec|status)[^" ]*\.(\w+)\\*"|\.(\w+): field not declared in schema`)
 )
 
 // goType names a type that the operator's scheme lacks.
 type goType struct{ path, name string }
 
-// operatorLog looks for mistakes of the project in the output of one process.
+// An operatorLog scans the output of one operator process for two mistakes in the project: types
+// that are missing from the scheme, and fields that are missing from a CRD.
 type operatorLog struct {
-	dir            string
-	fail           func(error)
-	incomplete     context.Context // ends with the first type that the scheme lacks
+	dir  string // the project's directory
+	fail func(error)
+
+	// incomplete is canceled, by markIncomplete, as soon as the scheme turns out to lack a type.
+	// That is the signal to rebuild and restart the operator.
+	incomplete     context.Context
 	markIncomplete context.CancelFunc
-	fields         map[string]bool // unknown ones that were looked up
+
+	checkedFields map[string]bool // the names that checkField has already looked up
 
 	mu    sync.Mutex
-	types []goType // not yet taken
+	types []goType // missing types that takeTypes has not returned yet
 }
 
 func newOperatorLog(dir string, fail func(error)) *operatorLog {
-	l := &operatorLog{dir: dir, fail: fail, fields: map[string]bool{}}
+	l := &operatorLog{dir: dir, fail: fail, checkedFields: map[string]bool{}}
 	l.incomplete, l.markIncomplete = context.WithCancel(context.Background())
 	return l
 }
 
+// read scans one line of output.
 func (l *operatorLog) read(line []byte) {
-	if found := schemeAdvice.FindSubmatch(line); found != nil {
+	if match := schemeAdvice.FindSubmatch(line); match != nil {
 		l.mu.Lock()
 		defer l.mu.Unlock()
-		l.types = append(l.types, goType{path: string(found[2]), name: string(found[1])})
+		l.types = append(l.types, goType{path: string(match[2]), name: string(match[1])})
 		l.markIncomplete()
-	} else if found := schemeError.FindSubmatch(line); found != nil && l.incomplete.Err() == nil {
-		l.fail(fmt.Errorf("the operator's scheme lacks the type %s: call AddToScheme of its package in cmd/main.go", found[1]))
-	} else if found := unknownField.FindSubmatch(line); found != nil {
-		l.checkField(string(found[1]) + string(found[2]))
+	} else if match := schemeError.FindSubmatch(line); match != nil && l.incomplete.Err() == nil {
+		// No advice came first, so the type's package is unknown and a rebuild cannot add it.
+		l.fail(fmt.Errorf("the operator's scheme lacks the type %s: call AddToScheme of its package in cmd/main.go", match[1]))
+	} else if match := unknownField.FindSubmatch(line); match != nil {
+		l.checkField(string(match[1]) + string(match[2])) // one of the two groups is empty
 	}
 }
 
+// checkField fails the run if a field that is unknown to the API server is in the project's API
+// types but not in its CRDs, which means that the CRDs are out of date.
 func (l *operatorLog) checkField(name string) {
-	if !l.fields[name] && missing.Read(l.dir).CRDsLack(name) {
+	if !l.checkedFields[name] && missing.Read(l.dir).CRDsLack(name) {
 		l.fail(fmt.Errorf("the operator writes the field %s, which its CRD lacks: run make generate", name))
 	}
-	l.fields[name] = true
+	l.checkedFields[name] = true
 }
 
 // takeTypes returns the types that were found since the last call.

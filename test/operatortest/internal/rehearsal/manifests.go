@@ -28,21 +28,29 @@ import (
 
 const crdKind = "CustomResourceDefinition"
 
-// manifests are the objects that ship, and what they say about the operator.
+// manifests holds the objects to install, and what they say about how the operator runs.
 type manifests struct {
-	objects            []*unstructured.Unstructured
-	namespace, account string
-	node               string // on which a DaemonSet would run it; empty for a Deployment
+	// objects holds the output of make render, followed by the objects in test/prerequisites.
+	objects []*unstructured.Unstructured
+
+	// These fields describe the operator's pod.
+	namespace, account string // account is the name of the ServiceAccount
+	node               string // the node's name for a DaemonSet; empty for a Deployment
 	labels             labels.Set
-	container          corev1.Container
-	services           []string // NAMESPACE/NAME of those that select the operator
+	container          corev1.Container // the container named "manager"
+	services           []string         // the Services that select the pod, as NAMESPACE/NAME
 
-	files map[*unstructured.Unstructured]string // of the objects that are prerequisites
+	// prerequisiteFiles maps each object from test/prerequisites to its file. Other objects have no
+	// entry.
+	prerequisiteFiles map[*unstructured.Unstructured]string
 
-	postponed []*unstructured.Unstructured // the objects that can be applied only while the operator runs
+	// postponed holds the objects that cannot be applied until the operator's conversion webhook is
+	// running.
+	postponed []*unstructured.Unstructured
 }
 
-// render returns the manifests of a project, with its prerequisites.
+// render runs make render in dir, and returns its objects together with the project's
+// prerequisites.
 func render(ctx context.Context, dir string) (*manifests, error) {
 	text, err := output(ctx, dir, "make", "--silent", "--no-print-directory", "render")
 	if err != nil {
@@ -55,50 +63,62 @@ func render(ctx context.Context, dir string) (*manifests, error) {
 	return parse(text, prerequisites...)
 }
 
-// output runs a command in dir.
+// output runs a command in dir and returns its standard output. If the command fails, the error
+// includes its standard error.
 func output(ctx context.Context, dir, name string, args ...string) ([]byte, error) {
-	var complaint strings.Builder
+	var stderr strings.Builder
 	cmd := exec.CommandContext(ctx, name, args...)
-	cmd.Dir, cmd.Stderr = dir, &complaint
-	cmd.Env = append(cmd.Environ(), "MAKEFLAGS=")
-	cmd.WaitDelay = 2 * time.Second // the children of a killed make keep its output open
+	cmd.Dir = dir
+	cmd.Stderr = &stderr
+	cmd.Env = append(cmd.Environ(), "MAKEFLAGS=") // do not inherit the flags of an outer make
+	cmd.WaitDelay = 2 * time.Second               // children of a killed make keep its output open
+
 	text, err := cmd.Output()
 	if err != nil {
-		return nil, fmt.Errorf("%s in %s: %w\n%s", strings.Join(cmd.Args, " "), dir, err, &complaint)
+		return nil, fmt.Errorf("%s in %s: %w\n%s", strings.Join(cmd.Args, " "), dir, err, &stderr)
 	}
 	return text, nil
 }
 
+// parse decodes the YAML stream from make render, finds the operator in it, and adds the
+// prerequisites.
 func parse(text []byte, prerequisites ...prerequisite) (*manifests, error) {
-	m := &manifests{files: map[*unstructured.Unstructured]string{}}
-	for decoder := yaml.NewYAMLToJSONDecoder(bytes.NewReader(text)); ; {
+	m := &manifests{prerequisiteFiles: map[*unstructured.Unstructured]string{}}
+	decoder := yaml.NewYAMLToJSONDecoder(bytes.NewReader(text))
+	for {
 		var object *unstructured.Unstructured
 		if err := decoder.Decode(&object); errors.Is(err, io.EOF) {
 			break
 		} else if err != nil {
 			return nil, fmt.Errorf("read the manifests: %w", err)
 		}
-		if object != nil {
+		if object != nil { // nil for an empty document
 			m.objects = append(m.objects, object)
 		}
 	}
-	// The prerequisites come afterwards, because they may have the Deployment of another operator.
+
+	// Find the operator before adding the prerequisites, which may include the Deployment of
+	// another operator.
 	if err := m.findOperator(); err != nil {
 		return nil, err
 	}
 	for _, p := range prerequisites {
-		m.objects, m.files[p.object] = append(m.objects, p.object), p.file
+		m.objects = append(m.objects, p.object)
+		m.prerequisiteFiles[p.object] = p.file
 	}
+
 	return m, m.findServices()
 }
 
-// as returns those fields of an object that T has. Wrong ones are left to the API server, which explains them better.
+// as converts object to a T, dropping the fields that T lacks. It ignores conversion errors,
+// because the API server explains an invalid field better when the object is applied.
 func as[T any](object *unstructured.Unstructured) (typed T) {
 	_ = runtime.DefaultUnstructuredConverter.FromUnstructured(object.Object, &typed)
 	return typed
 }
 
-// findOperator prefers a Deployment: a DaemonSet beside it is an agent of the operator.
+// findOperator fills in the fields that describe the operator's pod. It prefers a Deployment,
+// because a DaemonSet that ships alongside one is the operator's node agent.
 func (m *manifests) findOperator() error {
 	if m.findWorkload("Deployment") {
 		return nil
@@ -110,17 +130,21 @@ func (m *manifests) findOperator() error {
 	return errors.New(`the manifests have no valid Deployment or DaemonSet with a container "manager": see make render`)
 }
 
-// findWorkload takes the first object of a kind that has a container "manager", and reports whether there is one.
+// findWorkload looks for the first object of the given kind that has a container named "manager".
+// If there is one, it records that object's pod as the operator's, and returns true.
 func (m *manifests) findWorkload(kind string) bool {
 	for _, object := range m.objects {
 		if object.GroupVersionKind() != appsv1.SchemeGroupVersion.WithKind(kind) {
 			continue
 		}
+
 		pod := as[appsv1.Deployment](object).Spec.Template // a DaemonSet has the same field
 		for _, c := range pod.Spec.Containers {
 			if c.Name == "manager" {
-				m.namespace, m.account = object.GetNamespace(), cmp.Or(pod.Spec.ServiceAccountName, "default")
-				m.labels, m.container = pod.Labels, c
+				m.namespace = object.GetNamespace()
+				m.account = cmp.Or(pod.Spec.ServiceAccountName, "default")
+				m.labels = pod.Labels
+				m.container = c
 				return true
 			}
 		}
@@ -128,7 +152,8 @@ func (m *manifests) findWorkload(kind string) bool {
 	return false
 }
 
-// findServices also checks that each webhook would reach the operator in a real cluster.
+// findServices sets m.services, and checks that each webhook would reach the operator through one
+// of those Services in a real cluster.
 func (m *manifests) findServices() error {
 	for _, object := range m.objects {
 		if object.GetKind() != "Service" || object.GetNamespace() != m.namespace {
@@ -138,15 +163,19 @@ func (m *manifests) findServices() error {
 			m.services = append(m.services, m.namespace+"/"+object.GetName())
 		}
 	}
+
 	for _, object := range m.objects {
 		for _, hook := range serviceHooks(object) {
 			if service := hook.Service.Namespace + "/" + hook.Service.Name; !slices.Contains(m.services, service) {
-				if file := m.files[object]; file != "" {
+				if file := m.prerequisiteFiles[object]; file != "" {
 					return fmt.Errorf("%s: %s calls the Service %s, which nobody answers in this cluster: remove the webhook from the file",
 						file, describe(object), service)
 				}
 				return fmt.Errorf("%s calls the Service %s, which is missing or does not select the operator's pods: see config/webhook", describe(object), service)
 			}
+
+			// Only a DaemonSet has m.node. The scaffolded patches that add the webhook flags target
+			// a Deployment, so they may have missed it.
 			if m.node != "" && !strings.Contains(strings.Join(m.container.Args, " "), "--webhook-cert") {
 				return errors.New("the DaemonSet lacks the flags for its webhooks: " +
 					"in the patches of config/default and config/cert-manager, change kind: Deployment to kind: DaemonSet")
@@ -156,51 +185,60 @@ func (m *manifests) findServices() error {
 	return nil
 }
 
-// serviceHooks returns those webhooks of a configuration or a CRD that call a Service.
-func serviceHooks(object *unstructured.Unstructured) (all []admissionv1.WebhookClientConfig) {
+// serviceHooks returns the clientConfig of each webhook in object that calls a Service rather than
+// a URL. It returns nil unless object is a webhook configuration or a CRD.
+func serviceHooks(object *unstructured.Unstructured) (configs []admissionv1.WebhookClientConfig) {
 	if object.GetKind() != crdKind && object.GroupVersionKind().Group != admissionv1.GroupName {
 		return nil
 	}
+
+	// Validating, mutating and conversion webhooks have the same clientConfig, so one type can
+	// decode all three.
 	fields := as[struct {
 		Webhooks []admissionv1.ValidatingWebhook `json:"webhooks"`
 		Spec     struct {
 			Conversion struct {
-				Webhook admissionv1.ValidatingWebhook `json:"webhook"` // has the same clientConfig
+				Webhook admissionv1.ValidatingWebhook `json:"webhook"`
 			} `json:"conversion"`
 		} `json:"spec"`
 	}](object)
+
 	for _, hook := range append(fields.Webhooks, fields.Spec.Conversion.Webhook) {
 		if hook.ClientConfig.Service != nil {
-			all = append(all, hook.ClientConfig)
+			configs = append(configs, hook.ClientConfig)
 		}
 	}
-	return all
+	return configs
 }
 
-// install returns what the advice about permissions depends on.
-func (m *manifests) install() (i missing.Install) {
+// summary returns the facts about the manifests that package missing needs for its RBAC advice.
+func (m *manifests) summary() (info missing.Install) {
 	for _, object := range m.objects {
-		i.HasClusterRole = i.HasClusterRole || object.GetKind() == "ClusterRole" && m.files[object] == ""
+		info.HasClusterRole = info.HasClusterRole ||
+			object.GetKind() == "ClusterRole" && m.prerequisiteFiles[object] == ""
 		if len(serviceHooks(object)) > 0 {
-			i.Trusting = append(i.Trusting, object.GetName())
+			info.Trusting = append(info.Trusting, object.GetName())
 		}
 		if object.GetKind() == "ClusterRoleBinding" {
 			role, _, _ := unstructured.NestedString(object.Object, "roleRef", "name")
-			i.BindsCARole = i.BindsCARole || strings.HasSuffix(role, missing.CARole)
+			info.BindsCARole = info.BindsCARole || strings.HasSuffix(role, missing.CARole)
 		}
 	}
+
+	// The operator generates its own certificate only if it is not given the path of one.
 	if m.flag("webhook-cert-path") == "" {
-		i.CertificateSecret = m.flag("webhook-cert-secret")
+		info.CertificateSecret = m.flag("webhook-cert-secret")
 	}
-	return i
+	return info
 }
 
-// flag returns the value of a flag in the operator's arguments, or "".
+// flag returns the last value of the named flag in the operator's arguments, or "" if it is not
+// set. It accepts both --name=value and --name value.
 func (m *manifests) flag(name string) (value string) {
 	for i, arg := range m.container.Args {
-		key, given, hasValue := strings.Cut(strings.TrimLeft(arg, "-"), "=")
+		key, inlineValue, hasValue := strings.Cut(strings.TrimLeft(arg, "-"), "=")
 		if key == name && hasValue {
-			value = given
+			value = inlineValue
 		} else if key == name && i+1 < len(m.container.Args) {
 			value = m.container.Args[i+1]
 		}

@@ -25,29 +25,47 @@ import (
 	"github.com/wherry-dev/wherry/client"
 )
 
+// tokenSeconds is the lifetime of the operator's ServiceAccount token, which is never refreshed.
 const tokenSeconds int64 = 365 * 24 * 60 * 60
 
+// startOperator starts the operator's binary as a local process, with the permissions of its
+// ServiceAccount. It does not wait for the operator to become ready.
 func (r *Rehearsal) startOperator(ctx context.Context) error {
-	kubeconfig := filepath.Join(r.temp, "kubeconfig")
+	kubeconfig := filepath.Join(r.tempDir, "kubeconfig")
 	err := r.writeKubeconfig(ctx, kubeconfig)
 	if err != nil {
 		return fmt.Errorf("get a token for the operator: %w", err)
 	}
+
+	// The addresses come last, so that they override any in the container's arguments.
 	args, env := r.commandLine()
 	cmd := exec.Command(r.executable.file, slices.Concat(args, r.options.Args, []string{
-		"--webhook-host=127.0.0.1", "--webhook-port=" + r.ports.webhooks,
+		"--webhook-host=127.0.0.1",
+		"--webhook-port=" + r.ports.webhooks,
 		"--health-probe-bind-address=127.0.0.1:" + r.ports.probes,
-		"--metrics-bind-address=127.0.0.1:" + r.ports.metrics, "--metrics-secure=false",
+		"--metrics-bind-address=127.0.0.1:" + r.ports.metrics,
+		"--metrics-secure=false",
 	})...)
+
 	log := newOperatorLog(r.options.Dir, r.fail)
-	output := io.MultiWriter(&probeFilter{out: r.options.Log}, &lineWriter{line: log.read}, &lineWriter{line: r.notePanic})
-	cmd.Dir, cmd.Stdout, cmd.Stderr, r.log = r.options.Dir, output, output, log
+	output := io.MultiWriter(
+		&probeFilter{out: r.options.Log},
+		&lineWriter{onLine: log.read},
+		&lineWriter{onLine: r.notePanic},
+	)
+	cmd.Dir = r.options.Dir
+	cmd.Stdout, cmd.Stderr = output, output
+	r.log = log
+
 	cmd.Env = slices.Concat(cmd.Environ(), env, []string{"KUBECONFIG=" + kubeconfig})
 	if dir := r.options.Coverage.Dir; dir != "" {
 		cmd.Env = append(cmd.Env, "GOCOVERDIR="+dir)
 	}
+
 	r.operator, err = launch("the operator", cmd, func(err error) {
-		if log.incomplete.Err() == nil { // or else it is started again
+		// An exit is not a failure if the scheme lacked a type, because runOperator then rebuilds
+		// and restarts the operator.
+		if log.incomplete.Err() == nil {
 			r.fail(err)
 		}
 	})
@@ -57,37 +75,52 @@ func (r *Rehearsal) startOperator(ctx context.Context) error {
 // leaderElect matches the flag that turns leader election on, and none of those that tune it.
 var leaderElect = regexp.MustCompile(`^--?leader-elect(=|$)`)
 
-// commandLine returns the arguments and variables of the container.
+// commandLine returns the arguments and environment variables of the operator's container, adapted
+// for a local process.
 func (r *Rehearsal) commandLine() (args, env []string) {
 	m := r.manifests
-	references := []string{"$$", "$"}
+
+	// Expand references as the kubelet does: $(NAME) stands for an earlier variable, and $$ for $.
+	replacements := []string{"$$", "$"}
 	for _, v := range m.container.Env {
-		value := strings.NewReplacer(references...).Replace(v.Value)
+		value := strings.NewReplacer(replacements...).Replace(v.Value)
 		if v.ValueFrom != nil {
-			if value = m.valueOf(v.ValueFrom); value == "" {
+			value = m.valueOf(v.ValueFrom)
+			if value == "" {
 				_, _ = fmt.Fprintf(r.options.Log, "The operator gets %s from your environment, not from its valueFrom.\n", v.Name)
 				value = os.Getenv(v.Name)
 			}
 		}
-		env, references = append(env, v.Name+"="+value), append(references, "$("+v.Name+")", value)
+		env = append(env, v.Name+"="+value)
+		replacements = append(replacements, "$("+v.Name+")", value)
 	}
+
 	for _, arg := range m.container.Args {
 		switch {
-		case strings.HasPrefix(arg, "--shutdown-delay="): // no Service has to notice the stop
+		case strings.HasPrefix(arg, "--shutdown-delay="):
+			// Omit the delay, which only gives a Service time to stop routing to the pod.
 		case r.options.WithoutLeaderElection && leaderElect.MatchString(arg):
+			// Omit the flag.
 		default:
-			args = append(args, strings.NewReplacer(references...).Replace(arg))
+			args = append(args, strings.NewReplacer(replacements...).Replace(arg))
 		}
 	}
 	return args, env
 }
 
+// writeKubeconfig requests a token for the operator's ServiceAccount, and writes a kubeconfig with
+// that token to file.
 func (r *Rehearsal) writeKubeconfig(ctx context.Context, file string) error {
-	account := &corev1.ServiceAccount{ObjectMeta: metav1.ObjectMeta{Namespace: r.manifests.namespace, Name: r.manifests.account}}
-	token := &authenticationv1.TokenRequest{Spec: authenticationv1.TokenRequestSpec{ExpirationSeconds: new(tokenSeconds)}}
+	account := &corev1.ServiceAccount{
+		ObjectMeta: metav1.ObjectMeta{Namespace: r.manifests.namespace, Name: r.manifests.account},
+	}
+	token := &authenticationv1.TokenRequest{
+		Spec: authenticationv1.TokenRequestSpec{ExpirationSeconds: new(tokenSeconds)},
+	}
 	if err := r.admin.SubResource("token").Create(ctx, account, token); err != nil {
 		return err
 	}
+
 	const name = "operator"
 	return clientcmd.WriteToFile(clientcmdapi.Config{
 		Clusters:       map[string]*clientcmdapi.Cluster{name: {Server: r.Config.Host, CertificateAuthorityData: r.Config.CAData}},
@@ -97,38 +130,47 @@ func (r *Rehearsal) writeKubeconfig(ctx context.Context, file string) error {
 	}, file)
 }
 
-// withoutWorkers matches the metric of a controller that waits for leadership or for its caches.
+// withoutWorkers matches the metric of a controller that has not started its workers, because it is
+// still waiting for leadership or for its caches. The group is the controller's quoted name.
 var withoutWorkers = regexp.MustCompile(`(?m)^controller_runtime_max_concurrent_reconciles\{controller=(".*")\} 0$`)
 
+// waitForOperator waits until the operator is ready and all of its controllers have started. It
+// then checks the webhooks, and applies the objects that had to wait for them.
 func (r *Rehearsal) waitForOperator(ctx context.Context) error {
 	err := r.Wait(ctx, func(ctx context.Context) error {
 		if _, err := get(ctx, r.ports.probes, "/readyz"); err != nil {
 			return fmt.Errorf("the operator is not ready: %w", err)
 		}
+
 		metrics, err := get(ctx, r.ports.metrics, "/metrics")
-		if waiting := withoutWorkers.FindSubmatch(metrics); waiting != nil {
-			return fmt.Errorf("the controller %s has not started: is each kind that it watches in config/crd/kustomization.yaml or test/prerequisites?", waiting[1])
+		if match := withoutWorkers.FindSubmatch(metrics); match != nil {
+			return fmt.Errorf("the controller %s has not started: is each kind that it watches in config/crd/kustomization.yaml or test/prerequisites?", match[1])
 		}
 		return err
 	})
 	if err != nil {
 		return err
 	}
-	if err := r.checkTrust(ctx); err != nil {
+
+	if err := r.checkCABundles(ctx); err != nil {
 		return err
 	}
 	return r.installPostponed(ctx)
 }
 
-// checkTrust returns an error for a webhook without a CA. An operator serves only after it has written them.
-func (r *Rehearsal) checkTrust(ctx context.Context) error {
+// checkCABundles returns an error if a webhook that calls the operator has no caBundle.
+func (r *Rehearsal) checkCABundles(ctx context.Context) error {
 	for _, object := range r.manifests.objects {
 		if len(serviceHooks(object)) == 0 {
 			continue
 		}
-		if err := r.Wait(ctx, r.servesWebhooks); err != nil { // its readiness may not cover them
+
+		// The operator injects its CA before it serves webhooks, so wait for the webhook server.
+		// The readiness probe may not cover that server.
+		if err := r.Wait(ctx, r.servesWebhooks); err != nil {
 			return err
 		}
+
 		object = object.DeepCopy()
 		if err := r.admin.Get(ctx, client.ObjectKeyFromObject(object), object); err != nil {
 			return err
@@ -142,8 +184,10 @@ func (r *Rehearsal) checkTrust(ctx context.Context) error {
 	return nil
 }
 
+// servesWebhooks returns nil if the operator's webhook server completes a TLS handshake.
 func (r *Rehearsal) servesWebhooks(ctx context.Context) error {
-	dialer := tls.Dialer{Config: &tls.Config{InsecureSkipVerify: true}} // nothing is sent; the API server checks the certificate
+	// No data is sent, and the API server verifies the certificate when it calls a webhook.
+	dialer := tls.Dialer{Config: &tls.Config{InsecureSkipVerify: true}}
 	connection, err := dialer.DialContext(ctx, "tcp", "127.0.0.1:"+r.ports.webhooks)
 	if err != nil {
 		return fmt.Errorf("the manifests have webhooks, but the operator serves none: %w", err)
@@ -151,17 +195,20 @@ func (r *Rehearsal) servesWebhooks(ctx context.Context) error {
 	return connection.Close()
 }
 
+// get fetches path from a loopback port over HTTP. Any status other than 200 is an error.
 func get(ctx context.Context, port, path string) ([]byte, error) {
 	request, err := http.NewRequestWithContext(ctx, http.MethodGet, "http://127.0.0.1:"+port+path, nil)
 	if err != nil {
 		return nil, err
 	}
 	request.Close = true
+
 	response, err := http.DefaultClient.Do(request)
 	if err != nil {
 		return nil, err
 	}
 	defer func() { _ = response.Body.Close() }()
+
 	body, err := io.ReadAll(response.Body)
 	if response.StatusCode != http.StatusOK {
 		return nil, fmt.Errorf("%s answers %s: %s", path, response.Status, body)

@@ -101,7 +101,7 @@ func TestLeaderElectionFlags(t *testing.T) {
 		"renew-deadline=1m":  "LeaseDuration 15s must be greater than RenewDeadline 1m0s",
 		"retry-period=10s":   "RenewDeadline 10s must be greater than RetryPeriod 10s",
 	} {
-		_, err := output(t.Context(), example, r.executable.file, "--kubeconfig="+filepath.Join(r.temp, "kubeconfig"),
+		_, err := output(t.Context(), example, r.executable.file, "--kubeconfig="+filepath.Join(r.tempDir, "kubeconfig"),
 			"--leader-elect", "--leader-elect-namespace=default", "--health-probe-bind-address=0", "--leader-elect-"+arg)
 		if !strings.Contains(fmt.Sprint(err), want) {
 			t.Errorf("%s: got %v, want %s", arg, err, want)

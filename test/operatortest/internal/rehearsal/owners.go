@@ -23,27 +23,31 @@ import (
 	"github.com/wherry-dev/wherry/test/operatortest/internal/missing"
 )
 
-// owners are the objects that the operator has named in owner references with blockOwnerDeletion. For such a reference, the admission
-// plugin OwnerReferencesPermissionEnforcement, which OpenShift runs, demands the permission to update the owner's finalizers.
+// owners tracks the objects that the operator has named in owner references with
+// blockOwnerDeletion. To set such a reference on OpenShift, the operator needs permission to update
+// the owner's finalizers. The admission plugin OwnerReferencesPermissionEnforcement enforces that.
 //
-// The server here runs without that plugin, because it would reject writes that other clusters accept, such as a reference to a kind
-// that is not installed. So the references are read from the audit log, and the permission is checked afterwards.
+// The embedded server runs without that plugin, because it would reject writes that other clusters
+// accept, such as a reference to a kind that is not installed. Instead, the references are
+// collected from the audit log, and CheckOwners checks the permission afterwards.
 type owners struct {
 	mu        sync.Mutex
-	unchecked map[ownerKind]string // the name of one owner
-	refused   []missing.Permission
+	unchecked map[ownerKind]string // the name of one sample owner for each kind still to check
+	refused   []missing.Permission // the permissions that CheckOwners has found to be missing
 }
 
-// ownerKind is the kind of some owners, with the namespace of their children.
+// An ownerKind groups owners that need only one check: they are of the same kind, and their
+// dependents are in the same namespace.
 type ownerKind struct {
 	gvk       schema.GroupVersionKind
 	namespace string
 }
 
-// note takes the owners from a write of the operator.
+// note records the owners in the audit event of a write by the operator.
 func (o *owners) note(e auditEvent) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
+
 	if o.unchecked == nil {
 		o.unchecked = map[ownerKind]string{}
 	}
@@ -52,8 +56,9 @@ func (o *owners) note(e auditEvent) {
 	}
 }
 
-// blockingReferences returns the owner references with blockOwnerDeletion that the sender of a request has set. Those of others need no
-// permission: an operator may label a pod that a ReplicaSet owns. The managed fields tell who has set which.
+// blockingReferences returns the owner references with blockOwnerDeletion that the sender of the
+// request has set, according to the object's managedFields. References set by others need no
+// permission: for example, an operator may label a pod that a ReplicaSet owns.
 func blockingReferences(e auditEvent) []metav1.OwnerReference {
 	type managedFields struct {
 		Manager  string
@@ -66,21 +71,24 @@ func blockingReferences(e auditEvent) []metav1.OwnerReference {
 		}
 	}
 	if json.Unmarshal(e.ResponseObject, &object) != nil {
-		return nil // the response is no object
+		return nil // the response is not a Kubernetes object
 	}
+
 	manager := fieldManager(e)
 	return slices.DeleteFunc(object.Metadata.OwnerReferences, func(ref metav1.OwnerReference) bool {
-		isOwn := slices.ContainsFunc(object.Metadata.ManagedFields, func(entry managedFields) bool {
+		// managedFields identifies an owner reference by the owner's UID.
+		setBySender := slices.ContainsFunc(object.Metadata.ManagedFields, func(entry managedFields) bool {
 			return entry.Manager == manager && bytes.Contains(entry.FieldsV1, []byte(ref.UID))
 		})
-		return !isOwn || ref.BlockOwnerDeletion == nil || !*ref.BlockOwnerDeletion
+		return !setBySender || ref.BlockOwnerDeletion == nil || !*ref.BlockOwnerDeletion
 	})
 }
 
-// fieldManager returns the name under which the API server has recorded the fields of a request.
+// fieldManager returns the field manager that the API server used for the request: the fieldManager
+// query parameter, or else the program name in the user agent.
 func fieldManager(e auditEvent) string {
 	_, rawQuery, _ := strings.Cut(e.RequestURI, "?")
-	query, _ := url.ParseQuery(rawQuery) // it returns all that is valid
+	query, _ := url.ParseQuery(rawQuery) // returns the valid parameters even on error
 	program, _, _ := strings.Cut(e.UserAgent, "/")
 	return cmp.Or(query.Get("fieldManager"), program)
 }
@@ -89,22 +97,26 @@ func fieldManager(e auditEvent) string {
 func (o *owners) takeUnchecked() map[ownerKind]string {
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	taken := maps.Clone(o.unchecked)
+	pending := maps.Clone(o.unchecked)
 	clear(o.unchecked)
-	return taken
+	return pending
 }
 
-// CheckOwners asks the server whether the operator may update the finalizers of the owners that it has named since the last call.
-// Stop calls it too. OwnerWarning has the result.
+// CheckOwners asks the API server whether the operator may update the finalizers of the owners that
+// it has referenced since the last call. OwnerWarning returns the results. Stop also calls
+// CheckOwners.
 func (r *Rehearsal) CheckOwners(ctx context.Context) {
 	ctx, cancel := deadline.WithGrace(ctx, timeout)
 	defer cancel()
+
 	for kind, name := range r.owners.takeUnchecked() {
-		// An error is no failure, because the result is only a warning. Usually the owner's kind is not installed.
+		// Ignore errors, because the result is only a warning. The usual cause is that the owner's
+		// kind is not installed.
 		p, allowed, err := r.mayUpdateFinalizers(ctx, kind, name)
 		if err != nil || allowed {
 			continue
 		}
+
 		r.owners.mu.Lock()
 		if !slices.Contains(r.owners.refused, p) {
 			r.owners.refused = append(r.owners.refused, p)
@@ -113,40 +125,61 @@ func (r *Rehearsal) CheckOwners(ctx context.Context) {
 	}
 }
 
-// mayUpdateFinalizers asks the question of the admission plugin. p is the permission that it is about.
+// mayUpdateFinalizers makes the same authorization check as the admission plugin. It returns the
+// permission that it checked, and whether the operator has it.
 func (r *Rehearsal) mayUpdateFinalizers(ctx context.Context, kind ownerKind, name string) (p missing.Permission, allowed bool, err error) {
 	mapping, err := r.admin.RESTMapper().RESTMapping(kind.gvk.GroupKind(), kind.gvk.Version)
 	if err != nil {
 		return p, false, err
 	}
+
 	request := &authorizationv1.ResourceAttributes{
-		Verb: "update", Group: kind.gvk.Group, Resource: mapping.Resource.Resource, Subresource: "finalizers", Name: name,
+		Verb:        "update",
+		Group:       kind.gvk.Group,
+		Resource:    mapping.Resource.Resource,
+		Subresource: "finalizers",
+		Name:        name,
 	}
 	if mapping.Scope.Name() == meta.RESTScopeNameNamespace {
 		request.Namespace = kind.namespace
 	}
-	p = missing.Permission{Verb: request.Verb, Group: request.Group, Resource: request.Resource + "/finalizers", Namespace: request.Namespace}
+
+	p = missing.Permission{
+		Verb:      request.Verb,
+		Group:     request.Group,
+		Resource:  request.Resource + "/finalizers",
+		Namespace: request.Namespace,
+	}
 	if p.Namespace == r.manifests.namespace {
 		p.Namespace = missing.OwnNamespace
 	}
-	// The review names no version, so the authorizer of this package neither permits it nor notes it as missing.
+
+	// The review names no API version, so this package's authorizer neither allows it nor records
+	// it as missing. RBAC alone decides the answer.
 	review := &authorizationv1.SubjectAccessReview{Spec: authorizationv1.SubjectAccessReviewSpec{
-		ResourceAttributes: request, User: r.authorizer.user,
-		Groups: []string{"system:authenticated", "system:serviceaccounts", "system:serviceaccounts:" + r.manifests.namespace},
+		ResourceAttributes: request,
+		User:               r.authorizer.user,
+		Groups: []string{
+			"system:authenticated",
+			"system:serviceaccounts",
+			"system:serviceaccounts:" + r.manifests.namespace,
+		},
 	}}
 	err = r.admin.Create(ctx, review)
 	return p, review.Status.Allowed, err
 }
 
-// OwnerHeading explains the list of OwnerWarning.
+// OwnerHeading is the line to print above the list from OwnerWarning.
 const OwnerHeading = `Warning: on OpenShift, the operator could not create its children ("cannot set blockOwnerDeletion").`
 
-// OwnerWarning returns what the operator lacks only on clusters such as OpenShift, as far as CheckOwners has found it.
+// OwnerWarning returns the missing permissions that CheckOwners has found so far. The operator
+// needs them only on clusters such as OpenShift.
 func (r *Rehearsal) OwnerWarning() missing.List {
 	r.owners.mu.Lock()
 	defer r.owners.mu.Unlock()
+
 	if len(r.owners.refused) == 0 {
 		return missing.List{}
 	}
-	return missing.Read(r.options.Dir).Permissions(r.owners.refused, r.manifests.install())
+	return missing.Read(r.options.Dir).Permissions(r.owners.refused, r.manifests.summary())
 }

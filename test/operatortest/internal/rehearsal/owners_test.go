@@ -58,7 +58,7 @@ Check the roles and bindings that make render prints:
 			t.Errorf("got the error %v and the warning\n%s\nwant no error and\n%s", err, got, want)
 		}
 	}()
-	own, err := clientcmd.BuildConfigFromFlags("", filepath.Join(r.temp, "kubeconfig"))
+	own, err := clientcmd.BuildConfigFromFlags("", filepath.Join(r.tempDir, "kubeconfig"))
 	must(t, err)
 	operator, other := clientOf(t, own), client.WithFieldOwner(clientOf(t, r.Config), "other")
 

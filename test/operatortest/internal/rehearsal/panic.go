@@ -11,15 +11,18 @@ import (
 	"strings"
 )
 
-// quotedValue matches a key with a quoted value, in the formats of zap and slog.
+// quotedValue matches "key":"value" as zap logs it, and key="value" as slog does. The groups are
+// the key, and the value with its quotes.
 var quotedValue = regexp.MustCompile(`\b(\w+)"?[:=] ?("(?:[^"\\]|\\.)*")`)
 
-// notePanic looks at a line of the operator's log for a panic from which a controller has recovered.
+// notePanic checks a line of the operator's log for a panic that a controller has recovered from.
+// It keeps the first such panic, and fails the run if FailOnPanic is set.
 func (r *Rehearsal) notePanic(line []byte) {
 	err := panicIn(line)
 	if err == nil {
 		return
 	}
+
 	r.firstPanic.CompareAndSwap(nil, &err)
 	if r.options.FailOnPanic {
 		r.fail(err)
@@ -34,15 +37,17 @@ func (r *Rehearsal) panicked() error {
 	return nil
 }
 
-// panicIn returns the panic that a line of the log reports, or nil. The error has the stack as Go prints it, from the place of the panic.
+// panicIn returns an error that describes the panic in a log line, or nil if the line reports none.
+// The error includes the stack trace in Go's usual format, starting at the function that panicked.
 func panicIn(line []byte) error {
 	if !bytes.Contains(line, []byte("Observed a panic in reconciler")) || !bytes.Contains(line, []byte(" [recovered]")) {
 		return nil
 	}
+
 	value, stack := "", ""
-	for _, found := range quotedValue.FindAllSubmatch(line, -1) {
-		text, _ := strconv.Unquote(string(found[2])) // empty after an error
-		switch string(found[1]) {
+	for _, match := range quotedValue.FindAllSubmatch(line, -1) {
+		text, _ := strconv.Unquote(string(match[2])) // empty on error, which is handled below
+		switch string(match[1]) {
 		case "error", "err":
 			value = strings.TrimSuffix(text, " [recovered]")
 		case "stack":
@@ -50,9 +55,12 @@ func panicIn(line []byte) error {
 		}
 	}
 	if value == "" || stack == "" {
+		// The log format is unknown, so show the line as it is.
 		return fmt.Errorf("a reconciler has panicked: %s", line)
 	}
-	// Each call takes two lines. Those down to the last call of panic only handle it.
+
+	// Drop the frames down to and including the last call of panic, because they only handle the
+	// panic. A frame takes two lines.
 	if i := strings.LastIndex(stack, "\npanic("); i >= 0 {
 		lines := strings.SplitN(stack[i+1:], "\n", 3)
 		stack = lines[len(lines)-1]

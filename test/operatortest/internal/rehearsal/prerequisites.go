@@ -19,77 +19,88 @@ import (
 	"github.com/wherry-dev/wherry/internal/manifest"
 )
 
-// A prerequisite is an object that the operator expects in its cluster, and does not ship.
+// A prerequisite is an object that the operator expects to find in its cluster but does not ship,
+// such as another project's CRD.
 type prerequisite struct {
 	object *unstructured.Unstructured
 	file   string
 }
 
-// readPrerequisites returns the objects in test/prerequisites of a project, which need not exist.
-func readPrerequisites(project string) ([]prerequisite, error) {
-	dir := filepath.Join(project, "test", "prerequisites")
+// readPrerequisites returns the objects in the project's test/prerequisites directory, or nil if
+// there is no such directory.
+func readPrerequisites(projectDir string) ([]prerequisite, error) {
+	dir := filepath.Join(projectDir, "test", "prerequisites")
 	if _, err := os.Stat(dir); errors.Is(err, fs.ErrNotExist) {
 		return nil, nil
 	}
+
 	documents, err := manifest.Read(dir)
 	if err != nil {
 		return nil, err
 	}
 
-	var all []prerequisite
-	for _, d := range documents {
-		// Projects keep other data in such files, for example the values from which they render a chart.
-		if filepath.Ext(d.File) != ".yaml" && !hasMetadata(d) {
-			manifest.Warn("Ignoring a document that is no Kubernetes object", "file", d.File)
+	var prerequisites []prerequisite
+	for _, doc := range documents {
+		// A .yaml file must hold Kubernetes objects. But projects keep other data in .yml and .json
+		// files here, such as the values from which they render a chart.
+		if filepath.Ext(doc.File) != ".yaml" && !hasMetadata(doc) {
+			manifest.Warn("Ignoring a document that is no Kubernetes object", "file", doc.File)
 			continue
 		}
-		object, err := objectToApply(d)
+
+		object, err := objectToApply(doc)
 		if err != nil {
 			return nil, err
 		}
-		all = append(all, prerequisite{object, d.File})
+		prerequisites = append(prerequisites, prerequisite{object, doc.File})
 	}
-	return all, nil
+	return prerequisites, nil
 }
 
-// hasMetadata tells an object from a file that only has a kind, such as a kustomization.
-func hasMetadata(d manifest.Document) bool {
+// hasMetadata reports whether doc has a metadata field. That distinguishes a Kubernetes object from
+// a document that merely has a kind, such as a kustomization.
+func hasMetadata(doc manifest.Document) bool {
 	var raw runtime.Unknown
 	var fields map[string]json.RawMessage
-	return d.Into(&raw) == nil && json.Unmarshal(raw.Raw, &fields) == nil && fields["metadata"] != nil
+	return doc.Into(&raw) == nil && json.Unmarshal(raw.Raw, &fields) == nil && fields["metadata"] != nil
 }
 
-// objectToApply returns the object of a document, without what ties it to the cluster from which
-// it was exported.
-func objectToApply(d manifest.Document) (*unstructured.Unstructured, error) {
-	if d.APIVersion == "" || d.Kind == "" {
-		return nil, fmt.Errorf("%s: a document lacks apiVersion or kind", d.File)
+// objectToApply decodes doc, and removes the fields that would tie an exported object to its
+// original cluster.
+func objectToApply(doc manifest.Document) (*unstructured.Unstructured, error) {
+	if doc.APIVersion == "" || doc.Kind == "" {
+		return nil, fmt.Errorf("%s: a document lacks apiVersion or kind", doc.File)
 	}
 
-	var raw runtime.Unknown // an Unstructured would reject the items of a server's list, which have no kind
-	if err := d.Into(&raw); err != nil {
+	// Items in a list from the API server have no kind of their own, and decoding directly into an
+	// Unstructured would reject them. So decode the raw JSON, and take the kind from doc.
+	var raw runtime.Unknown
+	if err := doc.Into(&raw); err != nil {
 		return nil, err
 	}
 	object := &unstructured.Unstructured{}
 	if err := utiljson.Unmarshal(raw.Raw, &object.Object); err != nil {
-		return nil, fmt.Errorf("%s: %w", d.File, err)
+		return nil, fmt.Errorf("%s: %w", doc.File, err)
 	}
-	object.SetAPIVersion(d.APIVersion)
-	object.SetKind(d.Kind)
+	object.SetAPIVersion(doc.APIVersion)
+	object.SetKind(doc.Kind)
 	if object.GetName() == "" {
-		return nil, fmt.Errorf("%s: a %s lacks metadata.name", d.File, d.Kind)
+		return nil, fmt.Errorf("%s: a %s lacks metadata.name", doc.File, doc.Kind)
 	}
 
 	removeIdentity(object)
 	return object, nil
 }
 
-// defaultNamespace puts a prerequisite without a namespace into "default", as kubectl does.
+// defaultNamespace puts a namespaced prerequisite that has no namespace into "default", as kubectl
+// does.
 func (r *Rehearsal) defaultNamespace(object *unstructured.Unstructured) {
-	if r.manifests.files[object] == "" || object.GetNamespace() != "" {
+	if r.manifests.prerequisiteFiles[object] == "" || object.GetNamespace() != "" {
 		return
 	}
-	if namespaced, _ := r.admin.IsObjectNamespaced(object); namespaced { // the apply reports an unknown kind
+
+	// If the kind is unknown, applying the object reports that.
+	if namespaced, _ := r.admin.IsObjectNamespaced(object); namespaced {
 		object.SetNamespace(metav1.NamespaceDefault)
 	}
 }

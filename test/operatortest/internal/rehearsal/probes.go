@@ -9,28 +9,32 @@ import (
 	"slices"
 )
 
-// probeFilter passes on the operator's output without the repetitions of a failed health check. Start asks 20 times a second whether
-// the operator is ready, and the operator logs each time that it is not. A line about other checks or another reason is no repetition.
+// A probeFilter forwards the operator's output, but drops repeated log lines about a failed health
+// check. Start polls the readiness probe 20 times a second, and the operator logs every failure. A
+// line that names other checks or another reason does not count as a repetition.
 type probeFilter struct {
 	out     io.Writer
-	seen    []string // what has followed the message
-	midLine bool     // the last write has ended within a line, whose rest must follow
+	seen    []string // the text after "healthz check failed" in each forwarded line
+	midLine bool     // the previous write ended in the middle of a line
 }
 
 func (f *probeFilter) Write(p []byte) (int, error) {
-	var kept []byte
+	var filtered []byte
 	for line := range bytes.Lines(p) {
 		_, details, isFailure := bytes.Cut(line, []byte("healthz check failed"))
 		isWhole := !f.midLine && bytes.HasSuffix(line, []byte("\n"))
 		f.midLine = !bytes.HasSuffix(line, []byte("\n"))
+
+		// Drop only whole lines. A line that is split across writes is always forwarded.
 		if isFailure && isWhole {
 			if slices.Contains(f.seen, string(details)) {
 				continue
 			}
 			f.seen = append(f.seen, string(details))
 		}
-		kept = append(kept, line...)
+		filtered = append(filtered, line...)
 	}
-	_, err := f.out.Write(kept)
+
+	_, err := f.out.Write(filtered)
 	return len(p), err
 }

@@ -14,65 +14,74 @@ import (
 	"github.com/wherry-dev/wherry/test/internal/deadline"
 )
 
-// process is a program that should run until it is stopped.
+// A process is a child process that is expected to run until stop is called.
 type process struct {
-	name     string
+	name     string // for error messages, such as "the operator"
 	cmd      *exec.Cmd
-	stopping atomic.Bool
-	ended    chan struct{}
-	err      error // set before ended is closed
+	stopping atomic.Bool   // set by stop, so that the exit does not count as a failure
+	done     chan struct{} // closed when the process has exited
+	err      error         // the result of cmd.Wait; set before done is closed
 }
 
-// launch starts cmd, and calls fail if it ends by itself.
+// launch starts cmd. If the process exits before stop is called, launch calls fail from another
+// goroutine.
 func launch(name string, cmd *exec.Cmd, fail func(error)) (*process, error) {
 	ownGroup(cmd)
 	cmd.WaitDelay = 10 * time.Second // its children may keep its output open
 	if err := cmd.Start(); err != nil {
 		return nil, fmt.Errorf("start %s: %w", name, err)
 	}
-	p := &process{name: name, cmd: cmd, ended: make(chan struct{})}
+
+	p := &process{name: name, cmd: cmd, done: make(chan struct{})}
 	go func() {
-		defer close(p.ended)
-		if p.err = cmd.Wait(); !p.stopping.Load() {
+		defer close(p.done)
+		p.err = cmd.Wait()
+		if !p.stopping.Load() {
 			fail(fmt.Errorf("%s ended with %v: see its log", name, cmd.ProcessState))
 		}
 	}()
 	return p, nil
 }
 
-// stop returns when the process has ended and its output is written. p may be nil.
+// stop sends SIGTERM, and waits until the process has exited and all of its output is written. It
+// does nothing if p is nil.
 func (p *process) stop() error {
 	if p == nil {
 		return nil
 	}
+
 	p.stopping.Store(true)
-	kill := func() { _ = p.cmd.Process.Kill() }       // fails if it has ended
-	if p.cmd.Process.Signal(syscall.SIGTERM) != nil { // it has ended, or this is Windows
+	kill := func() { _ = p.cmd.Process.Kill() } // fails if the process has already exited
+	if p.cmd.Process.Signal(syscall.SIGTERM) != nil {
+		// Either the process has already exited, or this is Windows, which cannot send SIGTERM.
 		kill()
-		<-p.ended
+		<-p.done
 		return nil
 	}
+
+	// Kill the process if it does not exit in time. The timer starts now; only Stop is deferred.
 	defer time.AfterFunc(deadline.Grace(timeout), kill).Stop()
-	if <-p.ended; p.err != nil {
+	<-p.done
+	if p.err != nil {
 		return fmt.Errorf("%s did not stop cleanly after SIGTERM: %w", p.name, p.err)
 	}
 	return nil
 }
 
-// lineWriter calls a function for each whole line of a program's output.
+// A lineWriter is an io.Writer that calls onLine for each complete line, without the newline.
 type lineWriter struct {
-	line   func([]byte)
-	unread []byte
+	onLine  func([]byte)
+	pending []byte // the start of a line whose newline has not arrived yet
 }
 
 func (w *lineWriter) Write(p []byte) (int, error) {
-	w.unread = append(w.unread, p...)
+	w.pending = append(w.pending, p...)
 	for {
-		text, rest, complete := bytes.Cut(w.unread, []byte("\n"))
+		text, rest, complete := bytes.Cut(w.pending, []byte("\n"))
 		if !complete {
 			return len(p), nil
 		}
-		w.unread = rest
-		w.line(text)
+		w.pending = rest
+		w.onLine(text)
 	}
 }

@@ -7,4 +7,5 @@ package rehearsal
 
 import "os/exec"
 
+// ownGroup does nothing on systems without Unix process groups.
 func ownGroup(*exec.Cmd) {}

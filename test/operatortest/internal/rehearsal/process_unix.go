@@ -10,5 +10,6 @@ import (
 	"syscall"
 )
 
-// ownGroup keeps Ctrl-C from a program, so that the operator can be stopped before its server.
+// ownGroup makes cmd run in its own process group, so that Ctrl-C in the terminal does not reach
+// it. This process can then stop the operator first and the API server second.
 func ownGroup(cmd *exec.Cmd) { cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true} }

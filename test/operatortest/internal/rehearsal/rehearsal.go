@@ -1,7 +1,12 @@
 // SPDX-FileCopyrightText: The Wherry Authors
 // SPDX-License-Identifier: Apache-2.0
 
-// Package rehearsal runs a project's manifests on the embedded cluster, and its operator as a local process.
+// Package rehearsal installs a project's manifests in the embedded cluster, and runs its operator
+// as a local process.
+//
+// If the operator lacks an RBAC permission or a type in its scheme, the rehearsal records that and
+// supplies what is missing. The operator can then carry on, so that a single run finds everything
+// that it lacks.
 package rehearsal
 
 import (
@@ -25,50 +30,57 @@ import (
 )
 
 const (
-	// timeout is for each step, and generous: the machine may be busy.
+	// timeout limits each step, such as a wait. It is generous, because the machine may be busy.
 	timeout      = 2 * time.Minute
 	pollInterval = 50 * time.Millisecond
 )
 
-// Options say what to run.
+// Options configure Start.
 type Options struct {
-	Dir     string    // of the project
-	DataDir string    // of the cluster; empty keeps the data in memory
-	Args    []string  // further arguments of the operator
-	Log     io.Writer // for the output of operator and server; must be safe for concurrent use
+	Dir     string    // the project's root directory
+	DataDir string    // where the cluster stores its data; if empty, the data is kept in memory
+	Args    []string  // additional arguments for the operator
+	Log     io.Writer // receives the output of both processes; must be safe for concurrent use
 
-	// StartedBy is the command that the user has typed, for the advice in the server's errors.
+	// StartedBy is the command that the user typed, such as "make run". The API server adapts the
+	// advice in its errors to it.
 	StartedBy string
-	// WithoutLeaderElection leaves --leader-elect out of the container's arguments, so that a debugger can pause the operator.
+	// WithoutLeaderElection omits --leader-elect from the container's arguments, so that the
+	// operator can be paused in a debugger.
 	WithoutLeaderElection bool
-	// FailOnPanic makes a panic of a reconciler a failure, although the operator recovers from it.
+	// FailOnPanic treats a panic in a reconciler as a failure, even though the operator recovers.
 	FailOnPanic bool
-	// Coverage has the operator count the statements that it runs, unless it is the zero value.
+	// Coverage enables code coverage in the operator, unless it is the zero value.
 	Coverage Coverage
 }
 
 // Rehearsal is a running cluster with its operator.
 type Rehearsal struct {
-	// Config has all permissions.
+	// Config gives access to the cluster with all permissions.
 	Config *rest.Config
 
 	options          Options
 	manifests        *manifests
-	admin            client.Client
-	temp             string
+	admin            client.Client // uses Config
+	tempDir          string        // holds generated files, such as kubeconfigs; removed by Stop
 	ports            struct{ webhooks, probes, metrics string }
 	server, operator *process
-	healthy          context.Context // ends with the first failure as its cause
-	fail             context.CancelCauseFunc
-	authorizer       *authorizer
-	owners           owners
-	firstPanic       atomic.Pointer[error]
-	executable       executable   // that the operator runs
-	log              *operatorLog // of its latest start
-	restarts         restarts
+
+	// healthy is canceled by the first call of fail, and keeps that error as its cause.
+	healthy context.Context
+	fail    context.CancelCauseFunc
+
+	authorizer *authorizer
+	owners     owners
+	firstPanic atomic.Pointer[error]
+	executable executable   // the latest build of the operator
+	log        *operatorLog // scans the output of the latest operator process
+	restarts   restarts
 }
 
-// Start returns when the operator is ready and its controllers run. ctx is only for the start. Errors are as those of Stop.
+// Start starts the cluster and the operator. It returns when the operator is ready and its
+// controllers are running. ctx limits only the startup. As with Stop, the error is an *Incomplete
+// if the operator lacked a permission or a type.
 func Start(ctx context.Context, o Options) (*Rehearsal, error) {
 	m, err := render(ctx, o.Dir)
 	if err != nil {
@@ -78,38 +90,47 @@ func Start(ctx context.Context, o Options) (*Rehearsal, error) {
 }
 
 func start(ctx context.Context, o Options, m *manifests) (*Rehearsal, error) {
-	temp, err := os.MkdirTemp("", "wherry-operator")
+	tempDir, err := os.MkdirTemp("", "wherry-operator")
 	if err != nil {
 		return nil, err
 	}
-	r := &Rehearsal{options: o, manifests: m, temp: temp, authorizer: newAuthorizer(m.namespace, m.account)}
+
+	r := &Rehearsal{
+		options:    o,
+		manifests:  m,
+		tempDir:    tempDir,
+		authorizer: newAuthorizer(m.namespace, m.account),
+	}
 	r.healthy, r.fail = context.WithCancelCause(context.Background())
+
 	for _, step := range []func(context.Context) error{r.build, r.choosePorts, r.startServer, r.install, r.runOperator} {
 		if err := step(ctx); err != nil {
 			r.fail(err)
-			return nil, r.Stop()
+			return nil, r.Stop() // cleans up, and returns the first failure
 		}
 	}
+
 	r.superviseOperator()
 	return r, nil
 }
 
-// Failed is closed when a process has ended, or the operator cannot go on. What Missing returns does not close it.
+// Failed returns a channel that is closed when a process exits unexpectedly, or the operator cannot
+// continue. The items that Missing reports do not close it.
 func (r *Rehearsal) Failed() <-chan struct{} { return r.healthy.Done() }
 
-// Missing returns what the operator has lacked so far. It was given all of that, so that it would show the rest.
+// Missing returns the permissions and scheme registrations that the operator has lacked so far.
 func (r *Rehearsal) Missing() missing.List {
 	list := missing.Groups(addedGroups(r.options.Dir))
 	if refused := r.authorizer.noted(); len(refused) > 0 {
-		list = list.With(missing.Read(r.options.Dir).Permissions(refused, r.manifests.install()))
+		list = list.With(missing.Read(r.options.Dir).Permissions(refused, r.manifests.summary()))
 	}
 	return list
 }
 
-// Incomplete is the error of a rehearsal in which the operator lacked something.
+// Incomplete is the error of a rehearsal in which the operator lacked permissions or types.
 type Incomplete struct {
 	Missing missing.List
-	Other   error // the first failure of another sort, or nil
+	Other   error // the first failure of any other kind, or nil
 }
 
 func (e *Incomplete) Error() string {
@@ -122,29 +143,38 @@ func (e *Incomplete) Error() string {
 
 func (e *Incomplete) Unwrap() error { return e.Other }
 
-// Stop ends both processes, and returns the first failure. If something is missing, the error is an *Incomplete.
+// Stop stops the operator and the API server, and returns the first failure of the run. If Missing
+// is not empty, the error is an *Incomplete.
 func (r *Rehearsal) Stop() error {
 	err := r.StopOperator()
-	r.CheckOwners(context.Background()) // while the server still answers
-	err = errors.Join(err, r.server.stop(), r.authorizer.stop(), os.RemoveAll(r.temp))
-	err = cmp.Or(context.Cause(r.healthy), err)
+	r.CheckOwners(context.Background()) // needs the API server, so it must come before its stop
+	err = errors.Join(err, r.server.stop(), r.authorizer.stop(), os.RemoveAll(r.tempDir))
+	err = cmp.Or(context.Cause(r.healthy), err) // an earlier failure takes precedence
+
 	if list := r.Missing(); !list.IsEmpty() {
 		return &Incomplete{list, err}
 	}
 	return err
 }
 
-// Wait calls check until it returns nil, the time is over, or something fails.
+// Wait polls check until it returns nil. It returns an error if the rehearsal has failed, ctx is
+// done, or the wait times out. A timeout error includes the last error from check, and the first
+// panic of a reconciler, if any.
 func (r *Rehearsal) Wait(ctx context.Context, check func(context.Context) error) error {
 	limit := deadline.Limit(timeout)
 	expired := time.After(limit)
-	limited, cancel := deadline.WithGrace(ctx, timeout+10*time.Second) // later, so that the last answer is a real one
+
+	// The context for check outlasts the wait, so that a timeout reports a real result of check
+	// rather than "context deadline exceeded".
+	checkCtx, cancel := deadline.WithGrace(ctx, timeout+10*time.Second)
 	defer cancel()
+
 	for {
-		err := check(limited)
+		err := check(checkCtx)
 		if err == nil {
-			return context.Cause(r.healthy)
+			return context.Cause(r.healthy) // nil unless the rehearsal has failed
 		}
+
 		select {
 		case <-time.After(pollInterval):
 		case <-r.Failed():
@@ -157,11 +187,12 @@ func (r *Rehearsal) Wait(ctx context.Context, check func(context.Context) error)
 	}
 }
 
-// Ports are taken in turn from a range that neither envtest nor outgoing connections use, so they stay free until they are needed.
+// The operator's ports are chosen some time before it listens on them. To keep them free until
+// then, they are taken in sequence from a range that neither envtest nor outgoing connections use.
 const firstPort, portCount = 10000, 10000
 
 var (
-	portOffset = rand.IntN(portCount)
+	portOffset = rand.IntN(portCount) // makes collisions between test processes unlikely
 	portsTried atomic.Int32
 )
 
@@ -174,6 +205,7 @@ func (r *Rehearsal) choosePorts(context.Context) (err error) {
 	return nil
 }
 
+// freePort returns the next port in the range on which nothing is listening.
 func freePort() (port string, err error) {
 	for range 100 {
 		port = strconv.Itoa(firstPort + (portOffset+int(portsTried.Add(1)))%portCount)

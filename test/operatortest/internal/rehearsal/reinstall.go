@@ -23,18 +23,25 @@ import (
 	"github.com/wherry-dev/wherry/test/operatortest/internal/shell"
 )
 
-// admissionKinds are the only kinds that a reinstall deletes. They hold no data.
+// admissionKinds are the only kinds that a reinstall deletes. Their objects hold no user data.
 var admissionKinds = []string{
-	"MutatingWebhookConfiguration", "ValidatingWebhookConfiguration", "MutatingAdmissionPolicyBinding", "ValidatingAdmissionPolicyBinding",
+	"MutatingWebhookConfiguration",
+	"ValidatingWebhookConfiguration",
+	"MutatingAdmissionPolicyBinding",
+	"ValidatingAdmissionPolicyBinding",
 }
 
-// reinstall applies the manifests to a cluster that may have those of an earlier run.
+// A reinstall applies the manifests to a cluster with a data directory, which may still contain the
+// objects of an earlier run.
 type reinstall struct {
-	run     *Rehearsal
-	removed []string // the deleted webhooks and bindings, as the server's errors name them
+	run *Rehearsal
+
+	// removed identifies the deleted webhooks and policy bindings in the form that API server
+	// errors use: webhook "NAME" or binding 'NAME'.
+	removed []string
 }
 
-// prepare must be called before apply.
+// prepare deals with the leftovers of earlier runs. It must be called before apply.
 func (i *reinstall) prepare(ctx context.Context) error {
 	if err := i.removeAdmission(ctx); err != nil {
 		return fmt.Errorf("remove the webhooks of the last run: %w", err)
@@ -42,7 +49,8 @@ func (i *reinstall) prepare(ctx context.Context) error {
 	return i.reportOldCRDs(ctx)
 }
 
-// installed returns the objects of a kind that earlier runs have applied.
+// installed returns the objects of a kind that earlier runs have applied, recognized by their field
+// manager. A kind that the server does not serve has no objects.
 func (i *reinstall) installed(ctx context.Context, kind schema.GroupVersionKind) ([]unstructured.Unstructured, error) {
 	var list unstructured.UnstructuredList
 	list.SetGroupVersionKind(kind.GroupVersion().WithKind(kind.Kind + "List"))
@@ -51,12 +59,15 @@ func (i *reinstall) installed(ctx context.Context, kind schema.GroupVersionKind)
 	}
 
 	return slices.DeleteFunc(list.Items, func(object unstructured.Unstructured) bool {
-		return !slices.ContainsFunc(object.GetManagedFields(), func(e metav1.ManagedFieldsEntry) bool { return e.Manager == installManager })
+		return !slices.ContainsFunc(object.GetManagedFields(), func(e metav1.ManagedFieldsEntry) bool {
+			return e.Manager == installManager
+		})
 	}), nil
 }
 
-// removeAdmission turns off the webhooks and policies of earlier runs. Nobody answers the webhooks
-// yet, and the project may have dropped some. The others are applied last, as in the first run.
+// removeAdmission deletes the webhook configurations and policy bindings of earlier runs. The
+// operator is not running yet to answer the webhooks, and the project may have dropped some of
+// these objects. Those that it still has are applied again at the end of the install.
 func (i *reinstall) removeAdmission(ctx context.Context) error {
 	for _, kind := range admissionKinds {
 		objects, err := i.installed(ctx, admissionv1.SchemeGroupVersion.WithKind(kind))
@@ -65,10 +76,12 @@ func (i *reinstall) removeAdmission(ctx context.Context) error {
 		}
 
 		for _, object := range objects {
+			// Record both forms regardless of the kind. A policy binding simply has no webhooks.
 			i.removed = append(i.removed, "binding '"+object.GetName()+"'")
 			for _, hook := range as[admissionv1.ValidatingWebhookConfiguration](&object).Webhooks {
 				i.removed = append(i.removed, "webhook "+strconv.Quote(hook.Name))
 			}
+
 			if err := i.run.admin.Delete(ctx, &object); client.IgnoreNotFound(err) != nil {
 				return err
 			}
@@ -77,7 +90,8 @@ func (i *reinstall) removeAdmission(ctx context.Context) error {
 	return nil
 }
 
-// reportOldCRDs names the CRDs that the manifests no longer have. They stay, with their objects.
+// reportOldCRDs logs the CRDs of earlier runs that are no longer in the manifests. It deletes
+// neither them nor their objects. It returns an error if such a CRD blocks a new one.
 func (i *reinstall) reportOldCRDs(ctx context.Context) error {
 	crds, err := i.installed(ctx, apiextensionsv1.SchemeGroupVersion.WithKind(crdKind))
 	if err != nil {
@@ -85,18 +99,22 @@ func (i *reinstall) reportOldCRDs(ctx context.Context) error {
 	}
 
 	for _, old := range crds {
-		if slices.ContainsFunc(i.run.manifests.objects, func(o *unstructured.Unstructured) bool { return describe(o) == describe(&old) }) {
+		if slices.ContainsFunc(i.run.manifests.objects, func(o *unstructured.Unstructured) bool {
+			return describe(o) == describe(&old)
+		}) {
 			continue
 		}
 
-		// The server accepts a second CRD for a kind, but never serves it.
+		// If the manifests still define this kind, its plural has changed, and with it the CRD's
+		// name. The server would accept that second CRD for the kind, but never serve it.
 		crd := as[apiextensionsv1.CustomResourceDefinition](&old)
-		served := crd.Status.AcceptedNames
-		if plural := i.run.definition(schema.GroupKind{Group: crd.Spec.Group, Kind: served.Kind}).Names.Plural; plural != "" {
-			return i.withAdvice(fmt.Errorf("the plural of %s has changed from %s to %s", served.Kind, served.Plural, plural))
+		oldNames := crd.Status.AcceptedNames
+		if plural := i.run.crdSpec(schema.GroupKind{Group: crd.Spec.Group, Kind: oldNames.Kind}).Names.Plural; plural != "" {
+			return i.withAdvice(fmt.Errorf("the plural of %s has changed from %s to %s", oldNames.Kind, oldNames.Plural, plural))
 		}
 
-		// Without the flag, a new terminal would delete the CRD from the user's real cluster.
+		// The command needs --kubeconfig. Pasted into a new terminal, it would otherwise delete the
+		// CRD from the user's real cluster.
 		kubeconfig := shell.Quote(filepath.Join(i.run.options.DataDir, "kubeconfig"))
 		_, _ = fmt.Fprintf(i.run.options.Log, "The cluster still has a CRD that the manifests no longer have. "+
 			"To delete it with all its objects: kubectl delete crd %s --kubeconfig=%s\n", old.GetName(), kubeconfig)
@@ -104,9 +122,12 @@ func (i *reinstall) reportOldCRDs(ctx context.Context) error {
 	return nil
 }
 
-// apply applies one object, or postpones that until the operator runs.
+// apply applies one object. If that needs the operator's conversion webhook, apply postpones the
+// object until the operator is running.
 func (i *reinstall) apply(ctx context.Context, object *unstructured.Unstructured) error {
-	err := i.run.applyPatiently(ctx, object, i.namesRemoved)
+	err := i.run.applyWithRetry(ctx, object, i.isFromRemovedAdmission)
+
+	// The stored CRD may have a conversion webhook that the manifests have since dropped.
 	if apierrors.IsInvalid(err) && lacksConversion(object) && strings.Contains(err.Error(), "spec.conversion") {
 		if err = i.replaceSpec(ctx, object); err == nil {
 			err = i.run.apply(ctx, object)
@@ -125,19 +146,23 @@ func (i *reinstall) apply(ctx context.Context, object *unstructured.Unstructured
 	return err
 }
 
-// namesRemoved reports whether an error shows that the server has not noticed a deletion yet.
-func (i *reinstall) namesRemoved(err error) bool {
+// isFromRemovedAdmission reports whether err comes from a webhook or policy binding that
+// removeAdmission has deleted. Such errors last only until the server notices the deletion.
+func (i *reinstall) isFromRemovedAdmission(err error) bool {
 	return slices.ContainsFunc(i.removed, func(name string) bool { return strings.Contains(err.Error(), name) })
 }
 
+// needsConversion reports whether err comes from a failed call of a conversion webhook.
 func needsConversion(err error) bool { return strings.Contains(err.Error(), "conversion webhook for") }
 
+// lacksConversion reports whether object is a CRD without spec.conversion.
 func lacksConversion(object *unstructured.Unstructured) bool {
 	return object.GetKind() == crdKind && as[apiextensionsv1.CustomResourceDefinition](object).Spec.Conversion == nil
 }
 
-// replaceSpec removes a CRD's conversion webhook. An apply cannot, because the operator owns its
-// caBundle. The server rejects this too if objects may be stored in a version that the spec lacks.
+// replaceSpec overwrites the spec of the stored CRD in order to remove its conversion webhook.
+// Server-side apply cannot remove the webhook, because the operator owns its caBundle field. The
+// server still rejects the change if objects may be stored in a version that the new spec lacks.
 func (i *reinstall) replaceSpec(ctx context.Context, crd *unstructured.Unstructured) error {
 	stored := crd.DeepCopy()
 	if err := i.run.admin.Get(ctx, client.ObjectKeyFromObject(crd), stored); err != nil {
@@ -149,20 +174,21 @@ func (i *reinstall) replaceSpec(ctx context.Context, crd *unstructured.Unstructu
 	return i.run.admin.Patch(ctx, stored, patch)
 }
 
-// validIfNew reports whether only the stored object is in the way. The server validates a new
-// object before it looks at the name.
+// validIfNew reports whether object is valid in itself, so that it only conflicts with the stored
+// object. A dry-run create shows this, because the server returns AlreadyExists only after the
+// object has passed validation.
 func (i *reinstall) validIfNew(ctx context.Context, object *unstructured.Unstructured) bool {
 	strict := client.WithFieldValidation(i.run.admin, metav1.FieldValidationStrict)
 	return apierrors.IsAlreadyExists(strict.Create(ctx, object.DeepCopy(), client.DryRunAll))
 }
 
-// withAdvice adds how to get an empty cluster.
+// withAdvice adds instructions for starting over with an empty cluster to err.
 func (i *reinstall) withAdvice(err error) error {
-	// A directory that the user has named may hold other files too.
-	how := "name a new directory: make run DATA=DIR"
+	// Suggest deleting only the default directory. One that the user chose may hold other files.
+	advice := "name a new directory: make run DATA=DIR"
 	if dir := i.run.options.DataDir; filepath.Base(dir) == ".wherry" {
-		how = "rename or delete the directory " + dir
+		advice = "rename or delete the directory " + dir
 	}
 	return fmt.Errorf("%w\nThe cluster has the manifests of an earlier run, and cannot take this change. "+
-		"To keep its objects, undo the change.\nTo start with an empty cluster, %s", err, how)
+		"To keep its objects, undo the change.\nTo start with an empty cluster, %s", err, advice)
 }

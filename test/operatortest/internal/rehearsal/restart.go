@@ -12,18 +12,21 @@ import (
 	"github.com/wherry-dev/wherry/test/internal/deadline"
 )
 
-// restarts is the state of the goroutine that starts the operator again after its scheme has lacked a type.
+// restarts holds the state of the supervisor: the goroutine that rebuilds and restarts the operator
+// when its scheme turns out to lack a type.
 type restarts struct {
-	cancel  context.CancelFunc // nil before the operator first runs
+	cancel  context.CancelFunc // stops the supervisor; nil before the operator first runs
 	running sync.WaitGroup
-	away    sync.RWMutex // locked during a restart
+	mu      sync.RWMutex // write-locked during a restart, read-locked by WithOperator
 }
 
-// runOperator starts the operator and waits until it is ready. As long as it lacks a type, it is replaced by one that has it.
+// runOperator starts the operator and waits until it is ready. Each time the operator logs that its
+// scheme lacks a type, runOperator rebuilds it with that type's package and starts it again.
 func (r *Rehearsal) runOperator(ctx context.Context) error {
 	for {
 		if r.operator != nil {
-			_ = r.operator.stop() // it may be about to fail for the type
+			// This process lacks a type and may be exiting because of that, so ignore its status.
+			_ = r.operator.stop()
 			if err := r.noteTypes(ctx); err != nil {
 				return err
 			}
@@ -31,59 +34,70 @@ func (r *Rehearsal) runOperator(ctx context.Context) error {
 				return err
 			}
 		}
+
 		if err := r.startOperator(ctx); err != nil {
 			return err
 		}
-		waiting, cancel := context.WithCancel(ctx)
-		forget := context.AfterFunc(r.log.incomplete, cancel)
-		err := r.waitForOperator(waiting)
-		forget()
+
+		// Stop waiting as soon as the log shows a missing type.
+		waitCtx, cancel := context.WithCancel(ctx)
+		unregister := context.AfterFunc(r.log.incomplete, cancel)
+		err := r.waitForOperator(waitCtx)
+		unregister()
 		cancel()
+
 		if r.log.incomplete.Err() == nil {
 			return err
 		}
 	}
 }
 
-// superviseOperator does the same for types that only a reconcile uses, until StopOperator.
+// superviseOperator starts the supervisor, which runs until StopOperator is called. It handles
+// missing types that show up only after startup, such as those that only a reconciler uses.
 func (r *Rehearsal) superviseOperator() {
 	ctx, cancel := deadline.WithGrace(r.healthy, deadline.Never)
 	r.restarts.cancel = cancel
+
 	r.restarts.running.Go(func() {
 		for ctx.Err() == nil {
 			select {
 			case <-ctx.Done():
 			case <-r.log.incomplete.Done():
-				r.restarts.away.Lock()
+				r.restarts.mu.Lock()
 				_, _ = fmt.Fprintln(r.options.Log, "Restarting the operator with a type that its scheme lacks. Its webhooks are away meanwhile: repeat a write that fails.")
 				if err := r.runOperator(ctx); err != nil && ctx.Err() == nil {
 					r.fail(err)
 				}
-				r.restarts.away.Unlock()
+				r.restarts.mu.Unlock()
 			}
 		}
 	})
 }
 
-// WithOperator calls f while the operator is not being restarted, so that its webhooks answer. f must not call it again.
+// WithOperator calls f while the supervisor is not restarting the operator, so that f can rely on
+// the operator's webhooks. f must not call WithOperator, because that could deadlock.
 func (r *Rehearsal) WithOperator(f func() error) error {
-	r.restarts.away.RLock()
-	defer r.restarts.away.RUnlock()
+	r.restarts.mu.RLock()
+	defer r.restarts.mu.RUnlock()
 	return f()
 }
 
-// RestartOperator stops the operator if it runs, and returns when a new process is ready.
+// RestartOperator stops the operator if it is running, starts a new process, and waits until that
+// is ready.
 func (r *Rehearsal) RestartOperator(ctx context.Context) error {
 	err := r.StopOperator()
 	if err != nil {
 		return err
 	}
+
+	// Rebuild if more API groups have been found missing since the last build.
 	if len(addedGroups(r.options.Dir)) > len(r.executable.added) {
 		err = r.build(ctx)
 		if err != nil {
 			return err
 		}
 	}
+
 	err = r.runOperator(ctx)
 	if err != nil {
 		return err
@@ -92,19 +106,28 @@ func (r *Rehearsal) RestartOperator(ctx context.Context) error {
 	return nil
 }
 
-// StopOperator returns when the operator has exited. The cluster keeps running.
+// StopOperator stops the supervisor and the operator, and waits for both to exit. The cluster keeps
+// running.
 func (r *Rehearsal) StopOperator() error {
 	if r.restarts.cancel != nil {
-		// A restart is finished first: the next process may show more.
-		_ = r.WithOperator(func() error { r.restarts.cancel(); return nil })
+		// Let a restart in progress finish first, because the new process may reveal more that is
+		// missing.
+		_ = r.WithOperator(func() error {
+			r.restarts.cancel()
+			return nil
+		})
 		r.restarts.running.Wait()
 	}
+
 	if r.operator == nil {
 		return nil
 	}
+
 	ctx, cancel := deadline.WithGrace(context.Background(), 2*timeout)
 	defer cancel()
 	err := r.operator.stop()
 	r.operator = nil
+
+	// Record any missing types that the supervisor did not get to.
 	return errors.Join(err, r.noteTypes(ctx))
 }

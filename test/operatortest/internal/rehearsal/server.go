@@ -24,8 +24,10 @@ import (
 	"github.com/wherry-dev/wherry/test/envtest/program"
 )
 
-// auditPolicy has the server report two things about one user that do not pass the authorizer: the objects that the user has written,
-// for their owner references, and the refusals of roles and bindings.
+// auditPolicy is a format string for the API server's audit policy. Its argument is the operator's
+// user name. The audit log shows two things that the authorizer cannot see: the objects that the
+// operator writes, which are needed for their owner references, and the roles and bindings that the
+// server rejects.
 const auditPolicy = `apiVersion: audit.k8s.io/v1
 kind: Policy
 omitStages: [RequestReceived]
@@ -34,65 +36,88 @@ rules:
 - {level: Metadata, users: [%[1]q], resources: [{group: rbac.authorization.k8s.io}]}
 `
 
+// startServer starts the API server, waits until it is ready, and sets r.Config and r.admin.
 func (r *Rehearsal) startServer(ctx context.Context) error {
-	server, err := program.Find(ctx, r.options.Log)
+	binary, err := program.Find(ctx, r.options.Log)
 	if err != nil {
 		return err
 	}
-	m, policy := r.manifests, filepath.Join(r.temp, "audit.yaml")
-	if err := os.WriteFile(policy, fmt.Appendf(nil, auditPolicy, r.authorizer.user), 0o600); err != nil {
+
+	m, policyFile := r.manifests, filepath.Join(r.tempDir, "audit.yaml")
+	if err := os.WriteFile(policyFile, fmt.Appendf(nil, auditPolicy, r.authorizer.user), 0o600); err != nil {
 		return err
 	}
-	authorization, err := r.authorizer.start(ctx, filepath.Join(r.temp, "authorizer.yaml"))
+	authorizerFlags, err := r.authorizer.start(ctx, filepath.Join(r.tempDir, "authorizer.yaml"))
 	if err != nil {
 		return err
 	}
-	storage := "--storage=memory"
+
+	storageFlag := "--storage=memory"
 	if r.options.DataDir != "" {
-		storage = "--data-dir=" + r.options.DataDir
+		storageFlag = "--data-dir=" + r.options.DataDir
 	}
-	cmd := exec.Command(server, storage, "--cluster", "--ready-json", "--exit-on-stdin-eof",
-		"--apiserver-flag=audit-policy-file="+policy, "--apiserver-flag=audit-log-path=-")
-	cmd.Args = append(cmd.Args, authorization...)
+	cmd := exec.Command(binary, storageFlag, "--cluster", "--ready-json", "--exit-on-stdin-eof",
+		"--apiserver-flag=audit-policy-file="+policyFile, "--apiserver-flag=audit-log-path=-")
+	cmd.Args = append(cmd.Args, authorizerFlags...)
 	for _, service := range m.services {
+		// Route calls of the Service to the operator's local webhook port.
 		cmd.Args = append(cmd.Args, "--service="+service+"="+r.ports.webhooks)
 	}
-	output := &serverOutput{fail: r.fail, forbidden: r.authorizer.forbidden, wrote: func(e auditEvent) {
-		r.owners.note(e)
-		r.authorizer.wrote(e)
-	}}
-	cmd.Stdout, cmd.Stderr = &lineWriter{line: output.read}, r.options.Log
+
+	output := &serverOutput{
+		fail:        r.fail,
+		onForbidden: r.authorizer.noteForbidden,
+		onWrite: func(e auditEvent) {
+			r.owners.note(e)
+			r.authorizer.noteWrite(e)
+		},
+	}
+	cmd.Stdout = &lineWriter{onLine: output.read}
+	cmd.Stderr = r.options.Log
+
 	cmd.Env = append(cmd.Environ(), "WHERRY_APISERVER_STARTED_BY="+r.options.StartedBy)
-	cmd.Env = append(cmd.Env, "NO_PROXY=*")    // the webhooks are on this machine
-	if _, err := cmd.StdinPipe(); err != nil { // closed if this process is killed
+	cmd.Env = append(cmd.Env, "NO_PROXY=*") // the webhooks are on this machine
+
+	// Nothing is written to this pipe. It closes if this process is killed, and --exit-on-stdin-eof
+	// then stops the server too.
+	if _, err := cmd.StdinPipe(); err != nil {
 		return err
 	}
+
 	if r.server, err = launch("the API server", cmd, r.fail); err != nil {
 		return err
 	}
 	if err := r.Wait(ctx, output.ready); err != nil {
 		return err
 	}
+
 	if r.Config, err = clientcmd.RESTConfigFromKubeConfig([]byte(*output.kubeconfig.Load())); err != nil {
 		return err
 	}
-	r.Config.QPS = -1
+	r.Config.QPS = -1 // no client-side rate limit
+
 	scheme := runtime.NewScheme()
-	if err := errors.Join(corev1.AddToScheme(scheme), authenticationv1.AddToScheme(scheme), authorizationv1.AddToScheme(scheme)); err != nil {
+	if err := errors.Join(
+		corev1.AddToScheme(scheme),
+		authenticationv1.AddToScheme(scheme),
+		authorizationv1.AddToScheme(scheme),
+	); err != nil {
 		return err
 	}
 	r.admin, err = client.New(r.Config, client.Options{Scheme: scheme})
 	return err
 }
 
-// serverOutput reads the lines that the server prints: the ready line, and audit events.
+// serverOutput parses the API server's standard output. Each line is a JSON object: either an audit
+// event, or the announcement that the server is ready, which contains a kubeconfig.
 type serverOutput struct {
-	fail       func(error)
-	forbidden  func(auditEvent)
-	wrote      func(auditEvent)
-	kubeconfig atomic.Pointer[string]
+	fail        func(error)
+	onForbidden func(auditEvent)
+	onWrite     func(auditEvent)
+	kubeconfig  atomic.Pointer[string] // nil until the server is ready
 }
 
+// read handles one line of output.
 func (o *serverOutput) read(text []byte) {
 	var line struct {
 		Kubeconfig string
@@ -104,9 +129,9 @@ func (o *serverOutput) read(text []byte) {
 	case line.Kubeconfig != "":
 		o.kubeconfig.Store(&line.Kubeconfig)
 	case line.ResponseStatus.Code == http.StatusForbidden:
-		o.forbidden(line.auditEvent)
+		o.onForbidden(line.auditEvent)
 	case len(line.ResponseObject) > 0:
-		o.wrote(line.auditEvent)
+		o.onWrite(line.auditEvent)
 	}
 }
 
@@ -117,7 +142,8 @@ func (o *serverOutput) ready(context.Context) error {
 	return nil
 }
 
-// auditEvent is a part of Event in audit.k8s.io/v1, whose module no project should need.
+// auditEvent has the fields of an audit.k8s.io/v1 Event that this package uses. It is declared here
+// so that projects need not depend on the k8s.io/apiserver module.
 type auditEvent struct {
 	RequestURI     string
 	UserAgent      string

@@ -13,31 +13,44 @@ import (
 	apiextensionsv1 "k8s.io/apiextensions-apiserver/pkg/apis/apiextensions/v1"
 )
 
-// Fill gives a JSON object every field of its schema, and a label. The values that it has stay. The fields in except, such as
-// "spec.old", are removed instead; a path goes through lists and maps without naming an item.
+// Fill sets every field of schema in the JSON object, and makes sure that the object has a label.
+// Existing values are kept, apart from empty strings.
+//
+// The fields whose paths are in except, such as "spec.old", are removed instead. A path omits list
+// indexes and map keys.
 func Fill(object map[string]any, schema *apiextensionsv1.JSONSchemaProps, except []string) {
-	text := apiextensionsv1.JSONSchemaProps{Type: "string"}
-	labels := apiextensionsv1.JSONSchemaProps{Type: "object", AdditionalProperties: &apiextensionsv1.JSONSchemaPropsOrBool{Schema: &text}}
+	// The schema of a CRD does not describe the labels, so add them to a copy of it.
+	stringSchema := apiextensionsv1.JSONSchemaProps{Type: "string"}
+	labelsSchema := apiextensionsv1.JSONSchemaProps{
+		Type:                 "object",
+		AdditionalProperties: &apiextensionsv1.JSONSchemaPropsOrBool{Schema: &stringSchema},
+	}
 	schema = schema.DeepCopy()
 	if schema.Properties == nil {
 		schema.Properties = map[string]apiextensionsv1.JSONSchemaProps{}
 	}
-	schema.Properties["metadata"] = apiextensionsv1.JSONSchemaProps{Type: "object", Properties: map[string]apiextensionsv1.JSONSchemaProps{"labels": labels}}
+	schema.Properties["metadata"] = apiextensionsv1.JSONSchemaProps{
+		Type:       "object",
+		Properties: map[string]apiextensionsv1.JSONSchemaProps{"labels": labelsSchema},
+	}
+
 	(&filler{except: except}).object(object, schema, "")
 }
 
-// filler makes values that differ from their neighbours', so that a field does not pass for another.
+// A filler generates the values for Fill. Consecutive numbers and strings differ, so that a
+// conversion that mixes up two fields is noticed.
 type filler struct {
 	except []string
-	count  int64
+	count  int64 // cycles from 1 to 59, so that it is also valid as the seconds of a time
 }
 
-func (f *filler) value(have any, schema *apiextensionsv1.JSONSchemaProps, path string) any {
-	switch fields, _ := have.(map[string]any); {
+// value returns existing with everything filled in that schema describes. existing may be nil.
+func (f *filler) value(existing any, schema *apiextensionsv1.JSONSchemaProps, path string) any {
+	switch fields, _ := existing.(map[string]any); {
 	case schema.Type == "array" && schema.Items != nil && schema.Items.Schema != nil:
-		items, _ := have.([]any)
+		items, _ := existing.([]any)
 		if len(items) == 0 {
-			items = []any{nil}
+			items = []any{nil} // one item, which the loop fills in
 		}
 		for i := range items {
 			items[i] = f.value(items[i], schema.Items.Schema, path)
@@ -48,46 +61,56 @@ func (f *filler) value(have any, schema *apiextensionsv1.JSONSchemaProps, path s
 			fields = map[string]any{}
 		}
 		return f.object(fields, schema, path)
-	case have != nil && have != "":
-		return have
+	case existing != nil && existing != "":
+		return existing
 	}
 	return f.scalar(schema)
 }
 
+// object fills in a struct or a map in place, and returns it.
 func (f *filler) object(fields map[string]any, schema *apiextensionsv1.JSONSchemaProps, path string) map[string]any {
 	for _, name := range slices.Sorted(maps.Keys(schema.Properties)) {
-		below := strings.TrimPrefix(path+"."+name, ".")
-		if slices.Contains(f.except, below) {
+		fieldPath := strings.TrimPrefix(path+"."+name, ".")
+		if slices.Contains(f.except, fieldPath) {
 			delete(fields, name)
 			continue
 		}
-		fields[name] = f.value(fields[name], new(schema.Properties[name]), below)
+		fields[name] = f.value(fields[name], new(schema.Properties[name]), fieldPath)
 	}
-	if entry := schema.AdditionalProperties; entry != nil && entry.Schema != nil {
+
+	// additionalProperties describes the values of a map. Give an empty map one entry.
+	if values := schema.AdditionalProperties; values != nil && values.Schema != nil {
 		if len(fields) == 0 {
 			fields["key"] = nil
 		}
 		for _, key := range slices.Sorted(maps.Keys(fields)) {
-			fields[key] = f.value(fields[key], entry.Schema, path)
+			fields[key] = f.value(fields[key], values.Schema, path)
 		}
 	}
 	return fields
 }
 
+// scalar generates a value of the type and format that schema asks for.
 func (f *filler) scalar(schema *apiextensionsv1.JSONSchemaProps) (value any) {
 	f.count = f.count%59 + 1
+
 	switch {
 	case len(schema.Enum) > 0:
-		_ = json.Unmarshal(schema.Enum[len(schema.Enum)-1].Raw, &value) // it was read from JSON
+		// This cannot fail, because Raw was read from JSON.
+		_ = json.Unmarshal(schema.Enum[len(schema.Enum)-1].Raw, &value)
 		return value
 	case schema.Type == "boolean":
 		return true
 	case schema.Type == "integer" || schema.Type == "number" || schema.XIntOrString:
 		return f.count
 	case schema.Format == "date-time":
-		return fmt.Sprintf("2026-01-01T00:00:%02d.000000Z", f.count) // a MicroTime needs the fraction, and a Time accepts it
+		// A metav1.MicroTime requires the fractional seconds, and a metav1.Time accepts them.
+		return fmt.Sprintf("2026-01-01T00:00:%02d.000000Z", f.count)
 	case schema.Format == "byte":
-		return "Ynl0ZQ=="
+		return "Ynl0ZQ==" // "byte" in base64
 	}
-	return fmt.Sprintf("%ds", f.count) // the schema of a Duration says only that it is a string
+
+	// Make every other string a valid duration, because the schema of a metav1.Duration is that of
+	// a plain string.
+	return fmt.Sprintf("%ds", f.count)
 }

@@ -6,10 +6,13 @@ package shell
 
 import "strings"
 
-// Quote returns a path as one word for sh, bash and zsh.
+// Quote quotes path so that sh, bash and zsh read it as a single, literal word.
 func Quote(path string) string {
+	// Use double quotes, unless path has a character that is still special inside them.
 	if !strings.ContainsAny(path, "\"$`\\!") {
 		return `"` + path + `"`
 	}
+
+	// A single quote cannot be escaped inside single quotes, so close and reopen them around it.
 	return "'" + strings.ReplaceAll(path, "'", `'\''`) + "'"
 }
