@@ -16,8 +16,8 @@ import (
 // without the queue's lock. If it is nil, all keys have the same tenant.
 //
 // With turns alone, a tenant with many keys would wait for all other tenants again and again. So
-// once a key has waited for AgeAfter, every second key that is taken from its priority is the
-// oldest one, whichever tenant it belongs to.
+// while a key has been waiting for at least AgeAfter, every second key that is taken from its
+// priority is the oldest one, whichever tenant it belongs to.
 func FairBy[T comparable](tenant func(key T) string) Opt[T] {
 	return func(o *Opts[T]) { o.tenant = &tenant }
 }

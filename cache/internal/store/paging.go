@@ -38,7 +38,7 @@ type cursors struct {
 	indexed bool // cursorIndex has been added to the Indexer
 
 	// mu guards byQuery and the other fields of each cursor. The Indexer holds its own lock when it
-	// calls objectChanged, so it must never be called with mu held.
+	// calls objectChanged, so never call the Indexer with mu held.
 	mu      sync.Mutex
 	byQuery map[string]*cursor
 }
