@@ -6,6 +6,7 @@ package draft
 import (
 	"bytes"
 	"cmp"
+	"crypto/rand"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -75,9 +76,16 @@ func replaceFile(name string, text []byte) error {
 		name = target
 	}
 
-	temporary := name + ".wherry"
+	// os.CreateTemp would give a new file the mode 0600, whatever the umask allows.
+	temporary := name + "." + rand.Text()[:6]
+	file, err := os.OpenFile(temporary, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o644)
+	if err != nil {
+		return err
+	}
 	defer func() { _ = os.Remove(temporary) }() // already gone after a successful rename
-	err = os.WriteFile(temporary, text, 0o644)
+
+	_, err = file.Write(text)
+	err = cmp.Or(err, file.Close())
 	if err != nil {
 		return err
 	}

@@ -99,16 +99,16 @@ func TestLinksStayLinks(t *testing.T) {
 
 func TestAFileIsPutBackWithoutRoomForACopy(t *testing.T) {
 	d := New(t.TempDir())
-	must(t, os.WriteFile(d.onDisk("file"), []byte("before"), 0o600))
-	d.Write("file", []byte("before, and more"))
-	err := d.Commit(nil, func() error {
-		must(t, os.Mkdir(d.onDisk("file.wherry"), 0o700)) // so no copy can be written
+	name := strings.Repeat("x", 255) // too long for a suffix, so no copy can be written
+	must(t, os.WriteFile(d.onDisk(name), []byte("before"), 0o600))
+	err := d.Commit([]string{name}, func() error {
+		must(t, os.WriteFile(d.onDisk(name), []byte("before, and more"), 0o600))
 		return errors.New("the disk is full")
 	})
 	if want := "nothing was changed: the disk is full"; err == nil || err.Error() != want {
 		t.Errorf("got %v, want %s", err, want)
 	}
-	wantFile(t, d.onDisk("file"), "before")
+	wantFile(t, d.onDisk(name), "before")
 }
 
 func TestWalkSeesTheDraft(t *testing.T) {
@@ -123,4 +123,15 @@ func TestWalkSeesTheDraft(t *testing.T) {
 	if want := []string{"a", "b/c/d"}; err != nil || !slices.Equal(got, want) {
 		t.Errorf("got %v, %v, want %v", got, err, want)
 	}
+}
+
+func TestAFileWithASimilarNameIsKept(t *testing.T) {
+	d := New(t.TempDir())
+	must(t, os.WriteFile(d.onDisk("Makefile.wherry"), []byte("the user's"), 0o600))
+
+	d.Write("Makefile", []byte("drafted"))
+	must(t, d.Flush())
+
+	wantFile(t, d.onDisk("Makefile"), "drafted")
+	wantFile(t, d.onDisk("Makefile.wherry"), "the user's")
 }
