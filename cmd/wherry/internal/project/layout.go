@@ -56,7 +56,7 @@ type Values struct {
 	// GroupFolder is "auth" if the kind is in api/auth/v1, and empty if it is in api/v1.
 	GroupFolder string
 	// namesakeFolder is like GroupFolder, but applies only to the controller and the webhooks. It
-	// is set if another kind has the same name. See namesakes.go.
+	// is set if an earlier kind has the same name. See namesakes.go.
 	namesakeFolder string
 	// Qualifier is a prefix, such as "auth", that keeps generated names distinct from those of a
 	// kind in another group. It is normally empty for the project's first group.
