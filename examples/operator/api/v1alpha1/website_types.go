@@ -33,6 +33,9 @@ type WebsiteSpec struct {
 
 // WebsiteStatus is what the controller observed.
 type WebsiteStatus struct {
+	// Give each field the marker +optional. The status has a default, so a required field makes
+	// the CRD invalid.
+
 	// observedGeneration is the generation of the spec that the rest of the status describes.
 	// +optional
 	ObservedGeneration int64 `json:"observedGeneration,omitempty"`

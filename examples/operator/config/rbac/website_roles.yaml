@@ -17,3 +17,4 @@ metadata:
 rules:
 - {apiGroups: ["web.example.com"], resources: ["websites"], verbs: [get, list, watch, create, update, patch, delete, deletecollection]}
 - {apiGroups: ["web.example.com"], resources: ["websites/status"], verbs: [get]}
+- {apiGroups: ["web.example.com"], resources: ["websites/scale"], verbs: [get, update, patch]}

@@ -55,6 +55,8 @@ func (r *WebsiteReconciler) Reconcile(ctx context.Context, req ctrl.Request) (ct
 }
 
 // sync makes the cluster match the spec. After an error it is called again, with backoff.
+// keep.Status overwrites the conditions Ready, Reconciling and Stalled, so do not set them here.
+// A nil error means Ready=True, even with RequeueAfter. For Ready=False, return keep.Waiting.
 func (r *WebsiteReconciler) sync(ctx context.Context, obj *v1alpha1.Website) (ctrl.Result, error) {
 	var secret corev1.Secret
 	if name := obj.Spec.SecretName; name != "" {
