@@ -25,6 +25,10 @@ func TestPastAndCurrentFailures(t *testing.T) {
 		conditionList("error=True", "ready=False"):                                 has + "error=True",
 		conditionList("error=True", "ready=True"+stale):                            has + "error=True",
 
+		conditionList("ready=True"+later, "error=True"+earlier):                           "Ready",
+		conditionList("ready=True"+earlier, "error=True"+later):                           has + "error=True",
+		"state: initializing, " + conditionList("ready=True"+earlier, "error=True"+later): has + "error=True",
+
 		// KubeRay keeps its state during a failure.
 		"state: ready, " + conditionList("ReplicaFailure=True"): has + "ReplicaFailure=True",
 		"phase: Ready, " + conditionList("ReplicaFailure=True"): has + "ReplicaFailure=True",
