@@ -11,6 +11,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"strings"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -47,12 +48,17 @@ func checkSamples(t *testing.T, dir string) {
 		vault   = "apiVersion: storage.example.com/v1alpha1\nkind: Vault\nmetadata: {name: right}\n"
 		account = "apiVersion: v1\nkind: ServiceAccount\nmetadata: {name: account}\n"
 	)
+	const notSplit = " has no object of the kind Vault. Save it as UTF-8, with a line --- between its objects"
 	cases := []struct{ file, text, want string }{
 		{"second", account + "---\n" + vault, "second: right\n"},
 		{"first", vault + "---\nkind: Vault\nmetadata: {name: later}\n---\n[broken", "first: right\n"},
 		{"comments", "# A sample\n---\n--- # its account\r\n" + account + "---\r\n" + vault, "comments: right\n"},
 		{"kindless", "metadata:\n  name: right\n  annotations:\n    text: |\n      ---\n      kind: Other\n", "kindless: right\n"},
 		{"other", account, "config/samples/cases/other has no object of the kind Vault"},
+		{"list", "kind: List\nitems: [{kind: Vault}]\n", "cases/list" + notSplit},
+		{"joined", `{"kind": "Secret"}` + "\n" + `{"kind": "Vault"}`, "cases/joined" + notSplit},
+		{"utf16", "\xff\xfe" + strings.Join(strings.Split(account+"---\n"+vault, ""), "\x00") + "\x00", "cases/utf16" + notSplit},
+		{"json", `{"kind": "Secret"}` + "\n---\n" + `{"kind": "Vault", "metadata": {"name": "right"}}`, "json: right\n"},
 		{"typo", vault + "spek: {}\n", "config/samples/cases/typo: error unmarshaling"},
 		{"broken", "[broken\n---\n" + vault, "config/samples/cases/broken: error converting"},
 	}

@@ -69,7 +69,8 @@ func sampleDocument(t *testing.T, file string, text []byte, obj client.Object) [
 			return []byte(document)
 		}
 	}
-	t.Fatalf("config/samples/%s has no object of the kind %s", file, kind)
+	t.Fatalf("config/samples/%s has no object of the kind %s. Save it as UTF-8, with a line --- between its objects: "+
+		"a List, joined JSON and UTF-16 are not split into objects", file, kind)
 	return nil
 }
 
