@@ -79,6 +79,19 @@ func keepCPUUnlimited(base, fresh scaffold.Base) {
 	}
 }
 
+// scaleRule matches the rule of an editor role that allows kubectl scale.
+var scaleRule = regexp.MustCompile(`(?m)^- \{apiGroups: .*/scale"\].*\n`)
+
+// keepEditorRules withholds scaleRule from an existing role. A deployer can grant only the
+// permissions that it has, so make deploy could fail with the wider role.
+func keepEditorRules(base, fresh scaffold.Base) {
+	for name, text := range fresh {
+		if isUserRoles(name) && base[name] != nil && !scaleRule.Match(base[name]) {
+			fresh[name] = scaleRule.ReplaceAll(text, nil)
+		}
+	}
+}
+
 // fixUserRoles adds viewer and editor roles for each kind to a project that predates release
 // 64172a7. A plain merge would add them only for the project's first kind.
 func (m *Merge) fixUserRoles() error {

@@ -145,6 +145,7 @@ func (m *Merge) mergeAll(ctx context.Context, scratch string) error {
 	keepScheme(m.base, m.fresh)
 	keepFlagVariables(m.base, m.fresh)
 	keepCPUUnlimited(m.base, m.fresh)
+	keepEditorRules(m.base, m.fresh)
 	m.keepOwnData(m.base, m.fresh)
 	for _, step := range []func() error{m.checkScriptNames, m.fixUserRoles, m.fixCARole, m.addNewFiles} {
 		err := step()
