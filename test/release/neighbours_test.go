@@ -29,7 +29,9 @@ cd backup
 	lines := strings.Split(r.do(t, "go run github.com/wherry-dev/wherry/test/envtest/build"), "\n")
 	server, script := lines[len(lines)-1], filepath.Join(repo, "test/release/testdata/shipping/neighbours.sh")
 
-	for _, name := range strings.Fields("new shared unlabelled joined earlier terminating restricted absent several") {
+	const cases = "new shared unlabelled joined earlier terminating restricted absent several " +
+		"unavailable invalid exported annotated named terminal variable offline"
+	for name := range strings.FieldsSeq(cases) {
 		t.Run(name, func(t *testing.T) {
 			r.do(t, fmt.Sprintf("'%s' --storage=memory --cluster exec -- sh '%s' '%s' %s", server, script, t.TempDir(), name))
 		})

@@ -15,7 +15,12 @@
 // apply creates each missing namespace, with the annotation wherry.dev/created-by=PROJECT. In an
 // existing one, it adds missing labels and annotations, and changes or removes only those that it
 // has set itself. It adds no label of Pod Security to a namespace that it has not created, and the
-// label enforce to no existing namespace. It prints what it has left out.
+// label enforce to no existing namespace. It prints what it has left out. If a Namespace has an
+// unknown field or a value of the wrong type, apply changes nothing.
+//
+// You can add the annotation by hand to a namespace that an earlier release has created. apply
+// then also changes the values that kubectl apply --server-side has set, whoever has run that.
+// The annotation is ignored in FILE.
 //
 // delete runs after the other objects are deleted. It deletes a namespace only if that has the
 // annotation, and holds nothing but what Kubernetes and the operator leave behind: events, the
@@ -40,6 +45,7 @@ const createdBy = "wherry.dev/created-by"
 // An installation is a project in a cluster.
 type installation struct {
 	project   string
+	file      string // the path of the manifests
 	manifests manifests
 	kubectl   kubectl
 }
@@ -67,10 +73,18 @@ func run(args []string) error {
 		return err
 	}
 
+	if args[0] == "apply" {
+		for _, namespace := range all.namespaces() {
+			if err := validate(namespace); err != nil {
+				return fmt.Errorf("nothing was changed: the Namespace %s in %s is invalid: %w", namespace.GetName(), args[1], err)
+			}
+		}
+	}
+
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM, syscall.SIGHUP)
 	defer stop()
 
-	in := installation{project: args[2], manifests: all, kubectl: args[3:]}
+	in := installation{project: args[2], file: args[1], manifests: all, kubectl: newKubectl(args[3:])}
 	handle := in.apply
 	if args[0] == "delete" {
 		handle = in.delete

@@ -199,4 +199,136 @@ several() {
 	gone
 }
 
+# An aggregated API that is down may hold a neighbour's objects.
+unavailable() {
+	overlay
+	run deploy
+	kubectl create -f - <<-END
+		apiVersion: apiregistration.k8s.io/v1
+		kind: APIService
+		metadata: {name: v1.down.acme.io}
+		spec: {group: down.acme.io, version: v1, groupPriorityMinimum: 1, versionPriority: 1, service: {namespace: default, name: missing}}
+	END
+	retry sh -c 'kubectl get --raw=/apis | grep -q down.acme.io'
+	undeploy
+	stays 'its objects cannot be listed'
+	said down.acme.io/v1
+
+	kubectl delete apiservice v1.down.acme.io
+	retry sh -c '! kubectl get --raw=/apis | grep -q down.acme.io'
+	undeploy
+	gone
+}
+
+# An invalid Namespace changes nothing, not even a valid one that comes before it.
+invalid() {
+	overlay
+	run deploy
+	for mistake in 'labels: {monitored: true}=metadata.labels[monitored]' 'annotations: {port: 80}=metadata.annotations[port]' \
+		'labels: [a]=metadata.labels' 'label: {a: b}=metadata.label"'; do
+		cat >$overlay/all.yaml <<-END
+			apiVersion: v1
+			kind: List
+			items:
+			- {apiVersion: v1, kind: Namespace, metadata: {name: valid}}
+			- {apiVersion: v1, kind: Namespace, metadata: {name: invalid, ${mistake%=*}}}
+			- {apiVersion: v1, kind: ConfigMap, metadata: {name: settings, namespace: invalid}}
+		END
+		refused "${mistake#*=}" make -o generate deploy RENDER="cat $overlay/all.yaml"
+		test "$(label $enforce)" = restricted
+		refused NotFound kubectl get namespace valid
+	done
+
+	# kustomize would quote the value of a patch.
+	overlay 'labels: {monitored: unquoted}'
+	kubectl kustomize $overlay | sed s/unquoted/true/ >$overlay/all.yaml
+	refused 'metadata.labels[monitored]' make -o generate deploy RENDER="cat $overlay/all.yaml"
+	undeploy RENDER="cat $overlay/all.yaml"
+	gone
+}
+
+exported() {
+	theirs 'team: theirs'
+	overlay 'annotations: {wherry.dev/created-by: backup}'
+	run deploy
+	undeploy
+	stays 'it lacks the annotation'
+}
+
+# The annotation hands over what an earlier release has applied, but not what a person has set.
+annotated() {
+	overlay 'labels: {team: ours}'
+	run build-installer
+	kubectl apply --server-side --force-conflicts -f dist/install.yaml
+	kubectl label --overwrite namespace "$namespace" team=theirs
+	overlay "labels: {team: ours, $enforce: baseline}"
+	run deploy
+	test "$(label $enforce)" = restricted
+	said "kubectl annotate namespace $namespace wherry.dev/created-by=backup"
+
+	kubectl annotate namespace "$namespace" wherry.dev/created-by=backup
+	run deploy
+	test "$(label $enforce) $(label team)" = 'baseline theirs'
+	silent 'kubectl annotate'
+	undeploy
+	gone
+
+	# A namespace that make deploy has annotated itself keeps what a neighbour applies.
+	run deploy
+	theirs 'team: theirs' --server-side --force-conflicts
+	run deploy
+	test "$(label $enforce) $(label team)" = 'baseline theirs'
+	undeploy
+}
+
+# Writes a copy of the Makefile that gives the namespaces command another kubectl.
+with_kubectl() { sed "s|backup kubectl|backup $1|" Makefile >"$work/Makefile"; }
+
+# The deployer's role has resourceNames, and a notice comes before each output of kubectl.
+named() {
+	kubectl create clusterrole named --verb=get,create,patch --resource=namespaces --resource-name="$namespace"
+	kubectl create clusterrolebinding named --clusterrole=named --user=named
+	retry kubectl --as=named get namespace "$namespace" --ignore-not-found
+	echo 'echo Logged in. >&2; exec kubectl --as=named "$@"' >"$work/kubectl"
+	with_kubectl "sh $work/kubectl"
+
+	overlay 'labels: {tier: one, mesh: "on"}'
+	run deploy -f "$work/Makefile"
+	overlay 'labels: {tier: two}'
+	run deploy -f "$work/Makefile"
+	test "$(label $enforce) $(label tier) $(label mesh)" = 'restricted two none'
+	undeploy
+	gone
+}
+
+# Each kubectl gets the user's standard input, which a credential plugin may need.
+terminal() {
+	echo 'read -r answer && test "$answer" = password && exec kubectl "$@"' >"$work/kubectl"
+	with_kubectl "sh $work/kubectl"
+	overlay
+	yes password | run deploy -f "$work/Makefile"
+	yes password | undeploy -f "$work/Makefile"
+	gone
+}
+
+variable() {
+	echo 'test "$SETTING" = "$HOME/file" && exec kubectl "$@"' >"$work/kubectl"
+	with_kubectl "KUBECONFIG='$KUBECONFIG' SETTING=~/file sh $work/kubectl"
+	overlay
+	run deploy -f "$work/Makefile"
+	undeploy -f "$work/Makefile"
+	gone
+}
+
+# Go has no modules, and cannot download them.
+offline() {
+	overlay
+	run deploy
+	undeploy GOPROXY=off GOMODCACHE="$work/modules"
+	said 'The namespace stays, because Go cannot build'
+	test "$(kubectl get namespace "$namespace" -o 'jsonpath={.status.phase}')" = Active
+	undeploy
+	gone
+}
+
 for namespace in $cases; do "$namespace"; done
