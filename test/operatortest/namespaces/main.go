@@ -14,9 +14,9 @@
 //
 // apply creates each missing namespace, with the annotation wherry.dev/created-by=PROJECT. In an
 // existing one, it adds missing labels and annotations, and changes or removes only those that it
-// has set itself. It adds no label of Pod Security to a namespace that it has not created, and the
-// label enforce to no existing namespace. It prints what it has left out. If a Namespace has an
-// unknown field or a value of the wrong type, apply changes nothing.
+// has set itself. It adds Pod Security labels only to a namespace that it has created, and the
+// label enforce only during that creation. It prints the changes that it has withheld. If a
+// Namespace has an unknown field or a value of the wrong type, apply changes nothing.
 //
 // You can add the annotation by hand to a namespace that an earlier release has created. apply
 // then also changes the values that kubectl apply --server-side has set, whoever has run that.
@@ -58,9 +58,9 @@ func main() {
 }
 
 func run(args []string) error {
-	omits := len(args) == 2 && args[0] == "omit"
-	changes := len(args) > 3 && (args[0] == "apply" || args[0] == "delete")
-	if !omits && !changes {
+	isOmit := len(args) == 2 && args[0] == "omit"
+	isChange := len(args) > 3 && (args[0] == "apply" || args[0] == "delete")
+	if !isOmit && !isChange {
 		return errors.New("want the arguments omit FILE, or apply|delete FILE PROJECT KUBECTL")
 	}
 
@@ -68,11 +68,12 @@ func run(args []string) error {
 	if err != nil {
 		return err
 	}
-	if omits {
+	if isOmit {
 		_, err := os.Stdout.Write(all.withoutNamespaces())
 		return err
 	}
 
+	// Validate all Namespaces before the first change. delete needs only their names.
 	if args[0] == "apply" {
 		for _, namespace := range all.namespaces() {
 			if err := validate(namespace); err != nil {
@@ -89,6 +90,7 @@ func run(args []string) error {
 	if args[0] == "delete" {
 		handle = in.delete
 	}
+
 	for _, namespace := range all.namespaces() {
 		if err := handle(ctx, namespace); err != nil {
 			return fmt.Errorf("%s the namespace %s: %w", args[0], namespace.GetName(), err)

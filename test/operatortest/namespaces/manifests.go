@@ -26,13 +26,15 @@ type manifest struct {
 
 type manifests []manifest
 
+// readManifests returns the objects in a file of YAML documents.
 func readManifests(file string) (all manifests, err error) {
 	content, err := os.ReadFile(file)
 	if err != nil {
 		return nil, err
 	}
 
-	for reader := yaml.NewYAMLReader(bufio.NewReader(bytes.NewReader(content))); ; {
+	reader := yaml.NewYAMLReader(bufio.NewReader(bytes.NewReader(content)))
+	for {
 		text, err := reader.Read()
 		if errors.Is(err, io.EOF) {
 			return all, nil
@@ -48,7 +50,7 @@ func readManifests(file string) (all manifests, err error) {
 
 // add appends the object of a document, or the items of a list.
 func (m *manifests) add(text []byte) error {
-	var o *object
+	var o *object // stays nil for an empty document
 	if err := yaml.Unmarshal(text, &o); err != nil || o == nil {
 		return err
 	}
@@ -75,6 +77,7 @@ func (m manifests) namespaces() (found []*object) {
 	return found
 }
 
+// withoutNamespaces returns all objects but the Namespaces, as YAML documents.
 func (m manifests) withoutNamespaces() (text []byte) {
 	for _, o := range m {
 		if kindOf(o.object) != "Namespace" {
