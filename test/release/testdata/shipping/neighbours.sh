@@ -320,6 +320,34 @@ variable() {
 	gone
 }
 
+# kubectl does not see the project's files.
+remote() {
+	echo 'cd / && exec kubectl "$@"' >"$work/kubectl"
+	with_kubectl "sh $work/kubectl"
+	overlay
+	run deploy -f "$work/Makefile"
+	test "$(label $enforce)" = restricted
+	undeploy -f "$work/Makefile"
+	gone
+}
+
+# The server's URL has a path.
+prefixed() {
+	kubectl proxy --port=0 --api-prefix=/clusters/one/ >"$work/proxy" &
+	proxy=$!
+	trap 'kill $proxy' EXIT
+	retry grep -q 127.0.0.1 "$work/proxy"
+	cp "$KUBECONFIG" "$work/kubeconfig"
+	kubectl --kubeconfig "$work/kubeconfig" config set-cluster proxy --server "http://$(sed 's/.* //' "$work/proxy")/clusters/one"
+	kubectl --kubeconfig "$work/kubeconfig" config set-context --current --cluster proxy
+	with_kubectl "kubectl --kubeconfig $work/kubeconfig"
+
+	overlay
+	run deploy -f "$work/Makefile"
+	undeploy -f "$work/Makefile"
+	gone
+}
+
 # Go has no modules, and cannot download them.
 offline() {
 	overlay
