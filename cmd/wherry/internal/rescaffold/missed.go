@@ -49,6 +49,7 @@ func (m *Merge) reviewLastMerge(record scaffold.Record) (discarded bool) {
 	keepScheme(before, after)
 	keepFlagVariables(before, after)
 	keepCPUUnlimited(before, after)
+	keepEditorRules(before, after)
 	m.keepOwnData(before, after)
 
 	accepted, declined := 0, 0
