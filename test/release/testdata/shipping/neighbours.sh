@@ -322,7 +322,7 @@ variable() {
 
 # kubectl does not see the project's files.
 remote() {
-	echo 'cd / && exec kubectl "$@"' >"$work/kubectl"
+	echo 'echo Logged in. >&2; cd / && exec kubectl "$@"' >"$work/kubectl"
 	with_kubectl "sh $work/kubectl"
 	overlay
 	run deploy -f "$work/Makefile"
