@@ -88,7 +88,7 @@ After the merge, the command checks the result:
 The first two checks fail only for what the current run has broken. If an overlay or a
 binding was already broken before the run, the command only prints a warning. That also
 holds for what a first run with conflicts has broken, so read the warnings of the second.`,
-		Example:           "  wherry upgrade\n  wherry upgrade --scaffold\n  wherry upgrade v0.7.0\n  " + origin.PinCommand,
+		Example:           "  wherry upgrade\n  wherry upgrade --scaffold\n  wherry upgrade v0.7.0",
 		Args:              cobra.MaximumNArgs(1),
 		ValidArgsFunction: cobra.NoFileCompletions,
 		RunE: func(cmd *cobra.Command, args []string) error {
