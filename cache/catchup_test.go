@@ -66,7 +66,7 @@ func TestFailedCatchUpLeavesTheCacheOn(t *testing.T) {
 			r.failLists(failures)
 			wantBelow(r, "the wait", r.catchUp(), time.Second)
 			r.wantCachedReads()
-			r.wantInText(log(), "writes of the last leader", logs)
+			r.wantInText(log(), "previous leader's writes", logs)
 		})
 	}
 }
@@ -105,7 +105,7 @@ func TestCatchUpEndsWithANewList(t *testing.T) {
 		})
 		r.server.Expire("configmaps")
 		wantBelow(r, "the wait", r.catchUp(), 5*time.Second)
-		r.wantInText(log(), "writes of the last leader", false)
+		r.wantInText(log(), "previous leader's writes", false)
 	})
 }
 

@@ -193,7 +193,7 @@ func TestDownloadIsTheLastResort(t *testing.T) {
 			r.want(time.Since(began), ends)
 		}
 		time.Sleep(5 * time.Minute)
-		r.want(strings.Count(lines(), "does not bring the program's own writes"), 1)
+		r.want(strings.Count(lines(), "has not observed recent writes"), 1)
 		r.wantAllConfirmed()
 	})
 }
@@ -229,7 +229,7 @@ func TestLiveReadThatFails(t *testing.T) {
 				r.want(time.Since(began), c.takes)
 				if c.takes == c.lag {
 					r.must(err)
-				} else if err == nil || !strings.Contains(err.Error(), "own write") || apierrors.IsTimeout(err) != c.hangs {
+				} else if err == nil || !strings.Contains(err.Error(), "write by this client") || apierrors.IsTimeout(err) != c.hangs {
 					t.Errorf("got %v", err)
 				}
 			})

@@ -120,7 +120,7 @@ func (s subscription) Await(ctx context.Context, namespace string) error {
 
 	for _, i := range informers {
 		if part := s.handler.partFor(i); part != nil && !i.await(part.HasSyncedChecker().Done(), k.stopped, ctx.Done()) {
-			return errors.Join(fmt.Errorf("the wait for the events of %s has ended", k.gvk), ctx.Err())
+			return errors.Join(fmt.Errorf("stopped waiting for %s events", k.gvk), ctx.Err())
 		}
 	}
 	return nil
@@ -136,10 +136,10 @@ func (f feed) require(namespace string) error {
 
 	switch _, clusterWide := k.members.Load().byNamespace[AllNamespaces]; {
 	case k.forLiveReads && k.shard != nil:
-		return errors.New("the read covers all namespaces, but a shard has only some, unless shards.Options.Whole lists the kind")
+		return errors.New("the read covers all namespaces, but a shard caches only some: add the kind to shards.Options.Whole")
 	case k.forLiveReads && !clusterWide:
 		return errors.New("the read covers all namespaces, but the cache has only some. Cache the kind: " +
-			"remove it from the client's DisableFor, or set the client's option Unstructured if you read it unstructured. " +
+			"remove it from the client's DisableFor, or set CacheOptions.Unstructured if you read it as unstructured. " +
 			"With a ClusterRole, you can instead add cache.AllNamespaces to the kind's ByObject.Namespaces")
 	}
 	return k.requireAll()

@@ -116,7 +116,7 @@ func TestFeedStartsOnlyAwaitedNamespaces(t *testing.T) {
 
 		r.must(r.cache.RemoveInformer(t.Context(), cm("", "")))
 		time.Sleep(maxBackoff)
-		r.wantErrors("takes no handler", errorOf(feed.Subscribe(first.handler())))
+		r.wantErrors("add an event handler", errorOf(feed.Subscribe(first.handler())))
 	})
 }
 

@@ -87,8 +87,8 @@ func (h *handler) waitFor(k *kind, other *informer, obj metav1.Object, isInIniti
 			// Give up, and do not wait for this informer again until it has made progress.
 			other.stuckAt.Store(new(other.source.Version()))
 			k.lateLog.Do(func() {
-				other.log.Info("A kind is cached in two forms or versions, and one is far behind: reconciles may miss changes",
-					"form", k.formName(), "advice", "watch the kind in the form and version in which you read it")
+				other.log.Info("One of two informers for the same kind is far behind, so reconciles may miss changes",
+					"form", k.formName(), "advice", "watch and read the kind with the same Go type and API version")
 			})
 			return
 		}

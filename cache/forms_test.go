@@ -147,7 +147,7 @@ func (f *twoForms) wantEvents(after time.Duration, n int) {
 
 func (f *twoForms) wantWarnings(n int) {
 	f.Helper()
-	expect.Equal(f.T, "warnings", strings.Count(f.log(), "in the form and version in which you read it"), n)
+	expect.Equal(f.T, "warnings", strings.Count(f.log(), "with the same Go type and API version"), n)
 }
 
 // wantNoLostChange creates, updates and deletes an object.

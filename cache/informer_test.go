@@ -235,7 +235,7 @@ func TestWatchesThatEndAtOnce(t *testing.T) {
 		r.server.Cut("configmaps")
 		time.Sleep(5 * time.Second)
 		r.want(lastError(informer) != nil, true)
-		r.want(strings.Contains(lines(), "ends each watch"), true)
+		r.want(strings.Contains(lines(), "closes each watch"), true)
 		for i := range 20 {
 			r.server.Put(configMap("a", fmt.Sprintf("m%02d", i)))
 			time.Sleep(maxBackoff)

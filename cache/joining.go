@@ -38,7 +38,7 @@ func (k *kind) informersWithJoining(ctx context.Context, namespace string, ignor
 	// again afterwards.
 	selected, selectedErr := k.selectedWithOwnWrites(ctx, namespace)
 	if selectedErr != nil {
-		return nil, fmt.Errorf("find the namespaces of NamespaceSelector: %w", selectedErr)
+		return nil, fmt.Errorf("list namespaces matching NamespaceSelector: %w", selectedErr)
 	}
 	informers, err = k.informersToRead(ctx, namespace)
 	if err != nil && !errors.Is(err, errNotSelected) {

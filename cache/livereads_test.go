@@ -141,7 +141,7 @@ func TestListsAskForTheVersionOnceASecondAtMost(t *testing.T) {
 
 		r.server.Refuse("configmaps", servertest.Failure(403, metav1.StatusReasonForbidden, "no"))
 		for range 15 {
-			r.wantErrors("own write", r.client.List(r.timeout(100*time.Millisecond), &corev1.ConfigMapList{}, client.Limit(1)))
+			r.wantErrors("write by this client", r.client.List(r.timeout(100*time.Millisecond), &corev1.ConfigMapList{}, client.Limit(1)))
 		}
 		expect.Equal(t, "lists in 1.5 s", r.server.Count("LIST"), 2)
 	})

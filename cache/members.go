@@ -218,7 +218,7 @@ func (k *kind) memberChanges(ctx context.Context) iter.Seq[struct{}] {
 func (k *kind) informersToRead(ctx context.Context, namespace string) ([]*informer, error) {
 	if k.selected != nil && !k.members.Load().follows(k.selected) {
 		if err := k.selected.waitForSync(ctx, k.stopped); err != nil {
-			return nil, fmt.Errorf("find the namespaces of NamespaceSelector: %w", err)
+			return nil, fmt.Errorf("list namespaces matching NamespaceSelector: %w", err)
 		}
 		if err := k.updateMembers(); err != nil {
 			return nil, err

@@ -51,19 +51,19 @@ var kindMetrics = []kindMetric{
 		func(i *informer, _ []any) float64 { return float64(i.source.Status().Lists) }, false},
 	{describe("reads_total", "Reads of the cache."), prometheus.CounterValue,
 		func(i *informer, _ []any) float64 { return float64(i.counts.reads.Load()) }, false},
-	{describe("live_reads_total", "Requests to the API server because the cache lacked an own write."), prometheus.CounterValue,
+	{describe("live_reads_total", "Requests to the API server because the cache had not yet observed a write by this client."), prometheus.CounterValue,
 		func(i *informer, _ []any) float64 { return float64(i.source.Status().LiveReads) }, false},
 	{describe("skipped_writes_total", "Writes that the cache has answered, because they would change nothing."), prometheus.CounterValue,
 		func(i *informer, _ []any) float64 { return float64(i.counts.skipped.Load()) }, false},
 	{describe("unpacked_objects_total", "Packed objects that were decoded for reads without a copy. If there are many, set Packed to false for the kind."),
 		prometheus.CounterValue, func(i *informer, _ []any) float64 { return float64(i.reader.decoded.total.Load()) }, false},
-	{describe("unconfirmed_writes", "Own writes that the cache may not contain yet."), prometheus.GaugeValue,
+	{describe("unconfirmed_writes", "Writes by this client that the cache may not contain yet."), prometheus.GaugeValue,
 		func(i *informer, _ []any) float64 { return float64(i.consistent.Unconfirmed()) }, false},
 	{describe("fetches_total", "Deprecated: use wherry_cache_live_reads_total, which has the same value."), prometheus.CounterValue,
 		func(i *informer, _ []any) float64 { return float64(i.source.Status().LiveReads) }, false},
 	{describe("overlay_keys", "Deprecated: use wherry_cache_unconfirmed_writes, which has the same value."), prometheus.GaugeValue,
 		func(i *informer, _ []any) float64 { return float64(i.consistent.Unconfirmed()) }, false},
-	{describe("stuck", "1 while the watch is so far behind own writes that reads of them go to the API server."), prometheus.GaugeValue,
+	{describe("stuck", "1 while the watch is so far behind this client's writes that reads of them go to the API server."), prometheus.GaugeValue,
 		func(i *informer, _ []any) float64 {
 			if i.consistent.IsLate() {
 				return 1

@@ -19,7 +19,7 @@ import (
 )
 
 // errNotSelected is the error for a read in a namespace that does not match NamespaceSelector.
-var errNotSelected = fixedError{unknownNamespaceText, "give the namespace the labels of NamespaceSelector, or read with the API reader"}
+var errNotSelected = fixedError{unknownNamespaceText, "label the namespace to match NamespaceSelector, or use the API reader"}
 
 // selectNamespaces creates the informer that watches the Namespaces matching
 // opts.NamespaceSelector. It is separate from the cached kinds, so the user's options for Namespace
@@ -31,7 +31,7 @@ func selectNamespaces(informers informerMaker, opts *Options) (*informer, error)
 	}
 	// Such a selector is sent as an empty string, which the server takes to match everything.
 	if labels.MatchesNothing(selector) {
-		return nil, errors.New("NamespaceSelector can match no namespace: give it a label, or leave it nil")
+		return nil, errors.New("NamespaceSelector cannot match any namespace: select by a label, or leave it nil")
 	}
 
 	gvk := schema.GroupVersionKind{Version: "v1", Kind: "Namespace"}

@@ -118,7 +118,7 @@ func TestBadNamespaceSelector(t *testing.T) {
 		// The first read gets the reflector's error, or asks again if that came before it. The second always asks again.
 		for range 2 {
 			err := r.client.List(t.Context(), &corev1.ConfigMapList{})
-			if !apierrors.IsForbidden(err) || !strings.HasPrefix(err.Error(), "find the namespaces of NamespaceSelector: ") {
+			if !apierrors.IsForbidden(err) || !strings.HasPrefix(err.Error(), "list namespaces matching NamespaceSelector: ") {
 				t.Errorf("got %v, want the refusal and what was refused", err)
 			}
 		}

@@ -56,7 +56,7 @@ func (o *optionalKinds) addEarlyIndexes(kinds map[kindKey]*kind) {
 		if k := kinds[index.kindKey]; k != nil {
 			delete(o.earlyIndexes, index)
 			if err := k.addIndexers(store.FieldIndex(index.field, values)); err != nil {
-				o.log.Error(err, "An index cannot be added to a kind that was installed")
+				o.log.Error(err, "Failed to add an index for a newly installed kind")
 			}
 		}
 	}

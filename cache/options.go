@@ -68,8 +68,8 @@ type Options struct {
 	// namespaces. That is logged and retried. Meanwhile reads in it fail, and lists over all namespaces lack its objects.
 	//
 	// The cache tries such a namespace again at least once a minute. The log has the error
-	// "The cache of a kind cannot be filled or kept up to date", with the name of the namespace.
-	// The metric wherry_cache_forbidden_namespace names it too.
+	// "Failed to sync the cache for a kind", with the name of the namespace. The metric
+	// wherry_cache_forbidden_namespace names it too.
 	SkipForbiddenNamespaces bool
 
 	// DefaultLabelSelector and DefaultFieldSelector restrict which objects are cached. To cache all objects of one kind or

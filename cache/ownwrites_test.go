@@ -48,7 +48,7 @@ func TestSilentWatchIsLoggedOnceAfterHalfAMinute(t *testing.T) {
 
 		for _, want := range []int{0, 1, 1} {
 			time.Sleep(31 * time.Second)
-			expect.Equal(t, "entries in the log", strings.Count(log(), "does not bring the program's own writes"), want)
+			expect.Equal(t, "entries in the log", strings.Count(log(), "has not observed recent writes"), want)
 		}
 	})
 }

@@ -51,7 +51,7 @@ func (r *registration) add() error {
 
 	for _, i := range k.informers() {
 		if err := r.addTo(i); err != nil {
-			return fmt.Errorf("the informer of %s takes no handler: %w", k.gvk, err)
+			return fmt.Errorf("add an event handler to the informer for %s: %w", k.gvk, err)
 		}
 	}
 

@@ -54,9 +54,9 @@ func (r *repeatedReads) adviseOnChild(ctx context.Context, c *client, child Obje
 
 	_, logged := r.loggedKinds.LoadOrStore(kind, true)
 	if !logged {
-		log.FromContext(ctx).Info("Each child of this kind costs requests in every reconcile, because the kind is in DisableFor",
+		log.FromContext(ctx).Info("Each child of this kind causes API requests in every reconcile, because the kind is in DisableFor",
 			"kind", kind.Kind,
-			"remedy", "if there are many, take the kind out of DisableFor, and limit its cache with a selector in ByObject")
+			"remedy", "if there are many, remove the kind from DisableFor, and limit its cache with a selector in ByObject")
 	}
 }
 
@@ -68,7 +68,7 @@ func (r *repeatedReads) advise(ctx context.Context, c *client, obj runtime.Objec
 	}
 
 	r.unstructuredAdvice.Do(func() {
-		log.FromContext(ctx).Info("Unstructured objects cost requests in every reconcile, because the client does not cache them",
+		log.FromContext(ctx).Info("Unstructured objects cause API requests in every reconcile, because the client does not cache them",
 			"remedy", "in the manager's options, set Client: client.Options{Cache: &client.CacheOptions{Unstructured: true}}")
 	})
 }

@@ -32,7 +32,7 @@ func withShutdownDelay(signal context.Context, delay time.Duration, log logr.Log
 			return
 		}
 
-		log.Info("Got the stop signal, will stop after the delay", "shutdownDelay", delay.String())
+		log.Info("Received the stop signal, will shut down after the delay", "shutdownDelay", delay.String())
 		select {
 		case <-time.After(delay):
 		case <-ctx.Done():

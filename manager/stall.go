@@ -43,9 +43,9 @@ func StallCheck(m Manager, limit time.Duration) healthz.Checker {
 	check := func(ctx context.Context) error {
 		switch {
 		case limit <= 0:
-			return fmt.Errorf("the limit of StallCheck is %s: pass more than the longest reconcile takes", limit)
+			return fmt.Errorf("invalid StallCheck limit %s: it must exceed the duration of the longest reconcile", limit)
 		case !found:
-			return fmt.Errorf("StallCheck cannot look into a %T: pass the manager that New returned", m)
+			return fmt.Errorf("StallCheck does not support %T: pass the manager that New returned", m)
 		case staller.Stalled(limit/2) == nil:
 			// Nothing is close to the limit, so there is no need to ask the server.
 		case !serverIsUp(ctx, m):
@@ -60,7 +60,7 @@ func StallCheck(m Manager, limit time.Duration) healthz.Checker {
 		err := check(req.Context())
 		if err != nil {
 			// The probe's response omits the reason, and only the log survives the restart.
-			m.GetLogger().Error(err, "The check for stalls fails")
+			m.GetLogger().Error(err, "Stall check failed")
 		}
 		return err
 	}

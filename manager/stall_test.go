@@ -47,7 +47,7 @@ func TestStallCheckAsksAllRunnables(t *testing.T) {
 			t.Errorf("got %q, want %q", got, want)
 		}
 		contains(t, logged(), "nested")
-		contains(t, text(StallCheck(opaqueManager{}, time.Minute)(&http.Request{})), "cannot look into a manager.opaqueManager")
+		contains(t, text(StallCheck(opaqueManager{}, time.Minute)(&http.Request{})), "does not support manager.opaqueManager")
 	})
 }
 

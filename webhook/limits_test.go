@@ -227,7 +227,7 @@ func TestShutdown(t *testing.T) {
 				synctest.Wait()
 				begun := time.Now()
 				err := stop()
-				if (err != nil) != test.cut || err != nil && !strings.Contains(err.Error(), "closed running requests after 1m0s") {
+				if (err != nil) != test.cut || err != nil && !strings.Contains(err.Error(), "aborted in-flight requests after 1m0s") {
 					t.Errorf("stop: %v", err)
 				}
 				if took := time.Since(begun); took > shutdownTimeout+time.Second {

@@ -159,7 +159,7 @@ func (o *Object) decodeInto(out runtime.Object) error {
 		}
 		m, ok := out.(envelope.Unmarshaler)
 		if !ok {
-			return fmt.Errorf("the server answered in protobuf, which %T does not read", out)
+			return fmt.Errorf("cannot decode a protobuf response into %T", out)
 		}
 		return m.Unmarshal(data)
 	})

@@ -32,7 +32,7 @@ const anyNamedGroup = "*"
 
 // errNoGroups is returned in place of a NoMatch error if the server lists no API groups at all.
 // Such a response does not prove that a kind is missing.
-var errNoGroups = errors.New("the server lists no API groups: check that the kubeconfig has the address of an API server")
+var errNoGroups = errors.New("the server lists no API groups: check that the kubeconfig points to an API server")
 
 var errAbandoned = errors.New("stopped waiting for discovery")
 

@@ -176,7 +176,7 @@ func (s *seriesSender) dispatch(r *series, send func(*series) error) bool {
 	if s.pending >= maxPending {
 		s.dropped++
 		if s.dropped == 1 {
-			s.log.Error(nil, "Too many events wait for the API server, dropping new ones", "waiting", s.pending)
+			s.log.Error(nil, "The event queue is full, dropping new events", "waiting", s.pending)
 		}
 		return false
 	}
@@ -201,7 +201,7 @@ func (s *seriesSender) dispatch(r *series, send func(*series) error) bool {
 		// Report dropped events only once the backlog has halved. Otherwise a sender at its limit
 		// would log for every event.
 		if s.pending < maxPending/2 && s.dropped > 0 {
-			s.log.Info("Dropped events because too many were waiting", "count", s.dropped)
+			s.log.Info("Dropped events because the queue was full", "count", s.dropped)
 			s.dropped = 0
 		}
 	})

@@ -30,7 +30,7 @@ func Is(body []byte) bool { return bytes.HasPrefix(body, []byte(prefix)) }
 // body, which avoids copying a large list.
 func Open(body []byte) (kind runtime.TypeMeta, content []byte, err error) {
 	if !Is(body) {
-		return kind, nil, errors.New("the body does not begin like protobuf of Kubernetes")
+		return kind, nil, errors.New("the body does not start with the Kubernetes protobuf prefix")
 	}
 
 	err = EachField(body[len(prefix):], func(field protowire.Number, value []byte) error {

@@ -33,6 +33,6 @@ func Contains(t testing.TB, what, got, want string) {
 func ErrorIs(t testing.TB, what string, got, want error) {
 	t.Helper()
 	if !errors.Is(got, want) {
-		t.Errorf("%s: got the error %v, want %v", what, got, want)
+		t.Errorf("%s: got error %v, want %v", what, got, want)
 	}
 }

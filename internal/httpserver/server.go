@@ -103,7 +103,7 @@ func (r Run) shutDown(ctx context.Context) error {
 
 	err := r.Server.Shutdown(ctx)
 	if errors.Is(err, context.DeadlineExceeded) && ctx.Err() != nil {
-		return errors.Join(fmt.Errorf("closed running requests after %s: %w", *r.ShutdownTimeout, err), r.Server.Close())
+		return errors.Join(fmt.Errorf("aborted in-flight requests after %s: %w", *r.ShutdownTimeout, err), r.Server.Close())
 	}
 	return err
 }

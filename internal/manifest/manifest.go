@@ -105,7 +105,7 @@ func readFile(file string) ([]Document, error) {
 		case errors.Is(err, io.EOF):
 			// More top-level kinds than documents means that a separator is missing.
 			if strings.Count("\n"+text, "\nkind:") > count {
-				Warn("A document has several kinds, and only one counts; separate objects with ---", "file", file)
+				Warn("A YAML document has several kind fields, and only one is used; separate objects with ---", "file", file)
 			}
 			return all, nil
 		case err != nil:
@@ -148,7 +148,7 @@ func (d Document) Into(obj runtime.Object) error {
 		return err
 	}
 	if bytes.ContainsRune(raw, '\uFFFD') {
-		Warn("An object has characters that could not be read; save the file as UTF-8", "file", d.File, "kind", d.Kind)
+		Warn("An object contains invalid characters; save the file as UTF-8", "file", d.File, "kind", d.Kind)
 	}
 
 	strictDecoder := json.NewDecoder(bytes.NewReader(raw))
@@ -161,7 +161,7 @@ func (d Document) Into(obj runtime.Object) error {
 				return fmt.Errorf("%s: a %s: %w", d.File, d.Kind, err)
 			}
 		}
-		Warn("Ignoring a mistake for which kubectl would refuse an object",
+		Warn("Ignoring a validation error for which kubectl would reject the object",
 			"file", d.File, "kind", d.Kind, "mistake", strictErr.Error())
 	}
 

@@ -13,7 +13,7 @@ import (
 )
 
 // deletedFact is shown on the page of an object that is marked as deleted.
-const deletedFact = "The cache does not have this object. It was deleted, has never existed, or is not selected by the cache's options."
+const deletedFact = "This object is not in the cache. It was deleted, has never existed, or is not selected by the cache's options."
 
 // markDeleted marks the objects that are not in the cache. The recorded events cannot be used for
 // this: a predicate may have dropped the delete event, and a deleted child may have the same name

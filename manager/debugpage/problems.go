@@ -40,7 +40,7 @@ func (o *Overview) problems(now time.Time, q query) section {
 
 	for _, shard := range o.Shards {
 		if shard.Owner == "" {
-			add(3, "", "Nobody reconciles its objects.", fmt.Sprint("shard ", shard.Number), "shards", "no owner")
+			add(3, "", "No replica is reconciling its objects.", fmt.Sprint("shard ", shard.Number), "shards", "no owner")
 		}
 	}
 
@@ -49,7 +49,7 @@ func (o *Overview) problems(now time.Time, q query) section {
 			link, name, controller := escaped(Path+c.Name+"/"+obj.Name), plain(obj.Name), plain(c.Name)
 			switch result := obj.failed(); {
 			case obj.hangs(now):
-				add(2, link, "/debug/pprof/goroutine?debug=2 shows where it waits.", name, controller, obj.state(now))
+				add(2, link, "/debug/pprof/goroutine?debug=2 shows where it is blocked.", name, controller, obj.state(now))
 			case obj.Loop != "":
 				add(1, link, obj.Loop, name, controller, obj.state(now))
 			case result != "" && result != "conflict" && result != "stopped":

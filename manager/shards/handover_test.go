@@ -44,7 +44,7 @@ func TestAdoptShardsAndGoBack(t *testing.T) {
 		a, b := w.start("a", 4, logged.log), w.start("b", 4)
 		w.keepBusy(20)
 		w.has("beside a leader", map[string]int{"old": 1})
-		logged.contain(t, "Waiting until the leader without shards has stopped")
+		logged.contain(t, "Waiting for the unsharded leader to stop")
 		w.end(old)
 		w.keepBusy(3)
 		w.has("after the leader", map[string]int{"a": 2, "b": 2})

@@ -170,7 +170,7 @@ func TestKeyNamesItsKind(t *testing.T) {
 		r.inform(pod)
 		r.owns(there, theirs, thisShard)
 		r.owns(there, ours, thisShard)
-		r.logged("its kind is unknown")
+		r.logged("controller's kind is unknown")
 	})
 	withRouterRig(t, "with namespaces", Options{Whole: objects{node}}, func(r routerRig) {
 		r.add("for", pod)

@@ -122,7 +122,7 @@ func (r *replica) indexes(ctx context.Context) (_ extension.Cache, err error) {
 	case r.settingUp <- struct{}{}:
 		defer func() { <-r.settingUp }()
 	case <-ctx.Done():
-		return nil, fmt.Errorf("wait until Setup of shards.Options has returned: %w", ctx.Err())
+		return nil, fmt.Errorf("wait for shards.Options.Setup to return: %w", ctx.Err())
 	}
 
 	if r.template == nil {

@@ -85,7 +85,7 @@ func (p *part) elsewhere(ctx context.Context, gvk schema.GroupVersionKind, key c
 		var list metav1.PartialObjectMetadataList
 		list.SetGroupVersionKind(gvk.GroupVersion().WithKind(gvk.Kind + "List"))
 		if err := p.GetAPIReader().List(ctx, &list, o); err != nil {
-			return nil, fmt.Errorf("find out whether another shard has the %s: %w", gvk.Kind, err)
+			return nil, fmt.Errorf("check whether the %s is in another shard: %w", gvk.Kind, err)
 		}
 		for _, obj := range list.Items {
 			if !p.has(byUID, obj.ObjectMeta) {

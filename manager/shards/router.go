@@ -116,8 +116,8 @@ func (r *router) checkDuplicates() {
 		return w.Reconciled || !r.part.hasAll(w.gvk.GroupKind())
 	}) {
 		r.report("Every shard reconciles the same requests", errors.New(
-			"the controller watches only kinds that each shard caches whole, and the kind of its requests is unknown: "+
-				"use For and reconcile.Request, or move it from Setup of shards.Options to a manager with another LeaderElectionID"))
+			"the controller watches only kinds that each shard caches in full, and the kind of its requests is unknown: "+
+				"use For and reconcile.Request, or move it from shards.Options.Setup to a manager with a different LeaderElectionID"))
 	}
 }
 
@@ -129,7 +129,8 @@ func (r *router) checkChannel(source *routing.Watch) {
 	last, _ := r.part.replica.channels.Swap(channelKey{r.controller, r.channels}, source)
 	if last, ok := last.(*routing.Watch); ok && last != source && last.Channel == source.Channel {
 		r.report(lostEventsMessage, errors.New(
-			"only one shard gets each event of a channel: call source.Channel once, outside Setup of shards.Options, and send the events in every replica"))
+			"only one shard gets each event of a channel: "+
+				"call source.Channel once, outside shards.Options.Setup, and send the events in every replica"))
 	}
 }
 
@@ -175,11 +176,11 @@ func (r *router) connect(reconciled, related *watch) error {
 
 	// At this point, a listed kind is in Options.ByUID, so the user has asked to divide it.
 	if listed || !r.part.widen(child) {
-		return fmt.Errorf("a %s can be in another shard than the %s that it concerns: list %[1]s in Whole of shards.Options, and not in ByUID",
+		return fmt.Errorf("a %s can be in a different shard than its related %s: list %[1]s in shards.Options.Whole, and not in ByUID",
 			child.Kind, parent.Kind)
 	}
 	replica.status.tell("widen "+child.Kind, 0, func() {
-		replica.log.Info("Each shard caches all objects of a kind, because they concern objects that are not divided by namespace",
+		replica.log.Info("Each shard caches all objects of a kind, because they relate to objects that are not sharded by namespace",
 			"kind", child.Kind, "reconciled", parent.Kind)
 	})
 	return nil
@@ -207,7 +208,7 @@ func (r *router) Owns(ctx context.Context, key client.ObjectKey, sources []strin
 	replica, w := r.part.replica, r.kindOf(key, watches)
 	if w == nil {
 		replica.status.tell("unknown "+r.controller, 0, func() {
-			replica.log.Info("Every shard that gets a request of this controller reconciles it, because its kind is unknown. Name it with For",
+			replica.log.Info("The controller's kind is unknown, so every shard that receives a request reconciles it. Set the kind with For",
 				"controller", r.controller)
 		})
 		return true, nil
@@ -220,7 +221,7 @@ func (r *router) Owns(ctx context.Context, key client.ObjectKey, sources []strin
 			return true, nil
 		}
 		replica.status.tell("whole "+r.controller, 0, func() {
-			replica.log.Info("Only one shard reconciles each object of a kind in Whole of shards.Options. "+
+			replica.log.Info("Only one shard reconciles each object of a kind in shards.Options.Whole. "+
 				"If the controller loads them into memory for every shard, set its NeedLeaderElection to false", "controller", r.controller)
 		})
 	}
@@ -235,7 +236,8 @@ func (r *router) Owns(ctx context.Context, key client.ObjectKey, sources []strin
 	for _, source := range sources {
 		if i := slices.IndexFunc(watches, func(o *watch) bool { return o.Source == source && o != w }); i < 0 && source != w.Source {
 			replica.status.tell("source "+r.controller, 0, func() {
-				replica.log.Info("Requests for other shards are dropped, so this source in Setup of shards.Options must send its events to every shard of every replica",
+				replica.log.Info("Requests for other shards are dropped, "+
+					"so this source in shards.Options.Setup must send its events to every shard of every replica",
 					"controller", r.controller, "source", source)
 			})
 		} else if i >= 0 && r.part.layoutOf(watches[i].gvk.GroupKind()).divided {
@@ -333,7 +335,7 @@ func (w *watch) ownsByUID(ctx context.Context, key client.ObjectKey, fromRelated
 // not receive them.
 func (w *watch) reportLoss() {
 	w.router.report(lostEventsMessage, fmt.Errorf(
-		"only one shard gets the events of a %s, but their handler looks for objects of all: list %[1]s in Whole of shards.Options",
+		"only one shard receives each %s event, but the handler maps it to objects in all shards: list %[1]s in shards.Options.Whole",
 		w.gvk.Kind))
 }
 

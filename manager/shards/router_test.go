@@ -325,7 +325,7 @@ func TestCentralObject(t *testing.T) {
 				w.server.Put(pod("operator", "central"))
 				settle()
 				if whole == nil {
-					logged.contain(t, "list Pod in Whole of shards.Options")
+					logged.contain(t, "list Pod in shards.Options.Whole")
 					return
 				}
 				reconciled.are(t, "reconciled", slices.Repeat([]string{"object"}, 12)...)

@@ -84,5 +84,5 @@ func checkStalls(w *world, count int) {
 	w.server.Cut("configmaps")
 	probe(9, "Kind=ConfigMap has been behind")
 	check = manager.StallCheck(p, 0)
-	probe(1, "the limit of StallCheck is 0s")
+	probe(1, "invalid StallCheck limit 0s")
 }

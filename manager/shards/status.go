@@ -21,7 +21,7 @@ import (
 
 var unowned = prometheus.NewGaugeVec(prometheus.GaugeOpts{
 	Name: "wherry_shards_unowned",
-	Help: "Number of shards that no replica has, by LeaderElectionID",
+	Help: "Number of shards not owned by any replica, by LeaderElectionID",
 }, []string{"name"})
 
 func init() { metrics.Registry.MustRegister(unowned) }
@@ -55,13 +55,13 @@ func (r *replica) report(survey *survey) {
 	s := &r.status
 	if survey.conflict != "" {
 		s.tell("conflict", time.Minute, func() {
-			r.log.Info("Waiting until replicas with another number of shards have stopped",
+			r.log.Info("Waiting for replicas with a different shard count to stop",
 				"shards", r.sharding.Count, "replica", survey.conflict)
 		})
 	}
 	if survey.leader != "" {
 		s.tell("leader", time.Minute, func() {
-			r.log.Info("Waiting until the leader without shards has stopped. If it is meant to run beside the shards, give it another LeaderElectionID",
+			r.log.Info("Waiting for the unsharded leader to stop. To run it alongside the shards, give it a different LeaderElectionID",
 				"lease", r.leader.key.String(), "leader", survey.leader)
 		})
 	}
@@ -74,7 +74,8 @@ func (r *replica) report(survey *survey) {
 	}
 	for kind := range s.listed.Range {
 		s.tell("list "+kind.(string), 0, func() {
-			r.log.Info("A List returns only the objects of its shard. If it needs all, use the API reader, or list the kind in Whole of shards.Options",
+			r.log.Info("A List returns only the objects of its shard. "+
+				"To list all objects, use the API reader, or add the kind to shards.Options.Whole",
 				"kind", kind)
 		})
 	}
@@ -94,7 +95,8 @@ func (r *replica) report(survey *survey) {
 	}
 	if len(free) > 0 && time.Since(s.freeSince) > r.timing.LeaseDuration {
 		s.tell("free", time.Minute, func() {
-			r.log.Error(nil, "Shards have no owner, so their objects are not reconciled. Unless their caches are still being filled, start more replicas or raise MaxPerReplica",
+			r.log.Error(nil, "Shards have no owner, so their objects are not reconciled. "+
+				"Unless their caches are still syncing, start more replicas or raise MaxPerReplica",
 				"shards", free, "replicas", len(survey.replicas), "MaxPerReplica", r.sharding.MaxPerReplica)
 		})
 	}

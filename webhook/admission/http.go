@@ -116,7 +116,7 @@ func (wh *Webhook) write(w http.ResponseWriter, status int, reviewType metav1.Ty
 	}
 
 	logger := wh.logger(nil)
-	logger.V(5).Info("Answering an admission request", "requestID", response.UID, "allowed", response.Allowed,
+	logger.V(5).Info("Responding to an admission request", "requestID", response.UID, "allowed", response.Allowed,
 		"code", response.Result.Code, "reason", response.Result.Reason, "message", response.Result.Message)
 	review.Write(w, logger, status, admissionv1.AdmissionReview{TypeMeta: reviewType, Response: &response.AdmissionResponse})
 }

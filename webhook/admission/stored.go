@@ -35,6 +35,6 @@ func blameStored(err error, req Request, decoder Decoder, scratch runtime.Object
 	if storedErr == nil || !strings.HasSuffix(err.Error(), storedErr.Error()) {
 		return err
 	}
-	return fmt.Errorf("the object that is stored in the cluster does not fit the operator's Go type "+
+	return fmt.Errorf("the stored object cannot be decoded into the operator's Go type "+
 		`(see "Correct a stored object" in Wherry's docs/debugging.md): %w`, storedErr)
 }

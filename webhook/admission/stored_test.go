@@ -48,7 +48,7 @@ func TestErrorBlamesTheStoredObject(t *testing.T) {
 		if got.Allowed || got.Result.Code != http.StatusBadRequest {
 			t.Errorf("%s: got %v, want a denial with status 400", c.name, got.Result)
 		}
-		if blamed := strings.HasPrefix(got.Result.Message, "the object that is stored"); blamed != c.blamed {
+		if blamed := strings.HasPrefix(got.Result.Message, "the stored object"); blamed != c.blamed {
 			t.Errorf("%s: %q blames the stored object: got %v, want %v", c.name, got.Result.Message, blamed, c.blamed)
 		}
 	}

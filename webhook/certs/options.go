@@ -78,7 +78,7 @@ func (o *Options) complete() error {
 func readNamespace(file string) (string, error) {
 	content, err := os.ReadFile(file)
 	if err != nil {
-		return "", fmt.Errorf("set Namespace if the program does not run in a pod: %w", err)
+		return "", fmt.Errorf("set Namespace when running outside a pod: %w", err)
 	}
 	return strings.TrimSpace(string(content)), nil
 }

@@ -24,8 +24,8 @@ const (
 	ownedMark = "wherry.dev/webhook-certificate"
 )
 
-var errForeignSecret = errors.New("it holds a certificate that this program did not create: " +
-	"name another Secret, or delete this one if it is yours and nothing else uses it")
+var errForeignSecret = errors.New("the Secret holds a certificate that this operator did not create: " +
+	"use a different Secret, or delete this one if it is yours and nothing else uses it")
 
 // state is the decoded content of the Secret.
 type state struct {

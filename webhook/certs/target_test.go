@@ -184,7 +184,7 @@ func TestObjectThatGetsNoCAIsReportedOnce(t *testing.T) {
 
 		k.step()
 
-		expect.Equal(r, "reports of a, which calls another host", k.logged("calls none of these hosts"), 1)
+		expect.Equal(r, "reports of a, which calls another host", k.logged("refers to none of these hosts"), 1)
 		expect.Equal(r, "reports of b, which has no webhook", k.logged("Definition b"), 0)
 		expect.Equal(r, "reports of the absent c and d", k.logged("does not exist yet"), 2)
 		expect.Equal(r, "logged writes of the CA", k.logged("Wrote the webhook CA"), 1)

@@ -98,7 +98,7 @@ func (r *Reader) readLive(ctx context.Context, s ownwrites.Selection) (*ownwrite
 
 	version, err := r.list(ctx, s, pending.Newest(r.source.Version()), objects)
 	if err != nil {
-		return nil, fmt.Errorf("the cache of %s lacks an own write, and the API server does not answer instead: %w", r.gvk, err)
+		return nil, fmt.Errorf("the cache of %s has not yet observed a write by this client, and the live read failed: %w", r.gvk, err)
 	}
 	return r.writes.RecordList(objects, version, pending), nil
 }

@@ -61,8 +61,8 @@ func (r *Reader) Run(ctx context.Context) {
 
 		if since := r.lateSince.Load(); since != loggedLateSince && r.IsLate() && time.Since(time.Unix(0, since)) > maxSilence {
 			loggedLateSince = since
-			r.log.Info("The watch of a kind does not bring the program's own writes, so reads of them go to the API server",
-				"advice", "check the load of the API server, and that no proxy before it holds back the events of watches")
+			r.log.Info("The cache has not observed recent writes by this client, falling back to reads from the API server",
+				"advice", "check whether the API server is overloaded or a proxy is buffering watch events")
 		}
 	}
 }

@@ -54,7 +54,7 @@ func decodeObject(body []byte, into runtime.Object) error {
 	}
 	message, ok := into.(envelope.Unmarshaler)
 	if !ok {
-		return fmt.Errorf("the server answered in protobuf, which %T does not read", into)
+		return fmt.Errorf("cannot decode a protobuf response into %T", into)
 	}
 	_, content, err := envelope.Open(body)
 	if err != nil {
@@ -97,7 +97,7 @@ func decodeProtobufList(body []byte, newItem func() runtime.Object) (*internalve
 			item := newItem()
 			message, ok := item.(envelope.Unmarshaler)
 			if !ok {
-				return fmt.Errorf("the server answered in protobuf, which %T does not read", item)
+				return fmt.Errorf("cannot decode a protobuf response into %T", item)
 			}
 			list.Items = append(list.Items, item)
 			return message.Unmarshal(value)

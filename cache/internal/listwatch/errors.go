@@ -18,7 +18,7 @@ var (
 	// ErrAbandoned is returned by a wait for the first list if the informer is stopped before then.
 	ErrAbandoned = errors.New("the informer was stopped")
 	// errWaitedTooLong is the cause of a timeout if MaxWait has passed before the context ended.
-	errWaitedTooLong = errors.New("the informer has not listed the objects in time")
+	errWaitedTooLong = errors.New("timed out waiting for the informer's initial list")
 )
 
 // transformError is the error of a user's transform that failed or returned no object.

@@ -114,7 +114,7 @@ func TestErrorEventEndsTheWatch(t *testing.T) {
 
 					advance(time.Minute)
 					expect.Equal(r.t, "code of Status.Err", codeOf(r.Status().Err), recorded)
-					expect.Equal(r.t, "the failure is logged", r.logged("cannot be filled") > 0, recorded != 0)
+					expect.Equal(r.t, "the failure is logged", r.logged("Failed to sync") > 0, recorded != 0)
 				})
 			})
 		}

@@ -101,20 +101,20 @@ func (h *health) logError(err error) {
 	}
 
 	h.logAgainAt = now.Add(h.logInterval)
-	h.log.Error(err, "The cache of a kind cannot be filled or kept up to date, will keep trying", "advice", advice(err))
+	h.log.Error(err, "Failed to sync the cache for a kind, will retry", "advice", advice(err))
 }
 
 // advice says what to do about a failure of an informer.
 func advice(err error) string {
 	switch {
 	case errors.As(err, new(transformError)):
-		return "correct the transform or the object"
+		return "fix the transform function or the object"
 	case apierrors.IsForbidden(err):
-		return "allow list and watch of the kind in the program's role, or add the kind to client.CacheOptions.DisableFor"
+		return "allow list and watch for the kind in the operator's RBAC role, or add the kind to client.CacheOptions.DisableFor"
 	case apierrors.IsMethodNotSupported(err):
 		return "the server cannot list or watch the kind: add it to client.CacheOptions.DisableFor"
 	case apierrors.IsNotFound(err):
-		return "install the kind, or call RemoveInformer"
+		return "install the CRD, or call RemoveInformer"
 	case apierrors.IsBadRequest(err):
 		return "check the selectors in cache.Options"
 	}

@@ -55,8 +55,8 @@ func TestTimeoutErrorNamesEachReasonOnce(t *testing.T) {
 func TestEachFailureIsLoggedWithItsAdvice(t *testing.T) {
 	setup{}.run(t, func(r *rig) {
 		for advice, err := range map[string]error{
-			"correct the transform": transformError{io.EOF}, "allow list and watch": statusError(403), "cannot list or watch": statusError(405),
-			"install the kind": statusError(404), "check the selectors": statusError(400), "check the API server": errBroken,
+			"fix the transform": transformError{io.EOF}, "allow list and watch": statusError(403), "cannot list or watch": statusError(405),
+			"install the CRD": statusError(404), "check the selectors": statusError(400), "check the API server": errBroken,
 		} {
 			r.reflectorFailed(r.t.Context(), nil, err)
 			expect.Equal(r.t, "log lines with "+advice, r.logged(advice), 1)
@@ -75,7 +75,7 @@ func TestLastingFailureIsLoggedLessAndLessOften(t *testing.T) {
 			var seconds []int
 			for second := range 1200 {
 				r.reflectorFailed(r.t.Context(), nil, statusError(403))
-				if r.logged("cannot be filled") > len(want)*round+len(seconds) {
+				if r.logged("Failed to sync") > len(want)*round+len(seconds) {
 					seconds = append(seconds, second)
 				}
 				time.Sleep(time.Second)
@@ -115,7 +115,7 @@ func TestFailuresThatTheReflectorHidesAreLogged(t *testing.T) {
 				r.answer(c.answer)
 
 				expect.Equal(r.t, "status code of watch", codeOf(errorOf(r.watch(r.t.Context(), resumed))), c.wantCode)
-				expect.Equal(r.t, "log lines with 'cannot be filled'", r.logged("cannot be filled"), c.wantLogged)
+				expect.Equal(r.t, "log lines with 'Failed to sync'", r.logged("Failed to sync"), c.wantLogged)
 			})
 		})
 	}

@@ -53,7 +53,7 @@ func TestSettersWorkUntilTheInformerStarts(t *testing.T) {
 				r.start(page("7", "", object("a", "7")), failure(403))
 				expect.Equal(r.t, "HasStarted", shared.HasStarted(), true)
 				expect.Equal(r.t, "log lines with 'transform of a ConfigMap'", r.logged("transform of a ConfigMap"), 1)
-				expect.Equal(r.t, "log lines with 'cannot be filled'", r.logged("cannot be filled"), 1)
+				expect.Equal(r.t, "log lines with 'Failed to sync'", r.logged("Failed to sync"), 1)
 				r.wantError(shared.SetWatchErrorHandler(func(*toolscache.Reflector, error) {}), "already started")
 			})
 		})

@@ -113,10 +113,10 @@ func (r *requester) callTransform(in any) (any, error) {
 		return nil, err
 	}
 	if apiutil.IsNil(out) {
-		return nil, fmt.Errorf("it returned nil for a %T", in)
+		return nil, fmt.Errorf("the function returned nil for a %T", in)
 	}
 	if m, err = meta.Accessor(out); err != nil {
-		return nil, fmt.Errorf("it returned a %T, which has no metadata", out)
+		return nil, fmt.Errorf("the function returned a %T, which has no metadata", out)
 	}
 
 	// Write only if something differs. A stateful transform may return an object that is already in

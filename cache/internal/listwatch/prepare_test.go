@@ -71,7 +71,7 @@ func TestResultOfAnotherTypeIsStoredAsItIs(t *testing.T) {
 func TestFailedTransformLeavesTheOriginalMetadata(t *testing.T) {
 	for text, transform := range map[string]toolscache.TransformFunc{
 		"broken":               func(in any) (any, error) { return must(relabel(in)), errBroken },
-		"it returned nil":      func(any) (any, error) { return (*corev1.ConfigMap)(nil), nil },
+		"returned nil":         func(any) (any, error) { return (*corev1.ConfigMap)(nil), nil },
 		"it returned a string": func(any) (any, error) { return "", nil },
 	} {
 		t.Run(text, func(t *testing.T) {

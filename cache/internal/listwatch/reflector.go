@@ -49,7 +49,7 @@ func (s *Source) listAll(ctx context.Context, opts metav1.ListOptions) (runtime.
 	list, err := s.listWith(ctx, s.namespace, opts, s.prepareForReflector)
 	if s.isRemoved(err) && opts.Continue == "" {
 		if !s.removed.Swap(true) {
-			s.health.log.Info("An optional kind was removed, will watch it again when it is installed")
+			s.health.log.Info("An optional kind was uninstalled, will resume watching when it is reinstalled")
 		}
 
 		// An empty list clears the store and sends a delete event for each object. Those events

@@ -93,7 +93,7 @@ func TestWhenAMissingKindIsListedAsEmpty(t *testing.T) {
 
 			r.reflectorFailed(r.t.Context(), nil, statusError(c.code))
 			expect.Equal(r.t, "code of Status.Err", codeOf(r.Status().Err), c.code)
-			expect.Equal(r.t, "nothing is logged", r.logged("cannot be filled") == 0, c.removed)
+			expect.Equal(r.t, "nothing is logged", r.logged("Failed to sync") == 0, c.removed)
 		})
 	})
 }

@@ -13,7 +13,7 @@ import (
 
 // errRestored is a ResourceExpired error, to which the reflector responds by listing the latest
 // state.
-var errRestored = apierrors.NewResourceExpired("the API server has gone back to an older state")
+var errRestored = apierrors.NewResourceExpired("the API server's resourceVersion went backwards")
 
 // restoreState takes an informer through a restore of the server's storage from a backup. The
 // reflector cannot detect a restore by itself, because the server accepts a watch from a
@@ -131,9 +131,9 @@ func (s *Source) expectVersion(seenVersion string) func(serverVersion string) {
 			return
 		}
 
-		s.health.log.Error(errRestored, "The API server's storage seems to be restored from a backup, will list the kind again",
+		s.health.log.Error(errRestored, "The API server's storage appears to have been restored from a backup, relisting",
 			"cachedVersion", seenVersion, "serverVersion", serverVersion,
-			"advice", "restore etcd with --bump-revision and --mark-compacted, or restart all programs that watch the cluster")
+			"advice", "restore etcd with --bump-revision and --mark-compacted, or restart all controllers that watch the cluster")
 		s.hooks.Restored()
 	}
 }

@@ -64,7 +64,7 @@ func (u usersSource) list(ctx context.Context, opts metav1.ListOptions) (runtime
 		return untyped, nil // registering the list type in the scheme is optional
 	}
 	if err := copyList(untyped, typed); err != nil {
-		return nil, fmt.Errorf("fill a %T: %w", typed, err)
+		return nil, fmt.Errorf("convert the list to %T: %w", typed, err)
 	}
 	return typed, nil
 }

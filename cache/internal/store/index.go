@@ -116,7 +116,7 @@ type indexPanic struct {
 
 func (s *Store) logIndexFailure(index string, obj any, err error) {
 	panicErr, _ := err.(indexPanic) // the stack is empty for other errors
-	s.log.Error(err, "An index function fails for an object, and so do lists by that index", "kind", s.gvk.String(),
+	s.log.Error(err, "An index function failed for an object, so List calls that use the index will fail", "kind", s.gvk.String(),
 		"index", FieldOf(index), "object", KeyOf(obj), "resourceVersion", VersionOf(obj), "stack", panicErr.stack)
 }
 

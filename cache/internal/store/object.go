@@ -79,7 +79,7 @@ func (s *Store) decode(stored any) (any, error) {
 func (s *Store) DecodedOrNil(stored any) any {
 	obj, err := s.decode(stored)
 	if err != nil {
-		s.log.Error(err, "An object is left out because it cannot be decoded", "kind", s.gvk.String())
+		s.log.Error(err, "Skipping an object that cannot be decoded", "kind", s.gvk.String())
 		return nil
 	}
 	return obj
@@ -108,7 +108,7 @@ func MetadataOf(stored any, gvk schema.GroupVersionKind) (*metav1.PartialObjectM
 	}
 	m, ok := holder.GetObjectMeta().(*metav1.ObjectMeta)
 	if !ok {
-		return nil, fmt.Errorf("%T does not hold a metav1.ObjectMeta", stored)
+		return nil, fmt.Errorf("%T does not embed metav1.ObjectMeta", stored)
 	}
 
 	out := &metav1.PartialObjectMetadata{ObjectMeta: *m}

@@ -15,17 +15,17 @@ type Difference struct {
 
 // Differences contains all of them. A test fails if one no longer exists.
 var Differences = []Difference{
-	{"create/*/with a resourceVersion", "error.", "controller-runtime's fake answers a BadRequest, and tests ask for it; the server's 500 without a reason is an accident"},
-	{"create/metadata form", "", "tests make fixtures of metadata objects; a live client refuses to create one before it sends anything"},
-	{"update/*/no such version", "error.", "a version that is no number is only another wrong version; the server's 500 is its storage failing to parse it"},
-	{"status/of a kind without", "error.", "controller-runtime's fake names the object, and tests compare the text; ours adds why"},
+	{"create/*/with a resourceVersion", "error.", "tests rely on the BadRequest of controller-runtime's fake; the server returns 500"},
+	{"create/metadata form", "", "tests create metadata-only objects as fixtures; a real client rejects them before sending a request"},
+	{"update/*/no such version", "error.", "a non-numeric resourceVersion is a conflict; the server fails to parse it and returns 500"},
+	{"status/of a kind without", "error.", "tests rely on the text of controller-runtime's fake; Wherry's fake adds the reason"},
 	{"scale/of a kind without", "error.", "as for the status"},
-	{"patch/*/JSON, test that fails", "error.causes", "the fake says which operation failed, which the server keeps to itself"},
+	{"patch/*/JSON, test that fails", "error.causes", "the fake reports which operation failed, and the server does not"},
 	{"patch/*/JSON, remove what is not there", "error.causes", "as above"},
 	{"patch/*/JSON, unknown operation", "error.causes", "as above"},
 	{"patch/*/JSON, test that fails", "error.message", "the message ends with that cause, so that a failed test prints it"},
 	{"patch/*/JSON, remove what is not there", "error.message", "as above"},
 	{"patch/*/JSON, unknown operation", "error.message", "as above"},
-	{"apply/*/no owner", "error.message", "a live client of ours adds a hint to the server's message"},
-	{"list/field without index", "error.", "the fake stands for a cached client too, whose answer this is: the index is missing in the test's builder"},
+	{"apply/*/no owner", "error.message", "Wherry's real client adds a hint to the server's message"},
+	{"list/field without index", "error.", "the fake behaves like a cached client, which returns this error for a missing index"},
 }

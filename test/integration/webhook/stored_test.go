@@ -42,7 +42,7 @@ func TestCorrectAStoredObject(t *testing.T) {
 			if state == "deleted" {
 				harness.Must(t, r.Delete(t.Context(), r.widget("shop")))
 			}
-			const correction, blame = `{"spec":{"size":3}}`, "the object that is stored in the cluster does not fit the operator's Go type"
+			const correction, blame = `{"spec":{"size":3}}`, "the stored object cannot be decoded into the operator's Go type"
 			r.awaitDenial("other", correction, `"vwidget-v1.kb.io" denied the request: `+blame)
 			r.awaitDenial("shop", `{"metadata":{"finalizers":null}}`, `"mwidget-v1.kb.io" denied the request: `+blame)
 
