@@ -23,15 +23,15 @@ import (
 
 // serverFlags are passed through to the server binary, which validates their values.
 var serverFlags = []struct{ name, usage string }{
-	{"data-dir", "`folder` with the data (default .wherry)"},
-	{"kubeconfig", "`file` to write the kubeconfig to (default kubeconfig in the data folder)"},
-	{"storage", "`mode`: durable, relaxed (no waiting for the disk) or memory (default durable)"},
-	{"port", "`port` on 127.0.0.1 (default a free one)"},
-	{"without", "`names` of Kubernetes' controllers to leave out, separated by commas"},
+	{"data-dir", "data `directory` (default .wherry)"},
+	{"kubeconfig", "`file` to write the kubeconfig to (default kubeconfig in the data directory)"},
+	{"storage", "`mode`: durable, relaxed (does not wait for the disk) or memory (default durable)"},
+	{"port", "`port` on 127.0.0.1 (default: a free port)"},
+	{"without", "`names` of Kubernetes' controllers to disable, separated by commas"},
 	{"node", "simulate the `node` name[,cpu=8][,memory=32Gi][,pods=110][,label=value]; may be repeated"},
 	{"service", "call the webhooks of a `service` on 127.0.0.1: namespace/name[:port]=port; may be repeated"},
-	{"apiserver-flag", "hand `name=value` to kube-apiserver; may be repeated"},
-	{"v", "print the logs of Kubernetes up to this `level`"},
+	{"apiserver-flag", "pass `name=value` to kube-apiserver; may be repeated"},
+	{"v", "print Kubernetes logs up to this `level`"},
 }
 
 func clusterCommand() *cobra.Command {
@@ -44,7 +44,7 @@ their pods, until Ctrl-C. With COMMAND, run that with KUBECONFIG set, stop when 
 and exit with its status. The cluster also stops when the shell that started it ends.
 
 The server is downloaded or built once for each version. WHERRY_APISERVER names a
-program to use instead, and WHERRY_PREBUILT another place to download from.`,
+binary to use instead, and WHERRY_PREBUILT sets another download location.`,
 		Example: "  wherry cluster\n  wherry cluster --storage memory -- kubectl get nodes\n  wherry cluster --without replicaset -- replicaset --sample",
 		Args: func(cmd *cobra.Command, args []string) error {
 			if len(args) > 0 && cmd.ArgsLenAtDash() != 0 {
@@ -98,7 +98,7 @@ func clusterLine(program string, flags []string) string {
 func findServer(ctx context.Context, progress io.Writer) (string, error) {
 	if path := os.Getenv("WHERRY_APISERVER"); path != "" {
 		if _, err := os.Stat(path); err != nil {
-			return "", fmt.Errorf("WHERRY_APISERVER: %w; name an existing program, or unset it", err)
+			return "", fmt.Errorf("WHERRY_APISERVER: %w; set it to an existing binary, or unset it", err)
 		}
 		return path, nil
 	}
@@ -109,7 +109,7 @@ func findServer(ctx context.Context, progress io.Writer) (string, error) {
 	}
 	cacheDir, err := os.UserCacheDir()
 	if err != nil {
-		return "", fmt.Errorf("no folder for the server: %w", err)
+		return "", fmt.Errorf("cannot determine the cache directory for the API server: %w", err)
 	}
 
 	// Only Windows needs the .exe suffix, but it does no harm elsewhere.
@@ -120,7 +120,7 @@ func findServer(ctx context.Context, progress io.Writer) (string, error) {
 
 	// The finder is built once per version, but every time for a checkout, which can change.
 	if _, err := os.Stat(finder); err != nil || o.Checkout != "" {
-		_, _ = fmt.Fprintln(progress, "looking for the API server program of Wherry", o)
+		_, _ = fmt.Fprintln(progress, "looking for the API server binary of Wherry", o)
 		if err := buildFinder(ctx, o, finder); err != nil {
 			return "", err
 		}
@@ -132,7 +132,7 @@ func findServer(ctx context.Context, progress io.Writer) (string, error) {
 	cmd.Cancel = func() error { return cmd.Process.Signal(os.Interrupt) }
 	path, err := cmd.Output()
 	if err != nil {
-		return "", fmt.Errorf("get the API server program: %w", err)
+		return "", fmt.Errorf("get the API server binary: %w", err)
 	}
 	return strings.TrimSpace(string(path)), nil
 }

@@ -9,7 +9,7 @@ package main
 const newHelp = `Write an operator with its tests and its manifests into a new or empty directory.
 To build, test and deploy it, use its Makefile. 'make help' lists the targets.
 
-Without --group and --kind, it acts only on kinds that others define. A cluster-scoped
+Without --group and --kind, the operator defines no kind of its own. A cluster-scoped
 kind (--namespaced=false) gets an empty controller instead of the example.
 
 The command creates a git repository for the project, and makes the first commit. If DIR
@@ -21,7 +21,7 @@ anything. There are two exceptions, in which the project gets a repository of it
 
 If you want the project in the outer repository instead, delete the project's new .git.`
 
-const addHelp = `Add a kind, a controller, a webhook, a version or an install for some namespaces to a project.
+const addHelp = `Add a kind, a controller, a webhook, a version or a namespace-scoped install to a project.
 
 You can run add, promote and retire in any directory of a project that 'wherry new' has
 written. They keep your comments, indentation and line endings when they edit a file.
@@ -53,7 +53,7 @@ auth.acme.io gets api/auth. The command uses more parts, as in api/auth.acme, if
 group already has that directory name. It also does so if the short name is special in Go,
 such as internal. In the cluster, the group still has exactly the name that you gave.`
 
-const addControllerHelp = `Add a controller, with its test and role, for a kind of Kubernetes or of another module.
+const addControllerHelp = `Add a controller, with its test and role, for a built-in kind or a kind from another module.
 
 The command knows the stable kinds of Kubernetes. For any other kind, name the Go package
 that has its type. The command adds the package's module to your go.mod. The package does

@@ -126,7 +126,7 @@ func usageError(cmd *cobra.Command, err error) error {
 func versionCommand() *cobra.Command {
 	return &cobra.Command{
 		Use:               "version",
-		Short:             "Print the version of Wherry that projects get",
+		Short:             "Print the version of Wherry that this command sets up in projects",
 		Args:              namedArgs(),
 		ValidArgsFunction: cobra.NoFileCompletions,
 		RunE:              printVersion,
@@ -137,7 +137,8 @@ func versionCommand() *cobra.Command {
 // is not used, because it needs the version computed before every command, and cannot report an
 // error.
 func addVersionFlag(root *cobra.Command) {
-	showVersion, defaultRun := root.Flags().Bool("version", false, "print the version of Wherry that projects get"), root.RunE
+	showVersion := root.Flags().Bool("version", false, "print the version of Wherry that this command sets up in projects")
+	defaultRun := root.RunE
 	root.RunE = func(cmd *cobra.Command, args []string) error {
 		if *showVersion {
 			return printVersion(cmd, args)

@@ -13,7 +13,7 @@ func TestCommandLine(t *testing.T) {
 	for _, c := range []struct{ line, prints, fails string }{
 		{line: "", prints: "Available Commands"},
 		{line: "help migrate", prints: "--undo"},
-		{line: "cluster -h", prints: "--data-dir folder"},
+		{line: "cluster -h", prints: "--data-dir directory"},
 		{line: "version", prints: "Wherry: from "},
 		{line: "--version", prints: "Wherry: from "},
 		{line: "add kind A --version", fails: "flag needs an argument: --version"},
@@ -38,7 +38,7 @@ func TestCommandLine(t *testing.T) {
 		{line: "new a --module a.io/a --group a.io --kind A --plural As", fails: "not a resource name"},
 		{line: "migrate", fails: "DIR is missing"},
 		{line: "migrate a b", fails: "see 'wherry migrate --help'"},
-		{line: "migrate internal", fails: "not the folder of a Go module"},
+		{line: "migrate internal", fails: "not the root of a Go module"},
 		{line: "cluster kubectl", fails: "write -- before"},
 		{line: "cluster -- kubectl", fails: "WHERRY_APISERVER"},
 	} {

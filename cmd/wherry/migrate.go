@@ -54,7 +54,7 @@ func upgradeCommand() *cobra.Command {
 	var withScaffold bool
 	cmd := &cobra.Command{
 		Use:   "upgrade [VERSION]",
-		Short: "Move the project in the current folder to a newer Wherry",
+		Short: "Upgrade the project in the current directory to a newer Wherry",
 		Long: `Move all modules of Wherry in the project together, tidy, compile, and say what has changed.
 
 Without VERSION, the project gets the latest version. If this command was built from a
@@ -66,13 +66,13 @@ It changes go.mod, go.sum, vendor and the go line of go.work, or nothing if that
 Other modules of the workspace that use Wherry move too. Your code is not changed.
 
 With --scaffold, git then merges the changes of the scaffold into the Makefile, the
-Dockerfile, cmd/main.go, config and the set-up of the tests. Your types, reconcilers,
+Dockerfile, cmd/main.go, config and the test setup. Your types, reconcilers,
 webhooks and samples are not changed. It needs a clean work tree, and commits nothing.
 Conflicts get git's markers, and the exit status is 1. Resolve them, commit, and run the
 command again. If you discard the whole merge, the next run offers the same changes again.
 
 The merge does not bring back files that you have deleted. It never adds or changes
-.golangci.yml and .github/workflows/release.yml. If your project lacks them, you can copy
+.golangci.yml and .github/workflows/release.yml. If your project does not have them, copy
 them from examples/operator in Wherry's repository. The base of the merge is
 hack/scaffold.txtar, which is compressed, so that a search and replace across the project
 cannot change it by accident.
@@ -82,8 +82,8 @@ After the merge, the command checks the result:
   - It renders your kustomize overlays in config, and fails if the merge has broken one.
   - It fails if you have renamed a service account, and the merge has added a role binding
     for the old name. Write the new name into that binding.
-  - It shows the fixes that your files still lack, for example because you renamed a file
-    or kept your side of a conflict.
+  - It shows the fixes that are still missing from your files, for example because you
+    renamed a file or kept your side of a conflict.
 
 The first two checks fail only for what the current run has broken. If an overlay or a
 binding was already broken before the run, the command only prints a warning. That also
@@ -144,9 +144,9 @@ func upgradeScaffold(ctx context.Context, out io.Writer, query string) error {
 func pinCommand() *cobra.Command {
 	return &cobra.Command{
 		Use:   "pin [DIR]",
-		Short: "Make any Go module use the Wherry of this command",
-		Long: `Make the Go module in DIR, or in the current folder, use the Wherry that 'wherry version'
-prints. Its libraries that import controller-runtime get Wherry too.
+		Short: "Pin a Go module to this command's version of Wherry",
+		Long: `Make the Go module in DIR, or in the current directory, use the version of Wherry that
+'wherry version' prints. Its libraries that import controller-runtime get Wherry too.
 
 It changes go.mod, go.sum, vendor and the go line of go.work, or nothing if that fails.
 Your code is not changed.

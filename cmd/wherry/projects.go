@@ -19,14 +19,14 @@ import (
 
 const (
 	pluralUsage     = "resource name of the kind, such as redises; it may have dashes (default: its English plural)"
-	namespacedUsage = "whether its objects are in namespaces"
+	namespacedUsage = "whether the kind is namespaced"
 )
 
 // projectCommands returns the commands that write a project.
 func projectCommands() []*cobra.Command {
 	add := &cobra.Command{
 		Use:   "add",
-		Short: "Add a kind, a controller, a webhook, a version or an install for some namespaces to the project in the current folder",
+		Short: "Add a kind, a controller, a webhook, a version or a namespace-scoped install to the current project",
 		Long:  addHelp,
 	}
 	add.CompletionOptions.SetDefaultShellCompDirective(cobra.ShellCompDirectiveNoFileComp)
@@ -115,7 +115,7 @@ func addKindCommand() *cobra.Command {
 	cmd.Flags().StringVar(&kind.Plural, "plural", "", pluralUsage)
 	cmd.Flags().StringVar(&kind.Version, "version", "", "API version (default: that of the group's first kind, or v1alpha1)")
 	cmd.Flags().BoolVar(&namespaced, "namespaced", true, namespacedUsage)
-	cmd.Flags().BoolVar(&kind.Own, "own", false, "do not point to add controller if Kubernetes has a kind of that name")
+	cmd.Flags().BoolVar(&kind.Own, "own", false, "do not suggest add controller if Kubernetes has a built-in kind of that name")
 	return cmd
 }
 
@@ -124,7 +124,7 @@ func addControllerCommand() *cobra.Command {
 	var namespaced bool
 	cmd := &cobra.Command{
 		Use:   "controller KIND",
-		Short: "Add a controller, with its test and role, for a kind of Kubernetes or of another module",
+		Short: "Add a controller, with its test and role, for a built-in kind or a kind from another module",
 		Long:  addControllerHelp,
 		Example: "  wherry add controller Ingress\n" +
 			"  wherry add controller HTTPRoute --package sigs.k8s.io/gateway-api/apis/v1",
@@ -138,7 +138,7 @@ func addControllerCommand() *cobra.Command {
 	}
 
 	cmd.Flags().StringVar(&controller.Package, "package", "",
-		"import `path` of the kind's Go type, with @VERSION if you like (default: the stable kind of Kubernetes)")
+		"import `path` of the kind's Go type, optionally with @VERSION (default: the built-in Kubernetes kind)")
 	cmd.Flags().StringVar(&controller.Plural, "plural", "", "with --package: "+pluralUsage)
 	cmd.Flags().BoolVar(&namespaced, "namespaced", true, "with --package: "+namespacedUsage)
 	return cmd

@@ -34,7 +34,7 @@ func promoteCommand() *cobra.Command {
 	var group string
 	cmd := &cobra.Command{
 		Use:   "promote KIND VERSION",
-		Short: "Make a version of a kind the one that is stored and that your code uses",
+		Short: "Make a version the storage version of its kind, and switch your code to it",
 		Long: `Make VERSION the stored version of KIND, and mark the one before it as deprecated.
 The controller, the admission webhooks and the tests then use VERSION. If its fields
 differ, the command lists the places that no longer compile.
@@ -59,7 +59,7 @@ func retireCommand() *cobra.Command {
 		Use:   "retire KIND VERSION",
 		Short: "Remove a version of a kind from the project",
 		Long: `Remove the types, the conversion, the test and the sample of a version, and keep a copy
-in the folder bin. The command refuses the stored version, and one that code still uses.
+in the bin directory. The command rejects the stored version, and any that code still uses.
 
 It does not remove the conversion webhook, even if only one version is left. The reason is
 that the operator has written caBundle into the conversion settings of the installed CRD.
@@ -82,8 +82,8 @@ func migrateStorageCommand() *cobra.Command {
 	loadingRules, overrides := clientcmd.NewDefaultClientConfigLoadingRules(), &clientcmd.ConfigOverrides{}
 	cmd := &cobra.Command{
 		Use:   "migrate-storage KIND|CRD",
-		Short: "Have a cluster store all objects of a kind in its stored version",
-		Long: `Have the cluster of your kubeconfig store every object in the storage version of its CRD,
+		Short: "Migrate all objects of a kind in a cluster to its storage version",
+		Long: `Migrate every object of a CRD to its storage version, in the cluster of your kubeconfig,
 and then remove the other versions from the CRD's status.storedVersions. Managed fields
 and owner references that name an old version get the storage version too.
 
@@ -113,9 +113,9 @@ it is deprecated. Before you retire such a version, add the marker
 	}
 
 	addGroupFlag(cmd, &group)
-	cmd.Flags().StringVar(&loadingRules.ExplicitPath, "kubeconfig", "", "`file` with the cluster (default: as for kubectl)")
-	cmd.Flags().StringVar(&overrides.CurrentContext, "context", "", "`name` of a context in the kubeconfig (default: its current one)")
-	cmd.Flags().DurationVar(&options.Timeout, "timeout", 30*time.Minute, "time limit of the whole migration")
+	cmd.Flags().StringVar(&loadingRules.ExplicitPath, "kubeconfig", "", "kubeconfig `file` (default: as for kubectl)")
+	cmd.Flags().StringVar(&overrides.CurrentContext, "context", "", "`name` of a context in the kubeconfig (default: the current context)")
+	cmd.Flags().DurationVar(&options.Timeout, "timeout", 30*time.Minute, "timeout for the whole migration")
 	return cmd
 }
 
@@ -123,7 +123,7 @@ it is deprecated. Before you retire such a version, add the marker
 // directory, optionally with its group, or else the name of a CRD.
 func migrateStorage(cmd *cobra.Command, name, group string, kubeconfig clientcmd.ClientConfig, options storage.Options) (err error) {
 	if options.Timeout <= 0 {
-		return errors.New("--timeout must be more than zero, such as 1h")
+		return errors.New("--timeout must be greater than zero, such as 1h")
 	}
 
 	// The name of a CRD has no capitals, so Backup.storage.acme.io is a kind with its group.
@@ -133,7 +133,7 @@ func migrateStorage(cmd *cobra.Command, name, group string, kubeconfig clientcmd
 	options.CRD = name
 	isProjectKind := !strings.Contains(name, ".")
 	if !isProjectKind && group != "" {
-		return errors.New("the name of a CRD has its group: leave --group out")
+		return errors.New("the name of a CRD already includes its group: omit --group")
 	}
 	if isProjectKind {
 		warnOfProject(cmd)
@@ -144,7 +144,7 @@ func migrateStorage(cmd *cobra.Command, name, group string, kubeconfig clientcmd
 
 	config, err := kubeconfig.ClientConfig()
 	if clientcmd.IsEmptyConfig(err) {
-		return errors.New("there is no kubeconfig: set KUBECONFIG, or pass --kubeconfig")
+		return errors.New("no kubeconfig found: set KUBECONFIG, or pass --kubeconfig")
 	}
 	if err != nil {
 		return fmt.Errorf("read the kubeconfig: %w", err)

@@ -14,7 +14,7 @@ func addWebhookCommand() *cobra.Command {
 	var namespaced bool
 	cmd := &cobra.Command{
 		Use:   "webhook KIND",
-		Short: "Add a defaulting and a validating webhook to a kind of the project, of Kubernetes or of another module",
+		Short: "Add a defaulting and a validating webhook for a kind that the project, Kubernetes or another module defines",
 		Example: "  wherry add webhook Restore\n" +
 			"  wherry add webhook Pod\n" +
 			"  wherry add webhook HTTPRoute --package sigs.k8s.io/gateway-api/apis/v1",
@@ -29,7 +29,7 @@ func addWebhookCommand() *cobra.Command {
 
 	addGroupFlag(cmd, &webhook.Group)
 	cmd.Flags().StringVar(&webhook.Package, "package", "",
-		"import `path` of the Go type of another module's kind, with @VERSION if you like")
+		"import `path` of the Go type of another module's kind, optionally with @VERSION")
 	cmd.Flags().StringVar(&webhook.Plural, "plural", "", "with --package: "+pluralUsage)
 	cmd.Flags().BoolVar(&namespaced, "namespaced", true, "with --package: "+namespacedUsage)
 	return cmd

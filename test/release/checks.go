@@ -48,7 +48,7 @@ func (r release) addressWarning(modulePath string) string {
 		return ""
 	}
 	return fmt.Sprintf("warning: %s is not on GitHub, and RELEASE_URL is not set.\n"+
-		"This release will look for its binaries at https://%[1]s/releases/download/%s/ for ever.\n"+
+		"This release will look for its binaries at https://%[1]s/releases/download/%s/ forever.\n"+
 		"Unless your host serves them there, do not push it, but release with RELEASE_URL.\n", modulePath, r.version)
 }
 

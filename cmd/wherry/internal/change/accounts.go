@@ -15,8 +15,9 @@ import (
 const scaffoldAccount = "controller-manager"
 
 // OnBrokenBindings is the title for a list of BrokenBindings.
-const OnBrokenBindings = "These bindings name a service account that the manifests lack, so the operator does not get their roles.\n" +
-	"In their files below config, write the name of the operator's account into subjects:"
+const OnBrokenBindings = "These bindings refer to a service account that is not in the manifests, " +
+	"so the operator does not get their roles.\n" +
+	"In their files below config, set subjects to the operator's service account:"
 
 // A manifest holds the fields of a Kubernetes object that can name a service account.
 type manifest struct {

@@ -75,14 +75,14 @@ func (c compileCheck) check(ctx context.Context, leftToUser string) (advice stri
 		}
 	}
 
-	title := "the project would not compile; change what these places need, and repeat the command:"
+	title := "the project would not compile; fix these errors, and repeat the command:"
 	switch {
 	case leftToUser != "":
 		return Listing(leftToUser, allErrors), nil
 	case after.incomplete != nil && c.vendored:
-		title = "the folder vendor lacks a package; move it away, repeat the command, and run go mod vendor:"
+		title = "a package is missing from the vendor directory; move that directory away, repeat the command, and run go mod vendor:"
 	}
-	return Listing("These places did not compile before either:", allErrors), Refusal(title, newErrors)
+	return Listing("These compile errors existed before the change:", allErrors), Refusal(title, newErrors)
 }
 
 // compile type-checks the packages in and below dir, with their tests. Unlike the compiler, it also

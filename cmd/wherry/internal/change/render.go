@@ -102,7 +102,7 @@ func (c renderCheck) check(ctx context.Context) (advice string, err error) {
 	for _, folder := range c.working {
 		rendered, err := Render(ctx, c.dir, folder)
 		if err != nil {
-			return "", fmt.Errorf("the manifests of %s would not render; change what they need, and repeat the command:\n%w", folder, err)
+			return "", fmt.Errorf("the manifests of %s would not render; fix this error, and repeat the command:\n%w", folder, err)
 		}
 		bindings = append(bindings, BrokenBindings(rendered, c.projectName)...)
 		exemptions = append(exemptions, staleExemptions(folder, rendered, c.namespace)...)

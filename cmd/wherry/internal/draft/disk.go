@@ -39,7 +39,7 @@ func (d *Draft) Commit(generated []string, finish func() error) error {
 
 	restoreErr := before.restore()
 	if restoreErr != nil {
-		return fmt.Errorf("%w\nand not all files could be put back: %w", err, restoreErr)
+		return fmt.Errorf("%w\nand not all files could be restored: %w", err, restoreErr)
 	}
 	return fmt.Errorf("nothing was changed: %w", err)
 }
@@ -141,7 +141,7 @@ func (d *Draft) snapshot(generated []string) (*snapshot, error) {
 		}
 
 		if slices.Contains(changed, name) && !bytes.Equal(file.text, d.seen[name]) {
-			return nil, fmt.Errorf("%s was saved while this command ran: repeat the command", name)
+			return nil, fmt.Errorf("%s was modified while this command ran: repeat the command", name)
 		}
 	}
 

@@ -107,7 +107,7 @@ func (d *Draft) Write(name string, text []byte) {
 // Create is like Write, but fails if the file already exists.
 func (d *Draft) Create(name string, text []byte) error {
 	if d.Has(name) {
-		return fmt.Errorf("%s exists already: move it away first", name)
+		return fmt.Errorf("%s already exists: move it away first", name)
 	}
 	d.Write(name, text)
 	return nil

@@ -63,7 +63,7 @@ func TestAFileThatIsSavedMeanwhileIsNotOverwritten(t *testing.T) {
 		d.Remove("removed")
 		must(t, os.WriteFile(d.onDisk(name), []byte("the user's"), 0o600))
 		err := d.Commit(nil, func() error { return nil })
-		if err == nil || !strings.Contains(err.Error(), name+" was saved while") {
+		if err == nil || !strings.Contains(err.Error(), name+" was modified while") {
 			t.Errorf("got %v", err)
 		}
 		wantFile(t, d.onDisk(name), "the user's")

@@ -46,13 +46,13 @@ func TestASnippetGetsTheNamesOfTheProgram(t *testing.T) {
 
 		"import \"a.io/m/api\"\nfunc f(m Manager) error {\nif err := api.Setup(\nm,\n); err != nil { return err }\nMARK\n}\n": "}\n// +kube",
 
-		"func g(m Manager) {}\n\nfunc f() error {\n\tMARK\n}\n": "error: a.go:6: it is not clear which variable there is the manager",
-		"func f() error {\n\tMARK\n\tm := newManager()\n}\n":    "error: a.go:4: it is not clear",
+		"func g(m Manager) {}\n\nfunc f() error {\n\tMARK\n}\n": "error: a.go:6: cannot determine which variable is the manager",
+		"func f() error {\n\tMARK\n\tm := newManager()\n}\n":    "error: a.go:4: cannot determine",
 
-		"func f(a, b int) error {\n\tWithManager(a)\n\tWithManager(b)\n\tMARK\n}\n": "error: a.go:6: it is not clear",
+		"func f(a, b int) error {\n\tWithManager(a)\n\tWithManager(b)\n\tMARK\n}\n": "error: a.go:6: cannot determine",
 
 		"func main() {\n\tm := newManager()\n\tMARK\n}\n":        "error: a.go:5: the function must return only an error",
-		"func f(mgr Manager) error {\n\t_ = `\n\tMARK\n\t`\n}\n": "error: a.go lacks the line",
+		"func f(mgr Manager) error {\n\t_ = `\n\tMARK\n\t`\n}\n": "error: a.go is missing the line",
 	} {
 		before = strings.Replace(before, "MARK", "// +kubebuilder:scaffold:builder", 1)
 		check(t, before, want, func(f *File) error { return snippet.InsertAtMarker(f, "builder") })
@@ -93,7 +93,7 @@ func TestMarkersBelongToTheirType(t *testing.T) {
 		"// +kubebuilder:older\n// +kubebuilder:new\ntype A struct{}\n": "older\n// +kubebuilder:new\ntype A",
 		"// +kubebuilder:old\ntype B struct{}\n\ntype A struct{}\n":     "old\ntype B struct{}\n\n// +kubebuilder:new\ntype A",
 		"type (\n\tB int\n\t// +kubebuilder:old\n\tA struct{}\n)\n":     "\tB int\n\t// +kubebuilder:new\n\tA struct{}",
-		"var _ = `\ntype A struct{}`\n":                                 "error: a.go lacks the type A",
+		"var _ = `\ntype A struct{}`\n":                                 "error: a.go does not declare the type A",
 	} {
 		check(t, before, want, func(f *File) error {
 			err := f.Unmark("A", "old")

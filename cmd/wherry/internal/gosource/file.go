@@ -41,7 +41,7 @@ func Parse(name string, text []byte) (*File, error) {
 	f := &File{Name: name}
 	err := f.parse(text)
 	if err != nil {
-		return nil, fmt.Errorf("correct this first: %w", err)
+		return nil, fmt.Errorf("fix this error first: %w", err)
 	}
 
 	formatted, _ := format.Source(text) // cannot fail for text that parses
@@ -98,7 +98,7 @@ func (f *File) apply(edits ...edit) error {
 
 	err := f.parse(text)
 	if err != nil {
-		return fmt.Errorf("this command cannot edit %s as it is laid out; run gofmt on it, and repeat the command: %w", f.Name, err)
+		return fmt.Errorf("this command cannot edit %s with its current formatting; run gofmt on it, and repeat the command: %w", f.Name, err)
 	}
 	return nil
 }

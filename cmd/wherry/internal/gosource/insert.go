@@ -69,7 +69,7 @@ var roles = map[string]role{
 func (s Snippet) InsertAtMarker(f *File, name string) error {
 	marker := f.scaffoldMarker(name)
 	if marker == nil {
-		return s.refusal("%s lacks the line \"// %sscaffold:%s\"; add it by hand where this belongs", f.Name, markerPrefix, name)
+		return s.refusal("%s is missing the line \"// %sscaffold:%s\"; add it by hand where this belongs", f.Name, markerPrefix, name)
 	}
 	return s.insert(f, marker)
 }
@@ -109,7 +109,7 @@ func (s Snippet) insert(f *File, anchor ast.Node) error {
 		} else if r, hasRole := roles[name]; hasRole {
 			name = r.find(f, function, anchor.Pos(), name)
 			if name == "" {
-				return s.refusal("%s: it is not clear which variable there is %s; name it %s, as in this code",
+				return s.refusal("%s: cannot determine which variable is %s; name it %s, as in this code",
 					place, r.description, t.text)
 			}
 		}

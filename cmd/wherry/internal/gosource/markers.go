@@ -101,7 +101,7 @@ func (f *File) IsMarked(typeName, marker string) bool {
 func (f *File) Mark(typeName, marker string) error {
 	head, _ := f.typeHead(typeName)
 	if head == nil {
-		return fmt.Errorf("%s lacks the type %s, which needs the line \"// %s%s\": declare it there",
+		return fmt.Errorf("%s does not declare the type %s, which needs the line \"// %s%s\": declare it there",
 			f.Name, typeName, markerPrefix, marker)
 	}
 	if f.IsMarked(typeName, marker) {

@@ -44,7 +44,7 @@ func sections(changelog string) (all []section) {
 // whereToRead returns a sentence that tells the user where to start reading the changelog after
 // moving from one version of Wherry to another. It returns "" if no section is new to the project.
 func whereToRead(ctx context.Context, changelogPath string, from, to origin.Origin) string {
-	const generalAdvice = "Read it from the top, down to the release that the project had."
+	const generalAdvice = "Read it from the top, down to the release that the project used before."
 	text, err := os.ReadFile(changelogPath)
 	switch {
 	case from == to && to.Checkout == "":

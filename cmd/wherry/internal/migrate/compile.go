@@ -51,10 +51,11 @@ var remedies = []struct{ pattern, remedy string }{
 	{`method GetEventRecorder\)`, "give that type the method GetEventRecorder(name string) recorder.EventRecorder"},
 	{`missing method GetConverterRegistry\)`, "give that type the method GetConverterRegistry() conversion.Registry"},
 	{`missing method HasSyncedChecker\)`, "give that type the method HasSyncedChecker() toolscache.DoneChecker"},
-	{`wrong type for method Default\)`, "let Default take a pointer to your kind, or register it by WithCustomDefaulter"},
-	{`wrong type for method Validate\w+\)`, "let the Validate methods take pointers to your kind, or register them by WithCustomValidator"},
+	{`wrong type for method Default\)`, "let Default take a pointer to your kind, or register it with WithCustomDefaulter"},
+	{`wrong type for method Validate\w+\)`, "let the Validate methods take pointers to your kind, or register them with WithCustomValidator"},
 	{`WebhookBuilder.* without instantiation`, "write builder.WebhookBuilder[*T], with your kind for T"},
-	{`cannot assign to .*\.Synced |\.SyncedLock undefined`, "make the informer with controllertest.NewFakeInformer(), and call its method Synced"},
+	{`cannot assign to .*\.Synced |\.SyncedLock undefined`,
+		"create the informer with controllertest.NewFakeInformer(), and call its Synced method"},
 	{`provid(es|ing) package k8s\.io/(api|client-go)/`, "Kubernetes has removed this package: use another version of its API"},
 }
 
@@ -93,7 +94,7 @@ func editsSince(version string) []string {
 	minor, wherryMinor := semver.MajorMinor(version), semver.MajorMinor(origin.API)
 	mismatch := fmt.Sprintf("This operator is written for controller-runtime %s, and Wherry has the API of %s", minor, wherryMinor)
 	if semver.Compare(minor, wherryMinor) > 0 {
-		return []string{mismatch + ": do without what was added since"}
+		return []string{mismatch + ": remove any use of newer APIs"}
 	}
 
 	var edits []string

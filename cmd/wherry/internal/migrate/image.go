@@ -14,7 +14,8 @@ import (
 
 // Patterns for the instructions of a Dockerfile.
 var (
-	// buildsGo matches go build, go install of a local package, and any call of make.
+	// buildsGo matches go build, go install of a local package, and make after RUN, && or an
+	// assignment.
 	buildsGo = regexp.MustCompile(`\bgo (build|install \.)|(RUN|&&|=\S+)\s+make\b`)
 	// downloadsGo matches the setting that lets the go command download a newer toolchain.
 	downloadsGo = regexp.MustCompile(`(?m)^ENV .*\bGOTOOLCHAIN=auto\b`)
@@ -59,13 +60,13 @@ func (in *inspection) checkDockerfile(files fs.FS, name string, text []byte) {
 		// The advice is to delete vendor again because, while it exists, envtest cannot find the
 		// source of the API server in the checkout.
 		in.findings = append(in.findings,
-			firstGoPlace+": a container does not see the checkout of Wherry. Run `go mod vendor` before each build of the image, "+
+			firstGoPlace+": the container build cannot access the checkout of Wherry. Run `go mod vendor` before each build of the image, "+
 				"and delete vendor after it")
 	}
 	in.findings = append(in.findings, edits...)
 
 	for _, ignoreFile := range []string{name + ".dockerignore", ".dockerignore", ".containerignore"} {
-		finding := ignoreFile + ": add `!vendor` as the last line, or files of vendor do not reach the container"
+		finding := ignoreFile + ": add `!vendor` as the last line, or vendored files are excluded from the build context"
 		// A missing file excludes nothing, so the read error is irrelevant.
 		if text, _ := fs.ReadFile(files, ignoreFile); hidesVendor(text) && !slices.Contains(in.findings, finding) {
 			in.findings = append(in.findings, finding)

@@ -47,7 +47,7 @@ var (
 )
 
 // stockServer is the advice for a project that points envtest at stock Kubernetes binaries.
-const stockServer = "tests go on using kube-apiserver and etcd from that folder, if they are there. Without it, they start Wherry's API server"
+const stockServer = "tests keep using kube-apiserver and etcd from that directory, if they exist. Otherwise they start Wherry's API server"
 
 // inspect reads the Go files, scripts and Dockerfiles below dir. fromCheckout says that the project
 // is to use a local checkout of Wherry, for which Dockerfiles need changes. A file that cannot be
@@ -110,11 +110,11 @@ func (in *inspection) envtestAdvice() string {
 
 	// WHERRY_WITHOUT_CONTROLLERS replaces the default list of disabled controllers, so the advice
 	// has to name garbagecollector too, or that controller would start.
-	return " Wherry's API server empties deleted namespaces, which that of controller-runtime's tests does not. " +
+	return " Wherry's API server empties deleted namespaces, unlike the one in controller-runtime's envtest. " +
 		"If a test fails because of that, run the tests with WHERRY_WITHOUT_CONTROLLERS=all.\n" +
 		"It also creates the ServiceAccount default in each namespace. " +
 		"If your tests create that account, run them with WHERRY_WITHOUT_CONTROLLERS=serviceaccount,garbagecollector.\n" +
-		"That server may be another version of Kubernetes than your tests had. " +
+		"That server may run a different version of Kubernetes than your tests used before. " +
 		"To keep your version, set KUBEBUILDER_ASSETS to a directory with its kube-apiserver and etcd."
 }
 

@@ -23,9 +23,9 @@ func TestFindingsAroundTheCode(t *testing.T) {
 		{"Makefile", `V = $(call gomodver,sigs.k8s.io/controller-runtime)`, "Makefile:1: the version"},
 		{"Makefile", `V = $(shell go list -m -f '{{with .Replace}}{{.Version}}{{end}}' sigs.k8s.io/controller-runtime)`, "Makefile:1: the version"},
 		{"Makefile", `V = $(shell go list -m -f '{{ .Version }}' sigs.k8s.io/controller-runtime)`, ""},
-		{"Dockerfile", "FROM golang\nRUN apk add make git\nRUN CGO_ENABLED=0 make manager", "Dockerfile:3: a container"},
-		{"Containerfile", "FROM golang\nRUN go install ./cmd", "Containerfile:2: a container"},
-		{"manager.Dockerfile", "FROM golang\nRUN cd /src && make", "manager.Dockerfile:2: a container"},
+		{"Dockerfile", "FROM golang\nRUN apk add make git\nRUN CGO_ENABLED=0 make manager", "Dockerfile:3: the container"},
+		{"Containerfile", "FROM golang\nRUN go install ./cmd", "Containerfile:2: the container"},
+		{"manager.Dockerfile", "FROM golang\nRUN cd /src && make", "manager.Dockerfile:2: the container"},
 		{"Dockerfile", "FROM rust\nRUN cargo build", ""},
 	} {
 		in, err := inspect(write(t, t.TempDir(), files{c.file: c.text}), true)
@@ -54,7 +54,7 @@ func TestGoThatIsTooOld(t *testing.T) {
 func TestMigrateNamesTheServiceAccountAndTheVersion(t *testing.T) {
 	in, err := inspect(write(t, t.TempDir(), files{"x_test.go": `package x; import _ "sigs.k8s.io/controller-runtime/pkg/envtest"`}), false)
 	must(t, err)
-	contains(t, in.envtestAdvice(), "WHERRY_WITHOUT_CONTROLLERS=serviceaccount,garbagecollector", "another version of Kubernetes")
+	contains(t, in.envtestAdvice(), "WHERRY_WITHOUT_CONTROLLERS=serviceaccount,garbagecollector", "a different version of Kubernetes")
 }
 
 func TestWrappedLockIsNotListed(t *testing.T) {

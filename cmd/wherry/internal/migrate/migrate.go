@@ -73,7 +73,7 @@ func Run(ctx context.Context, out io.Writer, to origin.Origin, dir string) error
 
 	p.say("It does not build yet:\n\n%s", diagnostics)
 	p.printTodo(slices.Concat(editsSince(runtimeVersion), code.edits, explain(diagnostics, p.mod), p.todo, code.findings))
-	return errors.New("the operator does not build yet: edit the places above, then repeat this command")
+	return errors.New("the operator does not build yet: fix the errors above, then repeat this command")
 }
 
 // migrate switches the project to target, records the changes for Undo, and updates the vendor

@@ -203,7 +203,7 @@ func TestWorkspace(t *testing.T) {
 	}))
 	contains(t, run(t, to, dir), "It builds.", "wherry migrate "+other, "get k8s.io/client-go@v0.37.0")
 	run(t, to, other)
-	contains(t, undo(t, other), "the whole workspace still uses Wherry", "--undo "+dir)
+	contains(t, undo(t, other), "keeps the whole workspace on Wherry", "--undo "+dir)
 	undo(t, dir)
 	must(t, os.RemoveAll(filepath.Join(top, "go.work.sum"))) // any go command may add to it
 	unchanged(t, top, before)
@@ -300,7 +300,8 @@ func main() {
 	time.Local = nil
 }`}), true)
 	must(t, err)
-	want := []string{"KUBEBUILDER_ASSETS is set", "Dockerfile:3: a container", "Dockerfile:3: remove", "Makefile:3: the version", "Makefile:2: KUBEBUILDER_ASSETS",
+	want := []string{"KUBEBUILDER_ASSETS is set", "Dockerfile:3: the container", "Dockerfile:3: remove",
+		"Makefile:3: the version", "Makefile:2: KUBEBUILDER_ASSETS",
 		"main.go:10: assigning to log.Log", "main.go:11: assigning to envtest.Default", "main.go:12: a lock", "main.go:13: BinaryAssetsDirectory",
 		"main.go:14: write ctrl.NewWebhookManagedBy(mgr, &v1.Memo{}), and remove .For(&v1.Memo{})", "main.go:15: write WithCustomValidator",
 		"main.go:16: write WithDefaulterCustomPath", "main.go:17: give NewWebhookHandler", "main.go:18: write controllertest.NewFakeInformer"}

@@ -35,7 +35,7 @@ func Pin(ctx context.Context, out io.Writer, to origin.Origin, dir string) error
 	case needsWherry(p.mod):
 		return u.pinAgain(ctx)
 	case isWherry(p.mod):
-		return fmt.Errorf("%s is a module of Wherry itself: give the directory of your own module", p.dir)
+		return fmt.Errorf("%s is a module of Wherry itself: pass the directory of your own module", p.dir)
 	}
 
 	err = p.workspace.checkSameWherry(to)
@@ -96,7 +96,7 @@ func (u *upgrade) buildAdded(ctx context.Context) error {
 	if diagnostics != "" {
 		u.say("It does not build yet:\n\n%s", diagnostics)
 		u.printTodo(todo)
-		return errors.New("the module does not build yet: edit the places above. To go back: " + u.wayBack())
+		return errors.New("the module does not build yet: fix the errors above. To go back: " + u.wayBack())
 	}
 
 	nextCommands := "go mod tidy"

@@ -38,7 +38,7 @@ type project struct {
 // open reads the module in dir, and its workspace if it has one.
 func open(ctx context.Context, out io.Writer, dir string) (*project, error) {
 	if dir == "" {
-		return nil, errors.New("DIR is missing: give the folder of your operator, such as ../my-operator")
+		return nil, errors.New("DIR is missing: pass the directory of your operator, such as ../my-operator")
 	}
 	abs, err := filepath.Abs(dir)
 	if err != nil {
@@ -48,9 +48,9 @@ func open(ctx context.Context, out io.Writer, dir string) (*project, error) {
 	p := &project{dir: abs, out: out}
 	if !exists(p.path("go.mod")) {
 		if exists(p.path("go.work")) {
-			return nil, fmt.Errorf("%s is a workspace: give the folder of one of the modules in its go.work", dir)
+			return nil, fmt.Errorf("%s is a workspace: pass the directory of one of the modules in its go.work", dir)
 		}
-		return nil, fmt.Errorf("%s is not the folder of a Go module: give the one with go.mod", dir)
+		return nil, fmt.Errorf("%s is not the root of a Go module: pass the directory that contains go.mod", dir)
 	}
 
 	if p.mod, err = readMod(p.path("go.mod")); err != nil {

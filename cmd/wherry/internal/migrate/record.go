@@ -190,7 +190,7 @@ func (j journal) read(ctx context.Context) (*record, error) {
 
 	var r record
 	if err := json.Unmarshal(text, &r); err != nil || len(r.Changes) == 0 {
-		return nil, fmt.Errorf("%s is damaged: remove it, go.mod%s is enough", j.path(recordFile), backupSuffix)
+		return nil, fmt.Errorf("%s is corrupt: remove it; go.mod%s is enough to revert the migration", j.path(recordFile), backupSuffix)
 	}
 	return &r, nil
 }
@@ -225,7 +225,8 @@ func (j journal) derive(ctx context.Context) (*record, error) {
 	if tidied, err := j.tidyAside(ctx, mod); err == nil {
 		mod = tidied
 	} else {
-		j.todo = append(j.todo, fmt.Sprintf("go.mod: check its versions. Those that the migration raised cannot be told from yours, and stay: %v", err))
+		j.todo = append(j.todo, fmt.Sprintf("go.mod: check its versions. "+
+			"The migration's upgrades cannot be distinguished from yours, so they were kept: %v", err))
 	}
 
 	r := &record{Changes: map[string]change{}}

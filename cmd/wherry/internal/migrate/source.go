@@ -28,7 +28,7 @@ var withoutEffect = map[string]string{
 // lockAdapter is the package that converts a resource lock of client-go.
 const lockAdapter = origin.Root + "/manager/leaderelection/resourcelock"
 
-const lockAdvice = "a lock of client-go needs " + lockAdapter + ".New around it"
+const lockAdvice = "wrap a client-go lock with " + lockAdapter + ".New"
 
 // A sourceFile is a Go file under inspection. Its checks use only syntax, without type information,
 // and add their results to the embedded inspection.

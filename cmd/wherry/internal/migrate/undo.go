@@ -31,7 +31,7 @@ func Undo(ctx context.Context, out io.Writer, dir string) error {
 			return fmt.Errorf("%s has no record of a migration: remove the lines with Wherry from go.mod, "+
 				"and run go get %s@%s and go mod tidy", p.dir, origin.ControllerRuntime, origin.API)
 		}
-		return fmt.Errorf("%s does not use Wherry: nothing was migrated there, or it was restored already", p.dir)
+		return fmt.Errorf("%s does not use Wherry: nothing was migrated there, or the migration was already reverted", p.dir)
 	}
 
 	code, err := inspect(p.dir, false)
@@ -63,11 +63,12 @@ func Undo(ctx context.Context, out io.Writer, dir string) error {
 	if useBackups {
 		p.say("go.mod and go.sum in %s are as they were before the migration.", p.dir)
 	} else {
-		p.say("The migration of %s is taken back. Your later edits are kept; go mod tidy removes what is not used.", p.dir)
+		p.say("Reverted the migration of %s. Your later edits are kept; go mod tidy removes what is not used.", p.dir)
 	}
 
 	if version := origin.Required(p.mod, origin.ControllerRuntime); version != "" && semver.Compare(version, "v0.24") < 0 {
-		p.todo = append(p.todo, fmt.Sprintf("Code that you edited for Wherry may not compile with controller-runtime %s: take those edits back, or run `go get %s@%s`",
+		p.todo = append(p.todo, fmt.Sprintf("Code that you edited for Wherry may not compile with controller-runtime %s: "+
+			"revert those edits, or run `go get %s@%s`",
 			version, origin.ControllerRuntime, origin.API))
 	}
 	p.printTodo(slices.Concat(p.todo, p.workspace.stillMigrated(), p.nestedMigrations()))

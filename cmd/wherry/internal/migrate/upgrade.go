@@ -80,7 +80,7 @@ func prepareUpgrade(ctx context.Context, out io.Writer, command origin.Origin, d
 func moduleOf(ctx context.Context, dir string) (string, error) {
 	name, err := tool.Run(ctx, dir, "go", "env", "GOMOD")
 	if err == nil && (name == "" || name == os.DevNull) {
-		err = errors.New("this folder is in no Go module: run the command in your project, where its go.mod is")
+		err = errors.New("not inside a Go module: run the command in your project, where its go.mod is")
 	}
 	return filepath.Dir(name), err
 }
@@ -134,7 +134,7 @@ func (u *upgrade) staysNewer(ctx context.Context) (bool, error) {
 			u.to, err, forceCommand)
 	}
 	if isDowngrade {
-		u.say("Nothing was changed: %s uses Wherry %s, which is newer than Wherry %s.\nTo go down: %s", u.dir, u.from, u.to, forceCommand)
+		u.say("Nothing was changed: %s uses Wherry %s, which is newer than Wherry %s.\nTo downgrade: %s", u.dir, u.from, u.to, forceCommand)
 	}
 	return isDowngrade, nil
 }
@@ -161,7 +161,8 @@ func (u *upgrade) moveAll(ctx context.Context) error {
 				// A vendor directory next to go.work is left to withFreshVendor. Any other has to
 				// be updated by the user.
 				if exists(other.path("vendor/modules.txt")) && !exists(other.path("go.work")) {
-					u.todo = append(u.todo, fmt.Sprintf("%s: it has the former Wherry: run `GOWORK=off go -C %s mod vendor`", other.path("vendor"), tool.Quote(other.dir)))
+					u.todo = append(u.todo, fmt.Sprintf("%s: it still contains the previous version of Wherry: "+
+						"run `GOWORK=off go -C %s mod vendor`", other.path("vendor"), tool.Quote(other.dir)))
 				}
 			}
 			return u.moveExactly(ctx, u.to)
@@ -241,7 +242,7 @@ func (u *upgrade) report(ctx context.Context) {
 // reportMoved prints the versions that have changed along with Wherry's.
 func (u *upgrade) reportMoved() {
 	if lines := u.versionChanges(); len(lines) > 0 {
-		u.say("These have moved too:")
+		u.say("These versions have changed too:")
 		for _, line := range lines {
 			u.say("  %s", line)
 		}
@@ -300,7 +301,7 @@ func (u *upgrade) build(ctx context.Context) error {
 	u.say("It does not build yet:\n\n%s", diagnostics)
 	u.printTodo(todo)
 	if u.from == u.to {
-		return errors.New("the operator does not build yet: edit the places above")
+		return errors.New("the operator does not build yet: fix the errors above")
 	}
-	return fmt.Errorf("the operator does not build yet: edit the places above. To go back: %s", u.wayBack())
+	return fmt.Errorf("the operator does not build yet: fix the errors above. To go back: %s", u.wayBack())
 }

@@ -34,7 +34,7 @@ func UpgradeScaffold(ctx context.Context, out io.Writer, command origin.Origin, 
 	case err != nil:
 		return err
 	case u == nil: // the project already uses a newer version
-		return errors.New("the scaffold of this command is older than the project's Wherry: install a newer command")
+		return errors.New("this command's scaffold is older than the project's version of Wherry: install a newer command")
 	case !u.to.Same(command):
 		return fmt.Errorf("nothing was changed: this command has the scaffold of Wherry %s. For that of Wherry %s, run its own:\n"+
 			"  go run %s/cmd/wherry@%[2]s upgrade --scaffold %[2]s", command, u.to, origin.Root)

@@ -74,7 +74,7 @@ func TestOnlyPinGoesDownUnaskedAndSaysSo(t *testing.T) {
 	} {
 		dir := newProject(t, t.TempDir(), c.has)
 		before := read(t, dir)
-		contains(t, mustUpgrade(t, c.command, dir, ""), "Nothing was changed", "To go down: "+c.insist)
+		contains(t, mustUpgrade(t, c.command, dir, ""), "Nothing was changed", "To downgrade: "+c.insist)
 		unchanged(t, dir, before)
 		var said strings.Builder
 		must(t, Pin(t.Context(), &said, c.command, dir))
@@ -147,7 +147,7 @@ func TestFailedUpgradeChangesNothing(t *testing.T) {
 		contains(t, fmt.Sprint(Upgrade(t.Context(), io.Discard, firstRelease, dir, c.query)), "nothing was changed", c.want)
 		unchanged(t, dir, before)
 	}
-	contains(t, fmt.Sprint(Upgrade(t.Context(), io.Discard, firstRelease, t.TempDir(), "")), "in no Go module")
+	contains(t, fmt.Sprint(Upgrade(t.Context(), io.Discard, firstRelease, t.TempDir(), "")), "not inside a Go module")
 }
 
 func TestUpgradeThatDoesNotCompile(t *testing.T) {
@@ -192,7 +192,7 @@ func TestUpgradeOfWorkspace(t *testing.T) {
 	wantCode(t, dir, "clone")
 	must(t, os.RemoveAll(filepath.Join(top, "vendor")))
 	goIn(t, top, "work edit -replace "+origin.Root+"="+former.Checkout)
-	contains(t, mustUpgrade(t, clone, dir, ""), "by this line the workspace uses "+former.Checkout)
+	contains(t, mustUpgrade(t, clone, dir, ""), "this line makes the workspace use "+former.Checkout)
 	must(t, os.Remove(filepath.Join(top, "go.work")))
 	wantCode(t, other, "clone")
 }

@@ -59,7 +59,8 @@ func withVendor(ctx context.Context, p *project, change func() error) error {
 	if isGenerated {
 		return v.replace(ctx, false)
 	}
-	p.todo = append(p.todo, fmt.Sprintf("%s: it is not what `go %s vendor` writes, and was left alone. Builds from it fail: save your edits in it, then run that", v.path, v.command))
+	p.todo = append(p.todo, fmt.Sprintf("%s: it differs from what `go %s vendor` writes, and was left alone. "+
+		"Builds from it fail: save your edits, then run that command", v.path, v.command))
 	return nil
 }
 
@@ -129,7 +130,7 @@ func (v *vendorFolder) replace(ctx context.Context, keepOld bool) error {
 	}
 
 	if keepOld {
-		v.owner.say("The former vendor folder may have edits of yours. It is kept as %s.", oldDir)
+		v.owner.say("The previous vendor directory may contain your edits. It is kept as %s.", oldDir)
 	} else if err := os.RemoveAll(tempDir); err != nil {
 		v.owner.say("Please remove %s: %v", tempDir, err)
 	}

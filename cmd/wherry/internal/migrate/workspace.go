@@ -96,7 +96,8 @@ func (w *workspace) findings(stagingVersion string) []string {
 	for _, mod := range w.others {
 		dir := tool.Quote(filepath.Dir(mod.Syntax.Name))
 		if origin.Required(mod, origin.ControllerRuntime) != "" && !usesWherry(mod) {
-			found = append(found, fmt.Sprintf("%s: by go.work this module uses Wherry too, but not outside the workspace: run `wherry migrate %s`", mod.Syntax.Name, dir))
+			found = append(found, fmt.Sprintf("%s: this module uses Wherry too, but only through go.work: run `wherry migrate %s`",
+				mod.Syntax.Name, dir))
 			continue
 		}
 
@@ -107,7 +108,7 @@ func (w *workspace) findings(stagingVersion string) []string {
 			goGetArgs += " " + m.String()
 		}
 		if goGetArgs != "" {
-			found = append(found, fmt.Sprintf("%s: the modules of go.work share one Kubernetes: run `go -C %s get%s`",
+			found = append(found, fmt.Sprintf("%s: the modules of go.work share one Kubernetes version: run `go -C %s get%s`",
 				mod.Syntax.Name, dir, goGetArgs))
 		}
 	}
@@ -124,7 +125,8 @@ func (w *workspace) stillMigrated() (found []string) {
 
 	for _, mod := range w.others {
 		if name := mod.Syntax.Name; usesWherry(mod) && directives(mod)["replace "+origin.ControllerRuntime].Value != "" {
-			found = append(found, fmt.Sprintf("%s: by this file the whole workspace still uses Wherry: run `wherry migrate --undo %s`", name, tool.Quote(filepath.Dir(name))))
+			found = append(found, fmt.Sprintf("%s: this file keeps the whole workspace on Wherry: run `wherry migrate --undo %s`",
+				name, tool.Quote(filepath.Dir(name))))
 		}
 	}
 	return found
@@ -139,13 +141,15 @@ func (w *workspace) overrides() (found []string) {
 
 	for _, r := range w.file.Replace {
 		if isPin("replace " + r.Old.Path) {
-			found = append(found, fmt.Sprintf("%s:%d: by this line the workspace uses %s, whatever go.mod says: remove it", w.name, r.Syntax.Start.Line, r.New))
+			found = append(found, fmt.Sprintf("%s:%d: this line makes the workspace use %s, regardless of go.mod: remove it",
+				w.name, r.Syntax.Start.Line, r.New))
 		}
 	}
 
 	for _, mod := range w.others {
 		if isWherry(mod) {
-			found = append(found, fmt.Sprintf("%s: the workspace uses %s, whatever go.mod says: remove its use line", w.name, filepath.Dir(mod.Syntax.Name)))
+			found = append(found, fmt.Sprintf("%s: the workspace uses %s, regardless of go.mod: remove its use directive",
+				w.name, filepath.Dir(mod.Syntax.Name)))
 		}
 	}
 	return found

@@ -66,7 +66,7 @@ func Find() (Origin, error) {
 	if info, ok := debug.ReadBuildInfo(); ok && semver.IsValid(info.Main.Version) && semver.Build(info.Main.Version) == "" {
 		return Origin{Version: info.Main.Version}, nil
 	}
-	return Origin{}, errors.New("this program has no version, and the checkout that it was built from is not found: " +
+	return Origin{}, errors.New("this binary has no version, and the checkout that it was built from was not found: " +
 		"run go install in the directory cmd/wherry of your clone, with GOWORK=off")
 }
 

@@ -39,7 +39,7 @@ func Resolve(ctx context.Context, query string) (Origin, error) {
 // lookUp asks the go command which version of Root a query resolves to, and when that was
 // committed.
 func lookUp(ctx context.Context, query string) (version string, commitTime time.Time, err error) {
-	ctx, cancel := context.WithTimeoutCause(ctx, lookupLimit, fmt.Errorf("no answer within %s", lookupLimit))
+	ctx, cancel := context.WithTimeoutCause(ctx, lookupLimit, fmt.Errorf("no response within %s", lookupLimit))
 	defer cancel()
 
 	// The go command ignores a go.mod in os.TempDir, so no project can affect the result.

@@ -53,7 +53,7 @@ func newConfig(files *draft.Draft, module, name, domain string) (*Config, error)
 func loadConfig(files *draft.Draft) (*Config, error) {
 	text, err := files.Read(ConfigFile)
 	if err != nil {
-		return nil, fmt.Errorf("correct the file PROJECT: %w", err)
+		return nil, fmt.Errorf("invalid PROJECT file: %w", err)
 	}
 	c, err := ParseConfig(text)
 	if err != nil {
@@ -69,9 +69,9 @@ func ParseConfig(text []byte) (*Config, error) {
 	err := c.data.UnmarshalYAML(text)
 	switch {
 	case err != nil:
-		return nil, fmt.Errorf("correct the file PROJECT: %w", err)
+		return nil, fmt.Errorf("invalid PROJECT file: %w", err)
 	case c.data.Version.Compare(configv3.Version) != 0:
-		return nil, fmt.Errorf("the file PROJECT has version %s: this command needs version %s", c.data.Version, configv3.Version)
+		return nil, fmt.Errorf("the PROJECT file has version %s, but this command requires version %s", c.data.Version, configv3.Version)
 	}
 	return c, nil
 }
@@ -243,7 +243,7 @@ func (c *Config) Warnings() (lines []string) {
 
 	for _, r := range file.Repeats() {
 		lines = append(lines, fmt.Sprintf("warning: %s:%d: the key %s is ignored, because line %d has it again. "+
-			"Join the two, or give each entry its own dash.", ConfigFile, r.Line, r.Key, r.Again))
+			"Merge the two, or start each list item with its own dash.", ConfigFile, r.Line, r.Key, r.Again))
 	}
 	return lines
 }
@@ -266,7 +266,7 @@ func (c *Config) editText(edit func(*yamlsource.File) error) error {
 
 	err = edit(file)
 	if err != nil {
-		return fmt.Errorf("%w; write the file PROJECT with a dash for each entry, without anchors, and repeat the command", err)
+		return fmt.Errorf("%w; rewrite the PROJECT file with block-style lists and without anchors, and repeat the command", err)
 	}
 
 	c.files.Write(ConfigFile, file.Bytes())

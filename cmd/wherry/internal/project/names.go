@@ -46,7 +46,7 @@ func CheckModule(name string) error {
 		return fmt.Errorf("the module %q is not a Go module path: %w", name, errors.Unwrap(err))
 	}
 	if name == origin.Root || name == origin.Test {
-		return fmt.Errorf("the module %q is Wherry's: use a path of yours", name)
+		return fmt.Errorf("the module %q belongs to Wherry: use your own module path", name)
 	}
 	if p := projectName(name); !validProject.MatchString(p) || len(p) > maxProjectLength {
 		return fmt.Errorf("the module %q ends in %q, which names objects in the cluster: "+
@@ -61,11 +61,11 @@ func CheckGroup(group string) error {
 	case group == "":
 		return errors.New("the group is missing: give the API group of the custom resource, such as storage.example.com")
 	case !strings.Contains(group, "."):
-		return fmt.Errorf("the group %q has no dot: add a domain of yours, such as %q", group, strings.ToLower(group)+".example.com")
+		return fmt.Errorf("the group %q has no dot: add your own domain, such as %q", group, strings.ToLower(group)+".example.com")
 	case !validGroup.MatchString(group) || len(group) > maxGroupLength:
-		return fmt.Errorf("the group %q is not a domain name: use small letters, digits and dashes between the dots", group)
+		return fmt.Errorf("the group %q is not a domain name: use lowercase letters, digits and dashes between the dots", group)
 	case reservedGroup.MatchString(group):
-		return fmt.Errorf("the group %q is reserved for Kubernetes: use a domain of yours", group)
+		return fmt.Errorf("the group %q is reserved for Kubernetes: use your own domain", group)
 	}
 	return nil
 }
@@ -93,7 +93,7 @@ func checkKind(kind string, maxLength int) error {
 func CheckPlural(plural string) error {
 	if plural != "" && !validPlural.MatchString(plural) {
 		return fmt.Errorf("the plural %q is not a resource name: write it like backups or network-links, "+
-			"with at most 63 small letters, digits and dashes", plural)
+			"with at most 63 lowercase letters, digits and dashes", plural)
 	}
 	return nil
 }

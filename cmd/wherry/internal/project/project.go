@@ -81,7 +81,7 @@ func findRoot(dir string) (string, error) {
 			return dir, nil
 		}
 	}
-	return "", errors.New("there is no file PROJECT here or above: go to the folder of a project, or write one with wherry new")
+	return "", errors.New("no PROJECT file in this directory or any parent: change to a project's directory, or create one with wherry new")
 }
 
 // hasOperatorTests reports whether a file in test/e2e mentions package operatortest. That tells a
@@ -99,7 +99,7 @@ func hasOperatorTests(files *draft.Draft) bool {
 func (p *Project) CheckModule() error {
 	text, _ := p.Files.Read("go.mod") // missing if the module's root is a parent directory
 	if module := modfile.ModulePath(text); module != "" && module != p.Config.Module() {
-		return fmt.Errorf("go.mod names the module %s, but repo in the file PROJECT is %s: write \"repo: %[1]s\" there",
+		return fmt.Errorf("go.mod names the module %s, but repo in the PROJECT file is %s: write \"repo: %[1]s\" there",
 			module, p.Config.Module())
 	}
 	return nil
@@ -130,7 +130,8 @@ func (p *Project) Stored(kind string) (resource.Resource, error) {
 func (p *Project) TypesFile(v Values) (*gosource.File, error) {
 	file, err := p.declaring(v)
 	if err == nil && file == nil {
-		err = fmt.Errorf("%s lacks the type %s, although the file PROJECT lists it: declare it in %s", v.APIFolder(), v.Kind, v.TypesFile())
+		err = fmt.Errorf("%s does not declare the type %s, although the PROJECT file lists it: declare it in %s",
+			v.APIFolder(), v.Kind, v.TypesFile())
 	}
 	return file, err
 }

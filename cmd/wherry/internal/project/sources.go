@@ -101,7 +101,7 @@ func (p *Project) CreateGo(name string, file *gosource.File) error {
 	for _, other := range others {
 		for _, identifier := range file.Declarations() {
 			if other.Package() == file.Package() && slices.Contains(other.Declarations(), identifier) {
-				return fmt.Errorf("%s declares %s already: choose another name", other.Name, identifier)
+				return fmt.Errorf("%s already declares %s: choose another name", other.Name, identifier)
 			}
 		}
 	}
@@ -134,7 +134,7 @@ func (p *Project) Kustomization(dir string) (name string, exists bool) {
 func (p *Project) EditKustomization(dir string, edit func(yamlsource.Kustomization) error) error {
 	name, exists := p.Kustomization(dir)
 	if !exists {
-		return fmt.Errorf("%s is missing: write it, with the files of that folder as its resources, and repeat the command", name)
+		return fmt.Errorf("%s is missing: create it, with the files of that directory as its resources, and repeat the command", name)
 	}
 	file, err := p.ReadYAML(name)
 	if err != nil {

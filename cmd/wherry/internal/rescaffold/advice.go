@@ -23,19 +23,19 @@ var collisions = []struct{ file, text, advice string }{
 	},
 	{
 		"Makefile", "\nimage:",
-		"The Makefile has a target image now, which builds on BASE_IMAGE and ignores the Dockerfile. If you have your own, rename one.",
+		"The Makefile now has an image target, which builds on BASE_IMAGE and ignores the Dockerfile. If you have your own, rename one.",
 	},
 	{
 		"Makefile", "\ndocker-push:",
-		"The Makefile has a target docker-push now, and the variable CONTAINER_TOOL. If you have your own, rename or delete them.",
+		"The Makefile now has a docker-push target, and the variable CONTAINER_TOOL. If you have your own, rename or delete them.",
 	},
 	{
 		"Makefile", "\ncoverage:",
-		"The Makefile has a target coverage now. If you have your own, rename or delete one.",
+		"The Makefile now has a coverage target. If you have your own, rename or delete one.",
 	},
 	{
 		"Makefile", "\nNAMESPACE_TOOL",
-		"make deploy and make undeploy now spare a namespace that others use, and give kubectl the manifests without Namespaces.\n" +
+		"make deploy and make undeploy now leave a shared namespace alone, and pass kubectl the manifests without Namespaces.\n" +
 			"Check your own commands: applying dist/install.yaml relabels the namespace, and deleting it deletes the namespace.\n" +
 			"So can kubectl apply --prune with bin/deploy.yaml.",
 	},

@@ -103,5 +103,6 @@ func (m *Merge) checkResolved(base scaffold.Base) error {
 			unresolved = append(unresolved, name)
 		}
 	}
-	return change.Refusal("these files have conflicts of an earlier merge; edit the lines from <<<<<<< to >>>>>>>, and commit:", unresolved)
+	return change.Refusal("these files have unresolved conflicts from an earlier merge; "+
+		"edit the lines from <<<<<<< to >>>>>>>, and commit:", unresolved)
 }

@@ -86,7 +86,7 @@ func (m *Merge) Generate(ctx context.Context) error {
 	}
 
 	failures := []error{
-		change.Refusal("the scaffold has these flags now, and so has your code in cmd; delete one of each:", m.doubleFlags()),
+		change.Refusal("both the scaffold and your code in cmd now define these flags; delete one definition of each:", m.doubleFlags()),
 	}
 	var bindings []string
 	for _, dir := range change.Kustomizations(m.project) {

@@ -25,7 +25,7 @@ var errNoBase = errors.New("there is no base for a merge: the project has neithe
 	" nor the unchanged commit that wherry new made.\n" +
 	"In a shallow clone, run git fetch --unshallow and repeat the command.\n" +
 	"Otherwise, run wherry upgrade, and copy what you want from the differences above. " +
-	"They are to a project with only your first kind, so keep the lines for the others.\n" +
+	"They compare your project with one that has only your first kind, so keep the lines for the others.\n" +
 	"For later upgrades, also copy " + scaffold.BaseFile + " from a new project with the same names")
 
 // amendedAdvice is shown whenever the first commit is the base, because firstCommit cannot detect
@@ -47,7 +47,7 @@ func (r repository) list(ctx context.Context, args ...string) ([]string, error) 
 func (r repository) checkClean(ctx context.Context) error {
 	_, err := tool.Run(ctx, r.dir, "git", "rev-parse", "--show-toplevel")
 	if err != nil {
-		return fmt.Errorf("the project must be committed to a git repository, so that you can take the merge back: %w", err)
+		return fmt.Errorf("the project must be committed to a git repository, so that you can undo the merge: %w", err)
 	}
 
 	changed, err := r.list(ctx, "--no-optional-locks", "status", "--porcelain", "-z", "--no-renames", "--untracked-files=normal",
@@ -70,7 +70,8 @@ func (r repository) checkTracked(ctx context.Context, names []string) error {
 		return err
 	}
 
-	return change.Refusal("git could not take back a merge into these; commit each as a regular file, or move it away:",
+	return change.Refusal("these files are untracked or not regular files, so a merge could not be undone; "+
+		"commit each as a regular file, or move it away:",
 		slices.DeleteFunc(names, func(name string) bool {
 			info, statErr := os.Lstat(filepath.Join(r.dir, name))
 			return statErr != nil || info.Mode().IsRegular() && slices.Contains(tracked, name)

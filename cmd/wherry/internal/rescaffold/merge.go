@@ -290,7 +290,7 @@ func (m *Merge) Write() error {
 	merged := slices.DeleteFunc(slices.Clone(written), func(name string) bool {
 		return slices.Contains(m.added, name) || slices.Contains(m.conflicts, name)
 	})
-	summary := "Nothing is committed. To take the changes back, run git stash --include-untracked -- . in " + m.Dir()
+	summary := "Nothing is committed. To undo the changes, run git stash --include-untracked -- . in " + m.Dir()
 	switch {
 	case len(written) > 0:
 		// Keep the advice on how to undo the changes.

@@ -165,7 +165,7 @@ func (m *Merge) describeMissed(ctx context.Context, scratch string) (string, err
 	return paragraphs(
 		differences.String(),
 		change.Listing("The scaffold has changed these files, but you have deleted or renamed them or their directory:", deleted),
-		change.Listing("These files lack changes of the scaffold:", lacking),
-		"The changes are shown above. Make those that you want by hand.",
+		change.Listing("These files are missing changes from the scaffold:", lacking),
+		"The changes are shown above. Apply the ones that you want by hand.",
 	), err
 }

@@ -109,7 +109,7 @@ func (m *migration) readDefinition(ctx context.Context) (*definition, error) {
 func (m *migration) setStoredVersions(ctx context.Context) error {
 	return m.editStatus(ctx, func(crd *definition) error {
 		if crd.UID != m.crd.UID || crd.Generation != m.crd.Generation {
-			return fmt.Errorf("the CRD %s was changed during the migration, so storedVersions stays: run the command again", m.CRD)
+			return fmt.Errorf("the CRD %s was changed during the migration, so storedVersions was not updated: run the command again", m.CRD)
 		}
 		crd.Status.StoredVersions = []string{crd.storageVersion()}
 		return nil

@@ -41,7 +41,7 @@ type migrator struct{ *migration }
 func (m migrator) ask(ctx context.Context) bool {
 	err := m.request(ctx)
 	if err != nil && ctx.Err() == nil {
-		m.say("Going on without Kubernetes' storage version migrator: %v.", err)
+		m.say("Continuing without Kubernetes' storage version migrator: %v.", err)
 	}
 	return err == nil
 }
@@ -81,7 +81,7 @@ func (m migrator) request(ctx context.Context) error {
 		m.withdraw(ctx, requests, request.GetName())
 		return err
 	}
-	return errors.New("the server does not have it")
+	return errors.New("the API server does not support it")
 }
 
 // migratorStatus is the status of a StorageVersionMigration.
@@ -123,7 +123,7 @@ func (m migrator) await(ctx context.Context, requests dynamic.ResourceInterface,
 		case err != nil:
 			return err
 		case status.is("Succeeded"):
-			m.say("The migrator has stored every object.")
+			m.say("The migrator has rewritten every object.")
 			return nil
 		case status.is("Failed"):
 			return fmt.Errorf("it failed: %s", status.message("Failed"))
@@ -131,7 +131,7 @@ func (m migrator) await(ctx context.Context, requests dynamic.ResourceInterface,
 			// The migrator would retry for ever, without naming the object that fails.
 			return errors.New(status.message("Running"))
 		case status.ResourceVersion == "" && time.Since(start) > m.MigratorStart:
-			return fmt.Errorf("it has not begun after %v", m.MigratorStart)
+			return fmt.Errorf("it has not started after %v", m.MigratorStart)
 		case status.ResourceVersion != "" && !woken:
 			// The migrator has just picked up the request.
 			if err := m.keepStoredVersions(ctx); err != nil {

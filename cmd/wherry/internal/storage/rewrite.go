@@ -210,7 +210,7 @@ func (p *pass) outcome(err error) error {
 
 	lines := p.failures
 	if errors.Is(err, errGaveUp) {
-		lines = append(lines, "and maybe more")
+		lines = append(lines, "and possibly more")
 	}
 	return fmt.Errorf(
 		"these objects could not be written:\n  %s\nKeep the old versions for now. Correct the cause, and run the command again",

@@ -21,7 +21,7 @@ import (
 
 func TestWithMigrator(t *testing.T) {
 	s := startServer(t, "--cluster")
-	t.Run("whole way", func(t *testing.T) { wholeWay(newKind(t, s), "The migrator has stored every object") })
+	t.Run("whole way", func(t *testing.T) { wholeWay(newKind(t, s), "The migrator has rewritten every object") })
 	t.Run("refusal", func(t *testing.T) { refusal(newKind(t, s), http.StatusForbidden) })
 	t.Run("endless retries", func(t *testing.T) { refusal(newKind(t, s), http.StatusInternalServerError) })
 	t.Run("busy kind", func(t *testing.T) { failureOfAQuickMigrator(newKind(t, s)) })
@@ -30,7 +30,7 @@ func TestWithMigrator(t *testing.T) {
 // Without --cluster, the server has the migrator's API, but nobody runs the migrator.
 func TestAlone(t *testing.T) {
 	s := startServer(t)
-	t.Run("whole way", func(t *testing.T) { wholeWay(newKind(t, s), "it has not begun") })
+	t.Run("whole way", func(t *testing.T) { wholeWay(newKind(t, s), "it has not started") })
 	t.Run("refusal", func(t *testing.T) { refusal(newKind(t, s), http.StatusNotFound) })
 	for name, test := range map[string]func(*kind){
 		"no api": withoutAPI, "conversion": failedConversion, "pages": pages, "other writers": otherWriters,
@@ -153,7 +153,7 @@ func withoutAPI(k *kind) {
 	k.define("v1", "v1alpha1")
 	k.wantSuccess(func(r *http.Request) {
 		r.URL.Path = strings.Replace(r.URL.Path, "/storagemigration.k8s.io/v1/", "/storagemigration.k8s.io/v0/", 1)
-	}, "the server does not have it")
+	}, "the API server does not support it")
 	k.wantAfterRemoval("a")
 }
 

@@ -47,7 +47,7 @@ func Output(cmd *exec.Cmd) (string, error) {
 
 	out, err := cmd.Output()
 	if errors.Is(err, exec.ErrNotFound) {
-		return "", fmt.Errorf("there is no %s command: install it, or add its folder to PATH", cmd.Args[0])
+		return "", fmt.Errorf("%s command not found: install it, or add its directory to PATH", cmd.Args[0])
 	}
 	if err != nil {
 		err = fmt.Errorf("%s: %w%s", strings.Join(cmd.Args, " "), err, strings.TrimRight("\n"+stderr.String(), "\n"))
@@ -69,7 +69,7 @@ func Quote(path string) string {
 func Check(names ...string) error {
 	for _, name := range names {
 		if _, err := exec.LookPath(name); err != nil {
-			return fmt.Errorf("there is no %s command: install it, or add its folder to PATH", name)
+			return fmt.Errorf("%s command not found: install it, or add its directory to PATH", name)
 		}
 	}
 	return nil

@@ -35,7 +35,7 @@ func (a Add) Apply(_ context.Context, p *project.Project) (result change.Result,
 		return result, err
 	}
 	if _, lookupErr := p.Config.Version(kind, a.Version); lookupErr == nil {
-		return result, fmt.Errorf("%s has the version %s already: choose another", a.Kind, a.Version)
+		return result, fmt.Errorf("%s already has version %s: choose another", a.Kind, a.Version)
 	}
 	stored, err := p.Stored(kind)
 	if err != nil {
@@ -152,7 +152,7 @@ func (a addition) copyFile(name, newName string) error {
 		return u.File != name || !u.TopLevel || slices.Contains(perVersionFiles, u.DeclaredIn)
 	})
 	if i := slices.IndexFunc(sharedUses, func(u gosource.Use) bool { return !token.IsExported(u.Name) }); i >= 0 {
-		return fmt.Errorf("%s uses %s, which its copy in %s cannot reach: export it, or move it into that file",
+		return fmt.Errorf("%s uses %s, which its copy in %s cannot access: export it, or move it into that file",
 			name, sharedUses[i].Name, a.spoke.Version)
 	}
 

@@ -46,7 +46,7 @@ func (v Promote) Apply(_ context.Context, p *project.Project) (result change.Res
 	case err != nil:
 		return result, fmt.Errorf("%w: add it with wherry add version", err)
 	case from.Version == v.Version:
-		return result, fmt.Errorf("%s is the stored version of %s already: deploy, and run %s", v.Version, v.Kind, migrateCommand)
+		return result, fmt.Errorf("%s is already the stored version of %s: deploy, and run %s", v.Version, v.Kind, migrateCommand)
 	case !slices.ContainsFunc(p.Config.Versions(kind), resource.Resource.HasConversionWebhook):
 		return result, errWithoutConversion(v.Kind)
 	}
@@ -78,7 +78,7 @@ func (v Promote) Apply(_ context.Context, p *project.Project) (result change.Res
 	result = change.Result{
 		Advice:     []string{pathAdvice, webhookAdvice, schemeAdvice, sampleAdvice, summary},
 		Next:       "make test, deploy, and then: " + migrateCommand,
-		LeftToUser: "These places do not compile with " + v.Version + ". Correct them first:",
+		LeftToUser: "This code does not compile with " + v.Version + ". Fix it first:",
 	}
 	return result, p.Config.Edit(func(all []resource.Resource) []resource.Resource {
 		return swapEntries(all, from.GVK, to.GVK, m.keepWebhooks)

@@ -57,7 +57,7 @@ func (m promotion) switchWebhookMarkers() (advice string, err error) {
 		}
 		m.p.Files.Write(file.Name, file.Bytes())
 	}
-	return change.Listing("These files have the former path of a webhook. Correct them before you deploy:", stalePaths), nil
+	return change.Listing("These files still use the old path of a webhook. Update them before you deploy:", stalePaths), nil
 }
 
 // switchedValue returns the value that an argument of a webhook marker has after the promotion.

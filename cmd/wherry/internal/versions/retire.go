@@ -43,7 +43,7 @@ func (v Retire) Apply(_ context.Context, p *project.Project) (result change.Resu
 		return result, err
 	}
 	if v.Version == stored.Version {
-		return result, fmt.Errorf("%s is the stored version of %s: make another one the stored version first, with wherry promote",
+		return result, fmt.Errorf("%s is the stored version of %s: promote another version first, with wherry promote",
 			v.Version, v.Kind)
 	}
 
@@ -57,7 +57,7 @@ func (v Retire) Apply(_ context.Context, p *project.Project) (result change.Resu
 	result.Advice = append(r.advice, "This operator cannot read objects that are stored as "+v.Version+".",
 		fmt.Sprintf("So in each cluster, deploy a release that stores %s and run %s before you deploy this one.",
 			stored.Version, migrateCommand))
-	result.Next = "make test, deploy, and once more, for what clients have written in " + v.Version + " meanwhile: " + migrateCommand
+	result.Next = "make test, deploy, and then migrate again whatever clients have written in " + v.Version + " meanwhile: " + migrateCommand
 	return result, p.Config.Edit(func(all []resource.Resource) []resource.Resource { return withoutEntry(all, old, stored.GVK) })
 }
 
@@ -100,7 +100,7 @@ func (r *retirement) checkUnused() error {
 		return err
 	}
 
-	title := fmt.Sprintf("%s %s is still used; change or remove these places first:", r.old.Kind, r.old.Version)
+	title := fmt.Sprintf("%s %s is still used; change or remove these references first:", r.old.Kind, r.old.Version)
 	inConversion := func(place string) bool { return strings.Contains(place, "/"+path.Base(r.old.ConversionFile())+":") }
 	if r.wasHub && slices.ContainsFunc(places, inConversion) {
 		title = fmt.Sprintf("%s takes over from %s as the hub, so the other versions must convert to and from it, or be retired first.\n%s",
@@ -197,7 +197,7 @@ func (r *retirement) removePackage() error {
 		return err
 	}
 	if rest := r.restOfPackage(files); len(rest) > 0 {
-		r.advice = append(r.advice, fmt.Sprintf("%s stays, because it has %s.", r.old.APIFolder(), strings.Join(rest, ", ")))
+		r.advice = append(r.advice, fmt.Sprintf("%s was kept, because it contains %s.", r.old.APIFolder(), strings.Join(rest, ", ")))
 		return nil
 	}
 
@@ -217,7 +217,7 @@ func (r *retirement) removePackage() error {
 			places = append(places, place(file.Name, ref.Line, ref.Name))
 		}
 	}
-	return change.Refusal("the package "+r.old.APIFolder()+" is still used; change or remove these places first:", places)
+	return change.Refusal("the package "+r.old.APIFolder()+" is still used; change or remove these references first:", places)
 }
 
 // restOfPackage describes what the version's package contains besides the standard declarations of

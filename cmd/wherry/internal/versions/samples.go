@@ -249,7 +249,7 @@ func rescueOthers(p *project.Project, old, stored project.Values) error {
 		err = from.copyOthersTo(to)
 	}
 	if err != nil {
-		return fmt.Errorf("%w; move the objects that are no %s out of %s by hand, and repeat the command", err, old.Kind, from.Name)
+		return fmt.Errorf("%w; move the objects that are not of kind %s out of %s by hand, and repeat the command", err, old.Kind, from.Name)
 	}
 	p.Files.Write(to.Name, to.Bytes())
 	return nil

@@ -25,7 +25,7 @@ import (
 
 // ErrNoPlace means that an edit was not made, because its target is missing from the file or is
 // written in a way that cannot be edited safely.
-var ErrNoPlace = errors.New("this command finds no safe place for its edit")
+var ErrNoPlace = errors.New("cannot find a safe place for the edit")
 
 // A File is the text of a YAML file with its parsed documents. The text must have LF line endings.
 type File struct {
@@ -41,7 +41,7 @@ type File struct {
 func Parse(name string, text []byte) (*File, error) {
 	documents, err := parse(string(text))
 	if err != nil {
-		return nil, fmt.Errorf("correct this first: %s: %w", name, err)
+		return nil, fmt.Errorf("fix this error first: %s: %w", name, err)
 	}
 	return &File{Name: name, text: string(text), documents: documents}, nil
 }

@@ -138,7 +138,7 @@ func (k Kustomization) Replace(resource, replacement string) error {
 		err = k.File.setText(pos.child(k.index(resource)), replacement)
 	}
 	if err != nil {
-		return fmt.Errorf("%w; put %s in the place of %s in its resources by hand, and repeat the command", err, replacement, resource)
+		return fmt.Errorf("%w; use %s instead of %s in its resources by hand, and repeat the command", err, replacement, resource)
 	}
 	return nil
 }
