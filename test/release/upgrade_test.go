@@ -37,8 +37,9 @@ func TestUpgradeScaffold(t *testing.T) {
 	}
 }
 
-// writeReleasedProject commits a project with its edits, and leaves the reader in its directory.
-func writeReleasedProject(t *testing.T, r *reader, release string) {
+// newReleasedProject writes a project with the command of a release, and leaves the reader in its
+// directory, with today's command in PATH.
+func newReleasedProject(t *testing.T, r *reader, release string) {
 	r.run(t, step{text: `mkdir released && git -C wherry archive ` + release + ` | tar -x -C released
 old=$(go -C released list -m)
 grep -rlIF "$old" released | OLD="$old" NEW=` + root + ` xargs perl -pi -e 's/\Q$ENV{OLD}\E/$ENV{NEW}/g'
@@ -47,9 +48,13 @@ go -C wherry/cmd/wherry install
 export PATH="$GOBIN:$PATH"
 ./released-wherry new backup --module example.com/backup --group storage.example.com --kind Backup
 cd backup
-../released-wherry add kind Restore
-../released-wherry add version Restore v1
 `})
+}
+
+// writeReleasedProject commits a project with its edits, and leaves the reader in its directory.
+func writeReleasedProject(t *testing.T, r *reader, release string) {
+	newReleasedProject(t, r, release)
+	r.run(t, step{text: "../released-wherry add kind Restore\n../released-wherry add version Restore v1\n"})
 	for _, edit := range []struct{ name, old, with string }{
 		{"Makefile", "\nlint:", "\nhello:\n\t@echo mine\n\nlint:"},
 		{"config/webhook/kustomization.yaml", "- manifests.yaml\n", "- manifests.yaml\n- mine.yaml\n"},

@@ -12,6 +12,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 
 	"sigs.k8s.io/kubebuilder/v4/pkg/model/resource"
@@ -83,6 +84,10 @@ func (n New) Run(ctx context.Context, progress io.Writer, dir string) (Created, 
 		return Created{}, err
 	}
 	BaseOf(p.Files).Record(p.Files)
+	err = appendOwnTargets(p.Files)
+	if err != nil {
+		return Created{}, err
+	}
 
 	topNewDir := draft.FirstMissing(dir)
 	_, _ = fmt.Fprintln(progress, "Getting the modules and generating the manifests. The first time this takes a minute or two.")
@@ -138,7 +143,8 @@ func newFolder(from origin.Origin, dir string) (string, error) {
 	return abs, nil
 }
 
-// Draft returns the project in memory, without the output of go mod tidy and make generate.
+// Draft returns the project in memory, without the output of go mod tidy and make generate, and
+// without the targets that appendOwnTargets adds.
 func (n New) Draft(dir string) (*project.Project, error) {
 	group, domain, _ := strings.Cut(n.Group, ".")
 	p, err := project.New(dir, n.Module, n.Name, domain)
@@ -179,6 +185,23 @@ func (n New) Draft(dir string) (*project.Project, error) {
 		return p, err
 	}
 	return p, p.Config.Record(r)
+}
+
+// appendOwnTargets adds build, uninstall and other common targets to the Makefile. They must stay
+// out of the Base: an existing project may have targets of the same names, and an upgrade would
+// replace its uninstall with one that deletes the CRDs.
+func appendOwnTargets(files *draft.Draft) error {
+	targets, err := project.Execute(project.Values{}, "own_targets")
+	if err != nil {
+		return err
+	}
+	makefile, err := files.Read("Makefile")
+	if err != nil {
+		return err
+	}
+
+	files.Write("Makefile", slices.Concat(makefile, targets[0].Data))
+	return nil
 }
 
 // finish writes the project to disk, and commits it unless it is inside one of the user's

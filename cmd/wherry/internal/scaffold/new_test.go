@@ -43,6 +43,7 @@ func written(t *testing.T, from origin.Origin, n New) string {
 	n.From = from
 	p, err := n.Draft(t.TempDir())
 	must(t, err)
+	must(t, appendOwnTargets(p.Files))
 	must(t, p.Files.Flush())
 	return p.Files.Dir
 }
