@@ -57,7 +57,7 @@ func chart(results []result) string {
 		if r.Ratio > 0.5 { // after the bar, the figure could cross the dashed line
 			place, at = "inside", x(r.Ratio)-4
 		}
-		figure := fmt.Sprintf("%.2f", r.Ratio)
+		figure := headline(r)
 		if r.Ratio > chartMax {
 			figure += " (the bar is cut off)"
 		}

@@ -12,20 +12,20 @@ import (
 )
 
 // highlights are the figures in the README's table and chart. Each two are a row of the table: the
-// same code on Wherry, and a new project. They include the figures in which Wherry is worse. A CPU
+// migrated project, and the new project. They include the figures in which Wherry is worse. A CPU
 // time belongs here only if it is measured in at least leastPairs pairs.
 var highlights = []struct {
 	label, name string
 	unit        probe.Unit
 }{
-	{"binary: the same code", "migrated project", probe.Size},
-	{"binary: a new project", "new project", probe.Size},
-	{"heap: the same code", "migrated project: restart", probe.Heap},
-	{"heap: a new project", "new project: restart", probe.Heap},
-	{"CPU time of a restart: the same code", "migrated project: restart", probe.CPU},
-	{"CPU time of a restart: a new project", "new project: restart", probe.CPU},
-	{"requests of a restart: the same code", "migrated project: restart", probe.Requests},
-	{"requests of a restart: a new project", "new project: restart", probe.Requests},
+	{"binary: migrated project", "migrated project", probe.Size},
+	{"binary: new project", "new project", probe.Size},
+	{"heap: migrated project", "migrated project: restart", probe.Heap},
+	{"heap: new project", "new project: restart", probe.Heap},
+	{"CPU time of a restart: migrated project", "migrated project: restart", probe.CPU},
+	{"CPU time of a restart: new project", "new project: restart", probe.CPU},
+	{"requests of a restart: migrated project", "migrated project: restart", probe.Requests},
+	{"requests of a restart: new project", "new project: restart", probe.Requests},
 }
 
 // highlighted returns the results of the highlights, named by their labels. It fails if one was not measured.
@@ -46,17 +46,47 @@ func highlighted(results []result) ([]result, error) {
 // summary returns the README's table of the highlighted results, and the sentence below it.
 func summary(highlighted []result) string {
 	var b strings.Builder
-	b.WriteString("| Wherry / controller-runtime | the same code | a new project |\n|---|--:|--:|\n")
+	b.WriteString("| Wherry / controller-runtime | migrated project | new project |\n|---|--:|--:|\n")
 
 	for cells := range slices.Chunk(highlighted, 2) {
 		title, _, _ := strings.Cut(cells[0].Name, ":")
 		fmt.Fprintf(&b, "| %s |", title)
 		for _, r := range cells {
-			fmt.Fprintf(&b, " **%.2f** (%s/%s) |", r.Ratio, short(r.Ours), withUnit(r.Theirs, r.Unit))
+			fmt.Fprintf(&b, " %s |", summaryCell(r))
 		}
 		b.WriteString("\n")
 	}
 	return b.String() + measuredWith(highlighted)
+}
+
+// headline returns the figure that the README's table and chart show first. For requests, it is
+// both counts, because a ratio to a handful of requests says little. Otherwise it is the ratio,
+// with one decimal for CPU time, which varies widely between runs.
+func headline(r result) string {
+	switch r.Unit {
+	case probe.Requests:
+		return short(r.Ours) + "/" + short(r.Theirs)
+	case probe.CPU:
+		return fmt.Sprintf("%.1f", r.Ratio)
+	default:
+		return fmt.Sprintf("%.2f", r.Ratio)
+	}
+}
+
+// summaryCell returns a cell of the README's table: the headline, and the figures behind it.
+func summaryCell(r result) string {
+	switch r.Unit {
+	case probe.Requests:
+		return headline(r)
+	case probe.CPU:
+		cell := fmt.Sprintf("**%s** (%.1f/%.1f s)", headline(r), r.Ours, r.Theirs)
+		if r.Pairs.Count > 0 {
+			cell += fmt.Sprintf(", range %.1f–%.1f", r.Pairs.Lowest, r.Pairs.Highest)
+		}
+		return cell
+	default:
+		return fmt.Sprintf("**%s** (%s/%s)", headline(r), short(r.Ours), withUnit(r.Theirs, r.Unit))
+	}
 }
 
 // costPerResource returns a paragraph about a new project's extra CPU time, if that was measured.

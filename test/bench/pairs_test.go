@@ -57,7 +57,7 @@ func TestPagesShowRangeCostAndSetup(t *testing.T) {
 
 	const setup = "\nMeasured with Go 1.27.1 on 2 cores (Some CPU), and in part with Go 1.26.0 on 4 cores.\n"
 	for page, parts := range map[string][]string{
-		readme: {"\nMeasured with Go 1.26.0 on 4 cores.\n", "| **0.83** (3/3.60 s) |"},
+		readme: {"\nMeasured with Go 1.26.0 on 4 cores.\n", "| **0.8** (3.0/3.6 s) |"},
 		figures: {
 			setup, "| 15 / 12 = **1.25** (1.10 to 1.50 in 5 pairs) |",
 			"**2.0 ms more** CPU time to create the children, and **0.4 ms less** at a restart",

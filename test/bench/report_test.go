@@ -80,7 +80,7 @@ func TestSummary(t *testing.T) {
 		{Name: "read: same", Unit: probe.Call, Ours: 9.571, Theirs: 6.25, Ratio: 1.531},
 		{Name: "read: new", Unit: probe.Call, Ours: 25, Theirs: 6.25, Ratio: 4},
 	})
-	want := `| Wherry / controller-runtime | the same code | a new project |
+	want := `| Wherry / controller-runtime | migrated project | new project |
 |---|--:|--:|
 | memory | **0.36** (436/1214 MB) | **0.05** (11.0/219 MB) |
 | read | **1.53** (9.57/6.25 µs) | **4.00** (25/6.25 µs) |
