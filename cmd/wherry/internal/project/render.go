@@ -142,10 +142,7 @@ func insertGo(p *Project, name, marker string, snippet gosource.Snippet) error {
 // hand-written.
 func HandWritten(p *Project, name string, v Values, template string) bool {
 	text, readErr := p.Files.Read(name)
-	candidates := []string{template}
-	if template == "spoke_test" {
-		candidates = append(candidates, "spoke_test_0.12") // a project keeps the test that an earlier release wrote
-	}
+	candidates := append(templates.Earlier(template), template) // a project keeps what an earlier release wrote
 	entries, templateErr := Execute(v, candidates...)
 	matchesTemplate := slices.ContainsFunc(entries, func(e txtar.File) bool { return e.Name == name && gosource.SameCode(e.Data, text) })
 	return p.Files.Has(name) && (readErr != nil || templateErr != nil || !matchesTemplate)
