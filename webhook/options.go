@@ -57,12 +57,16 @@ type Options struct {
 
 func (o *Options) setDefaults() {
 	o.Port = cmp.Or(o.Port, DefaultPort)
-	o.CertDir = cmp.Or(o.CertDir, filepath.Join(os.TempDir(), "k8s-webhook-server", "serving-certs"))
+	o.CertDir = cmp.Or(o.CertDir, defaultCertDir())
 	o.CertName = cmp.Or(o.CertName, "tls.crt")
 	o.KeyName = cmp.Or(o.KeyName, "tls.key")
 	if o.WebhookMux == nil {
 		o.WebhookMux = http.NewServeMux()
 	}
+}
+
+func defaultCertDir() string {
+	return filepath.Join(os.TempDir(), "k8s-webhook-server", "serving-certs")
 }
 
 func (o *Options) disabled() bool { return o.Port < 0 }

@@ -16,6 +16,7 @@ import (
 	"github.com/go-logr/logr"
 
 	"github.com/wherry-dev/wherry/client/log"
+	"github.com/wherry-dev/wherry/internal/extension"
 	"github.com/wherry-dev/wherry/internal/httpserver"
 	"github.com/wherry-dev/wherry/manager/healthz"
 	"github.com/wherry-dev/wherry/webhook/review"
@@ -78,10 +79,11 @@ type DefaultServer struct {
 	// listen opens the listener. Tests replace it.
 	listen func(ctx context.Context, address string) (net.Listener, error)
 
-	mu    sync.Mutex
-	paths map[string]bool // guarded by mu
-	tls   *tls.Config     // guarded by mu: of the last Start that has opened the port
-	ended <-chan struct{} // guarded by mu: closed when that Start stops serving; nil before it
+	mu       sync.Mutex
+	paths    map[string]bool // guarded by mu
+	converts bool            // guarded by mu: a conversion webhook is registered
+	tls      *tls.Config     // guarded by mu: of the last Start that has opened the port
+	ended    <-chan struct{} // guarded by mu: closed when that Start stops serving; nil before it
 }
 
 func (s *DefaultServer) init() {
@@ -118,9 +120,19 @@ func (s *DefaultServer) Register(path string, hook http.Handler) {
 	if s.paths[path] {
 		panic(fmt.Sprintf("webhook server: register %T: there is already a webhook at %q", hook, path))
 	}
-	s.Options.WebhookMux.Handle(path, review.Metered(path, hook))
+	handler := review.Metered(path, hook)
+	if conversions, ok := hook.(extension.ConversionHandler); ok {
+		handler, s.converts = meteredConversion{handler, conversions}, true
+	}
+	s.Options.WebhookMux.Handle(path, handler)
 	s.paths[path] = true
 	s.log.Info("Registering webhook", "path", path)
+}
+
+// meteredConversion lets package local find the converted kinds behind the handler for metrics.
+type meteredConversion struct {
+	http.Handler
+	extension.ConversionHandler
 }
 
 // StartedChecker implements Server. It does not connect to the server: that
@@ -150,7 +162,7 @@ func (s *DefaultServer) StartedChecker() healthz.Checker {
 func (s *DefaultServer) Start(ctx context.Context) error {
 	s.init()
 	if s.Options.disabled() {
-		s.log.Info("The webhook server is disabled", "port", s.Options.Port)
+		s.logDisabled()
 		return nil
 	}
 	s.log.Info("Starting webhook server")
@@ -181,6 +193,18 @@ func (s *DefaultServer) Start(ctx context.Context) error {
 		return fmt.Errorf("webhook server: %w", err)
 	}
 	return nil
+}
+
+// logDisabled logs that no webhooks are served. Without its conversion webhook, a kind can lose data.
+func (s *DefaultServer) logDisabled() {
+	s.log.Info("The webhook server is disabled", "port", s.Options.Port)
+
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.converts {
+		s.log.Info("The conversion webhook is not served, so fields can be lost unless the CRDs use a webhook in another process",
+			"advice", "in a project from wherry new, use make run")
+	}
 }
 
 func (s *DefaultServer) httpServer(ctx context.Context) *http.Server {

@@ -35,7 +35,7 @@ func (s *DefaultServer) setUpTLS() (*tlsSetup, error) {
 		case config.GetConfigForClient != nil && errors.Is(err, fs.ErrNotExist):
 			s.log.Info("There are no certificate files, so GetConfigForClient must return a certificate", "error", err.Error())
 		default:
-			return nil, explainMissingCertificate(err)
+			return nil, explainMissingCertificate(err, o.CertDir)
 		}
 	}
 	if o.ClientCAName != "" {
@@ -52,14 +52,21 @@ func (s *DefaultServer) setUpTLS() (*tlsSetup, error) {
 // explainMissingCertificate adds how to get a certificate to the error of a
 // missing file. The text is in the Op of a PathError because os.IsNotExist, which
 // callers use, does not unwrap other errors.
-func explainMissingCertificate(err error) error {
+func explainMissingCertificate(err error, certDir string) error {
 	var missing *fs.PathError
 	if !errors.Is(err, fs.ErrNotExist) || !errors.As(err, &missing) {
 		return err
 	}
-	const remedy = "webhook server: there is no certificate; set CertDir in webhook.Options to its directory " +
-		"(in a cluster, cert-manager can create the certificate), or use webhook.NewSelfSigned for development: "
-	return &fs.PathError{Op: remedy + missing.Op, Path: missing.Path, Err: missing.Err}
+	remedy := "webhook server: there is no certificate; set CertDir in webhook.Options to its directory " +
+		"(in a cluster, cert-manager can create the certificate), or use webhook.NewSelfSigned for development"
+
+	// The flags of a project's main package are not visible from here, so the text says whom they
+	// are for. Whoever has set CertDir expects a certificate there, and must not disable the webhooks.
+	if certDir == defaultCertDir() {
+		remedy += "; in a project from wherry new, use make run, or pass --webhook-port=-1 to disable the webhooks, " +
+			"or --webhook-manifests=config/webhook/manifests.yaml to serve them to an API server on this machine"
+	}
+	return &fs.PathError{Op: remedy + ": " + missing.Op, Path: missing.Path, Err: missing.Err}
 }
 
 // watch starts the watchers. The returned function stops them and waits for them.

@@ -114,7 +114,7 @@ func (c *Conversions) Start(ctx context.Context) error {
 		}
 	}
 	close(c.done())
-	log.FromContext(ctx).Info("The API server uses the conversion webhook of this process", "address", c.Address)
+	log.FromContext(ctx).Info("The API server uses the conversion webhook of this process"+loopbackLimit(c.Address), "address", c.Address)
 	<-ctx.Done()
 	return nil
 }
@@ -180,10 +180,15 @@ func (c *Conversions) restore(ctx context.Context, name string) error {
 // read returns the definition from the server. It sends an empty patch, because
 // Client may read from a cache that has not started yet.
 func (c *Conversions) read(ctx context.Context, name string) (*unstructured.Unstructured, error) {
+	u := emptyDefinition(name)
+	return u, c.Client.Patch(ctx, u, client.RawPatch(types.MergePatchType, []byte("{}")))
+}
+
+func emptyDefinition(name string) *unstructured.Unstructured {
 	u := &unstructured.Unstructured{}
 	u.SetGroupVersionKind(schema.GroupVersionKind{Group: "apiextensions.k8s.io", Version: "v1", Kind: "CustomResourceDefinition"})
 	u.SetName(name)
-	return u, c.Client.Patch(ctx, u, client.RawPatch(types.MergePatchType, []byte("{}")))
+	return u
 }
 
 // localConversion returns the original conversion with the URL of this process.

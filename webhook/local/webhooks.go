@@ -8,6 +8,7 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
+	"net"
 	"net/url"
 	"time"
 
@@ -36,6 +37,10 @@ const (
 // If the process is killed, or cannot write because it lost its leadership, the
 // configurations are not deleted until the process is started again. To limit
 // the effect on others, set FailurePolicy to Ignore and use selectors.
+//
+// Webhooks does not change CRDs; [Conversions] does. If Server has a conversion webhook, Start
+// reads the CRDs of its kinds once, and logs an error for each that does not call this process,
+// because fields can then be lost. It also does so if Client may not get the CRD.
 type Webhooks struct {
 	// Client writes the configurations.
 	Client client.Client
@@ -85,7 +90,8 @@ func (w *Webhooks) Start(ctx context.Context) error {
 			return fmt.Errorf("write %T %s: %w", c, c.GetName(), err)
 		}
 	}
-	log.FromContext(ctx).Info("The API server calls the webhooks of this process", "address", w.Address)
+	log.FromContext(ctx).Info("The API server calls the webhooks of this process"+loopbackLimit(w.Address), "address", w.Address)
+	w.warnAboutConversions(ctx)
 	<-ctx.Done()
 	return nil
 }
@@ -130,6 +136,15 @@ func (w *Webhooks) localClientConfig(config admissionregistrationv1.WebhookClien
 
 func urlAt(address, path string) string {
 	return (&url.URL{Scheme: "https", Host: address, Path: path}).String()
+}
+
+// loopbackLimit returns the end of a log message that says which API servers cannot reach address.
+func loopbackLimit(address string) string {
+	host, _, _ := net.SplitHostPort(address)
+	if host != "localhost" && !net.ParseIP(host).IsLoopback() {
+		return ""
+	}
+	return ", unless it runs in a container (as with kind) or on another machine: its calls then fail with connection refused"
 }
 
 // waitForServer blocks until the server has started. It returns false if ctx
