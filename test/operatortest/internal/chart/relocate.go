@@ -4,6 +4,7 @@
 package chart
 
 import (
+	"regexp"
 	"strings"
 )
 
@@ -13,7 +14,6 @@ const (
 	conversionService = "spec.conversion.webhook.clientConfig.service"
 
 	namespaceLabel = "kubernetes.io/metadata.name"
-	watchFlag      = "--watch-namespaces="
 )
 
 // caAnnotations are the annotations that ask cert-manager to inject a CA into an object. Their
@@ -78,7 +78,10 @@ func (r relocation) apply(o *object) {
 		rewrite(o.Object, "spec.namespaceSelector", "matchNames", r.name)
 		rewrite(o.Object, "spec.endpoints.tlsConfig", "serverName", relocateHost)
 	case "Deployment":
-		rewrite(o.Object, "spec.template.spec.containers", "args", r.watchArg)
+		// The operator must watch the namespaces that its Roles end up in.
+		for _, container := range find(o.Object, "spec.template.spec.containers") {
+			rewriteFlag(container, watchFlag, r.names)
+		}
 	}
 }
 
@@ -90,13 +93,12 @@ func (r relocation) name(namespace string) string {
 	return namespace
 }
 
-// names relocates each namespace in a comma-separated list.
+// listItem matches a name in the value of --watch-namespaces, which commas or spaces separate.
+var listItem = regexp.MustCompile(`[^,\s]+`)
+
+// names relocates each namespace in a list.
 func (r relocation) names(list string) string {
-	names := strings.Split(list, ",")
-	for i, name := range names {
-		names[i] = r.name(name)
-	}
-	return strings.Join(names, ",")
+	return listItem.ReplaceAllStringFunc(list, r.name)
 }
 
 // part returns a function that splits a string at separator, and relocates the namespace at the
@@ -109,15 +111,6 @@ func (r relocation) part(separator string, index int) func(string) string {
 		}
 		return strings.Join(parts, separator)
 	}
-}
-
-// watchArg relocates the namespaces in a --watch-namespaces argument, so that the operator watches
-// the namespaces that its Roles end up in. Other arguments are returned unchanged.
-func (r relocation) watchArg(arg string) string {
-	if list, ok := strings.CutPrefix(arg, watchFlag); ok {
-		return watchFlag + r.names(list)
-	}
-	return arg
 }
 
 // rewrite applies change to the value of key in each map at path. The value may be a string or a

@@ -9,8 +9,6 @@ import (
 	"io/fs"
 	"slices"
 	"strings"
-
-	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 )
 
 // mentionsWatchFlag reports whether any Go file in the project contains the name of the
@@ -34,13 +32,8 @@ func mentionsWatchFlag(project fs.FS) (found bool) {
 
 // watched returns the comma-separated namespaces that the installer restricts the operator to, or
 // "" if there is no restriction. If the flag is repeated, the last value wins.
-func (in *installer) watched() (list string) {
-	args, _, _ := unstructured.NestedStringSlice(in.container, "args")
-	for _, arg := range args {
-		if value, ok := strings.CutPrefix(arg, watchFlag); ok {
-			list = value
-		}
-	}
+func (in *installer) watched() string {
+	list, _ := parseCommandLine(in.container).value(watchFlag)
 	return list
 }
 

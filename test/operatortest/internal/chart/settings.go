@@ -5,6 +5,7 @@ package chart
 
 import (
 	"cmp"
+	"slices"
 	"strconv"
 	"strings"
 )
@@ -32,6 +33,8 @@ var (
 	listType   = fields{"type": []string{"array", "null"}, "items": fields{"type": "object"}}
 	digestType = fields{"type": []string{"string", "null"}, "pattern": `^(sha256:[0-9a-f]{64}|sha512:[0-9a-f]{128})?$`}
 
+	secretNameType = fields{"type": []string{"string", "integer", "null"}, "maxLength": 253, "pattern": "^(" + subdomainPattern + ")?$"}
+
 	// anyType accepts everything. It is for values that are shared with other charts, and for
 	// values that the templates validate with better error messages than a schema can give.
 	anyType = fields{}
@@ -55,7 +58,7 @@ func (in *installer) settings() []setting {
 	}
 	all = append(all, in.managerSettings()...)
 	all = append(all, in.objectSettings()...)
-	return append(all,
+	all = append(all,
 		setting{"global.imageRegistry", anyType, "", "A registry that replaces that of every image in the chart."},
 		setting{"global.imagePullSecrets", anyType, []any{}, "More pull secrets for every pod in the chart."},
 
@@ -73,6 +76,7 @@ func (in *installer) settings() []setting {
 		setting{path: "rbac.roleNamespaces", schema: mapType},
 		setting{path: "rbac.helpers.enabled", schema: booleanType},
 	)
+	return withFixedValues(all, in.fixedValues())
 }
 
 // managerSettings returns the settings of the operator's Deployment.
@@ -131,7 +135,7 @@ func (in *installer) objectSettings() []setting {
 		policyHelp = "false leaves out the NetworkPolicies."
 	}
 
-	return []setting{
+	beforeWebhooks := []setting{
 		{"podDisruptionBudget.enabled", booleanType, true,
 			"A PodDisruptionBudget lets a drain take only one of several replicas at a time. Set false if you have your own."},
 		{"serviceAccount.enabled", booleanType, true, "false creates no account, and binds the roles to the one that name gives."},
@@ -145,15 +149,19 @@ func (in *installer) objectSettings() []setting {
 		{"metrics.secure", booleanType, true, "false serves the metrics over HTTP, without checking who reads them."},
 		in.portSetting("metrics.port", "https", "The port of the metrics."),
 		in.portSetting("webhook.port", "webhook-server", "The port of the webhooks."),
-		in.exemptSetting(),
+	}
+	return slices.Concat(beforeWebhooks, in.admissionSettings(), []setting{
 		{"prometheus.enabled", booleanType, len(in.ofKind("ServiceMonitor")) > 0,
 			"A ServiceMonitor for the metrics. It needs the Prometheus operator, and Prometheus needs the right to get the URL /metrics."},
+		{"prometheus.tokenSecret", secretNameType, nil,
+			"A Secret in the ServiceMonitor's namespace. Prometheus sends its key token instead of reading a token file.\n" +
+				"It is not used if the metrics are served over HTTP."},
 		{"prometheus.labels", mapType, nil, "More labels for the ServiceMonitor."},
 		{"prometheus.annotations", mapType, nil, "More annotations for the ServiceMonitor."},
 		{"networkPolicy.enabled", booleanType, hasPolicy, policyHelp},
 		{"networkPolicy.labels", mapType, nil, "More labels for the NetworkPolicies."},
 		{"networkPolicy.annotations", mapType, nil, "More annotations for the NetworkPolicies."},
-	}
+	})
 }
 
 // quotedAccount returns the name of the operator's ServiceAccount in quotes.
@@ -170,14 +178,4 @@ func (in *installer) portSetting(path, name, help string) setting {
 		}
 	}
 	return setting{path: path, schema: portType}
-}
-
-// exemptSetting returns the setting that exempts namespaces from admission webhooks. If the
-// installer has no such webhooks, the setting is accepted but not documented.
-func (in *installer) exemptSetting() setting {
-	s := setting{path: "webhook.exemptNamespaces", schema: anyType, value: []any{}}
-	if len(in.ofKind("MutatingWebhookConfiguration"))+len(in.ofKind("ValidatingWebhookConfiguration")) > 0 {
-		s.help = "More namespaces for which no admission webhook is called, such as that of the network plugin."
-	}
-	return s
 }

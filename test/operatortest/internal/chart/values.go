@@ -56,7 +56,11 @@ func valuesFile(settings []setting) ([]byte, error) {
 			writeIndented(i, section+":\n")
 		}
 
-		entry, err := yaml.Marshal(fields{keys[depth]: s.defaultValue()})
+		value := s.defaultValue()
+		if _, ok := value.(inherited); ok {
+			value = nil
+		}
+		entry, err := yaml.Marshal(fields{keys[depth]: value})
 		if err != nil {
 			return nil, err
 		}
@@ -111,6 +115,13 @@ func readmeFile(project string, settings []setting) ([]byte, error) {
 	cellEscaper := strings.NewReplacer("\n", " ", "|", `\|`, "<", "&lt;")
 	var rows strings.Builder
 	for _, s := range documented(settings) {
+		if s.path == fixedListPath {
+			continue // users do not set it
+		}
+		if fromManifests, ok := s.value.(inherited); ok {
+			s.value = fromManifests.value
+		}
+
 		value, err := json.Marshal(s.defaultValue())
 		if err != nil {
 			return nil, err

@@ -33,7 +33,7 @@
   {{- include "PROJECT.image" . }}
   {{- include "PROJECT.variables" . }}
   {{- include "PROJECT.arguments" . }}
-  {{- include "PROJECT.refuseSharedPorts" .container }}
+  {{- include "PROJECT.refuseSharedPorts" . }}
 {{- end }}
 
 {{- /* (pod, secrets): adds pull secrets, each given as NAME or as {name: NAME}. */}}
@@ -45,11 +45,13 @@
   {{- include "PROJECT.addItems" (list (first .) "imagePullSecrets" "name" $secrets) }}
 {{- end }}
 
-{{- /* (container): the operator would not start with two of its servers on one port. */}}
+{{- /* The operator would not start with two of its servers on one port. */}}
 {{- define "PROJECT.refuseSharedPorts" }}
-  {{- $servers := list "health" "webhook-server" (has "--metrics-bind-address=0" (.args | default list) | ternary "" "https") }}
+  {{- /* If manager.args turns the metrics back on, it also chooses their port. */}}
+  {{- $off := or (eq (get .flags "metrics-bind-address") "0") (has "--metrics-bind-address=0" (.container.args | default list)) }}
+  {{- $servers := list "health" "webhook-server" ($off | ternary "" "https") }}
   {{- $taken := list }}
-  {{- range .ports }}
+  {{- range .container.ports }}
     {{- if has .name $servers }}
       {{- if has (int .containerPort) $taken }}
         {{- fail (printf "The port %d is used twice. Give metrics.port, webhook.port and manager.healthProbe.port different numbers." (int .containerPort)) }}
@@ -108,54 +110,6 @@
     {{- end }}
   {{- end }}
   {{- include "PROJECT.addItems" (list .container "env" "name" $more) }}
-{{- end }}
-
-{{- /* The user's flags come last, because the last of two equal flags counts. */}}
-{{- define "PROJECT.arguments" }}
-  {{- include "PROJECT.setPort" (list .container "health" "--health-probe-bind-address=:" (.Values.manager.healthProbe).port) }}
-  {{- include "PROJECT.setPort" (list .container "https" "--metrics-bind-address=:" (.Values.metrics).port) }}
-  {{- include "PROJECT.setPort" (list .container "webhook-server" "--webhook-port=" (.Values.webhook).port) }}
-  {{- if eq (toString (.Values.metrics).secure) "false" }}
-    {{- include "PROJECT.setFlag" (list .container "--metrics-secure=false") }}
-  {{- end }}
-  {{- if or .watched (eq (toString (.Values.metrics).enabled) "false") }}
-    {{- include "PROJECT.setFlag" (list .container "--metrics-bind-address=0") }}
-  {{- end }}
-  {{- if .watched }}
-    {{- include "PROJECT.setFlag" (list .container (print "--watch-namespaces=" (join "," .watched))) }}
-  {{- end }}
-  {{- $more := .Values.manager.args | default list }}
-  {{- if not (kindIs "slice" $more) }}
-    {{- fail "manager.args must be a list, as in --set 'manager.args={--zap-log-level=debug}'." }}
-  {{- end }}
-  {{- $container := .container }}
-  {{- range without $more "" }}{{/* Helm reads {} as a list with an empty string */}}
-    {{- $_ := set $container "args" (append ($container.args | default list) (include "PROJECT.text" .)) }}
-  {{- end }}
-{{- end }}
-
-{{- /* (container, "--name=value"): adds a flag, and removes others of that name. */}}
-{{- define "PROJECT.setFlag" }}
-  {{- $name := print (last . | splitList "=" | first) "=" }}
-  {{- $args := list }}
-  {{- range (first .).args }}
-    {{- if not (hasPrefix $name .) }}{{ $args = append $args . }}{{ end }}
-  {{- end }}
-  {{- $_ := set (first .) "args" (append $args (last .)) }}
-{{- end }}
-
-{{- /* (container, name, flag, number): moves a port. Services and probes find it by its name. */}}
-{{- define "PROJECT.setPort" }}
-  {{- $container := index . 0 }}
-  {{- $name := index . 1 }}
-  {{- $flag := index . 2 }}
-  {{- $number := index . 3 | int }}
-  {{- range $container.ports }}
-    {{- if and $number (eq (toString .name) $name) (ne (int .containerPort) $number) }}
-      {{- $_ := set . "containerPort" $number }}
-      {{- include "PROJECT.setFlag" (list $container (printf "%s%d" $flag $number)) }}
-    {{- end }}
-  {{- end }}
 {{- end }}
 
 {{- /* (map, key, value): sets a field. An empty value removes it, but 0 is a value. */}}

@@ -1,3 +1,21 @@
+{{- /* (chart, pattern): checks the values, loads the matching files, and applies the values to the operator's Deployment. */}}
+{{- define "PROJECT.prepare" }}
+  {{- $chart := first . }}
+  {{- $_ := set $chart "objects" dict }}
+  {{- $_ = set $chart "ignored" list }}
+  {{- $_ = set $chart "facts" ($chart.Files.Get "facts.json" | fromJson) }}
+  {{- include "PROJECT.refuseFixedValues" $chart }}
+  {{- $_ = set $chart "watched" (include "PROJECT.watched" $chart | splitList "," | compact) }}
+
+  {{- range $path, $_ := $chart.Files.Glob (last .) }}
+    {{- include "PROJECT.load" (list $chart $path "") }}
+  {{- end }}
+  {{- $key := printf "apps/v1 Deployment %s/%s" $chart.Release.Namespace $chart.facts.deployment }}
+  {{- $_ = set $chart "deployment" (get $chart.objects $key) }}
+  {{- include "PROJECT.deployment" $chart }}
+  {{- include "PROJECT.rejectContradictions" $chart }}
+{{- end }}
+
 {{- /* Prints the key of an object in $chart.objects. */}}
 {{- define "PROJECT.key" }}
   {{- printf "%s %s %s/%s" .apiVersion .kind (.metadata.namespace | default "") .metadata.name }}

@@ -49,8 +49,10 @@
   {{- $key := printf "v1 ServiceAccount %s/%s" .Release.Namespace .facts.serviceAccount }}
   {{- $name := include "PROJECT.text" $values.name }}
   {{- if eq (toString $values.enabled) "false" }}
-    {{- $_ := required "With serviceAccount.enabled=false, serviceAccount.name must name an existing account." $name }}
-    {{- $_ = unset .objects $key }}
+    {{- if and (hasKey .objects $key) (not $name) }}
+      {{- fail "With serviceAccount.enabled=false, serviceAccount.name must name an existing account." }}
+    {{- end }}
+    {{- $_ := unset .objects $key }}
   {{- end }}
   {{- with get .objects $key }}
     {{- include "PROJECT.addMetadata" (list . $values) }}
@@ -108,13 +110,35 @@
     {{- $_ := unset .objects (printf "v1 Service %s/%s" .Release.Namespace .facts.metricsService) }}
   {{- end }}
   {{- include "PROJECT.optional" (list . "ServiceMonitor" .Values.prometheus "PROJECT.defaultServiceMonitor") }}
+  {{- include "PROJECT.tokenSecret" . }}
+{{- end }}
+
+{{- /* Makes the ServiceMonitors read their token from the Secret prometheus.tokenSecret, instead of from a file. */}}
+{{- define "PROJECT.tokenSecret" }}
+  {{- $name := include "PROJECT.text" (.Values.prometheus).tokenSecret }}
+  {{- $hasMonitor := false }}
+  {{- $replaced := false }}
+  {{- range .objects }}
+    {{- if and $name (eq .kind "ServiceMonitor") }}
+      {{- $hasMonitor = true }}
+      {{- range (.spec).endpoints }}
+        {{- if .bearerTokenFile }}
+          {{- $_ := unset . "bearerTokenFile" }}
+          {{- $_ = set . "authorization" (dict "type" "Bearer" "credentials" (dict "name" $name "key" "token")) }}
+          {{- $replaced = true }}
+        {{- end }}
+      {{- end }}
+    {{- end }}
+  {{- end }}
+  {{- if and $hasMonitor (not $replaced) (not (include "PROJECT.insecureMetrics" .)) }}
+    {{- fail "Remove the value prometheus.tokenSecret: it replaces bearerTokenFile, which this chart's ServiceMonitor does not use." }}
+  {{- end }}
 {{- end }}
 
 {{- /* Prints a ServiceMonitor. The operator signs the certificate of its metrics itself, so nobody can verify it. */}}
 {{- define "PROJECT.defaultServiceMonitor" }}
   {{- $service := get .objects (printf "v1 Service %s/%s" .Release.Namespace .facts.metricsService) }}
-  {{- $address := regexFindAll `--metrics-bind-address=\S*` (join " " .container.args) -1 | last | toString }}
-  {{- if or (not $service) (hasSuffix "=0" $address) }}
+  {{- if or (not $service) (eq (get .flags "metrics-bind-address") "0") }}
     {{- fail (print "prometheus.enabled needs the metrics, which are off. Leave metrics.enabled true. With watchNamespaces, also pass "
       "--set 'manager.args={--metrics-bind-address=:8443,--metrics-secure=false}', which lets everyone read them.") }}
   {{- end }}
@@ -128,7 +152,7 @@ spec:
   selector: {matchLabels: {{ toJson $service.metadata.labels }}}
   endpoints:
   - port: {{ (first $service.spec.ports).name | quote }}
-  {{- if not (has "--metrics-secure=false" .container.args) }}
+  {{- if not (include "PROJECT.insecureMetrics" .) }}
     scheme: https
     tlsConfig: {insecureSkipVerify: true}
     bearerTokenFile: /var/run/secrets/kubernetes.io/serviceaccount/token

@@ -4,19 +4,12 @@ Loads the objects of the installer, changes them as the values say, and prints t
 The named templates change their arguments and print nothing, unless they say so. $chart has what they share.
 Any value may be missing, because helm upgrade --reuse-values hides the defaults of a newer chart.
 */}}
-{{- $chart := dict "Values" .Values "Release" .Release "Chart" .Chart "Files" .Files "objects" dict }}
-{{- $_ := set $chart "facts" (.Files.Get "facts.json" | fromJson) }}
-{{- include "PROJECT.refuseFixedValues" $chart }}
-{{- $_ = set $chart "watched" (include "PROJECT.watched" $chart | splitList "," | compact) }}
-
-{{- range $path, $_ := .Files.Glob "objects/*" }}
-  {{- include "PROJECT.load" (list $chart $path "") }}
-{{- end }}
-{{- $_ = set $chart "deployment" (get $chart.objects (printf "apps/v1 Deployment %s/%s" .Release.Namespace $chart.facts.deployment)) }}
-{{- include "PROJECT.deployment" $chart }}
+{{- $chart := dict "Values" .Values "Release" .Release "Chart" .Chart "Files" .Files }}
+{{- include "PROJECT.prepare" (list $chart "objects/*") }}
 {{- include "PROJECT.replicas" $chart }}
 {{- if $chart.watched }}{{ include "PROJECT.restrict" $chart }}{{ end }}
 {{- include "PROJECT.exempt" $chart }}
+{{- include "PROJECT.admission" $chart }}
 {{- include "PROJECT.serviceAccount" $chart }}
 {{- include "PROJECT.editors" $chart }}
 {{- include "PROJECT.monitoring" $chart }}
@@ -25,7 +18,7 @@ Any value may be missing, because helm upgrade --reuse-values hides the defaults
 {{- include "PROJECT.global" $chart }}
 {{- include "PROJECT.labels" $chart }}
 {{- if eq (toString .Values.manager.enabled) "false" }}
-  {{- $_ = unset $chart.objects (include "PROJECT.key" $chart.deployment) }}
+  {{- $_ := unset $chart.objects (include "PROJECT.key" $chart.deployment) }}
 {{- end }}
 
 {{- range $chart.objects }}

@@ -1,0 +1,25 @@
+{{- /*
+Rejects a value that contradicts the manifests.
+
+If fixedByManifests does not list the value, helm upgrade --reuse-values has replaced this chart's defaults with those of an
+older one. The user may never have set the value then, so it goes into $chart.ignored instead, and the notes warn about it.
+*/}}
+{{- define "PROJECT.rejectContradictions" }}
+  {{- /* These have their way after all, because of other values. */}}
+  {{- $satisfied := dict
+    "rbac.aggregateToEdit" .watched
+    "crd.keep" (eq (toString (.Values.crd).enabled) "false")
+    "metrics.enabled" (and (hasKey .flags "metrics-bind-address") (ne (get .flags "metrics-bind-address") "0"))
+    "metrics.secure" (not (include "PROJECT.insecureMetrics" .)) }}
+
+  {{- range .facts.fixed }}
+    {{- $keys := splitList "." .path }}
+    {{- $value := get (get $.Values (first $keys) | default dict) (last $keys) }}
+    {{- if and (eq (toString $value) (toString .rejected)) (not (get $satisfied .path)) }}
+      {{- if has .path ($.Values.fixedByManifests | default list) }}
+        {{- fail (printf "%s cannot be %v: %s To keep the default, remove the value or set it to null." .path .rejected .reason) }}
+      {{- end }}
+      {{- $_ := set $ "ignored" (append $.ignored .) }}
+    {{- end }}
+  {{- end }}
+{{- end }}

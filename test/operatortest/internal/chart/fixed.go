@@ -1,0 +1,173 @@
+// SPDX-FileCopyrightText: The Wherry Authors
+// SPDX-License-Identifier: Apache-2.0
+
+package chart
+
+import (
+	"fmt"
+	"os"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+)
+
+const (
+	aggregateLabel = "rbac.authorization.k8s.io/aggregate-to-edit"
+
+	// fixedListPath names a list in values.yaml with the paths of the chart's fixed values.
+	//
+	// helm upgrade --reuse-values replaces values.yaml with the values of the previous release,
+	// whose defaults the templates cannot tell from the user's choices. The list is replaced too.
+	// So for a path that is not in the list, the templates print a warning instead of failing.
+	fixedListPath = "fixedByManifests"
+)
+
+// A fixedValue is a boolean value that the manifests have already decided. The chart rejects the
+// opposite choice instead of obeying it, because that choice may come from a copy of an older
+// values.yaml, and obeying it could revoke permissions, break scrapes or delete CRDs.
+type fixedValue struct {
+	Path     string `json:"path"`
+	Rejected bool   `json:"rejected"`
+	Reason   string `json:"reason"` // completes "PATH cannot be REJECTED: "
+
+	partial bool // the manifests have decided it only for some objects
+}
+
+// An inherited default is one that follows from the manifests. The README shows the value, but
+// values.yaml has null, so that --reuse-values does not carry it over to a chart with other
+// manifests.
+type inherited struct{ value any }
+
+// fixedValues returns the values that the installer has decided.
+func (in *installer) fixedValues() []fixedValue {
+	return slices.Concat(in.fixedAccount(), in.fixedAggregation(), in.fixedCRDs(), in.fixedMetrics())
+}
+
+func (in *installer) fixedAccount() []fixedValue {
+	for _, account := range in.ofKind("ServiceAccount") {
+		if account.GetNamespace() == in.namespace() && account.GetName() == textAt(in.pod, "serviceAccountName") {
+			return nil
+		}
+	}
+	return []fixedValue{{
+		Path:     "serviceAccount.enabled",
+		Rejected: true,
+		Reason:   "the chart's manifests have no ServiceAccount for the operator. Set serviceAccount.name to use an existing one.",
+	}}
+}
+
+func (in *installer) fixedAggregation() []fixedValue {
+	var aggregated []string
+	partial := false
+	for _, role := range in.ofKind("ClusterRole") {
+		switch label, found := role.GetLabels()[aggregateLabel]; {
+		case label == "true" && !isReadOnly(role):
+			aggregated = append(aggregated, role.GetName())
+		case found && label != "true":
+			partial = true
+		}
+	}
+	if len(aggregated) == 0 {
+		return nil
+	}
+
+	return []fixedValue{{
+		Path: "rbac.aggregateToEdit",
+		Reason: fmt.Sprintf("the chart's manifests aggregate %s to the role edit, so all users with that role have write access. "+
+			"Only an install with watchNamespaces leaves that out.", strings.Join(aggregated, ", ")),
+		partial: partial,
+	}}
+}
+
+// isReadOnly reports whether a ClusterRole permits nothing but get, list and watch.
+func isReadOnly(role *object) bool {
+	for _, rule := range find(role.Object, "rules") {
+		for _, verb := range texts(rule, "verbs") {
+			if verb != "get" && verb != "list" && verb != "watch" {
+				return false
+			}
+		}
+	}
+	return role.Object["aggregationRule"] == nil
+}
+
+func (in *installer) fixedCRDs() []fixedValue {
+	var kept []string
+	for _, crd := range in.ofKind(crdKind) {
+		if strings.EqualFold(strings.TrimSpace(crd.GetAnnotations()["helm.sh/resource-policy"]), "keep") { // as Helm compares it
+			kept = append(kept, crd.GetName())
+		}
+	}
+	if len(kept) == 0 {
+		return nil
+	}
+
+	return []fixedValue{{
+		Path: "crd.keep",
+		Reason: fmt.Sprintf("the chart's manifests annotate %s with helm.sh/resource-policy: keep, which helm uninstall obeys.",
+			strings.Join(kept, ", ")),
+	}}
+}
+
+func (in *installer) fixedMetrics() (fixed []fixedValue) {
+	line := parseCommandLine(in.container)
+
+	address, found := line.value(addressFlag)
+	inScript := slices.ContainsFunc(line.words, func(word string) bool {
+		return strings.Contains(word, " ") && strings.Contains(word, addressFlag) // as with sh -c
+	})
+	if address == "0" || !found && !inScript && in.metricsOffByDefault {
+		fixed = append(fixed, fixedValue{
+			Path:     "metrics.enabled",
+			Rejected: true,
+			Reason:   "the chart's manifests leave the metrics off. To turn them on, add --metrics-bind-address=:8443 to manager.args.",
+		})
+	}
+
+	text, _ := line.value(secureFlag)
+	if secure, err := strconv.ParseBool(text); err == nil && !secure {
+		fixed = append(fixed, fixedValue{
+			Path:     "metrics.secure",
+			Rejected: true,
+			Reason:   "the chart's manifests have --metrics-secure=false. To override that, add --metrics-secure=true to manager.args.",
+		})
+	}
+	return fixed
+}
+
+var addressDefaultsToOff = regexp.MustCompile(`"` + addressFlag + `",\s*"0"`)
+
+// metricsOffByDefault reports whether the operator in dir is known to serve no metrics unless it is
+// given --metrics-bind-address.
+func metricsOffByDefault(dir string) bool {
+	source, err := os.ReadFile(filepath.Join(dir, "cmd", "main.go"))
+	return err == nil && addressDefaultsToOff.Match(source)
+}
+
+// withFixedValues corrects the defaults and the help of the settings that are fixed, and appends
+// the setting that lists them.
+func withFixedValues(settings []setting, fixed []fixedValue) []setting {
+	var paths []string
+	for _, f := range fixed {
+		s := &settings[slices.IndexFunc(settings, func(s setting) bool { return s.path == f.Path })]
+		switch {
+		case f.partial:
+			s.value = inherited{nil}
+			s.help += "\nBy default, this applies to only some kinds."
+		case s.value == f.Rejected:
+			s.value = inherited{!f.Rejected}
+			s.help += fmt.Sprintf("\nThe default is %t.", !f.Rejected)
+		}
+		s.help += fmt.Sprintf("\nIt cannot be %t: %s", f.Rejected, f.Reason)
+		paths = append(paths, f.Path)
+	}
+
+	// A chart without fixed values accepts the list too, because --reuse-values carries it over.
+	list := setting{path: fixedListPath, schema: typed("array"), value: paths}
+	if len(paths) > 0 {
+		list.help = "Do not change this list. The chart uses it to recognize defaults that helm upgrade --reuse-values has carried over."
+	}
+	return append(settings, list)
+}
