@@ -21,6 +21,7 @@ import (
 	"github.com/wherry-dev/wherry/client"
 	"github.com/wherry-dev/wherry/internal/manifest"
 	"github.com/wherry-dev/wherry/test/internal/deadline"
+	"github.com/wherry-dev/wherry/test/internal/statusdefault"
 )
 
 const (
@@ -111,7 +112,7 @@ func CreateCRDs(config *rest.Config, crds []*apiextensionsv1.CustomResourceDefin
 	}
 	for _, crd := range crds {
 		if err := createOrReplace(c, crd, &apiextensionsv1.CustomResourceDefinition{}); err != nil {
-			return fmt.Errorf("install CRD %s: %w", crd.Name, err)
+			return fmt.Errorf("install CRD %s: %w", crd.Name, statusdefault.Explain(err))
 		}
 	}
 	return nil

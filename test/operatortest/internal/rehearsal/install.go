@@ -20,6 +20,7 @@ import (
 	"k8s.io/apimachinery/pkg/runtime/schema"
 
 	"github.com/wherry-dev/wherry/client"
+	"github.com/wherry-dev/wherry/test/internal/statusdefault"
 )
 
 // installManager is the field manager with which install applies objects. Later runs use it to
@@ -67,7 +68,7 @@ func (r *Rehearsal) apply(ctx context.Context, object *unstructured.Unstructured
 	if meta.IsNoMatchError(err) {
 		err = fmt.Errorf("%w: put its CRD into test/prerequisites", err)
 	}
-	err = explainRequiredStatus(err)
+	err = statusdefault.Explain(err)
 
 	if err == nil && object.GetKind() == crdKind {
 		err = r.Wait(ctx, func(context.Context) error { return r.checkServed(object) })

@@ -26,3 +26,20 @@ func TestRequiredStatusFieldsAreNamedWithTheFix(t *testing.T) {
 		}
 	}
 }
+
+// Package envtest has the tests of all explanations.
+func TestMissingObservedGenerationIsNamedWithTheFix(t *testing.T) {
+	t.Parallel()
+	const schema = `{type: object, properties: {status: {type: object, default: {observedGeneration: -1}}}}`
+	p := newProject(t)
+
+	m := p.with(t, strings.Replace(noteCRDYAML, "{type: object}", schema, 1))
+	r, err := start(t.Context(), Options{Dir: example, DataDir: p.data, Log: t.Output()}, m)
+	if err == nil {
+		succeed(t, r.Stop())
+	}
+
+	if want := "ObservedGeneration int64"; err == nil || !strings.Contains(err.Error(), want) {
+		t.Errorf("got %v, want %q", err, want)
+	}
+}
