@@ -25,3 +25,18 @@ func TestTypeThatTheSchemeLacks(t *testing.T) {
 		t.Errorf("got %v, want the advice to add the type", err)
 	}
 }
+
+func TestReconcilerWithoutItsScheme(t *testing.T) {
+	t.Parallel()
+	s := scenarioOf(func(mgr ctrl.Manager) error {
+		return forApps(mgr, func(_ context.Context, _ client.Client, app *App) error {
+			return ctrl.SetControllerReference(app, &batchv1.Job{ObjectMeta: ctrl.ObjectMeta{Namespace: app.Namespace}}, nil)
+		})
+	})
+	s.Steps, s.Plans = []Step{create("a", "red"), remove("a")}, 1
+
+	const want = "Scheme: mgr.GetScheme()"
+	if _, err := explore(t.Context(), server(t), s, options{say: silent}); err == nil || !strings.Contains(err.Error(), want) {
+		t.Errorf("got %v, want %q", err, want)
+	}
+}

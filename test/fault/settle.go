@@ -174,7 +174,8 @@ func (r *run) judge(ctx context.Context, m moment, l listing, a activity) *probl
 	isLast := m.step == len(r.scenario.Steps)
 	if strings.Contains(a.failing, "no kind is registered for the type") {
 		// No later step can fix this error.
-		return &problem{text: "add the API group of this type to Options.Scheme of the Scenario: " + a.failing}
+		return &problem{text: "add the API group of this type to Options.Scheme of the Scenario: " + a.failing +
+			"\nIf the reconciler has a Scheme field, set it in Setup: Scheme: mgr.GetScheme()"}
 	}
 
 	// A controller may return an error while it waits for a later step. So an error is a problem

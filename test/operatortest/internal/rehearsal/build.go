@@ -129,9 +129,14 @@ func (r *Rehearsal) noteTypes(ctx context.Context) error {
 	return errors.Join(errs...)
 }
 
+// schemeFieldAdvice is for reconcilers in kubebuilder's style. A nil scheme stands for the default
+// scheme, which does not have the project's types.
+const schemeFieldAdvice = "If the reconciler has a Scheme field, set it in cmd/main.go: Scheme: mgr.GetScheme()"
+
 func (r *Rehearsal) noteType(ctx context.Context, t goType) error {
-	unregisteredErr := fmt.Errorf("the type %s of %s is not in the scheme, although its package is added: "+
-		"register the type in its package's SchemeBuilder, and pass the scheme to each manager and client", t.name, t.path)
+	unregisteredErr := fmt.Errorf("the type %s of %s is not in the scheme, although its package is added.\n%s\n"+
+		"Otherwise, register the type in its package's SchemeBuilder, and pass the scheme to each manager and client",
+		t.name, t.path, schemeFieldAdvice)
 
 	samePackage := func(g missing.Group) bool { return g.Path == t.path }
 	if slices.ContainsFunc(r.executable.added, samePackage) {

@@ -62,7 +62,8 @@ func (l *operatorLog) read(line []byte) {
 		l.markIncomplete()
 	} else if match := schemeError.FindSubmatch(line); match != nil && l.incomplete.Err() == nil {
 		// No advice came first, so the type's package is unknown and a rebuild cannot add it.
-		l.fail(fmt.Errorf("the operator's scheme lacks the type %s: call AddToScheme of its package in cmd/main.go", match[1]))
+		l.fail(fmt.Errorf("the operator's scheme lacks the type %s: call AddToScheme of its package in cmd/main.go.\n%s",
+			match[1], schemeFieldAdvice))
 	} else if match := unknownField.FindSubmatch(line); match != nil {
 		l.checkField(string(match[1]) + string(match[2])) // one of the two groups is empty
 	}

@@ -35,6 +35,7 @@ func TestLogEndsTheRun(t *testing.T) {
 	must(t, os.WriteFile(filepath.Join(dir, "api/v1/a.go"), []byte(`json:"phase,omitempty" json:"html"`), 0o600))
 	for line, want := range map[string]string{
 		`no kind is registered for the type v1.Job in scheme`:            "lacks the type v1.Job",
+		`no kind is registered for the type v1.Site in scheme`:           "Scheme: mgr.GetScheme()",
 		`{"msg":"unknown field \"status.phase\"","group":"a.io"}`:        "the field phase, which its CRD lacks: run make generate",
 		`typed patch object: .spec.phase: field not declared in schema`:  "the field phase, which its CRD lacks: run make generate",
 		`{"msg":"unknown field \"spec.template.metadata.generation\""}`:  "<nil>",
@@ -52,6 +53,7 @@ func TestTypesThatNoLineAdds(t *testing.T) {
 	r := &Rehearsal{options: Options{Dir: example}}
 	for typ, want := range map[goType]string{
 		{"github.com/wherry-dev/wherry/examples/operator/api/v1alpha1", "Forgotten"}: "although its package is added",
+		{"github.com/wherry-dev/wherry/examples/operator/api/v1alpha1", "Website"}:   "Scheme: mgr.GetScheme()",
 		{"net/url", "URL"}: "its package has no AddToScheme",
 	} {
 		if err := r.noteType(t.Context(), typ); !strings.Contains(fmt.Sprint(err), want) || len(addedGroups(example)) > 0 {
