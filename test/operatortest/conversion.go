@@ -13,7 +13,7 @@ import (
 
 	apiextensionsv1 "k8s.io/apiextensions-apiserver/pkg/apis/apiextensions/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
-	"k8s.io/apimachinery/pkg/runtime"
+	"k8s.io/apimachinery/pkg/util/json"
 
 	"github.com/wherry-dev/wherry/client"
 	"github.com/wherry-dev/wherry/test/internal/deadline"
@@ -53,8 +53,13 @@ func (o *Operator) checkConversion(ctx context.Context, sample client.Object, ex
 		return fmt.Errorf("the manifests have no CRD for %s %s: run make generate", gvk.Kind, gvk.Version)
 	}
 
+	// Go through JSON, as a client does. The unstructured converter can panic on unexported fields.
+	text, err := json.Marshal(sample)
+	if err != nil {
+		return err
+	}
 	sampleVersion, sent := versions[i], &unstructured.Unstructured{}
-	if sent.Object, err = runtime.DefaultUnstructuredConverter.ToUnstructured(sample.DeepCopyObject()); err != nil {
+	if err := json.Unmarshal(text, &sent.Object); err != nil {
 		return err
 	}
 	sent.SetGroupVersionKind(gvk)

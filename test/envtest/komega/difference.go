@@ -48,7 +48,9 @@ func differ(found []difference, p path, want, got reflect.Value) []difference {
 		return differ(found, p, want.Elem(), got.Elem())
 	case reflect.Struct:
 		for i := range want.NumField() {
-			found = differ(found, p.field(want.Type().Field(i)), want.Field(i), got.Field(i))
+			if !isProtobufState(want.Type(), i) {
+				found = differ(found, p.field(want.Type().Field(i)), want.Field(i), got.Field(i))
+			}
 		}
 	case reflect.Slice, reflect.Array:
 		for i := range max(want.Len(), got.Len()) {
@@ -66,6 +68,16 @@ func differ(found []difference, p path, want, got reflect.Value) []difference {
 		}
 	}
 	return found
+}
+
+// isProtobufState reports whether field i of a struct is internal state of a protobuf message, such
+// as the spec of an Istio type. That state changes when the message is used, and has cycles.
+func isProtobufState(t reflect.Type, i int) bool {
+	if name := t.Field(i).Name; name != "state" && name != "sizeCache" {
+		return false
+	}
+	_, isMessage := reflect.PointerTo(t).MethodByName("ProtoReflect")
+	return isMessage
 }
 
 // element returns an element of a list, or the zero Value if the list is too short.
