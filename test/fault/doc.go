@@ -22,7 +22,7 @@
 //
 // Check that the operator works before a step deletes its object, as hasChild does. Otherwise a
 // reconciler that always fails ends alike in every run, and passes. The guide is docs/faults.md in
-// Wherry's repository.
+// Wherry's repository. The example of [Explore], in example_test.go, is a complete test file.
 //
 // # Faults
 //

@@ -13,6 +13,22 @@
 // A single run lists all RBAC markers and scheme registrations that the operator lacks, ready to
 // paste. See [Main].
 //
+// A test in the project's directory test/e2e looks like this. Website stands for your kind:
+//
+//	func TestWebsite(t *testing.T) {
+//		scheme := runtime.NewScheme()
+//		if err := v1alpha1.AddToScheme(scheme); err != nil {
+//			t.Fatal(err)
+//		}
+//		operator := operatortest.Start(t, operatortest.Options{Dir: "../..", Scheme: scheme})
+//
+//		site := &v1alpha1.Website{ObjectMeta: metav1.ObjectMeta{Namespace: "default", Name: "a"}}
+//		if err := operator.Create(t.Context(), site); err != nil {
+//			t.Fatal(err)
+//		}
+//		operator.WaitForCondition(t, site, "Ready")
+//	}
+//
 // # Prerequisites
 //
 // Put objects that the operator expects in its cluster, such as other projects' CRDs, into
