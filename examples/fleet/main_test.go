@@ -12,28 +12,45 @@ import (
 	"golang.org/x/text/encoding/unicode"
 )
 
+// A kubeconfig must work in the encodings that editors write, and a broken one must be an error.
 func TestKubeconfigVariants(t *testing.T) {
 	const plain = `current-context: prod
 contexts: [{name: prod, context: {cluster: prod, user: me}}]
 clusters: [{name: prod, cluster: {server: "https://127.0.0.1:1"}}]
 users: [{name: me, user: {tokenFile: .token}}]
 `
-	folder := t.TempDir()
-	if err := os.WriteFile(filepath.Join(folder, ".token"), []byte("beside it"), 0o600); err != nil {
+
+	// The relative path of the token refers to the kubeconfigs' directory.
+	dir := t.TempDir()
+	if err := os.WriteFile(filepath.Join(dir, ".token"), []byte("beside it"), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	wide, err := unicode.UTF16(unicode.LittleEndian, unicode.UseBOM).NewEncoder().String(plain)
+	utf16, err := unicode.UTF16(unicode.LittleEndian, unicode.UseBOM).NewEncoder().String(plain)
 	if err != nil {
 		t.Fatal(err)
 	}
-	connect := kubeconfigsIn(folder)
-	for _, text := range []string{plain, wide, "\uFEFF" + plain, strings.ReplaceAll(plain, "\n", "\r\n"), strings.ReplaceAll(plain, "\n", "\r")} {
-		if config, err := connect([]byte(text)); err != nil || config.Host != "https://127.0.0.1:1" || config.BearerToken != "beside it" {
+	connect := kubeconfigsIn(dir)
+
+	for _, text := range []string{
+		plain,
+		utf16,
+		"\uFEFF" + plain, // with a byte order mark
+		strings.ReplaceAll(plain, "\n", "\r\n"),
+		strings.ReplaceAll(plain, "\n", "\r"),
+	} {
+		config, err := connect([]byte(text))
+		if err != nil || config.Host != "https://127.0.0.1:1" || config.BearerToken != "beside it" {
 			t.Errorf("%q: got %v, %v", text, config, err)
 		}
 	}
+
 	// None of these may fall back to another cluster.
-	for _, text := range []string{"", wide[2:], strings.Replace(plain, "server", "Server", 1), strings.Replace(plain, "prod", "Prod", 1)} {
+	for _, text := range []string{
+		"",
+		utf16[2:], // without its byte order mark
+		strings.Replace(plain, "server", "Server", 1), // the cluster has no address
+		strings.Replace(plain, "prod", "Prod", 1),     // the current context does not exist
+	} {
 		if config, err := connect([]byte(text)); err == nil {
 			t.Errorf("%q: got %v", text, config)
 		}

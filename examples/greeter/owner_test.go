@@ -16,9 +16,11 @@ import (
 	"github.com/wherry-dev/wherry/test/envtest"
 )
 
-// TestOwnership checks that the greeter changes and removes only greetings that it wrote.
+// TestOwnership checks that the greeter changes and removes only greetings that it wrote. Each case
+// edits a new ConfigMap as a user would, and then compares its data.
 func TestOwnership(t *testing.T) {
-	g, env := gomega.NewWithT(t), &envtest.Environment{}
+	g := gomega.NewWithT(t)
+	env := &envtest.Environment{}
 	cfg, err := env.Start()
 	g.Expect(err).NotTo(gomega.HaveOccurred())
 	t.Cleanup(func() { g.Expect(env.Stop()).To(gomega.Succeed()) })
@@ -30,23 +32,49 @@ func TestOwnership(t *testing.T) {
 		edits []string // merge patches of the data, each followed by a reconcile
 		want  data
 	}{
-		"foreign":           {[]string{`{"greeting":"Hi"}`}, data{"greeting": "Hi"}},
-		"foreign-empty":     {[]string{`{"greeting":""}`}, data{"greeting": ""}},
-		"foreign-with-name": {[]string{`{"name":"a","greeting":"Hi"}`}, data{"name": "a", "greeting": "Hi"}},
-		"taken-over":        {[]string{`{"name":"a"}`, `{"name":null,"greeting":"Hi"}`}, data{"greeting": "Hi"}},
-		"own-changed":       {[]string{`{"name":"a"}`, `{"name":"b"}`}, data{"name": "b", "greeting": "Hello, b!"}},
-		"own-restored":      {[]string{`{"name":"a"}`, `{"greeting":null}`}, data{"name": "a", "greeting": "Hello, a!"}},
-		"own-removed":       {[]string{`{"name":"a"}`, `{"name":null}`}, nil},
+		"foreign": {
+			edits: []string{`{"greeting":"Hi"}`},
+			want:  data{"greeting": "Hi"},
+		},
+		"foreign-empty": {
+			edits: []string{`{"greeting":""}`},
+			want:  data{"greeting": ""},
+		},
+		"foreign-with-name": {
+			edits: []string{`{"name":"a","greeting":"Hi"}`},
+			want:  data{"name": "a", "greeting": "Hi"},
+		},
+		"taken-over": {
+			edits: []string{`{"name":"a"}`, `{"name":null,"greeting":"Hi"}`},
+			want:  data{"greeting": "Hi"},
+		},
+		"own-changed": {
+			edits: []string{`{"name":"a"}`, `{"name":"b"}`},
+			want:  data{"name": "b", "greeting": "Hello, b!"},
+		},
+		"own-restored": {
+			edits: []string{`{"name":"a"}`, `{"greeting":null}`},
+			want:  data{"name": "a", "greeting": "Hello, a!"},
+		},
+		"own-removed": {
+			edits: []string{`{"name":"a"}`, `{"name":null}`},
+			want:  nil,
+		},
 	} {
 		t.Run(name, func(t *testing.T) {
 			g, ctx := gomega.NewWithT(t), t.Context()
 			cm := &corev1.ConfigMap{ObjectMeta: metav1.ObjectMeta{Namespace: "default", Name: name}}
 			key := client.ObjectKeyFromObject(cm)
 			g.Expect(c.Create(ctx, cm)).To(gomega.Succeed())
+
+			// No manager runs, so the test decides when a reconcile happens.
+			req := ctrl.Request{NamespacedName: key}
 			for _, edit := range test.edits {
-				g.Expect(c.Patch(ctx, cm, client.RawPatch(types.MergePatchType, []byte(`{"data":`+edit+`}`)))).To(gomega.Succeed())
-				g.Expect((&greeter{c}).Reconcile(ctx, ctrl.Request{NamespacedName: key})).To(gomega.BeZero())
+				patch := client.RawPatch(types.MergePatchType, []byte(`{"data":`+edit+`}`))
+				g.Expect(c.Patch(ctx, cm, patch)).To(gomega.Succeed())
+				g.Expect((&greeter{c}).Reconcile(ctx, req)).To(gomega.BeZero())
 			}
+
 			g.Expect(c.Get(ctx, key, cm)).To(gomega.Succeed())
 			g.Expect(cm.Data).To(gomega.Equal(test.want))
 		})

@@ -1,8 +1,9 @@
 // SPDX-FileCopyrightText: The Wherry Authors
 // SPDX-License-Identifier: Apache-2.0
 
-// Command hosted is an operator for something outside the cluster: it keeps a database at a provider for each Database. The provider
-// is a fake, which the command serves on a loopback address. docs/outside.md explains the operator.
+// Command hosted is an operator for something outside the cluster: it manages a database at a
+// provider for each Database object. The provider is a fake, which the command serves on a loopback
+// address. docs/outside.md explains the operator.
 //
 // Try it on the API server of make run:
 //
@@ -18,7 +19,8 @@
 //	kubectl get databases,secrets,events
 //	kubectl delete -f examples/hosted/sample.yaml
 //
-// The fake forgets its databases when the command ends. After a restart, their objects have the reason Lost.
+// The fake forgets its databases when the command ends. After a restart, their objects are Stalled
+// with the reason Lost.
 package main
 
 import (
@@ -47,32 +49,50 @@ func main() {
 	}
 }
 
+// run starts the fake provider and the controller in one manager, and blocks until SIGINT or
+// SIGTERM.
 func run() error {
 	ctrl.SetLogger(zap.New())
+
 	scheme := runtime.NewScheme()
 	if err := errors.Join(corev1.AddToScheme(scheme), api.AddToScheme(scheme)); err != nil {
 		return err
 	}
 
+	// Secrets are not cached, because the cache would hold all Secrets of the cluster. Port 0 picks
+	// a free port, so the example can run beside other operators.
 	mgr, err := ctrl.NewManager(ctrl.GetConfigOrDie(), ctrl.Options{
-		Scheme:  scheme,
-		Client:  client.Options{Cache: &client.CacheOptions{DisableFor: []client.Object{&corev1.Secret{}}}},
-		Metrics: metricsserver.Options{BindAddress: "127.0.0.1:0"}, PprofBindAddress: "127.0.0.1:0",
+		Scheme: scheme,
+		Client: client.Options{
+			Cache: &client.CacheOptions{DisableFor: []client.Object{&corev1.Secret{}}},
+		},
+		Metrics:          metricsserver.Options{BindAddress: "127.0.0.1:0"},
+		PprofBindAddress: "127.0.0.1:0",
 	})
 	if err != nil {
 		return err
 	}
 
+	// The manager starts and stops the fake provider's HTTP server.
 	listener, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		return err
 	}
-	fake := &manager.Server{Name: "fake provider", Listener: listener, Server: &http.Server{Handler: &provider.Fake{}}}
+	fake := &manager.Server{
+		Name:     "fake provider",
+		Listener: listener,
+		Server:   &http.Server{Handler: &provider.Fake{}},
+	}
 
 	r := &reconciler.Reconciler{
-		Client:   mgr.GetClient(),
-		Provider: &provider.Client{URL: "http://" + listener.Addr().String(), HTTP: &http.Client{Timeout: 30 * time.Second}},
-		Cluster:  "example", Poll: 3 * time.Second, CreateWait: 5 * time.Minute, // ask a real provider about once a minute
+		Client: mgr.GetClient(),
+		Provider: &provider.Client{
+			URL:  "http://" + listener.Addr().String(),
+			HTTP: &http.Client{Timeout: 30 * time.Second},
+		},
+		Cluster:    "example",
+		Poll:       3 * time.Second, // poll a real provider about once a minute
+		CreateWait: 5 * time.Minute,
 	}
 	if err := errors.Join(mgr.Add(fake), r.SetupWithManager(mgr)); err != nil {
 		return err

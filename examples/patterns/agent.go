@@ -27,32 +27,40 @@ import (
 // +kubebuilder:rbac:groups=patterns.example.com,resources=traces/status,verbs=patch
 // +kubebuilder:rbac:groups="",resources=pods,verbs=get;list;watch
 
-// Agent runs on every node, without leader election. It reports in each Trace how far its node has got.
+// Agent runs on every node, without leader election. It does its node's part of each Trace, and
+// reports the result in the Trace's status.
 type Agent struct {
 	client.Client
-	// Node is the name of this node. A DaemonSet gets it from the field spec.nodeName of the downward API.
+
+	// Node is the name of this node. A DaemonSet gets it from the field spec.nodeName of the
+	// downward API.
 	Node string
-	// SetPods does the work on the node: it makes these pods the ones that a Trace covers. A deleted Trace has none.
+
+	// SetPods does the work on the node: it makes these pods the ones that a Trace covers. For a
+	// deleted Trace, it is called with no pods.
 	SetPods func(ctx context.Context, trace types.NamespacedName, pods []corev1.Pod) error
 }
 
-// CacheOneNode keeps the pods of other nodes out of the cache.
+// CacheOneNode keeps the pods of other nodes out of the cache. Call it before you create the
+// manager.
 func CacheOneNode(options *ctrl.Options, node string) {
 	options.Cache.ByObject = map[client.Object]cache.ByObject{
 		&corev1.Pod{}: {Field: fields.OneTermEqualSelector("spec.nodeName", node)},
 	}
 }
 
-// SetupWithManager adds the controller. The predicate keeps the reports of all agents from starting a reconcile.
+// SetupWithManager adds the controller. Its predicate ignores changes of the status. Otherwise each
+// agent's report would start a reconcile on all nodes.
 func (r *Agent) SetupWithManager(mgr ctrl.Manager) error {
 	// Two Traces can cover the same pod. With one worker, their calls of SetPods do not overlap.
 	return ctrl.NewControllerManagedBy(mgr).
 		For(&api.Trace{}, builder.WithPredicates(predicate.GenerationChangedPredicate{})).
 		WithOptions(controller.Options{MaxConcurrentReconciles: 1}).
-		TrackReads().Complete(r)
+		TrackReads().
+		Complete(r)
 }
 
-// Reconcile implements reconcile.Reconciler.
+// Reconcile passes this node's pods of a Trace to SetPods, and reports the result.
 func (r *Agent) Reconcile(ctx context.Context, req ctrl.Request) (ctrl.Result, error) {
 	var trace api.Trace
 	if err := r.Get(ctx, req.NamespacedName, &trace); apierrors.IsNotFound(err) {
@@ -60,23 +68,35 @@ func (r *Agent) Reconcile(ctx context.Context, req ctrl.Request) (ctrl.Result, e
 	} else if err != nil {
 		return ctrl.Result{}, err
 	}
+
+	// The cache has only the pods of this node.
 	var pods corev1.PodList
-	if err := r.List(ctx, &pods, client.InNamespace(trace.Namespace), client.MatchingLabels{"app": trace.Spec.App}); err != nil {
+	ofApp := client.MatchingLabels{"app": trace.Spec.App}
+	if err := r.List(ctx, &pods, client.InNamespace(trace.Namespace), ofApp); err != nil {
 		return ctrl.Result{}, err
 	}
+
 	failure := r.SetPods(ctx, req.NamespacedName, pods.Items)
 	reportErr := r.report(ctx, &trace, failure)
 	return ctrl.Result{}, errors.Join(failure, client.IgnoreNotFound(reportErr))
 }
 
-// report applies the entry of this node, and nothing else. The server merges it with the entries of the other field owners.
+// report applies only this node's entry. The API server merges it with those of the other agents.
 func (r *Agent) report(ctx context.Context, trace *api.Trace, failure error) error {
 	_, reason, message := keep.StateOf(failure)
-	entry := map[string]any{"name": r.Node, "observedGeneration": trace.Generation, "reason": reason, "message": message}
+	entry := map[string]any{
+		"name":               r.Node,
+		"observedGeneration": trace.Generation,
+		"reason":             reason,
+		"message":            message,
+	}
 	report := &unstructured.Unstructured{Object: map[string]any{
-		"apiVersion": api.GroupVersion.String(), "kind": "Trace",
-		"metadata": map[string]any{"namespace": trace.Namespace, "name": trace.Name},
-		"status":   map[string]any{"nodes": []any{entry}},
+		"apiVersion": api.GroupVersion.String(),
+		"kind":       "Trace",
+		"metadata":   map[string]any{"namespace": trace.Namespace, "name": trace.Name},
+		"status":     map[string]any{"nodes": []any{entry}},
 	}}
-	return r.Status().Apply(ctx, client.ApplyConfigurationFromUnstructured(report), client.FieldOwner("agent-"+r.Node), client.ForceOwnership)
+
+	return r.Status().Apply(ctx, client.ApplyConfigurationFromUnstructured(report),
+		client.FieldOwner("agent-"+r.Node), client.ForceOwnership)
 }

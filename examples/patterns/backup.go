@@ -26,22 +26,27 @@ import (
 // +kubebuilder:rbac:groups=patterns.example.com,resources=backups/finalizers,verbs=update
 // +kubebuilder:rbac:groups=batch,resources=jobs,verbs=get;list;watch;create;delete
 
-// backupLabel has the name of a Job's Backup.
+// backupLabel is the label of a Job whose value is the name of its Backup.
 const backupLabel = "patterns.example.com/backup"
 
 // BackupReconciler creates a Job whenever a Backup is due, and deletes old Jobs.
 type BackupReconciler struct {
 	client.Client
+
 	// Clock is clock.RealClock{}, except in tests.
 	Clock clock.PassiveClock
 }
 
-// SetupWithManager adds the controller. It tracks the Jobs that it lists.
+// SetupWithManager adds the controller. TrackReads starts a reconcile when one of the Jobs that
+// ownJobs has listed changes.
 func (r *BackupReconciler) SetupWithManager(mgr ctrl.Manager) error {
-	return ctrl.NewControllerManagedBy(mgr).For(&api.Backup{}, builder.IgnoreOwnStatus).TrackReads().Complete(r)
+	return ctrl.NewControllerManagedBy(mgr).
+		For(&api.Backup{}, builder.IgnoreOwnStatus).
+		TrackReads().
+		Complete(r)
 }
 
-// Reconcile implements reconcile.Reconciler.
+// Reconcile reads a Backup, calls sync, and writes the result into the Backup's status.
 func (r *BackupReconciler) Reconcile(ctx context.Context, req ctrl.Request) (ctrl.Result, error) {
 	var backup api.Backup
 	if err := r.Get(ctx, req.NamespacedName, &backup); err != nil {
@@ -50,17 +55,23 @@ func (r *BackupReconciler) Reconcile(ctx context.Context, req ctrl.Request) (ctr
 	if backup.DeletionTimestamp != nil {
 		return ctrl.Result{}, nil // a new Job would hold up the deletion
 	}
+
 	return keep.Status(ctx, r.Client, &backup, r.sync)
 }
 
+// sync creates a Job if a run is due, and deletes old Jobs. It returns the timer for the next run
+// with every error, so that the backoff after a failure does not delay that run.
 func (r *BackupReconciler) sync(ctx context.Context, backup *api.Backup) (ctrl.Result, error) {
 	now := r.Clock.Now()
 	due, next := schedule(backup, now) // due <= now < next
 	timer := ctrl.Result{RequeueAfter: next.Sub(now)}
+
 	jobs, err := r.ownJobs(ctx, backup)
 	if err != nil {
 		return timer, err
 	}
+
+	// The Job can already exist if the last write of the status has failed.
 	if due.After(backup.CreationTimestamp.Time) && due.After(backup.Status.LastRun.Time) {
 		if name := jobName(backup, due); find(jobs, name) == nil {
 			job, err := r.createJob(ctx, backup, name)
@@ -71,23 +82,28 @@ func (r *BackupReconciler) sync(ctx context.Context, backup *api.Backup) (ctrl.R
 		}
 		backup.Status.LastRun = metav1.NewTime(due)
 	}
+
 	if err := r.prune(ctx, jobs, backup.Spec.History); err != nil {
 		return timer, err
 	}
-	return timer, checkLastRun(backup, jobs)
+	return timer, recordLastRun(backup, jobs)
 }
 
-// checkLastRun returns nil if the last run has succeeded, and notes that in the status, because its Job can be deleted.
-func checkLastRun(backup *api.Backup, jobs []batchv1.Job) error {
+// recordLastRun returns nil if the last run has succeeded, or if there was none. It records a
+// success in the status, because the Job can be deleted later.
+func recordLastRun(backup *api.Backup, jobs []batchv1.Job) error {
 	status := &backup.Status
 	if status.LastSuccess.Equal(&status.LastRun) {
 		return nil
 	}
+
 	name := jobName(backup, status.LastRun.Time)
 	job := find(jobs, name)
 	if job == nil {
 		return keep.Waiting("JobMissing", "Job %s is gone, and was not seen to succeed", name)
 	}
+
+	// keep.Ready returns Waiting while the Job runs, and Stalled if it has failed.
 	err := keep.Ready(job)
 	if err == nil {
 		status.LastSuccess = status.LastRun
@@ -95,6 +111,8 @@ func checkLastRun(backup *api.Backup, jobs []batchv1.Job) error {
 	return err
 }
 
+// jobName returns the name of the Job for a scheduled time. A retry computes the same name, so no
+// run gets two Jobs.
 func jobName(backup *api.Backup, due time.Time) string {
 	return fmt.Sprintf("%s-%d", backup.Name, due.Unix())
 }
@@ -108,52 +126,71 @@ func find(jobs []batchv1.Job, name string) *batchv1.Job {
 	return &jobs[i]
 }
 
-// schedule returns the latest time of the schedule that is not after now, and the one that follows it.
+// schedule returns the latest scheduled time that is not after now, and the one that follows it.
 func schedule(backup *api.Backup, now time.Time) (due, next time.Time) {
 	interval := time.Duration(backup.Spec.Hours) * time.Hour
 	due = now.Truncate(interval)
 	return due, due.Add(interval)
 }
 
-// ownJobs returns the Jobs of a Backup, the oldest first: a list is sorted by name, and the names end with the time.
+// ownJobs returns the Jobs that a Backup controls. The oldest comes first, because a list is sorted
+// by name, and the names end with the time.
 func (r *BackupReconciler) ownJobs(ctx context.Context, backup *api.Backup) ([]batchv1.Job, error) {
 	var jobs batchv1.JobList
-	if err := r.List(ctx, &jobs, client.InNamespace(backup.Namespace), client.MatchingLabels{backupLabel: backup.Name}); err != nil {
+	ofBackup := client.MatchingLabels{backupLabel: backup.Name}
+	if err := r.List(ctx, &jobs, client.InNamespace(backup.Namespace), ofBackup); err != nil {
 		return nil, err
 	}
-	// Anybody can set the label, and an earlier Backup of the same name has done so.
-	return slices.DeleteFunc(jobs.Items, func(job batchv1.Job) bool { return !metav1.IsControlledBy(&job, backup) }), nil
+
+	// The label proves nothing: anyone can set it, and so did an earlier Backup of the same name.
+	isForeign := func(job batchv1.Job) bool { return !metav1.IsControlledBy(&job, backup) }
+	return slices.DeleteFunc(jobs.Items, isForeign), nil
 }
 
-// createJob returns AlreadyExists like any other error, because that Job may be somebody else's.
-func (r *BackupReconciler) createJob(ctx context.Context, backup *api.Backup, name string) (*batchv1.Job, error) {
+// createJob creates the Job for one run. It does not ignore AlreadyExists, because the existing Job
+// may not belong to this Backup.
+func (r *BackupReconciler) createJob(
+	ctx context.Context, backup *api.Backup, name string,
+) (*batchv1.Job, error) {
 	job := &batchv1.Job{
-		ObjectMeta: metav1.ObjectMeta{Namespace: backup.Namespace, Name: name, Labels: map[string]string{backupLabel: backup.Name}},
-		Spec:       *backup.Spec.Job.DeepCopy(),
+		ObjectMeta: metav1.ObjectMeta{
+			Namespace: backup.Namespace,
+			Name:      name,
+			Labels:    map[string]string{backupLabel: backup.Name},
+		},
+		Spec: *backup.Spec.Job.DeepCopy(),
 	}
-	job.Spec.TTLSecondsAfterFinished = nil // the Job must stay until its result is noted, even through an outage
+
+	// The Job must stay until its result is recorded, even if the operator is down for a while.
+	job.Spec.TTLSecondsAfterFinished = nil
+
 	if err := ctrl.SetControllerReference(backup, job, r.Scheme()); err != nil {
 		return nil, err
 	}
 	return job, r.Create(ctx, job)
 }
 
-// prune deletes the finished Jobs that are not among the newest ones.
+// prune keeps as many of the newest Jobs as history says, and deletes the finished ones among the
+// rest. jobs must have the oldest first.
 func (r *BackupReconciler) prune(ctx context.Context, jobs []batchv1.Job, history int) error {
 	for _, job := range jobs[:max(0, len(jobs)-history)] {
 		if !isFinished(&job) || job.DeletionTimestamp != nil {
 			continue
 		}
-		// Without a policy, the pods of a Job stay.
-		if err := r.Delete(ctx, &job, client.PropagationPolicy(metav1.DeletePropagationBackground)); client.IgnoreNotFound(err) != nil {
+
+		// Without a propagation policy, the pods of a deleted Job would stay.
+		withPods := client.PropagationPolicy(metav1.DeletePropagationBackground)
+		if err := r.Delete(ctx, &job, withPods); client.IgnoreNotFound(err) != nil {
 			return err
 		}
 	}
 	return nil
 }
 
+// isFinished reports whether a Job is complete or has failed.
 func isFinished(job *batchv1.Job) bool {
 	return slices.ContainsFunc(job.Status.Conditions, func(c batchv1.JobCondition) bool {
-		return (c.Type == batchv1.JobComplete || c.Type == batchv1.JobFailed) && c.Status == corev1.ConditionTrue
+		isFinal := c.Type == batchv1.JobComplete || c.Type == batchv1.JobFailed
+		return isFinal && c.Status == corev1.ConditionTrue
 	})
 }

@@ -23,14 +23,25 @@ import (
 	metricsserver "github.com/wherry-dev/wherry/manager/metrics/server"
 )
 
+// reconcilers returns each pattern's reconciler by name, with w as its cluster. The test fails if
+// the agent or the gateway gets as far as its real work.
 func reconcilers(t *testing.T, w *world) map[string]reconcile.Reconciler {
 	unexpected := func() error {
 		t.Errorf("the work was done although %q has failed", w.failing)
 		return nil
 	}
+
 	return map[string]reconcile.Reconciler{
-		"agent":   &Agent{Client: w, SetPods: func(context.Context, types.NamespacedName, []corev1.Pod) error { return unexpected() }},
-		"gateway": &Gateway{w, func(context.Context, map[string]Backend) error { return unexpected() }},
+		"agent": &Agent{
+			Client: w,
+			SetPods: func(context.Context, types.NamespacedName, []corev1.Pod) error {
+				return unexpected()
+			},
+		},
+		"gateway": &Gateway{
+			Client:  w,
+			Publish: func(context.Context, map[string]Backend) error { return unexpected() },
+		},
 		"backup":  &BackupReconciler{w, atNoon},
 		"restart": &RestartReconciler{w, atNoon},
 		"token":   &TokenReconciler{w, atNoon},
@@ -40,6 +51,8 @@ func reconcilers(t *testing.T, w *world) map[string]reconcile.Reconciler {
 	}
 }
 
+// When a call to the cluster fails, a reconciler must return the error, so that it is retried. It
+// must not go on to create or delete anything, because it would act on incomplete knowledge.
 func TestFailedCallIsReturnedAndEndsTheWrites(t *testing.T) {
 	for _, c := range []struct {
 		reconciler string
@@ -47,76 +60,101 @@ func TestFailedCallIsReturnedAndEndsTheWrites(t *testing.T) {
 		failing    []string // each of these calls fails in a run of its own
 	}{
 		{
-			reconciler: "agent", objects: objects{&api.Trace{ObjectMeta: named("web")}},
-			failing: []string{"get Trace", "list PodList"},
+			reconciler: "agent",
+			objects:    objects{&api.Trace{ObjectMeta: named("web")}},
+			failing:    []string{"get Trace", "list PodList"},
 		},
 		{
-			reconciler: "gateway", objects: objects{route("web", "h")},
-			failing: []string{"list RouteList", "get Secret", "list EndpointSliceList"},
+			reconciler: "gateway",
+			objects:    objects{route("web", "h")},
+			failing:    []string{"list RouteList", "get Secret", "list EndpointSliceList"},
 		},
 		{
-			reconciler: "route", objects: objects{route("web", "h")},
-			failing: []string{"get Route", "list RouteList"},
+			reconciler: "route",
+			objects:    objects{route("web", "h")},
+			failing:    []string{"get Route", "list RouteList"},
 		},
 		{
-			reconciler: "backup", objects: objects{daily(), job("web-1", batchv1.JobFailed)},
-			failing: []string{"get Backup", "list JobList", "create Job", "delete Job"},
+			reconciler: "backup",
+			objects:    objects{daily(), job("web-1", batchv1.JobFailed)},
+			failing:    []string{"get Backup", "list JobList", "create Job", "delete Job"},
 		},
 		{
-			reconciler: "restart", objects: objects{restartIn("Preparing", time.Minute)},
-			failing: []string{"get Restart", "get Job", "list PodList", "create Job"},
+			reconciler: "restart",
+			objects:    objects{restartIn("Preparing", time.Minute)},
+			failing:    []string{"get Restart", "get Job", "list PodList", "create Job"},
 		},
 		{
-			reconciler: "restart", objects: objects{restartIn("Planning", time.Minute), pair()},
-			failing: []string{"get StatefulSet", "list PodList"},
+			reconciler: "restart",
+			objects:    objects{restartIn("Planning", time.Minute), pair()},
+			failing:    []string{"get StatefulSet", "list PodList"},
 		},
 		{
-			reconciler: "restart", objects: objects{restartIn("Deleting", time.Minute), pair(), member("p"), member("q")},
+			reconciler: "restart",
+			objects: objects{
+				restartIn("Deleting", time.Minute), pair(), member("p"), member("q"),
+			},
 			failing: []string{"get StatefulSet", "list PodList", "delete Pod"},
 		},
 		{
-			reconciler: "restart", objects: objects{restartIn("Starting", 0)},
-			failing: []string{"get Pod"},
+			reconciler: "restart",
+			objects:    objects{restartIn("Starting", 0)},
+			failing:    []string{"get Pod"},
 		},
 		{
-			reconciler: "token", objects: objects{&api.Token{ObjectMeta: named("web")}},
-			failing: []string{"get Token", "get Secret", "create Secret"},
+			reconciler: "token",
+			objects:    objects{&api.Token{ObjectMeta: named("web")}},
+			failing:    []string{"get Token", "get Secret", "create Secret"},
 		},
 		{
-			reconciler: "remote", objects: objects{remoteApp(), kubeconfig()},
-			failing: []string{"get RemoteApp", "get ConfigMap", "create ConfigMap", "list DeploymentList"},
+			reconciler: "remote",
+			objects:    objects{remoteApp(), kubeconfig()},
+			failing: []string{
+				"get RemoteApp", "get ConfigMap", "create ConfigMap", "list DeploymentList",
+			},
 		},
 		{
-			reconciler: "remote", objects: objects{beingDeleted(remoteApp()), kubeconfig(), anchor()},
-			failing: []string{"get ConfigMap", "delete ConfigMap"},
+			reconciler: "remote",
+			objects:    objects{beingDeleted(remoteApp()), kubeconfig(), anchor()},
+			failing:    []string{"get ConfigMap", "delete ConfigMap"},
 		},
 		{
-			reconciler: "copier", objects: nil,
-			failing: []string{"get Namespace"},
+			reconciler: "copier",
+			objects:    nil,
+			failing:    []string{"get Namespace"},
 		},
 	} {
 		for _, call := range c.failing {
-			w, writes := newWorld(t, c.objects...), 0
+			w := newWorld(t, c.objects...)
 			w.failing = call
+			writesUntilFailure := 0
 			w.before = func(next string) {
 				if next == call {
-					writes = len(w.writes)
+					writesUntilFailure = len(w.writes)
 				}
 			}
+
 			_, err := reconcilers(t, w)[c.reconciler].Reconcile(t.Context(), request)
-			if !errors.Is(err, errInjected) || len(w.writes) > writes {
-				t.Errorf("%s, %s: got %v, and then the writes %q; want %v, and none", c.reconciler, call, err, w.writes[writes:], errInjected)
+
+			laterWrites := w.writes[writesUntilFailure:]
+			if !errors.Is(err, errInjected) || len(laterWrites) > 0 {
+				t.Errorf("%s, %s: got %v, and then the writes %q; want %v, and none",
+					c.reconciler, call, err, laterWrites, errInjected)
 			}
 		}
 	}
 }
 
+// An object that is gone or is being deleted causes no write, no error and no timer. Each
+// reconciler runs on an empty cluster, and on one with the objects in the table.
 func TestDeletedObjectStartsNothing(t *testing.T) {
 	for name, all := range map[string]objects{
 		"backup":  {beingDeleted(daily())},
 		"restart": {beingDeleted(restartIn("Preparing", time.Minute))},
 		"token":   {beingDeleted(&api.Token{ObjectMeta: named("web")})},
-		"route":   nil, "remote": nil, "copier": nil,
+		"route":   nil,
+		"remote":  nil,
+		"copier":  nil,
 	} {
 		for _, w := range []*world{newWorld(t), newWorld(t, all...)} {
 			result, err := reconcilers(t, w)[name].Reconcile(t.Context(), request)
@@ -127,10 +165,15 @@ func TestDeletedObjectStartsNothing(t *testing.T) {
 	}
 }
 
+// A reconciler that cannot work must fail when it is set up, and not later.
 func TestSetupFailsWithoutTheKinds(t *testing.T) {
-	options := ctrl.Options{Scheme: runtime.NewScheme(), Metrics: metricsserver.Options{BindAddress: "0"}}
+	options := ctrl.Options{
+		Scheme:  runtime.NewScheme(), // it has no kinds
+		Metrics: metricsserver.Options{BindAddress: "0"},
+	}
 	mgr, err := ctrl.NewManager(servertest.New().Config(), options)
 	must(t, err)
+
 	for name, r := range reconcilers(t, newWorld(t)) {
 		switch r := r.(type) {
 		case *Gateway:
@@ -142,7 +185,11 @@ func TestSetupFailsWithoutTheKinds(t *testing.T) {
 		}
 		wantEqual(t, name+" fails", err != nil, true)
 	}
+
+	// The RemoteAppReconciler also needs both of its durations.
 	for _, r := range []RemoteAppReconciler{{Poll: time.Second}, {Timeout: time.Second}} {
-		wantEqual(t, "the error names the fields", strings.Contains(fmt.Sprint(r.SetupWithManager(mgr)), "Poll and Timeout"), true)
+		message := fmt.Sprint(r.SetupWithManager(mgr))
+		namesFields := strings.Contains(message, "Poll and Timeout")
+		wantEqual(t, "the error names the fields", namesFields, true)
 	}
 }

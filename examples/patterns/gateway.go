@@ -29,6 +29,7 @@ import (
 // Gateway builds one table from all Routes, for the proxy in its own process.
 type Gateway struct {
 	client.Client
+
 	// Publish gives the proxy a new table, whose keys are the hosts in lower case.
 	Publish func(ctx context.Context, table map[string]Backend) error
 }
@@ -37,37 +38,52 @@ type Gateway struct {
 type Backend struct {
 	// Certificate and Key are empty while the Secret is missing.
 	Certificate, Key []byte
-	Addresses        []string
+
+	// Addresses are those of the Service's ready endpoints.
+	Addresses []string
 }
 
-// CacheTLSSecrets caches the Secrets that a gateway reads, and no others. Secrets must not be in DisableFor.
+// CacheTLSSecrets restricts the cache to Secrets of the type kubernetes.io/tls. The client then
+// returns NotFound for all other Secrets. Secrets must not be in DisableFor.
 func CacheTLSSecrets(options *ctrl.Options) {
 	options.Cache.ByObject = map[client.Object]cache.ByObject{
-		&corev1.Secret{}: {Field: fields.OneTermEqualSelector("type", string(corev1.SecretTypeTLS))},
+		&corev1.Secret{}: {
+			Field: fields.OneTermEqualSelector("type", string(corev1.SecretTypeTLS)),
+		},
 	}
 }
 
 // SetupWithManager adds a controller that has one key, and runs on every replica.
 func (r *Gateway) SetupWithManager(mgr ctrl.Manager) error {
-	firstRun := source.Func(func(_ context.Context, queue workqueue.TypedRateLimitingInterface[ctrl.Request]) error {
+	type requestQueue = workqueue.TypedRateLimitingInterface[ctrl.Request]
+	firstRun := source.Func(func(_ context.Context, queue requestQueue) error {
 		queue.Add(ctrl.Request{NamespacedName: types.NamespacedName{Name: "all"}})
 		return nil
 	})
-	// A new status matters only if the Route did not get its host: the table may have given it that.
-	lacksHost := predicate.NewPredicateFuncs(func(route client.Object) bool { return !holdsHost(route.(*api.Route)) })
-	return ctrl.NewControllerManagedBy(mgr).Named("gateway").
+
+	// A new status matters only if the Route was denied its host, which the table may still give
+	// it.
+	lacksHost := predicate.NewPredicateFuncs(func(route client.Object) bool {
+		return !holdsHost(route.(*api.Route))
+	})
+	affectsTable := predicate.Or(predicate.GenerationChangedPredicate{}, lacksHost)
+
+	return ctrl.NewControllerManagedBy(mgr).
+		Named("gateway").
 		WatchesRawSource(firstRun).
-		TrackReads().WithTrackedEventFilter(&api.Route{}, predicate.Or(predicate.GenerationChangedPredicate{}, lacksHost)).
+		TrackReads().
+		WithTrackedEventFilter(&api.Route{}, affectsTable).
 		WithOptions(controller.Options{NeedLeaderElection: new(false)}).
 		Complete(r)
 }
 
-// Reconcile implements reconcile.Reconciler.
+// Reconcile builds the whole table.
 func (r *Gateway) Reconcile(ctx context.Context, _ ctrl.Request) (ctrl.Result, error) {
 	var routes api.RouteList
 	if err := r.List(ctx, &routes); err != nil {
 		return ctrl.Result{}, err
 	}
+
 	sortByPrecedence(routes.Items)
 	table := map[string]Backend{}
 	for _, route := range routes.Items {
@@ -80,26 +96,35 @@ func (r *Gateway) Reconcile(ctx context.Context, _ ctrl.Request) (ctrl.Result, e
 		}
 		table[hostOf(&route)] = backend
 	}
+
 	return ctrl.Result{}, r.Publish(ctx, table)
 }
 
-// backend returns no error for a missing Secret or Service, because one Route must not hold up the others.
+// backend reads the certificate and the ready addresses of a Route. A missing Secret or Service is
+// not an error, because one Route must not hold up the others.
 func (r *Gateway) backend(ctx context.Context, route *api.Route) (Backend, error) {
+	// An invalid name such as "a/b" counts as missing too. Get would not return NotFound for it.
 	var secret corev1.Secret
 	key := client.ObjectKey{Namespace: route.Namespace, Name: route.Spec.Secret}
-	if len(validation.IsDNS1123Subdomain(key.Name)) == 0 { // for a name such as "a/b", the error is not NotFound
+	if len(validation.IsDNS1123Subdomain(key.Name)) == 0 {
 		if err := r.Get(ctx, key, &secret); client.IgnoreNotFound(err) != nil {
 			return Backend{}, err
 		}
 	}
+
 	var list discoveryv1.EndpointSliceList
 	ofService := client.MatchingLabels{discoveryv1.LabelServiceName: route.Spec.Service}
 	if err := r.List(ctx, &list, client.InNamespace(route.Namespace), ofService); err != nil {
 		return Backend{}, err
 	}
-	backend := Backend{Certificate: secret.Data[corev1.TLSCertKey], Key: secret.Data[corev1.TLSPrivateKeyKey]}
+
+	backend := Backend{
+		Certificate: secret.Data[corev1.TLSCertKey],
+		Key:         secret.Data[corev1.TLSPrivateKeyKey],
+	}
 	for _, slice := range list.Items {
 		for _, endpoint := range slice.Endpoints {
+			// Kubernetes defines an endpoint without this condition as ready.
 			if ready := endpoint.Conditions.Ready; ready == nil || *ready {
 				backend.Addresses = append(backend.Addresses, endpoint.Addresses...)
 			}

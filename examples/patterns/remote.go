@@ -27,48 +27,77 @@ import (
 // +kubebuilder:rbac:groups=patterns.example.com,resources=remoteapps/status,verbs=patch
 // +kubebuilder:rbac:groups="",resources=secrets,verbs=get;list;watch;patch
 
+// spokeFinalizer keeps a RemoteApp until its children in the spoke are gone.
 const spokeFinalizer = "patterns.example.com/spoke"
 
-var remoteChildren = keep.Children{FieldOwner: "remote-app", Kinds: []client.ObjectList{&appsv1.DeploymentList{}}}
+var remoteChildren = keep.Children{
+	FieldOwner: "remote-app",
+	Kinds:      []client.ObjectList{&appsv1.DeploymentList{}},
+}
 
-// RemoteAppReconciler runs in one cluster, the hub, and keeps a Deployment in another cluster, the spoke.
+// RemoteAppReconciler runs in one cluster, the hub, and manages a Deployment in another cluster,
+// the spoke.
+//
+// An owner reference cannot point into another cluster. So an empty ConfigMap in the spoke, the
+// anchor, owns the Deployment, and the RemoteApp's finalizer deletes the anchor.
 type RemoteAppReconciler struct {
 	// Client is the hub's client.
 	client.Client
-	// Poll is the time between two reconciles of an object, such as 30 seconds. Nothing watches the spokes.
+
+	// Poll is the time between two reconciles of an object, such as 30 seconds. The reconciler must
+	// poll, because nothing watches the spokes.
 	Poll time.Duration
-	// Timeout is how long a spoke that does not answer can occupy a worker, such as 15 seconds.
+
+	// Timeout is how long a spoke that does not respond can occupy a worker, such as 15 seconds.
 	Timeout time.Duration
 
 	spokes *spokeClients
 }
 
-// SetupWithManager adds the controller. It tracks the Secret that it reads, so new credentials start a reconcile.
+// SetupWithManager adds the controller. It tracks the Secret that it reads, so new credentials
+// start a reconcile.
 func (r *RemoteAppReconciler) SetupWithManager(mgr ctrl.Manager) error {
 	if r.Poll <= 0 || r.Timeout <= 0 {
 		return errors.New("set Poll and Timeout in the RemoteAppReconciler")
 	}
 	r.spokes = newSpokeClients(mgr.GetScheme())
+
+	// sync puts a finalizer on the Secret with the kubeconfig. ReleaseAbandoned removes it from a
+	// deleted Secret that no RemoteApp uses, which would otherwise stay forever.
 	if err := keep.ReleaseAbandoned(mgr, &api.RemoteApp{}, &corev1.Secret{}); err != nil {
 		return err
 	}
-	return ctrl.NewControllerManagedBy(mgr).For(&api.RemoteApp{}, builder.IgnoreOwnStatus).TrackReads().
-		WithOptions(controller.Options{MaxConcurrentReconciles: 8, ReconciliationTimeout: r.Timeout}).
+
+	// With several workers, one slow spoke does not hold up the others.
+	return ctrl.NewControllerManagedBy(mgr).
+		For(&api.RemoteApp{}, builder.IgnoreOwnStatus).
+		TrackReads().
+		WithOptions(controller.Options{
+			MaxConcurrentReconciles: 8,
+			ReconciliationTimeout:   r.Timeout,
+		}).
 		Complete(r)
 }
 
-// Reconcile implements reconcile.Reconciler.
-func (r *RemoteAppReconciler) Reconcile(ctx context.Context, req ctrl.Request) (ctrl.Result, error) {
+// Reconcile reads a RemoteApp, calls sync, and writes the result into the RemoteApp's status.
+func (r *RemoteAppReconciler) Reconcile(
+	ctx context.Context, req ctrl.Request,
+) (ctrl.Result, error) {
 	var app api.RemoteApp
 	if err := r.Get(ctx, req.NamespacedName, &app); err != nil {
 		return ctrl.Result{}, client.IgnoreNotFound(err)
 	}
+
 	return keep.Status(ctx, r.Client, &app, r.sync)
 }
 
+// sync applies the Deployment in the spoke, or deletes it if the RemoteApp is being deleted.
 func (r *RemoteAppReconciler) sync(ctx context.Context, app *api.RemoteApp) (ctrl.Result, error) {
 	poll := ctrl.Result{RequeueAfter: r.Poll}
-	secret := &corev1.Secret{ObjectMeta: metav1.ObjectMeta{Namespace: app.Namespace, Name: app.Spec.KubeconfigSecret}}
+	secret := &corev1.Secret{
+		ObjectMeta: metav1.ObjectMeta{Namespace: app.Namespace, Name: app.Spec.KubeconfigSecret},
+	}
+
 	if app.DeletionTimestamp == nil && !controllerutil.ContainsFinalizer(app, spokeFinalizer) {
 		// With a kubeconfig that has never worked, a finalizer would only block the deletion.
 		if err := r.checkAccess(ctx, secret, app); err != nil {
@@ -76,8 +105,9 @@ func (r *RemoteAppReconciler) sync(ctx context.Context, app *api.RemoteApp) (ctr
 		}
 	}
 
+	// FinalizerUsing also reads the Secret.
 	cleanUp := func() error { return r.deleteAnchor(ctx, secret, app) }
-	done, err := keep.FinalizerUsing(ctx, r.Client, app, spokeFinalizer, secret, cleanUp) // reads the Secret
+	done, err := keep.FinalizerUsing(ctx, r.Client, app, spokeFinalizer, secret, cleanUp)
 	if done {
 		return poll, err
 	}
@@ -91,41 +121,52 @@ func (r *RemoteAppReconciler) sync(ctx context.Context, app *api.RemoteApp) (ctr
 		return poll, err
 	}
 
-	deployment := remoteDeployment(app)
 	// Never pass app as the owner: it does not exist in the spoke.
+	deployment := remoteDeployment(app)
 	if err := remoteChildren.Apply(ctx, spoke, anchor, deployment); err != nil {
 		return poll, err
 	}
 	return poll, keep.Ready(deployment)
 }
 
-// checkAccess reads the Secret, and returns nil if its kubeconfig can look for the anchor.
-func (r *RemoteAppReconciler) checkAccess(ctx context.Context, secret *corev1.Secret, app *api.RemoteApp) error {
+// checkAccess reads the Secret into secret, and returns nil if its kubeconfig allows reading the
+// anchor. The anchor need not exist.
+func (r *RemoteAppReconciler) checkAccess(
+	ctx context.Context, secret *corev1.Secret, app *api.RemoteApp,
+) error {
 	if err := r.Get(ctx, client.ObjectKeyFromObject(secret), secret); apierrors.IsNotFound(err) {
 		return keep.Waiting("SecretMissing", "Secret %s does not exist", secret.Name)
 	} else if err != nil {
 		return err
 	}
+
 	spoke, err := r.spokes.clientFor(secret)
 	if err != nil {
 		return err
 	}
+
 	anchor := anchorOf(app)
 	return client.IgnoreNotFound(spoke.Get(ctx, client.ObjectKeyFromObject(anchor), anchor))
 }
 
-// anchorLabel has the name of an anchor's RemoteApp. A UID would not do, because a restore of the hub changes it.
+// anchorLabel is the label of an anchor whose value is the name of its RemoteApp. A UID would not
+// do, because a restore of the hub changes it.
 const anchorLabel = "patterns.example.com/anchor-of"
 
+// anchorOf returns a ConfigMap that has only the namespace and name of the anchor.
 func anchorOf(app *api.RemoteApp) *corev1.ConfigMap {
-	return &corev1.ConfigMap{ObjectMeta: metav1.ObjectMeta{Namespace: app.Namespace, Name: app.Name + "-anchor"}}
+	return &corev1.ConfigMap{
+		ObjectMeta: metav1.ObjectMeta{Namespace: app.Namespace, Name: app.Name + "-anchor"},
+	}
 }
 
 // getOrCreateAnchor returns the ConfigMap that owns the children of app in the spoke.
 //
 // If somebody removes the anchor's label, the RemoteApp is Stalled, and its deletion leaves the
 // children behind. Putting the label back repairs that.
-func getOrCreateAnchor(ctx context.Context, spoke client.Client, app *api.RemoteApp) (*corev1.ConfigMap, error) {
+func getOrCreateAnchor(
+	ctx context.Context, spoke client.Client, app *api.RemoteApp,
+) (*corev1.ConfigMap, error) {
 	anchor := anchorOf(app)
 	err := spoke.Get(ctx, client.ObjectKeyFromObject(anchor), anchor)
 	switch {
@@ -135,34 +176,44 @@ func getOrCreateAnchor(ctx context.Context, spoke client.Client, app *api.Remote
 	case err != nil:
 		return nil, err
 	case anchor.Labels[anchorLabel] != app.Name:
-		return nil, keep.Stalled("NameTaken", "ConfigMap %s in the spoke belongs to somebody else", anchor.Name)
+		return nil, keep.Stalled("NameTaken",
+			"ConfigMap %s in the spoke belongs to somebody else", anchor.Name)
 	}
 	return anchor, nil
 }
 
-// deleteAnchor returns Waiting until the anchor and its children are gone.
-func (r *RemoteAppReconciler) deleteAnchor(ctx context.Context, secret *corev1.Secret, app *api.RemoteApp) error {
+// deleteAnchor deletes the anchor, and returns Waiting until the anchor and its children are gone.
+func (r *RemoteAppReconciler) deleteAnchor(
+	ctx context.Context, secret *corev1.Secret, app *api.RemoteApp,
+) error {
 	spoke, err := r.spokes.clientFor(secret)
 	if err != nil {
 		return err
 	}
+
 	anchor := anchorOf(app)
 	if err := spoke.Get(ctx, client.ObjectKeyFromObject(anchor), anchor); err != nil {
 		return client.IgnoreNotFound(err)
 	}
 	if anchor.Labels[anchorLabel] != app.Name {
-		return nil // somebody else's ConfigMap stays
+		return nil // this ConfigMap is not our anchor, so it must stay
 	}
+
 	if anchor.DeletionTimestamp == nil {
-		// With this policy, the anchor stays until the spoke's garbage collector has deleted the children.
+		// With this policy, the anchor stays until the spoke's garbage collector has deleted the
+		// children. The UID protects a ConfigMap that has replaced the anchor since the read.
 		foreground := client.PropagationPolicy(metav1.DeletePropagationForeground)
-		if err := spoke.Delete(ctx, anchor, foreground, client.Preconditions{UID: &anchor.UID}); err != nil {
+		sameUID := client.Preconditions{UID: &anchor.UID}
+		if err := spoke.Delete(ctx, anchor, foreground, sameUID); err != nil {
 			return client.IgnoreNotFound(err)
 		}
 	}
-	return keep.Waiting("Deleting", "the spoke is deleting the children of ConfigMap %s", anchor.Name)
+
+	return keep.Waiting("Deleting",
+		"the spoke is deleting the children of ConfigMap %s", anchor.Name)
 }
 
+// remoteDeployment returns the Deployment that app should have in the spoke.
 func remoteDeployment(app *api.RemoteApp) *appsv1.Deployment {
 	labels := map[string]string{"patterns.example.com/remote-app": app.Name}
 	return &appsv1.Deployment{
@@ -177,21 +228,29 @@ func remoteDeployment(app *api.RemoteApp) *appsv1.Deployment {
 	}
 }
 
-// remoteContainer is accepted in a namespace with Pod Security "restricted" and a quota.
-// Its image must name a numeric user other than root.
+// remoteContainer returns a container that a namespace with a quota and Pod Security "restricted"
+// accepts. Its image must name a numeric user other than root.
 func remoteContainer(app *api.RemoteApp) corev1.Container {
 	return corev1.Container{
 		Name:  "main",
 		Image: app.Spec.Image,
 		Resources: corev1.ResourceRequirements{
-			Requests: corev1.ResourceList{corev1.ResourceCPU: resource.MustParse("10m"), corev1.ResourceMemory: resource.MustParse("64Mi")},
-			Limits:   corev1.ResourceList{corev1.ResourceCPU: resource.MustParse("1"), corev1.ResourceMemory: resource.MustParse("512Mi")},
+			Requests: corev1.ResourceList{
+				corev1.ResourceCPU:    resource.MustParse("10m"),
+				corev1.ResourceMemory: resource.MustParse("64Mi"),
+			},
+			Limits: corev1.ResourceList{
+				corev1.ResourceCPU:    resource.MustParse("1"),
+				corev1.ResourceMemory: resource.MustParse("512Mi"),
+			},
 		},
 		SecurityContext: &corev1.SecurityContext{
 			RunAsNonRoot:             new(true),
 			AllowPrivilegeEscalation: new(false),
 			Capabilities:             &corev1.Capabilities{Drop: []corev1.Capability{"ALL"}},
-			SeccompProfile:           &corev1.SeccompProfile{Type: corev1.SeccompProfileTypeRuntimeDefault},
+			SeccompProfile: &corev1.SeccompProfile{
+				Type: corev1.SeccompProfileTypeRuntimeDefault,
+			},
 		},
 	}
 }

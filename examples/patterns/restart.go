@@ -37,29 +37,40 @@ import (
 const (
 	// phaseTimeout is how long a phase may wait.
 	phaseTimeout = 10 * time.Minute
+
 	// maxAttempts is how often a pod is deleted if its replacement does not become ready.
 	maxAttempts = 3
 )
 
+// errTooLate means that the deadline has passed, and the Job does not exist.
 var errTooLate = errors.New("timed out: the Job could not be created, or was deleted")
 
-// RestartReconciler runs a Job, and then replaces the pods of a StatefulSet. It deletes a pod only while all the others are ready.
+// RestartReconciler runs a Job, and then replaces the pods of a StatefulSet one by one. It deletes
+// a pod only while all the others are ready.
+//
+// A Restart goes through the phases Preparing and Planning once, and then through Deleting and
+// Starting for each pod. It ends in Succeeded or Failed. The status stores the phase, so a
+// restarted operator continues where it has stopped.
 type RestartReconciler struct {
 	client.Client
+
 	// Clock is clock.RealClock{}, except in tests.
 	Clock clock.PassiveClock
 }
 
-// SetupWithManager adds the controller. It tracks the Job and the pods that it reads, so their events end a wait.
+// SetupWithManager adds the controller. It tracks the Job and the pods that it reads, so a phase
+// that waits for them runs again when they change.
 func (r *RestartReconciler) SetupWithManager(mgr ctrl.Manager) error {
 	// With several workers, two Restarts of one StatefulSet could both see that all pods are ready,
 	// and each delete a different pod.
-	return ctrl.NewControllerManagedBy(mgr).For(&api.Restart{}, builder.IgnoreOwnStatus).TrackReads().
+	return ctrl.NewControllerManagedBy(mgr).
+		For(&api.Restart{}, builder.IgnoreOwnStatus).
+		TrackReads().
 		WithOptions(controller.Options{MaxConcurrentReconciles: 1}).
 		Complete(r)
 }
 
-// Reconcile implements reconcile.Reconciler.
+// Reconcile reads a Restart, calls sync, and writes the result into the Restart's status.
 func (r *RestartReconciler) Reconcile(ctx context.Context, req ctrl.Request) (ctrl.Result, error) {
 	var restart api.Restart
 	if err := r.Get(ctx, req.NamespacedName, &restart); err != nil {
@@ -68,13 +79,17 @@ func (r *RestartReconciler) Reconcile(ctx context.Context, req ctrl.Request) (ct
 	if restart.DeletionTimestamp != nil {
 		return ctrl.Result{}, nil // a deletion cancels the workflow
 	}
+
 	return keep.Status(ctx, r.Client, &restart, r.sync)
 }
 
-// sync runs phases until one has to wait. The function of a phase either enters another phase, or returns an error.
+// sync runs phases until one has to wait. The function of a phase either enters another phase and
+// returns nil, or returns an error, such as keep.Waiting.
 func (r *RestartReconciler) sync(ctx context.Context, restart *api.Restart) (ctrl.Result, error) {
 	for {
-		now := r.Clock.Now() // before the phase checks its deadline, so that a wait always gets a timer
+		// Read the clock before the phase does, so that a waiting phase always gets a timer.
+		now := r.Clock.Now()
+
 		var err error
 		switch restart.Status.Phase {
 		case "":
@@ -90,7 +105,8 @@ func (r *RestartReconciler) sync(ctx context.Context, restart *api.Restart) (ctr
 		case "Succeeded":
 			return ctrl.Result{}, nil
 		default: // Failed
-			return ctrl.Result{}, reconcile.TerminalError(keep.Stalled("RestartFailed", "%s", restart.Status.Failure))
+			stalled := keep.Stalled("RestartFailed", "%s", restart.Status.Failure)
+			return ctrl.Result{}, reconcile.TerminalError(stalled)
 		}
 
 		if err == nil {
@@ -104,7 +120,7 @@ func (r *RestartReconciler) sync(ctx context.Context, restart *api.Restart) (ctr
 	}
 }
 
-// runJob runs the Job of the spec, if there is one.
+// runJob is the phase Preparing. It runs the Job of the spec, if there is one.
 //
 // keep.Ready says whether the Job is complete, has failed or is still running. A failed Job leads
 // to the phase Failed. To try a Job again instead, put the number of the attempt into its name, so
@@ -114,6 +130,7 @@ func (r *RestartReconciler) runJob(ctx context.Context, restart *api.Restart) er
 		r.enter(restart, "Planning")
 		return nil
 	}
+
 	job, err := r.getOrCreateJob(ctx, restart, restart.Name+"-prepare")
 	if errors.Is(err, errTooLate) {
 		fail(restart, err.Error())
@@ -121,6 +138,7 @@ func (r *RestartReconciler) runJob(ctx context.Context, restart *api.Restart) er
 	} else if err != nil {
 		return err
 	}
+
 	switch condition, reason, message := keep.StateOf(keep.Ready(job)); condition {
 	case "Ready":
 		r.enter(restart, "Planning")
@@ -132,8 +150,11 @@ func (r *RestartReconciler) runJob(ctx context.Context, restart *api.Restart) er
 	return nil
 }
 
-// getOrCreateJob can be repeated, because the name is the same each time.
-func (r *RestartReconciler) getOrCreateJob(ctx context.Context, restart *api.Restart, name string) (*batchv1.Job, error) {
+// getOrCreateJob returns the Job of this name, and creates it if it is missing. It is safe to
+// repeat, because the name is the same each time.
+func (r *RestartReconciler) getOrCreateJob(
+	ctx context.Context, restart *api.Restart, name string,
+) (*batchv1.Job, error) {
 	job := &batchv1.Job{ObjectMeta: metav1.ObjectMeta{Namespace: restart.Namespace, Name: name}}
 	switch err := r.Get(ctx, client.ObjectKeyFromObject(job), job); {
 	case apierrors.IsNotFound(err) && !r.Clock.Now().Before(restart.Status.Deadline.Time):
@@ -142,47 +163,60 @@ func (r *RestartReconciler) getOrCreateJob(ctx context.Context, restart *api.Res
 		if err := r.checkNoPodRuns(ctx, job); err != nil {
 			return nil, err
 		}
+
 		job.Spec = *restart.Spec.Job.DeepCopy()
-		job.Spec.TTLSecondsAfterFinished = nil // if the Job were gone after an outage, it would run again
+		// With a TTL, the Job could vanish while the operator is down, and would then run again.
+		job.Spec.TTLSecondsAfterFinished = nil
 		// Without a deadline of its own, the Job would go on after the phase has timed out.
-		job.Spec.ActiveDeadlineSeconds = cmp.Or(job.Spec.ActiveDeadlineSeconds, new(int64(phaseTimeout.Seconds())))
+		defaultDeadline := new(int64(phaseTimeout.Seconds()))
+		job.Spec.ActiveDeadlineSeconds = cmp.Or(job.Spec.ActiveDeadlineSeconds, defaultDeadline)
+
 		if err := ctrl.SetControllerReference(restart, job, r.Scheme()); err != nil {
 			return nil, err
 		}
 		return job, r.Create(ctx, job)
 	case err != nil:
 		return nil, err
-	case !metav1.IsControlledBy(job, restart): // it may be that of an earlier Restart, and about to be deleted
+	case !metav1.IsControlledBy(job, restart):
+		// The Job may belong to an earlier Restart of this name, and be about to be deleted.
 		return nil, keep.Stalled("NameTaken", "Job %s belongs to somebody else", name)
 	}
 	return job, nil
 }
 
-// checkNoPodRuns returns Waiting while a deleted Job of the same name still has a pod. The step would otherwise run twice at once.
+// checkNoPodRuns returns Waiting while a deleted Job of the same name still has a pod that has not
+// ended. The step would otherwise run twice at the same time.
 func (r *RestartReconciler) checkNoPodRuns(ctx context.Context, job *batchv1.Job) error {
 	var pods corev1.PodList
-	if err := r.List(ctx, &pods, client.InNamespace(job.Namespace), client.MatchingLabels{batchv1.JobNameLabel: job.Name}); err != nil {
+	ofJob := client.MatchingLabels{batchv1.JobNameLabel: job.Name}
+	if err := r.List(ctx, &pods, client.InNamespace(job.Namespace), ofJob); err != nil {
 		return err
 	}
+
 	for _, pod := range pods.Items {
 		if pod.Status.Phase != corev1.PodSucceeded && pod.Status.Phase != corev1.PodFailed {
-			return keep.Waiting("PodStopping", "pod %s of a deleted Job has not ended yet", pod.Name)
+			return keep.Waiting("PodStopping",
+				"pod %s of a deleted Job has not ended yet", pod.Name)
 		}
 	}
 	return nil
 }
 
-// notePods notes which pods are to be replaced.
+// notePods is the phase Planning. It notes the name and UID of each pod in the status. A
+// replacement has another UID, so later phases can tell it from the old pod.
 func (r *RestartReconciler) notePods(ctx context.Context, restart *api.Restart) error {
 	pods, replicas, err := r.pods(ctx, restart)
 	switch {
 	case apierrors.IsNotFound(err):
-		return r.waitOrFail(restart, "StatefulSetMissing", fmt.Sprintf("StatefulSet %s does not exist", restart.Spec.StatefulSet))
+		message := fmt.Sprintf("StatefulSet %s does not exist", restart.Spec.StatefulSet)
+		return r.waitOrFail(restart, "StatefulSetMissing", message)
 	case err != nil:
 		return err
 	case len(pods) != replicas:
-		return r.waitOrFail(restart, "Scaling", fmt.Sprintf("there are %d pods instead of %d", len(pods), replicas))
+		message := fmt.Sprintf("there are %d pods instead of %d", len(pods), replicas)
+		return r.waitOrFail(restart, "Scaling", message)
 	}
+
 	for _, pod := range pods {
 		restart.Status.Pods = append(restart.Status.Pods, api.Pod{Name: pod.Name, UID: pod.UID})
 	}
@@ -190,7 +224,8 @@ func (r *RestartReconciler) notePods(ctx context.Context, restart *api.Restart) 
 	return nil
 }
 
-// deletePod deletes the first of the noted pods.
+// deletePod is the phase Deleting. It deletes the first of the noted pods, once all other pods are
+// ready.
 func (r *RestartReconciler) deletePod(ctx context.Context, restart *api.Restart) error {
 	noted := restart.Status.Pods[0]
 	pods, replicas, err := r.pods(ctx, restart)
@@ -202,18 +237,28 @@ func (r *RestartReconciler) deletePod(ctx context.Context, restart *api.Restart)
 		return err
 	}
 
-	// After a stop, this phase can run again. The noted pod is then gone, and its replacement must stay.
+	// After a crash, this phase can run again. The noted pod is then gone, and its replacement must
+	// stay.
 	exists := slices.ContainsFunc(pods, func(pod corev1.Pod) bool { return pod.UID == noted.UID })
-	// The pods are judged, because the status of the StatefulSet may not show the last deletion yet.
-	others := slices.DeleteFunc(pods, func(pod corev1.Pod) bool { return pod.Name == noted.Name || keep.Ready(&pod) != nil })
-	if len(others) < replicas-1 {
-		return r.waitOrFail(restart, "PodsNotReady", fmt.Sprintf("not all pods besides %s are ready", noted.Name))
+
+	// Check the pods themselves, because the status of the StatefulSet may not show the last
+	// deletion yet.
+	readyOthers := slices.DeleteFunc(pods, func(pod corev1.Pod) bool {
+		return pod.Name == noted.Name || keep.Ready(&pod) != nil
+	})
+	if len(readyOthers) < replicas-1 {
+		message := fmt.Sprintf("not all pods besides %s are ready", noted.Name)
+		return r.waitOrFail(restart, "PodsNotReady", message)
 	}
 
 	if exists {
+		pod := &corev1.Pod{
+			ObjectMeta: metav1.ObjectMeta{Namespace: restart.Namespace, Name: noted.Name},
+		}
+
 		// If the cache is behind, the precondition gives a conflict, which is retried.
-		pod := &corev1.Pod{ObjectMeta: metav1.ObjectMeta{Namespace: restart.Namespace, Name: noted.Name}}
-		if err := r.Delete(ctx, pod, client.Preconditions{UID: &noted.UID}); client.IgnoreNotFound(err) != nil {
+		sameUID := client.Preconditions{UID: &noted.UID}
+		if err := r.Delete(ctx, pod, sameUID); client.IgnoreNotFound(err) != nil {
 			return err
 		}
 	}
@@ -223,7 +268,7 @@ func (r *RestartReconciler) deletePod(ctx context.Context, restart *api.Restart)
 	return nil
 }
 
-// awaitPod waits for the replacement of the first noted pod.
+// awaitPod is the phase Starting. It waits for the replacement of the first noted pod.
 //
 // It looks for success first, then at the deadline, and then at the number of attempts. The
 // attempts are counted in the status. Do not count reconciles, because any event can start one.
@@ -237,36 +282,50 @@ func (r *RestartReconciler) deletePod(ctx context.Context, restart *api.Restart)
 // the offset to reach a timeout.
 func (r *RestartReconciler) awaitPod(ctx context.Context, restart *api.Restart) error {
 	status, noted := &restart.Status, &restart.Status.Pods[0]
+
 	var pod corev1.Pod
-	if err := r.Get(ctx, client.ObjectKey{Namespace: restart.Namespace, Name: noted.Name}, &pod); client.IgnoreNotFound(err) != nil {
+	key := client.ObjectKey{Namespace: restart.Namespace, Name: noted.Name}
+	if err := r.Get(ctx, key, &pod); client.IgnoreNotFound(err) != nil {
 		return err
 	}
+
 	switch {
 	case pod.UID != noted.UID && keep.Ready(&pod) == nil:
-		status.Pods, status.Attempts = status.Pods[1:], 0
+		status.Pods = status.Pods[1:]
+		status.Attempts = 0
 		r.nextPod(restart)
 	case r.Clock.Now().Before(status.Deadline.Time):
 		return keep.Waiting("PodStarting", "pod %s is not ready yet", noted.Name)
 	case status.Attempts < maxAttempts:
+		// The replacement did not become ready in time, so delete it too.
 		noted.UID = pod.UID
 		r.enter(restart, "Deleting")
 	default:
-		fail(restart, fmt.Sprintf("pod %s is not ready after %d attempts", noted.Name, status.Attempts))
+		message := fmt.Sprintf("pod %s is not ready after %d attempts", noted.Name, status.Attempts)
+		fail(restart, message)
 	}
 	return nil
 }
 
-// pods returns the pods of the StatefulSet, and how many it should have. The error is NotFound if it does not exist.
-func (r *RestartReconciler) pods(ctx context.Context, restart *api.Restart) (pods []corev1.Pod, replicas int, err error) {
+// pods returns the pods that the StatefulSet controls, and how many it should have. The error is
+// NotFound if the StatefulSet does not exist.
+func (r *RestartReconciler) pods(
+	ctx context.Context, restart *api.Restart,
+) (pods []corev1.Pod, replicas int, err error) {
 	var set appsv1.StatefulSet
-	if err := r.Get(ctx, client.ObjectKey{Namespace: restart.Namespace, Name: restart.Spec.StatefulSet}, &set); err != nil {
+	key := client.ObjectKey{Namespace: restart.Namespace, Name: restart.Spec.StatefulSet}
+	if err := r.Get(ctx, key, &set); err != nil {
 		return nil, 0, err
 	}
+
 	var list corev1.PodList
-	if err := r.List(ctx, &list, client.InNamespace(set.Namespace), client.MatchingLabels(set.Spec.Selector.MatchLabels)); err != nil {
+	selector := client.MatchingLabels(set.Spec.Selector.MatchLabels)
+	if err := r.List(ctx, &list, client.InNamespace(set.Namespace), selector); err != nil {
 		return nil, 0, err
 	}
-	pods = slices.DeleteFunc(list.Items, func(pod corev1.Pod) bool { return !metav1.IsControlledBy(&pod, &set) })
+
+	isForeign := func(pod corev1.Pod) bool { return !metav1.IsControlledBy(&pod, &set) }
+	pods = slices.DeleteFunc(list.Items, isForeign)
 	return pods, int(*set.Spec.Replicas), nil
 }
 
@@ -276,24 +335,29 @@ func (r *RestartReconciler) enter(restart *api.Restart, phase string) {
 	restart.Status.Deadline = metav1.NewTime(r.Clock.Now().Add(phaseTimeout))
 }
 
+// nextPod enters the phase Deleting for the next noted pod, or Succeeded if none is left.
 func (r *RestartReconciler) nextPod(restart *api.Restart) {
 	if len(restart.Status.Pods) == 0 {
-		restart.Status.Phase, restart.Status.Deadline = "Succeeded", metav1.Time{}
+		restart.Status.Phase = "Succeeded"
+		restart.Status.Deadline = metav1.Time{}
 		return
 	}
 	r.enter(restart, "Deleting")
 }
 
+// fail enters the phase Failed. It stores the cause, which sync reports in every later reconcile.
 func fail(restart *api.Restart, failure string) {
-	restart.Status.Phase, restart.Status.Deadline = "Failed", metav1.Time{}
+	restart.Status.Phase = "Failed"
+	restart.Status.Deadline = metav1.Time{}
 	restart.Status.Failure = failure
 }
 
-// waitOrFail returns Waiting until the deadline of the phase. After that, it enters the phase Failed.
+// waitOrFail returns Waiting until the phase's deadline, and then enters the phase Failed.
 func (r *RestartReconciler) waitOrFail(restart *api.Restart, reason, message string) error {
 	if r.Clock.Now().Before(restart.Status.Deadline.Time) {
 		return keep.Waiting(reason, "%s", message)
 	}
+
 	fail(restart, "timed out: "+message)
 	return nil
 }

@@ -18,122 +18,229 @@ import (
 	"github.com/wherry-dev/wherry/examples/patterns/api"
 )
 
-// restartIn returns a Restart with some time left in a phase. After Planning, its work is at the pod p.
+// restartIn returns a Restart of the StatefulSet "db" that is in a phase, with some time left until
+// its deadline. In the phases after Planning, it is working on the pod "p".
 func restartIn(phase string, left time.Duration) *api.Restart {
-	restart := &api.Restart{ObjectMeta: named("web"), Spec: api.RestartSpec{StatefulSet: "db", Job: &batchv1.JobSpec{}}}
-	restart.Status = api.RestartStatus{Phase: phase, Deadline: metav1.NewTime(noon.Add(left))}
+	restart := &api.Restart{
+		ObjectMeta: named("web"),
+		Spec:       api.RestartSpec{StatefulSet: "db", Job: &batchv1.JobSpec{}},
+		Status:     api.RestartStatus{Phase: phase, Deadline: metav1.NewTime(noon.Add(left))},
+	}
 	if phase == "Deleting" || phase == "Starting" {
 		restart.Status.Pods = []api.Pod{{Name: "p", UID: "p"}}
 	}
 	return restart
 }
 
+// pair returns the StatefulSet "db", which has two replicas.
 func pair() *appsv1.StatefulSet {
-	selector := &metav1.LabelSelector{MatchLabels: map[string]string{"app": "db"}}
-	return &appsv1.StatefulSet{ObjectMeta: named("db"), Spec: appsv1.StatefulSetSpec{Replicas: new(int32(2)), Selector: selector}}
+	return &appsv1.StatefulSet{
+		ObjectMeta: named("db"),
+		Spec: appsv1.StatefulSetSpec{
+			Replicas: new(int32(2)),
+			Selector: &metav1.LabelSelector{MatchLabels: map[string]string{"app": "db"}},
+		},
+	}
 }
 
-// member returns a ready pod of the pair.
+// member returns a ready pod of the StatefulSet that pair returns.
 func member(name string) *corev1.Pod {
 	pod := &corev1.Pod{ObjectMeta: named(name)}
-	pod.Status.Phase, pod.Status.Conditions = corev1.PodRunning, []corev1.PodCondition{{Type: corev1.PodReady, Status: corev1.ConditionTrue}}
+	pod.Status.Phase = corev1.PodRunning
+	pod.Status.Conditions = []corev1.PodCondition{
+		{Type: corev1.PodReady, Status: corev1.ConditionTrue},
+	}
 	return ownedBy(labelled(pod, "app", "db"), "db")
 }
 
+// jobPod returns a pod of the Job that the phase Preparing runs.
+func jobPod(name string, phase corev1.PodPhase) *corev1.Pod {
+	pod := &corev1.Pod{ObjectMeta: named(name), Status: corev1.PodStatus{Phase: phase}}
+	return labelled(pod, batchv1.JobNameLabel, "web-prepare")
+}
+
+// Each case reconciles a Restart once, starting in some phase and with some objects in the cluster.
 func TestEachPhaseOfARestartChecksBeforeItActs(t *testing.T) {
-	ofJob := func(name string, phase corev1.PodPhase) *corev1.Pod {
-		return labelled(&corev1.Pod{ObjectMeta: named(name), Status: corev1.PodStatus{Phase: phase}}, batchv1.JobNameLabel, "web-prepare")
-	}
 	const soon = time.Minute
 	p, q, replacement := member("p"), member("q"), member("p")
 	replacement.UID = "new"
-	ended := objects{ofJob("1", corev1.PodFailed), ofJob("2", corev1.PodSucceeded), elsewhere(ofJob("3", corev1.PodRunning)), p}
+
+	// None of these pods keeps a new Job from starting.
+	ended := objects{
+		jobPod("1", corev1.PodFailed),
+		jobPod("2", corev1.PodSucceeded),
+		elsewhere(jobPod("3", corev1.PodRunning)),
+		p,
+	}
+
 	type outcome struct {
 		Phase, Reason string
 		Attempts      int
-		Timer         time.Duration
-		Write         string
+		Timer         time.Duration // the RequeueAfter of the result
+		Write         string        // what was created or deleted
 	}
+	failed := outcome{Phase: "Failed", Reason: "RestartFailed"}
 
 	for name, c := range map[string]struct {
 		phase   string
-		left    time.Duration
+		left    time.Duration // until the deadline of the phase
 		objects objects
 		want    outcome
 	}{
 		"a Job of others": {
-			"Preparing", soon, objects{ownedBy(job("web-prepare", "Complete"), "x")}, outcome{Phase: "Preparing", Reason: "NameTaken"},
+			phase:   "Preparing",
+			left:    soon,
+			objects: objects{ownedBy(job("web-prepare", "Complete"), "x")},
+			want:    outcome{Phase: "Preparing", Reason: "NameTaken"},
 		},
 		"old pods have ended": {
-			"Preparing", soon, ended, outcome{Phase: "Preparing", Reason: "ChildNotReady", Timer: soon, Write: "create web-prepare"},
+			phase:   "Preparing",
+			left:    soon,
+			objects: ended,
+			want: outcome{
+				Phase:  "Preparing",
+				Reason: "ChildNotReady",
+				Timer:  soon,
+				Write:  "create web-prepare",
+			},
 		},
 		"an old pod is left": {
-			"Preparing", soon, append(ended, ofJob("4", corev1.PodPending)),
-			outcome{Phase: "Preparing", Reason: "PodStopping", Timer: soon},
+			phase:   "Preparing",
+			left:    soon,
+			objects: append(ended, jobPod("4", corev1.PodPending)),
+			want:    outcome{Phase: "Preparing", Reason: "PodStopping", Timer: soon},
 		},
-		"too late for the Job": {"Preparing", 0, nil, outcome{Phase: "Failed", Reason: "RestartFailed"}},
-		"the Job is too slow":  {"Preparing", 0, objects{job("web-prepare", "Other")}, outcome{Phase: "Failed", Reason: "RestartFailed"}},
+		"too late for the Job": {
+			phase: "Preparing",
+			left:  0,
+			want:  failed,
+		},
+		"the Job is too slow": {
+			phase:   "Preparing",
+			left:    0,
+			objects: objects{job("web-prepare", "Other")},
+			want:    failed,
+		},
 		"the Job is seen late": {
-			"Preparing", 0, objects{job("web-prepare", "Complete")},
-			outcome{Phase: "Planning", Reason: "StatefulSetMissing", Timer: 10 * time.Minute},
+			phase:   "Preparing",
+			left:    0,
+			objects: objects{job("web-prepare", "Complete")},
+			want: outcome{
+				Phase:  "Planning",
+				Reason: "StatefulSetMissing",
+				Timer:  10 * time.Minute,
+			},
 		},
 		"a pod of others": {
-			"Planning", soon, objects{pair(), p, ownedBy(member("q"), "x")}, outcome{Phase: "Planning", Reason: "Scaling", Timer: soon},
+			phase:   "Planning",
+			left:    soon,
+			objects: objects{pair(), p, ownedBy(member("q"), "x")},
+			want:    outcome{Phase: "Planning", Reason: "Scaling", Timer: soon},
 		},
 		"too many pods": {
-			"Planning", soon, objects{pair(), p, q, member("r")}, outcome{Phase: "Planning", Reason: "Scaling", Timer: soon},
+			phase:   "Planning",
+			left:    soon,
+			objects: objects{pair(), p, q, member("r")},
+			want:    outcome{Phase: "Planning", Reason: "Scaling", Timer: soon},
 		},
 		"all pods": {
-			"Planning", soon, objects{pair(), p, q},
-			outcome{Phase: "Starting", Reason: "PodStarting", Attempts: 1, Timer: 10 * time.Minute, Write: "delete p"},
+			phase:   "Planning",
+			left:    soon,
+			objects: objects{pair(), p, q},
+			want: outcome{
+				Phase:    "Starting",
+				Reason:   "PodStarting",
+				Attempts: 1,
+				Timer:    10 * time.Minute,
+				Write:    "delete p",
+			},
 		},
-		"no StatefulSet": {"Deleting", soon, objects{p, q}, outcome{Phase: "Failed", Reason: "RestartFailed"}},
+		"no StatefulSet": {
+			phase:   "Deleting",
+			left:    soon,
+			objects: objects{p, q},
+			want:    failed,
+		},
 		"the other pod leaves": {
-			"Deleting", soon, objects{pair(), p, beingDeleted(member("q"))},
-			outcome{Phase: "Deleting", Reason: "PodsNotReady", Timer: soon},
+			phase:   "Deleting",
+			left:    soon,
+			objects: objects{pair(), p, beingDeleted(member("q"))},
+			want:    outcome{Phase: "Deleting", Reason: "PodsNotReady", Timer: soon},
 		},
-		"already replaced":      {"Deleting", soon, objects{pair(), replacement, q}, outcome{Phase: "Succeeded", Reason: "Reconciled"}},
-		"the old pod is cached": {"Starting", soon, objects{pair(), p, q}, outcome{Phase: "Starting", Reason: "PodStarting", Timer: soon}},
+		"already replaced": {
+			phase:   "Deleting",
+			left:    soon,
+			objects: objects{pair(), replacement, q},
+			want:    outcome{Phase: "Succeeded", Reason: "Reconciled"},
+		},
+		"the old pod is cached": {
+			phase:   "Starting",
+			left:    soon,
+			objects: objects{pair(), p, q},
+			want:    outcome{Phase: "Starting", Reason: "PodStarting", Timer: soon},
+		},
 	} {
 		t.Run(name, func(t *testing.T) {
 			restart := restartIn(c.phase, c.left)
 			w := newWorld(t, append(objects{restart}, c.objects...)...)
+
 			result, err := (&RestartReconciler{w, atNoon}).Reconcile(t.Context(), request)
+
 			must(t, w.Get(t.Context(), request.NamespacedName, restart))
-			s := restart.Status
-
-			got := outcome{s.Phase, reasonIn(s.Conditions), int(s.Attempts), result.RequeueAfter, strings.Join(w.writes, ", ")}
-
+			status := restart.Status
+			got := outcome{
+				Phase:    status.Phase,
+				Reason:   reasonIn(status.Conditions),
+				Attempts: int(status.Attempts),
+				Timer:    result.RequeueAfter,
+				Write:    strings.Join(w.writes, ", "),
+			}
 			wantEqual(t, fmt.Sprintf("the outcome (error: %v)", err), got, c.want)
-			wantEqual(t, "no deadline", s.Deadline.IsZero(), s.Phase == "Failed" || s.Phase == "Succeeded")
+
+			hasEnded := status.Phase == "Failed" || status.Phase == "Succeeded"
+			wantEqual(t, "no deadline", status.Deadline.IsZero(), hasEnded)
 		})
 	}
 }
 
+// The deletion names the pod's UID, so it cannot hit a replacement with the same name.
 func TestPodThatWasReplacedAfterTheReadStays(t *testing.T) {
 	w := newWorld(t, pair(), member("p"), member("q"))
 	w.replaceBefore(t, "delete Pod", member("p"))
-	err := (&RestartReconciler{w, atNoon}).deletePod(t.Context(), restartIn("Deleting", time.Minute))
+	r := &RestartReconciler{w, atNoon}
+
+	err := r.deletePod(t.Context(), restartIn("Deleting", time.Minute))
+
 	wantEqual(t, "the error", apierrors.ReasonForError(err), metav1.StatusReasonConflict)
 }
 
+// If the operator crashed before storing the UIDs, it would plan again and restart a pod twice.
 func TestPlanIsStoredBeforeAPodIsDeleted(t *testing.T) {
 	restart := restartIn("Planning", time.Minute)
 	w := newWorld(t, restart, pair(), member("p"), member("q"))
+
+	// Read what is stored at the moment of the deletion.
 	w.before = func(call string) {
 		if call == "delete Pod" {
 			must(t, w.Get(t.Context(), request.NamespacedName, restart))
 		}
 	}
+
 	_, err := (&RestartReconciler{w, atNoon}).Reconcile(t.Context(), request)
+
 	must(t, err)
-	wantEqual(t, "the stored pods", restart.Status.Pods, []api.Pod{{Name: "p", UID: "p"}, {Name: "q", UID: "q"}})
+	want := []api.Pod{{Name: "p", UID: "p"}, {Name: "q", UID: "q"}}
+	wantEqual(t, "the stored pods", restart.Status.Pods, want)
 }
 
+// The timeout of the phase is only a default for the Job's activeDeadlineSeconds.
 func TestJobOfARestartKeepsItsOwnDeadline(t *testing.T) {
 	restart := restartIn("Preparing", time.Minute)
 	restart.Spec.Job.ActiveDeadlineSeconds = new(int64(5))
-	created, err := (&RestartReconciler{newWorld(t), atNoon}).getOrCreateJob(t.Context(), restart, "prepare")
+	r := &RestartReconciler{newWorld(t), atNoon}
+
+	created, err := r.getOrCreateJob(t.Context(), restart, "prepare")
+
 	must(t, err)
 	wantEqual(t, "the spec", &created.Spec, restart.Spec.Job)
 }

@@ -21,57 +21,70 @@ import (
 // +kubebuilder:rbac:groups=patterns.example.com,resources=routes,verbs=get;list;watch
 // +kubebuilder:rbac:groups=patterns.example.com,resources=routes/status,verbs=patch
 
-// RouteReconciler tells each Route whether it has got its host. It writes, so unlike Gateway it runs only on the leader.
+// RouteReconciler decides which Route holds a host, and reports that in each Route's status. It
+// writes to the cluster, so unlike Gateway it runs only on the leader.
 type RouteReconciler struct {
 	client.Client
 }
 
-// SetupWithManager adds the controller. With the index, a Route reads only the Routes of its host, so only those wake it.
+// SetupWithManager adds the controller, and an index of the Routes by host. With the index, a
+// reconcile reads only the Routes of one host, so only their changes start it again.
 func (r *RouteReconciler) SetupWithManager(ctx context.Context, mgr ctrl.Manager) error {
 	host := func(route client.Object) []string { return []string{hostOf(route.(*api.Route))} }
 	if err := mgr.GetFieldIndexer().IndexField(ctx, &api.Route{}, "host", host); err != nil {
 		return err
 	}
+
 	// With several workers, two Routes could both see that a host is free, and both record it.
-	return ctrl.NewControllerManagedBy(mgr).For(&api.Route{}, builder.IgnoreOwnStatus).
-		TrackReads().WithTrackedEventFilter(&api.Route{}, predicate.GenerationChangedPredicate{}).
+	return ctrl.NewControllerManagedBy(mgr).
+		For(&api.Route{}, builder.IgnoreOwnStatus).
+		TrackReads().
+		WithTrackedEventFilter(&api.Route{}, predicate.GenerationChangedPredicate{}).
 		WithOptions(controller.Options{MaxConcurrentReconciles: 1}).
 		Complete(r)
 }
 
-// Reconcile implements reconcile.Reconciler.
+// Reconcile reads a Route, calls sync, and writes the result into the Route's status.
 func (r *RouteReconciler) Reconcile(ctx context.Context, req ctrl.Request) (ctrl.Result, error) {
 	var route api.Route
 	if err := r.Get(ctx, req.NamespacedName, &route); err != nil {
 		return ctrl.Result{}, client.IgnoreNotFound(err)
 	}
+
 	return keep.Status(ctx, r.Client, &route, r.sync)
 }
 
+// sync gives the Route its host, unless another Route for that host takes precedence.
 func (r *RouteReconciler) sync(ctx context.Context, route *api.Route) (ctrl.Result, error) {
 	var rivals api.RouteList
 	if err := r.List(ctx, &rivals, client.MatchingFields{"host": hostOf(route)}); err != nil {
 		return ctrl.Result{}, err
 	}
+
 	sortByPrecedence(rivals.Items)
 	if len(rivals.Items) > 0 && rivals.Items[0].UID != route.UID {
 		route.Status.Host = ""
+		taken := keep.Stalled("HostTaken", "another Route has the host %s", route.Spec.Host)
+
 		// No retry is needed: a change of the other Route starts a reconcile.
-		return ctrl.Result{}, reconcile.TerminalError(keep.Stalled("HostTaken", "another Route has the host %s", route.Spec.Host))
+		return ctrl.Result{}, reconcile.TerminalError(taken)
 	}
+
 	route.Status.Host = hostOf(route)
 	return ctrl.Result{}, nil
 }
 
-// hostOf returns one spelling for all that DNS treats as the same name.
+// hostOf returns the host that a Route asks for, in lower case and without a final dot. Otherwise a
+// Route could take another's host by asking for "Example.com." instead of "example.com".
 func hostOf(route *api.Route) string {
 	return strings.ToLower(strings.TrimSuffix(route.Spec.Host, "."))
 }
 
+// holdsHost reports whether the Route has been given the host that it asks for.
 func holdsHost(route *api.Route) bool { return route.Status.Host == hostOf(route) }
 
-// sortByPrecedence puts the Routes that hold their host first, and then the oldest. Routes of the
-// same second stay in the order of their list, so all replicas agree.
+// sortByPrecedence puts the Routes that hold their host first, and then the oldest. Routes that
+// were created in the same second keep their order in the list, so all replicas agree.
 func sortByPrecedence(routes []api.Route) {
 	sort.SliceStable(routes, func(i, j int) bool {
 		a, b := &routes[i], &routes[j]

@@ -20,9 +20,11 @@ import (
 // +kubebuilder:rbac:groups="",resources=namespaces/finalizers,verbs=update
 // +kubebuilder:rbac:groups="",resources=secrets,verbs=get;list;watch;create;patch;delete
 
-// SecretCopier copies the labelled Secrets of one namespace into all others. Each copy is a child of its namespace.
+// SecretCopier copies the labelled Secrets of one namespace into all others. Each copy is a child
+// of its Namespace object.
 type SecretCopier struct {
 	client.Client
+
 	// From is the namespace of the originals.
 	From string
 }
@@ -30,19 +32,21 @@ type SecretCopier struct {
 // shared returns the labels of the originals and of their copies.
 func shared() labels.Set { return labels.Set{"patterns.example.com/shared": "true"} }
 
-// CacheSharedSecrets caches the originals and their copies, and no other Secrets. Secrets must not be in DisableFor.
+// CacheSharedSecrets caches only the originals and their copies. Secrets must not be in DisableFor.
 func CacheSharedSecrets(options *ctrl.Options) {
 	options.Cache.ByObject = map[client.Object]cache.ByObject{
 		&corev1.Secret{}: {Label: labels.SelectorFromSet(shared())},
 	}
 }
 
-// SetupWithManager adds the controller. It tracks the originals and the copies.
+// SetupWithManager adds a controller for Namespaces. TrackReads also starts a reconcile when an
+// original or a copy changes.
 func (r *SecretCopier) SetupWithManager(mgr ctrl.Manager) error {
 	return ctrl.NewControllerManagedBy(mgr).For(&corev1.Namespace{}).TrackReads().Complete(r)
 }
 
-// Reconcile implements reconcile.Reconciler.
+// Reconcile gives one namespace a copy of each original. Apply deletes the copies whose original is
+// gone or has lost its label.
 func (r *SecretCopier) Reconcile(ctx context.Context, req ctrl.Request) (ctrl.Result, error) {
 	var namespace corev1.Namespace
 	if err := r.Get(ctx, req.NamespacedName, &namespace); err != nil {
@@ -51,19 +55,31 @@ func (r *SecretCopier) Reconcile(ctx context.Context, req ctrl.Request) (ctrl.Re
 	if namespace.Name == r.From || namespace.DeletionTimestamp != nil {
 		return ctrl.Result{}, nil
 	}
+
 	var originals corev1.SecretList
-	if err := r.List(ctx, &originals, client.InNamespace(r.From), client.MatchingLabels(shared())); err != nil {
+	isShared := client.MatchingLabels(shared())
+	if err := r.List(ctx, &originals, client.InNamespace(r.From), isShared); err != nil {
 		return ctrl.Result{}, err
 	}
+
 	var copies []client.Object
 	for _, original := range originals.Items {
 		copies = append(copies, &corev1.Secret{
-			ObjectMeta: metav1.ObjectMeta{Namespace: namespace.Name, Name: original.Name, Labels: shared()},
-			Type:       original.Type,
-			Data:       original.Data,
+			ObjectMeta: metav1.ObjectMeta{
+				Namespace: namespace.Name,
+				Name:      original.Name,
+				Labels:    shared(),
+			},
+			Type: original.Type,
+			Data: original.Data,
 		})
 	}
-	// A user's Secret that has the name of one copy must not hold up the other copies.
-	children := keep.Children{FieldOwner: "secret-copier", Kinds: []client.ObjectList{&corev1.SecretList{}}, KeepGoing: true}
+
+	// With KeepGoing, a user's Secret that has one copy's name does not hold up the others.
+	children := keep.Children{
+		FieldOwner: "secret-copier",
+		Kinds:      []client.ObjectList{&corev1.SecretList{}},
+		KeepGoing:  true,
+	}
 	return ctrl.Result{}, children.Apply(ctx, r.Client, &namespace, copies...)
 }

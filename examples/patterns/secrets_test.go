@@ -18,21 +18,40 @@ import (
 
 func TestSecretsAreCopiedPastATakenNameAndOutlastAFailedList(t *testing.T) {
 	secret := func(name string, labels map[string]string) *corev1.Secret {
-		return &corev1.Secret{ObjectMeta: metav1.ObjectMeta{Namespace: "a", Name: name, Labels: labels}, Type: "example.com/token"}
+		return &corev1.Secret{
+			ObjectMeta: metav1.ObjectMeta{Namespace: "a", Name: name, Labels: labels},
+			Type:       "example.com/token",
+		}
 	}
 	namespace := func(name string) *corev1.Namespace {
 		return &corev1.Namespace{ObjectMeta: metav1.ObjectMeta{Name: name}}
 	}
-	w := newWorld(t, namespace("a"), namespace("b"), beingDeleted(namespace("c")),
-		secret("1", shared()), secret("2", shared()), secret("private", nil), elsewhere(&corev1.Secret{ObjectMeta: named("1")}))
+
+	// The originals are in the namespace "a". In "b", a user's Secret has taken the name "1".
+	w := newWorld(t,
+		namespace("a"),
+		namespace("b"),
+		beingDeleted(namespace("c")),
+		secret("1", shared()),
+		secret("2", shared()),
+		secret("private", nil),
+		elsewhere(&corev1.Secret{ObjectMeta: named("1")}),
+	)
 	copyTo := func(name string) error {
-		_, err := (&SecretCopier{w, "a"}).Reconcile(t.Context(), ctrl.Request{NamespacedName: client.ObjectKey{Name: name}})
+		req := ctrl.Request{NamespacedName: client.ObjectKey{Name: name}}
+		_, err := (&SecretCopier{Client: w, From: "a"}).Reconcile(t.Context(), req)
 		return err
 	}
+
+	// The source and a namespace that is being deleted get no copies.
 	must(t, errors.Join(copyTo("a"), copyTo("c")))
+
+	// The taken name is reported, but does not keep "2" from being copied.
 	_, reason, _ := keep.StateOf(copyTo("b"))
 	wantEqual(t, "the reason", reason, "NameTaken")
 
+	// Only the next list fails, which is that of the originals. If the copier took that for an
+	// empty list, it would delete its copies.
 	next := "list SecretList"
 	w.before = func(call string) {
 		if call == "list SecretList" {
@@ -40,6 +59,8 @@ func TestSecretsAreCopiedPastATakenNameAndOutlastAFailedList(t *testing.T) {
 		}
 	}
 	wantEqual(t, "the failed list is returned", errors.Is(copyTo("b"), errInjected), true)
+
+	// The copies are the Secrets that have an owner.
 	var all corev1.SecretList
 	must(t, w.List(t.Context(), &all))
 	var copies []string

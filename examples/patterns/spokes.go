@@ -19,16 +19,20 @@ import (
 	"github.com/wherry-dev/wherry/controller/keep"
 )
 
-// maxSpokes limits the memory for the clients of deleted Secrets. Keep it above the number of Secrets in use.
+// maxSpokes is how many clients are kept. Nothing removes the client of a deleted Secret, so this
+// limits the memory. Keep it above the number of Secrets in use.
 const maxSpokes = 1000
 
-// spokeClients keeps one client for each kubeconfig Secret, because a new client reads all of its cluster's discovery.
+// spokeClients keeps one client for each kubeconfig Secret. Clients are reused, because a new one
+// first asks its API server for the list of all kinds.
 type spokeClients struct {
-	scheme   *runtime.Scheme
+	scheme *runtime.Scheme
+
 	mu       sync.Mutex
 	bySecret *lru.Cache // from client.ObjectKey to spokeClient
 }
 
+// spokeClient is a client, and the kubeconfig from which it was created.
 type spokeClient struct {
 	client     client.Client
 	kubeconfig string
@@ -38,15 +42,19 @@ func newSpokeClients(scheme *runtime.Scheme) *spokeClients {
 	return &spokeClients{scheme: scheme, bySecret: lru.New(maxSpokes)}
 }
 
-// clientFor returns the same client until the Secret's kubeconfig changes. It sends no request.
+// clientFor returns a client for the kubeconfig in a Secret. It returns the same client until that
+// kubeconfig changes, and sends no request.
 func (s *spokeClients) clientFor(secret *corev1.Secret) (client.Client, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	key, kubeconfig := client.ObjectKeyFromObject(secret), secret.Data["kubeconfig"]
+
+	key := client.ObjectKeyFromObject(secret)
+	kubeconfig := secret.Data["kubeconfig"]
 	entry, _ := s.bySecret.Get(key)
 	if known, ok := entry.(spokeClient); ok && known.kubeconfig == string(kubeconfig) {
 		return known.client, nil
 	}
+
 	c, err := s.newClient(kubeconfig)
 	if err != nil {
 		return nil, keep.Stalled("InvalidKubeconfig", "Secret %s: %w", secret.Name, err)
@@ -55,6 +63,8 @@ func (s *spokeClients) clientFor(secret *corev1.Secret) (client.Client, error) {
 	return c, nil
 }
 
+// newClient creates a client from a kubeconfig that a tenant may have written. Its errors end up in
+// the RemoteApp's status, so they must not quote the kubeconfig.
 func (s *spokeClients) newClient(kubeconfig []byte) (client.Client, error) {
 	parsed, err := clientcmd.Load(kubeconfig)
 	if err != nil {
@@ -63,15 +73,19 @@ func (s *spokeClients) newClient(kubeconfig []byte) (client.Client, error) {
 	if parsed.CurrentContext == "" {
 		return nil, errors.New(`the key "kubeconfig" must have a kubeconfig with a current-context`)
 	}
+
 	// This check comes first, because ClientConfig already reads the files.
 	if err := checkSelfContained(parsed); err != nil {
 		return nil, err
 	}
-	config, err := clientcmd.NewDefaultClientConfig(*parsed, &clientcmd.ConfigOverrides{}).ClientConfig()
+
+	noOverrides := &clientcmd.ConfigOverrides{}
+	config, err := clientcmd.NewDefaultClientConfig(*parsed, noOverrides).ClientConfig()
 	if err != nil {
 		return nil, redact(err, "has an invalid context, cluster or user")
 	}
-	config.QPS = -1 // client-go's default is 5 requests a second
+	config.QPS = -1 // turns off client-go's default limit of 5 requests a second
+
 	c, err := client.New(config, client.Options{Scheme: s.scheme})
 	if err != nil {
 		return nil, redact(err, "has an invalid address, certificate or key")
@@ -79,9 +93,11 @@ func (s *spokeClients) newClient(kubeconfig []byte) (client.Client, error) {
 	return c, nil
 }
 
+// yamlLine matches the part of a YAML error that has the line number.
 var yamlLine = regexp.MustCompile(`yaml: line \d+`)
 
-// redact keeps only the line number of an error, because client-go's errors can quote credentials.
+// redact replaces an error of client-go, which can quote credentials, with one that names only the
+// problem. Of the original, it keeps at most a line number.
 func redact(err error, problem string) error {
 	if line := yamlLine.FindString(err.Error()); line != "" {
 		problem = "cannot be parsed (" + line + ")"
@@ -89,17 +105,21 @@ func redact(err error, problem string) error {
 	return fmt.Errorf("the kubeconfig %s: try it with kubectl to see the details", problem)
 }
 
-// checkSelfContained rejects a kubeconfig that would run a command in the operator's pod, or read one of its files.
+// checkSelfContained rejects a kubeconfig that would run a command in the operator's pod, or read
+// one of its files, such as the operator's own token.
 func checkSelfContained(kubeconfig *clientcmdapi.Config) error {
 	for _, user := range kubeconfig.AuthInfos {
 		if user.Exec != nil || user.AuthProvider != nil {
-			return errors.New("exec and auth-provider are not allowed: use a token or a client certificate")
+			return errors.New("exec and auth-provider are not allowed: " +
+				"use a token or a client certificate")
 		}
 	}
+
 	for _, path := range clientcmd.GetConfigFileReferences(kubeconfig) {
 		if *path != "" {
 			// The error omits the path, which may be a key that was put into the wrong field.
-			return errors.New("files are not allowed: use token, client-key-data, client-certificate-data and certificate-authority-data")
+			return errors.New("files are not allowed: use token, client-key-data, " +
+				"client-certificate-data and certificate-authority-data")
 		}
 	}
 	return nil

@@ -24,16 +24,19 @@ import (
 // +kubebuilder:rbac:groups=patterns.example.com,resources=tokens/finalizers,verbs=update
 // +kubebuilder:rbac:groups="",resources=secrets,verbs=get;list;watch;create;update
 
-// rotatedAnnotation has the time at which a Secret got its current token.
+// rotatedAnnotation records when a Secret got its current token.
 const rotatedAnnotation = "patterns.example.com/rotated"
 
-// TokenReconciler keeps a random token in a Secret, and replaces it when it is too old.
+// TokenReconciler keeps a random token in a Secret, and replaces it when it is too old. The Secret
+// has the current token under the key "token", and the one before it under "previous".
 //
-// If the key token is removed or emptied, it generates a new token at once, and keeps previous. If
-// a token gets another value, or a key is added, it keeps the change, and rotates at the usual
-// time. It recognises a restored Secret by the annotation, takes it back with its tokens, and
-// rotates at the usual time. Any other Secret with the Token's name is left alone, and the Token is
-// Stalled with the reason NameTaken.
+// If "token" is removed or emptied, the reconciler generates a new token at once, and keeps
+// "previous". If a token gets another value, or a key is added, it keeps the change, and rotates at
+// the usual time.
+//
+// It recognises a restored Secret by the annotation, takes it back with its tokens, and rotates at
+// the usual time. Any other Secret with the Token's name is left alone, and the Token is Stalled
+// with the reason NameTaken.
 //
 // It writes Data, and not StringData. Only an API server converts StringData, so a test with the
 // fake client would find no token. An outdated read of the Secret does no harm: CreateOrUpdate
@@ -41,31 +44,45 @@ const rotatedAnnotation = "patterns.example.com/rotated"
 // has changed since.
 type TokenReconciler struct {
 	client.Client
+
 	// Clock is clock.RealClock{}, except in tests.
 	Clock clock.PassiveClock
 }
 
-// SetupWithManager adds the controller. It tracks the Secret that it reads.
+// SetupWithManager adds the controller. TrackReads starts a reconcile when the Secret changes.
 func (r *TokenReconciler) SetupWithManager(mgr ctrl.Manager) error {
-	return ctrl.NewControllerManagedBy(mgr).For(&api.Token{}, builder.IgnoreOwnStatus).TrackReads().Complete(r)
+	return ctrl.NewControllerManagedBy(mgr).
+		For(&api.Token{}, builder.IgnoreOwnStatus).
+		TrackReads().
+		Complete(r)
 }
 
-// Reconcile implements reconcile.Reconciler.
+// Reconcile reads a Token, calls sync, and writes the result into the Token's status. It skips a
+// Token that is being deleted, so that it does not create the Secret again.
 func (r *TokenReconciler) Reconcile(ctx context.Context, req ctrl.Request) (ctrl.Result, error) {
 	var token api.Token
 	if err := r.Get(ctx, req.NamespacedName, &token); err != nil || token.DeletionTimestamp != nil {
 		return ctrl.Result{}, client.IgnoreNotFound(err)
 	}
+
 	return keep.Status(ctx, r.Client, &token, r.sync)
 }
 
+// sync creates the Secret or rotates its token if that is due, and sets a timer for the next
+// rotation. CreateOrUpdate reads the Secret, calls the function, and writes only if that has
+// changed something.
 func (r *TokenReconciler) sync(ctx context.Context, token *api.Token) (ctrl.Result, error) {
-	now, lifetime := r.Clock.Now(), time.Duration(token.Spec.Hours)*time.Hour
-	secret := &corev1.Secret{ObjectMeta: metav1.ObjectMeta{Namespace: token.Namespace, Name: token.Name}}
+	now := r.Clock.Now()
+	lifetime := time.Duration(token.Spec.Hours) * time.Hour
+	secret := &corev1.Secret{
+		ObjectMeta: metav1.ObjectMeta{Namespace: token.Namespace, Name: token.Name},
+	}
+
 	_, err := ctrl.CreateOrUpdate(ctx, r.Client, secret, func() error {
 		if secret.ResourceVersion != "" && !belongsTo(secret, token) {
 			return keep.Stalled("NameTaken", "Secret %s belongs to somebody else", secret.Name)
 		}
+
 		if now.Sub(lastRotation(secret)) >= lifetime || len(secret.Data["token"]) == 0 {
 			rotate(secret, now)
 		}
@@ -73,19 +90,23 @@ func (r *TokenReconciler) sync(ctx context.Context, token *api.Token) (ctrl.Resu
 			// Otherwise a server that accepts both tokens would accept an empty one.
 			secret.Data["previous"] = secret.Data["token"]
 		}
+
 		return ctrl.SetControllerReference(token, secret, r.Scheme())
 	})
 	if err != nil {
 		return ctrl.Result{}, err
 	}
+
 	rotated := lastRotation(secret)
-	token.Status.LastRotation = metav1.NewTime(rotated) // only for people: the Secret decides
+	token.Status.LastRotation = metav1.NewTime(rotated) // only for display
 	return ctrl.Result{RequeueAfter: rotated.Add(lifetime).Sub(now)}, nil
 }
 
-// belongsTo also recognises a restored Secret, which has the annotation but no owner reference.
+// belongsTo reports whether the Secret is the Token's. That includes a restored Secret, which has
+// the annotation but no owner reference.
 func belongsTo(secret *corev1.Secret, token *api.Token) bool {
-	isRestored := metav1.GetControllerOf(secret) == nil && metav1.HasAnnotation(secret.ObjectMeta, rotatedAnnotation)
+	isRestored := metav1.GetControllerOf(secret) == nil &&
+		metav1.HasAnnotation(secret.ObjectMeta, rotatedAnnotation)
 	return isRestored || metav1.IsControlledBy(secret, token)
 }
 
@@ -94,14 +115,18 @@ func rotate(secret *corev1.Secret, now time.Time) {
 	if secret.Data == nil {
 		secret.Data = map[string][]byte{}
 	}
+
 	if current := secret.Data["token"]; len(current) > 0 {
 		secret.Data["previous"] = current
 	}
 	secret.Data["token"] = []byte(rand.Text())
-	metav1.SetMetaDataAnnotation(&secret.ObjectMeta, rotatedAnnotation, now.UTC().Format(time.RFC3339))
+
+	timestamp := now.UTC().Format(time.RFC3339)
+	metav1.SetMetaDataAnnotation(&secret.ObjectMeta, rotatedAnnotation, timestamp)
 }
 
-// lastRotation returns the zero time if the annotation is missing or not valid. A rotation is then due.
+// lastRotation returns the time in the Secret's annotation. If that is missing or invalid, it
+// returns the zero time, so a rotation is due.
 func lastRotation(secret *corev1.Secret) time.Time {
 	rotated, _ := time.Parse(time.RFC3339, secret.Annotations[rotatedAnnotation])
 	return rotated

@@ -20,12 +20,15 @@ import (
 	"github.com/wherry-dev/wherry/webhook/local"
 )
 
-// config is what follows from the flags and the kubeconfig.
+// config has everything that the operator takes from the flags and the kubeconfig.
 type config struct {
-	*settings
-	rest    *rest.Config
-	options ctrl.Options
-	// localWebhooks makes an API server on this machine call the webhooks. It is nil if that is not needed.
+	*settings // the values of the flags
+
+	rest    *rest.Config // how to reach the API server
+	options ctrl.Options // for the manager
+
+	// localWebhooks makes an API server on this machine call the webhooks. It is nil if that is not
+	// needed.
 	localWebhooks *local.Webhooks
 }
 
@@ -36,20 +39,25 @@ func loadConfig() (*config, error) {
 		return nil, err
 	}
 	ctrl.SetLogger(zap.New(zap.UseFlagOptions(&set.logs)))
+
 	cfg := &config{settings: set, options: set.manager()}
 	cfg.rest, err = ctrl.GetConfig()
 	if err != nil {
 		return nil, err
 	}
+
 	cfg.options.Scheme, err = newScheme()
 	if err != nil {
 		return nil, err
 	}
+
+	// How the webhooks are served depends on whether the API server runs on this machine.
 	cfg.options.WebhookServer, cfg.localWebhooks, err = set.webhooks(cfg.rest.Host)
 	return cfg, err
 }
 
-// newScheme returns a scheme with the API groups that this program uses.
+// newScheme returns a scheme with the API groups that this operator uses. A client can read and
+// write only the Go types that are in its scheme.
 func newScheme() (*runtime.Scheme, error) {
 	scheme := runtime.NewScheme()
 	return scheme, errors.Join(

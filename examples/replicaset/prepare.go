@@ -19,35 +19,42 @@ import (
 // connectTimeout limits the requests to the API server before the manager starts.
 const connectTimeout = 10 * time.Second
 
-var errNoAnswer = fmt.Errorf("no answer within %v", connectTimeout)
+// errNoResponse is the cause of a request that connectTimeout has ended.
+var errNoResponse = fmt.Errorf("no answer within %v", connectTimeout)
 
-// prepareCluster checks the cluster before the manager starts. With --sample, it also creates the sample.
+// prepareCluster checks the cluster before the manager starts. With --sample, it also creates the
+// sample ReplicaSet.
 func prepareCluster(ctx context.Context, mgr manager.Manager, cfg *config) error {
-	ctx, cancel := context.WithTimeoutCause(ctx, connectTimeout, errNoAnswer)
+	ctx, cancel := context.WithTimeoutCause(ctx, connectTimeout, errNoResponse)
 	defer cancel()
+
 	// The cache is not started yet, so only the API reader can read.
 	err := checkCluster(ctx, mgr.GetAPIReader(), cfg.force)
 	if err == nil && cfg.sample {
 		err = addSample(ctx, mgr)
 	}
-	return unreachable(cfg.rest.Host, err)
+	return adviseIfUnreachable(cfg.rest.Host, err)
 }
 
-// checkCluster returns an error if the API server does not answer. Without force, another ReplicaSet controller is an error too.
+// checkCluster returns an error if the API server does not respond. Unless force is set, it also
+// returns one if another ReplicaSet controller runs, because the two would fight over the pods.
 func checkCluster(ctx context.Context, live client.Reader, force bool) error {
 	// Without this request, the manager would wait for an API server that does not run.
 	err := live.List(ctx, &appsv1.ReplicaSetList{}, client.Limit(1))
 	if err != nil || force {
 		return err
 	}
+
 	return reconciler.CheckNoOtherController(ctx, live)
 }
 
-// unreachable adds advice to network errors. It returns errors of the API server unchanged.
-func unreachable(host string, err error) error {
-	var network interface{ Timeout() bool }
+// adviseIfUnreachable adds advice to a network error or a timeout. It returns any other error, and
+// nil, unchanged.
+func adviseIfUnreachable(host string, err error) error {
+	var network interface{ Timeout() bool } // the errors of net and net/url have this method
 	if errors.As(err, &network) || errors.Is(err, context.DeadlineExceeded) {
-		return fmt.Errorf("API server %s is not reachable: start it, or name another with --kubeconfig or KUBECONFIG: %w", host, err)
+		return fmt.Errorf("API server %s is not reachable: "+
+			"start it, or name another with --kubeconfig or KUBECONFIG: %w", host, err)
 	}
 	return err
 }

@@ -10,25 +10,37 @@ import (
 	"github.com/wherry-dev/wherry/manager/shards"
 )
 
-// runShards takes the place of run if several replicas share the work. Each shard has its own manager, cache and controller.
+// runShards takes the place of run if several replicas share the work.
+//
+// The namespaces are divided into shards. For each shard that this replica takes, the outer manager
+// creates an inner one with its own cache, and passes it to addController. Health probes and
+// webhooks belong to the outer manager.
 func runShards(ctx context.Context, cfg *config) error {
-	mgr, err := shards.NewManager(cfg.rest, cfg.options, shards.Options{Count: cfg.shards, Setup: addController})
+	mgr, err := shards.NewManager(cfg.rest, cfg.options, shards.Options{
+		Count: cfg.shards,
+		Setup: addController,
+	})
 	if err != nil {
 		return err
 	}
-	// Readiness does not depend on a cache, because each shard waits for its own.
+
+	// There is no readiness check for a cache, because each shard waits for its own.
 	err = mgr.AddHealthzCheck("ping", healthz.Ping)
 	if err != nil {
 		return err
 	}
-	// The webhooks get the pods of all shards, whose ReplicaSets this replica does not cache.
+
+	// The webhooks are called for the pods of all shards. This replica does not cache all their
+	// ReplicaSets, so the webhooks read from the API server.
 	err = addWebhooks(mgr, mgr.GetAPIReader(), cfg)
 	if err != nil {
 		return err
 	}
+
 	err = prepareCluster(ctx, mgr, cfg)
 	if err != nil {
 		return err
 	}
+
 	return mgr.Start(ctx)
 }

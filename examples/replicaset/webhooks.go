@@ -13,26 +13,36 @@ import (
 	"github.com/wherry-dev/wherry/webhook"
 )
 
-// certificateMargin is the time before its certificate expires at which a replica becomes unready.
+// certificateMargin is how long before its certificate expires a replica becomes unready.
 const certificateMargin = time.Hour
 
 // addWebhooks adds the webhooks for pods and their readiness checks, unless webhooks are disabled.
+// The webhooks read a pod's ReplicaSet through replicaSets.
 func addWebhooks(mgr manager.Manager, replicaSets client.Reader, cfg *config) error {
 	server := cfg.options.WebhookServer
 	if server == nil {
 		return nil
 	}
+
 	err := (&podwebhook.Pod{Reader: replicaSets}).SetupWithManager(mgr)
 	if err != nil {
 		return err
 	}
+
+	// A Service sends requests only to ready replicas. So a replica is ready only while its webhook
+	// server is listening and has a valid certificate.
 	errs := []error{mgr.AddReadyzCheck("webhooks", server.StartedChecker())}
 	if own, ok := server.(*webhook.DefaultServer); ok {
-		errs = append(errs, mgr.AddReadyzCheck("webhook-certificate", own.CertificateChecker(certificateMargin)))
+		certificateIsValid := own.CertificateChecker(certificateMargin)
+		errs = append(errs, mgr.AddReadyzCheck("webhook-certificate", certificateIsValid))
 	}
+
+	// An API server on this machine cannot reach the webhooks through a Service, so it needs their
+	// local address.
 	if cfg.localWebhooks != nil {
 		cfg.localWebhooks.Client = mgr.GetClient()
 		errs = append(errs, mgr.Add(cfg.localWebhooks))
 	}
+
 	return errors.Join(errs...)
 }

@@ -17,24 +17,34 @@ import (
 	metricsserver "github.com/wherry-dev/wherry/manager/metrics/server"
 )
 
-// newManager returns a manager that opens no port. Its controller and the HTTP handler share one cache.
+// newManager returns a manager that opens no port. The controller and the handler share its cache.
 func newManager(config *rest.Config) (manager.Manager, error) {
-	mgr, err := manager.New(config, manager.Options{Metrics: metricsserver.Options{BindAddress: "0"}})
+	noMetrics := metricsserver.Options{BindAddress: "0"}
+	mgr, err := manager.New(config, manager.Options{Metrics: noMetrics})
 	if err != nil {
 		return nil, err
 	}
-	err = builder.ControllerManagedBy(mgr).For(&corev1.Pod{}).Complete(failureLogger{mgr.GetClient()})
+
+	err = builder.ControllerManagedBy(mgr).
+		For(&corev1.Pod{}).
+		Complete(failureLogger{mgr.GetClient()})
 	return mgr, err
 }
 
 // failureLogger logs the pods that have failed.
 type failureLogger struct{ client.Reader }
 
-func (r failureLogger) Reconcile(ctx context.Context, req reconcile.Request) (reconcile.Result, error) {
+// Reconcile logs the pod if it has failed. It runs after each change of a pod, so one pod can be
+// logged several times.
+func (r failureLogger) Reconcile(
+	ctx context.Context, req reconcile.Request,
+) (reconcile.Result, error) {
 	var pod corev1.Pod
 	if err := r.Get(ctx, req.NamespacedName, &pod); err != nil {
-		return reconcile.Result{}, client.IgnoreNotFound(err)
+		return reconcile.Result{}, client.IgnoreNotFound(err) // a deleted pod needs no retry
 	}
+
+	// The logger in ctx already has the pod's namespace and name.
 	if pod.Status.Phase == corev1.PodFailed {
 		log.FromContext(ctx).Info("A pod has failed", "reason", pod.Status.Reason)
 	}

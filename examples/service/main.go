@@ -1,10 +1,12 @@
 // SPDX-FileCopyrightText: The Wherry Authors
 // SPDX-License-Identifier: Apache-2.0
 
-// Command service is an HTTP service that answers from a cached client: GET /pods/NAMESPACE returns the phase of each pod. With
-// --controller, it also logs the pods that fail. Its flags, signals, logger, listener and Prometheus registry are its own.
+// Command service is an HTTP service that reads from a cached client: GET /pods/NAMESPACE returns
+// the phase of each pod. With --controller, it also logs the pods that fail. It keeps its own
+// flags, signal handling, logger, listener and Prometheus registry.
 //
-// It finds the cluster as kubectl does, and needs the permission to list and watch pods. It does not authenticate its callers.
+// It finds the cluster as kubectl does, and needs the permission to list and watch pods. It does
+// not authenticate its callers.
 package main
 
 import (
@@ -28,7 +30,8 @@ import (
 
 func main() {
 	address := flag.String("address", "127.0.0.1:8080", "The `ADDRESS` to listen on.")
-	withController := flag.Bool("controller", false, "Also run a controller, which logs the pods that fail.")
+	withController := flag.Bool("controller", false,
+		"Also run a controller, which logs the pods that fail.")
 	flag.Parse()
 	log.SetLogger(logr.FromSlogHandler(slog.Default().Handler()))
 
@@ -38,6 +41,7 @@ func main() {
 		err = run(ctx, c, *address)
 	}
 	stop()
+
 	if err != nil {
 		slog.Error("The service has failed", "error", err)
 		os.Exit(1)
@@ -46,35 +50,41 @@ func main() {
 
 // connect returns a cluster that is not started yet. A manager is a cluster too.
 func connect(withController bool) (cluster.Cluster, error) {
-	config, err := clientcmd.NewNonInteractiveDeferredLoadingClientConfig(clientcmd.NewDefaultClientConfigLoadingRules(), nil).ClientConfig()
+	rules := clientcmd.NewDefaultClientConfigLoadingRules()
+	config, err := clientcmd.NewNonInteractiveDeferredLoadingClientConfig(rules, nil).ClientConfig()
 	if err != nil {
 		return nil, err
 	}
+
 	if withController {
 		return newManager(config)
 	}
 	return cluster.New(config)
 }
 
-// run starts the cluster, waits for its cache, and serves requests until ctx ends or either part fails.
+// run starts the cluster, waits for its cache, and serves requests until ctx ends or either fails.
 func run(ctx context.Context, c cluster.Cluster, address string) error {
 	if _, err := c.GetCache().GetInformer(ctx, &corev1.Pod{}); err != nil {
 		return err
 	}
+
+	// The cluster outlives ctx, because the last requests still read from its cache.
 	clusterCtx, stopCluster := context.WithCancel(context.WithoutCancel(ctx))
 	group, ctx := errgroup.WithContext(ctx)
 	group.Go(func() error { return c.Start(clusterCtx) })
 	group.Go(func() error {
-		defer stopCluster() // after the last request
+		defer stopCluster()
+
 		waiting, cancel := context.WithTimeout(ctx, time.Minute)
 		defer cancel()
 		synced := c.GetCache().WaitForCacheSync(waiting)
 		if ctx.Err() != nil {
-			return nil
+			return nil // shutting down, or the cluster has failed
 		}
 		if !synced {
 			return fmt.Errorf("wait for the cache: %w", waiting.Err())
 		}
+
 		return serve(ctx, address, c.GetClient())
 	})
 	return group.Wait()

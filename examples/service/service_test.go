@@ -25,13 +25,23 @@ import (
 	"github.com/wherry-dev/wherry/controller/reconcile"
 )
 
-var errForbidden = servertest.Failure(http.StatusForbidden, metav1.StatusReasonForbidden, "not allowed")
+var errForbidden = servertest.Failure(
+	http.StatusForbidden, metav1.StatusReasonForbidden, "not allowed")
 
+// serverWithPods returns an API server in memory, and a client for it that has no cache. The
+// namespace "a" has the failed pod "bad" and the running pod "good".
 func serverWithPods(t *testing.T) (*servertest.Server, client.Client) {
 	server := servertest.New()
-	for name, phase := range map[string]corev1.PodPhase{"bad": corev1.PodFailed, "good": corev1.PodRunning} {
-		server.Put(&corev1.Pod{ObjectMeta: metav1.ObjectMeta{Namespace: "a", Name: name}, Status: corev1.PodStatus{Phase: phase}})
+	for name, phase := range map[string]corev1.PodPhase{
+		"bad":  corev1.PodFailed,
+		"good": corev1.PodRunning,
+	} {
+		server.Put(&corev1.Pod{
+			ObjectMeta: metav1.ObjectMeta{Namespace: "a", Name: name},
+			Status:     corev1.PodStatus{Phase: phase},
+		})
 	}
+
 	c, err := client.New(server.Config(), client.Options{})
 	if err != nil {
 		t.Fatal(err)
@@ -41,34 +51,53 @@ func serverWithPods(t *testing.T) (*servertest.Server, client.Client) {
 
 func TestAnswerHasAllPodsOrOnlyTheError(t *testing.T) {
 	server, c := serverWithPods(t)
-	for want, refusal := range map[string]error{
+
+	// Each pattern matches the status, the content type and the body. nil lets the list succeed.
+	for want, listErr := range map[string]error{
 		`^200 application/json {"bad":"Failed","good":"Running"}\n$`: nil,
 		`^503 text/plain.*not allowed.*\n$`:                          errForbidden,
 	} {
-		server.Refuse("pods", refusal)
-		req, answer := httptest.NewRequest(http.MethodGet, "/pods/a", nil), httptest.NewRecorder()
+		server.Refuse("pods", listErr)
+		req := httptest.NewRequest(http.MethodGet, "/pods/a", nil)
 		req.SetPathValue("namespace", "a")
-		podPhases{c}.ServeHTTP(answer, req)
-		got := fmt.Sprintf("%d %s %s", answer.Code, answer.Header().Get("Content-Type"), answer.Body)
+		response := httptest.NewRecorder()
+
+		podPhases{c}.ServeHTTP(response, req)
+
+		contentType := response.Header().Get("Content-Type")
+		got := fmt.Sprintf("%d %s %s", response.Code, contentType, response.Body)
 		if !regexp.MustCompile(want).MatchString(got) {
 			t.Errorf("got %q, want %s", got, want)
 		}
 	}
 }
 
+// The reconciler logs only the failed pod. It returns an error if it cannot read a pod, but not if
+// the pod is gone.
 func TestOnlyFailedPodsAreLogged(t *testing.T) {
 	server, c := serverWithPods(t)
-	for name, refusal := range map[string]error{"bad": nil, "good": nil, "gone": nil, "unreadable": errForbidden} {
-		server.Refuse("pods", refusal)
+	for name, readErr := range map[string]error{
+		"bad":        nil,
+		"good":       nil,
+		"gone":       nil,
+		"unreadable": errForbidden,
+	} {
+		server.Refuse("pods", readErr)
 		logged := false
-		ctx := log.IntoContext(t.Context(), funcr.New(func(_, _ string) { logged = true }, funcr.Options{}))
-		_, err := failureLogger{c}.Reconcile(ctx, reconcile.Request{NamespacedName: client.ObjectKey{Namespace: "a", Name: name}})
-		if logged != (name == "bad") || (err == nil) != (refusal == nil) {
-			t.Errorf("%s: logged: %t, error: %v; want a line only for bad, and the error %v", name, logged, err, refusal)
+		logger := funcr.New(func(_, _ string) { logged = true }, funcr.Options{})
+		req := reconcile.Request{NamespacedName: client.ObjectKey{Namespace: "a", Name: name}}
+
+		_, err := failureLogger{c}.Reconcile(log.IntoContext(t.Context(), logger), req)
+
+		if logged != (name == "bad") || (err == nil) != (readErr == nil) {
+			t.Errorf("%s: logged: %t, error: %v; want a line only for bad, and the error %v",
+				name, logged, err, readErr)
 		}
 	}
 }
 
+// Without the permission to list pods, the cache never fills. The service must give up, and not
+// hang. synctest makes time virtual, so the minute passes at once.
 func TestServiceWaitsAMinuteForItsCache(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		server, _ := serverWithPods(t)

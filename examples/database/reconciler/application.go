@@ -15,27 +15,38 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 )
 
-// migration has a name for each image, so each image runs it once.
+// migration returns the Job that brings the tables up to date. Its name has a hash of the image, so
+// each new image gets a new Job.
 func migration(db *Database) *batchv1.Job {
 	image := sha256.Sum256([]byte(db.Spec.Image))
 	pods := podTemplate(db, "migrate", applicationContainer(db, "migrate"))
 	pods.Spec.RestartPolicy = corev1.RestartPolicyNever
-	return &batchv1.Job{ObjectMeta: named(db, fmt.Sprintf("migrate-%x", image[:4])), Spec: batchv1.JobSpec{Template: pods}}
+
+	return &batchv1.Job{
+		ObjectMeta: named(db, fmt.Sprintf("migrate-%x", image[:4])),
+		Spec:       batchv1.JobSpec{Template: pods},
+	}
 }
 
+// applicationContainer returns a container that runs the application's image with args. Its
+// environment tells PostgreSQL's client library how to reach the server.
 func applicationContainer(db *Database, args ...string) corev1.Container {
 	return corev1.Container{
 		Image: db.Spec.Image,
 		Args:  args,
 		Env: []corev1.EnvVar{
-			{Name: "PGHOST", Value: named(db, "server").Name}, {Name: "PGUSER", Value: "postgres"}, passwordVariable(db, "PGPASSWORD"),
+			{Name: "PGHOST", Value: named(db, "server").Name},
+			{Name: "PGUSER", Value: "postgres"},
+			passwordVariable(db, "PGPASSWORD"),
 		},
 	}
 }
 
+// application returns the Deployment that runs the application.
 func application(db *Database) *appsv1.Deployment {
 	pods := podTemplate(db, "app", applicationContainer(db))
 	pods.Spec.ServiceAccountName = account(db).Name
+
 	return &appsv1.Deployment{
 		ObjectMeta: named(db, "app"),
 		Spec: appsv1.DeploymentSpec{
@@ -46,26 +57,43 @@ func application(db *Database) *appsv1.Deployment {
 	}
 }
 
+// autoscaler returns a HorizontalPodAutoscaler for the application. It names no metric, so
+// Kubernetes scales by CPU usage.
 func autoscaler(db *Database) *autoscalingv2.HorizontalPodAutoscaler {
 	return &autoscalingv2.HorizontalPodAutoscaler{
 		ObjectMeta: named(db, "app"),
 		Spec: autoscalingv2.HorizontalPodAutoscalerSpec{
-			ScaleTargetRef: autoscalingv2.CrossVersionObjectReference{APIVersion: "apps/v1", Kind: "Deployment", Name: named(db, "app").Name},
-			MinReplicas:    new(db.Spec.Replicas),
-			MaxReplicas:    db.Spec.MaxReplicas,
+			ScaleTargetRef: autoscalingv2.CrossVersionObjectReference{
+				APIVersion: "apps/v1",
+				Kind:       "Deployment",
+				Name:       named(db, "app").Name,
+			},
+			MinReplicas: new(db.Spec.Replicas),
+			MaxReplicas: db.Spec.MaxReplicas,
 		},
 	}
 }
 
+// account returns the ServiceAccount of the application's pods.
 func account(db *Database) *corev1.ServiceAccount {
 	return &corev1.ServiceAccount{ObjectMeta: named(db, "app")}
 }
 
-// binding lets the application check the tokens of its callers. Its name has the namespace, because it is cluster-scoped.
+// binding returns a ClusterRoleBinding that lets the application check the tokens of its callers.
+// It is cluster-scoped, so its name includes the namespace. Otherwise two Databases of the same
+// name would ask for the same binding.
 func binding(db *Database) *rbacv1.ClusterRoleBinding {
 	return &rbacv1.ClusterRoleBinding{
 		ObjectMeta: metav1.ObjectMeta{Name: "database:" + db.Namespace + ":" + db.Name},
-		RoleRef:    rbacv1.RoleRef{APIGroup: rbacv1.GroupName, Kind: "ClusterRole", Name: "system:auth-delegator"},
-		Subjects:   []rbacv1.Subject{{Kind: rbacv1.ServiceAccountKind, Namespace: db.Namespace, Name: account(db).Name}},
+		RoleRef: rbacv1.RoleRef{
+			APIGroup: rbacv1.GroupName,
+			Kind:     "ClusterRole",
+			Name:     "system:auth-delegator",
+		},
+		Subjects: []rbacv1.Subject{{
+			Kind:      rbacv1.ServiceAccountKind,
+			Namespace: db.Namespace,
+			Name:      account(db).Name,
+		}},
 	}
 }

@@ -27,18 +27,27 @@ import (
 	"github.com/wherry-dev/wherry/client/fake"
 )
 
+// shop returns a Database that asks for every kind of child, including the autoscaler.
 func shop() *Database {
 	return &Database{
 		ObjectMeta: metav1.ObjectMeta{Namespace: "a", Name: "shop"},
-		Spec:       Spec{Image: "shop:1", Storage: resource.MustParse("1Gi"), StorageClass: new("fast"), Replicas: 2, MaxReplicas: 5},
+		Spec: Spec{
+			Image:        "shop:1",
+			Storage:      resource.MustParse("1Gi"),
+			StorageClass: new("fast"),
+			Replicas:     2,
+			MaxReplicas:  5,
+		},
 	}
 }
 
-// The simulated cluster runs no containers, so it accepts children that do not fit together.
+// The simulated cluster runs no containers, so it would accept children that do not fit together,
+// such as a Service with the wrong port. This test compares them with a manifest instead.
 func TestChildrenAreThoseOfTheManifest(t *testing.T) {
 	db := shop()
 	text, err := os.ReadFile("testdata/children.yaml")
 	must(t, err)
+
 	type all struct {
 		Claim       *corev1.PersistentVolumeClaim
 		Service     *corev1.Service
@@ -51,27 +60,51 @@ func TestChildrenAreThoseOfTheManifest(t *testing.T) {
 	}
 	var want all
 	must(t, yaml.UnmarshalStrict(text, &want))
-	got := all{backupClaim(db), service(db), server(db), migration(db), account(db), binding(db), application(db), autoscaler(db)}
+
+	got := all{
+		Claim:       backupClaim(db),
+		Service:     service(db),
+		Server:      server(db),
+		Migration:   migration(db),
+		Account:     account(db),
+		Binding:     binding(db),
+		Application: application(db),
+		Autoscaler:  autoscaler(db),
+	}
 	if !equality.Semantic.DeepEqual(got, want) {
 		t.Error(diff.Diff(want, got))
 	}
-	first, second := password(db), password(db)
-	wantEqual(t, "two passwords are the same", first.StringData["password"] == second.StringData["password"], false)
+
+	// The password is random, so it cannot be in the manifest.
+	first := password(db).StringData["password"]
+	second := password(db).StringData["password"]
+	wantEqual(t, "two passwords are the same", first == second, false)
 }
 
-// reconciled returns a fake cluster after the reconciles of three stages. The server and the migration are ready when they exist.
+// reconciled returns a fake cluster that starts with the objects, and in which shop has been
+// reconciled once for each stage of its children.
 func reconciled(t *testing.T, objects ...client.Object) client.Client {
 	scheme, err := NewScheme()
 	must(t, err)
-	c := fake.NewClientBuilder().WithScheme(scheme).WithServerBehaviour(fake.Identity).WithReturnManagedFields().
-		WithStatusSubresource(shop()).WithObjects(objects...).Build()
+	c := fake.NewClientBuilder().
+		WithScheme(scheme).
+		WithServerBehaviour(fake.Identity).
+		WithReturnManagedFields().
+		WithStatusSubresource(shop()).
+		WithObjects(objects...).
+		Build()
+	req := ctrl.Request{NamespacedName: client.ObjectKeyFromObject(shop())}
+
 	for range 3 {
-		_, err := (&Reconciler{c}).Reconcile(t.Context(), ctrl.Request{NamespacedName: client.ObjectKeyFromObject(shop())})
+		_, err := (&Reconciler{c}).Reconcile(t.Context(), req)
 		must(t, err)
+
+		// The fake client runs no controllers, so mark the children that exist as ready.
 		for obj, status := range map[client.Object]string{
 			backupClaim(shop()): `{"phase":"Bound"}`,
-			server(shop()):      `{"observedGeneration":1,"replicas":1,"readyReplicas":1,"availableReplicas":1,"updatedReplicas":1}`,
-			migration(shop()):   `{"conditions":[{"type":"Complete","status":"True"}]}`,
+			server(shop()): `{"observedGeneration":1,"replicas":1,` +
+				`"readyReplicas":1,"availableReplicas":1,"updatedReplicas":1}`,
+			migration(shop()): `{"conditions":[{"type":"Complete","status":"True"}]}`,
 		} {
 			patch := client.RawPatch(types.MergePatchType, []byte(`{"status":`+status+`}`))
 			must(t, client.IgnoreNotFound(c.Status().Patch(t.Context(), obj, patch)))
@@ -81,13 +114,17 @@ func reconciled(t *testing.T, objects ...client.Object) client.Client {
 }
 
 func TestWhichChildrenADatabaseGets(t *testing.T) {
-	fixed, paused := shop(), shop()
-	fixed.Spec.MaxReplicas, fixed.Annotations = fixed.Spec.Replicas, map[string]string{PausedAnnotation: "false"}
+	fixed := shop()
+	fixed.Spec.MaxReplicas = fixed.Spec.Replicas
+	fixed.Annotations = map[string]string{PausedAnnotation: "false"} // only "true" pauses
+
+	paused := shop()
 	paused.Annotations = map[string]string{PausedAnnotation: "true"}
+
 	const always = "Service ServiceAccount ClusterRoleBinding Deployment"
 	for name, c := range map[string]struct {
 		cluster client.Client
-		want    string
+		want    string // the kinds of the children that exist
 	}{
 		"a range of replicas": {reconciled(t, shop()), always + " HorizontalPodAutoscaler"},
 		"a fixed number":      {reconciled(t, fixed), always},
@@ -95,13 +132,20 @@ func TestWhichChildrenADatabaseGets(t *testing.T) {
 		"deleted":             {reconciled(t), ""},
 	} {
 		var got []string
-		for _, child := range []client.Object{service(shop()), account(shop()), binding(shop()), application(shop()), autoscaler(shop())} {
+		for _, child := range []client.Object{
+			service(shop()),
+			account(shop()),
+			binding(shop()),
+			application(shop()),
+			autoscaler(shop()),
+		} {
 			err := c.cluster.Get(t.Context(), client.ObjectKeyFromObject(child), child)
 			must(t, client.IgnoreNotFound(err))
 			if err == nil {
 				got = append(got, reflect.TypeOf(child).Elem().Name())
 			}
 		}
+
 		wantEqual(t, name, strings.Join(got, " "), c.want)
 	}
 }

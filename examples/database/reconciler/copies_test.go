@@ -13,16 +13,26 @@ import (
 	"k8s.io/apimachinery/pkg/runtime/serializer"
 )
 
+// The cache hands out deep copies. If the generated DeepCopy functions are out of date, a copy can
+// lose a field or share memory with the cached object.
 func TestCopiesAreEqualAndShareNothing(t *testing.T) {
 	for _, original := range []runtime.Object{&Database{}, &DatabaseList{}} {
+		// The same seed gives both objects the same random values, in every field.
 		twin := original.DeepCopyObject()
 		for _, obj := range []runtime.Object{original, twin} {
-			fuzzer.FuzzerFor(fuzzer.MergeFuzzerFuncs(), rand.NewSource(1), serializer.CodecFactory{}).NilChance(0).NumElements(2, 2).Fill(obj)
+			noFuncs := fuzzer.MergeFuzzerFuncs()
+			fuzzer.FuzzerFor(noFuncs, rand.NewSource(1), serializer.CodecFactory{}).
+				NilChance(0).
+				NumElements(2, 2).
+				Fill(obj)
 		}
+
 		copied := original.DeepCopyObject()
 		if !reflect.DeepEqual(copied, original) {
 			t.Errorf("the copy of a %T differs", original)
 		}
+
+		// Change every value in the copy. The original must still equal its twin.
 		fuzzer.ValueFuzz(copied)
 		if !reflect.DeepEqual(original, twin) {
 			t.Errorf("a %T changes with its copy", original)

@@ -15,8 +15,10 @@ import (
 	"k8s.io/apimachinery/pkg/runtime/schema"
 )
 
-// Database is an application with its database. Its schema is in crd.yaml.
-// The names of its children are longer than its own, and some of them must be DNS labels.
+// Database is an application with its PostgreSQL database. Its CRD is in crd.yaml.
+//
+// The markers restrict its name, because the names of its children are longer than its own, and
+// some of them must be DNS labels.
 // +kubebuilder:object:root=true
 // +kubebuilder:subresource:status
 // +kubebuilder:validation:XValidation:rule="self.metadata.name.size() <= 40",message="the name must have at most 40 characters"
@@ -26,7 +28,11 @@ import (
 type Database struct {
 	metav1.TypeMeta   `json:",inline"`
 	metav1.ObjectMeta `json:"metadata,omitempty"`
-	Spec              Spec `json:"spec"`
+
+	Spec Spec `json:"spec"`
+
+	// The default keeps tools such as Flux from taking a new Database for ready before the operator
+	// has seen it.
 	// +kubebuilder:default={observedGeneration:-1}
 	Status Status `json:"status,omitzero"`
 }
@@ -34,19 +40,28 @@ type Database struct {
 // Spec is what a user asks for.
 // +kubebuilder:object:generate=true
 type Spec struct {
-	// Image is the application. With the argument "migrate", it brings the tables up to date and exits.
+	// Image is the application's container image. With the argument "migrate", it must bring the
+	// tables up to date and exit.
 	// +kubebuilder:validation:MinLength=1
 	Image string `json:"image"`
-	// Storage is the size of the volumes for data and for backups. It can grow if their class allows that.
+
+	// Storage is the size of each of the two volumes, for data and for backups. It can grow if
+	// their storage class allows that.
 	// +kubebuilder:validation:Schemaless
 	// +kubebuilder:validation:Type=string
 	// +kubebuilder:validation:Pattern=`^[1-9][0-9]{0,5}(Mi|Gi|Ti)$`
-	Storage      resource.Quantity `json:"storage"`
-	StorageClass *string           `json:"storageClass,omitempty"`
-	// Replicas is the number of the application's pods. If MaxReplicas is larger, an autoscaler chooses between the two.
+	Storage resource.Quantity `json:"storage"`
+
+	// StorageClass is the class of both volumes. Without it, they get the cluster's default class.
+	StorageClass *string `json:"storageClass,omitempty"`
+
+	// Replicas is the number of the application's pods.
 	// +kubebuilder:validation:Minimum=1
 	// +kubebuilder:default=1
 	Replicas int32 `json:"replicas,omitempty"`
+
+	// MaxReplicas turns on an autoscaler if it is larger than Replicas. The autoscaler then chooses
+	// a number between the two.
 	// +kubebuilder:validation:Minimum=0
 	MaxReplicas int32 `json:"maxReplicas,omitempty"`
 }
@@ -54,7 +69,10 @@ type Spec struct {
 // Status is written by keep.Status.
 // +kubebuilder:object:generate=true
 type Status struct {
+	// ObservedGeneration is the generation of the spec that the conditions describe.
 	ObservedGeneration int64 `json:"observedGeneration,omitempty"`
+
+	// Conditions say whether the Database is ready, and if not, why.
 	// +listType=map
 	// +listMapKey=type
 	Conditions []metav1.Condition `json:"conditions,omitempty"`
@@ -70,11 +88,18 @@ type DatabaseList struct {
 
 // NewScheme returns a scheme with Database and the kinds of its children.
 func NewScheme() (*runtime.Scheme, error) {
-	scheme, version := runtime.NewScheme(), schema.GroupVersion{Group: "data.example.com", Version: "v1"}
+	scheme := runtime.NewScheme()
+
+	version := schema.GroupVersion{Group: "data.example.com", Version: "v1"}
 	scheme.AddKnownTypes(version, &Database{}, &DatabaseList{})
 	metav1.AddToGroupVersion(scheme, version)
+
 	groups := runtime.NewSchemeBuilder(
-		corev1.AddToScheme, appsv1.AddToScheme, batchv1.AddToScheme, autoscalingv2.AddToScheme, rbacv1.AddToScheme,
+		corev1.AddToScheme,
+		appsv1.AddToScheme,
+		batchv1.AddToScheme,
+		autoscalingv2.AddToScheme,
+		rbacv1.AddToScheme,
 	)
 	return scheme, groups.AddToScheme(scheme)
 }

@@ -1,10 +1,13 @@
 // SPDX-FileCopyrightText: The Wherry Authors
 // SPDX-License-Identifier: Apache-2.0
 
-// Package reconciler keeps the children of a Database: a password, a PostgreSQL server, a claim for backups, a migration, the
-// application, and an optional autoscaler. The password and the claims outlive the Database, and a new one of that name gets them back.
+// Package reconciler manages the children of a Database: a password, a PostgreSQL server, a PVC for
+// backups, a migration Job, the application, and an optional autoscaler.
 //
-// docs/children.md explains each step.
+// The password and the PVCs outlive the Database, and a new Database of the same name gets them
+// back.
+//
+// Start with reconciler.go. docs/children.md and docs/data.md explain each step.
 //
 // +groupName=data.example.com
 // +versionName=v1

@@ -9,29 +9,47 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 )
 
+// podLabels returns the labels that select the pods of one part of a Database, such as "server".
 func podLabels(db *Database, part string) map[string]string {
-	return map[string]string{"app.kubernetes.io/instance": db.Name, "app.kubernetes.io/component": part}
+	return map[string]string{
+		"app.kubernetes.io/instance":  db.Name,
+		"app.kubernetes.io/component": part,
+	}
 }
 
-// podTemplate returns pods with one container that a namespace with Pod Security "restricted" accepts.
+// podTemplate returns a template for pods with one container. It sets the name, the resources and
+// the security context, so that a namespace with a quota and Pod Security "restricted" accepts the
+// pods.
 func podTemplate(db *Database, part string, container corev1.Container) corev1.PodTemplateSpec {
 	container.Name = part
+
 	// A quota can require all four values. An autoscaler measures the load against the CPU request.
 	container.Resources = corev1.ResourceRequirements{
-		Requests: corev1.ResourceList{"cpu": resource.MustParse("10m"), "memory": resource.MustParse("256Mi")},
-		Limits:   corev1.ResourceList{"cpu": resource.MustParse("1"), "memory": resource.MustParse("1Gi")},
+		Requests: corev1.ResourceList{
+			"cpu":    resource.MustParse("10m"),
+			"memory": resource.MustParse("256Mi"),
+		},
+		Limits: corev1.ResourceList{
+			"cpu":    resource.MustParse("1"),
+			"memory": resource.MustParse("1Gi"),
+		},
 	}
+
+	// Pod Security "restricted" requires these two settings, and the two of the pod below.
 	container.SecurityContext = &corev1.SecurityContext{
 		AllowPrivilegeEscalation: new(false),
 		Capabilities:             &corev1.Capabilities{Drop: []corev1.Capability{"ALL"}},
 	}
+
 	return corev1.PodTemplateSpec{
 		ObjectMeta: metav1.ObjectMeta{Labels: podLabels(db, part)},
 		Spec: corev1.PodSpec{
 			Containers: []corev1.Container{container},
 			SecurityContext: &corev1.PodSecurityContext{
-				RunAsNonRoot:   new(true),
-				SeccompProfile: &corev1.SeccompProfile{Type: corev1.SeccompProfileTypeRuntimeDefault},
+				RunAsNonRoot: new(true),
+				SeccompProfile: &corev1.SeccompProfile{
+					Type: corev1.SeccompProfileTypeRuntimeDefault,
+				},
 			},
 		},
 	}

@@ -18,15 +18,24 @@ import (
 	"github.com/wherry-dev/wherry/controller/keep"
 )
 
-// PausedAnnotation with the value "true" makes the operator leave a Database alone, until that is deleted.
+// PausedAnnotation with the value "true" makes the operator leave a Database alone, until the
+// Database is deleted.
 const PausedAnnotation = "data.example.com/paused"
 
+// children applies the objects that belong to a Database. Kinds says where it looks for children
+// that are no longer wanted, so every kind of child must be listed.
 var children = keep.Children{
 	FieldOwner: "database-operator",
-	Anywhere:   true, // for the ClusterRoleBinding
+	Anywhere:   true, // the ClusterRoleBinding is outside the Database's namespace
 	Kinds: []client.ObjectList{
-		&corev1.SecretList{}, &corev1.PersistentVolumeClaimList{}, &corev1.ServiceList{}, &appsv1.StatefulSetList{}, &batchv1.JobList{},
-		&corev1.ServiceAccountList{}, &rbacv1.ClusterRoleBindingList{}, &appsv1.DeploymentList{},
+		&corev1.SecretList{},
+		&corev1.PersistentVolumeClaimList{},
+		&corev1.ServiceList{},
+		&appsv1.StatefulSetList{},
+		&batchv1.JobList{},
+		&corev1.ServiceAccountList{},
+		&rbacv1.ClusterRoleBindingList{},
+		&appsv1.DeploymentList{},
 		&autoscalingv2.HorizontalPodAutoscalerList{},
 	},
 }
@@ -34,9 +43,13 @@ var children = keep.Children{
 // Reconciler reconciles Databases.
 type Reconciler struct{ client.Client }
 
-// SetUp adds the controller to a manager. It needs TrackReads, because Owns would miss the children without an owner reference.
+// SetUp adds the controller to a manager. It uses TrackReads, because Owns would miss the children
+// that have no owner reference: the retained ones and the ClusterRoleBinding.
 func SetUp(mgr ctrl.Manager) error {
-	return ctrl.NewControllerManagedBy(mgr).For(&Database{}).TrackReads().Complete(&Reconciler{mgr.GetClient()})
+	return ctrl.NewControllerManagedBy(mgr).
+		For(&Database{}).
+		TrackReads().
+		Complete(&Reconciler{mgr.GetClient()})
 }
 
 // Reconcile makes the children of a Database match its spec, and writes its status.
@@ -45,22 +58,33 @@ func (r *Reconciler) Reconcile(ctx context.Context, req ctrl.Request) (ctrl.Resu
 	if err := r.Get(ctx, req.NamespacedName, &db); err != nil {
 		return ctrl.Result{}, client.IgnoreNotFound(err)
 	}
+
+	// A deletion is never paused, because the finalizer would then stay.
 	if db.Annotations[PausedAnnotation] == "true" && db.DeletionTimestamp == nil {
 		return ctrl.Result{}, nil
 	}
+
+	// keep.Status calls sync, and turns its result into the Database's conditions.
 	return keep.Status(ctx, r.Client, &db, r.sync)
 }
 
+// sync applies the children in stages: the storage and the server, then the migration, and then the
+// application. A stage is applied only while all earlier stages are ready.
 func (r *Reconciler) sync(ctx context.Context, db *Database) (ctrl.Result, error) {
+	// The garbage collector does not delete the ClusterRoleBinding, so a finalizer must.
 	cleanUp := func() error { return children.Delete(ctx, r.Client, db) }
 	done, err := keep.Finalizer(ctx, r.Client, db, "data.example.com/children", cleanUp)
 	if done {
 		return ctrl.Result{}, err
 	}
+
 	earlier, err := r.earlierMigrations(ctx, db)
 	if err != nil {
 		return ctrl.Result{}, err
 	}
+
+	// Retain keeps the password and the backups when the Database is deleted. Once stores only the
+	// first password. Replace lets the StatefulSet's volume grow, although that field is immutable.
 	storage := []client.Object{
 		keep.With(password(db), keep.Once, keep.Retain),
 		keep.With(backupClaim(db), keep.Retain),
@@ -70,22 +94,31 @@ func (r *Reconciler) sync(ctx context.Context, db *Database) (ctrl.Result, error
 	tables := []client.Object{keep.With(migration(db), keep.Once)}
 	app := []client.Object{account(db), binding(db), application(db)}
 	if db.Spec.MaxReplicas > db.Spec.Replicas {
-		app = []client.Object{account(db), binding(db), keep.With(application(db), keep.Initial("spec.replicas")), autoscaler(db)}
+		// Initial sets the replicas only at the creation, and then leaves them to the autoscaler.
+		scaled := keep.With(application(db), keep.Initial("spec.replicas"))
+		app = []client.Object{account(db), binding(db), scaled, autoscaler(db)}
 	}
+
 	return ctrl.Result{}, children.ApplyStages(ctx, r.Client, db, storage, earlier, tables, app)
 }
 
 // earlierMigrations returns the unfinished Jobs of earlier images. They form a stage before the
 // current Job, so that only one migration runs at a time. If such a Job is stuck, delete it.
-func (r *Reconciler) earlierMigrations(ctx context.Context, db *Database) (stage []client.Object, err error) {
+func (r *Reconciler) earlierMigrations(
+	ctx context.Context, db *Database,
+) (stage []client.Object, err error) {
 	var jobs batchv1.JobList
 	if err := r.List(ctx, &jobs, client.InNamespace(db.Namespace)); err != nil {
 		return nil, err
 	}
+
 	for _, stored := range jobs.Items {
 		job := migration(db)
+		isEarlier := stored.Name != job.Name && metav1.IsControlledBy(&stored, db)
+
+		// A Job is Reconciling while it is neither complete nor failed.
 		condition, _, _ := keep.StateOf(keep.Ready(&stored))
-		if stored.Name != job.Name && metav1.IsControlledBy(&stored, db) && condition == "Reconciling" {
+		if isEarlier && condition == "Reconciling" {
 			job.Name = stored.Name // with Once, the stored Job keeps its image
 			stage = append(stage, keep.With(job, keep.Once))
 		}

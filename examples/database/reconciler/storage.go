@@ -13,27 +13,33 @@ import (
 
 const (
 	serverImage = "postgres:17"
-	serverUser  = 999 // postgres in that image
+	serverUser  = 999 // the ID of the user postgres in that image
 	serverPort  = 5432
 )
 
-// named returns the name of one part of a Database.
+// named returns the namespace and name of one part of a Database, such as "shop-server".
 func named(db *Database, part string) metav1.ObjectMeta {
 	return metav1.ObjectMeta{Namespace: db.Namespace, Name: db.Name + "-" + part}
 }
 
-// password has a new value each time. The rule Once stores only the first.
+// password returns a Secret with a new random password on each call. sync applies it with the rule
+// Once, so only the first password is stored.
 func password(db *Database) *corev1.Secret {
-	return &corev1.Secret{ObjectMeta: named(db, "password"), StringData: map[string]string{"password": rand.Text()}}
+	return &corev1.Secret{
+		ObjectMeta: named(db, "password"),
+		StringData: map[string]string{"password": rand.Text()},
+	}
 }
 
-// passwordVariable refers to the Secret, because the value that password returns may not be the stored one.
+// passwordVariable returns an environment variable with the password. It refers to the Secret by
+// name, because the value that the function password returns may not be the stored one.
 func passwordVariable(db *Database, name string) corev1.EnvVar {
 	secret := corev1.LocalObjectReference{Name: named(db, "password").Name}
 	key := &corev1.SecretKeySelector{LocalObjectReference: secret, Key: "password"}
 	return corev1.EnvVar{Name: name, ValueFrom: &corev1.EnvVarSource{SecretKeyRef: key}}
 }
 
+// backupClaim returns the PVC for backups, which the server mounts at /backup.
 func backupClaim(db *Database) *corev1.PersistentVolumeClaim {
 	return &corev1.PersistentVolumeClaim{ObjectMeta: named(db, "backup"), Spec: volume(db)}
 }
@@ -45,17 +51,24 @@ func dataClaim(db *Database) corev1.PersistentVolumeClaim {
 		"argocd.argoproj.io/sync-options":    "Prune=false,Delete=false",
 		"argocd.argoproj.io/compare-options": "IgnoreExtraneous",
 	}
-	return corev1.PersistentVolumeClaim{ObjectMeta: metav1.ObjectMeta{Name: "data", Annotations: annotations}, Spec: volume(db)}
+	return corev1.PersistentVolumeClaim{
+		ObjectMeta: metav1.ObjectMeta{Name: "data", Annotations: annotations},
+		Spec:       volume(db),
+	}
 }
 
+// volume returns the spec that both PVCs share.
 func volume(db *Database) corev1.PersistentVolumeClaimSpec {
 	return corev1.PersistentVolumeClaimSpec{
 		AccessModes:      []corev1.PersistentVolumeAccessMode{corev1.ReadWriteOnce},
 		StorageClassName: db.Spec.StorageClass,
-		Resources:        corev1.VolumeResourceRequirements{Requests: corev1.ResourceList{corev1.ResourceStorage: db.Spec.Storage}},
+		Resources: corev1.VolumeResourceRequirements{
+			Requests: corev1.ResourceList{corev1.ResourceStorage: db.Spec.Storage},
+		},
 	}
 }
 
+// service returns the headless Service by whose name the application finds the server.
 func service(db *Database) *corev1.Service {
 	return &corev1.Service{
 		ObjectMeta: named(db, "server"),
@@ -67,20 +80,35 @@ func service(db *Database) *corev1.Service {
 	}
 }
 
-// server has its data in a claim that Kubernetes makes from the template, and keeps when the StatefulSet is deleted.
+// server returns the StatefulSet that runs PostgreSQL. Kubernetes creates the PVC for its data from
+// dataClaim, and keeps that PVC when the StatefulSet is deleted.
 func server(db *Database) *appsv1.StatefulSet {
 	pods := podTemplate(db, "server", corev1.Container{
 		Image: serverImage,
-		Env:   []corev1.EnvVar{passwordVariable(db, "POSTGRES_PASSWORD"), {Name: "PGDATA", Value: "/data/postgres"}},
-		ReadinessProbe: &corev1.Probe{
-			ProbeHandler: corev1.ProbeHandler{Exec: &corev1.ExecAction{Command: []string{"pg_isready", "--host=localhost"}}},
+		Env: []corev1.EnvVar{
+			passwordVariable(db, "POSTGRES_PASSWORD"),
+			{Name: "PGDATA", Value: "/data/postgres"},
 		},
-		VolumeMounts: []corev1.VolumeMount{{Name: "data", MountPath: "/data"}, {Name: "backup", MountPath: "/backup"}},
+		ReadinessProbe: &corev1.Probe{
+			ProbeHandler: corev1.ProbeHandler{
+				Exec: &corev1.ExecAction{Command: []string{"pg_isready", "--host=localhost"}},
+			},
+		},
+		VolumeMounts: []corev1.VolumeMount{
+			{Name: "data", MountPath: "/data"},
+			{Name: "backup", MountPath: "/backup"},
+		},
 	})
+
+	// The image would start as root. FSGroup lets the user postgres write to the volumes.
 	pods.Spec.SecurityContext.RunAsUser = new(int64(serverUser))
 	pods.Spec.SecurityContext.FSGroup = new(int64(serverUser))
+
 	backups := &corev1.PersistentVolumeClaimVolumeSource{ClaimName: named(db, "backup").Name}
-	pods.Spec.Volumes = []corev1.Volume{{Name: "backup", VolumeSource: corev1.VolumeSource{PersistentVolumeClaim: backups}}}
+	pods.Spec.Volumes = []corev1.Volume{{
+		Name:         "backup",
+		VolumeSource: corev1.VolumeSource{PersistentVolumeClaim: backups},
+	}}
 
 	return &appsv1.StatefulSet{
 		ObjectMeta: named(db, "server"),
@@ -89,7 +117,9 @@ func server(db *Database) *appsv1.StatefulSet {
 			ServiceName: named(db, "server").Name,
 			Selector:    &metav1.LabelSelector{MatchLabels: pods.Labels},
 			Template:    pods,
-			// With the default policy, a pod that never became ready would stay after its template is corrected.
+
+			// With the default policy, a pod that never became ready would stay after its template
+			// is corrected.
 			PodManagementPolicy:  appsv1.ParallelPodManagement,
 			VolumeClaimTemplates: []corev1.PersistentVolumeClaim{dataClaim(db)},
 		},

@@ -18,20 +18,28 @@ import (
 type Database struct {
 	metav1.TypeMeta   `json:",inline"`
 	metav1.ObjectMeta `json:"metadata,omitempty"`
-	Spec              DatabaseSpec `json:"spec"`
+
+	Spec DatabaseSpec `json:"spec"`
+
+	// The default keeps tools such as Flux from taking a new Database for ready before the operator
+	// has seen it.
 	// +kubebuilder:default={observedGeneration:-1}
 	Status DatabaseStatus `json:"status,omitzero"`
 }
 
 // DatabaseSpec is what a user wants.
 type DatabaseSpec struct {
-	// Gigabytes is the size.
+	// Gigabytes is the size of the database.
 	// +kubebuilder:validation:Minimum=1
 	Gigabytes int `json:"gigabytes"`
-	// Credentials names a Secret in the same namespace. Its key "token" has the token for the provider.
+
+	// Credentials names a Secret in the same namespace. Its key "token" has the token for the
+	// provider.
 	// +kubebuilder:validation:MinLength=1
 	Credentials string `json:"credentials"`
-	// DeletionPolicy says what becomes of the database when this object is deleted: Retain, which is the default, or Delete.
+
+	// DeletionPolicy says what happens to the database when this object is deleted. Retain, the
+	// default, leaves it at the provider. Delete deletes it with all its data.
 	// +kubebuilder:validation:Enum=Retain;Delete
 	// +kubebuilder:default=Retain
 	DeletionPolicy string `json:"deletionPolicy,omitempty"`
@@ -39,13 +47,20 @@ type DatabaseSpec struct {
 
 // DatabaseStatus is what the operator has seen and done.
 type DatabaseStatus struct {
+	// ObservedGeneration and Conditions are written by keep.Status.
 	ObservedGeneration int64              `json:"observedGeneration,omitempty"`
 	Conditions         []metav1.Condition `json:"conditions,omitempty"`
-	// ID is what the provider calls the database.
+
+	// ID is the provider's ID of the database. It is only for display: the operator finds the
+	// database by name, because a crash or a restore can lose the status.
 	ID string `json:"id,omitempty"`
-	// Gigabytes is the last size of the spec that the provider has accepted.
+
+	// Gigabytes is the last size from the spec that the provider has accepted. With it, the
+	// operator can tell a change of the spec from a change at the provider.
 	Gigabytes int `json:"gigabytes,omitempty"`
-	// PasswordResourceVersion is the version of the Secret whose password the provider has.
+
+	// PasswordResourceVersion is the version of the Secret whose password the provider has. The
+	// provider never returns a password, so this is how the operator notices a new one.
 	PasswordResourceVersion string `json:"passwordResourceVersion,omitempty"`
 }
 

@@ -25,16 +25,17 @@ type Database struct {
 	ID        string `json:"id,omitempty"`
 	Name      string `json:"name,omitempty"`
 	Gigabytes int    `json:"gigabytes,omitempty"`
-	Password  string `json:"password,omitempty"` // is never in an answer
+	Password  string `json:"password,omitempty"` // never part of a response
 	Host      string `json:"host,omitempty"`
 	State     string `json:"state,omitempty"` // creating, available or deleting
 }
 
-// Error is an answer that is no success.
+// Error is a response with a status of 300 or more. The client also returns one, with status 429,
+// while it holds requests back after a Retry-After.
 type Error struct {
-	Status     int
-	Message    string
-	RetryAfter time.Duration
+	Status     int           // the HTTP status code
+	Message    string        // the body of the response
+	RetryAfter time.Duration // how long to wait before the next request, or 0
 }
 
 func (e *Error) Error() string {
@@ -43,26 +44,37 @@ func (e *Error) Error() string {
 
 var errInvalidToken = errors.New("the token has a line break or another control character")
 
-// DidNothing reports whether the provider has certainly not done what it was asked. After any other error, it may have.
-// A name may be taken because a proxy has repeated the request.
+// DidNothing reports whether err proves that the provider has not carried out the request. After
+// any other error it may have, so sending a creation again could create a second database.
 func DidNothing(err error) bool {
 	if errors.Is(err, errInvalidToken) {
 		return true
 	}
+
 	e, ok := errors.AsType[*Error](err)
-	return ok && e.Status < http.StatusInternalServerError && e.Status != http.StatusRequestTimeout && e.Status != http.StatusConflict
+	return ok &&
+		e.Status < http.StatusInternalServerError &&
+		e.Status != http.StatusRequestTimeout &&
+		e.Status != http.StatusConflict // a proxy may have sent our own creation twice
 }
 
-// NeedsPerson reports whether the provider refuses until somebody changes the spec or the token, or frees a name that is taken.
+// NeedsPerson reports whether a retry cannot fix err. A person must change the spec or the token,
+// or free a name that is taken.
 func NeedsPerson(err error) bool {
 	if errors.Is(err, errInvalidToken) {
 		return true
 	}
+
 	e, ok := errors.AsType[*Error](err)
-	return ok && slices.Contains([]int{http.StatusBadRequest, http.StatusUnauthorized, http.StatusForbidden, http.StatusConflict}, e.Status)
+	return ok && slices.Contains([]int{
+		http.StatusBadRequest,
+		http.StatusUnauthorized,
+		http.StatusForbidden,
+		http.StatusConflict,
+	}, e.Status)
 }
 
-// RetryAfter returns how long the provider wants to be left alone after an error, or 0.
+// RetryAfter returns how long the provider has asked us to wait after err, or 0.
 func RetryAfter(err error) time.Duration {
 	if e, ok := errors.AsType[*Error](err); ok {
 		return e.RetryAfter
@@ -73,7 +85,7 @@ func RetryAfter(err error) time.Duration {
 // Client talks to the provider. It is safe for concurrent use.
 type Client struct {
 	URL  string
-	HTTP *http.Client // needs a Timeout
+	HTTP *http.Client // needs a Timeout, or one request can block a worker forever
 
 	pauses sync.Map // from a token to the time before which it must not be used
 }
@@ -84,23 +96,27 @@ type Account struct {
 	token  string
 }
 
-// Account returns the account that has this token.
-func (c *Client) Account(token []byte) Account { return Account{c, string(bytes.TrimSpace(token))} }
+// Account returns the account that has this token. It trims white space, because a token that was
+// read from a file often ends with a newline.
+func (c *Client) Account(token []byte) Account {
+	return Account{c, string(bytes.TrimSpace(token))}
+}
 
-// Find returns a database of this name, or nil.
+// Find returns the first database of this name, or nil if there is none.
 func (a Account) Find(ctx context.Context, name string) (*Database, error) {
-	answer, err := a.send(ctx, http.MethodGet, "/databases?name="+url.QueryEscape(name), nil)
+	body, err := a.send(ctx, http.MethodGet, "/databases?name="+url.QueryEscape(name), nil)
 	if err != nil {
 		return nil, err
 	}
+
 	var all []Database
-	if err := json.Unmarshal(answer, &all); err != nil || len(all) == 0 {
+	if err := json.Unmarshal(body, &all); err != nil || len(all) == 0 {
 		return nil, err
 	}
 	return &all[0], nil
 }
 
-// Create starts the creation of a database.
+// Create starts the creation of a database. Find shows when it has become available.
 func (a Account) Create(ctx context.Context, db Database) error {
 	_, err := a.send(ctx, http.MethodPost, "/databases", &db)
 	return err
@@ -118,14 +134,20 @@ func (a Account) Delete(ctx context.Context, id string) error {
 	return err
 }
 
-// maxAnswer limits what is read of an answer, in bytes.
-const maxAnswer = 1 << 20
+// maxResponse limits how many bytes of a response are read.
+const maxResponse = 1 << 20
 
+// send sends one request, and returns the body of the response. db may be nil.
 func (a Account) send(ctx context.Context, method, path string, db *Database) ([]byte, error) {
-	// An event starts a reconcile at any time, and other objects have the same token. So the client keeps the pause.
+	// An event can start a reconcile at any time, and other objects use the same token. So the
+	// client itself must hold requests back until a Retry-After has passed.
 	if until, paused := a.client.pauses.Load(a.token); paused {
 		if left := time.Until(until.(time.Time)); left > 0 {
-			return nil, &Error{Status: http.StatusTooManyRequests, Message: "it has asked for a pause", RetryAfter: left}
+			return nil, &Error{
+				Status:     http.StatusTooManyRequests,
+				Message:    "it has asked for a pause",
+				RetryAfter: left,
+			}
 		}
 		a.client.pauses.CompareAndDelete(a.token, until)
 	}
@@ -140,28 +162,37 @@ func (a Account) send(ctx context.Context, method, path string, db *Database) ([
 	}
 	defer func() { _ = res.Body.Close() }()
 
-	answer, err := io.ReadAll(io.LimitReader(res.Body, maxAnswer))
+	body, err := io.ReadAll(io.LimitReader(res.Body, maxResponse))
 	if err != nil || res.StatusCode < http.StatusMultipleChoices {
-		return answer, err
+		return body, err
 	}
 
-	failure := &Error{Status: res.StatusCode, Message: string(bytes.TrimSpace(answer)), RetryAfter: pauseIn(res.Header)}
+	failure := &Error{
+		Status:     res.StatusCode,
+		Message:    string(bytes.TrimSpace(body)),
+		RetryAfter: pauseIn(res.Header),
+	}
 	if failure.RetryAfter > 0 {
 		a.client.pauses.Store(a.token, time.Now().Add(failure.RetryAfter))
 	}
 	return nil, failure
 }
 
-func (a Account) newRequest(ctx context.Context, method, path string, db *Database) (*http.Request, error) {
+// newRequest returns a request with the account's token. Its body is db in JSON, unless db is nil.
+func (a Account) newRequest(
+	ctx context.Context, method, path string, db *Database,
+) (*http.Request, error) {
 	if strings.ContainsFunc(a.token, unicode.IsControl) {
 		return nil, errInvalidToken // the error of net/http would look like an outage
 	}
+
 	var body bytes.Buffer
 	if db != nil {
 		if err := json.NewEncoder(&body).Encode(db); err != nil {
 			return nil, err
 		}
 	}
+
 	req, err := http.NewRequestWithContext(ctx, method, a.client.URL+path, &body)
 	if err != nil {
 		return nil, err
@@ -170,12 +201,14 @@ func (a Account) newRequest(ctx context.Context, method, path string, db *Databa
 	return req, nil
 }
 
-// pauseIn reads Retry-After, which has seconds or a date.
+// pauseIn returns the duration in the header Retry-After, which has either a date or a number of
+// seconds. It returns 0 if the header is missing or invalid.
 func pauseIn(header http.Header) time.Duration {
 	text := header.Get("Retry-After")
 	if date, err := http.ParseTime(text); err == nil {
 		return time.Until(date)
 	}
+
 	seconds, _ := strconv.Atoi(text)
 	return time.Duration(seconds) * time.Second
 }

@@ -3,5 +3,6 @@
 
 // Package provider has the client of a made-up provider of databases, and a fake of that provider.
 //
-// The provider is of the hardest sort: it chooses the IDs, and it creates a second database of one name if it is asked twice.
+// The provider is hard on an operator in two ways: it chooses the IDs itself, and it creates a
+// second database of the same name if it gets the request twice.
 package provider

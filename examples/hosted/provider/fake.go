@@ -15,26 +15,30 @@ import (
 const (
 	// FakeToken is the only token that a Fake accepts.
 	FakeToken = "example"
-	// MaxGigabytes is the largest size that it allows.
+
+	// MaxGigabytes is the largest size that a Fake allows.
 	MaxGigabytes = 1000
 )
 
-// Fake is the provider, in memory. A creation or a deletion ends when one lookup has shown it. The zero value is ready, and it is
-// safe for concurrent use.
+// Fake is the provider, in memory. The zero value is ready to use, also concurrently.
+//
+// Like a real provider, it does not finish at once. After a creation, the first lookup shows the
+// state "creating", and the second "available". After a deletion, the first lookup shows
+// "deleting", and the second finds nothing.
 type Fake struct {
 	mu        sync.Mutex
 	databases []Database
-	created   int
+	created   int // counts all creations, and gives each database its ID
 }
 
-// Reset forgets everything.
+// Reset forgets all databases, and sets the count of creations to 0.
 func (f *Fake) Reset() {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	f.databases, f.created = nil, 0
 }
 
-// Databases returns those that exist, with their passwords.
+// Databases returns the databases that exist, with their passwords.
 func (f *Fake) Databases() []Database {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -57,7 +61,8 @@ func (f *Fake) Resize(gigabytes int) {
 	}
 }
 
-// ServeHTTP implements http.Handler.
+// ServeHTTP serves the provider's API: GET and POST on /databases, and PUT and DELETE on
+// /databases/ID.
 func (f *Fake) ServeHTTP(w http.ResponseWriter, req *http.Request) {
 	if req.Header.Get("Authorization") != "Bearer "+FakeToken {
 		http.Error(w, "the token is wrong", http.StatusUnauthorized)
@@ -66,22 +71,27 @@ func (f *Fake) ServeHTTP(w http.ResponseWriter, req *http.Request) {
 
 	var sent Database
 	if req.Method == http.MethodPost || req.Method == http.MethodPut {
-		if err := json.NewDecoder(req.Body).Decode(&sent); err != nil || sent.Gigabytes > MaxGigabytes || sent.Password == "" {
-			http.Error(w, fmt.Sprintf("a database needs a password, and at most %d gigabytes", MaxGigabytes), http.StatusBadRequest)
+		err := json.NewDecoder(req.Body).Decode(&sent)
+		if err != nil || sent.Gigabytes > MaxGigabytes || sent.Password == "" {
+			const format = "a database needs a password, and at most %d gigabytes"
+			http.Error(w, fmt.Sprintf(format, MaxGigabytes), http.StatusBadRequest)
 			return
 		}
 	}
 
 	f.mu.Lock()
 	defer f.mu.Unlock()
+
 	id := strings.TrimPrefix(req.URL.Path, "/databases/")
 	at := slices.IndexFunc(f.databases, func(db Database) bool { return db.ID == id })
 	switch {
 	case req.Method == http.MethodGet:
-		_ = json.NewEncoder(w).Encode(f.find(req.URL.Query().Get("name"))) // it fails only if the client is gone
+		found := f.findAndAdvance(req.URL.Query().Get("name"))
+		_ = json.NewEncoder(w).Encode(found) // it fails only if the client is gone
 	case req.Method == http.MethodPost:
 		f.created++
-		sent.ID, sent.State = fmt.Sprint("db-", f.created), "creating"
+		sent.ID = fmt.Sprint("db-", f.created)
+		sent.State = "creating"
 		sent.Host = sent.ID + ".provider.example.com"
 		f.databases = append(f.databases, sent)
 		w.WriteHeader(http.StatusAccepted)
@@ -97,18 +107,23 @@ func (f *Fake) ServeHTTP(w http.ResponseWriter, req *http.Request) {
 	}
 }
 
-// find returns the databases of a name, and ends what is under way for them. f.mu is locked.
-func (f *Fake) find(name string) (found []Database) {
+// findAndAdvance returns the databases of a name, without their passwords. It then completes their
+// pending creations and deletions, which the next lookup shows. The caller must hold f.mu.
+func (f *Fake) findAndAdvance(name string) (found []Database) {
 	for i, db := range f.databases {
 		if db.Name != name {
 			continue
 		}
+
 		db.Password = ""
 		found = append(found, db)
 		if db.State == "creating" {
 			f.databases[i].State = "available"
 		}
 	}
-	f.databases = slices.DeleteFunc(f.databases, func(db Database) bool { return db.Name == name && db.State == "deleting" })
+
+	f.databases = slices.DeleteFunc(f.databases, func(db Database) bool {
+		return db.Name == name && db.State == "deleting"
+	})
 	return found
 }

@@ -14,16 +14,28 @@ import (
 	"github.com/wherry-dev/wherry/manager/metrics"
 )
 
-var drifts = prometheus.NewCounter(prometheus.CounterOpts{Name: "hosted_drifts_total", Help: "Changes at the provider that were undone."})
+// drifts counts the changes at the provider that update has undone. The manager's metrics endpoint
+// serves it.
+var drifts = prometheus.NewCounter(prometheus.CounterOpts{
+	Name: "hosted_drifts_total",
+	Help: "Changes at the provider that were undone.",
+})
 
 func init() { metrics.Registry.MustRegister(drifts) }
 
+// name returns the name of the database at the provider. It follows from the object alone, so the
+// operator finds the database again after a crash or a restore.
 func (r *Reconciler) name(db *api.Database) string {
 	return r.Cluster + "." + db.Namespace + "." + db.Name
 }
 
+// desired returns the database that the spec asks for, as the provider's API expects it.
 func (r *Reconciler) desired(db *api.Database, password *corev1.Secret) provider.Database {
-	return provider.Database{Name: r.name(db), Gigabytes: db.Spec.Gigabytes, Password: string(password.Data["password"])}
+	return provider.Database{
+		Name:      r.name(db),
+		Gigabytes: db.Spec.Gigabytes,
+		Password:  string(password.Data["password"]),
+	}
 }
 
 // update makes the database match the spec and the password.
@@ -33,18 +45,27 @@ func (r *Reconciler) desired(db *api.Database, password *corev1.Secret) provider
 // Status.Gigabytes keeps what the provider last accepted. ObservedGeneration is no substitute,
 // because keep.Status sets it even if the provider has rejected the change.
 func (r *Reconciler) update(
-	ctx context.Context, account provider.Account, db *api.Database, found *provider.Database, password *corev1.Secret,
+	ctx context.Context,
+	account provider.Account,
+	db *api.Database,
+	found *provider.Database,
+	password *corev1.Secret,
 ) error {
-	differs := found.Gigabytes != db.Spec.Gigabytes
-	if differs || db.Status.PasswordResourceVersion != password.ResourceVersion {
+	sizeDiffers := found.Gigabytes != db.Spec.Gigabytes
+	if sizeDiffers || db.Status.PasswordResourceVersion != password.ResourceVersion {
 		if err := account.Update(ctx, found.ID, r.desired(db, password)); err != nil {
 			return err
 		}
 	}
-	if differs && db.Status.Gigabytes == db.Spec.Gigabytes {
+
+	// The provider had already accepted this size, so the difference was drift.
+	if sizeDiffers && db.Status.Gigabytes == db.Spec.Gigabytes {
 		drifts.Inc()
-		r.events.Eventf(db, nil, corev1.EventTypeWarning, "Drift", "Resize", "undid a change to %d gigabytes", found.Gigabytes)
+		r.events.Eventf(db, nil, corev1.EventTypeWarning, "Drift", "Resize",
+			"undid a change to %d gigabytes", found.Gigabytes)
 	}
-	db.Status.Gigabytes, db.Status.PasswordResourceVersion = db.Spec.Gigabytes, password.ResourceVersion
+
+	db.Status.Gigabytes = db.Spec.Gigabytes
+	db.Status.PasswordResourceVersion = password.ResourceVersion
 	return nil
 }

@@ -1,5 +1,6 @@
 // SPDX-FileCopyrightText: The Wherry Authors
 // SPDX-License-Identifier: Apache-2.0
 
-// Package reconciler keeps a database at a provider for each Database. docs/outside.md explains it.
+// Package reconciler manages a database at a provider for each Database object. Start with
+// reconciler.go, which docs/outside.md explains.
 package reconciler

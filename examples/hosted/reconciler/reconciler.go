@@ -23,11 +23,17 @@ import (
 // Reconciler keeps a database at the provider for each Database.
 type Reconciler struct {
 	client.Client
+
+	// Provider is the client for the provider's API.
 	Provider *provider.Client
-	// Cluster tells the databases of this cluster from those of others with the same account. It has no dot.
+
+	// Cluster is a part of each database's name, so that several clusters can share one account. It
+	// must not contain a dot, which separates the parts.
 	Cluster string
+
 	// Poll is how often the provider is asked about each database.
 	Poll time.Duration
+
 	// CreateWait is the longest time from sending a creation until a lookup shows the database.
 	CreateWait time.Duration
 
@@ -36,45 +42,70 @@ type Reconciler struct {
 
 // SetupWithManager adds the controller to a manager.
 func (r *Reconciler) SetupWithManager(mgr ctrl.Manager) error {
+	// sync puts a finalizer on the Secret with the credentials. ReleaseAbandoned removes it from a
+	// deleted Secret that no Database uses, which would otherwise stay forever.
 	if err := keep.ReleaseAbandoned(mgr, &api.Database{}, &corev1.Secret{}); err != nil {
 		return err
 	}
 	r.events = mgr.GetEventRecorder("hosted")
+
+	// By default, the first retry comes after 5 ms, which is too fast for a provider. Wait a second
+	// instead, or as long as the provider asks.
 	retryAfter := controller.RetryPolicy{
 		Name:    "rate limit",
 		Matches: func(err error) bool { return provider.RetryAfter(err) > 0 },
 		Delay:   provider.RetryAfter,
 	}
-	return ctrl.NewControllerManagedBy(mgr).For(&api.Database{}, builder.IgnoreOwnStatus).TrackReads().WithOptions(controller.Options{
-		RateLimiter:   workqueue.NewTypedItemExponentialFailureRateLimiter[ctrl.Request](time.Second, r.Poll),
-		RetryPolicies: []controller.RetryPolicy{retryAfter},
-	}).Complete(r)
+	backoff := workqueue.NewTypedItemExponentialFailureRateLimiter[ctrl.Request](
+		time.Second, r.Poll)
+
+	return ctrl.NewControllerManagedBy(mgr).
+		For(&api.Database{}, builder.IgnoreOwnStatus).
+		TrackReads().
+		WithOptions(controller.Options{
+			RateLimiter:   backoff,
+			RetryPolicies: []controller.RetryPolicy{retryAfter},
+		}).
+		Complete(r)
 }
 
-// Reconcile implements reconcile.Reconciler.
+// Reconcile makes the database at the provider match a Database, and writes the Database's status.
+// The provider sends no events, so each reconcile schedules the next.
 func (r *Reconciler) Reconcile(ctx context.Context, req ctrl.Request) (ctrl.Result, error) {
 	var obj api.Database
 	if err := r.Get(ctx, req.NamespacedName, &obj); err != nil {
 		return ctrl.Result{}, client.IgnoreNotFound(err)
 	}
+
+	// A deletion is never paused, because the finalizer would then stay.
 	if obj.Annotations["example.com/paused"] == "true" && obj.DeletionTimestamp == nil {
-		r.events.Eventf(&obj, nil, corev1.EventTypeNormal, "Paused", "Reconcile", "nothing is changed while example.com/paused is true")
+		r.events.Eventf(&obj, nil, corev1.EventTypeNormal, "Paused", "Reconcile",
+			"nothing is changed while example.com/paused is true")
 		return ctrl.Result{}, nil
 	}
-	return keep.Status(ctx, r.Client, &obj, func(ctx context.Context, db *api.Database) (ctrl.Result, error) {
+
+	syncAndPoll := func(ctx context.Context, db *api.Database) (ctrl.Result, error) {
 		err := r.sync(ctx, db)
 		if provider.NeedsPerson(err) {
 			err = keep.Stalled("Refused", "%w", err)
 		}
+
+		// Poll more often until the database is available.
 		if _, reason, _ := keep.StateOf(err); reason == "Unavailable" {
 			return ctrl.Result{RequeueAfter: r.Poll / 10}, err
 		}
 		return ctrl.Result{RequeueAfter: r.Poll}, err
-	})
+	}
+	return keep.Status(ctx, r.Client, &obj, syncAndPoll)
 }
 
+// sync creates, updates or deletes the database at the provider. It stores the password before the
+// provider gets it, so that a crash cannot leave a database with an unknown password.
 func (r *Reconciler) sync(ctx context.Context, db *api.Database) error {
-	credentials := &corev1.Secret{ObjectMeta: ctrl.ObjectMeta{Namespace: db.Namespace, Name: db.Spec.Credentials}}
+	// FinalizerUsing fills in credentials before anything calls account.
+	credentials := &corev1.Secret{
+		ObjectMeta: ctrl.ObjectMeta{Namespace: db.Namespace, Name: db.Spec.Credentials},
+	}
 	account := func() provider.Account { return r.Provider.Account(credentials.Data["token"]) }
 	database := keep.External[provider.Database]{
 		Condition:   "DatabaseCreated",
@@ -87,7 +118,8 @@ func (r *Reconciler) sync(ctx context.Context, db *api.Database) error {
 
 	remove := func(found *provider.Database) error { return account().Delete(ctx, found.ID) }
 	cleanUp := func() error { return database.Delete(ctx, r.Client, db, remove) }
-	done, err := keep.FinalizerUsing(ctx, r.Client, db, "example.com/database", credentials, cleanUp) // fills credentials
+	const finalizer = "example.com/database"
+	done, err := keep.FinalizerUsing(ctx, r.Client, db, finalizer, credentials, cleanUp)
 	if done {
 		return err
 	}
@@ -97,10 +129,12 @@ func (r *Reconciler) sync(ctx context.Context, db *api.Database) error {
 		return err
 	}
 	if len(password.Data["password"]) == 0 {
-		return keep.Stalled("PasswordMissing", "Secret %s needs a value for the key password", password.Name)
+		return keep.Stalled("PasswordMissing",
+			"Secret %s needs a value for the key password", password.Name)
 	}
 
-	found, err := database.Ensure(ctx, r.Client, db, func() error { return account().Create(ctx, r.desired(db, password)) })
+	create := func() error { return account().Create(ctx, r.desired(db, password)) }
+	found, err := database.Ensure(ctx, r.Client, db, create)
 	if err != nil {
 		return err
 	}

@@ -16,21 +16,41 @@ import (
 	"github.com/wherry-dev/wherry/examples/hosted/provider"
 )
 
+// The two Secrets are applied by separate calls, so each needs its own FieldOwner. With a shared
+// one, each call would delete the other's Secret.
 var (
-	passwords   = keep.Children{FieldOwner: "hosted-password", Kinds: []client.ObjectList{&corev1.SecretList{}}}
-	connections = keep.Children{FieldOwner: "hosted-connection", Kinds: []client.ObjectList{&corev1.SecretList{}}}
+	passwords = keep.Children{
+		FieldOwner: "hosted-password",
+		Kinds:      []client.ObjectList{&corev1.SecretList{}},
+	}
+	connections = keep.Children{
+		FieldOwner: "hosted-connection",
+		Kinds:      []client.ObjectList{&corev1.SecretList{}},
+	}
 )
 
-// password returns the stored Secret with the password.
+// password returns the Secret with the database's password, and creates it if it is missing.
+//
+// Each call generates a password, but the rule Once stores only the first. Apply then fills secret
+// with what is stored.
 func (r *Reconciler) password(ctx context.Context, db *api.Database) (*corev1.Secret, error) {
-	secret := &corev1.Secret{ObjectMeta: ctrl.ObjectMeta{Namespace: db.Namespace, Name: db.Name + "-password"}}
-	secret.Data = map[string][]byte{"password": []byte(rand.Text())}
+	secret := &corev1.Secret{
+		ObjectMeta: ctrl.ObjectMeta{Namespace: db.Namespace, Name: db.Name + "-password"},
+		Data:       map[string][]byte{"password": []byte(rand.Text())},
+	}
 	return secret, passwords.Apply(ctx, r.Client, db, keep.With(secret, keep.Once))
 }
 
-// publish writes the Secret that applications use.
-func (r *Reconciler) publish(ctx context.Context, db *api.Database, found *provider.Database, password *corev1.Secret) error {
-	secret := &corev1.Secret{ObjectMeta: ctrl.ObjectMeta{Namespace: db.Namespace, Name: db.Name + "-connection"}}
-	secret.Data = map[string][]byte{"host": []byte(found.Host), "password": password.Data["password"]}
+// publish writes the Secret from which applications get the host and the password.
+func (r *Reconciler) publish(
+	ctx context.Context, db *api.Database, found *provider.Database, password *corev1.Secret,
+) error {
+	secret := &corev1.Secret{
+		ObjectMeta: ctrl.ObjectMeta{Namespace: db.Namespace, Name: db.Name + "-connection"},
+		Data: map[string][]byte{
+			"host":     []byte(found.Host),
+			"password": password.Data["password"],
+		},
+	}
 	return connections.Apply(ctx, r.Client, db, secret)
 }

@@ -11,13 +11,19 @@ import (
 
 // In a project, wherry add writes what is in this file.
 
-// GroupVersion is that of all kinds in this package.
+// GroupVersion is the API group and version of all kinds in this package.
 var GroupVersion = schema.GroupVersion{Group: "patterns.example.com", Version: "v1"}
 
-// AddToScheme adds the kinds to a scheme.
+// AddToScheme adds the kinds to a scheme, so that a client can read and write them.
 func AddToScheme(scheme *runtime.Scheme) error {
-	scheme.AddKnownTypes(GroupVersion, &Backup{}, &BackupList{}, &Restart{}, &RestartList{}, &Trace{}, &TraceList{}, &Route{}, &RouteList{})
-	scheme.AddKnownTypes(GroupVersion, &Token{}, &TokenList{}, &RemoteApp{}, &RemoteAppList{})
+	scheme.AddKnownTypes(GroupVersion,
+		&Backup{}, &BackupList{},
+		&Restart{}, &RestartList{},
+		&Trace{}, &TraceList{},
+		&Route{}, &RouteList{},
+		&Token{}, &TokenList{},
+		&RemoteApp{}, &RemoteAppList{},
+	)
 	metav1.AddToGroupVersion(scheme, GroupVersion)
 	return nil
 }

@@ -9,15 +9,24 @@ import (
 	"k8s.io/apimachinery/pkg/types"
 )
 
-// Backup runs a Job at regular times.
-// The Job's name has 11 more characters than the Backup's, and can have at most 63.
+// The lines that start with "+" are markers, from which controller-gen generates crds.yaml. The
+// reconcilers rely on the validation in them, so copy the markers with the types.
+//
+// Most kinds give their status a default with the observedGeneration -1. It keeps tools such as
+// Flux from taking a new object for ready before the operator has seen it. In those kinds,
+// keep.Status writes ObservedGeneration and Conditions.
+
+// Backup runs a Job at regular times. Its name is limited, because a Job's name is 11 characters
+// longer, and can have at most 63.
 // +kubebuilder:object:root=true
 // +kubebuilder:subresource:status
 // +kubebuilder:validation:XValidation:rule="self.metadata.name.size() <= 52",message="the name must have at most 52 characters"
 type Backup struct {
 	metav1.TypeMeta   `json:",inline"`
 	metav1.ObjectMeta `json:"metadata,omitzero"`
-	Spec              BackupSpec `json:"spec"`
+
+	Spec BackupSpec `json:"spec"`
+
 	// +kubebuilder:default={observedGeneration:-1}
 	Status BackupStatus `json:"status,omitzero"`
 }
@@ -28,58 +37,73 @@ type BackupSpec struct {
 	// +kubebuilder:validation:Minimum=1
 	// +kubebuilder:validation:Maximum=8760
 	Hours int `json:"hours"`
+
 	// History is how many of the newest Jobs are kept.
 	// +kubebuilder:validation:Minimum=1
-	History int             `json:"history"`
-	Job     batchv1.JobSpec `json:"job"`
+	History int `json:"history"`
+
+	// Job is the spec of the Job that each run creates.
+	Job batchv1.JobSpec `json:"job"`
 }
 
-// BackupStatus has the conditions of the newest Job.
+// BackupStatus says when the Backup last ran. Its conditions describe the newest Job.
 type BackupStatus struct {
 	ObservedGeneration int64              `json:"observedGeneration,omitempty"`
 	Conditions         []metav1.Condition `json:"conditions,omitempty"`
-	// LastRun is the time in the schedule for which the last Job was created.
+
+	// LastRun is the scheduled time of the last Job that was created.
 	LastRun metav1.Time `json:"lastRun,omitzero"`
-	// LastSuccess is the time in the schedule of the last Job that was seen to succeed.
+
+	// LastSuccess is the scheduled time of the last Job that was seen to succeed.
 	LastSuccess metav1.Time `json:"lastSuccess,omitzero"`
 }
 
-// Restart replaces the pods of a StatefulSet once, one after the other.
-// The name of its Job has 8 more characters than its own, and can have at most 63.
+// Restart replaces the pods of a StatefulSet once, one after the other. Its name is limited,
+// because the name of its Job is 8 characters longer, and can have at most 63.
 // +kubebuilder:object:root=true
 // +kubebuilder:subresource:status
 // +kubebuilder:validation:XValidation:rule="self.metadata.name.size() <= 55",message="the name must have at most 55 characters"
 type Restart struct {
 	metav1.TypeMeta   `json:",inline"`
 	metav1.ObjectMeta `json:"metadata,omitzero"`
+
+	// The spec is immutable, so that all phases see the same one.
 	// +kubebuilder:validation:XValidation:rule="self == oldSelf",message="create a new Restart instead"
 	Spec RestartSpec `json:"spec"`
+
 	// +kubebuilder:default={observedGeneration:-1}
 	Status RestartStatus `json:"status,omitzero"`
 }
 
-// RestartSpec names a StatefulSet in the same namespace.
+// RestartSpec says what to restart.
 type RestartSpec struct {
+	// StatefulSet names a StatefulSet in the same namespace.
 	// +kubebuilder:validation:MinLength=1
 	// +kubebuilder:validation:MaxLength=253
 	StatefulSet string `json:"statefulSet"`
-	// Job must be complete before the first pod is deleted.
+
+	// Job is optional. It must be complete before the first pod is deleted.
 	Job *batchv1.JobSpec `json:"job,omitempty"`
 }
 
-// RestartStatus has all that a new process needs to go on.
+// RestartStatus has everything that a restarted operator needs to continue the workflow.
 type RestartStatus struct {
 	ObservedGeneration int64              `json:"observedGeneration,omitempty"`
 	Conditions         []metav1.Condition `json:"conditions,omitempty"`
+
 	// Phase is Preparing, Planning, Deleting, Starting, Succeeded or Failed.
 	// +kubebuilder:validation:Enum=Preparing;Planning;Deleting;Starting;Succeeded;Failed
 	Phase string `json:"phase,omitempty"`
+
 	// Deadline is when the phase times out.
 	Deadline metav1.Time `json:"deadline,omitzero"`
-	// Pods are still to be replaced. The work is at the first one.
+
+	// Pods are the pods that are still to be replaced. The first one is being worked on.
 	Pods []Pod `json:"pods,omitempty"`
+
 	// Attempts is how often the first pod has been deleted.
 	Attempts int `json:"attempts,omitempty"`
+
 	// Failure says why the phase is Failed.
 	Failure string `json:"failure,omitempty"`
 }
@@ -98,16 +122,19 @@ type Pod struct {
 type Trace struct {
 	metav1.TypeMeta   `json:",inline"`
 	metav1.ObjectMeta `json:"metadata,omitzero"`
-	Spec              TraceSpec   `json:"spec"`
-	Status            TraceStatus `json:"status,omitzero"`
+
+	Spec   TraceSpec   `json:"spec"`
+	Status TraceStatus `json:"status,omitzero"`
 }
 
-// TraceSpec selects the pods in the same namespace whose label app has this value.
+// TraceSpec selects the pods to trace.
 type TraceSpec struct {
+	// App selects the pods in the same namespace whose label "app" has this value.
 	App string `json:"app"`
 }
 
-// TraceStatus has an entry from each agent.
+// TraceStatus has an entry from each agent. The markers make the API server merge the list by name,
+// so each agent can apply its own entry.
 type TraceStatus struct {
 	// +listType=map
 	// +listMapKey=name
@@ -116,42 +143,54 @@ type TraceStatus struct {
 
 // NodeStatus is what the agent of one node reports.
 type NodeStatus struct {
+	// Name is the name of the node.
 	Name string `json:"name"`
+
+	// ObservedGeneration is the generation of the Trace that this report describes.
 	// +optional
 	ObservedGeneration int64 `json:"observedGeneration"`
+
 	// Reason and Message are those that keep.Status would give the condition Ready.
 	// +optional
 	Reason  string `json:"reason"`
 	Message string `json:"message,omitempty"`
 }
 
-// Route sends the requests for a host to a Service. A Route keeps the host that it has got, and a
+// Route sends the requests for a host to a Service. A Route keeps a host once it holds it, and a
 // free host goes to the oldest Route that asks for it.
 // +kubebuilder:object:root=true
 // +kubebuilder:subresource:status
 type Route struct {
 	metav1.TypeMeta   `json:",inline"`
 	metav1.ObjectMeta `json:"metadata,omitzero"`
-	Spec              RouteSpec `json:"spec"`
+
+	Spec RouteSpec `json:"spec"`
+
 	// +kubebuilder:default={observedGeneration:-1}
 	Status RouteStatus `json:"status,omitzero"`
 }
 
-// RouteSpec names a Service and a TLS Secret in the same namespace.
+// RouteSpec says which requests go where.
 type RouteSpec struct {
+	// Host is the DNS name that the Route asks for.
 	// +kubebuilder:validation:MinLength=1
 	Host string `json:"host"`
+
+	// Service names a Service in the same namespace, which gets the requests.
 	// +kubebuilder:validation:Pattern=`^[a-z]([-a-z0-9]{0,61}[a-z0-9])?$`
 	Service string `json:"service"`
+
+	// Secret names a TLS Secret in the same namespace, which has the host's certificate.
 	// +kubebuilder:validation:MinLength=1
 	Secret string `json:"secret"`
 }
 
-// RouteStatus says whether the Route has got its host.
+// RouteStatus says whether the Route holds its host.
 type RouteStatus struct {
 	ObservedGeneration int64              `json:"observedGeneration,omitempty"`
 	Conditions         []metav1.Condition `json:"conditions,omitempty"`
-	// Host is the host that the Route has got. No other Route can take it.
+
+	// Host is the host that the Route holds. No other Route can take it.
 	Host string `json:"host,omitempty"`
 }
 
@@ -161,7 +200,9 @@ type RouteStatus struct {
 type Token struct {
 	metav1.TypeMeta   `json:",inline"`
 	metav1.ObjectMeta `json:"metadata,omitzero"`
-	Spec              TokenSpec `json:"spec"`
+
+	Spec TokenSpec `json:"spec"`
+
 	// +kubebuilder:default={observedGeneration:-1}
 	Status TokenStatus `json:"status,omitzero"`
 }
@@ -177,6 +218,7 @@ type TokenSpec struct {
 type TokenStatus struct {
 	ObservedGeneration int64              `json:"observedGeneration,omitempty"`
 	Conditions         []metav1.Condition `json:"conditions,omitempty"`
+
 	// LastRotation is a copy of the time in the Secret's annotation.
 	LastRotation metav1.Time `json:"lastRotation,omitzero"`
 }
@@ -192,18 +234,24 @@ type TokenStatus struct {
 type RemoteApp struct {
 	metav1.TypeMeta   `json:",inline"`
 	metav1.ObjectMeta `json:"metadata,omitzero"`
-	Spec              RemoteAppSpec `json:"spec"`
+
+	Spec RemoteAppSpec `json:"spec"`
+
 	// +kubebuilder:default={observedGeneration:-1}
 	Status RemoteAppStatus `json:"status,omitzero"`
 }
 
 // RemoteAppSpec says what to run, and where.
 type RemoteAppSpec struct {
-	// KubeconfigSecret names a Secret in the same namespace. Its key "kubeconfig" gives access to the other cluster.
+	// KubeconfigSecret names a Secret in the same namespace. Its key "kubeconfig" gives access to
+	// the other cluster. The field is immutable, because a change of the cluster would leave the
+	// Deployment behind.
 	// +kubebuilder:validation:XValidation:rule="self == oldSelf",message="create a new RemoteApp instead"
 	// +kubebuilder:validation:MinLength=1
 	// +kubebuilder:validation:MaxLength=253
 	KubeconfigSecret string `json:"kubeconfigSecret"`
+
+	// Image is the container image that the Deployment runs.
 	// +kubebuilder:validation:MinLength=1
 	Image string `json:"image"`
 }

@@ -17,7 +17,11 @@ import (
 	"github.com/wherry-dev/wherry/examples/replicaset/podwebhook"
 )
 
+// A webhook for pods can stop a whole cluster if it is down. These webhooks cannot: a failure is
+// ignored after two seconds, the system's namespaces are exempt, and only the pods of ReplicaSets
+// are sent.
 func TestWebhooksCannotBlockTheCluster(t *testing.T) {
+	// Both configurations have this form. They differ in the name, the path and the operations.
 	const text = `
 metadata: {name: replicaset-pods}
 webhooks:
@@ -29,7 +33,10 @@ webhooks:
   timeoutSeconds: 2
   admissionReviewVersions: [v1]
   namespaceSelector:
-    matchExpressions: [{key: kubernetes.io/metadata.name, operator: NotIn, values: [kube-system, kube-public, kube-node-lease]}]
+    matchExpressions:
+    - key: kubernetes.io/metadata.name
+      operator: NotIn
+      values: [kube-system, kube-public, kube-node-lease]
   matchConditions:
   - name: controlled-by-a-replicaset
     expression: has(object.metadata.ownerReferences) && object.metadata.ownerReferences.exists(o,
@@ -37,10 +44,16 @@ webhooks:
 `
 	var mutating admissionregistrationv1.MutatingWebhookConfiguration
 	var validating admissionregistrationv1.ValidatingWebhookConfiguration
+	mutatingYAML := fmt.Appendf(nil, text, "default", "mutate", "CREATE")
+	validatingYAML := fmt.Appendf(nil, text, "validate", "validate", "CREATE, UPDATE")
 	err := errors.Join(
-		yaml.UnmarshalStrict(fmt.Appendf(nil, text, "default", "mutate", "CREATE"), &mutating),
-		yaml.UnmarshalStrict(fmt.Appendf(nil, text, "validate", "validate", "CREATE, UPDATE"), &validating))
-	got, want := podwebhook.Configurations("ops", "hooks"), []client.Object{&mutating, &validating}
+		yaml.UnmarshalStrict(mutatingYAML, &mutating),
+		yaml.UnmarshalStrict(validatingYAML, &validating),
+	)
+	want := []client.Object{&mutating, &validating}
+
+	got := podwebhook.Configurations("ops", "hooks")
+
 	if err != nil || !reflect.DeepEqual(got, want) {
 		t.Error(err, diff.Diff(want, got))
 	}

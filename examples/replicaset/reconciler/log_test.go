@@ -19,22 +19,43 @@ import (
 	"github.com/wherry-dev/wherry/client/log"
 )
 
+// Each case reconciles once. set(n) is a ReplicaSet with n replicas, and pod(name) has its labels.
 func TestEachChangeOfThePodsIsLogged(t *testing.T) {
-	const quota = 2
+	const quota = 2 // the cluster rejects any further creation of a pod
 	for name, c := range map[string]struct {
 		objects []client.Object
-		want    []string
+		want    []string // a part of each line in the log
 	}{
-		"no change":      {[]client.Object{set(1), pod("p", owned)}, nil},
-		"up":             {[]client.Object{set(3), pod("p", owned)}, []string{"Scaled pods from 1 to 3"}},
-		"past the quota": {[]client.Object{set(9)}, []string{"Scaled pods from 0 to 2"}},
-		"down":           {[]client.Object{set(1), pod("p", owned), pod("q", owned)}, []string{"Scaled pods from 2 to 1"}},
-		"adoption":       {[]client.Object{set(1), pod("p")}, []string{"Adopted a pod"}},
-		"release":        {[]client.Object{set(1), pod("p", owned, labelled("db"))}, []string{"Released a pod", "Scaled pods from 0 to 1"}},
+		"no change": {
+			objects: []client.Object{set(1), pod("p", owned)},
+			want:    nil,
+		},
+		"up": {
+			objects: []client.Object{set(3), pod("p", owned)},
+			want:    []string{"Scaled pods from 1 to 3"},
+		},
+		"past the quota": {
+			objects: []client.Object{set(9)},
+			want:    []string{"Scaled pods from 0 to 2"},
+		},
+		"down": {
+			objects: []client.Object{set(1), pod("p", owned), pod("q", owned)},
+			want:    []string{"Scaled pods from 2 to 1"},
+		},
+		"adoption": {
+			objects: []client.Object{set(1), pod("p")},
+			want:    []string{"Adopted a pod"},
+		},
+		"release": {
+			objects: []client.Object{set(1), pod("p", owned, labelled("db"))},
+			want:    []string{"Released a pod", "Scaled pods from 0 to 1"},
+		},
 	} {
 		t.Run(name, func(t *testing.T) {
 			var lines []string
-			logger := funcr.New(func(_, line string) { lines = append(lines, line) }, funcr.Options{})
+			record := func(_, line string) { lines = append(lines, line) }
+			logger := funcr.New(record, funcr.Options{})
+
 			tc := newTestCluster(t, c.objects...)
 			tc.refuse = func(n int) error {
 				if n > quota {
@@ -42,7 +63,9 @@ func TestEachChangeOfThePodsIsLogged(t *testing.T) {
 				}
 				return nil
 			}
+
 			_, err := tc.Reconcile(log.IntoContext(t.Context(), logger), web)
+
 			if !slices.EqualFunc(lines, c.want, strings.Contains) {
 				t.Errorf("logged %q, want %q; error: %v", lines, c.want, err)
 			}
@@ -50,27 +73,39 @@ func TestEachChangeOfThePodsIsLogged(t *testing.T) {
 	}
 }
 
-// relatedEvents records the action and the related pod of each event in its note.
+// relatedEvents is an event recorder that puts the action and the related pod in front of each
+// note, as in "(DeletePod p)". testCluster alone does not record those two.
 type relatedEvents struct{ *testCluster }
 
-func (r relatedEvents) Eventf(regarding, related runtime.Object, eventType, reason, action, note string, args ...any) {
+func (r relatedEvents) Eventf(
+	regarding, related runtime.Object, eventType, reason, action, note string, args ...any,
+) {
 	if related != nil {
 		action += " " + related.(*corev1.Pod).Name
 	}
-	r.testCluster.Eventf(regarding, related, eventType, reason, action, "("+action+") "+note, args...)
+	note = "(" + action + ") " + note
+	r.testCluster.Eventf(regarding, related, eventType, reason, action, note, args...)
 }
 
+// Deleting a pod records one event, which says whether the deletion has succeeded.
 func TestDeletionHasAnEvent(t *testing.T) {
-	for want, answer := range map[string]error{
-		"Normal SuccessfulDelete (DeletePod p) Deleted pod: p":                                   nil,
-		"Warning FailedDelete (DeletePod) Error deleting: delete surplus pod p: try again later": errUnavailable,
+	for deleteErr, want := range map[error]string{
+		nil: "Normal SuccessfulDelete (DeletePod p) Deleted pod: p",
+		errUnavailable: "Warning FailedDelete (DeletePod) " +
+			"Error deleting: delete surplus pod p: try again later",
 	} {
 		tc := newTestCluster(t, set(0), pod("p", owned))
 		tc.Recorder = relatedEvents{tc}
+
 		err := tc.reconcileWith(interceptor.Funcs{
-			Delete: func(context.Context, client.WithWatch, client.Object, ...client.DeleteOption) error { return answer },
+			Delete: func(
+				context.Context, client.WithWatch, client.Object, ...client.DeleteOption,
+			) error {
+				return deleteErr
+			},
 		})
-		if !errors.Is(err, answer) || !slices.Equal(tc.recorder, []string{want}) {
+
+		if !errors.Is(err, deleteErr) || !slices.Equal(tc.recorder, []string{want}) {
 			t.Errorf("got %v and the events %q, want %q", err, tc.recorder, want)
 		}
 	}

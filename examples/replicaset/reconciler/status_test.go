@@ -19,32 +19,58 @@ import (
 	"github.com/wherry-dev/wherry/client/interceptor"
 )
 
+// In each case, the stored status is correct for one ready pod, and there is a further pod. Only
+// terminatingReplicas can change. An old API server drops that field, so a missing value must count
+// as 0, or each reconcile would write the status.
 func TestStatusIsWrittenOnlyIfItHasChanged(t *testing.T) {
 	for name, c := range map[string]struct {
-		terminating *int32
+		terminating *int32 // in the stored status
 		further     *corev1.Pod
-		want        string // a part of the patch
+		want        string // a part of the patch, or "" if none may be sent
 	}{
-		"an old server":    {further: pod("x", labelled("db")), want: ""},
-		"a pod terminates": {further: pod("x", owned, beingDeleted), want: `"status":{"terminatingReplicas":1}`},
-		"it has finished": {
-			terminating: new(int32(1)), further: pod("x", owned, beingDeleted, phase(corev1.PodFailed)),
-			want: `"status":{"terminatingReplicas":0}`,
+		"an old server": {
+			further: pod("x", labelled("db")),
+			want:    "",
 		},
-		"an orphan":    {terminating: new(int32(0)), further: pod("x", beingDeleted), want: ""},
-		"other labels": {terminating: new(int32(0)), further: pod("x", owned, beingDeleted, labelled("db")), want: ""},
+		"a pod terminates": {
+			further: pod("x", owned, beingDeleted),
+			want:    `"status":{"terminatingReplicas":1}`,
+		},
+		"it has finished": {
+			terminating: new(int32(1)),
+			further:     pod("x", owned, beingDeleted, phase(corev1.PodFailed)),
+			want:        `"status":{"terminatingReplicas":0}`,
+		},
+		"an orphan": {
+			terminating: new(int32(0)),
+			further:     pod("x", beingDeleted),
+			want:        "",
+		},
+		"other labels": {
+			terminating: new(int32(0)),
+			further:     pod("x", owned, beingDeleted, labelled("db")),
+			want:        "",
+		},
 	} {
 		t.Run(name, func(t *testing.T) {
-			rs, sent := set(1), ""
+			rs := set(1)
 			rs.Status = appsv1.ReplicaSetStatus{
-				ObservedGeneration: 4, Replicas: 1, ReadyReplicas: 1, AvailableReplicas: 1, FullyLabeledReplicas: 1, TerminatingReplicas: c.terminating,
+				ObservedGeneration:   4,
+				Replicas:             1,
+				ReadyReplicas:        1,
+				AvailableReplicas:    1,
+				FullyLabeledReplicas: 1,
+				TerminatingReplicas:  c.terminating,
 			}
+			tc := newTestCluster(t, rs, pod("p", owned, readyFor(time.Hour)), c.further)
 
-			err := newTestCluster(t, rs, pod("p", owned, readyFor(time.Hour)), c.further).reconcileWith(interceptor.Funcs{
+			sent := ""
+			err := tc.reconcileWith(interceptor.Funcs{
 				SubResourcePatch: func(
-					_ context.Context, _ client.Client, _ string, o client.Object, p client.Patch, _ ...client.SubResourcePatchOption,
+					_ context.Context, _ client.Client, _ string,
+					obj client.Object, patch client.Patch, _ ...client.SubResourcePatchOption,
 				) error {
-					data, err := p.Data(o)
+					data, err := patch.Data(obj)
 					sent = string(data)
 					return err
 				},
@@ -59,14 +85,31 @@ func TestStatusIsWrittenOnlyIfItHasChanged(t *testing.T) {
 
 func TestStatusHasTheFirstFailureAndTheNextAvailablePod(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
+		// A pod is available after it has been ready for 60 seconds. So "a" is available, and "b"
+		// will be in 10 seconds. synctest's clock stands still meanwhile.
 		rs := set(3, func(rs *appsv1.ReplicaSet) { rs.Spec.MinReadySeconds = 60 })
-		pods := []corev1.Pod{*pod("a", readyFor(time.Minute)), *pod("b", readyFor(50*time.Second)), *pod("c", readyFor(0))}
-		want := appsv1.ReplicaSetStatus{
-			ObservedGeneration: 4, Replicas: 3, ReadyReplicas: 3, AvailableReplicas: 1, FullyLabeledReplicas: 3, TerminatingReplicas: new(int32(0)),
-			Conditions: []appsv1.ReplicaSetCondition{
-				{Type: "ReplicaFailure", Status: "True", Reason: "First", Message: "try again later", LastTransitionTime: metav1.Now()},
-			},
+		pods := []corev1.Pod{
+			*pod("a", readyFor(time.Minute)),
+			*pod("b", readyFor(50*time.Second)),
+			*pod("c", readyFor(0)),
 		}
+		want := appsv1.ReplicaSetStatus{
+			ObservedGeneration:   4,
+			Replicas:             3,
+			ReadyReplicas:        3,
+			AvailableReplicas:    1,
+			FullyLabeledReplicas: 3,
+			TerminatingReplicas:  new(int32(0)),
+			Conditions: []appsv1.ReplicaSetCondition{{
+				Type:               "ReplicaFailure",
+				Status:             "True",
+				Reason:             "First",
+				Message:            "try again later",
+				LastTransitionTime: metav1.Now(),
+			}},
+		}
+
+		// The second failure must not replace the condition of the first.
 		for _, reason := range []string{"First", "Second"} {
 			status, next := observe(rs, pods, 0, &failed{reason, errUnavailable}, time.Now())
 			if !reflect.DeepEqual(status, want) || next != 10*time.Second {

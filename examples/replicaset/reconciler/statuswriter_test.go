@@ -17,7 +17,8 @@ import (
 	"github.com/wherry-dev/wherry/client/servertest"
 )
 
-// The Deployment controller writes the spec under the same name, also where the ReplicaSet controller is turned off.
+// Only a write of the status shows that Kubernetes' ReplicaSet controller runs. The Deployment
+// controller writes the spec under the same field manager, even if the former is turned off.
 func TestOnlyAStatusWriteShowsTheOtherController(t *testing.T) {
 	for entry, want := range map[metav1.ManagedFieldsEntry]bool{
 		{Manager: kubeController, Subresource: "status"}: true,
@@ -30,37 +31,76 @@ func TestOnlyAStatusWriteShowsTheOtherController(t *testing.T) {
 	}
 }
 
+// Two ReplicaSet controllers would fight over the pods. CheckNoOtherController must find the other
+// one by its lease or by a status that it has written, and must fail if it cannot look.
 func TestOtherControllerNeedsAHeldLeaseOrAStatusWrite(t *testing.T) {
+	// lease stores the lease of kube-controller-manager, which lasts an hour from its renewal.
 	lease := func(holder string, renewed *metav1.MicroTime) func(*servertest.Server) {
 		return func(s *servertest.Server) {
 			s.Put(&coordinationv1.Lease{
-				ObjectMeta: metav1.ObjectMeta{Namespace: "kube-system", Name: "kube-controller-manager"},
-				Spec:       coordinationv1.LeaseSpec{HolderIdentity: &holder, RenewTime: renewed, LeaseDurationSeconds: new(int32(3600))},
+				ObjectMeta: metav1.ObjectMeta{
+					Namespace: "kube-system",
+					Name:      "kube-controller-manager",
+				},
+				Spec: coordinationv1.LeaseSpec{
+					HolderIdentity:       &holder,
+					RenewTime:            renewed,
+					LeaseDurationSeconds: new(int32(3600)),
+				},
 			})
 		}
 	}
+
 	written := set(1)
-	written.Name, written.ManagedFields = "www", []metav1.ManagedFieldsEntry{{Manager: kubeController, Subresource: "status"}}
+	written.Name = "www"
+	written.ManagedFields = []metav1.ManagedFieldsEntry{
+		{Manager: kubeController, Subresource: "status"},
+	}
+
 	for name, c := range map[string]struct {
 		prepare func(*servertest.Server)
-		want    string
+		want    string // a part of the error, or "<nil>"
 	}{
-		"held":                {lease("node-1", new(metav1.NowMicro())), "node-1 holds the lease"},
-		"released":            {lease("", new(metav1.NowMicro())), "<nil>"},
-		"never renewed":       {lease("node-1", nil), "<nil>"},
-		"expired":             {lease("node-1", &metav1.MicroTime{Time: time.Now().Add(-61 * time.Minute)}), "<nil>"},
-		"a second ReplicaSet": {func(s *servertest.Server) { s.Put(written) }, "the status of a/www"},
-		"no leases":           {func(s *servertest.Server) { s.Refuse("leases", errUnavailable) }, "try again later"},
-		"no ReplicaSets":      {func(s *servertest.Server) { s.Refuse("replicasets", errUnavailable) }, "try again later"},
+		"held": {
+			prepare: lease("node-1", new(metav1.NowMicro())),
+			want:    "node-1 holds the lease",
+		},
+		"released": {
+			prepare: lease("", new(metav1.NowMicro())),
+			want:    "<nil>",
+		},
+		"never renewed": {
+			prepare: lease("node-1", nil),
+			want:    "<nil>",
+		},
+		"expired": {
+			prepare: lease("node-1", &metav1.MicroTime{Time: time.Now().Add(-61 * time.Minute)}),
+			want:    "<nil>",
+		},
+		"a second ReplicaSet": {
+			prepare: func(s *servertest.Server) { s.Put(written) },
+			want:    "the status of a/www",
+		},
+		"no leases": {
+			prepare: func(s *servertest.Server) { s.Refuse("leases", errUnavailable) },
+			want:    "try again later",
+		},
+		"no ReplicaSets": {
+			prepare: func(s *servertest.Server) { s.Refuse("replicasets", errUnavailable) },
+			want:    "try again later",
+		},
 	} {
-		s := servertest.New(servertest.Resource{Name: "replicasets", Kind: appsv1.SchemeGroupVersion.WithKind("ReplicaSet")})
+		kind := appsv1.SchemeGroupVersion.WithKind("ReplicaSet")
+		s := servertest.New(servertest.Resource{Name: "replicasets", Kind: kind})
 		s.Put(set(1))
 		c.prepare(s)
 		live, err := client.New(s.Config(), client.Options{Mapper: s.Mapper()})
 		if err != nil {
 			t.Fatal(err)
 		}
+
 		err = CheckNoOtherController(t.Context(), live)
+
 		if !strings.Contains(fmt.Sprint(err), c.want) {
 			t.Errorf("%s: got %v, want %s", name, err, c.want)
 		}

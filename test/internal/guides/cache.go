@@ -21,6 +21,7 @@ func RestrictCache(options *ctrl.Options) {
 			&corev1.ConfigMap{}: {Label: labels.SelectorFromSet(labels.Set{"app": "web"})},
 		},
 	}
+
 	// Cache no Secrets. Each read of a Secret goes to the API server.
 	options.Client.Cache = &client.CacheOptions{DisableFor: []client.Object{&corev1.Secret{}}}
 }

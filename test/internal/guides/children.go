@@ -17,7 +17,7 @@ import (
 	"github.com/wherry-dev/wherry/controller/builder"
 	"github.com/wherry-dev/wherry/controller/keep"
 
-	"github.com/wherry-dev/wherry/test/internal/guides/v1alpha1" // replace this with your own API package
+	"github.com/wherry-dev/wherry/test/internal/guides/v1alpha1" // replace with your API package
 )
 
 // +kubebuilder:rbac:groups=web.example.com,resources=sites,verbs=get;list;watch
@@ -29,7 +29,10 @@ import (
 type SiteReconciler struct{ client.Client }
 
 func (r *SiteReconciler) SetupWithManager(mgr ctrl.Manager) error {
-	return ctrl.NewControllerManagedBy(mgr).For(&v1alpha1.Site{}, builder.IgnoreOwnStatus).TrackReads().Complete(r)
+	return ctrl.NewControllerManagedBy(mgr).
+		For(&v1alpha1.Site{}, builder.IgnoreOwnStatus).
+		TrackReads().
+		Complete(r)
 }
 
 func (r *SiteReconciler) Reconcile(ctx context.Context, req ctrl.Request) (ctrl.Result, error) {
@@ -37,6 +40,7 @@ func (r *SiteReconciler) Reconcile(ctx context.Context, req ctrl.Request) (ctrl.
 	if err := r.Get(ctx, req.NamespacedName, &site); err != nil {
 		return ctrl.Result{}, client.IgnoreNotFound(err)
 	}
+
 	return keep.Status(ctx, r.Client, &site, r.sync)
 }
 
@@ -45,11 +49,14 @@ func (r *SiteReconciler) sync(ctx context.Context, site *v1alpha1.Site) (ctrl.Re
 		FieldOwner: "site-operator",
 		Kinds:      []client.ObjectList{&corev1.ServiceList{}, &appsv1.DeploymentList{}},
 	}
+
 	server := deployment(site)
 	if err := children.Apply(ctx, r.Client, site, service(site), server); err != nil {
 		return ctrl.Result{}, err
 	}
-	return ctrl.Result{}, keep.Ready(server) // children.Apply has filled in the Deployment's status
+
+	// children.Apply has filled in the Deployment's status.
+	return ctrl.Result{}, keep.Ready(server)
 }
 
 func service(site *v1alpha1.Site) *corev1.Service {
@@ -58,7 +65,9 @@ func service(site *v1alpha1.Site) *corev1.Service {
 		ObjectMeta: metav1.ObjectMeta{Namespace: site.Namespace, Name: site.Name, Labels: labels},
 		Spec: corev1.ServiceSpec{
 			Selector: labels,
-			Ports:    []corev1.ServicePort{{Name: "http", Port: 80, TargetPort: intstr.FromInt32(8080)}},
+			Ports: []corev1.ServicePort{
+				{Name: "http", Port: 80, TargetPort: intstr.FromInt32(8080)},
+			},
 		},
 	}
 }
@@ -85,14 +94,22 @@ func container(site *v1alpha1.Site, name string, args ...string) corev1.Containe
 		Image: site.Spec.Image,
 		Args:  args,
 		Resources: corev1.ResourceRequirements{
-			Requests: corev1.ResourceList{"cpu": resource.MustParse("10m"), "memory": resource.MustParse("64Mi")},
-			Limits:   corev1.ResourceList{"cpu": resource.MustParse("500m"), "memory": resource.MustParse("256Mi")},
+			Requests: corev1.ResourceList{
+				"cpu":    resource.MustParse("10m"),
+				"memory": resource.MustParse("64Mi"),
+			},
+			Limits: corev1.ResourceList{
+				"cpu":    resource.MustParse("500m"),
+				"memory": resource.MustParse("256Mi"),
+			},
 		},
 		SecurityContext: &corev1.SecurityContext{
 			RunAsNonRoot:             new(true),
 			AllowPrivilegeEscalation: new(false),
 			Capabilities:             &corev1.Capabilities{Drop: []corev1.Capability{"ALL"}},
-			SeccompProfile:           &corev1.SeccompProfile{Type: corev1.SeccompProfileTypeRuntimeDefault},
+			SeccompProfile: &corev1.SeccompProfile{
+				Type: corev1.SeccompProfileTypeRuntimeDefault,
+			},
 		},
 	}
 }

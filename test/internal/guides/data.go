@@ -31,11 +31,15 @@ func ApplyStorage(ctx context.Context, c client.Client, owner client.Object) err
 			},
 		},
 	}
+
 	children := keep.Children{
 		FieldOwner: "site-storage",
 		Kinds:      []client.ObjectList{&corev1.SecretList{}, &corev1.PersistentVolumeClaimList{}},
 	}
-	return children.Apply(ctx, c, owner, keep.With(password, keep.Once, keep.Retain), keep.With(pvc, keep.Retain))
+	return children.Apply(ctx, c, owner,
+		keep.With(password, keep.Once, keep.Retain),
+		keep.With(pvc, keep.Retain),
+	)
 }
 
 // retainedMeta names a retained child, and tells Argo CD never to delete it.

@@ -27,6 +27,7 @@ func (r *Labeller) Reconcile(ctx context.Context, req ctrl.Request) (ctrl.Result
 	if err := r.Get(ctx, req.NamespacedName, &cm); err != nil {
 		return ctrl.Result{}, client.IgnoreNotFound(err) // a deleted object needs no label
 	}
+
 	var ns corev1.Namespace
 	if err := r.Get(ctx, client.ObjectKey{Name: cm.Namespace}, &ns); err != nil {
 		return ctrl.Result{}, err
@@ -34,6 +35,7 @@ func (r *Labeller) Reconcile(ctx context.Context, req ctrl.Request) (ctrl.Result
 	if cm.Labels["team"] == ns.Labels["team"] {
 		return ctrl.Result{}, nil // nothing is missing
 	}
+
 	before := cm.DeepCopy()
 	metav1.SetMetaDataLabel(&cm.ObjectMeta, "team", ns.Labels["team"])
 	return ctrl.Result{}, r.Patch(ctx, &cm, client.MergeFrom(before))

@@ -17,7 +17,7 @@ import (
 	"github.com/wherry-dev/wherry/client"
 	"github.com/wherry-dev/wherry/controller/keep"
 
-	"github.com/wherry-dev/wherry/test/internal/guides/v1alpha1" // replace this with your own API package
+	"github.com/wherry-dev/wherry/test/internal/guides/v1alpha1" // replace with your API package
 )
 
 // SyncServer adds the scale subresource, spec.suspend and an optional ServiceMonitor to
@@ -27,12 +27,15 @@ func (r *SiteReconciler) SyncServer(ctx context.Context, site *v1alpha1.Site) (c
 	if err != nil {
 		return ctrl.Result{}, err
 	}
+
 	if site.Spec.Suspend && site.DeletionTimestamp == nil {
 		return ctrl.Result{}, keep.Waiting("Suspended", "spec.suspend is true")
 	}
+
 	if err := r.scale(ctx, stored, deployment(site)); err != nil {
 		return ctrl.Result{}, err
 	}
+
 	result, err := r.SyncInStages(ctx, site)
 	return result, errors.Join(err, r.applyMonitor(ctx, site))
 }
@@ -40,15 +43,20 @@ func (r *SiteReconciler) SyncServer(ctx context.Context, site *v1alpha1.Site) (c
 // reportScale sets what the scale subresource shows. It reads the stored Deployment, because
 // ApplyStages does not fill the children of a stage that waits. It returns that Deployment, or nil
 // if the Site has none.
-func (r *SiteReconciler) reportScale(ctx context.Context, site *v1alpha1.Site) (*appsv1.Deployment, error) {
+func (r *SiteReconciler) reportScale(
+	ctx context.Context, site *v1alpha1.Site,
+) (*appsv1.Deployment, error) {
 	desired, stored := deployment(site), &appsv1.Deployment{}
-	if err := r.Get(ctx, client.ObjectKeyFromObject(desired), stored); client.IgnoreNotFound(err) != nil {
+	key := client.ObjectKeyFromObject(desired)
+	if err := r.Get(ctx, key, stored); client.IgnoreNotFound(err) != nil {
 		return nil, err
 	}
 
-	site.Status.Selector = metav1.FormatLabelSelector(desired.Spec.Selector) // an autoscaler finds the pods by it
+	// An autoscaler finds the pods by this selector.
+	site.Status.Selector = metav1.FormatLabelSelector(desired.Spec.Selector)
+
 	if !metav1.IsControlledBy(stored, site) {
-		// The Deployment is missing, or is somebody else's, which must be neither counted nor scaled.
+		// The Deployment is missing or is not this Site's, so it must not be counted or scaled.
 		site.Status.Replicas = 0
 		return nil, nil
 	}
@@ -62,17 +70,21 @@ func (r *SiteReconciler) scale(ctx context.Context, stored, desired *appsv1.Depl
 	if stored == nil || *stored.Spec.Replicas == *desired.Spec.Replicas {
 		return nil
 	}
+
 	before := stored.DeepCopy()
 	stored.Spec.Replicas = desired.Spec.Replicas
-	return r.Patch(ctx, stored, client.MergeFromWithOptions(before, client.MergeFromWithOptimisticLock{}))
+	patch := client.MergeFromWithOptions(before, client.MergeFromWithOptimisticLock{})
+	return r.Patch(ctx, stored, patch)
 }
 
 // +kubebuilder:rbac:groups=monitoring.coreos.com,resources=servicemonitors,verbs=get;list;watch;create;patch;delete
 
 func (r *SiteReconciler) applyMonitor(ctx context.Context, site *v1alpha1.Site) error {
 	list := &unstructured.UnstructuredList{}
-	list.SetGroupVersionKind(schema.FromAPIVersionAndKind("monitoring.coreos.com/v1", "ServiceMonitorList"))
+	kind := schema.FromAPIVersionAndKind("monitoring.coreos.com/v1", "ServiceMonitorList")
+	list.SetGroupVersionKind(kind)
 	monitors := keep.Children{FieldOwner: "site-monitor", Kinds: []client.ObjectList{list}}
+
 	err := monitors.Apply(ctx, r.Client, site, serviceMonitor(site))
 	if meta.IsNoMatchError(err) {
 		return nil // the CRD is not installed

@@ -17,7 +17,7 @@ import (
 	"github.com/wherry-dev/wherry/controller/controllerutil"
 	"github.com/wherry-dev/wherry/controller/keep"
 
-	"github.com/wherry-dev/wherry/test/internal/guides/v1alpha1" // replace this with your own API package
+	"github.com/wherry-dev/wherry/test/internal/guides/v1alpha1" // replace with your API package
 )
 
 // +kubebuilder:rbac:groups=web.example.com,resources=sites,verbs=get;list;watch;patch
@@ -27,7 +27,10 @@ import (
 type SiteReconciler struct{ client.Client }
 
 func (r *SiteReconciler) SetupWithManager(mgr ctrl.Manager) error {
-	return ctrl.NewControllerManagedBy(mgr).For(&v1alpha1.Site{}, builder.IgnoreOwnStatus).TrackReads().Complete(r)
+	return ctrl.NewControllerManagedBy(mgr).
+		For(&v1alpha1.Site{}, builder.IgnoreOwnStatus).
+		TrackReads().
+		Complete(r)
 }
 
 func (r *SiteReconciler) Reconcile(ctx context.Context, req ctrl.Request) (ctrl.Result, error) {
@@ -35,11 +38,15 @@ func (r *SiteReconciler) Reconcile(ctx context.Context, req ctrl.Request) (ctrl.
 	if err := r.Get(ctx, req.NamespacedName, &site); err != nil {
 		return ctrl.Result{}, client.IgnoreNotFound(err)
 	}
+
 	return keep.Status(ctx, r.Client, &site, r.sync)
 }
 
 func (r *SiteReconciler) sync(ctx context.Context, site *v1alpha1.Site) (ctrl.Result, error) {
-	routes := &corev1.ConfigMap{ObjectMeta: ctrl.ObjectMeta{Namespace: site.Namespace, Name: "routes"}}
+	routes := &corev1.ConfigMap{
+		ObjectMeta: ctrl.ObjectMeta{Namespace: site.Namespace, Name: "routes"},
+	}
+
 	cleanUp := func() error {
 		removeKey := fmt.Appendf(nil, `{"data":{%q:null}}`, site.Name)
 		err := r.Patch(ctx, routes, client.RawPatch(types.MergePatchType, removeKey))

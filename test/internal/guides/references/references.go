@@ -14,7 +14,7 @@ import (
 	"github.com/wherry-dev/wherry/client"
 	"github.com/wherry-dev/wherry/controller/keep"
 
-	"github.com/wherry-dev/wherry/test/internal/guides/v1alpha1" // replace this with your own API package
+	"github.com/wherry-dev/wherry/test/internal/guides/v1alpha1" // replace with your API package
 )
 
 // +kubebuilder:rbac:groups=web.example.com,resources=sites,verbs=get;list;watch
@@ -33,6 +33,7 @@ func (r *SiteReconciler) Reconcile(ctx context.Context, req ctrl.Request) (ctrl.
 	if err := r.Get(ctx, req.NamespacedName, &site); err != nil {
 		return ctrl.Result{}, client.IgnoreNotFound(err)
 	}
+
 	var secret corev1.Secret
 	if site.Spec.SecretName != "" {
 		key := client.ObjectKey{Namespace: site.Namespace, Name: site.Spec.SecretName}
@@ -40,14 +41,23 @@ func (r *SiteReconciler) Reconcile(ctx context.Context, req ctrl.Request) (ctrl.
 			return ctrl.Result{}, err
 		}
 	}
+
 	var pages corev1.ConfigMapList
-	if err := r.List(ctx, &pages, client.InNamespace(site.Namespace), client.MatchingLabels{"site": site.Name}); err != nil {
+	ofSite := client.MatchingLabels{"site": site.Name}
+	if err := r.List(ctx, &pages, client.InNamespace(site.Namespace), ofSite); err != nil {
 		return ctrl.Result{}, err
 	}
+
 	config := &corev1.ConfigMap{
 		ObjectMeta: ctrl.ObjectMeta{Namespace: site.Namespace, Name: site.Name + "-config"},
-		Data:       map[string]string{"user": string(secret.Data["user"]), "pages": strconv.Itoa(len(pages.Items))},
+		Data: map[string]string{
+			"user":  string(secret.Data["user"]),
+			"pages": strconv.Itoa(len(pages.Items)),
+		},
 	}
-	children := keep.Children{FieldOwner: "site-operator", Kinds: []client.ObjectList{&corev1.ConfigMapList{}}}
+	children := keep.Children{
+		FieldOwner: "site-operator",
+		Kinds:      []client.ObjectList{&corev1.ConfigMapList{}},
+	}
 	return ctrl.Result{}, children.Apply(ctx, r.Client, &site, config)
 }

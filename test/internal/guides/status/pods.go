@@ -27,7 +27,9 @@ import (
 // With an empty last stage, ApplyStages itself returns an error while the Deployment is not ready.
 // Pass that error to keep.StateOf, and call this function if the reason is ChildNotReady or
 // ChildFailed.
-func ReadyWithPodReason(ctx context.Context, live client.Reader, server *appsv1.Deployment) (ctrl.Result, error) {
+func ReadyWithPodReason(
+	ctx context.Context, live client.Reader, server *appsv1.Deployment,
+) (ctrl.Result, error) {
 	notReady := keep.Ready(server)
 	if notReady == nil {
 		return ctrl.Result{}, nil
@@ -35,7 +37,8 @@ func ReadyWithPodReason(ctx context.Context, live client.Reader, server *appsv1.
 
 	poll := ctrl.Result{RequeueAfter: 10 * time.Second} // nothing watches the pods
 	var pods corev1.PodList
-	err := live.List(ctx, &pods, client.InNamespace(server.Namespace), client.MatchingLabels(server.Spec.Selector.MatchLabels))
+	ofServer := client.MatchingLabels(server.Spec.Selector.MatchLabels)
+	err := live.List(ctx, &pods, client.InNamespace(server.Namespace), ofServer)
 	if err != nil {
 		return poll, errors.Join(notReady, err)
 	}
@@ -45,6 +48,8 @@ func ReadyWithPodReason(ctx context.Context, live client.Reader, server *appsv1.
 		if _, reason, _ := keep.StateOf(why); reason != "ChildNotReady" {
 			continue // the pod is ready, has ended or is being deleted
 		}
+
+		// A Deployment that has failed stays Stalled, but gets the pod's message.
 		if condition, reason, _ := keep.StateOf(notReady); condition == "Stalled" {
 			return poll, keep.Stalled(reason, "%w", why)
 		}

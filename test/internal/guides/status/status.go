@@ -15,7 +15,7 @@ import (
 	"github.com/wherry-dev/wherry/controller/builder"
 	"github.com/wherry-dev/wherry/controller/keep"
 
-	"github.com/wherry-dev/wherry/test/internal/guides/v1alpha1" // replace this with your own API package
+	"github.com/wherry-dev/wherry/test/internal/guides/v1alpha1" // replace with your API package
 )
 
 // +kubebuilder:rbac:groups=web.example.com,resources=sites,verbs=get;list;watch
@@ -25,7 +25,10 @@ import (
 type SiteReconciler struct{ client.Client }
 
 func (r *SiteReconciler) SetupWithManager(mgr ctrl.Manager) error {
-	return ctrl.NewControllerManagedBy(mgr).For(&v1alpha1.Site{}, builder.IgnoreOwnStatus).TrackReads().Complete(r)
+	return ctrl.NewControllerManagedBy(mgr).
+		For(&v1alpha1.Site{}, builder.IgnoreOwnStatus).
+		TrackReads().
+		Complete(r)
 }
 
 func (r *SiteReconciler) Reconcile(ctx context.Context, req ctrl.Request) (ctrl.Result, error) {
@@ -33,6 +36,7 @@ func (r *SiteReconciler) Reconcile(ctx context.Context, req ctrl.Request) (ctrl.
 	if err := r.Get(ctx, req.NamespacedName, &site); err != nil {
 		return ctrl.Result{}, client.IgnoreNotFound(err)
 	}
+
 	return keep.Status(ctx, r.Client, &site, r.sync)
 }
 
@@ -42,6 +46,7 @@ func (r *SiteReconciler) sync(ctx context.Context, site *v1alpha1.Site) (ctrl.Re
 		site.Status.User = "anonymous"
 		return ctrl.Result{}, nil
 	}
+
 	var secret corev1.Secret
 	err := r.Get(ctx, client.ObjectKey{Namespace: site.Namespace, Name: name}, &secret)
 	if apierrors.IsNotFound(err) {
@@ -50,6 +55,7 @@ func (r *SiteReconciler) sync(ctx context.Context, site *v1alpha1.Site) (ctrl.Re
 	if err != nil {
 		return ctrl.Result{}, err
 	}
+
 	if len(secret.Data["user"]) == 0 {
 		return ctrl.Result{}, keep.Stalled("SecretInvalid", "Secret %s needs the key user", name)
 	}
