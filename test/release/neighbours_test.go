@@ -30,7 +30,7 @@ cd backup
 	server, script := lines[len(lines)-1], filepath.Join(repo, "test/release/testdata/shipping/neighbours.sh")
 
 	const cases = "new shared unlabelled joined earlier terminating restricted absent several " +
-		"unavailable invalid exported annotated named terminal variable remote prefixed offline"
+		"unavailable invalid exported annotated named terminal variable remote prefixed offline printed"
 	for name := range strings.FieldsSeq(cases) {
 		t.Run(name, func(t *testing.T) {
 			r.do(t, fmt.Sprintf("'%s' --storage=memory --cluster exec -- sh '%s' '%s' %s", server, script, t.TempDir(), name))

@@ -15,8 +15,9 @@
 // apply creates each missing namespace, with the annotation wherry.dev/created-by=PROJECT. In an
 // existing one, it adds missing labels and annotations, and changes or removes only those that it
 // has set itself. It adds Pod Security labels only to a namespace that it has created, and the
-// label enforce only during that creation. It prints the changes that it has withheld. If a
-// Namespace has an unknown field or a value of the wrong type, apply changes nothing.
+// label enforce only during that creation. It prints each key that it has changed in an existing
+// namespace, with its old and new value, and the changes that it has withheld. If a Namespace has
+// an unknown field or a value of the wrong type, apply changes nothing.
 //
 // You can add the annotation by hand to a namespace that an earlier release has created. apply
 // then also changes the values that kubectl apply --server-side has set, whoever has run that.

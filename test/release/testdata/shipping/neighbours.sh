@@ -359,4 +359,39 @@ offline() {
 	gone
 }
 
+# make deploy prints what it has changed in an existing namespace, and nothing else.
+printed() {
+	changes() { grep -E '^  (added|changed|removed) ' "$work/said" || true; }
+	overlay 'labels: {tier: one, mesh: "on", team: ours, same: a}, annotations: {note: old, gone: a}'
+	run deploy
+	test -z "$(changes)"
+	kubectl label --overwrite namespace "$namespace" team=theirs
+	overlay 'labels: {tier: two, empty: "", team: ours, same: a}, annotations: {note: "two\nlines", new: a}'
+
+	# This kubectl notes its commands, and fails to patch until the file allowed exists.
+	echo "echo \$1 >>'$work/commands'; test \$1 != patch -o -e '$work/allowed' && exec kubectl \"\$@\"" >"$work/kubectl"
+	with_kubectl "sh $work/kubectl"
+	if make -o generate deploy -f "$work/Makefile" CONFIG=$overlay >"$work/said" 2>&1; then exit 1; fi
+	said 'kubectl patch: exit status 1'
+	test -z "$(changes)"
+
+	touch "$work/allowed"
+	rm "$work/commands"
+	run deploy -f "$work/Makefile"
+	changes >"$work/changes"
+	diff - "$work/changes" <<-'END'
+		  added label empty: (none) -> ""
+		  removed label mesh: "on" -> (none)
+		  changed label tier: "one" -> "two"
+		  removed annotation gone: "a" -> (none)
+		  added annotation new: (none) -> "a"
+		  changed annotation note: "old" -> "two\nlines"
+	END
+	test "$(xargs <"$work/commands")" = 'get patch'
+
+	run deploy
+	test -z "$(changes)"
+	undeploy
+}
+
 for namespace in $cases; do "$namespace"; done
