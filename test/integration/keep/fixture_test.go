@@ -51,10 +51,13 @@ func newFixture(t *testing.T) *fixture {
 	return newNamespace(t)
 }
 
+// namespaceCount numbers the namespaces. Kubernetes 1.29 does not retry if a generated name is taken.
+var namespaceCount atomic.Int32
+
 // newNamespace is newFixture for a test that has one already.
 func newNamespace(t *testing.T) *fixture {
 	f := &fixture{T: t}
-	ns := &corev1.Namespace{ObjectMeta: metav1.ObjectMeta{GenerateName: "keep-"}}
+	ns := &corev1.Namespace{ObjectMeta: metav1.ObjectMeta{GenerateName: fmt.Sprint("keep-", namespaceCount.Add(1), "-")}}
 	f.must(live.Create(t.Context(), ns))
 	f.ns = ns.Name
 	f.site = &Site{ObjectMeta: f.named("a"), Spec: SiteSpec{Image: "web:1", Pages: map[string]string{"home": "hello", "news": "none"}}}

@@ -29,6 +29,7 @@ type SiteStatus struct {
 	Conditions         []metav1.Condition `json:"conditions,omitempty"`
 	Available          int32              `json:"available"`
 	Address            string             `json:"address,omitempty"`
+	Phase              string             `json:"phase,omitempty"`
 }
 
 type SiteList struct {

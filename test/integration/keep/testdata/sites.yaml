@@ -27,6 +27,7 @@ spec:
             properties:
               available: {type: integer}
               address: {type: string}
+              phase: {type: string, enum: [Running, Migrating]}
               observedGeneration: {type: integer}
               conditions:
                 type: array
