@@ -57,7 +57,7 @@ type window struct {
 	lastEager bool // the latest run asked to be requeued without a pause
 	lastRest  int  // the number of the latest run that was a rest
 
-	// The objects that the controller most recently created, replaced and grew by.
+	// The object of the most recent run with each effect, as defined at addEffects.
 	lastCreated, lastReplaced, lastGrown target
 
 	focus   focus
