@@ -54,7 +54,8 @@ func Make(ctx context.Context, out io.Writer, dir string) error {
 		return err
 	}
 
-	_, err = fmt.Fprintln(out, "Wrote dist/chart. Helm renders the objects of dist/install.yaml from it. Its settings are in dist/chart/values.yaml.")
+	_, err = fmt.Fprintln(out, "Wrote dist/chart. Helm renders the objects of dist/install.yaml from it. "+
+		"Its settings are in dist/chart/values.yaml.")
 	if err != nil {
 		return err
 	}

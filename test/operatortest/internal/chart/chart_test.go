@@ -83,8 +83,8 @@ func TestFailureKeepsTheOldChart(t *testing.T) {
 	wantError(t, err, "dist/chart was not changed", `ConfigMap odd: .data.key is "a\u0085b" in the installer, but "a b" in the chart`)
 	wantError(t, p.make(t, "kind: ["), "read dist/install.yaml")
 	wantError(t, p.make(t, manifests(t, "webhooks")), `no Deployment with a container "manager"`)
-	wantError(t, p.make(t, strings.ReplaceAll(operator, "kind: Deployment", "kind: DaemonSet")), "is a DaemonSet: ship that with make deploy")
-	wantError(t, Make(t.Context(), io.Discard, t.TempDir()), "go to the folder of a project")
+	wantError(t, p.make(t, strings.ReplaceAll(operator, "kind: Deployment", "kind: DaemonSet")), "is a DaemonSet: use make deploy")
+	wantError(t, Make(t.Context(), io.Discard, t.TempDir()), "run this command in a project directory")
 	_, err = os.Stat(old)
 	must(t, err)
 

@@ -65,12 +65,12 @@ func (in *installer) check(ctx context.Context, out io.Writer, dir string) ([]by
 	}
 	got, err := parse(text)
 	if err != nil {
-		return nil, fmt.Errorf("read what Helm has rendered: %w", err)
+		return nil, fmt.Errorf("parse the output of helm template: %w", err)
 	}
 
 	if diffs := compare(want, got); len(diffs) > 0 {
 		return nil, errors.New("the new chart does not render the objects of dist/install.yaml. " +
-			"Change these in your manifests, or ship the installer:\n\t" + strings.Join(diffs, "\n\t"))
+			"Change these fields in your manifests, or use dist/install.yaml instead of a chart:\n\t" + strings.Join(diffs, "\n\t"))
 	}
 	return text, nil
 }
@@ -98,7 +98,7 @@ func helm(ctx context.Context, out io.Writer, args ...string) ([]byte, error) {
 	command, timeout := []string{"helm"}, renderTimeout
 	if _, err := exec.LookPath("helm"); err != nil {
 		command, timeout = []string{"go", "run", helmPackage}, compileTimeout
-		if _, err := fmt.Fprintln(out, "There is no helm in PATH, so Go compiles it to check the chart. The first time this takes minutes."); err != nil {
+		if _, err := fmt.Fprintln(out, "helm not found in PATH; building it to check the chart. The first build takes minutes."); err != nil {
 			return nil, err
 		}
 	}

@@ -75,8 +75,8 @@ func (in *installer) fixedAggregation() []fixedValue {
 
 	return []fixedValue{{
 		Path: "rbac.aggregateToEdit",
-		Reason: fmt.Sprintf("the chart's manifests aggregate %s to the role edit, so all users with that role have write access. "+
-			"Only an install with watchNamespaces leaves that out.", strings.Join(aggregated, ", ")),
+		Reason: fmt.Sprintf("the chart's manifests aggregate %s to the edit role, so all users with that role have write access. "+
+			"Only setting watchNamespaces omits the aggregation.", strings.Join(aggregated, ", ")),
 		partial: partial,
 	}}
 }
@@ -106,7 +106,7 @@ func (in *installer) fixedCRDs() []fixedValue {
 
 	return []fixedValue{{
 		Path: "crd.keep",
-		Reason: fmt.Sprintf("the chart's manifests annotate %s with helm.sh/resource-policy: keep, which helm uninstall obeys.",
+		Reason: fmt.Sprintf("the chart's manifests annotate %s with helm.sh/resource-policy: keep, which prevents deletion.",
 			strings.Join(kept, ", ")),
 	}}
 }
@@ -122,7 +122,7 @@ func (in *installer) fixedMetrics() (fixed []fixedValue) {
 		fixed = append(fixed, fixedValue{
 			Path:     "metrics.enabled",
 			Rejected: true,
-			Reason:   "the chart's manifests leave the metrics off. To turn them on, add --metrics-bind-address=:8443 to manager.args.",
+			Reason:   "the chart's manifests do not enable the metrics. To enable them, add --metrics-bind-address=:8443 to manager.args.",
 		})
 	}
 

@@ -157,7 +157,7 @@ func TestWatchFlagFollowsTheRelease(t *testing.T) {
 			}
 
 			_, err := p.try(t, "watchNamespaces: [b]")
-			wantError(t, err, "already name the namespaces")
+			wantError(t, err, "already set --watch-namespaces")
 		})
 	}
 }

@@ -76,18 +76,19 @@ func readObjects(dir string) ([]*object, error) {
 func projectName(dir string) (string, error) {
 	text, err := os.ReadFile(filepath.Join(dir, "PROJECT"))
 	if err != nil {
-		return "", fmt.Errorf("go to the folder of a project: %w", err)
+		return "", fmt.Errorf("run this command in a project directory: %w", err)
 	}
 
 	var project struct {
 		Name string `json:"projectName"`
 	}
 	if err := yaml.Unmarshal(text, &project); err != nil {
-		return "", fmt.Errorf("correct the file PROJECT: %w", err)
+		return "", fmt.Errorf("invalid PROJECT file: %w", err)
 	}
 
 	if len(validation.IsDNS1123Subdomain(project.Name)) > 0 {
-		return "", fmt.Errorf("correct projectName in the file PROJECT: %q cannot name a chart; use lower-case letters, digits and hyphens", project.Name)
+		return "", fmt.Errorf("projectName %q in the PROJECT file is not a valid chart name: use lowercase letters, digits and hyphens",
+			project.Name)
 	}
 	return project.Name, nil
 }
@@ -110,7 +111,7 @@ func (in *installer) findOperator() error {
 	}
 
 	return errors.New(`dist/install.yaml has no Deployment with a container "manager": see make render. ` +
-		"A chart cannot be made of an operator that is a DaemonSet: ship that with make deploy or make build-installer")
+		"Charts do not support an operator that is a DaemonSet: use make deploy or make build-installer")
 }
 
 func (in *installer) namespace() string { return in.deployment.GetNamespace() }

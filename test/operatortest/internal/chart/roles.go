@@ -41,28 +41,28 @@ func (in *installer) watched() string {
 // value watchNamespaces, and what the user can do about it. It returns "" if the chart can.
 func (in *installer) whyNotNamespaced() string {
 	if in.watched() != "" {
-		return "the chart's manifests already name the namespaces. Leave the value empty, or make the chart with another CONFIG."
+		return "the chart's manifests already set --watch-namespaces. Leave the value empty, or generate the chart with a different CONFIG."
 	}
 
 	for _, crd := range in.ofKind(crdKind) {
 		if textAt(crd.Object, "spec", "scope") == "Cluster" {
-			return fmt.Sprintf("%s is cluster-scoped, and a Role gives no rights to such objects. Leave the value empty.", crd.GetName())
+			return fmt.Sprintf("%s is cluster-scoped, and a Role cannot grant access to it. Leave the value empty.", crd.GetName())
 		}
 	}
 
 	for _, role := range in.ofKind("ClusterRole") {
 		if role.Object["aggregationRule"] != nil {
-			return fmt.Sprintf("%s is aggregated, which a Role cannot be. Leave the value empty, or list the rules in that role.", describe(role))
+			return fmt.Sprintf("%s is aggregated, which Roles do not support. Leave the value empty, or list its rules explicitly.", describe(role))
 		}
 	}
 
 	if !in.hasWatchFlag {
-		return "the operator has no flag --watch-namespaces. Run wherry add namespaces, which adds it, and make the image and the chart again."
+		return "the operator has no --watch-namespaces flag. Run wherry add namespaces to add it, and rebuild the image and the chart."
 	}
 
 	for _, o := range in.webhooks() {
 		if !hasCertManager(o) {
-			return fmt.Sprintf("an operator with only Roles cannot write the CA of its webhooks into %s. "+
+			return fmt.Sprintf("an operator with only Roles cannot inject its webhook CA into %s. "+
 				"Use a chart from make chart CONFIG=config/cert-manager.", describe(o))
 		}
 	}

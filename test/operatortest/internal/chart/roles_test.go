@@ -53,8 +53,8 @@ func TestWatchNamespacesRefusesBadNames(t *testing.T) {
 		"[no]":    "in quotes",
 		"a":       "must be a list",
 		"''":      "must be a list",
-		"['']":    `"" is not the name of a namespace`,
-		"['a,b']": `"a,b" is not the name of a namespace`,
+		"['']":    `"" is not a valid namespace name`,
+		"['a,b']": `"a,b" is not a valid namespace name`,
 	} {
 		_, err := p.try(t, "watchNamespaces: "+value)
 		wantError(t, err, want)
@@ -69,7 +69,7 @@ func TestWatchNamespacesRefusesProjects(t *testing.T) {
 		"restores.acme.io. Use a chart from make chart CONFIG=config/cert-manager":  {operator, manifests(t, "webhooks", ".io"+injected, ".io")},
 		"backups.acme.io is cluster-scoped":                                         {manifests(t, "operator", "Namespaced", "Cluster")},
 		"is aggregated":                                                             {manifests(t, "operator", "rules:", "aggregationRule: {}\nrules:")},
-		"already name the namespaces":                                               {manifests(t, "operator", "--leader-elect", "--watch-namespaces=b")},
+		"already set --watch-namespaces":                                            {manifests(t, "operator", "--leader-elect", "--watch-namespaces=b")},
 	} {
 		_, err := newProject(t, installer...).try(t, "watchNamespaces: [a]")
 		wantError(t, err, "watchNamespaces cannot be used", want)
@@ -81,7 +81,7 @@ func TestWatchNamespacesRefusesAnOperatorWithoutTheFlag(t *testing.T) {
 	must(t, folder{"cmd/main.go": []byte("package main"), "vendor/a/a.go": []byte(`"watch-namespaces"`)}.write(string(p)))
 	must(t, p.make(t, manifests(t, "operator")))
 	_, err := p.try(t, "watchNamespaces: [a]")
-	wantError(t, err, "no flag --watch-namespaces", "wherry add namespaces")
+	wantError(t, err, "no --watch-namespaces flag", "wherry add namespaces")
 }
 
 func TestInstallerForSomeNamespaces(t *testing.T) {

@@ -40,7 +40,7 @@ func TestExemptNamespaces(t *testing.T) {
 			t.Errorf("%s: got the expressions %v, want %d", values, got, want)
 		}
 	}
-	for value, want := range map[string]string{"a": "must be a list", "{kube-*}": "not the name", "{}": "=null", "{true}": "Boolean"} {
+	for value, want := range map[string]string{"a": "must be a list", "{kube-*}": "not a valid", "{}": "=null", "{true}": "boolean"} {
 		_, err := p.try(t, "", "--set", "webhook.exemptNamespaces="+value)
 		wantError(t, err, "webhook.exemptNamespaces", want)
 	}

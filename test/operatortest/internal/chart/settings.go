@@ -46,21 +46,21 @@ func typed(types ...string) fields { return fields{"type": append(types, "null")
 // settings returns all settings of the chart, with defaults taken from the installer. Documented
 // settings of the same section must be adjacent, because valuesFile writes them in this order.
 func (in *installer) settings() []setting {
-	watchHelp := "The namespaces that the operator works in, such as [team-a, team-b]. They must exist. An empty list means all.\n" +
-		"With a list, the operator gets a Role in each of them and no ClusterRole, and its metrics are off."
+	watchHelp := "The namespaces that the operator watches, such as [team-a, team-b]. They must exist. An empty list means all.\n" +
+		"With a list, the operator gets a Role in each of them and no ClusterRole, and its metrics are disabled."
 	if reason := in.whyNotNamespaced(); reason != "" {
-		watchHelp = "The namespaces that the operator works in.\nThis chart cannot take a list: " + reason
+		watchHelp = "The namespaces that the operator watches.\nThis chart does not support the value: " + reason
 	}
 
 	all := []setting{
 		{"watchNamespaces", anyType, []any{}, watchHelp},
-		{"commonLabels", mapType, nil, "More labels for all objects, and for the operator's pods."},
+		{"commonLabels", mapType, nil, "Additional labels for all objects, and for the operator's pods."},
 	}
 	all = append(all, in.managerSettings()...)
 	all = append(all, in.objectSettings()...)
 	all = append(all,
-		setting{"global.imageRegistry", anyType, "", "A registry that replaces that of every image in the chart."},
-		setting{"global.imagePullSecrets", anyType, []any{}, "More pull secrets for every pod in the chart."},
+		setting{"global.imageRegistry", anyType, "", "Overrides the registry of every image in the chart."},
+		setting{"global.imagePullSecrets", anyType, []any{}, "Additional image pull secrets for every pod in the chart."},
 
 		// A parent chart can use this value as the condition of its dependency on this chart.
 		setting{path: "enabled", schema: booleanType},
@@ -92,75 +92,75 @@ func (in *installer) managerSettings() []setting {
 	}
 
 	return []setting{
-		{"manager.enabled", booleanType, true, "false leaves out the operator's Deployment."},
-		{"manager.replicas", integerType, spec["replicas"], "With webhooks, run two, so that one answers while the other is replaced."},
+		{"manager.enabled", booleanType, true, "Whether to install the operator's Deployment."},
+		{"manager.replicas", integerType, spec["replicas"], "The number of replicas. With webhooks, run two to stay available during restarts."},
 		{"manager.image.repository", textType, repository, "The operator's image, without its tag."},
-		{"manager.image.tag", wordType, tag, "If the tag is empty, the chart's appVersion is used."},
-		{"manager.image.digest", digestType, "", "A digest, which begins with sha256:, pins the image. The tag is then only a label."},
-		{"manager.image.pullPolicy", pullPolicyType, container["imagePullPolicy"], "Always, IfNotPresent or Never."},
-		{"manager.imagePullSecrets", typed("array"), pod["imagePullSecrets"], "A list of pull secrets, each as NAME or as {name: NAME}."},
-		{"manager.args", anyType, []any{}, "More flags, such as [--zap-log-level=debug]. They follow the flags that the operator needs."},
-		{"manager.env", anyType, []any{}, "More variables, as in a container. Each replaces the operator's variable of the same name."},
-		{"manager.envOverrides", mapType, nil, "The same as a map, for --set manager.envOverrides.NAME=value. It wins over env."},
-		{"manager.extraVolumes", listType, nil, "More volumes of the pod."},
-		{"manager.extraVolumeMounts", listType, nil, "More mounts of the container."},
-		{"manager.resources", mapType, container["resources"], "The requests and limits of the container."},
+		{"manager.image.tag", wordType, tag, "The image tag. Defaults to the chart's appVersion."},
+		{"manager.image.digest", digestType, "", "The image digest, starting with sha256:. It takes precedence over the tag."},
+		{"manager.image.pullPolicy", pullPolicyType, container["imagePullPolicy"], "The pull policy: Always, IfNotPresent or Never."},
+		{"manager.imagePullSecrets", typed("array"), pod["imagePullSecrets"], "Image pull secrets, each as NAME or as {name: NAME}."},
+		{"manager.args", anyType, []any{}, "Additional flags, such as [--zap-log-level=debug]. They are appended to the default flags."},
+		{"manager.env", anyType, []any{}, "Additional environment variables. Each overrides an existing variable of the same name."},
+		{"manager.envOverrides", mapType, nil, "Environment variables as a map of names to values. It takes precedence over env."},
+		{"manager.extraVolumes", listType, nil, "Additional volumes for the pod."},
+		{"manager.extraVolumeMounts", listType, nil, "Additional volume mounts for the container."},
+		{"manager.resources", mapType, container["resources"], "The resource requests and limits of the container."},
 		{"manager.securityContext", mapType, container["securityContext"], "The security context of the container."},
 		{"manager.podSecurityContext", mapType, pod["securityContext"], "The security context of the pod."},
 		{"manager.terminationGracePeriodSeconds", integerType, pod["terminationGracePeriodSeconds"], "How long the operator may take to stop."},
-		{"manager.strategy", mapType, spec["strategy"], "How the Deployment replaces its pods."},
-		in.portSetting("manager.healthProbe.port", "health", "The port of the probes."),
-		{"manager.hostNetwork", booleanType, pod["hostNetwork"] == true, "true uses the node's network, if the API server cannot reach pods.\n" +
+		{"manager.strategy", mapType, spec["strategy"], "The Deployment's update strategy."},
+		in.portSetting("manager.healthProbe.port", "health", "The port of the health probes."),
+		{"manager.hostNetwork", booleanType, pod["hostNetwork"] == true, "Enable if the API server cannot reach the pod network.\n" +
 			"The operator's ports must be free on the node, so a rollout needs a spare node.\n" +
 			"Without one, set strategy to {rollingUpdate: {maxSurge: 0, maxUnavailable: 1}}."},
-		{"manager.dnsPolicy", textType, pod["dnsPolicy"], "If it is empty, turning on hostNetwork chooses ClusterFirstWithHostNet."},
-		{"manager.nodeSelector", mapType, pod["nodeSelector"], "The labels of the nodes that the pods may run on."},
+		{"manager.dnsPolicy", textType, pod["dnsPolicy"], "The DNS policy. Enabling hostNetwork defaults it to ClusterFirstWithHostNet."},
+		{"manager.nodeSelector", mapType, pod["nodeSelector"], "The node selector of the pods."},
 		{"manager.affinity", mapType, pod["affinity"], "The affinity of the pods."},
 		{"manager.tolerations", listType, pod["tolerations"], "The tolerations of the pods."},
 		{"manager.topologySpreadConstraints", listType, pod["topologySpreadConstraints"],
-			"How the pods are spread. Without constraints or an anti-affinity, several replicas prefer different nodes."},
+			"Topology spread constraints. If neither these nor pod anti-affinity are set, replicas prefer different nodes."},
 		{"manager.priorityClassName", textType, pod["priorityClassName"], "The priority class of the pods."},
-		{"manager.labels", mapType, nil, "More labels for the Deployment."},
-		{"manager.annotations", mapType, nil, "More annotations for the Deployment."},
-		{"manager.pod.labels", mapType, nil, "More labels for the pods."},
-		{"manager.pod.annotations", mapType, nil, "More annotations for the pods."},
+		{"manager.labels", mapType, nil, "Additional labels for the Deployment."},
+		{"manager.annotations", mapType, nil, "Additional annotations for the Deployment."},
+		{"manager.pod.labels", mapType, nil, "Additional labels for the pods."},
+		{"manager.pod.annotations", mapType, nil, "Additional annotations for the pods."},
 	}
 }
 
 // objectSettings returns the settings of all objects other than the Deployment.
 func (in *installer) objectSettings() []setting {
 	hasPolicy := len(in.ofKind("NetworkPolicy")) > 0
-	policyHelp := "true adds a NetworkPolicy. It opens the webhooks to all, and the metrics to namespaces with the label metrics=enabled."
+	policyHelp := "Whether to install a NetworkPolicy. It allows all webhook traffic, and scrapes from namespaces labeled metrics=enabled."
 	if hasPolicy {
-		policyHelp = "false leaves out the NetworkPolicies."
+		policyHelp = "Whether to install the NetworkPolicies."
 	}
 
 	beforeWebhooks := []setting{
 		{"podDisruptionBudget.enabled", booleanType, true,
-			"A PodDisruptionBudget lets a drain take only one of several replicas at a time. Set false if you have your own."},
-		{"serviceAccount.enabled", booleanType, true, "false creates no account, and binds the roles to the one that name gives."},
-		{"serviceAccount.name", wordType, "", "The operator's account. If it is empty, the account is " + in.quotedAccount() + "."},
-		{"serviceAccount.labels", mapType, nil, "More labels for the account."},
-		{"serviceAccount.annotations", mapType, nil, "More annotations for the account."},
-		{"rbac.aggregateToEdit", booleanType, false, "true lets all who have the role edit or admin in a namespace write the operator's kinds."},
-		{"crd.enabled", booleanType, true, "false leaves out the CRDs."},
-		{"crd.keep", booleanType, true, "With false, helm uninstall deletes the CRDs and all their objects."},
-		{"metrics.enabled", booleanType, true, "false turns the metrics off. They are also off in an install for some namespaces."},
-		{"metrics.secure", booleanType, true, "false serves the metrics over HTTP, without checking who reads them."},
-		in.portSetting("metrics.port", "https", "The port of the metrics."),
-		in.portSetting("webhook.port", "webhook-server", "The port of the webhooks."),
+			"Whether to install a PodDisruptionBudget, so that a node drain evicts only one of several replicas at a time."},
+		{"serviceAccount.enabled", booleanType, true, "Whether to create the service account. If false, set name to an existing one."},
+		{"serviceAccount.name", wordType, "", "The name of the operator's service account. Defaults to " + in.quotedAccount() + "."},
+		{"serviceAccount.labels", mapType, nil, "Additional labels for the service account."},
+		{"serviceAccount.annotations", mapType, nil, "Additional annotations for the service account."},
+		{"rbac.aggregateToEdit", booleanType, false, "Whether users with the edit or admin role may write the operator's custom resources."},
+		{"crd.enabled", booleanType, true, "Whether to install the CRDs."},
+		{"crd.keep", booleanType, true, "Whether to keep the CRDs. If false, helm uninstall deletes them and all their custom resources."},
+		{"metrics.enabled", booleanType, true, "Whether to serve metrics. Setting watchNamespaces also disables them."},
+		{"metrics.secure", booleanType, true, "Whether to protect the metrics. If false, they are served over HTTP without authentication."},
+		in.portSetting("metrics.port", "https", "The port of the metrics endpoint."),
+		in.portSetting("webhook.port", "webhook-server", "The port of the webhook server."),
 	}
 	return slices.Concat(beforeWebhooks, in.admissionSettings(), []setting{
 		{"prometheus.enabled", booleanType, len(in.ofKind("ServiceMonitor")) > 0,
-			"A ServiceMonitor for the metrics. It needs the Prometheus operator, and Prometheus needs the right to get the URL /metrics."},
+			"Whether to install a ServiceMonitor. It requires the Prometheus Operator, and the scraper needs permission to get /metrics."},
 		{"prometheus.tokenSecret", secretNameType, nil,
-			"A Secret in the ServiceMonitor's namespace. Prometheus sends its key token instead of reading a token file.\n" +
+			"The name of a Secret in the ServiceMonitor's namespace, with the key token. It replaces bearerTokenFile.\n" +
 				"It is not used if the metrics are served over HTTP."},
-		{"prometheus.labels", mapType, nil, "More labels for the ServiceMonitor."},
-		{"prometheus.annotations", mapType, nil, "More annotations for the ServiceMonitor."},
+		{"prometheus.labels", mapType, nil, "Additional labels for the ServiceMonitor."},
+		{"prometheus.annotations", mapType, nil, "Additional annotations for the ServiceMonitor."},
 		{"networkPolicy.enabled", booleanType, hasPolicy, policyHelp},
-		{"networkPolicy.labels", mapType, nil, "More labels for the NetworkPolicies."},
-		{"networkPolicy.annotations", mapType, nil, "More annotations for the NetworkPolicies."},
+		{"networkPolicy.labels", mapType, nil, "Additional labels for the NetworkPolicies."},
+		{"networkPolicy.annotations", mapType, nil, "Additional annotations for the NetworkPolicies."},
 	})
 }
 

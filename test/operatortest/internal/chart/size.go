@@ -16,7 +16,7 @@ import (
 	"k8s.io/apimachinery/pkg/api/validation"
 )
 
-const shrinkCRDsAdvice = "To make the CRDs smaller, leave out the descriptions of their fields: " +
+const shrinkCRDsAdvice = "To make the CRDs smaller, omit their field descriptions: " +
 	"in the Makefile, change crd:generateEmbeddedObjectMeta=true to crd:generateEmbeddedObjectMeta=true,maxDescLen=0."
 
 // CheckInstaller reads dist/install.yaml of the project in dir, and writes a warning to out for
@@ -34,7 +34,7 @@ func CheckInstaller(out io.Writer, dir string) error {
 			return err
 		}
 		if size > validation.TotalAnnotationSizeLimitB {
-			warning += fmt.Sprintf("warning: %s has %d KiB, so a plain kubectl apply fails with \"annotations: Too long\".\n", describe(o), size>>10)
+			warning += fmt.Sprintf("warning: %s is %d KiB, so a plain kubectl apply fails with \"annotations: Too long\".\n", describe(o), size>>10)
 		}
 	}
 	if warning == "" {
@@ -68,7 +68,7 @@ func warnOfLargeRelease(out io.Writer, files folder, rendered []byte) error {
 		return err
 	}
 
-	_, err = fmt.Fprintf(out, "warning: a release of this chart takes about %d KiB. "+
+	_, err = fmt.Fprintf(out, "warning: a release of this chart is about %d KiB. "+
 		"Above %d KiB, helm install fails with \"data: Too long\".\n%s\n", size>>10, corev1.MaxSecretSize>>10, shrinkCRDsAdvice)
 	return err
 }

@@ -123,7 +123,7 @@ func TestValuesThatCannotWork(t *testing.T) {
 		"global.imagePullSecrets=a":                   "global.imagePullSecrets must be a list",
 		"enabled=false":                               "condition of a parent chart",
 		"manager.healthProbe.port=8443":               "port 8443 is used twice",
-		"manager.image.repository=a.test/a:v2":        "a.test/a:v2:v1 is no image",
+		"manager.image.repository=a.test/a:v2":        "a.test/a:v2:v1 is not a valid image reference",
 		"manager.image.tag=sha256:12":                 "manager.image.digest",
 		"global.imageRegistry=https://a.test":         "must be a host",
 		"global.imageRegistry.host=a.test":            "must be a host",

@@ -23,9 +23,9 @@ func (in *installer) admissionSettings() []setting {
 
 	settings := []setting{
 		{"webhook.exemptNamespaces", anyType, []any{},
-			"Additional namespaces for which no admission webhook is called, such as that of the network plugin."},
-		{"webhook.timeoutSeconds", timeoutType, nil, "The timeout of all admission webhooks, from 1 to 30. If it is null, each keeps its own."},
-		{"webhook.failurePolicy", policyType, nil, "Fail or Ignore, for all admission webhooks. If it is empty, each keeps its own.\n" +
+			"Additional namespaces to exempt from all admission webhooks, such as the network plugin's."},
+		{"webhook.timeoutSeconds", timeoutType, nil, "Overrides the timeout of all admission webhooks, from 1 to 30 seconds."},
+		{"webhook.failurePolicy", policyType, nil, "Overrides the failure policy of all admission webhooks: Fail or Ignore.\n" +
 			"Ignore lets unchecked objects through whenever a webhook is unreachable or times out."},
 		{"webhook.namespaceSelector", selectorType(), nil,
 			"Calls the admission webhooks only for namespaces that also match this label selector."},

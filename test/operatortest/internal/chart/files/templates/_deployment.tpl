@@ -54,7 +54,7 @@
   {{- range .container.ports }}
     {{- if has .name $servers }}
       {{- if has (int .containerPort) $taken }}
-        {{- fail (printf "The port %d is used twice. Give metrics.port, webhook.port and manager.healthProbe.port different numbers." (int .containerPort)) }}
+        {{- fail (printf "The port %d is used twice. Set metrics.port, webhook.port and manager.healthProbe.port to different ports." (int .containerPort)) }}
       {{- end }}
       {{- $taken = append $taken (int .containerPort) }}
     {{- end }}
@@ -80,13 +80,13 @@
 {{- end }}
 
 {{- define "PROJECT.image" }}
-  {{- $image := required "manager.image.repository must name the operator's image." .Values.manager.image.repository }}
+  {{- $image := required "manager.image.repository is required." .Values.manager.image.repository }}
   {{- $tag := include "PROJECT.tag" . }}
   {{- if and $tag (not (contains "@" $image)) }}
     {{- $image = print $image (hasPrefix "@" $tag | ternary "" ":") $tag }}
   {{- end }}
   {{- if regexMatch `://|^[^@]*:[^/@]*:[^/@]*(@|$)` $image }}
-    {{- fail (printf "%s is no image. Give manager.image.repository without https:// and without a tag, and a digest as manager.image.digest." $image) }}
+    {{- fail (printf "%s is not a valid image reference. Set manager.image.repository without https:// or a tag, and put a digest in manager.image.digest." $image) }}
   {{- end }}
   {{- with .Values.manager.image.digest }}
     {{- $image = print (splitList "@" $image | first) "@" . }}
@@ -97,7 +97,7 @@
 {{- define "PROJECT.variables" }}
   {{- $more := list }}
   {{- if not (kindIs "slice" (.Values.manager.env | default list)) }}
-    {{- fail "manager.env must be a list. To set one variable, write --set manager.envOverrides.NAME=value." }}
+    {{- fail "manager.env must be a list. To set one variable, use --set manager.envOverrides.NAME=value." }}
   {{- end }}
   {{- range .Values.manager.env }}
     {{- $variable := deepCopy . }}

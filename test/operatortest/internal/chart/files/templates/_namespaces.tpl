@@ -1,6 +1,6 @@
 {{- /* Prints the names in watchNamespaces, each once, with commas between them. */}}
 {{- define "PROJECT.watched" }}
-  {{- include "PROJECT.namespaces" (list "watchNamespaces" .Values.watchNamespaces "For all namespaces") }}
+  {{- include "PROJECT.namespaces" (list "watchNamespaces" .Values.watchNamespaces "To watch all namespaces") }}
 {{- end }}
 
 {{- /* (path, value, what an empty list is for): checks a list of namespaces, and prints each name once, with commas between them. */}}
@@ -14,11 +14,11 @@
   {{- $names := list }}
   {{- range $given }}
     {{- if kindIs "bool" . }}
-      {{- fail (printf "%s: Helm has read a name as the Boolean %v. Put names such as \"no\" in quotes, or use --set-string." $path .) }}
+      {{- fail (printf "%s: Helm parsed a name as the boolean %v. Put names such as \"no\" in quotes, or use --set-string." $path .) }}
     {{- end }}
     {{- $name := include "PROJECT.text" . }}
     {{- if not (regexMatch "^[a-z0-9]([-a-z0-9]{0,61}[a-z0-9])?$" $name) }}
-      {{- fail (printf "%s: %q is not the name of a namespace. %s, use --set %s=null." $path $name (last $) $path) }}
+      {{- fail (printf "%s: %q is not a valid namespace name. %s, use --set %s=null." $path $name (last $) $path) }}
     {{- end }}
     {{- $names = append $names $name }}
   {{- end }}
@@ -39,7 +39,7 @@
 
 {{- /* Exempts the namespaces in webhook.exemptNamespaces from the admission webhooks. */}}
 {{- define "PROJECT.exempt" }}
-  {{- with include "PROJECT.namespaces" (list "webhook.exemptNamespaces" (.Values.webhook).exemptNamespaces "For none") }}
+  {{- with include "PROJECT.namespaces" (list "webhook.exemptNamespaces" (.Values.webhook).exemptNamespaces "To exempt none") }}
     {{- include "PROJECT.selectNamespaces" (list $ "NotIn" (splitList "," .)) }}
   {{- end }}
 {{- end }}

@@ -6,13 +6,13 @@
     {{- end }}
   {{- end }}
   {{- if eq (toString .Values.enabled) "false" }}
-    {{- fail "The value enabled works only as the condition of a parent chart. To leave out the Deployment, set manager.enabled=false." }}
+    {{- fail "The value enabled works only as the condition of a parent chart. To omit the Deployment, set manager.enabled=false." }}
   {{- end }}
   {{- if eq (toString (.Values.rbac).namespaced) "true" }}
     {{- fail (printf "Replace the value rbac.namespaced with --set 'watchNamespaces={%s}'." .Release.Namespace) }}
   {{- end }}
   {{- if eq (toString (.Values.certManager).enabled) (toString (not .facts.certManager)) }}
-    {{- fail "Remove the value certManager.enabled: a chart uses cert-manager if it comes from make chart CONFIG=config/cert-manager." }}
+    {{- fail "Remove the value certManager.enabled: a chart uses cert-manager only if it was generated with make chart CONFIG=config/cert-manager." }}
   {{- end }}
   {{- if and .facts.webhooks (eq (toString (.Values.webhook).enabled) "false") }}
     {{- fail "Remove the value webhook.enabled: this chart always installs the operator's webhooks." }}
@@ -38,7 +38,7 @@
   {{- range .spec.versions }}{{ $versions = append $versions .name }}{{ end }}
   {{- range ((lookup .apiVersion .kind "" $name).status).storedVersions }}
     {{- if not (has . $versions) }}
-      {{- fail (print "The cluster may have " $name " that are stored in the API version " . ", which this chart lacks. "
+      {{- fail (print "The cluster may have " $name " stored in API version " . ", which is not in this chart. "
         "First install a release that has this version but stores another, and run: wherry migrate-storage " $name) }}
     {{- end }}
   {{- end }}
@@ -139,7 +139,7 @@
 {{- define "PROJECT.defaultServiceMonitor" }}
   {{- $service := get .objects (printf "v1 Service %s/%s" .Release.Namespace .facts.metricsService) }}
   {{- if or (not $service) (eq (get .flags "metrics-bind-address") "0") }}
-    {{- fail (print "prometheus.enabled needs the metrics, which are off. Leave metrics.enabled true. With watchNamespaces, also pass "
+    {{- fail (print "prometheus.enabled needs the metrics, which are disabled. Leave metrics.enabled true. With watchNamespaces, also pass "
       "--set 'manager.args={--metrics-bind-address=:8443,--metrics-secure=false}', which lets everyone read them.") }}
   {{- end }}
 apiVersion: monitoring.coreos.com/v1
