@@ -16,12 +16,13 @@ var (
 	// SchemeGroupVersion is the group and version of the types in this package.
 	SchemeGroupVersion = schema.GroupVersion{Group: "web.example.com", Version: "v1alpha1"}
 
-	// SchemeBuilder collects the types; each file registers its types.
+	// SchemeBuilder collects the types of this package. Each types file registers its own.
 	SchemeBuilder = runtime.NewSchemeBuilder(func(scheme *runtime.Scheme) error {
 		metav1.AddToGroupVersion(scheme, SchemeGroupVersion)
 		return nil
 	})
 
-	// AddToScheme adds the types in this package to a scheme.
+	// AddToScheme adds the types in this package to a scheme. A client can only read and write the
+	// types that its scheme has.
 	AddToScheme = SchemeBuilder.AddToScheme
 )

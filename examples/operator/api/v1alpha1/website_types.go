@@ -8,10 +8,14 @@ import (
 	"k8s.io/apimachinery/pkg/runtime"
 )
 
-// After a change in this file: make generate.
+// The comments that start with a plus sign are markers. make generate turns the types and their
+// markers into the CRD, so run it after each change to this file. The comment on a type or a field
+// becomes its description, which kubectl explain shows.
 
-// WebsiteSpec is what the user asks for. Its fields are an example: replace them with yours.
+// WebsiteSpec is the state that the user asks for.
 type WebsiteSpec struct {
+	// These fields are an example. Replace them with your own.
+
 	// html is the page that the pods serve. The default is a greeting.
 	// +kubebuilder:validation:MaxLength=65536
 	// +optional
@@ -24,14 +28,15 @@ type WebsiteSpec struct {
 	// +optional
 	Replicas *int32 `json:"replicas,omitempty"`
 
-	// secretName names a Secret in the same namespace. The pods get its keys as environment variables, and restart when it changes.
+	// secretName names a Secret in the same namespace. The pods get its keys as environment
+	// variables, and restart when it changes.
 	// +kubebuilder:validation:MaxLength=253
 	// +kubebuilder:validation:Pattern=`^[a-z0-9][-.a-z0-9]*$`
 	// +optional
 	SecretName string `json:"secretName,omitempty"`
 }
 
-// WebsiteStatus is what the controller observed.
+// WebsiteStatus is the state that the controller last observed.
 type WebsiteStatus struct {
 	// Give each field the marker +optional. The status has a default, so a required field makes
 	// the CRD invalid.
@@ -40,12 +45,16 @@ type WebsiteStatus struct {
 	// +optional
 	ObservedGeneration int64 `json:"observedGeneration,omitempty"`
 
-	// conditions always has Ready. While Ready is false there is also Reconciling or Stalled.
+	// conditions always include Ready. While Ready is False, they also include Reconciling if the
+	// operator is still working, or Stalled if a person must act.
 	// +listType=map
 	// +listMapKey=type
 	// +optional
 	Conditions []metav1.Condition `json:"conditions,omitempty"`
 }
+
+// The next markers declare the kind, give it a status that is written separately from its spec,
+// and choose the columns that kubectl get prints.
 
 // +kubebuilder:object:root=true
 // +kubebuilder:subresource:status
@@ -54,15 +63,17 @@ type WebsiteStatus struct {
 // +kubebuilder:printcolumn:name=Status,type=string,JSONPath=`.status.conditions[?(@.type=="Ready")].message`
 // +kubebuilder:printcolumn:name=Age,type=date,JSONPath=`.metadata.creationTimestamp`
 
-// Website is a resource of web.example.com. kubectl explain shows this text.
+// Website is a resource of web.example.com.
 type Website struct {
 	metav1.TypeMeta   `json:",inline"`
 	metav1.ObjectMeta `json:"metadata,omitzero"`
 
+	// spec is the state that the user asks for.
 	// +required
 	Spec WebsiteSpec `json:"spec"`
 
-	// status has a default, so that tools such as Helm and Flux wait until the operator has seen the object.
+	// status is the state that the controller last observed. Its default makes tools such as Helm
+	// and Flux wait until the operator has seen a new object.
 	// +kubebuilder:default={"observedGeneration":-1}
 	// +optional
 	Status WebsiteStatus `json:"status,omitzero"`
@@ -77,6 +88,7 @@ type WebsiteList struct {
 	Items           []Website `json:"items"`
 }
 
+// init registers both types, so that AddToScheme teaches clients to encode and decode them.
 func init() {
 	SchemeBuilder.Register(func(scheme *runtime.Scheme) error {
 		scheme.AddKnownTypes(SchemeGroupVersion, &Website{}, &WebsiteList{})

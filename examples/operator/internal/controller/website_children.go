@@ -17,68 +17,123 @@ import (
 	"github.com/wherry-dev/wherry/examples/operator/api/v1alpha1"
 )
 
-// desiredDeployment has the fields that this controller sets. All other fields, such as defaults, keep their values.
-// A field that is no longer set here is removed.
+// desiredDeployment returns the Deployment that serves the page of obj.
+//
+// Set only the fields that you care about. The others, such as the API server's defaults, keep
+// their values in the cluster. If you stop setting a field here, it is removed there.
 func desiredDeployment(obj *v1alpha1.Website, secret *corev1.Secret) *appsv1.Deployment {
 	container := webServer(obj.Spec.HTML)
-	pod := metav1.ObjectMeta{Labels: podLabels(obj)}
+	podMeta := metav1.ObjectMeta{Labels: podLabels(obj)}
+
 	if obj.Spec.SecretName != "" {
-		source := &corev1.SecretEnvSource{LocalObjectReference: corev1.LocalObjectReference{Name: secret.Name}}
+		source := &corev1.SecretEnvSource{
+			LocalObjectReference: corev1.LocalObjectReference{Name: secret.Name},
+		}
 		container.EnvFrom = []corev1.EnvFromSource{{SecretRef: source}}
-		// Pods read their environment only when they start, so a new hash replaces them. The UID keeps others from testing guesses.
+
+		// Pods read their environment only when they start. With this hash in their template,
+		// the Deployment replaces them whenever the Secret changes. The UID is a salt: without
+		// it, anyone who can read the Deployment could check guessed passwords against the hash.
 		hash := sha256.Sum256(fmt.Appendf(nil, "%q %q", secret.UID, secret.Data))
-		pod.Annotations = map[string]string{"web.example.com/secret-hash": fmt.Sprintf("%x", hash)}
+		podMeta.Annotations = map[string]string{
+			"web.example.com/secret-hash": fmt.Sprintf("%x", hash),
+		}
 	}
+
 	return &appsv1.Deployment{
 		ObjectMeta: metav1.ObjectMeta{Namespace: obj.Namespace, Name: obj.Name},
 		Spec: appsv1.DeploymentSpec{
 			Replicas: obj.Spec.Replicas,
 			Selector: &metav1.LabelSelector{MatchLabels: podLabels(obj)},
-			Template: corev1.PodTemplateSpec{ObjectMeta: pod, Spec: corev1.PodSpec{
-				Containers:                   []corev1.Container{container},
-				Volumes:                      []corev1.Volume{{Name: "page", VolumeSource: corev1.VolumeSource{EmptyDir: &corev1.EmptyDirVolumeSource{}}}},
-				AutomountServiceAccountToken: new(false),
-			}},
+			Template: corev1.PodTemplateSpec{
+				ObjectMeta: podMeta,
+				Spec: corev1.PodSpec{
+					Containers: []corev1.Container{container},
+
+					// The container's root file system is read-only, so the page needs a volume.
+					Volumes: []corev1.Volume{{
+						Name:         "page",
+						VolumeSource: corev1.VolumeSource{EmptyDir: &corev1.EmptyDirVolumeSource{}},
+					}},
+
+					// The pods never call the Kubernetes API, so they need no credentials.
+					AutomountServiceAccountToken: new(false),
+				},
+			},
 		},
 	}
 }
 
-// webServer returns a container that a namespace with Pod Security "restricted" and a quota accepts.
+// webServer returns a container that serves html on port 8080.
 func webServer(html string) corev1.Container {
-	// The first process of a container ignores the stop signal unless it has a handler, and httpd has none.
-	const script = `trap exit TERM; printf %s "$HTML" >/page/index.html || exit; httpd -f -p 8080 -h /page & wait $!`
+	// The first process of a container ignores SIGTERM unless it has a handler, and httpd has
+	// none. So the shell stays the first process, and exits on that signal.
+	const script = `trap exit TERM; printf %s "$HTML" >/page/index.html || exit; ` +
+		`httpd -f -p 8080 -h /page & wait $!`
+
 	return corev1.Container{
-		Name:           "web",
-		Image:          "docker.io/library/busybox:1.37",
-		Env:            []corev1.EnvVar{{Name: "HTML", Value: strings.ReplaceAll(html, "$", "$$")}}, // or $(NAME) is expanded
-		Command:        []string{"sh", "-c", script},
-		VolumeMounts:   []corev1.VolumeMount{{Name: "page", MountPath: "/page"}},
-		ReadinessProbe: &corev1.Probe{ProbeHandler: corev1.ProbeHandler{HTTPGet: &corev1.HTTPGetAction{Port: intstr.FromInt32(8080)}}},
-		Resources: corev1.ResourceRequirements{
-			Requests: corev1.ResourceList{"cpu": resource.MustParse("10m"), "memory": resource.MustParse("16Mi")},
-			Limits:   corev1.ResourceList{"cpu": resource.MustParse("100m"), "memory": resource.MustParse("64Mi")},
+		Name:  "web",
+		Image: "docker.io/library/busybox:1.37",
+
+		// Kubernetes expands $(NAME) in the value of a variable, so each $ must be escaped.
+		Env:          []corev1.EnvVar{{Name: "HTML", Value: strings.ReplaceAll(html, "$", "$$")}},
+		Command:      []string{"sh", "-c", script},
+		VolumeMounts: []corev1.VolumeMount{{Name: "page", MountPath: "/page"}},
+
+		// The Service sends requests to a pod only while this probe succeeds.
+		ReadinessProbe: &corev1.Probe{
+			ProbeHandler: corev1.ProbeHandler{
+				HTTPGet: &corev1.HTTPGetAction{Port: intstr.FromInt32(8080)},
+			},
 		},
+
+		// A namespace with a quota on CPU or memory rejects pods that do not set these.
+		Resources: corev1.ResourceRequirements{
+			Requests: corev1.ResourceList{
+				"cpu":    resource.MustParse("10m"),
+				"memory": resource.MustParse("16Mi"),
+			},
+			Limits: corev1.ResourceList{
+				"cpu":    resource.MustParse("100m"),
+				"memory": resource.MustParse("64Mi"),
+			},
+		},
+
+		// These settings meet the "restricted" Pod Security Standard. The image would run as
+		// root, so they choose the unprivileged user 65534.
 		SecurityContext: &corev1.SecurityContext{
 			RunAsNonRoot:             new(true),
-			RunAsUser:                new(int64(65534)), // the image names no user
+			RunAsUser:                new(int64(65534)),
 			RunAsGroup:               new(int64(65534)),
 			AllowPrivilegeEscalation: new(false),
 			ReadOnlyRootFilesystem:   new(true),
 			Capabilities:             &corev1.Capabilities{Drop: []corev1.Capability{"ALL"}},
-			SeccompProfile:           &corev1.SeccompProfile{Type: corev1.SeccompProfileTypeRuntimeDefault},
+			SeccompProfile: &corev1.SeccompProfile{
+				Type: corev1.SeccompProfileTypeRuntimeDefault,
+			},
 		},
 	}
 }
 
+// desiredService returns the Service that makes the pods of obj reachable on port 80.
 func desiredService(obj *v1alpha1.Website) *corev1.Service {
 	return &corev1.Service{
 		ObjectMeta: metav1.ObjectMeta{Namespace: obj.Namespace, Name: obj.Name},
-		Spec:       corev1.ServiceSpec{Selector: podLabels(obj), Ports: []corev1.ServicePort{{Port: 80, TargetPort: intstr.FromInt32(8080)}}},
+		Spec: corev1.ServiceSpec{
+			Selector: podLabels(obj),
+			Ports:    []corev1.ServicePort{{Port: 80, TargetPort: intstr.FromInt32(8080)}},
+		},
 	}
 }
 
-// podLabels are for pods. Before you put them on a retained PVC or Secret, read about Argo CD in
-// Wherry's docs/data.md.
+// podLabels returns the labels by which the Deployment and the Service select the pods of obj.
+//
+// Before you put them on a retained PVC or Secret, read about Argo CD in Wherry's docs/data.md.
+// Argo CD can mistake an object with the instance label for one of its own, and delete it.
 func podLabels(obj *v1alpha1.Website) map[string]string {
-	return map[string]string{"app.kubernetes.io/name": "website", "app.kubernetes.io/instance": obj.Name, "app.kubernetes.io/component": "web"}
+	return map[string]string{
+		"app.kubernetes.io/name":      "website",
+		"app.kubernetes.io/instance":  obj.Name,
+		"app.kubernetes.io/component": "web",
+	}
 }

@@ -20,6 +20,9 @@ import (
 	"github.com/wherry-dev/wherry/examples/operator/api/v1alpha1"
 )
 
+// make generate turns these markers into the operator's RBAC role. Add a marker for each other
+// kind that the reconciler reads or writes.
+
 // +kubebuilder:rbac:groups=web.example.com,resources=websites,verbs=get;list;watch
 // +kubebuilder:rbac:groups=web.example.com,resources=websites/status,verbs=patch
 // +kubebuilder:rbac:groups=web.example.com,resources=websites/finalizers,verbs=update
@@ -32,12 +35,15 @@ type WebsiteReconciler struct {
 	client.Client
 }
 
-// SetupWithManager has Reconcile called when an object changes, or anything that Reconcile has read for it: its Secret or a child.
-// With IgnoreOwnStatus, the status that keep.Status writes is no reason to call it again. So a reconciler that sets status.phase
-// and returns stops there, with Ready=True. Do the next phase in the same call instead.
+// SetupWithManager registers the reconciler. Reconcile then runs whenever a Website changes and,
+// because of TrackReads, whenever an object that it has read changes: the Secret or a child.
+//
+// IgnoreOwnStatus keeps the status that keep.Status writes from triggering another reconcile. So a
+// reconciler that sets status.phase and returns stops there, with Ready=True. Continue with the
+// next phase in the same call instead.
 func (r *WebsiteReconciler) SetupWithManager(mgr ctrl.Manager) error {
-	// Eight workers reconcile different objects at the same time. Use one worker if several objects
-	// act on the same thing, such as a pool of addresses or a map in r.
+	// Up to eight different objects are reconciled at the same time. Use a single worker if
+	// several objects change the same thing, such as a pool of addresses or a map in r.
 	return ctrl.NewControllerManagedBy(mgr).
 		For(&v1alpha1.Website{}, builder.IgnoreOwnStatus).
 		TrackReads().
@@ -45,33 +51,47 @@ func (r *WebsiteReconciler) SetupWithManager(mgr ctrl.Manager) error {
 		Complete(r)
 }
 
-// Reconcile may be called at any time and any number of times. keep.Status turns the result of sync into conditions.
+// Reconcile may be called at any time and any number of times, so it starts from the current state.
 func (r *WebsiteReconciler) Reconcile(ctx context.Context, req ctrl.Request) (ctrl.Result, error) {
 	var obj v1alpha1.Website
 	if err := r.Get(ctx, req.NamespacedName, &obj); err != nil {
-		return ctrl.Result{}, client.IgnoreNotFound(err) // deleted: the garbage collector deletes the children
+		// If the object was deleted, the garbage collector deletes its children.
+		return ctrl.Result{}, client.IgnoreNotFound(err)
 	}
+
+	// keep.Status calls sync, and reports its result in the object's conditions.
 	return keep.Status(ctx, r.Client, &obj, r.sync)
 }
 
-// sync makes the cluster match the spec. After an error it is called again, with backoff.
-// keep.Status overwrites the conditions Ready, Reconciling and Stalled, so do not set them here.
+// sync makes the cluster match the spec. If it fails, it is retried with backoff.
+//
+// Do not set the conditions Ready, Reconciling and Stalled here: keep.Status overwrites them.
 // A nil error means Ready=True, even with RequeueAfter. For Ready=False, return keep.Waiting.
 func (r *WebsiteReconciler) sync(ctx context.Context, obj *v1alpha1.Website) (ctrl.Result, error) {
 	var secret corev1.Secret
 	if name := obj.Spec.SecretName; name != "" {
-		if err := r.Get(ctx, client.ObjectKey{Namespace: obj.Namespace, Name: name}, &secret); apierrors.IsNotFound(err) {
+		err := r.Get(ctx, client.ObjectKey{Namespace: obj.Namespace, Name: name}, &secret)
+		if apierrors.IsNotFound(err) {
+			// TrackReads triggers another reconcile when the Secret appears.
 			return ctrl.Result{}, keep.Waiting("SecretMissing", "Secret %s does not exist", name)
-		} else if err != nil {
+		}
+		if err != nil {
 			return ctrl.Result{}, err
 		}
 	}
-	// Apply deletes the children of these kinds that it is no longer given. It never touches an object of somebody else.
-	// Pass a child with data, such as a PVC, as keep.With(pvc, keep.Retain). Otherwise it is deleted too, at the latest with obj.
-	children := keep.Children{FieldOwner: "website-controller", Kinds: []client.ObjectList{&appsv1.DeploymentList{}, &corev1.ServiceList{}}}
+
+	// Apply creates or updates the children. It never changes an object that obj does not own.
+	// It deletes each child of these kinds that you no longer pass to it, and all children are
+	// deleted with obj. To protect a child with data, pass it as keep.With(pvc, keep.Retain).
+	children := keep.Children{
+		FieldOwner: "website-controller",
+		Kinds:      []client.ObjectList{&appsv1.DeploymentList{}, &corev1.ServiceList{}},
+	}
 	deployment := desiredDeployment(obj, &secret)
 	if err := children.Apply(ctx, r.Client, obj, deployment, desiredService(obj)); err != nil {
 		return ctrl.Result{}, err
 	}
-	return ctrl.Result{}, keep.Ready(deployment) // Apply has filled in its status
+
+	// Apply has filled in the Deployment's status, which shows whether its rollout is complete.
+	return ctrl.Result{}, keep.Ready(deployment)
 }

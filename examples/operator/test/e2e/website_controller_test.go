@@ -26,16 +26,25 @@ import (
 	"github.com/wherry-dev/wherry/examples/operator/internal/controller"
 )
 
+// TestWebsiteController follows the sample from its creation to its deletion. The operator runs
+// with its own RBAC role, so a missing permission fails the test.
 func TestWebsiteController(t *testing.T) {
 	operator := start(t, v1alpha1.AddToScheme, appsv1.AddToScheme, corev1.AddToScheme)
 	obj := readSample(t, "web_v1alpha1_website.yaml", &v1alpha1.Website{})
+
+	// While its Secret is missing, the object waits.
 	obj.Spec.SecretName = "settings"
 	must(t, operator.Create(t.Context(), obj))
 	operator.WaitForReason(t, obj, "SecretMissing")
 
-	secret := &corev1.Secret{ObjectMeta: ctrl.ObjectMeta{Namespace: obj.Namespace, Name: "settings"}}
+	// Once the Secret exists, the object becomes ready.
+	secret := &corev1.Secret{
+		ObjectMeta: ctrl.ObjectMeta{Namespace: obj.Namespace, Name: "settings"},
+	}
 	must(t, operator.Create(t.Context(), secret))
 	operator.WaitForCondition(t, obj, "Ready")
+
+	// A ready object has a Service, and a Deployment whose pods are all available.
 	must(t, operator.Get(t.Context(), client.ObjectKeyFromObject(obj), &corev1.Service{}))
 	var before, after appsv1.Deployment
 	must(t, operator.Get(t.Context(), client.ObjectKeyFromObject(obj), &before))
@@ -43,6 +52,7 @@ func TestWebsiteController(t *testing.T) {
 		t.Errorf("%d pods are available, want %d", got, *obj.Spec.Replicas)
 	}
 
+	// Changing the Secret starts a rollout, which shows as a new generation of the Deployment.
 	secret.StringData = map[string]string{"TOKEN": "new"}
 	must(t, operator.Update(t.Context(), secret))
 	operator.Eventually(t, func() error {
@@ -53,18 +63,29 @@ func TestWebsiteController(t *testing.T) {
 		return nil
 	})
 
+	// A deleted object disappears. If it has a finalizer, the operator must remove that first.
 	must(t, operator.Delete(t.Context(), obj))
 	operator.WaitUntilGone(t, obj)
 }
 
-// TestFaults runs the controller with a failure at each of its writes, and wants the same objects as without one.
+// TestFaults checks that the controller recovers from failures. fault.Explore runs the steps once
+// without a fault, and then repeats them with one fault at a time, such as a crash between two
+// writes. Each run must end with the same objects as the first.
 func TestFaults(t *testing.T) {
-	ctrl.SetLogger(zap.New(zap.WriteTo(io.Discard))) // every fault would be logged as an error
+	// Each injected fault would be logged as an error, so discard the log.
+	ctrl.SetLogger(zap.New(zap.WriteTo(io.Discard)))
+
 	sample := readSample(t, "web_v1alpha1_website.yaml", &v1alpha1.Website{})
-	secret := &corev1.Secret{ObjectMeta: ctrl.ObjectMeta{Namespace: sample.Namespace, Name: "settings"}}
-	scheme := apiutil.DefaultScheme() // it knows the kinds of Kubernetes
+	secret := &corev1.Secret{
+		ObjectMeta: ctrl.ObjectMeta{Namespace: sample.Namespace, Name: "settings"},
+	}
+
+	// The default scheme already has the built-in kinds.
+	scheme := apiutil.DefaultScheme()
 	must(t, v1alpha1.AddToScheme(scheme))
-	// Explore accepts an error that a later step ends. Without this step, a reconciler that always fails would pass.
+
+	// Explore only compares runs with each other. Without this check, a reconciler that fails in
+	// every run would pass.
 	isReady := func(ctx context.Context, c client.Client) error {
 		var obj v1alpha1.Website
 		err := c.Get(ctx, client.ObjectKeyFromObject(sample), &obj)
@@ -73,15 +94,31 @@ func TestFaults(t *testing.T) {
 		}
 		return err
 	}
-	crds := []string{"../../config/crd/bases", "../prerequisites"}
-	env := &envtest.Environment{Cluster: true, ControlPlaneStartTimeout: 2 * time.Minute, CRDDirectoryPaths: crds}
+
+	// Cluster adds Kubernetes' controllers and a simulated node, so that pods become ready.
+	env := &envtest.Environment{
+		Cluster:                  true,
+		ControlPlaneStartTimeout: 2 * time.Minute,
+		CRDDirectoryPaths:        []string{"../../config/crd/bases", "../prerequisites"},
+	}
+
 	fault.Explore(t, env, fault.Scenario{
-		Options: ctrl.Options{Scheme: scheme, Client: client.Options{Cache: &client.CacheOptions{DisableFor: []client.Object{&corev1.Secret{}}}}},
+		Options: ctrl.Options{
+			Scheme: scheme,
+			// As in cmd/main.go, Secrets are read from the API server instead of the cache.
+			Client: client.Options{
+				Cache: &client.CacheOptions{DisableFor: []client.Object{&corev1.Secret{}}},
+			},
+		},
 		Setup: func(mgr ctrl.Manager) error {
 			return (&controller.WebsiteReconciler{Client: mgr.GetClient()}).SetupWithManager(mgr)
 		},
 		Steps: []fault.Step{
-			fault.Create(sample), fault.Patch(sample, `{"spec":{"secretName":"settings"}}`), fault.Create(secret), isReady, fault.Delete(sample),
+			fault.Create(sample),
+			fault.Patch(sample, `{"spec":{"secretName":"settings"}}`),
+			fault.Create(secret),
+			isReady,
+			fault.Delete(sample),
 		},
 	})
 }

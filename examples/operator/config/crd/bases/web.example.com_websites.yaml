@@ -27,8 +27,7 @@ spec:
     name: v1alpha1
     schema:
       openAPIV3Schema:
-        description: Website is a resource of web.example.com. kubectl explain shows
-          this text.
+        description: Website is a resource of web.example.com.
         properties:
           apiVersion:
             description: |-
@@ -48,8 +47,7 @@ spec:
           metadata:
             type: object
           spec:
-            description: 'WebsiteSpec is what the user asks for. Its fields are an
-              example: replace them with yours.'
+            description: spec is the state that the user asks for.
             properties:
               html:
                 description: html is the page that the pods serve. The default is
@@ -64,9 +62,9 @@ spec:
                 minimum: 0
                 type: integer
               secretName:
-                description: secretName names a Secret in the same namespace. The
-                  pods get its keys as environment variables, and restart when it
-                  changes.
+                description: |-
+                  secretName names a Secret in the same namespace. The pods get its keys as environment
+                  variables, and restart when it changes.
                 maxLength: 253
                 pattern: ^[a-z0-9][-.a-z0-9]*$
                 type: string
@@ -74,12 +72,14 @@ spec:
           status:
             default:
               observedGeneration: -1
-            description: status has a default, so that tools such as Helm and Flux
-              wait until the operator has seen the object.
+            description: |-
+              status is the state that the controller last observed. Its default makes tools such as Helm
+              and Flux wait until the operator has seen a new object.
             properties:
               conditions:
-                description: conditions always has Ready. While Ready is false there
-                  is also Reconciling or Stalled.
+                description: |-
+                  conditions always include Ready. While Ready is False, they also include Reconciling if the
+                  operator is still working, or Stalled if a person must act.
                 items:
                   description: Condition contains details for one aspect of the current
                     state of this API Resource.
