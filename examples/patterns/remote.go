@@ -58,7 +58,7 @@ type RemoteAppReconciler struct {
 // start a reconcile.
 func (r *RemoteAppReconciler) SetupWithManager(mgr ctrl.Manager) error {
 	if r.Poll <= 0 || r.Timeout <= 0 {
-		return errors.New("set Poll and Timeout in the RemoteAppReconciler")
+		return errors.New("the RemoteAppReconciler needs a positive Poll and Timeout")
 	}
 	r.spokes = newSpokeClients(mgr.GetScheme())
 

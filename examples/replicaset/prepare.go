@@ -20,7 +20,7 @@ import (
 const connectTimeout = 10 * time.Second
 
 // errNoResponse is the cause of a request that connectTimeout has ended.
-var errNoResponse = fmt.Errorf("no answer within %v", connectTimeout)
+var errNoResponse = fmt.Errorf("no response within %v", connectTimeout)
 
 // prepareCluster checks the cluster before the manager starts. With --sample, it also creates the
 // sample ReplicaSet.
@@ -54,7 +54,7 @@ func adviseIfUnreachable(host string, err error) error {
 	var network interface{ Timeout() bool } // the errors of net and net/url have this method
 	if errors.As(err, &network) || errors.Is(err, context.DeadlineExceeded) {
 		return fmt.Errorf("API server %s is not reachable: "+
-			"start it, or name another with --kubeconfig or KUBECONFIG: %w", host, err)
+			"start it, or select another with --kubeconfig or KUBECONFIG: %w", host, err)
 	}
 	return err
 }

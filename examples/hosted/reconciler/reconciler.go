@@ -80,7 +80,7 @@ func (r *Reconciler) Reconcile(ctx context.Context, req ctrl.Request) (ctrl.Resu
 	// A deletion is never paused, because the finalizer would then stay.
 	if obj.Annotations["example.com/paused"] == "true" && obj.DeletionTimestamp == nil {
 		r.events.Eventf(&obj, nil, corev1.EventTypeNormal, "Paused", "Reconcile",
-			"nothing is changed while example.com/paused is true")
+			"reconciliation is paused by the annotation example.com/paused")
 		return ctrl.Result{}, nil
 	}
 
