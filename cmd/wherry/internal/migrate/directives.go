@@ -62,11 +62,13 @@ func eachLine(mod *modfile.File, visit func(key, value string, line *modfile.Lin
 	}
 }
 
-// directives returns a snapshot of the lines that eachLine visits, by key.
+// directives returns a snapshot of the lines that eachLine visits, by key. It omits the comment
+// that Wherry writes above its replace directive, which Undo must not keep as one of the user's.
 func directives(mod *modfile.File) map[string]directive {
 	all := map[string]directive{}
 	eachLine(mod, func(key, value string, line *modfile.Line) {
-		all[key] = directive{Value: value, Above: joinComments(line.Before), Beside: joinComments(line.Suffix)}
+		above := origin.WithoutCloneComment(line.Before)
+		all[key] = directive{Value: value, Above: joinComments(above), Beside: joinComments(line.Suffix)}
 	})
 	return all
 }

@@ -140,6 +140,7 @@ func checkout(t *testing.T, dir string) origin.Origin {
 		"go.mod":        "module " + origin.Root + requires,
 		"x.go":          `package x; import (_ "k8s.io/client-go"; _ "example.com/lib")`,
 		"test/go.mod":   "module " + origin.Test,
+		releaseRecord:   "{}\n",
 		"compat/go.mod": "module " + origin.ControllerRuntime + requires + "require " + origin.Root + " " + untagged,
 		"compat/x.go":   `package x; import _ "` + origin.Root + `"`,
 	})}

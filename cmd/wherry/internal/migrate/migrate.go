@@ -162,7 +162,7 @@ func (p *project) use(ctx context.Context, target origin.Origin) error {
 		return err
 	}
 
-	// The required versions are settled, so limit Wherry's replace directives to them.
+	// The required versions are settled, so Wherry's replace directives can be limited to them.
 	if err := target.Loosen(p.mod, p.workspace.otherModules()...); err != nil {
 		return err
 	}

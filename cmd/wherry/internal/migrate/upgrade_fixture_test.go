@@ -78,11 +78,28 @@ func workingTree(t *testing.T, name, date string) origin.Origin {
 	return origin.Origin{Checkout: dir}
 }
 
+// releaseRecord is the file in which a checkout records its latest release.
+const releaseRecord = "test/envtest/program/release.json"
+
+// releasedAt gives a checkout the record of a release whose binaries are served from address.
+func releasedAt(t *testing.T, clone origin.Origin, address string) origin.Origin {
+	t.Helper()
+	write(t, clone.Checkout, files{releaseRecord: fmt.Sprintf(`{"address": %q, "tag": "v0.2.0"}`, address)})
+	return clone
+}
+
+// publishedTree is like workingTree, but for a Wherry that has been published at its module path.
+func publishedTree(t *testing.T, name string) origin.Origin {
+	t.Helper()
+	return releasedAt(t, workingTree(t, name, ""), "https://"+origin.Root+"/releases/download")
+}
+
 func fillTree(t *testing.T, dir, name string) {
 	t.Helper()
 	for folder, content := range wherryModules(name, untagged, "v0.37.0") {
 		write(t, filepath.Join(dir, folder), content)
 	}
+	write(t, dir, files{releaseRecord: "{}\n"})
 }
 
 // importsAll is a program that imports all modules of Wherry.

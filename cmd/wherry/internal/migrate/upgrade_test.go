@@ -85,7 +85,7 @@ func TestOnlyPinGoesDownUnaskedAndSaysSo(t *testing.T) {
 
 func TestGoGetChangesTheCode(t *testing.T) {
 	publishWherry(t)
-	clone := workingTree(t, "clone", "")
+	clone := publishedTree(t, "clone")
 	upgraded := func(t *testing.T, dir string, to origin.Origin) string {
 		mustUpgrade(t, to, formerProject(t, dir, earlyCommit), to.Version)
 		return dir

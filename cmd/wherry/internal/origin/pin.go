@@ -21,9 +21,9 @@ import (
 // releases. It does not exist, and is lower than every real version.
 const untagged = "v0.0.0-00010101000000-000000000000"
 
-// Pin edits mod, a project's go.mod, so that the project uses o until "go get" selects another
-// version. It requires the modules Root and Test, and replaces controller-runtime with Wherry's
-// compat module.
+// Pin edits mod, a project's go.mod, so that the project uses o. It requires the modules Root and
+// Test, and replaces controller-runtime with Wherry's compat module. "go get" can later select
+// another version, unless o is an unpublished checkout.
 //
 // dir is the absolute path of the project, which need not exist yet. The caller must run "go mod
 // tidy" afterwards.
@@ -64,6 +64,7 @@ func (o Origin) Force(mod *modfile.File, dir string) error {
 	}
 
 	mod.Cleanup()
+	o.updateCloneComment(mod)
 	return errors.Join(errs...)
 }
 
@@ -71,9 +72,17 @@ func (o Origin) Force(mod *modfile.File, dir string) error {
 // are currently required: by Wherry itself, by mod, and by the other modules of its workspace. The
 // directives then stop applying when "go get" changes a requirement.
 //
-// The directive for controller-runtime keeps applying to all versions. Otherwise a library that
-// requires a newer controller-runtime would bring in the real one in place of Wherry.
+// The directives for an unpublished checkout keep applying to all versions. Otherwise "go get -u"
+// would select whatever a third party has published under the placeholder path.
+//
+// The directive for controller-runtime also keeps applying to all versions. Otherwise a library
+// that requires a newer controller-runtime would bring in the real one in place of Wherry.
 func (o Origin) Loosen(mod *modfile.File, workspace ...*modfile.File) error {
+	defer mod.SortBlocks()
+	if o.isUnpublished() {
+		return nil
+	}
+
 	var errs []error
 	for _, r := range slices.Concat(replacements(mod, Root), replacements(mod, Test)) {
 		// Set the version first, so that AddReplace rewrites this directive and keeps its comments.
@@ -87,8 +96,6 @@ func (o Origin) Loosen(mod *modfile.File, workspace ...*modfile.File) error {
 			}
 		}
 	}
-
-	mod.SortBlocks()
 	return errors.Join(errs...)
 }
 

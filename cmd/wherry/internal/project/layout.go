@@ -47,6 +47,7 @@ type Values struct {
 	Namespaced bool
 	Example    bool   // the kind is the project's first, and gets the example that serves a page
 	Hub        string // the version that this one is converted to
+	FromClone  bool   // the project was created from a checkout of Wherry
 	PinCommand string // set only if the project was created from a checkout of Wherry
 
 	// What the project's version of Wherry provides.
