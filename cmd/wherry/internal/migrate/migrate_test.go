@@ -12,6 +12,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"golang.org/x/mod/modfile"
 
@@ -98,14 +99,21 @@ func TestLayoutOfGoModStays(t *testing.T) {
 }
 
 func TestUndoToAnOlderAPI(t *testing.T) {
-	publish(t)
+	proxy := publish(t)
+	for _, version := range []string{"v0.23.3", "v0.25.0", origin.API, "v0.26.0"} {
+		serve(t, proxy, splitModule(origin.ControllerRuntime+"@"+version), time.Time{},
+			files{"go.mod": "module " + origin.ControllerRuntime + "\ngo 1.24.0\n", "x.go": "package x"})
+	}
+
 	to := checkout(t, t.TempDir())
-	for version, want := range map[string]bool{"v0.22.4": true, "v0.24.1": false} {
+	for version, want := range map[string]bool{
+		"v0.22.4": true, "v0.23.3": true, "v0.24.1": true, "v0.25.0": false, origin.API: false, "v0.26.0": false,
+	} {
 		dir := operator(t, t.TempDir())
 		goIn(t, dir, "get "+origin.ControllerRuntime+"@"+version)
 		run(t, to, dir)
 		if said := undo(t, dir); strings.Contains(said, "may not compile with controller-runtime "+version) != want {
-			t.Errorf("%s: %s", version, said)
+			t.Errorf("%s: want a warning: %t, got: %s", version, want, said)
 		}
 	}
 }
@@ -302,7 +310,8 @@ func main() {
 	must(t, err)
 	want := []string{"KUBEBUILDER_ASSETS is set", "Dockerfile:3: the container", "Dockerfile:3: remove",
 		"Makefile:3: the version", "Makefile:2: KUBEBUILDER_ASSETS",
-		"main.go:10: assigning to log.Log", "main.go:11: assigning to envtest.Default", "main.go:12: a lock", "main.go:13: BinaryAssetsDirectory",
+		"main.go:10: assigning to log.Log", "main.go:11: assigning to envtest.Default",
+		"main.go:12: wrap a client-go lock", "main.go:13: BinaryAssetsDirectory",
 		"main.go:14: write ctrl.NewWebhookManagedBy(mgr, &v1.Memo{}), and remove .For(&v1.Memo{})", "main.go:15: write WithCustomValidator",
 		"main.go:16: write WithDefaulterCustomPath", "main.go:17: give NewWebhookHandler", "main.go:18: write controllertest.NewFakeInformer"}
 	if got := slices.Concat(in.findings, in.edits); !slices.EqualFunc(got, want, strings.HasPrefix) {

@@ -66,10 +66,11 @@ func Undo(ctx context.Context, out io.Writer, dir string) error {
 		p.say("Reverted the migration of %s. Your later edits are kept; go mod tidy removes what is not used.", p.dir)
 	}
 
-	if version := origin.Required(p.mod, origin.ControllerRuntime); version != "" && semver.Compare(version, "v0.24") < 0 {
+	// Each minor version of controller-runtime can change its API.
+	if requiresRuntimeBefore(p.mod, semver.MajorMinor(origin.API)) {
 		p.todo = append(p.todo, fmt.Sprintf("Code that you edited for Wherry may not compile with controller-runtime %s: "+
 			"revert those edits, or run `go get %s@%s`",
-			version, origin.ControllerRuntime, origin.API))
+			origin.Required(p.mod, origin.ControllerRuntime), origin.ControllerRuntime, origin.API))
 	}
 	p.printTodo(slices.Concat(p.todo, p.workspace.stillMigrated(), p.nestedMigrations()))
 	return nil
