@@ -57,10 +57,14 @@ func upgradeCommand() *cobra.Command {
 		Short: "Upgrade the project in the current directory to a newer Wherry",
 		Long: `Move all modules of Wherry in the project together, tidy, compile, and say what has changed.
 
-Without VERSION, the project gets the latest version. If this command was built from a
-checkout, it gets that checkout. It never gets an older Wherry than it has.
+Without VERSION, the project gets the checkout that this command was built from. If the
+command was installed from a git host, the project gets the latest version from there.
+It never gets an older Wherry than it has.
 
-VERSION is what go get takes: a release, latest, a branch or a commit. It may be older.
+VERSION is a release, latest, a branch or a commit, and may be older. It is downloaded from
+Wherry's module path, which is still a placeholder that anyone could register. So pass
+VERSION only if you have set GOPRIVATE, and git fetches that path from your own host. See
+"From a private git host" in docs/projects.md in Wherry's repository.
 
 It changes go.mod, go.sum, vendor and the go line of go.work, or nothing if that fails.
 Other modules of the workspace that use Wherry move too. Your code is not changed.
@@ -71,11 +75,12 @@ webhooks and samples are not changed. It needs a clean work tree, and commits no
 Conflicts get git's markers, and the exit status is 1. Resolve them, commit, and run the
 command again. If you discard the whole merge, the next run offers the same changes again.
 
-The merge does not bring back files that you have deleted. It never adds or changes
-.golangci.yml and .github/workflows/release.yml. If your project does not have them, copy
-them from examples/operator in Wherry's repository. The base of the merge is
-hack/scaffold.txtar, which is compressed, so that a search and replace across the project
-cannot change it by accident.
+If the merge adds files, the command prints the git add for them. It does not bring back
+files that you have deleted, except the scripts in hack/make that your Makefile calls.
+It never adds or changes .golangci.yml and .github/workflows/release.yml. If your project
+does not have them, copy them from examples/operator in Wherry's repository. The base of
+the merge is hack/scaffold.txtar, which is compressed, so that a search and replace across
+the project cannot change it by accident.
 
 After the merge, the command checks the result:
 
@@ -88,7 +93,7 @@ After the merge, the command checks the result:
 The first two checks fail only for what the current run has broken. If an overlay or a
 binding was already broken before the run, the command only prints a warning. That also
 holds for what a first run with conflicts has broken, so read the warnings of the second.`,
-		Example:           "  wherry upgrade\n  wherry upgrade --scaffold\n  wherry upgrade v0.7.0",
+		Example:           "  wherry upgrade\n  wherry upgrade --scaffold",
 		Args:              cobra.MaximumNArgs(1),
 		ValidArgsFunction: cobra.NoFileCompletions,
 		RunE: func(cmd *cobra.Command, args []string) error {

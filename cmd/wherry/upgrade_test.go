@@ -23,7 +23,7 @@ import (
 func mergeScaffold() {
 	merge, err := rescaffold.Plan(context.Background(), os.Stdout, ".")
 	if err == nil {
-		err = merge.Write()
+		err = merge.Write(context.Background())
 	}
 	if err == nil && slices.Contains(os.Args, "-generate") {
 		err = merge.Generate(context.Background())

@@ -114,7 +114,8 @@ func (u *upgrade) download(ctx context.Context, query string) (err error) {
 
 	for _, moduleDir := range []string{".", "test", "compat"} {
 		if _, err := u.to.Dir(ctx, moduleDir); err != nil {
-			return fmt.Errorf("%w\nIf that Wherry is newer than this command, try its own: go run %s/cmd/wherry@%s upgrade %[3]s", err, origin.Root, u.to)
+			return fmt.Errorf("%w\nIf Wherry %s is newer than this command, install the wherry command of that version, and try again",
+				err, u.to)
 		}
 	}
 	return nil

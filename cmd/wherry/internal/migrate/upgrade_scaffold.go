@@ -18,7 +18,7 @@ type Scaffold interface {
 	// Dir returns the directory of the project.
 	Dir() string
 	// Write writes the merged files. It returns an error if they have merge conflicts.
-	Write() error
+	Write(ctx context.Context) error
 	// Generate regenerates the files that are derived from the merged ones, such as the manifests.
 	Generate(ctx context.Context) error
 }
@@ -36,8 +36,8 @@ func UpgradeScaffold(ctx context.Context, out io.Writer, command origin.Origin, 
 	case u == nil: // the project already uses a newer version
 		return errors.New("this command's scaffold is older than the project's version of Wherry: install a newer command")
 	case !u.to.Same(command):
-		return fmt.Errorf("nothing was changed: this command has the scaffold of Wherry %s. For that of Wherry %s, run its own:\n"+
-			"  go run %s/cmd/wherry@%[2]s upgrade --scaffold %[2]s", command, u.to, origin.Root)
+		return fmt.Errorf("nothing was changed: this command has the scaffold of Wherry %s. "+
+			"For that of Wherry %s, install the wherry command of that version, and try again", command, u.to)
 	}
 
 	err = u.moveAll(ctx)
@@ -51,7 +51,7 @@ func UpgradeScaffold(ctx context.Context, out io.Writer, command origin.Origin, 
 	vendor := findVendor(u.project)
 	mayHaveEdits := vendor != nil && !vendor.isGenerated(ctx)
 
-	err = scaffold.Write()
+	err = scaffold.Write(ctx)
 	if err != nil {
 		u.printTodo(u.todo)
 		return withVendorStep(err, vendor, mayHaveEdits)

@@ -23,7 +23,7 @@ type importingScaffold struct {
 
 func (s *importingScaffold) Dir() string { return s.dir }
 
-func (s *importingScaffold) Write() error {
+func (s *importingScaffold) Write(context.Context) error {
 	write(s.t, s.dir, files{"scaffold.go": `package main; import _ "example.com/unused"`})
 	return s.conflict
 }
@@ -39,8 +39,8 @@ func TestScaffoldIsWrittenOnlyWithItsWherry(t *testing.T) {
 		has, command origin.Origin
 		query, want  string
 	}{
-		{firstRelease, firstRelease, "", "cmd/wherry@v0.2.0 upgrade --scaffold v0.2.0"},
-		{firstRelease, latestRelease, "v0.1.0", "cmd/wherry@v0.1.0 upgrade --scaffold v0.1.0"},
+		{firstRelease, firstRelease, "", "Wherry v0.2.0, install the wherry command of that version"},
+		{firstRelease, latestRelease, "v0.1.0", "Wherry v0.1.0, install the wherry command of that version"},
 		{firstRelease, latestRelease, "v0.9.0", "nothing was changed"},
 		{headOfMain, latestRelease, "", "install a newer command"},
 		{firstRelease, origin.Origin{Checkout: t.TempDir()}, "", "nothing was changed"}, // its modules are missing

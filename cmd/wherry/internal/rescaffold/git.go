@@ -78,6 +78,19 @@ func (r repository) checkTracked(ctx context.Context, names []string) error {
 		}))
 }
 
+// untracked returns those of the named files that exist but are not tracked, divided by whether git
+// ignores them. names must not be empty.
+func (r repository) untracked(ctx context.Context, names []string) (visible, ignored []string, err error) {
+	others := []string{"ls-files", "-z", "--others", "--exclude-standard"}
+	visible, err = r.list(ctx, slices.Concat(others, []string{"--"}, names)...)
+	if err != nil {
+		return nil, nil, err
+	}
+
+	ignored, err = r.list(ctx, slices.Concat(others, []string{"--ignored", "--"}, names)...)
+	return visible, ignored, err
+}
+
 // firstCommit returns the files of the commit that wherry new made for the named project. It
 // returns errNoBase if there is no such commit.
 func (r repository) firstCommit(ctx context.Context, name string) (scaffold.Base, error) {

@@ -10,6 +10,7 @@ import (
 	"fmt"
 	"io"
 	"io/fs"
+	"maps"
 	"os"
 	"path"
 	"path/filepath"
@@ -33,6 +34,7 @@ type Merge struct {
 
 	// These fields collect what Write reports.
 	added, conflicts []string                // file names
+	scripts          []string                // the scripts that the merged Makefile calls
 	missed           map[string]missedChange // by file name
 	missedReport     string                  // missed, formatted for the user
 	advice           []string
@@ -139,6 +141,7 @@ func freshFor(config *project.Config, scratch string) (scaffold.Base, error) {
 // mergeAll merges every file of the scaffold, and collects advice for the user.
 func (m *Merge) mergeAll(ctx context.Context, scratch string) error {
 	replaced := m.replacedNames()
+	wholeScaffold := maps.Clone(m.fresh) // addNewFiles removes files from m.fresh
 
 	// First deal with the changes that a plain merge would get wrong.
 	keepOwnLines(m.base, m.fresh)
@@ -161,7 +164,9 @@ func (m *Merge) mergeAll(ctx context.Context, scratch string) error {
 		}
 	}
 
-	m.adviseOnIgnored(ctx)
+	m.scripts = m.calledScripts(wholeScaffold)
+	m.restoreScripts(wholeScaffold)
+
 	m.adviseOnCollisions()
 	m.adviseOnNamespaces()
 	m.adviseOnIndexes()
@@ -280,7 +285,7 @@ func (m *Merge) Dir() string { return m.project.Files.Dir }
 
 // Write writes either all merged files or none, and prints a report. If there are conflicts, it
 // leaves git's markers in the files and returns an error.
-func (m *Merge) Write() error {
+func (m *Merge) Write(ctx context.Context) error {
 	written := m.project.Files.Written()
 	err := m.project.Files.Commit(nil, func() error { return nil })
 	if err != nil {
@@ -300,7 +305,7 @@ func (m *Merge) Write() error {
 		summary = "The scaffold is up to date."
 	}
 	report := paragraphs(m.missedReport, change.Listing("Updated:", merged), change.Listing("Added:", m.added),
-		paragraphs(m.advice...), summary)
+		paragraphs(m.advice...), m.untrackedAdvice(ctx, written), summary)
 	_, _ = fmt.Fprintf(m.out, "\n%s\n\n", report) // a closed output is no reason to stop halfway
 
 	if len(m.conflicts) == 0 {

@@ -5,12 +5,16 @@ package rescaffold
 
 import (
 	"bytes"
-	"context"
 	"path"
+	"regexp"
+	"slices"
 
 	"github.com/wherry-dev/wherry/cmd/wherry/internal/change"
-	"github.com/wherry-dev/wherry/cmd/wherry/internal/tool"
+	"github.com/wherry-dev/wherry/cmd/wherry/internal/scaffold"
 )
+
+// scriptDir holds the scripts that the Makefile calls.
+const scriptDir = "hack/make"
 
 // checkScriptNames returns an error if the user has another file with the name of a new script.
 // A conflict would not be enough: if the user kept their side, the Makefile would run their file.
@@ -29,19 +33,40 @@ func (m *Merge) checkScriptNames() error {
 	return change.Refusal("the new Makefile needs these names for its scripts; rename your files, and commit:", taken)
 }
 
-// adviseOnIgnored names the new scripts' directory if git ignores it, because make would then fail
-// in other clones. Patterns for files do no harm: the directory's own .gitignore overrides them.
-func (m *Merge) adviseOnIgnored(ctx context.Context) {
-	for _, name := range m.added {
-		if path.Ext(name) != ".sh" {
-			continue
-		}
+// calledScripts returns the scripts of fresh, the whole new scaffold, that the project's Makefile
+// calls.
+func (m *Merge) calledScripts(fresh scaffold.Base) []string {
+	makefile, _ := m.project.Files.Read("Makefile") // a deleted Makefile calls nothing
+	return slices.DeleteFunc(fresh.Names(), func(name string) bool {
+		return path.Ext(name) != ".sh" || !calls(makefile, name)
+	})
+}
 
-		dir := path.Dir(name)
-		_, err := tool.Run(ctx, m.Dir(), "git", "check-ignore", "--quiet", "--no-index", dir+"/")
-		if err == nil {
-			m.advice = append(m.advice, "warning: git ignores the new scripts that the Makefile needs. Run: git add --force "+dir)
-		}
+// restoreScripts adds those of m.scripts that the project does not have. They are missing in a
+// fresh clone if an earlier merge was committed with git commit -a.
+func (m *Merge) restoreScripts(fresh scaffold.Base) {
+	files := m.project.Files
+	missing := slices.DeleteFunc(slices.Clone(m.scripts), files.Has)
+	if len(missing) == 0 {
 		return
 	}
+
+	// The scripts need the directory's .gitattributes and .gitignore. But if any file of the
+	// directory is left, the user has deleted those two on purpose.
+	inDir := slices.DeleteFunc(fresh.Names(), func(name string) bool { return path.Dir(name) != scriptDir })
+	if !slices.ContainsFunc(inDir, files.Has) {
+		missing = append(missing, slices.DeleteFunc(inDir, func(name string) bool { return path.Ext(name) == ".sh" })...)
+	}
+
+	for _, name := range missing {
+		files.Write(name, fresh[name])
+		m.added = append(m.added, name)
+		delete(m.missed, name)
+	}
+}
+
+// calls reports whether makefile names a script outside a comment. A longer path does not count,
+// because the user has then moved the script.
+func calls(makefile []byte, script string) bool {
+	return regexp.MustCompile(`(?m)^[^#\n]*[\s"'=@](\./)?` + regexp.QuoteMeta(script) + `([\s"';)]|$)`).Match(makefile)
 }
