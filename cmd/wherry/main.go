@@ -4,10 +4,8 @@
 // Command wherry writes operators, migrates them from controller-runtime to Wherry, and runs the
 // embedded cluster.
 //
-// README.md in Wherry's repository shows how to install it from a clone. Once Wherry is published,
-// you can run:
+// README.md in Wherry's repository shows how to install it from a clone. Then run:
 //
-//	go install github.com/wherry-dev/wherry/cmd/wherry@latest
 //	wherry help
 //
 // The command pins projects to the version or checkout of Wherry that it was built from.
@@ -42,6 +40,7 @@ func rootCommand(out io.Writer) *cobra.Command {
 	root.SetOut(out)
 	root.AddCommand(projectCommands()...)
 	root.AddCommand(migrateCommand(), upgradeCommand(), pinCommand(), clusterCommand(), versionCommand())
+	root.AddCommand(kubebuilderCommands()...)
 
 	// cobra normally adds its completion and help commands on execution. They are added early here,
 	// so that checkUsage covers them too.
