@@ -83,7 +83,7 @@ func TestSecondRunPasses(t *testing.T) {
 	dir := grownProject(t)
 	first, err := makeTest(t, dir)
 	t.Log(first)
-	if err == nil || strings.Contains(first, `"level"`) || strings.Count(first, "something is missing") != 4 {
+	if err == nil || strings.Contains(first, `"level"`) || strings.Count(first, "RBAC permissions or scheme registrations are missing") != 4 {
 		t.Fatalf("the first run ends with %v, want four tests that fail for the list, and no log", err)
 	}
 	lines := func(heading string) string {
