@@ -35,7 +35,7 @@ const (
 // for checking this many watches.
 const checksPerChange = 100
 
-var errDropped = errors.New("the controller has released sources, because its manager was not going to start it again")
+var errDropped = errors.New("the controller dropped its sources, because its manager was not going to restart it")
 
 // Watch implements TypedController.
 func (c *controller[request]) Watch(src source.TypedSource[request]) error {

@@ -177,7 +177,7 @@ func TestReadyWhen(t *testing.T) {
 		}
 		wantError(t, keep.Ready(child), test.want)
 	}
-	wantError(t, keep.Ready(keep.With(page("home"), keep.ReadyWhen(""))), "is no rule")
+	wantError(t, keep.Ready(keep.With(page("home"), keep.ReadyWhen(""))), "is not a rule")
 }
 
 // siteWith is a custom resource with another type of status.

@@ -21,7 +21,7 @@ func TestBadRules(t *testing.T) {
 		rules []keep.Rule
 		want  string
 	}{
-		{[]keep.Rule{"keep"}, "is no rule"},
+		{[]keep.Rule{"keep"}, "is not a rule"},
 		{[]keep.Rule{keep.Replace, keep.Retain}, "use only one of them"},
 		{[]keep.Rule{keep.Once, keep.Replace}, "use only one of them"},
 		{[]keep.Rule{keep.Replace, keep.Initial("spec.replicas")}, "use only one of them"},

@@ -81,7 +81,7 @@ func (e ending) wait(ctx context.Context, informer cache.Informer, registration 
 // waits a moment, because the program may be stopping the controller too.
 func (e ending) report(ctx context.Context) {
 	if e.setup && outlasts(ctx, 100*time.Millisecond) {
-		log.FromContext(ctx).Error(sources.ErrStopped, "An EventSource gets no more events", "source", e.name)
+		log.FromContext(ctx).Error(sources.ErrStopped, "An EventSource no longer receives events", "source", e.name)
 	}
 }
 

@@ -86,13 +86,13 @@ type BehindError struct {
 
 func (e *BehindError) Error() string {
 	if e.Object.Name == "" {
-		return "the cache is filled, but the predicates and the event handler have not seen all objects"
+		return "the cache has synced, but the predicates and the event handler have not seen all objects"
 	}
 
 	name := e.Object.Name
 	if e.Object.Namespace != "" {
 		name = e.Object.String()
 	}
-	return fmt.Sprintf("the cache is filled, but a predicate or the event handler has not returned for %s since %s",
+	return fmt.Sprintf("the cache has synced, but a predicate or the event handler has not returned for %s since %s",
 		name, e.Since.Format(time.RFC3339))
 }

@@ -93,7 +93,7 @@ func (f Filter) onlyForItsType(ctx context.Context) predicate.Predicate {
 		if !same {
 			logOnce.Do(func() {
 				log.FromContext(ctx).Info(
-					"Tracked events pass unfiltered, because WithTrackedEventFilter was given another type than they have",
+					"Tracked events are not filtered, because their type differs from the type given to WithTrackedEventFilter",
 					"kind", kind.String(), "given", fmt.Sprintf("%T", f.Object), "events", fmt.Sprintf("%T", obj))
 			})
 		}

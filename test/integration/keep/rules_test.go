@@ -205,7 +205,7 @@ func TestKeepGoing(t *testing.T) {
 
 	err := set.Apply(t.Context(), live, f.site, desired()...)
 	f.wantStalled(err, "NameTaken", "desired twice")
-	f.wantError(err, "is no rule")
+	f.wantError(err, "is not a rule")
 	f.equal(f.pages(), "last=new taken=theirs twice=new wrong=old")
 }
 
