@@ -23,38 +23,57 @@ import (
 // podCounter labels each ReplicaSet with the number of its pods.
 type podCounter struct{ client.Client }
 
+// Reconcile brings the label of one ReplicaSet up to date. The request has only the ReplicaSet's
+// namespace and name, so Reconcile starts by reading the current state.
 func (r *podCounter) Reconcile(ctx context.Context, req ctrl.Request) (ctrl.Result, error) {
 	var rs appsv1.ReplicaSet
 	if err := r.Get(ctx, req.NamespacedName, &rs); err != nil {
-		return ctrl.Result{}, client.IgnoreNotFound(err)
+		return ctrl.Result{}, client.IgnoreNotFound(err) // a deleted ReplicaSet needs no label
 	}
+
+	// Labels can also match other pods, so count only those that this ReplicaSet controls.
 	var pods corev1.PodList
-	if err := r.List(ctx, &pods, client.InNamespace(rs.Namespace), client.MatchingLabels(rs.Spec.Selector.MatchLabels)); err != nil {
+	selector := client.MatchingLabels(rs.Spec.Selector.MatchLabels)
+	if err := r.List(ctx, &pods, client.InNamespace(rs.Namespace), selector); err != nil {
 		return ctrl.Result{}, err
 	}
-	count := strconv.Itoa(len(slices.DeleteFunc(pods.Items, func(pod corev1.Pod) bool { return !metav1.IsControlledBy(&pod, &rs) })))
+	isForeign := func(pod corev1.Pod) bool { return !metav1.IsControlledBy(&pod, &rs) }
+	count := strconv.Itoa(len(slices.DeleteFunc(pods.Items, isForeign)))
 	if rs.Labels["pod-count"] == count {
 		return ctrl.Result{}, nil
 	}
+
+	// The patch has only the difference from the copy, so it overwrites no other field.
 	before := rs.DeepCopy()
 	metav1.SetMetaDataLabel(&rs.ObjectMeta, "pod-count", count)
 	return ctrl.Result{}, r.Patch(ctx, &rs, client.MergeFrom(before))
 }
 
+// run starts a manager with one controller, and blocks until ctx ends.
 func run(ctx context.Context, cfg *rest.Config) error {
-	mgr, err := ctrl.NewManager(cfg, ctrl.Options{Metrics: metricsserver.Options{BindAddress: "0"}})
+	noMetrics := metricsserver.Options{BindAddress: "0"}
+	mgr, err := ctrl.NewManager(cfg, ctrl.Options{Metrics: noMetrics})
 	if err != nil {
 		return err
 	}
-	// GetAPIReader asks the API server, so it works before the manager has started. This read fails early if we have no access.
+
+	// GetAPIReader asks the API server, so it works before the manager has started. This read fails
+	// early if we have no access.
 	if err := mgr.GetAPIReader().List(ctx, &appsv1.ReplicaSetList{}, client.Limit(1)); err != nil {
 		return err
 	}
-	// GetClient reads from the cache and writes to the API server. Owns reconciles a ReplicaSet when one of its pods changes.
+
+	// GetClient reads from the cache and writes to the API server. Owns reconciles a ReplicaSet
+	// when one of its pods changes.
 	counter := &podCounter{mgr.GetClient()}
-	if err := ctrl.NewControllerManagedBy(mgr).For(&appsv1.ReplicaSet{}).Owns(&corev1.Pod{}).Complete(counter); err != nil {
+	err = ctrl.NewControllerManagedBy(mgr).
+		For(&appsv1.ReplicaSet{}).
+		Owns(&corev1.Pod{}).
+		Complete(counter)
+	if err != nil {
 		return err
 	}
+
 	return mgr.Start(ctx)
 }
 
