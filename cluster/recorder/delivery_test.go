@@ -254,7 +254,7 @@ func TestOverflowIsLoggedAtItsBeginningAndItsEnd(t *testing.T) {
 			r.series.pending = step.waiting
 			r.series.mu.Unlock()
 			r.repeat(fmt.Sprint(n), 1)
-			r.wantLogged("dropping new ones", 1)
+			r.wantLogged("dropping new events", 1)
 			r.wantLogged("Dropped events", step.reports)
 		}
 		r.wantLogged(`"count"=2`, 1)

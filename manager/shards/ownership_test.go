@@ -204,7 +204,7 @@ func TestKeyNamesItsKind(t *testing.T) {
 func TestDroppedRequestsAreReportedBySource(t *testing.T) {
 	pod, node, cm := &corev1.Pod{}, &corev1.Node{}, &corev1.ConfigMap{}
 	for source, want := range map[string][]string{
-		"for": nil, "whole": nil, "second": {"list Pod in Whole"}, "channel": {`are dropped.*"source"="channel"`},
+		"for": nil, "whole": nil, "second": {"list Pod in shards.Options.Whole"}, "channel": {`are dropped.*"source"="channel"`},
 	} {
 		withRouterRig(t, source, Options{Whole: objects{node}}, func(r routerRig) {
 			r.add("for", cm)
@@ -236,7 +236,7 @@ func TestChildrenAreCachedWholeOnlyIfNeeded(t *testing.T) {
 		"whole children":     {parent: cm, byUID: objects{cm}, whole: objects{pod}, all: true},
 		"parents by UID":     {parent: cm, byUID: objects{cm}, all: true, logged: widened},
 		"without namespaces": {parent: node, whole: objects{node}, all: true, logged: widened},
-		"too late":           {parent: cm, byUID: objects{cm}, cached: objects{pod}, logged: []string{"list Pod in Whole"}},
+		"too late":           {parent: cm, byUID: objects{cm}, cached: objects{pod}, logged: []string{"list Pod in shards.Options.Whole"}},
 	} {
 		c.whole = append(c.whole, &corev1.Event{})
 		withRouterRig(t, name, Options{ByUID: c.byUID, Whole: c.whole}, func(r routerRig) {

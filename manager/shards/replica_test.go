@@ -209,9 +209,9 @@ func TestReplicaReportsWhatItWaitsFor(t *testing.T) {
 			r.report(found)
 			r.logged(patterns...)
 		}
-		after(0, conflict, `another number.*"shards"=2 "replica"="other"`)
+		after(0, conflict, `different shard count.*"shards"=2 "replica"="other"`)
 		after(59*time.Second, conflict)
-		after(time.Second, conflict, "another number")
+		after(time.Second, conflict, "different shard count")
 		after(time.Hour, free)
 		after(15*time.Second, free)
 		after(time.Second, free, `no owner.*"shards"=\[1\]`)

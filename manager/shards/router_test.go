@@ -202,7 +202,7 @@ func TestChildrenByUID(t *testing.T) {
 			return ctrl.NewControllerManagedBy(m).For(cm).Owns(&corev1.Pod{}).Complete(reconciled.reconciler(m, cm))
 		})))
 		settle()
-		logged.contain(t, "list Pod in Whole")
+		logged.contain(t, "list Pod in shards.Options.Whole")
 		reconciled.are(t, "reconciled", "object", "object")
 	})
 }

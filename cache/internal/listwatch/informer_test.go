@@ -168,7 +168,7 @@ func TestFailedListsOfAUsersInformer(t *testing.T) {
 		expect.Equal(r.t, "status code of watch", codeOf(errorOf(source.watch(r.t.Context(), streamed))), 400)
 		expect.Equal(r.t, "Status.Err", r.Status().Err, nil) // a plain list follows
 		r.wantError(errorOf(source.list(r.t.Context(), metav1.ListOptions{})), "ConfigMap ns/a")
-		r.wantError(errorOf(source.list(r.t.Context(), metav1.ListOptions{})), "fill a *v1.SecretList")
+		r.wantError(errorOf(source.list(r.t.Context(), metav1.ListOptions{})), "convert the list to *v1.SecretList")
 		expect.Equal(r.t, "error of SetTransform", r.Informer().SetTransform(failing), nil)
 
 		r.answer(page("7", "", object("a", "7")))

@@ -70,9 +70,9 @@ func TestResultOfAnotherTypeIsStoredAsItIs(t *testing.T) {
 
 func TestFailedTransformLeavesTheOriginalMetadata(t *testing.T) {
 	for text, transform := range map[string]toolscache.TransformFunc{
-		"broken":               func(in any) (any, error) { return must(relabel(in)), errBroken },
-		"returned nil":         func(any) (any, error) { return (*corev1.ConfigMap)(nil), nil },
-		"it returned a string": func(any) (any, error) { return "", nil },
+		"broken":                         func(in any) (any, error) { return must(relabel(in)), errBroken },
+		"the function returned nil":      func(any) (any, error) { return (*corev1.ConfigMap)(nil), nil },
+		"the function returned a string": func(any) (any, error) { return "", nil },
 	} {
 		t.Run(text, func(t *testing.T) {
 			transformed(t, transform, func(r *rig, stored any) {

@@ -103,7 +103,7 @@ func TestKindIsRemovedUntilAWatchWorks(t *testing.T) {
 		for range 2 {
 			r.answer(failure(404))
 			must(r.listAll(r.t.Context(), metav1.ListOptions{}))
-			expect.Equal(r.t, "log lines with 'was removed'", r.logged("was removed"), 1)
+			expect.Equal(r.t, "log lines with 'was uninstalled'", r.logged("was uninstalled"), 1)
 		}
 
 		_, err := r.watch(r.t.Context(), metav1.ListOptions{})
