@@ -94,8 +94,8 @@ func (e *engine) applyNew(w *write, applied *unstructured.Unstructured, force bo
 	return e.createLocked(w, merged)
 }
 
-// merge applies the configuration with the field manager and returns the result in stored form. It may change
-// live.
+// mergeApplied applies the configuration with the field manager and returns the result in stored form. It may
+// change live.
 func (e *engine) mergeApplied(w *write, live client.Object, applied *unstructured.Unstructured, force bool) (client.Object, error) {
 	fm, err := e.fieldManagers.get(w.k, w.subresource, false)
 	if err != nil {

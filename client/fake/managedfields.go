@@ -87,7 +87,7 @@ func (m *fieldManagers) get(k *kind, subresource string, create bool) (*managedf
 	var err error
 	if k.typed {
 		s := m.kinds.scheme
-		fm, err = managedfields.NewDefaultFieldManager(m.converter, s, noDefaults, s, k.gvk, k.gvk.GroupVersion(), subresource, reset)
+		fm, err = managedfields.NewDefaultFieldManager(jsonTypeConverter{m.converter}, jsonConvertor{s}, noDefaults, s, k.gvk, k.gvk.GroupVersion(), subresource, reset)
 	} else {
 		fm, err = managedfields.NewDefaultCRDFieldManager(m.converter, noConversion{}, noDefaults,
 			unstructuredscheme.NewUnstructuredCreator(), k.gvk, k.gvk.GroupVersion(), subresource, reset)

@@ -17,10 +17,11 @@ import (
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
-	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/apimachinery/pkg/runtime/schema"
 	"k8s.io/apimachinery/pkg/types"
 	"k8s.io/apimachinery/pkg/util/json"
+
+	"github.com/wherry-dev/wherry/internal/convert"
 )
 
 // object is the JSON content of an object. Stored objects do not change.
@@ -116,7 +117,7 @@ func (s *Server) Load(into metav1.Object) bool {
 		return false
 	}
 	reflect.ValueOf(into).Elem().SetZero()
-	if err := runtime.DefaultUnstructuredConverter.FromUnstructured(o, into); err != nil {
+	if err := convert.FromUnstructured(o, into); err != nil {
 		panic(fmt.Sprintf("load %T: %v", into, err))
 	}
 	return true

@@ -19,6 +19,7 @@ import (
 	toolscache "k8s.io/client-go/tools/cache"
 
 	"github.com/wherry-dev/wherry/cache/internal/store"
+	"github.com/wherry-dev/wherry/internal/convert"
 )
 
 // Scope is the configuration of one informer: which objects it caches, and how.
@@ -120,7 +121,7 @@ func fieldOf(obj metav1.Object, field string, sameVersion bool) (value string, k
 		return "", false
 	}
 
-	content, err := runtime.DefaultUnstructuredConverter.ToUnstructured(obj)
+	content, err := convert.ToUnstructured(obj)
 	if err != nil {
 		return "", false
 	}
