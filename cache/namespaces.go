@@ -8,10 +8,12 @@ import (
 	"errors"
 	"slices"
 
+	"github.com/go-logr/logr"
 	"k8s.io/apimachinery/pkg/api/meta"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/labels"
 	"k8s.io/apimachinery/pkg/runtime/schema"
+	"k8s.io/apimachinery/pkg/util/validation"
 
 	"github.com/wherry-dev/wherry/cache/internal/decoded"
 	"github.com/wherry-dev/wherry/cache/internal/listwatch"
@@ -20,6 +22,18 @@ import (
 
 // errNotSelected is the error for a read in a namespace that does not match NamespaceSelector.
 var errNotSelected = fixedError{unknownNamespaceText, "label the namespace to match NamespaceSelector, or use the API reader"}
+
+// logInvalidNamespaces logs each key of an option that no namespace can have as its name. The API
+// server responds with an empty list for such a name, so nothing else would reveal the mistake.
+func logInvalidNamespaces(namespaces map[string]Config, option string, log logr.Logger) {
+	for name := range namespaces {
+		if name != AllNamespaces && len(validation.IsDNS1123Label(name)) > 0 {
+			log.Info("A key in the cache options is not a valid namespace name, so it matches no objects",
+				"option", option, "key", name,
+				"advice", "use one key for each namespace, without spaces or wildcards, or cache.AllNamespaces for all")
+		}
+	}
+}
 
 // selectNamespaces creates the informer that watches the Namespaces matching
 // opts.NamespaceSelector. It is separate from the cached kinds, so the user's options for Namespace

@@ -50,6 +50,8 @@ type Options struct {
 	// DefaultNamespaces has the namespaces to cache, each with its own settings. The key AllNamespaces stands for all others.
 	// Reads of a namespace that is not cached fail. Empty means all namespaces. It has no effect on kinds that are not
 	// namespaced. A read in one namespace starts to cache the kind only there.
+	//
+	// Each key is the name of one namespace. New logs a key that cannot be, such as "*" or "a,b".
 	DefaultNamespaces map[string]Config
 
 	// NamespaceSelector caches the namespaces with these labels, for as long as they have them, beside those of

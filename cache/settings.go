@@ -43,6 +43,7 @@ func newSettings(opts *Options, scheme *runtime.Scheme, log logr.Logger) (*setti
 		namespaces: maps.Clone(opts.DefaultNamespaces), selects: opts.NamespaceSelector != nil,
 		byKind: map[schema.GroupVersionKind]map[apiutil.Form]ByObject{},
 	}
+	logInvalidNamespaces(opts.DefaultNamespaces, "DefaultNamespaces", log)
 	for obj, by := range opts.ByObject {
 		gvk, err := apiutil.GVKForObject(obj, scheme)
 		if err != nil {
@@ -56,6 +57,7 @@ func newSettings(opts *Options, scheme *runtime.Scheme, log logr.Logger) (*setti
 			log.Info("A kind is in ByObject twice, and only one of the entries applies", "kind", gvk.String(), "advice", "merge them into one")
 		}
 		logOverrides(gvk, by, opts.DefaultNamespaces, log)
+		logInvalidNamespaces(by.Namespaces, "ByObject.Namespaces", log.WithValues("kind", gvk.String()))
 		by.Namespaces = maps.Clone(by.Namespaces)
 		s.byKind[gvk][form] = by
 	}
