@@ -35,6 +35,8 @@ const (
 // gets 403. If the API server does not respond within 10 s, the status is 500
 // and the reason is logged. The program needs permission to create tokenreviews
 // and subjectaccessreviews.
+//
+// At verbosity 4, the log has the API server's reason for each rejected token, but never the token.
 func WithAuthenticationAndAuthorization(config *rest.Config, httpClient *http.Client) (server.Filter, error) {
 	reviewer, err := newReviewer(config, httpClient)
 	if err != nil {
@@ -42,7 +44,7 @@ func WithAuthenticationAndAuthorization(config *rest.Config, httpClient *http.Cl
 	}
 	g := &authorizer{
 		reviewer: reviewer,
-		users:    newAnswerCache(func(*authenticationv1.UserInfo) time.Duration { return tokenTTL }),
+		users:    newAnswerCache(func(identity) time.Duration { return tokenTTL }),
 		access: newAnswerCache(func(allowed bool) time.Duration {
 			if allowed {
 				return allowedTTL
@@ -59,12 +61,12 @@ func WithAuthenticationAndAuthorization(config *rest.Config, httpClient *http.Cl
 // a server share one.
 type authorizer struct {
 	reviewer *reviewer
-	users    *answerCache[*authenticationv1.UserInfo] // by token; nil for an invalid one
-	access   *answerCache[bool]                       // by user, verb and path
+	users    *answerCache[identity] // by token
+	access   *answerCache[bool]     // by user, verb and path
 }
 
-func (g *authorizer) user(ctx context.Context, token string) (*authenticationv1.UserInfo, error) {
-	return g.users.get(ctx, sha256.Sum256([]byte(token)), func(ctx context.Context) (*authenticationv1.UserInfo, error) {
+func (g *authorizer) identify(ctx context.Context, token string) (identity, error) {
+	return g.users.get(ctx, sha256.Sum256([]byte(token)), func(ctx context.Context) (identity, error) {
 		return g.reviewer.token(ctx, token)
 	})
 }
@@ -101,14 +103,15 @@ func (h *filteredHandler) ServeHTTP(w http.ResponseWriter, req *http.Request) {
 		http.Error(w, "Unauthorized", http.StatusUnauthorized)
 		return
 	}
-	user, err := h.user(req.Context(), token)
+	caller, err := h.identify(req.Context(), token)
 	if err != nil {
 		h.log.Error(err, "Authentication failed")
 		http.Error(w, "Authentication failed", http.StatusInternalServerError)
 		return
 	}
+	user := caller.user
 	if user == nil {
-		h.log.V(4).Info("Authentication failed: bad token")
+		h.log.V(4).Info("Authentication failed: bad token", "reason", caller.reason)
 		http.Error(w, "Unauthorized", http.StatusUnauthorized)
 		return
 	}

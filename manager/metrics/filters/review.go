@@ -53,9 +53,8 @@ func newReviewer(config *rest.Config, httpClient *http.Client) (*reviewer, error
 	return &reviewer{authentication, authorization}, err
 }
 
-// token returns the user that the token belongs to, or nil if the token is
-// invalid.
-func (r *reviewer) token(ctx context.Context, token string) (*authenticationv1.UserInfo, error) {
+// token returns the user that the token belongs to, or the reason why the token is invalid.
+func (r *reviewer) token(ctx context.Context, token string) (identity, error) {
 	// From level 8, client-go logs the request and the response, and both have the token.
 	ctx = logr.NewContext(ctx, logr.Discard())
 	review := &authenticationv1.TokenReview{Spec: authenticationv1.TokenReviewSpec{Token: token}}
@@ -65,13 +64,13 @@ func (r *reviewer) token(ctx context.Context, token string) (*authenticationv1.U
 	})
 	switch {
 	case apierrors.IsBadRequest(err), apierrors.IsInvalid(err), apierrors.IsRequestEntityTooLargeError(err):
-		return nil, nil // the token is invalid
+		return rejection(err.Error(), token), nil
 	case err != nil:
-		return nil, fmt.Errorf("review the token: %w", err)
+		return identity{}, fmt.Errorf("review the token: %w", err)
 	case !answer.Status.Authenticated:
-		return nil, nil
+		return rejection(answer.Status.Error, token), nil
 	}
-	return &answer.Status.User, nil
+	return identity{user: &answer.Status.User}, nil
 }
 
 // access reports whether the API server allows the access.
