@@ -95,10 +95,10 @@
 // keeps happening, check whether the API server is overloaded, and check any proxy in front of the
 // server.
 //
-// After you delete an object, the cache waits for the watch to confirm the deletion. Meanwhile it
-// sends a list request every 10 seconds, to learn the server's current resourceVersion. The audit
-// log can show these harmless requests. They select the name wherry-version-probe, which no object
-// has.
+// After you delete an object, the cache waits for the watch to confirm the deletion. If the event
+// is late, the cache sends one list request within 10 seconds, to learn the server's current
+// resourceVersion. The audit log can show these harmless requests. They select the name
+// wherry-version-probe, which no object has.
 //
 // # One kind in several forms
 //

@@ -57,7 +57,8 @@ func passGates(ctx context.Context, gates []WriteGate, write Write) (context.Con
 }
 
 // KindReader is a Reader that provides a separate reader for each kind. If CacheOptions.Reader
-// implements it, the client calls OfKind once for each kind and form, and reads from the result.
+// implements it, and is not a WriteObserver, the client calls OfKind once for each kind and form,
+// and reads from the result.
 //
 // Deprecated: Implement only Reader.
 type KindReader interface {

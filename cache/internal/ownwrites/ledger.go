@@ -205,7 +205,7 @@ func (l *Ledger) Reset() {
 // add records a fact, unless the store has reached its version already.
 //
 // The order matters, because the writer races with the informer. The informer applies an event to
-// the store, and then calls Event only if Len is not 0. The writer counts the fact here, and then
+// the store, and then may skip Event if Len is 0. The writer counts the fact here, and then
 // looks at the store. So at least one of them sees what the other has done, and removes the fact.
 // In the opposite order, both could miss it, and the fact would stay until the next Prune.
 func (l *Ledger) add(f *Fact, version string) {
