@@ -37,10 +37,6 @@ const (
 	ControllerRuntime = "sigs.k8s.io/controller-runtime"
 	// API is the version of controller-runtime whose API Wherry has.
 	API = "v0.25.3"
-	// PinCommand switches the project in the current directory from a checkout to the latest
-	// version. It passes "latest" explicitly, because a checkout of main is newer, and upgrade
-	// downgrades only to a version that the user names.
-	PinCommand = "go run " + Root + "/cmd/wherry@latest upgrade latest"
 )
 
 // Origin is where Wherry comes from. Exactly one field is set.

@@ -48,7 +48,6 @@ type Values struct {
 	Example    bool   // the kind is the project's first, and gets the example that serves a page
 	Hub        string // the version that this one is converted to
 	FromClone  bool   // the project was created from a checkout of Wherry
-	PinCommand string // set only if the project was created from a checkout of Wherry
 
 	// What the project's version of Wherry provides.
 	CanCheckConversion bool // Operator.CheckConversion, which was added with package keep
