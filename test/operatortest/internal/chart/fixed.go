@@ -21,6 +21,7 @@ const (
 	// helm upgrade --reuse-values replaces values.yaml with the values of the previous release,
 	// whose defaults the templates cannot tell from the user's choices. The list is replaced too.
 	// So for a path that is not in the list, the templates print a warning instead of failing.
+	// A subchart's values.yaml is merged instead of replaced, so there such an upgrade fails.
 	fixedListPath = "fixedByManifests"
 )
 

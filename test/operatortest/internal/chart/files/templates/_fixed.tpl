@@ -17,7 +17,8 @@ older one. The user may never have set the value then, so it goes into $chart.ig
     {{- $value := get (get $.Values (first $keys) | default dict) (last $keys) }}
     {{- if and (eq (toString $value) (toString .rejected)) (not (get $satisfied .path)) }}
       {{- if has .path ($.Values.fixedByManifests | default list) }}
-        {{- fail (printf "%s cannot be %v: %s To keep the default, remove the value or set it to null." .path .rejected .reason) }}
+        {{- fail (print .path " cannot be " .rejected ": " .reason " To keep the default, remove the value or set it to null. "
+          "If you never set it, upgrade with --reset-then-reuse-values instead of --reuse-values.") }}
       {{- end }}
       {{- $_ := set $ "ignored" (append $.ignored .) }}
     {{- end }}
