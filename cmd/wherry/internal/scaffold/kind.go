@@ -158,18 +158,51 @@ func newResource(gvk resource.GVK, plural string, namespaced bool) resource.Reso
 	}
 }
 
-// AddPackage creates the Go package of an API version, unless its directory already declares
-// AddToScheme.
+// AddPackage prepares the Go package of an API version for the types of v's kind. It creates the
+// package unless its directory already declares AddToScheme.
 func AddPackage(p *project.Project, v project.Values) error {
 	files, err := p.GoFolder(v.APIFolder())
 	if err != nil {
 		return err
 	}
 
-	for _, file := range files {
-		if slices.Contains(file.Declarations(), "AddToScheme") {
-			return nil
-		}
+	exists := slices.ContainsFunc(files, func(file *gosource.File) bool { return slices.Contains(file.Declarations(), "AddToScheme") })
+	if !exists {
+		err = project.Render(p, v, "package")
 	}
-	return project.Render(p, v, "package")
+	if err != nil || !declaresGroupVersion(p, v) {
+		return err
+	}
+	return removeGroupVersion(p, v)
+}
+
+// declaresGroupVersion reports whether the types of v's kind use the name GroupVersion for a
+// declaration of their own.
+func declaresGroupVersion(p *project.Project, v project.Values) bool {
+	const name = "GroupVersion"
+	return v.Kind == name || slices.ContainsFunc(p.Config.Versions(v.GroupKind()), func(r resource.Resource) bool {
+		file, err := p.TypesFile(p.Values(r)) // if the caller needs this file, it reports the error
+		return err == nil && slices.Contains(file.Declarations(), name)
+	})
+}
+
+// groupVersionAlias is how package.txtar declares the variable GroupVersion.
+const groupVersionAlias = `
+	// GroupVersion is the name that code written for kubebuilder uses for SchemeGroupVersion.
+	GroupVersion = SchemeGroupVersion
+`
+
+// removeGroupVersion removes the variable GroupVersion from v's package, so that a type can have
+// that name. It leaves a declaration that the user has written or edited.
+func removeGroupVersion(p *project.Project, v project.Values) error {
+	if !p.Files.Has(v.GroupFile()) {
+		return nil
+	}
+	text, err := p.Files.Read(v.GroupFile())
+	if err != nil {
+		return err
+	}
+
+	p.Files.Write(v.GroupFile(), bytes.Replace(text, []byte(groupVersionAlias), nil, 1))
+	return nil
 }

@@ -16,6 +16,9 @@ var (
 	// SchemeGroupVersion is the group and version of the types in this package.
 	SchemeGroupVersion = schema.GroupVersion{Group: "web.example.com", Version: "v1alpha1"}
 
+	// GroupVersion is the name that code written for kubebuilder uses for SchemeGroupVersion.
+	GroupVersion = SchemeGroupVersion
+
 	// SchemeBuilder collects the types of this package. Each types file registers its own.
 	SchemeBuilder = runtime.NewSchemeBuilder(func(scheme *runtime.Scheme) error {
 		metav1.AddToGroupVersion(scheme, SchemeGroupVersion)
