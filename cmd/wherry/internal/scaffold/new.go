@@ -57,7 +57,7 @@ func (c Created) String() string {
 	if c.Kind == "" {
 		return fmt.Sprintf("%s\n%s has an operator without a kind of its own. Try next:\n\n%s"+
 			"  wherry add controller Ingress\n%sInstead of Ingress, you can name another kind that it is to act on.\n",
-			c.env.notes(), c.Dir, setupSteps, steps)
+			c.env.notes(c.Dir), c.Dir, setupSteps, steps)
 	}
 
 	builtinHint := ""
@@ -66,7 +66,7 @@ func (c Created) String() string {
 			"write the project without --group and --kind, and run wherry add controller %[1]s in it.\n", c.Kind)
 	}
 	return fmt.Sprintf("%s%s\n%s has an operator for %s in %s. Try next:\n\n%s%s",
-		builtinHint, c.env.notes(), c.Dir, c.Kind, c.Group, setupSteps, steps)
+		builtinHint, c.env.notes(c.Dir), c.Dir, c.Kind, c.Group, setupSteps, steps)
 }
 
 // Run writes the project into dir, which must be empty or missing, and commits it to a new git
@@ -164,9 +164,7 @@ func (n New) Draft(dir string) (*project.Project, error) {
 		v.Example = true
 		templates = []string{"package", "kind", "example"}
 	}
-	if n.From.Checkout != "" {
-		v.PinCommand = origin.PinCommand
-	}
+	v.FromClone = n.From.Checkout != ""
 
 	err = project.Render(p, v, append([]string{"project", "config"}, templates...)...)
 	if err == nil && !v.Namespaced {
@@ -214,6 +212,7 @@ func (n New) finish(ctx context.Context, files *draft.Draft) (surroundings, erro
 
 	env := findSurroundings(ctx, files.Dir)
 	if env.repository != "" {
+		env.ignored = ignoredFiles(ctx, files.Dir)
 		return env, nil
 	}
 	return env, commitAll(ctx, files.Dir)
@@ -238,10 +237,18 @@ func (n New) write(ctx context.Context, files *draft.Draft) error {
 	return err
 }
 
-// commitAll creates a git repository in dir, and commits all files.
+// commitAll creates a git repository in dir, and commits all files. That includes those that the
+// project needs although the user's global rules ignore them.
 func commitAll(ctx context.Context, dir string) error {
 	for _, args := range [][]string{{"init", "--quiet"}, {"add", "--all"}} {
 		_, err := tool.Run(ctx, dir, "git", args...)
+		if err != nil {
+			return err
+		}
+	}
+
+	if ignored := ignoredFiles(ctx, dir); len(ignored) > 0 {
+		_, err := tool.Run(ctx, dir, "git", append([]string{"add", "--force", "--"}, ignored...)...)
 		if err != nil {
 			return err
 		}

@@ -134,6 +134,18 @@ func TestNames(t *testing.T) {
 	}
 }
 
+// Until Wherry is published, whoever registers its address decides what such a command runs.
+func TestNoTextDownloadsFromThePlaceholder(t *testing.T) {
+	download := regexp.MustCompile(regexp.QuoteMeta(origin.Root) + `\S*@\S+|wherry upgrade (latest|v\d|VERSION)`)
+	for _, n := range []New{{Module: "a.io/a"}, {Module: "a.io/a", Group: "a.io", Kind: "Box", Webhooks: true}} {
+		for name, text := range contents(t, written(t, checkout(t), n)) {
+			if found := download.FindString(text); found != "" {
+				t.Errorf("kind %q: %s has %q", n.Kind, name, found)
+			}
+		}
+	}
+}
+
 func TestKindInTheSampleStaysText(t *testing.T) {
 	for _, kind := range []string{"No", "Y", "On", "Null", "True", "Backup"} {
 		files := contents(t, written(t, checkout(t), New{Module: "a.io/a", Group: "a.io", Kind: kind, Version: "v2", ClusterScoped: true}))

@@ -17,6 +17,8 @@ type surroundings struct {
 	// repository describes the enclosing git repository for a message, or is empty if the project
 	// needs one of its own.
 	repository string
+	// ignored lists the files that the project needs, but that the enclosing repository ignores.
+	ignored []string
 	// workspace is the path of a go.work file that applies to the project but does not include it,
 	// which makes go commands fail there. It is empty if there is no such file.
 	workspace string
@@ -54,12 +56,25 @@ func outerRepository(ctx context.Context, dir string) string {
 	return "the git repository " + root
 }
 
-// notes returns a paragraph for the user about the repository and one about the workspace, where
-// they apply.
-func (s surroundings) notes() string {
+// ignoredFiles returns the files of the new project in dir that git ignores, for example because
+// the user's global rules list "make". It leaves out those that a clone does not need.
+func ignoredFiles(ctx context.Context, dir string) []string {
+	// This fails in the repository of another user, where git cannot be asked.
+	names, _ := tool.Run(ctx, dir, "git", "ls-files", "--others", "--ignored", "--exclude-standard",
+		"--", ".", ":!bin", ":!AGENTS.md", ":!*.DS_Store")
+	return strings.Fields(names) // the scaffold's file names have no spaces
+}
+
+// notes returns paragraphs for the user about the repository and the workspace of the project in
+// dir, where they apply.
+func (s surroundings) notes(dir string) string {
 	notes := ""
 	if s.repository != "" {
 		notes += fmt.Sprintf("\nThe project is in %s. Nothing was staged or committed.\n", s.repository)
+	}
+	if len(s.ignored) > 0 {
+		notes += fmt.Sprintf("\nwarning: git ignores these files, which the project needs. Add them before you commit:\n"+
+			"  git -C %s add --force %s\n", tool.Quote(dir), strings.Join(s.ignored, " "))
 	}
 	if s.workspace != "" {
 		notes += fmt.Sprintf("\nThe go command obeys %s there, so the project must join that workspace.\n"+

@@ -12,6 +12,7 @@ Nothing was changed. If the error above names
   webhooks[N].sideEffects: a webhook was renamed or removed, and cert-manager still owns a part of it.
     Restore its name. Or delete that configuration and deploy again; its webhooks are not called in between.
   spec.conversion: run kubectl replace -f config/crd/bases/FILE for that CRD, and deploy again.
+  a login: your credential plugin cannot prompt you here, so log in first with any kubectl command, and deploy again.
 END
 	exit 1
 fi
