@@ -65,18 +65,26 @@ func TestPlaceholderLinks(t *testing.T) {
 
 var (
 	// placeholderFetch matches a command that downloads from the placeholder address.
-	placeholderFetch = regexp.MustCompile(`(go get|git clone) .*github\.com[/:]wherry-dev\b|go (install|run) .*github\.com/wherry-dev/\S*@`)
-	// fetchCondition matches the words that limit such a command to a published or private Wherry.
-	fetchCondition = regexp.MustCompile(`(?i)once Wherry is published|latest published version|\.insteadOf `)
+	placeholderFetch = regexp.MustCompile(strings.Join([]string{
+		`(go get|git clone|git submodule add|gonew) .*github\.com[/:]wherry-dev\b`,
+		`github\.com/wherry-dev/\S*@`, // go run, go install and go mod download
+		`=> github\.com/wherry-dev/`,  // a replace directive
+		`/cmd/wherry@`,                // a message that gets the module path from a constant
+		`wherry upgrade( --scaffold)? \[?(VERSION|latest|main|v\d)`, // without a version, it keeps a clone
+	}, "|"))
+
+	// firstPublication matches the steps in MAINTAINING.md that hold the texts for later.
+	firstPublication = regexp.MustCompile(`(?s)\n## The first publication\n.*?(\n## |$)`)
 )
 
 // placeholderLines returns the lines that link to the placeholder address, and those that fetch
-// from it without a condition in the same line or the five before it.
+// from it without GOPRIVATE in the same line or the five before it.
 func placeholderLines(text string) (found []string) {
 	lines := strings.Split(text, "\n")
+	isPrivate := func(line string) bool { return strings.Contains(line, "GOPRIVATE") }
 	for i, line := range lines {
 		links := placeholderLink.MatchString(line) && !strings.Contains(line, ".insteadOf ")
-		fetches := placeholderFetch.MatchString(line) && !slices.ContainsFunc(lines[max(0, i-5):i+1], fetchCondition.MatchString)
+		fetches := placeholderFetch.MatchString(line) && !slices.ContainsFunc(lines[max(0, i-5):i+1], isPrivate)
 		if links || fetches {
 			found = append(found, line)
 		}
@@ -95,8 +103,12 @@ func TestNoTextSendsReadersToThePlaceholder(t *testing.T) {
 			if strings.HasSuffix(path, "_test.go") {
 				continue
 			}
+			if path == "MAINTAINING.md" {
+				text = firstPublication.ReplaceAllString(text, "$1")
+			}
+
 			for _, line := range placeholderLines(text) {
-				t.Errorf(`%s has %q: name a file instead of a link, and put "once Wherry is published" before a command`, path, line)
+				t.Errorf(`%s has %q: name a file instead of a link, and remove the command or set GOPRIVATE before it`, path, line)
 			}
 		}
 	}
@@ -111,8 +123,17 @@ func TestPlaceholderLines(t *testing.T) {
 		{"[Wherry](https://" + module + ")", 1},
 		{"go get " + module, 1},
 		{"go install " + module + "/cmd/wherry@latest", 1},
-		{"Once Wherry is published:\n\ngo get " + module, 0},
-		{"git config url.mine.insteadOf https://" + module + "\ngo get " + module, 0},
+		{"Once Wherry is published:\n\ngo get " + module, 1},
+		{"git config url.mine.insteadOf https://" + module + "\ngo get " + module, 1},
+		{"go env -w GOPRIVATE=" + module + "\ngit config url.mine.insteadOf https://" + module + "\ngo get " + module, 0},
+		{"GOPRIVATE" + strings.Repeat("\n", 6) + "go get " + module, 1},
+		{"replace sigs.k8s.io/controller-runtime => " + module + "/compat latest", 1},
+		{"replace " + module + " => ../wherry", 0},
+		{`command := "go run " + Root + "/cmd/wherry@latest"`, 1},
+		{"wherry upgrade latest", 1},
+		{"wherry upgrade --scaffold v0.7.0", 1},
+		{"Run `wherry upgrade VERSION`.", 1},
+		{"wherry upgrade --scaffold", 0},
 		{"go run " + module + "/test/envtest/build", 0}, // go.mod says where the module is
 	} {
 		if got := placeholderLines(c.text); len(got) != c.want {
