@@ -137,7 +137,7 @@ func (p *ControlPlane) checkBinaries() error {
 		if haveEtcd {
 			have, lack, name = etcd, server, apiServerName
 		}
-		where := "nobody says where that is"
+		where := "its path is not configured"
 		if lack.path != "" {
 			where = fmt.Sprintf("there is no %s, which %s names", lack.path, lack.by)
 		}
@@ -188,7 +188,7 @@ func SetupEnvtestDefaultBinaryAssetsDirectory() (string, error) {
 	}
 	base := os.Getenv(variable)
 	if base == "" {
-		return "", fmt.Errorf("envtest: no folder for programs to test with: the environment variable %s is not set", variable)
+		return "", fmt.Errorf("envtest: cannot determine the directory for test binaries: the environment variable %s is not set", variable)
 	}
 	return filepath.Join(base, below, "k8s"), nil
 }

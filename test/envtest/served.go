@@ -54,7 +54,7 @@ func answers(c *http.Client, url string) error {
 	}
 	got.Body.Close()
 	if got.StatusCode == http.StatusNotFound {
-		return errors.New("nobody serves that path; register the webhook with the manager, or correct the path in its configuration")
+		return errors.New("no webhook is registered at that path; register the webhook with the manager, or correct the path in its configuration")
 	}
 	return nil
 }

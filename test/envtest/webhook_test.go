@@ -260,7 +260,7 @@ func TestPathNobodyServes(t *testing.T) {
 		}
 		return nil
 	})
-	says(t, wait(), "mgadget.example.com", "/mutate-example-com-v1-gadget", "nobody serves", "register")
+	says(t, wait(), "mgadget.example.com", "/mutate-example-com-v1-gadget", "no webhook is registered", "register the webhook")
 	c, err := client.New(env.Config, client.Options{})
 	if err != nil {
 		t.Fatal(err)

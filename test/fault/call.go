@@ -53,7 +53,7 @@ type outsideCall struct {
 	content string
 }
 
-var errOtherManager = errors.New("fault.Transport and fault.Call need the manager that Explore gives to Setup, not a wrapper of it")
+var errOtherManager = errors.New("fault.Transport and fault.Call need the manager that Explore passes to Setup, not a wrapper")
 
 // timeoutError is an injected timeout. Clients recognize it both as a net.Error and as
 // context.DeadlineExceeded.

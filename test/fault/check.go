@@ -22,7 +22,7 @@ type stepsKey struct{}
 func TimesCreated(ctx context.Context, object client.Object) int {
 	s, ok := ctx.Value(stepsKey{}).(*steps)
 	if !ok {
-		panic("fault.TimesCreated needs the context that Check gets")
+		panic("fault.TimesCreated must be called with the context that is passed to Check")
 	}
 
 	kind, err := s.client.GroupVersionKindFor(object)
@@ -49,4 +49,4 @@ func (r *run) check(ctx context.Context) *problem {
 }
 
 // checkFails is the prefix of a problem that the scenario's Check has reported.
-const checkFails = "the check fails: "
+const checkFails = "Check failed: "

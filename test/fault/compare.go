@@ -31,9 +31,9 @@ func (c change) String() string {
 	case got == "":
 		return c.object + " is missing"
 	case want == "":
-		return c.object + " is there, and should not be"
+		return c.object + " exists, but should not"
 	default:
-		return fmt.Sprintf("%s: there are %s, want %s", c.object, got, want)
+		return fmt.Sprintf("%s: found %s, want %s", c.object, got, want)
 	}
 }
 

@@ -16,7 +16,7 @@ func TestWaitsEndBeforeTheDeadline(t *testing.T) {
 	clean, err := env.Snapshot(t.Context())
 	harness.Must(t, err)
 
-	const unrest = "do not come to rest within 0s"
+	const unrest = "did not become idle within 0s"
 	for _, c := range []struct {
 		name    string
 		lastRun int

@@ -37,7 +37,7 @@ func TestReportNamesAnErrorThatALaterStepEnds(t *testing.T) {
 			r, err := explore(t.Context(), server(t), failingScenario(failure, remove("one")), options{say: silent})
 			harness.Must(t, err)
 
-			want := "\nhint: without any fault, step 1 ends with an error of a reconcile: " + failure.Error()
+			want := "\nhint: without any fault, step 1 ended with a reconcile error: " + failure.Error()
 			if len(r.findings) > 0 || !strings.HasSuffix(r.summary(), want) {
 				t.Errorf("got %q, want no problem and %q", r.summary(), want)
 			}
@@ -51,7 +51,7 @@ func TestFailedStepNamesTheErrorBeforeIt(t *testing.T) {
 
 	_, err := explore(t.Context(), server(t), failingScenario(errors.New(diskIsFull), isReady), options{say: silent})
 
-	const want = "step 2 fails: not ready\nstep 1 ends with an error of a reconcile: " + diskIsFull
+	const want = "step 2 fails: not ready\nstep 1 ended with a reconcile error: " + diskIsFull
 	if err == nil || !strings.Contains(err.Error(), want) {
 		t.Errorf("got %v, want %q", err, want)
 	}

@@ -183,8 +183,8 @@ func (e *expectation) disagreement() error {
 			return c.field != "" || e.excluded(c.place)
 		})
 		if len(changes) > 0 {
-			return fmt.Errorf("two runs end differently in step %d, so nothing can be compared:\n%s\n"+
-				"Use Reset for what outlives a run, a longer Settle for what takes time, or:\n%s", step, list(changes), ignoreLine(changes))
+			return fmt.Errorf("two runs have different results in step %d, so there is no baseline to compare with:\n%s\n"+
+				"Use Reset to clear external state, raise Settle for slow controllers, or add:\n%s", step, list(changes), ignoreLine(changes))
 		}
 	}
 	return nil

@@ -42,7 +42,7 @@ func TestExternalSystem(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if len(r.findings) != 1 || r.findings[0].problem.text != "the check fails: 2 disks" {
+	if len(r.findings) != 1 || r.findings[0].problem.text != "Check failed: 2 disks" {
 		t.Error(r.summary())
 	}
 }

@@ -19,7 +19,7 @@ type stuckObject struct {
 }
 
 func (s stuckObject) String() string {
-	return fmt.Sprintf("%s is deleted, but keeps the finalizer %s", s.key, strings.Join(s.finalizers, ", "))
+	return fmt.Sprintf("%s is being deleted, but still has the finalizer %s", s.key, strings.Join(s.finalizers, ", "))
 }
 
 // stuck returns the objects whose deletion is still blocked after the last step by a finalizer that
@@ -83,7 +83,7 @@ func (r *run) checkFinalizers() error {
 	for _, s := range stuck {
 		places = append(places, change{place: place{s.key, ".metadata.finalizers"}})
 	}
-	text := fmt.Sprintf("a deletion does not end after the last step:\n%s\nIf that is on purpose, add to the Scenario:\n%s",
+	text := fmt.Sprintf("a deletion is still pending after the last step:\n%s\nIf that is intended, add to the Scenario:\n%s",
 		list(stuck), ignoreLine(places))
 
 	if slices.ContainsFunc(r.traffic.requests, func(r *request) bool { return r.outside != nil }) {

@@ -85,11 +85,11 @@ var habits = []habit{
 	}},
 	{name: "pods restarted", plan: serverError + firstRestart, more: []Step{paint("one", "blue")}, setup: restartsPods(true)},
 	{name: "restart of pods forgotten", plan: serverError + firstRestart, more: []Step{paint("one", "blue")}, setup: restartsPods(false),
-		want: "restartedAt has stayed the same"},
+		want: "restartedAt did not change"},
 	{name: "password copied", plan: "process ends after create secrets default #1", setup: twoSecrets(true)},
 	{name: "password made twice", plan: "process ends after create secrets default #1", setup: twoSecrets(false),
 		want: "secrets default/client: .data.password is not the same as secrets default/server: .data.password"},
-	{name: "key of the process", plan: "restart: controllers in step 1", want: ".data.key has changed", setup: func(mgr ctrl.Manager) error {
+	{name: "key of the process", plan: "restart: controllers in step 1", want: ".data.key changed", setup: func(mgr ctrl.Manager) error {
 		key := rand.Text()
 		return forApps(mgr, func(ctx context.Context, c client.Client, app *App) error {
 			child := newChild(app, "key")

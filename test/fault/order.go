@@ -80,7 +80,7 @@ func (r *run) checkOrder(ctx context.Context, step int) error {
 		key := keyOf(write.resource, object.GetNamespace(), object.GetName())
 		for _, field := range reordered("", oldObjects[object.GetUID()], object.Object) {
 			if c := (change{place: place{key, field}, broken: reorderedRule}); !r.expected.excluded(c.place) {
-				text := "after step %d, a reconcile without a cause reorders a list; if you build it from a Go map, sort it:\n%s"
+				text := "after step %d, an extra reconcile reordered a list; if you build it from a Go map, sort it:\n%s"
 				return &problem{fmt.Sprintf(text, step, list([]change{c})), []change{c}}
 			}
 		}

@@ -200,7 +200,7 @@ func TestIgnoredErrorOfDeletionIsFound(t *testing.T) {
 
 func TestFinalizerThatStaysIsFound(t *testing.T) {
 	t.Parallel()
-	const want = "apps.example.com default/one is deleted, but keeps the finalizer example.com/bucket"
+	const want = "apps.example.com default/one is being deleted, but still has the finalizer example.com/bucket"
 	env, disks := server(t), &cloud{}
 	s := diskBugs{keepsFinalizer: true}.scenario(t, disks)
 	_, err := explore(t.Context(), env, s, options{say: silent})

@@ -32,10 +32,10 @@ const lacks = "does not contain"
 var relations = []relation{
 	{func(a, b string) bool { return a == b }, "is not the same as"},
 	{strings.Contains, lacks},
-	{containsEncoded, "does not contain, in base64,"},
-	{hasHash, "does not have the hash of"},
+	{containsEncoded, "does not contain the base64 encoding of"},
+	{hasHash, "does not contain the hash of"},
 	{isSignedBy, "is not signed by"},
-	{fitsKey, "does not fit the key in"},
+	{fitsKey, "does not match the private key in"},
 }
 
 var base64Pattern = regexp.MustCompile(`[A-Za-z0-9+/]{6,}`)
@@ -195,11 +195,11 @@ func (e *expectation) wrongCourse(from, to int, before, got state) (changes []ch
 		case stayed && got.at(p).plain == someTime && !got.isRestartTime(p):
 			// A timestamp can stay the same because both steps ran within one second.
 		case stayed:
-			changes = append(changes, change{place: p, broken: "has stayed the same, and changes without a fault"})
+			changes = append(changes, change{place: p, broken: "did not change, but does in a run without faults"})
 		case p.field == uidField:
-			changes = append(changes, change{place: p, broken: "has changed: the object was replaced, and stays without a fault"})
+			changes = append(changes, change{place: p, broken: "changed: the object was recreated, which does not happen in a run without faults"})
 		default:
-			changes = append(changes, change{place: p, broken: "has changed, and stays the same without a fault"})
+			changes = append(changes, change{place: p, broken: "changed, but does not in a run without faults"})
 		}
 	}
 	return changes

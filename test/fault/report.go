@@ -95,7 +95,7 @@ func (f *finding) describe(test string) string {
 	fmt.Fprintf(&b, "What the controllers wrote:\n%s", f.trace)
 	pattern := "^" + strings.ReplaceAll(test, "/", "$/^") + "$"
 	fmt.Fprintf(&b, "Run only this:\n    %s='%s' go test -count=1 -run '%s' .\n", planVariable, f.plan, pattern)
-	b.WriteString("If this is no bug, add to the Scenario:\n")
+	b.WriteString("If this is not a bug, add to the Scenario:\n")
 	if len(f.problem.changes) > 0 {
 		fmt.Fprintf(&b, "%s // or\n", ignoreLine(f.problem.changes))
 	}

@@ -152,9 +152,9 @@ func (s *settling) ended(l listing, a activity, prob *problem) bool {
 // unrest returns the problem for a step that has not ended within limit.
 func (s *settling) unrest(a activity, limit time.Duration) error {
 	if a.busy != "" || len(s.lastChanges) == 0 {
-		return problemf("the controllers do not come to rest within %s: %s", limit, cmp.Or(a.busy, a.failing, "the step has not ended"))
+		return problemf("the controllers did not become idle within %s: %s", limit, cmp.Or(a.busy, a.failing, "the step has not finished"))
 	}
-	return problemf("the controllers do not come to rest within %s: %s still changes. If it should:\n%s",
+	return problemf("the controllers did not become idle within %s: %s keeps changing. If that is intended, add:\n%s",
 		limit, s.lastChanges[0].place, ignoreLine(s.lastChanges))
 }
 
@@ -165,7 +165,7 @@ func (r *run) judge(ctx context.Context, m moment, l listing, a activity) *probl
 		if changes := r.expected.differences(m, l, r.resources()); len(changes) > 0 {
 			text := fmt.Sprintf("after step %d the objects differ from those without a fault:\n%s", m.step, list(changes))
 			if a.failing != "" {
-				text += "\nand a reconcile fails again and again: " + a.failing
+				text += "\nand a reconcile keeps failing: " + a.failing
 			}
 			return &problem{text, changes}
 		}
@@ -181,7 +181,7 @@ func (r *run) judge(ctx context.Context, m moment, l listing, a activity) *probl
 	// A controller may return an error while it waits for a later step. So an error is a problem
 	// only after the last step, or if the first run had none at this point.
 	if a.failing != "" && (isLast || !r.isFirst() && !r.waitsWithError[m.step]) {
-		return &problem{text: "a reconcile fails again and again: " + a.failing}
+		return &problem{text: "a reconcile keeps failing: " + a.failing}
 	}
 
 	if isLast && !m.skipped {
@@ -200,7 +200,7 @@ func (r *run) conclude(ctx context.Context, step int, l listing, a activity, pro
 	if r.isFirst() {
 		r.waitsWithError[step] = a.failing != ""
 		if failure := cmp.Or(a.failing, a.terminal); failure != "" {
-			r.lastError = fmt.Sprintf("step %d ends with an error of a reconcile: %s", step, failure)
+			r.lastError = fmt.Sprintf("step %d ended with a reconcile error: %s", step, failure)
 			r.report.accept("without any fault, " + r.lastError)
 		} else {
 			r.lastError = ""

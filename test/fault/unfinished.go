@@ -10,8 +10,8 @@ import (
 	"strings"
 )
 
-const unfinishedHint = "a reconcile without a cause changes %s; if the reconciler relies on its write of the status to be called again, " +
-	"go on in the same reconcile, or remove IgnoreOwnStatus or the predicate that drops this event"
+const unfinishedHint = "an extra reconcile changed %s; if the reconciler relies on its status update to trigger the next reconcile, " +
+	"continue in the same reconcile, or remove IgnoreOwnStatus or the predicate that drops this event"
 
 // hintAtUnfinished adds a hint for each object whose status was changed by the extra reconciles of
 // orderPlan after a step. writes are the writes of those reconciles.

@@ -59,7 +59,7 @@ func TestHintAboutStatusThatMovesOn(t *testing.T) {
 			others := slices.DeleteFunc(slices.Concat(writeFaults, stepFaults), func(f string) bool { return f == tooMany || f == repeated })
 			r, err := explore(t.Context(), server(t), s, options{say: silent, skip: others})
 			harness.Must(t, err)
-			want := "a reconcile without a cause changes apps.example.com default/one: " + c.field + ";"
+			want := "an extra reconcile changed apps.example.com default/one: " + c.field + ";"
 			isRight := c.field == "" && len(r.hints) == 0 || len(r.hints) == 1 && strings.HasPrefix(r.hints[0], want)
 			if !isRight || len(r.findings) > 0 || r.plans != 2 {
 				t.Error(r.summary())

@@ -52,7 +52,7 @@ func newTestClient(running *rehearsal.Rehearsal, scheme *runtime.Scheme, report 
 
 // errStaleCRD is added to the error when the API server rejects a field of a typed object as
 // unknown.
-var errStaleCRD = errors.New("the Go type has a field that its CRD lacks: run make generate")
+var errStaleCRD = errors.New("a field of the Go type is missing from its CRD: run make generate")
 
 // send calls request with the client that can handle obj, and adds advice if the API server rejects
 // an unknown field.
@@ -76,7 +76,7 @@ func (c *testClient) send(ctx context.Context, obj runtime.Object, request func(
 		return err
 	}
 	if strings.Contains(err.Error(), "conversion webhook") {
-		return fmt.Errorf("%w: the versions differ, so convert this field in api/*/*_conversion.go or api/*/*/*_conversion.go", err)
+		return fmt.Errorf("%w: this field differs between versions; convert it in api/*/*_conversion.go or api/*/*/*_conversion.go", err)
 	}
 	return fmt.Errorf("%w: %w", err, errStaleCRD)
 }

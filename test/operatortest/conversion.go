@@ -77,16 +77,18 @@ func (o *Operator) checkConversion(ctx context.Context, sample client.Object, ex
 // checkRoundTrip converts sent to otherVersion and back, and returns an error if that loses data.
 func (o *Operator) checkRoundTrip(ctx context.Context, sent *unstructured.Unstructured, otherVersion string) (err error) {
 	gvk, got := sent.GroupVersionKind(), sent
-	advice := "Correct the conversion in " + o.running.ConversionFiles(gvk.GroupKind()) + "."
+	advice := "Fix the conversion in " + o.running.ConversionFiles(gvk.GroupKind()) + "."
 
 	for _, version := range []string{otherVersion, gvk.Version} {
 		if got, err = o.running.Convert(ctx, got, version); err != nil {
-			return fmt.Errorf("a %s %s with every field set: %w\n%s If it needs certain values, set them in the sample", gvk.Kind, gvk.Version, err, advice)
+			return fmt.Errorf("cannot convert a %s %s with every field set: %w\n%s If it needs specific values, set them in the sample",
+				gvk.Kind, gvk.Version, err, advice)
 		}
 	}
 
 	if lost := roundtrip.Lost(sent.Object, got.Object); len(lost) > 0 {
-		return fmt.Errorf("a %s loses data on its way from %s to %s and back:\n\t%s\n%s If a field may be lost, pass its name to CheckConversion",
+		return fmt.Errorf("a %s loses data when converted from %s to %s and back:\n\t%s\n"+
+			"%s If you drop a field on purpose, pass its path to CheckConversion",
 			gvk.Kind, gvk.Version, otherVersion, strings.Join(lost, "\n\t"), advice)
 	}
 	return nil

@@ -25,5 +25,5 @@ func TestWaitsEndBeforeTheDeadline(t *testing.T) {
 	}, "after 0s: the page is empty", "raise -timeout")
 
 	late.Late.Store(true)
-	late.WantFailure(func() { operatortest.Start(late, options) }, "the operator is not started", "raise -timeout")
+	late.WantFailure(func() { operatortest.Start(late, options) }, "cannot start the operator", "raise -timeout")
 }

@@ -65,7 +65,7 @@ func Start(t testing.TB, options Options) *Operator {
 	t.Helper()
 	deadline.Learn(t) // gives all waits the exact deadline of go test's -timeout
 	if deadline.Near() {
-		t.Fatalf("the operator is not started: %v", deadline.ErrNear)
+		t.Fatalf("cannot start the operator: %v", deadline.ErrNear)
 	}
 
 	ctx, cancel := deadline.WithGrace(t.Context(), deadline.Never)
@@ -143,7 +143,7 @@ func (o *Operator) Eventually(t testing.TB, check func() error) {
 		case errors.Is(err, errStaleCRD):
 			permanentErr = err
 		case err != nil && strings.HasPrefix(err.Error(), "no kind is registered for the type"):
-			permanentErr = fmt.Errorf("%w: add its package to the scheme of the test", err)
+			permanentErr = fmt.Errorf("%w: add its package to the test's scheme", err)
 		case kind.staysUnknown(err):
 			permanentErr = fmt.Errorf("the cluster has no kind %s: put its CRD into test/prerequisites\n%w", kind.name, err)
 		default:
@@ -172,7 +172,7 @@ func (o *Operator) WaitForCondition(t testing.TB, obj client.Object, conditionTy
 // [Operator.Eventually] does.
 func (o *Operator) WaitForReason(t testing.TB, obj client.Object, reason string) {
 	t.Helper()
-	o.waitForStatus(t, obj, "has no reason "+reason, func(c metav1.Condition) bool { return c.Reason == reason })
+	o.waitForStatus(t, obj, "has no condition with the reason "+reason, func(c metav1.Condition) bool { return c.Reason == reason })
 }
 
 // WaitUntilGone waits until obj no longer exists. It fails as [Operator.Eventually] does, with a

@@ -53,13 +53,14 @@ func (f *findings) add(list missing.List) string {
 	newItems := list.Without(f.list)
 	f.list = f.list.With(list)
 
+	const problem = "RBAC permissions or scheme registrations are missing"
 	switch {
 	case f.printAtEnd:
-		return "something is missing: see the list after the last test"
+		return problem + ": see the list after the last test"
 	case newItems.IsEmpty():
-		return "something is missing: see the list of an earlier test"
+		return problem + ": see the list in an earlier test"
 	}
-	return "something is missing:\n" + newItems.String()
+	return problem + ":\n" + newItems.String()
 }
 
 // addWarning records the items of a warning, and returns those that no test has reported yet.
@@ -139,10 +140,10 @@ func (r *report) finish(err error) {
 	}
 
 	if needsLog && r.log.Len() > 0 {
-		r.t.Logf("the log of the operator and the API server:\n%s", &r.log)
+		r.t.Logf("logs of the operator and the API server:\n%s", &r.log)
 		// Repeat the failure, because the log has scrolled it out of sight.
 		if failure := cmp.Or(r.fatalErr, err); failure != nil {
-			r.t.Logf("the failure again: %v", failure)
+			r.t.Logf("the test failed with: %v", failure)
 		}
 	}
 }

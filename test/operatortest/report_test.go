@@ -38,7 +38,7 @@ func TestEachLineIsPrintedOnceWithoutMain(t *testing.T) {
 		{nil, false, nil},
 		{nil, true, []string{"LOG"}},
 		{&rehearsal.Incomplete{Missing: a}, false, []string{":\n" + a.String()}},
-		{&rehearsal.Incomplete{Missing: a}, false, []string{"see the list of an earlier test"}},
+		{&rehearsal.Incomplete{Missing: a}, false, []string{"see the list in an earlier test"}},
 		{&rehearsal.Incomplete{Missing: a.With(b), Other: errors.New("crash")}, false, []string{":\n" + b.String(), "crash", "LOG", "crash"}},
 	} {
 		test := &recorder{TB: t, failed: c.failed}

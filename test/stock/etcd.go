@@ -47,7 +47,7 @@ func etcdFor(ctx context.Context, minor int, folder, work string) (string, error
 	if err != nil || found.AtLeast(currentEtcd) {
 		return given, err
 	}
-	fmt.Printf("Its etcd %s is too old for streamed lists: building the one that test/apiserver requires\n", found)
+	fmt.Printf("etcd %s is too old for streaming lists: building the version that test/apiserver requires\n", found)
 	ctx, cancel := context.WithTimeout(ctx, buildLimit)
 	defer cancel()
 	built := filepath.Join(work, "etcd")
@@ -55,7 +55,7 @@ func etcdFor(ctx context.Context, minor int, folder, work string) (string, error
 	cmd.Dir, cmd.Stdout, cmd.Stderr = "apiserver", os.Stdout, os.Stderr
 	cmd.Env = compiler.WithFewerCollections(cmd.Environ())
 	if err := cmd.Run(); err != nil {
-		return "", fmt.Errorf("build %s: %w: set %s to a folder with etcd %s or newer", etcdPackage, err, envFolders, currentEtcd)
+		return "", fmt.Errorf("build %s: %w: set %s to a directory with etcd %s or newer", etcdPackage, err, envFolders, currentEtcd)
 	}
 	return built, nil
 }
@@ -86,7 +86,7 @@ func etcdVersion(ctx context.Context, program string) (*version.Version, error) 
 	}
 	line := etcdVersionLine.FindSubmatch(out)
 	if line == nil {
-		return nil, fmt.Errorf("%s prints %q, which is no version of etcd", cmd, out)
+		return nil, fmt.Errorf("%s printed %q, which is not an etcd version", cmd, out)
 	}
 	return version.ParseGeneric(string(line[1]))
 }

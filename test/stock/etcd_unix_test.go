@@ -26,7 +26,7 @@ func TestOldEtcdIsNotTaken(t *testing.T) {
 		{34, "3.4.16", "build " + etcdPackage},
 		{34, "3.5.12", "build " + etcdPackage},
 		{34, "3.6.4", ""},
-		{34, "", "no version of etcd"},
+		{34, "", "not an etcd version"},
 	} {
 		folder := t.TempDir()
 		given := filepath.Join(folder, "etcd")

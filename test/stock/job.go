@@ -81,7 +81,7 @@ func (r result) print() {
 		}
 	}
 	for _, o := range r.omissions(r.minor) {
-		fmt.Printf("    left out: %s: %s\n", o.name, o.reason)
+		fmt.Printf("    skipped: %s: %s\n", o.name, o.reason)
 	}
 }
 
@@ -123,7 +123,7 @@ func runJobs(ctx context.Context, jobs []job) (passed int, failures []failure.Fa
 				failures = append(failures, r.failures(ctx)...)
 			}
 		case <-time.After(silence):
-			fmt.Printf("... %d of %d packages have ended\n", ended, len(jobs))
+			fmt.Printf("... %d of %d packages have finished\n", ended, len(jobs))
 		}
 	}
 	return passed, failures

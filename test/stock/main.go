@@ -44,7 +44,7 @@ func main() {
 
 func run(ctx context.Context, pattern string, packages []string) (err error) {
 	if _, err := os.Stat("stock/main.go"); err != nil {
-		return errors.New("run this in the folder test of a checkout, or use make test-stock")
+		return errors.New("run this in the test directory of a checkout, or use make test-stock")
 	}
 	selected, err := selectSuites(os.DirFS("."), packages)
 	if err != nil {
@@ -62,7 +62,7 @@ func run(ctx context.Context, pattern string, packages []string) (err error) {
 	}
 	if len(packages) == 0 {
 		for _, o := range omittedSuites {
-			fmt.Printf("left out: test/%s: %s\n", o.name, o.reason)
+			fmt.Printf("skipped: test/%s: %s\n", o.name, o.reason)
 		}
 	}
 	var jobs []job

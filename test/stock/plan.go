@@ -105,7 +105,7 @@ var suites = []suite{
 var omittedSuites = []omission{
 	{name: "integration/cluster", reason: needsCluster},
 	{name: "integration/situations", reason: needsCluster},
-	{name: "integration/conformance", reason: "compares with answers that were recorded on the embedded server's version of Kubernetes"},
+	{name: "integration/conformance", reason: "compares with responses that were recorded on the embedded server's version of Kubernetes"},
 	{name: "integration/debugpage", reason: "needs no API server"},
 	{name: "envtest", reason: "tests how the embedded server is built and started"},
 	{name: "fault", reason: needsSnapshots},
@@ -154,7 +154,7 @@ func selectSuites(test fs.FS, folders []string) ([]suite, error) {
 		// The folders of test/integration were once in test, and those names keep working.
 		i := slices.IndexFunc(known, func(k string) bool { return name == k || name == strings.Replace(k, "/integration/", "/", 1) })
 		if i < 0 {
-			return nil, fmt.Errorf("%s has no tests for a stock server: name one of %s", folder, strings.Join(known, ", "))
+			return nil, fmt.Errorf("%s has no tests for a stock server: choose one of %s", folder, strings.Join(known, ", "))
 		}
 		selected = append(selected, all[i])
 	}

@@ -21,7 +21,7 @@ const (
 	// installLimit is the time limit for installing one version.
 	installLimit = 10 * time.Minute
 
-	howToGet = "set " + envFolders + " to a folder with kube-apiserver and etcd, such as the one that `setup-envtest use -p path 1.34` " +
+	howToGet = "set " + envFolders + " to a directory with kube-apiserver and etcd, such as the one that `setup-envtest use -p path 1.34` " +
 		"prints; or leave it unset and install micromamba, which gets them from conda-forge"
 )
 
@@ -112,7 +112,7 @@ func minorVersion(ctx context.Context, folder string) (minor int, err error) {
 		return 0, fmt.Errorf("%s: %w", cmd, err)
 	}
 	if _, err := fmt.Sscanf(string(out), "Kubernetes v1.%d", &minor); err != nil {
-		return 0, fmt.Errorf("%s prints %q, which is no version of Kubernetes", cmd, out)
+		return 0, fmt.Errorf("%s printed %q, which is not a Kubernetes version", cmd, out)
 	}
 	return minor, nil
 }

@@ -24,7 +24,7 @@ func (c *commandLine) withDataAdvice(err error) error {
 		return err
 	}
 
-	err = fmt.Errorf("%w. The data needs a local disk with Unix permissions, so not NFS or WSL's /mnt/c", err)
+	err = fmt.Errorf("%w. The data needs a local disk with Unix permissions, not NFS or WSL's /mnt/c", err)
 	switch {
 	case c.startedByMake():
 		// The name only keeps the data of different projects apart, so an error does not matter.
@@ -32,7 +32,7 @@ func (c *commandLine) withDataAdvice(err error) error {
 		return fmt.Errorf("%w. To use another directory: %s%s",
 			err, c.startedBy, dataArgument("/var/tmp/wherry-"+filepath.Base(projectDir)))
 	case c.startedBy != "":
-		return fmt.Errorf("%w. Name another directory with --data-dir", err)
+		return fmt.Errorf("%w. Choose another directory with --data-dir", err)
 	}
 	return err
 }

@@ -35,7 +35,7 @@ func check(c *commandLine) int {
 	printReport(report)
 
 	if len(report.Problems) > 0 {
-		return complain(exitError, fmt.Errorf("%s is damaged: apiserver repair --data-dir %s --to NEW saves what can be saved",
+		return complain(exitError, fmt.Errorf("%s is damaged: to recover the readable data, run apiserver repair --data-dir %s --to NEW",
 			dir, shell.Quote(dir)))
 	}
 	if err != nil {
@@ -48,7 +48,7 @@ func check(c *commandLine) int {
 // usable. It returns the exit code.
 func repairTo(dir, newDir string) int {
 	if _, err := os.Lstat(filepath.Join(newDir, identity.FileName)); err == nil {
-		return complain(exitError, fmt.Errorf("repair: folder %s holds an %s already: name a new one", newDir, identity.FileName))
+		return complain(exitError, fmt.Errorf("repair: directory %s already contains %s: choose a new directory", newDir, identity.FileName))
 	}
 
 	// An existing directory must be private. A missing one is left to Repair, which creates it only
@@ -69,7 +69,7 @@ func repairTo(dir, newDir string) int {
 	}
 
 	if credentialsErr != nil {
-		report.Notes = append(report.Notes, "the new folder gets new credentials: "+cmp.Or(damage, credentialsErr.Error()))
+		report.Notes = append(report.Notes, "generating new credentials for the new directory: "+cmp.Or(damage, credentialsErr.Error()))
 	}
 	printReport(report)
 	return 0
@@ -96,7 +96,7 @@ func printReport(r file.Report) {
 		fmt.Println("note:", note)
 	}
 	if r.DroppedWrites > 0 {
-		fmt.Printf("left out: %d writes behind the damage\n", r.DroppedWrites)
+		fmt.Printf("dropped %d writes that follow the damaged data\n", r.DroppedWrites)
 	}
 	for _, problem := range r.Problems {
 		fmt.Fprintln(os.Stderr, "problem:", problem)

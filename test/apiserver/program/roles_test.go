@@ -60,7 +60,7 @@ func TestWebhookForRolesDoesNotPreventTheStart(t *testing.T) {
 
 	again := start(t, "--data-dir", dir, "--cluster")
 	again.stop(t)
-	if got, want := again.stderr.String(), "lacks the rules of"; !strings.Contains(got, want) {
+	if got, want := again.stderr.String(), "is missing the rules of"; !strings.Contains(got, want) {
 		t.Errorf("got %q, want a note with %q", got, want)
 	}
 }

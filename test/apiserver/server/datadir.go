@@ -86,7 +86,7 @@ func (s *Server) checkDataPath() error {
 
 	path := s.parts.options.DataDir
 	if info, err := os.Stat(path); err != nil || !os.SameFile(info, s.dataDir) {
-		return fmt.Errorf("the data folder %s was moved while the server was starting: start the server again", path)
+		return fmt.Errorf("the data directory %s was moved while the server was starting: restart the server", path)
 	}
 	return nil
 }

@@ -64,7 +64,7 @@ func (s *Server) awaitRoles(ctx context.Context) error {
 		return err
 	}
 
-	s.notes = append(s.notes, fmt.Sprintf("after %v, %v: check whether a webhook or an admission policy rejects changes of ClusterRoles, "+
+	s.notes = append(s.notes, fmt.Sprintf("after %v, %v: check whether a webhook or an admission policy rejects ClusterRole updates, "+
 		"or the disk is full", rolesLimit, aggregationErr))
 	return nil
 }
@@ -110,7 +110,7 @@ func checkAggregation(roles []*rbacv1.ClusterRole) error {
 
 			for _, source := range roles {
 				if selector.Matches(labels.Set(source.Labels)) && !hasRules(role, source.Rules) {
-					return fmt.Errorf("the ClusterRole %s lacks the rules of %s", role.Name, source.Name)
+					return fmt.Errorf("the ClusterRole %s is missing the rules of %s", role.Name, source.Name)
 				}
 			}
 		}

@@ -29,8 +29,8 @@ import (
 )
 
 func main() {
-	target := flag.String("o", "", "`FILE` to write the program to, instead of the user's cache folder")
-	prebuilt := flag.String("prebuilt", "", "build for the platforms named as arguments, into a folder below `DIR`")
+	target := flag.String("o", "", "`FILE` to write the binary to, instead of the user's cache directory")
+	prebuilt := flag.String("prebuilt", "", "build for the platforms named as arguments, into a subdirectory of `DIR`")
 	flag.Parse()
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt)
 	defer stop()

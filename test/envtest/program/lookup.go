@@ -38,11 +38,11 @@ func (s source) downloadProgram(ctx context.Context, target string, progress io.
 	case err == nil:
 		return true, nil
 	case ctx.Err() != nil:
-		return false, fmt.Errorf("download the API server program: %w", context.Cause(ctx))
+		return false, fmt.Errorf("download the API server binary: %w", context.Cause(ctx))
 	case errors.Is(err, errChecksum):
-		return false, fmt.Errorf("download the API server program: %w", err)
+		return false, fmt.Errorf("download the API server binary: %w", err)
 	}
-	_, _ = fmt.Fprintf(progress, "the API server program cannot be downloaded: %s\n", strings.ReplaceAll(err.Error(), "\n", "; "))
+	_, _ = fmt.Fprintf(progress, "the API server binary cannot be downloaded: %s\n", strings.ReplaceAll(err.Error(), "\n", "; "))
 	return false, nil
 }
 

@@ -35,7 +35,7 @@ func (s source) buildFor(ctx context.Context, dir string, platforms []string, pr
 	}
 	for _, p := range platforms {
 		if strings.Count(p, "/") != 1 {
-			return "", fmt.Errorf("%q is no platform: name each as in linux/amd64, with spaces between them", p)
+			return "", fmt.Errorf("%q is not a platform: write platforms as in linux/amd64, with spaces between them", p)
 		}
 	}
 	id, err := s.id()

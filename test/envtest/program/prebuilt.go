@@ -36,7 +36,7 @@ const gzipMagic = "\x1f\x8b"
 
 // errNotGzip is returned for an answer that cannot be a program. Some hosts, such as GitLab,
 // answer an unknown path with a sign-in page and the status OK.
-var errNotGzip = errors.New("is no gzip file, but perhaps a sign-in page")
+var errNotGzip = errors.New("is not a gzip file; it may be a sign-in page")
 
 // errChecksum is returned for a program that is not what the list of checksums
 // says.

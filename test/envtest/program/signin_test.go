@@ -25,7 +25,7 @@ func TestAnswerThatIsNoGzipFileCountsAsMissing(t *testing.T) {
 				}
 
 				_, says, told := found(t, f.source)
-				if want := thisBinary + " is no gzip file"; says != "compiled yes" || !strings.Contains(told, want) {
+				if want := thisBinary + " is not a gzip file"; says != "compiled yes" || !strings.Contains(told, want) {
 					t.Errorf("got the binary %q after %q, want a compiled one after %q", says, told, want)
 				}
 			})

@@ -65,7 +65,7 @@ func watchSilence(ctx context.Context, activities <-chan activity, progress io.W
 				return timeoutErr
 			}
 			limit, timeoutErr = stallLimit-tellSilenceAfter, errStalled
-			_, _ = fmt.Fprintf(progress, "downloading the API server program: connected, but nothing arrives; "+
+			_, _ = fmt.Fprintf(progress, "downloading the API server program: connected, but no data received; "+
 				"waiting %v more, because a proxy may be scanning the file\n", limit)
 		}
 	}

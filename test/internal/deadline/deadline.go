@@ -32,7 +32,7 @@ const (
 )
 
 // ErrNear is the reason why a wait has ended early.
-var ErrNear = errors.New("the time limit of go test is almost used up; if the tests need longer, raise -timeout")
+var ErrNear = errors.New("go test is about to time out; if the tests need more time, raise -timeout")
 
 type timedTest interface{ Deadline() (time.Time, bool) }
 

@@ -61,7 +61,7 @@ func (e evidence) reason() string {
 	}
 
 	// Compilers, examples and TestMain have formats of their own.
-	return e.declaration() + cmp.Or(oneLine(framing.ReplaceAllString(e.own, "")), "it ended without a message")
+	return e.declaration() + cmp.Or(oneLine(framing.ReplaceAllString(e.own, "")), "failed without a message")
 }
 
 // declaration returns the place of the test's function as a prefix, such as "a_test.go:7: ". It is

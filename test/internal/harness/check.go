@@ -35,7 +35,7 @@ func EventuallyWithin(t testing.TB, limit time.Duration, what string, check func
 	t.Helper()
 	var err error
 	if !poll(limit, func() bool { err = check(); return err == nil }) {
-		t.Fatalf("not after %s: %s: %v", limit, what, err)
+		t.Fatalf("timed out after %s: %s: %v", limit, what, err)
 	}
 }
 

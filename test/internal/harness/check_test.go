@@ -34,7 +34,7 @@ func TestChecksCanFail(t *testing.T) {
 			{func(t testing.TB) { Within(t, time.Minute, "ready", func() bool { return time.Now().After(soon) }) }, ""},
 			{func(t testing.TB) { Within(t, time.Second, "ready", func() bool { return false }) }, "timed out after 1s: ready"},
 			{func(t testing.TB) { Eventually(t, "ready", func() error { return nil }) }, ""},
-			{func(t testing.TB) { Eventually(t, "ready", func() error { return broken }) }, "not after 1m0s: ready: broken"},
+			{func(t testing.TB) { Eventually(t, "ready", func() error { return broken }) }, "timed out after 1m0s: ready: broken"},
 		} {
 			r := &recorder{TB: t}
 			if c.check(r); r.failure != c.want {

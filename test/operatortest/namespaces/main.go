@@ -62,7 +62,7 @@ func run(args []string) error {
 	isOmit := len(args) == 2 && args[0] == "omit"
 	isChange := len(args) > 3 && (args[0] == "apply" || args[0] == "delete")
 	if !isOmit && !isChange {
-		return errors.New("want the arguments omit FILE, or apply|delete FILE PROJECT KUBECTL")
+		return errors.New("usage: namespaces omit FILE, or namespaces apply|delete FILE PROJECT KUBECTL")
 	}
 
 	all, err := readManifests(args[1])

@@ -24,8 +24,8 @@ func dataDir(warnings io.Writer) (string, error) {
 	// pass DATA on. Only warn in that case, because such a Makefile may use DATA for something
 	// else. MAKEFLAGS contains the variables from make's command line.
 	if !isSet && strings.Contains(" "+os.Getenv("MAKEFLAGS"), " DATA=") {
-		_, _ = fmt.Fprintf(warnings, "warning: with this Makefile, DATA does not move the cluster's data. "+
-			"To move it, write %s in its place.\n", dataVariable)
+		_, _ = fmt.Fprintf(warnings, "warning: this Makefile does not use DATA for the cluster's data directory. "+
+			"Set %s instead.\n", dataVariable)
 	}
 
 	// zsh does not expand the tilde in make run DATA=~/x.

@@ -80,7 +80,8 @@ func showMissing(ctx context.Context, running *rehearsal.Rehearsal) {
 		// together.
 		list := running.Missing()
 		if list.Without(previous).IsEmpty() && !list.Without(printed).IsEmpty() {
-			fmt.Fprintf(os.Stderr, "\nSomething is missing. The operator goes on here, but would fail in a real cluster.\n\n%s\n\n", list)
+			fmt.Fprintf(os.Stderr, "\nRBAC permissions or scheme registrations are missing. "+
+				"The operator keeps running here, but would fail in a real cluster.\n\n%s\n\n", list)
 			printed = list
 		}
 		previous = list

@@ -20,10 +20,11 @@ func (e *NoRoomError) Unwrap() error { return e.Err }
 
 func (e *NoRoomError) Error() string {
 	if errors.Is(e.Err, syscall.EFBIG) {
-		return fmt.Sprintf("a file in %s would exceed the limit for file sizes (%v): raise that limit (ulimit -f), and try again",
+		return fmt.Sprintf("a file in %s would exceed the file size limit (%v): raise that limit (ulimit -f), and try again",
 			e.Dir, e.Err)
 	}
-	return fmt.Sprintf("the disk of %s is full (%v): free some space there, and try again; a new log file needs 8 MiB", e.Dir, e.Err)
+	return fmt.Sprintf("the disk that contains %s is full (%v): free some space there, and try again; a new log file needs 8 MiB",
+		e.Dir, e.Err)
 }
 
 // NoRoom reports whether err was caused by a full disk, a disk quota or a file size limit.

@@ -38,7 +38,7 @@ func HideFromGit(dir string) (notes []string) {
 	extended, err := addRules(name)
 	switch {
 	case err != nil:
-		return []string{fmt.Sprintf("take care not to commit the credentials in %s, which git may not ignore: %v", dir, err)}
+		return []string{fmt.Sprintf("do not commit the credentials in %s; they could not be added to .gitignore: %v", dir, err)}
 	case extended:
 		return []string{"added the server's files to " + name}
 	}
@@ -56,7 +56,7 @@ func addRules(name string) (extended bool, err error) {
 	case err != nil:
 		return false, err
 	case !info.Mode().IsRegular(): // git does not read a .gitignore that is a symbolic link
-		return false, fmt.Errorf("%s is not a plain file", name)
+		return false, fmt.Errorf("%s is not a regular file", name)
 	}
 
 	text, err := os.ReadFile(name)

@@ -56,7 +56,7 @@ func TestLinkedGitignoreIsLeftAlone(t *testing.T) {
 	must(t, os.WriteFile(target, []byte("mine"), 0o600))
 	must(t, os.Symlink(target, filepath.Join(dir, ".gitignore")))
 
-	if notes := HideFromGit(dir); len(notes) != 1 || !strings.Contains(notes[0], "not to commit") {
+	if notes := HideFromGit(dir); len(notes) != 1 || !strings.Contains(notes[0], "do not commit") {
 		t.Errorf("got the notes %q, want one warning", notes)
 	}
 	if text, err := os.ReadFile(target); string(text) != "mine" {

@@ -17,9 +17,10 @@ type LostError struct {
 
 func (e *LostError) Error() string {
 	if e.File == "" {
-		return fmt.Sprintf("the data folder %s was deleted or replaced while the server was running: that path leads to another "+
-			"folder now, and all confirmed writes are in the former one; start the server again, and next time stop it first", e.Dir)
+		return fmt.Sprintf("the data directory %s was deleted or replaced while the server was running: that path now refers to a new "+
+			"directory, and all acknowledged writes are in the old one; restart the server, and next time stop it first",
+			e.Dir)
 	}
-	return fmt.Sprintf("the data folder %s, or its file %s, was deleted or replaced while the server was running: "+
-		"start the server again, and next time stop it first", e.Dir, e.File)
+	return fmt.Sprintf("the data directory %s, or its file %s, was deleted or replaced while the server was running: "+
+		"restart the server, and next time stop it first", e.Dir, e.File)
 }

@@ -25,7 +25,7 @@ import (
 // advice ends each error about a rejected connection.
 const advice = "map a webhook's Service to a local port with --service namespace/name=port, or give the webhook a " +
 	"clientConfig.url, as envtest's WebhookInstallOptions do; give an aggregated API a Service of " +
-	"type ExternalName that names localhost; use a real cluster for logs, exec, port-forward and proxies"
+	"type ExternalName that points to localhost; use a real cluster for logs, exec, port-forward and proxies"
 
 // Dial opens the connections that Guard allows. Tests replace it before they call Guard or start a
 // server.

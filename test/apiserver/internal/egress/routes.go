@@ -39,9 +39,9 @@ func ParseRoutes(texts []string) (Routes, error) {
 			hasPort && from.port == 0:
 			return nil, fmt.Errorf("service %q is not of the form namespace/name[:port]=port, such as system/webhooks=9443", text)
 		case to == 0:
-			return nil, fmt.Errorf("service %q: name a port from 1 to 65535 after \"=\"; the host is always 127.0.0.1", text)
+			return nil, fmt.Errorf("service %q: specify a port from 1 to 65535 after \"=\"; the host is always 127.0.0.1", text)
 		case routes[from] != 0 && routes[from] != to:
-			return nil, fmt.Errorf("service %q is also mapped to port %d: leave one of them out", text, routes[from])
+			return nil, fmt.Errorf("service %q is also mapped to port %d: remove one of the mappings", text, routes[from])
 		}
 		routes[from] = to
 	}

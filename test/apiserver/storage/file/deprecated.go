@@ -18,7 +18,7 @@ import (
 // ErrReadOnly is wrapped by the errors of all writes to a store with Options.ReadOnly.
 //
 // Deprecated: Options.ReadOnly is deprecated too.
-var ErrReadOnly = errors.New("the store is open for reading only")
+var ErrReadOnly = errors.New("the store is read-only")
 
 // Mode returns the mode in which the store was opened.
 //
@@ -67,7 +67,7 @@ func (s *Store) verifyIfAsked() error {
 func (s *Store) readFolder() (err error) {
 	r := recovery{store: s, fs: s.opts.FS, dir: s.opts.Dir}
 	if s.lock, err = lockUnchanged(r.fs, r.dir); err != nil {
-		return fmt.Errorf("data folder: %w", err)
+		return fmt.Errorf("data directory: %w", err)
 	}
 
 	s.log = &log{}
@@ -227,7 +227,7 @@ func checkSegment(name string) (int64, error) {
 // Deprecated: Open a copy of the folder with Options.Repair.
 func Repair(dir, out string) (Report, error) {
 	if out == "" {
-		return Report{}, errors.New("repair: name a new folder")
+		return Report{}, errors.New("repair: specify a new directory")
 	}
 
 	s, files, err := inspect(dir)
@@ -238,7 +238,7 @@ func Repair(dir, out string) (Report, error) {
 
 	rev, dropped := s.rev, 0
 	if damage, ok := errors.AsType[*CorruptError](s.Failure()); ok {
-		s.note("%s. An unknown number of writes is lost there, and what was written later is left out", describeDamage(damage))
+		s.note("%s. An unknown number of writes was lost there, and all later writes were dropped", describeDamage(damage))
 		if rev, dropped, err = s.lostWrites(files); err != nil {
 			return Report{}, fmt.Errorf("repair: %w", err)
 		}
@@ -300,7 +300,7 @@ func (s *Store) copyTo(dir string, rev int64) (Report, error) {
 		missingDirs = append(missingDirs, ancestor)
 	}
 	if within(ancestor, s.opts.Dir) {
-		return Report{}, fmt.Errorf("%s would change the data folder %s: name a new folder outside it", dir, s.opts.Dir)
+		return Report{}, fmt.Errorf("writing to %s would modify the data directory %s: choose a directory outside it", dir, s.opts.Dir)
 	}
 
 	r, err := s.createCopy(dir, rev)
@@ -346,7 +346,7 @@ func (s *Store) createCopy(dir string, rev int64) (r Report, err error) {
 		return r, err
 	}
 	if len(found.segments)+len(found.snapshots) > 0 {
-		return r, fmt.Errorf("folder %s holds a store already: name a new one", dir)
+		return r, fmt.Errorf("directory %s already contains a store: choose a new directory", dir)
 	}
 
 	l := &log{fs: fs, dir: dir, maxFrame: maxFrameBytes}

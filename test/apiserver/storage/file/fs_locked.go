@@ -77,7 +77,7 @@ func (d *lockedDir) open(name string, flag int) (file *os.File, err error) {
 	err = d.use(func() error {
 		// Reject symbolic links here, because os.Root follows those that stay inside the directory.
 		if info, err := d.root.Lstat(name); err == nil && info.Mode()&iofs.ModeSymlink != 0 {
-			return fmt.Errorf("%s is a symbolic link: put the file itself there", name)
+			return fmt.Errorf("%s is a symbolic link: replace it with a regular file", name)
 		}
 		file, err = d.root.OpenFile(name, flag, 0o600)
 		return err

@@ -60,7 +60,7 @@ func TestOpenOnAFullDisk(t *testing.T) {
 				continue
 			}
 
-			if text := err.Error(); !errors.Is(err, syscall.ENOSPC) || !strings.Contains(text, "of /d is full") ||
+			if text := err.Error(); !errors.Is(err, syscall.ENOSPC) || !strings.Contains(text, "contains /d is full") ||
 				!strings.Contains(text, "free some space") {
 				t.Errorf("%s: got %v, want the directory and the remedy", about, err)
 			}
@@ -107,7 +107,7 @@ func TestRejectedRepairLeavesAnotherStore(t *testing.T) {
 	noError(t, err)
 	wantUntouched(t, out)
 
-	if _, err := Repair(dir, out); !strings.Contains(fmt.Sprint(err), "holds a store already") {
+	if _, err := Repair(dir, out); !strings.Contains(fmt.Sprint(err), "already contains a store") {
 		t.Errorf("got %v, want an error that the folder holds a store", err)
 	}
 }

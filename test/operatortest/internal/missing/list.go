@@ -28,17 +28,17 @@ const (
 var headings = [...]string{
 	imports: "Add to the imports of cmd/main.go:",
 	registrations: "Add to the scheme in cmd/main.go, above +kubebuilder:scaffold:scheme.\n" +
-		"If TestFaults calls schemeOf, pass it each of these AddToScheme too:",
-	testRegistrations: "The scheme of a test lacks API groups. Add them to its call of start:",
-	markers:           "The operator's role lacks permissions. Add these markers beside those of your controllers, and run make test again:",
-	caBinding: "The role " + CARole + " needs a binding. Write this into config/rbac/webhook_ca_binding.yaml, without the tabs,\n" +
+		"If TestFaults calls schemeOf, also pass it each of these AddToScheme functions:",
+	testRegistrations: "The scheme of a test is missing API groups. Pass them to start in that test:",
+	markers:           "The operator's role is missing permissions. Add these markers to your controllers, and run make test again:",
+	caBinding: "The role " + CARole + " needs a binding. Save this as config/rbac/webhook_ca_binding.yaml, without the tabs,\n" +
 		"and add that file to the resources in config/rbac/kustomization.yaml:",
-	notGenerated: "These permissions have a marker, but config/rbac/role.yaml lacks them. Run make generate.\n" +
+	notGenerated: "These permissions have a marker, but are missing from config/rbac/role.yaml. Run make generate.\n" +
 		"If that changes nothing, put an empty line between the markers and the declaration below them:",
-	notGranted: "config/rbac/role.yaml has these permissions, but the manifests do not give them to the operator.\n" +
+	notGranted: "config/rbac/role.yaml has these permissions, but the manifests do not grant them to the operator.\n" +
 		"Check the roles and bindings that make render prints:",
-	rolesOnly: "The manifests have no ClusterRole, so no marker can permit these requests.\n" +
-		"Keep the operator to the namespaces of its Roles, or ship a ClusterRole and bind it:",
+	rolesOnly: "The manifests have no ClusterRole, so no RBAC marker can allow these requests.\n" +
+		"Restrict the operator to the namespaces of its Roles, or add a ClusterRole and bind it:",
 	statusNote: "Update and Patch do not write the status, even with that permission. If the call is meant to write it, remove the call:\n" +
 		"keep.Status writes what sync has set. Without keep.Status, call Status().Update or Status().Patch.",
 }

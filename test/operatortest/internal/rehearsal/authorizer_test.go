@@ -50,12 +50,12 @@ func TestForbiddenRequestsGoThrough(t *testing.T) {
 	r, err := start(ctx, Options{Dir: example, Log: t.Output()}, m)
 	must(t, err)
 	defer func() {
-		const want = `The operator's role lacks permissions. Add these markers beside those of your controllers, and run make test again:
+		const want = `The operator's role is missing permissions. Add these markers to your controllers, and run make test again:
 	// +kubebuilder:rbac:groups="",resources=configmaps,namespace=system,verbs=get
 	// +kubebuilder:rbac:groups="",resources=pods/log,verbs=get
 	// +kubebuilder:rbac:groups=rbac.authorization.k8s.io,resources=roles,verbs=create
 
-config/rbac/role.yaml has these permissions, but the manifests do not give them to the operator.
+config/rbac/role.yaml has these permissions, but the manifests do not grant them to the operator.
 Check the roles and bindings that make render prints:
 	deployments.apps in the namespace default: create
 	websites.web.example.com in the whole cluster: watch`

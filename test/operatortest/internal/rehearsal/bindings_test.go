@@ -29,7 +29,7 @@ const bindingRights = `
   roleRef: {kind: ClusterRole, name: binder}, subjects: [{kind: Group, name: "system:serviceaccounts"}]}
 `
 
-const bindingAdvice = `The operator's role lacks permissions. Add these markers beside those of your controllers, and run make test again:
+const bindingAdvice = `The operator's role is missing permissions. Add these markers to your controllers, and run make test again:
 	// +kubebuilder:rbac:groups="",resources=pods/log,verbs=get
 	// +kubebuilder:rbac:groups=rbac.authorization.k8s.io,resources=clusterroles,namespace=system,resourceNames=cluster-admin,verbs=bind
 	// +kubebuilder:rbac:groups=rbac.authorization.k8s.io,resources=clusterroles,resourceNames="system:heapster",verbs=bind

@@ -91,9 +91,9 @@ func (r *Rehearsal) build(ctx context.Context) error {
 func explainBuild(err error, exe executable) error {
 	switch {
 	case len(exe.added) > 0:
-		return fmt.Errorf("more may be missing, because the operator cannot be built with the groups that its scheme lacks: %w", err)
+		return fmt.Errorf("cannot build the operator with the missing API groups, so the list may be incomplete: %w", err)
 	case strings.Contains(err.Error(), "DeepCopy"):
-		return fmt.Errorf("a type lacks its deepcopy methods: run make generate\n%w", err)
+		return fmt.Errorf("a type is missing its DeepCopy methods: run make generate\n%w", err)
 	}
 	return err
 }
@@ -178,6 +178,6 @@ func (r *Rehearsal) schemeFunction(ctx context.Context, t goType) (string, error
 		}
 	}
 
-	return "", fmt.Errorf("the type %s of %s is not in the scheme, and its package has no AddToScheme: add it in cmd/main.go with scheme.AddKnownTypes",
-		t.name, t.path)
+	return "", fmt.Errorf("the type %s of %s is not in the scheme, and its package has no AddToScheme: "+
+		"register it in cmd/main.go with scheme.AddKnownTypes", t.name, t.path)
 }

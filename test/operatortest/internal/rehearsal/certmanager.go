@@ -71,7 +71,8 @@ func (r *Rehearsal) issue(name string) ([]byte, error) {
 		return object.GetKind() == "Certificate" && object.GetNamespace()+"/"+object.GetName() == name
 	})
 	if i < 0 {
-		return nil, fmt.Errorf("its annotation %s names the Certificate %s, which the manifests lack: see config/cert-manager", injectCAFrom, name)
+		return nil, fmt.Errorf("its annotation %s refers to the Certificate %s, which is not in the manifests: see config/cert-manager",
+			injectCAFrom, name)
 	}
 
 	certFile := filepath.Join(r.tempDir, "tls.crt")
@@ -81,7 +82,7 @@ func (r *Rehearsal) issue(name string) ([]byte, error) {
 
 	hosts, _, _ := unstructured.NestedStringSlice(r.manifests.objects[i].Object, "spec", "dnsNames")
 	if len(hosts) == 0 {
-		return nil, fmt.Errorf("the Certificate %s has no dnsNames: give it that of the webhooks' Service", name)
+		return nil, fmt.Errorf("the Certificate %s has no dnsNames: add the DNS name of the webhook Service", name)
 	}
 	chain, key, err := cert.GenerateSelfSignedCertKey(hosts[0], nil, hosts[1:])
 	if err != nil {

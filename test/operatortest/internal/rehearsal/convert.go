@@ -117,7 +117,7 @@ func (r *Rehearsal) callWebhook(ctx context.Context, path string, review *apiext
 	defer func() { _ = response.Body.Close() }()
 
 	if response.StatusCode != http.StatusOK {
-		return fmt.Errorf("the operator answers %s at %s", response.Status, path)
+		return fmt.Errorf("the operator returned %s for %s", response.Status, path)
 	}
 	return json.NewDecoder(response.Body).Decode(review)
 }

@@ -80,7 +80,7 @@ func (r *Rehearsal) adaptPrerequisite(object *unstructured.Unstructured) {
 		account := object.GetAnnotations()[corev1.ServiceAccountNameKey]
 		if as[corev1.Secret](object).Type == corev1.SecretTypeServiceAccountToken && account != "default" &&
 			!r.manifests.has("ServiceAccount", object.GetNamespace(), account) {
-			r.warn(object, "will be deleted unless its ServiceAccount "+account+" exists: add that to test/prerequisites")
+			r.warn(object, "will be deleted unless its ServiceAccount "+account+" exists: add it to test/prerequisites")
 		}
 	}
 }
@@ -98,7 +98,7 @@ func (r *Rehearsal) removeOwners(object *unstructured.Unstructured) {
 			return false
 		}
 
-		r.warn(object, fmt.Sprintf("is installed without its reference to the owner %s %s, or the garbage collector would delete it",
+		r.warn(object, fmt.Sprintf("is installed without its reference to the owner %s %s, so that it is not garbage collected",
 			owner.Kind, owner.Name))
 		return true
 	})

@@ -62,7 +62,7 @@ func (l *operatorLog) read(line []byte) {
 		l.markIncomplete()
 	} else if match := schemeError.FindSubmatch(line); match != nil && l.incomplete.Err() == nil {
 		// No advice came first, so the type's package is unknown and a rebuild cannot add it.
-		l.fail(fmt.Errorf("the operator's scheme lacks the type %s: call AddToScheme of its package in cmd/main.go.\n%s",
+		l.fail(fmt.Errorf("the type %s is not in the operator's scheme: call its package's AddToScheme in cmd/main.go.\n%s",
 			match[1], schemeFieldAdvice))
 	} else if match := unknownField.FindSubmatch(line); match != nil {
 		l.checkField(string(match[1]) + string(match[2])) // one of the two groups is empty
@@ -73,7 +73,7 @@ func (l *operatorLog) read(line []byte) {
 // types but not in its CRDs, which means that the CRDs are out of date.
 func (l *operatorLog) checkField(name string) {
 	if !l.checkedFields[name] && missing.Read(l.dir).CRDsLack(name) {
-		l.fail(fmt.Errorf("the operator writes the field %s, which its CRD lacks: run make generate", name))
+		l.fail(fmt.Errorf("the operator writes the field %s, which is not in its CRD: run make generate", name))
 	}
 	l.checkedFields[name] = true
 }

@@ -34,10 +34,10 @@ func TestLogEndsTheRun(t *testing.T) {
 	must(t, os.MkdirAll(filepath.Join(dir, "api/v1"), 0o755))
 	must(t, os.WriteFile(filepath.Join(dir, "api/v1/a.go"), []byte(`json:"phase,omitempty" json:"html"`), 0o600))
 	for line, want := range map[string]string{
-		`no kind is registered for the type v1.Job in scheme`:            "lacks the type v1.Job",
+		`no kind is registered for the type v1.Job in scheme`:            "v1.Job is not in the operator's scheme",
 		`no kind is registered for the type v1.Site in scheme`:           "Scheme: mgr.GetScheme()",
-		`{"msg":"unknown field \"status.phase\"","group":"a.io"}`:        "the field phase, which its CRD lacks: run make generate",
-		`typed patch object: .spec.phase: field not declared in schema`:  "the field phase, which its CRD lacks: run make generate",
+		`{"msg":"unknown field \"status.phase\"","group":"a.io"}`:        "the field phase, which is not in its CRD: run make generate",
+		`typed patch object: .spec.phase: field not declared in schema`:  "the field phase, which is not in its CRD: run make generate",
 		`{"msg":"unknown field \"spec.template.metadata.generation\""}`:  "<nil>",
 		`{"msg":"unknown field \"spec.html\"","controller":"of others"}`: "<nil>",
 	} {

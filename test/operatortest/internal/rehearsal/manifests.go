@@ -168,7 +168,7 @@ func (m *manifests) findServices() error {
 		for _, hook := range serviceHooks(object) {
 			if service := hook.Service.Namespace + "/" + hook.Service.Name; !slices.Contains(m.services, service) {
 				if file := m.prerequisiteFiles[object]; file != "" {
-					return fmt.Errorf("%s: %s calls the Service %s, which nobody answers in this cluster: remove the webhook from the file",
+					return fmt.Errorf("%s: %s calls the Service %s, which nothing serves in this cluster: remove the webhook from the file",
 						file, describe(object), service)
 				}
 				return fmt.Errorf("%s calls the Service %s, which is missing or does not select the operator's pods: see config/webhook", describe(object), service)
@@ -177,7 +177,7 @@ func (m *manifests) findServices() error {
 			// Only a DaemonSet has m.node. The scaffolded patches that add the webhook flags target
 			// a Deployment, so they may have missed it.
 			if m.node != "" && !strings.Contains(strings.Join(m.container.Args, " "), "--webhook-cert") {
-				return errors.New("the DaemonSet lacks the flags for its webhooks: " +
+				return errors.New("the DaemonSet is missing the webhook flags: " +
 					"in the patches of config/default and config/cert-manager, change kind: Deployment to kind: DaemonSet")
 			}
 		}

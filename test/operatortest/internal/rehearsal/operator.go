@@ -87,7 +87,7 @@ func (r *Rehearsal) commandLine() (args, env []string) {
 		if v.ValueFrom != nil {
 			value = m.valueOf(v.ValueFrom)
 			if value == "" {
-				_, _ = fmt.Fprintf(r.options.Log, "The operator gets %s from your environment, not from its valueFrom.\n", v.Name)
+				_, _ = fmt.Fprintf(r.options.Log, "Ignoring the valueFrom of %s, and using the value from your environment.\n", v.Name)
 				value = os.Getenv(v.Name)
 			}
 		}
@@ -144,7 +144,8 @@ func (r *Rehearsal) waitForOperator(ctx context.Context) error {
 
 		metrics, err := get(ctx, r.ports.metrics, "/metrics")
 		if match := withoutWorkers.FindSubmatch(metrics); match != nil {
-			return fmt.Errorf("the controller %s has not started: is each kind that it watches in config/crd/kustomization.yaml or test/prerequisites?", match[1])
+			return fmt.Errorf("the controller %s has not started: check that the CRD of each kind that it watches is in "+
+				"config/crd/kustomization.yaml or test/prerequisites", match[1])
 		}
 		return err
 	})
@@ -177,7 +178,8 @@ func (r *Rehearsal) checkCABundles(ctx context.Context) error {
 		}
 		for _, hook := range serviceHooks(object) {
 			if len(hook.CABundle) == 0 {
-				return fmt.Errorf("the operator is ready, but %s has no caBundle: name it and its Service %s in the certs.Options of cmd/main.go", describe(object), hook.Service.Name)
+				return fmt.Errorf("the operator is ready, but %s has no caBundle: "+
+					"add it and its Service %s to the certs.Options in cmd/main.go", describe(object), hook.Service.Name)
 			}
 		}
 	}
@@ -190,7 +192,7 @@ func (r *Rehearsal) servesWebhooks(ctx context.Context) error {
 	dialer := tls.Dialer{Config: &tls.Config{InsecureSkipVerify: true}}
 	connection, err := dialer.DialContext(ctx, "tcp", "127.0.0.1:"+r.ports.webhooks)
 	if err != nil {
-		return fmt.Errorf("the manifests have webhooks, but the operator serves none: %w", err)
+		return fmt.Errorf("the manifests have webhooks, but the operator's webhook server is not reachable: %w", err)
 	}
 	return connection.Close()
 }
@@ -211,7 +213,7 @@ func get(ctx context.Context, port, path string) ([]byte, error) {
 
 	body, err := io.ReadAll(response.Body)
 	if response.StatusCode != http.StatusOK {
-		return nil, fmt.Errorf("%s answers %s: %s", path, response.Status, body)
+		return nil, fmt.Errorf("%s returned %s: %s", path, response.Status, body)
 	}
 	return body, err
 }

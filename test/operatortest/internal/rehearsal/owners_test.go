@@ -45,12 +45,12 @@ func TestOwnersWithoutPermissionAreAWarning(t *testing.T) {
 	r, err := start(ctx, Options{Dir: example, Log: t.Output()}, m)
 	must(t, err)
 	defer func() {
-		const want = `The operator's role lacks permissions. Add these markers beside those of your controllers, and run make test again:
+		const want = `The operator's role is missing permissions. Add these markers to your controllers, and run make test again:
 	// +kubebuilder:rbac:groups="",resources=nodes/finalizers,verbs=update
 	// +kubebuilder:rbac:groups=batch,resources=jobs/finalizers,verbs=update
 	// +kubebuilder:rbac:groups=networking.k8s.io,resources=ingresses/finalizers,verbs=update
 
-config/rbac/role.yaml has these permissions, but the manifests do not give them to the operator.
+config/rbac/role.yaml has these permissions, but the manifests do not grant them to the operator.
 Check the roles and bindings that make render prints:
 	websites/finalizers.web.example.com in the namespace default: update`
 		err := r.Stop()

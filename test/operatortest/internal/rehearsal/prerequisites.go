@@ -44,7 +44,7 @@ func readPrerequisites(projectDir string) ([]prerequisite, error) {
 		// A .yaml file must hold Kubernetes objects. But projects keep other data in .yml and .json
 		// files here, such as the values from which they render a chart.
 		if filepath.Ext(doc.File) != ".yaml" && !hasMetadata(doc) {
-			manifest.Warn("Ignoring a document that is no Kubernetes object", "file", doc.File)
+			manifest.Warn("Ignoring a document that is not a Kubernetes object", "file", doc.File)
 			continue
 		}
 
@@ -69,7 +69,7 @@ func hasMetadata(doc manifest.Document) bool {
 // original cluster.
 func objectToApply(doc manifest.Document) (*unstructured.Unstructured, error) {
 	if doc.APIVersion == "" || doc.Kind == "" {
-		return nil, fmt.Errorf("%s: a document lacks apiVersion or kind", doc.File)
+		return nil, fmt.Errorf("%s: a document is missing apiVersion or kind", doc.File)
 	}
 
 	// Items in a list from the API server have no kind of their own, and decoding directly into an
@@ -85,7 +85,7 @@ func objectToApply(doc manifest.Document) (*unstructured.Unstructured, error) {
 	object.SetAPIVersion(doc.APIVersion)
 	object.SetKind(doc.Kind)
 	if object.GetName() == "" {
-		return nil, fmt.Errorf("%s: a %s lacks metadata.name", doc.File, doc.Kind)
+		return nil, fmt.Errorf("%s: a %s is missing metadata.name", doc.File, doc.Kind)
 	}
 
 	removeIdentity(object)

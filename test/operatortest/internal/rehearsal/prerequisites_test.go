@@ -113,10 +113,10 @@ func TestMistakeInAPrerequisiteNamesItsFile(t *testing.T) {
 	const foreignWebhook = "{strategy: Webhook, webhook: {clientConfig: {service: {namespace: other, name: hooks}}}}"
 	for _, c := range []struct{ name, right, wrong, want string }{
 		{"indentation", "  scope:", " scope:", "document 1"},
-		{"no kind", "kind: Custom", "knd: Custom", "lacks apiVersion or kind"},
-		{"no version", "apiVersion: api", "apiversoin: api", "lacks apiVersion or kind"},
-		{"no object", exportedCRD, "installCRDs: true", "lacks apiVersion or kind"},
-		{"no name", "  name: notes", "  nmae: notes", "lacks metadata.name"},
+		{"no kind", "kind: Custom", "knd: Custom", "is missing apiVersion or kind"},
+		{"no version", "apiVersion: api", "apiversoin: api", "is missing apiVersion or kind"},
+		{"no object", exportedCRD, "installCRDs: true", "is missing apiVersion or kind"},
+		{"no name", "  name: notes", "  nmae: notes", "is missing metadata.name"},
 		{"unknown field", "  scope:", "  scoep:", "scoep"},
 		{"conversion by another operator", "{strategy: None}", foreignWebhook, "remove the webhook"},
 	} {

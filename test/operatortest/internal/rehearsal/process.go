@@ -37,7 +37,7 @@ func launch(name string, cmd *exec.Cmd, fail func(error)) (*process, error) {
 		defer close(p.done)
 		p.err = cmd.Wait()
 		if !p.stopping.Load() {
-			fail(fmt.Errorf("%s ended with %v: see its log", name, cmd.ProcessState))
+			fail(fmt.Errorf("%s exited unexpectedly (%v): see its log", name, cmd.ProcessState))
 		}
 	}()
 	return p, nil

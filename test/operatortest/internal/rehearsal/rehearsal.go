@@ -134,7 +134,7 @@ type Incomplete struct {
 }
 
 func (e *Incomplete) Error() string {
-	text := "something is missing\n\n" + e.Missing.String()
+	text := "RBAC permissions or scheme registrations are missing\n\n" + e.Missing.String()
 	if e.Other != nil {
 		text += "\n\n" + e.Other.Error()
 	}

@@ -29,7 +29,7 @@ func TestMistakesInManifests(t *testing.T) {
 	}
 	for _, c := range []struct{ name, right, wrong, want string }{
 		{"configuration renamed", "name: operator-validation", "name: other", "ValidatingWebhookConfiguration other has no caBundle"},
-		{"unknown flag", "--leader-elect", "--lead", "the operator ended with exit status 2"},
+		{"unknown flag", "--leader-elect", "--lead", "the operator exited unexpectedly (exit status 2)"},
 		{"Service renamed", "\n  name: operator-webhook-service", "\n  name: other", "calls the Service operator-system/operator-webhook-service, which is missing"},
 		{"no operator", " name: manager\n", " name: other\n", `container "manager"`},
 	} {

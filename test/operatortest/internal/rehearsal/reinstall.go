@@ -44,7 +44,7 @@ type reinstall struct {
 // prepare deals with the leftovers of earlier runs. It must be called before apply.
 func (i *reinstall) prepare(ctx context.Context) error {
 	if err := i.removeAdmission(ctx); err != nil {
-		return fmt.Errorf("remove the webhooks of the last run: %w", err)
+		return fmt.Errorf("remove the webhooks of the previous run: %w", err)
 	}
 	return i.reportOldCRDs(ctx)
 }
@@ -95,7 +95,7 @@ func (i *reinstall) removeAdmission(ctx context.Context) error {
 func (i *reinstall) reportOldCRDs(ctx context.Context) error {
 	crds, err := i.installed(ctx, apiextensionsv1.SchemeGroupVersion.WithKind(crdKind))
 	if err != nil {
-		return fmt.Errorf("list the CRDs of the last run: %w", err)
+		return fmt.Errorf("list the CRDs of the previous run: %w", err)
 	}
 
 	for _, old := range crds {
@@ -116,7 +116,7 @@ func (i *reinstall) reportOldCRDs(ctx context.Context) error {
 		// The command needs --kubeconfig. Pasted into a new terminal, it would otherwise delete the
 		// CRD from the user's real cluster.
 		kubeconfig := shell.Quote(filepath.Join(i.run.options.DataDir, "kubeconfig"))
-		_, _ = fmt.Fprintf(i.run.options.Log, "The cluster still has a CRD that the manifests no longer have. "+
+		_, _ = fmt.Fprintf(i.run.options.Log, "The cluster still has a CRD that is no longer in the manifests. "+
 			"To delete it with all its objects: kubectl delete crd %s --kubeconfig=%s\n", old.GetName(), kubeconfig)
 	}
 	return nil
@@ -185,10 +185,10 @@ func (i *reinstall) validIfNew(ctx context.Context, object *unstructured.Unstruc
 // withAdvice adds instructions for starting over with an empty cluster to err.
 func (i *reinstall) withAdvice(err error) error {
 	// Suggest deleting only the default directory. One that the user chose may hold other files.
-	advice := "name a new directory: make run DATA=DIR"
+	advice := "use a new directory: make run DATA=DIR"
 	if dir := i.run.options.DataDir; filepath.Base(dir) == ".wherry" {
 		advice = "rename or delete the directory " + dir
 	}
-	return fmt.Errorf("%w\nThe cluster has the manifests of an earlier run, and cannot take this change. "+
+	return fmt.Errorf("%w\nThe cluster has the manifests of an earlier run, and this change cannot be applied to them. "+
 		"To keep its objects, undo the change.\nTo start with an empty cluster, %s", err, advice)
 }

@@ -64,7 +64,8 @@ func (r *Rehearsal) superviseOperator() {
 			case <-ctx.Done():
 			case <-r.log.incomplete.Done():
 				r.restarts.mu.Lock()
-				_, _ = fmt.Fprintln(r.options.Log, "Restarting the operator with a type that its scheme lacks. Its webhooks are away meanwhile: repeat a write that fails.")
+				_, _ = fmt.Fprintln(r.options.Log, "Restarting the operator, because a type is missing from its scheme. "+
+					"Its webhooks are unavailable until then, so retry any write that fails.")
 				if err := r.runOperator(ctx); err != nil && ctx.Err() == nil {
 					r.fail(err)
 				}

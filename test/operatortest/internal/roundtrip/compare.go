@@ -36,7 +36,7 @@ func lost(sent, got any, path string) (lines []string) {
 			return []string{path + " is lost"}
 		}
 		if normalize(sent) != normalize(got) {
-			return []string{fmt.Sprintf("%s was %v, and is %v", path, sent, got)}
+			return []string{fmt.Sprintf("%s changed from %v to %v", path, sent, got)}
 		}
 	}
 

@@ -63,7 +63,7 @@ func TestLostFieldsAreFound(t *testing.T) {
 	}{
 		"nothing":   {convert: func(*thing) {}},
 		"a field":   {convert: func(o *thing) { o.Spec.Fast = false }, want: []string{"spec.fast is lost"}},
-		"mixed up":  {convert: func(o *thing) { o.Spec.Name = o.Spec.Mode }, want: []string{"spec.name was mine, and is b"}},
+		"mixed up":  {convert: func(o *thing) { o.Spec.Name = o.Spec.Mode }, want: []string{"spec.name changed from mine to b"}},
 		"in a list": {convert: func(o *thing) { o.Spec.Ports[0].Port = 0 }, want: []string{"spec.ports.port is lost"}},
 		"parts":     {convert: func(o *thing) { o.Labels, o.Spec.Ports = nil, nil }, want: []string{"metadata.labels is lost", "spec.ports is lost"}},
 		"excepted":  {convert: func(o *thing) { o.Spec.Name, o.Spec.Ports[0].Port = "", 0 }, except: []string{"spec.name", "spec.ports.port"}},

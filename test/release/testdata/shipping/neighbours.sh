@@ -31,7 +31,7 @@ undeploy() {
 }
 stays() {
 	test "$(kubectl get namespace "$namespace" -o 'jsonpath={.status.phase}')" = Active
-	said "The namespace $namespace stays, because $1"
+	said "The namespace $namespace was not deleted, because $1"
 	said "delete namespace $namespace"
 }
 gone() { test -z "$(kubectl get namespace "$namespace" --ignore-not-found -o name)"; }
@@ -70,7 +70,7 @@ new() {
 	undeploy
 	gone
 	undeploy
-	silent stays
+	silent 'was not deleted'
 }
 
 # The neighbour uses the same field manager as kubectl apply --server-side in make deploy.
@@ -88,7 +88,7 @@ shared() {
 
 	for _ in 1 2; do
 		undeploy
-		stays 'it lacks the annotation'
+		stays 'it does not have the annotation'
 	done
 	kubectl -n "$namespace" get deployment/neighbour pvc/data pod/root
 }
@@ -100,7 +100,7 @@ unlabelled() {
 	run deploy
 	test "$(label $enforce) $(label team) $(label mesh)" = 'none theirs on'
 	undeploy
-	stays 'it lacks the annotation'
+	stays 'it does not have the annotation'
 }
 
 joined() {
@@ -118,7 +118,7 @@ joined() {
 	claim "ownerReferences: [{apiVersion: rbac.authorization.k8s.io/v1, kind: ClusterRole, name: neighbour, uid: $uid}]"
 	kubectl -n "$namespace" create secret generic password
 	undeploy
-	stays 'it holds PersistentVolumeClaim/data, Secret/password.'
+	stays 'it contains PersistentVolumeClaim/data, Secret/password.'
 }
 
 # make deploy of earlier releases applied the whole installer.
@@ -133,7 +133,7 @@ earlier() {
 	said "kubectl label --overwrite namespace $namespace mesh-"
 	test "$(label $enforce)" = restricted
 	undeploy
-	stays 'it lacks the annotation'
+	stays 'it does not have the annotation'
 
 	kubectl annotate namespace "$namespace" wherry.dev/created-by=backup
 	undeploy
@@ -194,7 +194,7 @@ several() {
 	run deploy RENDER="cat $overlay/all.yaml"
 	kubectl -n second get configmap settings
 	undeploy RENDER="cat $overlay/all.yaml"
-	stays 'it lacks the annotation'
+	stays 'it does not have the annotation'
 	namespace=second
 	gone
 }
@@ -252,7 +252,7 @@ exported() {
 	overlay 'annotations: {wherry.dev/created-by: backup}'
 	run deploy
 	undeploy
-	stays 'it lacks the annotation'
+	stays 'it does not have the annotation'
 }
 
 # The annotation hands over what an earlier release has applied, but not what a person has set.
@@ -353,7 +353,7 @@ offline() {
 	overlay
 	run deploy
 	undeploy GOPROXY=off GOMODCACHE="$work/modules"
-	said 'The namespace stays, because Go cannot build'
+	said 'because Go cannot build'
 	test "$(kubectl get namespace "$namespace" -o 'jsonpath={.status.phase}')" = Active
 	undeploy
 	gone
