@@ -71,7 +71,7 @@ require (
 	sigs.k8s.io/structured-merge-diff/v6 v6.4.2 // indirect
 )
 
-// Until Wherry is published, it is taken from a folder.
+// Until Wherry is published, it is taken from a directory.
 replace (
 	github.com/wherry-dev/wherry => ../..
 	github.com/wherry-dev/wherry/test => ../../test

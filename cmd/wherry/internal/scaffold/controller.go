@@ -78,7 +78,7 @@ func (a AddController) Apply(ctx context.Context, p *project.Project) (result ch
 	v := foreignValues(p, k)
 	if v.Qualifier != "" {
 		advice = append(advice,
-			fmt.Sprintf("This controller is for the %s of %s. The project has another kind of that name.", k.Kind, k.Path))
+			fmt.Sprintf("This controller reconciles the %s in %s. The project has another kind with the same name.", k.Kind, k.Path))
 	}
 	err = project.Render(p, v, "foreign")
 	if err != nil {
@@ -91,7 +91,7 @@ func (a AddController) Apply(ctx context.Context, p *project.Project) (result ch
 
 func (a AddController) checkNames() error {
 	if strings.ContainsAny(a.Kind, "./") {
-		return fmt.Errorf("%q is not a kind: write only its name, such as Ingress, and choose another group or version with --package",
+		return fmt.Errorf("%q is not a kind: use only its name, such as Ingress, and select another group or version with --package",
 			a.Kind)
 	}
 	return cmp.Or(project.CheckForeignKind(a.Kind), project.CheckPlural(a.Plural))
@@ -113,7 +113,7 @@ func (a AddController) check(p *project.Project) error {
 	return nil
 }
 
-const controllerExistsFormat = "%s has a controller already: edit %s"
+const controllerExistsFormat = "%s already has a controller: edit %s"
 
 func controllerFile(kind string) string { return strings.ToLower(kind) + "_controller.go" }
 
@@ -150,20 +150,20 @@ func (a AddController) find(ctx context.Context, p *project.Project) (k foreignK
 	k, isBuiltin := builtin(a.Kind)
 	switch {
 	case a.Package == "" && (a.Plural != "" || a.ClusterScoped):
-		return k, nil, errors.New("--plural and --namespaced describe the kind in --package: leave them out, or name the package")
+		return k, nil, errors.New("--plural and --namespaced only apply together with --package: omit them, or set --package")
 	case isBuiltin && (a.Package == "" || a.Package == k.Path):
 		return k, nil, checkVendored(p, k.Path)
 	case a.Package != "":
 		return a.findInPackage(ctx, p)
 	case len(p.Config.Versions(a.Kind)) > 0:
-		return k, nil, fmt.Errorf("%s is a kind of this project: this command is for the kinds of others", a.Kind)
+		return k, nil, fmt.Errorf("%s is defined by this project: this command is for built-in and third-party kinds", a.Kind)
 	}
 
 	if suggestion := builtinLike(a.Kind); suggestion != "" {
-		return k, nil, fmt.Errorf("there is no kind %s: write %s", a.Kind, suggestion)
+		return k, nil, fmt.Errorf("unknown kind %s: did you mean %s?", a.Kind, suggestion)
 	}
-	return k, nil, fmt.Errorf("%s is no stable kind of Kubernetes: "+
-		"give the import path of its Go type with --package, or define it with wherry add kind", a.Kind)
+	return k, nil, fmt.Errorf("%s is not a stable built-in kind: "+
+		"pass the import path of its Go type with --package, or define it with wherry add kind", a.Kind)
 }
 
 // findInPackage downloads a.Package, and looks for a.Kind among the kinds that it registers.
@@ -195,14 +195,15 @@ func (a AddController) findInPackage(ctx context.Context, p *project.Project) (f
 	}
 
 	slices.Sort(otherKinds)
-	return foreignKind{}, nil, fmt.Errorf("%s in %s has no kind %s that can be watched: it has %s",
+	return foreignKind{}, nil, fmt.Errorf("%s in %s has no kind %s that can be watched; available kinds: %s",
 		pkg, result.module, a.Kind, cmp.Or(strings.Join(otherKinds, ", "), "none"))
 }
 
 // checkVendored returns an error if the project has a vendor directory that lacks pkg.
 func checkVendored(p *project.Project, pkg string) error {
 	if p.Files.Has("vendor/modules.txt") && !p.Files.Has(path.Join("vendor", pkg)) {
-		return errors.New("the folder vendor lacks " + pkg + ": move it away, repeat this command, and run go mod vendor")
+		return errors.New("the vendor directory does not contain " + pkg + ": " +
+			"move the directory aside, rerun this command, and run go mod vendor")
 	}
 	return nil
 }

@@ -48,11 +48,11 @@ func (a AddKind) Apply(_ context.Context, p *project.Project) (result change.Res
 	if p.WithoutKeep {
 		controllerTemplate = "controller_plain"
 		result.Advice = append(result.Advice,
-			"The controller does without package keep, which this project cannot import. To upgrade its Wherry, run wherry upgrade.")
+			"The controller does not use package keep, because this project's version of Wherry is too old. To get it, run wherry upgrade.")
 	}
 	if _, isBuiltin := builtin(a.Kind); isBuiltin && !a.Own {
-		result.Advice = append(result.Advice, fmt.Sprintf("This %s is a new kind of your own. "+
-			"To reconcile the %[1]s of Kubernetes instead, take these changes back, and run wherry add controller %[1]s.", a.Kind))
+		result.Advice = append(result.Advice, fmt.Sprintf("This %s is a new custom kind. "+
+			"To reconcile the built-in %[1]s instead, revert these changes, and run wherry add controller %[1]s.", a.Kind))
 	}
 	if a.ClusterScoped {
 		result.Advice = append(result.Advice, tooWideForRoles(p, a.Kind))
@@ -107,7 +107,7 @@ func (a AddKind) entry(p *project.Project) (resource.Resource, error) {
 			if err := checkDeclared(p, other); err != nil {
 				return r, err
 			}
-			return r, fmt.Errorf("the project has the kind %s (%s) already in %s: choose another name or --group, or run wherry add version",
+			return r, fmt.Errorf("kind %s (%s) already exists in %s: choose another name or --group, or run wherry add version",
 				other.Kind, other.Plural, other.QualifiedGroup())
 		}
 	}
@@ -125,7 +125,7 @@ func (a AddKind) groupVersion(config *project.Config) (resource.GVK, error) {
 	case len(entries) > 0:
 		return entries[0].GVK, nil
 	case a.Group == "":
-		return resource.GVK{}, errors.New("the project has no API group yet: name it with --group, such as --group storage.example.com")
+		return resource.GVK{}, errors.New("the project has no API group yet: set one with --group, such as --group storage.example.com")
 	}
 
 	err := project.CheckGroup(a.Group)
@@ -141,9 +141,9 @@ func (a AddKind) groupVersion(config *project.Config) (resource.GVK, error) {
 func (a AddKind) groupAdvice(config *project.Config, r resource.Resource) string {
 	switch groups := config.Groups(); {
 	case len(groups) > 0 && !slices.Contains(groups, r.QualifiedGroup()):
-		return fmt.Sprintf("%s is a new API group of this project, beside %s.", r.QualifiedGroup(), strings.Join(groups, ", "))
+		return fmt.Sprintf("%s is a new API group in this project, in addition to %s.", r.QualifiedGroup(), strings.Join(groups, ", "))
 	case len(groups) > 1 && a.Group == "":
-		return fmt.Sprintf("%s is in the project's first API group, %s, because --group names no other.", r.Kind, r.QualifiedGroup())
+		return fmt.Sprintf("%s is in the project's first API group, %s, because --group was not set.", r.Kind, r.QualifiedGroup())
 	}
 	return ""
 }

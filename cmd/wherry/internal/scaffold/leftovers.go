@@ -30,7 +30,7 @@ func checkDeclared(p *project.Project, kind resource.Resource) error {
 	}
 
 	title := fmt.Sprintf("PROJECT lists the kind %s, but %s has no such type. If you have renamed it, correct PROJECT.\n"+
-		"If you have deleted it, remove what is left, as Wherry's docs/projects.md#remove says:", kind.Kind, p.Values(kind).APIFolder())
+		"If you have deleted it, remove these leftovers (see docs/projects.md#remove in Wherry):", kind.Kind, p.Values(kind).APIFolder())
 	return change.Refusal(title, leftovers)
 }
 
@@ -67,9 +67,9 @@ func checkNoWebhookEntry(p *project.Project, r resource.Resource) error {
 	case !r.HasDefaultingWebhook() && !r.HasValidationWebhook():
 		return nil
 	case p.Files.Has(webhookFile(v)):
-		return fmt.Errorf("%s has webhooks already: edit them in %s", r.Kind, v.WebhookFolder())
+		return fmt.Errorf("%s already has webhooks: edit them in %s", r.Kind, v.WebhookFolder())
 	default:
-		return fmt.Errorf("PROJECT says that %s has webhooks already, but %s is missing: if you have deleted them, "+
-			"remove the lines defaulting and validation from the kind's entry in PROJECT, and repeat the command", r.Kind, webhookFile(v))
+		return fmt.Errorf("PROJECT lists webhooks for %s, but %s is missing: if you have deleted them, "+
+			"remove the defaulting and validation lines from the kind's entry in PROJECT, and rerun the command", r.Kind, webhookFile(v))
 	}
 }

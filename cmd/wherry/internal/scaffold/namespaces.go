@@ -66,8 +66,9 @@ func (a AddNamespaces) Apply(_ context.Context, p *project.Project) (result chan
 	}
 	result.Advice, err = writeOverlay(p, v)
 	result.Advice = append(result.Advice,
-		"To install it for these namespaces, which must exist: make deploy CONFIG=config/namespaces IMG=...",
-		"If it was installed for all before, take its old rights away: kubectl delete clusterrolebinding "+v.Project+"-manager-rolebinding")
+		"To deploy the operator for these namespaces, which must already exist: make deploy CONFIG=config/namespaces IMG=...",
+		"If it was deployed cluster-wide before, revoke its old permissions: "+
+			"kubectl delete clusterrolebinding "+v.Project+"-manager-rolebinding")
 	if v.Webhooks {
 		result.Advice = append(result.Advice, certManagerAdvice(p, operatorNamespace))
 	}
@@ -109,8 +110,8 @@ func writeOverlay(p *project.Project, v project.Values) (advice []string, err er
 	}
 	p.Files.Write(archive, txtar.Format(&backup))
 	return []string{
-		"This has replaced the former overlay, with any edits of yours. " + archive + " has a copy.",
-		change.Listing("The operator no longer watches these namespaces. To keep one, name it too:", droppedNamespaces),
+		"The previous overlay was replaced, including any edits that you made. " + archive + " has a copy.",
+		change.Listing("The operator no longer watches these namespaces. To keep one, add it to the arguments:", droppedNamespaces),
 	}, nil
 }
 
@@ -118,7 +119,7 @@ func writeOverlay(p *project.Project, v project.Values) (advice []string, err er
 // namespace is the operator's namespace.
 func certManagerAdvice(p *project.Project, namespace string) string {
 	advice := "config/namespaces needs cert-manager in the cluster: " +
-		"with Roles only, the operator cannot tell the API server the CA of its webhooks."
+		"with Roles only, the operator cannot inject its CA bundle into the webhook configurations."
 
 	file, err := p.ReadYAML("config/cert-manager/certificate.yaml")
 	if err != nil { // the user may have reorganized that directory
@@ -127,7 +128,7 @@ func certManagerAdvice(p *project.Project, namespace string) string {
 
 	for _, o := range file.Objects() {
 		if o.Namespace != "" && o.Namespace != namespace {
-			return fmt.Sprintf("%s\nconfig/cert-manager is still for the namespace %s. Write %s in its files before you deploy.",
+			return fmt.Sprintf("%s\nconfig/cert-manager still uses the namespace %s. Change it to %s in those files before you deploy.",
 				advice, o.Namespace, namespace)
 		}
 	}
@@ -145,11 +146,11 @@ func tooWideForRoles(p *project.Project, kind string) string {
 
 func checkNamespaces(names []string) error {
 	if len(names) == 0 {
-		return errors.New("NAMESPACE is missing: give one or more, such as team-a team-b")
+		return errors.New("NAMESPACE is missing: specify one or more, such as team-a team-b")
 	}
 	for _, name := range names {
 		if !validNamespace.MatchString(name) {
-			return fmt.Errorf("%q is not the name of a namespace: use at most 63 small letters, digits and dashes", name)
+			return fmt.Errorf("%q is not a valid namespace name: use at most 63 lowercase letters, digits and dashes", name)
 		}
 	}
 	return nil
@@ -161,7 +162,7 @@ func checkNamespaced(config *project.Config) error {
 	for _, r := range config.Entries() {
 		k, isBuiltin := builtin(r.Kind)
 		if clusterScoped := r.HasAPI() && !r.API.Namespaced || r.Core && isBuiltin && !k.namespaced; clusterScoped && r.HasController() {
-			return fmt.Errorf("%s is cluster-scoped, and no Role can permit its controller to watch it: "+
+			return fmt.Errorf("%s is cluster-scoped, so a Role cannot allow its controller to watch it: "+
 				"install this operator with config/default", r.Kind)
 		}
 	}
@@ -178,7 +179,7 @@ func ownNamespace(p *project.Project) (string, error) {
 	}
 
 	if prefix := p.Config.Name() + "-"; file.Field("namePrefix") != prefix || file.Field("namespace") == "" {
-		return "", fmt.Errorf("%s needs a namespace, and the namePrefix %s, which is the projectName in PROJECT: make them agree",
+		return "", fmt.Errorf("%s must set namespace, and namePrefix must be %q to match projectName in PROJECT",
 			name, prefix)
 	}
 	return file.Field("namespace"), nil

@@ -52,18 +52,18 @@ type Created struct {
 // String returns the closing message for the user, with the commands to try next.
 func (c Created) String() string {
 	const steps = "  make test\n  make run\n\n" +
-		"The tests run the whole operator on a real API server. The last command runs it until Ctrl-C, for you to try.\n"
+		"The tests run the whole operator on a real API server. make run keeps it running until you press Ctrl-C.\n"
 	setupSteps := "  cd " + tool.Quote(c.Dir) + "\n" + c.env.steps()
 	if c.Kind == "" {
 		return fmt.Sprintf("%s\n%s has an operator without a kind of its own. Try next:\n\n%s"+
-			"  wherry add controller Ingress\n%sInstead of Ingress, you can name another kind that it is to act on.\n",
+			"  wherry add controller Ingress\n%sReplace Ingress with the kind that you want to reconcile.\n",
 			c.env.notes(c.Dir), c.Dir, setupSteps, steps)
 	}
 
 	builtinHint := ""
 	if _, isBuiltin := builtin(c.Kind); isBuiltin {
-		builtinHint = fmt.Sprintf("\nThis %s is a new kind of your own. To reconcile the %[1]s of Kubernetes, "+
-			"write the project without --group and --kind, and run wherry add controller %[1]s in it.\n", c.Kind)
+		builtinHint = fmt.Sprintf("\nThis %s is a new custom kind. To reconcile the built-in %[1]s instead, "+
+			"create the project without --group and --kind, and run wherry add controller %[1]s in it.\n", c.Kind)
 	}
 	return fmt.Sprintf("%s%s\n%s has an operator for %s in %s. Try next:\n\n%s%s",
 		builtinHint, c.env.notes(c.Dir), c.Dir, c.Kind, c.Group, setupSteps, steps)
@@ -110,7 +110,7 @@ func (n New) check() error {
 		return cmp.Or(project.CheckGroup(n.Group), project.CheckKind(n.Kind),
 			project.CheckPlural(n.Plural), project.CheckVersion(n.version()))
 	case n.Group != "" || describesKind:
-		return fmt.Errorf("%w; for an operator without a kind of its own, give only --module", project.CheckKind(""))
+		return fmt.Errorf("%w; for an operator without a kind of its own, pass only --module", project.CheckKind(""))
 	}
 	return nil
 }
@@ -119,10 +119,10 @@ func (n New) check() error {
 // must be missing or empty, and outside of Wherry's checkout.
 func newFolder(from origin.Origin, dir string) (string, error) {
 	if dir == "" {
-		return "", errors.New("DIR is missing: give a new folder, such as ../backup")
+		return "", errors.New("DIR is missing: specify a new directory, such as ../backup")
 	}
 	if strings.HasPrefix(dir, "~") {
-		return "", fmt.Errorf("the folder %q begins with ~, which your shell did not replace: write $HOME", dir)
+		return "", fmt.Errorf("the directory %q begins with ~, which your shell did not expand: use $HOME", dir)
 	}
 
 	abs, err := filepath.Abs(dir)
@@ -130,15 +130,15 @@ func newFolder(from origin.Origin, dir string) (string, error) {
 		return "", err
 	}
 	if relPath, err := filepath.Rel(from.Checkout, abs); err == nil && filepath.IsLocal(relPath) {
-		return "", fmt.Errorf("the folder %q is inside the checkout of Wherry: choose one outside, such as ../backup", dir)
+		return "", fmt.Errorf("the directory %q is inside the checkout of Wherry: choose one outside it, such as ../backup", dir)
 	}
 
 	entries, err := os.ReadDir(abs)
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
-		return "", fmt.Errorf("the folder %q cannot be used: %w", dir, err)
+		return "", fmt.Errorf("the directory %q cannot be used: %w", dir, err)
 	}
 	if len(entries) > 0 {
-		return "", fmt.Errorf("the folder %q is not empty: choose a new one", dir)
+		return "", fmt.Errorf("the directory %q is not empty: choose a new one", dir)
 	}
 	return abs, nil
 }

@@ -61,7 +61,7 @@ func probePackage(ctx context.Context, progress io.Writer, files *draft.Draft, q
 		return result, fmt.Errorf("--package %q is not an import path: %w", pkg, errors.Unwrap(err))
 	}
 
-	_, _ = fmt.Fprintf(progress, "Getting and compiling %s.\n", query)
+	_, _ = fmt.Fprintf(progress, "Downloading and compiling %s.\n", query)
 	ctx, cancel := context.WithTimeout(ctx, change.ToolTimeout)
 	defer cancel()
 
@@ -88,13 +88,13 @@ func (p probe) run(ctx context.Context) (result probed, err error) {
 
 	result.module, err = p.download(ctx)
 	if err != nil {
-		return result, fmt.Errorf("the package %s cannot be had: give the path of the package with the type, such as MODULE/api/v1, "+
-			"or choose a version of its module with @VERSION\n%w", p.query, err)
+		return result, fmt.Errorf("cannot download package %s: pass the import path of the package that defines the type, "+
+			"such as MODULE/api/v1, or choose a version of its module with @VERSION\n%w", p.query, err)
 	}
 
 	output, err := p.goCommand(ctx, []string{"run", "-mod=mod"}, probeFolder)
 	if err != nil {
-		return result, fmt.Errorf("the package %s in %s must compile with this project's modules, and have the function AddToScheme; "+
+		return result, fmt.Errorf("the package %s in %s must compile with this project's modules, and export AddToScheme; "+
 			"choose another version with @VERSION\n%w", p.pkg, result.module, err)
 	}
 
@@ -210,13 +210,13 @@ func (p probe) keepModules() (advice []string, err error) {
 			changes = append(changes, r.Mod.Path+" "+r.Mod.Version+" => "+newVersion)
 		}
 	}
-	advice = []string{change.Listing("These requirements in go.mod have moved:", changes)}
+	advice = []string{change.Listing("These requirements in go.mod have changed:", changes)}
 
 	if oldMod.Go == nil || newMod.Go == nil || oldMod.Go.Version == newMod.Go.Version {
 		return advice, nil
 	}
-	goAdvice := "go.mod now asks for Go " + newMod.Go.Version + " instead of " + oldMod.Go.Version + "."
-	return append(advice, goAdvice, change.Listing("So change these places:", migrate.OldToolchains(p.files.Dir, newMod))), nil
+	goAdvice := "go.mod now requires Go " + newMod.Go.Version + " instead of " + oldMod.Go.Version + "."
+	return append(advice, goAdvice, change.Listing("Update the Go version here too:", migrate.OldToolchains(p.files.Dir, newMod))), nil
 }
 
 func (p probe) draftedGoMod() (*modfile.File, error) {

@@ -77,7 +77,7 @@ func ParseRecord(text []byte) (record Record, err error) {
 	}
 
 	if err == nil && record.Base[project.ConfigFile] == nil {
-		err = errors.New("it lacks the file PROJECT")
+		err = errors.New("it does not contain a PROJECT file")
 	}
 	if err != nil {
 		return Record{}, fmt.Errorf("%s is damaged: %w; restore it from version control", BaseFile, err)

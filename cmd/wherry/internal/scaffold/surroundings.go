@@ -41,7 +41,7 @@ func outerRepository(ctx context.Context, dir string) string {
 	root, err := tool.Run(ctx, dir, "git", "rev-parse", "--show-toplevel")
 	if err != nil && strings.Contains(err.Error(), "safe.directory") {
 		// git has found a repository, but refuses to use it because of its owner.
-		return "a git repository of another user"
+		return "a git repository owned by another user"
 	}
 
 	home, _ := os.UserHomeDir() // on error, home is empty and matches nothing
@@ -77,7 +77,7 @@ func (s surroundings) notes(dir string) string {
 			"  git -C %s add --force %s\n", tool.Quote(dir), strings.Join(s.ignored, " "))
 	}
 	if s.workspace != "" {
-		notes += fmt.Sprintf("\nThe go command obeys %s there, so the project must join that workspace.\n"+
+		notes += fmt.Sprintf("\nThe go command uses %s there, so the project must join that workspace.\n"+
 			"Then Wherry replaces controller-runtime for its other modules too.\n"+
 			"To stay out of the workspace, replace the second command below with: export GOWORK=off\n", s.workspace)
 	}

@@ -131,6 +131,6 @@ func findWebhookPatch(p *project.Project) (string, error) {
 			}
 		}
 	}
-	return "", fmt.Errorf("%s/%s is missing, which turns the webhooks on: copy it from a new project, and repeat the command",
+	return "", fmt.Errorf("%s/%s, which enables the webhooks, is missing: copy it from a new project, and rerun the command",
 		project.DefaultConfig, defaultName)
 }

@@ -43,7 +43,7 @@ func claimSelectors(p *project.Project, v project.Values) (advice string, err er
 		}
 	}
 	if len(positions) > 0 {
-		return change.Listing("If the operator will run on AKS, update these markers as Wherry's docs/platforms.md#aks says:",
+		return change.Listing("If the operator will run on AKS, update these markers (see docs/platforms.md#aks in Wherry):",
 			positions), nil
 	}
 

@@ -71,7 +71,7 @@ func keepSelectors(p *project.Project) error {
 	for line, value := range file.Texts() {
 		if value == target {
 			return fmt.Errorf("%s:%d would remove the exemption of the operator's namespace from the webhooks: "+
-				"run wherry add namespaces again, and repeat this command", name, line)
+				"run wherry add namespaces again, and then rerun this command", name, line)
 		}
 	}
 	return nil

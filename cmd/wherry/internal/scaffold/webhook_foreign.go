@@ -89,13 +89,13 @@ func (a AddWebhook) findForeign(ctx context.Context, p *project.Project) (k fore
 		return k, nil, fmt.Errorf("both %s and %s have a kind %s: choose one with --package",
 			candidates[0].Path, candidates[1].Path, a.Kind)
 	case suggestion != "" && suggestion != a.Kind:
-		return k, nil, fmt.Errorf("there is no kind %s: write %s", a.Kind, suggestion)
+		return k, nil, fmt.Errorf("unknown kind %s: did you mean %s?", a.Kind, suggestion)
 	}
 
 	// The kind is unknown. Call Stored only for its error, which lists the project's kinds.
 	_, err = p.Stored(project.GroupKind(a.Kind, a.Group))
-	return k, nil, fmt.Errorf("%w; if you mean a kind of Kubernetes, check its spelling; "+
-		"for a kind of another module, give the import path of its Go type with --package", err)
+	return k, nil, fmt.Errorf("%w; if you mean a built-in kind, check its spelling; "+
+		"for a kind from another module, pass the import path of its Go type with --package", err)
 }
 
 func (a AddWebhook) allowsGroup(k foreignKind) bool {
@@ -106,11 +106,11 @@ func (a AddWebhook) allowsGroup(k foreignKind) bool {
 func (a AddWebhook) checkForeign(p *project.Project, k foreignKind) error {
 	switch {
 	case !a.allowsGroup(k):
-		return fmt.Errorf("the %s of %s is in the group %s: leave out --group", k.Kind, k.Path, k.QualifiedGroup())
+		return fmt.Errorf("the %s in %s belongs to the group %s: omit --group", k.Kind, k.Path, k.QualifiedGroup())
 	case len(p.Config.Versions(project.GroupKind(k.Kind, k.QualifiedGroup()))) > 0 && !k.Core:
-		return fmt.Errorf("%s is a kind of this project: leave out --package", k.Kind)
+		return fmt.Errorf("%s is defined by this project: omit --package", k.Kind)
 	case k.group == "admissionregistration.k8s.io":
-		return fmt.Errorf("the API server calls no webhook for a %s, so that a broken webhook can always be removed: "+
+		return fmt.Errorf("the API server never calls webhooks for a %s, so that a broken webhook can always be removed: "+
 			"restrict this kind with RBAC instead", k.Kind)
 	}
 	return nil
@@ -125,7 +125,7 @@ func checkNoWebhook(p *project.Project, k foreignKind) error {
 			groups := marker.Values("groups")
 			inGroup := slices.Contains(groups, k.QualifiedGroup()) || len(groups) == 0 && k.group == ""
 			if inGroup && slices.Contains(marker.Values("resources"), k.Plural) {
-				return fmt.Errorf("%s has webhooks already: edit them in %s", k.Kind, file.Name)
+				return fmt.Errorf("%s already has webhooks: edit them in %s", k.Kind, file.Name)
 			}
 		}
 	}
@@ -178,11 +178,11 @@ func outageAdvice(v project.Values) string {
 	exemptions := ""
 	if len(v.Webhook.Exempt) > 0 {
 		exemptions = "\nThese namespaces are exempt: " + strings.Join(v.Webhook.Exempt, ", ") +
-			", and those with the labels that the markers name.\n" +
+			", and those with the labels listed in the markers.\n" +
 			"An overlay that sets another namespace must keep the Namespace object, or the exemption keeps the old name."
 	}
-	return "While the operator is down, nobody can write " + v.Plural +
-		". So run two replicas: see config/manager/manager.yaml." + exemptions
+	return "While the operator is down, the API server rejects writes to " + v.Plural +
+		". Run two replicas: see config/manager/manager.yaml." + exemptions
 }
 
 // sampleAdvice returns a hint to complete the test's sample, or "" if a valid sample is known.

@@ -7,7 +7,7 @@ set -eu
 if grep -v -e '^Warning:' -e '(NotFound)' -e 'no matches for kind' -e '^ensure CRDs' >&2; then
 	cat >&2 <<END
 Nothing was changed. If the error above names
-  status.storedVersions: this release lacks an API version that objects may be stored in.
+  status.storedVersions: this release no longer has an API version that objects may be stored in.
     First deploy a release that has this version but stores another, and run wherry migrate-storage there.
   webhooks[N].sideEffects: a webhook was renamed or removed, and cert-manager still owns a part of it.
     Restore its name. Or delete that configuration and deploy again; its webhooks are not called in between.

@@ -18,7 +18,7 @@ if [ "$action" = apply ] || go run -mod=readonly "$tool" omit /dev/null; then
 fi
 
 if [ "$action" = delete ]; then
-	echo 'The namespace stays, because Go cannot build the command that checks who else uses it.'
+	echo 'The namespace was not deleted, because Go cannot build the command that checks who else uses it.'
 	echo '  To have it checked, correct the error above, and run make undeploy again.'
 	exit 0
 fi

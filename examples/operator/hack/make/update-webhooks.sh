@@ -24,7 +24,7 @@ if [ -f "$new" ]; then
 	if is_edited && [ "$(checksum "$file")" != "$new_checksum" ]; then
 		copy=bin/webhooks-$(checksum "$file").yaml
 		cp "$file" "$copy"
-		echo "warning: the markers have replaced $file, with any edits of yours. $copy is a copy." >&2
+		echo "warning: the markers have replaced $file, including any edits that you made. $copy is a copy." >&2
 	fi
 
 	mkdir -p "$(dirname "$file")"
