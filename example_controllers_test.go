@@ -61,7 +61,8 @@ func Example_finalizer() {
 }
 
 func watchSettings(ctx context.Context, mgr ctrl.Manager, r reconcile.Func) error {
-	err := mgr.GetFieldIndexer().IndexField(ctx, &corev1.Pod{}, "settings", func(pod client.Object) []string {
+	indexer := mgr.GetFieldIndexer()
+	err := indexer.IndexField(ctx, &corev1.Pod{}, "settings", func(pod client.Object) []string {
 		return []string{pod.GetAnnotations()["example.com/settings"]}
 	})
 	if err != nil {

@@ -91,7 +91,10 @@ func TestGuidePredicates(t *testing.T) {
 			return ctrl.Result{}, nil
 		})
 		operate(t, server, silent, func(mgr ctrl.Manager) error {
-			specOrLabels := predicate.Or(predicate.GenerationChangedPredicate{}, predicate.LabelChangedPredicate{})
+			specOrLabels := predicate.Or(
+				predicate.GenerationChangedPredicate{},
+				predicate.LabelChangedPredicate{},
+			)
 			return ctrl.NewControllerManagedBy(mgr).
 				For(&appsv1.Deployment{}, builder.WithPredicates(specOrLabels)).
 				TrackReads().Complete(r)
@@ -200,7 +203,8 @@ func TestGuideEvents(t *testing.T) {
 		server, obj := servertest.New(), deployment("web")
 		mgr := operate(t, server, silent, func(mgr ctrl.Manager) error {
 			events := mgr.GetEventRecorder("backup-controller")
-			events.Eventf(obj, nil, corev1.EventTypeWarning, "VolumeFull", "Backup", "volume %s is full", "data")
+			events.Eventf(obj, nil, corev1.EventTypeWarning, "VolumeFull", "Backup",
+				"volume %s is full", "data")
 			return nil
 		})
 		var all eventsv1.EventList

@@ -36,7 +36,10 @@ func ExampleControllerManagedBy_optional() {
 		stop()
 		return reconcile.Result{}, nil
 	})
-	err = builder.ControllerManagedBy(mgr).For(&corev1.ConfigMap{}).Owns(monitor, builder.Optional).Complete(r)
+	err = builder.ControllerManagedBy(mgr).
+		For(&corev1.ConfigMap{}).
+		Owns(monitor, builder.Optional).
+		Complete(r)
 	fmt.Println(err, mgr.Start(ctx))
 	// Output:
 	// a/web runs without a monitor

@@ -18,7 +18,9 @@ import (
 	"github.com/wherry-dev/wherry/manager"
 )
 
-func runForTenants(ctx context.Context, config *rest.Config, options ctrl.Options, r reconcile.Reconciler) error {
+func runForTenants(
+	ctx context.Context, config *rest.Config, options ctrl.Options, r reconcile.Reconciler,
+) error {
 	options.Cache = cache.Options{
 		NamespaceSelector:       labels.SelectorFromSet(labels.Set{"managed": "yes"}),
 		SkipForbiddenNamespaces: true,
@@ -31,7 +33,10 @@ func runForTenants(ctx context.Context, config *rest.Config, options ctrl.Option
 		return err
 	}
 	err = ctrl.NewControllerManagedBy(mgr).For(&corev1.ConfigMap{}).
-		WithOptions(controller.Options{FairBy: controller.ByNamespace, ReconciliationTimeout: time.Minute}).
+		WithOptions(controller.Options{
+			FairBy:                controller.ByNamespace,
+			ReconciliationTimeout: time.Minute,
+		}).
 		Complete(r)
 	if err != nil {
 		return err

@@ -38,7 +38,8 @@ func ExampleWaiting_field() {
 	snapshot := justCreated("snapshot.storage.k8s.io/v1", "VolumeSnapshot")
 	await := func() error {
 		if ready, _, _ := unstructured.NestedBool(snapshot.Object, "status", "readyToUse"); !ready {
-			return keep.Waiting("SnapshotNotReady", "VolumeSnapshot %s is not ready to use", snapshot.GetName())
+			return keep.Waiting("SnapshotNotReady",
+				"VolumeSnapshot %s is not ready to use", snapshot.GetName())
 		}
 		return nil
 	}

@@ -31,12 +31,12 @@ const rotatedAnnotation = "patterns.example.com/rotated"
 // has the current token under the key "token", and the one before it under "previous".
 //
 // If "token" is removed or emptied, the reconciler generates a new token at once, and keeps
-// "previous". If a token gets another value, or a key is added, it keeps the change, and rotates at
-// the usual time.
+// "previous". If a user edits a token or adds a key, the reconciler keeps that change, and rotates
+// at the usual time.
 //
-// It recognises a restored Secret by the annotation, takes it back with its tokens, and rotates at
-// the usual time. Any other Secret with the Token's name is left alone, and the Token is Stalled
-// with the reason NameTaken.
+// A Secret that was restored from a backup still has rotatedAnnotation. The reconciler adopts such
+// a Secret with its tokens, and rotates at the usual time. Any other Secret with the Token's name
+// is left alone, and the Token is Stalled with the reason NameTaken.
 //
 // It writes Data, and not StringData. Only an API server converts StringData, so a test with the
 // fake client would find no token. An outdated read of the Secret does no harm: CreateOrUpdate

@@ -119,6 +119,7 @@ func (r *Reconciler) sync(ctx context.Context, db *api.Database) error {
 	remove := func(found *provider.Database) error { return account().Delete(ctx, found.ID) }
 	cleanUp := func() error { return database.Delete(ctx, r.Client, db, remove) }
 	const finalizer = "example.com/database"
+	// done is true after any error, and while the object is being deleted.
 	done, err := keep.FinalizerUsing(ctx, r.Client, db, finalizer, credentials, cleanUp)
 	if done {
 		return err

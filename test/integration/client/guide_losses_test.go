@@ -41,7 +41,8 @@ func lockedFrom(before client.Object) client.Patch {
 }
 
 func namingTheKey(client.Object) client.Patch {
-	patch := client.RawPatch(types.MergePatchType, []byte(`{"metadata":{"annotations":{"example.com/mine":null}}}`))
+	patch := client.RawPatch(types.MergePatchType,
+		[]byte(`{"metadata":{"annotations":{"example.com/mine":null}}}`))
 	return patch
 }
 

@@ -38,7 +38,9 @@ func markSeen(ctx context.Context, c client.Client, key client.ObjectKey) error 
 	return c.Patch(ctx, cm, client.MergeFrom(before))
 }
 
-func applySettings(ctx context.Context, c client.Client, key client.ObjectKey, data map[string]string) error {
+func applySettings(
+	ctx context.Context, c client.Client, key client.ObjectKey, data map[string]string,
+) error {
 	settings := corev1ac.ConfigMap(key.Name, key.Namespace).WithData(data)
 	return c.Apply(ctx, settings, client.FieldOwner("my-operator"), client.ForceOwnership)
 }

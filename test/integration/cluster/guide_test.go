@@ -34,10 +34,13 @@ func TestDeploymentBecomesAvailable(t *testing.T) {
 			Selector: &metav1.LabelSelector{MatchLabels: labels},
 			Template: corev1.PodTemplateSpec{
 				ObjectMeta: metav1.ObjectMeta{Labels: labels},
-				Spec:       corev1.PodSpec{Containers: []corev1.Container{{Name: "main", Image: "example.com/web"}}},
+				Spec: corev1.PodSpec{
+					Containers: []corev1.Container{{Name: "main", Image: "example.com/web"}},
+				},
 			},
 		},
 	}
 	g.Expect(c.Create(t.Context(), web)).To(gomega.Succeed())
-	g.Eventually(komega.New(c).Object(web), time.Minute).Should(gomega.HaveField("Status.AvailableReplicas", int32(3)))
+	g.Eventually(komega.New(c).Object(web), time.Minute).
+		Should(gomega.HaveField("Status.AvailableReplicas", int32(3)))
 }

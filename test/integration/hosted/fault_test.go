@@ -35,15 +35,30 @@ func TestFaults(t *testing.T) {
 		Options: options(),
 		Plans:   *plans,
 		Setup: func(mgr ctrl.Manager) error {
-			remote := &provider.Client{URL: server.URL, HTTP: &http.Client{Transport: fault.Transport(mgr, nil)}}
-			r := &reconciler.Reconciler{Client: mgr.GetClient(), Provider: remote, Cluster: "test", Poll: time.Hour, CreateWait: 3 * time.Second}
+			remote := &provider.Client{
+				URL:  server.URL,
+				HTTP: &http.Client{Transport: fault.Transport(mgr, nil)},
+			}
+			r := &reconciler.Reconciler{
+				Client:     mgr.GetClient(),
+				Provider:   remote,
+				Cluster:    "test",
+				Poll:       time.Hour,
+				CreateWait: 3 * time.Second,
+			}
 			return r.SetupWithManager(mgr)
 		},
-		Steps: []fault.Step{fault.Create(credentials), fault.Create(db), fault.Patch(db, `{"spec":{"gigabytes":20}}`), fault.Delete(db)},
+		Steps: []fault.Step{
+			fault.Create(credentials),
+			fault.Create(db),
+			fault.Patch(db, `{"spec":{"gigabytes":20}}`),
+			fault.Delete(db),
+		},
 		Reset: fake.Reset,
 		Check: func(ctx context.Context, _ client.Client) error {
 			if fake.Created() != fault.TimesCreated(ctx, db) || len(fake.Databases()) > 0 {
-				return fmt.Errorf("%d databases were created, and %d are left", fake.Created(), len(fake.Databases()))
+				return fmt.Errorf("%d databases were created, and %d are left",
+					fake.Created(), len(fake.Databases()))
 			}
 			return nil
 		},

@@ -35,7 +35,8 @@ func TestFaults(t *testing.T) {
 		nextDay := func(context.Context, client.Client) error { now.Step(24 * time.Hour); return nil }
 		scenario := fault.Scenario{
 			Setup: func(mgr ctrl.Manager) error {
-				return (&patterns.BackupReconciler{Client: mgr.GetClient(), Clock: now}).SetupWithManager(mgr)
+				r := &patterns.BackupReconciler{Client: mgr.GetClient(), Clock: now}
+				return r.SetupWithManager(mgr)
 			},
 			Steps: []fault.Step{fault.Create(backup), nextDay},
 			Reset: func() { now.SetTime(start) },

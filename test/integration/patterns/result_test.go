@@ -55,7 +55,8 @@ func TestResultOfAnActionIsLeftToStatus(t *testing.T) {
 			if saves {
 				return ctrl.Result{}, keep.SaveStatus(ctx, c, restart)
 			}
-			return ctrl.Result{RequeueAfter: time.Second}, keep.Waiting("SnapshotTaken", "the next phase is about to start")
+			return ctrl.Result{RequeueAfter: time.Second},
+				keep.Waiting("SnapshotTaken", "the next phase is about to start")
 		})
 		harness.Must(t, want(err != nil, saves), read(t, stored))
 		harness.Must(t, want(stored.Status.Phase, storedPhase))

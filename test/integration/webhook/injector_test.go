@@ -40,7 +40,10 @@ func injectProxy(_ context.Context, req admission.Request) admission.Response {
 }
 
 func proxyContainer() corev1.Container {
-	size := corev1.ResourceList{"cpu": resource.MustParse("50m"), "memory": resource.MustParse("32Mi")}
+	size := corev1.ResourceList{
+		"cpu":    resource.MustParse("50m"),
+		"memory": resource.MustParse("32Mi"),
+	}
 	return corev1.Container{
 		Name:      "proxy",
 		Image:     "proxy:1",
@@ -51,7 +54,9 @@ func proxyContainer() corev1.Container {
 			AllowPrivilegeEscalation: new(false),
 			ReadOnlyRootFilesystem:   new(true),
 			Capabilities:             &corev1.Capabilities{Drop: []corev1.Capability{"ALL"}},
-			SeccompProfile:           &corev1.SeccompProfile{Type: corev1.SeccompProfileTypeRuntimeDefault},
+			SeccompProfile: &corev1.SeccompProfile{
+				Type: corev1.SeccompProfileTypeRuntimeDefault,
+			},
 		},
 	}
 }

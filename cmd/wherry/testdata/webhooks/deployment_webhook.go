@@ -28,7 +28,8 @@ func (*DeploymentValidator) check(obj *appsv1.Deployment) field.ErrorList {
 	var errs field.ErrorList
 	if obj.Labels["team"] == "" {
 		path := field.NewPath("metadata", "labels").Key("team")
-		errs = append(errs, field.Required(path, "add the label team, with the team that runs this Deployment"))
+		errs = append(errs,
+			field.Required(path, "add the label team, with the team that runs this Deployment"))
 	}
 	if obj.Spec.Template.Spec.HostNetwork {
 		path := field.NewPath("spec", "template", "spec", "hostNetwork")
@@ -44,10 +45,14 @@ func (v *DeploymentValidator) ValidateCreate(_ context.Context, obj *appsv1.Depl
 
 // ValidateUpdate lets an object keep the violations that it has, and rejects new ones. So an object
 // that is older than a rule can still be changed and deleted.
-func (v *DeploymentValidator) ValidateUpdate(_ context.Context, old, obj *appsv1.Deployment) (admission.Warnings, error) {
+func (v *DeploymentValidator) ValidateUpdate(
+	_ context.Context, old, obj *appsv1.Deployment,
+) (admission.Warnings, error) {
 	added := v.check(obj)
 	for _, known := range v.check(old) {
-		added = slices.DeleteFunc(added, func(err *field.Error) bool { return err.Error() == known.Error() })
+		added = slices.DeleteFunc(added, func(err *field.Error) bool {
+			return err.Error() == known.Error()
+		})
 	}
 	return nil, added.ToAggregate()
 }

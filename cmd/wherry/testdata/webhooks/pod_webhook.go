@@ -25,12 +25,16 @@ type PodDefaulter struct{}
 
 // Default adds the sidecar, unless the pod has it already.
 func (*PodDefaulter) Default(_ context.Context, pod *corev1.Pod) error {
-	size := corev1.ResourceList{"cpu": resource.MustParse("50m"), "memory": resource.MustParse("32Mi")}
+	size := corev1.ResourceList{
+		"cpu":    resource.MustParse("50m"),
+		"memory": resource.MustParse("32Mi"),
+	}
 	sidecar := corev1.Container{
-		Name:          "mesh-proxy",
-		Image:         "busybox:1.37",
-		Command:       []string{"sh", "-c", "trap exit TERM; httpd -f -p 127.0.0.1:15000 & wait $!"},
-		RestartPolicy: new(corev1.ContainerRestartPolicyAlways), // keeps an init container running beside the others
+		Name:    "mesh-proxy",
+		Image:   "busybox:1.37",
+		Command: []string{"sh", "-c", "trap exit TERM; httpd -f -p 127.0.0.1:15000 & wait $!"},
+		// This keeps an init container running beside the others.
+		RestartPolicy: new(corev1.ContainerRestartPolicyAlways),
 		Resources:     corev1.ResourceRequirements{Requests: size, Limits: size},
 		SecurityContext: &corev1.SecurityContext{
 			RunAsNonRoot:             new(true),
@@ -38,7 +42,9 @@ func (*PodDefaulter) Default(_ context.Context, pod *corev1.Pod) error {
 			AllowPrivilegeEscalation: new(false),
 			ReadOnlyRootFilesystem:   new(true),
 			Capabilities:             &corev1.Capabilities{Drop: []corev1.Capability{"ALL"}},
-			SeccompProfile:           &corev1.SeccompProfile{Type: corev1.SeccompProfileTypeRuntimeDefault},
+			SeccompProfile: &corev1.SeccompProfile{
+				Type: corev1.SeccompProfileTypeRuntimeDefault,
+			},
 		},
 	}
 	all := slices.Concat(pod.Spec.InitContainers, pod.Spec.Containers)

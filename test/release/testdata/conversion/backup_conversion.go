@@ -18,7 +18,7 @@ func (obj *Backup) ConvertTo(hub conversion.Hub) error {
 		Replicas:   obj.Spec.Replicas,
 		SecretName: obj.Spec.SecretRef.Name,
 	}
-	old.Status = v1alpha1.BackupStatus(obj.Status) // compiles only while both types have the same fields
+	old.Status = v1alpha1.BackupStatus(obj.Status) // compiles only while the fields are the same
 	return nil
 }
 
