@@ -41,12 +41,6 @@ type facts struct {
 	Webhooks    bool `json:"webhooks"`    // some webhook calls a Service
 	CertManager bool `json:"certManager"` // cert-manager injects a CA into some object
 
-	// Flags has the values of the flags that the templates read, if the installer sets them.
-	Flags map[string]string `json:"flags"`
-	// FlagsEnd is the index at which the flags end in the operator's command and args together.
-	FlagsEnd     int      `json:"flagsEnd"`
-	BooleanFlags []string `json:"booleanFlags"`
-
 	Fixed []fixedValue `json:"fixed"`
 	// WhyNotNamespaced explains why the chart rejects the value watchNamespaces. It is empty if the
 	// value is supported.
@@ -87,7 +81,6 @@ func (in *installer) chartFiles() (folder, error) {
 }
 
 func (in *installer) facts(marks placeholders) facts {
-	line := parseCommandLine(in.container)
 	f := facts{
 		Placeholders:     marks,
 		Project:          in.project,
@@ -98,17 +91,7 @@ func (in *installer) facts(marks placeholders) facts {
 		WhyNotNamespaced: in.whyNotNamespaced(),
 		CertManager:      slices.ContainsFunc(in.objects, hasCertManager),
 		DisruptionBudget: in.disruptionBudget(),
-		Flags:            map[string]string{},
-		FlagsEnd:         line.end,
-		BooleanFlags:     booleanFlags,
 		Fixed:            in.fixedValues(),
-	}
-
-	f.Flags[watchFlag] = relocation{from: in.namespace(), to: marks.Namespace}.names(in.watched())
-	for _, name := range []string{addressFlag, secureFlag} {
-		if value, found := line.value(name); found {
-			f.Flags[name] = value
-		}
 	}
 
 	for _, crd := range in.ofKind(crdKind) {

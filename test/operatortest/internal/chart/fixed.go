@@ -5,9 +5,6 @@ package chart
 
 import (
 	"fmt"
-	"os"
-	"path/filepath"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -16,7 +13,8 @@ import (
 const (
 	aggregateLabel = "rbac.authorization.k8s.io/aggregate-to-edit"
 
-	// fixedListPath names a list in values.yaml with the paths of the chart's fixed values.
+	// fixedListPath names a list in values.yaml with the paths of the fixed values that the
+	// chart enforces.
 	//
 	// helm upgrade --reuse-values replaces values.yaml with the values of the previous release,
 	// whose defaults the templates cannot tell from the user's choices. The list is replaced too.
@@ -33,7 +31,8 @@ type fixedValue struct {
 	Rejected bool   `json:"rejected"`
 	Reason   string `json:"reason"` // completes "PATH cannot be REJECTED: "
 
-	partial bool // the manifests have decided it only for some objects
+	partial  bool // the manifests have decided it only for some objects
+	harmless bool // ignoring the opposite choice does no harm, so it gets a warning instead of an error
 }
 
 // An inherited default is one that follows from the manifests. The README shows the value, but
@@ -113,22 +112,16 @@ func (in *installer) fixedCRDs() []fixedValue {
 }
 
 func (in *installer) fixedMetrics() (fixed []fixedValue) {
-	line := parseCommandLine(in.container)
-
-	address, found := line.value(addressFlag)
-	inScript := slices.ContainsFunc(line.words, func(word string) bool {
-		return strings.Contains(word, " ") && strings.Contains(word, addressFlag) // as with sh -c
-	})
-	if address == "0" || !found && !inScript && in.metricsOffByDefault {
+	if flagValue(in.container, addressFlag) == "0" {
 		fixed = append(fixed, fixedValue{
 			Path:     "metrics.enabled",
 			Rejected: true,
 			Reason:   "the chart's manifests do not enable the metrics. To enable them, add --metrics-bind-address=:8443 to manager.args.",
+			harmless: true,
 		})
 	}
 
-	text, _ := line.value(secureFlag)
-	if secure, err := strconv.ParseBool(text); err == nil && !secure {
+	if secure, err := strconv.ParseBool(flagValue(in.container, secureFlag)); err == nil && !secure {
 		fixed = append(fixed, fixedValue{
 			Path:     "metrics.secure",
 			Rejected: true,
@@ -138,17 +131,8 @@ func (in *installer) fixedMetrics() (fixed []fixedValue) {
 	return fixed
 }
 
-var addressDefaultsToOff = regexp.MustCompile(`"` + addressFlag + `",\s*"0"`)
-
-// metricsOffByDefault reports whether the operator in dir is known to serve no metrics unless it is
-// given --metrics-bind-address.
-func metricsOffByDefault(dir string) bool {
-	source, err := os.ReadFile(filepath.Join(dir, "cmd", "main.go"))
-	return err == nil && addressDefaultsToOff.Match(source)
-}
-
 // withFixedValues corrects the defaults and the help of the settings that are fixed, and appends
-// the setting that lists them.
+// the setting that lists the enforced ones.
 func withFixedValues(settings []setting, fixed []fixedValue) []setting {
 	var paths []string
 	for _, f := range fixed {
@@ -160,6 +144,11 @@ func withFixedValues(settings []setting, fixed []fixedValue) []setting {
 		case s.value == f.Rejected:
 			s.value = inherited{!f.Rejected}
 			s.help += fmt.Sprintf("\nThe default is %t.", !f.Rejected)
+		}
+
+		if f.harmless {
+			s.help += fmt.Sprintf("\nSetting it to %t has no effect: %s", f.Rejected, f.Reason)
+			continue
 		}
 		s.help += fmt.Sprintf("\nIt cannot be %t: %s", f.Rejected, f.Reason)
 		paths = append(paths, f.Path)

@@ -72,6 +72,9 @@ type booleanCase struct {
 	rejection              string // a part of the error for the other value; empty if that is obeyed
 }
 
+// ignored is the rejection of a value that is neither obeyed nor rejected.
+const ignored = "ignored"
+
 func booleanCases(t *testing.T) []booleanCase {
 	plain := manifests(t, "operator")
 	changed := func(old, with string) string { return manifests(t, "operator", old, with) }
@@ -99,8 +102,7 @@ func booleanCases(t *testing.T) []booleanCase {
 		{"crd.keep", "no annotation", plain, true, ""},
 		{"crd.keep", "the annotation", changed("{name: backups.acme.io}", "{name: backups.acme.io, "+keep+"}"), true, "annotate backups.acme.io"},
 		{"metrics.enabled", "an address", plain, true, ""},
-		{"metrics.enabled", "the address 0", changed("address=:8443", "address=0"), false, "do not enable the metrics"},
-		{"metrics.enabled", "no flag", operatorWith(t, "--leader-elect"), false, "do not enable the metrics"},
+		{"metrics.enabled", "the address 0", changed("address=:8443", "address=0"), false, ignored},
 		{"metrics.secure", "no flag", plain, true, ""},
 		{"metrics.secure", "true", changed("--leader-elect", "--metrics-secure=true"), true, ""},
 		{"metrics.secure", "false", changed("--leader-elect", "--metrics-secure=false"), false, "--metrics-secure=true to manager.args"},
@@ -116,9 +118,7 @@ func TestBooleanValues(t *testing.T) {
 	for _, c := range booleanCases(t) {
 		t.Run(c.path+" with "+c.state, func(t *testing.T) {
 			t.Parallel()
-			p := project(t.TempDir())
-			must(t, folder{"cmd/main.go": []byte(`flags.StringVar(&address, "metrics-bind-address", "0", "")`)}.write(string(p)))
-			must(t, p.make(t, c.manifests))
+			p := newProject(t, c.manifests)
 			p.wantDefault(t, c.path, fmt.Sprint(c.byDefault))
 
 			const values = "serviceAccount: {name: mine}" // serviceAccount.enabled=false needs a name
@@ -130,15 +130,18 @@ func TestBooleanValues(t *testing.T) {
 			}
 			wantEffect(c.byDefault)
 			wantEffect(c.byDefault, set(c.byDefault))
-			if c.rejection == "" {
-				wantEffect(!c.byDefault, set(!c.byDefault))
-				return
-			}
 
-			_, err := p.try(t, values, set(!c.byDefault))
-			wantError(t, err, c.path, c.rejection)
-			_, err = p.try(t, values, strings.Replace(set(!c.byDefault), "--set", "--set-string", 1))
-			wantError(t, err, c.path, c.rejection)
+			switch c.rejection {
+			case "":
+				wantEffect(!c.byDefault, set(!c.byDefault))
+			case ignored:
+				wantEffect(c.byDefault, set(!c.byDefault))
+			default:
+				_, err := p.try(t, values, set(!c.byDefault))
+				wantError(t, err, c.path, c.rejection)
+				_, err = p.try(t, values, strings.Replace(set(!c.byDefault), "--set", "--set-string", 1))
+				wantError(t, err, c.path, c.rejection)
+			}
 		})
 	}
 }
@@ -197,10 +200,12 @@ func TestValuesThatAreTrueAfterAllAreAccepted(t *testing.T) {
 	r.want(t, monitor, "spec.endpoints", "scheme: https")
 }
 
-// Without the flag, only cmd/main.go can tell that the metrics are off.
-func TestMetricsOfAnUnknownBinary(t *testing.T) {
+// Without the flag, the manifests do not prove that the metrics are off: a script may pass it.
+func TestMetricsWithoutTheFlag(t *testing.T) {
 	t.Parallel()
-	p := newProject(t, operatorWith(t, "--leader-elect"))
+	p := project(t.TempDir())
+	must(t, folder{"cmd/main.go": []byte(`flags.StringVar(&address, "metrics-bind-address", "0", "")`)}.write(string(p)))
+	must(t, p.make(t, operatorWith(t, "/entrypoint.sh |")))
 	p.wantDefault(t, "metrics.enabled", "true")
 	p.render(t, "{metrics: {enabled: true}, prometheus: {enabled: true}}")
 }

@@ -13,103 +13,64 @@ import (
 const (
 	watchFlag   = "watch-namespaces"
 	addressFlag = "metrics-bind-address"
-	secureFlag  = "metrics-secure"
+	secureFlag  = "metrics-secure" // the only boolean one
 )
 
-var (
-	// booleanFlags are the flags of a project that never take the next argument as their value.
-	booleanFlags = []string{"enable-http2", "leader-elect", "leader-elect-stand-down", secureFlag, "zap-devel"}
+// flagSyntax matches a flag. Its groups are the name, the equals sign and the value.
+var flagSyntax = regexp.MustCompile(`(?s)^--?([^-=][^=]*)(=?)(.*)$`)
 
-	// operatorFlag matches the names of the flags that a project's cmd/main.go defines.
-	operatorFlag = regexp.MustCompile(
-		`^(enable-http2|health-probe-|kubeconfig|leader-elect|metrics-|pprof-|shutdown-delay|watch-namespaces|webhook-|zap-)`)
-
-	// flagSyntax matches a flag. Its groups are the name, the equals sign and the value.
-	flagSyntax = regexp.MustCompile(`(?s)^--?([^-=][^=]*)(=?)(.*)$`)
-)
-
-// A commandLine is a container's command followed by its args, parsed as package flag would.
-type commandLine struct {
-	words []string
-	flags []parsedFlag
-	end   int // the index of the word that ends the flags, or len(words)
+// An occurrence is one use of a flag.
+type occurrence struct {
+	value string
+	word  int // the index of the word that ends in the value
 }
 
-// A parsedFlag is one occurrence of a flag in a commandLine.
-type parsedFlag struct {
-	name, value string
-	word        int // the index of the word that ends in the value
+// commandLine returns the command of a container, followed by its args.
+func commandLine(container fields) []string {
+	return slices.Concat(texts(container, "command"), texts(container, "args"))
 }
 
-// parseCommandLine finds the flags of a container. The template "readFlags" does the same for the
-// value manager.args.
+// findFlag returns the occurrences of the named flag, in each form that package flag accepts. The
+// template "readFlags" does the same.
 //
-// The manifests do not say how the binary parses its arguments, so this makes two assumptions. A
-// flag that is not in booleanFlags takes the next argument as its value, unless that begins with a
-// dash. And words before the first operatorFlag do not end the flags, because they are a subcommand
-// or a wrapper, as in "/tini -- /manager run --leader-elect".
-func parseCommandLine(container fields) commandLine {
-	command := texts(container, "command")
-	line := commandLine{words: slices.Concat(command, texts(container, "args"))}
-	isValue := func(i int) bool {
-		return i < len(line.words) && (line.words[i] == "-" || !strings.HasPrefix(line.words[i], "-"))
-	}
-
-	var started, wrapped bool
-	for i := min(len(command), 1); i < len(line.words); i++ {
-		match := flagSyntax.FindStringSubmatch(line.words[i])
-		if match == nil {
-			// A wrapper's "--" comes next to the name of the binary that it runs.
-			if started || line.words[i] == "--" && !wrapped && !isValue(i+1) {
-				line.end = i
-				return line
-			}
-			wrapped = true
-			continue
-		}
-
-		name, hasValue, value := match[1], match[2] != "", match[3]
-		switch {
-		case hasValue:
-		case !slices.Contains(booleanFlags, name) && isValue(i+1):
-			i++
-			value = line.words[i]
+// Unlike package flag, it does not stop at "--" or at a positional argument, because the operator's
+// flags may follow a wrapper or a subcommand, as in "/tini -- /manager run --leader-elect".
+func findFlag(words []string, name string) (found []occurrence) {
+	for i, word := range words {
+		switch match := flagSyntax.FindStringSubmatch(word); {
+		case match == nil || match[1] != name:
+		case match[2] != "":
+			found = append(found, occurrence{match[3], i})
+		case name != secureFlag && i+1 < len(words) && !flagSyntax.MatchString(words[i+1]):
+			found = append(found, occurrence{words[i+1], i + 1})
 		default:
-			value = "true"
+			found = append(found, occurrence{"true", i})
 		}
-		line.flags = append(line.flags, parsedFlag{name: name, value: value, word: i})
-		started = started || operatorFlag.MatchString(name)
 	}
-
-	line.end = len(line.words)
-	return line
+	return found
 }
 
-// value returns the value of the named flag. If the flag is repeated, the last value wins.
-func (c commandLine) value(name string) (value string, found bool) {
-	for _, f := range c.flags {
-		if f.name == name {
-			value, found = f.value, true
-		}
+// flagValue returns the last value of the named flag in container, or "" if there is none.
+func flagValue(container fields, name string) string {
+	if found := findFlag(commandLine(container), name); len(found) > 0 {
+		return found[len(found)-1].value
 	}
-	return value, found
+	return ""
 }
 
 // rewriteFlag applies change to each value of the named flag in container, and keeps the form in
 // which the flag is written.
 func rewriteFlag(container fields, name string, change func(string) string) {
-	line := parseCommandLine(container)
+	words := commandLine(container)
 	commandLength := len(texts(container, "command"))
 
-	for _, f := range line.flags {
-		prefix, hasValue := strings.CutSuffix(line.words[f.word], f.value)
-		if f.name != name || !hasValue {
-			continue
-		}
-
-		if f.word < commandLength {
+	for _, f := range findFlag(words, name) {
+		prefix, hasValue := strings.CutSuffix(words[f.word], f.value)
+		switch {
+		case !hasValue:
+		case f.word < commandLength:
 			container["command"].([]any)[f.word] = prefix + change(f.value)
-		} else {
+		default:
 			container["args"].([]any)[f.word-commandLength] = prefix + change(f.value)
 		}
 	}

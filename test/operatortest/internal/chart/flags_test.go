@@ -31,13 +31,11 @@ func operatorWith(t *testing.T, line string) string {
 type options struct {
 	watched, metrics, health, webhookPort string
 	secure                                bool
-	positional                            string
 }
 
 // words returns the command and the args of the rendered operator.
 func (r release) words() []string {
-	container := find(r[deployment].Object, containers)[1]
-	return slices.Concat(texts(container, "command"), texts(container, "args"))
+	return commandLine(find(r[deployment].Object, containers)[1])
 }
 
 // options parses the rendered operator's command line with package flag.
@@ -56,7 +54,9 @@ func (r release) options(t *testing.T) (o options) {
 
 	words := r.words()
 	must(t, flags.Parse(words[slices.Index(words, "/manager")+1:]))
-	o.positional = strings.Join(flags.Args(), " ")
+	if flags.NArg() > 0 {
+		t.Errorf("the operator ignores %q in %q", flags.Args(), words)
+	}
 	return o
 }
 
@@ -81,13 +81,9 @@ var flagForms = []string{
 	"",
 	"-metrics-secure=0", "--metrics-secure=f", "--metrics-secure=F", "-metrics-secure=FALSE", "--metrics-secure=False",
 	"--metrics-secure=false --metrics-secure", "--metrics-secure=false -metrics-secure=T", "--metrics-secure=1 -metrics-secure=false",
-	"--metrics-secure false",
 	"--metrics-bind-address 0", "-metrics-bind-address=0", "--metrics-bind-address=0 -metrics-bind-address :8443",
 	"--health-probe-bind-address :8081 -webhook-port 9443", "--webhook-port -1 --metrics-secure=false",
 	"--region eu --dry-run --metrics-secure=false", "--region - --metrics-secure=false",
-	"-- --metrics-secure=false --metrics-bind-address=0",
-	"--leader-elect file --metrics-secure=false --watch-namespaces=backup-system",
-	"- --metrics-bind-address=0",
 }
 
 func TestFlagsInTheManifests(t *testing.T) {
@@ -96,7 +92,8 @@ func TestFlagsInTheManifests(t *testing.T) {
 		"/manager --metrics-bind-address :8443 -metrics-secure=false |",
 		"/manager --metrics-bind-address=0 --metrics-secure=false | --metrics-bind-address=:8443 --metrics-secure",
 		"/manager --metrics-bind-address | 0",
-		"/manager --metrics-bind-address=:8443 -- a | --metrics-secure=false",
+		"/wait-for --kubeconfig=/k -- /manager | --metrics-bind-address=0 --metrics-secure=false",
+		"/agent --metrics-port=9 -- /manager | --metrics-bind-address=:8443",
 		"/tini -- /manager | --metrics-bind-address :8443 --metrics-secure=0",
 		"/tini | -g -- /manager --metrics-bind-address 0",
 	}
@@ -115,7 +112,7 @@ func TestFlagsInTheManifests(t *testing.T) {
 
 			r := p.render(t, `{watchNamespaces: [a], metrics: {secure: false}, webhook: {port: 2},
   manager: {healthProbe: {port: 1}, args: [-metrics-bind-address, ":3"]}}`)
-			want := options{watched: "a", metrics: ":3", health: ":1", webhookPort: "2", positional: before.positional}
+			want := options{watched: "a", metrics: ":3", health: ":1", webhookPort: "2"}
 			if got := r.options(t); got != want {
 				t.Errorf("%q gives the operator %+v, want %+v", r.words(), got, want)
 			}
@@ -137,6 +134,14 @@ func TestFlagsInTheValues(t *testing.T) {
 			p.wantMonitorFor(t, r.options(t), values)
 		})
 	}
+}
+
+// A boolean flag does not take the next argument as its value.
+func TestArgumentAfterABooleanFlag(t *testing.T) {
+	t.Parallel()
+	p := newProject(t, operatorWith(t, "--metrics-bind-address=:8443 --metrics-secure false"))
+	p.wantDefault(t, "metrics.secure", "true")
+	p.render(t, "prometheus: {enabled: true}").want(t, monitor, "spec.endpoints", "scheme: https")
 }
 
 func TestWatchFlagFollowsTheRelease(t *testing.T) {
@@ -162,17 +167,27 @@ func TestWatchFlagFollowsTheRelease(t *testing.T) {
 	}
 }
 
+// Only the binary knows where its flags end, so the chart appends its own and moves no argument.
 func TestOtherArgumentsKeepTheirPlace(t *testing.T) {
 	t.Parallel()
+	const watch, watchFlags = "watchNamespaces: [a]", " --metrics-bind-address=0 --watch-namespaces=a"
 	for _, c := range []struct{ line, values, want string }{
-		{"", "metrics: {secure: false}", "--metrics-secure=false"},
-		{"run --metrics-bind-address=:8443", "metrics: {port: 1}", "run --metrics-bind-address=:1"},
-		{"run --watch-namespaces=backup-system", "", "run --watch-namespaces=no"},
-		{"--leader-elect a", "manager: {args: [--dry-run=1, b]}", "--leader-elect --dry-run=1 a b"},
-		{"-- --watch-namespaces=backup-system", "watchNamespaces: [a]",
-			"--metrics-bind-address=0 --watch-namespaces=a -- --watch-namespaces=backup-system"},
+		{"", "metrics: {secure: false}", "| --metrics-secure=false"},
+		{"run --metrics-bind-address=:8443", "metrics: {port: 1}", "| run --metrics-bind-address=:1"},
+		{"run --watch-namespaces=backup-system", "", "| run --watch-namespaces=no"},
+		{"--leader-elect a", "manager: {args: [--dry-run=1, b]}", "| --leader-elect a --dry-run=1 b"},
+		{"sh -c script -- | --leader-elect", "manager: {args: [--zap-devel]}", "sh -c script -- | --leader-elect --zap-devel"},
+		{"sh -c script -- | --leader-elect --metrics-bind-address=:8443", watch, "sh -c script -- | --leader-elect" + watchFlags},
+		{"-- --leader-elect", watch, "| -- --leader-elect" + watchFlags},
+		{"/wait-for --kubeconfig=/k -- /manager | --leader-elect", watch, "/wait-for --kubeconfig=/k -- /manager | --leader-elect" + watchFlags},
+		{"/agent --metrics-port=9 -- /manager | --metrics-bind-address=:8443", "metrics: {enabled: true, port: 1}",
+			"/agent --metrics-port=9 -- /manager | --metrics-bind-address=:1"},
+		{"--zap-devel run --metrics-bind-address=:8443 --watch-namespaces=backup-system", "metrics: {port: 1}",
+			"| --zap-devel run --watch-namespaces=no --metrics-bind-address=:1"},
 	} {
-		if got := strings.Join(newProject(t, operatorWith(t, c.line)).render(t, c.values).words(), " "); got != c.want {
+		container := find(newProject(t, operatorWith(t, c.line)).render(t, c.values)[deployment].Object, containers)[1]
+		words := slices.Concat(texts(container, "command"), []string{"|"}, texts(container, "args"))
+		if got := strings.Join(words, " "); got != c.want {
 			t.Errorf("%q with %q: got %q, want %q", c.line, c.values, got, c.want)
 		}
 	}

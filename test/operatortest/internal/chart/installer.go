@@ -27,8 +27,6 @@ type installer struct {
 	hasWatchFlag bool      // the operator supports --watch-namespaces
 	objects      []*object // all but the operator's Namespace, which Helm or the user creates
 
-	metricsOffByDefault bool // the operator serves no metrics without --metrics-bind-address
-
 	// These fields point into objects.
 	deployment *object // the operator's Deployment
 	pod        fields  // the pod spec of deployment
@@ -47,7 +45,6 @@ func readInstaller(dir string) (*installer, error) {
 	}
 
 	in := &installer{project: project, hasWatchFlag: mentionsWatchFlag(os.DirFS(dir)), objects: objects}
-	in.metricsOffByDefault = metricsOffByDefault(dir)
 	if err := in.findOperator(); err != nil {
 		return nil, err
 	}

@@ -33,8 +33,7 @@ func mentionsWatchFlag(project fs.FS) (found bool) {
 // watched returns the comma-separated namespaces that the installer restricts the operator to, or
 // "" if there is no restriction. If the flag is repeated, the last value wins.
 func (in *installer) watched() string {
-	list, _ := parseCommandLine(in.container).value(watchFlag)
-	return list
+	return flagValue(in.container, watchFlag)
 }
 
 // whyNotNamespaced explains why the chart cannot restrict the operator to the namespaces in the

@@ -168,9 +168,7 @@ func TestOnAServer(t *testing.T) {
 	t.Run("reused defaults", func(t *testing.T) {
 		// Like each chart of 0.13.0, this one has the default metrics.secure=true.
 		cluster.install(t, p)
-		insecure := newProject(t, `{apiVersion: apps/v1, kind: Deployment, metadata: {name: manager, namespace: mesh-system}, spec: {
-  selector: {matchLabels: {a: b}},
-  template: {metadata: {labels: {a: b}}, spec: {containers: [{name: manager, image: "mesh:v2", args: [--metrics-secure=false]}]}}}}`)
+		insecure := operatorWithFlag(t, "--metrics-secure=false")
 		for _, c := range []struct {
 			flag string
 			warn bool
@@ -186,6 +184,29 @@ func TestOnAServer(t *testing.T) {
 		wantError(t, cluster.helm(t, "upgrade", insecure.chart(), "--reuse-values", "--set=metrics.secure=true"), "cannot be true")
 		must(t, cluster.helm(t, "upgrade", p.chart(), "--reuse-values"))
 	})
+
+	t.Run("metrics that stay off", func(t *testing.T) {
+		cluster.install(t, p)
+		off := operatorWithFlag(t, "--metrics-bind-address=0")
+		for _, value := range []string{"true", "false", "null"} {
+			out, err := helm(t.Context(), io.Discard,
+				"upgrade", "mesh", off.chart(), "--namespace=operator", "--kubeconfig", cluster.kubeconfig, "--set=metrics.enabled="+value)
+			must(t, err)
+			for _, part := range []string{"WARNING: metrics.enabled is true, but that is ignored", "If you have set the value, remove it"} {
+				if got, want := strings.Contains(string(out), part), value == "true"; got != want {
+					t.Errorf("with metrics.enabled=%s, the notes have %q: %t, want %t:\n%s", value, part, got, want, out)
+				}
+			}
+		}
+	})
+}
+
+// operatorWithFlag returns a project with only a Deployment, which a real API server accepts.
+func operatorWithFlag(t *testing.T, flag string) project {
+	t.Helper()
+	return newProject(t, `{apiVersion: apps/v1, kind: Deployment, metadata: {name: manager, namespace: mesh-system}, spec: {
+  selector: {matchLabels: {a: b}},
+  template: {metadata: {labels: {a: b}}, spec: {containers: [{name: manager, image: "mesh:v2", args: [`+flag+`]}]}}}}`)
 }
 
 // wantDenied waits until the webhooks deny exactly the listed ones of three pods in four namespaces.

@@ -1,8 +1,8 @@
 {{- /*
 Rejects a value that contradicts the manifests.
 
-If fixedByManifests does not list the value, helm upgrade --reuse-values has replaced this chart's defaults with those of an
-older one. The user may never have set the value then, so it goes into $chart.ignored instead, and the notes warn about it.
+If fixedByManifests does not list the value, it goes into $chart.ignored instead, and the notes warn about it. Either it is
+harmless, or helm upgrade --reuse-values has replaced this chart's defaults with older ones, which the user may never have set.
 */}}
 {{- define "PROJECT.rejectContradictions" }}
   {{- /* These have their way after all, because of other values. */}}
