@@ -27,7 +27,7 @@ var serverFlags = []struct{ name, usage string }{
 	{"kubeconfig", "`file` to write the kubeconfig to (default kubeconfig in the data directory)"},
 	{"storage", "`mode`: durable, relaxed (does not wait for the disk) or memory (default durable)"},
 	{"port", "`port` on 127.0.0.1 (default: a free port)"},
-	{"without", "`names` of Kubernetes' controllers to disable, separated by commas"},
+	{"without", "`names` of the Kubernetes controllers to disable, separated by commas"},
 	{"node", "simulate the `node` name[,cpu=8][,memory=32Gi][,pods=110][,label=value]; may be repeated"},
 	{"service", "call the webhooks of a `service` on 127.0.0.1: namespace/name[:port]=port; may be repeated"},
 	{"apiserver-flag", "pass `name=value` to kube-apiserver; may be repeated"},
@@ -40,15 +40,15 @@ func clusterCommand() *cobra.Command {
 		Use:   "cluster [flags] [-- COMMAND [ARG...]]",
 		Short: "Run a simulated cluster on this machine",
 		Long: `Run a real API server with Kubernetes' scheduler and controllers, and nodes that simulate
-their pods, until Ctrl-C. With COMMAND, run that with KUBECONFIG set, stop when it ends,
-and exit with its status. The cluster also stops when the shell that started it ends.
+their pods, until Ctrl-C. If COMMAND is given, run it with KUBECONFIG set, then stop the
+cluster and exit with COMMAND's status. The cluster also stops when the parent shell exits.
 
-The server is downloaded or built once for each version. WHERRY_APISERVER names a
-binary to use instead, and WHERRY_PREBUILT sets another download location.`,
+The server is downloaded or built once for each version. Set WHERRY_APISERVER to use
+an existing binary instead, or WHERRY_PREBUILT to download from a different location.`,
 		Example: "  wherry cluster\n  wherry cluster --storage memory -- kubectl get nodes\n  wherry cluster --without replicaset -- replicaset --sample",
 		Args: func(cmd *cobra.Command, args []string) error {
 			if len(args) > 0 && cmd.ArgsLenAtDash() != 0 {
-				return fmt.Errorf("write -- before the command %q", args[0])
+				return fmt.Errorf("put -- before the command %q", args[0])
 			}
 			return nil
 		},
@@ -120,7 +120,7 @@ func findServer(ctx context.Context, progress io.Writer) (string, error) {
 
 	// The finder is built once per version, but every time for a checkout, which can change.
 	if _, err := os.Stat(finder); err != nil || o.Checkout != "" {
-		_, _ = fmt.Fprintln(progress, "looking for the API server binary of Wherry", o)
+		_, _ = fmt.Fprintln(progress, "looking for Wherry's API server binary", o)
 		if err := buildFinder(ctx, o, finder); err != nil {
 			return "", err
 		}

@@ -33,7 +33,7 @@ func main() {
 func rootCommand(out io.Writer) *cobra.Command {
 	root := &cobra.Command{
 		Use:           "wherry",
-		Short:         "Write, migrate and run Kubernetes operators",
+		Short:         "Create, migrate and run Kubernetes operators",
 		SilenceErrors: true,
 		SilenceUsage:  true,
 	}
@@ -104,7 +104,7 @@ func namedArgs(names ...string) cobra.PositionalArgs {
 		// accept.
 		for _, arg := range args {
 			if len(args) > len(names) && (arg == "true" || arg == "false") {
-				return fmt.Errorf("unexpected argument %q (write --flag=%[1]s)", arg)
+				return fmt.Errorf("unexpected argument %q (use --flag=%[1]s)", arg)
 			}
 		}
 		if len(args) > len(names) {

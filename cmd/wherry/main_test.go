@@ -39,7 +39,7 @@ func TestCommandLine(t *testing.T) {
 		{line: "migrate", fails: "DIR is missing"},
 		{line: "migrate a b", fails: "see 'wherry migrate --help'"},
 		{line: "migrate internal", fails: "not the root of a Go module"},
-		{line: "cluster kubectl", fails: "write -- before"},
+		{line: "cluster kubectl", fails: "put -- before"},
 		{line: "cluster -- kubectl", fails: "WHERRY_APISERVER"},
 	} {
 		var out strings.Builder

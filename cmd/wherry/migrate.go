@@ -26,10 +26,10 @@ func migrateCommand() *cobra.Command {
 		Short: "Move an operator from controller-runtime to Wherry, or back",
 		Long: `Make the Go module in DIR and its libraries use Wherry instead of controller-runtime.
 
-It changes go.mod, go.sum, vendor and the go line of go.work, and raises all modules of
-Kubernetes together. Then it compiles the operator. Your code is not changed: for
-controller-runtime v0.22 and later, each place that needs an edit is listed, and the
-exit status is 1 until the operator builds.`,
+The command updates go.mod, go.sum, vendor and the go line of go.work, and upgrades all
+Kubernetes modules together. Then it compiles the operator. Your code is not changed. For
+controller-runtime v0.22 and later, the command lists each place that you need to edit.
+The exit status is 1 until the operator builds.`,
 		Example:           "  wherry migrate .\n  wherry migrate . --undo",
 		Args:              cobra.MaximumNArgs(1),
 		ValidArgsFunction: completeDirs,
@@ -55,27 +55,30 @@ func upgradeCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "upgrade [VERSION]",
 		Short: "Upgrade the project in the current directory to a newer Wherry",
-		Long: `Move all modules of Wherry in the project together, tidy, compile, and say what has changed.
+		Long: `Upgrade all of the project's Wherry modules together, run go mod tidy, compile the project,
+and report what changed.
 
-Without VERSION, the project gets the checkout that this command was built from. If the
-command was installed from a git host, the project gets the latest version from there.
-It never gets an older Wherry than it has.
+Without VERSION, the project is upgraded to the checkout that this command was built from,
+or to the latest version on the git host that the command was installed from. The project
+is never downgraded unless you pass VERSION.
 
-VERSION is a release, latest, a branch or a commit, and may be older. It is downloaded from
+VERSION is a release, latest, a branch or a commit, and may be a downgrade. It is fetched from
 Wherry's module path, which is still a placeholder that anyone could register. So pass
 VERSION only if you have set GOPRIVATE, and git fetches that path from your own host. See
 "From a private git host" in docs/projects.md in Wherry's repository.
 
-It changes go.mod, go.sum, vendor and the go line of go.work, or nothing if that fails.
-Other modules of the workspace that use Wherry move too. Your code is not changed.
+The command updates go.mod, go.sum, vendor and the go line of go.work. If the update fails,
+nothing is changed. Other workspace modules that use Wherry are upgraded too. Your code is
+not changed.
 
-With --scaffold, git then merges the changes of the scaffold into the Makefile, the
+With --scaffold, git then merges the scaffold changes into the Makefile, the
 Dockerfile, cmd/main.go, config and the test setup. Your types, reconcilers,
-webhooks and samples are not changed. It needs a clean work tree, and commits nothing.
-Conflicts get git's markers, and the exit status is 1. Resolve them, commit, and run the
-command again. If you discard the whole merge, the next run offers the same changes again.
+webhooks and samples are not changed. The merge requires a clean work tree, and is not
+committed. If there are conflicts, the command leaves conflict markers in the files and
+exits with status 1. Resolve the conflicts, commit, and run the command again. If you
+discard the whole merge, the next run offers the same changes again.
 
-If the merge adds files, the command prints the git add for them. It does not bring back
+If the merge adds files, wherry prints the git add command for them. It does not restore
 files that you have deleted, except the scripts in hack/make that your Makefile calls.
 It never adds or changes .golangci.yml and .github/workflows/release.yml. If your project
 does not have them, copy them from examples/operator in Wherry's repository. The base of
@@ -86,13 +89,13 @@ After the merge, the command checks the result:
 
   - It renders your kustomize overlays in config, and fails if the merge has broken one.
   - It fails if you have renamed a service account, and the merge has added a role binding
-    for the old name. Write the new name into that binding.
+    for the old name. Update that binding to use the new name.
   - It shows the fixes that are still missing from your files, for example because you
     renamed a file or kept your side of a conflict.
 
 The first two checks fail only for what the current run has broken. If an overlay or a
-binding was already broken before the run, the command only prints a warning. That also
-holds for what a first run with conflicts has broken, so read the warnings of the second.`,
+binding was already broken before the run, the command only prints a warning. This includes
+anything broken by an earlier run that had conflicts, so read the warnings when you rerun it.`,
 		Example:           "  wherry upgrade\n  wherry upgrade --scaffold",
 		Args:              cobra.MaximumNArgs(1),
 		ValidArgsFunction: cobra.NoFileCompletions,
@@ -104,7 +107,7 @@ holds for what a first run with conflicts has broken, so read the warnings of th
 			return upgradeModules(cmd.Context(), cmd.OutOrStdout(), firstOr(args, ""))
 		},
 	}
-	cmd.Flags().BoolVar(&withScaffold, "scaffold", false, "also merge the fixes of the Makefile, the manifests and cmd/main.go")
+	cmd.Flags().BoolVar(&withScaffold, "scaffold", false, "also merge scaffold fixes into the Makefile, the manifests and cmd/main.go")
 	return cmd
 }
 
@@ -123,7 +126,7 @@ func upgradeModules(ctx context.Context, out io.Writer, query string) error {
 
 	// Suggest --scaffold only in a project that wherry new has written.
 	if _, openErr := project.Open("."); openErr == nil {
-		_, err = fmt.Fprintln(out, "To get the fixes of the Makefile, the manifests and cmd/main.go too, add the flag --scaffold.")
+		_, err = fmt.Fprintln(out, "To also update the Makefile, the manifests and cmd/main.go, rerun with --scaffold.")
 	}
 	return err
 }
@@ -151,17 +154,18 @@ func pinCommand() *cobra.Command {
 		Use:   "pin [DIR]",
 		Short: "Pin a Go module to this command's version of Wherry",
 		Long: `Make the Go module in DIR, or in the current directory, use the version of Wherry that
-'wherry version' prints. Its libraries that import controller-runtime get Wherry too.
+'wherry version' prints. Dependencies that import controller-runtime will use Wherry too.
 
-It changes go.mod, go.sum, vendor and the go line of go.work, or nothing if that fails.
-Your code is not changed.
+The command updates go.mod, go.sum, vendor and the go line of go.work. If the update fails,
+nothing is changed. Your code is not changed.
 
-A module without Wherry gets it, with the Go and the Kubernetes that Wherry needs, and is
-compiled. Then import Wherry's packages, and run go mod tidy. A module that requires
-controller-runtime is migrated, as by 'wherry migrate'.
+If the module does not use Wherry yet, the command adds Wherry along with the Go and
+Kubernetes versions that it requires, and compiles the module. You can then import Wherry's
+packages and run go mod tidy. A module that requires controller-runtime is migrated, just
+as with 'wherry migrate'.
 
-If the module has a newer Wherry, the command downgrades it, and says so. To get a newer
-Wherry, use 'wherry upgrade'.`,
+If the module uses a newer version of Wherry, the command downgrades it and tells you.
+To move to a newer version, use 'wherry upgrade'.`,
 		Example:           "  wherry pin\n  wherry pin ../backup",
 		Args:              cobra.MaximumNArgs(1),
 		ValidArgsFunction: completeDirs,

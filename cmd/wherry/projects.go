@@ -18,7 +18,7 @@ import (
 )
 
 const (
-	pluralUsage     = "resource name of the kind, such as redises; it may have dashes (default: its English plural)"
+	pluralUsage     = "plural resource name, such as redises; may contain dashes (default: the kind's English plural)"
 	namespacedUsage = "whether the kind is namespaced"
 )
 
@@ -62,7 +62,7 @@ func newCommand() *cobra.Command {
 	var namespaced bool
 	cmd := &cobra.Command{
 		Use:   "new DIR --module MODULE [--group GROUP --kind KIND]",
-		Short: "Write an operator with its tests and its manifests",
+		Short: "Create an operator project with tests and manifests",
 		Long:  newHelp,
 		Example: "  wherry new backup --module github.com/you/backup --group storage.example.com --kind Backup\n" +
 			"  wherry new labeler --module github.com/you/labeler",
@@ -85,13 +85,13 @@ func newCommand() *cobra.Command {
 	}
 
 	cmd.CompletionOptions.SetDefaultShellCompDirective(cobra.ShellCompDirectiveNoFileComp)
-	cmd.Flags().StringVar(&options.Module, "module", "", "Go module path; its last part names the operator (required)")
-	cmd.Flags().StringVar(&options.Group, "group", "", "API group, with its domain")
+	cmd.Flags().StringVar(&options.Module, "module", "", "Go module path; its last element becomes the operator's name (required)")
+	cmd.Flags().StringVar(&options.Group, "group", "", "API group, including the domain")
 	cmd.Flags().StringVar(&options.Kind, "kind", "", "first kind, in CamelCase (default: the operator has no kind of its own)")
 	cmd.Flags().StringVar(&options.Plural, "plural", "", pluralUsage)
 	cmd.Flags().StringVar(&options.Version, "version", scaffold.FirstVersion, "API version")
 	cmd.Flags().BoolVar(&namespaced, "namespaced", true, namespacedUsage)
-	cmd.Flags().BoolVar(&options.Webhooks, "webhooks", true, "give the kind a defaulting and a validating webhook")
+	cmd.Flags().BoolVar(&options.Webhooks, "webhooks", true, "add a defaulting and a validating webhook for the kind")
 	return cmd
 }
 
@@ -111,9 +111,9 @@ func addKindCommand() *cobra.Command {
 		},
 	}
 
-	cmd.Flags().StringVar(&kind.Group, "group", "", "API group, with its domain; it may be a new one (default: the project's first group)")
+	cmd.Flags().StringVar(&kind.Group, "group", "", "new or existing API group, including the domain (default: the project's first group)")
 	cmd.Flags().StringVar(&kind.Plural, "plural", "", pluralUsage)
-	cmd.Flags().StringVar(&kind.Version, "version", "", "API version (default: that of the group's first kind, or v1alpha1)")
+	cmd.Flags().StringVar(&kind.Version, "version", "", "API version (default: the version of the group's first kind, or v1alpha1)")
 	cmd.Flags().BoolVar(&namespaced, "namespaced", true, namespacedUsage)
 	cmd.Flags().BoolVar(&kind.Own, "own", false, "do not suggest add controller if Kubernetes has a built-in kind of that name")
 	return cmd
@@ -147,7 +147,7 @@ func addControllerCommand() *cobra.Command {
 func addNamespacesCommand() *cobra.Command {
 	return &cobra.Command{
 		Use:               "namespaces NAMESPACE...",
-		Short:             "Write or replace config/namespaces, which installs the operator for these namespaces with Roles only",
+		Short:             "Create or replace config/namespaces, an overlay that limits the operator to the given namespaces, using only Roles",
 		Example:           "  wherry add namespaces team-a team-b",
 		ValidArgsFunction: cobra.NoFileCompletions,
 		RunE: func(cmd *cobra.Command, args []string) error {
@@ -160,7 +160,7 @@ func addVersionCommand() *cobra.Command {
 	var group string
 	cmd := &cobra.Command{
 		Use:               "version KIND VERSION",
-		Short:             "Add a version to a kind: a copy of the stored one, with a conversion webhook",
+		Short:             "Add a version to a kind by copying the stored version, and set up a conversion webhook",
 		Long:              addVersionHelp + versionSteps,
 		Example:           "  wherry add version Backup v1beta1",
 		Args:              namedArgs("KIND", "VERSION"),
@@ -175,7 +175,8 @@ func addVersionCommand() *cobra.Command {
 
 // addGroupFlag adds the flag --group to a command that takes one of the project's kinds.
 func addGroupFlag(cmd *cobra.Command, group *string) {
-	cmd.Flags().StringVar(group, "group", "", "API group, with its domain, if several groups of the project have the kind")
+	cmd.Flags().StringVar(group, "group", "",
+		"API group, including the domain; required if the kind exists in more than one of the project's groups")
 }
 
 // completeKind offers the project's kinds as shell completions for the first argument.

@@ -102,7 +102,7 @@ func TestCommandOlderThanItsCheckout(t *testing.T) {
 		t.Fatal(err)
 	}
 	err = rescaffold.CheckCommand(command)
-	if err == nil || !strings.Contains(err.Error(), "run go install") {
+	if err == nil || !strings.Contains(err.Error(), "running go install") {
 		t.Errorf("with a changed template: %v", err)
 	}
 }

@@ -28,20 +28,20 @@ To replace v1alpha1 with v1:
   wherry migrate-storage Backup    in each cluster
   wherry retire Backup v1alpha1    then deploy, and run migrate-storage again
 
-A GitOps tool such as Flux can get stuck if one release has both add version and promote.`
+A GitOps tool such as Flux can get stuck if you add and promote a version in one release.`
 
 func promoteCommand() *cobra.Command {
 	var group string
 	cmd := &cobra.Command{
 		Use:   "promote KIND VERSION",
 		Short: "Make a version the storage version of its kind, and switch your code to it",
-		Long: `Make VERSION the stored version of KIND, and mark the one before it as deprecated.
+		Long: `Make VERSION the stored version of KIND, and mark the previous one as deprecated.
 The controller, the admission webhooks and the tests then use VERSION. If its fields
 differ, the command lists the places that no longer compile.
 
-The tests then read the sample of VERSION. So that they find the same objects as before,
-the command renames the object in that sample to match the old sample. If the old sample's
-file contains other objects, such as a Secret, it moves them to the new sample's file.` + versionSteps,
+The tests then read the sample of VERSION. The command renames the object in that sample
+to match the old sample, so that the tests find the same objects as before. If the old
+sample file contains other objects, such as a Secret, they are moved to the new sample file.` + versionSteps,
 		Example:           "  wherry promote Backup v1",
 		Args:              namedArgs("KIND", "VERSION"),
 		ValidArgsFunction: completeKind,
@@ -59,7 +59,7 @@ func retireCommand() *cobra.Command {
 		Use:   "retire KIND VERSION",
 		Short: "Remove a version of a kind from the project",
 		Long: `Remove the types, the conversion, the test and the sample of a version, and keep a copy
-in the bin directory. The command rejects the stored version, and any that code still uses.
+in the bin directory. You cannot retire the stored version, or one that your code still uses.
 
 It does not remove the conversion webhook, even if only one version is left. The reason is
 that the operator has written caBundle into the conversion settings of the installed CRD.
@@ -85,17 +85,17 @@ func migrateStorageCommand() *cobra.Command {
 		Short: "Migrate all objects of a kind in a cluster to its storage version",
 		Long: `Migrate every object of a CRD to its storage version, in the cluster of your kubeconfig,
 and then remove the other versions from the CRD's status.storedVersions. Managed fields
-and owner references that name an old version get the storage version too.
+and owner references that refer to an old version are updated too.
 
-Name a KIND in a project, or a CRD anywhere. The operator must be running, because it
-converts the objects. You can repeat the command at any time.
+Pass the name of a CRD or, inside a project, just the KIND. The operator must be running,
+because it converts the objects. You can safely rerun the command at any time.
 
 It uses Kubernetes' storage version migrator if the cluster has one, and otherwise rewrites
-the objects itself. If an object cannot be written, the command names that object, and
+the objects itself. If an object cannot be written, the command reports that object, and
 leaves storedVersions unchanged.
 
-Once an old version is retired, it would make a server-side apply fail if it were still in
-managed fields. In an owner reference, it would keep the child from being deleted with its
+A retired version that remains in managed fields makes server-side apply fail. One that
+remains in an owner reference prevents the child from being deleted along with its
 owner. Any object can have such a reference, so the command lists every resource in the
 cluster. It prints a warning for each resource that it cannot list. If you see this warning,
 run the command again as a cluster administrator. If it runs out of time, raise --timeout.
@@ -113,7 +113,7 @@ it is deprecated. Before you retire such a version, add the marker
 	}
 
 	addGroupFlag(cmd, &group)
-	cmd.Flags().StringVar(&loadingRules.ExplicitPath, "kubeconfig", "", "kubeconfig `file` (default: as for kubectl)")
+	cmd.Flags().StringVar(&loadingRules.ExplicitPath, "kubeconfig", "", "kubeconfig `file` (default: same as kubectl)")
 	cmd.Flags().StringVar(&overrides.CurrentContext, "context", "", "`name` of a context in the kubeconfig (default: the current context)")
 	cmd.Flags().DurationVar(&options.Timeout, "timeout", 30*time.Minute, "timeout for the whole migration")
 	return cmd
@@ -138,7 +138,7 @@ func migrateStorage(cmd *cobra.Command, name, group string, kubeconfig clientcmd
 	if isProjectKind {
 		warnOfProject(cmd)
 		if options.CRD, options.Version, err = storedVersion(project.GroupKind(name, group)); err != nil {
-			return fmt.Errorf("%w; or name a CRD, such as backups.storage.example.com", err)
+			return fmt.Errorf("%w; or pass the name of a CRD, such as backups.storage.example.com", err)
 		}
 	}
 
@@ -163,7 +163,7 @@ func migrateStorage(cmd *cobra.Command, name, group string, kubeconfig clientcmd
 		if group != "" {
 			next += " --group " + group
 		}
-		if _, err := fmt.Fprintf(cmd.OutOrStdout(), "Try next, when no client uses %s any more: %s\n", version, next); err != nil {
+		if _, err := fmt.Fprintf(cmd.OutOrStdout(), "Try next, once all clients have stopped using %s: %s\n", version, next); err != nil {
 			return err
 		}
 	}

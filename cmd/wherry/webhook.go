@@ -14,7 +14,7 @@ func addWebhookCommand() *cobra.Command {
 	var namespaced bool
 	cmd := &cobra.Command{
 		Use:   "webhook KIND",
-		Short: "Add a defaulting and a validating webhook for a kind that the project, Kubernetes or another module defines",
+		Short: "Add a defaulting and a validating webhook for your own kind, a built-in kind or a kind from another module",
 		Example: "  wherry add webhook Restore\n" +
 			"  wherry add webhook Pod\n" +
 			"  wherry add webhook HTTPRoute --package sigs.k8s.io/gateway-api/apis/v1",
@@ -29,7 +29,7 @@ func addWebhookCommand() *cobra.Command {
 
 	addGroupFlag(cmd, &webhook.Group)
 	cmd.Flags().StringVar(&webhook.Package, "package", "",
-		"import `path` of the Go type of another module's kind, optionally with @VERSION")
+		"import `path` of the kind's Go type if it is in another module, optionally with @VERSION")
 	cmd.Flags().StringVar(&webhook.Plural, "plural", "", "with --package: "+pluralUsage)
 	cmd.Flags().BoolVar(&namespaced, "namespaced", true, "with --package: "+namespacedUsage)
 	return cmd

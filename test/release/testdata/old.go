@@ -41,4 +41,4 @@ type registration interface{ HasSynced() bool }
 var _ client.StatusWriter = writer(nil)                               // want SubResourceApplyOption
 var _ recorder.Provider = provider(nil)                               // want GetEventRecorder
 var _ toolscache.ResourceEventHandlerRegistration = registration(nil) // want HasSyncedChecker
-var _ *builder.WebhookBuilder                                         // want with your kind
+var _ *builder.WebhookBuilder                                         // want where T is your API type

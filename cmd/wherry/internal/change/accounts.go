@@ -17,7 +17,7 @@ const scaffoldAccount = "controller-manager"
 // OnBrokenBindings is the title for a list of BrokenBindings.
 const OnBrokenBindings = "These bindings refer to a service account that is not in the manifests, " +
 	"so the operator does not get their roles.\n" +
-	"In their files below config, set subjects to the operator's service account:"
+	"In their files under config, set subjects to the operator's service account:"
 
 // A manifest holds the fields of a Kubernetes object that can name a service account.
 type manifest struct {
@@ -58,7 +58,7 @@ func BrokenBindings(rendered, projectName string) (broken []string) {
 		for _, subject := range o.Subjects {
 			hasScaffoldName := subject.Name == scaffoldAccount || subject.Name == projectName+"-"+scaffoldAccount
 			if subject.Kind == "ServiceAccount" && hasScaffoldName && !slices.Contains(knownAccounts, subject.Name) {
-				broken = append(broken, fmt.Sprintf("%s %s names %s", o.Kind, o.Metadata.Name, subject.Name))
+				broken = append(broken, fmt.Sprintf("%s %s refers to %s", o.Kind, o.Metadata.Name, subject.Name))
 			}
 		}
 	}

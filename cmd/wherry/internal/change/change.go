@@ -81,7 +81,7 @@ func Run(ctx context.Context, progress io.Writer, dir string, verb Verb) (Report
 		return Report{}, err
 	}
 
-	_, _ = fmt.Fprintln(progress, "Checking the project. The first time this takes minutes.")
+	_, _ = fmt.Fprintln(progress, "Checking the project. This can take a few minutes the first time.")
 	codeCheck, manifestCheck := compileBefore(ctx, p), renderBefore(ctx, p)
 	if ctx.Err() != nil {
 		return Report{}, fmt.Errorf("nothing was changed: %w", context.Cause(ctx))

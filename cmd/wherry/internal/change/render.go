@@ -117,7 +117,7 @@ func (c renderCheck) check(ctx context.Context) (advice string, err error) {
 		}
 	}
 	if len(failingCommands) > 0 {
-		advice += "\nThis failed before the change too, so correct it next: " + strings.Join(failingCommands, "; ")
+		advice += "\nThe following was already failing before the change and still needs to be fixed: " + strings.Join(failingCommands, "; ")
 	}
 	return strings.TrimSpace(advice), nil
 }

@@ -54,7 +54,7 @@ var roles = map[string]role{
 		declaredAs:  "Scheme",
 	},
 	"flags": {
-		description: "the set of flags",
+		description: "the flag set",
 		passedTo:    []string{"BindFlags"},
 		comesFrom:   []string{"NewFlagSet"},
 	},
@@ -69,7 +69,8 @@ var roles = map[string]role{
 func (s Snippet) InsertAtMarker(f *File, name string) error {
 	marker := f.scaffoldMarker(name)
 	if marker == nil {
-		return s.refusal("%s is missing the line \"// %sscaffold:%s\"; add it by hand where this belongs", f.Name, markerPrefix, name)
+		return s.refusal("%s is missing the line \"// %sscaffold:%s\"; "+
+			"add it by hand where the following code should go", f.Name, markerPrefix, name)
 	}
 	return s.insert(f, marker)
 }
@@ -86,7 +87,7 @@ func (s Snippet) InsertBeforeCall(f *File, method string) error {
 			return s.insert(f, statement)
 		}
 	}
-	return s.refusal("%s has no call of %s, before which code is inserted; add this by hand", f.Name, method)
+	return s.refusal("%s has no call to %s to insert code before; add the following code by hand", f.Name, method)
 }
 
 // refusal returns an error that ends with the snippet's code, for the user to add by hand.
@@ -121,7 +122,8 @@ func (s Snippet) insert(f *File, anchor ast.Node) error {
 		return nil
 	}
 	if strings.HasPrefix(code, "if err") && !returnsOnlyError(function) {
-		return s.refusal("%s: the function must return only an error; move the marker into one that does, where this belongs", place)
+		return s.refusal("%s: the function must return only an error; "+
+			"move the marker into such a function, where the following code should go", place)
 	}
 
 	err := f.apply(f.insertingAt(anchor, code))

@@ -46,14 +46,17 @@ func compile(ctx context.Context, p *project) string {
 // remedies maps compiler errors, as regular expressions, to advice. It covers the API changes in
 // Kubernetes, and in controller-runtime since v0.22, that inspect cannot find from syntax alone.
 var remedies = []struct{ pattern, remedy string }{
-	{`(SubResource|Status)\w+ \(missing method Apply\)`, "give that type the method Apply(context.Context, runtime.ApplyConfiguration, ...client.SubResourceApplyOption) error"},
-	{`\.(Client|Writer|WithWatch) \(missing method Apply\)`, "give that type the method Apply(context.Context, runtime.ApplyConfiguration, ...client.ApplyOption) error"},
-	{`method GetEventRecorder\)`, "give that type the method GetEventRecorder(name string) recorder.EventRecorder"},
-	{`missing method GetConverterRegistry\)`, "give that type the method GetConverterRegistry() conversion.Registry"},
-	{`missing method HasSyncedChecker\)`, "give that type the method HasSyncedChecker() toolscache.DoneChecker"},
-	{`wrong type for method Default\)`, "let Default take a pointer to your kind, or register it with WithCustomDefaulter"},
-	{`wrong type for method Validate\w+\)`, "let the Validate methods take pointers to your kind, or register them with WithCustomValidator"},
-	{`WebhookBuilder.* without instantiation`, "write builder.WebhookBuilder[*T], with your kind for T"},
+	{`(SubResource|Status)\w+ \(missing method Apply\)`,
+		"add this method to the type: Apply(context.Context, runtime.ApplyConfiguration, ...client.SubResourceApplyOption) error"},
+	{`\.(Client|Writer|WithWatch) \(missing method Apply\)`,
+		"add this method to the type: Apply(context.Context, runtime.ApplyConfiguration, ...client.ApplyOption) error"},
+	{`method GetEventRecorder\)`, "add this method to the type: GetEventRecorder(name string) recorder.EventRecorder"},
+	{`missing method GetConverterRegistry\)`, "add this method to the type: GetConverterRegistry() conversion.Registry"},
+	{`missing method HasSyncedChecker\)`, "add this method to the type: HasSyncedChecker() toolscache.DoneChecker"},
+	{`wrong type for method Default\)`, "change Default to accept a pointer to your API type, or register it with WithCustomDefaulter"},
+	{`wrong type for method Validate\w+\)`,
+		"change the Validate methods to accept pointers to your API type, or register them with WithCustomValidator"},
+	{`WebhookBuilder.* without instantiation`, "use builder.WebhookBuilder[*T], where T is your API type"},
 	{`cannot assign to .*\.Synced |\.SyncedLock undefined`,
 		"create the informer with controllertest.NewFakeInformer(), and call its Synced method"},
 	{`provid(es|ing) package k8s\.io/(api|client-go)/`, "Kubernetes has removed this package: use another version of its API"},
@@ -92,17 +95,18 @@ func explain(diagnostics string, mod *modfile.File) (found []string) {
 // inspect and explain point to the individual lines to edit for those.
 func editsSince(version string) []string {
 	minor, wherryMinor := semver.MajorMinor(version), semver.MajorMinor(origin.API)
-	mismatch := fmt.Sprintf("This operator is written for controller-runtime %s, and Wherry has the API of %s", minor, wherryMinor)
+	mismatch := fmt.Sprintf("This operator is written for controller-runtime %s, but Wherry implements the %s API", minor, wherryMinor)
 	if semver.Compare(minor, wherryMinor) > 0 {
 		return []string{mismatch + ": remove any use of newer APIs"}
 	}
 
 	var edits []string
 	for _, e := range []struct{ version, edit string }{
-		{"v0.22", mismatch + ": see controller-runtime's release notes for the edits up to v0.22"},
-		{"v0.16", "Manager options: Metrics: metricsserver.Options{BindAddress: …} instead of MetricsBindAddress, WebhookServer: webhook.NewServer(…) " +
+		{"v0.22", mismatch + ": see controller-runtime's release notes for the changes required up to v0.22"},
+		{"v0.16", "Manager options: use Metrics: metricsserver.Options{BindAddress: …} instead of MetricsBindAddress, " +
+			"WebhookServer: webhook.NewServer(…) " +
 			"instead of Port, and Cache: cache.Options{DefaultNamespaces: …} instead of Namespace"},
-		{"v0.20", "Webhooks: move the methods Default and Validate… from the API type to a type of their own"},
+		{"v0.20", "Webhooks: move the Default and Validate… methods from the API type to a separate type"},
 	} {
 		if semver.Compare(minor, e.version) < 0 {
 			edits = append(edits, e.edit)

@@ -40,7 +40,7 @@ func (in *inspection) checkDockerfile(files fs.FS, name string, text []byte) {
 		}
 
 		if modCommand != "" {
-			edits = append(edits, place+": remove `"+modCommand+"`, which looks for the checkout")
+			edits = append(edits, place+": remove `"+modCommand+"`, which needs the Wherry checkout")
 		}
 		if flag := skipsVendor.FindString(instruction); flag != "" {
 			edits = append(edits, place+": remove `"+flag+"`, which ignores vendor")
@@ -60,8 +60,8 @@ func (in *inspection) checkDockerfile(files fs.FS, name string, text []byte) {
 		// The advice is to delete vendor again because, while it exists, envtest cannot find the
 		// source of the API server in the checkout.
 		in.findings = append(in.findings,
-			firstGoPlace+": the container build cannot access the checkout of Wherry. Run `go mod vendor` before each build of the image, "+
-				"and delete vendor after it")
+			firstGoPlace+": the container build cannot access the Wherry checkout. Run `go mod vendor` before each image build, "+
+				"and delete vendor afterwards")
 	}
 	in.findings = append(in.findings, edits...)
 

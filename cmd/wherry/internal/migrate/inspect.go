@@ -71,7 +71,8 @@ func inspect(dir string, fromCheckout bool) (*inspection, error) {
 		case d.Name() == "Makefile" || slices.Contains([]string{".mk", ".sh", ".yml", ".yaml", ".envrc"}, path.Ext(name)):
 			text, err = fs.ReadFile(files, name)
 			in.reportFirstMatch(name, text, readsReplacement,
-				"the version of controller-runtime is read from go.mod, which names Wherry: write it here, or remove what needs it, such as setup-envtest")
+				"the controller-runtime version is read from go.mod, which now points to Wherry: "+
+					"hard-code the version here, or remove what needs it, such as setup-envtest")
 			in.reportFirstMatch(name, text, setsAssets.MatchString, "KUBEBUILDER_ASSETS: "+stockServer)
 			in.addToolchains(name, text)
 		case strings.Contains(d.Name(), "Dockerfile") || strings.Contains(d.Name(), "Containerfile"):
@@ -112,7 +113,7 @@ func (in *inspection) envtestAdvice() string {
 	// has to name garbagecollector too, or that controller would start.
 	return " Wherry's API server empties deleted namespaces, unlike the one in controller-runtime's envtest. " +
 		"If a test fails because of that, run the tests with WHERRY_WITHOUT_CONTROLLERS=all.\n" +
-		"It also creates the ServiceAccount default in each namespace. " +
+		"It also creates the default ServiceAccount in each namespace. " +
 		"If your tests create that account, run them with WHERRY_WITHOUT_CONTROLLERS=serviceaccount,garbagecollector.\n" +
 		"That server may run a different version of Kubernetes than your tests used before. " +
 		"To keep your version, set KUBEBUILDER_ASSETS to a directory with its kube-apiserver and etcd."

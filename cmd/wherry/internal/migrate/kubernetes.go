@@ -105,7 +105,8 @@ func raiseKubernetes(mod *modfile.File, stagingVersion string) error {
 func replacementFindings(file string, replacements []*modfile.Replace, stagingVersion string) (found []string) {
 	for _, r := range replacements {
 		if want := matchingVersion(r.Old.Path, stagingVersion); want != "" && (r.New.Path != r.Old.Path || tooOld(r.New, stagingVersion)) {
-			found = append(found, fmt.Sprintf("%s:%d: %s is replaced by %s: it must have the API of %s", file, r.Syntax.Start.Line, r.Old.Path, r.New, want))
+			found = append(found, fmt.Sprintf("%s:%d: %s is replaced by %s: the replacement must be API-compatible with %s",
+				file, r.Syntax.Start.Line, r.Old.Path, r.New, want))
 		}
 	}
 	return found

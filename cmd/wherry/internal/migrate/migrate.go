@@ -56,10 +56,10 @@ func Run(ctx context.Context, out io.Writer, to origin.Origin, dir string) error
 
 	p.todo = append(p.todo, code.oldToolchains(p.mod)...)
 	p.say("%s uses Wherry %s instead of controller-runtime %s.", p.dir, to, runtimeVersion)
-	p.say("To go back: wherry migrate --undo %s (or make migrate with UNDO=1). It needs go.mod%s, go.sum%[2]s and %s.",
+	p.say("To go back: wherry migrate --undo %s (or make migrate with UNDO=1). This requires go.mod%s, go.sum%[2]s and %s.",
 		tool.Quote(p.dir), backupSuffix, recordFile)
 
-	p.say("Compiling the operator and its tests. The first time this takes minutes.")
+	p.say("Compiling the operator and its tests. This can take a few minutes the first time.")
 	diagnostics := compile(ctx, p)
 	if ctx.Err() != nil {
 		return fmt.Errorf("migrated, but not compiled: %w", context.Cause(ctx))
@@ -125,7 +125,8 @@ func (p *project) use(ctx context.Context, target origin.Origin) error {
 
 	for _, r := range p.mod.Replace {
 		if r.Old.Path == origin.ControllerRuntime && !usesWherry(p.mod) {
-			p.todo = append(p.todo, "go.mod: controller-runtime was replaced by "+r.New.String()+": check whether you need changes that only it has")
+			p.todo = append(p.todo, "go.mod: controller-runtime was replaced by "+r.New.String()+
+				": check whether you depend on changes in that replacement")
 		}
 	}
 

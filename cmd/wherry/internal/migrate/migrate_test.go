@@ -175,7 +175,7 @@ func TestUndoKeepsWherryThatIsImported(t *testing.T) {
 	dir := operator(t, t.TempDir())
 	run(t, checkout(t, t.TempDir()), dir)
 	write(t, dir, files{"own.go": `package main; import _ "` + origin.Root + `"`})
-	contains(t, undo(t, dir), "own.go:1: this imports Wherry")
+	contains(t, undo(t, dir), "own.go:1: this file imports Wherry")
 	if mod := read(t, dir)["go.mod"]; strings.Contains(mod, "compat") {
 		t.Error(mod)
 	}
@@ -187,7 +187,7 @@ func TestEditsInVendor(t *testing.T) {
 	patch := files{"vendor/example.com/lib/x.go": "package x // patched"}
 	goIn(t, dir, "mod vendor")
 	before := read(t, write(t, dir, patch))
-	contains(t, run(t, to, dir), "was left alone", "Builds from it fail")
+	contains(t, run(t, to, dir), "was left alone", "Builds that use it will fail")
 	undo(t, dir)
 	unchanged(t, dir, before)
 
@@ -239,8 +239,8 @@ func TestErrorsChangeNothing(t *testing.T) {
 	for want, extra := range map[string]files{
 		"nothing to migrate":               {"go.mod": "module example.com/x\n"},
 		"go.mod:1: unknown directive":      {"go.mod": "nonsense\n"},
-		"go.mod: move it away first":       {"go.mod.orig": "of a merge"},
-		"go.sum: move it away first":       {"go.sum.orig": "of a merge"},
+		"go.mod: move the file away first": {"go.mod.orig": "of a merge"},
+		"go.sum: move the file away first": {"go.sum.orig": "of a merge"},
 		"go.work:3 replaces controller":    {"go.work": "go 1.24.0\nuse .\nreplace sigs.k8s.io/controller-runtime => ../fork\n"},
 		"nothing was changed: go mod tidy": {"x.go": `package main; import _ "example.com/nowhere"`},
 	} {
@@ -309,11 +309,12 @@ func main() {
 }`}), true)
 	must(t, err)
 	want := []string{"KUBEBUILDER_ASSETS is set", "Dockerfile:3: the container", "Dockerfile:3: remove",
-		"Makefile:3: the version", "Makefile:2: KUBEBUILDER_ASSETS",
+		"Makefile:3: the controller-runtime version", "Makefile:2: KUBEBUILDER_ASSETS",
 		"main.go:10: assigning to log.Log", "main.go:11: assigning to envtest.Default",
 		"main.go:12: wrap a client-go lock", "main.go:13: BinaryAssetsDirectory",
-		"main.go:14: write ctrl.NewWebhookManagedBy(mgr, &v1.Memo{}), and remove .For(&v1.Memo{})", "main.go:15: write WithCustomValidator",
-		"main.go:16: write WithDefaulterCustomPath", "main.go:17: give NewWebhookHandler", "main.go:18: write controllertest.NewFakeInformer"}
+		"main.go:14: use ctrl.NewWebhookManagedBy(mgr, &v1.Memo{}), and remove .For(&v1.Memo{})", "main.go:15: use WithCustomValidator",
+		"main.go:16: use WithDefaulterCustomPath", "main.go:17: pass mgr.GetConverterRegistry()",
+		"main.go:18: use controllertest.NewFakeInformer"}
 	if got := slices.Concat(in.findings, in.edits); !slices.EqualFunc(got, want, strings.HasPrefix) {
 		t.Errorf("got %q, want %q", got, want)
 	}

@@ -35,7 +35,7 @@ func Pin(ctx context.Context, out io.Writer, to origin.Origin, dir string) error
 	case needsWherry(p.mod):
 		return u.pinAgain(ctx)
 	case isWherry(p.mod):
-		return fmt.Errorf("%s is a module of Wherry itself: pass the directory of your own module", p.dir)
+		return fmt.Errorf("%s is one of Wherry's own modules: pass the directory of your own module", p.dir)
 	}
 
 	err = p.workspace.checkSameWherry(to)
@@ -78,7 +78,7 @@ func (u *upgrade) add(ctx context.Context) error {
 		return err
 	}
 
-	u.say("%s uses Wherry %s. So do its libraries that import controller-runtime.", u.dir, u.selectedOrigin(u.to))
+	u.say("%s uses Wherry %s, and so do all of its dependencies that import controller-runtime.", u.dir, u.selectedOrigin(u.to))
 	u.reportMoved()
 	return u.buildAdded(ctx)
 }
@@ -86,7 +86,7 @@ func (u *upgrade) add(ctx context.Context) error {
 // buildAdded compiles the module and prints the next steps. Although no code imports Wherry yet,
 // adding it may have broken the build by raising the versions of libraries.
 func (u *upgrade) buildAdded(ctx context.Context) error {
-	u.say("Compiling the module and its tests. This may take minutes.")
+	u.say("Compiling the module and its tests. This can take a few minutes.")
 	diagnostics := compile(ctx, u.project)
 	if ctx.Err() != nil {
 		return fmt.Errorf("added, but not compiled: %w", context.Cause(ctx))
@@ -103,7 +103,7 @@ func (u *upgrade) buildAdded(ctx context.Context) error {
 	if vendor := findVendor(u.project); vendor != nil {
 		nextCommands += " and go " + vendor.command + " vendor"
 	}
-	u.say("It builds. Import the packages of Wherry that you need, and then run %s.", nextCommands)
+	u.say("It builds. Import the Wherry packages that you need, and then run %s.", nextCommands)
 	u.printTodo(todo)
 	return nil
 }
@@ -117,7 +117,7 @@ func (w *workspace) checkSameWherry(target origin.Origin) error {
 		current := origin.UsedBy(mod, dir)
 		if usesWherry(mod) && !isWherry(mod) && current != (origin.Origin{}) && !current.Same(target) {
 			return fmt.Errorf("nothing was changed: %s is in the same workspace, and uses Wherry %s. "+
-				"To give it Wherry %s, first run wherry pin %s", dir, current, target, tool.Quote(dir))
+				"To switch it to Wherry %s, first run wherry pin %s", dir, current, target, tool.Quote(dir))
 		}
 	}
 	return nil

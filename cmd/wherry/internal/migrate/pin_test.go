@@ -130,7 +130,7 @@ func TestPinInWorkspace(t *testing.T) {
 	top, clone := t.TempDir(), workingTree(t, "clone", "")
 	one, other := service(t, filepath.Join(top, "one")), service(t, filepath.Join(top, "other"))
 	goIn(t, top, "work init one other")
-	contains(t, mustPin(t, clone, one), "It builds.", "the modules of go.work share one Kubernetes")
+	contains(t, mustPin(t, clone, one), "It builds.", "all modules in go.work must use the same Kubernetes")
 
 	before := read(t, top)
 	contains(t, fmt.Sprint(Pin(t.Context(), io.Discard, latestRelease, other)), "nothing was changed", "first run wherry pin "+one)
@@ -156,7 +156,7 @@ func TestFailedPinChangesNothing(t *testing.T) {
 	for want, extra := range map[string]files{
 		"nothing was changed: go mod tidy": importing("example.com/nowhere"),
 		"go.work:3 replaces controller":    {"go.work": "go 1.24.0\nuse .\nreplace " + origin.ControllerRuntime + " => ../fork\n"},
-		"a module of Wherry itself":        {"go.mod": "module " + origin.Root},
+		"one of Wherry's own modules":      {"go.mod": "module " + origin.Root},
 	} {
 		dir := write(t, service(t, t.TempDir()), extra)
 		before := read(t, dir)

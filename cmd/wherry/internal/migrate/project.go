@@ -189,7 +189,7 @@ func (p *project) atomically(change func() error, others ...*project) error {
 		if err := setContent(name, originals[i]); err != nil {
 			// Stop at the first error. The backups follow go.mod and go.sum in names, so they
 			// survive if those cannot be restored.
-			return errors.Join(changeErr, fmt.Errorf("restore %s: %w\nCorrect that, then repeat the command, "+
+			return errors.Join(changeErr, fmt.Errorf("restore %s: %w\nFix the problem and repeat the command, "+
 				"or restore go.mod and go.sum from version control", name, err))
 		}
 	}

@@ -151,7 +151,8 @@ func (j journal) checkBackupPaths() error {
 		}
 
 		if backup != nil && !bytes.Equal(text, backup) && !j.migrated() {
-			return fmt.Errorf("%s is where a migration keeps its copy of %s: move it away first", j.path(name+backupSuffix), name)
+			return fmt.Errorf("%s already exists, but the migration needs that path to back up %s: move the file away first",
+				j.path(name+backupSuffix), name)
 		}
 	}
 	return nil
@@ -221,7 +222,7 @@ func (j journal) derive(ctx context.Context) (*record, error) {
 		}
 	}
 
-	j.say("Finding out what the migration has changed. This may download modules.")
+	j.say("Determining what the migration changed. This may download modules.")
 	if tidied, err := j.tidyAside(ctx, mod); err == nil {
 		mod = tidied
 	} else {

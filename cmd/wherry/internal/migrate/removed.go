@@ -38,7 +38,7 @@ func explainRemoved(p *project, goErr error) error {
 			places = append(places, place+": "+pkg)
 		}
 		if len(code.imports[pkg]) == 0 {
-			places = append(places, fmt.Sprintf("a library imports %s: upgrade the one that `go mod why %[1]s` names", pkg))
+			places = append(places, fmt.Sprintf("a dependency imports %s: find it with `go mod why %[1]s`, and upgrade it", pkg))
 		}
 	}
 	if len(places) == 0 {

@@ -81,7 +81,7 @@ func (u undoing) fitRuntime(ctx context.Context) error {
 	if err := raiseRuntime(u.mod); err != nil {
 		return err
 	}
-	u.say("client-go stays at %s, with which controller-runtime %s does not compile. go.mod requires controller-runtime %s.",
+	u.say("client-go stays at %s, which is incompatible with controller-runtime %s, so go.mod now requires controller-runtime %s.",
 		clientGoVersion, oldRuntime, origin.Required(u.mod, origin.ControllerRuntime))
 	return u.complete(ctx)
 }

@@ -120,7 +120,7 @@ func (f *sourceFile) checkAssignment(a *ast.AssignStmt) {
 		if remedy, ok := withoutEffect[variable]; ok {
 			f.addFinding(left, "assigning to "+variable+" has no effect: "+remedy)
 		} else if strings.HasPrefix(variable, "envtest.Default") {
-			f.addFinding(left, "assigning to "+variable+" has no effect: set the field of envtest.Environment")
+			f.addFinding(left, "assigning to "+variable+" has no effect: set the field on envtest.Environment instead")
 		} else if field, ok := left.(*ast.SelectorExpr); ok {
 			f.checkField(field.Sel)
 		}
@@ -136,7 +136,7 @@ func (f *sourceFile) checkLiteral(lit *ast.CompositeLit) {
 
 		f.checkField(pair.Key)
 		if f.qualified(lit.Type) == "controllertest.FakeInformer" && types.ExprString(pair.Key) == "Synced" {
-			f.addEdit(lit, "write controllertest.NewFakeInformer(), with the argument controllertest.Synced for one that has synced")
+			f.addEdit(lit, "use controllertest.NewFakeInformer(), and pass controllertest.Synced if the informer should start out synced")
 		}
 	}
 }
@@ -168,18 +168,19 @@ func (f *sourceFile) checkCall(c *ast.CallExpr, parents []ast.Node) {
 	case strings.HasSuffix(function, "WebhookManagedBy"):
 		f.untypedWebhooks = len(c.Args) == 1
 		if f.untypedWebhooks {
-			f.addEdit(c, fmt.Sprintf("write %s(%s, %s), and remove .For(%[3]s)",
+			f.addEdit(c, fmt.Sprintf("use %s(%s, %s), and remove .For(%[3]s)",
 				types.ExprString(callee), types.ExprString(c.Args[0]), argumentOfFor(parents)))
 		}
 	case function == "conversion.NewWebhookHandler" && len(c.Args) == 1:
-		f.addEdit(c, "give NewWebhookHandler the second argument mgr.GetConverterRegistry()")
+		f.addEdit(c, "pass mgr.GetConverterRegistry() as the second argument to NewWebhookHandler")
 	case function != "":
 		// Other package-level functions need no edit. The remaining cases are for methods.
 	case f.untypedWebhooks && (name == "WithDefaulter" || name == "WithValidator"):
-		f.addEdit(callee.Sel, fmt.Sprintf("write WithCustom%s instead of %s, or let its methods take your kind instead of runtime.Object",
+		f.addEdit(callee.Sel, fmt.Sprintf("use WithCustom%s instead of %s, "+
+			"or change the webhook's methods to accept your API type instead of runtime.Object",
 			strings.TrimPrefix(name, "With"), name))
 	case name == "WithCustomPath":
-		f.addEdit(callee.Sel, "write WithDefaulterCustomPath or WithValidatorCustomPath instead of WithCustomPath")
+		f.addEdit(callee.Sel, "use WithDefaulterCustomPath or WithValidatorCustomPath instead of WithCustomPath")
 	}
 }
 

@@ -28,7 +28,7 @@ func Undo(ctx context.Context, out io.Writer, dir string) error {
 	j := journal{p}
 	if !j.migrated() && !exists(p.path(recordFile)) {
 		if usesWherry(p.mod) {
-			return fmt.Errorf("%s has no record of a migration: remove the lines with Wherry from go.mod, "+
+			return fmt.Errorf("%s has no record of a migration: remove the lines that mention Wherry from go.mod, "+
 				"and run go get %s@%s and go mod tidy", p.dir, origin.ControllerRuntime, origin.API)
 		}
 		return fmt.Errorf("%s does not use Wherry: nothing was migrated there, or the migration was already reverted", p.dir)
@@ -50,7 +50,8 @@ func Undo(ctx context.Context, out io.Writer, dir string) error {
 		maps.DeleteFunc(r.Changes, func(key string, _ change) bool {
 			return key != "replace "+origin.ControllerRuntime && key != runtimeRequirement
 		})
-		p.todo = append(p.todo, code.importsWherry+": this imports Wherry itself, so its modules and the versions that they need stay in go.mod")
+		p.todo = append(p.todo, code.importsWherry+": this file imports Wherry directly, "+
+			"so the Wherry modules and their requirements stay in go.mod")
 	}
 
 	// The backups can simply be restored if go.mod and go.sum have not been edited since the

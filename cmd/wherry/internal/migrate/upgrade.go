@@ -109,12 +109,12 @@ func (u *upgrade) download(ctx context.Context, query string) (err error) {
 	u.say("Looking up Wherry at %s.", query)
 	if u.to, err = origin.Resolve(ctx, query); err != nil {
 		return fmt.Errorf("%w\nVERSION is a published release such as v0.7.0, latest, a branch or a commit. "+
-			"To use a checkout, build the command there and give no VERSION", err)
+			"To use a checkout, build the command there and omit VERSION", err)
 	}
 
 	for _, moduleDir := range []string{".", "test", "compat"} {
 		if _, err := u.to.Dir(ctx, moduleDir); err != nil {
-			return fmt.Errorf("%w\nIf Wherry %s is newer than this command, install the wherry command of that version, and try again",
+			return fmt.Errorf("%w\nIf Wherry %s is newer than this command, install that version of the wherry command, and try again",
 				err, u.to)
 		}
 	}
@@ -131,7 +131,7 @@ func (u *upgrade) staysNewer(ctx context.Context) (bool, error) {
 
 	isDowngrade, err := u.to.OlderThan(ctx, u.from)
 	if err != nil {
-		return false, fmt.Errorf("nothing was changed: Wherry %s may be older than the project's: %w\nTo use it anyway: %s",
+		return false, fmt.Errorf("nothing was changed: Wherry %s may be older than the version that the project uses: %w\nTo use it anyway: %s",
 			u.to, err, forceCommand)
 	}
 	if isDowngrade {
@@ -154,7 +154,7 @@ func (u *upgrade) moveAll(ctx context.Context) error {
 	return u.atomically(func() error {
 		return withFreshVendor(ctx, u.project, u.to, func() error {
 			for _, other := range others {
-				u.say("%s is in the same workspace, and moves too.", other.dir)
+				u.say("%s is in the same workspace, so it is updated too.", other.dir)
 				if err := other.moveExactly(ctx, u.to); err != nil {
 					return err
 				}
@@ -162,7 +162,7 @@ func (u *upgrade) moveAll(ctx context.Context) error {
 				// A vendor directory next to go.work is left to withFreshVendor. Any other has to
 				// be updated by the user.
 				if exists(other.path("vendor/modules.txt")) && !exists(other.path("go.work")) {
-					u.todo = append(u.todo, fmt.Sprintf("%s: it still contains the previous version of Wherry: "+
+					u.todo = append(u.todo, fmt.Sprintf("%s: this directory still contains the previous version of Wherry: "+
 						"run `GOWORK=off go -C %s mod vendor`", other.path("vendor"), tool.Quote(other.dir)))
 				}
 			}
@@ -185,7 +185,8 @@ func (p *project) moveExactly(ctx context.Context, target origin.Origin) (err er
 	}
 
 	if actual := p.selectedOrigin(target); actual != target {
-		return fmt.Errorf("a library of %s requires Wherry %s: choose that or a later one. `go mod graph` shows the library", p.dir, actual)
+		return fmt.Errorf("a dependency of %s requires Wherry %s: choose that version or later. "+
+			"Run `go mod graph` to find the dependency", p.dir, actual)
 	}
 	return nil
 }
@@ -218,13 +219,13 @@ func (u *upgrade) report(ctx context.Context) {
 	case u.from == u.to && u.before[compatKey] == directives(u.mod)[compatKey]:
 		u.say("%s uses Wherry %s, as before.", u.dir, u.to)
 	case u.from == u.to || u.from == origin.Origin{}:
-		u.say("%s uses Wherry %s, now for all its modules.", u.dir, u.to)
+		u.say("%s now uses Wherry %s for all Wherry modules.", u.dir, u.to)
 	default:
 		u.say("%s uses Wherry %s instead of Wherry %s.", u.dir, u.to, u.from)
 	}
 
 	if isDowngrade, err := u.to.OlderThan(ctx, u.from); err != nil {
-		u.say("This may be a downgrade. The two cannot be compared: %v", err)
+		u.say("This may be a downgrade. The two versions cannot be compared: %v", err)
 	} else if isDowngrade {
 		u.say("This is a downgrade. To go back: %s", u.wayBack())
 	}
@@ -281,7 +282,7 @@ func (u *upgrade) wayBack() string {
 
 // build compiles the upgraded project, and lists what is left to do.
 func (u *upgrade) build(ctx context.Context) error {
-	u.say("Compiling the operator and its tests. This may take minutes.")
+	u.say("Compiling the operator and its tests. This can take a few minutes.")
 	diagnostics := compile(ctx, u.project)
 	if ctx.Err() != nil {
 		return fmt.Errorf("upgraded, but not compiled: %w", context.Cause(ctx))

@@ -36,8 +36,8 @@ func UpgradeScaffold(ctx context.Context, out io.Writer, command origin.Origin, 
 	case u == nil: // the project already uses a newer version
 		return errors.New("this command's scaffold is older than the project's version of Wherry: install a newer command")
 	case !u.to.Same(command):
-		return fmt.Errorf("nothing was changed: this command has the scaffold of Wherry %s. "+
-			"For that of Wherry %s, install the wherry command of that version, and try again", command, u.to)
+		return fmt.Errorf("nothing was changed: this command contains the scaffold from Wherry %s. "+
+			"To get the scaffold from Wherry %s, install that version of the wherry command, and try again", command, u.to)
 	}
 
 	err = u.moveAll(ctx)
@@ -67,7 +67,7 @@ func UpgradeScaffold(ctx context.Context, out io.Writer, command origin.Origin, 
 	}
 	if err != nil {
 		u.printTodo(u.todo)
-		err = fmt.Errorf("the scaffold is merged, but a later step failed; correct that, then run go mod tidy and make test: %w", err)
+		err = fmt.Errorf("the scaffold is merged, but a later step failed; fix the error, then run go mod tidy and make test: %w", err)
 		return withVendorStep(err, vendor, mayHaveEdits)
 	}
 

@@ -39,8 +39,8 @@ func TestScaffoldIsWrittenOnlyWithItsWherry(t *testing.T) {
 		has, command origin.Origin
 		query, want  string
 	}{
-		{firstRelease, firstRelease, "", "Wherry v0.2.0, install the wherry command of that version"},
-		{firstRelease, latestRelease, "v0.1.0", "Wherry v0.1.0, install the wherry command of that version"},
+		{firstRelease, firstRelease, "", "Wherry v0.2.0, install that version of the wherry command"},
+		{firstRelease, latestRelease, "v0.1.0", "Wherry v0.1.0, install that version of the wherry command"},
 		{firstRelease, latestRelease, "v0.9.0", "nothing was changed"},
 		{headOfMain, latestRelease, "", "install a newer command"},
 		{firstRelease, origin.Origin{Checkout: t.TempDir()}, "", "nothing was changed"}, // its modules are missing

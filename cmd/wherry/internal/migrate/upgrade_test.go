@@ -96,7 +96,7 @@ func TestGoGetChangesTheCode(t *testing.T) {
 			goIn(t, dir, "get "+origin.Root+"@v0.2.0")
 			wantCode(t, dir, "v0.2.0", origin.Root)
 			wantCode(t, dir, cmp.Or(from.Version, "clone"), origin.Test, origin.ControllerRuntime)
-			contains(t, mustUpgrade(t, firstRelease, dir, ""), "uses Wherry v0.2.0, now for all its modules.")
+			contains(t, mustUpgrade(t, firstRelease, dir, ""), "now uses Wherry v0.2.0 for all Wherry modules.")
 			wantCode(t, dir, "v0.2.0")
 		}
 	}
@@ -114,7 +114,7 @@ func TestUpgradeWhileUnpublished(t *testing.T) {
 	publish(t)
 	dir, clone := formerProject(t, t.TempDir(), workingTree(t, "former", "")), workingTree(t, "clone", "")
 	before := read(t, dir)
-	contains(t, fmt.Sprint(Upgrade(t.Context(), io.Discard, clone, dir, "latest")), "nothing was changed", "give no VERSION")
+	contains(t, fmt.Sprint(Upgrade(t.Context(), io.Discard, clone, dir, "latest")), "nothing was changed", "omit VERSION")
 	unchanged(t, dir, before)
 
 	// A library of the project requires a version that does not exist.

@@ -59,8 +59,8 @@ func withVendor(ctx context.Context, p *project, change func() error) error {
 	if isGenerated {
 		return v.replace(ctx, false)
 	}
-	p.todo = append(p.todo, fmt.Sprintf("%s: it differs from what `go %s vendor` writes, and was left alone. "+
-		"Builds from it fail: save your edits, then run that command", v.path, v.command))
+	p.todo = append(p.todo, fmt.Sprintf("%s: this directory differs from what `go %s vendor` writes, and was left alone. "+
+		"Builds that use it will fail: save your edits, then run that command", v.path, v.command))
 	return nil
 }
 

@@ -108,7 +108,7 @@ func (w *workspace) findings(stagingVersion string) []string {
 			goGetArgs += " " + m.String()
 		}
 		if goGetArgs != "" {
-			found = append(found, fmt.Sprintf("%s: the modules of go.work share one Kubernetes version: run `go -C %s get%s`",
+			found = append(found, fmt.Sprintf("%s: all modules in go.work must use the same Kubernetes version: run `go -C %s get%s`",
 				mod.Syntax.Name, dir, goGetArgs))
 		}
 	}

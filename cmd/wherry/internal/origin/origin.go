@@ -63,7 +63,7 @@ func Find() (Origin, error) {
 		return Origin{Version: info.Main.Version}, nil
 	}
 	return Origin{}, errors.New("this binary has no version, and the checkout that it was built from was not found: " +
-		"run go install in the directory cmd/wherry of your clone, with GOWORK=off")
+		"run go install in your clone's cmd/wherry directory, with GOWORK=off")
 }
 
 // String returns the version, or names the checkout.

@@ -133,7 +133,8 @@ func (c *Config) Version(kind, version string) (resource.Resource, error) {
 func (c *Config) Hub(kind string) (resource.Resource, error) {
 	versions := c.Versions(kind)
 	if groups := groupsOf(versions); len(groups) > 1 {
-		return resource.Resource{}, fmt.Errorf("several groups have a kind %s: add --group %s", kind, strings.Join(groups, " or --group "))
+		return resource.Resource{}, fmt.Errorf("the kind %s exists in more than one group: add --group %s",
+			kind, strings.Join(groups, " or --group "))
 	}
 	if len(versions) > 0 {
 		return versions[max(0, slices.IndexFunc(versions, resource.Resource.HasConversionWebhook))], nil
@@ -142,7 +143,7 @@ func (c *Config) Hub(kind string) (resource.Resource, error) {
 	// The kind is unknown. Suggest the groups that have it, or else the kinds that exist.
 	name, group, _ := strings.Cut(kind, ".")
 	if groups := groupsOf(c.Versions(name)); len(groups) > 0 {
-		return resource.Resource{}, fmt.Errorf("the group %q has no kind %s: write --group %s",
+		return resource.Resource{}, fmt.Errorf("the group %q has no kind %s: use --group %s",
 			group, name, strings.Join(groups, " or --group "))
 	}
 	choice := ""
@@ -242,7 +243,7 @@ func (c *Config) Warnings() (lines []string) {
 	}
 
 	for _, r := range file.Repeats() {
-		lines = append(lines, fmt.Sprintf("warning: %s:%d: the key %s is ignored, because line %d has it again. "+
+		lines = append(lines, fmt.Sprintf("warning: %s:%d: the key %s is ignored, because it is repeated on line %d. "+
 			"Merge the two, or start each list item with its own dash.", ConfigFile, r.Line, r.Key, r.Again))
 	}
 	return lines

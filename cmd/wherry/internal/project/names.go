@@ -40,7 +40,7 @@ var (
 // CheckModule returns an error if name is not usable as the module path of an operator.
 func CheckModule(name string) error {
 	if name == "" {
-		return errors.New("the module is missing: give the Go module path of the operator, such as github.com/you/backup")
+		return errors.New("the module is missing: specify the Go module path of the operator, such as github.com/you/backup")
 	}
 	if err := module.CheckImportPath(name); err != nil {
 		return fmt.Errorf("the module %q is not a Go module path: %w", name, errors.Unwrap(err))
@@ -49,8 +49,8 @@ func CheckModule(name string) error {
 		return fmt.Errorf("the module %q belongs to Wherry: use your own module path", name)
 	}
 	if p := projectName(name); !validProject.MatchString(p) || len(p) > maxProjectLength {
-		return fmt.Errorf("the module %q ends in %q, which names objects in the cluster: "+
-			"it must begin with a letter and have at most %d characters", name, p, maxProjectLength)
+		return fmt.Errorf("the module %q ends in %q, which is used to name objects in the cluster, "+
+			"so it must begin with a letter and have at most %d characters", name, p, maxProjectLength)
 	}
 	return nil
 }
@@ -59,7 +59,7 @@ func CheckModule(name string) error {
 func CheckGroup(group string) error {
 	switch {
 	case group == "":
-		return errors.New("the group is missing: give the API group of the custom resource, such as storage.example.com")
+		return errors.New("the group is missing: specify the API group of the custom resource, such as storage.example.com")
 	case !strings.Contains(group, "."):
 		return fmt.Errorf("the group %q has no dot: add your own domain, such as %q", group, strings.ToLower(group)+".example.com")
 	case !validGroup.MatchString(group) || len(group) > maxGroupLength:
@@ -80,9 +80,9 @@ func CheckForeignKind(kind string) error { return checkKind(kind, maxLabelLength
 func checkKind(kind string, maxLength int) error {
 	switch {
 	case kind == "":
-		return errors.New("the kind is missing: give the kind of the custom resource, such as Backup")
+		return errors.New("the kind is missing: specify the kind of the custom resource, such as Backup")
 	case !validKind.MatchString(kind):
-		return fmt.Errorf("the kind %q is not CamelCase: write it like %s", kind, camelCase(kind))
+		return fmt.Errorf("the kind %q is not CamelCase: use a name like %s", kind, camelCase(kind))
 	case len(kind) > maxLength:
 		return fmt.Errorf("the kind %q is too long: use at most %d letters", kind, maxLength)
 	}
@@ -92,7 +92,7 @@ func checkKind(kind string, maxLength int) error {
 // CheckPlural returns an error if plural is neither empty nor a valid resource name.
 func CheckPlural(plural string) error {
 	if plural != "" && !validPlural.MatchString(plural) {
-		return fmt.Errorf("the plural %q is not a resource name: write it like backups or network-links, "+
+		return fmt.Errorf("the plural %q is not a resource name: use a name like backups or network-links, "+
 			"with at most 63 lowercase letters, digits and dashes", plural)
 	}
 	return nil
@@ -101,7 +101,7 @@ func CheckPlural(plural string) error {
 // CheckVersion returns an error if version is not a valid API version.
 func CheckVersion(version string) error {
 	if !validVersion.MatchString(version) {
-		return fmt.Errorf("%q is not an API version: write it like v1, v1beta1 or v2alpha1", version)
+		return fmt.Errorf("%q is not an API version: use a version like v1, v1beta1 or v2alpha1", version)
 	}
 	return nil
 }

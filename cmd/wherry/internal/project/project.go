@@ -62,7 +62,8 @@ func Open(dir string) (*Project, error) {
 		return nil, err
 	}
 	if !hasOperatorTests(files) {
-		return nil, errors.New("this command needs the layout that wherry new writes, with its test/e2e/e2e_test.go: use kubebuilder create here")
+		return nil, errors.New("this command requires the layout that wherry new creates, including test/e2e/e2e_test.go: " +
+			"use kubebuilder create instead")
 	}
 
 	p := &Project{Files: files, Config: config}
@@ -99,7 +100,7 @@ func hasOperatorTests(files *draft.Draft) bool {
 func (p *Project) CheckModule() error {
 	text, _ := p.Files.Read("go.mod") // missing if the module's root is a parent directory
 	if module := modfile.ModulePath(text); module != "" && module != p.Config.Module() {
-		return fmt.Errorf("go.mod names the module %s, but repo in the PROJECT file is %s: write \"repo: %[1]s\" there",
+		return fmt.Errorf("go.mod declares the module %s, but repo in the PROJECT file is %s: set \"repo: %[1]s\" in PROJECT",
 			module, p.Config.Module())
 	}
 	return nil

@@ -89,7 +89,7 @@ func createGo(p *Project, name string, text []byte) error {
 	header = bytes.ReplaceAll(header, []byte(" YEAR"), []byte(" "+strconv.Itoa(time.Now().Year())))
 	text, err := format.Source(slices.Concat(header, []byte("\n\n"), text))
 	if err != nil {
-		return fmt.Errorf("%s with the header in hack/boilerplate.go.txt: %w", name, err)
+		return fmt.Errorf("format %s with the header from hack/boilerplate.go.txt: %w", name, err)
 	}
 
 	file, err := gosource.Parse(name, text)

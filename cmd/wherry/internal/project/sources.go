@@ -134,7 +134,7 @@ func (p *Project) Kustomization(dir string) (name string, exists bool) {
 func (p *Project) EditKustomization(dir string, edit func(yamlsource.Kustomization) error) error {
 	name, exists := p.Kustomization(dir)
 	if !exists {
-		return fmt.Errorf("%s is missing: create it, with the files of that directory as its resources, and repeat the command", name)
+		return fmt.Errorf("%s is missing: create it, list the files in that directory as its resources, and repeat the command", name)
 	}
 	file, err := p.ReadYAML(name)
 	if err != nil {

@@ -19,25 +19,27 @@ import (
 var collisions = []struct{ file, text, advice string }{
 	{
 		"config/manager/manager.yaml", "kind: PodDisruptionBudget",
-		"config/manager/manager.yaml has a PodDisruptionBudget now. If you have your own, delete one: a pod with two cannot be evicted.",
+		"config/manager/manager.yaml now has a PodDisruptionBudget. " +
+			"If you already have one, delete one of them: a pod covered by two cannot be evicted.",
 	},
 	{
 		"Makefile", "\nimage:",
-		"The Makefile now has an image target, which builds on BASE_IMAGE and ignores the Dockerfile. If you have your own, rename one.",
+		"The Makefile now has an image target, which builds on BASE_IMAGE and ignores the Dockerfile. " +
+			"If you already have such a target, rename one of them.",
 	},
 	{
 		"Makefile", "\ndocker-push:",
-		"The Makefile now has a docker-push target, and the variable CONTAINER_TOOL. If you have your own, rename or delete them.",
+		"The Makefile now has a docker-push target, and the variable CONTAINER_TOOL. If you already define these, rename or delete yours.",
 	},
 	{
 		"Makefile", "\ncoverage:",
-		"The Makefile now has a coverage target. If you have your own, rename or delete one.",
+		"The Makefile now has a coverage target. If you already have one, rename or delete one of them.",
 	},
 	{
 		"Makefile", "\nNAMESPACE_TOOL",
 		"make deploy and make undeploy now leave a shared namespace alone, and pass kubectl the manifests without Namespaces.\n" +
 			"Check your own commands: applying dist/install.yaml relabels the namespace, and deleting it deletes the namespace.\n" +
-			"So can kubectl apply --prune with bin/deploy.yaml.",
+			"Running kubectl apply --prune with bin/deploy.yaml can also delete the namespace.",
 	},
 }
 
@@ -79,7 +81,7 @@ func (m *Merge) adviseOnIndexes() {
 		return !patchByIndex.Match(text)
 	})
 	m.advice = append(m.advice,
-		change.Listing("These files patch an item of a list by its index. The merge may have moved it, so check the manifests:", names))
+		change.Listing("These files patch a list item by index. The merge may have moved the item, so check the manifests:", names))
 }
 
 // replacedNames returns the scaffolded names that the user has replaced everywhere, such as the
@@ -117,5 +119,6 @@ func (m *Merge) adviseOnNames(replaced []string) {
 			}
 		}
 	}
-	m.advice = append(m.advice, change.Listing("New lines have names that you have replaced elsewhere. Replace them here too:", places))
+	m.advice = append(m.advice, change.Listing("The merge added lines that use names you have changed elsewhere. "+
+		"Change them here too:", places))
 }

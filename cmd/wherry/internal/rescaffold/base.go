@@ -38,7 +38,7 @@ func CheckCommand(command origin.Origin) error {
 		current, err := os.ReadFile(filepath.Join(source, "internal", "scaffold", "templates", name))
 		if err != nil || !bytes.Equal(built, current) {
 			return fmt.Errorf("nothing was changed: the scaffold has changed since this command was built: "+
-				"run go install, or build it again, in %s first, with GOWORK=off", tool.Quote(source))
+				"first rebuild it by running go install or go build in %s with GOWORK=off", tool.Quote(source))
 		}
 	}
 	return nil
@@ -54,7 +54,7 @@ func (m *Merge) readRecord(ctx context.Context, repo repository) (scaffold.Recor
 		record.Base, err = repo.firstCommit(ctx, m.project.Config.Name())
 	case err != nil:
 	case semver.Compare("v"+record.Release, "v"+origin.Number) > 0:
-		err = fmt.Errorf("the project has the scaffold of Wherry %s, and that of Wherry %s would undo its fixes: install a newer command",
+		err = fmt.Errorf("the project's scaffold is from Wherry %s, and merging the one from Wherry %s would undo fixes: install a newer command",
 			record.Release, origin.Number)
 	case record.Release == scaffold.PlainRelease:
 		// This release was the first to write a record, and did not store the previous base. If it
@@ -73,7 +73,7 @@ func (m *Merge) chooseBase(record scaffold.Record, scratch string) (err error) {
 	m.base = record.Base
 	if m.reviewLastMerge(record) {
 		m.base = record.Previous
-		m.advice = append(m.advice, "The project had none of the changes of the last merge, so they are merged again.")
+		m.advice = append(m.advice, "None of the changes from the last merge were found in the project, so they are being merged again.")
 	}
 
 	m.fresh, err = freshLike(m.base, scratch)

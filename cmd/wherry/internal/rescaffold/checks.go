@@ -59,7 +59,7 @@ func (m *Merge) doubleFlags() (names []string) {
 // failures from old ones. After the merge, the default one must render, and so must any that
 // renders now. One that already fails may be a component, or need flags.
 func (m *Merge) tryOverlays(ctx context.Context) {
-	_, _ = fmt.Fprintln(m.out, "Checking the manifests. The first time this may take minutes.")
+	_, _ = fmt.Fprintln(m.out, "Checking the manifests. This can take a few minutes the first time.")
 
 	m.mustRender = map[string]bool{}
 	for _, dir := range change.Kustomizations(m.project) {
@@ -99,8 +99,8 @@ func (m *Merge) Generate(ctx context.Context) error {
 		case m.mustRender[dir]:
 			failures = append(failures, fmt.Errorf("the manifests of %s do not render:\n%w", dir, err))
 		default:
-			_, _ = fmt.Fprintf(m.out, "This fails, and failed before the merge too: make render CONFIG=%s\n"+
-				"If you have just resolved conflicts, that merge may be the cause.\n%v\n", dir, err)
+			_, _ = fmt.Fprintf(m.out, "This command was already failing before the merge: make render CONFIG=%s\n"+
+				"If you have just resolved conflicts, the earlier merge may be the cause.\n%v\n", dir, err)
 		}
 	}
 	return errors.Join(append(failures, m.reportBindings(bindings))...)

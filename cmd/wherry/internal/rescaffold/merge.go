@@ -289,7 +289,7 @@ func (m *Merge) Write(ctx context.Context) error {
 	written := m.project.Files.Written()
 	err := m.project.Files.Commit(nil, func() error { return nil })
 	if err != nil {
-		return fmt.Errorf("the modules are upgraded; in the scaffold, %w", err)
+		return fmt.Errorf("the modules were upgraded, but updating the scaffold failed: %w", err)
 	}
 
 	merged := slices.DeleteFunc(slices.Clone(written), func(name string) bool {
@@ -311,8 +311,9 @@ func (m *Merge) Write(ctx context.Context) error {
 	if len(m.conflicts) == 0 {
 		return nil
 	}
-	return fmt.Errorf("%s\nIn each, edit the lines from <<<<<<< to >>>>>>>. Then run go mod tidy and make test, and commit all changes.\n"+
-		"After that, repeat this command, which checks your overlays",
+	return fmt.Errorf("%s\nIn each file, edit the lines from <<<<<<< to >>>>>>>. "+
+		"Then run go mod tidy and make test, and commit all changes.\n"+
+		"After that, repeat this command to check your overlays",
 		change.Listing("the project is upgraded, but your edits conflict with the new scaffold in these files:", m.conflicts))
 }
 

@@ -48,6 +48,6 @@ func (m *Merge) adviseOnNestedModules() {
 		}
 	}
 
-	m.advice = append(m.advice, change.Listing("make generate no longer reads the markers of these modules. "+
-		"If the operator needs them, add each to NESTED_MODULES in the Makefile, and run make generate:", modules))
+	m.advice = append(m.advice, change.Listing("make generate no longer reads the markers in these modules. "+
+		"If the operator needs them, add each module to NESTED_MODULES in the Makefile, and run make generate:", modules))
 }

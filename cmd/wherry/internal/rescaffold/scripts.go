@@ -30,7 +30,7 @@ func (m *Merge) checkScriptNames() error {
 			taken = append(taken, name)
 		}
 	}
-	return change.Refusal("the new Makefile needs these names for its scripts; rename your files, and commit:", taken)
+	return change.Refusal("the new Makefile needs these paths for its own scripts; rename your files, and commit:", taken)
 }
 
 // calledScripts returns the scripts of fresh, the whole new scaffold, that the project's Makefile

@@ -195,7 +195,7 @@ func (a AddController) findInPackage(ctx context.Context, p *project.Project) (f
 	}
 
 	slices.Sort(otherKinds)
-	return foreignKind{}, nil, fmt.Errorf("%s in %s has no kind %s that can be watched; available kinds: %s",
+	return foreignKind{}, nil, fmt.Errorf("%s in %s has no watchable kind %s; available kinds: %s",
 		pkg, result.module, a.Kind, cmp.Or(strings.Join(otherKinds, ", "), "none"))
 }
 

@@ -67,7 +67,7 @@ func (a AddKind) Apply(_ context.Context, p *project.Project) (result change.Res
 	if importsFault(p) {
 		templates = append(templates, "faults_test")
 	} else {
-		result.Advice = append(result.Advice, "The kind has no TestFaults, because no test in test/e2e imports package test/fault yet. "+
+		result.Advice = append(result.Advice, "TestFaults was not generated, because no test in test/e2e imports package test/fault yet. "+
 			"Wherry's docs/faults.md shows how to write one. Run go mod tidy afterwards.")
 	}
 	err = project.Render(p, v, templates...)

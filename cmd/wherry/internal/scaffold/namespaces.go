@@ -141,7 +141,7 @@ func tooWideForRoles(p *project.Project, kind string) string {
 	if _, hasOverlay := p.Kustomization(project.NamespacesConfig); !hasOverlay {
 		return ""
 	}
-	return kind + " is cluster-scoped, so the operator no longer works with the Roles of config/namespaces."
+	return kind + " is cluster-scoped, so the operator no longer works with the Roles in config/namespaces."
 }
 
 func checkNamespaces(names []string) error {

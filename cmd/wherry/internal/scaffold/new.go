@@ -55,7 +55,7 @@ func (c Created) String() string {
 		"The tests run the whole operator on a real API server. make run keeps it running until you press Ctrl-C.\n"
 	setupSteps := "  cd " + tool.Quote(c.Dir) + "\n" + c.env.steps()
 	if c.Kind == "" {
-		return fmt.Sprintf("%s\n%s has an operator without a kind of its own. Try next:\n\n%s"+
+		return fmt.Sprintf("%s\n%s contains an operator without a kind of its own. Try next:\n\n%s"+
 			"  wherry add controller Ingress\n%sReplace Ingress with the kind that you want to reconcile.\n",
 			c.env.notes(c.Dir), c.Dir, setupSteps, steps)
 	}
@@ -65,7 +65,7 @@ func (c Created) String() string {
 		builtinHint = fmt.Sprintf("\nThis %s is a new custom kind. To reconcile the built-in %[1]s instead, "+
 			"create the project without --group and --kind, and run wherry add controller %[1]s in it.\n", c.Kind)
 	}
-	return fmt.Sprintf("%s%s\n%s has an operator for %s in %s. Try next:\n\n%s%s",
+	return fmt.Sprintf("%s%s\n%s contains an operator for %s in %s. Try next:\n\n%s%s",
 		builtinHint, c.env.notes(c.Dir), c.Dir, c.Kind, c.Group, setupSteps, steps)
 }
 
@@ -90,7 +90,7 @@ func (n New) Run(ctx context.Context, progress io.Writer, dir string) (Created, 
 	}
 
 	topNewDir := draft.FirstMissing(dir)
-	_, _ = fmt.Fprintln(progress, "Getting the modules and generating the manifests. The first time this takes a minute or two.")
+	_, _ = fmt.Fprintln(progress, "Downloading modules and generating manifests. This can take a minute or two the first time.")
 	env, err := n.finish(ctx, p.Files)
 	if err != nil {
 		return Created{}, errors.Join(err, removeProject(dir, topNewDir))
@@ -130,7 +130,7 @@ func newFolder(from origin.Origin, dir string) (string, error) {
 		return "", err
 	}
 	if relPath, err := filepath.Rel(from.Checkout, abs); err == nil && filepath.IsLocal(relPath) {
-		return "", fmt.Errorf("the directory %q is inside the checkout of Wherry: choose one outside it, such as ../backup", dir)
+		return "", fmt.Errorf("the directory %q is inside the Wherry checkout: choose one outside it, such as ../backup", dir)
 	}
 
 	entries, err := os.ReadDir(abs)

@@ -78,7 +78,7 @@ func (s surroundings) notes(dir string) string {
 	}
 	if s.workspace != "" {
 		notes += fmt.Sprintf("\nThe go command uses %s there, so the project must join that workspace.\n"+
-			"Then Wherry replaces controller-runtime for its other modules too.\n"+
+			"Wherry will then replace controller-runtime in the workspace's other modules too.\n"+
 			"To stay out of the workspace, replace the second command below with: export GOWORK=off\n", s.workspace)
 	}
 	return notes

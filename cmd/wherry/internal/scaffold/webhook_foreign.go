@@ -86,7 +86,7 @@ func (a AddWebhook) findForeign(ctx context.Context, p *project.Project) (k fore
 	case len(candidates) == 1:
 		return candidates[0], nil, checkVendored(p, candidates[0].Path)
 	case len(candidates) > 1:
-		return k, nil, fmt.Errorf("both %s and %s have a kind %s: choose one with --package",
+		return k, nil, fmt.Errorf("both %s and %s define a kind %s: choose one with --package",
 			candidates[0].Path, candidates[1].Path, a.Kind)
 	case suggestion != "" && suggestion != a.Kind:
 		return k, nil, fmt.Errorf("unknown kind %s: did you mean %s?", a.Kind, suggestion)
@@ -178,8 +178,8 @@ func outageAdvice(v project.Values) string {
 	exemptions := ""
 	if len(v.Webhook.Exempt) > 0 {
 		exemptions = "\nThese namespaces are exempt: " + strings.Join(v.Webhook.Exempt, ", ") +
-			", and those with the labels listed in the markers.\n" +
-			"An overlay that sets another namespace must keep the Namespace object, or the exemption keeps the old name."
+			", and any namespace with the labels listed in the markers.\n" +
+			"An overlay that sets another namespace must keep the Namespace object, or the old namespace stays exempt instead."
 	}
 	return "While the operator is down, the API server rejects writes to " + v.Plural +
 		". Run two replicas: see config/manager/manager.yaml." + exemptions

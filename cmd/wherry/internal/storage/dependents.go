@@ -23,7 +23,7 @@ import (
 // A resource that cannot be listed causes only a warning, because most clusters have one that is
 // unavailable or forbidden.
 func rewriteDependents(ctx context.Context, m *migration) error {
-	m.say("Looking for owner references to an old version, in all resources.")
+	m.say("Looking for owner references to an old version across all resources.")
 	resources, unchecked, err := discover(ctx, m)
 	if err != nil {
 		return err
@@ -40,9 +40,10 @@ func rewriteDependents(ctx context.Context, m *migration) error {
 		}
 	}
 
-	m.say("Objects whose owner references named an old version: %d.", p.written)
+	m.say("Objects with owner references to an old version: %d.", p.written)
 	if len(unchecked) > 0 {
-		m.say("Warning: some resources were not checked. If a %s owns objects there, they may outlive it.\n  %s",
+		m.say("Warning: some resources were not checked. "+
+			"Objects of these types that are owned by a %s may not be deleted with their owner.\n  %s",
 			m.crd.Spec.Names.Kind, strings.Join(unchecked, "\n  "))
 	}
 	return p.outcome(nil)

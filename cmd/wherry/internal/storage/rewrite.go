@@ -83,7 +83,7 @@ func (m *migration) rewriteObjects(ctx context.Context, alreadyStored bool) erro
 	}
 
 	if alreadyStored {
-		m.say("Objects whose managed fields named an old version: %d.", p.written)
+		m.say("Objects whose managed fields referred to an old version: %d.", p.written)
 	} else {
 		m.say("Objects rewritten: %d.", p.written)
 	}
@@ -213,6 +213,6 @@ func (p *pass) outcome(err error) error {
 		lines = append(lines, "and possibly more")
 	}
 	return fmt.Errorf(
-		"these objects could not be written:\n  %s\nKeep the old versions for now. Correct the cause, and run the command again",
+		"these objects could not be written:\n  %s\nKeep the old versions for now. Fix the cause, and run the command again",
 		strings.Join(lines, "\n  "))
 }

@@ -126,7 +126,7 @@ func (m *migration) run(ctx context.Context) (err error) {
 	version := m.crd.storageVersion()
 	switch {
 	case m.Version != "" && m.Version != version:
-		return fmt.Errorf("the cluster at %s stores %s as %s, and the project as %s: deploy the project first",
+		return fmt.Errorf("the cluster at %s stores %s as %s, but the project's storage version is %s: deploy the project first",
 			m.host, m.CRD, version, m.Version)
 	case !slices.Contains(m.crd.servedVersions(), version):
 		return fmt.Errorf("the CRD %s does not serve its storage version %s: serve it first", m.CRD, version)

@@ -72,7 +72,7 @@ func wholeWay(k *kind, how string) {
 	must(t, err)
 	k.define("v1", "v1alpha1")
 	k.wantSuccess(nil, how)
-	k.wantSuccess(nil, "owner references named an old version: 0")
+	k.wantSuccess(nil, "owner references to an old version: 0")
 	k.wantAfterRemoval("a", "b", "c")
 
 	for _, field := range []string{"v1alpha1", "v1"} {

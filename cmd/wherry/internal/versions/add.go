@@ -63,7 +63,7 @@ func (a Add) Apply(_ context.Context, p *project.Project) (result change.Result,
 	result.Advice = append(result.Advice,
 		fmt.Sprintf("If you change the fields of %s, convert them in %s.", a.Version, add.spoke.ConversionFile()),
 		"Deploy this release on its own. A GitOps tool can get stuck if the same release also promotes the version.",
-		fmt.Sprintf("When %s is ready to be stored, run: wherry promote %s %[1]s", a.Version, hub.Kind)+p.Config.GroupFlag(hub))
+		fmt.Sprintf("When %s is ready to become the storage version, run: wherry promote %s %[1]s", a.Version, hub.Kind)+p.Config.GroupFlag(hub))
 
 	// Record merges the new spoke with those that the hub's entry already lists.
 	hub.Webhooks = &resource.Webhooks{WebhookVersion: "v1", Conversion: true, Spoke: []string{a.Version}}
@@ -190,7 +190,7 @@ func addHub(p *project.Project, hub project.Values) (advice string, err error) {
 }
 
 func errWithoutConversion(kind string) error {
-	return fmt.Errorf("%s has several versions without conversion: run kubebuilder create webhook --conversion first", kind)
+	return fmt.Errorf("%s has several versions but no conversion webhook: run kubebuilder create webhook --conversion first", kind)
 }
 
 // editTypes changes the file that declares a version of a kind.

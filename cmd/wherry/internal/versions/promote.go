@@ -46,7 +46,7 @@ func (v Promote) Apply(_ context.Context, p *project.Project) (result change.Res
 	case err != nil:
 		return result, fmt.Errorf("%w: add it with wherry add version", err)
 	case from.Version == v.Version:
-		return result, fmt.Errorf("%s is already the stored version of %s: deploy, and run %s", v.Version, v.Kind, migrateCommand)
+		return result, fmt.Errorf("%s is already the stored version of %s: deploy the operator, and run %s", v.Version, v.Kind, migrateCommand)
 	case !slices.ContainsFunc(p.Config.Versions(kind), resource.Resource.HasConversionWebhook):
 		return result, errWithoutConversion(v.Kind)
 	}
@@ -74,10 +74,10 @@ func (v Promote) Apply(_ context.Context, p *project.Project) (result change.Res
 		return result, err
 	}
 
-	summary := fmt.Sprintf("%s is stored as %s from the next deployment on, and %s is deprecated.", v.Kind, v.Version, from.Version)
+	summary := fmt.Sprintf("%s will be stored as %s after the next deployment, and %s is deprecated.", v.Kind, v.Version, from.Version)
 	result = change.Result{
 		Advice:     []string{pathAdvice, webhookAdvice, schemeAdvice, sampleAdvice, summary},
-		Next:       "make test, deploy, and then: " + migrateCommand,
+		Next:       "run make test, deploy the operator, and then run: " + migrateCommand,
 		LeftToUser: "This code does not compile with " + v.Version + ". Fix it first:",
 	}
 	return result, p.Config.Edit(func(all []resource.Resource) []resource.Resource {

@@ -46,7 +46,7 @@ func (m promotion) incompleteSchemes() (advice string, err error) {
 			report(file, newRefs, m.from)
 		}
 	}
-	return change.Listing(`These schemes may be missing a version, and then fail with "no kind is registered":`, places), nil
+	return change.Listing(`These schemes may be missing a version, which would cause the error "no kind is registered":`, places), nil
 }
 
 // registrations returns the references through which file may add v's API package to a scheme.

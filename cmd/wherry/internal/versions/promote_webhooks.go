@@ -57,7 +57,7 @@ func (m promotion) switchWebhookMarkers() (advice string, err error) {
 		}
 		m.p.Files.Write(file.Name, file.Bytes())
 	}
-	return change.Listing("These files still use the old path of a webhook. Update them before you deploy:", stalePaths), nil
+	return change.Listing("These files still use an old webhook path. Update them before you deploy:", stalePaths), nil
 }
 
 // switchedValue returns the value that an argument of a webhook marker has after the promotion.
@@ -88,7 +88,7 @@ func (m promotion) moveWebhooks() (advice string, err error) {
 	}
 
 	if slices.ContainsFunc(gosource.Uses(files), func(u gosource.Use) bool { return m.isOfKind(u.File) != m.isOfKind(u.DeclaredIn) }) {
-		return fmt.Sprintf("The webhooks use %s, but stay in %s: they share code with other files there.",
+		return fmt.Sprintf("The webhooks use %s, but remain in %s because they share code with other files there.",
 			m.to.Version, m.from.WebhookFolder()), nil
 	}
 

@@ -55,9 +55,10 @@ func (v Retire) Apply(_ context.Context, p *project.Project) (result change.Resu
 
 	migrateCommand := "wherry migrate-storage " + old.Kind + p.Config.GroupFlag(old)
 	result.Advice = append(r.advice, "This operator cannot read objects that are stored as "+v.Version+".",
-		fmt.Sprintf("So in each cluster, deploy a release that stores %s and run %s before you deploy this one.",
+		fmt.Sprintf("Before you deploy it to a cluster, deploy a release that stores %s there, and run %s.",
 			stored.Version, migrateCommand))
-	result.Next = "make test, deploy, and then migrate again whatever clients have written in " + v.Version + " meanwhile: " + migrateCommand
+	result.Next = "run make test, deploy the operator, and then migrate anything that clients have written as " +
+		v.Version + " in the meantime: " + migrateCommand
 	return result, p.Config.Edit(func(all []resource.Resource) []resource.Resource { return withoutEntry(all, old, stored.GVK) })
 }
 
@@ -80,7 +81,7 @@ func (r *retirement) findFiles() error {
 
 	for _, other := range r.p.Config.InGroup(r.old.Group) {
 		if other.Version == r.old.Version && other.Kind != r.old.Kind && slices.Contains(typesFile.Declarations(), other.Kind) {
-			return fmt.Errorf("%s declares the kind %s too: move that to a file of its own first", typesFile.Name, other.Kind)
+			return fmt.Errorf("%s also declares the kind %s: move that kind to its own file first", typesFile.Name, other.Kind)
 		}
 	}
 
@@ -157,7 +158,7 @@ func (r *retirement) moveHub() error {
 		if !r.p.Files.Has(name) { // removeFiles has removed the files of the old and the new hub
 			continue
 		}
-		r.advice = append(r.advice, fmt.Sprintf("%s is the hub now: check that %s fits its fields.", r.stored.Version, name))
+		r.advice = append(r.advice, fmt.Sprintf("%s is now the hub: check that the conversion in %s matches its fields.", r.stored.Version, name))
 		err := r.p.EditGo(name, func(file *gosource.File) error {
 			return file.ReplaceInComments("is a *"+r.old.Version+"."+r.old.Kind, "is a *"+r.stored.Version+"."+r.old.Kind)
 		})

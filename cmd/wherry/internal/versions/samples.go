@@ -127,7 +127,7 @@ func copySample(p *project.Project, from, to project.Values) error {
 		err = s.changeVersion(to)
 	}
 	if err != nil {
-		return fmt.Errorf("%w; write %s by hand, with a %s of %s under a name of its own, and repeat the command",
+		return fmt.Errorf("%w; write %s by hand, with a %s that has apiVersion %s and a unique name, and repeat the command",
 			err, to.SampleFile(), to.Kind, to.APIVersion())
 	}
 
@@ -139,7 +139,7 @@ func copySample(p *project.Project, from, to project.Values) error {
 // changes their apiVersion and names.
 func (s sample) changeVersion(to project.Values) error {
 	if len(s.own()) == 0 {
-		return fmt.Errorf("%s has no %s of %s to copy", s.Name, s.v.Kind, s.v.APIVersion())
+		return fmt.Errorf("%s contains no %s with apiVersion %s to copy", s.Name, s.v.Kind, s.v.APIVersion())
 	}
 
 	err := s.removeOthers()
@@ -180,7 +180,8 @@ func swapSamples(p *project.Project, from, to project.Values) (advice string, er
 
 	// A failed edit only results in advice, and does not stop the promotion.
 	if err != nil || !renamed {
-		advice = fmt.Sprintf("The tests now read %s. If they expect the name %s, give it to the %s in that file, and rename the one in %s.",
+		advice = fmt.Sprintf("The tests now read %s. "+
+			"If they expect the name %s, use that name for the %s in that file, and rename the one in %s.",
 			promoted.Name, name, to.Kind, old.Name)
 	}
 	if err == nil {

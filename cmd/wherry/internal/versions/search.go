@@ -86,7 +86,7 @@ func (s search) declaredNames(files []*gosource.File) (places []string) {
 func (s search) inGoText(file *gosource.File) (places []string) {
 	for _, marker := range file.Markers(webhookMarker) {
 		if matchesVersion(marker, s.v) {
-			places = append(places, place(file.Name, marker.Line, "the marker of a webhook"))
+			places = append(places, place(file.Name, marker.Line, "a webhook marker"))
 		}
 	}
 
@@ -110,7 +110,7 @@ func (s search) inGoText(file *gosource.File) (places []string) {
 		case s.namesSample(text.Value):
 			places = append(places, place(file.Name, text.Line, s.v.Sample))
 		case (isVersion || s.hasAPIVersion(text.Value)) && s.isOfThisKind(text.Beside, fileStrings):
-			places = append(places, place(file.Name, text.Line, "a string with "+s.v.Version))
+			places = append(places, place(file.Name, text.Line, "a string containing "+s.v.Version))
 		}
 	}
 	return places
@@ -244,7 +244,7 @@ func (s search) inManifest(name string, text []byte) (places []string) {
 
 	for _, r := range file.References() {
 		if r.APIVersion == s.v.APIVersion() && (r.Kind == s.v.Kind || r.Kind == s.v.Kind+"List") {
-			places = append(places, place(name, r.Line, "the version of an object, an owner or a target"))
+			places = append(places, place(name, r.Line, "the API version of an object, owner reference or target"))
 		}
 	}
 

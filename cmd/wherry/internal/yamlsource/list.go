@@ -79,7 +79,7 @@ func (l List) Insert(index int, item string) error {
 func parseItem(item string) (*yaml.Node, error) {
 	documents, err := parse(item)
 	if err != nil || len(documents) != 1 || documents[0].Kind != yaml.SequenceNode || len(documents[0].Content) != 1 {
-		return nil, fmt.Errorf("%q is not one item of a list", item)
+		return nil, fmt.Errorf("%q is not a single list item", item)
 	}
 	return documents[0].Content[0], nil
 }

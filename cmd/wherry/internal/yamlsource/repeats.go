@@ -90,7 +90,7 @@ func keyText(key *yaml.Node) string { return strings.TrimRight(key.Value, hidden
 // when a dash got lost.
 func (f *File) keepRepeats(item *yaml.Node) error {
 	if all := repeats(item); len(all) > 0 {
-		return fmt.Errorf("%w, because it would drop the first of two keys %s", f.noPlace(), all[0].Key)
+		return fmt.Errorf("%w, because it would drop the first occurrence of the duplicate key %s", f.noPlace(), all[0].Key)
 	}
 	return nil
 }
