@@ -49,6 +49,9 @@ type Values struct {
 	Hub        string // the version that this one is converted to
 	FromClone  bool   // the project was created from a checkout of Wherry
 
+	// HasGroupVersion says that the user's code in the API package declares the name GroupVersion.
+	HasGroupVersion bool
+
 	// What the project's version of Wherry provides.
 	CanCheckConversion bool // Operator.CheckConversion, which was added with package keep
 	IgnoreOwnStatus    bool // builder.IgnoreOwnStatus

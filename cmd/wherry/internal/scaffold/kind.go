@@ -166,14 +166,18 @@ func AddPackage(p *project.Project, v project.Values) error {
 		return err
 	}
 
-	exists := slices.ContainsFunc(files, func(file *gosource.File) bool { return slices.Contains(file.Declarations(), "AddToScheme") })
-	if !exists {
-		err = project.Render(p, v, "package")
+	declares := func(name string) bool {
+		return slices.ContainsFunc(files, func(file *gosource.File) bool { return slices.Contains(file.Declarations(), name) })
 	}
-	if err != nil || !declaresGroupVersion(p, v) {
-		return err
+
+	switch typesHaveName := declaresGroupVersion(p, v); {
+	case !declares("AddToScheme"):
+		v.HasGroupVersion = typesHaveName || declares("GroupVersion")
+		return project.Render(p, v, "package")
+	case typesHaveName:
+		return removeGroupVersion(p, v)
 	}
-	return removeGroupVersion(p, v)
+	return nil
 }
 
 // declaresGroupVersion reports whether the types of v's kind use the name GroupVersion for a

@@ -205,6 +205,7 @@ func appendOwnTargets(files *draft.Draft) error {
 // finish writes the project to disk, and commits it unless it is inside one of the user's
 // repositories.
 func (n New) finish(ctx context.Context, files *draft.Draft) (surroundings, error) {
+	needed := neededFiles(files)
 	err := n.write(ctx, files)
 	if err != nil {
 		return surroundings{}, err
@@ -212,10 +213,10 @@ func (n New) finish(ctx context.Context, files *draft.Draft) (surroundings, erro
 
 	env := findSurroundings(ctx, files.Dir)
 	if env.repository != "" {
-		env.ignored = ignoredFiles(ctx, files.Dir)
+		env.ignored = ignoredFiles(ctx, files.Dir, needed)
 		return env, nil
 	}
-	return env, commitAll(ctx, files.Dir)
+	return env, commitAll(ctx, files.Dir, needed)
 }
 
 // write writes the draft to disk, pins Wherry in go.mod, and runs go mod tidy and make generate.
@@ -239,7 +240,7 @@ func (n New) write(ctx context.Context, files *draft.Draft) error {
 
 // commitAll creates a git repository in dir, and commits all files. That includes those that the
 // project needs although the user's global rules ignore them.
-func commitAll(ctx context.Context, dir string) error {
+func commitAll(ctx context.Context, dir string, needed []string) error {
 	for _, args := range [][]string{{"init", "--quiet"}, {"add", "--all"}} {
 		_, err := tool.Run(ctx, dir, "git", args...)
 		if err != nil {
@@ -247,7 +248,7 @@ func commitAll(ctx context.Context, dir string) error {
 		}
 	}
 
-	if ignored := ignoredFiles(ctx, dir); len(ignored) > 0 {
+	if ignored := ignoredFiles(ctx, dir, needed); len(ignored) > 0 {
 		_, err := tool.Run(ctx, dir, "git", append([]string{"add", "--force", "--"}, ignored...)...)
 		if err != nil {
 			return err

@@ -7,8 +7,10 @@ import (
 	"context"
 	"fmt"
 	"os"
+	"slices"
 	"strings"
 
+	"github.com/wherry-dev/wherry/cmd/wherry/internal/draft"
 	"github.com/wherry-dev/wherry/cmd/wherry/internal/tool"
 )
 
@@ -56,12 +58,21 @@ func outerRepository(ctx context.Context, dir string) string {
 	return "the git repository " + root
 }
 
-// ignoredFiles returns the files of the new project in dir that git ignores, for example because
-// the user's global rules list "make". It leaves out those that a clone does not need.
-func ignoredFiles(ctx context.Context, dir string) []string {
+// neededFiles returns git's pathspecs for the files that a clone of a new project needs: those of
+// the draft, and the output of go mod tidy and make generate. Others, such as an editor's, may
+// appear in the directory while the command runs.
+func neededFiles(files *draft.Draft) []string {
+	written := slices.DeleteFunc(files.Written(), func(name string) bool { return name == "AGENTS.md" })
+	return append(written, "go.sum", "api/*/zz_generated.deepcopy.go", "config/crd/bases/*.yaml",
+		"config/rbac/role.yaml", "config/webhook/manifests.yaml")
+}
+
+// ignoredFiles returns those of the needed files in dir that git ignores, for example because the
+// user's global rules list "make".
+func ignoredFiles(ctx context.Context, dir string, needed []string) []string {
 	// This fails in the repository of another user, where git cannot be asked.
-	names, _ := tool.Run(ctx, dir, "git", "ls-files", "--others", "--ignored", "--exclude-standard",
-		"--", ".", ":!bin", ":!AGENTS.md", ":!*.DS_Store")
+	args := append([]string{"ls-files", "--others", "--ignored", "--exclude-standard", "--"}, needed...)
+	names, _ := tool.Run(ctx, dir, "git", args...)
 	return strings.Fields(names) // the scaffold's file names have no spaces
 }
 
