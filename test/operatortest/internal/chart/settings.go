@@ -155,7 +155,7 @@ func (in *installer) objectSettings() []setting {
 			"Whether to install a ServiceMonitor. It requires the Prometheus Operator, and the scraper needs permission to get /metrics."},
 		{"prometheus.tokenSecret", secretNameType, nil,
 			"The name of a Secret in the ServiceMonitor's namespace, with the key token. It replaces bearerTokenFile.\n" +
-				"It is not used if the metrics are served over HTTP."},
+				"It needs prometheus.enabled, and is not used if the metrics are served over HTTP."},
 		{"prometheus.labels", mapType, nil, "Additional labels for the ServiceMonitor."},
 		{"prometheus.annotations", mapType, nil, "Additional annotations for the ServiceMonitor."},
 		{"networkPolicy.enabled", booleanType, hasPolicy, policyHelp},

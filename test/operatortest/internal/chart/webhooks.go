@@ -28,7 +28,8 @@ func (in *installer) admissionSettings() []setting {
 		{"webhook.failurePolicy", policyType, nil, "Overrides the failure policy of all admission webhooks: Fail or Ignore.\n" +
 			"Ignore lets unchecked objects through whenever a webhook is unreachable or times out."},
 		{"webhook.namespaceSelector", selectorType(), nil,
-			"Calls the admission webhooks only for namespaces that also match this label selector."},
+			"Calls the admission webhooks only for namespaces that also match this label selector,\n" +
+				"such as {matchLabels: {team: a}}."},
 		{"webhook.objectSelector", selectorType(), nil, "Calls the admission webhooks only for objects that also match this label selector.\n" +
 			"Users who can set an object's labels can then bypass the webhooks."},
 	}
