@@ -163,7 +163,7 @@ func (s *settling) unrest(a activity, limit time.Duration) error {
 func (r *run) judge(ctx context.Context, m moment, l listing, a activity) *problem {
 	if !r.isFirst() {
 		if changes := r.expected.differences(m, l, r.resources()); len(changes) > 0 {
-			text := fmt.Sprintf("after step %d the objects differ from those without a fault:\n%s", m.step, list(changes))
+			text := fmt.Sprintf("after step %d the objects differ from those in a run without faults:\n%s", m.step, list(changes))
 			if a.failing != "" {
 				text += "\nand a reconcile keeps failing: " + a.failing
 			}

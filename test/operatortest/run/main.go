@@ -41,7 +41,7 @@ func run() error {
 		return err
 	}
 
-	fmt.Println("Building the operator and starting its cluster.")
+	fmt.Println("Building the operator and starting a simulated cluster. Your own cluster is not used.")
 	running, err := rehearsal.Start(ctx, rehearsal.Options{
 		Dir:                   ".",
 		DataDir:               dir,

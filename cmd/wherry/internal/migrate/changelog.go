@@ -64,7 +64,7 @@ func whereToRead(ctx context.Context, changelogPath string, from, to origin.Orig
 		case i == 0:
 			return ""
 		default:
-			return fmt.Sprintf("Start reading at %q in line %d. The sections above it are newer.", all[i-1].heading, all[i-1].line)
+			return fmt.Sprintf("Start reading at %q on line %d. The sections above it are newer.", all[i-1].heading, all[i-1].line)
 		}
 	}
 	return generalAdvice

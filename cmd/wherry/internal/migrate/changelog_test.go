@@ -23,9 +23,9 @@ func TestWhereToRead(t *testing.T) {
 		from, to origin.Origin
 		want     string
 	}{
-		{latestRelease, headOfMain, `Start reading at "Unreleased" in line 2.`},
-		{firstRelease, latestRelease, `Start reading at "First update (abcdef1)" in line 6.`},
-		{clone, latestRelease, `Start reading at "0.2.0" in line 3.`},
+		{latestRelease, headOfMain, `Start reading at "Unreleased" on line 2.`},
+		{firstRelease, latestRelease, `Start reading at "First update (abcdef1)" on line 6.`},
+		{clone, latestRelease, `Start reading at "0.2.0" on line 3.`},
 		{origin.Origin{Version: "v0.0.0-20200101000000-abcdef123456"}, latestRelease, `Start reading at "Second update`},
 		{clone, clone, "Read it from the top"},
 		{origin.Origin{}, latestRelease, "Read it from the top"},

@@ -134,7 +134,7 @@ func (r *Rehearsal) noteTypes(ctx context.Context) error {
 const schemeFieldAdvice = "If the reconciler has a Scheme field, set it in cmd/main.go: Scheme: mgr.GetScheme()"
 
 func (r *Rehearsal) noteType(ctx context.Context, t goType) error {
-	unregisteredErr := fmt.Errorf("the type %s of %s is not in the scheme, although its package is added.\n%s\n"+
+	unregisteredErr := fmt.Errorf("the type %s of %s is not in the scheme, although AddToScheme is called.\n%s\n"+
 		"Otherwise, register the type in its package's SchemeBuilder, and pass the scheme to each manager and client",
 		t.name, t.path, schemeFieldAdvice)
 

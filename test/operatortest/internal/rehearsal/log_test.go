@@ -52,7 +52,7 @@ func TestLogEndsTheRun(t *testing.T) {
 func TestTypesThatNoLineAdds(t *testing.T) {
 	r := &Rehearsal{options: Options{Dir: example}}
 	for typ, want := range map[goType]string{
-		{"github.com/wherry-dev/wherry/examples/operator/api/v1alpha1", "Forgotten"}: "although its package is added",
+		{"github.com/wherry-dev/wherry/examples/operator/api/v1alpha1", "Forgotten"}: "although AddToScheme is called",
 		{"github.com/wherry-dev/wherry/examples/operator/api/v1alpha1", "Website"}:   "Scheme: mgr.GetScheme()",
 		{"net/url", "URL"}: "its package has no AddToScheme",
 	} {
