@@ -139,7 +139,8 @@
 {{- define "PROJECT.defaultServiceMonitor" }}
   {{- $service := get .objects (printf "v1 Service %s/%s" .Release.Namespace .facts.metricsService) }}
   {{- if or (not $service) (eq (get .flags "metrics-bind-address") "0") }}
-    {{- fail (print "prometheus.enabled needs the metrics, which are disabled. Leave metrics.enabled true. With watchNamespaces, also pass "
+    {{- fail (print "prometheus.enabled needs the metrics, which are disabled. Leave metrics.enabled true. "
+      "If the manifests disable them, add --metrics-bind-address=:8443 to manager.args. With watchNamespaces, pass "
       "--set 'manager.args={--metrics-bind-address=:8443,--metrics-secure=false}', which lets everyone read them.") }}
   {{- end }}
 apiVersion: monitoring.coreos.com/v1
