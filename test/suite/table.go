@@ -78,7 +78,7 @@ var table = []group{
 }
 
 // lastRelease is the commit of the newest release.
-const lastRelease = "fb20fb3"
+const lastRelease = "0573184"
 
 // slowest are the packages that start first, so that none of them runs alone at the end. "." is the whole root module.
 var slowest = []string{
