@@ -90,7 +90,7 @@ func TestManagedFieldsOfEachWrite(t *testing.T) {
 		t.Errorf("got %s", got)
 	}
 	for _, f := range p.ManagedFields {
-		if f.Manager == "kubelet" && (f.Subresource != "status" || string(f.FieldsV1.Raw) != `{"f:status":{"f:phase":{}}}`) {
+		if f.Manager == "kubelet" && (f.Subresource != "status" || string(f.FieldsV1.GetRawBytes()) != `{"f:status":{"f:phase":{}}}`) {
 			t.Errorf("got %s", text(f))
 		}
 	}

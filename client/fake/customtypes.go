@@ -8,21 +8,17 @@ import (
 
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/apimachinery/pkg/runtime"
-	"k8s.io/apimachinery/pkg/util/managedfields"
-	"sigs.k8s.io/structured-merge-diff/v6/typed"
 
 	"github.com/wherry-dev/wherry/internal/convert"
 )
 
 // The field manager reads and fills Go types by reflection, which panics at an unexported field.
-// These two adapters make it use JSON for all types but Kubernetes' own.
+// So it uses JSON for all types but Kubernetes' own.
 
-// jsonTypeConverter passes a custom type to its TypeConverter as an unstructured object.
-type jsonTypeConverter struct{ managedfields.TypeConverter }
-
-func (c jsonTypeConverter) ObjectToTyped(obj runtime.Object, opts ...typed.ValidationOptions) (*typed.TypedValue, error) {
+// unstructuredIfCustom returns the form of obj that a type converter can read.
+func unstructuredIfCustom(obj runtime.Object) (runtime.Object, error) {
 	if !convert.NeedsJSON(obj) {
-		return c.TypeConverter.ObjectToTyped(obj, opts...)
+		return obj, nil
 	}
 
 	content, err := convert.ToUnstructured(obj)
@@ -31,7 +27,7 @@ func (c jsonTypeConverter) ObjectToTyped(obj runtime.Object, opts ...typed.Valid
 	}
 	u := &unstructured.Unstructured{Object: content}
 	u.SetGroupVersionKind(obj.GetObjectKind().GroupVersionKind())
-	return c.TypeConverter.ObjectToTyped(u, opts...)
+	return u, nil
 }
 
 // jsonConvertor decodes an unstructured object into its Go type before the scheme would.

@@ -16,8 +16,6 @@ import (
 	utilruntime "k8s.io/apimachinery/pkg/util/runtime"
 	"k8s.io/client-go/applyconfigurations"
 	"k8s.io/client-go/kubernetes/scheme"
-	"sigs.k8s.io/structured-merge-diff/v6/fieldpath"
-	"sigs.k8s.io/structured-merge-diff/v6/typed"
 
 	"github.com/wherry-dev/wherry/client"
 )
@@ -70,10 +68,10 @@ func (m *fieldManagers) get(k *kind, subresource string, create bool) (*managedf
 		if len(m.converters) == 0 {
 			m.converters = []managedfields.TypeConverter{
 				applyconfigurations.NewTypeConverter(builtinScheme()),
-				customConverter{},
+				withCustomSchema(managedfields.NewDeducedTypeConverter()),
 			}
 		}
-		m.converter = firstConverter(m.converters)
+		m.converter = firstOf(m.converters)
 	})
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -81,13 +79,13 @@ func (m *fieldManagers) get(k *kind, subresource string, create bool) (*managedf
 	if fm, ok := m.byKey[key]; ok {
 		return fm, nil
 	}
-	reset := m.resetFields(k, subresource, create)
+	reset := filtersFor(managedfields.NewDefaultFieldManager, k.gvk.GroupVersion(), m.ownedBy(k, subresource, create))
 	noDefaults := unstructuredscheme.NewUnstructuredDefaulter() // no other write sets defaults either
 	var fm *managedfields.FieldManager
 	var err error
 	if k.typed {
 		s := m.kinds.scheme
-		fm, err = managedfields.NewDefaultFieldManager(jsonTypeConverter{m.converter}, jsonConvertor{s}, noDefaults, s, k.gvk, k.gvk.GroupVersion(), subresource, reset)
+		fm, err = managedfields.NewDefaultFieldManager(throughJSON(m.converter), jsonConvertor{s}, noDefaults, s, k.gvk, k.gvk.GroupVersion(), subresource, reset)
 	} else {
 		fm, err = managedfields.NewDefaultCRDFieldManager(m.converter, noConversion{}, noDefaults,
 			unstructuredscheme.NewUnstructuredCreator(), k.gvk, k.gvk.GroupVersion(), subresource, reset)
@@ -99,20 +97,23 @@ func (m *fieldManagers) get(k *kind, subresource string, create bool) (*managedf
 	return fm, nil
 }
 
-// resetFields returns the fields that a write cannot set and therefore does not own.
-func (m *fieldManagers) resetFields(k *kind, subresource string, create bool) map[fieldpath.APIVersion]fieldpath.Filter {
-	if !k.has(hasStatus) || (create && !m.statusReset) {
-		return nil
+// ownedFields says which fields a write can set, and therefore own.
+type ownedFields int
+
+const (
+	allFields ownedFields = iota
+	onlyStatus
+	allButStatus
+)
+
+func (m *fieldManagers) ownedBy(k *kind, subresource string, create bool) ownedFields {
+	switch {
+	case !k.has(hasStatus), create && !m.statusReset:
+		return allFields
+	case subresource == statusField:
+		return onlyStatus
 	}
-	version := fieldpath.APIVersion(k.gvk.GroupVersion().String())
-	if subresource == statusField {
-		return map[fieldpath.APIVersion]fieldpath.Filter{
-			version: fieldpath.NewIncludeMatcherFilter(fieldpath.MakePrefixMatcherOrDie(statusField)),
-		}
-	}
-	return map[fieldpath.APIVersion]fieldpath.Filter{
-		version: fieldpath.NewExcludeSetFilter(fieldpath.NewSet(fieldpath.MakePathOrDie(statusField))),
-	}
+	return allButStatus
 }
 
 // applyPending updates the managedFields of r with its pending writes.
@@ -148,37 +149,6 @@ func (m *fieldManagers) applyPending(k *kind, r *record) error {
 	settled.SetManagedFields(fields)
 	r.obj, r.pending = settled, nil
 	return nil
-}
-
-// firstConverter uses the first converter that knows the type.
-type firstConverter []managedfields.TypeConverter
-
-func (c firstConverter) ObjectToTyped(obj runtime.Object, opts ...typed.ValidationOptions) (*typed.TypedValue, error) {
-	var first error
-	for _, converter := range c {
-		value, err := converter.ObjectToTyped(obj, opts...)
-		if err == nil {
-			return value, nil
-		}
-		if first == nil {
-			first = err
-		}
-	}
-	return nil, first
-}
-
-func (c firstConverter) TypedToObject(value *typed.TypedValue) (runtime.Object, error) {
-	var first error
-	for _, converter := range c {
-		obj, err := converter.TypedToObject(value)
-		if err == nil {
-			return obj, nil
-		}
-		if first == nil {
-			first = err
-		}
-	}
-	return nil, first
 }
 
 // noConversion is the converter for unstructured objects, which have only one version.

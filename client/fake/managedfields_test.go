@@ -17,7 +17,6 @@ import (
 	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/apimachinery/pkg/types"
 	"k8s.io/apimachinery/pkg/util/managedfields"
-	"sigs.k8s.io/structured-merge-diff/v6/typed"
 
 	"github.com/wherry-dev/wherry/client"
 	"github.com/wherry-dev/wherry/internal/expect"
@@ -134,22 +133,28 @@ func TestApplyMergesTheMetadataOfACustomKind(t *testing.T) {
 }
 
 // failingConverter knows no type.
-type failingConverter struct {
+type failingConverter[Option, Value any] struct {
 	message string
 	calls   int
 }
 
-func (c *failingConverter) ObjectToTyped(runtime.Object, ...typed.ValidationOptions) (*typed.TypedValue, error) {
-	c.calls++
-	return nil, errors.New(c.message)
+var deduced = managedfields.NewDeducedTypeConverter()
+
+func failingLike[Option, Value any](_ typeConverter[Option, Value], message string) *failingConverter[Option, Value] {
+	return &failingConverter[Option, Value]{message: message}
 }
 
-func (c *failingConverter) TypedToObject(*typed.TypedValue) (runtime.Object, error) {
+func (c *failingConverter[Option, Value]) ObjectToTyped(runtime.Object, ...Option) (none Value, _ error) {
+	c.calls++
+	return none, errors.New(c.message)
+}
+
+func (c *failingConverter[Option, Value]) TypedToObject(Value) (runtime.Object, error) {
 	return nil, errors.New(c.message)
 }
 
 func TestApplyReturnsTheErrorOfTheFirstTypeConverter(t *testing.T) {
-	c := NewClientBuilder().WithTypeConverters(&failingConverter{message: "preferred"}).WithTypeConverters(&failingConverter{}).Build()
+	c := NewClientBuilder().WithTypeConverters(failingLike(deduced, "preferred")).WithTypeConverters(failingLike(deduced, "")).Build()
 
 	err := c.Apply(t.Context(), configuration("v1 Pod", ""), me)
 
@@ -159,7 +164,7 @@ func TestApplyReturnsTheErrorOfTheFirstTypeConverter(t *testing.T) {
 }
 
 func TestManagedFieldsAreComputedOnDemand(t *testing.T) {
-	ctx, first, obj := t.Context(), &failingConverter{}, cm("a", "x")
+	ctx, first, obj := t.Context(), failingLike(deduced, ""), cm("a", "x")
 	c := NewClientBuilder().WithTypeConverters(first, managedfields.NewDeducedTypeConverter()).WithServerBehaviour(NoOpWrites).Build()
 	must(t, c.Create(ctx, obj, you))
 

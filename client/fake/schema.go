@@ -6,95 +6,79 @@ package fake
 import (
 	"sync"
 
-	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
-	"k8s.io/apimachinery/pkg/runtime"
+	"k8s.io/apimachinery/pkg/runtime/schema"
 	"k8s.io/apimachinery/pkg/util/managedfields"
-	"sigs.k8s.io/structured-merge-diff/v6/typed"
+	"k8s.io/kube-openapi/pkg/validation/spec"
+	"sigs.k8s.io/yaml"
 )
 
-// customConverter is the type converter for kinds without a schema. It knows the structure of metadata, so that
-// finalizers and owner references are merged as on the server, and derives the rest from the object.
-type customConverter struct{}
+// customConverters has a TypeConverter for each GroupVersionKind. Two values can be merged only if
+// they come from the same converter.
+var customConverters sync.Map
 
-var _ managedfields.TypeConverter = customConverter{}
-
-var customType = sync.OnceValues(func() (typed.ParseableType, error) {
-	parser, err := typed.NewParser(customSchema)
-	if err != nil {
-		return typed.ParseableType{}, err
+// customConverterOf returns the type converter for a kind without a schema. It knows the structure
+// of metadata, so that finalizers and owner references are merged as on the server, and derives the
+// rest from the object.
+func customConverterOf(gvk schema.GroupVersionKind) (managedfields.TypeConverter, error) {
+	if known, ok := customConverters.Load(gvk); ok {
+		return known.(managedfields.TypeConverter), nil
 	}
-	return parser.Type("custom"), nil
-})
 
-func (customConverter) ObjectToTyped(obj runtime.Object, opts ...typed.ValidationOptions) (*typed.TypedValue, error) {
-	t, err := customType()
+	var model spec.Schema
+	if err := yaml.Unmarshal([]byte(customSchema), &model); err != nil {
+		return nil, err
+	}
+	model.AddExtension("x-kubernetes-group-version-kind",
+		[]any{map[string]any{"group": gvk.Group, "version": gvk.Version, "kind": gvk.Kind}})
+
+	converter, err := managedfields.NewTypeConverter(map[string]*spec.Schema{"custom": &model}, false)
 	if err != nil {
 		return nil, err
 	}
-	if u, ok := obj.(*unstructured.Unstructured); ok {
-		return t.FromUnstructured(u.Object, opts...)
-	}
-	return t.FromStructured(obj, opts...)
-}
-
-func (customConverter) TypedToObject(value *typed.TypedValue) (runtime.Object, error) {
-	return managedfields.NewDeducedTypeConverter().TypedToObject(value)
+	known, _ := customConverters.LoadOrStore(gvk, converter)
+	return known.(managedfields.TypeConverter), nil
 }
 
 // customSchema defines metadata and that spec and status are structs. The derived parts are maps, whose keys
 // can have different owners, and atomic lists.
-const customSchema = `types:
-- name: custom
-  map:
-    fields:
-    - {name: apiVersion, type: {scalar: string}}
-    - {name: kind, type: {scalar: string}}
-    - {name: metadata, type: {namedType: metadata}, default: {}}
-    - {name: spec, type: {namedType: deduced}}
-    - {name: status, type: {namedType: deduced}}
-    elementType: {namedType: deduced}
-- name: metadata
-  map:
-    fields:
-    - {name: annotations, type: {map: {elementType: {scalar: string}}}}
-    - {name: creationTimestamp, type: {scalar: untyped}}
-    - {name: deletionGracePeriodSeconds, type: {scalar: numeric}}
-    - {name: deletionTimestamp, type: {scalar: untyped}}
-    - {name: finalizers, type: {list: {elementType: {scalar: string}, elementRelationship: associative}}}
-    - {name: generateName, type: {scalar: string}}
-    - {name: generation, type: {scalar: numeric}}
-    - {name: labels, type: {map: {elementType: {scalar: string}}}}
-    - {name: managedFields, type: {list: {elementType: {namedType: deduced}, elementRelationship: atomic}}}
-    - {name: name, type: {scalar: string}}
-    - {name: namespace, type: {scalar: string}}
-    - {name: ownerReferences, type: {list: {elementType: {namedType: owner}, elementRelationship: associative, keys: [uid]}}}
-    - {name: resourceVersion, type: {scalar: string}}
-    - {name: selfLink, type: {scalar: string}}
-    - {name: uid, type: {scalar: string}}
-- name: owner
-  map:
-    fields:
-    - {name: apiVersion, type: {scalar: string}, default: ""}
-    - {name: blockOwnerDeletion, type: {scalar: boolean}}
-    - {name: controller, type: {scalar: boolean}}
-    - {name: kind, type: {scalar: string}, default: ""}
-    - {name: name, type: {scalar: string}, default: ""}
-    - {name: uid, type: {scalar: string}, default: ""}
-    elementRelationship: atomic
-- name: deduced
-  scalar: untyped
-  list:
-    elementType: {namedType: atomic}
-    elementRelationship: atomic
-  map:
-    elementType: {namedType: deduced}
-    elementRelationship: separable
-- name: atomic
-  scalar: untyped
-  list:
-    elementType: {namedType: atomic}
-    elementRelationship: atomic
-  map:
-    elementType: {namedType: atomic}
-    elementRelationship: atomic
+const customSchema = `
+type: object
+additionalProperties: true
+properties:
+  apiVersion: {type: string}
+  kind: {type: string}
+  spec: {}
+  status: {}
+  metadata:
+    type: object
+    default: {}
+    properties:
+      annotations: {type: object, additionalProperties: {type: string}}
+      creationTimestamp: {type: string, format: date-time}
+      deletionGracePeriodSeconds: {type: integer}
+      deletionTimestamp: {type: string, format: date-time}
+      finalizers: {type: array, items: {type: string}, x-kubernetes-list-type: set}
+      generateName: {type: string}
+      generation: {type: integer}
+      labels: {type: object, additionalProperties: {type: string}}
+      managedFields: {type: array, items: {}}
+      name: {type: string}
+      namespace: {type: string}
+      ownerReferences:
+        type: array
+        x-kubernetes-list-type: map
+        x-kubernetes-list-map-keys: [uid]
+        items:
+          type: object
+          x-kubernetes-map-type: atomic
+          properties:
+            apiVersion: {type: string, default: ""}
+            blockOwnerDeletion: {type: boolean}
+            controller: {type: boolean}
+            kind: {type: string, default: ""}
+            name: {type: string, default: ""}
+            uid: {type: string, default: ""}
+      resourceVersion: {type: string}
+      selfLink: {type: string}
+      uid: {type: string}
 `

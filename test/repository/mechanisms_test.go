@@ -89,6 +89,7 @@ var statefulVariables = map[string]string{
 	"cache/packed.unknownDecoders":                 savesWork,
 	"client/apiutil.apiTypes":                      savesWork,
 	"client/apiutil.kindSchemes":                   savesWork,
+	"client/fake.customConverters":                 savesWork,
 	"controller/keep/internal/jsontree.jsonFields": savesWork,
 }
 

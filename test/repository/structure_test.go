@@ -70,7 +70,7 @@ var allowed = map[string]string{
 	"k8s.io/utils":                         "in client-go's graph",
 	"sigs.k8s.io/json":                     "in client-go's graph; finds repeated keys in an apply",
 	"sigs.k8s.io/yaml":                     "in client-go's graph",
-	"sigs.k8s.io/structured-merge-diff/v6": "in client-go's graph (client/fake)",
+	"sigs.k8s.io/structured-merge-diff/v6": "in client-go's graph (client/internal/unchanged)",
 	"gopkg.in/evanphx/json-patch.v4":       "in client-go's graph",
 	"google.golang.org/protobuf":           "in client-go's graph; the cache decodes lists with its protowire",
 	"k8s.io/klog/v2":                       "in client-go's graph",
