@@ -1,0 +1,33 @@
+# Scans each module that `make release` tags. Unlike `make lint`, a job also fails if govulncheck cannot be installed or cannot scan.
+name: vulnerabilities
+on:
+  schedule:
+  - cron: '17 5 * * 1'
+  workflow_dispatch:
+permissions:
+  contents: read
+jobs:
+  govulncheck:
+    strategy:
+      fail-fast: false
+      matrix:
+        module: [., test, test/apiserver, compat, examples/operator, cmd/wherry]
+    runs-on: ubuntu-24.04
+    timeout-minutes: 60
+    env:
+      GOTOOLCHAIN: local
+    steps:
+    - uses: actions/checkout@de0fac2e4500dabe0009e67214ff5f5447ce83dd # v6.0.2
+      with:
+        persist-credentials: false
+    - uses: actions/setup-go@4b73464bb391d4059bd26b0524d20df3927bd417 # v6.3.0
+      with:
+        go-version: '1.26'
+        check-latest: true # the scan includes the standard library
+        cache: false
+    - name: Install the version of govulncheck that the Makefile names
+      run: |
+        package=$(sed -n 's/^GOVULNCHECK = //p' Makefile)
+        go install "${package:?the Makefile does not set GOVULNCHECK}"
+    - run: govulncheck ./...
+      working-directory: ${{ matrix.module }}
