@@ -6,32 +6,47 @@ package debugpage_test
 import (
 	"strings"
 	"testing"
-	"time"
 
 	"k8s.io/apimachinery/pkg/types"
 
 	"github.com/wherry-dev/wherry/manager/debugpage"
 )
 
-// oneObject is a controller whose cache has only x/web.
-type oneObject struct{ reporter }
+// reporterWithCache is a controller whose cache contains only the object x/web.
+type reporterWithCache struct{ reporter }
 
-func (*oneObject) AbsenceCheck() func(types.NamespacedName) bool {
+// AbsenceCheck returns a function that tells the page whether an object is missing from the cache.
+func (*reporterWithCache) AbsenceCheck() func(types.NamespacedName) bool {
 	return func(name types.NamespacedName) bool { return name.String() != "x/web" }
 }
 
+// The history of an object outlives the object. Both the controller's page and the object's own
+// page mark it as deleted once it has left the cache.
 func TestOnlyKeysOfMissingObjectsAreShownAsDeleted(t *testing.T) {
-	for key, want := range map[string]bool{"x/web": false, "x/gone": true, "gone": true, "east/x/web": false} {
-		object := debugpage.Object{Name: key, Runs: []debugpage.Run{run(time.Now(), 0, "done", nil)}}
-		page := debugpage.New(func() debugpage.Process { return debugpage.Process{} })
-		page.Show(&oneObject{reporter{debugpage.Controller{Name: "a", Workers: 1, Objects: []debugpage.Object{object}}}}, true)
+	tests := map[string]struct {
+		key         string
+		wantDeleted bool
+	}{
+		"cached object":                   {key: "x/web", wantDeleted: false},
+		"missing object":                  {key: "x/gone", wantDeleted: true},
+		"missing cluster-scoped object":   {key: "gone", wantDeleted: true},
+		"custom key that names no object": {key: "east/x/web", wantDeleted: false},
+	}
+	for name, tc := range tests {
+		t.Run(name, func(t *testing.T) {
+			object := debugpage.Object{Name: tc.key, Runs: []debugpage.Run{successfulRun()}}
+			state := debugpage.Controller{Name: "a", Workers: 1, Objects: []debugpage.Object{object}}
+			page := newPage(debugpage.Process{})
+			page.Show(&reporterWithCache{reporter{state: state}}, true)
 
-		for _, path := range []string{"a", "a/" + key} {
-			text := words(page, path)
-			contains(t, text, key)
-			if got := strings.Contains(text, "deleted"); got != want {
-				t.Errorf("%s on the page %s: shown as deleted: got %t, want %t: %s", key, path, got, want, text)
+			for _, path := range []string{state.Name, state.Name + "/" + tc.key} {
+				pageText := words(page, path)
+
+				contains(t, pageText, tc.key)
+				if got := strings.Contains(pageText, "deleted"); got != tc.wantDeleted {
+					t.Errorf("page %s says deleted: %t, want %t:\n%s", path, got, tc.wantDeleted, pageText)
+				}
 			}
-		}
+		})
 	}
 }

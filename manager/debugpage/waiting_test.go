@@ -5,7 +5,6 @@ package debugpage_test
 
 import (
 	"fmt"
-	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -13,47 +12,79 @@ import (
 	"github.com/wherry-dev/wherry/manager/debugpage"
 )
 
+// A run is one reconcile. pageOf lists objects under a controller named "a", and words returns the
+// plain text of a page with its whitespace collapsed.
+
+// An object whose latest run waits for something is listed with the reason, but not as a problem.
 func TestWaiting(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		waits := run(time.Now(), 0, "done", []debugpage.Cause{{Event: "created", Kind: "Site", Object: "x/web", Count: 1}})
-		waits.Waiting = "SecretMissing: Secret <b> does not exist"
-		polls := waits
-		polls.Result = "requeue after 1m0s"
+		const message = "Secret <b> does not exist" // needs escaping in HTML
+		waitingRun := successfulRun(debugpage.Cause{Event: "created", Kind: "Site", Object: "x/web", Count: 1})
+		waitingRun.Waiting = "SecretMissing: " + message
+		pollingRun := waitingRun
+		pollingRun.Result = "requeue after 1m0s"
+		inAMinute := time.Now().Add(time.Minute)
 		page := pageOf(
-			debugpage.Object{Name: "x/polls", Runs: []debugpage.Run{polls}, NextRun: time.Now().Add(time.Minute)},
-			debugpage.Object{Name: "x/ready", Runs: []debugpage.Run{waits, run(time.Now(), 0, "done", nil)}},
-			debugpage.Object{Name: "x/web", Runs: []debugpage.Run{waits}},
+			debugpage.Object{Name: "x/polls", Runs: []debugpage.Run{pollingRun}, NextRun: inAMinute},
+			debugpage.Object{Name: "x/ready", Runs: []debugpage.Run{waitingRun, successfulRun()}},
+			debugpage.Object{Name: "x/web", Runs: []debugpage.Run{waitingRun}},
 		)
-		for _, path := range []string{"", "a"} {
-			contains(t, words(page, path), "No problems. WAITING OBJECT IN STATE x/polls a waiting: SecretMissing, next run in 60s "+
-				"Secret <b> does not exist x/web a waiting: SecretMissing Secret <b> does not exist A ")
+
+		for _, path := range []string{overviewPath, controllerPath} {
+			containsInSequence(t, words(page, path),
+				"No problems.",
+				"WAITING",
+				"OBJECT", "IN", "STATE",
+				"x/polls", "a", "waiting: SecretMissing, next run in 60s", message,
+				"x/web", "a", "waiting: SecretMissing", message,
+				"A ", // the controller's heading, which shows that the table has no more rows
+			)
 		}
-		contains(t, words(page, "a/x/web"), "State: waiting: SecretMissing.", "created Site waiting SecretMissing: Secret <b> does not exist")
+		contains(t, getHTML(page, overviewPath), `<a href="/debug/controllers/a/x/web">`, "Secret &lt;b&gt; does")
+
+		// An object's own page shows the wait both as its state and as the result of the run.
+		webPage := words(page, "a/x/web")
+		contains(t, webPage, "State: waiting: SecretMissing.")
+		containsInSequence(t, webPage, "created Site", "waiting", "SecretMissing: "+message)
 		contains(t, words(page, "a/x/polls"), "waiting, requeue after")
+
+		// x/ready waited only in an earlier run.
 		contains(t, words(page, "a/x/ready"), "State: no run is planned.")
-		contains(t, get(page, "", "text/html").Body.String(), `<a href="/debug/controllers/a/x/web">`, "Secret &lt;b&gt; does")
-		if got := words(page, "?q=ready"); strings.Contains(got, "WAITING") {
-			t.Errorf("an object that waits no more is listed: %s", got)
-		}
+		lacks(t, words(page, "?q=ready"), "WAITING")
 	})
 }
 
+// Consecutive runs that neither wrote nor failed share one row, which omits the changed fields.
 func TestQuietRunsAreFolded(t *testing.T) {
-	updated := func(field string) []debugpage.Cause {
-		return []debugpage.Cause{{Event: "updated", Kind: "Deployment", Object: "x/server", Fields: []string{field}, Count: 1}}
+	runAfterChangeOf := func(field string) debugpage.Run {
+		return successfulRun(debugpage.Cause{
+			Event: "updated", Kind: "Deployment", Object: "x/server", Fields: []string{field}, Count: 1,
+		})
 	}
-	apply := debugpage.Write{Verb: "apply", Kind: "Deployment", Object: "x/db", Created: true, Count: 1}
-	runs := []debugpage.Run{run(time.Now(), 0, "done", updated("spec.first"), apply)}
+
+	// The history has one run that wrote, five that did nothing, and one that failed.
+	writingRun := runAfterChangeOf("spec.first")
+	writingRun.Writes = []debugpage.Write{{Verb: "apply", Kind: "Deployment", Object: "x/db", Created: true, Count: 1}}
+	runs := []debugpage.Run{writingRun}
 	for i := range 5 {
-		runs = append(runs, run(time.Now(), 0, "done", updated(fmt.Sprint("status.n", i))))
+		runs = append(runs, runAfterChangeOf(fmt.Sprint("status.n", i)))
 	}
 	runs = append(runs, failing("x/web", "broken").Runs...)
 	page := pageOf(debugpage.Object{Name: "x/web", Runs: runs})
-	got := words(page, "a/x/web")
-	contains(t, got, "broken", "updated Deployment server done and 4 more runs", "spec.first", "created Deployment db", "?all=1")
-	if strings.Contains(got, "status.n") {
-		t.Errorf("the fields of folded runs are shown: %s", got)
-	}
+
+	defaultView := words(page, "a/x/web")
+
+	contains(t, defaultView, "spec.first", "created Deployment db")
+	contains(t, defaultView, "updated Deployment server done and 4 more runs", "?all=1")
+	contains(t, defaultView, "broken")
+	lacks(t, defaultView, "status.n")
+
+	// The full list and the JSON output still have the fields.
 	contains(t, words(page, "a/x/web?all=1"), "status.n0", "status.n4")
 	contains(t, words(page, "a/x/web?format=json"), "status.n0", "status.n4")
+}
+
+// successfulRun returns a reconcile that has just ended without an error or a write.
+func successfulRun(causes ...debugpage.Cause) debugpage.Run {
+	return run(time.Now(), 0, "done", causes)
 }
