@@ -12,7 +12,6 @@ import (
 	"io/fs"
 	"os"
 	"os/exec"
-	"runtime"
 	"slices"
 	"strings"
 )
@@ -47,14 +46,14 @@ func (s source) name() string {
 }
 
 // stamp changes when the program has to be built again. A released version never
-// changes; of a working tree it takes in each file's name, size and time, and the
-// toolchain, but not their content: that would take longer than asking.
+// changes; of a working tree it takes in each file's name, size and time, but not
+// their content: that would take longer than asking. The version of Go does not count, because a
+// clone and its projects share one binary, and may use different versions.
 func (s source) stamp() (string, error) {
 	if s.folder == "" {
 		return s.version, nil
 	}
 	sum := sha256.New()
-	fmt.Fprintln(sum, runtime.Version())
 	err := walk(s.folder, isBuildInput, func(name string, d fs.DirEntry) error {
 		info, err := d.Info()
 		if err != nil {
