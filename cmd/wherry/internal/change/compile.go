@@ -99,16 +99,14 @@ func compile(ctx context.Context, dir string) compilation {
 		Mode:    packages.NeedName | packages.NeedImports | packages.NeedTypes | packages.NeedSyntax,
 	}, "./...")
 	result := compilation{incomplete: cmp.Or(context.Cause(ctx), err)}
+	if onlyOlderGoFails(pkgs) {
+		return result
+	}
 
 	trimDir := strings.NewReplacer(dir+string(filepath.Separator), "")
 	for pkg := range packages.Postorder(pkgs) {
 		isMissing := pkg.Name == ""
-		for _, e := range pkg.Errors {
-			// go list repeats the type errors in the compiler's words. Report them only once.
-			if e.Kind == packages.ListError && len(pkg.TypeErrors) > 0 {
-				continue
-			}
-
+		for _, e := range errorsOf(pkg) {
 			// A position of "-" means that it is unknown.
 			compileErr := compileError{trimDir.Replace(strings.TrimPrefix(e.Pos, "-")), trimDir.Replace(e.Msg)}
 			result.errors = append(result.errors, compileErr)
@@ -123,3 +121,33 @@ func compile(ctx context.Context, dir string) compilation {
 	}
 	return result
 }
+
+// errorsOf returns the errors of pkg that the user needs to see.
+func errorsOf(pkg *packages.Package) []packages.Error {
+	errs := slices.DeleteFunc(slices.Clone(pkg.Errors), isAboutOlderGo)
+
+	// go list repeats the type errors in the compiler's words. Report them only once.
+	if slices.ContainsFunc(errs, func(e packages.Error) bool { return e.Kind == packages.TypeError }) {
+		errs = slices.DeleteFunc(errs, isFromGoCommand)
+	}
+	return errs
+}
+
+// onlyOlderGoFails reports whether the project uses a newer Go than this command was built with,
+// and that newer Go has compiled it. Any errors are then about new features of the language.
+func onlyOlderGoFails(pkgs []*packages.Package) bool {
+	var errs []packages.Error
+	for pkg := range packages.Postorder(pkgs) {
+		errs = append(errs, pkg.Errors...)
+	}
+	return slices.ContainsFunc(errs, isAboutOlderGo) && !slices.ContainsFunc(errs, isFromGoCommand)
+}
+
+// isAboutOlderGo reports whether e only says that this command was built with an older Go than the
+// project uses. Every package then gets that error, and is still type-checked.
+func isAboutOlderGo(e packages.Error) bool {
+	return strings.Contains(e.Msg, "(application built with go") ||
+		strings.HasPrefix(e.Msg, "This application uses version go")
+}
+
+func isFromGoCommand(e packages.Error) bool { return e.Kind == packages.ListError }
