@@ -36,7 +36,7 @@ func TestEachPackageBelongsToAPart(t *testing.T) {
 	runs := map[string]int{}
 	for _, part := range parts {
 		switch part {
-		case "lint":
+		case "lint", "next": // they do not use the table
 		case "stock":
 			runs["test/bench/stock"]++
 		default:
