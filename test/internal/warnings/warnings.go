@@ -8,6 +8,7 @@ package warnings
 import (
 	"errors"
 	"os"
+	"strings"
 	"testing"
 )
 
@@ -29,5 +30,14 @@ func Add(t testing.TB, text string) {
 	}
 	if err != nil {
 		t.Logf("%s: %v", variable, err)
+	}
+}
+
+// AddOnce is like Add, but does nothing if the tests of another package have already added text.
+func AddOnce(t testing.TB, text string) {
+	t.Helper()
+	existing, _ := os.ReadFile(os.Getenv(variable)) // the file may not exist yet
+	if !strings.Contains(string(existing), text) {
+		Add(t, text)
 	}
 }

@@ -1,0 +1,95 @@
+// SPDX-FileCopyrightText: The Wherry Authors
+// SPDX-License-Identifier: Apache-2.0
+
+package spelling
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	admissionv1 "k8s.io/api/admissionregistration/v1"
+)
+
+// A Resource is one version of a resource that a webhook's rule can match.
+type Resource struct {
+	Group, Version, Plural string
+	Kind                   string
+}
+
+// String returns the arguments that name r in a webhook's marker.
+func (r Resource) String() string {
+	group := r.Group
+	if group == "" {
+		group = `""`
+	}
+	return fmt.Sprintf("groups=%s,resources=%s,versions=%s", group, r.Plural, r.Version)
+}
+
+// WebhookWarning returns a line if the rules of a webhook match none of the served resources, but
+// nearly match one. Otherwise it returns "": the rules may be for another project's CRD, which is
+// not installed. Webhooks with wildcards or subresources are not checked.
+func WebhookWarning(webhook string, rules []admissionv1.RuleWithOperations, served []Resource) string {
+	named := resourcesIn(rules)
+	for _, r := range named {
+		if strings.Contains(r.String(), "*") || strings.Contains(r.Plural, "/") || slices.ContainsFunc(served, r.is) {
+			return ""
+		}
+	}
+
+	for _, r := range named {
+		if meant, ok := r.probablyMeans(served); ok {
+			return fmt.Sprintf("warning: the webhook %s matches no served resource, so it is never called. "+
+				"It has %s: did you mean %s?\n", webhook, r, meant)
+		}
+	}
+	return ""
+}
+
+// resourcesIn returns each combination of group, version and resource in the rules.
+func resourcesIn(rules []admissionv1.RuleWithOperations) (all []Resource) {
+	for _, rule := range rules {
+		for _, group := range rule.APIGroups {
+			for _, version := range rule.APIVersions {
+				for _, plural := range rule.Resources {
+					all = append(all, Resource{Group: group, Version: version, Plural: plural})
+				}
+			}
+		}
+	}
+	return all
+}
+
+func (r Resource) is(other Resource) bool {
+	return r.Group == other.Group && r.Version == other.Version && r.Plural == other.Plural
+}
+
+// probablyMeans returns the served resource that resembles r most, if any does.
+func (r Resource) probablyMeans(served []Resource) (Resource, bool) {
+	similar := slices.DeleteFunc(slices.Clone(served), func(other Resource) bool {
+		return !r.hasGroupLike(other) || !r.hasPluralLike(other)
+	})
+	if len(similar) == 0 {
+		return Resource{}, false
+	}
+
+	// A group without its domain counts as no difference, however long the domain is.
+	difference := func(other Resource) int {
+		if strings.HasPrefix(other.Group, r.Group+".") {
+			other.Group = r.Group
+		}
+		return distance(r.String(), other.String())
+	}
+	return slices.MinFunc(similar, func(a, b Resource) int { return difference(a) - difference(b) }), true
+}
+
+func (r Resource) hasGroupLike(other Resource) bool {
+	// The group of a CRD has a dot, so a group without one cannot be another project's.
+	return !strings.Contains(r.Group, ".") || strings.HasPrefix(other.Group, r.Group+".") || near(r.Group, other.Group)
+}
+
+func (r Resource) hasPluralLike(other Resource) bool {
+	// Two letters would be too many: tcproutes and udproutes are different resources of one group.
+	return distance(r.Plural, other.Plural) <= 1 ||
+		strings.EqualFold(r.Plural, other.Kind) || strings.EqualFold(r.Plural, other.Kind+"s")
+}
