@@ -44,6 +44,7 @@ type Run struct {
 	Last   time.Time       `json:"last"` // when the last of them started
 
 	// Waiting has the reason and the message of a keep.Waiting, such as "SecretMissing: Secret db does not exist".
+	// Under keep.Status, it also names the finalizers that a deleted object still has.
 	Waiting string `json:"waiting,omitempty"`
 }
 

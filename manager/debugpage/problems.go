@@ -12,6 +12,9 @@ import (
 // hangsAfter is how long a reconcile runs before it is shown as a problem.
 const hangsAfter = 30 * time.Second
 
+// noControllerFact is not marked as a problem, because a program may serve only webhooks.
+const noControllerFact = "No controller is registered. If you expect one, check that main calls its SetupWithManager."
+
 // problems returns the table of everything that needs attention.
 //
 // Rows with a higher rank come first: problems of caches and shards (3), hanging reconciles (2),
@@ -60,15 +63,19 @@ func (o *Overview) problems(now time.Time, q query) section {
 		}
 	}
 
-	// A search may have filtered out problems, so do not claim that there are none.
-	if len(s.rows) == 0 && q.Get("q") != "" {
-		return section{}
-	} else if len(s.rows) == 0 {
-		return section{facts: []string{"No problems."}}
+	// A replica that has no shard has no controllers either.
+	if len(o.Controllers) == 0 && len(o.Shards) == 0 {
+		s.facts = []string{noControllerFact}
 	}
 
-	s.rank(!q.Has("all"), q.with("all", "1"))
-	return s
+	switch {
+	case len(s.rows) > 0:
+		s.rank(!q.Has("all"), q.with("all", "1"))
+		return s
+	case len(s.facts) > 0 || q.Get("q") != "": // a search may have filtered out problems
+		return section{facts: s.facts}
+	}
+	return section{facts: []string{"No problems."}}
 }
 
 func (o *Object) hangs(now time.Time) bool {

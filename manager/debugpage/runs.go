@@ -62,10 +62,10 @@ func (r *Run) row(now time.Time, object string) row {
 		writes = append(writes, plain(w.text(object)))
 	}
 
-	result := r.Result
+	result := roundedResult(r.Result)
 	if r.Waiting != "" {
 		// "waiting" replaces the result "done", and precedes any other result.
-		result = strings.TrimSuffix("waiting, "+r.Result, ", done")
+		result = strings.TrimSuffix("waiting, "+result, ", done")
 	}
 
 	tableRow := row{
@@ -87,6 +87,21 @@ func (r *Run) row(now time.Time, object string) row {
 			fmt.Sprintf("and %d more runs like this one, the last at %s", r.Count-1, clock(now, r.Last)))
 	}
 	return tableRow
+}
+
+// roundedResult rounds the delay in a result such as "requeue after 23h59m51.307191489s". The JSON
+// keeps the exact delay, which test/fault parses.
+func roundedResult(result string) string {
+	const prefix = "requeue after "
+	delay, err := time.ParseDuration(strings.TrimPrefix(result, prefix))
+
+	switch {
+	case err != nil || delay < time.Millisecond: // "5ns" shows that a unit was forgotten
+		return result
+	case delay < 10*time.Second:
+		return prefix + delay.Round(time.Millisecond).String()
+	}
+	return prefix + delay.Round(time.Second).String()
 }
 
 // folded merges consecutive runs that wrote nothing and had the same outcome.

@@ -9,9 +9,10 @@ import (
 )
 
 // waiting returns what o is waiting for after its latest run, in the form "Reason: message". It
-// returns "" if o is not waiting.
+// returns "" if o is not waiting, or is gone: if a predicate drops the delete event, no further run
+// ends the wait.
 func (o *Object) waiting() string {
-	if n := len(o.Runs); n > 0 {
+	if n := len(o.Runs); n > 0 && !o.deleted {
 		return o.Runs[n-1].Waiting
 	}
 	return ""
