@@ -144,7 +144,7 @@ func loopbackLimit(address string) string {
 	if host != "localhost" && !net.ParseIP(host).IsLoopback() {
 		return ""
 	}
-	return ", unless it runs in a container (as with kind) or on another machine: its calls then fail with connection refused"
+	return ", unless it runs in a container (as with kind) or remotely"
 }
 
 // waitForServer blocks until the server has started. It returns false if ctx
