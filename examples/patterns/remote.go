@@ -215,11 +215,14 @@ func (r *RemoteAppReconciler) deleteAnchor(
 
 // remoteDeployment returns the Deployment that app should have in the spoke.
 func remoteDeployment(app *api.RemoteApp) *appsv1.Deployment {
+	// The selector must never change, so it does not share its map with the labels.
+	selector := map[string]string{"patterns.example.com/remote-app": app.Name}
 	labels := map[string]string{"patterns.example.com/remote-app": app.Name}
+
 	return &appsv1.Deployment{
 		ObjectMeta: metav1.ObjectMeta{Namespace: app.Namespace, Name: app.Name},
 		Spec: appsv1.DeploymentSpec{
-			Selector: &metav1.LabelSelector{MatchLabels: labels},
+			Selector: &metav1.LabelSelector{MatchLabels: selector},
 			Template: corev1.PodTemplateSpec{
 				ObjectMeta: metav1.ObjectMeta{Labels: labels},
 				Spec:       corev1.PodSpec{Containers: []corev1.Container{remoteContainer(app)}},

@@ -66,6 +66,7 @@ var suites = []suite{
 		{name: "TestFaults", reason: needsSnapshots},
 		{name: "TestLifeOfADatabase", reason: needsCluster},
 		{name: "TestDataOutlivesAnApplicationOfArgoCD", reason: needsCluster},
+		{name: "TestRollbackRunsNoMigration", reason: needsCluster},
 		{name: "TestBrokenServerPodIsReplaced", reason: needsCluster},
 		{name: "TestFailedMigrationHoldsBackTheApplication", reason: needsCluster},
 	}},

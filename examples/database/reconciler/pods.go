@@ -9,8 +9,14 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 )
 
-// podLabels returns the labels that select the pods of one part of a Database, such as "server".
+// podLabels returns the labels of the pods of one part of a Database. Add further labels here.
 func podLabels(db *Database, part string) map[string]string {
+	return selectorLabels(db, part)
+}
+
+// selectorLabels returns the labels that select the pods of one part, such as "server". Never
+// change them: a workload's selector is immutable, and the Service would lose the running pods.
+func selectorLabels(db *Database, part string) map[string]string {
 	return map[string]string{
 		"app.kubernetes.io/instance":  db.Name,
 		"app.kubernetes.io/component": part,

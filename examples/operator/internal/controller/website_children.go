@@ -44,7 +44,7 @@ func desiredDeployment(obj *v1alpha1.Website, secret *corev1.Secret) *appsv1.Dep
 		ObjectMeta: metav1.ObjectMeta{Namespace: obj.Namespace, Name: obj.Name},
 		Spec: appsv1.DeploymentSpec{
 			Replicas: obj.Spec.Replicas,
-			Selector: &metav1.LabelSelector{MatchLabels: podLabels(obj)},
+			Selector: &metav1.LabelSelector{MatchLabels: selectorLabels(obj)},
 			Template: corev1.PodTemplateSpec{
 				ObjectMeta: podMeta,
 				Spec: corev1.PodSpec{
@@ -120,17 +120,23 @@ func desiredService(obj *v1alpha1.Website) *corev1.Service {
 	return &corev1.Service{
 		ObjectMeta: metav1.ObjectMeta{Namespace: obj.Namespace, Name: obj.Name},
 		Spec: corev1.ServiceSpec{
-			Selector: podLabels(obj),
+			Selector: selectorLabels(obj),
 			Ports:    []corev1.ServicePort{{Port: 80, TargetPort: intstr.FromInt32(8080)}},
 		},
 	}
 }
 
-// podLabels returns the labels by which the Deployment and the Service select the pods of obj.
+// podLabels returns the labels of the pods of obj. Add further labels here.
+func podLabels(obj *v1alpha1.Website) map[string]string {
+	return selectorLabels(obj)
+}
+
+// selectorLabels returns the labels by which the Deployment and the Service select the pods of obj.
+// Never change them: the Deployment's selector is immutable, and the Service would lose its pods.
 //
 // Before you put them on a retained PVC or Secret, read about Argo CD in Wherry's docs/data.md.
 // Argo CD can mistake an object with the instance label for one of its own, and delete it.
-func podLabels(obj *v1alpha1.Website) map[string]string {
+func selectorLabels(obj *v1alpha1.Website) map[string]string {
 	return map[string]string{
 		"app.kubernetes.io/name":      "website",
 		"app.kubernetes.io/instance":  obj.Name,
