@@ -1,6 +1,10 @@
 // SPDX-FileCopyrightText: The Wherry Authors
 // SPDX-License-Identifier: Apache-2.0
 
+// A controller's coverage compares the kinds that it watches with those that its reconciles read.
+// Watches reports whether every change to a child of some kind queues the child's owner. Hints
+// lists the kinds that are read but not watched.
+
 package controller
 
 import (
@@ -28,12 +32,106 @@ import (
 	"github.com/wherry-dev/wherry/internal/reads"
 )
 
-// stubCache is a cache of Wherry without events, whose kinds all have the same objects.
+// Watches and reads in other caches are ignored, and so are watches that have been cancelled.
+func TestOnlyWatchesInTheManagersCacheCount(t *testing.T) {
+	mgr := &managerWithCache{}
+	managerCache, otherCache := &mgr.cache, &stubCache{}
+	c := managed(t, mgr, nop)
+	nodeCtx, cancelNodeWatch := context.WithCancel(t.Context())
+	watches := []source.Source{
+		// The first two watch no kind.
+		queuing(),
+		source.Channel(make(chan event.GenericEvent), handler.Funcs{}),
+		podSource(managerCache),
+		childSource(otherCache, &corev1.Service{}, &corev1.Pod{}),
+		childSource(managerCache, &corev1.Secret{}, &corev1.Pod{}),
+		childSource(managerCache, &corev1.ConfigMap{}, &corev1.Secret{}),
+		source.Until(nodeCtx, childSource(managerCache, &corev1.Node{}, &corev1.Pod{})),
+	}
+	for _, src := range watches {
+		must(t, c.Watch(src))
+	}
+	cancelNodeWatch()
+
+	kinds := map[string]struct {
+		readFrom    *stubCache
+		wantWatches bool
+	}{
+		"Secret":    {readFrom: managerCache, wantWatches: true},
+		"Service":   {readFrom: managerCache}, // watched in another cache
+		"ConfigMap": {readFrom: managerCache}, // its owner, a Secret, is not reconciled
+		"Node":      {readFrom: managerCache}, // its watch is cancelled
+		"Event":     {readFrom: managerCache}, // not watched
+		"Role":      {readFrom: otherCache},   // not watched, but this read causes no hint
+	}
+	for kind, tc := range kinds {
+		read := extension.Read{Cache: tc.readFrom, Kind: corev1.SchemeGroupVersion.WithKind(kind)}
+
+		err := c.coverage.ObserveRead(t.Context(), read, func() error { return errTeapot })
+
+		expect.ErrorIs(t, kind+": ObserveRead returns the read's error", err, errTeapot)
+		expect.Equal(t, kind+": Watches", c.coverage.Watches(read.Kind.GroupKind()), tc.wantWatches)
+	}
+
+	expect.Equal(t, "hints", c.Hints(), []string{
+		"reads Event, but does not watch it",
+		"reads Node, but does not watch it",
+		"reads Service, but does not watch it",
+	})
+}
+
+// A controller may be started with the context of another controller's reconcile. Its own
+// reconciles must inherit neither the watches nor the read observer of that outer controller.
+func TestControllerHidesTheReconcileThatStartedIt(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		outerCtx := reads.WithWatcher(t.Context(), watchesEveryKind{})
+		outerCtx = context.WithValue(outerCtx, extension.ReadObserverKey{}, &coverage[int]{})
+		var innerCtx context.Context
+		saveContext := reconcile.Func(func(ctx context.Context, _ reconcile.Request) (reconcile.Result, error) {
+			innerCtx = ctx
+			return reconcile.Result{}, nil
+		})
+		controllers := []Controller{
+			unmanaged(t, "inner", saveContext),
+			managed(t, &managerWithCache{}, saveContext),
+		}
+		for _, c := range controllers {
+			must(t, c.Watch(queuing("p")))
+
+			ctx, cancel := context.WithTimeout(outerCtx, time.Second)
+			must(t, c.Start(ctx))
+			cancel()
+
+			if reads.IsWatched(innerCtx, schema.GroupKind{Kind: "Pod"}) {
+				t.Errorf("%s has inherited the watches of the outer controller", c)
+			}
+			if observer := innerCtx.Value(extension.ReadObserverKey{}); observer != nil {
+				t.Errorf("%s has the read observer %T, want none", c, observer)
+			}
+		}
+	})
+}
+
+type watchesEveryKind struct{}
+
+func (watchesEveryKind) Watches(schema.GroupKind) bool { return true }
+
+// podSource makes Pods the reconciled kind, like the builder's For.
+func podSource(c cache.Cache) source.Source {
+	return source.Kind[client.Object](c, &corev1.Pod{}, &handler.EnqueueRequestForObject{})
+}
+
+// childSource watches the kind of child and queues its owner, like the builder's Owns.
+func childSource(c cache.Cache, child, owner client.Object) source.Source {
+	return source.Kind(c, child, handler.EnqueueRequestForOwner(apiutil.DefaultScheme(), nil, owner))
+}
+
+// stubCache passes for this library's own cache, but sends no events. Its zero value is empty.
 type stubCache struct {
 	informertest.FakeInformers
 	extension.Cache
-	feed stubFeed
-	err  error
+	feed stubFeed // the contents of every kind
+	err  error    // returned by FeedOf
 }
 
 func (c *stubCache) FeedOf(_ context.Context, read extension.Read) (extension.Feed, error) {
@@ -43,76 +141,21 @@ func (c *stubCache) FeedOf(_ context.Context, read extension.Read) (extension.Fe
 	return c.feed, c.err
 }
 
+// stubFeed is a view of a cache that gives the same answer for every object.
 type stubFeed struct {
 	extension.Feed
-	version  string
-	unlisted bool
+	version   string // the resourceVersion, or "" if the object does not exist
+	notSynced bool
 }
 
-func (f stubFeed) Version(types.NamespacedName) (string, bool) { return f.version, !f.unlisted }
+func (f stubFeed) Version(types.NamespacedName) (version string, known bool) {
+	return f.version, !f.notSynced
+}
 
-type cachingManager struct {
+type managerWithCache struct {
 	fakeManager
-	informers stubCache
+	cache stubCache
 }
 
-func (m *cachingManager) GetCache() cache.Cache    { return &m.informers }
-func (*cachingManager) GetScheme() *runtime.Scheme { return apiutil.DefaultScheme() }
-
-func forPods(c cache.Cache) source.Source {
-	return source.Kind[client.Object](c, &corev1.Pod{}, &handler.EnqueueRequestForObject{})
-}
-
-func ownedBy(c cache.Cache, child, owner client.Object) source.Source {
-	return source.Kind(c, child, handler.EnqueueRequestForOwner(apiutil.DefaultScheme(), nil, owner))
-}
-
-func TestOnlyWatchesInTheManagersCacheCount(t *testing.T) {
-	m, other := &cachingManager{}, &stubCache{}
-	c, own := managed(t, m, nop), &m.informers
-	ctx, unwatch := context.WithCancel(t.Context())
-	for _, src := range []source.Source{
-		queuing(), source.Channel(make(chan event.GenericEvent), handler.Funcs{}), forPods(own),
-		ownedBy(other, &corev1.Service{}, &corev1.Pod{}),
-		ownedBy(own, &corev1.Secret{}, &corev1.Pod{}),
-		ownedBy(own, &corev1.ConfigMap{}, &corev1.Secret{}), // its owner is watched, but not reconciled
-		source.Until(ctx, ownedBy(own, &corev1.Node{}, &corev1.Pod{})),
-	} {
-		must(t, c.Watch(src))
-	}
-	unwatch()
-
-	for kind, from := range map[string]*stubCache{"Service": own, "Secret": own, "ConfigMap": own, "Node": own, "Event": own, "Role": other} {
-		read := extension.Read{Cache: from, Kind: corev1.SchemeGroupVersion.WithKind(kind)}
-		err := c.coverage.ObserveRead(t.Context(), read, func() error { return errTeapot })
-		expect.ErrorIs(t, "read of a "+kind, err, errTeapot)
-		expect.Equal(t, "every change of a "+kind+" queues the owner", c.coverage.Watches(read.Kind.GroupKind()), kind == "Secret")
-	}
-
-	const unwatched = ", but does not watch it"
-	expect.Equal(t, "hints", c.Hints(), []string{"reads Event" + unwatched, "reads Node" + unwatched, "reads Service" + unwatched})
-}
-
-type watchesAll struct{}
-
-func (watchesAll) Watches(schema.GroupKind) bool { return true }
-
-func TestControllerHidesTheReconcileThatStartedIt(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		var given context.Context
-		r := reconcile.Func(func(ctx context.Context, _ reconcile.Request) (reconcile.Result, error) {
-			given = ctx
-			return reconcile.Result{}, nil
-		})
-		outer := context.WithValue(reads.WithWatcher(t.Context(), watchesAll{}), extension.ReadObserverKey{}, &coverage[int]{})
-		for _, c := range []Controller{unmanaged(t, "inner", r), managed(t, &cachingManager{}, r)} {
-			ctx, cancel := context.WithTimeout(outer, time.Second)
-			must(t, c.Watch(queuing("p")))
-			must(t, c.Start(ctx))
-			cancel()
-			if reads.IsWatched(given, schema.GroupKind{Kind: "Pod"}) || given.Value(extension.ReadObserverKey{}) != nil {
-				t.Errorf("%s has the watches of the outer controller, or observes reads", c)
-			}
-		}
-	})
-}
+func (m *managerWithCache) GetCache() cache.Cache    { return &m.cache }
+func (*managerWithCache) GetScheme() *runtime.Scheme { return apiutil.DefaultScheme() }

@@ -5,29 +5,43 @@ package controller
 
 import (
 	"testing"
-	"testing/synctest"
 
 	"github.com/wherry-dev/wherry/controller/reconcile"
 	"github.com/wherry-dev/wherry/internal/expect"
 )
 
+// The deprecated Result.Requeue backs off like a failure, but the object counts as waiting instead
+// of failing. Together with an error it is ignored, and the log says so.
 func TestWhatFollowsFromRequeue(t *testing.T) {
-	for says, c := range map[string]struct {
-		err  error
-		want aftermath
+	cases := map[string]struct {
+		err     error
+		want    effects
+		wantLog string
 	}{
-		"requeueing": {want: aftermath{result: "requeue", failures: 2, state: "waiting=1", nextIn: secondBackoff, nextCause: "requeued"}},
-		"ignored": {
-			err: errTeapot, want: aftermath{result: "error", failures: 2, state: "failing=1", nextIn: secondBackoff, nextCause: "retried"},
+		"without an error": {
+			want: effects{
+				result:    "requeue",
+				failures:  2, // the earlier failure and this requeue
+				gauges:    "waiting=1",
+				nextIn:    secondBackoff,
+				nextCause: "requeued",
+			},
+			wantLog: "requeueing",
 		},
-	} {
-		t.Run(says, func(t *testing.T) {
-			synctest.Test(t, func(t *testing.T) {
-				got, logged := aftermathOf(t, returning(reconcile.Result{Requeue: true}, c.err), func(*Options) {})
+		"with an error": {
+			err:     errTeapot,
+			want:    retriedWithBackoff("error"),
+			wantLog: "ignored",
+		},
+	}
+	for name, tc := range cases {
+		runInVirtualTime(t, name, func(t *testing.T) {
+			reconciler := returning(reconcile.Result{Requeue: true}, tc.err)
 
-				expect.Equal(t, "aftermath", got, c.want)
-				expect.Contains(t, "log", logged, says)
-			})
+			got, logged := reconcileAfterOneFailure(t, reconciler)
+
+			expect.Equal(t, "effects of the reconcile", got, tc.want)
+			expect.Contains(t, "log", logged, tc.wantLog)
 		})
 	}
 }

@@ -11,67 +11,74 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 	toolscache "k8s.io/client-go/tools/cache"
-	"k8s.io/client-go/util/workqueue"
 
 	"github.com/wherry-dev/wherry/cache"
 	"github.com/wherry-dev/wherry/client"
 	"github.com/wherry-dev/wherry/controller/event"
 	"github.com/wherry-dev/wherry/controller/handler"
-	"github.com/wherry-dev/wherry/controller/reconcile"
 	"github.com/wherry-dev/wherry/controller/source"
 	"github.com/wherry-dev/wherry/internal/expect"
 )
 
+// When an optional kind is uninstalled, its watch gets a delete event for each remaining object.
+// For that, the informer must know that the handler is optional, even if a user's cache has wrapped
+// it.
+func TestOptionalWatchBehindAWrapperSeesItsKindRemoved(t *testing.T) {
+	type embeddingHandler struct {
+		toolscache.ResourceEventHandler
+	}
+	wrappers := map[string]func(eventHandler) eventHandler{
+		"not wrapped":          func(h eventHandler) eventHandler { return h },
+		"embedded in a struct": func(h eventHandler) eventHandler { return embeddingHandler{h} },
+		"hidden in functions": func(h eventHandler) eventHandler {
+			return toolscache.ResourceEventHandlerDetailedFuncs{
+				AddFunc: h.OnAdd, UpdateFunc: h.OnUpdate, DeleteFunc: h.OnDelete,
+			}
+		},
+	}
+	for name, wrap := range wrappers {
+		runInVirtualTime(t, name, func(t *testing.T) {
+			op := newOperator(t, exitOnLeaseLoss) // its server holds one ConfigMap
+			var deletions atomic.Int32
+			countDeletions := handler.Funcs{
+				DeleteFunc: func(context.Context, event.DeleteEvent, requestQueue) { deletions.Add(1) },
+			}
+			usersCache := handlerWrappingCache{Cache: op.mgr.GetCache(), wrap: wrap}
+			op.mustWatch(source.OptionalKind[client.Object](usersCache, &corev1.ConfigMap{}, countDeletions))
+			op.startManager()
+
+			op.server.Hold("configmaps") // the server itself sends no more events
+			op.server.Uninstall("configmaps")
+			op.server.Cut("configmaps") // the informer must reconnect, and finds the kind gone
+			time.Sleep(10 * time.Minute)
+
+			expect.Equal(t, "delete events", deletions.Load(), 1)
+		})
+	}
+}
+
 type eventHandler = toolscache.ResourceEventHandler
 
-// wrappingCache is a program's wrapper that also wraps each handler.
-type wrappingCache struct {
+// handlerWrappingCache is a user's cache that applies wrap to each event handler of its informers.
+type handlerWrappingCache struct {
 	cache.Cache
 	wrap func(eventHandler) eventHandler
 }
 
-func (w wrappingCache) GetInformer(ctx context.Context, obj client.Object, opts ...cache.InformerGetOption) (cache.Informer, error) {
-	informer, err := w.Cache.GetInformer(ctx, obj, opts...)
-	return wrappingInformer{informer, w.wrap}, err
+func (c handlerWrappingCache) GetInformer(
+	ctx context.Context, obj client.Object, opts ...cache.InformerGetOption,
+) (cache.Informer, error) {
+	informer, err := c.Cache.GetInformer(ctx, obj, opts...)
+	return handlerWrappingInformer{Informer: informer, wrap: c.wrap}, err
 }
 
-type wrappingInformer struct {
+type handlerWrappingInformer struct {
 	cache.Informer
 	wrap func(eventHandler) eventHandler
 }
 
-func (w wrappingInformer) AddEventHandlerWithOptions(
+func (i handlerWrappingInformer) AddEventHandlerWithOptions(
 	h eventHandler, options toolscache.HandlerOptions,
 ) (toolscache.ResourceEventHandlerRegistration, error) {
-	return w.Informer.AddEventHandlerWithOptions(w.wrap(h), options)
-}
-
-func TestOptionalWatchBehindAWrapperSeesItsKindRemoved(t *testing.T) {
-	for name, wrap := range map[string]func(eventHandler) eventHandler{
-		"not wrapped": func(h eventHandler) eventHandler { return h },
-		"embedded": func(h eventHandler) eventHandler {
-			return struct {
-				toolscache.ResourceEventHandler
-			}{h}
-		},
-		"in functions": func(h eventHandler) eventHandler {
-			return toolscache.ResourceEventHandlerDetailedFuncs{AddFunc: h.OnAdd, UpdateFunc: h.OnUpdate, DeleteFunc: h.OnDelete}
-		},
-	} {
-		withOperator(t, name, false, func(o *operator) {
-			var deletions atomic.Int32
-			count := func(context.Context, event.DeleteEvent, workqueue.TypedRateLimitingInterface[reconcile.Request]) {
-				deletions.Add(1)
-			}
-			o.watch(source.OptionalKind[client.Object](wrappingCache{o.mgr.GetCache(), wrap}, &corev1.ConfigMap{}, handler.Funcs{DeleteFunc: count}))
-			o.start()
-
-			o.server.Hold("configmaps")
-			o.server.Uninstall("configmaps")
-			o.server.Cut("configmaps")
-			time.Sleep(10 * time.Minute)
-
-			expect.Equal(o, "deletions", deletions.Load(), 1)
-		})
-	}
+	return i.Informer.AddEventHandlerWithOptions(i.wrap(h), options)
 }

@@ -7,7 +7,6 @@ import (
 	"context"
 	"errors"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/go-logr/logr/funcr"
@@ -20,65 +19,76 @@ import (
 	"github.com/wherry-dev/wherry/internal/expect"
 )
 
-type stringQueue = workqueue.TypedRateLimitingInterface[string]
+type (
+	stringQueue         = workqueue.TypedRateLimitingInterface[string]
+	stringPriorityQueue = priorityqueue.PriorityQueue[string]
+)
 
-// A source adds two keys with each option. The reconcile of "b" fails, and the others return RequeueAfter.
+// Whichever type of queue NewQueue returns, a source can call AddWithOpts on it, and delays,
+// retries and requeues take the same time.
 func TestEachOptionInEachTypeOfQueue(t *testing.T) {
-	limiter := func() workqueue.TypedRateLimiter[string] {
-		return workqueue.NewTypedItemExponentialFailureRateLimiter[string](3*time.Second, time.Hour)
+	const (
+		addDelay     = 2 * time.Second
+		firstBackoff = 3 * time.Second
+		requeueAfter = 4 * time.Second
+		runTime      = 5 * time.Second
+	)
+	newLimiter := func() workqueue.TypedRateLimiter[string] {
+		return workqueue.NewTypedItemExponentialFailureRateLimiter[string](firstBackoff, time.Hour)
 	}
-	ours := func() priorityqueue.PriorityQueue[string] {
-		return priorityqueue.New("", func(o *priorityqueue.Opts[string]) { o.RateLimiter = limiter() })
+	newPriorityQueue := func() stringPriorityQueue {
+		return priorityqueue.New("", func(o *priorityqueue.Opts[string]) { o.RateLimiter = newLimiter() })
+	}
+	type wrappedQueue struct{ stringPriorityQueue }
+	queues := map[string]func() stringQueue{
+		"priority queue":  func() stringQueue { return newPriorityQueue() },
+		"wrapped queue":   func() stringQueue { return wrappedQueue{newPriorityQueue()} },
+		"client-go queue": func() stringQueue { return workqueue.NewTypedRateLimitingQueue(newLimiter()) },
 	}
 
-	for name, newQueue := range map[string]func() stringQueue{
-		"ours": func() stringQueue { return ours() },
-		"wrapped": func() stringQueue {
-			return struct {
-				priorityqueue.PriorityQueue[string]
-			}{ours()}
-		},
-		"client-go": func() stringQueue { return workqueue.NewTypedRateLimitingQueue(limiter()) },
-	} {
-		t.Run(name, func(t *testing.T) {
-			synctest.Test(t, func(t *testing.T) {
-				began, runs := time.Now(), map[string][]time.Duration{}
-				c, err := controller.NewTypedUnmanaged("queues", controller.TypedOptions[string]{
-					Logger: funcr.New(func(_, _ string) {}, funcr.Options{}), SkipNameValidation: new(true),
-					NewQueue: func(string, workqueue.TypedRateLimiter[string]) stringQueue { return newQueue() },
-					Reconciler: reconcile.TypedFunc[string](func(_ context.Context, key string) (reconcile.Result, error) {
-						runs[key] = append(runs[key], time.Since(began).Round(time.Second))
-						if key == "b" {
-							return reconcile.Result{}, errors.New("failed")
-						}
-						return reconcile.Result{RequeueAfter: 4 * time.Second}, nil
-					}),
-				})
-				if err != nil {
-					t.Fatal(err)
-				}
-				err = c.Watch(source.TypedFunc[string](func(_ context.Context, q stringQueue) error {
-					add := q.(priorityqueue.PriorityQueue[string]).AddWithOpts
-					add(priorityqueue.AddOpts{}, "a", "b")
-					add(priorityqueue.AddOpts{After: 2 * time.Second}, "c", "d")
-					add(priorityqueue.AddOpts{RateLimited: true}, "e", "f")
-					return nil
-				}))
-				ctx, cancel := context.WithTimeout(t.Context(), 5*time.Second)
-				defer cancel()
+	addKeys := source.TypedFunc[string](func(_ context.Context, queue stringQueue) error {
+		q := queue.(stringPriorityQueue)
+		q.AddWithOpts(priorityqueue.AddOpts{}, "succeeds", "fails")
+		q.AddWithOpts(priorityqueue.AddOpts{After: addDelay}, "delayed-1", "delayed-2")
+		q.AddWithOpts(priorityqueue.AddOpts{RateLimited: true}, "limited-1", "limited-2")
+		return nil
+	})
+	wantTimes := map[string][]time.Duration{
+		"succeeds":  {0, requeueAfter},
+		"fails":     {0, firstBackoff},
+		"delayed-1": {addDelay},
+		"delayed-2": {addDelay},
+		"limited-1": {firstBackoff},
+		"limited-2": {firstBackoff},
+	}
 
-				err = errors.Join(err, c.Start(ctx))
-				if err != nil {
-					t.Fatal(err)
+	for name, newQueue := range queues {
+		runInVirtualTime(t, name, func(t *testing.T) {
+			start := time.Now()
+			times := map[string][]time.Duration{}
+			recordTime := func(_ context.Context, key string) (reconcile.Result, error) {
+				times[key] = append(times[key], time.Since(start).Round(time.Second))
+				if key == "fails" {
+					return reconcile.Result{}, errors.New("failed")
 				}
-
-				expect.Equal(t, "times of the reconciles", runs, map[string][]time.Duration{
-					"a": {0, 4 * time.Second}, // RequeueAfter
-					"b": {0, 3 * time.Second}, // the limiter's first delay
-					"c": {2 * time.Second}, "d": {2 * time.Second},
-					"e": {3 * time.Second}, "f": {3 * time.Second},
-				})
+				return reconcile.Result{RequeueAfter: requeueAfter}, nil
+			}
+			c, err := controller.NewTypedUnmanaged("queues", controller.TypedOptions[string]{
+				Reconciler:         reconcile.TypedFunc[string](recordTime),
+				Logger:             funcr.New(func(_, _ string) {}, funcr.Options{}),
+				SkipNameValidation: new(true),
+				NewQueue: func(string, workqueue.TypedRateLimiter[string]) stringQueue {
+					return newQueue()
+				},
 			})
+			must(t, err)
+			must(t, c.Watch(addKeys))
+
+			ctx, cancel := context.WithTimeout(t.Context(), runTime)
+			defer cancel()
+			must(t, c.Start(ctx))
+
+			expect.Equal(t, "times of the reconciles", times, wantTimes)
 		})
 	}
 }

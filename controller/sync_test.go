@@ -20,77 +20,95 @@ import (
 	"github.com/wherry-dev/wherry/controller/handler"
 	"github.com/wherry-dev/wherry/controller/predicate"
 	"github.com/wherry-dev/wherry/controller/source"
+	"github.com/wherry-dev/wherry/internal/expect"
 )
 
-// filteredPods returns a source of 60 pods in a real cache, which runs until the test ends.
-func filteredPods(t *testing.T, filter func(client.Object) bool) source.SyncingSource {
+// Filtering all Pods takes 24 seconds, which is longer than the timeout.
+const (
+	podCount         = 60
+	filterTimePerPod = 400 * time.Millisecond
+	shortSyncTimeout = 15 * time.Second
+)
+
+// filteredPodSource returns a source of the Pods a/p0 to a/p59, with filter as its predicate. It
+// uses a real cache, which runs until the test ends.
+func filteredPodSource(t *testing.T, filter func(client.Object) bool) source.SyncingSource {
 	server := servertest.New()
-	for i := range 60 {
+	for i := range podCount {
 		server.Put(pod(fmt.Sprint("p", i)))
 	}
-	c, err := cache.New(server.Config(), cache.Options{Mapper: server.Mapper()})
-	if err != nil {
-		t.Fatal(err)
-	}
-	ended := make(chan error, 1)
-	go func() { ended <- c.Start(t.Context()) }()
-	t.Cleanup(func() {
-		if err := <-ended; err != nil {
-			t.Error(err)
-		}
-	})
-	return source.Kind[client.Object](c, &corev1.Pod{}, &handler.EnqueueRequestForObject{}, predicate.NewPredicateFuncs(filter))
+
+	podCache, err := cache.New(server.Config(), cache.Options{Mapper: server.Mapper()})
+	must(t, err)
+	result := make(chan error, 1)
+	go func() { result <- podCache.Start(t.Context()) }()
+	t.Cleanup(func() { expect.ErrorIs(t, "Start of the cache", <-result, nil) })
+
+	return source.Kind[client.Object](podCache, &corev1.Pod{},
+		&handler.EnqueueRequestForObject{}, predicate.NewPredicateFuncs(filter))
 }
 
+// As long as a slow predicate makes progress, Start waits beyond CacheSyncTimeout and logs why.
 func TestSlowPredicate(t *testing.T) {
-	type users struct{ source.SyncingSource }
-	for name, wrap := range map[string]func(source.SyncingSource) source.Source{
+	slowFilter := func(client.Object) bool {
+		time.Sleep(filterTimePerPod)
+		return true
+	}
+	type customSource struct{ source.SyncingSource }
+	wrappers := map[string]func(source.SyncingSource) source.Source{
 		"kind":    func(s source.SyncingSource) source.Source { return s },
 		"until":   func(s source.SyncingSource) source.Source { return source.Until(context.Background(), s) },
-		"wrapped": func(s source.SyncingSource) source.Source { return users{s} },
-	} {
-		t.Run(name, func(t *testing.T) {
-			synctest.Test(t, func(t *testing.T) {
-				var n atomic.Int32
-				var lines logLines
-				c := unmanaged(t, "slow", counting(&n), func(o *Options) { o.CacheSyncTimeout, o.Logger = 15*time.Second, lines.logger(0) })
-				if err := c.Watch(wrap(filteredPods(t, func(client.Object) bool { time.Sleep(400 * time.Millisecond); return true }))); err != nil {
-					t.Fatal(err)
-				}
-				end := begin(t, c)
-				time.Sleep(time.Minute) // virtual time
-				if err := end(); err != nil || n.Load() != 60 || len(lines.with("predicates or handler are slow")) != 1 {
-					t.Errorf("Start returned %v after %d reconciles, want 60 and one line about the delay in %q", err, n.Load(), lines.with(""))
-				}
+		"wrapped": func(s source.SyncingSource) source.Source { return customSource{s} },
+	}
+	for name, wrap := range wrappers {
+		runInVirtualTime(t, name, func(t *testing.T) {
+			var reconciles atomic.Int32
+			var logs logLines
+			c := unmanaged(t, "slow", counting(&reconciles), func(o *Options) {
+				o.CacheSyncTimeout = shortSyncTimeout
+				o.Logger = logs.logger(0)
 			})
+			must(t, c.Watch(wrap(filteredPodSource(t, slowFilter))))
+
+			stop := begin(t, c)
+			time.Sleep(time.Minute)
+			startErr := stop()
+
+			expect.ErrorIs(t, "Start", startErr, nil)
+			expect.Equal(t, "reconciles", reconciles.Load(), podCount)
+			expectLoggedOnce(t, &logs, "predicates or handler are slow")
 		})
 	}
 }
 
+// Start fails once a predicate has been stuck for CacheSyncTimeout. The error names the object, and
+// does not blame the cache.
 func TestPredicateThatHangs(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		var hangsSince atomic.Pointer[time.Time]
-		c := unmanaged(t, "hangs", counting(new(atomic.Int32)), func(o *Options) { o.CacheSyncTimeout = 15 * time.Second })
-		err := c.Watch(filteredPods(t, func(obj client.Object) bool {
+		var hangingSince atomic.Pointer[time.Time]
+		hangAtOnePod := func(obj client.Object) bool {
 			if obj.GetName() == "p42" {
-				hangsSince.Store(new(time.Now()))
+				hangingSince.Store(new(time.Now()))
 				<-t.Context().Done()
 			}
 			select {
-			case <-time.After(400 * time.Millisecond):
+			case <-time.After(filterTimePerPod):
 			case <-t.Context().Done():
 			}
 			return true
-		}))
-		if err != nil {
-			t.Fatal(err)
 		}
-		err = c.Start(t.Context())
-		if text := fmt.Sprint(err); !strings.Contains(text, "a predicate or the event handler has not returned for a/p42") || strings.Contains(text, "waiting for cache") {
-			t.Fatalf("Start returned %v", err)
+		c := unmanaged(t, "hangs", nop, func(o *Options) { o.CacheSyncTimeout = shortSyncTimeout })
+		must(t, c.Watch(filteredPodSource(t, hangAtOnePod)))
+
+		err := c.Start(t.Context())
+
+		const want = "a predicate or the event handler has not returned for a/p42"
+		if !strings.Contains(fmt.Sprint(err), want) {
+			t.Fatalf("Start returned %v, want an error that contains %q", err, want)
 		}
-		if took := time.Since(*hangsSince.Load()); took != 15*time.Second {
-			t.Errorf("Start returned %s after the predicate was called, want CacheSyncTimeout", took)
+		if strings.Contains(err.Error(), "waiting for cache") {
+			t.Errorf("Start returned %v, want an error that does not blame the cache", err)
 		}
+		expect.Equal(t, "time from the hang to the error", time.Since(*hangingSince.Load()), shortSyncTimeout)
 	})
 }

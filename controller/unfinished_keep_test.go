@@ -6,14 +6,12 @@ package controller_test
 import (
 	"context"
 	"errors"
-	"strings"
 	"testing"
 	"testing/synctest"
 
 	"github.com/go-logr/logr"
 	policyv1 "k8s.io/api/policy/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
-	"k8s.io/client-go/util/workqueue"
 
 	"github.com/wherry-dev/wherry/client"
 	"github.com/wherry-dev/wherry/client/fake"
@@ -21,47 +19,51 @@ import (
 	"github.com/wherry-dev/wherry/controller/keep"
 	"github.com/wherry-dev/wherry/controller/reconcile"
 	"github.com/wherry-dev/wherry/controller/source"
+	"github.com/wherry-dev/wherry/internal/expect"
 )
 
+// The gauge wherry_unfinished_objects counts an object in the state that keep.Status reports for
+// it.
 func TestGaugeFollowsKeepStatus(t *testing.T) {
-	for want, result := range map[string]error{
-		"waiting=1": keep.Waiting("Busy", "not yet"),
-		"stalled=1": keep.Stalled("Invalid", "no"),
-		"failing=1": errors.New("failed"),
-		"":          nil,
-	} {
-		synctest.Test(t, func(t *testing.T) {
-			if got := gaugeAfterStatus(t, result); got != want {
-				t.Errorf("after %v: got %q, want %q", result, got, want)
+	cases := map[string]struct {
+		workErr    error
+		wantGauges string // state=count, for each gauge that is not zero
+	}{
+		"Waiting":     {workErr: keep.Waiting("Busy", "not yet"), wantGauges: "waiting=1"},
+		"Stalled":     {workErr: keep.Stalled("Invalid", "no"), wantGauges: "stalled=1"},
+		"other error": {workErr: errors.New("failed"), wantGauges: "failing=1"},
+		"success":     {workErr: nil, wantGauges: ""},
+	}
+	for name, tc := range cases {
+		runInVirtualTime(t, name, func(t *testing.T) {
+			// Any kind with status conditions would do.
+			budget := &policyv1.PodDisruptionBudget{ObjectMeta: metav1.ObjectMeta{Namespace: "ns", Name: "a"}}
+			fakeClient := fake.NewClientBuilder().WithObjects(budget).WithStatusSubresource(budget).Build()
+			work := func(context.Context, *policyv1.PodDisruptionBudget) (reconcile.Result, error) {
+				return reconcile.Result{}, tc.workErr
 			}
+			reconciler := func(ctx context.Context, _ reconcile.Request) (reconcile.Result, error) {
+				return keep.Status(ctx, fakeClient, budget, work)
+			}
+
+			startAndReconcile(t, "keep-status", reconciler, budget)
+
+			expect.Equal(t, "unfinished objects", controller.UnfinishedGauges(t, "keep-status"), tc.wantGauges)
 		})
 	}
 }
 
-// gaugeAfterStatus reconciles one object with keep.Status, whose work returns result.
-func gaugeAfterStatus(t *testing.T, result error) string {
+// startAndReconcile runs a controller until the test ends, and waits until it has reconciled obj.
+func startAndReconcile(t *testing.T, controllerName string, r reconcile.Func, obj client.Object) {
 	t.Helper()
-	budget := &policyv1.PodDisruptionBudget{ObjectMeta: metav1.ObjectMeta{Namespace: "ns", Name: "a"}} // its status has conditions
-	c := fake.NewClientBuilder().WithObjects(budget).WithStatusSubresource(budget).Build()
-	work := func(context.Context, *policyv1.PodDisruptionBudget) (reconcile.Result, error) {
-		return reconcile.Result{}, result
-	}
-	r := reconcile.Func(func(ctx context.Context, _ reconcile.Request) (reconcile.Result, error) {
-		return keep.Status(ctx, c, budget, work)
-	})
-	name := strings.ToLower(t.Name())
-	ctrl, err := controller.NewUnmanaged(name, controller.Options{Reconciler: r, Logger: logr.Discard(), SkipNameValidation: new(true)})
-	if err != nil {
-		t.Fatal(err)
-	}
-	err = ctrl.Watch(source.Func(func(_ context.Context, q workqueue.TypedRateLimitingInterface[reconcile.Request]) error {
-		q.Add(reconcile.Request{NamespacedName: client.ObjectKeyFromObject(budget)})
+	options := controller.Options{Reconciler: r, Logger: logr.Discard(), SkipNameValidation: new(true)}
+	c, err := controller.NewUnmanaged(controllerName, options)
+	must(t, err)
+	must(t, c.Watch(source.Func(func(_ context.Context, q requestQueue) error {
+		q.Add(reconcile.Request{NamespacedName: client.ObjectKeyFromObject(obj)})
 		return nil
-	}))
-	if err != nil {
-		t.Fatal(err)
-	}
-	go func() { _ = ctrl.Start(t.Context()) }() // the bubble waits for its end
+	})))
+
+	go func() { expect.ErrorIs(t, "Start", c.Start(t.Context()), nil) }()
 	synctest.Wait()
-	return controller.UnfinishedOf(t, name)
 }

@@ -1,6 +1,9 @@
 // SPDX-FileCopyrightText: The Wherry Authors
 // SPDX-License-Identifier: Apache-2.0
 
+// The gauge wherry_unfinished_objects counts the objects whose last reconcile left them waiting,
+// failing (to be retried) or stalled (not to be retried).
+
 package controller
 
 import (
@@ -24,114 +27,148 @@ import (
 	"github.com/wherry-dev/wherry/manager/metrics"
 )
 
-func TestUnfinishedObjects(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		type step struct {
-			condition string
-			err       error
-			want      string
-		}
-		var now step
-		var q queue
-		c := unmanaged(t, "unfinished", reconcile.Func(func(ctx context.Context, _ reconcile.Request) (reconcile.Result, error) {
-			unfinished.NoteCondition(ctx, now.condition)
-			return reconcile.Result{}, now.err
-		}))
-		err := c.Watch(source.Func(func(_ context.Context, given queue) error { q = given; return nil }))
-		if err != nil {
-			t.Fatal(err)
-		}
-		c.unmanaged = false // its series outlive the run
-		end := begin(t, c)
-		synctest.Wait()
-		failure := errors.New("failed")
-		for _, now = range []step{
-			{"", failure, "failing=1"}, {"", failure, "failing=1"}, {"", reconcile.TerminalError(failure), "stalled=1"},
-			{"", conflict(), "stalled=1"}, {"", nil, ""}, {"Reconciling", nil, "waiting=1"}, {"Reconciling", failure, "failing=1"},
-			{"Ready", nil, ""}, {"Stalled", failure, "stalled=1"},
-		} {
-			q.Add(request("a"))
-			synctest.Wait()
-			if got := UnfinishedOf(t, c.name); got != now.want {
-				t.Errorf("after %+v: got %q", now, got)
-			}
-		}
-		err = end()
-		if err != nil || UnfinishedOf(t, c.name) != "" {
-			t.Errorf("after the stop: %v, %q", err, UnfinishedOf(t, c.name))
-		}
-	})
-}
-
-// UnfinishedOf describes the gauges of a controller that are not zero.
-func UnfinishedOf(t *testing.T, name string) (text string) {
+// UnfinishedGauges returns "state=count" for each gauge of a controller that is not zero. It is
+// exported for the tests in package controller_test.
+func UnfinishedGauges(t *testing.T, controllerName string) (text string) {
 	t.Helper()
 	families, err := metrics.Registry.Gather()
-	if err != nil {
-		t.Fatal(err)
-	}
-	for _, f := range families {
-		for _, m := range f.GetMetric() {
-			if f.GetName() == "wherry_unfinished_objects" && m.GetLabel()[0].GetValue() == name && m.GetGauge().GetValue() != 0 {
-				text += fmt.Sprint(m.GetLabel()[1].GetValue(), "=", m.GetGauge().GetValue())
+	must(t, err)
+
+	for _, family := range families {
+		if family.GetName() != "wherry_unfinished_objects" {
+			continue
+		}
+		for _, series := range family.GetMetric() {
+			name, state := series.GetLabel()[0].GetValue(), series.GetLabel()[1].GetValue()
+			count := series.GetGauge().GetValue()
+			if name == controllerName && count != 0 {
+				text += fmt.Sprintf("%s=%v", state, count)
 			}
 		}
 	}
 	return text
 }
 
-func TestObjectIsForgottenOnlyIfItIsCertainlyGone(t *testing.T) {
+// One object is reconciled again and again. Its state follows from the error and the status
+// condition of the latest reconcile, and it no longer counts once the controller has stopped.
+func TestUnfinishedObjects(t *testing.T) {
+	type step struct {
+		name      string
+		condition string
+		err       error
+		want      string
+	}
+	failedErr := errors.New("failed")
+	steps := []step{
+		{name: "an error", err: failedErr, want: "failing=1"},
+		{name: "a second error", err: failedErr, want: "failing=1"},
+		{name: "a terminal error", err: reconcile.TerminalError(failedErr), want: "stalled=1"},
+		{name: "a conflict, which keeps the state", err: conflict(), want: "stalled=1"},
+		{name: "a success", want: ""},
+		{name: "Reconciling", condition: "Reconciling", want: "waiting=1"},
+		{name: "Reconciling with an error", condition: "Reconciling", err: failedErr, want: "failing=1"},
+		{name: "Ready", condition: "Ready", want: ""},
+		{name: "Stalled with an error", condition: "Stalled", err: failedErr, want: "stalled=1"},
+	}
 	synctest.Test(t, func(t *testing.T) {
-		empty := func() source.Source { return forPods(&stubCache{}) }
-		full := func() cache.Cache { return &stubCache{feed: stubFeed{version: "1"}} }
+		var current step
+		reconciler := func(ctx context.Context, _ reconcile.Request) (reconcile.Result, error) {
+			unfinished.NoteCondition(ctx, current.condition)
+			return reconcile.Result{}, current.err
+		}
+		c := startController(t, "unfinished", reconciler)
+		// An unmanaged controller deletes its gauges when it stops, which would defeat the last
+		// check.
+		c.unmanaged = false
 
-		for name, test := range map[string]struct {
-			sources []source.Source
-			gone    bool
+		for _, current = range steps {
+			c.queue.Add(request("a"))
+			synctest.Wait()
+
+			expect.Equal(t, "gauges after "+current.name, UnfinishedGauges(t, c.name), current.want)
+		}
+
+		c.stop()
+
+		expect.Equal(t, "gauges after the stop", UnfinishedGauges(t, c.name), "")
+	})
+}
+
+// sweepPeriod is how often a controller looks for objects that were deleted without a reconcile.
+const sweepPeriod = time.Minute
+
+// A sweep forgets a stalled object only if every cache of the reconciled kind is sure that it is
+// gone. A failing object always counts, because it is still being retried.
+func TestObjectIsForgottenOnlyIfItIsCertainlyGone(t *testing.T) {
+	noPods := func() source.Source { return podSource(&stubCache{}) }
+	fullCache := func() cache.Cache { return &stubCache{feed: stubFeed{version: "1"}} } // has every object
+	failOrStall := func(_ context.Context, req reconcile.Request) (reconcile.Result, error) {
+		if req.Name == "failing" {
+			return reconcile.Result{}, serverError(503, 3600) // retry in an hour, after the test
+		}
+		return reconcile.Result{}, reconcile.TerminalError(errTeapot)
+	}
+
+	synctest.Test(t, func(t *testing.T) {
+		cases := map[string]struct {
+			sources       []source.Source
+			wantForgotten bool
 		}{
-			"gone":                 {sources: []source.Source{empty(), empty()}, gone: true},
-			"a child has its name": {sources: []source.Source{ownedBy(full(), &corev1.Secret{}, &corev1.Pod{}), empty()}, gone: true},
-			"no kind":              {},
-			"in the second kind":   {sources: []source.Source{empty(), forPods(full())}},
-			"not listed":           {sources: []source.Source{empty(), forPods(&stubCache{feed: stubFeed{unlisted: true}})}},
-			"the cache fails":      {sources: []source.Source{empty(), forPods(&stubCache{err: errTeapot})}},
-			"a foreign cache":      {sources: []source.Source{empty(), forPods(&informertest.FakeInformers{})}},
-		} {
-			b := startController(t, uniqueName("sweep"), func(_ context.Context, req reconcile.Request) (reconcile.Result, error) {
-				if req.Name == "failing" {
-					return reconcile.Result{}, serverError(503, 3600)
-				}
-				return reconcile.Result{}, reconcile.TerminalError(errTeapot)
-			})
-			time.Sleep(61 * time.Second) // the first sweep finds nothing
-			for _, src := range append(test.sources, queuing("failing", "stalled")) {
-				must(t, b.Watch(src))
+			"gone from both caches": {sources: []source.Source{noPods(), noPods()}, wantForgotten: true},
+			"only a child has its name": {
+				sources:       []source.Source{childSource(fullCache(), &corev1.Secret{}, &corev1.Pod{}), noPods()},
+				wantForgotten: true,
+			},
+			"no cache to ask":         {sources: nil},
+			"the second cache has it": {sources: []source.Source{noPods(), podSource(fullCache())}},
+			"the second cache has not synced": {
+				sources: []source.Source{noPods(), podSource(&stubCache{feed: stubFeed{notSynced: true}})},
+			},
+			"the second cache fails": {
+				sources: []source.Source{noPods(), podSource(&stubCache{err: errTeapot})},
+			},
+			"the second cache is another implementation": {
+				sources: []source.Source{noPods(), podSource(&informertest.FakeInformers{})},
+			},
+		}
+		for name, tc := range cases {
+			c := startController(t, uniqueName("sweep"), failOrStall)
+			time.Sleep(sweepPeriod + time.Second) // sweeps must go on after one that finds nothing
+			for _, src := range tc.sources {
+				must(t, c.Watch(src))
 			}
-			time.Sleep(time.Minute)
-			got := UnfinishedOf(t, b.name)
-			expect.Contains(t, name+": unfinished objects", got, "failing=1")
-			expect.Equal(t, name+": the stalled object still counts", strings.Contains(got, "stalled=1"), !test.gone)
-			b.stop()
+
+			must(t, c.Watch(queuing("failing", "stalled")))
+			time.Sleep(sweepPeriod)
+
+			gauges := UnfinishedGauges(t, c.name)
+			forgotten := !strings.Contains(gauges, "stalled=1")
+			expect.Contains(t, name+": gauges", gauges, "failing=1")
+			expect.Equal(t, name+": the stalled object is forgotten", forgotten, tc.wantForgotten)
+			c.stop()
 		}
 	})
 }
 
+// An int key names no object and has no namespace, not even the empty one. So neither a sweep nor
+// an error about an unwatched namespace makes the controller forget it.
 func TestKeyWithoutANameIsNeverGone(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		name := uniqueName("numbers")
-		c, err := NewTypedUnmanaged(name, TypedOptions[int]{Reconciler: reconcile.TypedFunc[int](
-			func(context.Context, int) (reconcile.Result, error) {
-				return reconcile.Result{}, reconcile.TerminalError(leftError(""))
-			})})
-		must(t, err)
-		must(t, c.Watch(source.TypedFunc[int](func(_ context.Context, q workqueue.TypedRateLimitingInterface[int]) error {
+		stall := reconcile.TypedFunc[int](func(context.Context, int) (reconcile.Result, error) {
+			return reconcile.Result{}, reconcile.TerminalError(unwatchedNamespaceError(""))
+		})
+		addKey := func(_ context.Context, q workqueue.TypedRateLimitingInterface[int]) error {
 			q.Add(1)
 			return nil
-		})))
-		go func() { _ = c.Start(t.Context()) }() // the bubble waits for its end
+		}
+		name := uniqueName("numbers")
+		c, err := NewTypedUnmanaged(name, TypedOptions[int]{Reconciler: stall})
+		must(t, err)
+		must(t, c.Watch(source.TypedFunc[int](addKey)))
 
-		time.Sleep(61 * time.Second)
+		go func() { _ = c.Start(t.Context()) }() // runs until the test ends
+		time.Sleep(sweepPeriod + time.Second)
 
-		expect.Equal(t, "unfinished objects after a sweep", UnfinishedOf(t, name), "stalled=1")
+		expect.Equal(t, "gauges after a sweep", UnfinishedGauges(t, name), "stalled=1")
 	})
 }
