@@ -22,6 +22,9 @@ import (
 	"github.com/wherry-dev/wherry/manager"
 )
 
+// toItself queues the key of the event's own object.
+var toItself = &handler.EnqueueRequestForObject{}
+
 // watchOption is an option that For, Owns and Watches all accept.
 type watchOption interface {
 	ForOption
@@ -29,139 +32,180 @@ type watchOption interface {
 	WatchesOption
 }
 
-// everyWatch has each way to watch ConfigMaps with two options. Where a call can be repeated, the ConfigMaps come second.
-var everyWatch = map[string]func(b *Builder, first, second watchOption) *Builder{
-	"For": func(b *Builder, first, second watchOption) *Builder { return b.For(&corev1.ConfigMap{}, first, second) },
-	"For, with TrackReads and IgnoreOwnStatus": func(b *Builder, first, second watchOption) *Builder {
-		return b.For(&corev1.ConfigMap{}, first, IgnoreOwnStatus, second).TrackReads()
+// configMapWatches has each way to watch ConfigMaps with two options. A method that can be repeated
+// is called for Pods first, to show that the options reach the right watch.
+var configMapWatches = map[string]func(b *Builder, first, second watchOption){
+	"For": func(b *Builder, first, second watchOption) {
+		b.For(&corev1.ConfigMap{}, first, second)
 	},
-	"Owns": func(b *Builder, first, second watchOption) *Builder {
-		return b.For(&corev1.Pod{}).Owns(&corev1.Pod{}).Owns(&corev1.ConfigMap{}, first, second)
+	"For, with TrackReads and IgnoreOwnStatus": func(b *Builder, first, second watchOption) {
+		b.For(&corev1.ConfigMap{}, first, IgnoreOwnStatus, second).TrackReads()
 	},
-	"Watches": func(b *Builder, first, second watchOption) *Builder {
-		return b.Watches(&corev1.Pod{}, toItself).Watches(&corev1.ConfigMap{}, toItself, first, second)
+	"Owns": func(b *Builder, first, second watchOption) {
+		b.For(&corev1.Pod{}).Owns(&corev1.Pod{}).Owns(&corev1.ConfigMap{}, first, second)
 	},
-	"WatchesMetadata": func(b *Builder, first, second watchOption) *Builder {
-		return b.Watches(&corev1.Pod{}, toItself).WatchesMetadata(&corev1.ConfigMap{}, toItself, first, second)
+	"Watches": func(b *Builder, first, second watchOption) {
+		b.Watches(&corev1.Pod{}, toItself).Watches(&corev1.ConfigMap{}, toItself, first, second)
+	},
+	"WatchesMetadata": func(b *Builder, first, second watchOption) {
+		b.Watches(&corev1.Pod{}, toItself).WatchesMetadata(&corev1.ConfigMap{}, toItself, first, second)
 	},
 }
 
-var toItself = &handler.EnqueueRequestForObject{}
-
-// runOnServer runs a controller in a real manager until the test ends. The fakeManager only records the reconciles.
-func runOnServer(t *testing.T, server *servertest.Server, define func(*Builder) *Builder) *fakeManager {
-	w := newFakeManager(t)
-	options := manager.Options{Scheme: w.scheme, Logger: funcr.New(func(_, _ string) {}, funcr.Options{})}
-	options.Metrics.BindAddress, options.Controller.SkipNameValidation = "0", new(true)
-	mgr, err := manager.New(server.Config(), options)
-	if err == nil {
-		err = define(ControllerManagedBy(mgr).Named("options")).Complete(w.reconciler())
-	}
-	if err != nil {
-		t.Fatal(err)
-	}
-	w.added = append(w.added, mgr)
-	stop := w.start()
-	t.Cleanup(func() {
-		stop()
-		time.Sleep(2 * time.Minute) // a reflector may be waiting to retry
-	})
-	time.Sleep(time.Second)
-	return w
-}
-
-// ofPod returns a ConfigMap whose controller is a Pod with the same name, so that each way to watch it gives the same key.
-func ofPod(name string) *corev1.ConfigMap {
-	return configMap(name, metav1.OwnerReference{APIVersion: "v1", Kind: "Pod", Name: name, Controller: new(true)})
-}
-
+// An event must pass all predicates of its watch, and all event filters, whether they were added
+// before or after the watch. Each predicate here rejects one ConfigMap.
 func TestEachPredicateInEachWatch(t *testing.T) {
-	not := func(name string) predicate.Predicate {
+	reject := func(name string) predicate.Predicate {
 		return predicate.NewPredicateFuncs(func(obj client.Object) bool { return obj.GetName() != name })
 	}
-	for call, define := range everyWatch {
-		t.Run(call, func(t *testing.T) {
+	names := []string{"1", "2", "3", "4", "5", "accepted"}
+	for method, addWatch := range configMapWatches {
+		t.Run(method, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				server := servertest.New()
-				w := runOnServer(t, server, func(b *Builder) *Builder {
-					return define(b.WithEventFilter(not("1")), WithPredicates(not("2"), not("3")), WithPredicates(not("4"))).WithEventFilter(not("5"))
+				recorder := runOnServer(t, server, func(b *Builder) *Builder {
+					b.WithEventFilter(reject("1"))
+					addWatch(b, WithPredicates(reject("2"), reject("3")), WithPredicates(reject("4")))
+					return b.WithEventFilter(reject("5"))
 				})
 
-				for _, change := range []string{"created", "updated", "deleted"} {
-					for _, name := range []string{"1", "2", "3", "4", "5", "accepted"} {
-						if change == "deleted" {
-							server.Remove("configmaps", "a", name)
-						} else {
-							server.Put(ofPod(name))
-						}
-					}
-					time.Sleep(time.Second)
-					w.wantReconciled(call+", "+change, "accepted")
+				putOwnedConfigMaps(server, names...)
+				time.Sleep(time.Second)
+				recorder.wantReconciled("after the creations", "accepted")
+
+				putOwnedConfigMaps(server, names...)
+				time.Sleep(time.Second)
+				recorder.wantReconciled("after the updates", "accepted")
+
+				for _, name := range names {
+					server.Remove("configmaps", "a", name)
 				}
+				time.Sleep(time.Second)
+				recorder.wantReconciled("after the deletions", "accepted")
 			})
 		})
 	}
 }
 
+// With OnlyMetadata, events carry only the object's metadata. The predicate accepts nothing else.
 func TestOnlyMetadataInEachWatch(t *testing.T) {
-	isMetadata := predicate.NewPredicateFuncs(func(obj client.Object) bool { return apiutil.FormOf(obj) == apiutil.Metadata })
-	for call, define := range everyWatch {
-		t.Run(call, func(t *testing.T) {
+	isMetadata := predicate.NewPredicateFuncs(func(obj client.Object) bool {
+		return apiutil.FormOf(obj) == apiutil.Metadata
+	})
+	for method, addWatch := range configMapWatches {
+		t.Run(method, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				server := servertest.New()
-				server.Put(ofPod("web"))
-				w := runOnServer(t, server, func(b *Builder) *Builder { return define(b, WithPredicates(isMetadata), OnlyMetadata) })
+				putOwnedConfigMaps(server, "web")
 
-				w.wantReconciled(call, "web")
+				recorder := runOnServer(t, server, func(b *Builder) *Builder {
+					addWatch(b, WithPredicates(isMetadata), OnlyMetadata)
+					return b
+				})
+
+				recorder.wantReconciled("at the start", "web")
 			})
 		})
 	}
 }
 
+// With Optional, the controller starts without the watched kind, and watches it once it is
+// installed.
 func TestOptionalInEachWatch(t *testing.T) {
-	for call, define := range map[string]func(*Builder) *Builder{
-		"Owns":            func(b *Builder) *Builder { return b.Owns(&corev1.ConfigMap{}, Optional) },
-		"Owns metadata":   func(b *Builder) *Builder { return b.Owns(&corev1.ConfigMap{}, OnlyMetadata, Optional) },
-		"Watches":         func(b *Builder) *Builder { return b.Watches(&corev1.ConfigMap{}, toItself, Optional) },
-		"WatchesMetadata": func(b *Builder) *Builder { return b.WatchesMetadata(&corev1.ConfigMap{}, toItself, Optional) },
-	} {
-		t.Run(call, func(t *testing.T) {
+	kind := &corev1.ConfigMap{}
+	optionalWatches := map[string]func(*Builder) *Builder{
+		"Owns":            func(b *Builder) *Builder { return b.Owns(kind, Optional) },
+		"Owns metadata":   func(b *Builder) *Builder { return b.Owns(kind, OnlyMetadata, Optional) },
+		"Watches":         func(b *Builder) *Builder { return b.Watches(kind, toItself, Optional) },
+		"WatchesMetadata": func(b *Builder) *Builder { return b.WatchesMetadata(kind, toItself, Optional) },
+	}
+	for method, addWatch := range optionalWatches {
+		t.Run(method, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				server := servertest.New()
 				server.Uninstall("configmaps")
 				server.Put(&corev1.Pod{ObjectMeta: metav1.ObjectMeta{Namespace: "a", Name: "early"}})
-				w := runOnServer(t, server, func(b *Builder) *Builder { return define(b.For(&corev1.Pod{})) })
 
-				w.wantReconciled(call+" without the kind", "early")
+				recorder := runOnServer(t, server, func(b *Builder) *Builder {
+					return addWatch(b.For(&corev1.Pod{}))
+				})
+				recorder.wantReconciled("without the kind", "early")
 
 				server.Install(servertest.Resource{Name: "configmaps", Kind: mapKind})
-				server.Put(ofPod("late"))
-				time.Sleep(5 * time.Minute)
-				w.wantReconciled(call+" with the kind", "late")
+				putOwnedConfigMaps(server, "late")
+				time.Sleep(5 * time.Minute) // until the watch has found the kind
+				recorder.wantReconciled("with the kind", "late")
 			})
 		})
 	}
 }
 
+// A second call for the same kind adds a watch instead of replacing the first. Each watch here
+// delivers one name.
 func TestRepeatedCallsAddUp(t *testing.T) {
-	sending := func(name string) source.Source {
+	channelWith := func(name string) source.Source {
 		events := make(chan event.GenericEvent, 1)
 		events <- event.GenericEvent{Object: configMap(name)}
 		return source.Channel(events, toItself)
 	}
-	only := func(name string) Predicates {
-		return WithPredicates(predicate.NewPredicateFuncs(func(obj client.Object) bool { return obj.GetName() == name }))
+	acceptOnly := func(name string) Predicates {
+		hasName := func(obj client.Object) bool { return obj.GetName() == name }
+		return WithPredicates(predicate.NewPredicateFuncs(hasName))
 	}
 	synctest.Test(t, func(t *testing.T) {
-		server, kind := servertest.New(), &corev1.ConfigMap{}
-		for _, name := range []string{"1", "2", "3", "4"} {
-			server.Put(ofPod(name))
-		}
-		w := runOnServer(t, server, func(b *Builder) *Builder {
-			return b.For(&corev1.Pod{}).Owns(kind, only("1")).Owns(kind, only("2")).
-				Watches(kind, toItself, only("3")).Watches(kind, toItself, only("4")).
-				WatchesRawSource(sending("5")).WatchesRawSource(sending("6"))
+		server := servertest.New()
+		putOwnedConfigMaps(server, "1", "2", "3", "4")
+		kind := &corev1.ConfigMap{}
+
+		recorder := runOnServer(t, server, func(b *Builder) *Builder {
+			return b.For(&corev1.Pod{}).
+				Owns(kind, acceptOnly("1")).
+				Owns(kind, acceptOnly("2")).
+				Watches(kind, toItself, acceptOnly("3")).
+				Watches(kind, toItself, acceptOnly("4")).
+				WatchesRawSource(channelWith("5")).
+				WatchesRawSource(channelWith("6"))
 		})
-		w.wantReconciled("at the start", "1", "2", "3", "4", "5", "6")
+
+		recorder.wantReconciled("at the start", "1", "2", "3", "4", "5", "6")
 	})
+}
+
+// runOnServer builds a controller, and runs it in a real manager until the test ends. The returned
+// fakeManager only starts that manager, and records the reconciled names.
+func runOnServer(t *testing.T, server *servertest.Server, addWatches func(*Builder) *Builder) *fakeManager {
+	recorder := newFakeManager(t)
+	options := manager.Options{Scheme: recorder.scheme, Logger: funcr.New(func(_, _ string) {}, funcr.Options{})}
+	options.Metrics.BindAddress = "0" // no metrics server
+	options.Controller.SkipNameValidation = new(true)
+	mgr, err := manager.New(server.Config(), options)
+	must(t, err)
+
+	b := addWatches(ControllerManagedBy(mgr).Named("options"))
+	must(t, b.Complete(recorder.reconciler()))
+
+	must(t, recorder.Add(mgr))
+	stop := recorder.start()
+	t.Cleanup(func() {
+		stop()
+		time.Sleep(2 * time.Minute) // a reflector may be waiting to retry
+	})
+	time.Sleep(time.Second) // until the controller has synced
+	return recorder
+}
+
+// putOwnedConfigMaps creates or updates ConfigMaps in the namespace "a". Each is controlled by a
+// Pod of the same name, so that For, Owns and Watches all queue the same key.
+func putOwnedConfigMaps(server *servertest.Server, names ...string) {
+	for _, name := range names {
+		owner := metav1.OwnerReference{APIVersion: "v1", Kind: "Pod", Name: name, Controller: new(true)}
+		server.Put(configMap(name, owner))
+	}
+}
+
+func must(t *testing.T, err error) {
+	t.Helper()
+	if err != nil {
+		t.Fatal(err)
+	}
 }

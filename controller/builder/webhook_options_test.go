@@ -5,7 +5,6 @@ package builder
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"net/http"
 	"strings"
@@ -21,87 +20,117 @@ import (
 	"github.com/wherry-dev/wherry/webhook/admission"
 )
 
-type podWebhooks = WebhookBuilder[*corev1.Pod]
+type podWebhookBuilder = WebhookBuilder[*corev1.Pod]
 
-// callingValidator calls the function of its hooks for each creation.
-type callingValidator[T runtime.Object] struct{ hooks[T] }
+// callbackWebhook is a defaulter and validator that calls onCreate when it reviews a new object.
+type callbackWebhook[T runtime.Object] struct {
+	admission.Validator[T] // nil: these tests review no update or deletion
+	onCreate               func(context.Context)
+}
 
-func (v callingValidator[T]) ValidateCreate(ctx context.Context, _ T) (admission.Warnings, error) {
-	v.also(ctx)
+func (w callbackWebhook[T]) Default(ctx context.Context, _ T) error {
+	w.onCreate(ctx)
+	return nil
+}
+
+func (w callbackWebhook[T]) ValidateCreate(ctx context.Context, _ T) (admission.Warnings, error) {
+	w.onCreate(ctx)
 	return nil, nil
 }
 
-// everyWebhook has each way to serve a function at a path.
-var everyWebhook = map[string]func(b *podWebhooks, path string, f func(context.Context)) *podWebhooks{
-	"WithDefaulter": func(b *podWebhooks, path string, f func(context.Context)) *podWebhooks {
-		return b.WithDefaulter(hooks[*corev1.Pod]{also: f}).WithDefaulterCustomPath(path)
+// webhookMethods has each way to add a webhook that is served at path and calls f.
+var webhookMethods = map[string]func(b *podWebhookBuilder, path string, f func(context.Context)){
+	"WithDefaulter": func(b *podWebhookBuilder, path string, f func(context.Context)) {
+		b.WithDefaulter(callbackWebhook[*corev1.Pod]{onCreate: f}).WithDefaulterCustomPath(path)
 	},
-	"WithCustomDefaulter": func(b *podWebhooks, path string, f func(context.Context)) *podWebhooks {
-		return b.WithCustomDefaulter(hooks[runtime.Object]{also: f}).WithDefaulterCustomPath(path)
+	"WithCustomDefaulter": func(b *podWebhookBuilder, path string, f func(context.Context)) {
+		b.WithCustomDefaulter(callbackWebhook[runtime.Object]{onCreate: f}).WithDefaulterCustomPath(path)
 	},
-	"WithValidator": func(b *podWebhooks, path string, f func(context.Context)) *podWebhooks {
-		return b.WithValidator(callingValidator[*corev1.Pod]{hooks[*corev1.Pod]{also: f}}).WithValidatorCustomPath(path)
+	"WithValidator": func(b *podWebhookBuilder, path string, f func(context.Context)) {
+		b.WithValidator(callbackWebhook[*corev1.Pod]{onCreate: f}).WithValidatorCustomPath(path)
 	},
-	"WithCustomValidator": func(b *podWebhooks, path string, f func(context.Context)) *podWebhooks {
-		return b.WithCustomValidator(callingValidator[runtime.Object]{hooks[runtime.Object]{also: f}}).WithValidatorCustomPath(path)
+	"WithCustomValidator": func(b *podWebhookBuilder, path string, f func(context.Context)) {
+		b.WithCustomValidator(callbackWebhook[runtime.Object]{onCreate: f}).WithValidatorCustomPath(path)
 	},
 }
 
+// The custom path, RecoverPanic, WithLogConstructor and WithContextFunc apply to every type of
+// webhook. The webhook logs a value from its context and then panics, which shows all four.
 func TestEachSettingInEachWebhook(t *testing.T) {
-	for name, serve := range everyWebhook {
-		t.Run(name, func(t *testing.T) {
-			w, logged := newFakeWebhookManager(t), ""
+	addValue := func(ctx context.Context, _ *http.Request) context.Context {
+		return context.WithValue(ctx, testKey{}, "from WithContextFunc")
+	}
+	logValueAndPanic := func(ctx context.Context) {
+		log.FromContext(ctx).Info("Called", "value", ctx.Value(testKey{}))
+		panic("in the webhook")
+	}
+	for method, addWebhook := range webhookMethods {
+		t.Run(method, func(t *testing.T) {
+			var logged string
 			logger := funcr.New(func(_, line string) { logged += line }, funcr.Options{})
-			b := WebhookManagedBy(w, &corev1.Pod{}).RecoverPanic(false).
+			mgr := newFakeWebhookManager(t)
+			b := WebhookManagedBy(mgr, &corev1.Pod{}).
+				RecoverPanic(false).
 				WithLogConstructor(func(logr.Logger, *admission.Request) logr.Logger { return logger }).
-				WithContextFunc(func(ctx context.Context, _ *http.Request) context.Context {
-					return context.WithValue(ctx, testKey{}, "given")
-				})
-			err := serve(b, "/own", func(ctx context.Context) {
-				log.FromContext(ctx).Info("Called", "value", ctx.Value(testKey{}))
-				panic("in the webhook")
-			}).Complete()
-			if err != nil {
-				t.Fatal(err)
-			}
-			defer func() {
-				got := recover()
-				expect.Equal(t, "panic", got, "in the webhook")
-				expect.Contains(t, "log", logged, `"value"="given"`)
+				WithContextFunc(addValue)
+			addWebhook(b, "/custom", logValueAndPanic)
+			must(t, b.Complete())
+
+			var recovered any
+			func() {
+				defer func() { recovered = recover() }()
+				mgr.review("/custom", `{}`)
 			}()
-			w.review("/own", `{}`)
+
+			expect.Equal(t, "panic", recovered, "in the webhook")
+			expect.Contains(t, "log", logged, `"value"="from WithContextFunc"`)
 		})
 	}
 }
 
 func TestEachWebhookChecksItsPath(t *testing.T) {
-	for name, serve := range everyWebhook {
-		err := serve(WebhookManagedBy(newFakeWebhookManager(t), &corev1.Pod{}), "bad path", nil).Complete()
-		expect.Contains(t, "error of "+name, fmt.Sprint(err), `"bad path" is invalid`)
+	for method, addWebhook := range webhookMethods {
+		b := WebhookManagedBy(newFakeWebhookManager(t), &corev1.Pod{})
+		addWebhook(b, "bad path", nil)
+
+		err := b.Complete()
+
+		expect.Contains(t, "error of "+method, fmt.Sprint(err), `"bad path" is invalid`)
 	}
 }
 
+// Both types of defaulter keep a field that the Go type lacks, unless an option says to remove it.
 func TestOptionsOfEachDefaulter(t *testing.T) {
-	for name, options := range map[string][]admission.DefaulterOption{
-		"default":               nil,
-		"remove unknown fields": {admission.DefaulterRemoveUnknownOrOmitableFields},
-	} {
+	const podWithUnknownField = `{"apiVersion":"v1","kind":"Pod","newField":1}`
+	cases := map[string]struct {
+		options     []admission.DefaulterOption
+		wantRemoved bool
+	}{
+		"default": {wantRemoved: false},
+		"remove unknown fields": {
+			options:     []admission.DefaulterOption{admission.DefaulterRemoveUnknownOrOmitableFields},
+			wantRemoved: true,
+		},
+	}
+	for name, tc := range cases {
 		t.Run(name, func(t *testing.T) {
-			w := newFakeWebhookManager(t)
-			at := func(path string) *podWebhooks {
-				return WebhookManagedBy(w, &corev1.Pod{}).WithDefaulterCustomPath(path)
-			}
-			err := errors.Join(
-				at("/typed").WithDefaulter(hooks[*corev1.Pod]{}, options...).Complete(),
-				at("/custom").WithCustomDefaulter(hooks[runtime.Object]{}, options...).Complete(),
-			)
-			if err != nil {
-				t.Fatal(err)
-			}
+			mgr := newFakeWebhookManager(t)
+			// As a defaulter, hooks only sets a label.
+			typed := WebhookManagedBy(mgr, &corev1.Pod{}).
+				WithDefaulterCustomPath("/typed").
+				WithDefaulter(hooks[*corev1.Pod]{}, tc.options...)
+			custom := WebhookManagedBy(mgr, &corev1.Pod{}).
+				WithDefaulterCustomPath("/custom").
+				WithCustomDefaulter(hooks[runtime.Object]{}, tc.options...)
+			must(t, typed.Complete())
+			must(t, custom.Complete())
 
 			for _, path := range []string{"/typed", "/custom"} {
-				patch := string(w.review(path, `{"apiVersion":"v1","kind":"Pod","newField":1}`).Patch)
-				expect.Equal(t, fmt.Sprintf("%s: the patch %s removes newField", path, patch), strings.Contains(patch, "/newField"), options != nil)
+				patch := string(mgr.review(path, podWithUnknownField).Patch)
+
+				if removed := strings.Contains(patch, "/newField"); removed != tc.wantRemoved {
+					t.Errorf("%s: the patch %s removes newField: %t, want %t", path, patch, removed, tc.wantRemoved)
+				}
 			}
 		})
 	}
