@@ -1,74 +1,99 @@
 // SPDX-FileCopyrightText: The Wherry Authors
 // SPDX-License-Identifier: Apache-2.0
 
+// In these tests, pod(refs...) returns the Pod a/p with the given owner references.
+
 package controllerutil
 
 import (
-	"errors"
 	"fmt"
-	"reflect"
 	"testing"
 
+	appsv1 "k8s.io/api/apps/v1"
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/wherry-dev/wherry/internal/expect"
 )
 
+// A reference with another group, kind or name belongs to another owner. If that owner controls the
+// Pod, ours can be added and removed beside it, but can neither replace nor remove it.
 func TestOwnersDifferByGroupKindAndName(t *testing.T) {
-	s, owner := newScheme(t), &corev1.Node{ObjectMeta: metav1.ObjectMeta{Name: "n"}}
-	for _, theirs := range []metav1.OwnerReference{
-		{APIVersion: "example.com/v1", Kind: "Node", Name: "n"}, {APIVersion: "not/a/version", Kind: "Node", Name: "n"},
-		{APIVersion: "v1", Kind: "Namespace", Name: "n"}, {APIVersion: "v1", Kind: "Node", Name: "other"},
-	} {
-		theirs.Controller = new(true)
-		p := pod(theirs)
-		added := SetOwnerReference(owner, p, s)
-		taken, released := SetControllerReference(owner, p, s), RemoveControllerReference(owner, p, s)
-		removed := RemoveOwnerReference(owner, p, s)
-		if added != nil || removed != nil {
-			t.Errorf("beside %s: adding our reference returns %v, and removing it %v, want no error", &theirs, added, removed)
-		}
-		if released == nil {
-			t.Errorf("RemoveControllerReference accepts %s, want an error for another controller", &theirs)
-		}
-		if !reflect.DeepEqual(p, pod(theirs)) {
-			t.Errorf("the pod has the owners %v, want it unchanged, with %s", p.OwnerReferences, &theirs)
-		}
-		if want := "Object a/p is already owned by another " + theirs.Kind + " controller " + theirs.Name; fmt.Sprint(taken) != want {
-			t.Errorf("got %v, want %s", taken, want)
-		}
+	scheme := newScheme(t)
+	owner := &corev1.Node{ObjectMeta: metav1.ObjectMeta{Name: "node"}}
+	otherControllers := map[string]metav1.OwnerReference{
+		"other group":          {APIVersion: "example.com/v1", Kind: "Node", Name: "node"},
+		"malformed apiVersion": {APIVersion: "not/a/version", Kind: "Node", Name: "node"},
+		"other kind":           {APIVersion: "v1", Kind: "Namespace", Name: "node"},
+		"other name":           {APIVersion: "v1", Kind: "Node", Name: "other"},
+	}
+	for name, other := range otherControllers {
+		t.Run(name, func(t *testing.T) {
+			other.Controller = new(true)
+			child := pod(other)
+
+			err := SetOwnerReference(owner, child, scheme)
+			expect.ErrorIs(t, "SetOwnerReference", err, nil)
+
+			err = SetControllerReference(owner, child, scheme)
+			wantErr := fmt.Sprintf("Object a/p is already owned by another %s controller %s", other.Kind, other.Name)
+			expect.Equal(t, "error of SetControllerReference", fmt.Sprint(err), wantErr)
+
+			if err := RemoveControllerReference(owner, child, scheme); err == nil {
+				t.Error("RemoveControllerReference succeeded, want an error for another controller")
+			}
+
+			err = RemoveOwnerReference(owner, child, scheme)
+			expect.ErrorIs(t, "RemoveOwnerReference", err, nil)
+			expect.Equal(t, "the Pod after all four calls", child, pod(other))
+		})
 	}
 }
 
+// Every option is applied, even one that overrides a default. An existing reference to the owner is
+// replaced in a copy of the slice, because other objects may share the original.
 func TestEachOptionChangesTheReference(t *testing.T) {
-	s, owner, old := newScheme(t), set("a", "web", "u"), metav1.OwnerReference{APIVersion: "apps/v1", Kind: "ReplicaSet", Name: "web"}
-	shared := []metav1.OwnerReference{old}
-	owned, controlled := pod(shared...), pod(shared...)
-	options := []OwnerReferenceOption{WithBlockOwnerDeletion(true), func(ref *metav1.OwnerReference) { ref.Controller = nil }}
-	err := errors.Join(SetOwnerReference(owner, owned, s, options[1], options[0]), SetControllerReference(owner, controlled, s, options...))
-	want := old
-	want.UID, want.BlockOwnerDeletion = "u", new(true)
-	if err != nil {
-		t.Fatal(err)
-	}
+	scheme := newScheme(t)
+	owner := &appsv1.ReplicaSet{ObjectMeta: metav1.ObjectMeta{Namespace: "a", Name: "web", UID: "uid"}}
+	oldRef := metav1.OwnerReference{APIVersion: "apps/v1", Kind: "ReplicaSet", Name: "web"}
+	sharedRefs := []metav1.OwnerReference{oldRef}
+	owned, controlled := pod(sharedRefs...), pod(sharedRefs...)
+	blockDeletion := WithBlockOwnerDeletion(true)
+	clearController := func(ref *metav1.OwnerReference) { ref.Controller = nil }
 
+	// In each call, it is the second option that differs from the default.
+	must(t, SetOwnerReference(owner, owned, scheme, clearController, blockDeletion))
+	must(t, SetControllerReference(owner, controlled, scheme, blockDeletion, clearController))
+
+	wantRef := oldRef
+	wantRef.UID = "uid"
+	wantRef.BlockOwnerDeletion = new(true)
 	for call, got := range map[string]*corev1.Pod{"SetOwnerReference": owned, "SetControllerReference": controlled} {
-		expect.Equal(t, "pod after "+call, got, pod(want))
+		expect.Equal(t, "the Pod after "+call, got, pod(wantRef))
 		expect.Equal(t, "HasControllerReference after "+call, HasControllerReference(got), false)
 	}
-	expect.Equal(t, "the earlier slice", shared[0], old)
+	expect.Equal(t, "the reference in the shared slice", sharedRefs[0], oldRef)
 }
 
-// Programs match these texts.
+// Programs written for controller-runtime match these messages, so they must not change.
 func TestErrorsAboutTheScopeAreThoseOfControllerRuntime(t *testing.T) {
-	for want, object := range map[string]metav1.Object{
-		"cluster-scoped resource must not have a namespace-scoped owner, owner's namespace b":     &corev1.Node{},
-		"cross-namespace owner references are disallowed, owner's namespace b, obj's namespace a": pod(),
-	} {
-		err := SetOwnerReference(set("b", "web", "u"), object, newScheme(t))
-		if fmt.Sprint(err) != want {
-			t.Errorf("got %v, want %s", err, want)
-		}
+	owner := &appsv1.ReplicaSet{ObjectMeta: metav1.ObjectMeta{Namespace: "b", Name: "web", UID: "uid"}}
+	cases := map[string]struct {
+		child   metav1.Object
+		wantErr string
+	}{
+		"cluster-scoped child": {
+			child:   &corev1.Node{},
+			wantErr: "cluster-scoped resource must not have a namespace-scoped owner, owner's namespace b",
+		},
+		"child in another namespace": {
+			child:   pod(),
+			wantErr: "cross-namespace owner references are disallowed, owner's namespace b, obj's namespace a",
+		},
+	}
+	for name, tc := range cases {
+		err := SetOwnerReference(owner, tc.child, newScheme(t))
+
+		expect.Equal(t, "error for a "+name, fmt.Sprint(err), tc.wantErr)
 	}
 }
