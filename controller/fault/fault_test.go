@@ -1,49 +1,72 @@
 // SPDX-FileCopyrightText: The Wherry Authors
 // SPDX-License-Identifier: Apache-2.0
 
+// This package is deprecated, and forwards to package recovery. These tests check only the
+// forwarding. The behaviour itself is tested there.
+
 package fault
 
 import (
 	"errors"
-	"strings"
 	"testing"
 	"time"
 
 	"github.com/go-logr/logr/funcr"
 	"k8s.io/client-go/util/workqueue"
+
+	"github.com/wherry-dev/wherry/internal/expect"
 )
 
-// panicking is a rate limiter whose methods panic.
-type panicking struct{}
+const testKey = "default/web"
 
-func (panicking) When(string) time.Duration { panic("boom") }
-func (panicking) Forget(string)             { panic("boom") }
-func (panicking) NumRequeues(string) int    { panic("boom") }
+// panickingLimiter is a rate limiter whose methods all panic.
+type panickingLimiter struct{}
 
-// TestCallsReachRecovery checks only that each name leads to package recovery, whose tests check the behaviour.
+func (panickingLimiter) When(string) time.Duration { panic("boom") }
+func (panickingLimiter) Forget(string)             { panic("boom") }
+func (panickingLimiter) NumRequeues(string) int    { panic("boom") }
+
+// A Keeper logs each fault with its key, whether the fault is passed to Note or recovered by a
+// Limiter.
 func TestCallsReachRecovery(t *testing.T) {
-	for name, call := range map[string]func(*Keeper){
-		"Note":        func(k *Keeper) { FromContext(IntoContext(t.Context(), k)).Note(Predicate, "a/p", errors.New("boom")) },
-		"When":        func(k *Keeper) { Limiter[string]{panicking{}, k}.When("a/p") },
-		"Forget":      func(k *Keeper) { Limiter[string]{panicking{}, k}.Forget("a/p") },
-		"NumRequeues": func(k *Keeper) { Limiter[string]{panicking{}, k}.NumRequeues("a/p") },
-	} {
-		var lines []string
-		call(NewKeeper(name, funcr.New(func(_, args string) { lines = append(lines, args) }, funcr.Options{})))
-		if len(lines) != 1 || !strings.Contains(lines[0], "a/p") {
-			t.Errorf("%s logged %q, want one line with the key", name, lines)
-		}
-		call(nil) // a nil Keeper does nothing
+	limiterWith := func(k *Keeper) Limiter[string] { return Limiter[string]{panickingLimiter{}, k} }
+	faults := map[string]func(*Keeper){
+		"Note": func(k *Keeper) {
+			ctx := IntoContext(t.Context(), k)
+			FromContext(ctx).Note(Predicate, testKey, errors.New("boom"))
+		},
+		"When":        func(k *Keeper) { limiterWith(k).When(testKey) },
+		"Forget":      func(k *Keeper) { limiterWith(k).Forget(testKey) },
+		"NumRequeues": func(k *Keeper) { limiterWith(k).NumRequeues(testKey) },
 	}
-	if delay := (Limiter[string]{Of: panicking{}}).When("a/p"); delay != time.Second {
-		t.Errorf("the delay after a panic is %s, want 1s", delay)
+	for name, causeFault := range faults {
+		t.Run(name, func(t *testing.T) {
+			var lines []string
+			logger := funcr.New(func(_, line string) { lines = append(lines, line) }, funcr.Options{})
+
+			causeFault(NewKeeper(name, logger))
+
+			if len(lines) != 1 {
+				t.Fatalf("logged %q, want one line", lines)
+			}
+			expect.Contains(t, "log line", lines[0], testKey)
+		})
+		t.Run(name+" does not panic with a nil Keeper", func(*testing.T) { causeFault(nil) })
 	}
 }
 
+func TestLimiterWaitsASecondAfterAPanic(t *testing.T) {
+	limiter := Limiter[string]{Of: panickingLimiter{}}
+
+	delay := limiter.When(testKey)
+
+	expect.Equal(t, "delay", delay, time.Second)
+}
+
 func TestLimiterCountsRequeues(t *testing.T) {
-	l := Limiter[string]{Of: workqueue.DefaultTypedItemBasedRateLimiter[string]()}
-	l.When("a/p")
-	if got := l.NumRequeues("a/p"); got != 1 {
-		t.Errorf("%d requeues, want 1", got)
-	}
+	limiter := Limiter[string]{Of: workqueue.DefaultTypedItemBasedRateLimiter[string]()}
+
+	limiter.When(testKey)
+
+	expect.Equal(t, "requeues", limiter.NumRequeues(testKey), 1)
 }
