@@ -10,45 +10,50 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/api/meta"
 	"k8s.io/apimachinery/pkg/runtime"
-	"k8s.io/client-go/util/workqueue"
 
 	"github.com/wherry-dev/wherry/client"
-	"github.com/wherry-dev/wherry/controller/event"
 	"github.com/wherry-dev/wherry/controller/handler"
 	"github.com/wherry-dev/wherry/controller/reconcile"
 )
 
-// embedding is a user's handler: it has the methods of ours, and may block.
-type embedding struct{ handler.EventHandler }
+// customHandler stands in for a handler that a user has written.
+type customHandler struct{ handler.EventHandler }
 
-// TestInline wants only handlers of ours that call no user's function to be
-// inline.
+// The deprecated Inline reports whether a handler can neither block nor panic. That is true only of
+// the built-in handlers, and only if they call no function that the user has provided.
 func TestInline(t *testing.T) {
-	mapFunc := func(context.Context, client.Object) []reconcile.Request { return nil }
-	scheme, mapper := runtime.NewScheme(), meta.NewDefaultRESTMapper(nil)
+	scheme := runtime.NewScheme()
 	if err := corev1.AddToScheme(scheme); err != nil {
 		t.Fatal(err)
 	}
-	own := &handler.EnqueueRequestForObject{}
-	for name, c := range map[string]struct {
-		h    any
-		want bool
+	forObject := &handler.EnqueueRequestForObject{}
+	forOwner := handler.EnqueueRequestForOwner(scheme, meta.NewDefaultRESTMapper(nil), &corev1.Node{})
+	mapFunc := func(context.Context, client.Object) []reconcile.Request { return nil }
+	withLowPriority := handler.WithLowPriorityWhenUnchanged[client.Object, reconcile.Request]
+
+	cases := map[string]struct {
+		handler handler.EventHandler
+		want    bool
 	}{
-		"object":         {own, true},
-		"owner":          {handler.EnqueueRequestForOwner(scheme, mapper, &corev1.Node{}), true},
-		"wrapped own":    {handler.WithLowPriorityWhenUnchanged[client.Object, reconcile.Request](own), true},
-		"no functions":   {handler.Funcs{}, true},
-		"functions":      {handler.Funcs{CreateFunc: func(context.Context, event.CreateEvent, workqueue.TypedRateLimitingInterface[reconcile.Request]) {}}, false},
-		"map func":       {handler.EnqueueRequestsFromMapFunc(mapFunc), false},
-		"UpdateFunc":     {handler.Funcs{UpdateFunc: own.Update}, false},
-		"DeleteFunc":     {handler.Funcs{DeleteFunc: own.Delete}, false},
-		"GenericFunc":    {handler.Funcs{GenericFunc: own.Generic}, false},
-		"user's":         {embedding{}, false},
-		"wrapped user's": {handler.WithLowPriorityWhenUnchanged[client.Object, reconcile.Request](embedding{}), false},
-		"nil":            {nil, false},
-	} {
-		if got := handler.Inline(c.h); got != c.want {
-			t.Errorf("%s: inline %t, want %t", name, got, c.want)
+		"EnqueueRequestForObject":  {handler: forObject, want: true},
+		"EnqueueRequestForOwner":   {handler: forOwner, want: true},
+		"wrapped built-in handler": {handler: withLowPriority(forObject), want: true},
+		"empty Funcs":              {handler: handler.Funcs{}, want: true},
+
+		// Any function counts as user code, even a method of a built-in handler.
+		"CreateFunc":   {handler: handler.Funcs{CreateFunc: forObject.Create}, want: false},
+		"UpdateFunc":   {handler: handler.Funcs{UpdateFunc: forObject.Update}, want: false},
+		"DeleteFunc":   {handler: handler.Funcs{DeleteFunc: forObject.Delete}, want: false},
+		"GenericFunc":  {handler: handler.Funcs{GenericFunc: forObject.Generic}, want: false},
+		"map function": {handler: handler.EnqueueRequestsFromMapFunc(mapFunc), want: false},
+
+		"custom handler":         {handler: customHandler{}, want: false},
+		"wrapped custom handler": {handler: withLowPriority(customHandler{}), want: false},
+		"nil":                    {handler: nil, want: false},
+	}
+	for name, tc := range cases {
+		if got := handler.Inline(tc.handler); got != tc.want {
+			t.Errorf("%s: Inline returned %t, want %t", name, got, tc.want)
 		}
 	}
 }

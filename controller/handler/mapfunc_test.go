@@ -5,7 +5,6 @@ package handler_test
 
 import (
 	"context"
-	"fmt"
 	"testing"
 
 	"k8s.io/client-go/util/workqueue"
@@ -15,6 +14,8 @@ import (
 	"github.com/wherry-dev/wherry/internal/expect"
 )
 
+// An update maps both the old and the new object. If the map function panics for one, the keys of
+// the other are still queued. The panic then reaches the caller, so that the source can report it.
 func TestPanicForOneObjectKeepsTheKeysOfTheOther(t *testing.T) {
 	h := handler.TypedEnqueueRequestsFromMapFunc(func(_ context.Context, obj string) []string {
 		if obj == "bad" {
@@ -22,28 +23,40 @@ func TestPanicForOneObjectKeepsTheKeysOfTheOther(t *testing.T) {
 		}
 		return []string{obj}
 	})
-	for _, c := range []struct {
-		before, after string
-		want          []string
+	cases := map[string]struct {
+		oldObject, newObject string
+		wantQueued           []string
 	}{
-		{"bad", "new", []string{"new"}},
-		{"old", "bad", []string{"old"}},
-		{"bad", "bad", nil},
-	} {
-		t.Run(c.before+" to "+c.after, func(t *testing.T) {
+		"panic for the old object": {oldObject: "bad", newObject: "new", wantQueued: []string{"new"}},
+		"panic for the new object": {oldObject: "old", newObject: "bad", wantQueued: []string{"old"}},
+		"panic for both":           {oldObject: "bad", newObject: "bad", wantQueued: nil},
+	}
+	for name, tc := range cases {
+		t.Run(name, func(t *testing.T) {
 			q := workqueue.NewTypedRateLimitingQueue(workqueue.DefaultTypedControllerRateLimiter[string]())
+			defer q.ShutDown()
+			update := event.TypedUpdateEvent[string]{ObjectOld: tc.oldObject, ObjectNew: tc.newObject}
 
-			func() {
-				defer func() { expect.Equal(t, "the panic that the source counts", fmt.Sprint(recover()), "bad object") }()
-				h.Update(t.Context(), event.TypedUpdateEvent[string]{ObjectOld: c.before, ObjectNew: c.after}, q)
-			}()
+			recovered := catchPanic(func() { h.Update(t.Context(), update, q) })
 
-			q.ShutDown()
-			var got []string
-			for key, empty := q.Get(); !empty; key, empty = q.Get() {
-				got = append(got, key)
-			}
-			expect.Equal(t, "queued", got, c.want)
+			expect.Equal(t, "panic", recovered, "bad object")
+			expect.Equal(t, "queued keys", takeAll(q), tc.wantQueued)
 		})
 	}
+}
+
+// catchPanic calls f, and returns the value that it panics with.
+func catchPanic(f func()) (recovered any) {
+	defer func() { recovered = recover() }()
+	f()
+	return nil
+}
+
+// takeAll empties q, and returns its keys in order.
+func takeAll(q workqueue.TypedInterface[string]) (keys []string) {
+	for q.Len() > 0 {
+		key, _ := q.Get()
+		keys = append(keys, key)
+	}
+	return keys
 }

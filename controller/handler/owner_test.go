@@ -1,13 +1,15 @@
 // SPDX-FileCopyrightText: The Wherry Authors
 // SPDX-License-Identifier: Apache-2.0
 
+// These tests send events for a Pod in the namespace "a" to EnqueueRequestForOwner. They write a
+// queued request as namespace/name@priority.
+
 package handler
 
 import (
 	"context"
 	"errors"
 	"fmt"
-	"strings"
 	"testing"
 
 	"github.com/go-logr/logr"
@@ -21,66 +23,111 @@ import (
 
 	"github.com/wherry-dev/wherry/client"
 	"github.com/wherry-dev/wherry/controller/event"
+	"github.com/wherry-dev/wherry/internal/expect"
 )
 
+// Like metav1.GetControllerOf, OnlyControllerOwner looks only at the first controller reference.
 func TestOnlyTheFirstControllerCounts(t *testing.T) {
-	set := func(name string, controls bool) metav1.OwnerReference {
-		return ref("apps/v1", "ReplicaSet", name, controls)
+	replicaSetRef := func(name string, isController *bool) metav1.OwnerReference {
+		return metav1.OwnerReference{APIVersion: "apps/v1", Kind: "ReplicaSet", Name: name, Controller: isController}
 	}
-	unset := metav1.OwnerReference{APIVersion: "apps/v1", Kind: "ReplicaSet", Name: "unset"}
-	h := EnqueueRequestForOwner(scheme(t), mapper(nil), &appsv1.ReplicaSet{}, OnlyControllerOwner())
-	for p, want := range map[*corev1.Pod][]string{
-		pod("no controller", unset, set("owns", false)):                                nil,
-		pod("two", unset, set("owns", false), set("first", true), set("second", true)): {"a/first@0"},
-		pod("another kind", ref("v1", "Node", "n", true), set("second", true)):         nil,
-	} {
-		wantQueued(t, p.Name, queuedByEvent(t, h, p)["delete"], want...)
+	unmarked := replicaSetRef("unmarked", nil)
+	notController := replicaSetRef("not-controller", new(false))
+	first := replicaSetRef("first", new(true))
+	second := replicaSetRef("second", new(true))
+	node := metav1.OwnerReference{APIVersion: "v1", Kind: "Node", Name: "n", Controller: new(true)}
+
+	cases := map[string]struct {
+		child *corev1.Pod
+		want  []string
+	}{
+		"no controller":             {child: pod("p", unmarked, notController), want: nil},
+		"the first is another kind": {child: pod("p", node, second), want: nil},
+		"two controllers": {
+			child: pod("p", unmarked, notController, first, second),
+			want:  []string{"a/first@0"},
+		},
+	}
+	workingMapper := mapper(nil)
+	h := EnqueueRequestForOwner(scheme(t), workingMapper, &appsv1.ReplicaSet{}, OnlyControllerOwner())
+	for name, tc := range cases {
+		queued := queuedByEvent(t, h, tc.child)["delete"] // any type of event would do
+
+		wantQueued(t, name, queued, tc.want...)
 	}
 }
 
-// The owner's Go type has version v1.
+// To find out whether an owner is namespaced, the handler looks up the version of its Go type, and
+// then that of the reference. Here the Go type is a v1 Node, but the server has Nodes only in v2.
 func TestOwnerWhoseVersionIsNotServed(t *testing.T) {
-	for name, c := range map[string]struct {
-		versions []string // of the references; the server has v2
-		err      error
-		want     []string
-		asked    int
-		logged   string
+	cases := map[string]struct {
+		refVersions []string // for each, the Pod has an owner named node-<version>
+		mapperErr   error
+		wantQueued  []string
+		wantLookups int
+		wantLog     string // empty if nothing may be logged
 	}{
-		"the reference's version": {versions: []string{"v2"}, want: []string{"/v2@0"}, asked: 2},
-		"the type's version":      {versions: []string{"v1"}, asked: 1, logged: "unknown kind"},
-		"unknown, then known":     {versions: []string{"v3", "v2"}, want: []string{"/v2@0"}, asked: 4, logged: `"name"="v3"`},
-		"malformed":               {versions: []string{"a/b/c"}},
-		"discovery fails": {
-			versions: []string{"v2"}, err: errors.New("no discovery"), want: []string{"a/v2@0"}, asked: 1, logged: "no discovery",
+		"the served version": {refVersions: []string{"v2"}, wantQueued: []string{"/node-v2@0"}, wantLookups: 2},
+		"the type's version": {refVersions: []string{"v1"}, wantLookups: 1, wantLog: "unknown kind"},
+		"malformed version":  {refVersions: []string{"a/b/c"}, wantLookups: 0},
+		"an unknown version, then the served one": {
+			refVersions: []string{"v3", "v2"},
+			wantQueued:  []string{"/node-v2@0"},
+			wantLookups: 4, // v1 and v3, then v1 and v2
+			wantLog:     `"name"="node-v3"`,
 		},
-	} {
+		"discovery fails": {
+			refVersions: []string{"v2"},
+			mapperErr:   errors.New("no discovery"),
+			wantQueued:  []string{"a/node-v2@0"}, // falls back to the Pod's namespace
+			wantLookups: 1,
+			wantLog:     "no discovery",
+		},
+	}
+	for name, tc := range cases {
 		t.Run(name, func(t *testing.T) {
 			served := meta.NewDefaultRESTMapper(nil)
 			served.Add(schema.GroupVersionKind{Version: "v2", Kind: "Node"}, meta.RESTScopeRoot)
-			m, p, logged := &countingMapper{RESTMapper: served, err: c.err}, pod("p"), ""
-			for _, version := range c.versions {
-				p.OwnerReferences = append(p.OwnerReferences, ref(version, "Node", version, false))
+			restMapper := &countingMapper{RESTMapper: served, err: tc.mapperErr}
+			h := EnqueueRequestForOwner(scheme(t), restMapper, &corev1.Node{})
+			child := pod("p")
+			for _, version := range tc.refVersions {
+				owner := metav1.OwnerReference{APIVersion: version, Kind: "Node", Name: "node-" + version}
+				owner.Controller = new(false)
+				child.OwnerReferences = append(child.OwnerReferences, owner)
 			}
+			var logged string
+			logger := funcr.New(func(_, line string) { logged += line }, funcr.Options{})
 
-			wantQueued(t, name, runHandler(t, func(ctx context.Context, q queue) {
-				ctx = logr.NewContext(ctx, funcr.New(func(_, line string) { logged += line }, funcr.Options{}))
-				EnqueueRequestForOwner(scheme(t), m, &corev1.Node{}).Create(ctx, event.CreateEvent{Object: p}, q)
-			}), c.want...)
-			if m.asked != c.asked || !strings.Contains(logged, c.logged) || (logged == "") != (c.logged == "") {
-				t.Errorf("%d lookups and the log %q, want %d and %q", m.asked, logged, c.asked, c.logged)
+			queued := runHandler(t, func(ctx context.Context, q queue) {
+				h.Create(logr.NewContext(ctx, logger), event.CreateEvent{Object: child}, q)
+			})
+
+			expect.Equal(t, "queued requests", queued, tc.wantQueued)
+			expect.Equal(t, "lookups", restMapper.asked, tc.wantLookups)
+			if tc.wantLog == "" {
+				expect.Equal(t, "log", logged, "")
+			} else {
+				expect.Contains(t, "log", logged, tc.wantLog)
 			}
 		})
 	}
 }
 
+// EnqueueRequestForOwner cannot return an error, so Validate and Prepare report a bad owner type.
 func TestInvalidOwnerIsNamed(t *testing.T) {
-	for want, owner := range map[string]client.Object{"owner type is nil": (*corev1.Node)(nil), "kind of *v1.Node": &corev1.Node{}} {
-		h := EnqueueRequestForOwner(runtime.NewScheme(), mapper(nil), owner)
-		for _, err := range []error{Validate(h), Prepare(h)} {
-			if !strings.Contains(fmt.Sprint(err), want) {
-				t.Errorf("got %v, want %q", err, want)
-			}
-		}
+	cases := map[string]struct {
+		owner   client.Object
+		wantErr string
+	}{
+		"nil pointer":       {owner: (*corev1.Node)(nil), wantErr: "owner type is nil"},
+		"not in the scheme": {owner: &corev1.Node{}, wantErr: "kind of *v1.Node"},
+	}
+	emptyScheme, workingMapper := runtime.NewScheme(), mapper(nil)
+	for name, tc := range cases {
+		h := EnqueueRequestForOwner(emptyScheme, workingMapper, tc.owner)
+
+		expect.Contains(t, name+": Validate", fmt.Sprint(Validate(h)), tc.wantErr)
+		expect.Contains(t, name+": Prepare", fmt.Sprint(Prepare(h)), tc.wantErr)
 	}
 }
