@@ -13,44 +13,52 @@ import (
 	"github.com/wherry-dev/wherry/controller/predicate"
 )
 
-func always(answer bool) predicate.Predicate {
-	return predicate.NewPredicateFuncs(func(client.Object) bool { return answer })
-}
-
-// embedding is a user's predicate: it has the methods of ours, and may block.
-type embedding struct {
+// customPredicate is a user's predicate that embeds a built-in one, and overrides a method.
+type customPredicate struct {
 	predicate.GenerationChangedPredicate
 }
 
-func (embedding) Update(event.UpdateEvent) bool { panic("user code") }
+func (customPredicate) Update(event.UpdateEvent) bool { panic("user code") }
 
-// TestInline wants only predicates of ours that call no user's function to be
-// inline.
+// The deprecated Inline reports whether a predicate can neither block nor panic. That is true only
+// of the built-in predicates, and only if they call no function that the user has provided.
 func TestInline(t *testing.T) {
-	selector, _ := predicate.LabelSelectorPredicate(metav1.LabelSelector{})
-	own := predicate.GenerationChangedPredicate{}
-	for name, c := range map[string]struct {
-		p    predicate.Predicate
-		want bool
+	selector, err := predicate.LabelSelectorPredicate(metav1.LabelSelector{})
+	if err != nil {
+		t.Fatal(err)
+	}
+	builtin := predicate.GenerationChangedPredicate{}
+	builtinWithFunc := builtin
+	builtinWithFunc.CreateFunc = func(event.CreateEvent) bool { return true }
+	userFunc := predicate.NewPredicateFuncs(func(client.Object) bool { return true })
+	and, or, not := predicate.And[client.Object], predicate.Or[client.Object], predicate.Not[client.Object]
+
+	cases := map[string]struct {
+		predicate predicate.Predicate
+		want      bool
 	}{
-		"own":                {own, true},
-		"own, pointer":       {&own, true},
-		"version":            {predicate.ResourceVersionChangedPredicate{}, true},
-		"selector":           {selector, true},
-		"and of own":         {predicate.And[client.Object](own, predicate.Not[client.Object](own), predicate.Or[client.Object](own)), true},
-		"functions":          {always(true), false},
-		"own with functions": {predicate.GenerationChangedPredicate{TypedFuncs: predicate.Funcs{CreateFunc: func(event.CreateEvent) bool { return true }}}, false},
-		"and with functions": {predicate.And[client.Object](own, always(true)), false},
-		"not of functions":   {predicate.Not(always(true)), false},
-		"or of functions":    {predicate.Or[client.Object](own, always(true)), false},
-		"UpdateFunc":         {predicate.Funcs{UpdateFunc: own.Update}, false},
-		"DeleteFunc":         {predicate.Funcs{DeleteFunc: own.Delete}, false},
-		"GenericFunc":        {predicate.Funcs{GenericFunc: own.Generic}, false},
-		"user's, embedding":  {embedding{}, false},
-		"nil":                {nil, false},
-	} {
-		if got := predicate.Inline(c.p); got != c.want {
-			t.Errorf("%s: inline %t, want %t", name, got, c.want)
+		"built-in":               {predicate: builtin, want: true},
+		"pointer to a built-in":  {predicate: &builtin, want: true},
+		"ResourceVersionChanged": {predicate: predicate.ResourceVersionChangedPredicate{}, want: true},
+		"label selector":         {predicate: selector, want: true},
+		"combined built-ins":     {predicate: and(builtin, not(builtin), or(builtin)), want: true},
+
+		"user's function":          {predicate: userFunc, want: false},
+		"built-in with a function": {predicate: builtinWithFunc, want: false},
+		"And with a function":      {predicate: and(builtin, userFunc), want: false},
+		"Or with a function":       {predicate: or(builtin, userFunc), want: false},
+		"Not of a function":        {predicate: not(userFunc), want: false},
+		"custom type":              {predicate: customPredicate{}, want: false},
+		"nil":                      {predicate: nil, want: false},
+
+		// Any function counts as user code, even a method of a built-in predicate.
+		"UpdateFunc":  {predicate: predicate.Funcs{UpdateFunc: builtin.Update}, want: false},
+		"DeleteFunc":  {predicate: predicate.Funcs{DeleteFunc: builtin.Delete}, want: false},
+		"GenericFunc": {predicate: predicate.Funcs{GenericFunc: builtin.Generic}, want: false},
+	}
+	for name, tc := range cases {
+		if got := predicate.Inline(tc.predicate); got != tc.want {
+			t.Errorf("%s: Inline returned %t, want %t", name, got, tc.want)
 		}
 	}
 }
