@@ -15,80 +15,112 @@ import (
 	"github.com/wherry-dev/wherry/internal/expect"
 )
 
-func TestOnlyCausesWithTheSameChangeAreMerged(t *testing.T) {
-	change := func(kind, field string, ids ...string) *Change {
-		return &Change{Kind: kind, Fields: []string{field}, IDs: ids}
-	}
-	spec, status, node := change("Pod", "spec", "1"), change("Pod", "status", "2"), change("Node", "spec", "3")
-	type merged struct {
-		Count  int
-		Change *Change
-	}
+// newTracedQueue returns a queue that records a cause for each added key.
+func newTracedQueue(t *testing.T) *Traced[string] {
+	const serial = false
+	q := Trace(New[string]("").(Causal[string]), serial)
+	t.Cleanup(q.ShutDown)
+	return q
+}
 
-	for name, test := range map[string]struct {
-		changes []*Change
-		want    []merged
+// When a source adds a key repeatedly, causes that changed the same fields of the same kind are
+// merged into one, which counts them and collects their IDs.
+func TestOnlyCausesWithTheSameChangeAreMerged(t *testing.T) {
+	podSpec := func(ids ...string) *Change { return &Change{Kind: "Pod", Fields: []string{"spec"}, IDs: ids} }
+	podStatus := func(ids ...string) *Change { return &Change{Kind: "Pod", Fields: []string{"status"}, IDs: ids} }
+	nodeSpec := func(ids ...string) *Change { return &Change{Kind: "Node", Fields: []string{"spec"}, IDs: ids} }
+	type mergedCause struct {
+		count  int
+		change *Change
+	}
+	shared := podSpec("1") // used by every case, so merging must not modify it
+
+	cases := map[string]struct {
+		changes []*Change // one for each Add; nil is a cause without a change
+		want    []mergedCause
 	}{
-		"two without a change": {
-			changes: []*Change{nil, spec, nil}, want: []merged{{Count: 2}, {Count: 1, Change: change("Pod", "spec", "1")}},
+		"two without a change are merged": {
+			changes: []*Change{nil, shared, nil},
+			want:    []mergedCause{{count: 2}, {count: 1, change: podSpec("1")}},
 		},
-		"with and without": {changes: []*Change{spec, nil}, want: []merged{{Count: 1, Change: change("Pod", "spec", "1")}, {Count: 1}}},
-		"other fields and kinds": {
-			changes: []*Change{spec, status, node, change("Node", "spec", "4")},
-			want: []merged{
-				{Count: 1, Change: change("Pod", "spec", "1")}, {Count: 1, Change: change("Pod", "status", "2")},
-				{Count: 2, Change: change("Node", "spec", "3", "4")},
+		"with and without a change stay apart": {
+			changes: []*Change{shared, nil},
+			want:    []mergedCause{{count: 1, change: podSpec("1")}, {count: 1}},
+		},
+		"other fields and kinds stay apart": {
+			changes: []*Change{shared, podStatus("2"), nodeSpec("3"), nodeSpec("4")},
+			want: []mergedCause{
+				{count: 1, change: podSpec("1")},
+				{count: 1, change: podStatus("2")},
+				{count: 2, change: nodeSpec("3", "4")},
 			},
 		},
-		"at most eight IDs": {
-			changes: slices.Repeat([]*Change{spec}, 10),
-			want:    []merged{{Count: 10, Change: change("Pod", "spec", slices.Repeat([]string{"1"}, 8)...)}},
+		"at most eight IDs are kept": {
+			changes: slices.Repeat([]*Change{shared}, 10),
+			want:    []mergedCause{{count: 10, change: podSpec(slices.Repeat([]string{"1"}, 8)...)}},
 		},
-	} {
+	}
+	for name, tc := range cases {
 		t.Run(name, func(t *testing.T) {
-			q := Trace(New[string]("").(Causal[string]), false)
-			q.SetCause("test", Updated, types.NamespacedName{})
-			for _, c := range test.changes {
-				q.Describe = func(string) *Change { return c }
-				q.Add("k")
-			}
-			taken, _ := q.Take()
-			q.ShutDown()
-			list, _ := taken.Causes()
-			var got []merged
-			for _, c := range list {
-				got = append(got, merged{Count: int(c.Count), Change: c.Change})
+			q := newTracedQueue(t)
+			q.SetCause("source", Updated, types.NamespacedName{})
+
+			for _, change := range tc.changes {
+				q.Describe = func(string) *Change { return change }
+				q.Add("key")
 			}
 
-			expect.Equal(t, "causes", got, test.want)
+			taken, _ := q.Take()
+			causes, _ := taken.Causes()
+			var got []mergedCause
+			for _, cause := range causes {
+				got = append(got, mergedCause{count: cause.Count, change: cause.Change})
+			}
+			expect.Equal(t, "causes", got, tc.want)
 		})
 	}
 }
 
+// Traced has its own AddAfter and AddRateLimited, which must delay a key as the wrapped queue does.
 func TestTracedKeepsTheDelays(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		q := Trace(New[string]("").(Causal[string]), false)
-		defer q.ShutDown()
-		wantDelay := func(want time.Duration) {
-			began := time.Now()
+		q := newTracedQueue(t)
+		timeUntilReady := func() time.Duration {
+			start := time.Now()
 			q.Get()
-			q.Done("k")
-			if got := time.Since(began); got != want {
-				t.Errorf("the key came after %s, want %s", got, want)
-			}
+			q.Done("key")
+			return time.Since(start)
 		}
-		q.AddAfter("k", time.Minute)
-		wantDelay(time.Minute)
-		for failures := range 20 {
-			q.AddRateLimited("k")
-			wantDelay(min(5*time.Millisecond<<failures, 1000*time.Second))
+
+		q.AddAfter("key", time.Minute)
+		expect.Equal(t, "delay of AddAfter", timeUntilReady(), time.Minute)
+
+		// The default backoff doubles each time. Twenty failures are enough to reach its maximum.
+		const firstBackoff, maxBackoff = 5 * time.Millisecond, 1000 * time.Second
+		want := firstBackoff
+		for failure := 1; failure <= 20; failure++ {
+			q.AddRateLimited("key")
+			expect.Equal(t, fmt.Sprint("delay after failure ", failure), timeUntilReady(), want)
+			want = min(2*want, maxBackoff)
 		}
 	})
 }
 
 func TestNamesOfEvents(t *testing.T) {
-	got := fmt.Sprint(Unknown, Initial, Created, Updated, Resynced, Deleted, Generic, Requeued, Retried, Retried+1)
-	if want := "unknown initial created updated resynced deleted generic requeued retried unknown"; got != want {
-		t.Errorf("got %s, want %s", got, want)
+	const outOfRange = Retried + 1
+	wantNames := map[Event]string{
+		Unknown:    "unknown",
+		Initial:    "initial",
+		Created:    "created",
+		Updated:    "updated",
+		Resynced:   "resynced",
+		Deleted:    "deleted",
+		Generic:    "generic",
+		Requeued:   "requeued",
+		Retried:    "retried",
+		outOfRange: "unknown",
+	}
+	for event, want := range wantNames {
+		expect.Equal(t, fmt.Sprintf("name of event %d", event), event.String(), want)
 	}
 }

@@ -4,6 +4,8 @@
 package priorityqueue_test
 
 import (
+	"maps"
+	"slices"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -11,54 +13,72 @@ import (
 	"k8s.io/apimachinery/pkg/types"
 
 	"github.com/wherry-dev/wherry/controller/priorityqueue"
+	"github.com/wherry-dev/wherry/internal/expect"
 )
 
+// serial tells Trace that only one goroutine uses the queue.
+const serial = true
+
+// The deprecated Because sets the cause of the following adds. The deprecated Next finishes the
+// previous key and takes the next one.
 func TestBecauseAndNext(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		q := priorityqueue.Trace(priorityqueue.New[string](t.Name()).(priorityqueue.Causal[string]), true)
+		inner := priorityqueue.New[string](t.Name()).(priorityqueue.Causal[string])
+		q := priorityqueue.Trace(inner, serial)
 		defer q.ShutDown()
-		var last priorityqueue.Taken[string]
-		var event priorityqueue.Event
-		// The key can only be taken again if Next has finished it.
+		object := types.NamespacedName{Name: "web"}
+		var taken priorityqueue.Taken[string]
+
+		// Both rounds add the same key, so the second Next would block if it did not finish it
+		// first.
 		for _, source := range []string{"pods", "nodes"} {
-			q.Because(source, event, types.NamespacedName{Name: "a"})
+			q.Because(source, priorityqueue.Unknown, object)
 			q.Add("key")
-			last, _ = q.Next(last)
-			if causes, _ := last.Causes(); last.Key != "key" || len(causes) != 1 || causes[0].Source != source || causes[0].Object.Name != "a" {
-				t.Errorf("got %q because of %+v, want the source %s", last.Key, causes, source)
-			}
+
+			taken, _ = q.Next(taken)
+
+			causes, _ := taken.Causes()
+			expect.Equal(t, source+": key", taken.Key, "key")
+			wantCauses := []priorityqueue.Cause{{Source: source, Object: object, Count: 1}}
+			expect.Equal(t, source+": causes", causes, wantCauses)
 		}
+
 		q.ShutDown()
-		if _, shutdown := q.Next(last); !shutdown {
-			t.Error("Next does not report the shutdown")
-		}
+		_, shutdown := q.Next(taken)
+
+		expect.Equal(t, "Next reports the shutdown", shutdown, true)
 	})
 }
 
-type ownNext struct{ priorityqueue.Causal[int] }
+// echoQueue is a user's queue with its own Next, which returns its argument and reports a shutdown.
+type echoQueue struct{ priorityqueue.Causal[int] }
 
-func (ownNext) Next(last priorityqueue.Taken[int]) (priorityqueue.Taken[int], bool) {
+func (echoQueue) Next(last priorityqueue.Taken[int]) (priorityqueue.Taken[int], bool) {
 	return last, true
 }
 
+// If the wrapped queue has a Next method, Traced calls it instead of Finish and Take.
 func TestNextOfAUsersQueue(t *testing.T) {
-	got, shutdown := priorityqueue.Trace(ownNext{}, true).Next(priorityqueue.Taken[int]{Key: 7})
-	if got.Key != 7 || !shutdown {
-		t.Errorf("got %v and %t, want the result of the queue's own Next", got, shutdown)
-	}
+	q := priorityqueue.Trace(echoQueue{}, serial)
+
+	taken, shutdown := q.Next(priorityqueue.Taken[int]{Key: 7})
+
+	expect.Equal(t, "key", taken.Key, 7)
+	expect.Equal(t, "shutdown", shutdown, true)
 }
 
+// Inspect counts the ready keys, and has a due time for every key, whether ready or delayed.
 func TestInspectHasAllKeys(t *testing.T) {
 	type inspector interface {
 		Inspect() (map[int]int, map[string]time.Time)
 	}
 	q := priorityqueue.New[string]("")
 	defer q.ShutDown()
-	q.Add("now")
+	q.Add("ready")
+	q.AddAfter("delayed", time.Hour)
 
-	q.AddAfter("later", time.Hour)
+	readyByPriority, dueTimes := q.(inspector).Inspect()
 
-	if ready, due := q.(inspector).Inspect(); ready[0] != 1 || len(due) != 2 {
-		t.Errorf("got %v and %v, want one ready key and two due times", ready, due)
-	}
+	expect.Equal(t, "ready keys with priority 0", readyByPriority[0], 1)
+	expect.Equal(t, "keys with a due time", slices.Sorted(maps.Keys(dueTimes)), []string{"delayed", "ready"})
 }

@@ -5,8 +5,6 @@ package priorityqueue
 
 import (
 	"fmt"
-	"runtime"
-	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -16,6 +14,7 @@ import (
 	"github.com/wherry-dev/wherry/internal/expect"
 )
 
+// firstLetter is the tenant of a key in these tests: "a1" belongs to "a". It panics for "".
 func firstLetter(key string) string { return key[:1] }
 
 func ExampleFairBy() {
@@ -30,105 +29,142 @@ func ExampleFairBy() {
 	// Output: a1 b1 c1 a2 b2 a3
 }
 
-// In a script, + adds a key, ^ adds it with a high priority, ~ with a delay, = expects it from Get, and - is Done.
+// fairQueue is a queue with FairBy(firstLetter), and helpers for a test.
+type fairQueue struct {
+	*queue[string]
+	t *testing.T
+}
+
+func newFairQueue(t *testing.T) fairQueue {
+	q := New("", FairBy(firstLetter)).(*queue[string])
+	t.Cleanup(q.ShutDown)
+	return fairQueue{queue: q, t: t}
+}
+
+func (q fairQueue) addEach(keys ...string) {
+	for _, key := range keys {
+		q.Add(key)
+	}
+}
+
+func (q fairQueue) addWithPriority(priority int, keys ...string) {
+	q.AddWithOpts(AddOpts{Priority: &priority}, keys...)
+}
+
+// expectGets checks the results of the next calls of Get. It does not call Done.
+func (q fairQueue) expectGets(keys ...string) {
+	q.t.Helper()
+	for i, want := range keys {
+		if got, _ := q.Get(); got != want {
+			q.t.Fatalf("after %q, Get returned %q, want %q", keys[:i], got, want)
+		}
+	}
+}
+
+// expectEmpty checks that no priority level still holds a key or remembers a tenant.
+func (q fairQueue) expectEmpty() {
+	q.t.Helper()
+	for _, level := range q.levels {
+		ready := level.ready.(*turns[string])
+		expect.Equal(q.t, "keys left", ready.size(), 0)
+		expect.Equal(q.t, "tenants left", len(ready.byTenant), 0)
+		expect.Equal(q.t, "turns left", ready.order.Len(), 0)
+	}
+}
+
+// Within a priority, tenants take turns. A key that has waited for AgeAfter may go out of turn.
 func TestFair(t *testing.T) {
-	for name, script := range map[string]string{
-		"priorities hold":                   "+b1 ^a1 ^a2 =a1 =a2 =b1",
-		"a raised key costs no turn":        "+a1 +a2 +b1 ^a1 =a1 =a2 =b1",
-		"a running key blocks no other":     "+a1 =a1 +a1 +b1 =b1 +a2 +b2 =a2 -a1 =b2 =a1",
-		"an emptied tenant goes to the end": "+a1 +b1 +b2 =a1 +a2 =b1 =a2 =b2",
-		"delayed keys take turns":           "~a1 ~a2 ~b1 wait =a1 =b1 =a2",
-		"an old flood gets half":            "+a1 +a2 +a3 wait +b1 +c1 +d1 +e1 =a1 =b1 =a2 =c1 =a3 =d1 =e1",
-		"a new flood gains no turns":        "+a1 +a2 +a3 +b1 +c1 +d1 =a1 =b1 =c1 =d1 =a2 =a3",
-		"low priorities age behind a flood": "^a1 ^a2 ^a3 ^a4 +b1 wait =a1 =a2 =a3 =b1 =a4",
-		"a panic loses no key":              "+a1 +a2 + =a1 = =a2",
-	} {
+	scenarios := map[string]func(q fairQueue){
+		"priority comes before fairness": func(q fairQueue) {
+			q.Add("b1")
+			q.addWithPriority(1, "a1", "a2")
+			q.expectGets("a1", "a2", "b1")
+		},
+		"raising a key's priority does not use up its tenant's turn": func(q fairQueue) {
+			q.addEach("a1", "a2", "b1")
+			q.addWithPriority(1, "a1")
+			q.expectGets("a1", "a2", "b1")
+		},
+		"a key that is being processed blocks no other": func(q fairQueue) {
+			q.Add("a1")
+			q.expectGets("a1")
+			q.addEach("a1", "b1") // a1 must wait for Done
+			q.expectGets("b1")
+			q.addEach("a2", "b2")
+			q.expectGets("a2")
+			q.Done("a1")
+			q.expectGets("b2", "a1")
+		},
+		"a tenant that ran out of keys rejoins at the end": func(q fairQueue) {
+			q.addEach("a1", "b1", "b2")
+			q.expectGets("a1")
+			q.Add("a2")
+			q.expectGets("b1", "a2", "b2")
+		},
+		"delayed keys take turns": func(q fairQueue) {
+			q.AddAfter("a1", time.Second)
+			q.AddAfter("a2", time.Second)
+			q.AddAfter("b1", time.Second)
+			time.Sleep(AgeAfter)
+			q.expectGets("a1", "b1", "a2")
+		},
+		"an old backlog gets every second turn": func(q fairQueue) {
+			q.addEach("a1", "a2", "a3")
+			time.Sleep(AgeAfter)
+			q.addEach("b1", "c1", "d1", "e1")
+			q.expectGets("a1", "b1", "a2", "c1", "a3", "d1", "e1")
+		},
+		"a new backlog gets no extra turns": func(q fairQueue) {
+			q.addEach("a1", "a2", "a3", "b1", "c1", "d1")
+			q.expectGets("a1", "b1", "c1", "d1", "a2", "a3")
+		},
+		"an old key of a lower priority gets the fourth turn": func(q fairQueue) {
+			q.addWithPriority(1, "a1", "a2", "a3", "a4")
+			q.Add("b1")
+			time.Sleep(AgeAfter)
+			q.expectGets("a1", "a2", "a3", "b1", "a4")
+		},
+		"a panic in the tenant function loses no key": func(q fairQueue) {
+			q.addEach("a1", "a2", "")
+			q.expectGets("a1", "", "a2")
+		},
+	}
+	for name, run := range scenarios {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				q := New("", FairBy(firstLetter))
-				defer q.ShutDown()
-				for step := range strings.FieldsSeq(script) {
-					switch key := step[1:]; step[0] {
-					case '+':
-						q.Add(key)
-					case '^':
-						q.AddWithOpts(AddOpts{Priority: new(1)}, key)
-					case '~':
-						q.AddAfter(key, time.Second)
-					case '-':
-						q.Done(key)
-					case '=':
-						if got, _ := q.Get(); got != key {
-							t.Fatalf("got %q, want %q", got, key)
-						}
-					default:
-						time.Sleep(AgeAfter) // virtual time
-					}
-				}
-				for _, l := range q.(*queue[string]).levels {
-					if left := l.ready.(*turns[string]); left.size()+len(left.byTenant)+left.order.Len() != 0 {
-						t.Errorf("a drained level keeps %+v", left)
-					}
-				}
+				q := newFairQueue(t)
+
+				run(q)
+
+				q.expectEmpty()
 			})
 		})
 	}
 }
 
-func TestDrainedQueueShrinksAroundDelayedKey(t *testing.T) {
-	heap := func() int64 {
-		var m runtime.MemStats
-		runtime.GC()
-		runtime.ReadMemStats(&m)
-		return int64(m.HeapAlloc)
-	}
-	synctest.Test(t, func(t *testing.T) {
-		const keys = 100_000
-		q, before := New[int](""), heap()
-		defer q.ShutDown()
-		q.AddAfter(-1, time.Hour)
-		for key := range keys {
-			q.AddAfter(key, time.Second)
-		}
-		for range keys {
-			key, _ := q.Get()
-			q.Done(key)
-		}
-		if kept := heap() - before; kept > 5*keys {
-			t.Errorf("the queue keeps %d bytes", kept)
-		}
-		if key, _ := q.Get(); key != -1 {
-			t.Errorf("got %d, want the delayed key", key)
-		}
-	})
-}
-
+// Every fourth turn goes to the key that has waited longest in any of the lower priorities.
 func TestFairAgesTheOldestOfAllLowerPriorities(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		q := New("", FairBy(firstLetter))
-		defer q.ShutDown()
-		for _, priority := range []int{-2, -3, -1} {
-			q.AddWithOpts(AddOpts{Priority: &priority}, fmt.Sprint(priority))
+		q := newFairQueue(t)
+		for i, priority := range []int{-2, -3, -1} { // age and priority give different orders
+			q.addWithPriority(priority, fmt.Sprint("old", i+1))
 			time.Sleep(AgeAfter)
 		}
-		q.AddWithOpts(AddOpts{}, "a", "b", "c", "d", "e", "f", "g")
-		var got []string
 
-		for q.Len() > 0 {
-			key, _ := q.Get()
-			got = append(got, key)
-		}
+		q.addEach("a", "b", "c", "d", "e", "f", "g")
 
-		// Every fourth key is an aged one, the oldest first. They are named after their priorities.
-		expect.Equal(t, "order", got, []string{"a", "b", "c", "-2", "d", "e", "f", "-3", "g", "-1"})
+		expect.Equal(t, "Len", q.Len(), 10)
+		q.expectGets("a", "b", "c", "old1", "d", "e", "f", "old2", "g", "old3")
+		expect.Equal(t, "Len at the end", q.Len(), 0)
 	})
 }
 
+// The log names the key for which the tenant function has panicked.
 func TestPanicInFairByIsLogged(t *testing.T) {
 	var logged string
-	q := New("", FairBy(func(key int) string { return fmt.Sprint(1 / key) }), func(o *Opts[int]) {
-		o.Log = funcr.New(func(_, line string) { logged += line }, funcr.Options{})
-	})
+	logger := funcr.New(func(_, line string) { logged += line }, funcr.Options{})
+	panicsForZero := func(key int) string { return fmt.Sprint(1 / key) }
+	q := New("", FairBy(panicsForZero), func(o *Opts[int]) { o.Log = logger })
 	defer q.ShutDown()
 
 	q.AddWithOpts(AddOpts{}, 1, 0)

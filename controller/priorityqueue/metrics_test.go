@@ -4,7 +4,6 @@
 package priorityqueue
 
 import (
-	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -15,80 +14,127 @@ import (
 	"github.com/wherry-dev/wherry/manager/metrics"
 )
 
-// plainProvider is a user's provider, which knows no priorities.
-type plainProvider struct{ workqueue.MetricsProvider }
+// The metrics of a queue. The last two cover the keys that are being processed, and are updated
+// every 500 ms.
+const (
+	addsTotal         = "workqueue_adds_total"
+	retriesTotal      = "workqueue_retries_total"
+	queueDepth        = "workqueue_depth"
+	waitSeconds       = "workqueue_queue_duration_seconds"
+	workSeconds       = "workqueue_work_duration_seconds"
+	longestSeconds    = "workqueue_longest_running_processor_seconds"
+	unfinishedSeconds = "workqueue_unfinished_work_seconds"
+)
 
-// series has values by the first word of a metric's name after "workqueue", and its priority if any.
-type series map[string]float64
+// metricValues holds the value of each series that is not zero. For a histogram, that is its sum.
+type metricValues map[string]float64
 
-// wantSeries checks the metrics of the queue with the test's name that are not zero. Of a histogram it takes the sum.
-func wantSeries(t *testing.T, want series) {
+// gatherMetrics returns the metrics of the queue that is named after the test.
+func gatherMetrics(t *testing.T) metricValues {
 	t.Helper()
 	synctest.Wait()
 	families, err := metrics.Registry.Gather()
 	if err != nil {
 		t.Fatal(err)
 	}
-	got := series{}
-	for _, f := range families {
-		for _, m := range f.GetMetric() {
+
+	values := metricValues{}
+	for _, family := range families {
+		for _, series := range family.GetMetric() {
 			labels := map[string]string{}
-			for _, l := range m.GetLabel() {
-				labels[l.GetName()] = l.GetValue()
+			for _, label := range series.GetLabel() {
+				labels[label.GetName()] = label.GetValue()
 			}
-			value := m.GetGauge().GetValue() + m.GetCounter().GetValue() + m.GetHistogram().GetSampleSum()
+			name := family.GetName()
+			if priority := labels["priority"]; priority != "" {
+				name += "{priority=" + priority + "}"
+			}
+			// A series has one of these types. The other two getters return zero.
+			value := series.GetGauge().GetValue() + series.GetCounter().GetValue() +
+				series.GetHistogram().GetSampleSum()
 			if labels["name"] == t.Name() && value != 0 {
-				got[strings.Split(f.GetName(), "_")[1]+labels["priority"]] += value
+				values[name] += value
 			}
 		}
 	}
-	expect.Equal(t, "metrics", got, want)
+	return values
 }
 
+// Two keys are taken, 250 ms apart, and are finished only after the queue has shut down.
 func TestMetricsFollowTheQueue(t *testing.T) {
+	const depthAt0, depthAt7 = queueDepth + "{priority=0}", queueDepth + "{priority=7}"
 	synctest.Test(t, func(t *testing.T) {
 		defer metrics.WorkqueueMetricsProvider{}.DeleteMetrics(t.Name())
-		q := New[string](t.Name(), nil)
-		q.AddWithOpts(AddOpts{}, "a", "b", "b", "c")
-		q.AddWithOpts(AddOpts{Priority: new(7)}, "a")
+		q := New[string](t.Name(), nil) // a nil option is ignored
 
-		q.AddAfter("later", time.Hour)
-		wantSeries(t, series{"adds": 3, "depth0": 2, "depth7": 1, "retries": 1})
+		q.AddWithOpts(AddOpts{}, "a", "b", "b", "c")  // the duplicate is not counted
+		q.AddWithOpts(AddOpts{Priority: new(7)}, "a") // only moves the key
+		q.AddAfter("later", time.Hour)                // counts as a retry, as in client-go
+		expect.Equal(t, "after the adds", gatherMetrics(t), metricValues{
+			addsTotal: 3, retriesTotal: 1, depthAt0: 2, depthAt7: 1,
+		})
 
-		q.Get()
+		q.Get() // "a"
 		time.Sleep(250 * time.Millisecond)
-		q.Get() // a busy queue must not postpone the update
+		q.Get() // "b"; this must not postpone the periodic update
 		time.Sleep(250 * time.Millisecond)
-		wantSeries(t, series{"adds": 3, "depth0": 1, "longest": 0.5, "queue": 0.25, "retries": 1, "unfinished": 0.75})
+		expect.Equal(t, "after 0.5 s", gatherMetrics(t), metricValues{
+			addsTotal: 3, retriesTotal: 1, waitSeconds: 0.25, depthAt0: 1,
+			longestSeconds: 0.5, unfinishedSeconds: 0.5 + 0.25,
+		})
 
 		time.Sleep(750 * time.Millisecond)
-		wantSeries(t, series{"adds": 3, "depth0": 1, "longest": 1, "queue": 0.25, "retries": 1, "unfinished": 1.75})
+		expect.Equal(t, "after 1.25 s, last updated at 1 s", gatherMetrics(t), metricValues{
+			addsTotal: 3, retriesTotal: 1, waitSeconds: 0.25, depthAt0: 1,
+			longestSeconds: 1, unfinishedSeconds: 1 + 0.75,
+		})
 
-		q.ShutDown()
-		wantSeries(t, series{"adds": 3, "longest": 1.25, "queue": 0.25, "retries": 1, "unfinished": 2.25})
+		q.ShutDown() // drops "c", and updates the metrics at once
+		expect.Equal(t, "after the shutdown", gatherMetrics(t), metricValues{
+			addsTotal: 3, retriesTotal: 1, waitSeconds: 0.25,
+			longestSeconds: 1.25, unfinishedSeconds: 1.25 + 1,
+		})
 
 		q.Done("a")
 		q.Done("b")
-		wantSeries(t, series{"adds": 3, "queue": 0.25, "retries": 1, "work": 2.25})
+		expect.Equal(t, "after Done", gatherMetrics(t), metricValues{
+			addsTotal: 3, retriesTotal: 1, waitSeconds: 0.25, workSeconds: 1.25 + 1,
+		})
 	})
 }
 
+// providerWithoutPriorities is a user's provider that has only the methods of client-go's
+// interface.
+type providerWithoutPriorities struct{ workqueue.MetricsProvider }
+
+// With such a provider, the priority queue reports the same values as client-go's queue.
 func TestMetricsWithoutPrioritiesAreThoseOfClientGo(t *testing.T) {
-	plain := func(o *Opts[string]) { o.MetricProvider = plainProvider{metrics.WorkqueueMetricsProvider{}} }
-	synctest.Test(t, func(t *testing.T) {
-		check := func(q workqueue.TypedInterface[string]) {
+	queues := map[string]func(name string) workqueue.TypedInterface[string]{
+		"client-go queue": func(name string) workqueue.TypedInterface[string] {
+			return workqueue.NewTypedWithConfig(workqueue.TypedQueueConfig[string]{Name: name})
+		},
+		"priority queue": func(name string) workqueue.TypedInterface[string] {
+			provider := providerWithoutPriorities{metrics.WorkqueueMetricsProvider{}}
+			return New(name, func(o *Opts[string]) { o.MetricProvider = provider })
+		},
+	}
+	for name, newQueue := range queues {
+		synctest.Test(t, func(t *testing.T) {
 			defer metrics.WorkqueueMetricsProvider{}.DeleteMetrics(t.Name())
+			q := newQueue(t.Name())
 			defer q.ShutDown()
 			q.Add("a")
 			q.Add("b")
+
 			q.Get()
 			time.Sleep(time.Second)
-			wantSeries(t, series{"adds": 2, "depth": 1, "longest": 1, "unfinished": 1})
+			want := metricValues{addsTotal: 2, queueDepth: 1, longestSeconds: 1, unfinishedSeconds: 1}
+			expect.Equal(t, name+" after Get", gatherMetrics(t), want)
+
 			q.Done("a")
 			time.Sleep(time.Second)
-			wantSeries(t, series{"adds": 2, "depth": 1, "work": 1})
-		}
-		check(workqueue.NewTypedWithConfig(workqueue.TypedQueueConfig[string]{Name: t.Name()}))
-		check(New(t.Name(), plain))
-	})
+			want = metricValues{addsTotal: 2, queueDepth: 1, workSeconds: 1}
+			expect.Equal(t, name+" after Done", gatherMetrics(t), want)
+		})
+	}
 }
