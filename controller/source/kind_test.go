@@ -4,7 +4,6 @@
 package source
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -36,204 +35,269 @@ import (
 	"github.com/wherry-dev/wherry/internal/routing"
 )
 
-var toItself handler.EventHandler = &handler.EnqueueRequestForObject{}
-
-type cacheExtension = extension.Cache
-
-// fixedCache gives each call of GetInformer the same answer.
-type fixedCache struct {
-	cache.Cache
-	cacheExtension
-	informer cache.Informer
-	err      error
-	options  cache.InformerGetOptions
-	calls    []time.Time
-	marked   int
-}
-
-func (c *fixedCache) MarkOptional(runtime.Object) { c.marked++ }
-
-func (c *fixedCache) GetInformer(_ context.Context, _ client.Object, opts ...cache.InformerGetOption) (cache.Informer, error) {
-	c.calls = append(c.calls, time.Now())
-	for _, opt := range opts {
-		opt(&c.options)
-	}
-	return c.informer, c.err
-}
-
-func podsOf(c cache.Cache) SyncingSource { return Kind[client.Object](c, &corev1.Pod{}, toItself) }
-
-// runFor runs a source for a while. It returns the log and the result of WaitForSync.
-func runFor(t *testing.T, src Source, d time.Duration) (logged string, err error) {
-	logger := funcr.New(func(_, line string) { logged += line }, funcr.Options{})
-	run, stop := start(t, log.IntoContext(t.Context(), logger), src, newQueue(t))
-	ctx, cancel := context.WithTimeout(t.Context(), d)
-	defer cancel()
-	err = run.WaitForSync(ctx)
-	<-ctx.Done()
-	stop()
-	return logged, err
-}
-
+// If the cache has no informer for a kind, the source logs what to do about it. WaitForSync fails,
+// unless the kind is optional and merely not installed.
 func TestOnlyAMissingOptionalKindCountsAsSynced(t *testing.T) {
-	missing, unregistered := &meta.NoKindMatchError{}, runtime.NewNotRegisteredErrForKind("test", schema.GroupVersionKind{})
-	optional := func(c cache.Cache) SyncingSource { return OptionalKind[client.Object](c, &corev1.Pod{}, toItself) }
-
-	for says, c := range map[string]struct {
-		source    func(cache.Cache) SyncingSource
-		err, want error
-		marked    int // when the source is created and when it starts
+	notInstalledErr := &meta.NoKindMatchError{}
+	notInSchemeErr := runtime.NewNotRegisteredErrForKind("test", schema.GroupVersionKind{})
+	cases := map[string]struct {
+		newSource         func(cache.Cache) SyncingSource
+		cacheErr, wantErr error
+		wantLog           string
+		wantMarkOptional  int // an OptionalKind calls it when it is created and when it starts
 	}{
-		"install its CustomResourceDefinition": {source: podsOf, err: missing, want: missing, marked: 0},
-		"optional kind is missing":             {source: optional, err: missing, want: nil, marked: 2},
-		"add its type to the scheme":           {source: optional, err: unregistered, want: unregistered, marked: 2},
-	} {
-		t.Run(says, func(t *testing.T) {
+		"required, not installed": {
+			newSource: podSource, cacheErr: notInstalledErr,
+			wantErr: notInstalledErr, wantLog: "install its CustomResourceDefinition",
+		},
+		"optional, not installed": {
+			newSource: optionalPodSource, cacheErr: notInstalledErr,
+			wantErr: nil, wantLog: "optional kind is missing", wantMarkOptional: 2,
+		},
+		"optional, not in the scheme": {
+			newSource: optionalPodSource, cacheErr: notInSchemeErr,
+			wantErr: notInSchemeErr, wantLog: "add its type to the scheme", wantMarkOptional: 2,
+		},
+	}
+	for name, tc := range cases {
+		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				from := &fixedCache{err: c.err}
+				failingCache := &stubCache{err: tc.cacheErr}
 
-				logged, err := runFor(t, c.source(from), time.Second)
+				logged, syncErr := runSourceFor(t, tc.newSource(failingCache), time.Second)
 
-				expect.ErrorIs(t, "WaitForSync", err, c.want)
-				expect.Equal(t, "lines with the advice", strings.Count(logged, says), 1)
-				expect.Equal(t, "calls of MarkOptional", from.marked, c.marked)
+				expect.ErrorIs(t, "WaitForSync", syncErr, tc.wantErr)
+				expect.Equal(t, "log lines with: "+tc.wantLog, strings.Count(logged, tc.wantLog), 1)
+				expect.Equal(t, "calls of MarkOptional", failingCache.markOptionalCalls, tc.wantMarkOptional)
 			})
 		})
 	}
 }
 
+// The pause between attempts to get an informer doubles up to five seconds. Only some are logged.
 func TestKindRetriesAtIncreasingIntervals(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		from := &fixedCache{err: errMissing}
-		logged, err := runFor(t, podsOf(from), 20*time.Second)
-		var pauses []time.Duration
-		for i, at := range from.calls[1:] {
-			pauses = append(pauses, at.Sub(from.calls[i]))
-		}
+		failingCache := &stubCache{err: errMissing}
 
-		expect.Equal(t, "pauses", fmt.Sprint(pauses), "[100ms 200ms 400ms 800ms 1.6s 3.2s 5s 5s]")
-		expect.Equal(t, "log lines about the kind", strings.Count(logged, `"kind"="*v1.Pod"`), 3)
-		if !strings.Contains(fmt.Sprint(err), "timed out") || *cmp.Or(from.options.BlockUntilSynced, new(true)) {
-			t.Errorf("got %v with %+v, want a timeout from calls that do not block", err, from.options)
+		logged, syncErr := runSourceFor(t, podSource(failingCache), 20*time.Second)
+
+		attempts := failingCache.getInformerTimes
+		var pauses []string
+		for i := 1; i < len(attempts); i++ {
+			pauses = append(pauses, attempts[i].Sub(attempts[i-1]).String())
+		}
+		expect.Equal(t, "pauses", pauses, []string{"100ms", "200ms", "400ms", "800ms", "1.6s", "3.2s", "5s", "5s"})
+		expect.Equal(t, "logged attempts", strings.Count(logged, `"kind"="*v1.Pod"`), 3)
+		expect.Contains(t, "WaitForSync", fmt.Sprint(syncErr), "timed out")
+		expect.Equal(t, "BlockUntilSynced", failingCache.getInformerOptions.BlockUntilSynced, new(false))
+	})
+}
+
+// WaitForSync succeeds once the handler has all initial objects. Otherwise it reports a timeout,
+// with the cause if one is known.
+func TestKindSaysWhyItHasNotSynced(t *testing.T) {
+	const timeout = "timed out waiting for cache to be synced for Kind *v1.Pod"
+	boomErr := errors.New("boom")
+	synctest.Test(t, func(t *testing.T) {
+		synced := controllertest.NewFakeInformer(controllertest.Synced)
+		stillListing := controllertest.NewFakeInformer()
+		stillListing.Add(pod("p", "1"))
+
+		cases := map[string]struct {
+			informer         cache.Informer
+			wantErr, wantLog string
+		}{
+			"the informer is still listing": {informer: stillListing, wantErr: timeout},
+			"the informer has synced, but not the handler": {
+				informer: stubInformer{FakeInformer: synced, handlerSyncsAfter: time.Hour},
+				wantErr:  timeout,
+			},
+			"the handler cannot be added": {
+				informer: stubInformer{addErr: boomErr},
+				wantErr:  timeout + ": boom",
+				wantLog:  "boom",
+			},
+			"the handler cannot be removed": {informer: stubInformer{removeErr: boomErr}, wantLog: "boom"},
+			"the handler must be polled":    {informer: stubInformer{handlerSyncsAfter: time.Millisecond}},
+			"stopped after it has synced":   {informer: stubInformer{stopped: true}},
+		}
+		for name, tc := range cases {
+			src := podSource(&stubCache{informer: tc.informer})
+
+			logged, syncErr := runSourceFor(t, src, time.Second)
+
+			if tc.wantErr == "" {
+				expect.ErrorIs(t, name+": WaitForSync", syncErr, nil)
+			} else {
+				expect.Equal(t, name+": WaitForSync", fmt.Sprint(syncErr), tc.wantErr)
+			}
+			expect.Contains(t, name+": log", logged, tc.wantLog)
 		}
 	})
+}
+
+// Informers of several namespaces may call one handler concurrently. To tell a slow handler from a
+// stuck one, behind reports the oldest running call for the initial list, and the latest progress.
+func TestOldestCallOfTheInitialListIsBehind(t *testing.T) {
+	type report struct {
+		object                     string
+		runningSince, lastProgress time.Duration
+	}
+	slowPredicates := []predicate.Predicate{predicate.NewPredicateFuncs(func(client.Object) bool {
+		time.Sleep(10 * time.Second)
+		return false
+	})}
+	synctest.Test(t, func(t *testing.T) {
+		start := time.Now()
+		tracker := &progress{informerHandler: delivery.New(t.Context(), "", enqueueObject, slowPredicates, nil)}
+		currentReport := func() report {
+			behind := tracker.behind()
+			return report{behind.Object.String(), behind.Since.Sub(start), behind.Progress.Sub(start)}
+		}
+
+		// The calls begin at 0, 2, 4 and 6 seconds.
+		var calls sync.WaitGroup
+		defer calls.Wait()
+		for _, name := range []string{"first", "not-initial", "third", "fourth"} {
+			isInInitialList := name != "not-initial"
+			calls.Go(func() { tracker.OnAdd(pod(name, "1"), isInInitialList) })
+			time.Sleep(2 * time.Second)
+		}
+		want := report{object: "a/first", runningSince: 0, lastProgress: 6 * time.Second}
+		expect.Equal(t, "at 8 s, when all calls are running", currentReport(), want)
+
+		time.Sleep(3 * time.Second)
+		want = report{object: "a/third", runningSince: 4 * time.Second, lastProgress: 10 * time.Second}
+		expect.Equal(t, "at 11 s, when the first call has returned", currentReport(), want)
+	})
+}
+
+// A source tells its controller what it watches. It also names the owner's kind, but only if every
+// event is sure to queue the owner, which is not so with a predicate or with Until.
+func TestSourceSaysWhatItWatches(t *testing.T) {
+	c, _ := newFakeCache(t)
+	var pods client.Object = &corev1.Pod{}
+	var podMetadata client.Object = &metav1.PartialObjectMetadata{
+		TypeMeta: metav1.TypeMeta{APIVersion: "v1", Kind: "Pod"},
+	}
+	enqueueNode := handler.EnqueueRequestForOwner(c.Scheme, nil, &corev1.Node{})
+	events := make(<-chan event.GenericEvent)
+	podWatch := routing.Watch{Source: "kind source: *v1.Pod", Cache: c, Object: pods}
+
+	cases := map[string]struct {
+		src       Source
+		want      routing.Watch
+		wantOwner string
+	}{
+		"queues the object": {
+			src:  Kind(c, pods, enqueueObject),
+			want: routing.Watch{Source: podWatch.Source, Cache: c, Object: pods, Reconciled: true},
+		},
+		"queues the owner": {src: Kind(c, pods, enqueueNode), want: podWatch, wantOwner: "Node"},
+		"with a predicate": {src: Kind(c, pods, enqueueNode, predicate.Funcs{}), want: podWatch},
+		"OptionalKind":     {src: OptionalKind(c, pods, enqueueNode, predicate.Funcs{}), want: podWatch},
+		"Until":            {src: Until(t.Context(), Kind(c, pods, enqueueNode)), want: podWatch},
+		"Channel":          {src: Channel(events, enqueueObject), want: routing.Watch{Channel: events}},
+		"metadata only": {
+			src: Kind(c, podMetadata, enqueueNode),
+			want: routing.Watch{
+				Source: "kind source: *v1.PartialObjectMetadata[v1 Pod]", Cache: c, Object: podMetadata,
+			},
+			wantOwner: "Node",
+		},
+		"nil object": {
+			src:       Kind(c, nil, enqueueNode),
+			want:      routing.Watch{Source: "kind source: unknown type", Cache: c},
+			wantOwner: "Node",
+		},
+	}
+	for name, tc := range cases {
+		t.Run(name, func(t *testing.T) {
+			if got := routing.WatchOf(tc.src); got == nil || *got != tc.want {
+				t.Errorf("the source watches %+v, want %+v", got, tc.want)
+			}
+			if got := sources.Name(tc.src); !strings.HasPrefix(got, tc.want.Source) {
+				t.Errorf("the source is named %q, want the prefix %q", got, tc.want.Source)
+			}
+			owner := tc.src.(sources.OwnerQueuer).QueuedOwner()
+			expect.Equal(t, "kind of the queued owner", owner.Kind, tc.wantOwner)
+		})
+	}
+}
+
+var enqueueObject handler.EventHandler = &handler.EnqueueRequestForObject{}
+
+func podSource(c cache.Cache) SyncingSource {
+	return Kind[client.Object](c, &corev1.Pod{}, enqueueObject)
+}
+
+func optionalPodSource(c cache.Cache) SyncingSource {
+	return OptionalKind[client.Object](c, &corev1.Pod{}, enqueueObject)
+}
+
+// runSourceFor starts src and stops it after d. It returns the log and the result of WaitForSync.
+func runSourceFor(t *testing.T, src Source, d time.Duration) (logged string, syncErr error) {
+	logger := funcr.New(func(_, line string) { logged += line }, funcr.Options{})
+	run, stop := start(t, log.IntoContext(t.Context(), logger), src, newQueue(t))
+
+	ctx, cancel := context.WithTimeout(t.Context(), d)
+	defer cancel()
+	syncErr = run.WaitForSync(ctx)
+	<-ctx.Done()
+
+	stop()
+	return logged, syncErr
+}
+
+// cacheExtension lets stubCache embed two interfaces that are both named Cache.
+type cacheExtension = extension.Cache
+
+// stubCache answers GetInformer with informer and err, and records how it is called.
+type stubCache struct {
+	cache.Cache
+	cacheExtension
+	informer cache.Informer
+	err      error
+
+	getInformerOptions cache.InformerGetOptions
+	getInformerTimes   []time.Time
+	markOptionalCalls  int
+}
+
+func (c *stubCache) MarkOptional(runtime.Object) { c.markOptionalCalls++ }
+
+func (c *stubCache) GetInformer(
+	_ context.Context, _ client.Object, opts ...cache.InformerGetOption,
+) (cache.Informer, error) {
+	c.getInformerTimes = append(c.getInformerTimes, time.Now())
+	for _, opt := range opts {
+		opt(&c.getInformerOptions)
+	}
+	return c.informer, c.err
 }
 
 type registration = toolscache.ResourceEventHandlerRegistration
 
-// oddInformer is a user's test double.
-type oddInformer struct {
+// stubInformer is an informer with fixed answers, which never calls its handlers.
+type stubInformer struct {
 	*controllertest.FakeInformer
 	addErr, removeErr error
 	stopped           bool
-	syncsAfter        time.Duration
+	handlerSyncsAfter time.Duration
 }
 
-func (i oddInformer) AddEventHandlerWithOptions(toolscache.ResourceEventHandler, toolscache.HandlerOptions) (registration, error) {
-	return withoutChecker{time.Now().Add(i.syncsAfter)}, i.addErr
-}
-func (i oddInformer) RemoveEventHandler(registration) error { return i.removeErr }
-func (i oddInformer) IsStopped() bool                       { return i.stopped }
-func (oddInformer) LastError() error                        { return nil }
-
-type withoutChecker struct{ syncsAt time.Time }
-
-func (r withoutChecker) HasSynced() bool                        { return !time.Now().Before(r.syncsAt) }
-func (withoutChecker) HasSyncedChecker() toolscache.DoneChecker { return nil }
-
-func TestKindSaysWhyItHasNotSynced(t *testing.T) {
-	const timeout = "timed out waiting for cache to be synced for Kind *v1.Pod"
-	synctest.Test(t, func(t *testing.T) {
-		boom, listing, listed := errors.New("boom"), controllertest.NewFakeInformer(), controllertest.NewFakeInformer(controllertest.Synced)
-		listing.Add(pod("p", "1"))
-
-		for name, c := range map[string]struct {
-			informer     cache.Informer
-			want, logged string
-		}{
-			"a part is listed":        {informer: listing, want: timeout, logged: ""},
-			"the handler got nothing": {informer: oddInformer{FakeInformer: listed, syncsAfter: time.Hour}, want: timeout, logged: ""},
-			"no checker":              {informer: oddInformer{syncsAfter: time.Millisecond}, want: "<nil>", logged: ""},
-			"stopped after the list":  {informer: oddInformer{stopped: true}, want: "<nil>", logged: ""},
-			"the handler is refused":  {informer: oddInformer{addErr: boom}, want: timeout + ": boom", logged: "boom"},
-			"the handler stays":       {informer: oddInformer{removeErr: boom}, want: "<nil>", logged: "boom"},
-		} {
-			logged, err := runFor(t, podsOf(&fixedCache{informer: c.informer}), time.Second)
-			if fmt.Sprint(err) != c.want || !strings.Contains(logged, c.logged) {
-				t.Errorf("%s: got %v and the log %q, want %s and %q", name, err, logged, c.want, c.logged)
-			}
-		}
-	})
+func (i stubInformer) AddEventHandlerWithOptions(
+	toolscache.ResourceEventHandler, toolscache.HandlerOptions,
+) (registration, error) {
+	return polledRegistration{syncsAt: time.Now().Add(i.handlerSyncsAfter)}, i.addErr
 }
 
-// The informers of three namespaces call one handler.
-func TestOldestCallOfTheInitialListIsBehind(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		slow := predicate.NewPredicateFuncs(func(client.Object) bool {
-			time.Sleep(10 * time.Second)
-			return false
-		})
-		p, began := &progress{informerHandler: delivery.New(t.Context(), "", toItself, []predicate.Predicate{slow}, nil)}, time.Now()
-		var calls sync.WaitGroup
-		for i, initial := range []bool{true, false, true, true} {
-			calls.Go(func() { p.OnAdd(pod(fmt.Sprint(i), "1"), initial) })
-			time.Sleep(2 * time.Second)
-		}
-		type call struct {
-			Object          string
-			Since, Progress time.Duration
-		}
+func (i stubInformer) RemoveEventHandler(registration) error { return i.removeErr }
+func (i stubInformer) IsStopped() bool                       { return i.stopped }
+func (stubInformer) LastError() error                        { return nil }
 
-		for _, want := range []call{
-			{Object: "a/0", Since: 0, Progress: 6 * time.Second},                // the last call has begun
-			{Object: "a/2", Since: 4 * time.Second, Progress: 10 * time.Second}, // the first has ended
-		} {
-			behind := p.behind()
-			got := call{Object: behind.Object.String(), Since: behind.Since.Sub(began), Progress: behind.Progress.Sub(began)}
-			expect.Equal(t, fmt.Sprintf("oldest call after %s", time.Since(began)), got, want)
-			time.Sleep(3 * time.Second)
-		}
-		calls.Wait()
-	})
-}
+// polledRegistration has no DoneChecker, so a source has to poll HasSynced.
+type polledRegistration struct{ syncsAt time.Time }
 
-func TestSourceSaysWhatItWatches(t *testing.T) {
-	c, _ := newFakeCache(t)
-	var typed client.Object = &corev1.Pod{}
-	var partial client.Object = &metav1.PartialObjectMetadata{TypeMeta: metav1.TypeMeta{APIVersion: "v1", Kind: "Pod"}}
-	toNode, events := handler.EnqueueRequestForOwner(c.Scheme, nil, &corev1.Node{}), make(<-chan event.GenericEvent)
-	const name = "kind source: *v1.Pod"
-
-	for name, test := range map[string]struct {
-		src   Source
-		want  routing.Watch
-		owner string
-	}{
-		"to itself": {
-			src: Kind(c, typed, toItself), want: routing.Watch{Source: name, Cache: c, Object: typed, Reconciled: true}, owner: "",
-		},
-		"to its owner": {src: Kind(c, typed, toNode), want: routing.Watch{Source: name, Cache: c, Object: typed}, owner: "Node"},
-		"with a predicate": {
-			src: Kind(c, typed, toNode, predicate.Funcs{}), want: routing.Watch{Source: name, Cache: c, Object: typed}, owner: "",
-		},
-		"optional": {
-			src: OptionalKind(c, typed, toNode, predicate.Funcs{}), want: routing.Watch{Source: name, Cache: c, Object: typed}, owner: "",
-		},
-		"until": {
-			src: Until(t.Context(), Kind(c, typed, toNode)), want: routing.Watch{Source: name, Cache: c, Object: typed}, owner: "",
-		},
-		"metadata": {
-			src:  Kind(c, partial, toNode),
-			want: routing.Watch{Source: "kind source: *v1.PartialObjectMetadata[v1 Pod]", Cache: c, Object: partial}, owner: "Node",
-		},
-		"no type": {src: Kind(c, nil, toNode), want: routing.Watch{Source: "kind source: unknown type", Cache: c}, owner: "Node"},
-		"channel": {src: Channel(events, toItself), want: routing.Watch{Channel: events}, owner: ""},
-	} {
-		t.Run(name, func(t *testing.T) {
-			got, owner := routing.WatchOf(test.src), test.src.(sources.OwnerQueuer).QueuedOwner()
-			if got == nil || *got != test.want || owner.Kind != test.owner || !strings.HasPrefix(sources.Name(test.src), test.want.Source) {
-				t.Errorf("%s watches %+v for the owner %q, want %+v and %q", test.src, got, owner, test.want, test.owner)
-			}
-		})
-	}
-}
+func (r polledRegistration) HasSynced() bool                        { return !time.Now().Before(r.syncsAt) }
+func (polledRegistration) HasSyncedChecker() toolscache.DoneChecker { return nil }

@@ -1,12 +1,13 @@
 // SPDX-FileCopyrightText: The Wherry Authors
 // SPDX-License-Identifier: Apache-2.0
 
+// No source in these tests has an event, so they are started with a nil queue.
+
 package source
 
 import (
 	"context"
 	"errors"
-	"fmt"
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
@@ -16,106 +17,125 @@ import (
 	"github.com/wherry-dev/wherry/internal/expect"
 )
 
-// embeddingInformer is a user's source with its own Start and WaitForSync.
-type embeddingInformer struct {
+// customSource is a user's source that embeds Informer, but has its own methods. It never syncs.
+type customSource struct {
 	Informer
-	started context.Context
-	err     error
+	startErr error           // what Start returns
+	startCtx context.Context // what Start was called with
 }
 
-func (s *embeddingInformer) Validate() error { return nil }
+func (s *customSource) Validate() error  { return nil }
+func (s *customSource) wasStarted() bool { return s.startCtx != nil }
 
-func (s *embeddingInformer) Start(ctx context.Context, _ queue) error {
-	s.started = ctx
-	return s.err
+func (s *customSource) Start(ctx context.Context, _ queue) error {
+	s.startCtx = ctx
+	return s.startErr
 }
 
-func (*embeddingInformer) WaitForSync(ctx context.Context) error {
+func (*customSource) WaitForSync(ctx context.Context) error {
 	<-ctx.Done()
 	return ctx.Err()
 }
 
+// Embedding Informer promotes its StartRun method, which must not bypass the source's own methods.
 func TestStartRunUsesTheMethodsOfAnEmbeddingSource(t *testing.T) {
-	ctx, cancel := context.WithCancel(t.Context())
+	cancelledCtx, cancel := context.WithCancel(t.Context())
 	cancel()
-	src := &embeddingInformer{}
+	src := &customSource{}
+
 	run, err := StartRun(t.Context(), src, nil)
-	if err != nil || src.started == nil || !errors.Is(run.WaitForSync(ctx), context.Canceled) {
-		t.Errorf("Start or WaitForSync was bypassed: %v", err)
+	if err != nil {
+		t.Fatal(err)
 	}
+
+	expect.Equal(t, "the source's own Start was called", src.wasStarted(), true)
+	expect.ErrorIs(t, "the source's own WaitForSync", run.WaitForSync(cancelledCtx), context.Canceled)
 }
 
+// Done is closed only after the context has ended and the handler is removed from the informer.
 func TestRunLastsUntilItsHandlerIsRemoved(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		informer := controllertest.NewFakeInformer()
-		plain := &Informer{Informer: informer, Handler: toItself}
-
-		for _, src := range []Source{plain, Until(t.Context(), plain)} {
+		plain := &Informer{Informer: informer, Handler: enqueueObject}
+		for name, src := range map[string]Source{"Informer": plain, "Until": Until(t.Context(), plain)} {
 			ctx, cancel := context.WithCancel(t.Context())
 			time.AfterFunc(time.Minute, cancel)
 			run, err := StartRun(ctx, src, nil)
 			if err != nil {
-				t.Fatal(err)
+				t.Fatalf("%s: %v", name, err)
 			}
+
 			<-run.Done()
-			if ctx.Err() == nil || informer.Handlers() != 0 {
-				t.Errorf("%s is done with %d handlers, want none, and only after its context has ended", src, informer.Handlers())
-			}
+
+			expect.ErrorIs(t, name+": the context", ctx.Err(), context.Canceled)
+			expect.Equal(t, name+": handlers left", informer.Handlers(), 0)
 		}
 	})
 }
 
 func TestStartReturnsTheError(t *testing.T) {
-	boom := errors.New("boom")
-	inner := &embeddingInformer{err: boom}
+	wantErr := errors.New("boom")
 
-	for _, src := range []Source{&Informer{Informer: oddInformer{addErr: boom}, Handler: toItself}, Until(t.Context(), inner)} {
+	t.Run("Informer cannot add its handler", func(t *testing.T) {
+		src := &Informer{Informer: stubInformer{addErr: wantErr}, Handler: enqueueObject}
+
 		err := src.Start(t.Context(), nil)
-		expect.ErrorIs(t, fmt.Sprintf("Start of a %T", src), err, boom)
-	}
-	if inner.started.Err() == nil {
-		t.Error("the context of a source that did not start has not ended")
-	}
-}
 
-func TestUntilNeitherWaitsNorStartsAfterItsEnd(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
-		defer cancel()
-		for _, starts := range []bool{true, false} {
-			inner := &embeddingInformer{}
-			run, _ := start(t, t.Context(), Until(ctx, inner), nil)
-			err := run.WaitForSync(t.Context())
-			if err != nil || (inner.started != nil) != starts {
-				t.Errorf("got %v; started: %t, want %t", err, inner.started != nil, starts)
-			}
-		}
+		expect.ErrorIs(t, "Start", err, wantErr)
+	})
+
+	t.Run("Until cannot start its source", func(t *testing.T) {
+		inner := &customSource{startErr: wantErr}
+
+		err := Until(t.Context(), inner).Start(t.Context(), nil)
+
+		expect.ErrorIs(t, "Start", err, wantErr)
+		expect.ErrorIs(t, "the inner source's context", inner.startCtx.Err(), context.Canceled)
 	})
 }
 
-// countingContext never ends, and counts the functions that wait for its end.
+// A watch that the user has ended must neither delay nor fail the start of its controller.
+func TestUntilNeitherWaitsNorStartsAfterItsEnd(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		watchCtx, cancel := context.WithTimeout(t.Context(), time.Minute)
+		defer cancel()
+
+		// This source never syncs, so WaitForSync blocks until watchCtx ends.
+		early := &customSource{}
+		run, _ := start(t, t.Context(), Until(watchCtx, early), nil)
+		expect.ErrorIs(t, "WaitForSync across the end", run.WaitForSync(t.Context()), nil)
+		expect.Equal(t, "a source is started before the end", early.wasStarted(), true)
+
+		late := &customSource{}
+		run, _ = start(t, t.Context(), Until(watchCtx, late), nil)
+		expect.ErrorIs(t, "WaitForSync after the end", run.WaitForSync(t.Context()), nil)
+		expect.Equal(t, "a source is started after the end", late.wasStarted(), false)
+	})
+}
+
+// countingContext never ends, and counts the callbacks that context.AfterFunc has registered on it.
 type countingContext struct {
 	context.Context
-	done    chan struct{}
-	waiting atomic.Int32
+	done      chan struct{} // not nil, or context.AfterFunc would register nothing
+	callbacks atomic.Int32
 }
 
 func (c *countingContext) Done() <-chan struct{} { return c.done }
 
 func (c *countingContext) AfterFunc(func()) (stop func() bool) {
-	c.waiting.Add(1)
-	return func() bool { return c.waiting.Add(-1) >= 0 }
+	c.callbacks.Add(1)
+	return func() bool { return c.callbacks.Add(-1) >= 0 }
 }
 
+// The context of Until may outlive many runs. Each must remove its callbacks, or they would leak.
 func TestStoppedUntilLeavesNothingInItsContext(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		ctx := &countingContext{Context: context.Background(), done: make(chan struct{})}
+		watchCtx := &countingContext{Context: context.Background(), done: make(chan struct{})}
 
-		_, err := runFor(t, Until(ctx, &embeddingInformer{}), time.Second)
+		_, syncErr := runSourceFor(t, Until(watchCtx, &customSource{}), time.Second)
 		synctest.Wait()
 
-		if !errors.Is(err, context.DeadlineExceeded) || ctx.waiting.Load() != 0 {
-			t.Errorf("WaitForSync returned %v, and %d functions still wait for the context; want a timeout and none", err, ctx.waiting.Load())
-		}
+		expect.ErrorIs(t, "WaitForSync", syncErr, context.DeadlineExceeded)
+		expect.Equal(t, "callbacks left", watchCtx.callbacks.Load(), 0)
 	})
 }
