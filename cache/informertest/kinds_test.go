@@ -13,13 +13,18 @@ import (
 	"github.com/wherry-dev/wherry/cache/informertest"
 )
 
+// If a Go type is registered under several kinds, its informer belongs to the first of them.
 func TestTypeWithSeveralKinds(t *testing.T) {
-	first := corev1.SchemeGroupVersion.WithKind("Pod")
+	firstKind := corev1.SchemeGroupVersion.WithKind("Pod")
+	secondKind := schema.GroupVersionKind{Group: "example.com", Version: "v1", Kind: "Pod"}
 	fake := &informertest.FakeInformers{Scheme: runtime.NewScheme()}
-	fake.Scheme.AddKnownTypeWithName(first, &corev1.Pod{})
-	fake.Scheme.AddKnownTypeWithName(schema.GroupVersionKind{Group: "example.com", Version: "v1", Kind: "Pod"}, &corev1.Pod{})
+	fake.Scheme.AddKnownTypeWithName(firstKind, &corev1.Pod{})
+	fake.Scheme.AddKnownTypeWithName(secondKind, &corev1.Pod{})
+
 	informer, err := fake.FakeInformerFor(t.Context(), &corev1.Pod{})
-	if err != nil || fake.InformersByGVK[first] != informer {
-		t.Fatalf("got the error %v and the informers %v, want one of %v", err, fake.InformersByGVK, first)
+	requireNoError(t, err)
+
+	if fake.InformersByGVK[firstKind] != informer {
+		t.Errorf("InformersByGVK is %v, want the returned informer under %v", fake.InformersByGVK, firstKind)
 	}
 }

@@ -5,7 +5,7 @@ package informertest_test
 
 import (
 	"errors"
-	"slices"
+	"fmt"
 	"testing"
 
 	corev1 "k8s.io/api/core/v1"
@@ -23,100 +23,123 @@ import (
 
 var podKind = corev1.SchemeGroupVersion.WithKind("Pod")
 
+// errorOf returns only the error of a call with two results.
 func errorOf[T any](_ T, err error) error { return err }
 
-func must(t *testing.T, errs ...error) {
+func requireNoError(t *testing.T, err error) {
 	t.Helper()
-	err := errors.Join(errs...)
 	if err != nil {
 		t.Fatal(err)
 	}
 }
 
-func byName(obj client.Object) []string { return []string{obj.GetName()} }
+func indexByName(obj client.Object) []string { return []string{obj.GetName()} }
 
+// The Error field alone decides whether these methods fail, even if the cache is not synced.
 func TestMethodsReturnTheConfiguredError(t *testing.T) {
-	for _, want := range []error{nil, errors.New("boom")} {
-		ctx, pod, fake := t.Context(), &corev1.Pod{}, &informertest.FakeInformers{Error: want, Synced: new(false)}
-		for method, got := range map[string]error{
+	ctx, pod := t.Context(), &corev1.Pod{}
+	for _, configuredErr := range []error{nil, errors.New("boom")} {
+		fake := &informertest.FakeInformers{Error: configuredErr, Synced: new(false)}
+
+		errsByMethod := map[string]error{
 			"GetInformer":         errorOf(fake.GetInformer(ctx, pod)),
 			"GetInformerForKind":  errorOf(fake.GetInformerForKind(ctx, podKind)),
 			"FakeInformerFor":     errorOf(fake.FakeInformerFor(ctx, pod)),
 			"FakeInformerForKind": errorOf(fake.FakeInformerForKind(ctx, podKind)),
-			"IndexField":          fake.IndexField(ctx, pod, "name", byName),
+			"IndexField":          fake.IndexField(ctx, pod, "name", indexByName),
 			"Start":               fake.Start(ctx),
 			"Get":                 fake.Get(ctx, client.ObjectKey{}, pod),
 			"List":                fake.List(ctx, &corev1.PodList{}),
-		} {
-			if !errors.Is(got, want) {
-				t.Errorf("%s returned %v, want %v", method, got, want)
-			}
+		}
+
+		for method, err := range errsByMethod {
+			expect.ErrorIs(t, method, err, configuredErr)
 		}
 	}
 }
 
 func TestObjectWithoutAKindIsRefused(t *testing.T) {
-	for _, scheme := range []*runtime.Scheme{nil, runtime.NewScheme()} {
-		for _, obj := range []client.Object{(*unstructured.Unstructured)(nil), &unstructured.Unstructured{}} {
-			ctx, fake := t.Context(), &informertest.FakeInformers{Scheme: scheme}
-			errs := []error{errorOf(fake.GetInformer(ctx, obj)), errorOf(fake.FakeInformerFor(ctx, obj)), fake.RemoveInformer(ctx, obj)}
-			if slices.Contains(errs, nil) || len(fake.InformersByGVK) > 0 {
-				t.Errorf("%#v: got the errors %v and the informers %v, want three errors and no informer", obj, errs, fake.InformersByGVK)
-			}
+	schemes := map[string]*runtime.Scheme{"default scheme": nil, "empty scheme": runtime.NewScheme()}
+	objects := map[string]*unstructured.Unstructured{"nil object": nil, "empty object": {}}
+	for schemeName, scheme := range schemes {
+		for objectName, obj := range objects {
+			t.Run(schemeName+"/"+objectName, func(t *testing.T) {
+				fake := &informertest.FakeInformers{Scheme: scheme}
+
+				_, getErr := fake.GetInformer(t.Context(), obj)
+				_, fakeErr := fake.FakeInformerFor(t.Context(), obj)
+				removeErr := fake.RemoveInformer(t.Context(), obj)
+
+				expect.Equal(t, "GetInformer fails", getErr != nil, true)
+				expect.Equal(t, "FakeInformerFor fails", fakeErr != nil, true)
+				expect.Equal(t, "RemoveInformer fails", removeErr != nil, true)
+				expect.Equal(t, "number of informers", len(fake.InformersByGVK), 0)
+			})
 		}
 	}
 }
 
+// An informer that is not synced is also stopped, so that a controller does not wait for it.
 func TestSyncedAppliesToNewInformers(t *testing.T) {
-	for name, c := range map[string]struct {
-		synced *bool
-		want   bool
+	tests := map[string]struct {
+		synced     *bool
+		wantSynced bool
 	}{
-		"unset": {want: true},
-		"true":  {synced: new(true), want: true},
-		"false": {synced: new(false), want: false},
-	} {
+		"unset": {wantSynced: true},
+		"true":  {synced: new(true), wantSynced: true},
+		"false": {synced: new(false), wantSynced: false},
+	}
+	for name, tc := range tests {
 		t.Run(name, func(t *testing.T) {
-			fake := &informertest.FakeInformers{Synced: c.synced}
+			fake := &informertest.FakeInformers{Synced: tc.synced}
 
 			informer, err := fake.GetInformer(t.Context(), &corev1.Pod{})
-			must(t, err)
+			requireNoError(t, err)
 
-			expect.Equal(t, "WaitForCacheSync", fake.WaitForCacheSync(t.Context()), c.want)
-			expect.Equal(t, "HasSynced", informer.HasSynced(), c.want)
-			expect.Equal(t, "IsStopped", informer.IsStopped(), !c.want)
+			expect.Equal(t, "WaitForCacheSync", fake.WaitForCacheSync(t.Context()), tc.wantSynced)
+			expect.Equal(t, "HasSynced", informer.HasSynced(), tc.wantSynced)
+			expect.Equal(t, "IsStopped", informer.IsStopped(), !tc.wantSynced)
 		})
 	}
 }
 
 func TestEachKindKeepsItsInformerUntilItIsRemoved(t *testing.T) {
-	own := struct{ toolscache.SharedIndexInformer }{controllertest.NewFakeInformer()}
-	fake := &informertest.FakeInformers{InformersByGVK: map[schema.GroupVersionKind]toolscache.SharedIndexInformer{podKind: own}}
-	nodes, err := fake.FakeInformerForKind(t.Context(), corev1.SchemeGroupVersion.WithKind("Node"))
-	must(t, err)
-	pods, err := fake.GetInformer(t.Context(), &corev1.Pod{})
-	must(t, err)
+	type customInformer struct{ toolscache.SharedIndexInformer }
+	podInformer := customInformer{controllertest.NewFakeInformer()}
+	fake := &informertest.FakeInformers{
+		InformersByGVK: map[schema.GroupVersionKind]toolscache.SharedIndexInformer{podKind: podInformer},
+	}
+	nodeInformer, err := fake.FakeInformerForKind(t.Context(), corev1.SchemeGroupVersion.WithKind("Node"))
+	requireNoError(t, err)
+
+	// An informer that the test has supplied is returned as it is, but not as a FakeInformer.
+	gotForPods, err := fake.GetInformer(t.Context(), &corev1.Pod{})
+	requireNoError(t, err)
+	expect.Equal(t, "pods have the supplied informer", gotForPods == podInformer, true)
 	_, err = fake.FakeInformerFor(t.Context(), &corev1.Pod{})
-	if pods != own || err == nil {
-		t.Errorf("got a %T and the error %v, want the test's informer, which is no FakeInformer", pods, err)
-	}
-	must(t, fake.RemoveInformer(t.Context(), &corev1.Pod{}))
-	still, err := fake.FakeInformerFor(t.Context(), &corev1.Node{})
-	if err != nil || still != nodes || len(fake.InformersByGVK) != 1 {
-		t.Errorf("got %v and %v, want only the old informer of nodes", err, fake.InformersByGVK)
-	}
+	expect.Contains(t, "error of FakeInformerFor", fmt.Sprint(err), "not a FakeInformer")
+
+	// Removing one kind leaves the other alone.
+	requireNoError(t, fake.RemoveInformer(t.Context(), &corev1.Pod{}))
+	gotForNodes, err := fake.FakeInformerFor(t.Context(), &corev1.Node{})
+	requireNoError(t, err)
+	expect.Equal(t, "nodes have the same informer as before", gotForNodes == nodeInformer, true)
+	expect.Equal(t, "number of informers", len(fake.InformersByGVK), 1)
 }
 
+// Several controllers that share a fake may add the same index. A nil function adds no index.
 func TestIndexFieldMayBeRepeated(t *testing.T) {
-	fake, pod := &informertest.FakeInformers{}, &corev1.Pod{ObjectMeta: metav1.ObjectMeta{Name: "p"}}
-	for _, values := range []client.IndexerFunc{nil, byName, byName} {
-		must(t, fake.IndexField(t.Context(), pod, "name", values))
-	}
+	fake := &informertest.FakeInformers{}
+	pod := &corev1.Pod{ObjectMeta: metav1.ObjectMeta{Name: "web"}}
+
+	requireNoError(t, fake.IndexField(t.Context(), pod, "name", nil))
+	requireNoError(t, fake.IndexField(t.Context(), pod, "name", indexByName))
+	requireNoError(t, fake.IndexField(t.Context(), pod, "name", indexByName))
+
 	informer, err := fake.FakeInformerFor(t.Context(), pod)
-	must(t, err)
+	requireNoError(t, err)
 	informer.Add(pod)
-	keys, err := informer.GetIndexer().IndexKeys("field:name", "p")
-	if err != nil || !slices.Equal(keys, []string{"p"}) {
-		t.Errorf("got %v, %v, want the pod", keys, err)
-	}
+	keys, err := informer.GetIndexer().IndexKeys("field:name", "web")
+	requireNoError(t, err)
+	expect.Equal(t, "keys in the index", keys, []string{"web"})
 }
