@@ -6,7 +6,6 @@ package consistency
 import (
 	"context"
 	"errors"
-	"fmt"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -14,70 +13,92 @@ import (
 	"github.com/wherry-dev/wherry/internal/expect"
 )
 
-// The limits in these tests are those of the table in cache/DESIGN.md.
+// liveLimits throttles the lists that bypass the cache (see cache/DESIGN.md). Small lists share a
+// budget of 1000 objects, which refills by one object every 10 ms. Each request costs 5 objects
+// extra. Large lists, called downloads, run one at a time.
 
 func TestSmallListsShareABudget(t *testing.T) {
-	// The budget is 1,000 objects, and grows by one in 10 ms. A request counts as five.
-	for objects, want := range map[int]time.Duration{995: 0, 1000: 50 * time.Millisecond, 50_000: 50 * time.Millisecond} {
-		t.Run(fmt.Sprintf("%d objects", objects), func(t *testing.T) {
+	tests := map[string]struct {
+		objectsListed int
+		wantWait      time.Duration
+	}{
+		"enough is left for a request": {objectsListed: 995, wantWait: 0},
+		"the budget is used up":        {objectsListed: 1000, wantWait: 50 * time.Millisecond},
+		"one list costs at most 1000":  {objectsListed: 50_000, wantWait: 50 * time.Millisecond},
+	}
+	for name, tc := range tests {
+		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				limits, began := newLiveLimits(), time.Now()
-				limits.pay(objects)
+				limits := newLiveLimits()
+				limits.pay(tc.objectsListed)
+				start := time.Now()
 
 				err := limits.waitForBudget(t.Context())
 
-				if err != nil || time.Since(began) != want {
-					t.Errorf("after %d objects: got %v after %s, want %s", objects, err, time.Since(began), want)
-				}
+				expect.ErrorIs(t, "waitForBudget", err, nil)
+				expect.Equal(t, "time waited", time.Since(start), tc.wantWait)
 			})
 		})
 	}
 }
 
+// A read that times out while it waits must not delay the next read.
 func TestReadThatGivesUpReturnsItsBudget(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		limits, began := newLiveLimits(), time.Now()
+		// With one more request, the budget is overdrawn by 200 objects, or 2 seconds.
+		limits := newLiveLimits()
 		limits.pay(1000)
-		limits.pay(195) // with the next request, 200 over the budget, which takes 2 s
-		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
+		limits.pay(195)
+		start := time.Now()
+		shortCtx, cancel := context.WithTimeout(t.Context(), time.Second)
 		defer cancel()
-		first := limits.waitForBudget(ctx)
-		second := limits.waitForBudget(t.Context())
 
-		if !errors.Is(first, context.DeadlineExceeded) || second != nil || time.Since(began) != 2*time.Second {
-			t.Errorf("got %v, then %v after %s; want a timeout, then success after 2s", first, second, time.Since(began))
+		firstErr := limits.waitForBudget(shortCtx)
+		secondErr := limits.waitForBudget(t.Context())
+
+		expect.ErrorIs(t, "read with a timeout", firstErr, context.DeadlineExceeded)
+		expect.ErrorIs(t, "next read", secondErr, nil)
+		expect.Equal(t, "total wait", time.Since(start), 2*time.Second)
+	})
+}
+
+// The pause after a download is 10 ms per object, but at least a second and at most a minute.
+func TestDownloadsTakeTurnsAndPause(t *testing.T) {
+	downloads := []struct {
+		name     string
+		wantWait time.Duration // before this download
+		objects  int
+	}{
+		{name: "first", wantWait: 0, objects: 50_000},
+		{name: "after 50,000 objects", wantWait: time.Minute, objects: 10},
+		{name: "after 10 objects", wantWait: time.Second, objects: 350},
+		{name: "after 350 objects", wantWait: 3500 * time.Millisecond, objects: 0},
+	}
+	synctest.Test(t, func(t *testing.T) {
+		limits := newLiveLimits()
+		previousEnd := time.Now()
+		for _, download := range downloads {
+			release, err := limits.waitToDownload(t.Context())
+			if err != nil {
+				t.Fatalf("%s: waitToDownload: %v", download.name, err)
+			}
+			expect.Equal(t, download.name+": wait", time.Since(previousEnd), download.wantWait)
+
+			limits.pay(download.objects)
+			requireDownloadsBlocked(t, limits, "during a download")
+
+			release()
+			previousEnd = time.Now()
+			requireDownloadsBlocked(t, limits, "during the pause")
 		}
 	})
 }
 
-func TestDownloadsTakeTurnsAndPause(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		limits := newLiveLimits()
-		wantBlocked := func() {
-			t.Helper()
-			ctx, cancel := context.WithTimeout(t.Context(), time.Millisecond)
-			defer cancel()
-			_, err := limits.waitToDownload(ctx)
-			if !errors.Is(err, context.DeadlineExceeded) {
-				t.Fatalf("got %v, want a timeout", err)
-			}
-		}
-		var pauses []time.Duration
-		ended := time.Now()
-
-		for _, objects := range []int{50_000, 10, 350, 0} {
-			release, err := limits.waitToDownload(t.Context())
-			if err != nil {
-				t.Fatal(err)
-			}
-			pauses = append(pauses, time.Since(ended))
-			limits.pay(objects)
-			wantBlocked()
-			release()
-			ended = time.Now()
-			wantBlocked()
-		}
-		// The pause is 10 ms for each object of the last download, from a second to a minute.
-		expect.Equal(t, "pauses before the downloads", pauses, []time.Duration{0, time.Minute, time.Second, 3500 * time.Millisecond})
-	})
+func requireDownloadsBlocked(t *testing.T, limits *liveLimits, when string) {
+	t.Helper()
+	ctx, cancel := context.WithTimeout(t.Context(), time.Millisecond)
+	defer cancel()
+	if _, err := limits.waitToDownload(ctx); !errors.Is(err, context.DeadlineExceeded) {
+		t.Fatalf("waitToDownload %s: got error %v, want a timeout", when, err)
+	}
 }
