@@ -4,6 +4,7 @@
 package decoded
 
 import (
+	"fmt"
 	goruntime "runtime"
 	"testing"
 
@@ -13,50 +14,62 @@ import (
 	"github.com/wherry-dev/wherry/internal/expect"
 )
 
+// Events keeps an object decoded until every handler has handled every event for it. In case a
+// handler hangs, the second Sweep releases the object anyway.
 func TestObjectsOfEventsAreKeptUntilHandledOrSweptTwice(t *testing.T) {
-	for name, c := range map[string]struct {
-		handlers, events, handled, sweeps int
-		kept                              bool
+	tests := map[string]struct {
+		handlers int
+		events   int // calls of Expect per object
+		handled  int // calls of Handled per object, out of handlers*events
+		sweeps   int
+		wantKept bool
 	}{
-		"no handler":                {events: 1, kept: false},
-		"no event":                  {handlers: 2, kept: false},
-		"one handler is left":       {handlers: 2, events: 1, handled: 1, kept: true},
-		"both have handled it":      {handlers: 2, events: 1, handled: 2, kept: false},
-		"one of two events is left": {handlers: 2, events: 2, handled: 3, kept: true},
-		"both events are handled":   {handlers: 2, events: 2, handled: 4, kept: false},
-		"swept once":                {handlers: 1, events: 1, sweeps: 1, kept: true},
-		"swept twice":               {handlers: 1, events: 1, sweeps: 2, kept: false},
-	} {
+		"no handler":                {events: 1, wantKept: false},
+		"no event":                  {handlers: 2, wantKept: false},
+		"one handler is left":       {handlers: 2, events: 1, handled: 1, wantKept: true},
+		"both have handled it":      {handlers: 2, events: 1, handled: 2, wantKept: false},
+		"one of two events is left": {handlers: 2, events: 2, handled: 3, wantKept: true},
+		"both events are handled":   {handlers: 2, events: 2, handled: 4, wantKept: false},
+		"swept once":                {handlers: 1, events: 1, sweeps: 1, wantKept: true},
+		"swept twice":               {handlers: 1, events: 1, sweeps: 2, wantKept: false},
+	}
+	for name, tc := range tests {
 		t.Run(name, func(t *testing.T) {
-			var e Events
-			e.AddHandlers(c.handlers + 1)
-			e.AddHandlers(-1)
-			decode := func(o *packed.Object) runtime.Object {
-				obj, err := e.Decode(o)
-				if err != nil {
-					t.Fatal(err)
-				}
-				return obj
-			}
-			first := map[*packed.Object]runtime.Object{}
-			for range 2 {
-				o := ofSize(t, 10)
-				for range c.events {
-					e.Expect(o)
-				}
-				first[o] = decode(o)
-				for range c.handled {
-					e.Handled(o)
-				}
-			}
-			for range c.sweeps {
-				e.Sweep()
-			}
-			goruntime.GC() // ends the sharing that packed objects do by themselves
+			var events Events
+			events.AddHandlers(tc.handlers + 1)
+			events.AddHandlers(-1) // a removed handler must not count
+			objects := []*packed.Object{objectOfSize(t, tinySize), objectOfSize(t, tinySize)}
 
-			for o, obj := range first {
-				expect.Equal(t, "kept", decode(o) == obj, c.kept)
+			firstDecoded := map[*packed.Object]runtime.Object{}
+			for _, obj := range objects {
+				for range tc.events {
+					events.Expect(obj)
+				}
+				firstDecoded[obj] = mustDecode(t, &events, obj)
+				for range tc.handled {
+					events.Handled(obj)
+				}
+			}
+			for range tc.sweeps {
+				events.Sweep()
+			}
+
+			// A packed object caches its decoded form until the next garbage collection. After
+			// that, Decode returns the same pointer only if Events has kept it.
+			goruntime.GC()
+			for i, obj := range objects {
+				kept := mustDecode(t, &events, obj) == firstDecoded[obj]
+				expect.Equal(t, fmt.Sprintf("object %d is kept", i), kept, tc.wantKept)
 			}
 		})
 	}
+}
+
+func mustDecode(t *testing.T, events *Events, obj *packed.Object) runtime.Object {
+	t.Helper()
+	decoded, err := events.Decode(obj)
+	if err != nil {
+		t.Fatalf("Decode: %v", err)
+	}
+	return decoded
 }

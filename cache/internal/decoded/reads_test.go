@@ -12,86 +12,112 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/wherry-dev/wherry/cache/packed"
+	"github.com/wherry-dev/wherry/internal/expect"
 )
+
+// Reads keeps frequently read objects in decoded form. For copying reads (ToCopy), it keeps an
+// object from its eighth read on, within a budget of 4 MiB.
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
-// ofSize returns an object that the server has sent in so many bytes.
-func ofSize(t *testing.T, size int) *packed.Object {
+// Sizes of objects, in bytes.
+const tinySize, mib = 10, 1 << 20
+
+// objectOfSize returns a packed object whose protobuf encoding has exactly the given size.
+func objectOfSize(t *testing.T, size int) *packed.Object {
 	t.Helper()
-	o := &packed.Object{Kind: &packed.Kind{Type: reflect.TypeFor[*metav1.PartialObjectMetadata]()}}
-	// Empty metadata, and an unknown field.
-	data := protowire.AppendBytes([]byte("\x0a\x00\x7a"), make([]byte, size-3-protowire.SizeVarint(uint64(size))))
-	err := o.Unmarshal(data)
-	if err != nil || o.Size() != size {
-		t.Fatalf("got %d bytes and %v", o.Size(), err)
+	const emptyMetadata, unknownFieldTag = "\x0a\x00", "\x7a"
+	header := []byte(emptyMetadata + unknownFieldTag)
+	padding := make([]byte, size-len(header)-protowire.SizeVarint(uint64(size)))
+
+	obj := &packed.Object{Kind: &packed.Kind{Type: reflect.TypeFor[*metav1.PartialObjectMetadata]()}}
+	if err := obj.Unmarshal(protowire.AppendBytes(header, padding)); err != nil {
+		t.Fatalf("Unmarshal: %v", err)
 	}
-	return o
+	if obj.Size() != size {
+		t.Fatalf("the object has %d bytes, want %d", obj.Size(), size)
+	}
+	return obj
 }
 
-// The copying reads from which an object is kept decoded.
-const never, firstRead, eighthRead = 0, 1, 8
+// Values for the firstKept argument of readAndExpectKept.
+const never, fromFirstRead, fromEighthRead = 0, 1, 8
 
-// wantKeptFrom checks which copying read is the first to get a decoded object.
-func wantKeptFrom(t *testing.T, want int, r *Reads, objects ...*packed.Object) {
+// readAndExpectKept calls ToCopy many times for each object. It checks that exactly the reads from
+// number firstKept on get a decoded object.
+func readAndExpectKept(t *testing.T, reads *Reads, firstKept int, objects ...*packed.Object) {
 	t.Helper()
-	for _, o := range objects {
-		for read := 1; read <= 256; read++ { // a count in a byte would end at zero
-			kept := r.ToCopy(o) != nil
-			if kept != (want > 0 && read >= want) {
-				t.Fatalf("read %d of an object of %d bytes: kept is %t, want %t", read, o.Size(), kept, !kept)
+	for _, obj := range objects {
+		for read := 1; read <= 256; read++ { // enough to overflow a uint8 counter
+			kept := reads.ToCopy(obj) != nil
+			want := firstKept != never && read >= firstKept
+			if kept != want {
+				t.Fatalf("read %d of an object of %d bytes: kept is %t, want %t", read, obj.Size(), kept, want)
 			}
 		}
 	}
 }
 
 func TestCopyingReadsKeepFourMegabytes(t *testing.T) {
-	r := &Reads{}
-	large, rest, small, shared := ofSize(t, 3<<20), ofSize(t, 1<<20), ofSize(t, 10), ofSize(t, 10)
+	reads := &Reads{}
+	threeMiB, oneMiB := objectOfSize(t, 3*mib), objectOfSize(t, mib)
+	tiny, shared := objectOfSize(t, tinySize), objectOfSize(t, tinySize)
 
-	for _, want := range []bool{true, false} {
-		obj, fresh, err := r.ToShare(shared) // does not count towards the limit
-		if obj == nil || fresh != want || err != nil {
-			t.Fatalf("got %v, %t, %v; want an object with fresh=%t", obj, fresh, err, want)
+	// ToShare decodes an object only once, and keeps it outside the budget.
+	for _, wantFresh := range []bool{true, false} {
+		obj, fresh, err := reads.ToShare(shared)
+		if obj == nil || err != nil {
+			t.Fatalf("ToShare: got %v and error %v, want an object", obj, err)
 		}
+		expect.Equal(t, "ToShare decoded the object", fresh, wantFresh)
 	}
-	wantKeptFrom(t, eighthRead, r, large, rest)
+
+	// Two objects fill the budget. As long as they are read, sweeps make no room for another.
+	readAndExpectKept(t, reads, fromEighthRead, threeMiB, oneMiB)
 	for range 2 {
-		r.Sweep()
-		wantKeptFrom(t, never, r, small)
-		wantKeptFrom(t, firstRead, r, large, rest, shared)
+		reads.Sweep()
+		readAndExpectKept(t, reads, never, tiny)
+		readAndExpectKept(t, reads, fromFirstRead, threeMiB, oneMiB, shared)
 	}
 
-	r.Forget(rest)
-	wantKeptFrom(t, eighthRead, r, rest)
+	// Forget releases an object and its part of the budget.
+	reads.Forget(oneMiB)
+	readAndExpectKept(t, reads, fromEighthRead, oneMiB)
 
-	r.Sweep()
-	r.Sweep()
-	wantKeptFrom(t, eighthRead, r, small, large, shared)
+	// Two sweeps without a read between them release everything.
+	reads.Sweep()
+	reads.Sweep()
+	readAndExpectKept(t, reads, fromEighthRead, tiny, threeMiB, shared)
 }
 
 func TestReadsAreCountedBetweenTwoSweeps(t *testing.T) {
-	r, o := &Reads{}, ofSize(t, 10)
-	r.ToCopy(o)
+	reads := &Reads{}
+	obj := objectOfSize(t, tinySize)
+	reads.ToCopy(obj) // must not count after the sweep
 
-	r.Sweep()
+	reads.Sweep()
 
-	wantKeptFrom(t, eighthRead, r, o)
+	readAndExpectKept(t, reads, fromEighthRead, obj)
 }
 
-// A read decodes without the lock, between count and keep.
+// A read calls count, decodes without holding the lock, and then calls keep. Meanwhile the object
+// may have been deleted, or another read may have kept it or used up the budget.
 func TestOverlappingReadsStayWithinTheLimit(t *testing.T) {
-	r := &Reads{}
-	deleted, twice, late := ofSize(t, 10), ofSize(t, 1<<20), ofSize(t, 3<<20+1)
-	reads := []*packed.Object{deleted, twice, twice, late}
-	for _, o := range reads {
-		r.count(o)
+	reads := &Reads{}
+	deleted := objectOfSize(t, tinySize)
+	readTwice := objectOfSize(t, mib)
+	overBudget := objectOfSize(t, 3*mib+1)
+	overlapping := []*packed.Object{deleted, readTwice, readTwice, overBudget}
+
+	for _, obj := range overlapping {
+		reads.count(obj)
 	}
-	r.Forget(deleted)
-	for _, o := range reads {
-		r.keep(o, &metav1.PartialObjectMetadata{}, o.Size())
+	reads.Forget(deleted)
+	for _, obj := range overlapping {
+		reads.keep(obj, &metav1.PartialObjectMetadata{}, obj.Size())
 	}
 
-	wantKeptFrom(t, eighthRead, r, ofSize(t, 3<<20))
-	wantKeptFrom(t, never, r, deleted, late)
+	// Only readTwice was charged, and only once, so exactly 3 MiB are left.
+	readAndExpectKept(t, reads, fromEighthRead, objectOfSize(t, 3*mib))
+	readAndExpectKept(t, reads, never, deleted, overBudget)
 }
