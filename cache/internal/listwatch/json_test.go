@@ -6,64 +6,74 @@ package listwatch
 import (
 	"bytes"
 	"encoding/json"
-	"reflect"
 	"testing"
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/apimachinery/pkg/runtime/schema"
 	jsonserializer "k8s.io/apimachinery/pkg/runtime/serializer/json"
+
+	"github.com/wherry-dev/wherry/internal/expect"
 )
 
-// clientGoEvents is what client-go encodes and decodes the events of a JSON watch with.
-var clientGoEvents = jsonserializer.NewSerializerWithOptions(noKind{}, metadataScheme, metadataScheme, jsonserializer.SerializerOptions{})
+// referenceCodec encodes and decodes the events of a JSON watch as client-go does.
+var referenceCodec = jsonserializer.NewSerializerWithOptions(
+	ignoreKind{}, metadataScheme, metadataScheme, jsonserializer.SerializerOptions{})
 
-// noKind ignores fields such as "kind" beside the type and the object, for which client-go would end the watch.
-type noKind struct{}
+// ignoreKind is a MetaFactory that ignores a stray "kind" or "apiVersion" next to an event's type
+// and object. eventDecoder ignores them too, whereas client-go would end the watch.
+type ignoreKind struct{}
 
-func (noKind) Interpret([]byte) (*schema.GroupVersionKind, error) {
+func (ignoreKind) Interpret([]byte) (*schema.GroupVersionKind, error) {
 	return &schema.GroupVersionKind{}, nil
 }
 
+// For any valid JSON, eventDecoder and client-go must return the same event, or both must fail.
 func FuzzEventDecoder(f *testing.F) {
-	for _, event := range []string{
-		`{"type":"ADDED","object":{"a":[1,{"b":"}\"{"}],"c":"\\"}}`,
-		`{"type":"MODIFIED","object":{"type":"DELETED","object":{}}}`,
-		`{"type":"DELETED","object":{},"more":{}}`,
-		`{"type":"DELETED","object":{"a":1},"object":{"b":2}}`,
-		`{"type":"ADDED","object":{},"type":"DELETED"}`,
-		`{"type":"ERROR","object":{"kind":"Status"}}`,
-		`{"type":"ADDED","object":null}`,
-		`{"type":"ADDED","object": {} }`,
-		`{"object":{},"type":"ADDED"}`,
-		`{"type":1,"object":{}}`,
-	} {
-		f.Add([]byte(event))
+	seeds := []string{
+		`{"type":"ADDED","object":{"a":[1,{"b":"}\"{"}],"c":"\\"}}`,   // braces and escapes in strings
+		`{"type":"MODIFIED","object":{"type":"DELETED","object":{}}}`, // nested event
+		`{"type":"DELETED","object":{},"more":{}}`,                    // unknown field
+		`{"type":"DELETED","object":{"a":1},"object":{"b":2}}`,        // duplicate object
+		`{"type":"ADDED","object":{},"type":"DELETED"}`,               // duplicate type
+		`{"type":"ERROR","object":{"kind":"Status"}}`,                 // type without a fast path
+		`{"type":"ADDED","object":null}`,                              // no object
+		`{"type":"ADDED","object": {} }`,                              // white space
+		`{"object":{},"type":"ADDED"}`,                                // unusual order
+		`{"type":1,"object":{}}`,                                      // invalid type
+	}
+	for _, seed := range seeds {
+		f.Add([]byte(seed))
 	}
 	f.Fuzz(func(t *testing.T, data []byte) {
 		if !json.Valid(data) {
-			return // the framer ends the watch
+			return // client-go ends the watch before invalid JSON reaches the decoder
 		}
 		var got, want metav1.WatchEvent
-		_, _, wantErr := clientGoEvents.Decode(data, nil, &want)
-		frame := bytes.Clone(data)
-		_, _, err := eventDecoder{}.Decode(frame, nil, &got)
-		clear(frame) // as the next event would
-		if (err != nil) != (wantErr != nil) || err == nil && !reflect.DeepEqual(got, want) {
-			t.Errorf("%s is decoded as %+v, %v; by client-go as %+v, %v", data, got, err, want, wantErr)
+		_, _, wantErr := referenceCodec.Decode(data, nil, &want)
+		buffer := bytes.Clone(data)
+
+		_, _, err := eventDecoder{}.Decode(buffer, nil, &got)
+		clear(buffer) // a watch reuses its buffer, so got must not point into it
+
+		if (err != nil) != (wantErr != nil) {
+			t.Fatalf("decode %s: got error %v, but client-go returns %v", data, err, wantErr)
+		}
+		if err == nil {
+			expect.Equal(t, "event decoded from "+string(data), got, want)
 		}
 	})
 }
 
-// If this fails, all events take the slow way.
+// splitEvent, the decoder's fast path, must accept the layout that API servers write. Otherwise
+// every event would silently take the slow path.
 func TestEventsOfServersAreSplit(t *testing.T) {
 	want := metav1.WatchEvent{Type: "MODIFIED", Object: runtime.RawExtension{Raw: []byte(`{"kind":"Widget"}`)}}
-	line, err := runtime.Encode(clientGoEvents, &want)
-	if err != nil {
-		t.Fatal(err)
-	}
+	encoded := bytes.TrimSpace(must(runtime.Encode(referenceCodec, &want)))
+
 	var got metav1.WatchEvent
-	if !splitEvent(bytes.TrimSpace(line), &got) || !reflect.DeepEqual(got, want) {
-		t.Errorf("%s is split into %+v", line, got)
-	}
+	accepted := splitEvent(encoded, &got)
+
+	expect.Equal(t, "splitEvent accepts "+string(encoded), accepted, true)
+	expect.Equal(t, "event", got, want)
 }

@@ -14,25 +14,36 @@ import (
 	"github.com/wherry-dev/wherry/internal/expect"
 )
 
-// In another API version, a path outside the metadata may name another field.
+// Visibility predicts whether a field selector lets an object into the cache. It returns Undecided
+// if only the server can tell: for a field that the object lacks, and for fields outside the
+// metadata if the object has another API version, where the same path may mean something else.
 func TestVisibilityInEachVersion(t *testing.T) {
-	pod := &corev1.Pod{ObjectMeta: metav1.ObjectMeta{Namespace: "ns", Name: "web"}, Spec: corev1.PodSpec{NodeName: "a"}}
-	for selector, want := range map[string]struct{ sameVersion, otherVersion Visibility }{
-		"metadata.name=web":                          {sameVersion: Selected, otherVersion: Selected},
-		"metadata.name!=web":                         {sameVersion: Hidden, otherVersion: Hidden},
-		"metadata.namespace=ns":                      {sameVersion: Selected, otherVersion: Selected},
-		"metadata.name=web,metadata.namespace=other": {sameVersion: Hidden, otherVersion: Hidden},
-		"spec.nodeName=a":                            {sameVersion: Selected, otherVersion: Undecided},
-		"spec.nodeName=b":                            {sameVersion: Hidden, otherVersion: Undecided},
-		"spec.nodeName!=b":                           {sameVersion: Selected, otherVersion: Undecided},
-		"spec.absent=a":                              {sameVersion: Undecided, otherVersion: Undecided},
-		"spec.absent=a,spec.nodeName=b":              {sameVersion: Hidden, otherVersion: Undecided},
-	} {
-		t.Run(selector, func(t *testing.T) {
-			scope := Scope{Label: labels.Everything(), Field: fields.ParseSelectorOrDie(selector)}
+	const sameAPIVersion, otherAPIVersion = true, false
+	pod := &corev1.Pod{
+		ObjectMeta: metav1.ObjectMeta{Namespace: "ns", Name: "web"},
+		Spec:       corev1.PodSpec{NodeName: "a"},
+	}
+	tests := []struct {
+		selector                string
+		wantInSame, wantInOther Visibility
+	}{
+		{selector: "metadata.name=web", wantInSame: Selected, wantInOther: Selected},
+		{selector: "metadata.name!=web", wantInSame: Hidden, wantInOther: Hidden},
+		{selector: "metadata.namespace=ns", wantInSame: Selected, wantInOther: Selected},
+		{selector: "spec.nodeName=a", wantInSame: Selected, wantInOther: Undecided},
+		{selector: "spec.nodeName=b", wantInSame: Hidden, wantInOther: Undecided},
+		{selector: "spec.nodeName!=b", wantInSame: Selected, wantInOther: Undecided},
+		{selector: "spec.absent=a", wantInSame: Undecided, wantInOther: Undecided},
+		// One term that does not match is enough to hide the object.
+		{selector: "metadata.name=web,metadata.namespace=other", wantInSame: Hidden, wantInOther: Hidden},
+		{selector: "spec.absent=a,spec.nodeName=b", wantInSame: Hidden, wantInOther: Undecided},
+	}
+	for _, tc := range tests {
+		t.Run(tc.selector, func(t *testing.T) {
+			scope := Scope{Label: labels.Everything(), Field: fields.ParseSelectorOrDie(tc.selector)}
 
-			expect.Equal(t, "visibility in the same version", scope.Visibility(pod, true), want.sameVersion)
-			expect.Equal(t, "visibility in another version", scope.Visibility(pod, false), want.otherVersion)
+			expect.Equal(t, "in the same version", scope.Visibility(pod, sameAPIVersion), tc.wantInSame)
+			expect.Equal(t, "in another version", scope.Visibility(pod, otherAPIVersion), tc.wantInOther)
 		})
 	}
 }
