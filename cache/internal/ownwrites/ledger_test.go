@@ -4,7 +4,6 @@
 package ownwrites_test
 
 import (
-	"fmt"
 	"slices"
 	"testing"
 	"testing/synctest"
@@ -17,46 +16,78 @@ import (
 	"github.com/wherry-dev/wherry/internal/expect"
 )
 
-// TestLedgerModel shows that no read is too old. The tests here show that no read waits, and no fact stays, for longer than needed.
+// A Ledger holds facts: what the process has learned from its writes and from live reads of the API
+// server, but the cache's store does not show yet. A read must wait while the store is behind a
+// fact. TestLedgerModel checks that no read is stale. The tests here check that no read waits, and
+// no fact stays, for longer than needed. Strings like "5" are resourceVersions.
 
-// ledger is a Ledger whose store has the version that the test sets.
-type ledger struct {
-	*ownwrites.Ledger
-	store string
-}
+// noVersion stands for an unknown resourceVersion, as in the response to a deletion.
+const noVersion = ""
 
-func ledgerAt(version string) *ledger {
-	l := &ledger{store: version}
-	l.Ledger = ownwrites.NewLedger(func() string { return l.store })
-	return l
-}
-
-var everything, oneX, oneY = ownwrites.Selection{}, ownwrites.One("a", "x"), ownwrites.One("a", "y")
-
-func withApp(app string) ownwrites.Selection {
-	return ownwrites.Selection{Labels: labels.SelectorFromSet(labels.Set{"app": app})}
-}
+var (
+	everything = ownwrites.Selection{}
+	selectX    = ownwrites.One("a", "x")
+	selectY    = ownwrites.One("a", "y")
+	selectWeb  = ownwrites.Selection{Labels: labels.SelectorFromSet(labels.Set{"app": "web"})}
+	selectDB   = ownwrites.Selection{Labels: labels.SelectorFromSet(labels.Set{"app": "db"})}
+)
 
 // xAt returns the object a/x, with the label app=web.
 func xAt(version string) *metav1.ObjectMeta {
 	return &metav1.ObjectMeta{Namespace: "a", Name: "x", ResourceVersion: version, Labels: labels.Set{"app": "web"}}
 }
 
-func onlyX(version string) map[string]ownwrites.Object {
-	return map[string]ownwrites.Object{"a/x": xAt(version)}
+// terminatingXAt is like xAt, for an object that is being deleted.
+func terminatingXAt(version string, graceSeconds int64, finalizers ...string) *metav1.ObjectMeta {
+	x := xAt(version)
+	x.DeletionTimestamp = &metav1.Time{}
+	x.DeletionGracePeriodSeconds = &graceSeconds
+	x.Finalizers = finalizers
+	return x
 }
 
-func (l *ledger) write(s ownwrites.Selection, version string, objects map[string]ownwrites.Object) *ownwrites.Fact {
-	f := &ownwrites.Fact{Selection: s, Objects: objects}
-	l.RecordWrite(f, version, l.Pending(s))
-	return f
+type objectsByKey = map[string]ownwrites.Object
+
+func onlyXAt(version string) objectsByKey { return objectsByKey{"a/x": xAt(version)} }
+
+// xWrittenAt returns the fact that a write has left x at the given version.
+func xWrittenAt(version string) *ownwrites.Fact {
+	return &ownwrites.Fact{Selection: selectX, Objects: onlyXAt(version)}
 }
 
-func (l *ledger) list(s ownwrites.Selection, version string, objects map[string]ownwrites.Object) *ownwrites.Fact {
-	return l.RecordList(objects, version, l.Pending(s))
+// xDeletedAfter returns the fact that x had the given version, and is now gone or terminating.
+func xDeletedAfter(version string) *ownwrites.Fact {
+	return &ownwrites.Fact{Selection: selectX, Objects: onlyXAt(version), Claim: ownwrites.Deleting}
 }
 
-// snapshot has the object a/x, or none.
+// nothingIn returns the fact that a selection has no objects.
+func nothingIn(s ownwrites.Selection) *ownwrites.Fact { return &ownwrites.Fact{Selection: s} }
+
+// testLedger is a Ledger whose store has the version that the test sets.
+type testLedger struct {
+	*ownwrites.Ledger
+	storeVersion string
+}
+
+func ledgerWithStoreAt(version string) *testLedger {
+	l := &testLedger{storeVersion: version}
+	l.Ledger = ownwrites.NewLedger(func() string { return l.storeVersion })
+	return l
+}
+
+// write records a write that began after all facts so far, and left the given objects in s.
+func (l *testLedger) write(s ownwrites.Selection, version string, left objectsByKey) *ownwrites.Fact {
+	fact := &ownwrites.Fact{Selection: s, Objects: left}
+	l.RecordWrite(fact, version, l.Pending(s))
+	return fact
+}
+
+// liveRead records a read from the server that began after all facts so far.
+func (l *testLedger) liveRead(s ownwrites.Selection, version string, found objectsByKey) *ownwrites.Fact {
+	return l.RecordList(found, version, l.Pending(s))
+}
+
+// snapshot is a state of the store with at most one object, a/x. It implements ownwrites.Snapshot.
 type snapshot struct {
 	version string
 	x       metav1.Object
@@ -73,266 +104,305 @@ func (s snapshot) Read() map[string]metav1.Object {
 	return map[string]metav1.Object{"a/x": s.x}
 }
 
+// If versions cannot show that a snapshot includes a fact, their objects are compared.
 func TestSnapshotIsBehindOnlyIfItDisagrees(t *testing.T) {
-	terminating := func(version string, grace int64, finalizers ...string) metav1.Object {
-		x := xAt(version)
-		x.DeletionTimestamp, x.DeletionGracePeriodSeconds, x.Finalizers = &metav1.Time{}, &grace, finalizers
-		return x
-	}
-	written := &ownwrites.Fact{Selection: oneX, Objects: onlyX("5")}
-	deleting := &ownwrites.Fact{Selection: oneX, Objects: onlyX("5"), Claim: ownwrites.Deleting}
-
-	for name, c := range map[string]struct {
-		fact     *ownwrites.Fact
-		snapshot snapshot
-		behind   int
+	const noGrace, someGrace = 0, 1 // seconds
+	written, deleting := xWrittenAt("5"), xDeletedAfter("5")
+	responseLost := &ownwrites.Fact{Selection: selectX, Claim: ownwrites.Unknown}
+	tests := map[string]struct {
+		fact       *ownwrites.Fact
+		version    string        // of the snapshot
+		x          metav1.Object // in the snapshot
+		wantBehind int           // number of facts
 	}{
-		"written":          {fact: written, snapshot: snapshot{version: "5", x: xAt("5")}, behind: 0},
-		"written, older":   {fact: written, snapshot: snapshot{version: "5", x: xAt("4")}, behind: 1},
-		"written, missing": {fact: written, snapshot: snapshot{version: "5", x: nil}, behind: 1},
-		"without versions": {
-			fact: &ownwrites.Fact{Selection: oneX, Objects: onlyX("")}, snapshot: snapshot{version: "", x: xAt("")}, behind: 1,
-		},
-		"deleted":              {fact: &ownwrites.Fact{Selection: oneX}, snapshot: snapshot{version: "5", x: nil}, behind: 0},
-		"deleted, still there": {fact: &ownwrites.Fact{Selection: oneX}, snapshot: snapshot{version: "5", x: xAt("5")}, behind: 1},
-		"unknown": {
-			fact: &ownwrites.Fact{Selection: oneX, Claim: ownwrites.Unknown}, snapshot: snapshot{version: "5", x: nil}, behind: 1,
-		},
-		"deleting, gone":            {fact: deleting, snapshot: snapshot{version: "5", x: nil}, behind: 0},
-		"deleting, not created yet": {fact: deleting, snapshot: snapshot{version: "4", x: nil}, behind: 1},
-		"deleting, only changed":    {fact: deleting, snapshot: snapshot{version: "6", x: xAt("6")}, behind: 1},
-		"deleting, finalizer":       {fact: deleting, snapshot: snapshot{version: "6", x: terminating("6", 0, "f")}, behind: 0},
-		"deleting, grace period":    {fact: deleting, snapshot: snapshot{version: "6", x: terminating("6", 1)}, behind: 0},
-		"deleting, about to go":     {fact: deleting, snapshot: snapshot{version: "6", x: terminating("6", 0)}, behind: 1},
-		"deleting, as before":       {fact: deleting, snapshot: snapshot{version: "6", x: terminating("5", 30)}, behind: 1},
-		"none with its label":       {fact: &ownwrites.Fact{Selection: withApp("web")}, snapshot: snapshot{version: "5", x: xAt("5")}, behind: 1},
-		"none with another label":   {fact: &ownwrites.Fact{Selection: withApp("db")}, snapshot: snapshot{version: "5", x: xAt("5")}, behind: 0},
-		"none in another namespace": {
-			fact: &ownwrites.Fact{Selection: ownwrites.Selection{Namespace: "b"}}, snapshot: snapshot{version: "5", x: xAt("5")},
-			behind: 0,
-		},
-	} {
+		"written":          {fact: written, version: "5", x: xAt("5")},
+		"written, older":   {fact: written, version: "5", x: xAt("4"), wantBehind: 1},
+		"written, missing": {fact: written, version: "5", wantBehind: 1},
+		"without versions": {fact: xWrittenAt(noVersion), x: xAt(noVersion), wantBehind: 1},
+		"unknown outcome":  {fact: responseLost, version: "5", wantBehind: 1},
+
+		"deleted":              {fact: nothingIn(selectX), version: "5"},
+		"deleted, still there": {fact: nothingIn(selectX), version: "5", x: xAt("5"), wantBehind: 1},
+
+		"deleting, gone":             {fact: deleting, version: "5"},
+		"deleting, not created yet":  {fact: deleting, version: "4", wantBehind: 1},
+		"deleting, only changed":     {fact: deleting, version: "6", x: xAt("6"), wantBehind: 1},
+		"deleting, finalizer":        {fact: deleting, version: "6", x: terminatingXAt("6", noGrace, "finalizer")},
+		"deleting, grace period":     {fact: deleting, version: "6", x: terminatingXAt("6", someGrace)},
+		"deleting, nothing holds it": {fact: deleting, version: "6", x: terminatingXAt("6", noGrace), wantBehind: 1},
+		"deleting, not updated yet":  {fact: deleting, version: "6", x: terminatingXAt("5", someGrace), wantBehind: 1},
+
+		"none with its label":       {fact: nothingIn(selectWeb), version: "5", x: xAt("5"), wantBehind: 1},
+		"none with another label":   {fact: nothingIn(selectDB), version: "5", x: xAt("5")},
+		"none in another namespace": {fact: nothingIn(ownwrites.Selection{Namespace: "b"}), version: "5", x: xAt("5")},
+	}
+	for name, tc := range tests {
 		t.Run(name, func(t *testing.T) {
-			l := ledgerAt("1")
+			ledger := ledgerWithStoreAt("1")
+			store := snapshot{version: tc.version, x: tc.x}
 
-			l.RecordWrite(c.fact, "", ownwrites.Pending{})
+			ledger.RecordWrite(tc.fact, noVersion, ownwrites.Pending{})
 
-			expect.Equal(t, "facts ahead of a Get", len(l.Pending(oneX).Behind(c.snapshot)), c.behind)
-			expect.Equal(t, "facts ahead of a List", len(l.Pending(everything).Behind(c.snapshot)), c.behind)
+			expect.Equal(t, "facts that block a Get", len(ledger.Pending(selectX).Behind(store)), tc.wantBehind)
+			expect.Equal(t, "facts that block a List", len(ledger.Pending(everything).Behind(store)), tc.wantBehind)
 		})
 	}
 }
 
 func TestFactConcernsOnlyReadsThatOverlap(t *testing.T) {
-	l := ledgerAt("1")
-	l.write(oneX, "5", nil)
-	l.write(ownwrites.One("", "node"), "6", nil)
+	ledger := ledgerWithStoreAt("1")
+	ledger.write(selectX, "5", nil)
+	ledger.write(ownwrites.One("", "node"), "6", nil)
 
-	for name, s := range map[string]ownwrites.Selection{"object": oneY, "name": {Name: "y"}, "namespace": {Namespace: "b", Name: "x"}} {
-		expect.Equal(t, "no facts for another "+name, l.Pending(s).IsEmpty(), true)
+	tests := map[string]struct {
+		read      ownwrites.Selection
+		wantFacts bool
+	}{
+		"another object":                 {read: selectY},
+		"another name":                   {read: ownwrites.Selection{Name: "y"}},
+		"another namespace":              {read: ownwrites.Selection{Namespace: "b", Name: "x"}},
+		"same key":                       {read: ownwrites.OfKey("a/x"), wantFacts: true},
+		"same cluster-scoped key":        {read: ownwrites.OfKey("node"), wantFacts: true},
+		"same name":                      {read: ownwrites.Selection{Name: "x"}, wantFacts: true},
+		"any labels, as they may change": {read: selectDB, wantFacts: true},
 	}
-	for _, s := range []ownwrites.Selection{ownwrites.OfKey("a/x"), ownwrites.OfKey("node"), {Name: "x"}, withApp("db")} {
-		expect.Equal(t, fmt.Sprint("no facts for ", s), l.Pending(s).IsEmpty(), false)
+	for name, tc := range tests {
+		expect.Equal(t, name+": has facts", !ledger.Pending(tc.read).IsEmpty(), tc.wantFacts)
 	}
 }
 
 func TestWriteReplacesEarlierFactsOfItsObject(t *testing.T) {
-	l := ledgerAt("1")
-	l.write(everything, "", nil)
-	l.write(everything, "", nil)
-	deletion := l.write(oneX, "", nil)
+	ledger := ledgerWithStoreAt("1")
+	// Writes never replace facts about sets of objects, so these two stay throughout.
+	ledger.write(everything, noVersion, nil)
+	ledger.write(everything, noVersion, nil)
+	deletion := ledger.write(selectX, noVersion, nil)
 
-	l.RecordWrite(&ownwrites.Fact{Selection: oneX}, "4", ownwrites.Pending{}) // sent at the same time
-	expect.Equal(t, "facts", l.Len(), 4)
+	// A write that began before the deletion was recorded may be the older one, so both stay.
+	ledger.RecordWrite(nothingIn(selectX), "4", ownwrites.Pending{})
+	expect.Equal(t, "facts after a concurrent write", ledger.Len(), 4)
 
-	l.write(oneX, "5", onlyX("5"))
-	expect.Equal(t, "facts after a later write", l.Len(), 3)
+	// A later write replaces both. Reads that still wait for the deletion get its version.
+	ledger.write(selectX, "5", onlyXAt("5"))
+	expect.Equal(t, "facts after a later write", ledger.Len(), 3)
 	expect.Equal(t, "version of the deletion", deletion.Version(), "5")
 }
 
+// A live read replaces a fact only if it shows what has become of all the fact's objects. In any
+// case, it gives its version to a fact that had none.
 func TestLiveReadReplacesWhatItDescribes(t *testing.T) {
-	for name, c := range map[string]struct {
-		old, read ownwrites.Selection
-		found     map[string]ownwrites.Object
-		replaced  bool
+	tests := map[string]struct {
+		written, read ownwrites.Selection
+		found         objectsByKey
+		wantReplaced  bool
 	}{
-		"the object":              {old: oneX, read: oneX, replaced: true},
-		"its namespace":           {old: oneX, read: ownwrites.Selection{Namespace: "a"}, replaced: true},
-		"everything":              {old: withApp("web"), read: everything, replaced: true},
-		"the same labels":         {old: withApp("web"), read: withApp("web"), found: onlyX("6"), replaced: true},
-		"labels that it has lost": {old: withApp("web"), read: withApp("web"), replaced: false},
-		"other labels":            {old: withApp("web"), read: withApp("db"), found: onlyX("6"), replaced: false},
-		"a part":                  {old: everything, read: oneX, found: onlyX("6"), replaced: false},
-	} {
+		"the object":              {written: selectX, read: selectX, wantReplaced: true},
+		"its namespace":           {written: selectX, read: ownwrites.Selection{Namespace: "a"}, wantReplaced: true},
+		"everything":              {written: selectWeb, read: everything, wantReplaced: true},
+		"the same labels":         {written: selectWeb, read: selectWeb, found: onlyXAt("6"), wantReplaced: true},
+		"labels that it has lost": {written: selectWeb, read: selectWeb},
+		"other labels":            {written: selectWeb, read: selectDB, found: onlyXAt("6")},
+		"only a part":             {written: everything, read: selectX, found: onlyXAt("6")},
+	}
+	for name, tc := range tests {
 		t.Run(name, func(t *testing.T) {
-			l := ledgerAt("1")
-			old := l.write(c.old, "", onlyX("5"))
+			ledger := ledgerWithStoreAt("1")
+			write := ledger.write(tc.written, noVersion, onlyXAt("5"))
 
-			l.list(c.read, "7", c.found)
+			ledger.liveRead(tc.read, "7", tc.found)
 
-			expect.Equal(t, "replaced", old.Replaced(), c.replaced)
-			expect.Equal(t, "forgotten", l.Len() == 1, c.replaced)
-			expect.Equal(t, "version", old.Version(), "7")
+			expect.Equal(t, "Replaced", write.Replaced(), tc.wantReplaced)
+			expect.Equal(t, "only the read's fact is left", ledger.Len() == 1, tc.wantReplaced)
+			expect.Equal(t, "version of the write", write.Version(), "7")
 		})
 	}
 }
 
+// If facts are replaced while a read waits, it is checked against their latest replacement. A store
+// that reaches the original facts is still good enough.
 func TestWaitingReadFollowsReplacedFacts(t *testing.T) {
-	l := ledgerAt("1")
-	l.write(oneX, "5", onlyX("5"))
-	l.write(oneY, "6", nil)
-	waiting := l.Pending(everything)
-	l.list(everything, "7", onlyX("7"))
-	last := l.list(everything, "8", onlyX("8"))
+	ledger := ledgerWithStoreAt("1")
+	ledger.write(selectX, "5", onlyXAt("5"))
+	ledger.write(selectY, "6", nil)
+	waitingRead := ledger.Pending(everything)
 
-	expect.Equal(t, "facts", l.Len(), 1)
-	expect.Equal(t, "behind the last list only", slices.Equal(waiting.Behind(snapshot{"4", nil}), []*ownwrites.Fact{last}), true)
-	expect.Equal(t, "facts ahead of a store that has the writes", len(waiting.Behind(snapshot{"6", xAt("5")})), 0)
+	ledger.liveRead(everything, "7", onlyXAt("7"))
+	latest := ledger.liveRead(everything, "8", onlyXAt("8"))
+
+	expect.Equal(t, "facts", ledger.Len(), 1)
+	behind := waitingRead.Behind(snapshot{version: "4"})
+	if want := []*ownwrites.Fact{latest}; !slices.Equal(behind, want) {
+		t.Errorf("a store without the writes is behind %v, want only the latest read %v", behind, want)
+	}
+	behind = waitingRead.Behind(snapshot{version: "6", x: xAt("5")})
+	expect.Equal(t, "facts ahead of a store with the writes", len(behind), 0)
 }
 
+// Lists offers the results of live reads for reuse, until they are over a minute old or the store
+// is newer. It never offers a write.
 func TestLiveReadServesOthersForAMinute(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		l := ledgerAt("")
-		l.list(everything, "5", nil)
-		l.list(oneX, "6", nil)
-		l.write(oneY, "7", nil)
-		type lists struct{ ForX, ForY, ForLabel int }
-		usable := func() lists {
-			return lists{ForX: len(l.Lists(oneX)), ForY: len(l.Lists(oneY)), ForLabel: len(l.Lists(withApp("web")))}
+		ledger := ledgerWithStoreAt(noVersion)
+		ledger.liveRead(everything, "5", nil)
+		ledger.liveRead(selectX, "6", nil)
+		ledger.write(selectY, "7", nil)
+		type counts struct{ forX, forY, forLabel int }
+		countReusable := func() counts {
+			return counts{
+				forX:     len(ledger.Lists(selectX)),
+				forY:     len(ledger.Lists(selectY)),
+				forLabel: len(ledger.Lists(selectWeb)),
+			}
 		}
 
 		time.Sleep(time.Minute)
-		expect.Equal(t, "after a minute", usable(), lists{ForX: 2, ForY: 1, ForLabel: 1})
+		expect.Equal(t, "after a minute", countReusable(), counts{forX: 2, forY: 1, forLabel: 1})
 
-		l.store = "6"
-		expect.Equal(t, "when the store has passed the first", usable(), lists{ForX: 1})
+		ledger.storeVersion = "6"
+		expect.Equal(t, "when the store has passed the first read", countReusable(), counts{forX: 1})
 
 		time.Sleep(time.Second)
-		expect.Equal(t, "later", usable(), lists{})
+		expect.Equal(t, "after more than a minute", countReusable(), counts{})
 	})
 }
 
+// An event removes a fact if the store has reached the fact's version, or if the event has exactly
+// the written version. The latter works even for versions like "v5", which cannot be ordered.
 func TestEventRemovesWhatItConfirms(t *testing.T) {
-	for name, c := range map[string]struct {
-		fact         *ownwrites.Fact
-		store, event string
-		left         int
+	const factVersion = "5"
+	tests := map[string]struct {
+		fact                       *ownwrites.Fact
+		storeVersion, eventVersion string
+		wantFacts                  int
 	}{
-		"an earlier event":  {fact: &ownwrites.Fact{Selection: oneX, Objects: onlyX("5")}, store: "4", event: "4", left: 1},
-		"a later event":     {fact: &ownwrites.Fact{Selection: oneX, Objects: onlyX("5")}, store: "6", event: "6", left: 0},
-		"its own event":     {fact: &ownwrites.Fact{Selection: oneX, Objects: onlyX("v5")}, event: "v5", left: 0},
-		"no versions":       {fact: &ownwrites.Fact{Selection: oneX, Objects: onlyX("")}, left: 1},
-		"a list":            {fact: &ownwrites.Fact{}, store: "5", event: "5", left: 0},
-		"before a deletion": {fact: &ownwrites.Fact{Selection: oneX}, store: "4", event: "4", left: 1},
-		"before DeleteAllOf": {
-			fact: &ownwrites.Fact{Selection: oneX, Objects: onlyX("4"), Claim: ownwrites.Deleting}, store: "4", event: "4", left: 1,
-		},
-	} {
+		"an earlier event":   {fact: xWrittenAt("5"), storeVersion: "4", eventVersion: "4", wantFacts: 1},
+		"a later event":      {fact: xWrittenAt("5"), storeVersion: "6", eventVersion: "6", wantFacts: 0},
+		"its own event":      {fact: xWrittenAt("v5"), eventVersion: "v5", wantFacts: 0},
+		"no versions":        {fact: xWrittenAt(noVersion), wantFacts: 1},
+		"a list":             {fact: nothingIn(everything), storeVersion: "5", eventVersion: "5", wantFacts: 0},
+		"before a deletion":  {fact: nothingIn(selectX), storeVersion: "4", eventVersion: "4", wantFacts: 1},
+		"before DeleteAllOf": {fact: xDeletedAfter("4"), storeVersion: "4", eventVersion: "4", wantFacts: 1},
+	}
+	for name, tc := range tests {
 		t.Run(name, func(t *testing.T) {
-			l := ledgerAt("1")
-			l.RecordWrite(c.fact, "5", ownwrites.Pending{})
-			l.store = c.store
+			ledger := ledgerWithStoreAt("1")
+			ledger.RecordWrite(tc.fact, factVersion, ownwrites.Pending{})
+			ledger.storeVersion = tc.storeVersion
 
-			l.Event("a/x", c.event)
+			ledger.Event("a/x", tc.eventVersion)
 
-			expect.Equal(t, "facts left", l.Len(), c.left)
+			expect.Equal(t, "facts left", ledger.Len(), tc.wantFacts)
 		})
 	}
 }
 
+// A write that the store already shows leaves no fact.
 func TestEventMayComeBeforeTheResponse(t *testing.T) {
-	l := ledgerAt("5")
+	ledger := ledgerWithStoreAt("5")
 
-	l.write(oneX, "5", onlyX("5"))
+	ledger.write(selectX, "5", onlyXAt("5"))
 
-	expect.Equal(t, "facts left", l.Len(), 0)
+	expect.Equal(t, "facts left", ledger.Len(), 0)
 }
 
+// If versions are not numbers, nobody can tell when the store reaches a fact. Such a fact expires
+// five minutes after its write.
 func TestOnlyFactsWithoutAnOrderExpire(t *testing.T) {
-	for name, c := range map[string]struct {
-		store, written               string
-		wantAtFiveMinutes, wantLater int
+	tests := map[string]struct {
+		storeVersion, writeVersion string
+		wantAtLimit, wantLater     int // numbers of facts
 	}{
-		"both are numbers":                {store: "1", written: "5", wantAtFiveMinutes: 2, wantLater: 2},
-		"the write can learn its version": {store: "1", wantAtFiveMinutes: 2, wantLater: 2},
-		"the store has no number":         {store: "v1", wantAtFiveMinutes: 1, wantLater: 0},
-		"the write has no number":         {store: "1", written: "v5", wantAtFiveMinutes: 1, wantLater: 0},
-	} {
+		"both are numbers":         {storeVersion: "1", writeVersion: "5", wantAtLimit: 2, wantLater: 2},
+		"write has no version yet": {storeVersion: "1", wantAtLimit: 2, wantLater: 2},
+		"store has no number":      {storeVersion: "v1", wantAtLimit: 1, wantLater: 0},
+		"write has no number":      {storeVersion: "1", writeVersion: "v5", wantAtLimit: 1, wantLater: 0},
+	}
+	for name, tc := range tests {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				l := ledgerAt(c.store)
-				l.write(everything, c.written, nil)
+				// One write becomes six minutes old, and the other exactly five.
+				ledger := ledgerWithStoreAt(tc.storeVersion)
+				ledger.write(everything, tc.writeVersion, nil)
 				time.Sleep(time.Minute)
-				l.write(oneX, c.written, nil) // the five minutes begin here
+				ledger.write(selectX, tc.writeVersion, nil)
 				time.Sleep(5 * time.Minute)
-				l.list(oneX, c.written, nil)
+				ledger.liveRead(selectX, tc.writeVersion, nil) // replaces the second, and keeps its age
 
-				l.Prune()
-				expect.Equal(t, "facts after five minutes", l.Len(), c.wantAtFiveMinutes)
+				ledger.Prune()
+				expect.Equal(t, "facts at the limit", ledger.Len(), tc.wantAtLimit)
 
 				time.Sleep(time.Second)
-				l.Prune()
-				expect.Equal(t, "facts a second later", l.Len(), c.wantLater)
+				ledger.Prune()
+				expect.Equal(t, "facts a second later", ledger.Len(), tc.wantLater)
 			})
 		})
 	}
 }
 
+// Reset is for a server that was restored from a backup, where any object may have changed.
 func TestResetLeavesOneUnknownFact(t *testing.T) {
-	l := ledgerAt("")
-	l.write(oneX, "5", nil)
-	l.write(oneY, "6", nil)
-	l.list(withApp("web"), "7", nil)
-	l.Reset()
+	ledger := ledgerWithStoreAt(noVersion)
+	ledger.write(selectX, "5", nil)
+	ledger.write(selectY, "6", nil)
+	ledger.liveRead(selectWeb, "7", nil)
 
-	l.Prune()
+	ledger.Reset()
+	ledger.Prune() // must not remove the new fact
 
-	expect.Equal(t, "facts", l.Len(), 1)
-	expect.Equal(t, "facts ahead of any read", len(l.Pending(ownwrites.One("b", "z")).Behind(snapshot{"9", nil})), 1)
+	expect.Equal(t, "facts", ledger.Len(), 1)
+	unrelatedRead := ledger.Pending(ownwrites.One("b", "z"))
+	expect.Equal(t, "facts that block any read", len(unrelatedRead.Behind(snapshot{version: "9"})), 1)
 }
 
 func TestEveryWaitingReadIsWoken(t *testing.T) {
-	l := ledgerAt("5")
-	for name, change := range map[string]func(){
-		"event": func() { l.Event("a/x", "5") }, "live read": func() { l.list(oneX, "6", nil) },
-		"confirmed write": func() { l.write(oneX, "5", nil) }, "Prune": l.Prune, "Reset": l.Reset,
-	} {
-		waiting := []<-chan struct{}{l.Changed(), l.Changed()}
+	ledger := ledgerWithStoreAt("5")
+	changes := map[string]func(){
+		"event":           func() { ledger.Event("a/x", "5") },
+		"live read":       func() { ledger.liveRead(selectX, "6", nil) },
+		"confirmed write": func() { ledger.write(selectX, "5", nil) },
+		"Prune":           ledger.Prune,
+		"Reset":           ledger.Reset,
+	}
+	for name, change := range changes {
+		waitingReads := []<-chan struct{}{ledger.Changed(), ledger.Changed()}
+
 		change()
-		for n, changed := range waiting {
+
+		for i, changed := range waitingReads {
 			select {
 			case <-changed:
 			default:
-				t.Errorf("%s: read %d still waits", name, n)
+				t.Errorf("%s: the channel of read %d is open, want it closed", name, i)
 			}
 		}
 	}
 }
 
+// Newest compares versions as numbers. LearnVersion affects only the facts that have no version.
 func TestVersionsOfPendingFacts(t *testing.T) {
-	l := ledgerAt("1")
-	for _, version := range []string{"9", "", "10", "", "8"} {
-		l.write(everything, version, nil)
+	ledger := ledgerWithStoreAt("1")
+	for _, version := range []string{"9", noVersion, "10", noVersion, "8"} {
+		ledger.write(everything, version, nil)
 	}
-	pending := l.Pending(everything)
+	pending := ledger.Pending(everything)
 
 	expect.Equal(t, "newest of the facts and 2", pending.Newest("2"), "10")
 	expect.Equal(t, "newest of the facts and 11", pending.Newest("11"), "11")
-	expect.Equal(t, "lacks versions", pending.LacksVersions(), true)
+	expect.Equal(t, "LacksVersions at first", pending.LacksVersions(), true)
 
 	pending.LearnVersion("12")
-	expect.Equal(t, "still lacks versions", pending.LacksVersions(), false)
+	expect.Equal(t, "LacksVersions after LearnVersion", pending.LacksVersions(), false)
 
-	l.store = "11"
-	l.Prune()
-	expect.Equal(t, "facts with the learned version", l.Len(), 2)
+	ledger.storeVersion = "11"
+	ledger.Prune()
+	expect.Equal(t, "facts newer than 11", ledger.Len(), 2)
 }
 
+// ValidLabels drops the requirements that an API server would reject, here for containing a space.
 func TestValidLabels(t *testing.T) {
-	valid := func(set labels.Set) string {
-		return fmt.Sprint(ownwrites.ValidLabels(labels.SelectorFromValidatedSet(set)))
-	}
+	partlyValid := labels.SelectorFromValidatedSet(labels.Set{"a": "1", "b": "bad value", "c": "3"})
+	invalid := labels.SelectorFromValidatedSet(labels.Set{"bad key": "1"})
 
-	expect.Equal(t, "some", valid(labels.Set{"a": "1", "b": "no value", "c": "3"}), "a=1,c=3")
-	expect.Equal(t, "none", valid(labels.Set{"no key": "1"}), "<nil>")
+	expect.Equal(t, "partly valid selector", ownwrites.ValidLabels(partlyValid).String(), "a=1,c=3")
+	expect.Equal(t, "invalid selector", ownwrites.ValidLabels(invalid), nil)
 }

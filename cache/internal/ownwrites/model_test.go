@@ -18,182 +18,268 @@ import (
 	"github.com/wherry-dev/wherry/cache/internal/ownwrites"
 )
 
-// TestLedgerModel interleaves the steps of writes, reads and events at random. No read may show an object older than a
-// write or read has shown it before, and a store that has caught up must satisfy every read.
+// The sources from which a read can get its result, in the order in which it tries them.
+const fromStore, fromEarlierList, fromServer = "the store", "an earlier list", "the server"
+
+var objectNames = []string{"x", "y"}
+
+// TestLedgerModel simulates an API server, a cache whose store lags behind it, and a process that
+// reads and writes two objects. It interleaves their steps at random, and checks two rules:
+//   - No read returns an older state than a write or read that had finished before it began.
+//   - A store that has caught up satisfies every read, and leaves the ledger empty.
+//
+// The seeds are fixed, so running the test again repeats a failure.
 func TestLedgerModel(t *testing.T) {
-	answeredBy := map[string]int{}
-	seeds := 3000
+	const stepsPerSeed = 80
+	seeds := uint64(3000)
 	if testing.Short() {
 		seeds = 750
 	}
-	for seed := range uint64(seeds) {
-		w := &world{t: t, rnd: rand.New(rand.NewPCG(seed, 0)), states: []state{nil, {}}, store: 1, shown: map[string]int{}, answeredBy: answeredBy}
-		w.log("seed %d", seed)
-		w.ledger = ownwrites.NewLedger(func() string { return strconv.Itoa(w.store) })
-		for range 80 {
-			w.step()
+
+	readsBySource := map[string]int{}
+	for seed := range seeds {
+		sim := newSimulation(t, seed, readsBySource)
+		for range stepsPerSeed {
+			sim.takeRandomStep()
 		}
-		for len(w.running) > 0 {
-			w.resume()
+		for len(sim.scheduled) > 0 {
+			sim.runScheduledStep()
 		}
-		w.store = w.latest()
-		all := w.ledger.Pending(ownwrites.Selection{})
-		all.LearnVersion(strconv.Itoa(w.store))
-		w.ledger.Prune()
-		if behind := all.Behind(w.view(w.store, ownwrites.Selection{})); len(behind) > 0 || w.ledger.Len() > 0 {
-			t.Fatalf("seed %d: a current store is behind %d facts, and %d are kept", seed, len(behind), w.ledger.Len())
-		}
+		sim.catchUpAndCheck()
 	}
-	for _, source := range []string{"the store", "an earlier list", "the server"} {
-		if answeredBy[source] < 100 {
-			t.Errorf("only %d reads were answered by %s", answeredBy[source], source)
+
+	// The simulation proves little unless it exercises every source.
+	for _, source := range []string{fromStore, fromEarlierList, fromServer} {
+		if got := readsBySource[source]; got < 100 {
+			t.Errorf("%s answered %d reads, want at least 100", source, got)
 		}
 	}
 }
 
-var names = []string{"x", "y"}
+// serverState holds the server's objects at one version, by name.
+type serverState map[string]metav1.Object
 
-// state holds the objects of the server at one version.
-type state map[string]metav1.Object
+// simulation is the run of one seed. Instead of using goroutines, each call schedules its next
+// step.
+type simulation struct {
+	t      *testing.T
+	random *rand.Rand
+	ledger *ownwrites.Ledger
 
-type world struct {
-	t          *testing.T
-	rnd        *rand.Rand
-	ledger     *ownwrites.Ledger
-	states     []state        // by version
-	store      int            // the version that the store has reached
-	shown      map[string]int // for each object, the version from which reads may show it
-	running    []func()       // the next step of each call in progress
-	steps      []string
-	answeredBy map[string]int
+	history      []serverState  // indexed by resourceVersion
+	storeVersion int            // how far the store has followed the history
+	minVersions  map[string]int // for each object, the oldest version that a new read may show
+	scheduled    []func()       // the next step of each call in progress
+
+	trace         []string // printed on failure
+	readsBySource map[string]int
 }
 
-func (w *world) latest() int       { return len(w.states) - 1 }
-func (w *world) later(step func()) { w.running = append(w.running, step) }
-func (w *world) log(format string, args ...any) {
-	w.steps = append(w.steps, fmt.Sprintf(format, args...))
+func newSimulation(t *testing.T, seed uint64, readsBySource map[string]int) *simulation {
+	s := &simulation{
+		t:             t,
+		random:        rand.New(rand.NewPCG(seed, 0)),
+		history:       []serverState{1: {}}, // versions begin at 1
+		storeVersion:  1,
+		minVersions:   map[string]int{},
+		readsBySource: readsBySource,
+	}
+	s.ledger = ownwrites.NewLedger(func() string { return strconv.Itoa(s.storeVersion) })
+	s.tracef("seed %d", seed)
+	return s
 }
 
-func (w *world) step() {
-	name := names[w.rnd.IntN(len(names))]
-	switch n := w.rnd.IntN(20); {
-	case n < 10 && len(w.running) > 0:
-		w.resume()
-	case n < 15:
-		w.read([]ownwrites.Selection{ownwrites.One("", name), {}, byLabel("0"), byLabel("1"), byLabel("1")}[w.rnd.IntN(5)])
-	case n < 16:
-		w.write(name)
-	case n < 19:
-		w.change(name)
-	case w.store < w.latest():
-		w.store++
-		w.log("the store reaches %d", w.store)
-		w.later(func() { w.ledger.Event(name, "") })
+func (s *simulation) serverVersion() int { return len(s.history) - 1 }
+
+func (s *simulation) schedule(step func()) { s.scheduled = append(s.scheduled, step) }
+
+func (s *simulation) tracef(format string, args ...any) {
+	s.trace = append(s.trace, fmt.Sprintf(format, args...))
+}
+
+func (s *simulation) fatalf(format string, args ...any) {
+	s.t.Helper()
+	s.tracef(format, args...)
+	s.t.Fatal(strings.Join(s.trace, "\n"))
+}
+
+// takeRandomStep advances the store only rarely, so that it is usually behind the server.
+func (s *simulation) takeRandomStep() {
+	name := objectNames[s.random.IntN(len(objectNames))]
+	switch roll := s.random.IntN(20); {
+	case roll < 10 && len(s.scheduled) > 0:
+		s.runScheduledStep()
+	case roll < 15:
+		// One label is twice as likely, so that lists by the same label often follow each other.
+		selections := []ownwrites.Selection{ownwrites.One("", name), everything, byLabel("0"), byLabel("1"), byLabel("1")}
+		s.beginRead(selections[s.random.IntN(len(selections))])
+	case roll < 16:
+		s.beginWrite(name)
+	case roll < 19:
+		s.changeOnServer(name) // a write by another process
+	case s.storeVersion < s.serverVersion():
+		s.storeVersion++
+		s.tracef("the store reaches version %d", s.storeVersion)
+		s.schedule(func() { s.ledger.Event(name, noVersion) })
 	}
 }
 
 func byLabel(value string) ownwrites.Selection {
-	return ownwrites.Selection{Labels: labels.SelectorFromSet(labels.Set{"l": value})}
+	return ownwrites.Selection{Labels: labels.SelectorFromSet(labels.Set{"group": value})}
 }
 
-func (w *world) resume() {
-	n := w.rnd.IntN(len(w.running))
-	step := w.running[n]
-	w.running = slices.Delete(w.running, n, n+1)
+// runScheduledStep continues a random call in progress.
+func (s *simulation) runScheduledStep() {
+	i := s.random.IntN(len(s.scheduled))
+	step := s.scheduled[i]
+	s.scheduled = slices.Delete(s.scheduled, i, i+1)
 	step()
 }
 
-// change writes or deletes an object on the server.
-func (w *world) change(name string) {
-	next := maps.Clone(w.states[w.latest()])
-	w.states = append(w.states, next)
-	if label := w.rnd.IntN(5) / 2; label == 2 {
+// changeOnServer adds a version in which the object has a random label, or is deleted.
+func (s *simulation) changeOnServer(name string) {
+	next := maps.Clone(s.history[s.serverVersion()])
+	s.history = append(s.history, next)
+
+	outcomes := []string{"0", "0", "1", "1", "deleted"}
+	outcome := outcomes[s.random.IntN(len(outcomes))]
+	s.tracef("version %d: %s is %s", s.serverVersion(), name, outcome)
+	if outcome == "deleted" {
 		delete(next, name)
-		w.log("version %d deletes %s", w.latest(), name)
-	} else {
-		next[name] = &metav1.ObjectMeta{Name: name, ResourceVersion: strconv.Itoa(w.latest()), Labels: labels.Set{"l": strconv.Itoa(label)}}
-		w.log("version %d gives %s the label %d", w.latest(), name, label)
+		return
+	}
+	next[name] = &metav1.ObjectMeta{
+		Name:            name,
+		ResourceVersion: strconv.Itoa(s.serverVersion()),
+		Labels:          labels.Set{"group": outcome},
 	}
 }
 
-func (w *world) write(name string) {
-	fact, version := &ownwrites.Fact{Selection: ownwrites.One("", name)}, ""
-	before := w.ledger.Pending(fact.Selection)
-	w.later(func() {
-		w.change(name)
-		at := w.latest()
-		if obj := w.states[at][name]; w.rnd.IntN(5) == 0 {
+// beginWrite starts a write by this process. The server applies it in one later step, and the
+// response arrives in another.
+func (s *simulation) beginWrite(name string) {
+	fact := &ownwrites.Fact{Selection: ownwrites.One("", name)}
+	priorFacts := s.ledger.Pending(fact.Selection)
+	s.schedule(func() {
+		s.changeOnServer(name)
+		writtenAt := s.serverVersion()
+
+		responseVersion := noVersion
+		if responseLost := s.random.IntN(5) == 0; responseLost {
 			fact.Claim = ownwrites.Unknown
-		} else if obj != nil {
-			fact.Objects, version = map[string]ownwrites.Object{name: obj}, obj.GetResourceVersion()
+		} else if obj := s.history[writtenAt][name]; obj != nil {
+			fact.Objects = map[string]ownwrites.Object{name: obj}
+			responseVersion = obj.GetResourceVersion()
 		}
-		w.later(func() {
-			w.log("the own write %d returns, claim %d", at, fact.Claim)
-			w.ledger.RecordWrite(fact, version, before)
-			w.shown[name] = max(w.shown[name], at)
+
+		s.schedule(func() {
+			s.tracef("the write of version %d returns with claim %d", writtenAt, fact.Claim)
+			s.ledger.RecordWrite(fact, responseVersion, priorFacts)
+			s.minVersions[name] = max(s.minVersions[name], writtenAt)
 		})
 	})
 }
 
-func (w *world) read(s ownwrites.Selection) {
-	pending, oldest := w.ledger.Pending(s), maps.Clone(w.shown)
-	w.later(func() {
-		if v := w.view(w.store, s); len(pending.Behind(v)) == 0 {
-			w.check(v, oldest, "the store")
+// beginRead starts a read, which uses the first source that the ledger accepts.
+func (s *simulation) beginRead(selection ownwrites.Selection) {
+	pending := s.ledger.Pending(selection)
+	minVersions := maps.Clone(s.minVersions)
+	s.schedule(func() {
+		store := s.viewAt(s.storeVersion, selection)
+		if len(pending.Behind(store)) == 0 {
+			s.checkRead(store, minVersions, fromStore)
 			return
 		}
-		for _, list := range w.ledger.Lists(s) {
-			version, _ := strconv.Atoi(list.Version())
-			if v := (view{version, w.view(version, list.Selection).Read(), s}); len(pending.Behind(v)) == 0 {
-				w.check(v, oldest, "an earlier list")
+
+		for _, list := range s.ledger.Lists(selection) {
+			version, _ := strconv.Atoi(list.Version()) // always a number here
+			listed := s.viewAt(version, list.Selection).Read()
+			earlier := view{version: version, objects: listed, selection: selection}
+			if len(pending.Behind(earlier)) == 0 {
+				s.checkRead(earlier, minVersions, fromEarlierList)
 				return
 			}
 		}
-		before := w.ledger.Pending(s)
-		w.later(func() {
-			v, objects := w.view(w.latest(), s), map[string]ownwrites.Object{}
-			for key, obj := range v.Read() {
-				objects[key] = obj
-			}
-			w.later(func() {
-				w.ledger.RecordList(objects, v.Version(), before)
-				w.check(v, oldest, "the server")
-			})
+
+		s.readFromServer(selection, minVersions)
+	})
+}
+
+// readFromServer sends a list. The server handles it in one later step, and the response arrives in
+// another.
+func (s *simulation) readFromServer(selection ownwrites.Selection, minVersions map[string]int) {
+	priorFacts := s.ledger.Pending(selection)
+	s.schedule(func() {
+		response := s.viewAt(s.serverVersion(), selection)
+		objects := map[string]ownwrites.Object{}
+		for key, obj := range response.Read() {
+			objects[key] = obj
+		}
+
+		s.schedule(func() {
+			s.ledger.RecordList(objects, response.Version(), priorFacts)
+			s.checkRead(response, minVersions, fromServer)
 		})
 	})
 }
 
-// check fails unless each object was as the read shows it at some version that it may show.
-func (w *world) check(v view, oldest map[string]int, source string) {
-	w.answeredBy[source]++
-	w.log("%s answers %v at version %d", source, v.selection, v.version)
-	for _, name := range names {
-		// That a list by label lacks an object does not say where it is, so that binds only lists by the same label.
-		inSelection := fmt.Sprint(name, v.selection)
-		from := max(oldest[name], oldest[inSelection])
-		at := from
-		for at <= w.latest() && w.view(at, v.selection).Read()[name] != v.Read()[name] {
-			at++
+// checkRead checks the first rule, given the minimum versions from when the read began. It then
+// raises the minimum versions for later reads.
+func (s *simulation) checkRead(result view, minVersions map[string]int, source string) {
+	s.readsBySource[source]++
+	s.tracef("%s answers %v at version %d", source, result.selection, result.version)
+	for _, name := range objectNames {
+		// An object that a list by label lacks may be deleted or relabeled. So its absence binds
+		// only later lists by the same label, and is recorded under a key of its own.
+		absenceKey := fmt.Sprint(name, result.selection)
+		shownVersion := s.requireVersionShowing(result, name, max(minVersions[name], minVersions[absenceKey]))
+
+		key := name
+		if result.selection.Labels != nil && result.Read()[name] == nil {
+			key = absenceKey
 		}
-		if at > w.latest() {
-			w.t.Fatalf("%s\n%s is older than version %d", strings.Join(w.steps, "\n"), name, from)
-		}
-		if v.selection.Labels != nil && v.Read()[name] == nil {
-			name = inSelection
-		}
-		w.shown[name] = max(w.shown[name], at)
+		s.minVersions[key] = max(s.minVersions[key], shownVersion)
 	}
 }
 
-// view implements ownwrites.Snapshot.
+// requireVersionShowing returns the first version from minVersion on at which the server had the
+// named object as result shows it. If there is none, the result is stale and the test fails.
+func (s *simulation) requireVersionShowing(result view, name string, minVersion int) int {
+	got := result.Read()[name]
+	for version := minVersion; version <= s.serverVersion(); version++ {
+		if s.viewAt(version, result.selection).Read()[name] == got {
+			return version
+		}
+	}
+	s.fatalf("the read shows %s as %v, want its state at version %d or later", name, got, minVersion)
+	return 0
+}
+
+// catchUpAndCheck brings the store up to date, and checks the second rule.
+func (s *simulation) catchUpAndCheck() {
+	s.storeVersion = s.serverVersion()
+	pending := s.ledger.Pending(everything)
+	pending.LearnVersion(strconv.Itoa(s.storeVersion))
+	s.ledger.Prune()
+
+	if behind := pending.Behind(s.viewAt(s.storeVersion, everything)); len(behind) > 0 {
+		s.fatalf("an up-to-date store is behind %d facts, want 0", len(behind))
+	}
+	if s.ledger.Len() > 0 {
+		s.fatalf("the ledger still has %d facts, want 0", s.ledger.Len())
+	}
+}
+
+// view is a state of the server as a read of one selection sees it. It implements
+// ownwrites.Snapshot.
 type view struct {
 	version   int
-	objects   state
+	objects   serverState
 	selection ownwrites.Selection
 }
 
-func (w *world) view(version int, s ownwrites.Selection) view {
-	return view{version, w.states[version], s}
+func (s *simulation) viewAt(version int, selection ownwrites.Selection) view {
+	return view{version: version, objects: s.history[version], selection: selection}
 }
 
 func (v view) Version() string              { return strconv.Itoa(v.version) }
@@ -206,6 +292,9 @@ func (v view) Read() map[string]metav1.Object {
 }
 
 func (v view) MaySelect(key string, obj ownwrites.Object) bool {
-	s := v.selection
-	return (s.Name == "" || s.Name == key) && (s.Labels == nil || s.Labels.Matches(labels.Set(obj.(metav1.Object).GetLabels())))
+	if v.selection.Name != "" && v.selection.Name != key {
+		return false
+	}
+	objectLabels := labels.Set(obj.(metav1.Object).GetLabels())
+	return v.selection.Labels == nil || v.selection.Labels.Matches(objectLabels)
 }
