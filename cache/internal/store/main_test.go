@@ -25,112 +25,153 @@ import (
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
-var (
-	kind      = &packed.Kind{GroupVersionKind: corev1.SchemeGroupVersion.WithKind("ConfigMap"), Type: reflect.TypeFor[*corev1.ConfigMap]()}
-	errBroken = errors.New("broken")
-)
+var errBroken = errors.New("broken")
 
-// rig has a store with indexes on the fields "x" and "y". It is also the store's Indexer, and counts the objects that it returns.
-type rig struct {
-	toolscache.Indexer
-	store            *Store
-	version, fetched int
-	afterGet         func()
-	log              string
+var configMapKind = &packed.Kind{
+	GroupVersionKind: corev1.SchemeGroupVersion.WithKind("ConfigMap"),
+	Type:             reflect.TypeFor[*corev1.ConfigMap](),
 }
 
-func newRig() *rig {
-	indexers := byData("x") // as a user's informer may have it
+// fixture is a Store of ConfigMaps with field indexes on the data keys "x" and "y".
+type fixture struct {
+	store   *Store
+	indexer *countingIndexer
+	version int // the resourceVersion of the last put
+	log     string
+}
+
+// newFixture returns an empty store. Its indexes are added in the two possible ways: "x" comes with
+// the Indexer, as from a user's informer, and "y" is added to the store.
+func newFixture() *fixture {
+	indexers := indexByData("x")
 	indexers[toolscache.NamespaceIndex] = toolscache.MetaNamespaceIndexFunc
-	r := &rig{Indexer: toolscache.NewIndexer(toolscache.MetaNamespaceKeyFunc, indexers), afterGet: func() {}}
-	r.store = New(r, kind.GroupVersionKind, true, funcr.New(func(_, line string) { r.log += line }, funcr.Options{}))
-	return must(r, r.store.AddIndexers(FieldIndex("y", func(obj client.Object) []string {
-		value := obj.(*corev1.ConfigMap).Data["y"]
-		if value == "panic" {
-			panic("no value")
-		}
-		return strings.Split(value, "_")
-	})))
+	f := &fixture{indexer: &countingIndexer{
+		Indexer:  toolscache.NewIndexer(toolscache.MetaNamespaceKeyFunc, indexers),
+		afterGet: func() {},
+	}}
+
+	logger := funcr.New(func(_, line string) { f.log += line }, funcr.Options{})
+	f.store = New(f.indexer, configMapKind.GroupVersionKind, true /* namespaced */, logger)
+	if err := f.store.AddIndexers(FieldIndex("y", valuesOfY)); err != nil {
+		panic(err)
+	}
+	return f
 }
 
-// byData returns an index in the format of controller-runtime.
-func byData(field string) toolscache.Indexers {
-	return toolscache.Indexers{"field:" + field: func(obj any) ([]string, error) {
+// valuesOfY is the index function of "y". It splits "1_2" into two values, and panics for "panic".
+func valuesOfY(obj client.Object) []string {
+	value := obj.(*corev1.ConfigMap).Data["y"]
+	if value == "panic" {
+		panic("no value")
+	}
+	return strings.Split(value, "_")
+}
+
+// indexByData returns a field index on a data key. Its values have namespace prefixes, as in
+// controller-runtime.
+func indexByData(key string) toolscache.Indexers {
+	return toolscache.Indexers{"field:" + key: func(obj any) ([]string, error) {
 		if c, ok := obj.(*corev1.ConfigMap); ok {
-			return []string{"__all_namespaces/" + c.Data[field], c.Namespace + "/" + c.Data[field]}, nil
+			return []string{"__all_namespaces/" + c.Data[key], c.Namespace + "/" + c.Data[key]}, nil
 		}
 		return nil, nil
 	}}
 }
 
-func (r *rig) count(objects []any, err error) ([]any, error) {
-	r.fetched += len(objects)
-	return objects, err
-}
-
-func (r *rig) List() []any { return must(r.count(r.Indexer.List(), nil)) }
-func (r *rig) ByIndex(name, value string) ([]any, error) {
-	return r.count(r.Indexer.ByIndex(name, value))
-}
-func (r *rig) Index(name string, obj any) ([]any, error) { return r.count(r.Indexer.Index(name, obj)) }
-
-func (r *rig) GetByKey(key string) (any, bool, error) {
-	defer r.afterGet()
-	r.fetched++
-	return r.Indexer.GetByKey(key)
-}
-
-// configMap returns an object that has values such as "x=1,y=2" as its labels and as its data.
-func configMap(key, values string) *corev1.ConfigMap {
-	name, set := must(toolscache.ParseObjectName(key)), must(labels.ConvertSelectorToLabelsMap(values))
-	return &corev1.ConfigMap{
-		TypeMeta:   metav1.TypeMeta{APIVersion: "v1", Kind: "ConfigMap"},
-		ObjectMeta: metav1.ObjectMeta{Namespace: name.Namespace, Name: name.Name, Labels: set}, Data: set,
+// put adds or replaces objects, and advances the store's version for each.
+func (f *fixture) put(objects ...metav1.Object) {
+	for _, obj := range objects {
+		if err := f.indexer.Add(obj); err != nil {
+			panic(err)
+		}
+		f.version++
+		f.indexer.Bookmark(strconv.Itoa(f.version))
 	}
 }
 
-func unreadable(key string, transformFailed bool) *Unreadable {
-	u := &Unreadable{Err: errBroken, TransformFailed: transformFailed}
+// selectors describes a List. Empty fields select everything.
+type selectors struct{ namespace, labels, fields string }
+
+func (s selectors) listOptions() *client.ListOptions {
+	return &client.ListOptions{
+		Namespace:     s.namespace,
+		LabelSelector: must(labels.Parse(s.labels)),
+		FieldSelector: fields.ParseSelectorOrDie(s.fields),
+	}
+}
+
+// listKeys returns the sorted keys of all selected objects.
+func (f *fixture) listKeys(s selectors) ([]string, error) { return f.readPage(s.listOptions()) }
+
+// readPage returns the keys of one page, and sets opts.Continue for the next. Afterwards,
+// f.indexer.fetched is the cost of this page alone.
+func (f *fixture) readPage(opts *client.ListOptions) (keys []string, err error) {
+	query, err := f.store.NewQuery(opts, apiutil.Typed)
+	if err != nil {
+		return nil, err
+	}
+	f.indexer.fetched = 0
+	found, err := f.store.Find(query)
+	if err != nil {
+		return nil, err
+	}
+
+	found, opts.Continue = query.Page(found)
+	for _, item := range found {
+		keys = append(keys, item.Key)
+	}
+	return keys, nil
+}
+
+// countingIndexer counts the objects that it returns, which shows how much work a query does.
+type countingIndexer struct {
+	toolscache.Indexer
+	fetched  int
+	afterGet func() // called at the end of each GetByKey
+}
+
+func (c *countingIndexer) count(objects []any) []any {
+	c.fetched += len(objects)
+	return objects
+}
+
+func (c *countingIndexer) List() []any { return c.count(c.Indexer.List()) }
+
+func (c *countingIndexer) ByIndex(name, value string) ([]any, error) {
+	objects, err := c.Indexer.ByIndex(name, value)
+	return c.count(objects), err
+}
+
+func (c *countingIndexer) Index(name string, obj any) ([]any, error) {
+	objects, err := c.Indexer.Index(name, obj)
+	return c.count(objects), err
+}
+
+func (c *countingIndexer) GetByKey(key string) (any, bool, error) {
+	defer c.afterGet()
+	c.fetched++
+	return c.Indexer.GetByKey(key)
+}
+
+// configMap returns an object that has values such as "x=1,y=2" both as its labels and as its data.
+func configMap(key, values string) *corev1.ConfigMap {
+	name := must(toolscache.ParseObjectName(key))
+	set := must(labels.ConvertSelectorToLabelsMap(values))
+	return &corev1.ConfigMap{
+		TypeMeta:   metav1.TypeMeta{APIVersion: "v1", Kind: "ConfigMap"},
+		ObjectMeta: metav1.ObjectMeta{Namespace: name.Namespace, Name: name.Name, Labels: set},
+		Data:       set,
+	}
+}
+
+// unreadable returns the placeholder for an object with the label x=1 that could not be decoded.
+func unreadable(key string) *Unreadable {
+	u := &Unreadable{Err: errBroken}
 	u.ObjectMeta = configMap(key, "x=1").ObjectMeta
 	return u
 }
 
-func (r *rig) put(objects ...metav1.Object) {
-	for _, obj := range objects {
-		r.version++
-		r.Bookmark(must(strconv.Itoa(r.version), r.Add(obj)))
-	}
-}
-
-func selecting(namespace, byLabels, byFields string) client.ListOptions {
-	return client.ListOptions{
-		Namespace: namespace, LabelSelector: must(labels.Parse(byLabels)), FieldSelector: fields.ParseSelectorOrDie(byFields),
-	}
-}
-
-// page returns the keys of a page, or the text of the error, and advances the options to the next page.
-func (r *rig) page(o *client.ListOptions) string {
-	q, err := r.store.NewQuery(o, apiutil.Typed)
-	if err != nil {
-		return err.Error()
-	}
-	r.fetched = 0
-	found, err := r.store.Find(q)
-	if err != nil {
-		return err.Error()
-	}
-	found, o.Continue = q.Page(found)
-	var keys []string
-	for _, item := range found {
-		keys = append(keys, item.Key)
-	}
-	return strings.Join(keys, " ")
-}
-
-func (r *rig) find(namespace, byLabels, byFields string) string {
-	return r.page(new(selecting(namespace, byLabels, byFields)))
-}
-
+// must returns value, and panics if err is not nil.
 func must[T any](value T, err error) T {
 	if err != nil {
 		panic(err)
@@ -138,4 +179,9 @@ func must[T any](value T, err error) T {
 	return value
 }
 
-func errorOf[T any](_ T, err error) error { return err }
+func expectErrorSuffix(t *testing.T, what string, err error, want string) {
+	t.Helper()
+	if err == nil || !strings.HasSuffix(err.Error(), want) {
+		t.Errorf("%s: got error %v, want one that ends with %q", what, err, want)
+	}
+}

@@ -6,7 +6,6 @@ package store
 import (
 	"encoding/base64"
 	"fmt"
-	"strings"
 	"testing"
 
 	corev1 "k8s.io/api/core/v1"
@@ -17,113 +16,154 @@ import (
 	"github.com/wherry-dev/wherry/internal/expect"
 )
 
-// afterFirstPage returns the options for the second page of two objects.
-func (r *rig) afterFirstPage(byFields string) client.ListOptions {
-	o := selecting("", "", byFields)
-	o.Limit = 2
-	r.page(&o)
-	return o
+// The second page of a List creates a cursor: the sorted keys of the query, with which later reads
+// avoid a scan of the store. These tests page through 300 objects with the keys n0/00, n0/01 and so
+// on. Selectors like "y!=9" match all of them, and serve to give a query a cursor of its own.
+
+const storedObjects = 300
+
+// secondPageOptions reads a first page of two objects, and returns the options for the next page.
+func (f *fixture) secondPageOptions(fieldSelector string) client.ListOptions {
+	opts := selectors{fields: fieldSelector}.listOptions()
+	opts.Limit = 2
+	must(f.readPage(opts))
+	return *opts
 }
+
+// lastPageUsedCursor reports whether the last page fetched only a few objects.
+func (f *fixture) lastPageUsedCursor() bool { return f.indexer.fetched < 10 }
 
 func TestEachCursorFollowsChanges(t *testing.T) {
-	r, all := populated()
-	lists := []client.ListOptions{r.afterFirstPage(""), r.afterFirstPage("y!=9")}
-
-	for _, o := range lists {
-		expect.Equal(t, "page", r.page(&o), "n0/02 n0/03")
+	f, objects := newPopulatedFixture()
+	// readPage advances only the loop's copy of the options, so both loops start at page two.
+	queries := []client.ListOptions{f.secondPageOptions(""), f.secondPageOptions("y!=9")}
+	for _, opts := range queries {
+		expect.Equal(t, "page before the changes", must(f.readPage(&opts)), []string{"n0/02", "n0/03"})
 	}
-	expect.Equal(t, "error of Delete", r.Delete(all[2]), nil)
 
-	r.put(all[3], configMap("n0/03a", ""), configMap("n0/00a", ""))
-	for _, o := range lists {
-		expect.Equal(t, "page", r.page(&o), "n0/03 n0/03a")
-		expect.Equal(t, fmt.Sprintf("a cursor is used (%d objects fetched)", r.fetched), r.fetched < 10, true)
-		o.Limit = 0
-		expect.Equal(t, "objects after the first two pages", len(strings.Fields(r.page(&o))), 300-4)
+	expect.ErrorIs(t, "delete n0/02", f.indexer.Delete(objects[2]), nil)
+	f.put(objects[3])              // an update, which must not duplicate n0/03
+	f.put(configMap("n0/03a", "")) // a new object on the second page
+	f.put(configMap("n0/00a", "")) // a new object before it
+
+	for _, opts := range queries {
+		expect.Equal(t, "page after the changes", must(f.readPage(&opts)), []string{"n0/03", "n0/03a"})
+		expect.Equal(t, "the page used a cursor", f.lastPageUsedCursor(), true)
+
+		opts.Limit = 0
+		rest := must(f.readPage(&opts))
+		expect.Equal(t, "objects from n0/04 on", len(rest), storedObjects-4)
 	}
 }
 
+// A cursor fetches objects one by one, so the store may change in the middle of a page. Find must
+// then retry. It must scan the store if the changes go on, or if it has no version to detect them.
 func TestPageShowsOneMoment(t *testing.T) {
-	for name, c := range map[string]struct {
-		changes             int
-		versions, useCursor bool
+	tests := map[string]struct {
+		changes        int // during the read
+		withoutVersion bool
+		wantScan       bool
 	}{
-		"few changes":                       {changes: 2, versions: true, useCursor: true},
-		"constant changes":                  {changes: 100, versions: true, useCursor: false},
-		"constant changes without versions": {changes: 100, useCursor: false},
-	} {
+		"few changes":                       {changes: 2},
+		"constant changes":                  {changes: 100, wantScan: true},
+		"constant changes without versions": {changes: 100, withoutVersion: true, wantScan: true},
+	}
+	for name, tc := range tests {
 		t.Run(name, func(t *testing.T) {
-			r, _ := populated()
-			q := must(r.store.NewQuery(new(r.afterFirstPage("")), apiutil.Typed))
-			must(r.store.Find(q))
-			r.afterGet = func() {
-				if c.changes >= 0 {
-					r.put(configMap("n0/02", fmt.Sprint("x=", c.changes)), configMap("n0/03", fmt.Sprint("x=", c.changes)))
+			f, _ := newPopulatedFixture()
+			opts := f.secondPageOptions("")
+			query := must(f.store.NewQuery(&opts, apiutil.Typed))
+			must(f.store.Find(query)) // creates the cursor
+
+			// The two objects of the page always change together, to the same data.
+			changesLeft := tc.changes
+			changeBoth := func() {
+				if changesLeft >= 0 {
+					data := fmt.Sprint("x=", changesLeft)
+					f.put(configMap("n0/02", data), configMap("n0/03", data))
+					changesLeft--
 				}
-				c.changes--
-				if !c.versions {
-					r.Bookmark("")
+				if tc.withoutVersion {
+					f.indexer.Bookmark("")
 				}
 			}
-			r.afterGet()
-			r.fetched = 0
-			page, _ := q.Page(must(r.store.Find(q)))
+			changeBoth()
+			f.indexer.afterGet = changeBoth
+			f.indexer.fetched = 0
 
-			expect.Equal(t, "data of two objects that change together", page[0].Object.(*corev1.ConfigMap).Data,
-				page[1].Object.(*corev1.ConfigMap).Data)
-			expect.Equal(t, fmt.Sprintf("the cursor is used (%d of 300 objects fetched)", r.fetched), r.fetched < 300, c.useCursor)
+			page, _ := query.Page(must(f.store.Find(query)))
+
+			first, second := page[0].Object.(*corev1.ConfigMap), page[1].Object.(*corev1.ConfigMap)
+			expect.Equal(t, "data of the two objects", first.Data, second.Data)
+			expect.Equal(t, "the store was scanned", f.indexer.fetched >= storedObjects, tc.wantScan)
 		})
 	}
 }
 
 func TestLaterPageReportsAFailedIndex(t *testing.T) {
-	r, _ := populated()
-	withCursor, without := r.afterFirstPage("y!=8"), r.afterFirstPage("y!=9")
-	r.page(&withCursor)
-	r.put(configMap("n0/04", "y=panic"))
+	f, _ := newPopulatedFixture()
+	withCursor := f.secondPageOptions("y!=8")
+	withoutCursor := f.secondPageOptions("y!=9")
+	must(f.readPage(&withCursor)) // creates the cursor
 
-	for _, o := range []client.ListOptions{withCursor, without} {
-		expect.Contains(t, fmt.Sprintf("page with %s", o.FieldSelector), r.page(&o), "fails for n0/04")
-	}
+	f.put(configMap("n0/04", "y=panic")) // makes the index function of y panic
+
+	_, err := f.readPage(&withCursor)
+	expect.Contains(t, "error with a cursor", fmt.Sprint(err), "fails for n0/04")
+	_, err = f.readPage(&withoutCursor)
+	expect.Contains(t, "error without a cursor", fmt.Sprint(err), "fails for n0/04")
 }
 
+// At most maxCursors queries have a cursor. ForgetHints drops those unused since its previous call.
 func TestCursorsAreLimitedAndDropped(t *testing.T) {
-	r, _ := populated()
-	cheapLists := func() (count int) {
+	f, _ := newPopulatedFixture()
+	runQueries := func() (cursorsReused int) {
 		for n := range maxCursors + 1 {
-			expect.Equal(t, "page", r.page(new(r.afterFirstPage(fmt.Sprint("y!=v", n)))), "n0/02 n0/03")
-			if r.fetched < 10 {
-				count++
+			opts := f.secondPageOptions(fmt.Sprint("y!=v", n))
+			expect.Equal(t, "second page", must(f.readPage(&opts)), []string{"n0/02", "n0/03"})
+			if f.lastPageUsedCursor() {
+				cursorsReused++
 			}
 		}
-		return count
+		return cursorsReused
 	}
 
-	expect.Equal(t, "lists with a cursor at first", cheapLists(), 0)
+	expect.Equal(t, "cursors reused in the first run", runQueries(), 0)
 
-	r.store.ForgetHints()
-	expect.Equal(t, "lists with a cursor after one ForgetHints", cheapLists(), maxCursors)
+	f.store.ForgetHints()
+	expect.Equal(t, "cursors reused after one ForgetHints", runQueries(), maxCursors)
 
-	r.store.ForgetHints()
-	r.store.ForgetHints()
-	expect.Equal(t, "lists with a cursor after two more", cheapLists(), 0)
+	f.store.ForgetHints()
+	f.store.ForgetHints()
+	expect.Equal(t, "cursors reused after two in a row", runQueries(), 0)
 }
 
+// A cursor collects changes until its next page, so an abandoned one must not grow without bound.
 func TestCursorIsDroppedAfterManyChanges(t *testing.T) {
-	r, all := populated()
-	r.page(new(r.afterFirstPage("")))
+	f, objects := newPopulatedFixture()
+	opts := f.secondPageOptions("")
+	must(f.readPage(&opts)) // creates the cursor
 
-	for n := range maxCursorChanges + 1 {
-		must(r.store.cursors.objectChanged(all[0]))
-		expect.Equal(t, fmt.Sprintf("the cursor is dropped after %d changes", n+1), len(r.store.cursors.byQuery) == 0, n == maxCursorChanges)
+	for range maxCursorChanges {
+		must(f.store.cursors.objectChanged(objects[0]))
 	}
+	expect.Equal(t, "cursors at the limit", len(f.store.cursors.byQuery), 1)
+
+	must(f.store.cursors.objectChanged(objects[0]))
+	expect.Equal(t, "cursors after one more change", len(f.store.cursors.byQuery), 0)
 }
 
 func TestForeignContinueTokenIsRefused(t *testing.T) {
-	r, _ := populated()
-	for _, token := range []string{base64.RawURLEncoding.EncodeToString([]byte(`{"rv":7}`)), r.afterFirstPage("").Continue + "!"} {
-		if _, err := r.store.NewQuery(&client.ListOptions{Continue: token}, apiutil.Typed); !apierrors.IsBadRequest(err) {
-			t.Errorf("token %q: got %v, want BadRequest", token, err)
+	f, _ := newPopulatedFixture()
+	tokens := map[string]string{
+		"an API server's token": base64.RawURLEncoding.EncodeToString([]byte(`{"rv":7}`)),
+		"invalid base64":        f.secondPageOptions("").Continue + "!",
+	}
+	for name, token := range tokens {
+		_, err := f.store.NewQuery(&client.ListOptions{Continue: token}, apiutil.Typed)
+
+		if !apierrors.IsBadRequest(err) {
+			t.Errorf("%s: got error %v, want BadRequest", name, err)
 		}
 	}
 }
