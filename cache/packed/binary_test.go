@@ -5,7 +5,6 @@ package packed
 
 import (
 	"encoding/json"
-	"fmt"
 	"reflect"
 	"strings"
 	"testing"
@@ -18,7 +17,10 @@ import (
 	"github.com/wherry-dev/wherry/internal/expect"
 )
 
-// custom is a custom resource with the sorts of fields that people use.
+// A Go type without a protobuf encoding is packed in the "binary form" (metadata as protobuf, the
+// rest as CBOR) if that loses nothing, and as JSON otherwise.
+
+// custom is a custom resource with typical fields.
 type custom struct {
 	metav1.TypeMeta   `json:",inline"`
 	metav1.ObjectMeta `json:"metadata"`
@@ -32,41 +34,61 @@ type custom struct {
 
 func (c *custom) DeepCopyObject() runtime.Object { return c }
 
+// inBinary accepts an object only if decoding reproduces it exactly.
 func TestBinaryForm(t *testing.T) {
-	kind := &Kind{schema.GroupVersionKind{Group: "example.com", Version: "v1", Kind: "Custom"}, reflect.TypeFor[*custom]()}
-	for fields, wantBinary := range map[string]bool{
-		`"big":9007199254740993,"every":"1h"`: true,
-		`"pod":{"containers":[{"name":"a","resources":{"limits":{"cpu":"500m"}},"livenessProbe":{"httpGet":{"port":"web"}}}]}`: true,
-		`"conditions":[{"type":"Ready","status":"True","lastTransitionTime":"2026-01-01T00:00:00Z"}]`:                          true,
-		`"raw":{"a":[1,"b"]}`: false, // its bytes would come back as CBOR, or in another layout
-		`"empty":[]`:          false, // it would come back as nil
-	} {
-		original := &custom{}
-		text := `{"metadata":{"name":"a","uid":"u","labels":{"l":"v"},"creationTimestamp":"2026-01-01T00:00:00Z"},` + fields + `}`
-		if err := json.Unmarshal([]byte(text), original); err != nil {
-			t.Fatal(err)
-		}
-		original.SetGroupVersionKind(kind.GroupVersionKind)
-		o := inBinary(kind, original)
-		if (o != nil) != wantBinary {
-			t.Errorf("%s: in the binary form %t, want %t", fields, o != nil, wantBinary)
-		}
-		if o == nil {
-			continue
-		}
-		back := &custom{}
-		if err := o.DecodeInto(back); err != nil || !reflect.DeepEqual(back, original) {
-			t.Errorf("%s: came back as %+v, %v", fields, back, err)
-		}
-		if o.GetUID() != "u" || o.Labels().Get("l") != "v" || !reflect.DeepEqual(o.GetLabels(), original.Labels) {
-			t.Errorf("%s: the UID is %q and the labels are %v", fields, o.GetUID(), o.GetLabels())
-		}
+	const metadataJSON = `{"name":"a","uid":"u","labels":{"l":"v"},"creationTimestamp":"2026-01-01T00:00:00Z"}`
+	kind := kindOf(&custom{})
+	kind.GroupVersionKind = schema.GroupVersionKind{Group: "example.com", Version: "v1", Kind: "Custom"}
+	tests := map[string]struct {
+		fields     string
+		wantBinary bool
+	}{
+		"duration, and integer too large for a float64": {
+			fields:     `"big":9007199254740993,"every":"1h"`,
+			wantBinary: true,
+		},
+		"Quantity and IntOrString": {
+			fields: `"pod":{"containers":[{"name":"a","resources":{"limits":{"cpu":"500m"}},` +
+				`"livenessProbe":{"httpGet":{"port":"web"}}}]}`,
+			wantBinary: true,
+		},
+		"condition with a time": {
+			fields:     `"conditions":[{"type":"Ready","status":"True","lastTransitionTime":"2026-01-01T00:00:00Z"}]`,
+			wantBinary: true,
+		},
+		"RawExtension, whose bytes would change": {fields: `"raw":{"a":[1,"b"]}`},
+		"empty slice, which would become nil":    {fields: `"empty":[]`},
+	}
+	for name, tc := range tests {
+		t.Run(name, func(t *testing.T) {
+			original := &custom{}
+			text := `{"metadata":` + metadataJSON + `,` + tc.fields + `}`
+			if err := json.Unmarshal([]byte(text), original); err != nil {
+				t.Fatal(err)
+			}
+			original.SetGroupVersionKind(kind.GroupVersionKind)
+
+			packed := inBinary(kind, original)
+
+			expect.Equal(t, "packed in the binary form", packed != nil, tc.wantBinary)
+			if packed == nil {
+				return
+			}
+			decoded := &custom{}
+			expect.ErrorIs(t, "DecodeInto", packed.DecodeInto(decoded), nil)
+			if !reflect.DeepEqual(decoded, original) {
+				t.Errorf("decoded %+v, want %+v", decoded, original)
+			}
+			expect.Equal(t, "GetUID", packed.GetUID(), "u")
+			expect.Equal(t, "Labels.Get", packed.Labels().Get("l"), "v")
+			expect.Equal(t, "GetLabels", packed.GetLabels(), original.Labels)
+		})
 	}
 }
 
 func kindOf(obj runtime.Object) *Kind { return &Kind{Type: reflect.TypeOf(obj)} }
 
-// holder is a custom resource with a field of any type.
+// holder is a custom resource with one field of type T.
 type holder[T any] struct {
 	metav1.TypeMeta   `json:",inline"`
 	metav1.ObjectMeta `json:"metadata"`
@@ -75,14 +97,15 @@ type holder[T any] struct {
 
 func (h *holder[T]) DeepCopyObject() runtime.Object { return h }
 
-// careless keeps the argument of its decoder.
-type careless struct{ data []byte }
+// jsonRetainer has a decoder only for JSON, which keeps its argument instead of copying it.
+type jsonRetainer struct{ data []byte }
 
-func (c *careless) UnmarshalJSON(data []byte) error {
-	c.data = data
+func (r *jsonRetainer) UnmarshalJSON(data []byte) error {
+	r.data = data
 	return nil
 }
 
+// readsCBOR has decoders for both JSON and CBOR.
 type readsCBOR struct{}
 
 func (*readsCBOR) UnmarshalJSON([]byte) error { return nil }
@@ -90,41 +113,61 @@ func (*readsCBOR) UnmarshalCBOR([]byte) error { return nil }
 
 type tree struct{ Children []tree }
 
+// A type needs JSON if it contains a custom decoder only for JSON, or if ObjectMeta is not one of
+// its direct fields.
 func TestWhichTypesArePackedAsJSON(t *testing.T) {
-	for obj, want := range map[runtime.Object]bool{
-		&holder[tree]{}: false, &holder[*readsCBOR]{}: false, &holder[[]careless]{}: true, &holder[map[string]careless]{}: true,
-		&struct{ custom }{}: true,
-	} {
-		t.Run(fmt.Sprintf("%T", obj), func(t *testing.T) {
-			obj.(metav1.Object).SetName("stored-once")
-			o := must(Of(kindOf(obj), obj))
+	tests := map[string]struct {
+		obj      runtime.Object
+		wantJSON bool
+	}{
+		"recursive type":          {obj: &holder[tree]{}},
+		"JSON and CBOR decoders":  {obj: &holder[*readsCBOR]{}},
+		"JSON decoder in a slice": {obj: &holder[[]jsonRetainer]{}, wantJSON: true},
+		"JSON decoder in a map":   {obj: &holder[map[string]jsonRetainer]{}, wantJSON: true},
+		"promoted ObjectMeta":     {obj: &struct{ custom }{}, wantJSON: true},
+	}
+	for name, tc := range tests {
+		t.Run(name, func(t *testing.T) {
+			tc.obj.(metav1.Object).SetName("stored-once")
 
-			same(t, o, obj)
+			packed := must(Of(kindOf(tc.obj), tc.obj))
 
-			expect.Equal(t, "packed as JSON", o.isJSON(), want)
-			expect.Equal(t, "copies of the name", strings.Count(string(o.data), "stored-once"), 1)
-			expect.Equal(t, "packed as JSON under the kind of another type", must(Of(podKind, obj)).isJSON(), true)
+			same(t, packed, tc.obj) // compares the decoded object and all getters
+			expect.Equal(t, "packed as JSON", packed.isJSON(), tc.wantJSON)
+			expect.Equal(t, "copies of the name", strings.Count(string(packed.data), "stored-once"), 1)
+
+			mismatched := must(Of(podKind, tc.obj))
+			expect.Equal(t, "packed as JSON under another type's Kind", mismatched.isJSON(), true)
 		})
 	}
 }
 
 func TestBuiltInTypeIsPackedAsProtobuf(t *testing.T) {
-	if got := must(Of(podKind, pod("p"))).Size(); got != pod("p").Size() {
-		t.Errorf("a pod has %d bytes, which is not the size of its protobuf", got)
-	}
+	protobufSize := pod("p").Size()
+
+	packed := must(Of(podKind, pod("p")))
+
+	expect.Equal(t, "size of the packed pod", packed.Size(), protobufSize)
 }
 
-type carelessProtobuf struct{ holder[careless] }
+// inputRetainer keeps the input of both its JSON and its protobuf decoder in Value.data.
+type inputRetainer struct{ holder[jsonRetainer] }
 
-func (c *carelessProtobuf) Unmarshal(data []byte) error { return c.Value.UnmarshalJSON(data) }
+func (r *inputRetainer) Unmarshal(data []byte) error { return r.Value.UnmarshalJSON(data) }
 
+// A user's decoder may keep its input and modify it later. That must not damage the cached bytes.
 func TestUnknownDecoderGetsACopy(t *testing.T) {
-	for _, data := range []string{`{"value":1}`, "\x0a\x00"} {
-		out := &carelessProtobuf{}
-		o := &Object{Kind: kindOf(out), data: []byte(data)}
-		clear(must(out, o.DecodeInto(out)).Value.data)
-		if len(out.Value.data) == 0 || string(o.data) != data {
-			t.Errorf("%q became %q, and the decoder kept %q; want the data unchanged, and a copy in the decoder", data, o.data, out.Value.data)
-		}
+	inputs := map[string]string{"JSON": `{"value":1}`, "protobuf with empty metadata": "\x0a\x00"}
+	for name, data := range inputs {
+		t.Run(name, func(t *testing.T) {
+			decoded := &inputRetainer{}
+			packed := &Object{Kind: kindOf(decoded), data: []byte(data)}
+			expect.ErrorIs(t, "DecodeInto", packed.DecodeInto(decoded), nil)
+			expect.Equal(t, "the decoder has kept its input", len(decoded.Value.data) > 0, true)
+
+			clear(decoded.Value.data)
+
+			expect.Equal(t, "packed data", string(packed.data), data)
+		})
 	}
 }
