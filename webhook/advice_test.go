@@ -4,61 +4,71 @@
 package webhook
 
 import (
+	"net/http"
 	"os"
 	"strings"
 	"testing"
 
-	"github.com/go-logr/logr/funcr"
-
-	"github.com/wherry-dev/wherry/client/log"
 	"github.com/wherry-dev/wherry/internal/expect"
 	"github.com/wherry-dev/wherry/webhook/conversion"
 )
 
+// The error for a missing certificate says how to get one. It suggests the flags of a generated
+// project only for the default directory, because whoever sets CertDir expects a certificate there.
 func TestAdviceForAMissingCertificate(t *testing.T) {
-	const released = "webhook server: there is no certificate; set CertDir in webhook.Options to its directory " +
-		"(in a cluster, cert-manager can create the certificate), or use webhook.NewSelfSigned for development"
-	t.Setenv("TMPDIR", t.TempDir())
-	t.Setenv("ENABLE_WEBHOOKS", "false") // has no effect
+	const generalAdvice = "webhook server: there is no certificate; " +
+		"set CertDir in webhook.Options to its directory " +
+		"(in a cluster, cert-manager can create the certificate), " +
+		"or use webhook.NewSelfSigned for development"
+	t.Setenv("TMPDIR", t.TempDir())      // the default directory is under TMPDIR
+	t.Setenv("ENABLE_WEBHOOKS", "false") // kubebuilder's convention must not disable the server
 
-	for name, c := range map[string]struct {
-		certDir    string
-		namesFlags bool
+	tests := map[string]struct {
+		certDir   string
+		wantFlags bool
 	}{
-		"default directory":  {namesFlags: true},
-		"explicit directory": {certDir: t.TempDir()},
-	} {
+		"default directory":  {wantFlags: true},
+		"explicit directory": {certDir: t.TempDir(), wantFlags: false},
+	}
+	for name, tc := range tests {
 		t.Run(name, func(t *testing.T) {
-			err := NewServer(Options{Host: "127.0.0.1", CertDir: c.certDir}).Start(t.Context())
+			server := NewServer(Options{Host: "127.0.0.1", CertDir: tc.certDir})
+
+			err := server.Start(t.Context())
+
 			if !os.IsNotExist(err) {
 				t.Fatalf("got %v, want an error for which os.IsNotExist is true", err)
 			}
-
-			expect.Contains(t, "error", err.Error(), released)
-			expect.Contains(t, "error", err.Error(), "tls.crt: ")
-			_, forProjects, _ := strings.Cut(err.Error(), "in a project from wherry new")
+			expect.Contains(t, "advice", err.Error(), generalAdvice)
+			expect.Contains(t, "name of the missing file", err.Error(), "tls.crt: ")
+			_, projectAdvice, _ := strings.Cut(err.Error(), "in a project from wherry new")
 			for _, flag := range []string{"--webhook-port=-1", "--webhook-manifests"} {
-				expect.Equal(t, "advice for projects has "+flag, strings.Contains(forProjects, flag), c.namesFlags)
+				expect.Equal(t, "the advice has "+flag, strings.Contains(projectAdvice, flag), tc.wantFlags)
 			}
 		})
 	}
 }
 
+// Without its conversion webhook, a kind can lose fields. So a disabled server warns if it has one.
 func TestDisabledServerWarnsAboutConversions(t *testing.T) {
-	original := log.Log
-	defer func() { log.Log = original }()
+	tests := map[string]struct{ hasConversion, wantWarning bool }{
+		"with a conversion":    {hasConversion: true, wantWarning: true},
+		"without a conversion": {hasConversion: false, wantWarning: false},
+	}
+	for name, tc := range tests {
+		t.Run(name, func(t *testing.T) {
+			var logged strings.Builder
+			redirectLog(t, func(line string) { logged.WriteString(line) })
+			server := NewServer(Options{Port: disabledPort})
+			server.Register("/validate", http.NotFoundHandler())
+			if tc.hasConversion {
+				server.Register("/convert", conversion.NewWebhookHandler(nil, nil))
+			}
 
-	for name, converts := range map[string]bool{"with a conversion": true, "without a conversion": false} {
-		var logged strings.Builder
-		log.Log = funcr.New(func(_, line string) { logged.WriteString(line) }, funcr.Options{})
-		s := NewServer(Options{Port: -1})
-		s.Register("/validate", say("ok"))
-		if converts {
-			s.Register("/convert", conversion.NewWebhookHandler(nil, nil))
-		}
+			requireNoError(t, server.Start(t.Context()))
 
-		must(t, s.Start(t.Context()))
-
-		expect.Equal(t, name+": warned", strings.Contains(logged.String(), "fields can be lost"), converts)
+			warned := strings.Contains(logged.String(), "fields can be lost")
+			expect.Equal(t, "warned", warned, tc.wantWarning)
+		})
 	}
 }

@@ -12,23 +12,34 @@ import (
 	"github.com/go-logr/logr"
 )
 
-// Without a pool, crypto/tls would trust each client with a certificate of one of the system's CAs.
+// An empty CA file must give an empty pool. With a nil pool, crypto/tls would trust every client
+// that has a certificate from one of the system's CAs.
 func TestEmptyClientCAFileTrustsNobodyUntilItIsFilled(t *testing.T) {
-	dir, pair := t.TempDir(), newKeyPair(t)
+	dir := t.TempDir()
 	write(t, dir, "ca.crt", []byte{})
-	ca, err := newClientCA(filepath.Join(dir, "ca.crt"), logr.Discard())
-	must(t, err)
-	config, want := &tls.Config{}, x509.NewCertPool()
-	ca.require(config)
+	caFile, err := newClientCA(filepath.Join(dir, "ca.crt"), logr.Discard())
+	requireNoError(t, err)
+	config := &tls.Config{}
+	caFile.require(config) // makes config verify clients against the file
 
-	for _, content := range [][]byte{{}, pair.cert} {
-		write(t, dir, "ca.crt", content)
-		must(t, ca.read())
-		want.AppendCertsFromPEM(content)
-		got, err := config.GetConfigForClient(nil)
-		must(t, err)
-		if !want.Equal(got.ClientCAs) {
-			t.Errorf("a file of %d bytes gives the CAs %v, want exactly those in it", len(content), got.ClientCAs)
-		}
+	requireNoError(t, caFile.read())
+	expectClientCAs(t, "empty file", config, nil)
+
+	caPEM := newKeyPair(t).cert
+	write(t, dir, "ca.crt", caPEM)
+	requireNoError(t, caFile.read())
+	expectClientCAs(t, "filled file", config, caPEM)
+}
+
+// expectClientCAs checks that a new connection gets a non-nil pool with exactly the CAs in wantPEM.
+func expectClientCAs(t *testing.T, what string, config *tls.Config, wantPEM []byte) {
+	t.Helper()
+	want := x509.NewCertPool()
+	want.AppendCertsFromPEM(wantPEM)
+
+	got, err := config.GetConfigForClient(nil)
+	requireNoError(t, err)
+	if !want.Equal(got.ClientCAs) {
+		t.Errorf("%s: got the client CAs %v, want %v", what, got.ClientCAs, want)
 	}
 }

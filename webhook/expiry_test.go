@@ -7,72 +7,87 @@ import (
 	"crypto/tls"
 	"crypto/x509"
 	"errors"
-	"slices"
 	"testing"
 	"testing/synctest"
 	"time"
 
+	"github.com/wherry-dev/wherry/internal/expect"
 	"github.com/wherry-dev/wherry/manager/metrics"
 )
 
-func wantExpiry(t *testing.T, when string, want ...int64) {
+// scrapeExpiries returns the value of each series of the certificate expiry metric, in Unix time.
+func scrapeExpiries(t *testing.T) (expiries []int64) {
 	t.Helper()
 	families, err := metrics.Registry.Gather()
-	var got []int64
-	for _, f := range families {
-		if f.GetName() == "wherry_webhook_certificate_expiry_timestamp_seconds" {
-			for _, m := range f.GetMetric() {
-				got = append(got, int64(m.GetGauge().GetValue()))
-			}
+	expect.ErrorIs(t, "Gather", err, nil)
+	for _, family := range families {
+		if family.GetName() != "wherry_webhook_certificate_expiry_timestamp_seconds" {
+			continue
+		}
+		for _, series := range family.GetMetric() {
+			expiries = append(expiries, int64(series.GetGauge().GetValue()))
 		}
 	}
-	if err != nil || !slices.Equal(got, want) {
-		t.Errorf("%s: got %v and %v, want %v", when, got, err, want)
-	}
+	return expiries
 }
 
 func TestExpiryFollowsTheServedCertificate(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		dir := t.TempDir()
-		issue := func() (expiry int64) {
-			pair := newKeyPair(t)
+		writeNewCertificate := func() (expiry int64) {
+			pair := newKeyPair(t) // valid for 24 hours
 			write(t, dir, "tls.crt", pair.cert, "tls.key", pair.key)
 			return time.Now().Add(24 * time.Hour).Unix()
 		}
-		first := issue()
-		stop := newMemoryNetwork().run(t, &DefaultServer{Options: Options{CertDir: dir}})
-		wantExpiry(t, "at the start", first)
+
+		firstExpiry := writeNewCertificate()
+		stopServer := newMemoryNetwork().run(t, &DefaultServer{Options: Options{CertDir: dir}})
+		expect.Equal(t, "metric at the start", scrapeExpiries(t), []int64{firstExpiry})
 
 		time.Sleep(time.Hour)
-		renewed := issue()
+		renewedExpiry := writeNewCertificate()
 		time.Sleep(reloadWithin)
 		synctest.Wait()
-		wantExpiry(t, "after a renewal", renewed)
+		expect.Equal(t, "metric after a renewal", scrapeExpiries(t), []int64{renewedExpiry})
 
-		err := stop()
-		if err != nil {
-			t.Error(err)
-		}
-		wantExpiry(t, "after the stop")
+		requireNoError(t, stopServer())
+		expect.Equal(t, "metric after the stop", scrapeExpiries(t), nil)
 	})
 }
 
+// If a user's GetCertificate fails, the scrape still succeeds, and leaves the metric out.
 func TestScrapeWithoutCertificate(t *testing.T) {
-	for name, get := range map[string]func(*tls.ClientHelloInfo) (*tls.Certificate, error){
-		"an error": func(*tls.ClientHelloInfo) (*tls.Certificate, error) { return nil, errors.New("not issued yet") },
-		"a function that needs the connection": func(hello *tls.ClientHelloInfo) (*tls.Certificate, error) {
+	tests := map[string]func(*tls.ClientHelloInfo) (*tls.Certificate, error){
+		"returns an error": func(*tls.ClientHelloInfo) (*tls.Certificate, error) {
+			return nil, errors.New("not issued yet")
+		},
+		"panics because a scrape has no TLS connection": func(hello *tls.ClientHelloInfo) (*tls.Certificate, error) {
 			return nil, errors.New(hello.Conn.RemoteAddr().String())
 		},
-	} {
-		remove := exportExpiry(":9443", get)
-		wantExpiry(t, name)
-		remove()
+	}
+	for name, getCertificate := range tests {
+		t.Run(name, func(t *testing.T) {
+			unregister := exportExpiry(":9443", getCertificate)
+			defer unregister()
+
+			expect.Equal(t, "metric", scrapeExpiries(t), nil)
+		})
 	}
 }
 
+// The second server cannot register its metric, and must not remove the first one's when it stops.
 func TestSecondServerAtAnAddressLeavesTheMetricAlone(t *testing.T) {
-	served := &tls.Certificate{Certificate: [][]byte{nil}, Leaf: &x509.Certificate{NotAfter: time.Unix(7, 0)}}
-	defer exportExpiry(":9443", func(*tls.ClientHelloInfo) (*tls.Certificate, error) { return served, nil })()
-	exportExpiry(":9443", nil)()
-	wantExpiry(t, "after the second has stopped", 7)
+	const address, expiry = ":9443", 7
+	served := &tls.Certificate{
+		Certificate: [][]byte{nil}, // must not be empty, although only Leaf is read
+		Leaf:        &x509.Certificate{NotAfter: time.Unix(expiry, 0)},
+	}
+	getCertificate := func(*tls.ClientHelloInfo) (*tls.Certificate, error) { return served, nil }
+	unregisterFirst := exportExpiry(address, getCertificate)
+	defer unregisterFirst()
+
+	unregisterSecond := exportExpiry(address, nil)
+	unregisterSecond()
+
+	expect.Equal(t, "metric", scrapeExpiries(t), []int64{expiry})
 }
