@@ -15,11 +15,19 @@ import (
 	"github.com/wherry-dev/wherry/webhook/admission"
 )
 
+// The deprecated WithCustomDefaulter needs only the type of its object, so a nil pointer will do.
+// It must also pass on its options: here, only the option can cause a patch.
 func TestCustomDefaulterTakesANilPointerAndOptions(t *testing.T) {
-	unchanged := defaultWith[runtime.Object](func(context.Context, runtime.Object) error { return nil })
-	hook := admission.WithCustomDefaulter(nil, (*corev1.Secret)(nil), unchanged, admission.DefaulterRemoveUnknownOrOmitableFields)
+	var nilSecret *corev1.Secret
+	noopDefaulter := defaultWith[runtime.Object](func(context.Context, runtime.Object) error { return nil })
+	hook := admission.WithCustomDefaulter(nil /* default scheme */, nilSecret, noopDefaulter,
+		admission.DefaulterRemoveUnknownOrOmitableFields)
+	request := admissionv1.AdmissionRequest{
+		Operation: admissionv1.Create,
+		Object:    raw(`{"metadata":{},"unknown":1}`),
+	}
 
-	got := ask(t, hook, admissionv1.AdmissionRequest{Operation: admissionv1.Create, Object: raw(`{"metadata":{},"unknown":1}`)})
+	response := ask(t, hook, request)
 
-	expect.Equal(t, "patch", string(got.Patch), `[{"op":"remove","path":"/unknown"}]`)
+	expect.Equal(t, "patch", string(response.Patch), `[{"op":"remove","path":"/unknown"}]`)
 }

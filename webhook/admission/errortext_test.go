@@ -11,28 +11,50 @@ import (
 	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/apimachinery/pkg/runtime/serializer"
 
+	"github.com/wherry-dev/wherry/internal/expect"
 	"github.com/wherry-dev/wherry/webhook/admission"
 )
 
-// TestErrorTexts checks the texts that the tests of public operators compare.
+// The tests of existing operators compare these error messages, so their wording must not change.
 func TestErrorTexts(t *testing.T) {
 	scheme := runtime.NewScheme()
 	if err := corev1.AddToScheme(scheme); err != nil {
 		t.Fatal(err)
 	}
 	decoder := admission.NewDecoder(scheme)
-	if err := decoder.Decode(admission.Request{}, &corev1.Pod{}); fmt.Sprint(err) != "there is no content to decode" {
-		t.Errorf("no object: %v", err)
+
+	t.Run("request without an object", func(t *testing.T) {
+		err := decoder.Decode(admission.Request{}, &corev1.Pod{})
+		expect.Equal(t, "error", fmt.Sprint(err), "there is no content to decode")
+	})
+
+	t.Run("context without a request", func(t *testing.T) {
+		_, err := admission.RequestFromContext(t.Context())
+		expect.Equal(t, "error", fmt.Sprint(err), "admission.Request not found in context")
+	})
+
+	// DecodeRaw must succeed and fail exactly as apimachinery's decoder does.
+	reference := serializer.NewCodecFactory(scheme).UniversalDeserializer()
+	inputs := map[string]string{
+		"mismatched brackets": `{]`,
+		"truncated":           `{`,
+		"bare word":           `invalid`,
+		"string":              `"text"`,
+		"list":                `[]`,
+		"kind is a number":    `{"kind":1}`,
+		"spec is a number":    `{"spec":1}`,
+		"another kind":        `{"apiVersion":"v1","kind":"Node"}`,
+		"valid YAML":          "metadata:\n  name: yaml",
 	}
-	if _, err := admission.RequestFromContext(t.Context()); fmt.Sprint(err) != "admission.Request not found in context" {
-		t.Errorf("no request: %v", err)
-	}
-	judge := serializer.NewCodecFactory(scheme).UniversalDeserializer()
-	for _, raw := range []string{`{]`, `{`, `invalid`, `"text"`, `[]`, `{"kind":1}`, `{"spec":1}`, `{"apiVersion":"v1","kind":"Node"}`, "metadata:\n  name: yaml"} {
-		var got, want corev1.Pod
-		err, wantErr := decoder.DecodeRaw(runtime.RawExtension{Raw: []byte(raw)}, &got), runtime.DecodeInto(judge, []byte(raw), &want)
-		if fmt.Sprint(err) != fmt.Sprint(wantErr) || got.Name != want.Name {
-			t.Errorf("%s: got %q, %v; want %q, %v", raw, got.Name, err, want.Name, wantErr)
-		}
+	for name, input := range inputs {
+		t.Run(name, func(t *testing.T) {
+			var got, want corev1.Pod
+			wantErr := runtime.DecodeInto(reference, []byte(input), &want)
+
+			err := decoder.DecodeRaw(runtime.RawExtension{Raw: []byte(input)}, &got)
+
+			expect.Equal(t, "error", fmt.Sprint(err), fmt.Sprint(wantErr))
+			expect.Equal(t, "decoded name", got.Name, want.Name)
+		})
 	}
 }

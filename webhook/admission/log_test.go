@@ -12,38 +12,67 @@ import (
 	"gomodules.xyz/jsonpatch/v2"
 
 	"github.com/wherry-dev/wherry/client/log"
+	"github.com/wherry-dev/wherry/internal/expect"
 	"github.com/wherry-dev/wherry/webhook/admission"
 )
 
-// recordLog replaces the root logger until the test ends.
+// recordLog replaces the root logger until the test ends. Each line begins with its logger's name.
 func recordLog(t *testing.T) *strings.Builder {
-	logged, original := &strings.Builder{}, log.Log
+	original := log.Log
 	t.Cleanup(func() { log.Log = original })
-	log.Log = funcr.New(func(name, line string) { logged.WriteString(name + " " + line + "\n") }, funcr.Options{Verbosity: 5})
-	return logged
+
+	var logged strings.Builder
+	writeLine := func(name, line string) { logged.WriteString(name + " " + line + "\n") }
+	log.Log = funcr.New(writeLine, funcr.Options{Verbosity: 5})
+	return &logged
 }
 
+// handlerThatAdds returns a handler whose patch adds value at path.
+func handlerThatAdds(path string, value float64) admission.Handler {
+	return answering(admission.Patched("", jsonpatch.NewOperation("add", path, value)))
+}
+
+// Whatever becomes of a request, the logger "admission" reports it.
 func TestOutcomeIsLogged(t *testing.T) {
-	add := func(path string, value float64) admission.Handler {
-		return answering(admission.Patched("", jsonpatch.NewOperation("add", path, value)))
-	}
-	for want, test := range map[string]struct {
+	tests := map[string]struct {
 		handler admission.Handler
 		object  string
+		wantLog string
 	}{
-		"Handling an admission request":              {handler: add("/a", 1), object: "{}"},
-		`"requestID"="u" "allowed"=false "code"=403`: {handler: answering(admission.Denied("no")), object: "{}"},
-		`"code"=400 "requestID"="u"`:                 {object: "{"},
-		`"error"="the object has more than 256`:      {object: nested(258, "1")},
-		"unsupported value: NaN":                     {handler: add("/a", math.NaN()), object: "{}"},
-		`"handler"=1`:                                {handler: admission.MultiMutatingHandler(add("/a/b", 1), add("/a", 1)), object: "{}"},
-		"nil pointer dereference":                    {object: "{}"},
-	} {
-		logged := recordLog(t)
-		hook := (&admission.Webhook{Handler: test.handler}).WithRecoverPanic(true)
-		post(hook, []byte(`{"request":{"uid":"u","object":`+test.object+"}}"))
-		if got := logged.String(); !strings.Contains(got, want) || !strings.HasPrefix(got, "admission ") {
-			t.Errorf("got %s, want %s", got, want)
-		}
+		"allowed": {
+			handler: handlerThatAdds("/a", 1),
+			object:  "{}",
+			wantLog: "Handling an admission request",
+		},
+		"denied": {
+			handler: answering(admission.Denied("no")),
+			object:  "{}",
+			wantLog: `"requestID"="u" "allowed"=false "code"=403`,
+		},
+		"patch cannot be encoded": {
+			handler: handlerThatAdds("/a", math.NaN()),
+			object:  "{}",
+			wantLog: "unsupported value: NaN",
+		},
+		"patch cannot be applied for the next handler": {
+			handler: admission.MultiMutatingHandler(handlerThatAdds("/absent/b", 1), handlerThatAdds("/a", 1)),
+			object:  "{}",
+			wantLog: `"handler"=1`,
+		},
+		"invalid JSON":       {object: "{", wantLog: `"code"=400 "requestID"="u"`},
+		"object too deep":    {object: nestedJSON(258, "1"), wantLog: `"error"="the object has more than 256`},
+		"nil handler panics": {handler: nil, object: "{}", wantLog: "nil pointer dereference"},
+	}
+	for name, tc := range tests {
+		t.Run(name, func(t *testing.T) {
+			logged := recordLog(t)
+			hook := (&admission.Webhook{Handler: tc.handler}).WithRecoverPanic(true)
+
+			post(hook, []byte(`{"request":{"uid":"u","object":`+tc.object+"}}"))
+
+			loggerName, lines, _ := strings.Cut(logged.String(), " ")
+			expect.Equal(t, "logger", loggerName, "admission")
+			expect.Contains(t, "log", lines, tc.wantLog)
+		})
 	}
 }

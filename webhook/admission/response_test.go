@@ -6,35 +6,50 @@ package admission_test
 import (
 	"context"
 	"net/http"
-	"reflect"
 	"testing"
 
 	admissionv1 "k8s.io/api/admission/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
+	"github.com/wherry-dev/wherry/internal/expect"
 	"github.com/wherry-dev/wherry/webhook/admission"
 )
 
-// TestNoChangeHasNoPatchType compares whole responses, because the API server
-// rejects a write if the response has a patch type but no patch.
+// The API server rejects a write if the response has a patch type but no patch. So a mutating
+// handler that changes nothing must set neither.
 func TestNoChangeHasNoPatchType(t *testing.T) {
-	const object = `{"apiVersion":"example.com/v1","kind":"Widget","metadata":{},"spec":{"colour":"red","limits":{}}}`
-	fromRaw := func(original, current string) admission.Handler {
-		return answering(admission.PatchResponseFromRaw([]byte(original), []byte(current)))
+	const widgetJSON = `{"apiVersion":"example.com/v1","kind":"Widget","metadata":{},` +
+		`"spec":{"colour":"red","limits":{}}}`
+	scheme := widgets()
+	noopDefaulter := defaultWith[*Widget](func(context.Context, *Widget) error { return nil })
+	removeUnknown := admission.DefaulterRemoveUnknownOrOmitableFields
+
+	handlers := map[string]admission.Handler{
+		"identical JSON":   diffHandler(widgetJSON, widgetJSON),
+		"reordered JSON":   diffHandler(`{"a":1,"b":2}`, `{"b":2, "a":1}`),
+		"no objects":       diffHandler("", ""),
+		"defaulter":        admission.WithDefaulter(scheme, noopDefaulter),
+		"strict defaulter": admission.WithDefaulter(scheme, noopDefaulter, removeUnknown),
+		"several handlers": admission.MultiMutatingHandler(diffHandler(widgetJSON, widgetJSON), diffHandler("", "")),
 	}
-	unchanged := defaultWith[*Widget](func(context.Context, *Widget) error { return nil })
-	want := &admissionv1.AdmissionResponse{UID: "u", Allowed: true, Result: &metav1.Status{Code: http.StatusOK}}
-	for name, handler := range map[string]admission.Handler{
-		"equal texts":      fromRaw(object, object),
-		"equal documents":  fromRaw(`{"a":1,"b":2}`, `{"b":2, "a":1}`),
-		"no objects":       fromRaw("", ""),
-		"defaulter":        admission.WithDefaulter(widgets(), unchanged),
-		"strict defaulter": admission.WithDefaulter(widgets(), unchanged, admission.DefaulterRemoveUnknownOrOmitableFields),
-		"several":          admission.MultiMutatingHandler(fromRaw(object, object), fromRaw("", "")),
-	} {
-		got := ask(t, &admission.Webhook{Handler: handler}, admissionv1.AdmissionRequest{UID: "u", Operation: admissionv1.Create, Object: raw(object)})
-		if !reflect.DeepEqual(got, want) {
-			t.Errorf("%s: got %v, want %v", name, got, want)
-		}
+	for name, handler := range handlers {
+		t.Run(name, func(t *testing.T) {
+			request := admissionv1.AdmissionRequest{UID: "u", Operation: admissionv1.Create, Object: raw(widgetJSON)}
+
+			response := ask(t, &admission.Webhook{Handler: handler}, request)
+
+			expect.Equal(t, "response", response, &admissionv1.AdmissionResponse{
+				UID:       "u",
+				Allowed:   true,
+				Result:    &metav1.Status{Code: http.StatusOK},
+				Patch:     nil,
+				PatchType: nil,
+			})
+		})
 	}
+}
+
+// diffHandler returns a handler that responds with the patch between two JSON documents.
+func diffHandler(original, current string) admission.Handler {
+	return answering(admission.PatchResponseFromRaw([]byte(original), []byte(current)))
 }

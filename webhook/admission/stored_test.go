@@ -11,57 +11,79 @@ import (
 	admissionv1 "k8s.io/api/admission/v1"
 	corev1 "k8s.io/api/core/v1"
 
+	"github.com/wherry-dev/wherry/internal/expect"
 	"github.com/wherry-dev/wherry/webhook/admission"
 )
 
+// These tests cover updates of objects that are already invalid in storage. They use noLatest, the
+// example webhook for pods, which rejects images with the tag "latest".
+
+// If a value in the stored object cannot be decoded, the denial says so. Otherwise the user would
+// look for the mistake in a manifest that may be correct.
 func TestErrorBlamesTheStoredObject(t *testing.T) {
 	const (
-		good     = `{"apiVersion":"v1","kind":"Pod"}`
-		bad      = `{"apiVersion":"v1","kind":"Pod","spec":{"priority":"high"}}`
-		quantity = `{"apiVersion":"v1","kind":"Pod","spec":{"overhead":{"cpu":"much"}}}`
-		foreign  = `{"apiVersion":"v1","kind":"Node","spec":{"priority":"high"}}`
+		valid       = `{"apiVersion":"v1","kind":"Pod"}`
+		badInt      = `{"apiVersion":"v1","kind":"Pod","spec":{"priority":"high"}}`
+		badQuantity = `{"apiVersion":"v1","kind":"Pod","spec":{"overhead":{"cpu":"much"}}}`
+		wrongKind   = `{"apiVersion":"v1","kind":"Node","spec":{"priority":"high"}}`
 	)
-	validator, defaulter := admission.WithValidator[*corev1.Pod](nil, noLatest{}), admission.WithDefaulter[*corev1.Pod](nil, noLatest{})
-	for _, c := range []struct {
-		name, stored, sent, subresource string
-		hook                            *admission.Webhook
-		blamed                          bool
+	validator := admission.WithValidator[*corev1.Pod](nil, noLatest{})
+	defaulter := admission.WithDefaulter[*corev1.Pod](nil, noLatest{})
+	tests := map[string]struct {
+		hook        *admission.Webhook
+		stored      string
+		sent        string // empty for a deletion
+		subresource string
+		wantBlamed  bool
 	}{
-		{name: "correction", hook: validator, stored: bad, sent: good, blamed: true},
-		{name: "correction of a quantity", hook: validator, stored: quantity, sent: good, blamed: true},
-		{name: "correction of the status", hook: validator, stored: bad, sent: good, subresource: "status", blamed: true},
-		{name: "deletion", hook: validator, stored: bad, blamed: true},
-		{name: "other field, validated", hook: validator, stored: bad, sent: bad, blamed: true},
-		{name: "other field, defaulted", hook: defaulter, stored: bad, sent: bad, blamed: true},
-		{name: "new mistake", hook: validator, stored: good, sent: bad},
-		{name: "another mistake", hook: defaulter, stored: quantity, sent: bad},
-		{name: "other kind", hook: validator, stored: foreign, sent: foreign},
-		{name: "no stored object", hook: validator, sent: good},
-	} {
-		req := admission.Request{AdmissionRequest: admissionv1.AdmissionRequest{Operation: admissionv1.Update, SubResource: c.subresource}}
-		req.OldObject.Raw, req.Object.Raw = []byte(c.stored), []byte(c.sent)
-		if c.sent == "" {
-			req.Operation = admissionv1.Delete
-		}
+		"correction":           {hook: validator, stored: badInt, sent: valid, wantBlamed: true},
+		"corrected quantity":   {hook: validator, stored: badQuantity, sent: valid, wantBlamed: true},
+		"corrected status":     {hook: validator, stored: badInt, sent: valid, subresource: "status", wantBlamed: true},
+		"deletion":             {hook: validator, stored: badInt, wantBlamed: true},
+		"inherited, validated": {hook: validator, stored: badInt, sent: badInt, wantBlamed: true},
+		"inherited, defaulted": {hook: defaulter, stored: badInt, sent: badInt, wantBlamed: true},
 
-		got := c.hook.Handle(t.Context(), req)
-		if got.Allowed || got.Result.Code != http.StatusBadRequest {
-			t.Errorf("%s: got %v, want a denial with status 400", c.name, got.Result)
-		}
-		if blamed := strings.HasPrefix(got.Result.Message, "the stored object"); blamed != c.blamed {
-			t.Errorf("%s: %q blames the stored object: got %v, want %v", c.name, got.Result.Message, blamed, c.blamed)
-		}
+		"new mistake":       {hook: validator, stored: valid, sent: badInt},
+		"different mistake": {hook: defaulter, stored: badQuantity, sent: badInt},
+		"wrong kind":        {hook: validator, stored: wrongKind, sent: wrongKind},
+		"no stored object":  {hook: validator, sent: valid},
+	}
+	for name, tc := range tests {
+		t.Run(name, func(t *testing.T) {
+			request := admissionv1.AdmissionRequest{
+				Operation:   admissionv1.Update,
+				SubResource: tc.subresource,
+				OldObject:   raw(tc.stored),
+				Object:      raw(tc.sent),
+			}
+			if tc.sent == "" {
+				request.Operation = admissionv1.Delete
+			}
+
+			response := tc.hook.Handle(t.Context(), admission.Request{AdmissionRequest: request})
+
+			expect.Equal(t, "allowed", response.Allowed, false)
+			expect.Equal(t, "code", response.Result.Code, http.StatusBadRequest)
+			message := response.Result.Message
+			if blamed := strings.HasPrefix(message, "the stored object"); blamed != tc.wantBlamed {
+				t.Errorf("%q blames the stored object: got %t, want %t", message, blamed, tc.wantBlamed)
+			}
+		})
 	}
 }
 
+// A pod that already breaks the rule must remain updatable, for example to remove its finalizers.
 func TestExampleRejectsOnlyNewViolations(t *testing.T) {
 	podWith := func(image string) *corev1.Pod {
 		return &corev1.Pod{Spec: corev1.PodSpec{Containers: []corev1.Container{{Name: "c", Image: image}}}}
 	}
-	if _, err := (noLatest{}).ValidateUpdate(t.Context(), podWith("app:latest"), podWith("app:latest")); err != nil {
-		t.Errorf("an old violation: got %v, want no error", err)
-	}
-	if _, err := (noLatest{}).ValidateUpdate(t.Context(), podWith("app:1"), podWith("app:latest")); err == nil {
-		t.Error("a new violation: got no error")
+	validator := noLatest{}
+
+	_, err := validator.ValidateUpdate(t.Context(), podWith("app:latest"), podWith("app:latest"))
+	expect.ErrorIs(t, "update that keeps a violation", err, nil)
+
+	_, err = validator.ValidateUpdate(t.Context(), podWith("app:1"), podWith("app:latest"))
+	if err == nil {
+		t.Error("an update that adds a violation succeeded, want an error")
 	}
 }
