@@ -7,6 +7,7 @@ import (
 	"context"
 	"net/http"
 	"net/http/httptest"
+	"strconv"
 	"strings"
 	"testing"
 
@@ -18,38 +19,55 @@ import (
 	"github.com/wherry-dev/wherry/webhook/authentication"
 )
 
-// recordLog replaces the root logger until the test ends.
+// recordLog replaces the root logger until the test ends. Each line begins with its logger's name.
 func recordLog(t *testing.T) *strings.Builder {
-	logged, original := &strings.Builder{}, log.Log
+	original := log.Log
 	t.Cleanup(func() { log.Log = original })
-	log.Log = funcr.New(func(name, line string) { logged.WriteString(name + " " + line + "\n") }, funcr.Options{Verbosity: 5})
-	return logged
+
+	var logged strings.Builder
+	writeLine := func(name, line string) { logged.WriteString(name + " " + line + "\n") }
+	log.Log = funcr.New(writeLine, funcr.Options{Verbosity: 5})
+	return &logged
 }
 
+// The log shows the result of each TokenReview, but never a valid token, which is a credential.
 func TestOutcomeIsLoggedWithoutTheToken(t *testing.T) {
-	for want, token := range map[string]string{
-		`"requestID"="u" "authenticated"=true`: "good", `"requestID"="u" "authenticated"=false`: "panic",
-		"panic: secret": "panic", `"error"="token is empty" "code"=400`: "",
-	} {
-		logged := recordLog(t)
-		req := httptest.NewRequest(http.MethodPost, "/", strings.NewReader(review("v1", token)))
-		req.Header.Set("Content-Type", "application/json")
-		(&authentication.Webhook{Handler: authentication.HandlerFunc(guard)}).ServeHTTP(httptest.NewRecorder(), req)
-		if got := logged.String(); !strings.Contains(got, want) || strings.Contains(got, `"good"`) {
-			t.Errorf("got %s, want %s", got, want)
-		}
+	// The handler guard accepts validToken, and calls panic("secret") for panicToken.
+	const validToken, panicToken = "good", "panic"
+	tests := map[string]struct{ token, wantLog string }{
+		"authenticated":     {token: validToken, wantLog: `"requestID"="u" "authenticated"=true`},
+		"result of a panic": {token: panicToken, wantLog: `"requestID"="u" "authenticated"=false`},
+		"value of a panic":  {token: panicToken, wantLog: "panic: secret"},
+		"empty token":       {token: "", wantLog: `"error"="token is empty" "code"=400`},
+	}
+	for name, tc := range tests {
+		t.Run(name, func(t *testing.T) {
+			logged := recordLog(t)
+			hook := &authentication.Webhook{Handler: authentication.HandlerFunc(guard)}
+			tokenReview := review("v1", tc.token) // has the UID "u"
+			request := httptest.NewRequest(http.MethodPost, "/", strings.NewReader(tokenReview))
+			request.Header.Set("Content-Type", "application/json")
+
+			hook.ServeHTTP(httptest.NewRecorder(), request)
+
+			expect.Contains(t, "log", logged.String(), tc.wantLog)
+			if strings.Contains(logged.String(), strconv.Quote(validToken)) {
+				t.Errorf("the log contains the token %q:\n%s", validToken, logged)
+			}
+		})
 	}
 }
 
 func TestLoggedPanicNamesItsRequest(t *testing.T) {
-	var got string
-	ctx := logr.NewContext(t.Context(), funcr.New(func(_, line string) { got += line }, funcr.Options{}))
-	handle := func(context.Context, authentication.Request) authentication.Response { panic("bug") }
-	hook := &authentication.Webhook{Handler: authentication.HandlerFunc(handle)}
+	var logged string
+	logger := funcr.New(func(_, line string) { logged += line }, funcr.Options{})
+	panicking := func(context.Context, authentication.Request) authentication.Response { panic("bug") }
+	hook := &authentication.Webhook{Handler: authentication.HandlerFunc(panicking)}
 	var request authentication.Request
 	request.UID = "42"
-	response := hook.Handle(ctx, request)
+
+	response := hook.Handle(logr.NewContext(t.Context(), logger), request)
 
 	expect.Equal(t, "authenticated", response.Status.Authenticated, false)
-	expect.Contains(t, "log", got, `"requestID"="42"`)
+	expect.Contains(t, "log", logged, `"requestID"="42"`)
 }
