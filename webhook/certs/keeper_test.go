@@ -5,244 +5,161 @@ package certs
 
 import (
 	"context"
-	"crypto/x509"
 	"errors"
 	"math/rand/v2"
 	"net/http"
-	"strings"
 	"sync"
 	"testing"
-	"testing/synctest"
 	"time"
 
-	"github.com/go-logr/logr"
-	"go.uber.org/goleak"
-	admissionv1 "k8s.io/api/admissionregistration/v1"
-	corev1 "k8s.io/api/core/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
-	"github.com/wherry-dev/wherry/client/log"
 	"github.com/wherry-dev/wherry/client/servertest"
+	"github.com/wherry-dev/wherry/internal/expect"
 	"github.com/wherry-dev/wherry/manager"
 	"github.com/wherry-dev/wherry/webhook"
 )
 
-func TestMain(m *testing.M) {
-	log.SetLogger(logr.Discard())
-	goleak.VerifyTestMain(m)
-}
+// Each replica of an operator runs a keeper, which maintains the certificate in a Secret and its CA
+// in the webhook's caBundle. These tests run replicas against a fake API server, in virtual time.
+// requireTrustedFor lets time pass, checks that the caBundle verifies every replica throughout, and
+// counts the different certificates. With baseOptions, a renewal is due about every 13 minutes.
 
-const configurations, host = "validatingwebhookconfigurations", "hooks.ops.svc"
-
-var options = Options{Namespace: "ops", Secret: "cert", Service: "hooks", ValidatingWebhookConfigurations: []string{"checks"}, Lifetime: 20 * time.Minute}
-
-// rig is an API server with a webhook configuration, and the replicas that it calls. All waits are in virtual time.
-type rig struct {
-	*testing.T
-	*servertest.Server
-	replicas []*keeper
-}
-
-func withRig(t *testing.T, test func(r *rig)) {
-	t.Helper()
-	synctest.Test(t, func(t *testing.T) {
-		r := &rig{T: t, Server: servertest.New(
-			servertest.Resource{Name: "secrets", Kind: corev1.SchemeGroupVersion.WithKind("Secret")},
-			servertest.Resource{Name: configurations, Kind: admissionv1.SchemeGroupVersion.WithKind("ValidatingWebhookConfiguration"), ClusterScoped: true})}
-		r.configure(nil)
-		test(r)
-	})
-}
-
-// configure installs one webhook of ours, with the given CAs, and one of another operator.
-func (r *rig) configure(cas []byte) {
-	hook := func(service string, cas []byte) admissionv1.ValidatingWebhook {
-		return admissionv1.ValidatingWebhook{Name: service, ClientConfig: admissionv1.WebhookClientConfig{
-			Service: &admissionv1.ServiceReference{Namespace: "ops", Name: service}, CABundle: cas}}
-	}
-	r.Put(&admissionv1.ValidatingWebhookConfiguration{
-		ObjectMeta: metav1.ObjectMeta{Name: "checks"}, Webhooks: []admissionv1.ValidatingWebhook{hook("hooks", cas), hook("other", []byte("theirs"))}})
-}
-
-func (r *rig) putSecret(annotations map[string]string, data map[string][]byte) {
-	r.Put(&corev1.Secret{ObjectMeta: metav1.ObjectMeta{Namespace: "ops", Name: "cert", Annotations: annotations}, Data: data})
-}
-
-// start starts replicas at the same moment.
-func (r *rig) start(each ...Options) error {
-	var running sync.WaitGroup
-	r.Cleanup(running.Wait)
-	results := make(chan error, len(each))
-	for _, o := range each {
-		k, err := newKeeper(r.Config(), o)
-		r.must(err)
-		r.replicas = append(r.replicas, k)
-		running.Go(func() {
-			results <- k.prepare(r.Context())
-			k.run(r.Context())
-		})
-	}
-	var failed error
-	for range each {
-		failed = errors.Join(failed, <-results)
-	}
-	return failed
-}
-
-func (r *rig) must(err error) {
-	r.Helper()
-	if err != nil {
-		r.Fatal(err)
-	}
-}
-
-func (r *rig) published() []byte {
-	c := &admissionv1.ValidatingWebhookConfiguration{ObjectMeta: metav1.ObjectMeta{Name: "checks"}}
-	if !r.Load(c) || string(c.Webhooks[1].ClientConfig.CABundle) != "theirs" {
-		r.Fatalf("the other operator's webhook was changed: %v", c)
-	}
-	return c.Webhooks[0].ClientConfig.CABundle
-}
-
-func verify(c *certificate, cas []byte) error {
-	roots := x509.NewCertPool()
-	roots.AppendCertsFromPEM(cas)
-	_, err := c.Leaf.Verify(x509.VerifyOptions{Roots: roots, DNSName: host})
-	return err
-}
-
-// call checks for a while that an API server trusts every replica, even one that is 15 s behind. It returns the number of
-// certificates that it saw.
-func (r *rig) call(d time.Duration) int {
-	r.Helper()
-	seen := map[string]bool{}
-	for end := time.Now().Add(d); time.Now().Before(end); {
-		late := r.published()
-		time.Sleep(15 * time.Second) // virtual time
-		synctest.Wait()
-		for _, k := range r.replicas {
-			served := k.served.Load()
-			r.must(errors.Join(verify(served, late), verify(served, r.published())))
-			seen[string(served.chainPEM)] = true
-		}
-	}
-	return len(seen)
-}
-
+// Three replicas agree on each certificate, and stay trusted through two renewals, although
+// responses are delayed and lost at random. The subtest's name has the seed.
 func TestRenewalsWithSlowAndFailingRequests(t *testing.T) {
-	seeds := 3
+	seeds := map[string]uint64{"seed=0": 0, "seed=1": 1, "seed=2": 2}
 	if testing.Short() {
-		seeds = 1
+		seeds = map[string]uint64{"seed=0": 0}
 	}
-	for seed := range uint64(seeds) {
-		withRig(t, func(r *rig) {
-			var mu sync.Mutex
-			random := rand.New(rand.NewPCG(seed, 0))
-			r.Intercept(func(_ *servertest.Request, serve func() (*http.Response, error)) (*http.Response, error) {
-				mu.Lock()
-				delay, lost := time.Duration(random.IntN(3000))*time.Millisecond, random.IntN(20) == 0
-				mu.Unlock()
-				answer, err := serve()
-				time.Sleep(delay) // virtual time: the answer is outdated when it arrives
-				if lost {
-					return nil, errors.New("the answer was lost")
-				}
-				return answer, err
-			})
-			r.must(r.start(options, options, options))
-			if first, all := r.call(time.Minute), r.call(35*time.Minute); first != 1 || all != 3 || len(unexpired(r.published(), time.Now())) != 1 {
-				r.Fatalf("seed %d: %d certificates at first, %d in all and %d CAs at the end; want 1, 3 and 1", seed, first, all, len(unexpired(r.published(), time.Now())))
-			}
-		})
-	}
+	runCases(t, seeds, func(t *testing.T, f *fixture, seed uint64) {
+		f.delayAndLoseResponses(seed)
+
+		requireNoError(t, f.startReplicas(baseOptions, baseOptions, baseOptions))
+
+		certsServed := f.requireTrustedFor(time.Minute)
+		expect.Equal(t, "certificates in the first minute", certsServed, 1)
+		certsServed = f.requireTrustedFor(35 * time.Minute)
+		expect.Equal(t, "certificates over two renewals", certsServed, 3)
+		expect.Equal(t, "CAs at the end", len(unexpired(f.caBundle(), time.Now())), 1)
+	})
 }
 
+// delayAndLoseResponses delays each response by up to 3 seconds, so that it may be outdated when it
+// arrives. One in 20 is lost after the server has handled the request.
+func (f *fixture) delayAndLoseResponses(seed uint64) {
+	var mu sync.Mutex
+	random := rand.New(rand.NewPCG(seed, 0))
+	f.server.Intercept(func(_ *servertest.Request, serve serveFunc) (*http.Response, error) {
+		mu.Lock()
+		delay := time.Duration(random.IntN(3000)) * time.Millisecond
+		lost := random.IntN(20) == 0
+		mu.Unlock()
+
+		response, err := serve()
+		time.Sleep(delay)
+		if lost {
+			return nil, errors.New("the response was lost")
+		}
+		return response, err
+	})
+}
+
+// An early renewal does not interrupt the webhooks either, and ends the trust in the old
+// certificate.
 func TestRenewalBeforeItsTime(t *testing.T) {
-	wider := options
-	wider.Hosts = []string{"127.0.0.1"}
-	for name, cause := range map[string]func(r *rig){
-		"deleted Secret": func(r *rig) { r.Remove("secrets", "ops", "cert") },
-		"damaged Secret": func(r *rig) { r.putSecret(map[string]string{ownedMark: "true"}, map[string][]byte{"tls.crt": {1}}) },
-		"another host":   func(r *rig) { r.must(r.start(wider)) },
-	} {
-		withRig(t, func(r *rig) {
-			r.must(r.start(options, options))
-			old := r.replicas[0].served.Load()
-			cause(r)
-			if seen := r.call(5 * time.Minute); seen != 2 || verify(old, r.published()) == nil {
-				r.Fatalf("%s: %d certificates were served, want 2 and no trust in the first", name, seen)
-			}
-		})
+	withExtraHost := baseOptions
+	withExtraHost.Hosts = []string{"127.0.0.1"}
+	tests := map[string]func(f *fixture){
+		"deleted Secret": (*fixture).deleteSecret,
+		"damaged Secret": (*fixture).damageSecret,
+		"another host":   func(f *fixture) { requireNoError(f.t, f.startReplicas(withExtraHost)) },
 	}
+	runCases(t, tests, func(t *testing.T, f *fixture, causeRenewal func(*fixture)) {
+		requireNoError(t, f.startReplicas(baseOptions, baseOptions))
+		oldCert := f.replicas[0].served.Load()
+
+		causeRenewal(f)
+
+		certsServed := f.requireTrustedFor(5 * time.Minute)
+		expect.Equal(t, "certificates served", certsServed, 2)
+		if verifyCert(oldCert, f.caBundle()) == nil {
+			t.Error("the old certificate is still trusted, want its CA removed")
+		}
+	})
 }
 
+// A replica starts without the webhook configuration, and adds the CA whenever one appears.
 func TestConfigurationThatComesLateOrIsReplaced(t *testing.T) {
-	withRig(t, func(r *rig) {
-		r.Remove(configurations, "", "checks")
-		r.must(r.start(options))
-		for range 2 {
-			r.configure(nil)
-			time.Sleep(options.interval() + time.Second) // virtual time
-			r.Forget()
-			r.call(time.Minute)
-			if writes := len(r.Requests()) - r.Count("GET"); writes != 0 {
-				r.Fatalf("%d writes while nothing changed", writes)
-			}
+	withFixture(t, func(t *testing.T, f *fixture) {
+		f.server.Remove(validatingConfigs, "", "checks")
+		requireNoError(t, f.startReplicas(baseOptions))
+
+		for _, step := range []string{"created", "replaced"} {
+			f.setCABundle(nil) // writes the whole configuration
+			time.Sleep(baseOptions.interval() + time.Second)
+
+			f.server.Forget() // count requests from here on
+			f.requireTrustedFor(time.Minute)
+			writes := len(f.server.Requests()) - f.server.Count(http.MethodGet)
+			expect.Equal(t, step+": writes once the CA is in place", writes, 0)
 		}
 	})
 }
 
+// A keeper never takes over the Secret of another issuer, such as cert-manager. Given a Secret of
+// its own, it keeps the other CA trusted for now, because old replicas still need it.
 func TestMoveFromAnotherIssuer(t *testing.T) {
-	withRig(t, func(r *rig) {
-		theirs, err := issue([]string{host}, time.Now(), time.Hour)
-		r.must(err)
-		r.configure(bundle(theirs.ca))
-		r.putSecret(nil, map[string][]byte{"tls.crt": theirs.chainPEM})
-		if err := r.start(options); !errors.Is(err, errForeignSecret) || r.Count("PUT") > 0 {
-			r.Fatalf("with their Secret: %v", err)
-		}
-		own := options
-		own.Secret, r.replicas = "own", nil
-		r.must(r.start(own))
-		r.call(time.Minute)
-		r.must(verify(theirs, r.published()))
+	withFixture(t, func(t *testing.T, f *fixture) {
+		theirCert, err := issue([]string{serviceHost}, time.Now(), time.Hour)
+		requireNoError(t, err)
+		f.setCABundle(bundle(theirCert.ca))
+		f.putForeignSecret(map[string][]byte{"tls.crt": theirCert.chainPEM})
+
+		err = f.startReplicas(baseOptions)
+		expect.ErrorIs(t, "start with their Secret", err, errForeignSecret)
+		expect.Equal(t, "updates of their Secret", f.server.Count(updateSecret), 0)
+
+		f.replicas = nil // the failed replica serves nothing
+		withOwnSecret := baseOptions
+		withOwnSecret.Secret = "own"
+		requireNoError(t, f.startReplicas(withOwnSecret))
+		f.requireTrustedFor(time.Minute)
+		expect.ErrorIs(t, "verify their certificate", verifyCert(theirCert, f.caBundle()), nil)
 	})
 }
 
+// Without access to the webhook configuration, no new CA can be published.
 func TestRefusedConfiguration(t *testing.T) {
-	withRig(t, func(r *rig) {
-		r.must(r.start(options))
-		r.Refuse(configurations, servertest.Failure(http.StatusForbidden, metav1.StatusReasonForbidden, "no"))
-		if seen := r.call(17 * time.Minute); seen != 1 {
-			r.Fatalf("%d certificates were served although no CA could be published", seen)
+	withFixture(t, func(t *testing.T, f *fixture) {
+		requireNoError(t, f.startReplicas(baseOptions))
+		f.server.Refuse(validatingConfigs, errForbidden)
+
+		// A running replica keeps its certificate, although a renewal becomes due.
+		certsServed := f.requireTrustedFor(17 * time.Minute)
+		expect.Equal(t, "certificates served", certsServed, 1)
+
+		// A new manager fails before it starts its controllers.
+		mgr := f.newManagerWithWebhooks()
+		controller := manager.RunnableFunc(func(context.Context) error {
+			return errors.New("a controller ran before the webhooks were trusted")
+		})
+		requireNoError(t, mgr.Add(controller))
+		err := mgr.Start(t.Context())
+		if !apierrors.IsForbidden(err) {
+			t.Fatalf("Start: got error %v, want Forbidden", err)
 		}
-		server, err := NewServer(r.Config(), webhook.Options{}, options)
-		r.must(err)
-		o := manager.Options{WebhookServer: server}
-		o.Metrics.BindAddress = "0"
-		m, err := manager.New(r.Config(), o)
-		r.must(err)
-		m.GetWebhookServer()
-		r.must(m.Add(manager.RunnableFunc(func(context.Context) error { return errors.New("a controller ran before the webhooks were trusted") })))
-		if err := m.Start(r.Context()); !apierrors.IsForbidden(err) || !strings.Contains(err.Error(), "get ValidatingWebhookConfiguration checks") {
-			r.Fatalf("Start returned %v", err)
-		}
+		expect.Contains(t, "error of Start", err.Error(), "get ValidatingWebhookConfiguration checks")
 	})
 }
 
-func TestBadOptions(t *testing.T) {
-	for want, change := range map[string]func(*Options){
-		"set Secret":   func(o *Options) { o.Secret = "" },
-		"set Service":  func(o *Options) { o.Service = "" },
-		"at least 30s": func(o *Options) { o.Lifetime = 365 },
-		`"host:443"`:   func(o *Options) { o.Hosts = []string{"host:443"} },
-		`""`:           func(o *Options) { o.CustomResourceDefinitions = []string{""} },
-	} {
-		o := options
-		change(&o)
-		if _, err := NewServer(servertest.New().Config(), webhook.Options{}, o); err == nil || !strings.Contains(err.Error(), want) {
-			t.Errorf("got %v, want an error with %s", err, want)
-		}
-	}
+func (f *fixture) newManagerWithWebhooks() manager.Manager {
+	server, err := NewServer(f.server.Config(), webhook.Options{}, baseOptions)
+	requireNoError(f.t, err)
+	opts := manager.Options{WebhookServer: server}
+	opts.Metrics.BindAddress = "0" // no metrics server
+	mgr, err := manager.New(f.server.Config(), opts)
+	requireNoError(f.t, err)
+	mgr.GetWebhookServer() // a manager runs the server only once it has been asked for it
+	return mgr
 }

@@ -4,7 +4,6 @@
 package certs
 
 import (
-	"bytes"
 	"net/http"
 	"slices"
 	"testing"
@@ -12,85 +11,102 @@ import (
 	"time"
 
 	"github.com/wherry-dev/wherry/client/servertest"
+	"github.com/wherry-dev/wherry/internal/expect"
 )
 
+// A replica has its certificate in memory, so it must stay trusted while the Secret is unusable.
+// These tests run replicas against a fake API server, in virtual time. A replica is trusted if the
+// webhook's caBundle verifies its certificate. requireTrustedFor lets time pass while it checks.
+
+// If the caBundle is cleared, the replicas restore their CA at once, and then stop writing.
 func TestWipedCAIsWrittenWithoutTheSecret(t *testing.T) {
-	each(t, map[string]func(r *rig){
-		"unreadable": func(r *rig) { r.Refuse("secrets", forbidden) },
-		"deleted, and cannot be created": func(r *rig) {
-			r.refuse(http.MethodPost)
-			r.Remove("secrets", "ops", "cert")
+	tests := map[string]func(f *fixture){
+		"unreadable": func(f *fixture) { f.server.Refuse("secrets", errForbidden) },
+		"deleted, and cannot be created": func(f *fixture) {
+			f.forbid(createSecret)
+			f.deleteSecret()
 		},
-		"damaged and read-only": func(r *rig) {
-			r.refuse(http.MethodPut)
-			r.putSecret(map[string]string{ownedMark: "true"}, map[string][]byte{"tls.crt": {1}})
+		"damaged and read-only": func(f *fixture) {
+			f.forbid(updateSecret)
+			f.damageSecret()
 		},
-		"for another host and read-only": func(r *rig) {
-			r.refuse(http.MethodPut)
-			r.store(r.made("old.ops.svc", -time.Hour, time.Hour), stored{})
+		"for another host and read-only": func(f *fixture) {
+			f.forbid(updateSecret)
+			f.installCert(f.validCert(otherHost))
 		},
-		"taken by another issuer": func(r *rig) { r.putSecret(nil, map[string][]byte{"tls.crt": {1}}) },
-	}, func(r *rig, spoil func(r *rig)) {
-		r.must(r.start(options, options))
+		"taken by another issuer": func(f *fixture) {
+			f.putForeignSecret(map[string][]byte{"tls.crt": []byte("theirs")})
+		},
+	}
+	runCases(t, tests, func(t *testing.T, f *fixture, breakSecret func(*fixture)) {
+		requireNoError(t, f.startReplicas(baseOptions, baseOptions))
 		synctest.Wait()
-		spoil(r)
-		time.Sleep(time.Minute) // virtual time
-		r.configure(nil)
-		r.callNow()
-		r.Forget()
-		r.call(time.Minute)
-		if patches := r.Count("PATCH"); patches > 0 {
-			r.Errorf("%d patches while nothing changed", patches)
-		}
+		breakSecret(f)
+		time.Sleep(time.Minute) // several syncs fail
+
+		f.setCABundle(nil)
+		f.requireTrustedNow()
+
+		f.server.Forget() // count requests from here on
+		f.requireTrustedFor(time.Minute)
+		expect.Equal(t, "patches after the repair", f.server.Count(patchCABundle), 0)
 	})
 }
 
+// A request for the Secret that times out must not use up the time for patching the caBundle.
 func TestWipedCAIsWrittenWhileTheSecretHangs(t *testing.T) {
-	withRig(t, func(r *rig) {
-		r.must(r.start(options))
-		r.Intercept(func(req *servertest.Request, serve func() (*http.Response, error)) (*http.Response, error) {
+	withFixture(t, func(t *testing.T, f *fixture) {
+		requireNoError(t, f.startReplicas(baseOptions))
+		f.server.Intercept(func(req *servertest.Request, serve serveFunc) (*http.Response, error) {
+			ctx := req.HTTP.Context()
 			if req.Resource == "secrets" {
-				<-req.HTTP.Context().Done()
+				<-ctx.Done()
 			}
-			if err := req.HTTP.Context().Err(); err != nil {
+			if err := ctx.Err(); err != nil {
 				return nil, err
 			}
 			return serve()
 		})
-		r.configure(nil)
-		time.Sleep(2*syncLimit + options.interval()) // virtual time
-		r.callNow()
+
+		f.setCABundle(nil)
+		time.Sleep(2*syncLimit + baseOptions.interval()) // a sync under way and the next one time out
+
+		f.requireTrustedNow()
 	})
 }
 
+// Only the Secret says which CAs other replicas need, so without it a replica just adds its own.
 func TestReplicaWithoutTheSecretKeepsOtherCAs(t *testing.T) {
-	withRig(t, func(r *rig) {
-		r.must(r.start(options))
-		r.Refuse("secrets", forbidden)
+	withFixture(t, func(t *testing.T, f *fixture) {
+		requireNoError(t, f.startReplicas(baseOptions))
+		f.server.Refuse("secrets", errForbidden)
 		synctest.Wait()
-		other := r.made(host, -time.Hour, time.Hour).ca
-		want := slices.Concat(other, r.published())
-		r.configure(other)
-		r.callNow()
-		if got := r.published(); !bytes.Equal(got, want) {
-			r.Errorf("got the CAs\n%s\nwant\n%s", got, want)
-		}
+		ownCA := f.caBundle()
+		otherCA := f.validCert(serviceHost).ca
+
+		f.setCABundle(otherCA)
+
+		f.requireTrustedNow()
+		expect.Equal(t, "caBundle", f.caBundle(), slices.Concat(otherCA, ownCA))
 	})
 }
 
-// Another replica can repair a wiped caBundle first, without the CA of the next certificate.
+// The next certificate is served only after its CA has been published for the lead time. During an
+// outage, another replica may restore the caBundle without that CA, so the wait must start over.
 func TestLeadTimeBeginsAgainAfterAnOutageOfTheSecret(t *testing.T) {
-	withRig(t, func(r *rig) {
-		current := r.made(host, -time.Hour, time.Hour)
-		r.store(current, r.made(host, -time.Hour, 2*time.Hour))
-		r.must(r.start(options))
-		r.Refuse("secrets", forbidden)
+	withFixture(t, func(t *testing.T, f *fixture) {
+		current := f.validCert(serviceHost)
+		next := f.certValidBetween(serviceHost, -time.Hour, 2*time.Hour)
+		f.installRenewal(current, next)
+		requireNoError(t, f.startReplicas(baseOptions))
+
+		f.server.Refuse("secrets", errForbidden)
 		synctest.Wait()
-		r.configure(current.ca)
-		time.Sleep(2 * options.leadTime()) // virtual time
-		r.Refuse("secrets", nil)
-		if seen := r.call(3 * time.Minute); seen != 2 {
-			r.Errorf("%d certificates, want 2", seen)
-		}
+		f.setCABundle(current.ca)
+		time.Sleep(2 * baseOptions.leadTime())
+		f.server.Refuse("secrets", nil) // ends the outage
+
+		certsServed := f.requireTrustedFor(3 * time.Minute)
+		expect.Equal(t, "certificates served after the outage", certsServed, 2)
 	})
 }

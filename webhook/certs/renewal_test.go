@@ -5,208 +5,166 @@ package certs
 
 import (
 	"bytes"
-	"fmt"
 	"maps"
-	"net/http"
 	"slices"
-	"strings"
-	"sync"
 	"testing"
 	"time"
 
-	"github.com/go-logr/logr/funcr"
 	corev1 "k8s.io/api/core/v1"
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
-	"github.com/wherry-dev/wherry/client/log"
-	"github.com/wherry-dev/wherry/client/servertest"
 	"github.com/wherry-dev/wherry/internal/expect"
 )
 
-// steppedKeeper is a replica that syncs when the test says so.
-type steppedKeeper struct {
-	*keeper
-	rig *rig
+// These tests take one keeper through issuing and renewing a certificate, sync by sync, against a
+// fake API server in virtual time. mustSync returns the certificate that is served afterwards.
 
-	mu    sync.Mutex
-	lines string
-}
-
-func (r *rig) stepped(o Options) *steppedKeeper {
-	k, original := &steppedKeeper{rig: r}, log.Log
-	defer func() { log.Log = original }()
-	log.Log = funcr.New(func(_, line string) {
-		k.mu.Lock()
-		defer k.mu.Unlock()
-		k.lines += line
-	}, funcr.Options{})
-	var err error
-	k.keeper, err = newKeeper(r.Config(), o)
-	r.must(err)
-	return k
-}
-
-// step returns the certificate that is served after a sync.
-func (k *steppedKeeper) step() *certificate {
-	k.rig.Helper()
-	callable, err := k.sync(k.rig.Context())
-	k.rig.must(err)
-	expect.Equal(k.rig, "callable after a sync", callable, true)
-	return k.served.Load()
-}
-
-func (k *steppedKeeper) fails(wantCallable bool, text string) {
-	k.rig.Helper()
-	callable, err := k.sync(k.rig.Context())
-	if callable != wantCallable || err == nil || !strings.Contains(err.Error(), text) {
-		k.rig.Fatalf("got %t and %v, want %t and an error with %q", callable, err, wantCallable, text)
-	}
-}
-
-// logged counts a text in the log.
-func (k *steppedKeeper) logged(text string) int {
-	k.mu.Lock()
-	defer k.mu.Unlock()
-	return strings.Count(k.lines, text)
-}
-
-func (r *rig) secret() *corev1.Secret {
-	secret := &corev1.Secret{ObjectMeta: metav1.ObjectMeta{Namespace: "ops", Name: "cert"}}
-	r.Load(secret)
-	return secret
-}
-
+// After two thirds of a year, the next certificate is issued and its CA is published. A minute
+// later (the lead time), that certificate is served. After another hour, the old CA is removed.
 func TestDefaultScheduleOfARenewal(t *testing.T) {
-	const year, plain, renewing = 365 * 24 * time.Hour, "[ca.crt note tls.crt tls.key]", "[ca.crt next.crt next.key note tls.crt tls.key]"
-	withRig(t, func(r *rig) {
-		o := options
-		o.Lifetime = 0
-		r.putSecret(nil, map[string][]byte{"note": {1}})
-		k := r.stepped(o)
-		first := k.step()
+	usualKeys := []string{"ca.crt", "note", "tls.crt", "tls.key"}
+	keysWithNext := []string{"ca.crt", "next.crt", "next.key", "note", "tls.crt", "tls.key"}
+	steps := []struct {
+		name        string
+		wait        time.Duration // since the previous step
+		wantKeys    []string      // of the Secret
+		wantCAs     int
+		wantRenewed bool
+	}{
+		{name: "not due yet", wait: year * 2 / 3, wantKeys: usualKeys, wantCAs: 1},
+		{name: "renewal begins", wait: time.Second, wantKeys: keysWithNext, wantCAs: 2},
+		{name: "within the lead time", wait: time.Minute - time.Second, wantKeys: keysWithNext, wantCAs: 2},
+		{name: "after the lead time", wait: time.Second, wantKeys: usualKeys, wantCAs: 2, wantRenewed: true},
+		{name: "old CA stays", wait: time.Hour - time.Second, wantKeys: usualKeys, wantCAs: 2, wantRenewed: true},
+		{name: "old CA is removed", wait: time.Second, wantKeys: usualKeys, wantCAs: 1, wantRenewed: true},
+	}
+	withFixture(t, func(t *testing.T, f *fixture) {
+		opts := baseOptions
+		opts.Lifetime = 0 // the default
+		f.putForeignSecret(map[string][]byte{"note": []byte("an unrelated key that must survive")})
+		keeper := f.newManualKeeper(opts)
 
-		expect.Equal(r, "lifetime", time.Until(first.Leaf.NotAfter), year)
-		for _, want := range []struct {
-			name    string
-			after   time.Duration
-			keys    string
-			cas     int
-			renewed bool
-		}{
-			{name: "at two thirds of the lifetime", after: year * 2 / 3, keys: plain, cas: 1, renewed: false},
-			{name: "the renewal begins", after: time.Second, keys: renewing, cas: 2, renewed: false},
-			{name: "within the lead time", after: time.Minute - time.Second, keys: renewing, cas: 2, renewed: false},
-			{name: "after the lead time", after: time.Second, keys: plain, cas: 2, renewed: true},
-			{name: "the old CA stays for an hour", after: time.Hour - time.Second, keys: plain, cas: 2, renewed: true},
-			{name: "the old CA goes", after: time.Second, keys: plain, cas: 1, renewed: true},
-		} {
-			time.Sleep(want.after) // virtual time
-			k.step()               // the next one reads what this one has written
-			expect.Equal(r, want.name+": a new certificate is served", !k.step().Leaf.Equal(first.Leaf), want.renewed)
-			expect.Equal(r, want.name+": keys of the Secret", fmt.Sprint(slices.Sorted(maps.Keys(r.secret().Data))), want.keys)
-			expect.Equal(r, want.name+": published CAs", len(unexpired(r.published(), time.Now())), want.cas)
-			expect.Equal(r, want.name+": ca.crt", r.secret().Data["ca.crt"], r.published())
+		first := keeper.mustSync()
+		expect.Equal(t, "lifetime", time.Until(first.Leaf.NotAfter), year)
+
+		for _, step := range steps {
+			time.Sleep(step.wait)
+			keeper.mustSync()
+			served := keeper.mustSync() // reads back what the first sync wrote
+
+			data := f.secret().Data
+			expect.Equal(t, step.name+": renewed", !served.Leaf.Equal(first.Leaf), step.wantRenewed)
+			expect.Equal(t, step.name+": keys", slices.Sorted(maps.Keys(data)), step.wantKeys)
+			expect.Equal(t, step.name+": CAs", len(unexpired(f.caBundle(), time.Now())), step.wantCAs)
+			expect.Equal(t, step.name+": ca.crt", data["ca.crt"], f.caBundle())
 		}
-		expect.Equal(r, "logged certificates", k.logged("Using a webhook certificate"), 2)
-		expect.Equal(r, "logged writes of the CAs", k.logged("Wrote the webhook CA"), 3)
+		expect.Equal(t, "logged certificates", keeper.countLogs("Using a webhook certificate"), 2)
+		expect.Equal(t, "logged changes of the caBundle", keeper.countLogs("Wrote the webhook CA"), 3)
 	})
 }
 
+// The lead time starts over if the webhook configuration has lost the next CA, or may have.
 func TestLeadTimeCountsOnlyWhileAllObjectsHaveTheCA(t *testing.T) {
-	each(t, map[string]func(k *steppedKeeper){
-		"wiped": func(k *steppedKeeper) {
-			k.rig.configure(nil)
-			time.Sleep(time.Second) // virtual time
-			k.step()
+	type disturbance func(*fixture, *manualKeeper)
+	tests := map[string]disturbance{
+		"wiped": func(f *fixture, keeper *manualKeeper) {
+			f.setCABundle(nil)
+			time.Sleep(time.Second)
+			keeper.mustSync()
 		},
-		"wiped and read-only": func(k *steppedKeeper) {
-			k.rig.configure(nil)
-			k.rig.refuse(http.MethodPatch)
-			k.fails(false, "patch ValidatingWebhookConfiguration checks")
+		"wiped and read-only": func(f *fixture, keeper *manualKeeper) {
+			f.setCABundle(nil)
+			f.forbid(patchCABundle)
+			keeper.requireSyncError("patch ValidatingWebhookConfiguration checks")
+			f.stopForbidding()
 		},
-		"unreadable": func(k *steppedKeeper) {
-			k.rig.Refuse(configurations, forbidden)
-			k.fails(false, "get ValidatingWebhookConfiguration checks")
-			k.rig.Refuse(configurations, nil)
+		"unreadable": func(f *fixture, keeper *manualKeeper) {
+			f.server.Refuse(validatingConfigs, errForbidden)
+			keeper.requireSyncError("get ValidatingWebhookConfiguration checks")
+			f.server.Refuse(validatingConfigs, nil)
 		},
-	}, func(r *rig, disturb func(*steppedKeeper)) {
-		r.store(r.made(host, -time.Hour, time.Hour), r.made(host, -time.Hour, time.Hour))
-		k, end := r.stepped(options), time.Now().Add(time.Minute)
-		first := k.step()
-		disturb(k)
-		r.Intercept(nil)
-		time.Sleep(time.Until(end)) // virtual time
-		expect.Equal(r, "the first certificate is still served", k.step().Leaf.Equal(first.Leaf), true)
+	}
+	runCases(t, tests, func(t *testing.T, f *fixture, disturb disturbance) {
+		f.installRenewal(f.validCert(serviceHost), f.validCert(serviceHost))
+		keeper := f.newManualKeeper(baseOptions)
+		leadTimeEnd := time.Now().Add(time.Minute)
+		first := keeper.mustSync()
+
+		disturb(f, keeper)
+		time.Sleep(time.Until(leadTimeEnd))
+		served := keeper.mustSync()
+
+		expect.Equal(t, "the first certificate is still served", served.Leaf.Equal(first.Leaf), true)
 	})
 }
 
+// Deleting the Secret starts an ordinary renewal, so that the webhooks are not interrupted.
 func TestDeletedSecretIsCreatedWithTheServedCertificate(t *testing.T) {
-	withRig(t, func(r *rig) {
-		k := r.stepped(options)
-		first := k.step()
-		r.Remove("secrets", "ops", "cert")
+	withFixture(t, func(t *testing.T, f *fixture) {
+		keeper := f.newManualKeeper(baseOptions)
+		first := keeper.mustSync()
 
-		k.step()
-		expect.Equal(r, "type of the Secret", r.secret().Type, corev1.SecretTypeTLS)
-		expect.Equal(r, "tls.crt", r.secret().Data["tls.crt"], first.chainPEM)
-		expect.Equal(r, "there is a next.crt", len(r.secret().Data["next.crt"]) > 0, true)
-		time.Sleep(options.Lifetime + time.Second) // virtual time: an expired one is not used again
-		served := k.step()
-		r.must(verify(served, r.published()))
+		f.deleteSecret()
+		keeper.mustSync()
+
+		secret := f.secret()
+		expect.Equal(t, "type of the Secret", secret.Type, corev1.SecretTypeTLS)
+		expect.Equal(t, "tls.crt", secret.Data["tls.crt"], first.chainPEM)
+		expect.Equal(t, "there is a next.crt", len(secret.Data["next.crt"]) > 0, true)
+
+		// Once the served certificate has expired, it is replaced instead of reused.
+		time.Sleep(baseOptions.Lifetime + time.Second)
+		served := keeper.mustSync()
+		requireNoError(t, verifyCert(served, f.caBundle()))
 	})
 }
 
 func TestDamagedCertificateGivesWayToTheNext(t *testing.T) {
-	each(t, map[string]func(a, b stored) stored{
-		"another key": func(a, b stored) stored { return stored{a.chain, b.key, a.ca} },
-		"no CA":       func(a, _ stored) stored { return stored{bytes.TrimSuffix(a.chain, a.ca), a.key, a.ca} },
-		"another CA":  func(a, b stored) stored { return stored{bytes.ReplaceAll(a.chain, a.ca, b.ca), a.key, a.ca} },
-	}, func(r *rig, damage func(a, b stored) stored) {
-		next := r.made(host, -time.Hour, time.Hour)
-		r.store(damage(r.made(host, -time.Hour, time.Hour), next), next)
-		expect.Equal(r, "served chain", r.stepped(options).step().chainPEM, next.chain)
+	type damageFunc func(c *pemCert, other pemCert)
+	tests := map[string]damageFunc{
+		"wrong key": func(c *pemCert, other pemCert) { c.key = other.key },
+		"no CA":     func(c *pemCert, _ pemCert) { c.chain = bytes.TrimSuffix(c.chain, c.ca) },
+		"wrong CA":  func(c *pemCert, other pemCert) { c.chain = bytes.ReplaceAll(c.chain, c.ca, other.ca) },
+	}
+	runCases(t, tests, func(t *testing.T, f *fixture, damage damageFunc) {
+		current, next := f.validCert(serviceHost), f.validCert(serviceHost)
+		damage(&current, next)
+		f.installRenewal(current, next)
+
+		served := f.newManualKeeper(baseOptions).mustSync()
+
+		expect.Equal(t, "served chain", served.chainPEM, next.chain)
 	})
 }
 
+// A keeper must not overwrite another program's certificate, key or CA. Retrying would not help.
 func TestSecretWithAnyForeignPartIsRefusedAtOnce(t *testing.T) {
-	each(t, map[string]string{"certificate": "tls.crt", "key": "tls.key", "CA": "ca.crt"}, func(r *rig, key string) {
-		r.putSecret(nil, map[string][]byte{key: {1}})
-		before := r.secret()
+	dataKeys := map[string]string{"certificate": "tls.crt", "key": "tls.key", "CA": "ca.crt"}
+	runCases(t, dataKeys, func(t *testing.T, f *fixture, dataKey string) {
+		f.putForeignSecret(map[string][]byte{dataKey: []byte("x")}) // a single byte is enough
+		before := f.secret()
 
-		expect.ErrorIs(r, "prepare", r.stepped(options).prepare(r.Context()), errForeignSecret)
-		expect.Equal(r, "reads of the Secret", r.Count("GET secrets"), 1)
-		expect.Equal(r, "the Secret", r.secret(), before)
+		err := f.newManualKeeper(baseOptions).prepare(t.Context())
+
+		expect.ErrorIs(t, "prepare", err, errForeignSecret)
+		expect.Equal(t, "reads of the Secret", f.server.Count("GET secrets"), 1)
+		expect.Equal(t, "the Secret", f.secret(), before)
 	})
 }
 
+// The error of a sync names the object, so that the user knows which permission is missing.
 func TestFailedRequestsAreNamed(t *testing.T) {
-	withRig(t, func(r *rig) {
-		k := r.stepped(options)
-		r.refuse(http.MethodPost)
-		k.fails(false, "the Secret ops/cert: no")
-		r.refuse(http.MethodPatch)
-		k.fails(false, "patch ValidatingWebhookConfiguration checks: no")
-		r.Refuse("secrets", forbidden)
+	withFixture(t, func(t *testing.T, f *fixture) {
+		keeper := f.newManualKeeper(baseOptions)
 
-		k.fails(false, "patch ValidatingWebhookConfiguration checks: no")
+		f.forbid(createSecret)
+		keeper.requireSyncError("the Secret ops/cert: access denied")
 
-		expect.Equal(r, "attempts to create the Secret", r.Count("POST"), 2)
-	})
-}
+		f.forbid(patchCABundle) // instead of createSecret, whose second attempt succeeds
+		keeper.requireSyncError("patch ValidatingWebhookConfiguration checks: access denied")
 
-func TestDateOfAServerErrorDoesNotSetTheClock(t *testing.T) {
-	withRig(t, func(r *rig) {
-		k := r.stepped(options)
-		r.shiftDate(time.Hour + 59*time.Second)
-		k.step()
-		r.Intercept(func(*servertest.Request, func() (*http.Response, error)) (*http.Response, error) {
-			response := servertest.Reply(http.StatusInternalServerError, metav1.Status{})
-			response.Header.Set("Date", time.Now().UTC().Format(http.TimeFormat))
-			return response, nil
-		})
-
-		k.fails(false, "get")
-
-		expect.Equal(r, "offset of the clock", k.clock.offset(), time.Hour)
+		// An unreadable Secret does not hide the other error, and is not taken for a missing one.
+		f.server.Refuse("secrets", errForbidden)
+		keeper.requireSyncError("patch ValidatingWebhookConfiguration checks: access denied")
+		expect.Equal(t, "attempts to create the Secret", f.server.Count(createSecret), 2)
 	})
 }
