@@ -12,36 +12,56 @@ import (
 	"github.com/go-logr/logr/funcr"
 
 	"github.com/wherry-dev/wherry/client/log"
+	"github.com/wherry-dev/wherry/internal/expect"
 	"github.com/wherry-dev/wherry/webhook/conversion"
 )
 
-// recordLog replaces the root logger until the test ends.
+// recordLog replaces the root logger until the test ends. Each line begins with its logger's name.
 func recordLog(t *testing.T) *strings.Builder {
-	logged, original := &strings.Builder{}, log.Log
+	original := log.Log
 	t.Cleanup(func() { log.Log = original })
-	log.Log = funcr.New(func(name, line string) { logged.WriteString(name + " " + line + "\n") }, funcr.Options{Verbosity: 5})
-	return logged
+
+	var logged strings.Builder
+	writeLine := func(name, line string) { logged.WriteString(name + " " + line + "\n") }
+	log.Log = funcr.New(writeLine, funcr.Options{Verbosity: 5})
+	return &logged
 }
 
 func TestCauseOfAFailureIsLogged(t *testing.T) {
-	h := conversion.NewWebhookHandler(gadgets(), nil)
-	panicking := review("v1", "example.com/v2", one("v1", "seconds", -2), one("v1", "seconds", 1))
+	scheme := gadgets()
+	handler := conversion.NewWebhookHandler(scheme, nil)
+	// Converting a v1 Gadget with seconds=-2 calls panic("secret of a gadget").
+	panickingGadget := one("v1", "seconds", -2)
+	validGadget := one("v1", "seconds", 1)
+	reviewWithPanic := review("v1", "example.com/v2", panickingGadget, validGadget) // has the UID "u1"
 
-	for want, body := range map[string]string{
-		"request body is empty": "", "couldn't decode": "{", "more than 512 levels": strings.Repeat("[", 513),
-		`secret of a gadget" "requestID"="u1"`: panicking, `"failed"=1 "objects"=2`: panicking,
-	} {
+	tests := map[string]struct{ body, wantLog string }{
+		"empty body":         {body: "", wantLog: "request body is empty"},
+		"invalid JSON":       {body: "{", wantLog: "couldn't decode"},
+		"too deep":           {body: strings.Repeat("[", 513), wantLog: "more than 512 levels"},
+		"value of a panic":   {body: reviewWithPanic, wantLog: `secret of a gadget" "requestID"="u1"`},
+		"number of failures": {body: reviewWithPanic, wantLog: `"failed"=1 "objects"=2`},
+	}
+	for name, tc := range tests {
+		t.Run(name, func(t *testing.T) {
+			logged := recordLog(t)
+
+			post(handler, tc.body)
+
+			loggerName, lines, _ := strings.Cut(logged.String(), " ")
+			expect.Equal(t, "logger", loggerName, "conversion-webhook")
+			expect.Contains(t, "log", lines, tc.wantLog)
+		})
+	}
+
+	t.Run("a logger in the context takes precedence", func(t *testing.T) {
 		logged := recordLog(t)
-		post(h, body)
-		if got := logged.String(); !strings.Contains(got, want) || !strings.HasPrefix(got, "conversion-webhook ") {
-			t.Errorf("got %s, want %s", got, want)
-		}
-	}
+		ctx := log.IntoContext(t.Context(), log.Log.WithName("from-context"))
+		emptyRequest := httptest.NewRequestWithContext(ctx, http.MethodPost, "/", nil)
 
-	logged := recordLog(t)
-	req := httptest.NewRequestWithContext(log.IntoContext(t.Context(), log.Log.WithName("given")), http.MethodPost, "/", nil)
-	h.ServeHTTP(httptest.NewRecorder(), req)
-	if !strings.HasPrefix(logged.String(), "given ") {
-		t.Errorf("with a logger in the context: got %s, want lines of that logger", logged)
-	}
+		handler.ServeHTTP(httptest.NewRecorder(), emptyRequest)
+
+		loggerName, _, _ := strings.Cut(logged.String(), " ")
+		expect.Equal(t, "logger", loggerName, "from-context")
+	})
 }
