@@ -4,62 +4,97 @@
 package limits
 
 import (
+	"fmt"
 	"strings"
 	"testing"
+
+	"github.com/wherry-dev/wherry/internal/expect"
 )
 
+// Values for the last argument of Check, which multiplies each limit.
+const oneObject, twoObjects = 1, 2
+
+// jsonBuilder returns a JSON document with n levels or items.
+type jsonBuilder func(n int) string
+
+// nested builds documents in which n pairs of prefix and suffix surround core.
+func nested(prefix, core, suffix string) jsonBuilder {
+	return func(n int) string { return strings.Repeat(prefix, n) + core + strings.Repeat(suffix, n) }
+}
+
+// repeated builds documents with n comma-separated items between prefix and suffix.
+func repeated(prefix, item, suffix string) jsonBuilder {
+	return func(n int) string { return prefix + strings.Repeat(item+",", n-1) + item + suffix }
+}
+
+func listOf(item string) jsonBuilder { return repeated("[", item, "]") }
+
+// Check accepts a document at each limit, and rejects one more level or item. White space, and
+// punctuation inside strings, must not affect the counts.
 func TestLimitsAreExact(t *testing.T) {
-	repeated := func(open, item, end string) func(int) string {
-		return func(n int) string { return open + strings.Repeat(item+",", n-1) + item + end }
-	}
-	for _, c := range []struct {
-		text  func(n int) string
-		limit int
-		says  string
+	const trickyKey, trickyString = `"}\\"`, `"\",{:"` // with escapes and JSON punctuation
+	tests := map[string]struct {
+		build   jsonBuilder
+		limit   int
+		wantErr string
 	}{
-		{func(n int) string { return strings.Repeat("[", n) + strings.Repeat("]", n) }, maxLevels, "levels"},
-		{func(n int) string { return strings.Repeat(`{"}\\":`, n) + "1" + strings.Repeat("}", n) }, maxLevels, "levels"},
-		{repeated("[", "\n { }", "]"), maxItems, "objects in lists"},
-		{repeated("[", "null", "]"), maxItems, "objects in lists"},
-		{repeated("[", "[]", "]"), maxAllItems, "list items"},
-		{repeated(`{"a":{"b":[`, "1", `],"c":1}}`), maxAllItems, "list items"},
-		{repeated("[", `"\",{:"`, "]"), maxAllItems, "list items"},
-		{repeated("{", `"f":{}`, "}"), maxValues, "values"}, // as in managedFields
-	} {
-		if err := Check("it", []byte(c.text(c.limit)), 1); err != nil {
-			t.Errorf("%s at the limit: %v", c.text(2), err)
-		}
-		past := []byte(c.text(c.limit + 1))
-		if err := Check("it", past, 1); err == nil || !strings.Contains(err.Error(), c.says) {
-			t.Errorf("%s past the limit: %v", c.text(2), err)
-		}
-		if err := Check("it", past, 2); err != nil {
-			t.Errorf("%s as two objects: %v", c.text(2), err)
-		}
+		"nested lists":    {build: nested("[", "", "]"), limit: maxLevels, wantErr: "levels"},
+		"nested objects":  {build: nested("{"+trickyKey+":", "1", "}"), limit: maxLevels, wantErr: "levels"},
+		"list of objects": {build: listOf("\n { }"), limit: maxItems, wantErr: "objects in lists"},
+		"list of nulls":   {build: listOf("null"), limit: maxItems, wantErr: "objects in lists"},
+		"list of lists":   {build: listOf("[]"), limit: maxAllItems, wantErr: "list items"},
+		"list of strings": {build: listOf(trickyString), limit: maxAllItems, wantErr: "list items"},
+		"fields do not count as list items": {
+			build: repeated(`{"a":{"b":[`, "1", `],"c":1}}`), limit: maxAllItems, wantErr: "list items",
+		},
+		"many empty fields, as in managedFields": {
+			build: repeated("{", `"f":{}`, "}"), limit: maxValues, wantErr: "values",
+		},
+	}
+	for name, tc := range tests {
+		t.Run(name, func(t *testing.T) {
+			atLimit := []byte(tc.build(tc.limit))
+			overLimit := []byte(tc.build(tc.limit + 1))
+
+			err := Check("the object", atLimit, oneObject)
+			expect.ErrorIs(t, "at the limit", err, nil)
+
+			err = Check("the object", overLimit, oneObject)
+			expect.Contains(t, "error over the limit", fmt.Sprint(err), tc.wantErr)
+
+			err = Check("the objects", overLimit, twoObjects)
+			expect.ErrorIs(t, "with the limit for two objects", err, nil)
+		})
 	}
 }
 
+// HasLongPath looks for an object or list that is too deep, or whose JSON Pointer is too long.
 func TestHasLongPath(t *testing.T) {
-	long := strings.Repeat("k", 30)
-	for text, want := range map[string]bool{
-		`{"a":{"b":[1]},"c":{"d":[2]}}`:                  false,
-		`{"a":{"b":[[1]]}}`:                              true,
-		`{"` + long + `":[1]}`:                           true,
-		`{"` + long[:12] + `":{"` + long[:12] + `":{}}}`: true,
-		`{"` + long + `":1,"a":{}}`:                      false, // its path is built once
-		`["` + long + `",{"a":"\"[[[["}]`:                false,
-		`]]"\`:                                           false,
-	} {
-		if got := HasLongPath([]byte(text), 20, 3); got != want {
-			t.Errorf("%s: got %v", text, got)
-		}
+	const maxLength, maxDepth = 20, 3
+	tests := map[string]struct {
+		json string
+		want bool
+	}{
+		"three levels":              {json: `{"a":{"b":[1]},"c":{"d":[2]}}`, want: false},
+		"four levels":               {json: `{"a":{"b":[[1]]}}`, want: true},
+		"long key of a list":        {json: `{"this key has thirty characters":[1]}`, want: true},
+		"short keys add up":         {json: `{"twelve bytes":{"twelve bytes":{}}}`, want: true},
+		"long key of a number":      {json: `{"this key has thirty characters":1,"a":{}}`, want: false},
+		"string values are skipped": {json: `["a value with thirty characters",{"a":"\"[[[["}]`, want: false},
+		"invalid JSON":              {json: `]]"\`, want: false},
+	}
+	for name, tc := range tests {
+		got := HasLongPath([]byte(tc.json), maxLength, maxDepth)
+
+		expect.Equal(t, name, got, tc.want)
 	}
 }
 
+// Check only counts. It must neither fail nor panic for invalid JSON.
 func TestInvalidJSONIsLeftToTheDecoder(t *testing.T) {
 	for _, text := range []string{"", `"`, `"\`, "]]", ","} {
-		if err := Check("it", []byte(text), 1); err != nil {
-			t.Errorf("%q: %v", text, err)
-		}
+		err := Check("the object", []byte(text), oneObject)
+
+		expect.ErrorIs(t, fmt.Sprintf("Check(%q)", text), err, nil)
 	}
 }
