@@ -27,44 +27,55 @@ import (
 	"github.com/wherry-dev/wherry/manager/healthz"
 	"github.com/wherry-dev/wherry/webhook"
 	"github.com/wherry-dev/wherry/webhook/conversion"
+	"github.com/wherry-dev/wherry/webhook/local"
 )
 
-type plain struct{ metav1.PartialObjectMetadata }
+// local.Webhooks points a cluster's admission webhooks at a developer's process, and
+// local.Conversions does the same for CRDs. These tests check their warnings, with a fake client.
 
-type hub struct{ plain }
+// unconvertible is an API type without conversion methods.
+type unconvertible struct{ metav1.PartialObjectMetadata }
 
-func (*hub) Hub() {}
+// hub and spoke are two versions of a kind that can be converted.
+type (
+	hub   struct{ unconvertible }
+	spoke struct{ unconvertible }
+)
 
-type spoke struct{ plain }
-
+func (*hub) Hub()                             {}
 func (*spoke) ConvertTo(hubspoke.Hub) error   { return nil }
 func (*spoke) ConvertFrom(hubspoke.Hub) error { return nil }
 
+// spokeList inherits the conversion methods, but must not count as a converted kind.
 type spokeList struct {
 	spoke
 	Items []spoke
 }
 
-// idleServer has a real server's handlers, and counts as started without a port.
+// idleServer has a real server's handlers, and counts as started without opening a port.
 type idleServer struct{ webhook.Server }
 
 func (idleServer) StartedChecker() healthz.Checker { return func(*http.Request) error { return nil } }
 
-// convertingServer converts Widgets. Its scheme also has Gadgets in two versions, without a conversion.
-func convertingServer() webhook.Server {
+// newConvertingServer returns a server that converts Widgets. Its scheme also has two versions of
+// Gadget without a conversion, which must cause no warning.
+func newConvertingServer() webhook.Server {
 	v1 := schema.GroupVersion{Group: "example.com", Version: "v1"}
 	v2 := schema.GroupVersion{Group: "example.com", Version: "v2"}
 	scheme := runtime.NewScheme()
 	scheme.AddKnownTypeWithName(v1.WithKind("Widget"), &hub{})
 	scheme.AddKnownTypeWithName(v2.WithKind("Widget"), &spoke{})
 	scheme.AddKnownTypeWithName(v2.WithKind("WidgetList"), &spokeList{})
-	scheme.AddKnownTypeWithName(v1.WithKind("Gadget"), &plain{})
-	scheme.AddKnownTypeWithName(v2.WithKind("Gadget"), &plain{})
+	scheme.AddKnownTypeWithName(v1.WithKind("Gadget"), &unconvertible{})
+	scheme.AddKnownTypeWithName(v2.WithKind("Gadget"), &unconvertible{})
 
-	s := webhook.NewServer(webhook.Options{})
-	s.Register("/convert", conversion.NewWebhookHandler(scheme, nil))
-	return idleServer{s}
+	server := webhook.NewServer(webhook.Options{})
+	server.Register("/convert", conversion.NewWebhookHandler(scheme, nil))
+	return idleServer{server}
 }
+
+// newWebhooks returns local.Webhooks with one validating webhook configuration.
+func newWebhooks(c client.Client) *local.Webhooks { return hooks(c, validating(service(nil))) }
 
 // widgetCluster returns a builder for a client that knows the resource of Widgets.
 func widgetCluster() *fake.ClientBuilder {
@@ -74,62 +85,72 @@ func widgetCluster() *fake.ClientBuilder {
 	return fake.NewClientBuilder().WithRESTMapper(mapper)
 }
 
-// logOf runs start for a minute, and returns what it has logged. start must keep running.
-func logOf(t *testing.T, start func(context.Context) error) string {
+// runForAMinute calls start, which must run until its context ends, and returns its log.
+func runForAMinute(t *testing.T, start func(context.Context) error) string {
 	t.Helper()
 	var logged strings.Builder
 	logger := funcr.New(func(_, line string) { logged.WriteString(line + "\n") }, funcr.Options{})
 	ctx, cancel := context.WithTimeout(log.IntoContext(t.Context(), logger), time.Minute)
 	defer cancel()
 
-	if err := start(ctx); err != nil || ctx.Err() == nil {
-		t.Errorf("Start returned %v with the context error %v, want nil after the context has ended", err, ctx.Err())
-	}
+	expect.ErrorIs(t, "Start", start(ctx), nil)
+	expect.ErrorIs(t, "context when Start returned", ctx.Err(), context.DeadlineExceeded)
 	return logged.String()
 }
 
-func TestWarningAboutConversions(t *testing.T) {
-	const warning = "Fields can be lost"
-	forbidden := func(context.Context, client.WithWatch, client.ObjectKey, client.Object, ...client.GetOption) error {
-		return errors.New("forbidden")
-	}
-	hanging := func(ctx context.Context, _ client.WithWatch, _ client.ObjectKey, _ client.Object, _ ...client.GetOption) error {
-		<-ctx.Done()
-		return ctx.Err()
-	}
+func failingGet(context.Context, client.WithWatch, client.ObjectKey, client.Object, ...client.GetOption) error {
+	return errors.New("forbidden")
+}
 
-	for name, c := range map[string]struct {
-		conversion string
-		funcs      interceptor.Funcs
-		want       string // empty if there must be no warning
+func hangingGet(ctx context.Context, _ client.WithWatch, _ client.ObjectKey, _ client.Object, _ ...client.GetOption) error {
+	<-ctx.Done()
+	return ctx.Err()
+}
+
+// If the process can convert a kind but its CRD does not call the process, the API server may drop
+// fields. Webhooks warns about that once, also if it cannot read the CRD. It never changes the CRD.
+func TestWarningAboutConversions(t *testing.T) {
+	tests := map[string]struct {
+		conversion string // the CRD's spec.conversion, as JSON
+		intercept  interceptor.Funcs
+		wantReason string // empty if there must be no warning
 	}{
-		"no conversion":  {want: "has no conversion webhook"},
-		"strategy None":  {conversion: none, want: "has no conversion webhook"},
-		"a Service":      {conversion: viaService, want: "another process"},
-		"another URL":    {conversion: viaURL, want: "another process"},
-		"this process":   {conversion: ourConversion("/convert", `"v1"`)},
-		"get is denied":  {funcs: interceptor.Funcs{Get: forbidden}, want: "for conversion: forbidden"},
-		"get never ends": {funcs: interceptor.Funcs{Get: hanging}, want: "for conversion: context deadline exceeded"},
-	} {
+		"no conversion": {wantReason: "has no conversion webhook"},
+		"strategy None": {conversion: none, wantReason: "has no conversion webhook"},
+		"a Service":     {conversion: viaService, wantReason: "another process"},
+		"another URL":   {conversion: viaURL, wantReason: "another process"},
+		"this process":  {conversion: ourConversion("/convert", `"v1"`)},
+		"get is denied": {
+			intercept:  interceptor.Funcs{Get: failingGet},
+			wantReason: "for conversion: forbidden",
+		},
+		"get never ends": {
+			intercept:  interceptor.Funcs{Get: hangingGet},
+			wantReason: "for conversion: context deadline exceeded",
+		},
+	}
+	for name, tc := range tests {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				cluster := widgetCluster().WithObjects(definition(t, c.conversion)).Build()
+				widgetCRD := definition(t, tc.conversion)
+				cluster := widgetCluster().WithObjects(widgetCRD).Build()
 				before, _ := conversionOf(t, cluster)
-				w := hooks(interceptor.NewClient(cluster, c.funcs), validating(service(nil)))
-				w.Server = convertingServer()
+				webhooks := newWebhooks(interceptor.NewClient(cluster, tc.intercept))
+				webhooks.Server = newConvertingServer()
 
-				logged := logOf(t, w.Start)
+				logged := runForAMinute(t, webhooks.Start)
 
 				after, _ := conversionOf(t, cluster)
 				expect.Equal(t, "conversion of the CRD", after, before)
-				if c.want == "" {
-					expect.Equal(t, "warnings in "+logged, strings.Count(logged, warning), 0)
+				warnings := strings.Count(logged, "Fields can be lost")
+				if tc.wantReason == "" {
+					expect.Equal(t, "warnings in "+logged, warnings, 0)
 					return
 				}
-				expect.Equal(t, "warnings in "+logged, strings.Count(logged, warning), 1)
-				for _, part := range []string{c.want, `"kind"="Widget.example.com"`, "make run"} {
-					expect.Contains(t, "log", logged, part)
-				}
+				expect.Equal(t, "warnings in "+logged, warnings, 1)
+				expect.Contains(t, "reason", logged, tc.wantReason)
+				expect.Contains(t, "kind", logged, `"kind"="Widget.example.com"`)
+				expect.Contains(t, "advice", logged, "make run")
 			})
 		})
 	}
@@ -137,30 +158,48 @@ func TestWarningAboutConversions(t *testing.T) {
 
 func TestNoCRDIsReadWithoutAConversionWebhook(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		w := hooks(widgetCluster().WithInterceptorFuncs(interceptor.Funcs{
+		cluster := widgetCluster().WithInterceptorFuncs(interceptor.Funcs{
 			Get: func(_ context.Context, _ client.WithWatch, key client.ObjectKey, _ client.Object, _ ...client.GetOption) error {
 				t.Errorf("got a read of %s, want none", key)
 				return nil
 			},
-		}).Build(), validating(service(nil)))
-		w.Server = idleServer{webhook.NewServer(webhook.Options{})}
+		}).Build()
+		webhooks := newWebhooks(cluster)
+		webhooks.Server = idleServer{webhook.NewServer(webhook.Options{})} // has no handlers
 
-		expect.Equal(t, "warned", strings.Contains(logOf(t, w.Start), "can be lost"), false)
+		logged := runForAMinute(t, webhooks.Start)
+
+		expect.Equal(t, "warnings in "+logged, strings.Count(logged, "can be lost"), 0)
 	})
 }
 
+// An API server in a container cannot reach the host's loopback address, so the log points that
+// out.
 func TestLogNamesTheLimitOfALoopbackAddress(t *testing.T) {
-	const limit = "unless it runs in a container (as with kind)"
-
-	// The fake client only stores these addresses.
-	for address, want := range map[string]bool{"127.0.0.1:9443": true, "[::1]:9443": true, "localhost:9443": true, "dev.invalid:9443": false} {
+	const hint = "unless it runs in a container (as with kind)"
+	tests := []struct {
+		address  string // only stored by the fake client, never dialed
+		wantHint bool
+	}{
+		{address: "127.0.0.1:9443", wantHint: true},
+		{address: "[::1]:9443", wantHint: true},
+		{address: "localhost:9443", wantHint: true},
+		{address: "dev.invalid:9443", wantHint: false},
+	}
+	for _, tc := range tests {
 		synctest.Test(t, func(t *testing.T) {
-			cluster := fake.NewClientBuilder().WithObjects(definition(t, none)).Build()
-			w, c := hooks(cluster, validating(service(nil))), conversions(cluster)
-			w.Address, c.Address = address, address
+			widgetCRD := definition(t, none)
+			cluster := fake.NewClientBuilder().WithObjects(widgetCRD).Build()
 
-			expect.Equal(t, address+": Webhooks names the limit", strings.Contains(logOf(t, w.Start), limit), want)
-			expect.Equal(t, address+": Conversions names the limit", strings.Contains(logOf(t, c.Start), limit), want)
+			webhooks := newWebhooks(cluster)
+			webhooks.Address = tc.address
+			logged := runForAMinute(t, webhooks.Start)
+			expect.Equal(t, tc.address+": hint from Webhooks", strings.Contains(logged, hint), tc.wantHint)
+
+			localConversions := conversions(cluster)
+			localConversions.Address = tc.address
+			logged = runForAMinute(t, localConversions.Start)
+			expect.Equal(t, tc.address+": hint from Conversions", strings.Contains(logged, hint), tc.wantHint)
 		})
 	}
 }
