@@ -13,31 +13,59 @@ import (
 	"github.com/go-logr/logr"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
+	"github.com/wherry-dev/wherry/internal/expect"
 	"github.com/wherry-dev/wherry/webhook/review"
 )
 
+// Check and Send are deprecated, but must keep working for existing callers.
+
 func TestCheck(t *testing.T) {
-	var r metav1.TypeMeta
-	if err := review.Check(&r, "g", "Review", "v2", "v1"); err != nil || r.APIVersion != "g/v2" || r.Kind != "Review" {
-		t.Errorf("a review without a kind: %+v, %v", r, err)
-	}
-	var refusal *review.Refusal
-	if err := review.Check(&r, "g", "Review", "v1"); !errors.As(err, &refusal) || refusal.Code != http.StatusBadRequest {
-		t.Errorf("a review of another version: %v", err)
-	}
+	t.Run("a review without a type gets the first version", func(t *testing.T) {
+		var typeMeta metav1.TypeMeta
+
+		err := review.Check(&typeMeta, "example.com", "Review", "v2", "v1")
+
+		expect.ErrorIs(t, "Check", err, nil)
+		expect.Equal(t, "type", typeMeta, metav1.TypeMeta{APIVersion: "example.com/v2", Kind: "Review"})
+	})
+
+	t.Run("an unsupported version is refused", func(t *testing.T) {
+		typeMeta := metav1.TypeMeta{APIVersion: "example.com/v2", Kind: "Review"}
+
+		err := review.Check(&typeMeta, "example.com", "Review", "v1")
+
+		var refusal *review.Refusal
+		if !errors.As(err, &refusal) {
+			t.Fatalf("got error %v, want a *Refusal", err)
+		}
+		expect.Equal(t, "code", refusal.Code, http.StatusBadRequest)
+	})
 }
 
+// closedConnection is a ResponseWriter whose writes fail.
 type closedConnection struct{ http.ResponseWriter }
 
 func (closedConnection) Write([]byte) (int, error) { return 0, io.ErrClosedPipe }
 
 func TestSend(t *testing.T) {
-	w := httptest.NewRecorder()
-	taken := review.Send(w, logr.Discard(), http.StatusAccepted, []byte("{ }"))
-	if !taken || w.Code != http.StatusAccepted || w.Body.String() != "{ }" || w.Header().Get("Content-Type") != "application/json" {
-		t.Errorf("taken %t, response %+v", taken, w)
-	}
-	if review.Send(closedConnection{httptest.NewRecorder()}, logr.Discard(), http.StatusOK, []byte("{}")) {
-		t.Error("a closed connection took the response")
-	}
+	const body = "{ }" // encoding it again would remove the space
+
+	t.Run("the body is sent unchanged", func(t *testing.T) {
+		recorder := httptest.NewRecorder()
+
+		sent := review.Send(recorder, logr.Discard(), http.StatusAccepted, []byte(body))
+
+		expect.Equal(t, "result of Send", sent, true)
+		expect.Equal(t, "status", recorder.Code, http.StatusAccepted)
+		expect.Equal(t, "body", recorder.Body.String(), body)
+		expect.Equal(t, "Content-Type", recorder.Header().Get("Content-Type"), "application/json")
+	})
+
+	t.Run("a failed write is reported", func(t *testing.T) {
+		writer := closedConnection{httptest.NewRecorder()}
+
+		sent := review.Send(writer, logr.Discard(), http.StatusOK, []byte(body))
+
+		expect.Equal(t, "result of Send", sent, false)
+	})
 }
