@@ -4,7 +4,6 @@
 package client
 
 import (
-	"errors"
 	"net/http"
 	"strings"
 	"testing"
@@ -19,58 +18,72 @@ import (
 	"k8s.io/client-go/rest"
 
 	"github.com/wherry-dev/wherry/client/apiutil"
+	"github.com/wherry-dev/wherry/internal/expect"
 )
 
-// With CBOR enabled in client-go, clients ask only for what they can decode.
-func TestCBOREnabled(t *testing.T) {
+// The client cannot decode CBOR. It must not use it, even if client-go's feature gates and the
+// rest.Config ask for it. The test uses Widget, a custom kind, because those have no protobuf.
+func TestCBORIsNeverRequested(t *testing.T) {
 	featuretesting.SetFeatureDuringTest(t, features.ClientsAllowCBOR, true)
 	featuretesting.SetFeatureDuringTest(t, features.ClientsPreferCBOR, true)
-	for _, content := range []rest.ContentConfig{{}, {ContentType: runtime.ContentTypeCBOR}, {AcceptContentTypes: runtime.ContentTypeCBOR}} {
-		synctest.Test(t, func(t *testing.T) {
-			s := newServer(t)
-			config := s.config()
-			config.ContentConfig = content
-			c, err := NewWithWatch(config, Options{Scheme: widgetScheme()})
-			if err != nil {
-				t.Fatal(err)
-			}
-			for _, form := range []string{"typed", "unstructured", "metadata"} {
-				useWidget(t, c, form)
-			}
-			raw, err := apiutil.RESTClientForGVK(widgetKind, false, false, config, serializer.NewCodecFactory(c.Scheme()), &http.Client{Transport: s})
-			if err != nil {
-				t.Fatal(err)
-			}
-			if err := raw.Post().Namespace("a").Resource("widgets").Body(inForm(t, "typed", widgetKind)).Do(t.Context()).Into(&widget{}); err != nil {
-				t.Errorf("%+v: %v", content, err)
-			}
-			for _, r := range s.Requests() {
-				if strings.Contains(r.Header.Get("Accept")+r.Header.Get("Content-Type"), "cbor") {
-					t.Errorf("%+v: %s has %v", content, r, r.Header)
+	tests := map[string]rest.ContentConfig{
+		"default config":      {},
+		"config sends CBOR":   {ContentType: runtime.ContentTypeCBOR},
+		"config accepts CBOR": {AcceptContentTypes: runtime.ContentTypeCBOR},
+	}
+	for name, content := range tests {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				server := newServer(t)
+				config := server.config()
+				config.ContentConfig = content
+				c, err := NewWithWatch(config, Options{Scheme: widgetScheme()})
+				noError(t, err)
+
+				for _, form := range []string{"typed", "unstructured", "metadata"} {
+					writeReadAndWatchWidget(t, c, form)
 				}
-			}
+				createWidgetWithRESTClient(t, config, server.HTTPClient())
+
+				for _, req := range server.Requests() {
+					for _, header := range []string{"Accept", "Content-Type"} {
+						if got := req.Header.Get(header); strings.Contains(got, "cbor") {
+							t.Errorf("%s: %s = %q, want no CBOR", req, header, got)
+						}
+					}
+				}
+			})
 		})
 	}
 }
 
-// useWidget writes, reads and watches a widget in one form.
-func useWidget(t *testing.T, c WithWatch, form string) {
-	ctx, obj := t.Context(), inForm(t, form, widgetKind)
-	events, err := c.Watch(ctx, listInForm(form, widgetKind))
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer events.Stop()
-	if err := errors.Join(
-		c.Create(ctx, inForm(t, "typed", widgetKind)),
-		c.Get(ctx, ObjectKeyFromObject(obj), obj),
-		c.List(ctx, listInForm(form, widgetKind)),
-		c.Patch(ctx, obj, RawPatch(types.MergePatchType, []byte(`{"spec":{"size":1}}`))),
-		c.Delete(ctx, obj),
-	); err != nil {
-		t.Fatalf("%s: %v", form, err)
-	}
-	if event := <-events.ResultChan(); event.Type != watch.Added || apiutil.FormOf(event.Object).String() != form {
-		t.Errorf("%s: got %v", form, event)
-	}
+// writeReadAndWatchWidget takes a Widget from creation to deletion, using objects of the given
+// form. Every request must succeed.
+func writeReadAndWatchWidget(t *testing.T, c WithWatch, form string) {
+	ctx := t.Context()
+	obj := inForm(t, form, widgetKind)
+	watcher, err := c.Watch(ctx, listInForm(form, widgetKind))
+	noError(t, err)
+	defer watcher.Stop()
+
+	noError(t, c.Create(ctx, inForm(t, "typed", widgetKind))) // metadata alone cannot be created
+	noError(t, c.Get(ctx, ObjectKeyFromObject(obj), obj))
+	noError(t, c.List(ctx, listInForm(form, widgetKind)))
+	noError(t, c.Patch(ctx, obj, RawPatch(types.MergePatchType, []byte(`{"spec":{"size":1}}`))))
+	noError(t, c.Delete(ctx, obj))
+
+	event := <-watcher.ResultChan()
+	expect.Equal(t, form+": type of the first event", event.Type, watch.Added)
+	expect.Equal(t, "form of the event's object", apiutil.FormOf(event.Object).String(), form)
+}
+
+// createWidgetWithRESTClient covers the low-level client of package apiutil.
+func createWidgetWithRESTClient(t *testing.T, config *rest.Config, httpClient *http.Client) {
+	const noProtobuf, isUnstructured = false, false
+	codecs := serializer.NewCodecFactory(widgetScheme())
+	c, err := apiutil.RESTClientForGVK(widgetKind, noProtobuf, isUnstructured, config, codecs, httpClient)
+	noError(t, err)
+
+	post := c.Post().Namespace("a").Resource("widgets").Body(inForm(t, "typed", widgetKind))
+	noError(t, post.Do(t.Context()).Into(&widget{}))
 }

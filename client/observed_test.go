@@ -20,7 +20,10 @@ import (
 	"github.com/wherry-dev/wherry/internal/reads"
 )
 
-// readRecorder is a controller with TrackReads.
+// A controller passes instructions to the client in the context of a read. These tests check that
+// the client follows them for each form of object: typed, unstructured and metadata.
+
+// readRecorder stands in for a controller that tracks the reads of its reconciler.
 type readRecorder struct {
 	reads.Watcher
 	observed  []extension.Read
@@ -36,109 +39,164 @@ func (r *readRecorder) ChildIsUntracked(_ context.Context, kind schema.GroupKind
 	r.untracked = append(r.untracked, kind)
 }
 
-func (r *readRecorder) into(ctx context.Context) context.Context {
+// withReadRecorder returns a context whose reads are reported to r.
+func withReadRecorder(ctx context.Context, r *readRecorder) context.Context {
 	return reads.WithWatcher(context.WithValue(ctx, extension.ReadObserverKey{}, r), r)
 }
 
+// The controller learns of every read, cached or not. The exception is a read that uses reads.Live
+// to bypass the cache explicitly.
 func TestReadsAreObservedUnlessTheyAskForTheServer(t *testing.T) {
-	selectors := &ListOptions{Namespace: "a", LabelSelector: labels.Set{"l": "1"}.AsSelector(), FieldSelector: fields.Everything()}
-	for _, form := range everyForm {
-		for _, asks := range []bool{false, true} {
-			t.Run(fmt.Sprintf("%s,asks for the server=%t", form, asks), func(t *testing.T) {
-				cache, recorder, live := &stubCache{}, &readRecorder{}, &reads.Live{}
-				s, c := newForbiddingClient(t, Options{Cache: &CacheOptions{Reader: cache}})
-				ctx, obj, list := recorder.into(t.Context()), inForm(t, form, kindOfPod), listInForm(form, kindOfPod)
-				sent := asks || form == "unstructured"
-				want := []extension.Read{{Cache: cache, Kind: kindOfPod, Into: obj, Live: sent, Key: keyOfPod}, {
-					Cache: cache, Kind: kindOfPod, Into: list, Live: sent, Key: ObjectKey{Namespace: "a"},
-					IsList: true, Labels: selectors.LabelSelector, Fields: selectors.FieldSelector,
-				}}
-				if asks {
-					ctx, want = live.Into(ctx), nil
-				}
-				check := func(err error, options string) {
-					if apierrors.IsForbidden(err) != sent || sent && sentOptions(t, s) != options {
-						t.Errorf("%s: got %v; want a request with %s: %t", form, err, options, sent)
-					}
-				}
-				check(c.Get(ctx, keyOfPod, obj, &GetOptions{Raw: &metav1.GetOptions{ResourceVersion: "7"}}), "resourceVersion=[7]")
-
-				check(c.List(ctx, list, selectors), "labelSelector=[l=1]")
-
-				expect.Equal(t, "observed reads", recorder.observed, want)
-				expect.Equal(t, "the live read is granted", live.Granted(), asks)
-			})
-		}
+	getOptions := &GetOptions{Raw: &metav1.GetOptions{ResourceVersion: "7"}}
+	listOptions := &ListOptions{
+		Namespace:     "a",
+		LabelSelector: labels.Set{"app": "web"}.AsSelector(),
+		FieldSelector: fields.Everything(),
 	}
-}
-
-func TestGetConfirmsOnlyObjectsWithoutATransform(t *testing.T) {
-	for name, test := range map[string]struct {
-		cache           CacheOptions
-		form, namespace string
-		want            bool
+	tests := []struct {
+		form                      string
+		askForServer, wantRequest bool
 	}{
-		"no cache":                     {cache: CacheOptions{}, form: "typed", namespace: "b", want: true},
-		"a form that is not cached":    {cache: CacheOptions{Reader: &stubCache{}}, form: "unstructured", namespace: "b", want: true},
-		"no transform":                 {cache: CacheOptions{Reader: &stubCache{}}, form: "typed", namespace: "a", want: true},
-		"a transform in the namespace": {cache: CacheOptions{Reader: &stubCache{}}, form: "typed", namespace: "b", want: false},
-		"a transform of the form": {
-			cache: CacheOptions{Reader: &stubCache{}, Unstructured: true}, form: "unstructured", namespace: "a", want: false,
-		},
-		"another cache": {cache: CacheOptions{Reader: &recordingCache{}}, form: "typed", namespace: "a", want: false},
-	} {
-		t.Run(name, func(t *testing.T) {
-			c, whole := newServer(t).client(Options{Cache: &test.cache}), &reads.Whole{}
-			err := c.Get(whole.Into(t.Context()), ObjectKey{Namespace: test.namespace, Name: "p"}, inForm(t, test.form, kindOfPod))
+		{form: "typed", wantRequest: false},
+		{form: "metadata", wantRequest: false},
+		{form: "unstructured", wantRequest: true}, // not cached by default
+		{form: "typed", askForServer: true, wantRequest: true},
+		{form: "metadata", askForServer: true, wantRequest: true},
+		{form: "unstructured", askForServer: true, wantRequest: true},
+	}
+	for _, tc := range tests {
+		t.Run(fmt.Sprintf("%s,askForServer=%t", tc.form, tc.askForServer), func(t *testing.T) {
+			cache, recorder, live := &stubCache{}, &readRecorder{}, &reads.Live{}
+			server, c := newForbiddingClient(t, Options{Cache: &CacheOptions{Reader: cache}})
+			ctx := withReadRecorder(t.Context(), recorder)
+			if tc.askForServer {
+				ctx = live.Into(ctx)
+			}
 
-			noError(t, IgnoreNotFound(err))
+			// Only the server returns Forbidden, so that error shows where a read went.
+			obj := inForm(t, tc.form, kindOfPod)
+			err := c.Get(ctx, keyOfPod, obj, getOptions)
+			expect.Equal(t, "Get reached the server", apierrors.IsForbidden(err), tc.wantRequest)
+			if tc.wantRequest {
+				expect.Equal(t, "options of Get", sentOptions(t, server), "resourceVersion=[7]")
+			}
 
-			expect.Equal(t, "confirmed", whole.Confirmed(), test.want)
+			list := listInForm(tc.form, kindOfPod)
+			err = c.List(ctx, list, listOptions)
+			expect.Equal(t, "List reached the server", apierrors.IsForbidden(err), tc.wantRequest)
+			if tc.wantRequest {
+				expect.Equal(t, "options of List", sentOptions(t, server), "labelSelector=[app=web]")
+			}
+
+			expect.Equal(t, "live read granted", live.Granted(), tc.askForServer)
+			if tc.askForServer {
+				expect.Equal(t, "observed reads", recorder.observed, nil)
+				return
+			}
+			expect.Equal(t, "observed reads", recorder.observed, []extension.Read{
+				{Cache: cache, Kind: kindOfPod, Into: obj, Live: tc.wantRequest, Key: keyOfPod},
+				{
+					Cache: cache, Kind: kindOfPod, Into: list, Live: tc.wantRequest, Key: ObjectKey{Namespace: "a"},
+					IsList: true, Labels: listOptions.LabelSelector, Fields: listOptions.FieldSelector,
+				},
+			})
 		})
 	}
 }
 
-// failingCache records the options of its reads.
+// A cache's transform may remove fields. reads.Whole asks whether the result of a Get is complete,
+// and the client confirms that only if it can rule out a transform.
+func TestGetConfirmsOnlyObjectsWithoutATransform(t *testing.T) {
+	// stubCache transforms all unstructured objects, and all objects outside the namespace "a".
+	const plainNamespace, transformedNamespace = "a", "b"
+	tests := map[string]struct {
+		cache           CacheOptions
+		form, namespace string
+		wantConfirmed   bool
+	}{
+		"no cache": {form: "typed", namespace: transformedNamespace, wantConfirmed: true},
+		"the form is not cached": {
+			cache: CacheOptions{Reader: &stubCache{}},
+			form:  "unstructured", namespace: transformedNamespace, wantConfirmed: true,
+		},
+		"cached without a transform": {
+			cache: CacheOptions{Reader: &stubCache{}},
+			form:  "typed", namespace: plainNamespace, wantConfirmed: true,
+		},
+		"the namespace has a transform": {
+			cache: CacheOptions{Reader: &stubCache{}},
+			form:  "typed", namespace: transformedNamespace, wantConfirmed: false,
+		},
+		"the form has a transform": {
+			cache: CacheOptions{Reader: &stubCache{}, Unstructured: true},
+			form:  "unstructured", namespace: plainNamespace, wantConfirmed: false,
+		},
+		"a custom cache does not report its transforms": {
+			cache: CacheOptions{Reader: &recordingCache{}},
+			form:  "typed", namespace: plainNamespace, wantConfirmed: false,
+		},
+	}
+	for name, tc := range tests {
+		t.Run(name, func(t *testing.T) {
+			c := newServer(t).client(Options{Cache: &tc.cache})
+			key := ObjectKey{Namespace: tc.namespace, Name: "p"}
+			whole := &reads.Whole{}
+
+			err := c.Get(whole.Into(t.Context()), key, inForm(t, tc.form, kindOfPod))
+
+			noError(t, IgnoreNotFound(err))
+			expect.Equal(t, "confirmed", whole.Confirmed(), tc.wantConfirmed)
+		})
+	}
+}
+
+// failingCache records the options of its reads, and fails them with errInjected.
 type failingCache struct {
-	get  GetOptions
-	list ListOptions
+	getOptions  GetOptions
+	listOptions ListOptions
 }
 
 func (c *failingCache) Get(_ context.Context, _ ObjectKey, _ Object, opts ...GetOption) error {
-	c.get.ApplyOptions(opts)
+	c.getOptions.ApplyOptions(opts)
 	return errInjected
 }
 
 func (c *failingCache) List(_ context.Context, _ ObjectList, opts ...ListOption) error {
-	c.list.ApplyOptions(opts)
+	c.listOptions.ApplyOptions(opts)
 	return errInjected
 }
 
-// checkReadsThrough checks that reads from a reader pass their options to the cache behind it, and return its errors.
-func (c *failingCache) checkReadsThrough(ctx context.Context, t *testing.T, reader Reader) {
+// wantOptionsAndErrorsForwarded reads with a client whose cache is outer, which wraps inner. It
+// checks that inner gets the options, and that the caller gets the errors of inner.
+func wantOptionsAndErrorsForwarded(ctx context.Context, t *testing.T, outer Reader, inner *failingCache) {
 	t.Helper()
-	cached := newServer(t).client(Options{Cache: &CacheOptions{Reader: reader}})
-	getErr := cached.Get(ctx, keyOfPod, &corev1.Pod{}, UnsafeDisableDeepCopy)
-	listErr := cached.List(ctx, &corev1.PodList{}, InNamespace("a"), SkipUnreadable)
-	want := &failingCache{GetOptions{UnsafeDisableDeepCopy: new(true)}, ListOptions{Namespace: "a", SkipUnreadable: true}}
+	c := newServer(t).client(Options{Cache: &CacheOptions{Reader: outer}})
+
+	getErr := c.Get(ctx, keyOfPod, &corev1.Pod{}, UnsafeDisableDeepCopy)
+	listErr := c.List(ctx, &corev1.PodList{}, InNamespace("a"), SkipUnreadable)
+
 	expect.ErrorIs(t, "Get", getErr, errInjected)
 	expect.ErrorIs(t, "List", listErr, errInjected)
-	expect.Equal(t, "options that the cache got", c, want)
+	expect.Equal(t, "Get options", inner.getOptions, GetOptions{UnsafeDisableDeepCopy: new(true)})
+	expect.Equal(t, "List options", inner.listOptions, ListOptions{Namespace: "a", SkipUnreadable: true})
 }
 
-// Some callers of event handlers pass no context.
 func TestCachedReadsPassOptionsAndErrors(t *testing.T) {
-	for name, ctx := range map[string]context.Context{
-		"no context":     nil,
+	// The client observes reads only if its cache implements extension.Cache.
+	type observableCache struct {
+		Reader
+		extension.Cache
+	}
+	contexts := map[string]context.Context{
+		"no context":     nil, // some callers of event handlers pass none
 		"plain context":  t.Context(),
-		"in a reconcile": new(readRecorder).into(reads.Repeated(t.Context())),
-	} {
+		"in a reconcile": withReadRecorder(reads.Repeated(t.Context()), &readRecorder{}),
+	}
+	for name, ctx := range contexts {
 		t.Run(name, func(t *testing.T) {
-			cache := &failingCache{}
-			cache.checkReadsThrough(ctx, t, struct {
-				Reader
-				extension.Cache
-			}{cache, &stubCache{}})
+			inner := &failingCache{}
+			outer := observableCache{Reader: inner, Cache: &stubCache{}}
+			wantOptionsAndErrorsForwarded(ctx, t, outer, inner)
 		})
 	}
 }

@@ -5,7 +5,7 @@ package client
 
 import (
 	"context"
-	"fmt"
+	"net/http"
 	"testing"
 
 	corev1 "k8s.io/api/core/v1"
@@ -17,86 +17,152 @@ import (
 	"github.com/wherry-dev/wherry/internal/writes"
 )
 
+// A testObserver is a WriteObserver that records each write in its field begun, and each result in
+// outcomes. Its method observed returns the client options that install it as the cache.
+
+// Each method describes its write to the observer, even if the server then rejects it.
 func TestObserverGetsTheWholeWrite(t *testing.T) {
 	observer := &testObserver{}
 	_, c := newForbiddingClient(t, observer.observed())
-	ctx, p, sub := t.Context(), pod("p"), c.SubResource("s")
-
-	for i, test := range []struct {
-		err  error
-		want Write
+	ctx := t.Context()
+	obj := pod("p")
+	sub := c.SubResource("sub")
+	tests := map[string]struct {
+		call func() error
+		want Write // without the kind and namespace, which are the same in all cases
 	}{
-		{c.Create(ctx, p), Write{Verb: VerbCreate, Name: "p", Object: p}},
-		{c.Update(ctx, p), Write{Verb: VerbUpdate, Name: "p", UID: p.UID}},
-		{c.Patch(ctx, p, Merge), Write{Verb: VerbPatch, Name: "p", UID: p.UID}},
-		{c.Apply(ctx, newUnstructuredConfig(t, podHead+"}")), Write{Verb: VerbApply, Name: "p", Form: apiutil.Unstructured}},
-		{c.Delete(ctx, p, Preconditions{ResourceVersion: new("7")}), Write{Verb: VerbDelete, Name: "p", UID: p.UID}},
-		{c.DeleteAllOf(ctx, p, InNamespace("a")), Write{Verb: VerbDeleteAllOf, List: &ListOptions{Namespace: "a"}}},
-		{sub.Create(ctx, p, &corev1.Binding{}), Write{Verb: VerbCreate, Name: "p", UID: p.UID, SubResource: "s"}},
-		{sub.Update(ctx, unstructuredOf(t, p), WithSubResourceBody(p)), Write{Verb: VerbUpdate, Name: "p", UID: p.UID, SubResource: "s"}},
-		{sub.Patch(ctx, p, Merge), Write{Verb: VerbPatch, Name: "p", UID: p.UID, SubResource: "s"}},
-		{sub.Apply(ctx, newConfig(t, podHead+"}")), Write{Verb: VerbApply, Name: "p", SubResource: "s"}},
-	} {
-		test.want.GroupVersionKind, test.want.Namespace = kindOfPod, "a"
-		call := fmt.Sprint(test.want.Verb, " ", test.want.SubResource)
-		expect.Equal(t, call+": reason of the error", apierrors.ReasonForError(test.err), metav1.StatusReasonForbidden)
-		expect.Equal(t, call+": observed write", observer.begun[i], test.want)
+		"Create": {
+			call: func() error { return c.Create(ctx, obj) },
+			want: Write{Verb: VerbCreate, Name: "p", Object: obj},
+		},
+		"Update": {
+			call: func() error { return c.Update(ctx, obj) },
+			want: Write{Verb: VerbUpdate, Name: "p", UID: obj.UID},
+		},
+		"Patch": {
+			call: func() error { return c.Patch(ctx, obj, Merge) },
+			want: Write{Verb: VerbPatch, Name: "p", UID: obj.UID},
+		},
+		"Apply": {
+			call: func() error { return c.Apply(ctx, newUnstructuredConfig(t, minimalPodJSON)) },
+			want: Write{Verb: VerbApply, Name: "p", Form: apiutil.Unstructured},
+		},
+		"Delete with a precondition that has no UID": {
+			call: func() error { return c.Delete(ctx, obj, Preconditions{ResourceVersion: new("7")}) },
+			want: Write{Verb: VerbDelete, Name: "p", UID: obj.UID},
+		},
+		"DeleteAllOf": {
+			call: func() error { return c.DeleteAllOf(ctx, obj, InNamespace("a")) },
+			want: Write{Verb: VerbDeleteAllOf, List: &ListOptions{Namespace: "a"}},
+		},
+		"subresource Create": {
+			call: func() error { return sub.Create(ctx, obj, &corev1.Binding{}) },
+			want: Write{Verb: VerbCreate, Name: "p", UID: obj.UID, SubResource: "sub"},
+		},
+		"subresource Update has the form of its body": {
+			call: func() error { return sub.Update(ctx, unstructuredOf(t, obj), WithSubResourceBody(obj)) },
+			want: Write{Verb: VerbUpdate, Name: "p", UID: obj.UID, SubResource: "sub", Form: apiutil.Typed},
+		},
+		"subresource Patch": {
+			call: func() error { return sub.Patch(ctx, obj, Merge) },
+			want: Write{Verb: VerbPatch, Name: "p", UID: obj.UID, SubResource: "sub"},
+		},
+		"subresource Apply": {
+			call: func() error { return sub.Apply(ctx, newConfig(t, minimalPodJSON)) },
+			want: Write{Verb: VerbApply, Name: "p", SubResource: "sub"},
+		},
 	}
+	for name, tc := range tests {
+		observer.begun = nil
+		tc.want.GroupVersionKind = kindOfPod
+		tc.want.Namespace = "a"
 
-	observer.begun = nil
-	err := c.Delete(ctx, &corev1.Node{ObjectMeta: p.ObjectMeta})
-	if !apierrors.IsForbidden(err) || observer.begun[0].Namespace != "" {
-		t.Errorf("a node with a namespace: got %v and observed %+v, want Forbidden and no namespace", err, observer.begun)
+		err := tc.call()
+
+		wantReason(t, name, err, metav1.StatusReasonForbidden)
+		expect.Equal(t, name+": observed writes", observer.begun, []Write{tc.want})
 	}
 }
 
+func TestObserverGetsNoNamespaceForAClusterScopedObject(t *testing.T) {
+	observer := &testObserver{}
+	_, c := newForbiddingClient(t, observer.observed())
+	node := &corev1.Node{ObjectMeta: metav1.ObjectMeta{Namespace: "ignored", Name: "worker"}}
+
+	err := c.Delete(t.Context(), node)
+
+	wantReason(t, "Delete", err, metav1.StatusReasonForbidden)
+	expect.Equal(t, "observed namespace", observer.begun[0].Namespace, "")
+}
+
+// A Status, an empty body or a list must not be mistaken for the deleted object.
 func TestOutcomeHasNoObjectIfTheResponseHasNone(t *testing.T) {
-	for name, answer := range map[string]*reply{
-		"a Status in JSON":     object(200, newStatus(metav1.StatusSuccess)),
-		"a Status in protobuf": protobuf(200, newStatus(metav1.StatusSuccess)),
-		"no body":              rawReply(""),
-	} {
-		s, observer := newServer(t), &testObserver{}
-		s.respond("DELETE "+podPath, answer)
-		s.respond("DELETE /api/v1/pods", object(200, &corev1.PodList{}))
-		c := s.client(observer.observed())
+	deleteResponses := map[string]*reply{
+		"a Status in JSON":     object(http.StatusOK, newStatus(metav1.StatusSuccess)),
+		"a Status in protobuf": protobuf(http.StatusOK, newStatus(metav1.StatusSuccess)),
+		"an empty body":        rawReply(""),
+	}
+	for name, response := range deleteResponses {
+		server := newServer(t)
+		server.respond("DELETE "+podPath, response)
+		server.respond("DELETE /api/v1/pods", object(http.StatusOK, &corev1.PodList{}))
+		observer := &testObserver{}
+		c := server.client(observer.observed())
+
 		noError(t, c.Delete(t.Context(), pod("p")))
 		noError(t, c.DeleteAllOf(t.Context(), pod("p")))
-		if got := observer.outcomes; got[0].Object != nil || got[1].Object != nil {
-			t.Errorf("got %v for %s, and %v for a list; want no objects", got[0].Object, name, got[1].Object)
-		}
+
+		expect.Equal(t, "Outcome.Object for "+name, observer.outcomes[0].Object, nil)
+		expect.Equal(t, "Outcome.Object for a list", observer.outcomes[1].Object, nil)
 	}
 }
 
+// The server may have deleted some of the objects before it failed.
 func TestFailedDeleteAllOfIsUnknownIfItWasSent(t *testing.T) {
-	for failed, want := range map[error]bool{apierrors.NewBadRequest("no"): true, errNoConnection: false} {
+	tests := map[string]struct {
+		err                   error
+		wantSent, wantUnknown bool
+	}{
+		"server error":  {err: apierrors.NewBadRequest("no"), wantSent: true, wantUnknown: true},
+		"no connection": {err: errNoConnection, wantSent: false, wantUnknown: false},
+	}
+	for name, tc := range tests {
 		observer := &testObserver{}
-		err := newFailingClient(t, observer.observed(), failed).DeleteAllOf(t.Context(), pod("p"))
-		if got := observer.outcomes[0]; err == nil || got.Sent != want || got.Unknown != want {
-			t.Errorf("got %v and %+v, want an error, with Sent and Unknown %t", err, got, want)
+		c := newFailingClient(t, observer.observed(), tc.err)
+
+		err := c.DeleteAllOf(t.Context(), pod("p"))
+
+		if err == nil {
+			t.Errorf("%s: DeleteAllOf succeeded, want an error", name)
 		}
+		expect.Equal(t, name+": Sent", observer.outcomes[0].Sent, tc.wantSent)
+		expect.Equal(t, name+": Unknown", observer.outcomes[0].Unknown, tc.wantUnknown)
 	}
 }
 
+// Besides the cache, the client notifies the observer in the context of the call. If there is none,
+// it falls back on the context that is bound to the calling goroutine.
 func TestObserverOfTheContextOrElseOfTheGoroutineIsNotified(t *testing.T) {
-	s, cache, ofContext, ofGoroutine := newServer(t), &testObserver{}, &testObserver{}, &testObserver{}
-	s.respond("PUT "+podPath, object(200, pod("p")))
-	c := s.client(cache.observed())
-	type outcomes struct{ Cache, Context, Goroutine int }
-	wantAfterUpdate := func(ctx context.Context, name string, want outcomes) {
-		t.Helper()
-		err := c.Update(ctx, pod("p"))
-		expect.ErrorIs(t, name, err, ctx.Err())
-		got := outcomes{Cache: len(cache.outcomes), Context: len(ofContext.outcomes), Goroutine: len(ofGoroutine.outcomes)}
-		expect.Equal(t, name+": outcomes so far", got, want)
+	var cache, ofContext, ofGoroutine testObserver
+	type totals struct{ Cache, Context, Goroutine int }
+	notifications := func() totals {
+		return totals{len(cache.outcomes), len(ofContext.outcomes), len(ofGoroutine.outcomes)}
 	}
-	writes.Current().Bind(context.WithValue(t.Context(), WriteObserverKey{}, ofGoroutine))
+	server := newServer(t)
+	server.respond("PUT "+podPath, object(http.StatusOK, pod("p")))
+	c := server.client(cache.observed())
+	writes.Current().Bind(context.WithValue(t.Context(), WriteObserverKey{}, &ofGoroutine))
 	defer writes.Current().Unbind()
-	ctx, cancel := context.WithCancel(context.WithValue(t.Context(), WriteObserverKey{}, ofContext))
+	observedCtx, cancel := context.WithCancel(context.WithValue(t.Context(), WriteObserverKey{}, &ofContext))
 
-	wantAfterUpdate(ctx, "context with an observer", outcomes{Cache: 1, Context: 1})
-	wantAfterUpdate(t.Context(), "context without one", outcomes{Cache: 2, Context: 1, Goroutine: 1})
+	noError(t, c.Update(observedCtx, pod("p")))
+	expect.Equal(t, "context with an observer", notifications(), totals{Cache: 1, Context: 1})
 
+	noError(t, c.Update(t.Context(), pod("p")))
+	expect.Equal(t, "plain context", notifications(), totals{Cache: 2, Context: 1, Goroutine: 1})
+
+	// A write with a cancelled context never starts, so the totals stay the same.
 	cancel()
-	wantAfterUpdate(ctx, "cancelled context", outcomes{Cache: 2, Context: 1, Goroutine: 1})
+	expect.ErrorIs(t, "Update", c.Update(observedCtx, pod("p")), context.Canceled)
+	expect.Equal(t, "cancelled context", notifications(), totals{Cache: 2, Context: 1, Goroutine: 1})
 }

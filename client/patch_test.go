@@ -14,34 +14,43 @@ import (
 	"github.com/wherry-dev/wherry/internal/expect"
 )
 
+// An optimistic lock puts the resourceVersion of the original object into the patch, even if the
+// modified object has another one. Computing the patch leaves both objects as they are.
 func TestOptimisticLockSendsTheOriginalVersionAndChangesNoObject(t *testing.T) {
-	before, after := pod("p"), pod("p")
-	after.ResourceVersion, after.Spec.NodeName = "8", "n2"
+	original := pod("p")
+	original.ResourceVersion = "7"
+	modified := original.DeepCopy()
+	modified.ResourceVersion = "8"
+	modified.Spec.NodeName = "n2"
 
-	for want, patch := range map[types.PatchType]Patch{
-		types.MergePatchType:          MergeFromWithOptions(before, MergeFromWithOptimisticLock{}),
-		types.StrategicMergePatchType: StrategicMergeFrom(before, MergeFromWithOptimisticLock{}),
-	} {
-		t.Run(string(want), func(t *testing.T) {
-			data, err := patch.Data(after)
+	patches := map[types.PatchType]Patch{
+		types.MergePatchType:          MergeFromWithOptions(original, MergeFromWithOptimisticLock{}),
+		types.StrategicMergePatchType: StrategicMergeFrom(original, MergeFromWithOptimisticLock{}),
+	}
+	for patchType, patch := range patches {
+		t.Run(string(patchType), func(t *testing.T) {
+			data, err := patch.Data(modified)
+
 			noError(t, err)
-
-			wantJSON(t, string(want), data, `{"metadata":{"resourceVersion":"7"},"spec":{"nodeName":"n2"}}`)
-			expect.Equal(t, "type", patch.Type(), want)
-			expect.Equal(t, "version of the original", before.ResourceVersion, "7")
-			expect.Equal(t, "version of the changed object", after.ResourceVersion, "8")
+			wantJSON(t, "patch", data, `{"metadata":{"resourceVersion":"7"},"spec":{"nodeName":"n2"}}`)
+			expect.Equal(t, "patch type", patch.Type(), patchType)
+			expect.Equal(t, "version of the original", original.ResourceVersion, "7")
+			expect.Equal(t, "version of the modified object", modified.ResourceVersion, "8")
 		})
 	}
 }
 
 func TestPatchReportsAnObjectThatCannotBeEncoded(t *testing.T) {
-	bad := &unstructured.Unstructured{Object: map[string]any{"a": math.NaN()}}
-	for name, c := range map[string]struct{ from, to Object }{
-		"the original":       {from: bad, to: pod("p")},
-		"the changed object": {from: pod("p"), to: bad},
-	} {
+	// JSON cannot represent NaN.
+	unencodable := &unstructured.Unstructured{Object: map[string]any{"a": math.NaN()}}
+	tests := map[string]struct{ original, modified Object }{
+		"the original":        {original: unencodable, modified: pod("p")},
+		"the modified object": {original: pod("p"), modified: unencodable},
+	}
+	for name, tc := range tests {
 		t.Run(name, func(t *testing.T) {
-			_, err := MergeFrom(c.from).Data(c.to)
+			_, err := MergeFrom(tc.original).Data(tc.modified)
+
 			expect.Contains(t, "error", fmt.Sprint(err), "NaN")
 		})
 	}

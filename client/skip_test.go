@@ -7,8 +7,6 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
-	"reflect"
-	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -22,258 +20,337 @@ import (
 	"github.com/wherry-dev/wherry/internal/expect"
 )
 
-// skipping is a client that can skip writes, with the pod "p" in its cache. Its server gives one answer to all requests.
-type skipping struct {
-	WithWatch
-	t       *testing.T
-	server  *servertest.Server
-	cache   *stubCache
-	answer  *corev1.Pod
-	warning string
-	failure error
+// With SkipUnchangedWrites, the client does not repeat a write that changed nothing the last time.
+// A wrongly skipped write loses data, so the client must send it whenever it cannot be sure.
+
+var skippingOn = CacheOptions{SkipUnchangedWrites: true}
+
+// The Pod that pod("p") returns has cachedUID and cachedVersion.
+const cachedUID, cachedVersion, newerVersion = "u-1", "7", "8"
+
+// A skipFixture has a client with pod("p") in its cache. By default, the server responds to every
+// request with that same Pod, which tells the client that a write has changed nothing.
+type skipFixture struct {
+	t      *testing.T
+	client WithWatch
+	server *servertest.Server
+	cache  *stubCache
+
+	serverPod     *corev1.Pod // the body of every response
+	serverWarning string      // is sent after a harmless deprecation warning
+	serverErr     error       // if set, every request fails
 }
 
-func newSkipping(t *testing.T, options CacheOptions) *skipping {
-	s := &skipping{t: t, server: servertest.New(), cache: &stubCache{objects: []Object{pod("p")}}, answer: pod("p")}
-	s.server.Intercept(func(*servertest.Request, func() (*http.Response, error)) (*http.Response, error) {
-		if s.failure != nil {
-			return nil, s.failure
+func newSkipFixture(t *testing.T, options CacheOptions) *skipFixture {
+	f := &skipFixture{
+		t:         t,
+		server:    servertest.New(),
+		cache:     &stubCache{objects: []Object{pod("p")}},
+		serverPod: pod("p"),
+	}
+	f.server.Intercept(func(*servertest.Request, serveFunc) (*http.Response, error) {
+		if f.serverErr != nil {
+			return nil, f.serverErr
 		}
-		res := servertest.Reply(http.StatusOK, s.answer)
-		res.Header["Warning"] = []string{`299 - "this version is deprecated"`, fmt.Sprintf("299 - %q", s.warning)}
+		res := servertest.Reply(http.StatusOK, f.serverPod)
+		res.Header.Add("Warning", `299 - "this version is deprecated"`)
+		res.Header.Add("Warning", fmt.Sprintf("299 - %q", f.serverWarning))
 		return res, nil
 	})
-	config := s.server.Config()
+
+	config := f.server.Config()
 	config.WarningHandler = rest.NoWarnings{}
-	options.Reader, options.EnableReadYourWritesConsistency = s.cache, new(true)
+	options.Reader = f.cache
+	options.EnableReadYourWritesConsistency = new(true)
 	var err error
-	s.WithWatch, err = NewWithWatch(config, Options{Mapper: s.server.Mapper(), Cache: &options})
+	f.client, err = NewWithWatch(config, Options{Mapper: f.server.Mapper(), Cache: &options})
 	noError(t, err)
-	return s
+	return f
 }
 
-// expect takes the error of a call.
-func (s *skipping) expect(err error) {
-	s.t.Helper()
-	if !errors.Is(err, s.failure) {
-		s.t.Fatalf("got the error %v, want %v", err, s.failure)
+// checkErr stops the test unless a call has returned serverErr, which is normally nil.
+func (f *skipFixture) checkErr(err error) {
+	f.t.Helper()
+	if !errors.Is(err, f.serverErr) {
+		f.t.Fatalf("got error %v, want %v", err, f.serverErr)
 	}
 }
 
-func (s *skipping) update(options ...UpdateOption) {
-	s.expect(s.Update(s.t.Context(), pod("p"), options...))
+func (f *skipFixture) updatePod(options ...UpdateOption) {
+	f.checkErr(f.client.Update(f.t.Context(), pod("p"), options...))
 }
 
-func (s *skipping) read() { s.expect(s.Get(s.t.Context(), keyOfPod, unstructuredOf(s.t, pod("p")))) }
-
-func (s *skipping) newer() *skipping {
-	s.answer.ResourceVersion = "8"
-	return s
+// getPodFromServer reads the Pod as an unstructured object, which bypasses the cache.
+func (f *skipFixture) getPodFromServer() {
+	f.checkErr(f.client.Get(f.t.Context(), keyOfPod, unstructuredOf(f.t, pod("p"))))
 }
 
-func (s *skipping) failing() *skipping {
-	s.failure = errInjected
-	return s
-}
+// isSkipped calls write and reports whether the client has skipped it. It also checks that the
+// write was either counted as skipped, or sent and reported to the cache.
+func (f *skipFixture) isSkipped(write func()) bool {
+	f.t.Helper()
+	f.server.Forget()
+	f.cache.skipped = 0
+	f.cache.begun = nil
 
-// skips reports whether a write is skipped. A write is either counted as skipped, or sent and observed.
-func (s *skipping) skips(write func()) bool {
-	s.t.Helper()
-	s.server.Forget()
-	s.cache.skipped, s.cache.begun = 0, nil
 	write()
-	sent := len(s.server.Requests())
-	if sent+s.cache.skipped != 1 || len(s.cache.begun) != sent {
-		s.t.Errorf("%d writes were sent, %d observed and %d counted as skipped", sent, len(s.cache.begun), s.cache.skipped)
-	}
+
+	sent := len(f.server.Requests())
+	expect.Equal(f.t, "writes sent or counted as skipped", sent+f.cache.skipped, 1)
+	expect.Equal(f.t, "writes reported to the cache", len(f.cache.begun), sent)
 	return sent == 0
 }
 
+// The first write is always sent. The method and the options decide whether repeats are skipped.
 func TestEachWriteIsSkippedAsItsOptionsSay(t *testing.T) {
-	const changing = applyingCalls + "Update Patch SubUpdate SubPatch"
-	on := CacheOptions{SkipUnchangedWrites: true}
-
-	for name, test := range map[string]struct {
-		cache   CacheOptions
-		options []any
-		calls   string
-		skipped bool
+	// "Sub" marks the methods of the status subresource.
+	modifying := []string{"Apply", "Update", "Patch", "SubApply", "SubUpdate", "SubPatch"}
+	tests := map[string]struct {
+		cache       CacheOptions
+		options     []any
+		methods     []string
+		wantSkipped bool
 	}{
-		"on":                       {cache: on, calls: changing, skipped: true},
-		"creations and deletions":  {cache: on, calls: deletingCalls + "Create SubCreate", skipped: false},
-		"off for the call":         {cache: on, options: []any{SkipUnchanged(false)}, calls: changing, skipped: false},
-		"dry run":                  {cache: on, options: []any{DryRunAll}, calls: changing, skipped: false},
-		"without read-your-writes": {cache: on, options: []any{DisableReadYourWritesConsistency}, calls: changing, skipped: false},
-		"lax validation":           {cache: on, options: []any{FieldValidation("Ignore")}, calls: validatedCalls, skipped: false},
-		"strict validation":        {cache: on, options: []any{FieldValidation("Strict")}, calls: "Update Patch", skipped: true},
-		"off":                      {cache: CacheOptions{}, calls: changing, skipped: false},
-		"on for the call":          {cache: CacheOptions{}, options: []any{SkipUnchanged(true)}, calls: changing, skipped: true},
-		"uncached kind": {
-			cache: CacheOptions{DisableFor: []Object{&corev1.Secret{}, &corev1.Pod{}}}, options: []any{SkipUnchanged(true)},
-			calls: changing, skipped: false,
+		"on for the client": {cache: skippingOn, methods: modifying, wantSkipped: true},
+		"on for the call":   {options: []any{SkipUnchanged(true)}, methods: modifying, wantSkipped: true},
+		"strict validation": {
+			cache: skippingOn, options: []any{FieldValidation("Strict")}, methods: []string{"Update", "Patch"},
+			wantSkipped: true,
 		},
-	} {
-		t.Run(name, func(t *testing.T) {
-			for name := range strings.FieldsSeq(test.calls) {
-				s := newSkipping(t, test.cache)
+
+		// These writes are always sent.
+		"off by default":   {methods: modifying},
+		"off for the call": {cache: skippingOn, options: []any{SkipUnchanged(false)}, methods: modifying},
+		"dry run":          {cache: skippingOn, options: []any{DryRunAll}, methods: modifying},
+		"creations and deletions": {
+			cache: skippingOn, methods: []string{"Create", "SubCreate", "Delete", "DeleteAllOf"},
+		},
+		"without read-your-writes": {
+			cache: skippingOn, options: []any{DisableReadYourWritesConsistency}, methods: modifying,
+		},
+		"without warnings about unknown fields": {
+			cache: skippingOn, options: []any{FieldValidation("Ignore")}, methods: fieldValidationMethods,
+		},
+		"uncached kind": {
+			cache:   CacheOptions{DisableFor: []Object{&corev1.Secret{}, &corev1.Pod{}}},
+			options: []any{SkipUnchanged(true)}, methods: modifying,
+		},
+	}
+	for name, tc := range tests {
+		for _, method := range tc.methods {
+			t.Run(name+"/"+method, func(t *testing.T) {
+				f := newSkipFixture(t, tc.cache)
+				call := everyCall(t.Context(), f.client, "a")[method]
 				write := func() {
-					_, err := everyCall(t.Context(), s, "a")[name](test.options...)
-					s.expect(err)
+					_, err := call(tc.options...)
+					f.checkErr(err)
 				}
-				for i, want := range []bool{false, test.skipped, test.skipped} { // the first shows that nothing changes
-					expect.Equal(t, fmt.Sprintf("%s number %d is skipped", name, i+1), s.skips(write), want)
-				}
-			}
-		})
+
+				expect.Equal(t, "first write skipped", f.isSkipped(write), false)
+				expect.Equal(t, "second write skipped", f.isSkipped(write), tc.wantSkipped)
+				expect.Equal(t, "third write skipped", f.isSkipped(write), tc.wantSkipped)
+			})
+		}
 	}
 }
 
-// betweenWrites are events between two equal updates, the first of which has changed nothing.
-var betweenWrites = map[string]struct {
-	event   func(s *skipping)
-	skipped bool
-}{
-	"a read agrees":               {event: (*skipping).read, skipped: true},
-	"a read has a newer version":  {event: func(s *skipping) { s.newer().read() }, skipped: false},
-	"a read fails":                {event: func(s *skipping) { s.failing().read() }, skipped: false},
-	"a write has a newer version": {event: func(s *skipping) { s.newer().update(FieldOwner("other")) }, skipped: false},
-	"a write fails":               {event: func(s *skipping) { s.failing().update(FieldOwner("other")) }, skipped: false},
-	"the status is newer": {
-		event: func(s *skipping) { s.expect(s.newer().Status().Update(s.t.Context(), pod("p"))) }, skipped: false,
-	},
-	"a dry run has another answer": {event: func(s *skipping) { s.newer().update(DryRunAll) }, skipped: true},
-	"a token has another answer": {event: func(s *skipping) {
-		s.expect(s.newer().SubResource("token").Create(s.t.Context(), pod("p"), pod("p")))
-	}, skipped: true},
-	"it is sent with other options": {event: func(s *skipping) { s.update(FieldValidation("Warn")) }, skipped: false},
-	"it is sent on request":         {event: func(s *skipping) { s.update(SkipUnchanged(false)) }, skipped: false},
-	"it fails with other options, and a read agrees": {event: func(s *skipping) {
-		s.failing().update(FieldValidation("Warn"))
-		s.failure = nil
-		s.read()
-	}, skipped: false},
-	"an untracked write": {
-		event: func(s *skipping) { s.expect(s.Delete(s.t.Context(), pod("q"), DisableReadYourWritesConsistency)) }, skipped: false,
-	},
-	"the cache is in doubt":   {event: func(s *skipping) { s.cache.doubtedAt = time.Now() }, skipped: false},
-	"the cache loses the pod": {event: func(s *skipping) { s.cache.objects = nil }, skipped: false},
-	"other targets are written": {event: func(s *skipping) {
-		s.update(FieldOwner("other"))
-		s.expect(s.Status().Update(s.t.Context(), pod("p"), FieldValidation("Warn")))
-		s.expect(s.Patch(s.t.Context(), pod("p"), MergeFrom(pod("p"))))
-		s.expect(s.Update(s.t.Context(), pod("q")))
-		s.expect(s.Update(s.t.Context(), &corev1.Pod{ObjectMeta: metav1.ObjectMeta{Namespace: "b", Name: "p"}}))
-		s.expect(s.Update(s.t.Context(), &corev1.ConfigMap{ObjectMeta: pod("p").ObjectMeta}))
-	}, skipped: true},
+// isUpdateSkippedAfter sends an update that changes nothing, calls event, and reports whether the
+// same update is then skipped.
+func isUpdateSkippedAfter(t *testing.T, event func(*skipFixture)) bool {
+	f := newSkipFixture(t, skippingOn)
+	f.updatePod()
+
+	event(f)
+	f.serverErr = nil
+
+	return f.isSkipped(func() { f.updatePod() })
 }
 
-func TestWriteIsSentAgainAfterADoubt(t *testing.T) {
-	for name, test := range betweenWrites {
+// After each of these events, the cached Pod or the record of the last update may be out of date.
+func TestWriteIsSentAgainIfTheCacheMayBeStale(t *testing.T) {
+	events := map[string]func(f *skipFixture){
+		"a read returns a newer version": func(f *skipFixture) {
+			f.serverPod.ResourceVersion = newerVersion
+			f.getPodFromServer()
+		},
+		"a read fails": func(f *skipFixture) {
+			f.serverErr = errInjected
+			f.getPodFromServer()
+		},
+		"another write returns a newer version": func(f *skipFixture) {
+			f.serverPod.ResourceVersion = newerVersion
+			f.updatePod(FieldOwner("other"))
+		},
+		"another write fails": func(f *skipFixture) {
+			f.serverErr = errInjected
+			f.updatePod(FieldOwner("other"))
+		},
+		"a status update returns a newer version": func(f *skipFixture) {
+			f.serverPod.ResourceVersion = newerVersion
+			f.checkErr(f.client.Status().Update(t.Context(), pod("p")))
+		},
+		"the update is sent with other options": func(f *skipFixture) { f.updatePod(FieldValidation("Warn")) },
+		"the update is forced":                  func(f *skipFixture) { f.updatePod(SkipUnchanged(false)) },
+		"the update fails with other options, and a read confirms the cache": func(f *skipFixture) {
+			f.serverErr = errInjected
+			f.updatePod(FieldValidation("Warn"))
+			f.serverErr = nil
+			f.getPodFromServer()
+		},
+		"any Pod is written without read-your-writes": func(f *skipFixture) {
+			f.checkErr(f.client.Delete(t.Context(), pod("q"), DisableReadYourWritesConsistency))
+		},
+		"the cache may have missed an event": func(f *skipFixture) { f.cache.doubtedAt = time.Now() },
+		"the Pod leaves the cache":           func(f *skipFixture) { f.cache.objects = nil },
+	}
+	for name, event := range events {
 		t.Run(name, func(t *testing.T) {
-			s := newSkipping(t, CacheOptions{SkipUnchangedWrites: true})
-			s.update()
-			test.event(s)
-			s.failure = nil
-
-			got := s.skips(func() { s.update() })
-
-			expect.Equal(t, "skipped", got, test.skipped)
+			expect.Equal(t, "skipped", isUpdateSkippedAfter(t, event), false)
 		})
 	}
 }
 
+// None of these events suggests that the stored Pod has changed.
+func TestWriteIsStillSkippedAfterHarmlessRequests(t *testing.T) {
+	ctx := t.Context()
+	events := map[string]func(f *skipFixture){
+		"a read confirms the cache": func(f *skipFixture) { f.getPodFromServer() },
+		"a dry run returns a newer version": func(f *skipFixture) {
+			f.serverPod.ResourceVersion = newerVersion
+			f.updatePod(DryRunAll)
+		},
+		"a subresource other than status returns a newer version": func(f *skipFixture) {
+			f.serverPod.ResourceVersion = newerVersion
+			f.checkErr(f.client.SubResource("token").Create(ctx, pod("p"), pod("p")))
+		},
+		"writes with another owner, subresource, verb, name, namespace or kind": func(f *skipFixture) {
+			f.updatePod(FieldOwner("other"))
+			f.checkErr(f.client.Status().Update(ctx, pod("p"), FieldValidation("Warn")))
+			f.checkErr(f.client.Patch(ctx, pod("p"), MergeFrom(pod("p"))))
+			f.checkErr(f.client.Update(ctx, pod("q")))
+			f.checkErr(f.client.Update(ctx, &corev1.Pod{ObjectMeta: metav1.ObjectMeta{Namespace: "b", Name: "p"}}))
+			f.checkErr(f.client.Update(ctx, &corev1.ConfigMap{ObjectMeta: pod("p").ObjectMeta}))
+		},
+	}
+	for name, event := range events {
+		t.Run(name, func(t *testing.T) {
+			expect.Equal(t, "skipped", isUpdateSkippedAfter(t, event), true)
+		})
+	}
+}
+
+// These writes are sent again, even though a read has just confirmed that the cache is up to date.
 func TestWritesThatAreNeverSkipped(t *testing.T) {
 	ctx := t.Context()
-	emptyPatch := func(s *skipping, uid types.UID, version string) {
-		p := pod("p")
-		p.UID, p.ResourceVersion = uid, version
-		s.expect(s.Patch(ctx, p, MergeFrom(p)))
+	sendEmptyPatch := func(f *skipFixture, uid types.UID, version string) {
+		obj := pod("p")
+		obj.UID, obj.ResourceVersion = uid, version
+		f.checkErr(f.client.Patch(ctx, obj, MergeFrom(obj)))
 	}
-
-	for name, write := range map[string]func(s *skipping){
-		"a raw patch":                func(s *skipping) { s.expect(s.Patch(ctx, pod("p"), RawPatch(types.MergePatchType, []byte("{}")))) },
-		"another subresource":        func(s *skipping) { s.expect(s.SubResource("resize").Update(ctx, pod("p"))) },
-		"an uncached form":           func(s *skipping) { s.expect(s.Update(ctx, unstructuredOf(t, pod("p")))) },
-		"the caller has another UID": func(s *skipping) { emptyPatch(s, "u-2", "7") },
-		"the caller has version 8":   func(s *skipping) { emptyPatch(s, "u-1", "8") },
-		"a patch that is refused":    func(s *skipping) { emptyPatch(s.failing(), "u-1", "7") },
-		"an unknown field": func(s *skipping) {
-			s.warning = `unknown field "spec.new"`
-			s.update()
+	tests := map[string]func(f *skipFixture){
+		"a raw patch": func(f *skipFixture) {
+			f.checkErr(f.client.Patch(ctx, pod("p"), RawPatch(types.MergePatchType, []byte("{}"))))
 		},
-	} {
-		s := newSkipping(t, CacheOptions{SkipUnchangedWrites: true})
-		write(s)
-		s.failure = nil
-		s.read() // confirms the cache
-		skipped := s.skips(func() { write(s) })
-		if skipped {
-			t.Errorf("%s: the write is skipped, want it sent", name)
-		}
+		"a subresource other than status": func(f *skipFixture) {
+			f.checkErr(f.client.SubResource("resize").Update(ctx, pod("p")))
+		},
+		"an unstructured object that is only cached as a typed one": func(f *skipFixture) {
+			f.checkErr(f.client.Update(ctx, unstructuredOf(t, pod("p"))))
+		},
+		"the caller has another UID":     func(f *skipFixture) { sendEmptyPatch(f, "other", cachedVersion) },
+		"the caller has a newer version": func(f *skipFixture) { sendEmptyPatch(f, cachedUID, newerVersion) },
+		"a patch that fails": func(f *skipFixture) {
+			f.serverErr = errInjected
+			sendEmptyPatch(f, cachedUID, cachedVersion)
+		},
+		"the server drops an unknown field": func(f *skipFixture) {
+			f.serverWarning = `unknown field "spec.new"`
+			f.updatePod()
+		},
+	}
+	for name, write := range tests {
+		f := newSkipFixture(t, skippingOn)
+		write(f)
+		f.serverErr = nil
+		f.getPodFromServer()
+
+		skipped := f.isSkipped(func() { write(f) })
+
+		expect.Equal(t, name+": skipped", skipped, false)
 	}
 }
 
+// A skipped write fills the caller's object from the cache, without sharing memory with it.
 func TestSkippedWriteGivesACopyOfWhatTheServerWouldAnswer(t *testing.T) {
-	for cached, forms := range map[Object][]string{pod("p"): {"typed", "metadata"}, unstructuredOf(t, pod("p")): everyForm} {
-		for _, form := range forms {
-			s, original := newSkipping(t, CacheOptions{SkipUnchangedWrites: true}), cached.DeepCopyObject()
-			s.cache.objects = []Object{cached}
-			got, want := inForm(t, form, kindOfPod), inForm(t, form, kindOfPod)
-			s.expect(s.Patch(t.Context(), want, Merge))
-			skipped := s.skips(func() { s.expect(s.Patch(t.Context(), got, Merge)) })
-			if !skipped || !reflect.DeepEqual(got, want) {
-				t.Fatalf("%s from %T: skipped is %t, got %+v, want %+v", form, cached, skipped, got, want)
-			}
-			clear(got.GetLabels())
-			if !reflect.DeepEqual(cached, original) {
-				t.Errorf("%s: the cached object has become %+v", form, cached)
-			}
+	tests := []struct {
+		cached      Object
+		callerForms []string
+	}{
+		{cached: pod("p"), callerForms: []string{"typed", "metadata"}},
+		{cached: unstructuredOf(t, pod("p")), callerForms: []string{"typed", "unstructured", "metadata"}},
+	}
+	for _, tc := range tests {
+		for _, form := range tc.callerForms {
+			t.Run(fmt.Sprintf("%s from %T", form, tc.cached), func(t *testing.T) {
+				f := newSkipFixture(t, skippingOn)
+				f.cache.objects = []Object{tc.cached}
+				original := tc.cached.DeepCopyObject().(Object)
+				fromServer, fromCache := inForm(t, form, kindOfPod), inForm(t, form, kindOfPod)
+				noError(t, f.client.Patch(t.Context(), fromServer, Merge))
+
+				skipped := f.isSkipped(func() { noError(t, f.client.Patch(t.Context(), fromCache, Merge)) })
+
+				expect.Equal(t, "skipped", skipped, true)
+				expect.Equal(t, "result of the skipped patch", fromCache, fromServer)
+
+				clear(fromCache.GetLabels())
+				expect.Equal(t, "cached object after the caller's change", tc.cached, original)
+			})
 		}
 	}
 }
 
-// The times in managedFields have whole seconds, so an earlier apply cannot show that it renews them.
-func TestApplyIsProofOnlyASecondAfterTheLastWrite(t *testing.T) {
+// Timestamps in managedFields have whole seconds. An apply in the same second as the last write may
+// look like a no-op only for that reason, so it does not justify skipping the next one.
+func TestApplyIsNotSkippedRightAfterAWrite(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		s := newSkipping(t, CacheOptions{SkipUnchangedWrites: true})
-		s.answer.ManagedFields = []metav1.ManagedFieldsEntry{{Manager: "without a time"}, {Time: new(metav1.Now())}}
-
-		for _, step := range []struct {
-			name        string
-			wait        time.Duration
-			wantSkipped bool
-		}{
-			{name: "just within the second", wait: time.Second - 1, wantSkipped: false},
-			{name: "after a second", wait: 1, wantSkipped: false},
-			{name: "after that proof", wantSkipped: true},
-		} {
-			time.Sleep(step.wait)
-			skipped := s.skips(func() { s.expect(s.Apply(t.Context(), newUnstructuredConfig(t, podHead+"}"))) })
-			expect.Equal(t, step.name+": skipped", skipped, step.wantSkipped)
+		f := newSkipFixture(t, skippingOn)
+		f.serverPod.ManagedFields = []metav1.ManagedFieldsEntry{
+			{Manager: "without a time"},
+			{Time: new(metav1.Now())},
 		}
+		apply := func() { noError(t, f.client.Apply(t.Context(), newUnstructuredConfig(t, minimalPodJSON))) }
+
+		time.Sleep(time.Second - time.Nanosecond)
+		expect.Equal(t, "apply within the second is skipped", f.isSkipped(apply), false)
+
+		time.Sleep(time.Nanosecond)
+		expect.Equal(t, "first apply after the second is skipped", f.isSkipped(apply), false)
+		expect.Equal(t, "next apply is skipped", f.isSkipped(apply), true)
 	})
 }
 
+// Without read-your-writes consistency, the cache may lag behind the client's own writes.
 func TestSkippingNeedsReadYourWrites(t *testing.T) {
-	for name, enabled := range map[string]*bool{
-		"unset": nil,
-		"off":   new(false),
-	} {
+	for name, readYourWrites := range map[string]*bool{"unset": nil, "off": new(false)} {
 		t.Run(name, func(t *testing.T) {
-			s, cache := newServer(t), &stubCache{objects: []Object{pod("p")}}
-			s.respond("PUT "+podPath, object(200, pod("p")))
-			options := Options{Cache: &CacheOptions{Reader: cache, EnableReadYourWritesConsistency: enabled}}
-			c := s.client(options)
+			server := newServer(t)
+			server.respond("PUT "+podPath, object(http.StatusOK, pod("p")))
+			cache := &stubCache{objects: []Object{pod("p")}}
+			cacheOptions := &CacheOptions{Reader: cache, EnableReadYourWritesConsistency: readYourWrites}
+			c := server.client(Options{Cache: cacheOptions})
+
+			// The option of a call is ignored.
 			for range 2 {
 				noError(t, c.Update(t.Context(), pod("p"), SkipUnchanged(true)))
 			}
-			options.Cache.SkipUnchangedWrites = true
+			expect.Equal(t, "updates sent", server.Count("PUT"), 2)
+			expect.Equal(t, "writes reported to the cache", len(cache.begun), 0)
 
-			_, err := NewWithWatch(s.config(), options)
-
-			expect.Equal(t, "updates sent", s.Count("PUT"), 2)
-			expect.Equal(t, "writes observed", len(cache.begun), 0)
-			expect.Contains(t, "error for SkipUnchangedWrites", fmt.Sprint(err), "EnableReadYourWritesConsistency")
+			// The option of a client is an error.
+			cacheOptions.SkipUnchangedWrites = true
+			_, err := NewWithWatch(server.config(), Options{Cache: cacheOptions})
+			expect.Contains(t, "error of NewWithWatch", fmt.Sprint(err), "EnableReadYourWritesConsistency")
 		})
 	}
 }

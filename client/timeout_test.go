@@ -5,7 +5,6 @@ package client
 
 import (
 	"context"
-	"errors"
 	"net/http"
 	"testing"
 	"testing/synctest"
@@ -15,69 +14,79 @@ import (
 	"k8s.io/apimachinery/pkg/watch"
 
 	"github.com/wherry-dev/wherry/client/servertest"
+	"github.com/wherry-dev/wherry/internal/expect"
 )
 
-// withTimeouts runs a test with each way to give a client a timeout of five seconds.
-func withTimeouts(t *testing.T, test func(t *testing.T, s *server, c WithWatch)) {
-	const limit = 5 * time.Second
-	for name, set := range map[string]struct{ config, httpClient time.Duration }{
-		"config": {limit, -1}, "HTTP client": {time.Hour, limit}, "config beside an HTTP client": {limit, 0},
-	} {
+const clientTimeout = 5 * time.Second
+
+// forEachTimeoutSetting runs test in virtual time, once for each way to configure clientTimeout.
+func forEachTimeoutSetting(t *testing.T, test func(*testing.T, *server, WithWatch)) {
+	settings := map[string]struct {
+		configTimeout time.Duration
+		httpClient    *http.Client
+	}{
+		"config only":                {configTimeout: clientTimeout},
+		"HTTP client has no timeout": {configTimeout: clientTimeout, httpClient: &http.Client{}},
+		"HTTP client overrides the config": {
+			configTimeout: time.Hour,
+			httpClient:    &http.Client{Timeout: clientTimeout},
+		},
+	}
+	for name, setting := range settings {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				s := newServer(t)
-				config, options := s.config(), Options{}
-				config.Timeout = set.config
-				if set.httpClient >= 0 {
-					options.HTTPClient = &http.Client{Transport: s, Timeout: set.httpClient}
+				server := newServer(t)
+				config := server.config()
+				config.Timeout = setting.configTimeout
+				if setting.httpClient != nil {
+					setting.httpClient.Transport = server
 				}
-				c, err := NewWithWatch(config, options)
-				if err != nil {
-					t.Fatal(err)
-				}
-				test(t, s, c)
+				c, err := NewWithWatch(config, Options{HTTPClient: setting.httpClient})
+				noError(t, err)
+
+				test(t, server, c)
 			})
 		})
 	}
 }
 
+// An open watch outlives the timeout, and the server is not asked to end it either.
 func TestTimeoutSparesWatches(t *testing.T) {
-	withTimeouts(t, func(t *testing.T, s *server, c WithWatch) {
-		events, err := c.Watch(t.Context(), &corev1.PodList{}, InNamespace("a"))
-		if err != nil {
-			t.Fatal(err)
-		}
-		defer events.Stop()
-		if query := s.lastRequest().query; query != "watch=true" {
-			t.Errorf("the query is %q", query)
-		}
+	forEachTimeoutSetting(t, func(t *testing.T, server *server, c WithWatch) {
+		watcher, err := c.Watch(t.Context(), &corev1.PodList{}, InNamespace("a"))
+		noError(t, err)
+		defer watcher.Stop()
+		expect.Equal(t, "query", server.lastRequest().query, "watch=true") // no timeout parameter
+
 		time.Sleep(time.Minute)
-		s.Put(pod("p"))
-		if event := <-events.ResultChan(); event.Type != watch.Added {
-			t.Errorf("after a minute: %+v", event)
-		}
+		server.Put(pod("p"))
+
+		event := <-watcher.ResultChan()
+		expect.Equal(t, "event after a minute", event.Type, watch.Added)
 	})
 }
 
+// If the server never responds, both a list and the opening of a watch end after the timeout.
 func TestTimeoutLimitsTheWaitForAResponse(t *testing.T) {
-	withTimeouts(t, func(t *testing.T, s *server, c WithWatch) {
-		s.Intercept(func(r *servertest.Request, serve func() (*http.Response, error)) (*http.Response, error) {
-			if r.Resource == "" {
+	forEachTimeoutSetting(t, func(t *testing.T, server *server, c WithWatch) {
+		server.Intercept(func(r *servertest.Request, serve serveFunc) (*http.Response, error) {
+			if isDiscovery := r.Resource == ""; isDiscovery {
 				return serve()
 			}
 			<-r.HTTP.Context().Done()
 			return nil, r.HTTP.Context().Err()
 		})
-		ctx, cancel := context.WithTimeout(t.Context(), time.Hour)
+		ctx, cancel := context.WithTimeout(t.Context(), time.Hour) // in case the timeout is ignored
 		defer cancel()
-		for verb, call := range map[string]func() error{
-			"list":  func() error { return c.List(ctx, &corev1.PodList{}) },
-			"watch": func() error { _, err := c.Watch(ctx, &corev1.PodList{}); return err },
-		} {
-			start := time.Now()
-			if err := call(); !errors.Is(err, context.DeadlineExceeded) || time.Since(start) != 5*time.Second {
-				t.Errorf("%s: %v after %v", verb, err, time.Since(start))
-			}
-		}
+
+		start := time.Now()
+		err := c.List(ctx, &corev1.PodList{})
+		expect.ErrorIs(t, "List", err, context.DeadlineExceeded)
+		expect.Equal(t, "duration of List", time.Since(start), clientTimeout)
+
+		start = time.Now()
+		_, err = c.Watch(ctx, &corev1.PodList{})
+		expect.ErrorIs(t, "Watch", err, context.DeadlineExceeded)
+		expect.Equal(t, "duration of Watch", time.Since(start), clientTimeout)
 	})
 }

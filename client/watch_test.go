@@ -19,71 +19,107 @@ import (
 	"github.com/wherry-dev/wherry/internal/expect"
 )
 
-// pointerList is a list type that is not generated.
-type pointerList struct {
-	widgetList
-	Items []*corev1.Pod
+// These handwritten list types embed widgetList only for the methods of an ObjectList.
+type (
+	podPointerList struct {
+		widgetList
+		Items []*corev1.Pod
+	}
+	stringList struct {
+		widgetList
+		Items []string
+	}
+)
+
+// schemeWithPodList returns a scheme in which the Go type of list has the kind PodList.
+func schemeWithPodList(list ObjectList) *runtime.Scheme {
+	scheme := runtime.NewScheme()
+	scheme.AddKnownTypeWithName(apiutil.ListKind(kindOfPod), list)
+	return scheme
 }
 
+// The list that is passed to Watch decides the encoding, and the Go type of the events' objects.
+// With any list, a Status and an undecodable object arrive as errors.
 func TestWatchDeliversObjectsInTheFormOfItsList(t *testing.T) {
-	scheme, typed := runtime.NewScheme(), pod("p")
-	scheme.AddKnownTypeWithName(apiutil.ListKind(kindOfPod), &pointerList{})
-	typed.TypeMeta = metav1.TypeMeta{}
-	partial := &metav1.PartialObjectMetadata{TypeMeta: pod("p").TypeMeta, ObjectMeta: typed.ObjectMeta}
-	sentPartial := partial.DeepCopy()
-	sentPartial.SetGroupVersionKind(metav1.SchemeGroupVersion.WithKind("PartialObjectMetadata"))
+	const streamFormat = `{"type":"MODIFIED","object":%s}
+		{"type":"ERROR","object":%s}
+		{"type":"ADDED","object":{}}`
+	expiredStatus := failure(http.StatusGone, metav1.StatusReasonExpired, "too old").body
 
-	for name, test := range map[string]struct {
-		scheme     *runtime.Scheme
-		list       ObjectList
-		sent, want Object
-		accept     string
+	// Decoding clears the kind of a typed object, and gives a metadata object the kind Pod.
+	typedPod := pod("p")
+	typedPod.TypeMeta = metav1.TypeMeta{}
+	podMetadata := &metav1.PartialObjectMetadata{TypeMeta: pod("p").TypeMeta, ObjectMeta: typedPod.ObjectMeta}
+	servedMetadata := podMetadata.DeepCopy()
+	servedMetadata.SetGroupVersionKind(metav1.SchemeGroupVersion.WithKind("PartialObjectMetadata"))
+
+	tests := map[string]struct {
+		scheme           *runtime.Scheme
+		list             ObjectList
+		served, want     Object
+		wantAcceptPrefix string
 	}{
-		"typed":            {list: &corev1.PodList{}, sent: pod("p"), want: typed, accept: protobufType + ","},
-		"list of pointers": {scheme: scheme, list: &pointerList{}, sent: pod("p"), want: typed, accept: protobufType + ","},
-		"unstructured":     {list: listInForm("unstructured", kindOfPod), sent: pod("p"), want: unstructuredOf(t, pod("p")), accept: jsonType},
-		"metadata": {
-			list: listInForm("metadata", kindOfPod), sent: sentPartial, want: partial, accept: protobufType + ";as=PartialObjectMetadata;",
+		"typed": {
+			list:   &corev1.PodList{},
+			served: pod("p"), want: typedPod, wantAcceptPrefix: protobufType + ",",
 		},
-	} {
+		"list of pointers": {
+			list: &podPointerList{}, scheme: schemeWithPodList(&podPointerList{}),
+			served: pod("p"), want: typedPod, wantAcceptPrefix: protobufType + ",",
+		},
+		"unstructured": {
+			list:   listInForm("unstructured", kindOfPod),
+			served: pod("p"), want: unstructuredOf(t, pod("p")), wantAcceptPrefix: jsonType,
+		},
+		"metadata": {
+			list:   listInForm("metadata", kindOfPod),
+			served: servedMetadata, want: podMetadata, wantAcceptPrefix: protobufType + ";as=PartialObjectMetadata;",
+		},
+	}
+	for name, tc := range tests {
 		t.Run(name, func(t *testing.T) {
-			s, expired := newServer(t), failure(http.StatusGone, metav1.StatusReasonExpired, "too old").body
-			const stream = `{"type":"MODIFIED","object":%s} {"type":"ERROR","object":%s} {"type":"ADDED","object":{}}`
-			s.respond("GET /api/v1/pods", rawReply(fmt.Sprintf(stream, marshal(t, test.sent), expired)))
-			events, err := s.client(Options{Scheme: test.scheme}).Watch(t.Context(), test.list)
-			noError(t, err)
-			var got []watch.Event
-			for event := range events.ResultChan() {
-				got = append(got, event)
-			}
+			server := newServer(t)
+			stream := fmt.Sprintf(streamFormat, marshal(t, tc.served), expiredStatus)
+			server.respond("GET /api/v1/pods", rawReply(stream))
 
-			if len(got) != 3 {
-				t.Fatalf("got %+v, want the pod and two errors", got)
-			}
-			expect.Equal(t, "first event", got[0], watch.Event{Type: watch.Modified, Object: test.want})
-			expect.Equal(t, "reason of the second", apierrors.ReasonForError(apierrors.FromObject(got[1].Object)), metav1.StatusReasonExpired)
-			expect.Equal(t, "type of the third, whose object has no kind", got[2].Type, watch.Error)
+			events := watchUntilClosed(t, server.client(Options{Scheme: tc.scheme}), tc.list)
 
-			accept := s.lastRequest().header.Get("Accept")
-			if !strings.HasPrefix(accept, test.accept) {
-				t.Errorf("%T: accepts %q, want %q first", test.list, accept, test.accept)
+			requireLen(t, "events", events, 3)
+			expect.Equal(t, "first event", events[0], watch.Event{Type: watch.Modified, Object: tc.want})
+			wantReason(t, "second event", apierrors.FromObject(events[1].Object), metav1.StatusReasonExpired)
+			expect.Equal(t, "third event, whose object has no kind", events[2].Type, watch.Error)
+
+			accept := server.lastRequest().header.Get("Accept")
+			if !strings.HasPrefix(accept, tc.wantAcceptPrefix) {
+				t.Errorf("Accept = %q, want the prefix %q", accept, tc.wantAcceptPrefix)
 			}
 		})
 	}
 }
 
-func TestWatchNeedsAListOfObjects(t *testing.T) {
-	type textList struct {
-		widgetList
-		Items []string
+func watchUntilClosed(t *testing.T, c WithWatch, list ObjectList) (events []watch.Event) {
+	watcher, err := c.Watch(t.Context(), list)
+	noError(t, err)
+	for event := range watcher.ResultChan() {
+		events = append(events, event)
 	}
-	for says, list := range map[string]ObjectList{"not a runtime.Object": &textList{}, "no Items field": &metav1.Status{}} {
-		scheme := runtime.NewScheme()
-		scheme.AddKnownTypeWithName(apiutil.ListKind(kindOfPod), list)
-		_, c := newForbiddingClient(t, Options{Scheme: scheme})
-		_, err := c.Watch(t.Context(), list)
-		if !strings.Contains(fmt.Sprint(err), says) {
-			t.Errorf("%T: got %v, want %q", list, err, says)
-		}
+	return events
+}
+
+// Watch takes the Go type of its objects from the list's Items field.
+func TestWatchNeedsAListOfObjects(t *testing.T) {
+	tests := map[string]struct {
+		list    ObjectList
+		wantErr string
+	}{
+		"items are strings": {list: &stringList{}, wantErr: "not a runtime.Object"},
+		"no items":          {list: &metav1.Status{}, wantErr: "no Items field"},
+	}
+	for name, tc := range tests {
+		_, c := newForbiddingClient(t, Options{Scheme: schemeWithPodList(tc.list)})
+
+		_, err := c.Watch(t.Context(), tc.list)
+
+		expect.Contains(t, name+": error", fmt.Sprint(err), tc.wantErr)
 	}
 }
