@@ -4,27 +4,33 @@
 package apiutil_test
 
 import (
+	"context"
 	"testing"
 
 	"k8s.io/apimachinery/pkg/runtime/schema"
 
 	"github.com/wherry-dev/wherry/client/apiutil"
 	"github.com/wherry-dev/wherry/client/servertest"
+	"github.com/wherry-dev/wherry/internal/expect"
 )
 
-// A context that is left open keeps its timer, and what the transport has tied to it, until the time limit of discovery.
+// Each discovery request has a context with a timeout. Unless the mapper cancels it, its timer and
+// the transport's resources stay allocated until the timeout expires.
 func TestDiscoveryEndsTheContextOfEachRequest(t *testing.T) {
 	server := servertest.New()
 	mapper, err := apiutil.NewDynamicRESTMapper(server.Config(), server.HTTPClient())
-	if err == nil {
-		_, err = mapper.RESTMapping(schema.GroupKind{Kind: "Pod"})
+	if err != nil {
+		t.Fatal(err)
 	}
-	if err != nil || len(server.Requests()) == 0 {
-		t.Fatalf("got %v after the requests %v", err, server.Requests())
+
+	if _, err := mapper.RESTMapping(schema.GroupKind{Kind: "Pod"}); err != nil {
+		t.Fatal(err)
 	}
-	for _, r := range server.Requests() {
-		if r.HTTP.Context().Err() == nil {
-			t.Errorf("the context of %s is still open", r)
-		}
+
+	if len(server.Requests()) == 0 {
+		t.Fatal("the lookup sent no request, want at least one")
+	}
+	for _, req := range server.Requests() {
+		expect.ErrorIs(t, "context of "+req.String(), req.HTTP.Context().Err(), context.Canceled)
 	}
 }

@@ -4,13 +4,8 @@
 package apiutil
 
 import (
-	"cmp"
 	"context"
-	"errors"
-	"io"
 	"net/http"
-	"slices"
-	"strings"
 	"sync"
 	"testing"
 	"testing/synctest"
@@ -20,357 +15,335 @@ import (
 	"k8s.io/apimachinery/pkg/api/meta"
 	"k8s.io/apimachinery/pkg/runtime/schema"
 	"k8s.io/client-go/rest"
+
+	"github.com/wherry-dev/wherry/internal/expect"
 )
 
-const (
-	widgetsV1   = "/apis/example.com/v1"
-	widgetsV2   = "/apis/example.com/v2"
-	widgetList  = `{"resources":[{"name":"widgets","kind":"Widget"}]}`
-	widgetItems = `"resources":[{"resource":"widgets","responseKind":{"kind":"Widget"}}]`
-)
+// These tests check how the mapper copes with slow, failing and changing discovery documents. The
+// root documents, /api and /apis, list groups and versions, and with aggregated discovery also
+// their resources. The fixture serves Pods, and Widgets in example.com/v2 (preferred) and v1.
+//
+// f.lookUp calls RESTMapping. Its outcome is "version/resource", noMatch or discoveryFailure. want
+// expects it at once, and wantAfter after an exact amount of virtual time.
 
-var absentKind = schema.GroupKind{Group: "example.com", Kind: "Absent"}
-
-// An answer is the scripted response for a path.
-type answer struct {
-	code                          int // 0 means 200
-	body, contentType, retryAfter string
-	delay                         time.Duration
-}
-
-func aggregatedGroup(name, versions string) answer {
-	return answer{
-		body:        `{"items":[{"metadata":{"name":"` + name + `"},"versions":[` + versions + `]}]}`,
-		contentType: "application/json; as=APIGroupDiscoveryList;v=v2;g=apidiscovery.k8s.io;charset=utf-8", // as a proxy rewrites it
-	}
-}
-
-// script is a mapper and its server, which has pods, widgets in v2 and v1, and a group that hangs.
-type script struct {
-	*lazyMapper
-	t          *testing.T
-	aggregated bool
-
-	lock    sync.Mutex
-	answers map[string]answer
-	asked   []string
-}
-
-// onBothServers runs a test in virtual time, with and without aggregated discovery.
-func onBothServers(t *testing.T, config rest.Config, test func(*testing.T, *script)) {
-	for name, aggregated := range map[string]bool{"aggregated": true, "separate": false} {
-		t.Run(name, func(t *testing.T) {
-			synctest.Test(t, func(t *testing.T) { test(t, newScript(t, config, aggregated)) })
-		})
-	}
-}
-
-func newScript(t *testing.T, config rest.Config, aggregated bool) *script {
-	s := &script{t: t, aggregated: aggregated, answers: map[string]answer{
-		"/api": {body: `{"versions":["v1"]}`},
-		"/apis": {body: `{"groups":[{"name":"hangs.io","versions":[{"version":"v1"}]},
-			{"name":"example.com","versions":[{"version":"v1"},{"version":"v2"}],"preferredVersion":{"version":"v2"}}]}`},
-		"/api/v1":           {body: `{"resources":[{"name":"pods","kind":"Pod"}]}`},
-		"/apis/hangs.io/v1": {delay: time.Hour},
-		widgetsV1:           {body: widgetList},
-		widgetsV2:           {body: widgetList},
-	}}
-	if aggregated {
-		s.set(aggregatedGroup("", `{"version":"v1","resources":[{"resource":"pods","responseKind":{"kind":"Pod"}}]}`), "/api")
-		s.set(aggregatedGroup("example.com", `{"version":"v2",`+widgetItems+`},{"version":"v1",`+widgetItems+`}`), "/apis")
-	}
-	config.Host = "https://server.test"
-	m, err := NewDynamicRESTMapper(&config, &http.Client{Transport: s})
-	if err != nil {
-		t.Fatal(err)
-	}
-	s.lazyMapper = m.(*lazyMapper)
-	return s
-}
-
-func (s *script) set(a answer, paths ...string) {
-	s.lock.Lock()
-	defer s.lock.Unlock()
-	for _, path := range paths {
-		s.answers[path] = a
-	}
-}
-
-func (s *script) RoundTrip(r *http.Request) (*http.Response, error) {
-	s.lock.Lock()
-	s.asked = append(s.asked, r.URL.Path)
-	a := cmp.Or(s.answers[r.URL.Path], answer{code: http.StatusNotFound})
-	s.lock.Unlock()
-	select {
-	case <-time.After(a.delay):
-	case <-r.Context().Done():
-		return nil, r.Context().Err()
-	}
-	header := http.Header{"Content-Type": {a.contentType}, "Retry-After": {a.retryAfter}}
-	return &http.Response{StatusCode: cmp.Or(a.code, 200), Header: header, Body: io.NopCloser(strings.NewReader(a.body))}, nil
-}
-
-// want checks a lookup. Its result is "VERSION/RESOURCE", "no match", "not found" or "failure". It returns the
-// paths that were requested meanwhile, sorted.
-func (s *script) want(result string, after time.Duration, kind schema.GroupKind, versions ...string) string {
-	s.t.Helper()
-	s.lock.Lock()
-	before, start := len(s.asked), time.Now()
-	s.lock.Unlock()
-	mapping, err := s.RESTMapping(kind, versions...)
-	got := "failure"
-	switch {
-	case err == nil:
-		got = mapping.Resource.Version + "/" + mapping.Resource.Resource
-	case meta.IsNoMatchError(err):
-		got = "no match"
-	case apierrors.IsNotFound(err):
-		got = "not found"
-	}
-	if took := time.Since(start); got != result || took != after {
-		s.t.Errorf("%s %v: %s (%v) after %v, want %s after %v", kind, versions, got, err, took, result, after)
-	}
-	s.lock.Lock()
-	defer s.lock.Unlock()
-	return strings.Join(slices.Sorted(slices.Values(s.asked[before:])), " ")
-}
-
+// Apart from the roots, a lookup reads only documents that could contain its kind.
 func TestLookupAsksOnlyForItsGroup(t *testing.T) {
-	onBothServers(t, rest.Config{}, func(t *testing.T, s *script) {
-		got := []string{
-			s.want("v1/widgets", 0, widgetKind, "v1"),
-			s.want("v2/widgets", 0, widgetKind),
-			s.want("v2/widgets", 0, widgetKind, ""),
-			s.want("no match", 0, absentKind, "v1"),
-			s.want("no match", 0, schema.GroupKind{Group: "absent.io", Kind: "Absent"}, "v1"),
-			s.want("no match", 0, schema.GroupKind{Group: "absent.io", Kind: "Absent"}),
-			s.want("no match", 0, absentKind, "v1/widgets"),
+	inBothDiscoveryModes(t, rest.Config{}, func(f *fixture) {
+		f.lookUp(widgetKind, "v1").want("v1/widgets")
+		if f.mode == legacyDiscovery {
+			f.wantRequests("/api", "/apis", exampleV1Path)
+		} else {
+			f.wantRequests("/api", "/apis")
 		}
-		want := []string{"/api /apis", "", "", widgetsV1, "/apis/absent.io/v1", "/apis", ""}
-		if !s.aggregated {
-			want[0], want[1] = "/api /apis "+widgetsV1, widgetsV1+" "+widgetsV2
+
+		f.lookUp(widgetKind).want("v2/widgets")
+		if f.mode == legacyDiscovery {
+			f.wantRequests(exampleV1Path, exampleV2Path)
 		}
-		if !slices.Equal(got, want) {
-			t.Errorf("asked for %q, want %q", got, want)
-		}
+		f.lookUp(widgetKind, "").want("v2/widgets") // an empty version means any
+		f.wantRequests()                            // none
+
+		f.lookUp(absentKind, "v1").want(noMatch)
+		f.wantRequests(exampleV1Path)
+
+		f.lookUp(kindOfAbsentGroup, "v1").want(noMatch)
+		f.wantRequests("/apis/absent.io/v1")
+
+		f.lookUp(kindOfAbsentGroup).want(noMatch)
+		f.wantRequests("/apis")
+
+		// A version with a slash would turn into the path of something else.
+		f.lookUp(absentKind, "v1/widgets").want(noMatch)
+		f.wantRequests() // none
 	})
 }
 
+// A group whose server hangs must not block lookups in other groups.
 func TestHangingLookupDelaysNoOther(t *testing.T) {
-	onBothServers(t, rest.Config{}, func(t *testing.T, s *script) {
-		hanging := schema.GroupKind{Group: "hangs.io", Kind: "Thing"}
-		s.want("v1/pods", 0, podKind, "v1")
-		var wait sync.WaitGroup
-		defer wait.Wait()
-		wait.Go(func() { s.want("failure", discoveryTimeout, hanging, "v1") })
+	inBothDiscoveryModes(t, rest.Config{}, func(f *fixture) {
+		f.lookUp(podKind, "v1").want("v1/pods")
+		var wg sync.WaitGroup
+		defer wg.Wait()
+		wg.Go(func() { f.lookUp(kindOfHangingGroup, "v1").wantAfter(discoveryTimeout, discoveryFailure) })
 		synctest.Wait()
-		s.want("v1/widgets", 0, widgetKind, "v1")
-		s.want("no match", 0, absentKind, "v1")
-		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
+
+		f.lookUp(widgetKind, "v1").want("v1/widgets")
+		f.lookUp(absentKind, "v1").want(noMatch)
+
+		// A lookup in the same group waits, but only until its own deadline.
+		ctx, cancel := context.WithTimeout(f.t.Context(), time.Second)
 		defer cancel()
 		start := time.Now()
-		if _, err := s.RESTMappingWithContext(ctx, hanging, "v1"); !errors.Is(err, context.DeadlineExceeded) || time.Since(start) != time.Second {
-			t.Errorf("a lookup that waits for the same document: %v after %v", err, time.Since(start))
-		}
+		_, err := f.mapper.RESTMappingWithContext(ctx, kindOfHangingGroup, "v1")
+		expect.ErrorIs(f.t, "lookup with a deadline", err, context.DeadlineExceeded)
+		expect.Equal(f.t, "its duration", time.Since(start), time.Second)
 	})
 }
 
-// The timeout is the config's, and holds for each request.
+// The config's timeout limits each request, not the lookup as a whole.
 func TestDiscoveryTimeout(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		s := newScript(t, rest.Config{Timeout: time.Minute}, false)
-		for path, a := range s.answers {
-			a.delay += 50 * time.Second
-			s.set(a, path)
+		const timeout, delay = time.Minute, 50 * time.Second
+		f := newFixture(t, rest.Config{Timeout: timeout}, legacyDiscovery)
+		for path := range f.responses {
+			f.slowDown(path, delay)
 		}
-		s.want("v1/pods", 150*time.Second, podKind, "v1")
-		s.want("failure", time.Minute, schema.GroupKind{Group: "hangs.io", Kind: "Thing"}, "v1")
+
+		f.lookUp(podKind, "v1").wantAfter(3*delay, "v1/pods") // /api, /apis and /api/v1
+		f.lookUp(kindOfHangingGroup, "v1").wantAfter(timeout, discoveryFailure)
 	})
 }
 
+// Discovery obeys Retry-After and the config's rate limit.
 func TestDiscoveryRetriesAndRateLimit(t *testing.T) {
-	onBothServers(t, rest.Config{QPS: 1, Burst: 3}, func(_ *testing.T, s *script) {
-		s.want("v1/pods", 0, podKind, "v1")
-		s.set(answer{code: 429, retryAfter: "5"}, widgetsV1)
-		time.Sleep(time.Minute)
-		time.AfterFunc(time.Second, func() { s.set(answer{body: widgetList}, widgetsV1) })
-		for _, seconds := range []time.Duration{5, 0, 0, 1} {
-			s.want("no match", seconds*time.Second, absentKind, "v1")
-		}
+	inBothDiscoveryModes(t, rest.Config{QPS: 1, Burst: 3}, func(f *fixture) {
+		f.lookUp(podKind, "v1").want("v1/pods")
+		time.Sleep(time.Minute) // refills the burst
+
+		// The server is overloaded for a second, and asks for a retry after five.
+		f.serve(response{code: http.StatusTooManyRequests, retryAfter: "5"}, exampleV1Path)
+		time.AfterFunc(time.Second, func() { f.serve(versionDocument("widgets", "Widget"), exampleV1Path) })
+		f.lookUp(absentKind, "v1").wantAfter(5*time.Second, noMatch)
+
+		// The retry and two more requests use up the burst, so the next one waits.
+		f.lookUp(absentKind, "v1").want(noMatch)
+		f.lookUp(absentKind, "v1").want(noMatch)
+		f.lookUp(absentKind, "v1").wantAfter(time.Second, noMatch)
 	})
 }
 
-// A failure neither proves that a kind is absent, nor is it remembered, nor does it remove what is known.
+// A failed request says nothing about which kinds exist.
 func TestFailedDiscovery(t *testing.T) {
-	for _, failure := range []answer{
-		{code: 401}, {code: 403}, {code: 500}, {code: 503}, {code: 200},
-		{body: "<login>", contentType: "text/html"}, {body: `{"kind":"Status","status":"Failure"}`},
-	} {
-		onBothServers(t, rest.Config{}, func(_ *testing.T, s *script) {
-			s.want("v1/widgets", 0, widgetKind, "v1")
-			s.set(failure, "/api", "/apis", widgetsV1)
-			s.want("failure", 0, absentKind, "v1")
-			s.want("failure", 0, absentKind)
-			s.want("v1/widgets", 0, widgetKind, "v1")
-			s.set(answer{body: `{"resources":[{"name":"widgets","kind":"Widget"},{"name":"late","kind":"Absent"}]}`}, widgetsV1)
-			s.want("v1/late", 0, absentKind, "v1")
-			s.set(failure, widgetsV1)
-			s.Reset()
-			s.want("v1/widgets", 0, widgetKind, "v1")
+	const withAbsentKind = `{"resources":[{"name":"widgets","kind":"Widget"},{"name":"added","kind":"Absent"}]}`
+	failures := map[string]response{
+		"unauthorized":      {code: http.StatusUnauthorized},
+		"forbidden":         {code: http.StatusForbidden},
+		"internal error":    {code: http.StatusInternalServerError},
+		"unavailable":       {code: http.StatusServiceUnavailable},
+		"empty body":        {code: http.StatusOK},
+		"login page":        {body: "<login>", contentType: "text/html"},
+		"200 with a Status": {body: `{"kind":"Status","status":"Failure"}`},
+	}
+	for name, failure := range failures {
+		t.Run(name, func(t *testing.T) {
+			inBothDiscoveryModes(t, rest.Config{}, func(f *fixture) {
+				f.lookUp(widgetKind, "v1").want("v1/widgets")
+
+				// An unknown kind gets an error other than NoMatch, and a known kind stays known.
+				f.serve(failure, "/api", "/apis", exampleV1Path)
+				f.lookUp(absentKind, "v1").want(discoveryFailure)
+				f.lookUp(absentKind).want(discoveryFailure)
+				f.lookUp(widgetKind, "v1").want("v1/widgets")
+
+				// The failure is not remembered.
+				f.serve(response{body: withAbsentKind}, exampleV1Path)
+				f.lookUp(absentKind, "v1").want("v1/added")
+
+				// Even after Reset, the mapper falls back on what it knew.
+				f.serve(failure, exampleV1Path)
+				f.mapper.Reset()
+				f.lookUp(widgetKind, "v1").want("v1/widgets")
+			})
 		})
 	}
 }
 
+// An extension API server has no core group, which is fine. Other gaps in the roots are failures.
 func TestMissingRoots(t *testing.T) {
-	for _, test := range []struct {
-		answer      answer
-		paths       []string
-		pod, widget string
+	tests := map[string]struct {
+		paths               []string
+		response            response
+		wantPod, wantWidget string
 	}{
-		{answer{code: 404}, []string{"/api", "/api/v1"}, "no match", "v2/widgets"},
-		{answer{code: 403}, []string{"/api"}, "failure", "failure"},
-		{answer{body: "{}"}, []string{"/api", "/apis"}, "failure", "failure"},
-	} {
-		onBothServers(t, rest.Config{}, func(_ *testing.T, s *script) {
-			s.set(test.answer, test.paths...)
-			s.want(test.pod, 0, podKind)
-			s.want(test.widget, 0, widgetKind)
+		"no core group": {
+			paths: []string{"/api", "/api/v1"}, response: response{code: http.StatusNotFound},
+			wantPod: noMatch, wantWidget: "v2/widgets",
+		},
+		"core group is forbidden": {
+			paths: []string{"/api"}, response: response{code: http.StatusForbidden},
+			wantPod: discoveryFailure, wantWidget: discoveryFailure,
+		},
+		"no groups at all": {
+			paths: []string{"/api", "/apis"}, response: response{body: "{}"},
+			wantPod: discoveryFailure, wantWidget: discoveryFailure,
+		},
+	}
+	for name, tc := range tests {
+		t.Run(name, func(t *testing.T) {
+			inBothDiscoveryModes(t, rest.Config{}, func(f *fixture) {
+				f.serve(tc.response, tc.paths...)
+
+				f.lookUp(podKind).want(tc.wantPod)
+				f.lookUp(widgetKind).want(tc.wantWidget)
+			})
 		})
 	}
 }
 
+// An aggregated root marks a version as stale if its extension API server is unreachable.
 func TestStaleVersions(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		s := newScript(t, rest.Config{}, true)
-		s.set(aggregatedGroup("example.com", `{"version":"v2","freshness":"Stale"},{"version":"v1",`+widgetItems+`}`), "/apis")
-		s.want("failure", 0, widgetKind, "v2")
-		s.want("no match", 0, absentKind, "v1")   // another version is not affected
-		s.want("v2/widgets", 0, widgetKind, "v2") // the version answers before the root says so
-		s.set(answer{code: 503}, widgetsV2)
-		s.want("no match", 0, schema.GroupKind{Group: "absent.io", Kind: "Absent"}) // reads the root again
-		s.want("v2/widgets", 0, widgetKind, "v2")
-		s.want("v1/widgets", 0, widgetKind)
+		const staleV2 = `{"version":"v2","freshness":"Stale"}`
+		f := newFixture(t, rest.Config{}, aggregatedDiscovery)
+		f.serve(aggregatedRoot("example.com", staleV2, widgetsIn("v1")), "/apis")
+
+		// Only the stale version fails.
+		f.lookUp(widgetKind, "v2").want(discoveryFailure)
+		f.lookUp(absentKind, "v1").want(noMatch)
+
+		// The next lookup tries the version's own document, which already works.
+		f.lookUp(widgetKind, "v2").want("v2/widgets")
+
+		// When the version is stale again, its kinds stay known, but it is not preferred.
+		f.serve(response{code: http.StatusServiceUnavailable}, exampleV2Path)
+		f.rereadRoot()
+		f.lookUp(widgetKind, "v2").want("v2/widgets")
+		f.lookUp(widgetKind).want("v1/widgets")
 	})
 }
 
-// A root that lags, or comes from a server that is starting, takes nothing away.
+// A server that is starting may omit groups from its root. That alone removes no known kind.
 func TestIncompleteRoot(t *testing.T) {
-	onBothServers(t, rest.Config{}, func(_ *testing.T, s *script) {
-		s.want("v1/widgets", 0, widgetKind, "v1")
-		s.set(aggregatedGroup("other.io", ""), "/apis")
-		s.set(answer{code: 503}, widgetsV1)
-		s.want("no match", 0, schema.GroupKind{Group: "absent.io", Kind: "Absent"})
-		s.want("v1/widgets", 0, widgetKind, "v1")
+	inBothDiscoveryModes(t, rest.Config{}, func(f *fixture) {
+		f.lookUp(widgetKind, "v1").want("v1/widgets")
+
+		f.serve(aggregatedRoot("other.io"), "/apis")
+		f.serve(response{code: http.StatusServiceUnavailable}, exampleV1Path)
+		f.rereadRoot()
+
+		f.lookUp(widgetKind, "v1").want("v1/widgets")
 	})
 }
 
+// While a root without the kind is in flight, a later request finds the kind. The later one wins.
 func TestSlowRootDoesNotReplaceNewerVersion(t *testing.T) {
-	onBothServers(t, rest.Config{}, func(_ *testing.T, s *script) {
-		s.want("v1/widgets", 0, widgetKind, "v1")
-		slow := s.answers["/apis"]
-		slow.delay = newVersionsTimeout / 2
-		s.set(slow, "/apis")
-		var wait sync.WaitGroup
-		defer wait.Wait()
-		wait.Go(func() { s.want("v1/late", slow.delay, absentKind) })
+	inBothDiscoveryModes(t, rest.Config{}, func(f *fixture) {
+		const rootDelay = newVersionsTimeout / 2 // short enough for the lookup to wait
+		f.lookUp(widgetKind, "v1").want("v1/widgets")
+		f.slowDown("/apis", rootDelay)
+
+		var wg sync.WaitGroup
+		defer wg.Wait()
+		wg.Go(func() { f.lookUp(absentKind).wantAfter(rootDelay, "v1/added") })
 		synctest.Wait()
-		s.set(answer{body: `{"resources":[{"name":"late","kind":"Absent"}]}`}, widgetsV1)
-		s.want("v1/late", 0, absentKind, "v1")
+
+		f.serve(versionDocument("added", "Absent"), exampleV1Path)
+		f.lookUp(absentKind, "v1").want("v1/added")
 	})
 }
 
-// After a client's 404 only one lookup, in that version, waits for a server that is down.
+// A client calls ResetVersion after a 404, so that the mapper reads that one version again.
 func TestResetVersion(t *testing.T) {
-	onBothServers(t, rest.Config{}, func(t *testing.T, s *script) {
-		gv := widgetKind.WithVersion("v1").GroupVersion()
-		s.want("v2/widgets", 0, widgetKind)
-		s.set(answer{delay: time.Hour}, "/api", "/apis", widgetsV1, widgetsV2)
-		s.ResetVersion(gv)
-		s.want("v2/widgets", 0, widgetKind, "v2")
-		s.want("v1/widgets", discoveryTimeout, widgetKind, "v1")
-		s.want("v1/widgets", 0, widgetKind, "v1")
-		s.set(answer{code: 404}, widgetsV1)
-		s.set(aggregatedGroup("example.com", `{"version":"v2",`+widgetItems+`}`), "/apis")
-		s.ResetVersion(gv)
-		s.want("no match", 0, widgetKind, "v1")
-		s.want("v2/widgets", 0, widgetKind)
-		if len(s.lines) != 0 {
-			t.Errorf("lines are left: %v", s.lines)
-		}
+	inBothDiscoveryModes(t, rest.Config{}, func(f *fixture) {
+		exampleV1 := schema.GroupVersion{Group: "example.com", Version: "v1"}
+		f.lookUp(widgetKind).want("v2/widgets")
+
+		// If the server hangs, only the first lookup in that version waits for it.
+		f.serve(hangingResponse, "/api", "/apis", exampleV1Path, exampleV2Path)
+		f.mapper.ResetVersion(exampleV1)
+		f.lookUp(widgetKind, "v2").want("v2/widgets")
+		f.lookUp(widgetKind, "v1").wantAfter(discoveryTimeout, "v1/widgets")
+		f.lookUp(widgetKind, "v1").want("v1/widgets")
+
+		// If the version is really gone, the mapper forgets it.
+		f.serve(response{code: http.StatusNotFound}, exampleV1Path)
+		f.serve(aggregatedRoot("example.com", widgetsIn("v2")), "/apis")
+		f.mapper.ResetVersion(exampleV1)
+		f.lookUp(widgetKind, "v1").want(noMatch)
+		f.lookUp(widgetKind).want("v2/widgets")
+
+		expect.Equal(f.t, "leaked queues of waiting lookups", len(f.mapper.lines), 0)
 	})
 }
 
-// Of two resources with one kind the later one counts, and every version has the kind List.
+// If two resources have the same kind, the later one wins. Every version also has the kind List.
 func TestUnusualKinds(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		s := newScript(t, rest.Config{}, false)
-		s.set(answer{body: `{"resources":[{"name":"processedwidgets","kind":"Widget"},{"name":"widgets","kind":"Widget"}]}`}, widgetsV1)
-		s.want("v1/widgets", 0, widgetKind, "v1")
-		s.want("v1/lists", 0, schema.GroupKind{Kind: "List"}, "v1")
+		f := newFixture(t, rest.Config{}, legacyDiscovery)
+		f.serve(response{body: `{"resources":[
+			{"name":"processedwidgets","kind":"Widget"},
+			{"name":"widgets","kind":"Widget"}]}`}, exampleV1Path)
+
+		f.lookUp(widgetKind, "v1").want("v1/widgets")
+		f.lookUp(schema.GroupKind{Kind: "List"}, "v1").want("v1/lists")
 	})
 }
 
+// A bare resource name matches in any group. A match in the core group waits for no other group.
 func TestResourceWithoutGroup(t *testing.T) {
-	onBothServers(t, rest.Config{}, func(t *testing.T, s *script) {
+	inBothDiscoveryModes(t, rest.Config{}, func(f *fixture) {
 		start := time.Now()
-		if kind, err := s.KindFor(schema.GroupVersionResource{Resource: "pods"}); kind.Kind != "Pod" || time.Since(start) > 0 {
-			t.Errorf("%v, %v after %v", kind, err, time.Since(start))
-		}
-		if singular, err := s.ResourceSingularizer("widgets"); singular != "widget" {
-			t.Errorf("%q, %v", singular, err)
-		}
+		kind, err := f.mapper.KindFor(schema.GroupVersionResource{Resource: "pods"})
+		expect.ErrorIs(f.t, "KindFor", err, nil)
+		expect.Equal(f.t, "kind of pods", kind.Kind, "Pod")
+		expect.Equal(f.t, "duration of KindFor", time.Since(start), 0)
+
+		singular, err := f.mapper.ResourceSingularizer("widgets")
+		expect.ErrorIs(f.t, "ResourceSingularizer", err, nil)
+		expect.Equal(f.t, "singular of widgets", singular, "widget")
 	})
 }
 
+// Callers take NotFound to mean that an object is gone, so a missing version must not match it.
 func TestNotFoundVersionIsNoMatch(t *testing.T) {
 	err := &ErrResourceDiscoveryFailed{{Version: "v1"}: apierrors.NewNotFound(schema.GroupResource{}, "")}
-	if !meta.IsNoMatchError(err) || apierrors.IsNotFound(err) {
-		t.Errorf("got %v", err.Unwrap())
-	}
+
+	expect.Equal(t, "IsNoMatchError", meta.IsNoMatchError(err), true)
+	expect.Equal(t, "IsNotFound", apierrors.IsNotFound(err), false)
 }
 
+// A 404 for a version's document does not remove a version that the aggregated root still lists.
 func TestStray404KeepsListedVersion(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		s := newScript(t, rest.Config{}, true)
-		s.want("v1/pods", 0, podKind, "v1")
-		s.set(answer{code: 404}, "/api/v1")
-		s.ResetVersion(schema.GroupVersion{Version: "v1"})
-		s.want("v1/pods", 0, podKind, "v1")
+		f := newFixture(t, rest.Config{}, aggregatedDiscovery)
+		f.lookUp(podKind, "v1").want("v1/pods")
+
+		f.serve(response{code: http.StatusNotFound}, "/api/v1")
+		f.mapper.ResetVersion(schema.GroupVersion{Version: "v1"})
+
+		f.lookUp(podKind, "v1").want("v1/pods")
 	})
 }
 
-// A server that is down gets one request per lookup, and a 404 for /apis says nothing about a kind or an object.
 func TestFailedFirstLookup(t *testing.T) {
-	onBothServers(t, rest.Config{}, func(t *testing.T, s *script) {
-		core := s.answers["/api"]
-		s.set(answer{code: 503}, "/api", "/apis")
-		if asked := s.want("failure", 0, widgetKind, "v1"); asked != "/api" {
-			t.Errorf("asked for %s", asked)
-		}
-		core.delay = 59 * time.Second // an API server takes up to a minute
-		s.set(core, "/api")
-		s.set(answer{code: 404}, "/apis")
-		s.want("failure", core.delay, widgetKind, "v1")
+	inBothDiscoveryModes(t, rest.Config{}, func(f *fixture) {
+		coreRoot := f.responses["/api"]
+
+		// A server that is down gets only one request.
+		f.serve(response{code: http.StatusServiceUnavailable}, "/api", "/apis")
+		f.lookUp(widgetKind, "v1").want(discoveryFailure)
+		f.wantRequests("/api")
+
+		// The lookup waits for a slow root. A 404 for /apis is neither NoMatch nor NotFound.
+		coreRoot.delay = 59 * time.Second // an API server may take up to a minute
+		f.serve(coreRoot, "/api")
+		f.serve(response{code: http.StatusNotFound}, "/apis")
+		f.lookUp(widgetKind, "v1").wantAfter(coreRoot.delay, discoveryFailure)
 	})
 }
 
+// Once the mapper has seen a new version, it checks again which version is preferred.
 func TestNewPreferredVersion(t *testing.T) {
-	onBothServers(t, rest.Config{}, func(_ *testing.T, s *script) {
-		s.want("v2/widgets", 0, widgetKind)
-		s.set(answer{body: widgetList}, "/apis/example.com/v3")
-		s.set(aggregatedGroup("example.com", `{"version":"v3",`+widgetItems+`},{"version":"v2",`+widgetItems+`}`), "/apis")
-		s.want("v3/widgets", 0, widgetKind, "v3")
-		s.want("v3/widgets", 0, widgetKind)
+	inBothDiscoveryModes(t, rest.Config{}, func(f *fixture) {
+		f.lookUp(widgetKind).want("v2/widgets")
+
+		f.serve(versionDocument("widgets", "Widget"), "/apis/example.com/v3")
+		f.serve(aggregatedRoot("example.com", widgetsIn("v3"), widgetsIn("v2")), "/apis")
+
+		f.lookUp(widgetKind, "v3").want("v3/widgets")
+		f.lookUp(widgetKind).want("v3/widgets")
 	})
 }
 
-// A lookup without a version finds new versions of a known group, but does not depend on the root.
+// If no known version has the kind, a lookup asks the root for new versions, but only briefly.
 func TestKindInNewVersion(t *testing.T) {
-	onBothServers(t, rest.Config{}, func(_ *testing.T, s *script) {
-		s.want("v2/widgets", 0, widgetKind)
-		s.set(answer{delay: time.Hour}, "/apis")
-		s.want("no match", newVersionsTimeout, absentKind)
-		s.set(aggregatedGroup("example.com", `{"version":"v3","resources":[{"resource":"late","responseKind":{"kind":"Absent"}}]}`), "/apis")
-		s.want("v3/late", 0, absentKind)
+	inBothDiscoveryModes(t, rest.Config{}, func(f *fixture) {
+		f.lookUp(widgetKind).want("v2/widgets")
+
+		f.serve(hangingResponse, "/apis")
+		f.lookUp(absentKind).wantAfter(newVersionsTimeout, noMatch)
+
+		f.serve(aggregatedRoot("example.com", versionWith("v3", "added", "Absent")), "/apis")
+		f.lookUp(absentKind).want("v3/added")
 	})
 }

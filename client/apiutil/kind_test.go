@@ -17,61 +17,74 @@ import (
 	"github.com/wherry-dev/wherry/internal/expect"
 )
 
+// If a Go type is registered for several kinds, the object's own apiVersion and kind decide.
 func TestTypeMetaChoosesAmongTheKindsOfAType(t *testing.T) {
-	scheme, kinds := runtime.NewScheme(), []schema.GroupVersionKind{podKind.WithVersion("v1"), podKind.WithVersion("v2")}
+	kinds := []schema.GroupVersionKind{{Version: "v1", Kind: "Pod"}, {Version: "v2", Kind: "Pod"}}
+	scheme := runtime.NewScheme()
 	for _, kind := range kinds {
 		scheme.AddKnownTypeWithName(kind, &corev1.Pod{})
 	}
-	for _, want := range kinds {
+
+	for _, kind := range kinds {
 		pod := &corev1.Pod{}
-		pod.SetGroupVersionKind(want)
+		pod.SetGroupVersionKind(kind)
+
 		got, err := GVKForObject(pod, scheme)
-		if got != want {
-			t.Errorf("got %v and %v, want %v", got, err, want)
-		}
+
+		expect.ErrorIs(t, "GVKForObject", err, nil)
+		expect.Equal(t, "kind", got, kind)
 	}
 }
 
+// Exactly one "List" suffix is added or removed, even if the kind itself contains that word.
 func TestListKindAndItemKindUndoEachOther(t *testing.T) {
-	for item, list := range map[string]string{"Pod": "PodList", "AllowList": "AllowListList", "Listener": "ListenerList"} {
-		itemKind, listKind := corev1.SchemeGroupVersion.WithKind(item), corev1.SchemeGroupVersion.WithKind(list)
-		if got := ListKind(itemKind); got != listKind {
-			t.Errorf("the list of %s is %v, want %s", item, got, list)
-		}
-		if got := ItemKind(listKind); got != itemKind {
-			t.Errorf("an item of %s is %v, want %s", list, got, item)
-		}
+	tests := []struct{ item, list string }{
+		{item: "Pod", list: "PodList"},
+		{item: "AllowList", list: "AllowListList"},
+		{item: "Listener", list: "ListenerList"},
+	}
+	for _, tc := range tests {
+		itemKind := corev1.SchemeGroupVersion.WithKind(tc.item)
+		listKind := corev1.SchemeGroupVersion.WithKind(tc.list)
+
+		expect.Equal(t, "ListKind of "+tc.item, ListKind(itemKind), listKind)
+		expect.Equal(t, "ItemKind of "+tc.list, ItemKind(listKind), itemKind)
 	}
 }
 
+// emptyScope is an invalid RESTScope, which is neither namespaced nor cluster-scoped.
 type emptyScope struct{}
 
 func (emptyScope) Name() meta.RESTScopeName { return "" }
 
+// A list has the scope of its items. An object whose kind merely ends in "List" has its own.
 func TestScopeIsThatOfTheKindOrOfItsItems(t *testing.T) {
-	mapper, root := meta.NewDefaultRESTMapper(nil), meta.RESTScopeRoot
-	for kind, scope := range map[string]meta.RESTScope{"Pod": meta.RESTScopeNamespace, "AllowList": root, "Secret": emptyScope{}} {
-		mapper.Add(corev1.SchemeGroupVersion.WithKind(kind), scope)
-	}
+	mapper := meta.NewDefaultRESTMapper(nil)
+	mapper.Add(corev1.SchemeGroupVersion.WithKind("Pod"), meta.RESTScopeNamespace)
+	mapper.Add(corev1.SchemeGroupVersion.WithKind("AllowList"), meta.RESTScopeRoot)
+	mapper.Add(corev1.SchemeGroupVersion.WithKind("Secret"), emptyScope{})
 	allowList := &metav1.PartialObjectMetadata{TypeMeta: metav1.TypeMeta{APIVersion: "v1", Kind: "AllowList"}}
 
-	for name, c := range map[string]struct {
+	tests := map[string]struct {
 		obj            runtime.Object
 		wantNamespaced bool
-		wantError      string
+		wantErrPrefix  string
 	}{
-		"list of pods":           {obj: &corev1.PodList{}, wantNamespaced: true, wantError: "<nil>"},
-		"kind named like a list": {obj: allowList, wantNamespaced: false, wantError: "<nil>"},
-		"unknown kind":           {obj: &corev1.Node{}, wantNamespaced: false, wantError: "failed to get restmapping: no matches"},
-		"empty scope":            {obj: &corev1.Secret{}, wantNamespaced: false, wantError: "get the scope"},
-		"no object":              {wantNamespaced: false, wantError: "get the kind"},
-	} {
+		"list of Pods":           {obj: &corev1.PodList{}, wantNamespaced: true},
+		"kind named like a list": {obj: allowList, wantNamespaced: false},
+		"unknown kind":           {obj: &corev1.Node{}, wantErrPrefix: "failed to get restmapping: no matches"},
+		"empty scope":            {obj: &corev1.Secret{}, wantErrPrefix: "get the scope"},
+		"nil object":             {obj: nil, wantErrPrefix: "get the kind"},
+	}
+	for name, tc := range tests {
 		t.Run(name, func(t *testing.T) {
-			got, err := IsObjectNamespaced(c.obj, nil, mapper)
+			got, err := IsObjectNamespaced(tc.obj, nil, mapper)
 
-			expect.Equal(t, "namespaced", got, c.wantNamespaced)
-			if !strings.HasPrefix(fmt.Sprint(err), c.wantError) {
-				t.Errorf("got the error %v, want it to begin with %q", err, c.wantError)
+			expect.Equal(t, "namespaced", got, tc.wantNamespaced)
+			if tc.wantErrPrefix == "" {
+				expect.ErrorIs(t, "IsObjectNamespaced", err, nil)
+			} else if !strings.HasPrefix(fmt.Sprint(err), tc.wantErrPrefix) {
+				t.Errorf("got error %v, want the prefix %q", err, tc.wantErrPrefix)
 			}
 		})
 	}

@@ -18,68 +18,90 @@ import (
 	"github.com/wherry-dev/wherry/internal/expect"
 )
 
+// Typed objects of built-in kinds default to protobuf, and all others to JSON. The config overrides
+// that default, and is not modified.
 func TestRESTClientAsksForTheFormatOfItsKindAndConfig(t *testing.T) {
-	const asJSON, asYAML = runtime.ContentTypeJSON, runtime.ContentTypeYAML
-	for name, test := range map[string]struct {
+	const jsonType, yamlType = runtime.ContentTypeJSON, runtime.ContentTypeYAML
+	wantPath := map[schema.GroupKind]string{podKind: "/api/v1", widgetKind: "/apis/example.com/v1"}
+	tests := map[string]struct {
 		kind                       schema.GroupKind
 		noProtobuf, isUnstructured bool
 		content                    rest.ContentConfig
-		want                       string
+		wantAccept                 string
 	}{
-		"built in":           {kind: podKind, want: "/api/v1 " + runtime.ContentTypeProtobuf},
-		"without protobuf":   {kind: podKind, noProtobuf: true, want: "/api/v1 " + asJSON},
-		"unstructured":       {kind: podKind, isUnstructured: true, want: "/api/v1 " + asJSON},
-		"ContentType":        {kind: podKind, content: rest.ContentConfig{ContentType: asYAML}, want: "/api/v1 " + asYAML},
-		"AcceptContentTypes": {kind: podKind, content: rest.ContentConfig{AcceptContentTypes: asYAML}, want: "/api/v1 " + asYAML},
-		"custom":             {kind: widgetKind, want: widgetsV1 + " " + asJSON},
-	} {
+		"built-in kind":     {kind: podKind, wantAccept: runtime.ContentTypeProtobuf},
+		"custom kind":       {kind: widgetKind, wantAccept: jsonType},
+		"protobuf disabled": {kind: podKind, noProtobuf: true, wantAccept: jsonType},
+		"unstructured":      {kind: podKind, isUnstructured: true, wantAccept: jsonType},
+		"ContentType is set": {
+			kind: podKind, content: rest.ContentConfig{ContentType: yamlType}, wantAccept: yamlType,
+		},
+		"AcceptContentTypes is set": {
+			kind: podKind, content: rest.ContentConfig{AcceptContentTypes: yamlType}, wantAccept: yamlType,
+		},
+	}
+	for name, tc := range tests {
 		t.Run(name, func(t *testing.T) {
-			s, config := servertest.New(), &rest.Config{Host: "https://server.test", ContentConfig: test.content}
-			c, err := RESTClientForGVK(test.kind.WithVersion("v1"), test.noProtobuf, test.isUnstructured,
-				config, clientgoscheme.Codecs, s.HTTPClient())
-			if err == nil {
-				err = c.Get().Do(t.Context()).Error()
-			}
+			server := servertest.New()
+			config := &rest.Config{Host: "https://server.test", ContentConfig: tc.content}
+			c, err := RESTClientForGVK(tc.kind.WithVersion("v1"), tc.noProtobuf, tc.isUnstructured,
+				config, clientgoscheme.Codecs, server.HTTPClient())
 			if err != nil {
 				t.Fatal(err)
 			}
-			sent := s.Requests()[0]
 
-			if got := sent.Path + " " + sent.Header.Get("Accept"); !strings.HasPrefix(got, test.want) {
-				t.Errorf("the path and Accept are %q, want them to begin with %q", got, test.want)
+			if err := c.Get().Do(t.Context()).Error(); err != nil {
+				t.Fatal(err)
 			}
-			expect.Equal(t, "the caller's config", config.ContentConfig, test.content)
+
+			req := server.Requests()[0]
+			firstAccepted, _, _ := strings.Cut(req.Header.Get("Accept"), ",")
+			expect.Equal(t, "first accepted type", firstAccepted, tc.wantAccept)
+			expect.Equal(t, "path", req.Path, wantPath[tc.kind])
+			expect.Equal(t, "the caller's config", config.ContentConfig, tc.content)
 		})
 	}
 }
 
 func TestRESTClientNeedsAConfigAndAnHTTPClient(t *testing.T) {
-	s := servertest.New()
-	for config, httpClient := range map[*rest.Config]*http.Client{nil: s.HTTPClient(), s.Config(): nil} {
-		_, err := RESTClientForGVK(podKind.WithVersion("v1"), false, false, config, clientgoscheme.Codecs, httpClient)
+	const noProtobuf, isUnstructured = false, false
+	server := servertest.New()
+	tests := map[string]struct {
+		config     *rest.Config
+		httpClient *http.Client
+	}{
+		"no config":      {httpClient: server.HTTPClient()},
+		"no HTTP client": {config: server.Config()},
+	}
+	for name, tc := range tests {
+		_, err := RESTClientForGVK(podKind.WithVersion("v1"), noProtobuf, isUnstructured,
+			tc.config, clientgoscheme.Codecs, tc.httpClient)
+
 		if err == nil {
-			t.Errorf("no error for %v and %v", config, httpClient)
+			t.Errorf("%s: RESTClientForGVK succeeded, want an error", name)
 		}
 	}
 }
 
 func TestAddToProtobufSchemeReturnsTheError(t *testing.T) {
-	want := errors.New("injected")
+	injectedErr := errors.New("injected")
 
-	err := AddToProtobufScheme(func(*runtime.Scheme) error { return want })
+	err := AddToProtobufScheme(func(*runtime.Scheme) error { return injectedErr })
 
-	if !errors.Is(err, want) {
-		t.Errorf("got %v, want %v", err, want)
-	}
+	expect.ErrorIs(t, "AddToProtobufScheme", err, injectedErr)
 }
 
+// Zero clears what a pointer points to. It ignores any other value, without a panic.
 func TestZeroIgnoresAllButPointers(t *testing.T) {
-	number, list := 1, []int{1}
-	for _, value := range []any{nil, (*int)(nil), number, list, &number} {
-		Zero(value)
-	}
+	number := 1
+	slice := []int{1}
 
-	if number != 0 || list[0] != 1 {
-		t.Errorf("got %d and %v, want 0 and [1]", number, list)
-	}
+	Zero(nil)
+	Zero((*int)(nil))
+	Zero(number)
+	Zero(slice)
+	expect.Equal(t, "slice", slice, []int{1})
+
+	Zero(&number)
+	expect.Equal(t, "target of the pointer", number, 0)
 }

@@ -13,19 +13,22 @@ import (
 	"k8s.io/client-go/rest"
 
 	"github.com/wherry-dev/wherry/client/apiutil"
+	"github.com/wherry-dev/wherry/internal/expect"
 )
 
 // Without aggregated discovery, a subresource is listed like a resource, often with the same kind.
+// pods/status comes last here, so it would win if the mapper did not ignore it.
 func TestKindIsNotMappedToItsSubresource(t *testing.T) {
-	answers := map[string]string{
-		"/api":    `{"kind":"APIVersions","versions":["v1"]}`,
-		"/apis":   `{"kind":"APIGroupList"}`,
-		"/api/v1": `{"kind":"APIResourceList","resources":[{"name":"pods","kind":"Pod"},{"name":"pods/status","kind":"Pod"}]}`,
+	documentByPath := map[string]string{
+		"/api":  `{"kind":"APIVersions","versions":["v1"]}`,
+		"/apis": `{"kind":"APIGroupList"}`,
+		"/api/v1": `{"kind":"APIResourceList","resources":[
+			{"name":"pods","kind":"Pod"},
+			{"name":"pods/status","kind":"Pod"}]}`,
 	}
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		w.Header().Set("Content-Type", "application/json")
-		_, err := io.WriteString(w, answers[r.URL.Path])
-		if err != nil {
+		if _, err := io.WriteString(w, documentByPath[r.URL.Path]); err != nil {
 			t.Error(err)
 		}
 	}))
@@ -34,8 +37,11 @@ func TestKindIsNotMappedToItsSubresource(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	got, err := mapper.RESTMapping(schema.GroupKind{Kind: "Pod"}, "v1")
-	if err != nil || got.Resource.Resource != "pods" {
-		t.Errorf("got %v and %v, want pods", got, err)
+
+	mapping, err := mapper.RESTMapping(schema.GroupKind{Kind: "Pod"}, "v1")
+
+	if err != nil {
+		t.Fatal(err)
 	}
+	expect.Equal(t, "resource of the kind Pod", mapping.Resource.Resource, "pods")
 }
