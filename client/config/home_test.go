@@ -9,32 +9,36 @@ import (
 	"testing"
 
 	"k8s.io/client-go/tools/clientcmd"
+
+	"github.com/wherry-dev/wherry/internal/expect"
 )
 
-// Tests point HOME or client-go's variable at a fixture. Neither may lead to the developer's real cluster.
+// Users' tests point HOME or clientcmd.RecommendedHomeFile at a fixture. The default kubeconfig
+// must follow either change, or those tests would run against the developer's real cluster.
 func TestRedirectedHomeFile(t *testing.T) {
 	home := t.TempDir()
 	t.Setenv("HOME", home)
-	t.Setenv("USERPROFILE", home)
-	if got, want := currentEnvironment().home, filepath.Join(home, ".kube", "config"); got != want {
-		t.Errorf("with another HOME: got %s, want %s", got, want)
-	}
+	t.Setenv("USERPROFILE", home) // the equivalent on Windows
+
+	inHome := filepath.Join(home, ".kube", "config")
+	expect.Equal(t, "kubeconfig after setting HOME", currentEnvironment().home, inHome)
+
 	original := clientcmd.RecommendedHomeFile
 	t.Cleanup(func() { clientcmd.RecommendedHomeFile = original })
-	clientcmd.RecommendedHomeFile = filepath.Join(home, "fixture")
-	if got := currentEnvironment().home; got != clientcmd.RecommendedHomeFile {
-		t.Errorf("with another RecommendedHomeFile: got %s, want %s", got, clientcmd.RecommendedHomeFile)
-	}
+	fixture := filepath.Join(home, "fixture")
+	clientcmd.RecommendedHomeFile = fixture
+
+	expect.Equal(t, "kubeconfig after setting RecommendedHomeFile", currentEnvironment().home, fixture)
 }
 
+// Without HOME, the path comes from the user's account. It must not become ".kube/config" in the
+// working directory.
 func TestHomeFileIsNotRelativeWithoutTheVariable(t *testing.T) {
 	t.Setenv("HOME", "")
-	want := ""
-	account, err := user.Current()
-	if err == nil {
+	want := "" // if the process has no account either, as in some containers
+	if account, err := user.Current(); err == nil {
 		want = filepath.Join(account.HomeDir, ".kube", "config")
 	}
-	if got := homeFile(); got != want {
-		t.Errorf("got %q, want %q", got, want)
-	}
+
+	expect.Equal(t, "default kubeconfig", homeFile(), want)
 }
