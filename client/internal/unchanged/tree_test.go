@@ -9,78 +9,94 @@ import (
 	"testing"
 
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+	"k8s.io/apimachinery/pkg/runtime"
 	utiljson "k8s.io/apimachinery/pkg/util/json"
+
+	"github.com/wherry-dev/wherry/internal/expect"
 )
 
+// The body of an apply is either JSON text (Write.Body) or an already decoded map (Write.Tree).
+// These tests check that a tree behaves like its text. applied reports whether an apply is a no-op.
+
+// The hash identifies a repeated write. It must tell similar values apart, and must not depend on
+// the iteration order of maps.
 func TestTreesHaveOneHashOnlyIfTheyAreEqual(t *testing.T) {
-	seen := map[uint64]any{}
-	for _, value := range []any{
-		nil, "", "1", int64(1), 1.5, true, "true", object{}, []any{}, []any{[]any{}}, []any{"a", "b"}, []any{"b", "a"},
-		object{"a": "b"}, object{"b": "a"}, object{"a": "1", "b": "2"}, object{"a": "2", "b": "1"},
-	} {
-		write := Write{Tree: object{"spec": value, "kind": "A", "apiVersion": "v1"}}
+	distinctSpecs := []any{
+		nil, "", object{}, []any{}, []any{[]any{}}, // empty values
+		"1", int64(1), 1.5, true, "true", // scalars, some of which print alike
+		[]any{"a", "b"}, []any{"b", "a"}, // swapped items
+		object{"a": "b"}, object{"b": "a"}, // swapped key and value
+		object{"a": "1", "b": "2"}, object{"a": "2", "b": "1"}, // swapped values
+	}
+	specByHash := map[uint64]any{}
+	for _, spec := range distinctSpecs {
+		write := Write{Tree: object{"spec": spec, "kind": "A", "apiVersion": "v1"}}
 
-		first, second := write.hash(), write.hash()
+		hash := write.hash()
 
-		if first != second {
-			t.Errorf("%#v has the hashes %d and %d, want one", value, first, second)
+		expect.Equal(t, fmt.Sprintf("second hash of %#v", spec), write.hash(), hash)
+		if other, found := specByHash[hash]; found {
+			t.Errorf("%#v and %#v have the same hash, want different ones", spec, other)
 		}
-		if other, found := seen[first]; found {
-			t.Errorf("%#v has the hash of %#v", value, other)
-		}
-		seen[first] = value
+		specByHash[hash] = spec
 	}
 }
 
-func storedPod(t *testing.T, ours, theirs, spec string) *unstructured.Unstructured {
+// storedPod returns an unstructured Pod whose spec is tc.stored. The field manager "us" owns the
+// fields tc.ours of it.
+func storedPod(t *testing.T, tc specCase) *unstructured.Unstructured {
 	t.Helper()
 	pod := &unstructured.Unstructured{}
-	if err := pod.UnmarshalJSON(fmt.Appendf(nil, storedFormat, ours, theirs, spec)); err != nil {
+	if err := pod.UnmarshalJSON([]byte(tc.storedJSON())); err != nil {
 		t.Fatal(err)
 	}
 	return pod
 }
 
-func writeOfTree(t *testing.T, spec string) *Write {
+// newTreeApply returns an apply of a Pod's spec by the field manager "us", with a decoded body.
+func newTreeApply(t *testing.T, spec string) *Write {
 	t.Helper()
 	write := &Write{Target: Target{Manager: "us"}}
-	if err := utiljson.Unmarshal(fmt.Appendf(nil, bodyFormat, `"name":"web"`, spec), &write.Tree); err != nil {
+	body := podApplyJSON(`{"name":"web"}`, spec)
+	if err := utiljson.Unmarshal([]byte(body), &write.Tree); err != nil {
 		t.Fatal(err)
 	}
 	return write
 }
 
+// The cases for text bodies give the same results with trees. The comparison must not modify the
+// tree, because it may still be sent.
 func TestTreeGetsTheVerdictOfItsTextAndStaysAsItIs(t *testing.T) {
-	for name, test := range specCases {
-		if !json.Valid([]byte(test.body)) {
-			continue // it has no tree
+	for name, tc := range specCases {
+		if !json.Valid([]byte(tc.apply)) {
+			continue // cannot be decoded into a tree
 		}
 		t.Run(name, func(t *testing.T) {
-			write := writeOfTree(t, test.body)
-			before := fmt.Sprint(write.Tree)
+			write := newTreeApply(t, tc.apply)
+			original := runtime.DeepCopyJSON(write.Tree)
 
-			got := applied(write, storedPod(t, test.ours, test.theirs, test.stored), nil)
+			got := applied(write, storedPod(t, tc), nil)
 
-			if got != test.unchanged {
-				t.Errorf("applied = %t, want %t", got, test.unchanged)
-			}
-			if after := fmt.Sprint(write.Tree); after != before {
-				t.Errorf("the tree is now %s, want %s", after, before)
-			}
+			expect.Equal(t, "no-op", got, tc.wantNoOp)
+			expect.Equal(t, "tree after the comparison", write.Tree, original)
 		})
 	}
 }
 
+// The float 1.0 would be sent as 1.
 func TestWholeFloatInATreeEqualsTheStoredInteger(t *testing.T) {
-	if !applied(writeOfTree(t, `{"a":[1.0]}`), storedPod(t, ownsA, `{}`, `{"a":[1]}`), nil) {
-		t.Error("applied = false, want true, because 1.0 is sent as 1")
-	}
+	stored := storedPod(t, specCase{ours: ownsA, stored: `{"a":[1]}`})
+	write := newTreeApply(t, `{"a":[1.0]}`)
+
+	expect.Equal(t, "no-op", applied(write, stored, nil), true)
 }
 
+// Decoding would keep only the last value, which equals the stored one. But the server may reject
+// the duplicate key, so the apply must be sent.
 func TestBodyThatRepeatsAKeyIsLeftToTheServer(t *testing.T) {
-	write := &Write{Target: Target{Manager: "us"}, Body: fmt.Appendf(nil, bodyFormat, "", `{"a":2,"a":1}`)}
+	stored := storedPod(t, specCase{ours: ownsA, stored: `{"a":1}`})
+	body := podApplyJSON(`{}`, `{"a":2,"a":1}`)
+	write := &Write{Target: Target{Manager: "us"}, Body: []byte(body)}
 
-	if applied(write, storedPod(t, ownsA, `{}`, `{"a":1}`), nil) {
-		t.Error("applied = true, want false")
-	}
+	expect.Equal(t, "no-op", applied(write, stored, nil), false)
 }
