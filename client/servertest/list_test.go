@@ -4,88 +4,104 @@
 package servertest_test
 
 import (
-	"strings"
 	"testing"
 
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
-	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
-	"k8s.io/apimachinery/pkg/runtime"
 
 	"github.com/wherry-dev/wherry/client/servertest"
 	"github.com/wherry-dev/wherry/internal/expect"
 )
 
-func items(list *unstructured.Unstructured) string {
-	var all []string
-	must(list.EachListItem(func(item runtime.Object) error {
-		all = append(all, nameAndVersion(item.(*unstructured.Unstructured)))
-		return nil
-	}))
-	return strings.Join(all, " ")
-}
+// List items are shown as "name@resourceVersion". A new server gives its first write version 11.
 
+// GET and DELETE of a collection apply the same filters, and sort by namespace and name.
 func TestListAndDeleteSelectTheSameObjects(t *testing.T) {
-	const all = "/apis/example.com/v1/widgets"
-	// An object is its name@resourceVersion. The first write gets the version 11.
-	for path, want := range map[string]struct{ selected, left string }{
-		all:                               {selected: "p@13 q@12 o@11", left: ""},
-		widgets:                           {selected: "p@13 q@12", left: "o@11"},
-		all + "?labelSelector=l":          {selected: "q@12 o@11", left: "p@13"},
-		all + "?fieldSelector=spec.size=": {selected: "q@12", left: "p@13 o@11"},
-		all + "?fieldSelector=metadata.name!=o,spec.size=1": {selected: "p@13", left: "q@12 o@11"},
-	} {
-		t.Run(path, func(t *testing.T) {
-			s := servertest.New()
-			s.Put(widget("o", "metadata: {namespace: b, labels: {l: v}}, spec: {size: 1}"))
-			s.Put(widget("q", "metadata: {labels: {l: v}}"))
-			s.Put(widget("p", "spec: {size: 1}"))
-			_, listed := send(t, s, "GET "+path, "")
-			_, deleted := send(t, s, "DELETE "+path, "")
-			_, left := send(t, s, "GET "+all, "")
+	const allWidgets = "/apis/example.com/v1/widgets"
+	tests := map[string]struct{ path, wantSelected, wantLeft string }{
+		"all namespaces": {path: allWidgets, wantSelected: "p@13 q@12 o@11", wantLeft: ""},
+		"namespace a":    {path: widgetsPath, wantSelected: "p@13 q@12", wantLeft: "o@11"},
+		"label":          {path: allWidgets + "?labelSelector=app", wantSelected: "q@12 o@11", wantLeft: "p@13"},
+		"unset field": {
+			path:         allWidgets + "?fieldSelector=spec.size=",
+			wantSelected: "q@12", wantLeft: "p@13 o@11",
+		},
+		"two fields": {
+			path:         allWidgets + "?fieldSelector=metadata.name!=o,spec.size=1",
+			wantSelected: "p@13", wantLeft: "q@12 o@11",
+		},
+	}
+	for name, tc := range tests {
+		t.Run(name, func(t *testing.T) {
+			// The objects are created in the reverse of the expected order.
+			server := servertest.New()
+			server.Put(newWidget("o", "metadata: {namespace: b, labels: {app: web}}", "spec: {size: 1}"))
+			server.Put(newWidget("q", "metadata: {namespace: a, labels: {app: web}}"))
+			server.Put(newWidget("p", "metadata: {namespace: a}", "spec: {size: 1}"))
 
-			expect.Equal(t, "listed", items(listed), want.selected)
-			expect.Equal(t, "deleted", items(deleted), want.selected)
-			expect.Equal(t, "left", items(left), want.left)
+			_, listed := get(t, server, tc.path)
+			_, deleted := send(t, server, request{method: "DELETE", path: tc.path})
+			_, left := get(t, server, allWidgets)
+
+			expect.Equal(t, "listed", formatItems(listed), tc.wantSelected)
+			expect.Equal(t, "deleted", formatItems(deleted), tc.wantSelected)
+			expect.Equal(t, "left", formatItems(left), tc.wantLeft)
 		})
 	}
 }
 
+// As in Kubernetes, a list shows a past state if it continues an earlier list, or has both a limit
+// and an exact resourceVersion. Any other list shows the latest state.
 func TestWhichStateAListShows(t *testing.T) {
-	s := servertest.New()
-	for _, name := range []string{"a", "b", "c"} {
-		s.Put(widget(name, ""))
-	}
-	_, first := send(t, s, "GET "+widgets+"?limit=1", "")
-	s.Put(widget("b", ""))
-	s.Put(widget("b", ""))
-	s.Remove("widgets", "a", "c")
-	s.Put(widget("d", ""))
-	s.Put(&corev1.Pod{ObjectMeta: metav1.ObjectMeta{Namespace: "a", Name: "a"}})
-	// An item is its name@resourceVersion. The eight writes have got the versions 11 to 18.
-	type page struct {
-		Items, Version string
-		More           bool
-	}
-	latest := page{Items: "a@11 b@15 d@17", Version: "18"}
+	server := servertest.New()
+	server.Put(newWidget("a")) // version 11
+	server.Put(newWidget("b")) // version 12
+	server.Put(newWidget("c")) // version 13
+	_, firstPage := get(t, server, widgetsPath+"?limit=1")
 
-	for name, test := range map[string]struct {
+	unrelatedPod := &corev1.Pod{ObjectMeta: metav1.ObjectMeta{Namespace: "a", Name: "a"}}
+	server.Put(newWidget("b"))         // version 14
+	server.Put(newWidget("b"))         // version 15
+	server.Remove("widgets", "a", "c") // version 16
+	server.Put(newWidget("d"))         // version 17
+	server.Put(unrelatedPod)           // version 18
+
+	type page struct {
+		items, version string
+		hasMore        bool
+	}
+	latest := page{items: "a@11 b@15 d@17", version: "18"}
+	tests := map[string]struct {
 		query string
 		want  page
 	}{
-		"second page":                   {query: "limit=1&continue=" + first.GetContinue(), want: page{Items: "b@12", Version: "13", More: true}},
-		"last page":                     {query: "limit=2&continue=" + first.GetContinue(), want: page{Items: "b@12 c@13", Version: "13"}},
-		"page at a version":             {query: "limit=3&resourceVersion=14", want: page{Items: "a@11 b@14 c@13", Version: "14"}},
-		"NotOlderThan":                  {query: "limit=3&resourceVersion=14&resourceVersionMatch=NotOlderThan", want: latest},
-		"version without a limit":       {query: "resourceVersion=14", want: latest},
-		"any version ignores the limit": {query: "limit=1&resourceVersion=0", want: latest},
-		"new first page":                {query: "limit=2", want: page{Items: "a@11 b@15", Version: "18", More: true}},
-	} {
-		t.Run(name, func(t *testing.T) {
-			_, list := send(t, s, "GET "+widgets+"?"+test.query, "")
+		"second page": {
+			query: "limit=1&continue=" + firstPage.GetContinue(),
+			want:  page{items: "b@12", version: "13", hasMore: true},
+		},
+		"last page": {
+			query: "limit=2&continue=" + firstPage.GetContinue(),
+			want:  page{items: "b@12 c@13", version: "13"},
+		},
+		"version with a limit": {
+			query: "limit=3&resourceVersion=14",
+			want:  page{items: "a@11 b@14 c@13", version: "14"},
+		},
+		"new first page": {query: "limit=2", want: page{items: "a@11 b@15", version: "18", hasMore: true}},
+		"NotOlderThan":   {query: "limit=3&resourceVersion=14&resourceVersionMatch=NotOlderThan", want: latest},
 
-			expect.Equal(t, "page", page{Items: items(list), Version: list.GetResourceVersion(), More: list.GetContinue() != ""}, test.want)
-			expect.Equal(t, "kind", list.GetAPIVersion()+" "+list.GetKind(), "example.com/v1 WidgetList")
+		"version without a limit":     {query: "resourceVersion=14", want: latest},
+		"version 0 ignores the limit": {query: "limit=1&resourceVersion=0", want: latest},
+	}
+	for name, tc := range tests {
+		t.Run(name, func(t *testing.T) {
+			_, list := get(t, server, widgetsPath+"?"+tc.query)
+
+			expect.Equal(t, "items", formatItems(list), tc.want.items)
+			expect.Equal(t, "resourceVersion", list.GetResourceVersion(), tc.want.version)
+			expect.Equal(t, "has a continue token", list.GetContinue() != "", tc.want.hasMore)
+			expect.Equal(t, "apiVersion", list.GetAPIVersion(), "example.com/v1")
+			expect.Equal(t, "kind", list.GetKind(), "WidgetList")
 		})
 	}
 }

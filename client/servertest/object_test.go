@@ -5,85 +5,109 @@ package servertest_test
 
 import (
 	"fmt"
-	"strings"
+	"net/http"
 	"testing"
 
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
-	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 
 	"github.com/wherry-dev/wherry/client/servertest"
 	"github.com/wherry-dev/wherry/internal/expect"
 )
 
-func nameAndVersion(u *unstructured.Unstructured) string {
-	if u == nil {
-		return "nil"
-	}
-	return u.GetName() + "@" + u.GetResourceVersion()
-}
+// These tests cover the methods that access stored objects directly, without a request. A new
+// server gives its first write the resourceVersion 11. labelled returns a ConfigMap with one label.
 
-func changes(s *servertest.Server, resource string, after int64) string {
-	var all []string
-	for _, c := range s.Changes(resource, after) {
-		all = append(all, fmt.Sprintf("%d: %s to %s", c.Version, nameAndVersion(c.Before), nameAndVersion(c.After)))
-	}
-	return strings.Join(all, ", ")
-}
-
+// Put replaces all of an object but its UID, and Load replaces all of its target. Callers only ever
+// get copies of the stored object.
 func TestPutAndLoadCopyTheObject(t *testing.T) {
-	s, want := servertest.New(), configMap("x")
+	server := servertest.New()
+	expect.Equal(t, "found before Put", server.Load(configMap("x")), false)
 
-	expect.Equal(t, "loaded before Put", s.Load(want), false)
+	original := server.Put(labelled("x", "dropped-by-put"))
+	replacement := configMap("x")
+	replacement.UID = "ignored"
+	replacement.CreationTimestamp = metav1.Unix(1, 0)
+	returned := server.Put(replacement)
 
-	uid := s.Put(labelled("x", "old")).GetUID()
-	want.UID, want.CreationTimestamp = "other", metav1.Unix(1, 0)
-	s.Put(want).SetName("changed")
-	s.Object("configmaps", "default", "x").SetName("changed")
-	want.APIVersion, want.Kind, want.UID, want.ResourceVersion = "v1", "ConfigMap", uid, "12"
-	got := labelled("x", "stale")
-	expect.Equal(t, "loaded", s.Load(got), true)
-	expect.Equal(t, "object", text(got), text(want))
+	// Neither change may reach the stored object.
+	returned.SetName("changed")
+	server.Object("configmaps", "default", "x").SetName("changed")
+
+	got := labelled("x", "dropped-by-load")
+	expect.Equal(t, "found after Put", server.Load(got), true)
+
+	want := replacement.DeepCopy()
+	want.TypeMeta = metav1.TypeMeta{APIVersion: "v1", Kind: "ConfigMap"}
+	want.UID = original.GetUID()
+	want.ResourceVersion = "12"
+	expect.Equal(t, "loaded object", toJSON(got), toJSON(want))
 }
 
+// Restore returns to a snapshot with one new change for each object that differs from it.
 func TestRestoreChangesOnlyWhatDiffers(t *testing.T) {
-	s := servertest.New()
-	s.Put(configMap("changed"))
-	s.Put(widget("kept", ""))
-	uid := s.Put(widget("recreated", "metadata: {finalizers: [f]}")).GetUID()
-	snapshot := s.Snapshot()
-	s.Put(labelled("changed", "1"))
-	s.Remove("widgets", "a", "recreated")
-	s.Remove("widgets", "a", "absent")
-	s.Put(widget("recreated", ""))
-	s.Put(widget("new", ""))
+	server := servertest.New()
+	server.Put(configMap("changed"))
+	server.Put(newWidget("kept"))
+	original := server.Put(newWidget("recreated", "metadata: {finalizers: [f]}"))
+	snapshot := server.Snapshot()
 
-	s.Restore(snapshot)
+	server.Put(labelled("changed", "1"))       // version 14
+	server.Remove("widgets", "a", "recreated") // version 15, despite the finalizer
+	server.Remove("widgets", "a", "absent")    // no change
+	server.Put(newWidget("recreated"))         // version 16
+	server.Put(newWidget("new"))               // version 17
 
-	// A change is "version: before to after". The writes above have got the versions 11 to 17.
-	expect.Equal(t, "widgets", changes(s, "widgets", 17), "18: new@17 to nil, 20: recreated@16 to recreated@20")
-	expect.Equal(t, "configmaps", changes(s, "configmaps", 0),
-		"11: nil to changed@11, 14: changed@11 to changed@14, 19: changed@14 to changed@19")
-	expect.Equal(t, "UID", s.Object("widgets", "a", "recreated").GetUID(), uid)
-	expect.Equal(t, "labels", len(s.Object("configmaps", "default", "changed").GetLabels()), 0)
+	server.Restore(snapshot)
+
+	// A change is "version: before to after", and an object is "name@resourceVersion".
+	expect.Equal(t, "changes to Widgets by Restore", changesAfter(server, "widgets", 17), []string{
+		"18: new@17 to nil",
+		"20: recreated@16 to recreated@20",
+	})
+	expect.Equal(t, "all changes to ConfigMaps", changesAfter(server, "configmaps", 0), []string{
+		"11: nil to changed@11",
+		"14: changed@11 to changed@14",
+		"19: changed@14 to changed@19", // by Restore
+	})
+	expect.Equal(t, "restored UID", server.Object("widgets", "a", "recreated").GetUID(), original.GetUID())
+	expect.Equal(t, "restored labels", len(server.Object("configmaps", "default", "changed").GetLabels()), 0)
 }
 
+// These functions return no error. If a test misuses them, they panic with an explanation.
 func TestMistakesOfATestPanic(t *testing.T) {
-	s := servertest.New()
-	s.Put(fromYAML("apiVersion: v1, kind: ConfigMap, metadata: {namespace: default, name: x}, data: 5"))
-
-	for says, call := range map[string]func(){
-		"no resource for *v1.Secret": func() { s.Put(&corev1.Secret{}) },
-		"no resource for *v1.Pod":    func() { s.Put(&corev1.Pod{TypeMeta: metav1.TypeMeta{APIVersion: "v2", Kind: "Pod"}}) },
-		"unsupported type: chan int": func() { s.Put(make(chan int)) },
-		"unsupported type: func()":   func() { servertest.Reply(200, func() {}) },
-		"load *v1.ConfigMap":         func() { s.Load(configMap("x")) },
-	} {
-		t.Run(says, func(t *testing.T) {
-			defer func() {
-				expect.Contains(t, "panic", fmt.Sprint(recover()), says)
-			}()
-			call()
+	server := servertest.New()
+	server.Put(fromYAML("apiVersion: v1, kind: ConfigMap, metadata: {namespace: default, name: x}, data: 5"))
+	podV2 := &corev1.Pod{TypeMeta: metav1.TypeMeta{APIVersion: "v2", Kind: "Pod"}}
+	tests := map[string]struct {
+		call      func()
+		wantPanic string
+	}{
+		"Put of an unknown kind": {
+			call:      func() { server.Put(&corev1.Secret{}) },
+			wantPanic: "no resource for *v1.Secret",
+		},
+		"Put of an unknown version": {
+			call:      func() { server.Put(podV2) },
+			wantPanic: "no resource for *v1.Pod",
+		},
+		"Put of an unencodable value": {
+			call:      func() { server.Put(make(chan int)) },
+			wantPanic: "unsupported type: chan int",
+		},
+		"Reply with an unencodable value": {
+			call:      func() { servertest.Reply(http.StatusOK, func() {}) },
+			wantPanic: "unsupported type: func()",
+		},
+		"Load of a ConfigMap whose data is a number": {
+			call:      func() { server.Load(configMap("x")) },
+			wantPanic: "load *v1.ConfigMap",
+		},
+	}
+	for name, tc := range tests {
+		t.Run(name, func(t *testing.T) {
+			defer func() { expect.Contains(t, "panic", fmt.Sprint(recover()), tc.wantPanic) }()
+			tc.call()
 		})
 	}
 }

@@ -4,12 +4,9 @@
 package servertest_test
 
 import (
-	"cmp"
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
-	"io"
 	"net/http"
 	"strings"
 	"testing"
@@ -17,178 +14,182 @@ import (
 	"testing/synctest"
 	"time"
 
-	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
-	"k8s.io/apimachinery/pkg/util/yaml"
-
 	"github.com/wherry-dev/wherry/client/servertest"
 	"github.com/wherry-dev/wherry/internal/expect"
 )
 
-const widgets = "/apis/example.com/v1/namespaces/a/widgets"
+var errInjected = errors.New("injected")
 
-var errBroken = errors.New("broken")
+// pathParts has the fields of a servertest.Request that come from the URL's path.
+type pathParts struct{ group, version, resource, namespace, name, subresource string }
 
-func text(v any) string {
-	data, err := json.Marshal(v)
-	must(err)
-	return string(data)
+var recordedRequestCases = []struct {
+	method, path string
+	wantString   string
+	wantParts    pathParts
+}{
+	// Discovery and OpenAPI paths name no resource.
+	{method: "GET", path: "/api/v1", wantString: "GET /api/v1"},
+	{method: "GET", path: "/apis/apps/v1", wantString: "GET /apis/apps/v1"},
+	{method: "GET", path: "/openapi/v3/apis/apps/v1", wantString: "GET /openapi/v3/apis/apps/v1"},
+
+	// A GET of a collection is a list or a watch.
+	{
+		method: "GET", path: "/apis/apps/v1/deployments?watch=false", wantString: "LIST deployments",
+		wantParts: pathParts{group: "apps", version: "v1", resource: "deployments"},
+	},
+	{
+		method: "GET", path: widgetsPath + "?watch=1", wantString: "WATCH widgets a",
+		wantParts: pathParts{group: "example.com", version: "v1", resource: "widgets", namespace: "a"},
+	},
+
+	// Subresources of a namespaced and of a cluster-scoped object.
+	{
+		method: "PUT", path: widgetsPath + "/x/status", wantString: "PUT widgets a x status",
+		wantParts: pathParts{
+			group: "example.com", version: "v1", resource: "widgets", namespace: "a", name: "x", subresource: "status",
+		},
+	},
+	{
+		method: "GET", path: "/api/v1/nodes/a/proxy", wantString: "GET nodes a proxy",
+		wantParts: pathParts{version: "v1", resource: "nodes", name: "a", subresource: "proxy"},
+	},
+
+	// These paths address the Namespace object itself, not a resource in it.
+	{
+		method: "GET", path: "/api/v1/namespaces/a", wantString: "GET namespaces a",
+		wantParts: pathParts{version: "v1", resource: "namespaces", name: "a"},
+	},
+	{
+		method: "PUT", path: "/api/v1/namespaces/a/status", wantString: "PUT namespaces a status",
+		wantParts: pathParts{version: "v1", resource: "namespaces", name: "a", subresource: "status"},
+	},
+	{
+		method: "PUT", path: "/api/v1/namespaces/a/finalize", wantString: "PUT namespaces a finalize",
+		wantParts: pathParts{version: "v1", resource: "namespaces", name: "a", subresource: "finalize"},
+	},
 }
 
-// fromYAML decodes a YAML flow mapping without its braces.
-func fromYAML(content string) *unstructured.Unstructured {
-	u := &unstructured.Unstructured{}
-	must(yaml.Unmarshal([]byte("{"+content+"}"), &u.Object))
-	return u
-}
-
-// widget returns a Widget, by default in the namespace a.
-func widget(name, content string) *unstructured.Unstructured {
-	u := fromYAML("apiVersion: example.com/v1, kind: Widget, " + content)
-	u.SetNamespace(cmp.Or(u.GetNamespace(), "a"))
-	u.SetName(name)
-	return u
-}
-
-// newRequest returns the request for a line with a method, a path, and optionally the subtype of its content.
-func newRequest(ctx context.Context, line string, body io.Reader) *http.Request {
-	words := strings.Fields(line + " json")
-	req, err := http.NewRequestWithContext(ctx, words[0], words[1], body)
-	must(err)
-	req.Header.Set("Content-Type", "application/"+words[2])
-	return req
-}
-
-// send returns the status code and the body of the response. For a watch, that is its first event.
-func send(t *testing.T, s *servertest.Server, line, body string) (int, *unstructured.Unstructured) {
-	t.Helper()
-	res, err := s.RoundTrip(newRequest(t.Context(), line, strings.NewReader(body)))
-	if err != nil {
-		t.Fatalf("%s: %v", line, err)
-	}
-	u := &unstructured.Unstructured{}
-	must(json.NewDecoder(res.Body).Decode(&u.Object))
-	must(res.Body.Close())
-	return res.StatusCode, u
-}
-
+// The server records every request with its parsed path, body and time, until Forget is called.
 func TestRequestsAreRecorded(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		s := servertest.New()
-		s.Put(widget("x", ""))
-		type parts struct{ Group, Version, Resource, Namespace, Name, SubResource string }
+		server := servertest.New()
+		server.Put(newWidget("x")) // send waits for the first event of a watch
+		for i, tc := range recordedRequestCases {
+			time.Sleep(time.Second) // gives each request its own time
 
-		for i, test := range []struct {
-			line  string
-			parts parts
-			text  string
-		}{
-			{line: "GET /api/v1", parts: parts{}, text: "GET /api/v1"},
-			{line: "GET /apis/apps/v1", parts: parts{}, text: "GET /apis/apps/v1"},
-			{line: "GET /openapi/v3/apis/apps/v1", parts: parts{}, text: "GET /openapi/v3/apis/apps/v1"},
-			{
-				line: "GET /apis/apps/v1/deployments?watch=false", parts: parts{Group: "apps", Version: "v1", Resource: "deployments"},
-				text: "LIST deployments",
-			},
-			{
-				line: "GET " + widgets + "?watch=1", parts: parts{Group: "example.com", Version: "v1", Resource: "widgets", Namespace: "a"},
-				text: "WATCH widgets a",
-			},
-			{
-				line:  "PUT " + widgets + "/x/status",
-				parts: parts{Group: "example.com", Version: "v1", Resource: "widgets", Namespace: "a", Name: "x", SubResource: "status"},
-				text:  "PUT widgets a x status",
-			},
-			{line: "GET /api/v1/namespaces/a", parts: parts{Version: "v1", Resource: "namespaces", Name: "a"}, text: "GET namespaces a"},
-			{
-				line:  "PUT /api/v1/namespaces/a/status",
-				parts: parts{Version: "v1", Resource: "namespaces", Name: "a", SubResource: "status"}, text: "PUT namespaces a status",
-			},
-			{
-				line:  "PUT /api/v1/namespaces/a/finalize",
-				parts: parts{Version: "v1", Resource: "namespaces", Name: "a", SubResource: "finalize"}, text: "PUT namespaces a finalize",
-			},
-			{
-				line: "GET /api/v1/nodes/a/proxy", parts: parts{Version: "v1", Resource: "nodes", Name: "a", SubResource: "proxy"},
-				text: "GET nodes a proxy",
-			},
-		} {
-			time.Sleep(time.Second)
-			send(t, s, test.line, "body")
-			r := s.Requests()[i]
-			expect.Equal(t, test.line, parts{r.Group, r.Version, r.Resource, r.Namespace, r.Name, r.SubResource}, test.parts)
-			expect.Equal(t, test.line, r.String(), test.text)
-			expect.Equal(t, test.line+": body", string(r.Body), "body")
-			expect.Equal(t, test.line+": time", r.At, time.Now())
+			send(t, server, request{method: tc.method, path: tc.path, body: "body"})
+
+			got := server.Requests()[i]
+			gotParts := pathParts{got.Group, got.Version, got.Resource, got.Namespace, got.Name, got.SubResource}
+			expect.Equal(t, tc.path+": parts", gotParts, tc.wantParts)
+			expect.Equal(t, tc.path+": String", got.String(), tc.wantString)
+			expect.Equal(t, tc.path+": Body", string(got.Body), "body")
+			expect.Equal(t, tc.path+": At", got.At, time.Now())
 		}
 
-		clear(s.Requests()) // a copy
-		expect.Equal(t, "count of all", s.Count(""), 10)
-		expect.Equal(t, "count by a prefix", s.Count("PUT namespaces"), 2)
-		expect.Equal(t, "count by a word that is no prefix", s.Count("namespaces"), 0)
+		clear(server.Requests()) // must have no effect, because the slice is a copy
+		expect.Equal(t, "Count of all", server.Count(""), len(recordedRequestCases))
+		expect.Equal(t, "Count of a prefix", server.Count("PUT namespaces"), 2)
+		expect.Equal(t, "Count of a word that is not a prefix", server.Count("namespaces"), 0)
 
-		s.Forget()
-		expect.Equal(t, "after Forget", s.Count(""), 0)
+		server.Forget()
+		expect.Equal(t, "Count after Forget", server.Count(""), 0)
 	})
 }
 
+// A request that the server cannot read gets a transport error instead of a response.
 func TestUnreadableRequestsFail(t *testing.T) {
-	canceled, cancel := context.WithCancel(t.Context())
+	cancelledCtx, cancel := context.WithCancel(t.Context())
 	cancel()
-	for says, req := range map[string]*http.Request{
-		"canceled":         newRequest(canceled, "GET "+widgets, nil),
-		"broken":           newRequest(t.Context(), "POST "+widgets, iotest.ErrReader(errBroken)),
-		"unable to parse":  newRequest(t.Context(), "GET "+widgets+"?labelSelector=a+in", nil),
-		"invalid selector": newRequest(t.Context(), "GET "+widgets+"?fieldSelector=a", nil),
-	} {
-		_, err := servertest.New().RoundTrip(req)
-		if err == nil || !strings.Contains(err.Error(), says) {
-			t.Errorf("got %v, want %q", err, says)
-		}
+	tests := map[string]struct {
+		req     *http.Request
+		wantErr string
+	}{
+		"cancelled context": {req: newRequest(cancelledCtx, "GET", widgetsPath, nil), wantErr: "canceled"},
+		"failing body": {
+			req:     newRequest(t.Context(), "POST", widgetsPath, iotest.ErrReader(errInjected)),
+			wantErr: errInjected.Error(),
+		},
+		"invalid label selector": {
+			req:     newRequest(t.Context(), "GET", widgetsPath+"?labelSelector=a+in", nil),
+			wantErr: "unable to parse",
+		},
+		"invalid field selector": {
+			req:     newRequest(t.Context(), "GET", widgetsPath+"?fieldSelector=a", nil),
+			wantErr: "invalid selector",
+		},
+	}
+	for name, tc := range tests {
+		_, err := servertest.New().RoundTrip(tc.req)
+
+		expect.Contains(t, name+": error", fmt.Sprint(err), tc.wantErr)
+	}
+}
+
+func hookReturning(err error) servertest.Hook {
+	return func(*servertest.Request, func() (*http.Response, error)) (*http.Response, error) {
+		return nil, err
 	}
 }
 
 func TestOnlyAnAPIErrorOfAHookBecomesAResponse(t *testing.T) {
-	s, failure := servertest.New(), errBroken
-	s.Intercept(func(*servertest.Request, func() (*http.Response, error)) (*http.Response, error) { return nil, failure })
-	req := newRequest(t.Context(), "GET "+widgets, nil)
+	const wantHead = "HTTP/1.1 410 Gone\r\nContent-Length: %d\r\nContent-Type: application/json\r\n\r\n"
+	const wantBody = `{"kind":"Status","apiVersion":"v1","metadata":{},` +
+		`"status":"Failure","message":"why","reason":"Gone","code":410}`
+	server := servertest.New()
+	req := newRequest(t.Context(), "GET", widgetsPath, nil)
 
-	_, err := s.HTTPClient().Do(req)
-	if errors.Unwrap(err) != errBroken {
-		t.Errorf("got %v, want a connection error that wraps %v", err, errBroken)
+	// An ordinary error is a transport error, which http.Client wraps once.
+	server.Intercept(hookReturning(errInjected))
+	_, err := server.HTTPClient().Do(req)
+	if errors.Unwrap(err) != errInjected {
+		t.Errorf("got error %v, want one that directly wraps %v", err, errInjected)
 	}
 
-	failure = fmt.Errorf("wrapped: %w", servertest.Failure(410, "Gone", "why"))
-	res, err := s.RoundTrip(req)
+	// An API error, even a wrapped one, becomes a complete HTTP response.
+	apiErr := servertest.Failure(http.StatusGone, "Gone", "why")
+	server.Intercept(hookReturning(fmt.Errorf("wrapped: %w", apiErr)))
+	res, err := server.RoundTrip(req)
 	must(err)
 	var wire strings.Builder
 	must(res.Write(&wire))
-	const body = `{"kind":"Status","apiVersion":"v1","metadata":{},"status":"Failure","message":"why","reason":"Gone","code":410}`
-	const head = "HTTP/1.1 410 Gone\r\nContent-Length: %d\r\nContent-Type: application/json\r\n\r\n"
-	expect.Equal(t, "response", wire.String(), fmt.Sprintf(head, len(body))+body)
-	expect.Equal(t, "it points to its request", res.Request == req, true)
+	expect.Equal(t, "response", wire.String(), fmt.Sprintf(wantHead, len(wantBody))+wantBody)
+	expect.Equal(t, "the response points to its request", res.Request == req, true)
 
-	s.Intercept(nil)
-	code, _ := send(t, s, "GET "+widgets, "")
-	expect.Equal(t, "without the hook", code, 200)
+	server.Intercept(nil)
+	code, _ := get(t, server, widgetsPath)
+	expect.Equal(t, "status after removing the hook", code, http.StatusOK)
 }
 
+// Refuse affects neither writes nor other resources, and a nil error ends it.
 func TestRefuseFailsOnlyReadsOfItsResource(t *testing.T) {
-	s := servertest.New()
-	s.Put(widget("x", ""))
+	server := servertest.New()
+	server.Put(newWidget("x"))
+	patch := request{method: "PATCH", path: widgetsPath + "/x", contentType: mergePatch, body: "{}"}
+	tests := map[string]struct {
+		req      request
+		wantCode int
+	}{
+		"list":         {req: request{method: "GET", path: widgetsPath}, wantCode: 403},
+		"get":          {req: request{method: "GET", path: widgetsPath + "/x"}, wantCode: 403},
+		"watch":        {req: request{method: "GET", path: widgetsPath + "?watch=true"}, wantCode: 403},
+		"list of Pods": {req: request{method: "GET", path: "/api/v1/pods"}, wantCode: 200},
+		"patch":        {req: patch, wantCode: 200},
+	}
+	for name, tc := range tests {
+		server.Refuse("widgets", servertest.Failure(403, "Forbidden", "no"))
+		code, _ := send(t, server, tc.req)
+		expect.Equal(t, name+" while Widgets are refused", code, tc.wantCode)
 
-	for line, want := range map[string]int{
-		"GET " + widgets: 403, "GET " + widgets + "/x": 403, "GET " + widgets + "?watch=true": 403,
-		"GET /api/v1/pods": 200, "PATCH " + widgets + "/x merge-patch+json": 200,
-	} {
-		s.Refuse("widgets", servertest.Failure(403, "Forbidden", "no"))
-		during, _ := send(t, s, line, "{}")
-		s.Refuse("widgets", nil)
-		after, _ := send(t, s, line, "{}")
-		expect.Equal(t, line+" while refused", during, want)
-		expect.Equal(t, line+" afterwards", after, 200)
+		server.Refuse("widgets", nil)
+		code, _ = send(t, server, tc.req)
+		expect.Equal(t, name+" afterwards", code, 200)
 	}
 }
 
 func TestConfigHasNoRateLimit(t *testing.T) {
-	expect.Equal(t, "QPS is negative", servertest.New().Config().QPS < 0, true)
+	if qps := servertest.New().Config().QPS; qps >= 0 {
+		t.Errorf("QPS = %v, want a negative value, which disables client-go's rate limiter", qps)
+	}
 }

@@ -4,8 +4,8 @@
 package servertest_test
 
 import (
-	"errors"
 	"io"
+	"net/http"
 	"strings"
 	"testing"
 
@@ -21,87 +21,122 @@ import (
 	"github.com/wherry-dev/wherry/internal/expect"
 )
 
-var widgetsV2 = servertest.Resource{Name: "widgets", Kind: schema.GroupVersionKind{Group: "example.com", Version: "v2", Kind: "Widget"}}
+// widgetsV2 is a second version of Widgets. By default, a server has only example.com/v1.
+var widgetsV2 = servertest.Resource{
+	Name: "widgets",
+	Kind: schema.GroupVersionKind{Group: "example.com", Version: "v2", Kind: "Widget"},
+}
 
-// client-go reads the documents, and apimachinery knows the names and scopes.
-func TestDiscoveryAndMapperHaveEachResource(t *testing.T) {
-	s := servertest.New(widgetsV2)
+// serverWithExtraResources adds one resource with New and one with Install. It returns the server
+// and all of its resources.
+func serverWithExtraResources() (*servertest.Server, []servertest.Resource) {
 	secrets := servertest.Resource{Name: "secrets", Kind: corev1.SchemeGroupVersion.WithKind("Secret")}
-	s.Install(secrets)
-	known := runtime.NewScheme()
-	type resource struct {
-		GroupVersion, Kind, Plural, Singular string
-		Namespaced                           bool
-	}
-	want := map[resource]int{} // how often each is listed
+	server := servertest.New(widgetsV2)
+	server.Install(secrets)
+	return server, append(servertest.Resources(), widgetsV2, secrets)
+}
 
-	for _, r := range append(servertest.Resources(), widgetsV2, secrets) {
-		known.AddKnownTypeWithName(r.Kind, &unstructured.Unstructured{})
-		mapping, err := testrestmapper.TestOnlyStaticRESTMapper(known).RESTMapping(r.Kind.GroupKind(), r.Kind.Version)
+// The reference is apimachinery's static mapper, which knows the real names and scopes.
+func TestMapperHasEachResource(t *testing.T) {
+	server, resources := serverWithExtraResources()
+	scheme := runtime.NewScheme()
+	for _, r := range resources {
+		scheme.AddKnownTypeWithName(r.Kind, &unstructured.Unstructured{})
+		reference := testrestmapper.TestOnlyStaticRESTMapper(scheme)
+		want, err := reference.RESTMapping(r.Kind.GroupKind(), r.Kind.Version)
 		must(err)
-		got, err := s.Mapper().RESTMapping(r.Kind.GroupKind(), r.Kind.Version)
-		must(err)
-		expect.Equal(t, "mapping", *got, *mapping)
-		want[resource{r.Kind.GroupVersion().String(), r.Kind.Kind, r.Name, strings.ToLower(r.Kind.Kind), !r.ClusterScoped}]++
-	}
 
-	c := discovery.NewDiscoveryClientForConfigOrDie(s.Config())
+		got, err := server.Mapper().RESTMapping(r.Kind.GroupKind(), r.Kind.Version)
+
+		must(err)
+		expect.Equal(t, "mapping of "+r.Kind.String(), got, want)
+	}
+}
+
+type discoveredResource struct {
+	servertest.Resource
+	Singular string
+}
+
+// countResources returns how often each resource occurs in the lists.
+func countResources(lists []*metav1.APIResourceList) map[discoveredResource]int {
+	counts := map[discoveredResource]int{}
+	for _, list := range lists {
+		for _, r := range list.APIResources {
+			kind := schema.FromAPIVersionAndKind(list.GroupVersion, r.Kind)
+			resource := servertest.Resource{Name: r.Name, Kind: kind, ClusterScoped: !r.Namespaced}
+			counts[discoveredResource{Resource: resource, Singular: r.SingularName}]++
+		}
+	}
+	return counts
+}
+
+// client-go finds each resource once, both in aggregated discovery and in its version's document.
+func TestDiscoveryHasEachResource(t *testing.T) {
+	server, resources := serverWithExtraResources()
+	want := map[discoveredResource]int{}
+	for _, r := range resources {
+		want[discoveredResource{Resource: r, Singular: strings.ToLower(r.Kind.Kind)}] = 1
+	}
+	c := discovery.NewDiscoveryClientForConfigOrDie(server.Config())
+
 	groups, aggregated, err := c.ServerGroupsAndResources()
 	must(err)
-	expect.Equal(t, "groups", len(groups), 6)
-	expect.Equal(t, "requests, for /api and /apis", s.Count(""), 2)
+	expect.Equal(t, "groups", len(groups), 6)              // the extra resources are in default groups
+	expect.Equal(t, "requests", len(server.Requests()), 2) // /api and /apis
+	expect.Equal(t, "aggregated resources", countResources(aggregated), want)
 
-	var single []*metav1.APIResourceList
-	for _, list := range aggregated {
-		list, err = c.ServerResourcesForGroupVersion(list.GroupVersion)
+	var perVersion []*metav1.APIResourceList
+	for _, version := range aggregated {
+		list, err := c.ServerResourcesForGroupVersion(version.GroupVersion)
 		must(err)
-		single = append(single, list)
+		perVersion = append(perVersion, list)
 	}
-	for what, lists := range map[string][]*metav1.APIResourceList{"aggregated": aggregated, "by version": single} {
-		got := map[resource]int{}
-		for _, list := range lists {
-			for _, r := range list.APIResources {
-				got[resource{list.GroupVersion, r.Kind, r.Name, r.SingularName, r.Namespaced}]++
-			}
-		}
-		expect.Equal(t, what, got, want)
-	}
+	expect.Equal(t, "resources of all versions", countResources(perVersion), want)
 }
 
+// An object that is stored in v1 is returned in the version of the URL, or as bare metadata if the
+// Accept header asks for that.
 func TestObjectsHaveTheVersionAndFormOfTheRequest(t *testing.T) {
-	const path = "/apis/example.com/v2/namespaces/a/widgets/x"
-	s := servertest.New(widgetsV2)
-	want := s.Put(widget("x", "spec: 1"))
-	want.SetAPIVersion("example.com/v2")
+	const v2Path = "/apis/example.com/v2/namespaces/a/widgets/x"
+	server := servertest.New(widgetsV2)
+	wantV2 := server.Put(newWidget("x", "spec: 1"))
+	wantV2.SetAPIVersion("example.com/v2")
 
-	for _, line := range []string{"GET " + path, "PATCH " + path + "?dryRun=All merge-patch+json"} {
-		_, got := send(t, s, line, "{}")
-		expect.Equal(t, line, text(got), text(want))
-	}
-	expect.Equal(t, "stored", s.Object("widgets", "a", "x").GetAPIVersion(), "example.com/v1")
+	_, got := get(t, server, v2Path)
+	expect.Equal(t, "response to GET", toJSON(got), toJSON(wantV2))
 
-	req := newRequest(t.Context(), "GET "+path, nil)
+	dryPatch := request{method: "PATCH", path: v2Path + "?dryRun=All", contentType: mergePatch, body: "{}"}
+	_, got = send(t, server, dryPatch)
+	expect.Equal(t, "response to PATCH", toJSON(got), toJSON(wantV2))
+	expect.Equal(t, "stored version", server.Object("widgets", "a", "x").GetAPIVersion(), "example.com/v1")
+
+	req := newRequest(t.Context(), "GET", v2Path, nil)
 	req.Header.Set("Accept", "application/json;as=PartialObjectMetadata;g=meta.k8s.io;v=v1")
-	res, err := s.RoundTrip(req)
+	res, err := server.RoundTrip(req)
 	must(err)
-	got, err := io.ReadAll(res.Body)
-	must(errors.Join(err, res.Body.Close()))
-	want.SetGroupVersionKind(metav1.SchemeGroupVersion.WithKind("PartialObjectMetadata"))
-	delete(want.Object, "spec")
-	expect.Equal(t, "metadata", string(got), text(want))
+	body, err := io.ReadAll(res.Body)
+	must(err)
+	must(res.Body.Close())
+
+	wantMetadata := fromYAML("apiVersion: meta.k8s.io/v1, kind: PartialObjectMetadata")
+	wantMetadata.Object["metadata"] = wantV2.Object["metadata"]
+	expect.Equal(t, "response to a GET of metadata", string(body), toJSON(wantMetadata))
 }
 
+// As with a deleted CRD, the objects do not come back when the resource is installed again.
 func TestUninstallRemovesTheObjects(t *testing.T) {
-	s := servertest.New()
-	s.Put(widget("a", ""))
-	s.Put(widget("b", ""))
-	s.Uninstall("widgets")
-	s.Install(widgetsV2)
-	_, list := send(t, s, "GET /apis/example.com/v2/widgets", "")
+	server := servertest.New()
+	server.Put(newWidget("a"))
+	server.Put(newWidget("b"))
 
-	expect.Equal(t, "objects", items(list), "")
-	for path, want := range map[string]int{widgets: 404, "/api/v1/pods": 200} {
-		code, _ := send(t, s, "GET "+path, "")
-		expect.Equal(t, path, code, want)
-	}
+	server.Uninstall("widgets")
+	server.Install(widgetsV2)
+
+	_, list := get(t, server, "/apis/example.com/v2/widgets")
+	expect.Equal(t, "Widgets in v2", formatItems(list), "")
+	code, _ := get(t, server, widgetsPath)
+	expect.Equal(t, "status for Widgets in v1", code, http.StatusNotFound)
+	code, _ = get(t, server, "/api/v1/pods")
+	expect.Equal(t, "status for Pods", code, http.StatusOK)
 }

@@ -12,17 +12,20 @@ import (
 	"github.com/wherry-dev/wherry/internal/expect"
 )
 
+// A custom type may have unexported fields. Put and Load must skip them, as encoding/json does.
 func TestLoadIntoATypeWithUnexportedFields(t *testing.T) {
-	type Widget struct {
+	type Widget struct { // the server takes the kind from the type's name
 		metav1.ObjectMeta `json:"metadata"`
-		sizeCache         int32
+		unexported        int32
 		Host              string `json:"host"`
 	}
-	name := metav1.ObjectMeta{Namespace: "a", Name: "one"}
-	s := servertest.New()
-	s.Put(&Widget{ObjectMeta: name, sizeCache: 1, Host: "web"})
+	metadata := metav1.ObjectMeta{Namespace: "a", Name: "one"}
+	server := servertest.New()
+	server.Put(&Widget{ObjectMeta: metadata, unexported: 1, Host: "web"})
 
-	got := &Widget{ObjectMeta: name}
-	expect.Equal(t, "found", s.Load(got), true)
-	expect.Equal(t, "host", got.Host, "web")
+	got := &Widget{ObjectMeta: metadata}
+	found := server.Load(got)
+
+	expect.Equal(t, "found", found, true)
+	expect.Equal(t, "Host", got.Host, "web")
 }

@@ -8,6 +8,7 @@ import (
 	"encoding/json"
 	"errors"
 	"io"
+	"net/http"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -22,143 +23,191 @@ import (
 	"github.com/wherry-dev/wherry/internal/expect"
 )
 
-// watchWidgets starts a watch in a synctest bubble. The function that it returns formats the events since its last call.
-func watchWidgets(ctx context.Context, s *servertest.Server, query string) func() string {
-	res, err := s.RoundTrip(newRequest(ctx, "GET "+widgets+"?watch=true&"+query, nil))
-	must(err)
-	events := make(chan string, 100)
-	go func() {
-		for decoder := json.NewDecoder(res.Body); ; {
-			var e struct {
-				Type   string
-				Object *unstructured.Unstructured
-			}
-			err := decoder.Decode(&e)
-			switch {
-			case err != nil:
-				events <- errors.Join(err, res.Body.Close()).Error()
-				return
-			case e.Type == "ERROR":
-				events <- string(apierrors.ReasonForError(apierrors.FromObject(e.Object)))
-			case e.Object.GetAnnotations()[metav1.InitialEventsAnnotationKey] == "true":
-				events <- "initial " + e.Type + " " + nameAndVersion(e.Object)
-			default:
-				events <- e.Type + " " + nameAndVersion(e.Object)
-			}
-		}
-	}()
-	return func() string {
-		synctest.Wait()
-		var all []string
-		for range len(events) {
-			all = append(all, <-events)
-		}
-		return strings.Join(all, ", ")
+// Events are shown as "TYPE name@resourceVersion", an ERROR event as its reason, and the end of the
+// stream as "EOF". A new server gives its first write the resourceVersion 11.
+
+type watchEvent struct {
+	Type   string
+	Object *unstructured.Unstructured
+}
+
+func (e watchEvent) String() string {
+	switch {
+	case e.Type == "ERROR":
+		return string(apierrors.ReasonForError(apierrors.FromObject(e.Object)))
+	case e.Object.GetAnnotations()[metav1.InitialEventsAnnotationKey] == "true":
+		return "initial " + e.Type + " " + nameAndVersion(e.Object)
+	default:
+		return e.Type + " " + nameAndVersion(e.Object)
 	}
 }
 
+// An eventStream buffers the formatted events of a watch.
+type eventStream chan string
+
+// watchWidgets starts a watch, and reads it in the background. It needs a synctest bubble.
+func watchWidgets(t *testing.T, server *servertest.Server, query string) eventStream {
+	res, err := server.RoundTrip(newRequest(t.Context(), "GET", widgetsPath+"?watch=true&"+query, nil))
+	must(err)
+
+	stream := make(eventStream, 100)
+	go func() {
+		decoder := json.NewDecoder(res.Body)
+		for {
+			var event watchEvent
+			if err := decoder.Decode(&event); err != nil {
+				stream <- errors.Join(err, res.Body.Close()).Error()
+				return
+			}
+			stream <- event.String()
+		}
+	}()
+	return stream
+}
+
+// drain waits until the server is idle, and returns the events since the last call.
+func (s eventStream) drain() string {
+	synctest.Wait()
+	var events []string
+	for range len(s) {
+		events = append(events, <-s)
+	}
+	return strings.Join(events, ", ")
+}
+
+// A watch starts with the current objects, or replays the changes after its resourceVersion. That
+// version must lie within the server's history.
 func TestHowAWatchStarts(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		s := servertest.New()
-		s.Put(widget("b", "")) // version 11
-		s.Bookmark("widgets")  // version 12
-		s.Expire("pods")
-		s.Put(widget("a", ""))
-		s.Put(widget("b", ""))
+		server := servertest.New()
+		server.Put(newWidget("b")) // version 11
+		server.Bookmark("widgets") // version 12
+		server.Expire("pods")      // deletes the history of all resources
+		server.Put(newWidget("a")) // version 13
+		server.Put(newWidget("b")) // version 14
 
-		for query, want := range map[string]string{
-			"":                   "ADDED a@13, ADDED b@14",
-			"resourceVersion=0":  "ADDED a@13, ADDED b@14",
-			"resourceVersion=11": "Expired, EOF",
-			"resourceVersion=12": "ADDED a@13, MODIFIED b@14",
-			"resourceVersion=14": "",
-			"resourceVersion=15": "Expired, EOF",
-			"resourceVersion=11&sendInitialEvents=true": "ADDED a@13, ADDED b@14, initial BOOKMARK @14",
-		} {
-			expect.Equal(t, query, watchWidgets(t.Context(), s, query)(), want)
+		tests := map[string]struct{ query, want string }{
+			"no version":      {query: "", want: "ADDED a@13, ADDED b@14"},
+			"any version":     {query: "resourceVersion=0", want: "ADDED a@13, ADDED b@14"},
+			"expired version": {query: "resourceVersion=11", want: "Expired, EOF"},
+			"oldest version":  {query: "resourceVersion=12", want: "ADDED a@13, MODIFIED b@14"},
+			"latest version":  {query: "resourceVersion=14", want: ""},
+			"future version":  {query: "resourceVersion=15", want: "Expired, EOF"},
+			"initial events need no history": {
+				query: "resourceVersion=11&sendInitialEvents=true",
+				want:  "ADDED a@13, ADDED b@14, initial BOOKMARK @14",
+			},
+		}
+		for name, tc := range tests {
+			events := watchWidgets(t, server, tc.query)
+			expect.Equal(t, name, events.drain(), tc.want)
 		}
 
-		s.RefuseInitialEvents()
-		for query, want := range map[string]int{"": 200, "&sendInitialEvents=true": 422} {
-			code, _ := send(t, s, "GET "+widgets+"?watch=true"+query, "")
-			expect.Equal(t, "an old server"+query, code, want)
-		}
+		// Imitate an old API server, which does not support sendInitialEvents.
+		server.RefuseInitialEvents()
+		code, _ := get(t, server, widgetsPath+"?watch=true")
+		expect.Equal(t, "status of a plain watch", code, http.StatusOK)
+		code, _ = get(t, server, widgetsPath+"?watch=true&sendInitialEvents=true")
+		expect.Equal(t, "status with sendInitialEvents", code, http.StatusUnprocessableEntity)
 	})
 }
 
+// A watch ends without an error event, and only for a cause that concerns it.
 func TestHowAWatchEnds(t *testing.T) {
-	for name, end := range map[string]func(*servertest.Server, string){
-		"Cut": (*servertest.Server).Cut, "Expire": (*servertest.Server).Expire, "Uninstall": (*servertest.Server).Uninstall,
-		"timeout": func(*servertest.Server, string) { time.Sleep(time.Second) },
-	} {
+	tests := map[string]struct{ keepsOpen, ends func(*servertest.Server) }{
+		"Cut": {
+			keepsOpen: func(s *servertest.Server) { s.Cut("pods") },
+			ends:      func(s *servertest.Server) { s.Cut("widgets") },
+		},
+		"Expire": {
+			keepsOpen: func(s *servertest.Server) { s.Expire("pods") },
+			ends:      func(s *servertest.Server) { s.Expire("widgets") },
+		},
+		"Uninstall": {
+			keepsOpen: func(s *servertest.Server) { s.Uninstall("pods") },
+			ends:      func(s *servertest.Server) { s.Uninstall("widgets") },
+		},
+		"timeout of two seconds": {
+			keepsOpen: func(*servertest.Server) { time.Sleep(time.Second) },
+			ends:      func(*servertest.Server) { time.Sleep(time.Second) },
+		},
+	}
+	for name, tc := range tests {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				s := servertest.New()
-				s.Cut("widgets")
-				events := watchWidgets(t.Context(), s, "timeoutSeconds=2")
+				server := servertest.New()
+				server.Cut("widgets") // must not affect later watches
+				events := watchWidgets(t, server, "timeoutSeconds=2")
 
-				end(s, "pods")
-				expect.Equal(t, "before "+name, events(), "")
+				tc.keepsOpen(server)
+				expect.Equal(t, "events while open", events.drain(), "")
 
-				end(s, "widgets")
-				expect.Equal(t, "after "+name, events(), "EOF")
+				tc.ends(server)
+				expect.Equal(t, "events at the end", events.drain(), "EOF")
 			})
 		})
 	}
 }
 
-// synctest fails if a goroutine remains.
+// The server's goroutine must exit even if nobody reads the watch. synctest fails if it remains.
 func TestUnreadWatchEndsWithItsBodyOrContext(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		s := servertest.New()
-		res, err := s.RoundTrip(newRequest(context.Background(), "GET "+widgets+"?watch=true", nil))
+	const watchPath = widgetsPath + "?watch=true"
+
+	// The context never ends, and the body is closed while the server waits for a change.
+	synctest.Test(t, func(*testing.T) {
+		res, err := servertest.New().RoundTrip(newRequest(context.Background(), "GET", watchPath, nil))
 		must(err)
 		synctest.Wait()
-		must(res.Body.Close())
 
-		s = servertest.New()
-		s.Put(widget("x", ""))
+		must(res.Body.Close())
+	})
+
+	// The context is cancelled while the server has an event to deliver.
+	synctest.Test(t, func(t *testing.T) {
+		server := servertest.New()
+		server.Put(newWidget("x"))
 		ctx, cancel := context.WithCancel(t.Context())
-		res, err = s.RoundTrip(newRequest(ctx, "GET "+widgets+"?watch=true", nil))
+		res, err := server.RoundTrip(newRequest(ctx, "GET", watchPath, nil))
 		must(err)
+
 		cancel()
 		synctest.Wait()
 
-		_, err = io.ReadAll(res.Body)
-
-		if err != context.Canceled {
+		if _, err := io.ReadAll(res.Body); err != context.Canceled {
 			t.Errorf("reading the body returned %v, want %v", err, context.Canceled)
 		}
 	})
 }
 
+// Hold pauses the events of one resource, Advance delivers the next one, and Release all the rest.
 func TestHoldDelaysEventsAndBookmarks(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		s := servertest.New()
-		events := watchWidgets(t.Context(), s, "")
-		s.Put(widget("a", ""))
-		s.Advance("widgets")
-		s.Hold("pods")
-		s.Put(widget("a", ""))
+		server := servertest.New()
+		events := watchWidgets(t, server, "")
 
-		expect.Equal(t, "not held", events(), "ADDED a@11, MODIFIED a@12")
+		// Neither Advance without Hold, nor Hold of another resource, pauses the watch.
+		server.Put(newWidget("x"))
+		server.Advance("widgets")
+		server.Hold("pods")
+		server.Put(newWidget("x"))
+		expect.Equal(t, "before Hold", events.drain(), "ADDED x@11, MODIFIED x@12")
 
-		s.Hold("widgets")
-		s.Put(&corev1.Pod{ObjectMeta: metav1.ObjectMeta{Namespace: "a", Name: "pod"}})
-		s.Remove("widgets", "a", "a")
-		s.Put(widget("b", ""))
-		s.Bookmark("widgets")
-		late := watchWidgets(t.Context(), s, "")
-		expect.Equal(t, "held", events(), "")
+		server.Hold("widgets")
+		server.Put(&corev1.Pod{ObjectMeta: metav1.ObjectMeta{Namespace: "a", Name: "pod"}})
+		server.Remove("widgets", "a", "x")
+		server.Put(newWidget("y"))
+		server.Bookmark("widgets")
+		lateEvents := watchWidgets(t, server, "")
+		expect.Equal(t, "during Hold", events.drain(), "")
 
-		s.Advance("widgets")
-		expect.Equal(t, "advanced", events(), "DELETED a@14")
+		server.Advance("widgets") // passes over the Pod's version, 13
+		expect.Equal(t, "after Advance", events.drain(), "DELETED x@14")
 
-		s.Release("widgets")
-		expect.Equal(t, "released", events(), "ADDED b@15, BOOKMARK @16")
-		expect.Equal(t, "a watch that started meanwhile", late(), "ADDED b@15")
+		server.Release("widgets")
+		expect.Equal(t, "after Release", events.drain(), "ADDED y@15, BOOKMARK @16")
+		expect.Equal(t, "watch started during Hold", lateEvents.drain(), "ADDED y@15")
 
-		s.Remove("widgets", "a", "b")
-		expect.Equal(t, "afterwards", events(), "DELETED b@17")
+		server.Remove("widgets", "a", "y")
+		expect.Equal(t, "later change", events.drain(), "DELETED y@17")
 	})
 }
