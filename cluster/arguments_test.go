@@ -4,7 +4,6 @@
 package cluster_test
 
 import (
-	"cmp"
 	"fmt"
 	"testing"
 
@@ -17,26 +16,37 @@ import (
 	"github.com/wherry-dev/wherry/internal/expect"
 )
 
+// New fills in defaults, such as the user agent and the client's cache. It must do so on copies,
+// because callers reuse their config and options for other clusters.
 func TestArgumentsAreNotChanged(t *testing.T) {
-	for _, agent := range []string{"", "mine"} {
-		t.Run(fmt.Sprintf("UserAgent=%s", agent), func(t *testing.T) {
-			s, reads := servertest.New(), &client.CacheOptions{}
-			config := s.Config()
-			config.UserAgent = agent
-			c, err := cluster.New(config, func(o *cluster.Options) { o.Client.Cache = reads })
-			must(t, err)
+	tests := map[string]struct{ userAgent, wantHeader string }{
+		"default user agent": {userAgent: "", wantHeader: rest.DefaultKubernetesUserAgent()},
+		"custom user agent":  {userAgent: "mine", wantHeader: "mine"},
+	}
+	for name, tc := range tests {
+		t.Run(name, func(t *testing.T) {
+			server := servertest.New()
+			config := server.Config()
+			config.UserAgent = tc.userAgent
+			cacheOptions := &client.CacheOptions{}
 
-			must(t, c.GetAPIReader().List(t.Context(), &corev1.PodList{}))
+			c, err := cluster.New(config, func(o *cluster.Options) { o.Client.Cache = cacheOptions })
+			noError(t, err)
+			noError(t, c.GetAPIReader().List(t.Context(), &corev1.PodList{}))
 
-			expect.Equal(t, "User-Agent", s.Requests()[0].Header.Get("User-Agent"), cmp.Or(agent, rest.DefaultKubernetesUserAgent()))
-			expect.Equal(t, "UserAgent of the caller's config", config.UserAgent, agent)
-			expect.Equal(t, "the cluster has a copy of the config", c.GetConfig() != config, true)
-			expect.Equal(t, "the caller's CacheOptions", *reads, client.CacheOptions{})
+			expect.Equal(t, "User-Agent", server.Requests()[0].Header.Get("User-Agent"), tc.wantHeader)
+			expect.Equal(t, "the caller's UserAgent", config.UserAgent, tc.userAgent)
+			expect.Equal(t, "the caller's CacheOptions", *cacheOptions, client.CacheOptions{})
+			expect.Equal(t, "GetConfig returns a copy", c.GetConfig() != config, true)
 		})
 	}
 }
 
 func TestInvalidCertificateIsReported(t *testing.T) {
-	_, err := cluster.New(&rest.Config{Host: "https://127.0.0.1", TLSClientConfig: rest.TLSClientConfig{CAData: []byte("no PEM")}})
+	config := &rest.Config{Host: "https://127.0.0.1"}
+	config.CAData = []byte("not PEM")
+
+	_, err := cluster.New(config)
+
 	expect.Contains(t, "error of New", fmt.Sprint(err), "root certificates")
 }

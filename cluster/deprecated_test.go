@@ -6,9 +6,6 @@ package cluster_test
 import (
 	"context"
 	"errors"
-	"fmt"
-	"net/http"
-	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -20,56 +17,65 @@ import (
 	"github.com/wherry-dev/wherry/client"
 	"github.com/wherry-dev/wherry/client/servertest"
 	"github.com/wherry-dev/wherry/cluster"
+	"github.com/wherry-dev/wherry/internal/expect"
 )
 
+// With the deprecated option EventBroadcaster, events can be recorded on the broadcaster directly
+// or through the cluster. Both must reach the broadcaster's watchers and the API server.
 func TestEventBroadcasterGetsCoreEventsAndSendsItsOwn(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		var seen []string
-		s, broadcaster := servertest.New(), record.NewBroadcaster()
+		var watchedSources []string
+		broadcaster := record.NewBroadcaster()
 		defer broadcaster.Shutdown()
-		broadcaster.StartEventWatcher(func(e *corev1.Event) { seen = append(seen, e.Source.Component) })
-		var stored atomic.Int32
-		s.Intercept(func(r *servertest.Request, serve func() (*http.Response, error)) (*http.Response, error) {
-			time.Sleep(time.Second)
-			if r.HTTP.Context().Err() == nil {
-				stored.Add(1)
-			}
-			return serve()
+		broadcaster.StartEventWatcher(func(e *corev1.Event) {
+			watchedSources = append(watchedSources, e.Source.Component)
 		})
-		c, err := cluster.New(s.Config(), withServer(s), func(o *cluster.Options) { o.EventBroadcaster = broadcaster })
-		must(t, err)
+
+		server, completedRequests := newSlowServer(time.Second)
+		c, err := cluster.New(server.Config(), withServer(server), func(o *cluster.Options) {
+			o.EventBroadcaster = broadcaster
+		})
+		noError(t, err)
 		ctx, cancel := context.WithCancel(t.Context())
-		ended := make(chan error)
-		go func() { ended <- c.Start(ctx) }()
-		direct := broadcaster.NewRecorder(nil, corev1.EventSource{Component: "direct"})
-		for _, events := range []record.EventRecorder{direct, c.GetEventRecorderFor("web")} {
-			time.Sleep(time.Minute)
-			events.Event(&corev1.ObjectReference{Kind: "Pod", Namespace: "a", Name: "p"}, corev1.EventTypeNormal, "R", "m")
-		}
-		synctest.Wait()
-		cancel() // the second event is on its way
-		must(t, <-ended)
+		startErr := make(chan error)
+		go func() { startErr <- c.Start(ctx) }()
 		time.Sleep(time.Minute)
-		if fmt.Sprint(seen) != "[direct web]" || stored.Load() != 2 {
-			t.Errorf("the broadcaster has seen %q, and the server %d events; want both events in both", seen, stored.Load())
-		}
+
+		// The direct event comes first, to show that Start alone connects the broadcaster.
+		pod := &corev1.ObjectReference{Kind: "Pod", Namespace: "a", Name: "p"}
+		direct := broadcaster.NewRecorder(nil, corev1.EventSource{Component: "direct"})
+		direct.Event(pod, corev1.EventTypeNormal, "Reason", "message")
+		time.Sleep(time.Minute)
+
+		// The cluster stops while the second event is in flight.
+		c.GetEventRecorderFor("cluster").Event(pod, corev1.EventTypeNormal, "Reason", "message")
+		synctest.Wait()
+		cancel()
+		noError(t, <-startErr)
+		time.Sleep(time.Minute)
+
+		expect.Equal(t, "sources of the watched events", watchedSources, []string{"direct", "cluster"})
+		expect.Equal(t, "events that reached the server", completedRequests.Load(), 2)
 	})
 }
 
-// gatedCache has only the older of the two interfaces by which a cache hears of writes.
-type gatedCache struct{ hiddenCache }
+var errRejectedByGate = errors.New("rejected by the gate")
 
-func (gatedCache) Begin(ctx context.Context, _ client.Write) (context.Context, func(client.Outcome), error) {
-	return ctx, nil, errors.ErrUnsupported
+// rejectingGateCache implements the deprecated client.WriteGate, but not client.WriteObserver.
+type rejectingGateCache struct{ unexportedCache }
+
+func (rejectingGateCache) Begin(ctx context.Context, _ client.Write) (context.Context, func(client.Outcome), error) {
+	return ctx, nil, errRejectedByGate
 }
 
+// If a custom cache is a WriteGate, the cluster's client consults it without any further option.
 func TestWriteGateIsToldOfWrites(t *testing.T) {
 	c, err := cluster.New(servertest.New().Config(), func(o *cluster.Options) {
-		o.Client.Cache = &client.CacheOptions{Reader: gatedCache{}}
+		o.Client.Cache = &client.CacheOptions{Reader: rejectingGateCache{}}
 	})
-	must(t, err)
+	noError(t, err)
+
 	err = c.GetClient().Create(t.Context(), &corev1.Node{ObjectMeta: metav1.ObjectMeta{Name: "n"}})
-	if !errors.Is(err, errors.ErrUnsupported) {
-		t.Errorf("got %v, want the refusal of the gate", err)
-	}
+
+	expect.ErrorIs(t, "Create", err, errRejectedByGate)
 }

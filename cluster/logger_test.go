@@ -17,51 +17,69 @@ import (
 	"github.com/wherry-dev/wherry/client"
 	"github.com/wherry-dev/wherry/client/servertest"
 	"github.com/wherry-dev/wherry/cluster"
+	"github.com/wherry-dev/wherry/internal/expect"
 )
 
-// warningServer adds a warning to each response.
-type warningServer struct{ *servertest.Server }
+// warningTransport adds a warning to each response of a server.
+type warningTransport struct{ server *servertest.Server }
 
-func (s warningServer) RoundTrip(req *http.Request) (*http.Response, error) {
-	resp, err := s.Server.RoundTrip(req)
+func (w warningTransport) RoundTrip(req *http.Request) (*http.Response, error) {
+	resp, err := w.server.RoundTrip(req)
 	if err == nil {
 		resp.Header.Add("Warning", `299 - "this version is deprecated"`)
 	}
 	return resp, err
 }
 
-func writingTo(lines *strings.Builder) logr.Logger {
-	return funcr.New(func(name, line string) { lines.WriteString(name + " " + line + "\n") }, funcr.Options{})
+// loggerWritingTo returns a logger that writes a line for each message, starting with its name.
+func loggerWritingTo(log *strings.Builder) logr.Logger {
+	return funcr.New(func(name, line string) { log.WriteString(name + " " + line + "\n") }, funcr.Options{})
 }
 
+// The cache and the client log to Options.Logger, unless they have loggers of their own.
 func TestLoggerOfTheOptions(t *testing.T) {
-	for _, partsHaveOwn := range []bool{false, true} {
-		var ofCluster, ofParts strings.Builder
-		s := servertest.New()
-		c, err := cluster.New(s.Config(), withServer(s), func(o *cluster.Options) {
-			o.Logger, o.HTTPClient = writingTo(&ofCluster), &http.Client{Transport: warningServer{s}}
-			if partsHaveOwn {
-				o.Cache.Logger, o.Client.Log = writingTo(&ofParts), writingTo(&ofParts)
-			}
-			all := labels.Everything()
-			o.Cache.DefaultNamespaces = map[string]cache.Config{"a": {LabelSelector: all}}
-			o.Cache.ByObject = map[client.Object]cache.ByObject{&corev1.Pod{}: {Label: all}, new(corev1.Pod): {}}
+	t.Run("only the cluster has a logger", func(t *testing.T) {
+		var clusterLog strings.Builder
+
+		provokeWarnings(t, func(o *cluster.Options) { o.Logger = loggerWritingTo(&clusterLog) })
+
+		wantAllWarnings(t, clusterLog.String())
+	})
+
+	t.Run("the cache and the client have their own", func(t *testing.T) {
+		var clusterLog, ownLog strings.Builder
+
+		provokeWarnings(t, func(o *cluster.Options) {
+			o.Logger = loggerWritingTo(&clusterLog)
+			o.Cache.Logger = loggerWritingTo(&ownLog)
+			o.Client.Log = loggerWritingTo(&ownLog)
 		})
-		if err != nil {
-			t.Fatal(err)
+
+		wantAllWarnings(t, ownLog.String())
+		expect.Equal(t, "log of the cluster", clusterLog.String(), "")
+	})
+}
+
+// provokeWarnings creates a cluster whose cache warns twice about its options, and whose client
+// receives a warning from the server.
+func provokeWarnings(t *testing.T, setLoggers cluster.Option) {
+	server := servertest.New()
+	c, err := cluster.New(server.Config(), withServer(server), setLoggers, func(o *cluster.Options) {
+		o.HTTPClient = &http.Client{Transport: warningTransport{server}}
+		o.Cache.DefaultNamespaces = map[string]cache.Config{"a": {LabelSelector: labels.Everything()}}
+		o.Cache.ByObject = map[client.Object]cache.ByObject{
+			&corev1.Pod{}:   {Label: labels.Everything()}, // overrides the namespace's selector
+			new(corev1.Pod): {},                           // repeats the kind
 		}
-		err = c.GetAPIReader().List(t.Context(), &corev1.PodList{})
-		if err != nil {
-			t.Fatal(err)
-		}
-		used, unused := ofCluster.String(), ofParts.String()
-		if partsHaveOwn {
-			used, unused = unused, used
-		}
-		for _, want := range []string{`cache "level"=0 "msg"="A kind is in ByObject twice`, "ByObject overrides", "this version is deprecated"} {
-			if !strings.Contains(used, want) || unused != "" {
-				t.Errorf("parts have own loggers: %t: want %q in %q, and nothing in %q", partsHaveOwn, want, used, unused)
-			}
-		}
-	}
+	})
+	noError(t, err)
+
+	noError(t, c.GetAPIReader().List(t.Context(), &corev1.PodList{}))
+}
+
+func wantAllWarnings(t *testing.T, log string) {
+	t.Helper()
+	expect.Contains(t, "log", log, `cache "level"=0 "msg"="A kind is in ByObject twice`)
+	expect.Contains(t, "log", log, "ByObject overrides")
+	expect.Contains(t, "log", log, "this version is deprecated")
 }

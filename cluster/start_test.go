@@ -24,50 +24,66 @@ import (
 	"github.com/wherry-dev/wherry/internal/expect"
 )
 
-// stoppingCache calls a function when it is told to stop.
-type stoppingCache struct {
+// stopHookCache is a cache that calls onStop when its context ends.
+type stopHookCache struct {
 	cache.Cache
-	stop func() error
+	onStop func() error
 }
 
-func (c *stoppingCache) Start(ctx context.Context) error {
+func (c *stopHookCache) Start(ctx context.Context) error {
 	<-ctx.Done()
-	return c.stop()
+	return c.onStop()
+}
+
+// newSlowServer returns a server that delays each request, and a counter of the requests that were
+// not cancelled meanwhile.
+func newSlowServer(delay time.Duration) (*servertest.Server, *atomic.Int32) {
+	var completed atomic.Int32
+	server := servertest.New()
+	server.Intercept(func(r *servertest.Request, serve func() (*http.Response, error)) (*http.Response, error) {
+		time.Sleep(delay)
+		if r.HTTP.Context().Err() == nil {
+			completed.Add(1)
+		}
+		return serve()
+	})
+	return server, &completed
 }
 
 // gadget is a type that only the test's scheme knows.
 type gadget struct{ corev1.ConfigMap }
 
+// Event handlers may record events while the cache shuts down. Start must send them before it
+// returns the cache's error. The recorders use the cluster's HTTP client, scheme and logger.
 func TestStartSendsTheEventsOfAStoppingCache(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		var lines strings.Builder
-		var stored atomic.Int32
-		s, stopping, boom := servertest.New(), &stoppingCache{}, errors.New("boom")
-		s.Intercept(func(_ *servertest.Request, serve func() (*http.Response, error)) (*http.Response, error) {
-			time.Sleep(time.Second)
-			stored.Add(1)
-			return serve()
-		})
-		c, err := cluster.New(servertest.New().Config(), withServer(s), func(o *cluster.Options) { // only HTTPClient leads to s
-			o.Logger, o.Scheme = writingTo(&lines), runtime.NewScheme()
+		var log strings.Builder
+		server, completedRequests := newSlowServer(time.Second)
+		unrelatedConfig := servertest.New().Config() // so that only the HTTP client leads to server
+		hookCache := &stopHookCache{}
+		c, err := cluster.New(unrelatedConfig, withServer(server), func(o *cluster.Options) {
+			o.Logger = loggerWritingTo(&log)
+			o.Scheme = runtime.NewScheme()
 			o.Scheme.AddKnownTypes(schema.GroupVersion{Group: "example.com", Version: "v1"}, &gadget{})
-			o.NewCache = func(*rest.Config, cache.Options) (cache.Cache, error) { return stopping, nil }
+			o.NewCache = func(*rest.Config, cache.Options) (cache.Cache, error) { return hookCache, nil }
 		})
-		must(t, err)
-		stopping.stop = func() error {
-			time.Sleep(time.Second)
-			for _, eventtype := range []string{corev1.EventTypeNormal, "Strange"} {
-				c.GetEventRecorder("web").Eventf(&gadget{}, nil, eventtype, "Stopped", "Stop", "note")
-			}
-			return boom
+		noError(t, err)
+
+		cacheErr := errors.New("the cache failed")
+		hookCache.onStop = func() error {
+			time.Sleep(time.Second) // gives the recorders time to stop too early
+			recorder := c.GetEventRecorder("web")
+			recorder.Eventf(&gadget{}, nil, corev1.EventTypeNormal, "Stopped", "Stop", "is sent")
+			recorder.Eventf(&gadget{}, nil, "InvalidType", "Stopped", "Stop", "is only logged")
+			return cacheErr
 		}
 		ctx, cancel := context.WithCancel(t.Context())
 		cancel()
 
 		err = c.Start(ctx)
 
-		expect.ErrorIs(t, "Start", err, boom)
-		expect.Equal(t, "events sent", stored.Load(), 1)
-		expect.Contains(t, "log", lines.String(), `events "msg"="Dropped an invalid event"`)
+		expect.ErrorIs(t, "Start", err, cacheErr)
+		expect.Equal(t, "events sent", completedRequests.Load(), 1)
+		expect.Contains(t, "log", log.String(), `events "msg"="Dropped an invalid event"`)
 	})
 }
