@@ -4,33 +4,46 @@
 package recorder
 
 import (
-	"errors"
 	"fmt"
 	"io/fs"
 	"path/filepath"
-	"strings"
 	"testing"
 
 	"k8s.io/client-go/rest"
+
+	"github.com/wherry-dev/wherry/internal/expect"
 )
 
+// New wraps the underlying error, so that callers can inspect it with errors.Is.
 func TestErrorForAConfigKeepsItsCause(t *testing.T) {
 	config := &rest.Config{Host: "https://127.0.0.1:1"}
 	config.CAFile = filepath.Join(t.TempDir(), "missing.crt")
+
 	_, err := New(config, Options{})
-	if !errors.Is(err, fs.ErrNotExist) {
-		t.Errorf("got %v, want an error that wraps that of the missing file", err)
-	}
+
+	expect.ErrorIs(t, "New", err, fs.ErrNotExist)
 }
 
+// New sets APIPath before it notices that the config is invalid. It must do that on a copy.
 func TestInvalidConfigIsRefusedAndNotChanged(t *testing.T) {
-	for want, config := range map[string]*rest.Config{
-		"root certificates":  {Host: "https://127.0.0.1", TLSClientConfig: rest.TLSClientConfig{CAData: []byte("no PEM")}},
-		"host must be a URL": {Host: "127.0.0.1/path"},
-	} {
-		_, err := New(config, Options{})
-		if !strings.Contains(fmt.Sprint(err), want) || config.APIPath != "" {
-			t.Errorf("got %v and the APIPath %q, want %q and none", err, config.APIPath, want)
-		}
+	invalidCA := rest.TLSClientConfig{CAData: []byte("not PEM")}
+	tests := map[string]struct {
+		config  *rest.Config
+		wantErr string
+	}{
+		"invalid certificate": {
+			config:  &rest.Config{Host: "https://127.0.0.1", TLSClientConfig: invalidCA},
+			wantErr: "root certificates",
+		},
+		"host with a path but no scheme": {
+			config:  &rest.Config{Host: "127.0.0.1/path"},
+			wantErr: "host must be a URL",
+		},
+	}
+	for name, tc := range tests {
+		_, err := New(tc.config, Options{})
+
+		expect.Contains(t, name+": error", fmt.Sprint(err), tc.wantErr)
+		expect.Equal(t, name+": the caller's APIPath", tc.config.APIPath, "")
 	}
 }

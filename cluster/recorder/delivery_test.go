@@ -24,314 +24,370 @@ import (
 	"github.com/wherry-dev/wherry/internal/expect"
 )
 
-// rig has running recorders, their server and their log.
-type rig struct {
-	*Recorders
-	t      *testing.T
-	server *servertest.Server
-	began  time.Time
-	stop   func()
+// Repeats of an event form a series. The first occurrence is sent with POST, and the second with
+// PATCH. Later ones are only counted. The count is sent every 30 minutes, at shutdown, and when the
+// series ends. A check every 6 minutes ends each series that has been idle for longer than that, so
+// a series from minute 0 ends at minute 12.
 
-	logLock sync.Mutex
-	logged  string
+var (
+	errForbidden     = servertest.Failure(http.StatusForbidden, metav1.StatusReasonForbidden, "")
+	errNotFound      = servertest.Failure(http.StatusNotFound, metav1.StatusReasonNotFound, "")
+	errAlreadyExists = servertest.Failure(http.StatusConflict, metav1.StatusReasonAlreadyExists, "")
+)
+
+// A fixture has running Recorders, their server and their log.
+type fixture struct {
+	*Recorders
+	t        *testing.T
+	server   *servertest.Server
+	start    time.Time
+	shutDown func() // returns when the remaining events are sent
+
+	logMu  sync.Mutex
+	logged string
 }
 
-// withAnswers runs a test in virtual time. The server fails the first requests with the given errors, unless they are nil.
-func withAnswers(t *testing.T, answers []error, test func(r *rig)) {
+// withFixture runs test in virtual time.
+func withFixture(t *testing.T, test func(f *fixture)) {
 	t.Helper()
 	synctest.Test(t, func(t *testing.T) {
-		r := &rig{t: t, server: servertest.New(), began: time.Now()}
-		r.server.Intercept(func(req *servertest.Request, serve func() (*http.Response, error)) (*http.Response, error) {
-			if n := slices.Index(r.server.Requests(), req); n < len(answers) && answers[n] != nil {
-				return nil, answers[n]
-			}
-			return serve()
-		})
+		f := &fixture{t: t, server: servertest.New(), start: time.Now()}
+		logger := funcr.New(func(_, line string) {
+			f.logMu.Lock()
+			defer f.logMu.Unlock()
+			f.logged += line + "\n"
+		}, funcr.Options{Verbosity: 1})
 		var err error
-		r.Recorders, err = New(r.server.Config(), Options{Log: funcr.New(func(_, line string) {
-			r.logLock.Lock()
-			defer r.logLock.Unlock()
-			r.logged += line + "\n"
-		}, funcr.Options{Verbosity: 1})})
-		if err != nil {
-			t.Fatal(err)
-		}
+		f.Recorders, err = New(f.server.Config(), Options{Log: logger})
+		noError(t, err)
+
 		ctx, cancel := context.WithCancel(t.Context())
 		var running sync.WaitGroup
-		running.Go(func() { r.Run(ctx) })
-		r.stop = func() {
+		running.Go(func() { f.Run(ctx) })
+		f.shutDown = func() {
 			cancel()
 			running.Wait()
 		}
-		defer r.stop()
-		test(r)
+		defer f.shutDown()
+
+		test(f)
 	})
 }
 
-// repeat records the same event n times.
-func (r *rig) repeat(name string, n int) {
+// failNextRequests makes the next requests fail with one error each. A nil error lets one succeed.
+func (f *fixture) failNextRequests(errs ...error) {
+	earlier := len(f.server.Requests())
+	f.server.Intercept(func(req *servertest.Request, serve func() (*http.Response, error)) (*http.Response, error) {
+		i := slices.Index(f.server.Requests(), req) - earlier
+		if i < len(errs) && errs[i] != nil {
+			return nil, errs[i]
+		}
+		return serve()
+	})
+}
+
+// recordEvents records the same event about a Pod n times.
+func (f *fixture) recordEvents(podName string, n int) {
 	for range n {
-		r.GetEventRecorder("web").Eventf(pod(name), nil, corev1.EventTypeNormal, "R", "Act", "m")
+		f.GetEventRecorder("web").Eventf(pod(podName), nil, corev1.EventTypeNormal, "Reason", "Act", "note")
 		synctest.Wait()
 	}
 }
 
-func (r *rig) wantLogged(text string, n int) {
-	r.t.Helper()
+// wantLogCount checks how often the log contains text.
+func (f *fixture) wantLogCount(text string, want int) {
+	f.t.Helper()
 	synctest.Wait()
-	r.logLock.Lock()
-	defer r.logLock.Unlock()
-	if strings.Count(r.logged, text) != n {
-		r.t.Errorf("want %q %d times in the log:\n%s", text, n, r.logged)
+	f.logMu.Lock()
+	defer f.logMu.Unlock()
+	if got := strings.Count(f.logged, text); got != want {
+		f.t.Errorf("the log contains %q %d times, want %d:\n%s", text, got, want, f.logged)
 	}
 }
 
-// sentEvent is a request for an event, with the count of its series.
-type sentEvent struct {
-	Minute int
-	Verb   string
-	Count  int32
-}
-
-// The requests for the first and the second occurrence of an event at the start.
-var created, countedTwice = sentEvent{Verb: "POST", Count: 1}, sentEvent{Verb: "PATCH", Count: 2}
-
-func (r *rig) wantSent(want []sentEvent) {
-	r.t.Helper()
-	var all []sentEvent
-	for _, req := range r.server.Requests() {
-		event := eventsv1.Event{Series: &eventsv1.EventSeries{Count: 1}}
-		err := json.Unmarshal(req.Body, &event)
-		if err != nil {
-			r.t.Fatal(err)
-		}
-		all = append(all, sentEvent{Minute: int(req.At.Sub(r.began).Minutes()), Verb: req.Verb, Count: event.Series.Count})
+// wantRequests checks all requests so far. Each is written like "12m: PATCH count=3", with the time
+// since the start, and the count of the series.
+func (f *fixture) wantRequests(want ...string) {
+	f.t.Helper()
+	var got []string
+	for _, req := range f.server.Requests() {
+		event := eventsv1.Event{Series: &eventsv1.EventSeries{Count: 1}} // if the body has no series
+		noError(f.t, json.Unmarshal(req.Body, &event))
+		minute := int(req.At.Sub(f.start).Minutes())
+		got = append(got, fmt.Sprintf("%dm: %s count=%d", minute, req.Verb, event.Series.Count))
 	}
-	expect.Equal(r.t, "requests", all, want)
+	expect.Equal(f.t, "requests", got, want)
 }
 
+// The final count of a series is sent again if the server was unreachable, but not if it refused.
 func TestCountReachesTheServer(t *testing.T) {
-	notFound, exists := servertest.Failure(404, "NotFound", ""), servertest.Failure(409, "AlreadyExists", "")
-	for name, c := range map[string]struct {
-		answers  []error // from the third request on
-		stopAt   time.Duration
-		want     []sentEvent
-		failures int
+	tests := map[string]struct {
+		errs          []error
+		shutDownAt    time.Duration
+		want          []string // after the requests for the first two occurrences
+		wantErrorLogs int
 	}{
-		"at the end of the series": {stopAt: time.Hour, want: []sentEvent{{Minute: 12, Verb: "PATCH", Count: 3}}, failures: 0},
-		"retried": {
-			answers: []error{errUnreachable}, stopAt: time.Hour,
-			want: []sentEvent{{Minute: 12, Verb: "PATCH", Count: 3}, {Minute: 18, Verb: "PATCH", Count: 3}}, failures: 1,
+		"sent when the series ends": {shutDownAt: time.Hour, want: []string{"12m: PATCH count=3"}},
+		"retried at the next check": {
+			errs:          []error{errUnreachable},
+			shutDownAt:    time.Hour,
+			want:          []string{"12m: PATCH count=3", "18m: PATCH count=3"},
+			wantErrorLogs: 1,
 		},
-		"retried at the stop": {
-			answers: []error{errUnreachable}, stopAt: 13 * time.Minute,
-			want: []sentEvent{{Minute: 12, Verb: "PATCH", Count: 3}, {Minute: 13, Verb: "PATCH", Count: 3}}, failures: 1,
+		"retried at shutdown": {
+			errs:          []error{errUnreachable},
+			shutDownAt:    13 * time.Minute,
+			want:          []string{"12m: PATCH count=3", "13m: PATCH count=3"},
+			wantErrorLogs: 1,
 		},
-		"fails at the stop": {
-			answers: []error{errUnreachable}, stopAt: time.Minute, want: []sentEvent{{Minute: 1, Verb: "PATCH", Count: 3}}, failures: 1,
+		"not retried after shutdown": {
+			errs:          []error{errUnreachable},
+			shutDownAt:    time.Minute,
+			want:          []string{"1m: PATCH count=3"},
+			wantErrorLogs: 1,
 		},
-		"forbidden": {
-			answers: []error{servertest.Failure(403, "Forbidden", "")}, stopAt: time.Hour,
-			want: []sentEvent{{Minute: 12, Verb: "PATCH", Count: 3}}, failures: 1,
+		"not retried if forbidden": {
+			errs:          []error{errForbidden},
+			shutDownAt:    time.Hour,
+			want:          []string{"12m: PATCH count=3"},
+			wantErrorLogs: 1,
 		},
-		"the event has expired": {
-			answers: []error{notFound, exists}, stopAt: time.Hour,
-			want: []sentEvent{
-				{Minute: 12, Verb: "PATCH", Count: 3}, {Minute: 12, Verb: "POST", Count: 3}, {Minute: 12, Verb: "PATCH", Count: 3},
-			},
-			failures: 0,
+		"the event is missing, and appears before it is recreated": {
+			errs:       []error{errNotFound, errAlreadyExists},
+			shutDownAt: time.Hour,
+			want:       []string{"12m: PATCH count=3", "12m: POST count=3", "12m: PATCH count=3"},
 		},
-	} {
+	}
+	for name, tc := range tests {
 		t.Run(name, func(t *testing.T) {
-			withAnswers(t, append([]error{nil, nil}, c.answers...), func(r *rig) {
-				r.repeat("p", 3)
-				time.Sleep(c.stopAt)
+			withFixture(t, func(f *fixture) {
+				f.recordEvents("p", 3)
+				f.failNextRequests(tc.errs...)
 
-				r.stop()
+				time.Sleep(tc.shutDownAt)
+				f.shutDown()
 
-				r.wantSent(append([]sentEvent{created, countedTwice}, c.want...))
-				r.wantLogged(`"Could not send an event"`, c.failures)
+				firstTwo := []string{"0m: POST count=1", "0m: PATCH count=2"}
+				f.wantRequests(slices.Concat(firstTwo, tc.want)...)
+				f.wantLogCount(`"Could not send an event"`, tc.wantErrorLogs)
 			})
 		})
 	}
 }
 
+// Two series get an event every 4 minutes, so they never end. A single event has no count to send.
 func TestAllCountsAreSentPeriodicallyAndAtTheStop(t *testing.T) {
-	withAnswers(t, nil, func(r *rig) {
-		for round := range 9 {
-			r.repeat("p", 1)
-			r.repeat("q", 1)
-			if round == 7 {
-				r.repeat("single", 1)
+	withFixture(t, func(f *fixture) {
+		for minute := 0; minute < 36; minute += 4 {
+			f.recordEvents("p", 1)
+			f.recordEvents("q", 1)
+			if minute == 28 {
+				f.recordEvents("single", 1)
 			}
 			time.Sleep(4 * time.Minute)
 		}
 
-		r.stop()
+		f.shutDown()
 
-		r.wantSent([]sentEvent{
-			created, created, {Minute: 4, Verb: "PATCH", Count: 2}, {Minute: 4, Verb: "PATCH", Count: 2},
-			{Minute: 28, Verb: "POST", Count: 1}, {Minute: 30, Verb: "PATCH", Count: 8}, {Minute: 30, Verb: "PATCH", Count: 8},
-			{Minute: 36, Verb: "PATCH", Count: 9}, {Minute: 36, Verb: "PATCH", Count: 9},
-		})
+		f.wantRequests(
+			"0m: POST count=1", "0m: POST count=1",
+			"4m: PATCH count=2", "4m: PATCH count=2",
+			"28m: POST count=1",                        // the single event
+			"30m: PATCH count=8", "30m: PATCH count=8", // the periodic update
+			"36m: PATCH count=9", "36m: PATCH count=9", // the shutdown
+		)
 	})
 }
 
 func TestRepetitionDuringTheFinalCountIsNotLost(t *testing.T) {
-	withAnswers(t, nil, func(r *rig) {
-		r.repeat("p", 3)
-		r.server.Intercept(func(_ *servertest.Request, serve func() (*http.Response, error)) (*http.Response, error) {
+	withFixture(t, func(f *fixture) {
+		f.recordEvents("p", 3)
+		f.server.Intercept(func(_ *servertest.Request, serve func() (*http.Response, error)) (*http.Response, error) {
 			time.Sleep(2 * time.Second)
 			return serve()
 		})
-		time.Sleep(12*time.Minute + time.Second)
-		r.repeat("p", 1)
 
+		// The event occurs again halfway through the request that would end its series.
+		time.Sleep(12*time.Minute + time.Second)
+		f.recordEvents("p", 1)
 		time.Sleep(time.Hour)
 
-		r.wantSent([]sentEvent{created, countedTwice, {Minute: 12, Verb: "PATCH", Count: 3}, {Minute: 18, Verb: "PATCH", Count: 4}})
+		f.wantRequests("0m: POST count=1", "0m: PATCH count=2", "12m: PATCH count=3", "18m: PATCH count=4")
 	})
 }
 
+// Each event differs from the first in one respect: its controller, type, reason or action.
 func TestEventsThatDifferAreNoSeries(t *testing.T) {
-	withAnswers(t, nil, func(r *rig) {
-		r.repeat("p", 1)
-		for _, e := range []struct{ controller, eventtype, reason, action string }{
-			{controller: "db", eventtype: "Normal", reason: "R", action: "Act"},
-			{controller: "web", eventtype: "Warning", reason: "R", action: "Act"},
-			{controller: "web", eventtype: "Normal", reason: "Other", action: "Act"},
-			{controller: "web", eventtype: "Normal", reason: "R", action: "Other"},
-		} {
-			r.GetEventRecorder(e.controller).Eventf(pod("p"), nil, e.eventtype, e.reason, e.action, "m")
-		}
+	withFixture(t, func(f *fixture) {
+		web, db := f.GetEventRecorder("web"), f.GetEventRecorder("db")
+		web.Eventf(pod("p"), nil, "Normal", "Reason", "Act", "note")
+		synctest.Wait()
 
-		r.stop()
+		db.Eventf(pod("p"), nil, "Normal", "Reason", "Act", "note")
+		web.Eventf(pod("p"), nil, "Warning", "Reason", "Act", "note")
+		web.Eventf(pod("p"), nil, "Normal", "OtherReason", "Act", "note")
+		web.Eventf(pod("p"), nil, "Normal", "Reason", "OtherAction", "note")
+		f.shutDown()
 
-		r.wantSent(slices.Repeat([]sentEvent{created}, 5))
+		f.wantRequests(slices.Repeat([]string{"0m: POST count=1"}, 5)...)
 	})
 }
 
+// Two attempts fail to connect, which is logged once. The third decides whether there is an error.
 func TestOnlyLostEventsAreLoggedAsErrors(t *testing.T) {
-	terminating := servertest.Failure(403, "Forbidden", "")
-	terminating.ErrStatus.Details = &metav1.StatusDetails{Causes: []metav1.StatusCause{{Type: corev1.NamespaceTerminatingCause}}}
-
-	for name, c := range map[string]struct {
-		answer     error
-		wantLogged int
+	terminatingErr := servertest.Failure(http.StatusForbidden, metav1.StatusReasonForbidden, "")
+	terminatingErr.ErrStatus.Details = &metav1.StatusDetails{
+		Causes: []metav1.StatusCause{{Type: corev1.NamespaceTerminatingCause}},
+	}
+	tests := map[string]struct {
+		thirdErr      error
+		wantErrorLogs int
 	}{
-		"stored":                   {wantLogged: 0},
-		"the namespace terminates": {answer: terminating, wantLogged: 0},
-		"stored before":            {answer: servertest.Failure(409, "AlreadyExists", ""), wantLogged: 0},
-		"forbidden":                {answer: servertest.Failure(403, "Forbidden", ""), wantLogged: 1},
-	} {
+		"stored":                       {thirdErr: nil, wantErrorLogs: 0},
+		"namespace is being deleted":   {thirdErr: terminatingErr, wantErrorLogs: 0},
+		"stored by an earlier attempt": {thirdErr: errAlreadyExists, wantErrorLogs: 0},
+		"forbidden":                    {thirdErr: errForbidden, wantErrorLogs: 1},
+	}
+	for name, tc := range tests {
 		t.Run(name, func(t *testing.T) {
-			withAnswers(t, []error{errUnreachable, errUnreachable, c.answer}, func(r *rig) {
-				r.repeat("p", 1)
+			withFixture(t, func(f *fixture) {
+				f.failNextRequests(errUnreachable, errUnreachable, tc.thirdErr)
 
+				f.recordEvents("p", 1)
 				time.Sleep(time.Minute)
 
-				r.wantLogged("will retry", 1)
-				r.wantLogged(`"event"="a/p.`, c.wantLogged)
-				if took := r.server.Requests()[2].At.Sub(r.began); took < 20*time.Second || took > 25*time.Second {
-					r.t.Errorf("the third try came after %s, want pauses of 10 to 12.5 s", took)
+				f.wantLogCount("will retry", 1)
+				f.wantLogCount(`"event"="a/p.`, tc.wantErrorLogs) // only the error names the event
+				thirdAt := f.server.Requests()[2].At.Sub(f.start)
+				if thirdAt < 20*time.Second || thirdAt > 25*time.Second {
+					f.t.Errorf("third attempt after %s, want two pauses of 10s to 12.5s", thirdAt)
 				}
 			})
 		})
 	}
 }
 
+// New events are dropped while 10,000 are pending. To avoid flooding the log, there is one message
+// when that begins, and one with the total when the backlog has fallen below half.
 func TestOverflowIsLoggedAtItsBeginningAndItsEnd(t *testing.T) {
-	withAnswers(t, nil, func(r *rig) {
-		// The overflow begins at 10,000 waiting events, and ends below half of that.
-		for n, step := range []struct{ waiting, reports int }{
-			{waiting: 10_000, reports: 0},
-			{waiting: 10_000, reports: 0},
-			{waiting: 5000, reports: 0},
-			{waiting: 4999, reports: 1},
-			{reports: 1},
-		} {
-			r.series.mu.Lock()
-			r.series.pending = step.waiting
-			r.series.mu.Unlock()
-			r.repeat(fmt.Sprint(n), 1)
-			r.wantLogged("dropping new events", 1)
-			r.wantLogged("Dropped events", step.reports)
+	steps := []struct{ pending, wantEndLogs int }{
+		{pending: 10_000, wantEndLogs: 0}, // dropped
+		{pending: 10_000, wantEndLogs: 0}, // dropped
+		{pending: 5000, wantEndLogs: 0},
+		{pending: 4999, wantEndLogs: 1},
+		{pending: 0, wantEndLogs: 1},
+	}
+	withFixture(t, func(f *fixture) {
+		for i, step := range steps {
+			f.series.mu.Lock()
+			f.series.pending = step.pending
+			f.series.mu.Unlock()
+
+			f.recordEvents(fmt.Sprint("pod-", i), 1)
+
+			f.wantLogCount("dropping new events", 1)
+			f.wantLogCount("Dropped events", step.wantEndLogs)
 		}
-		r.wantLogged(`"count"=2`, 1)
+		f.wantLogCount(`"count"=2`, 1)
 	})
 }
 
+// With both event APIs, the log shows each event, or why it was dropped.
 func TestEveryEventIsLogged(t *testing.T) {
-	withAnswers(t, nil, func(r *rig) {
-		both := func(eventtype string) {
-			r.GetEventRecorder("web").Eventf(pod("p"), &metav1.PartialObjectMetadata{}, eventtype, "R", "Act", "to %d", 3)
-			r.GetEventRecorderFor("web").Eventf(&corev1.ObjectReference{Kind: "Node", Name: "n"}, eventtype, "R", "to %d", 3)
+	withFixture(t, func(f *fixture) {
+		node := &corev1.ObjectReference{Kind: "Node", Name: "n"}
+		invalidRelated := &metav1.PartialObjectMetadata{} // has no kind
+		recordWithBothAPIs := func(eventType string) {
+			f.GetEventRecorder("web").Eventf(pod("p"), invalidRelated, eventType, "Scaled", "Act", "to %d", 3)
+			f.GetEventRecorderFor("web").Eventf(node, eventType, "Scaled", "to %d", 3)
 		}
-		r.repeat("without a related object", 1)
-		both(corev1.EventTypeWarning)
-		r.wantLogged(`"level"=1 "msg"="to 3" "type"="Warning" "object"="a/p" "kind"="Pod" "reason"="R" "action"="Act"`, 1)
-		r.wantLogged(`"level"=1 "msg"="to 3" "type"="Warning" "object"="n" "kind"="Node" "reason"="R"`, 1)
-		r.wantLogged("without its related object", 1)
-		both("Strange")
-		r.wantLogged(`must be Normal or Warning" "reason"="R" "note"="to 3"`, 2)
-		r.stop()
-		both(corev1.EventTypeNormal)
-		r.wantLogged("after shutdown", 2)
+		f.recordEvents("other", 1) // its related object is nil, which needs no warning
+
+		recordWithBothAPIs(corev1.EventTypeWarning)
+		const prefix = `"level"=1 "msg"="to 3" "type"="Warning" `
+		f.wantLogCount(prefix+`"object"="a/p" "kind"="Pod" "reason"="Scaled" "action"="Act"`, 1)
+		f.wantLogCount(prefix+`"object"="n" "kind"="Node" "reason"="Scaled"`, 1)
+		f.wantLogCount("without its related object", 1)
+
+		recordWithBothAPIs("InvalidType")
+		f.wantLogCount(`must be Normal or Warning" "reason"="Scaled" "note"="to 3"`, 2)
+
+		f.shutDown()
+		recordWithBothAPIs(corev1.EventTypeNormal)
+		f.wantLogCount("after shutdown", 2)
 	})
 }
 
-// The first request fails, so that the event is encoded again after the caller has changed its arguments.
+// The first request fails, so the event is encoded again after its arguments have changed.
 func TestEventKeepsCopiesOfItsArguments(t *testing.T) {
-	for _, core := range []bool{false, true} {
-		t.Run(fmt.Sprintf("core=%t", core), func(t *testing.T) {
-			withAnswers(t, []error{errUnreachable}, func(r *rig) {
-				node, annotations := &corev1.ObjectReference{Kind: "Node", Name: "n"}, map[string]string{"k": "v"}
-				if core {
-					r.GetEventRecorderFor("web").AnnotatedEventf(node, annotations, corev1.EventTypeNormal, "R", "%d%%", 3)
+	for api, useCoreAPI := range map[string]bool{"core": true, "v1": false} {
+		t.Run(api, func(t *testing.T) {
+			withFixture(t, func(f *fixture) {
+				f.failNextRequests(errUnreachable)
+				node := &corev1.ObjectReference{Kind: "Node", Name: "n"}
+				annotations := map[string]string{"k": "v"}
+				if useCoreAPI {
+					f.GetEventRecorderFor("web").AnnotatedEventf(node, annotations, "Normal", "Reason", "%d%%", 3)
 				} else {
-					r.GetEventRecorder("web").AnnotatedEventf(node, node, annotations, corev1.EventTypeNormal, "R", "Act", "%d%%", 3)
+					f.GetEventRecorder("web").AnnotatedEventf(node, node, annotations, "Normal", "Reason", "Act", "%d%%", 3)
 				}
-				node.Name, annotations["k"] = "changed", "changed"
-				time.Sleep(time.Minute)
-				body := string(r.server.Requests()[1].Body)
 
-				for _, want := range []string{`"annotations":{"k":"v"}`, `"3%"`, `"namespace":"default"`, `"name":"n.`, `"reason":"R"`} {
-					if !strings.Contains(body, want) || strings.Contains(body, "changed") {
-						r.t.Errorf("want %s and no change in %s", want, body)
-					}
+				node.Name = "changed"
+				annotations["k"] = "changed"
+				time.Sleep(time.Minute)
+
+				retry := string(f.server.Requests()[1].Body)
+				expect.Contains(f.t, "annotations", retry, `"annotations":{"k":"v"}`)
+				expect.Contains(f.t, "note, formatted only once", retry, `"3%"`)
+				expect.Contains(f.t, "namespace for a Node's event", retry, `"namespace":"default"`)
+				expect.Contains(f.t, "name of the event", retry, `"name":"n.`)
+				expect.Contains(f.t, "reason", retry, `"reason":"Reason"`)
+				if strings.Contains(retry, "changed") {
+					f.t.Errorf("the retry contains the caller's later changes: %s", retry)
 				}
 			})
 		})
 	}
 }
 
+// If an object's TypeMeta is incomplete, the event's reference gets the rest from the Go type.
 func TestPartOfAKindIsCompleted(t *testing.T) {
-	for name, part := range map[string]metav1.TypeMeta{
+	tests := map[string]metav1.TypeMeta{
 		"only the kind":       {Kind: "Pod"},
 		"only the apiVersion": {APIVersion: "v1"},
-	} {
+	}
+	for name, typeMeta := range tests {
 		t.Run(name, func(t *testing.T) {
-			withAnswers(t, nil, func(r *rig) {
-				r.GetEventRecorder("web").Eventf(&corev1.Pod{TypeMeta: part}, nil, corev1.EventTypeNormal, "R", "Act", "m")
+			withFixture(t, func(f *fixture) {
+				obj := &corev1.Pod{TypeMeta: typeMeta}
 
-				r.stop()
+				f.GetEventRecorder("web").Eventf(obj, nil, corev1.EventTypeNormal, "Reason", "Act", "note")
+				f.shutDown()
 
-				if got := fmt.Sprint(sent(r.t, r.server, 0)["regarding"]); got != "map[apiVersion:v1 kind:Pod]" {
-					r.t.Errorf("%v: the event is about %s, want a v1 Pod", part, got)
-				}
+				var event eventsv1.Event
+				noError(f.t, json.Unmarshal(f.server.Requests()[0].Body, &event))
+				expect.Equal(f.t, "Regarding", event.Regarding, corev1.ObjectReference{APIVersion: "v1", Kind: "Pod"})
 			})
 		})
 	}
 }
 
+// After one event has used up all its attempts, shutdown still sends a later one.
 func TestEarlierOutageDoesNotPreventTheFlush(t *testing.T) {
-	withAnswers(t, slices.Repeat([]error{errUnreachable}, maxTries), func(r *rig) {
-		r.GetEventRecorderFor("web").Event(pod("lost"), corev1.EventTypeNormal, "R", "m")
+	withFixture(t, func(f *fixture) {
+		const useCoreAPI = true
+		recorder := f.GetEventRecorderFor("web")
+		f.failNextRequests(slices.Repeat([]error{errUnreachable}, maxTries)...)
+		recorder.Event(pod("lost"), corev1.EventTypeNormal, "Reason", "note")
 		time.Sleep(time.Hour)
-		r.GetEventRecorderFor("web").Event(pod("last"), corev1.EventTypeNormal, "R", "m")
-		r.stop()
-		if got := storedEvents(r.t, r.server, true); len(got) != 1 || !strings.Contains(got[0], `"last"`) {
-			r.t.Errorf("got %s, want the last event", got)
+
+		recorder.Event(pod("flushed"), corev1.EventTypeNormal, "Reason", "note")
+		f.shutDown()
+
+		stored := storedEvents(f.t, f.server, useCoreAPI)
+		if len(stored) != 1 {
+			f.t.Fatalf("stored events = %s, want one", stored)
 		}
+		expect.Contains(f.t, "stored event", stored[0], `"flushed"`)
 	})
 }
