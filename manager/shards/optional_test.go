@@ -9,7 +9,6 @@ import (
 	"fmt"
 	"sync/atomic"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
@@ -24,85 +23,118 @@ import (
 	"github.com/wherry-dev/wherry/controller/builder"
 	"github.com/wherry-dev/wherry/controller/handler"
 	"github.com/wherry-dev/wherry/controller/reconcile"
+	"github.com/wherry-dev/wherry/internal/expect"
 	"github.com/wherry-dev/wherry/manager"
 	"github.com/wherry-dev/wherry/manager/shards"
 )
 
-var monitors = servertest.Resource{Name: "monitors", Kind: schema.GroupVersionKind{Group: "optional.example.com", Version: "v1", Kind: "Monitor"}}
-
-func monitor() *unstructured.Unstructured {
-	u := &unstructured.Unstructured{}
-	u.SetGroupVersionKind(monitors.Kind)
-	u.SetNamespace("0-team")
-	u.SetName("object")
-	return u
+// monitors is a custom resource whose CRD the test installs and removes.
+var monitors = servertest.Resource{
+	Name: "monitors",
+	Kind: schema.GroupVersionKind{Group: "optional.example.com", Version: "v1", Kind: "Monitor"},
 }
 
-// findMonitors describes the result of a List by index.
-func findMonitors(ctx context.Context, c client.Reader) string {
+// The results of readMonitors that the test expects.
+const kindIsMissing, oneMonitor = "no such kind", "found 1"
+
+// A controller with an optional watch runs while the CRD is missing. It notices each installation
+// and removal, and so do reads through the program's manager.
+func TestOptionalKind(t *testing.T) {
+	runOnFakeClock(t, "unsharded", func(t *testing.T) { testOptionalKind(t, unsharded) })
+	runOnFakeClock(t, "two shards", func(t *testing.T) { testOptionalKind(t, 2) })
+}
+
+func testOptionalKind(t *testing.T, shardCount int) {
+	cluster := newWorld(t, 1) // a fake cluster with one ConfigMap, 0-team/object
+	var reconcilerRead atomic.Value
+	withDiscovery := func(o *manager.Options, _ *shards.Options) {
+		o.MapperProvider = nil
+		o.Cache.DefaultWatchErrorHandler = func(_ context.Context, _ *toolscache.Reflector, err error) {
+			t.Errorf("unexpected watch error: %v", err)
+		}
+	}
+	replica := cluster.start("one", shardCount, withDiscovery, withMonitorController(t, &reconcilerRead))
+	defer cluster.end(replica)
+
+	managerRead := func() string { return readMonitors(t.Context(), replica.GetCache()) }
+	wantReadsAfter := func(wait time.Duration, want string) {
+		t.Helper()
+		time.Sleep(wait)
+		expect.Equal[any](t, "read in the reconciler", reconcilerRead.Swap("no new reconcile"), want)
+		expect.Equal(t, "read through the manager", managerRead(), want)
+		staller := replica.Manager.(interface{ Stalled(time.Duration) error })
+		expect.ErrorIs(t, "Stalled", staller.Stalled(time.Minute), nil)
+	}
+	wantReadsAfter(3*time.Minute, kindIsMissing)
+
+	installations := []struct{ streamingLists bool }{
+		{streamingLists: true},
+		{streamingLists: true}, // the same again, after a removal
+		{streamingLists: false},
+	}
+	if testing.Short() {
+		installations = installations[:1]
+	}
+	for _, installation := range installations {
+		if !installation.streamingLists {
+			cluster.server.RefuseInitialEvents()
+		}
+		cluster.server.Install(monitors)
+		cluster.server.Put(newMonitor())
+		expect.Equal(t, "read right after the installation", managerRead(), oneMonitor)
+		wantReadsAfter(65*time.Second, oneMonitor)
+
+		// By now the kind is cached. With shards, the program's manager still asks the server.
+		cluster.server.Forget()
+		managerRead()
+		if shardCount == unsharded {
+			expect.Equal(t, "requests for a cached read", cluster.server.Count("LIST monitors"), 0)
+		}
+
+		cluster.server.Hold("monitors") // the watch misses the deletion of the Monitor
+		cluster.server.Uninstall("monitors")
+		wantReadsAfter(3*time.Minute, kindIsMissing)
+		cluster.server.Release("monitors")
+	}
+}
+
+// withMonitorController adds a controller with an optional watch of Monitors, and an index that
+// matches all of them. Each reconcile stores the result of readMonitors in lastRead.
+func withMonitorController(t *testing.T, lastRead *atomic.Value) replicaOption {
+	return withSetup(func(m manager.Manager) error {
+		err := ctrl.NewControllerManagedBy(m).
+			For(&corev1.ConfigMap{}).
+			Watches(newMonitor(), &handler.EnqueueRequestForObject{}, builder.Optional).
+			Complete(reconcile.Func(func(ctx context.Context, _ ctrl.Request) (ctrl.Result, error) {
+				lastRead.Store(readMonitors(ctx, m.GetCache()))
+				return ctrl.Result{}, nil
+			}))
+		constantValue := func(client.Object) []string { return []string{"x"} }
+		return errors.Join(err, m.GetFieldIndexer().IndexField(t.Context(), newMonitor(), "all", constantValue))
+	})
+}
+
+// readMonitors lists Monitors by the index, and describes the result. It returns kindIsMissing only
+// if a Get agrees.
+func readMonitors(ctx context.Context, reader client.Reader) string {
 	list := &unstructured.UnstructuredList{}
 	list.SetGroupVersionKind(monitors.Kind.GroupVersion().WithKind("MonitorList"))
-	err := c.List(ctx, list, client.InNamespace("0-team"), client.MatchingFields{"all": "x"})
-	if meta.IsNoMatchError(err) && meta.IsNoMatchError(c.Get(ctx, client.ObjectKeyFromObject(monitor()), monitor())) {
-		return "no match"
+	listErr := reader.List(ctx, list, client.InNamespace("0-team"), client.MatchingFields{"all": "x"})
+	if listErr == nil {
+		return fmt.Sprintf("found %d", len(list.Items))
 	}
-	return fmt.Sprint(len(list.Items), err)
+
+	getErr := reader.Get(ctx, client.ObjectKeyFromObject(newMonitor()), newMonitor())
+	if meta.IsNoMatchError(listErr) && meta.IsNoMatchError(getErr) {
+		return kindIsMissing
+	}
+	return fmt.Sprintf("List: %v, Get: %v", listErr, getErr)
 }
 
-// TestOptionalKind runs with plain leader election and with shards.
-func TestOptionalKind(t *testing.T) {
-	for _, count := range []int{0, 2} {
-		t.Run(fmt.Sprint(count), func(t *testing.T) { synctest.Test(t, func(t *testing.T) { installAndRemove(newWorld(t, 1), count) }) })
-	}
-}
-
-func installAndRemove(w *world, count int) {
-	var seen atomic.Value
-	p := w.start("one", count, func(options *manager.Options, o *shards.Options) {
-		options.MapperProvider = nil
-		options.Cache.DefaultWatchErrorHandler = func(_ context.Context, _ *toolscache.Reflector, err error) { w.Error(err) }
-		o.Setup = func(m manager.Manager) error {
-			err := ctrl.NewControllerManagedBy(m).For(&corev1.ConfigMap{}).Watches(monitor(), &handler.EnqueueRequestForObject{}, builder.Optional).
-				Complete(reconcile.Func(func(ctx context.Context, _ ctrl.Request) (ctrl.Result, error) {
-					seen.Store(findMonitors(ctx, m.GetCache()))
-					return ctrl.Result{}, nil
-				}))
-			return errors.Join(err, m.GetFieldIndexer().IndexField(w.Context(), monitor(), "all", func(client.Object) []string { return []string{"x"} }))
-		}
-	})
-	defer w.end(p)
-	expect := func(within time.Duration, want string) {
-		w.Helper()
-		time.Sleep(within) // virtual time
-		if got, outside := seen.Swap("no reconcile"), findMonitors(w.Context(), p.GetCache()); got != want || outside != want {
-			w.Errorf("the reconciler has seen %q and the manager %q, want %q", got, outside, want)
-		}
-		if err := p.Manager.(interface{ Stalled(time.Duration) error }).Stalled(time.Minute); err != nil {
-			w.Error(err)
-		}
-	}
-	expect(3*time.Minute, "no match")
-	rounds := 3
-	if testing.Short() {
-		rounds = 1
-	}
-	for round := range rounds {
-		if round == 2 {
-			w.server.RefuseInitialEvents()
-		}
-		w.server.Install(monitors)
-		w.server.Put(monitor())
-		if got := findMonitors(w.Context(), p.GetCache()); got != "1 <nil>" {
-			w.Errorf("a read right after the installation: %s", got)
-		}
-		expect(65*time.Second, "1 <nil>")
-		w.server.Forget()
-		if findMonitors(w.Context(), p.GetCache()); count == 0 && w.server.Count(servertest.List+" monitors") > 0 {
-			w.Error("the kind is not read from the cache")
-		}
-		w.server.Hold("monitors") // the deletion is missed
-		w.server.Uninstall("monitors")
-		expect(3*time.Minute, "no match")
-		w.server.Release("monitors")
-	}
+func newMonitor() *unstructured.Unstructured {
+	monitor := &unstructured.Unstructured{}
+	monitor.SetGroupVersionKind(monitors.Kind)
+	monitor.SetNamespace("0-team")
+	monitor.SetName("object")
+	return monitor
 }

@@ -6,6 +6,7 @@ package shards
 import (
 	"context"
 	"reflect"
+	"slices"
 	"testing"
 	"time"
 
@@ -23,91 +24,108 @@ import (
 	"github.com/wherry-dev/wherry/webhook"
 )
 
-// fate is what becomes of a field of manager.Options on its way to the manager of a shard.
-type fate string
+// Each shard has a manager of its own, whose options newReplica derives from the program's. Every
+// field of manager.Options must be in one of the three tables below, with a sample value.
 
-const (
-	inherited fate = "inherited"
-	replaced  fate = "replaced" // by newReplica
-	// newReplica passes it on, and shareWith or setUp replaces it.
-	replacedLater fate = "replaced later"
-)
+// optionValues maps field names of manager.Options to values of the field's type.
+type optionValues map[string]any
 
-// optionFates has each field of manager.Options, with a value that a program might give it.
-var optionFates = map[string]struct {
-	fate  fate
-	given any
-}{
-	"Cache":                      {inherited, cache.Options{SyncPeriod: new(time.Hour)}}, // setUp adds Shard
-	"NewCache":                   {inherited, cache.New},
-	"Client":                     {inherited, client.Options{DryRun: new(true)}},
-	"NewClient":                  {inherited, client.New},
-	"LeaderElectionResourceLock": {inherited, "leases"},
-	"LeaderElectionNamespace":    {inherited, "ns"},
-	"LeaderElectionLabels":       {inherited, map[string]string{"team": "db"}},
-	"LeaseDuration":              {inherited, new(time.Minute)},
-	"RenewDeadline":              {inherited, new(20 * time.Second)},
-	"RetryPeriod":                {inherited, new(3 * time.Second)},
-	"ReadinessEndpointName":      {inherited, "/ready"}, // a shard serves no probes
-	"LivenessEndpointName":       {inherited, "/live"},
-	"BaseContext":                {inherited, context.Background},
-	"EventBroadcaster":           {inherited, struct{ record.EventBroadcaster }{}},
-	"GracefulShutdownTimeout":    {inherited, new(time.Hour)},
-	"Controller":                 {inherited, config.Controller{MaxConcurrentReconciles: 7, EnableWarmup: new(false)}}, // setUp adds DebugPage
-
-	// Each shard has an election of its own.
-	"LeaderElection":                      {replaced, false},
-	"LeaderElectionReleaseOnCancel":       {replaced, false},
-	"LeaderElectionStandDown":             {replaced, true},
-	"LeaderElectionConfig":                {replaced, servertest.New().Config()},
-	"LeaderElectionID":                    {replacedLater, "op"},
-	"LeaderElectionResourceLockInterface": {replacedLater, &shardLock{}},
-
-	// Only the outer manager has servers, and waits before it stops them.
-	"Metrics":                {replaced, metricsserver.Options{BindAddress: "127.0.0.1:0"}},
-	"HealthProbeBindAddress": {replaced, "127.0.0.1:0"},
-	"PprofBindAddress":       {replaced, "127.0.0.1:0"},
-	"WebhookServer":          {replaced, webhook.NewServer(webhook.Options{})},
-	"ShutdownDelay":          {replaced, time.Minute},
-
-	// The shards use what the outer manager has made of these.
-	"Scheme":         {replacedLater, runtime.NewScheme()},
-	"MapperProvider": {replacedLater, apiutil.NewDynamicRESTMapper},
-	"Logger":         {replacedLater, funcr.New(func(_, _ string) {}, funcr.Options{})},
+// inheritedOptions apply to each shard as the program has set them.
+var inheritedOptions = optionValues{
+	"Cache":                      cache.Options{SyncPeriod: new(time.Hour)}, // setUp adds Shard
+	"NewCache":                   cache.New,
+	"Client":                     client.Options{DryRun: new(true)},
+	"NewClient":                  client.New,
+	"LeaderElectionResourceLock": "leases",
+	"LeaderElectionNamespace":    "ns",
+	"LeaderElectionLabels":       map[string]string{"team": "db"},
+	"LeaseDuration":              new(time.Minute),
+	"RenewDeadline":              new(20 * time.Second),
+	"RetryPeriod":                new(3 * time.Second),
+	"ReadinessEndpointName":      "/ready", // harmless, because a shard serves no probes
+	"LivenessEndpointName":       "/live",
+	"BaseContext":                context.Background,
+	"EventBroadcaster":           struct{ record.EventBroadcaster }{},
+	"GracefulShutdownTimeout":    new(time.Hour),
+	"Controller":                 config.Controller{MaxConcurrentReconciles: 7, EnableWarmup: new(false)},
 }
 
-// newReplica copies all options, so a new one applies once more in each shard unless it is cleared.
+// replacedOptions are overwritten by newReplica.
+var replacedOptions = optionValues{
+	// Each shard has an election of its own.
+	"LeaderElection":                false,
+	"LeaderElectionReleaseOnCancel": false,
+	"LeaderElectionStandDown":       true,
+	"LeaderElectionConfig":          servertest.New().Config(),
+
+	// Only the program's manager has servers, and waits before it stops them.
+	"Metrics":                metricsserver.Options{BindAddress: "127.0.0.1:0"},
+	"HealthProbeBindAddress": "127.0.0.1:0",
+	"PprofBindAddress":       "127.0.0.1:0",
+	"WebhookServer":          webhook.NewServer(webhook.Options{}),
+	"ShutdownDelay":          time.Minute,
+}
+
+// laterReplacedOptions are left alone by newReplica, but overwritten before a shard starts.
+var laterReplacedOptions = optionValues{
+	// setUp gives each shard its own lease.
+	"LeaderElectionID":                    "op",
+	"LeaderElectionResourceLockInterface": &shardLock{},
+
+	// shareWith takes these from the program's manager.
+	"Scheme":         runtime.NewScheme(),
+	"MapperProvider": apiutil.NewDynamicRESTMapper,
+	"Logger":         funcr.New(func(_, _ string) {}, funcr.Options{}),
+}
+
+// listedOptions returns the names in all three tables, and options with their sample values.
+func listedOptions() (names []string, options manager.Options) {
+	for _, table := range []optionValues{inheritedOptions, replacedOptions, laterReplacedOptions} {
+		for name, value := range table {
+			names = append(names, name)
+			reflect.ValueOf(&options).Elem().FieldByName(name).Set(reflect.ValueOf(value))
+		}
+	}
+	return names, options
+}
+
+// newReplica copies all options, so whoever adds one must decide whether shards should inherit it.
 func TestEachManagerOptionIsListedAsInheritedOrNot(t *testing.T) {
+	names, _ := listedOptions()
+
 	for field := range reflect.TypeFor[manager.Options]().Fields() {
-		if _, listed := optionFates[field.Name]; field.IsExported() && !listed {
-			t.Errorf("manager.Options.%s reaches the manager of each shard: clear it in newReplica if that is wrong, and add it to optionFates",
-				field.Name)
+		if field.IsExported() && !slices.Contains(names, field.Name) {
+			t.Errorf("manager.Options.%s reaches the manager of each shard: "+
+				"clear it in newReplica if that is wrong, and add it to a table in this file", field.Name)
 		}
 	}
 }
 
 func TestNewReplicaReplacesOnlyTheListedOptions(t *testing.T) {
-	var options manager.Options
-	for name, option := range optionFates {
-		reflect.ValueOf(&options).Elem().FieldByName(name).Set(reflect.ValueOf(option.given))
-	}
+	names, options := listedOptions()
 
 	r, err := newReplica(servertest.New().Config(), options, Options{Count: 2})
 	if err != nil {
 		t.Fatal(err)
 	}
 
-	for name, option := range optionFates {
+	for _, name := range names {
 		t.Run(name, func(t *testing.T) {
-			given, got := reflect.ValueOf(options).FieldByName(name), reflect.ValueOf(r.options).FieldByName(name)
-			same := reflect.DeepEqual(got.Interface(), given.Interface())
-			if got.Kind() == reflect.Func {
-				same = got.Pointer() == given.Pointer()
-			}
+			given := reflect.ValueOf(options).FieldByName(name)
+			got := reflect.ValueOf(r.options).FieldByName(name)
 
-			if wantSame := option.fate != replaced; same != wantSame {
-				t.Errorf("the program gives %+v and the shards get %+v, want it %s", given, got, option.fate)
+			_, wantReplaced := replacedOptions[name]
+			if replaced := !sameValue(got, given); replaced != wantReplaced {
+				t.Errorf("the program sets %+v and shards get %+v, want it replaced: %t", given, got, wantReplaced)
 			}
 		})
 	}
+}
+
+// sameValue is like reflect.DeepEqual, but can also compare functions.
+func sameValue(a, b reflect.Value) bool {
+	if a.Kind() == reflect.Func {
+		return a.Pointer() == b.Pointer()
+	}
+	return reflect.DeepEqual(a.Interface(), b.Interface())
 }

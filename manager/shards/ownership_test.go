@@ -26,270 +26,360 @@ import (
 	"github.com/wherry-dev/wherry/manager"
 )
 
+// A router decides which reconcile requests of a controller belong to its shard. Objects are
+// assigned by a hash of their namespace, or of their UID if the kind is in Options.ByUID. Every
+// shard caches all objects of the kinds in Options.Whole. These tests run in shard 0 of 2.
+
 type objects = []client.Object
 
-// Values whose hashes are in the first and in the second of two shards.
-var here, there = valueIn(0), valueIn(1)
+// ours and theirs, used as a namespace or a UID, assign an object to this shard or the other one.
+var ours, theirs = valueInShard(0), valueInShard(1)
 
-func valueIn(shard int) string {
+const (
+	forSource                     = "for"       // names the watch of the reconciled kind, as added by For
+	thisShard, otherShard         = true, false // the results of Router.Owns
+	withElection, withoutElection = true, false // a controller's NeedLeaderElection
+)
+
+func valueInShard(shard int) string {
 	for i := 0; ; i++ {
-		if value := fmt.Sprint(i, "-team"); (sharding.HashField(value) >= "8") == (shard == 1) {
+		value := fmt.Sprint(i, "-team")
+		inUpperHalf := sharding.HashField(value) >= "8" // the hash is hexadecimal
+		if inUpperHalf == (shard == 1) {
 			return value
 		}
 	}
 }
 
-// routerRig has the router of a controller in the first of two shards, whose cache runs.
-type routerRig struct {
-	*replicaRig
-	part   *part
+// routerFixture has the router of one controller, in a shard whose cache is running.
+type routerFixture struct {
+	*replicaFixture
+	shard  *part
 	router routing.Router
 }
 
-func withRouterRig(t *testing.T, name string, o Options, test func(r routerRig)) {
+// runWithRouter runs a subtest with a fake server and a fake clock.
+func runWithRouter(t *testing.T, name string, options Options, test func(f routerFixture)) {
 	t.Run(name, func(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
-			r := newReplicaRig(t, manager.Options{}, o)
-			p, err := r.setUp(0, 2, "me")
-			r.must(err)
+			f := newReplicaFixture(t, manager.Options{}, options)
+			shard, err := f.setUp(0, 2, "me")
+			f.must(err)
 			var running sync.WaitGroup
-			running.Go(func() { expect.Equal(t, "Start of the cache", p.GetCache().Start(t.Context()), nil) })
+			running.Go(func() { expect.ErrorIs(t, "Start of the cache", shard.GetCache().Start(t.Context()), nil) })
 			t.Cleanup(running.Wait)
 			synctest.Wait()
-			test(routerRig{r, p, p.NewRouter("c", true)})
+
+			test(routerFixture{replicaFixture: f, shard: shard, router: shard.NewRouter("c", withElection)})
 		})
 	})
 }
 
-// add adds a watch. The source "for" is that of the reconciled kind.
-func (r routerRig) add(source string, obj client.Object) *routing.Watch {
-	w := &routing.Watch{Source: source, Cache: r.part.GetCache(), Object: obj, Reconciled: source == "for"}
-	r.router.Add(w)
+// addWatch tells the router that the named source watches a kind.
+func (f routerFixture) addWatch(source string, kind client.Object) *routing.Watch {
+	w := &routing.Watch{Source: source, Cache: f.shard.GetCache(), Object: kind, Reconciled: source == forSource}
+	f.router.Add(w)
 	return w
 }
 
-func (r routerRig) inform(all ...client.Object) {
-	for _, obj := range all {
-		_, err := r.part.GetCache().GetInformer(r.Context(), obj)
-		r.must(err)
+// startWatch is like addWatch, and also calls the router as a source does when it starts.
+func (f routerFixture) startWatch(source string, kind client.Object) {
+	f.router.Context(f.Context(), f.addWatch(source, kind))
+}
+
+func (f routerFixture) startInformers(kinds ...client.Object) {
+	for _, kind := range kinds {
+		_, err := f.shard.GetCache().GetInformer(f.Context(), kind)
+		f.must(err)
 	}
 }
 
-const thisShard, anotherShard = true, false
-
-func (r routerRig) owns(namespace, name string, want bool, sources ...string) {
-	r.Helper()
-	got, err := r.router.Owns(r.Context(), client.ObjectKey{Namespace: namespace, Name: name}, sources)
-	r.must(err)
-	expect.Equal(r, "owns "+namespace+"/"+name, got, want)
+// wantRoutedTo asks the router about a request that the given sources have queued.
+func (f routerFixture) wantRoutedTo(want bool, namespace, name string, sources ...string) {
+	f.Helper()
+	got, err := f.router.Owns(f.Context(), client.ObjectKey{Namespace: namespace, Name: name}, sources)
+	f.must(err)
+	expect.Equal(f, "this shard owns "+namespace+"/"+name, got, want)
 }
 
-// replacePod creates a pod with a new UID.
-func (r routerRig) replacePod(namespace, name, uid string) {
-	r.server.Remove("pods", namespace, name)
-	r.server.Put(&corev1.Pod{ObjectMeta: metav1.ObjectMeta{Namespace: namespace, Name: name, UID: types.UID(uid)}})
+// putPodWithUID creates or recreates a Pod, and gives the cache time to see it.
+func (f routerFixture) putPodWithUID(namespace, name, uid string) {
+	f.server.Remove("pods", namespace, name)
+	f.server.Put(&corev1.Pod{ObjectMeta: metav1.ObjectMeta{Namespace: namespace, Name: name, UID: types.UID(uid)}})
 	synctest.Wait()
 }
 
-// asked checks the namespaces and field selectors of the requests since the last call.
-func (r routerRig) asked(want ...string) {
-	r.Helper()
+// wantLookups checks the API requests since the last call. "ns/a" is a List of one name, and "ns/"
+// is a List of the whole namespace.
+func (f routerFixture) wantLookups(want ...string) {
+	f.Helper()
 	var got []string
-	for _, req := range r.server.Requests() {
-		got = append(got, req.Namespace+"/"+strings.TrimPrefix(req.Query.Get("fieldSelector"), "metadata.name="))
+	for _, req := range f.server.Requests() {
+		name := strings.TrimPrefix(req.Query.Get("fieldSelector"), "metadata.name=")
+		got = append(got, req.Namespace+"/"+name)
 	}
-	r.server.Forget()
-	expect.Equal(r, "requests", got, want)
+	f.server.Forget()
+	expect.Equal(f, "lookups on the server", got, want)
 }
 
+// A request has no UID, so the router looks the object up: in the cache, and then on the server. An
+// object that does not exist belongs to this shard, so that its deletion is reconciled.
 func TestOwnerByUID(t *testing.T) {
-	withPods := func(name string, test func(r routerRig)) {
-		withRouterRig(t, name, Options{ByUID: objects{&corev1.Node{}, &corev1.Pod{}}}, func(r routerRig) {
-			for name, uid := range map[string]string{"a": there, "b": there, "c": there, "mine": here} {
-				r.replacePod("ns", name, uid)
+	runWithPods := func(name string, test func(f routerFixture)) {
+		runWithRouter(t, name, Options{ByUID: objects{&corev1.Node{}, &corev1.Pod{}}}, func(f routerFixture) {
+			for name, uid := range map[string]string{"a": theirs, "b": theirs, "c": theirs, "mine": ours} {
+				f.putPodWithUID("ns", name, uid)
 			}
-			r.add("for", &corev1.Pod{})
-			r.inform(&corev1.Pod{})
-			r.server.Forget()
-			test(r)
+			f.addWatch(forSource, &corev1.Pod{})
+			f.startInformers(&corev1.Pod{})
+			f.server.Forget()
+			test(f)
 		})
 	}
-	withPods("answers are kept for ten minutes", func(r routerRig) {
-		r.owns("ns", "mine", thisShard)
-		r.owns("ns", "a", anotherShard, "for")
-		r.server.Remove("pods", "ns", "a")
-		r.owns("ns", "a", anotherShard)
-		r.asked("ns/a")
+
+	runWithPods("a lookup is remembered for ten minutes", func(f routerFixture) {
+		f.wantRoutedTo(thisShard, "ns", "mine")
+		f.wantRoutedTo(otherShard, "ns", "a", forSource)
+
+		f.server.Remove("pods", "ns", "a")
+		f.wantRoutedTo(otherShard, "ns", "a")
+		f.wantLookups("ns/a")
+
 		time.Sleep(10 * time.Minute)
-		r.owns("ns", "a", anotherShard)
+		f.wantRoutedTo(otherShard, "ns", "a")
 		time.Sleep(time.Second)
-		r.owns("ns", "a", thisShard)
+		f.wantRoutedTo(thisShard, "ns", "a")
 	})
-	withPods("a related kind asks once for the namespace", func(r routerRig) {
-		r.server.Intercept(func(req *servertest.Request, serve func() (*http.Response, error)) (*http.Response, error) {
-			req.Query.Set("limit", "2")
+
+	runWithPods("requests from children list the namespace once", func(f routerFixture) {
+		f.server.Intercept(func(req *servertest.Request, serve func() (*http.Response, error)) (*http.Response, error) {
+			req.Query.Set("limit", "2") // splits the four Pods into two pages
 			return serve()
 		})
+
 		for _, name := range []string{"c", "b", "a"} {
-			r.owns("ns", name, anotherShard, "for", "child")
+			f.wantRoutedTo(otherShard, "ns", name, forSource, "child")
 		}
-		r.asked("ns/", "ns/") // two pages
-		r.owns("ns", "gone", thisShard, "child")
-		r.asked("ns/gone")
+		f.wantLookups("ns/", "ns/")
+
+		f.wantRoutedTo(thisShard, "ns", "gone", "child")
+		f.wantLookups("ns/gone")
 	})
-	withPods("a name that has moved here is reconciled after its deletion", func(r routerRig) {
-		r.owns("ns", "a", anotherShard)
-		r.replacePod("ns", "a", here)
-		r.owns("ns", "a", thisShard)
-		r.server.Remove("pods", "ns", "a")
+
+	runWithPods("a Pod recreated in this shard is reconciled after its deletion", func(f routerFixture) {
+		f.wantRoutedTo(otherShard, "ns", "a")
+
+		f.putPodWithUID("ns", "a", ours)
+		f.wantRoutedTo(thisShard, "ns", "a")
+
+		f.server.Remove("pods", "ns", "a")
 		synctest.Wait()
-		r.owns("ns", "a", thisShard)
+		f.wantRoutedTo(thisShard, "ns", "a")
 	})
-	withPods("the cache is late", func(r routerRig) {
-		r.server.Hold("pods")
-		r.replacePod("ns", "new", here)
-		r.owns("ns", "new", thisShard)
+
+	runWithPods("a Pod is owned before it reaches the cache", func(f routerFixture) {
+		f.server.Hold("pods") // delays watch events
+		f.putPodWithUID("ns", "new", ours)
+
+		f.wantRoutedTo(thisShard, "ns", "new")
 	})
-	withPods("without an answer nothing looks deleted", func(r routerRig) {
-		r.fail("LIST")
+
+	runWithPods("a failed lookup does not look like a deletion", func(f routerFixture) {
+		f.failRequests("LIST")
 		key := client.ObjectKey{Namespace: "ns", Name: "a"}
-		owned, err := r.router.Owns(r.Context(), key, nil)
-		r.wantDown(err)
-		expect.Equal(r, "owned", owned, false)
-		r.wantDown(r.part.GetCache().Get(r.Context(), key, &corev1.Pod{}))
+
+		owned, err := f.router.Owns(f.Context(), key, nil)
+
+		f.wantServerError(err)
+		expect.Equal(f, "owned", owned, false)
+		f.wantServerError(f.shard.GetCache().Get(f.Context(), key, &corev1.Pod{}))
 	})
 }
 
+// A request has no kind. The router infers it from the reconciled kinds and from whether the key
+// has a namespace. If that fails, it keeps the request.
 func TestKeyNamesItsKind(t *testing.T) {
 	pod, node := &corev1.Pod{}, &corev1.Node{}
-	const ours, theirs = "d", "a" // by their CRC-32
-	withRouterRig(t, "unknown", Options{}, func(r routerRig) {
-		r.add("child", pod)
-		r.router.Add(&routing.Watch{Cache: r.outer.GetCache(), Object: pod, Reconciled: true})
-		r.add("for", &struct{ corev1.Pod }{})
-		r.inform(pod)
-		r.owns(there, theirs, thisShard)
-		r.owns(there, ours, thisShard)
-		r.logged("controller's kind is unknown")
-	})
-	withRouterRig(t, "with namespaces", Options{Whole: objects{node}}, func(r routerRig) {
-		r.add("for", pod)
-		r.inform(pod)
-		r.owns("", theirs, thisShard)
-	})
-	withRouterRig(t, "without namespaces, and then both", Options{Whole: objects{node}}, func(r routerRig) {
-		r.add("for", node)
-		r.inform(node, pod)
-		r.owns(there, ours, thisShard)
-		r.owns(here, theirs, anotherShard)
-		r.add("for", pod)
-		r.owns(there, ours, anotherShard)
-		r.owns(here, theirs, thisShard)
-		r.owns("", ours, thisShard)
-		r.owns("", theirs, anotherShard)
-		r.logged("Only one shard reconciles")
+	wholeNodes := Options{Whole: objects{node}}
+	const ourName, theirName = "d", "a" // such Nodes are assigned by the CRC-32 of their name
+
+	runWithRouter(t, "no watch reveals the kind", Options{}, func(f routerFixture) {
+		type unregisteredType struct{ corev1.Pod }
+		watchOfAnotherCache := &routing.Watch{Cache: f.outer.GetCache(), Object: pod, Reconciled: true}
+		f.addWatch("child", pod)
+		f.router.Add(watchOfAnotherCache)
+		f.addWatch(forSource, &unregisteredType{})
+		f.startInformers(pod)
+
+		f.wantRoutedTo(thisShard, theirs, theirName)
+		f.wantRoutedTo(thisShard, theirs, ourName)
+		f.wantNewLogs("controller's kind is unknown")
 	})
 
-	for name, o := range map[string]Options{"by namespace": {}, "by UID": {ByUID: objects{pod}}} {
-		withRouterRig(t, "without election, "+name, o, func(r routerRig) {
-			r.router = r.part.NewRouter("c", false)
-			r.replacePod(there, "x", there)
-			r.add("for", pod)
-			r.inform(pod)
-			r.owns(there, "x", anotherShard)
+	runWithRouter(t, "a key without a namespace fits no namespaced kind", wholeNodes, func(f routerFixture) {
+		f.addWatch(forSource, pod)
+		f.startInformers(pod)
+
+		f.wantRoutedTo(thisShard, "", theirName)
+	})
+
+	runWithRouter(t, "a cluster-scoped kind, and then both scopes", wholeNodes, func(f routerFixture) {
+		// With only Nodes, the namespace of a key is ignored.
+		f.addWatch(forSource, node)
+		f.startInformers(node, pod)
+		f.wantRoutedTo(thisShard, theirs, ourName)
+		f.wantRoutedTo(otherShard, ours, theirName)
+
+		// With Pods too, a key with a namespace means a Pod.
+		f.addWatch(forSource, pod)
+		f.wantRoutedTo(otherShard, theirs, ourName)
+		f.wantRoutedTo(thisShard, ours, theirName)
+		f.wantRoutedTo(thisShard, "", ourName)
+		f.wantRoutedTo(otherShard, "", theirName)
+		f.wantNewLogs("Only one shard reconciles")
+	})
+
+	for name, options := range map[string]Options{"by namespace": {}, "by UID": {ByUID: objects{pod}}} {
+		runWithRouter(t, "a controller without election is also sharded "+name, options, func(f routerFixture) {
+			f.router = f.shard.NewRouter("c", withoutElection)
+			f.putPodWithUID(theirs, "x", theirs)
+			f.addWatch(forSource, pod)
+			f.startInformers(pod)
+
+			f.wantRoutedTo(otherShard, theirs, "x")
 		})
 	}
 }
 
+// Dropping a request is logged only if the owning shard may not get the same event.
 func TestDroppedRequestsAreReportedBySource(t *testing.T) {
-	pod, node, cm := &corev1.Pod{}, &corev1.Node{}, &corev1.ConfigMap{}
-	for source, want := range map[string][]string{
-		"for": nil, "whole": nil, "second": {"list Pod in shards.Options.Whole"}, "channel": {`are dropped.*"source"="channel"`},
-	} {
-		withRouterRig(t, source, Options{Whole: objects{node}}, func(r routerRig) {
-			r.add("for", cm)
-			r.add("whole", node)
-			r.add("first", pod)
-			r.add("second", pod)
-			r.inform(cm, node, pod)
-			r.owns(here, "x", thisShard, source)
-			r.logged()
-			r.owns(there, "x", anotherShard, "for", source)
-			r.logged(want...)
+	pod, node, configMap := &corev1.Pod{}, &corev1.Node{}, &corev1.ConfigMap{}
+	tests := map[string]struct {
+		source   string
+		wantLogs []string
+	}{
+		"the reconciled kind": {source: forSource},
+		"a kind in Whole":     {source: "whole"},
+		"a sharded kind":      {source: "second", wantLogs: []string{"list Pod in shards.Options.Whole"}},
+		"not a watch":         {source: "channel", wantLogs: []string{`are dropped.*"source"="channel"`}},
+	}
+	for name, tc := range tests {
+		runWithRouter(t, name, Options{Whole: objects{node}}, func(f routerFixture) {
+			f.addWatch(forSource, configMap)
+			f.addWatch("whole", node)
+			f.addWatch("first", pod)
+			f.addWatch("second", pod)
+			f.startInformers(configMap, node, pod)
+
+			f.wantRoutedTo(thisShard, ours, "x", tc.source)
+			f.wantNoNewLogs()
+
+			f.wantRoutedTo(otherShard, theirs, "x", forSource, tc.source)
+			f.wantNewLogs(tc.wantLogs...)
 		})
 	}
 }
 
+// If a child, here a Pod, can be in another shard than its parent, each shard must cache all Pods.
 func TestChildrenAreCachedWholeOnlyIfNeeded(t *testing.T) {
-	pod, node, cm := &corev1.Pod{}, &corev1.Node{}, &corev1.ConfigMap{}
-	widened := []string{`caches all.*"kind"="Pod"`}
-
-	for name, c := range map[string]struct {
-		parent               client.Object
-		byUID, whole, cached objects
-		all                  bool
-		logged               []string
+	pod, node, configMap := &corev1.Pod{}, &corev1.Node{}, &corev1.ConfigMap{}
+	cachesAllPods := []string{`caches all.*"kind"="Pod"`}
+	tests := map[string]struct {
+		parent                      client.Object
+		byUID, whole, alreadyCached objects
+		wantAllPods                 bool
+		wantLogs                    []string
 	}{
-		"by namespace":       {parent: cm},
-		"whole parents":      {parent: cm, whole: objects{cm}},
-		"the same kind":      {parent: pod, byUID: objects{pod}},
-		"whole children":     {parent: cm, byUID: objects{cm}, whole: objects{pod}, all: true},
-		"parents by UID":     {parent: cm, byUID: objects{cm}, all: true, logged: widened},
-		"without namespaces": {parent: node, whole: objects{node}, all: true, logged: widened},
-		"too late":           {parent: cm, byUID: objects{cm}, cached: objects{pod}, logged: []string{"list Pod in shards.Options.Whole"}},
-	} {
-		c.whole = append(c.whole, &corev1.Event{})
-		withRouterRig(t, name, Options{ByUID: c.byUID, Whole: c.whole}, func(r routerRig) {
-			r.replacePod(there, "x", there)
-			r.inform(c.cached...)
-			r.add("events", &corev1.Event{})
-			r.add("child", pod)
-			r.router.Context(r.Context(), r.add("for", c.parent))
-			r.logged(c.logged...)
-			var list corev1.PodList
-			r.must(r.part.GetCache().List(r.Context(), &list))
-			expect.Equal(r, "caches the pods of other shards", len(list.Items) > 0, c.all)
-			r.router = r.part.NewRouter("everywhere", false)
-			r.router.Context(r.Context(), r.add("child", pod))
-			r.logged()
-			r.router = r.part.NewRouter("without For", true)
-			r.router.Context(r.Context(), r.add("child", pod))
-			if c.all {
-				r.logged("the same requests")
+		"both by namespace": {parent: configMap},
+		"parents in Whole":  {parent: configMap, whole: objects{configMap}},
+		"the same kind":     {parent: pod, byUID: objects{pod}},
+		"children in Whole": {parent: configMap, byUID: objects{configMap}, whole: objects{pod}, wantAllPods: true},
+		"parents by UID": {
+			parent: configMap, byUID: objects{configMap},
+			wantAllPods: true, wantLogs: cachesAllPods,
+		},
+		"cluster-scoped parents": {
+			parent: node, whole: objects{node},
+			wantAllPods: true, wantLogs: cachesAllPods,
+		},
+		"too late, because Pods are already cached": {
+			parent: configMap, byUID: objects{configMap}, alreadyCached: objects{pod},
+			wantLogs: []string{"list Pod in shards.Options.Whole"},
+		},
+	}
+	for name, tc := range tests {
+		unrelatedKind := &corev1.Event{} // its watch must make no difference
+		options := Options{ByUID: tc.byUID, Whole: append(tc.whole, unrelatedKind)}
+		runWithRouter(t, name, options, func(f routerFixture) {
+			f.putPodWithUID(theirs, "x", theirs)
+			f.startInformers(tc.alreadyCached...)
+
+			f.addWatch("events", unrelatedKind)
+			f.addWatch("child", pod)
+			f.startWatch(forSource, tc.parent)
+
+			f.wantNewLogs(tc.wantLogs...)
+			var cached corev1.PodList
+			f.must(f.shard.GetCache().List(f.Context(), &cached))
+			expect.Equal(f, "caches the other shard's Pod", len(cached.Items) > 0, tc.wantAllPods)
+
+			// If all Pods are cached, a controller without For does the same work in each shard.
+			// That is logged, unless it needs no election and so is meant to run everywhere.
+			f.router = f.shard.NewRouter("everywhere", withoutElection)
+			f.startWatch("child", pod)
+			f.wantNoNewLogs()
+
+			f.router = f.shard.NewRouter("without For", withElection)
+			f.startWatch("child", pod)
+			if tc.wantAllPods {
+				f.wantNewLogs("the same requests")
 			} else {
-				r.logged()
+				f.wantNoNewLogs()
 			}
 		})
 	}
 }
 
+// An index creates the informer before a controller reveals that the shard needs all Pods.
 func TestIndexBeforeTheControllerDividesNoChildren(t *testing.T) {
 	setup := func(m manager.Manager) error {
-		err := m.GetFieldIndexer().IndexField(context.Background(), &corev1.Pod{}, "none", func(client.Object) []string { return nil })
-		router := m.(routing.Shard).NewRouter("c", true)
-		for i, obj := range (objects{&corev1.Node{}, &corev1.Pod{}, &corev1.ConfigMap{}}) {
-			router.Add(&routing.Watch{Cache: m.GetCache(), Object: obj, Reconciled: i == 0})
-		}
+		noValues := func(client.Object) []string { return nil }
+		err := m.GetFieldIndexer().IndexField(context.Background(), &corev1.Pod{}, "none", noValues)
+		router := m.(routing.Shard).NewRouter("c", withElection)
+		router.Add(&routing.Watch{Cache: m.GetCache(), Object: &corev1.Node{}, Reconciled: true})
+		router.Add(&routing.Watch{Cache: m.GetCache(), Object: &corev1.Pod{}})
+		router.Add(&routing.Watch{Cache: m.GetCache(), Object: &corev1.ConfigMap{}})
 		return err
 	}
-	withRouterRig(t, "two kinds", Options{ByUID: objects{&corev1.Node{}}, Setup: setup}, func(r routerRig) {
-		r.replacePod(there, "x", there)
-		r.must(r.part.GetCache().Get(r.Context(), client.ObjectKey{Namespace: there, Name: "x"}, &corev1.Pod{}))
+	runWithRouter(t, "two kinds", Options{ByUID: objects{&corev1.Node{}}, Setup: setup}, func(f routerFixture) {
+		f.putPodWithUID(theirs, "x", theirs)
+
+		err := f.shard.GetCache().Get(f.Context(), client.ObjectKey{Namespace: theirs, Name: "x"}, &corev1.Pod{})
+
+		expect.ErrorIs(f, "Get of the other shard's Pod", err, nil)
 	})
 }
 
+// A List that may lack the objects of other shards is logged, once per kind.
 func TestOnlyPartialReadsAreReported(t *testing.T) {
-	withRouterRig(t, "pods by UID", Options{ByUID: objects{&corev1.Pod{}}}, func(r routerRig) {
-		for _, step := range []struct{ namespace, kind string }{{here, "Pod"}, {"", "ConfigMap"}} {
-			for _, list := range []client.ObjectList{&corev1.PodList{}, &corev1.ConfigMapList{}} {
-				r.must(r.part.GetCache().List(r.Context(), list, client.InNamespace(step.namespace)))
-			}
-			r.report(&survey{})
-			r.logged(`A List returns only.*"kind"="` + step.kind)
+	runWithRouter(t, "pods by UID", Options{ByUID: objects{&corev1.Pod{}}}, func(f routerFixture) {
+		shardCache := f.shard.GetCache()
+		listBothKinds := func(namespace string) {
+			f.must(shardCache.List(f.Context(), &corev1.PodList{}, client.InNamespace(namespace)))
+			f.must(shardCache.List(f.Context(), &corev1.ConfigMapList{}, client.InNamespace(namespace)))
+			f.report(&survey{}) // writes the pending log messages
 		}
-		r.server.Forget()
-		err := r.part.GetCache().Get(r.Context(), client.ObjectKey{Namespace: here, Name: "x"}, &corev1.ConfigMap{})
-		expect.Equal(r, "not found", apierrors.IsNotFound(err), true)
-		r.asked()
+
+		listBothKinds(ours)
+		f.wantNewLogs(`A List returns only.*"kind"="Pod`)
+
+		listBothKinds(metav1.NamespaceAll)
+		f.wantNewLogs(`A List returns only.*"kind"="ConfigMap`)
+
+		// The shard has all ConfigMaps of its namespace, so a miss needs no request.
+		f.server.Forget()
+		err := shardCache.Get(f.Context(), client.ObjectKey{Namespace: ours, Name: "x"}, &corev1.ConfigMap{})
+		expect.Equal(f, "reason of the error", apierrors.ReasonForError(err), metav1.StatusReasonNotFound)
+		expect.Equal(f, "requests", f.server.Count(""), 0)
 	})
 }

@@ -9,15 +9,12 @@ import (
 	"fmt"
 	"io"
 	"net/http"
-	"regexp"
 	"slices"
 	"strings"
-	"sync"
 	"testing"
 	"testing/synctest"
 	"time"
 
-	"github.com/go-logr/logr/funcr"
 	"k8s.io/client-go/rest"
 
 	"github.com/wherry-dev/wherry/cache"
@@ -27,261 +24,280 @@ import (
 	"github.com/wherry-dev/wherry/manager"
 	"github.com/wherry-dev/wherry/manager/debugpage"
 	"github.com/wherry-dev/wherry/manager/leaderelection"
-	metricsserver "github.com/wherry-dev/wherry/manager/metrics/server"
 )
 
-// replicaRig is a leaseRig that can set up shards, and keeps its log.
-type replicaRig struct {
-	leaseRig
-	outer manager.Manager
-	mu    sync.Mutex
-	lines []string
-}
+// A replica runs one manager for each shard that it owns, inside the program's outer manager. In
+// each round, it lists all leases (a survey), and then starts or stops shards. newReplicaFixture
+// provides a replica with two shards and the LeaderElectionID "op", without starting it.
 
-// newReplicaRig must be called in a bubble of synctest.
-func newReplicaRig(t *testing.T, o manager.Options, sharding Options) *replicaRig {
-	r := &replicaRig{leaseRig: leaseRig{T: t, server: servertest.New()}}
-	logger := funcr.New(func(_, line string) {
-		r.mu.Lock()
-		defer r.mu.Unlock()
-		r.lines = append(r.lines, line)
-	}, funcr.Options{})
-	o.LeaderElectionID, o.LeaderElectionNamespace, sharding.Count = "op", "ns", 2
-	if sharding.Setup == nil {
-		sharding.Setup = func(manager.Manager) error { return nil }
-	}
-	var err error
-	r.replica, err = newReplica(r.server.Config(), o, sharding)
-	r.must(err)
-	r.outer, err = manager.New(r.server.Config(), manager.Options{Logger: logger, Metrics: metricsserver.Options{BindAddress: "0"}})
-	r.must(err)
-	r.shareWith(r.outer)
-	t.Cleanup(func() { unowned.DeleteLabelValues("op") })
-	return r
-}
-
-// logged checks that the lines since the last call match the patterns, one each.
-func (r *replicaRig) logged(patterns ...string) {
-	r.Helper()
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	slices.Sort(r.lines)
-	if !slices.EqualFunc(r.lines, patterns, func(line, pattern string) bool { return regexp.MustCompile(pattern).MatchString(line) }) {
-		r.Errorf("logged:\n%s\nwant %q", strings.Join(r.lines, "\n"), patterns)
-	}
-	r.lines = nil
-}
-
+// The leader election options apply to the leases of the shards, the replica and the leader.
 func TestOptionsReachAllLeases(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		other := servertest.New()
-		config := other.Config()
-		r := newReplicaRig(t, manager.Options{
-			LeaderElectionConfig: config, LeaderElectionLabels: map[string]string{"team": "db"},
-			LeaseDuration: new(time.Minute), RenewDeadline: new(20200 * time.Millisecond), RetryPeriod: new(3 * time.Second),
+		const renewDeadline = 20200 * time.Millisecond // shows that durations are rounded up
+		leaseCluster := servertest.New()
+		leaseConfig := leaseCluster.Config()
+		f := newReplicaFixture(t, manager.Options{
+			LeaderElectionConfig: leaseConfig,
+			LeaderElectionLabels: map[string]string{"team": "db"},
+			LeaseDuration:        new(time.Minute),
+			RenewDeadline:        new(renewDeadline),
+			RetryPeriod:          new(3 * time.Second),
 		}, Options{})
-		own := r.server
-		r.server = other
-		ctx, cancel := context.WithCancel(t.Context())
-		time.AfterFunc(8*time.Second, func() {
-			defer cancel()
-			r.want("op", leaseState{Holder: routing.AllReplicas, Seconds: 102}) // LeaseDuration and twice RenewDeadline, rounded up, and a second
-			r.want("op-shard-0", leaseState{Holder: r.leases.replica + "/1", Seconds: 60})
-			r.want("op-shard-1", leaseState{Holder: r.leases.replica + "/2", Seconds: 60})
-			r.want(r.leases.leaseName, leaseState{Holder: r.leases.replica, Seconds: 21}) // RenewDeadline, rounded up
-			expect.Equal(t, "the age of the replica's lease", time.Since(r.load(r.leases.leaseName).Spec.RenewTime.Time), 2*time.Second)
-		})
+		mainCluster := f.server
+		f.server = leaseCluster // where wantLease and storedLease look
+		identity, ownLease := f.leases.replica, f.leases.leaseName
 
-		r.must(r.Start(ctx))
-		r.want(r.leases.leaseName, gone)
-		for _, name := range []string{"op", "op-shard-0", "op-shard-1"} {
-			r.want(name, released)
-			expect.Equal(t, "the label of "+name, r.load(name).Labels["team"], "db")
+		// Check the leases while the replica runs, and then stop it.
+		ctx, stop := context.WithCancel(t.Context())
+		time.AfterFunc(8*time.Second, func() {
+			defer stop()
+			const leaderSeconds = 60 + 41 + 1 // LeaseDuration, twice RenewDeadline, and a reserve
+			f.wantLease(leaderLeaseName, leaseState{Holder: routing.AllReplicas, Seconds: leaderSeconds})
+			f.wantLease("op-shard-0", leaseState{Holder: identity + "/1", Seconds: 60})
+			f.wantLease("op-shard-1", leaseState{Holder: identity + "/2", Seconds: 60})
+			f.wantLease(ownLease, leaseState{Holder: identity, Seconds: 21}) // RenewDeadline
+			renewedAt := f.storedLease(ownLease).Spec.RenewTime.Time         // at 3 s and at 6 s
+			expect.Equal(t, "time since the last renewal", time.Since(renewedAt), 2*time.Second)
+		})
+		f.must(f.Start(ctx))
+
+		f.wantLease(ownLease, deletedLease)
+		for _, name := range []string{leaderLeaseName, "op-shard-0", "op-shard-1"} {
+			f.wantLease(name, releasedLease)
+			expect.Equal(t, "label of "+name, f.storedLease(name).Labels["team"], "db")
 		}
-		for _, req := range other.Requests() {
-			deadline, _ := req.HTTP.Context().Deadline()
+		for _, req := range leaseCluster.Requests() {
 			if req.Verb == http.MethodPost {
-				expect.Equal(t, "the timeout of "+req.String(), deadline.Sub(req.At), 10100*time.Millisecond) // half of RenewDeadline
+				deadline, _ := req.HTTP.Context().Deadline()
+				expect.Equal(t, "timeout of "+req.String(), deadline.Sub(req.At), renewDeadline/2)
 			}
 		}
-		expect.Equal(t, "requests to the operator's cluster", own.Count(""), 0)
-		expect.Equal(t, "the timeout in the program's config", config.Timeout, 0)
-		for number := range r.status.parts.Range {
+		expect.Equal(t, "requests to the main cluster", mainCluster.Count(""), 0)
+		expect.Equal(t, "Timeout in the caller's config", leaseConfig.Timeout, 0)
+
+		// The stopped replica leaves neither managers nor metrics behind.
+		for number := range f.status.parts.Range {
 			t.Errorf("the manager of shard %v is kept after the stop", number)
 		}
-
-		left := unowned.DeleteLabelValues("op")
-		expect.Equal(t, "the metric is left", left, false)
+		seriesExisted := unowned.DeleteLabelValues(leaderLeaseName)
+		expect.Equal(t, "the gauge of unowned shards is left", seriesExisted, false)
 	})
 }
 
 func TestShardsShareWithTheOuterManagerAndServeNothing(t *testing.T) {
-	for name, warmup := range map[string]*bool{
-		"default":         nil,
-		"without warm-up": new(false),
-	} {
+	tests := map[string]struct{ warmup, wantWarmup *bool }{
+		"warm-up by default": {warmup: nil, wantWarmup: new(true)},
+		"without warm-up":    {warmup: new(false), wantWarmup: new(false)},
+	}
+	for name, tc := range tests {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				o := manager.Options{HealthProbeBindAddress: "invalid", PprofBindAddress: "invalid", LeaderElectionStandDown: true}
-				o.Controller.EnableWarmup = warmup
-				r := newReplicaRig(t, o, Options{})
-				p, err := r.setUp(1, 2, "me")
-				r.must(err)
+				options := manager.Options{
+					HealthProbeBindAddress:  "invalid", // setUp would fail if a shard tried to listen
+					PprofBindAddress:        "invalid",
+					LeaderElectionStandDown: true,
+				}
+				options.Controller.EnableWarmup = tc.warmup
+				f := newReplicaFixture(t, options, Options{})
 
-				r.must(p.AddMetricsServerExtraHandler("/extra", nil))
+				const shardNumber, shardCount = 1, 2
+				mgr, err := f.setUp(shardNumber, shardCount, "me")
+				f.must(err)
+				f.must(mgr.AddMetricsServerExtraHandler("/extra", nil))
 
-				r.logged(`no metrics server" "shard"=1`)
-				expect.Equal(t, "the same mapper", p.GetRESTMapper() == r.outer.GetRESTMapper(), true)
-				expect.Equal(t, "the same scheme", p.GetScheme() == r.outer.GetScheme(), true)
-				expect.Equal(t, "EnableWarmup", p.GetControllerOptions().EnableWarmup, new(warmup == nil))
-				expect.Equal(t, "DebugPage", p.GetControllerOptions().DebugPage, nil)
-				expect.Equal(t, "LeaderElectionStandDown", r.options.LeaderElectionStandDown, false)
+				f.wantNewLogs(`no metrics server" "shard"=1`)
+				expect.Equal(t, "shares the mapper", mgr.GetRESTMapper() == f.outer.GetRESTMapper(), true)
+				expect.Equal(t, "shares the scheme", mgr.GetScheme() == f.outer.GetScheme(), true)
+				expect.Equal(t, "EnableWarmup", mgr.GetControllerOptions().EnableWarmup, tc.wantWarmup)
+				expect.Equal(t, "DebugPage", mgr.GetControllerOptions().DebugPage, nil)
+				expect.Equal(t, "LeaderElectionStandDown", f.options.LeaderElectionStandDown, false)
 			})
 		})
 	}
 }
 
+// round and renew return the pause until their next call. It is the rest of the RetryPeriod, or
+// less if shards may be without an owner.
 func TestPausesBetweenAttempts(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		r := newReplicaRig(t, manager.Options{}, Options{})
-		r.running = map[int]*shard{0: {cancel: func() {}}, 1: {cancel: func() {}}}
-		const short = 500 * time.Millisecond // a quarter of RetryPeriod
+		const retryPeriod = 2 * time.Second
+		const shortPause = retryPeriod / 4
+		ctx := t.Context()
+		f := newReplicaFixture(t, manager.Options{}, Options{})
+		f.running = map[int]*shard{0: {cancel: func() {}}, 1: {cancel: func() {}}} // nothing to start
 
-		expect.Equal(t, "without a lease", r.round(t.Context()), short)
-		r.logged("cannot filter")
-		for verb, step := range map[string]func(context.Context) time.Duration{"PATCH": r.renew, "LIST": r.round, "GET": r.round} {
-			r.fail(verb)
-			r.leader.seconds = 0
-			expect.Equal(t, "after a failed "+verb, step(t.Context()), short)
-			r.logged("will retry.*down")
+		expect.Equal(t, "pause while the replica has no lease", f.round(ctx), shortPause)
+		f.wantNewLogs("cannot filter") // the fake server does not filter by shard
+
+		stepByVerb := map[string]func(context.Context) time.Duration{"PATCH": f.renew, "LIST": f.round, "GET": f.round}
+		for verb, step := range stepByVerb {
+			f.failRequests(verb)
+			f.leader.seconds = 0 // forces a GET of the leader's lease
+			expect.Equal(t, "pause after a failed "+verb, step(ctx), shortPause)
+			f.wantNewLogs("will retry.*down")
 		}
 
-		r.before("PATCH", func() { time.Sleep(short) })
-		expect.Equal(t, "after a slow renewal", r.renew(t.Context()), 3*short)
-		expect.Equal(t, "after a slow round", r.round(t.Context()), 3*short)
+		const latency = 500 * time.Millisecond
+		f.beforeRequests("PATCH", func() { time.Sleep(latency) })
+		expect.Equal(t, "pause after a slow renewal", f.renew(ctx), retryPeriod-latency)
+		expect.Equal(t, "pause after a slow round", f.round(ctx), retryPeriod-latency)
 
-		r.put("other", "other", 1)
-		expect.Equal(t, "before a lease expires", r.round(t.Context()), short)
+		f.putLease("other", leaseState{Holder: "other", Seconds: 1})
+		expect.Equal(t, "pause until another lease expires", f.round(ctx), time.Second-latency)
 
-		r.put("op", "plain", 15)
-		r.round(t.Context())
-		r.logged(`"lease"="ns/op" "leader"="plain"`)
+		// Waiting for an unsharded leader is logged, but a failure due to the shutdown is not.
+		f.putLease(leaderLeaseName, leaseState{Holder: "plain", Seconds: 15})
+		f.round(ctx)
+		f.wantNewLogs(`"lease"="ns/op" "leader"="plain"`)
 
-		cancelled, cancel := context.WithCancel(t.Context())
+		cancelled, cancel := context.WithCancel(ctx)
 		cancel()
-		r.round(cancelled)
-		r.logged()
+		f.round(cancelled)
+		f.wantNoNewLogs()
 	})
 }
 
+// stop waits for all shards and returns their errors. It only logs a lost lease, a timeout during a
+// move to another replica, and a failure to give up its leases.
 func TestOnlyLostAndSlowlyMovedShardsMayFail(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		r := newReplicaRig(t, manager.Options{}, Options{})
-		r.hold("")
-		for i, s := range []*shard{
-			{}, {err: leaderelection.ErrLost}, {err: context.DeadlineExceeded, moved: true},
-			{err: context.DeadlineExceeded}, {err: errors.New("broken"), moved: true},
-		} {
-			s.done, r.running[i] = make(chan struct{}), s
-			time.AfterFunc(time.Duration(i)*time.Minute, func() { close(s.done) })
+		f := newReplicaFixture(t, manager.Options{}, Options{})
+		f.holdLeaderLease(noUnshardedLeader)
+		f.running = map[int]*shard{
+			0: {err: nil},
+			1: {err: leaderelection.ErrLost},                // logged
+			2: {err: context.DeadlineExceeded, moved: true}, // logged
+			3: {err: context.DeadlineExceeded},              // returned
+			4: {err: errors.New("broken"), moved: true},     // returned
 		}
-		r.fail("DELETE")
+		for number, s := range f.running {
+			s.done = make(chan struct{})
+			time.AfterFunc(time.Duration(number)*time.Minute, func() { close(s.done) })
+		}
+		f.failRequests("DELETE")
 
-		got := slices.Sorted(strings.SplitSeq(fmt.Sprint(r.stop()), "\n"))
-		expect.Equal(t, "errors", got, []string{"broken", "context deadline exceeded"})
-		r.logged(`Lost a shard" "shard"=1`, "Could not delete", `Gave up.*"shard"=2`)
-		r.want("op", released)
+		err := f.stop()
 
-		r.fail("GET")
-		r.must(r.stop())
-		r.logged("Could not release")
+		messages := slices.Sorted(strings.SplitSeq(fmt.Sprint(err), "\n"))
+		expect.Equal(t, "errors of stop", messages, []string{"broken", "context deadline exceeded"})
+		f.wantNewLogs(`Lost a shard" "shard"=1`, "Could not delete", `Gave up.*"shard"=2`)
+		f.wantLease(leaderLeaseName, releasedLease)
+
+		f.failRequests("GET")
+		f.must(f.stop())
+		f.wantNewLogs("Could not release")
 	})
 }
 
 func TestReplicaReportsWhatItWaitsFor(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		r := newReplicaRig(t, manager.Options{}, Options{})
-		conflict := &survey{own: "uid", holders: []string{"", ""}, conflict: "other"}
-		free, owned := &survey{own: "uid", holders: []string{"a", ""}}, &survey{own: "uid", holders: []string{"a", "a"}}
-		after := func(wait time.Duration, found *survey, patterns ...string) {
-			t.Helper()
+		f := newReplicaFixture(t, manager.Options{}, Options{})
+		reportAfter := func(wait time.Duration, found *survey) {
 			time.Sleep(wait)
-			r.report(found)
-			r.logged(patterns...)
+			f.report(found)
 		}
-		after(0, conflict, `different shard count.*"shards"=2 "replica"="other"`)
-		after(59*time.Second, conflict)
-		after(time.Second, conflict, "different shard count")
-		after(time.Hour, free)
-		after(15*time.Second, free)
-		after(time.Second, free, `no owner.*"shards"=\[1\]`)
-		after(0, owned)
-		after(time.Hour, owned)
+
+		// A replica with another shard count is logged once a minute.
+		conflict := &survey{own: "uid", holders: []string{"", ""}, conflict: "other"}
+		reportAfter(0, conflict)
+		f.wantNewLogs(`different shard count.*"shards"=2 "replica"="other"`)
+		reportAfter(59*time.Second, conflict)
+		f.wantNoNewLogs()
+		reportAfter(time.Second, conflict)
+		f.wantNewLogs("different shard count")
+
+		// A shard is logged once it has had no owner for more than the LeaseDuration of 15 s.
+		oneUnowned := &survey{own: "uid", holders: []string{"a", ""}}
+		reportAfter(time.Hour, oneUnowned)
+		reportAfter(15*time.Second, oneUnowned)
+		f.wantNoNewLogs()
+		reportAfter(time.Second, oneUnowned)
+		f.wantNewLogs(`no owner.*"shards"=\[1\]`)
+
+		allOwned := &survey{own: "uid", holders: []string{"a", "a"}}
+		reportAfter(0, allOwned)
+		reportAfter(time.Hour, allOwned)
+		f.wantNoNewLogs()
 	})
 }
 
+// The debug page shows the owners from the last survey, unless a shard has been acquired since.
 func TestPageTrustsTheNewerOfSurveyAndLock(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		r := newReplicaRig(t, manager.Options{}, Options{})
+		f := newReplicaFixture(t, manager.Options{}, Options{})
+		noOwners := []debugpage.Shard{{Number: 0}, {Number: 1}}
+		expect.Equal(t, "shards before a survey", f.describe(), noOwners)
 
-		expect.Equal(t, "before a survey", r.describe(), []debugpage.Shard{{}, {Number: 1}})
-
-		for i := range 2 {
-			r.status.parts.Store(i, &part{Manager: r.outer})
+		// Both shards run here, and shard 1 is acquired during a survey that still sees b.
+		for number := range 2 {
+			f.status.parts.Store(number, &part{Manager: f.outer})
 		}
-		r.status.acquired.Store("op-shard-1", time.Now())
-		r.latest.Store(&survey{began: time.Now(), holders: []string{"a", "b"}})
-		expect.Equal(t, "just acquired", r.describe(), []debugpage.Shard{{Owner: "a"}, {Number: 1, Owner: r.leases.replica, Self: true}})
+		f.status.acquired.Store("op-shard-1", time.Now())
+		f.latest.Store(&survey{began: time.Now(), holders: []string{"a", "b"}})
+		expect.Equal(t, "shards after the acquisition", f.describe(), []debugpage.Shard{
+			{Number: 0, Owner: "a"},
+			{Number: 1, Owner: f.leases.replica, Self: true},
+		})
 
 		time.Sleep(time.Second)
-		r.round(t.Context())
-		expect.Equal(t, "lost since", r.describe(), []debugpage.Shard{{}, {Number: 1}})
+		f.round(t.Context())
+		expect.Equal(t, "shards after a newer survey found no leases", f.describe(), noOwners)
 	})
 }
 
+// stalledManager always reports a stall.
 type stalledManager struct{ manager.Manager }
 
-func (stalledManager) Stalled(limit time.Duration) error { return errors.New(limit.String()) }
+func (stalledManager) Stalled(limit time.Duration) error { return fmt.Errorf("stalled for %s", limit) }
 
 func TestStallsOfAllShardsAreReported(t *testing.T) {
 	r := &replica{}
-	for i := range 2 {
-		r.status.parts.Store(i, &part{Manager: stalledManager{}})
+	for number := range 2 {
+		r.status.parts.Store(number, &part{Manager: stalledManager{}})
 	}
 
-	expect.Equal(t, "the error", fmt.Sprint(r.Stalled(time.Second)), "1s\n1s")
+	err := r.Stalled(time.Second)
+
+	expect.Equal(t, "error", fmt.Sprint(err), "stalled for 1s\nstalled for 1s")
 }
 
+// The outer manager learns the field indexes by calling Setup. Only a success is remembered.
 func TestSetupIsCalledForIndexesUntilItSucceeds(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		var failure error
-		r := newReplicaRig(t, manager.Options{}, Options{Setup: func(manager.Manager) error { return failure }})
-
-		for _, c := range []struct{ setup, want error }{
-			{setup: io.EOF, want: io.EOF},
-			{want: nil},
-			{setup: io.EOF, want: nil},
-		} {
-			failure = c.setup
-			_, err := r.indexes(t.Context())
-			expect.Equal(t, "the error", errors.Unwrap(err), c.want)
+		var setupErr error
+		setup := func(manager.Manager) error { return setupErr }
+		f := newReplicaFixture(t, manager.Options{}, Options{Setup: setup})
+		steps := []struct {
+			name              string
+			setupErr, wantErr error
+		}{
+			{name: "Setup fails", setupErr: io.EOF, wantErr: io.EOF},
+			{name: "Setup is retried", setupErr: nil, wantErr: nil},
+			{name: "Setup is not called again", setupErr: io.EOF, wantErr: nil},
+		}
+		for _, step := range steps {
+			setupErr = step.setupErr
+			_, err := f.indexes(t.Context())
+			expect.Equal(t, step.name, errors.Unwrap(err), step.wantErr)
 		}
 
-		r.settingUp <- struct{}{}
+		f.settingUp <- struct{}{} // as if a shard's Setup were running
 		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
 		defer cancel()
-		_, err := r.indexes(ctx)
-		expect.Equal(t, "beside another Setup", errors.Unwrap(err), context.DeadlineExceeded)
+		_, err := f.indexes(ctx)
+		expect.Equal(t, "waiting for another Setup", errors.Unwrap(err), context.DeadlineExceeded)
 	})
 }
 
 func TestErrorOfAShardsCacheEndsTheReplica(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		broken := func(*rest.Config, cache.Options) (cache.Cache, error) { return nil, io.EOF }
-		r := newReplicaRig(t, manager.Options{NewCache: broken}, Options{MaxPerReplica: 1})
+		failingNewCache := func(*rest.Config, cache.Options) (cache.Cache, error) { return nil, io.EOF }
+		f := newReplicaFixture(t, manager.Options{NewCache: failingNewCache}, Options{MaxPerReplica: 1})
 		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 		defer cancel()
 
-		expect.Equal(t, "the error", fmt.Sprint(r.Start(ctx)), "shard 0: EOF")
+		err := f.Start(ctx)
+
+		expect.Equal(t, "error of Start", fmt.Sprint(err), "shard 0: EOF")
 	})
 }

@@ -8,22 +8,18 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"strings"
 	"sync"
 	"testing"
 	"testing/synctest"
 	"time"
 
-	"github.com/go-logr/logr/funcr"
 	corev1 "k8s.io/api/core/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
-	"k8s.io/apimachinery/pkg/labels"
 	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/apimachinery/pkg/types"
 
 	ctrl "github.com/wherry-dev/wherry"
-	"github.com/wherry-dev/wherry/cache"
 	"github.com/wherry-dev/wherry/client"
 	"github.com/wherry-dev/wherry/controller"
 	"github.com/wherry-dev/wherry/controller/builder"
@@ -31,368 +27,335 @@ import (
 	"github.com/wherry-dev/wherry/controller/handler"
 	"github.com/wherry-dev/wherry/controller/reconcile"
 	"github.com/wherry-dev/wherry/controller/source"
+	"github.com/wherry-dev/wherry/internal/expect"
 	"github.com/wherry-dev/wherry/manager"
 	"github.com/wherry-dev/wherry/manager/shards"
 )
 
-// settle passes enough virtual time for a replica to start and do its work.
-func settle() { time.Sleep(5 * time.Second) }
+// These tests check that events reach the shard that must reconcile them, or else that the log
+// gives advice. Kinds are sharded by namespace, unless they are in Options.ByUID or Options.Whole.
+//
+// newWorld(t, n) is a fake cluster with a ConfigMap named "object" in each of n namespaces.
+// start(name, shardCount) runs a replica in it, and settle waits until the replica is idle.
 
-// notes collects lines from several goroutines.
-type notes struct {
-	mu    sync.Mutex
-	lines []string
-}
-
-func (n *notes) add(line string) {
-	n.mu.Lock()
-	defer n.mu.Unlock()
-	n.lines = append(n.lines, line)
-}
-
-func (n *notes) take() (lines []string) {
-	n.mu.Lock()
-	defer n.mu.Unlock()
-	lines, n.lines = n.lines, nil
-	return slices.Sorted(slices.Values(lines))
-}
-
-func (n *notes) are(t *testing.T, what string, want ...string) {
-	t.Helper()
-	if got := n.take(); !slices.Equal(got, slices.Sorted(slices.Values(want))) {
-		t.Errorf("%s: got %q, want %q", what, got, want)
-	}
-}
-
-func (n *notes) contain(t *testing.T, want string) {
-	t.Helper()
-	if !strings.Contains(strings.Join(n.take(), "\n"), want) {
-		t.Errorf("no line has %q", want)
-	}
-}
-
-func (n *notes) log(o *manager.Options, _ *shards.Options) {
-	o.Logger = funcr.New(func(_, line string) { n.add(line) }, funcr.Options{})
-}
-
-// reconciler notes each request, and what a Get says if it fails.
-func (n *notes) reconciler(m manager.Manager, kind client.Object) reconcile.Func {
+// recordingReconciler records the name in each request, and whether a Get of the object fails.
+func recordingReconciler(m manager.Manager, kind client.Object, into *lineRecorder) reconcile.Func {
 	return func(ctx context.Context, req reconcile.Request) (reconcile.Result, error) {
-		switch err := m.GetClient().Get(ctx, req.NamespacedName, kind.DeepCopyObject().(client.Object)); {
+		err := m.GetClient().Get(ctx, req.NamespacedName, kind.DeepCopyObject().(client.Object))
+		switch {
 		case apierrors.IsNotFound(err):
-			n.add(req.Name + " is gone")
+			into.add(req.Name + " is gone")
 		case err != nil:
-			n.add(err.Error())
+			into.add(err.Error())
 		default:
-			n.add(req.Name)
+			into.add(req.Name)
 		}
 		return reconcile.Result{}, nil
 	}
 }
 
-func setup(f func(manager.Manager) error) func(*manager.Options, *shards.Options) {
-	return func(_ *manager.Options, o *shards.Options) { o.Setup = f }
+// addParentController adds a controller for a kind that owns Pods, with a recordingReconciler.
+func addParentController(m manager.Manager, kind client.Object, into *lineRecorder) error {
+	return ctrl.NewControllerManagedBy(m).
+		For(kind).
+		Owns(&corev1.Pod{}).
+		Complete(recordingReconciler(m, kind, into))
 }
 
-type kinds = []client.Object
-
-func listing(byUID, whole kinds) func(*manager.Options, *shards.Options) {
-	return func(_ *manager.Options, o *shards.Options) { o.ByUID, o.Whole = byUID, whole }
-}
-
-func pod(namespace, name string) *corev1.Pod {
-	return &corev1.Pod{ObjectMeta: metav1.ObjectMeta{Namespace: namespace, Name: name}}
-}
-
-func indexPods(m manager.Manager) error {
-	return m.GetFieldIndexer().IndexField(context.Background(), &corev1.Pod{}, "initial", func(o client.Object) []string { return []string{o.GetName()[:1]} })
-}
-
-// families creates 12 parents, each with a pod of the same name in a namespace of that name, or changes the pods.
-func (w *world) families(kind client.Object) (names []string) {
+// putParentsWithPods creates the Nodes or ConfigMaps "0-family" to "11-family". Each controls a
+// Pod, whose name and namespace are the parent's name. A later call changes only the Pods.
+func (w *world) putParentsWithPods(kind client.Object) (names []string) {
 	for i := range 12 {
-		name, parent, kindName := fmt.Sprint(i, "-family"), kind.DeepCopyObject().(client.Object), "Node"
+		name := fmt.Sprint(i, "-family")
+		parent, kindName := kind.DeepCopyObject().(client.Object), "Node"
 		if _, ok := parent.(*corev1.ConfigMap); ok {
 			parent.SetNamespace(name)
 			kindName = "ConfigMap"
 		}
 		parent.SetName(name)
 		parent.SetUID(types.UID(fmt.Sprint(i, "-4d4f-9d2c")))
-		if !w.server.Load(parent) {
+		if exists := w.server.Load(parent); !exists {
 			w.server.Put(parent)
 		}
-		child := pod(name, name)
+
+		child := newPod(name, name)
 		child.Annotations = map[string]string{"at": time.Now().String()}
-		child.OwnerReferences = []metav1.OwnerReference{{APIVersion: "v1", Kind: kindName, Name: name, UID: parent.GetUID(), Controller: new(true)}}
+		child.OwnerReferences = []metav1.OwnerReference{
+			{APIVersion: "v1", Kind: kindName, Name: name, UID: parent.GetUID(), Controller: new(true)},
+		}
 		w.server.Put(child)
 		names = append(names, name)
 	}
 	return names
 }
 
-// TestParentsAndChildren checks that each event leads to exactly one reconcile, however the kinds are divided.
+// Each event leads to exactly one reconcile, however parents and children are sharded.
 func TestParentsAndChildren(t *testing.T) {
-	node, cm, pods := &corev1.Node{}, &corev1.ConfigMap{}, &corev1.Pod{}
-	for name, c := range map[string]struct {
+	node, configMap, pod := &corev1.Node{}, &corev1.ConfigMap{}, &corev1.Pod{}
+	tests := map[string]struct {
 		parent       client.Object
 		byUID, whole kinds
 	}{
-		"by namespace":                   {cm, nil, nil},
-		"whole children":                 {cm, nil, kinds{pods}},
-		"whole parents":                  {cm, nil, kinds{cm}},
-		"parents by UID":                 {cm, kinds{cm}, nil},
-		"cluster-scoped, by UID":         {node, kinds{node}, nil},
-		"cluster-scoped, whole children": {node, kinds{node}, kinds{pods}},
-		"cluster-scoped and whole":       {node, nil, kinds{node}},
-	} {
-		synctest.Test(t, func(t *testing.T) {
-			w, parents, children := newWorld(t, 0), &notes{}, &notes{}
-			names := w.families(c.parent)
-			p := w.start("a", 4, listing(c.byUID, c.whole), setup(func(m manager.Manager) error {
-				return errors.Join(indexPods(m), ctrl.NewControllerManagedBy(m).For(pods).Complete(children.reconciler(m, pods)),
-					ctrl.NewControllerManagedBy(m).For(c.parent).Owns(pods).Complete(parents.reconciler(m, c.parent)))
-			}))
-			defer w.end(p)
-			settle()
-			parents.are(t, name+", at the start", names...)
-			children.are(t, name+", children", names...)
-			w.server.Forget()
-			w.families(c.parent)
-			settle()
-			parents.are(t, name+", after changes", names...)
-			if n := w.server.Count("LIST nodes") + w.server.Count("LIST configmaps"); n > 0 {
-				t.Errorf("%s: the events took %d requests", name, n)
+		"by namespace":                   {parent: configMap},
+		"whole children":                 {parent: configMap, whole: kinds{pod}},
+		"whole parents":                  {parent: configMap, whole: kinds{configMap}},
+		"parents by UID":                 {parent: configMap, byUID: kinds{configMap}},
+		"cluster-scoped, by UID":         {parent: node, byUID: kinds{node}},
+		"cluster-scoped, whole children": {parent: node, byUID: kinds{node}, whole: kinds{pod}},
+		"cluster-scoped and whole":       {parent: node, whole: kinds{node}},
+	}
+	for name, tc := range tests {
+		runOnFakeClock(t, name, func(t *testing.T) {
+			var parents, children lineRecorder
+			setup := func(m manager.Manager) error {
+				return errors.Join(
+					indexPodsByInitial(m),
+					ctrl.NewControllerManagedBy(m).For(pod).Complete(recordingReconciler(m, pod, &children)),
+					addParentController(m, tc.parent, &parents),
+				)
 			}
-			w.server.Remove("nodes", "", names[0])
-			w.server.Remove("configmaps", names[0], names[0])
+			cluster := newWorld(t, 0)
+			names := cluster.putParentsWithPods(tc.parent)
+
+			replica := cluster.start("a", 4, withByUID(tc.byUID...), withWhole(tc.whole...), withSetup(setup))
+			defer cluster.end(replica)
 			settle()
-			w.server.Remove("pods", names[0], names[0])
+			parents.wantExactly(t, "parents reconciled at the start", names...)
+			children.wantExactly(t, "children reconciled at the start", names...)
+
+			// Later events are routed without asking the server.
+			cluster.server.Forget()
+			cluster.putParentsWithPods(tc.parent)
 			settle()
-			parents.are(t, name+", after deletions", names[0]+" is gone", names[0]+" is gone")
+			parents.wantExactly(t, "parents reconciled after their Pods changed", names...)
+			expect.Equal(t, "Lists of Nodes", cluster.server.Count("LIST nodes"), 0)
+			expect.Equal(t, "Lists of ConfigMaps", cluster.server.Count("LIST configmaps"), 0)
+
+			// Delete one parent, whichever kind it has, and then its Pod.
+			deleted := names[0]
+			cluster.server.Remove("nodes", "", deleted)
+			cluster.server.Remove("configmaps", deleted, deleted)
+			settle()
+			cluster.server.Remove("pods", deleted, deleted)
+			settle()
+			parents.wantExactly(t, "reconciles for two deletions", deleted+" is gone", deleted+" is gone")
 		})
 	}
 }
 
-// TestChildrenEnterSchemeLate checks that the first shard too caches all children if their type is unknown to Complete.
+// The first shard gets the events of all children even if their type is added to the scheme only
+// after its controller was built.
 func TestChildrenEnterSchemeLate(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		w, parents, node, scheme := newWorld(t, 0), &notes{}, &corev1.Node{}, runtime.NewScheme()
+		node := &corev1.Node{}
+		scheme := runtime.NewScheme()
 		scheme.AddKnownTypes(corev1.SchemeGroupVersion, node, &corev1.NodeList{})
 		metav1.AddToGroupVersion(scheme, corev1.SchemeGroupVersion)
-		addPods := sync.OnceFunc(func() { scheme.AddKnownTypes(corev1.SchemeGroupVersion, &corev1.Pod{}, &corev1.PodList{}) })
-		names := w.families(node)
-		defer w.end(w.start("a", 2, listing(kinds{node}, nil), func(o *manager.Options, _ *shards.Options) { o.Scheme = scheme },
-			setup(func(m manager.Manager) error {
-				defer addPods()
-				return ctrl.NewControllerManagedBy(m).For(node).Owns(&corev1.Pod{}).Complete(parents.reconciler(m, node))
-			})))
+		withScheme := func(o *manager.Options, _ *shards.Options) { o.Scheme = scheme }
+		registerPods := sync.OnceFunc(func() {
+			scheme.AddKnownTypes(corev1.SchemeGroupVersion, &corev1.Pod{}, &corev1.PodList{})
+		})
+
+		var parents lineRecorder
+		cluster := newWorld(t, 0)
+		names := cluster.putParentsWithPods(node)
+		replica := cluster.start("a", 2, withByUID(node), withScheme, withSetup(func(m manager.Manager) error {
+			defer registerPods()
+			return addParentController(m, node, &parents)
+		}))
+		defer cluster.end(replica)
 		settle()
-		parents.take()
-		w.families(node)
+		parents.drain()
+
+		cluster.putParentsWithPods(node)
 		settle()
-		parents.are(t, "after changes of the children", names...)
+
+		parents.wantExactly(t, "parents reconciled after their Pods changed", names...)
 	})
 }
 
-// TestChildrenByUID checks that a watch whose events can miss their shard is reported, and stops no other work.
+// Children sharded by UID can miss their parent's shard. That is logged, but stops nothing.
 func TestChildrenByUID(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		w, logged, reconciled, cm := newWorld(t, 2), &notes{}, &notes{}, &corev1.ConfigMap{}
-		defer w.end(w.start("a", 2, logged.log, listing(kinds{&corev1.Pod{}}, nil), setup(func(m manager.Manager) error {
-			return ctrl.NewControllerManagedBy(m).For(cm).Owns(&corev1.Pod{}).Complete(reconciled.reconciler(m, cm))
-		})))
+		var logs, reconciled lineRecorder
+		setup := func(m manager.Manager) error { return addParentController(m, &corev1.ConfigMap{}, &reconciled) }
+		cluster := newWorld(t, 2)
+
+		replica := cluster.start("a", 2, withLog(&logs), withByUID(&corev1.Pod{}), withSetup(setup))
+		defer cluster.end(replica)
 		settle()
-		logged.contain(t, "list Pod in shards.Options.Whole")
-		reconciled.are(t, "reconciled", "object", "object")
+
+		logs.wantLineWith(t, "list Pod in shards.Options.Whole")
+		reconciled.wantExactly(t, "reconciles", "object", "object")
 	})
 }
 
-// hasError checks that the first logged error has a text, or that there is none if the text is empty.
-func (n *notes) hasError(t *testing.T, want string) {
-	t.Helper()
-	errs := slices.DeleteFunc(n.take(), func(line string) bool { return strings.HasPrefix(line, `"level"`) })
-	if (len(errs) == 0) != (want == "") || len(errs) > 0 && !strings.Contains(errs[0], want) {
-		t.Errorf("logged the errors %q, want %q", errs, want)
-	}
-}
-
+// Requests of a custom type cannot be assigned to a shard. That is an error only if every shard
+// gets the same events.
 func TestCustomKeys(t *testing.T) {
-	for want, whole := range map[string]kinds{"": nil, "use For and reconcile.Request": {&corev1.ConfigMap{}}} {
-		synctest.Test(t, func(t *testing.T) {
-			w, logged := newWorld(t, 2), &notes{}
-			keys := handler.TypedEnqueueRequestsFromMapFunc(func(_ context.Context, o client.Object) []string { return []string{o.GetNamespace()} })
-			defer w.end(w.start("a", 2, logged.log, listing(nil, whole), setup(func(m manager.Manager) error {
-				return builder.TypedControllerManagedBy[string](m).Named("custom").Watches(&corev1.ConfigMap{}, keys).
-					Complete(reconcile.TypedFunc[string](func(context.Context, string) (reconcile.Result, error) { return reconcile.Result{}, nil }))
-			})))
+	namespaceOf := func(_ context.Context, obj client.Object) []string { return []string{obj.GetNamespace()} }
+	doNothing := func(context.Context, string) (reconcile.Result, error) { return reconcile.Result{}, nil }
+	setup := func(m manager.Manager) error {
+		return builder.TypedControllerManagedBy[string](m).
+			Named("custom").
+			Watches(&corev1.ConfigMap{}, handler.TypedEnqueueRequestsFromMapFunc(namespaceOf)).
+			Complete(reconcile.TypedFunc[string](doNothing))
+	}
+	tests := map[string]struct {
+		whole     kinds
+		wantError string // empty for none
+	}{
+		"sharded kind":  {},
+		"kind in Whole": {whole: kinds{&corev1.ConfigMap{}}, wantError: "use For and reconcile.Request"},
+	}
+	for name, tc := range tests {
+		runOnFakeClock(t, name, func(t *testing.T) {
+			cluster, logs := newWorld(t, 2), &lineRecorder{}
+
+			replica := cluster.start("a", 2, withLog(logs), withWhole(tc.whole...), withSetup(setup))
+			defer cluster.end(replica)
 			settle()
-			logged.hasError(t, want)
+
+			logs.wantLoggedError(t, tc.wantError)
 		})
 	}
 }
 
-// TestChannel checks that shards which compete for the events of a channel are reported, and that the advice works.
+// Shards with separate sources for one channel compete for its events. The log advises sharing one
+// source, which delivers all events.
 func TestChannel(t *testing.T) {
-	for _, want := range []string{"", "call source.Channel once"} {
-		synctest.Test(t, func(t *testing.T) {
-			w, logged, reconciled, cm := newWorld(t, 8), &notes{}, &notes{}, &corev1.ConfigMap{}
+	tests := map[string]struct {
+		sharedSource bool
+		wantError    string // empty for none
+	}{
+		"one source for all shards": {sharedSource: true},
+		"one source per shard":      {wantError: "call source.Channel once"},
+	}
+	for name, tc := range tests {
+		runOnFakeClock(t, name, func(t *testing.T) {
+			var logs, reconciled lineRecorder
 			events := make(chan event.GenericEvent)
-			newSource := func() source.Source { return source.Channel(events, &handler.EnqueueRequestForObject{}) }
-			if want == "" {
-				newSource = sync.OnceValue(newSource)
+			enqueue := &handler.EnqueueRequestForObject{}
+			getSource := func() source.Source { return source.Channel(events, enqueue) }
+			if tc.sharedSource {
+				getSource = sync.OnceValue(getSource)
 			}
-			defer w.end(w.start("a", 4, logged.log, setup(func(m manager.Manager) error {
-				private := source.Channel(make(chan event.GenericEvent), &handler.EnqueueRequestForObject{})
-				return ctrl.NewControllerManagedBy(m).For(cm).WatchesRawSource(newSource()).WatchesRawSource(private).Complete(reconciled.reconciler(m, cm))
-			})))
+			cluster := newWorld(t, 8)
+			replica := cluster.start("a", 4, withLog(&logs), withSetup(func(m manager.Manager) error {
+				privateChannel := make(chan event.GenericEvent) // must cause no error
+				return ctrl.NewControllerManagedBy(m).
+					For(&corev1.ConfigMap{}).
+					WatchesRawSource(getSource()).
+					WatchesRawSource(source.Channel(privateChannel, enqueue)).
+					Complete(recordingReconciler(m, &corev1.ConfigMap{}, &reconciled))
+			}))
+			defer cluster.end(replica)
 			settle()
-			all := reconciled.take()
-			for _, ns := range w.namespaces {
-				events <- event.GenericEvent{Object: pod(ns, "object")}
+			allObjects := reconciled.drain()
+
+			for _, namespace := range cluster.namespaces {
+				events <- event.GenericEvent{Object: newPod(namespace, "object")}
 			}
 			settle()
-			if logged.hasError(t, want); want == "" {
-				reconciled.are(t, "reconciled", all...)
+
+			logs.wantLoggedError(t, tc.wantError)
+			if tc.sharedSource {
+				reconciled.wantExactly(t, "reconciles after the events", allObjects...)
 			}
 		})
 	}
 }
 
-// TestSettingsInMemory checks a controller that each shard needs for the same object.
+// A controller that loads settings into memory must run in every shard. For that, its kind must be
+// in Whole, and it must not need leader election.
 func TestSettingsInMemory(t *testing.T) {
-	for elected, runs := range map[bool]int{true: 1, false: 3} {
-		synctest.Test(t, func(t *testing.T) {
-			w, logged, reconciled, cm := newWorld(t, 1), &notes{}, &notes{}, &corev1.ConfigMap{}
-			defer w.end(w.start("a", 3, logged.log, listing(nil, kinds{cm}), setup(func(m manager.Manager) error {
-				return ctrl.NewControllerManagedBy(m).For(cm).WithOptions(controller.Options{NeedLeaderElection: &elected}).Complete(reconciled.reconciler(m, cm))
-			})))
+	const shardCount = 3
+	tests := map[string]struct {
+		needsElection  bool
+		wantReconciles int
+	}{
+		"with election":    {needsElection: true, wantReconciles: 1},
+		"without election": {needsElection: false, wantReconciles: shardCount},
+	}
+	for name, tc := range tests {
+		runOnFakeClock(t, name, func(t *testing.T) {
+			var logs, reconciled lineRecorder
+			settings := &corev1.ConfigMap{}
+			setup := func(m manager.Manager) error {
+				return ctrl.NewControllerManagedBy(m).
+					For(settings).
+					WithOptions(controller.Options{NeedLeaderElection: &tc.needsElection}).
+					Complete(recordingReconciler(m, settings, &reconciled))
+			}
+			cluster := newWorld(t, 1)
+
+			replica := cluster.start("a", shardCount, withLog(&logs), withWhole(settings), withSetup(setup))
+			defer cluster.end(replica)
 			settle()
-			reconciled.are(t, "reconciled", slices.Repeat([]string{"object"}, runs)...)
-			if elected {
-				logged.contain(t, "set its NeedLeaderElection to false")
+
+			reconciled.wantExactly(t, "reconciles", slices.Repeat([]string{"object"}, tc.wantReconciles)...)
+			if tc.needsElection {
+				logs.wantLineWith(t, "set its NeedLeaderElection to false")
 			}
 		})
 	}
 }
 
-func TestOtherShardsNeverLookDeleted(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		w, logged := newWorld(t, 0), &notes{}
-		name := w.families(&corev1.Node{})[0]
-		p := w.start("a", 4, logged.log, listing(kinds{&corev1.Node{}}, nil))
-		defer w.end(p)
-		settle()
-		for _, c := range w.cachesOf("a") {
-			if err := c.Get(t.Context(), client.ObjectKey{Name: name}, &corev1.Node{}); err != nil && !strings.Contains(err.Error(), "from ByUID to Whole") {
-				t.Error(err)
-			}
-			if err := c.Get(t.Context(), client.ObjectKey{Name: "missing"}, &corev1.Node{}); !apierrors.IsNotFound(err) {
-				t.Errorf("a missing object: %v", err)
-			}
-			if err := c.List(t.Context(), &corev1.PodList{}); err != nil {
-				t.Error(err)
-			}
+// enqueueAllConfigMaps maps each event to all ConfigMaps that reader lists.
+func enqueueAllConfigMaps(t *testing.T, reader client.Reader) handler.EventHandler {
+	return handler.EnqueueRequestsFromMapFunc(func(ctx context.Context, _ client.Object) (requests []reconcile.Request) {
+		var list corev1.ConfigMapList
+		expect.ErrorIs(t, "List in the handler", reader.List(ctx, &list), nil)
+		for _, configMap := range list.Items {
+			requests = append(requests, reconcile.Request{NamespacedName: client.ObjectKeyFromObject(&configMap)})
 		}
-		settle()
-		logged.contain(t, "A List returns only the objects of its shard")
+		return requests
 	})
 }
 
-// TestCentralObject checks a watch whose handler finds the objects of all namespaces, in the cache or on the server.
+// An event of one central Pod concerns the objects of all shards, so Pods must be in Whole.
 func TestCentralObject(t *testing.T) {
-	for _, whole := range []kinds{nil, {&corev1.Pod{}}} {
-		for _, live := range []bool{false, true} {
-			synctest.Test(t, func(t *testing.T) {
-				w, logged, reconciled := newWorld(t, 12), &notes{}, &notes{}
-				p := w.start("a", 4, logged.log, listing(nil, whole), setup(func(m manager.Manager) error {
-					reader := map[bool]client.Reader{false: m.GetClient(), true: m.GetAPIReader()}[live]
-					all := handler.EnqueueRequestsFromMapFunc(func(ctx context.Context, _ client.Object) (requests []reconcile.Request) {
-						var list corev1.ConfigMapList
-						if err := reader.List(ctx, &list); err != nil {
-							t.Error(err)
-						}
-						for _, cm := range list.Items {
-							requests = append(requests, reconcile.Request{NamespacedName: client.ObjectKeyFromObject(&cm)})
-						}
-						return requests
-					})
-					return ctrl.NewControllerManagedBy(m).For(&corev1.ConfigMap{}).Watches(&corev1.Pod{}, all).Complete(reconciled.reconciler(m, &corev1.ConfigMap{}))
-				}))
-				defer w.end(p)
-				settle()
-				reconciled.take()
-				logged.take()
-				w.server.Put(pod("operator", "central"))
-				settle()
-				if whole == nil {
-					logged.contain(t, "list Pod in shards.Options.Whole")
-					return
-				}
-				reconciled.are(t, "reconciled", slices.Repeat([]string{"object"}, 12)...)
-				logged.are(t, "logged")
-			})
-		}
+	const objectCount = 12
+	const advice = "list Pod in shards.Options.Whole"
+	tests := map[string]struct {
+		whole        kinds
+		useAPIReader bool
+		wantAdvice   string
+	}{
+		"sharded Pods, cached List":  {wantAdvice: advice},
+		"sharded Pods, live List":    {useAPIReader: true, wantAdvice: advice},
+		"Pods in Whole, cached List": {whole: kinds{&corev1.Pod{}}},
+		"Pods in Whole, live List":   {whole: kinds{&corev1.Pod{}}, useAPIReader: true},
 	}
-}
-
-func TestListedNamespaces(t *testing.T) {
-	for _, n := range []int{20, 1} { // with one, most shards have none
-		synctest.Test(t, func(t *testing.T) {
-			w := newWorld(t, n)
-			p := w.start("a", 8, func(o *manager.Options, _ *shards.Options) {
-				o.Cache.DefaultNamespaces = map[string]cache.Config{}
-				for _, ns := range w.namespaces {
-					o.Cache.DefaultNamespaces[ns] = cache.Config{}
+	for name, tc := range tests {
+		runOnFakeClock(t, name, func(t *testing.T) {
+			var logs, reconciled lineRecorder
+			setup := func(m manager.Manager) error {
+				var reader client.Reader = m.GetClient()
+				if tc.useAPIReader {
+					reader = m.GetAPIReader()
 				}
-			})
-			defer w.end(p)
+				return ctrl.NewControllerManagedBy(m).
+					For(&corev1.ConfigMap{}).
+					Watches(&corev1.Pod{}, enqueueAllConfigMaps(t, reader)).
+					Complete(recordingReconciler(m, &corev1.ConfigMap{}, &reconciled))
+			}
+			cluster := newWorld(t, objectCount)
+			replica := cluster.start("a", 4, withLog(&logs), withWhole(tc.whole...), withSetup(setup))
+			defer cluster.end(replica)
 			settle()
-			held := 0
-			for _, c := range w.cachesOf("a") {
-				var list corev1.ConfigMapList
-				if err := errors.Join(c.List(t.Context(), &list), client.IgnoreNotFound(c.Get(t.Context(), client.ObjectKey{}, &corev1.ConfigMap{}))); err != nil {
-					t.Error(err)
-				}
-				held += len(list.Items)
-			}
-			if watches := w.server.Count("WATCH configmaps"); watches != n || held != n || len(w.unfinished()) > 0 {
-				t.Errorf("%d namespaces: %d watches, %d objects, work left in %q", n, watches, held, w.unfinished())
-			}
-		})
-	}
-}
+			reconciled.drain()
+			logs.drain()
 
-// TestOuterClient reads as a webhook does, in a replica that has no shard.
-func TestOuterClient(t *testing.T) {
-	for wantWatches, whole := range []kinds{nil, {&corev1.Pod{}}} {
-		synctest.Test(t, func(t *testing.T) {
-			w := newWorld(t, 0)
-			name, hidden := w.families(&corev1.Node{})[0], pod("ns", "1-hidden")
-			hidden.Labels = map[string]string{"hidden": ""}
-			w.server.Put(hidden)
-			a := w.start("a", 1)
+			cluster.server.Put(newPod("operator", "central"))
 			settle()
-			b := w.start("b", 1, setup(indexPods), listing(nil, whole), func(o *manager.Options, _ *shards.Options) {
-				o.Cache.DefaultLabelSelector, _ = labels.Parse("!hidden")
-			})
-			defer w.end(a, b)
-			settle()
-			c, list := b.GetClient(), &corev1.PodList{}
-			if err := c.List(t.Context(), list, client.MatchingFields{"initial": "1"}); err != nil || len(list.Items) != 3 {
-				t.Errorf("an index of Setup finds %d objects, want 3: %v", len(list.Items), err)
+
+			if tc.wantAdvice != "" {
+				logs.wantLineWith(t, tc.wantAdvice)
+				return
 			}
-			if err := c.List(t.Context(), list, client.MatchingFields{"unknown": "1"}); err == nil {
-				t.Error("a List without an index works")
-			}
-			if err := c.Get(t.Context(), client.ObjectKey{Namespace: name, Name: name}, &corev1.Pod{}); err != nil {
-				t.Error(err)
-			}
-			if err := c.Get(t.Context(), client.ObjectKeyFromObject(hidden), hidden); !apierrors.IsNotFound(err) {
-				t.Errorf("an object outside the cache's selector: %v", err)
-			}
-			if n := w.server.Count("WATCH pods"); n != wantWatches {
-				t.Errorf("%d watches, want %d", n, wantWatches)
-			}
+			reconciled.wantExactly(t, "reconciles", slices.Repeat([]string{"object"}, objectCount)...)
+			expect.Equal(t, "log", logs.drain(), nil)
 		})
 	}
 }
