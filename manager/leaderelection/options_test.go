@@ -4,7 +4,6 @@
 package leaderelection
 
 import (
-	"errors"
 	"fmt"
 	"os"
 	"testing"
@@ -14,41 +13,51 @@ import (
 	"github.com/wherry-dev/wherry/internal/expect"
 )
 
+// Without LeaderElectionNamespace, the namespace is read from the service account's file.
 func TestNamespaceOfThePodIsTheDefault(t *testing.T) {
-	defer func(file string) { namespaceFile = file }(namespaceFile)
+	originalFile := namespaceFile
+	defer func() { namespaceFile = originalFile }()
 	t.Chdir(t.TempDir())
-	err := errors.Join(os.WriteFile("set", []byte("pod\n"), 0o600), os.WriteFile("blank", []byte("\n"), 0o600))
-	if err != nil {
-		t.Fatal(err)
+	for name, content := range map[string]string{"valid": "from-file\n", "blank": "\n"} {
+		if err := os.WriteFile(name, []byte(content), 0o600); err != nil {
+			t.Fatal(err)
+		}
 	}
 
-	for name, c := range map[string]struct{ file, option, want string }{
-		"from the file":   {file: "set", want: "pod/x"},
-		"the option wins": {file: "set", option: "own", want: "own/x"},
-		"blank file":      {file: "blank", want: "blank is empty"},
-		"unreadable file": {file: ".", want: "find the namespace"},
-		"no file":         {file: "missing", want: "not running in-cluster"},
-	} {
+	tests := map[string]struct{ file, option, wantLease, wantErr string }{
+		"from the file":   {file: "valid", wantLease: "from-file/lock"},
+		"the option wins": {file: "valid", option: "from-option", wantLease: "from-option/lock"},
+		"blank file":      {file: "blank", wantErr: "blank is empty"},
+		"unreadable file": {file: ".", wantErr: "find the namespace"}, // a directory
+		"no file":         {file: "missing", wantErr: "not running in-cluster"},
+	}
+	for name, tc := range tests {
 		t.Run(name, func(t *testing.T) {
-			namespaceFile = c.file
-			options := Options{LeaderElection: true, LeaderElectionID: "x", LeaderElectionNamespace: c.option}
-			lock, err := NewResourceLock(&rest.Config{}, nil, options)
-			got := fmt.Sprint(err)
-			if err == nil {
-				got = lock.Describe()
-			}
+			namespaceFile = tc.file
+			options := Options{LeaderElection: true, LeaderElectionID: "lock", LeaderElectionNamespace: tc.option}
 
-			expect.Contains(t, "lock or error", got, c.want)
+			lock, err := NewResourceLock(&rest.Config{}, nil, options)
+
+			if tc.wantErr != "" {
+				expect.Contains(t, "error", fmt.Sprint(err), tc.wantErr)
+				return
+			}
+			if err != nil {
+				t.Fatal(err)
+			}
+			expect.Equal(t, "namespace and name of the Lease", lock.Describe(), tc.wantLease)
 		})
 	}
 }
 
 func TestBadConfigGivesNoLock(t *testing.T) {
-	config := &rest.Config{TLSClientConfig: rest.TLSClientConfig{CAData: []byte("junk")}}
+	invalidCA := &rest.Config{TLSClientConfig: rest.TLSClientConfig{CAData: []byte("junk")}}
+	options := Options{LeaderElection: true, LeaderElectionID: "lock", LeaderElectionNamespace: "ns"}
 
-	lock, err := NewResourceLock(config, nil, Options{LeaderElection: true, LeaderElectionID: "x", LeaderElectionNamespace: "n"})
+	lock, err := NewResourceLock(invalidCA, nil, options)
 
-	if lock != nil || err == nil {
-		t.Errorf("got %v and %v, want no lock and an error", lock, err)
+	if err == nil {
+		t.Error("NewResourceLock succeeded, want an error")
 	}
+	expect.Equal(t, "lock", lock, nil)
 }

@@ -19,74 +19,115 @@ import (
 	"github.com/wherry-dev/wherry/internal/routing"
 )
 
+// These tests check how an Elector explains itself, in its log and its errors. A testLock is a Lock
+// named "ns/x" whose lease is stored in memory, on a testBoard.
+
+// It is normal that another candidate writes the lease first, and the log says so.
 func TestLostRaceIsNotLoggedAsAnError(t *testing.T) {
-	for err, want := range map[error]string{
-		apierrors.NewConflict(schema.GroupResource{}, "lease", errors.New("changed")): "was quicker",
-		apierrors.NewAlreadyExists(schema.GroupResource{}, "lease"):                   "was quicker",
-		apierrors.NewServiceUnavailable("restarting"):                                 "Could not acquire",
-	} {
-		var got []string
-		e := &Elector{log: funcr.New(func(_, line string) { got = append(got, line) }, funcr.Options{})}
-		e.logWaiting(err)
-		if len(got) != 1 || !strings.Contains(got[0], want) {
-			t.Errorf("%v: got %q, want one line with %q", err, got, want)
-		}
+	var resource schema.GroupResource
+	tests := map[string]struct {
+		err     error
+		wantLog string
+	}{
+		"lost update":   {err: apierrors.NewConflict(resource, "lease", errors.New("changed")), wantLog: "was quicker"},
+		"lost creation": {err: apierrors.NewAlreadyExists(resource, "lease"), wantLog: "was quicker"},
+		"real failure":  {err: apierrors.NewServiceUnavailable("restarting"), wantLog: "Could not acquire"},
 	}
-}
+	for name, tc := range tests {
+		t.Run(name, func(t *testing.T) {
+			var lines []string
+			logger := funcr.New(func(_, line string) { lines = append(lines, line) }, funcr.Options{})
+			elector := &Elector{log: logger}
 
-func TestEachStepIsLoggedOnce(t *testing.T) {
-	for holder, advice := range map[string]int{"other": 0, routing.AllReplicas: 1} {
-		t.Run(holder, func(t *testing.T) {
-			synctest.Test(t, func(t *testing.T) {
-				var logged string
-				l := &testLock{board: &testBoard{record: &Record{HolderIdentity: holder, LeaseDurationSeconds: 15}}, id: "a"}
-				e, err := NewElector(l, defaults, funcr.New(func(_, line string) { logged += line + "\n" }, funcr.Options{}))
-				if err != nil {
-					t.Fatal(err)
-				}
-				term, err := e.Campaign(t.Context())
-				if err != nil {
-					t.Fatal(err)
-				}
-				l.fail = errors.New("down")
-				time.AfterFunc(time.Second, func() { l.set(func(l *testLock) { l.fail, l.delay = nil, time.Hour }) })
-				lost := e.Hold(t.Context(), term)
-				l.delay = 0
+			elector.logWaiting(tc.err)
 
-				err = e.Release(t.Context())
-
-				if err != nil || !strings.HasSuffix(fmt.Sprint(lost), "ns/x: down") {
-					t.Errorf("Hold returned %v, and Release %v; want the last answer of the server, and nil", lost, err)
-				}
-				for text, want := range map[string]int{
-					"Waiting to become": 1, `"holder"="` + holder: 1, "another LeaderElectionID": advice, "Became the leader": 1,
-					"Could not renew": 1, "Released": 1, `"lock"="ns/x"`: 5 + advice,
-				} {
-					if got := strings.Count(logged, text); got != want {
-						t.Errorf("%d lines have %s, want %d:\n%s", got, text, want, logged)
-					}
-				}
-			})
+			if len(lines) != 1 {
+				t.Fatalf("logged %q, want one line", lines)
+			}
+			expect.Contains(t, "log line", lines[0], tc.wantLog)
 		})
 	}
 }
 
+// A candidate waits, leads, loses the lease and releases it. Retries do not repeat any message.
+func TestEachStepIsLoggedOnce(t *testing.T) {
+	tests := map[string]struct {
+		firstHolder     string
+		wantAdviceLines int
+	}{
+		"after an ordinary leader": {firstHolder: "other", wantAdviceLines: 0},
+		"after sharded replicas":   {firstHolder: routing.AllReplicas, wantAdviceLines: 1},
+	}
+	for name, tc := range tests {
+		t.Run(name, func(t *testing.T) {
+			var logOutput string
+			synctest.Test(t, func(t *testing.T) { logOutput = logOfOneTerm(t, tc.firstHolder) })
+
+			wantCounts := map[string]int{
+				"Waiting to become":           1,
+				`"holder"="` + tc.firstHolder: 1,
+				"another LeaderElectionID":    tc.wantAdviceLines,
+				"Became the leader":           1,
+				"Could not renew":             1,
+				"Released":                    1,
+				`"lock"="ns/x"`:               5 + tc.wantAdviceLines, // each of the lines above
+			}
+			for text, want := range wantCounts {
+				if got := strings.Count(logOutput, text); got != want {
+					t.Errorf("%d lines have %s, want %d:\n%s", got, text, want, logOutput)
+				}
+			}
+		})
+	}
+}
+
+// logOfOneTerm lets an Elector take over from firstHolder, fail to renew, and release the lease.
+func logOfOneTerm(t *testing.T, firstHolder string) (logOutput string) {
+	logger := funcr.New(func(_, line string) { logOutput += line + "\n" }, funcr.Options{})
+	board := &testBoard{record: &Record{HolderIdentity: firstHolder, LeaseDurationSeconds: 15}}
+	lock := &testLock{board: board, id: "a"}
+	elector, err := NewElector(lock, defaults, logger)
+	if err != nil {
+		t.Fatal(err)
+	}
+	term, err := elector.Campaign(t.Context())
+	if err != nil {
+		t.Fatal(err)
+	}
+
+	// Requests fail for a second, and then hang. Hold must report the failure, not the timeout.
+	lock.fail = errors.New("down")
+	time.AfterFunc(time.Second, func() {
+		lock.set(func(l *testLock) { l.fail, l.delay = nil, time.Hour })
+	})
+	err = elector.Hold(t.Context(), term)
+	if want := "ns/x: down"; !strings.HasSuffix(fmt.Sprint(err), want) {
+		t.Errorf("Hold returned %v, want an error that ends in %q", err, want)
+	}
+
+	lock.delay = 0
+	expect.ErrorIs(t, "Release", elector.Release(t.Context()), nil)
+	return logOutput
+}
+
+// If someone ends the leader's term, Hold returns at once, and a renewal cannot revive the term.
 func TestHoldReturnsWhenTheTermEnds(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		e, l := candidate(t, &testBoard{}, "a")
-		term, began := lead(t, e), time.Now()
+		elector, lock := candidate(t, &testBoard{}, "a")
+		term := lead(t, elector)
+		began := time.Now()
 		time.AfterFunc(time.Second, func() { term.End() })
 
-		err := e.Hold(t.Context(), term)
+		err := elector.Hold(t.Context(), term)
+
 		expect.ErrorIs(t, "Hold", err, ErrLost)
 		expect.ErrorIs(t, "Hold", err, ErrTermOver)
 		expect.Equal(t, "time until Hold returns", time.Since(began), time.Second)
 
-		err = e.renew(t.Context(), term)
+		err = elector.renew(t.Context(), term)
 		expect.Contains(t, "error of a renewal after the end", fmt.Sprint(err), "too late")
 
-		l.fail = errors.New("down")
-		err = e.Release(t.Context())
-		expect.ErrorIs(t, "a release without a server", err, l.fail)
+		lock.fail = errors.New("down")
+		expect.ErrorIs(t, "Release while the server is down", elector.Release(t.Context()), lock.fail)
 	})
 }

@@ -4,7 +4,6 @@
 package fake_test
 
 import (
-	"errors"
 	"io"
 	"net/http"
 	"testing"
@@ -15,51 +14,71 @@ import (
 	coordinationclient "k8s.io/client-go/kubernetes/typed/coordination/v1"
 	"k8s.io/client-go/rest"
 
+	"github.com/wherry-dev/wherry/internal/expect"
 	"github.com/wherry-dev/wherry/manager/leaderelection/fake"
 )
 
+// The deprecated LeaseServer serves a client-go client, rejects updates as an API server would, and
+// records only the successful writes of clients.
 func TestLeaseServer(t *testing.T) {
 	var server fake.LeaseServer
-	config := &rest.Config{Host: "http://server.test", Transport: &server, UserAgent: "me", ContentConfig: rest.ContentConfig{ContentType: "application/json"}}
-	leases := coordinationclient.NewForConfigOrDie(config).Leases("a")
-	if got := server.Lease("a", "lock"); got != nil {
-		t.Errorf("a new server has %v", got)
+	leases := coordinationclient.NewForConfigOrDie(&rest.Config{
+		Host:          "http://server.test",
+		Transport:     &server,
+		UserAgent:     "me",
+		ContentConfig: rest.ContentConfig{ContentType: "application/json"},
+	}).Leases("ns")
+	update := func(lease *coordinationv1.Lease) error {
+		_, err := leases.Update(t.Context(), lease, metav1.UpdateOptions{})
+		return err
 	}
-	unversioned := &coordinationv1.Lease{ObjectMeta: metav1.ObjectMeta{Namespace: "a", Name: "lock"}}
-	created, err := leases.Create(t.Context(), unversioned, metav1.CreateOptions{})
+	expect.Equal(t, "lease of a new server", server.Lease("ns", "lock"), nil)
+
+	// The client creates a lease, and another writer changes it.
+	created, err := leases.Create(t.Context(), newLease("lock"), metav1.CreateOptions{})
 	if err != nil {
 		t.Fatal(err)
 	}
 	created.Spec.HolderIdentity = new("other")
 	server.Put(created)
-	for _, stale := range []*coordinationv1.Lease{created, unversioned} {
-		if _, err := leases.Update(t.Context(), stale, metav1.UpdateOptions{}); !apierrors.IsConflict(err) {
-			t.Errorf("update of version %q: %v, want a conflict", stale.ResourceVersion, err)
-		}
-	}
-	current := server.Lease("a", "lock")
+
+	// Bad updates are rejected.
+	wantReason(t, "stale resourceVersion", update(created), metav1.StatusReasonConflict)
+	wantReason(t, "no resourceVersion", update(newLease("lock")), metav1.StatusReasonConflict)
+	wantReason(t, "missing lease", update(newLease("missing")), metav1.StatusReasonNotFound)
+	current := server.Lease("ns", "lock")
 	current.Spec.LeaseDurationSeconds = new(int32(0))
-	if _, err := leases.Update(t.Context(), current, metav1.UpdateOptions{}); !apierrors.IsInvalid(err) {
-		t.Errorf("a duration of 0: %v", err)
-	}
+	wantReason(t, "duration of zero", update(current), metav1.StatusReasonInvalid)
+
+	// A valid update is stored, unless the server is told to fail.
 	current.Spec.LeaseDurationSeconds = new(int32(15))
-	for _, want := range []error{io.ErrClosedPipe, nil} {
-		server.Fail(want)
-		if _, err := leases.Update(t.Context(), current, metav1.UpdateOptions{}); !errors.Is(err, want) {
-			t.Errorf("got %v, want %v", err, want)
-		}
+	server.Fail(io.ErrClosedPipe)
+	expect.ErrorIs(t, "Update while the server fails", update(current), io.ErrClosedPipe)
+	server.Fail(nil)
+	expect.ErrorIs(t, "Update after the failure", update(current), nil)
+
+	stored, err := leases.Get(t.Context(), "lock", metav1.GetOptions{})
+	if err != nil {
+		t.Fatal(err)
 	}
-	read, err := leases.Get(t.Context(), "lock", metav1.GetOptions{})
-	if err != nil || *read.Spec.LeaseDurationSeconds != 15 {
-		t.Errorf("read %v with %v", read, err)
+	expect.Equal(t, "stored duration", *stored.Spec.LeaseDurationSeconds, 15)
+
+	writes := server.Writes()
+	if len(writes) != 2 {
+		t.Fatalf("got the writes %+v, want the creation and one update", writes)
 	}
-	unversioned.Name = "missing"
-	_, err = leases.Update(t.Context(), unversioned, metav1.UpdateOptions{})
-	if !apierrors.IsNotFound(err) {
-		t.Errorf("update of a missing lease: %v", err)
-	}
-	w := server.Writes()
-	if len(w) != 2 || w[0].Method != http.MethodPost || w[1].UserAgent != "me" || *w[1].Lease.Spec.HolderIdentity != "other" {
-		t.Errorf("the writes are %+v", w)
+	expect.Equal(t, "method of the creation", writes[0].Method, http.MethodPost)
+	expect.Equal(t, "user agent of the update", writes[1].UserAgent, "me")
+	expect.Equal(t, "holder in the update", *writes[1].Lease.Spec.HolderIdentity, "other")
+}
+
+func newLease(name string) *coordinationv1.Lease {
+	return &coordinationv1.Lease{ObjectMeta: metav1.ObjectMeta{Namespace: "ns", Name: name}}
+}
+
+func wantReason(t *testing.T, what string, err error, want metav1.StatusReason) {
+	t.Helper()
+	if apierrors.ReasonForError(err) != want {
+		t.Errorf("%s: got error %v, want the reason %s", what, err, want)
 	}
 }
