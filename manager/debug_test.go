@@ -13,49 +13,62 @@ import (
 	"k8s.io/client-go/rest"
 
 	"github.com/wherry-dev/wherry/cache"
-	"github.com/wherry-dev/wherry/client/servertest"
+	"github.com/wherry-dev/wherry/internal/expect"
 	"github.com/wherry-dev/wherry/manager/debugpage"
 	"github.com/wherry-dev/wherry/manager/leaderelection"
 	"github.com/wherry-dev/wherry/manager/leaderelection/fake"
 )
 
+// The page lists the cached kinds even if the program's NewCache wraps the cache in its own type.
 func TestDebugPageShowsAWrappedCache(t *testing.T) {
 	type wrapper struct{ cache.Cache }
-	o := newTestServer(0).options()
-	o.NewCache = func(config *rest.Config, opts cache.Options) (cache.Cache, error) {
+	server := newTestServer(0)
+	options := server.options()
+	options.NewCache = func(config *rest.Config, opts cache.Options) (cache.Cache, error) {
 		inner, err := cache.New(config, opts)
 		return wrapper{inner}, err
 	}
-	m, err := New(servertest.New().Config(), o)
-	if err != nil {
-		t.Fatal(err)
+	mgr := server.newManager(t, options)
+	_, err := mgr.GetCache().GetInformer(t.Context(), &corev1.ConfigMap{})
+	must(t, err)
+
+	var shownKinds []string
+	for _, contents := range mgr.(*controllerManager).describe().Cache {
+		shownKinds = append(shownKinds, contents.Kind)
 	}
-	if _, err := m.GetCache().GetInformer(t.Context(), &corev1.ConfigMap{}); err != nil {
-		t.Fatal(err)
-	}
-	if shown := m.(*controllerManager).describe().Cache; len(shown) != 1 || shown[0].Kind != "ConfigMap" {
-		t.Errorf("the page shows %+v, want the ConfigMaps", shown)
-	}
+
+	expect.Equal(t, "kinds on the page", shownKinds, []string{"ConfigMap"})
 }
 
+// The page, which the pprof server serves, follows a change of the leader.
 func TestDebugPageShowsTheLeader(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		w, l, board := newTestServer(0), newMemListener(), &fake.Board{}
-		board.Put(&leaderelection.Record{HolderIdentity: "other", LeaseDurationSeconds: 15})
-		o := w.electionOptions()
-		logger, logged := logTo()
-		o.PprofBindAddress, o.listen, o.Logger, o.LeaderElectionResourceLockInterface = ":1", l.listen, logger, board.Lock("me")
-		stop := start(t, w.newManager(t, o))
-		for _, want := range []debugpage.Leader{{Identity: "other"}, {Identity: "me", Self: true}} {
-			time.Sleep(10 * time.Second)
-			_, body := l.get(t, debugpage.Path+"?format=json")
-			var got debugpage.Overview
-			err := json.Unmarshal([]byte(body), &got)
-			if err != nil || got.Leader == nil || *got.Leader != want {
-				t.Errorf("got %s and %v, want the leader %+v", body, err, want)
-			}
+		// Another process holds the lease for 15 s, and does not renew it.
+		leaseStore := &fake.Board{}
+		leaseStore.Put(&leaderelection.Record{HolderIdentity: "other", LeaseDurationSeconds: 15})
+		server, listener := newTestServer(0), newMemListener()
+		logger, logOutput := logTo()
+		options := server.electionOptions()
+		options.Logger = logger
+		options.LeaderElectionResourceLockInterface = leaseStore.Lock("me")
+		options.PprofBindAddress = ":1" // never opened, because the listener is in memory
+		options.listen = listener.listen
+		stop := start(t, server.newManager(t, options))
+
+		shownLeader := func() *debugpage.Leader {
+			_, body := listener.get(t, debugpage.Path+"?format=json")
+			var overview debugpage.Overview
+			expect.ErrorIs(t, "decoding the page", json.Unmarshal([]byte(body), &overview), nil)
+			return overview.Leader
 		}
+
+		time.Sleep(10 * time.Second)
+		expect.Equal(t, "leader after 10 s", shownLeader(), &debugpage.Leader{Identity: "other"})
+
+		time.Sleep(10 * time.Second)
+		expect.Equal(t, "leader after 20 s", shownLeader(), &debugpage.Leader{Identity: "me", Self: true})
+
 		must(t, stop())
-		contains(t, logged(), "http://memory/debug/controllers/", "Became the leader")
+		contains(t, logOutput(), "http://memory/debug/controllers/", "Became the leader")
 	})
 }

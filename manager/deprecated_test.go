@@ -10,18 +10,27 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/client-go/tools/record"
+
+	"github.com/wherry-dev/wherry/internal/expect"
 )
 
+// The deprecated option EventBroadcaster still receives the manager's Events, such as the one that
+// leader election records.
 func TestEventsGoToTheEventBroadcaster(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		w, j := newTestServer(0), &eventLog{}
-		o := w.electionOptions()
-		o.EventBroadcaster = record.NewBroadcaster()
-		defer o.EventBroadcaster.Shutdown()
-		o.EventBroadcaster.StartEventWatcher(func(e *corev1.Event) { j.add(e.Message) })
-		stop := start(t, w.newManager(t, o))
-		time.Sleep(time.Second)
-		contains(t, j.String(), "became leader")
+		messages := &eventLog{}
+		broadcaster := record.NewBroadcaster()
+		defer broadcaster.Shutdown()
+		broadcaster.StartEventWatcher(func(event *corev1.Event) { messages.add(event.Message) })
+
+		server := newTestServer(0)
+		options := server.electionOptions()
+		options.EventBroadcaster = broadcaster
+
+		stop := start(t, server.newManager(t, options))
+		time.Sleep(time.Second) // enough to win the election
+
+		expect.Contains(t, "broadcast Events", messages.String(), "became leader")
 		must(t, stop())
 	})
 }

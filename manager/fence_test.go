@@ -5,8 +5,6 @@ package manager
 
 import (
 	"context"
-	"errors"
-	"fmt"
 	"net/http"
 	"testing"
 	"testing/synctest"
@@ -22,47 +20,64 @@ import (
 	"github.com/wherry-dev/wherry/manager/leaderelection"
 )
 
+// A fence is an HTTP transport that rejects writes once the process is no longer the leader.
+
+// The fence covers every client that a program can get or build from the manager.
 func TestEachClientOfAFormerLeaderIsFenced(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		server := servertest.New()
 		options := Options{LeaderElection: true, LeaderElectionID: "fenced", LeaderElectionNamespace: "ns"}
 		options.Logger, _ = logTo()
-		options.Metrics.BindAddress, options.Client.HTTPClient = "0", server.HTTPClient()
-		m, err := New(server.Config(), options)
-		if err != nil {
-			t.Fatal(err)
-		}
-		ofConfig, configErr := client.New(m.GetConfig(), client.Options{})
-		ofHTTP, httpErr := client.New(server.Config(), client.Options{HTTPClient: m.GetHTTPClient()})
-		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
-		defer cancel()
-		err = errors.Join(configErr, httpErr, m.Start(ctx))
-		if err != nil {
-			t.Fatal(err)
+		options.Metrics.BindAddress = "0"
+		options.Client.HTTPClient = server.HTTPClient()
+		mgr, err := New(server.Config(), options)
+		must(t, err)
+
+		fromConfig, err := client.New(mgr.GetConfig(), client.Options{})
+		must(t, err)
+		fromHTTPClient, err := client.New(server.Config(), client.Options{HTTPClient: mgr.GetHTTPClient()})
+		must(t, err)
+		clients := map[string]client.Client{
+			"GetClient with the program's HTTPClient": mgr.GetClient(),
+			"a client built from GetConfig":           fromConfig,
+			"a client built from GetHTTPClient":       fromHTTPClient,
 		}
 
-		for name, c := range map[string]client.Client{"Client.HTTPClient": m.GetClient(), "GetConfig": ofConfig, "GetHTTPClient": ofHTTP} {
+		// The manager leads for a second, and then stops.
+		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
+		defer cancel()
+		must(t, mgr.Start(ctx))
+
+		for name, c := range clients {
 			err := c.Delete(t.Context(), &corev1.Pod{ObjectMeta: metav1.ObjectMeta{Namespace: "ns", Name: "web"}})
+
 			expect.ErrorIs(t, "Delete through "+name, err, leaderelection.ErrTermOver)
-			expect.Equal(t, "deletions sent", server.Count("DELETE"), 0)
+			expect.Equal(t, "deletions that reached the server", server.Count("DELETE"), 0)
 		}
 	})
 }
 
+// withFence returns a copy of the client that wraps its transport. The original stays unchanged.
 func TestFenceKeepsTheTransportOfTheClient(t *testing.T) {
-	own := servertest.New()
-	for given, want := range map[http.RoundTripper]http.RoundTripper{nil: http.DefaultTransport, own: own} {
-		t.Run(fmt.Sprintf("%T", given), func(t *testing.T) {
-			c := &http.Client{Transport: given, Timeout: time.Hour}
-			fenced := withFence(c, &leaderelection.Fence{})
+	customTransport := servertest.New()
+	tests := map[string]struct{ transport, wantWrapped http.RoundTripper }{
+		"no transport":     {transport: nil, wantWrapped: http.DefaultTransport},
+		"custom transport": {transport: customTransport, wantWrapped: customTransport},
+	}
+	for name, tc := range tests {
+		t.Run(name, func(t *testing.T) {
+			original := &http.Client{Transport: tc.transport, Timeout: time.Hour}
 
-			got := fenced.Transport.(utilnet.RoundTripperWrapper).WrappedRoundTripper()
+			fenced := withFence(original, &leaderelection.Fence{})
 
-			if got != want {
-				t.Errorf("got a %T behind the fence, want the %T", got, want)
+			wrapped := fenced.Transport.(utilnet.RoundTripperWrapper).WrappedRoundTripper()
+			if wrapped != tc.wantWrapped {
+				t.Errorf("the fence wraps a %T, want the %T", wrapped, tc.wantWrapped)
 			}
-			expect.Equal(t, "timeout", fenced.Timeout, time.Hour)
-			expect.Equal(t, "the program's client keeps its transport", c.Transport == given, true)
+			expect.Equal(t, "Timeout", fenced.Timeout, time.Hour)
+			if original.Transport != tc.transport {
+				t.Errorf("the original client now has a %T, want the %T", original.Transport, tc.transport)
+			}
 		})
 	}
 }

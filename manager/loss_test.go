@@ -13,108 +13,152 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/go-logr/logr"
-
 	"github.com/wherry-dev/wherry/internal/expect"
 	"github.com/wherry-dev/wherry/manager/leaderelection"
 	"github.com/wherry-dev/wherry/manager/leaderelection/fake"
 )
 
+// These tests check how runnables stop when leadership ends. With LeaderElectionStandDown, a
+// manager that loses its lease stops the leader's runnables and campaigns again instead of exiting.
+
+// Normally, the leader's runnables are stopped only after those that need no election. After the
+// loss of the lease they must not wait, because another leader may already be working.
 func TestLostLeaseCancelsTheLeaderAtOnce(t *testing.T) {
-	for _, c := range []struct{ stopping, standDown bool }{{false, false}, {true, false}, {false, true}, {true, true}} {
-		t.Run(fmt.Sprintf("%+v", c), func(t *testing.T) {
-			synctest.Test(t, func(t *testing.T) {
-				lock, j := (&fake.Board{}).Lock("a"), &eventLog{}
-				e := electionOn(t, lock, true)
-				e.standDown = c.standDown
-				l := newLifecycle(logr.Discard(), background, time.Minute, e)
-				mustAdd(t, l, &testRunnable{"leader", j, 0}, replicaRunnable{&testRunnable{"slow", j, 25 * time.Second}})
-				r := startLifecycle(t, l)
-				time.Sleep(time.Second)
-
-				if c.stopping {
-					r.cancel()
-				}
-				lock.Fail(errors.New("partition"))
-				<-e.term.Load().Over()
-				synctest.Wait()
-
-				contains(t, j.String(), "stop leader")
-				r.cancel()
-				time.Sleep(time.Minute)
-			})
-		})
+	tests := map[string]struct{ shuttingDown, standDown bool }{
+		"while running":                      {},
+		"during a shutdown":                  {shuttingDown: true},
+		"while running, with stand-down":     {standDown: true},
+		"during a shutdown, with stand-down": {shuttingDown: true, standDown: true},
 	}
-}
-
-func TestWhichErrorsAStandDownOutlasts(t *testing.T) {
-	boom := errors.New("boom")
-	for name, c := range map[string]struct {
-		run    RunnableFunc
-		starts int32
-		want   error
-	}{
-		"a job that has finished": {func(context.Context) error { return nil }, 2, nil},
-		"the context's error":     {func(ctx context.Context) error { <-ctx.Done(); return ctx.Err() }, 2, nil},
-		"its wrapped cause":       {func(ctx context.Context) error { <-ctx.Done(); return fmt.Errorf("poll: %w", context.Cause(ctx)) }, 2, nil},
-		"a rejected write": {func(ctx context.Context) error {
-			time.Sleep(11 * time.Second) // now a write waits for a renewal
-			_, done, err := leaderelection.FromContext(ctx).Begin(ctx)
-			if err == nil {
-				done()
+	for name, tc := range tests {
+		runOnFakeClock(t, name, func(t *testing.T) {
+			lock := (&fake.Board{}).Lock("a")
+			events := &eventLog{}
+			mgr := lifecycleWithElection(t, lock, time.Minute)
+			mgr.election.standDown = tc.standDown
+			outlastsTheLease := withoutElection(runnableStoppingIn(25*time.Second, "slow"))
+			mustAdd(t, mgr, recordingRunnable("leader", events), outlastsTheLease)
+			run := startLifecycle(t, mgr)
+			time.Sleep(time.Second)
+			if tc.shuttingDown {
+				run.cancel()
 			}
-			return err
-		}, 2, nil},
-		"another error":           {func(ctx context.Context) error { <-ctx.Done(); return boom }, 1, boom},
-		"cancelled while leading": {func(context.Context) error { return context.Canceled }, 1, context.Canceled},
-	} {
-		t.Run(name, func(t *testing.T) {
-			synctest.Test(t, func(t *testing.T) {
-				w := newTestServer(0)
-				o := w.electionOptions()
-				o.LeaderElectionStandDown = true
-				var starts atomic.Int32
-				stop := start(t, w.newManager(t, o, RunnableFunc(func(ctx context.Context) error {
-					starts.Add(1)
-					return c.run(ctx)
-				})))
-				time.Sleep(time.Second)
 
-				w.partitioned.Store(true)
-				time.Sleep(time.Minute)
-				w.partitioned.Store(false)
-				time.Sleep(time.Minute)
+			lock.Fail(errors.New("partition"))
+			<-mgr.election.term.Load().Over()
+			synctest.Wait()
 
-				expect.ErrorIs(t, "Start", stop(), c.want)
-				expect.Equal(t, "starts", starts.Load(), c.starts)
-			})
+			expect.Contains(t, "events when the lease is lost", events.String(), "stop leader")
+			run.cancel()
+			time.Sleep(time.Minute) // lets the slow runnable finish
 		})
 	}
 }
 
+// returnsWhenCancelled returns a runnable that waits for its context to end, and then calls result.
+func returnsWhenCancelled(result func(context.Context) error) RunnableFunc {
+	return func(ctx context.Context) error {
+		<-ctx.Done()
+		return result(ctx)
+	}
+}
+
+// writeAfterRenewDeadline begins a write when the lease is overdue, unless it has been renewed. The
+// write then waits for a renewal, and fails when the lease is lost.
+func writeAfterRenewDeadline(ctx context.Context) error {
+	time.Sleep(lease.RenewDeadline + time.Second)
+	_, done, err := leaderelection.FromContext(ctx).Begin(ctx)
+	if err == nil {
+		done()
+	}
+	return err
+}
+
+// A runnable is started again in the next term, unless it returns an error that the loss of the
+// lease does not explain. Such an error ends the manager.
+func TestWhichErrorsAStandDownOutlasts(t *testing.T) {
+	unrelatedErr := errors.New("boom")
+	wrappedCause := func(ctx context.Context) error { return fmt.Errorf("poll: %w", context.Cause(ctx)) }
+	tests := map[string]struct {
+		run        RunnableFunc
+		wantStarts int32
+		wantErr    error
+	}{
+		"a job that has finished": {run: func(context.Context) error { return nil }, wantStarts: 2},
+		"the context's error":     {run: returnsWhenCancelled(context.Context.Err), wantStarts: 2},
+		"the context's cause":     {run: returnsWhenCancelled(wrappedCause), wantStarts: 2},
+		"a rejected write":        {run: writeAfterRenewDeadline, wantStarts: 2},
+		"another error": {
+			run:        returnsWhenCancelled(func(context.Context) error { return unrelatedErr }),
+			wantStarts: 1,
+			wantErr:    unrelatedErr,
+		},
+		"context.Canceled while still leading": {
+			run:        func(context.Context) error { return context.Canceled },
+			wantStarts: 1,
+			wantErr:    context.Canceled,
+		},
+	}
+	for name, tc := range tests {
+		runOnFakeClock(t, name, func(t *testing.T) {
+			server := newTestServer(0)
+			options := server.electionOptions()
+			options.LeaderElectionStandDown = true
+			var starts atomic.Int32
+			stop := start(t, server.newManager(t, options, RunnableFunc(func(ctx context.Context) error {
+				starts.Add(1)
+				return tc.run(ctx)
+			})))
+			time.Sleep(time.Second)
+
+			// Lose the lease, and then win it back.
+			server.partitioned.Store(true)
+			time.Sleep(time.Minute)
+			server.partitioned.Store(false)
+			time.Sleep(time.Minute)
+
+			expect.ErrorIs(t, "Start", stop(), tc.wantErr)
+			expect.Equal(t, "starts of the runnable", starts.Load(), tc.wantStarts)
+		})
+	}
+}
+
+// The manager stops in stages. If one is too slow, the error must not also blame the later ones.
 func TestOnlyWhatOutlastsTheGracePeriodIsNamed(t *testing.T) {
-	for _, slow := range []string{"a (others)", "b (leader)", "the leader election", "c (caches)", "d (HTTP servers)"} {
-		t.Run(slow, func(t *testing.T) {
-			synctest.Test(t, func(t *testing.T) {
-				takes := func(name string) time.Duration {
-					if strings.HasPrefix(slow, name) {
-						return 4 * time.Second
-					}
-					return time.Millisecond
+	const gracePeriod = time.Second
+	tests := []struct{ slowPart, wantBlamed string }{
+		{slowPart: "poller", wantBlamed: "poller (others)"},
+		{slowPart: "controller", wantBlamed: "controller (leader)"},
+		{slowPart: "lock", wantBlamed: "the leader election"},
+		{slowPart: "cache", wantBlamed: "cache (caches)"},
+		{slowPart: "server", wantBlamed: "server (HTTP servers)"},
+	}
+	for _, tc := range tests {
+		runOnFakeClock(t, tc.slowPart, func(t *testing.T) {
+			stopTime := func(part string) time.Duration {
+				if part == tc.slowPart {
+					return 4 * gracePeriod
 				}
-				named := func(name string) *testRunnable { return &testRunnable{name, &eventLog{}, takes(name)} }
-				lock := slowLock{(&fake.Board{}).Lock("a"), takes("the leader election")}
-				l := newLifecycle(logr.Discard(), background, time.Second, electionOn(t, lock, true))
-				mustAdd(t, l, replicaRunnable{named("a")}, named("b"), &cacheRunnable{testRunnable: named("c")}, httpRunnable{named("d")})
-				r := startLifecycle(t, l)
-				time.Sleep(time.Second)
+				return time.Millisecond
+			}
+			runnable := func(part string) *testRunnable { return runnableStoppingIn(stopTime(part), part) }
+			lock := slowLock{Lock: (&fake.Board{}).Lock("a"), delay: stopTime("lock")}
+			mgr := lifecycleWithElection(t, lock, gracePeriod)
+			mustAdd(t, mgr,
+				withoutElection(runnable("poller")),
+				runnable("controller"),
+				&cacheRunnable{testRunnable: runnable("cache")},
+				httpRunnable{runnable("server")},
+			)
+			run := startLifecycle(t, mgr)
+			time.Sleep(time.Second)
 
-				r.cancel()
+			run.cancel()
+			err := <-run.ended
 
-				_, blamed, _ := strings.Cut(text(<-r.ended), "GracefulShutdownTimeout: ")
-				expect.Equal(t, "named", blamed, slow)
-				time.Sleep(time.Minute)
-			})
+			_, blamed, _ := strings.Cut(fmt.Sprint(err), "GracefulShutdownTimeout: ")
+			expect.Equal(t, "parts named in the error", blamed, tc.wantBlamed)
+			time.Sleep(time.Minute) // lets the slow part finish
 		})
 	}
 }

@@ -11,7 +11,6 @@ import (
 	"reflect"
 	"syscall"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/go-logr/logr"
@@ -25,112 +24,146 @@ import (
 	"github.com/wherry-dev/wherry/internal/expect"
 )
 
+// New passes each option on, unchanged, to the component that uses it.
 func TestOptionsReachTheirParts(t *testing.T) {
-	w := newTestServer(0)
-	o := w.options()
-	o.Scheme, o.Cache.SyncPeriod, o.Client.DryRun = runtime.NewScheme(), new(time.Hour), new(true)
-	o.Logger, _ = logTo()
-	o.Controller.Logger, _ = logTo()
-	o.Controller.MaxConcurrentReconciles = 7
-	o.LeaderElectionConfig = withBadCA() // unused without LeaderElection
-	var ofCache cache.Options
-	var ofClient client.Options
-	o.NewCache = func(config *rest.Config, opts cache.Options) (cache.Cache, error) {
-		ofCache = opts
+	server := newTestServer(0)
+	options := server.options()
+	options.Scheme = runtime.NewScheme()
+	options.Cache.SyncPeriod = new(time.Hour)
+	options.Client.DryRun = new(true)
+	options.Logger, _ = logTo()
+	options.Controller.Logger, _ = logTo()
+	options.Controller.MaxConcurrentReconciles = 7
+	options.LeaderElectionConfig = withBadCA() // must be ignored without LeaderElection
+	var cacheOptions cache.Options
+	options.NewCache = func(config *rest.Config, opts cache.Options) (cache.Cache, error) {
+		cacheOptions = opts
 		return cache.New(config, opts)
 	}
-	o.NewClient = func(config *rest.Config, opts client.Options) (client.Client, error) {
-		ofClient = opts
+	var clientOptions client.Options
+	options.NewClient = func(config *rest.Config, opts client.Options) (client.Client, error) {
+		clientOptions = opts
 		return client.New(config, opts)
 	}
-	m := w.newManager(t, o)
-	ofCluster := m.(*controllerManager).Cluster.(interface{ GetLogger() logr.Logger })
-	for option, arrived := range map[string]bool{
-		"Scheme":     m.GetScheme() == o.Scheme,
-		"Cache":      ofCache.SyncPeriod == o.Cache.SyncPeriod,
-		"Client":     ofClient.DryRun == o.Client.DryRun,
-		"Logger":     m.GetLogger() == o.Logger && ofCluster.GetLogger() == o.Logger,
-		"Controller": reflect.DeepEqual(m.GetControllerOptions(), o.Controller),
-	} {
-		if !arrived {
-			t.Errorf("%s was dropped or changed", option)
-		}
+
+	mgr := server.newManager(t, options)
+
+	cluster := mgr.(*controllerManager).Cluster.(interface{ GetLogger() logr.Logger })
+	wantIdentical(t, "Scheme", mgr.GetScheme(), options.Scheme)
+	wantIdentical(t, "Cache.SyncPeriod", cacheOptions.SyncPeriod, options.Cache.SyncPeriod)
+	wantIdentical(t, "Client.DryRun", clientOptions.DryRun, options.Client.DryRun)
+	wantIdentical(t, "logger of the manager", mgr.GetLogger(), options.Logger)
+	wantIdentical(t, "logger of the cluster", cluster.GetLogger(), options.Logger)
+	if got := mgr.GetControllerOptions(); !reflect.DeepEqual(got, options.Controller) {
+		t.Errorf("controller options: got %+v, want %+v", got, options.Controller)
 	}
-	o.Controller.Logger = logr.Logger{}
-	if w.newManager(t, o).GetControllerOptions().Logger != o.Logger {
-		t.Error("controllers do not get the manager's logger by default")
+
+	options.Controller.Logger = logr.Logger{}
+	mgr = server.newManager(t, options)
+	wantIdentical(t, "default logger of controllers", mgr.GetControllerOptions().Logger, options.Logger)
+}
+
+// wantIdentical compares with ==. Unlike expect.Equal, it does not follow pointers.
+func wantIdentical[T comparable](t *testing.T, what string, got, want T) {
+	t.Helper()
+	if got != want {
+		t.Errorf("%s: got %v, want %v", what, got, want)
 	}
 }
 
 func TestRunnablesGetTheBaseContext(t *testing.T) {
-	w := newTestServer(0)
-	o := w.options()
-	logger, logged := logTo()
-	o.BaseContext = func() context.Context { return logr.NewContext(context.Background(), logger) }
-	m := w.newManager(t, o, RunnableFunc(func(ctx context.Context) error {
+	server := newTestServer(0)
+	logger, logOutput := logTo()
+	options := server.options()
+	options.BaseContext = func() context.Context { return logr.NewContext(context.Background(), logger) }
+	mgr := server.newManager(t, options, RunnableFunc(func(ctx context.Context) error {
 		logr.FromContextOrDiscard(ctx).Info("hello")
-		return errors.New("finished")
+		return errors.New("finished") // makes Start return
 	}))
-	contains(t, text(m.Start(t.Context())), "finished")
-	contains(t, logged(), "hello")
+
+	err := mgr.Start(t.Context())
+
+	expect.Contains(t, "error of Start", fmt.Sprint(err), "finished")
+	expect.Contains(t, "log of the base context", logOutput(), "hello")
 }
 
+// Each duration is measured by its effect: on the Lease, on its requests, or on the shutdown.
 func TestDurationsAndTheirDefaults(t *testing.T) {
-	type durations struct{ lease, renew, retry, grace time.Duration }
-	const s = time.Second
+	tests := map[string]struct {
+		setOptions                 bool
+		lease, renew, retry, grace time.Duration
+	}{
+		"defaults": {
+			lease: 15 * time.Second, renew: 10 * time.Second, retry: 2 * time.Second, grace: 30 * time.Second,
+		},
+		"explicit values": {
+			setOptions: true,
+			lease:      time.Minute, renew: 40 * time.Second, retry: 7 * time.Second, grace: 9 * time.Second,
+		},
+	}
+	for name, tc := range tests {
+		runOnFakeClock(t, name, func(t *testing.T) {
+			server := newTestServer(0)
+			options := server.electionOptions()
+			options.LeaderElectionLabels = map[string]string{"app": "op", "team": "db"}
+			options.LeaderElectionReleaseOnCancel = false // a release would overwrite the duration
+			if tc.setOptions {
+				options.LeaseDuration = &tc.lease
+				options.RenewDeadline = &tc.renew
+				options.RetryPeriod = &tc.retry
+				options.GracefulShutdownTimeout = &tc.grace
+			}
+			stop := start(t, server.newManager(t, options,
+				withoutElection(runnableStoppingIn(time.Hour, "b")),
+				withoutElection(runnableStoppingIn(time.Hour, "a")),
+			))
+			time.Sleep(8 * time.Second) // longer than either RetryPeriod
 
-	for set, want := range map[bool]durations{
-		false: {lease: 15 * s, renew: 10 * s, retry: 2 * s, grace: 30 * s},
-		true:  {lease: 60 * s, renew: 40 * s, retry: 7 * s, grace: 9 * s},
-	} {
-		t.Run(fmt.Sprintf("set=%t", set), func(t *testing.T) {
-			synctest.Test(t, func(t *testing.T) {
-				w := newTestServer(0)
-				o := w.electionOptions()
-				o.LeaderElectionLabels, o.LeaderElectionReleaseOnCancel = map[string]string{"app": "op", "team": "db"}, false
-				if set {
-					o.LeaseDuration, o.RenewDeadline, o.RetryPeriod = &want.lease, &want.renew, &want.retry
-					o.GracefulShutdownTimeout = &want.grace
-				}
-				slow := func(name string) Runnable { return replicaRunnable{&testRunnable{name, &eventLog{}, time.Hour}} }
-				stop := start(t, w.newManager(t, o, slow("b"), slow("a")))
-				time.Sleep(8 * s) // longer than either retry period
-				began := time.Now()
+			stopBegan := time.Now()
+			err := stop()
 
-				contains(t, text(stop()), "a (others), b (others)")
+			expect.Contains(t, "sorted runnables in the error", fmt.Sprint(err), "a (others), b (others)")
+			expect.Equal(t, "duration of the shutdown", time.Since(stopBegan), tc.grace)
 
-				stored, writes := &coordinationv1.Lease{ObjectMeta: metav1.ObjectMeta{Namespace: "ns", Name: "op"}}, w.writes("leases")
-				w.Load(stored)
-				timeout, err := time.ParseDuration(writes[0].Query.Get("timeout"))
-				must(t, err)
-				got := durations{
-					lease: time.Duration(*stored.Spec.LeaseDurationSeconds) * s,
-					renew: 2 * timeout, // a request gets half of it
-					retry: writes[2].At.Sub(writes[1].At),
-					grace: time.Since(began),
-				}
-				expect.Equal(t, "durations", got, want)
-				expect.Equal(t, "labels of the lease", stored.Labels, o.LeaderElectionLabels)
-				time.Sleep(time.Hour) // until the slow runnables have ended
-			})
+			stored := &coordinationv1.Lease{ObjectMeta: metav1.ObjectMeta{Namespace: "ns", Name: "op"}}
+			server.Load(stored)
+			expect.Equal(t, "leaseDurationSeconds", *stored.Spec.LeaseDurationSeconds, int32(tc.lease.Seconds()))
+			expect.Equal(t, "labels of the Lease", stored.Labels, options.LeaderElectionLabels)
+
+			writes := server.writes("leases") // the creation, and then the renewals
+			expect.Equal(t, "request timeout", writes[0].Query.Get("timeout"), (tc.renew / 2).String())
+			expect.Equal(t, "time between renewals", writes[2].At.Sub(writes[1].At), tc.retry)
+			time.Sleep(time.Hour) // lets the slow runnables finish
 		})
 	}
 }
 
 func TestExtraHandlerOfTheMetricsServer(t *testing.T) {
-	w := newTestServer(0)
-	o := w.options()
-	logger, logged := logTo()
-	o.Logger = logger
-	must(t, w.newManager(t, o).AddMetricsServerExtraHandler("/extra", http.NotFoundHandler()))
-	contains(t, logged(), "no metrics server", "/extra")
+	server := newTestServer(0)
+	logger, logOutput := logTo()
+	options := server.options()
+	options.Logger = logger
 
-	o.Metrics.BindAddress = "127.0.0.1:0"
-	o.Metrics.ListenConfig.Control = func(string, string, syscall.RawConn) error { return errors.New("no port") }
-	synctest.Test(t, func(t *testing.T) {
-		m := w.newManager(t, o)
-		must(t, m.AddMetricsServerExtraHandler("/extra", http.NotFoundHandler()))
-		contains(t, text(m.AddMetricsServerExtraHandler("/extra", http.NotFoundHandler())), "already a handler")
-		contains(t, text(m.Start(t.Context())), "runnable metrics server", "no port")
+	t.Run("without a metrics server, the handler is only logged", func(t *testing.T) {
+		mgr := server.newManager(t, options)
+
+		must(t, mgr.AddMetricsServerExtraHandler("/extra", http.NotFoundHandler()))
+
+		contains(t, logOutput(), "no metrics server", "/extra")
+	})
+
+	runOnFakeClock(t, "a metrics server gets the handler and is started", func(t *testing.T) {
+		options.Metrics.BindAddress = "127.0.0.1:0"
+		options.Metrics.ListenConfig.Control = func(string, string, syscall.RawConn) error {
+			return errors.New("no port") // shows that the server tried to listen
+		}
+		mgr := server.newManager(t, options)
+		must(t, mgr.AddMetricsServerExtraHandler("/extra", http.NotFoundHandler()))
+
+		err := mgr.AddMetricsServerExtraHandler("/extra", http.NotFoundHandler())
+		expect.Contains(t, "error for the same path again", fmt.Sprint(err), "already a handler")
+
+		err = mgr.Start(t.Context())
+		contains(t, fmt.Sprint(err), "runnable metrics server", "no port")
 	})
 }

@@ -6,89 +6,95 @@ package manager
 import (
 	"context"
 	"errors"
-	"fmt"
 	"testing"
 	"testing/synctest"
 	"time"
-
-	"github.com/go-logr/logr"
 
 	"github.com/wherry-dev/wherry/internal/expect"
 	"github.com/wherry-dev/wherry/manager/leaderelection"
 	"github.com/wherry-dev/wherry/manager/leaderelection/fake"
 )
 
-// A goroutine that the manager does not know may still be writing. The next leader must not start beside that write.
+// These tests check when a stopping manager releases its lease. A fake.Board stores the lease in
+// memory, and its Lock method returns the lock of the candidate with the given identity.
+
+// A goroutine that the manager does not know about may still be writing. The next leader must not
+// start before that write has ended.
 func TestLeaseIsKeptWhileAWriteIsInFlight(t *testing.T) {
-	for finished, wantHolder := range map[int]string{0: "a", 1: "a", 2: ""} {
-		t.Run(fmt.Sprintf("%d of 2 writes have finished", finished), func(t *testing.T) {
-			synctest.Test(t, func(t *testing.T) {
-				board := &fake.Board{}
-				e := electionOn(t, board.Lock("a"), true)
-				r := startLifecycle(t, newLifecycle(logr.Discard(), background, 30*time.Second, e))
-				<-r.elected
-				for i := range 2 {
-					_, done, err := e.term.Load().Begin(t.Context())
-					if err != nil {
-						t.Fatal(err)
-					}
-					defer done()
-					if i < finished {
-						done()
-					}
-				}
-				r.cancel()
-				err := <-r.ended
+	const startedWrites = 2
+	tests := map[string]struct {
+		finishedWrites int
+		wantHolder     string
+	}{
+		"kept with two writes in flight": {finishedWrites: 0, wantHolder: "a"},
+		"kept with one write in flight":  {finishedWrites: 1, wantHolder: "a"},
+		"released after both writes":     {finishedWrites: 2, wantHolder: ""},
+	}
+	for name, tc := range tests {
+		runOnFakeClock(t, name, func(t *testing.T) {
+			board := &fake.Board{}
+			mgr := lifecycleWithElection(t, board.Lock("a"), 30*time.Second)
+			run := startLifecycle(t, mgr)
+			<-mgr.elected
+			for i := range startedWrites {
+				// The manager's client calls Begin before each write.
+				_, finishWrite, err := mgr.election.term.Load().Begin(t.Context())
 				must(t, err)
-				now, _ := board.Record()
+				defer finishWrite()
+				if i < tc.finishedWrites {
+					finishWrite()
+				}
+			}
 
-				expect.Equal(t, "holder of the lease", now.HolderIdentity, wantHolder)
+			run.cancel()
+			must(t, <-run.ended)
 
-				_, _, err = e.term.Load().Begin(t.Context())
-				expect.ErrorIs(t, "a write after the stop", err, leaderelection.ErrTermOver)
-			})
+			record, _ := board.Record()
+			expect.Equal(t, "holder of the lease", record.HolderIdentity, tc.wantHolder)
+			_, _, err := mgr.election.term.Load().Begin(t.Context())
+			expect.ErrorIs(t, "a write after the stop", err, leaderelection.ErrTermOver)
 		})
 	}
 }
 
-// The server answers again while the manager stops, so a release would succeed.
 func TestLostLeaseIsNotReleased(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		board := &fake.Board{}
 		lock := board.Lock("a")
-		l := newLifecycle(logr.Discard(), background, 30*time.Second, electionOn(t, lock, true))
-		mustAdd(t, l, RunnableFunc(func(ctx context.Context) error {
+		mgr := lifecycleWithElection(t, lock, 30*time.Second)
+		mustAdd(t, mgr, RunnableFunc(func(ctx context.Context) error {
 			lock.Fail(errors.New("partition"))
-			<-ctx.Done()
-			lock.Fail(nil)
+			<-ctx.Done()   // the lease is lost
+			lock.Fail(nil) // from now on, a release would succeed
 			return nil
 		}))
 
-		err := l.run(t.Context())
+		err := mgr.run(t.Context())
 
-		if now, _ := board.Record(); !errors.Is(err, leaderelection.ErrLost) || now.HolderIdentity != "a" {
-			t.Errorf("got the holder %q and %v, want a and ErrLost", now.HolderIdentity, err)
-		}
+		expect.ErrorIs(t, "run", err, leaderelection.ErrLost)
+		record, _ := board.Record()
+		expect.Equal(t, "holder of the lease", record.HolderIdentity, "a")
 	})
 }
 
 func TestLeaseIsRenewedUntilTheLastRunnableHasStopped(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
+		const gracePeriod = time.Hour
 		board := &fake.Board{}
-		l := newLifecycle(logr.Discard(), background, time.Hour, electionOn(t, board.Lock("a"), true))
-		mustAdd(t, l, &testRunnable{"quick", &eventLog{}, 0}, &testRunnable{"slow", &eventLog{}, 2 * time.Minute})
-		r := startLifecycle(t, l)
+		mgr := lifecycleWithElection(t, board.Lock("a"), gracePeriod)
+		mustAdd(t, mgr, runnableStoppingIn(0, "quick"), runnableStoppingIn(2*time.Minute, "slow"))
+		run := startLifecycle(t, mgr)
 		time.Sleep(time.Second)
-		r.cancel()
 
+		run.cancel()
 		time.Sleep(time.Minute)
-		if now, _ := board.Record(); now.HolderIdentity != "a" || time.Since(now.RenewTime) > 3*time.Second {
-			t.Errorf("a minute into the stop, the lease is %+v; want it held by a and just renewed", now)
-		}
 
-		err := <-r.ended
-		if err != nil {
-			t.Error(err)
+		record, _ := board.Record()
+		expect.Equal(t, "holder a minute into the shutdown", record.HolderIdentity, "a")
+		const maxAge = 3 * time.Second // renewals are 2 s apart
+		if age := time.Since(record.RenewTime); age > maxAge {
+			t.Errorf("the lease was renewed %s ago, want at most %s", age, maxAge)
 		}
+		expect.ErrorIs(t, "result of the shutdown", <-run.ended, nil)
 	})
 }

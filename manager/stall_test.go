@@ -17,64 +17,97 @@ import (
 
 	"github.com/wherry-dev/wherry/cache"
 	"github.com/wherry-dev/wherry/client/servertest"
+	"github.com/wherry-dev/wherry/internal/expect"
 )
 
-// stalled is a controller or a cache that has hung since a time.
-type stalled struct {
+// stalledCache is a runnable that has made no progress since a given time, by default for ever.
+type stalledCache struct {
 	cache.Cache
-	name  string
+	name  string // the text of its error
 	since time.Time
 }
 
-func (s stalled) Stalled(limit time.Duration) error {
-	if time.Since(s.since) > limit {
-		return errors.New(s.name)
+func (c stalledCache) Stalled(limit time.Duration) error {
+	if time.Since(c.since) > limit {
+		return errors.New(c.name)
 	}
 	return nil
 }
 
+// StallCheck finds each stalled runnable once, also in clusters, wrappers and nested managers.
 func TestStallCheckAsksAllRunnables(t *testing.T) {
+	type runnableWrapper struct{ Runnable }
+	type managerWrapper struct{ Manager }
 	synctest.Test(t, func(t *testing.T) {
-		w := newTestServer(0)
-		o := w.options()
-		logger, logged := logTo()
-		o.Logger = logger
-		m := w.newManager(t, o, stalled{name: "cache"}, clusterOf{stalled{name: "cluster"}}, struct{ Runnable }{stalled{name: "wrapped"}})
-		must(t, m.Add(struct{ Manager }{m}), m.Add(w.newManager(t, o, stalled{name: "nested"})))
-		got := strings.Fields(text(StallCheck(struct{ Manager }{m}, time.Minute)(&http.Request{})))
-		slices.Sort(got)
-		if want := []string{"cache", "cluster", "nested", "wrapped"}; !slices.Equal(got, want) {
-			t.Errorf("got %q, want %q", got, want)
-		}
-		contains(t, logged(), "nested")
-		contains(t, text(StallCheck(opaqueManager{}, time.Minute)(&http.Request{})), "does not support manager.opaqueManager")
+		server := newTestServer(0)
+		logger, logOutput := logTo()
+		options := server.options()
+		options.Logger = logger
+		mgr := server.newManager(t, options,
+			stalledCache{name: "cache"},
+			fakeCluster{cache: stalledCache{name: "cluster"}},
+			runnableWrapper{stalledCache{name: "wrapped"}},
+		)
+		must(t, mgr.Add(managerWrapper{mgr})) // must not cause an endless recursion
+		must(t, mgr.Add(server.newManager(t, options, stalledCache{name: "nested"})))
+		check := StallCheck(managerWrapper{mgr}, time.Minute)
+
+		err := check(&http.Request{})
+
+		names := slices.Sorted(strings.FieldsSeq(fmt.Sprint(err)))
+		expect.Equal(t, "runnables in the error", names, []string{"cache", "cluster", "nested", "wrapped"})
+		expect.Contains(t, "log", logOutput(), "nested")
 	})
 }
 
+// opaqueManager is a Manager, such as a mock, that does not wrap one from New.
 type opaqueManager struct{ Manager }
 
 func (opaqueManager) GetLogger() logr.Logger { return logr.Discard() }
 
+func TestStallCheckRejectsOtherManagers(t *testing.T) {
+	check := StallCheck(opaqueManager{}, time.Minute)
+
+	err := check(&http.Request{})
+
+	expect.Contains(t, "error", fmt.Sprint(err), "does not support manager.opaqueManager")
+}
+
+// A restart does not help while the API server is down. So after half of its limit, the check asks
+// for the server's /readyz. If the server is down, the limit starts over.
 func TestStallIsExcusedWhileTheServerIsDown(t *testing.T) {
-	// The check first asks the server after half of its limit. An outage then restarts the minute.
-	const unexcused, excused = 61 * time.Second, (31 + 61) * time.Second
-	for code, want := range map[int]time.Duration{200: unexcused, 403: unexcused, 429: excused, 500: excused} {
-		t.Run(fmt.Sprintf("status %d", code), func(t *testing.T) {
-			synctest.Test(t, func(t *testing.T) {
-				w, began := newTestServer(0), time.Now()
-				w.Intercept(func(*servertest.Request, func() (*http.Response, error)) (*http.Response, error) {
-					w.Intercept(nil)
-					return servertest.Reply(code, nil), nil
-				})
-				check := StallCheck(w.newManager(t, w.options(), stalled{since: began}), time.Minute)
-				for time.Since(began) < time.Hour && check(&http.Request{}) == nil {
-					time.Sleep(time.Second)
-				}
-
-				within(t, fmt.Sprint("failed with one ", code), time.Since(began), want, want)
-
-				within(t, "first asked the server", w.Requests()[0].At.Sub(began), 31*time.Second, 31*time.Second)
+	const (
+		limit       = time.Minute
+		probePeriod = time.Second
+		pastHalf    = limit/2 + probePeriod
+		pastLimit   = limit + probePeriod
+	)
+	tests := map[string]struct {
+		firstStatus   int
+		wantFailureAt time.Duration
+	}{
+		"up":                    {firstStatus: http.StatusOK, wantFailureAt: pastLimit},
+		"up, but denies access": {firstStatus: http.StatusForbidden, wantFailureAt: pastLimit},
+		"overloaded":            {firstStatus: http.StatusTooManyRequests, wantFailureAt: pastHalf + pastLimit},
+		"not ready":             {firstStatus: http.StatusInternalServerError, wantFailureAt: pastHalf + pastLimit},
+	}
+	for name, tc := range tests {
+		runOnFakeClock(t, name, func(t *testing.T) {
+			server := newTestServer(0)
+			server.Intercept(func(*servertest.Request, func() (*http.Response, error)) (*http.Response, error) {
+				server.Intercept(nil) // later requests are served normally
+				return servertest.Reply(tc.firstStatus, nil), nil
 			})
+			began := time.Now()
+			mgr := server.newManager(t, server.options(), stalledCache{since: began})
+			check := StallCheck(mgr, limit)
+
+			for time.Since(began) < time.Hour && check(&http.Request{}) == nil {
+				time.Sleep(probePeriod)
+			}
+
+			expect.Equal(t, "time of the first failure", time.Since(began), tc.wantFailureAt)
+			expect.Equal(t, "time of the first request", server.Requests()[0].At.Sub(began), pastHalf)
 		})
 	}
 }

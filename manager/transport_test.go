@@ -6,7 +6,6 @@ package manager
 import (
 	"net/http"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
@@ -16,56 +15,73 @@ import (
 	"github.com/wherry-dev/wherry/manager/leaderelection"
 )
 
-// tracing marks the requests that pass it.
-type tracing struct{ next http.RoundTripper }
+// tracingTransport adds a Traceparent header to each request.
+type tracingTransport struct{ next http.RoundTripper }
 
-func (t tracing) RoundTrip(req *http.Request) (*http.Response, error) {
+func (t tracingTransport) RoundTrip(req *http.Request) (*http.Response, error) {
 	req = req.Clone(req.Context())
 	req.Header.Add("Traceparent", "1")
 	return t.next.RoundTrip(req)
 }
 
+func addTracing(c *http.Client) { c.Transport = tracingTransport{next: c.Transport} }
+
+// A program may wrap the transport of its HTTP clients between New and Start. Each request must
+// then pass the wrapper exactly once, although timeouts and leader election copy those clients.
 func TestTransportCanBeWrappedBeforeTheStart(t *testing.T) {
-	for name, c := range map[string]struct {
-		timeout             time.Duration
-		election, ownClient bool
+	tests := map[string]struct {
+		timeout                   time.Duration
+		election, useCustomClient bool
 	}{
 		"plain":                          {},
 		"timeout":                        {timeout: time.Minute},
 		"election":                       {election: true},
-		"election and Client.HTTPClient": {election: true, ownClient: true},
-	} {
-		t.Run(name, func(t *testing.T) {
-			synctest.Test(t, func(t *testing.T) {
-				w, ctx := newTestServer(0), t.Context()
-				config, o, own := w.Config(), w.electionOptions(), w.HTTPClient()
-				config.Timeout, o.LeaderElection, o.MapperProvider = c.timeout, c.election, nil
-				if c.ownClient {
-					o.Client.HTTPClient = own
-				}
-				m, err := New(config, o)
-				must(t, err)
-				pod := &corev1.Pod{ObjectMeta: metav1.ObjectMeta{Namespace: "ns", Name: "web"}}
-				_, err = m.GetCache().GetInformer(ctx, pod)
-				must(t, err)
-				w.Forget()
+		"election and Client.HTTPClient": {election: true, useCustomClient: true},
+	}
+	for name, tc := range tests {
+		runOnFakeClock(t, name, func(t *testing.T) {
+			ctx := t.Context()
+			server := newTestServer(0)
+			config := server.Config()
+			config.Timeout = tc.timeout
+			options := server.electionOptions()
+			options.LeaderElection = tc.election
+			options.MapperProvider = nil // use real discovery
+			customClient := server.HTTPClient()
+			if tc.useCustomClient {
+				options.Client.HTTPClient = customClient
+			}
+			mgr, err := New(config, options)
+			must(t, err)
 
-				own.Transport, m.GetHTTPClient().Transport = tracing{own.Transport}, tracing{m.GetHTTPClient().Transport}
-				stop := start(t, m)
-				<-m.Elected()
-				must(t, m.GetClient().Create(ctx, pod), m.GetAPIReader().List(ctx, &corev1.PodList{}))
-				m.GetEventRecorder("test").Eventf(pod, nil, corev1.EventTypeNormal, "Created", "Create", "created")
-				must(t, stop())
+			// Even an informer that already exists must use the wrapper.
+			pod := &corev1.Pod{ObjectMeta: metav1.ObjectMeta{Namespace: "ns", Name: "web"}}
+			_, err = mgr.GetCache().GetInformer(ctx, pod)
+			must(t, err)
+			server.Forget() // drops the requests recorded so far
 
-				for _, r := range w.Requests() {
-					if r.Resource != "leases" { // the election has a client of its own
-						expect.Equal(t, "marks of "+r.String(), len(r.HTTP.Header.Values("Traceparent")), 1)
-					}
+			addTracing(customClient)
+			addTracing(mgr.GetHTTPClient())
+
+			// Send a watch, a write, an uncached read and an Event.
+			stop := start(t, mgr)
+			<-mgr.Elected()
+			must(t, mgr.GetClient().Create(ctx, pod))
+			must(t, mgr.GetAPIReader().List(ctx, &corev1.PodList{}))
+			mgr.GetEventRecorder("test").Eventf(pod, nil, corev1.EventTypeNormal, "Created", "Create", "created")
+			must(t, stop())
+
+			for _, req := range server.Requests() {
+				if req.Resource != "leases" { // the election has a client of its own
+					headers := req.HTTP.Header.Values("Traceparent")
+					expect.Equal(t, "Traceparent headers of "+req.String(), len(headers), 1)
 				}
-				if c.election {
-					expect.ErrorIs(t, "a write after the term", m.GetClient().Delete(ctx, pod), leaderelection.ErrTermOver)
-				}
-			})
+			}
+			if tc.election {
+				// The wrapper must not let a former leader write.
+				err := mgr.GetClient().Delete(ctx, pod)
+				expect.ErrorIs(t, "Delete after the stop", err, leaderelection.ErrTermOver)
+			}
 		})
 	}
 }

@@ -4,7 +4,6 @@
 package manager
 
 import (
-	"context"
 	"errors"
 	"testing"
 	"testing/synctest"
@@ -20,41 +19,37 @@ import (
 	metricsserver "github.com/wherry-dev/wherry/manager/metrics/server"
 )
 
-// The alert OperatorHasNoLeader needs a series with the value 0.
+// The election begins only when all indexed kinds are cached, which a missing permission prevents.
+// Until then, the gauge leader_election_master_status must exist with the value 0, because the
+// alert OperatorHasNoLeader depends on it.
 func TestNoLeaderIsReportedWhileAnIndexedKindIsForbidden(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		server, scheme := servertest.New(), runtime.NewScheme()
-		server.Refuse("pods", apierrors.NewForbidden(corev1.Resource("pods"), "", errors.New("the role lacks list")))
-		err := corev1.AddToScheme(scheme)
-		if err != nil {
-			t.Fatal(err)
-		}
-		mgr, err := New(server.Config(), Options{
-			Scheme: scheme, Metrics: metricsserver.Options{BindAddress: "0"},
-			LeaderElection: true, LeaderElectionID: "unsynced", LeaderElectionNamespace: "default",
-		})
-		if err != nil {
-			t.Fatal(err)
-		}
-		err = mgr.GetFieldIndexer().IndexField(t.Context(), &corev1.Pod{}, "node", func(client.Object) []string { return nil })
-		if err != nil {
-			t.Fatal(err)
-		}
-		ctx, stop := context.WithCancel(t.Context())
-		ended := make(chan error, 1)
-		go func() { ended <- mgr.Start(ctx) }()
-		defer func() {
-			stop()
-			if err := <-ended; err != nil {
-				t.Error(err)
-			}
-		}()
+		const electionID = "unsynced"
+		leaderGauge := func() float64 { return status(t, electionID) }
+		server := servertest.New()
+		forbiddenErr := apierrors.NewForbidden(corev1.Resource("pods"), "", errors.New("the role lacks list"))
+		server.Refuse("pods", forbiddenErr)
 
+		scheme := runtime.NewScheme()
+		must(t, corev1.AddToScheme(scheme))
+		mgr, err := New(server.Config(), Options{
+			Scheme:                  scheme,
+			Metrics:                 metricsserver.Options{BindAddress: "0"},
+			LeaderElection:          true,
+			LeaderElectionID:        electionID,
+			LeaderElectionNamespace: "default",
+		})
+		must(t, err)
+		noValues := func(client.Object) []string { return nil }
+		must(t, mgr.GetFieldIndexer().IndexField(t.Context(), &corev1.Pod{}, "node", noValues))
+
+		stop := start(t, mgr)
+		defer func() { expect.ErrorIs(t, "Start", stop(), nil) }()
 		time.Sleep(time.Hour)
-		expect.Equal(t, "the gauge while the cache waits", status(t, "unsynced"), 0)
+		expect.Equal(t, "gauge while Pods are forbidden", leaderGauge(), 0)
 
 		server.Refuse("pods", nil)
-		time.Sleep(2 * time.Minute)
-		expect.Equal(t, "the gauge after the role was corrected", status(t, "unsynced"), 1)
+		time.Sleep(2 * time.Minute) // enough for the cache to retry
+		expect.Equal(t, "gauge after Pods are allowed", leaderGauge(), 1)
 	})
 }

@@ -5,7 +5,6 @@ package metrics
 
 import (
 	"strconv"
-	"strings"
 	"testing"
 
 	clientmetrics "k8s.io/client-go/tools/metrics"
@@ -13,56 +12,76 @@ import (
 	"github.com/wherry-dev/wherry/internal/expect"
 )
 
-// programsHook is a hook of client-go that a program has set.
-type programsHook struct {
-	clientmetrics.SizeMetric
-}
+// client-go reports its requests to hooks, which are global variables of its metrics package.
 
+// customHook stands for a hook that the program has set itself.
+type customHook struct{ clientmetrics.SizeMetric }
+
+// Importing this package leaves a program's own hook alone. Enabling the metric replaces it.
 func TestProgramsHookIsReplacedOnlyOnRequest(t *testing.T) {
-	var hook clientmetrics.SizeMetric = programsHook{}
-	replaceDefault[clientmetrics.SizeMetric](&hook, requestSize)
-	if hook != (programsHook{}) {
-		t.Error("the hook was replaced at init")
+	var hook clientmetrics.SizeMetric = customHook{}
+
+	replaceDefault[clientmetrics.SizeMetric](&hook, requestSize) // what init does
+	if hook != (customHook{}) {
+		t.Errorf("after replaceDefault, the hook is a %T, want the program's", hook)
 	}
-	install[clientmetrics.SizeMetric](&hook, requestSize)
+
+	install[clientmetrics.SizeMetric](&hook, requestSize) // what enabling the metric does
 	if hook != requestSize {
-		t.Error("the hook was kept when the metric was enabled")
+		t.Errorf("after install, the hook is a %T, want requestSize", hook)
 	}
 }
 
 func TestHooksAreInstalledAtInit(t *testing.T) {
-	for hook, installed := range map[string]bool{
+	isOurHook := map[string]bool{
 		"RequestLatency":     clientmetrics.RequestLatency == requestLatency,
 		"RateLimiterLatency": clientmetrics.RateLimiterLatency == rateLimiterLatency,
 		"RequestSize":        clientmetrics.RequestSize == requestSize,
 		"ResponseSize":       clientmetrics.ResponseSize == responseSize,
 		"ResolverLatency":    clientmetrics.ResolverLatency == resolverLatency,
 		"RequestRetry":       clientmetrics.RequestRetry == requestRetry,
-	} {
-		expect.Equal(t, hook+" is installed", installed, true)
+	}
+	for name, installed := range isOurHook {
+		expect.Equal(t, name+" is installed", installed, true)
 	}
 }
 
+// To bound the number of series, unexpected label values are replaced by "other".
 func TestValidLabelsAreKept(t *testing.T) {
-	l := newLabelLimiter()
-	for i := range 63 { // one less than the limit
-		l.host(strconv.Itoa(i))
+	const hostLimit = 64
+	limiter := newLabelLimiter()
+	for i := range hostLimit - 1 {
+		limiter.host(strconv.Itoa(i)) // the hosts "0" to "62", which leave room for one more
 	}
 
-	for name, c := range map[string]struct {
-		label        func(string) string
-		kept, others string
+	tests := map[string]struct {
+		labelFor               func(string) string
+		wantKept, wantReplaced []string
 	}{
-		"host": {label: l.host, kept: "last 0 62 last", others: "new"},
-		"verb": {label: l.verb, kept: "GET PUT POST PATCH DELETE HEAD OPTIONS CONNECT", others: "get TRACE"},
-		"code": {label: l.code, kept: "100 599 <error>", others: "099 600 2/0 20: 20 2000"},
-	} {
+		"hosts up to the limit": {
+			labelFor:     limiter.host,
+			wantKept:     []string{"last", "0", "62", "last"}, // known hosts stay valid at the limit
+			wantReplaced: []string{"new"},
+		},
+		"usual HTTP methods": {
+			labelFor:     limiter.verb,
+			wantKept:     []string{"GET", "PUT", "POST", "PATCH", "DELETE", "HEAD", "OPTIONS", "CONNECT"},
+			wantReplaced: []string{"get", "TRACE"},
+		},
+		"status codes from 100 to 599": {
+			labelFor: limiter.code,
+			wantKept: []string{"100", "599", "<error>"},
+			// "/" and ":" are the neighbors of the digits in ASCII.
+			wantReplaced: []string{"099", "600", "2/0", "20:", "20", "2000"},
+		},
+	}
+	for name, tc := range tests {
 		t.Run(name, func(t *testing.T) {
-			for value := range strings.FieldsSeq(c.kept) {
-				expect.Equal(t, "label for "+value, c.label(value), value)
+			for _, value := range tc.wantKept {
+				expect.Equal(t, "label for "+value, tc.labelFor(value), value)
 			}
-			for value := range strings.FieldsSeq(c.others) {
-				expect.Equal(t, "label for "+value, c.label(value), "other")
+			for _, value := range tc.wantReplaced {
+				expect.Equal(t, "label for "+value, tc.labelFor(value), "other")
 			}
 		})
 	}

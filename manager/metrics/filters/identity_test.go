@@ -17,51 +17,64 @@ import (
 	"github.com/wherry-dev/wherry/internal/expect"
 )
 
+// The log says why the API server rejected a token, but never contains the token or a part of it.
+// The caller learns only that it is unauthorized.
 func TestLogHasTheReasonForARejectedToken(t *testing.T) {
-	const token = `the-header.the\payload.the-signature`
-
-	for name, c := range map[string]struct {
+	const token = `the-header.the\payload.the-signature` // quoting changes the backslash
+	padding := strings.Repeat("x", 995)                  // a reason is truncated to 1000 characters
+	tests := map[string]struct {
 		reason     string
-		badRequest bool
-		want       string
+		badRequest bool // the reason comes as an HTTP error, not in the TokenReview's status
+		wantLogged string
 	}{
-		"another audience":     {reason: "token audiences are invalid", want: "token audiences are invalid"},
-		"no reason":            {want: "the API server gave no reason"},
-		"the token":            {reason: "unknown: " + token, want: "unknown: [redacted]"},
-		"the quoted token":     {reason: fmt.Sprintf("unknown: %q", token), want: "unknown: [redacted]"},
-		"a part of the token":  {reason: "the-signature is wrong", want: "[redacted] is wrong"},
-		"a bad request":        {reason: "cannot parse " + token, badRequest: true, want: "cannot parse [redacted]"},
-		"the token at the cut": {reason: strings.Repeat("x", 995) + token, want: strings.Repeat("x", 995) + "[reda"},
-	} {
+		"harmless reason":   {reason: "token audiences are invalid", wantLogged: "token audiences are invalid"},
+		"no reason":         {reason: "", wantLogged: "the API server gave no reason"},
+		"whole token":       {reason: "unknown: " + token, wantLogged: "unknown: [redacted]"},
+		"quoted token":      {reason: fmt.Sprintf("unknown: %q", token), wantLogged: "unknown: [redacted]"},
+		"part of the token": {reason: "the-signature is wrong", wantLogged: "[redacted] is wrong"},
+		"token in an HTTP error": {
+			reason:     "cannot parse " + token,
+			badRequest: true,
+			wantLogged: "cannot parse [redacted]",
+		},
+		"redaction comes before truncation": {reason: padding + token, wantLogged: padding + "[reda"},
+	}
+	for name, tc := range tests {
 		t.Run(name, func(t *testing.T) {
-			s := servertest.New()
-			s.Intercept(func(*servertest.Request, func() (*http.Response, error)) (*http.Response, error) {
-				if c.badRequest {
-					return nil, servertest.Failure(http.StatusBadRequest, metav1.StatusReasonBadRequest, c.reason)
-				}
-				review := &authenticationv1.TokenReview{Status: authenticationv1.TokenReviewStatus{Error: c.reason}}
-				return servertest.Reply(http.StatusCreated, review), nil
-			})
-			filter, err := WithAuthenticationAndAuthorization(s.Config(), s.HTTPClient())
+			apiServer := serverRejectingTokens(tc.reason, tc.badRequest)
+			filter, err := WithAuthenticationAndAuthorization(apiServer.Config(), apiServer.HTTPClient())
 			if err != nil {
 				t.Fatal(err)
 			}
-
 			var lines []string
 			logger := funcr.New(func(_, line string) { lines = append(lines, line) }, funcr.Options{Verbosity: 4})
-			h, err := filter(logger, http.NotFoundHandler())
+			protected, err := filter(logger, http.NotFoundHandler())
 			if err != nil {
 				t.Fatal(err)
 			}
 
-			for range 2 { // the second result is cached
-				code, body := call(h, "Bearer "+token)
-				expect.Equal(t, "response", fmt.Sprint(code, " ", body), "401 Unauthorized")
+			// The second request is rejected from the cache, and must log the same reason.
+			for range 2 {
+				code, body := call(protected, "Bearer "+token)
+				expect.Equal(t, "status", code, http.StatusUnauthorized)
+				expect.Equal(t, "body", body, "Unauthorized")
 			}
 
-			want := fmt.Sprintf(`"level"=4 "msg"="Authentication failed: bad token" "reason"=%q`, c.want)
-			expect.Equal(t, "log", lines, []string{want, want})
-			expect.Equal(t, "token reviews", s.Count("POST tokenreviews"), 1)
+			wantLine := fmt.Sprintf(`"level"=4 "msg"="Authentication failed: bad token" "reason"=%q`, tc.wantLogged)
+			expect.Equal(t, "log", lines, []string{wantLine, wantLine})
+			expect.Equal(t, "token reviews", apiServer.Count("POST tokenreviews"), 1)
 		})
 	}
+}
+
+func serverRejectingTokens(reason string, badRequest bool) *servertest.Server {
+	server := servertest.New()
+	server.Intercept(func(*servertest.Request, func() (*http.Response, error)) (*http.Response, error) {
+		if badRequest {
+			return nil, servertest.Failure(http.StatusBadRequest, metav1.StatusReasonBadRequest, reason)
+		}
+		review := &authenticationv1.TokenReview{Status: authenticationv1.TokenReviewStatus{Error: reason}}
+		return servertest.Reply(http.StatusCreated, review), nil
+	})
+	return server
 }
