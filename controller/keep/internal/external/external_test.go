@@ -4,99 +4,136 @@
 package external
 
 import (
+	"fmt"
 	"testing"
 	"time"
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
+	"github.com/wherry-dev/wherry/internal/expect"
 )
 
+// An external resource lives outside Kubernetes, for example at a cloud provider. What to do with
+// it depends on the State that a condition records, and on the result of a Lookup at the provider.
+
+// For createWait after the condition has changed, a lookup may still miss a new resource. Some
+// conditions therefore mean another state once that time has passed.
 func TestStateOf(t *testing.T) {
 	const createWait = time.Minute
-	start := time.Unix(1e9, 0)
-	if got := StateOf(nil, createWait, start); got != None {
-		t.Errorf("no condition: got %d", got)
+	changedAt := time.Unix(1e9, 0) // arbitrary
+	endOfWait := changedAt.Add(createWait)
+	expect.Equal(t, "state without a condition", StateOf(nil, createWait, changedAt), None)
+
+	tests := map[string]struct {
+		condition             metav1.Condition
+		wantDuring, wantAfter State
+	}{
+		"creation is pending": {
+			condition:  metav1.Condition{Status: "Unknown", Reason: "Sent"},
+			wantDuring: Sent, wantAfter: Overdue,
+		},
+		"creation was rejected": {
+			condition:  metav1.Condition{Status: "Unknown", Reason: "NameTaken"},
+			wantDuring: Rejected, wantAfter: Overdue,
+		},
+		"resource was found": {
+			condition:  metav1.Condition{Status: "True", Reason: "Found"},
+			wantDuring: New, wantAfter: Seen,
+		},
+		"deletion was sent": {
+			condition:  metav1.Condition{Status: "False", Reason: "Deleting"},
+			wantDuring: Deleted, wantAfter: Deleted,
+		},
+		"deletion has failed": {
+			condition:  metav1.Condition{Status: "False", Message: "failed"},
+			wantDuring: NotDeleted, wantAfter: NotDeleted,
+		},
 	}
-	for condition, want := range map[metav1.Condition][2]State{
-		{Status: "Unknown", Reason: "Sent"}:      {Sent, Overdue},
-		{Status: "Unknown", Reason: "NameTaken"}: {Rejected, Overdue},
-		{Status: "True", Reason: "Found"}:        {New, Seen},
-		{Status: "False", Reason: "Deleting"}:    {Deleted, Deleted},
-		{Status: "False", Message: "failed"}:     {NotDeleted, NotDeleted},
-	} {
-		condition.LastTransitionTime = metav1.NewTime(start)
-		for i, age := range []time.Duration{createWait, createWait + time.Second} {
-			if got := StateOf(&condition, createWait, start.Add(age)); got != want[i] {
-				t.Errorf("%s/%s after %s: got %d, want %d", condition.Status, condition.Reason, age, got, want[i])
-			}
-		}
+	for name, tc := range tests {
+		t.Run(name, func(t *testing.T) {
+			tc.condition.LastTransitionTime = metav1.NewTime(changedAt)
+
+			during := StateOf(&tc.condition, createWait, endOfWait)
+			after := StateOf(&tc.condition, createWait, endOfWait.Add(time.Second))
+
+			expect.Equal(t, "state at the end of the wait", during, tc.wantDuring)
+			expect.Equal(t, "state a second later", after, tc.wantAfter)
+		})
 	}
 }
 
-// table has a row for each State, with the actions for Found, Missing, Failed and Refused.
-type table [NotDeleted + 1][Refused + 1]Action
+// decisionTable has the expected Action for each State and each result of a Lookup.
+type decisionTable map[State]map[Lookup]Action
 
-// each calls check with every case, and with its entry in the table.
-func (all table) each(check func(c Case, entry Action)) {
-	for state, row := range all {
-		for lookup, entry := range row {
-			for flags := range 8 {
-				check(Case{State: State(state), Lookup: Lookup(lookup), Recreate: flags&1 != 0, Retain: flags&2 != 0, Deleting: flags&4 != 0}, entry)
+// allCases returns every combination of a State, a Lookup and the three flags.
+func allCases() (cases []Case) {
+	for state := None; state <= NotDeleted; state++ {
+		for lookup := Found; lookup <= Refused; lookup++ {
+			for flags := range 1 << 3 {
+				cases = append(cases, Case{
+					State: state, Lookup: lookup,
+					Recreate: flags&1 != 0, Retain: flags&2 != 0, Deleting: flags&4 != 0,
+				})
 			}
 		}
 	}
+	return cases
 }
 
+// A missing resource is created only if no earlier creation can still show up.
 func TestOnEnsure(t *testing.T) {
-	table{
-		None:       {Confirm, Create, Fail, Fail},
-		Sent:       {Confirm, Wait, Fail, Fail},
-		Rejected:   {Confirm, Stall, Fail, Fail},
-		Overdue:    {Confirm, Create, Fail, Fail},
-		New:        {Done, Wait, Fail, Fail},
-		Seen:       {Done, Lost, Fail, Fail},
-		Deleted:    {Done, Create, Fail, Fail},
-		NotDeleted: {Confirm, Create, Fail, Fail},
-	}.each(func(c Case, want Action) {
+	withoutFlags := decisionTable{
+		None:       {Found: Confirm, Missing: Create, Failed: Fail, Refused: Fail},
+		Sent:       {Found: Confirm, Missing: Wait, Failed: Fail, Refused: Fail},
+		Rejected:   {Found: Confirm, Missing: Stall, Failed: Fail, Refused: Fail},
+		Overdue:    {Found: Confirm, Missing: Create, Failed: Fail, Refused: Fail},
+		New:        {Found: Done, Missing: Wait, Failed: Fail, Refused: Fail},
+		Seen:       {Found: Done, Missing: Lost, Failed: Fail, Refused: Fail},
+		Deleted:    {Found: Done, Missing: Create, Failed: Fail, Refused: Fail},
+		NotDeleted: {Found: Confirm, Missing: Create, Failed: Fail, Refused: Fail},
+	}
+	for _, c := range allCases() {
+		want := withoutFlags[c.State][c.Lookup]
 		if want == Lost && c.Recreate {
-			want = Create
+			want = Create // the user wants a vanished resource to be replaced
 		}
 		if want == Create && c.Deleting {
-			want = Forbid
+			want = Forbid // nothing is created for an object that is being deleted
 		}
-		if got := c.OnEnsure(); got != want {
-			t.Errorf("%+v: got %d, want %d", c, got, want)
-		}
-	})
+
+		expect.Equal(t, fmt.Sprintf("action for %+v", c), c.OnEnsure(), want)
+	}
 }
 
+// The clean-up waits for a pending creation, and never deletes a resource with Retain.
 func TestOnDelete(t *testing.T) {
-	for retain, all := range map[bool]table{
-		false: {
-			None:       {Delete, Done, Fail, Skip},
-			Sent:       {Delete, Wait, Fail, Fail},
-			Rejected:   {Delete, Wait, Fail, Fail},
-			Overdue:    {Delete, WriteOff, Fail, Fail},
-			New:        {Delete, Wait, Fail, Fail},
-			Seen:       {Delete, WriteOff, Fail, Fail},
-			Deleted:    {Delete, Done, Fail, Fail},
-			NotDeleted: {Delete, Done, Fail, Fail},
-		},
-		true: {
-			None:       {Done, Done, Done, Done},
-			Sent:       {Done, Wait, Fail, Fail},
-			Rejected:   {Done, Wait, Fail, Fail},
-			Overdue:    {Done, Done, Done, Done},
-			New:        {Done, Done, Done, Done},
-			Seen:       {Done, Done, Done, Done},
-			Deleted:    {Done, Done, Done, Done},
-			NotDeleted: {Done, Done, Done, Done},
-		},
-	} {
-		all.each(func(c Case, want Action) {
-			c.Retain = retain
-			if got := c.OnDelete(); got != want {
-				t.Errorf("%+v: got %d, want %d", c, got, want)
-			}
-		})
+	withoutRetain := decisionTable{
+		None:       {Found: Delete, Missing: Done, Failed: Fail, Refused: Skip},
+		Sent:       {Found: Delete, Missing: Wait, Failed: Fail, Refused: Fail},
+		Rejected:   {Found: Delete, Missing: Wait, Failed: Fail, Refused: Fail},
+		Overdue:    {Found: Delete, Missing: WriteOff, Failed: Fail, Refused: Fail},
+		New:        {Found: Delete, Missing: Wait, Failed: Fail, Refused: Fail},
+		Seen:       {Found: Delete, Missing: WriteOff, Failed: Fail, Refused: Fail},
+		Deleted:    {Found: Delete, Missing: Done, Failed: Fail, Refused: Fail},
+		NotDeleted: {Found: Delete, Missing: Done, Failed: Fail, Refused: Fail},
+	}
+	alwaysDone := map[Lookup]Action{Found: Done, Missing: Done, Failed: Done, Refused: Done}
+	withRetain := decisionTable{
+		None:       alwaysDone,
+		Sent:       {Found: Done, Missing: Wait, Failed: Fail, Refused: Fail},
+		Rejected:   {Found: Done, Missing: Wait, Failed: Fail, Refused: Fail},
+		Overdue:    alwaysDone,
+		New:        alwaysDone,
+		Seen:       alwaysDone,
+		Deleted:    alwaysDone,
+		NotDeleted: alwaysDone,
+	}
+	for _, c := range allCases() {
+		want := withoutRetain[c.State][c.Lookup]
+		if c.Retain {
+			want = withRetain[c.State][c.Lookup]
+		}
+
+		expect.Equal(t, fmt.Sprintf("action for %+v", c), c.OnDelete(), want)
 	}
 }

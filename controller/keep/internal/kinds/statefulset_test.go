@@ -10,36 +10,63 @@ import (
 	"github.com/wherry-dev/wherry/internal/expect"
 )
 
+// A StatefulSet may be replaced only by one that takes over the same Pods and PVCs. So the new spec
+// may omit a field only if it had its default value, or if nobody but our field manager has set it.
 func TestReplacementMayLeaveOutDefaultsAndOwnFields(t *testing.T) {
-	const ours, theirs = `{manager: us, fieldsV1: {"f:ordinals": {}}}`, `{manager: kubectl, fieldsV1: {"f:ordinals": {}}}`
-	for name, test := range map[string]struct {
-		managers, old, next string
-		fits                bool
+	const (
+		setByUs           = `{manager: us, fieldsV1: {"f:ordinals": {}}}`
+		setByKubectl      = `{manager: kubectl, fieldsV1: {"f:ordinals": {}}}`
+		unrelatedManagers = `{manager: a}, {manager: b, fieldsV1: {}}`
+	)
+	tests := map[string]struct {
+		managedFields, oldSpec, newSpec string // YAML
+		wantErr                         string // a substring, or empty for no error
 	}{
-		"nothing":          {fits: true},
-		"default replicas": {old: "replicas: 1", fits: true},
-		"other replicas":   {old: "replicas: 0", fits: false},
-		"default volumeMode": {
-			old: "volumeClaimTemplates: [{spec: {volumeMode: Filesystem}}]", next: "volumeClaimTemplates: [{}]", fits: true,
+		"empty specs":                {},
+		"omits the default replicas": {oldSpec: "replicas: 1"},
+		"omits other replicas":       {oldSpec: "replicas: 0", wantErr: "set the number of replicas"},
+		"omits the default volumeMode": {
+			oldSpec: "volumeClaimTemplates: [{spec: {volumeMode: Filesystem}}]",
+			newSpec: "volumeClaimTemplates: [{}]",
 		},
-		"other volumeMode": {
-			old: "volumeClaimTemplates: [{spec: {volumeMode: Block}}]", next: "volumeClaimTemplates: [{}]", fits: false,
+		"omits another volumeMode": {
+			oldSpec: "volumeClaimTemplates: [{spec: {volumeMode: Block}}]",
+			newSpec: "volumeClaimTemplates: [{}]",
+			wantErr: "only the size of the claim template",
 		},
-		"renamed template": {
-			old: "volumeClaimTemplates: [{metadata: {name: a}}]", next: "volumeClaimTemplates: [{metadata: {name: b}}]", fits: false,
+		"renames a claim template": {
+			oldSpec: "volumeClaimTemplates: [{metadata: {name: a}}]",
+			newSpec: "volumeClaimTemplates: [{metadata: {name: b}}]",
+			wantErr: "only the size of the claim template",
 		},
-		"own ordinals": {
-			managers: "{manager: a}, {manager: b, fieldsV1: {}}, " + ours, old: "ordinals: {start: 5}", fits: true,
+		"omits ordinals that only we have set": {
+			managedFields: unrelatedManagers + ", " + setByUs,
+			oldSpec:       "ordinals: {start: 5}",
 		},
-		"shared ordinals":                {managers: ours + ", " + theirs, old: "ordinals: {start: 5}", fits: false},
-		"their ordinals, set explicitly": {managers: theirs, old: "ordinals: {start: 5}", next: "ordinals: {start: 0}", fits: true},
-	} {
+		"omits ordinals that kubectl has set too": {
+			managedFields: setByUs + ", " + setByKubectl,
+			oldSpec:       "ordinals: {start: 5}",
+			wantErr:       "set ordinals.start",
+		},
+		"explicitly overrides the ordinals of kubectl": {
+			managedFields: setByKubectl,
+			oldSpec:       "ordinals: {start: 5}",
+			newSpec:       "ordinals: {start: 0}",
+		},
+	}
+	for name, tc := range tests {
 		t.Run(name, func(t *testing.T) {
-			old := parse[StatefulSetFields](t, "{metadata: {managedFields: [%s]}, spec: {%s}}", test.managers, test.old)
+			const oldYAML = "{metadata: {managedFields: [%s]}, spec: {%s}}"
+			old := parseYAML[StatefulSetFields](t, oldYAML, tc.managedFields, tc.oldSpec)
+			replacement := parseYAML[StatefulSetFields](t, "{spec: {%s}}", tc.newSpec)
 
-			err := CheckReplacement("us", old, parse[StatefulSetFields](t, "{spec: {%s}}", test.next))
+			err := CheckReplacement("us", old, replacement)
 
-			expect.Equal(t, fmt.Sprintf("it fits (%v)", err), err == nil, test.fits)
+			if tc.wantErr == "" {
+				expect.ErrorIs(t, "CheckReplacement", err, nil)
+			} else {
+				expect.Contains(t, "error", fmt.Sprint(err), tc.wantErr)
+			}
 		})
 	}
 }

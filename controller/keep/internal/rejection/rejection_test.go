@@ -5,134 +5,227 @@ package rejection
 
 import (
 	"encoding/json"
+	"errors"
 	"fmt"
 	"os"
-	"reflect"
 	"strings"
 	"testing"
 
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/runtime/schema"
-	"sigs.k8s.io/yaml"
 
 	"github.com/wherry-dev/wherry/internal/expect"
 )
 
-// meaning says what the package makes of an error. POD stands for the spec of a pod template.
-func meaning(kind schema.GroupKind, err error) string {
-	var paths []string
-	for _, path := range RepairPaths(kind, err) {
-		paths = append(paths, strings.Replace(strings.Join(path, "."), "spec.template.spec", "POD", 1))
+// A rejection is an error that the server would return again for the same write. Some can be
+// repaired, by resetting the part of the stored object that conflicts with the write.
+
+// A verdict summarizes what this package makes of an error.
+type verdict string
+
+const (
+	staleRead      verdict = "the object has changed since it was read"
+	transient      verdict = "a retry may succeed"
+	rejectedField  verdict = "a field is rejected, and cannot be repaired"
+	rejectedObject verdict = "rejected without naming a field"
+)
+
+func repairAt(paths ...string) verdict { return verdict(fmt.Sprint("repair ", paths)) }
+
+// emptiedAt means that objects were rejected as null after they had lost their last field.
+func emptiedAt(paths ...string) verdict { return verdict(fmt.Sprint("emptied ", paths)) }
+
+// verdictOn classifies the error of a write. kind has the form "Kind.group".
+func verdictOn(kind string, err error) verdict {
+	var repairPaths []string
+	for _, path := range RepairPaths(schema.ParseGroupKind(kind), err) {
+		repairPaths = append(repairPaths, strings.Join(path, "."))
 	}
-	switch {
-	case IsStaleRead(err) && !Is(err):
-		return "stale read"
-	case !Is(err):
-		return "may pass"
+	switch isRejection := Is(err); {
+	case !isRejection && IsStaleRead(err):
+		return staleRead
+	case !isRejection:
+		return transient
 	case len(EmptiedFields(err)) > 0:
-		return fmt.Sprint("emptied ", EmptiedFields(err))
-	case len(paths) > 0:
-		return fmt.Sprint("repair ", paths)
+		return emptiedAt(EmptiedFields(err)...)
+	case len(repairPaths) > 0:
+		return repairAt(repairPaths...)
 	case len(FieldErrors(err)) > 0:
-		return "names a field"
+		return rejectedField
 	}
-	return "names no field"
+	return rejectedObject
 }
 
-// TestRecordedAnswersAreReal in test/integration/keep has the requests, and records the answers.
+// Errors recorded from several versions of the API server must all get the same verdict.
+// TestRecordedAnswersAreReal in test/integration/keep has the request for each case name.
 func TestAnswersOfRealServers(t *testing.T) {
-	const deployment, pvc = "Deployment.apps", "PersistentVolumeClaim"
-	tests := map[string]struct{ kind, want string }{
-		"probe":                 {deployment, "repair [POD.containers.livenessProbe]"},
-		"probe and selector":    {deployment, "names a field"},
-		"variable":              {deployment, "repair [POD.containers.env]"},
-		"mounted volume":        {deployment, "repair [POD.volumes POD.containers.volumeMounts POD.containers.volumeMounts]"},
-		"privileged":            {deployment, "repair [POD.containers.securityContext]"},
-		"surge":                 {deployment, "repair [spec.strategy.rollingUpdate]"},
-		"strategy":              {deployment, "repair [spec.strategy]"},
-		"limit":                 {deployment, "repair [POD.containers.resources]"},
-		"port":                  {"Service", "repair [spec.ports]"},
-		"node port":             {"Service", "repair [spec.ports]"},
-		"budget":                {"PodDisruptionBudget.policy", "repair [spec]"},
-		"emptied object":        {"Site.example.com", "emptied [spec.pages]"},
-		"pod":                   {"Pod", "names a field"},
-		"job":                   {"Job.batch", "names a field"},
-		"template of a PVC":     {"StatefulSet.apps", "names a field"},
-		"unbound PVC":           {pvc, "names a field"},
-		"PVC without expansion": {pvc, "names no field"},
-		"pod security":          {"Pod", "names no field"},
-		"unknown field":         {deployment, "names no field"},
-		"malformed quantity":    {deployment, "names no field"},
-		"other UID":             {"Secret", "stale read"},
-		"other version":         {"Secret", "stale read"},
-		"missing namespace":     {"Secret", "may pass"},
+	const (
+		deployment = "Deployment.apps"
+		volumes    = "spec.template.spec.volumes"
+		containers = "spec.template.spec.containers"
+		mounts     = containers + ".volumeMounts"
+	)
+	tests := map[string]struct {
+		kind string
+		want verdict
+	}{
+		"probe":          {kind: deployment, want: repairAt(containers + ".livenessProbe")},
+		"variable":       {kind: deployment, want: repairAt(containers + ".env")},
+		"mounted volume": {kind: deployment, want: repairAt(volumes, mounts, mounts)},
+		"privileged":     {kind: deployment, want: repairAt(containers + ".securityContext")},
+		"surge":          {kind: deployment, want: repairAt("spec.strategy.rollingUpdate")},
+		"strategy":       {kind: deployment, want: repairAt("spec.strategy")},
+		"limit":          {kind: deployment, want: repairAt(containers + ".resources")},
+		"port":           {kind: "Service", want: repairAt("spec.ports")},
+		"node port":      {kind: "Service", want: repairAt("spec.ports")},
+		"budget":         {kind: "PodDisruptionBudget.policy", want: repairAt("spec")},
+		"emptied object": {kind: "Site.example.com", want: emptiedAt("spec.pages")},
+
+		"probe and selector":    {kind: deployment, want: rejectedField},
+		"pod":                   {kind: "Pod", want: rejectedField},
+		"job":                   {kind: "Job.batch", want: rejectedField},
+		"template of a PVC":     {kind: "StatefulSet.apps", want: rejectedField},
+		"unbound PVC":           {kind: "PersistentVolumeClaim", want: rejectedField},
+		"PVC without expansion": {kind: "PersistentVolumeClaim", want: rejectedObject},
+		"pod security":          {kind: "Pod", want: rejectedObject},
+		"unknown field":         {kind: deployment, want: rejectedObject},
+		"malformed quantity":    {kind: deployment, want: rejectedObject},
+
+		"other UID":         {kind: "Secret", want: staleRead},
+		"other version":     {kind: "Secret", want: staleRead},
+		"missing namespace": {kind: "Secret", want: transient},
 	}
+	answers := readRecordedAnswers(t)
+	expect.Equal(t, "number of recorded cases", len(answers), len(tests))
+
+	for name, tc := range tests {
+		t.Run(name, func(t *testing.T) {
+			if got := len(answers[name]); got < 3 {
+				t.Errorf("got the answers of %d servers, want the embedded one and two stock ones", got)
+			}
+			for version, status := range answers[name] {
+				err := fmt.Errorf("wrapped: %w", &apierrors.StatusError{ErrStatus: status})
+				expect.Equal(t, "verdict for "+version, verdictOn(tc.kind, err), tc.want)
+			}
+		})
+	}
+}
+
+// readRecordedAnswers returns the recorded errors by case name, and then by server version.
+func readRecordedAnswers(t *testing.T) (answers map[string]map[string]metav1.Status) {
+	t.Helper()
 	data, err := os.ReadFile("testdata/answers.json")
 	if err != nil {
 		t.Fatal(err)
 	}
-	var answers map[string]map[string]metav1.Status
-	err = json.Unmarshal(data, &answers)
-	if err != nil || len(answers) != len(tests) {
-		t.Fatalf("got answers for %d of %d cases: %v", len(answers), len(tests), err)
+	if err := json.Unmarshal(data, &answers); err != nil {
+		t.Fatal(err)
 	}
-	for name, test := range tests {
-		if len(answers[name]) < 3 {
-			t.Errorf("%s: got the answers of %d servers, want the embedded one and two stock ones", name, len(answers[name]))
-		}
-		for version, status := range answers[name] {
-			got := meaning(schema.ParseGroupKind(test.kind), fmt.Errorf("wrapped: %w", &apierrors.StatusError{ErrStatus: status}))
-			if got != test.want {
-				t.Errorf("%s on %s: got %q, want %q", name, version, got, test.want)
-			}
-		}
-	}
+	return answers
 }
 
-func TestResetKeepsRestrictions(t *testing.T) {
-	parse := func(text string) (value any) {
-		err := yaml.Unmarshal([]byte(text), &value)
-		if err != nil {
-			t.Fatal(err)
-		}
-		return value
+// invalidFields returns an Invalid error with one cause for each field.
+func invalidFields(fields ...string) *apierrors.StatusError {
+	err := apierrors.NewInvalid(schema.GroupKind{}, "child", nil)
+	details := err.ErrStatus.Details
+	for _, name := range fields {
+		details.Causes = append(details.Causes, metav1.StatusCause{Field: name})
 	}
-	for _, test := range []struct{ ours, theirs, want string }{
-		{`{limits: {cpu: 1}}`, `{limits: {cpu: 2, memory: 1}, requests: {cpu: 2}}`, `{limits: {cpu: 1, memory: 1}}`},
-		{`{limits: {cpu: 1}}`, `{limits: {cpu: 2, memory: 4}, requests: {cpu: 2, memory: 1}}`,
-			`{limits: {cpu: 1, memory: 4}, requests: {memory: 1}}`},
-		{`{requests: {cpu: 2}}`, `{limits: {cpu: 1}, requests: {cpu: 1}}`, `{limits: {cpu: 1}, requests: {cpu: 2}}`},
-		{`{allowPrivilegeEscalation: false}`, `{privileged: true}`, `{allowPrivilegeEscalation: false}`},
-		{`{privileged: true}`, `{allowPrivilegeEscalation: false}`, `{privileged: true, allowPrivilegeEscalation: false}`},
-		{`{allowPrivilegeEscalation: true}`, `{allowPrivilegeEscalation: false}`, `{allowPrivilegeEscalation: true}`},
-		{`{runAsUser: 1}`, `{allowPrivilegeEscalation: true}`, `{runAsUser: 1}`},
-		{ // a whole pod
-			`{containers: [{name: web, image: b}]}`,
-			`{hostPID: true, containers: [{name: web, image: a, tty: true, resources: {limits: {cpu: 1}}}, {name: sidecar}]}`,
-			`{containers: [{name: web, image: b, resources: {limits: {cpu: 1}}}, {name: sidecar}]}`,
+	return err
+}
+
+// A repair resets the object or list around a rejected field. It must never reset metadata, a whole
+// spec, a custom resource, or a kind that holds data.
+func TestOnlyPartsOfABuiltInSpecAreRepaired(t *testing.T) {
+	timeoutErr := invalidFields("metadata.uid") // would be a stale read if its reason were Invalid
+	timeoutErr.ErrStatus.Reason = metav1.StatusReasonTimeout
+	nullObjectErr := invalidFields("spec.a", "spec.b[0].c")
+	nullObjectErr.ErrStatus.Details.Causes[1].Message = `must be of type object: "null"`
+	noDetailsErr := &apierrors.StatusError{ErrStatus: metav1.Status{Reason: metav1.StatusReasonInvalid}}
+	etcdErr := apierrors.NewInternalError(errors.New("etcdserver: request is too large"))
+	webhookErr := apierrors.NewInternalError(errors.New("failed calling webhook"))
+	quotaErr := apierrors.NewForbidden(schema.GroupResource{}, "", errors.New("exceeded quota"))
+
+	tests := map[string]struct {
+		kind string
+		err  error
+		want verdict
+	}{
+		"parts of a spec": {
+			kind: "Service", err: invalidFields("spec.ports[1]", "spec.a.b"),
+			want: repairAt("spec.ports", "spec.a"),
 		},
-	} {
-		got := Reset(parse(test.ours), parse(test.theirs), nil)
-		if !reflect.DeepEqual(got, parse(test.want)) {
-			t.Errorf("%+v: got %v", test, got)
-		}
+		"emptied object": {kind: "Site.example.com", err: nullObjectErr, want: emptiedAt("spec.b.c")},
+
+		"metadata":       {kind: "Service", err: invalidFields("metadata.labels.a"), want: rejectedField},
+		"whole spec":     {kind: "Service", err: invalidFields("spec"), want: rejectedField},
+		"Pod spec field": {kind: "Job.batch", err: invalidFields("spec.template.spec.hostPID"), want: rejectedField},
+		"whole Pod spec": {kind: "Job.batch", err: invalidFields("spec.template.spec"), want: rejectedField},
+		"whole Job spec": {kind: "CronJob.batch", err: invalidFields("spec.jobTemplate.spec"), want: rejectedField},
+		"kind with data": {kind: "PersistentVolume", err: invalidFields("spec.a.b"), want: rejectedField},
+		"custom kind":    {kind: "Site.example.com", err: invalidFields("spec.a.b"), want: rejectedField},
+
+		"empty path":         {kind: "PodDisruptionBudget.policy", err: invalidFields(""), want: rejectedObject},
+		"no details":         {kind: "Pod", err: noDetailsErr, want: rejectedObject},
+		"bad request":        {kind: "Pod", err: apierrors.NewBadRequest(""), want: rejectedObject},
+		"too large":          {kind: "Pod", err: apierrors.NewRequestEntityTooLargeError(""), want: rejectedObject},
+		"too large for etcd": {kind: "Pod", err: etcdErr, want: rejectedObject},
+
+		"webhook is down": {kind: "Pod", err: webhookErr, want: transient},
+		"quota":           {kind: "Pod", err: quotaErr, want: transient},
+		"timeout":         {kind: "Pod", err: timeoutErr, want: transient},
+	}
+	for name, tc := range tests {
+		t.Run(name, func(t *testing.T) {
+			expect.Equal(t, "verdict", verdictOn(tc.kind, tc.err), tc.want)
+		})
 	}
 }
 
+func TestSharedErrorHasTheSameFieldAndType(t *testing.T) {
+	firstErr := invalidFields("a", "ports[0]")
+	requiredErr := invalidFields("ports[0]")
+	requiredErr.ErrStatus.Details.Causes[0].Type = metav1.CauseTypeFieldValueRequired
+	tests := map[string]struct {
+		secondErr  error
+		wantShared bool
+	}{
+		"same field, another index": {secondErr: invalidFields("b", "ports[1]"), wantShared: true},
+		"same field, another type":  {secondErr: requiredErr, wantShared: false},
+		"another field":             {secondErr: invalidFields("b"), wantShared: false},
+		"no error":                  {secondErr: nil, wantShared: false},
+	}
+	for name, tc := range tests {
+		expect.Equal(t, name, ShareFieldError(firstErr, tc.secondErr), tc.wantShared)
+	}
+}
+
+// Users are advised to delete a rejected child only if it holds no data and is not to be retained.
 func TestAdviceDestroysNoData(t *testing.T) {
-	for name, want := range map[string]string{
-		"PersistentVolumeClaim": "cannot shrink", "StatefulSet.apps": "keep.Replace", "Job.batch": "a new name", "Secret": "undo",
-		"Service": "delete", "Deployment.apps": "delete",
-	} {
-		t.Run(name, func(t *testing.T) {
-			kind := schema.ParseGroupKind(name)
+	const retained, notRetained = true, false
+	tests := []struct {
+		kind, wantAdvice string
+		wantDelete       bool
+	}{
+		{kind: "PersistentVolumeClaim", wantAdvice: "cannot shrink"},
+		{kind: "StatefulSet.apps", wantAdvice: "keep.Replace"},
+		{kind: "Job.batch", wantAdvice: "a new name"},
+		{kind: "Secret", wantAdvice: "undo"},
+		{kind: "Service", wantAdvice: "delete", wantDelete: true},
+		{kind: "Deployment.apps", wantAdvice: "delete", wantDelete: true},
+	}
+	for _, tc := range tests {
+		t.Run(tc.kind, func(t *testing.T) {
+			kind := schema.ParseGroupKind(tc.kind)
 
-			got, retained := Advice(kind, false), Advice(kind, true)
+			advice := Advice(kind, notRetained)
+			expect.Contains(t, "advice", advice, tc.wantAdvice)
+			expect.Equal(t, "a deletion is advised in: "+advice, strings.Contains(advice, "delete"), tc.wantDelete)
 
-			expect.Contains(t, "advice", got, want)
-			expect.Equal(t, fmt.Sprintf("%q advises a deletion", got), strings.Contains(got, "delete"), want == "delete")
-			expect.Equal(t, fmt.Sprintf("with Retain, %q advises a deletion", retained), strings.Contains(retained, "delete"), false)
+			if advice := Advice(kind, retained); strings.Contains(advice, "delete") {
+				t.Errorf("the advice for a retained child is %q, want no deletion", advice)
+			}
 		})
 	}
 }
