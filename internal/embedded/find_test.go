@@ -12,67 +12,72 @@ import (
 )
 
 type (
-	// Thing is the interface that programs wrap. The test looks for a fmt.Stringer, which it hides.
-	Thing       interface{ Do() }
-	SecondThing interface{ Do() }
-	hiddenThing interface{ Do() }
+	// Doer is an interface that programs wrap. Embedding it hides all other methods of the value.
+	Doer           interface{ Do() }
+	SecondDoer     interface{ Do() }
+	unexportedDoer interface{ Do() }
 
-	wrapper struct{ Thing }
-	pair    struct {
-		Thing
-		SecondThing
+	// stringer is a Doer that is also a fmt.Stringer. plainDoer is not.
+	stringer  string
+	plainDoer int
+
+	wrapper         struct{ Doer }
+	stringerWrapper struct{ Doer } // is a fmt.Stringer itself
+	twoEmbedded     struct {
+		Doer
+		SecondDoer
 	}
-	named   string
-	unnamed int
+	withNamedField struct {
+		plainDoer
+		Field Doer
+	}
 )
 
-func (named) Do()              {}
-func (n named) String() string { return string(n) }
-func (unnamed) Do()            {}
-func (pair) Do()               {}
+func (stringer) Do()                    {}
+func (s stringer) String() string       { return string(s) }
+func (plainDoer) Do()                   {}
+func (twoEmbedded) Do()                 {}
+func (*stringerWrapper) String() string { return "wrapper" }
 
-type namedWrapper struct{ Thing }
-
-func (*namedWrapper) String() string { return "wrapper" }
-
-type holder struct {
-	unnamed
-	Held Thing
-}
-
+// Find looks through embedded fields for a value with a given interface, here fmt.Stringer.
 func TestFind(t *testing.T) {
-	cycle, deep := &wrapper{}, Thing(named("deep"))
-	cycle.Thing = cycle
-	for range 7 {
-		deep = &wrapper{deep}
+	cycle := &wrapper{}
+	cycle.Doer = cycle
+	var deepest Doer = stringer("deep")
+	for range 7 { // the most wrappers that Find looks through
+		deepest = &wrapper{deepest}
 	}
 
-	for name, c := range map[string]struct {
-		in   Thing
-		want string // empty if there is none
+	const notFound = ""
+	tests := map[string]struct {
+		value Doer
+		want  string // the String of the result
 	}{
-		"itself":               {in: named("a"), want: "a"},
-		"embedded":             {in: wrapper{named("a")}, want: "a"},
-		"in an unexported one": {in: struct{ *wrapper }{&wrapper{named("a")}}, want: "a"},
-		"seven wrappers":       {in: deep, want: "deep"},
-		"the outermost":        {in: &namedWrapper{named("a")}, want: "wrapper"},
-		"the first":            {in: pair{named("a"), named("b")}, want: "a"},
-		"the second":           {in: pair{unnamed(0), named("b")}, want: "b"},
-		"nil":                  {want: ""},
-		"nil is embedded":      {in: wrapper{}, want: ""},
-		"a nil pointer":        {in: wrapper{(*namedWrapper)(nil)}, want: ""},
-		"no struct":            {in: unnamed(0), want: ""},
-		"not embedded":         {in: holder{Held: named("a")}, want: ""},
-		"unexported":           {in: struct{ hiddenThing }{named("a")}, want: ""},
-		"a cycle":              {in: cycle, want: ""},
-	} {
-		t.Run(name, func(t *testing.T) {
-			found, ok := embedded.Find[fmt.Stringer](c.in)
+		"the value itself":         {value: stringer("a"), want: "a"},
+		"in a wrapper":             {value: wrapper{stringer("a")}, want: "a"},
+		"in an unexported wrapper": {value: struct{ *wrapper }{&wrapper{stringer("a")}}, want: "a"},
+		"at the depth limit":       {value: deepest, want: "deep"},
+		"the outermost match wins": {value: &stringerWrapper{stringer("a")}, want: "wrapper"},
+		"the first field wins":     {value: twoEmbedded{stringer("a"), stringer("b")}, want: "a"},
+		"in the second field":      {value: twoEmbedded{plainDoer(0), stringer("b")}, want: "b"},
 
-			expect.Equal(t, "ok", ok, c.want != "")
-			expect.Equal(t, "the result is set", found != nil, ok)
-			if found != nil {
-				expect.Equal(t, "result", found.String(), c.want)
+		"nil":                  {value: nil, want: notFound},
+		"embedded nil":         {value: wrapper{}, want: notFound},
+		"embedded nil pointer": {value: wrapper{(*stringerWrapper)(nil)}, want: notFound},
+		"not a struct":         {value: plainDoer(0), want: notFound},
+		"named field":          {value: withNamedField{Field: stringer("a")}, want: notFound},
+		"unexported field":     {value: struct{ unexportedDoer }{stringer("a")}, want: notFound},
+		"cycle of wrappers":    {value: cycle, want: notFound},
+	}
+	for name, tc := range tests {
+		t.Run(name, func(t *testing.T) {
+			found, ok := embedded.Find[fmt.Stringer](tc.value)
+
+			expect.Equal(t, "ok", ok, tc.want != notFound)
+			if ok {
+				expect.Equal(t, "result", found.String(), tc.want)
+			} else {
+				expect.Equal(t, "result", found, nil)
 			}
 		})
 	}

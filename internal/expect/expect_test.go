@@ -10,45 +10,49 @@ import (
 	"testing"
 )
 
-// recorder keeps the failures of a test.
-type recorder struct {
+// failureRecorder is a testing.TB that records failure messages instead of failing the test.
+type failureRecorder struct {
 	testing.TB
 	output string
 }
 
-func (r *recorder) Errorf(format string, args ...any) { r.output += fmt.Sprintf(format, args...) }
+func (r *failureRecorder) Errorf(format string, args ...any) {
+	r.output += fmt.Sprintf(format, args...)
+}
 
+// Each case is a check that must fail, with a message that has its label and both values.
 func TestFailureNamesTheCheckAndBothValues(t *testing.T) {
 	type counts struct{ runs int }
-	for name, c := range map[string]struct {
-		check func(testing.TB)
-		want  []string
+	tests := map[string]struct {
+		check         func(testing.TB)
+		wantInMessage []string
 	}{
-		"unexported field": {
-			check: func(t testing.TB) { Equal(t, "the counts", counts{runs: 1}, counts{runs: 2}) },
-			want:  []string{"the counts", "runs: 1", "runs: 2"},
+		"Equal compares unexported fields": {
+			check:         func(t testing.TB) { Equal(t, "the counts", counts{runs: 1}, counts{runs: 2}) },
+			wantInMessage: []string{"the counts", "runs: 1", "runs: 2"},
 		},
-		"empty for nil": {
-			check: func(t testing.TB) { Equal(t, "the keys", []string{}, nil) },
-			want:  []string{"the keys", "{}", "nil"},
+		"Equal tells an empty slice from nil": {
+			check:         func(t testing.TB) { Equal(t, "the keys", []string{}, nil) },
+			wantInMessage: []string{"the keys", "{}", "nil"},
 		},
-		"missing text": {
-			check: func(t testing.TB) { Contains(t, "the log", "started", "stopped") },
-			want:  []string{"the log", "started", "stopped"},
+		"Contains reports a missing substring": {
+			check:         func(t testing.TB) { Contains(t, "the log", "started", "stopped") },
+			wantInMessage: []string{"the log", "started", "stopped"},
 		},
-		"unexpected error": {
-			check: func(t testing.TB) { ErrorIs(t, "Read", io.EOF, nil) },
-			want:  []string{"Read", "EOF", "nil"},
+		"ErrorIs reports an unexpected error": {
+			check:         func(t testing.TB) { ErrorIs(t, "Read", io.EOF, nil) },
+			wantInMessage: []string{"Read", "EOF", "nil"},
 		},
-	} {
+	}
+	for name, tc := range tests {
 		t.Run(name, func(t *testing.T) {
-			r := &recorder{TB: t}
+			recorder := &failureRecorder{TB: t}
 
-			c.check(r)
+			tc.check(recorder)
 
-			for _, want := range c.want {
-				if !strings.Contains(r.output, want) {
-					t.Errorf("the output is %q, want %q in it", r.output, want)
+			for _, want := range tc.wantInMessage {
+				if !strings.Contains(recorder.output, want) {
+					t.Errorf("the message is %q, want %q in it", recorder.output, want)
 				}
 			}
 		})

@@ -7,20 +7,40 @@ import (
 	"testing"
 
 	"github.com/go-logr/logr/funcr"
+
+	"github.com/wherry-dev/wherry/internal/expect"
 )
 
+// The messages of net/http go to the server's logger, at a level that suits their importance.
 func TestErrorLog(t *testing.T) {
-	for text, want := range map[string]string{
-		"http: TLS handshake error from a: EOF":                                `{"logger":"","level":1,"msg":"http: TLS handshake error from a: EOF"}`,
-		"http: TLS handshake error from a: remote error: tls: bad certificate": `{"logger":"","level":0,"msg":"http: TLS handshake error from a: remote error: tls: bad certificate"}`,
-		"http: panic serving a: boom\ngoroutine 1\nmain.go":                    `{"logger":"","msg":"http: panic serving a: boom","error":null,"stack":"goroutine 1\nmain.go"}`,
+	tests := map[string]struct{ message, wantJSON string }{
+		"an aborted handshake, as from a TCP probe, is a debug message": {
+			message:  "http: TLS handshake error from a: EOF",
+			wantJSON: `{"logger":"","level":1,"msg":"http: TLS handshake error from a: EOF"}`,
+		},
+		"a rejected certificate is visible by default": {
+			message: "http: TLS handshake error from a: remote error: tls: bad certificate",
+			wantJSON: `{"logger":"","level":0,` +
+				`"msg":"http: TLS handshake error from a: remote error: tls: bad certificate"}`,
+		},
+		"a panic is an error with its stack in a field": {
+			message:  "http: panic serving a: boom\ngoroutine 1\nmain.go",
+			wantJSON: `{"logger":"","msg":"http: panic serving a: boom","error":null,"stack":"goroutine 1\nmain.go"}`,
+		},
+		"any other message is visible by default": {
+			message:  "http: Accept error",
+			wantJSON: `{"logger":"","level":0,"msg":"http: Accept error"}`,
+		},
+	}
+	for name, tc := range tests {
+		t.Run(name, func(t *testing.T) {
+			var logOutput string
+			logger := funcr.NewJSON(func(line string) { logOutput += line }, funcr.Options{Verbosity: 1})
+			server := New(nil, logger)
 
-		"http: Accept error": `{"logger":"","level":0,"msg":"http: Accept error"}`,
-	} {
-		var got string
-		New(nil, funcr.NewJSON(func(line string) { got += line }, funcr.Options{Verbosity: 1})).ErrorLog.Print(text)
-		if got != want {
-			t.Errorf("got %s, want %s", got, want)
-		}
+			server.ErrorLog.Print(tc.message)
+
+			expect.Equal(t, "log", logOutput, tc.wantJSON)
+		})
 	}
 }

@@ -6,7 +6,6 @@ package httpserver
 import (
 	"context"
 	"crypto/tls"
-	"errors"
 	"net"
 	"net/http"
 	"testing"
@@ -17,27 +16,32 @@ import (
 	"github.com/wherry-dev/wherry/internal/expect"
 )
 
+// Our servers limit slow and oversized requests as kube-apiserver does. There is no write timeout,
+// because a response such as a CPU profile can take any time.
 func TestLimitsAreThoseOfTheAPIServer(t *testing.T) {
-	s := New(nil, logr.Discard())
+	server := New(nil, logr.Discard())
 
-	expect.Equal(t, "ReadHeaderTimeout", s.ReadHeaderTimeout, 32*time.Second)
-	expect.Equal(t, "IdleTimeout", s.IdleTimeout, 90*time.Second)
-	expect.Equal(t, "MaxHeaderBytes", s.MaxHeaderBytes, 1<<20)
-	expect.Equal(t, "WriteTimeout", s.WriteTimeout, 0)
-	expect.Equal(t, "least TLS version", tls.VersionName(TLSConfig(nil).MinVersion), "TLS 1.2")
+	expect.Equal(t, "ReadHeaderTimeout", server.ReadHeaderTimeout, 32*time.Second)
+	expect.Equal(t, "IdleTimeout", server.IdleTimeout, 90*time.Second)
+	expect.Equal(t, "MaxHeaderBytes", server.MaxHeaderBytes, 1<<20)
+	expect.Equal(t, "WriteTimeout", server.WriteTimeout, 0)
+	expect.Equal(t, "minimum TLS version", tls.VersionName(TLSConfig(nil).MinVersion), "TLS 1.2")
 }
 
 func TestListenerIsClosedIfTLSCannotStart(t *testing.T) {
-	l, err := net.Listen("tcp", "127.0.0.1:0")
+	listener, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		t.Fatal(err)
 	}
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 	defer cancel()
-	err = Run{Server: &http.Server{}, Listener: l, UseTLSConfig: true, Requests: ctx}.Serve(ctx)
-	closeErr := l.Close()
+	withoutCertificate := &http.Server{}
+	run := Run{Server: withoutCertificate, Listener: listener, UseTLSConfig: true, Requests: ctx}
 
-	if err == nil || !errors.Is(closeErr, net.ErrClosed) {
-		t.Errorf("Serve returned %v, and a later Close %v; want an error, and then %v", err, closeErr, net.ErrClosed)
+	err = run.Serve(ctx)
+
+	if err == nil {
+		t.Error("Serve succeeded without a certificate, want an error")
 	}
+	expect.ErrorIs(t, "closing the listener again", listener.Close(), net.ErrClosed)
 }

@@ -20,53 +20,84 @@ func must[T any](value T, err error) T {
 	return value
 }
 
-var valid = Validity{Now: time.Unix(1_700_000_000, 0), Lifetime: 24 * time.Hour}
+// oneDay is the validity of all certificates here. Its start is arbitrary.
+var oneDay = Validity{Now: time.Unix(1_700_000_000, 0), Lifetime: 24 * time.Hour}
 
+// A certificate is backdated by an hour, to allow for clock skew, and ends with its lifetime. A
+// server's certificate never authenticates a client, nor the other way around.
 func TestCertificateIsValidOnlyForItsUsageAndTime(t *testing.T) {
-	ca := must(NewAuthority("ca", valid))
+	const serverAuth, clientAuth = x509.ExtKeyUsageServerAuth, x509.ExtKeyUsageClientAuth
+	ca := must(NewAuthority("ca", oneDay))
+	server := must(NewServer("server", nil, oneDay, ca))
+	client := must(NewClient("user", nil, oneDay, ca))
 	roots := x509.NewCertPool()
 	roots.AppendCertsFromPEM(CertificatePEM(ca.Certificate))
-	pairs := map[x509.ExtKeyUsage]*Pair{
-		x509.ExtKeyUsageServerAuth: must(NewServer("server", nil, valid, ca)),
-		x509.ExtKeyUsageClientAuth: must(NewClient("user", nil, valid, ca)),
-	}
 
-	for own, pair := range pairs {
-		for usage := range pairs {
-			for age, inTime := range map[time.Duration]bool{-time.Hour - 1: false, -time.Hour: true, 24 * time.Hour: true, 24*time.Hour + 1: false} {
-				options := x509.VerifyOptions{Roots: roots, CurrentTime: valid.Now.Add(age), KeyUsages: []x509.ExtKeyUsage{usage}}
-				if _, err := pair.Certificate.Verify(options); (err == nil) != (inTime && usage == own) {
-					t.Errorf("%s for %v after %v: %v, want success: %t", pair.Certificate.Subject, usage, age, err, inTime && usage == own)
-				}
+	tests := map[string]struct {
+		age       time.Duration
+		wantValid bool
+	}{
+		"too early":    {age: -time.Hour - time.Nanosecond, wantValid: false},
+		"first moment": {age: -time.Hour, wantValid: true},
+		"last moment":  {age: 24 * time.Hour, wantValid: true},
+		"expired":      {age: 24*time.Hour + time.Nanosecond, wantValid: false},
+	}
+	for name, tc := range tests {
+		t.Run(name, func(t *testing.T) {
+			isValid := func(pair *Pair, usage x509.ExtKeyUsage) bool {
+				_, err := pair.Certificate.Verify(x509.VerifyOptions{
+					Roots:       roots,
+					CurrentTime: oneDay.Now.Add(tc.age),
+					KeyUsages:   []x509.ExtKeyUsage{usage},
+				})
+				t.Logf("Verify of %s for %v: %v", pair.Certificate.Subject, usage, err)
+				return err == nil
 			}
-		}
+
+			expect.Equal(t, "server is valid as a server", isValid(server, serverAuth), tc.wantValid)
+			expect.Equal(t, "client is valid as a client", isValid(client, clientAuth), tc.wantValid)
+			expect.Equal(t, "server is valid as a client", isValid(server, clientAuth), false)
+			expect.Equal(t, "client is valid as a server", isValid(client, serverAuth), false)
+		})
 	}
 }
 
+// The names are checked after a round trip through PEM, which also shows that the key matches.
 func TestCertificateHasItsNames(t *testing.T) {
-	for name, c := range map[string]struct {
-		pair      *Pair
-		subject   string
-		dnsNames  []string
-		addresses string
+	tests := map[string]struct {
+		pair         *Pair
+		wantSubject  string
+		wantDNSNames []string
+		wantIPs      string
 	}{
-		"server": {
-			pair: must(NewServer("server", []string{"a", "127.0.0.1", "", "b", "::1"}, valid, nil)), subject: "CN=server",
-			dnsNames: []string{"a", "b"}, addresses: "[127.0.0.1 ::1]",
+		"a server's hosts become DNS names or IP addresses, unless empty": {
+			pair:         must(NewServer("server", []string{"a", "127.0.0.1", "", "b", "::1"}, oneDay, nil)),
+			wantSubject:  "CN=server",
+			wantDNSNames: []string{"a", "b"},
+			wantIPs:      "[127.0.0.1 ::1]",
 		},
-		"client": {pair: must(NewClient("user", []string{"a", "b"}, valid, nil)), subject: "CN=user,O=a+O=b", addresses: "[]"},
-	} {
+		"a client's groups become organizations": {
+			pair:        must(NewClient("user", []string{"a", "b"}, oneDay, nil)),
+			wantSubject: "CN=user,O=a+O=b",
+			wantIPs:     "[]",
+		},
+	}
+	for name, tc := range tests {
 		t.Run(name, func(t *testing.T) {
-			loaded := must(tls.X509KeyPair(CertificatePEM(c.pair.Certificate), must(KeyPEM(c.pair.Key)))).Leaf
+			certPEM, keyPEM := CertificatePEM(tc.pair.Certificate), must(KeyPEM(tc.pair.Key))
+			loaded := must(tls.X509KeyPair(certPEM, keyPEM)).Leaf
 
-			expect.Equal(t, "subject", loaded.Subject.String(), c.subject)
-			expect.Equal(t, "DNS names", loaded.DNSNames, c.dnsNames)
-			expect.Equal(t, "IP addresses", fmt.Sprint(loaded.IPAddresses), c.addresses)
+			expect.Equal(t, "subject", loaded.Subject.String(), tc.wantSubject)
+			expect.Equal(t, "DNS names", loaded.DNSNames, tc.wantDNSNames)
+			expect.Equal(t, "IP addresses", fmt.Sprint(loaded.IPAddresses), tc.wantIPs)
 			expect.Equal(t, "IsCA", loaded.IsCA, false)
-			expect.Equal(t, "TLS has the same leaf", loaded.Equal(c.pair.TLS().Leaf), true)
+			expect.Equal(t, "Pair.TLS has the same leaf", loaded.Equal(tc.pair.TLS().Leaf), true)
 		})
 	}
 
-	_, err := NewServer("server", []string{"bücher"}, valid, nil)
-	expect.Contains(t, "error for a name that is not ASCII", fmt.Sprint(err), "bücher")
+	t.Run("a host that is not ASCII is rejected", func(t *testing.T) {
+		_, err := NewServer("server", []string{"bücher"}, oneDay, nil)
+
+		expect.Contains(t, "error", fmt.Sprint(err), "bücher")
+	})
 }

@@ -7,19 +7,23 @@ import (
 	"testing"
 
 	"k8s.io/apimachinery/pkg/runtime/schema"
+
+	"github.com/wherry-dev/wherry/internal/expect"
 )
 
-type oneKind schema.GroupKind
+// singleKindWatcher is the Watcher of a controller that watches one kind.
+type singleKindWatcher struct{ kind schema.GroupKind }
 
-func (k oneKind) Watches(kind schema.GroupKind) bool { return kind == schema.GroupKind(k) }
+func (w singleKindWatcher) Watches(kind schema.GroupKind) bool { return kind == w.kind }
 
+// IsWatched asks the Watcher in the context. Without one, no kind counts as watched.
 func TestIsWatched(t *testing.T) {
 	pod, secret := schema.GroupKind{Kind: "Pod"}, schema.GroupKind{Kind: "Secret"}
-	if IsWatched(t.Context(), pod) || IsWatched(WithWatcher(t.Context(), nil), pod) {
-		t.Error("a kind is watched without a watcher")
-	}
-	ctx := WithWatcher(t.Context(), oneKind(pod))
-	if !IsWatched(ctx, pod) || IsWatched(ctx, secret) {
-		t.Errorf("Pod is watched: %t, Secret: %t; want only Pod", IsWatched(ctx, pod), IsWatched(ctx, secret))
-	}
+	withNilWatcher := WithWatcher(t.Context(), nil)
+	withPodWatcher := WithWatcher(t.Context(), singleKindWatcher{kind: pod})
+
+	expect.Equal(t, "Pod without a watcher", IsWatched(t.Context(), pod), false)
+	expect.Equal(t, "Pod with a nil watcher", IsWatched(withNilWatcher, pod), false)
+	expect.Equal(t, "Pod with a Pod watcher", IsWatched(withPodWatcher, pod), true)
+	expect.Equal(t, "Secret with a Pod watcher", IsWatched(withPodWatcher, secret), false)
 }

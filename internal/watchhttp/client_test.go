@@ -19,66 +19,85 @@ import (
 	"github.com/wherry-dev/wherry/internal/expect"
 )
 
+// Client adapts an http.Client for watches: its Timeout then limits only the wait for the response
+// headers, and the body may stream for any time.
+
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
-// transport answers after a delay, even if the request is cancelled. It is also the body of its response.
-type transport struct {
+const clientTimeout = time.Second
+
+// fakeTransport responds after a delay, even if the request has been cancelled.
+type fakeTransport struct {
+	delay      time.Duration
+	err        error // if set, returned instead of a response
+	body       fakeBody
+	requestCtx context.Context // of the last request
+}
+
+func (f *fakeTransport) RoundTrip(req *http.Request) (*http.Response, error) {
+	f.requestCtx = req.Context()
+	time.Sleep(f.delay)
+	if f.err != nil {
+		return nil, f.err
+	}
+	return &http.Response{Body: &f.body}, nil
+}
+
+// fakeBody records a call of Close, and returns errFromClose.
+type fakeBody struct {
 	io.Reader
-	delay  time.Duration
-	err    error
-	ctx    context.Context
 	closed bool
 }
 
-func (tr *transport) RoundTrip(req *http.Request) (*http.Response, error) {
-	tr.ctx = req.Context()
-	time.Sleep(tr.delay)
-	if tr.err != nil {
-		return nil, tr.err
-	}
-	return &http.Response{Body: tr}, nil
+var errFromClose = errors.New("error of the body's Close")
+
+func (b *fakeBody) Close() error {
+	b.closed = true
+	return errFromClose
 }
 
-func (tr *transport) Close() error {
-	tr.closed = true
-	return io.ErrClosedPipe
-}
-
-func (tr *transport) get(late Late) (*http.Response, error) {
-	return Client(&http.Client{Transport: tr, Timeout: time.Second}, late).Get("http://127.0.0.1")
+// getThrough sends a request to transport, with an adapted client that has clientTimeout.
+func getThrough(transport *fakeTransport, late Late) (*http.Response, error) {
+	original := &http.Client{Transport: transport, Timeout: clientTimeout}
+	return Client(original, late).Get("http://127.0.0.1")
 }
 
 func TestRequestLastsUntilItsBodyIsClosed(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		tr := &transport{delay: time.Second - 1}
-		resp, err := tr.get(Fail)
+		transport := &fakeTransport{delay: clientTimeout - time.Nanosecond}
+		resp, err := getThrough(transport, Fail)
+		if err != nil {
+			t.Fatal(err)
+		}
+
 		time.Sleep(time.Hour)
-		if err != nil || tr.ctx.Err() != nil {
-			t.Fatal(err, tr.ctx.Err())
-		}
+		expect.ErrorIs(t, "context long after the timeout", transport.requestCtx.Err(), nil)
 
-		err = resp.Body.Close()
-
-		if !errors.Is(err, io.ErrClosedPipe) || tr.ctx.Err() == nil {
-			t.Errorf("Close returns %v, and the context has %v; want the body's error and an ended context", err, tr.ctx.Err())
-		}
+		expect.ErrorIs(t, "Close", resp.Body.Close(), errFromClose)
+		expect.ErrorIs(t, "context after Close", transport.requestCtx.Err(), context.Canceled)
 	})
 }
 
+// A late response becomes an error. client-go turns an error that reports a timeout into an ended
+// watch, and returns any other. The Late argument chooses between the two.
 func TestLateResponseIsClosed(t *testing.T) {
-	for name, late := range map[string]Late{
-		"Fail": Fail,
-		"End":  End,
-	} {
+	tests := map[string]struct {
+		late        Late
+		wantTimeout bool
+	}{
+		"Fail": {late: Fail, wantTimeout: false},
+		"End":  {late: End, wantTimeout: true},
+	}
+	for name, tc := range tests {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				tr := &transport{delay: time.Second + 1}
+				transport := &fakeTransport{delay: clientTimeout + time.Nanosecond}
 
-				_, err := tr.get(late)
+				_, err := getThrough(transport, tc.late)
 
 				expect.ErrorIs(t, "request", err, context.DeadlineExceeded)
-				expect.Equal(t, "os.IsTimeout", os.IsTimeout(err), late == End)
-				expect.Equal(t, "the body is closed", tr.closed, true)
+				expect.Equal(t, "os.IsTimeout", os.IsTimeout(err), tc.wantTimeout)
+				expect.Equal(t, "the body is closed", transport.body.closed, true)
 			})
 		})
 	}
@@ -86,13 +105,12 @@ func TestLateResponseIsClosed(t *testing.T) {
 
 func TestEarlyErrorIsReturned(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		tr := &transport{err: io.EOF}
+		transport := &fakeTransport{err: io.EOF}
 
-		_, err := tr.get(End)
+		_, err := getThrough(transport, End)
 
-		if !errors.Is(err, io.EOF) || tr.ctx.Err() == nil {
-			t.Errorf("got %v, and the context has %v; want EOF and an ended context", err, tr.ctx.Err())
-		}
+		expect.ErrorIs(t, "request", err, io.EOF)
+		expect.ErrorIs(t, "context of the request", transport.requestCtx.Err(), context.Canceled)
 	})
 }
 

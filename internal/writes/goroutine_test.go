@@ -6,26 +6,35 @@ package writes
 import (
 	"context"
 	"testing"
+
+	"github.com/wherry-dev/wherry/internal/expect"
 )
 
+// Context returns the context that is bound to the calling goroutine, or else context.Background().
 func TestContextIsBoundToOneGoroutineUntilUnbind(t *testing.T) {
-	check := func(want context.Context) {
-		t.Helper()
-		if got := Context(); got != want {
-			t.Errorf("got %v, want %v", got, want)
-		}
-	}
-	Current().Bind(t.Context())
+	outerCtx := t.Context()
+	Current().Bind(outerCtx)
+
+	// A subtest has its own goroutine and its own context.
 	t.Run("another goroutine", func(t *testing.T) {
-		check(context.Background())
+		wantContext(t, "before Bind", context.Background())
+
 		Current().Bind(t.Context())
-		check(t.Context())
+		wantContext(t, "after Bind", t.Context())
+
 		Current().Unbind()
-		check(context.Background())
+		wantContext(t, "after Unbind", context.Background())
 	})
-	check(t.Context())
+	wantContext(t, "after another goroutine's Unbind", outerCtx)
+
+	// While nothing is bound, Context can skip the costly lookup of the goroutine's ID.
 	Current().Unbind()
-	if bound.Load() != 0 {
-		t.Error("each write still has to find its goroutine")
+	expect.Equal(t, "number of bound goroutines", bound.Load(), 0)
+}
+
+func wantContext(t *testing.T, when string, want context.Context) {
+	t.Helper()
+	if got := Context(); got != want {
+		t.Errorf("%s: Context() = %v, want %v", when, got, want)
 	}
 }
