@@ -236,7 +236,7 @@ func (f filler) fill(v reflect.Value, tag reflect.StructTag, depth int) {
 		*p = []intstr.IntOrString{intstr.FromInt32(f.Int32N(3)), intstr.FromString(f.word())}[f.IntN(2)]
 		return
 	case *metav1.FieldsV1:
-		p.Raw = fmt.Appendf(nil, `{"f:%d":{}}`, f.IntN(3))
+		p.SetRawBytes(fmt.Appendf(nil, `{"f:%d":{}}`, f.IntN(3)))
 		return
 	case *runtime.RawExtension:
 		p.Raw = fmt.Appendf(nil, `{"a":{"b":%d},"c":[%d],"d":%d}`, f.IntN(2), f.IntN(2), f.IntN(2))

@@ -151,7 +151,7 @@ var apiPackages = []struct{ folder, group, versions string }{
 	{"apiserverinternal", "internal.apiserver.k8s.io", "v1alpha1"},
 	{"apps", "apps", "v1 v1beta1 v1beta2"},
 	{"authentication", "authentication.k8s.io", "v1 v1alpha1 v1beta1"},
-	{"authorization", "authorization.k8s.io", "v1 v1beta1"},
+	{"authorization", "authorization.k8s.io", "v1 v1alpha1 v1beta1"},
 	{"autoscaling", "autoscaling", "v1 v2"},
 	{"batch", "batch", "v1 v1beta1"},
 	{"certificates", "certificates.k8s.io", "v1 v1alpha1 v1beta1"},

@@ -39,7 +39,8 @@ func TestUnregisteredTypeError(t *testing.T) {
 
 // apiPackages must match client-go's scheme.
 func TestAPIPackagesAgreeWithClientGo(t *testing.T) {
-	paths := map[string]bool{}
+	// The table also serves k8s.io/api v0.38, which adds this package.
+	paths := map[string]bool{apiRoot + "authorization/v1alpha1": true}
 	for gvk, typ := range clientgoscheme.Scheme.AllKnownTypes() {
 		if !strings.HasPrefix(typ.PkgPath(), apiRoot) {
 			continue

@@ -40,6 +40,11 @@ func TestSameAsClientGo(t *testing.T) {
 				if theirRequests == 0 {
 					t.Fatal("client-go sent no request, so there is nothing to compare")
 				}
+				if !useCoreAPI && sc.parallelEvents > 0 && clientGoSendsSerially(t) {
+					// client-go falls behind here, and this package must not.
+					expect.Equal(t, "number of stored events", len(ourEvents), sc.parallelEvents)
+					return
+				}
 				expect.Equal(t, "stored events", ourEvents, theirEvents)
 
 				limit := theirRequests + theirRequests/4 // retries have up to 25% jitter
@@ -51,12 +56,24 @@ func TestSameAsClientGo(t *testing.T) {
 	}
 }
 
+// clientGoSendsSerially reports whether client-go's recorder for events.k8s.io waits for each
+// response before it sends the next event. It does so since v0.38.
+func clientGoSendsSerially(t *testing.T) bool {
+	timeForOneRequest := scenario{record: aboutPods(2), fault: latency(2 * time.Second), wait: 3 * time.Second}
+	stored, _ := timeForOneRequest.run(t, theirs, false)
+	return len(stored) == 1
+}
+
 // A scenario says which events a program records, and how the server behaves meanwhile.
 type scenario struct {
 	record    func(emitFunc)
 	fault     faultFunc     // optional
 	wait      time.Duration // between recording and reading the stored events
 	beforeRun bool          // the events are recorded and read before Run is called
+
+	// parallelEvents is set if the result depends on sending events in parallel. It is how many are
+	// then stored.
+	parallelEvents int
 }
 
 var errUnreachable = errors.New("no route to the server")
@@ -100,6 +117,8 @@ var scenarios = map[string]scenario{
 		record: aboutPods(3),
 		fault:  outage(0, 95*time.Second, errUnreachable),
 		wait:   2 * time.Minute,
+
+		parallelEvents: 3,
 	},
 	"an overloaded server": {
 		record: sameEvent(2, time.Hour),
@@ -110,6 +129,8 @@ var scenarios = map[string]scenario{
 		record: aboutPods(1100), // client-go's queue holds 1000
 		fault:  latency(2 * time.Second),
 		wait:   3 * time.Second,
+
+		parallelEvents: 1100,
 	},
 }
 
