@@ -11,6 +11,7 @@ import (
 	"math/rand/v2"
 	"net/http"
 	"strings"
+	"sync"
 	"testing/synctest"
 	"time"
 
@@ -319,7 +320,7 @@ func (s *simulation) serveRead(r *servertest.Request, serve func() (*http.Respon
 		res.Body = http.NoBody
 	} else if r.Verb == servertest.Watch && s.inputs["late events"] {
 		rnd := rand.New(rand.NewPCG(s.seed, s.watches.Add(1)))
-		res.Body = &lateBody{ReadCloser: res.Body, delay: time.Duration(rnd.IntN(3)*rnd.IntN(300)) * time.Millisecond}
+		res.Body = newLateBody(res.Body, time.Duration(rnd.IntN(3)*rnd.IntN(300))*time.Millisecond)
 	}
 	return res, nil
 }
@@ -327,14 +328,30 @@ func (s *simulation) serveRead(r *servertest.Request, serve func() (*http.Respon
 // lateBody is the body of a watch whose events arrive late. Events that happen together arrive together.
 type lateBody struct {
 	io.ReadCloser
-	delay time.Duration
-	last  time.Time
+	delay     time.Duration
+	last      time.Time
+	closed    chan struct{}
+	closeOnce sync.Once
+}
+
+func newLateBody(body io.ReadCloser, delay time.Duration) *lateBody {
+	return &lateBody{ReadCloser: body, delay: delay, closed: make(chan struct{})}
+}
+
+// Close interrupts a delayed Read, as closing a real response body does. In client-go v0.38,
+// stopping a watch waits for that Read to return.
+func (b *lateBody) Close() error {
+	b.closeOnce.Do(func() { close(b.closed) })
+	return b.ReadCloser.Close()
 }
 
 func (b *lateBody) Read(p []byte) (int, error) {
 	n, err := b.ReadCloser.Read(p)
 	if time.Since(b.last) > b.delay {
-		time.Sleep(b.delay)
+		select {
+		case <-time.After(b.delay):
+		case <-b.closed:
+		}
 	}
 	b.last = time.Now()
 	return n, err
