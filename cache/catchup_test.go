@@ -4,8 +4,8 @@
 package cache_test
 
 import (
-	"context"
 	"net/http"
+	"strings"
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
@@ -19,19 +19,41 @@ import (
 	"github.com/wherry-dev/wherry/internal/expect"
 )
 
-// catchUp does what a manager does when it is elected, and returns how long that took.
+// A newly elected manager calls CatchUp, because its cache may lack the previous leader's last
+// writes. CatchUp lists each kind, and waits for the watch to deliver the differences. The tests
+// use a fake clock, and pause and resume watch events with server.Hold and server.Release.
+
+const (
+	catchUpLimit   = 10 * time.Second           // the longest wait for missing events
+	catchUpWarning = "previous leader's writes" // logged if the lists fail
+)
+
+// catchUp calls CatchUp, and returns how long that took.
 func (r *rig) catchUp() time.Duration {
 	began := time.Now()
-	r.cache.(interface{ CatchUp(context.Context) }).CatchUp(r.Context())
+	r.extended().CatchUp(r.Context())
 	return time.Since(began)
 }
 
-// failLists answers the next lists with status 500.
-func (r *rig) failLists(count int32) {
+// startStandby returns the filled cache of a replica that is not the leader yet. The server's
+// resourceVersion is ahead of it, as it is for every kind that seldom changes.
+func startStandby(t *testing.T) *rig {
+	r := start(t, cache.Options{},
+		configMap("a", "quiet", labelled("quiet", "yes")),
+		configMap("a", "changed"),
+		configMap("a", "deleted"))
+	r.fillCache()
+	r.advanceServerVersion()
+	return r
+}
+
+// failNextLists answers the next count lists with status 500, and asks for a retry in a second.
+func (r *rig) failNextLists(count int32) {
 	var lists atomic.Int32
 	r.server.Intercept(func(req *servertest.Request, serve serveFunc) (*http.Response, error) {
 		if req.Verb == servertest.List && lists.Add(1) <= count {
-			resp := servertest.Reply(http.StatusInternalServerError, servertest.Failure(http.StatusInternalServerError, "", "no").Status())
+			failure := servertest.Failure(http.StatusInternalServerError, "", "list failed")
+			resp := servertest.Reply(http.StatusInternalServerError, failure.Status())
 			resp.Header.Set("Retry-After", "1")
 			return resp, nil
 		}
@@ -39,131 +61,144 @@ func (r *rig) failLists(count int32) {
 	})
 }
 
-// wantCachedReads checks that reads of a/quiet send no request.
-func (r *rig) wantCachedReads() {
+// wantQuietObjectCached checks for 100 seconds that reads of the unchanged a/quiet send no request.
+func (r *rig) wantQuietObjectCached() {
 	r.Helper()
-	r.server.Forget()
-	for range 100 {
-		r.wantFound("a", "quiet")
-		r.want(r.list(client.MatchingLabels{"quiet": "yes"}), "[a/quiet]")
-		time.Sleep(time.Second) // virtual time
-	}
-	r.want(r.server.Count(""), 0)
+	r.wantNoRequestsDuring(func() {
+		for range 100 {
+			r.wantFound("a", "quiet")
+			r.wantListed([]string{"a/quiet"}, client.MatchingLabels{"quiet": "yes"})
+			time.Sleep(time.Second)
+		}
+	})
 }
 
-// standBy returns a filled cache. The server's version is ahead of it, as it is for every kind that seldom changes.
-func standBy(t *testing.T) *rig {
-	r := start(t, cache.Options{}, configMap("a", "quiet", labelled("quiet", "yes")), configMap("a", "changed"), configMap("a", "deleted"))
-	r.list()
-	r.server.Put(tenant("other", "no"))
-	return r
-}
-
+// A failing server must neither delay the new leader nor receive all of its reads afterwards.
 func TestFailedCatchUpLeavesTheCacheOn(t *testing.T) {
-	for failures, logs := range map[int32]bool{1: false, 1000: true} {
-		within(t, func(t *testing.T) {
-			log, r := logged(), standBy(t)
-			r.failLists(failures)
-			wantBelow(r, "the wait", r.catchUp(), time.Second)
-			r.wantCachedReads()
-			r.wantInText(log(), "previous leader's writes", logs)
-		})
+	type testCase struct {
+		failures    int32
+		wantWarning bool
 	}
+	tests := map[string]testCase{
+		"the retry succeeds": {failures: 1, wantWarning: false},
+		"every list fails":   {failures: 1000, wantWarning: true},
+	}
+	runCases(t, tests, func(t *testing.T, tc testCase) {
+		readLog := logged()
+		r := startStandby(t)
+		r.failNextLists(tc.failures)
+
+		took := r.catchUp()
+
+		wantBelow(t, "duration of CatchUp", took, time.Second)
+		r.wantQuietObjectCached()
+		expect.Equal(t, "warning is logged", strings.Contains(readLog(), catchUpWarning), tc.wantWarning)
+	})
 }
 
+// If the events do not arrive in time, only the objects that differ are read from the server.
 func TestCatchUpWithALateWatch(t *testing.T) {
-	within(t, func(t *testing.T) {
-		r := standBy(t)
+	synctest.Test(t, func(t *testing.T) {
+		r := startStandby(t)
 		r.server.Hold("configmaps")
 		r.server.Put(configMap("a", "changed", data("k", "v")))
 		r.server.Put(configMap("a", "created"))
 		r.server.Remove("configmaps", "a", "deleted")
-		r.server.Put(tenant("other", "yes"))
-		r.failLists(1)
-		r.want(r.catchUp(), "10s")
-		r.wantCachedReads()
-		r.want(r.get("a", "changed").Data, "map[k:v]")
-		r.wantMissing("a", "deleted")
-		r.want(r.list(), "[a/changed a/created a/quiet]")
+		r.advanceServerVersion()
+		r.failNextLists(1)
+		current := []string{"a/changed", "a/created", "a/quiet"}
 
+		took := r.catchUp()
+
+		expect.Equal(t, "duration of CatchUp", took, catchUpLimit)
+		r.wantQuietObjectCached()
+		expect.Equal(t, "changed data", r.get("a", "changed").Data, map[string]string{"k": "v"})
+		r.wantMissing("a", "deleted")
+		r.wantListed(current)
+
+		// Once the events have arrived, the cache answers all reads again.
 		r.server.Release("configmaps")
 		synctest.Wait()
-		r.server.Forget()
-		r.want(r.list(), "[a/changed a/created a/quiet]")
-		r.want(r.server.Count(""), 0)
+		r.wantNoRequestsDuring(func() { r.wantListed(current) })
 	})
 }
 
+// An informer that reloads all objects is up to date, even if the request of CatchUp still hangs.
 func TestCatchUpEndsWithANewList(t *testing.T) {
-	within(t, func(t *testing.T) {
-		log, r := logged(), standBy(t)
+	synctest.Test(t, func(t *testing.T) {
+		readLog := logged()
+		r := startStandby(t)
 		r.server.Intercept(func(req *servertest.Request, serve serveFunc) (*http.Response, error) {
 			if req.Verb == servertest.List {
 				<-req.HTTP.Context().Done()
 			}
 			return serve()
 		})
-		r.server.Expire("configmaps")
-		wantBelow(r, "the wait", r.catchUp(), 5*time.Second)
-		r.wantInText(log(), "previous leader's writes", false)
-	})
-}
+		r.server.Expire("configmaps") // the informer reloads through a watch, which does not hang
 
-// dataAsLabels is a transform after which the server cannot apply the label selectors of reads.
-func dataAsLabels(in any) (any, error) {
-	if m, ok := in.(*corev1.ConfigMap); ok {
-		m.Labels = m.Data
-	}
-	return in, nil
+		took := r.catchUp()
+
+		wantBelow(t, "duration of CatchUp", took, catchUpLimit/2)
+		wantNotContains(t, "log", readLog(), catchUpWarning)
+	})
 }
 
 func TestCatchUpCoversEveryKindAndNamespace(t *testing.T) {
-	within(t, func(t *testing.T) {
-		r := startWithoutEvents(t, cache.Options{DefaultNamespaces: inAAndB.DefaultNamespaces, DefaultTransform: dataAsLabels})
+	synctest.Test(t, func(t *testing.T) {
+		r := startWithoutEvents(t, cache.Options{
+			DefaultNamespaces: namespaceSet("a", "b"),
+			DefaultTransform:  replaceLabelsWithData,
+		})
 		r.informer(&corev1.Namespace{})
-		r.subscribe(r.feed(liveRead), new(eventLog), "a")
+		r.subscribe(r.feed(liveRead), new(eventLog), "a") // this watch answers no read, so needs no list
 		r.server.Hold("namespaces")
-		for _, obj := range []map[string]any{configMap("a", "m", data("k", "v")), configMap("b", "m", data("k", "v")), tenant("n", "no")} {
-			r.server.Put(obj)
-		}
+		r.server.Put(configMap("a", "m", data("k", "v")))
+		r.server.Put(configMap("b", "m", data("k", "v")))
+		r.server.Put(labelledNamespace("new", "managed=no"))
 
-		expect.Equal(t, "time that CatchUp takes", r.catchUp(), 10*time.Second)              // its limit, since no event comes
-		expect.Equal(t, "lists, one for a, b and the Namespaces", r.server.Count("LIST"), 3) // none for the feed, which answers no read
-		r.want(r.list(client.MatchingLabels{"k": "v"}), "[a/m b/m]")
-		r.must(r.client.Get(t.Context(), key("", "n"), &corev1.Namespace{}))
+		took := r.catchUp()
+
+		expect.Equal(t, "duration of CatchUp", took, catchUpLimit)
+		expect.Equal(t, "lists, one each for a, b and the Namespaces", r.server.Count("LIST"), 3)
+		r.wantListed([]string{"a/m", "b/m"}, client.MatchingLabels{"k": "v"})
+		r.must(r.client.Get(t.Context(), key("", "new"), &corev1.Namespace{}))
 	})
 }
 
+// A cache that has become newer than the list differs from it too, but has nothing to wait for.
 func TestCatchUpEndsWhenTheStoreHasPassedTheList(t *testing.T) {
-	within(t, func(t *testing.T) {
-		r := standBy(t)
+	synctest.Test(t, func(t *testing.T) {
+		const pollInterval = 100 * time.Millisecond
+		r := startStandby(t)
 		r.server.Hold("configmaps")
 		r.server.Put(configMap("a", "missed"))
 		time.AfterFunc(time.Second, func() {
 			r.server.Put(configMap("a", "later"))
 			r.server.Release("configmaps")
 		})
-		r.want(r.catchUp().Truncate(100*time.Millisecond), "1s")
+
+		took := r.catchUp()
+
+		expect.Equal(t, "duration of CatchUp", took.Truncate(pollInterval), time.Second)
 	})
 }
 
 func TestRefusedOrCancelledCatchUpIsNotLogged(t *testing.T) {
-	for name, c := range map[string]struct {
-		code    int
+	type testCase struct {
+		status  int
 		timeout time.Duration
-	}{
-		"refused":   {code: 403, timeout: time.Minute},
-		"cancelled": {code: 500, timeout: time.Millisecond},
-	} {
-		t.Run(name, func(t *testing.T) {
-			within(t, func(t *testing.T) {
-				log, r := logged(), standBy(t)
-				r.server.Refuse("configmaps", servertest.Failure(c.code, "", "no"))
-
-				r.extended().CatchUp(r.timeout(c.timeout))
-
-				expect.Equal(t, "log", log(), "")
-			})
-		})
 	}
+	tests := map[string]testCase{
+		"refused":   {status: http.StatusForbidden, timeout: time.Minute},
+		"cancelled": {status: http.StatusInternalServerError, timeout: time.Millisecond},
+	}
+	runCases(t, tests, func(t *testing.T, tc testCase) {
+		readLog := logged()
+		r := startStandby(t)
+		r.server.Refuse("configmaps", servertest.Failure(tc.status, "", "list failed"))
+
+		r.extended().CatchUp(r.timeout(tc.timeout))
+
+		expect.Equal(t, "log", readLog(), "")
+	})
 }

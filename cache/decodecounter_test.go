@@ -3,23 +3,30 @@
 
 package cache
 
-import "testing"
+import (
+	"testing"
+)
 
+// The cache logs advice if reads decode manyDecoded objects within one period. Each call of tooMany
+// ends a period. It returns true only once, so that the advice is not repeated.
 func TestDecodesAreCountedForEachPeriod(t *testing.T) {
-	var counter decodeCounter
-	for period, test := range []struct {
+	consecutivePeriods := []struct {
+		name    string
 		decoded uint64
 		want    bool
 	}{
-		{decoded: manyDecoded - 1, want: false},
-		{decoded: manyDecoded - 1, want: false},
-		{decoded: manyDecoded, want: true},
-		{decoded: manyDecoded, want: false},
-	} {
-		counter.total.Add(test.decoded)
-		got := counter.tooMany()
-		if got != test.want {
-			t.Errorf("period %d: tooMany is %t, want %t", period, got, test.want)
+		{name: "just below the limit", decoded: manyDecoded - 1, want: false},
+		{name: "the previous period does not count", decoded: manyDecoded - 1, want: false},
+		{name: "at the limit", decoded: manyDecoded, want: true},
+		{name: "at the limit, but already reported", decoded: manyDecoded, want: false},
+	}
+
+	var counter decodeCounter
+	for _, period := range consecutivePeriods {
+		counter.total.Add(period.decoded)
+
+		if got := counter.tooMany(); got != period.want {
+			t.Errorf("%s: tooMany() = %t, want %t", period.name, got, period.want)
 		}
 	}
 }

@@ -20,34 +20,15 @@ import (
 	"github.com/wherry-dev/wherry/internal/expect"
 )
 
+// To save memory, the cache can store objects packed, that is, still encoded. These tests check
+// when it keeps a decoded copy as well, and when it frees that copy. They use a fake clock.
+
 var packAll = cache.Options{DefaultPacked: new(true)}
 
-func TestObjectStaysDecodedWhileItIsRead(t *testing.T) {
-	within(t, func(t *testing.T) {
-		r := start(t, packAll, configMap("a", "one", data("k", "v")))
-		decodings := func() float64 {
-			if got := r.get("a", "one", client.UnsafeDisableDeepCopy); got.Data["k"] == "" {
-				r.Fatalf("got the data %v, want a value for k", got.Data)
-			}
-			runtime.GC()
-			return r.gauge("unpacked_objects_total")
-		}
-		for range 20 {
-			r.want(decodings(), 1)
-			time.Sleep(5 * time.Second) // virtual time
-		}
-		time.Sleep(20 * time.Second)
-		runtime.GC()
-		r.want(decodings(), 2)
+// frequentReads is enough ordinary Gets of an object to make the cache keep it decoded.
+const frequentReads = 10
 
-		r.server.Put(configMap("a", "one", data("k", "new")))
-		synctest.Wait()
-		r.want(r.get("a", "one", client.UnsafeDisableDeepCopy).Data, "map[k:new]")
-	})
-}
-
-// allocated returns the bytes that a call allocates.
-func allocated(call func()) uint64 {
+func bytesAllocatedBy(call func()) uint64 {
 	var before, after runtime.MemStats
 	runtime.ReadMemStats(&before)
 	call()
@@ -55,126 +36,159 @@ func allocated(call func()) uint64 {
 	return after.TotalAlloc - before.TotalAlloc
 }
 
-func TestRepeatedGetCopiesNoStrings(t *testing.T) {
-	within(t, func(t *testing.T) {
-		const size = 200_000
-		r := start(t, packAll, configMap("a", "large", data("k", strings.Repeat("x", size))))
-		change := func() {
-			m := r.get("a", "large")
-			r.want(len(m.Data["k"]), size)
-			m.Data["k"] = "" // the copy is the caller's
-		}
-		for range 10 {
-			change()
-		}
-		runtime.GC()
-		wantBelow(r, "allocated bytes", allocated(change), size)
-		time.Sleep(25 * time.Second) // virtual time
-		if got := allocated(change); got <= size {
-			r.Fatalf("allocated bytes: got %v, want more than %v", got, size)
-		}
-	})
-}
-
-func TestEventIsDecodedOnce(t *testing.T) {
-	within(t, func(t *testing.T) {
-		r := prepare(t, packAll, configMap("a", "one"))
-		seen := map[weak.Pointer[corev1.ConfigMap]]bool{}
-		see := func(objects ...any) {
-			for _, obj := range objects {
-				seen[weak.Make(obj.(*corev1.ConfigMap))] = true
-			}
+// Reads with UnsafeDisableDeepCopy share one decoded object until it is idle or changes.
+func TestObjectStaysDecodedWhileItIsRead(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		r := start(t, packAll, configMap("a", "one", data("k", "v")))
+		readAndCollectGarbage := func(wantValue string) {
+			got := r.get("a", "one", client.UnsafeDisableDeepCopy)
+			expect.Equal(t, "data", got.Data, map[string]string{"k": wantValue})
 			runtime.GC()
 		}
-		r.must(r.cache.IndexField(t.Context(), cm("", ""), "all", func(obj client.Object) []string { see(obj); return nil }))
+
+		for range 20 {
+			readAndCollectGarbage("v")
+			expect.Equal(t, "decodings during regular reads", r.gauge("unpacked_objects_total"), 1)
+			time.Sleep(5 * time.Second)
+		}
+
+		// The cache looks for idle objects every 10 seconds.
+		time.Sleep(20 * time.Second)
+		runtime.GC()
+		readAndCollectGarbage("v")
+		expect.Equal(t, "decodings after a pause", r.gauge("unpacked_objects_total"), 2)
+
+		r.server.Put(configMap("a", "one", data("k", "new")))
+		synctest.Wait()
+		readAndCollectGarbage("new")
+	})
+}
+
+// Decoding allocates every string, whereas a deep copy shares them. So an object that is read often
+// is copied from a decoded one.
+func TestRepeatedGetCopiesNoStrings(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const size = 200_000
+		r := start(t, packAll, configMap("a", "large", data("k", strings.Repeat("x", size))))
+		getAndModify := func() {
+			got := r.get("a", "large")
+			expect.Equal(t, "length of the value", len(got.Data["k"]), size)
+			got.Data["k"] = "" // must not affect the next Get
+		}
+
+		for range frequentReads {
+			getAndModify()
+		}
+		runtime.GC()
+		wantBelow(t, "bytes allocated by a repeated Get", bytesAllocatedBy(getAndModify), size)
+
+		time.Sleep(25 * time.Second) // the cache drops the idle decoded object
+		if got := bytesAllocatedBy(getAndModify); got <= size {
+			t.Errorf("a Get after a pause allocated %d bytes, want more than %d", got, size)
+		}
+	})
+}
+
+// Index functions and handlers share one decoded copy of each version of an object, even if they
+// run at different times. Afterwards, the copies are freed.
+func TestEventIsDecodedOnce(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const updates = 5
+		copies := map[weak.Pointer[corev1.ConfigMap]]bool{}
+		recordCopies := func(objects ...any) {
+			for _, obj := range objects {
+				copies[weak.Make(obj.(*corev1.ConfigMap))] = true
+			}
+			runtime.GC() // frees a copy that the cache fails to keep for the next handler
+		}
+		r := prepare(t, packAll, configMap("a", "one"))
+		r.addIndex("all", func(obj client.Object) []string {
+			recordCopies(obj)
+			return nil
+		})
 		r.start()
-		turns := []chan struct{}{make(chan struct{}), make(chan struct{})}
-		for _, turn := range turns {
-			r.handle(r.informer(cm("", "")), toolscache.ResourceEventHandlerFuncs{UpdateFunc: func(old, obj any) {
-				<-turn
-				see(old, obj)
-			}})
+		handlerGates := []chan struct{}{make(chan struct{}), make(chan struct{})}
+		for _, gate := range handlerGates {
+			r.handle(r.informer(&corev1.ConfigMap{}), toolscache.ResourceEventHandlerFuncs{
+				UpdateFunc: func(oldObj, newObj any) {
+					<-gate
+					recordCopies(oldObj, newObj)
+				},
+			})
 		}
 		synctest.Wait()
-		clear(seen)
-		const updates = 5
-		for n := range updates {
-			r.server.Put(configMap("a", "one", data("k", fmt.Sprint(n))))
+		clear(copies)
+
+		// Queue all updates, and then let one handler after the other process them.
+		for i := range updates {
+			r.server.Put(configMap("a", "one", data("k", fmt.Sprint(i))))
 			synctest.Wait()
 		}
-		for _, turn := range turns {
-			close(turn)
+		for _, gate := range handlerGates {
+			close(gate)
 			synctest.Wait()
 		}
-		r.want(len(seen), updates+1)
+
+		expect.Equal(t, "decoded copies, including the original version", len(copies), updates+1)
 		runtime.GC()
-		for obj := range seen {
-			if kept := obj.Value(); kept != nil {
-				r.Fatalf("%.200s is still reachable, want it released", fmt.Sprint(kept))
-			}
+		for pointer := range copies {
+			expect.Equal(t, "decoded copy after garbage collection", pointer.Value(), nil)
 		}
 	})
 }
 
-func TestListByOneOfSeveralValues(t *testing.T) {
-	within(t, func(t *testing.T) {
-		r := start(t, cache.Options{})
-		for n := range 300 {
-			r.server.Put(configMap(fmt.Sprint("n", n%2), fmt.Sprint("m", n), labelled("x", fmt.Sprint("v", n))))
-		}
-		r.server.Put(configMap("n0", "empty", labelled("x", "")))
-		in := func(values string) client.ListOption {
-			return client.MatchingLabelsSelector{Selector: selector("x in (" + values + ")")}
-		}
-		r.want(r.list(in("v1,v2,none")), "[n0/m2 n1/m1]")
-		r.want(r.list(in("v1,v2"), client.InNamespace("n1")), "[n1/m1]")
-		r.want(r.list(in("v1,")), "[n0/empty n1/m1]")
-	})
-}
-
+// Each namespace has its own informer, but the limit on decoded objects applies to the whole kind.
 func TestNamespacesShareTheLimitOfDecodedObjects(t *testing.T) {
-	within(t, func(t *testing.T) {
-		const size = 500_000
-		namespaces, each := 6, 8
+	synctest.Test(t, func(t *testing.T) {
+		const limitBytes = 4 << 20
+		const objectBytes = 500_000
+		namespaces, perNamespace := 6, 8
 		if testing.Short() {
-			namespaces, each = 2, 5 // still more than the limit
+			namespaces, perNamespace = 2, 5 // together still more than the limit
 		}
+		namespaceOf := func(i int) string { return fmt.Sprint("n", i%namespaces) }
+		largeData := data("k", strings.Repeat("x", objectBytes))
 		opts := cache.Options{DefaultPacked: new(true), DefaultNamespaces: map[string]cache.Config{}}
 		var objects []map[string]any
-		for n := range namespaces * each {
-			opts.DefaultNamespaces[fmt.Sprint("n", n%namespaces)] = cache.Config{}
-			objects = append(objects, configMap(fmt.Sprint("n", n%namespaces), fmt.Sprint(n), data("k", strings.Repeat("x", size))))
+		for i := range namespaces * perNamespace {
+			opts.DefaultNamespaces[namespaceOf(i)] = cache.Config{}
+			objects = append(objects, configMap(namespaceOf(i), fmt.Sprint(i), largeData))
 		}
 		r := start(t, opts, objects...)
-		kept := 0
-		for n := range objects {
-			get := func() { r.get(fmt.Sprint("n", n%namespaces), fmt.Sprint(n)) }
-			for range 10 {
+
+		keptDecoded := 0
+		for i := range objects {
+			get := func() { r.get(namespaceOf(i), fmt.Sprint(i)) }
+			for range frequentReads {
 				get()
 			}
-			if allocated(get) < size {
-				kept++
+			if bytesAllocatedBy(get) < objectBytes {
+				keptDecoded++
 			}
 		}
-		r.want(kept, 4<<20/size)
+
+		expect.Equal(t, "objects kept decoded", keptDecoded, limitBytes/objectBytes)
 	})
 }
 
 func TestReplacedAndDeletedObjectsAreReleased(t *testing.T) {
-	within(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		r := start(t, packAll, configMap("a", "one"))
-		var seen []weak.Pointer[corev1.ConfigMap]
-		see := func(obj any) { seen = append(seen, weak.Make(obj.(*corev1.ConfigMap))) }
-		r.handle(r.informer(cm("", "")), toolscache.ResourceEventHandlerFuncs{UpdateFunc: func(old, _ any) { see(old) }, DeleteFunc: see})
-		r.get("a", "one", client.UnsafeDisableDeepCopy)
+		var outdated []weak.Pointer[corev1.ConfigMap]
+		record := func(obj any) { outdated = append(outdated, weak.Make(obj.(*corev1.ConfigMap))) }
+		r.handle(r.informer(&corev1.ConfigMap{}), toolscache.ResourceEventHandlerFuncs{
+			UpdateFunc: func(oldObj, _ any) { record(oldObj) },
+			DeleteFunc: record,
+		})
+		r.get("a", "one", client.UnsafeDisableDeepCopy) // makes the cache keep it decoded
 		synctest.Wait()
+
 		r.server.Put(configMap("a", "one", data("k", "v")))
 		r.server.Remove("configmaps", "a", "one")
 		synctest.Wait()
-
 		runtime.GC()
 
-		expect.Equal(t, "the replaced object", seen[0].Value(), nil)
-		expect.Equal(t, "the deleted object", seen[1].Value(), nil)
+		expect.Equal(t, "the replaced object", outdated[0].Value(), nil)
+		expect.Equal(t, "the deleted object", outdated[1].Value(), nil)
 	})
 }

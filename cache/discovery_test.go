@@ -20,81 +20,122 @@ import (
 	"github.com/wherry-dev/wherry/internal/expect"
 )
 
+// These tests check how the cache finds the kind of a call. mapperWith returns a RESTMapper that
+// runs a function before each lookup, to make discovery slow or let it fail. prepare creates a
+// cache without starting it.
+
+// IndexField accepts an optional kind whose CRD is missing, and adds the index once the CRD exists.
 func TestOptionalKindGetsItsIndexesWhenItIsInstalled(t *testing.T) {
-	within(t, func(t *testing.T) {
-		var failure error = &meta.NoKindMatchError{}
-		log, mapper := logged(), mapperWith(func() error { return failure })
-		r := prepare(t, cache.Options{ReaderFailOnMissingInformer: true, Mapper: mapper}, on("a", "m", "n1"))
-		index := func(field string) error { return r.cache.IndexField(t.Context(), cm("", ""), field, node) }
+	synctest.Test(t, func(t *testing.T) {
+		var notInstalledErr error = &meta.NoKindMatchError{}
+		discoveryErr := notInstalledErr
+		readLog := logged()
+		r := prepare(t, cache.Options{
+			ReaderFailOnMissingInformer: true,
+			Mapper:                      mapperWith(func() error { return discoveryErr }),
+		})
+		r.server.Put(configMapOnNode("m", "n1"))
+		indexNodeAs := func(field string) error {
+			return r.cache.IndexField(t.Context(), &corev1.ConfigMap{}, field, node)
+		}
 
-		expect.Equal(t, "IndexField returns the mapper's error unwrapped", index("node") == failure, true) // programs assert its type
+		// A required kind fails. The error is not wrapped, because programs assert its type.
+		if err := indexNodeAs("node"); err != notInstalledErr {
+			t.Errorf("IndexField() = %#v, want the mapper's own error", err)
+		}
 
-		r.extended().MarkOptional(cm("", ""))
-		r.must(index("node"), index("twin"))
-		r.wantErrors("indexer conflict", index("node"))
-		r.want(r.cache.Get(t.Context(), key("a", "m"), cm("", "")), failure) // even before the start
+		// An optional kind accepts each index once, but cannot be read yet.
+		r.extended().MarkOptional(&corev1.ConfigMap{})
+		r.must(indexNodeAs("node"))
+		r.must(indexNodeAs("second"))
+		r.wantErrors("indexer conflict", indexNodeAs("node"))
+		err := r.cache.Get(t.Context(), key("a", "m"), &corev1.ConfigMap{})
+		r.wantExactError(notInstalledErr.Error(), err)
 
-		failure = errBroken
-		expect.ErrorIs(t, "IndexField while discovery fails", index("third"), errBroken)
+		// Other failures of discovery are still returned.
+		discoveryErr = errBroken
+		expect.ErrorIs(t, "IndexField while discovery fails", indexNodeAs("third"), errBroken)
 
-		failure = nil
+		// Once installed, the kind has both indexes. Other kinds still need an explicit informer.
+		discoveryErr = nil
 		r.start()
-		r.want(r.list(client.MatchingFields{"node": "n1", "twin": "n1"}), "[a/m]")
+		r.wantListed([]string{"a/m"}, client.MatchingFields{"node": "n1", "second": "n1"})
 		r.wantErrors("Kind=Pod is not cached", r.cache.List(t.Context(), &corev1.PodList{}))
 
 		r.informer(&corev1.Pod{})
-		expect.Equal(t, "log", log(), "")
+		expect.Equal(t, "log", readLog(), "")
 	})
 }
 
+// A RESTMapper takes no context, but GetInformer must still respect its deadline.
 func TestSlowDiscovery(t *testing.T) {
-	within(t, func(t *testing.T) {
-		r := start(t, cache.Options{Mapper: mapperWith(func() error {
+	synctest.Test(t, func(t *testing.T) {
+		slowMapper := mapperWith(func() error {
 			time.Sleep(3 * time.Second)
 			return nil
-		})})
+		})
+		r := start(t, cache.Options{Mapper: slowMapper})
 
-		// A context that has already ended still gets a second.
-		for timeout, wantWait := range map[time.Duration]time.Duration{0: time.Second, 2 * time.Second: 2 * time.Second} {
-			var err error
-			got := r.costOf(func() { _, err = r.cache.GetInformer(r.timeout(timeout), cm("", "")) })
-			expect.Equal(t, fmt.Sprintf("cost with a timeout of %s", timeout), got, cost{Wait: wantWait})
-			expect.Equal(t, fmt.Sprintf("%v is a timeout", err), apierrors.IsTimeout(err), true)
+		for _, tc := range []struct{ timeout, wantWait time.Duration }{
+			{timeout: 0, wantWait: time.Second}, // an expired context still gets a second
+			{timeout: 2 * time.Second, wantWait: 2 * time.Second},
+		} {
+			got := r.costOf(func() {
+				_, err := r.cache.GetInformer(r.timeout(tc.timeout), &corev1.ConfigMap{})
+				r.wantError("Timeout", apierrors.IsTimeout, err)
+			})
+			expect.Equal(t, fmt.Sprint("cost with a timeout of ", tc.timeout), got, cost{Wait: tc.wantWait})
 		}
 
-		other := make(chan cache.Informer)
-		go func() { other <- r.informer(cm("", "")) }()
-		expect.Equal(t, "concurrent calls get the same informer", r.informer(cm("", "")) == <-other, true)
+		// Two calls that wait for discovery at the same time share one informer.
+		concurrent := make(chan cache.Informer)
+		go func() { concurrent <- r.informer(&corev1.ConfigMap{}) }()
+		informer := r.informer(&corev1.ConfigMap{})
+		if other := <-concurrent; other != informer {
+			t.Errorf("concurrent calls got the informers %p and %p, want the same", informer, other)
+		}
 		expect.Equal(t, "watches", r.server.Count("WATCH"), 1)
-		expect.Equal(t, "cost of a later GetInformer", r.costOf(func() { r.informer(cm("", "")) }), free)
+
+		got := r.costOf(func() { r.informer(&corev1.ConfigMap{}) })
+		expect.Equal(t, "cost of a later GetInformer", got, noCost)
 	})
 }
 
+// A nil argument causes an error instead of a panic, and leaves no informer behind.
 func TestCallsWithBadArgumentsFail(t *testing.T) {
-	r, ctx, none := prepare(t, cache.Options{}), t.Context(), (*corev1.ConfigMap)(nil)
-	r.wantErrors(apiutil.ErrNilObject.Error(),
-		errorOf(r.cache.GetInformer(ctx, none)), r.cache.IndexField(ctx, none, "node", node), r.cache.RemoveInformer(ctx, none))
-	r.wantErrors("the function is nil", r.cache.IndexField(ctx, cm("", ""), "node", nil))
-	r.want(r.contents(), "[]")
+	r := prepare(t, cache.Options{})
+	ctx := t.Context()
+	var nilObject *corev1.ConfigMap
+	nilObjectMessage := apiutil.ErrNilObject.Error()
+
+	r.wantErrors(nilObjectMessage, errorOf(r.cache.GetInformer(ctx, nilObject)))
+	r.wantErrors(nilObjectMessage, r.cache.IndexField(ctx, nilObject, "name", indexByName))
+	r.wantErrors(nilObjectMessage, r.cache.RemoveInformer(ctx, nilObject))
+	r.wantErrors("the function is nil", r.cache.IndexField(ctx, &corev1.ConfigMap{}, "name", nil))
+
+	expect.Equal(t, "cached kinds", len(r.contents()), 0)
 }
 
+// The scheme decides whether GetInformerForKind caches typed, unstructured or metadata objects.
 func TestInformerForKindIsThatOfTheSchemesType(t *testing.T) {
-	for _, form := range everyForm {
-		t.Run(form.String(), func(t *testing.T) {
-			within(t, func(t *testing.T) {
-				scheme, obj := runtime.NewScheme(), newObject(form, "", "")
-				scheme.AddKnownTypeWithName(configMapKind, obj)
-				r := start(t, cache.Options{Scheme: scheme})
-				r.server.Refuse("configmaps", errOutOfOrder)
-				informer, err := r.cache.GetInformerForKind(t.Context(), configMapKind,
-					cache.BlockUntilSynced(true), cache.BlockUntilSynced(false))
-				r.must(err)
-				synctest.Wait()
-				r.server.Refuse("configmaps", nil)
+	runForEachForm(t, func(t *testing.T, form apiutil.Form) {
+		obj := emptyConfigMap(form)
+		scheme := runtime.NewScheme()
+		scheme.AddKnownTypeWithName(configMapKind, obj)
+		r := start(t, cache.Options{Scheme: scheme})
 
-				expect.Equal(t, "GetInformer returns the same informer", informer == r.informer(obj, cache.BlockUntilSynced(true)), true)
-				expect.Equal(t, "HasSynced", informer.HasSynced(), true)
-			})
-		})
-	}
+		// The last option wins, so this call returns although the server fails.
+		r.server.Refuse("configmaps", errOutOfOrder)
+		byKind, err := r.cache.GetInformerForKind(t.Context(), configMapKind,
+			cache.BlockUntilSynced(true), cache.BlockUntilSynced(false))
+		r.must(err)
+		synctest.Wait()
+		r.server.Refuse("configmaps", nil)
+
+		byObject := r.informer(obj, cache.BlockUntilSynced(true))
+		if byKind != byObject {
+			t.Errorf("got the informer %p by kind and %p by object, want the same", byKind, byObject)
+		}
+		expect.Equal(t, "HasSynced", byKind.HasSynced(), true)
+	})
 }

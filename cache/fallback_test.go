@@ -11,268 +11,286 @@ import (
 	"sync"
 	"testing"
 	"testing/iotest"
+	"testing/synctest"
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/fields"
 
 	"github.com/wherry-dev/wherry/cache"
 	"github.com/wherry-dev/wherry/client"
 	"github.com/wherry-dev/wherry/client/log"
 	"github.com/wherry-dev/wherry/client/servertest"
+	"github.com/wherry-dev/wherry/internal/expect"
 )
 
-// startCrowded returns a rig whose cache has the index "node" and n objects that no test asks for.
-func startCrowded(t *testing.T, opts cache.Options, n int) (*rig, *traffic) {
-	r := prepare(t, opts)
-	for i := range n {
-		r.server.Put(on("a", fmt.Sprint("unrelated", i), "elsewhere"))
-	}
-	tr := r.measure()
-	r.must(r.cache.IndexField(t.Context(), cm("", ""), "node", node))
-	r.start()
-	return r, tr
-}
-
-// cmOn returns a ConfigMap whose label and field "node" have a value.
-func cmOn(name, node string) *corev1.ConfigMap {
-	m := cm("a", name)
-	m.Labels, m.Data = map[string]string{"node": node}, map[string]string{"node": node}
-	return m
-}
-
-func keepEverything(in any) (any, error) { return in, nil }
+// If the event of a client's own write is late, a cached read falls back to a live read: a request
+// to the API server. These tests check, on a fake clock, that live reads are rare and small.
+//
+// startWithUnrelatedObjects fills a cache with the ConfigMaps a/unrelated0, a/unrelated1 and so on,
+// whose label and indexed field "node" are "elsewhere". The returned traffic counts live reads.
+// server.Hold pauses the watch.
 
 func TestListIgnoresWritesThatItCannotSelect(t *testing.T) {
-	for _, opts := range []cache.Options{{}, {DefaultTransform: keepEverything}, {DefaultPacked: new(true)}} {
-		within(t, func(t *testing.T) {
-			r, tr := startCrowded(t, opts, 200)
-			r.server.Hold("configmaps")
-			r.must(r.client.Create(t.Context(), cmOn("new", "n1")), r.client.Delete(t.Context(), cm("a", "unrelated0")))
-			began := time.Now()
-			r.want(r.list(client.MatchingLabels{"node": "n2"}), "[]")
-			r.want(r.list(client.MatchingFields{"node": "n2"}), "[]")
-			r.want(r.list(client.MatchingFields{"metadata.name": "unrelated1"}), "[a/unrelated1]")
-			r.want(tr.requests.Load(), 0)
-			r.want(time.Since(began), time.Duration(0))
-		})
+	options := map[string]cache.Options{
+		"default":   {},
+		"transform": {DefaultTransform: identityTransform},
+		"packed":    {DefaultPacked: new(true)},
 	}
+	runCases(t, options, func(t *testing.T, opts cache.Options) {
+		r, traffic := startWithUnrelatedObjects(t, opts, 200)
+		r.server.Hold("configmaps")
+		r.mustCreate(configMapOnNode("new", "n1"))
+		r.mustDelete(cm("a", "unrelated0"))
+		began := time.Now()
+
+		r.wantListed(nil, client.MatchingLabels{"node": "n2"})
+		r.wantListed(nil, client.MatchingFields{"node": "n2"})
+		r.wantListed([]string{"a/unrelated1"}, client.MatchingFields{"metadata.name": "unrelated1"})
+
+		expect.Equal(t, "live reads", traffic.requests.Load(), 0)
+		expect.Equal(t, "wait", time.Since(began), 0)
+	})
 }
 
+// If the server can apply a List's selector, the cache asks once and reuses the response. Otherwise
+// it prefers waiting for the event to downloading all objects.
 func TestLiveReadsAreNarrow(t *testing.T) {
-	for name, c := range map[string]struct {
-		option   client.ListOption
-		requests int
-		takes    time.Duration
-	}{
-		"label":       {client.MatchingLabels{"node": "n1"}, 1, 100 * time.Millisecond},
-		"name":        {client.MatchingFields{"metadata.name": "new"}, 1, 100 * time.Millisecond},
-		"field index": {client.MatchingFields{"node": "n1"}, 0, 3 * time.Second},
-		"limit":       {client.Limit(1), 0, 3 * time.Second},
-	} {
-		t.Run(name, func(t *testing.T) {
-			within(t, func(t *testing.T) {
-				r, tr := startCrowded(t, cache.Options{DefaultLabelSelector: selector("node")}, 200)
-				tr.delayEvents(3 * time.Second)
-				r.must(r.client.Create(t.Context(), cmOn("new", "n1")))
-				began := time.Now()
-				for range 10 {
-					r.want(r.list(c.option), "[a/new]")
-				}
-				r.want(tr.objects.Load(), c.requests)
-				r.want(tr.requests.Load(), c.requests)
-				r.want(time.Since(began), c.takes)
-			})
-		})
+	const lag = 3 * time.Second
+	type testCase struct {
+		option    client.ListOption
+		wantReads int64
+		wantWait  time.Duration
 	}
+	tests := map[string]testCase{
+		"label": {option: client.MatchingLabels{"node": "n1"}, wantReads: 1, wantWait: eventWait},
+		"name":  {option: client.MatchingFields{"metadata.name": "new"}, wantReads: 1, wantWait: eventWait},
+		"index": {option: client.MatchingFields{"node": "n1"}, wantReads: 0, wantWait: lag},
+		"limit": {option: client.Limit(1), wantReads: 0, wantWait: lag},
+	}
+	runCases(t, tests, func(t *testing.T, tc testCase) {
+		opts := cache.Options{DefaultLabelSelector: selector("node")}
+		r, traffic := startWithUnrelatedObjects(t, opts, 200)
+		traffic.delayEvents(lag)
+		r.mustCreate(configMapOnNode("new", "n1"))
+		began := time.Now()
+
+		for range 10 {
+			r.wantListed([]string{"a/new"}, tc.option)
+		}
+
+		expect.Equal(t, "live reads", traffic.requests.Load(), tc.wantReads)
+		expect.Equal(t, "transferred objects, one per read", traffic.objects.Load(), tc.wantReads)
+		expect.Equal(t, "wait", time.Since(began), tc.wantWait)
+	})
 }
 
 // A term with != must not narrow a live read to the very object or namespace that it excludes.
 func TestNegatedFieldsShowOwnWrites(t *testing.T) {
-	for terms, want := range map[string]string{
-		"metadata.name!=unrelated0": "[a/new]",
-		"metadata.namespace!=b":     "[a/new a/unrelated0]",
-		"node!=elsewhere":           "[a/new]",
-	} {
-		within(t, func(t *testing.T) {
-			r, _ := startCrowded(t, cache.Options{}, 1)
-			r.server.Hold("configmaps")
-			r.must(r.client.Create(t.Context(), cmOn("new", "n1")))
-			r.want(r.list(client.MatchingFieldsSelector{Selector: fields.ParseSelectorOrDie(terms)}), want)
-		})
+	type testCase struct {
+		selector string
+		want     []string
 	}
+	tests := map[string]testCase{
+		"name":      {selector: "metadata.name!=unrelated0", want: []string{"a/new"}},
+		"namespace": {selector: "metadata.namespace!=b", want: []string{"a/new", "a/unrelated0"}},
+		"index":     {selector: "node!=elsewhere", want: []string{"a/new"}},
+	}
+	runCases(t, tests, func(t *testing.T, tc testCase) {
+		r, _ := startWithUnrelatedObjects(t, cache.Options{}, 1)
+		r.server.Hold("configmaps")
+
+		r.mustCreate(configMapOnNode("new", "n1"))
+
+		negated := fields.ParseSelectorOrDie(tc.selector)
+		r.wantListed(tc.want, client.MatchingFieldsSelector{Selector: negated})
+	})
 }
 
 // With a healthy watch, a write that brings no event costs one small request at most.
 func TestWritesWithoutEvents(t *testing.T) {
-	deleteAll := func(r *rig, node string) error {
-		return r.client.DeleteAllOf(r.Context(), cm("", ""), client.InNamespace("a"), client.MatchingLabels{"node": node})
+	const existing = 200
+	deleteAllOnNode := func(node string) func(*rig) {
+		return func(r *rig) {
+			r.must(r.tryDeleteAllOf(client.InNamespace("a"), client.MatchingLabels{"node": node}))
+		}
 	}
-	for name, c := range map[string]struct {
-		write    func(r *rig) error
-		requests int
-	}{
-		"DeleteAllOf of nothing":     {func(r *rig) error { return deleteAll(r, "none") }, 0},
-		"DeleteAllOf of everything":  {func(r *rig) error { return deleteAll(r, "elsewhere") }, 0},
-		"outside the field selector": {func(r *rig) error { return r.client.Create(r.Context(), cmOn("new", "n1")) }, 0},
-		"without the selected field": {func(r *rig) error { return r.client.Create(r.Context(), cm("a", "new")) }, 1},
-	} {
-		t.Run(name, func(t *testing.T) {
-			within(t, func(t *testing.T) {
-				r, tr := startCrowded(t, cache.Options{DefaultFieldSelector: fields.OneTermEqualSelector("data.node", "elsewhere")}, 200)
-				r.must(c.write(r))
-				var live corev1.ConfigMapList
-				for range 10 {
-					r.must(r.client.List(t.Context(), &live))
-					r.want(r.list(client.MatchingFields{"node": "n1"}), "[]")
-					r.wantMissing("a", "new")
-					if stored := r.server.Object("configmaps", "a", "unrelated0"); (len(live.Items) > 0) != (stored != nil) {
-						r.Fatalf("the list has %d objects, but a/unrelated0 on the server is %v", len(live.Items), stored)
-					}
-				}
-				r.want(tr.objects.Load(), 0)
-				r.want(tr.requests.Load(), c.requests)
-			})
-		})
+	type testCase struct {
+		write      func(*rig)
+		wantListed int
+		wantReads  int64
 	}
-}
+	tests := map[string]testCase{
+		"DeleteAllOf of nothing":    {write: deleteAllOnNode("none"), wantListed: existing},
+		"DeleteAllOf of everything": {write: deleteAllOnNode("elsewhere"), wantListed: 0},
+		"outside the field selector": {
+			write:      func(r *rig) { r.mustCreate(configMapOnNode("new", "n1")) },
+			wantListed: existing,
+		},
+		"without the selected field": {
+			write:      func(r *rig) { r.mustCreate(cm("a", "new")) },
+			wantListed: existing,
+			wantReads:  1, // only the server knows how it treats a missing field
+		},
+	}
+	runCases(t, tests, func(t *testing.T, tc testCase) {
+		opts := cache.Options{DefaultFieldSelector: fields.OneTermEqualSelector("data.node", "elsewhere")}
+		r, traffic := startWithUnrelatedObjects(t, opts, existing)
 
-func TestGetAfterFailedDeleteAllOf(t *testing.T) {
-	within(t, func(t *testing.T) {
-		r, tr := startCrowded(t, cache.Options{}, 200)
-		r.loseNextAnswer(false)
-		r.wantFailure(r.client.DeleteAllOf(t.Context(), cm("", ""), client.InNamespace("a")))
-		r.server.Intercept(tr.intercept)
-		r.wantFound("a", "unrelated0")
-		r.want(tr.objects.Load(), 1)
+		tc.write(r)
+
+		for range 10 {
+			expect.Equal(t, "listed objects", len(r.list()), tc.wantListed)
+			r.wantListed(nil, client.MatchingFields{"node": "n1"})
+			r.wantMissing("a", "new")
+		}
+		expect.Equal(t, "transferred objects", traffic.objects.Load(), 0)
+		expect.Equal(t, "live reads", traffic.requests.Load(), tc.wantReads)
 	})
 }
 
+// Without the response, the cache does not know the generated name. It asks by the object's labels.
 func TestLostAnswerToCreateWithGeneratedName(t *testing.T) {
-	for _, stored := range []bool{true, false} {
-		for _, option := range []client.ListOption{client.MatchingLabels{"node": "n1"}, client.MatchingFields{"node": "n1"}} {
-			within(t, func(t *testing.T) {
-				r, tr := startCrowded(t, cache.Options{}, 200)
-				tr.delayEvents(time.Second)
-				r.server.Put(object(widgetKind, "a", "other")) // so that the store is not at the server's version
-				m := cmOn("", "n1")
-				m.GenerateName = "new-"
-				r.loseNextAnswer(stored)
-				r.wantFailure(r.client.Create(t.Context(), m))
-				r.server.Intercept(tr.intercept)
-				r.wantFound("a", "unrelated0")
-				if got := r.list(option, client.InNamespace("a")); (len(got) == 1) != stored {
-					r.Fatalf("got %v; want one object: %t", got, stored)
-				}
-				r.want(tr.requests.Load(), 1)
-				wantBelow(r, "transferred objects", tr.objects.Load(), 2)
-			})
-		}
+	byLabel := client.MatchingLabels{"node": "n1"}
+	byIndex := client.MatchingFields{"node": "n1"}
+	type testCase struct {
+		created    bool
+		option     client.ListOption
+		wantListed int
 	}
+	tests := map[string]testCase{
+		"created, by label":     {created: true, option: byLabel, wantListed: 1},
+		"created, by index":     {created: true, option: byIndex, wantListed: 1},
+		"not created, by label": {created: false, option: byLabel, wantListed: 0},
+		"not created, by index": {created: false, option: byIndex, wantListed: 0},
+	}
+	runCases(t, tests, func(t *testing.T, tc testCase) {
+		r, traffic := startWithUnrelatedObjects(t, cache.Options{}, 200)
+		traffic.delayEvents(time.Second)
+		r.advanceServerVersion() // so that comparing versions cannot prove the cache up to date
+		obj := configMapOnNode("", "n1")
+		obj.GenerateName = "new-"
+		r.loseNextAnswer(tc.created)
+		r.wantFailure(r.client.Create(t.Context(), obj))
+		r.server.Intercept(traffic.intercept) // resume counting
+
+		r.wantFound("a", "unrelated0")
+		listed := r.list(tc.option, client.InNamespace("a"))
+
+		expect.Equal(t, "listed objects", len(listed), tc.wantListed)
+		expect.Equal(t, "live reads", traffic.requests.Load(), 1)
+		wantBelow(t, "transferred objects", traffic.objects.Load(), 2)
+	})
 }
 
-// If the watch hangs, lists by a field index share one download, which has pages and is followed by a pause.
+// If the watch hangs, concurrent Lists by a field index share one download of all objects. A rate
+// limit delays the next download.
 func TestDownloadIsTheLastResort(t *testing.T) {
-	within(t, func(t *testing.T) {
-		lines := logged()
-		r, tr := startCrowded(t, cache.Options{}, 1190)
+	synctest.Test(t, func(t *testing.T) {
+		const (
+			workerCount = 10
+			downloaded  = 1200             // objects, including the first one of each worker
+			pages       = 3                // of up to 500 objects
+			pause       = 12 * time.Second // at 100 objects per second
+		)
+		readLog := logged()
+		r, traffic := startWithUnrelatedObjects(t, cache.Options{}, downloaded-workerCount)
 		r.server.Hold("configmaps")
-		began := time.Now()
-		for round, ends := range []time.Duration{5 * time.Second, 17 * time.Second} {
+		createAndListConcurrently := func(round int) {
 			var workers sync.WaitGroup
-			for n := range 10 {
+			for i := range workerCount {
 				workers.Go(func() {
-					r.must(r.client.Create(t.Context(), cmOn(fmt.Sprint("new", round, "-", n), fmt.Sprint("n", n))))
-					r.want(len(r.list(client.MatchingFields{"node": fmt.Sprint("n", n)})), round+1)
+					ownNode := fmt.Sprint("n", i)
+					r.mustCreate(configMapOnNode(fmt.Sprint("new", round, "-", i), ownNode))
+					listed := r.list(client.MatchingFields{"node": ownNode})
+					expect.Equal(t, "objects on "+ownNode, len(listed), round)
 				})
 			}
 			workers.Wait()
-			r.want(tr.requests.Load(), 3*(round+1))
-			r.want(time.Since(began), ends)
 		}
+		began := time.Now()
+
+		createAndListConcurrently(1)
+		expect.Equal(t, "requests after one round", traffic.requests.Load(), pages)
+		expect.Equal(t, "time after one round", time.Since(began), downloadWait)
+
+		createAndListConcurrently(2)
+		expect.Equal(t, "requests after two rounds", traffic.requests.Load(), 2*pages)
+		expect.Equal(t, "time after two rounds", time.Since(began), downloadWait+pause)
+
 		time.Sleep(5 * time.Minute)
-		r.want(strings.Count(lines(), "has not observed recent writes"), 1)
+		expect.Equal(t, "warnings", strings.Count(readLog(), "has not observed recent writes"), 1)
 		r.wantAllConfirmed()
 	})
 }
 
-// The event ends a read whose request hangs or has failed. Without one, the read fails in time and says why.
+// If a live read hangs or fails, the Get still succeeds as soon as the event arrives. Without the
+// event, it fails in time and says why.
 func TestLiveReadThatFails(t *testing.T) {
-	for name, c := range map[string]struct {
-		hangs      bool
-		lag, takes time.Duration
-	}{
-		"hangs":               {true, 3 * time.Second, 3 * time.Second},
-		"fails":               {false, time.Second, time.Second},
-		"hangs, and no event": {true, time.Hour, 32100 * time.Millisecond},
-		"fails, and no event": {false, time.Hour, 2100 * time.Millisecond},
-	} {
-		t.Run(name, func(t *testing.T) {
-			within(t, func(t *testing.T) {
-				r, tr := startCrowded(t, cache.Options{}, 0)
-				tr.delayEvents(c.lag)
-				r.must(r.client.Create(t.Context(), cm("a", "new")))
-				r.server.Intercept(func(req *servertest.Request, _ serveFunc) (*http.Response, error) {
-					if c.hangs {
-						select {
-						case <-req.HTTP.Context().Done():
-							return nil, req.HTTP.Context().Err()
-						case <-time.After(3 * time.Minute):
-						}
-					}
-					return nil, servertest.Failure(503, metav1.StatusReasonServiceUnavailable, "busy")
-				})
-				began := time.Now()
-				err := r.client.Get(t.Context(), key("a", "new"), cm("", ""))
-				r.want(time.Since(began), c.takes)
-				if c.takes == c.lag {
-					r.must(err)
-				} else if err == nil || !strings.Contains(err.Error(), "write by this client") || apierrors.IsTimeout(err) != c.hangs {
-					t.Errorf("got %v", err)
-				}
-			})
-		})
+	const requestTimeout = 30 * time.Second
+	const waitAfterFailure = 2 * time.Second
+	type testCase struct {
+		hangs    bool
+		lag      time.Duration
+		wantWait time.Duration
+		wantErr  bool
 	}
-}
-
-// client-go logs an error when a request is cancelled during its answer. For a live read, that is normal.
-func TestOvertakenLiveReadIsNotLogged(t *testing.T) {
-	within(t, func(t *testing.T) {
-		r, tr := startCrowded(t, cache.Options{}, 0)
-		tr.delayEvents(time.Second)
-		r.must(r.client.Create(t.Context(), cm("a", "new")))
+	tests := map[string]testCase{
+		"hangs": {hangs: true, lag: 3 * time.Second, wantWait: 3 * time.Second},
+		"fails": {lag: time.Second, wantWait: time.Second},
+		"hangs, and no event": {
+			hangs: true, lag: time.Hour,
+			wantWait: eventWait + requestTimeout + waitAfterFailure, wantErr: true,
+		},
+		"fails, and no event": {lag: time.Hour, wantWait: eventWait + waitAfterFailure, wantErr: true},
+	}
+	runCases(t, tests, func(t *testing.T, tc testCase) {
+		r, traffic := startWithUnrelatedObjects(t, cache.Options{}, 0)
+		traffic.delayEvents(tc.lag)
+		r.mustCreate(cm("a", "new"))
 		r.server.Intercept(func(req *servertest.Request, _ serveFunc) (*http.Response, error) {
-			<-req.HTTP.Context().Done()
-			answer := servertest.Reply(http.StatusOK, nil)
-			answer.Body = io.NopCloser(iotest.ErrReader(req.HTTP.Context().Err()))
-			return answer, nil
+			if tc.hangs {
+				select {
+				case <-req.HTTP.Context().Done():
+					return nil, req.HTTP.Context().Err()
+				case <-time.After(3 * time.Minute):
+				}
+			}
+			return nil, apierrors.NewServiceUnavailable("busy")
 		})
-		lines := logged()
-		r.must(r.client.Get(log.IntoContext(t.Context(), log.Log), key("a", "new"), cm("", "")))
-		r.want(lines(), "")
+		began := time.Now()
+
+		err := r.tryGet("a", "new")
+
+		expect.Equal(t, "wait", time.Since(began), tc.wantWait)
+		if tc.wantErr {
+			r.wantErrors("write by this client", err)
+			expect.Equal(t, "IsTimeout of "+err.Error(), apierrors.IsTimeout(err), tc.hangs)
+		} else {
+			r.must(err)
+		}
 	})
 }
 
-// A webhook may refuse one object after others are deleted, and do so in every reconcile.
-func TestRefusedDeleteAllOf(t *testing.T) {
-	for _, lag := range []time.Duration{0, time.Second} {
-		within(t, func(t *testing.T) {
-			r, tr := startCrowded(t, cache.Options{}, 200)
-			r.must(r.client.Create(t.Context(), cmOn("goes", "n1")), r.client.Create(t.Context(), cmOn("stays", "n1")))
-			time.Sleep(time.Second)
-			tr.delayEvents(lag)
-			r.server.Intercept(func(*servertest.Request, serveFunc) (*http.Response, error) {
-				r.server.Intercept(tr.intercept)
-				r.server.Remove("configmaps", "a", "goes")
-				r.server.Put(object(widgetKind, "a", "other"))
-				return nil, servertest.Failure(403, metav1.StatusReasonForbidden, "denied")
-			})
-			err := r.client.DeleteAllOf(t.Context(), cm("", ""), client.InNamespace("a"), client.MatchingLabels{"node": "n1"})
-			r.wantError("Forbidden", apierrors.IsForbidden, err)
-			r.want(r.list(client.MatchingFields{"node": "n1"}), "[a/stays]")
-			r.want(tr.objects.Load(), 1)
+// client-go logs an error if a request is cancelled while its response is read. That is normal for
+// a live read, which the cache cancels when the event arrives first.
+func TestOvertakenLiveReadIsNotLogged(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		r, traffic := startWithUnrelatedObjects(t, cache.Options{}, 0)
+		traffic.delayEvents(time.Second)
+		r.mustCreate(cm("a", "new"))
+		r.server.Intercept(func(req *servertest.Request, _ serveFunc) (*http.Response, error) {
+			<-req.HTTP.Context().Done()
+			resp := servertest.Reply(http.StatusOK, nil)
+			resp.Body = io.NopCloser(iotest.ErrReader(req.HTTP.Context().Err()))
+			return resp, nil
 		})
-	}
+		readLog := logged()
+		ctx := log.IntoContext(t.Context(), log.Log)
+
+		r.must(r.client.Get(ctx, key("a", "new"), &corev1.ConfigMap{}))
+
+		expect.Equal(t, "log", readLog(), "")
+	})
 }

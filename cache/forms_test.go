@@ -4,22 +4,15 @@
 package cache_test
 
 import (
-	"context"
 	"fmt"
-	"io"
 	"math/rand/v2"
 	"net/http"
 	"strings"
-	"sync"
-	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
 
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
-	"k8s.io/apimachinery/pkg/fields"
-	"k8s.io/apimachinery/pkg/runtime/schema"
-	"k8s.io/apimachinery/pkg/sharding"
 	"k8s.io/apimachinery/pkg/types"
 	toolscache "k8s.io/client-go/tools/cache"
 
@@ -30,380 +23,331 @@ import (
 	"github.com/wherry-dev/wherry/internal/expect"
 )
 
-var (
-	secondVersion = servertest.Resource{Name: "configmaps", Kind: schema.GroupVersionKind{Version: "v2", Kind: "ConfigMap"}}
-	asMetadata    = newObject(apiutil.Metadata, "", "")
-	asTyped       = cm("", "")
-)
+// A kind can be cached in several forms (typed, unstructured, metadata) and API versions, each with
+// its own watch. A controller that watches one form and reads another could read an old object and
+// miss a change. So the cache holds back each event until the other forms have it too.
+//
+// The fixture twoForms is such a controller. Its handler reads the value (the label "v") of each
+// changed ConfigMap, and a test can delay the watch of the form that it reads. The clock is fake.
 
-// twoForms has a handler of ConfigMaps in one form. At each event, it reads the object in another
-// form, whose watch can be late.
-type twoForms struct {
-	*rig
-	reads        client.Object
-	registration toolscache.ResourceEventHandlerRegistration
-	log          func() string
-
-	lag     atomic.Int64 // of each event in the form that is read
-	refusal atomic.Int32 // the status code for requests in that form
-	backend atomic.Pointer[servertest.Server]
-
-	events atomic.Int32
-	seen   sync.Map // what the handler has last read, by name
-}
-
-// laggingBody delays each event of a watch.
-type laggingBody struct {
-	io.ReadCloser
-	ctx context.Context
-	lag *atomic.Int64
-}
-
-func (b laggingBody) Read(p []byte) (int, error) {
-	n, err := b.ReadCloser.Read(p)
-	if n > 0 && p[n-1] == '\n' {
-		select {
-		case <-time.After(time.Duration(b.lag.Load())):
-		case <-b.ctx.Done():
-		}
-	}
-	return n, err
-}
-
-func startTwoForms(t *testing.T, opts cache.Options, watches, reads client.Object) *twoForms {
-	opts.Mapper = servertest.New(secondVersion).Mapper()
-	f := &twoForms{rig: prepare(t, opts), reads: reads, log: logged()}
-	f.backend.Store(servertest.New(secondVersion))
-	f.backend.Load().Put(tenant("a", "yes"))
-
-	var firstFormRuns atomic.Bool
-	f.server.Intercept(func(req *servertest.Request, _ serveFunc) (*http.Response, error) {
-		late := !firstFormRuns.Load() // typed and unstructured requests look alike
-		if watches == asMetadata {
-			late = !strings.Contains(req.Header.Get("Accept"), "PartialObjectMetadata")
-		}
-		if code := f.refusal.Load(); late && code != 0 {
-			return nil, servertest.Failure(int(code), "", "refused")
-		}
-		response, err := f.backend.Load().RoundTrip(req.HTTP)
-		if err == nil && late && req.Verb == servertest.Watch {
-			response.Body = laggingBody{response.Body, req.HTTP.Context(), &f.lag}
-		}
-		return response, err
-	})
-	f.start()
-	f.informer(reads)
-	firstFormRuns.Store(true)
-
-	f.registration = f.handle(f.informer(watches), toolscache.ResourceEventHandlerFuncs{
-		AddFunc: f.onEvent, DeleteFunc: f.onEvent, UpdateFunc: func(_, obj any) { f.onEvent(obj) },
-	})
-	time.Sleep(3 * time.Second)
-	return f
-}
-
-// runTwoForms runs a subtest that watches metadata and reads typed objects.
-func runTwoForms(t *testing.T, name string, opts cache.Options, test func(*twoForms)) {
-	t.Run(name, func(t *testing.T) {
-		within(t, func(t *testing.T) { test(startTwoForms(t, opts, asMetadata, asTyped)) })
-	})
-}
-
-func (f *twoForms) onEvent(obj any) {
-	f.events.Add(1)
-	name, _ := toolscache.DeletionHandlingObjectToName(obj)
-	f.seen.Store(name.Name, f.read(name.Name))
-}
-
-// read returns the label v of an object, or "none".
-func (f *twoForms) read(name string) string {
-	obj := f.reads.DeepCopyObject().(client.Object)
-	if f.cache.Get(f.Context(), key("a", name), obj) != nil {
-		return "none"
-	}
-	return obj.GetLabels()["v"]
-}
-
-func (f *twoForms) delay(d time.Duration) { f.lag.Store(int64(d)) }
-
-func (f *twoForms) put(name, value string) {
-	f.backend.Load().Put(configMap("a", name, labelled("v", value)))
-}
-
-func (f *twoForms) wantSeen(after time.Duration, name, value string) {
-	f.Helper()
-	time.Sleep(after)
-	synctest.Wait()
-	got, _ := f.seen.Load(name)
-	expect.Equal(f.T, "what the handler has read of "+name, fmt.Sprint(got), value)
-}
-
-func (f *twoForms) wantEvents(after time.Duration, n int) {
-	f.Helper()
-	time.Sleep(after)
-	synctest.Wait()
-	expect.Equal(f.T, "events", int(f.events.Load()), n)
-}
-
-func (f *twoForms) wantWarnings(n int) {
-	f.Helper()
-	expect.Equal(f.T, "warnings", strings.Count(f.log(), "with the same Go type and API version"), n)
-}
-
-// wantNoLostChange creates, updates and deletes an object.
-func (f *twoForms) wantNoLostChange() {
-	f.Helper()
-	const lag = 4321 * time.Millisecond // no multiple of an interval at which the cache looks
-	f.delay(lag)
-	f.events.Store(0)
-	f.server.Forget()
-
-	f.put("x", "1")
-	f.wantSeen(lag, "x", "1")
-	f.put("x", "2")
-	f.wantSeen(lag, "x", "2")
-	f.backend.Load().Remove("configmaps", "a", "x")
-	f.wantSeen(lag, "x", "none")
-
-	f.wantEvents(0, 3)
-	expect.Equal(f.T, "requests", fmt.Sprint(f.server.Requests()), "[]")
-}
-
-func TestFormsInEachPair(t *testing.T) {
-	v2 := &unstructured.Unstructured{}
-	v2.SetGroupVersionKind(secondVersion.Kind)
-	forms := map[string]client.Object{
-		"typed": asTyped, "metadata": asMetadata, "unstructured": newObject(apiutil.Unstructured, "", ""), "v2": v2,
-	}
-	for watches := range forms {
-		for reads := range forms {
-			if watches == reads {
-				continue
-			}
-			t.Run("watch "+watches+", read "+reads, func(t *testing.T) {
-				within(t, func(t *testing.T) { startTwoForms(t, cache.Options{}, forms[watches], forms[reads]).wantNoLostChange() })
-			})
-		}
-	}
-}
-
-func byForm(watched, read cache.ByObject) cache.Options {
-	return cache.Options{ByObject: map[client.Object]cache.ByObject{asMetadata: watched, asTyped: read}}
-}
-
-func settingLabels(to map[string]string) cache.ByObject {
-	return cache.ByObject{Transform: func(in any) (any, error) {
-		in.(client.Object).SetLabels(to)
-		return in, nil
-	}}
-}
-
-func onlyNamed(name string) cache.ByObject {
-	return cache.ByObject{Field: fields.OneTermEqualSelector("metadata.name", name)}
-}
+// maxHold is the longest time for which the cache holds back an event.
+const maxHold = 5 * time.Second
 
 var (
 	unrestricted = cache.ByObject{}
 	onlyValueOne = cache.ByObject{Label: selector("v=1")}
 )
 
+// runTwoForms runs a subtest that watches metadata and reads typed objects.
+func runTwoForms(t *testing.T, name string, opts cache.Options, test func(*twoForms)) {
+	runCase(t, name, func(t *testing.T) { test(startTwoForms(t, opts, metadataForm, typedForm)) })
+}
+
+// perForm returns options for runTwoForms with separate settings for its two forms.
+func perForm(watched, read cache.ByObject) cache.Options {
+	return cache.Options{
+		ByObject: map[client.Object]cache.ByObject{metadataForm: watched, typedForm: read},
+	}
+}
+
+func transformLabelsTo(labels map[string]string) cache.ByObject {
+	return cache.ByObject{Transform: func(in any) (any, error) {
+		in.(client.Object).SetLabels(labels)
+		return in, nil
+	}}
+}
+
+// checkNoChangeIsMissed creates, updates and deletes the object x while the read form is late. The
+// handler must see each change as soon as the read form has it. The count of events ends at 3.
+func checkNoChangeIsMissed(f *twoForms) {
+	f.Helper()
+	const lag = 4321 * time.Millisecond // below maxHold, and not a multiple of a polling interval
+	f.delayReadForm(lag)
+	f.handledEvents.Store(0)
+
+	f.wantNoRequestsDuring(func() {
+		for _, value := range []string{"1", "2"} {
+			f.setValue("x", value)
+			time.Sleep(lag)
+			f.wantHandlerRead("x", value)
+		}
+		f.backend.Load().Remove("configmaps", "a", "x")
+		time.Sleep(lag)
+		f.wantHandlerRead("x", readFailed)
+	})
+
+	f.wantHandledEvents(3)
+}
+
+// No change is missed, whichever form is watched and whichever is read.
+func TestFormsInEachPair(t *testing.T) {
+	v2 := &unstructured.Unstructured{}
+	v2.SetGroupVersionKind(configMapsV2.Kind)
+	forms := map[string]client.Object{
+		"typed":        typedForm,
+		"metadata":     metadataForm,
+		"unstructured": emptyConfigMap(apiutil.Unstructured),
+		"v2":           v2,
+	}
+	for watched := range forms {
+		for read := range forms {
+			if watched == read {
+				continue
+			}
+			runCase(t, "watch "+watched+", read "+read, func(t *testing.T) {
+				checkNoChangeIsMissed(startTwoForms(t, cache.Options{}, forms[watched], forms[read]))
+			})
+		}
+	}
+}
+
+// No change is missed with any options under which both forms have the object.
 func TestFormsWithOptions(t *testing.T) {
+	bAndTheRest := cache.ByObject{Namespaces: namespaceSet("b", cache.AllNamespaces)}
 	for name, opts := range map[string]cache.Options{
 		"packed":           {DefaultPacked: new(true)},
 		"namespaces":       inAAndB,
-		"other namespaces": byForm(unrestricted, cache.ByObject{Namespaces: map[string]cache.Config{"b": {}, cache.AllNamespaces: {}}}),
-		"field selector":   byForm(unrestricted, onlyNamed("x")),
-		"transform":        byForm(settingLabels(nil), unrestricted),
+		"other namespaces": perForm(unrestricted, bAndTheRest),
+		"field selector":   perForm(unrestricted, cache.ByObject{Field: nameSelector("x")}),
+		"transform":        perForm(transformLabelsTo(nil), unrestricted),
 	} {
-		runTwoForms(t, name, opts, (*twoForms).wantNoLostChange)
+		runTwoForms(t, name, opts, checkNoChangeIsMissed)
 	}
 
-	runTwoForms(t, "NamespaceSelector", cache.Options{NamespaceSelector: selector("managed=yes")}, func(f *twoForms) {
-		f.wantNoLostChange()
+	managedOnly := cache.Options{NamespaceSelector: selector("managed=yes")}
+	runTwoForms(t, "NamespaceSelector", managedOnly, checkNamespaceLeavesAndReturns)
 
-		f.put("held", "1")
-		f.wantEvents(time.Second, 3)
-		f.backend.Load().Put(tenant("a", "no"))
-		f.wantEvents(time.Second, 4)
-
-		f.delay(300 * time.Millisecond)
-		f.backend.Load().Put(tenant("a", "yes"))
-		f.wantSeen(time.Second, "held", "1")
-		f.wantNoLostChange()
-		f.wantWarnings(0)
-	})
-
-	shard := func(schema.GroupVersionKind, bool) (sharding.Selector, error) {
-		return half("object.metadata.uid", true), nil
-	}
-	runTwoForms(t, "shard", cache.Options{Shard: shard}, func(f *twoForms) {
-		f.delay(10 * time.Millisecond)
-		for n := range 200 {
-			obj := cm("a", fmt.Sprint(n))
-			obj.UID, obj.Labels = types.UID(fmt.Sprint(n, "-with-a-spread-hash")), map[string]string{"v": "1"}
-			f.backend.Load().Put(obj)
-		}
-		time.Sleep(time.Minute)
-
-		inShard := f.list()
-		if n := len(inShard); n == 0 || n == 200 {
-			f.Fatalf("the shard has %d of 200 objects, want some", n)
-		}
-		for _, name := range inShard {
-			f.wantSeen(0, strings.TrimPrefix(name, "a/"), "1")
-		}
-		f.wantWarnings(0)
-	})
+	halfOfTheObjects := cache.Options{Shard: always(half("object.metadata.uid", true))}
+	runTwoForms(t, "shard", halfOfTheObjects, checkShardMissesNoObject)
 }
 
+func checkNamespaceLeavesAndReturns(f *twoForms) {
+	checkNoChangeIsMissed(f)
+
+	// A fourth event is held back, but only until its namespace leaves the cache.
+	f.setValue("held", "1")
+	time.Sleep(time.Second)
+	f.wantHandledEvents(3)
+	f.backend.Load().Put(labelledNamespace("a", "managed=no"))
+	time.Sleep(time.Second)
+	f.wantHandledEvents(4)
+
+	// When the namespace returns, its new informers wait for each other too.
+	f.delayReadForm(300 * time.Millisecond)
+	f.backend.Load().Put(labelledNamespace("a", "managed=yes"))
+	time.Sleep(time.Second)
+	f.wantHandlerRead("held", "1")
+	checkNoChangeIsMissed(f)
+	f.wantLagWarnings(0)
+}
+
+func checkShardMissesNoObject(f *twoForms) {
+	const objects = 200
+	f.delayReadForm(10 * time.Millisecond)
+
+	for i := range objects {
+		obj := cm("a", fmt.Sprint(i))
+		obj.UID = types.UID(fmt.Sprint(i, "-with-a-spread-hash")) // short UIDs have similar hashes
+		obj.Labels = map[string]string{"v": "1"}
+		f.backend.Load().Put(obj)
+	}
+	time.Sleep(time.Minute)
+
+	inShard := f.list()
+	if n := len(inShard); n == 0 || n == objects {
+		f.Fatalf("the shard has %d of %d objects, want some but not all", n, objects)
+	}
+	for _, key := range inShard {
+		f.wantHandlerRead(strings.TrimPrefix(key, "a/"), "1")
+	}
+	f.wantLagWarnings(0)
+}
+
+// An event is delivered at once if the other form may never receive it.
 func TestFormsDoNotWaitInVain(t *testing.T) {
 	for name, opts := range map[string]cache.Options{
-		"other labels":          byForm(unrestricted, onlyValueOne),
-		"labels of a transform": byForm(settingLabels(map[string]string{"v": "1"}), onlyValueOne),
-		"other namespace":       byForm(unrestricted, cache.ByObject{Namespaces: map[string]cache.Config{"b": {}}}),
-		"other name":            byForm(unrestricted, onlyNamed("y")),
+		"other labels":          perForm(unrestricted, onlyValueOne),
+		"labels of a transform": perForm(transformLabelsTo(map[string]string{"v": "1"}), onlyValueOne),
+		"other namespace":       perForm(unrestricted, cache.ByObject{Namespaces: namespaceSet("b")}),
+		"other name":            perForm(unrestricted, cache.ByObject{Field: nameSelector("y")}),
 		"user's informer":       {NewInformer: toolscache.NewSharedIndexInformer},
 	} {
 		runTwoForms(t, name, opts, func(f *twoForms) {
-			f.delay(time.Hour)
-			f.put("x", "0")
-			f.wantEvents(0, 1)
+			f.delayReadForm(time.Hour)
+
+			f.setValue("x", "0")
+
+			f.wantHandledEvents(1)
 		})
 	}
 
-	for _, code := range []int32{http.StatusForbidden, http.StatusNotFound} {
-		runTwoForms(t, fmt.Sprint("status ", code), cache.Options{}, func(f *twoForms) {
-			f.refusal.Store(code)
-			f.backend.Load().Cut("configmaps")
+	for _, status := range []int32{http.StatusForbidden, http.StatusNotFound} {
+		runTwoForms(t, fmt.Sprint("status ", status), cache.Options{}, func(f *twoForms) {
+			f.readFormRefusal.Store(status)
+			f.backend.Load().Cut("configmaps") // ends the open watches
 			time.Sleep(10 * time.Second)
 
-			f.put("x", "1")
-			f.wantEvents(0, 1)
+			f.setValue("x", "1")
+
+			f.wantHandledEvents(1)
 		})
 	}
 
+	// TrackReads watches the very form that was read, so it has no reason to wait.
 	runTwoForms(t, "TrackReads", cache.Options{}, func(f *twoForms) {
-		var tracker eventLog
-		f.subscribe(f.feed(liveRead), &tracker, "a")
-		f.delay(time.Hour)
-		f.put("x", "1")
-		f.want(tracker.take(), "[add x]")
-	})
+		events := new(eventLog)
+		f.subscribe(f.feed(liveRead), events, "a")
+		f.delayReadForm(time.Hour)
 
-	for name, end := range map[string]func(*twoForms) error{
-		"the late form is removed":    func(f *twoForms) error { return f.cache.RemoveInformer(f.Context(), asTyped) },
-		"the watched form is removed": func(f *twoForms) error { return f.cache.RemoveInformer(f.Context(), asMetadata) },
-		"the handler is removed":      func(f *twoForms) error { return f.informer(asMetadata).RemoveEventHandler(f.registration) },
+		f.setValue("x", "1")
+
+		f.wantEvents(events, "add x")
+	})
+}
+
+// The wait for the other form ends when either informer or the handler is removed.
+func TestFormsStopWaitingAfterARemoval(t *testing.T) {
+	const pollInterval = 100 * time.Millisecond
+	for name, remove := range map[string]func(*twoForms) error{
+		"read form":    func(f *twoForms) error { return f.cache.RemoveInformer(f.Context(), typedForm) },
+		"watched form": func(f *twoForms) error { return f.cache.RemoveInformer(f.Context(), metadataForm) },
+		"handler": func(f *twoForms) error {
+			return f.informer(metadataForm).RemoveEventHandler(f.registration)
+		},
 	} {
 		runTwoForms(t, name, cache.Options{}, func(f *twoForms) {
-			f.delay(time.Hour)
-			f.put("x", "1")
-			f.wantEvents(time.Second, 0)
+			f.delayReadForm(time.Hour)
+			f.setValue("x", "1")
+			time.Sleep(time.Second)
+			f.wantHandledEvents(0)
 
-			f.must(end(f))
-			f.wantEvents(100*time.Millisecond, 1)
+			f.must(remove(f))
+
+			time.Sleep(pollInterval)
+			f.wantHandledEvents(1)
 		})
 	}
 }
 
+// A late form delays events by at most maxHold, however many are queued. That is logged once.
 func TestFormsWaitWithALimit(t *testing.T) {
 	runTwoForms(t, "a watch hangs twice", cache.Options{}, func(f *twoForms) {
-		for range 2 {
-			f.events.Store(0)
-			f.delay(time.Minute)
-			for n := range 100 {
-				f.put(fmt.Sprint(n), time.Now().Format("150405"))
+		for _, value := range []string{"first", "second"} {
+			f.handledEvents.Store(0)
+			f.delayReadForm(time.Minute)
+			for i := range 100 {
+				f.setValue(fmt.Sprint(i), value)
 			}
-			f.wantEvents(5*time.Second-1, 0)
-			f.wantEvents(1, 100)
-			f.put("next", time.Now().Format("150405"))
-			f.wantEvents(0, 101)
+			time.Sleep(maxHold - time.Nanosecond)
+			f.wantHandledEvents(0)
+			time.Sleep(time.Nanosecond)
+			f.wantHandledEvents(100)
 
-			f.delay(0)
+			// Further events do not wait for a watch that is known to hang.
+			f.setValue("next", value)
+			f.wantHandledEvents(101)
+
+			// After it has recovered, they wait again.
+			f.delayReadForm(0)
 			time.Sleep(time.Minute)
-			f.wantNoLostChange()
-			f.wantWarnings(1)
+			checkNoChangeIsMissed(f)
+			f.wantLagWarnings(1)
 		}
 	})
 
 	runTwoForms(t, "a watch falls ever further behind", cache.Options{}, func(f *twoForms) {
-		f.delay(4 * time.Second)
-		for n := range 100 {
-			f.put(fmt.Sprint(n), "1")
+		f.delayReadForm(4 * time.Second) // for each event, although one happens every second
+		for i := range 100 {
+			f.setValue(fmt.Sprint(i), "1")
 			time.Sleep(time.Second)
-			if queued := n + 1 - int(f.events.Load()); queued > 5 {
+			if queued := i + 1 - int(f.handledEvents.Load()); queued > 5 {
 				f.Fatalf("the events of %d seconds are queued, want at most 5", queued)
 			}
 		}
-		f.wantWarnings(1)
+		f.wantLagWarnings(1)
 	})
 
-	runTwoForms(t, "initial events", cache.Options{}, func(f *twoForms) {
-		f.delay(time.Hour)
-		for n := range 50 {
-			f.put(fmt.Sprint(n), "1")
+	runTwoForms(t, "initial events wait only a second", cache.Options{}, func(f *twoForms) {
+		f.delayReadForm(time.Hour)
+		for i := range 50 {
+			f.setValue(fmt.Sprint(i), "1")
 		}
 		synctest.Wait()
-
 		began := time.Now()
-		<-f.handle(f.informer(asMetadata), new(eventLog).handler()).HasSyncedChecker().Done()
+
+		registration := f.handle(f.informer(metadataForm), idleHandler())
+		<-registration.HasSyncedChecker().Done()
+
 		expect.Equal(f.T, "time until a new handler has synced", time.Since(began), time.Second)
-		f.wantWarnings(0)
+		f.wantLagWarnings(0)
 	})
 }
 
+// Events also wait for a form that is still loading its objects, because those may be older.
 func TestFormsWhileOneLists(t *testing.T) {
 	runTwoForms(t, "first list", cache.Options{}, func(f *twoForms) {
-		f.put("x", "1")
-		f.wantSeen(0, "x", "1")
-		f.must(f.cache.RemoveInformer(f.Context(), asTyped))
-		f.delay(time.Second)
-		f.informer(asTyped, cache.BlockUntilSynced(false))
+		f.setValue("x", "1")
+		f.wantHandlerRead("x", "1")
+		f.must(f.cache.RemoveInformer(f.Context(), typedForm))
+		f.delayReadForm(time.Second)
+		f.informer(typedForm, cache.BlockUntilSynced(false))
 		synctest.Wait()
 
-		f.put("x", "2")
-		f.wantSeen(3*time.Second, "x", "2")
+		f.setValue("x", "2")
+
+		time.Sleep(3 * time.Second) // one each for the old object, the end of the list and the update
+		f.wantHandlerRead("x", "2")
 	})
 
 	runTwoForms(t, "restore", cache.Options{}, func(f *twoForms) {
-		for range 3 {
-			f.wantNoLostChange()
+		for range 3 { // raises the resourceVersion
+			checkNoChangeIsMissed(f)
 		}
-		f.put("y", "lost")
-		f.wantSeen(time.Minute, "y", "lost")
+		f.setValue("y", "lost")
+		time.Sleep(time.Minute)
+		f.wantHandlerRead("y", "lost")
 
-		f.delay(time.Second)
-		old := f.backend.Swap(servertest.New())
-		f.put("y", "restored")
-		old.Cut("configmaps")
-		f.wantSeen(time.Minute, "y", "restored")
-		expect.Contains(f.T, "log", f.log(), "restored from a backup")
+		// Replace the server by one with lower resourceVersions.
+		f.delayReadForm(time.Second)
+		oldServer := f.backend.Swap(servertest.New())
+		f.setValue("y", "restored")
+		oldServer.Cut("configmaps")
+		time.Sleep(time.Minute)
 
-		f.wantNoLostChange() // with versions that the handler has seen before
-		f.wantWarnings(0)
+		f.wantHandlerRead("y", "restored")
+		expect.Contains(f.T, "log", f.readLog(), "restored from a backup")
+		checkNoChangeIsMissed(f) // with resourceVersions that the handler has seen before
+		f.wantLagWarnings(0)
 	})
 }
 
+// Four objects are written and deleted at random, with a random lag. In the end, the handler must
+// have read the final state of each. Repeat a seed with -run 'TestFormsWithRandomChanges/seed_7$'.
 func TestFormsWithRandomChanges(t *testing.T) {
-	for seed := range uint64(30) {
-		opts := []cache.Options{{}, byForm(unrestricted, onlyValueOne), byForm(onlyValueOne, onlyValueOne)}[seed%3]
-		runTwoForms(t, fmt.Sprint("seed ", seed), opts, func(f *twoForms) {
-			random := rand.New(rand.NewPCG(seed, 0))
+	options := []cache.Options{
+		{},
+		perForm(unrestricted, onlyValueOne),
+		perForm(onlyValueOne, onlyValueOne),
+	}
+	for seed := range 30 {
+		runTwoForms(t, fmt.Sprint("seed ", seed), options[seed%len(options)], func(f *twoForms) {
+			random := rand.New(rand.NewPCG(uint64(seed), 0))
 			for range 30 {
-				f.delay(time.Duration(random.IntN(150)) * time.Millisecond) // under 5 s in all
-				if name := fmt.Sprint(random.IntN(4)); random.IntN(4) == 0 {
+				f.delayReadForm(time.Duration(random.IntN(150)) * time.Millisecond) // in sum below maxHold
+				name := fmt.Sprint(random.IntN(4))
+				if random.IntN(4) == 0 {
 					f.backend.Load().Remove("configmaps", "a", name)
 				} else {
-					f.put(name, fmt.Sprint(random.IntN(3)))
+					f.setValue(name, fmt.Sprint(random.IntN(3)))
 				}
 				time.Sleep(time.Duration(random.IntN(100)) * time.Millisecond)
 			}
-
 			time.Sleep(time.Minute)
-			for name := range f.seen.Range {
-				f.wantSeen(0, name.(string), f.read(name.(string)))
+
+			for name := range f.lastRead.Range {
+				f.wantHandlerRead(name.(string), f.readValue(name.(string)))
 			}
-			f.wantWarnings(0)
+			f.wantLagWarnings(0)
 		})
 	}
 }

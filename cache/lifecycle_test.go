@@ -16,105 +16,133 @@ import (
 	"github.com/wherry-dev/wherry/internal/expect"
 )
 
+// These tests check how a cache and its informers start and stop, on a fake clock. prepare creates
+// a cache without starting it, and r.timeout returns a context with a timeout.
+
+// Start returns when its context has ended and the handlers are done. The cache cannot be reused.
 func TestCacheStartsAndStopsOnce(t *testing.T) {
-	within(t, func(t *testing.T) {
-		log, r := logged(), prepare(t, cache.Options{}, configMap("a", "m"))
+	synctest.Test(t, func(t *testing.T) {
+		const handlerDuration = 3 * time.Second
+		readLog := logged()
+		r := prepare(t, cache.Options{}, configMap("a", "m"))
+		runnable := r.cache.(interface{ NeedLeaderElection() bool })
+		expect.Equal(t, "NeedLeaderElection", runnable.NeedLeaderElection(), false)
+		r.wantNoSyncWithin(time.Second)
+		configMaps := r.informer(&corev1.ConfigMap{})
+		pods := r.informer(&corev1.Pod{})
+		r.handle(configMaps, toolscache.ResourceEventHandlerFuncs{
+			AddFunc: func(any) { time.Sleep(handlerDuration) },
+		})
 
-		expect.Equal(t, "NeedLeaderElection", r.cache.(interface{ NeedLeaderElection() bool }).NeedLeaderElection(), false)
-		expect.Equal(t, "WaitForCacheSync", r.cache.WaitForCacheSync(r.timeout(time.Second)), false)
+		got := r.costOf(func() { r.must(r.cache.Start(r.timeout(time.Second))) })
 
-		configMaps, pods := r.informer(cm("", "")), r.informer(&corev1.Pod{})
-		r.handle(configMaps, toolscache.ResourceEventHandlerFuncs{AddFunc: func(any) { time.Sleep(3 * time.Second) }})
-		// it waits for the handler
-		expect.Equal(t, "cost of Start", r.costOf(func() { r.must(r.cache.Start(r.timeout(time.Second))) }), cost{Wait: 3 * time.Second})
+		expect.Equal(t, "cost of Start", got, cost{Wait: handlerDuration})
 		for kind, informer := range map[string]cache.Informer{"ConfigMaps": configMaps, "Pods": pods} {
 			expect.Equal(t, kind+": HasSynced", informer.HasSynced(), true)
 			expect.Equal(t, kind+": IsStopped", informer.IsStopped(), true)
 		}
-		expect.Equal(t, "log", log(), "")
-		r.want(r.series("objects"), "[]")
+		expect.Equal(t, "log", readLog(), "")
+		expect.Equal(t, "remaining metrics", r.metricLabels("objects"), nil)
+
 		r.wantErrors("already started", r.cache.Start(r.timeout(time.Second)))
-		for range 2 {
+		for range 2 { // a failed call must leave nothing behind that changes the next error
 			r.wantErrors("was stopped", r.cache.List(t.Context(), &corev1.NodeList{}))
-			r.wantErrors("was stopped", r.cache.IndexField(t.Context(), cm("", ""), "node", node))
+			err := r.cache.IndexField(t.Context(), &corev1.ConfigMap{}, "name", indexByName)
+			r.wantErrors("was stopped", err)
 		}
-		r.wantErrors("was stopped", errorOf(r.cache.GetInformer(t.Context(), &corev1.Event{}, cache.BlockUntilSynced(false))))
+		_, err := r.cache.GetInformer(t.Context(), &corev1.Event{}, cache.BlockUntilSynced(false))
+		r.wantErrors("was stopped", err)
 	})
 }
 
+// One failing informer blocks WaitForCacheSync until it is removed or the cache stops.
 func TestWaitForCacheSyncWaitsForEveryInformer(t *testing.T) {
-	for name, removed := range map[string]bool{"the failing informer is removed": true, "it stays": false} {
-		t.Run(name, func(t *testing.T) {
-			within(t, func(t *testing.T) {
-				r := prepare(t, inAAndB)
-				r.failIn("pods", "b")
-				for _, form := range everyForm {
-					r.informer(newObject(form, "", ""))
-				}
-				pods, ended := r.informer(&corev1.Pod{}), make(chan error, 1)
-				registration, running := r.handle(pods, new(eventLog).handler()), r.timeout(10*time.Second)
-				go func() { ended <- r.cache.Start(running) }()
+	runWithAndWithout(t, "removing the failing informer", func(t *testing.T, removed bool) {
+		r := prepare(t, cache.Options{DefaultNamespaces: namespaceSet("a", "b")})
+		r.failIn("pods", "b")
+		for _, form := range everyForm {
+			r.informer(emptyConfigMap(form))
+		}
+		failing := r.informer(&corev1.Pod{})
+		registration := r.handle(failing, idleHandler())
+		cacheCtx := r.timeout(10 * time.Second)
+		stopped := make(chan error, 1)
+		go func() { stopped <- r.cache.Start(cacheCtx) }()
 
-				for range 20 { // the order of the kinds is random
-					expect.Equal(t, "WaitForCacheSync", r.cache.WaitForCacheSync(r.timeout(time.Millisecond)), false)
-				}
-				r.wantErrors("out of order", lastError(pods))
+		for range 20 { // the cache visits its informers in a random order
+			r.wantNoSyncWithin(time.Millisecond)
+		}
+		r.wantErrors("out of order", lastError(failing))
 
-				if removed {
-					time.AfterFunc(time.Second, func() { r.must(r.cache.RemoveInformer(t.Context(), &corev1.Pod{})) })
-				}
-				expect.Equal(t, "WaitForCacheSync", r.cache.WaitForCacheSync(t.Context()), removed)
-
-				r.must(<-ended)
-				synctest.Wait()
-				expect.Equal(t, "HasSynced of the failing informer", pods.HasSynced(), false)
-				expect.Equal(t, "HasSynced of its handler", registration.HasSynced(), false)
+		if removed {
+			time.AfterFunc(time.Second, func() {
+				r.must(r.cache.RemoveInformer(t.Context(), &corev1.Pod{}))
 			})
-		})
-	}
+		}
+		synced := r.cache.WaitForCacheSync(t.Context())
+		expect.Equal(t, "WaitForCacheSync without a timeout", synced, removed)
+
+		r.must(<-stopped)
+		synctest.Wait()
+		expect.Equal(t, "HasSynced of the failing informer", failing.HasSynced(), false)
+		expect.Equal(t, "HasSynced of its handler", registration.HasSynced(), false)
+	})
 }
 
+// StopUnusedInformersAfter counts from the last use, and spares informers that have never synced.
 func TestInformerInUseIsNotStopped(t *testing.T) {
-	for name, use := range map[string]func(r *rig){
+	const idleLimit = time.Minute
+	const checkInterval = 10 * time.Second // how often the cache looks for unused informers
+	uses := map[string]func(*rig){
 		"Get":         func(r *rig) { r.get("b", "m") },
 		"List":        func(r *rig) { r.list(client.InNamespace("b")) },
-		"GetInformer": func(r *rig) { r.informer(cm("", "")) },
-	} {
-		t.Run(name, func(t *testing.T) {
-			within(t, func(t *testing.T) {
-				r := start(t, cache.Options{DefaultNamespaces: inAAndB.DefaultNamespaces, StopUnusedInformersAfter: time.Minute})
-				r.failIn("nodes", "")
-				used, unused := r.informer(cm("", "")), r.informer(&corev1.Pod{})
-				unlisted := r.informer(&corev1.Node{}, cache.BlockUntilSynced(false))
-				type informers struct{ Used, Unused, Unlisted bool }
-				stopped := func() informers {
-					return informers{Used: used.IsStopped(), Unused: unused.IsStopped(), Unlisted: unlisted.IsStopped()}
-				}
-				time.Sleep(65 * time.Second)
-				use(r)
-
-				time.Sleep(time.Minute)
-				expect.Equal(t, "stopped a minute after the use", stopped(), informers{Unused: true})
-
-				time.Sleep(10 * time.Second)
-				expect.Equal(t, "stopped ten seconds later", stopped(), informers{Used: true, Unused: true})
-			})
-		})
+		"GetInformer": func(r *rig) { r.informer(&corev1.ConfigMap{}) },
 	}
+	runCases(t, uses, func(t *testing.T, useConfigMaps func(*rig)) {
+		r := start(t, cache.Options{
+			DefaultNamespaces:        namespaceSet("a", "b"),
+			StopUnusedInformersAfter: idleLimit,
+		})
+		r.failIn("nodes", "")
+		used := r.informer(&corev1.ConfigMap{})
+		unused := r.informer(&corev1.Pod{})
+		unsynced := r.informer(&corev1.Node{}, cache.BlockUntilSynced(false))
+		type informers struct{ used, unused, unsynced bool }
+		stopped := func() informers {
+			return informers{
+				used:     used.IsStopped(),
+				unused:   unused.IsStopped(),
+				unsynced: unsynced.IsStopped(),
+			}
+		}
+
+		time.Sleep(idleLimit + checkInterval/2) // just before the check that would stop it
+		useConfigMaps(r)
+
+		time.Sleep(idleLimit)
+		expect.Equal(t, "stopped a minute after the use", stopped(), informers{unused: true})
+
+		time.Sleep(checkInterval)
+		expect.Equal(t, "stopped after the next check", stopped(), informers{used: true, unused: true})
+	})
 }
 
+// Later calls must fail at once, instead of waiting for informers that will never sync.
 func TestEveryInformerStopsIfTheContextHasEndedBeforeStart(t *testing.T) {
-	within(t, func(t *testing.T) {
-		r := prepare(t, inAAndB)
-		configMaps, pods := r.informer(cm("", "")), r.informer(&corev1.Pod{})
+	synctest.Test(t, func(t *testing.T) {
+		r := prepare(t, cache.Options{DefaultNamespaces: namespaceSet("a", "b")})
+		configMaps := r.informer(&corev1.ConfigMap{})
+		pods := r.informer(&corev1.Pod{})
 
 		r.must(r.cache.Start(r.timeout(0)))
 
 		expect.Equal(t, "IsStopped of ConfigMaps", configMaps.IsStopped(), true)
 		expect.Equal(t, "IsStopped of Pods", pods.IsStopped(), true)
-		expect.Equal(t, "cost of calls after the stop", r.costOf(func() {
-			expect.Equal(t, "WaitForCacheSync", r.cache.WaitForCacheSync(r.timeout(time.Hour)), false)
-			r.wantErrors("was stopped", r.cache.List(t.Context(), &corev1.ConfigMapList{}), r.cache.List(t.Context(), &corev1.PodList{}))
-		}), free)
+		got := r.costOf(func() {
+			r.wantNoSyncWithin(time.Hour)
+			r.wantErrors("was stopped", r.cache.List(t.Context(), &corev1.ConfigMapList{}))
+			r.wantErrors("was stopped", r.cache.List(t.Context(), &corev1.PodList{}))
+		})
+		expect.Equal(t, "cost of calls after the stop", got, noCost)
 	})
 }

@@ -18,73 +18,106 @@ import (
 	"github.com/wherry-dev/wherry/cache"
 	"github.com/wherry-dev/wherry/client"
 	"github.com/wherry-dev/wherry/client/apiutil"
-	"github.com/wherry-dev/wherry/client/servertest"
 	"github.com/wherry-dev/wherry/internal/expect"
 )
 
-func TestMetricsAndContentsCoverAllNamespacesAndCaches(t *testing.T) {
-	within(t, func(t *testing.T) {
-		var r *rig
-		size := 0
+// The cache reports what it holds through metrics, its Contents method and the log. r.gauge returns
+// the metric wherry_cache_<name> for ConfigMaps. The tests use a fake clock.
 
-		for range 2 {
-			opts := cache.Options{DefaultNamespaces: inAAndB.DefaultNamespaces, DefaultPacked: new(true)}
-			r = start(t, opts, configMap("b", "m"), configMap("b", "n"))
-			r.list()
-			time.Sleep(time.Second)
-			r.server.Put(configMap("a", "m"))
-			synctest.Wait()
-			r.server.Hold("configmaps")
-			eventAt := time.Now()
-			for _, namespace := range []string{"a", "b"} {
-				r.get(namespace, "m", client.UnsafeDisableDeepCopy)
-				r.extended().CurrentObject(configMapKind, false, key(namespace, "m")).CountSkipped()
-				r.must(r.client.Create(t.Context(), cm(namespace, "new")))
-				r.get(namespace, "new")
-			}
+// startBusyCache starts a cache of three objects in two namespaces. In each namespace it causes
+// three reads, and one decoding, skipped write, unconfirmed write and read from the server.
+func startBusyCache(t *testing.T) (r *rig, lastEvent time.Time) {
+	opts := cache.Options{DefaultNamespaces: namespaceSet("a", "b"), DefaultPacked: new(true)}
+	r = start(t, opts, configMap("b", "m"), configMap("b", "n"))
+	r.fillCache()
+	time.Sleep(time.Second)
+	r.server.Put(configMap("a", "m"))
+	synctest.Wait()
+	lastEvent = time.Now()
+
+	r.server.Hold("configmaps") // pauses the watch
+	for _, namespace := range []string{"a", "b"} {
+		const asUnstructured = false
+		r.get(namespace, "m", client.UnsafeDisableDeepCopy)
+		r.extended().CurrentObject(configMapKind, asUnstructured, key(namespace, "m")).CountSkipped()
+		r.mustCreate(cm(namespace, "new"))
+		r.get(namespace, "new")
+	}
+	return r, lastEvent
+}
+
+// Contents sums up the namespaces of one cache. Metrics sum up all caches of the process.
+func TestMetricsAndContentsCoverAllNamespacesAndCaches(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const caches = 2
+		const informers = 2 * caches // one for each namespace
+		var r *rig
+		totalBytes := 0
+
+		for range caches {
+			var lastEvent time.Time
+			r, lastEvent = startBusyCache(t)
+
 			got := r.contents()[0]
-			size += got.Bytes
-			expect.Equal(t, "LastEvent", got.LastEvent, eventAt)
-			expect.Equal(t, "last_event_timestamp_seconds", int64(r.gauge("last_event_timestamp_seconds")), eventAt.Unix())
-			got.Bytes, got.LastEvent = 0, time.Time{}
-			expect.Equal(t, "contents", got, cache.KindContents{Kind: "ConfigMap", Form: "typed", Synced: true, Objects: 3, SkippedWrites: 2})
+			expect.Equal(t, "contents", got, cache.KindContents{
+				Kind: "ConfigMap", Form: "typed", Synced: true,
+				Objects: 3, SkippedWrites: 2, LastEvent: lastEvent,
+				Bytes: got.Bytes, // compared with the metric below
+			})
+			timestamp := r.gauge("last_event_timestamp_seconds")
+			expect.Equal(t, "last_event_timestamp_seconds", int64(timestamp), lastEvent.Unix())
+			totalBytes += got.Bytes
 		}
-		// Each of the two caches has three objects. What happens once in each namespace counts four times.
+
 		for name, want := range map[string]int{
-			"objects": 6, "bytes": size, "relists_total": 4, "reads_total": 12, "live_reads_total": 4, "fetches_total": 4, "stuck": 1,
-			"skipped_writes_total": 4, "unpacked_objects_total": 4, "unconfirmed_writes": 4, "overlay_keys": 4,
+			"objects":                3 * caches,
+			"bytes":                  totalBytes,
+			"reads_total":            3 * informers,
+			"relists_total":          informers,
+			"live_reads_total":       informers,
+			"fetches_total":          informers,
+			"skipped_writes_total":   informers,
+			"unpacked_objects_total": informers,
+			"unconfirmed_writes":     informers,
+			"overlay_keys":           informers,
+			"stuck":                  1, // a flag, not a sum
 		} {
 			expect.Equal(t, name, r.gauge(name), float64(want))
 		}
 	})
 }
 
+// Contents is sorted by kind and form, and includes a kind that cannot be listed, with its error.
 func TestContentsAreSortedAndTellOfFailures(t *testing.T) {
-	within(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		scheme := widgetScheme()
 		metav1.AddToGroupVersion(scheme, widgetKind.GroupVersion())
-		r := start(t, cache.Options{DefaultNamespaces: inAAndB.DefaultNamespaces, Scheme: scheme})
-
+		r := start(t, cache.Options{DefaultNamespaces: namespaceSet("a", "b"), Scheme: scheme})
 		r.failIn("widgets", "b")
-		r.wantErrors("out of order", r.cache.Get(r.timeout(time.Second), key("b", "w"), &Widget{}))
-		expect.Equal(t, "WaitForCacheSync", r.cache.WaitForCacheSync(r.timeout(time.Second)), false)
 
-		r.must(client.IgnoreNotFound(r.cache.Get(t.Context(), key("a", "m"), newObject(apiutil.Unstructured, "", ""))))
-		r.informer(newObject(apiutil.Metadata, "", ""))
+		// Start three informers, in the reverse of the expected order.
+		r.wantErrors("out of order", r.cache.Get(r.timeout(time.Second), key("b", "w"), &Widget{}))
+		r.wantNoSyncWithin(time.Second)
+		err := r.cache.Get(t.Context(), key("a", "m"), emptyConfigMap(apiutil.Unstructured))
+		r.must(client.IgnoreNotFound(err))
+		r.informer(emptyConfigMap(apiutil.Metadata))
+
 		type entry struct {
 			Kind, Form      string
 			Synced, Failing bool
 		}
 		var got []entry
-		for _, c := range r.contents() {
-			expect.Equal(t, "LastEvent of "+c.Kind, c.LastEvent, time.Time{})
-			got = append(got, entry{Kind: c.Kind, Form: c.Form, Synced: c.Synced, Failing: strings.Contains(c.Error, "out of order")})
+		for _, kind := range r.contents() {
+			expect.Equal(t, "LastEvent of "+kind.Kind, kind.LastEvent, time.Time{})
+			failing := strings.Contains(kind.Error, "out of order")
+			got = append(got, entry{Kind: kind.Kind, Form: kind.Form, Synced: kind.Synced, Failing: failing})
 		}
 		expect.Equal(t, "contents", got, []entry{
-			{Kind: "ConfigMap", Form: "metadata", Synced: true}, {Kind: "ConfigMap", Form: "unstructured", Synced: true},
+			{Kind: "ConfigMap", Form: "metadata", Synced: true},
+			{Kind: "ConfigMap", Form: "unstructured", Synced: true},
 			{Kind: "Widget.example.com", Form: "typed", Failing: true},
 		})
-		expect.Equal(t, "form, group, kind and version of each series", r.series("objects"), []string{
+		expect.Equal(t, "form, group, kind and version of each series", r.metricLabels("objects"), []string{
 			"metadata", "", "ConfigMap", "v1",
 			"typed", "example.com", "Widget", "v1",
 			"unstructured", "", "ConfigMap", "v1",
@@ -92,88 +125,109 @@ func TestContentsAreSortedAndTellOfFailures(t *testing.T) {
 	})
 }
 
+// The size of decoded objects is estimated from a sample. Packed objects, which are stored encoded,
+// are all counted, so that a single large one is not missed.
 func TestSizeIsThatOfTheEncodedObjects(t *testing.T) {
-	within(t, func(t *testing.T) {
-		r, packed := start(t, cache.Options{DefaultPacked: new(false)}), start(t, packAll)
-		for n := range 40 { // more than the sample
-			r.server.Put(configMap("a", fmt.Sprint(n), data("k", strings.Repeat("x", 10_000))))
-			packed.server.Put(configMap("a", fmt.Sprint(n)))
+	synctest.Test(t, func(t *testing.T) {
+		const objects = 40 // more than the sample
+		const dataBytes, maxOverhead = 400_000, 20_000
+		dataOfSize := func(size int) map[string]any { return data("k", strings.Repeat("x", size)) }
+		decoded := start(t, cache.Options{DefaultPacked: new(false)})
+		packed := start(t, cache.Options{DefaultPacked: new(true)})
+		for i := range objects {
+			decoded.server.Put(configMap("a", fmt.Sprint(i), dataOfSize(dataBytes/objects)))
+			packed.server.Put(configMap("a", fmt.Sprint(i)))
 		}
-		packed.server.Put(configMap("a", "outlier", data("k", strings.Repeat("x", 400_000))))
-		packed.list()
-		r.list()
-		r.informer(newObject(apiutil.Unstructured, "", ""))
+		packed.server.Put(configMap("a", "outlier", dataOfSize(dataBytes)))
 
-		for _, c := range append(r.contents(), packed.contents()...) {
-			if c.Bytes < 400_000 || c.Bytes >= 420_000 {
-				t.Errorf("%+v: got %d bytes, want the 400 kB of data and less than 20 kB more", c, c.Bytes)
+		packed.fillCache()
+		decoded.fillCache()
+		decoded.informer(emptyConfigMap(apiutil.Unstructured))
+
+		for _, got := range append(decoded.contents(), packed.contents()...) {
+			if got.Bytes < dataBytes || got.Bytes >= dataBytes+maxOverhead {
+				t.Errorf("got %+v, want Bytes in [%d, %d)", got, dataBytes, dataBytes+maxOverhead)
 			}
 		}
 	})
 }
 
-// heavy claims to be as large as the limit for the log.
-type heavy struct{ Widget }
+// largeCacheBytes is the size at which the cache warns of an informer that a mere read has started.
+const largeCacheBytes = 10_000_000
 
-func (*heavy) Size() int                        { return 10e6 }
-func (h *heavy) DeepCopyObject() runtime.Object { return &heavy{*h.Widget.DeepCopyObject().(*Widget)} }
+// hugeWidget claims to have that size.
+type hugeWidget struct{ Widget }
 
-func TestFirstReadLogsALargeKindWithoutAnIndex(t *testing.T) {
-	for indexed, entries := range map[bool]int{false: 1, true: 0} {
-		t.Run(fmt.Sprintf("indexed=%t", indexed), func(t *testing.T) {
-			within(t, func(t *testing.T) {
-				scheme := runtime.NewScheme()
-				scheme.AddKnownTypeWithName(widgetKind, &heavy{})
-				log, r := logged(), start(t, cache.Options{Scheme: scheme}, widgetEvery("w", "1h"))
-				if indexed {
-					r.must(r.cache.IndexField(t.Context(), &heavy{}, "node", node))
-				}
+func (*hugeWidget) Size() int { return largeCacheBytes }
 
-				for range 2 {
-					r.must(r.cache.Get(t.Context(), key("a", "w"), &heavy{}))
-					expect.Equal(t, "entries in the log", strings.Count(log(), "has started a large cache"), entries)
-					time.Sleep(time.Minute)
-				}
-			})
-		})
-	}
+func (w *hugeWidget) DeepCopyObject() runtime.Object {
+	return &hugeWidget{*w.Widget.DeepCopyObject().(*Widget)}
 }
 
-func TestFirstUnreadableObjectsAreNamed(t *testing.T) {
-	within(t, func(t *testing.T) {
-		cause := errors.New("two\nlines" + strings.Repeat(".", 500))
-		fail := func(any) (any, error) { return nil, cause }
-		r := start(t, cache.Options{DefaultNamespaces: inAAndB.DefaultNamespaces, DefaultTransform: fail})
-		for n := range 11 {
-			r.server.Put(configMap("a", fmt.Sprint(n)))
-			r.server.Put(configMap("b", fmt.Sprint(n)))
+// An index shows that the program caches the kind on purpose, so it prevents the warning.
+func TestFirstReadLogsALargeKindWithoutAnIndex(t *testing.T) {
+	runWithAndWithout(t, "an index", func(t *testing.T, indexed bool) {
+		scheme := runtime.NewScheme()
+		scheme.AddKnownTypeWithName(widgetKind, &hugeWidget{})
+		readLog := logged()
+		r := start(t, cache.Options{Scheme: scheme}, widgetEvery("w", "1h"))
+		wantWarnings := 1
+		if indexed {
+			r.must(r.cache.IndexField(t.Context(), &hugeWidget{}, "name", indexByName))
+			wantWarnings = 0
 		}
 
-		expect.ErrorIs(t, "List", r.client.List(t.Context(), &corev1.ConfigMapList{}), cause)
+		for _, read := range []string{"first", "second"} {
+			r.must(r.cache.Get(t.Context(), key("a", "w"), &hugeWidget{}))
 
-		lines := strings.Split(r.contents()[0].Unreadable, "\n")
-		const named = 20 // of the 22 objects
-		expect.Equal(t, "lines", len(lines), named)
-		expect.Equal(t, "length of the last line, which is cut", len(lines[len(lines)-1]), 500)
-		expect.Equal(t, "unreadable_object", r.gauge("unreadable_object"), named)
+			warnings := strings.Count(readLog(), "has started a large cache")
+			expect.Equal(t, "warnings after the "+read+" read", warnings, wantWarnings)
+			time.Sleep(time.Minute)
+		}
 	})
 }
 
-func TestOnlyNamedNamespacesCountAsForbidden(t *testing.T) {
-	within(t, func(t *testing.T) {
-		namespaces := map[string]cache.Config{"a": {}, "b": {}, cache.AllNamespaces: {}}
-		r := start(t, cache.Options{DefaultNamespaces: namespaces, SkipForbiddenNamespaces: true})
-		r.server.Refuse("configmaps", servertest.Failure(403, metav1.StatusReasonForbidden, "no rights"))
-
-		r.wantErrors("no rights", r.client.Get(t.Context(), key("b", "m"), cm("", "")))
-
+// A kind that grows large later is logged too, unless the program has asked for its informer.
+func TestLargeCacheIsLoggedOnce(t *testing.T) {
+	runWithAndWithout(t, "GetInformer", func(t *testing.T, requested bool) {
+		readLog := logged()
+		r := start(t, cache.Options{}, configMap("a", "small"))
+		r.get("a", "small")
+		wantWarnings := 1
+		if requested {
+			r.informer(&corev1.ConfigMap{})
+			wantWarnings = 0
+		}
 		synctest.Wait()
-		expect.Equal(t, "Synced", r.contents()[0].Synced, true)
-		r.wantErrors("no rights", r.client.List(t.Context(), &corev1.ConfigMapList{}))
-		expect.Equal(t, "WaitForCacheSync", r.cache.WaitForCacheSync(r.timeout(time.Second)), false)
-		expect.Equal(t, "group, kind and namespace of each series", r.series("forbidden_namespace"), []string{
-			"", "ConfigMap", "a",
-			"", "ConfigMap", "b",
+		expect.Equal(t, "log of a small cache", readLog(), "")
+
+		r.server.Put(configMap("b", "large", data("k", strings.Repeat("x", largeCacheBytes))))
+		time.Sleep(time.Minute)
+
+		warnings := strings.Count(readLog(), `"objects"=2 "megabytes"=10 "advice"=`)
+		expect.Equal(t, "warnings", warnings, wantWarnings)
+	})
+}
+
+// The report of unreadable objects is limited across all namespaces, with one short line for each.
+func TestFirstUnreadableObjectsAreNamed(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const maxNamed, maxLineLength = 20, 500
+		transformErr := errors.New("two\nlines" + strings.Repeat(".", maxLineLength))
+		r := start(t, cache.Options{
+			DefaultNamespaces: namespaceSet("a", "b"),
+			DefaultTransform:  func(any) (any, error) { return nil, transformErr },
 		})
+		for i := range maxNamed/2 + 1 {
+			r.server.Put(configMap("a", fmt.Sprint(i)))
+			r.server.Put(configMap("b", fmt.Sprint(i)))
+		}
+
+		expect.ErrorIs(t, "List", r.tryList(), transformErr)
+
+		lines := strings.Split(r.contents()[0].Unreadable, "\n")
+		expect.Equal(t, "lines", len(lines), maxNamed)
+		expect.Equal(t, "length of the last line", len(lines[len(lines)-1]), maxLineLength)
+		expect.Equal(t, "unreadable_object", r.gauge("unreadable_object"), maxNamed)
 	})
 }

@@ -4,11 +4,12 @@
 package cache_test
 
 import (
-	"fmt"
 	"net/http"
 	"testing"
+	"testing/synctest"
 	"time"
 
+	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/api/meta"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	toolscache "k8s.io/client-go/tools/cache"
@@ -19,6 +20,13 @@ import (
 	"github.com/wherry-dev/wherry/internal/expect"
 )
 
+// If the server stops serving the API version of an optional kind, the objects may still exist in
+// another version. So the cache reports them as deleted only if all handlers have declared the kind
+// optional. Any other handler might clean up after objects that are still in use.
+
+// severalRetries is enough time on the fake clock for an informer to notice a change of the server.
+const severalRetries = 3 * time.Minute
+
 // optionalHandler is the handler of a watch with builder.Optional.
 type optionalHandler struct {
 	toolscache.ResourceEventHandler
@@ -26,60 +34,68 @@ type optionalHandler struct {
 
 func (optionalHandler) KindIsOptional() bool { return true }
 
-func (r *rig) stopServing() {
-	r.server.Refuse("configmaps", servertest.Failure(http.StatusNotFound, metav1.StatusReasonNotFound, "no such version"))
+// stopServingConfigMaps ends the watches of ConfigMaps, and answers further reads with status 404.
+func (r *rig) stopServingConfigMaps() {
+	err := servertest.Failure(http.StatusNotFound, metav1.StatusReasonNotFound, "no such version")
+	r.server.Refuse("configmaps", err)
 	r.server.Expire("configmaps")
-	time.Sleep(3 * time.Minute)
 }
 
 func TestUnservedVersionDeletesNothingForOtherHandlers(t *testing.T) {
-	for _, form := range everyForm {
-		for _, streams := range []bool{true, false} {
-			t.Run(fmt.Sprint(form, ", streamed lists ", streams), func(t *testing.T) {
-				within(t, func(t *testing.T) { unserveAndServe(t, form, streams) })
+	for _, form := range everyForm { // typed, unstructured and metadata
+		t.Run(form.String(), func(t *testing.T) {
+			runWithAndWithout(t, "streaming lists", func(t *testing.T, streaming bool) {
+				checkOnlyRealChangesAreReported(t, form, streaming)
 			})
-		}
+		})
 	}
 }
 
-func unserveAndServe(t *testing.T, form apiutil.Form, streams bool) {
-	r := start(t, inAAndB, configMap("a", "stays"), configMap("a", "goes"))
-	if !streams {
+func checkOnlyRealChangesAreReported(t *testing.T, form apiutil.Form, streaming bool) {
+	r := start(t, cache.Options{DefaultNamespaces: namespaceSet("a", "b")},
+		configMap("a", "stays"), configMap("a", "goes"))
+	if !streaming {
 		r.server.RefuseInitialEvents()
 	}
 	obj, list := inForm(form)
-	var other eventLog
-	r.extended().MarkOptional(cm("", ""))
-	r.handle(r.informer(cm("", "")), optionalHandler{new(eventLog).handler()})
-	r.handle(r.informer(obj), other.handler())
-	other.take()
+	r.extended().MarkOptional(&corev1.ConfigMap{})
+	r.handle(r.informer(&corev1.ConfigMap{}), optionalHandler{idleHandler()})
+	ordinaryEvents := r.recordEvents(obj)
+	ordinaryEvents.take() // discards the initial events
 
-	r.stopServing()
-	r.want(other.take(), "[]")
+	// While the version is not served, reads fail and the ordinary handler hears nothing.
+	r.stopServingConfigMaps()
+	time.Sleep(severalRetries)
+
+	r.wantNoEvents(ordinaryEvents)
 	expect.ErrorIs(t, "List", r.cache.List(t.Context(), list), &meta.NoKindMatchError{})
 
+	// When it is served again, the handler learns what has changed in the meantime.
 	r.server.Remove("configmaps", "a", "goes")
 	r.server.Put(configMap("a", "stays", labelled("changed", "yes")))
 	r.server.Refuse("configmaps", nil)
-	time.Sleep(3 * time.Minute)
-	r.want(sorted(other.take()), "[missed the deletion of goes update stays]")
-	r.wantList("[a/stays]", "0s")
+	time.Sleep(severalRetries)
+
+	wantEvents := []string{"missed the deletion of goes", "update stays"}
+	expect.Equal(t, "events", sorted(ordinaryEvents.take()), wantEvents)
+	r.wantListFromMemory([]string{"a/stays"})
 }
 
 func TestUnservedVersionIsEmptiedAfterTheLastOtherHandler(t *testing.T) {
-	within(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		r := start(t, cache.Options{}, configMap("a", "one"))
-		var optional eventLog
-		informer := r.informer(cm("", ""))
-		r.extended().MarkOptional(cm("", ""))
-		r.handle(informer, optionalHandler{optional.handler()})
-		other := r.handle(informer, new(eventLog).handler())
+		informer := r.informer(&corev1.ConfigMap{})
+		r.extended().MarkOptional(&corev1.ConfigMap{})
+		optionalEvents := new(eventLog)
+		r.handle(informer, optionalHandler{optionalEvents.handler()})
+		ordinaryHandler := r.handle(informer, idleHandler())
 
-		r.stopServing()
-		r.want(optional.take(), "[initial one]")
+		r.stopServingConfigMaps()
+		time.Sleep(severalRetries)
+		r.wantEvents(optionalEvents, "initial one") // and no deletion
 
-		r.must(informer.RemoveEventHandler(other))
-		time.Sleep(3 * time.Minute)
-		r.want(optional.take(), "[missed the deletion of one]")
+		r.must(informer.RemoveEventHandler(ordinaryHandler))
+		time.Sleep(severalRetries)
+		r.wantEvents(optionalEvents, "missed the deletion of one")
 	})
 }

@@ -5,11 +5,11 @@ package cache_test
 
 import (
 	"fmt"
+	"net/http"
+	"strings"
 	"testing"
 	"testing/synctest"
-	"time"
 
-	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/wherry-dev/wherry/cache"
@@ -17,128 +17,208 @@ import (
 	"github.com/wherry-dev/wherry/internal/expect"
 )
 
-var (
-	askAtOnce   = cost{Lists: []string{listOfM}}
-	waitThenAsk = cost{Wait: 100 * time.Millisecond, Lists: []string{listOfM}}
-	// The first answer shows that the store is behind.
-	askThenDownload = cost{Wait: 5 * time.Second, Lists: []string{listOfM, listOfA}}
+// The client reports each write and its outcome to the cache. The less that reveals, the more
+// the next read must ask the server. These tests report a write of the ConfigMap a/m, which has the
+// label node=n1, while the watch is paused. They check the cost of the next read: how long it waits
+// on the fake clock, and which lists it requests.
+
+// The resourceVersions of a/m.
+const (
+	cachedVersion = "22"
+	serverVersion = "23"
 )
 
-// readCosts is what three reads cost while the watch hangs.
+// The list requests that a read may send.
+const (
+	listOfObject    = "namespace=a metadata.name=m"
+	listOfNode1     = "namespace=a node=n1"
+	listOfNode2     = "namespace=a node=n2"
+	listOfNamespace = "namespace=a"
+)
+
+var (
+	// askAtOnce is the cost if the cache does not know which event to wait for.
+	askAtOnce = cost{Lists: []string{listOfObject}}
+	// waitThenAsk is the cost if it does.
+	waitThenAsk = cost{Wait: eventWait, Lists: []string{listOfObject}}
+	// askThenDownload is the cost if the first response shows that the cache is behind.
+	askThenDownload = cost{Wait: downloadWait, Lists: []string{listOfObject, listOfNamespace}}
+)
+
+// readCosts has the cost of three reads, each as the first one after the write.
 type readCosts struct {
 	get       cost // of a/m
-	largeList cost // selects a/m
-	smallList cost // does not select it
+	indexList cost // selects a/m by a field index, which the server does not have
+	otherList cost // selects by the label node=n2, and so does not include a/m
 }
 
-var allFree readCosts
+var (
+	costsOfNoChange = readCosts{get: noCost, indexList: noCost, otherList: noCost}
+	costsOfDeletion = readCosts{get: waitThenAsk, indexList: askThenDownload, otherList: noCost}
+)
 
-// outcomeCase is a write of a/m and its outcome.
 type outcomeCase struct {
 	write   client.Write
 	outcome client.Outcome
 	want    readCosts
 }
 
-// mAt returns a/m. The cache has version 22 of it, and the server version 23.
-func mAt(version string) *corev1.ConfigMap {
-	m := cmOn("m", "n1")
-	m.ResourceVersion = version
-	return m
-}
-
-func (c outcomeCase) run(t *testing.T) {
+// run measures each read with a cache of its own, because a read may reuse an earlier response.
+func (tc outcomeCase) run(t *testing.T) {
 	inA := client.InNamespace("a")
-	for name, read := range map[string]struct {
-		do   func(r *rig)
-		want cost
-	}{
-		"Get":        {do: func(r *rig) { r.get("a", "m") }, want: c.want.get},
-		"large List": {do: func(r *rig) { r.list(inA, client.MatchingFields{"node": "n1"}) }, want: c.want.largeList},
-		"small List": {do: func(r *rig) { r.list(inA, client.MatchingLabels{"node": "n2"}) }, want: c.want.smallList},
-	} {
-		t.Run(name, func(t *testing.T) {
-			within(t, func(t *testing.T) {
-				r, _ := startCrowded(t, cache.Options{}, 11)
-				r.server.Put(cmOn("m", "n1"))
-				synctest.Wait()
-				r.server.Hold("configmaps")
-				r.want(r.server.Put(cmOn("m", "n1")).GetResourceVersion(), 23)
-
-				c.write.GroupVersionKind, c.write.Namespace, c.outcome.Sent = configMapKind, "a", true
-				r.cache.(client.WriteObserver).ObserveWrite(c.write)(c.outcome)
-
-				r.wantList("[]", fromTheStore, client.InNamespace("b"))
-				expect.Equal(t, "cost", r.costOf(func() { read.do(r) }), read.want)
-			})
-		})
-	}
+	runCase(t, "Get", func(t *testing.T) {
+		r := tc.startAndReportWrite(t)
+		got := r.costOf(func() { r.get("a", "m") })
+		expect.Equal(t, "cost", got, tc.want.get)
+	})
+	runCase(t, "List by an index", func(t *testing.T) {
+		r := tc.startAndReportWrite(t)
+		got := r.costOf(func() { r.list(inA, client.MatchingFields{"node": "n1"}) })
+		expect.Equal(t, "cost", got, tc.want.indexList)
+	})
+	runCase(t, "List of other objects", func(t *testing.T) {
+		r := tc.startAndReportWrite(t)
+		got := r.costOf(func() { r.list(inA, client.MatchingLabels{"node": "n2"}) })
+		expect.Equal(t, "cost", got, tc.want.otherList)
+	})
 }
+
+func (tc outcomeCase) startAndReportWrite(t *testing.T) *rig {
+	const unrelated = 11 // just enough to make listing the namespace a last resort
+	r, _ := startWithUnrelatedObjects(t, cache.Options{}, unrelated)
+	r.server.Put(configMapOnNode("m", "n1"))
+	synctest.Wait()
+	r.server.Hold("configmaps")
+	if got := r.server.Put(configMapOnNode("m", "n1")).GetResourceVersion(); got != serverVersion {
+		t.Fatalf("the server has version %s of a/m, but the cases assume %s", got, serverVersion)
+	}
+
+	tc.write.GroupVersionKind = configMapKind
+	tc.write.Namespace = "a"
+	tc.outcome.Sent = true
+	finishWrite := r.cache.(client.WriteObserver).ObserveWrite(tc.write)
+	finishWrite(tc.outcome)
+
+	r.wantListFromMemory(nil, client.InNamespace("b")) // other namespaces are never affected
+	return r
+}
+
+// returnedObject is the outcome of a write whose response is a/m.
+func returnedObject(resourceVersion string) client.Outcome {
+	obj := configMapOnNode("m", "n1")
+	obj.ResourceVersion = resourceVersion
+	return client.Outcome{Object: obj}
+}
+
+// returnedList is the outcome of a DeleteAllOf that returns a/m with these JSON metadata fields.
+func returnedList(metadata ...string) client.Outcome {
+	const list = `{"kind":"ConfigMapList","items":[` +
+		`{"metadata":{"namespace":"a","name":"m","labels":{"node":"n1"},%s}}]}`
+	return client.Outcome{Body: fmt.Appendf(nil, list, strings.Join(metadata, ","))}
+}
+
+// failedWith is the outcome of a write that may have had an effect although it failed.
+func failedWith(status int) client.Outcome {
+	return client.Outcome{Err: errBroken, Unknown: true, StatusCode: status}
+}
+
+var noResponse = client.Outcome{Err: errBroken, Unknown: true}
 
 func TestCostOfReadsAfterAWriteOfOneObject(t *testing.T) {
-	write := func(verb client.Verb, subresource string) client.Write {
-		return client.Write{Verb: verb, Name: "m", SubResource: subresource}
-	}
-	known := readCosts{get: waitThenAsk, largeList: cost{Wait: 5 * time.Second, Lists: []string{listOfA}}, smallList: free}
-	deleted := readCosts{get: waitThenAsk, largeList: askThenDownload, smallList: free}
-	unknown := readCosts{get: askAtOnce, largeList: askThenDownload, smallList: askAtOnce}
-	scale := client.Outcome{Object: &metav1.ObjectMeta{ResourceVersion: "23"}, ContentType: "application/json", Body: []byte(`{}`)}
-	for name, c := range map[string]outcomeCase{
-		"update":    {write: write(client.VerbUpdate, ""), outcome: client.Outcome{Object: mAt("23")}, want: known},
-		"no change": {write: write(client.VerbUpdate, ""), outcome: client.Outcome{Object: mAt("22")}, want: allFree},
-		"status":    {write: write(client.VerbUpdate, "status"), outcome: client.Outcome{Object: mAt("23")}, want: known},
-		"scale": {
-			write: write(client.VerbUpdate, "scale"), outcome: scale,
-			want: readCosts{get: waitThenAsk, largeList: askThenDownload, smallList: waitThenAsk},
+	update := client.Write{Verb: client.VerbUpdate, Name: "m"}
+	updateStatus := client.Write{Verb: client.VerbUpdate, Name: "m", SubResource: "status"}
+	eviction := client.Write{Verb: client.VerbCreate, Name: "m", SubResource: "eviction"}
+	deletion := client.Write{Verb: client.VerbDelete, Name: "m"}
+
+	download := cost{Wait: downloadWait, Lists: []string{listOfNamespace}}
+	knownState := readCosts{get: waitThenAsk, indexList: download, otherList: noCost}
+	unknownState := readCosts{get: askAtOnce, indexList: askThenDownload, otherList: askAtOnce}
+
+	tests := map[string]outcomeCase{
+		"update":     {write: update, outcome: returnedObject(serverVersion), want: knownState},
+		"status":     {write: updateStatus, outcome: returnedObject(serverVersion), want: knownState},
+		"no change":  {write: update, outcome: returnedObject(cachedVersion), want: costsOfNoChange},
+		"no version": {write: update, outcome: returnedObject(""), want: unknownState},
+		"version is not a number": {
+			write:   update,
+			outcome: returnedObject("v23"),
+			want:    readCosts{get: waitThenAsk, indexList: askThenDownload, otherList: noCost},
 		},
-		"no version":            {write: write(client.VerbUpdate, ""), outcome: client.Outcome{Object: mAt("")}, want: unknown},
-		"version is no number":  {write: write(client.VerbUpdate, ""), outcome: client.Outcome{Object: mAt("v23")}, want: deleted},
-		"eviction":              {write: write(client.VerbCreate, "eviction"), outcome: client.Outcome{}, want: unknown},
-		"deletion":              {write: write(client.VerbDelete, ""), outcome: client.Outcome{}, want: deleted},
-		"deletion, with object": {write: write(client.VerbDelete, ""), outcome: client.Outcome{Object: mAt("22")}, want: deleted},
-		"deletion, no answer":   {write: write(client.VerbDelete, ""), outcome: client.Outcome{Err: errBroken, Unknown: true}, want: unknown},
-	} {
-		t.Run(name, c.run)
+		"scale, which returns the version but no labels": {
+			write: client.Write{Verb: client.VerbUpdate, Name: "m", SubResource: "scale"},
+			outcome: client.Outcome{
+				Object:      &metav1.ObjectMeta{ResourceVersion: serverVersion},
+				ContentType: "application/json",
+				Body:        []byte(`{}`),
+			},
+			want: readCosts{get: waitThenAsk, indexList: askThenDownload, otherList: waitThenAsk},
+		},
+		"eviction": {write: eviction, outcome: client.Outcome{}, want: unknownState},
+		"deletion": {write: deletion, outcome: client.Outcome{}, want: costsOfDeletion},
+		"deletion, with object": {
+			write: deletion, outcome: returnedObject(cachedVersion), want: costsOfDeletion,
+		},
+		"deletion, no response": {write: deletion, outcome: noResponse, want: unknownState},
+	}
+	for name, tc := range tests {
+		t.Run(name, tc.run)
 	}
 }
 
+// DeleteAllOf and a Create with generateName do not name their objects. If the response does not
+// either, the cache narrows its requests by the labels of the write where it can.
 func TestCostOfReadsAfterAWriteWithoutAName(t *testing.T) {
-	all := client.Write{Verb: client.VerbDeleteAllOf, List: &client.ListOptions{}}
-	some := client.Write{Verb: client.VerbDeleteAllOf, List: &client.ListOptions{LabelSelector: selector("node=n1")}}
-	create := func(m client.Object) client.Write { return client.Write{Verb: client.VerbCreate, Object: m} }
-	failed := func(code int) client.Outcome { return client.Outcome{Err: errBroken, Unknown: true, StatusCode: code} }
-	deleted := func(metadata string) client.Outcome {
-		const list = `{"kind":"ConfigMapList","items":[{"metadata":{"namespace":"a","name":"m","labels":{"node":"n1"},%s}}]}`
-		return client.Outcome{Body: fmt.Appendf(nil, list, metadata)}
-	}
-	const terminating = `"deletionTimestamp":"2000-01-01T00:00:00Z",`
-	byLabel := cost{Lists: []string{"namespace=a node=n1"}}
-	download := cost{Wait: 5 * time.Second, Lists: []string{"namespace=a node=n1", listOfA}}
-	known := readCosts{get: waitThenAsk, largeList: askThenDownload, smallList: free}
+	deleteAll := client.Write{Verb: client.VerbDeleteAllOf, List: &client.ListOptions{}}
+	onNode1 := &client.ListOptions{LabelSelector: selector("node=n1")}
+	deleteByLabel := client.Write{Verb: client.VerbDeleteAllOf, List: onNode1}
+	const unchanged = `"resourceVersion":"` + cachedVersion + `"`
+	const terminating = `"deletionTimestamp":"2000-01-01T00:00:00Z"`
+
+	askByLabel := cost{Lists: []string{listOfNode1}}
+	askByLabelThenDownload := cost{Wait: downloadWait, Lists: []string{listOfNode1, listOfNamespace}}
 	unknown := readCosts{
 		get:       askAtOnce,
-		largeList: cost{Wait: 5 * time.Second, Lists: []string{versionProbe, listOfA}},
-		smallList: cost{Lists: []string{"namespace=a node=n2"}},
+		indexList: cost{Wait: downloadWait, Lists: []string{versionProbe, listOfNamespace}},
+		otherList: cost{Lists: []string{listOfNode2}},
 	}
-	for name, c := range map[string]outcomeCase{
-		"deleted": {write: some, outcome: deleted(`"resourceVersion":"22"`), want: known},
+
+	tests := map[string]outcomeCase{
+		"deleted": {write: deleteByLabel, outcome: returnedList(unchanged), want: costsOfDeletion},
 		"in a grace period": {
-			write: some, outcome: deleted(terminating + `"resourceVersion":"22","deletionGracePeriodSeconds":30`), want: known,
+			write:   deleteByLabel,
+			outcome: returnedList(terminating, unchanged, `"deletionGracePeriodSeconds":30`),
+			want:    costsOfDeletion,
 		},
-		"nothing left to do": {write: some, outcome: deleted(terminating + `"resourceVersion":"22","finalizers":["f"]`), want: allFree},
-		"an invalid list":    {write: all, outcome: deleted(`"resourceVersion":22`), want: unknown},
-		"a status":           {write: all, outcome: client.Outcome{StatusCode: 200, Body: []byte(`{"kind":"Status"}`)}, want: unknown},
-		"refused":            {write: some, outcome: failed(403), want: readCosts{get: askAtOnce, largeList: download, smallList: byLabel}},
-		"timed out":          {write: some, outcome: failed(504), want: unknown},
-		"no answer":          {write: some, outcome: failed(0), want: unknown},
+		"already waiting for a finalizer": {
+			write:   deleteByLabel,
+			outcome: returnedList(terminating, unchanged, `"finalizers":["f"]`),
+			want:    costsOfNoChange,
+		},
+		"undecodable list": {write: deleteAll, outcome: returnedList(`"resourceVersion":22`), want: unknown},
+		"a Status instead of a list": {
+			write:   deleteAll,
+			outcome: client.Outcome{StatusCode: http.StatusOK, Body: []byte(`{"kind":"Status"}`)},
+			want:    unknown,
+		},
+		"refused": {
+			write:   deleteByLabel,
+			outcome: failedWith(http.StatusForbidden),
+			want:    readCosts{get: askAtOnce, indexList: askByLabelThenDownload, otherList: askByLabel},
+		},
+		"timed out":   {write: deleteByLabel, outcome: failedWith(http.StatusGatewayTimeout), want: unknown},
+		"no response": {write: deleteByLabel, outcome: noResponse, want: unknown},
 		"create with labels": {
-			write: create(cmOn("", "n1")), outcome: failed(0), want: readCosts{get: free, largeList: download, smallList: byLabel},
+			write:   client.Write{Verb: client.VerbCreate, Object: configMapOnNode("", "n1")},
+			outcome: noResponse,
+			want:    readCosts{get: noCost, indexList: askByLabelThenDownload, otherList: askByLabel},
 		},
-		"create without": {
-			write: create(cm("a", "")), outcome: failed(0),
-			want: readCosts{get: free, largeList: unknown.largeList, smallList: unknown.smallList},
+		"create without labels": {
+			write:   client.Write{Verb: client.VerbCreate, Object: cm("a", "")},
+			outcome: noResponse,
+			want:    readCosts{get: noCost, indexList: unknown.indexList, otherList: unknown.otherList},
 		},
-	} {
-		t.Run(name, c.run)
+	}
+	for name, tc := range tests {
+		t.Run(name, tc.run)
 	}
 }

@@ -4,20 +4,17 @@
 package cache_test
 
 import (
-	"cmp"
 	"fmt"
-	"net/http"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
-	"k8s.io/apimachinery/pkg/api/meta"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/apimachinery/pkg/fields"
 	"k8s.io/apimachinery/pkg/labels"
-	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/client-go/rest"
 	toolscache "k8s.io/client-go/tools/cache"
 
@@ -28,178 +25,271 @@ import (
 	"github.com/wherry-dev/wherry/internal/expect"
 )
 
-func byConfigMap(by cache.ByObject) map[client.Object]cache.ByObject {
-	return map[client.Object]cache.ByObject{cm("", ""): by}
-}
+// These tests check how Options are validated and combined. A form is the way in which a kind is
+// read: typed, unstructured or as metadata. prepare creates a cache without starting it.
 
-// atEachLevel returns options that have a config at each of the four levels, the weakest first.
-func atEachLevel(c [4]cache.Config) cache.Options {
+// levels has the four places for settings of ConfigMaps in the namespace "a", the weakest first.
+type levels struct{ defaults, namespace, kind, kindInNamespace cache.Config }
+
+func (l levels) options() cache.Options {
 	return cache.Options{
-		DefaultLabelSelector: c[0].LabelSelector, DefaultFieldSelector: c[0].FieldSelector, DefaultTransform: c[0].Transform,
-		DefaultUnsafeDisableDeepCopy: c[0].UnsafeDisableDeepCopy, DefaultPacked: c[0].Packed,
-		DefaultEnableWatchBookmarks: c[0].EnableWatchBookmarks, SyncPeriod: c[0].SyncPeriod,
-		DefaultNamespaces: map[string]cache.Config{"a": c[1]},
-		ByObject: byConfigMap(cache.ByObject{
-			Label: c[2].LabelSelector, Field: c[2].FieldSelector, Transform: c[2].Transform,
-			Packed: c[2].Packed, EnableWatchBookmarks: c[2].EnableWatchBookmarks, SyncPeriod: c[2].SyncPeriod,
-			Namespaces: map[string]cache.Config{"a": c[3]}, UnsafeDisableDeepCopy: c[2].UnsafeDisableDeepCopy,
+		DefaultLabelSelector:         l.defaults.LabelSelector,
+		DefaultFieldSelector:         l.defaults.FieldSelector,
+		DefaultTransform:             l.defaults.Transform,
+		DefaultUnsafeDisableDeepCopy: l.defaults.UnsafeDisableDeepCopy,
+		DefaultPacked:                l.defaults.Packed,
+		DefaultEnableWatchBookmarks:  l.defaults.EnableWatchBookmarks,
+		SyncPeriod:                   l.defaults.SyncPeriod,
+		DefaultNamespaces:            map[string]cache.Config{"a": l.namespace},
+		ByObject: forConfigMaps(cache.ByObject{
+			Label:                 l.kind.LabelSelector,
+			Field:                 l.kind.FieldSelector,
+			Transform:             l.kind.Transform,
+			UnsafeDisableDeepCopy: l.kind.UnsafeDisableDeepCopy,
+			Packed:                l.kind.Packed,
+			EnableWatchBookmarks:  l.kind.EnableWatchBookmarks,
+			SyncPeriod:            l.kind.SyncPeriod,
+			Namespaces:            map[string]cache.Config{"a": l.kindInNamespace},
 		}),
 	}
 }
 
+// These two configs differ in every setting.
+var (
+	winning = cache.Config{
+		LabelSelector:         selector("!x"),
+		FieldSelector:         nameSelector("m"),
+		Transform:             replaceLabelsWithData,
+		UnsafeDisableDeepCopy: new(true),
+		Packed:                new(true),
+		EnableWatchBookmarks:  new(false),
+		SyncPeriod:            new(10 * time.Second),
+	}
+	losing = cache.Config{
+		LabelSelector:         labels.Everything(),
+		FieldSelector:         fields.Everything(),
+		Transform:             identityTransform,
+		UnsafeDisableDeepCopy: new(false),
+		Packed:                new(false),
+		EnableWatchBookmarks:  new(true),
+		SyncPeriod:            new(time.Hour),
+	}
+)
+
+// Every setting works at every level, and overrides the weaker levels.
 func TestEachSettingAppliesAtEachLevel(t *testing.T) {
-	wins := cache.Config{
-		LabelSelector: selector("!x"), FieldSelector: fields.OneTermEqualSelector("metadata.name", "m"), Transform: dataAsLabels,
-		UnsafeDisableDeepCopy: new(true), Packed: new(true), EnableWatchBookmarks: new(false), SyncPeriod: new(10 * time.Second),
+	tests := map[string]levels{
+		"defaults":            {defaults: winning},
+		"DefaultNamespaces":   {defaults: losing, namespace: winning},
+		"ByObject":            {defaults: losing, namespace: losing, kind: winning},
+		"ByObject.Namespaces": {defaults: losing, namespace: losing, kind: losing, kindInNamespace: winning},
 	}
-	loses := cache.Config{
-		LabelSelector: labels.Everything(), FieldSelector: fields.Everything(), Transform: keepEverything,
-		UnsafeDisableDeepCopy: new(false), Packed: new(false), EnableWatchBookmarks: new(true), SyncPeriod: new(time.Hour),
-	}
+	runCases(t, tests, func(t *testing.T, settings levels) {
+		readLog := logged()
+		opts := settings.options()
+		r := start(t, opts, configMap("a", "m", data("k", "v")))
+		expect.Equal(t, "log", readLog(), "")
 
-	for name, configs := range map[string][4]cache.Config{
-		"defaults":              {wins},
-		"DefaultNamespaces":     {loses, wins},
-		"ByObject":              {loses, loses, wins},
-		"namespace of ByObject": {loses, loses, loses, wins},
-	} {
-		t.Run(name, func(t *testing.T) {
-			within(t, func(t *testing.T) {
-				log, opts := logged(), atEachLevel(configs)
-				r := start(t, opts, configMap("a", "m", data("k", "v")))
+		// New must have copied the maps, so clearing them has no effect.
+		clear(opts.DefaultNamespaces)
+		for _, byObject := range opts.ByObject {
+			clear(byObject.Namespaces)
+		}
 
-				expect.Equal(t, "log", log(), "")
+		// LabelSelector and FieldSelector
+		r.server.RefuseInitialEvents() // so that the informer sends a list request
+		var events *eventLog
+		got := r.costOf(func() { events = r.recordEvents(&corev1.ConfigMap{}) })
+		expect.Equal(t, "first list", got, cost{Lists: []string{"namespace=a !x metadata.name=m"}})
 
-				clear(opts.DefaultNamespaces) // New has copied them
-				for _, by := range opts.ByObject {
-					clear(by.Namespaces)
-				}
-				r.server.RefuseInitialEvents()
-				var h eventLog
-				expect.Equal(t, "cost of the informer's start", r.costOf(func() { r.handle(r.informer(cm("", "")), h.handler()) }),
-					cost{Wait: 0, Lists: []string{"namespace=a !x metadata.name=m"}})
+		// SyncPeriod
+		time.Sleep(15 * time.Second)
+		r.wantEvents(events, "initial m", "update m")
 
-				time.Sleep(15 * time.Second)
-				expect.Equal(t, "events with one resync", h.take(), []string{"initial m", "update m"})
-				expect.Equal(t, "allowWatchBookmarks", r.server.Requests()[r.server.Count("")-1].Query.Get("allowWatchBookmarks"), "")
+		// EnableWatchBookmarks
+		requests := r.server.Requests()
+		watch := requests[len(requests)-1]
+		expect.Equal(t, "allowWatchBookmarks", watch.Query.Get("allowWatchBookmarks"), "")
 
-				r.get("a", "m").Labels["shared"] = "yes"
-				expect.Equal(t, "labels, transformed and not copied", r.get("a", "m").Labels, map[string]string{"k": "v", "shared": "yes"})
-				expect.Equal(t, "packed", cache.Packed(r.cache, cm("", "")), true)
-			})
-		})
-	}
+		// Transform, UnsafeDisableDeepCopy and Packed
+		r.get("a", "m").Labels["shared"] = "yes"
+		expect.Equal(t, "labels", r.get("a", "m").Labels, map[string]string{"k": "v", "shared": "yes"})
+		expect.Equal(t, "packed", cache.Packed(r.cache, &corev1.ConfigMap{}), true)
+	})
+}
+
+// oneOfThreeLabelled has three ConfigMaps, of which only a/m1 has the label x=1.
+var oneOfThreeLabelled = []map[string]any{
+	configMap("a", "m1", labelled("x", "1")), configMap("a", "m2"), configMap("b", "m3"),
 }
 
 func TestSettingsOfOneFormApplyToAll(t *testing.T) {
-	for _, configured := range everyForm {
-		t.Run(configured.String(), func(t *testing.T) {
-			within(t, func(t *testing.T) {
-				by := map[client.Object]cache.ByObject{newObject(configured, "", ""): {Label: selector("x")}}
-				r := start(t, cache.Options{ByObject: by}, threeMaps...)
+	runForEachForm(t, func(t *testing.T, configured apiutil.Form) {
+		byObject := map[client.Object]cache.ByObject{emptyConfigMap(configured): {Label: selector("x")}}
+		r := start(t, cache.Options{ByObject: byObject}, oneOfThreeLabelled...)
 
-				for _, form := range everyForm {
-					_, list := inForm(form)
-					r.must(r.client.List(t.Context(), list))
-					r.want(keysOf(t, list), "[a/m1]")
-				}
-				expect.Equal(t, "watches", r.server.Count("WATCH"), 2) // metadata is read from the typed objects
-			})
-		})
-	}
+		for _, form := range everyForm {
+			_, list := inForm(form)
+			r.must(r.client.List(t.Context(), list))
+			expect.Equal(t, form.String()+" keys", keysOf(t, list), []string{"a/m1"})
+		}
+		expect.Equal(t, "watches", r.server.Count("WATCH"), 2) // metadata comes from the typed objects
+	})
 }
 
-func TestOnlyTheSameSettingIsLoggedAsOverridden(t *testing.T) {
-	configs := map[string]cache.Config{
-		"label": {LabelSelector: selector("x")}, "field": {FieldSelector: fields.Everything()},
-		"transform": {Transform: keepEverything},
-	}
-	byObject := map[string]cache.ByObject{
-		"label": {Label: selector("x")}, "field": {Field: fields.Everything()}, "transform": {Transform: keepEverything},
-	}
+// With its own entry in ByObject, metadata is not limited by the selector of the typed objects.
+func TestMetadataHasItsOwnSettings(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		metadata := emptyConfigMap(apiutil.Metadata)
+		byObject := map[client.Object]cache.ByObject{
+			&corev1.ConfigMap{}: {Label: selector("x=1")},
+			metadata:            {},
+		}
+		r := start(t, cache.Options{ByObject: byObject}, oneOfThreeLabelled...)
 
-	for ofObject, by := range byObject {
-		for ofNamespace, c := range configs {
-			log := logged()
-			prepare(t, cache.Options{DefaultNamespaces: map[string]cache.Config{"a": c, "b": c}, ByObject: byConfigMap(by)})
+		r.wantListed([]string{"a/m1"})
+		r.must(r.client.Get(t.Context(), key("a", "m2"), metadata))
+	})
+}
+
+// The keys of ByObject are pointers, so a kind can appear twice. That works, but is logged.
+func TestKindTwiceInByObject(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		readLog := logged()
+		byObject := map[client.Object]cache.ByObject{
+			&corev1.ConfigMap{}: {Label: selector("x=1")},
+			&corev1.ConfigMap{}: {Label: selector("x=1")},
+		}
+
+		r := start(t, cache.Options{ByObject: byObject}, oneOfThreeLabelled...)
+
+		r.wantListed([]string{"a/m1"})
+		expect.Contains(t, "log", readLog(), "twice")
+	})
+}
+
+// In a List across namespaces, UnsafeDisableDeepCopy applies only to the namespace that sets it.
+func TestEachNamespaceDecidesOnCopies(t *testing.T) {
+	tests := map[string]string{"first namespace": "a", "last namespace": "b"}
+	runCases(t, tests, func(t *testing.T, withoutCopies string) {
+		namespaces := namespaceSet("a", "b")
+		namespaces[withoutCopies] = cache.Config{UnsafeDisableDeepCopy: new(true)}
+		r := start(t, cache.Options{DefaultNamespaces: namespaces},
+			configMap("a", "m", data("k", "v")), configMap("b", "m", data("k", "v")))
+
+		var list corev1.ConfigMapList
+		r.must(r.client.List(t.Context(), &list))
+
+		expect.Equal(t, "listed objects", len(list.Items), 2)
+		for _, item := range list.Items {
+			item.Data["k"] = "changed"
+			shared := r.get(item.Namespace, "m").Data["k"] == "changed"
+			expect.Equal(t, "data is shared in "+item.Namespace, shared, item.Namespace == withoutCopies)
+		}
+	})
+}
+
+// A setting in ByObject replaces the same one in DefaultNamespaces. Users may expect both to apply,
+// so that is logged.
+func TestOnlyTheSameSettingIsLoggedAsOverridden(t *testing.T) {
+	namespaceSettings := map[string]cache.Config{
+		"label":     {LabelSelector: selector("x")},
+		"field":     {FieldSelector: fields.Everything()},
+		"transform": {Transform: identityTransform},
+	}
+	kindSettings := map[string]cache.ByObject{
+		"label":     {Label: selector("x")},
+		"field":     {Field: fields.Everything()},
+		"transform": {Transform: identityTransform},
+	}
+	for ofKind, byObject := range kindSettings {
+		for ofNamespace, config := range namespaceSettings {
+			readLog := logged()
+
+			prepare(t, cache.Options{
+				DefaultNamespaces: map[string]cache.Config{"a": config, "b": config},
+				ByObject:          forConfigMaps(byObject),
+			})
+
 			want := 0
-			if ofObject == ofNamespace {
+			if ofKind == ofNamespace {
 				want = 2 // one for each namespace
 			}
-			expect.Equal(t, fmt.Sprintf("entries for %s over %s", ofObject, ofNamespace), strings.Count(log(), "ByObject overrides"), want)
+			got := strings.Count(readLog(), "ByObject overrides")
+			expect.Equal(t, "log entries for "+ofKind+" over "+ofNamespace, got, want)
 		}
 	}
 }
 
+// Metadata is usually read from cached typed objects. If those may have been changed, it needs an
+// informer of its own.
 func TestMetadataIsNotReadFromTransformedObjects(t *testing.T) {
-	for name, opts := range map[string]cache.Options{
-		"default":      {DefaultTransform: dataAsLabels},
-		"namespace":    {DefaultNamespaces: map[string]cache.Config{"a": {}, "b": {Transform: dataAsLabels}}},
-		"selected":     {DefaultTransform: dataAsLabels, NamespaceSelector: selector("managed")},
-		"NewInformer":  {NewInformer: toolscache.NewSharedIndexInformer},
-		"SetTransform": {},
-	} {
-		t.Run(name, func(t *testing.T) {
-			within(t, func(t *testing.T) {
-				r := prepare(t, opts, tenant("b", "yes"), configMap("b", "m", labelled("x", "1")))
-				r.informer(cm("", ""))
-				if name == "SetTransform" {
-					r.must(r.sharedInformer(cm("", "")).SetTransform(dataAsLabels))
-				}
-				r.start()
-				metadata, _ := inForm(apiutil.Metadata)
-
-				r.must(r.client.Get(t.Context(), key("b", "m"), metadata))
-
-				r.want(metadata.GetLabels(), "map[x:1]")
-				expect.Equal(t, "cached forms", len(r.contents()), 2)
-				expect.Equal(t, "KeepsWhole", r.extended().KeepsWhole(configMapKind, false, "b"), false)
-			})
-		})
+	transform := replaceLabelsWithData
+	type testCase struct {
+		opts          cache.Options
+		setOnInformer bool
 	}
+	tests := map[string]testCase{
+		"default": {opts: cache.Options{DefaultTransform: transform}},
+		"in one namespace": {opts: cache.Options{
+			DefaultNamespaces: map[string]cache.Config{"a": {}, "b": {Transform: transform}},
+		}},
+		"in selected namespaces": {
+			opts: cache.Options{DefaultTransform: transform, NamespaceSelector: selector("managed")},
+		},
+		"NewInformer":  {opts: cache.Options{NewInformer: toolscache.NewSharedIndexInformer}},
+		"SetTransform": {setOnInformer: true},
+	}
+	runCases(t, tests, func(t *testing.T, tc testCase) {
+		r := prepare(t, tc.opts,
+			labelledNamespace("b", "managed=yes"), configMap("b", "m", labelled("x", "1")))
+		r.informer(&corev1.ConfigMap{})
+		if tc.setOnInformer {
+			r.must(r.sharedInformer(&corev1.ConfigMap{}).SetTransform(transform))
+		}
+		r.start()
+		metadata := emptyConfigMap(apiutil.Metadata)
+
+		r.must(r.client.Get(t.Context(), key("b", "m"), metadata))
+
+		expect.Equal(t, "labels", metadata.GetLabels(), map[string]string{"x": "1"})
+		expect.Equal(t, "cached forms", len(r.contents()), 2)
+		const asUnstructured = false
+		expect.Equal(t, "KeepsWhole", r.extended().KeepsWhole(configMapKind, asUnstructured, "b"), false)
+	})
 }
 
 func TestNewChecksItsArguments(t *testing.T) {
-	r, inTwo := prepare(t, cache.Options{}), cache.ByObject{Namespaces: inAAndB.DefaultNamespaces}
-	with := func(mapper meta.RESTMapper, by map[client.Object]cache.ByObject) error {
-		return errorOf(cache.New(r.server.Config(), cache.Options{Mapper: mapper, ByObject: by}))
+	server := servertest.New()
+	wantNewError := func(what string, config *rest.Config, opts cache.Options, want string) {
+		t.Helper()
+		_, err := cache.New(config, opts)
+		expect.Contains(t, "error for "+what, fmt.Sprint(err), want)
 	}
-	badCA := &rest.Config{Host: "https://127.0.0.1", TLSClientConfig: rest.TLSClientConfig{CAData: []byte("no PEM")}}
-	r.wantErrors("must not be nil", errorOf(cache.New(nil, cache.Options{})))
-	r.wantErrors("root certificates", errorOf(cache.New(badCA, cache.Options{})))
-	r.wantErrors("host must be a URL", errorOf(cache.New(&rest.Config{Host: "127.0.0.1/path"}, cache.Options{})))
-	r.wantErrors("options by object", with(nil, map[client.Object]cache.ByObject{&unstructured.Unstructured{}: {}}))
-	r.wantErrors(errBroken.Error(), with(mapperWith(func() error { return errBroken }), byConfigMap(inTwo)))
-	nodes := &metav1.PartialObjectMetadata{TypeMeta: metav1.TypeMeta{APIVersion: "v1", Kind: "Node"}}
-	for range 50 { // the order is random; Secrets are not installed
-		by := map[client.Object]cache.ByObject{&corev1.Secret{}: inTwo, cm("", ""): inTwo, nodes: {}, &corev1.Node{}: inTwo}
-		r.wantErrors("Node, which has no namespaces", with(r.server.Mapper(), by))
-	}
-}
 
-func TestRequestsFollowTheConfigAndTheHTTPClient(t *testing.T) {
-	for _, agent := range []string{"", "mine"} {
-		t.Run(fmt.Sprintf("UserAgent=%s", agent), func(t *testing.T) {
-			within(t, func(t *testing.T) {
-				r, other := prepare(t, cache.Options{}), servertest.New()
-				config := r.server.Config()
-				config.UserAgent, config.ContentType, config.AcceptContentTypes = agent, runtime.ContentTypeCBOR, runtime.ContentTypeCBOR
-				for _, httpClient := range []*http.Client{nil, other.HTTPClient()} {
-					var err error
-					r.cache, err = cache.New(config, cache.Options{HTTPClient: httpClient, Mapper: r.server.Mapper()})
-					r.must(err)
-					r.start()
-					r.informer(cm("", ""))
-				}
+	badCA := &rest.Config{Host: "https://127.0.0.1"}
+	badCA.CAData = []byte("no PEM")
+	badHost := &rest.Config{Host: "127.0.0.1/path"}
+	wantNewError("a nil config", nil, cache.Options{}, "must not be nil")
+	wantNewError("an invalid CA", badCA, cache.Options{}, "root certificates")
+	wantNewError("an invalid host", badHost, cache.Options{}, "host must be a URL")
 
-				expect.Equal(t, "requests through the config", r.server.Count(""), 1)
-				expect.Equal(t, "requests through the HTTP client", other.Count(""), 1)
+	opts := cache.Options{ByObject: map[client.Object]cache.ByObject{&unstructured.Unstructured{}: {}}}
+	wantNewError("an object without a kind", server.Config(), opts, "options by object")
 
-				header := r.server.Requests()[0].Header
-				expect.Equal(t, "User-Agent", header.Get("User-Agent"), cmp.Or(agent, rest.DefaultKubernetesUserAgent()))
-				expect.Equal(t, "CBOR is in "+header.Get("Accept"), strings.Contains(header.Get("Accept"), "cbor"), false)
-				expect.Equal(t, "UserAgent of the caller's config", config.UserAgent, agent)
-			})
-		})
+	inTwoNamespaces := cache.ByObject{Namespaces: namespaceSet("a", "b")}
+	brokenMapper := mapperWith(func() error { return errBroken })
+	opts = cache.Options{Mapper: brokenMapper, ByObject: forConfigMaps(inTwoNamespaces)}
+	wantNewError("failing discovery", server.Config(), opts, errBroken.Error())
+
+	nodeMetadata := &metav1.PartialObjectMetadata{TypeMeta: metav1.TypeMeta{APIVersion: "v1", Kind: "Node"}}
+	for range 50 { // no valid entry may hide the invalid one, in any order of map iteration
+		opts = cache.Options{Mapper: server.Mapper(), ByObject: map[client.Object]cache.ByObject{
+			&corev1.Secret{}:    inTwoNamespaces, // not installed, which is allowed
+			&corev1.ConfigMap{}: inTwoNamespaces,
+			nodeMetadata:        {},
+			&corev1.Node{}:      inTwoNamespaces,
+		}}
+		wantNewError("Nodes in namespaces", server.Config(), opts, "Node, which has no namespaces")
 	}
 }

@@ -6,6 +6,7 @@ package cache_test
 import (
 	"net/http"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
@@ -15,105 +16,118 @@ import (
 	"github.com/wherry-dev/wherry/internal/expect"
 )
 
-func TestStalled(t *testing.T) {
-	fail := func(code int, onlyWatches bool) func(*rig) {
-		return func(r *rig) {
-			r.server.Intercept(func(req *servertest.Request, serve func() (*http.Response, error)) (*http.Response, error) {
-				if req.Verb == servertest.Watch || !onlyWatches {
-					return nil, servertest.Failure(code, "", "no")
-				}
-				return serve()
-			})
-			r.server.Cut("configmaps")
-		}
-	}
-	for name, c := range map[string]struct {
-		cause   func(*rig)
-		stalled bool
-	}{
-		"a quiet kind":          {func(*rig) {}, false},
-		"the server is down":    {fail(http.StatusServiceUnavailable, false), false},
-		"watches are forbidden": {fail(http.StatusForbidden, true), false},
-		"watches fail":          {fail(http.StatusBadGateway, true), true},
-		"the watch is silent": {func(r *rig) {
-			r.server.Hold("configmaps")
-			r.must(r.client.Create(r.Context(), cm("a", "one")))
-			r.get("a", "one")
-		}, true},
-	} {
-		t.Run(name, func(t *testing.T) {
-			within(t, func(t *testing.T) {
-				r := start(t, cache.Options{})
-				r.list()
-				stalled := r.cache.(interface{ Stalled(time.Duration) error }).Stalled
-				r.must(stalled(time.Minute))
-				c.cause(r)
-				time.Sleep(2 * time.Minute) // virtual time
-				if err := stalled(time.Minute); (err != nil) != c.stalled {
-					r.Fatalf("Stalled returns %v; want an error: %t", err, c.stalled)
-				}
-				r.must(stalled(3 * time.Minute))
-			})
-		})
+// Stalled is a health check. It returns an error if the server answers, but a watch has not worked
+// for longer than a limit. The cache starts to measure at the first call. The clock is fake.
+
+func (r *rig) wantStalled(limit time.Duration, want bool) {
+	r.Helper()
+	err := r.extended().Stalled(limit)
+	if got := err != nil; got != want {
+		r.Fatalf("Stalled(%v) = %v, want an error: %t", limit, err, want)
 	}
 }
 
-func TestStalledWatchOfSelectedNamespaces(t *testing.T) {
-	within(t, func(t *testing.T) {
-		r := prepare(t, cache.Options{NamespaceSelector: selector("managed")})
-		r.server.Intercept(func(req *servertest.Request, serve func() (*http.Response, error)) (*http.Response, error) {
-			if req.Verb == servertest.Watch {
-				return nil, servertest.Failure(http.StatusBadGateway, "", "no")
-			}
-			return serve()
+// A problem counts as a stall only if restarting the program might solve it.
+func TestStalled(t *testing.T) {
+	failWatches := func(status int) func(*rig) {
+		return func(r *rig) {
+			r.failRequests(servertest.Watch, servertest.Failure(status, "", "watch failed"))
+			r.server.Cut("configmaps") // ends the open watch
+		}
+	}
+	failEverything := func(r *rig) {
+		r.server.Intercept(func(*servertest.Request, serveFunc) (*http.Response, error) {
+			return nil, servertest.Failure(http.StatusServiceUnavailable, "", "server is down")
 		})
-		r.start()
-		stalled := r.cache.(interface{ Stalled(time.Duration) error }).Stalled
-		r.must(stalled(time.Minute))
-		time.Sleep(2 * time.Minute) // virtual time
-		r.wantFailure(stalled(time.Minute))
+		r.server.Cut("configmaps")
+	}
+	withholdEvent := func(r *rig) {
+		r.server.Hold("configmaps")
+		r.mustCreate(cm("a", "one"))
+		r.get("a", "one") // makes the cache notice that the event is missing
+	}
+	type testCase struct {
+		disturb     func(*rig)
+		wantStalled bool
+	}
+	tests := map[string]testCase{
+		"no object changes":     {disturb: func(*rig) {}, wantStalled: false},
+		"the server is down":    {disturb: failEverything, wantStalled: false},
+		"watches are forbidden": {disturb: failWatches(http.StatusForbidden), wantStalled: false},
+		"watches fail":          {disturb: failWatches(http.StatusBadGateway), wantStalled: true},
+		"the watch is silent":   {disturb: withholdEvent, wantStalled: true},
+	}
+	runCases(t, tests, func(t *testing.T, tc testCase) {
+		r := start(t, cache.Options{})
+		r.fillCache()
+		r.wantStalled(time.Minute, false)
+
+		tc.disturb(r)
+		time.Sleep(2 * time.Minute)
+
+		r.wantStalled(time.Minute, tc.wantStalled)
+		r.wantStalled(3*time.Minute, false)
 	})
 }
 
+// The check includes the watch of Namespaces that the cache opens for NamespaceSelector.
+func TestStalledWatchOfSelectedNamespaces(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		r := prepare(t, cache.Options{NamespaceSelector: selector("managed")})
+		r.failRequests(servertest.Watch, servertest.Failure(http.StatusBadGateway, "", "watch failed"))
+		r.start()
+		r.wantStalled(time.Minute, false)
+
+		time.Sleep(2 * time.Minute)
+
+		r.wantStalled(time.Minute, true)
+	})
+}
+
+// A stall lasts from the first call of Stalled until the missing event arrives. An informer from
+// Options.NewInformer may drop events on purpose, so a missing event is no stall there.
 func TestStallCountsFromTheFirstQuestionUntilRecovery(t *testing.T) {
-	for name, c := range map[string]struct {
-		opts      cache.Options
-		wantStall bool
-	}{
-		"own informers":     {opts: inAAndB, wantStall: true},
-		"a user's informer": {opts: withHooks(storeHooks{func() {}, func() {}}), wantStall: false},
-	} {
-		t.Run(name, func(t *testing.T) {
-			within(t, func(t *testing.T) {
-				r := startWithoutEvents(t, c.opts)
-				r.informer(&corev1.Pod{})
-				r.must(r.client.Create(t.Context(), cm("b", "one")))
-
-				r.get("b", "one")
-				// virtual time
-				expect.Equal(t, "cost of a minute without a question", r.costOf(func() { time.Sleep(time.Minute) }), cost{Wait: time.Minute})
-
-				r.must(r.extended().Stalled(0))
-				time.Sleep(time.Minute)
-				r.must(r.extended().Stalled(time.Minute))
-				for range 50 { // the order of the kinds is random
-					expect.Equal(t, "stalled for over 59 s", r.extended().Stalled(59*time.Second) != nil, c.wantStall)
-				}
-				r.server.Release("configmaps")
-				time.Sleep(10 * time.Second)
-				r.must(r.extended().Stalled(0))
-			})
-		})
+	withNewInformer := withHooks(storeHooks{beforeGet: func() {}, afterList: func() {}})
+	type testCase struct {
+		opts        cache.Options
+		wantStalled bool
 	}
+	tests := map[string]testCase{
+		"the cache's informers": {opts: inAAndB, wantStalled: true},
+		"a user's informer":     {opts: withNewInformer, wantStalled: false},
+	}
+	runCases(t, tests, func(t *testing.T, tc testCase) {
+		r := startWithoutEvents(t, tc.opts)
+		r.informer(&corev1.Pod{}) // a healthy kind must not hide the stalled one
+		r.mustCreate(cm("b", "one"))
+		r.get("b", "one")
+
+		// Before the first call, the cache neither probes the server nor counts the time.
+		got := r.costOf(func() { time.Sleep(time.Minute) })
+		expect.Equal(t, "cost of the first minute", got, cost{Wait: time.Minute, Lists: nil})
+		r.wantStalled(0, false)
+
+		time.Sleep(time.Minute)
+		r.wantStalled(time.Minute, false)
+		for range 50 { // the cache visits its kinds in a random order
+			r.wantStalled(59*time.Second, tc.wantStalled)
+		}
+
+		r.server.Release("configmaps") // delivers the event
+		time.Sleep(10 * time.Second)
+		r.wantStalled(0, false)
+	})
 }
 
 func TestSlowFirstListIsNoStall(t *testing.T) {
-	within(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		r := start(t, cache.Options{})
-		r.measure().delayEvents(time.Hour)
-		r.informer(cm("", ""), cache.BlockUntilSynced(false))
-		r.must(r.extended().Stalled(0))
-		time.Sleep(15 * time.Second) // virtual time
-		r.must(r.extended().Stalled(0))
+		r.measure().delayEvents(time.Hour) // the first list arrives as watch events
+		r.informer(&corev1.ConfigMap{}, cache.BlockUntilSynced(false))
+		r.wantStalled(0, false)
+
+		time.Sleep(15 * time.Second)
+
+		r.wantStalled(0, false)
 	})
 }

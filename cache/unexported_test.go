@@ -16,8 +16,8 @@ import (
 	"github.com/wherry-dev/wherry/internal/expect"
 )
 
-// withUnexported has an unexported field whose type has a MarshalJSON method. Reflection may not
-// call that method.
+// withUnexported has an unexported field whose type has a MarshalJSON method. Calling that method
+// through reflection panics.
 type withUnexported struct {
 	metav1.TypeMeta   `json:",inline"`
 	metav1.ObjectMeta `json:"metadata"`
@@ -28,31 +28,43 @@ type withUnexported struct {
 }
 
 func (w *withUnexported) DeepCopyObject() runtime.Object {
-	c := *w
-	c.ObjectMeta = *w.DeepCopy()
-	return &c
+	out := *w
+	out.ObjectMeta = *w.DeepCopy()
+	return &out
 }
 
+// After a write, the cache evaluates its field selector on the written object, to know whether to
+// expect an event. That must work for a Go type with unexported fields.
 func TestWriteOfATypeWithUnexportedFields(t *testing.T) {
-	for host, selected := range map[string]bool{"web": true, "other": false} {
-		within(t, func(t *testing.T) {
-			scheme := runtime.NewScheme()
-			scheme.AddKnownTypeWithName(widgetKind, &withUnexported{})
-			r := start(t, cache.Options{Scheme: scheme, DefaultFieldSelector: fields.OneTermEqualSelector("spec.host", "web")})
-			c, err := client.New(r.server.Config(), client.Options{
-				Scheme: scheme, HTTPClient: r.server.HTTPClient(), Mapper: r.server.Mapper(),
-				Cache: &client.CacheOptions{Reader: r.cache, EnableReadYourWritesConsistency: new(true)},
-			})
-			r.must(err)
-			r.informer(&withUnexported{})
-
-			obj := &withUnexported{ObjectMeta: metav1.ObjectMeta{Namespace: "a", Name: "one"}}
-			obj.Spec.Host, obj.Spec.parsedAt = host, time.Now()
-			r.must(c.Create(t.Context(), obj))
-
-			err = c.Get(t.Context(), key("a", "one"), &withUnexported{})
-			r.must(client.IgnoreNotFound(err))
-			expect.Equal(t, host+": found in the cache", err == nil, selected)
-		})
+	type testCase struct {
+		host      string
+		wantFound bool
 	}
+	tests := map[string]testCase{
+		"selected":     {host: "web", wantFound: true},
+		"not selected": {host: "other", wantFound: false},
+	}
+	runCases(t, tests, func(t *testing.T, tc testCase) {
+		scheme := runtime.NewScheme()
+		scheme.AddKnownTypeWithName(widgetKind, &withUnexported{})
+		onlyWeb := fields.OneTermEqualSelector("spec.host", "web")
+		r := start(t, cache.Options{Scheme: scheme, DefaultFieldSelector: onlyWeb})
+		cachedClient, err := client.New(r.server.Config(), client.Options{
+			Scheme:     scheme,
+			HTTPClient: r.server.HTTPClient(),
+			Mapper:     r.server.Mapper(),
+			Cache:      &client.CacheOptions{Reader: r.cache, EnableReadYourWritesConsistency: new(true)},
+		})
+		r.must(err)
+		r.informer(&withUnexported{}) // the cache looks only at writes of kinds that it holds
+
+		obj := &withUnexported{ObjectMeta: metav1.ObjectMeta{Namespace: "a", Name: "one"}}
+		obj.Spec.Host = tc.host
+		obj.Spec.parsedAt = time.Now()
+		r.must(cachedClient.Create(t.Context(), obj))
+
+		err = cachedClient.Get(t.Context(), key("a", "one"), &withUnexported{})
+		r.must(client.IgnoreNotFound(err))
+		expect.Equal(t, "found in the cache", err == nil, tc.wantFound)
+	})
 }

@@ -8,18 +8,24 @@ import (
 	"fmt"
 	"slices"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/runtime"
+	toolscache "k8s.io/client-go/tools/cache"
 
 	"github.com/wherry-dev/wherry/cache"
 	"github.com/wherry-dev/wherry/client"
+	"github.com/wherry-dev/wherry/internal/expect"
 )
 
-// Widget is a custom resource whose schema allows more than its Go type.
+// An object is unreadable if it cannot be decoded, or if the transform fails for it. It must not
+// block the other objects of its kind, and must never look as if it had been deleted.
+
+// Widget is a custom resource whose schema allows more than its Go type: any string for Every.
 type Widget struct {
 	metav1.TypeMeta   `json:",inline"`
 	metav1.ObjectMeta `json:"metadata"`
@@ -32,134 +38,189 @@ type WidgetList struct {
 	Items           []Widget `json:"items"`
 }
 
-func (w *Widget) DeepCopyObject() runtime.Object { return &Widget{w.TypeMeta, *w.DeepCopy(), w.Every} }
+func (w *Widget) DeepCopyObject() runtime.Object {
+	return &Widget{TypeMeta: w.TypeMeta, ObjectMeta: *w.DeepCopy(), Every: w.Every}
+}
+
 func (l *WidgetList) DeepCopyObject() runtime.Object {
-	return &WidgetList{l.TypeMeta, l.ListMeta, slices.Clone(l.Items)}
+	return &WidgetList{TypeMeta: l.TypeMeta, ListMeta: l.ListMeta, Items: slices.Clone(l.Items)}
 }
 
 func widgetScheme() *runtime.Scheme {
-	s := runtime.NewScheme()
-	s.AddKnownTypes(widgetKind.GroupVersion(), &Widget{}, &WidgetList{})
-	return s
+	scheme := runtime.NewScheme()
+	scheme.AddKnownTypes(widgetKind.GroupVersion(), &Widget{}, &WidgetList{})
+	return scheme
 }
 
+// widgetEvery returns a Widget in the namespace "a", whose label "name" repeats its name.
 func widgetEvery(name, every string) map[string]any {
 	return object(widgetKind, "a", name, labelled("name", name), map[string]any{"every": every})
 }
 
-// withUnreadable runs a test for each way in which a Widget can be unreadable. bad is the value that makes it so.
-func withUnreadable(t *testing.T, test func(r *rig, bad string)) {
-	refuse := func(in any) (any, error) {
-		if w := in.(*Widget); w.Every.Duration < 0 {
-			w.Labels = nil
-			return nil, apierrors.NewNotFound(corev1.Resource("periods"), w.Every.Duration.String())
-		}
-		return in, nil
+// rejectNegativePeriod is a transform that fails in the most misleading way: it first removes the
+// labels, and then returns a NotFound error.
+func rejectNegativePeriod(in any) (any, error) {
+	if widget := in.(*Widget); widget.Every.Duration < 0 {
+		widget.Labels = nil
+		return nil, apierrors.NewNotFound(corev1.Resource("periods"), widget.Every.Duration.String())
 	}
-	for bad, opts := range map[string]cache.Options{"1d": {}, "-1s": {DefaultTransform: refuse}} {
-		for variant := range 4 {
-			opts.Scheme, opts.DefaultPacked = widgetScheme(), new(variant%2 == 0)
-			t.Run(fmt.Sprintf("%s, packed %v, streamed %v", bad, *opts.DefaultPacked, variant < 2), func(t *testing.T) {
-				within(t, func(t *testing.T) {
-					r := start(t, opts, widgetEvery("bad", bad), widgetEvery("good", "1h"))
-					if variant >= 2 {
+	return in, nil
+}
+
+// runWithUnreadableWidget runs test with caches that hold the Widgets a/good and a/bad. badPeriod
+// is the value of Every that makes a/bad unreadable.
+func runWithUnreadableWidget(t *testing.T, test func(r *rig, badPeriod string)) {
+	causes := map[string]struct {
+		badPeriod string
+		transform toolscache.TransformFunc
+	}{
+		"decoding fails":  {badPeriod: "1d"}, // Go's durations have no unit for days
+		"transform fails": {badPeriod: "-1s", transform: rejectNegativePeriod},
+	}
+	for name, cause := range causes {
+		for _, packed := range []bool{true, false} {
+			opts := cache.Options{
+				Scheme:           widgetScheme(),
+				DefaultPacked:    &packed,
+				DefaultTransform: cause.transform,
+			}
+			t.Run(fmt.Sprintf("%s, packed=%t", name, packed), func(t *testing.T) {
+				runWithAndWithout(t, "streaming lists", func(t *testing.T, streaming bool) {
+					r := start(t, opts, widgetEvery("bad", cause.badPeriod), widgetEvery("good", "1h"))
+					if !streaming {
 						r.server.RefuseInitialEvents()
 					}
-					test(r, bad)
+					test(r, cause.badPeriod)
 				})
 			})
 		}
 	}
 }
 
-// widgets returns the keys of a List, or the name in its ErrUnreadable.
-func (r *rig) widgets(opts ...client.ListOption) string {
+// wantWidgets checks the keys that a List of Widgets returns.
+func (r *rig) wantWidgets(want []string, opts ...client.ListOption) {
+	r.Helper()
 	var list WidgetList
-	err := r.cache.List(r.Context(), &list, opts...)
-	if unreadable, ok := errors.AsType[*cache.ErrUnreadable](err); ok {
-		return "unreadable " + unreadable.Key.Name
+	r.must(r.cache.List(r.Context(), &list, opts...))
+	expect.Equal(r.T, fmt.Sprint("Widgets with the options ", opts), keysOf(r.T, &list), want)
+}
+
+// wantListFailsAt checks that a List of Widgets returns an ErrUnreadable for the named one.
+func (r *rig) wantListFailsAt(name string, opts ...client.ListOption) {
+	r.Helper()
+	err := r.cache.List(r.Context(), &WidgetList{}, opts...)
+	unreadableErr, ok := errors.AsType[*cache.ErrUnreadable](err)
+	if !ok {
+		r.Fatalf("List with the options %v: got the error %v, want an ErrUnreadable", opts, err)
 	}
-	r.must(err)
-	return fmt.Sprint(keysOf(r.T, &list))
+	expect.Equal(r.T, "name of the unreadable object", unreadableErr.Key.Name, name)
 }
 
-func (r *rig) contents() []cache.KindContents {
-	return r.cache.(interface{ Contents() []cache.KindContents }).Contents()
-}
-
+// Only reads that select the unreadable object fail, and only until it is repaired.
 func TestReadsOfAnUnreadableObject(t *testing.T) {
-	withUnreadable(t, func(r *rig, bad string) {
-		log := logged()
-		r.must(r.cache.IndexField(r.Context(), &Widget{}, "all", func(client.Object) []string { return []string{"x"} }))
+	runWithUnreadableWidget(t, func(r *rig, badPeriod string) {
+		readLog := logged()
+		sameForAll := func(client.Object) []string { return []string{"x"} }
+		r.must(r.cache.IndexField(r.Context(), &Widget{}, "all", sameForAll))
+		byIndex := client.MatchingFields{"all": "x"}
+		inA := client.InNamespace("a")
+		onlyGood := []string{"a/good"}
+
 		r.must(r.cache.Get(r.Context(), key("a", "good"), &Widget{}))
 		err := r.cache.Get(r.Context(), key("a", "bad"), &Widget{})
 		if client.IgnoreNotFound(err) == nil {
-			r.Fatalf("got the error %v, want one other than NotFound", err)
+			r.Fatalf("Get of a/bad: got the error %v, want one other than NotFound", err)
 		}
-		new(eventLog).take()
-		for _, text := range []string{err.Error(), log(), r.contents()[0].Unreadable} {
-			r.wantInText(text, "Widget a/bad", true)
-			r.wantInText(text, bad, true)
-		}
-		r.want(r.series("unreadable_object"), "[example.com Widget a/bad]")
-		for _, selects := range []client.ListOption{client.InNamespace("a"), client.HasLabels{"name"}, client.Limit(1)} {
-			r.want(r.widgets(selects), "unreadable bad")
-			r.want(r.widgets(selects, client.SkipUnreadable), "[a/good]")
-		}
-		r.want(r.widgets(client.MatchingFields{"all": "x"}), "[a/good]")
-		r.want(r.widgets(client.MatchingFields{"all": "x"}, client.InNamespace("a")), "unreadable bad")
-		r.want(r.widgets(client.MatchingFields{"all": "x"}, client.InNamespace("a"), client.SkipUnreadable), "[a/good]")
-		r.want(r.widgets(client.MatchingLabels{"name": "good"}, client.MatchingFields{"all": "x"}), "[a/good]")
-		r.want(r.widgets(client.InNamespace("b"), client.MatchingFields{"all": "x"}), "[]")
 
+		// Every report names the object and the cause.
+		synctest.Wait()
+		for _, want := range []string{"Widget a/bad", badPeriod} {
+			expect.Contains(r.T, "error", err.Error(), want)
+			expect.Contains(r.T, "log", readLog(), want)
+			expect.Contains(r.T, "Contents", r.contents()[0].Unreadable, want)
+		}
+		wantLabels := []string{"example.com", "Widget", "a/bad"}
+		expect.Equal(r.T, "metric", r.metricLabels("unreadable_object"), wantLabels)
+
+		for _, selectsBad := range []client.ListOption{inA, client.HasLabels{"name"}, client.Limit(1)} {
+			r.wantListFailsAt("bad", selectsBad)
+			r.wantWidgets(onlyGood, selectsBad, client.SkipUnreadable)
+		}
+
+		// The object's index values are unknown. A List by an index fails only within its namespace.
+		r.wantWidgets(onlyGood, byIndex)
+		r.wantListFailsAt("bad", byIndex, inA)
+		r.wantWidgets(onlyGood, byIndex, inA, client.SkipUnreadable)
+		r.wantWidgets(onlyGood, byIndex, client.MatchingLabels{"name": "good"})
+		r.wantWidgets(nil, byIndex, client.InNamespace("b"))
+
+		// Somebody repairs the object.
 		r.server.Put(widgetEvery("bad", "24h"))
-		new(eventLog).take()
-		r.want(r.widgets(client.MatchingFields{"all": "x"}), "[a/bad a/good]")
-		r.want(r.series("unreadable_object"), "[]")
-		r.want(r.contents()[0].Unreadable, "")
+		synctest.Wait()
+		r.wantWidgets([]string{"a/bad", "a/good"}, byIndex)
+		expect.Equal(r.T, "metric after the repair", r.metricLabels("unreadable_object"), nil)
+		expect.Equal(r.T, "Contents after the repair", r.contents()[0].Unreadable, "")
 	})
 }
 
+// Handlers see only the readable versions of an object, and the watch is never restarted.
 func TestEventsOfAnUnreadableObject(t *testing.T) {
-	withUnreadable(t, func(r *rig, bad string) {
-		var h eventLog
-		r.handle(r.informer(&Widget{}), h.handler())
-		r.want(h.take(), "[initial good]")
-		r.server.Forget()
-		for _, step := range [][3]string{
-			{"good", bad, "[]"}, {"good", bad + "1s", "[]"}, {"good", "2h", "[update good]"}, {"bad", "1h", "[add bad]"},
-			{"good", bad, "[]"}, {"good", "", "[missed the deletion of good]"}, {"new", bad, "[]"}, {"new", "", "[]"},
-		} {
-			if step[1] == "" {
-				r.server.Remove("widgets", "a", step[0])
-			} else {
-				r.server.Put(widgetEvery(step[0], step[1]))
-			}
-			r.want(h.take(), step[2])
-		}
-		r.want(r.server.Requests(), "[]")
+	runWithUnreadableWidget(t, func(r *rig, badPeriod string) {
+		events := r.recordEvents(&Widget{})
+		r.wantEvents(events, "initial good")
+
+		r.wantNoRequestsDuring(func() {
+			// A known object is unreadable for two versions. Its repair is an update.
+			r.server.Put(widgetEvery("good", badPeriod))
+			r.wantNoEvents(events)
+			r.server.Put(widgetEvery("good", badPeriod+"1s"))
+			r.wantNoEvents(events)
+			r.server.Put(widgetEvery("good", "2h"))
+			r.wantEvents(events, "update good")
+
+			// The repair of an object that was never readable is an addition.
+			r.server.Put(widgetEvery("bad", "1h"))
+			r.wantEvents(events, "add bad")
+
+			// The deletion of a known, unreadable object arrives as a DeletedFinalStateUnknown.
+			r.server.Put(widgetEvery("good", badPeriod))
+			r.wantNoEvents(events)
+			r.server.Remove("widgets", "a", "good")
+			r.wantEvents(events, "missed the deletion of good")
+
+			// An object that is never readable causes no events at all.
+			r.server.Put(widgetEvery("new", badPeriod))
+			r.wantNoEvents(events)
+			r.server.Remove("widgets", "a", "new")
+			r.wantNoEvents(events)
+		})
 	})
 }
 
+// When a failing transform recovers, the object still has the same resourceVersion. Its event must
+// not be mistaken for a resync, which some handlers do not get.
 func TestRecoveryReachesHandlersWithoutResync(t *testing.T) {
-	for _, streamed := range []bool{true, false} {
-		within(t, func(t *testing.T) {
-			recovers := time.Now().Add(5 * time.Minute)
-			r := start(t, cache.Options{SyncPeriod: new(time.Minute), DefaultTransform: func(in any) (any, error) {
-				if time.Now().Before(recovers) {
-					return nil, errors.New("not yet")
-				}
-				return in, nil
-			}}, configMap("a", "one"))
-			if !streamed {
-				r.server.RefuseInitialEvents()
+	runWithAndWithout(t, "streaming lists", func(t *testing.T, streaming bool) {
+		recovery := time.Now().Add(5 * time.Minute) // on the fake clock
+		failAtFirst := func(in any) (any, error) {
+			if time.Now().Before(recovery) {
+				return nil, errors.New("not yet")
 			}
-			var h eventLog
-			_, err := r.informer(cm("", "")).AddEventHandlerWithResyncPeriod(h.handler(), 0)
-			r.must(err)
-			time.Sleep(10 * time.Minute) // virtual time
-			r.want(r.list(), "[a/one]")
-			r.want(h.take(), "[add one]")
-		})
-	}
+			return in, nil
+		}
+		opts := cache.Options{SyncPeriod: new(time.Minute), DefaultTransform: failAtFirst}
+		r := start(t, opts, configMap("a", "one"))
+		if !streaming {
+			r.server.RefuseInitialEvents()
+		}
+		events := new(eventLog)
+		const noResync = 0
+		_, err := r.informer(&corev1.ConfigMap{}).AddEventHandlerWithResyncPeriod(events.handler(), noResync)
+		r.must(err)
+
+		time.Sleep(10 * time.Minute)
+
+		r.wantListed([]string{"a/one"})
+		r.wantEvents(events, "add one")
+	})
 }
