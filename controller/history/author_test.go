@@ -8,7 +8,6 @@ import (
 	"testing"
 
 	"github.com/go-logr/logr"
-	"github.com/prometheus/client_golang/prometheus"
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/runtime/schema"
@@ -18,51 +17,90 @@ import (
 	"github.com/wherry-dev/wherry/internal/expect"
 )
 
-// ForgetAuthors is called for each new server of package servertest. Unlike real servers, they all use the same UIDs.
+// ForgetAuthors clears the process-wide record of which controller made which change. Tests must
+// call it because, unlike real servers, they all use the same UIDs.
 func ForgetAuthors() { versions.Clear() }
 
+// All controllers share the record of authors, so creating a Recorder must not reset it.
 func TestNewControllerKeepsAuthors(t *testing.T) {
 	ForgetAuthors()
-	claimVersion("a change", claim{controller: "first", sent: clock.Add(1), part: mainPart})
-	New[string]("second", logr.Discard(), prometheus.NewCounter(prometheus.CounterOpts{Name: "loops"}))
-	if got := authorOf("a change").controller; got != "first" {
-		t.Errorf("the author is %q, want first", got)
-	}
+	claimVersion("change-1", claim{controller: "first", sent: clock.Add(1), part: mainPart})
+
+	newRecorder("second", logr.Discard())
+
+	expect.Equal(t, "author", authorOf("change-1").controller, "first")
 }
 
+// A write that changes nothing returns the version that somebody else wrote. So a controller is the
+// author of a change only if it wrote the part of the object that changed.
 func TestAuthorIsAWriteThatCanHaveMadeTheChange(t *testing.T) {
-	spec, status := &corev1.Pod{Spec: corev1.PodSpec{NodeName: "n"}}, &corev1.Pod{Status: corev1.PodStatus{Reason: "r"}}
-	generation := &corev1.Pod{ObjectMeta: metav1.ObjectMeta{Generation: 2}, Status: status.Status}
-	leaving := &corev1.Pod{ObjectMeta: metav1.ObjectMeta{DeletionTimestamp: new(metav1.Now())}}
-
-	for name, c := range map[string]struct {
-		event             priorityqueue.Event
-		after             *corev1.Pod
-		subResource, want string
+	const writer, nobody = "writer", ""
+	spec, status := corev1.PodSpec{NodeName: "n"}, corev1.PodStatus{Reason: "r"}
+	tests := map[string]struct {
+		event       priorityqueue.Event
+		newPod      *corev1.Pod // in both the event and the response; the old Pod is empty
+		subResource string      // of the write
+		wantAuthor  string
 	}{
-		"the spec":                        {event: priorityqueue.Updated, after: spec, want: "a"},
-		"the status":                      {event: priorityqueue.Updated, after: status, subResource: "status", want: "a"},
-		"the spec after a status write":   {event: priorityqueue.Updated, after: spec, subResource: "status", want: ""},
-		"the status after a spec write":   {event: priorityqueue.Updated, after: status, want: ""},
-		"a status that is no subresource": {event: priorityqueue.Updated, after: generation, want: "a"},
-		"spec and status":                 {event: priorityqueue.Updated, after: &corev1.Pod{Spec: spec.Spec, Status: status.Status}, want: "a"},
-		"no known field":                  {event: priorityqueue.Updated, after: &corev1.Pod{}, subResource: "status", want: "a"},
-		"a resync":                        {event: priorityqueue.Resynced, after: spec, want: ""},
-		"a deletion after a write":        {event: priorityqueue.Deleted, after: spec, want: ""},
-		"the last finalizer":              {event: priorityqueue.Deleted, after: leaving, want: "a"},
-	} {
-		for _, eventFirst := range []bool{false, true} {
-			t.Run(fmt.Sprintf("%s,event first=%t", name, eventFirst), func(t *testing.T) {
+		"spec changes after a spec write": {
+			event: priorityqueue.Updated, newPod: &corev1.Pod{Spec: spec},
+			wantAuthor: writer,
+		},
+		"status changes after a status write": {
+			event: priorityqueue.Updated, newPod: &corev1.Pod{Status: status}, subResource: "status",
+			wantAuthor: writer,
+		},
+		"spec changes after a status write": {
+			event: priorityqueue.Updated, newPod: &corev1.Pod{Spec: spec}, subResource: "status",
+			wantAuthor: nobody,
+		},
+		"status changes after a spec write": {
+			event: priorityqueue.Updated, newPod: &corev1.Pod{Status: status},
+			wantAuthor: nobody,
+		},
+		"status raises the generation, so it is not a subresource": {
+			event:      priorityqueue.Updated,
+			newPod:     &corev1.Pod{ObjectMeta: metav1.ObjectMeta{Generation: 2}, Status: status},
+			wantAuthor: writer,
+		},
+		"spec and status change": {
+			event: priorityqueue.Updated, newPod: &corev1.Pod{Spec: spec, Status: status},
+			wantAuthor: writer,
+		},
+		"no known field changes": {
+			event: priorityqueue.Updated, newPod: &corev1.Pod{}, subResource: "status",
+			wantAuthor: writer,
+		},
+		"resync": {
+			event: priorityqueue.Resynced, newPod: &corev1.Pod{Spec: spec},
+			wantAuthor: nobody,
+		},
+		"deletion after a spec write": {
+			event: priorityqueue.Deleted, newPod: &corev1.Pod{Spec: spec},
+			wantAuthor: nobody,
+		},
+		"deletion after removing the last finalizer": {
+			event:      priorityqueue.Deleted,
+			newPod:     &corev1.Pod{ObjectMeta: metav1.ObjectMeta{DeletionTimestamp: new(metav1.Now())}},
+			wantAuthor: writer,
+		},
+	}
+	podKind := schema.GroupVersionKind{Kind: "Pod"}
+	for name, test := range tests {
+		for _, eventBeforeResponse := range []bool{false, true} {
+			t.Run(fmt.Sprintf("%s, event first=%t", name, eventBeforeResponse), func(t *testing.T) {
 				ForgetAuthors()
-				e, run := NewEvent(c.event, &corev1.Pod{}, c.after), &Run{controller: "a"}
-				respond := run.ObserveWrite(client.Write{GroupVersionKind: schema.GroupVersionKind{Kind: "Pod"}, SubResource: c.subResource})
-				if eventFirst {
-					e.Change()
+				event := NewEvent(test.event, &corev1.Pod{}, test.newPod)
+				run := &Run{controller: writer}
+
+				respond := run.ObserveWrite(client.Write{GroupVersionKind: podKind, SubResource: test.subResource})
+				if eventBeforeResponse {
+					event.Change() // The first call records the event's arrival.
 				}
+				respond(client.Outcome{Object: test.newPod})
 
-				respond(client.Outcome{Object: c.after})
-
-				expect.Equal(t, "author", authorOf(e.Change().IDs[0]).controller, c.want)
+				changeID := event.Change().IDs[0]
+				expect.Equal(t, "author", authorOf(changeID).controller, test.wantAuthor)
 			})
 		}
 	}
@@ -70,19 +108,24 @@ func TestAuthorIsAWriteThatCanHaveMadeTheChange(t *testing.T) {
 
 func TestWriteThatIsSentAfterTheEventHasChangedNothing(t *testing.T) {
 	ForgetAuthors()
-	id := NewEvent(priorityqueue.Created, nil, &corev1.Pod{}).Change().IDs[0]
+	changeID := NewEvent(priorityqueue.Created, nil, &corev1.Pod{}).Change().IDs[0]
+	laterWrite := claim{controller: "a", sent: clock.Add(1)}
 
-	expect.Equal(t, "changed", claimVersion(id, claim{controller: "a", sent: clock.Add(1)}), false)
+	credited := claimVersion(changeID, laterWrite)
+
+	expect.Equal(t, "the write is credited with the change", credited, false)
 }
 
+// wokenBy lists the controllers whose writes led to a reconcile, directly or indirectly. A single
+// event from outside the process explains the reconcile, so it empties the list.
 func TestRunIsWokenByControllersOnlyIfByNothingElse(t *testing.T) {
 	ForgetAuthors()
-	claimVersion("1", claim{controller: "c", wokenBy: []string{"a"}})
-	claimVersion("2", claim{controller: "b", wokenBy: []string{"a"}})
-	run := &Run{events: []*sighting{{id: "1"}, {id: "2"}}}
+	claimVersion("change-by-c", claim{controller: "c", wokenBy: []string{"a"}})
+	claimVersion("change-by-b", claim{controller: "b", wokenBy: []string{"a"}})
 
-	expect.Equal(t, "two controllers", run.wokenBy(), []string{"a", "b", "c"})
+	run := &Run{events: []*sighting{{id: "change-by-c"}, {id: "change-by-b"}}}
+	expect.Equal(t, "wokenBy after changes by controllers", run.wokenBy(), []string{"a", "b", "c"})
 
-	run.events = append(run.events, &sighting{id: "3"})
-	expect.Equal(t, "and a user", run.wokenBy(), nil)
+	run.events = append(run.events, &sighting{id: "change-by-user"})
+	expect.Equal(t, "wokenBy after a user's change too", run.wokenBy(), nil)
 }

@@ -11,99 +11,130 @@ import (
 	"time"
 
 	"github.com/go-logr/logr"
-	"github.com/prometheus/client_golang/prometheus"
 	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/wherry-dev/wherry/controller/priorityqueue"
 	"github.com/wherry-dev/wherry/internal/expect"
 )
 
+// Comparing the old and new object of an event is expensive, so the Recorder does it only for
+// events that can be part of a loop. An event has been compared if its Change has Fields.
+
+// An owner whose many Pods start one after the other is busy, but not in a loop.
 func TestEventsOfABusyOwnerAreNotCompared(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		r := New[string]("test", logr.Discard(), prometheus.NewCounter(prometheus.CounterOpts{Name: "loops"}))
+		const events = 3000
+		recorder := newRecorder("test", logr.Discard())
+
 		compared := 0
-		for n := range 3000 { // for half a minute
-			before, after := &corev1.Pod{}, &corev1.Pod{}
-			after.Name, after.ResourceVersion, after.Status.Phase = fmt.Sprint("pod-", n), fmt.Sprint(n), corev1.PodRunning
-			before.Name = after.Name
-			if change := r.Describe("owner", NewEvent(priorityqueue.Updated, before, after)); change != nil && change.Fields != nil {
+		for i := range events {
+			pending := &corev1.Pod{ObjectMeta: metav1.ObjectMeta{Name: fmt.Sprint("pod-", i)}}
+			running := pending.DeepCopy()
+			running.ResourceVersion = strconv.Itoa(i)
+			running.Status.Phase = corev1.PodRunning
+
+			change := recorder.Describe("owner", NewEvent(priorityqueue.Updated, pending, running))
+			if change != nil && change.Fields != nil {
 				compared++
 			}
-			if run := r.Begin(priorityqueue.Taken[string]{Key: "owner"}, time.Now()); run != nil {
-				r.End(run, "success", 0, nil)
-			}
-			time.Sleep(10 * time.Millisecond) // virtual time
+			recordSuccesses(recorder, "owner", 1)
+			time.Sleep(10 * time.Millisecond)
 		}
+
 		if compared == 0 || compared > loopRuns {
-			t.Errorf("%d of 3,000 events were compared, want the first few", compared)
+			t.Errorf("%d of %d events were compared, want 1 to %d", compared, events, loopRuns)
 		}
 	})
 }
 
+// After any controller of the process has written an object, its events are compared in that
+// detection period and in the next one.
 func TestEventsOfWrittenObjectsAreComparedForTwoPeriods(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		s := newScene()
-		s.play(1, every(20, by("b", creates("Pod/theirs")), creates("Pod/foreign")), runs(every(20, creates("Pod/ours"))))
-		compared := func() (names []string) {
-			for _, name := range []string{"ours", "theirs", "foreign"} {
-				sets("Pod/"+name, "spec.a", times)(s)
-				change := s.causes[len(s.causes)-1].Change
-				expect.Equal(t, "the kind", change.Kind, "Pod")
+		sim := newSimulation()
+		updateAllPods := func() (compared []string) {
+			for _, name := range []string{"own", "by-controller-b", "by-user"} {
+				sim.do(patch("Pod/"+name, "spec.a", currentTime))
+				change := sim.causes[len(sim.causes)-1].Change
+				expect.Equal(t, "kind of "+name, change.Kind, "Pod")
 				if change.Fields != nil {
-					names = append(names, name)
+					compared = append(compared, name)
 				}
 			}
-			return names
+			return compared
 		}
 
-		expect.Equal(t, "compared in the next period", compared(), []string{"ours", "theirs"})
+		sim.repeatForPeriods(1,
+			everyNth(20, asController("b", create("Pod/by-controller-b")), create("Pod/by-user")),
+			reconcile(everyNth(20, create("Pod/own"))))
+		expect.Equal(t, "compared in the second period", updateAllPods(), []string{"own", "by-controller-b"})
 
-		s.play(1, runs())
-		expect.Equal(t, "compared later", compared(), nil)
+		sim.repeatForPeriods(1, reconcile())
+		expect.Equal(t, "compared in the third period", updateAllPods(), nil)
 	})
 }
 
+// The Recorder examines a key's events from its fifth reconcile in a period until it is idle.
 func TestOnlyKeysThatRunOftenAreFollowed(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		s, four := newScene(), steps(runs(), runs(), runs(), runs())
-		another := func(s *scene) { s.Begin(priorityqueue.Taken[string]{Key: "another"}, time.Now()) }
-		check := func(when string, want bool, all ...step) {
+		sim := newSimulation()
+		expectFollowed := func(when string, want bool) {
 			t.Helper()
-			steps(all...)(s)
-			described := s.Describe("web", NewEvent(priorityqueue.Created, nil, &corev1.Pod{})) != nil
-			expect.Equal(t, "Active "+when, s.Active(), want)
-			expect.Equal(t, "Follows "+when, s.Follows("web"), want)
-			expect.Equal(t, "events are described "+when, described, want)
+			change := sim.Describe(simulatedKey, NewEvent(priorityqueue.Created, nil, &corev1.Pod{}))
+			expect.Equal(t, "Active "+when, sim.Active(), want)
+			expect.Equal(t, "Follows "+when, sim.Follows(simulatedKey), want)
+			expect.Equal(t, "events are described "+when, change != nil, want)
 		}
-		check("after four runs", false, four)
-		s.Forget("web")
-		check("after Forget and four runs", false, four)
+		// The first reconcile of a new period, whatever its key, drops the idle keys.
+		startNextPeriod := func() {
+			time.Sleep(period)
+			sim.Begin(priorityqueue.Taken[string]{Key: "another"}, time.Now())
+		}
 
-		check("after five runs", true, runs())
-		expect.Equal(t, "the runs that are kept", s.State().Objects[0].Runs, nil)
-		runs(func(*scene) { check("in a long run", true, pause(period), another) })(s)
-		check("after a rest", false, pause(period), another)
+		sim.repeat(4, reconcile())
+		expectFollowed("after four reconciles", false)
+
+		sim.Forget(simulatedKey)
+		sim.repeat(4, reconcile())
+		expectFollowed("after Forget and four more", false)
+
+		sim.do(reconcile())
+		expectFollowed("after the fifth reconcile", true)
+		expect.Equal(t, "runs kept without RecordAll", sim.State().Objects[0].Runs, nil)
+
+		sim.do(reconcile(func(*simulation) {
+			startNextPeriod()
+			expectFollowed("during a long reconcile", true)
+		}))
+
+		startNextPeriod()
+		expectFollowed("after an idle period", false)
 	})
 }
 
+// To find frequent events that lead to no write ("noise"), one sample per reconcile is enough.
 func TestSearchForNoiseComparesOneEventOfARun(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		s := newScene()
+		sim := newSimulation()
+		sim.repeat(5, reconcile()) // Now the key is followed.
 
-		steps(runs(), runs(), runs(), runs(), runs(), sets("Pod/a", "spec.a", texts), sets("Pod/b", "spec.a", texts))(s)
-		expect.Equal(t, "fields of the first event", s.causes[0].Change.Fields, []string{"spec.a"})
-		expect.Equal(t, "fields of the second event", s.causes[1].Change.Fields, nil)
+		sim.do(patch("Pod/a", "spec.a", newText), patch("Pod/b", "spec.a", newText))
+		expect.Equal(t, "fields of the first event", sim.causes[0].Change.Fields, []string{"spec.a"})
+		expect.Equal(t, "fields of the second event", sim.causes[1].Change.Fields, nil)
 
-		s.Describe("web", s.latest)
-		expect.Equal(t, "events, after a second watch has delivered one again", len(s.objects["web"].window.pending), 2)
+		sim.Describe(simulatedKey, sim.latestEvent) // A second watch delivers the same event.
+		pending := sim.objects[simulatedKey].window.pending
+		expect.Equal(t, "pending events after a duplicate", len(pending), 2)
 	})
 }
 
+// A focus remembers written objects in two maps. When one is full, it replaces the older one.
 func TestFocusKeepsOnlyTheLatestObjects(t *testing.T) {
 	var f focus
 	for i := range 3*maxTracked + 1 {
 		f.add(target{name: strconv.Itoa(i)})
 	}
 
-	expect.Equal(t, "objects", len(f.written)+len(f.writtenEarlier), maxTracked+1)
+	expect.Equal(t, "remembered objects", len(f.written)+len(f.writtenEarlier), maxTracked+1)
 }

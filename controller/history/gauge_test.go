@@ -12,27 +12,37 @@ import (
 	"time"
 
 	"github.com/go-logr/logr"
-	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/client-go/util/workqueue"
 
 	"github.com/wherry-dev/wherry/controller"
 	"github.com/wherry-dev/wherry/controller/reconcile"
 	"github.com/wherry-dev/wherry/controller/source"
-	"github.com/wherry-dev/wherry/manager/debugpage"
+	"github.com/wherry-dev/wherry/internal/expect"
 	"github.com/wherry-dev/wherry/manager/metrics"
 )
 
-// wantLooping checks the gauge of a controller's looping objects. want is empty if there must be no series.
-func wantLooping(t *testing.T, name, when, want string) {
+// These tests cover the gauge wherry_looping_objects. The Recorder looks for loops once per period
+// of five seconds, so two periods suffice for it to notice that one has begun or ended.
+const twoPeriods = 10 * time.Second
+
+// noSeries is the value to expect if the gauge has no series for a controller.
+const noSeries = ""
+
+// requireGauge stops the test unless the controller's gauge has the value want.
+func requireGauge(t *testing.T, controllerName, when, want string) {
 	t.Helper()
 	families, err := metrics.Registry.Gather()
 	if err != nil {
 		t.Fatal(err)
 	}
-	got := ""
+
+	got := noSeries
 	for _, family := range families {
+		if family.GetName() != "wherry_looping_objects" {
+			continue
+		}
 		for _, series := range family.GetMetric() {
-			if family.GetName() == "wherry_looping_objects" && series.GetLabel()[0].GetValue() == name {
+			if series.GetLabel()[0].GetValue() == controllerName {
 				got += fmt.Sprint(series.GetGauge().GetValue())
 			}
 		}
@@ -42,107 +52,133 @@ func wantLooping(t *testing.T, name, when, want string) {
 	}
 }
 
-// TestGaugeLastsAsLongAsTheLoop scrapes every few seconds, at all times of the period in which runs are counted.
+// The gauge must not dip when the Recorder starts counting a new period.
 func TestGaugeLastsAsLongAsTheLoop(t *testing.T) {
-	names := []string{"a status timestamp", "a watch on leases", "a requeue without a unit"}
+	const scrapeInterval = 1700 * time.Millisecond // hits a different point of the period each time
+	loopNames := []string{"a status timestamp", "a watch on leases", "a requeue without a unit"}
 	if testing.Short() {
-		names = names[:1]
+		loopNames = loopNames[:1]
 	}
-	for _, name := range names {
+	for _, name := range loopNames {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				w := newWorld(t)
-				loops[name].set(w)
-				defer w.start()()
-				time.Sleep(11 * time.Second)
+				loops[name].set(w) // adds the controller "a", which loops on one object
+				stop := w.start()
+				defer stop()
+				time.Sleep(twoPeriods + time.Second)
+
 				for i := range 8 {
-					wantLooping(t, "a", fmt.Sprint("scrape ", i), "1")
-					time.Sleep(1700 * time.Millisecond)
+					requireGauge(t, "a", fmt.Sprint("scrape ", i), "1")
+					time.Sleep(scrapeInterval)
 				}
 			})
 		})
 	}
 }
 
+// A loopEnding is a way to end a loop. Either the object is deleted, or the reconciler stops
+// writing and returns result.
+type loopEnding struct {
+	deleteObject bool
+	result       reconcile.Result
+}
+
 func TestGaugeFallsWhenTheLoopEnds(t *testing.T) {
-	var fixed atomic.Pointer[reconcile.Result]
-	for name, end := range map[string]func(*world){
-		"the object comes to rest": func(*world) { fixed.Store(&reconcile.Result{}) },
-		"the object is polled":     func(*world) { fixed.Store(&reconcile.Result{RequeueAfter: 400 * time.Millisecond}) },
-		"the object runs rarely":   func(*world) { fixed.Store(&reconcile.Result{RequeueAfter: 3 * time.Second}) },
-		"the object is deleted":    func(w *world) { w.must(w.GetClient().Delete(w.t.Context(), widget())) },
-	} {
-		for _, hasPage := range []bool{false, true} {
-			if testing.Short() && hasPage != (name == "the object is polled") {
-				continue // each end once, and one of them with the page
-			}
-			t.Run(fmt.Sprint(name, ", page ", hasPage), func(t *testing.T) {
-				synctest.Test(t, func(t *testing.T) {
-					fixed.Store(nil)
-					w := newWorld(t)
-					if hasPage {
-						w.page = debugpage.New(func() debugpage.Process { return debugpage.Process{} })
-					}
-					w.complete(w.widgets("ends"), func(ctx context.Context, _ *unstructured.Unstructured) (reconcile.Result, error) {
-						if result := fixed.Load(); result != nil {
-							return *result, nil
-						}
-						time.Sleep(work)
-						return reconcile.Result{}, w.status(ctx, "at", now())
-					})
-					defer w.start()()
-					time.Sleep(time.Second)
-					wantLooping(t, "ends", "at the start", "0")
-					time.Sleep(10 * time.Second)
-					wantLooping(t, "ends", "in the loop", "1")
-					end(w)
-					time.Sleep(11 * time.Second)
-					wantLooping(t, "ends", "after the loop", "0")
-				})
+	endings := map[string]loopEnding{
+		"the object converges":   {result: reconcile.Result{}},
+		"the object is polled":   {result: reconcile.Result{RequeueAfter: 400 * time.Millisecond}},
+		"the object runs rarely": {result: reconcile.Result{RequeueAfter: 3 * time.Second}},
+		"the object is deleted":  {deleteObject: true},
+	}
+	for name, ending := range endings {
+		debugPageSettings := []bool{false, true}
+		if testing.Short() { // Run each ending once, and only one of them with the page.
+			debugPageSettings = []bool{name == "the object is polled"}
+		}
+		for _, debugPage := range debugPageSettings {
+			t.Run(fmt.Sprint(name, ", page ", debugPage), func(t *testing.T) {
+				synctest.Test(t, func(t *testing.T) { checkGaugeFalls(t, ending, debugPage) })
 			})
 		}
 	}
 }
 
-// TestGaugeOfSeveralControllers runs two controllers with one name, as shards do. Each has two objects in a loop.
+// checkGaugeFalls lets a controller loop by writing a timestamp, and then ends the loop.
+func checkGaugeFalls(t *testing.T, ending loopEnding, debugPage bool) {
+	const controllerName = "ends"
+	w := newWorld(t)
+	if debugPage {
+		w.enableDebugPage()
+	}
+	var stopWriting atomic.Bool
+	w.addController(controllerName, func(ctx context.Context) (reconcile.Result, error) {
+		if stopWriting.Load() {
+			return ending.result, nil
+		}
+		time.Sleep(reconcileTime)
+		return reconcile.Result{}, w.patchWidgetStatus(ctx, "at", now())
+	})
+	stop := w.start()
+	defer stop()
+
+	time.Sleep(time.Second)
+	requireGauge(t, controllerName, "at the start", "0")
+
+	time.Sleep(twoPeriods)
+	requireGauge(t, controllerName, "in the loop", "1")
+
+	if ending.deleteObject {
+		w.must(w.GetClient().Delete(t.Context(), widget()))
+	} else {
+		stopWriting.Store(true)
+	}
+	time.Sleep(twoPeriods + time.Second)
+	requireGauge(t, controllerName, "after the loop", "0")
+}
+
+// Controllers with the same name, such as shards, add up in one series. It ends with the last one.
 func TestGaugeOfSeveralControllers(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		start := func() (stop func()) {
-			c, err := controller.NewTypedUnmanaged("twins", controller.TypedOptions[int]{
-				Logger: logr.Discard(),
-				Reconciler: reconcile.TypedFunc[int](func(context.Context, int) (reconcile.Result, error) {
-					time.Sleep(work)
-					return reconcile.Result{RequeueAfter: 5}, nil
-				}),
-			})
-			if err != nil {
-				t.Fatal(err)
-			}
-			err = c.Watch(source.TypedFunc[int](func(_ context.Context, q workqueue.TypedRateLimitingInterface[int]) error {
-				q.Add(1)
-				q.Add(2)
-				return nil
-			}))
-			if err != nil {
-				t.Fatal(err)
-			}
-			ctx, cancel := context.WithCancel(t.Context())
-			ended := make(chan error, 1)
-			go func() { ended <- c.Start(ctx) }()
-			return func() {
-				cancel()
-				err := <-ended
-				if err != nil {
-					t.Error(err)
-				}
-			}
-		}
-		stopFirst, stopSecond := start(), start()
+		stopFirst := startControllerWithTwoLoops(t, "twins")
+		stopSecond := startControllerWithTwoLoops(t, "twins")
 		time.Sleep(time.Minute)
-		wantLooping(t, "twins", "with both", "4")
+		requireGauge(t, "twins", "with both controllers", "4")
+
 		stopFirst()
-		wantLooping(t, "twins", "with one", "2")
+		requireGauge(t, "twins", "with one controller", "2")
+
 		stopSecond()
-		wantLooping(t, "twins", "with none", "")
+		requireGauge(t, "twins", "with no controller", noSeries)
 	})
+}
+
+// startControllerWithTwoLoops starts a controller that requeues two keys without a pause.
+func startControllerWithTwoLoops(t *testing.T, name string) (stop func()) {
+	c, err := controller.NewTypedUnmanaged(name, controller.TypedOptions[int]{
+		Logger: logr.Discard(),
+		Reconciler: reconcile.TypedFunc[int](func(context.Context, int) (reconcile.Result, error) {
+			time.Sleep(reconcileTime)
+			return reconcile.Result{RequeueAfter: 5 * time.Nanosecond}, nil
+		}),
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
+	addTwoKeys := func(_ context.Context, q workqueue.TypedRateLimitingInterface[int]) error {
+		q.Add(1)
+		q.Add(2)
+		return nil
+	}
+	if err := c.Watch(source.TypedFunc[int](addTwoKeys)); err != nil {
+		t.Fatal(err)
+	}
+
+	ctx, cancel := context.WithCancel(t.Context())
+	ended := make(chan error, 1)
+	go func() { ended <- c.Start(ctx) }()
+	return func() {
+		cancel()
+		expect.ErrorIs(t, "Start", <-ended, nil)
+	}
 }

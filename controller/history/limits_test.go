@@ -12,7 +12,6 @@ import (
 	"time"
 
 	"github.com/go-logr/logr"
-	"github.com/prometheus/client_golang/prometheus"
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/runtime/schema"
@@ -22,79 +21,98 @@ import (
 	"github.com/wherry-dev/wherry/internal/expect"
 )
 
-// TestEachLimit exceeds the limits that State does not show.
+// A Recorder's memory must stay bounded. This test exceeds each limit that State does not show, and
+// expects the limit's value.
 func TestEachLimit(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		want := func(what string, got, want int) {
-			t.Helper()
-			if got != want {
-				t.Errorf("%s: %d, want %d", what, got, want)
-			}
-		}
-		r := New[string]("limits", logr.Discard(), prometheus.NewCounter(prometheus.CounterOpts{Name: "loops"}))
-		reconcileOften := func(key string) {
-			for range 5 {
-				if run := r.Begin(priorityqueue.Taken[string]{Key: key}, time.Now()); run != nil {
-					r.End(run, "success", 0, nil)
-				}
-			}
-		}
-		long := strings.Repeat("x", 1000)
-		reconcileOften(long)
-		o := r.objects[long]
-		for i := range 5000 {
-			reconcileOften(fmt.Sprint(i))
-			r.report(o, &loop{fields: fmt.Sprint(i)}, 1)
-		}
-		want("objects", len(r.objects), 500)
-		want("counted keys", len(r.counts), 4096)
-		want("logged loops", len(r.logged), 100)
-		want("length of a name", len(o.name), 400)
+		const runsToBeFollowed = 5
+		recorder := newRecorder("limits", logr.Discard())
+		longKey := strings.Repeat("x", 1000)
+		recordSuccesses(recorder, longKey, runsToBeFollowed)
+		followed := recorder.objects[longKey]
 
-		before, data := &corev1.ConfigMap{Data: map[string]string{"z": ""}}, map[string]string{}
-		for i := range 20 {
-			data[fmt.Sprint(i, long)] = ""
-		}
-		q := priorityqueue.New[string]("").(priorityqueue.Causal[string])
-		defer q.ShutDown()
-		for i := range 150 {
-			o.window.focus.add(target{"ConfigMap", fmt.Sprint(i)})
-			e := NewEvent(priorityqueue.Updated, before, &corev1.ConfigMap{ObjectMeta: metav1.ObjectMeta{Name: fmt.Sprint(i)}, Data: data})
-			q.AddWithCause(priorityqueue.AddOpts{}, priorityqueue.Cause{Source: "test", Event: priorityqueue.Updated, Change: r.Describe(long, e)}, long)
-		}
-		taken, _ := q.Take()
-		run := r.Begin(taken, time.Now())
+		// Too many keys, and too many different loops.
 		for i := range 5000 {
-			kind := schema.GroupVersionKind{Kind: fmt.Sprint(i / 100)}
-			run.ObserveWrite(client.Write{Verb: client.VerbDelete, GroupVersionKind: kind, Name: fmt.Sprint(i)})(client.Outcome{})
+			recordSuccesses(recorder, strconv.Itoa(i), runsToBeFollowed)
+			recorder.report(followed, &loop{fields: strconv.Itoa(i)}, 1)
 		}
-		r.End(run, "success", 0, nil)
-		run.ObserveWrite(client.Write{Verb: client.VerbDelete, GroupVersionKind: schema.GroupVersionKind{Kind: "0"}, Name: "late"})(client.Outcome{})
-		want("events", len(run.events), 100)
-		want("effects", len(run.effects), 100)
-		want("identified events", len(run.causes[0].Change.IDs), 8)
-		want("events without a name", run.record.Causes[3].Count, 147)
-		want("fields", len(run.record.Causes[0].Fields), 10)
-		want("length of a path", len(run.record.Causes[0].Fields[0]), 120)
-		want("writes", len(run.record.Writes), 12)
-		want("writes without a name", run.record.Writes[3].Count, 97)
-		want("fields of a window", len(o.window.fields), 200)
-		want("versions", versions.Len(), 4096)
+		expect.Equal(t, "objects", len(recorder.objects), 500)
+		expect.Equal(t, "counted keys", len(recorder.counts), 4096)
+		expect.Equal(t, "logged loops", len(recorder.logged), 100)
+		expect.Equal(t, "length of a name", len(followed.name), 400)
 
-		time.Sleep(period) // all objects come to rest
-		reconcileOften("next")
-		want("objects after a pause", len(r.objects), 1)
+		// One reconcile with too many events and writes.
+		const events, writesPerKind = 150, 100
+		run := recorder.Begin(takeAfterLargeUpdates(recorder, longKey, events), time.Now())
+		for i := range 5000 {
+			observeDelete(run, fmt.Sprint("Kind", i/writesPerKind), strconv.Itoa(i))
+		}
+		recorder.End(run, "success", 0, nil)
+		observeDelete(run, "Kind0", "late") // A write after End must not be counted.
+
+		causes, writes := run.record.Causes, run.record.Writes
+		expect.Equal(t, "events", len(run.events), 100)
+		expect.Equal(t, "effects", len(run.effects), 100)
+		expect.Equal(t, "identified events", len(run.causes[0].Change.IDs), 8)
+		expect.Equal(t, "fields of a cause", len(causes[0].Fields), 10)
+		expect.Equal(t, "length of a path", len(causes[0].Fields[0]), 120)
+		expect.Equal(t, "lines about writes", len(writes), 12)
+		expect.Equal(t, "fields of a window", len(followed.window.fields), 200)
+		expect.Equal(t, "versions", versions.Len(), 4096)
+
+		// The first three objects get a line each, and the next line counts the rest.
+		const named = 3
+		expect.Equal(t, "events without a name", causes[named].Count, events-named)
+		expect.Equal(t, "writes without a name", writes[named].Count, writesPerKind-named)
+
+		// Idle objects make room for new ones.
+		time.Sleep(period)
+		recordSuccesses(recorder, "next", runsToBeFollowed)
+		expect.Equal(t, "objects after a pause", len(recorder.objects), 1)
 	})
 }
 
+// takeAfterLargeUpdates queues key for the updates of n ConfigMaps, and takes it from the queue.
+// Each update adds 20 fields with very long names.
+func takeAfterLargeUpdates(recorder *Recorder[string], key string, n int) priorityqueue.Taken[string] {
+	before := &corev1.ConfigMap{Data: map[string]string{"z": ""}} // An empty map changes as one field.
+	data := map[string]string{}
+	for i := range 20 {
+		data[strconv.Itoa(i)+strings.Repeat("x", 1000)] = ""
+	}
+	queue := priorityqueue.New[string]("").(priorityqueue.Causal[string])
+	defer queue.ShutDown()
+
+	for i := range n {
+		after := &corev1.ConfigMap{ObjectMeta: metav1.ObjectMeta{Name: strconv.Itoa(i)}, Data: data}
+		// The Recorder compares fields only for objects in its focus.
+		recorder.objects[key].window.focus.add(target{kind: "ConfigMap", name: after.Name})
+		change := recorder.Describe(key, NewEvent(priorityqueue.Updated, before, after))
+		cause := priorityqueue.Cause{Source: "test", Event: priorityqueue.Updated, Change: change}
+		queue.AddWithCause(priorityqueue.AddOpts{}, cause, key)
+	}
+	taken, _ := queue.Take()
+	return taken
+}
+
+// observeDelete reports a successful Delete to run.
+func observeDelete(run *Run, kind, name string) {
+	gvk := schema.GroupVersionKind{Kind: kind}
+	respond := run.ObserveWrite(client.Write{Verb: client.VerbDelete, GroupVersionKind: gvk, Name: name})
+	respond(client.Outcome{})
+}
+
+// runsOften counts one reconcile of a key. When its table is full, it ignores only new keys.
 func TestKnownKeyIsCountedWhenNoMoreKeysFit(t *testing.T) {
-	s, now := newScene(), time.Now()
+	recorder := newRecorder("limits", logr.Discard())
+	now := time.Now()
 	for i := range maxCounted {
-		s.runsOften(strconv.Itoa(i), now)
+		recorder.runsOften(fmt.Sprint("known-", i), now)
 	}
 
 	for run := 2; run <= oftenRuns; run++ {
-		expect.Equal(t, "a known key runs often", s.runsOften("0", now), run == oftenRuns)
-		expect.Equal(t, "a further key runs often", s.runsOften("further", now), false)
+		when := fmt.Sprint(" at reconcile ", run)
+		expect.Equal(t, "known key runs often"+when, recorder.runsOften("known-0", now), run == oftenRuns)
+		expect.Equal(t, "new key runs often"+when, recorder.runsOften("new", now), false)
 	}
 }

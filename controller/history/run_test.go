@@ -4,6 +4,7 @@
 package history
 
 import (
+	"errors"
 	"io"
 	"net/http"
 	"strconv"
@@ -11,6 +12,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/go-logr/logr"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/wherry-dev/wherry/client"
@@ -19,61 +21,89 @@ import (
 	"github.com/wherry-dev/wherry/manager/debugpage"
 )
 
+// State lists the reconciles of an object, and merges consecutive ones that ended alike.
 func TestStateHasTheTimesAndResultsOfRuns(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		s, start := newScene(), time.Now()
-		s.RecordAll()
-		s.SetQueue(nil, 3)
-		for _, took := range []time.Duration{time.Second, 3 * time.Second, 2 * time.Second} {
-			runsAfter(0, pause(took))(s)
+		const workers = 3
+		recorder := newRecorder("a", logr.Discard())
+		recorder.RecordAll()
+		recorder.SetQueue(nil, workers)
+		begin := func() *Run { return recorder.Begin(priorityqueue.Taken[string]{Key: "web"}, time.Now()) }
+
+		start := time.Now()
+		for _, duration := range []time.Duration{time.Second, 3 * time.Second, 2 * time.Second} {
+			run := begin()
+			time.Sleep(duration)
+			recorder.End(run, "success", 0, nil)
 		}
-		waits := func(s *scene) { s.writer.ObserveWait("Missing", "no Secret") }
-		steps(runsAfter(0, waits, fails), runsAfter(0, waits, requeues(time.Minute)))(s)
-		now, none := time.Now(), []debugpage.Cause{}
-		s.End(s.Begin(priorityqueue.Taken[string]{Key: "web"}, now), "requeue", 0, nil)
-		longest := metav1.Duration{Duration: 3 * time.Second}
-		want := debugpage.Object{Name: "web", Runs: []debugpage.Run{
-			{Start: start, Last: start.Add(4 * time.Second), Count: 3, Causes: none, Result: "done", Took: longest},
-			{Start: now, Last: now, Count: 1, Causes: none, Result: "success", Error: "no"},
+		now := time.Now()
+
+		failing := begin()
+		failing.ObserveWait("Missing", "no Secret")
+		recorder.End(failing, "success", 0, errors.New("broken"))
+
+		waiting := begin()
+		waiting.ObserveWait("Missing", "no Secret")
+		recorder.End(waiting, "success", time.Minute, nil)
+
+		recorder.End(begin(), "requeue", 0, nil)
+
+		none := []debugpage.Cause{}
+		thirdStart, longest := start.Add(4*time.Second), metav1.Duration{Duration: 3 * time.Second}
+		wantRuns := []debugpage.Run{
+			{Start: start, Last: thirdStart, Count: 3, Causes: none, Result: "done", Took: longest},
+			// An error hides the reason for waiting, and leaves the outcome as it was passed to End.
+			{Start: now, Last: now, Count: 1, Causes: none, Result: "success", Error: "broken"},
 			{Start: now, Last: now, Count: 1, Causes: none, Result: "requeue after 1m0s", Waiting: "Missing: no Secret"},
 			{Start: now, Last: now, Count: 1, Causes: none, Result: "requeue"},
-		}}
-
-		expect.Equal(t, "the state", s.State(), debugpage.Controller{Name: "a", Workers: 3, Objects: []debugpage.Object{want}})
+		}
+		expect.Equal(t, "State", recorder.State(), debugpage.Controller{
+			Name: "a", Workers: workers, Objects: []debugpage.Object{{Name: "web", Runs: wantRuns}},
+		})
 	})
 }
 
+// A full Recorder keeps an object whose reconcile hangs, although it is the oldest.
 func TestRunningObjectOutlastsFailingOnes(t *testing.T) {
-	s := newScene()
-	s.RecordAll()
-	s.Begin(priorityqueue.Taken[string]{Key: "-hangs"}, time.Unix(0, 0))
+	const hangingKey = "-hangs" // sorts before the numbers
+	recorder := newRecorder("a", logr.Discard())
+	recorder.RecordAll()
+	recorder.Begin(priorityqueue.Taken[string]{Key: hangingKey}, time.Unix(0, 0))
+
 	for i := range maxObjects {
-		s.End(s.Begin(priorityqueue.Taken[string]{Key: strconv.Itoa(i)}, time.Now()), "error", 0, errConflict)
+		run := recorder.Begin(priorityqueue.Taken[string]{Key: strconv.Itoa(i)}, time.Now())
+		recorder.End(run, "error", 0, errConflict)
 	}
 
-	expect.Equal(t, "the first object", s.State().Objects[0].Name, "-hangs")
+	expect.Equal(t, "first object", recorder.State().Objects[0].Name, hangingKey)
 }
 
+// Writes to an object share a line of the debug page if their verb, subresource and outcome are the
+// same. Only those that changed something count as effects.
 func TestOnlyEqualWritesShareALine(t *testing.T) {
 	ForgetAuthors()
-	run, pod := &Run{controller: "a"}, target{"Pod", "ns/p"}
-	created := client.Outcome{StatusCode: http.StatusCreated}
-	write := func(w client.Write, outcome client.Outcome) {
-		w.GroupVersionKind.Kind, w.Namespace = "Pod", "ns"
-		run.ObserveWrite(w)(outcome)
+	run := &Run{controller: "a"}
+	observe := func(write client.Write, outcome client.Outcome) {
+		write.GroupVersionKind.Kind, write.Namespace = "Pod", "ns"
+		respond := run.ObserveWrite(write)
+		respond(outcome)
 	}
-	stored, patch := &metav1.ObjectMeta{Namespace: "ns", Name: "p"}, client.Write{Verb: client.VerbPatch, Name: "p"}
-	write(client.Write{Verb: client.VerbCreate}, client.Outcome{StatusCode: http.StatusCreated, Object: stored})
-	write(client.Write{Verb: client.VerbCreate, Name: "p", SubResource: "eviction"}, created)
-	write(patch, client.Outcome{Object: stored})
-	write(patch, client.Outcome{Object: stored})
-	write(patch, created)
-	write(patch, client.Outcome{Err: errConflict})
-	write(client.Write{Verb: client.VerbDelete, Name: "p"}, client.Outcome{Err: io.EOF})
+	stored := &metav1.ObjectMeta{Namespace: "ns", Name: "p"}
+	createPod := client.Write{Verb: client.VerbCreate} // The name is generated.
+	evictPod := client.Write{Verb: client.VerbCreate, Name: "p", SubResource: "eviction"}
+	patchPod := client.Write{Verb: client.VerbPatch, Name: "p"}
+	deletePod := client.Write{Verb: client.VerbDelete, Name: "p"}
 
-	write(client.Write{Verb: client.VerbDelete, Name: "p"}, client.Outcome{Object: stored})
+	observe(createPod, client.Outcome{StatusCode: http.StatusCreated, Object: stored})
+	observe(evictPod, client.Outcome{StatusCode: http.StatusCreated})
+	observe(patchPod, client.Outcome{Object: stored}) // The version is the same, so nothing changed.
+	observe(patchPod, client.Outcome{Object: stored})
+	observe(patchPod, client.Outcome{StatusCode: http.StatusCreated})
+	observe(patchPod, client.Outcome{Err: errConflict})
+	observe(deletePod, client.Outcome{Err: io.EOF})
+	observe(deletePod, client.Outcome{Object: stored})
 
-	expect.Equal(t, "the lines", run.record.Writes, []debugpage.Write{
+	expect.Equal(t, "lines", run.record.Writes, []debugpage.Write{
 		{Verb: "create", Kind: "Pod", Object: "ns/p", Count: 1},
 		{Verb: "create", Kind: "Pod", Object: "ns/p", Count: 1, SubResource: "eviction"},
 		{Verb: "patch", Kind: "Pod", Object: "ns/p", Count: 2},
@@ -82,8 +112,12 @@ func TestOnlyEqualWritesShareALine(t *testing.T) {
 		{Verb: "delete", Kind: "Pod", Object: "ns/p", Count: 1, Error: "failed"},
 		{Verb: "delete", Kind: "Pod", Object: "ns/p", Count: 1},
 	})
-	expect.Equal(t, "the effects", run.effects, []effect{
-		{target: pod, created: true}, {target: pod}, {target: pod, created: true}, {target: pod, deleted: true},
+	pod := target{kind: "Pod", name: "ns/p"}
+	expect.Equal(t, "effects", run.effects, []effect{
+		{target: pod, created: true}, // the creation
+		{target: pod},                // the eviction
+		{target: pod, created: true}, // the third patch
+		{target: pod, deleted: true}, // the second deletion
 	})
 	expect.Equal(t, "the run had a conflict", run.conflict, true)
 	expect.Equal(t, "a dry run is observed", run.ObserveWrite(client.Write{DryRun: true}) != nil, false)

@@ -4,260 +4,431 @@
 package history
 
 import (
-	"slices"
 	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
-
-	"github.com/prometheus/client_golang/prometheus/testutil"
 
 	"github.com/wherry-dev/wherry/client"
 	"github.com/wherry-dev/wherry/controller/priorityqueue"
 	"github.com/wherry-dev/wherry/internal/expect"
 )
 
-const web, app = "Widget/web", "Pod/app"
-
-// In the tables, steps(a, runs(b)) is a round in which somebody else does a, and then a reconcile
-// does b. The loop is nil if there is none, and maybe(…) if it could also be progress.
-
-// shapes say what happens in each round, and which loop that is after one period.
-type shapes map[string]struct {
+// A loopCase repeats one round of steps for a period of five seconds, and says which loop the
+// Recorder must then find. Steps inside reconcile(...) are the controller's, and the others are an
+// outside client's. There is one reconcile every 100ms, and {n} in a name is the round's number.
+type loopCase struct {
 	round step
 	want  *loop
 }
 
-func (all shapes) check(t *testing.T) {
-	for name, c := range all {
+// expectLoops runs each case in a new simulation.
+func expectLoops(t *testing.T, tests map[string]loopCase) {
+	for name, test := range tests {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				s := newScene()
-				s.play(1, c.round)
-				expect.Equal(t, "loop", s.verdicts[0], c.want)
+				sim := newSimulation()
+
+				sim.repeatForPeriods(1, test.round)
+
+				expect.Equal(t, "loop", sim.verdicts[0], test.want)
 			})
 		})
 	}
 }
 
-func is(why reason, id, fields string) *loop {
+// expectNoLoop checks that repeating round is not taken for a loop.
+func expectNoLoop(t *testing.T, name string, round ...step) {
+	expectLoops(t, map[string]loopCase{name: {round: inOrder(round...), want: nil}})
+}
+
+// loopOn returns a loop that involves the given fields of the object "Kind/name", or of a "Kind".
+func loopOn(why reason, id string, fields ...string) *loop {
 	kind, name, _ := strings.Cut(id, "/")
-	return &loop{reason: why, kind: kind, object: name, fields: fields}
+	return &loop{reason: why, kind: kind, object: name, fields: strings.Join(fields, ", ")}
 }
 
-func maybe(l *loop) *loop {
+// orProgress marks a loop that could also be useful work, and is reported only if it persists.
+func (l loop) orProgress() *loop {
 	l.doubtful = true
-	return l
+	return &l
 }
 
-func withB(l *loop) *loop {
-	l.other = "b"
-	return l
+func (l loop) withController(name string) *loop {
+	l.other = name
+	return &l
 }
 
-func unsorted(l *loop) *loop {
+func (l loop) onlyReordered() *loop {
 	l.reorders = true
-	return l
+	return &l
 }
 
-var stamps = sets(web, "status.at", times)
+const (
+	owner = "Widget/web" // the object that is reconciled
+	child = "Pod/app"
+)
 
+var (
+	writeStatusTime = patch(owner, "status.at", currentTime)
+	editChildSpec   = patch(child, "spec.a", newText)
+	editChildStatus = patch(child, "status.a", newText)
+	childSucceeds   = patch(child, "status.succeeded", risingNumber)
+	channelEvent    = enqueue(priorityqueue.Generic)
+	requeueSoon     = requeueAfter(time.Millisecond)
+	requeueAtOnce   = requeueAfter(time.Nanosecond)
+
+	statusTimeLoop = loopOn(ownWrite, owner, "status.at")
+)
+
+// A controller that wakes itself with each write is in a loop. But a rising number, or a status
+// that is always new, may record the steps of a long task.
 func TestOwnWritesAreALoopUnlessTheyCanBeProgress(t *testing.T) {
-	own := func(fields string) *loop { return is(ownWrite, web, fields) }
-	counts, early := sets(web, "status.n", numbers), func(round int) bool { return round < 25 }
-	shapes{
-		"a time":                      {runs(stamps), own("status.at")},
-		"a status that flips":         {runs(sets(web, "status.a", flips)), own("status.a")},
-		"a status with five phases":   {runs(sets(web, "status.a", func(i int) string { return texts(i % 5) })), own("status.a")},
-		"a status in another order":   {runs(sets(web, "status.a", orders)), unsorted(own("status.a"))},
-		"a generation":                {runs(sets(web, "status.observedGeneration", numbers)), own("status.observedGeneration")},
-		"a text in the spec":          {runs(sets(web, "spec.a", texts)), own("spec.a")},
-		"a number in the spec":        {runs(sets(web, "spec.a", numbers)), maybe(own("spec.a"))},
-		"a text in the status":        {runs(sets(web, "status.a", texts)), maybe(own("status.a"))},
-		"steps with their time":       {runs(stamps, counts), maybe(own("status.at, status.n"))},
-		"steps and a time in a spec":  {runs(counts, sets(web, "spec.a", times)), own("spec.a, status.n")},
-		"steps that fail":             {runs(counts, fails), is(failedWrite, web, "status.n")},
-		"some failures":               {runs(stamps, every(2, fails)), own("status.at")},
-		"steps of somebody else":      {steps(runs(stamps), every(12, counts)), own("status.at")},
-		"the first field unsorted":    {runs(sets(web, "spec.a", orders), stamps), unsorted(own("spec.a, status.at"))},
-		"the second field unsorted":   {runs(sets(web, "status.b", orders), stamps), unsorted(own("status.at, status.b"))},
-		"two objects":                 {runs(stamps, sets(app, "spec.a", times)), is(ownWrite, app, "spec.a")},
-		"a field that changes rarely": {runs(stamps, every(7, sets(web, "spec.a", times))), own("status.at")},
-		"ever new objects":            {runs(sets("Pod/#", "spec.a", texts), stamps), nil},
-		"new objects only at first":   {runs(when(early, sets("Pod/#", "spec.a", texts)), stamps), own("status.at")},
-		"ever new Events":             {runs(func(s *scene) { s.write("Event/#", client.Write{}, client.Outcome{}) }, stamps), own("status.at")},
-	}.check(t)
+	expectLoops(t, map[string]loopCase{
+		"timestamp in the status": {
+			round: reconcile(writeStatusTime),
+			want:  statusTimeLoop,
+		},
+		"status alternates": {
+			round: reconcile(patch(owner, "status.a", cycleOf(2))),
+			want:  loopOn(ownWrite, owner, "status.a"),
+		},
+		"status cycles through five phases": {
+			round: reconcile(patch(owner, "status.a", cycleOf(5))),
+			want:  loopOn(ownWrite, owner, "status.a"),
+		},
+		"status changes only its order": {
+			round: reconcile(patch(owner, "status.a", reorderedText)),
+			want:  loopOn(ownWrite, owner, "status.a").onlyReordered(),
+		},
+		"a rising generation is not progress": {
+			round: reconcile(patch(owner, "status.observedGeneration", risingNumber)),
+			want:  loopOn(ownWrite, owner, "status.observedGeneration"),
+		},
+		"new text in the spec": {
+			round: reconcile(patch(owner, "spec.a", newText)),
+			want:  loopOn(ownWrite, owner, "spec.a"),
+		},
+		"rising number in the spec": {
+			round: reconcile(patch(owner, "spec.a", risingNumber)),
+			want:  loopOn(ownWrite, owner, "spec.a").orProgress(),
+		},
+		"new text in the status": {
+			round: reconcile(patch(owner, "status.a", newText)),
+			want:  loopOn(ownWrite, owner, "status.a").orProgress(),
+		},
+	})
 }
 
-// every(n, a) does a in each nth round. queued(0) is an event whose source names no cause.
-func TestWritesThatFollowNewsAreNoLoop(t *testing.T) {
-	channel, soon := queued(priorityqueue.Generic), requeues(time.Millisecond)
-	edits, answers := sets(app, "spec.a", texts), sets(app, "status.a", texts)
-	child, status := func() *loop { return is(ownWrite, app, "spec.a") }, is(ownWrite, web, "status.at")
-	shapes{
-		"a channel":                   {steps(channel, runs(stamps)), nil},
-		"a source":                    {steps(queued(0), runs(stamps)), nil},
-		"news for every fourth run":   {steps(every(4, channel), runs(stamps)), nil},
-		"news for every tenth run":    {steps(every(10, channel), runs(stamps)), status},
-		"the status of a child":       {steps(answers, runs(stamps)), nil},
-		"another controller":          {steps(by("b", answers), runs(stamps)), nil},
-		"a field of others too":       {steps(every(11, sets(web, "status.at", texts)), runs(stamps)), nil},
-		"a timer after each rest":     {steps(runs(edits), runs(requeues(time.Second))), nil},
-		"no cause after each rest":    {steps(runs(edits), runs()), nil},
-		"rests without news":          {steps(runs(edits), runs(soon)), maybe(child())},
-		"rests between times":         {steps(runs(stamps), runs(soon)), status},
-		"rests and some news":         {steps(every(6, channel), runs(stamps), runs(soon)), nil},
-		"a conflict is no rest":       {steps(runs(edits), runs(conflicts, soon)), child()},
-		"a child answers":             {steps(runs(edits), answers), child()},
-		"a child answers in its spec": {steps(runs(edits), sets(app, "spec.b", texts)), child()},
-		"a child succeeds":            {steps(runs(edits), sets(app, "status.succeeded", numbers)), nil},
-		"a child answers conflicts":   {steps(runs(edits), answers, runs(conflicts), sets(app, "status.b", texts)), child()},
-		"a rollout in steps":          {steps(runs(every(2, edits), stamps), answers), nil},
-		"a status answers":            {steps(runs(sets(web, "spec.a", times)), stamps), is(ownWrite, web, "spec.a")},
-		"a user edits another field":  {steps(runs(sets(web, "spec.a", times)), sets(web, "spec.b", texts)), nil},
-	}.check(t)
+// A loop names all frequently written fields of one object. The controller's own counter excuses a
+// timestamp in the status, but neither one in the spec nor constant errors.
+func TestLoopsOfSeveralOwnWrites(t *testing.T) {
+	raiseCounter := patch(owner, "status.n", risingNumber)
+	expectLoops(t, map[string]loopCase{
+		"counter and a timestamp in the status": {
+			round: reconcile(writeStatusTime, raiseCounter),
+			want:  loopOn(ownWrite, owner, "status.at", "status.n").orProgress(),
+		},
+		"counter and a timestamp in the spec": {
+			round: reconcile(raiseCounter, patch(owner, "spec.a", currentTime)),
+			want:  loopOn(ownWrite, owner, "spec.a", "status.n"),
+		},
+		"every reconcile fails": {
+			round: reconcile(raiseCounter, returnError),
+			want:  loopOn(failedWrite, owner, "status.n"),
+		},
+		"only half of the reconciles fail": {
+			round: reconcile(writeStatusTime, everyNth(2, returnError)),
+			want:  statusTimeLoop,
+		},
+		"another client raises the counter": {
+			round: inOrder(reconcile(writeStatusTime), everyNth(12, raiseCounter)),
+			want:  statusTimeLoop,
+		},
+		"first field is reordered": {
+			round: reconcile(patch(owner, "spec.a", reorderedText), writeStatusTime),
+			want:  loopOn(ownWrite, owner, "spec.a", "status.at").onlyReordered(),
+		},
+		"second field is reordered": {
+			round: reconcile(patch(owner, "status.b", reorderedText), writeStatusTime),
+			want:  loopOn(ownWrite, owner, "status.at", "status.b").onlyReordered(),
+		},
+		"a spec is named rather than another object's status": {
+			round: reconcile(writeStatusTime, patch(child, "spec.a", currentTime)),
+			want:  loopOn(ownWrite, child, "spec.a"),
+		},
+		"a field that rarely changes is not named": {
+			round: reconcile(writeStatusTime, everyNth(7, patch(owner, "spec.a", currentTime))),
+			want:  statusTimeLoop,
+		},
+	})
 }
 
-func TestLoopsOfTwoWriters(t *testing.T) {
-	ours, theirs := sets(app, "spec.b", always("ours")), sets(app, "spec.b", always("theirs"))
-	wakes, asks, idle := sets("Secret/b", "spec.a", times), sets(app, "spec.b", texts), runs()
-	contest := func() *loop { return is(contested, app, "spec.b") }
-	circle := func() *loop { return withB(is(ring, web, "status.at")) }
-	shapes{
-		"a field":                        {steps(theirs, runs(ours)), contest()},
-		"a field among others":           {steps(theirs, sets(app, "spec.a", texts), runs(ours)), contest()},
-		"a field, with a controller":     {steps(by("b", theirs), runs(ours)), withB(contest())},
-		"a field, in few of the runs":    {steps(every(9, theirs), runs(every(9, ours))), nil},
-		"an inbox":                       {steps(asks, runs(ours)), maybe(contest())},
-		"an inbox and no pause":          {steps(asks, runs(ours, requeues(1))), maybe(contest())},
-		"an inbox and a certain loop":    {steps(asks, deletes("Pod/b"), runs(ours, creates("Pod/b"))), is(contestedObject, "Pod/b", "")},
-		"only four turns":                {steps(every(5, theirs), runsAfter(300*time.Millisecond, every(5, ours))), nil},
-		"rare turns of the controller":   {steps(theirs, sets(app, "spec.b", flips), runs(every(12, ours))), nil},
-		"own values that are new":        {steps(theirs, runs(sets(app, "spec.b", texts))), nil},
-		"the same values":                {steps(theirs, ours, runs(theirs, ours)), nil},
-		"others delete":                  {steps(deletes(app), runs(creates(app))), is(contestedObject, app, "")},
-		"a controller creates":           {steps(by("b", creates(app)), runs(stamps, deletes(app))), withB(is(contestedObject, app, ""))},
-		"others delete and create":       {steps(deletes(app), idle, creates(app), idle), nil},
-		"a ring":                         {steps(runs(wakes), by("b", woken, stamps)), circle()},
-		"a ring with errors":             {steps(runs(wakes, fails), by("b", woken, stamps)), circle()},
-		"a ring of three":                {steps(runs(wakes), by("c", woken, wakes), by("b", woken, stamps)), circle()},
-		"a ring with new values":         {steps(runs(wakes), by("b", woken, sets(web, "spec.a", texts))), maybe(withB(is(ring, web, "spec.a")))},
-		"a controller with other causes": {steps(runs(wakes), by("b", stamps)), nil},
-	}.check(t)
-}
-
-func TestLoopsOfCreations(t *testing.T) {
-	again, soon := is(recreated, app, ""), requeues(time.Millisecond)
-	replaces, starts := runs(deletes(app), creates(app)), sets(app, "status.a", texts)
-	// A loop of generated names is named after the last object of its period.
-	shapes{
-		"in one run":                   {replaces, again},
-		"in two runs":                  {steps(runs(deletes(app)), runs(creates(app))), again},
-		"while the pod starts":         {steps(replaces, starts), again},
-		"with DeleteAllOf":             {runs(deletesAll("Pod", ""), creates(app)), again},
-		"in a namespace":               {runs(deletesAll("Pod", "default"), creates(app)), again},
-		"DeleteAllOf another kind":     {runs(deletesAll("Job", ""), creates("Pod/#")), nil},
-		"after the pod succeeds":       {steps(replaces, sets(app, "status.succeeded", numbers)), nil},
-		"after a rest":                 {steps(replaces, runs(soon)), nil},
-		"after news":                   {steps(replaces, queued(priorityqueue.Generic)), nil},
-		"generated names":              {runs(deletes("Pod/<"), creates("Pod/#")), is(recreated, "Pod/53", "")},
-		"more names than are tracked":  {runsAfter(10*time.Millisecond, deletes("Pod/<"), creates("Pod/#")), is(recreated, "Pod/503", "")},
-		"a rolling update":             {runs(deletes("Pod/old-#"), creates("Pod/#")), nil},
-		"ever more":                    {runs(creates("Secret/#"), creates("Pod/#")), maybe(is(growing, "Pod", ""))},
-		"ever more, and then a Secret": {runs(creates("Pod/#"), creates("Secret/#")), maybe(is(growing, "Pod", ""))},
-		"one for each of another kind": {steps(creates("Job/#"), runs(creates("Secret/#"))), nil},
-	}.check(t)
-}
-
-func TestLoopsWithoutWrites(t *testing.T) {
-	const quick = 50 * time.Millisecond
-	idle, works := runs(), runs(pause(2*quick+1))
-	beats, eager := sets("Lease/a", "spec.at", times), func() *loop { return &loop{reason: requeued} }
-	noise := func(fields string) *loop { return is(ignored, "Lease", fields) }
-	shapes{
-		"no pause":                      {runs(requeues(10 * time.Millisecond)), eager()},
-		"a pause":                       {runs(requeues(11 * time.Millisecond)), nil},
-		"ten runs in five seconds":      {runsAfter(600*time.Millisecond, requeues(1)), eager()},
-		"nine runs in five seconds":     {runsAfter(700*time.Millisecond, requeues(1)), nil},
-		"no pause between changes":      {runs(requeues(1), sets("Secret/a", "spec.a", texts)), maybe(eager())},
-		"no pause between objects":      {runs(requeues(1), creates("Secret/#")), nil},
-		"quick polls":                   {runsAfter(quick, requeues(quick)), maybe(eager())},
-		"quick retries":                 {runsAfter(quick, requeues(1), fails), nil},
-		"quick news":                    {runsAfter(quick, queued(priorityqueue.Generic)), nil},
-		"heartbeats":                    {steps(beats, idle), noise("spec.at")},
-		"heartbeats in a status":        {steps(sets("Lease/a", "status.at", times), idle), noise("status.at")},
-		"heartbeats of two objects":     {steps(beats, works, sets("Lease/b", "spec.at", times), works), noise("spec.at")},
-		"heartbeats for some runs":      {steps(every(2, beats), idle), nil},
-		"heartbeats and a write":        {steps(beats, runs(every(30, conflicts))), nil},
-		"heartbeats of a controller":    {steps(by("b", beats), idle), nil},
-		"a spec that changes":           {steps(sets("Lease/a", "spec.a", texts), idle), maybe(noise("spec.a"))},
-		"a status that changes":         {steps(sets("Lease/a", "status.a", texts), idle), nil},
-		"a status with some heartbeats": {steps(sets(app, "status.a", func(i int) string { return texts(i/2) + " " + times(i) }), idle), nil},
-		"managed fields":                {steps(sets("Lease/a", managedFields, times), idle), nil},
-		"a time with each long run":     {steps(beats, works), is(unseenWrite, "Lease/a", "spec.at")},
-		"a text with each long run":     {steps(sets(app, "spec.a", texts), works), maybe(is(unseenWrite, app, "spec.a"))},
-	}.check(t)
-}
-
-func TestLoopNamesTheOtherWriterAndARemedy(t *testing.T) {
-	for name, c := range map[string]struct {
-		loop         *loop
-		text, ending string
-	}{
-		"own spec":           {loop: is(ownWrite, web, "spec.a"), text: "changes spec.a of Widget web in", ending: "nothing else has changed"},
-		"own status":         {loop: is(ownWrite, web, "status"), text: "changes status of Widget web in", ending: "a part of its own"},
-		"order":              {loop: unsorted(is(ownWrite, web, "status.a")), text: "changes status.a", ending: "only the order changes"},
-		"another client":     {loop: is(contested, web, "status.a"), text: "and another client change", ending: "a part of its own"},
-		"another controller": {loop: withB(is(contested, web, "status.a")), text: "and controller b change", ending: "write the field"},
-		"noise":              {loop: is(ignored, "Node", "status.a"), text: "status.a of Node objects", ending: "with a predicate"},
-	} {
-		t.Run(name, func(t *testing.T) {
-			if !strings.Contains(c.loop.String(), c.text) || !strings.HasSuffix(c.loop.remedy(), c.ending) {
-				t.Errorf("got %q with the remedy %q, want %q and %q", c.loop, c.loop.remedy(), c.text, c.ending)
-			}
-		})
-	}
-}
-
-func TestPossibleProgressIsALoopAfterAThousandRunsInARow(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		s, polls := newScene(), runsAfter(50*time.Millisecond, requeues(time.Second)) // 100 runs in a period
-		s.play(5, polls)
-		s.play(1, runs())
-
-		s.play(9, polls)
-		expect.Equal(t, "the log after 900 runs", s.lines, nil)
-
-		s.play(1, polls)
-		if len(s.lines) != 1 || !strings.Contains(s.lines[0], `"object"="web" "runsPerSecond"=20 `) {
-			t.Errorf("the log after 1,000 runs is %q", s.lines)
+func TestWorkingThroughNewObjectsIsProgress(t *testing.T) {
+	editNextPod := patch("Pod/{n}", "spec.a", newText)
+	editFirst25Pods := func(s *simulation) {
+		if s.round < 25 {
+			s.do(editNextPod)
 		}
+	}
+	recordEvent := func(s *simulation) { s.observeWrite("Event/{n}", client.Write{}, client.Outcome{}) }
+
+	expectNoLoop(t, "another Pod each time", reconcile(editNextPod, writeStatusTime))
+	expectLoops(t, map[string]loopCase{
+		"progress ends halfway": {round: reconcile(editFirst25Pods, writeStatusTime), want: statusTimeLoop},
+		"Events do not count":   {round: reconcile(recordEvent, writeStatusTime), want: statusTimeLoop},
 	})
 }
 
-func TestLoopIsCountedEachTimeAndLoggedOnce(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		s := newScene()
-		s.play(1, runs(sets("Pod/a", "status.a", times)))
+// Writes are not a loop if outside causes are frequent enough to explain the reconciles.
+func TestWritesThatFollowNewsAreNoLoop(t *testing.T) {
+	const unnamedCause priorityqueue.Event = 0
+	reconcileStatus, reconcileChild := reconcile(writeStatusTime), reconcile(editChildSpec)
 
-		s.play(1, runs(sets("Pod/a", "status.a", texts)))
-		expect.Equal(t, "a known loop stays one when it looks like progress", s.State().Objects[0].Loop != "", true)
+	expectNoLoop(t, "channel source", channelEvent, reconcileStatus)
+	expectNoLoop(t, "custom source", enqueue(unnamedCause), reconcileStatus)
+	expectNoLoop(t, "event for every fourth reconcile", everyNth(4, channelEvent), reconcileStatus)
+	expectNoLoop(t, "client changes the child", editChildStatus, reconcileStatus)
+	expectNoLoop(t, "controller changes the child", asController("b", editChildStatus), reconcileStatus)
+	expectNoLoop(t, "client sometimes writes the same field",
+		everyNth(11, patch(owner, "status.at", newText)), reconcileStatus)
+	expectNoLoop(t, "timer before each write", reconcileChild, reconcile(requeueAfter(time.Second)))
+	expectNoLoop(t, "unknown cause before each write", reconcileChild, reconcile())
+	expectNoLoop(t, "idle reconciles and occasional events",
+		everyNth(6, channelEvent), reconcileStatus, reconcile(requeueSoon))
 
-		time.Sleep(2 * time.Second)
-		s.play(1, runs(sets("Pod/b", "status.a", times)))
-		expect.Equal(t, "loops", testutil.ToFloat64(s.loops), 2)
-		expect.Equal(t, "lines", len(s.lines), 1)
+	expectLoops(t, map[string]loopCase{
+		"event for only every tenth reconcile": {
+			round: inOrder(everyNth(10, channelEvent), reconcileStatus),
+			want:  statusTimeLoop,
+		},
+		"idle reconciles between new values": {
+			round: inOrder(reconcileChild, reconcile(requeueSoon)),
+			want:  loopOn(ownWrite, child, "spec.a").orProgress(),
+		},
+		"idle reconciles between timestamps": {
+			round: inOrder(reconcileStatus, reconcile(requeueSoon)),
+			want:  statusTimeLoop,
+		},
+		"a reconcile with a conflict is not idle": {
+			round: inOrder(reconcileChild, reconcile(updateWithConflict, requeueSoon)),
+			want:  loopOn(ownWrite, child, "spec.a"),
+		},
 	})
 }
 
-func TestNoiseThatBeginsLaterIsFoundAfterAMinute(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		s := newScene()
-		s.play(1, runs())
-
-		s.play(12, sets("Lease/a", "spec.at", times), runs())
-
-		// a period has five seconds
-		expect.Equal(t, "the first period with a loop", slices.IndexFunc(s.verdicts, func(l *loop) bool { return l != nil }), 12)
+// A change to a child or a status right after the controller's write is not an outside cause.
+func TestReactionsToOwnWritesDoNotHideALoop(t *testing.T) {
+	reconcileChild, reconcileSpec := reconcile(editChildSpec), reconcile(patch(owner, "spec.a", currentTime))
+	expectLoops(t, map[string]loopCase{
+		"child's status reacts": {
+			round: inOrder(reconcileChild, editChildStatus),
+			want:  loopOn(ownWrite, child, "spec.a"),
+		},
+		"child's spec reacts": {
+			round: inOrder(reconcileChild, patch(child, "spec.b", newText)),
+			want:  loopOn(ownWrite, child, "spec.a"),
+		},
+		"child's reactions cause conflicts": {
+			round: inOrder(reconcileChild, editChildStatus,
+				reconcile(updateWithConflict), patch(child, "status.b", newText)),
+			want: loopOn(ownWrite, child, "spec.a"),
+		},
+		"owner's status reacts": {
+			round: inOrder(reconcileSpec, writeStatusTime),
+			want:  loopOn(ownWrite, owner, "spec.a"),
+		},
 	})
+
+	expectNoLoop(t, "child completes its work", reconcileChild, childSucceeds)
+	expectNoLoop(t, "rollout in steps", reconcile(everyNth(2, editChildSpec), writeStatusTime), editChildStatus)
+	expectNoLoop(t, "user edits another field", reconcileSpec, patch(owner, "spec.b", newText))
+}
+
+// Two writers are in a loop if they undo each other's work at least five times, and in at least
+// one reconcile of eight. If the other's values are always new, they may be requests to process.
+func TestLoopsOfTwoWriters(t *testing.T) {
+	setOurs := patch(child, "spec.b", constant("ours"))
+	setTheirs := patch(child, "spec.b", constant("theirs"))
+	setNewValue := patch(child, "spec.b", newText)
+	fight := loopOn(contested, child, "spec.b")
+	expectLoops(t, map[string]loopCase{
+		"fight over a field": {
+			round: inOrder(setTheirs, reconcile(setOurs)),
+			want:  fight,
+		},
+		"fight while another field changes": {
+			round: inOrder(setTheirs, editChildSpec, reconcile(setOurs)),
+			want:  fight,
+		},
+		"fight with a controller": {
+			round: inOrder(asController("b", setTheirs), reconcile(setOurs)),
+			want:  fight.withController("b"),
+		},
+		"client's values are new": {
+			round: inOrder(setNewValue, reconcile(setOurs)),
+			want:  fight.orProgress(),
+		},
+		"a possible fight outranks fast requeues": {
+			round: inOrder(setNewValue, reconcile(setOurs, requeueAtOnce)),
+			want:  fight.orProgress(),
+		},
+		"a certain loop outranks a possible fight": {
+			round: inOrder(setNewValue, remove("Pod/b"), reconcile(setOurs, create("Pod/b"))),
+			want:  loopOn(contestedObject, "Pod/b"),
+		},
+		"client deletes what the controller creates": {
+			round: inOrder(remove(child), reconcile(create(child))),
+			want:  loopOn(contestedObject, child),
+		},
+		"controller deletes what another creates": {
+			round: inOrder(asController("b", create(child)), reconcile(writeStatusTime, remove(child))),
+			want:  loopOn(contestedObject, child).withController("b"),
+		},
+	})
+
+	expectNoLoop(t, "one reconcile of nine", everyNth(9, setTheirs), reconcile(everyNth(9, setOurs)))
+	expectNoLoop(t, "only four times",
+		everyNth(5, setTheirs), reconcileAfter(300*time.Millisecond, everyNth(5, setOurs)))
+	expectNoLoop(t, "controller rarely writes",
+		setTheirs, patch(child, "spec.b", cycleOf(2)), reconcile(everyNth(12, setOurs)))
+	expectNoLoop(t, "controller's values are new", setTheirs, reconcile(setNewValue))
+	expectNoLoop(t, "both write the same values", setTheirs, setOurs, reconcile(setTheirs, setOurs))
+	expectNoLoop(t, "client deletes and creates", remove(child), reconcile(), create(child), reconcile())
+}
+
+func TestControllersThatWakeEachOtherAreALoop(t *testing.T) {
+	wakeNext := patch("Secret/b", "spec.a", currentTime) // Only the other controllers watch Secrets.
+	bResponds := asController("b", wokenByLatestEvent, writeStatusTime)
+	ringWithB := loopOn(ring, owner, "status.at").withController("b")
+	expectLoops(t, map[string]loopCase{
+		"two controllers": {round: inOrder(reconcile(wakeNext), bResponds), want: ringWithB},
+		"with errors":     {round: inOrder(reconcile(wakeNext, returnError), bResponds), want: ringWithB},
+		"three controllers": {
+			round: inOrder(reconcile(wakeNext), asController("c", wokenByLatestEvent, wakeNext), bResponds),
+			want:  ringWithB,
+		},
+		"with new values": {
+			round: inOrder(reconcile(wakeNext),
+				asController("b", wokenByLatestEvent, patch(owner, "spec.a", newText))),
+			want: loopOn(ring, owner, "spec.a").withController("b").orProgress(),
+		},
+	})
+
+	expectNoLoop(t, "something else wakes b", reconcile(wakeNext), asController("b", writeStatusTime))
+}
+
+// A controller is in a loop if it deletes what it has just created, or if each object that it
+// creates makes it create another of the same kind.
+func TestLoopsOfCreations(t *testing.T) {
+	replaceChild := reconcile(remove(child), create(child))
+	createNextPod, createNextSecret := create("Pod/{n}"), create("Secret/{n}")
+	expectLoops(t, map[string]loopCase{
+		"replaced in one reconcile": {
+			round: replaceChild,
+			want:  loopOn(recreated, child),
+		},
+		"replaced in two reconciles": {
+			round: inOrder(reconcile(remove(child)), reconcile(create(child))),
+			want:  loopOn(recreated, child),
+		},
+		"replaced while the Pod starts": {
+			round: inOrder(replaceChild, editChildStatus),
+			want:  loopOn(recreated, child),
+		},
+		"DeleteAllOf": {
+			round: reconcile(deleteAllOf("Pod", ""), create(child)),
+			want:  loopOn(recreated, child),
+		},
+		"DeleteAllOf in a namespace": {
+			round: reconcile(deleteAllOf("Pod", "default"), create(child)),
+			want:  loopOn(recreated, child),
+		},
+		"generated names": {
+			round: reconcile(remove("Pod/{n-1}"), createNextPod),
+			want:  loopOn(recreated, "Pod/53"), // the last one deleted; the period ends in round 54
+		},
+		"more names than maxTracked": {
+			round: reconcileAfter(10*time.Millisecond, remove("Pod/{n-1}"), createNextPod),
+			want:  loopOn(recreated, "Pod/503"), // the period ends in round 504
+		},
+		"ever more Pods, each after an unwatched Secret": {
+			round: reconcile(createNextSecret, createNextPod),
+			want:  loopOn(growing, "Pod").orProgress(),
+		},
+		"ever more Pods, each before an unwatched Secret": {
+			round: reconcile(createNextPod, createNextSecret),
+			want:  loopOn(growing, "Pod").orProgress(),
+		},
+	})
+
+	expectNoLoop(t, "DeleteAllOf another kind", reconcile(deleteAllOf("Job", ""), createNextPod))
+	expectNoLoop(t, "replaced after the Pod succeeds", replaceChild, childSucceeds)
+	expectNoLoop(t, "replaced after an idle reconcile", replaceChild, reconcile(requeueSoon))
+	expectNoLoop(t, "replaced after an outside event", replaceChild, channelEvent)
+	expectNoLoop(t, "rolling update", reconcile(remove("Pod/old-{n}"), createNextPod))
+	expectNoLoop(t, "one Secret for each new Job", create("Job/{n}"), reconcile(createNextSecret))
+}
+
+// A RequeueAfter of up to 10ms is a loop if there are at least ten reconciles in a period.
+func TestLoopsOfRequeues(t *testing.T) {
+	const fast = 50 * time.Millisecond
+	requeueLoop := &loop{reason: requeued}
+	expectLoops(t, map[string]loopCase{
+		"after 10ms":     {round: reconcile(requeueAfter(10 * time.Millisecond)), want: requeueLoop},
+		"ten reconciles": {round: reconcileAfter(600*time.Millisecond, requeueAtOnce), want: requeueLoop},
+		"fast polling":   {round: reconcileAfter(fast, requeueAfter(fast)), want: requeueLoop.orProgress()},
+		"a change each time": {
+			round: reconcile(requeueAtOnce, patch("Secret/a", "spec.a", newText)),
+			want:  requeueLoop.orProgress(),
+		},
+	})
+
+	expectNoLoop(t, "after 11ms", reconcile(requeueAfter(11*time.Millisecond)))
+	expectNoLoop(t, "nine reconciles", reconcileAfter(700*time.Millisecond, requeueAtOnce))
+	expectNoLoop(t, "a new object each time", reconcile(requeueAtOnce, create("Secret/{n}")))
+	expectNoLoop(t, "fast retries", reconcileAfter(fast, requeueAtOnce, returnError))
+	expectNoLoop(t, "fast outside events", reconcileAfter(fast, channelEvent))
+}
+
+// Frequent events that lead to no write are reported, unless they change a status that the
+// controller may be waiting for. If the controller is busy more than half of the time and one
+// object changes with each reconcile, it probably writes through a client that is not traced.
+func TestLoopsWithoutWrites(t *testing.T) {
+	slowReconcile := reconcile(func(*simulation) { time.Sleep(100*time.Millisecond + time.Nanosecond) })
+	heartbeat := patch("Lease/a", "spec.at", currentTime)
+	expectLoops(t, map[string]loopCase{
+		"heartbeats": {
+			round: inOrder(heartbeat, reconcile()),
+			want:  loopOn(ignored, "Lease", "spec.at"),
+		},
+		"heartbeats in a status": {
+			round: inOrder(patch("Lease/a", "status.at", currentTime), reconcile()),
+			want:  loopOn(ignored, "Lease", "status.at"),
+		},
+		"heartbeats of two objects": {
+			round: inOrder(heartbeat, slowReconcile, patch("Lease/b", "spec.at", currentTime), slowReconcile),
+			want:  loopOn(ignored, "Lease", "spec.at"),
+		},
+		"spec changes": {
+			round: inOrder(patch("Lease/a", "spec.a", newText), reconcile()),
+			want:  loopOn(ignored, "Lease", "spec.a").orProgress(),
+		},
+		"timestamp with each slow reconcile": {
+			round: inOrder(heartbeat, slowReconcile),
+			want:  loopOn(unseenWrite, "Lease/a", "spec.at"),
+		},
+		"new text with each slow reconcile": {
+			round: inOrder(editChildSpec, slowReconcile),
+			want:  loopOn(unseenWrite, child, "spec.a").orProgress(),
+		},
+	})
+
+	textAndTime := func(round int) string { return newText(round/2) + " " + currentTime(round) }
+	expectNoLoop(t, "half of the changes are heartbeats", patch(child, "status.a", textAndTime), reconcile())
+	expectNoLoop(t, "heartbeats for half of the reconciles", everyNth(2, heartbeat), reconcile())
+	expectNoLoop(t, "heartbeats and one write", heartbeat, reconcile(everyNth(30, updateWithConflict)))
+	expectNoLoop(t, "heartbeats of a controller", asController("b", heartbeat), reconcile())
+	expectNoLoop(t, "status changes", patch("Lease/a", "status.a", newText), reconcile())
+	expectNoLoop(t, "managedFields change", patch("Lease/a", managedFields, currentTime), reconcile())
 }
