@@ -17,40 +17,50 @@ import (
 	"github.com/wherry-dev/wherry/internal/expect"
 )
 
+// A Call stands for one call of keep's Apply. It lists the children that a set should have, and
+// prunes the rest. These tests cover several calls for the same set within one reconcile.
+
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
 var (
-	configMap, namespace = schema.GroupKind{Kind: "ConfigMap"}, schema.GroupKind{Kind: "Namespace"}
-	local, remote        = meta.NewDefaultRESTMapper(nil), meta.NewDefaultRESTMapper(nil)
+	// A call identifies its cluster by the RESTMapper.
+	localCluster  = meta.NewDefaultRESTMapper(nil)
+	remoteCluster = meta.NewDefaultRESTMapper(nil)
 
-	a, b, other = wantOf(configMap, "team", "a"), wantOf(configMap, "team", "b"), wantOf(configMap, "other", "c")
+	childA                = desiredChild("ConfigMap", "team", "a")
+	childB                = desiredChild("ConfigMap", "team", "b")
+	childInOtherNamespace = desiredChild("ConfigMap", "other", "c")
 )
 
-func wantOf(kind schema.GroupKind, namespace, name string) Want {
-	return Want{Child: Child{Kind: kind, Key: types.NamespacedName{Namespace: namespace, Name: name}}}
+func desiredChild(kind, namespace, name string) Want {
+	key := types.NamespacedName{Namespace: namespace, Name: name}
+	return Want{Child: Child{Kind: schema.GroupKind{Kind: kind}, Key: key}}
 }
 
-func retained(w Want) Want {
-	w.Retained = true
-	return w
+// retained returns a copy of child that must never be deleted.
+func retained(child Want) Want {
+	child.Retained = true
+	return child
 }
 
-// callOf returns a call for a set of ConfigMaps in the local cluster.
-func callOf(set string, wants ...Want) *Call {
-	call := &Call{Cluster: local, FieldOwner: set, Kinds: []schema.GroupKind{configMap}, Wants: wants, Wanted: map[Child]bool{}}
-	for _, want := range wants {
-		call.Wanted[want.Child] = true
+// callForSet returns a call in the local cluster that prunes all ConfigMaps except children.
+func callForSet(set string, children ...Want) *Call {
+	call := &Call{
+		Cluster: localCluster, FieldOwner: set, Kinds: []schema.GroupKind{{Kind: "ConfigMap"}},
+		Wants: children, Wanted: map[Child]bool{},
+	}
+	for _, child := range children {
+		call.Wanted[child.Child] = true
 	}
 	return call
 }
 
-// after returns a reconcile in which some calls have begun.
-func after(t *testing.T, earlier ...*Call) *Calls {
+// reconcileWith returns the record of a reconcile in which the given calls have begun.
+func reconcileWith(t *testing.T, earlier ...*Call) *Calls {
 	t.Helper()
 	calls := &Calls{}
 	for _, call := range earlier {
-		disputed, rejected := calls.Begin(call)
-		if rejected {
+		if disputed, rejected := calls.Begin(call); rejected {
 			t.Fatalf("an earlier call is rejected for %s", disputed)
 		}
 	}
@@ -58,117 +68,160 @@ func after(t *testing.T, earlier ...*Call) *Calls {
 }
 
 func TestOneReconcileHasOneRecord(t *testing.T) {
-	ctx := Ensure(t.Context())
-	if From(Ensure(ctx)) != From(ctx) || From(Ensure(t.Context())) == From(ctx) {
-		t.Error("want the same calls inside a reconcile, and others outside of it")
+	reconcileCtx := Ensure(t.Context())
+	record := From(reconcileCtx)
+
+	if From(Ensure(reconcileCtx)) != record {
+		t.Error("Ensure replaced the record of a reconcile that already had one")
+	}
+	if From(Ensure(t.Context())) == record {
+		t.Error("two reconciles share a record")
 	}
 }
 
+// If one call wants a child and another prunes it, the child would be deleted in each reconcile.
+// The later call is rejected if that would destroy something that cannot be created again.
 func TestCallThatWouldDeleteDataIsRejected(t *testing.T) {
-	data, unique, same := Want{Child: b.Child, HasData: true}, Want{Child: b.Child, IsUnique: true}, func(*Call) {}
-	for name, test := range map[string]struct {
-		child  Want
-		change func(without *Call)
-		// Whether the second call is rejected if it lacks the child, and if the first one does.
-		rejectsDeletion, rejectsAddition bool
-	}{
-		"no data":         {child: b, change: same, rejectsAddition: false},
-		"data":            {child: data, change: same, rejectsDeletion: true, rejectsAddition: true},
-		"unique":          {child: unique, change: same, rejectsDeletion: true, rejectsAddition: true},
-		"retained":        {child: retained(data), change: same, rejectsAddition: false},
-		"another cluster": {child: data, change: func(c *Call) { c.Cluster = remote }, rejectsDeletion: true, rejectsAddition: false},
-		"another set":     {child: data, change: func(c *Call) { c.FieldOwner = "other" }, rejectsAddition: false},
-		"another owner":   {child: data, change: func(c *Call) { c.Owner.Key.Name = "other" }, rejectsAddition: false},
-		"another UID":     {child: data, change: func(c *Call) { c.Owner.UID = "other" }, rejectsAddition: false},
-		"other kinds":     {child: data, change: func(c *Call) { c.Kinds = nil }, rejectsAddition: false},
-	} {
-		t.Run(name, func(t *testing.T) {
-			unrelated, with, without := &Call{FieldOwner: "set"}, callOf("set", a, test.child), callOf("set")
-			test.change(without)
-			disputed, deleted := after(t, unrelated, with).Begin(without)
-			_, added := after(t, unrelated, without).Begin(with)
+	withData := Want{Child: childB.Child, HasData: true}
+	tests := map[string]struct {
+		child         Want
+		changePruning func(*Call) // optional
 
-			expect.Equal(t, "the call that drops the child is rejected", deleted, test.rejectsDeletion)
-			expect.Equal(t, "the child is named as disputed", disputed == b.Child, test.rejectsDeletion)
-			expect.Equal(t, "the call that adds the child is rejected", added, test.rejectsAddition)
+		// Whether each of the two calls is rejected when it comes second.
+		rejectsPruning, rejectsWanting bool
+	}{
+		"child has data": {child: withData, rejectsPruning: true, rejectsWanting: true},
+		"child is unique": {
+			child:          Want{Child: childB.Child, IsUnique: true},
+			rejectsPruning: true, rejectsWanting: true,
+		},
+		"possibly another cluster": {
+			child: withData, changePruning: func(c *Call) { c.Cluster = remoteCluster },
+			rejectsPruning: true, rejectsWanting: false,
+		},
+
+		// In the remaining cases no data is at risk, and neither call is rejected.
+		"no data":       {child: childB},
+		"retained":      {child: retained(withData)},
+		"another set":   {child: withData, changePruning: func(c *Call) { c.FieldOwner = "other" }},
+		"another owner": {child: withData, changePruning: func(c *Call) { c.Owner.Key.Name = "other" }},
+		"another UID":   {child: withData, changePruning: func(c *Call) { c.Owner.UID = "other" }},
+		"other kinds":   {child: withData, changePruning: func(c *Call) { c.Kinds = nil }},
+	}
+	for name, test := range tests {
+		t.Run(name, func(t *testing.T) {
+			harmless := &Call{FieldOwner: "set"} // Begin must look beyond the first earlier call.
+			wanting := callForSet("set", childA, test.child)
+			pruning := callForSet("set")
+			if test.changePruning != nil {
+				test.changePruning(pruning)
+			}
+
+			disputed, rejected := reconcileWith(t, harmless, wanting).Begin(pruning)
+			expect.Equal(t, "the call that prunes the child is rejected", rejected, test.rejectsPruning)
+			expect.Equal(t, "the child is named as disputed", disputed == childB.Child, test.rejectsPruning)
+
+			_, rejected = reconcileWith(t, harmless, pruning).Begin(wanting)
+			expect.Equal(t, "the call that wants the child is rejected", rejected, test.rejectsWanting)
 		})
 	}
 }
 
-// step is a call, and what it does if it is accepted.
+// A step is a call, and what it does if it is accepted.
 type step struct {
-	wants []Want
-	Effects
+	wants            []Want
+	creates, deletes []Child
 }
 
-const never = 0
+var (
+	wantsA    = step{wants: []Want{childA}}
+	wantsB    = step{wants: []Want{childB}}
+	wantsBoth = step{wants: []Want{childA, childB}}
+	createsA  = step{wants: []Want{childA}, creates: []Child{childA.Child}}
+	deletesA  = step{deletes: []Child{childInOtherNamespace.Child, childA.Child}}
+)
 
-// firstRejected runs up to ten reconciles, and returns the number of the first that has a rejected call, or never.
-func firstRejected(loops *Loops, generation int64, pause time.Duration, steps ...step) int {
-	for i := range 10 {
+const (
+	never                        = 0
+	noPause                      = 0
+	oldGeneration, newGeneration = 1, 2 // of the owner
+)
+
+// firstRejectedReconcile repeats steps in up to ten reconciles, each after a pause. It returns the
+// number of the first in which a call is rejected, counting from 1, or never.
+func firstRejectedReconcile(loops *Loops, generation int64, pause time.Duration, steps ...step) int {
+	for number := 1; number <= 10; number++ {
 		time.Sleep(pause)
 		calls := &Calls{Loops: loops}
 		for _, step := range steps {
-			call := callOf("set", step.wants...)
+			call := callForSet("set", step.wants...)
 			call.Owner.Generation = generation
-			_, rejected := calls.Begin(call)
-			if rejected {
-				return i + 1
+			if _, rejected := calls.Begin(call); rejected {
+				return number
 			}
-			calls.End(call, Effects{Created: step.Created, Deleted: slices.Clone(step.Deleted)})
+			calls.End(call, Effects{Created: step.creates, Deleted: slices.Clone(step.deletes)})
 		}
 	}
 	return never
 }
 
-var (
-	wantsA, wantsB = step{wants: []Want{a}}, step{wants: []Want{b}}
-	createsA       = step{[]Want{a}, Effects{Created: []Child{a.Child}}}
-	deletesA       = step{nil, Effects{Deleted: []Child{other.Child, a.Child}}}
-)
-
+// Calls may undo each other, for example to replace a child. They are rejected once that has
+// happened three times, at most a minute apart.
 func TestThreeUndoneDeletionsAreALoop(t *testing.T) {
-	for name, test := range map[string]struct {
+	tests := map[string]struct {
 		steps          []step
 		pause          time.Duration
 		wantRejectedAt int
 	}{
-		"created, then deleted":  {steps: []step{createsA, deletesA}, pause: 59 * time.Second, wantRejectedAt: 4},
-		"deleted, then wanted":   {steps: []step{deletesA, wantsA}, wantRejectedAt: 4},
-		"wanted by two calls":    {steps: []step{deletesA, wantsA, wantsA}, wantRejectedAt: 3},
-		"over a minute apart":    {steps: []step{createsA, deletesA}, pause: 61 * time.Second, wantRejectedAt: never},
-		"deleted, but not again": {steps: []step{wantsA, deletesA}, wantRejectedAt: never},
-		"stages":                 {steps: []step{createsA, {wants: []Want{a, b}}}, wantRejectedAt: never},
-		"children of their own":  {steps: []step{createsA, wantsB}, wantRejectedAt: 1},
-	} {
+		"created, then deleted": {steps: []step{createsA, deletesA}, pause: 59 * time.Second, wantRejectedAt: 4},
+		"over a minute apart":   {steps: []step{createsA, deletesA}, pause: 61 * time.Second, wantRejectedAt: never},
+		"deleted, then wanted":  {steps: []step{deletesA, wantsA}, wantRejectedAt: 4},
+		"never created again":   {steps: []step{wantsA, deletesA}, wantRejectedAt: never},
+		"applied in stages":     {steps: []step{createsA, wantsBoth}, wantRejectedAt: never},
+
+		// The second call brings the count to three, so the third is rejected in the same reconcile.
+		"wanted by two calls": {steps: []step{deletesA, wantsA, wantsA}, wantRejectedAt: 3},
+
+		// This can never converge, so it is rejected without counting.
+		"each prunes the other's child": {steps: []step{createsA, wantsB}, wantRejectedAt: 1},
+	}
+	for name, test := range tests {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				got := firstRejected(&Loops{}, 1, test.pause, test.steps...)
+				got := firstRejectedReconcile(&Loops{}, oldGeneration, test.pause, test.steps...)
 				expect.Equal(t, "first rejected reconcile", got, test.wantRejectedAt)
 			})
 		})
 	}
 }
 
+// A loop is remembered for longer than the longest backoff, so that retries are rejected too. A new
+// generation of the owner gets a fresh start only if the loop may have been a replacement.
 func TestLoopIsRememberedForAnHour(t *testing.T) {
-	for name, test := range map[string]struct {
-		second          step
-		wantWithNewSpec int
+	tests := map[string]struct {
+		loop                []step
+		wantInNewGeneration int
 	}{
-		"a replacement by hand": {second: deletesA, wantWithNewSpec: never},
-		"children of their own": {second: wantsB, wantWithNewSpec: 1},
-	} {
+		"a child is replaced":           {loop: []step{createsA, deletesA}, wantInNewGeneration: never},
+		"each prunes the other's child": {loop: []step{createsA, wantsB}, wantInNewGeneration: 1},
+	}
+	for name, test := range tests {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				loops := &Loops{}
+				firstRejectedReconcile(loops, oldGeneration, noPause, test.loop...)
 
-				firstRejected(loops, 1, 0, createsA, test.second)
+				// wantsA and wantsB have no effects, so only a remembered loop gets them rejected.
+				got := firstRejectedReconcile(loops, newGeneration, noPause, wantsA, wantsB)
+				expect.Equal(t, "first rejection in a new generation", got, test.wantInNewGeneration)
 
-				expect.Equal(t, "first rejected reconcile of a new spec", firstRejected(loops, 2, 0, wantsA, wantsB), test.wantWithNewSpec)
-				for range 2 { // each rejection renews the hour
-					expect.Equal(t, "first rejected reconcile after 59 minutes", firstRejected(loops, 1, 59*time.Minute, wantsA, wantsB), 1)
+				for range 2 { // Each rejection renews the hour.
+					got = firstRejectedReconcile(loops, oldGeneration, 59*time.Minute, wantsA, wantsB)
+					expect.Equal(t, "first rejection after 59 minutes", got, 1)
 				}
-				expect.Equal(t, "first rejected reconcile after 61 minutes", firstRejected(loops, 1, 61*time.Minute, wantsA, wantsB), never)
+
+				got = firstRejectedReconcile(loops, oldGeneration, 61*time.Minute, wantsA, wantsB)
+				expect.Equal(t, "first rejection after 61 minutes", got, never)
 			})
 		})
 	}

@@ -10,56 +10,73 @@ import (
 	"github.com/wherry-dev/wherry/internal/expect"
 )
 
-// writePhase notes a write that changes the phase in a status. The resourceVersion is the phase too.
-func writePhase(f *Filter, from, to string) {
-	obj := at("a", from)
-	end := f.Begin(obj)
+// writeStatus tells filter of a status write from one resourceVersion to another. For brevity, the
+// version also serves as the status's phase.
+func writeStatus(filter *Filter, from, to string) {
+	obj := objectAtVersion(from)
+	endWrite := filter.Begin(obj)
 	obj.ResourceVersion = to
-	end()
-	f.AddToBatch(map[string]any{"phase": from}, map[string]any{"phase": to})
+	endWrite()
+	filter.AddToBatch(map[string]any{"phase": from}, map[string]any{"phase": to})
 }
 
+// A batch groups the status writes of one reconcile. Their events are held until it ends. Then each
+// learns whether the batch as a whole has changed nothing but the messages of conditions.
 func TestEventsWaitForTheEndOfTheirBatch(t *testing.T) {
-	for name, c := range map[string]struct {
+	tests := map[string]struct {
 		lastPhase        string
 		wantOnlyMessages bool
 	}{
 		"back to the first phase": {lastPhase: "1", wantOnlyMessages: true},
 		"on to another phase":     {lastPhase: "3", wantOnlyMessages: false},
-	} {
+	}
+	for name, test := range tests {
 		t.Run(name, func(t *testing.T) {
-			f := New()
-			var got []bool
-			note := func(onlyMessages bool) { got = append(got, onlyMessages) }
-			end := f.BeginBatch()
-			writePhase(f, "1", "2")
-			endInner := f.BeginBatch()
-			writePhase(f, "8", "9")
-			endInner()
-			writePhase(f, "2", c.lastPhase)
-			held := f.AfterBatch(at("a", "1"), at("a", "2"), note) && f.AfterBatch(at("a", "2"), at("a", c.lastPhase), note)
+			filter := New()
+			var results []bool
+			record := func(onlyMessages bool) { results = append(results, onlyMessages) }
+			deliverEvent := func(from, to string) {
+				t.Helper()
+				held := filter.AfterBatch(objectAtVersion(from), objectAtVersion(to), record)
+				expect.Equal(t, "the batch takes the event from version "+from, held, true)
+			}
 
-			expect.Equal(t, "the events are held before the end", held, true)
-			expect.Equal(t, "events handled before the end", got, nil)
+			endBatch := filter.BeginBatch()
+			writeStatus(filter, "1", "2")
+			endNested := filter.BeginBatch() // A nested batch must not affect the outer one.
+			writeStatus(filter, "8", "9")
+			endNested()
+			writeStatus(filter, "2", test.lastPhase)
 
-			end()
-			held = f.AfterBatch(at("a", "1"), at("a", "2"), note)
-			expect.Equal(t, "a late event is held", held, true)
-			expect.Equal(t, "onlyMessages of the three events", got, slices.Repeat([]bool{c.wantOnlyMessages}, 3))
+			deliverEvent("1", "2")
+			deliverEvent("2", test.lastPhase)
+			expect.Equal(t, "events handled before the end", results, nil)
+
+			endBatch()
+			deliverEvent("1", "2") // A late event is handled at once.
+			want := slices.Repeat([]bool{test.wantOnlyMessages}, 3)
+			expect.Equal(t, "onlyMessages of the three events", results, want)
 		})
 	}
 }
 
 func TestOnlyWritesInABatchAreHeld(t *testing.T) {
-	f := New()
-	end := f.BeginBatch()
-	writePhase(f, "1", "2")
-	end()
-	writePhase(f, "2", "3")
-	for from, to := range map[string]string{"1": "3", "2": "3", "3": "4"} {
-		held := f.AfterBatch(at("a", from), at("a", to), func(bool) { t.Errorf("the event from %s is handled twice", from) })
-		if held {
-			t.Errorf("the event from %s to %s is held", from, to)
-		}
+	filter := New()
+	endBatch := filter.BeginBatch()
+	writeStatus(filter, "1", "2")
+	endBatch()
+	writeStatus(filter, "2", "3")
+
+	events := map[string]struct{ from, to string }{
+		"both writes in one event": {from: "1", to: "3"},
+		"write after the batch":    {from: "2", to: "3"},
+		"somebody else's write":    {from: "3", to: "4"},
+	}
+	for name, update := range events {
+		fail := func(bool) { t.Errorf("%s: the callback was called", name) }
+
+		held := filter.AfterBatch(objectAtVersion(update.from), objectAtVersion(update.to), fail)
+
+		expect.Equal(t, name+": held", held, false)
 	}
 }

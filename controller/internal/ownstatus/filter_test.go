@@ -10,54 +10,67 @@ import (
 
 	"go.uber.org/goleak"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
-	"k8s.io/apimachinery/pkg/types"
 
 	"github.com/wherry-dev/wherry/controller/event"
+	"github.com/wherry-dev/wherry/internal/expect"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
-func at(uid types.UID, version string) *metav1.PartialObjectMetadata {
-	return &metav1.PartialObjectMetadata{ObjectMeta: metav1.ObjectMeta{UID: uid, ResourceVersion: version}}
+func objectAtVersion(version string) *metav1.PartialObjectMetadata {
+	return &metav1.PartialObjectMetadata{ObjectMeta: metav1.ObjectMeta{UID: "a", ResourceVersion: version}}
 }
 
-// TestOnlyTheOwnWriteIsDropped has a write of version 5 of the object "a".
+func versionChange(from, to string) event.UpdateEvent {
+	return event.UpdateEvent{ObjectOld: objectAtVersion(from), ObjectNew: objectAtVersion(to)}
+}
+
+// The controller writes the status of an object at version 5, and the server responds with version
+// 6. The filter drops exactly the update from 5 to 6. Any other may include somebody else's change.
 func TestOnlyTheOwnWriteIsDropped(t *testing.T) {
-	for name, c := range map[string]struct {
-		answer   string
-		after    time.Duration // from the event to the answer
-		uid      types.UID
-		from, to string
-		passes   bool
+	ofAnotherObject := versionChange("5", "6")
+	ofAnotherObject.ObjectOld.SetUID("b")
+	ofAnotherObject.ObjectNew.SetUID("b")
+	const briefly = maxAnswerWait / 2
+	tests := map[string]struct {
+		event         event.UpdateEvent
+		responseDelay time.Duration // how long after the event the response arrives
+		writeFails    bool          // or changes nothing, so the version stays 5
+		wantDropped   bool
 	}{
-		"own write":                    {"6", 0, "a", "5", "6", false},
-		"event before the answer":      {"6", maxAnswerWait / 2, "a", "5", "6", false},
-		"answer too late":              {"6", time.Minute, "a", "5", "6", true},
-		"joined with a later change":   {"6", 0, "a", "5", "7", true},
-		"joined with an earlier one":   {"6", 0, "a", "4", "6", true},
-		"next change":                  {"6", 0, "a", "6", "7", true},
-		"resync":                       {"6", 0, "a", "5", "5", true},
-		"another object":               {"6", 0, "b", "5", "6", true},
-		"write failed or did nothing":  {"5", 0, "a", "5", "6", true},
-		"resync after such a write":    {"5", 0, "a", "5", "5", true},
-		"somebody else was the faster": {"5", maxAnswerWait / 2, "a", "5", "6", true},
-	} {
+		"own write":        {event: versionChange("5", "6"), wantDropped: true},
+		"delayed response": {event: versionChange("5", "6"), responseDelay: briefly, wantDropped: true},
+
+		"response comes too late":     {event: versionChange("5", "6"), responseDelay: time.Minute},
+		"merged with a later change":  {event: versionChange("5", "7")},
+		"merged with an earlier one":  {event: versionChange("4", "6")},
+		"next change":                 {event: versionChange("6", "7")},
+		"resync":                      {event: versionChange("5", "5")},
+		"another object":              {event: ofAnotherObject},
+		"change after a failed write": {event: versionChange("5", "6"), writeFails: true},
+		"resync after a failed write": {event: versionChange("5", "5"), writeFails: true},
+		"somebody else wrote first":   {event: versionChange("5", "6"), writeFails: true, responseDelay: briefly},
+	}
+	for name, test := range tests {
 		synctest.Test(t, func(t *testing.T) {
-			f, obj := New(), at("a", "5")
-			end := f.Begin(obj)
-			time.AfterFunc(c.after, func() {
-				obj.ResourceVersion = c.answer
-				end()
+			filter := New()
+			written := objectAtVersion("5")
+			endWrite := filter.Begin(written)
+			time.AfterFunc(test.responseDelay, func() {
+				if !test.writeFails {
+					written.ResourceVersion = "6"
+				}
+				endWrite()
 			})
 			synctest.Wait()
-			if got := f.Update(event.UpdateEvent{ObjectOld: at(c.uid, c.from), ObjectNew: at(c.uid, c.to)}); got != c.passes {
-				t.Errorf("%s: passes is %t", name, got)
-			}
-			time.Sleep(c.after)
+
+			dropped := !filter.Update(test.event)
+			expect.Equal(t, name+": the event is dropped", dropped, test.wantDropped)
+
+			time.Sleep(test.responseDelay)
 			synctest.Wait()
-			if got := f.IsOutdated(at("a", "5")); got != (c.answer != "5") {
-				t.Errorf("%s: outdated is %t", name, got)
-			}
+			outdated := filter.IsOutdated(objectAtVersion("5"))
+			expect.Equal(t, name+": version 5 is outdated", outdated, !test.writeFails)
 		})
 	}
 }

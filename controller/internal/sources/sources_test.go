@@ -4,29 +4,33 @@
 package sources
 
 import (
-	"strings"
 	"testing"
 	"time"
 
 	"k8s.io/apimachinery/pkg/types"
+
+	"github.com/wherry-dev/wherry/internal/expect"
 )
 
+// A source's name goes into logs, and its fields may hold credentials.
 func TestNameShowsNoFields(t *testing.T) {
 	type poller struct{ token string }
-	if got := Name(&poller{token: "secret"}); got != "*sources.poller" {
-		t.Errorf("got %q, want only the type", got)
-	}
+
+	expect.Equal(t, "Name", Name(&poller{token: "secret"}), "*sources.poller")
 }
 
+// If a handler is stuck on an object of the initial list, the error says which and since when.
 func TestBehindErrorNamesTheObject(t *testing.T) {
 	since := time.Date(2020, 1, 2, 3, 4, 5, 0, time.UTC)
-	for want, object := range map[string]types.NamespacedName{
-		"have not seen all objects":           {},
-		"for node since 2020-01-02T03:04:05Z": {Name: "node"},
-		"for a/p since 2020-01-02T03:04:05Z":  {Namespace: "a", Name: "p"},
-	} {
-		if got := (&BehindError{Object: object, Since: since}).Error(); !strings.Contains(got, want) {
-			t.Errorf("got %q, want %q", got, want)
-		}
+	tests := map[string]struct{ namespace, name, want string }{
+		"no object":      {want: "have not seen all objects"},
+		"cluster-scoped": {name: "node", want: "for node since 2020-01-02T03:04:05Z"},
+		"namespaced":     {namespace: "ns", name: "pod", want: "for ns/pod since 2020-01-02T03:04:05Z"},
+	}
+	for name, test := range tests {
+		object := types.NamespacedName{Namespace: test.namespace, Name: test.name}
+		err := &BehindError{Object: object, Since: since}
+
+		expect.Contains(t, name, err.Error(), test.want)
 	}
 }

@@ -7,11 +7,10 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	goruntime "runtime"
+	"strconv"
 	"testing"
 
 	corev1 "k8s.io/api/core/v1"
-	"k8s.io/apimachinery/pkg/runtime"
 
 	"github.com/wherry-dev/wherry/client"
 	"github.com/wherry-dev/wherry/client/servertest"
@@ -20,73 +19,74 @@ import (
 	"github.com/wherry-dev/wherry/manager"
 )
 
-// runKeys reconciles Pods until the benchmark ends. It returns after the first run of each; the channel reports later ones.
-func runKeys(b *testing.B, server *servertest.Server, keys int, read func(context.Context, client.Client, string) error) <-chan error {
-	check := func(err error) {
+// BenchmarkEvent measures the time from a change on the server to the end of the one reconcile that
+// it causes. That time should not grow with the number of keys whose reads are tracked.
+func BenchmarkEvent(b *testing.B) {
+	for _, podCount := range []int{1000, 10000} {
+		b.Run(fmt.Sprint(podCount, " keys"), func(b *testing.B) {
+			server := servertest.New(secretResource)
+			for i := range podCount {
+				server.Put(pod(strconv.Itoa(i)))
+			}
+			heapBefore := heapInUse()
+			results := startPodController(b, server, podCount)
+			heapGrowth := heapInUse() - heapBefore
+
+			revision := 0
+			for b.Loop() {
+				// Only the Pod "7" reads this Secret: by name, by index and by labels.
+				revision++
+				secretLabels := map[string]string{"all": "yes", "for": "7", "n": strconv.Itoa(revision)}
+				server.Put(labeledSecret("7-a", "7", secretLabels))
+				if err := <-results; err != nil {
+					b.Fatal(err)
+				}
+			}
+
+			b.ReportMetric(float64(heapGrowth)/float64(podCount), "heap-B/key")
+		})
+	}
+}
+
+// startPodController runs a controller with TrackReads until the benchmark ends. It returns when
+// each Pod has been reconciled once. The channel delivers the result of each later reconcile.
+func startPodController(b *testing.B, server *servertest.Server, podCount int) <-chan error {
+	must := func(err error) {
+		b.Helper()
 		if err != nil {
 			b.Fatal(err)
 		}
 	}
-	var options manager.Options
-	options.Scheme, options.Metrics.BindAddress, options.Controller.SkipNameValidation = runtime.NewScheme(), "0", new(true)
-	check(corev1.AddToScheme(options.Scheme))
-	mgr, err := manager.New(server.Config(), options)
-	check(err)
-	check(mgr.GetFieldIndexer().IndexField(b.Context(), &corev1.Secret{}, "value", indexValue))
-	ran, ended := make(chan error, keys), make(chan error)
-	pods := builder.ControllerManagedBy(mgr).For(&corev1.Pod{}).TrackReads()
-	check(pods.Complete(reconcile.Func(func(ctx context.Context, req reconcile.Request) (reconcile.Result, error) {
-		ran <- read(ctx, mgr.GetClient(), req.Name)
+	mgr := newManager(b, server, manager.Options{})
+	must(mgr.GetFieldIndexer().IndexField(b.Context(), &corev1.Secret{}, "value", indexByValue))
+
+	results := make(chan error, podCount)
+	reconciler := reconcile.Func(func(ctx context.Context, req reconcile.Request) (reconcile.Result, error) {
+		results <- readSecretsOfPod(ctx, mgr.GetClient(), req.Name)
 		return reconcile.Result{}, nil
-	})))
+	})
+	must(builder.ControllerManagedBy(mgr).For(&corev1.Pod{}).TrackReads().Complete(reconciler))
+
+	ended := make(chan error)
 	go func() { ended <- mgr.Start(b.Context()) }()
-	b.Cleanup(func() { check(<-ended) })
-	for range keys {
-		check(<-ran)
+	b.Cleanup(func() { must(<-ended) })
+
+	for range podCount {
+		must(<-results)
 	}
-	return ran
+	return results
 }
 
-func serverWithPods(n int) *servertest.Server {
-	server := servertest.New(secrets)
-	for i := range n {
-		server.Put(pod(fmt.Sprint(i)))
+// readSecretsOfPod makes three Gets, a List by labels and a List by index, all in one namespace.
+func readSecretsOfPod(ctx context.Context, c client.Client, podName string) error {
+	get := func(name string) error {
+		return client.IgnoreNotFound(c.Get(ctx, key(name), &corev1.Secret{}))
 	}
-	return server
-}
-
-func heap() float64 {
-	var stats goruntime.MemStats
-	goruntime.GC()
-	goruntime.GC() // the first leaves what pools and weak pointers hold
-	goruntime.ReadMemStats(&stats)
-	return float64(stats.HeapAlloc)
-}
-
-// fiveReads makes three Gets, a List by labels and a List by index, all in one namespace.
-func fiveReads(ctx context.Context, c client.Client, name string) error {
-	get := func(name string) error { return client.IgnoreNotFound(c.Get(ctx, key(name), &corev1.Secret{})) }
-	return errors.Join(get(name+"-a"), get(name+"-b"), get("shared"),
-		c.List(ctx, &corev1.SecretList{}, client.InNamespace("ns"), client.MatchingLabels{"all": "yes", "for": name}),
-		c.List(ctx, &corev1.SecretList{}, client.InNamespace("ns"), client.MatchingFields{"value": name}))
-}
-
-// BenchmarkEvent measures the time from a change on the server to the end of the one reconcile that it causes.
-func BenchmarkEvent(b *testing.B) {
-	for _, keys := range []int{1000, 10000} {
-		b.Run(fmt.Sprint(keys, " keys"), func(b *testing.B) {
-			server := serverWithPods(keys)
-			before := heap()
-			ran := runKeys(b, server, keys, fiveReads)
-			used, n := heap()-before, 0
-			for b.Loop() {
-				n++
-				server.Put(secret("7-a", "7", "all", "yes", "for", "7", "n", fmt.Sprint(n)))
-				if err := <-ran; err != nil {
-					b.Fatal(err)
-				}
-			}
-			b.ReportMetric(used/float64(keys), "heap-B/key")
-		})
+	list := func(selector client.ListOption) error {
+		return c.List(ctx, &corev1.SecretList{}, client.InNamespace("ns"), selector)
 	}
+	return errors.Join(
+		get(podName+"-a"), get(podName+"-b"), get("shared"),
+		list(client.MatchingLabels{"all": "yes", "for": podName}),
+		list(client.MatchingFields{"value": podName}))
 }

@@ -4,7 +4,6 @@
 package tracking
 
 import (
-	"fmt"
 	"testing"
 
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
@@ -15,58 +14,84 @@ import (
 	"github.com/wherry-dev/wherry/controller/predicate"
 )
 
-func TestEveryFilterGetsEachEventOfItsVersion(t *testing.T) {
-	secretIn := func(version, name string) client.Object {
-		u := &unstructured.Unstructured{}
-		u.SetGroupVersionKind(schema.GroupVersionKind{Version: version, Kind: "Secret"})
-		u.SetNamespace("ns")
-		u.SetName(name)
-		return u
-	}
-	not := func(name string) Filter {
-		return Filter{secretIn("v1", ""), predicate.NewPredicateFuncs(func(obj client.Object) bool { return obj.GetName() != name })}
-	}
-	inRig(t, Declared{Filters: []Filter{not("1"), not("2")}}, func(g *rig) {
-		g.must(g.read("a", listOf("Secret")))
-		h := g.cache.feeds["Secret"].handlers[0]
+// These tests send events to a Tracker on a stub cache. A queued key is written with its delay, as
+// in "a in 0s".
 
-		for obj, want := range map[client.Object]string{
-			secretIn("v1", "1"): "", secretIn("v1", "2"): "", secretIn("v1", "3"): "a in 0s",
-			secretIn("v2", "1"): "a in 0s", object("Secret", "1"): "a in 0s",
-		} {
-			h.OnAdd(obj, false)
-			g.wantQueued(fmt.Sprint("created ", obj), want)
-			h.OnUpdate(obj, obj)
-			g.wantQueued(fmt.Sprint("updated ", obj), want)
-			h.OnDelete(obj)
-			g.wantQueued(fmt.Sprint("deleted ", obj), want)
+func unstructuredSecret(version, name string) client.Object {
+	secret := &unstructured.Unstructured{}
+	secret.SetGroupVersionKind(schema.GroupVersionKind{Version: version, Kind: "Secret"})
+	secret.SetNamespace("ns")
+	secret.SetName(name)
+	return secret
+}
+
+// rejectName returns a filter for unstructured v1 Secrets that drops the events of one of them.
+func rejectName(name string) Filter {
+	return Filter{
+		Object:    unstructuredSecret("v1", ""),
+		Predicate: predicate.NewPredicateFuncs(func(obj client.Object) bool { return obj.GetName() != name }),
+	}
+}
+
+// An event must pass all filters that were given for its Go type and API version, and no others.
+func TestEveryFilterGetsEachEventOfItsVersion(t *testing.T) {
+	declared := Declared{Filters: []Filter{rejectName("first"), rejectName("second")}}
+	tests := map[string]struct {
+		secret client.Object
+		want   string
+	}{
+		"first filter rejects":  {secret: unstructuredSecret("v1", "first"), want: nothingQueued},
+		"second filter rejects": {secret: unstructuredSecret("v1", "second"), want: nothingQueued},
+		"both filters accept":   {secret: unstructuredSecret("v1", "third"), want: "a in 0s"},
+		"another API version":   {secret: unstructuredSecret("v2", "first"), want: "a in 0s"},
+		"another Go type":       {secret: object("Secret", "first"), want: "a in 0s"},
+	}
+	withTracker(t, declared, func(f *trackerFixture) {
+		f.reconcileWithReads("a", listOf("Secret"))
+		events := f.eventHandler("Secret")
+
+		for name, test := range tests {
+			events.OnAdd(test.secret, false)
+			f.wantQueued("after a creation: "+name, test.want)
+
+			events.OnUpdate(test.secret, test.secret)
+			f.wantQueued("after an update: "+name, test.want)
+
+			events.OnDelete(test.secret)
+			f.wantQueued("after a deletion: "+name, test.want)
 		}
 	})
 }
 
+// If the controller changes only the messages in the status of one of its Pods, the keys that read
+// that Pod are queued late. Otherwise two failing Pods that read each other would never back off.
 func TestReadersHearOfOwnMessagesAfterAMinute(t *testing.T) {
-	for name, c := range map[string]struct{ kind, phase, want string }{
-		"only messages": {kind: "Pod", phase: "old", want: "a in 1m0s, b in 1m0s"},
-		"another phase": {kind: "Pod", phase: "new", want: "a in 0s, b in 0s"},
-		"another kind":  {kind: "Secret", phase: "old", want: "a in 0s, b in 0s"},
-	} {
+	tests := map[string]struct{ kind, phaseAfter, want string }{
+		"only messages change": {kind: "Pod", phaseAfter: "old", want: "a in 1m0s, b in 1m0s"},
+		"the phase changes":    {kind: "Pod", phaseAfter: "new", want: "a in 0s, b in 0s"},
+		"not the kind of For":  {kind: "Secret", phaseAfter: "old", want: "a in 0s, b in 0s"},
+	}
+	for name, test := range tests {
 		t.Run(name, func(t *testing.T) {
+			ownWrites := ownstatus.New()
 			declared := forPods()
-			declared.OwnStatus = ownstatus.New()
-			inRig(t, declared, func(g *rig) {
-				g.must(g.read("a", listOf(c.kind)))
-				g.must(g.read("b", listOf(c.kind)))
-				written := object(c.kind, "c")
-				endBatch := declared.OwnStatus.BeginBatch()
-				endWrite := declared.OwnStatus.Begin(written)
+			declared.OwnStatus = ownWrites
+			withTracker(t, declared, func(f *trackerFixture) {
+				f.reconcileWithReads("a", listOf(test.kind))
+				f.reconcileWithReads("b", listOf(test.kind))
+
+				// Announce a status write as keep.Status does, which leaves out the messages.
+				before, written := object(test.kind, "c"), object(test.kind, "c")
+				endBatch := ownWrites.BeginBatch()
+				endWrite := ownWrites.Begin(written)
 				written.ResourceVersion = "2"
 				endWrite()
-				declared.OwnStatus.AddToBatch(map[string]any{"phase": "old"}, map[string]any{"phase": c.phase})
-				g.cache.feeds[c.kind].handlers[0].OnUpdate(object(c.kind, "c"), written)
+				ownWrites.AddToBatch(map[string]any{"phase": "old"}, map[string]any{"phase": test.phaseAfter})
 
+				f.eventHandler(test.kind).OnUpdate(before, written)
 				endBatch()
 
-				g.wantQueued(c.kind+" with the phase "+c.phase, c.want)
+				f.wantQueued("after the write", test.want)
 			})
 		})
 	}

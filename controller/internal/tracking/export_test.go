@@ -9,16 +9,20 @@ import (
 	"github.com/wherry-dev/wherry/internal/extension"
 )
 
-// Size returns a function that counts all that the tracker of a reconcile keeps about keys.
+// Size lets the external tests look for leaks. Given the context of a reconcile, it returns a
+// function that counts the tracker's entries at any later time. The count must be zero once the
+// objects of all keys are gone.
 func Size[request comparable](ctx context.Context) func() int {
-	r := ctx.Value(extension.ReadObserverKey{}).(*reader[request]).run
+	state := ctx.Value(extension.ReadObserverKey{}).(*reader[request]).run
 	return func() int {
-		r.mu.Lock()
-		defer r.mu.Unlock()
-		n := len(r.readers) + len(r.missing)
-		for _, w := range r.watches {
-			n += len(w.notes.notes) + len(w.notes.fields)
+		state.mu.Lock()
+		defer state.mu.Unlock()
+
+		entries := len(state.readers) + len(state.missing) // keys, and the kinds that they wait for
+		for _, watch := range state.watches {
+			recordedReads := &watch.notes
+			entries += len(recordedReads.notes) + len(recordedReads.fields)
 		}
-		return n
+		return entries
 	}
 }

@@ -15,72 +15,105 @@ import (
 	"github.com/wherry-dev/wherry/internal/expect"
 )
 
-func selecting(t *testing.T, byLabel, byField string, live bool) *selector {
-	parsed, err := labels.Parse(byLabel)
+// The index files each read, as a "note", under a property that all matching objects have, such as
+// a label. An event then needs to check only the notes under the properties of its own object.
+
+// A listRead describes a List. It is live if it goes to the API server instead of the cache.
+type listRead struct {
+	namespace, labels, fields string
+	live                      bool
+}
+
+func addList(t *testing.T, idx *index[string], reader string, read listRead) []*note[string] {
+	t.Helper()
+	byLabel, err := labels.Parse(read.labels)
 	if err != nil {
 		t.Fatal(err)
 	}
-	return &selector{labels: parsed, fields: fields.ParseSelectorOrDie(byField).Requirements(), live: live}
+	byField := fields.ParseSelectorOrDie(read.fields).Requirements()
+	return idx.addList(reader, read.namespace, &selector{labels: byLabel, fields: byField, live: read.live})
 }
 
-// An event looks only at the notes under its own properties. The rows fill one index.
+// Of the requirements that can be indexed, a List is filed under the one with the fewest notes.
 func TestListIsFiledUnderItsRarestProperty(t *testing.T) {
-	var x index[int]
-	label := func(key, value string) property { return property{"ns", labelValue, key, value} }
-
-	for _, c := range []struct {
-		namespace, byLabel, byField string
-		live                        bool
-		want                        []property
-	}{
-		{namespace: "ns", byLabel: "a=2", want: []property{label("a", "2")}},
-		{namespace: "ns", byLabel: "z==2", want: []property{label("z", "2")}},
-		{namespace: "ns", byLabel: "a in (1,2),b in (1,2),z=2", want: []property{label("b", "1"), label("b", "2")}},
-		{namespace: "ns", byLabel: "a!=1,b", want: []property{{"ns", labelKey, "b", ""}}},
-		{namespace: "ns", byField: "a!=1,b=2", want: []property{{"ns", indexValue, "b", "2"}}},
-		{namespace: "ns", byField: "b=2", live: true, want: []property{{namespace: "ns"}}},
-		{byField: "b=2", live: true, want: []property{{}}},
-		{namespace: "ns", byField: "metadata.name=n", live: true, want: []property{{"ns", objectName, "", "n"}}},
-		{namespace: "ns", byField: "metadata.name=n", want: []property{{"ns", indexValue, "metadata.name", "n"}}},
-		{byField: "metadata.namespace=other", live: true, want: []property{{namespace: "other"}}},
-		{namespace: "ns", byField: "metadata.namespace=other", live: true, want: []property{{namespace: "ns"}}},
-		{byField: "metadata.namespace=other", want: []property{{"", indexValue, "metadata.namespace", "other"}}},
-	} {
+	var idx index[string] // shared by all steps
+	expectFiledUnder := func(read listRead, want ...property) {
+		t.Helper()
 		var got []property
-		for _, n := range x.addList(0, c.namespace, selecting(t, c.byLabel, c.byField, c.live)) {
-			got = append(got, n.under)
+		for _, added := range addList(t, &idx, "reader", read) {
+			got = append(got, added.under)
 		}
-		expect.Equal(t, fmt.Sprintf("properties of labels %q and fields %q in %q, live=%t", c.byLabel, c.byField, c.namespace, c.live), got,
-			c.want)
+		expect.Equal(t, fmt.Sprintf("properties of %+v", read), got, want)
 	}
+	label := func(key, value string) property {
+		return property{namespace: "ns", of: labelValue, key: key, value: value}
+	}
+
+	// Once a=2 and z=2 have notes, the requirement on b is the rarest.
+	expectFiledUnder(listRead{namespace: "ns", labels: "a=2"}, label("a", "2"))
+	expectFiledUnder(listRead{namespace: "ns", labels: "z==2"}, label("z", "2"))
+	expectFiledUnder(listRead{namespace: "ns", labels: "a in (1,2),b in (1,2),z=2"},
+		label("b", "1"), label("b", "2"))
+
+	// A requirement with != cannot be indexed.
+	expectFiledUnder(listRead{namespace: "ns", labels: "a!=1,b"},
+		property{namespace: "ns", of: labelKey, key: "b"})
+	expectFiledUnder(listRead{namespace: "ns", fields: "a!=1,b=2"},
+		property{namespace: "ns", of: indexValue, key: "b", value: "2"})
+
+	// A live List cannot use the program's field indexes.
+	expectFiledUnder(listRead{namespace: "ns", fields: "b=2", live: true},
+		property{namespace: "ns", of: wholeNamespace})
+	expectFiledUnder(listRead{fields: "b=2", live: true},
+		property{namespace: metav1.NamespaceAll, of: wholeNamespace})
+
+	// In a live List, metadata.name is the name. In the cache, an index may redefine it.
+	expectFiledUnder(listRead{namespace: "ns", fields: "metadata.name=n", live: true},
+		property{namespace: "ns", of: objectName, value: "n"})
+	expectFiledUnder(listRead{namespace: "ns", fields: "metadata.name=n"},
+		property{namespace: "ns", of: indexValue, key: "metadata.name", value: "n"})
+
+	// The same goes for metadata.namespace, unless the List already has a namespace.
+	expectFiledUnder(listRead{fields: "metadata.namespace=other", live: true},
+		property{namespace: "other", of: wholeNamespace})
+	expectFiledUnder(listRead{namespace: "ns", fields: "metadata.namespace=other", live: true},
+		property{namespace: "ns", of: wholeNamespace})
+	expectFiledUnder(listRead{fields: "metadata.namespace=other"},
+		property{of: indexValue, key: "metadata.namespace", value: "other"})
 }
 
+// An event calls each index function once. If that fails, the object could have any value, so all
+// readers of the field are affected.
 func TestReadersOfIndexedAndUnknownFields(t *testing.T) {
-	var x index[string]
+	var idx index[string]
 	var notes []*note[string]
-	for _, text := range []string{"a=1", "a=2", "b=1", "a=1,b=2", "fails=1", "fails=2", "metadata.name=1", "metadata.name=n"} {
-		notes = append(notes, x.addList(text, "ns", selecting(t, "", text, false))...)
+	selectors := []string{"a=1", "a=2", "b=1", "a=1,b=2", "fails=1", "fails=2", "metadata.name=1", "metadata.name=n"}
+	for _, text := range selectors { // Each reader is named after its selector.
+		notes = append(notes, addList(t, &idx, text, listRead{namespace: "ns", fields: text})...)
 	}
-	notes = append(notes, x.addGet("get", "ns", "n"))
-	x.addList("removed", "ns", selecting(t, "", "b=1", false))[0].remove()
+	notes = append(notes, idx.addGet("get", "ns", "n"))
+	// Removing a note must leave the other one for b=1 in effect.
+	addList(t, &idx, "removed", listRead{namespace: "ns", fields: "b=1"})[0].remove()
+
+	// Every working index returns "1", even that for metadata.name.
 	calls := map[string]int{}
-	values := func(_ metav1.Object, field string) ([]string, bool) {
+	indexValues := func(_ metav1.Object, field string) (values []string, ok bool) {
 		calls[field]++
 		if field == "fails" {
 			return nil, false
 		}
 		return []string{"1"}, true
 	}
-	got := x.readersOf(&changed{Object: &metav1.ObjectMeta{Namespace: "ns", Name: "n"}, indexValues: values})
+
+	got := idx.readersOf(&changed{Object: &metav1.ObjectMeta{Namespace: "ns", Name: "n"}, indexValues: indexValues})
 
 	slices.Sort(got)
 	expect.Equal(t, "readers", got, []string{"a=1", "b=1", "fails=1", "fails=2", "get", "metadata.name=1"})
-	expect.Equal(t, "calls of index functions", calls, map[string]int{"a": 1, "b": 1, "fails": 1, "metadata.name": 1})
+	expect.Equal(t, "index calls", calls, map[string]int{"a": 1, "b": 1, "fails": 1, "metadata.name": 1})
 
-	for _, n := range notes {
-		n.remove()
+	for _, added := range notes {
+		added.remove()
 	}
-	if len(x.notes)+len(x.fields) != 0 {
-		t.Errorf("an index without notes keeps %+v", x)
-	}
+	expect.Equal(t, "properties after removing all notes", len(idx.notes), 0)
+	expect.Equal(t, "fields after removing all notes", len(idx.fields), 0)
 }

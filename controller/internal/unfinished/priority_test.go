@@ -9,43 +9,48 @@ import (
 	"github.com/wherry-dev/wherry/internal/expect"
 )
 
+// keep.Status requests the priority SlowPoll for an object that has waited for long. That replaces
+// only the default priority, 0, and lasts until a reconcile neither polls nor fails.
 func TestNextPriority(t *testing.T) {
 	poll := new(SlowPoll)
-
-	for name, test := range map[string]struct {
-		withoutStatus bool
-		current       int
-		requested     *int
+	tests := map[string]struct {
+		withoutStatus bool // the reconciler does not use keep.Status
+		current       int  // the priority with which the key left the queue
+		requested     *int // the priority in the reconcile's result
 		failed        bool
 		want          int
 	}{
-		"the default stays":            {},
+		"the default stays":            {current: 0, want: 0},
 		"a chosen priority stays":      {current: 100, want: 100},
 		"the result sets a priority":   {current: 100, requested: new(5), want: 5},
-		"a poll lowers the default":    {requested: poll, want: SlowPoll},
+		"a poll lowers the default":    {current: 0, requested: poll, want: SlowPoll},
 		"a poll follows a poll":        {current: SlowPoll, requested: poll, want: SlowPoll},
 		"a poll keeps a high priority": {current: 100, requested: poll, want: 100},
 		"a poll keeps a low priority":  {current: -100, requested: poll, want: -100},
-		"the wait ends":                {current: SlowPoll, want: 0},
-		"the wait ends with a result":  {current: SlowPoll, requested: new(5), want: 5},
+		"polling ends":                 {current: SlowPoll, want: 0},
+		"polling ends with a priority": {current: SlowPoll, requested: new(5), want: 5},
 		"a poll fails":                 {current: SlowPoll, failed: true, want: SlowPoll},
-		"-99 stays without Status":     {withoutStatus: true, current: SlowPoll, want: SlowPoll},
-		"-99 is set without Status":    {withoutStatus: true, current: 100, requested: poll, want: SlowPoll},
-	} {
+
+		// Without keep.Status, SlowPoll is a priority like any other.
+		"SlowPoll stays":  {withoutStatus: true, current: SlowPoll, want: SlowPoll},
+		"SlowPoll is set": {withoutStatus: true, current: 100, requested: poll, want: SlowPoll},
+	}
+	for name, test := range tests {
 		var note Note
 		if !test.withoutStatus {
-			note.condition.Store(new("Ready"))
+			note.condition.Store(new("Ready")) // as keep.Status does
 		}
 		current := test.current
 
 		got := note.NextPriority(&current, test.requested, test.failed)
 
 		expect.Equal(t, name, *got, test.want)
-		// The debug page may read the current priority at any time.
+		// The debug page may read the current priority at any time, so it must not be modified.
 		expect.Equal(t, name+": the current priority", current, test.current)
 	}
 }
 
+// NextPriority is called after every reconcile, so the common case must be cheap.
 func TestUnchangedPriorityIsNotAllocated(t *testing.T) {
 	var note Note
 	note.condition.Store(new("Ready"))

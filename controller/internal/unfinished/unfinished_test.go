@@ -14,53 +14,60 @@ import (
 	"github.com/wherry-dev/wherry/internal/expect"
 )
 
+// If a reconcile calls RetryWithin several times, the shortest positive limit applies.
 func TestShortestPositiveLimitCounts(t *testing.T) {
-	RetryWithin(t.Context(), time.Second) // outside of a reconcile
-	var note Note
-	ctx := context.WithValue(t.Context(), Key{}, &note)
+	RetryWithin(t.Context(), time.Second) // Outside of a reconcile, this must not panic.
 
-	for _, step := range []struct{ limit, want time.Duration }{
-		{limit: -1, want: 0},
-		{limit: 5, want: 5},
-		{limit: 7, want: 5},
-		{limit: 3, want: 3},
-		{want: 3},
-		{limit: -1, want: 3},
-	} {
-		RetryWithin(ctx, step.limit)
-		if got := note.RetryLimit(); got != step.want {
-			t.Errorf("after %d the limit is %d, want %d", step.limit, got, step.want)
-		}
+	var note Note
+	reconcileCtx := context.WithValue(t.Context(), Key{}, &note)
+	steps := []struct {
+		name        string
+		limit, want time.Duration
+	}{
+		{name: "a negative limit sets none", limit: -1, want: 0},
+		{name: "the first positive limit applies", limit: 5, want: 5},
+		{name: "a longer limit is ignored", limit: 7, want: 5},
+		{name: "a shorter limit applies", limit: 3, want: 3},
+		{name: "zero is ignored", limit: 0, want: 3},
+		{name: "a negative limit is ignored", limit: -1, want: 3},
+	}
+	for _, step := range steps {
+		RetryWithin(reconcileCtx, step.limit)
+
+		expect.Equal(t, step.name, note.RetryLimit(), step.want)
 	}
 }
 
+// The shards of a controller share the gauges, so each Set must subtract exactly what it added.
 func TestForgetSubtractsEachObjectOnce(t *testing.T) {
 	gauges := prometheus.NewGaugeVec(prometheus.GaugeOpts{Name: "objects"}, []string{"controller", "state"})
-	NewSet[string](gauges, "c").Put("of another shard", Waiting)
-	s := NewSet[string](gauges, "c")
-	s.Put("a", Waiting)
-	s.Put("b", Stalled)
-	s.Put("c", Failing)
-	count := func(state State) float64 { return testutil.ToFloat64(gauges.WithLabelValues("c", string(state))) }
-	type counts struct {
-		Waiting, Stalled, Failing float64
-		IsEmpty                   bool
+	gauge := func(state State) float64 {
+		return testutil.ToFloat64(gauges.WithLabelValues("web", string(state)))
 	}
+	otherShard := NewSet[string](gauges, "web")
+	otherShard.Put("other", Waiting) // stays in the gauge throughout
+	set := NewSet[string](gauges, "web")
+	set.Put("a", Waiting)
+	set.Put("b", Stalled)
+	set.Put("c", Failing)
 
-	// One waiting object is that of the other shard, and stays.
-	for _, step := range []struct {
-		key   string
-		state State
-		want  counts
+	type counts struct{ waiting, stalled, failing float64 }
+	steps := []struct {
+		name, key string
+		state     State
+		want      counts
+		wantEmpty bool
 	}{
-		{key: "a", state: Waiting, want: counts{Waiting: 1, Stalled: 1, Failing: 1}},
-		{key: "a", state: Waiting, want: counts{Waiting: 1, Stalled: 1, Failing: 1}},
-		{key: "c", state: Failing, want: counts{Waiting: 1, Stalled: 1}},
-		{key: "b", state: Stalled, want: counts{Waiting: 1, IsEmpty: true}},
-	} {
-		s.Forget(func(key string, state State) bool { return key == step.key && state == step.state })
+		{name: "forget a", key: "a", state: Waiting, want: counts{waiting: 1, stalled: 1, failing: 1}},
+		{name: "forget a again", key: "a", state: Waiting, want: counts{waiting: 1, stalled: 1, failing: 1}},
+		{name: "forget c", key: "c", state: Failing, want: counts{waiting: 1, stalled: 1}},
+		{name: "forget b", key: "b", state: Stalled, want: counts{waiting: 1}, wantEmpty: true},
+	}
+	for _, step := range steps {
+		set.Forget(func(key string, state State) bool { return key == step.key && state == step.state })
 
-		got := counts{Waiting: count(Waiting), Stalled: count(Stalled), Failing: count(Failing), IsEmpty: s.IsEmpty()}
-		expect.Equal(t, "without "+step.key, got, step.want)
+		got := counts{waiting: gauge(Waiting), stalled: gauge(Stalled), failing: gauge(Failing)}
+		expect.Equal(t, step.name+": gauges", got, step.want)
+		expect.Equal(t, step.name+": IsEmpty", set.IsEmpty(), step.wantEmpty)
 	}
 }
