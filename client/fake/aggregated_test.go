@@ -4,8 +4,6 @@
 package fake_test
 
 import (
-	"errors"
-	"slices"
 	"testing"
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
@@ -19,16 +17,16 @@ import (
 	"github.com/wherry-dev/wherry/internal/expect"
 )
 
-// Machine is a kind of an aggregated API server. Its JSON has no kind, as that of an internal type.
+// Machine is a kind of an aggregated API server. Like an internal type, it has no kind in its JSON.
 type Machine struct {
 	metav1.TypeMeta   `json:"-"`
 	metav1.ObjectMeta `json:"metadata"`
-	Spec              struct {
-		Power string `json:"power,omitempty"`
-	} `json:"spec"`
-	Status struct {
-		Power string `json:"power,omitempty"`
-	} `json:"status"`
+	Spec              machineState `json:"spec"`
+	Status            machineState `json:"status"`
+}
+
+type machineState struct {
+	Power string `json:"power,omitempty"`
 }
 
 func (m *Machine) DeepCopyObject() runtime.Object {
@@ -39,51 +37,74 @@ func (m *Machine) DeepCopyObject() runtime.Object {
 
 var machineKind = schema.GroupVersionKind{Group: "example.com", Version: "v1", Kind: "Machine"}
 
-func newMachine() (*fake.ClientBuilder, *Machine) {
-	scheme, m := runtime.NewScheme(), &Machine{ObjectMeta: metav1.ObjectMeta{Namespace: "ns", Name: "m"}}
-	scheme.AddKnownTypeWithName(machineKind, m)
-	return fake.NewClientBuilder().WithScheme(scheme).WithObjects(m).WithStatusSubresource(m), m
+// builderWithMachine returns a builder, and the one Machine that it holds.
+func builderWithMachine() (*fake.ClientBuilder, *Machine) {
+	machine := &Machine{ObjectMeta: metav1.ObjectMeta{Namespace: "ns", Name: "m"}}
+	scheme := runtime.NewScheme()
+	scheme.AddKnownTypeWithName(machineKind, machine)
+	builder := fake.NewClientBuilder().WithScheme(scheme).WithObjects(machine).WithStatusSubresource(machine)
+	return builder, machine
 }
 
+// An unstructured result must have its kind, even if the JSON of the stored type lacks it.
 func TestUnstructuredReadsHaveTheirKind(t *testing.T) {
-	b, m := newMachine()
-	c, obj, list := b.Build(), &unstructured.Unstructured{}, &unstructured.UnstructuredList{}
+	builder, machine := builderWithMachine()
+	c := builder.Build()
+
+	obj := &unstructured.Unstructured{}
 	obj.SetGroupVersionKind(machineKind)
+	expect.ErrorIs(t, "Get", c.Get(t.Context(), client.ObjectKeyFromObject(machine), obj), nil)
+	expect.Equal(t, "kind of the object", obj.GroupVersionKind(), machineKind)
+
+	list := &unstructured.UnstructuredList{}
 	list.SetGroupVersionKind(apiutil.ListKind(machineKind))
-
-	err := errors.Join(c.Get(t.Context(), client.ObjectKeyFromObject(m), obj), c.List(t.Context(), list))
-
-	if err != nil || obj.GroupVersionKind() != machineKind || len(list.Items) != 1 || list.Items[0].GroupVersionKind() != machineKind {
-		t.Errorf("got %v, %v and %v; want the kind Machine in the object and in the only item", obj, list.Items, err)
+	expect.ErrorIs(t, "List", c.List(t.Context(), list), nil)
+	if len(list.Items) != 1 {
+		t.Fatalf("got the items %v, want one", list.Items)
 	}
+	expect.Equal(t, "kind of the item", list.Items[0].GroupVersionKind(), machineKind)
 }
 
+// The fake client cannot know what a custom subresource writes. As in controller-runtime, an Update
+// writes the status, and a Patch writes everything else.
 func TestEachWriteOfAnAggregatedSubresource(t *testing.T) {
-	for verb, want := range map[string]struct{ spec, status, subresource string }{
-		"Update": {status: "on", subresource: "status"},
-		"Patch":  {spec: "on"},
-	} {
-		t.Run(verb, func(t *testing.T) {
-			b, m := newMachine()
-			power := b.WithReturnManagedFields().Build().SubResource("power")
-			m.Spec.Power, m.Status.Power = "on", "on"
-			var err error
-			if verb == "Update" {
-				err = power.Update(t.Context(), m, client.FieldOwner("me"))
-			} else {
-				err = power.Patch(t.Context(), m, client.Merge, client.FieldOwner("me"))
-			}
-			if err != nil {
+	tests := map[string]struct {
+		write                func(client.SubResourceClient, *Machine) error
+		wantSpec, wantStatus string
+		wantSubresource      string // in managedFields
+	}{
+		"Update": {
+			write: func(power client.SubResourceClient, m *Machine) error {
+				return power.Update(t.Context(), m, client.FieldOwner("me"))
+			},
+			wantSpec: "", wantStatus: "on", wantSubresource: "status",
+		},
+		"Patch": {
+			write: func(power client.SubResourceClient, m *Machine) error {
+				return power.Patch(t.Context(), m, client.Merge, client.FieldOwner("me"))
+			},
+			wantSpec: "on", wantStatus: "", wantSubresource: "",
+		},
+	}
+	for name, test := range tests {
+		t.Run(name, func(t *testing.T) {
+			builder, machine := builderWithMachine()
+			c := builder.WithReturnManagedFields().Build()
+			machine.Spec.Power, machine.Status.Power = "on", "on"
+
+			if err := test.write(c.SubResource("power"), machine); err != nil {
 				t.Fatal(err)
 			}
 
-			expect.Equal(t, "spec.power", m.Spec.Power, want.spec)
-			expect.Equal(t, "status.power", m.Status.Power, want.status)
-
-			isOurs := func(e metav1.ManagedFieldsEntry) bool { return e.Manager == "me" && e.Subresource == want.subresource }
-			if !slices.ContainsFunc(m.ManagedFields, isOurs) {
-				t.Errorf("%s: the managedFields are %v, want an entry with the subresource %q", verb, m.ManagedFields, want.subresource)
+			expect.Equal(t, "spec.power", machine.Spec.Power, test.wantSpec)
+			expect.Equal(t, "status.power", machine.Status.Power, test.wantStatus)
+			var subresources []string
+			for _, entry := range machine.ManagedFields {
+				if entry.Manager == "me" {
+					subresources = append(subresources, entry.Subresource)
+				}
 			}
+			expect.Equal(t, "subresources in managedFields", subresources, []string{test.wantSubresource})
 		})
 	}
 }

@@ -16,39 +16,82 @@ import (
 	"github.com/wherry-dev/wherry/internal/expect"
 )
 
-// The kinds with each property, according to k8s.io/api and the strategies in pkg/registry of Kubernetes.
-const (
-	admissionKinds = ` MutatingAdmissionPolicy MutatingAdmissionPolicyBinding MutatingWebhookConfiguration
-		ValidatingAdmissionPolicy ValidatingAdmissionPolicyBinding ValidatingWebhookConfiguration`
-	clusterScopedKinds = `CertificateSigningRequest ClusterRole ClusterRoleBinding ClusterTrustBundle ComponentStatus CSIDriver DeviceClass
-		FlowSchema IngressClass IPAddress Namespace Node PersistentVolume PriorityClass PriorityLevelConfiguration ResourceSlice
-		RuntimeClass ServiceCIDR StorageClass StorageVersionMigration VolumeAttachment VolumeAttributesClass` + admissionKinds
-	kindsWithGeneration = `CronJob DaemonSet Deployment DeviceClass EndpointSlice FlowSchema Ingress IngressClass Job NetworkPolicy Pod
-		PodDisruptionBudget PodTemplate PriorityClass PriorityLevelConfiguration ReplicaSet ReplicationController ResourceSlice
-		StatefulSet` + admissionKinds
-	kindsThatNeedAVersion = `ClusterTrustBundle ComponentStatus CSIDriver Lease PodDisruptionBudget RuntimeClass StorageVersionMigration
-		VolumeAttachment` + admissionKinds
-	kindsThatUpdateCreates = `ClusterRole ClusterRoleBinding Endpoints Event Lease LimitRange Role RoleBinding RuntimeClass Service`
+// The kinds with each property, according to k8s.io/api and the strategies in pkg/registry of
+// Kubernetes.
+var (
+	admissionKinds = strings.Fields(`
+		MutatingAdmissionPolicy MutatingAdmissionPolicyBinding MutatingWebhookConfiguration
+		ValidatingAdmissionPolicy ValidatingAdmissionPolicyBinding ValidatingWebhookConfiguration`)
 
-	// The fake client lacks a property of these kinds.
-	incompleteKinds = `CSINode CSIStorageCapacity DeviceTaintRule HorizontalPodAutoscaler PodCertificateRequest`
+	clusterScopedKinds = slices.Concat(admissionKinds, strings.Fields(`
+		CertificateSigningRequest ClusterRole ClusterRoleBinding ClusterTrustBundle ComponentStatus
+		CSIDriver DeviceClass FlowSchema IngressClass IPAddress Namespace Node PersistentVolume
+		PriorityClass PriorityLevelConfiguration ResourceSlice RuntimeClass ServiceCIDR StorageClass
+		StorageVersionMigration VolumeAttachment VolumeAttributesClass`))
+
+	kindsWithGeneration = slices.Concat(admissionKinds, strings.Fields(`
+		CronJob DaemonSet Deployment DeviceClass EndpointSlice FlowSchema Ingress IngressClass Job
+		NetworkPolicy Pod PodDisruptionBudget PodTemplate PriorityClass PriorityLevelConfiguration
+		ReplicaSet ReplicationController ResourceSlice StatefulSet`))
+
+	kindsThatNeedAVersion = slices.Concat(admissionKinds, strings.Fields(`
+		ClusterTrustBundle ComponentStatus CSIDriver Lease PodDisruptionBudget RuntimeClass
+		StorageVersionMigration VolumeAttachment`))
+
+	kindsThatUpdateCreates = strings.Fields(`
+		ClusterRole ClusterRoleBinding Endpoints Event Lease LimitRange Role RoleBinding
+		RuntimeClass Service`)
 )
 
+// incompleteKinds are skipped, because the fake client lacks one of their properties.
+var incompleteKinds = strings.Fields(`
+	CSINode CSIStorageCapacity DeviceTaintRule HorizontalPodAutoscaler PodCertificateRequest`)
+
+// The fake client treats each stable built-in kind as the API server does, even without its Go
+// type.
 func TestPropertiesOfBuiltinKinds(t *testing.T) {
 	for gvk, goType := range scheme.Scheme.AllKnownTypes() {
-		in := func(kinds string) bool { return slices.Contains(strings.Fields(kinds), gvk.Kind) }
-		_, isObject := goType.FieldByName("ObjectMeta")
-		if !isObject || gvk.Version != "v1" || !scheme.Scheme.Recognizes(apiutil.ListKind(gvk)) || in(incompleteKinds) {
+		_, hasMetadata := goType.FieldByName("ObjectMeta")
+		if !hasMetadata || !scheme.Scheme.Recognizes(apiutil.ListKind(gvk)) {
+			continue // not a kind that is stored
+		}
+		if gvk.Version != "v1" || slices.Contains(incompleteKinds, gvk.Kind) {
 			continue
 		}
-		ctx, kind := t.Context(), gvk.GroupVersion().String()+" "+gvk.Kind
-		c, obj := NewClientBuilder().WithScheme(runtime.NewScheme()).WithServerBehaviour(Generations).Build(), manifest(kind, "")
-		must(t, c.Create(ctx, obj))
-		_, withStatus := goType.FieldByName("Status")
-		expect.Equal(t, kind+" has a status subresource", c.Status().Update(ctx, obj) == nil, withStatus)
-		expect.Equal(t, kind+" is cluster-scoped", obj.GetNamespace() == "", in(clusterScopedKinds))
-		expect.Equal(t, kind+" has a generation", obj.GetGeneration() == 1, in(kindsWithGeneration))
-		expect.Equal(t, kind+" needs a version", apierrors.IsInvalid(c.Update(ctx, manifest(kind, ""))), in(kindsThatNeedAVersion))
-		expect.Equal(t, kind+" is created by Update", c.Update(ctx, manifest(kind, "metadata: {name: new}")) == nil, in(kindsThatUpdateCreates))
+
+		_, hasStatusField := goType.FieldByName("Status")
+		want := kindProperties{
+			statusSubresource:  hasStatusField,
+			clusterScoped:      slices.Contains(clusterScopedKinds, gvk.Kind),
+			generation:         slices.Contains(kindsWithGeneration, gvk.Kind),
+			updateNeedsVersion: slices.Contains(kindsThatNeedAVersion, gvk.Kind),
+			updateCreates:      slices.Contains(kindsThatUpdateCreates, gvk.Kind),
+		}
+		kind := gvk.GroupVersion().String() + " " + gvk.Kind
+		expect.Equal(t, kind, probeProperties(t, kind), want)
+	}
+}
+
+type kindProperties struct {
+	statusSubresource, clusterScoped, generation bool
+	updateNeedsVersion, updateCreates            bool
+}
+
+// probeProperties finds out how the fake client treats a kind by writing objects of it.
+func probeProperties(t *testing.T, kind string) kindProperties {
+	c := NewClientBuilder().WithScheme(runtime.NewScheme()).WithServerBehaviour(Generations).Build()
+	obj := emptyManifest(kind) // has a namespace, but no resourceVersion
+	must(t, c.Create(t.Context(), obj))
+
+	statusErr := c.Status().Update(t.Context(), obj)
+	withoutVersionErr := c.Update(t.Context(), emptyManifest(kind))
+	absentErr := c.Update(t.Context(), manifest(kind, "metadata: {name: new}"))
+
+	return kindProperties{
+		statusSubresource:  statusErr == nil,
+		clusterScoped:      obj.GetNamespace() == "",
+		generation:         obj.GetGeneration() == 1,
+		updateNeedsVersion: apierrors.IsInvalid(withoutVersionErr),
+		updateCreates:      absentErr == nil,
 	}
 }

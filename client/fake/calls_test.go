@@ -5,7 +5,7 @@ package fake
 
 import (
 	"context"
-	"errors"
+	"fmt"
 	"slices"
 	"strings"
 	"testing"
@@ -13,7 +13,6 @@ import (
 	authenticationv1 "k8s.io/api/authentication/v1"
 	corev1 "k8s.io/api/core/v1"
 	policyv1 "k8s.io/api/policy/v1"
-	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 
@@ -22,182 +21,268 @@ import (
 	"github.com/wherry-dev/wherry/internal/expect"
 )
 
-const deploymentKind = "apps/v1 Deployment"
+// These tests cover rules that hold for many methods of the client. callMethod calls them by name.
+var (
+	readMethods = []string{"Get", "List", "Watch", "status.Get", "scale.Get"}
 
-// arguments are those that most calls have.
-type arguments struct {
-	dryRun []string
-	owner  string
-}
+	// fieldManagerMethods are the writes that take a field manager.
+	fieldManagerMethods = []string{
+		"Create", "CreateWithGenerateName", "Update", "Patch", "Apply",
+		"status.Update", "status.Patch", "status.Apply",
+		"scale.Update", "scale.Patch", "scale.Apply",
+		"binding.Create", "eviction.Create", "token.Create",
+	}
 
-// Groups of the names in eachCall.
-const (
-	reads     = "Get List Watch status.Get scale.Get "
-	deletions = "Delete DeleteAllOf "
-	changes   = "Create Generate Update Patch Apply status.Update status.Patch status.Apply scale.Update scale.Patch scale.Apply binding "
-	actions   = "eviction token "
+	writeMethods = slices.Concat([]string{"Delete", "DeleteAllOf"}, fieldManagerMethods)
+	allMethods   = slices.Concat(readMethods, writeMethods)
 )
-
-// withTargets adds the objects that eachCall needs.
-func withTargets(b *ClientBuilder) *ClientBuilder {
-	return b.WithObjects(manifest(deploymentKind, ""), manifest("v1 Pod", ""), manifest("v1 ServiceAccount", ""),
-		&corev1.Namespace{ObjectMeta: metav1.ObjectMeta{Name: "a"}})
-}
-
-// eachCall returns a valid call of each method.
-func eachCall(ctx context.Context, c client.WithWatch, a arguments) map[string]func() error {
-	obj, pod := manifest(deploymentKind, "spec: {replicas: 3, paused: true}, status: {replicas: 2}"), manifest("v1 Pod", "")
-	config, body := client.ApplyConfigurationFromUnstructured(obj), manifest("autoscaling/v1 Scale", "spec: {replicas: 3}")
-	create := &client.SubResourceCreateOptions{CreateOptions: client.CreateOptions{DryRun: a.dryRun, FieldManager: a.owner}}
-	update := &client.SubResourceUpdateOptions{UpdateOptions: client.UpdateOptions{DryRun: a.dryRun, FieldManager: a.owner}}
-	patch := &client.SubResourcePatchOptions{PatchOptions: client.PatchOptions{DryRun: a.dryRun, FieldManager: a.owner}}
-	apply := &client.SubResourceApplyOptions{ApplyOptions: client.ApplyOptions{DryRun: a.dryRun, FieldManager: a.owner}}
-	remove := &client.DeleteAllOfOptions{DeleteOptions: client.DeleteOptions{DryRun: a.dryRun}}
-	status, scale := c.SubResource("status"), c.SubResource("scale")
-	newPod := func(name string) *corev1.Pod {
-		return &corev1.Pod{ObjectMeta: metav1.ObjectMeta{Namespace: "a", Name: name, GenerateName: "new-"}}
-	}
-	return map[string]func() error{
-		"Get":  func() error { return c.Get(ctx, client.ObjectKeyFromObject(obj), obj) },
-		"List": func() error { return c.List(ctx, &corev1.PodList{}) },
-		"Watch": func() error {
-			w, err := c.Watch(ctx, &corev1.PodList{})
-			if err == nil {
-				w.Stop()
-			}
-			return err
-		},
-		"Create":        func() error { return c.Create(ctx, newPod("new"), &create.CreateOptions) },
-		"Generate":      func() error { return c.Create(ctx, newPod(""), &create.CreateOptions) },
-		"Update":        func() error { return c.Update(ctx, obj, &update.UpdateOptions) },
-		"Patch":         func() error { return c.Patch(ctx, obj, client.Merge, &patch.PatchOptions) },
-		"Apply":         func() error { return c.Apply(ctx, config, &apply.ApplyOptions) },
-		"Delete":        func() error { return c.Delete(ctx, obj, &remove.DeleteOptions) },
-		"DeleteAllOf":   func() error { return c.DeleteAllOf(ctx, obj, remove, client.InNamespace("a")) },
-		"status.Get":    func() error { return status.Get(ctx, obj, obj) },
-		"status.Update": func() error { return status.Update(ctx, obj, update) },
-		"status.Patch":  func() error { return status.Patch(ctx, obj, client.Merge, patch) },
-		"status.Apply":  func() error { return status.Apply(ctx, config, apply) },
-		"scale.Get":     func() error { return scale.Get(ctx, obj, body) },
-		"scale.Update":  func() error { return scale.Update(ctx, obj, update, client.WithSubResourceBody(body)) },
-		"scale.Patch":   func() error { return scale.Patch(ctx, obj, client.Merge, patch, client.WithSubResourceBody(body)) },
-		"scale.Apply":   func() error { return scale.Apply(ctx, config, apply) },
-		"eviction":      func() error { return c.SubResource("eviction").Create(ctx, pod, &policyv1.Eviction{}, create) },
-		"binding": func() error {
-			return c.SubResource("binding").Create(ctx, pod, manifest("v1 Binding", "target: {name: node}"), create)
-		},
-		"token": func() error {
-			return c.SubResource("token").Create(ctx, manifest("v1 ServiceAccount", ""), &authenticationv1.TokenRequest{}, create)
-		},
-	}
-}
-
-func storedTargets(t *testing.T, c client.Client) []unstructured.Unstructured {
-	t.Helper()
-	return slices.Concat(listOf(t, c, deploymentKind).Items, listOf(t, c, "v1 Pod").Items)
-}
 
 func TestCallsThatMustChangeNothing(t *testing.T) {
 	canceled, cancel := context.WithCancel(t.Context())
 	cancel()
-	isCanceled := func(err error) bool { return errors.Is(err, context.Canceled) }
-	isNil := func(err error) bool { return err == nil }
-
-	for what, test := range map[string]struct {
-		calls string
-		ctx   context.Context
-		with  arguments
-		is    func(error) bool
+	tests := map[string]struct {
+		methods     []string
+		ctx         context.Context
+		options     callOptions
+		wantErr     error
+		wantInvalid string // if set, the error must be Invalid and contain this text
 	}{
-		"canceled":    {calls: reads + deletions + changes + actions, ctx: canceled, with: arguments{owner: "me"}, is: isCanceled},
-		"nil context": {calls: reads, with: arguments{}, is: isNil},
+		"canceled context": {
+			methods: allMethods, ctx: canceled, options: callOptions{owner: "me"},
+			wantErr: context.Canceled,
+		},
+		"nil context": {methods: readMethods, ctx: nil},
 		"dry run": {
-			calls: deletions + changes + actions, ctx: t.Context(), with: arguments{dryRun: []string{"All"}, owner: "me"}, is: isNil,
+			methods: writeMethods, ctx: t.Context(), options: callOptions{dryRun: []string{"All"}, owner: "me"},
 		},
 		"invalid dry run": {
-			calls: deletions + changes + actions, ctx: t.Context(), with: arguments{dryRun: []string{"Some"}, owner: "me"},
-			is: isInvalid("dryRun"),
+			methods: writeMethods, ctx: t.Context(), options: callOptions{dryRun: []string{"Some"}, owner: "me"},
+			wantInvalid: "dryRun",
 		},
-		"invalid owner": {calls: changes + actions, ctx: t.Context(), with: arguments{owner: "a\nb"}, is: isInvalid("fieldManager: Invalid")},
-		"no owner": {
-			calls: "Apply status.Apply scale.Apply", ctx: t.Context(), with: arguments{}, is: isInvalid("fieldManager: Required"),
+		"line break in the field manager": {
+			methods: fieldManagerMethods, ctx: t.Context(), options: callOptions{owner: "a\nb"},
+			wantInvalid: "fieldManager: Invalid",
 		},
-	} {
-		c := withTargets(schemaless()).Build()
-		before := text(storedTargets(t, c))
-		for name := range strings.FieldsSeq(test.calls) {
-			err := eachCall(test.ctx, c, test.with)[name]()
-			if !test.is(err) {
-				t.Errorf("%s, %s: the error %v is not the expected one", name, what, err)
+		"no field manager": {
+			methods: []string{"Apply", "status.Apply", "scale.Apply"}, ctx: t.Context(),
+			wantInvalid: "fieldManager: Required",
+		},
+	}
+	for name, test := range tests {
+		t.Run(name, func(t *testing.T) {
+			c := builderWithWorkloads().Build()
+			before := storedWorkloads(t, c)
+
+			for _, method := range test.methods {
+				err := callMethod(test.ctx, c, method, test.options)
+
+				if test.wantInvalid != "" {
+					failsWith(t, method, err, metav1.StatusReasonInvalid)
+					expect.Contains(t, method, fmt.Sprint(err), test.wantInvalid)
+				} else {
+					expect.ErrorIs(t, method, err, test.wantErr)
+				}
+				expectSameJSON(t, "objects after "+method, storedWorkloads(t, c), before)
 			}
-			expect.Equal(t, name+", "+what, text(storedTargets(t, c)), before)
-		}
+		})
 	}
 }
 
-func isInvalid(field string) func(error) bool {
-	return func(err error) bool { return apierrors.IsInvalid(err) && strings.Contains(err.Error(), field) }
-}
-
+// Each write adds an entry to managedFields, shown here as "manager:operation:subresource".
 func TestEachChangeRecordsItsOwner(t *testing.T) {
-	for name, want := range map[string]string{
-		"Create": "me:Update", "Update": "me:Update", "Patch": "me:Update", "Apply": "me:Apply",
-		"status.Update": "me:Update:status", "status.Patch": "me:Update:status", "status.Apply": "me:Apply:status",
-		"scale.Update": "me:Update:scale", "scale.Patch": "me:Update:scale", "scale.Apply": "me:Apply:scale",
-	} {
-		c := schemaless().WithReturnManagedFields().Build()
+	const entryOfSetup = "unknown:Update"
+	entryByMethod := map[string]string{
+		"Create":        "me:Update",
+		"Update":        "me:Update",
+		"Patch":         "me:Update",
+		"Apply":         "me:Apply",
+		"status.Update": "me:Update:status",
+		"status.Patch":  "me:Update:status",
+		"status.Apply":  "me:Apply:status",
+		"scale.Update":  "me:Update:scale",
+		"scale.Patch":   "me:Update:scale",
+		"scale.Apply":   "me:Apply:scale",
+	}
+	for method, wantEntry := range entryByMethod {
+		c := schemalessBuilder().WithReturnManagedFields().Build()
 		must(t, c.Create(t.Context(), manifest(deploymentKind, "spec: {paused: true}")))
-		must(t, eachCall(t.Context(), c, arguments{owner: "me"})[name]())
-		var got []string
-		for _, obj := range storedTargets(t, c) {
-			got = append(got, strings.Fields(owners(&obj))...)
+
+		must(t, callMethod(t.Context(), c, method, callOptions{owner: "me"}))
+
+		var entries []string
+		for _, obj := range storedWorkloads(t, c) {
+			entries = append(entries, strings.Fields(owners(&obj))...)
 		}
-		slices.Sort(got)
-		expect.Equal(t, name, strings.Join(got, " "), want+" unknown:Update")
+		slices.Sort(entries)
+		expect.Equal(t, "entries after "+method, entries, []string{wantEntry, entryOfSetup})
 	}
 }
 
 func TestSubresourcesOfAnAbsentObjectAreNotFound(t *testing.T) {
-	c := schemaless().Build()
-	for name, call := range eachCall(t.Context(), c, arguments{owner: "me"}) {
-		if strings.Contains(name, ".") {
-			failsWith(t, name, call(), metav1.StatusReasonNotFound)
+	c := schemalessBuilder().Build()
+	for _, subresource := range []string{"status", "scale"} {
+		for _, verb := range []string{"Get", "Update", "Patch", "Apply"} {
+			method := subresource + "." + verb
+			err := callMethod(t.Context(), c, method, callOptions{owner: "me"})
+			failsWith(t, method, err, metav1.StatusReasonNotFound)
 		}
 	}
-	failsWith(t, "a kind that Update creates", c.Status().Update(t.Context(), manifest("v1 Service", "")), metav1.StatusReasonNotFound)
+
+	// An Update of an absent Service creates it, but an Update of its status must not.
+	err := c.Status().Update(t.Context(), emptyManifest("v1 Service"))
+	failsWith(t, "status.Update of a Service", err, metav1.StatusReasonNotFound)
 }
 
 func TestEachCallRejectsNil(t *testing.T) {
-	ctx, c, pod := t.Context(), NewFakeClient(), (*corev1.Pod)(nil)
-	_, watchErr := c.Watch(ctx, (*corev1.PodList)(nil))
+	ctx, c := t.Context(), NewFakeClient()
+	var nilPod *corev1.Pod
+	var nilList *corev1.PodList
 
-	for name, err := range map[string]error{
-		"Get": c.Get(ctx, client.ObjectKey{Name: "x"}, pod), "List": c.List(ctx, (*corev1.PodList)(nil)), "Watch": watchErr,
-		"Update": c.Update(ctx, pod), "Patch": c.Patch(ctx, pod, client.Merge), "Apply": c.Apply(ctx, nil, me),
-		"Delete": c.Delete(ctx, pod), "DeleteAllOf": c.DeleteAllOf(ctx, pod), "AddIndex": AddIndex(c, pod, "field", nil),
-		"status.Apply": c.Status().Apply(ctx, nil, me), "eviction": c.SubResource("eviction").Create(ctx, manifest("v1 Pod", ""), nil),
-	} {
-		expect.ErrorIs(t, name, err, apiutil.ErrNilObject)
+	_, watchErr := c.Watch(ctx, nilList)
+	errByMethod := map[string]error{
+		"Get":             c.Get(ctx, client.ObjectKey{Name: "x"}, nilPod),
+		"List":            c.List(ctx, nilList),
+		"Watch":           watchErr,
+		"Update":          c.Update(ctx, nilPod),
+		"Patch":           c.Patch(ctx, nilPod, client.Merge),
+		"Apply":           c.Apply(ctx, nil, ownerMe),
+		"Delete":          c.Delete(ctx, nilPod),
+		"DeleteAllOf":     c.DeleteAllOf(ctx, nilPod),
+		"AddIndex":        AddIndex(c, nilPod, "field", nil),
+		"status.Apply":    c.Status().Apply(ctx, nil, ownerMe),
+		"eviction.Create": c.SubResource("eviction").Create(ctx, emptyManifest(podKind), nil),
+	}
+
+	for method, err := range errByMethod {
+		expect.ErrorIs(t, method, err, apiutil.ErrNilObject)
 	}
 }
 
-// unencodable is a value that has no JSON.
+// unencodable is a value that cannot be encoded as JSON.
 type unencodable struct{}
 
-func (unencodable) MarshalJSON() ([]byte, error) { return nil, errBroken }
+func (unencodable) MarshalJSON() ([]byte, error) { return nil, errInjected }
 
 func TestEncodingErrorsReachTheCaller(t *testing.T) {
-	ctx, c, bad := t.Context(), withTargets(schemaless()).Build(), manifest(deploymentKind, "")
-	bad.Object["spec"] = unencodable{}
-	good, config := configuration(deploymentKind, ""), client.ApplyConfigurationFromUnstructured(bad)
-	body := &client.SubResourceApplyOptions{SubResourceBody: config}
+	ctx, c := t.Context(), builderWithWorkloads().Build()
+	badObject := emptyManifest(deploymentKind)
+	badObject.Object["spec"] = unencodable{}
+	badConfig := client.ApplyConfigurationFromUnstructured(badObject)
+	badBody := &client.SubResourceApplyOptions{SubResourceBody: badConfig}
+	goodConfig := applyConfig(deploymentKind, "")
 
-	for name, err := range map[string]error{
-		"Create": c.Create(ctx, bad), "Update": c.Update(ctx, bad), "Patch": c.Patch(ctx, bad, client.Merge),
-		"Apply": c.Apply(ctx, config, me), "status.Apply": c.Status().Apply(ctx, good, body, me),
-		"scale.Patch": c.SubResource("scale").Patch(ctx, bad, client.Merge),
-		"scale.Apply": c.SubResource("scale").Apply(ctx, good, body, me),
-	} {
-		expect.ErrorIs(t, name, err, errBroken)
+	errByMethod := map[string]error{
+		"Create":       c.Create(ctx, badObject),
+		"Update":       c.Update(ctx, badObject),
+		"Patch":        c.Patch(ctx, badObject, client.Merge),
+		"Apply":        c.Apply(ctx, badConfig, ownerMe),
+		"status.Apply": c.Status().Apply(ctx, goodConfig, badBody, ownerMe),
+		"scale.Patch":  c.SubResource("scale").Patch(ctx, badObject, client.Merge),
+		"scale.Apply":  c.SubResource("scale").Apply(ctx, goodConfig, badBody, ownerMe),
 	}
+
+	for method, err := range errByMethod {
+		expect.ErrorIs(t, method, err, errInjected)
+	}
+}
+
+// builderWithWorkloads returns a builder with the objects that callMethod works on: a Deployment, a
+// Pod and a ServiceAccount, each named a/x, and their Namespace.
+func builderWithWorkloads() *ClientBuilder {
+	return schemalessBuilder().WithObjects(
+		emptyManifest(deploymentKind), emptyManifest(podKind), emptyManifest("v1 ServiceAccount"),
+		newNamespace("a"))
+}
+
+// storedWorkloads returns copies of all Deployments and Pods.
+func storedWorkloads(t *testing.T, c client.Client) []unstructured.Unstructured {
+	t.Helper()
+	deployments := mustList(t, c, deploymentKind).DeepCopy()
+	pods := mustList(t, c, podKind).DeepCopy()
+	return slices.Concat(deployments.Items, pods.Items)
+}
+
+// callOptions are passed to each method that accepts them.
+type callOptions struct {
+	dryRun []string
+	owner  string // the field manager
+}
+
+// callMethod calls one of allMethods with valid objects. Each write differs from the stored state.
+func callMethod(ctx context.Context, c client.WithWatch, method string, o callOptions) error {
+	deployment := manifest(deploymentKind, "spec: {replicas: 3, paused: true}, status: {replicas: 2}")
+	newPod := &corev1.Pod{ObjectMeta: metav1.ObjectMeta{Namespace: "a", GenerateName: "new-"}}
+	switch method {
+	case "Get":
+		return c.Get(ctx, client.ObjectKeyFromObject(deployment), deployment)
+	case "List":
+		return c.List(ctx, &corev1.PodList{})
+	case "Watch":
+		w, err := c.Watch(ctx, &corev1.PodList{})
+		if err == nil {
+			w.Stop()
+		}
+		return err
+	case "Create":
+		newPod.Name = "new"
+		return c.Create(ctx, newPod, &client.CreateOptions{DryRun: o.dryRun, FieldManager: o.owner})
+	case "CreateWithGenerateName":
+		return c.Create(ctx, newPod, &client.CreateOptions{DryRun: o.dryRun, FieldManager: o.owner})
+	case "Update":
+		return c.Update(ctx, deployment, &client.UpdateOptions{DryRun: o.dryRun, FieldManager: o.owner})
+	case "Patch":
+		return c.Patch(ctx, deployment, client.Merge, &client.PatchOptions{DryRun: o.dryRun, FieldManager: o.owner})
+	case "Apply":
+		config := client.ApplyConfigurationFromUnstructured(deployment)
+		return c.Apply(ctx, config, &client.ApplyOptions{DryRun: o.dryRun, FieldManager: o.owner})
+	case "Delete":
+		return c.Delete(ctx, deployment, &client.DeleteOptions{DryRun: o.dryRun})
+	case "DeleteAllOf":
+		options := &client.DeleteAllOfOptions{DeleteOptions: client.DeleteOptions{DryRun: o.dryRun}}
+		return c.DeleteAllOf(ctx, deployment, options, client.InNamespace("a"))
+	}
+	return callSubresource(ctx, c, method, deployment, o)
+}
+
+// callSubresource is the part of callMethod for names such as "status.Get".
+func callSubresource(
+	ctx context.Context, c client.Client, method string, deployment *unstructured.Unstructured, o callOptions,
+) error {
+	var (
+		create client.SubResourceCreateOptions
+		update client.SubResourceUpdateOptions
+		patch  client.SubResourcePatchOptions
+		apply  client.SubResourceApplyOptions
+	)
+	create.DryRun, create.FieldManager = o.dryRun, o.owner
+	update.DryRun, update.FieldManager = o.dryRun, o.owner
+	patch.DryRun, patch.FieldManager = o.dryRun, o.owner
+	apply.DryRun, apply.FieldManager = o.dryRun, o.owner
+
+	name, _, _ := strings.Cut(method, ".")
+	sub := c.SubResource(name)
+	scale := manifest("autoscaling/v1 Scale", "spec: {replicas: 3}")
+	switch method {
+	case "status.Get":
+		return sub.Get(ctx, deployment, deployment)
+	case "status.Update":
+		return sub.Update(ctx, deployment, &update)
+	case "status.Patch":
+		return sub.Patch(ctx, deployment, client.Merge, &patch)
+	case "status.Apply", "scale.Apply":
+		return sub.Apply(ctx, client.ApplyConfigurationFromUnstructured(deployment), &apply)
+	case "scale.Get":
+		return sub.Get(ctx, deployment, scale)
+	case "scale.Update":
+		return sub.Update(ctx, deployment, &update, client.WithSubResourceBody(scale))
+	case "scale.Patch":
+		return sub.Patch(ctx, deployment, client.Merge, &patch, client.WithSubResourceBody(scale))
+	case "eviction.Create":
+		return sub.Create(ctx, emptyManifest(podKind), &policyv1.Eviction{}, &create)
+	case "binding.Create":
+		return sub.Create(ctx, emptyManifest(podKind), manifest("v1 Binding", "target: {name: node}"), &create)
+	case "token.Create":
+		return sub.Create(ctx, emptyManifest("v1 ServiceAccount"), &authenticationv1.TokenRequest{}, &create)
+	}
+	panic("unknown method " + method)
 }

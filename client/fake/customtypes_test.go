@@ -12,24 +12,30 @@ import (
 	"k8s.io/apimachinery/pkg/runtime/schema"
 
 	"github.com/wherry-dev/wherry/client"
+	"github.com/wherry-dev/wherry/internal/expect"
 )
 
 // protoMessage has unexported fields, like a type that protoc generates.
 type protoMessage struct {
-	state     struct{ _ [0]func() }
+	state     protoState
 	sizeCache int32
 	Host      string `json:"host,omitempty"`
 	Port      int32  `json:"port,omitempty"`
 }
 
+// protoState makes a message incomparable, as protobuf's MessageState does.
+type protoState struct{ _ [0]func() }
+
 // encodedMessage also encodes itself, like the types of Istio.
 type encodedMessage protoMessage
 
 func (m *encodedMessage) MarshalJSON() ([]byte, error) { return json.Marshal((*protoMessage)(m)) }
+
 func (m *encodedMessage) UnmarshalJSON(data []byte) error {
 	return json.Unmarshal(data, (*protoMessage)(m))
 }
 
+// route is a custom resource whose spec and status are such messages.
 type route[M protoMessage | encodedMessage] struct {
 	metav1.TypeMeta   `json:",inline"`
 	metav1.ObjectMeta `json:"metadata"`
@@ -38,53 +44,60 @@ type route[M protoMessage | encodedMessage] struct {
 }
 
 func (r *route[M]) DeepCopyObject() runtime.Object {
-	c := *r
-	c.ObjectMeta = *r.DeepCopy()
-	return &c
+	copied := *r
+	copied.ObjectMeta = *r.DeepCopy()
+	return &copied
 }
 
+// Kubernetes' field manager reads Go types by reflection, which panics at an unexported field.
+// Server-side apply must work for such types all the same.
 func TestApplyToATypeWithUnexportedFields(t *testing.T) {
-	models := map[string]client.Object{
-		"plain":       &route[protoMessage]{Spec: protoMessage{state: struct{ _ [0]func() }{}, sizeCache: 1}},
+	gvk := schema.GroupVersionKind{Group: "example.com", Version: "v1", Kind: "Route"}
+	routeTypes := map[string]client.Object{
+		"plain":       &route[protoMessage]{Spec: protoMessage{state: protoState{}, sizeCache: 1}},
 		"MarshalJSON": &route[encodedMessage]{Spec: encodedMessage{sizeCache: 1}},
 	}
-	builders := map[string]func() *ClientBuilder{"default": NewClientBuilder, "WithTypeConverters": schemaless}
+	builders := map[string]func() *ClientBuilder{
+		"default":            NewClientBuilder,
+		"WithTypeConverters": schemalessBuilder,
+	}
+	for typeName, routeType := range routeTypes {
+		for builderName, newBuilder := range builders {
+			t.Run(typeName+"/"+builderName, func(t *testing.T) {
+				s := runtime.NewScheme()
+				s.AddKnownTypeWithName(gvk, routeType)
+				c := newBuilder().WithScheme(s).WithStatusSubresource(routeType).WithReturnManagedFields().Build()
 
-	for modelName, model := range models {
-		for builderName, builder := range builders {
-			t.Run(modelName+"/"+builderName, func(t *testing.T) {
-				scheme := runtime.NewScheme()
-				scheme.AddKnownTypeWithName(schema.GroupVersionKind{Group: "example.com", Version: "v1", Kind: "Route"}, model)
-				c := builder().WithScheme(scheme).WithStatusSubresource(model).WithReturnManagedFields().Build()
-
-				checkApplies(t, c, model.DeepCopyObject().(client.Object))
+				checkFieldManagement(t, c, routeType.DeepCopyObject().(client.Object))
 			})
 		}
 	}
 }
 
-// checkApplies writes the Route a/x in each way that uses the field manager. obj has its Go type.
-func checkApplies(t *testing.T, c client.Client, obj client.Object) {
+// checkFieldManagement writes the Route a/x in each way that uses the field manager.
+func checkFieldManagement(t *testing.T, c client.Client, typedRoute client.Object) {
 	const kind = "example.com/v1 Route"
 	ctx := t.Context()
-	obj.SetNamespace("a")
-	obj.SetName("x")
+	typedRoute.SetNamespace("a")
+	typedRoute.SetName("x")
 
-	must(t, c.Apply(ctx, configuration(kind, "spec: {host: one}"), me))
-	equal(t, "spec after an apply that creates", storedAt(t, c, kind, "spec"), `{"host":"one"}`)
+	must(t, c.Apply(ctx, applyConfig(kind, "spec: {host: one}"), ownerMe))
+	expect.Equal(t, "spec after an Apply that creates", storedJSON(t, c, kind, "spec"), `{"host":"one"}`)
 
-	must(t, c.Patch(ctx, obj, mergePatch(`{"spec":{"port":80}}`), you))
-	failsWith(t, "apply of another manager's field", c.Apply(ctx, configuration(kind, "spec: {port: 81}"), me), metav1.StatusReasonConflict)
+	must(t, c.Patch(ctx, typedRoute, mergePatch(`{"spec":{"port":80}}`), ownerYou))
+	err := c.Apply(ctx, applyConfig(kind, "spec: {port: 81}"), ownerMe)
+	failsWith(t, "Apply of another manager's field", err, metav1.StatusReasonConflict)
 
-	must(t, c.Apply(ctx, configuration(kind, "spec: {}"), me))
-	equal(t, "spec after an apply that removes a field", storedAt(t, c, kind, "spec"), `{"port":80}`)
+	must(t, c.Apply(ctx, applyConfig(kind, "spec: {}"), ownerMe))
+	expect.Equal(t, "spec after an Apply without the host", storedJSON(t, c, kind, "spec"), `{"port":80}`)
 
-	must(t, c.Status().Apply(ctx, configuration(kind, "status: {host: two}"), me))
-	equal(t, "status after an apply", storedAt(t, c, kind, "status"), `{"host":"two"}`)
+	must(t, c.Status().Apply(ctx, applyConfig(kind, "status: {host: two}"), ownerMe))
+	expect.Equal(t, "status after an Apply", storedJSON(t, c, kind, "status"), `{"host":"two"}`)
 
-	must(t, c.Delete(ctx, obj))
-	obj.SetResourceVersion("")
-	must(t, c.Create(ctx, obj, you))
-	must(t, c.Apply(ctx, configuration(kind, "spec: {host: three}"), me, client.ForceOwnership))
-	equal(t, "spec after a create and an apply", storedAt(t, c, kind, "spec"), `{"host":"three","port":80}`)
+	// Create the Route again from the typed object, which has got port 80 from the Patch.
+	must(t, c.Delete(ctx, typedRoute))
+	typedRoute.SetResourceVersion("")
+	must(t, c.Create(ctx, typedRoute, ownerYou))
+	must(t, c.Apply(ctx, applyConfig(kind, "spec: {host: three}"), ownerMe, client.ForceOwnership))
+	expect.Equal(t, "spec after a forced Apply", storedJSON(t, c, kind, "spec"), `{"host":"three","port":80}`)
 }

@@ -4,7 +4,6 @@
 package fake
 
 import (
-	"fmt"
 	"testing"
 
 	corev1 "k8s.io/api/core/v1"
@@ -16,70 +15,100 @@ import (
 	"github.com/wherry-dev/wherry/internal/expect"
 )
 
-func TestCallersGetCopies(t *testing.T) {
-	partial := &metav1.PartialObjectMetadata{TypeMeta: metav1.TypeMeta{APIVersion: "v1", Kind: "Pod"}}
-	c := NewFakeClient(manifest("v1 Pod", "metadata: {labels: {a: b}}"))
+// These tests cover the forms in which a caller can hold an object: typed, unstructured or as
+// metadata only. manifest builds the unstructured object a/x from YAML.
 
-	for _, obj := range []client.Object{&corev1.Pod{}, partial} {
+func TestCallersGetCopies(t *testing.T) {
+	c := NewFakeClient(manifest(podKind, "metadata: {labels: {app: original}}"))
+	forms := map[string]client.Object{
+		"typed":    &corev1.Pod{},
+		"metadata": &metav1.PartialObjectMetadata{TypeMeta: metav1.TypeMeta{APIVersion: "v1", Kind: "Pod"}},
+	}
+	for form, obj := range forms {
 		must(t, c.Get(t.Context(), client.ObjectKey{Namespace: "a", Name: "x"}, obj))
-		obj.GetLabels()["a"] = "changed"
-		expect.Equal(t, fmt.Sprintf("%T", obj), storedAt(t, c, "v1 Pod", "metadata.labels"), `{"a":"b"}`)
+
+		obj.GetLabels()["app"] = "changed"
+
+		stored := storedJSON(t, c, podKind, "metadata.labels")
+		expect.Equal(t, form+": stored labels", stored, `{"app":"original"}`)
 	}
 }
 
 func TestOnlyADryRunKeepsTheKindOfATypedObject(t *testing.T) {
-	c, obj := NewFakeClient(), cm("a", "x")
-	obj.APIVersion, obj.Kind = "v1", "ConfigMap"
+	c := NewFakeClient()
+	typeMeta := metav1.TypeMeta{APIVersion: "v1", Kind: "ConfigMap"}
+	configMap := cm("a", "x")
+	configMap.TypeMeta = typeMeta
 
-	must(t, c.Create(t.Context(), obj, client.DryRunAll))
-	expect.Equal(t, "after the dry run", obj.TypeMeta, metav1.TypeMeta{APIVersion: "v1", Kind: "ConfigMap"})
+	must(t, c.Create(t.Context(), configMap, client.DryRunAll))
+	expect.Equal(t, "TypeMeta after a dry run", configMap.TypeMeta, typeMeta)
 
-	must(t, c.Create(t.Context(), obj))
-	expect.Equal(t, "after the write", obj.TypeMeta, metav1.TypeMeta{})
+	must(t, c.Create(t.Context(), configMap))
+	expect.Equal(t, "TypeMeta after a real write", configMap.TypeMeta, metav1.TypeMeta{})
 }
 
+// The client stores an object as its Go type, but the response must not gain that type's zero
+// values, such as "resources: {}" in each container.
 func TestWritesAddNoZeroValuesToAnUnstructuredObject(t *testing.T) {
-	const spec = "spec: {containers: [{name: a}, {name: b}], overhead: {cpu: 1000m}, unknown: 1}"
-	for kind, want := range map[string]string{
-		"v1 Pod": `spec: {containers: [{name: a}, {name: b}], overhead: {cpu: "1"}}`, mouseKind: spec,
-	} {
-		s, obj := runtime.NewScheme(), manifest(kind, spec+", metadata: {unknown: 1}")
-		s.AddKnownTypeWithName(obj.GroupVersionKind(), &corev1.Pod{})
-		c := NewClientBuilder().WithScheme(s).WithStatusSubresource(obj).Build()
-		must(t, c.Create(t.Context(), obj))
-		expect.Equal(t, "created "+kind, text(obj), text(manifest(kind, want+`, metadata: {resourceVersion: "1"}`)))
+	const sentSpec = "spec: {containers: [{name: a}, {name: b}], overhead: {cpu: 1000m}, unknown: 1}"
+	const normalizedSpec = `spec: {containers: [{name: a}, {name: b}], overhead: {cpu: "1"}}`
+	tests := map[string]struct{ kind, wantSpec string }{
+		"built-in kind": {kind: podKind, wantSpec: normalizedSpec},
+		"custom kind":   {kind: customKind, wantSpec: sentSpec},
+	}
+	for name, test := range tests {
+		t.Run(name, func(t *testing.T) {
+			obj := manifest(test.kind, sentSpec+", metadata: {unknown: 1}")
+			s := runtime.NewScheme()
+			s.AddKnownTypeWithName(obj.GroupVersionKind(), &corev1.Pod{})
+			c := NewClientBuilder().WithScheme(s).WithStatusSubresource(obj).Build()
+			want := manifest(test.kind, test.wantSpec)
 
-		// The response has the stored spec again.
-		obj.Object["status"] = map[string]any{"phase": "Running"}
-		must(t, unstructured.SetNestedField(obj.Object, "node", "spec", "nodeName"))
-		must(t, c.Status().Update(t.Context(), obj))
-		want += ", status: {phase: Running}"
-		expect.Equal(t, "status of "+kind, text(obj), text(manifest(kind, want+`, metadata: {resourceVersion: "2"}`)))
+			must(t, c.Create(t.Context(), obj))
+			want.SetResourceVersion("1")
+			expectSameJSON(t, "response to Create", obj, want)
 
-		delete(obj.Object, "status")
-		must(t, c.Update(t.Context(), obj))
-		expect.Equal(t, "updated "+kind, text(obj), text(manifest(kind, want+`, metadata: {resourceVersion: "3"}`)))
+			// A status update ignores the change to the spec, and returns the stored spec.
+			obj.Object["status"] = map[string]any{"phase": "Running"}
+			must(t, unstructured.SetNestedField(obj.Object, "node", "spec", "nodeName"))
+			must(t, c.Status().Update(t.Context(), obj))
+			want.Object["status"] = map[string]any{"phase": "Running"}
+			want.SetResourceVersion("2")
+			expectSameJSON(t, "response to Status().Update", obj, want)
+
+			// An Update returns the stored status.
+			delete(obj.Object, "status")
+			must(t, c.Update(t.Context(), obj))
+			want.SetResourceVersion("3")
+			expectSameJSON(t, "response to Update", obj, want)
+		})
 	}
 }
 
+// Storing such a kind as its registered type would lose everything but the metadata.
 func TestKindThatIsRegisteredAsMetadataKeepsItsContent(t *testing.T) {
-	s, obj := runtime.NewScheme(), manifest(mouseKind, "spec: 1")
+	obj := manifest(customKind, "spec: 1")
+	s := runtime.NewScheme()
 	s.AddKnownTypeWithName(obj.GroupVersionKind(), &metav1.PartialObjectMetadata{})
+
 	c := NewClientBuilder().WithScheme(s).WithObjects(obj).Build()
 
-	expect.Equal(t, "spec", storedAt(t, c, mouseKind, "spec"), "1")
-	expect.Equal(t, "Scheme returns the builder's", c.Scheme() == s, true)
+	expect.Equal(t, "spec", storedJSON(t, c, customKind, "spec"), "1")
+	if c.Scheme() != s {
+		t.Error("Scheme does not return the scheme that the builder was given")
+	}
 }
 
-// readOnly is an object that rejects a response, and a resourceVersion.
-type readOnly struct{ *unstructured.Unstructured }
+// A readOnlyObject fails to decode a response, and panics if its resourceVersion is set.
+type readOnlyObject struct{ *unstructured.Unstructured }
 
-func (*readOnly) UnmarshalJSON([]byte) error { return errBroken }
-func (*readOnly) SetResourceVersion(string)  { panic("the object was changed") }
+func (*readOnlyObject) UnmarshalJSON([]byte) error { return errInjected }
+func (*readOnlyObject) SetResourceVersion(string)  { panic("the object was changed") }
 
 func TestErrorOfAnObjectsDecoderReachesTheCaller(t *testing.T) {
-	c, obj := NewFakeClient(), &readOnly{widget("a", "w")}
+	c := NewFakeClient()
+	obj := &readOnlyObject{widget("a", "w")}
 
-	expect.ErrorIs(t, "Create", c.Create(t.Context(), obj), errBroken)
-	expect.ErrorIs(t, "Update", c.Update(t.Context(), obj), errBroken)
+	expect.ErrorIs(t, "Create", c.Create(t.Context(), obj), errInjected)
+	expect.ErrorIs(t, "Update", c.Update(t.Context(), obj), errInjected)
 }

@@ -16,7 +16,7 @@ import (
 	"github.com/wherry-dev/wherry/internal/expect"
 )
 
-// Bundle is a custom resource that looks like a list.
+// Bundle is a custom resource that looks like a list, because it has a field named Items.
 type Bundle struct {
 	metav1.TypeMeta   `json:",inline"`
 	metav1.ObjectMeta `json:"metadata"`
@@ -24,18 +24,25 @@ type Bundle struct {
 }
 
 func (b *Bundle) DeepCopyObject() runtime.Object {
-	return &Bundle{b.TypeMeta, *b.DeepCopy(), (&corev1.ConfigMapList{Items: b.Items}).DeepCopy().Items}
+	copied := &Bundle{TypeMeta: b.TypeMeta, ObjectMeta: *b.DeepCopy()}
+	for _, item := range b.Items {
+		copied.Items = append(copied.Items, *item.DeepCopy())
+	}
+	return copied
 }
 
+// The builder stores the items of a list one by one. It must not take a Bundle apart in that way.
 func TestObjectWithItemsIsPreloadedAsItself(t *testing.T) {
 	scheme := runtime.NewScheme()
 	scheme.AddKnownTypes(schema.GroupVersion{Group: "example.com", Version: "v1"}, &Bundle{})
 	expect.ErrorIs(t, "AddToScheme", corev1.AddToScheme(scheme), nil)
-	name := metav1.ObjectMeta{Namespace: "ns", Name: "a"}
-	given, got := &Bundle{ObjectMeta: name, Items: []corev1.ConfigMap{{ObjectMeta: name}}}, &Bundle{}
+	metadata := metav1.ObjectMeta{Namespace: "ns", Name: "a"}
+	bundle := &Bundle{ObjectMeta: metadata, Items: []corev1.ConfigMap{{ObjectMeta: metadata}}}
 
-	c := fake.NewClientBuilder().WithScheme(scheme).WithObjects(given).Build()
+	c := fake.NewClientBuilder().WithScheme(scheme).WithObjects(bundle).Build()
 
-	expect.ErrorIs(t, "Get", c.Get(t.Context(), client.ObjectKeyFromObject(given), got), nil)
-	expect.Equal(t, "items", got.Items, given.Items)
+	var stored Bundle
+	err := c.Get(t.Context(), client.ObjectKeyFromObject(bundle), &stored)
+	expect.ErrorIs(t, "Get", err, nil)
+	expect.Equal(t, "items", stored.Items, bundle.Items)
 }

@@ -19,62 +19,93 @@ import (
 	"github.com/wherry-dev/wherry/internal/expect"
 )
 
+// A field selector uses the builder's indexes. An index can have several values for one object, and
+// takes precedence over a built-in field of the same name.
 func TestWhatAFieldSelectorSelects(t *testing.T) {
-	c := NewClientBuilder().WithObjects(cm("a", "ab"), cm("a", "bc"), cm("a", "cd")).
-		WithIndex(manifest("v1 ConfigMap", ""), "letter", func(obj client.Object) []string {
-			defer obj.SetName("changed") // the function has its own copy
-			return strings.Split(obj.(*unstructured.Unstructured).GetName(), "")
-		}).
-		WithIndex(&corev1.ConfigMap{}, "metadata.namespace", func(client.Object) []string { return []string{"indexed"} }).Build()
-	for selector, want := range map[string]string{
-		"": "ab bc cd", "letter=b": "ab bc", "letter!=b": "cd", "letter=b,letter==c": "bc", "metadata.namespace=indexed": "ab bc cd",
-	} {
-		options := &client.ListOptions{
-			FieldSelector: fields.ParseSelectorOrDie(selector), Raw: &metav1.ListOptions{FieldSelector: "letter=overridden"},
-		}
-		expect.Equal(t, selector, namesIn(listOf(t, c, "v1 ConfigMap", options)), want)
+	lettersOfName := func(obj client.Object) []string {
+		name := obj.(*unstructured.Unstructured).GetName() // It has the form given to WithIndex.
+		obj.SetName("changed")                             // This must not affect the stored object.
+		return strings.Split(name, "")
+	}
+	alwaysIndexed := func(client.Object) []string { return []string{"indexed"} }
+	c := NewClientBuilder().
+		WithObjects(cm("a", "ab"), cm("a", "bc"), cm("a", "cd")).
+		WithIndex(emptyManifest(configMapKind), "letter", lettersOfName).
+		WithIndex(&corev1.ConfigMap{}, "metadata.namespace", alwaysIndexed).
+		Build()
+
+	tests := []struct{ selector, wantNames string }{
+		{selector: "", wantNames: "ab bc cd"},
+		{selector: "letter=b", wantNames: "ab bc"},
+		{selector: "letter!=b", wantNames: "cd"},
+		{selector: "letter=b,letter==c", wantNames: "bc"},
+		{selector: "metadata.namespace=indexed", wantNames: "ab bc cd"},
+	}
+	for _, test := range tests {
+		got := listNames(t, c, configMapKind, &client.ListOptions{
+			FieldSelector: fields.ParseSelectorOrDie(test.selector),
+			Raw:           &metav1.ListOptions{FieldSelector: "letter=overridden"}, // must be ignored
+		})
+
+		expect.Equal(t, fmt.Sprintf("selected by %q", test.selector), got, test.wantNames)
 	}
 }
 
 func TestInvalidSelectorsAreBadRequests(t *testing.T) {
 	ctx, c := t.Context(), NewFakeClient(cm("a", "x"))
-
-	for _, raw := range []*metav1.ListOptions{{LabelSelector: "a in"}, {FieldSelector: "a"}} {
-		options := client.ListOptions{Namespace: "a", Raw: raw}
-		_, err := c.Watch(ctx, &corev1.ConfigMapList{}, &options)
-		failsWith(t, "Watch", err, metav1.StatusReasonBadRequest)
-		failsWith(t, "List", c.List(ctx, &corev1.ConfigMapList{}, &options), metav1.StatusReasonBadRequest)
-		err = c.DeleteAllOf(ctx, &corev1.ConfigMap{}, &client.DeleteAllOfOptions{ListOptions: options})
-		failsWith(t, "DeleteAllOf", err, metav1.StatusReasonBadRequest)
+	invalid := map[string]*metav1.ListOptions{
+		"label selector without values":      {LabelSelector: "a in"},
+		"field selector without an operator": {FieldSelector: "a"},
 	}
-	expect.Equal(t, "the object exists", exists(t, c, cm("a", "x")), true)
+	for name, raw := range invalid {
+		options := client.ListOptions{Namespace: "a", Raw: raw}
+
+		_, watchErr := c.Watch(ctx, &corev1.ConfigMapList{}, &options)
+		listErr := c.List(ctx, &corev1.ConfigMapList{}, &options)
+		deleteErr := c.DeleteAllOf(ctx, &corev1.ConfigMap{}, &client.DeleteAllOfOptions{ListOptions: options})
+
+		failsWith(t, name+": Watch", watchErr, metav1.StatusReasonBadRequest)
+		failsWith(t, name+": List", listErr, metav1.StatusReasonBadRequest)
+		failsWith(t, name+": DeleteAllOf", deleteErr, metav1.StatusReasonBadRequest)
+		expect.Equal(t, name+": the ConfigMap still exists", exists(t, c, cm("a", "x")), true)
+	}
 }
 
+// A continue token stays valid when the object at which the page ended is deleted.
 func TestPagesOfAListThatShrinks(t *testing.T) {
 	c := NewFakeClient(cm("a", "1"), cm("a", "2"), cm("a", "3"))
-	first := listOf(t, c, "v1 ConfigMap", client.Limit(2))
 
-	expect.Equal(t, "remaining", text(first.GetRemainingItemCount()), "1")
+	firstPage := mustList(t, c, configMapKind, client.Limit(2))
+	expect.Equal(t, "remaining items", firstPage.GetRemainingItemCount(), new(int64(1)))
 
-	selected := listOf(t, c, "v1 ConfigMap", client.Limit(2), client.MatchingFields{"metadata.namespace": "a"})
-	expect.Equal(t, "remaining with a selector", text(selected.GetRemainingItemCount()), "null")
+	// Like the API server, the client does not count the remaining items if there is a selector.
+	selected := mustList(t, c, configMapKind, client.Limit(2), client.MatchingFields{"metadata.namespace": "a"})
+	expect.Equal(t, "remaining items with a selector", selected.GetRemainingItemCount(), nil)
 
+	nextPage := client.Continue(firstPage.GetContinue())
 	must(t, c.Delete(t.Context(), cm("a", "2")))
-	expect.Equal(t, "second page", namesIn(listOf(t, c, "v1 ConfigMap", client.Continue(first.GetContinue()))), "3")
+	expect.Equal(t, "next page after deleting 2", listNames(t, c, configMapKind, nextPage), "3")
 
 	must(t, c.Delete(t.Context(), cm("a", "3")))
-	expect.Equal(t, "empty page", namesIn(listOf(t, c, "v1 ConfigMap", client.Continue(first.GetContinue()))), "")
+	expect.Equal(t, "next page after deleting 3", listNames(t, c, configMapKind, nextPage), "")
 }
 
+// The fields that the API server can select on work without WithIndex. An unset field matches "".
 func TestBuiltinFieldsNeedNoIndex(t *testing.T) {
-	inBothForms(t, func(t *testing.T, s *runtime.Scheme) {
-		for kind, field := range map[string]string{"v1 Secret": "type", "v1 Namespace": "status.phase", "v1 Pod": "spec.nodeName"} {
-			with, without := manifest(kind, "metadata: {name: with}"), manifest(kind, "metadata: {name: without}")
-			must(t, unstructured.SetNestedField(with.Object, "value", strings.Split(field, ".")...))
-			c := NewClientBuilder().WithScheme(s).WithObjects(with, without).Build()
-			for value, want := range map[string]string{"value": "with", "": "without"} {
-				expect.Equal(t, kind, namesIn(listOf(t, c, kind, client.MatchingFields{field: value})), want)
-			}
+	fieldByKind := map[string]string{
+		"v1 Secret":    "type",
+		"v1 Namespace": "status.phase",
+		"v1 Pod":       "spec.nodeName",
+	}
+	withAndWithoutGoTypes(t, func(t *testing.T, s *runtime.Scheme) {
+		for kind, field := range fieldByKind {
+			set := manifest(kind, "metadata: {name: set}")
+			must(t, unstructured.SetNestedField(set.Object, "value", strings.Split(field, ".")...))
+			unset := manifest(kind, "metadata: {name: unset}")
+			c := NewClientBuilder().WithScheme(s).WithObjects(set, unset).Build()
+
+			expect.Equal(t, field+"=value", listNames(t, c, kind, client.MatchingFields{field: "value"}), "set")
+			expect.Equal(t, field+"=", listNames(t, c, kind, client.MatchingFields{field: ""}), "unset")
 		}
 	})
 }
@@ -88,22 +119,26 @@ type listWith[T any] struct {
 
 func (*listWith[T]) DeepCopyObject() runtime.Object { panic("not needed") }
 
+// List can fill a list of pointers. For a list type that does not fit, it returns an error.
 func TestListWithEachTypeOfItems(t *testing.T) {
-	list := func(into client.ObjectList) error {
-		s, mouse := runtime.NewScheme(), manifest(mouseKind, "data: {k: not base64}")
-		s.AddKnownTypeWithName(apiutil.ListKind(mouse.GroupVersionKind()), into)
-		return NewClientBuilder().WithScheme(s).WithObjects(mouse).Build().List(t.Context(), into)
+	listInto := func(list client.ObjectList) error {
+		stored := manifest(customKind, "data: {k: not base64}") // fits a ConfigMap, but not a Secret
+		s := runtime.NewScheme()
+		s.AddKnownTypeWithName(apiutil.ListKind(stored.GroupVersionKind()), list)
+		return NewClientBuilder().WithScheme(s).WithObjects(stored).Build().List(t.Context(), list)
 	}
+
 	pointers := &listWith[*corev1.ConfigMap]{}
-
-	must(t, list(pointers))
-
-	expect.Equal(t, "items", text(pointers.Items),
+	must(t, listInto(pointers))
+	expectJSON(t, "items that are pointers", pointers.Items,
 		`[{"metadata":{"name":"x","namespace":"a","resourceVersion":"999"},"data":{"k":"not base64"}}]`)
-	for says, into := range map[string]client.ObjectList{
-		"base64": &listWith[corev1.Secret]{}, "not a runtime.Object": &listWith[string]{}, "Items": &metav1.Status{},
-	} {
-		err := list(into)
-		expect.Contains(t, fmt.Sprintf("error for a %T", into), fmt.Sprint(err), says)
-	}
+
+	err := listInto(&listWith[corev1.Secret]{})
+	expect.Contains(t, "error for items that cannot be decoded", fmt.Sprint(err), "base64")
+
+	err = listInto(&listWith[string]{})
+	expect.Contains(t, "error for items that are not objects", fmt.Sprint(err), "not a runtime.Object")
+
+	err = listInto(&metav1.Status{})
+	expect.Contains(t, "error for a list without items", fmt.Sprint(err), "Items")
 }

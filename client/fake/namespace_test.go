@@ -14,101 +14,145 @@ import (
 	"github.com/wherry-dev/wherry/internal/expect"
 )
 
-func namespace(name string, finalizers ...string) *corev1.Namespace {
+// With the behaviour Namespaces, deleting a Namespace deletes its objects. The Namespace stays
+// until they and its own finalizers are gone. cm(namespace, name) returns a ConfigMap.
+
+func newNamespace(name string, finalizers ...string) *corev1.Namespace {
 	return &corev1.Namespace{ObjectMeta: metav1.ObjectMeta{Name: name, Finalizers: finalizers}}
 }
 
-func TestDeletedNamespaceTakesItsObjectsAlong(t *testing.T) {
-	ctx, ns, held := t.Context(), namespace("a"), manifest("v1 Secret", "metadata: {"+finalizer+"}")
-	other := &corev1.Secret{ObjectMeta: metav1.ObjectMeta{Namespace: "other", Name: "x"}}
-	c := NewClientBuilder().WithServerBehaviour(Namespaces).WithObjects(ns, namespace("b"), namespace("empty"), other, held).
-		WithObjects(cm("a", "1"), cm("a", "2"), cm("b", "a"), cm("b", "b"), cm("absent", "3"), widget("a", "w")).Build()
-	type left struct{ Namespaces, ConfigMaps, Widgets string }
+// secretWithFinalizer returns a Secret in the namespace "a".
+func secretWithFinalizer() client.Object {
+	return manifest("v1 Secret", "metadata: {finalizers: [example.com/f]}")
+}
 
-	for _, step := range []struct {
-		what string
-		do   func() error
-		want left
-	}{
-		{
-			what: "dry run", do: func() error { return c.Delete(ctx, ns, client.DryRunAll) },
-			want: left{Namespaces: "a b empty", ConfigMaps: "1 2 3 a b", Widgets: "w"},
-		},
-		{
-			what: "empty namespace", do: func() error { return c.Delete(ctx, namespace("empty")) },
-			want: left{Namespaces: "a b", ConfigMaps: "1 2 3 a b", Widgets: "w"},
-		},
-		{
-			what: "object without its namespace", do: func() error { return c.Delete(ctx, cm("absent", "3")) },
-			want: left{Namespaces: "a b", ConfigMaps: "1 2 a b", Widgets: "w"},
-		},
-		{
-			what: "object named like a namespace", do: func() error { return c.Delete(ctx, cm("b", "a")) },
-			want: left{Namespaces: "a b", ConfigMaps: "1 2 b", Widgets: "w"},
-		},
-		{what: "namespace", do: func() error { return c.Delete(ctx, ns) }, want: left{Namespaces: "a b", ConfigMaps: "b"}},
-		{what: "namespace again", do: func() error { return c.Delete(ctx, ns) }, want: left{Namespaces: "a b", ConfigMaps: "b"}},
-		{what: "its last object", do: func() error { return c.Patch(ctx, held, removeFinalizers) }, want: left{Namespaces: "b", ConfigMaps: "b"}},
-		{what: "last object of an active namespace", do: func() error { return c.Delete(ctx, cm("b", "b")) }, want: left{Namespaces: "b"}},
-	} {
-		must(t, step.do())
-		names := func(kind string) string { return namesIn(listOf(t, c, kind)) }
-		got := left{Namespaces: names("v1 Namespace"), ConfigMaps: names("v1 ConfigMap"), Widgets: names("example.com/v1 Widget")}
-		expect.Equal(t, "left after the deletion: "+step.what, got, step.want)
+func TestDeletedNamespaceTakesItsObjectsAlong(t *testing.T) {
+	ctx := t.Context()
+	namespaceA, blocker := newNamespace("a"), secretWithFinalizer()
+	unrelated := &corev1.Secret{ObjectMeta: metav1.ObjectMeta{Namespace: "other", Name: "x"}}
+	c := NewClientBuilder().WithServerBehaviour(Namespaces).
+		WithObjects(namespaceA, blocker, cm("a", "a1"), cm("a", "a2"), widget("a", "w")).
+		WithObjects(newNamespace("b"), cm("b", "a"), cm("b", "b")).
+		WithObjects(newNamespace("empty"), cm("absent", "orphan"), unrelated).
+		Build()
+	type names struct{ namespaces, configMaps, widgets string }
+	expectLeft := func(when string, want names) {
+		t.Helper()
+		got := names{
+			namespaces: listNames(t, c, "v1 Namespace"),
+			configMaps: listNames(t, c, configMapKind),
+			widgets:    listNames(t, c, "example.com/v1 Widget"),
+		}
+		expect.Equal(t, "objects "+when, got, want)
 	}
+
+	must(t, c.Delete(ctx, namespaceA, client.DryRunAll))
+	expectLeft("after a dry run", names{namespaces: "a b empty", configMaps: "a1 a2 orphan a b", widgets: "w"})
+
+	// An empty Namespace goes at once.
+	must(t, c.Delete(ctx, newNamespace("empty")))
+	expectLeft("after deleting empty", names{namespaces: "a b", configMaps: "a1 a2 orphan a b", widgets: "w"})
+
+	// An object can be deleted although its Namespace does not exist.
+	must(t, c.Delete(ctx, cm("absent", "orphan")))
+	expectLeft("after deleting the orphan", names{namespaces: "a b", configMaps: "a1 a2 a b", widgets: "w"})
+
+	// An object that is merely named like a Namespace takes nothing along.
+	must(t, c.Delete(ctx, cm("b", "a")))
+	expectLeft("after deleting b/a", names{namespaces: "a b", configMaps: "a1 a2 b", widgets: "w"})
+
+	// The Namespace loses its objects of all kinds, but waits for the Secret with the finalizer.
+	must(t, c.Delete(ctx, namespaceA))
+	expectLeft("after deleting a", names{namespaces: "a b", configMaps: "b"})
+	must(t, c.Delete(ctx, namespaceA))
+	expectLeft("after deleting a again", names{namespaces: "a b", configMaps: "b"})
+
+	must(t, c.Patch(ctx, blocker, removeFinalizers))
+	expectLeft("after the Secret is gone", names{namespaces: "b", configMaps: "b"})
+
+	// An active Namespace outlives its last object.
+	must(t, c.Delete(ctx, cm("b", "b")))
+	expectLeft("after deleting b/b", names{namespaces: "b"})
 }
 
 func TestNamespaceWaitsForItsFinalizers(t *testing.T) {
-	for with, want := range map[Behaviour]corev1.NamespacePhase{0: "", Namespaces: corev1.NamespaceTerminating} {
-		t.Run(fmt.Sprintf("Namespaces=%t", with == Namespaces), func(t *testing.T) {
-			ns := namespace("a", "example.com/f")
-			c := NewClientBuilder().WithServerBehaviour(with).WithObjects(ns, cm("a", "x")).Build()
+	tests := map[string]struct {
+		behaviour     Behaviour
+		wantPhase     corev1.NamespacePhase
+		wantConfigMap bool
+	}{
+		"default":    {wantPhase: "", wantConfigMap: true},
+		"Namespaces": {behaviour: Namespaces, wantPhase: corev1.NamespaceTerminating, wantConfigMap: false},
+	}
+	for name, test := range tests {
+		t.Run(name, func(t *testing.T) {
+			ns := newNamespace("a", "example.com/f")
+			c := NewClientBuilder().WithServerBehaviour(test.behaviour).WithObjects(ns, cm("a", "x")).Build()
 
 			must(t, c.Delete(t.Context(), ns))
-			expect.Equal(t, "phase", get[corev1.Namespace](t, c, client.ObjectKey{Name: "a"}).Status.Phase, want)
-			expect.Equal(t, "its object exists", exists(t, c, cm("a", "x")), with == 0)
+			stored := get[corev1.Namespace](t, c, client.ObjectKey{Name: "a"})
+			expect.Equal(t, "phase", stored.Status.Phase, test.wantPhase)
+			expect.Equal(t, "the ConfigMap exists", exists(t, c, cm("a", "x")), test.wantConfigMap)
 
 			must(t, c.Patch(t.Context(), ns, removeFinalizers))
-			expect.Equal(t, "it exists", exists(t, c, ns), false)
+			expect.Equal(t, "the Namespace exists without finalizers", exists(t, c, ns), false)
 		})
 	}
 }
 
+// Objects are deleted along only with a Namespace, and only with the behaviour Namespaces.
 func TestOnlyANamespaceDeletesObjects(t *testing.T) {
-	for with, obj := range map[Behaviour]client.Object{
-		0: namespace("a"), Namespaces: manifest("v1 Node", "metadata: {name: a, "+finalizer+"}"),
-	} {
-		t.Run(fmt.Sprintf("Namespaces=%t", with == Namespaces), func(t *testing.T) {
-			c := NewClientBuilder().WithServerBehaviour(with).WithObjects(obj, cm("a", "x")).Build()
+	tests := map[string]struct {
+		behaviour  Behaviour
+		deleted    client.Object
+		wantExists bool
+	}{
+		"Namespace without the behaviour": {deleted: newNamespace("a"), wantExists: false},
+		"terminating Node with the name of the namespace": {
+			behaviour:  Namespaces,
+			deleted:    manifest("v1 Node", "metadata: {name: a, finalizers: [example.com/f]}"),
+			wantExists: true,
+		},
+	}
+	for name, test := range tests {
+		t.Run(name, func(t *testing.T) {
+			c := NewClientBuilder().WithServerBehaviour(test.behaviour).WithObjects(test.deleted, cm("a", "x")).Build()
 
-			must(t, c.Delete(t.Context(), obj))
+			must(t, c.Delete(t.Context(), test.deleted))
 
-			expect.Equal(t, "the deleted object exists", exists(t, c, obj), with == Namespaces)
-			expect.Equal(t, "the other object exists", exists(t, c, cm("a", "x")), true)
+			expect.Equal(t, "the deleted object exists", exists(t, c, test.deleted), test.wantExists)
+			expect.Equal(t, "the ConfigMap exists", exists(t, c, cm("a", "x")), true)
 		})
 	}
 }
 
 func TestGetRequiresANamespace(t *testing.T) {
-	err := NewClientBuilder().WithServerBehaviour(Namespaces).Build().Get(t.Context(), client.ObjectKey{Name: "x"}, &corev1.Pod{})
+	c := NewClientBuilder().WithServerBehaviour(Namespaces).Build()
+
+	err := c.Get(t.Context(), client.ObjectKey{Name: "x"}, &corev1.Pod{})
+
 	expect.Contains(t, "error of Get", fmt.Sprint(err), "namespace is required")
 }
 
+// Unlike other objects, a terminating Namespace survives its last finalizer while it has content.
 func TestTerminatingNamespaceOutlastsAWrite(t *testing.T) {
-	ctx, ns, held := t.Context(), namespace("a", "example.com/f"), manifest("v1 Secret", "metadata: {"+finalizer+"}")
-	c := NewClientBuilder().WithServerBehaviour(Namespaces).WithObjects(ns, held).Build()
-	must(t, c.Delete(ctx, ns))
+	ns, blocker := newNamespace("a", "example.com/f"), secretWithFinalizer()
+	c := NewClientBuilder().WithServerBehaviour(Namespaces).WithObjects(ns, blocker).Build()
+	must(t, c.Delete(t.Context(), ns))
 
-	must(t, c.Patch(ctx, ns, removeFinalizers))
-	expect.Equal(t, "it exists with an object", exists(t, c, ns), true)
+	must(t, c.Patch(t.Context(), ns, removeFinalizers))
+	expect.Equal(t, "the Namespace exists with the Secret in it", exists(t, c, ns), true)
 
-	must(t, c.Patch(ctx, held, removeFinalizers))
-	expect.Equal(t, "it exists without objects", exists(t, c, ns), false)
+	must(t, c.Patch(t.Context(), blocker, removeFinalizers))
+	expect.Equal(t, "the Namespace exists after the Secret is gone", exists(t, c, ns), false)
 }
 
 func TestNamespaceInATrackerTerminates(t *testing.T) {
-	ns := namespace("a", "example.com/f")
+	ns := newNamespace("a", "example.com/f")
 	c := NewClientBuilder().WithServerBehaviour(Namespaces).WithObjectTracker(newTracker()).WithObjects(ns).Build()
 	must(t, c.Delete(t.Context(), ns))
-	failsWith(t, "create in it", c.Create(t.Context(), cm("a", "x")), metav1.StatusReasonForbidden)
+
+	err := c.Create(t.Context(), cm("a", "x"))
+
+	failsWith(t, "Create in the terminating Namespace", err, metav1.StatusReasonForbidden)
 }

@@ -4,7 +4,9 @@
 package fake
 
 import (
+	"context"
 	"errors"
+	"net/http"
 	"strings"
 	"testing"
 
@@ -16,70 +18,126 @@ import (
 	"github.com/wherry-dev/wherry/internal/expect"
 )
 
+// invalidPatches are patches for the Pod a/x, with the API server's response to each.
+var invalidPatches = map[string]struct {
+	patchType   types.PatchType
+	data        string
+	wantCode    int32
+	wantText    string
+	wantInCause bool // the text is also in a cause of the status
+}{
+	"null merge patch": {
+		patchType: types.MergePatchType, data: `null`,
+		wantCode: http.StatusBadRequest, wantText: "error decoding patch",
+	},
+	"null strategic patch": {
+		patchType: types.StrategicMergePatchType, data: `null`,
+		wantCode: http.StatusBadRequest, wantText: "error decoding patch",
+	},
+	"unknown directive": {
+		patchType: types.StrategicMergePatchType, data: `{"spec":{"$patch":"odd"}}`,
+		wantCode: http.StatusUnprocessableEntity, wantText: "odd", wantInCause: true,
+	},
+	"absent path": {
+		patchType: types.JSONPatchType, data: `[{"op":"remove","path":"/absent"}]`,
+		wantCode: http.StatusUnprocessableEntity, wantText: "absent", wantInCause: true,
+	},
+	"unknown patch type": {
+		patchType: "application/odd", data: `{}`,
+		wantCode: http.StatusUnsupportedMediaType, wantText: "Unsupported Media Type",
+	},
+	"invalid YAML": {
+		patchType: types.ApplyPatchType, data: `a: [`,
+		wantCode: http.StatusBadRequest, wantText: "error decoding YAML: yaml",
+	},
+	"apply of a list": {
+		patchType: types.ApplyPatchType, data: `[]`,
+		wantCode: http.StatusBadRequest, wantText: "error decoding YAML",
+	},
+	"apply without a kind": {
+		patchType: types.ApplyPatchType, data: `spec: {}`,
+		wantCode: http.StatusBadRequest, wantText: `set apiVersion "v1" and kind "Pod"`,
+	},
+	"another namespace": {
+		patchType: types.ApplyPatchType, data: "apiVersion: v1\nkind: Pod\nmetadata: {namespace: b}",
+		wantCode: http.StatusBadRequest, wantText: "namespace",
+	},
+	"wrong type of a field": {
+		patchType: types.ApplyPatchType, data: "apiVersion: v1\nkind: Pod\nspec: 5",
+		wantCode: http.StatusInternalServerError, wantText: "cannot restore struct",
+	},
+}
+
+// An invalid patch fails with a StatusError, and leaves the object unchanged.
 func TestInvalidPatches(t *testing.T) {
-	c := withTargets(schemaless()).Build()
-
-	for name, test := range map[string]struct {
-		kind       types.PatchType
-		data, says string
-		code       int32
-	}{
-		"null merge patch":     {kind: types.MergePatchType, data: `null`, says: "error decoding patch", code: 400},
-		"null strategic patch": {kind: types.StrategicMergePatchType, data: `null`, says: "error decoding patch", code: 400},
-		"unknown directive":    {kind: types.StrategicMergePatchType, data: `{"spec":{"$patch":"odd"}}`, says: "odd", code: 422},
-		"absent path":          {kind: types.JSONPatchType, data: `[{"op":"remove","path":"/absent"}]`, says: "absent", code: 422},
-		"unknown type":         {kind: "application/odd", data: `{}`, says: "Unsupported Media Type", code: 415},
-		"invalid YAML":         {kind: types.ApplyPatchType, data: `a: [`, says: "error decoding YAML: yaml", code: 400},
-		"apply of a list":      {kind: types.ApplyPatchType, data: `[]`, says: "error decoding YAML", code: 400},
-		"apply without a kind": {kind: types.ApplyPatchType, data: `spec: {}`, says: `set apiVersion "v1" and kind "Pod"`, code: 400},
-		"another namespace": {
-			kind: types.ApplyPatchType, data: "apiVersion: v1\nkind: Pod\nmetadata: {namespace: b}", says: "namespace", code: 400,
-		},
-		"wrong type of a field": {
-			kind: types.ApplyPatchType, data: "apiVersion: v1\nkind: Pod\nspec: 5", says: "cannot restore struct", code: 500,
-		},
-	} {
+	c := schemalessBuilder().WithObjects(emptyManifest(podKind)).Build()
+	for name, test := range invalidPatches {
 		t.Run(name, func(t *testing.T) {
-			err := c.Patch(t.Context(), manifest("v1 Pod", ""), client.RawPatch(test.kind, []byte(test.data)), me)
+			patch := client.RawPatch(test.patchType, []byte(test.data))
 
-			got, ok := errors.AsType[*apierrors.StatusError](err)
+			err := c.Patch(t.Context(), emptyManifest(podKind), patch, ownerMe)
+
+			statusErr, ok := errors.AsType[*apierrors.StatusError](err)
 			if !ok {
 				t.Fatalf("got %#v, want a StatusError", err)
 			}
-			expect.Equal(t, "code", got.Status().Code, test.code)
-			expect.Equal(t, "status", got.Status().Status, "Failure")
-			expect.Contains(t, "error", err.Error(), test.says)
+			expect.Equal(t, "code", statusErr.Status().Code, test.wantCode)
+			expect.Equal(t, "status", statusErr.Status().Status, metav1.StatusFailure)
+			expect.Contains(t, "error", err.Error(), test.wantText)
 
 			cause, _ := apierrors.StatusCause(err, metav1.CauseTypeUnexpectedServerResponse)
-			expect.Equal(t, test.data+" has a cause", strings.Contains(cause.Message, test.says), test.code == 422)
+			expect.Equal(t, "a cause has the text", strings.Contains(cause.Message, test.wantText), test.wantInCause)
 		})
 	}
-	expect.Equal(t, "resourceVersion", storedAt(t, c, "v1 Pod", "metadata.resourceVersion"), `"999"`)
+
+	const initialVersion = `"999"`
+	expect.Equal(t, "resourceVersion", storedJSON(t, c, podKind, "metadata.resourceVersion"), initialVersion)
 }
 
+// The lock cannot be computed without a resourceVersion, but NotFound takes precedence over that.
 func TestPatchWithALockOfAnAbsentObjectIsNotFound(t *testing.T) {
 	patch := client.MergeFromWithOptions(cm("a", "x"), client.MergeFromWithOptimisticLock{})
-	failsWith(t, "patch", NewFakeClient().Patch(t.Context(), cm("a", "x"), patch), metav1.StatusReasonNotFound)
+
+	err := NewFakeClient().Patch(t.Context(), cm("a", "x"), patch)
+
+	failsWith(t, "Patch", err, metav1.StatusReasonNotFound)
 }
 
+// Each way to apply conflicts with the manager of a field, unless Force is true.
 func TestEachApplyTakesAFieldOnlyWithForce(t *testing.T) {
-	for _, name := range []string{"Apply", "Patch", "status", "scale"} {
-		for force, want := range map[*bool]metav1.StatusReason{nil: "Conflict", new(false): "Conflict", new(true): ""} {
-			ctx, c := t.Context(), schemaless().Build()
-			must(t, c.Create(ctx, manifest(deploymentKind, "spec: {replicas: 1}, status: {replicas: 1}"), you))
-			config := configuration(deploymentKind, "spec: {replicas: 2}, status: {replicas: 2}")
-			options := client.ApplyOptions{Force: force, FieldManager: "me"}
-			var err error
-			switch name {
-			case "Apply":
-				err = c.Apply(ctx, config, &options)
-			case "Patch":
-				nameless := client.RawPatch(types.ApplyPatchType, []byte("apiVersion: apps/v1\nkind: Deployment\nspec: {replicas: 2}"))
-				err = c.Patch(ctx, manifest(deploymentKind, ""), nameless, &client.PatchOptions{Force: force}, me)
-			default:
-				err = c.SubResource(name).Apply(ctx, config, &client.SubResourceApplyOptions{ApplyOptions: options})
-			}
-			failsWith(t, name+" with force "+text(force), err, want)
+	tests := map[string]struct {
+		force *bool
+		want  metav1.StatusReason
+	}{
+		"Force unset": {force: nil, want: metav1.StatusReasonConflict},
+		"Force false": {force: new(false), want: metav1.StatusReasonConflict},
+		"Force true":  {force: new(true), want: noError},
+	}
+	for _, via := range []string{"Apply", "Patch", "status", "scale"} {
+		for name, test := range tests {
+			c := schemalessBuilder().Build()
+			deployment := manifest(deploymentKind, "spec: {replicas: 1}, status: {replicas: 1}")
+			must(t, c.Create(t.Context(), deployment, ownerYou))
+
+			err := applyTwoReplicas(t.Context(), c, via, test.force)
+
+			failsWith(t, via+" with "+name, err, test.want)
 		}
+	}
+}
+
+// applyTwoReplicas applies the Deployment as the manager "me", via a method or a subresource.
+func applyTwoReplicas(ctx context.Context, c client.Client, via string, force *bool) error {
+	config := applyConfig(deploymentKind, "spec: {replicas: 2}, status: {replicas: 2}")
+	options := client.ApplyOptions{Force: force, FieldManager: "me"}
+	switch via {
+	case "Apply":
+		return c.Apply(ctx, config, &options)
+	case "Patch":
+		const withoutName = "apiVersion: apps/v1\nkind: Deployment\nspec: {replicas: 2}"
+		patch := client.RawPatch(types.ApplyPatchType, []byte(withoutName))
+		return c.Patch(ctx, emptyManifest(deploymentKind), patch, &client.PatchOptions{Force: force}, ownerMe)
+	default:
+		return c.SubResource(via).Apply(ctx, config, &client.SubResourceApplyOptions{ApplyOptions: options})
 	}
 }

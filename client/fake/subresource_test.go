@@ -4,7 +4,6 @@
 package fake
 
 import (
-	"strings"
 	"testing"
 	"testing/synctest"
 
@@ -23,159 +22,240 @@ import (
 	"github.com/wherry-dev/wherry/internal/expect"
 )
 
+// In these tests, manifest builds the object a/x from YAML. An object that is given to the builder
+// has the resourceVersion 999, and so 1000 after one write.
+
+// A Scale has the identity and the replica counts of its object, and the selector as a string.
 func TestScaleOfEachKind(t *testing.T) {
-	inBothForms(t, func(t *testing.T, s *runtime.Scheme) {
-		for kind, test := range map[string]struct{ spec, want string }{
-			"v1 ReplicationController":      {"selector: {a: b, c: d}", "a=b,c=d"},
-			"apps/v1 Deployment":            {"selector: {matchLabels: {a: b}}", "a=b"},
-			"apps/v1 StatefulSet":           {"selector: {matchExpressions: [{key: a, operator: In, values: [b, c]}]}", "a in (b,c)"},
-			"apps/v1 ReplicaSet":            {},
-			"extensions/v1beta1 Deployment": {},
-			"extensions/v1beta1 ReplicaSet": {},
-		} {
-			obj := manifest(kind, ownIdentity+", status: {replicas: 2}, spec: {replicas: 3, "+test.spec+"}")
+	const metadata = `metadata: {uid: own, generation: 7, creationTimestamp: "1990-01-01T00:00:00Z"}`
+	tests := []struct{ kind, selector, wantSelector string }{
+		{kind: "v1 ReplicationController", selector: "selector: {a: b, c: d}", wantSelector: "a=b,c=d"},
+		{kind: "apps/v1 Deployment", selector: "selector: {matchLabels: {a: b}}", wantSelector: "a=b"},
+		{
+			kind:         "apps/v1 StatefulSet",
+			selector:     "selector: {matchExpressions: [{key: a, operator: In, values: [b, c]}]}",
+			wantSelector: "a in (b,c)",
+		},
+		{kind: "apps/v1 ReplicaSet"},
+		{kind: "extensions/v1beta1 Deployment"},
+		{kind: "extensions/v1beta1 ReplicaSet"},
+	}
+	withAndWithoutGoTypes(t, func(t *testing.T, s *runtime.Scheme) {
+		for _, test := range tests {
+			obj := manifest(test.kind, metadata+", status: {replicas: 2}, spec: {replicas: 3, "+test.selector+"}")
 			c := NewClientBuilder().WithScheme(s).WithObjects(obj).Build()
-			got := &autoscalingv1.Scale{Status: autoscalingv1.ScaleStatus{Selector: "stale"}}
+			got := &autoscalingv1.Scale{Status: autoscalingv1.ScaleStatus{Selector: "must be overwritten"}}
+
 			must(t, c.SubResource("scale").Get(t.Context(), obj, got))
-			expect.Equal(t, kind, text(got), text(autoscalingv1.Scale{
+
+			expectSameJSON(t, "Scale of "+test.kind, got, &autoscalingv1.Scale{
 				ObjectMeta: metav1.ObjectMeta{
-					Namespace: "a", Name: "x", UID: "own", ResourceVersion: "999", CreationTimestamp: obj.GetCreationTimestamp(),
+					Namespace: "a", Name: "x", UID: "own", ResourceVersion: "999",
+					CreationTimestamp: obj.GetCreationTimestamp(),
 				},
-				Spec: autoscalingv1.ScaleSpec{Replicas: 3}, Status: autoscalingv1.ScaleStatus{Replicas: 2, Selector: test.want},
-			}))
+				Spec:   autoscalingv1.ScaleSpec{Replicas: 3},
+				Status: autoscalingv1.ScaleStatus{Replicas: 2, Selector: test.wantSelector},
+			})
 		}
 	})
 }
 
 func TestPatchOfAScaleWithoutABodyReturnsTheObject(t *testing.T) {
-	for patchType, data := range map[types.PatchType]string{
+	patches := map[types.PatchType]string{
 		types.MergePatchType:          `{"spec":{"replicas":5}}`,
 		types.StrategicMergePatchType: `{"spec":{"replicas":5}}`,
 		types.JSONPatchType:           `[{"op":"replace","path":"/spec/replicas","value":5}]`,
-	} {
+	}
+	for patchType, data := range patches {
 		obj := manifest(deploymentKind, "spec: {replicas: 3, paused: true}")
 		c := NewClientBuilder().WithScheme(runtime.NewScheme()).WithObjects(obj).Build()
+
 		must(t, c.SubResource("scale").Patch(t.Context(), obj, client.RawPatch(patchType, []byte(data))))
+
 		want := manifest(deploymentKind, `metadata: {resourceVersion: "1000"}, spec: {replicas: 5, paused: true}`)
-		expect.Equal(t, string(patchType), text(obj), text(want))
+		expectSameJSON(t, "response to "+string(patchType), obj, want)
 	}
 }
 
+// The response replaces the content of both apply configurations, including the stale finalizers.
 func TestApplyOfASubresourceFillsObjectAndBody(t *testing.T) {
-	ctx, c := t.Context(), withTargets(schemaless()).Build()
-	obj := appsv1ac.Deployment("x", "a").WithFinalizers("stale")
+	ctx, c := t.Context(), builderWithWorkloads().Build()
+	withBody := func(body runtime.ApplyConfiguration) client.SubResourceApplyOption {
+		return &client.SubResourceApplyOptions{SubResourceBody: body}
+	}
+	deployment := appsv1ac.Deployment("x", "a").WithFinalizers("stale")
 	scale := autoscalingv1ac.Scale().WithFinalizers("stale").WithSpec(autoscalingv1ac.ScaleSpec().WithReplicas(4))
-	must(t, c.SubResource("scale").Apply(ctx, obj, &client.SubResourceApplyOptions{SubResourceBody: scale}, me))
-	const metadata = `{"name":"x","namespace":"a","resourceVersion":"1000"}`
 
-	expect.Equal(t, "metadata of the scale", text(scale.ObjectMetaApplyConfiguration), metadata)
-	expect.Equal(t, "replicas of the scale", text(scale.Spec.Replicas), "4")
-	expect.Equal(t, "metadata of the object", text(obj.ObjectMetaApplyConfiguration), metadata)
-	expect.Equal(t, "replicas of the object", text(obj.Spec.Replicas), "4")
+	must(t, c.SubResource("scale").Apply(ctx, deployment, withBody(scale), ownerMe))
+	const wantMetadata = `{"name":"x","namespace":"a","resourceVersion":"1000"}`
+	expectJSON(t, "metadata of the Scale", scale.ObjectMetaApplyConfiguration, wantMetadata)
+	expectJSON(t, "replicas of the Scale", scale.Spec.Replicas, "4")
+	expectJSON(t, "metadata of the Deployment", deployment.ObjectMetaApplyConfiguration, wantMetadata)
+	expectJSON(t, "replicas of the Deployment", deployment.Spec.Replicas, "4")
 
-	status := appsv1ac.Deployment("x", "a").WithStatus(appsv1ac.DeploymentStatus().WithReplicas(2))
-	must(t, c.Status().Apply(ctx, obj, &client.SubResourceApplyOptions{SubResourceBody: status}, me))
-	expect.Equal(t, "status", text(obj.Status), `{"replicas":2}`)
-	expect.Equal(t, "body", text(status), text(obj))
+	statusBody := appsv1ac.Deployment("x", "a").WithStatus(appsv1ac.DeploymentStatus().WithReplicas(2))
+	must(t, c.Status().Apply(ctx, deployment, withBody(statusBody), ownerMe))
+	expectJSON(t, "status of the Deployment", deployment.Status, `{"replicas":2}`)
+	expectSameJSON(t, "body of the status Apply", statusBody, deployment)
 
-	must(t, c.SubResource("scale").Apply(ctx, obj, &client.SubResourceApplyOptions{SubResourceBody: autoscalingv1ac.Scale()}, you))
-	expect.Equal(t, "after a scale without replicas", text(obj.Spec.Replicas), "4")
+	must(t, c.SubResource("scale").Apply(ctx, deployment, withBody(autoscalingv1ac.Scale()), ownerYou))
+	expectJSON(t, "replicas after an empty Scale", deployment.Spec.Replicas, "4")
 }
 
+// The body changes the spec, the status and the labels. Each subresource stores only its own part.
 func TestSubresourcesWriteOnlyTheirPart(t *testing.T) {
-	for name, test := range map[string]struct{ kind, want string }{
-		"resize":              {"v1 Pod", "spec: new, status: old"},
-		"ephemeralcontainers": {"v1 Pod", "spec: new, status: old"},
-		"status":              {"v1 Pod", "spec: old, status: new"},
-		"finalize":            {"v1 Namespace", "spec: new, status: old"},
-		"approval":            {"certificates.k8s.io/v1 CertificateSigningRequest", "spec: old, status: new"},
-	} {
+	const onlySpec, onlyStatus = "spec: new, status: old", "spec: old, status: new"
+	tests := []struct{ subresource, kind, want string }{
+		{subresource: "resize", kind: podKind, want: onlySpec},
+		{subresource: "ephemeralcontainers", kind: podKind, want: onlySpec},
+		{subresource: "status", kind: podKind, want: onlyStatus},
+		{subresource: "finalize", kind: "v1 Namespace", want: onlySpec},
+		{subresource: "approval", kind: "certificates.k8s.io/v1 CertificateSigningRequest", want: onlyStatus},
+	}
+	for _, test := range tests {
 		for _, verb := range []string{"Update", "Patch"} {
-			obj := manifest(test.kind, "spec: old, status: old")
-			body := manifest(test.kind, "spec: new, status: new, metadata: {labels: {a: b}}")
-			sub := NewClientBuilder().WithScheme(runtime.NewScheme()).WithObjects(obj).Build().SubResource(name)
-			if verb == "Update" {
-				must(t, sub.Update(t.Context(), obj, client.WithSubResourceBody(body)))
-			} else {
-				must(t, sub.Patch(t.Context(), obj, client.Merge, client.WithSubResourceBody(body)))
-			}
-			must(t, sub.Get(t.Context(), manifest(test.kind, ""), obj))
-			expect.Equal(t, verb+" of "+name+" returns", text(body), text(obj))
-			obj.SetNamespace("a")
-			expect.Equal(t, verb+" of "+name, text(obj), text(manifest(test.kind, `metadata: {resourceVersion: "1000"}, `+test.want)))
+			t.Run(verb+" "+test.subresource, func(t *testing.T) {
+				obj := manifest(test.kind, "spec: old, status: old") // Without Go types, any values will do.
+				body := manifest(test.kind, "spec: new, status: new, metadata: {labels: {a: b}}")
+				c := NewClientBuilder().WithScheme(runtime.NewScheme()).WithObjects(obj).Build()
+				sub := c.SubResource(test.subresource)
+
+				if verb == "Update" {
+					must(t, sub.Update(t.Context(), obj, client.WithSubResourceBody(body)))
+				} else {
+					must(t, sub.Patch(t.Context(), obj, client.Merge, client.WithSubResourceBody(body)))
+				}
+
+				must(t, sub.Get(t.Context(), emptyManifest(test.kind), obj))
+				expectSameJSON(t, "response in the body", body, obj)
+
+				want := manifest(test.kind, `metadata: {resourceVersion: "1000"}, `+test.want)
+				obj.SetNamespace(want.GetNamespace()) // Cluster-scoped kinds have lost it.
+				expectSameJSON(t, "stored object", obj, want)
+			})
 		}
 	}
+}
+
+// expectRejection checks the reason of an error, and that its message contains wantText.
+func expectRejection(t *testing.T, what string, err error, wantReason metav1.StatusReason, wantText string) {
+	t.Helper()
+	if err == nil {
+		t.Errorf("%s: got no error, want one with %q", what, wantText)
+		return
+	}
+	expect.Equal(t, what+": reason", apierrors.ReasonForError(err), wantReason)
+	expect.Contains(t, what, err.Error(), wantText)
+}
+
+func TestInvalidRequestsForAScale(t *testing.T) {
+	deployment, custom := emptyManifest(deploymentKind), emptyManifest(customKind)
+	badSelector := manifest("apps/v1 ReplicaSet", "spec: {selector: {matchExpressions: [{key: a, operator: Odd}]}}")
+	c := builderWithWorkloads().WithObjects(custom, badSelector).WithServerBehaviour(Identity).Build()
+	ctx, scale := t.Context(), c.SubResource("scale")
+	scaleBody := func(content string) client.SubResourceUpdateOption {
+		return client.WithSubResourceBody(manifest("autoscaling/v1 Scale", content))
+	}
+	before := storedWorkloads(t, c)
+
+	// The request is malformed.
+	err := scale.Update(ctx, deployment)
+	expectRejection(t, "no body", err, metav1.StatusReasonBadRequest, "WithSubResourceBody")
+	err = scale.Update(ctx, deployment, client.WithSubResourceBody(&corev1.Pod{}))
+	expectRejection(t, "Pod as the body", err, metav1.StatusReasonBadRequest, "Pod")
+	err = scale.Patch(ctx, deployment, mergePatch(`{`))
+	expectRejection(t, "invalid JSON", err, metav1.StatusReasonBadRequest, "invalid JSON")
+	err = scale.Update(ctx, custom, scaleBody(""))
+	expectRejection(t, "kind without a scale", err, metav1.StatusReasonNotFound, `no subresource "scale"`)
+
+	// A precondition fails.
+	err = scale.Update(ctx, deployment, scaleBody("metadata: {uid: other}"))
+	expectRejection(t, "another UID", err, metav1.StatusReasonConflict, "UID")
+	err = scale.Patch(ctx, deployment, mergePatch(`{"metadata":{"resourceVersion":"1"}}`))
+	expectRejection(t, "old version", err, metav1.StatusReasonConflict, "modified")
+
+	// The replica count is not a number.
+	err = scale.Update(ctx, deployment, scaleBody("spec: {replicas: many}"))
+	expectRejection(t, "Update with a string", err, metav1.StatusReasonUnknown, "")
+	err = scale.Patch(ctx, deployment, mergePatch(`{"spec":{"replicas":"many"}}`))
+	expectRejection(t, "Patch with a string", err, metav1.StatusReasonBadRequest, "replicas")
+	err = scale.Apply(ctx, applyConfig(deploymentKind, "spec: {replicas: many}"), ownerMe)
+	expectRejection(t, "Apply with a string", err, metav1.StatusReasonUnknown, "replicas")
+
+	// The stored ReplicaSet has a selector with the unknown operator "Odd".
+	err = scale.Get(ctx, badSelector, &autoscalingv1.Scale{})
+	expectRejection(t, "Get with a bad selector", err, metav1.StatusReasonUnknown, "Odd")
+	err = scale.Patch(ctx, badSelector, mergePatch(`{}`))
+	expectRejection(t, "Patch with a bad selector", err, metav1.StatusReasonUnknown, "Odd")
+	err = scale.Apply(ctx, applyConfig("apps/v1 ReplicaSet", ""), ownerMe)
+	expectRejection(t, "Apply with a bad selector", err, metav1.StatusReasonUnknown, "Odd")
+
+	expectSameJSON(t, "objects after all requests", storedWorkloads(t, c), before)
 }
 
 func TestInvalidRequestsForSubresources(t *testing.T) {
-	obj, pod, mouse := manifest(deploymentKind, ""), manifest("v1 Pod", ""), manifest(mouseKind, "")
-	odd := manifest("apps/v1 ReplicaSet", "spec: {selector: {matchExpressions: [{key: a, operator: Odd}]}}")
-	ctx, c := t.Context(), withTargets(schemaless()).WithObjects(mouse, odd).WithServerBehaviour(Identity).Build()
-	scale, eviction, other := c.SubResource("scale"), c.SubResource("eviction"), c.SubResource("other")
-	body := func(content string) client.SubResourceUpdateOption {
-		return client.WithSubResourceBody(manifest("autoscaling/v1 Scale", content))
-	}
-	before := text(storedTargets(t, c))
+	ctx := t.Context()
+	deployment, pod, custom := emptyManifest(deploymentKind), emptyManifest(podKind), emptyManifest(customKind)
+	c := builderWithWorkloads().WithObjects(custom).WithServerBehaviour(Identity).Build()
+	before := storedWorkloads(t, c)
 
-	for name, test := range map[string]struct {
-		err    error
-		reason metav1.StatusReason
-		says   string
-	}{
-		"scale without a body": {err: scale.Update(ctx, obj), reason: "BadRequest", says: "WithSubResourceBody"},
-		"pod as a scale":       {err: scale.Update(ctx, obj, client.WithSubResourceBody(&corev1.Pod{})), reason: "BadRequest", says: "Pod"},
-		"another UID":          {err: scale.Update(ctx, obj, body("metadata: {uid: other}")), reason: "Conflict", says: "UID"},
-		"Update with text":     {err: scale.Update(ctx, obj, body("spec: {replicas: many}")), says: ""},
-		"kind without a scale": {err: scale.Update(ctx, mouse, body("")), reason: "NotFound", says: `no subresource "scale"`},
-		"invalid JSON":         {err: scale.Patch(ctx, obj, mergePatch(`{`)), reason: "BadRequest", says: "invalid JSON"},
-		"Patch with text":      {err: scale.Patch(ctx, obj, mergePatch(`{"spec":{"replicas":"many"}}`)), reason: "BadRequest", says: "replicas"},
-		"old version": {
-			err: scale.Patch(ctx, obj, mergePatch(`{"metadata":{"resourceVersion":"1"}}`)), reason: "Conflict", says: "modified",
-		},
-		"Apply with text":       {err: scale.Apply(ctx, configuration(deploymentKind, "spec: {replicas: many}"), me), says: "replicas"},
-		"Get, bad selector":     {err: scale.Get(ctx, odd, &autoscalingv1.Scale{}), says: "Odd"},
-		"Patch, bad selector":   {err: scale.Patch(ctx, odd, mergePatch(`{}`)), says: "Odd"},
-		"Apply, bad selector":   {err: scale.Apply(ctx, configuration("apps/v1 ReplicaSet", ""), me), says: "Odd"},
-		"unknown Create":        {err: other.Create(ctx, pod, pod), says: `Create for the subresource "other"`},
-		"unknown Update":        {err: other.Update(ctx, obj), reason: "NotFound", says: `no subresource "other"`},
-		"unknown Get":           {err: other.Get(ctx, mouse, mouse), reason: "NotFound", says: `no subresource "other"`},
-		"unknown Apply":         {err: other.Apply(ctx, configuration(mouseKind, ""), me), reason: "NotFound", says: `no subresource "other"`},
-		"kind without a status": {err: c.Status().Patch(ctx, mouse, client.Merge), reason: "NotFound", says: "WithStatusSubresource"},
-		"evict a Deployment":    {err: eviction.Create(ctx, obj, &policyv1.Eviction{}), reason: "NotFound", says: `no subresource "eviction"`},
-		"bad deleteOptions":     {err: eviction.Create(ctx, pod, manifest("policy/v1 Eviction", "deleteOptions: 5")), says: "deleteOptions"},
-	} {
-		if test.err == nil || apierrors.ReasonForError(test.err) != test.reason || !strings.Contains(test.err.Error(), test.says) {
-			t.Errorf("%s: got %v, want the reason %q and the text %q", name, test.err, test.reason, test.says)
-		}
-	}
-	expect.Equal(t, "objects", text(storedTargets(t, c)), before)
+	// No kind has this subresource.
+	unknown := c.SubResource("other")
+	err := unknown.Create(ctx, pod, pod)
+	expectRejection(t, "Create", err, metav1.StatusReasonUnknown, `Create for the subresource "other"`)
+	err = unknown.Update(ctx, deployment)
+	expectRejection(t, "Update", err, metav1.StatusReasonNotFound, `no subresource "other"`)
+	err = unknown.Get(ctx, custom, custom)
+	expectRejection(t, "Get", err, metav1.StatusReasonNotFound, `no subresource "other"`)
+	err = unknown.Apply(ctx, applyConfig(customKind, ""), ownerMe)
+	expectRejection(t, "Apply", err, metav1.StatusReasonNotFound, `no subresource "other"`)
+
+	// Only other kinds have the subresource.
+	err = c.Status().Patch(ctx, custom, client.Merge)
+	expectRejection(t, "status of a custom kind", err, metav1.StatusReasonNotFound, "WithStatusSubresource")
+	err = c.SubResource("eviction").Create(ctx, deployment, &policyv1.Eviction{})
+	expectRejection(t, "eviction of a Deployment", err, metav1.StatusReasonNotFound, `no subresource "eviction"`)
+
+	err = c.SubResource("eviction").Create(ctx, pod, manifest("policy/v1 Eviction", "deleteOptions: 5"))
+	expectRejection(t, "malformed eviction", err, metav1.StatusReasonUnknown, "deleteOptions")
+
+	expectSameJSON(t, "objects after all requests", storedWorkloads(t, c), before)
 }
 
+// A Pod can be bound once. A typed Pod also gets the condition PodScheduled.
 func TestBindingSchedulesAPod(t *testing.T) {
-	inBothForms(t, func(t *testing.T, s *runtime.Scheme) {
-		synctest.Test(t, func(t *testing.T) {
-			pod, binding := manifest("v1 Pod", ""), manifest("v1 Binding", "target: {name: node}")
+	withAndWithoutGoTypes(t, func(t *testing.T, s *runtime.Scheme) {
+		synctest.Test(t, func(t *testing.T) { // The clock stands at 2000-01-01.
+			pod, binding := emptyManifest(podKind), manifest("v1 Binding", "target: {name: node}")
 			c := NewClientBuilder().WithScheme(s).WithObjects(pod).Build()
 
 			must(t, c.SubResource("binding").Create(t.Context(), pod, binding))
+			err := c.SubResource("binding").Create(t.Context(), pod, binding)
 
-			failsWith(t, "second binding", c.SubResource("binding").Create(t.Context(), pod, binding), metav1.StatusReasonConflict)
-			expect.Equal(t, "node", storedAt(t, c, "v1 Pod", "spec.nodeName"), `"node"`)
-			if s == scheme.Scheme {
-				expect.Equal(t, "conditions", storedAt(t, c, "v1 Pod", "status.conditions"),
-					`[{"lastProbeTime":null,"lastTransitionTime":"2000-01-01T00:00:00Z","status":"True","type":"PodScheduled"}]`)
+			failsWith(t, "second binding", err, metav1.StatusReasonConflict)
+			expect.Equal(t, "node", storedJSON(t, c, podKind, "spec.nodeName"), `"node"`)
+			if isTyped := s == scheme.Scheme; isTyped {
+				expect.Equal(t, "conditions", storedJSON(t, c, podKind, "status.conditions"),
+					`[{"lastProbeTime":null,"lastTransitionTime":"2000-01-01T00:00:00Z",`+
+						`"status":"True","type":"PodScheduled"}]`)
 			}
 		})
 	})
 }
 
+// With StatusReset, Create replaces the caller's status with the one that a server starts with.
 func TestStatusResetSetsTheInitialPhase(t *testing.T) {
 	c := NewClientBuilder().WithServerBehaviour(StatusReset).Build()
-	for kind, want := range map[string]string{
-		"v1 Pod": "Pending", "v1 Namespace": "Active", "v1 PersistentVolume": "Pending", "v1 PersistentVolumeClaim": "Pending",
-		mouseKind: "Own", // it has no status subresource
-	} {
-		must(t, c.Create(t.Context(), manifest(kind, "status: {phase: Own}")))
-		expect.Equal(t, kind, storedAt(t, c, kind, "status"), `{"phase":"`+want+`"}`)
+	statusByKind := map[string]string{
+		"v1 Pod":                   `{"phase":"Pending"}`,
+		"v1 Namespace":             `{"phase":"Active"}`,
+		"v1 PersistentVolume":      `{"phase":"Pending"}`,
+		"v1 PersistentVolumeClaim": `{"phase":"Pending"}`,
+		customKind:                 `{"phase":"FromCaller"}`, // It has no status subresource.
+	}
+	for kind, want := range statusByKind {
+		must(t, c.Create(t.Context(), manifest(kind, "status: {phase: FromCaller}")))
+
+		expect.Equal(t, "status of "+kind, storedJSON(t, c, kind, "status"), want)
 	}
 }

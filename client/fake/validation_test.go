@@ -4,9 +4,10 @@
 package fake
 
 import (
+	"slices"
+	"strings"
 	"testing"
 
-	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 
@@ -14,35 +15,63 @@ import (
 	"github.com/wherry-dev/wherry/internal/expect"
 )
 
+// Strict field validation uses the kind's Go type as its schema. A kind without one accepts all.
 func TestStrictUpdateRejectsOnlyFieldsThatAGoTypeLacks(t *testing.T) {
-	for obj, want := range map[*unstructured.Unstructured]metav1.StatusReason{
-		manifest("v1 Pod", "unknown: 1"): metav1.StatusReasonBadRequest, manifest("v1 Pod", scheduled): "",
-		manifest(mouseKind, "unknown: 1"): "",
-	} {
-		c, strict := NewClientBuilder().WithObjects(obj).WithStatusSubresource(obj).Build(), client.FieldValidation("Strict")
-		failsWith(t, text(obj), c.Update(t.Context(), obj, strict), want)
-		failsWith(t, "status of "+text(obj), c.Status().Update(t.Context(), obj, strict), want)
+	const strict = client.FieldValidation("Strict")
+	tests := map[string]struct {
+		obj  *unstructured.Unstructured
+		want metav1.StatusReason
+	}{
+		"unknown field": {obj: manifest(podKind, "unknown: 1"), want: metav1.StatusReasonBadRequest},
+		"known field":   {obj: manifest(podKind, "spec: {nodeName: node}"), want: noError},
+		"no Go type":    {obj: manifest(customKind, "unknown: 1"), want: noError},
+	}
+	for name, test := range tests {
+		c := NewClientBuilder().WithObjects(test.obj).WithStatusSubresource(test.obj).Build()
+
+		updateErr := c.Update(t.Context(), test.obj, strict)
+		statusErr := c.Status().Update(t.Context(), test.obj, strict)
+
+		failsWith(t, name+": Update", updateErr, test.want)
+		failsWith(t, name+": Status().Update", statusErr, test.want)
 	}
 }
 
+// Depending on the kind, a name must be a DNS label, a DNS subdomain or merely a path segment.
 func TestValidNamesOfEachKind(t *testing.T) {
+	const label, subdomain, pathSegment, neverValid = "a", "a.b", "a:b", "a%b"
+	tests := []struct {
+		kind       string
+		validNames []string
+	}{
+		{kind: "v1 Service", validNames: []string{label}},
+		{kind: "v1 Namespace", validNames: []string{label}},
+		{kind: "v1 ServiceAccount", validNames: []string{label, subdomain}},
+		{kind: "v1 Secret", validNames: []string{label, subdomain}},
+		{kind: "rbac.authorization.k8s.io/v1 Role", validNames: []string{label, subdomain, pathSegment}},
+	}
 	c := NewClientBuilder().WithServerBehaviour(Validation).Build()
-	for kind, want := range map[string]string{
-		"v1 Service": "a", "v1 Namespace": "a", "v1 ServiceAccount": "a a.b", "v1 Secret": "a a.b",
-		"rbac.authorization.k8s.io/v1 Role": "a a.b a:b",
-	} {
-		for _, name := range []string{"a", "a.b", "a:b", "a%b"} {
-			err := c.Create(t.Context(), manifest(kind, `metadata: {name: "`+name+`"}`))
-			if !apierrors.IsInvalid(err) {
-				must(t, err)
+	for _, test := range tests {
+		for _, name := range []string{label, subdomain, pathSegment, neverValid} {
+			obj := emptyManifest(test.kind)
+			obj.SetName(name)
+
+			err := c.Create(t.Context(), obj)
+
+			if slices.Contains(test.validNames, name) {
+				expect.ErrorIs(t, test.kind+" "+name, err, nil)
+			} else {
+				failsWith(t, test.kind+" "+name, err, metav1.StatusReasonInvalid)
 			}
 		}
-		expect.Equal(t, kind, namesIn(listOf(t, c, kind)), want)
+		expect.Equal(t, "stored "+test.kind, listNames(t, c, test.kind), strings.Join(test.validNames, " "))
 	}
 }
 
 func TestMetadataIsNotValidatedByDefault(t *testing.T) {
-	c, obj := NewFakeClient(), manifest("v1 Secret", "metadata: {name: Bad_Name, labels: {bad label: x}}")
-	must(t, c.Create(t.Context(), obj))
-	must(t, c.Update(t.Context(), obj))
+	c := NewFakeClient()
+	invalid := manifest("v1 Secret", "metadata: {name: Bad_Name, labels: {bad label: x}}")
+
+	must(t, c.Create(t.Context(), invalid))
+	must(t, c.Update(t.Context(), invalid))
 }
