@@ -14,246 +14,330 @@ import (
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/runtime/schema"
-	"k8s.io/apimachinery/pkg/types"
 
 	"github.com/wherry-dev/wherry/client"
 	"github.com/wherry-dev/wherry/controller/keep"
 	"github.com/wherry-dev/wherry/internal/expect"
 )
 
-// adoptions has each way in which the ConfigMap "home" can become a child. A function stores it, and returns the rule that it needs.
-var adoptions = map[string]func(r *rig) keep.Rule{
-	"unowned": func(r *rig) keep.Rule {
-		r.put(page("home"))
+// In these tests, the Site "blog" applies a child whose name an existing object already has. The
+// fixture names requests by verb, kind and name; a "live get" bypasses the cache.
+
+// adoptableStates lists the states from which the ConfigMap "home" can become a child. Each
+// function stores the ConfigMap, and returns the rule that is needed to adopt it.
+var adoptableStates = map[string]func(f *fixture) keep.Rule{
+	"never owned": func(f *fixture) keep.Rule {
+		f.createAsUser(configMap("home"))
 		return keep.Adopt
 	},
-	"released": func(r *rig) keep.Rule {
-		r.must(r.apply(page("home")))
-		r.edit(page("home"), dropOwners)
+	"owner reference removed": func(f *fixture) keep.Rule {
+		f.mustApply(configMap("home"))
+		f.patchAsUser(configMap("home"), removeOwners)
 		return keep.Adopt
 	},
-	"retained": func(r *rig) keep.Rule {
-		r.must(r.apply(keep.With(page("home"), keep.Retain)))
-		return ""
+	"retained": func(f *fixture) keep.Rule {
+		f.mustApply(retained(configMap("home")))
+		return noRule
 	},
-	"orphaned": func(r *rig) keep.Rule {
-		earlier := &Site{ObjectMeta: named("blog")}
+	"orphaned by an earlier Site of the same name": func(f *fixture) keep.Rule {
+		earlier := siteNamed("blog")
 		earlier.UID = "earlier"
-		r.must(r.set.Apply(r.t.Context(), r, earlier, page("home")))
-		r.edit(page("home"), dropOwners)
-		return ""
+		must(f.t, f.set.Apply(f.t.Context(), f, earlier, configMap("home")))
+		f.patchAsUser(configMap("home"), removeOwners)
+		return noRule
 	},
 }
 
-// eachAdoption runs a test for each of adoptions, with and without the rule Once. write is the request that adopts.
-func eachAdoption(t *testing.T, test func(r *rig, child client.Object, write string)) {
-	for name, prepare := range adoptions {
-		for verb, once := range map[string]keep.Rule{"apply": "", "patch": keep.Once} {
-			withRig(t, name+"/"+verb, func(r *rig) { test(r, keep.With(pageWith("home", "ours"), prepare(r), once), verb+" ConfigMap home") })
+type adoptionCase struct {
+	child        client.Object // the desired ConfigMap, with its rules
+	writeRequest string        // the request that adopts it
+}
+
+// forEachAdoption runs test for each of adoptableStates, with and without the rule Once.
+func forEachAdoption(t *testing.T, test func(*testing.T, *fixture, adoptionCase)) {
+	for name, store := range adoptableStates {
+		for verb, updateRule := range map[string]keep.Rule{"apply": noRule, "patch": keep.Once} {
+			t.Run(name+"/"+verb, func(t *testing.T) {
+				f := newFixture(t)
+				adoptionRule := store(f)
+				child := keep.With(configMapWithText("home", "ours"), adoptionRule, updateRule)
+				test(t, f, adoptionCase{child: child, writeRequest: verb + " ConfigMap home"})
+			})
 		}
 	}
 }
 
-// The garbage collector would delete an object that is given to a deleted owner. The operator's copy of the owner shows nothing.
+// The garbage collector would delete an object that a deleted owner adopts. Neither the cache nor
+// the operator's copy of the Site shows the deletion here, so Apply has to ask the server.
 func TestDeletedOwnerAdoptsNothing(t *testing.T) {
-	eachAdoption(t, func(r *rig, child client.Object, _ string) {
-		before := r.load(page("home"))
-		r.freezeCache(r.site, before)
-		for _, step := range []func(client.Object){r.remove, func(site client.Object) { r.edit(site, dropFinalizers) }, r.put} {
-			step(&Site{ObjectMeta: named("blog")})
-			r.wantReason(r.apply(child), "Deleting")
-			r.wantUnchanged(before)
-		}
+	forEachAdoption(t, func(t *testing.T, f *fixture, tc adoptionCase) {
+		existing := f.reload(configMap("home"))
+		f.freezeCacheWith(f.site, existing)
+
+		// The Site is terminating.
+		f.deleteAsUser(siteNamed("blog"))
+		wantReason(t, f.apply(tc.child), "Deleting")
+		f.wantUnchanged(existing)
+
+		// The Site is gone.
+		f.patchAsUser(siteNamed("blog"), removeFinalizers)
+		wantReason(t, f.apply(tc.child), "Deleting")
+		f.wantUnchanged(existing)
+
+		// Another Site has its name.
+		f.createAsUser(siteNamed("blog"))
+		wantReason(t, f.apply(tc.child), "Deleting")
+		f.wantUnchanged(existing)
 	})
 }
 
+// If any request of an adoption fails, the object stays as it is until a retry succeeds.
 func TestAdoptionWaitsForTheServer(t *testing.T) {
-	eachAdoption(t, func(r *rig, child client.Object, write string) {
-		before := r.load(page("home"))
-		for _, request := range []string{"live get Site blog", "live get ConfigMap home", write} {
-			r.fail(request, errUnavailable)
-			r.wantUnavailable(r.apply(child))
-			r.wantUnchanged(before)
-			clear(r.before)
+	forEachAdoption(t, func(t *testing.T, f *fixture, tc adoptionCase) {
+		existing := f.reload(configMap("home"))
+
+		for _, request := range []string{"live get Site blog", "live get ConfigMap home", tc.writeRequest} {
+			f.failRequest(request, errUnavailable)
+			wantUnavailable(t, f.apply(tc.child))
+			f.wantUnchanged(existing)
+			f.stopFailing()
 		}
-		r.must(r.apply(child))
-		r.wantOwners(page("home"), "blog")
+
+		f.mustApply(tc.child)
+		f.wantOwners(configMap("home"), "blog")
 	})
 }
 
+// Another controller that adopts the object between our read and our write wins.
 func TestQuickerOwnerKeepsTheObject(t *testing.T) {
-	eachAdoption(t, func(r *rig, child client.Object, write string) {
-		theirs := page("home")
-		r.once(write, func() { r.edit(theirs, otherOwner) })
-		r.wantReason(r.apply(child), "NameTaken")
-		r.wantUnchanged(theirs)
+	forEachAdoption(t, func(t *testing.T, f *fixture, tc adoptionCase) {
+		theirs := configMap("home")
+		f.beforeNext(tc.writeRequest, func() { f.patchAsUser(theirs, setOtherController) })
+
+		err := f.apply(tc.child)
+
+		wantReason(t, err, "NameTaken")
+		f.wantUnchanged(theirs)
 	})
 }
 
 func TestDeletedObjectIsNotAdopted(t *testing.T) {
-	eachAdoption(t, func(r *rig, child client.Object, _ string) {
-		r.edit(page("home"), otherFinalizer)
-		r.remove(page("home"))
-		wantError(r.t, r.apply(child), "still being deleted")
-		r.wantOwners(page("home"))
+	forEachAdoption(t, func(t *testing.T, f *fixture, tc adoptionCase) {
+		f.makeTerminating(configMap("home"))
+
+		err := f.apply(tc.child)
+
+		wantError(t, err, "still being deleted")
+		f.wantNoOwners(configMap("home"))
 	})
 }
 
 func TestAdoptionGivesUpAfterFiveConflicts(t *testing.T) {
-	eachAdoption(t, func(r *rig, child client.Object, write string) {
-		tries := 0
-
-		r.expect(write, func() error {
-			tries++
-			r.edit(page("home"), fmt.Sprintf(`{"data":{"count":"%d"}}`, tries))
+	forEachAdoption(t, func(t *testing.T, f *fixture, tc adoptionCase) {
+		attempts := 0
+		f.onRequest(tc.writeRequest, func() error {
+			attempts++
+			f.patchAsUser(configMap("home"), fmt.Sprintf(`{"data":{"count":"%d"}}`, attempts))
 			return nil
 		})
 
-		err := r.apply(child)
-		if !apierrors.IsConflict(err) || tries != 5 {
-			r.t.Errorf("got %v after %d tries, want a Conflict after 5", err, tries)
-		}
+		err := f.apply(tc.child)
+
+		wantConflict(t, err)
+		expect.Equal(t, "attempts", attempts, 5)
 	})
 }
 
-// Other controllers often write under the same name as the operator.
+// Adoption removes the fields that were written under the operator's field manager. Finalizers and
+// owner references must stay, because other controllers often use the same manager name.
 func TestAdoptionKeepsFinalizersAndOtherOwners(t *testing.T) {
-	for _, rule := range []keep.Rule{"", keep.Once} {
-		withRig(t, string(rule), func(r *rig) {
-			old, home := pageWith("home", "old"), page("home")
-			old.Finalizers = []string{"example.com/other"}
-			for _, name := range []string{"first", "second"} {
-				old.OwnerReferences = append(old.OwnerReferences, metav1.OwnerReference{Kind: "Pod", Name: name, UID: types.UID(name)})
+	for rule, wantText := range map[keep.Rule]string{noRule: "", keep.Once: "old"} {
+		t.Run("rule="+string(rule), func(t *testing.T) {
+			f := newFixture(t)
+			existing := configMapWithText("home", "old")
+			existing.Finalizers = []string{"example.com/other"}
+			existing.OwnerReferences = []metav1.OwnerReference{
+				{Kind: "Pod", Name: "first", UID: "first"},
+				{Kind: "Pod", Name: "second", UID: "second"},
 			}
-			r.must(r.Create(r.t.Context(), old, client.FieldOwner(r.set.FieldOwner)))
+			must(t, f.Create(t.Context(), existing, client.FieldOwner(f.set.FieldOwner)))
+			child := configMap("home")
 
-			r.must(r.apply(keep.With(home, keep.Adopt, rule)))
+			f.mustApply(keep.With(child, keep.Adopt, rule))
 
-			r.wantOwners(page("home"), "blog", "first", "second")
-			expect.Equal(r.t, "finalizers", home.Finalizers, []string{"example.com/other"})
-			expect.Equal(r.t, "the old text stays", home.Data["text"] == "old", rule == keep.Once)
+			f.wantOwners(configMap("home"), "blog", "first", "second")
+			expect.Equal(t, "finalizers", child.Finalizers, []string{"example.com/other"})
+			expect.Equal(t, "text", child.Data["text"], wantText)
 		})
 	}
 }
 
+// Whatever a stale cache shows, Apply must not write to an object that is not its child.
 func TestStaleCacheTakesNobodysObject(t *testing.T) {
-	withRig(t, "it shows a free name", func(r *rig) {
-		theirs := page("home")
-		r.freezeCache()
-		r.put(theirs)
-		r.wantReason(r.apply(page("home")), "NameTaken")
-		r.wantUnchanged(theirs)
+	t.Run("the cache shows a free name", func(t *testing.T) {
+		f := newFixture(t)
+		f.freezeEmptyCache()
+		theirs := configMap("home")
+		f.createAsUser(theirs)
+
+		err := f.apply(configMap("home"))
+
+		wantReason(t, err, "NameTaken")
+		f.wantUnchanged(theirs)
 	})
-	withRig(t, "it shows a child that is gone", func(r *rig) {
-		theirs := page("home")
-		r.must(r.apply(page("home")))
-		r.freezeCache(page("home"))
-		r.remove(page("home"))
-		r.put(theirs)
-		r.wantReason(r.apply(page("home")), "NameTaken")
-		r.wantUnchanged(theirs)
+	t.Run("the cache shows a child that is gone", func(t *testing.T) {
+		f := newFixture(t)
+		f.mustApply(configMap("home"))
+		f.freezeCacheWith(configMap("home"))
+		f.deleteAsUser(configMap("home"))
+		theirs := configMap("home")
+		f.createAsUser(theirs)
+
+		err := f.apply(configMap("home"))
+
+		wantReason(t, err, "NameTaken")
+		f.wantUnchanged(theirs)
 	})
-	withRig(t, "it shows a child that the garbage collector has released", func(r *rig) {
-		r.must(r.apply(page("home")))
-		r.freezeCache(page("home"))
-		r.remove(r.site)
-		r.load(r.site)
-		r.edit(page("home"), dropOwners)
-		r.wantReason(r.apply(page("home")), "NameTaken")
-		r.wantOwners(page("home"))
+	t.Run("the cache shows a child that has since been orphaned", func(t *testing.T) {
+		f := newFixture(t)
+		f.mustApply(configMap("home"))
+		f.freezeCacheWith(configMap("home"))
+		f.startDeletingSite()
+		f.patchAsUser(configMap("home"), removeOwners)
+
+		err := f.apply(configMap("home"))
+
+		wantReason(t, err, "NameTaken")
+		f.wantNoOwners(configMap("home"))
 	})
 }
 
 // A Job that is deleted after its run would be created and run again.
 func TestAdoptedJobLosesItsTTL(t *testing.T) {
-	withRig(t, "Once", func(r *rig) {
-		job := &batchv1.Job{ObjectMeta: named("migrate"), Spec: batchv1.JobSpec{Template: podsOf("db"), TTLSecondsAfterFinished: new(int32(60))}}
-		r.put(job.DeepCopy())
-		r.must(r.apply(keep.With(job, keep.Adopt, keep.Once)))
-		r.wantUnchanged(job)
-		if job.Spec.TTLSecondsAfterFinished != nil {
-			r.t.Error("the Job still has its TTL")
-		}
-	})
+	f := newFixture(t)
+	job := &batchv1.Job{ObjectMeta: named("migrate")}
+	job.Spec = batchv1.JobSpec{Template: podTemplate("db"), TTLSecondsAfterFinished: new(int32(60))}
+	f.createAsUser(job.DeepCopy())
+
+	f.mustApply(keep.With(job, keep.Adopt, keep.Once))
+
+	f.wantUnchanged(job) // Apply has filled job with the stored version
+	expect.Equal(t, "ttlSecondsAfterFinished", job.Spec.TTLSecondsAfterFinished, nil)
 }
 
+// The error suggests a controller reference only where that would help.
 func TestAdviceForATakenName(t *testing.T) {
-	labeled := page("home")
-	labeled.Labels = map[string]string{"wherry.dev/owner": "other"}
+	labeled := configMap("home")
+	labeled.Labels = map[string]string{ownerLabel: "other"}
+	tests := map[string]struct {
+		existing   client.Object
+		wantSuffix string
+	}{
+		"unowned":           {existing: configMap("home"), wantSuffix: "or give it a controller reference"},
+		"another owner":     {existing: labeled, wantSuffix: "another owner: use another name"},
+		"another namespace": {existing: teamPVC(), wantSuffix: "blog: use another name"},
+	}
+	for name, tc := range tests {
+		t.Run(name, func(t *testing.T) {
+			f := newFixture(t)
+			f.createAsUser(clone(tc.existing))
 
-	for want, theirs := range map[string]client.Object{
-		"or give it a controller reference": page("home"), "another owner: use another name": labeled, "blog: use another name": teamPVC(),
-	} {
-		withRig(t, want, func(r *rig) {
-			r.put(theirs.DeepCopyObject().(client.Object))
+			err := f.apply(tc.existing)
 
-			err := r.apply(theirs)
-
-			if !strings.HasSuffix(fmt.Sprint(err), want) {
-				r.t.Errorf("got %v, want it to end with %q", err, want)
+			if !strings.HasSuffix(fmt.Sprint(err), tc.wantSuffix) {
+				t.Errorf("got %v, want it to end with %q", err, tc.wantSuffix)
 			}
 		})
 	}
 }
 
+// With a controller reference, somebody else's PVC would be deleted together with the Site.
+func TestTakenNameOfDataAdvisesNoReference(t *testing.T) {
+	f := newFixture(t)
+	f.createAsUser(newPVC("default", "data", "1Gi"))
+
+	err := f.apply(newPVC("default", "data", "1Gi"))
+
+	expect.Equal(t, "error", fmt.Sprint(err), "PersistentVolumeClaim default/data: "+
+		"the object exists and is not controlled by Site blog: use another name")
+}
+
+// With Once, adoption adds keep's labels and the controller reference, and changes nothing else.
 func TestAdoptionWithOnceWritesOnlyTheMarks(t *testing.T) {
-	withRig(t, "without the verb get", func(r *rig) {
-		created, adopted := page("home"), pageWith("home", "new")
-		r.must(r.apply(created))
-		r.remove(page("home"))
-		r.put(pageWith("home", "old"))
-		r.fail("live get ConfigMap home", apierrors.NewForbidden(schema.GroupResource{}, "home", errors.New("no role")))
+	t.Run("without permission to get the object", func(t *testing.T) {
+		f := newFixture(t)
+		ordinaryChild := configMap("home") // shows which labels to expect
+		f.mustApply(ordinaryChild)
+		f.deleteAsUser(configMap("home"))
+		f.createAsUser(configMapWithText("home", "old"))
+		forbiddenErr := apierrors.NewForbidden(schema.GroupResource{}, "home", errors.New("no role"))
+		f.failRequest("live get ConfigMap home", forbiddenErr)
+		adopted := configMapWithText("home", "new")
 		adopted.OwnerReferences = []metav1.OwnerReference{{Kind: "Pod", Name: "other", UID: "other"}}
 
-		r.must(r.apply(keep.With(adopted, keep.Adopt, keep.Once)))
+		f.mustApply(keep.With(adopted, keep.Adopt, keep.Once))
 
-		expect.Equal(r.t, "labels", adopted.Labels, created.Labels)
-		expect.Equal(r.t, "text", adopted.Data["text"], "old")
-		expect.Equal(r.t, "the patch has the other owner", strings.Contains(r.patches["patch"], "other"), false)
-		r.wantOwners(adopted, "blog")
+		expect.Equal(t, "labels", adopted.Labels, ordinaryChild.Labels)
+		expect.Equal(t, "text", adopted.Data["text"], "old")
+		expect.Equal(t, "patch has the other owner", strings.Contains(f.lastBody["patch"], "other"), false)
+		f.wantOwners(adopted, "blog")
 	})
-	withRig(t, "a policy rejects that", func(r *rig) {
-		old := pageWith("home", "old")
-		r.createByHand(old)
+	t.Run("a policy denies the patch", func(t *testing.T) {
+		f := newFixture(t)
+		existing := configMapWithText("home", "old")
+		f.createLegacyChild(existing)
+		f.failRequest("patch ConfigMap home", errDenied)
 
-		r.fail("patch ConfigMap home", errDenied)
+		err := f.apply(keep.With(configMapWithText("home", "new"), keep.Once))
 
-		r.wantReason(r.apply(keep.With(pageWith("home", "new"), keep.Once)), "Refused")
-		r.wantUnchanged(old)
+		wantReason(t, err, "Refused")
+		f.wantUnchanged(existing)
 	})
 }
 
+// Taking over a child that the operator created without keep needs several writes. If one fails,
+// the next Apply must still remove the old fields.
 func TestInterruptedTakeOverIsFinished(t *testing.T) {
-	for _, labels := range []map[string]string{{"old": "x"}, {"old": "x", "wherry.dev/children": "copied"}} {
-		withRig(t, fmt.Sprint(labels), func(r *rig) {
-			old, home := pageWith("home", "old"), page("home")
-			old.Labels = maps.Clone(labels)
-			r.createByHand(old)
+	for name, oldLabels := range map[string]map[string]string{
+		"without a set label":     {"old": "x"},
+		"with a copied set label": {"old": "x", setLabel: "copied"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			f := newFixture(t)
+			existing := configMapWithText("home", "old")
+			existing.Labels = maps.Clone(oldLabels)
+			f.createLegacyChild(existing)
 
-			r.fail("patch ConfigMap home", errDenied)
-			r.wantReason(r.apply(page("home")), "Refused")
-			if got := r.load(old).GetLabels(); len(got) != len(labels)+1 {
-				r.t.Errorf("got the labels %v, want only that of the owner added", got)
-			}
+			f.failRequest("patch ConfigMap home", errDenied)
+			wantReason(t, f.apply(configMap("home")), "Refused")
+			f.reload(existing)
+			expect.Equal(t, "labels, with the owner label added", len(existing.Labels), len(oldLabels)+1)
 
-			clear(r.before)
-			r.must(r.apply(home))
-			if len(home.Data) > 0 || len(home.Labels) != 2 {
-				r.t.Errorf("got the data %v and the labels %v, want no data and only keep's two labels", home.Data, home.Labels)
-			}
+			f.stopFailing()
+			child := configMap("home")
+			f.mustApply(child)
+			expect.Equal(t, "keys in data", len(child.Data), 0)
+			expect.Equal(t, "labels, only keep's two", len(child.Labels), 2)
 		})
 	}
 }
 
-func TestTakenNameOfDataAdvisesNoReference(t *testing.T) {
-	withRig(t, "PVC", func(r *rig) {
-		r.put(pvcOf("default", "data", "1Gi"))
+// A policy may deny every write to an old child until an apply has corrected its content.
+func TestChildThatAPolicyRejectsIsTakenOver(t *testing.T) {
+	for rule, wantOwners := range map[keep.Rule][]string{noRule: {"blog"}, keep.Retain: nil} {
+		t.Run("rule="+string(rule), func(t *testing.T) {
+			f := newFixture(t)
+			existing := configMapWithText("home", "forbidden")
+			existing.Data["dropped"] = "x"
+			f.createLegacyChild(existing)
+			f.failRequest("patch ConfigMap home", errDenied)
+			f.beforeNext("apply ConfigMap home", f.stopFailing)
+			child := configMapWithText("home", "allowed")
 
-		got := fmt.Sprint(r.apply(pvcOf("default", "data", "1Gi")))
+			f.mustApply(keep.With(child, rule))
 
-		const want = "PersistentVolumeClaim default/data: the object exists and is not controlled by Site blog: use another name"
-		if got != want {
-			r.t.Errorf("got  %s\nwant %s", got, want)
-		}
-	})
+			f.wantOwners(child, wantOwners...)
+			expect.Equal(t, "data", child.Data, map[string]string{"text": "allowed"})
+		})
+	}
 }

@@ -4,6 +4,7 @@
 package keep_test
 
 import (
+	"strings"
 	"testing"
 
 	corev1 "k8s.io/api/core/v1"
@@ -13,91 +14,115 @@ import (
 	"github.com/wherry-dev/wherry/controller/keep"
 )
 
-// backUp creates a copy of a stored object, with its labels and owner references.
-func (r *rig) backUp(original client.Object, namespace, name string) client.Object {
-	backup := r.load(original.DeepCopyObject().(client.Object))
+// copyAsUser stores a copy of a stored object, including its labels and owner references.
+func (f *fixture) copyAsUser(original client.Object, namespace, name string) client.Object {
+	backup := f.reload(clone(original))
 	backup.SetNamespace(namespace)
 	backup.SetName(name)
 	backup.SetUID("")
 	backup.SetResourceVersion("")
 	backup.SetManagedFields(nil)
-	r.put(backup)
+	f.createAsUser(backup)
 	return backup
 }
 
+// A user's copy of a child looks like a child that is no longer desired. It must be left alone,
+// which is possible because its owner label was computed for the name of the original.
 func TestBackupOfAChildIsNotPruned(t *testing.T) {
-	for name, test := range map[string]struct {
+	localPVC := newPVC("default", "data", "1Gi") // in the namespace of the Site
+	remotePVC := newPVC("team", "data", "1Gi")
+	tests := map[string]struct {
 		clusterScopedOwner bool
 		child              client.Object
-		namespace, name    string
+		copyTo             string // namespace/name
 	}{
-		"another name":                            {false, pvcOf("default", "data", "1Gi"), "default", "backup"},
-		"another namespace":                       {false, page("home"), "team", "home"},
-		"a child in another namespace":            {false, teamPVC(), "team", "backup"},
-		"into the namespace of the owner":         {false, teamPVC(), "default", "data"},
-		"cluster-scoped owner, another name":      {true, teamPVC(), "team", "backup"},
-		"cluster-scoped owner, another namespace": {true, teamPVC(), "others", "data"},
-		"cluster-scoped owner and child":          {true, teamNamespace(), "", "backup"},
-	} {
-		withRig(t, name, func(r *rig) {
-			var owner client.Object = r.site
-			if test.clusterScopedOwner {
-				owner = &corev1.Node{ObjectMeta: metav1.ObjectMeta{Name: "owner"}}
-				r.put(owner)
+		"another name":                    {child: localPVC, copyTo: "default/backup"},
+		"another namespace":               {child: configMap("home"), copyTo: "team/home"},
+		"a child in another namespace":    {child: remotePVC, copyTo: "team/backup"},
+		"into the namespace of the owner": {child: remotePVC, copyTo: "default/data"},
+		"cluster-scoped owner, another name": {
+			clusterScopedOwner: true, child: remotePVC, copyTo: "team/backup",
+		},
+		"cluster-scoped owner, another namespace": {
+			clusterScopedOwner: true, child: remotePVC, copyTo: "others/data",
+		},
+		"cluster-scoped owner and child": {
+			clusterScopedOwner: true, child: teamNamespace(), copyTo: "/backup",
+		},
+	}
+	for name, tc := range tests {
+		t.Run(name, func(t *testing.T) {
+			f := newFixture(t)
+			var owner client.Object = f.site
+			if tc.clusterScopedOwner {
+				owner = clusterScopedOwner()
+				f.createAsUser(owner)
 			}
-			child := func() client.Object { return test.child.DeepCopyObject().(client.Object) }
-			r.must(r.set.Apply(r.ctx, r, owner, child()))
-			backup := r.backUp(child(), test.namespace, test.name)
+			must(t, f.set.Apply(f.ctx, f, owner, clone(tc.child)))
+			backupNamespace, backupName, _ := strings.Cut(tc.copyTo, "/")
+			backup := f.copyAsUser(tc.child, backupNamespace, backupName)
 
-			r.must(r.set.Apply(r.ctx, r, owner, keep.With(child(), keep.Retain)))
-			r.must(r.set.Apply(r.ctx, r, owner, child()))
-			r.must(r.set.ApplyStages(r.ctx, r, owner))
-			r.wantGone(child())
-			r.must(r.set.Delete(r.ctx, r, owner))
-			r.wantUnchanged(backup)
+			// Retain the child, take it back, prune it, and finally delete the whole set.
+			must(t, f.set.Apply(f.ctx, f, owner, retained(clone(tc.child))))
+			must(t, f.set.Apply(f.ctx, f, owner, clone(tc.child)))
+			must(t, f.set.ApplyStages(f.ctx, f, owner))
+			f.wantGone(clone(tc.child))
+			must(t, f.set.Delete(f.ctx, f, owner))
+
+			f.wantUnchanged(backup)
 		})
 	}
 }
 
+// A real child must not be mistaken for a copy, or it would never be deleted.
 func TestRealChildIsPrunedWhateverItsHistory(t *testing.T) {
-	const otherLabel = `{"metadata":{"labels":{"wherry.dev/owner":"other"}}}`
-	for name, history := range map[string]func(*rig){
-		"0.4.0 set no owner label": func(r *rig) { r.edit(page("home"), `{"metadata":{"labels":{"wherry.dev/owner":null}}}`) },
-		"0.4.0 passed on the label of an owner that is a child itself": func(r *rig) {
-			r.edit(r.site, otherLabel)
-			r.edit(page("home"), otherLabel)
+	histories := map[string]func(*fixture){
+		"no owner label, as written by Wherry 0.4.0": func(f *fixture) {
+			f.patchAsUser(configMap("home"), `{"metadata":{"labels":{"wherry.dev/owner":null}}}`)
 		},
-		"its label was changed and repaired": func(r *rig) {
-			r.edit(page("home"), otherLabel)
-			r.must(r.apply(keep.With(page("home"), keep.Once)))
+		"owner label inherited from the owner, as written by Wherry 0.4.0": func(f *fixture) {
+			f.patchAsUser(f.site, setOtherOwnerLabel)
+			f.patchAsUser(configMap("home"), setOtherOwnerLabel)
 		},
-		"restored from a copy": func(r *rig) {
-			backup := r.backUp(page("home"), "default", "backup")
-			r.remove(page("home"))
-			r.backUp(backup, "default", "home")
+		"owner label changed and repaired": func(f *fixture) {
+			f.patchAsUser(configMap("home"), setOtherOwnerLabel)
+			f.mustApply(keep.With(configMap("home"), keep.Once))
 		},
-		"restored with its owner": func(r *rig) {
-			r.edit(page("home"), dropOwners)
-			r.edit(r.site, dropFinalizers)
-			r.remove(r.site)
-			r.site = &Site{ObjectMeta: named("blog")}
-			r.put(r.site)
-			r.must(r.apply(page("home")))
+		"restored from a copy": func(f *fixture) {
+			backup := f.copyAsUser(configMap("home"), "default", "backup")
+			f.deleteAsUser(configMap("home"))
+			f.copyAsUser(backup, "default", "home")
 		},
-	} {
-		eachPruning(t, name, func(r *rig, prune func(...client.Object) error) {
-			r.must(r.apply(page("home")))
-			history(r)
-			r.must(prune())
-			r.wantGone(page("home"))
+		"restored with its owner": func(f *fixture) {
+			f.patchAsUser(configMap("home"), removeOwners)
+			f.patchAsUser(f.site, removeFinalizers)
+			f.deleteAsUser(f.site)
+			f.site = siteNamed("blog")
+			f.createAsUser(f.site)
+			f.mustApply(configMap("home"))
+		},
+	}
+	for name, replayHistory := range histories {
+		runWithApplyAndDelete(t, name, func(t *testing.T, f *fixture, pruneAll func() error) {
+			f.mustApply(configMap("home"))
+			replayHistory(f)
+
+			must(t, pruneAll())
+
+			f.wantGone(configMap("home"))
 		})
 	}
-	withRig(t, "cluster-scoped, but rendered with a namespace for a fake client", func(r *rig) {
-		owner, child := &corev1.Node{ObjectMeta: metav1.ObjectMeta{Name: "owner"}}, &corev1.Namespace{ObjectMeta: named("team")}
-		r.put(owner)
-		r.must(r.set.Apply(r.ctx, r, owner, child))
-		r.load(child)
-		r.must(r.set.Apply(r.ctx, r, owner))
-		r.wantGone(child)
+
+	t.Run("cluster-scoped, but stored with a namespace by a fake client", func(t *testing.T) {
+		f := newFixture(t)
+		owner := clusterScopedOwner()
+		f.createAsUser(owner)
+		child := &corev1.Namespace{ObjectMeta: metav1.ObjectMeta{Namespace: "default", Name: "team"}}
+		must(t, f.set.Apply(f.ctx, f, owner, child))
+		f.wantExists(child)
+
+		must(t, f.set.Apply(f.ctx, f, owner))
+
+		f.wantGone(child)
 	})
 }

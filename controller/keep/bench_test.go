@@ -11,50 +11,56 @@ import (
 	"github.com/go-logr/logr"
 	appsv1 "k8s.io/api/apps/v1"
 	corev1 "k8s.io/api/core/v1"
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/wherry-dev/wherry/client"
-	"github.com/wherry-dev/wherry/controller/keep"
 	"github.com/wherry-dev/wherry/internal/reads"
 )
 
-// dropsPatches leaves out the work of the server.
-type dropsPatches struct{ client.Client }
+// noPatchClient ignores patches, so that a benchmark does not measure the fake server.
+type noPatchClient struct{ client.Client }
 
-func (dropsPatches) Patch(context.Context, client.Object, client.Patch, ...client.PatchOption) error {
+func (noPatchClient) Patch(context.Context, client.Object, client.Patch, ...client.PatchOption) error {
 	return nil
 }
 
-// BenchmarkLongLists applies a Deployment with many variables, ports and host aliases. The cost is
-// linear if the time for an item is the same for both sizes.
+// BenchmarkLongLists applies a Deployment with many variables, ports and host aliases, which Apply
+// checks for duplicates. The cost is linear if ns/item is the same for both sizes.
 func BenchmarkLongLists(b *testing.B) {
 	for _, size := range []int{1000, 10_000} {
 		b.Run(fmt.Sprint(size), func(b *testing.B) {
 			c, site := newSite()
-			set := keep.Children{FieldOwner: "site", Kinds: []client.ObjectList{&appsv1.DeploymentList{}}}
-			web := &appsv1.Deployment{ObjectMeta: named("web")}
-			pod, container := &web.Spec.Template.Spec, corev1.Container{Name: "web"}
-			for i := range size {
-				container.Env = append(container.Env, corev1.EnvVar{Name: fmt.Sprint("V", i), Value: "$(V0)"})
-				container.Ports = append(container.Ports, corev1.ContainerPort{ContainerPort: int32(1 + i)})
-				pod.HostAliases = append(pod.HostAliases, corev1.HostAlias{IP: fmt.Sprintf("fd00::%x", i), Hostnames: []string{"a"}})
-			}
-			pod.Containers = []corev1.Container{container}
+			set := newSet("site", &appsv1.DeploymentList{})
+			deployment := &appsv1.Deployment{ObjectMeta: named("web")}
+			deployment.Spec.Template.Spec = podSpecWithLongLists(size)
 
 			for b.Loop() {
-				must(b, set.Apply(b.Context(), dropsPatches{c}, site, web))
+				must(b, set.Apply(b.Context(), noPatchClient{c}, site, deployment))
 			}
+
 			b.ReportMetric(float64(b.Elapsed().Nanoseconds())/float64(b.N*size), "ns/item")
 		})
 	}
 }
 
-// prunesNothing leaves out the server's deletions, and its searches for retained objects.
-type prunesNothing struct{ dropsPatches }
+func podSpecWithLongLists(size int) corev1.PodSpec {
+	container := corev1.Container{Name: "web"}
+	var aliases []corev1.HostAlias
+	for i := range size {
+		// Each variable refers to the first one, so that Apply has references to follow.
+		container.Env = append(container.Env, corev1.EnvVar{Name: fmt.Sprint("V", i), Value: "$(V0)"})
+		container.Ports = append(container.Ports, corev1.ContainerPort{ContainerPort: int32(1 + i)})
+		aliases = append(aliases, corev1.HostAlias{IP: fmt.Sprintf("fd00::%x", i), Hostnames: []string{"a"}})
+	}
+	return corev1.PodSpec{Containers: []corev1.Container{container}, HostAliases: aliases}
+}
 
-func (prunesNothing) Delete(context.Context, client.Object, ...client.DeleteOption) error { return nil }
+// noPruneClient also ignores deletions, so that each iteration finds the same objects to prune.
+type noPruneClient struct{ noPatchClient }
 
-func (c prunesNothing) List(ctx context.Context, list client.ObjectList, opts ...client.ListOption) error {
+func (noPruneClient) Delete(context.Context, client.Object, ...client.DeleteOption) error { return nil }
+
+// List skips the uncached lists with which Apply searches a Namespace for retained objects.
+func (c noPruneClient) List(ctx context.Context, list client.ObjectList, opts ...client.ListOption) error {
 	if reads.GrantLive(ctx) {
 		return nil
 	}
@@ -66,21 +72,23 @@ func (c prunesNothing) List(ctx context.Context, list client.ObjectList, opts ..
 func BenchmarkPruneNamespaces(b *testing.B) {
 	namespaces := func(count int) (all []client.Object) {
 		for i := range count {
-			all = append(all, &corev1.Namespace{ObjectMeta: metav1.ObjectMeta{Name: fmt.Sprint("team-", i)}})
+			all = append(all, namespaceNamed(fmt.Sprint("team-", i)))
 		}
 		return all
 	}
 	for _, size := range []int{500, 5000} {
 		b.Run(fmt.Sprint(size), func(b *testing.B) {
+			// Children outside the owner's namespace need Anywhere, and a finalizer on the owner.
 			c, site := newSite()
-			site.Finalizers = []string{"example.com/children"}
-			set := keep.Children{FieldOwner: "site", Anywhere: true, Kinds: []client.ObjectList{&corev1.NamespaceList{}}}
+			site.Finalizers = []string{siteFinalizer}
+			set := newSet("site", &corev1.NamespaceList{})
+			set.Anywhere = true
 			must(b, set.Apply(b.Context(), c, site, namespaces(size)...))
 			ctx := logr.NewContext(b.Context(), logr.Discard())
 
 			b.ReportAllocs()
 			for b.Loop() {
-				must(b, set.Apply(ctx, prunesNothing{dropsPatches{c}}, site, namespaces(size/2)...))
+				must(b, set.Apply(ctx, noPruneClient{noPatchClient{c}}, site, namespaces(size/2)...))
 			}
 		})
 	}

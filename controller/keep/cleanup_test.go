@@ -9,27 +9,73 @@ import (
 	"testing"
 	"time"
 
-	"github.com/wherry-dev/wherry/client"
 	"github.com/wherry-dev/wherry/controller/keep"
 	"github.com/wherry-dev/wherry/controller/reconcile"
+	"github.com/wherry-dev/wherry/internal/expect"
 )
 
+// No event may end the wait of a clean-up, so Status polls unless the reconciler sets a delay.
 func TestWaitingCleanUpIsCalledAgain(t *testing.T) {
-	for asked, want := range map[time.Duration]time.Duration{0: 10 * time.Second, time.Second: time.Second, time.Hour: time.Hour} {
-		c, site := newSite()
-		sync := func(ctx context.Context, site *Site) (reconcile.Result, error) {
-			_, err := keep.Finalizer(ctx, c, site, "example.com/a", func() error { return keep.Waiting("Busy", "not gone yet") })
-			return reconcile.Result{RequeueAfter: asked}, err
-		}
-		_, err := keep.Status(t.Context(), c, site, sync)
-		must(t, err)
-		must(t, c.Delete(t.Context(), site))
-		must(t, c.Get(t.Context(), client.ObjectKeyFromObject(site), site))
-		result, err := keep.Status(t.Context(), c, site, sync)
-		if err != nil || result.RequeueAfter != want {
-			t.Errorf("with RequeueAfter %s: got %v, %v; want %s", asked, result, err, want)
-		}
+	tests := map[string]struct{ requeueAfter, want time.Duration }{
+		"no delay":      {requeueAfter: 0, want: 10 * time.Second},
+		"shorter delay": {requeueAfter: time.Second, want: time.Second},
+		"longer delay":  {requeueAfter: time.Hour, want: time.Hour},
 	}
+	for name, tc := range tests {
+		t.Run(name, func(t *testing.T) {
+			c, site := newSite()
+			cleanUp := func() error { return keep.Waiting("Busy", "not gone yet") }
+			work := func(ctx context.Context, site *Site) (reconcile.Result, error) {
+				_, err := keep.Finalizer(ctx, c, site, "example.com/a", cleanUp)
+				return reconcile.Result{RequeueAfter: tc.requeueAfter}, err
+			}
+			_, err := keep.Status(t.Context(), c, site, work) // adds the finalizer
+			must(t, err)
+			must(t, c.Delete(t.Context(), site))
+			reload(t, c, site)
+
+			result, err := keep.Status(t.Context(), c, site, work)
+
+			must(t, err)
+			expect.Equal(t, "RequeueAfter", result.RequeueAfter, tc.want)
+		})
+	}
+}
+
+// A skipped clean-up may leave an external resource behind, so the log must say why it was skipped.
+// The clean-ups here would fail if they were called.
+func TestSkippedCleanUpIsLogged(t *testing.T) {
+	t.Run("the provider refuses the lookup", func(t *testing.T) {
+		f := newFixture(t)
+		lookups := 0
+		external := keep.External[int]{
+			Condition:   "Created",
+			CreateWait:  time.Hour,
+			NeedsPerson: func(error) bool { return true },
+			Find: func() (*int, error) {
+				lookups++
+				return nil, fmt.Errorf("lookup %d", lookups)
+			},
+		}
+		remove := func(*int) error { return errTimeout }
+
+		external.Retain = true
+		must(t, external.Delete(f.ctx, f, f.site, remove))
+		expect.Equal(t, "lookups for a retained resource", lookups, 0)
+
+		external.Retain = false
+		must(t, external.Delete(f.ctx, f, f.site, remove))
+		f.wantLogged(`"error"="lookup 1"`)
+	})
+	t.Run("the object that the clean-up uses is missing", func(t *testing.T) {
+		f := newFixture(t)
+		f.startDeletingSite()
+
+		_, err := keep.FinalizerUsing(f.ctx, f, f.site, siteFinalizer, configMap("typo"), failWithTimeout)
+
+		must(t, err)
+		f.wantLogged(`"kind"="ConfigMap" "used"="typo"`)
+	})
 }
 
 func ExampleStateOf() {

@@ -5,79 +5,91 @@ package keep_test
 
 import (
 	"context"
-	"errors"
 	"testing"
 
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/api/meta"
-	"k8s.io/apimachinery/pkg/types"
 
 	"github.com/wherry-dev/wherry/client"
-	"github.com/wherry-dev/wherry/controller/keep"
-	"github.com/wherry-dev/wherry/controller/reconcile"
+	"github.com/wherry-dev/wherry/internal/expect"
 )
 
+// Within one reconcile, Apply rejects a call that would prune or overwrite the children of an
+// earlier call. That check must tell two clusters from two clients for one cluster. Each call of
+// newSite returns a separate fake cluster.
+
+// Calls for different clusters do not collide, even with the same set or the same child name.
 func TestChildrenInTwoClusters(t *testing.T) {
-	for name, test := range map[string]struct {
-		ownerUID          types.UID // in the second cluster
-		fieldOwner, child string
+	tests := map[string]struct {
+		otherOwner             bool
+		remoteSet, remoteChild string
 	}{
-		"two owners, two sets": {"remote", "remote", "home"},
-		"two owners, one set":  {"remote", pages.FieldOwner, "news"},
-		"one owner, two sets":  {"", "remote", "home"},
-	} {
+		"two owners, two sets": {otherOwner: true, remoteSet: "remote", remoteChild: "home"},
+		"two owners, one set":  {otherOwner: true, remoteSet: configMapSet.FieldOwner, remoteChild: "news"},
+		"one owner, two sets":  {remoteSet: "remote", remoteChild: "home"},
+	}
+	for name, tc := range tests {
 		t.Run(name, func(t *testing.T) {
 			local, site := newSite()
 			remote, _ := newSite()
-			remoteSite := site.DeepCopyObject().(*Site)
-			remoteSite.UID += test.ownerUID
-			remotePages := keep.Children{FieldOwner: test.fieldOwner, Kinds: pages.Kinds}
-			for range 2 {
-				_, err := keep.Status(t.Context(), local, site, func(ctx context.Context, site *Site) (reconcile.Result, error) {
-					err := pages.Apply(ctx, local, site, page("home"))
-					return reconcile.Result{}, errors.Join(err, remotePages.Apply(ctx, remote, remoteSite, page(test.child)))
-				})
-				if err != nil {
-					t.Fatal(err)
-				}
+			remoteOwner := clone(site)
+			if tc.otherOwner {
+				remoteOwner.UID = "remote"
 			}
-			wantPages(t, local, "home")
-			wantPages(t, remote, test.child)
+			remoteSet := newSet(tc.remoteSet, &corev1.ConfigMapList{})
+			applyToBoth := func(ctx context.Context) error {
+				must(t, configMapSet.Apply(ctx, local, site, configMap("home")))
+				return remoteSet.Apply(ctx, remote, remoteOwner, configMap(tc.remoteChild))
+			}
+
+			for range 2 { // first to create the children, then to update them
+				must(t, runInStatus(t.Context(), local, site, applyToBoth))
+			}
+
+			wantConfigMaps(t, local, "home")
+			wantConfigMaps(t, remote, tc.remoteChild)
 		})
 	}
 }
 
+// One set may have different children in each cluster, however often it is reconciled.
 func TestOnlyTheSecondClusterHasAPVC(t *testing.T) {
 	local, site := newSite()
 	remote, _ := newSite()
-	children := keep.Children{FieldOwner: "pages", Kinds: []client.ObjectList{&corev1.ConfigMapList{}, &corev1.PersistentVolumeClaimList{}}}
-	for range 5 {
-		_, err := keep.Status(t.Context(), local, site, func(ctx context.Context, site *Site) (reconcile.Result, error) {
-			must(t, children.Apply(ctx, local, site, page("home")))
-			return reconcile.Result{}, children.Apply(ctx, remote, site, page("home"), &corev1.PersistentVolumeClaim{ObjectMeta: named("data")})
-		})
-		if err != nil {
-			t.Fatal(err)
-		}
+	set := newSet("pages", &corev1.ConfigMapList{}, &corev1.PersistentVolumeClaimList{})
+	pvc := &corev1.PersistentVolumeClaim{ObjectMeta: named("data")}
+	applyToBoth := func(ctx context.Context) error {
+		must(t, set.Apply(ctx, local, site, configMap("home")))
+		return set.Apply(ctx, remote, site, configMap("home"), pvc.DeepCopy())
 	}
-	must(t, remote.Get(t.Context(), client.ObjectKey{Namespace: "default", Name: "data"}, &corev1.PersistentVolumeClaim{}))
+
+	for range 5 {
+		must(t, runInStatus(t.Context(), local, site, applyToBoth))
+	}
+
+	err := remote.Get(t.Context(), client.ObjectKeyFromObject(pvc), pvc)
+	expect.ErrorIs(t, "get the remote PVC", err, nil)
 }
 
-// secondClient is for the same cluster as its Client, but has a RESTMapper of its own, as one that impersonates a user may have.
-type secondClient struct{ client.Client }
+// clientWithOwnMapper talks to the same cluster as its Client, but has another RESTMapper, as a
+// client that impersonates a user may have.
+type clientWithOwnMapper struct{ client.Client }
 
-func (c secondClient) RESTMapper() meta.RESTMapper {
+func (c clientWithOwnMapper) RESTMapper() meta.RESTMapper {
 	return &meta.MultiRESTMapper{c.Client.RESTMapper()}
 }
 
+// A second client for the same cluster must not prune what the first one has just applied.
 func TestSecondClientDeletesNoPVC(t *testing.T) {
 	c, site := newSite()
-	children := keep.Children{FieldOwner: "pages", Kinds: []client.ObjectList{&corev1.PersistentVolumeClaimList{}}}
+	set := newSet("pages", &corev1.PersistentVolumeClaimList{})
 	pvc := &corev1.PersistentVolumeClaim{ObjectMeta: named("data")}
-	_, err := keep.Status(t.Context(), c, site, func(ctx context.Context, site *Site) (reconcile.Result, error) {
-		must(t, children.Apply(ctx, c, site, pvc))
-		return reconcile.Result{}, children.Apply(ctx, secondClient{c}, site)
+
+	err := runInStatus(t.Context(), c, site, func(ctx context.Context) error {
+		must(t, set.Apply(ctx, c, site, pvc))
+		return set.Apply(ctx, clientWithOwnMapper{c}, site)
 	})
+
 	wantError(t, err, "two calls of Apply")
-	must(t, c.Get(t.Context(), client.ObjectKeyFromObject(pvc), pvc))
+	expect.ErrorIs(t, "get the PVC", c.Get(t.Context(), client.ObjectKeyFromObject(pvc), pvc), nil)
 }

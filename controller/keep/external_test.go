@@ -5,341 +5,405 @@ package keep_test
 
 import (
 	"context"
-	"errors"
+	"fmt"
 	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
 
-	apierrors "k8s.io/apimachinery/pkg/api/errors"
-	"k8s.io/apimachinery/pkg/api/meta"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	metav1validation "k8s.io/apimachinery/pkg/apis/meta/v1/validation"
 
-	"github.com/wherry-dev/wherry/client"
 	"github.com/wherry-dev/wherry/controller/keep"
-	"github.com/wherry-dev/wherry/controller/reconcile"
+	"github.com/wherry-dev/wherry/internal/expect"
 )
 
-const createWait = 5 * time.Minute
+// In these tests, a Site manages a DNS record at a fake provider. wantEnsure and wantDelete each
+// run one reconcile that calls that method of External. They check the reason of the Ready
+// condition ("Reconciled" means success), and how many requests the provider has received in total.
+//
+// DidNothing is true for errRateLimit, and NeedsPerson for errBadToken. After errTimeout, it is
+// unknown whether the request will take effect.
 
-var (
-	errTimeout   = errors.New("timeout")
-	errRateLimit = errors.New("429")
-	errToken     = errors.New("401")
-)
-
-// zone is a provider of records, and the operator of one Site.
-type zone struct {
-	*testing.T
-	client.Client
-	site   *Site
-	record keep.External[string]
-
-	shown, slow        bool // whether a lookup shows the record, and whether creations and deletions take their time
-	created, deleted   int
-	findErr, createErr error
-}
-
-// inZone runs a test in virtual time, so its sleeps only move the clock.
-func inZone(t *testing.T, test func(z *zone)) {
-	synctest.Test(t, func(t *testing.T) {
-		z := &zone{T: t}
-		z.Client, z.site = newSite()
-		z.record = keep.External[string]{
-			Condition: "RecordCreated", Find: z.find, CreateWait: createWait,
-			DidNothing:  func(err error) bool { return errors.Is(err, errRateLimit) },
-			NeedsPerson: func(err error) bool { return errors.Is(err, errToken) },
-		}
-		test(z)
-	})
-}
-
-// outlastCreateWait moves the clock to where External believes an empty lookup.
-func outlastCreateWait() { time.Sleep(createWait + time.Second) }
-
-func (z *zone) find() (*string, error) {
-	if !z.shown || z.findErr != nil {
-		return nil, z.findErr
-	}
-	return new("record"), nil
-}
-
-func (z *zone) create() error {
-	var stored Site
-	must(z.T, z.Get(z.Context(), client.ObjectKeyFromObject(z.site), &stored))
-	if !meta.IsStatusConditionPresentAndEqual(stored.Status.Conditions, "RecordCreated", "Unknown") {
-		z.Errorf("at the creation, the stored conditions are %+v", stored.Status.Conditions)
-	}
-	z.created++
-	z.shown = z.createErr == nil && !z.slow
-	return z.createErr
-}
-
-func (z *zone) remove(*string) error {
-	z.deleted++
-	z.shown = z.slow
-	return nil
-}
-
-// ensure runs a reconcile, and checks its reason and the number of creations so far.
-func (z *zone) ensure(reason string, created int) reconcile.Result {
-	z.Helper()
-	must(z.T, z.Get(z.Context(), client.ObjectKeyFromObject(z.site), z.site))
-	result, _ := keep.Status(z.Context(), z.Client, z.site, func(ctx context.Context, site *Site) (reconcile.Result, error) {
-		found, err := z.record.Ensure(ctx, z.Client, site, z.create)
-		if (found == nil) == (err == nil) {
-			z.Errorf("Ensure returns %v and %v", found, err)
-		}
-		return reconcile.Result{}, err
-	})
-	got := meta.FindStatusCondition(z.site.Status.Conditions, "Ready")
-	if got.Reason != reason || z.created != created {
-		z.Errorf("got %s after %d creations, want %s after %d: %s", got.Reason, z.created, reason, created, got.Message)
-	}
-	return result
-}
-
-// delete runs a reconcile that deletes the record, and checks its reason and the number of deletions so far.
-func (z *zone) delete(reason string, deleted int) reconcile.Result {
-	z.Helper()
-	must(z.T, z.Get(z.Context(), client.ObjectKeyFromObject(z.site), z.site))
-	result, _ := keep.Status(z.Context(), z.Client, z.site, func(ctx context.Context, site *Site) (reconcile.Result, error) {
-		return reconcile.Result{RequeueAfter: time.Hour}, z.record.Delete(ctx, z.Client, site, z.remove)
-	})
-	got := meta.FindStatusCondition(z.site.Status.Conditions, "Ready")
-	if got.Reason != reason || z.deleted != deleted {
-		z.Errorf("got %s after %d deletions, want %s after %d: %s", got.Reason, z.deleted, reason, deleted, got.Message)
-	}
-	return result
-}
-
+// Ensure and Delete are idempotent, and can alternate without a wait.
 func TestExternalThingIsCreatedAndDeleted(t *testing.T) {
-	inZone(t, func(z *zone) {
-		z.ensure("Reconciled", 1)
-		version := z.site.ResourceVersion
-		time.Sleep(time.Hour) // a new time in the condition would now be a write
-		z.ensure("Reconciled", 1)
-		if z.site.ResourceVersion != version {
-			z.Errorf("an unchanged thing has written the status: %+v", z.site.Status)
-		}
-		z.delete("Reconciled", 1)
-		z.delete("Reconciled", 1)
-		z.ensure("Reconciled", 2)
-		z.delete("Reconciled", 2)
-		z.ensure("Reconciled", 3)
+	synctest.Test(t, func(t *testing.T) {
+		p := newProviderFixture(t)
+		p.wantEnsure("Reconciled", totalCreations(1))
+
+		version := p.site.ResourceVersion
+		time.Sleep(time.Hour) // a new timestamp in the condition would now cause a write
+		p.wantEnsure("Reconciled", totalCreations(1))
+		expect.Equal(t, "resourceVersion after a repeated Ensure", p.site.ResourceVersion, version)
+
+		p.wantDelete("Reconciled", totalDeletions(1))
+		p.wantDelete("Reconciled", totalDeletions(1))
+
+		p.wantEnsure("Reconciled", totalCreations(2))
+		p.wantDelete("Reconciled", totalDeletions(2))
+		p.wantEnsure("Reconciled", totalCreations(3))
 	})
 }
 
+// While a creation may still take effect, Ensure sends no second one, and Delete does not finish.
 func TestSlowCreationIsAwaited(t *testing.T) {
-	for _, c := range []struct {
-		err    error
-		reason string
-	}{{nil, "Creating"}, {errTimeout, "Retrying"}} {
-		inZone(t, func(z *zone) {
-			z.slow, z.createErr = true, c.err
-			for created := 1; created <= 2; created++ {
-				time.Sleep(1900 * time.Millisecond) // the stored time has no fraction
-				z.ensure(c.reason, created)
-				time.Sleep(createWait - time.Millisecond) // the last moment of the wait
-				result := z.ensure("Creating", created)
-				if result.RequeueAfter != 10*time.Second {
-					z.Errorf("the result is %+v", result)
-				}
-				z.delete("Creating", 0)
+	const poll = 10 * time.Second
+	for createErr, firstReason := range map[error]string{nil: "Creating", errTimeout: "Retrying"} {
+		runInBubble(t, fmt.Sprint("creation returns ", createErr), func(t *testing.T) {
+			p := newProviderFixture(t)
+			p.asynchronous = true
+			p.createErr = createErr
+
+			for attempt := 1; attempt <= 2; attempt++ {
+				// Start late in a second. The stored time is rounded down, but the wait must not
+				// be.
+				time.Sleep(1900 * time.Millisecond)
+				p.wantEnsure(firstReason, totalCreations(attempt))
+
+				time.Sleep(createWait - time.Millisecond)
+				result := p.wantEnsure("Creating", totalCreations(attempt))
+				expect.Equal(t, "RequeueAfter while creating", result.RequeueAfter, poll)
+				p.wantDelete("Creating", totalDeletions(0))
 			}
-			z.shown = true
-			z.ensure("Reconciled", 2)
-			z.delete("Deleting", 1)
-			version := z.site.ResourceVersion
-			time.Sleep(time.Minute) // a new time in the condition would now be a write
-			result := z.delete("Deleting", 2)
-			if result.RequeueAfter != 10*time.Second || z.site.ResourceVersion != version {
-				z.Errorf("the result is %+v, and the status %+v", result, z.site.Status)
-			}
-			z.shown = false
-			z.delete("Reconciled", 2)
+			p.recordVisible = true
+			p.wantEnsure("Reconciled", totalCreations(2))
+
+			// A deletion is repeated until the record is gone, without further status writes.
+			p.wantDelete("Deleting", totalDeletions(1))
+			version := p.site.ResourceVersion
+			time.Sleep(time.Minute)
+			result := p.wantDelete("Deleting", totalDeletions(2))
+			expect.Equal(t, "RequeueAfter while deleting", result.RequeueAfter, poll)
+			expect.Equal(t, "resourceVersion after a repeated Delete", p.site.ResourceVersion, version)
+
+			p.recordVisible = false
+			p.wantDelete("Reconciled", totalDeletions(2))
 		})
 	}
 }
 
+// A creation that has timed out blocks Delete only until CreateWait has passed.
 func TestCreationThatNeverArrivesEndsTheDeletion(t *testing.T) {
-	inZone(t, func(z *zone) {
-		z.createErr = errTimeout
-		z.ensure("Retrying", 1)
-		z.ensure("Creating", 1)
-		if got := meta.FindStatusCondition(z.site.Status.Conditions, "Ready").Message; !strings.HasSuffix(got, ": timeout") {
-			z.Errorf("the cause is not in %q", got)
+	synctest.Test(t, func(t *testing.T) {
+		p := newProviderFixture(t)
+		p.createErr = errTimeout
+		p.wantEnsure("Retrying", totalCreations(1))
+
+		p.wantEnsure("Creating", totalCreations(1))
+		if got := readyCondition(p.site).Message; !strings.HasSuffix(got, ": timeout") {
+			t.Errorf("got the message %q, want it to end with the timeout", got)
 		}
-		outlastCreateWait()
-		z.delete("Reconciled", 0)
+
+		sleepPastCreateWait()
+		p.wantDelete("Reconciled", totalDeletions(0))
 	})
 }
 
 func TestRefusedCreationIsSentAgainAtOnce(t *testing.T) {
-	inZone(t, func(z *zone) {
-		z.createErr = errRateLimit
-		z.ensure("Retrying", 1)
-		z.ensure("Retrying", 2)
-		z.delete("Reconciled", 0)
-		z.record.DidNothing = nil
-		z.ensure("Retrying", 3)
-		z.ensure("Creating", 3)
+	synctest.Test(t, func(t *testing.T) {
+		p := newProviderFixture(t)
+		p.createErr = errRateLimit
+
+		p.wantEnsure("Retrying", totalCreations(1))
+		p.wantEnsure("Retrying", totalCreations(2))
+		p.wantDelete("Reconciled", totalDeletions(0))
+
+		// Without DidNothing, the same error starts a wait.
+		p.external.DidNothing = nil
+		p.wantEnsure("Retrying", totalCreations(3))
+		p.wantEnsure("Creating", totalCreations(3))
 	})
 }
 
+// An error that a person must fix stays visible during the wait, instead of turning into
+// "Creating".
+func TestRejectedCreationStaysStalled(t *testing.T) {
+	for reason, createErr := range map[string]error{
+		"NameTaken": keep.Stalled("NameTaken", "already exists"),
+		"Refused":   errBadToken,
+	} {
+		runInBubble(t, reason, func(t *testing.T) {
+			p := newProviderFixture(t)
+			p.createErr = createErr
+
+			for attempt := 1; attempt <= 2; attempt++ {
+				p.wantEnsure(reason, totalCreations(attempt)) // sends the creation
+				p.wantEnsure(reason, totalCreations(attempt)) // waits
+				sleepPastCreateWait()
+			}
+
+			p.recordVisible = true
+			p.wantEnsure("Reconciled", totalCreations(2))
+		})
+	}
+}
+
+// A record that disappears is reported as lost, and is created again only with Recreate.
 func TestVanishedThing(t *testing.T) {
-	inZone(t, func(z *zone) {
-		z.ensure("Reconciled", 1)
-		z.shown = false
-		z.ensure("Creating", 1) // not every lookup shows a new thing
-		z.delete("Creating", 0)
-		outlastCreateWait()
-		z.ensure("Lost", 1)
-		z.record.Recreate = true
-		z.ensure("Reconciled", 2)
-		z.shown = false
-		outlastCreateWait()
-		z.delete("Reconciled", 0)
+	synctest.Test(t, func(t *testing.T) {
+		p := newProviderFixture(t)
+		p.wantEnsure("Reconciled", totalCreations(1))
+
+		// At first, the provider may just not show the new record in every lookup.
+		p.recordVisible = false
+		p.wantEnsure("Creating", totalCreations(1))
+		p.wantDelete("Creating", totalDeletions(0))
+
+		sleepPastCreateWait()
+		p.wantEnsure("Lost", totalCreations(1))
+
+		p.external.Recreate = true
+		p.wantEnsure("Reconciled", totalCreations(2))
+
+		// A lost record does not block Delete.
+		p.recordVisible = false
+		sleepPastCreateWait()
+		p.wantDelete("Reconciled", totalDeletions(0))
 	})
 }
 
+// A record also seems lost after a change of the credentials, so the status and the log warn of
+// that.
+func TestResourceInAnotherAccount(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		p := newProviderFixture(t)
+		p.wantEnsure("Reconciled", totalCreations(1))
+		p.recordVisible = false
+		sleepPastCreateWait()
+
+		p.wantEnsure("Lost", totalCreations(1))
+		expect.Contains(t, "message", readyCondition(p.site).Message, "credentials or the name")
+
+		var logged string
+		must(t, p.external.Delete(contextLoggingTo(t, &logged), p.client, p.site, p.deleteRecord))
+		expect.Contains(t, "log", logged, "Deleted nothing")
+	})
+}
+
+// An optional record is switched off, and on again while the provider still shows it. If it then
+// disappears, it is created again only if the provider had accepted a deletion.
+func TestResourceIsSwitchedOffAndOn(t *testing.T) {
+	tests := map[string]struct {
+		deleteErrs    []error
+		wantRecreated bool
+	}{
+		"accepted":              {deleteErrs: []error{nil}, wantRecreated: true},
+		"failed":                {deleteErrs: []error{errTimeout}},
+		"failed twice":          {deleteErrs: []error{errTimeout, errTimeout}},
+		"refused":               {deleteErrs: []error{errRateLimit}},
+		"failed, then refused":  {deleteErrs: []error{errTimeout, errRateLimit}},
+		"failed, then accepted": {deleteErrs: []error{errTimeout, nil}, wantRecreated: true},
+		"accepted, then failed": {deleteErrs: []error{nil, errTimeout}, wantRecreated: true},
+	}
+	for name, tc := range tests {
+		runInBubble(t, name, func(t *testing.T) {
+			p := newProviderFixture(t)
+			p.wantEnsure("Reconciled", totalCreations(1))
+			for _, deleteErr := range tc.deleteErrs {
+				err := runInStatus(t.Context(), p.client, p.site, func(ctx context.Context) error {
+					return p.external.Delete(ctx, p.client, p.site, func(*string) error { return deleteErr })
+				})
+				expect.ErrorIs(t, "switching off", err, deleteErr)
+			}
+			p.wantEnsure("Reconciled", totalCreations(1))
+
+			p.recordVisible = false
+			sleepPastCreateWait()
+
+			if tc.wantRecreated {
+				p.wantEnsure("Reconciled", totalCreations(2))
+			} else {
+				p.wantEnsure("Lost", totalCreations(1))
+			}
+		})
+	}
+}
+
+// With Retain, Delete still waits for a pending creation, so that a later Site finds the record.
 func TestRetainedThingIsAwaited(t *testing.T) {
-	inZone(t, func(z *zone) {
-		z.record.Retain, z.slow = true, true
-		z.ensure("Creating", 1)
-		z.delete("Creating", 0)
-		z.shown = true
-		z.delete("Reconciled", 0)
-		z.ensure("Reconciled", 1)
-		z.findErr = errToken
-		z.delete("Reconciled", 0)
+	synctest.Test(t, func(t *testing.T) {
+		p := newProviderFixture(t)
+		p.external.Retain = true
+		p.asynchronous = true
+		p.wantEnsure("Creating", totalCreations(1))
+		p.wantDelete("Creating", totalDeletions(0))
+
+		p.recordVisible = true
+		p.wantDelete("Reconciled", totalDeletions(0))
+
+		// Once Ensure has seen the record, Delete needs no lookup.
+		p.wantEnsure("Reconciled", totalCreations(1))
+		p.findErr = errBadToken
+		p.wantDelete("Reconciled", totalDeletions(0))
 	})
 }
 
 func TestFailedLookupProvesNothing(t *testing.T) {
-	inZone(t, func(z *zone) {
-		z.findErr = errRateLimit
-		z.ensure("Retrying", 0)
-		z.delete("Retrying", 0)
-		z.findErr = errToken
-		z.delete("Reconciled", 0)
+	synctest.Test(t, func(t *testing.T) {
+		p := newProviderFixture(t)
+		p.findErr = errRateLimit
+		p.wantEnsure("Retrying", totalCreations(0))
+		p.wantDelete("Retrying", totalDeletions(0))
 
-		z.findErr, z.slow = nil, true
-		z.ensure("Creating", 1)
-		outlastCreateWait()
-		z.findErr = errToken
-		z.delete("Retrying", 0)
+		// As an exception, a bad token does not block Delete if no creation was ever sent.
+		p.findErr = errBadToken
+		p.wantDelete("Reconciled", totalDeletions(0))
+
+		// After a creation it does, even when CreateWait has passed.
+		p.findErr = nil
+		p.asynchronous = true
+		p.wantEnsure("Creating", totalCreations(1))
+		sleepPastCreateWait()
+		p.findErr = errBadToken
+		p.wantDelete("Retrying", totalDeletions(0))
 	})
 }
 
+// A Site that is restored from a backup has no status, but the record that Find returns is its own.
 func TestThingIsFoundWithoutAStatus(t *testing.T) {
-	inZone(t, func(z *zone) {
-		z.shown = true
-		z.delete("Reconciled", 1)
+	runInBubble(t, "Delete removes it", func(t *testing.T) {
+		p := newProviderFixture(t)
+		p.recordVisible = true
+
+		p.wantDelete("Reconciled", totalDeletions(1))
 	})
-	inZone(t, func(z *zone) {
-		z.shown = true
-		z.ensure("Reconciled", 0)
-		z.shown = false
-		outlastCreateWait()
-		z.ensure("Lost", 0)
+	runInBubble(t, "Ensure remembers it", func(t *testing.T) {
+		p := newProviderFixture(t)
+		p.recordVisible = true
+		p.wantEnsure("Reconciled", totalCreations(0))
+
+		p.recordVisible = false
+		sleepPastCreateWait()
+		p.wantEnsure("Lost", totalCreations(0))
 	})
 }
 
+// Known stands in for the condition if the operator created the record before it used External.
 func TestThingOfAnEarlierRelease(t *testing.T) {
-	inZone(t, func(z *zone) {
-		z.record.Known, z.findErr = true, errToken
-		z.delete("Retrying", 0)
+	runInBubble(t, "a bad token blocks Delete", func(t *testing.T) {
+		p := newProviderFixture(t)
+		p.external.Known = true
+		p.findErr = errBadToken
+
+		p.wantDelete("Retrying", totalDeletions(0))
 	})
-	inZone(t, func(z *zone) {
-		z.record.Known = true
-		z.ensure("Lost", 0)
-		z.delete("Reconciled", 0)
-		z.ensure("Reconciled", 1)
+	runInBubble(t, "a missing record is lost until Delete is called", func(t *testing.T) {
+		p := newProviderFixture(t)
+		p.external.Known = true
+
+		p.wantEnsure("Lost", totalCreations(0))
+		p.wantDelete("Reconciled", totalDeletions(0))
+		p.wantEnsure("Reconciled", totalCreations(1))
 	})
 }
 
+// Update discards an unsaved status, so Ensure must store at once that it has seen the record.
 func TestConditionSurvivesAnUpdateOfTheObject(t *testing.T) {
-	inZone(t, func(z *zone) {
-		_, err := z.record.Ensure(z.Context(), z.Client, z.site, z.create)
-		must(z.T, errors.Join(err, z.Update(z.Context(), z.site)))
-		z.shown = false
-		outlastCreateWait()
-		z.ensure("Lost", 1)
+	synctest.Test(t, func(t *testing.T) {
+		p := newProviderFixture(t)
+		_, err := p.external.Ensure(t.Context(), p.client, p.site, p.createRecord)
+		must(t, err)
+
+		must(t, p.client.Update(t.Context(), p.site))
+
+		p.recordVisible = false
+		sleepPastCreateWait()
+		p.wantEnsure("Lost", totalCreations(1))
 	})
 }
 
 func TestOutdatedOrDeletedObjectCreatesNothing(t *testing.T) {
-	inZone(t, func(z *zone) {
-		outdated := z.site.DeepCopyObject().(*Site)
-		z.site.Finalizers = []string{"example.com/other"}
-		must(z.T, z.Update(z.Context(), z.site))
-		_, err := z.record.Ensure(z.Context(), z.Client, outdated, z.create)
-		if !apierrors.IsConflict(err) || len(outdated.Status.Conditions) > 0 {
-			z.Errorf("got %v, and the status %+v", err, outdated.Status)
-		}
-		must(z.T, z.Delete(z.Context(), z.site))
-		z.ensure("Retrying", 0)
+	synctest.Test(t, func(t *testing.T) {
+		p := newProviderFixture(t)
+		outdated := clone(p.site)
+		p.site.Finalizers = []string{"example.com/other"}
+		must(t, p.client.Update(t.Context(), p.site))
+
+		_, err := p.external.Ensure(t.Context(), p.client, outdated, p.createRecord)
+		wantConflict(t, err)
+		expect.Equal(t, "conditions of the outdated copy", len(outdated.Status.Conditions), 0)
+
+		must(t, p.client.Delete(t.Context(), p.site))
+		p.wantEnsure("Retrying", totalCreations(0))
 	})
 }
 
 func TestExternalRefusesBadInput(t *testing.T) {
-	for want, spoil := range map[string]func(*zone){
-		`got ""`:          func(z *zone) { z.record.Condition = "" },
-		`got "Ready"`:     func(z *zone) { z.record.Condition = "Ready" },
-		`got "a b"`:       func(z *zone) { z.record.Condition = "a b" },
-		"needs Find":      func(z *zone) { z.record.Find = nil },
-		"a CreateWait":    func(z *zone) { z.record.CreateWait = 0 },
-		"with conditions": func(z *zone) { z.site = nil },
+	for wantErr, misconfigure := range map[string]func(*providerFixture){
+		`got ""`:          func(p *providerFixture) { p.external.Condition = "" },
+		`got "Ready"`:     func(p *providerFixture) { p.external.Condition = "Ready" },
+		`got "a b"`:       func(p *providerFixture) { p.external.Condition = "a b" },
+		"needs Find":      func(p *providerFixture) { p.external.Find = nil },
+		"a CreateWait":    func(p *providerFixture) { p.external.CreateWait = 0 },
+		"with conditions": func(p *providerFixture) { p.site = nil },
 	} {
-		inZone(t, func(z *zone) {
-			spoil(z)
-			_, err := z.record.Ensure(z.Context(), z.Client, z.site, z.create)
-			for _, err := range []error{err, z.record.Delete(z.Context(), z.Client, z.site, z.remove)} {
-				if err == nil || !strings.Contains(err.Error(), want) || z.created+z.deleted > 0 {
-					z.Errorf("got %v, want %s", err, want)
-				}
-			}
+		runInBubble(t, wantErr, func(t *testing.T) {
+			p := newProviderFixture(t)
+			misconfigure(p)
+
+			_, ensureErr := p.external.Ensure(t.Context(), p.client, p.site, p.createRecord)
+			deleteErr := p.external.Delete(t.Context(), p.client, p.site, p.deleteRecord)
+
+			wantError(t, ensureErr, wantErr)
+			wantError(t, deleteErr, wantErr)
+			expect.Equal(t, "requests to the provider", p.creations+p.deletions, 0)
 		})
 	}
 }
 
 func TestErrorsOfTheProviderReachTheCaller(t *testing.T) {
-	inZone(t, func(z *zone) {
-		ctx := z.Context()
-		z.record.Find = func() (*string, error) {
-			if z.findErr != nil {
-				return new("empty"), z.findErr // as many clients do
+	synctest.Test(t, func(t *testing.T) {
+		ctx := t.Context()
+		p := newProviderFixture(t)
+		p.external.Find = func() (*string, error) {
+			if p.findErr != nil {
+				return new("empty"), p.findErr // many clients return a value with an error
 			}
-			return z.find()
+			return p.findRecord()
 		}
-		thenFail := func() error {
-			z.shown, z.findErr = true, errTimeout
+		breakLookups := func() error {
+			p.recordVisible, p.findErr = true, errTimeout
 			return nil
 		}
-		found, created := z.record.Ensure(ctx, z.Client, z.site, thenFail)
-		z.findErr = nil
-		refused := z.record.Delete(ctx, z.Client, z.site, func(*string) error { return errToken })
-		deleted := z.record.Delete(ctx, z.Client, z.site, func(*string) error { return thenFail() })
-		if found != nil || created != errTimeout || refused != errToken || deleted != errTimeout {
-			z.Errorf("got %v, and the errors %v, %v and %v; want nothing, and %v, %v and %v", found, created, refused, deleted, errTimeout,
-				errToken, errTimeout)
+		wantUnwrapped := func(what string, got, want error) {
+			if got != want {
+				t.Errorf("%s: got the error %v, want exactly %v", what, got, want)
+			}
 		}
-		wantError(z.T, onlyError(z.record.Ensure(ctx, z.Client, z.site, nil)), "a function that creates")
-		wantError(z.T, z.record.Delete(ctx, z.Client, z.site, nil), "or deletes")
+
+		record, err := p.external.Ensure(ctx, p.client, p.site, breakLookups)
+		wantUnwrapped("lookup after a creation", err, errTimeout)
+		expect.Equal(t, "record after a failed lookup", record, nil)
+
+		p.findErr = nil
+		err = p.external.Delete(ctx, p.client, p.site, func(*string) error { return errBadToken })
+		wantUnwrapped("deletion", err, errBadToken)
+
+		err = p.external.Delete(ctx, p.client, p.site, func(*string) error { return breakLookups() })
+		wantUnwrapped("lookup after a deletion", err, errTimeout)
+
+		// A nil callback is reported before the lookup can fail.
+		_, err = p.external.Ensure(ctx, p.client, p.site, nil)
+		wantError(t, err, "a function that creates")
+		wantError(t, p.external.Delete(ctx, p.client, p.site, nil), "or deletes")
 	})
 }
 
+// Delete sets its condition only in memory for a Known record, and again when it gives up on that
+// record. Both versions must be valid, or the server would reject the next status write.
 func TestConditionsThatNeedNoRequestAreValid(t *testing.T) {
-	inZone(t, func(z *zone) {
-		z.site.CreationTimestamp, z.record.Known = metav1.Now(), true
-		for _, want := range []string{"Creating", "Reconciled"} {
-			_, got, _ := keep.StateOf(z.record.Delete(z.Context(), z.Client, z.site, z.remove))
-			if invalid := metav1validation.ValidateConditions(z.site.Status.Conditions, nil); got != want || len(invalid) > 0 {
-				z.Errorf("got %s with %v, want %s", got, invalid, want)
-			}
-			outlastCreateWait()
+	synctest.Test(t, func(t *testing.T) {
+		p := newProviderFixture(t)
+		p.site.CreationTimestamp = metav1.Now()
+		p.external.Known = true
+
+		for _, reason := range []string{"Creating", "Reconciled"} { // during CreateWait, and after it
+			err := p.external.Delete(t.Context(), p.client, p.site, p.deleteRecord)
+
+			wantReason(t, err, reason)
+			problems := metav1validation.ValidateConditions(p.site.Status.Conditions, nil)
+			expect.ErrorIs(t, "validation for "+reason, problems.ToAggregate(), nil)
+			sleepPastCreateWait()
 		}
 	})
 }

@@ -6,72 +6,86 @@ package keep_test
 import (
 	"context"
 	"errors"
-	"slices"
 	"testing"
 
 	corev1 "k8s.io/api/core/v1"
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/wherry-dev/wherry/client"
 	"github.com/wherry-dev/wherry/client/fake"
 	"github.com/wherry-dev/wherry/client/interceptor"
-	"github.com/wherry-dev/wherry/controller/internal/applied"
-	"github.com/wherry-dev/wherry/controller/keep"
 )
 
-// opaqueClient hides which server a client has: reflection cannot use an unexported field.
+// opaqueClient wraps c in an unexported field, so that keep cannot find out by reflection which
+// server it talks to.
 func opaqueClient(c client.Client) client.Client {
 	type hidden client.Client
 	return struct{ hidden }{c}
 }
 
-func TestHolderAndRetainedChildInTwoClusters(t *testing.T) {
-	namespace := func() client.Object { return &corev1.Namespace{ObjectMeta: metav1.ObjectMeta{Name: "default"}} }
-	clusterWith := func(objects ...client.Object) client.WithWatch {
-		return fake.NewClientBuilder().WithScheme(newScheme()).WithServerBehaviour(fake.Identity).WithObjects(objects...).Build()
-	}
-	failsForNamespaces := interceptor.Funcs{
+// fakeClusterWith returns a client for a new fake cluster that gives its objects UIDs.
+func fakeClusterWith(objects ...client.Object) client.WithWatch {
+	return fake.NewClientBuilder().WithScheme(newScheme()).WithServerBehaviour(fake.Identity).
+		WithObjects(objects...).Build()
+}
+
+// clusterWithUnreadableNamespaces fails the patches of cluster-scoped objects. keep uses a patch to
+// read past the cache of a client that it does not know.
+func clusterWithUnreadableNamespaces() client.Client {
+	return interceptor.NewClient(fakeClusterWith(), interceptor.Funcs{
 		Patch: func(ctx context.Context, c client.WithWatch, obj client.Object, patch client.Patch, opts ...client.PatchOption) error {
 			if obj.GetNamespace() == "" {
-				return errors.New("unavailable") // keep reads past a foreign client's cache with a patch
+				return errors.New("unavailable")
 			}
 			return c.Patch(ctx, obj, patch, opts...)
 		},
-	}
-	down := interceptor.NewClient(clusterWith(), failsForNamespaces)
-	outer := keep.Children{FieldOwner: "outer", Kinds: []client.ObjectList{&corev1.NamespaceList{}}}
-	inner := keep.Children{FieldOwner: "inner", Kinds: pages.Kinds}
-	owner := &corev1.Node{ObjectMeta: metav1.ObjectMeta{Name: "owner", UID: "owner"}}
-	for name, test := range map[string]struct {
-		remote     client.Client
-		holderLast bool
-		rejection  string
+	})
+}
+
+// One reconcile applies the Namespace "default" locally, and a retained ConfigMap in "default" with
+// a remote client. In a single cluster, pruning the Namespace would delete the ConfigMap. So the
+// second call is rejected unless the Namespace's UIDs or the clients show that there are two.
+func TestHolderAndRetainedChildInTwoClusters(t *testing.T) {
+	namespaceSet := newSet("outer", &corev1.NamespaceList{})
+	retainedSet := newSet("inner", &corev1.ConfigMapList{})
+	owner := clusterScopedOwner()
+	owner.UID = "owner"
+	tests := map[string]struct {
+		remote         client.Client
+		configMapFirst bool // the local Namespace does not exist yet at the time of the check
+		wantErr        string
 	}{
-		"another UID":                {remote: clusterWith(namespace())},
-		"only the local one exists":  {remote: clusterWith()},
-		"only the remote one exists": {remote: clusterWith(namespace()), holderLast: true},
-		"none exists":                {remote: clusterWith(), holderLast: true},
-		"none exists, unknown client": {
-			remote: opaqueClient(clusterWith()), holderLast: true, rejection: `add ConfigMap to the Kinds of the set "outer"`,
+		"both Namespaces exist":      {remote: fakeClusterWith(namespaceNamed("default"))},
+		"only the local one exists":  {remote: fakeClusterWith()},
+		"only the remote one exists": {remote: fakeClusterWith(namespaceNamed("default")), configMapFirst: true},
+		"none exists":                {remote: fakeClusterWith(), configMapFirst: true},
+		"none exists, opaque client": {
+			remote:         opaqueClient(fakeClusterWith()),
+			configMapFirst: true,
+			wantErr:        `add ConfigMap to the Kinds of the set "outer"`,
 		},
-		"no answer":                 {remote: down},
-		"no answer, unknown client": {remote: opaqueClient(down), rejection: "default: unavailable"},
-	} {
+		"unreadable": {remote: clusterWithUnreadableNamespaces()},
+		"unreadable, opaque client": {
+			remote:  opaqueClient(clusterWithUnreadableNamespaces()),
+			wantErr: "default: unavailable",
+		},
+	}
+	for name, tc := range tests {
 		t.Run(name, func(t *testing.T) {
-			ctx, local := applied.Ensure(t.Context()), clusterWith()
-			calls := []func() error{
-				func() error { return outer.Apply(ctx, local, owner, namespace()) },
-				func() error { return inner.Apply(ctx, test.remote, owner, keep.With(page("data"), keep.Retain)) },
+			ctx := asOneReconcile(t.Context())
+			local := fakeClusterWith()
+			first := func() error { return namespaceSet.Apply(ctx, local, owner, namespaceNamed("default")) }
+			second := func() error { return retainedSet.Apply(ctx, tc.remote, owner, retained(configMap("data"))) }
+			if tc.configMapFirst {
+				first, second = second, first
 			}
-			if test.holderLast {
-				slices.Reverse(calls)
-			}
-			must(t, calls[0]())
-			err := calls[1]()
-			if test.rejection != "" {
-				wantError(t, err, test.rejection)
-			} else if err != nil {
-				t.Error(err)
+
+			must(t, first())
+			err := second()
+
+			if tc.wantErr == "" {
+				must(t, err)
+			} else {
+				wantError(t, err, tc.wantErr)
 			}
 		})
 	}

@@ -20,21 +20,24 @@ import (
 	"github.com/wherry-dev/wherry/client/fake"
 )
 
+// TestMain fails the run if a test leaves a goroutine behind.
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
-// Site is a custom resource with conditions.
+// Site is the custom resource that the tests and examples reconcile.
 type Site struct {
 	metav1.TypeMeta   `json:",inline"`
 	metav1.ObjectMeta `json:"metadata,omitempty"`
 	Status            SiteStatus `json:"status,omitempty"`
 }
 
+// SiteStatus has the two fields that keep.Status sets, and one for the reconciler to set.
 type SiteStatus struct {
 	ObservedGeneration int64      `json:"observedGeneration,omitempty"`
 	Conditions         Conditions `json:"conditions,omitempty"`
 	Available          int        `json:"available,omitempty"`
 }
 
+// Conditions is a named slice type, which keep.Status must accept like []metav1.Condition.
 type Conditions []metav1.Condition
 
 func (s *Site) DeepCopyObject() runtime.Object {
@@ -44,6 +47,7 @@ func (s *Site) DeepCopyObject() runtime.Object {
 	return &c
 }
 
+// newScheme knows Sites and the groups core and apps. Tests use Job as an unregistered kind.
 func newScheme() *runtime.Scheme {
 	scheme := runtime.NewScheme()
 	scheme.AddKnownTypes(schema.GroupVersion{Group: "example.com", Version: "v1"}, &Site{})
@@ -52,14 +56,16 @@ func newScheme() *runtime.Scheme {
 	return scheme
 }
 
-// newSite returns a fake client and the Site that it has.
+// newSite returns a new fake client, and the Site default/blog that is stored in it.
 func newSite() (client.WithWatch, *Site) {
-	scheme, site := newScheme(), &Site{ObjectMeta: named("blog")}
+	scheme := newScheme()
+	site := &Site{ObjectMeta: named("blog")}
 	site.Generation = 1
 	c := fake.NewClientBuilder().WithScheme(scheme).WithObjects(site).WithStatusSubresource(site).Build()
 	return c, site
 }
 
+// named returns the metadata of an object in the namespace "default".
 func named(name string) metav1.ObjectMeta { return metav1.ObjectMeta{Namespace: "default", Name: name} }
 
 // must ends the test after an error. In another goroutine, such as a worker, use expect.ErrorIs.

@@ -5,188 +5,303 @@ package keep_test
 
 import (
 	"fmt"
-	"reflect"
-	"strings"
 	"testing"
 
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
-	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/apimachinery/pkg/runtime/schema"
-	"k8s.io/apimachinery/pkg/util/json"
 
-	"github.com/wherry-dev/wherry/client"
 	"github.com/wherry-dev/wherry/controller/keep"
 	"github.com/wherry-dev/wherry/controller/keep/internal/desired"
 	"github.com/wherry-dev/wherry/controller/keep/internal/ownership"
 	"github.com/wherry-dev/wherry/internal/expect"
 )
 
-// objectOf returns an object with the fields in a JSON text that lacks its outer braces.
-func objectOf(t *testing.T, content string) *unstructured.Unstructured {
-	obj := &unstructured.Unstructured{}
-	err := json.Unmarshal([]byte("{"+content+"}"), &obj.Object)
-	if err != nil {
-		t.Fatal(err)
-	}
-	return obj
+// ourManager is the field manager that applies the children in these tests.
+const ourManager = "us"
+
+// bodyCase describes the apply request for an existing child. Objects are written as JSON without
+// the outer braces, and have only the fields that matter, so they need not be valid for their kind.
+type bodyCase struct {
+	kind    string   // Kind.group
+	initial []string // the paths that have the rule Initial
+	given   string   // the child that the reconciler passes
+	stored  string   // the object on the server
+	want    string   // the request body, without apiVersion, kind and metadata
 }
 
-// writtenBy returns metadata in which a field manager owns one field of the spec.
-func writtenBy(manager, operation, name string) string {
-	const format = `,"metadata":{"managedFields":[{"manager":"first","fieldsV1":{}},
-		{"manager":%q,"operation":%q,"fieldsV1":{"f:spec":{"f:%s":{}}}}]}`
-	return fmt.Sprintf(format, manager, operation, name)
+// TestUpdateBody checks how a desired child is turned into the body of a server-side apply.
+func TestUpdateBody(t *testing.T) {
+	for group, cases := range map[string]map[string]bodyCase{
+		"omitted":     omittedFieldCases,
+		"normalized":  normalizedFieldCases,
+		"policyTypes": policyTypesCases,
+		"Initial":     initialFieldCases,
+	} {
+		for name, tc := range cases {
+			t.Run(group+"/"+name, func(t *testing.T) { checkUpdateBody(t, tc) })
+		}
+	}
+}
+
+func checkUpdateBody(t *testing.T, tc bodyCase) {
+	const storedVersion = "7"
+	kind := schema.ParseGroupKind(tc.kind)
+	owner := ownership.NewOwner(&metav1.ObjectMeta{Name: "blog"}, schema.GroupVersionKind{Kind: "Site"}, ourManager, false)
+	manifest, err := desired.NewManifest(fromJSONFields(t, tc.given), kind.WithVersion("v1"),
+		owner.Child(ownership.ID{Kind: kind}), desired.Rules{Initial: tc.initial}, nil)
+	must(t, err)
+	original := manifest.DeepCopy()
+	stored := fromJSONFields(t, tc.stored)
+	stored.SetResourceVersion(storedVersion)
+
+	body, err := manifest.UpdateBody(stored, ourManager, false)
+
+	must(t, err)
+	expect.Equal(t, "manifest after the call", manifest.Object, original.Object)
+
+	// Initial copies stored values, so the apply must fail if they have changed meanwhile.
+	hasVersion := body.GetResourceVersion() == storedVersion
+	expect.Equal(t, "body has the resourceVersion", hasVersion, len(tc.initial) > 0)
+
+	for _, name := range []string{"apiVersion", "kind", "metadata"} {
+		delete(body.Object, name)
+	}
+	expect.Equal(t, "body", body, fromJSONFields(t, tc.want))
+}
+
+// The body omits fields that others fill in, and empty values that would change nothing.
+var omittedFieldCases = map[string]bodyCase{
+	"status and nulls": {kind: "Pod", given: `"status":{"a":1},"spec":{"a":null}`, want: `"spec":{}`},
+	"the TTL of a Job": {kind: "Job.batch", given: `"spec":{"ttlSecondsAfterFinished":1}`, want: `"spec":{}`},
+	"empty strings that others fill in, except in data": {
+		kind: "Pod",
+		given: `"a":[{"protocol":"","volumeName":""},{"caBundle":"","protocol":"UDP","b":""}],
+			"data":{"protocol":""}`,
+		want: `"a":[{},{"protocol":"UDP","b":""}],"data":{"protocol":""}`,
+	},
+	"nothing in a custom kind": {
+		kind:  "Site.example.com",
+		given: `"protocol":"","a":[],"ports":[1,1]`,
+		want:  `"protocol":"","a":[],"ports":[1,1]`,
+	},
+	"the empty rules of an aggregated ClusterRole": {
+		kind:   "ClusterRole.rbac.authorization.k8s.io",
+		given:  `"aggregationRule":{},"rules":[]`,
+		stored: `"rules":[{}]`,
+		want:   `"aggregationRule":{}`,
+	},
+	"not the explicit rules of an aggregated ClusterRole": {
+		kind:  "ClusterRole.rbac.authorization.k8s.io",
+		given: `"aggregationRule":{},"rules":[{}]`,
+		want:  `"aggregationRule":{},"rules":[{}]`,
+	},
+	"not the empty rules of a Role": {
+		kind:   "Role.rbac.authorization.k8s.io",
+		given:  `"rules":[]`,
+		stored: `"rules":[{}]`,
+		want:   `"rules":[]`,
+	},
+	"empty values, unless they clear a stored value or have a meaning": {
+		kind:   "Pod",
+		given:  `"a":[],"b":[],"limits":{},"emptyDir":{}`,
+		stored: `"b":[1]`,
+		want:   `"b":[],"emptyDir":{}`,
+	},
+	"empty values in list items, which are matched by name": {
+		kind:   "Pod",
+		given:  `"c":[{"name":"a","args":[]},{"name":"b","args":[]},{"args":[]}]`,
+		stored: `"c":[{"args":[1]},{"name":"a","args":[1]}]`,
+		want:   `"c":[{"name":"a","args":[]},{"name":"b"},{}]`,
+	},
+}
+
+// The body has fields in their stored form, and avoids the duplicates that an apply rejects.
+var normalizedFieldCases = map[string]bodyCase{
+	"stringData is encoded into data": {
+		kind:  "Secret",
+		given: `"stringData":{"a":"1","b":"2"},"data":{"b":""}`,
+		want:  `"data":{"a":"MQ==","b":"Mg=="}`,
+	},
+	"malformed stringData stays": {kind: "Secret", given: `"stringData":"a"`, want: `"stringData":"a"`},
+	"serviceAccount alone stays": {
+		kind:  "Pod",
+		given: `"serviceAccount":"a","containers":[{}]`,
+		want:  `"serviceAccount":"a","containers":[{}]`,
+	},
+	"serviceAccountName is copied to its alias, only in a pod spec": {
+		kind:  "Pod",
+		given: `"serviceAccountName":"a","spec":{"serviceAccountName":"b","containers":[{}]}`,
+		want: `"serviceAccountName":"a",
+			"spec":{"serviceAccountName":"b","serviceAccount":"b","containers":[{}]}`,
+	},
+	"duplicates are removed, but not from args": {
+		kind:  "Pod",
+		given: `"ports":[1,2,2],"secrets":[1,1],"imagePullSecrets":[1,1],"args":[1,1]`,
+		want:  `"ports":[1,2],"secrets":[1],"imagePullSecrets":[1],"args":[1,1]`,
+	},
+	"an overridden variable is removed, unless another refers to it": {
+		kind:  "Pod",
+		given: `"env":[{"name":"A"},{"name":"B"},{"name":"A","value":"$(B)"},{"name":"B"}]`,
+		want:  `"env":[{"name":"B"},{"name":"A","value":"$(B)"},{"name":"B"}]`,
+	},
+	"host aliases are merged by IP": {
+		kind:  "Pod",
+		given: `"hostAliases":[{"ip":"1"},{"ip":"2","hostnames":["a"]},{"ip":"2","hostnames":["b","c"]}]`,
+		want:  `"hostAliases":[{"ip":"1"},{"ip":"2","hostnames":["a","b","c"]}]`,
+	},
 }
 
 const networkPolicy = "NetworkPolicy.networking.k8s.io"
 
-var bodyCases = map[string]struct{ kind, initial, given, stored, want string }{
-	"status and nulls": {kind: "Pod", given: `"status":{"a":1},"spec":{"a":null}`, want: `"spec":{}`},
-	"TTL":              {kind: "Job.batch", given: `"spec":{"ttlSecondsAfterFinished":1}`, want: `"spec":{}`},
-	"stringData":       {kind: "Secret", given: `"stringData":{"a":"1","b":"2"},"data":{"b":""}`, want: `"data":{"a":"MQ==","b":"Mg=="}`},
-	"filled in by others": {
-		kind: "Pod", given: `"a":[{"protocol":"","volumeName":""},{"caBundle":"","protocol":"UDP","b":""}],"data":{"protocol":""}`,
-		want: `"a":[{},{"protocol":"UDP","b":""}],"data":{"protocol":""}`,
+// The server defaults policyTypes only while it is unset, so the body keeps it in step with the
+// rules.
+var policyTypesCases = map[string]bodyCase{
+	"no spec":  {kind: networkPolicy, given: "", want: ""},
+	"no rules": {kind: networkPolicy, given: `"spec":{}`, want: `"spec":{"policyTypes":["Ingress"]}`},
+	"egress rules": {
+		kind:  networkPolicy,
+		given: `"spec":{"egress":[{}]}`,
+		want:  `"spec":{"egress":[{}],"policyTypes":["Ingress","Egress"]}`,
 	},
-	"a custom kind": {kind: "Site.example.com", given: `"protocol":"","a":[],"ports":[1,1]`, want: `"protocol":"","a":[],"ports":[1,1]`},
-	"aggregated rules": {
-		kind: "ClusterRole.rbac.authorization.k8s.io", given: `"aggregationRule":{},"rules":[]`, stored: `"rules":[{}]`,
-		want: `"aggregationRule":{}`,
+	"explicit types stay": {
+		kind:  networkPolicy,
+		given: `"spec":{"policyTypes":["Egress"]}`,
+		want:  `"spec":{"policyTypes":["Egress"]}`,
 	},
-	"own rules": {
-		kind: "ClusterRole.rbac.authorization.k8s.io", given: `"aggregationRule":{},"rules":[{}]`, want: `"aggregationRule":{},"rules":[{}]`,
+	"empty types are filled in": {
+		kind:  networkPolicy,
+		given: `"spec":{"policyTypes":[]}`,
+		want:  `"spec":{"policyTypes":["Ingress"]}`,
 	},
-	"no rules":             {kind: "Role.rbac.authorization.k8s.io", given: `"rules":[]`, stored: `"rules":[{}]`, want: `"rules":[]`},
-	"no service account":   {kind: "Pod", given: `"serviceAccount":"a","containers":[{}]`, want: `"serviceAccount":"a","containers":[{}]`},
-	"malformed stringData": {kind: "Secret", given: `"stringData":"a"`, want: `"stringData":"a"`},
-	"service account": {
-		kind: "Pod", given: `"serviceAccountName":"a","spec":{"serviceAccountName":"b","containers":[{}]}`,
-		want: `"serviceAccountName":"a","spec":{"serviceAccountName":"b","serviceAccount":"b","containers":[{}]}`,
+	"malformed types stay": {
+		kind:  networkPolicy,
+		given: `"spec":{"policyTypes":"Egress"}`,
+		want:  `"spec":{"policyTypes":"Egress"}`,
 	},
-	"repeated items": {
-		kind: "Pod", given: `"ports":[1,2,2],"secrets":[1,1],"imagePullSecrets":[1,1],"args":[1,1]`,
-		want: `"ports":[1,2],"secrets":[1],"imagePullSecrets":[1],"args":[1,1]`,
-	},
-	"repeated variables": {
-		kind: "Pod", given: `"env":[{"name":"A"},{"name":"B"},{"name":"A","value":"$(B)"},{"name":"B"}]`,
-		want: `"env":[{"name":"B"},{"name":"A","value":"$(B)"},{"name":"B"}]`,
-	},
-	"repeated aliases": {
-		kind: "Pod", given: `"hostAliases":[{"ip":"1"},{"ip":"2","hostnames":["a"]},{"ip":"2","hostnames":["b","c"]}]`,
-		want: `"hostAliases":[{"ip":"1"},{"ip":"2","hostnames":["a","b","c"]}]`,
-	},
-	"empty values": {kind: "Pod", given: `"a":[],"b":[],"limits":{},"emptyDir":{}`, stored: `"b":[1]`, want: `"b":[],"emptyDir":{}`},
-	"empty values in items": {
-		kind: "Pod", given: `"c":[{"name":"a","args":[]},{"name":"b","args":[]},{"args":[]}]`,
-		stored: `"c":[{"args":[1]},{"name":"a","args":[1]}]`, want: `"c":[{"name":"a","args":[]},{"name":"b"},{}]`,
-	},
-	"ingress": {kind: networkPolicy, given: `"spec":{}`, want: `"spec":{"policyTypes":["Ingress"]}`},
-	"egress": {
-		kind: networkPolicy, given: `"spec":{"egress":[{}]}`, want: `"spec":{"egress":[{}],"policyTypes":["Ingress","Egress"]}`,
-	},
-	"types":           {kind: networkPolicy, given: `"spec":{"policyTypes":["Egress"]}`, want: `"spec":{"policyTypes":["Egress"]}`},
-	"no spec":         {kind: networkPolicy},
-	"empty types":     {kind: networkPolicy, given: `"spec":{"policyTypes":[]}`, want: `"spec":{"policyTypes":["Ingress"]}`},
-	"malformed types": {kind: networkPolicy, given: `"spec":{"policyTypes":"Egress"}`, want: `"spec":{"policyTypes":"Egress"}`},
-	"egress closed by others": {
-		kind: networkPolicy, given: `"spec":{}`, stored: `"spec":{}` + writtenBy("kubectl", "Update", "policyTypes"), want: `"spec":{}`,
-	},
-	"initial keys": {
-		kind: "Secret", initial: "data.new stringData.tls.key data.a", given: `"stringData":{"tls.key":"1"},"data":{"new":"1","a":"1"}`,
-		stored: `"data":{"tls.key":"old","a":"old"}`, want: `"data":{"tls.key":"old","a":"old","new":"1"}`,
-	},
-	"initial fields that were removed": {
-		kind: "Site.example.com", initial: "spec.a data.b.c", given: `"spec":{"a":1},"data":{"b":{"c":1}}`, want: `"spec":{},"data":{"b":{}}`,
-	},
-	"initial keys with dots": {
-		kind: "Secret", initial: "data.tls.key type", given: `"data":{"a":"1"},"type":"a"`, stored: `"data":{"tls.key":"old"}`,
-		want: `"data":{"a":"1","tls.key":"old"}`,
-	},
-	"initial fields of a custom kind": {
-		kind: "Site.example.com", initial: "stringData.a spec.a.b c.d.e metadata.labels.a metadata.annotations.b",
-		given: `"spec":{"a.b":1},"list":[]`, stored: `"stringData":{"a":2},"spec":{"a.b":2},"c":{"d":{"e":2}}`,
-		want: `"stringData":{"a":2},"spec":{"a.b":2},"c":{"d":{"e":2}},"list":[]`,
-	},
-	"an initial field of nobody": {
-		kind: "Site.example.com", initial: "spec.a", given: `"spec":{"a":1,"policyTypes":1}`,
-		stored: `"spec":{"a":2}` + writtenBy("hpa", "Apply", "policyTypes"), want: `"spec":{"a":2,"policyTypes":1}`,
-	},
-	"an initial field of our subresource": {
-		kind: "Pod", initial: "a", given: `"a":1`,
-		stored: `"a":2,"metadata":{"managedFields":[{"manager":"us","operation":"Apply","subresource":"scale","fieldsV1":{"f:a":{}}}]}`,
-	},
-	"an initial field with stripped managers": {
-		kind: "Pod", initial: "a", given: `"a":1`, stored: `"a":2,"metadata":{"managedFields":[{"manager":"us"}]}`, want: `"a":2`,
-	},
-	"an initial field of ours": {
-		kind: "Pod", initial: "spec.a", given: `"spec":{"a":1}`, stored: `"spec":{"a":2}` + writtenBy("us", "Apply", "a"),
-		want: `"spec":{"a":2}`,
-	},
-	"an initial field of others": {
-		kind: "Pod", initial: "spec.a", given: `"spec":{"a":1}`, stored: `"spec":{"a":2}` + writtenBy("hpa", "Apply", "a"),
-		want: `"spec":{}`,
-	},
-	"an initial field of our Update": {
-		kind: "Pod", initial: "spec.a", given: `"spec":{"a":1}`, stored: `"spec":{"a":2}` + writtenBy("us", "Update", "a"), want: `"spec":{}`,
+	"types that another manager has set are left to it": {
+		kind:   networkPolicy,
+		given:  `"spec":{}`,
+		stored: `"spec":{},` + specFieldManagedBy("policyTypes", "kubectl", "Update"),
+		want:   `"spec":{}`,
 	},
 }
 
-func TestUpdateBody(t *testing.T) {
-	owner := ownership.NewOwner(&metav1.ObjectMeta{Name: "blog"}, schema.GroupVersionKind{Kind: "Site"}, "us", false)
-	for name, test := range bodyCases {
-		t.Run(name, func(t *testing.T) {
-			kind, rules := schema.ParseGroupKind(test.kind), desired.Rules{Initial: strings.Fields(test.initial)}
-			m, err := desired.NewManifest(objectOf(t, test.given), kind.WithVersion("v1"), owner.Child(ownership.ID{Kind: kind}), rules, nil)
-			if err != nil {
-				t.Fatal(err)
-			}
-			stored, before := objectOf(t, test.stored), m.DeepCopy()
-			stored.SetResourceVersion("7")
-
-			body, err := m.UpdateBody(stored, "us", false)
-			if err != nil || !reflect.DeepEqual(m.Object, before.Object) {
-				t.Fatalf("got %v, and the manifest has become %v", err, m.Object)
-			}
-			if got := body.GetResourceVersion(); (got == "7") != (test.initial != "") {
-				t.Errorf("got the resourceVersion %q, want one only with Initial", got)
-			}
-
-			for _, identity := range []string{"apiVersion", "kind", "metadata"} {
-				delete(body.Object, identity)
-			}
-			expect.Equal(t, "body", body, objectOf(t, test.want))
-		})
-	}
+// An Initial field keeps its stored value. The body repeats that value, or omits the field if it
+// belongs to an entry of managedFields other than our own apply.
+var initialFieldCases = map[string]bodyCase{
+	"stored keys stay, and a new key is added": {
+		kind:    "Secret",
+		initial: []string{"data.new", "stringData.tls.key", "data.a"},
+		given:   `"stringData":{"tls.key":"1"},"data":{"new":"1","a":"1"}`,
+		stored:  `"data":{"tls.key":"old","a":"old"}`,
+		want:    `"data":{"tls.key":"old","a":"old","new":"1"}`,
+	},
+	"removed fields are not restored": {
+		kind:    "Site.example.com",
+		initial: []string{"spec.a", "data.b.c"},
+		given:   `"spec":{"a":1},"data":{"b":{"c":1}}`,
+		want:    `"spec":{},"data":{"b":{}}`,
+	},
+	"a key with a dot that only the stored object has": {
+		kind:    "Secret",
+		initial: []string{"data.tls.key", "type"},
+		given:   `"data":{"a":"1"},"type":"a"`,
+		stored:  `"data":{"tls.key":"old"}`,
+		want:    `"data":{"a":"1","tls.key":"old"}`,
+	},
+	"paths in a custom kind": {
+		kind:    "Site.example.com",
+		initial: []string{"stringData.a", "spec.a.b", "c.d.e", "metadata.labels.a", "metadata.annotations.b"},
+		given:   `"spec":{"a.b":1},"list":[]`,
+		stored:  `"stringData":{"a":2},"spec":{"a.b":2},"c":{"d":{"e":2}}`,
+		want:    `"stringData":{"a":2},"spec":{"a.b":2},"c":{"d":{"e":2}},"list":[]`,
+	},
+	"repeated if nobody manages it": {
+		kind:    "Site.example.com",
+		initial: []string{"spec.a"},
+		given:   `"spec":{"a":1,"policyTypes":1}`, // policyTypes is not special in this kind
+		stored:  `"spec":{"a":2},` + specFieldManagedBy("policyTypes", "hpa", "Apply"),
+		want:    `"spec":{"a":2,"policyTypes":1}`,
+	},
+	"repeated if the managed fields are stripped": {
+		kind:    "Pod",
+		initial: []string{"a"},
+		given:   `"a":1`,
+		stored:  `"a":2,"metadata":{"managedFields":[{"manager":"us"}]}`,
+		want:    `"a":2`,
+	},
+	"repeated if our apply manages it": {
+		kind:    "Pod",
+		initial: []string{"spec.a"},
+		given:   `"spec":{"a":1}`,
+		stored:  `"spec":{"a":2},` + specFieldManagedBy("a", ourManager, "Apply"),
+		want:    `"spec":{"a":2}`,
+	},
+	"omitted if we manage it through a subresource": {
+		kind:    "Pod",
+		initial: []string{"a"},
+		given:   `"a":1`,
+		stored: `"a":2,"metadata":{"managedFields":[
+			{"manager":"us","operation":"Apply","subresource":"scale","fieldsV1":{"f:a":{}}}]}`,
+		want: "",
+	},
+	"omitted if somebody else manages it": {
+		kind:    "Pod",
+		initial: []string{"spec.a"},
+		given:   `"spec":{"a":1}`,
+		stored:  `"spec":{"a":2},` + specFieldManagedBy("a", "hpa", "Apply"),
+		want:    `"spec":{}`,
+	},
+	"omitted if our Update manages it": {
+		kind:    "Pod",
+		initial: []string{"spec.a"},
+		given:   `"spec":{"a":1}`,
+		stored:  `"spec":{"a":2},` + specFieldManagedBy("a", ourManager, "Update"),
+		want:    `"spec":{}`,
+	},
 }
 
+// specFieldManagedBy returns metadata in which the second of two managers owns a field of the spec.
+func specFieldManagedBy(name, manager, operation string) string {
+	const format = `"metadata":{"managedFields":[{"manager":"first","fieldsV1":{}},
+		{"manager":%q,"operation":%q,"fieldsV1":{"f:spec":{"f:%s":{}}}}]}`
+	return fmt.Sprintf(format, manager, operation, name)
+}
+
+// An unstructured child can have any shape. A wrong one causes an error, and not a panic.
 func TestMalformedChildIsRefused(t *testing.T) {
 	c, site := newSite()
-	set := keep.Children{FieldOwner: "x", Kinds: []client.ObjectList{&corev1.SecretList{}}}
-
-	for name, test := range map[string]struct {
-		content string
+	set := newSet("x", &corev1.SecretList{})
+	tests := map[string]struct {
+		given   string
 		rule    keep.Rule
-		want    string
+		wantErr string
 	}{
-		"number in stringData":    {content: `"stringData":{"a":1}`, want: "is not a string"},
-		"data is no map":          {content: `"stringData":{"a":"1"},"data":1`, want: ".data is not a map"},
-		"labels are no map":       {content: `"metadata":{"labels":1}`, want: ".labels is not a map"},
-		"annotations are no map":  {content: `"metadata":{"annotations":1}`, rule: keep.Replace, want: ".annotations is not a map"},
-		"Initial in a list":       {content: `"a":[]`, rule: keep.Initial("a.b"), want: "name the whole list"},
-		"Initial without a field": {content: `"a":{}`, rule: keep.Initial("a."), want: "names no field"},
-		"Initial kind":            {content: `"a":{}`, rule: keep.Initial("kind"), want: "cannot be Initial"},
-		"Initial apiVersion":      {content: `"a":{}`, rule: keep.Initial("apiVersion"), want: "cannot be Initial"},
-		"Initial metadata":        {content: `"a":{}`, rule: keep.Initial("metadata.a.b"), want: "cannot be Initial"},
-	} {
+		"number in stringData": {given: `"stringData":{"a":1}`, wantErr: "is not a string"},
+		"number as data":       {given: `"stringData":{"a":"1"},"data":1`, wantErr: ".data is not a map"},
+		"number as labels":     {given: `"metadata":{"labels":1}`, wantErr: ".labels is not a map"},
+		"number as annotations": {
+			given: `"metadata":{"annotations":1}`, rule: keep.Replace, wantErr: ".annotations is not a map",
+		},
+		"Initial in a list":  {given: `"a":[]`, rule: keep.Initial("a.b"), wantErr: "name the whole list"},
+		"Initial, no field":  {given: `"a":{}`, rule: keep.Initial("a."), wantErr: "names no field"},
+		"Initial kind":       {given: `"a":{}`, rule: keep.Initial("kind"), wantErr: "cannot be Initial"},
+		"Initial apiVersion": {given: `"a":{}`, rule: keep.Initial("apiVersion"), wantErr: "cannot be Initial"},
+		"Initial metadata":   {given: `"a":{}`, rule: keep.Initial("metadata.a.b"), wantErr: "cannot be Initial"},
+	}
+	for name, tc := range tests {
 		t.Run(name, func(t *testing.T) {
-			child := objectOf(t, `"apiVersion":"v1","kind":"Secret",`+test.content)
+			child := fromJSONFields(t, `"apiVersion":"v1","kind":"Secret",`+tc.given)
 			child.SetNamespace("default")
-
 			child.SetName("x")
 
-			wantError(t, set.Apply(t.Context(), c, site, keep.With(child, test.rule)), test.want)
+			err := set.Apply(t.Context(), c, site, keep.With(child, tc.rule))
+
+			wantError(t, err, tc.wantErr)
 		})
 	}
-	wantError(t, set.Apply(t.Context(), c, site, keep.With(nil).DeepCopyObject().(client.Object)), "a child is nil")
+	t.Run("copy of a nil child", func(t *testing.T) {
+		wantError(t, set.Apply(t.Context(), c, site, clone(keep.With(nil))), "a child is nil")
+	})
 }

@@ -4,45 +4,55 @@
 package keep
 
 import (
+	"fmt"
 	"testing"
 	"testing/synctest"
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/wherry-dev/wherry/client"
+	"github.com/wherry-dev/wherry/internal/expect"
 )
 
+// A streak is a series of status writes for one object that change only messages. The limiter's
+// admit method counts such a write, or returns how long it has to wait.
+
+// The limiter is not told about deleted objects, so a call for any object drops expired streaks.
 func TestOldStreaksAreDropped(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		var l messageLimiter
-		l.admit(&corev1.Pod{})
+		var limiter messageLimiter
+		limiter.admit(&corev1.Pod{})
 		time.Sleep(forgetAfter)
-		l.forget(&corev1.Node{})
-		if len(l.streaks) != 0 {
-			t.Errorf("the limiter still has %v", l.streaks)
-		}
+
+		limiter.forget(&corev1.Node{})
+
+		expect.Equal(t, "streaks", len(limiter.streaks), 0)
 	})
 }
 
+// Objects that differ in type, name or UID each get three writes without a delay.
 func TestEachObjectHasItsOwnStreak(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		var l messageLimiter
-		objects := []client.Object{&corev1.Node{}, &corev1.Pod{}, &corev1.Pod{}, &corev1.Pod{}}
-		objects[2].SetName("other")
-		objects[3].SetUID("other")
-		for round, want := range []time.Duration{0, 0, 0, time.Second} {
-			for i, obj := range objects {
-				got := l.admit(obj)
-				if got != want {
-					t.Errorf("write %d of object %d waits for %s, want %s", round, i, got, want)
-				}
+		var limiter messageLimiter
+		objects := map[string]client.Object{
+			"a Pod":        &corev1.Pod{},
+			"another type": &corev1.Node{},
+			"another name": &corev1.Pod{ObjectMeta: metav1.ObjectMeta{Name: "other"}},
+			"another UID":  &corev1.Pod{ObjectMeta: metav1.ObjectMeta{UID: "other"}},
+		}
+
+		for i, wantDelay := range []time.Duration{0, 0, 0, time.Second} {
+			for name, obj := range objects {
+				delay := limiter.admit(obj)
+				expect.Equal(t, fmt.Sprintf("%s: delay of write %d", name, i+1), delay, wantDelay)
 			}
 		}
-		time.Sleep(forgetAfter + time.Second)
-		l.admit(objects[0])
-		if len(l.streaks) != 1 {
-			t.Errorf("the limiter has %v, want only the last streak", l.streaks)
-		}
+
+		// After the last delay and the expiry time, a write keeps only its own streak.
+		time.Sleep(time.Second + forgetAfter)
+		limiter.admit(&corev1.Node{})
+		expect.Equal(t, "streaks after the expiry", len(limiter.streaks), 1)
 	})
 }

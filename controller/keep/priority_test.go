@@ -6,6 +6,8 @@ package keep_test
 import (
 	"context"
 	"fmt"
+	"maps"
+	"strings"
 	"sync"
 	"testing"
 	"testing/synctest"
@@ -24,38 +26,47 @@ import (
 	"github.com/wherry-dev/wherry/internal/expect"
 )
 
+// After 100 seconds of waiting, keep.Status polls an object with a low priority. These tests check
+// which priority the object has once the wait is over, in a controller that cannot keep up.
+
+const defaultPriority = 0
+
 // busyController has one worker, and takes a second for each reconcile. It watches nothing, so only
-// the test and the results put keys into its queue.
+// the test and the results of reconciles put keys into its queue.
 type busyController struct {
 	client client.Client
 	queue  priorityqueue.PriorityQueue[reconcile.Request]
 
-	mu   sync.Mutex
-	runs map[string]int
+	mu         sync.Mutex
+	reconciles map[string]int // by the name of the Site
 }
 
-// startBusyController runs until the test ends. work gets the name of a Site and the time since the
-// start. It must be called in a synctest bubble.
-func startBusyController(t *testing.T, work func(string, time.Duration) (reconcile.Result, error)) *busyController {
+// timedWork is the work of a reconcile. elapsed is the time since the controller has started.
+type timedWork func(siteName string, elapsed time.Duration) (reconcile.Result, error)
+
+// startBusyController runs work inside keep.Status until the test ends. It needs a synctest bubble.
+func startBusyController(t *testing.T, work timedWork) *busyController {
 	start := time.Now()
-	b := &busyController{
-		client: fake.NewClientBuilder().WithScheme(newScheme()).WithStatusSubresource(&Site{}).Build(),
-		runs:   map[string]int{},
+	busy := &busyController{
+		client:     fake.NewClientBuilder().WithScheme(newScheme()).WithStatusSubresource(&Site{}).Build(),
+		reconciles: map[string]int{},
 	}
 	reconciler := reconcile.Func(func(ctx context.Context, req reconcile.Request) (reconcile.Result, error) {
-		b.mu.Lock()
-		b.runs[req.Name]++
-		b.mu.Unlock()
+		busy.mu.Lock()
+		busy.reconciles[req.Name]++
+		busy.mu.Unlock()
 
 		var site Site
-		if err := b.client.Get(ctx, req.NamespacedName, &site); err != nil {
+		if err := busy.client.Get(ctx, req.NamespacedName, &site); err != nil {
 			return reconcile.Result{}, err
 		}
 		time.Sleep(time.Second)
-		return keep.Status(ctx, b.client, &site, func(context.Context, *Site) (reconcile.Result, error) {
-			return work(req.Name, time.Since(start))
-		})
+		return keep.Status(ctx, busy.client, &site, workReturning(work(req.Name, time.Since(start))))
 	})
+	captureQueue := func(_ context.Context, q workqueue.TypedRateLimitingInterface[reconcile.Request]) error {
+		busy.queue = q.(priorityqueue.PriorityQueue[reconcile.Request])
+		return nil
+	}
 
 	c, err := controller.NewUnmanaged("busy", controller.Options{
 		Reconciler:         reconciler,
@@ -63,112 +74,115 @@ func startBusyController(t *testing.T, work func(string, time.Duration) (reconci
 		SkipNameValidation: new(true),
 	})
 	must(t, err)
-	must(t, c.Watch(source.Func(func(_ context.Context, q workqueue.TypedRateLimitingInterface[reconcile.Request]) error {
-		b.queue = q.(priorityqueue.PriorityQueue[reconcile.Request])
-		return nil
-	})))
-
-	ended := make(chan error, 1)
-	go func() { ended <- c.Start(t.Context()) }()
-	t.Cleanup(func() { must(t, <-ended) })
+	must(t, c.Watch(source.Func(captureQueue)))
+	runUntilTestEnds(t, c.Start)
 	synctest.Wait()
-	return b
+	return busy
 }
 
-// create creates a Site, and queues it as a handler would.
-func (b *busyController) create(t *testing.T, name string, priority int) {
-	site := &Site{ObjectMeta: named(name)}
+// addSite creates a Site, and queues it as an event handler would.
+func (b *busyController) addSite(t *testing.T, name string, priority int) {
+	site := siteNamed(name)
 	must(t, b.client.Create(t.Context(), site))
 
-	key := reconcile.Request{NamespacedName: client.ObjectKeyFromObject(site)}
-	b.queue.AddWithOpts(priorityqueue.AddOpts{Priority: &priority}, key)
+	request := reconcile.Request{NamespacedName: client.ObjectKeyFromObject(site)}
+	b.queue.AddWithOpts(priorityqueue.AddOpts{Priority: &priority}, request)
 }
 
-// runsWithin lets some time pass, and returns how often each Site was reconciled meanwhile.
-func (b *busyController) runsWithin(d time.Duration) map[string]int {
+// reconcilesDuring lets period pass, and returns how often each Site was reconciled meanwhile.
+func (b *busyController) reconcilesDuring(period time.Duration) map[string]int {
 	b.mu.Lock()
-	clear(b.runs)
+	clear(b.reconciles)
 	b.mu.Unlock()
 
-	time.Sleep(d)
+	time.Sleep(period)
 
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	runs := b.runs
-	b.runs = map[string]int{}
-	return runs
+	return maps.Clone(b.reconciles)
 }
 
+// A Site with a high priority still goes before a backlog after it has waited for three minutes.
 func TestOwnerKeepsItsPriorityAfterALongWait(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		b := startBusyController(t, func(name string, elapsed time.Duration) (reconcile.Result, error) {
+		const highPriority, backlog, interval = 100, 600, 30 * time.Second
+		busy := startBusyController(t, func(name string, elapsed time.Duration) (reconcile.Result, error) {
 			switch {
 			case name != "urgent":
 				return reconcile.Result{}, nil
 			case elapsed < 3*time.Minute:
-				return reconcile.Result{}, waitForDeletedChild()
+				return reconcile.Result{}, terminatingChildError()
 			}
-			return reconcile.Result{RequeueAfter: 30 * time.Second}, nil
+			return reconcile.Result{RequeueAfter: interval}, nil
 		})
-		b.create(t, "urgent", 100)
+		busy.addSite(t, "urgent", highPriority)
 		time.Sleep(5 * time.Minute)
-
-		for i := range 600 {
-			b.create(t, fmt.Sprint("new-", i), 0)
+		for i := range backlog {
+			busy.addSite(t, fmt.Sprint("new-", i), defaultPriority)
 		}
 
-		// Each round has the delay, the reconcile, and at most two reconciles of others.
-		if got, want := b.runsWithin(10 * 33 * time.Second)["urgent"], 10; got < want {
-			t.Errorf("the urgent owner has run %d times, want at least %d", got, want)
+		// A round has the interval, the Site's reconcile, and at most two reconciles of others.
+		const rounds, roundTime = 10, interval + 3*time.Second
+		reconciles := busy.reconcilesDuring(rounds * roundTime)
+
+		if got := reconciles["urgent"]; got < rounds {
+			t.Errorf("the urgent Site was reconciled %d times, want at least %d", got, rounds)
 		}
 	})
 }
 
+// Sites that have waited get the default priority back, so those that never did cannot starve them.
 func TestReadyOwnersRunEquallyOften(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		b := startBusyController(t, func(name string, elapsed time.Duration) (reconcile.Result, error) {
-			if name >= "030" && elapsed < 10*time.Minute {
-				return reconcile.Result{}, waitForDeletedChild()
+		const readySites, waitingSites, rounds = 30, 100, 5
+		const allSites = readySites + waitingSites
+		busy := startBusyController(t, func(name string, elapsed time.Duration) (reconcile.Result, error) {
+			if strings.HasPrefix(name, "waiting-") && elapsed < 10*time.Minute {
+				return reconcile.Result{}, terminatingChildError()
 			}
 			return reconcile.Result{RequeueAfter: 30 * time.Second}, nil
 		})
-		const owners, rounds = 130, 5
-		for i := range owners {
-			b.create(t, fmt.Sprintf("%03d", i), 0)
+		for i := range readySites {
+			busy.addSite(t, fmt.Sprint("ready-", i), defaultPriority)
 		}
-		time.Sleep(40 * time.Minute)
+		for i := range waitingSites {
+			busy.addSite(t, fmt.Sprint("waiting-", i), defaultPriority)
+		}
+		time.Sleep(40 * time.Minute) // all Sites are ready by then
 
-		runs := b.runsWithin(rounds * owners * time.Second)
+		reconciles := busy.reconcilesDuring(rounds * allSites * time.Second)
 
-		expect.Equal(t, "owners that have run", len(runs), owners)
-		for name, got := range runs {
+		expect.Equal(t, "reconciled Sites", len(reconciles), allSites)
+		for name, got := range reconciles {
 			if got < rounds-1 || got > rounds+1 {
-				t.Fatalf("owner %s has run %d times, want about %d", name, got, rounds)
+				t.Fatalf("%s was reconciled %d times, want about %d", name, got, rounds)
 			}
 		}
 	})
 }
 
+// Polls that begin to fail keep their low priority, so their retries do not delay a new Site.
 func TestNewObjectGoesBeforeFailingPolls(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		b := startBusyController(t, func(_ string, elapsed time.Duration) (reconcile.Result, error) {
+		busy := startBusyController(t, func(_ string, elapsed time.Duration) (reconcile.Result, error) {
 			if elapsed < 10*time.Minute {
-				return reconcile.Result{}, waitForDeletedChild()
+				return reconcile.Result{}, terminatingChildError()
 			}
 			return reconcile.Result{}, errUnavailable
 		})
 		for i := range 100 {
-			b.create(t, fmt.Sprint("old-", i), 0)
+			busy.addSite(t, fmt.Sprint("old-", i), defaultPriority)
 		}
 		time.Sleep(15 * time.Minute)
 
-		runs := make(chan map[string]int)
-		go func() { runs <- b.runsWithin(3 * time.Second) }()
+		// Start counting before the new Site is queued.
+		counted := make(chan map[string]int)
+		go func() { counted <- busy.reconcilesDuring(3 * time.Second) }()
 		synctest.Wait()
-		b.create(t, "new", 0)
+		busy.addSite(t, "new", defaultPriority)
 
-		if got := (<-runs)["new"]; got == 0 {
-			t.Error("the new object has not run within three reconciles")
+		if reconciles := <-counted; reconciles["new"] == 0 {
+			t.Errorf("got the reconciles %v within 3s, want one of the new Site", reconciles)
 		}
 	})
 }

@@ -10,63 +10,94 @@ import (
 	"github.com/wherry-dev/wherry/internal/expect"
 )
 
+// Some controllers leave outdated information in a status. keep.Ready must not wait forever because
+// of it. The objects in these tests are custom resources at generation 2, with a status in YAML.
+
+// Fields to append to a condition.
+const (
+	earlier       = `, lastTransitionTime: "2026-01-01T09:00:00Z"`
+	later         = `, lastTransitionTime: "2026-01-01T10:00:00Z"`
+	oldGeneration = ", observedGeneration: 1"
+)
+
+// A lower-case ready=True shows that a failure is over. A later failure also needs "state: ready".
 func TestPastAndCurrentFailures(t *testing.T) {
-	const (
-		has     = notReady + "it has "
-		earlier = `, lastTransitionTime: "2026-01-01T09:00:00Z"`
-		later   = `, lastTransitionTime: "2026-01-01T10:00:00Z"`
-		stale   = ", observedGeneration: 1"
-		success = "ReconcileSuccess=True"
-	)
-	for status, want := range map[string]string{
-		conditionList("error=True", "ready=True"):                                  "Ready",
-		"state: ready, " + conditionList("ready=True"+earlier, "error=True"+later): "Ready",
-		"state: error, " + conditionList("ready=True", "error=True"):               notReady + "its state is error",
-		conditionList("error=True", "ready=False"):                                 has + "error=True",
-		conditionList("error=True", "ready=True"+stale):                            has + "error=True",
+	hasError := notReady("it has error=True")
+	laterError := conditionsYAML("ready=True"+earlier, "error=True"+later)
+	checkReadiness(t, customKind, "shop", readinessCases{
+		"ready, no times": {status: conditionsYAML("error=True", "ready=True"), want: isReady},
+		"ready is False":  {status: conditionsYAML("error=True", "ready=False"), want: hasError},
+		"ready is old":    {status: conditionsYAML("error=True", "ready=True"+oldGeneration), want: hasError},
+		"earlier error":   {status: conditionsYAML("ready=True"+later, "error=True"+earlier), want: isReady},
 
-		conditionList("ready=True"+later, "error=True"+earlier):                           "Ready",
-		conditionList("ready=True"+earlier, "error=True"+later):                           has + "error=True",
-		"state: initializing, " + conditionList("ready=True"+earlier, "error=True"+later): has + "error=True",
+		"later error":              {status: laterError, want: hasError},
+		"later error, state ready": {status: "state: ready, " + laterError, want: isReady},
+		"later error, other state": {status: "state: initializing, " + laterError, want: hasError},
+		"the state is an error": {
+			status: "state: error, " + conditionsYAML("ready=True", "error=True"),
+			want:   notReady("its state is error"),
+		},
 
-		// KubeRay keeps its state during a failure.
-		"state: ready, " + conditionList("ReplicaFailure=True"): has + "ReplicaFailure=True",
-		"phase: Ready, " + conditionList("ReplicaFailure=True"): has + "ReplicaFailure=True",
-
-		conditionList(success+later, "ReconcileError=True"+earlier):    "Ready",
-		conditionList(success+later, "ReconcileFailed=True"+earlier):   "Ready",
-		conditionList(success+earlier, "ReconcileError=True"+later):    has + "ReconcileError=True",
-		conditionList(success+stale, "ReconcileError=True"):            has + "ReconcileError=True",
-		conditionList("ReconcileSuccess=False", "ReconcileError=True"): has + "ReconcileError=True",
-		conditionList(success+later, "Degraded=True"+earlier):          has + "Degraded=True",
-
-		conditionList("ZtunnelAccepted=False"):                   "Ready",
-		conditionList("ZtunnelAccepted=False", "Accepted=False"): has + "Accepted=False",
-	} {
-		expect.Equal(t, status, verdictOf(storedAsWeb(t, aBroker, "", status)), want)
-	}
+		// A state or phase alone proves nothing: KubeRay keeps its state during a failure.
+		"only the state is ready": {
+			status: "state: ready, " + conditionsYAML("ReplicaFailure=True"),
+			want:   notReady("it has ReplicaFailure=True"),
+		},
+		"only the phase is ready": {
+			status: "phase: Ready, " + conditionsYAML("ReplicaFailure=True"),
+			want:   notReady("it has ReplicaFailure=True"),
+		},
+	})
 }
 
+// A current ReconcileSuccess=True overrules earlier failures whose type begins with Reconcile.
+func TestReconcileSuccessEndsAFailure(t *testing.T) {
+	const success, failure = "ReconcileSuccess=True", "ReconcileError=True"
+	stillFails := notReady("it has " + failure)
+	checkReadiness(t, customKind, "shop", readinessCases{
+		"earlier error": {status: conditionsYAML(success+later, failure+earlier), want: isReady},
+		"later error":   {status: conditionsYAML(success+earlier, failure+later), want: stillFails},
+		"old success":   {status: conditionsYAML(success+oldGeneration, failure), want: stillFails},
+		"no success":    {status: conditionsYAML("ReconcileSuccess=False", failure), want: stillFails},
+		"earlier ReconcileFailed": {
+			status: conditionsYAML(success+later, "ReconcileFailed=True"+earlier),
+			want:   isReady,
+		},
+		"unrelated failure": {
+			status: conditionsYAML(success+later, "Degraded=True"+earlier),
+			want:   notReady("it has Degraded=True"),
+		},
+	})
+}
+
+// Istio writes observedGeneration as a string, and does not keep it up to date. So an old string
+// counts only if the status reports a result that has no current generation of its own.
 func TestOldGenerationWithoutAResult(t *testing.T) {
-	const (
-		old    = `observedGeneration: "1", `
-		unseen = notReady + "its controller has not seen the last change"
-	)
-	for name, test := range map[string]struct {
+	const oldString = `observedGeneration: "1", `
+	whenUp := keep.ReadyWhen("Up")
+	tests := map[string]struct {
 		status string
 		rule   keep.Rule
-		want   string
+		want   readiness
 	}{
-		"Istio":             {old, "", "Ready"},
-		"Argo Rollout":      {old + "phase: Healthy", "", unseen},
-		"state":             {old + "state: Running", "", unseen},
-		"number":            {"observedGeneration: 1", "", unseen},
-		"Stalled":           {old + conditionList("Stalled=True"), "", unseen},
-		"undated condition": {old + conditionList("Up=True"), keep.ReadyWhen("Up"), unseen},
-		"old condition":     {old + conditionList("Up=True, observedGeneration: 1"), keep.ReadyWhen("Up"), unseen},
-		"current condition": {old + conditionList("Up=True, observedGeneration: 2"), keep.ReadyWhen("Up"), "Ready"},
-	} {
-		child := keep.With(storedAsWeb(t, aBroker, "", test.status), test.rule)
-		expect.Equal(t, name, verdictOf(child), test.want)
+		"no result": {status: oldString, want: isReady},
+		"a number":  {status: "observedGeneration: 1", want: isOutdated},
+		"a phase":   {status: oldString + "phase: Healthy", want: isOutdated}, // as in an Argo Rollout
+		"a state":   {status: oldString + "state: Running", want: isOutdated},
+		"Stalled":   {status: oldString + conditionsYAML("Stalled=True"), want: isOutdated},
+		"a condition without a generation": {
+			status: oldString + conditionsYAML("Up=True"), rule: whenUp, want: isOutdated,
+		},
+		"an old condition": {
+			status: oldString + conditionsYAML("Up=True, observedGeneration: 1"), rule: whenUp, want: isOutdated,
+		},
+		"a current condition": {
+			status: oldString + conditionsYAML("Up=True, observedGeneration: 2"), rule: whenUp, want: isReady,
+		},
+	}
+	for name, tc := range tests {
+		child := keep.With(customResourceWithStatus(t, tc.status), tc.rule)
+
+		expect.Equal(t, name, readinessOf(child), tc.want)
 	}
 }

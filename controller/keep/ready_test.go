@@ -4,192 +4,280 @@
 package keep_test
 
 import (
-	"fmt"
-	"strings"
 	"testing"
 
 	appsv1 "k8s.io/api/apps/v1"
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
-	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
-	"sigs.k8s.io/yaml"
 
-	"github.com/wherry-dev/wherry/client"
 	"github.com/wherry-dev/wherry/controller/keep"
 )
 
-func TestReady(t *testing.T) {
-	const (
-		deployment, statefulSet, daemonSet = "apps/v1 Deployment", "apps/v1 StatefulSet", "apps/v1 DaemonSet"
-		job, pod, custom                   = "batch/v1 Job", "v1 Pod", "example.com/v1 Deployment"
+// These tests cover the rules of keep.Ready for each kind. A case gives the spec and the status, as
+// YAML, of an object named "web" at generation 2. An unset spec.replicas means 1.
 
-		unseen   = "Reconciling: its controller has not seen the last change"
-		hint     = "; if that lasts, look at its events, and run: kubectl describe pods"
-		jobHint  = hint + " -l batch.kubernetes.io/job-name=x"
-		podsHint = "; to see why, run: kubectl describe pods"
-		podHint  = "; to see why, run: kubectl describe pod x"
-		seen     = "observedGeneration: 2, "
-		twoPods  = seen + "replicas: 2, availableReplicas: 2, "
-		deadline = `{type: Progressing, status: "False", reason: ProgressDeadlineExceeded}`
-		quota    = `{type: ReplicaFailure, status: "True", message: exceeded quota}`
-	)
-	for _, test := range []struct{ kind, spec, status, want string }{
-		{deployment, "replicas: 2", twoPods + "updatedReplicas: 2", "Ready"},
-		{deployment, "replicas: 0", seen, "Ready"},
-		{deployment, "replicas: 0", "", unseen},
-		{deployment, "", seen + "replicas: 2, updatedReplicas: 1, availableReplicas: 1",
-			"Reconciling: its new pods are not available" + podsHint},
-		{deployment, "", seen + "replicas: 1, updatedReplicas: 1", "Reconciling: 0 of 1 pods are available" + podsHint},
-		{deployment, "replicas: 2, paused: true", twoPods, "Reconciling: 0 of 2 pods are up to date, and the rollout is paused"},
-		{deployment, "", seen + "conditions: [" + quota + "]", "Reconciling: exceeded quota"},
-		{deployment, "", seen + "conditions: [" + quota + "," + deadline + "]",
-			"Stalled: exceeded quota, and the rollout has exceeded its deadline"},
-		{deployment, "", "observedGeneration: 1, conditions: [" + deadline + "]", unseen},
-		{deployment, "replicas: 0, paused: true", seen + "conditions: [" + quota + "," + deadline + "]", "Ready"},
-		{"apps/v1 ControllerRevision", "", "", "Ready"},
-		{"apps/v1 ReplicaSet", "replicas: 3", twoPods, "Reconciling: 2 of 3 pods are available" + podsHint},
-		{"apps/v1 ReplicaSet", "replicas: 2", twoPods, "Ready"},
+// Without a namespace and a selector, the hints in the messages have no -n and no -l.
+const (
+	noNamespace    = ""
+	bareHint       = "; to see why, run: kubectl describe pods"
+	bareEventsHint = "; if that lasts, look at its events, and run: kubectl describe pods"
+)
 
-		{statefulSet, "replicas: 2", twoPods + "updatedReplicas: 1", "Reconciling: 1 of 2 pods are up to date" + hint},
-		{statefulSet, "replicas: 2, updateStrategy: {rollingUpdate: {partition: 1}}", twoPods + "updatedReplicas: 1", "Ready"},
-		{statefulSet, "replicas: 2, updateStrategy: {type: OnDelete}", twoPods, "Ready"},
-		{statefulSet, "replicas: 2", seen, "Reconciling: 0 of 2 pods are up to date" + hint},
-		{statefulSet, "", seen + "replicas: 1", "Reconciling: 0 of 1 pods are up to date" +
-			"; Kubernetes does not update a pod that is not ready, so delete such a pod once its template is correct" + hint},
-		{statefulSet, "podManagementPolicy: Parallel", seen + "replicas: 1", "Reconciling: 0 of 1 pods are up to date" + hint},
-		{statefulSet, "", seen + "replicas: 1, updatedReplicas: 1", "Reconciling: 0 of 1 pods are available" + hint},
-		{daemonSet, "", seen, "Ready"},
-		{daemonSet, "", seen + "desiredNumberScheduled: 2, numberAvailable: 2", "Reconciling: 0 of 2 pods are up to date" + hint},
-		{daemonSet, "updateStrategy: {type: OnDelete}", seen + "desiredNumberScheduled: 2", "Reconciling: 0 of 2 pods are available" + hint},
+const twoPodsAvailable = currentGeneration + "replicas: 2, availableReplicas: 2, "
 
-		{job, "", "active: 1", "Reconciling: it is still running" + jobHint},
-		{job, "", "", "Reconciling: it has no pods yet; if that lasts, its events say why"},
-		{job, "", `conditions: [{type: FailureTarget, status: "True", reason: DeadlineExceeded}]`,
-			"Reconciling: it is about to fail: DeadlineExceeded"},
-		{job, "suspend: true", "", "Reconciling: it is suspended"},
-		{job, "", `conditions: [{type: Complete, status: "True"}]`, "Ready"},
-		{job, "", `conditions: [{type: Failed, status: "True", reason: BackoffLimitExceeded}]`,
-			"Stalled: BackoffLimitExceeded" + podsHint + " -l batch.kubernetes.io/job-name=x"},
-		{job, "", "failed: 1", "Reconciling: it is still running" + jobHint},
-		{job, "", "succeeded: 1", "Reconciling: it is still running" + jobHint},
-		{pod, "", "", "Reconciling: the condition Ready is missing" + podHint},
-		{pod, "", `conditions: [{type: Ready, status: "True"}], containerStatuses: [{state: {waiting: {reason: Old}}}]`, "Ready"},
-		{pod, "", "initContainerStatuses: [{}, {name: b, state: {waiting: {reason: Init}}}]",
-			"Reconciling: the container b waits: Init" + podHint},
-		{pod, "", "phase: Failed", "Stalled: a container has ended with an error" + podHint},
-		{pod, "", "phase: Succeeded", "Ready"},
-		{pod, "", "phase: Failed, message: evicted", "Stalled: evicted"},
-		{pod, "", `conditions: [{type: PodScheduled, status: "False", message: no node fits}]`, "Reconciling: no node fits"},
-		{pod, "", "containerStatuses: [{name: a, state: {waiting: {reason: ErrImagePull}}}]",
-			"Reconciling: the container a waits: ErrImagePull" + podHint},
+// A Deployment is ready when all pods are updated and available, and fails at its progress
+// deadline.
+func TestReadyDeployment(t *testing.T) {
+	const pastDeadline = "Progressing=False, reason: ProgressDeadlineExceeded"
+	const overQuota = "ReplicaFailure=True, message: exceeded quota"
+	checkReadiness(t, deploymentKind, noNamespace, readinessCases{
+		"rolled out":     {spec: "replicas: 2", status: twoPodsAvailable + "updatedReplicas: 2", want: isReady},
+		"scaled to zero": {spec: "replicas: 0", status: currentGeneration, want: isReady},
+		"no status yet":  {spec: "replicas: 0", want: isOutdated},
+		"only the old pod is available": {
+			status: currentGeneration + "replicas: 2, updatedReplicas: 1, availableReplicas: 1",
+			want:   notReady("its new pods are not available" + bareHint),
+		},
+		"no pod is available": {
+			status: currentGeneration + "replicas: 1, updatedReplicas: 1",
+			want:   notReady("0 of 1 pods are available" + bareHint),
+		},
+		"paused": {
+			spec:   "replicas: 2, paused: true",
+			status: twoPodsAvailable,
+			want:   notReady("0 of 2 pods are up to date, and the rollout is paused"),
+		},
+		"over quota": {status: currentGeneration + conditionsYAML(overQuota), want: notReady("exceeded quota")},
+		"over quota, past the deadline": {
+			status: currentGeneration + conditionsYAML(overQuota, pastDeadline),
+			want:   hasFailed("exceeded quota, and the rollout has exceeded its deadline"),
+		},
+		"an earlier generation was past the deadline": {
+			status: "observedGeneration: 1, " + conditionsYAML(pastDeadline),
+			want:   isOutdated,
+		},
+		"failures do not matter if no pod is needed": {
+			spec:   "replicas: 0, paused: true",
+			status: currentGeneration + conditionsYAML(overQuota, pastDeadline),
+			want:   isReady,
+		},
+	})
+}
 
-		{"v1 PersistentVolumeClaim", "", "phase: Pending", "Ready"},
-		{"v1 PersistentVolumeClaim", "", "phase: Lost", "Stalled: its volume is lost"},
-		{"v1 Service", "type: LoadBalancer", "loadBalancer: {}", "Reconciling: its load balancer has no address" +
-			"; if that lasts, look at its events, and check that the cluster provides load balancers"},
-		{"v1 Service", "type: LoadBalancer", "loadBalancer: {ingress: [{hostname: a}]}", "Ready"},
-		{"v1 Service", "", "", "Ready"},
-		{"apiextensions.k8s.io/v1 CustomResourceDefinition", "", `conditions: [{type: Established, status: "True"}]`, "Ready"},
-		{"apiextensions.k8s.io/v1 CustomResourceDefinition", "", `conditions: [{type: NamesAccepted, status: "False", message: in use}]`,
-			"Stalled: in use"},
-		{"apiextensions.k8s.io/v1 CustomResourceDefinition", "", "", "Reconciling: the condition Established is missing"},
+func TestReadyReplicaSet(t *testing.T) {
+	checkReadiness(t, replicaSetKind, noNamespace, readinessCases{
+		"all pods available": {spec: "replicas: 2", status: twoPodsAvailable, want: isReady},
+		"one pod missing": {
+			spec:   "replicas: 3",
+			status: twoPodsAvailable,
+			want:   notReady("2 of 3 pods are available" + bareHint),
+		},
+	})
+}
 
-		{"example.com/v1 Site", "", `conditions: [{type: Ready, status: "True"}]`, "Ready"},
-		{custom, "", `conditions: [{type: Ready, status: "True"}, {type: Reconciling, status: "True", reason: Busy}]`, "Reconciling: Busy"},
-		{custom, "", "", "Ready"},
-		{custom, "replicas: many", `observedGeneration: 7f9c, phase: 3, conditions: [{type: Ready, status: "True"}]`, "Ready"},
-		{custom, "", "observedGeneration: -1", unseen},
-		{custom, "", `conditions: [{type: Available, status: "True", observedGeneration: 1}]`, unseen},
-		{custom, "", `conditions: [{type: Ready, status: "True", observedGeneration: 1}]`, unseen},
-		{custom, "", `conditions: [{type: Ready, status: "False", message: issuing}]`, "Reconciling: issuing"},
-		{custom, "", `conditions: [{type: Available, status: Unknown}]`, "Reconciling: the condition Available is Unknown"},
-		{custom, "", `conditions: [{type: Ready, status: "False"}, {type: Stalled, status: "True", message: no issuer}]`, "Stalled: no issuer"},
-	} {
-		version, kind, _ := strings.Cut(test.kind, " ")
-		text := fmt.Sprintf(`{apiVersion: %s, kind: %s, metadata: {name: x, generation: 2, resourceVersion: "1"}, spec: {%s}, status: {%s}}`,
-			version, kind, test.spec, test.status)
-		obj := &unstructured.Unstructured{}
-		must(t, yaml.Unmarshal([]byte(text), obj))
-		forms := []client.Object{obj}
-		typed, err := newScheme().New(obj.GroupVersionKind())
-		if err == nil {
-			must(t, yaml.Unmarshal([]byte(text), typed))
-			typed.GetObjectKind().SetGroupVersionKind(metav1.Unversioned.WithKind("")) // an answer of the server has none
-			forms = append(forms, typed.(client.Object))
-		}
-		for _, form := range forms {
-			got, _, message := keep.StateOf(keep.Ready(form))
-			if _, cause, found := strings.Cut(message, ": "); found {
-				got += ": " + cause
-			}
-			if got != test.want {
-				t.Errorf("%T %s:\ngot  %s\nwant %s", form, text, got, test.want)
-			}
-		}
-	}
+// Pods that a partition or OnDelete holds back need not be up to date.
+func TestReadyStatefulSet(t *testing.T) {
+	checkReadiness(t, statefulSetKind, noNamespace, readinessCases{
+		"half updated": {
+			spec:   "replicas: 2",
+			status: twoPodsAvailable + "updatedReplicas: 1",
+			want:   notReady("1 of 2 pods are up to date" + bareEventsHint),
+		},
+		"updated up to the partition": {
+			spec:   "replicas: 2, updateStrategy: {rollingUpdate: {partition: 1}}",
+			status: twoPodsAvailable + "updatedReplicas: 1",
+			want:   isReady,
+		},
+		"OnDelete": {spec: "replicas: 2, updateStrategy: {type: OnDelete}", status: twoPodsAvailable, want: isReady},
+		"no pods": {
+			spec:   "replicas: 2",
+			status: currentGeneration,
+			want:   notReady("0 of 2 pods are up to date" + bareEventsHint),
+		},
+		"an unready old pod blocks the update": {
+			status: currentGeneration + "replicas: 1",
+			want: notReady("0 of 1 pods are up to date; Kubernetes does not update a pod that is not ready, " +
+				"so delete such a pod once its template is correct" + bareEventsHint),
+		},
+		"an unready old pod does not block Parallel": {
+			spec:   "podManagementPolicy: Parallel",
+			status: currentGeneration + "replicas: 1",
+			want:   notReady("0 of 1 pods are up to date" + bareEventsHint),
+		},
+		"updated, but not available": {
+			status: currentGeneration + "replicas: 1, updatedReplicas: 1",
+			want:   notReady("0 of 1 pods are available" + bareEventsHint),
+		},
+	})
+}
+
+func TestReadyDaemonSet(t *testing.T) {
+	checkReadiness(t, daemonSetKind, noNamespace, readinessCases{
+		"no matching nodes": {status: currentGeneration, want: isReady},
+		"only old pods": {
+			status: currentGeneration + "desiredNumberScheduled: 2, numberAvailable: 2",
+			want:   notReady("0 of 2 pods are up to date" + bareEventsHint),
+		},
+		"OnDelete still needs available pods": {
+			spec:   "updateStrategy: {type: OnDelete}",
+			status: currentGeneration + "desiredNumberScheduled: 2",
+			want:   notReady("0 of 2 pods are available" + bareEventsHint),
+		},
+	})
+}
+
+// Only the conditions Complete and Failed end the wait for a Job, and not its pod counts.
+func TestReadyJob(t *testing.T) {
+	const jobSelector = " -l batch.kubernetes.io/job-name=web"
+	stillRunning := notReady("it is still running" + bareEventsHint + jobSelector)
+	checkReadiness(t, jobKind, noNamespace, readinessCases{
+		"no pods":         {want: notReady("it has no pods yet; if that lasts, its events say why")},
+		"suspended":       {spec: "suspend: true", want: notReady("it is suspended")},
+		"an active pod":   {status: "active: 1", want: stillRunning},
+		"a failed pod":    {status: "failed: 1", want: stillRunning},
+		"a succeeded pod": {status: "succeeded: 1", want: stillRunning},
+		"complete":        {status: conditionsYAML("Complete=True"), want: isReady},
+		"about to fail": {
+			status: conditionsYAML("FailureTarget=True, reason: DeadlineExceeded"),
+			want:   notReady("it is about to fail: DeadlineExceeded"),
+		},
+		"failed": {
+			status: conditionsYAML("Failed=True, reason: BackoffLimitExceeded"),
+			want:   hasFailed("BackoffLimitExceeded" + bareHint + jobSelector),
+		},
+	})
+}
+
+func TestReadyPod(t *testing.T) {
+	const hint = "; to see why, run: kubectl describe pod web"
+	checkReadiness(t, podKind, noNamespace, readinessCases{
+		"no status": {want: notReady("the condition Ready is missing" + hint)},
+		"succeeded": {status: "phase: Succeeded", want: isReady},
+		"failed":    {status: "phase: Failed", want: hasFailed("a container has ended with an error" + hint)},
+		"evicted":   {status: "phase: Failed, message: evicted", want: hasFailed("evicted")},
+		"Ready overrules a waiting container": {
+			status: conditionsYAML("Ready=True") + ", containerStatuses: [{state: {waiting: {reason: Old}}}]",
+			want:   isReady,
+		},
+		"unschedulable": {
+			status: conditionsYAML("PodScheduled=False, message: no node fits"),
+			want:   notReady("no node fits"),
+		},
+		"the second init container waits": {
+			status: "initContainerStatuses: [{}, {name: b, state: {waiting: {reason: Init}}}]",
+			want:   notReady("the container b waits: Init" + hint),
+		},
+		"a container waits": {
+			status: "containerStatuses: [{name: a, state: {waiting: {reason: ErrImagePull}}}]",
+			want:   notReady("the container a waits: ErrImagePull" + hint),
+		},
+	})
+}
+
+func TestReadyOtherBuiltInKinds(t *testing.T) {
+	checkReadiness(t, "apps/v1 ControllerRevision", noNamespace, readinessCases{
+		"not a workload, despite its group": {want: isReady},
+	})
+	checkReadiness(t, pvcKind, noNamespace, readinessCases{
+		"pending": {status: "phase: Pending", want: isReady}, // binding may wait for its first pod
+		"lost":    {status: "phase: Lost", want: hasFailed("its volume is lost")},
+	})
+	checkReadiness(t, serviceKind, noNamespace, readinessCases{
+		"ClusterIP": {want: isReady},
+		"LoadBalancer with an address": {
+			spec: "type: LoadBalancer", status: "loadBalancer: {ingress: [{hostname: a}]}", want: isReady,
+		},
+		"LoadBalancer without an address": {
+			spec: "type: LoadBalancer", status: "loadBalancer: {}",
+			want: notReady("its load balancer has no address; if that lasts, look at its events, " +
+				"and check that the cluster provides load balancers"),
+		},
+	})
+	checkReadiness(t, crdKind, noNamespace, readinessCases{
+		"no status":   {want: notReady("the condition Established is missing")},
+		"established": {status: conditionsYAML("Established=True"), want: isReady},
+		"name taken":  {status: conditionsYAML("NamesAccepted=False, message: in use"), want: hasFailed("in use")},
+	})
+}
+
+// A custom resource is judged by its conditions, even if its kind is named like a built-in one.
+func TestReadyCustomResource(t *testing.T) {
+	checkReadiness(t, "example.com/v1 Site", noNamespace, readinessCases{
+		"Ready": {status: conditionsYAML("Ready=True"), want: isReady},
+	})
+	checkReadiness(t, "example.com/v1 Deployment", noNamespace, readinessCases{
+		"no status":      {want: isReady},
+		"never observed": {status: "observedGeneration: -1", want: isOutdated},
+		"old Available":  {status: conditionsYAML("Available=True, observedGeneration: 1"), want: isOutdated},
+		"old Ready":      {status: conditionsYAML("Ready=True, observedGeneration: 1"), want: isOutdated},
+		"not Ready":      {status: conditionsYAML("Ready=False, message: issuing"), want: notReady("issuing")},
+		"Ready, but Reconciling": {
+			status: conditionsYAML("Ready=True", "Reconciling=True, reason: Busy"),
+			want:   notReady("Busy"),
+		},
+		"well-known fields with other types": {
+			spec:   "replicas: many",
+			status: "observedGeneration: 7f9c, phase: 3, " + conditionsYAML("Ready=True"),
+			want:   isReady,
+		},
+		"Available stands in for Ready": {
+			status: conditionsYAML("Available=Unknown"),
+			want:   notReady("the condition Available is Unknown"),
+		},
+		"Stalled": {
+			status: conditionsYAML("Ready=False", "Stalled=True, message: no issuer"),
+			want:   hasFailed("no issuer"),
+		},
+	})
 }
 
 func TestReadyOfSeveral(t *testing.T) {
 	stored := metav1.ObjectMeta{Name: "x", ResourceVersion: "1"}
-	fine, unapplied, fresh := &corev1.Secret{ObjectMeta: stored}, &appsv1.Deployment{}, &Site{ObjectMeta: stored}
-	failed := &corev1.Pod{ObjectMeta: stored, Status: corev1.PodStatus{Phase: corev1.PodFailed}}
-	deleted := fine.DeepCopy()
-	deleted.DeletionTimestamp = new(metav1.Now())
+	terminating := stored
+	terminating.DeletionTimestamp = new(metav1.Now())
+	readySecret := &corev1.Secret{ObjectMeta: stored}
+	terminatingSecret := &corev1.Secret{ObjectMeta: terminating}
+	unapplied := &appsv1.Deployment{}
+	unreadySite := &Site{ObjectMeta: stored}
+	failedPod := &corev1.Pod{ObjectMeta: stored, Status: corev1.PodStatus{Phase: corev1.PodFailed}}
+	terminatingFailedPod := &corev1.Pod{ObjectMeta: terminating, Status: failedPod.Status}
+
 	must(t, keep.Ready())
-	must(t, keep.Ready(keep.With(fine, keep.Once), &corev1.Namespace{ObjectMeta: stored}))
-	wantError(t, keep.Ready(fine, unapplied, fresh), "it has not been applied")
-	wantError(t, keep.Ready(fresh, unapplied), "Site x is not ready: it has no conditions yet")
-	wantError(t, keep.Ready(unapplied, failed), "Pod x has failed")
-	wantError(t, keep.Ready(deleted), "Secret x is being deleted")
-	wantError(t, keep.Ready(&corev1.Pod{ObjectMeta: deleted.ObjectMeta, Status: failed.Status}), "Pod x is being deleted")
-	wantError(t, keep.Ready(deleted, failed), "Pod x has failed")
-	wantError(t, keep.Ready(fresh, deleted), "Site x is not ready")
+	must(t, keep.Ready(keep.With(readySecret, keep.Once), &corev1.Namespace{ObjectMeta: stored}))
+
+	// The first object that is not ready is reported.
+	wantError(t, keep.Ready(readySecret, unapplied, unreadySite), "it has not been applied")
+	wantError(t, keep.Ready(unreadySite, unapplied), "Site x is not ready: it has no conditions yet")
+	wantError(t, keep.Ready(unreadySite, terminatingSecret), "Site x is not ready")
+
+	// A failure takes precedence over a wait.
+	wantError(t, keep.Ready(unapplied, failedPod), "Pod x has failed")
+	wantError(t, keep.Ready(terminatingSecret, failedPod), "Pod x has failed")
+
+	// The status of a terminating object does not matter.
+	wantError(t, keep.Ready(terminatingSecret), "Secret x is being deleted")
+	wantError(t, keep.Ready(terminatingFailedPod), "Pod x is being deleted")
+
+	// These arguments cannot be judged.
 	wantError(t, keep.Ready(keep.With(nil)), "an object is nil")
 	wantError(t, keep.Ready(&metav1.PartialObjectMetadata{ObjectMeta: stored}), "read the whole object")
 }
 
-func TestReadyWhen(t *testing.T) {
-	const accepted = `{type: Accepted, status: "True"}`
-	for _, test := range []struct{ conditions, names, want string }{
-		{"", "Ready", "the condition Ready is missing"},
-		{`{type: Ready, status: "True", observedGeneration: 2}`, "Ready", ""},
-		{`{type: Programmed, status: "True", observedGeneration: 1}`, "Programmed", "has not seen the last change"},
-		{accepted + `, {type: Bound, status: "False"}`, "Ready", "it has Accepted=True; Bound=False"},
-		{`{type: NotReady, status: "True", message: no brokers}`, "Ready", "Ready is missing; it has NotReady=True: no brokers"},
-		{accepted + `, {type: Programmed, status: "False", message: no address}`, "Accepted Programmed", "is not ready: no address"},
-		{accepted + `, {type: Ready, status: "False"}`, "Accepted", ""},
-		{accepted + `, {type: Stalled, status: "True", message: no class}`, "Accepted", "has failed: no class"},
-		{accepted + `, {type: Ready, status: "True", observedGeneration: 1}`, "Accepted", ""},
-		{accepted + `, {type: Available, status: "False", observedGeneration: 1}`, "Accepted", ""},
-		{accepted + `, {type: Ready, status: "True", observedGeneration: 1}`, "Accepted Ready", "has not seen the last change"},
-		{`{type: Ready, status: "False", observedGeneration: 1}, {type: Stalled, status: "True"}`, "Ready", "has not seen the last change"},
-	} {
-		obj := &unstructured.Unstructured{}
-		must(t, yaml.Unmarshal([]byte(`{apiVersion: example.com/v1, kind: Other, metadata: {name: x, generation: 2, resourceVersion: "1"}, `+
-			`status: {conditions: [`+test.conditions+`]}}`), obj))
-		child := keep.With(obj)
-		for name := range strings.FieldsSeq(test.names) {
-			child = keep.With(child, keep.ReadyWhen(name))
-		}
-		if test.want == "" {
-			must(t, keep.Ready(child))
-			continue
-		}
-		wantError(t, keep.Ready(child), test.want)
-	}
-	wantError(t, keep.Ready(keep.With(page("home"), keep.ReadyWhen(""))), "is not a rule")
-}
-
-// siteWith is a custom resource with another type of status.
-type siteWith[S any] struct {
+// siteWithStatus is a custom resource whose status has the Go type S.
+type siteWithStatus[S any] struct {
 	Site
 	Status S `json:"status"`
 }
 
 func TestOnlyAGoTypeWithConditionsWaitsForThem(t *testing.T) {
-	type Pod struct{ siteWith[string] } // not that of Kubernetes
+	type Pod struct{ siteWithStatus[string] } // must not be mistaken for corev1.Pod
 	site := Site{ObjectMeta: metav1.ObjectMeta{ResourceVersion: "1"}}
-	must(t, keep.Ready(&siteWith[struct{ Phase string }]{Site: site}, &Pod{siteWith[string]{Site: site}}))
-	wantError(t, keep.Ready(&siteWith[*SiteStatus]{Site: site}), "no conditions yet")
-	wantError(t, keep.Ready(&siteWith[func()]{Site: site}), "unsupported type")
+	withoutConditions := &siteWithStatus[struct{ Phase string }]{Site: site}
+	customPod := &Pod{siteWithStatus[string]{Site: site}}
+	withConditions := &siteWithStatus[*SiteStatus]{Site: site}
+	notEncodable := &siteWithStatus[func()]{Site: site}
+
+	must(t, keep.Ready(withoutConditions, customPod))
+	wantError(t, keep.Ready(withConditions), "no conditions yet")
+	wantError(t, keep.Ready(notEncodable), "unsupported type")
 }

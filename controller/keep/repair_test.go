@@ -13,31 +13,45 @@ import (
 	"k8s.io/apimachinery/pkg/runtime/schema"
 	"k8s.io/apimachinery/pkg/util/validation/field"
 
-	"github.com/wherry-dev/wherry/client"
-	"github.com/wherry-dev/wherry/controller/keep"
 	"github.com/wherry-dev/wherry/internal/expect"
 )
 
-var errTwoHandlers = apierrors.NewInvalid(schema.GroupKind{}, "db", field.ErrorList{field.Forbidden(
-	field.NewPath("spec.template.spec.containers[0].readinessProbe.grpc"), "may not specify more than 1 handler type",
-)})
+// A field that somebody else adds to a child can be invalid together with the desired fields, such
+// as a second handler in a probe. Apply then repairs the child: it resets that part with patches.
+// The fake server does not validate, so the tests inject its errors by the name of the request.
 
-func probedStatefulSet() *appsv1.StatefulSet {
-	db := statefulSetOf("1Gi")
-	db.Spec.Template.Spec.Containers[0].ReadinessProbe = &corev1.Probe{ProbeHandler: corev1.ProbeHandler{GRPC: &corev1.GRPCAction{Port: 9}}}
+const containerPath = "spec.template.spec.containers[0]."
+
+var errTwoHandlers = invalidFieldsError("may not specify more than 1 handler type",
+	containerPath+"readinessProbe.grpc")
+
+func mainContainer(db *appsv1.StatefulSet) *corev1.Container {
+	return &db.Spec.Template.Spec.Containers[0]
+}
+
+func (f *fixture) storedMainContainer() *corev1.Container {
+	stored := &appsv1.StatefulSet{ObjectMeta: named("db")}
+	f.reload(stored)
+	return mainContainer(stored)
+}
+
+func dbWithGRPCProbe() *appsv1.StatefulSet {
+	db := dbStatefulSet("1Gi")
+	handler := corev1.ProbeHandler{GRPC: &corev1.GRPCAction{Port: 9}}
+	mainContainer(db).ReadinessProbe = &corev1.Probe{ProbeHandler: handler}
 	return db
 }
 
-// applyWithForeignProbe creates a StatefulSet to which somebody adds a probe and a sidecar. Applies are rejected while it has that probe.
-func (r *rig) applyWithForeignProbe() client.Object {
-	db := statefulSetOf("1Gi")
-	r.must(r.replace(db))
-	r.edit(db, `{"spec":{"template":{"spec":{"containers":[
-		{"name":"main","image":"db","readinessProbe":{"tcpSocket":{"port":9}}}, {"name":"sidecar","image":"proxy"}]}}}}`)
-	r.before["apply StatefulSet db"] = func() error {
-		now := &appsv1.StatefulSet{ObjectMeta: named("db")}
-		r.load(now)
-		if probe := now.Spec.Template.Spec.Containers[0].ReadinessProbe; probe != nil && probe.TCPSocket != nil {
+// createDBWithUsersTCPProbe applies the StatefulSet "db", to which a user then adds a TCP probe and
+// a sidecar. Applies fail with errTwoHandlers for as long as it has that probe.
+func (f *fixture) createDBWithUsersTCPProbe() *appsv1.StatefulSet {
+	db := dbStatefulSet("1Gi")
+	must(f.t, f.applyWithReplace(db))
+	f.patchAsUser(db, `{"spec":{"template":{"spec":{"containers":[
+		{"name":"main","image":"db","readinessProbe":{"tcpSocket":{"port":9}}},
+		{"name":"sidecar","image":"proxy"}]}}}}`)
+	f.hooks["apply StatefulSet db"] = func() error {
+		if probe := f.storedMainContainer().ReadinessProbe; probe != nil && probe.TCPSocket != nil {
 			return errTwoHandlers
 		}
 		return nil
@@ -45,139 +59,117 @@ func (r *rig) applyWithForeignProbe() client.Object {
 	return db
 }
 
+// A child that can be repaired is not deleted, even if it has the rule Replace.
 func TestRepairComesBeforeReplacement(t *testing.T) {
-	for _, how := range []string{"at once", "cut short"} {
-		withRig(t, how, func(r *rig) {
-			old, next := r.applyWithForeignProbe(), statefulSetOf("1Gi")
-
-			if how == "cut short" {
-				r.once("patch StatefulSet db", func() { r.fail("patch StatefulSet db", errUnavailable) })
-				r.wantUnavailable(r.replace(probedStatefulSet()))
-				delete(r.before, "patch StatefulSet db")
+	const patchRequest = "patch StatefulSet db"
+	for _, interrupted := range []bool{false, true} {
+		t.Run(fmt.Sprint("interrupted=", interrupted), func(t *testing.T) {
+			f := newFixture(t)
+			existing := f.createDBWithUsersTCPProbe()
+			if interrupted {
+				// Let the first patch of the repair pass, and fail the second.
+				f.beforeNext(patchRequest, func() { f.failRequest(patchRequest, errUnavailable) })
+				wantUnavailable(t, f.applyWithReplace(dbWithGRPCProbe()))
+				delete(f.hooks, patchRequest)
 			}
 
-			r.must(r.replace(probedStatefulSet()))
-			r.must(r.replace(next)) // the repaired probe is the operator's, so it goes when it is no longer desired
-			got := next.Spec.Template.Spec.Containers
-			expect.Equal(r.t, "UID", next.UID, old.GetUID())
-			expect.Equal(r.t, "containers, with the sidecar", len(got), 2)
-			if probe := got[0].ReadinessProbe; probe != nil {
-				expect.Equal(r.t, "gRPC probe", probe.GRPC, nil)
+			must(t, f.applyWithReplace(dbWithGRPCProbe()))
+
+			// The operator owns the repaired probe, so an apply without it removes it.
+			db := dbStatefulSet("1Gi")
+			must(t, f.applyWithReplace(db))
+			expect.Equal(t, "UID", db.UID, existing.UID)
+			expect.Equal(t, "containers, with the sidecar", len(db.Spec.Template.Spec.Containers), 2)
+			if probe := mainContainer(db).ReadinessProbe; probe != nil {
+				expect.Equal(t, "gRPC probe", probe.GRPC, nil)
 			}
-		})
-	}
-
-	withRig(t, "the repair fails", func(r *rig) {
-		old := r.applyWithForeignProbe()
-
-		r.fail("patch StatefulSet db", errUnavailable)
-
-		r.wantUnavailable(r.replace(probedStatefulSet()))
-		r.wantUnchanged(old)
-	})
-	withRig(t, "the desired child is invalid itself", func(r *rig) {
-		old := r.applyWithForeignProbe()
-
-		r.fail("dry-run create StatefulSet db", errTwoHandlers)
-
-		r.wantReason(r.replace(probedStatefulSet()), "Refused")
-		r.wantUnchanged(old)
-	})
-	for _, request := range []string{"live get StatefulSet db", "patch StatefulSet db"} {
-		withRig(t, "released after the first read, before the "+request, func(r *rig) {
-			old := r.applyWithForeignProbe()
-
-			r.once("live get StatefulSet db", func() { r.once(request, func() { r.edit(old, dropOwners) }) })
-
-			r.wantReason(r.replace(probedStatefulSet()), "NameTaken")
-			r.wantUnchanged(old)
 		})
 	}
 }
 
-func TestHeadlessServiceIsReplacedOnlyForAnAddress(t *testing.T) {
-	for name, test := range map[string]struct {
-		spec              corev1.ServiceSpec
-		rule              keep.Rule
-		replaced, refused bool
-	}{
-		"an address":       {rule: keep.Replace, replaced: true},
-		"no rule":          {refused: true},
-		"Initial":          {rule: keep.Initial("spec.clusterIP")},
-		"still headless":   {rule: keep.Replace, spec: corev1.ServiceSpec{ClusterIP: "None", PublishNotReadyAddresses: true}},
-		"in clusterIPs":    {rule: keep.Replace, spec: corev1.ServiceSpec{ClusterIPs: []string{"None"}}},
-		"an external name": {rule: keep.Replace, spec: corev1.ServiceSpec{Type: corev1.ServiceTypeExternalName}},
-	} {
-		withRig(t, name, func(r *rig) {
-			r.must(r.replace(&corev1.Service{ObjectMeta: named("db"), Spec: corev1.ServiceSpec{ClusterIP: "None"}}))
+func TestFailedRepairLeavesTheChildUnchanged(t *testing.T) {
+	t.Run("the patch fails", func(t *testing.T) {
+		f := newFixture(t)
+		existing := f.createDBWithUsersTCPProbe()
+		f.failRequest("patch StatefulSet db", errUnavailable)
 
-			err := r.apply(keep.With(&corev1.Service{ObjectMeta: named("db"), Spec: test.spec}, test.rule))
+		err := f.applyWithReplace(dbWithGRPCProbe())
 
-			expect.Equal(r.t, fmt.Sprintf("rejected (%v)", err), err != nil, test.refused)
-			expect.Equal(r.t, "replaced", len(r.policies) > 0, test.replaced)
+		wantUnavailable(t, err)
+		f.wantUnchanged(existing)
+	})
+	t.Run("the desired child is invalid itself", func(t *testing.T) {
+		f := newFixture(t)
+		existing := f.createDBWithUsersTCPProbe()
+		f.failRequest("dry-run create StatefulSet db", errTwoHandlers)
+
+		err := f.applyWithReplace(dbWithGRPCProbe())
+
+		wantReason(t, err, "Refused")
+		f.wantUnchanged(existing)
+	})
+	for _, request := range []string{"live get StatefulSet db", "patch StatefulSet db"} {
+		t.Run("orphaned between the first live get and the next "+request, func(t *testing.T) {
+			f := newFixture(t)
+			existing := f.createDBWithUsersTCPProbe()
+			orphan := func() { f.patchAsUser(existing, removeOwners) }
+			f.beforeNext("live get StatefulSet db", func() { f.beforeNext(request, orphan) })
+
+			err := f.applyWithReplace(dbWithGRPCProbe())
+
+			wantReason(t, err, "NameTaken")
+			f.wantUnchanged(existing)
 		})
 	}
 }
 
 func TestRepairResetsEachRejectedFieldOrNone(t *testing.T) {
-	const container = "spec.template.spec.containers[0]."
-	withRig(t, "a variable and a probe", func(r *rig) {
-		old := r.applyWithForeignProbe()
-		r.fail("apply StatefulSet db", invalidAt("", container+"env[0].value"))
-		wantError(r.t, r.apply(probedStatefulSet()), "keep.Replace")
-		r.fail("apply StatefulSet db", invalidAt("", container+"env[0].value", container+"readinessProbe.grpc"))
-		r.fail("patch StatefulSet db", errDenied)
-		wantError(r.t, r.apply(probedStatefulSet()), "readinessProbe.grpc")
-		r.wantUnchanged(old)
-		delete(r.before, "patch StatefulSet db")
-		r.deleteSite()
-		r.wantReason(r.apply(probedStatefulSet()), "Refused")
-		r.wantUnchanged(old)
-	})
+	const variable, probe = containerPath + "env[0].value", containerPath + "readinessProbe.grpc"
+	f := newFixture(t)
+	existing := f.createDBWithUsersTCPProbe()
+
+	// There is nothing to reset for the variable, so the error suggests Replace.
+	f.failRequest("apply StatefulSet db", invalidFieldsError("", variable))
+	wantError(t, f.apply(dbWithGRPCProbe()), "keep.Replace")
+
+	// The probe does get a patch. If a policy denies that, the original rejection is reported.
+	f.failRequest("apply StatefulSet db", invalidFieldsError("", variable, probe))
+	f.failRequest("patch StatefulSet db", errDenied)
+	wantError(t, f.apply(dbWithGRPCProbe()), "readinessProbe.grpc")
+	f.wantUnchanged(existing)
+
+	// Nothing is repaired for an owner that is being deleted.
+	delete(f.hooks, "patch StatefulSet db")
+	f.startDeletingSite()
+	wantReason(t, f.apply(dbWithGRPCProbe()), "Refused")
+	f.wantUnchanged(existing)
 }
 
-func TestServiceThatAWebhookMakesHeadlessIsReplacedOnce(t *testing.T) {
-	withRig(t, "unstructured", func(r *rig) {
-		apply := r.applying(objectOf(r.t, `"apiVersion":"v1","kind":"Service","metadata":{"namespace":"default","name":"db"}`), keep.Replace)
-		r.must(apply())
-		r.admit = func(obj client.Object) { r.edit(obj, `{"spec":{"clusterIP":"None"}}`) }
-		r.admit(&corev1.Service{ObjectMeta: named("db")})
-		r.must(apply())
-		wantError(r.t, apply(), "the same as before")
-		if len(r.policies) != 1 {
-			r.t.Errorf("%d deletions were sent, want 1", len(r.policies))
-		}
-		r.must(r.apply(keep.With(&corev1.Service{ObjectMeta: named("db")}, keep.Initial("spec"))))
-	})
-}
-
+// Server-side apply turns an object that loses its last field into null, which a schema may reject.
+// Apply then reaches the empty object in two steps.
 func TestEmptiedObjectIsRemovedAndAddedAgain(t *testing.T) {
-	errNull := apierrors.NewInvalid(schema.GroupKind{}, "db", field.ErrorList{field.Invalid(
-		field.NewPath("spec.template.spec.containers[0].securityContext"), "null", `must be of type object: "null"`,
-	)})
-	withRig(t, "securityContext", func(r *rig) {
-		old, next := statefulSetOf("1Gi"), statefulSetOf("1Gi")
-		old.Spec.Template.Spec.Containers[0].SecurityContext = &corev1.SecurityContext{Privileged: new(bool)}
-		next.Spec.Template.Spec.Containers[0].SecurityContext = &corev1.SecurityContext{}
-		r.must(r.apply(old))
-		var stored []*corev1.SecurityContext // before each apply
+	f := newFixture(t)
+	existing := dbStatefulSet("1Gi")
+	mainContainer(existing).SecurityContext = &corev1.SecurityContext{Privileged: new(false)}
+	f.mustApply(existing)
 
-		r.expect("apply StatefulSet db", func() error {
-			now := &appsv1.StatefulSet{ObjectMeta: named("db")}
-			r.load(now)
-			stored = append(stored, now.Spec.Template.Spec.Containers[0].SecurityContext)
-			if len(stored) == 1 {
-				return errNull
-			}
-			return nil
-		})
-
-		r.must(r.apply(next))
-		got := next.Spec.Template.Spec.Containers[0].SecurityContext
-		if len(stored) != 3 {
-			r.t.Fatalf("got %d applies, want the rejected one, one that removes the object and one that adds it", len(stored))
+	cause := field.Invalid(field.NewPath(containerPath+"securityContext"), "null", `must be of type object: "null"`)
+	var storedBeforeApply []*corev1.SecurityContext
+	f.onRequest("apply StatefulSet db", func() error {
+		storedBeforeApply = append(storedBeforeApply, f.storedMainContainer().SecurityContext)
+		if len(storedBeforeApply) == 1 {
+			return apierrors.NewInvalid(schema.GroupKind{}, "db", field.ErrorList{cause})
 		}
-		expect.Equal(r.t, "securityContext before the last apply", stored[2], nil)
-		expect.Equal(r.t, "securityContext after it", got, &corev1.SecurityContext{})
+		return nil
 	})
+	emptied := dbStatefulSet("1Gi")
+	mainContainer(emptied).SecurityContext = &corev1.SecurityContext{}
+
+	f.mustApply(emptied)
+
+	if got := len(storedBeforeApply); got != 3 {
+		t.Fatalf("got %d applies, want 3: one is rejected, one removes the object, one adds it", got)
+	}
+	expect.Equal(t, "securityContext before the last apply", storedBeforeApply[2], nil)
+	expect.Equal(t, "securityContext after it", mainContainer(emptied).SecurityContext, &corev1.SecurityContext{})
 }

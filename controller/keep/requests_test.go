@@ -14,283 +14,341 @@ import (
 	appsv1 "k8s.io/api/apps/v1"
 	batchv1 "k8s.io/api/batch/v1"
 	corev1 "k8s.io/api/core/v1"
-	apierrors "k8s.io/apimachinery/pkg/api/errors"
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
-	"k8s.io/apimachinery/pkg/runtime/schema"
-	"k8s.io/apimachinery/pkg/util/validation/field"
 
 	"github.com/wherry-dev/wherry/client"
-	"github.com/wherry-dev/wherry/controller/controllerutil"
-	"github.com/wherry-dev/wherry/controller/internal/applied"
 	"github.com/wherry-dev/wherry/controller/keep"
 	"github.com/wherry-dev/wherry/internal/expect"
 	"github.com/wherry-dev/wherry/internal/reads"
 )
 
-type watchesAll struct{}
+// These tests pin the requests that each operation costs, and check that it survives the failure of
+// any one of them. The order of the requests is not a promise to users. The verbs are:
+//
+//	get, list            a read from the cache; the last list of an Apply looks for what to prune
+//	live get, live list  a read from the API server
+//	apply                a server-side apply
+//	skippable apply      an apply that the client may leave out if nothing would change
+//	status               a patch of the status
+//	VERB (optional)      a request whose failure the call need not report
 
-func (watchesAll) Watches(schema.GroupKind) bool { return true }
+// callUnderTest is an operation that can be repeated.
+type callUnderTest func() error
 
-// wantRequests checks the verbs that a call sends; their order is no promise to users. Then it fails
-// each of them in turn: the call must report that, unless the verb is marked as optional, and must
-// succeed when it is repeated.
-func wantRequests(t *testing.T, name, want string, prepare func(r *rig) (call func() error)) {
-	verbs := strings.Split(want, ", ")
-	for failAt := range len(verbs) + 1 {
-		failing := "no request fails"
-		if failAt > 0 {
-			failing = fmt.Sprintf("request %d fails", failAt)
-		}
-		withRig(t, name+"/"+failing, func(r *rig) {
-			r.ctx, r.knowsScopes = reads.WithWatcher(r.ctx, watchesAll{}), true
-			call := prepare(r)
-			r.sent, r.failAt = nil, failAt
+// checkRequests checks that the call which prepare returns sends the comma-separated verbs in want.
+// It then fails each request in turn: the call must report that, and must succeed when repeated.
+func checkRequests(t *testing.T, name, want string, prepare func(*fixture) callUnderTest) {
+	setUp := func(t *testing.T) (*fixture, callUnderTest) {
+		f := newFixture(t)
+		f.ctx = reads.WithWatcher(f.ctx, ownsAllKinds{})
+		f.knowsScopes = true
+		call := prepare(f)
+		f.sentVerbs = nil
+		return f, call
+	}
+
+	t.Run(name+"/no request fails", func(t *testing.T) {
+		f, call := setUp(t)
+
+		expect.ErrorIs(t, "call", call(), nil)
+
+		wantVerbs := strings.Split(strings.ReplaceAll(want, " (optional)", ""), ", ")
+		expect.Equal(t, "requests", f.sentVerbs, wantVerbs)
+	})
+	for i, verb := range strings.Split(want, ", ") {
+		t.Run(fmt.Sprintf("%s/request %d fails", name, i+1), func(t *testing.T) {
+			f, call := setUp(t)
+			f.failAt = i + 1
+
 			err := call()
-			if failAt == 0 {
-				expect.ErrorIs(r.t, "call", err, nil)
-				expect.Equal(r.t, "requests", r.sent, strings.Split(strings.ReplaceAll(want, " (optional)", ""), ", "))
-				return
+
+			if !strings.HasSuffix(verb, " (optional)") {
+				wantUnavailable(t, err)
 			}
-			if !strings.HasSuffix(verbs[failAt-1], " (optional)") {
-				r.wantUnavailable(err)
-			}
-			r.must(call())
+			must(t, call())
 		})
 	}
 }
 
-// applying leaves only the kind of a child in the set, and returns a call that applies a copy of the child.
-func (r *rig) applying(child client.Object, rules ...keep.Rule) func() error {
-	kind, _, _ := strings.Cut(r.nameOf(child), " ")
-	r.set.Kinds = slices.DeleteFunc(r.set.Kinds, func(list client.ObjectList) bool { return r.nameOf(list) != kind })
-	return func() error { return r.apply(keep.With(child, rules...).DeepCopyObject().(client.Object)) }
+// applyCallFor returns a call that applies a fresh copy of child. It removes all other kinds from
+// the set, so that pruning needs only one list.
+func (f *fixture) applyCallFor(child client.Object, rules ...keep.Rule) callUnderTest {
+	kind, _, _ := strings.Cut(f.kindAndName(child), " ")
+	isOtherKind := func(list client.ObjectList) bool { return f.kindAndName(list) != kind }
+	f.set.Kinds = slices.DeleteFunc(f.set.Kinds, isOtherKind)
+	return func() error { return f.apply(clone(keep.With(child, rules...))) }
 }
 
+// A new child costs one write. Only Replace with claim templates looks for PVCs to grow first.
 func TestRequestsForANewChild(t *testing.T) {
-	stateless := statefulSetOf("1Gi")
-	stateless.Spec.VolumeClaimTemplates = nil
-
-	for child, rule := range map[client.Object]keep.Rule{
-		page("home"): keep.Once, statefulSetOf("1Gi"): "", stateless: keep.Replace, &corev1.Service{ObjectMeta: named("db")}: keep.Replace,
-	} {
-		wantRequests(t, fmt.Sprintf("%T %s", child, rule), "get, apply, list", func(r *rig) func() error { return r.applying(child, rule) })
-	}
-	wantRequests(t, "with a small PVC", "get, dry-run create, live list, patch, apply, list", func(r *rig) func() error {
-		r.put(pvcOf("default", "log-db-0", "1Gi"))
-		return r.applying(statefulSetOf("2Gi"), keep.Replace)
-	})
-}
-
-func TestRequestsForAnUnchangedChild(t *testing.T) {
-	for name, test := range map[string]struct {
+	withoutPVCs := dbStatefulSet("1Gi")
+	withoutPVCs.Spec.VolumeClaimTemplates = nil
+	tests := map[string]struct {
+		child client.Object
 		rule  keep.Rule
-		whole bool
-		want  string
 	}{
-		"no rule":                    {want: "get, skippable apply, list"},
-		"Retain":                     {rule: keep.Retain, want: "get (optional), get, skippable apply, list"},
-		"Once":                       {rule: keep.Once, whole: true, want: "get, list"},
-		"Once behind a transform":    {rule: keep.Once, want: "get, live get, list"},
-		"Initial":                    {rule: keep.Initial("data.text"), whole: true, want: "get, skippable apply, list"},
-		"Initial behind a transform": {rule: keep.Initial("data.text"), want: "get, live get, apply, list"},
-	} {
-		wantRequests(t, name, test.want, func(r *rig) func() error {
-			r.hasNoTransform = test.whole
-			r.must(r.apply(keep.With(page("home"), test.rule)))
-			return r.applying(page("home"), test.rule)
+		"ConfigMap, Once":                   {child: configMap("home"), rule: keep.Once},
+		"StatefulSet, no rule":              {child: dbStatefulSet("1Gi")},
+		"StatefulSet without PVCs, Replace": {child: withoutPVCs, rule: keep.Replace},
+		"Service, Replace":                  {child: serviceNamed("db"), rule: keep.Replace},
+	}
+	for name, tc := range tests {
+		checkRequests(t, name, "get, apply, list", func(f *fixture) callUnderTest {
+			return f.applyCallFor(tc.child, tc.rule)
 		})
 	}
-	wantRequests(t, "not watched", "get, apply, list", func(r *rig) func() error {
-		r.ctx = r.t.Context()
-		r.must(r.apply(&corev1.Service{ObjectMeta: named("db")}))
-		return r.applying(&corev1.Service{ObjectMeta: named("db")})
-	})
-	wantRequests(t, "the cache is behind", "get, apply, live get, apply, get, list", func(r *rig) func() error {
-		r.must(r.apply(page("home")))
-		r.freezeCache()
-		r.admit = func(client.Object) { r.cache = r.Client }
-		return r.applying(page("home"))
+
+	want := "get, dry-run create, live list, patch, apply, list"
+	checkRequests(t, "StatefulSet with a small PVC, Replace", want, func(f *fixture) callUnderTest {
+		f.createAsUser(newPVC("default", "log-db-0", "1Gi"))
+		return f.applyCallFor(dbStatefulSet("2Gi"), keep.Replace)
 	})
 }
 
-// createByHand stores a child as an earlier release would have, which did not use keep.
-func (r *rig) createByHand(child client.Object) {
-	r.must(controllerutil.SetControllerReference(r.site, child, r.Scheme()))
-	r.must(r.Create(r.ctx, child, client.FieldOwner(r.set.FieldOwner)))
+// An unchanged child needs no request to the server, as long as the cache can be trusted.
+func TestRequestsForAnUnchangedChild(t *testing.T) {
+	initial := keep.Initial("data.text")
+	tests := map[string]struct {
+		rule           keep.Rule
+		hasNoTransform bool // the cache confirms that it strips no fields
+		want           string
+	}{
+		"no rule":            {want: "get, skippable apply, list"},
+		"Retain":             {rule: keep.Retain, want: "get (optional), get, skippable apply, list"},
+		"Once":               {rule: keep.Once, hasNoTransform: true, want: "get, list"},
+		"Once, transform":    {rule: keep.Once, want: "get, live get, list"},
+		"Initial":            {rule: initial, hasNoTransform: true, want: "get, skippable apply, list"},
+		"Initial, transform": {rule: initial, want: "get, live get, apply, list"},
+	}
+	for name, tc := range tests {
+		checkRequests(t, name, tc.want, func(f *fixture) callUnderTest {
+			f.hasNoTransform = tc.hasNoTransform
+			f.mustApply(keep.With(configMap("home"), tc.rule))
+			return f.applyCallFor(configMap("home"), tc.rule)
+		})
+	}
+
+	checkRequests(t, "not watched", "get, apply, list", func(f *fixture) callUnderTest {
+		f.ctx = f.t.Context() // has no watcher
+		f.mustApply(serviceNamed("db"))
+		return f.applyCallFor(serviceNamed("db"))
+	})
+
+	want := "get, apply, live get, apply, get, list"
+	checkRequests(t, "the cache catches up only after the apply", want, func(f *fixture) callUnderTest {
+		f.mustApply(configMap("home"))
+		f.freezeEmptyCache()
+		f.mutateResponse = func(client.Object) { f.cache = f.Client }
+		return f.applyCallFor(configMap("home"))
+	})
 }
 
+// An existing object that keep has not applied before needs patches to become a child.
 func TestRequestsOfATakeOver(t *testing.T) {
-	wantRequests(t, "with a policy", "get, live get, patch, apply, patch, apply, list", func(r *rig) func() error {
-		r.createByHand(pageWith("home", "forbidden"))
-		r.fail("patch ConfigMap home", errDenied)
-		r.admit = func(client.Object) { clear(r.before) }
-		return r.applying(page("home"))
+	want := "get, live get, patch, apply, patch, apply, list"
+	checkRequests(t, "a policy denies patches until the first apply", want, func(f *fixture) callUnderTest {
+		f.createLegacyChild(configMapWithText("home", "forbidden"))
+		f.failRequest("patch ConfigMap home", errDenied)
+		f.mutateResponse = func(client.Object) { f.stopFailing() }
+		return f.applyCallFor(configMap("home"))
 	})
-	wantRequests(t, "a Job", "get, live get, live get, patch, patch, list", func(r *rig) func() error {
-		r.put(&batchv1.Job{ObjectMeta: named("migrate")})
-		return r.applying(&batchv1.Job{ObjectMeta: named("migrate")}, keep.Adopt, keep.Once)
+
+	want = "get, live get, live get, patch, patch, list"
+	checkRequests(t, "a Job is adopted with Once", want, func(f *fixture) callUnderTest {
+		f.createAsUser(&batchv1.Job{ObjectMeta: named("migrate")})
+		return f.applyCallFor(&batchv1.Job{ObjectMeta: named("migrate")}, keep.Adopt, keep.Once)
 	})
-	wantRequests(t, "retained by Delete", "live get, patch, patch, list", func(r *rig) func() error {
-		r.set = pages
-		r.createByHand(pageWith("home", "old"))
-		return func() error { return r.cleanUp(page("other"), keep.With(page("home"), keep.Retain)) }
+
+	want = "live get, patch, patch, list"
+	checkRequests(t, "retained by Delete", want, func(f *fixture) callUnderTest {
+		f.set = configMapSet
+		f.createLegacyChild(configMapWithText("home", "old"))
+		return func() error { return f.deleteChildren(configMap("other"), retained(configMap("home"))) }
 	})
 }
 
+// rejectedApply is how a call begins if the server rejects the apply of an existing child.
 const rejectedApply = "get, skippable apply, live get (optional), "
+
+// wantLoggedAtTheEnd checks the log after the call under test has run.
+func (f *fixture) wantLoggedAtTheEnd(want string) { f.t.Cleanup(func() { f.wantLogged(want) }) }
 
 func TestRequestsOfAReplacement(t *testing.T) {
 	const want = rejectedApply + "dry-run create, dry-run patch, delete, live get, apply, list"
-	wantRequests(t, "a StatefulSet without PVCs", want, func(r *rig) func() error {
-		r.applyImmutable(&appsv1.StatefulSet{ObjectMeta: named("db")})
-		r.t.Cleanup(func() { r.wantLogged(`replace it" "child"="StatefulSet default/db"`) })
-		return r.applying(&appsv1.StatefulSet{ObjectMeta: named("db"), Spec: appsv1.StatefulSetSpec{MinReadySeconds: 1}}, keep.Replace)
+	checkRequests(t, "a StatefulSet without PVCs", want, func(f *fixture) callUnderTest {
+		f.createImmutableChild(&appsv1.StatefulSet{ObjectMeta: named("db")})
+		changed := &appsv1.StatefulSet{ObjectMeta: named("db")}
+		changed.Spec.MinReadySeconds = 1
+		f.wantLoggedAtTheEnd(`replace it" "child"="StatefulSet default/db"`)
+		return f.applyCallFor(changed, keep.Replace)
 	})
 }
 
 func TestRequestsOfARepair(t *testing.T) {
-	wantRequests(t, "a probe", rejectedApply+"live get, dry-run create (optional), patch, patch, apply, list", func(r *rig) func() error {
-		r.applyWithForeignProbe()
-		r.t.Cleanup(func() { r.wantLogged("Repaired a child") })
-		return r.applying(probedStatefulSet())
+	const want = rejectedApply + "live get, dry-run create (optional), patch, patch, apply, list"
+	checkRequests(t, "conflicting probes", want, func(f *fixture) callUnderTest {
+		f.createDBWithUsersTCPProbe()
+		f.wantLoggedAtTheEnd("Repaired a child")
+		return f.applyCallFor(dbWithGRPCProbe())
 	})
 }
 
+// An empty spec costs further applies only if the server turns it into null.
 func TestRequestsForAnEmptiedObject(t *testing.T) {
-	prepare := func(r *rig) func() error {
-		list := &unstructured.UnstructuredList{}
-		list.SetGroupVersionKind(schema.GroupVersionKind{Group: "example.com", Version: "v1", Kind: "BackupList"})
-		r.set.Kinds = []client.ObjectList{list}
-		call := r.applying(objectOf(r.t, `"apiVersion":"example.com/v1","kind":"Backup",
-			"metadata":{"namespace":"default","name":"b"},"spec":{}`))
-		r.must(call())
-		return call
+	createWithEmptySpec := func(f *fixture) callUnderTest {
+		backup := fromJSONFields(f.t, `"apiVersion":"example.com/v1","kind":"Backup",
+			"metadata":{"namespace":"default","name":"b"},"spec":{}`)
+		f.set.Kinds = []client.ObjectList{emptyListFor(backup)}
+		apply := f.applyCallFor(backup)
+		must(f.t, apply())
+		return apply
 	}
-	wantRequests(t, "stored", "get, skippable apply, list", prepare)
-	wantRequests(t, "stored as null", "get, skippable apply, apply, list", func(r *rig) func() error {
-		r.admit = func(obj client.Object) { obj.(*unstructured.Unstructured).Object["spec"] = nil }
-		return prepare(r)
+
+	checkRequests(t, "stored", "get, skippable apply, list", createWithEmptySpec)
+
+	checkRequests(t, "stored as null", "get, skippable apply, apply, list", func(f *fixture) callUnderTest {
+		f.mutateResponse = func(obj client.Object) { obj.(*unstructured.Unstructured).Object["spec"] = nil }
+		return createWithEmptySpec(f)
 	})
-	wantRequests(t, "rejected as null", rejectedApply+"apply, apply, list", func(r *rig) func() error {
-		call := prepare(r)
-		r.expect("apply Backup b", func() error {
-			if strings.Contains(r.patches["apply"], `"spec"`) {
-				return invalidAt(`must be of type object: "null"`, "spec")
+
+	checkRequests(t, "rejected as null", rejectedApply+"apply, apply, list", func(f *fixture) callUnderTest {
+		apply := createWithEmptySpec(f)
+		// The server rejects each apply until one has removed the spec.
+		f.onRequest("apply Backup b", func() error {
+			if strings.Contains(f.lastBody["apply"], `"spec"`) {
+				return invalidFieldsError(`must be of type object: "null"`, "spec")
 			}
-			clear(r.before)
+			f.stopFailing()
 			return nil
 		})
-		return call
+		return apply
 	})
 }
 
-func invalidAt(message string, paths ...string) error {
-	var all field.ErrorList
-	for _, path := range paths {
-		all = append(all, field.Forbidden(field.NewPath(path), message))
-	}
-	return apierrors.NewInvalid(schema.GroupKind{}, "child", all)
-}
-
+// Delete asks the server about orphaned children only if there are PVCs in other namespaces.
 func TestRequestsOfDelete(t *testing.T) {
-	wantRequests(t, "in one namespace", "list, delete, delete, list", func(r *rig) func() error {
-		r.set = keep.Children{FieldOwner: "site", Kinds: []client.ObjectList{&corev1.PersistentVolumeClaimList{}}, KeepGoing: true}
-		r.must(r.apply(pvcOf("default", "a", "1Gi"), pvcOf("default", "b", "1Gi")))
-		r.deleteSite()
-		r.t.Cleanup(func() { r.wantLogged(`desired" "child"="PersistentVolumeClaim default/b"`) })
-		return func() error { return r.cleanUp() }
+	checkRequests(t, "in one namespace", "list, delete, delete, list", func(f *fixture) callUnderTest {
+		f.set = newSet("site", &corev1.PersistentVolumeClaimList{})
+		f.set.KeepGoing = true
+		f.mustApply(newPVC("default", "a", "1Gi"), newPVC("default", "b", "1Gi"))
+		f.startDeletingSite()
+		f.wantLoggedAtTheEnd(`desired" "child"="PersistentVolumeClaim default/b"`)
+		return func() error { return f.deleteChildren() }
 	})
-	wantRequests(t, "no data elsewhere", "list, list, delete, list", func(r *rig) func() error {
-		r.must(r.applying(pvcOf("default", "a", "1Gi"))())
-		r.deleteSite()
-		return func() error { return r.cleanUp() }
+
+	checkRequests(t, "no PVCs elsewhere", "list, list, delete, list", func(f *fixture) callUnderTest {
+		f.set.Kinds = []client.ObjectList{&corev1.PersistentVolumeClaimList{}}
+		f.mustApply(newPVC("default", "a", "1Gi"))
+		f.startDeletingSite()
+		return func() error { return f.deleteChildren() }
 	})
-	wantRequests(t, "orphaned data", "list, live list, live list, list, list", func(r *rig) func() error {
-		r.set.Kinds = []client.ObjectList{&corev1.PersistentVolumeClaimList{}, &corev1.ConfigMapList{}}
-		r.must(r.apply(page("home"), teamPVC(), pvcOf("team", "log", "1Gi")))
-		r.deleteSite()
-		r.edit(page("home"), dropOwners)
-		return func() error { return r.cleanUp() }
+
+	checkRequests(t, "orphaned PVCs", "list, live list, live list, list, list", func(f *fixture) callUnderTest {
+		f.set.Kinds = []client.ObjectList{&corev1.PersistentVolumeClaimList{}, &corev1.ConfigMapList{}}
+		f.mustApply(configMap("home"), teamPVC(), newPVC("team", "log", "1Gi"))
+		f.startDeletingSite()
+		f.patchAsUser(configMap("home"), removeOwners)
+		return func() error { return f.deleteChildren() }
 	})
 }
 
+// Retaining two PVCs also retains their Namespaces, which another set has just applied.
 func TestRequestsForHoldersInAnotherSet(t *testing.T) {
-	const holder = ", live list, get (optional), live get, patch"
-	wantRequests(t, "two", "get (optional), get (optional), get, apply, get, apply, list"+holder+holder, func(r *rig) func() error {
-		r.site, r.ctx = &Site{ObjectMeta: metav1.ObjectMeta{Name: "global"}}, applied.Ensure(r.ctx)
-		r.put(r.site)
-		r.set.Kinds = []client.ObjectList{&corev1.PersistentVolumeClaimList{}, &corev1.NamespaceList{}}
-		r.must(r.apply(teamNamespace(), &corev1.Namespace{ObjectMeta: named("shop")}))
-		r.set.FieldOwner, r.set.Kinds = "data", r.set.Kinds[:1]
-		return func() error {
-			return r.apply(keep.With(teamPVC(), keep.Retain), keep.With(pvcOf("shop", "data", "1Gi"), keep.Retain))
-		}
+	const (
+		applyBothPVCs   = "get (optional), get (optional), get, apply, get, apply, list"
+		retainNamespace = ", live list, get (optional), live get, patch"
+		want            = applyBothPVCs + retainNamespace + retainNamespace
+	)
+	checkRequests(t, "two Namespaces", want, func(f *fixture) callUnderTest {
+		f.useClusterScopedSite()
+		f.ctx = asOneReconcile(f.ctx)
+		f.set.Kinds = []client.ObjectList{&corev1.PersistentVolumeClaimList{}, &corev1.NamespaceList{}}
+		f.mustApply(teamNamespace(), &corev1.Namespace{ObjectMeta: named("shop")})
+
+		f.set.FieldOwner = "data"
+		f.set.Kinds = []client.ObjectList{&corev1.PersistentVolumeClaimList{}}
+		return func() error { return f.apply(retained(teamPVC()), retained(newPVC("shop", "data", "1Gi"))) }
 	})
 }
 
+// Status needs one write. If the work has written the object, it first reads the stored status.
 func TestRequestsForTheStatus(t *testing.T) {
-	save := func(r *rig) error { return keep.SaveStatus(r.ctx, r, r.site) }
-	change := func(r *rig) error {
-		r.site.Status.Available++
-		return save(r)
+	save := func(f *fixture) error { return keep.SaveStatus(f.ctx, f, f.site) }
+	changeAndSave := func(f *fixture) error {
+		f.site.Status.Available++
+		return save(f)
 	}
-	finalize := func(r *rig) error {
-		return onlyError(keep.Finalizer(r.ctx, r, r.site, "example.com/a", func() error { return nil }))
+	addFinalizer := func(f *fixture) error {
+		return onlyError(keep.Finalizer(f.ctx, f, f.site, "example.com/a", doNothing))
 	}
-	found := keep.External[int]{Condition: "Created", CreateWait: time.Hour, Find: func() (*int, error) { return new(1), nil }}
-	ensure := func(r *rig) error { return onlyError(found.Ensure(r.ctx, r, r.site, func() error { return nil })) }
-
-	for name, test := range map[string]struct {
-		work   func(*rig) error
-		behind bool
-		want   string
+	ensureExisting := func(f *fixture) error {
+		find := func() (*int, error) { return new(1), nil }
+		external := keep.External[int]{Condition: "Created", CreateWait: time.Hour, Find: find}
+		return onlyError(external.Ensure(f.ctx, f, f.site, doNothing))
+	}
+	tests := map[string]struct {
+		work       func(*fixture) error
+		staleCache bool
+		want       string
 	}{
-		"no work":                     {work: func(*rig) error { return nil }, want: "status"},
-		"SaveStatus without a change": {work: save, want: "get (optional), status, get (optional), status"},
-		"SaveStatus":                  {work: change, want: "get (optional), dry-run status, status, get (optional), status"},
-		"SaveStatus with a stale cache": {
-			work: change, behind: true, want: "get (optional), live get, dry-run status, status, get (optional), live get, status",
+		"no work":   {work: func(*fixture) error { return nil }, want: "status"},
+		"Finalizer": {work: addFinalizer, want: "patch, get (optional), status"},
+		"SaveStatus without a change": {
+			work: save,
+			want: "get (optional), status, get (optional), status",
 		},
-		"Finalizer":                 {work: finalize, want: "patch, get (optional), status"},
-		"Ensure with a stale cache": {work: ensure, behind: true, want: "get (optional), live get, status, get (optional), live get, status"},
-	} {
-		wantRequests(t, name, test.want, func(r *rig) func() error {
-			if test.behind {
-				r.freezeCache(r.site)
-				r.edit(r.site, otherFinalizer)
+		"SaveStatus": {
+			work: changeAndSave,
+			want: "get (optional), dry-run status, status, get (optional), status",
+		},
+		"SaveStatus with a stale cache": {
+			work: changeAndSave, staleCache: true,
+			want: "get (optional), live get, dry-run status, status, get (optional), live get, status",
+		},
+		"Ensure with a stale cache": {
+			work: ensureExisting, staleCache: true,
+			want: "get (optional), live get, status, get (optional), live get, status",
+		},
+	}
+	for name, tc := range tests {
+		checkRequests(t, name, tc.want, func(f *fixture) callUnderTest {
+			if tc.staleCache {
+				f.freezeCacheWith(f.site)
+				f.patchAsUser(f.site, setOtherFinalizer)
 			}
-			return func() error { return r.status(func(context.Context) error { return test.work(r) }) }
+			work := func(context.Context) error { return tc.work(f) }
+			return func() error { return f.runInStatus(work) }
 		})
 	}
 }
 
+// FinalizerUsing only reads the cache, until the Site uses another object or is deleted.
 func TestRequestsForAUsedObject(t *testing.T) {
-	for name, test := range map[string]struct {
-		name     string // of the object that is used after "a"
+	tests := map[string]struct {
+		next     string // the ConfigMap that the Site uses after "a"
 		deleting bool
 		want     string
 	}{
-		"the same object":              {name: "a", want: "get"},
-		"another object":               {name: "b", want: "get, list, patch, patch"},
-		"deletion":                     {name: "a", deleting: true, want: "list, live get, patch, patch"},
-		"deletion with another object": {name: "b", deleting: true, want: "list, live get, patch, patch"},
-	} {
-		wantRequests(t, name, test.want, func(r *rig) func() error {
+		"same object":            {next: "a", want: "get"},
+		"other object":           {next: "b", want: "get, list, patch, patch"},
+		"deletion, same object":  {next: "a", deleting: true, want: "list, live get, patch, patch"},
+		"deletion, other object": {next: "b", deleting: true, want: "list, live get, patch, patch"},
+	}
+	for name, tc := range tests {
+		checkRequests(t, name, tc.want, func(f *fixture) callUnderTest {
 			use := func(name string) error {
-				done, err := keep.FinalizerUsing(r.ctx, r, r.site, "example.com/children", page(name), func() error { return nil })
-				if done != (err != nil || r.site.DeletionTimestamp != nil) {
-					r.t.Errorf("done is %t with %v", done, err)
-				}
+				done, err := keep.FinalizerUsing(f.ctx, f, f.site, siteFinalizer, configMap(name), doNothing)
+				wantDone := err != nil || f.site.DeletionTimestamp != nil
+				expect.Equal(f.t, fmt.Sprintf("done with the error %v", err), done, wantDone)
 				return err
 			}
-			r.put(page("a"))
-			r.put(page("b"))
-			r.must(use("a"))
-			if test.deleting {
-				r.deleteSite()
+			f.createAsUser(configMap("a"))
+			f.createAsUser(configMap("b"))
+			must(f.t, use("a"))
+			if tc.deleting {
+				f.startDeletingSite()
 			}
-			return func() error { return use(test.name) }
+			return func() error { return use(tc.next) }
 		})
 	}
 }

@@ -6,6 +6,8 @@ package keep_test
 import (
 	"context"
 	"errors"
+	"fmt"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -17,47 +19,60 @@ import (
 	"github.com/wherry-dev/wherry/controller/reconcile"
 )
 
+// These tests run keep.Status in a real controller with a fake clock, starting with one Site. The
+// controller's backoff doubles from 5 ms up to 1000 s. That allows 8 reconciles in the first
+// second, and 3 in the second hour.
+
+// After an error, the next reconcile comes after the backoff or RequeueAfter, whichever is shorter.
 func TestRequeueAfterLimitsTheBackoff(t *testing.T) {
-	failure := errors.New("failure")
-	for name, test := range map[string]struct {
-		err          error
-		after        time.Duration
-		early, later int32 // the reconciles in the first second, and in the second hour
+	stalledErr := keep.Stalled("Stall", "stall")
+	terminalErr := reconcile.TerminalError(errTimeout)
+	tests := map[string]struct {
+		err                         error
+		delay                       time.Duration // the RequeueAfter that comes with err
+		inFirstSecond, inSecondHour int32         // the expected reconciles
 	}{
-		"error":                    {failure, time.Minute, 8, 60},
-		"stalled":                  {keep.Stalled("Stall", "stall"), time.Minute, 8, 60},
-		"terminal":                 {reconcile.TerminalError(failure), time.Minute, 1, 60},
-		"terminal without a timer": {reconcile.TerminalError(failure), 0, 1, 0},
-		"the backoff is shorter":   {failure, 24 * time.Hour, 8, 3},
-		"negative":                 {failure, -time.Minute, 8, 3},
-	} {
-		t.Run(name, func(t *testing.T) {
-			synctest.Test(t, func(t *testing.T) {
-				var o operator
-				o.start(t, func(context.Context, *Site) (reconcile.Result, error) {
-					return reconcile.Result{RequeueAfter: test.after}, test.err
-				}, builder.IgnoreOwnStatus)
-				o.wantRuns(t, time.Second, test.early)
-				time.Sleep(time.Hour)
-				o.runs.Store(0)
-				o.wantRuns(t, time.Hour, test.later)
-			})
+		"error":              {err: errTimeout, delay: time.Minute, inFirstSecond: 8, inSecondHour: 60},
+		"stalled":            {err: stalledErr, delay: time.Minute, inFirstSecond: 8, inSecondHour: 60},
+		"terminal":           {err: terminalErr, delay: time.Minute, inFirstSecond: 1, inSecondHour: 60},
+		"terminal, no delay": {err: terminalErr, delay: 0, inFirstSecond: 1, inSecondHour: 0},
+		"long delay":         {err: errTimeout, delay: 24 * time.Hour, inFirstSecond: 8, inSecondHour: 3},
+		"negative delay":     {err: errTimeout, delay: -time.Minute, inFirstSecond: 8, inSecondHour: 3},
+	}
+	for name, tc := range tests {
+		runInBubble(t, name, func(t *testing.T) {
+			var operator siteOperator
+			work := workReturning(reconcile.Result{RequeueAfter: tc.delay}, tc.err)
+
+			operator.start(t, work, builder.IgnoreOwnStatus)
+			operator.wantReconciles(t, tc.inFirstSecond, time.Second)
+
+			time.Sleep(time.Hour)
+			operator.reconciles.Store(0)
+			operator.wantReconciles(t, tc.inSecondHour, time.Hour)
 		})
 	}
 }
 
+// findNothing is the lookup of an external resource that never appears.
+func findNothing() (*int, error) { return nil, nil }
+
+// The backoff that builds up during CreateWait must not delay the next attempt.
 func TestStalledCreationIsSentAgainWhenCreateWaitEnds(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		var o operator
-		sent := make(chan time.Time, 2)
-		record := keep.External[int]{Condition: "Created", CreateWait: createWait, Find: func() (*int, error) { return nil, nil }}
-		o.start(t, func(ctx context.Context, site *Site) (reconcile.Result, error) {
-			return reconcile.Result{}, onlyError(record.Ensure(ctx, o.Client, site, func() error {
-				sent <- time.Now()
-				return keep.Stalled("NameTaken", "already exists")
-			}))
+		var operator siteOperator
+		external := keep.External[int]{Condition: "Created", CreateWait: createWait, Find: findNothing}
+		sentAt := make(chan time.Time, 2)
+		create := func() error {
+			sentAt <- time.Now()
+			return keep.Stalled("NameTaken", "already exists")
+		}
+
+		operator.start(t, func(ctx context.Context, site *Site) (reconcile.Result, error) {
+			_, err := external.Ensure(ctx, operator.Client, site, create)
+			return reconcile.Result{}, err
 		}, builder.IgnoreOwnStatus)
-		first, second := <-sent, <-sent
+		first, second := <-sentAt, <-sentAt
 
 		if got := second.Sub(first); got < createWait || got > createWait+time.Second {
 			t.Errorf("the second creation comes after %s, want %s and at most a second more", got, createWait)
@@ -65,15 +80,55 @@ func TestStalledCreationIsSentAgainWhenCreateWaitEnds(t *testing.T) {
 	})
 }
 
+// A short RequeueAfter does not override the pause that a busy API server asks for.
 func TestShortPollKeepsTheRetryAfter(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		var o operator
+		var operator siteOperator
+		retryInAnHourErr := apierrors.NewTooManyRequests("slow down", 3600)
+		work := workReturning(reconcile.Result{RequeueAfter: time.Second}, retryInAnHourErr)
 
-		o.start(t, func(context.Context, *Site) (reconcile.Result, error) {
-			return reconcile.Result{RequeueAfter: time.Second}, apierrors.NewTooManyRequests("slow down", 3600)
-		}, builder.IgnoreOwnStatus)
+		operator.start(t, work, builder.IgnoreOwnStatus)
 
-		o.wantRuns(t, 40*time.Second, 1)
-		o.wantRuns(t, time.Hour, 1)
+		operator.wantReconciles(t, 1, 40*time.Second) // the first attempt
+		operator.wantReconciles(t, 1, time.Hour)      // one retry
 	})
+}
+
+// Two Sites read each other, and fail with a new message each time. Their status writes must not
+// trigger each other's reconciles, which would bypass the backoff.
+func TestSiblingsKeepTheirBackoff(t *testing.T) {
+	const maxCalls = 30 // in ten seconds, the backoff allows 11 for each Site
+	external := keep.External[int]{
+		Condition:  "Created",
+		CreateWait: time.Hour,
+		Find:       findNothing,
+		DidNothing: func(error) bool { return true },
+	}
+	for _, throughExternal := range []bool{false, true} {
+		runInBubble(t, fmt.Sprint("through External: ", throughExternal), func(t *testing.T) {
+			var operator siteOperator
+			var calls atomic.Int32
+			failingCall := func() error {
+				time.Sleep(10 * time.Millisecond) // lets the clock advance even in a busy loop
+				return fmt.Errorf("request %d", calls.Add(1))
+			}
+			operator.start(t, func(ctx context.Context, site *Site) (reconcile.Result, error) {
+				if err := operator.List(ctx, &SiteList{}); err != nil {
+					return reconcile.Result{}, errors.Join(err, failingCall())
+				}
+				if !throughExternal {
+					return reconcile.Result{}, failingCall()
+				}
+				_, err := external.Ensure(ctx, operator.Client, site, failingCall)
+				return reconcile.Result{}, err
+			}, builder.IgnoreOwnStatus)
+
+			must(t, operator.Create(t.Context(), siteNamed("shop")))
+			time.Sleep(10 * time.Second)
+
+			if got := calls.Load(); got > maxCalls {
+				t.Errorf("got %d calls, want at most %d", got, maxCalls)
+			}
+		})
+	}
 }

@@ -4,7 +4,6 @@
 package keep_test
 
 import (
-	"context"
 	"testing"
 
 	appsv1 "k8s.io/api/apps/v1"
@@ -12,69 +11,66 @@ import (
 
 	"github.com/wherry-dev/wherry/client"
 	"github.com/wherry-dev/wherry/controller/keep"
-	"github.com/wherry-dev/wherry/controller/reconcile"
 )
 
+// Apply rejects rules that are unknown, contradict each other, or do not fit the child.
 func TestBadRules(t *testing.T) {
-	set := keep.Children{FieldOwner: "x", Kinds: []client.ObjectList{&appsv1.DeploymentList{}, &corev1.PersistentVolumeClaimList{}}}
-	for _, test := range []struct {
-		rules []keep.Rule
-		want  string
-	}{
-		{[]keep.Rule{"keep"}, "is not a rule"},
-		{[]keep.Rule{keep.Replace, keep.Retain}, "use only one of them"},
-		{[]keep.Rule{keep.Once, keep.Replace}, "use only one of them"},
-		{[]keep.Rule{keep.Replace, keep.Initial("spec.replicas")}, "use only one of them"},
-		{[]keep.Rule{keep.Initial("")}, "names no field"},
-		{[]keep.Rule{keep.Initial("spec.Replicas")}, "names no field"},
-		{[]keep.Rule{keep.Initial("spec.template.spec.containers.image")}, "names no field"},
-		{[]keep.Rule{keep.Initial("spec.template.spec.containers[0].image")}, "name the whole list"},
-		{[]keep.Rule{keep.Initial("metadata.labels")}, "only single labels"},
-	} {
-		c, site := newSite()
-		wantError(t, set.Apply(t.Context(), c, site, keep.With(&appsv1.Deployment{ObjectMeta: named("x")}, test.rules...)), test.want)
+	set := newSet("x", &appsv1.DeploymentList{}, &corev1.PersistentVolumeClaimList{})
+	deploymentWith := func(rules ...keep.Rule) client.Object {
+		return keep.With(&appsv1.Deployment{ObjectMeta: named("x")}, rules...)
 	}
-	c, site := newSite()
-	claim := &corev1.PersistentVolumeClaim{ObjectMeta: named("x")}
-	wantError(t, set.Apply(t.Context(), c, site, keep.With(claim, keep.Replace)), "would destroy the data")
-}
-
-func TestRulesSurviveCopies(t *testing.T) {
-	c, site := newSite()
-	wrappedTwice := keep.With(keep.With(page("home"), keep.Retain), keep.Adopt)
-	must(t, pages.Apply(t.Context(), c, site, wrappedTwice.DeepCopyObject().(client.Object)))
-	must(t, pages.Apply(t.Context(), c, site))
-	wantPages(t, c, "home")
-}
-
-func TestCallsInOneReconcile(t *testing.T) {
-	other := keep.Children{FieldOwner: "other", Kinds: pages.Kinds}
-	secrets := keep.Children{FieldOwner: pages.FieldOwner, Kinds: []client.ObjectList{&corev1.SecretList{}}}
-	for name, test := range map[string]struct {
-		set      keep.Children
-		children []client.Object
-		refused  bool
+	const contradiction, noField = "use only one of them", "names no field"
+	tests := map[string]struct {
+		child   client.Object
+		wantErr string
 	}{
-		"other children":    {pages, []client.Object{page("second")}, true},
-		"more children":     {pages, []client.Object{page("first"), page("second")}, false},
-		"fewer children":    {pages, nil, false},
-		"the same children": {pages, []client.Object{page("first")}, false},
-		"one more retained": {pages, []client.Object{page("first"), keep.With(page("second"), keep.Retain)}, false},
-		"other field owner": {other, []client.Object{page("second")}, false},
-		"other kinds":       {secrets, []client.Object{&corev1.Secret{ObjectMeta: named("second")}}, false},
-	} {
+		"unknown rule":       {child: deploymentWith("keep"), wantErr: "is not a rule"},
+		"Replace and Retain": {child: deploymentWith(keep.Replace, keep.Retain), wantErr: contradiction},
+		"Replace and Once":   {child: deploymentWith(keep.Once, keep.Replace), wantErr: contradiction},
+		"Replace and Initial": {
+			child:   deploymentWith(keep.Replace, keep.Initial("spec.replicas")),
+			wantErr: contradiction,
+		},
+		"Replace for a PVC": {
+			child:   keep.With(&corev1.PersistentVolumeClaim{ObjectMeta: named("x")}, keep.Replace),
+			wantErr: "would destroy the data",
+		},
+		"empty path":          {child: deploymentWith(keep.Initial("")), wantErr: noField},
+		"path with a Go name": {child: deploymentWith(keep.Initial("spec.Replicas")), wantErr: noField},
+		"path through a list": {
+			child:   deploymentWith(keep.Initial("spec.template.spec.containers.image")),
+			wantErr: noField,
+		},
+		"path with an index": {
+			child:   deploymentWith(keep.Initial("spec.template.spec.containers[0].image")),
+			wantErr: "name the whole list",
+		},
+		"path to all labels": {
+			child:   deploymentWith(keep.Initial("metadata.labels")),
+			wantErr: "only single labels",
+		},
+	}
+	for name, tc := range tests {
 		t.Run(name, func(t *testing.T) {
 			c, site := newSite()
-			_, err := keep.Status(t.Context(), c, site, func(ctx context.Context, site *Site) (reconcile.Result, error) {
-				must(t, pages.Apply(ctx, c, site, page("first")))
-				return reconcile.Result{}, test.set.Apply(ctx, c, site, test.children...)
-			})
-			if !test.refused {
-				must(t, err)
-				return
-			}
-			wantError(t, err, "give each call its own FieldOwner")
-			wantPages(t, c, "first")
+
+			err := set.Apply(t.Context(), c, site, tc.child)
+
+			wantError(t, err, tc.wantErr)
 		})
 	}
+}
+
+// A child keeps the rule Retain through a second call of With, and through DeepCopyObject.
+func TestRulesSurviveCopies(t *testing.T) {
+	c, site := newSite()
+	child := keep.With(configMap("home"), keep.Retain)
+	child = keep.With(child, keep.Adopt)
+	child = child.DeepCopyObject().(client.Object)
+	must(t, configMapSet.Apply(t.Context(), c, site, child))
+
+	// This call prunes all children that are not retained.
+	must(t, configMapSet.Apply(t.Context(), c, site))
+
+	wantConfigMaps(t, c, "home")
 }

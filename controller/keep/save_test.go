@@ -8,39 +8,54 @@ import (
 	"testing"
 
 	"github.com/wherry-dev/wherry/controller/keep/internal/jsontree"
+	"github.com/wherry-dev/wherry/internal/expect"
 )
 
+// SaveStatus compares the status that it sends with the one that the server would store.
+// droppedField returns the path of a field that got lost, or "" if there is none.
+
+// A dropped field whose Go type lacks omitempty comes back as a zero value.
 func TestDroppedFieldWithoutOmitEmpty(t *testing.T) {
-	for _, test := range []struct{ sent, stored, want string }{
-		{"begun", "begun", ""},
-		{"", "", ""},
-		{"begun", "changed by admission", ""},
-		{"begun", "", "status.note"},
-	} {
-		got := droppedField("status", jsontree.Object{"note": test.sent}, jsontree.Object{"note": test.stored})
-		if got != test.want {
-			t.Errorf("%+v: got %q", test, got)
-		}
+	tests := map[string]struct{ sent, stored, wantPath string }{
+		"stored as sent":       {sent: "begun", stored: "begun", wantPath: ""},
+		"sent empty":           {sent: "", stored: "", wantPath: ""},
+		"changed by admission": {sent: "begun", stored: "other", wantPath: ""},
+		"stored empty":         {sent: "begun", stored: "", wantPath: "status.note"},
+	}
+	for name, tc := range tests {
+		got := droppedField("status", jsontree.Object{"note": tc.sent}, jsontree.Object{"note": tc.stored})
+
+		expect.Equal(t, name, got, tc.wantPath)
 	}
 }
 
+// The server is meant to remove nulls, so an object that has only nulls may disappear.
 func TestNullIsNoDroppedField(t *testing.T) {
-	if got := droppedField("status", jsontree.Object{"lists": jsontree.Object{"a": nil}}, jsontree.Object{}); got != "" {
-		t.Errorf("got %q", got)
-	}
+	sent := jsontree.Object{"lists": jsontree.Object{"a": nil}}
+
+	got := droppedField("status", sent, jsontree.Object{})
+
+	expect.Equal(t, "dropped field", got, "")
 }
 
 func TestDroppedFieldIsFoundAtAnyDepth(t *testing.T) {
-	for pair, want := range map[string]string{
-		`{"sent":{"a":1,"b":0}, "stored":{"a":1}}`:              "status.b",
-		`{"sent":{"a":[]}, "stored":{}}`:                        "",
-		`{"sent":{"a":[1]}, "stored":{}}`:                       "status.a",
-		`{"sent":{"a":[1,{"b":1}]}, "stored":{"a":[1,{}]}}`:     "status.a[1].b",
-		`{"sent":{"a":[{"b":1}]}, "stored":{"a":[{},{"b":1}]}}`: "",
-	} {
-		both, err := jsontree.Of(json.RawMessage(pair))
-		if got := droppedField("status", both["sent"], both["stored"]); err != nil || got != want {
-			t.Errorf("%s: got %q, %v; want %q", pair, got, err, want)
-		}
+	tests := map[string]struct{ sent, stored, wantPath string }{
+		"zero value":     {sent: `{"a":1,"b":0}`, stored: `{"a":1}`, wantPath: "status.b"},
+		"whole list":     {sent: `{"a":[1]}`, stored: `{}`, wantPath: "status.a"},
+		"in a list item": {sent: `{"a":[1,{"b":1}]}`, stored: `{"a":[1,{}]}`, wantPath: "status.a[1].b"},
+
+		// Protobuf omits empty lists, and admission may insert items. Neither loses anything.
+		"empty list":  {sent: `{"a":[]}`, stored: `{}`, wantPath: ""},
+		"longer list": {sent: `{"a":[{"b":1}]}`, stored: `{"a":[{},{"b":1}]}`, wantPath: ""},
+	}
+	parse := func(text string) jsontree.Object {
+		tree, err := jsontree.Of(json.RawMessage(text))
+		expect.ErrorIs(t, "parse "+text, err, nil)
+		return tree
+	}
+	for name, tc := range tests {
+		got := droppedField("status", parse(tc.sent), parse(tc.stored))
+
+		expect.Equal(t, name, got, tc.wantPath)
 	}
 }

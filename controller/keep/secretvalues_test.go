@@ -4,34 +4,64 @@
 package keep_test
 
 import (
-	"errors"
+	"fmt"
+	"maps"
 	"testing"
 
 	corev1 "k8s.io/api/core/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 
 	"github.com/wherry-dev/wherry/client"
+	"github.com/wherry-dev/wherry/internal/expect"
 )
 
+// The error of Apply ends up in the owner's status, which more people can read than the Secret. So
+// the Secret's values are removed from the server's message.
 func TestErrorAboutASecretHasNoValue(t *testing.T) {
-	const webhook, mistyped = `admission webhook "login.example.com" denied the request: `, "failed to create typed patch object (login): "
-	for name, test := range map[string]struct{ answer, want string }{
-		"a wrong type":                 {mistyped + ".data: expected map, got &{[a\nb]}", mistyped + ".data: expected map"},
-		"a value that contains others": {webhook + `login"42 is weak`, webhook + "[redacted] is weak"},
-		"a quoted value":               {webhook + `"login\"42" is weak`, webhook + `"[redacted]" is weak`},
-		"an encoded value":             {"policy 'p' denied request: bG9naW4iNDI=", "policy 'p' denied request: [redacted]"},
-		"no value":                     {webhook + "expected 1 label, got 0", webhook + "expected 1 label, got 0"},
-	} {
-		withRig(t, name, func(r *rig) {
-			r.set.Kinds = []client.ObjectList{&corev1.SecretList{}}
-			answer := apierrors.NewBadRequest(test.answer)
-			r.fail("apply Secret login", answer)
-			values := map[string]string{"user": "login", "password": `login"42`, "version": "1", "empty": ""}
-			err := r.apply(&corev1.Secret{ObjectMeta: named("login"), StringData: values})
-			r.wantReason(err, "Refused")
-			if want := "Secret default/login: " + test.want; !errors.Is(err, answer) || err.Error() != want {
-				r.t.Errorf("got %q, want the server's error with the text %q", err, want)
-			}
+	const (
+		webhookPrefix = `admission webhook "login.example.com" denied the request: `
+		typePrefix    = "failed to create typed patch object (login): "
+	)
+	values := map[string]string{
+		"user":     "login",    // also occurs in the names of the Secret and the webhook, which must stay
+		"password": `login"42`, // contains the user, and changes when it is quoted
+		"version":  "1",        // too short to redact
+		"empty":    "",
+	}
+	tests := map[string]struct{ serverMessage, want string }{
+		"a type error that prints the data": {
+			serverMessage: typePrefix + ".data: expected map, got &{[a\nb]}",
+			want:          typePrefix + ".data: expected map",
+		},
+		"a value that contains another": {
+			serverMessage: webhookPrefix + `login"42 is weak`,
+			want:          webhookPrefix + "[redacted] is weak",
+		},
+		"a quoted value": {
+			serverMessage: webhookPrefix + `"login\"42" is weak`,
+			want:          webhookPrefix + `"[redacted]" is weak`,
+		},
+		"the password in base64": {
+			serverMessage: "policy 'p' denied request: bG9naW4iNDI=",
+			want:          "policy 'p' denied request: [redacted]",
+		},
+		"no value": {
+			serverMessage: webhookPrefix + "expected 1 label, got 0",
+			want:          webhookPrefix + "expected 1 label, got 0",
+		},
+	}
+	for name, tc := range tests {
+		t.Run(name, func(t *testing.T) {
+			f := newFixture(t)
+			f.set.Kinds = []client.ObjectList{&corev1.SecretList{}}
+			serverErr := apierrors.NewBadRequest(tc.serverMessage)
+			f.failRequest("apply Secret login", serverErr)
+
+			err := f.apply(&corev1.Secret{ObjectMeta: named("login"), StringData: maps.Clone(values)})
+
+			wantReason(t, err, "Refused")
+			expect.ErrorIs(t, "Apply", err, serverErr)
+			expect.Equal(t, "message", fmt.Sprint(err), "Secret default/login: "+tc.want)
 		})
 	}
 }

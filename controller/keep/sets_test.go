@@ -7,217 +7,202 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"slices"
-	"strings"
 	"testing"
 	"testing/synctest"
 
 	appsv1 "k8s.io/api/apps/v1"
 	corev1 "k8s.io/api/core/v1"
-	apierrors "k8s.io/apimachinery/pkg/api/errors"
-	"k8s.io/apimachinery/pkg/api/meta"
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
-	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
-	"k8s.io/apimachinery/pkg/runtime/schema"
 
 	"github.com/wherry-dev/wherry/client"
-	"github.com/wherry-dev/wherry/client/apiutil"
-	"github.com/wherry-dev/wherry/controller/controllerutil"
 	"github.com/wherry-dev/wherry/controller/internal/applied"
 	"github.com/wherry-dev/wherry/controller/keep"
-	"github.com/wherry-dev/wherry/controller/reconcile"
 	"github.com/wherry-dev/wherry/internal/expect"
 )
 
-// setCall is a call of Apply for a set that has some kinds.
-type setCall struct {
+// A set is the children that one owner applies with one FieldOwner, and each call of Apply prunes
+// the rest of its set. These tests cover reconciles that call Apply more than once.
+
+// asOneReconcile returns a context in which calls of Apply know of each other, as in a reconcile.
+func asOneReconcile(ctx context.Context) context.Context { return applied.Ensure(ctx) }
+
+// Two calls for one set with different children would delete each other's children forever.
+func TestCallsInOneReconcile(t *testing.T) {
+	tests := map[string]struct { // the second call, after one that applies the ConfigMap "first"
+		set         keep.Children
+		children    []client.Object
+		wantRefused bool
+	}{
+		"other children": {set: configMapSet, children: []client.Object{configMap("second")}, wantRefused: true},
+		"more children":  {set: configMapSet, children: []client.Object{configMap("first"), configMap("second")}},
+		"fewer children": {set: configMapSet, children: nil},
+		"same children":  {set: configMapSet, children: []client.Object{configMap("first")}},
+		"one more retained": {
+			set:      configMapSet,
+			children: []client.Object{configMap("first"), retained(configMap("second"))},
+		},
+		"other field owner": {
+			set:      newSet("other", &corev1.ConfigMapList{}),
+			children: []client.Object{configMap("second")},
+		},
+		"other kinds": {
+			set:      newSet(configMapSet.FieldOwner, &corev1.SecretList{}),
+			children: []client.Object{secretNamed("second")},
+		},
+	}
+	for name, tc := range tests {
+		t.Run(name, func(t *testing.T) {
+			c, site := newSite()
+
+			err := runInStatus(t.Context(), c, site, func(ctx context.Context) error {
+				must(t, configMapSet.Apply(ctx, c, site, configMap("first")))
+				return tc.set.Apply(ctx, c, site, tc.children...)
+			})
+
+			if !tc.wantRefused {
+				must(t, err)
+				return
+			}
+			wantError(t, err, "give each call its own FieldOwner")
+			wantConfigMaps(t, c, "first")
+		})
+	}
+}
+
+// applyCall has the arguments of one call of Apply.
+type applyCall struct {
 	kinds    []client.ObjectList
 	children []client.Object
 }
 
-// applySets makes the calls in one reconcile, each for another set.
-func (r *rig) applySets(calls ...setCall) (failed error) {
-	_, err := keep.Status(r.t.Context(), r, r.site, func(ctx context.Context, site *Site) (reconcile.Result, error) {
+// applySeparateSets makes the calls in one reconcile, for the sets "set-0", "set-1" and so on.
+func (f *fixture) applySeparateSets(calls ...applyCall) error {
+	var applyErr error
+	statusErr := f.runInStatus(func(ctx context.Context) error {
 		for i, call := range calls {
 			set := keep.Children{FieldOwner: fmt.Sprint("set-", i), Kinds: call.kinds, Anywhere: true}
-			failed = errors.Join(failed, set.Apply(ctx, r, site, call.children...))
+			applyErr = errors.Join(applyErr, set.Apply(ctx, f, f.site, call.children...))
 		}
-		return reconcile.Result{}, nil
+		return nil
 	})
-	r.must(err)
-	return failed
+	must(f.t, statusErr)
+	return applyErr
 }
 
+// Two sets may share a child only if neither would prune it, or undo the other's writes.
 func TestOnlyEqualRetainedChildrenCanBeInTwoSets(t *testing.T) {
-	for name, test := range map[string]struct {
+	retainedWithText := func(text string) client.Object { return retained(configMapWithText("home", text)) }
+	tests := map[string]struct {
 		first, second client.Object
-		shared        bool
+		wantAllowed   bool
 	}{
-		"not retained":        {first: page("home"), second: page("home"), shared: false},
-		"the first retained":  {first: keep.With(page("home"), keep.Retain), second: page("home"), shared: false},
-		"the second retained": {first: page("home"), second: keep.With(page("home"), keep.Retain), shared: false},
-		"equal": {
-			first: keep.With(pageWith("home", "1"), keep.Retain), second: keep.With(pageWith("home", "1"), keep.Retain), shared: true,
-		},
-		"different": {
-			first: keep.With(pageWith("home", "1"), keep.Retain), second: keep.With(pageWith("home", "2"), keep.Retain), shared: false,
-		},
+		"not retained":        {first: configMap("home"), second: configMap("home")},
+		"the first retained":  {first: retained(configMap("home")), second: configMap("home")},
+		"the second retained": {first: configMap("home"), second: retained(configMap("home"))},
+		"equal":               {first: retainedWithText("1"), second: retainedWithText("1"), wantAllowed: true},
+		"different":           {first: retainedWithText("1"), second: retainedWithText("2")},
 		"different, Once": {
-			first: keep.With(pageWith("home", "1"), keep.Retain), second: keep.With(pageWith("home", "2"), keep.Retain, keep.Once),
-			shared: true,
+			first: retainedWithText("1"), second: keep.With(retainedWithText("2"), keep.Once), wantAllowed: true,
 		},
-	} {
-		withRig(t, name, func(r *rig) {
-			err := r.applySets(setCall{pages.Kinds, []client.Object{page("a"), test.first}}, setCall{pages.Kinds, []client.Object{test.second}})
-			if test.shared {
-				r.must(err)
+	}
+	for name, tc := range tests {
+		t.Run(name, func(t *testing.T) {
+			f := newFixture(t)
+
+			err := f.applySeparateSets(
+				applyCall{kinds: configMapSet.Kinds, children: []client.Object{configMap("a"), tc.first}},
+				applyCall{kinds: configMapSet.Kinds, children: []client.Object{tc.second}},
+			)
+
+			if tc.wantAllowed {
+				must(t, err)
 				return
 			}
-
-			wantError(r.t, err, `also in the set "set-0"`)
-			if r.load(page("home")).GetResourceVersion() != test.first.GetResourceVersion() {
-				r.t.Error("the second set has written the child")
-			}
+			wantError(t, err, `also in the set "set-0"`)
+			stored := f.reload(configMap("home"))
+			expect.Equal(t, "resourceVersion", stored.GetResourceVersion(), tc.first.GetResourceVersion())
 		})
 	}
 }
 
-// The owner is cluster-scoped, so the garbage collector would delete the Namespace with it.
+// One set has a Namespace, and another a retained PVC in it. In either order, the Namespace must
+// lose its owner reference. That needs PVCs among the Kinds of its set, to find the PVC later.
 func TestNamespaceIsRetainedForAnotherSet(t *testing.T) {
-	for _, namespaceFirst := range []bool{true, false} {
-		for _, knowsPVCs := range []bool{true, false} {
-			withRig(t, fmt.Sprintf("Namespace first=%t,its set has PVCs=%t", namespaceFirst, knowsPVCs), func(r *rig) {
-				r.site = &Site{ObjectMeta: metav1.ObjectMeta{Name: "global"}}
-				r.put(r.site)
-				calls := []setCall{{r.set.Kinds, []client.Object{teamNamespace()}}, {r.set.Kinds, []client.Object{keep.With(teamPVC(), keep.Retain)}}}
-				if !knowsPVCs {
-					calls[0].kinds = []client.ObjectList{&corev1.NamespaceList{}}
-				}
-				if !namespaceFirst {
-					slices.Reverse(calls)
-				}
-
-				err := r.applySets(calls...)
-				if !knowsPVCs {
-					wantError(r.t, err, "add PersistentVolumeClaim to the Kinds")
-					return
-				}
-
-				r.must(err)
-				r.wantOwners(teamNamespace())
-			})
+	for _, pvcFirst := range []bool{false, true} {
+		applyBoth := func(f *fixture, namespaceSetKinds ...client.ObjectList) error {
+			f.useClusterScopedSite() // only such an owner can own a Namespace
+			namespaceCall := applyCall{kinds: namespaceSetKinds, children: []client.Object{teamNamespace()}}
+			pvcCall := applyCall{kinds: f.set.Kinds, children: []client.Object{retained(teamPVC())}}
+			if pvcFirst {
+				return f.applySeparateSets(pvcCall, namespaceCall)
+			}
+			return f.applySeparateSets(namespaceCall, pvcCall)
 		}
-	}
-}
 
-func TestCRDStaysForARetainedObject(t *testing.T) {
-	crd := func(kind string) *unstructured.Unstructured {
-		return objectOf(t, fmt.Sprintf(`"apiVersion":"apiextensions.k8s.io/v1","kind":"CustomResourceDefinition",
-			"metadata":{"name":"%ss.example.com"},"spec":{"group":"example.com","names":{"kind":%q}}`, strings.ToLower(kind), kind))
-	}
-	eachPruning(t, "two CRDs", func(r *rig, prune func(...client.Object) error) {
-		backup := objectOf(r.t, `"apiVersion":"example.com/v1","kind":"Backup","metadata":{"namespace":"team","name":"b"}`)
-		for _, obj := range []*unstructured.Unstructured{crd("Backup"), backup} {
-			list := &unstructured.UnstructuredList{}
-			list.SetGroupVersionKind(apiutil.ListKind(obj.GroupVersionKind()))
-			r.set.Kinds = append(r.set.Kinds, list)
-		}
-		r.must(r.apply(crd("Backup"), crd("Report")))
-		backup.SetLabels(map[string]string{"wherry.dev/children": "retained"})
-		r.put(backup)
-		r.fail("live list Backup", errDenied)
-		wantError(r.t, prune(), "look for retained objects of kind Backup")
-		clear(r.before)
-		r.before["live list ConfigMap"] = func() error { return errUnavailable } // other kinds do not matter
-		r.must(prune())
-		r.load(crd("Backup"))
-		r.wantGone(crd("Report"))
-	})
-}
+		t.Run(fmt.Sprint("Kinds include PVCs, pvcFirst=", pvcFirst), func(t *testing.T) {
+			f := newFixture(t)
 
-func TestKindsThatCannotHaveChildrenDoNotStopPruning(t *testing.T) {
-	eachPruning(t, "missing or forbidden", func(r *rig, prune func(...client.Object) error) {
-		r.must(r.apply(teamNamespace(), statefulSetOf("1Gi")))
-		r.fail("list ConfigMap", &meta.NoKindMatchError{})
-		r.fail("list Service", apierrors.NewNotFound(schema.GroupResource{}, ""))
-		r.fail("live list Job", apierrors.NewForbidden(schema.GroupResource{}, "", errors.New("no role in this namespace")))
-		r.must(prune())
-		r.wantGone(teamNamespace())
-		r.wantGone(statefulSetOf("1Gi"))
-	})
-}
+			must(t, applyBoth(f, f.set.Kinds...))
 
-func TestChildThatNothingWouldDeleteIsReported(t *testing.T) {
-	withRig(t, "elsewhere, without a finalizer", func(r *rig) {
-		r.site.Finalizers = nil
-		wantError(r.t, r.apply(teamPVC()), "call keep.Finalizer first")
-		r.wantGone(teamPVC())
-		r.must(r.apply(keep.With(teamPVC(), keep.Retain)))
-	})
-	withRig(t, "hidden by the cache", func(r *rig) {
-		r.freezeCache()
-		r.must(r.apply(page("home")))
-		wantError(r.t, r.apply(page("home")), "the cache does not show it")
-	})
-}
+			f.wantNoOwners(teamNamespace())
+		})
+		t.Run(fmt.Sprint("Kinds lack PVCs, pvcFirst=", pvcFirst), func(t *testing.T) {
+			err := applyBoth(newFixture(t), &corev1.NamespaceList{})
 
-// A policy rejects every write to the child of an earlier release until its content is corrected.
-func TestChildThatAPolicyRejectsIsTakenOver(t *testing.T) {
-	for rule, owners := range map[keep.Rule][]string{"": {"blog"}, keep.Retain: nil} {
-		withRig(t, string(rule), func(r *rig) {
-			old, home := pageWith("home", "forbidden"), pageWith("home", "allowed")
-			old.Data["dropped"] = "x"
-			r.must(controllerutil.SetControllerReference(r.site, old, r.Scheme()))
-			r.must(r.Create(r.t.Context(), old, client.FieldOwner(r.set.FieldOwner)))
-			r.fail("patch ConfigMap home", errDenied)
-			r.once("apply ConfigMap home", func() { clear(r.before) })
-
-			r.must(r.apply(keep.With(home, rule)))
-
-			r.wantOwners(home, owners...)
-			expect.Equal(r.t, "data", home.Data, map[string]string{"text": "allowed"})
+			wantError(t, err, "add PersistentVolumeClaim to the Kinds")
 		})
 	}
 }
 
+// A second call may leave out a child of the first, unless deleting that child would lose data.
 func TestSecondCallDeletesNothingThatWouldBeLost(t *testing.T) {
-	deletesPVCs := statefulSetOf("1Gi")
-	deletesPVCs.Spec.PersistentVolumeClaimRetentionPolicy = &appsv1.StatefulSetPersistentVolumeClaimRetentionPolicy{WhenDeleted: "Delete"}
-
-	for name, child := range map[string]client.Object{
-		"Once":                                keep.With(page("home"), keep.Once),
-		"Initial":                             keep.With(page("home"), keep.Initial("data.a")),
+	deletesPVCs := dbStatefulSet("1Gi")
+	deletesPVCs.Spec.PersistentVolumeClaimRetentionPolicy = &appsv1.StatefulSetPersistentVolumeClaimRetentionPolicy{
+		WhenDeleted: "Delete",
+	}
+	for name, childWithData := range map[string]client.Object{
+		"Once":                                keep.With(configMap("home"), keep.Once),
+		"Initial":                             keep.With(configMap("home"), keep.Initial("data.a")),
 		"a StatefulSet that deletes its PVCs": deletesPVCs,
 		"a PVC":                               teamPVC(),
 	} {
-		withRig(t, name, func(r *rig) {
-			r.ctx = applied.Ensure(r.ctx)
+		t.Run(name, func(t *testing.T) {
+			f := newFixture(t)
+			f.ctx = asOneReconcile(f.ctx)
+			f.mustApply(configMap("first"), childWithData)
 
-			r.must(r.apply(page("first"), child))
-			wantError(r.t, r.apply(page("first")), "two calls of Apply")
-			r.must(r.set.Apply(r.ctx, r, &Site{ObjectMeta: named("blog")})) // with another UID
-			r.must(keep.Children{FieldOwner: "other", Kinds: r.set.Kinds}.Apply(r.ctx, r, r.site))
+			err := f.apply(configMap("first"))
+
+			wantError(t, err, "two calls of Apply")
+			expect.Equal(t, "deletions sent", len(f.deletionPolicies), 0)
+
+			// Calls for another owner or another set are not affected.
+			siteWithOtherUID := siteNamed("blog")
+			must(t, f.set.Apply(f.ctx, f, siteWithOtherUID))
+			must(t, newSet("other", f.set.Kinds...).Apply(f.ctx, f, f.site))
 		})
 	}
 }
 
+// Creating and pruning a child in one reconcile triggers the next reconcile. That is allowed three
+// times for a generation of the owner.
 func TestLoopOfTwoCallsIsStoppedUntilTheSpecChanges(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c, site := newSite()
-		loops := &applied.Loops{}
-
-		for i, step := range []struct {
-			generation   int64
-			wantRejected bool
-		}{
-			{generation: 1}, {generation: 1}, {generation: 1}, {generation: 1, wantRejected: true}, {generation: 2},
-		} {
-			site.Generation = step.generation
+		loops := &applied.Loops{} // a controller keeps this between reconciles
+		createAndPrune := func() error {
 			ctx := context.WithValue(t.Context(), applied.Key{}, &applied.Calls{Loops: loops})
-			must(t, pages.Apply(ctx, c, site, page("home")))
-			must(t, pages.Apply(ctx, c, &Site{ObjectMeta: named("shop")}, page("cart")))
-			err := pages.Apply(ctx, c, site)
-			expect.Equal(t, fmt.Sprintf("reconcile %d is rejected (%v)", i+1, err), err != nil, step.wantRejected)
+			must(t, configMapSet.Apply(ctx, c, site, configMap("home")))
+			// A call for another owner in between must not hide the loop.
+			must(t, configMapSet.Apply(ctx, c, siteNamed("shop"), configMap("cart")))
+			return configMapSet.Apply(ctx, c, site)
 		}
+
+		for i := range 3 {
+			expect.ErrorIs(t, fmt.Sprint("reconcile ", i+1), createAndPrune(), nil)
+		}
+		wantReason(t, createAndPrune(), "Refused")
+
+		site.Generation++
+		expect.ErrorIs(t, "reconcile of a new generation", createAndPrune(), nil)
 	})
 }

@@ -5,92 +5,97 @@ package keep_test
 
 import (
 	"context"
-	"fmt"
-	"slices"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/wherry-dev/wherry/client"
-	"github.com/wherry-dev/wherry/controller/internal/applied"
 	"github.com/wherry-dev/wherry/controller/keep"
+	"github.com/wherry-dev/wherry/internal/expect"
 )
 
-var inSpoke = keep.Children{FieldOwner: "spoke", Kinds: []client.ObjectList{&corev1.NamespaceList{}}}
+// In these tests, one reconcile writes to two clusters: the hub, where the operator runs, and a
+// spoke that it manages. The calls would collide in a single cluster, for example because pruning a
+// Namespace would delete a retained ConfigMap. So Apply has to find out that there are two.
 
-func defaultNamespace() client.Object {
-	return &corev1.Namespace{ObjectMeta: metav1.ObjectMeta{Name: "default"}}
-}
-
+// Fake clients assign no UIDs by default, but unit tests must still be able to model two clusters.
 func TestTwoFakeClientsAreTwoClusters(t *testing.T) {
-	for name, test := range map[string]struct{ hubHasNamespace, hubFirst bool }{
+	spokeSet := newSet("spoke", &corev1.NamespaceList{})
+	tests := map[string]struct{ hubHasNamespace, hubFirst bool }{
 		"only the spoke has the Namespace": {},
 		"both have it":                     {hubHasNamespace: true},
 		"neither has it yet":               {hubFirst: true},
-	} {
+	}
+	for name, tc := range tests {
 		t.Run(name, func(t *testing.T) {
-			ctx, owner := applied.Ensure(t.Context()), &corev1.Node{ObjectMeta: metav1.ObjectMeta{Name: "owner"}}
+			ctx := asOneReconcile(t.Context())
+			owner := clusterScopedOwner()
 			hub, _ := newSite()
 			spoke, _ := newSite()
-			if test.hubHasNamespace {
-				must(t, hub.Create(ctx, defaultNamespace()))
+			if tc.hubHasNamespace {
+				must(t, hub.Create(ctx, namespaceNamed("default")))
 			}
-			calls := []func() error{
-				func() error { return inSpoke.Apply(ctx, spoke, owner, defaultNamespace()) },
-				func() error { return pages.Apply(ctx, hub, owner, keep.With(page("data"), keep.Retain)) },
+			first := func() error { return spokeSet.Apply(ctx, spoke, owner, namespaceNamed("default")) }
+			second := func() error { return configMapSet.Apply(ctx, hub, owner, retained(configMap("data"))) }
+			if tc.hubFirst {
+				first, second = second, first
 			}
-			if test.hubFirst {
-				slices.Reverse(calls)
-			}
-			for _, call := range calls {
-				if err := call(); err != nil {
-					t.Error(err)
-				}
-			}
-			wantPages(t, hub, "data")
+
+			expect.ErrorIs(t, "first Apply", first(), nil)
+			expect.ErrorIs(t, "second Apply", second(), nil)
+
+			wantConfigMaps(t, hub, "data")
 		})
 	}
 }
 
+// To compare the clusters, the hub's Apply also reads from the spoke. It waits for at most two
+// seconds or half of its timeout, however many children it has.
 func TestSpokeThatHangsLeavesTimeForTheHub(t *testing.T) {
-	for name, test := range map[string]struct {
-		kind          client.ObjectList
-		child         client.Object
-		timeout, want time.Duration
+	tests := map[string]struct {
+		spokeKind             client.ObjectList
+		spokeChild            client.Object
+		timeout, wantDuration time.Duration
 	}{
-		"a Namespace":              {&corev1.NamespaceList{}, defaultNamespace(), time.Minute, 2 * time.Second},
-		"a short timeout":          {&corev1.NamespaceList{}, defaultNamespace(), time.Second, time.Second / 2},
-		"a child of the same name": {&corev1.ConfigMapList{}, page("0"), time.Minute, 2 * time.Second},
-	} {
-		t.Run(name, func(t *testing.T) {
-			synctest.Test(t, func(t *testing.T) {
-				defer outlastDiscovery()
-				reconcile, owner := applied.Ensure(t.Context()), &corev1.Node{ObjectMeta: metav1.ObjectMeta{Name: "owner"}}
-				hub, _ := newSite()
-				spoke, err := client.New(newSlowCluster(t, time.Hour).GetConfig(), client.Options{Scheme: newScheme()})
-				must(t, err)
-				apply := func(set keep.Children, c client.Client, children ...client.Object) error {
-					ctx, cancel := context.WithTimeout(reconcile, test.timeout)
-					defer cancel()
-					return set.Apply(ctx, c, owner, children...)
-				}
-				set := keep.Children{FieldOwner: "spoke", Kinds: []client.ObjectList{test.kind}}
-				wantError(t, apply(set, spoke, test.child), "deadline exceeded")
+		"a Namespace": {
+			spokeKind: &corev1.NamespaceList{}, spokeChild: namespaceNamed("default"),
+			timeout: time.Minute, wantDuration: 2 * time.Second,
+		},
+		"a short timeout": {
+			spokeKind: &corev1.NamespaceList{}, spokeChild: namespaceNamed("default"),
+			timeout: time.Second, wantDuration: time.Second / 2,
+		},
+		"a child of the same name": {
+			spokeKind: &corev1.ConfigMapList{}, spokeChild: configMap("a"),
+			timeout: time.Minute, wantDuration: 2 * time.Second,
+		},
+	}
+	for name, tc := range tests {
+		runInBubble(t, name, func(t *testing.T) {
+			defer waitForDiscoveryToTimeOut()
+			reconcileCtx := asOneReconcile(t.Context())
+			owner := clusterScopedOwner()
+			hub, _ := newSite()
+			hanging := clusterWithDiscoveryDelay(t, time.Hour)
+			spoke, err := client.New(hanging.GetConfig(), client.Options{Scheme: newScheme()})
+			must(t, err)
+			applyWithTimeout := func(set keep.Children, c client.Client, children ...client.Object) error {
+				ctx, cancel := context.WithTimeout(reconcileCtx, tc.timeout)
+				defer cancel()
+				return set.Apply(ctx, c, owner, children...)
+			}
 
-				var retained []client.Object
-				for i := range 3 {
-					retained = append(retained, keep.With(page(fmt.Sprint(i)), keep.Retain))
-				}
-				start := time.Now()
-				err = apply(pages, hub, retained...)
-				if took := time.Since(start); err != nil || took != test.want {
-					t.Errorf("got %v after %v, want no error after %v", err, took, test.want)
-				}
-				wantPages(t, hub, "0 1 2")
-			})
+			err = applyWithTimeout(newSet("spoke", tc.spokeKind), spoke, tc.spokeChild)
+			wantError(t, err, "deadline exceeded")
+
+			start := time.Now()
+			err = applyWithTimeout(configMapSet, hub,
+				retained(configMap("a")), retained(configMap("b")), retained(configMap("c")))
+
+			expect.ErrorIs(t, "Apply in the hub", err, nil)
+			expect.Equal(t, "duration of Apply in the hub", time.Since(start), tc.wantDuration)
+			wantConfigMaps(t, hub, "a", "b", "c")
 		})
 	}
 }

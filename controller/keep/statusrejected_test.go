@@ -5,7 +5,11 @@ package keep_test
 
 import (
 	"context"
+	"errors"
+	"fmt"
+	"strings"
 	"testing"
+	"time"
 
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	"k8s.io/apimachinery/pkg/api/meta"
@@ -14,62 +18,147 @@ import (
 
 	"github.com/wherry-dev/wherry/client"
 	"github.com/wherry-dev/wherry/client/interceptor"
+	"github.com/wherry-dev/wherry/controller"
 	"github.com/wherry-dev/wherry/controller/internal/unfinished"
 	"github.com/wherry-dev/wherry/controller/keep"
 	"github.com/wherry-dev/wherry/controller/reconcile"
 	"github.com/wherry-dev/wherry/internal/expect"
 )
 
-// TestFailedWriteOfAReadyObject has the states around TestRejectedStatusEndsReady, which uses a
-// real API server.
-func TestFailedWriteOfAReadyObject(t *testing.T) {
-	invalid := apierrors.NewInvalid(schema.GroupKind{}, "blog", field.ErrorList{field.Invalid(field.NewPath("status"), 1, "")})
-	conflict := apierrors.NewConflict(schema.GroupResource{}, "blog", errUnavailable)
+// withStatusWriteHook returns a client that calls hook before each status write. An error from hook
+// fails the write.
+func withStatusWriteHook(base client.WithWatch, hook func(context.Context) error) client.Client {
+	return interceptor.NewClient(base, interceptor.Funcs{SubResourcePatch: func(
+		ctx context.Context, c client.Client, _ string, obj client.Object, patch client.Patch,
+		_ ...client.SubResourcePatchOption,
+	) error {
+		if err := hook(ctx); err != nil {
+			return err
+		}
+		return c.Status().Patch(ctx, obj, patch)
+	}})
+}
 
-	for name, test := range map[string]struct {
+// The server rejects an invalid status on every retry, which would leave a failing object Ready
+// forever. In that case, and only then, Status sends a second write that changes just the
+// conditions. TestRejectedStatusEndsReady covers this with a real API server.
+func TestFailedWriteOfAReadyObject(t *testing.T) {
+	cause := field.Invalid(field.NewPath("status"), 1, "")
+	invalidErr := apierrors.NewInvalid(schema.GroupKind{}, "blog", field.ErrorList{cause})
+	conflictErr := apierrors.NewConflict(schema.GroupResource{}, "blog", errUnavailable)
+	tests := map[string]struct {
 		workErr    error
-		writeErrs  []error
+		writeErrs  []error // for the first writes; later ones succeed
 		wantWrites int
 		wantReady  bool
 		wantMetric unfinished.State
 	}{
-		"a failure":       {errUnavailable, []error{invalid}, 2, false, unfinished.Failing},
-		"a wait":          {keep.Waiting("Busy", "busy"), []error{invalid}, 2, false, unfinished.Failing},
-		"stalled":         {keep.Stalled("BadSpec", "no"), []error{invalid}, 2, false, unfinished.Stalled},
-		"rejected twice":  {errUnavailable, []error{invalid, invalid}, 2, true, unfinished.Failing},
-		"a success":       {nil, []error{invalid}, 1, true, unfinished.Failing},
-		"a conflict":      {conflict, []error{invalid}, 1, true, unfinished.Failing},
-		"a passing fault": {errUnavailable, []error{errUnavailable}, 1, true, unfinished.Failing},
-	} {
+		"the work fails": {
+			workErr: errUnavailable, writeErrs: []error{invalidErr},
+			wantWrites: 2, wantReady: false, wantMetric: unfinished.Failing,
+		},
+		"the work waits": {
+			workErr: keep.Waiting("Busy", "busy"), writeErrs: []error{invalidErr},
+			wantWrites: 2, wantReady: false, wantMetric: unfinished.Failing,
+		},
+		"the work is stalled": {
+			workErr: keep.Stalled("BadSpec", "no"), writeErrs: []error{invalidErr},
+			wantWrites: 2, wantReady: false, wantMetric: unfinished.Stalled,
+		},
+		"the second write is rejected too": {
+			workErr: errUnavailable, writeErrs: []error{invalidErr, invalidErr},
+			wantWrites: 2, wantReady: true, wantMetric: unfinished.Failing,
+		},
+		"the work succeeds": {
+			workErr: nil, writeErrs: []error{invalidErr},
+			wantWrites: 1, wantReady: true, wantMetric: unfinished.Failing,
+		},
+		"the work has a conflict": {
+			workErr: conflictErr, writeErrs: []error{invalidErr},
+			wantWrites: 1, wantReady: true, wantMetric: unfinished.Failing,
+		},
+		"the write fails temporarily": {
+			workErr: errUnavailable, writeErrs: []error{errUnavailable},
+			wantWrites: 1, wantReady: true, wantMetric: unfinished.Failing,
+		},
+	}
+	for name, tc := range tests {
 		t.Run(name, func(t *testing.T) {
-			base, site := newSite()
-			must(t, onlyError(report(t.Context(), t, base, site, reconcile.Result{}, nil)))
-
+			c, site := newSite()
+			_, err := statusAfterError(t, c, site, nil) // makes the Site ready
+			must(t, err)
 			writes := 0
-			c := interceptor.NewClient(base, interceptor.Funcs{SubResourcePatch: func(
-				ctx context.Context, c client.Client, _ string, obj client.Object, patch client.Patch, _ ...client.SubResourcePatchOption,
-			) error {
+			failing := withStatusWriteHook(c, func(context.Context) error {
 				writes++
-				if writes <= len(test.writeErrs) {
-					return test.writeErrs[writes-1]
+				if writes <= len(tc.writeErrs) {
+					return tc.writeErrs[writes-1]
 				}
-				return c.Status().Patch(ctx, obj, patch)
-			}})
-			var note unfinished.Note
+				return nil
+			})
+			var note unfinished.Note // through which Status informs the controller's metric
 			ctx := context.WithValue(t.Context(), unfinished.Key{}, &note)
 
-			_, err := keep.Status(ctx, c, site, func(_ context.Context, site *Site) (reconcile.Result, error) {
+			err = runInStatus(ctx, failing, site, func(context.Context) error {
 				site.Status.Available = 1
-				return reconcile.Result{}, test.workErr
+				return tc.workErr
 			})
 
-			var stored Site
-			must(t, base.Get(ctx, client.ObjectKeyFromObject(site), &stored))
-			expect.ErrorIs(t, "Status", err, test.writeErrs[0])
-			expect.Equal(t, "writes", writes, test.wantWrites)
-			expect.Equal(t, "Ready", meta.IsStatusConditionTrue(stored.Status.Conditions, "Ready"), test.wantReady)
+			stored := siteNamed(site.Name)
+			reload(t, c, stored)
+			expect.ErrorIs(t, "Status", err, tc.writeErrs[0])
+			expect.Equal(t, "writes", writes, tc.wantWrites)
+			expect.Equal(t, "Ready", meta.IsStatusConditionTrue(stored.Status.Conditions, "Ready"), tc.wantReady)
 			expect.Equal(t, "the rejected field", stored.Status.Available, 0)
-			expect.Equal(t, "state in the metric", note.Refine(unfinished.Failing), test.wantMetric)
+			expect.Equal(t, "state in the metric", note.Refine(unfinished.Failing), tc.wantMetric)
 		})
 	}
+}
+
+// Only a retry gets the status written, so the error is never terminal, whatever the work returns.
+func TestFailedWriteIsRetried(t *testing.T) {
+	c, site := newSite()
+	hanging := withStatusWriteHook(c, func(ctx context.Context) error {
+		<-ctx.Done()
+		return ctx.Err()
+	})
+	tests := map[string]struct {
+		workErr       error
+		wantMentioned bool
+	}{
+		"success":  {workErr: nil},
+		"wait":     {workErr: keep.Waiting("Wait", "wait")},
+		"failure":  {workErr: errors.New("failure"), wantMentioned: true},
+		"terminal": {workErr: reconcile.TerminalError(errors.New("failure")), wantMentioned: true},
+	}
+	for name, tc := range tests {
+		runInBubble(t, name, func(t *testing.T) {
+			_, err := statusAfterError(t, hanging, site, tc.workErr)
+
+			wantError(t, err, "write the status: context deadline exceeded")
+			expect.Equal(t, "the error is terminal", controller.Terminal.Matches(err), false)
+			mentioned := strings.Contains(fmt.Sprint(err), "failure")
+			expect.Equal(t, fmt.Sprintf("%q mentions the work's failure", err), mentioned, tc.wantMentioned)
+		})
+	}
+	runInBubble(t, "stopping the controller ends the write", func(t *testing.T) {
+		reload(t, c, site)
+		ctx, stop := context.WithCancel(t.Context())
+		time.AfterFunc(time.Second, stop)
+
+		_, err := keep.Status(ctx, hanging, site, workReturning(reconcile.Result{}, nil))
+
+		wantError(t, err, "write the status: context canceled")
+	})
+}
+
+// Work that fails early may leave a required field unset. The error has both problems, with advice.
+func TestRejectedStatusIsExplainedBesideTheErrorOfTheWork(t *testing.T) {
+	f := newFixture(t)
+	causes := field.ErrorList{field.Required(field.NewPath("status.a"), "")}
+	f.failRequest("status Site blog", apierrors.NewInvalid(schema.GroupKind{}, "", causes))
+
+	err := f.runInStatus(func(context.Context) error { return errUnavailable })
+
+	wantUnavailable(t, err)
+	wantError(t, err, "give it omitempty")
 }

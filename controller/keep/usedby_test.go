@@ -11,36 +11,54 @@ import (
 	"k8s.io/apimachinery/pkg/util/validation"
 
 	"github.com/wherry-dev/wherry/client"
+	"github.com/wherry-dev/wherry/internal/expect"
 )
 
+// usedBy builds the finalizer that a "user", such as a Site, puts on an object that it needs. These
+// finalizers are stored in clusters, so their format must never change.
 func TestUsedByIsStoredData(t *testing.T) {
 	kind := schema.GroupKind{Group: "example.com", Kind: "Site"}
-	got := usedBy(kind, client.ObjectKey{Namespace: "default", Name: "blog"}, "example.com/dns")
-	if want := "blog.default.wherry.dev/used-by-site-cd39f4b5-9bd2046f"; got != want {
-		t.Errorf("got %s, want %s", got, want)
-	}
+	user := client.ObjectKey{Namespace: "default", Name: "blog"}
+
+	got := usedBy(kind, user, "example.com/dns")
+
+	expect.Equal(t, "finalizer", got, "blog.default.wherry.dev/used-by-site-cd39f4b5-9bd2046f")
 }
 
+// The finalizer is valid for any user. userOf recovers the user from it, provided that
+// NAME.NAMESPACE.wherry.dev is a DNS name, which has at most 253 characters.
 func TestFinalizerNamesItsUser(t *testing.T) {
-	kind := schema.GroupKind{Group: "example.com", Kind: strings.Repeat("K", 63)}
-	for user, named := range map[client.ObjectKey]bool{
-		{Namespace: "a", Name: "b"}:            true,
-		{Namespace: "a", Name: "b.wherry.dev"}: true,
-		{Name: "b"}:                            true,
-		{Name: "b.a"}:                          true,
-		{Namespace: strings.Repeat("a", 63), Name: strings.Repeat("b", 178)}: true,
-		{Namespace: "a", Name: strings.Repeat("b", 253)}:                     false,
-		{Name: "system:b"}: false,
-	} {
-		finalizer := usedBy(kind, user, "example.com/dns")
-		if wrong := validation.IsQualifiedName(finalizer); len(wrong) > 0 {
-			t.Errorf("%s: %s", finalizer, wrong)
-		}
-		if got, found := userOf(finalizer, kind); found != named || found && got != user {
-			t.Errorf("%s names %q, %t", finalizer, got, found)
-		}
-		if got, found := userOf(finalizer, schema.GroupKind{Group: "other.example.com", Kind: kind.Kind}); found {
-			t.Errorf("%s names %q of another group", finalizer, got)
-		}
+	longestKind := schema.GroupKind{Group: "example.com", Kind: strings.Repeat("K", 63)}
+	inOtherGroup := schema.GroupKind{Group: "other.example.com", Kind: longestKind.Kind}
+	tests := map[string]struct {
+		namespace, name string
+		wantFound       bool
+	}{
+		"namespaced":                {namespace: "a", name: "b", wantFound: true},
+		"name ends with our domain": {namespace: "a", name: "b.wherry.dev", wantFound: true},
+		"cluster-scoped":            {name: "b", wantFound: true},
+		"cluster-scoped with a dot": {name: "b.a", wantFound: true},
+		"exactly 253 characters": {
+			namespace: strings.Repeat("a", 63), name: strings.Repeat("b", 178), wantFound: true,
+		},
+		"too long":       {namespace: "a", name: strings.Repeat("b", 253), wantFound: false},
+		"not a DNS name": {name: "system:b", wantFound: false},
+	}
+	for name, tc := range tests {
+		t.Run(name, func(t *testing.T) {
+			user := client.ObjectKey{Namespace: tc.namespace, Name: tc.name}
+
+			finalizer := usedBy(longestKind, user, "example.com/dns")
+			expect.Equal(t, "problems with "+finalizer, validation.IsQualifiedName(finalizer), nil)
+
+			got, found := userOf(finalizer, longestKind)
+			expect.Equal(t, "found", found, tc.wantFound)
+			if found {
+				expect.Equal(t, "user", got, user)
+			}
+
+			_, found = userOf(finalizer, inOtherGroup)
+			expect.Equal(t, "found for a kind of another group", found, false)
+		})
 	}
 }

@@ -5,15 +5,10 @@ package keep_test
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"slices"
 	"strings"
 	"testing"
-
-	corev1 "k8s.io/api/core/v1"
-	apierrors "k8s.io/apimachinery/pkg/api/errors"
-	"k8s.io/apimachinery/pkg/util/validation"
 
 	"github.com/wherry-dev/wherry/client"
 	"github.com/wherry-dev/wherry/client/interceptor"
@@ -21,206 +16,178 @@ import (
 	"github.com/wherry-dev/wherry/internal/expect"
 )
 
-// tenant has a Site, and the Secrets "a" and "b".
-type tenant struct {
-	client.WithWatch
-	t       *testing.T
-	site    *Site
-	cleaned []string // the content of the Secret in each clean-up
+// FinalizerUsing puts a finalizer on a Site, and another on the Secret that the Site's clean-up
+// uses. secretUserFixture starts with one Site and the Secrets "a" and "b", and records which
+// Secret each clean-up gets.
+
+func wantSecretMissing(t *testing.T, err error, wantCondition string) {
+	t.Helper()
+	condition, _, _ := keep.StateOf(err)
+	expect.Equal(t, fmt.Sprint("condition for ", err), condition, wantCondition)
+	wantReason(t, err, "SecretMissing")
 }
 
-func newTenant(t *testing.T) *tenant {
-	c, site := newSite()
-	for _, name := range []string{"a", "b"} {
-		must(t, c.Create(t.Context(), &corev1.Secret{ObjectMeta: named(name), Data: map[string][]byte{"token": []byte(name)}}))
+// A Site whose Secret has never existed can be deleted, without a clean-up.
+func TestUsedObjectNeverExists(t *testing.T) {
+	tests := map[string]struct{ secret, wantCondition string }{
+		"missing":      {secret: "typo", wantCondition: "Reconciling"},
+		"empty name":   {secret: "", wantCondition: "Stalled"},
+		"invalid name": {secret: "other/a", wantCondition: "Stalled"},
 	}
-	return &tenant{WithWatch: c, t: t, site: site}
+	for name, tc := range tests {
+		t.Run(name, func(t *testing.T) {
+			f := newSecretUserFixture(t)
+			wantSecretMissing(t, f.reconcileUsing(tc.secret), tc.wantCondition)
+
+			must(t, f.Delete(t.Context(), f.site))
+			must(t, f.reconcileUsing(tc.secret))
+
+			f.wantDeletionFinished()
+			expect.Equal(t, "clean-ups", f.cleanUps, nil)
+		})
+	}
 }
 
-// use is a reconcile of a site that names a Secret.
-func (n *tenant) use(ctx context.Context, c client.Client, site *Site, name string) error {
-	if err := n.Get(ctx, client.ObjectKeyFromObject(site), site); err != nil {
-		return client.IgnoreNotFound(err)
+// The finalizer moves when the Site switches to another Secret, but only if that Secret exists.
+func TestAnotherObjectIsUsed(t *testing.T) {
+	f := newSecretUserFixture(t)
+	must(t, f.reconcileUsing("a"))
+	f.wantFinalizersOn("a")
+
+	must(t, f.reconcileUsing("b"))
+	f.wantFinalizersOn("b")
+
+	wantSecretMissing(t, f.reconcileUsing("typo"), "Reconciling")
+	f.wantFinalizersOn("b")
+
+	// The clean-up falls back to the Secret that has the finalizer.
+	must(t, f.Delete(t.Context(), f.site))
+	must(t, f.reconcileUsing("typo"))
+	f.wantDeletionFinished()
+	f.wantCleanUpsWith("b")
+}
+
+// Each Site puts its own finalizer on a shared Secret, even if long names differ only at the end.
+func TestUsedObjectIsShared(t *testing.T) {
+	ctx := t.Context()
+	f := newSecretUserFixture(t)
+	longPrefix := strings.Repeat("x.", 100)
+	leaving, staying := siteNamed(longPrefix+"a"), siteNamed(longPrefix+"b")
+	for _, site := range []*Site{leaving, staying} {
+		must(t, f.Create(ctx, site))
+		must(t, f.reconcileSiteUsing(ctx, f, site, "a"))
 	}
-	secret := &corev1.Secret{ObjectMeta: named(name)}
-	done, err := keep.FinalizerUsing(ctx, c, site, "example.com/dns", secret, func() error {
-		n.cleaned = append(n.cleaned, string(secret.Data["token"]))
+	f.wantFinalizersOn("a", "a") // one for each Site
+
+	// A terminating Secret still serves the Sites that use it, but accepts no new one.
+	newcomer := siteNamed("late")
+	must(t, f.Delete(ctx, secretNamed("a")))
+	must(t, f.Delete(ctx, leaving))
+	must(t, f.Create(ctx, newcomer))
+
+	must(t, f.reconcileSiteUsing(ctx, f, leaving, "a"))
+	must(t, f.reconcileSiteUsing(ctx, f, staying, "a"))
+	wantSecretMissing(t, f.reconcileSiteUsing(ctx, f, newcomer, "a"), "Reconciling")
+	f.wantFinalizersOn("a")
+}
+
+// failNthPatch returns a client whose nth patch times out, not counting dry runs. If stored is
+// true, the patch takes effect and only its response is lost.
+func failNthPatch(t *testing.T, base client.WithWatch, n int, stored bool) client.Client {
+	sent := 0
+	return interceptor.NewClient(base, interceptor.Funcs{
+		Patch: func(ctx context.Context, c client.WithWatch, obj client.Object, patch client.Patch, opts ...client.PatchOption) error {
+			isDryRun := slices.Contains(opts, client.PatchOption(client.DryRunAll))
+			if !isDryRun {
+				sent++
+			}
+			if isDryRun || sent != n {
+				return c.Patch(ctx, obj, patch, opts...)
+			}
+			if stored {
+				must(t, c.Patch(ctx, clone(obj), patch))
+			}
+			return errTimeout
+		},
+	})
+}
+
+// A Site uses Secret a, switches to b, and is deleted. Whichever write fails, one retry recovers.
+func TestUsingSurvivesAFailedWrite(t *testing.T) {
+	const writes = 6 // the Site and both Secrets each get and lose a finalizer
+	for n := 1; n <= writes; n++ {
+		for _, stored := range []bool{false, true} {
+			t.Run(fmt.Sprintf("write %d, stored=%t", n, stored), func(t *testing.T) {
+				ctx := t.Context()
+				f := newSecretUserFixture(t)
+				failing := failNthPatch(t, f.WithWatch, n, stored)
+				failures := 0
+				reconcileWithRetry := func(secret string) {
+					if err := f.reconcileSiteUsing(ctx, failing, f.site, secret); err != nil {
+						failures++
+						must(t, f.reconcileSiteUsing(ctx, failing, f.site, secret))
+					}
+				}
+
+				reconcileWithRetry("a")
+				reconcileWithRetry("b")
+				must(t, f.Delete(ctx, secretNamed("b")))
+				must(t, f.Delete(ctx, f.site))
+				reconcileWithRetry("b")
+
+				f.wantDeletionFinished()
+				f.wantCleanUpsWith("b")
+				expect.Equal(t, "failed reconciles", failures, 1)
+			})
+		}
+	}
+}
+
+// Within one reconcile, a second object in a namespace would take the finalizer from the first.
+func TestOneFinalizerNameHoldsOneObjectInEachNamespace(t *testing.T) {
+	f := newFixture(t)
+	inOtherNamespace := newPVC("team", "data", "1Gi")
+	f.createAsUser(inOtherNamespace)
+	for _, name := range []string{"a", "b", "terminating"} {
+		f.createAsUser(newPVC("default", name, "1Gi"))
+	}
+	f.makeTerminating(newPVC("default", "terminating", "1Gi"))
+
+	err := f.runInStatus(func(ctx context.Context) error {
+		usePVC := func(namespace, name string) error {
+			pvc := newPVC(namespace, name, "1Gi")
+			return onlyError(keep.FinalizerUsing(ctx, f, f.site, "example.com/a", pvc, doNothing))
+		}
+		must(t, usePVC("team", "data"))
+		must(t, usePVC("default", "a"))
+		must(t, usePVC("default", "a")) // the same object again is fine
+		wantError(t, usePVC("default", "b"), "for a and for b")
+
+		// An object that cannot be used at all gets the more specific error.
+		wantError(t, usePVC("default", "terminating"), "being deleted")
+		wantError(t, usePVC("default", "missing"), "not exist")
+		wantError(t, usePVC("default", ""), "is empty")
 		return nil
 	})
-	if done != (err != nil || site.DeletionTimestamp != nil) {
-		return fmt.Errorf("done is %t with the error %v", done, err)
-	}
-	return err
+
+	must(t, err)
+	f.reload(inOtherNamespace)
+	expect.Equal(t, "finalizers in the other namespace", len(inOtherNamespace.Finalizers), 1)
 }
 
-// wantHeld checks which Secrets have finalizers. A name stands once for each.
-func (n *tenant) wantHeld(t *testing.T, want ...string) {
-	t.Helper()
-	var all corev1.SecretList
-	must(t, n.List(t.Context(), &all))
-	var got []string
-	for _, secret := range all.Items {
-		for _, finalizer := range secret.Finalizers {
-			got = append(got, secret.Name)
-			if wrong := validation.IsQualifiedName(finalizer); len(wrong) > 0 {
-				t.Errorf("%s: %s", finalizer, wrong)
-			}
-		}
-	}
-	if !slices.Equal(got, want) {
-		t.Errorf("held are %q, want %q", got, want)
-	}
-}
-
-func (n *tenant) wantGone(t *testing.T, cleaned ...string) {
-	t.Helper()
-	n.wantHeld(t)
-	err := n.Get(t.Context(), client.ObjectKeyFromObject(n.site), &Site{})
-	if !apierrors.IsNotFound(err) || !slices.Equal(slices.Compact(n.cleaned), cleaned) {
-		t.Errorf("the site has %v after clean-ups with %q, want %q", err, n.cleaned, cleaned)
-	}
-}
-
-func wantMissing(t *testing.T, err error, condition string) {
-	t.Helper()
-	if got, reason, _ := keep.StateOf(err); got != condition || reason != "SecretMissing" {
-		t.Errorf("got %s for %s: %v", got, reason, err)
-	}
-}
-
-func TestUsedObjectNeverExists(t *testing.T) {
-	for name, condition := range map[string]string{"typo": "Reconciling", "": "Stalled", "other/a": "Stalled"} {
-		ctx, n := t.Context(), newTenant(t)
-		wantMissing(t, n.use(ctx, n, n.site, name), condition)
-		must(t, n.Delete(ctx, n.site))
-		must(t, n.use(ctx, n, n.site, name))
-		n.wantGone(t)
-	}
-}
-
-func TestAnotherObjectIsUsed(t *testing.T) {
-	ctx, n := t.Context(), newTenant(t)
-	must(t, n.use(ctx, n, n.site, "a"))
-	n.wantHeld(t, "a")
-	must(t, n.use(ctx, n, n.site, "b"))
-	n.wantHeld(t, "b")
-	wantMissing(t, n.use(ctx, n, n.site, "typo"), "Reconciling")
-	n.wantHeld(t, "b")
-	must(t, n.Delete(ctx, n.site))
-	must(t, n.use(ctx, n, n.site, "typo"))
-	n.wantGone(t, "b")
-}
-
-func TestUsedObjectIsShared(t *testing.T) {
-	ctx, n := t.Context(), newTenant(t)
-	long := strings.Repeat("x.", 100)
-	second, third, late := &Site{ObjectMeta: named(long + "a")}, &Site{ObjectMeta: named(long + "b")}, &Site{ObjectMeta: named("late")}
-	for _, site := range []*Site{second, third} {
-		must(t, n.Create(ctx, site))
-		must(t, n.use(ctx, n, site, "a"))
-	}
-	n.wantHeld(t, "a", "a")
-	must(t, errors.Join(n.Delete(ctx, &corev1.Secret{ObjectMeta: named("a")}), n.Delete(ctx, second), n.Create(ctx, late)))
-	must(t, errors.Join(n.use(ctx, n, second, "a"), n.use(ctx, n, third, "a")))
-	wantMissing(t, n.use(ctx, n, late, "a"), "Reconciling")
-	n.wantHeld(t, "a")
-}
-
-// TestUsingSurvivesAFailedWrite fails each write in turn, before it is stored and after.
-func TestUsingSurvivesAFailedWrite(t *testing.T) {
-	const writes = 6
-	for i := range 2 * writes {
-		ctx, n, sent := t.Context(), newTenant(t), 0
-		failing := interceptor.NewClient(n.WithWatch, interceptor.Funcs{
-			Patch: func(ctx context.Context, c client.WithWatch, obj client.Object, patch client.Patch, opts ...client.PatchOption) error {
-				if !slices.Contains(opts, client.PatchOption(client.DryRunAll)) {
-					sent++
-				}
-				if sent != i/2+1 || len(opts) > 0 {
-					return c.Patch(ctx, obj, patch, opts...)
-				}
-				if i%2 == 1 {
-					must(t, c.Patch(ctx, obj.DeepCopyObject().(client.Object), patch))
-				}
-				return errors.New("timeout")
-			},
-		})
-		failures := 0
-		twice := func(name string) {
-			if n.use(ctx, failing, n.site, name) != nil {
-				failures++
-				must(t, n.use(ctx, failing, n.site, name))
-			}
-		}
-		twice("a")
-		twice("b")
-		must(t, errors.Join(n.Delete(ctx, &corev1.Secret{ObjectMeta: named("b")}), n.Delete(ctx, n.site)))
-		twice("b")
-		n.wantGone(t, "b")
-		if failures != 1 {
-			t.Errorf("case %d had %d failures", i, failures)
-		}
-	}
-}
-
-func TestSaveStatus(t *testing.T) {
-	ctx := t.Context()
-	c, site := newSite()
-	for _, want := range []int{3, 0} {
-		site.Status.Available = want
-		must(t, keep.SaveStatus(ctx, c, site))
-		var stored Site
-		must(t, c.Get(ctx, client.ObjectKeyFromObject(site), &stored))
-		if stored.Status.Available != want || len(stored.Status.Conditions) > 0 {
-			t.Errorf("stored is %+v, want %d", stored.Status, want)
-		}
-	}
-	must(t, c.Delete(ctx, site))
-	if err := keep.SaveStatus(ctx, c, site); !apierrors.IsNotFound(err) {
-		t.Errorf("an object that is gone has %v", err)
-	}
-	for _, bad := range []*Site{nil, {}} {
-		if err := keep.SaveStatus(ctx, c, bad); err == nil {
-			t.Errorf("%v is accepted", bad)
-		}
-	}
-}
-
-func TestOneFinalizerNameHoldsOneObjectInEachNamespace(t *testing.T) {
-	withRig(t, "in one reconcile", func(r *rig) {
-		r.put(teamPVC())
-		for _, name := range []string{"a", "b", "going"} {
-			r.put(pvcOf("default", name, "1Gi"))
-		}
-		r.edit(pvcOf("default", "going", "1Gi"), otherFinalizer)
-		r.remove(pvcOf("default", "going", "1Gi"))
-		r.must(r.status(func(ctx context.Context) error {
-			use := func(namespace, name string) error {
-				return onlyError(keep.FinalizerUsing(ctx, r, r.site, "example.com/a", pvcOf(namespace, name, "1Gi"), func() error { return nil }))
-			}
-			r.must(errors.Join(use("team", "data"), use("default", "a"), use("default", "a")))
-			for name, want := range map[string]string{"b": "for a and for b", "going": "being deleted", "c": "not exist", "": "is empty"} {
-				wantError(r.t, use("default", name), want)
-			}
-			return nil
-		}))
-		if len(r.load(teamPVC()).GetFinalizers()) != 1 {
-			r.t.Error("the object in the other namespace is not held")
-		}
-	})
-}
-
-// A real client rejects such a name, and that error would hold up the deletion for ever.
+// A real client rejects such a name, and that error would block the deletion forever.
 func TestInvalidNameIsNeverRead(t *testing.T) {
 	for _, name := range []string{"", "other/a"} {
-		withRig(t, name, func(r *rig) {
-			r.deleteSite()
+		t.Run("name="+name, func(t *testing.T) {
+			f := newFixture(t)
+			f.startDeletingSite()
 
-			for range 2 {
-				r.must(onlyError(keep.FinalizerUsing(r.ctx, r, r.site, "example.com/children", page(name), func() error { return errTimeout })))
+			for range 2 { // with the Site's finalizer, and after its removal
+				_, err := keep.FinalizerUsing(f.ctx, f, f.site, siteFinalizer, configMap(name), failWithTimeout)
+				must(t, err)
 			}
 
-			expect.Equal(r.t, "requests", r.sent, []string{"list", "patch"})
+			expect.Equal(t, "requests", f.sentVerbs, []string{"list", "patch"})
 		})
 	}
 }

@@ -11,7 +11,6 @@ import (
 	"time"
 
 	batchv1 "k8s.io/api/batch/v1"
-	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/runtime/schema"
 
@@ -22,95 +21,133 @@ import (
 	"github.com/wherry-dev/wherry/internal/reads"
 )
 
+// A wait is not retried like an error. So keep.Status polls, by setting RequeueAfter, whenever the
+// end of the wait might trigger no reconcile.
 const defaultPoll = 10 * time.Second
 
-type watchesNothing struct{}
+// These types stand in for a controller, and tell keep what it watches.
+type (
+	watchesNothing struct{}
+	ownsAllKinds   struct{}               // sees the objects that have a controller reference
+	tracksAllReads struct{ ownsAllKinds } // has TrackReads, and so sees all that it reads
+)
 
 func (watchesNothing) Watches(schema.GroupKind) bool { return false }
 
-// tracksAll is a controller with TrackReads.
-type tracksAll struct{ watchesAll }
+func (ownsAllKinds) Watches(schema.GroupKind) bool { return true }
 
-func (tracksAll) ChildIsUntracked(context.Context, schema.GroupKind) {}
+func (tracksAllReads) ChildIsUntracked(context.Context, schema.GroupKind) {}
 
-// pollAfter returns the RequeueAfter of keep.Status for a work that waits with a reason.
-func (r *rig) pollAfter(own time.Duration, reason string, work func(context.Context) error) time.Duration {
-	r.t.Helper()
-	result, err := keep.Status(r.ctx, r, r.site, func(ctx context.Context, _ *Site) (reconcile.Result, error) {
-		err := work(ctx)
-		r.wantReason(err, reason)
-		return reconcile.Result{RequeueAfter: own}, err
+// waitingWork is the work of a reconcile that ends in a Waiting error.
+type waitingWork func(context.Context, *fixture) error
+
+// requeueAfterWait returns the RequeueAfter of keep.Status for work, which must wait with the given
+// reason. workDelay is the RequeueAfter that the reconciler itself asks for.
+func (f *fixture) requeueAfterWait(work waitingWork, reason string, workDelay time.Duration) time.Duration {
+	f.t.Helper()
+	result, err := keep.Status(f.ctx, f, f.site, func(ctx context.Context, _ *Site) (reconcile.Result, error) {
+		err := work(ctx, f)
+		wantReason(f.t, err, reason)
+		return reconcile.Result{RequeueAfter: workDelay}, err
 	})
-	r.must(err)
+	must(f.t, err)
 	return result.RequeueAfter
 }
 
+// A wait for a deletion always polls, even if the reconciler asks for a longer delay.
 func TestWaitForADeletionPolls(t *testing.T) {
-	for name, work := range map[string]func(context.Context, *rig) error{
-		"Apply":  func(ctx context.Context, r *rig) error { return r.set.Apply(ctx, r, r.site, page("home")) },
-		"Delete": func(ctx context.Context, r *rig) error { return r.set.Delete(ctx, r, r.site) },
-		"Ready":  func(_ context.Context, r *rig) error { return keep.Ready(r.load(page("home"))) },
-		"an earlier stage": func(ctx context.Context, r *rig) error {
-			return r.set.ApplyStages(ctx, r, r.site, []client.Object{page("home")}, nil)
+	tests := map[string]waitingWork{
+		"Apply": func(ctx context.Context, f *fixture) error {
+			return f.set.Apply(ctx, f, f.site, configMap("home"))
 		},
-	} {
-		withRig(t, name, func(r *rig) {
-			r.must(r.apply(page("home")))
-			r.edit(page("home"), otherFinalizer)
-			r.remove(page("home"))
+		"Delete": func(ctx context.Context, f *fixture) error {
+			return f.set.Delete(ctx, f, f.site)
+		},
+		"Ready": func(_ context.Context, f *fixture) error {
+			return keep.Ready(f.reload(configMap("home")))
+		},
+		"an earlier stage": func(ctx context.Context, f *fixture) error {
+			return f.set.ApplyStages(ctx, f, f.site, []client.Object{configMap("home")}, nil)
+		},
+	}
+	for name, work := range tests {
+		t.Run(name, func(t *testing.T) {
+			f := newFixture(t)
+			f.mustApply(configMap("home"))
+			f.makeTerminating(configMap("home"))
 
-			got := r.pollAfter(time.Hour, "ChildDeleting", func(ctx context.Context) error { return work(ctx, r) })
+			got := f.requeueAfterWait(work, "ChildDeleting", time.Hour)
 
-			expect.Equal(r.t, "RequeueAfter", got, defaultPoll)
+			expect.Equal(t, "RequeueAfter", got, defaultPoll)
 		})
 	}
 
-	withRig(t, "the owner is not the reconciled object", func(r *rig) {
-		anchor := page("anchor")
-		anchor.UID, anchor.DeletionTimestamp = "anchor", new(metav1.Now())
+	t.Run("a terminating owner that is not the reconciled object", func(t *testing.T) {
+		f := newFixture(t)
+		owner := configMap("owner")
+		owner.UID = "owner"
+		owner.DeletionTimestamp = new(metav1.Now())
+		work := func(ctx context.Context, f *fixture) error {
+			return f.set.Apply(ctx, f, owner, configMap("home"))
+		}
 
-		got := r.pollAfter(0, "Deleting", func(ctx context.Context) error { return r.set.Apply(ctx, r, anchor, page("home")) })
+		got := f.requeueAfterWait(work, "Deleting", 0)
 
-		expect.Equal(r.t, "RequeueAfter", got, defaultPoll)
+		expect.Equal(t, "RequeueAfter", got, defaultPoll)
 	})
 }
 
+// Other waits poll only if the controller would miss the change, and the reconciler sets no delay.
 func TestWaitForAChangePollsUnlessItIsWatched(t *testing.T) {
-	job := func(ctx context.Context, r *rig, rule keep.Rule) error {
-		return r.set.ApplyStages(ctx, r, r.site, []client.Object{keep.With(&batchv1.Job{ObjectMeta: named("run")}, rule)})
-	}
-	for name, wait := range map[string]struct {
-		reason     string
-		controlled bool // the awaited object has a controller reference
-		work       func(context.Context, *rig) error
+	waits := map[string]struct {
+		work         waitingWork
+		reason       string
+		wantWithOwns time.Duration
 	}{
-		"child":          {"ChildNotReady", true, func(ctx context.Context, r *rig) error { return job(ctx, r, "") }},
-		"retained child": {"ChildNotReady", false, func(ctx context.Context, r *rig) error { return job(ctx, r, keep.Retain) }},
-		"joined": {"Busy", true, func(ctx context.Context, r *rig) error {
-			return errors.Join(keep.Waiting("Busy", "wait"), fmt.Errorf("run: %w", job(ctx, r, "")))
-		}},
-		"used object": {"SecretMissing", false, func(ctx context.Context, r *rig) error {
-			login := &corev1.Secret{ObjectMeta: named("login")}
-			return onlyError(keep.FinalizerUsing(ctx, r, r.site, "example.com/children", login, func() error { return nil }))
-		}},
-	} {
-		for controller, test := range map[string]struct {
+		"child":          {work: waitForJob, reason: "ChildNotReady", wantWithOwns: 0},
+		"joined errors":  {work: waitForJobInJoinedError, reason: "Busy", wantWithOwns: 0},
+		"retained child": {work: waitForRetainedJob, reason: "ChildNotReady", wantWithOwns: defaultPoll},
+		"used object":    {work: waitForMissingSecret, reason: "SecretMissing", wantWithOwns: defaultPoll},
+	}
+	for waitName, wait := range waits {
+		controllers := map[string]struct {
 			watcher reads.Watcher
-			polls   bool
+			want    time.Duration
 		}{
-			"a unit test": {}, "no watch": {watchesNothing{}, true}, "Owns": {watchesAll{}, !wait.controlled}, "TrackReads": {tracksAll{}, false},
-		} {
-			withRig(t, name+", "+controller, func(r *rig) {
-				r.ctx = reads.WithWatcher(r.ctx, test.watcher)
-				work := func(ctx context.Context) error { return wait.work(ctx, r) }
-				var want time.Duration
-				if test.polls {
-					want = defaultPoll
-				}
+			"no controller": {watcher: nil, want: 0}, // as in a unit test
+			"no watch":      {watcher: watchesNothing{}, want: defaultPoll},
+			"Owns":          {watcher: ownsAllKinds{}, want: wait.wantWithOwns},
+			"TrackReads":    {watcher: tracksAllReads{}, want: 0},
+		}
+		for controllerName, tc := range controllers {
+			t.Run(waitName+", "+controllerName, func(t *testing.T) {
+				f := newFixture(t)
+				f.ctx = reads.WithWatcher(f.ctx, tc.watcher)
 
-				expect.Equal(r.t, "RequeueAfter", r.pollAfter(0, wait.reason, work), want)
-				expect.Equal(r.t, "the program's own RequeueAfter", r.pollAfter(time.Hour, wait.reason, work), time.Hour)
+				withoutDelay := f.requeueAfterWait(wait.work, wait.reason, 0)
+				withDelay := f.requeueAfterWait(wait.work, wait.reason, time.Hour)
+
+				expect.Equal(t, "RequeueAfter", withoutDelay, tc.want)
+				expect.Equal(t, "RequeueAfter if the reconciler sets one", withDelay, time.Hour)
 			})
 		}
 	}
+}
+
+func waitForJob(ctx context.Context, f *fixture) error {
+	job := &batchv1.Job{ObjectMeta: named("run")}
+	return f.set.ApplyStages(ctx, f, f.site, []client.Object{job})
+}
+
+func waitForJobInJoinedError(ctx context.Context, f *fixture) error {
+	return errors.Join(keep.Waiting("Busy", "wait"), fmt.Errorf("run: %w", waitForJob(ctx, f)))
+}
+
+func waitForRetainedJob(ctx context.Context, f *fixture) error {
+	job := &batchv1.Job{ObjectMeta: named("run")}
+	return f.set.ApplyStages(ctx, f, f.site, []client.Object{retained(job)})
+}
+
+func waitForMissingSecret(ctx context.Context, f *fixture) error {
+	return onlyError(keep.FinalizerUsing(ctx, f, f.site, siteFinalizer, secretNamed("login"), doNothing))
 }

@@ -1,0 +1,113 @@
+// SPDX-FileCopyrightText: The Wherry Authors
+// SPDX-License-Identifier: Apache-2.0
+
+package keep_test
+
+import (
+	"testing"
+
+	"github.com/wherry-dev/wherry/controller/keep"
+	"github.com/wherry-dev/wherry/internal/expect"
+)
+
+// With ReadyWhen, each named condition must be True for the current generation, which is 2 here.
+// Ready and Available then count only if they are named, but Stalled always does.
+func TestReadyWhen(t *testing.T) {
+	const outdated = "has not seen the last change"
+	tests := map[string]struct {
+		readyWhen []string
+		status    string
+		wantErr   string // empty if the object is ready
+	}{
+		"no conditions": {
+			readyWhen: []string{"Ready"},
+			status:    "conditions: []",
+			wantErr:   "the condition Ready is missing",
+		},
+		"current": {
+			readyWhen: []string{"Ready"},
+			status:    conditionsYAML("Ready=True, observedGeneration: 2"),
+		},
+		"outdated": {
+			readyWhen: []string{"Programmed"},
+			status:    conditionsYAML("Programmed=True, observedGeneration: 1"),
+			wantErr:   outdated,
+		},
+		"if it is missing, the other conditions are listed": {
+			readyWhen: []string{"Ready"},
+			status:    conditionsYAML("Accepted=True", "Bound=False"),
+			wantErr:   "it has Accepted=True; Bound=False",
+		},
+		"that list includes messages": {
+			readyWhen: []string{"Ready"},
+			status:    conditionsYAML("NotReady=True, message: no brokers"),
+			wantErr:   "Ready is missing; it has NotReady=True: no brokers",
+		},
+		"one of two is False": {
+			readyWhen: []string{"Accepted", "Programmed"},
+			status:    conditionsYAML("Accepted=True", "Programmed=False, message: no address"),
+			wantErr:   "is not ready: no address",
+		},
+		"one of two is outdated": {
+			readyWhen: []string{"Accepted", "Ready"},
+			status:    conditionsYAML("Accepted=True", "Ready=True, observedGeneration: 1"),
+			wantErr:   outdated,
+		},
+		"Ready=False is ignored": {
+			readyWhen: []string{"Accepted"},
+			status:    conditionsYAML("Accepted=True", "Ready=False"),
+		},
+		"an outdated Ready is ignored": {
+			readyWhen: []string{"Accepted"},
+			status:    conditionsYAML("Accepted=True", "Ready=True, observedGeneration: 1"),
+		},
+		"an outdated Available is ignored": {
+			readyWhen: []string{"Accepted"},
+			status:    conditionsYAML("Accepted=True", "Available=False, observedGeneration: 1"),
+		},
+		"Stalled": {
+			readyWhen: []string{"Accepted"},
+			status:    conditionsYAML("Accepted=True", "Stalled=True, message: no class"),
+			wantErr:   "has failed: no class",
+		},
+		"Stalled in an outdated status": {
+			readyWhen: []string{"Ready"},
+			status:    conditionsYAML("Ready=False, observedGeneration: 1", "Stalled=True"),
+			wantErr:   outdated,
+		},
+	}
+	for name, tc := range tests {
+		t.Run(name, func(t *testing.T) {
+			child := keep.With(customResourceWithStatus(t, tc.status))
+			for _, condition := range tc.readyWhen {
+				child = keep.With(child, keep.ReadyWhen(condition))
+			}
+
+			err := keep.Ready(child)
+
+			if tc.wantErr == "" {
+				must(t, err)
+			} else {
+				wantError(t, err, tc.wantErr)
+			}
+		})
+	}
+}
+
+func TestReadyWhenNeedsAConditionName(t *testing.T) {
+	err := keep.Ready(keep.With(configMap("home"), keep.ReadyWhen("")))
+
+	wantError(t, err, "is not a rule")
+}
+
+// Without the rule, Ready would guess from these statuses that the object has failed.
+func TestReadyWhenReplacesTheGuesses(t *testing.T) {
+	for _, status := range []string{
+		"phase: Failed, " + conditionsYAML("Serving=True"),
+		conditionsYAML("Serving=True", "Degraded=True", "Synced=False, reason: ReconcileError"),
+	} {
+		child := keep.With(customResourceWithStatus(t, status), keep.ReadyWhen("Serving"))
+
+		expect.ErrorIs(t, status, keep.Ready(child), nil)
+	}
+}

@@ -1,0 +1,153 @@
+// SPDX-FileCopyrightText: The Wherry Authors
+// SPDX-License-Identifier: Apache-2.0
+
+package keep_test
+
+import (
+	"context"
+	"errors"
+	"testing"
+
+	corev1 "k8s.io/api/core/v1"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	"k8s.io/apimachinery/pkg/types"
+
+	"github.com/wherry-dev/wherry/client"
+	"github.com/wherry-dev/wherry/client/interceptor"
+	"github.com/wherry-dev/wherry/controller/keep"
+	"github.com/wherry-dev/wherry/internal/expect"
+)
+
+// These tests cover reconcilers that make two calls of Finalizer or FinalizerUsing. The fixture has
+// one Site, and the Secrets "a" and "b", whose tokens equal their names.
+
+// reconcileWithBothSecrets nests two calls as ExampleFinalizerUsing_twoSecrets does. The clean-up
+// records the tokens that it gets, "ab" for both, and returns cleanUpErr. It also checks that the
+// reconciler would do its ordinary work exactly while the Site is not being deleted.
+func (f *secretUserFixture) reconcileWithBothSecrets(cleanUpErr error) error {
+	reload(f.t, f, f.site)
+	login, ca := secretNamed("a"), secretNamed("b")
+	cleanUp := func() error {
+		f.cleanUps = append(f.cleanUps, string(login.Data["token"])+string(ca.Data["token"]))
+		return cleanUpErr
+	}
+
+	return runInStatus(f.t.Context(), f, f.site, func(ctx context.Context) error {
+		useLogin := func() error {
+			done, err := keep.FinalizerUsing(ctx, f, f.site, "example.com/login", login, cleanUp)
+			expect.Equal(f.t, "done", done, f.site.DeletionTimestamp != nil)
+			return err
+		}
+		if _, err := keep.FinalizerUsing(ctx, f, f.site, "example.com/ca", ca, useLogin); err != nil {
+			return err
+		}
+		return useLogin()
+	})
+}
+
+// Nested calls keep both Secrets until the clean-up has succeeded.
+func TestTwoSecrets(t *testing.T) {
+	f := newSecretUserFixture(t)
+	must(t, f.reconcileWithBothSecrets(nil))
+	must(t, f.Delete(t.Context(), f.site))
+
+	wantError(t, f.reconcileWithBothSecrets(errTimeout), "timeout")
+	f.wantFinalizersOn("a", "b")
+
+	must(t, f.reconcileWithBothSecrets(nil))
+	f.wantDeletionFinished()
+	f.wantCleanUpsWith("ab")
+}
+
+// If the clean-up fails because one Secret was removed by force, restoring that Secret fixes it.
+func TestSecondSecretIsRestored(t *testing.T) {
+	ctx := t.Context()
+	f := newSecretUserFixture(t)
+	must(t, f.reconcileWithBothSecrets(nil))
+	must(t, f.Patch(ctx, secretNamed("b"), client.RawPatch(types.MergePatchType, []byte(removeFinalizers))))
+	must(t, f.Delete(ctx, secretNamed("b")))
+	must(t, f.Delete(ctx, f.site))
+	wantError(t, f.reconcileWithBothSecrets(errTimeout), "timeout")
+
+	must(t, f.Create(ctx, secretWithToken("b")))
+	must(t, f.reconcileWithBothSecrets(nil))
+
+	f.wantDeletionFinished()
+	f.wantCleanUpsWith("a", "ab")
+}
+
+// The second call is rejected in every reconcile, because it would release the first Secret.
+func TestTwoSecretsWithOneFinalizerName(t *testing.T) {
+	f := newSecretUserFixture(t)
+	for range 2 {
+		err := runInStatus(t.Context(), f, f.site, func(ctx context.Context) error {
+			must(t, f.reconcileSiteUsing(ctx, f, f.site, "a"))
+			return f.reconcileSiteUsing(ctx, f, f.site, "b")
+		})
+
+		wantError(t, err, "its own finalizer name")
+		f.wantFinalizersOn("a")
+	}
+}
+
+// A call whose own finalizer is gone still reads its Secret, because another clean-up may need it.
+// Forbidden is ignored, since the operator's Role may have been deleted with the namespace.
+func TestFailedReadOfASecondSecretIsReported(t *testing.T) {
+	ctx := t.Context()
+	f := newSecretUserFixture(t)
+	f.site.Finalizers = []string{"example.com/login"} // not the finalizer of the call below
+	must(t, f.Update(ctx, f.site))
+	must(t, f.Delete(ctx, f.site))
+	reconcileWithFailingGet := func(getErr error) error {
+		failing := interceptor.NewClient(f.WithWatch, interceptor.Funcs{
+			Get: func(context.Context, client.WithWatch, client.ObjectKey, client.Object, ...client.GetOption) error {
+				return getErr
+			},
+		})
+		return f.reconcileSiteUsing(ctx, failing, f.site, "b")
+	}
+	forbiddenErr := apierrors.NewForbidden(corev1.Resource("secrets"), "b", errors.New("the role is gone"))
+
+	expect.ErrorIs(t, "after a timeout", reconcileWithFailingGet(errTimeout), errTimeout)
+	expect.ErrorIs(t, "after Forbidden", reconcileWithFailingGet(forbiddenErr), nil)
+}
+
+// done is always true during a deletion, so a reconciler that returns after the first call never
+// removes its second finalizer. The status must point out that mistake.
+func TestEarlyReturnIsExplained(t *testing.T) {
+	f := newSecretUserFixture(t)
+	finalize := func(ctx context.Context, name string) (done bool) {
+		done, err := keep.Finalizer(ctx, f, f.site, "example.com/"+name, func() error {
+			f.cleanUps = append(f.cleanUps, name)
+			return nil
+		})
+		must(t, err)
+		expect.Equal(t, "done for "+name, done, f.site.DeletionTimestamp != nil)
+		return done
+	}
+	returnsEarly := true
+	reconcileSite := func() error {
+		reload(t, f, f.site)
+		return runInStatus(t.Context(), f, f.site, func(ctx context.Context) error {
+			if done := finalize(ctx, "a"); done && returnsEarly {
+				return nil
+			}
+			finalize(ctx, "b")
+			return nil
+		})
+	}
+	must(t, reconcileSite())
+	must(t, f.Delete(t.Context(), f.site))
+
+	for range 2 { // with the first finalizer, and after its removal
+		must(t, reconcileSite())
+		message := readyCondition(f.site).Message
+		expect.Contains(t, "message", message, "if example.com/b belongs to this reconciler")
+		expect.Contains(t, "message", message, "make each call")
+	}
+
+	returnsEarly = false
+	must(t, reconcileSite())
+	f.wantDeletionFinished()
+	f.wantCleanUpsWith("a", "b")
+}
