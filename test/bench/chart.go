@@ -11,7 +11,7 @@ import (
 
 // Sizes in the chart, in pixels.
 const (
-	chartLabel  = 310 // left of the bars
+	chartLabel  = 340 // left of the bars
 	chartBars   = 390 // length of a bar with the ratio chartMax
 	chartAfter  = 10  // right of the bars
 	chartLine   = 22  // height of a row

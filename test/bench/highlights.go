@@ -11,21 +11,28 @@ import (
 	"github.com/wherry-dev/wherry/test/bench/internal/probe"
 )
 
-// highlights are the figures in the README's table and chart. Each two are a row of the table: the
-// migrated project, and the new project. They include the figures in which Wherry is worse. A CPU
-// time belongs here only if it is measured in at least leastPairs pairs.
+// summaryColumns are the headings of the README's table.
+var summaryColumns = []string{"migrated project", "new project", "new project, cached Secrets"}
+
+// highlights are the figures in the README's table and chart, row by row, with one for each of
+// summaryColumns. They include the figures in which Wherry is worse. A CPU time belongs here only
+// if it is measured in at least leastPairs pairs.
 var highlights = []struct {
 	label, name string
 	unit        probe.Unit
 }{
 	{"binary: migrated project", "migrated project", probe.Size},
 	{"binary: new project", "new project", probe.Size},
+	{"binary: new project, cached Secrets", "new project", probe.Size}, // the same binary
 	{"heap: migrated project", "migrated project: restart", probe.Heap},
 	{"heap: new project", "new project: restart", probe.Heap},
+	{"heap: new project, cached Secrets", cachedSecretsRestart, probe.Heap},
 	{"CPU time of a restart: migrated project", "migrated project: restart", probe.CPU},
 	{"CPU time of a restart: new project", "new project: restart", probe.CPU},
+	{"CPU time of a restart: new project, cached Secrets", cachedSecretsRestart, probe.CPU},
 	{"requests of a restart: migrated project", "migrated project: restart", probe.Requests},
 	{"requests of a restart: new project", "new project: restart", probe.Requests},
+	{"requests of a restart: new project, cached Secrets", cachedSecretsRestart, probe.Requests},
 }
 
 // highlighted returns the results of the highlights, named by their labels. It fails if one was not measured.
@@ -46,9 +53,10 @@ func highlighted(results []result) ([]result, error) {
 // summary returns the README's table of the highlighted results, and the sentence below it.
 func summary(highlighted []result) string {
 	var b strings.Builder
-	b.WriteString("| Wherry / controller-runtime | migrated project | new project |\n|---|--:|--:|\n")
+	fmt.Fprintf(&b, "| Wherry / controller-runtime | %s |\n", strings.Join(summaryColumns, " | "))
+	fmt.Fprintf(&b, "|---|%s\n", strings.Repeat("--:|", len(summaryColumns)))
 
-	for cells := range slices.Chunk(highlighted, 2) {
+	for cells := range slices.Chunk(highlighted, len(summaryColumns)) {
 		title, _, _ := strings.Cut(cells[0].Name, ":")
 		fmt.Fprintf(&b, "| %s |", title)
 		for _, r := range cells {

@@ -33,6 +33,7 @@ var (
 type operator struct {
 	lib                    library
 	skipping               bool
+	cachesSecrets          bool   // overrides the default of a new project
 	tags                   string // for the build, each after a comma
 	cluster                *cluster
 	path                   string
@@ -109,6 +110,10 @@ func (s style) prepare(b *bench, apps int, o *operator) (err error) {
 	name := fmt.Sprintf("%s-%d-%s", strings.ReplaceAll(s.name, " ", "-"), apps, o.lib)
 	if o.skipping {
 		o.args, name = append(o.args, "-options", `{"SkipUnchangedWrites": true}`), name+"-skipping"
+	}
+	if o.cachesSecrets {
+		o.args = append(o.args, "-options", withoutDisableFor)
+		name += "-cached-secrets"
 	}
 	if b.profiles != "" {
 		o.profiles = filepath.Join(b.profiles, name)

@@ -16,18 +16,36 @@ func kubebuilderProject(lib library) *operator { return &operator{lib: lib, tags
 
 func newProject() *operator { return &operator{lib: native, tags: ",project,slim"} }
 
-// projects has the operator inside a project as kubebuilder writes it, the same project after a migration, and one as wherry new
-// writes it.
-type projects struct{ theirs, migrated, fresh *operator }
+// withoutDisableFor is the client.CacheOptions, as JSON, with which a new project caches all
+// Secrets. Removing DisableFor is what docs/cache.md tells users to do.
+const withoutDisableFor = `{"DisableFor": null}`
 
-func newProjects() projects {
-	return projects{theirs: kubebuilderProject(upstream), migrated: kubebuilderProject(compat), fresh: newProject()}
+// cachedSecretsRestart names the results in which both libraries cache Secrets.
+const cachedSecretsRestart = "new project, cached Secrets: restart"
+
+// projects holds the same operator in each kind of project.
+type projects struct {
+	theirs      *operator // as kubebuilder writes it, on controller-runtime; it caches Secrets
+	migrated    *operator // the same code on Wherry
+	fresh       *operator // as wherry new writes it; it reads each Secret from the server
+	freshCached *operator // the same binary as fresh, with cached Secrets
 }
 
-// measureProjects compares all phases of a new project, and the restart of a migrated one, with the project on controller-runtime.
+func newProjects() projects {
+	p := projects{
+		theirs:      kubebuilderProject(upstream),
+		migrated:    kubebuilderProject(compat),
+		fresh:       newProject(),
+		freshCached: newProject(),
+	}
+	p.freshCached.cachesSecrets = true
+	return p
+}
+
+// measureProjects measures the projects in alternating runs.
 func measureProjects(b *bench) ([]result, error) {
 	p, rounds := newProjects(), min(b.rounds, leastPairs)
-	for _, o := range []*operator{p.theirs, p.migrated, p.fresh} {
+	for _, o := range []*operator{p.theirs, p.migrated, p.fresh, p.freshCached} {
 		if err := comparesFirst.prepare(b, b.resources, o); err != nil {
 			return nil, err
 		}
@@ -38,14 +56,22 @@ func measureProjects(b *bench) ([]result, error) {
 			return nil, err
 		}
 	}
+	return p.results(), nil
+}
+
+// results compares all phases of the new project, and the restarts of the others, with the project
+// on controller-runtime.
+func (p projects) results() []result {
 	return slices.Concat(
 		p.fresh.compare("new project", p.theirs),
+		compare(cachedSecretsRestart, p.freshCached.restart, p.theirs.restart),
 		compare("migrated project: restart", p.migrated.restart, p.theirs.restart),
-	), nil
+	)
 }
 
 // runRound measures each project once. The migrated project restarts on the objects from
 // controller-runtime. The new one needs its own, because labels and field managers differ.
+// It then restarts on them once more, with cached Secrets.
 func (p projects) runRound(churn bool) error {
 	if err := p.theirs.createAndRestart(churn); err != nil {
 		return err
@@ -53,7 +79,10 @@ func (p projects) runRound(churn bool) error {
 	if err := p.migrated.start("restart", &p.migrated.restart, false); err != nil {
 		return err
 	}
-	return p.fresh.createAndRestart(churn)
+	if err := p.fresh.createAndRestart(churn); err != nil {
+		return err
+	}
+	return p.freshCached.start("restart", &p.freshCached.restart, false)
 }
 
 // measureSmallCluster compares the peak memory of the projects at a restart with few resources.

@@ -77,13 +77,15 @@ func TestSummary(t *testing.T) {
 	got := summary([]result{
 		{Name: "memory: same", Unit: probe.Peak, Ours: 435.6, Theirs: 1214, Ratio: 0.359},
 		{Name: "memory: new", Unit: probe.Peak, Ours: 10.997, Theirs: 219.27, Ratio: 0.05},
+		{Name: "memory: cached", Unit: probe.Peak, Ours: 20, Theirs: 200, Ratio: 0.1},
 		{Name: "read: same", Unit: probe.Call, Ours: 9.571, Theirs: 6.25, Ratio: 1.531},
 		{Name: "read: new", Unit: probe.Call, Ours: 25, Theirs: 6.25, Ratio: 4},
+		{Name: "read: cached", Unit: probe.Call, Ours: 12.5, Theirs: 6.25, Ratio: 2},
 	})
-	want := `| Wherry / controller-runtime | migrated project | new project |
-|---|--:|--:|
-| memory | **0.36** (436/1214 MB) | **0.05** (11.0/219 MB) |
-| read | **1.53** (9.57/6.25 µs) | **4.00** (25/6.25 µs) |
+	want := `| Wherry / controller-runtime | migrated project | new project | new project, cached Secrets |
+|---|--:|--:|--:|
+| memory | **0.36** (436/1214 MB) | **0.05** (11.0/219 MB) | **0.10** (20/200 MB) |
+| read | **1.53** (9.57/6.25 µs) | **4.00** (25/6.25 µs) | **2.00** (12.5/6.25 µs) |
 `
 	if got != want {
 		t.Errorf("got\n%s\nwant\n%s", got, want)
