@@ -37,36 +37,44 @@ func (r release) buildBinaries(ctx context.Context, clone string) error {
 	if err != nil {
 		return err
 	}
-	built := strings.TrimSpace(string(out))
+	buildDir := strings.TrimSpace(string(out))
 
 	// An earlier attempt may have left binaries of other platforms.
 	if err := os.RemoveAll(r.uploadDir()); err != nil {
 		return err
 	}
-	if err := os.CopyFS(r.uploadDir(), os.DirFS(built)); err != nil {
+	if err := os.CopyFS(r.uploadDir(), os.DirFS(buildDir)); err != nil {
 		return err
 	}
 
-	if err := r.writeRecord(filepath.Join(clone, recordFile), built); err != nil {
+	if err := r.writeRecord(filepath.Join(clone, recordFile), buildDir); err != nil {
 		return err
 	}
-	_, err = git(ctx, clone, "commit", "--quiet", "--allow-empty", "--message", "Record the binaries of "+r.version, recordFile)
+	_, err = git(ctx, clone, "commit", "--quiet", "--allow-empty",
+		"--message", "Record the binaries of "+r.version, recordFile)
 	return err
 }
 
-// writeRecord describes the binaries in the directory built, whose name is their source's hash.
-func (r release) writeRecord(file, built string) error {
-	list, err := os.ReadFile(filepath.Join(built, "checksums.txt"))
+// writeRecord describes the binaries in buildDir. That directory is named after the hash of the
+// server's source.
+func (r release) writeRecord(file, buildDir string) error {
+	checksumList, err := os.ReadFile(filepath.Join(buildDir, "checksums.txt"))
 	if err != nil {
 		return err
 	}
+
 	sums := map[string]string{}
-	for line := range strings.Lines(string(list)) {
+	for line := range strings.Lines(string(checksumList)) {
 		sum, name, _ := strings.Cut(strings.TrimSpace(line), "  ")
 		sums[name] = sum
 	}
 
-	text, err := json.MarshalIndent(record{Address: r.address(), Tag: r.version, Source: filepath.Base(built), Checksums: sums}, "", "  ")
+	text, err := json.MarshalIndent(record{
+		Address:   r.address(),
+		Tag:       r.version,
+		Source:    filepath.Base(buildDir),
+		Checksums: sums,
+	}, "", "  ")
 	if err != nil {
 		return err
 	}

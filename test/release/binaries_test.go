@@ -22,80 +22,97 @@ func newRelease(t *testing.T) release {
 	repo := clone(t)
 	mustGit(t, repo, "branch", "-M", "main")
 
-	// The module cache must not know the version.
+	// The timestamp makes the version unique, so that the module cache cannot have it yet.
 	next := changelogHeading.FindStringSubmatch(read(t, filepath.Join(repo, "CHANGELOG.md")))[1]
 	return release{repo: repo, version: fmt.Sprintf("v%s-test.%d", next, time.Now().UnixNano()), out: t.Output()}
 }
 
-// newStandInRelease returns a first release for this machine, whose server compiles in a moment.
-func newStandInRelease(t *testing.T) release {
-	r := newRelease(t)
-	server := filepath.Join(r.repo, "test", "apiserver")
+// newReleaseWithFakeServer returns an untagged first release for this platform. Its API server only
+// prints "the stand-in runs", and so compiles quickly. A local HTTP server hosts the binaries.
+func newReleaseWithFakeServer(t *testing.T) release {
+	rel := newRelease(t)
+	server := filepath.Join(rel.repo, "test", "apiserver")
 	must(t, os.RemoveAll(server))
 	write(t, filepath.Join(server, "go.mod"), "module "+root+"/test/apiserver\n\ngo 1.26.0\n")
 	write(t, filepath.Join(server, "LDFLAGS"), "-s\n")
 	write(t, filepath.Join(server, "main.go"), "package main\n\nfunc main() { println(\"the stand-in runs\") }\n")
-	write(t, filepath.Join(r.repo, recordFile), "{}\n")
-	mustGit(t, r.repo, "commit", "--quiet", "--all", "--message", "Use a stand-in")
+	write(t, filepath.Join(rel.repo, recordFile), "{}\n")
+	mustGit(t, rel.repo, "commit", "--quiet", "--all", "--message", "Use a stand-in")
 
-	host := httptest.NewServer(http.FileServer(http.Dir(filepath.Dir(r.uploadDir()))))
+	host := httptest.NewServer(http.FileServer(http.Dir(filepath.Dir(rel.uploadDir()))))
 	t.Cleanup(host.Close)
-	r.url, r.platforms = host.URL, []string{runtime.GOOS + "/" + runtime.GOARCH}
-	return r
+	rel.url, rel.platforms = host.URL, []string{runtime.GOOS + "/" + runtime.GOARCH}
+	return rel
 }
 
 // userOfRelease returns a user whose module proxy has the tagged modules.
-func userOfRelease(t *testing.T, r release) *user {
+func userOfRelease(t *testing.T, rel release) *user {
 	proxy := t.TempDir()
-	must(t, publish(t.Context(), r.repo, r.version, proxy))
-	forgetAfterwards(t, semver.Prerelease(r.version))
+	must(t, publish(t.Context(), rel.repo, rel.version, proxy))
+	forgetAfterwards(t, semver.Prerelease(rel.version))
 	return userOfProxy(t, proxy)
 }
 
-// Commands for a project that needs only the server.
+// Shell fragments for a project that needs only the API server. All but runServer end in &&, so
+// that they can be concatenated.
 const (
 	initProject = "go mod init a && go mod edit -tool " + root + "/test/envtest/build && "
-	useClone    = "go mod edit -require " + root + "/test@v0.1.0 -replace " + root + "=./wherry -replace " + root + "/test=./wherry/test && "
-	runServer   = "WHERRY_PREBUILT= go run " + root + "/test/envtest/build -o server && ./server"
+	useClone    = "go mod edit -require " + root + "/test@v0.1.0" +
+		" -replace " + root + "=./wherry -replace " + root + "/test=./wherry/test && "
+	runServer = "WHERRY_PREBUILT= go run " + root + "/test/envtest/build -o server && ./server"
 )
 
+// However a user gets the source of a release, its API server is downloaded and not compiled.
 func TestReleasedBinaryIsDownloaded(t *testing.T) {
-	r := newStandInRelease(t)
+	rel := newReleaseWithFakeServer(t)
 	var printed strings.Builder
-	r.out = &printed
-	write(t, filepath.Join(r.repo, ".DS_Store"), "")
-	must(t, r.tag(t.Context()))
-	contains(t, printed.String(), "git push --atomic origin main "+r.version, r.uploadDir(), r.url+"/"+r.version, "warning: ")
+	rel.out = &printed
+	// An untracked file from macOS must not affect the release.
+	write(t, filepath.Join(rel.repo, ".DS_Store"), "")
 
-	u := userOfRelease(t, r)
-	u.env = append(u.env, "REPO="+r.repo, "TAG="+r.version)
+	must(t, rel.tag(t.Context()))
+	contains(t, printed.String(),
+		"git push --atomic origin main "+rel.version,
+		rel.uploadDir(),
+		rel.url+"/"+rel.version,
+		"warning: ") // the copy of the repository has no remote
+
+	u := userOfRelease(t, rel)
+	u.env = append(u.env, "REPO="+rel.repo, "TAG="+rel.version)
 	const (
-		cloneMain  = `git clone -q "$REPO" wherry && `
-		makeServer = "cd wherry && WHERRY_PREBUILT= make apiserver && bin/apiserver"
-		useTag     = "go mod edit -require " + root + "/test@$TAG && "
+		cloneMain    = `git clone -q "$REPO" wherry && `
+		makeServer   = "cd wherry && WHERRY_PREBUILT= make apiserver && bin/apiserver"
+		useTag       = "go mod edit -require " + root + "/test@$TAG && "
+		addSubmodule = `git init -q && git submodule -q add "$REPO" wherry && `
+
+		// Neither of these changes may alter the hash of the server's source.
+		addStrayFiles = "touch wherry/test/apiserver/.DS_Store wherry/test/apiserver/NEW.md && "
+		convertToCRLF = `perl -pi -e 's/\n/\r\n/' wherry/test/apiserver/* wherry/` + recordFile + " && "
 	)
 	for name, commands := range map[string]string{
-		"clone of main":    cloneMain + "touch wherry/test/apiserver/.DS_Store wherry/test/apiserver/NEW.md && " + makeServer,
+		"clone of main":    cloneMain + addStrayFiles + makeServer,
 		"clone of the tag": `git clone -q --branch "$TAG" "$REPO" wherry && ` + makeServer,
-		"CRLF":             cloneMain + `perl -pi -e 's/\n/\r\n/' wherry/test/apiserver/* wherry/` + recordFile + " && " + makeServer,
-		"submodule":        `git init -q && git submodule -q add "$REPO" wherry && ` + initProject + useClone + "go mod tidy && " + runServer,
+		"CRLF":             cloneMain + convertToCRLF + makeServer,
+		"submodule":        addSubmodule + initProject + useClone + "go mod tidy && " + runServer,
 		"vendored clone":   cloneMain + initProject + useClone + "go mod tidy && go mod vendor && " + runServer,
 		"module cache":     initProject + useTag + "go mod tidy && " + runServer,
 		"vendored release": initProject + useTag + "go mod tidy && go mod vendor && " + runServer,
 	} {
 		t.Run(name, func(t *testing.T) {
-			said := u.run(t, t.TempDir(), commands)
-			contains(t, said, "downloading the API server program from "+r.url+"/"+r.version, "the stand-in runs")
-			if strings.Contains(said, "building") {
-				t.Errorf("the server was compiled:\n%s", said)
+			output := u.run(t, t.TempDir(), commands)
+
+			contains(t, output, "downloading the API server program from "+rel.url+"/"+rel.version, "the stand-in runs")
+			if strings.Contains(output, "building") {
+				t.Errorf("the server was compiled:\n%s", output)
 			}
 		})
 	}
 }
 
+// Until a release has recorded binaries, the server is compiled without any network request.
 func TestVendoredCloneDownloadsNothingBeforeARelease(t *testing.T) {
 	u, project := newUser(t, ""), t.TempDir()
-	must(t, os.Rename(newStandInRelease(t).repo, filepath.Join(project, "wherry")))
+	must(t, os.Rename(newReleaseWithFakeServer(t).repo, filepath.Join(project, "wherry")))
 	u.run(t, project, initProject+useClone+"go mod tidy && go mod vendor")
 
 	proxy := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, req *http.Request) {
@@ -105,53 +122,64 @@ func TestVendoredCloneDownloadsNothingBeforeARelease(t *testing.T) {
 	defer proxy.Close()
 	u.env = append(u.env, "HTTPS_PROXY="+proxy.URL, "NO_PROXY=", "no_proxy=", "GOPROXY="+proxy.URL)
 
-	contains(t, u.run(t, project, runServer), "building the API server program", "the stand-in runs")
+	output := u.run(t, project, runServer)
+
+	contains(t, output, "building the API server program", "the stand-in runs")
 }
 
 func TestFailedBuildLeavesNoTag(t *testing.T) {
-	r := newStandInRelease(t)
-	r.platforms = append(r.platforms, "linux/nothing")
+	rel := newReleaseWithFakeServer(t)
+	rel.platforms = append(rel.platforms, "linux/nothing") // Go cannot build for this platform
 	state := func() string {
-		return mustGit(t, r.repo, "show-ref") + mustGit(t, r.repo, "status", "--porcelain", "--ignored")
+		return mustGit(t, rel.repo, "show-ref") + mustGit(t, rel.repo, "status", "--porcelain", "--ignored")
 	}
 	before := state()
 
-	contains(t, fmt.Sprint(r.tag(t.Context())), "build the binaries", "nothing was tagged")
+	err := rel.tag(t.Context())
+
+	contains(t, fmt.Sprint(err), "build the binaries", "nothing was tagged")
 	if after := state(); after != before {
 		t.Errorf("the repository has\n%s\nwant\n%s", after, before)
 	}
 }
 
+// Tagging rewrites go.mod files. They must stay tidy, and the API server's module must not change.
 func TestTaggedModulesAreTidy(t *testing.T) {
 	if testing.Short() {
 		t.Skip("downloads the dependencies of all modules")
 	}
-	r := newRelease(t)
-	must(t, r.tag(t.Context()))
-	u := userOfRelease(t, r)
+	rel := newRelease(t)
+	must(t, rel.tag(t.Context()))
+	u := userOfRelease(t, rel)
 
-	if diff := mustGit(t, r.repo, "diff", "main", r.version, "--", "test/apiserver"); diff != "" {
+	if diff := mustGit(t, rel.repo, "diff", "main", rel.version, "--", "test/apiserver"); diff != "" {
 		t.Errorf("the tag has another server than main:\n%s", diff)
 	}
 
-	mustGit(t, r.repo, "checkout", "--quiet", r.version)
-	for mod := range strings.FieldsSeq(mustGit(t, r.repo, "ls-files", "*go.mod", ":!*/testdata/*")) {
-		t.Run(mod, func(t *testing.T) { u.run(t, filepath.Join(r.repo, filepath.Dir(mod)), "go mod tidy -diff") })
+	mustGit(t, rel.repo, "checkout", "--quiet", rel.version)
+	modFiles := mustGit(t, rel.repo, "ls-files", "*go.mod", ":!*/testdata/*")
+	for modFile := range strings.FieldsSeq(modFiles) {
+		t.Run(modFile, func(t *testing.T) {
+			u.run(t, filepath.Join(rel.repo, filepath.Dir(modFile)), "go mod tidy -diff")
+		})
 	}
 }
 
+// The default download URL assumes GitHub. A maintainer on another host must learn that before
+// waiting for the builds.
 func TestReleaseOutsideGitHubWarnsBeforeItBuilds(t *testing.T) {
-	r := newStandInRelease(t)
+	rel := newReleaseWithFakeServer(t)
 	const moved = "git.invalid/acme/wherry"
-	name := filepath.Join(r.repo, "test", "release", "module.go")
+	name := filepath.Join(rel.repo, "test", "release", "module.go")
 	write(t, name, strings.ReplaceAll(read(t, name), root, moved))
-	mustGit(t, r.repo, "commit", "--quiet", "--all", "--message", "Move the module")
+	mustGit(t, rel.repo, "commit", "--quiet", "--all", "--message", "Move the module")
 
 	// The platform fails the build, so that only what comes before it is printed.
-	said := newUser(t, "").run(t, r.repo, "! RELEASE_URL= make release PLATFORMS=linux/nothing VERSION="+r.version)
-	before, _, built := strings.Cut(said, "building the API server program")
+	output := newUser(t, "").run(t, rel.repo, "! RELEASE_URL= make release PLATFORMS=linux/nothing VERSION="+rel.version)
+
+	before, _, built := strings.Cut(output, "building the API server program")
 	if !built {
-		t.Fatalf("got no build:\n%s", said)
+		t.Fatalf("got no build:\n%s", output)
 	}
-	contains(t, before, "RELEASE_URL is not set", "https://"+moved+"/releases/download/"+r.version)
+	contains(t, before, "RELEASE_URL is not set", "https://"+moved+"/releases/download/"+rel.version)
 }

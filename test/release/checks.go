@@ -14,6 +14,7 @@ import (
 	"golang.org/x/mod/semver"
 )
 
+// changelogHeading captures the version in a heading such as "## 0.10.0".
 var changelogHeading = regexp.MustCompile(`(?m)^## v?(\S+)`)
 
 // checkChangelog accepts the version of a changelog's top heading, and its pre-releases.
@@ -25,7 +26,8 @@ func checkChangelog(changelog, version string) error {
 
 	top := "v" + heading[1]
 	if version != top && version != top+semver.Prerelease(version) {
-		return fmt.Errorf("%s is not the top version of CHANGELOG.md: release %s, or a pre-release such as %[2]s-rc.1", version, top)
+		return fmt.Errorf("%s is not the top version of CHANGELOG.md: release %s, or a pre-release such as %[2]s-rc.1",
+			version, top)
 	}
 	return nil
 }
@@ -39,6 +41,7 @@ func checkAddress(address string) error {
 	return nil
 }
 
+// plainURL matches an HTTP or HTTPS URL without credentials, query or fragment.
 var plainURL = regexp.MustCompile(`^https?://[^@?#\s]+$`)
 
 // addressWarning returns a warning if the release would record GitHub's address of the binaries for
@@ -58,7 +61,8 @@ func originWarning(ctx context.Context, repo, modulePath string) string {
 
 	origin, err := git(ctx, repo, "remote", "get-url", "--push", "origin")
 	if err != nil {
-		return fmt.Sprintf("warning: there is no remote origin, and the module path is %s.\n%s\n", modulePath, consequence)
+		return fmt.Sprintf("warning: there is no remote origin, and the module path is %s.\n%s\n",
+			modulePath, consequence)
 	}
 
 	var location string

@@ -29,26 +29,29 @@ func TestExamplesAreGenerated(t *testing.T) {
 	}
 
 	for _, example := range []struct {
-		types, crds string
-		// loosen lets a CRD accept what its released form did. No marker can remove the rules
-		// that metav1.Condition brings.
+		typesDir, crdFile string
+		// loosen removes validation from a generated schema, so that the CRD accepts all that it did in
+		// earlier releases. No marker can remove the rules of metav1.Condition.
 		loosen func(crdNode)
 	}{
-		{"patterns/api", "patterns/api/crds.yaml", acceptAnyJobOrCondition},
-		{"hosted/api", "hosted/api/crd.yaml", acceptAnyJobOrCondition},
-		{"database/reconciler", "database/crd.yaml", acceptAnyConditionValues},
+		{typesDir: "patterns/api", crdFile: "patterns/api/crds.yaml", loosen: acceptAnyJobOrCondition},
+		{typesDir: "hosted/api", crdFile: "hosted/api/crd.yaml", loosen: acceptAnyJobOrCondition},
+		{typesDir: "database/reconciler", crdFile: "database/crd.yaml", loosen: acceptAnyConditionValues},
 	} {
-		t.Run(example.types, func(t *testing.T) {
-			out := runControllerGen(t, example.types)
-			const copies = "zz_generated.deepcopy.go"
-			checkGenerated(t, filepath.Join(example.types, copies), read(t, filepath.Join(out, copies)))
-			checkGenerated(t, example.crds, joinCRDs(t, out, example.loosen))
+		t.Run(example.typesDir, func(t *testing.T) {
+			outDir := runControllerGen(t, example.typesDir)
+
+			const deepCopyFile = "zz_generated.deepcopy.go"
+			deepCopies := read(t, filepath.Join(outDir, deepCopyFile))
+			checkGenerated(t, filepath.Join(example.typesDir, deepCopyFile), deepCopies)
+			checkGenerated(t, example.crdFile, joinCRDs(t, outDir, example.loosen))
 		})
 	}
 }
 
-// runControllerGen runs the scaffold's version on a package, and returns the output directory.
-func runControllerGen(t *testing.T, types string) string {
+// runControllerGen runs the version of controller-gen that new projects use on a package of the
+// examples. It returns the output directory.
+func runControllerGen(t *testing.T, typesDir string) string {
 	t.Helper()
 	tool := regexp.MustCompile(`\S+/controller-gen@\S+`).FindString(read(t, examplesDir+"/operator/Makefile"))
 	if tool == "" {
@@ -57,16 +60,18 @@ func runControllerGen(t *testing.T, types string) string {
 
 	ctx, cancel := context.WithTimeout(t.Context(), commandTimeout)
 	defer cancel()
-	out := t.TempDir()
+	outDir := t.TempDir()
 	cmd := exec.CommandContext(ctx, "go", "run", tool, "object:headerFile=operator/hack/boilerplate.go.txt",
-		"crd:maxDescLen=0,omitToolVersion=true", "paths=./"+types, "output:dir=`"+out+"`")
+		"crd:maxDescLen=0,omitToolVersion=true", "paths=./"+typesDir, "output:dir=`"+outDir+"`")
 	cmd.Dir = examplesDir
 	if text, err := cmd.CombinedOutput(); err != nil {
 		t.Fatalf("%s: %v\n%s", cmd, err, text)
 	}
-	return out
+	return outDir
 }
 
+// checkGenerated checks that a file in examples has the wanted content. With -update-examples, it
+// writes the file first.
 func checkGenerated(t *testing.T, name, want string) {
 	t.Helper()
 	path := filepath.Join(examplesDir, name)
@@ -88,6 +93,7 @@ func joinCRDs(t *testing.T, dir string, loosen func(crdNode)) string {
 	text.WriteString("# Generated with controller-gen. Edit the Go types, and run:\n# " + regenerateExamples + "\n")
 	encoder := yaml.NewEncoder(&text)
 	encoder.SetIndent(2)
+
 	for _, file := range files {
 		var crd crdNode
 		must(t, yaml.Unmarshal([]byte(read(t, file)), &crd))
@@ -111,10 +117,13 @@ func (n crdNode) at(path ...string) crdNode {
 	return n
 }
 
-// acceptAnyJobOrCondition also keeps the schema of a Job, with thousands of lines, out of the file.
-// A marker would do that too, but users copy the types, and their CRDs should check the Job.
+// acceptAnyJobOrCondition replaces the schemas of spec.job and of conditions with one that accepts
+// any object. This also keeps thousands of lines out of the file. A marker would do that too, but
+// users copy the types, and their CRDs should check the Job.
 func acceptAnyJobOrCondition(fields crdNode) {
-	for _, schema := range []crdNode{fields.at("spec", "properties", "job"), fields.at("status", "properties", "conditions", "items")} {
+	job := fields.at("spec", "properties", "job")
+	condition := fields.at("status", "properties", "conditions", "items")
+	for _, schema := range []crdNode{job, condition} {
 		if schema != nil {
 			clear(schema)
 			schema["type"], schema["x-kubernetes-preserve-unknown-fields"] = "object", true
@@ -122,6 +131,7 @@ func acceptAnyJobOrCondition(fields crdNode) {
 	}
 }
 
+// acceptAnyConditionValues keeps the fields of a condition, but removes the limits on their values.
 func acceptAnyConditionValues(fields crdNode) {
 	condition := fields.at("status", "properties", "conditions", "items", "properties")
 	for name := range condition {

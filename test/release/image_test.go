@@ -16,77 +16,92 @@ import (
 	"testing"
 )
 
-// tinyProject returns a reader in a folder with a project's Makefile, and a program that is quick to compile for any platform.
-// TestTutorial makes the image of a real operator.
-func tinyProject(t *testing.T) *reader {
+// newTinyProject returns a terminal in a directory with a project's Makefile and an empty program,
+// which compiles quickly for any platform. It makes the test parallel, and skips it with -short.
+// TestTutorial builds the image of a real operator.
+func newTinyProject(t *testing.T) *terminal {
 	if testing.Short() {
 		t.Skip("needs crane and kubectl")
 	}
 	t.Parallel()
-	repo, err := top(t.Context())
-	must(t, err)
-	r := newReader(t, repo)
-	write(t, filepath.Join(r.home, "Makefile"), read(t, filepath.Join(repo, "examples", "operator", "Makefile")))
-	write(t, filepath.Join(r.home, "go.mod"), "module tiny\n\ngo 1.26\n")
-	write(t, filepath.Join(r.home, "cmd", "main.go"), "package main\n\nfunc main() {}\n")
-	return r
+
+	term := newTerminal(t)
+	makefile := read(t, filepath.Join(repoRoot(t), "examples", "operator", "Makefile"))
+	write(t, filepath.Join(term.home, "Makefile"), makefile)
+	write(t, filepath.Join(term.home, "go.mod"), "module tiny\n\ngo 1.26\n")
+	write(t, filepath.Join(term.home, "cmd", "main.go"), "package main\n\nfunc main() {}\n")
+	return term
 }
 
+// "make image" pushes a reproducible image for two architectures. If it fails, it changes no tag.
 func TestImageWithoutDocker(t *testing.T) {
-	r := tinyProject(t)
-	image := r.startRegistry(t) + "/you/tiny:v1"
-	base := r.do(t, `crane digest "$BASE_IMAGE"`)
-	// root's files would have the right owner by chance, so there the files of bin inherit another group.
-	r.do(t, `if [ "$(id -u)" = 0 ]; then mkdir bin; chgrp 1234 bin; chmod g+s bin; fi`)
-	r.do(t, "umask 077; make image IMG="+image)
-	for architecture, machine := range map[string]elf.Machine{"amd64": elf.EM_X86_64, "arm64": elf.EM_AARCH64} {
-		crane := "crane --platform=linux/" + architecture
-		var got struct {
-			Architecture string
-			Config       struct {
-				User       string
-				WorkingDir string
-				Entrypoint []string
-			}
-		}
-		must(t, json.Unmarshal([]byte(r.do(t, crane+" config "+image)), &got))
-		if got.Architecture != architecture || got.Config.User != "65532:65532" || !slices.Equal(got.Config.Entrypoint, []string{"/manager"}) {
-			t.Errorf("the image for %s has the configuration %+v", architecture, got)
-		}
-		if got.Config.WorkingDir != "/" {
-			t.Errorf("the image for %s has the working directory %q", architecture, got.Config.WorkingDir)
-		}
-		contains(t, r.do(t, crane+" export "+image+" files.tar; tar -xpf files.tar; ls base; ls -l manager"), "-rwxr-xr-x")
-		wantOwnedByRoot(t, read(t, filepath.Join(r.home, "files.tar")), "manager")
-		program, err := elf.Open(filepath.Join(r.home, "manager"))
-		must(t, err)
-		if program.Machine != machine || program.Section(".interp") != nil {
-			t.Errorf("the program for %s is for %s, or is not static", architecture, program.Machine)
-		}
-		must(t, program.Close())
-	}
+	term := newTinyProject(t)
+	image := term.startRegistry(t) + "/you/tiny:v1"
+	baseDigest := term.mustRun(t, `crane digest "$BASE_IMAGE"`)
 
-	good := r.do(t, "crane digest "+image)
-	contains(t, r.do(t, "rm -r bin; make image IMG="+image), "/you/tiny@"+good)
-	for arguments, want := range map[string]string{
-		"IMG=":                          "Name the image",
-		"IMG=" + image + "@" + good:     "Name the image",
-		"IMG=" + image + " PLATFORMS=":  "PLATFORMS is empty",
-		"IMG=" + image + " CRANE=false": "Error",
-		"CRANE=false":                   "Name the image", // the default IMG would be on Docker Hub
-		"IMG=" + image + " PLATFORMS=linux/amd64,linux/none": "unsupported",
+	// Neither the local owner nor the umask may leak into the image. Files created by root would have
+	// the right owner by chance, so in that case they inherit another group.
+	term.mustRun(t, `if [ "$(id -u)" = 0 ]; then mkdir bin; chgrp 1234 bin; chmod g+s bin; fi`)
+	term.mustRun(t, "umask 077; make image IMG="+image)
+	checkImage(t, term, image, "amd64", elf.EM_X86_64)
+	checkImage(t, term, image, "arm64", elf.EM_AARCH64)
+
+	// A second build from scratch gives the same digest.
+	digest := term.mustRun(t, "crane digest "+image)
+	contains(t, term.mustRun(t, "rm -r bin; make image IMG="+image), "/you/tiny@"+digest)
+
+	for _, test := range []struct{ args, wantError string }{
+		{args: "IMG=", wantError: "Name the image"},
+		{args: "IMG=" + image + "@" + digest, wantError: "Name the image"},
+		{args: "IMG=" + image + " PLATFORMS=", wantError: "PLATFORMS is empty"},
+		{args: "IMG=" + image + " CRANE=false", wantError: "Error"},
+		{args: "CRANE=false", wantError: "Name the image"}, // the default IMG would be on Docker Hub
+		{args: "IMG=" + image + " PLATFORMS=linux/amd64,linux/none", wantError: "unsupported"},
 	} {
-		out, err := r.try(t, "make image "+arguments)
-		if err == nil || !strings.Contains(out, want) {
-			t.Errorf("%s: got %v, want an error with %q:\n%s", arguments, err, want, out)
+		output, err := term.tryRun(t, "make image "+test.args)
+		if err == nil || !strings.Contains(output, test.wantError) {
+			t.Errorf("%s: got %v, want an error with %q:\n%s", test.args, err, test.wantError, output)
 		}
 	}
-	if r.do(t, "crane digest "+image) != good || r.do(t, `crane digest "$BASE_IMAGE"`) != base {
-		t.Error("a failure has changed the image or its base")
-	}
+	equal(t, "image after the failures", term.mustRun(t, "crane digest "+image), digest)
+	equal(t, "base image after the failures", term.mustRun(t, `crane digest "$BASE_IMAGE"`), baseDigest)
 }
 
-// TestOperatorsNeedNoCgo checks that make image compiles the same files as an ordinary build, outside the standard library.
+// checkImage checks that the image for one architecture runs a static binary as a non-root user.
+func checkImage(t *testing.T, term *terminal, image, architecture string, wantMachine elf.Machine) {
+	crane := "crane --platform=linux/" + architecture
+	var got struct {
+		Architecture string
+		Config       struct {
+			User       string
+			WorkingDir string
+			Entrypoint []string
+		}
+	}
+	must(t, json.Unmarshal([]byte(term.mustRun(t, crane+" config "+image)), &got))
+	equal(t, "architecture", got.Architecture, architecture)
+	equal(t, architecture+" user", got.Config.User, "65532:65532")
+	equal(t, architecture+" working directory", got.Config.WorkingDir, "/")
+	if want := []string{"/manager"}; !slices.Equal(got.Config.Entrypoint, want) {
+		t.Errorf("%s entrypoint: got %q, want %q", architecture, got.Config.Entrypoint, want)
+	}
+
+	// The file "base" comes from the base image.
+	term.mustRun(t, crane+" export "+image+" files.tar; tar -xpf files.tar; ls base")
+	contains(t, term.mustRun(t, "ls -l manager"), "-rwxr-xr-x")
+	checkOwnedByRoot(t, read(t, filepath.Join(term.home, "files.tar")), "manager")
+
+	program, err := elf.Open(filepath.Join(term.home, "manager"))
+	must(t, err)
+	equal(t, architecture+" machine", program.Machine, wantMachine)
+	if program.Section(".interp") != nil {
+		t.Errorf("the program for %s is linked dynamically, want a static one", architecture)
+	}
+	must(t, program.Close())
+}
+
+// TestOperatorsNeedNoCgo checks that make image compiles the same files as an ordinary build,
+// outside the standard library.
 func TestOperatorsNeedNoCgo(t *testing.T) {
 	project, err := filepath.Abs(filepath.Join("..", "..", "examples", "operator"))
 	must(t, err)
@@ -98,7 +113,8 @@ func TestOperatorsNeedNoCgo(t *testing.T) {
 		diff cgo0 cgo1`)
 }
 
-func wantOwnedByRoot(t *testing.T, archive, name string) {
+// checkOwnedByRoot checks the owner and group of a file in a tar archive.
+func checkOwnedByRoot(t *testing.T, archive, name string) {
 	t.Helper()
 	files := tar.NewReader(strings.NewReader(archive))
 	for {
@@ -114,49 +130,70 @@ func wantOwnedByRoot(t *testing.T, archive, name string) {
 	}
 }
 
+// "make render" must insert IMG verbatim, even if it means something to YAML, sed or the shell. It
+// must not touch other text that looks like the image field.
 func TestImageStaysText(t *testing.T) {
-	r := tinyProject(t)
+	term := newTinyProject(t)
 	const note = "the default is image: controller:latest"
-	write(t, filepath.Join(r.home, "rendered"), "apiVersion: v1\nkind: Pod\nmetadata:\n  name: a\n  annotations:\n    note: '"+note+"'\n"+
-		"spec:\n  containers:\n  - image: controller:latest\n")
+	write(t, filepath.Join(term.home, "rendered"), `apiVersion: v1
+kind: Pod
+metadata:
+  name: a
+  annotations:
+    note: '`+note+`'
+spec:
+  containers:
+  - image: controller:latest
+`)
+
 	for _, image := range []string{"no", "123", "1:30", "a&b", `a|b\1`, "it's", "a #b", "localhost:5000/a@sha256:0"} {
-		write(t, filepath.Join(r.home, "image"), image)
-		got := r.do(t, `make --silent render RENDER='cat rendered' IMG="$(cat image)" | kubectl label --local -f - a=b -o json`)
+		write(t, filepath.Join(term.home, "image"), image)
+		const yamlToJSON = "kubectl label --local -f - a=b -o json"
+		got := term.mustRun(t, `make --silent render RENDER='cat rendered' IMG="$(cat image)" | `+yamlToJSON)
+
 		var pod struct {
 			Spec struct{ Containers []struct{ Image string } }
 		}
 		must(t, json.Unmarshal([]byte(got), &pod))
-		if pod.Spec.Containers[0].Image != image || !strings.Contains(got, note) {
-			t.Errorf("with IMG=%s, kubectl reads %s", image, got)
-		}
+		equal(t, "image", pod.Spec.Containers[0].Image, image)
+		contains(t, got, note)
 	}
 }
 
-// In place of Docker, the go command checks the copy of the modules that a container would get.
+// "make docker-build" vendors locally replaced modules, so that the container can see them. Instead
+// of Docker, the test runs go list, which prints where it finds the module.
 func TestDockerBuildGetsReplacedModules(t *testing.T) {
-	r := tinyProject(t)
-	write(t, filepath.Join(r.home, "cmd", "lib.go"), "package main\n\nimport _ \"a.io/lib\"\n")
-	for _, c := range []struct{ dir, want string }{
-		{"third_party/lib", "/vendor/a.io/lib"},
-		{"team's/lib", "/vendor/a.io/lib"},
-		{"My Projects/lib", "or use make image"},
+	term := newTinyProject(t)
+	write(t, filepath.Join(term.home, "cmd", "lib.go"), "package main\n\nimport _ \"a.io/lib\"\n")
+
+	for _, test := range []struct {
+		dir, wantOutput string
+		wantFailure     bool
+	}{
+		{dir: "third_party/lib", wantOutput: "/vendor/a.io/lib"},
+		{dir: "team's/lib", wantOutput: "/vendor/a.io/lib"},
+		{dir: "My Projects/lib", wantOutput: "or use make image", wantFailure: true}, // has a space
 	} {
-		t.Run(c.dir, func(t *testing.T) {
-			write(t, filepath.Join(r.home, c.dir, "go.mod"), "module a.io/lib\n")
-			write(t, filepath.Join(r.home, c.dir, "lib.go"), "package lib\n")
-			r.do(t, `go mod edit -require a.io/lib@v0.0.0 -replace "a.io/lib=./`+c.dir+`"`)
-			said, err := r.try(t, `make --silent docker-build CONTAINER_TOOL='sh -c "go list -f {{.Dir}} a.io/lib"'`)
-			if (err != nil) != strings.Contains(c.dir, " ") || !strings.Contains(said, c.want) {
-				t.Errorf("got the error %v and %q, want %q", err, said, c.want)
+		t.Run(test.dir, func(t *testing.T) {
+			write(t, filepath.Join(term.home, test.dir, "go.mod"), "module a.io/lib\n")
+			write(t, filepath.Join(term.home, test.dir, "lib.go"), "package lib\n")
+			term.mustRun(t, `go mod edit -require a.io/lib@v0.0.0 -replace "a.io/lib=./`+test.dir+`"`)
+
+			output, err := term.tryRun(t, `make --silent docker-build CONTAINER_TOOL='sh -c "go list -f {{.Dir}} a.io/lib"'`)
+
+			if failed := err != nil; failed != test.wantFailure {
+				t.Errorf("got the error %v, want failure=%t:\n%s", err, test.wantFailure, output)
 			}
+			contains(t, output, test.wantOutput)
 		})
 	}
 }
 
-// A script stands for Docker, which the tests do not have.
+// Docker's default driver cannot build for several platforms, so "make docker-buildx" creates a
+// builder once and then reuses it. A script replaces Docker.
 func TestBuildxGetsABuilderForSeveralPlatforms(t *testing.T) {
-	r := tinyProject(t)
-	docker := filepath.Join(r.home, "fake", "docker")
+	term := newTinyProject(t)
+	docker := filepath.Join(term.home, "fake", "docker")
 	write(t, docker, `#!/bin/sh
 case "$2 $3" in
 "inspect ") echo "Driver:        $DRIVER" ;;
@@ -166,14 +203,14 @@ build*) echo "built with ${BUILDX_BUILDER:-the default}" ;;
 esac
 `)
 	must(t, os.Chmod(docker, 0o755))
-	for _, c := range []struct{ driver, want string }{
-		{"docker-container", "built with the default"},
-		{"docker", "created operator-builder\nbuilt with operator-builder"},
-		{"docker", "built with operator-builder"},
+
+	for _, test := range []struct{ driver, want string }{
+		{driver: "docker-container", want: "built with the default"},
+		{driver: "docker", want: "created operator-builder\nbuilt with operator-builder"},
+		{driver: "docker", want: "built with operator-builder"}, // reuses the builder from above
 	} {
-		got := r.do(t, `unset BUILDX_BUILDER; mkdir -p vendor; PATH="$PWD/fake:$PATH" DRIVER=`+c.driver+" make --silent docker-buildx")
-		if got != c.want {
-			t.Errorf("with the driver %s, got %q, want %q", c.driver, got, c.want)
-		}
+		got := term.mustRun(t, "unset BUILDX_BUILDER; mkdir -p vendor; "+
+			`PATH="$PWD/fake:$PATH" DRIVER=`+test.driver+" make --silent docker-buildx")
+		equal(t, "output with the driver "+test.driver, got, test.want)
 	}
 }

@@ -23,28 +23,32 @@ fmt:
 	@echo my fmt
 `
 
-// TestUpgradeKeepsTheUsersTargets upgrades a project of 0.13.0. If the scaffold brought an
-// uninstall of its own, make would run that one, and delete the CRDs.
+// An upgrade must not add make targets that the user has already defined. If it added a second
+// "uninstall", make would run that one, which deletes the CRDs.
 func TestUpgradeKeepsTheUsersTargets(t *testing.T) {
 	if testing.Short() {
 		t.Skip("building a project takes a minute, and needs kubectl")
 	}
 	t.Parallel()
-	repo, err := top(t.Context())
-	must(t, err)
 
-	r := newReader(t, repo)
-	newReleasedProject(t, r, "fb20fb3")
-	makefile := filepath.Join(r.folder(t), "Makefile")
-	replaceIn(t, makefile, "\nlint:", usersTargets+"\nlint:") // in the middle, a later recipe would win
-	mustGit(t, r.folder(t), "commit", "--quiet", "--all", "--message", "Add my targets")
+	const releaseWithoutTargets = "fb20fb3" // 0.13.0
+	term := newTerminal(t)
+	newReleasedProject(t, term, releaseWithoutTargets)
+	makefile := filepath.Join(term.workDir(t), "Makefile")
+	// Put the targets in the middle of the file, where a recipe added below would override them.
+	insertBefore(t, makefile, "\nlint:", usersTargets)
+	mustGit(t, term.workDir(t), "commit", "--quiet", "--all", "--message", "Add my targets")
 
-	contains(t, r.do(t, "wherry upgrade --scaffold"), "It builds.")
+	output := term.mustRun(t, "wherry upgrade --scaffold")
 
+	contains(t, output, "It builds.")
 	contains(t, read(t, makefile), usersTargets)
-	got := strings.TrimSpace(r.do(t, "make --dry-run uninstall build fmt"))
+	got := strings.TrimSpace(term.mustRun(t, "make --dry-run uninstall build fmt"))
 	if want := "echo my uninstall\necho my build\necho my fmt"; got != want {
 		t.Errorf("make would run:\n%s\nwant:\n%s", got, want)
 	}
-	lacks(t, r.do(t, "make help; cat README.md AGENTS.md"), "run-on-cluster", "make vet", "make uninstall")
+
+	// The documentation must not describe targets that the upgrade has left out.
+	docs := term.mustRun(t, "make help; cat README.md AGENTS.md")
+	containsNone(t, docs, "run-on-cluster", "make vet", "make uninstall")
 }

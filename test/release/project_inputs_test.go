@@ -17,8 +17,9 @@ import (
 	"time"
 )
 
-// readsSamples is a test for the project, which prints what readSample makes of each file.
-const readsSamples = `package e2e
+// readSamplesTestSource is a test file for the generated project. For each sample, it prints "FILE:
+// OBJECT NAME", or fails with the error of the project's readSample helper.
+const readSamplesTestSource = `package e2e
 
 import (
 	"fmt"
@@ -42,54 +43,82 @@ func TestRead(t *testing.T) {
 }
 `
 
-// checkSamples gives readSample files as people have them.
+// checkSamples checks that readSample finds the first Vault in a file with several documents, and
+// explains why if it cannot. It is a subtest of TestAProjectsTests, on the project in dir.
 func checkSamples(t *testing.T, dir string) {
 	const (
 		vault   = "apiVersion: storage.example.com/v1alpha1\nkind: Vault\nmetadata: {name: right}\n"
 		account = "apiVersion: v1\nkind: ServiceAccount\nmetadata: {name: account}\n"
 	)
 	const notSplit = " has no object of the kind Vault. Save it as UTF-8, with a line --- between its objects"
+	asciiToUTF16 := func(text string) string {
+		const byteOrderMark = "\xff\xfe"
+		return byteOrderMark + strings.Join(strings.Split(text, ""), "\x00") + "\x00"
+	}
 	cases := []struct{ file, text, want string }{
-		{"second", account + "---\n" + vault, "second: right\n"},
-		{"first", vault + "---\nkind: Vault\nmetadata: {name: later}\n---\n[broken", "first: right\n"},
-		{"comments", "# A sample\n---\n--- # its account\r\n" + account + "---\r\n" + vault, "comments: right\n"},
-		{"kindless", "metadata:\n  name: right\n  annotations:\n    text: |\n      ---\n      kind: Other\n", "kindless: right\n"},
-		{"other", account, "config/samples/cases/other has no object of the kind Vault"},
-		{"list", "kind: List\nitems: [{kind: Vault}]\n", "cases/list" + notSplit},
-		{"joined", `{"kind": "Secret"}` + "\n" + `{"kind": "Vault"}`, "cases/joined" + notSplit},
-		{"utf16", "\xff\xfe" + strings.Join(strings.Split(account+"---\n"+vault, ""), "\x00") + "\x00", "cases/utf16" + notSplit},
-		{"json", `{"kind": "Secret"}` + "\n---\n" + `{"kind": "Vault", "metadata": {"name": "right"}}`, "json: right\n"},
-		{"typo", vault + "spek: {}\n", "config/samples/cases/typo: error unmarshaling"},
-		{"broken", "[broken\n---\n" + vault, "config/samples/cases/broken: error converting"},
+		// In these files, readSample finds the Vault named "right".
+		{file: "second", text: account + "---\n" + vault, want: "second: right\n"},
+		{
+			file: "first",
+			text: vault + "---\nkind: Vault\nmetadata: {name: later}\n---\n[broken",
+			want: "first: right\n",
+		},
+		{
+			file: "comments",
+			text: "# A sample\n---\n--- # its account\r\n" + account + "---\r\n" + vault,
+			want: "comments: right\n",
+		},
+		{
+			file: "kindless", // the separator and the kind are only the text of an annotation
+			text: "metadata:\n  name: right\n  annotations:\n    text: |\n      ---\n      kind: Other\n",
+			want: "kindless: right\n",
+		},
+		{
+			file: "json",
+			text: `{"kind": "Secret"}` + "\n---\n" + `{"kind": "Vault", "metadata": {"name": "right"}}`,
+			want: "json: right\n",
+		},
+
+		// For these files, it reports an error.
+		{file: "other", text: account, want: "config/samples/cases/other has no object of the kind Vault"},
+		{file: "list", text: "kind: List\nitems: [{kind: Vault}]\n", want: "cases/list" + notSplit},
+		{file: "joined", text: `{"kind": "Secret"}` + "\n" + `{"kind": "Vault"}`, want: "cases/joined" + notSplit},
+		{file: "utf16", text: asciiToUTF16(account + "---\n" + vault), want: "cases/utf16" + notSplit},
+		{file: "typo", text: vault + "spek: {}\n", want: "config/samples/cases/typo: error unmarshaling"},
+		{file: "broken", text: "[broken\n---\n" + vault, want: "config/samples/cases/broken: error converting"},
 	}
-	for _, c := range cases {
-		write(t, filepath.Join(dir, "config/samples/cases", c.file), c.text)
+
+	for _, sample := range cases {
+		write(t, filepath.Join(dir, "config/samples/cases", sample.file), sample.text)
 	}
-	test := filepath.Join(dir, "test/e2e/read_test.go")
-	write(t, test, readsSamples)
-	defer func() { must(t, os.Remove(test)) }()
+	testFile := filepath.Join(dir, "test/e2e/read_test.go")
+	write(t, testFile, readSamplesTestSource)
+	defer func() { must(t, os.Remove(testFile)) }()
 
 	cmd := exec.CommandContext(t.Context(), "go", "test", "-v", "-run", "^TestRead$", "./test/e2e")
 	cmd.Dir = dir
-	said, _ := cmd.CombinedOutput() // some cases must fail
-	for _, c := range cases {
-		contains(t, string(said), c.want)
+	output, _ := cmd.CombinedOutput() // some cases must fail
+
+	for _, sample := range cases {
+		contains(t, string(output), sample.want)
 	}
-	contains(t, string(said), "unstructured: account\n")
+	// An unstructured object asks for no kind, so it gets the first document.
+	contains(t, string(output), "unstructured: account\n")
 }
 
 // idToken is an unsigned JWT that expires in the year 2286, so no identity provider is asked.
 const idToken = "e30.eyJleHAiOjk5OTk5OTk5OTl9.x"
 
-// checkAuthProvider starts the operator with the oidc provider, against a server that rejects all.
+// checkAuthProvider checks that the operator in dir supports a kubeconfig with the oidc provider:
+// it must send the ID token. The server records the first request and stops the operator.
 func checkAuthProvider(t *testing.T, dir string) {
 	shell(t, dir, "go build -o bin/manager ./cmd")
 	ctx, stop := context.WithTimeout(t.Context(), time.Minute)
 	defer stop()
 
-	var got atomic.Value
+	var gotAuthorization atomic.Value
 	server := httptest.NewTLSServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		got.Store(r.Header.Get("Authorization"))
+		gotAuthorization.Store(r.Header.Get("Authorization"))
 		w.WriteHeader(http.StatusForbidden)
 		stop()
 	}))
@@ -102,9 +131,11 @@ clusters: [{name: c, cluster: {server: %q, insecure-skip-tls-verify: true}}]
 users: [{name: c, user: {auth-provider: {name: oidc, config: {idp-issuer-url: %[1]q, client-id: c, id-token: %q}}}}]
 `, server.URL, idToken))
 
-	cmd := exec.CommandContext(ctx, filepath.Join(dir, "bin/manager"), "--kubeconfig", config, "--health-probe-bind-address=0")
-	said, _ := cmd.CombinedOutput() // its first request stops it
-	if want := "Bearer " + idToken; got.Load() != want {
-		t.Errorf("the server got the authorization %v, want %q; the operator said:\n%s", got.Load(), want, said)
+	cmd := exec.CommandContext(ctx, filepath.Join(dir, "bin/manager"),
+		"--kubeconfig", config, "--health-probe-bind-address=0")
+	output, _ := cmd.CombinedOutput() // its first request stops it
+
+	if want := "Bearer " + idToken; gotAuthorization.Load() != want {
+		t.Errorf("got the authorization %v, want %q:\n%s", gotAuthorization.Load(), want, output)
 	}
 }

@@ -15,41 +15,55 @@ import (
 	"time"
 )
 
-// waitVariable makes the test program run waitForSample instead of the tests, so that they need no kubectl.
+// waitVariable names the environment variable that makes TestMain call waitForSample instead of
+// running the tests. Scripts use the test binary in this way as a substitute for "kubectl wait".
 const waitVariable = "WHERRY_TEST_WAIT"
 
-// waitForSample watches the sample of the ReplicaSet example, in the embedded cluster of KUBECONFIG, until its pods are ready.
+// sampleReplicas is the size of the ReplicaSet that the example creates with --sample.
+const sampleReplicas = 3
+
+// waitForSample watches ReplicaSets in the cluster of KUBECONFIG until the sample's pods are ready.
+// It uses plain HTTP, because this module does not depend on client-go.
 func waitForSample() error {
-	config, err := os.ReadFile(os.Getenv("KUBECONFIG"))
+	kubeconfig, err := os.ReadFile(os.Getenv("KUBECONFIG"))
 	if err != nil {
 		return err
 	}
-	field := func(name string) string {
-		_, rest, _ := bytes.Cut(config, []byte("  "+name+": "))
+	// The embedded server's kubeconfig has one cluster and one user, so each field occurs once.
+	kubeconfigField := func(name string) string {
+		_, rest, _ := bytes.Cut(kubeconfig, []byte("  "+name+": "))
 		value, _, _ := bytes.Cut(rest, []byte("\n"))
 		return string(value)
 	}
-	ca, err := base64.StdEncoding.DecodeString(field("certificate-authority-data"))
+
+	ca, err := base64.StdEncoding.DecodeString(kubeconfigField("certificate-authority-data"))
 	if err != nil {
 		return err
 	}
 	roots := x509.NewCertPool()
 	roots.AppendCertsFromPEM(ca)
-	req, err := http.NewRequest(http.MethodGet, field("server")+"/apis/apps/v1/namespaces/default/replicasets?watch=true", nil)
+
+	watchURL := kubeconfigField("server") + "/apis/apps/v1/namespaces/default/replicasets?watch=true"
+	req, err := http.NewRequest(http.MethodGet, watchURL, nil)
 	if err != nil {
 		return err
 	}
-	req.Header.Set("Authorization", "Bearer "+field("token"))
-	client := http.Client{Timeout: 3 * time.Minute, Transport: &http.Transport{TLSClientConfig: &tls.Config{RootCAs: roots}}}
+	req.Header.Set("Authorization", "Bearer "+kubeconfigField("token"))
+	client := http.Client{
+		Timeout:   3 * time.Minute,
+		Transport: &http.Transport{TLSClientConfig: &tls.Config{RootCAs: roots}},
+	}
 	resp, err := client.Do(req)
 	if err != nil {
 		return err
 	}
 	defer func() { _ = resp.Body.Close() }()
+
 	var event struct {
 		Object struct{ Status struct{ ReadyReplicas int } }
 	}
-	for events := json.NewDecoder(resp.Body); event.Object.Status.ReadyReplicas != 3; {
+	events := json.NewDecoder(resp.Body)
+	for event.Object.Status.ReadyReplicas != sampleReplicas {
 		if err := events.Decode(&event); err != nil {
 			return fmt.Errorf("watch the sample (%s, last %+v): %w", resp.Status, event, err)
 		}

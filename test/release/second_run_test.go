@@ -4,48 +4,13 @@
 package main
 
 import (
-	"context"
-	"os"
-	"os/exec"
 	"path/filepath"
 	"regexp"
 	"strings"
 	"testing"
-	"time"
 )
 
-// growth is what a user adds to a project with the kinds Backup, Restore and Route, as edits of its files. Jobs are needed at the
-// start, and Ingresses only in a reconcile. One test reads a Job without having it in its scheme.
-var growth = map[string][]string{
-	"internal/controller/restore_controller.go": {
-		`"context"`, `"context"; batchv1 "k8s.io/api/batch/v1"; corev1 "k8s.io/api/core/v1"`,
-		"client.Client\n", "client.Client\nevent func(*v1alpha1.Restore)\n",
-		"return ctrl.NewControllerManagedBy(mgr)", `events := mgr.GetEventRecorder("restore")
-			r.event = func(obj *v1alpha1.Restore) { events.Eventf(obj, nil, "Normal", "Started", "Restore", "started") }
-			return ctrl.NewControllerManagedBy(mgr).Owns(&batchv1.Job{})`,
-		"var desired []client.Object", `r.event(obj)
-			job := &batchv1.Job{ObjectMeta: ctrl.ObjectMeta{Namespace: obj.Namespace, Name: obj.Name}}
-			job.Spec.Template.Spec = corev1.PodSpec{RestartPolicy: "Never", Containers: []corev1.Container{{Name: "a", Image: "a"}}}
-			desired := []client.Object{&corev1.ConfigMap{ObjectMeta: job.ObjectMeta}, job}`,
-		"[]client.ObjectList{}", "[]client.ObjectList{&corev1.ConfigMapList{}, &batchv1.JobList{}}",
-	},
-	"internal/controller/route_controller.go": {
-		`"context"`, `"context"; networkingv1 "k8s.io/api/networking/v1"`,
-		"var desired []client.Object", `var desired []client.Object
-			ingress := &networkingv1.Ingress{ObjectMeta: ctrl.ObjectMeta{Namespace: obj.Namespace, Name: obj.Name}}
-			if _, err := ctrl.CreateOrUpdate(ctx, r.Client, ingress, func() error {
-				ingress.Spec.Rules = []networkingv1.IngressRule{{Host: "example.com"}}
-				return nil
-			}); err != nil {
-				return ctrl.Result{}, err
-			}`,
-	},
-	"test/e2e/restore_controller_test.go": {
-		`"testing"`, `"testing"; batchv1 "k8s.io/api/batch/v1"`,
-		`"Ready")`, `"Ready"); must(t, operator.Get(t.Context(), client.ObjectKeyFromObject(obj), &batchv1.Job{}))`,
-	},
-}
-
+// The lines that the first "make test" must tell the user to add.
 const (
 	wantImports = `	batchv1 "k8s.io/api/batch/v1"
 	networkingv1 "k8s.io/api/networking/v1"
@@ -74,80 +39,109 @@ const (
 `
 )
 
-// TestSecondRunPasses grows a project without markers and schemes, and pastes what one make test prints.
+// If a project lacks RBAC markers and scheme registrations, one run of "make test" must list all of
+// them, so that the second run passes after the user has pasted the list.
 func TestSecondRunPasses(t *testing.T) {
 	if testing.Short() {
 		t.Skip("building a project and testing it twice takes a minute")
 	}
 	t.Parallel()
-	dir := grownProject(t)
-	first, err := makeTest(t, dir)
-	t.Log(first)
-	if err == nil || strings.Contains(first, `"level"`) || strings.Count(first, "RBAC permissions or scheme registrations are missing") != 4 {
-		t.Fatalf("the first run ends with %v, want four tests that fail for the list, and no log", err)
-	}
-	lines := func(heading string) string {
-		found := regexp.MustCompile(regexp.QuoteMeta(heading)+`.*\n(?:\w.*\n)?((?:\t.*\n)+)`).FindAllStringSubmatch(first, -1)
-		if len(found) != 1 {
-			t.Fatalf("%q is printed %d times", heading, len(found))
-		}
-		return found[0][1]
-	}
-	imports, schemes, inTest, markers := lines("Add to the imports"), lines("Add to the scheme"), lines("The scheme of a test"), lines("Add these markers")
-	if got, want := imports+schemes+inTest+markers, wantImports+wantSchemes+wantInTest+wantMarkers; got != want {
-		t.Errorf("got:\n%swant:\n%s", got, want)
-	}
+	dir := newProjectWithoutMarkers(t)
 
-	const importsEnd, schemesEnd = "\t// +kubebuilder:scaffold:imports", "\t// +kubebuilder:scaffold:scheme"
-	replaceIn(t, filepath.Join(dir, "cmd/main.go"), importsEnd, imports+importsEnd, schemesEnd, schemes+schemesEnd)
-	replaceIn(t, filepath.Join(dir, "internal/controller/route_controller.go"), "// RouteReconciler ", markers+"\n// RouteReconciler ")
-	replaceIn(t, filepath.Join(dir, "test/e2e/restore_controller_test.go"), "start(t, ", "start(t, "+strings.Fields(inTest)[1])
+	output, err := makeTest(t, dir)
+
+	t.Log(output)
+	if err == nil {
+		t.Fatal("the first run passed, want a failure")
+	}
+	if strings.Contains(output, `"level"`) {
+		t.Fatal("the first run printed the operator's log, want only the advice")
+	}
+	if got := strings.Count(output, "RBAC permissions or scheme registrations are missing"); got != 4 {
+		t.Fatalf("%d tests failed for missing permissions or registrations, want 4", got)
+	}
+	imports := adviceUnder(t, output, "Add to the imports")
+	schemes := adviceUnder(t, output, "Add to the scheme")
+	inTest := adviceUnder(t, output, "The scheme of a test")
+	markers := adviceUnder(t, output, "Add these markers")
+	equal(t, "imports", imports, wantImports)
+	equal(t, "schemes of the operator", schemes, wantSchemes)
+	equal(t, "schemes of tests", inTest, wantInTest)
+	equal(t, "markers", markers, wantMarkers)
+
+	// Paste the advice into the project.
+	mainFile := filepath.Join(dir, "cmd/main.go")
+	insertBefore(t, mainFile, "\t// +kubebuilder:scaffold:imports", imports)
+	insertBefore(t, mainFile, "\t// +kubebuilder:scaffold:scheme", schemes)
+	insertBefore(t, controllerFile(dir, "route"), "// RouteReconciler ", markers+"\n")
+	addToScheme := strings.Fields(inTest)[1] // "batchv1.AddToScheme,"
+	insertAfter(t, filepath.Join(dir, restoreTestFile), "start(t, ", addToScheme)
+
 	if second, err := makeTest(t, dir); err != nil {
 		t.Errorf("the second run: %v\n%s", err, second)
 	}
 }
 
-// grownProject returns the folder of a project with growth, whose controllers have no markers.
-func grownProject(t *testing.T) string {
-	repo, err := top(t.Context())
-	must(t, err)
-	home := t.TempDir()
-	dir := filepath.Join(home, "backup")
-	shell(t, home, "go -C '"+repo+`/cmd/wherry' build -o "$PWD/wherry" .
-		./wherry new backup --module example.com/backup --group storage.example.com --kind Backup
-		cd backup
-		../wherry add kind Restore
-		../wherry add kind Route`)
-	for name, edits := range growth {
-		replaceIn(t, filepath.Join(dir, name), edits...)
+// adviceUnder returns the indented lines below a heading, which must occur once in the output. The
+// heading may continue on a second line.
+func adviceUnder(t *testing.T, output, heading string) string {
+	t.Helper()
+	section := regexp.MustCompile(regexp.QuoteMeta(heading) + `.*\n(?:\w.*\n)?((?:\t.*\n)+)`)
+	found := section.FindAllStringSubmatch(output, -1)
+	if len(found) != 1 {
+		t.Fatalf("%q is printed %d times", heading, len(found))
 	}
-	for _, kind := range []string{"backup", "restore", "route"} {
-		name := filepath.Join(dir, "internal/controller", kind+"_controller.go")
-		write(t, name, regexp.MustCompile(`// \+kubebuilder:rbac.*\n`).ReplaceAllString(read(t, name), ""))
+	return found[0][1]
+}
+
+const restoreTestFile = "test/e2e/restore_controller_test.go"
+
+func controllerFile(dir, kind string) string {
+	return filepath.Join(dir, "internal/controller", kind+"_controller.go")
+}
+
+// newProjectWithoutMarkers returns the directory of a project whose three controllers have no RBAC
+// markers, and which uses kinds that are not in its scheme.
+func newProjectWithoutMarkers(t *testing.T) string {
+	dir := newProject(t, "backup", "--module example.com/backup --group storage.example.com --kind Backup")
+	shell(t, dir, "../wherry add kind Restore; ../wherry add kind Route")
+
+	// The Restore controller watches Jobs, so it needs that kind at startup. It also records events.
+	restore := controllerFile(dir, "restore")
+	addImports(t, restore, `batchv1 "k8s.io/api/batch/v1"`, `corev1 "k8s.io/api/core/v1"`)
+	insertAfter(t, restore, "client.Client\n", "event func(*v1alpha1.Restore)\n")
+	replaceIn(t, restore,
+		"return ctrl.NewControllerManagedBy(mgr)", `events := mgr.GetEventRecorder("restore")
+			r.event = func(obj *v1alpha1.Restore) { events.Eventf(obj, nil, "Normal", "Started", "Restore", "started") }
+			return ctrl.NewControllerManagedBy(mgr).Owns(&batchv1.Job{})`,
+		"var desired []client.Object", `r.event(obj)
+			job := &batchv1.Job{ObjectMeta: ctrl.ObjectMeta{Namespace: obj.Namespace, Name: obj.Name}}
+			job.Spec.Template.Spec = corev1.PodSpec{RestartPolicy: "Never", Containers: []corev1.Container{{Name: "a", Image: "a"}}}
+			desired := []client.Object{&corev1.ConfigMap{ObjectMeta: job.ObjectMeta}, job}`,
+		"[]client.ObjectList{}", "[]client.ObjectList{&corev1.ConfigMapList{}, &batchv1.JobList{}}",
+	)
+
+	// The Route controller needs Ingresses only during a reconcile.
+	route := controllerFile(dir, "route")
+	addImports(t, route, `networkingv1 "k8s.io/api/networking/v1"`)
+	insertAfter(t, route, "var desired []client.Object", `
+			ingress := &networkingv1.Ingress{ObjectMeta: ctrl.ObjectMeta{Namespace: obj.Namespace, Name: obj.Name}}
+			if _, err := ctrl.CreateOrUpdate(ctx, r.Client, ingress, func() error {
+				ingress.Spec.Rules = []networkingv1.IngressRule{{Host: "example.com"}}
+				return nil
+			}); err != nil {
+				return ctrl.Result{}, err
+			}`)
+
+	// One test reads a Job without having that kind in its own scheme.
+	restoreTest := filepath.Join(dir, restoreTestFile)
+	insertAfter(t, restoreTest, `"testing"`, `; batchv1 "k8s.io/api/batch/v1"`)
+	insertAfter(t, restoreTest, `"Ready")`,
+		`; must(t, operator.Get(t.Context(), client.ObjectKeyFromObject(obj), &batchv1.Job{}))`)
+
+	rbacMarker := regexp.MustCompile(`// \+kubebuilder:rbac.*\n`)
+	for _, file := range []string{controllerFile(dir, "backup"), restore, route} {
+		write(t, file, rbacMarker.ReplaceAllString(read(t, file), ""))
 	}
 	return dir
-}
-
-// replaceIn edits a file. Each text in pairs is followed by its replacement.
-func replaceIn(t *testing.T, name string, pairs ...string) {
-	t.Helper()
-	text := read(t, name)
-	for ; len(pairs) > 0; pairs = pairs[2:] {
-		if !strings.Contains(text, pairs[0]) {
-			t.Fatalf("%s lacks %q", name, pairs[0])
-		}
-		text = strings.Replace(text, pairs[0], pairs[1], 1)
-	}
-	write(t, name, text)
-}
-
-// makeTest leaves out TestFaults, which is slow and uses neither the role nor the operator's scheme.
-func makeTest(t *testing.T, dir string) (string, error) {
-	ctx, cancel := context.WithTimeout(t.Context(), commandTimeout)
-	defer cancel()
-	cmd := exec.CommandContext(ctx, "make", "test")
-	cmd.Dir, cmd.WaitDelay = dir, 10*time.Second
-	cmd.Env = append(os.Environ(), "MAKEFLAGS=", "GOFLAGS="+goEnv(t, "GOFLAGS")+" -skip=TestFaults")
-	out, err := cmd.CombinedOutput()
-	return string(out), err
 }

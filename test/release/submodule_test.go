@@ -17,71 +17,93 @@ import (
 	"testing"
 )
 
-// TestSubmodule shares a new project as docs/projects.md says, and runs both of its workflows in
-// fresh clones. The project's path, and so that of its Wherry, has a space and an apostrophe.
+// A project that has Wherry as a git submodule, as docs/projects.md describes, must pass its GitHub
+// workflows "test" and "release" in fresh clones. Its path has a space and an apostrophe, to catch
+// missing quotes.
 func TestSubmodule(t *testing.T) {
 	if testing.Short() {
 		t.Skip("compiling Wherry in another directory takes a minute, and needs helm and crane")
 	}
 	t.Parallel()
-	repo, err := top(t.Context())
-	must(t, err)
-	r, hosted := newRunner(t, repo), clone(t)
-	r.do(t, `go -C wherry/cmd/wherry install
+	runner := newWorkflowRunner(t)
+	wherryRemote := clone(t)
+
+	// Create the project, and remove the link to this checkout, so that only the submodule can work.
+	runner.mustRun(t, `go -C wherry/cmd/wherry install
 "$GOBIN/wherry" new "our team's/backup" --module example.com/backup --group storage.example.com --kind Backup --plural nightly-backups
 rm wherry "$GOBIN/wherry"`)
-	write(t, r.state, `cd "our team's/backup"`)
-	_, section, _ := strings.Cut(read(t, filepath.Join(repo, "docs", "projects.md")), "## Share a project")
-	r.do(t, strings.ReplaceAll(codeBlock.FindStringSubmatch(section)[4], "https://git.example.com/platform/wherry", "'file://"+hosted+"'"))
+	write(t, runner.state, `cd "our team's/backup"`)
+
+	// Run the guide's commands that add the submodule.
+	page := read(t, filepath.Join(repoRoot(t), "docs", "projects.md"))
+	_, section, _ := strings.Cut(page, "## Share a project")
+	commands := codeBlock.FindStringSubmatch(section)[codeBlock.SubexpIndex("text")]
+	const exampleURL = "https://git.example.com/platform/wherry"
+	runner.mustRun(t, strings.ReplaceAll(commands, exampleURL, "'file://"+wherryRemote+"'"))
+
 	// The clones get the project's path, so that Wherry is compiled only once.
-	r.workspace = r.folder(t)
-	mustGit(t, r.home, "clone", "--quiet", "--bare", r.workspace, r.remote)
+	runner.workspace = runner.workDir(t)
+	mustGit(t, runner.home, "clone", "--quiet", "--bare", runner.workspace, runner.remote)
 
 	if *cacheMiss {
-		uncached := *r
-		uncached.reader, uncached.server = new(*r.reader), "" // the next run must not inherit its variables
+		uncached := *runner
+		uncached.terminal = new(*runner.terminal) // the next run must not inherit its variables
+		uncached.cachedServer = ""
 		contains(t, uncached.runWorkflow(t, "test"), "ok  \texample.com/backup/test/e2e")
-		r.do(t, "test ! -e third_party/wherry/bin/apiserver")
+		runner.mustRun(t, "test ! -e third_party/wherry/bin/apiserver")
 	}
 
 	// The last step of the workflow fails if the submodule has changed a CRD or the role.
-	contains(t, r.runWorkflow(t, "test"), "ok  \texample.com/backup/test/e2e")
-	contains(t, r.cacheKey, mustGit(t, hosted, "rev-parse", "HEAD:test/apiserver"))
-	r.do(t, "test ! -e third_party/wherry/bin/apiserver")
+	contains(t, runner.runWorkflow(t, "test"), "ok  \texample.com/backup/test/e2e")
+	contains(t, runner.cacheKey, mustGit(t, wherryRemote, "rev-parse", "HEAD:test/apiserver"))
+	runner.mustRun(t, "test ! -e third_party/wherry/bin/apiserver")
 
-	r.runWorkflow(t, "release")
-	login := "export DOCKER_CONFIG='" + r.context["runner.temp"] + "'\n"
-	image := r.registry + "/you/backup:v1.2.3"
-	contains(t, r.do(t, login+"crane config --platform=linux/"+runtime.GOARCH+" "+image), `"Entrypoint":["/manager"]`)
-	contains(t, r.do(t, login+"helm template backup oci://"+r.registry+"/you/backup/charts/backup --version 1.2.3 --plain-http"),
-		image, "nightly-backups.storage.example.com")
+	// The release workflow pushes an image, and a chart that refers to it.
+	runner.runWorkflow(t, "release")
+	login := "export DOCKER_CONFIG='" + runner.expressions["runner.temp"] + "'\n"
+	image := runner.registry + "/you/backup:v1.2.3"
+	imageConfig := runner.mustRun(t, login+"crane config --platform=linux/"+runtime.GOARCH+" "+image)
+	contains(t, imageConfig, `"Entrypoint":["/manager"]`)
+	chart := "oci://" + runner.registry + "/you/backup/charts/backup"
+	manifests := runner.mustRun(t, login+"helm template backup "+chart+" --version 1.2.3 --plain-http")
+	contains(t, manifests, image, "nightly-backups.storage.example.com")
 }
 
-// newRunner returns a runner for the tag v1.2.3 of the repository You/Backup.
-func newRunner(t *testing.T, repo string) *runner {
-	r := &runner{reader: newReader(t, repo), remote: t.TempDir(), context: map[string]string{
+// newWorkflowRunner returns a runner for the tag v1.2.3 of the repository You/Backup.
+func newWorkflowRunner(t *testing.T) *workflowRunner {
+	runner := &workflowRunner{terminal: newTerminal(t), remote: t.TempDir(), expressions: map[string]string{
 		"runner.temp": t.TempDir(), "runner.os": runtime.GOOS, "runner.arch": runtime.GOARCH,
 		"github.repository": "You/Backup", "github.actor": "you", "github.token": "token",
 	}}
-	lines := strings.Split(r.do(t, "go -C wherry/test run ./envtest/build"), "\n")
-	r.server = lines[len(lines)-1]
-	r.registry = withLogin(t, r.startRegistry(t), "you", "token")
+	runner.cachedServer = lastLine(runner.mustRun(t, "go -C wherry/test run ./envtest/build"))
+	runner.registry = withLogin(t, runner.startRegistry(t), "you", "token")
 	// With an empty file, Helm would keep the login in the keychain of this machine.
-	write(t, filepath.Join(r.context["runner.temp"], "config.json"), `{"auths": {"unused.invalid": {}}}`)
+	write(t, filepath.Join(runner.expressions["runner.temp"], "config.json"), `{"auths": {"unused.invalid": {}}}`)
 
+	// The local registry has no TLS, so a wrapper passes --plain-http to helm.
 	tools := goWithSharedCache(t)
 	write(t, filepath.Join(tools, "helm"), `#!/bin/sh
 case $1 in registry|push) set -- "$@" --plain-http ;; esac
-exec '`+r.do(t, "command -v helm")+`' "$@"
+exec '`+runner.mustRun(t, "command -v helm")+`' "$@"
 `)
 	must(t, os.Chmod(filepath.Join(tools, "helm"), 0o755))
-	r.env = append(r.env, "PATH="+tools+":"+pathWithTools(t), "PLATFORMS=linux/"+runtime.GOARCH, "GITHUB_REF_NAME=v1.2.3",
-		"GOFLAGS="+os.Getenv("GOFLAGS")+" -run=TestBackupController", "WHERRY_APISERVER=", "WHERRY_PREBUILT=off", "GIT_ALLOW_PROTOCOL=file",
-		"GIT_AUTHOR_NAME=a", "GIT_AUTHOR_EMAIL=a@a.invalid", "GIT_COMMITTER_NAME=a", "GIT_COMMITTER_EMAIL=a@a.invalid")
-	return r
+
+	runner.env = append(runner.env,
+		"PATH="+tools+":"+pathWithTools(t),
+		"GITHUB_REF_NAME=v1.2.3",
+		// One platform and one test are enough.
+		"PLATFORMS=linux/"+runtime.GOARCH,
+		"GOFLAGS="+os.Getenv("GOFLAGS")+" -run=TestBackupController",
+		// The workflow must provide the API server itself, without a download.
+		"WHERRY_APISERVER=", "WHERRY_PREBUILT=off",
+		"GIT_ALLOW_PROTOCOL=file",
+		"GIT_AUTHOR_NAME=a", "GIT_AUTHOR_EMAIL=a@a.invalid",
+		"GIT_COMMITTER_NAME=a", "GIT_COMMITTER_EMAIL=a@a.invalid")
+	return runner
 }
 
-// withLogin returns another address of a registry, which asks for a password.
+// withLogin starts a proxy for a registry that requires basic authentication, and returns its
+// address.
 func withLogin(t *testing.T, registry, user, password string) string {
 	proxy := httputil.NewSingleHostReverseProxy(&url.URL{Scheme: "http", Host: registry})
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, req *http.Request) {
@@ -96,27 +118,42 @@ func withLogin(t *testing.T, registry, user, password string) string {
 	return server.Listener.Addr().String()
 }
 
+// "make generate" ignores nested modules, such as a submodule with Wherry, except for api or those
+// in NESTED_MODULES.
 func TestGenerateLeavesOutNestedModules(t *testing.T) {
-	r := tinyProject(t)
-	r.do(t, "cp -R wherry/examples/operator/hack .")
-	must(t, os.Remove(filepath.Join(r.home, "wherry")))
-	write(t, filepath.Join(r.home, "hack", "boilerplate.go.txt"), "")
+	term := newTinyProject(t)
+	term.mustRun(t, "cp -R wherry/examples/operator/hack .")
+	must(t, os.Remove(filepath.Join(term.home, "wherry")))
+	write(t, filepath.Join(term.home, "hack", "boilerplate.go.txt"), "")
+
+	// Each directory has an RBAC marker with its own name, so the role shows which were read.
 	for _, dir := range []string{"pkg", "api", "tools", "internal/other"} {
-		write(t, filepath.Join(r.home, dir, "v1", "markers.go"),
-			"package v1\n\n// +kubebuilder:rbac:groups=a.io,resources="+dir+",verbs=get\n\n// +kubebuilder:object:generate=true\ntype T struct{}\n")
-		if dir != "pkg" {
-			write(t, filepath.Join(r.home, dir, "go.mod"), "module tiny/"+dir+"\n\ngo 1.26\n")
+		write(t, filepath.Join(term.home, dir, "v1", "markers.go"), "package v1\n\n"+
+			"// +kubebuilder:rbac:groups=a.io,resources="+dir+",verbs=get\n\n"+
+			"// +kubebuilder:object:generate=true\ntype T struct{}\n")
+		if dir != "pkg" { // only pkg belongs to the main module
+			write(t, filepath.Join(term.home, dir, "go.mod"), "module tiny/"+dir+"\n\ngo 1.26\n")
 		}
 	}
-	for _, c := range []struct{ name, command, want string }{
-		{"default", "make generate", "api pkg"},
-		{"named", "make generate NESTED_MODULES='api tools'", "api pkg tools"},
-		{"workspace", `export GOWORK="$PWD/go.work"; go work init . api tools; make generate`, "api pkg"},
+
+	for _, test := range []struct {
+		name, command string
+		wantDirs      []string
+	}{
+		{name: "default", command: "make generate", wantDirs: []string{"api", "pkg"}},
+		{name: "named", command: "make generate NESTED_MODULES='api tools'", wantDirs: []string{"api", "pkg", "tools"}},
+		{
+			name:     "workspace",
+			command:  `export GOWORK="$PWD/go.work"; go work init . api tools; make generate`,
+			wantDirs: []string{"api", "pkg"},
+		},
 	} {
-		t.Run(c.name, func(t *testing.T) {
-			r.do(t, c.command+"; rm api/v1/zz_generated.deepcopy.go")
-			contains(t, read(t, filepath.Join(r.home, "config", "rbac", "role.yaml")),
-				"resources:\n  - "+strings.ReplaceAll(c.want, " ", "\n  - ")+"\n  verbs:")
+		t.Run(test.name, func(t *testing.T) {
+			term.mustRun(t, test.command)
+
+			term.mustRun(t, "rm api/v1/zz_generated.deepcopy.go") // fails unless it was generated
+			role := read(t, filepath.Join(term.home, "config", "rbac", "role.yaml"))
+			contains(t, role, "resources:\n  - "+strings.Join(test.wantDirs, "\n  - ")+"\n  verbs:")
 		})
 	}
 }

@@ -13,7 +13,6 @@ import (
 	"os/exec"
 	"path/filepath"
 	"strconv"
-	"strings"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -25,17 +24,21 @@ var condaPackages = map[string]string{
 	"kubectl": "kubernetes-client", "helm": "kubernetes-helm", "curl": "curl", "crane": "crane", "openssl": "openssl",
 }
 
+// installing keeps parallel tests from installing the same program at once.
 var installing sync.Mutex
 
-// pathWithTools returns a PATH with all programs of condaPackages. It installs missing ones into the user's cache.
+// pathWithTools returns a PATH with all programs of condaPackages. It installs missing ones into
+// the user's cache.
 func pathWithTools(t *testing.T) string {
 	installing.Lock()
 	defer installing.Unlock()
+
 	path := os.Getenv("PATH")
 	for program, pkg := range condaPackages {
 		if _, err := exec.LookPath(program); err == nil {
 			continue
 		}
+
 		cache, err := os.UserCacheDir()
 		must(t, err)
 		prefix := filepath.Join(cache, "wherry-tools", program)
@@ -43,6 +46,7 @@ func pathWithTools(t *testing.T) string {
 		if _, err := os.Stat(filepath.Join(prefix, "bin", program)); err == nil {
 			continue
 		}
+
 		ctx, cancel := context.WithTimeout(t.Context(), commandTimeout)
 		out, err := exec.CommandContext(ctx, "micromamba", "create", "--yes", "--quiet", "--prefix", prefix,
 			"--override-channels", "--channel", "conda-forge", pkg).CombinedOutput()
@@ -54,24 +58,7 @@ func pathWithTools(t *testing.T) string {
 	return path
 }
 
-// try runs a script in the reader's terminal, and returns its output. Unlike a step of a page, it leaves no state behind.
-func (r *reader) try(t *testing.T, script string) (string, error) {
-	ctx, cancel := context.WithTimeout(t.Context(), commandTimeout)
-	defer cancel()
-	out, err := r.command(ctx, script).CombinedOutput()
-	return strings.TrimSpace(string(out)), err
-}
-
-// do is try for a script that must succeed.
-func (r *reader) do(t *testing.T, script string) string {
-	t.Helper()
-	out, err := r.try(t, script)
-	if err != nil {
-		t.Fatalf("%s: %v\n%s", script, err, out)
-	}
-	return out
-}
-
+// portsTried counts the candidates of all calls of freePort, so that none is tried twice.
 var portsTried atomic.Int32
 
 // freePort returns a port that stays free until a program listens on it: no other call returns it,
@@ -80,6 +67,7 @@ func freePort(t *testing.T) string {
 	t.Helper()
 	const first, count = 11000, 9000
 	for range count {
+		// The process ID keeps concurrent test binaries apart.
 		port := strconv.Itoa(first + (os.Getpid()*100+int(portsTried.Add(1)))%count)
 		if listener, err := net.Listen("tcp", "127.0.0.1:"+port); err == nil {
 			must(t, listener.Close())
@@ -91,27 +79,32 @@ func freePort(t *testing.T) string {
 	return ""
 }
 
-// startRegistry returns the address of a registry on loopback. Its image base:v1 has the file /base, and becomes the reader's BASE_IMAGE.
-func (r *reader) startRegistry(t *testing.T) string {
+// startRegistry starts an image registry on loopback and returns its address. It pushes an image
+// that contains only the file /base, and sets BASE_IMAGE to it in the terminal.
+func (term *terminal) startRegistry(t *testing.T) string {
 	t.Helper()
 	address := "127.0.0.1:" + freePort(t)
-	r.env = append(r.env, "BASE_IMAGE="+address+"/base:v1", "DOCKER_CONFIG="+t.TempDir())
-	registry := r.command(t.Context(), "exec crane registry serve --address="+address)
+	term.env = append(term.env, "BASE_IMAGE="+address+"/base:v1", "DOCKER_CONFIG="+t.TempDir())
+	registry := term.command(t.Context(), "exec crane registry serve --address="+address)
 	registry.Stdout, registry.Stderr = io.Discard, io.Discard
 	must(t, registry.Start())
 	t.Cleanup(func() { _ = registry.Wait() }) // it is interrupted
-	for end := time.Now().Add(time.Minute); ; time.Sleep(50 * time.Millisecond) {
+
+	for deadline := time.Now().Add(time.Minute); ; time.Sleep(50 * time.Millisecond) {
 		connection, err := net.Dial("tcp", address)
 		if err == nil {
 			must(t, connection.Close())
 			break
 		}
-		if time.Now().After(end) {
+		if time.Now().After(deadline) {
 			t.Fatalf("crane's registry has not started: %v", err)
 		}
 	}
+
 	dir := t.TempDir()
 	write(t, filepath.Join(dir, "base"), "")
-	r.do(t, "cd '"+dir+`'; tar -cf layer.tar base; crane append --oci-empty-base --new_layer=layer.tar --new_tag="$BASE_IMAGE"`)
+	term.mustRun(t, "cd '"+dir+`'
+tar -cf layer.tar base
+crane append --oci-empty-base --new_layer=layer.tar --new_tag="$BASE_IMAGE"`)
 	return address
 }

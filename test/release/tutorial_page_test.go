@@ -13,7 +13,8 @@ import (
 	"testing"
 )
 
-// A step is a code block of the tutorial. The word after its language, which readers do not see, says what to do with it:
+// A step is a code block of the tutorial. The word after its language, which readers do not see,
+// says what to do with it:
 //
 //	sh               run it
 //	sh fails         run it, and want an error
@@ -24,32 +25,52 @@ import (
 //	go edit=PATH     replace the declarations of the same names in the file
 //	text             this is what the block before it prints
 type step struct {
-	line         int
-	action, file string
-	text, output string
+	line         int    // where the block starts in the page
+	action, file string // from the opening fence, as listed above
+	text         string // the content of the block
+	output       string // what the command must print; see matches
 }
 
-var codeBlock = regexp.MustCompile("(?ms)^```(\\w*) ?(\\w*)=?(\\S*)\n(.*?)^```$")
+// codeBlock matches a fenced block that opens with "LANGUAGE [ACTION[=FILE]]".
+var codeBlock = regexp.MustCompile(
+	"(?ms)^```(?P<language>\\w*) ?(?P<action>\\w*)=?(?P<file>\\S*)\n(?P<text>.*?)^```$")
 
+var shellActions = []string{"", "fails", "repeat", "background", "remote"}
+
+// parseSteps returns the steps of a Markdown page. A block that it does not understand fails the
+// test, so that none goes untested.
 func parseSteps(t *testing.T, page string) (steps []step) {
 	t.Helper()
-	end := 0
-	for _, at := range codeBlock.FindAllStringSubmatchIndex(page, -1) {
-		part := func(i int) string { return page[at[2*i]:at[2*i+1]] }
-		s := step{line: 1 + strings.Count(page[:at[0]], "\n"), action: part(2), file: part(3), text: part(4)}
-		language, prose := part(1), page[end:at[0]]
-		end = at[1]
-		isCommand := language == "sh" && slices.Contains([]string{"", "fails", "repeat", "background", "remote"}, s.action)
+	previousEnd := 0
+	for _, offsets := range codeBlock.FindAllStringSubmatchIndex(page, -1) {
+		group := func(name string) string {
+			i := codeBlock.SubexpIndex(name)
+			return page[offsets[2*i]:offsets[2*i+1]]
+		}
+		start, end := offsets[0], offsets[1]
+		s := step{
+			line:   1 + strings.Count(page[:start], "\n"),
+			action: group("action"),
+			file:   group("file"),
+			text:   group("text"),
+		}
+		language := group("language")
+		prose := page[previousEnd:start]
+		previousEnd = end
+
+		isOutput := language == "text" && len(steps) > 0 && strings.TrimSpace(prose) == ""
+		isCommand := language == "sh" && slices.Contains(shellActions, s.action)
 		namesItsFile := (s.action == "file" || s.action == "edit") && strings.Contains(prose, "`"+s.file+"`")
 		switch {
-		case language == "text" && len(steps) > 0 && strings.TrimSpace(prose) == "":
+		case isOutput:
 			steps[len(steps)-1].output = s.text
 		case isCommand || namesItsFile:
 			steps = append(steps, s)
 		default:
-			t.Fatalf("line %d: the block is no command, no output of one, and no file that the text before it names", s.line)
+			t.Fatalf("line %d: want a command, its output, or a file that the preceding text names", s.line)
 		}
 	}
+
 	if fences := strings.Count(page, "```"); fences == 0 || fences != 2*len(codeBlock.FindAllString(page, -1)) {
 		t.Fatal("the page has no code block, or one that cannot be read")
 	}
@@ -57,34 +78,39 @@ func parseSteps(t *testing.T, page string) (steps []step) {
 }
 
 var (
-	varying = regexp.MustCompile(`\b(\d+(\.\d+)?(ms|s|m))+\b|127\.0\.0\.1:\d+|\d\d:\d\d:\d\d\.\d+`)
-	omitted = regexp.MustCompile(` ?(\\\.){3} ?`) // three dots after QuoteMeta
-	spaces  = regexp.MustCompile(`[ \t]+`)
+	timeOrPort = regexp.MustCompile(`\b(\d+(\.\d+)?(ms|s|m))+\b|127\.0\.0\.1:\d+|\d\d:\d\d:\d\d\.\d+`)
+	ellipsis   = regexp.MustCompile(` ?(\\\.){3} ?`) // three dots after QuoteMeta
+	spaces     = regexp.MustCompile(`[ \t]+`)
 )
 
-// matches reports whether the output has the lines of the page, in their order. In those, ... stands for any text. A table that
-// begins with NAME must have no other rows. Spaces, times and ports are not compared.
+// matches reports whether output contains the lines of s.output in order. In those lines, "..."
+// stands for any text. Other lines may come between them, except after a table header that begins
+// with NAME. Spacing, times and ports are ignored.
 func (s step) matches(output string) bool {
-	plain := func(line string) string {
-		return spaces.ReplaceAllString(varying.ReplaceAllString(strings.TrimSpace(line), "#"), " ")
+	normalize := func(line string) string {
+		return spaces.ReplaceAllString(timeOrPort.ReplaceAllString(strings.TrimSpace(line), "#"), " ")
 	}
-	var rest []string
+	var unmatched []string
 	for line := range strings.Lines(output) {
-		rest = append(rest, plain(line))
+		unmatched = append(unmatched, normalize(line))
 	}
+
 	inTable := false
 	for line := range strings.Lines(s.output) {
-		want := regexp.MustCompile("^" + omitted.ReplaceAllString(regexp.QuoteMeta(plain(line)), ".*") + "$")
-		i := slices.IndexFunc(rest, want.MatchString)
-		if i < 0 || inTable && i > 0 {
+		pattern := ellipsis.ReplaceAllString(regexp.QuoteMeta(normalize(line)), ".*")
+		i := slices.IndexFunc(unmatched, regexp.MustCompile("^"+pattern+"$").MatchString)
+		missing, afterExtraRow := i < 0, inTable && i > 0
+		if missing || afterExtraRow {
 			return false
 		}
-		rest, inTable = rest[i+1:], inTable || strings.HasPrefix(line, "NAME ")
+		unmatched = unmatched[i+1:]
+		inTable = inTable || strings.HasPrefix(line, "NAME ")
 	}
-	return !inTable || len(rest) == 0
+	return !inTable || len(unmatched) == 0
 }
 
-// replaceDeclarations returns the Go file with the types and functions of snippet in place of those with the same names.
+// replaceDeclarations returns the Go file with the types and functions of snippet in place of those
+// with the same names.
 func replaceDeclarations(t *testing.T, file, snippet string) string {
 	t.Helper()
 	old := declarations(t, file)
@@ -102,14 +128,16 @@ func declarations(t *testing.T, source string) map[string]string {
 	t.Helper()
 	file, err := parser.ParseFile(token.NewFileSet(), "", source, parser.ParseComments)
 	must(t, err)
-	all := map[string]string{}
+
+	byName := map[string]string{}
 	add := func(name *ast.Ident, doc *ast.CommentGroup, d ast.Decl) {
 		start := d.Pos()
 		if doc != nil {
 			start = doc.Pos()
 		}
-		all[name.Name] = source[start-file.FileStart : d.End()-file.FileStart]
+		byName[name.Name] = source[start-file.FileStart : d.End()-file.FileStart]
 	}
+
 	for _, declared := range file.Decls {
 		switch d := declared.(type) {
 		case *ast.FuncDecl:
@@ -120,9 +148,10 @@ func declarations(t *testing.T, source string) map[string]string {
 			}
 		}
 	}
-	return all
+	return byName
 }
 
+// This finds a malformed block even with -short, which skips TestTutorial.
 func TestTutorialCanBeParsed(t *testing.T) {
 	if steps := parseSteps(t, read(t, "../../docs/tutorial.md")); len(steps) < 20 {
 		t.Errorf("found only %d steps", len(steps))
@@ -131,15 +160,16 @@ func TestTutorialCanBeParsed(t *testing.T) {
 
 func TestOutputMatchesThePage(t *testing.T) {
 	s := step{output: "made ... in 2s\nNAME  AGE\na     1s\n"}
-	for output, want := range map[string]bool{
-		"noise\nmade it in 1m3s\nnoise\nNAME AGE\na 20s\n": true,
-		"lost it in 2s\nNAME AGE\na 1s\n":                  false,
-		"NAME AGE\na 1s\nmade it in 2s\n":                  false,
-		"made it in 2s\nNAME AGE\nb 1s\na 1s\n":            false,
-		"made it in 2s\nNAME AGE\na 1s\nb 1s\n":            false,
+	for _, test := range []struct {
+		name, output string
+		want         bool
+	}{
+		{name: "extra lines, other times", output: "noise\nmade it in 1m3s\nnoise\nNAME AGE\na 20s\n", want: true},
+		{name: "different word", output: "lost it in 2s\nNAME AGE\na 1s\n", want: false},
+		{name: "wrong order", output: "NAME AGE\na 1s\nmade it in 2s\n", want: false},
+		{name: "extra first row", output: "made it in 2s\nNAME AGE\nb 1s\na 1s\n", want: false},
+		{name: "extra last row", output: "made it in 2s\nNAME AGE\na 1s\nb 1s\n", want: false},
 	} {
-		if got := s.matches(output); got != want {
-			t.Errorf("%q: got %v, want %v", output, got, want)
-		}
+		equal(t, test.name, s.matches(test.output), test.want)
 	}
 }

@@ -9,8 +9,9 @@ import (
 	"testing"
 )
 
-// scalesAsEditor is a test for the project. It sends the requests of kubectl scale.
-const scalesAsEditor = `package e2e
+// scaleTestSource is a test file for the generated project. It sends the requests of kubectl scale
+// as a user who has only the project's editor role.
+const scaleTestSource = `package e2e
 
 import (
 	"testing"
@@ -29,12 +30,14 @@ func TestScale(t *testing.T) {
 	operator := start(t, v1alpha1.AddToScheme, rbacv1.AddToScheme, autoscalingv1.AddToScheme)
 	obj := readSample(t, "storage_v1alpha1_vault.yaml", &v1alpha1.Vault{})
 	must(t, operator.Create(t.Context(), obj))
+
 	binding := &rbacv1.ClusterRoleBinding{
 		RoleRef:  rbacv1.RoleRef{Kind: "ClusterRole", Name: "vault-vault-editor-role"},
 		Subjects: []rbacv1.Subject{{Kind: "User", Name: "editor"}},
 	}
 	binding.Name = "editor"
 	must(t, operator.Create(t.Context(), binding))
+
 	config := rest.CopyConfig(operator.Config)
 	config.Impersonate.UserName = "editor"
 	editor, err := client.New(config, client.Options{Scheme: operator.Scheme()})
@@ -53,42 +56,45 @@ func TestScale(t *testing.T) {
 }
 `
 
-// TestHabitsFromKubebuilder gives a new kind a number with a default, the scale subresource and a
-// second version.
+// Markers that kubebuilder users commonly add must work with a project's roles and conversion
+// tests. The kind Vault gets a field with a default, the scale subresource and a second version.
 func TestHabitsFromKubebuilder(t *testing.T) {
 	if testing.Short() {
 		t.Skip("building a project and testing it three times takes minutes")
 	}
 	t.Parallel()
-	repo, err := top(t.Context())
-	must(t, err)
-	home := t.TempDir()
-	shell(t, home, "go -C '"+repo+`/cmd/wherry' build -o "$PWD/wherry" .
-		./wherry new vault --module example.com/vault --group storage.example.com --kind Vault`)
 
-	dir := filepath.Join(home, "vault")
-	replaceIn(t, filepath.Join(dir, "api/v1alpha1/vault_types.go"),
-		"VaultSpec struct {", "VaultSpec struct {\n// +kubebuilder:default=80\nPort int32 `json:\"port,omitempty\"`",
-		"VaultStatus struct {", "VaultStatus struct {\n// +optional\nReadyPods int32 `json:\"readyPods\"`",
-		"subresource:status", "subresource:status\n// +kubebuilder:subresource:scale:specpath=.spec.replicas,statuspath=.status.readyPods")
-	write(t, filepath.Join(dir, "test/e2e/scale_test.go"), scalesAsEditor)
+	dir := newProject(t, "vault", "--module example.com/vault --group storage.example.com --kind Vault")
+	typesFile := filepath.Join(dir, "api/v1alpha1/vault_types.go")
+	insertAfter(t, typesFile, "VaultSpec struct {",
+		"\n// +kubebuilder:default=80\nPort int32 `json:\"port,omitempty\"`")
+	insertAfter(t, typesFile, "VaultStatus struct {",
+		"\n// +optional\nReadyPods int32 `json:\"readyPods\"`")
+	insertAfter(t, typesFile, "subresource:status",
+		"\n// +kubebuilder:subresource:scale:specpath=.spec.replicas,statuspath=.status.readyPods")
+	write(t, filepath.Join(dir, "test/e2e/scale_test.go"), scaleTestSource)
 	shell(t, dir, "../wherry add version Vault v1; go test -vet=off -c -o bin/e2e ./test/e2e")
-	tests := filepath.Join(dir, "test/e2e")
+	e2eDir := filepath.Join(dir, "test/e2e")
 
-	t.Run("an editor can scale", func(t *testing.T) { shell(t, tests, "../../bin/e2e -test.run TestScale") })
-	t.Run("a default is no difference", func(t *testing.T) { shell(t, tests, "../../bin/e2e -test.run Conversion") })
+	t.Run("an editor can scale", func(t *testing.T) {
+		shell(t, e2eDir, "../../bin/e2e -test.run TestScale")
+	})
+	t.Run("a default is no difference", func(t *testing.T) {
+		// The server adds port: 80, which the conversion test must not report as a change.
+		shell(t, e2eDir, "../../bin/e2e -test.run Conversion")
+	})
 	t.Run("a lost field is noticed", func(t *testing.T) {
-		// The webhook keeps the field, so CheckConversion passes.
-		// But the stored version's schema lacks it.
+		// Generate the CRD while the field has another name. The conversion webhook then keeps the port,
+		// but the server drops it because the stored version's schema lacks it.
 		replaceIn(t, filepath.Join(dir, "config/samples/storage_v1_vault.yaml"), "replicas: 2", "port: 8080")
-		types := filepath.Join(dir, "api/v1alpha1/vault_types.go")
-		replaceIn(t, types, `json:"port,`, `json:"other,`)
+		replaceIn(t, typesFile, `json:"port,`, `json:"other,`)
 		shell(t, dir, "make generate")
-		replaceIn(t, types, `json:"other,`, `json:"port,`)
+		replaceIn(t, typesFile, `json:"other,`, `json:"port,`)
 
 		cmd := exec.CommandContext(t.Context(), filepath.Join(dir, "bin/e2e"), "-test.run", "Conversion")
-		cmd.Dir = tests
-		said, _ := cmd.CombinedOutput() // the text tells how the test has ended
-		contains(t, string(said), "--- FAIL: TestVaultConversion_v1", "sent map[port:8080], got ")
+		cmd.Dir = e2eDir
+		output, _ := cmd.CombinedOutput() // the text tells how the test has ended
+
+		contains(t, string(output), "--- FAIL: TestVaultConversion_v1", "sent map[port:8080], got ")
 	})
 }
