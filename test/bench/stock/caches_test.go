@@ -25,74 +25,88 @@ import (
 	"github.com/wherry-dev/wherry/cluster"
 )
 
-// caches are the caches of both libraries for ConfigMaps.
-type caches struct {
-	plane        *plane
-	client       client.Client // Wherry's
-	ours, theirs view
+// cachePair is a ConfigMap cache of Wherry and one of controller-runtime (upstream), each observed
+// by an event handler.
+type cachePair struct {
+	plane            *controlPlane
+	wherryClient     client.Client // reads from Wherry's cache
+	wherry, upstream *handlerView
 }
 
-func newCaches(p *plane, config *rest.Config) *caches {
-	t, c := p.t, &caches{plane: p}
-	c.ours.versions, c.theirs.versions = map[string]string{}, map[string]string{}
-	ours, err := cluster.New(c.ours.counted(config), func(o *cluster.Options) { o.Scheme = scheme.Scheme })
+// startCaches runs both caches until the test ends. It returns when both are watching.
+func startCaches(plane *controlPlane, config *rest.Config) *cachePair {
+	t := plane.t
+	c := &cachePair{
+		plane:    plane,
+		wherry:   &handlerView{library: "Wherry", versions: map[string]string{}},
+		upstream: &handlerView{library: "controller-runtime", versions: map[string]string{}},
+	}
+
+	wherryCluster, err := cluster.New(c.wherry.countRequests(config), func(opts *cluster.Options) {
+		opts.Scheme = scheme.Scheme
+	})
 	must(t, err)
-	theirs, err := upstreamcache.New(c.theirs.counted(config), upstreamcache.Options{})
+	wherryInformer, err := wherryCluster.GetCache().GetInformer(t.Context(), &corev1.ConfigMap{})
 	must(t, err)
-	ourInformer, err := ours.GetCache().GetInformer(t.Context(), &corev1.ConfigMap{})
+	_, err = wherryInformer.AddEventHandler(c.wherry)
 	must(t, err)
-	theirInformer, err := theirs.GetInformer(t.Context(), &corev1.ConfigMap{})
+	c.wherryClient = wherryCluster.GetClient()
+
+	upstreamCache, err := upstreamcache.New(c.upstream.countRequests(config), upstreamcache.Options{})
 	must(t, err)
-	must(t, errorOf(ourInformer.AddEventHandler(&c.ours)), errorOf(theirInformer.AddEventHandler(&c.theirs)))
-	c.client = ours.GetClient()
-	background(t, ours.Start)
-	background(t, theirs.Start)
-	c.await(&c.ours, &c.theirs)
-	// A reflector does not resume a watch that ends early and without an event.
-	p.create("watched", 1)
-	c.await(&c.ours, &c.theirs)
+	upstreamInformer, err := upstreamCache.GetInformer(t.Context(), &corev1.ConfigMap{})
+	must(t, err)
+	_, err = upstreamInformer.AddEventHandler(c.upstream)
+	must(t, err)
+
+	runInBackground(t, wherryCluster.Start)
+	runInBackground(t, upstreamCache.Start)
+	c.waitUntilCurrent(c.wherry, c.upstream)
+
+	// Send one event, because a reflector does not resume a watch that ends early without any.
+	plane.createConfigMaps("watched", 1)
+	c.waitUntilCurrent(c.wherry, c.upstream)
 	return c
 }
 
-// background runs start until the test ends.
-func background(t *testing.T, start func(context.Context) error) {
+// runInBackground runs start until the test ends.
+func runInBackground(t *testing.T, start func(context.Context) error) {
 	ended := make(chan error, 1)
 	go func() { ended <- start(t.Context()) }()
 	t.Cleanup(func() { must(t, <-ended) })
 }
 
-// await waits until the views agree with the server. Then Wherry's reads must agree too.
-func (c *caches) await(views ...*view) {
+// waitUntilCurrent waits until the views agree with the server, and then checks that a List from
+// Wherry's cache does too.
+func (c *cachePair) waitUntilCurrent(views ...*handlerView) {
 	t := c.plane.t
 	t.Helper()
 	live, err := c.plane.configMaps().List(t.Context(), metav1.ListOptions{})
 	must(t, err)
 	want := versionsOf(live)
-	for _, v := range views {
-		eventually(t, func() error {
-			v.mu.Lock()
-			defer v.mu.Unlock()
-			if !maps.Equal(v.versions, want) {
-				return fmt.Errorf("a handler is stale (Wherry's: %t): it knows %d objects after %d lists, the server has %d",
-					v == &c.ours, len(v.versions), v.lists.Load(), len(want))
-			}
-			return nil
-		})
+
+	for _, view := range views {
+		eventually(t, func() error { return view.checkVersions(want) })
 	}
+
 	var cached corev1.ConfigMapList
-	must(t, c.client.List(t.Context(), &cached, client.InNamespace(namespace)))
+	must(t, c.wherryClient.List(t.Context(), &cached, client.InNamespace(namespace)))
 	if !maps.Equal(versionsOf(&cached), want) {
 		t.Fatalf("a List of %d objects differs from the server's %d", len(cached.Items), len(want))
 	}
 }
 
-// expectRecovery checks that both caches recover from an outage, and Wherry's no later.
-func (c *caches) expectRecovery(begun time.Time) {
+// expectRecovery checks that both caches catch up after an outage, and that Wherry's is not slower.
+func (c *cachePair) expectRecovery(outageStart time.Time) {
 	c.plane.t.Helper()
-	c.await(&c.theirs, &c.ours)
-	noLater(c.plane.t, "recovered", c.ours.changed.Load().Sub(begun), c.theirs.changed.Load().Sub(begun), oneMoreAttempt)
+	c.waitUntilCurrent(c.upstream, c.wherry)
+
+	wherryTime := c.wherry.lastChange.Load().Sub(outageStart)
+	upstreamTime := c.upstream.lastChange.Load().Sub(outageStart)
+	expectNotSlower(c.plane.t, "recovered", wherryTime, upstreamTime, factorOneMoreAttempt)
 }
 
+// versionsOf returns the resourceVersion of each item by name.
 func versionsOf(list *corev1.ConfigMapList) map[string]string {
 	versions := map[string]string{}
 	for _, m := range list.Items {
@@ -101,57 +115,76 @@ func versionsOf(list *corev1.ConfigMapList) map[string]string {
 	return versions
 }
 
-// view is what an event handler knows. Unlike a read, it cannot hide a stale cache by asking the server.
-type view struct {
-	mu             sync.Mutex
-	versions       map[string]string // by name
-	changed        atomic.Pointer[time.Time]
-	lists, watches atomic.Int32 // that the server has accepted
+// handlerView is an event handler that remembers which ConfigMaps it was told about. Unlike a read,
+// it cannot hide a stale cache by asking the server.
+type handlerView struct {
+	library        string
+	lastChange     atomic.Pointer[time.Time]
+	lists, watches atomic.Int32 // successful requests of the informer
+
+	mu       sync.Mutex
+	versions map[string]string // resourceVersions by name
 }
 
-func (v *view) OnUpdate(_, obj any) { v.OnAdd(obj, false) }
+func (v *handlerView) OnUpdate(_, obj any) { v.OnAdd(obj, false) }
 
-func (v *view) OnAdd(obj any, _ bool) {
+func (v *handlerView) OnAdd(obj any, _ bool) {
 	m := obj.(*corev1.ConfigMap)
 	v.record(m, m.ResourceVersion)
 }
 
-func (v *view) OnDelete(obj any) {
+func (v *handlerView) OnDelete(obj any) {
 	if unknown, ok := obj.(toolscache.DeletedFinalStateUnknown); ok {
 		obj = unknown.Obj
 	}
 	v.record(obj.(*corev1.ConfigMap), "")
 }
 
-// record stores the version of an object, which is empty after its deletion.
-func (v *view) record(m *corev1.ConfigMap, version string) {
+// record stores the version of an object. An empty version means that it was deleted.
+func (v *handlerView) record(cm *corev1.ConfigMap, version string) {
 	v.mu.Lock()
 	defer v.mu.Unlock()
-	if m.Namespace != namespace || v.versions[m.Name] == version {
+	if cm.Namespace != namespace || v.versions[cm.Name] == version {
 		return
 	}
-	v.changed.Store(new(time.Now()))
-	if v.versions[m.Name] = version; version == "" {
-		delete(v.versions, m.Name)
+
+	v.lastChange.Store(new(time.Now()))
+	if version == "" {
+		delete(v.versions, cm.Name)
+	} else {
+		v.versions[cm.Name] = version
 	}
+}
+
+// checkVersions returns an error unless the handler knows exactly these versions.
+func (v *handlerView) checkVersions(want map[string]string) error {
+	v.mu.Lock()
+	defer v.mu.Unlock()
+	if !maps.Equal(v.versions, want) {
+		return fmt.Errorf("the handler of %s is stale: it knows %d objects after %d lists, the server has %d",
+			v.library, len(v.versions), v.lists.Load(), len(want))
+	}
+	return nil
 }
 
 type roundTripper func(*http.Request) (*http.Response, error)
 
 func (f roundTripper) RoundTrip(r *http.Request) (*http.Response, error) { return f(r) }
 
-// counted returns a copy of config that counts the informer's requests.
-func (v *view) counted(config *rest.Config) *rest.Config {
+// countRequests returns a copy of config that counts the informer's lists and watches. A streamed
+// list counts as a watch.
+func (v *handlerView) countRequests(config *rest.Config) *rest.Config {
 	config = rest.CopyConfig(config)
 	config.Wrap(func(next http.RoundTripper) http.RoundTripper {
 		return roundTripper(func(r *http.Request) (*http.Response, error) {
 			response, err := next.RoundTrip(r)
-			switch {
-			case err != nil || response.StatusCode != http.StatusOK || !strings.HasSuffix(r.URL.Path, "/v1/configmaps"):
-			case r.URL.Query().Has("watch"):
-				v.watches.Add(1)
-			default:
-				v.lists.Add(1)
+			succeeded := err == nil && response.StatusCode == http.StatusOK
+			if succeeded && strings.HasSuffix(r.URL.Path, "/v1/configmaps") {
+				if r.URL.Query().Has("watch") {
+					v.watches.Add(1)
+				} else {
+					v.lists.Add(1)
+				}
 			}
 			return response, err
 		})

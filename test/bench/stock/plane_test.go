@@ -1,7 +1,15 @@
 // SPDX-FileCopyrightText: The Wherry Authors
 // SPDX-License-Identifier: Apache-2.0
 
-// Package stock_test runs Wherry beside controller-runtime while a stock kube-apiserver and its etcd fail. Use make test-stock.
+// Package stock_test runs Wherry beside controller-runtime while a stock (unmodified)
+// kube-apiserver and its etcd fail.
+//
+// Each test starts its own servers, connects both libraries, and causes one kind of outage.
+// Afterwards Wherry must agree with what a plain clientset reads, and must not have recovered much
+// later than controller-runtime. There are no recorded results. To add a scenario, write a test
+// that calls startParallelControlPlane. To repeat one:
+//
+//	make test-stock PKG=./test/bench/stock RUN=TestRestart
 package stock_test
 
 import (
@@ -12,6 +20,7 @@ import (
 	"testing"
 	"time"
 
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/client-go/kubernetes"
 	"k8s.io/client-go/rest"
 	upstreamlog "sigs.k8s.io/controller-runtime/pkg/log"
@@ -22,8 +31,8 @@ import (
 )
 
 const (
-	// limit is the time limit of every wait. A reflector may back off for a minute, twice.
-	limit = 150 * time.Second
+	// waitLimit is the time limit of every wait. A reflector may back off for a minute, twice.
+	waitLimit = 150 * time.Second
 	// namespace contains the objects of all scenarios.
 	namespace = "default"
 )
@@ -34,92 +43,108 @@ func TestMain(m *testing.M) {
 	m.Run()
 }
 
-// starting is held while a server starts. Starts side by side would lengthen each outage, and with it the reflectors' back-off.
-var starting sync.Mutex
+// serverStartMu lets only one server start at a time. Concurrent starts would lengthen each outage,
+// and with it the reflectors' back-off.
+var serverStartMu sync.Mutex
 
-// plane is an etcd and a kube-apiserver. They keep their data, address and users when they restart.
-type plane struct {
+// controlPlane is an etcd and a kube-apiserver. They keep their data, address and users when they
+// restart.
+type controlPlane struct {
 	envtest.ControlPlane
-	t      *testing.T
-	admin  *envtest.AuthenticatedUser
-	config *rest.Config
-	direct kubernetes.Interface // belongs to neither library
+	t         *testing.T
+	admin     *envtest.AuthenticatedUser
+	config    *rest.Config         // authenticates as admin
+	clientset kubernetes.Interface // bypasses both libraries and any proxy
 }
 
-// newPlane makes the test parallel and starts its servers. Flags have the form name=value.
-func newPlane(t *testing.T, flags ...string) *plane {
+// startParallelControlPlane marks the test as parallel and runs a control plane until it ends. The
+// flags are for kube-apiserver, and have the form name=value.
+func startParallelControlPlane(t *testing.T, flags ...string) *controlPlane {
 	t.Helper()
 	if os.Getenv("WHERRY_STOCK_SCENARIOS") == "" {
 		t.Skip("needs a stock kube-apiserver and etcd: run make test-stock")
 	}
 	t.Parallel()
-	p := &plane{t: t}
-	p.Etcd = &envtest.Etcd{DataDir: t.TempDir(), StartTimeout: limit, StopTimeout: limit}
-	p.APIServer = &envtest.APIServer{CertDir: t.TempDir(), StartTimeout: limit, StopTimeout: limit}
+
+	p := &controlPlane{t: t}
+	p.Etcd = &envtest.Etcd{DataDir: t.TempDir(), StartTimeout: waitLimit, StopTimeout: waitLimit}
+	p.APIServer = &envtest.APIServer{CertDir: t.TempDir(), StartTimeout: waitLimit, StopTimeout: waitLimit}
 	for _, flag := range flags {
 		name, value, _ := strings.Cut(flag, "=")
 		p.APIServer.Configure().Set(name, value)
 	}
-	starting.Lock()
-	defer starting.Unlock()
+
+	serverStartMu.Lock()
+	defer serverStartMu.Unlock()
 	must(t, p.Start())
 	t.Cleanup(func() { must(t, p.Stop()) })
-	var err error
-	p.admin, err = p.AddUser(envtest.User{Name: "admin", Groups: []string{"system:masters"}}, &rest.Config{QPS: -1})
+
+	noRateLimit := &rest.Config{QPS: -1}
+	admin, err := p.AddUser(envtest.User{Name: "admin", Groups: []string{"system:masters"}}, noRateLimit)
 	must(t, err)
-	p.config = p.admin.Config()
-	p.direct = kubernetes.NewForConfigOrDie(p.config)
+	p.admin, p.config = admin, admin.Config()
+	p.clientset = kubernetes.NewForConfigOrDie(p.config)
+
+	// The server creates the default namespace in the background.
 	eventually(t, func() error {
-		return p.direct.CoreV1().RESTClient().Get().Resource("namespaces").Name(namespace).Do(t.Context()).Error()
+		_, err := p.clientset.CoreV1().Namespaces().Get(t.Context(), namespace, metav1.GetOptions{})
+		return err
 	})
 	return p
 }
 
 // configFor returns the administrator's config for another address.
-func (p *plane) configFor(address string) *rest.Config {
+func (p *controlPlane) configFor(address string) *rest.Config {
 	config := rest.CopyConfig(p.config)
 	config.Host = "https://" + address
 	return config
 }
 
-// addServer starts a second kube-apiserver on the same etcd, and points direct at it.
-func (p *plane) addServer() *envtest.APIServer {
-	s := &envtest.APIServer{CertDir: p.APIServer.CertDir, EtcdURL: p.Etcd.URL, StartTimeout: limit, StopTimeout: limit}
-	s.Authn = p.APIServer.Authn
-	starting.Lock()
-	defer starting.Unlock()
-	must(p.t, s.Start())
-	p.t.Cleanup(func() { must(p.t, s.Stop()) })
-	p.direct = kubernetes.NewForConfigOrDie(p.configFor(s.HostPort()))
-	return s
+// addServer starts a second kube-apiserver on the same etcd. The clientset switches to it, so that
+// the test can stop the first one.
+func (p *controlPlane) addServer() *envtest.APIServer {
+	server := &envtest.APIServer{
+		CertDir:      p.APIServer.CertDir,
+		EtcdURL:      p.Etcd.URL,
+		StartTimeout: waitLimit,
+		StopTimeout:  waitLimit,
+	}
+	server.Authn = p.APIServer.Authn
+
+	serverStartMu.Lock()
+	defer serverStartMu.Unlock()
+	must(p.t, server.Start())
+	p.t.Cleanup(func() { must(p.t, server.Stop()) })
+
+	p.clientset = kubernetes.NewForConfigOrDie(p.configFor(server.HostPort()))
+	return server
 }
 
 // restartServer restarts kube-apiserver, and returns when the outage began.
-func (p *plane) restartServer() time.Time {
-	starting.Lock()
-	defer starting.Unlock()
+func (p *controlPlane) restartServer() time.Time {
+	serverStartMu.Lock()
+	defer serverStartMu.Unlock()
 	begun := time.Now()
 	must(p.t, p.APIServer.Stop(), p.APIServer.Start())
 	return begun
 }
 
 // whileStopped calls do while neither kube-apiserver nor etcd runs.
-func (p *plane) whileStopped(do func()) {
-	starting.Lock()
-	defer starting.Unlock()
+func (p *controlPlane) whileStopped(do func()) {
+	serverStartMu.Lock()
+	defer serverStartMu.Unlock()
 	must(p.t, p.Stop())
 	do()
 	must(p.t, p.Start())
 }
 
+// must stops the test if any of errs is not nil.
 func must(t *testing.T, errs ...error) {
 	t.Helper()
 	if err := errors.Join(errs...); err != nil {
 		t.Fatal(err)
 	}
 }
-
-func errorOf[T any](_ T, err error) error { return err }
 
 // eventually calls check until it returns nil.
 func eventually(t *testing.T, check func() error) {
@@ -129,25 +154,28 @@ func eventually(t *testing.T, check func() error) {
 		if err == nil {
 			return
 		}
-		if time.Since(begun) > limit {
-			t.Fatalf("after %v: %v", limit, err)
+		if time.Since(begun) > waitLimit {
+			t.Fatalf("after %v: %v", waitLimit, err)
 		}
 	}
 }
 
-// A reflector doubles its delay after each attempt, and jitter stretches each delay by up to as much again. So two reflectors can
-// differ by these factors, counted from the start of an outage.
+// A reflector doubles its delay after each attempt, and jitter can double each delay again. So the
+// recovery times of two correct reflectors can differ by these factors.
 const (
-	sameAttempts   = 2
-	oneMoreAttempt = 4
+	factorSameAttempts   = 2 // both reconnect with the same attempt
+	factorOneMoreAttempt = 4 // one of them just misses the end of the outage
 )
 
-// noLater fails if Wherry took longer than jitter and a busy machine explain.
-func noLater(t *testing.T, what string, ours, theirs time.Duration, jitter int) {
+// expectNotSlower fails the test if Wherry took more than factor times as long as
+// controller-runtime. Both durations count from the start of the outage.
+func expectNotSlower(t *testing.T, what string, wherryTime, upstreamTime time.Duration, factor int) {
 	t.Helper()
-	const busy = 5 * time.Second
-	t.Logf("%s: %s after %.1f s, and %.1f s with controller-runtime", t.Name(), what, ours.Seconds(), theirs.Seconds())
-	if ours > time.Duration(jitter)*theirs+busy {
-		t.Errorf("%s later than the reflector's jitter explains", what)
+	t.Logf("%s: %s after %.1f s, and %.1f s with controller-runtime",
+		t.Name(), what, wherryTime.Seconds(), upstreamTime.Seconds())
+
+	const busyMachineMargin = 5 * time.Second
+	if limit := time.Duration(factor)*upstreamTime + busyMachineMargin; wherryTime > limit {
+		t.Errorf("%s after %v, want at most %v", what, wherryTime, limit)
 	}
 }

@@ -28,60 +28,100 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/reconcile"
 )
 
-// TestReplicaSetThroughARestart runs the example's program as a leader with 600 pods, beside a leader on controller-runtime that
-// caches the same pods. After a restart each must follow a scale and replace a deleted pod.
+// The names of the two workloads, which are also the "app" labels of their pods.
+const (
+	wherryApp   = "ours"   // a ReplicaSet, reconciled by examples/replicaset
+	upstreamApp = "theirs" // a ReplicationController, reconciled on controller-runtime
+)
+
+// The ReplicaSet example runs as a leader with 600 pods, beside a leader on controller-runtime that
+// caches the same pods. After a restart of the server, each must scale up and replace a deleted
+// pod, without creating a pod too many.
 //
-// The new server process is started ahead, behind the same address. So the outage is equally long on every machine; on a busy one,
-// a start takes longer than any leader with the default lease survives.
+// The restart is a switch to a second server that is already running. So the outage is equally long
+// on every machine. On a busy one, a real start would outlast the default lease.
 func TestReplicaSetThroughARestart(t *testing.T) {
-	const pods, step, more = 600, 40, 5
-	p := newPlane(t)
-	ctx, front := t.Context(), newProxy(t, p.APIServer.HostPort())
-	stopExample := startExample(p, front.address)
+	const initialPods, batchSize, extraPods = 600, 40, 5
+	plane := startParallelControlPlane(t)
+	balancer := startProxy(t, plane.APIServer.HostPort())
+	stopExample := startExample(plane, balancer.address)
 	defer stopExample()
-	startUpstream(p, front.address)
+	startUpstreamController(plane, balancer.address)
 
-	_, events := p.watchPods()
-	ours, theirs := podTemplate("ours"), podTemplate("theirs")
-	set := &appsv1.ReplicaSet{ObjectMeta: metav1.ObjectMeta{Name: "ours"},
-		Spec: appsv1.ReplicaSetSpec{Replicas: new(int32(0)), Selector: metav1.SetAsLabelSelector(ours.Labels), Template: ours}}
-	controller := &corev1.ReplicationController{ObjectMeta: metav1.ObjectMeta{Name: "theirs"},
-		Spec: corev1.ReplicationControllerSpec{Template: &theirs}}
-	must(t, errorOf(p.direct.AppsV1().ReplicaSets(namespace).Create(ctx, set, metav1.CreateOptions{})),
-		errorOf(p.direct.CoreV1().ReplicationControllers(namespace).Create(ctx, controller, metav1.CreateOptions{})))
+	_, events := plane.watchPods()
+	plane.createWorkloads()
 	// Hundreds of creations at once can keep a busy machine's server from renewing a lease in time.
-	for n := int32(step); n <= pods; n += step {
-		must(t, errorOf(p.direct.AppsV1().ReplicaSets(namespace).Patch(ctx, "ours", types.MergePatchType, scale(n), metav1.PatchOptions{})))
-		p.expectStatus(n)
+	for replicas := int32(batchSize); replicas <= initialPods; replicas += batchSize {
+		plane.scaleReplicaSet(replicas)
+		plane.waitForReplicaSetStatus(replicas)
 	}
-	expectNewPods(t, events, pods, 1, 0)
+	expectPodEvents(t, events, podCounts{createdByWherry: initialPods, createdByUpstream: 1})
 
-	p.writeOtherKind()
-	next := p.addServer()
-	before, events := p.watchPods()
-	if len(before) != pods+1 {
-		t.Fatalf("there are %d pods, want %d", len(before), pods+1)
+	plane.advanceRevision()
+	nextServer := plane.addServer()
+	podsBefore, events := plane.watchPods()
+	if len(podsBefore) != initialPods+1 {
+		t.Fatalf("there are %d pods, want %d", len(podsBefore), initialPods+1)
 	}
-	begun := time.Now()
-	front.down()
+
+	// Switch servers.
+	outageStart := time.Now()
+	balancer.down()
 	stopped := make(chan error, 1)
-	go func() { stopped <- p.APIServer.Stop() }()
+	go func() { stopped <- plane.APIServer.Stop() }()
 	defer func() { must(t, <-stopped) }()
-	time.Sleep(outage)
-	front.up(next.HostPort())
+	time.Sleep(outageDuration)
+	balancer.up(nextServer.HostPort())
 
-	core := p.direct.CoreV1()
-	must(t, errorOf(p.direct.AppsV1().ReplicaSets(namespace).Patch(ctx, "ours", types.MergePatchType, scale(pods+more), metav1.PatchOptions{})),
-		errorOf(core.ReplicationControllers(namespace).Patch(ctx, "theirs", types.MergePatchType, scale(1+more), metav1.PatchOptions{})),
-		core.Pods(namespace).Delete(ctx, before[0].Name, metav1.DeleteOptions{}), // lists are sorted by name
-		core.Pods(namespace).Delete(ctx, "theirs-0", metav1.DeleteOptions{}))
-	created := expectNewPods(t, events, more+1, more+1, 2)
-	noLater(t, "scaled", created["ours"][more-1].Sub(begun), created["theirs"][more-1].Sub(begun), sameAttempts)
-	noLater(t, "complete", created["ours"][more].Sub(begun), created["theirs"][more].Sub(begun), sameAttempts)
-	p.expectStatus(pods + more)
+	// Scale both workloads up, and delete one pod of each. The pods of wherryApp sort first.
+	plane.scaleReplicaSet(initialPods + extraPods)
+	plane.scaleReplicationController(1 + extraPods)
+	for _, name := range []string{podsBefore[0].Name, upstreamApp + "-0"} {
+		must(t, plane.clientset.CoreV1().Pods(namespace).Delete(t.Context(), name, metav1.DeleteOptions{}))
+	}
+
+	const newPods = extraPods + 1
+	createdAt := expectPodEvents(t, events, podCounts{createdByWherry: newPods, createdByUpstream: newPods, deleted: 2})
+	timeFor := func(app string, pods int) time.Duration { return createdAt[app][pods-1].Sub(outageStart) }
+	expectNotSlower(t, "scaled", timeFor(wherryApp, extraPods), timeFor(upstreamApp, extraPods), factorSameAttempts)
+	expectNotSlower(t, "complete", timeFor(wherryApp, newPods), timeFor(upstreamApp, newPods), factorSameAttempts)
+	plane.waitForReplicaSetStatus(initialPods + extraPods)
 }
 
-func scale(n int32) []byte { return fmt.Appendf(nil, `{"spec": {"replicas": %d}}`, n) }
+// createWorkloads creates the ReplicaSet with no replicas, and the ReplicationController with the
+// default of one.
+func (p *controlPlane) createWorkloads() {
+	template := podTemplate(wherryApp)
+	_, err := p.clientset.AppsV1().ReplicaSets(namespace).Create(p.t.Context(), &appsv1.ReplicaSet{
+		ObjectMeta: metav1.ObjectMeta{Name: wherryApp},
+		Spec: appsv1.ReplicaSetSpec{
+			Replicas: new(int32(0)),
+			Selector: metav1.SetAsLabelSelector(template.Labels),
+			Template: template,
+		},
+	}, metav1.CreateOptions{})
+	must(p.t, err)
+
+	_, err = p.clientset.CoreV1().ReplicationControllers(namespace).Create(p.t.Context(), &corev1.ReplicationController{
+		ObjectMeta: metav1.ObjectMeta{Name: upstreamApp},
+		Spec:       corev1.ReplicationControllerSpec{Template: new(podTemplate(upstreamApp))},
+	}, metav1.CreateOptions{})
+	must(p.t, err)
+}
+
+func (p *controlPlane) scaleReplicaSet(replicas int32) {
+	_, err := p.clientset.AppsV1().ReplicaSets(namespace).
+		Patch(p.t.Context(), wherryApp, types.MergePatchType, replicasPatch(replicas), metav1.PatchOptions{})
+	must(p.t, err)
+}
+
+func (p *controlPlane) scaleReplicationController(replicas int32) {
+	_, err := p.clientset.CoreV1().ReplicationControllers(namespace).
+		Patch(p.t.Context(), upstreamApp, types.MergePatchType, replicasPatch(replicas), metav1.PatchOptions{})
+	must(p.t, err)
+}
+
+func replicasPatch(n int32) []byte { return fmt.Appendf(nil, `{"spec": {"replicas": %d}}`, n) }
 
 func podTemplate(app string) corev1.PodTemplateSpec {
 	return corev1.PodTemplateSpec{
@@ -90,53 +130,10 @@ func podTemplate(app string) corev1.PodTemplateSpec {
 	}
 }
 
-// watchPods returns the pods, and their changes from then on.
-func (p *plane) watchPods() ([]corev1.Pod, watch.Interface) {
-	pods := p.direct.CoreV1().Pods(namespace)
-	list, err := pods.List(p.t.Context(), metav1.ListOptions{})
-	must(p.t, err)
-	// The server ends a watch that falls behind.
-	events, err := watchtools.NewRetryWatcherWithContext(p.t.Context(), list.ResourceVersion, &toolscache.ListWatch{WatchFuncWithContext: pods.Watch})
-	must(p.t, err)
-	return list.Items, events
-}
-
-// expectNewPods checks that exactly so many pods are created and deleted. It returns the times of creation, by app.
-func expectNewPods(t *testing.T, events watch.Interface, ours, theirs, deletions int) map[string][]time.Time {
-	t.Helper()
-	defer events.Stop()
-	created, deleted, end := map[string][]time.Time{}, 0, time.After(limit)
-	exact := func() bool {
-		return len(created["ours"]) == ours && len(created["theirs"]) == theirs && deleted == deletions
-	}
-	for {
-		select {
-		case e := <-events.ResultChan():
-			switch pod, ok := e.Object.(*corev1.Pod); {
-			case !ok:
-				t.Fatalf("the watch of pods ended: %v", e.Object)
-			case e.Type == watch.Added:
-				created[pod.Labels["app"]] = append(created[pod.Labels["app"]], time.Now())
-			case e.Type == watch.Deleted:
-				deleted++
-			}
-			if exact() {
-				end = time.After(2 * time.Second) // the count must last
-			}
-		case <-end:
-			if !exact() {
-				t.Fatalf("the example created %d pods, controller-runtime %d, and %d were deleted; want %d, %d and %d",
-					len(created["ours"]), len(created["theirs"]), deleted, ours, theirs, deletions)
-			}
-			return created
-		}
-	}
-}
-
-func (p *plane) expectStatus(replicas int32) {
+func (p *controlPlane) waitForReplicaSetStatus(replicas int32) {
 	p.t.Helper()
 	eventually(p.t, func() error {
-		set, err := p.direct.AppsV1().ReplicaSets(namespace).Get(p.t.Context(), "ours", metav1.GetOptions{})
+		set, err := p.clientset.AppsV1().ReplicaSets(namespace).Get(p.t.Context(), wherryApp, metav1.GetOptions{})
 		if err == nil && set.Status.Replicas != replicas {
 			return fmt.Errorf("status.replicas is %d, want %d", set.Status.Replicas, replicas)
 		}
@@ -144,50 +141,125 @@ func (p *plane) expectStatus(replicas int32) {
 	})
 }
 
-// startExample builds and starts examples/replicaset. stop fails the test if the program has failed, as after losing its lease.
-func startExample(p *plane, address string) (stop func()) {
-	t, dir := p.t, p.t.TempDir()
-	program, path := filepath.Join(dir, "replicaset"), filepath.Join(dir, "kubeconfig")
-	build := exec.CommandContext(t.Context(), "go", "build", "-ldflags=-s -w", "-o", program, "github.com/wherry-dev/wherry/examples/replicaset")
+// watchPods returns the pods, and their changes from then on.
+func (p *controlPlane) watchPods() ([]corev1.Pod, watch.Interface) {
+	pods := p.clientset.CoreV1().Pods(namespace)
+	list, err := pods.List(p.t.Context(), metav1.ListOptions{})
+	must(p.t, err)
+
+	// The watch needs retries, because the server ends one that falls behind.
+	watcher := &toolscache.ListWatch{WatchFuncWithContext: pods.Watch}
+	events, err := watchtools.NewRetryWatcherWithContext(p.t.Context(), list.ResourceVersion, watcher)
+	must(p.t, err)
+	return list.Items, events
+}
+
+type podCounts struct{ createdByWherry, createdByUpstream, deleted int }
+
+// expectPodEvents checks that the counts reach want and stay there. It stops the watch, and returns
+// the times of creation by app.
+func expectPodEvents(t *testing.T, events watch.Interface, want podCounts) map[string][]time.Time {
+	t.Helper()
+	defer events.Stop()
+	var got podCounts
+	createdAt := map[string][]time.Time{}
+	deadline := time.After(waitLimit)
+	for {
+		select {
+		case event := <-events.ResultChan():
+			pod, ok := event.Object.(*corev1.Pod)
+			if !ok {
+				t.Fatalf("the watch of pods ended: %v", event.Object)
+			}
+			switch event.Type {
+			case watch.Added:
+				app := pod.Labels["app"]
+				createdAt[app] = append(createdAt[app], time.Now())
+				got.createdByWherry = len(createdAt[wherryApp])
+				got.createdByUpstream = len(createdAt[upstreamApp])
+			case watch.Deleted:
+				got.deleted++
+			}
+			if got == want {
+				deadline = time.After(2 * time.Second) // keep looking for surplus events
+			}
+		case <-deadline:
+			if got != want {
+				t.Fatalf("pods: got %+v, want %+v", got, want)
+			}
+			return createdAt
+		}
+	}
+}
+
+// startExample builds examples/replicaset and runs it against the address. stop fails the test if
+// the program has failed, as it does after losing its lease.
+func startExample(plane *controlPlane, address string) (stop func()) {
+	t, dir := plane.t, plane.t.TempDir()
+	program := filepath.Join(dir, "replicaset")
+	build := exec.CommandContext(t.Context(), "go", "build", "-ldflags=-s -w", "-o", program,
+		"github.com/wherry-dev/wherry/examples/replicaset")
 	if out, err := build.CombinedOutput(); err != nil {
 		t.Fatalf("build the example: %v\n%s", err, out)
 	}
-	kubeconfig, err := p.admin.KubeConfig()
+
+	kubeconfig, err := plane.admin.KubeConfig()
 	must(t, err)
-	must(t, os.WriteFile(path, bytes.ReplaceAll(kubeconfig, []byte(p.APIServer.HostPort()), []byte(address)), 0o600))
-	cmd := exec.CommandContext(t.Context(), program, "--kubeconfig", path, "--leader-elect", "--webhook-port=-1") // the other side has none
+	kubeconfig = bytes.ReplaceAll(kubeconfig, []byte(plane.APIServer.HostPort()), []byte(address))
+	path := filepath.Join(dir, "kubeconfig")
+	must(t, os.WriteFile(path, kubeconfig, 0o600))
+
+	// Webhooks are off, because the controller that it is compared with has none.
+	cmd := exec.CommandContext(t.Context(), program, "--kubeconfig", path, "--leader-elect", "--webhook-port=-1")
 	var output bytes.Buffer
 	cmd.Stdout, cmd.Stderr = &output, &output
 	must(t, cmd.Start())
+
 	return func() {
-		defer time.AfterFunc(limit, func() { _ = cmd.Process.Kill() }).Stop()
-		_ = cmd.Process.Signal(os.Interrupt) // Wait reports an earlier end
+		killTimer := time.AfterFunc(waitLimit, func() { _ = cmd.Process.Kill() })
+		defer killTimer.Stop()
+		_ = cmd.Process.Signal(os.Interrupt) // if it has already exited, Wait reports that
 		if err := cmd.Wait(); err != nil || t.Failed() {
 			t.Errorf("the example ended with %v:\n%s", err, &output)
 		}
 	}
 }
 
-// startUpstream runs a controller that creates the missing pods of ReplicationControllers, because the example takes every ReplicaSet.
-func startUpstream(p *plane, address string) {
-	mgr, err := upstream.NewManager(p.configFor(address), upstream.Options{
-		LeaderElection: true, LeaderElectionID: "upstream", LeaderElectionNamespace: namespace,
-		Metrics: upstreammetrics.Options{BindAddress: "0"}, Controller: upstreamconfig.Controller{SkipNameValidation: new(true)},
+// startUpstreamController runs a replicator on controller-runtime. It uses ReplicationControllers,
+// because the example reconciles every ReplicaSet.
+func startUpstreamController(plane *controlPlane, address string) {
+	mgr, err := upstream.NewManager(plane.configFor(address), upstream.Options{
+		LeaderElection:          true,
+		LeaderElectionID:        "upstream",
+		LeaderElectionNamespace: namespace,
+		Metrics:                 upstreammetrics.Options{BindAddress: "0"},
+		Controller:              upstreamconfig.Controller{SkipNameValidation: new(true)},
 	})
-	must(p.t, err)
-	must(p.t, upstream.NewControllerManagedBy(mgr).For(&corev1.ReplicationController{}).Owns(&corev1.Pod{}).
-		Complete(reconcile.AsReconciler(mgr.GetClient(), replicator{mgr.GetClient()})))
-	background(p.t, mgr.Start)
+	must(plane.t, err)
+
+	err = upstream.NewControllerManagedBy(mgr).
+		For(&corev1.ReplicationController{}).
+		Owns(&corev1.Pod{}).
+		Complete(reconcile.AsReconciler(mgr.GetClient(), replicator{mgr.GetClient()}))
+	must(plane.t, err)
+	runInBackground(plane.t, mgr.Start)
 }
 
+// replicator creates the missing pods of a ReplicationController, named NAME-0, NAME-1 and so on.
 type replicator struct{ upstreamclient.Client }
 
 func (r replicator) Reconcile(ctx context.Context, owner *corev1.ReplicationController) (reconcile.Result, error) {
+	ownerKind := corev1.SchemeGroupVersion.WithKind("ReplicationController")
 	for i := range *owner.Spec.Replicas {
-		pod := &corev1.Pod{Spec: *owner.Spec.Template.Spec.DeepCopy(), ObjectMeta: metav1.ObjectMeta{
-			Namespace: namespace, Name: fmt.Sprint(owner.Name, "-", i), Labels: owner.Spec.Template.Labels,
-			OwnerReferences: []metav1.OwnerReference{*metav1.NewControllerRef(owner, corev1.SchemeGroupVersion.WithKind("ReplicationController"))},
-		}}
+		pod := &corev1.Pod{
+			ObjectMeta: metav1.ObjectMeta{
+				Namespace:       namespace,
+				Name:            fmt.Sprint(owner.Name, "-", i),
+				Labels:          owner.Spec.Template.Labels,
+				OwnerReferences: []metav1.OwnerReference{*metav1.NewControllerRef(owner, ownerKind)},
+			},
+			Spec: *owner.Spec.Template.Spec.DeepCopy(),
+		}
 		err := r.Get(ctx, upstreamclient.ObjectKeyFromObject(pod), &corev1.Pod{})
 		if apierrors.IsNotFound(err) {
 			err = upstreamclient.IgnoreAlreadyExists(r.Create(ctx, pod))

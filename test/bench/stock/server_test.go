@@ -12,36 +12,52 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 )
 
-// serverWaitsForWatches is how long kube-apiserver waits for open watches at its stop, unless a flag has it end them.
-const serverWaitsForWatches = time.Minute
-
-// TestStopWithOpenWatch needs no assertion about time: a server that waits for the watch is killed, which is an error of Stop.
+// By default, kube-apiserver waits a minute for open watches when it stops. envtest must configure
+// it to end them instead.
 func TestStopWithOpenWatch(t *testing.T) {
-	p := newPlane(t)
-	w, err := p.configMaps().Watch(t.Context(), metav1.ListOptions{ResourceVersion: p.create("old", 1)})
+	plane := startParallelControlPlane(t)
+	version := plane.createConfigMaps("old", 1)
+	openWatch, err := plane.configMaps().Watch(t.Context(), metav1.ListOptions{ResourceVersion: version})
 	must(t, err)
-	defer w.Stop()
-	p.APIServer.StopTimeout = serverWaitsForWatches * 3 / 4
-	must(t, p.APIServer.Stop())
+	defer openWatch.Stop()
+
+	// A server that waits for the watch exceeds this limit. Stop then kills it and returns an
+	// error.
+	plane.APIServer.StopTimeout = 45 * time.Second
+	must(t, plane.APIServer.Stop())
 }
 
-// readFromWatchCache matches the server's counter of lists of ConfigMaps that its watch cache has answered with current data.
-var readFromWatchCache = regexp.MustCompile(`(?m)^apiserver_watch_cache_consistent_read_total\{fallback="false",.*resource="configmaps",success="true"\} [1-9]`)
+// readFromWatchCache matches the server's metrics once its watch cache has served a consistent list
+// of ConfigMaps.
+var readFromWatchCache = regexp.MustCompile(`(?m)^apiserver_watch_cache_consistent_read_total` +
+	`\{fallback="false",.*resource="configmaps",success="true"\} [1-9]`)
 
-// TestCurrentEtcd checks that a newer server is tested as it runs in clusters. With an old etcd, it does neither of these things.
+// The etcd of these tests must be recent enough that a newer server works as it does in real
+// clusters: it serves consistent lists from its watch cache, and streams lists to informers.
 func TestCurrentEtcd(t *testing.T) {
-	p := newPlane(t)
-	p.create("old", 3)
-	eventually(t, func() error { // the server needs some time to find out what etcd can do
-		must(t, errorOf(p.configMaps().List(t.Context(), metav1.ListOptions{})))
-		metrics, err := p.direct.CoreV1().RESTClient().Get().AbsPath("/metrics").DoRaw(t.Context())
-		if err == nil && !readFromWatchCache.Match(metrics) {
-			err = fmt.Errorf("no metric matches %s", readFromWatchCache)
+	plane := startParallelControlPlane(t)
+	plane.createConfigMaps("old", 3)
+
+	// The server needs some time to find out what etcd supports.
+	eventually(t, func() error {
+		_, err := plane.configMaps().List(t.Context(), metav1.ListOptions{})
+		must(t, err)
+
+		metrics, err := plane.clientset.CoreV1().RESTClient().Get().AbsPath("/metrics").DoRaw(t.Context())
+		if err != nil {
+			return err
 		}
-		return err
+		if !readFromWatchCache.Match(metrics) {
+			return fmt.Errorf("no metric matches %s", readFromWatchCache)
+		}
+		return nil
 	})
-	c := newCaches(p, p.config)
-	if ours, theirs := c.ours.lists.Load(), c.theirs.lists.Load(); ours+theirs > 0 {
-		t.Errorf("%d lists were not streamed, and %d with controller-runtime", ours, theirs)
+
+	// A streamed list is a watch request, so the caches sync without any list request.
+	caches := startCaches(plane, plane.config)
+	for _, view := range []*handlerView{caches.wherry, caches.upstream} {
+		if lists := view.lists.Load(); lists > 0 {
+			t.Errorf("%s sent %d list requests, want 0", view.library, lists)
+		}
 	}
 }
