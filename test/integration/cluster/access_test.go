@@ -12,29 +12,24 @@ import (
 	authorizationv1 "k8s.io/api/authorization/v1"
 	corev1 "k8s.io/api/core/v1"
 	rbacv1 "k8s.io/api/rbac/v1"
-	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/client-go/rest"
 
 	"github.com/wherry-dev/wherry/client"
+	"github.com/wherry-dev/wherry/internal/expect"
 	"github.com/wherry-dev/wherry/test/envtest"
+	"github.com/wherry-dev/wherry/test/internal/harness"
 )
 
-func succeed(t *testing.T, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
-}
-
-// tokenSecret creates a service account and a Secret that asks for its token.
-func tokenSecret(t *testing.T, c client.Client, ns string) *corev1.Secret {
+// createTokenSecret creates the ServiceAccount "robot" and a Secret that asks for its token.
+func createTokenSecret(t *testing.T, c client.Client, ns string) *corev1.Secret {
 	t.Helper()
 	meta := metav1.ObjectMeta{Namespace: ns, Name: "robot"}
-	succeed(t, c.Create(t.Context(), &corev1.ServiceAccount{ObjectMeta: meta}))
+	harness.Must(t, c.Create(t.Context(), &corev1.ServiceAccount{ObjectMeta: meta}))
+
 	meta.Annotations = map[string]string{corev1.ServiceAccountNameKey: "robot"}
 	secret := &corev1.Secret{ObjectMeta: meta, Type: corev1.SecretTypeServiceAccountToken}
-	succeed(t, c.Create(t.Context(), secret))
+	harness.Must(t, c.Create(t.Context(), secret))
 	return secret
 }
 
@@ -43,86 +38,114 @@ func awaitLogin(t *testing.T, c client.Client, host string, secret *corev1.Secre
 	t.Helper()
 	review := &authenticationv1.SelfSubjectReview{}
 	eventually(t, "the token is accepted", func() error {
-		succeed(t, c.Get(t.Context(), client.ObjectKeyFromObject(secret), secret))
+		harness.Must(t, c.Get(t.Context(), client.ObjectKeyFromObject(secret), secret))
 		if len(secret.Data["token"]) == 0 {
 			return errors.New("the Secret has no token")
 		}
+
 		config := &rest.Config{Host: host, BearerToken: string(secret.Data["token"])}
 		config.CAData = secret.Data["ca.crt"]
 		robot, err := client.New(config, client.Options{})
-		succeed(t, err)
+		harness.Must(t, err)
 		return robot.Create(t.Context(), review)
 	})
-	if got, want := review.Status.UserInfo.Username, "system:serviceaccount:"+secret.Namespace+":robot"; got != want {
-		t.Errorf("the token belongs to %s, want %s", got, want)
-	}
+
+	wantUser := "system:serviceaccount:" + secret.Namespace + ":robot"
+	expect.Equal(t, "user of the token", review.Status.UserInfo.Username, wantUser)
 }
 
+// The cluster fills a token Secret, and deletes that Secret with its ServiceAccount.
 func TestTokenLastsAsLongAsItsAccount(t *testing.T) {
 	t.Parallel()
-	secret := tokenSecret(t, c, namespace(t))
+	secret := createTokenSecret(t, c, createNamespace(t))
 	awaitLogin(t, c, env.Config.Host, secret)
-	succeed(t, c.Delete(t.Context(), &corev1.ServiceAccount{ObjectMeta: metav1.ObjectMeta{Namespace: secret.Namespace, Name: "robot"}}))
-	eventually(t, "the Secret is deleted", func() error {
-		if err := c.Get(t.Context(), client.ObjectKeyFromObject(secret), secret); !apierrors.IsNotFound(err) {
-			return fmt.Errorf("got %v, want NotFound", err)
-		}
-		return nil
-	})
+
+	account := &corev1.ServiceAccount{ObjectMeta: objectMeta(secret.Namespace, "robot")}
+	harness.Must(t, c.Delete(t.Context(), account))
+
+	awaitGone(t, secret)
 }
 
-// The first run leaves what a release without these controllers has left in its data directory.
+// gadgetViewerRole is aggregated into the role view, and from there into edit and admin.
+const gadgetViewerRole = `
+apiVersion: rbac.authorization.k8s.io/v1
+kind: ClusterRole
+metadata:
+  name: gadgets
+  labels: {rbac.authorization.k8s.io/aggregate-to-view: "true"}
+rules: [{apiGroups: [""], resources: [gadgets], verbs: [get]}]`
+
+const teamAdminBinding = `
+apiVersion: rbac.authorization.k8s.io/v1
+kind: ClusterRoleBinding
+metadata: {name: team}
+roleRef: {kind: ClusterRole, name: admin}
+subjects: [{kind: Group, name: team}]`
+
+// A data directory can come from a release without the controllers for tokens, quotas and
+// aggregated roles. After an upgrade, they must process the objects that are already stored.
 func TestControllersCatchUpWithStoredObjects(t *testing.T) {
 	t.Parallel()
 	ctx := t.Context()
-	own := &envtest.Environment{
-		Cluster: true, ControlPlane: envtest.ControlPlane{Etcd: &envtest.Etcd{DataDir: t.TempDir()}},
+	cluster := &envtest.Environment{
+		Cluster:            true,
+		ControlPlane:       envtest.ControlPlane{Etcd: &envtest.Etcd{DataDir: t.TempDir()}},
 		WithoutControllers: []string{"clusterrole-aggregation", "resourcequota", "serviceaccount-token"},
 	}
-	config, err := own.Start()
-	succeed(t, err)
-	t.Cleanup(func() { succeed(t, own.Stop()) })
+	config, err := cluster.Start()
+	harness.Must(t, err)
+	t.Cleanup(func() { harness.Must(t, cluster.Stop()) })
 	c, err := client.New(config, client.Options{})
-	succeed(t, err)
-	secret, quota, admin := tokenSecret(t, c, "default"), quotaOf("default", "secrets", "5"), &rbacv1.ClusterRole{}
-	succeed(t, c.Create(ctx, quota))
-	succeed(t, c.Create(ctx, objectFrom(t, `{apiVersion: rbac.authorization.k8s.io/v1, kind: ClusterRole,
-	  metadata: {name: gadgets, labels: {rbac.authorization.k8s.io/aggregate-to-view: "true"}},
-	  rules: [{apiGroups: [""], resources: [gadgets], verbs: [get]}]}`)))
-	succeed(t, c.Create(ctx, objectFrom(t, `{apiVersion: rbac.authorization.k8s.io/v1, kind: ClusterRoleBinding, metadata: {name: team},
-	  roleRef: {kind: ClusterRole, name: admin}, subjects: [{kind: Group, name: team}]}`)))
-	succeed(t, c.Create(ctx, deployment("default", "web", 1)))
-	eventually(t, "the other controllers work", func() error {
+	harness.Must(t, err)
+
+	secret := createTokenSecret(t, c, "default")
+	quota := newQuota("default", "secrets", "5")
+	harness.Must(t, c.Create(ctx, quota))
+	harness.Must(t, c.Create(ctx, objectFromYAML(t, gadgetViewerRole)))
+	harness.Must(t, c.Create(ctx, objectFromYAML(t, teamAdminBinding)))
+
+	// Even when the other controllers have done their work, those objects are untouched.
+	harness.Must(t, c.Create(ctx, newDeployment("default", "web", 1)))
+	eventually(t, "the Deployment has a pod", func() error {
 		var pods corev1.PodList
 		if err := c.List(ctx, &pods); err != nil || len(pods.Items) == 0 {
 			return fmt.Errorf("no pod: %v", err)
 		}
 		return nil
 	})
-	admin.Name = "admin"
-	for _, object := range []client.Object{secret, quota, admin} {
-		succeed(t, c.Get(ctx, client.ObjectKeyFromObject(object), object))
+	adminRole := &rbacv1.ClusterRole{ObjectMeta: metav1.ObjectMeta{Name: "admin"}}
+	for _, object := range []client.Object{secret, quota, adminRole} {
+		harness.Must(t, c.Get(ctx, client.ObjectKeyFromObject(object), object))
 	}
-	if len(secret.Data)+len(quota.Status.Hard)+len(admin.Rules) > 0 {
-		t.Errorf("got %d keys, %d limits and %d rules, want none", len(secret.Data), len(quota.Status.Hard), len(admin.Rules))
-	}
+	expect.Equal(t, "keys in the token Secret", len(secret.Data), 0)
+	expect.Equal(t, "limits in the quota's status", len(quota.Status.Hard), 0)
+	expect.Equal(t, "rules of the admin role", len(adminRole.Rules), 0)
 
-	own.WithoutControllers = []string{"garbagecollector"} // whose informers the quota controller shares
-	for _, run := range []string{"upgrade", "restart"} {
-		succeed(t, own.Stop())
-		_, err = own.Start()
-		succeed(t, err)
-		// No waiting: admin has these at once, by way of view and edit.
+	// The quota controller must also work without the garbage collector, whose informers it shares.
+	cluster.WithoutControllers = []string{"garbagecollector"}
+	for _, step := range []string{"upgrade", "restart"} {
+		harness.Must(t, cluster.Stop())
+		_, err = cluster.Start()
+		harness.Must(t, err)
+
+		// Roles are aggregated before Start returns, so this check does not wait.
 		for _, resource := range []string{"gadgets", "pods", "secrets"} {
-			review := &authorizationv1.SubjectAccessReview{Spec: authorizationv1.SubjectAccessReviewSpec{
-				Groups: []string{"team"}, ResourceAttributes: &authorizationv1.ResourceAttributes{Verb: "get", Resource: resource},
-			}}
-			succeed(t, c.Create(ctx, review))
-			if !review.Status.Allowed {
-				t.Errorf("after the %s, admin may not get %s", run, resource)
+			if !teamMayGet(t, c, resource) {
+				t.Errorf("after the %s, the admin role does not allow getting %s", step, resource)
 			}
 		}
 		awaitLogin(t, c, config.Host, secret)
-		awaitUsage(t, c, quota, "1")
+		awaitQuotaUsage(t, c, quota, "1")
 	}
+}
+
+// teamMayGet reports whether the group "team" is allowed to get a resource.
+func teamMayGet(t *testing.T, c client.Client, resource string) bool {
+	t.Helper()
+	review := &authorizationv1.SubjectAccessReview{Spec: authorizationv1.SubjectAccessReviewSpec{
+		Groups:             []string{"team"},
+		ResourceAttributes: &authorizationv1.ResourceAttributes{Verb: "get", Resource: resource},
+	}}
+	harness.Must(t, c.Create(t.Context(), review))
+	return review.Status.Allowed
 }

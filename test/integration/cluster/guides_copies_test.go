@@ -9,73 +9,94 @@ import (
 	"testing"
 
 	corev1 "k8s.io/api/core/v1"
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	ctrl "github.com/wherry-dev/wherry"
 	"github.com/wherry-dev/wherry/test/internal/guides"
 	"github.com/wherry-dev/wherry/test/internal/guides/v1alpha1"
-	"github.com/wherry-dev/wherry/test/internal/harness"
 )
 
-// The operator has Roles in some namespaces, as after wherry add namespaces.
+// syncCopies copies a Site's Secret to the namespaces in the Site's annotation "copy-to".
+func syncCopies(r *guides.SiteReconciler, ctx context.Context, site *v1alpha1.Site) (ctrl.Result, error) {
+	namespaces := strings.Fields(site.Annotations["copy-to"])
+	return ctrl.Result{}, guides.CopySecret(ctx, r.Client, site, namespaces)
+}
+
+// requestCopiesIn sets the annotation that syncCopies reads.
+func (f *siteFixture) requestCopiesIn(namespaces ...string) {
+	f.Helper()
+	f.mergePatch(f.site, `{"metadata":{"annotations":{"copy-to":"`+strings.Join(namespaces, " ")+`"}}}`)
+}
+
+// copyIn returns an empty Secret with the name that the copy has in a namespace.
+func (f *siteFixture) copyIn(ns string) *corev1.Secret {
+	return &corev1.Secret{ObjectMeta: objectMeta(ns, f.site.Namespace+".blog")}
+}
+
+// awaitCopy waits until the copy in a namespace has this token.
+func (f *siteFixture) awaitCopy(ns, token string) {
+	f.Helper()
+	stored := f.copyIn(ns)
+	f.awaitObject(stored, "has the token "+token, func() bool {
+		return string(stored.Data["token"]) == token
+	})
+}
+
+// guides.CopySecret works for an operator that has Roles in only some namespaces, as after
+// "wherry add namespaces". Each step builds on the previous one.
 func TestGuideCopiesInSomeNamespaces(t *testing.T) {
 	f := newSiteFixture(t)
-	red, green, taken, unwatched := namespace(t), namespace(t), namespace(t), namespace(t)
+	red, green := createNamespace(t), createNamespace(t)
+	taken := createNamespace(t) // here, somebody else's Secret has the copy's name
+	unwatched := createNamespace(t)
 	watched := []string{f.site.Namespace, red, green, taken}
 	for _, ns := range watched {
-		f.grant(ns, "children.go", "copies.go")
+		f.grantRBACOf(ns, "children.go", "copies.go")
 	}
-	copyIn := func(ns string) *corev1.Secret {
-		return &corev1.Secret{ObjectMeta: metav1.ObjectMeta{Namespace: ns, Name: f.site.Namespace + ".blog"}}
-	}
-	awaitCopy := func(ns, token string) {
-		stored := copyIn(ns)
-		hasToken := func() bool { return f.exists(stored) && string(stored.Data["token"]) == token }
-		harness.Within(t, harness.Timeout, "the copy has "+token, hasToken)
-	}
-	copyTo := func(namespaces ...string) {
-		f.merge(f.site, `{"metadata":{"annotations":{"copy-to":"`+strings.Join(namespaces, " ")+`"}}}`)
-	}
-	sync := func(r *guides.SiteReconciler, ctx context.Context, site *v1alpha1.Site) (ctrl.Result, error) {
-		return ctrl.Result{}, guides.CopySecret(ctx, r.Client, site, strings.Fields(site.Annotations["copy-to"]))
-	}
-	original, foreign := &corev1.Secret{ObjectMeta: f.named("login"), StringData: map[string]string{"token": "first"}}, copyIn(taken)
+	original := &corev1.Secret{ObjectMeta: f.objectMeta("login")}
+	original.StringData = map[string]string{"token": "first"}
+	foreign := f.copyIn(taken)
 	create(t, original, foreign)
 
-	// A new project does not cache Secrets.
-	copyTo(red, green)
+	// A new project does not cache Secrets. The status tells its author to change that.
+	f.requestCopiesIn(red, green)
 	options := f.restrictedOptions(watched...)
-	stop := f.operate(options, sync)
-	f.waitFor("Reconciling", "remove it from the client's DisableFor")
+	stop := f.startOperator(options, syncCopies)
+	f.awaitCondition("Reconciling", "remove it from the client's DisableFor")
 	stop()
 
-	copyTo(red)
+	// With Secrets in the cache, the copy that is no longer wanted is pruned.
+	f.requestCopiesIn(red)
 	options.Client.Cache = nil
-	stop = f.operate(options, sync)
-	f.waitFor("Ready", "Reconciled")
-	f.expect(f.exists(copyIn(red)) && !f.exists(copyIn(green)), "only the copy that is no longer wanted is pruned")
+	stop = f.startOperator(options, syncCopies)
+	f.awaitCondition("Ready", "Reconciled")
+	f.require(f.exists(f.copyIn(red)), "the wanted copy exists")
+	f.requireAbsent(f.copyIn(green))
 
-	f.delete(copyIn(red))
-	awaitCopy(red, "first")
-	f.merge(original, `{"stringData":{"token":"second"}}`)
-	awaitCopy(red, "second")
+	// A deleted copy comes back, and follows changes to the original.
+	f.delete(f.copyIn(red))
+	f.awaitCopy(red, "first")
+	f.mergePatch(original, `{"stringData":{"token":"second"}}`)
+	f.awaitCopy(red, "second")
 
-	copyTo(unwatched, green)
-	f.waitFor("Reconciling", "unknown namespace for the cache")
-	awaitCopy(green, "second")
-	f.waitUntilGone(copyIn(red))
+	// An unwatched namespace is reported, and does not hold up the others.
+	f.requestCopiesIn(unwatched, green)
+	f.awaitCondition("Reconciling", "unknown namespace for the cache")
+	f.awaitCopy(green, "second")
+	f.awaitGone(f.copyIn(red))
 
-	copyTo(taken, green, red)
-	f.waitFor("Stalled", "NameTaken")
-	awaitCopy(red, "second")
+	// The same goes for a name that is taken.
+	f.requestCopiesIn(taken, green, red)
+	f.awaitCondition("Stalled", "NameTaken")
+	f.awaitCopy(red, "second")
 
+	// Deleting the Site deletes its copies, but only in namespaces that are still watched.
 	stop()
 	delete(options.Cache.DefaultNamespaces, red)
-	f.operate(options, sync)
-
+	f.startOperator(options, syncCopies)
 	f.delete(f.site)
-	f.waitUntilGone(f.site)
-	f.expect(!f.exists(copyIn(green)) && f.exists(original), "the copy is deleted with the Site, and the original stays")
-	f.expect(f.exists(copyIn(red)), "the copy in a namespace that is no longer watched stays")
+	f.awaitGone(f.site)
+	f.requireAbsent(f.copyIn(green))
+	f.require(f.exists(original), "the original stays")
+	f.require(f.exists(f.copyIn(red)), "the copy in a namespace that is no longer watched stays")
 	f.expectUnchanged(foreign)
 }

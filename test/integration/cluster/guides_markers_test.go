@@ -4,7 +4,6 @@
 package cluster_test
 
 import (
-	"strings"
 	"sync"
 	"testing"
 
@@ -13,12 +12,17 @@ import (
 	"k8s.io/apimachinery/pkg/types"
 
 	"github.com/wherry-dev/wherry/client"
+	"github.com/wherry-dev/wherry/internal/expect"
 	"github.com/wherry-dev/wherry/test/envtest"
 	"github.com/wherry-dev/wherry/test/internal/harness"
 )
 
+// installPools installs the CRD that is generated from the kubebuilder markers under test.
 var installPools = sync.OnceValue(func() error {
-	crds := envtest.CRDInstallOptions{Paths: []string{"../../internal/guides/markers"}, MaxTime: harness.Timeout}
+	crds := envtest.CRDInstallOptions{
+		Paths:   []string{"../../internal/guides/markers"},
+		MaxTime: harness.Timeout,
+	}
 	_, err := envtest.InstallCRDs(env.Config, crds)
 	return err
 })
@@ -34,6 +38,7 @@ func newPool(t *testing.T, ttl string) *unstructured.Unstructured {
 	}}
 }
 
+// The server accepts only positive durations that Go can parse, so the operator can decode them.
 func TestGuideDurationMarker(t *testing.T) {
 	t.Parallel()
 	for _, row := range []struct {
@@ -53,20 +58,26 @@ func TestGuideDurationMarker(t *testing.T) {
 
 			if row.accepted {
 				harness.Must(t, err)
-			} else if want := "must be a positive duration"; err == nil || !strings.Contains(err.Error(), want) {
-				t.Errorf("ttl %q: got the error %v, want one with %q", row.ttl, err, want)
+			} else {
+				harness.Must(t, checkErrorContains(err, "must be a positive duration"))
 			}
 		})
 	}
 }
 
+// The optional field spec.bucket cannot be changed, added or removed after the creation.
 func TestGuideImmutableOptionalField(t *testing.T) {
 	t.Parallel()
-	for _, row := range []struct{ name, bucket, patch, want string }{
-		{name: "changed", bucket: "a", patch: `{"spec":{"bucket":"b"}}`, want: "self == oldSelf"},
-		{name: "removed", bucket: "a", patch: `{"spec":{"bucket":null}}`, want: "cannot be added or removed"},
-		{name: "removed with the spec", bucket: "a", patch: `{"spec":null}`, want: "spec: Required"},
-		{name: "added", patch: `{"spec":{"bucket":"b"}}`, want: "cannot be added or removed"},
+	for _, row := range []struct {
+		name    string
+		bucket  string // at the creation; unset if empty
+		patch   string
+		wantErr string // empty if the patch is accepted
+	}{
+		{name: "changed", bucket: "a", patch: `{"spec":{"bucket":"b"}}`, wantErr: "self == oldSelf"},
+		{name: "removed", bucket: "a", patch: `{"spec":{"bucket":null}}`, wantErr: "cannot be added or removed"},
+		{name: "removed with the spec", bucket: "a", patch: `{"spec":null}`, wantErr: "spec: Required"},
+		{name: "added", patch: `{"spec":{"bucket":"b"}}`, wantErr: "cannot be added or removed"},
 		{name: "kept", bucket: "a", patch: `{"spec":{"replicas":2}}`},
 		{name: "never set", patch: `{"spec":{"replicas":2}}`},
 	} {
@@ -79,32 +90,33 @@ func TestGuideImmutableOptionalField(t *testing.T) {
 
 			err := c.Patch(t.Context(), pool, client.RawPatch(types.MergePatchType, []byte(row.patch)))
 
-			if row.want == "" {
+			if row.wantErr == "" {
 				harness.Must(t, err)
-			} else if err == nil || !strings.Contains(err.Error(), row.want) {
-				t.Errorf("%s: got the error %v, want one with %q", row.patch, err, row.want)
+			} else {
+				harness.Must(t, checkErrorContains(err, row.wantErr))
 			}
 		})
 	}
 }
 
+// The scale subresource writes spec.replicas, and shows the replicas and the selector of the
+// status.
 func TestGuideScaleMarker(t *testing.T) {
 	t.Parallel()
 	pool := newPool(t, "1h")
 	create(t, pool)
-	status := client.RawPatch(types.MergePatchType, []byte(`{"status":{"replicas":1,"selector":"pool=a"}}`))
-	harness.Must(t, c.Status().Patch(t.Context(), pool, status))
+	status := []byte(`{"status":{"replicas":1,"selector":"pool=a"}}`)
+	harness.Must(t, c.Status().Patch(t.Context(), pool, client.RawPatch(types.MergePatchType, status)))
 
+	// Send the request of kubectl scale.
 	var scale autoscalingv1.Scale
 	path := "/apis/web.example.com/v1/namespaces/default/pools/" + pool.GetName() + "/scale"
-	request := kube.AutoscalingV1().RESTClient().Patch(types.MergePatchType).AbsPath(path) // as kubectl scale sends it
+	request := kube.AutoscalingV1().RESTClient().Patch(types.MergePatchType).AbsPath(path)
 	harness.Must(t, request.Body([]byte(`{"spec":{"replicas":3}}`)).Do(t.Context()).Into(&scale))
 
-	if want := (autoscalingv1.ScaleStatus{Replicas: 1, Selector: "pool=a"}); scale.Status != want {
-		t.Errorf("an autoscaler sees %+v, want %+v", scale.Status, want)
-	}
-	harness.Must(t, c.Get(t.Context(), client.ObjectKeyFromObject(pool), pool))
-	if got, _, _ := unstructured.NestedInt64(pool.Object, "spec", "replicas"); got != 3 {
-		t.Errorf("spec.replicas is %d, want 3", got)
-	}
+	wantStatus := autoscalingv1.ScaleStatus{Replicas: 1, Selector: "pool=a"}
+	expect.Equal(t, "status that an autoscaler sees", scale.Status, wantStatus)
+	harness.Must(t, reload(t, pool))
+	replicas, _, _ := unstructured.NestedInt64(pool.Object, "spec", "replicas")
+	expect.Equal(t, "spec.replicas", replicas, 3)
 }

@@ -3,6 +3,9 @@
 
 package cluster_test
 
+// These helpers run a guide's reconciler with only the permissions that its RBAC markers ask for,
+// so a missing marker fails the test. The operator's user is named after the fixture's namespace.
+
 import (
 	"context"
 	"os"
@@ -13,7 +16,6 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	rbacv1 "k8s.io/api/rbac/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
-	"k8s.io/apimachinery/pkg/types"
 	"k8s.io/client-go/rest"
 
 	ctrl "github.com/wherry-dev/wherry"
@@ -27,19 +29,26 @@ import (
 	"github.com/wherry-dev/wherry/test/internal/harness"
 )
 
+// rbacMarker captures the API group, the resources and the verbs of a kubebuilder RBAC marker.
 var rbacMarker = regexp.MustCompile(`\+kubebuilder:rbac:groups="?([^",]*)"?,resources=([^,]+),verbs=(\S+)`)
 
-// grant gives the fixture's operator a Role with the markers of some files of the guides.
-func (f *siteFixture) grant(namespace string, files ...string) {
+// grantRBACOf gives the operator a Role in a namespace. The Role's rules come from the markers in
+// the named files of test/internal/guides.
+func (f *siteFixture) grantRBACOf(namespace string, files ...string) {
 	role := &rbacv1.Role{ObjectMeta: metav1.ObjectMeta{Namespace: namespace, Name: "operator"}}
 	for _, file := range files {
 		text, err := os.ReadFile("../../internal/guides/" + file)
 		harness.Must(f, err)
-		for _, m := range rbacMarker.FindAllStringSubmatch(string(text), -1) {
-			rule := rbacv1.PolicyRule{APIGroups: m[1:2], Resources: strings.Split(m[2], ";"), Verbs: strings.Split(m[3], ";")}
-			role.Rules = append(role.Rules, rule)
+		for _, match := range rbacMarker.FindAllStringSubmatch(string(text), -1) {
+			group, resources, verbs := match[1], match[2], match[3]
+			role.Rules = append(role.Rules, rbacv1.PolicyRule{
+				APIGroups: []string{group},
+				Resources: strings.Split(resources, ";"),
+				Verbs:     strings.Split(verbs, ";"),
+			})
 		}
 	}
+
 	create(f.T, role, &rbacv1.RoleBinding{
 		ObjectMeta: role.ObjectMeta,
 		RoleRef:    rbacv1.RoleRef{Kind: "Role", Name: role.Name},
@@ -47,7 +56,8 @@ func (f *siteFixture) grant(namespace string, files ...string) {
 	})
 }
 
-// restrictedOptions are those of a new project after wherry add namespaces.
+// restrictedOptions returns the manager options of a new project after "wherry add namespaces":
+// it watches only these namespaces, and does not cache Secrets.
 func (f *siteFixture) restrictedOptions(namespaces ...string) ctrl.Options {
 	options := ctrl.Options{Scheme: f.live.Scheme()}
 	options.Metrics.BindAddress = "0"
@@ -61,27 +71,39 @@ func (f *siteFixture) restrictedOptions(namespaces ...string) ctrl.Options {
 	return options
 }
 
+// syncFunc does the work of one reconcile, as (*guides.SiteReconciler).SyncServer does.
 type syncFunc func(*guides.SiteReconciler, context.Context, *v1alpha1.Site) (ctrl.Result, error)
 
-// operate runs the reconciler of docs/children.md with another function in the place of sync. It
-// has only the permissions that grant has given.
-func (f *siteFixture) operate(options ctrl.Options, work syncFunc) (stop func()) {
-	config := rest.CopyConfig(env.Config)
-	config.Impersonate.UserName = f.site.Namespace
-	mgr, err := ctrl.NewManager(config, options)
-	harness.Must(f, err)
-
+// addController adds the Site controller of docs/children.md to mgr. It reads the Site, calls work,
+// and reports the result in the Site's status.
+func (f *siteFixture) addController(mgr ctrl.Manager, work syncFunc) {
 	r := &guides.SiteReconciler{Client: mgr.GetClient()}
 	reconciler := reconcile.Func(func(ctx context.Context, req ctrl.Request) (ctrl.Result, error) {
 		var site v1alpha1.Site
 		if err := r.Get(ctx, req.NamespacedName, &site); err != nil {
 			return ctrl.Result{}, client.IgnoreNotFound(err)
 		}
-		return keep.Status(ctx, r.Client, &site, func(ctx context.Context, site *v1alpha1.Site) (ctrl.Result, error) {
+		syncSite := func(ctx context.Context, site *v1alpha1.Site) (ctrl.Result, error) {
 			return work(r, ctx, site)
-		})
+		}
+		return keep.Status(ctx, r.Client, &site, syncSite)
 	})
-	harness.Must(f, ctrl.NewControllerManagedBy(mgr).For(&v1alpha1.Site{}, builder.IgnoreOwnStatus).TrackReads().Complete(reconciler))
+
+	err := ctrl.NewControllerManagedBy(mgr).
+		For(&v1alpha1.Site{}, builder.IgnoreOwnStatus).
+		TrackReads().
+		Complete(reconciler)
+	harness.Must(f, err)
+}
+
+// startOperator runs the Site controller until stop is called or the test ends. It has only the
+// permissions from grantRBACOf.
+func (f *siteFixture) startOperator(options ctrl.Options, work syncFunc) (stop func()) {
+	config := rest.CopyConfig(env.Config)
+	config.Impersonate.UserName = f.site.Namespace
+	mgr, err := ctrl.NewManager(config, options)
+	harness.Must(f, err)
+	f.addController(mgr, work)
 
 	ctx, cancel := context.WithCancel(f.Context())
 	stopped := make(chan error, 1)
@@ -92,16 +114,4 @@ func (f *siteFixture) operate(options ctrl.Options, work syncFunc) (stop func())
 	})
 	f.Cleanup(stop)
 	return stop
-}
-
-func (f *siteFixture) merge(obj client.Object, body string) {
-	f.Helper()
-	harness.Must(f, f.live.Patch(f.Context(), obj, client.RawPatch(types.MergePatchType, []byte(body))))
-}
-
-// expectUnchanged fails if somebody has written or deleted obj since it was read.
-func (f *siteFixture) expectUnchanged(obj client.Object) {
-	f.Helper()
-	version := obj.GetResourceVersion()
-	f.expect(f.exists(obj) && obj.GetResourceVersion() == version, obj.GetName()+" is unchanged")
 }

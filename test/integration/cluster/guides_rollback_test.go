@@ -23,19 +23,19 @@ func TestGuideStagesRollBackWithoutAMigration(t *testing.T) {
 		return err
 	})
 
-	server := &appsv1.Deployment{ObjectMeta: f.named("blog")}
+	server := &appsv1.Deployment{ObjectMeta: f.objectMeta("blog")}
 	imageAfterReconcile := func() string {
 		_, _ = r.SyncInStages(t.Context(), f.site) // it waits for a Job or for the pods
-		f.expect(f.exists(server), "the Deployment exists")
+		f.require(f.exists(server), "the Deployment exists")
 		return server.Spec.Template.Spec.Containers[0].Image
 	}
-	f.merge(server, `{"spec":{"template":{"metadata":{"annotations":{"wherry.dev/simulate":"not-ready"}}}}}`)
-	f.merge(f.site, `{"spec":{"image":"example.com/blog:2"}}`)
+	f.mergePatch(server, `{"spec":{"template":{"metadata":{"annotations":{"wherry.dev/simulate":"not-ready"}}}}}`)
+	f.mergePatch(f.site, `{"spec":{"image":"example.com/blog:2"}}`)
 	harness.Within(t, harness.Timeout, "the Deployment has the new image", func() bool {
 		return imageAfterReconcile() == "example.com/blog:2"
 	})
 
-	f.merge(f.site, `{"spec":{"image":"example.com/blog:1"}}`)
+	f.mergePatch(f.site, `{"spec":{"image":"example.com/blog:1"}}`)
 
 	expect.Equal(t, "image", imageAfterReconcile(), "example.com/blog:1")
 }

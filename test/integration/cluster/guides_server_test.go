@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"maps"
 	"slices"
-	"strings"
 	"testing"
 
 	appsv1 "k8s.io/api/apps/v1"
@@ -18,26 +17,30 @@ import (
 	"k8s.io/apimachinery/pkg/types"
 
 	"github.com/wherry-dev/wherry/client"
-	"github.com/wherry-dev/wherry/controller/keep"
+	"github.com/wherry-dev/wherry/internal/expect"
 	"github.com/wherry-dev/wherry/test/internal/guides"
 	"github.com/wherry-dev/wherry/test/internal/harness"
 )
 
-// The operator combines the scale subresource, a Job before the Deployment, spec.suspend and an
-// optional ServiceMonitor. Each step begins where the one before it has ended.
+// TestGuideServer runs SyncServer, the guides' reconciler that runs a migration Job for each new
+// image of a Site before it updates the Deployment. It also supports the scale subresource,
+// spec.suspend and an optional ServiceMonitor. Each step builds on the previous one.
 func TestGuideServer(t *testing.T) {
 	f := newSiteFixture(t)
-	f.merge(f.site, `{"spec":{"image":"blog:1"}}`)
+	f.mergePatch(f.site, `{"spec":{"image":"blog:1"}}`)
 	f.holdJobs()
-	neighbour := &batchv1.Job{ObjectMeta: f.named("blog-migrate-of-others"), Spec: batchv1.JobSpec{Template: template("others", nil)}}
-	neighbour.Spec.Template.Spec.RestartPolicy = corev1.RestartPolicyNever
-	create(t, neighbour) // it runs until the test ends
-	f.startServer()
 
-	f.waitFor("Reconciling", "ChildNotReady: Job blog-migrate-")
-	f.endJob("blog:1")
+	// Somebody else's Job has a name like that of a migration, and runs until the test ends.
+	neighbour := &batchv1.Job{ObjectMeta: f.objectMeta("blog-migrate-of-others")}
+	neighbour.Spec.Template = podTemplate("others", nil)
+	neighbour.Spec.Template.Spec.RestartPolicy = corev1.RestartPolicyNever
+	create(t, neighbour)
+	f.startServerOperator()
+
+	f.awaitCondition("Reconciling", "ChildNotReady: Job blog-migrate-")
+	f.completeJob("blog:1")
 	f.scaleTo(3)
-	f.waitFor("Ready", "Reconciled")
+	f.awaitCondition("Ready", "Reconciled")
 	f.awaitPods(3, "blog:1")
 
 	scaleAndRepairDuringAMigration(f)
@@ -45,12 +48,15 @@ func TestGuideServer(t *testing.T) {
 	suspendAndResume(f)
 	installTheMonitorsCRD(f)
 
-	f.expect(f.exists(neighbour) && neighbour.DeletionTimestamp == nil, "the neighbour's Job is left alone")
+	f.reload(neighbour)
+	expect.Equal(t, "deletionTimestamp of the neighbour's Job", neighbour.DeletionTimestamp, nil)
 }
 
+// While a migration runs, the old image can still be scaled, and a deleted Service comes back.
+// This step leaves the migration for blog:2 running.
 func scaleAndRepairDuringAMigration(f *siteFixture) {
-	f.merge(f.site, `{"spec":{"image":"blog:2"}}`)
-	f.waitFor("Reconciling", "ChildNotReady: Job blog-migrate-")
+	f.mergePatch(f.site, `{"spec":{"image":"blog:2"}}`)
+	f.awaitCondition("Reconciling", "ChildNotReady: Job blog-migrate-")
 	f.awaitPods(3, "blog:1")
 
 	for _, replicas := range []int32{0, 5} {
@@ -60,151 +66,193 @@ func scaleAndRepairDuringAMigration(f *siteFixture) {
 	f.expectServiceReturns()
 }
 
+// Only one migration runs at a time, and the pods keep their image until one succeeds.
 func changeTheImageDuringAMigration(f *siteFixture) {
-	f.merge(f.site, `{"spec":{"image":"blog:typo"}}`)
-	f.waitFor("Reconciling", "OtherJob: Job "+f.jobOf("blog:2").Name)
+	f.mergePatch(f.site, `{"spec":{"image":"blog:typo"}}`)
+	f.awaitCondition("Reconciling", "OtherJob: Job "+f.awaitJob("blog:2").Name)
 	f.expectJobs("blog:1", "blog:2")
 	f.scaleTo(2)
 	f.awaitPods(2, "blog:1")
 	f.expectServiceReturns()
 
-	f.endJob("blog:2")
-	stuck := f.jobOf("blog:typo")
-	f.merge(f.site, `{"spec":{"image":"blog:3"}}`)
-	f.waitFor("Reconciling", "OtherJob: Job "+stuck.Name+" must end first: delete it if it is stuck")
-	harness.Must(f, f.live.Delete(f.Context(), stuck, client.PropagationPolicy(metav1.DeletePropagationBackground)))
+	// The next migration hangs, so the user deletes it as the status advises.
+	f.completeJob("blog:2")
+	stuck := f.awaitJob("blog:typo")
+	f.mergePatch(f.site, `{"spec":{"image":"blog:3"}}`)
+	f.awaitCondition("Reconciling", "OtherJob: Job "+stuck.Name+" must end first: delete it if it is stuck")
+	background := client.PropagationPolicy(metav1.DeletePropagationBackground)
+	harness.Must(f, f.live.Delete(f.Context(), stuck, background))
 
-	f.merge(f.jobOf("blog:3"), `{"spec":{"activeDeadlineSeconds":1}}`)
-	f.waitFor("Stalled", "ChildFailed")
+	// The migration after that fails, because it exceeds its deadline.
+	f.mergePatch(f.awaitJob("blog:3"), `{"spec":{"activeDeadlineSeconds":1}}`)
+	f.awaitCondition("Stalled", "ChildFailed")
 	f.awaitPods(2, "blog:1")
 
-	f.merge(f.site, `{"spec":{"image":"blog:4"}}`) // a failed Job holds back no other
-	f.endJob("blog:4")
-	f.waitFor("Ready", "Reconciled")
+	f.mergePatch(f.site, `{"spec":{"image":"blog:4"}}`) // a failed Job holds back no other
+	f.completeJob("blog:4")
+	f.awaitCondition("Ready", "Reconciled")
 	f.awaitPods(2, "blog:4")
 	f.expectJobs("blog:4")
 }
 
+// While a Site is suspended, the operator neither applies its spec nor undoes manual changes.
 func suspendAndResume(f *siteFixture) {
-	f.merge(f.site, `{"spec":{"suspend":true,"image":"blog:5","replicas":4}}`)
-	f.waitFor("Reconciling", "Suspended")
-	f.expect(f.site.Status.ObservedGeneration == f.site.Generation, "the status describes the suspended spec")
+	f.mergePatch(f.site, `{"spec":{"suspend":true,"image":"blog:5","replicas":4}}`)
+	f.awaitCondition("Reconciling", "Suspended")
+	expect.Equal(f, "observedGeneration", f.site.Status.ObservedGeneration, f.site.Generation)
 
-	f.merge(&appsv1.Deployment{ObjectMeta: f.named("blog")}, `{"spec":{"replicas":1}}`)
+	f.mergePatch(&appsv1.Deployment{ObjectMeta: f.objectMeta("blog")}, `{"spec":{"replicas":1}}`)
 	f.awaitPods(1, "blog:4")
 	f.expectJobs("blog:4")
 
-	f.merge(f.site, `{"spec":{"suspend":false}}`)
-	f.endJob("blog:5")
-	f.waitFor("Ready", "Reconciled")
+	f.mergePatch(f.site, `{"spec":{"suspend":false}}`)
+	f.completeJob("blog:5")
+	f.awaitCondition("Ready", "Reconciled")
 	f.awaitPods(4, "blog:5")
 }
 
+const serviceMonitorCRD = `
+apiVersion: apiextensions.k8s.io/v1
+kind: CustomResourceDefinition
+metadata: {name: servicemonitors.monitoring.coreos.com}
+spec:
+  group: monitoring.coreos.com
+  scope: Namespaced
+  names: {kind: ServiceMonitor, plural: servicemonitors}
+  versions:
+  - name: v1
+    served: true
+    storage: true
+    schema: {openAPIV3Schema: {type: object, x-kubernetes-preserve-unknown-fields: true}}`
+
+// The operator creates a ServiceMonitor once its CRD exists, and survives the CRD's deletion.
 func installTheMonitorsCRD(f *siteFixture) {
-	crd := objectFrom(f.T, `{apiVersion: apiextensions.k8s.io/v1, kind: CustomResourceDefinition,
-		metadata: {name: servicemonitors.monitoring.coreos.com},
-		spec: {group: monitoring.coreos.com, scope: Namespaced, names: {kind: ServiceMonitor, plural: servicemonitors}, versions: [
-			{name: v1, served: true, storage: true, schema: {openAPIV3Schema: {type: object, x-kubernetes-preserve-unknown-fields: true}}}]}}`)
+	crd := objectFromYAML(f.T, serviceMonitorCRD)
 	create(f.T, crd)
 
-	monitor := objectFrom(f.T, `{apiVersion: monitoring.coreos.com/v1, kind: ServiceMonitor}`)
-	eventually(f, "the ServiceMonitor appears", func() error { return c.Get(f.Context(), client.ObjectKeyFromObject(f.site), monitor) })
-	f.expect(metav1.IsControlledBy(monitor, f.site), "the ServiceMonitor is a child")
-	service := &corev1.Service{ObjectMeta: f.named("blog")}
-	f.expect(f.exists(service) && service.Labels["site"] == "blog" && service.Spec.Ports[0].Name == "http", "it finds the Service")
+	monitor := objectFromYAML(f.T, `{apiVersion: monitoring.coreos.com/v1, kind: ServiceMonitor}`)
+	eventually(f, "the ServiceMonitor appears", func() error {
+		return c.Get(f.Context(), client.ObjectKeyFromObject(f.site), monitor)
+	})
+	f.require(metav1.IsControlledBy(monitor, f.site), "the ServiceMonitor is a child")
+	service := &corev1.Service{ObjectMeta: f.objectMeta("blog")}
+	f.reload(service)
+	expect.Equal(f, "label that the monitor selects", service.Labels["site"], "blog")
+	expect.Equal(f, "port that the monitor scrapes", service.Spec.Ports[0].Name, "http")
 
 	f.delete(crd)
-	f.waitUntilGone(crd)
+	f.awaitGone(crd)
 	f.scaleTo(1)
-	f.waitFor("Ready", "Reconciled")
+	f.awaitCondition("Ready", "Reconciled")
 }
 
+// If somebody else's Deployment has the child's name, the operator neither scales nor counts it.
 func TestGuideServerLeavesAForeignDeploymentAlone(t *testing.T) {
 	f := newSiteFixture(t)
-	foreign := deployment(f.site.Namespace, "blog", 2)
+	foreign := newDeployment(f.site.Namespace, "blog", 2)
 	create(t, foreign)
-	available(t, foreign)
+	awaitAvailable(t, foreign)
 
-	f.startServer()
+	f.startServerOperator()
 
-	f.waitFor("Stalled", "NameTaken")
-	f.expect(f.exists(foreign) && foreign.Generation == 1, "the Deployment is not scaled")
-	f.expect(f.site.Status.Replicas == 0, "its pods are not counted")
+	f.awaitCondition("Stalled", "NameTaken")
+	f.reload(foreign)
+	expect.Equal(t, "generation of the Deployment", foreign.Generation, 1)
+	expect.Equal(t, "status.replicas of the Site", f.site.Status.Replicas, 0)
 }
 
-// SyncInStages has the Service in a set of its own, and the page's first reconciler has not.
+// The guide's later reconcilers move the Service into a set of children of its own. They must take
+// over the Service that its first reconciler has created, and not replace it.
 func TestGuideStagesTakeOverTheService(t *testing.T) {
 	f := newSiteFixture(t)
-	service := &corev1.Service{ObjectMeta: f.named("blog"), Spec: corev1.ServiceSpec{Ports: []corev1.ServicePort{{Port: 80}}}}
-	earlier := keep.Children{FieldOwner: "site-operator", Kinds: []client.ObjectList{&corev1.ServiceList{}}}
+	service := &corev1.Service{ObjectMeta: f.objectMeta("blog")}
+	service.Spec.Ports = []corev1.ServicePort{{Port: 80}}
+	earlier := childrenOfKinds("site-operator", &corev1.ServiceList{})
 	harness.Must(t, earlier.Apply(t.Context(), f.live, f.site, service))
 	uid := service.UID
 
-	f.startServer()
+	f.startServerOperator()
 
-	f.waitFor("Ready", "Reconciled")
-	f.expect(f.exists(service) && service.UID == uid, "the Service is the same")
+	f.awaitCondition("Ready", "Reconciled")
+	f.reload(service)
+	expect.Equal(t, "UID of the Service", service.UID, uid)
 }
 
+// guides.Autoscaled leaves the replicas to an autoscaler, except when it scales to or from zero.
 // The simulated cluster runs no autoscaler, so the test writes what one would.
 func TestGuideAutoscaledDeploymentStartsAgain(t *testing.T) {
 	f := newSiteFixture(t)
-	children := keep.Children{FieldOwner: "site-operator", Kinds: []client.ObjectList{&appsv1.DeploymentList{}}}
-	apply := func(step string, replicas, want int32) {
-		server := deployment(f.site.Namespace, "blog", replicas)
+	children := childrenOfKinds("site-operator", &appsv1.DeploymentList{})
+	replicasAfterApply := func(replicas int32) int32 {
+		server := newDeployment(f.site.Namespace, "blog", replicas)
 		child, err := guides.Autoscaled(t.Context(), f.live, server)
 		harness.Must(t, err)
 		harness.Must(t, children.Apply(t.Context(), f.live, f.site, child))
-		if got := *server.Spec.Replicas; got != want {
-			t.Fatalf("%s: got %d replicas, want %d", step, got, want)
-		}
-		available(t, server)
+		stored := *server.Spec.Replicas
+		awaitAvailable(t, server)
+		return stored
 	}
 	autoscale := func(replicas int32) {
 		f.patchScale("/apis/apps/v1/namespaces/"+f.site.Namespace+"/deployments/blog/scale", replicas)
-		available(t, deployment(f.site.Namespace, "blog", replicas))
+		awaitAvailable(t, newDeployment(f.site.Namespace, "blog", replicas))
 	}
 
-	apply("created", 2, 2)
+	expect.Equal(t, "replicas of a new Deployment", replicasAfterApply(2), 2)
+
 	autoscale(7)
-	apply("scaled by the autoscaler", 2, 7)
-	apply("stopped", 0, 0)
-	apply("started again", 2, 2)
+	expect.Equal(t, "replicas after autoscaling", replicasAfterApply(2), 7)
+	expect.Equal(t, "replicas after stopping", replicasAfterApply(0), 0)
+	expect.Equal(t, "replicas after starting again", replicasAfterApply(2), 2)
+
 	autoscale(5)
-	apply("scaled by the autoscaler again", 2, 5)
+	expect.Equal(t, "replicas after autoscaling again", replicasAfterApply(2), 5)
 }
 
-func (f *siteFixture) startServer() {
-	f.grant(f.site.Namespace, "children.go", "stages.go", "server.go")
-	f.operate(f.restrictedOptions(f.site.Namespace), (*guides.SiteReconciler).SyncServer)
+// startServerOperator runs SyncServer with the permissions of its RBAC markers.
+func (f *siteFixture) startServerOperator() {
+	f.grantRBACOf(f.site.Namespace, "children.go", "stages.go", "server.go")
+	f.startOperator(f.restrictedOptions(f.site.Namespace), (*guides.SiteReconciler).SyncServer)
 }
 
-// holdJobs makes the pods of the namespace's Jobs run until endJob is called.
+// slowJobsPolicy tells the simulated kubelet to run the pods of Jobs for an hour.
+const slowJobsPolicy = `
+apiVersion: admissionregistration.k8s.io/v1
+kind: MutatingAdmissionPolicy
+metadata: {name: $NAMESPACE}
+spec:
+  reinvocationPolicy: Never
+  matchConstraints:
+    namespaceSelector: {matchLabels: {kubernetes.io/metadata.name: $NAMESPACE}}
+    objectSelector: {matchExpressions: [{key: job-name, operator: Exists}]}
+    resourceRules: [{apiGroups: [""], apiVersions: [v1], operations: [CREATE], resources: [pods]}]
+  mutations:
+  - patchType: ApplyConfiguration
+    applyConfiguration:
+      expression: "Object{metadata: Object.metadata{annotations: {'wherry.dev/simulate': 'complete:1h'}}}"`
+
+const slowJobsBinding = `
+apiVersion: admissionregistration.k8s.io/v1
+kind: MutatingAdmissionPolicyBinding
+metadata: {name: $NAMESPACE}
+spec: {policyName: $NAMESPACE}`
+
+// holdJobs makes the pods of the namespace's Jobs run until completeJob is called.
 func (f *siteFixture) holdJobs() {
-	inNamespace := strings.NewReplacer("NS", f.site.Namespace).Replace
-	policy := objectFrom(f.T, inNamespace(`{apiVersion: admissionregistration.k8s.io/v1, kind: MutatingAdmissionPolicy, metadata: {name: NS},
-		spec: {reinvocationPolicy: Never,
-			matchConstraints: {namespaceSelector: {matchLabels: {kubernetes.io/metadata.name: NS}},
-				objectSelector: {matchExpressions: [{key: job-name, operator: Exists}]},
-				resourceRules: [{apiGroups: [""], apiVersions: [v1], operations: [CREATE], resources: [pods]}]},
-			mutations: [{patchType: ApplyConfiguration, applyConfiguration: {
-				expression: "Object{metadata: Object.metadata{annotations: {'wherry.dev/simulate': 'complete:1h'}}}"}}]}}`))
-	binding := objectFrom(f.T, inNamespace(`{apiVersion: admissionregistration.k8s.io/v1, kind: MutatingAdmissionPolicyBinding,
-		metadata: {name: NS}, spec: {policyName: NS}}`))
-	create(f.T, policy, binding)
+	f.createForNamespace(slowJobsPolicy, slowJobsBinding)
 
 	eventually(f, "the policy is in force", func() error {
-		probe := &corev1.Pod{ObjectMeta: f.named("probe"), Spec: template("probe", nil).Spec}
+		probe := &corev1.Pod{ObjectMeta: f.objectMeta("probe"), Spec: podTemplate("probe", nil).Spec}
 		probe.Labels = map[string]string{"job-name": "probe"}
-		if err := c.Create(f.Context(), probe, client.DryRunAll); err != nil || probe.Annotations[simulate] == "" {
+		err := c.Create(f.Context(), probe, client.DryRunAll)
+		if err != nil || probe.Annotations[simulateAnnotation] == "" {
 			return fmt.Errorf("the annotations are %v, and the error is %v", probe.Annotations, err)
 		}
 		return nil
 	})
 }
 
-// jobs returns the Site's Jobs by their images.
-func (f *siteFixture) jobs() map[string]*batchv1.Job {
+// jobsByImage returns the Site's Jobs by their images.
+func (f *siteFixture) jobsByImage() map[string]*batchv1.Job {
 	var list batchv1.JobList
 	harness.Must(f, f.live.List(f.Context(), &list, client.InNamespace(f.site.Namespace)))
 	jobs := map[string]*batchv1.Job{}
@@ -216,28 +264,33 @@ func (f *siteFixture) jobs() map[string]*batchv1.Job {
 	return jobs
 }
 
+// expectJobs checks that the Site has Jobs for exactly these images.
 func (f *siteFixture) expectJobs(want ...string) {
 	f.Helper()
-	if got := slices.Sorted(maps.Keys(f.jobs())); !slices.Equal(got, want) {
+	if got := slices.Sorted(maps.Keys(f.jobsByImage())); !slices.Equal(got, want) {
 		f.Fatalf("there are Jobs for %v, want %v", got, want)
 	}
 }
 
-func (f *siteFixture) jobOf(image string) *batchv1.Job {
+// awaitJob waits for the Site's Job with this image, and returns it.
+func (f *siteFixture) awaitJob(image string) *batchv1.Job {
 	f.Helper()
-	harness.Within(f, harness.Timeout, "a Job runs "+image, func() bool { return f.jobs()[image] != nil })
-	return f.jobs()[image]
+	harness.Within(f, harness.Timeout, "a Job runs "+image, func() bool {
+		return f.jobsByImage()[image] != nil
+	})
+	return f.jobsByImage()[image]
 }
 
-func (f *siteFixture) endJob(image string) {
+// completeJob waits for the pod of the Job with this image, and lets it succeed.
+func (f *siteFixture) completeJob(image string) {
 	f.Helper()
 	var pods corev1.PodList
-	ofJob := client.MatchingLabels{"job-name": f.jobOf(image).Name}
+	ofJob := client.MatchingLabels{"job-name": f.awaitJob(image).Name}
 	harness.Within(f, harness.Timeout, "a pod runs "+image, func() bool {
 		harness.Must(f, f.live.List(f.Context(), &pods, client.InNamespace(f.site.Namespace), ofJob))
 		return len(pods.Items) > 0
 	})
-	f.merge(&pods.Items[0], `{"metadata":{"annotations":{"`+simulate+`":"complete"}}}`)
+	f.mergePatch(&pods.Items[0], `{"metadata":{"annotations":{"`+simulateAnnotation+`":"complete"}}}`)
 }
 
 func (f *siteFixture) scalePath() string {
@@ -253,7 +306,8 @@ func (f *siteFixture) scaleTo(replicas int32) {
 func (f *siteFixture) patchScale(path string, replicas int32) {
 	f.Helper()
 	request := kube.AutoscalingV1().RESTClient().Patch(types.MergePatchType).AbsPath(path)
-	harness.Must(f, request.Body(fmt.Appendf(nil, `{"spec":{"replicas":%d}}`, replicas)).Do(f.Context()).Error())
+	body := fmt.Appendf(nil, `{"spec":{"replicas":%d}}`, replicas)
+	harness.Must(f, request.Body(body).Do(f.Context()).Error())
 }
 
 // awaitPods waits until an autoscaler sees this many pods of an image, both in the Site's scale
@@ -263,8 +317,10 @@ func (f *siteFixture) awaitPods(replicas int32, image string) {
 	want := slices.Repeat([]string{image}, int(replicas))
 	eventually(f, fmt.Sprintf("%d pods run %s", replicas, image), func() error {
 		var scale autoscalingv1.Scale
-		harness.Must(f, kube.AutoscalingV1().RESTClient().Get().AbsPath(f.scalePath()).Do(f.Context()).Into(&scale))
-		pods, err := kube.CoreV1().Pods(f.site.Namespace).List(f.Context(), metav1.ListOptions{LabelSelector: scale.Status.Selector})
+		request := kube.AutoscalingV1().RESTClient().Get().AbsPath(f.scalePath())
+		harness.Must(f, request.Do(f.Context()).Into(&scale))
+		selected := metav1.ListOptions{LabelSelector: scale.Status.Selector}
+		pods, err := kube.CoreV1().Pods(f.site.Namespace).List(f.Context(), selected)
 		harness.Must(f, err)
 
 		var images []string
@@ -278,9 +334,10 @@ func (f *siteFixture) awaitPods(replicas int32, image string) {
 	})
 }
 
+// expectServiceReturns deletes the Site's Service, and waits until the operator has recreated it.
 func (f *siteFixture) expectServiceReturns() {
 	f.Helper()
-	service := &corev1.Service{ObjectMeta: f.named("blog")}
+	service := &corev1.Service{ObjectMeta: f.objectMeta("blog")}
 	f.delete(service)
 	harness.Within(f, harness.Timeout, "the Service is back", func() bool { return f.exists(service) })
 }

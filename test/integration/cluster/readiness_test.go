@@ -13,32 +13,29 @@ import (
 	"strings"
 	"testing"
 
+	appsv1 "k8s.io/api/apps/v1"
 	batchv1 "k8s.io/api/batch/v1"
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/wherry-dev/wherry/client"
 	"github.com/wherry-dev/wherry/controller/keep"
+	"github.com/wherry-dev/wherry/internal/expect"
 	"github.com/wherry-dev/wherry/test/internal/guides/status"
 	"github.com/wherry-dev/wherry/test/internal/harness"
 )
 
-// awaitVerdict reads obj until "condition reason: message" of judge's error has all texts. It
-// returns that line.
-func awaitVerdict(t *testing.T, obj client.Object, judge func() error, texts ...string) (got string) {
+// awaitState reloads obj and calls check, until the state that keep would report for its error
+// contains all parts. It returns that state as "condition reason: message".
+func awaitState(t *testing.T, obj client.Object, check func() error, parts ...string) (got string) {
 	t.Helper()
-	eventually(t, fmt.Sprintf("the verdict has %q", texts), func() error {
-		if err := c.Get(t.Context(), client.ObjectKeyFromObject(obj), obj); err != nil {
+	eventually(t, "the state of "+obj.GetName(), func() error {
+		if err := reload(t, obj); err != nil {
 			return err
 		}
-		condition, reason, message := keep.StateOf(judge())
+		condition, reason, message := keep.StateOf(check())
 		got = condition + " " + reason + ": " + message
-		for _, text := range texts {
-			if !strings.Contains(got, text) {
-				return errors.New(got)
-			}
-		}
-		return nil
+		return checkContainsAll(got, parts...)
 	})
 	return got
 }
@@ -51,12 +48,13 @@ func podsOfCommand(t *testing.T, message string) []corev1.Pod {
 	if _, err := fmt.Sscanf(command, "kubectl describe pods -n %s -l %s", &ns, &labels); err != nil {
 		t.Fatalf("%q has no command: %v", message, err)
 	}
+
 	list, err := kube.CoreV1().Pods(ns).List(t.Context(), metav1.ListOptions{LabelSelector: labels})
 	harness.Must(t, err)
 	return list.Items
 }
 
-// listCounter counts the lists, and fails them if it has an error.
+// listCounter counts the calls of List. If err is set, they fail with it.
 type listCounter struct {
 	client.Reader
 	lists int
@@ -64,87 +62,104 @@ type listCounter struct {
 }
 
 func (r *listCounter) List(ctx context.Context, list client.ObjectList, opts ...client.ListOption) error {
-	if r.lists++; r.err != nil {
+	r.lists++
+	if r.err != nil {
 		return r.err
 	}
 	return r.Reader.List(ctx, list, opts...)
 }
 
+// When new pods do not start, keep.Ready names a kubectl command that shows why. The guide's
+// ReadyWithPodReason lists the pods and reports the reason itself.
 func TestReadinessOfABrokenRollout(t *testing.T) {
 	t.Parallel()
-	for podReason, breakIt := range map[string]func(*corev1.PodTemplateSpec){
-		"ImagePullBackOff":    func(p *corev1.PodTemplateSpec) { p.Annotations = map[string]string{simulate: "image-pull-error"} },
-		"CrashLoopBackOff":    func(p *corev1.PodTemplateSpec) { p.Annotations = map[string]string{simulate: "crash"} },
-		"nodes are available": func(p *corev1.PodTemplateSpec) { p.Spec.NodeSelector = map[string]string{"zone": "nowhere"} },
+	for _, tc := range []struct {
+		annotations, nodeSelector map[string]string // of the new pods
+		wantPodReason             string
+	}{
+		{annotations: map[string]string{simulateAnnotation: "image-pull-error"}, wantPodReason: "ImagePullBackOff"},
+		{annotations: map[string]string{simulateAnnotation: "crash"}, wantPodReason: "CrashLoopBackOff"},
+		{nodeSelector: map[string]string{"zone": "nowhere"}, wantPodReason: "nodes are available"},
 	} {
-		t.Run(podReason, func(t *testing.T) {
+		t.Run(tc.wantPodReason, func(t *testing.T) {
 			t.Parallel()
-			ns := namespace(t)
-			web, live := deployment(ns, "web", 1), &listCounter{Reader: c}
+			ns := createNamespace(t)
+			web := newDeployment(ns, "web", 1)
 			web.Spec.MinReadySeconds = 5 // a pod that crashes is ready for a moment
-			create(t, web, deployment(ns, "other", 1))
+			unrelated := newDeployment(ns, "other", 1)
+			create(t, web, unrelated)
+
+			reader := &listCounter{Reader: c}
 			ready := func() error { return keep.Ready(web) }
-			recipe := func() error {
-				result, err := status.ReadyWithPodReason(t.Context(), live, web)
-				if (result.RequeueAfter > 0) != (err != nil) {
-					t.Errorf("got %+v with the error %v, want a poll only while it is not ready", result, err)
-				}
+			readyWithPodReason := func() error {
+				result, err := status.ReadyWithPodReason(t.Context(), reader, web)
+				wantRequeue := err != nil
+				expect.Equal(t, "RequeueAfter is set", result.RequeueAfter > 0, wantRequeue)
 				return err
 			}
 
-			available(t, web)
-			if err := recipe(); err != nil || live.lists != 0 {
-				t.Errorf("a ready Deployment: got %v and %d lists, want no error and no list", err, live.lists)
-			}
+			awaitAvailable(t, web)
+			expect.ErrorIs(t, "a ready Deployment", readyWithPodReason(), nil)
+			expect.Equal(t, "lists for a ready Deployment", reader.lists, 0)
 
-			patch(t, web, func() { breakIt(&web.Spec.Template) })
-			awaitVerdict(t, web, recipe, "Reconciling ChildNotReady: Pod web-", podReason)
-			message := awaitVerdict(t, web, ready, "Reconciling ChildNotReady", "its new pods are not available")
-			if got := podsOfCommand(t, message); len(got) != 2 {
-				t.Errorf("%s: the command selects %d pods, want the old and the new one", message, len(got))
-			}
+			// Break the rollout. The command selects the old and the new pod, but no unrelated one.
+			patch(t, web, func() {
+				web.Spec.Template.Annotations = tc.annotations
+				web.Spec.Template.Spec.NodeSelector = tc.nodeSelector
+			})
+			awaitState(t, web, readyWithPodReason, "Reconciling ChildNotReady: Pod web-", tc.wantPodReason)
+			message := awaitState(t, web, ready, "Reconciling ChildNotReady", "its new pods are not available")
+			expect.Equal(t, "pods selected by "+message, len(podsOfCommand(t, message)), 2)
 
+			// Let the rollout fail. Its deadline must be longer than minReadySeconds.
 			patch(t, web, func() { web.Spec.ProgressDeadlineSeconds = new(int32(6)) })
-			awaitVerdict(t, web, ready, "Stalled ChildFailed", "its new pods are not available", "deadline", "kubectl describe pods")
-			awaitVerdict(t, web, recipe, "Stalled ChildFailed: Pod web-", podReason)
+			awaitState(t, web, ready,
+				"Stalled ChildFailed", "its new pods are not available", "deadline", "kubectl describe pods")
+			awaitState(t, web, readyWithPodReason, "Stalled ChildFailed: Pod web-", tc.wantPodReason)
 
-			live.err = errors.New("pods is forbidden")
-			awaitVerdict(t, web, recipe, "Stalled ChildFailed: Deployment web", "pods is forbidden")
+			// If the pods cannot be listed, the Deployment's own failure is still reported.
+			reader.err = errors.New("pods is forbidden")
+			awaitState(t, web, readyWithPodReason, "Stalled ChildFailed: Deployment web", "pods is forbidden")
 		})
 	}
 }
 
+// If a Deployment cannot create its ReplicaSet, keep.Ready reports the server's reason.
 func TestReadinessOfADeploymentWhoseReplicaSetIsRefused(t *testing.T) {
 	t.Parallel()
-	ns := namespace(t)
-	quota, web := quotaOf(ns, "count/replicasets.apps", "0"), deployment(ns, "web", 1)
+	ns := createNamespace(t)
+	quota, web := newQuota(ns, "count/replicasets.apps", "0"), newDeployment(ns, "web", 1)
 	create(t, quota)
-	awaitUsage(t, c, quota, "0")
+	awaitQuotaUsage(t, c, quota, "0")
 	eventually(t, "admission has seen the quota", func() error {
-		set := objectFrom(t, `{apiVersion: apps/v1, kind: ReplicaSet, metadata: {name: probe, namespace: `+ns+`},
-			spec: {selector: {matchLabels: {a: b}}, template: {metadata: {labels: {a: b}}, spec: {containers: [{name: a, image: a}]}}}}`)
-		if err := c.Create(t.Context(), set, client.DryRunAll); err == nil || !strings.Contains(err.Error(), "exceeded quota") {
-			return fmt.Errorf("got %v, want an exceeded quota", err)
+		probe := &appsv1.ReplicaSet{
+			ObjectMeta: objectMeta(ns, "probe"),
+			Spec:       appsv1.ReplicaSetSpec{Selector: appSelector("probe"), Template: podTemplate("probe", nil)},
 		}
-		return nil
+		return checkErrorContains(c.Create(t.Context(), probe, client.DryRunAll), "exceeded quota")
 	})
 
 	create(t, web)
-	awaitVerdict(t, web, func() error { return keep.Ready(web) }, "Reconciling ChildNotReady", "exceeded quota")
+
+	ready := func() error { return keep.Ready(web) }
+	awaitState(t, web, ready, "Reconciling ChildNotReady", "exceeded quota")
 }
 
+// For a stuck or failed Job, keep.Ready names a kubectl command that selects the Job's pod.
 func TestReadinessOfAJobNamesItsPods(t *testing.T) {
 	t.Parallel()
-	for behaviour, text := range map[string]string{"image-pull-error": "it is still running", "crash": "backoff limit; to see why"} {
-		job := &batchv1.Job{ObjectMeta: metav1.ObjectMeta{Namespace: namespace(t), Name: "migrate"}}
+	for behaviour, wantMessage := range map[string]string{
+		"image-pull-error": "it is still running",
+		"crash":            "backoff limit; to see why",
+	} {
+		job := &batchv1.Job{ObjectMeta: metav1.ObjectMeta{Namespace: createNamespace(t), Name: "migrate"}}
 		job.Spec.BackoffLimit = new(int32(0))
-		job.Spec.Template = template("migrate", map[string]string{simulate: behaviour})
+		job.Spec.Template = podTemplate("migrate", map[string]string{simulateAnnotation: behaviour})
 		job.Spec.Template.Spec.RestartPolicy = corev1.RestartPolicyNever
 		create(t, job)
 
-		message := awaitVerdict(t, job, func() error { return keep.Ready(job) }, text)
-		if got := podsOfCommand(t, message); len(got) != 1 {
-			t.Errorf("%s: the command selects %d pods, want 1", message, len(got))
-		}
+		message := awaitState(t, job, func() error { return keep.Ready(job) }, wantMessage)
+
+		expect.Equal(t, "pods selected by "+message, len(podsOfCommand(t, message)), 1)
 	}
 }

@@ -4,8 +4,6 @@
 package cluster_test
 
 import (
-	"errors"
-	"fmt"
 	"strings"
 	"testing"
 
@@ -14,74 +12,103 @@ import (
 
 	"github.com/wherry-dev/wherry/client"
 	"github.com/wherry-dev/wherry/controller/keep"
+	"github.com/wherry-dev/wherry/internal/expect"
 	"github.com/wherry-dev/wherry/test/internal/harness"
 )
 
-// expectRefused checks err, and whether it advises to delete the old child.
-func (f *siteFixture) expectRefused(err error, withAdvice bool) {
+// When a child is renamed, Children.Apply creates the new one before it prunes the old one. That
+// fails if both need something unique. Apply must then keep the old child, and advise the user to
+// delete it. It must not give that advice if the new child is simply invalid.
+const withAdvice, withoutAdvice = true, false
+
+// expectRefused checks that err has the reason Refused, and whether it has that advice.
+func (f *siteFixture) expectRefused(err error, wantAdvice bool) {
 	f.Helper()
 	_, reason, message := keep.StateOf(err)
-	if reason != "Refused" || strings.Contains(message, "delete the old child") != withAdvice {
-		f.Errorf("got %s: %q, want Refused; want the advice about the old child: %t", reason, message, withAdvice)
-	}
+	expect.Equal(f, "reason for "+message, reason, "Refused")
+	hasAdvice := strings.Contains(message, "delete the old child")
+	expect.Equal(f, "advice in "+message, hasAdvice, wantAdvice)
 }
 
 func TestRenamedServiceNeedsTheOldNodePort(t *testing.T) {
 	f := newSiteFixture(t)
-	children := keep.Children{FieldOwner: "site-operator", Kinds: []client.ObjectList{&corev1.ServiceList{}}}
+	children := childrenOfKinds("site-operator", &corev1.ServiceList{})
+	apply := func(child client.Object) error { return children.Apply(t.Context(), f.live, f.site, child) }
 	service := func(name string, nodePort int32) *corev1.Service {
-		ports := []corev1.ServicePort{{Port: 80, NodePort: nodePort}}
-		return &corev1.Service{ObjectMeta: f.named(name), Spec: corev1.ServiceSpec{Type: corev1.ServiceTypeNodePort, Ports: ports}}
+		return &corev1.Service{ObjectMeta: f.objectMeta(name), Spec: corev1.ServiceSpec{
+			Type:  corev1.ServiceTypeNodePort,
+			Ports: []corev1.ServicePort{{Port: 80, NodePort: nodePort}},
+		}}
 	}
-	old := service("old", 0)
-	harness.Must(t, children.Apply(t.Context(), f.live, f.site, old))
-	port := old.Spec.Ports[0].NodePort
 
-	f.expectRefused(children.Apply(t.Context(), f.live, f.site, service("new", port)), true)
-	f.expectRefused(children.Apply(t.Context(), f.live, f.site, service("out-of-range", 1)), false)
+	old := service("old", 0) // the server chooses a free port
+	harness.Must(t, apply(old))
+	takenPort := old.Spec.Ports[0].NodePort
+
+	f.expectRefused(apply(service("new", takenPort)), withAdvice)
+	f.expectRefused(apply(service("out-of-range", 1)), withoutAdvice)
 	f.expectUnchanged(old)
 
+	// Following the advice helps.
 	f.delete(old)
-	harness.Must(t, children.Apply(t.Context(), f.live, f.site, service("new", port)))
+	harness.Must(t, apply(service("new", takenPort)))
 }
 
 func TestRenamedIngressNeedsTheOldHost(t *testing.T) {
+	const takenHost = "blog.example.com"
 	f := newSiteFixture(t)
-	ingresses := &unstructured.UnstructuredList{Object: map[string]any{"apiVersion": "networking.k8s.io/v1", "kind": "IngressList"}}
-	children := keep.Children{FieldOwner: "site-operator", Kinds: []client.ObjectList{ingresses}}
+	ingresses := &unstructured.UnstructuredList{}
+	ingresses.SetAPIVersion("networking.k8s.io/v1")
+	ingresses.SetKind("IngressList")
+	children := childrenOfKinds("site-operator", ingresses)
+	apply := func(child client.Object) error { return children.Apply(t.Context(), f.live, f.site, child) }
 	ingress := func(name, host string) client.Object {
-		const text = `{apiVersion: networking.k8s.io/v1, kind: Ingress, metadata: {namespace: %s, name: %s}, spec: {rules: [{host: %s}]}}`
-		return objectFrom(t, fmt.Sprintf(text, f.site.Namespace, name, host))
+		return &unstructured.Unstructured{Object: map[string]any{
+			"apiVersion": "networking.k8s.io/v1",
+			"kind":       "Ingress",
+			"metadata":   map[string]any{"namespace": f.site.Namespace, "name": name},
+			"spec":       map[string]any{"rules": []any{map[string]any{"host": host}}},
+		}}
 	}
-	old := ingress("old", "blog.example.com")
-	harness.Must(t, children.Apply(t.Context(), f.live, f.site, old))
-	f.allowEachHostOnce()
+
+	old := ingress("old", takenHost)
+	harness.Must(t, apply(old))
+	f.createForNamespace(uniqueHostPolicy, uniqueHostBinding)
 	eventually(t, "the policy is in force", func() error {
-		if err := c.Create(t.Context(), ingress("probe", "blog.example.com"), client.DryRunAll); !strings.Contains(fmt.Sprint(err), "is taken") {
-			return errors.Join(errors.New("the host is not taken"), err)
-		}
-		return nil
+		err := c.Create(t.Context(), ingress("probe", takenHost), client.DryRunAll)
+		return checkErrorContains(err, "is taken")
 	})
 
-	f.expectRefused(children.Apply(t.Context(), f.live, f.site, ingress("new", "blog.example.com")), true)
-	f.expectRefused(children.Apply(t.Context(), f.live, f.site, ingress("invalid", "No_Host")), false)
+	f.expectRefused(apply(ingress("new", takenHost)), withAdvice)
+	f.expectRefused(apply(ingress("invalid", "No_Host")), withoutAdvice)
 	f.expectUnchanged(old)
 
+	// Following the advice helps, once the policy has seen the deletion.
 	f.delete(old)
-	eventually(t, "the policy has seen the deletion", func() error {
-		return children.Apply(t.Context(), f.live, f.site, ingress("new", "blog.example.com"))
-	})
+	eventually(t, "the new Ingress is accepted", func() error { return apply(ingress("new", takenHost)) })
 }
 
-// allowEachHostOnce does what the webhook of an ingress controller does.
-func (f *siteFixture) allowEachHostOnce() {
-	inNamespace := strings.NewReplacer("NS", f.site.Namespace).Replace
-	policy := objectFrom(f.T, inNamespace(`{apiVersion: admissionregistration.k8s.io/v1, kind: ValidatingAdmissionPolicy, metadata: {name: NS},
-		spec: {paramKind: {apiVersion: networking.k8s.io/v1, kind: Ingress},
-			matchConstraints: {namespaceSelector: {matchLabels: {kubernetes.io/metadata.name: NS}},
-				resourceRules: [{apiGroups: [networking.k8s.io], apiVersions: [v1], operations: [CREATE], resources: [ingresses]}]},
-			validations: [{expression: "object.spec.rules[0].host != params.spec.rules[0].host", message: the host is taken}]}}`))
-	binding := objectFrom(f.T, inNamespace(`{apiVersion: admissionregistration.k8s.io/v1, kind: ValidatingAdmissionPolicyBinding,
-		metadata: {name: NS}, spec: {policyName: NS, validationActions: [Deny], paramRef: {selector: {}, parameterNotFoundAction: Allow}}}`))
-	create(f.T, policy, binding)
-}
+// uniqueHostPolicy rejects a second Ingress for a host, as an ingress controller's webhook does.
+const uniqueHostPolicy = `
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicy
+metadata: {name: $NAMESPACE}
+spec:
+  paramKind: {apiVersion: networking.k8s.io/v1, kind: Ingress}
+  matchConstraints:
+    namespaceSelector: {matchLabels: {kubernetes.io/metadata.name: $NAMESPACE}}
+    resourceRules:
+    - {apiGroups: [networking.k8s.io], apiVersions: [v1], operations: [CREATE], resources: [ingresses]}
+  validations:
+  - expression: object.spec.rules[0].host != params.spec.rules[0].host
+    message: the host is taken`
+
+// uniqueHostBinding evaluates that policy once for each existing Ingress.
+const uniqueHostBinding = `
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicyBinding
+metadata: {name: $NAMESPACE}
+spec:
+  policyName: $NAMESPACE
+  validationActions: [Deny]
+  paramRef: {selector: {}, parameterNotFoundAction: Allow}`

@@ -12,24 +12,36 @@ import (
 
 	"github.com/wherry-dev/wherry/client"
 	"github.com/wherry-dev/wherry/controller/keep"
+	"github.com/wherry-dev/wherry/internal/expect"
 	"github.com/wherry-dev/wherry/test/internal/guides/v1alpha1"
 	"github.com/wherry-dev/wherry/test/internal/harness"
 )
 
-// TestCleanUpIsSkippedOnlyWithoutTheChild follows "Deletion order" in docs/finalizers.md.
+// This test follows "Deletion order" in docs/finalizers.md. Two Sites play a database cluster and a
+// user who has an account on the cluster's server. When both are deleted, the user's clean-up must
+// still drop the account if the server runs. If the server is gone, it must not block the deletion.
 func TestCleanUpIsSkippedOnlyWithoutTheChild(t *testing.T) {
-	for name, deleteNamespace := range map[string]bool{"undeploy": false, "namespace": true} {
-		t.Run(name, func(t *testing.T) {
+	for _, tc := range []struct {
+		name            string
+		deleteNamespace bool // otherwise, only the two Sites are deleted
+		wantDropped     bool
+	}{
+		{name: "undeploy", deleteNamespace: false, wantDropped: true},
+		{name: "namespace", deleteNamespace: true, wantDropped: false},
+	} {
+		t.Run(tc.name, func(t *testing.T) {
 			f := newSiteFixture(t)
 			ctx, cluster := t.Context(), f.site
-			server := deployment(cluster.Namespace, "server", 1)
-			harness.Must(t, childrenOfKinds("cluster", &appsv1.DeploymentList{}).Apply(ctx, f.live, cluster, server))
-			user := &v1alpha1.Site{ObjectMeta: f.named("user")}
+			server := newDeployment(cluster.Namespace, "server", 1)
+			children := childrenOfKinds("cluster", &appsv1.DeploymentList{})
+			harness.Must(t, children.Apply(ctx, f.live, cluster, server))
+			user := &v1alpha1.Site{ObjectMeta: f.objectMeta("user")}
 			harness.Must(t, f.live.Create(ctx, user))
 
 			dropped := false
+			serverRuns := func() bool { return f.exists(server) && server.DeletionTimestamp == nil }
 			cleanUp := func() error {
-				if cluster.DeletionTimestamp != nil && (!f.exists(server) || server.DeletionTimestamp != nil) {
+				if cluster.DeletionTimestamp != nil && !serverRuns() {
 					return nil
 				}
 				dropped = true
@@ -39,27 +51,22 @@ func TestCleanUpIsSkippedOnlyWithoutTheChild(t *testing.T) {
 				_, err := keep.FinalizerUsing(ctx, f.live, user, "example.com/account", cluster, cleanUp)
 				harness.Must(t, err)
 			}
-			reconcileUser()
+			reconcileUser() // adds finalizers to the user and the cluster
 
-			if deleteNamespace {
+			if tc.deleteNamespace {
 				f.delete(&corev1.Namespace{ObjectMeta: metav1.ObjectMeta{Name: cluster.Namespace}})
-				f.waitUntilGone(server)
+				f.awaitGone(server)
 			} else {
 				// The deletion of a CRD does this in each namespace.
 				harness.Must(t, f.live.DeleteAllOf(ctx, &v1alpha1.Site{}, client.InNamespace(cluster.Namespace)))
 			}
-			for _, obj := range []*v1alpha1.Site{user, cluster} {
-				harness.Within(t, harness.Timeout, obj.Name+" is being deleted", func() bool {
-					return f.exists(obj) && obj.DeletionTimestamp != nil
-				})
-			}
-			reconcileUser()
+			f.awaitTerminating(user)
+			f.awaitTerminating(cluster)
+			reconcileUser() // runs the clean-up
 
-			f.waitUntilGone(user)
-			f.waitUntilGone(cluster)
-			if want := !deleteNamespace; dropped != want {
-				t.Errorf("the account was dropped: got %t, want %t", dropped, want)
-			}
+			f.awaitGone(user)
+			f.awaitGone(cluster)
+			expect.Equal(t, "the account was dropped", dropped, tc.wantDropped)
 		})
 	}
 }
