@@ -12,7 +12,6 @@ import (
 
 	batchv1 "k8s.io/api/batch/v1"
 	corev1 "k8s.io/api/core/v1"
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/client-go/util/workqueue"
 	clocktesting "k8s.io/utils/clock/testing"
 
@@ -22,69 +21,83 @@ import (
 	"github.com/wherry-dev/wherry/controller/builder"
 	"github.com/wherry-dev/wherry/examples/patterns"
 	"github.com/wherry-dev/wherry/examples/patterns/api"
+	"github.com/wherry-dev/wherry/internal/expect"
 	"github.com/wherry-dev/wherry/test/internal/harness"
 )
 
-const day = 24 * time.Hour
-
-func jobSpec() batchv1.JobSpec {
-	job := batchv1.JobSpec{BackoffLimit: new(int32(0)), Template: corev1.PodTemplateSpec{Spec: podSpec()}}
-	job.Template.Spec.RestartPolicy = corev1.RestartPolicyNever
-	return job
+// newNightlyBackup returns a Backup that runs a Job at each midnight. history is the number of
+// finished Jobs to keep.
+func newNightlyBackup(namespace string, history int) *api.Backup {
+	return &api.Backup{
+		ObjectMeta: objectMeta(namespace, "nightly"),
+		Spec:       api.BackupSpec{Hours: 24, History: history, Job: jobSpec()},
+	}
 }
 
-func nightly(namespace string, history int) *api.Backup {
-	return &api.Backup{ObjectMeta: named(namespace, "nightly"), Spec: api.BackupSpec{Hours: 24, History: history, Job: jobSpec()}}
-}
-
-// backups is a Backup with its operator. The clock starts at noon of a day before the Backup was created.
-type backups struct {
+// backupFixture is a nightly Backup and its operator, which has a fake clock. Nights are numbered
+// from 0.
+type backupFixture struct {
 	*api.Backup
-	t       *testing.T
-	clock   *clocktesting.FakeClock
-	first   time.Time // a midnight after the creation
-	created atomic.Int64
-	stop    func()
+	t             *testing.T
+	clock         *clocktesting.FakeClock
+	firstMidnight time.Time // of night 0, which is after the Backup's real creationTimestamp
+	jobsCreated   atomic.Int64
+	stopOperator  func()
 }
 
-func newBackups(t *testing.T, history int) *backups {
+// newBackupFixture creates the Backup and starts the operator. Its clock is at yesterday's noon.
+func newBackupFixture(t *testing.T, history int) *backupFixture {
 	today := time.Now().Truncate(day)
-	b := &backups{Backup: nightly(newNamespace(t), history), t: t, first: today.Add(2 * day)}
+	b := &backupFixture{
+		Backup:        newNightlyBackup(createNamespace(t), history),
+		t:             t,
+		firstMidnight: today.Add(2 * day),
+	}
 	b.clock = clocktesting.NewFakeClock(today.Add(-day / 2))
 	create(t, b.Backup)
-	b.start()
-	b.await("Reconciled")
+	b.startOperator()
+	b.awaitReadyReason("Reconciled")
 	return b
 }
 
-func (b *backups) start() {
-	b.stop = run(b.t.Context(), b.t, optionsFor(b.Namespace), counting(&b.created, http.MethodPost, "jobs"), func(mgr ctrl.Manager) error {
-		return (&patterns.BackupReconciler{Client: mgr.GetClient(), Clock: b.clock}).SetupWithManager(mgr)
-	})
+func (b *backupFixture) startOperator() {
+	setUp := func(mgr ctrl.Manager) error {
+		r := &patterns.BackupReconciler{Client: mgr.GetClient(), Clock: b.clock}
+		return r.SetupWithManager(mgr)
+	}
+	observe := countRequests(&b.jobsCreated, http.MethodPost, "jobs")
+	b.stopOperator = startManager(b.t.Context(), b.t, optionsFor(b.Namespace), observe, setUp)
 }
 
-func (b *backups) await(reason string) {
+// awaitReadyReason waits until the Backup's Ready condition has this reason.
+func (b *backupFixture) awaitReadyReason(reason string) {
 	b.t.Helper()
-	awaitReason(b.t, b.Backup, &b.Status.Conditions, reason)
+	awaitReadyReason(b.t, b.Backup, &b.Status.Conditions, reason)
 }
 
-func (b *backups) midnight(night int) time.Time { return b.first.Add(time.Duration(night) * day) }
+func (b *backupFixture) midnight(night int) time.Time {
+	return b.firstMidnight.Add(time.Duration(night) * day)
+}
 
-func (b *backups) jobName(night int) string { return fmt.Sprint("nightly-", b.midnight(night).Unix()) }
+func (b *backupFixture) jobName(night int) string {
+	return fmt.Sprint("nightly-", b.midnight(night).Unix())
+}
 
-// runNight moves the clock past a midnight, and waits until the status is about that night's Job and has a reason.
-func (b *backups) runNight(night int, reason string) {
+// runNight moves the clock past a midnight. It waits until the status records that night's run,
+// and the Ready condition has this reason.
+func (b *backupFixture) runNight(night int, reason string) {
 	b.t.Helper()
 	b.clock.SetTime(b.midnight(night).Add(time.Minute))
-	wake(b.t, b.Backup)
+	triggerReconcile(b.t, b.Backup)
 	harness.Eventually(b.t, "the run is noted", func() error {
-		harness.Must(b.t, read(b.t, b.Backup))
-		return want(b.Status.LastRun.UTC(), b.midnight(night).UTC())
+		harness.Must(b.t, reload(b.t, b.Backup))
+		return checkEqual(b.Status.LastRun.UTC(), b.midnight(night).UTC())
 	})
-	b.await(reason)
+	b.awaitReadyReason(reason)
 }
 
-func (b *backups) awaitJobs(names ...string) {
+// awaitJobs waits until the namespace has exactly these Jobs.
+func (b *backupFixture) awaitJobs(names ...string) {
 	b.t.Helper()
 	harness.Eventually(b.t, "the Jobs", func() error {
 		var jobs batchv1.JobList
@@ -93,89 +106,104 @@ func (b *backups) awaitJobs(names ...string) {
 		for _, job := range jobs.Items {
 			got = append(got, job.Name)
 		}
-		return want(got, names)
+		return checkStrings(got, names)
 	})
 }
 
-// simulate sets what the pods of later Jobs do.
-func (b *backups) simulate(what string) {
-	merge(b.t, b.Backup, fmt.Sprintf(`{"spec":{"job":{"template":{"metadata":{"annotations":{"wherry.dev/simulate":%q}}}}}}`, what))
+// setPodBehaviour sets what the simulated pods of later Jobs do, such as "fail" or "complete".
+func (b *backupFixture) setPodBehaviour(what string) {
+	const patch = `{"spec":{"job":{"template":{"metadata":{"annotations":{"wherry.dev/simulate":%q}}}}}}`
+	mergePatch(b.t, b.Backup, fmt.Sprintf(patch, what))
 	harness.Eventually(b.t, "the operator has the new spec", func() error {
-		harness.Must(b.t, read(b.t, b.Backup))
-		return want(b.Status.ObservedGeneration, b.Generation)
+		harness.Must(b.t, reload(b.t, b.Backup))
+		return checkEqual(b.Status.ObservedGeneration, b.Generation)
 	})
 }
 
+// The status records the last run, so even a restarted operator does not repeat a deleted Job.
 func TestDeletedJobsDoNotRunAgain(t *testing.T) {
 	t.Parallel()
-	b := newBackups(t, 5)
+	b := newBackupFixture(t, 5)
 	b.awaitJobs() // nothing is due for the time before the creation
 	b.runNight(0, "Reconciled")
 	b.runNight(3, "Reconciled") // the nights between are not made up for
 	b.awaitJobs(b.jobName(0), b.jobName(3))
 
-	background := client.PropagationPolicy(metav1.DeletePropagationBackground)
-	harness.Must(t, live.DeleteAllOf(t.Context(), &batchv1.Job{}, client.InNamespace(b.Namespace), background))
-	b.stop()
-	merge(t, b.Backup, `{"spec":{"history":4}}`) // the new generation shows when the new process has reconciled
-	b.start()
-	b.await("Reconciled")
+	harness.Must(t, live.DeleteAllOf(t.Context(), &batchv1.Job{}, client.InNamespace(b.Namespace), inBackground))
+	b.stopOperator()
+	// Any change of the spec will do: its generation shows when the new process has reconciled.
+	mergePatch(t, b.Backup, `{"spec":{"history":4}}`)
+	b.startOperator()
+	b.awaitReadyReason("Reconciled")
 	b.awaitJobs()
+
 	b.runNight(4, "Reconciled")
 	b.awaitJobs(b.jobName(4))
-	harness.Must(t, want(b.created.Load(), 3))
+	expect.Equal(t, "Jobs created in all", b.jobsCreated.Load(), 3)
 }
 
+// With a history of one, the older finished Job is pruned. A running Job stays, and so does one
+// that only has the Backup's label.
 func TestOnlyOwnFinishedJobsArePruned(t *testing.T) {
 	t.Parallel()
-	b := newBackups(t, 1)
-	foreign := &batchv1.Job{ObjectMeta: named(b.Namespace, "by-hand"), Spec: jobSpec()}
+	b := newBackupFixture(t, 1)
+	foreign := &batchv1.Job{ObjectMeta: objectMeta(b.Namespace, "by-hand"), Spec: jobSpec()}
 	foreign.Labels = map[string]string{"patterns.example.com/backup": b.Name}
 	create(t, foreign)
-	b.simulate("complete:1h")
+
+	b.setPodBehaviour("complete:1h") // still running when the test ends
 	b.runNight(0, "ChildNotReady")
-	b.simulate("fail")
+	b.setPodBehaviour("fail")
 	b.runNight(1, "ChildFailed")
-	b.simulate("complete")
+	b.setPodBehaviour("complete")
 	b.runNight(2, "Reconciled")
+
 	b.awaitJobs("by-hand", b.jobName(0), b.jobName(2))
 	harness.Eventually(t, "the pod of the pruned Job is gone", func() error {
 		var pods corev1.PodList
-		harness.Must(t, live.List(t.Context(), &pods, client.InNamespace(b.Namespace), client.MatchingLabels{"job-name": b.jobName(1)}))
-		return want(len(pods.Items), 0)
+		ofPrunedJob := client.MatchingLabels{"job-name": b.jobName(1)}
+		harness.Must(t, live.List(t.Context(), &pods, client.InNamespace(b.Namespace), ofPrunedJob))
+		return checkEqual(len(pods.Items), 0)
 	})
 }
 
+// A reconcile that reports a failed Job must still schedule the next night's run.
 func TestFailedJobKeepsTheTimer(t *testing.T) {
 	t.Parallel()
-	b := newBackups(t, 1)
-	b.simulate("fail")
+	b := newBackupFixture(t, 1)
+	b.setPodBehaviour("fail")
 	b.runNight(0, "ChildFailed")
-	b.stop()
+	b.stopOperator()
 
-	// With this backoff, only the timer can start a reconcile. It is short, because the clock stands just before midnight.
+	// With an hour of backoff, only the timer can start a second reconcile. The timer is short,
+	// because the clock stands just before midnight.
 	b.clock.SetTime(b.midnight(1).Add(-50 * time.Millisecond))
 	var runs atomic.Int64
-	run(t.Context(), t, optionsFor(b.Namespace), nil, func(mgr ctrl.Manager) error {
+	startManager(t.Context(), t, optionsFor(b.Namespace), nil, func(mgr ctrl.Manager) error {
 		backoff := workqueue.NewTypedItemExponentialFailureRateLimiter[ctrl.Request](time.Hour, time.Hour)
+		counter := reconcileCounter[*api.Backup]{Client: mgr.GetClient(), count: &runs}
 		return ctrl.NewControllerManagedBy(mgr).For(&api.Backup{}, builder.IgnoreOwnStatus).
 			WithOptions(controller.Options{RateLimiter: backoff}).
-			Complete(&patterns.BackupReconciler{Client: reconciles[*api.Backup]{mgr.GetClient(), &runs}, Clock: b.clock})
+			Complete(&patterns.BackupReconciler{Client: counter, Clock: b.clock})
 	})
+
 	harness.Within(t, harness.Timeout, "the timer starts a reconcile", func() bool { return runs.Load() >= 2 })
 	b.clock.SetTime(b.midnight(1))
 	b.awaitJobs(b.jobName(1))
 }
 
+// Deleting a failed Job does not make the Backup ready. Only the next successful run does.
 func TestFailedBackupStaysFailedWithoutItsJob(t *testing.T) {
 	t.Parallel()
-	b := newBackups(t, 5)
+	b := newBackupFixture(t, 5)
 	b.runNight(0, "Reconciled")
-	b.simulate("fail")
+	b.setPodBehaviour("fail")
 	b.runNight(1, "ChildFailed")
-	failed := &batchv1.Job{ObjectMeta: named(b.Namespace, b.jobName(1))}
-	harness.Must(t, live.Delete(t.Context(), failed, client.PropagationPolicy(metav1.DeletePropagationBackground)))
-	b.await("JobMissing")
-	b.simulate("complete")
+
+	failed := &batchv1.Job{ObjectMeta: objectMeta(b.Namespace, b.jobName(1))}
+	harness.Must(t, live.Delete(t.Context(), failed, inBackground))
+	b.awaitReadyReason("JobMissing")
+
+	b.setPodBehaviour("complete")
 	b.runNight(2, "Reconciled")
 }

@@ -17,28 +17,35 @@ import (
 	"github.com/wherry-dev/wherry/test/internal/harness"
 )
 
+// In these tests, two Routes compete for the host shop.example.com. Only the younger one has a TLS
+// Secret, so the certificate in the gateway's routing table shows which of them has the host.
+
+// A Route keeps its host even if an older Route is edited to ask for it.
 func TestEditedRouteDoesNotTakeAHost(t *testing.T) {
 	t.Parallel()
 	// Of two Routes of the same second, the one in the first namespace counts as the older.
-	a, b := newNamespace(t), newNamespace(t)
-	older, holder := newRoute(min(a, b), "blog", "blog.example.com"), newRoute(max(a, b), "shop", "shop.example.com")
-	create(t, tlsSecret(holder.Namespace), older, holder) // only the holder has a certificate
+	a, b := createNamespace(t), createNamespace(t)
+	older := newRoute(min(a, b), "blog", "blog.example.com")
+	holder := newRoute(max(a, b), "shop", shopHost)
+	create(t, tlsSecret(holder.Namespace), older, holder)
+
 	options := optionsFor(a)
 	options.Cache.DefaultNamespaces[b] = cache.Config{}
-	r := startReplica(t, options)
-	awaitReason(t, holder, &holder.Status.Conditions, "Reconciled")
-	r.await(t, 2, "shop.example.com", "first")
+	gateway := startGateway(t, options)
+	awaitReadyReason(t, holder, &holder.Status.Conditions, "Reconciled")
+	gateway.awaitTable(t, wantTable{size: 2, host: shopHost, certificate: certificate})
 
-	merge(t, older, `{"spec":{"host":"shop.example.com"}}`)
-	awaitReason(t, older, &older.Status.Conditions, "HostTaken")
-	r.await(t, 1, "shop.example.com", "first")
+	mergePatch(t, older, `{"spec":{"host":"shop.example.com"}}`)
+	awaitReadyReason(t, older, &older.Status.Conditions, "HostTaken")
+	gateway.awaitTable(t, wantTable{size: 1, host: shopHost, certificate: certificate})
 
-	merge(t, holder, `{"spec":{"service":"other"}}`)
-	awaitReason(t, holder, &holder.Status.Conditions, "Reconciled")
+	// The holder does not lose the host by an edit of its own, only by its deletion.
+	mergePatch(t, holder, `{"spec":{"service":"other"}}`)
+	awaitReadyReason(t, holder, &holder.Status.Conditions, "Reconciled")
 
 	harness.Must(t, live.Delete(t.Context(), holder))
-	awaitReason(t, older, &older.Status.Conditions, "Reconciled")
-	r.await(t, 1, "shop.example.com", "")
+	awaitReadyReason(t, older, &older.Status.Conditions, "Reconciled")
+	gateway.awaitTable(t, wantTable{size: 1, host: shopHost, certificate: ""})
 }
 
 // afterList calls a function after each List.
@@ -52,13 +59,17 @@ func (c afterList) List(ctx context.Context, list client.ObjectList, opts ...cli
 	return c.Client.List(ctx, list, opts...)
 }
 
-// The older Route asks for the host after the younger has found it free, but before it records that.
+// The older Route asks for the host after the younger has found it free, but before the younger has
+// recorded that in its status. In the end, the table and both statuses must name the same winner.
 func TestTableAgreesWithTheStatusAfterARaceForAHost(t *testing.T) {
 	t.Parallel()
-	namespace := newNamespace(t)
-	older, younger := newRoute(namespace, "a", "blog.example.com"), newRoute(namespace, "b", "shop.example.com")
+	namespace := createNamespace(t)
+	older := newRoute(namespace, "a", "blog.example.com")
+	younger := newRoute(namespace, "b", shopHost)
 	older.Spec.Secret = "missing"
 	create(t, tlsSecret(namespace), older)
+
+	// Pause the reconcile that lists the Routes for the host, and finds only the younger one.
 	var isPaused atomic.Bool
 	paused, resume := context.WithCancel(t.Context())
 	defer resume()
@@ -68,22 +79,24 @@ func TestTableAgreesWithTheStatusAfterARaceForAHost(t *testing.T) {
 			<-paused.Done()
 		}
 	}
-	r, options := &replica{}, optionsFor(namespace)
+	process, options := &gatewayProcess{}, optionsFor(namespace)
 	options.Controller.MaxConcurrentReconciles = 8
-	run(t.Context(), t, options, nil, func(mgr ctrl.Manager) error {
-		gateway := &patterns.Gateway{Client: mgr.GetClient(), Publish: r.publish}
-		routes := &patterns.RouteReconciler{Client: afterList{mgr.GetClient(), pause}}
+	startManager(t.Context(), t, options, nil, func(mgr ctrl.Manager) error {
+		gateway := &patterns.Gateway{Client: mgr.GetClient(), Publish: process.publish}
+		routes := &patterns.RouteReconciler{Client: afterList{Client: mgr.GetClient(), call: pause}}
 		return errors.Join(gateway.SetupWithManager(mgr), routes.SetupWithManager(t.Context(), mgr))
 	})
 
 	create(t, younger)
 	harness.Within(t, harness.Timeout, "the younger Route finds its host free", isPaused.Load)
-	r.await(t, 2, "shop.example.com", "first")
-	merge(t, older, `{"spec":{"host":"shop.example.com"}}`)
-	r.await(t, 1, "shop.example.com", "")
-	resume()
+	process.awaitTable(t, wantTable{size: 2, host: shopHost, certificate: certificate})
 
-	awaitReason(t, older, &older.Status.Conditions, "HostTaken")
-	awaitReason(t, younger, &younger.Status.Conditions, "Reconciled")
-	r.await(t, 1, "shop.example.com", "first")
+	// No status claims the host yet, so the table gives it to the older Route for now.
+	mergePatch(t, older, `{"spec":{"host":"shop.example.com"}}`)
+	process.awaitTable(t, wantTable{size: 1, host: shopHost, certificate: ""})
+
+	resume()
+	awaitReadyReason(t, older, &older.Status.Conditions, "HostTaken")
+	awaitReadyReason(t, younger, &younger.Status.Conditions, "Reconciled")
+	process.awaitTable(t, wantTable{size: 1, host: shopHost, certificate: certificate})
 }

@@ -1,7 +1,8 @@
 // SPDX-FileCopyrightText: The Wherry Authors
 // SPDX-License-Identifier: Apache-2.0
 
-// Package patterns_test runs examples/patterns on a real API server, and on the simulated cluster where the server has one.
+// Package patterns_test runs examples/patterns on a real API server, and on the simulated cluster
+// if the server has one. Most tests start their own manager for their own namespace.
 package patterns_test
 
 import (
@@ -10,6 +11,7 @@ import (
 	"fmt"
 	"net/http"
 	"os"
+	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -17,7 +19,9 @@ import (
 	"time"
 
 	"github.com/go-logr/logr"
+	batchv1 "k8s.io/api/batch/v1"
 	corev1 "k8s.io/api/core/v1"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	"k8s.io/apimachinery/pkg/api/meta"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/types"
@@ -32,8 +36,13 @@ import (
 	"github.com/wherry-dev/wherry/test/internal/harness"
 )
 
+const day = 24 * time.Hour
+
+// inBackground makes the deletion of a Job delete its pods too.
+const inBackground = client.PropagationPolicy(metav1.DeletePropagationBackground)
+
 var (
-	// A stock server has no controllers. make test-stock sets the variable.
+	// "make test-stock" sets the variable. It uses a plain kube-apiserver, which has no controllers.
 	env = &envtest.Environment{
 		Cluster:           os.Getenv("WHERRY_STOCK_SCENARIOS") == "",
 		CRDDirectoryPaths: []string{"../../../examples/patterns/api/crds.yaml"},
@@ -55,19 +64,25 @@ func TestMain(m *testing.M) {
 
 // optionsFor returns the options of a manager that sees one namespace.
 func optionsFor(namespace string) ctrl.Options {
-	return ctrl.Options{Scheme: scheme, Cache: cache.Options{DefaultNamespaces: map[string]cache.Config{namespace: {}}}}
+	return ctrl.Options{
+		Scheme: scheme,
+		Cache:  cache.Options{DefaultNamespaces: map[string]cache.Config{namespace: {}}},
+	}
 }
 
 // observer is called with each request of a manager that the server has answered.
 type observer func(*http.Request, *http.Response)
 
-type observed struct {
+// observingTransport passes each answered request to an observer.
+type observingTransport struct {
 	next    http.RoundTripper
 	observe observer
-	ended   func() error // a process that has ended sends nothing, although its manager needs a moment to stop
+	// ended returns an error once the simulated process has crashed. No request gets through after
+	// that, although the manager needs a moment to stop.
+	ended func() error
 }
 
-func (o observed) RoundTrip(req *http.Request) (*http.Response, error) {
+func (o observingTransport) RoundTrip(req *http.Request) (*http.Response, error) {
 	if err := o.ended(); err != nil {
 		return nil, err
 	}
@@ -78,24 +93,32 @@ func (o observed) RoundTrip(req *http.Request) (*http.Response, error) {
 	return res, err
 }
 
-// counting counts the requests with a method whose path has a resource. A watch is no GET.
-func counting(count *atomic.Int64, method, resource string) observer {
+// countRequests returns an observer that counts the requests with this method for this resource.
+// It ignores watches.
+func countRequests(count *atomic.Int64, method, resource string) observer {
 	return func(req *http.Request, _ *http.Response) {
-		if req.Method == method && strings.Contains(req.URL.Path, "/"+resource) && !req.URL.Query().Has("watch") {
+		matches := req.Method == method && strings.Contains(req.URL.Path, "/"+resource)
+		if matches && !req.URL.Query().Has("watch") {
 			count.Add(1)
 		}
 	}
 }
 
-// run starts a manager, which runs until stop is called, ctx ends or the test ends.
-func run(ctx context.Context, t *testing.T, options ctrl.Options, observe observer, setUp func(ctrl.Manager) error) (stop func()) {
+// startManager runs a manager with the controllers that setUp adds, until stop is called or the
+// test ends. Cancelling ctx simulates a crash. observe may be nil.
+func startManager(
+	ctx context.Context, t *testing.T, options ctrl.Options, observe observer, setUp func(ctrl.Manager) error,
+) (stop func()) {
 	t.Helper()
 	config, ended := rest.CopyConfig(env.Config), ctx.Err
-	config.Wrap(func(next http.RoundTripper) http.RoundTripper { return observed{next, observe, ended} })
+	config.Wrap(func(next http.RoundTripper) http.RoundTripper {
+		return observingTransport{next: next, observe: observe, ended: ended}
+	})
 	options.Metrics.BindAddress = "0"
 	mgr, err := ctrl.NewManager(config, options)
 	harness.Must(t, err)
 	harness.Must(t, setUp(mgr))
+
 	ctx, cancel := context.WithCancel(ctx)
 	done := make(chan error, 1)
 	go func() { done <- mgr.Start(ctx) }()
@@ -109,32 +132,40 @@ func run(ctx context.Context, t *testing.T, options ctrl.Options, observe observ
 	return stop
 }
 
-// reconciles counts the reads of kind T. Each reconciler reads its own object once in a reconcile.
-type reconciles[T client.Object] struct {
+// reconcileCounter is a client that counts the reads of kind T. That is the number of reconciles,
+// because each of them reads its own object once.
+type reconcileCounter[T client.Object] struct {
 	client.Client
 	count *atomic.Int64
 }
 
-func (c reconciles[T]) Get(ctx context.Context, key client.ObjectKey, obj client.Object, opts ...client.GetOption) error {
+func (c reconcileCounter[T]) Get(ctx context.Context, key client.ObjectKey, obj client.Object, opts ...client.GetOption) error {
 	if _, ok := obj.(T); ok {
 		c.count.Add(1)
 	}
 	return c.Client.Get(ctx, key, obj, opts...)
 }
 
-func newNamespace(t *testing.T) string {
+func createNamespace(t *testing.T) string {
 	t.Helper()
 	namespace := &corev1.Namespace{ObjectMeta: metav1.ObjectMeta{GenerateName: "patterns-"}}
 	create(t, namespace)
 	return namespace.Name
 }
 
-func named(namespace, name string) metav1.ObjectMeta {
+func objectMeta(namespace, name string) metav1.ObjectMeta {
 	return metav1.ObjectMeta{Namespace: namespace, Name: name}
 }
 
 func podSpec() corev1.PodSpec {
 	return corev1.PodSpec{Containers: []corev1.Container{{Name: "main", Image: "example.com/main"}}}
+}
+
+// jobSpec returns the spec of a Job that fails if its first pod does.
+func jobSpec() batchv1.JobSpec {
+	job := batchv1.JobSpec{BackoffLimit: new(int32(0)), Template: corev1.PodTemplateSpec{Spec: podSpec()}}
+	job.Template.Spec.RestartPolicy = corev1.RestartPolicyNever
+	return job
 }
 
 func create(t *testing.T, objects ...client.Object) {
@@ -144,29 +175,31 @@ func create(t *testing.T, objects ...client.Object) {
 	}
 }
 
-func read(t *testing.T, obj client.Object) error {
+// reload updates obj with its state on the server.
+func reload(t *testing.T, obj client.Object) error {
 	return live.Get(t.Context(), client.ObjectKeyFromObject(obj), obj)
 }
 
-func merge(t *testing.T, obj client.Object, patch string) {
+func mergePatch(t *testing.T, obj client.Object, patch string) {
 	t.Helper()
 	harness.Must(t, live.Patch(t.Context(), obj, client.RawPatch(types.MergePatchType, []byte(patch))))
 }
 
-// wake starts a reconcile, as a timer would if the clock were real.
-func wake(t *testing.T, obj client.Object) {
+// triggerReconcile starts a reconcile, as a timer would if the clock were real.
+func triggerReconcile(t *testing.T, obj client.Object) {
 	t.Helper()
-	merge(t, obj, fmt.Sprintf(`{"metadata":{"annotations":{"example.com/wake":"%d"}}}`, time.Now().UnixNano()))
+	mergePatch(t, obj, fmt.Sprintf(`{"metadata":{"annotations":{"example.com/wake":"%d"}}}`, time.Now().UnixNano()))
 }
 
-// awaitReason waits until the condition Ready is about the spec, and has a reason. conditions points into obj.
-func awaitReason(t *testing.T, obj client.Object, conditions *[]metav1.Condition, reason string) {
+// awaitReadyReason reloads obj until its Ready condition has this reason for the current
+// generation. conditions must point into obj.
+func awaitReadyReason(t *testing.T, obj client.Object, conditions *[]metav1.Condition, reason string) {
 	t.Helper()
 	harness.Eventually(t, "the reason of "+obj.GetName()+" is "+reason, func() error {
-		harness.Must(t, read(t, obj))
+		harness.Must(t, reload(t, obj))
 		ready := meta.FindStatusCondition(*conditions, "Ready")
 		if ready == nil || ready.ObservedGeneration != obj.GetGeneration() {
-			return errors.New("the status is not about the spec")
+			return errors.New("there is no Ready condition for the current generation")
 		}
 		if ready.Reason != reason {
 			return fmt.Errorf("%s: %s", ready.Reason, ready.Message)
@@ -175,9 +208,25 @@ func awaitReason(t *testing.T, obj client.Object, conditions *[]metav1.Condition
 	})
 }
 
-// want returns an error unless two values are printed alike.
-func want[T any](got, want T) error {
-	if fmt.Sprint(got) != fmt.Sprint(want) {
+// expectNotFound checks the error from reading an object that must not exist.
+func expectNotFound(t *testing.T, what string, err error) {
+	t.Helper()
+	if !apierrors.IsNotFound(err) {
+		t.Errorf("%s: got error %v, want NotFound", what, err)
+	}
+}
+
+// checkStrings is checkEqual for slices.
+func checkStrings(got, want []string) error {
+	if !slices.Equal(got, want) {
+		return fmt.Errorf("got %q, want %q", got, want)
+	}
+	return nil
+}
+
+// checkEqual returns an error unless got equals want. It is for checks that are retried.
+func checkEqual[T comparable](got, want T) error {
+	if got != want {
 		return fmt.Errorf("got %v, want %v", got, want)
 	}
 	return nil

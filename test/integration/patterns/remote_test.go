@@ -6,7 +6,6 @@ package patterns_test
 import (
 	"os"
 	"path/filepath"
-	"strings"
 	"testing"
 	"time"
 
@@ -22,11 +21,17 @@ import (
 	"github.com/wherry-dev/wherry/controller/keep"
 	"github.com/wherry-dev/wherry/examples/patterns"
 	"github.com/wherry-dev/wherry/examples/patterns/api"
+	"github.com/wherry-dev/wherry/internal/expect"
 	"github.com/wherry-dev/wherry/test/envtest"
 	"github.com/wherry-dev/wherry/test/internal/harness"
 )
 
-// The package's server is the hub. The spoke has the hub's CRDs, so its garbage collector can look for a RemoteApp.
+// The operator watches RemoteApps in one cluster, the hub, and creates their Deployments in
+// another, the spoke. There, a ConfigMap called the anchor owns the Deployment in place of the
+// RemoteApp.
+//
+// The package's server is the hub. The spoke has the hub's CRDs, so its garbage collector can look
+// for a RemoteApp.
 func TestChildrenInAnotherCluster(t *testing.T) {
 	t.Parallel()
 	spokeEnv := &envtest.Environment{Cluster: true, CRDDirectoryPaths: env.CRDDirectoryPaths}
@@ -34,7 +39,8 @@ func TestChildrenInAnotherCluster(t *testing.T) {
 	harness.Must(t, err)
 	user, err := spokeEnv.AddUser(envtest.User{Name: "hub"}, nil)
 	harness.Must(t, err)
-	for name, scenario := range map[string]func(*testing.T, *remote){
+
+	for name, scenario := range map[string]func(*testing.T, *remoteFixture){
 		"the hub's object as the owner loses the children": hubObjectAsOwner,
 		"one client repairs the children":                  oneClientRepairs,
 		"new credentials":                                  newCredentials,
@@ -45,75 +51,95 @@ func TestChildrenInAnotherCluster(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			scenario(t, newRemote(t, spoke, newSpokeProxy(t, user.Config())))
+			scenario(t, newRemoteFixture(t, spoke, newSpokeProxy(t, user.Config())))
 		})
 	}
 }
 
-// remote is a RemoteApp with its Secret in the hub, and the names of its objects in the spoke.
-type remote struct {
-	spoke  client.Client
-	proxy  *spokeProxy
+// remoteFixture is a RemoteApp and the objects that belong to it.
+type remoteFixture struct {
+	spoke client.Client // the test's own access, which bypasses the proxy
+	proxy *spokeProxy   // the operator's access
+
+	// These exist in the hub. The Secret has the kubeconfig for the proxy.
 	app    *api.RemoteApp
 	secret *corev1.Secret
+
+	// These name the objects that the operator will create in the spoke.
 	anchor *corev1.ConfigMap
 	child  *appsv1.Deployment
 }
 
-func newRemote(t *testing.T, spoke client.Client, proxy *spokeProxy) *remote {
-	ns := newNamespace(t)
+// newRemoteFixture creates a namespace in both clusters, the operator's Role in the spoke, and the
+// RemoteApp with its Secret. It does not start the operator.
+func newRemoteFixture(t *testing.T, spoke client.Client, proxy *spokeProxy) *remoteFixture {
+	ns := createNamespace(t)
 	for _, obj := range []client.Object{
-		&corev1.Namespace{ObjectMeta: named("", ns)},
-		&rbacv1.Role{ObjectMeta: named(ns, "hub"), Rules: []rbacv1.PolicyRule{ // as in docs/other-clusters.md
+		&corev1.Namespace{ObjectMeta: objectMeta("", ns)},
+		&rbacv1.Role{ObjectMeta: objectMeta(ns, "hub"), Rules: []rbacv1.PolicyRule{ // as in docs/other-clusters.md
 			{APIGroups: []string{""}, Resources: []string{"configmaps"}, Verbs: []string{"get", "create", "delete"}},
 			{APIGroups: []string{""}, Resources: []string{"configmaps/finalizers"}, Verbs: []string{"update"}},
-			{APIGroups: []string{"apps"}, Resources: []string{"deployments"}, Verbs: []string{"get", "list", "create", "patch", "delete"}},
+			{
+				APIGroups: []string{"apps"},
+				Resources: []string{"deployments"},
+				Verbs:     []string{"get", "list", "create", "patch", "delete"},
+			},
 		}},
 		&rbacv1.RoleBinding{
-			ObjectMeta: named(ns, "hub"),
-			RoleRef:    rbacv1.RoleRef{Kind: "Role", Name: "hub"}, Subjects: []rbacv1.Subject{{Kind: "User", Name: "hub"}},
+			ObjectMeta: objectMeta(ns, "hub"),
+			RoleRef:    rbacv1.RoleRef{Kind: "Role", Name: "hub"},
+			Subjects:   []rbacv1.Subject{{Kind: "User", Name: "hub"}},
 		},
 	} {
 		harness.Must(t, spoke.Create(t.Context(), obj))
 	}
-	r := &remote{
-		spoke: spoke, proxy: proxy, app: remoteApp(ns, "web", "spoke"),
-		secret: &corev1.Secret{ObjectMeta: named(ns, "spoke"), Data: proxy.kubeconfig(t, clientcmdapi.AuthInfo{Token: "first"}, "")},
-		anchor: &corev1.ConfigMap{ObjectMeta: named(ns, "web-anchor")},
-		child:  &appsv1.Deployment{ObjectMeta: named(ns, "web")},
+
+	kubeconfig := proxy.kubeconfig(t, clientcmdapi.AuthInfo{Token: initialToken}, "")
+	r := &remoteFixture{
+		spoke:  spoke,
+		proxy:  proxy,
+		app:    remoteApp(ns, "web", "spoke"),
+		secret: &corev1.Secret{ObjectMeta: objectMeta(ns, "spoke"), Data: kubeconfig},
+		anchor: &corev1.ConfigMap{ObjectMeta: objectMeta(ns, "web-anchor")},
+		child:  &appsv1.Deployment{ObjectMeta: objectMeta(ns, "web")},
 	}
 	create(t, r.secret, r.app)
 	return r
 }
 
 func remoteApp(namespace, name, secret string) *api.RemoteApp {
-	return &api.RemoteApp{ObjectMeta: named(namespace, name), Spec: api.RemoteAppSpec{KubeconfigSecret: secret, Image: "example.com/web:1"}}
+	return &api.RemoteApp{
+		ObjectMeta: objectMeta(namespace, name),
+		Spec:       api.RemoteAppSpec{KubeconfigSecret: secret, Image: "example.com/web:1"},
+	}
 }
 
-// runHub starts the operator. Like a new project, it does not cache Secrets.
-func runHub(t *testing.T, namespace string, timeout time.Duration) (stop func()) {
+// startHubOperator starts the operator. Like a new project, it does not cache Secrets.
+func startHubOperator(t *testing.T, namespace string, timeout time.Duration) (stop func()) {
 	options := optionsFor(namespace)
 	options.Client.Cache = &client.CacheOptions{DisableFor: []client.Object{&corev1.Secret{}}}
-	return run(t.Context(), t, options, nil, func(mgr ctrl.Manager) error {
-		return (&patterns.RemoteAppReconciler{Client: mgr.GetClient(), Poll: 300 * time.Millisecond, Timeout: timeout}).SetupWithManager(mgr)
+	return startManager(t.Context(), t, options, nil, func(mgr ctrl.Manager) error {
+		r := &patterns.RemoteAppReconciler{Client: mgr.GetClient(), Poll: 300 * time.Millisecond, Timeout: timeout}
+		return r.SetupWithManager(mgr)
 	})
 }
 
 // deploy starts the operator, and reads the child once it is ready.
-func (r *remote) deploy(t *testing.T) (stop func()) {
+func (r *remoteFixture) deploy(t *testing.T) (stop func()) {
 	t.Helper()
-	stop = runHub(t, r.app.Namespace, harness.Timeout)
-	r.await(t, "Reconciled")
-	harness.Must(t, r.read(t, r.child))
+	stop = startHubOperator(t, r.app.Namespace, harness.Timeout)
+	r.awaitReadyReason(t, "Reconciled")
+	harness.Must(t, r.readFromSpoke(t, r.child))
 	return stop
 }
 
-func (r *remote) await(t *testing.T, reason string) {
+// awaitReadyReason waits until the RemoteApp's Ready condition has this reason.
+func (r *remoteFixture) awaitReadyReason(t *testing.T, reason string) {
 	t.Helper()
-	awaitReason(t, r.app, &r.app.Status.Conditions, reason)
+	awaitReadyReason(t, r.app, &r.app.Status.Conditions, reason)
 }
 
-func (r *remote) read(t *testing.T, obj client.Object) error {
+func (r *remoteFixture) readFromSpoke(t *testing.T, obj client.Object) error {
 	return r.spoke.Get(t.Context(), client.ObjectKeyFromObject(obj), obj)
 }
 
@@ -124,132 +150,176 @@ func awaitGone(t *testing.T, c client.Client, obj client.Object) {
 	})
 }
 
-func hubObjectAsOwner(t *testing.T, r *remote) {
+// This is why there is an anchor: the spoke's garbage collector deletes a child whose owner exists
+// only in the hub. The anchor's child stays.
+func hubObjectAsOwner(t *testing.T, r *remoteFixture) {
 	r.deploy(t)
-	uid, lost := r.child.UID, &corev1.ConfigMap{ObjectMeta: named(r.app.Namespace, "lost")}
+	uid := r.child.UID
+
+	lost := &corev1.ConfigMap{ObjectMeta: objectMeta(r.app.Namespace, "lost")}
 	children := keep.Children{FieldOwner: "mistake", Kinds: []client.ObjectList{&corev1.ConfigMapList{}}}
 	harness.Must(t, children.Apply(t.Context(), r.spoke, r.app, lost))
+
 	awaitGone(t, r.spoke, lost)
-	harness.Must(t, r.read(t, r.child), r.read(t, r.anchor))
-	harness.Must(t, want(r.child.UID, uid), want(r.child.OwnerReferences[0].UID, r.anchor.UID))
+	harness.Must(t, r.readFromSpoke(t, r.child), r.readFromSpoke(t, r.anchor))
+	expect.Equal(t, "UID of the Deployment", r.child.UID, uid)
+	expect.Equal(t, "owner of the Deployment", r.child.OwnerReferences[0].UID, r.anchor.UID)
 }
 
-func oneClientRepairs(t *testing.T, r *remote) {
+// The operator recreates a deleted child, and reuses its client for the spoke. A new client would
+// show as another discovery request.
+func oneClientRepairs(t *testing.T, r *remoteFixture) {
 	r.deploy(t)
 	discoveries := r.proxy.discoveries.Load()
+	if discoveries == 0 {
+		t.Fatal("the proxy has counted no discovery request of the first client")
+	}
+
 	harness.Must(t, r.spoke.Delete(t.Context(), r.child))
-	harness.Eventually(t, "the child is back", func() error { return r.read(t, r.child) })
-	second := remoteApp(r.app.Namespace, "second", r.secret.Name) // its finalizer changes the Secret, but not the kubeconfig
+	harness.Eventually(t, "the child is back", func() error { return r.readFromSpoke(t, r.child) })
+
+	// A second RemoteApp adds its finalizer to the Secret, but does not change the kubeconfig.
+	second := remoteApp(r.app.Namespace, "second", r.secret.Name)
 	create(t, second)
-	awaitReason(t, second, &second.Status.Conditions, "Reconciled")
-	harness.Must(t, want(discoveries > 0, true), want(r.proxy.discoveries.Load(), discoveries))
+	awaitReadyReason(t, second, &second.Status.Conditions, "Reconciled")
+	expect.Equal(t, "discovery requests", r.proxy.discoveries.Load(), discoveries)
 }
 
-func newCredentials(t *testing.T, r *remote) {
+// When its token is revoked, the operator retries until the Secret has the new one.
+func newCredentials(t *testing.T, r *remoteFixture) {
 	r.deploy(t)
+
 	r.proxy.token.Store("second")
-	r.await(t, "Retrying")
-	harness.Must(t, read(t, r.secret))
+	r.awaitReadyReason(t, "Retrying")
+
+	harness.Must(t, reload(t, r.secret))
 	r.secret.Data = r.proxy.kubeconfig(t, clientcmdapi.AuthInfo{Token: "second"}, "")
 	harness.Must(t, live.Update(t.Context(), r.secret))
-	r.await(t, "Reconciled")
+	r.awaitReadyReason(t, "Reconciled")
 }
 
-func hangingSpoke(t *testing.T, r *remote) {
+// A spoke that never answers makes the reconcile time out, and the status says so.
+func hangingSpoke(t *testing.T, r *remoteFixture) {
 	r.proxy.hangs.Store(true)
-	runHub(t, r.app.Namespace, time.Second)
+	startHubOperator(t, r.app.Namespace, time.Second)
+
 	harness.Within(t, harness.Timeout, "the spoke gets a request", func() bool { return r.proxy.requests.Load() > 0 })
-	r.await(t, "Retrying")
-	checkMessage(t, r.app, "ReconciliationTimeout")
+	r.awaitReadyReason(t, "Retrying")
+	expectReadyMessage(t, r.app, "ReconciliationTimeout")
 }
 
-func restoredHub(t *testing.T, r *remote) {
+// A RemoteApp that is restored from a backup has a new UID, but still updates and deletes its
+// child.
+func restoredHub(t *testing.T, r *remoteFixture) {
 	stop := r.deploy(t)
 	stop()
 	uid := r.child.UID
+
+	// Replace the hub's objects with copies, without running their clean-up.
 	for _, obj := range []client.Object{r.secret, r.app} {
-		harness.Must(t, read(t, obj))
+		harness.Must(t, reload(t, obj))
 		finalizers := obj.DeepCopyObject().(client.Object).GetFinalizers()
-		merge(t, obj, `{"metadata":{"finalizers":null}}`)
+		mergePatch(t, obj, `{"metadata":{"finalizers":null}}`)
 		harness.Must(t, live.Delete(t.Context(), obj))
 		obj.SetUID("")
 		obj.SetResourceVersion("")
 		obj.SetFinalizers(finalizers)
 		create(t, obj)
 	}
-	merge(t, r.app, `{"spec":{"image":"example.com/web:2"}}`)
+
+	mergePatch(t, r.app, `{"spec":{"image":"example.com/web:2"}}`)
 	r.deploy(t)
-	harness.Must(t, want(r.child.UID, uid), want(r.child.Spec.Template.Spec.Containers[0].Image, "example.com/web:2"))
+	expect.Equal(t, "UID of the Deployment", r.child.UID, uid)
+	expect.Equal(t, "image", r.child.Spec.Template.Spec.Containers[0].Image, "example.com/web:2")
+
 	harness.Must(t, live.Delete(t.Context(), r.app))
 	awaitGone(t, r.spoke, r.child)
 }
 
-// The Secret is deleted too, as it is with its namespace.
-func deletionWaits(t *testing.T, r *remote) {
+// A deleted RemoteApp stays until the spoke is reachable and its objects there are gone. So does
+// the Secret, which is deleted at the same time, as it would be with its namespace.
+func deletionWaits(t *testing.T, r *remoteFixture) {
 	r.deploy(t)
 	harness.Must(t, client.AddFinalizer(t.Context(), r.spoke, nil, r.child, "example.com/slow"))
 	r.proxy.isDown.Store(true)
+
 	harness.Must(t, live.Delete(t.Context(), r.secret), live.Delete(t.Context(), r.app))
-	r.await(t, "Retrying")
+	r.awaitReadyReason(t, "Retrying")
+
 	r.proxy.isDown.Store(false)
 	harness.Within(t, harness.Timeout, "the child is being deleted", func() bool {
-		harness.Must(t, r.read(t, r.child))
+		harness.Must(t, r.readFromSpoke(t, r.child))
 		return r.child.DeletionTimestamp != nil
 	})
-	r.await(t, "Deleting")
+	r.awaitReadyReason(t, "Deleting")
+
 	harness.Must(t, client.RemoveFinalizer(t.Context(), r.spoke, nil, r.child, "example.com/slow"))
 	awaitGone(t, live, r.app)
-	harness.Must(t, want(apierrors.IsNotFound(r.read(t, r.child)), true), want(apierrors.IsNotFound(r.read(t, r.anchor)), true))
+	expectNotFound(t, "the Deployment", r.readFromSpoke(t, r.child))
+	expectNotFound(t, "the anchor", r.readFromSpoke(t, r.anchor))
 	awaitGone(t, live, r.secret)
 }
 
-func foreignAnchor(t *testing.T, r *remote) {
+// If somebody else's ConfigMap has the anchor's name, the operator neither changes nor deletes it.
+func foreignAnchor(t *testing.T, r *remoteFixture) {
 	harness.Must(t, r.spoke.Create(t.Context(), r.anchor))
 	version := r.anchor.ResourceVersion
-	runHub(t, r.app.Namespace, harness.Timeout)
-	r.await(t, "NameTaken")
+
+	startHubOperator(t, r.app.Namespace, harness.Timeout)
+	r.awaitReadyReason(t, "NameTaken")
+
 	harness.Must(t, live.Delete(t.Context(), r.app))
 	awaitGone(t, live, r.app)
-	harness.Must(t, r.read(t, r.anchor))
-	harness.Must(t, want(r.anchor.ResourceVersion, version))
+	harness.Must(t, r.readFromSpoke(t, r.anchor))
+	expect.Equal(t, "resourceVersion of the ConfigMap", r.anchor.ResourceVersion, version)
 }
 
-func checkMessage(t *testing.T, app *api.RemoteApp, part string) {
+func expectReadyMessage(t *testing.T, app *api.RemoteApp, part string) {
 	t.Helper()
-	if message := meta.FindStatusCondition(app.Status.Conditions, "Ready").Message; !strings.Contains(message, part) {
-		t.Errorf("%s: the message %q lacks %q", app.Name, message, part)
-	}
+	ready := meta.FindStatusCondition(app.Status.Conditions, "Ready")
+	expect.Contains(t, "Ready message of "+app.Name, ready.Message, part)
 }
 
+// A kubeconfig comes from a user. The operator must reject one that would run a command or read a
+// file in its pod, and do so before it sends any request.
 func TestKubeconfigRunsNoCommandAndReadsNoFile(t *testing.T) {
 	t.Parallel()
-	namespace, proxy := newNamespace(t), newSpokeProxy(t, env.Config)
-	// If a file were opened before the check, the message would say that it is missing.
-	token, missing := filepath.Join(t.TempDir(), "token"), filepath.Join(t.TempDir(), "missing")
-	harness.Must(t, os.WriteFile(token, []byte("first"), 0o600))
+	namespace, proxy := createNamespace(t), newSpokeProxy(t, env.Config)
+	tokenFile := filepath.Join(t.TempDir(), "token")
+	harness.Must(t, os.WriteFile(tokenFile, []byte(initialToken), 0o600))
+	// If this file were opened before the check, the message would say that it is missing.
+	missingFile := filepath.Join(t.TempDir(), "missing")
 	touch := &clientcmdapi.ExecConfig{
-		Command: "touch", Args: []string{missing}, APIVersion: "client.authentication.k8s.io/v1", InteractiveMode: "Never",
+		Command:         "touch",
+		Args:            []string{missingFile},
+		APIVersion:      "client.authentication.k8s.io/v1",
+		InteractiveMode: "Never",
 	}
-	as := func(user clientcmdapi.AuthInfo) map[string][]byte { return proxy.kubeconfig(t, user, "") }
-	runHub(t, namespace, harness.Timeout)
-	for name, c := range map[string]struct {
-		data    map[string][]byte
-		message string
-	}{
-		"exec":          {as(clientcmdapi.AuthInfo{Exec: touch}), "not allowed"},
-		"auth-provider": {as(clientcmdapi.AuthInfo{AuthProvider: &clientcmdapi.AuthProviderConfig{Name: "oidc"}}), "not allowed"},
-		"token-file":    {as(clientcmdapi.AuthInfo{TokenFile: token}), "not allowed"},
-		"certificate":   {as(clientcmdapi.AuthInfo{ClientCertificate: missing}), "not allowed"},
-		"key":           {as(clientcmdapi.AuthInfo{ClientKey: missing}), "not allowed"},
-		"ca":            {proxy.kubeconfig(t, clientcmdapi.AuthInfo{Token: "first"}, missing), "not allowed"},
-		"empty":         {nil, `the key "kubeconfig"`},
-		"no-yaml":       {map[string][]byte{"kubeconfig": []byte("a: [")}, "yaml:"},
-	} {
+
+	startHubOperator(t, namespace, harness.Timeout)
+	expectRejected := func(name string, secretData map[string][]byte, wantMessage string) {
+		t.Helper()
 		app := remoteApp(namespace, name, name)
-		create(t, &corev1.Secret{ObjectMeta: named(namespace, name), Data: c.data}, app)
-		awaitReason(t, app, &app.Status.Conditions, "InvalidKubeconfig")
-		checkMessage(t, app, c.message)
+		create(t, &corev1.Secret{ObjectMeta: objectMeta(namespace, name), Data: secretData}, app)
+		awaitReadyReason(t, app, &app.Status.Conditions, "InvalidKubeconfig")
+		expectReadyMessage(t, app, wantMessage)
 	}
-	_, err := os.Stat(missing)
-	harness.Must(t, want(os.IsNotExist(err), true), want(proxy.requests.Load(), 0))
+
+	for name, user := range map[string]clientcmdapi.AuthInfo{
+		"exec":          {Exec: touch},
+		"auth-provider": {AuthProvider: &clientcmdapi.AuthProviderConfig{Name: "oidc"}},
+		"token-file":    {TokenFile: tokenFile},
+		"certificate":   {ClientCertificate: missingFile},
+		"key":           {ClientKey: missingFile},
+	} {
+		expectRejected(name, proxy.kubeconfig(t, user, ""), "not allowed")
+	}
+	withCAFile := proxy.kubeconfig(t, clientcmdapi.AuthInfo{Token: initialToken}, missingFile)
+	expectRejected("ca", withCAFile, "not allowed")
+	expectRejected("empty", nil, `the key "kubeconfig"`)
+	expectRejected("no-yaml", map[string][]byte{"kubeconfig": []byte("a: [")}, "yaml:")
+
+	_, err := os.Stat(missingFile)
+	expect.ErrorIs(t, "the file that the command would create", err, os.ErrNotExist)
+	expect.Equal(t, "requests to the spoke", proxy.requests.Load(), 0)
 }

@@ -5,7 +5,6 @@ package patterns_test
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"net/http"
 	"slices"
@@ -17,37 +16,54 @@ import (
 	appsv1 "k8s.io/api/apps/v1"
 	batchv1 "k8s.io/api/batch/v1"
 	corev1 "k8s.io/api/core/v1"
-	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	"k8s.io/apimachinery/pkg/api/meta"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/types"
 	"k8s.io/apimachinery/pkg/watch"
 	"k8s.io/utils/clock"
 	clocktesting "k8s.io/utils/clock/testing"
-	"k8s.io/utils/ptr"
 
 	ctrl "github.com/wherry-dev/wherry"
 	"github.com/wherry-dev/wherry/client"
 	"github.com/wherry-dev/wherry/controller/reconcile"
 	"github.com/wherry-dev/wherry/examples/patterns"
 	"github.com/wherry-dev/wherry/examples/patterns/api"
+	"github.com/wherry-dev/wherry/internal/expect"
 	"github.com/wherry-dev/wherry/test/internal/harness"
 )
 
-// statefulSet returns a StatefulSet whose controller replaces no pod by itself, and a Restart for it.
-func statefulSet(namespace string, replicas int32) (*appsv1.StatefulSet, *api.Restart) {
+// A Restart is a workflow: it runs an optional Job, and then replaces the pods of a StatefulSet one
+// by one. Its status stores the current phase.
+
+const (
+	phaseTimeout   = 10 * time.Minute // how long the example lets a phase wait
+	restartJobName = "once-prepare"   // the Job of the Restart from newRestart
+)
+
+// newStatefulSet returns the StatefulSet "db", whose controller replaces only deleted pods.
+func newStatefulSet(namespace string, replicas int32) *appsv1.StatefulSet {
 	labels := map[string]string{"app": "db"}
-	set := &appsv1.StatefulSet{ObjectMeta: named(namespace, "db"), Spec: appsv1.StatefulSetSpec{
+	return &appsv1.StatefulSet{ObjectMeta: objectMeta(namespace, "db"), Spec: appsv1.StatefulSetSpec{
 		Replicas:            &replicas,
 		Selector:            &metav1.LabelSelector{MatchLabels: labels},
 		Template:            corev1.PodTemplateSpec{ObjectMeta: metav1.ObjectMeta{Labels: labels}, Spec: podSpec()},
 		PodManagementPolicy: appsv1.ParallelPodManagement,
 		UpdateStrategy:      appsv1.StatefulSetUpdateStrategy{Type: appsv1.OnDeleteStatefulSetStrategyType},
 	}}
-	return set, &api.Restart{ObjectMeta: named(namespace, "once"), Spec: api.RestartSpec{StatefulSet: set.Name}}
 }
 
-func restarter(now clock.PassiveClock) func(ctrl.Manager) error {
+// newRestart returns a Restart of the StatefulSet "db", without a Job.
+func newRestart(namespace string) *api.Restart {
+	return &api.Restart{ObjectMeta: objectMeta(namespace, "once"), Spec: api.RestartSpec{StatefulSet: "db"}}
+}
+
+// startRestartOperator runs the example's controller in a new manager.
+func startRestartOperator(t *testing.T, namespace string, now clock.PassiveClock) (stop func()) {
+	return startManager(t.Context(), t, optionsFor(namespace), nil, restartController(now))
+}
+
+// restartController returns a function that adds the example's controller to a manager.
+func restartController(now clock.PassiveClock) func(ctrl.Manager) error {
 	return func(mgr ctrl.Manager) error {
 		return (&patterns.RestartReconciler{Client: mgr.GetClient(), Clock: now}).SetupWithManager(mgr)
 	}
@@ -59,15 +75,24 @@ type podHistory struct {
 	sets map[types.UID]*setHistory
 }
 
+// setHistory is the part of a podHistory for one StatefulSet.
 type setHistory struct {
-	ready     map[types.UID]bool // has every pod that there ever was
-	mostReady int
-	mostDown  int // the largest drop from mostReady
+	ready     map[types.UID]bool // has an entry for every pod that has ever existed
+	mostReady int                // the most pods that were ready at once
+	mostDown  int                // the largest drop from mostReady
 }
 
+// podCounts are the expected numbers of pods of a StatefulSet.
+type podCounts struct {
+	created int // so far, including deleted pods
+	ready   int // now
+}
+
+// watchPods records a podHistory until the test ends.
 func watchPods(t *testing.T, namespace string) *podHistory {
 	events, err := live.Watch(t.Context(), &corev1.PodList{}, client.InNamespace(namespace))
 	harness.Must(t, err)
+
 	h := &podHistory{sets: map[types.UID]*setHistory{}}
 	var reader sync.WaitGroup
 	reader.Go(func() {
@@ -92,10 +117,15 @@ func (h *podHistory) add(pod *corev1.Pod, isGone bool) {
 		h.sets[owner] = &setHistory{ready: map[types.UID]bool{}}
 	}
 	set := h.sets[owner]
-	isReady := func(c corev1.PodCondition) bool { return c.Type == corev1.PodReady && c.Status == corev1.ConditionTrue }
-	set.ready[pod.UID] = !isGone && pod.DeletionTimestamp == nil && slices.ContainsFunc(pod.Status.Conditions, isReady)
-	count := set.readyNow()
-	set.mostReady, set.mostDown = max(set.mostReady, count), max(set.mostDown, set.mostReady-count)
+
+	isReady := slices.ContainsFunc(pod.Status.Conditions, func(c corev1.PodCondition) bool {
+		return c.Type == corev1.PodReady && c.Status == corev1.ConditionTrue
+	})
+	isDeleted := isGone || pod.DeletionTimestamp != nil
+	set.ready[pod.UID] = isReady && !isDeleted
+
+	set.mostReady = max(set.mostReady, set.readyNow())
+	set.mostDown = max(set.mostDown, set.mostReady-set.readyNow())
 }
 
 func (s *setHistory) readyNow() (count int) {
@@ -107,200 +137,259 @@ func (s *setHistory) readyNow() (count int) {
 	return count
 }
 
-// check returns an error unless a StatefulSet has had so many pods, so many are ready, and at most one was down at a time.
-func (h *podHistory) check(set *appsv1.StatefulSet, ever, ready int) error {
+// check returns an error if the counts differ from want, or if two pods were ever down at once.
+func (h *podHistory) check(set *appsv1.StatefulSet, want podCounts) error {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	switch s := h.sets[set.UID]; {
-	case s == nil:
+	history := h.sets[set.UID]
+	if history == nil {
 		return fmt.Errorf("%s has had no pods", set.Name)
-	case len(s.ready) != ever || s.readyNow() != ready || s.mostDown > 1:
-		return fmt.Errorf("%d pods ever, %d ready, %d down at once; want %d, %d, 1", len(s.ready), s.readyNow(), s.mostDown, ever, ready)
+	}
+	if history.mostDown > 1 {
+		return fmt.Errorf("%d pods were down at once, want at most 1", history.mostDown)
+	}
+	if got := (podCounts{created: len(history.ready), ready: history.readyNow()}); got != want {
+		return fmt.Errorf("got pods %+v, want %+v", got, want)
 	}
 	return nil
 }
 
-func (h *podHistory) await(t *testing.T, set *appsv1.StatefulSet, ever, ready int) {
+// await waits until check passes.
+func (h *podHistory) await(t *testing.T, set *appsv1.StatefulSet, want podCounts) {
 	t.Helper()
-	harness.Eventually(t, "the pods", func() error { return h.check(set, ever, ready) })
+	harness.Eventually(t, "the pods of "+set.Name, func() error { return h.check(set, want) })
 }
 
+// createReadyStatefulSet creates "db" in a new namespace, and waits until its pods are ready.
+func createReadyStatefulSet(t *testing.T, replicas int) (*appsv1.StatefulSet, *podHistory) {
+	t.Helper()
+	set := newStatefulSet(createNamespace(t), int32(replicas))
+	pods := watchPods(t, set.Namespace)
+	create(t, set)
+	pods.await(t, set, podCounts{created: replicas, ready: replicas})
+	return set, pods
+}
+
+// A Restart deletes each pod once, and only while the others are ready.
 func TestAtMostOnePodIsDown(t *testing.T) {
 	t.Parallel()
-	set, restart := statefulSet(newNamespace(t), 3)
-	pods := watchPods(t, set.Namespace)
-	var deletions atomic.Int64
-	create(t, set)
-	pods.await(t, set, 3, 3)
+	set, pods := createReadyStatefulSet(t, 3)
+	restart := newRestart(set.Namespace)
 	create(t, restart)
-	run(t.Context(), t, optionsFor(set.Namespace), counting(&deletions, http.MethodDelete, "pods"), restarter(clock.RealClock{}))
-	awaitReason(t, restart, &restart.Status.Conditions, "Reconciled")
-	harness.Must(t, want(restart.Status.Phase, "Succeeded"), want(deletions.Load(), 3))
-	pods.await(t, set, 6, 3)
+
+	var deletions atomic.Int64
+	observe := countRequests(&deletions, http.MethodDelete, "pods")
+	startManager(t.Context(), t, optionsFor(set.Namespace), observe, restartController(clock.RealClock{}))
+
+	awaitReadyReason(t, restart, &restart.Status.Conditions, "Reconciled")
+	expect.Equal(t, "phase", restart.Status.Phase, "Succeeded")
+	expect.Equal(t, "deleted pods", deletions.Load(), 3)
+	pods.await(t, set, podCounts{created: 6, ready: 3})
 }
 
+// Even if the operator crashes after every write, it runs the Job once and replaces each pod once.
 func TestNoStepIsRepeatedAfterAStop(t *testing.T) {
 	t.Parallel()
-	set, restart := statefulSet(newNamespace(t), 2)
-	pods := watchPods(t, set.Namespace)
-	create(t, set)
-	pods.await(t, set, 2, 2)
+	const replicas, maxCrashes = 2, 100
+	set, pods := createReadyStatefulSet(t, replicas)
+	restart := newRestart(set.Namespace)
 	restart.Spec.Job = new(jobSpec())
 	create(t, restart)
-	var jobs atomic.Int64
-	// Each process ends after its first write. The next one starts when the cluster has replaced a deleted pod.
-	for ever, processes := 2, 0; !meta.IsStatusConditionTrue(restart.Status.Conditions, "Ready"); processes++ {
-		if processes == 100 {
-			t.Fatalf("after %d writes, the restart is still in the phase %q", processes, restart.Status.Phase)
+
+	var jobsCreated, podsDeleted atomic.Int64
+	for crashes := 0; !meta.IsStatusConditionTrue(restart.Status.Conditions, "Ready"); crashes++ {
+		if crashes == maxCrashes {
+			t.Fatalf("after %d writes, the restart is still in the phase %q", crashes, restart.Status.Phase)
 		}
-		ctx, end := context.WithCancel(t.Context())
-		var deletions atomic.Int64
-		endAfterWrite := func(req *http.Request, res *http.Response) {
-			isWrite := req.Method != http.MethodGet && !req.URL.Query().Has("dryRun")
-			if isWrite && res.StatusCode < http.StatusMultipleChoices {
-				counting(&jobs, http.MethodPost, "jobs")(req, res)
-				counting(&deletions, http.MethodDelete, "pods")(req, res)
-				end()
-			}
-		}
-		stop := run(ctx, t, optionsFor(set.Namespace), endAfterWrite, restarter(clock.RealClock{}))
-		harness.Eventually(t, "a write", func() error { return want(ctx.Err(), context.Canceled) })
-		stop()
-		end()
-		ever += int(deletions.Load())
-		if ever > 4 {
+		crashAfterFirstWrite(t, set.Namespace,
+			countRequests(&jobsCreated, http.MethodPost, "jobs"),
+			countRequests(&podsDeleted, http.MethodDelete, "pods"))
+
+		replaced := int(podsDeleted.Load())
+		if replaced > replicas {
 			t.Fatalf("a pod was replaced twice in the phase %s", restart.Status.Phase)
 		}
-		pods.await(t, set, ever, 2)
-		harness.Must(t, read(t, restart))
+		// Let the cluster replace a deleted pod, so that the next process could delete it again.
+		pods.await(t, set, podCounts{created: replicas + replaced, ready: replicas})
+		harness.Must(t, reload(t, restart))
 	}
-	harness.Must(t, want(restart.Status.Phase, "Succeeded"), pods.check(set, 4, 2), want(jobs.Load(), 1))
+
+	expect.Equal(t, "phase", restart.Status.Phase, "Succeeded")
+	expect.Equal(t, "created Jobs", jobsCreated.Load(), 1)
+	harness.Must(t, pods.check(set, podCounts{created: 2 * replicas, ready: replicas}))
 }
 
+// crashAfterFirstWrite runs the operator until one write has succeeded. The observers see that
+// write.
+func crashAfterFirstWrite(t *testing.T, namespace string, observers ...observer) {
+	t.Helper()
+	ctx, crash := context.WithCancel(t.Context())
+	defer crash()
+	crashOnWrite := func(req *http.Request, res *http.Response) {
+		isWrite := req.Method != http.MethodGet && !req.URL.Query().Has("dryRun")
+		succeeded := res.StatusCode < http.StatusMultipleChoices
+		if isWrite && succeeded {
+			for _, observe := range observers {
+				observe(req, res)
+			}
+			crash()
+		}
+	}
+
+	stop := startManager(ctx, t, optionsFor(namespace), crashOnWrite, restartController(clock.RealClock{}))
+	harness.Within(t, harness.Timeout, "the operator writes", func() bool { return ctx.Err() != nil })
+	stop()
+}
+
+// If three replacements of a pod do not become ready, the Restart fails for good.
 func TestFailedRestartStaysFailed(t *testing.T) {
 	t.Parallel()
-	set, restart := statefulSet(newNamespace(t), 2)
-	pods, now := watchPods(t, set.Namespace), clocktesting.NewFakeClock(time.Now())
-	create(t, set)
-	pods.await(t, set, 2, 2)
-	merge(t, set, `{"spec":{"template":{"metadata":{"annotations":{"wherry.dev/simulate":"not-ready"}}}}}`)
+	now := clocktesting.NewFakeClock(time.Now())
+	set, pods := createReadyStatefulSet(t, 2)
+	mergePatch(t, set, `{"spec":{"template":{"metadata":{"annotations":{"wherry.dev/simulate":"not-ready"}}}}}`)
 	harness.Eventually(t, "the StatefulSet has its new template", func() error {
-		harness.Must(t, read(t, set))
-		return want(set.Status.ObservedGeneration, set.Generation)
+		harness.Must(t, reload(t, set))
+		return checkEqual(set.Status.ObservedGeneration, set.Generation)
 	})
+
+	restart := newRestart(set.Namespace)
 	create(t, restart)
-	stop := run(t.Context(), t, optionsFor(set.Namespace), nil, restarter(now))
+	stop := startRestartOperator(t, set.Namespace, now)
 	for attempt := 1; attempt <= 3; attempt++ {
 		harness.Eventually(t, "the next attempt", func() error {
-			harness.Must(t, read(t, restart))
-			return want(restart.Status.Attempts, attempt)
+			harness.Must(t, reload(t, restart))
+			return checkEqual(restart.Status.Attempts, attempt)
 		})
-		pods.await(t, set, 2+attempt, 1)
-		// A new process has seen the new pod, and finds the deadline and the attempts in the status.
+		pods.await(t, set, podCounts{created: 2 + attempt, ready: 1})
+
+		// Let the attempt time out. A new process is sure to have the new pod in its cache, and
+		// must find the deadline and the attempts in the status.
 		stop()
-		now.Step(11 * time.Minute)
-		stop = run(t.Context(), t, optionsFor(set.Namespace), nil, restarter(now))
+		now.Step(phaseTimeout + time.Minute)
+		stop = startRestartOperator(t, set.Namespace, now)
 	}
-	awaitReason(t, restart, &restart.Status.Conditions, "RestartFailed")
+	awaitReadyReason(t, restart, &restart.Status.Conditions, "RestartFailed")
 	stop()
 
 	// Even if the pod recovers, a new process comes to the same result.
-	merge(t, &corev1.Pod{ObjectMeta: named(set.Namespace, "db-0")}, `{"metadata":{"annotations":null}}`)
-	pods.await(t, set, 5, 2)
-	harness.Must(t, live.Status().Patch(t.Context(), restart, client.RawPatch(types.MergePatchType, []byte(`{"status":{"conditions":null}}`))))
-	run(t.Context(), t, optionsFor(set.Namespace), nil, restarter(now))
-	awaitReason(t, restart, &restart.Status.Conditions, "RestartFailed")
+	mergePatch(t, &corev1.Pod{ObjectMeta: objectMeta(set.Namespace, "db-0")}, `{"metadata":{"annotations":null}}`)
+	pods.await(t, set, podCounts{created: 5, ready: 2})
+	clearConditions := client.RawPatch(types.MergePatchType, []byte(`{"status":{"conditions":null}}`))
+	harness.Must(t, live.Status().Patch(t.Context(), restart, clearConditions))
+	startRestartOperator(t, set.Namespace, now)
+
+	awaitReadyReason(t, restart, &restart.Status.Conditions, "RestartFailed")
 	stalled := meta.FindStatusCondition(restart.Status.Conditions, "Stalled")
-	harness.Must(t, want(stalled.Message, "pod db-0 is not ready after 3 attempts"), pods.check(set, 5, 2))
+	expect.Equal(t, "message", stalled.Message, "pod db-0 is not ready after 3 attempts")
+	harness.Must(t, pods.check(set, podCounts{created: 5, ready: 2}))
 }
 
+// While another pod is not ready, a Restart deletes nothing. It fails when the phase times out.
 func TestRestartWaitsForTheOtherPods(t *testing.T) {
 	t.Parallel()
-	set, restart := statefulSet(newNamespace(t), 2)
-	pods, now := watchPods(t, set.Namespace), clocktesting.NewFakeClock(time.Now().Truncate(time.Second))
-	create(t, set)
-	pods.await(t, set, 2, 2)
-	merge(t, &corev1.Pod{ObjectMeta: named(set.Namespace, "db-1")}, `{"metadata":{"annotations":{"wherry.dev/simulate":"not-ready"}}}`)
-	pods.await(t, set, 2, 1)
+	now := clocktesting.NewFakeClock(time.Now().Truncate(time.Second)) // a status has whole seconds
+	set, pods := createReadyStatefulSet(t, 2)
+	otherPod := &corev1.Pod{ObjectMeta: objectMeta(set.Namespace, "db-1")}
+	mergePatch(t, otherPod, `{"metadata":{"annotations":{"wherry.dev/simulate":"not-ready"}}}`)
+	pods.await(t, set, podCounts{created: 2, ready: 1})
+	restart := newRestart(set.Namespace)
 	create(t, restart)
-	r, request := &patterns.RestartReconciler{Client: live, Clock: now}, ctrl.Request{NamespacedName: client.ObjectKeyFromObject(restart)}
-	result, err := r.Reconcile(t.Context(), request)
-	harness.Must(t, err, want(result.RequeueAfter, 10*time.Minute))
-	awaitReason(t, restart, &restart.Status.Conditions, "PodsNotReady")
 
-	now.Step(result.RequeueAfter)
-	run(t.Context(), t, optionsFor(set.Namespace), nil, restarter(now))
-	awaitReason(t, restart, &restart.Status.Conditions, "RestartFailed")
-	harness.Must(t, want(restart.Status.Failure, "timed out: not all pods besides db-0 are ready"), pods.check(set, 2, 1))
+	r := &patterns.RestartReconciler{Client: live, Clock: now}
+	result, err := r.Reconcile(t.Context(), ctrl.Request{NamespacedName: client.ObjectKeyFromObject(restart)})
+	harness.Must(t, err)
+	expect.Equal(t, "RequeueAfter", result.RequeueAfter, phaseTimeout)
+	awaitReadyReason(t, restart, &restart.Status.Conditions, "PodsNotReady")
+
+	now.Step(phaseTimeout)
+	startRestartOperator(t, set.Namespace, now)
+	awaitReadyReason(t, restart, &restart.Status.Conditions, "RestartFailed")
+	expect.Equal(t, "failure", restart.Status.Failure, "timed out: not all pods besides db-0 are ready")
+	harness.Must(t, pods.check(set, podCounts{created: 2, ready: 1}))
 }
 
+// After its Job has failed, a Restart replaces no pod, and does not recreate the Job if it is
+// deleted.
 func TestFailedJobFailsTheRestart(t *testing.T) {
 	t.Parallel()
-	set, restart := statefulSet(newNamespace(t), 1)
-	pods := watchPods(t, set.Namespace)
+	ns := createNamespace(t)
+	pods := watchPods(t, ns)
+	set, restart := newStatefulSet(ns, 1), newRestart(ns)
 	restart.Spec.Job = new(jobSpec())
 	restart.Spec.Job.Template.Annotations = map[string]string{"wherry.dev/simulate": "fail"}
 	create(t, set, restart)
-	stop := run(t.Context(), t, optionsFor(set.Namespace), nil, restarter(clock.RealClock{}))
-	awaitReason(t, restart, &restart.Status.Conditions, "RestartFailed")
+
+	stop := startRestartOperator(t, ns, clock.RealClock{})
+	awaitReadyReason(t, restart, &restart.Status.Conditions, "RestartFailed")
 	stop()
 
-	job := &batchv1.Job{ObjectMeta: named(set.Namespace, "once-prepare")}
-	harness.Must(t, live.Delete(t.Context(), job, client.PropagationPolicy(metav1.DeletePropagationBackground)))
+	job := &batchv1.Job{ObjectMeta: objectMeta(ns, restartJobName)}
+	harness.Must(t, live.Delete(t.Context(), job, inBackground))
 	r := &patterns.RestartReconciler{Client: live, Clock: clock.RealClock{}}
 	_, err := r.Reconcile(t.Context(), ctrl.Request{NamespacedName: client.ObjectKeyFromObject(restart)})
-	if !errors.Is(err, reconcile.TerminalError(nil)) || !apierrors.IsNotFound(read(t, job)) {
-		t.Errorf("the error is %v, and the Job has the UID %q", err, job.UID)
-	}
-	pods.await(t, set, 1, 1)
+
+	expect.ErrorIs(t, "Reconcile", err, reconcile.TerminalError(nil))
+	expectNotFound(t, "the deleted Job", reload(t, job))
+	pods.await(t, set, podCounts{created: 1, ready: 1})
 }
 
+// A Job that the server rejects is retried only until the phase times out.
 func TestRejectedJobTimesOut(t *testing.T) {
 	t.Parallel()
-	set, restart := statefulSet(newNamespace(t), 1)
 	now := clocktesting.NewFakeClock(time.Now())
+	restart := newRestart(createNamespace(t))
 	restart.Spec.Job = new(jobSpec())
-	restart.Spec.Job.Template.Spec.RestartPolicy = corev1.RestartPolicyAlways
+	restart.Spec.Job.Template.Spec.RestartPolicy = corev1.RestartPolicyAlways // invalid in a Job
 	create(t, restart)
-	run(t.Context(), t, optionsFor(set.Namespace), nil, restarter(now))
-	awaitReason(t, restart, &restart.Status.Conditions, "Retrying")
-	now.Step(11 * time.Minute)
-	wake(t, restart)
-	awaitReason(t, restart, &restart.Status.Conditions, "RestartFailed")
+
+	startRestartOperator(t, restart.Namespace, now)
+	awaitReadyReason(t, restart, &restart.Status.Conditions, "Retrying")
+
+	now.Step(phaseTimeout + time.Minute)
+	triggerReconcile(t, restart)
+	awaitReadyReason(t, restart, &restart.Status.Conditions, "RestartFailed")
 }
 
+// With a TTL, the Job could vanish and run again. Without a deadline, it could outlast its phase.
 func TestJobOfARestartHasADeadlineAndNoTTL(t *testing.T) {
 	t.Parallel()
-	set, restart := statefulSet(newNamespace(t), 1)
+	restart := newRestart(createNamespace(t))
 	restart.Spec.Job = new(jobSpec())
 	restart.Spec.Job.TTLSecondsAfterFinished = new(int32(0))
 	create(t, restart)
-	run(t.Context(), t, optionsFor(set.Namespace), nil, restarter(clock.RealClock{}))
-	awaitReason(t, restart, &restart.Status.Conditions, "StatefulSetMissing")
-	job := &batchv1.Job{ObjectMeta: named(set.Namespace, "once-prepare")}
-	harness.Must(t, read(t, job))
-	harness.Must(t, want(job.Spec.TTLSecondsAfterFinished, nil), want(ptr.Deref(job.Spec.ActiveDeadlineSeconds, 0), 600))
+
+	startRestartOperator(t, restart.Namespace, clock.RealClock{})
+	awaitReadyReason(t, restart, &restart.Status.Conditions, "StatefulSetMissing") // the Job is complete
+
+	job := &batchv1.Job{ObjectMeta: objectMeta(restart.Namespace, restartJobName)}
+	harness.Must(t, reload(t, job))
+	expect.Equal(t, "ttlSecondsAfterFinished", job.Spec.TTLSecondsAfterFinished, nil)
+	wantDeadline := int64(phaseTimeout.Seconds())
+	expect.Equal(t, "activeDeadlineSeconds", job.Spec.ActiveDeadlineSeconds, &wantDeadline)
 }
 
+// A deleted Job is not recreated while its pod is stopping, or the step would run twice at once.
 func TestDeletedJobRunsAgainOnlyAfterItsPod(t *testing.T) {
 	t.Parallel()
-	set, restart := statefulSet(newNamespace(t), 1)
+	restart := newRestart(createNamespace(t))
 	restart.Spec.Job = new(jobSpec())
-	restart.Spec.Job.Template.Annotations = map[string]string{"wherry.dev/simulate": "complete:1h,slow-stop"}
-	restart.Spec.Job.Template.Spec.TerminationGracePeriodSeconds = new(int64(3600))
+	template := &restart.Spec.Job.Template
+	template.Annotations = map[string]string{"wherry.dev/simulate": "complete:1h,slow-stop"}
+	template.Spec.TerminationGracePeriodSeconds = new(int64(3600))
 	create(t, restart)
-	run(t.Context(), t, optionsFor(set.Namespace), nil, restarter(clock.RealClock{}))
+
+	startRestartOperator(t, restart.Namespace, clock.RealClock{})
 	var pods corev1.PodList
 	harness.Within(t, harness.Timeout, "the pod of the Job runs", func() bool {
-		harness.Must(t, live.List(t.Context(), &pods, client.InNamespace(set.Namespace)))
+		harness.Must(t, live.List(t.Context(), &pods, client.InNamespace(restart.Namespace)))
 		return len(pods.Items) == 1 && pods.Items[0].Status.Phase == corev1.PodRunning
 	})
 
-	job := &batchv1.Job{ObjectMeta: named(set.Namespace, "once-prepare")}
-	harness.Must(t, live.Delete(t.Context(), job, client.PropagationPolicy(metav1.DeletePropagationBackground)))
-	awaitReason(t, restart, &restart.Status.Conditions, "PodStopping")
-	harness.Must(t, want(apierrors.IsNotFound(read(t, job)), true))
+	job := &batchv1.Job{ObjectMeta: objectMeta(restart.Namespace, restartJobName)}
+	harness.Must(t, live.Delete(t.Context(), job, inBackground))
+	awaitReadyReason(t, restart, &restart.Status.Conditions, "PodStopping")
+	expectNotFound(t, "the Job while its old pod stops", reload(t, job))
 
 	harness.Must(t, live.Delete(t.Context(), &pods.Items[0], client.GracePeriodSeconds(0)))
-	harness.Eventually(t, "the Job is created again", func() error { return read(t, job) })
+	harness.Eventually(t, "the Job is created again", func() error { return reload(t, job) })
 }

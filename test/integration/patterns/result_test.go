@@ -16,10 +16,12 @@ import (
 	"github.com/wherry-dev/wherry/client"
 	"github.com/wherry-dev/wherry/controller/keep"
 	"github.com/wherry-dev/wherry/examples/patterns/api"
+	"github.com/wherry-dev/wherry/internal/expect"
 	"github.com/wherry-dev/wherry/test/internal/harness"
 )
 
-// newerRestart is the Restart of an operator that is newer than the CRD, which lacks status.progress.
+// newerRestart is the Restart type of an operator that is newer than the installed CRD. That CRD
+// lacks status.progress.
 type newerRestart struct {
 	metav1.TypeMeta   `json:",inline"`
 	metav1.ObjectMeta `json:"metadata"`
@@ -37,7 +39,9 @@ func (in *newerRestart) DeepCopyObject() runtime.Object {
 	return &out
 }
 
-// The advice of docs/workflows.md: with an old CRD, only keep.Status stores that an action has run.
+// docs/workflows.md advises to return after an action, and to let keep.Status store its result.
+// With an outdated CRD, keep.Status still stores the known fields. keep.SaveStatus fails and stores
+// nothing, so the action would run again.
 func TestResultOfAnActionIsLeftToStatus(t *testing.T) {
 	t.Parallel()
 	newer := runtime.NewScheme()
@@ -45,20 +49,38 @@ func TestResultOfAnActionIsLeftToStatus(t *testing.T) {
 	metav1.AddToGroupVersion(newer, api.GroupVersion)
 	c, err := client.New(env.Config, client.Options{Scheme: newer})
 	harness.Must(t, err)
-	for saves, storedPhase := range map[bool]string{true: "", false: "Planning"} {
-		_, stored := statefulSet(newNamespace(t), 1)
-		create(t, stored)
-		restart := &newerRestart{}
-		harness.Must(t, c.Get(t.Context(), client.ObjectKeyFromObject(stored), restart))
-		_, err := keep.Status(t.Context(), c, restart, func(ctx context.Context, restart *newerRestart) (ctrl.Result, error) {
-			restart.Status.Phase, restart.Status.Progress = "Planning", "1/3"
-			if saves {
-				return ctrl.Result{}, keep.SaveStatus(ctx, c, restart)
+
+	for _, tc := range []struct {
+		name            string
+		callSaveStatus  bool
+		wantErr         bool
+		wantStoredPhase string
+	}{
+		{name: "SaveStatus", callSaveStatus: true, wantErr: true, wantStoredPhase: ""},
+		{name: "left to Status", callSaveStatus: false, wantErr: false, wantStoredPhase: "Planning"},
+	} {
+		t.Run(tc.name, func(t *testing.T) {
+			stored := newRestart(createNamespace(t))
+			create(t, stored)
+			restart := &newerRestart{}
+			harness.Must(t, c.Get(t.Context(), client.ObjectKeyFromObject(stored), restart))
+			action := func(ctx context.Context, restart *newerRestart) (ctrl.Result, error) {
+				restart.Status.Phase = "Planning"
+				restart.Status.Progress = "1/3"
+				if tc.callSaveStatus {
+					return ctrl.Result{}, keep.SaveStatus(ctx, c, restart)
+				}
+				return ctrl.Result{RequeueAfter: time.Second},
+					keep.Waiting("SnapshotTaken", "the next phase is about to start")
 			}
-			return ctrl.Result{RequeueAfter: time.Second},
-				keep.Waiting("SnapshotTaken", "the next phase is about to start")
+
+			_, err := keep.Status(t.Context(), c, restart, action)
+
+			if (err != nil) != tc.wantErr {
+				t.Errorf("got error %v, want an error: %t", err, tc.wantErr)
+			}
+			harness.Must(t, reload(t, stored))
+			expect.Equal(t, "stored phase", stored.Status.Phase, tc.wantStoredPhase)
 		})
-		harness.Must(t, want(err != nil, saves), read(t, stored))
-		harness.Must(t, want(stored.Status.Phase, storedPhase))
 	}
 }

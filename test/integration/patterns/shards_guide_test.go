@@ -3,6 +3,9 @@
 
 package patterns_test
 
+// This file is the example of docs/scaling.md. It runs an ordinary reconciler in eight shards until
+// ctx ends. TestShardsRunAnOrdinaryReconciler tests it.
+
 import (
 	"context"
 

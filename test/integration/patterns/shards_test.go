@@ -9,15 +9,19 @@ import (
 	"github.com/wherry-dev/wherry/test/internal/harness"
 )
 
-// The example of docs/scaling.md.
+// A reconciler needs no change to run in shards: under the example of docs/scaling.md, a Token
+// becomes ready as it does under a plain manager.
 func TestShardsRunAnOrdinaryReconciler(t *testing.T) {
 	t.Parallel()
-	token, _ := dailyToken(t)
+	token, _ := createDailyToken(t)
 	options := optionsFor(token.Namespace)
 	options.Metrics.BindAddress = "0"
-	options.LeaderElectionID, options.LeaderElectionNamespace = "tokens", token.Namespace
+	options.LeaderElectionID = "tokens" // shards are assigned through Leases
+	options.LeaderElectionNamespace = token.Namespace
+
 	done := make(chan error, 1)
 	go func() { done <- runWithShards(t.Context(), env.Config, options) }()
 	t.Cleanup(func() { harness.Must(t, <-done) })
-	awaitReason(t, token, &token.Status.Conditions, "Reconciled")
+
+	awaitReadyReason(t, token, &token.Status.Conditions, "Reconciled")
 }
