@@ -10,86 +10,163 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 	eventsv1 "k8s.io/api/events/v1"
-	"k8s.io/apimachinery/pkg/runtime"
 )
 
-var eventsKind = workloadKind{
-	length: 13 * time.Minute, objects: []int{1}, timeouts: []time.Duration{0, 0, 2, 30},
-	classes: []class{anyRequest},
-	draw: func(d dice) workload {
-		return recordedEvents{Core: d.oneIn(3), Bursts: some(d, 1, 3, func() burst {
-			return burst{
-				At: d.when(), Count: 1 + d.IntN(pick(d, 3, 12, 50)), Gap: time.Millisecond + d.upTo(0, 1, 5),
-				Varies: some(d, 0, 3, func() string { return pick(d, "note", "note", "version", "object", "related", "reason") }),
-			}
-		})}
-	},
-}
+// This file has the events workload of TestNeverWorse. A workload asserts nothing itself. It
+// records when it reaches its goals, and the test fails if Wherry is later than controller-runtime.
 
-// recordedEvents wants its events stored, and their repetitions counted.
+// recordedEvents records bursts of Kubernetes events. Its goals are that the server stores each
+// distinct event, and that the stored counts include every repetition.
 type recordedEvents struct {
-	Core   bool // core/v1 instead of events.k8s.io/v1
+	Core   bool // use core/v1 instead of events.k8s.io/v1
 	Bursts []burst
 }
 
+// A burst is a series of events.
 type burst struct {
-	At, Gap time.Duration
-	Count   int
-	Varies  []string // what differs between its events
+	At     time.Duration // since the start of the run
+	Gap    time.Duration // before each event
+	Count  int
+	Varies []eventField // these fields differ between the events, and all others are equal
+}
+
+// An eventField is a part of an event that can decide whether a recorder treats the event as a
+// repetition of an earlier one.
+type eventField string
+
+const (
+	noteField    eventField = "note"
+	reasonField  eventField = "reason"
+	objectField  eventField = "object"  // the name of the object that the event is about
+	versionField eventField = "version" // the resourceVersion of that object
+	relatedField eventField = "related" // the name of a second object
+)
+
+var eventsKind = workloadKind{
+	generate:       randomRecordedEvents,
+	length:         13 * time.Minute, // client-go writes the count of a series after 6 to 12 minutes
+	faultTargets:   []requestClass{anyRequest},
+	objectCounts:   []int{1},
+	clientTimeouts: []time.Duration{noTimeout, noTimeout, 2 * time.Second, 30 * time.Second},
+}
+
+func randomRecordedEvents(g generator) workload {
+	return recordedEvents{
+		Core:   g.oneIn(3),
+		Bursts: randomSlice(g, between{1, 3}, g.burst),
+	}
+}
+
+// burst returns a random burst. The note varies twice as often as each other field.
+func (g generator) burst() burst {
+	start := g.startTime()
+	maxCount := pick(g, 3, 12, 50) // 50 exceeds the 25 events that client-go's spam filter allows
+	return burst{
+		At:    start,
+		Count: 1 + g.IntN(maxCount),
+		Gap:   time.Millisecond + g.upToSeconds(pick(g, 0, 1, 5)),
+		Varies: randomSlice(g, between{0, 3}, func() eventField {
+			return pick(g, noteField, noteField, versionField, objectField, relatedField, reasonField)
+		}),
+	}
 }
 
 func (w recordedEvents) run(r *run) {
-	p := r.library(r.config, false)
-	core := p.GetEventRecorderFor("test")
-	r.launch(p)
-	for k, b := range w.Bursts {
-		// Events are named after the time, so no two may have the same.
-		r.at(b.At+time.Duration(k)*time.Microsecond, func() {
-			for i := 0; i < b.Count && sleep(r.ctx, b.Gap); i++ {
-				value := func(field string) string {
-					if slices.Contains(b.Varies, field) {
-						return fmt.Sprint(field, 100*k+i)
-					}
-					return field
+	p := r.newProgram(withoutElection)
+	coreRecorder := p.GetEventRecorderFor("test")
+	r.startManager(p)
+
+	record := func(e eventArgs) {
+		if w.Core {
+			coreRecorder.Event(e.regarding, corev1.EventTypeNormal, e.reason, e.note)
+		} else {
+			p.recorder.Eventf(e.regarding, e.related, corev1.EventTypeNormal, e.reason, "Test", "%s", e.note)
+		}
+	}
+	for burstIndex, b := range w.Bursts {
+		// An event is named after its timestamp, so the offset keeps the names of two bursts apart.
+		offset := time.Duration(burstIndex) * time.Microsecond
+		firstID := 100 * burstIndex // a burst has fewer than 100 events
+		r.goAt(b.At+offset, func() {
+			for i := range b.Count {
+				if !sleep(r.ctx, b.Gap) {
+					return
 				}
-				regarding := typed.object(value("object"))
-				regarding.SetResourceVersion(value("version"))
-				var related runtime.Object
-				if slices.Contains(b.Varies, "related") {
-					related = typed.object(value("related"))
-				}
-				if w.Core {
-					core.Event(regarding, corev1.EventTypeNormal, value("reason"), value("note"))
-				} else {
-					p.recorder.Eventf(regarding, related, corev1.EventTypeNormal, value("reason"), "Test", "%s", value("note"))
-				}
+				record(b.event(firstID + i))
 			}
 		})
 	}
-	countEvents(r)
+
+	reachGoalsForStoredEvents(r)
 }
 
-// countEvents reaches a goal for each number of stored events. Which event a fault hits is chance, so goals do not name them.
-func countEvents(r *run) {
-	distinct, counts := map[string]bool{}, map[string]int32{}
+// eventArgs are the arguments of one call to a recorder.
+type eventArgs struct {
+	regarding, related object
+	reason, note       string
+}
+
+// event returns an event of the burst. Each field has its own name as its value, followed by id
+// if the field varies: "note" or "note7".
+func (b burst) event(id int) eventArgs {
+	valueOf := func(field eventField) string {
+		if slices.Contains(b.Varies, field) {
+			return fmt.Sprintf("%s%d", field, id)
+		}
+		return string(field)
+	}
+
+	e := eventArgs{
+		regarding: typedForm.configMap(valueOf(objectField)),
+		reason:    valueOf(reasonField),
+		note:      valueOf(noteField),
+	}
+	e.regarding.SetResourceVersion(valueOf(versionField))
+	if slices.Contains(b.Varies, relatedField) {
+		e.related = typedForm.configMap(valueOf(relatedField))
+	}
+	return e
+}
+
+// reachGoalsForStoredEvents follows the server's writes until the run ends. The goals are numbers
+// of events, not particular events, because it is chance which event a fault hits.
+func reachGoalsForStoredEvents(r *run) {
+	distinct := map[string]bool{}
+	countByName := map[string]int32{}
 	var total, reported int32
-	r.follow(func(rev revision) {
-		count := int32(1)
-		switch e := rev.object.(type) {
-		case *corev1.Event:
-			distinct[e.InvolvedObject.Name+e.Reason+e.Message], count = true, e.Count
-		case *eventsv1.Event:
-			distinct[e.Regarding.Name+e.Reason+e.Note+e.Related.String()] = true
-			if e.Series != nil {
-				count = e.Series.Count
-			}
-		default:
+
+	r.forEachWrite(func(write revision) {
+		content, count, isEvent := describeEvent(write.object)
+		if !isEvent {
 			return
 		}
-		r.reach(fmt.Sprint(len(distinct), " different events are stored"))
-		total, counts[rev.name] = total+count-counts[rev.name], count
-		for ; reported < total; reported++ {
-			r.reach(fmt.Sprint(reported+1, " events are counted"))
+
+		distinct[content] = true
+		r.reachGoal(fmt.Sprintf("%d different events are stored", len(distinct)))
+
+		// One write can raise the count by many. Each number on the way is a goal, so that
+		// libraries that write at different counts can be compared.
+		total += count - countByName[write.name]
+		countByName[write.name] = count
+		for reported < total {
+			reported++
+			r.reachGoal(fmt.Sprintf("%d events are counted", reported))
 		}
 	})
+}
+
+// describeEvent returns what distinguishes an event of either API, and how often it has occurred.
+func describeEvent(obj object) (content string, count int32, isEvent bool) {
+	switch e := obj.(type) {
+	case *corev1.Event:
+		return e.InvolvedObject.Name + e.Reason + e.Message, e.Count, true
+	case *eventsv1.Event:
+		count = 1
+		if e.Series != nil {
+			count = e.Series.Count
+		}
+		return e.Regarding.Name + e.Reason + e.Note + e.Related.String(), count, true
+	default:
+		return "", 0, false
+	}
 }

@@ -31,54 +31,92 @@ var (
 )
 
 func TestMain(m *testing.M) {
-	// One of the default handlers sleeps until 1 ms after the last error in the process. By the clock of a run, that error
-	// can be years ahead. The other one only logs.
+	// One of the default handlers sleeps until 1 ms after the last error in the process. On the fake
+	// clock of a run, that error can be years ahead. The other handler only logs.
 	utilruntime.ErrorHandlers = nil
 	klog.SetLogger(logr.Discard())
 	log.SetLogger(logr.Discard())
 	upstreamlog.SetLogger(logr.Discard())
-	debug.SetGCPercent(800) // little stays alive, so the default would collect all the time
-	runtime.GOMAXPROCS(1)   // goroutines mostly take turns, which is quicker and more repeatable on one processor
+
+	// Little memory stays alive, so by default the garbage collector would run all the time.
+	debug.SetGCPercent(800)
+	// The goroutines mostly take turns, which is quicker and more repeatable on one processor.
+	runtime.GOMAXPROCS(1)
 	m.Run()
 }
 
-// TestNeverWorse runs one seed at a time, because they share the random source of client-go.
+const (
+	// maxFailedSeeds ends the test early, because a seed that fails takes fifty times as long.
+	maxFailedSeeds = 10
+	// These limit the output for a failed seed.
+	maxDifferences = 5
+	maxLogLines    = 80
+)
+
+// TestNeverWorse generates a script of failures from each seed, and checks that Wherry copes with
+// it no worse than controller-runtime. The package comment has the rules.
+//
+// The seeds cannot run in parallel, because they share the random source of client-go.
 func TestNeverWorse(t *testing.T) {
-	first, count, lines := *firstFlag, uint64(1000), 80
+	first, count := selectedSeeds()
+	alwaysLog := count == 1
+
+	failed := 0
+	for seed := first; seed < first+count; seed++ {
+		if failed == maxFailedSeeds && *seedsFlag == 0 {
+			t.Fatalf("stopped after %d failed seeds; -seeds %d runs all", failed, count)
+		}
+
+		s := newScript(seed)
+		name := fmt.Sprintf("%s-%d", reflect.TypeOf(s.workload).Name(), seed)
+		if passed := t.Run(name, func(t *testing.T) { checkScript(t, seed, s, alwaysLog) }); !passed {
+			failed++
+		}
+	}
+}
+
+// selectedSeeds returns the range of seeds that the flags ask for.
+func selectedSeeds() (first, count uint64) {
 	switch {
 	case *seedFlag != 0:
-		first, count, lines = *seedFlag, 1, math.MaxInt
+		return *seedFlag, 1
 	case *seedsFlag != 0:
-		count = *seedsFlag
+		return *firstFlag, *seedsFlag
 	case testing.Short():
-		count = 100
+		return *firstFlag, 100
+	default:
+		return *firstFlag, 1000
 	}
+}
+
+// checkScript fails if Wherry does worse in a way that persists with other jitter, and in similar
+// scripts.
+func checkScript(t *testing.T, seed uint64, s *script, alwaysLog bool) {
 	candidate := wherry
 	if *selfFlag {
 		candidate = controllerRuntime
 	}
-	failed := 0
-	for seed := first; seed < first+count; seed++ {
-		if failed == 10 && *seedsFlag == 0 { // a seed that fails takes fifty times as long
-			t.Fatalf("stopped after %d failed seeds; -seeds %d runs all", failed, count)
+	runBoth := func(s *script, round int) (ours, theirs *outcome) {
+		return runScript(t, s, candidate, round), runScript(t, s, controllerRuntime, round)
+	}
+	runSame := func(round int) (ours, theirs *outcome) { return runBoth(s, round) }
+	runSimilar := func(round int) (ours, theirs *outcome) { return runBoth(s.variant(round), round) }
+
+	found, ours, theirs := differencesBeyondJitter(runSame)
+	worse, unlucky := separateBadLuck(found, runSimilar)
+
+	if len(worse) > 0 {
+		shown := worse[:min(maxDifferences, len(worse))]
+		t.Errorf("-seed %d: Wherry does worse\n  %s", seed, strings.Join(shown, "\n  "))
+	} else if len(unlucky) > 0 {
+		t.Logf("bad luck in seed %d: %s", seed, unlucky[0])
+	}
+	if len(worse) > 0 || alwaysLog {
+		lines := maxLogLines
+		if *seedFlag != 0 {
+			lines = math.MaxInt
 		}
-		s := newScript(seed)
-		t.Run(fmt.Sprint(reflect.TypeOf(s.workload).Name(), "-", seed), func(t *testing.T) {
-			both := func(s *script, round int) (ours, theirs *outcome) {
-				return play(t, s, candidate, round), play(t, s, controllerRuntime, round)
-			}
-			found, ours, theirs := beyondJitter(func(round int) (_, _ *outcome) { return both(s, round) })
-			worse, unlucky := beyondLuck(found, func(round int) (_, _ *outcome) { return both(s.variant(round), round) })
-			if len(worse) == 0 && len(unlucky) > 0 {
-				t.Logf("bad luck in seed %d: %s", seed, unlucky[0])
-			}
-			if len(worse) > 0 {
-				failed++
-				t.Errorf("-seed %d: Wherry does worse\n  %s", seed, strings.Join(worse[:min(5, len(worse))], "\n  "))
-			}
-			if len(worse) > 0 || count == 1 {
-				t.Logf("Script:\n%s\nWherry:\n%s\ncontroller-runtime:\n%s", s, ours.format(lines), theirs.format(lines))
-			}
-		})
+		t.Logf("Script:\n%s\nWherry:\n%s\ncontroller-runtime:\n%s",
+			s, ours.formatLog(lines), theirs.formatLog(lines))
 	}
 }

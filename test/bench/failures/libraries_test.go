@@ -32,25 +32,38 @@ import (
 	metrics "github.com/wherry-dev/wherry/manager/metrics/server"
 )
 
-// A library makes a manager whose client reads all forms from the cache, with or without leader election. With options,
-// Wherry caches one namespace, skips unchanged writes and forbidden namespaces, and lets namespaces take turns.
-type library func(c *rest.Config, elect, options bool) *program
+// This file puts Wherry and controller-runtime behind one type, so that the same workload runs on
+// both. Their APIs look alike, but have distinct Go types.
 
-// A program is a manager of either library.
+// A library creates a manager whose client reads typed, unstructured and metadata objects from the
+// cache. elect turns on leader election, and wherryOptions the options that only Wherry has.
+type library func(restConfig *rest.Config, elect, wherryOptions bool) *program
+
+// A program is a manager of either library, with its clients.
 type program struct {
 	manager
-	get, liveGet, create, update, patch, delete func(context.Context, object) error
+	recorder events.EventRecorder
 
-	// patchFrom sends the difference between two objects, also if there is none.
-	patchFrom func(ctx context.Context, before, after object) error
+	// Reads from the cache. informer does not wait for the sync.
+	get      func(context.Context, object) error
+	list     func(context.Context, objectList) error
+	informer func(context.Context, object) (informer, error)
 
-	list, liveList func(context.Context, objectList) error
-	informer       func(context.Context, object) (informer, error)
-	recorder       events.EventRecorder
-	// control adds a controller for ConfigMaps.
-	control func(reconcile func(ctx context.Context, name string) error) error
+	// Reads from the server.
+	liveGet  func(context.Context, object) error
+	liveList func(context.Context, objectList) error
+
+	// Writes. patch sends the whole object, and patchFrom only the difference, even if it is empty.
+	create, update, patch, delete func(context.Context, object) error
+	patchFrom                     func(ctx context.Context, before, after object) error
+
+	// addController adds a controller for ConfigMaps.
+	addController func(reconcileFunc) error
 }
 
+type reconcileFunc func(ctx context.Context, name string) error
+
+// manager has the methods that are identical in both libraries.
 type manager interface {
 	Start(context.Context) error
 	Elected() <-chan struct{}
@@ -67,78 +80,111 @@ type objectList interface {
 	runtime.Object
 }
 
-func wherry(c *rest.Config, elect, options bool) *program {
-	var caching cache.Options
-	var controlling controller.Options
-	if options {
-		caching = cache.Options{DefaultNamespaces: map[string]cache.Config{namespace: {}}, SkipForbiddenNamespaces: true}
-		controlling.FairBy = controller.ByNamespace
+// wherry is the library under test.
+func wherry(restConfig *rest.Config, elect, wherryOptions bool) *program {
+	var cacheOptions cache.Options
+	var controllerOptions controller.Options
+	readOptions := &client.CacheOptions{Unstructured: true}
+	if wherryOptions {
+		cacheOptions.DefaultNamespaces = map[string]cache.Config{namespace: {}}
+		cacheOptions.SkipForbiddenNamespaces = true
+		controllerOptions.FairBy = controller.ByNamespace
+		readOptions.SkipUnchangedWrites = true
 	}
-	m := must(ctrl.NewManager(c, ctrl.Options{
-		Cache: caching, Client: client.Options{Cache: &client.CacheOptions{Unstructured: true, SkipUnchangedWrites: options}},
-		Scheme: scheme.Scheme, Metrics: metrics.Options{BindAddress: "0"}, Controller: config.Controller{SkipNameValidation: new(true)},
-		LeaderElection: elect, LeaderElectionID: leaseKey.name, LeaderElectionNamespace: namespace,
+	mgr := must(ctrl.NewManager(restConfig, ctrl.Options{
+		Scheme:                  scheme.Scheme,
+		Cache:                   cacheOptions,
+		Client:                  client.Options{Cache: readOptions},
+		Metrics:                 metrics.Options{BindAddress: "0"},
+		Controller:              config.Controller{SkipNameValidation: new(true)},
+		LeaderElection:          elect,
+		LeaderElectionID:        leaseKey.name,
+		LeaderElectionNamespace: namespace,
 	}))
-	cached, live := m.GetClient(), m.GetAPIReader()
+
+	c, apiReader := mgr.GetClient(), mgr.GetAPIReader()
+	keyOf := client.ObjectKeyFromObject
 	return &program{
-		manager:  m,
-		get:      func(ctx context.Context, o object) error { return cached.Get(ctx, client.ObjectKeyFromObject(o), o) },
-		list:     func(ctx context.Context, l objectList) error { return cached.List(ctx, l) },
-		liveGet:  func(ctx context.Context, o object) error { return live.Get(ctx, client.ObjectKeyFromObject(o), o) },
-		liveList: func(ctx context.Context, l objectList) error { return live.List(ctx, l) },
-		create:   func(ctx context.Context, o object) error { return cached.Create(ctx, o) },
-		update:   func(ctx context.Context, o object) error { return cached.Update(ctx, o) },
-		patch:    func(ctx context.Context, o object) error { return cached.Patch(ctx, o, client.Merge) },
-		patchFrom: func(ctx context.Context, before, o object) error {
-			return cached.Patch(ctx, o, client.MergeFrom(before))
+		manager:  mgr,
+		recorder: mgr.GetEventRecorder("test"),
+
+		get:  func(ctx context.Context, obj object) error { return c.Get(ctx, keyOf(obj), obj) },
+		list: func(ctx context.Context, list objectList) error { return c.List(ctx, list) },
+		informer: func(ctx context.Context, obj object) (informer, error) {
+			return mgr.GetCache().GetInformer(ctx, obj, cache.BlockUntilSynced(false))
 		},
-		delete: func(ctx context.Context, o object) error { return cached.Delete(ctx, o) },
-		informer: func(ctx context.Context, o object) (informer, error) {
-			return m.GetCache().GetInformer(ctx, o, cache.BlockUntilSynced(false))
+
+		liveGet:  func(ctx context.Context, obj object) error { return apiReader.Get(ctx, keyOf(obj), obj) },
+		liveList: func(ctx context.Context, list objectList) error { return apiReader.List(ctx, list) },
+
+		create: func(ctx context.Context, obj object) error { return c.Create(ctx, obj) },
+		update: func(ctx context.Context, obj object) error { return c.Update(ctx, obj) },
+		delete: func(ctx context.Context, obj object) error { return c.Delete(ctx, obj) },
+		patch:  func(ctx context.Context, obj object) error { return c.Patch(ctx, obj, client.Merge) },
+		patchFrom: func(ctx context.Context, before, after object) error {
+			return c.Patch(ctx, after, client.MergeFrom(before))
 		},
-		recorder: m.GetEventRecorder("test"),
-		control: func(f func(context.Context, string) error) error {
-			return ctrl.NewControllerManagedBy(m).For(&corev1.ConfigMap{}).WithOptions(controlling).Complete(reconcile.Func(
-				func(ctx context.Context, r ctrl.Request) (ctrl.Result, error) { return ctrl.Result{}, f(ctx, r.Name) }))
+
+		addController: func(f reconcileFunc) error {
+			reconciler := func(ctx context.Context, req ctrl.Request) (ctrl.Result, error) {
+				return ctrl.Result{}, f(ctx, req.Name)
+			}
+			return ctrl.NewControllerManagedBy(mgr).
+				For(&corev1.ConfigMap{}).
+				WithOptions(controllerOptions).
+				Complete(reconcile.Func(reconciler))
 		},
 	}
 }
 
-func controllerRuntime(c *rest.Config, elect, _ bool) *program {
-	m := must(upstream.NewManager(c, upstream.Options{
-		// Otherwise the config's Timeout would cut each watch, which is a fault, but also ends one that hangs.
-		Cache:  upstreamcache.Options{HTTPClient: watchhttp.Client(must(rest.HTTPClientFor(c)), watchhttp.End)},
-		Client: upstreamclient.Options{Cache: &upstreamclient.CacheOptions{Unstructured: true}},
-		Scheme: scheme.Scheme, Metrics: upstreammetrics.Options{BindAddress: "0"}, Controller: upstreamconfig.Controller{SkipNameValidation: new(true)},
-		LeaderElection: elect, LeaderElectionID: leaseKey.name, LeaderElectionNamespace: namespace,
+// controllerRuntime is the library whose results Wherry must match.
+func controllerRuntime(restConfig *rest.Config, elect, _ bool) *program {
+	// Exempt open watches from the config's Timeout, as Wherry does. Otherwise the Timeout would
+	// cut every watch, and by accident give controller-runtime an advantage when one hangs.
+	httpClient := watchhttp.Client(must(rest.HTTPClientFor(restConfig)), watchhttp.End)
+	cacheOptions := upstreamcache.Options{HTTPClient: httpClient}
+	readOptions := &upstreamclient.CacheOptions{Unstructured: true}
+	mgr := must(upstream.NewManager(restConfig, upstream.Options{
+		Scheme:                  scheme.Scheme,
+		Cache:                   cacheOptions,
+		Client:                  upstreamclient.Options{Cache: readOptions},
+		Metrics:                 upstreammetrics.Options{BindAddress: "0"},
+		Controller:              upstreamconfig.Controller{SkipNameValidation: new(true)},
+		LeaderElection:          elect,
+		LeaderElectionID:        leaseKey.name,
+		LeaderElectionNamespace: namespace,
 	}))
-	cached, live := m.GetClient(), m.GetAPIReader()
+
+	c, apiReader := mgr.GetClient(), mgr.GetAPIReader()
+	keyOf := upstreamclient.ObjectKeyFromObject
 	return &program{
-		manager: m,
-		get: func(ctx context.Context, o object) error {
-			return cached.Get(ctx, upstreamclient.ObjectKeyFromObject(o), o)
+		manager:  mgr,
+		recorder: mgr.GetEventRecorder("test"),
+
+		get:  func(ctx context.Context, obj object) error { return c.Get(ctx, keyOf(obj), obj) },
+		list: func(ctx context.Context, list objectList) error { return c.List(ctx, list) },
+		informer: func(ctx context.Context, obj object) (informer, error) {
+			return mgr.GetCache().GetInformer(ctx, obj, upstreamcache.BlockUntilSynced(false))
 		},
-		list: func(ctx context.Context, l objectList) error { return cached.List(ctx, l) },
-		liveGet: func(ctx context.Context, o object) error {
-			return live.Get(ctx, upstreamclient.ObjectKeyFromObject(o), o)
+
+		liveGet:  func(ctx context.Context, obj object) error { return apiReader.Get(ctx, keyOf(obj), obj) },
+		liveList: func(ctx context.Context, list objectList) error { return apiReader.List(ctx, list) },
+
+		create: func(ctx context.Context, obj object) error { return c.Create(ctx, obj) },
+		update: func(ctx context.Context, obj object) error { return c.Update(ctx, obj) },
+		delete: func(ctx context.Context, obj object) error { return c.Delete(ctx, obj) },
+		patch:  func(ctx context.Context, obj object) error { return c.Patch(ctx, obj, upstreamclient.Merge) },
+		patchFrom: func(ctx context.Context, before, after object) error {
+			return c.Patch(ctx, after, upstreamclient.MergeFrom(before))
 		},
-		liveList: func(ctx context.Context, l objectList) error { return live.List(ctx, l) },
-		create:   func(ctx context.Context, o object) error { return cached.Create(ctx, o) },
-		update:   func(ctx context.Context, o object) error { return cached.Update(ctx, o) },
-		patch:    func(ctx context.Context, o object) error { return cached.Patch(ctx, o, upstreamclient.Merge) },
-		patchFrom: func(ctx context.Context, before, o object) error {
-			return cached.Patch(ctx, o, upstreamclient.MergeFrom(before))
-		},
-		delete: func(ctx context.Context, o object) error { return cached.Delete(ctx, o) },
-		informer: func(ctx context.Context, o object) (informer, error) {
-			return m.GetCache().GetInformer(ctx, o, upstreamcache.BlockUntilSynced(false))
-		},
-		recorder: m.GetEventRecorder("test"),
-		control: func(f func(context.Context, string) error) error {
-			return upstream.NewControllerManagedBy(m).For(&corev1.ConfigMap{}).Complete(upstreamreconcile.Func(
-				func(ctx context.Context, r upstream.Request) (upstream.Result, error) {
-					return upstream.Result{}, f(ctx, r.Name)
-				}))
+
+		addController: func(f reconcileFunc) error {
+			reconciler := func(ctx context.Context, req upstream.Request) (upstream.Result, error) {
+				return upstream.Result{}, f(ctx, req.Name)
+			}
+			return upstream.NewControllerManagedBy(mgr).
+				For(&corev1.ConfigMap{}).
+				Complete(upstreamreconcile.Func(reconciler))
 		},
 	}
 }

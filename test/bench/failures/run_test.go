@@ -15,88 +15,130 @@ import (
 )
 
 const (
-	// pollPeriod is how often a workload looks whether it has what it waits for.
+	// pollPeriod is how often a workload checks whether it has reached a goal.
 	pollPeriod = 500 * time.Millisecond
-	// compactionPeriod is how often kube-apiserver compacts etcd, to the version of the time before.
+	// compactionPeriod is how often kube-apiserver compacts etcd.
 	compactionPeriod = 5 * time.Minute
+	// noTimeout is the default of rest.Config.Timeout.
+	noTimeout time.Duration = 0
 )
 
-// A workload is a program that uses a library. It tells the outcome which goals it reaches.
+// A workload is code that uses a library, and records which goals it reaches.
 //
-// Virtual time stands still while a goroutine waits for a mutex, and controller-runtime holds one during discovery. So a
-// workload uses the library from one goroutine until its kind is discovered.
+// The fake clock stands still while a goroutine waits for a mutex, and controller-runtime holds
+// one during discovery. So a workload must use the library from only one goroutine until its kind
+// is discovered.
 type workload interface{ run(*run) }
 
-// workloads take turns by seed. The cache has the most states, and so the most turns.
-var workloads = []workloadKind{cacheKind, clientKind, electionKind, cacheKind, eventsKind, discoveryKind, cacheKind, operatorKind}
-
-// A workloadKind is what the generator knows about a type of workload.
-type workloadKind struct {
-	draw     func(dice) workload
-	length   time.Duration
-	classes  []class // of the requests that it causes
-	objects  []int
-	timeouts []time.Duration // in seconds
+// workloads are assigned to the seeds in turn. The cache has the most states, so it gets the most
+// seeds.
+var workloads = []workloadKind{
+	cacheKind, clientKind, electionKind, cacheKind, eventsKind, discoveryKind, cacheKind, operatorKind,
 }
 
-// A run is one library with one script, on a server of its own.
+// A workloadKind tells newScript how to generate the scripts for one type of workload.
+type workloadKind struct {
+	generate func(generator) workload
+	length   time.Duration // of a run, on the fake clock
+
+	// newScript picks from these lists. A value that is listed several times is more likely.
+	faultTargets   []requestClass
+	objectCounts   []int // of the ConfigMaps at the start
+	clientTimeouts []time.Duration
+}
+
+// A run is the execution of one script by one library, on a server of its own.
 type run struct {
 	*outcome
-	ctx     context.Context // ends with the script
-	server  *server
-	network *network
-	config  *rest.Config
-	library func(c *rest.Config, elect bool) *program
-	tasks   sync.WaitGroup
-	stop    func() // stops the manager and waits for it
+	ctx         context.Context // ends with the script
+	script      *script
+	library     library
+	server      *server
+	network     *network
+	tasks       sync.WaitGroup
+	stopManager func() // also waits for the manager
 }
 
-func play(t *testing.T, s *script, lib library, round int) *outcome {
-	o := &outcome{length: s.length, ended: s.length, goals: map[string]time.Duration{}}
+// runScript runs a script on a fake clock. The round decides the latency and the jitter.
+func runScript(t *testing.T, s *script, lib library, round int) *outcome {
+	result := &outcome{length: s.length, ended: s.length, goals: map[string]time.Duration{}}
 	synctest.Test(t, func(t *testing.T) {
-		o.start = time.Now()
+		result.start = time.Now()
 		ctx, cancel := context.WithTimeout(t.Context(), s.length)
 		defer cancel()
-		n := newNetwork(s, o, round)
+		network := newNetwork(s, result, round)
 		r := &run{
-			outcome: o, ctx: ctx, server: n.server, network: n, library: func(c *rest.Config, elect bool) *program { return lib(c, elect, s.options) }, stop: func() {},
-			config: &rest.Config{Host: "http://localhost", Transport: n, Timeout: s.timeout, QPS: s.qps, Burst: 10},
+			outcome:     result,
+			ctx:         ctx,
+			script:      s,
+			library:     lib,
+			server:      network.server,
+			network:     network,
+			stopManager: func() {},
 		}
-		for _, i := range s.incidents {
-			r.at(i.at, func() { n.apply(i.effect) })
+
+		for _, incident := range s.incidents {
+			r.goAt(incident.at, func() { network.applyToServer(incident.effect) })
 		}
 		r.tasks.Go(r.compactRegularly)
 		r.tasks.Go(func() { s.workload.run(r) })
 		<-ctx.Done()
-		n.apply(effect{kind: restart, down: 24 * time.Hour})
+
+		// synctest requires all goroutines to end. Taking the server down ends the open requests.
+		network.applyToServer(effect{kind: restartServer, downtime: 24 * time.Hour})
 		r.tasks.Wait()
-		r.stop()
-		time.Sleep(time.Hour) // client-go has back-offs that cannot be interrupted
+		r.stopManager()
+		time.Sleep(time.Hour) // client-go has backoffs that cannot be interrupted
 	})
-	return o
+	return result
 }
 
+// compactRegularly expires the versions from before the previous compaction, like kube-apiserver.
 func (r *run) compactRegularly() {
-	s := r.server
-	for previous := 0; sleep(r.ctx, compactionPeriod); {
-		s.locked(func() { s.compacted, previous = max(s.compacted, previous), s.version() })
+	previousVersion := 0
+	for sleep(r.ctx, compactionPeriod) {
+		r.server.locked(func() {
+			r.server.compacted = max(r.server.compacted, previousVersion)
+			previousVersion = r.server.version()
+		})
 	}
 }
 
-// launch starts the manager of a program.
-func (r *run) launch(p *program) {
+// The arguments of newProgram.
+const (
+	withElection    = true
+	withoutElection = false
+)
+
+// newProgram returns a manager whose requests go through the run's network, without any socket.
+func (r *run) newProgram(elect bool) *program {
+	config := &rest.Config{
+		Host:      "http://localhost",
+		Transport: r.network,
+		Timeout:   r.script.timeout,
+		QPS:       r.script.qps,
+		Burst:     10,
+	}
+	return r.library(config, elect, r.script.wherryOptions)
+}
+
+// startManager starts the manager in a goroutine, and records when it returns.
+func (r *run) startManager(p *program) {
 	ctx, cancel := context.WithCancel(context.Background())
 	var running sync.WaitGroup
-	running.Go(func() { r.end(fmt.Sprint("the manager returns: ", p.Start(ctx))) })
-	r.stop = func() {
+	running.Go(func() {
+		err := p.Start(ctx)
+		r.recordEnd(fmt.Sprint("the manager returns: ", err))
+	})
+	r.stopManager = func() {
 		cancel()
 		running.Wait()
 	}
 	time.Sleep(time.Microsecond) // lets it start
 }
 
-// at calls f in a goroutine at a time of the script, or at once if that has passed.
-func (r *run) at(t time.Duration, f func()) {
+// goAt calls f in a goroutine at the time t of the script, or at once if that has passed.
+func (r *run) goAt(t time.Duration, f func()) {
 	r.tasks.Go(func() {
 		if sleep(r.ctx, t-r.now()) {
 			f()
@@ -104,28 +146,31 @@ func (r *run) at(t time.Duration, f func()) {
 	})
 }
 
-// pursue tries until it succeeds, which reaches the goal. It reports false if the run ends first.
-func (r *run) pursue(goal string, period time.Duration, try func() bool) bool {
-	for !try() {
+// goNow calls f in a goroutine.
+func (r *run) goNow(f func()) { r.goAt(0, f) }
+
+// pollForGoal records the goal as soon as isReached returns true. It gives up when the run ends.
+func (r *run) pollForGoal(goal string, period time.Duration, isReached func() bool) {
+	for !isReached() {
 		if !sleep(r.ctx, period) {
-			return false
+			return
 		}
 	}
-	r.reach(goal)
-	return true
+	r.reachGoal(goal)
 }
 
-// discover lets a program find ConfigMaps. Faults spare these requests: the libraries need different numbers of them, and
-// would meet the rest of the script at different points.
-func (r *run) discover(p *program) {
-	r.network.spare.Store(true)
-	defer r.network.spare.Store(false)
+// discoverConfigMaps fills the RESTMapper. No fault hits these requests: the libraries need
+// different numbers of them, and would meet the rest of the script at different points.
+func (r *run) discoverConfigMaps(p *program) {
+	r.network.bypassFaults.Store(true)
+	defer r.network.bypassFaults.Store(false)
 	must(p.GetRESTMapper().RESTMapping(kinds[configMaps].GroupKind(), "v1"))
 }
 
-// follow calls f for each write that the server stores, until the run ends.
-func (r *run) follow(f func(revision)) {
-	for next := 0; r.ctx.Err() == nil; {
+// forEachWrite calls f for each write that the server stores, until the run ends.
+func (r *run) forEachWrite(f func(revision)) {
+	next := 0
+	for r.ctx.Err() == nil {
 		var history []revision
 		var changed <-chan struct{}
 		r.server.locked(func() { history, changed = r.server.history, r.server.changed })

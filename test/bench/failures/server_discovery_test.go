@@ -18,76 +18,125 @@ import (
 	"k8s.io/client-go/discovery"
 )
 
-var verbs = []string{"create", "delete", "get", "list", "patch", "update", "watch"}
+// This file has the discovery endpoints of the in-memory server. Each API group has only the
+// version v1, and each resource is namespaced and supports allVerbs.
 
+var allVerbs = []string{"create", "delete", "get", "list", "patch", "update", "watch"}
+
+// installedAtStart returns the kinds that the server stores, and some in groups that no workload
+// needs. Those show whether a library suffers when an unrelated group fails.
 func installedAtStart() []schema.GroupVersionKind {
+	const unrelatedGroups = 6
 	all := slices.Collect(maps.Values(kinds))
-	for i := range 6 {
-		all = append(all, schema.GroupVersionKind{Group: fmt.Sprintf("unrelated%d.example", i), Version: "v1", Kind: "Thing"})
+	for i := range unrelatedGroups {
+		group := fmt.Sprintf("unrelated%d.example", i)
+		all = append(all, schema.GroupVersionKind{Group: group, Version: "v1", Kind: "Thing"})
 	}
 	return all
 }
 
 func plural(kind string) string { return strings.ToLower(kind) + "s" }
 
-// discover answers a request for discovery. Each group has the one version v1.
+// discover answers a request for /api, /api/v1, /apis, /apis/GROUP or /apis/GROUP/v1.
 func (s *server) discover(r *request) *http.Response {
-	path := r.URL.Path
-	groups := map[string][]string{} // the kinds at or below the path
-	for _, k := range s.installed {
-		home := "/apis/" + k.Group + "/v1/"
-		if k.Group == "" {
-			home = "/api/v1/"
+	kindsByGroup := s.kindsBelow(r.URL.Path)
+	if len(kindsByGroup) == 0 {
+		return r.rawResponse(http.StatusNotFound, "text/plain", []byte("404 page not found"))
+	}
+
+	acceptsAggregated := strings.Contains(r.Header.Get("Accept"), discovery.AcceptV2)
+	if r.class() == rootDiscovery && s.aggregated && acceptsAggregated {
+		body := must(json.Marshal(aggregatedDocument(kindsByGroup)))
+		return r.rawResponse(http.StatusOK, discovery.AcceptV2, body)
+	}
+
+	document, kind := legacyDocument(r.URL.Path, kindsByGroup)
+	document.GetObjectKind().SetGroupVersionKind(schema.GroupVersionKind{Version: "v1", Kind: kind})
+	return r.objectResponse(http.StatusOK, document)
+}
+
+// kindsBelow returns the installed kinds that are served at or below a path, by group.
+func (s *server) kindsBelow(path string) map[string][]string {
+	kindsByGroup := map[string][]string{}
+	for _, gvk := range s.installed {
+		groupPath := "/apis/" + gvk.Group + "/v1/"
+		if gvk.Group == "" {
+			groupPath = "/api/v1/"
 		}
-		if strings.HasPrefix(home, path+"/") {
-			groups[k.Group] = append(groups[k.Group], k.Kind)
+		if strings.HasPrefix(groupPath, path+"/") {
+			kindsByGroup[gvk.Group] = append(kindsByGroup[gvk.Group], gvk.Kind)
 		}
 	}
-	names := slices.Sorted(maps.Keys(groups))
-	var document runtime.Object
-	var kind string
+	return kindsByGroup
+}
+
+// legacyDocument returns the unaggregated discovery document for a path, and the document's kind.
+func legacyDocument(path string, kindsByGroup map[string][]string) (runtime.Object, string) {
+	groups := slices.Sorted(maps.Keys(kindsByGroup))
 	switch {
-	case len(names) == 0:
-		return r.respond(http.StatusNotFound, "text/plain", []byte("404 page not found"))
-	case r.class() == rootDiscovery && s.aggregated && strings.Contains(r.Header.Get("Accept"), discovery.AcceptV2):
-		list := discoveryv2.APIGroupDiscoveryList{TypeMeta: metav1.TypeMeta{APIVersion: "apidiscovery.k8s.io/v2", Kind: "APIGroupDiscoveryList"}}
-		for _, name := range names {
-			list.Items = append(list.Items, aggregatedGroup(name, groups[name]))
-		}
-		return r.respond(http.StatusOK, discovery.AcceptV2, must(json.Marshal(list)))
 	case path == "/api":
-		document, kind = &metav1.APIVersions{Versions: []string{"v1"}}, "APIVersions"
+		return &metav1.APIVersions{Versions: []string{"v1"}}, "APIVersions"
 	case path == "/apis":
 		list := &metav1.APIGroupList{}
-		for _, name := range names {
-			list.Groups = append(list.Groups, plainGroup(name))
+		for _, group := range groups {
+			list.Groups = append(list.Groups, *legacyGroup(group))
 		}
-		document, kind = list, "APIGroupList"
-	case strings.HasSuffix(path, "/v1"):
-		list := &metav1.APIResourceList{GroupVersion: schema.GroupVersion{Group: names[0], Version: "v1"}.String()}
-		for _, k := range groups[names[0]] {
-			list.APIResources = append(list.APIResources, metav1.APIResource{Name: plural(k), SingularName: strings.ToLower(k), Kind: k, Namespaced: true, Verbs: verbs})
-		}
-		document, kind = list, "APIResourceList"
+		return list, "APIGroupList"
+	case strings.HasSuffix(path, "/v1"): // such a path has only one group
+		return legacyResources(groups[0], kindsByGroup[groups[0]]), "APIResourceList"
 	default:
-		document, kind = new(plainGroup(names[0])), "APIGroup"
+		return legacyGroup(groups[0]), "APIGroup"
 	}
-	document.GetObjectKind().SetGroupVersionKind(schema.GroupVersionKind{Version: "v1", Kind: kind})
-	return r.answer(http.StatusOK, document)
 }
 
-func plainGroup(name string) metav1.APIGroup {
-	v1 := metav1.GroupVersionForDiscovery{GroupVersion: name + "/v1", Version: "v1"}
-	return metav1.APIGroup{Name: name, Versions: []metav1.GroupVersionForDiscovery{v1}, PreferredVersion: v1}
+func legacyGroup(group string) *metav1.APIGroup {
+	v1 := metav1.GroupVersionForDiscovery{GroupVersion: group + "/v1", Version: "v1"}
+	return &metav1.APIGroup{
+		Name:             group,
+		Versions:         []metav1.GroupVersionForDiscovery{v1},
+		PreferredVersion: v1,
+	}
 }
 
-func aggregatedGroup(name string, kinds []string) discoveryv2.APIGroupDiscovery {
-	v1 := discoveryv2.APIVersionDiscovery{Version: "v1", Freshness: discoveryv2.DiscoveryFreshnessCurrent}
-	for _, k := range kinds {
-		v1.Resources = append(v1.Resources, discoveryv2.APIResourceDiscovery{
-			Resource: plural(k), SingularResource: strings.ToLower(k), Scope: discoveryv2.ScopeNamespace, Verbs: verbs,
-			ResponseKind: &metav1.GroupVersionKind{Group: name, Version: "v1", Kind: k},
+func legacyResources(group string, kinds []string) *metav1.APIResourceList {
+	groupVersion := schema.GroupVersion{Group: group, Version: "v1"}
+	list := &metav1.APIResourceList{GroupVersion: groupVersion.String()}
+	for _, kind := range kinds {
+		list.APIResources = append(list.APIResources, metav1.APIResource{
+			Name:         plural(kind),
+			SingularName: strings.ToLower(kind),
+			Kind:         kind,
+			Namespaced:   true,
+			Verbs:        allVerbs,
 		})
 	}
-	return discoveryv2.APIGroupDiscovery{ObjectMeta: metav1.ObjectMeta{Name: name}, Versions: []discoveryv2.APIVersionDiscovery{v1}}
+	return list
+}
+
+// aggregatedDocument returns all groups with their resources in one document.
+func aggregatedDocument(kindsByGroup map[string][]string) discoveryv2.APIGroupDiscoveryList {
+	list := discoveryv2.APIGroupDiscoveryList{
+		TypeMeta: metav1.TypeMeta{APIVersion: "apidiscovery.k8s.io/v2", Kind: "APIGroupDiscoveryList"},
+	}
+	for _, group := range slices.Sorted(maps.Keys(kindsByGroup)) {
+		list.Items = append(list.Items, aggregatedGroup(group, kindsByGroup[group]))
+	}
+	return list
+}
+
+func aggregatedGroup(group string, kinds []string) discoveryv2.APIGroupDiscovery {
+	v1 := discoveryv2.APIVersionDiscovery{Version: "v1", Freshness: discoveryv2.DiscoveryFreshnessCurrent}
+	for _, kind := range kinds {
+		v1.Resources = append(v1.Resources, discoveryv2.APIResourceDiscovery{
+			Resource:         plural(kind),
+			SingularResource: strings.ToLower(kind),
+			Scope:            discoveryv2.ScopeNamespace,
+			Verbs:            allVerbs,
+			ResponseKind:     &metav1.GroupVersionKind{Group: group, Version: "v1", Kind: kind},
+		})
+	}
+	return discoveryv2.APIGroupDiscovery{
+		ObjectMeta: metav1.ObjectMeta{Name: group},
+		Versions:   []discoveryv2.APIVersionDiscovery{v1},
+	}
 }

@@ -19,143 +19,174 @@ import (
 	"k8s.io/client-go/kubernetes/scheme"
 )
 
-// stream is the body of a watch.
-type stream struct {
-	server  *server
-	request *request
-	ctx     context.Context
-	cancel  context.CancelFunc
-	breaks  chan effect
+// A watchStream is the response body of a watch on the in-memory server. It has no goroutine: Read
+// encodes the events when the client asks for them.
+type watchStream struct {
+	server        *server
+	request       *request
+	ctx           context.Context
+	cancel        context.CancelFunc
+	interruptions chan effect // the injected failure that ends the watch
 
-	unread  bytes.Buffer
-	err     error // follows unread
-	version int   // up to which events were sent
-	silent  bool  // sends neither events nor bookmarks
+	unread  bytes.Buffer // encoded events that the client has not read yet
+	err     error        // Read returns it once unread is empty
+	version int          // the resourceVersion up to which events were sent
+	silent  bool         // the watch hangs: it sends neither events nor bookmarks
 
-	heartbeat, lastBookmark, timeout <-chan time.Time
+	periodicBookmark, finalBookmark, timeout <-chan time.Time
 }
 
+// watch answers a watch or a streamed list. Like kube-apiserver, it reports an unusable version
+// with an error event in a response with status 200.
 func (s *server) watch(r *request, version int) *http.Response {
-	o := r.options
-	streamed := o.SendInitialEvents != nil
+	streamedList := r.options.SendInitialEvents != nil
+	match := r.options.ResourceVersionMatch
 	switch {
-	case streamed && (s.streams == streamsInvalid || o.ResourceVersionMatch != metav1.ResourceVersionMatchNotOlderThan),
-		!streamed && o.ResourceVersionMatch != "":
-		return r.refuse(statusError(http.StatusUnprocessableEntity, 0))
+	case streamedList && s.streams == streamsInvalid,
+		streamedList && match != metav1.ResourceVersionMatchNotOlderThan,
+		!streamedList && match != "":
+		return r.statusResponse(http.StatusUnprocessableEntity)
 	case time.Now().Before(s.cacheReady):
-		return r.refuse(statusError(http.StatusTooManyRequests, 1))
+		return r.retryLaterResponse()
 	}
-	w := newStream(s, r, version)
+
+	w := newWatchStream(s, r, version)
 	switch {
-	case streamed && s.streams == streamsFail:
+	case streamedList && s.streams == streamsFail:
 		w.fail(statusError(http.StatusInternalServerError, 0))
-	case streamed && version > s.version():
+	case streamedList && version > s.version():
 		w.fail(versionTooLarge())
-	case streamed || version == 0:
-		w.version = s.cacheVersion(r.resource)
-		for _, obj := range s.at(r.resource, w.version) {
-			if r.selects(obj) {
-				w.send(watch.Added, r.inForm(obj))
-			}
-		}
-		if streamed {
-			w.bookmark(map[string]string{metav1.InitialEventsAnnotationKey: "true"})
-		}
+	case streamedList:
+		w.sendInitialEvents()
+		w.sendBookmark(map[string]string{metav1.InitialEventsAnnotationKey: "true"})
+	case version == 0:
+		w.sendInitialEvents()
 	case version < s.cacheStart:
 		w.fail(statusError(http.StatusGone, 0))
 	}
-	resp := r.respond(http.StatusOK, r.format.MediaType+";stream=watch", nil)
+
+	resp := r.rawResponse(http.StatusOK, r.format.MediaType+";stream=watch", nil)
 	resp.Body = w
 	return resp
 }
 
-func newStream(s *server, r *request, version int) *stream {
-	limit := 30 * time.Minute
+func newWatchStream(s *server, r *request, version int) *watchStream {
+	timeout := 30 * time.Minute
 	if seconds := r.options.TimeoutSeconds; seconds != nil {
-		limit = time.Duration(*seconds) * time.Second
+		timeout = time.Duration(*seconds) * time.Second
 	}
-	w := &stream{
-		server: s, request: r, version: version, breaks: make(chan effect, 1),
-		heartbeat: time.Tick(time.Minute), lastBookmark: time.After(limit - 2*time.Second), timeout: time.After(limit),
+
+	w := &watchStream{
+		server:        s,
+		request:       r,
+		version:       version,
+		interruptions: make(chan effect, 1),
+		// kube-apiserver sends a bookmark every minute, and one shortly before the timeout.
+		periodicBookmark: time.Tick(time.Minute),
+		finalBookmark:    time.After(timeout - 2*time.Second),
+		timeout:          time.After(timeout),
 	}
 	w.ctx, w.cancel = context.WithCancel(r.Context())
 	return w
 }
 
-func (w *stream) Read(p []byte) (int, error) {
+// Read blocks until there is an event, or the watch ends.
+func (w *watchStream) Read(p []byte) (int, error) {
 	for w.unread.Len() == 0 {
 		if w.err != nil {
 			return 0, w.err
 		}
-		if changed := w.catchUp(); w.unread.Len() == 0 {
+		changed := w.sendNewEvents()
+		if w.unread.Len() == 0 {
 			w.wait(changed)
 		}
 	}
 	return w.unread.Read(p)
 }
 
-func (w *stream) Close() error {
+func (w *watchStream) Close() error {
 	w.cancel()
 	return nil
 }
 
-// catchUp sends the events that are due, and returns a channel that is closed when there may be more.
-func (w *stream) catchUp() <-chan struct{} {
+// sendInitialEvents sends an Added event for each object. The caller holds the server's lock.
+func (w *watchStream) sendInitialEvents() {
+	s, r := w.server, w.request
+	w.version = s.cacheVersion(r.resource)
+	for _, obj := range s.objectsAt(r.resource, w.version) {
+		if r.selects(obj) {
+			w.send(watch.Added, r.inRequestedForm(obj))
+		}
+	}
+}
+
+// sendNewEvents sends the writes since w.version. It returns a channel that is closed at the
+// next write.
+func (w *watchStream) sendNewEvents() <-chan struct{} {
 	s, r := w.server, w.request
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	for last := s.cacheVersion(r.resource); !w.silent && w.version < last; w.version++ {
-		if next := s.history[w.version]; next.resource == r.resource && r.selects(next.object) {
-			w.send(next.event, r.inForm(next.object))
+	if w.silent {
+		return s.changed
+	}
+
+	for last := s.cacheVersion(r.resource); w.version < last; w.version++ {
+		next := s.history[w.version]
+		if next.resource == r.resource && r.selects(next.object) {
+			w.send(next.event, r.inRequestedForm(next.object))
 		}
 	}
 	return s.changed
 }
 
-func (w *stream) wait(changed <-chan struct{}) {
+// wait blocks until the store changes, a bookmark is due, or the watch ends.
+func (w *watchStream) wait(changed <-chan struct{}) {
 	select {
 	case <-changed:
-	case <-w.heartbeat:
-		w.bookmark(nil)
-	case <-w.lastBookmark:
-		w.bookmark(nil)
+	case <-w.periodicBookmark:
+		w.sendBookmark(nil)
+	case <-w.finalBookmark:
+		w.sendBookmark(nil)
 	case <-w.timeout:
 		w.err = io.EOF
-		w.request.note("timed out")
+		w.request.addToLog("timed out")
 	case <-w.ctx.Done():
 		w.err = w.ctx.Err()
-		w.request.note("closed by the client")
-	case e := <-w.breaks:
+		w.request.addToLog("closed by the client")
+	case e := <-w.interruptions:
 		if e.kind == errorEvent {
 			w.fail(statusError(e.code, e.retryAfter))
 			return
 		}
 		w.err = connectionErrors[e.kind]
-		w.request.note(w.err.Error())
+		w.request.addToLog(w.err.Error())
 	}
 }
 
 // interrupt ends the watch with an effect, unless it has ended.
-func (w *stream) interrupt(e effect) {
+func (w *watchStream) interrupt(e effect) {
 	select {
-	case w.breaks <- e:
+	case w.interruptions <- e:
 	default:
 	}
 }
 
-func (w *stream) send(event watch.EventType, obj runtime.Object) {
+// send encodes an event for the next Read.
+func (w *watchStream) send(event watch.EventType, obj runtime.Object) {
 	format := w.request.format.StreamSerializer
 	frame := &metav1.WatchEvent{Type: string(event), Object: runtime.RawExtension{Raw: w.request.encode(obj)}}
 	utilruntime.Must(format.Encode(frame, format.NewFrameWriter(&w.unread)))
 }
 
-func (w *stream) fail(err *apierrors.StatusError) {
+// fail sends an error event, and ends the watch.
+func (w *watchStream) fail(err *apierrors.StatusError) {
 	w.send(watch.Error, statusOf(err))
 	w.err = io.EOF
-	w.request.note("error event " + strconv.Itoa(int(err.ErrStatus.Code)))
+	w.request.addToLog("error event " + strconv.Itoa(int(err.ErrStatus.Code)))
 }
 
-func (w *stream) bookmark(annotations map[string]string) {
+// sendBookmark sends the current version, if the client has asked for bookmarks.
+func (w *watchStream) sendBookmark(annotations map[string]string) {
 	if w.silent || !w.request.options.AllowWatchBookmarks {
 		return
 	}
@@ -164,5 +195,5 @@ func (w *stream) bookmark(annotations map[string]string) {
 	obj.GetObjectKind().SetGroupVersionKind(kind)
 	obj.SetResourceVersion(strconv.Itoa(w.version))
 	obj.SetAnnotations(annotations)
-	w.send(watch.Bookmark, w.request.inForm(obj))
+	w.send(watch.Bookmark, w.request.inRequestedForm(obj))
 }
