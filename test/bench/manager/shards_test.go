@@ -19,27 +19,84 @@ import (
 	"github.com/wherry-dev/wherry/test/envtest"
 )
 
-// shardedReplica has one shard, and counts as elected when it first runs that.
+// An operator can move from controller-runtime's leader election to shards, and back, in a rolling
+// update. Each new replica waits until the previous one has stopped.
+func TestRollingAdoptionOfShards(t *testing.T) {
+	config := startAPIServer(t)
+	work := &exclusive{t: t} // fails the test if two replicas run their work at the same time
+
+	oldLeader := upstreamReplica(t, config, work.as("the old leader"))
+	<-oldLeader.elected
+
+	sharded := shardedReplica(t, config, work.as("a shard"))
+	expectStandby(t, sharded, 2*time.Second)
+	stopReplica(t, oldLeader)
+	expectElected(t, sharded)
+
+	// The shards write a lease duration of 8 s. Waiting longer proves that they renew the lease.
+	newLeader := upstreamReplica(t, config, work.as("the new leader"))
+	expectStandby(t, newLeader, 10*time.Second)
+	stopReplica(t, sharded)
+	expectElected(t, newLeader)
+
+	stopReplica(t, newLeader)
+}
+
+// shardedReplica starts a manager with one shard. It counts as elected once it runs that shard.
 func shardedReplica(t *testing.T, config *rest.Config, work ours.RunnableFunc) *replica {
 	t.Helper()
-	elected, elect := context.WithCancel(t.Context())
-	m, err := shards.NewManager(config, ours.Options{
-		Metrics: ourmetrics.Options{BindAddress: "0"}, LeaderElectionID: lease.Name, LeaderElectionNamespace: lease.Namespace,
-		LeaseDuration: new(3 * time.Second), RenewDeadline: new(2 * time.Second), RetryPeriod: new(retryPeriod),
-	}, shards.Options{Count: 1, Setup: func(m ours.Manager) error {
-		return m.Add(ours.RunnableFunc(func(ctx context.Context) error {
-			elect()
+	elected, markElected := context.WithCancel(t.Context())
+	setUpShard := func(shard ours.Manager) error {
+		return shard.Add(ours.RunnableFunc(func(ctx context.Context) error {
+			markElected()
 			return work(ctx)
 		}))
-	}})
+	}
+	options := ours.Options{
+		Metrics:                 ourmetrics.Options{BindAddress: "0"},
+		LeaderElectionID:        lease.Name,
+		LeaderElectionNamespace: lease.Namespace,
+		LeaseDuration:           new(3 * time.Second),
+		RenewDeadline:           new(2 * time.Second),
+		RetryPeriod:             new(retryPeriod),
+	}
+
+	mgr, err := shards.NewManager(config, options, shards.Options{Count: 1, Setup: setUpShard})
 	if err != nil {
 		t.Fatal(err)
 	}
-	return run(t, elected.Done(), m.Start)
+	return run(t, elected.Done(), mgr.Start)
 }
 
-// TestRollingAdoptionOfShards checks that shards and client-go's leader election wait for each other.
-func TestRollingAdoptionOfShards(t *testing.T) {
+// expectStandby checks that a replica is not elected for the given time.
+func expectStandby(t *testing.T, r *replica, duration time.Duration) {
+	t.Helper()
+	select {
+	case <-r.elected:
+		t.Fatal("the replica was elected while the previous one was still running")
+	case <-time.After(duration):
+	}
+}
+
+func expectElected(t *testing.T, r *replica) {
+	t.Helper()
+	select {
+	case <-r.elected:
+	case <-time.After(time.Minute):
+		t.Fatal("the replica was not elected within a minute")
+	}
+}
+
+func stopReplica(t *testing.T, r *replica) {
+	t.Helper()
+	if err := r.stop(); err != nil {
+		t.Errorf("stopping the replica: %v", err)
+	}
+}
+
+// startAPIServer starts a server for the test, and silences the logs of both libraries.
+func startAPIServer(t *testing.T) *rest.Config {
+	t.Helper()
 	log.SetLogger(logr.Discard())
 	upstreamlog.SetLogger(logr.Discard())
 	env := &envtest.Environment{ControlPlaneStartTimeout: 2 * time.Minute} // on a busy machine
@@ -52,29 +109,5 @@ func TestRollingAdoptionOfShards(t *testing.T) {
 			t.Error(err)
 		}
 	})
-	only := &exclusive{t: t}
-	current := upstreamReplica(t, config, only.as("the old leader"))
-	<-current.elected
-	replaceBy := func(next *replica, overlap time.Duration) {
-		t.Helper()
-		select {
-		case <-next.elected:
-			t.Fatal("two replicas work")
-		case <-time.After(overlap):
-		}
-		if err := current.stop(); err != nil {
-			t.Error(err)
-		}
-		select {
-		case <-next.elected:
-			current = next
-		case <-time.After(time.Minute):
-			t.Fatal("the next replica does not work")
-		}
-	}
-	replaceBy(shardedReplica(t, config, only.as("a shard")), 2*time.Second)
-	replaceBy(upstreamReplica(t, config, only.as("the new leader")), 10*time.Second) // the shards write a duration of 8 s
-	if err := current.stop(); err != nil {
-		t.Error(err)
-	}
+	return config
 }

@@ -1,6 +1,10 @@
 // SPDX-FileCopyrightText: The Wherry Authors
 // SPDX-License-Identifier: Apache-2.0
 
-// Package readiness has no code. Its test lets kstatus, the library of Flux and kpt, judge keep.Ready. It is in this module so that
-// kstatus reaches no importer of Wherry.
+// Package readiness tests that keep.Ready agrees with kstatus, the readiness library of Flux and
+// kpt. It is in this module so that Wherry's users do not depend on kstatus.
+//
+// One case is a kind of workload with a list of patches, each with the status that both libraries
+// must report. Add cases to the table of TestKstatusAgrees, and repeat one with
+// -run KstatusAgrees/KIND.
 package readiness

@@ -16,78 +16,138 @@ import (
 	"github.com/wherry-dev/wherry/client"
 	"github.com/wherry-dev/wherry/controller/keep"
 	"github.com/wherry-dev/wherry/test/envtest"
+	"github.com/wherry-dev/wherry/test/internal/harness"
 )
 
-const workload = `{"apiVersion":"apps/v1","kind":"KIND","metadata":{"namespace":"default","name":"NAME"},"spec":{SPEC
-	"selector":{"matchLabels":{"app":"NAME"}},
-	"template":{"metadata":{"labels":{"app":"NAME"}},"spec":{"containers":[{"name":"main","image":"app:1"}]}}}}`
-
-// A step changes a workload. Its controller then brings it to a state for which keep.Ready has a message with the text.
+// A step patches a workload, and names the state that the workload must then reach.
 type step struct {
-	patch, text string
+	patch       string // a JSON merge patch
 	want        status.Status
+	wantMessage string // a part of keep.Ready's message
 }
 
-var (
-	created = step{`{}`, "", status.CurrentStatus}
-	updated = step{`{"spec":{"template":{"metadata":{"annotations":{"new":"yes"}}}}}`, "", status.CurrentStatus}
-	broken  = `{"spec":{"template":{"metadata":{"annotations":{"wherry.dev/simulate":"image-pull-error"}}}}}`
+const (
+	noChange    = `{}`
+	goodRollout = `{"spec":{"template":{"metadata":{"annotations":{"new":"yes"}}}}}`
+	// The simulated kubelet never starts a pod with this annotation.
+	brokenRollout = `{"spec":{"template":{"metadata":{"annotations":{"wherry.dev/simulate":"image-pull-error"}}}}}`
+	shortDeadline = `{"spec":{"progressDeadlineSeconds":1}}`
 )
 
-// TestKstatusAgrees compares the verdicts on what Kubernetes' own controllers write.
+// keep.Ready and kstatus agree on the statuses that Kubernetes' own controllers write after a
+// creation, a good rollout and a broken one.
 func TestKstatusAgrees(t *testing.T) {
+	tests := []struct {
+		kind     string
+		replicas int64 // 0 for a kind without this field
+		steps    []step
+	}{
+		{
+			kind:     "Deployment",
+			replicas: 2,
+			steps: []step{
+				{patch: noChange, want: status.CurrentStatus},
+				{patch: goodRollout, want: status.CurrentStatus},
+				{patch: brokenRollout, want: status.InProgressStatus, wantMessage: "1 of 2 pods are up to date"},
+				{patch: shortDeadline, want: status.FailedStatus, wantMessage: "deadline"},
+			},
+		},
+		{
+			kind:     "StatefulSet",
+			replicas: 2,
+			steps: []step{
+				{patch: noChange, want: status.CurrentStatus},
+				{patch: goodRollout, want: status.CurrentStatus},
+				{patch: brokenRollout, want: status.InProgressStatus, wantMessage: "1 of 2 pods are up to date"},
+			},
+		},
+		{
+			kind: "DaemonSet",
+			steps: []step{
+				{patch: noChange, want: status.CurrentStatus},
+				{patch: goodRollout, want: status.CurrentStatus},
+				{patch: brokenRollout, want: status.InProgressStatus, wantMessage: "0 of 1 pods are available"},
+			},
+		},
+	}
+
 	env := &envtest.Environment{Cluster: true, ControlPlaneStartTimeout: 2 * time.Minute}
 	config, err := env.Start()
-	must(t, err)
-	t.Cleanup(func() { must(t, env.Stop()) })
+	harness.Must(t, err)
+	t.Cleanup(func() { harness.Must(t, env.Stop()) })
 	c, err := client.New(config, client.Options{})
-	must(t, err)
-	for kind, test := range map[string]struct {
-		spec  string
-		steps []step
-	}{
-		"Deployment": {`"replicas":2,`, []step{created, updated, {broken, "1 of 2 pods are up to date", status.InProgressStatus},
-			{`{"spec":{"progressDeadlineSeconds":1}}`, "deadline", status.FailedStatus}}},
-		"StatefulSet": {`"replicas":2,`, []step{created, updated, {broken, "1 of 2 pods are up to date", status.InProgressStatus}}},
-		"DaemonSet":   {``, []step{created, updated, {broken, "0 of 1 pods are available", status.InProgressStatus}}},
-	} {
-		t.Run(kind, func(t *testing.T) {
+	harness.Must(t, err)
+
+	for _, test := range tests {
+		t.Run(test.kind, func(t *testing.T) {
 			t.Parallel()
-			obj := &unstructured.Unstructured{}
-			must(t, obj.UnmarshalJSON([]byte(strings.NewReplacer("KIND", kind, "NAME", strings.ToLower(kind), "SPEC", test.spec).Replace(workload))))
-			must(t, c.Create(t.Context(), obj))
-			for _, s := range test.steps {
-				must(t, c.Patch(t.Context(), obj, client.RawPatch(types.MergePatchType, []byte(s.patch))))
-				follow(t, c, obj, s)
+			obj := newWorkload(test.kind, test.replicas)
+			harness.Must(t, c.Create(t.Context(), obj))
+
+			for _, step := range test.steps {
+				patch := client.RawPatch(types.MergePatchType, []byte(step.patch))
+				harness.Must(t, c.Patch(t.Context(), obj, patch))
+				waitUntilBothAgree(t, c, obj, step)
 			}
 		})
 	}
 }
 
-// follow waits until both have the verdict of a step. A broken rollout must not be ready at any time on the way.
-func follow(t *testing.T, c client.Client, obj *unstructured.Unstructured, s step) {
-	asKstatus := map[string]status.Status{
-		"Ready": status.CurrentStatus, "Reconciling": status.InProgressStatus, "Stalled": status.FailedStatus,
+// newWorkload returns an apps/v1 object. It is unstructured, because kstatus accepts nothing else.
+func newWorkload(kind string, replicas int64) *unstructured.Unstructured {
+	type fields = map[string]any
+	name := strings.ToLower(kind)
+	spec := fields{
+		"selector": fields{"matchLabels": fields{"app": name}},
+		"template": fields{
+			"metadata": fields{"labels": fields{"app": name}},
+			"spec":     fields{"containers": []any{fields{"name": "main", "image": "app:1"}}},
+		},
 	}
-	for deadline := time.Now().Add(time.Minute); ; time.Sleep(20 * time.Millisecond) {
-		theirs, err := status.Compute(obj)
-		must(t, err)
-		condition, _, message := keep.StateOf(keep.Ready(obj))
-		ours := asKstatus[condition]
-		if ours == s.want && theirs.Status == s.want && strings.Contains(message, s.text) {
-			return
-		}
-		verdicts := fmt.Sprintf("after %s, keep says %s (%s), and kstatus %s (%s)", s.patch, ours, message, theirs.Status, theirs.Message)
-		if ours == status.CurrentStatus && s.want != status.CurrentStatus || time.Now().After(deadline) {
-			t.Fatal(verdicts)
-		}
-		must(t, c.Get(t.Context(), client.ObjectKeyFromObject(obj), obj))
+	if replicas > 0 {
+		spec["replicas"] = replicas
 	}
+	return &unstructured.Unstructured{Object: fields{
+		"apiVersion": "apps/v1",
+		"kind":       kind,
+		"metadata":   fields{"namespace": "default", "name": name},
+		"spec":       spec,
+	}}
 }
 
-func must(t *testing.T, err error) {
+// statusForCondition translates keep's conditions into the terms of kstatus.
+var statusForCondition = map[string]status.Status{
+	"Ready":       status.CurrentStatus,
+	"Reconciling": status.InProgressStatus,
+	"Stalled":     status.FailedStatus,
+}
+
+// waitUntilBothAgree polls obj until both libraries report the status that the step expects.
+// keep.Ready must not call a broken rollout ready at any time on the way.
+func waitUntilBothAgree(t *testing.T, c client.Client, obj *unstructured.Unstructured, s step) {
 	t.Helper()
-	if err != nil {
-		t.Fatal(err)
+	deadline := time.Now().Add(time.Minute)
+	for {
+		theirs, err := status.Compute(obj)
+		harness.Must(t, err)
+		condition, _, message := keep.StateOf(keep.Ready(obj))
+		ours := statusForCondition[condition]
+
+		oursMatches := ours == s.want && strings.Contains(message, s.wantMessage)
+		if oursMatches && theirs.Status == s.want {
+			return
+		}
+
+		report := fmt.Sprintf("after %s, keep says %s (%s), and kstatus %s (%s); want %s (%s)",
+			s.patch, ours, message, theirs.Status, theirs.Message, s.want, s.wantMessage)
+		if ours == status.CurrentStatus && s.want != status.CurrentStatus {
+			t.Fatalf("a broken rollout is ready: %s", report)
+		}
+		if time.Now().After(deadline) {
+			t.Fatalf("timed out: %s", report)
+		}
+
+		harness.Must(t, c.Get(t.Context(), client.ObjectKeyFromObject(obj), obj))
+		time.Sleep(20 * time.Millisecond)
 	}
 }
