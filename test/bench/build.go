@@ -22,7 +22,8 @@ const (
 	native   library = "wherry"        // Wherry, by its own import paths
 )
 
-// build returns the path of a stripped program. Each is built once. Build tags may follow the name, as in "operator,project".
+// build compiles a program in the directory programs, once, and returns the path of the stripped
+// binary. Build tags may follow the name, as in "operator,project".
 func (b *bench) build(name string, lib library) (string, error) {
 	path := filepath.Join(b.dir, name+"-"+string(lib))
 	if _, err := os.Stat(path); err == nil {
@@ -32,7 +33,8 @@ func (b *bench) build(name string, lib library) (string, error) {
 	return path, err
 }
 
-// compile runs go build with more environment variables.
+// compile runs go build, with env added to its environment. The programs are written for
+// controller-runtime, so the other libraries need flags that redirect their imports.
 func (b *bench) compile(name string, lib library, path string, env ...string) (*os.ProcessState, error) {
 	name, tags, _ := strings.Cut(name, ",")
 	var flags []string
@@ -46,8 +48,10 @@ func (b *bench) compile(name string, lib library, path string, env ...string) (*
 	if err != nil {
 		return nil, err
 	}
+
 	cmd := exec.Command("go", "build", "-ldflags=-s -w", "-tags="+tags, "-o", path)
-	cmd.Args = append(append(cmd.Args, flags...), "./programs/"+name)
+	cmd.Args = append(cmd.Args, flags...)
+	cmd.Args = append(cmd.Args, "./programs/"+name)
 	cmd.Env = append(os.Environ(), env...)
 	if out, err := cmd.CombinedOutput(); err != nil {
 		return nil, fmt.Errorf("build %s on %s: %w: %s", name, lib, err, out)
@@ -59,10 +63,14 @@ func (b *bench) compile(name string, lib library, path string, env ...string) (*
 func replaceModule(dir string) ([]string, error) {
 	mod, modErr := os.ReadFile("go.mod")
 	sum, sumErr := os.ReadFile("go.sum")
+	if err := errors.Join(modErr, sumErr); err != nil {
+		return nil, err
+	}
+
 	mod = append(mod, "\nreplace sigs.k8s.io/controller-runtime => ../../compat\n"...)
 	name := filepath.Join(dir, "compat")
-	return []string{"-mod=mod", "-modfile=" + name + ".mod"},
-		errors.Join(modErr, sumErr, os.WriteFile(name+".mod", mod, 0o600), os.WriteFile(name+".sum", sum, 0o600))
+	err := errors.Join(os.WriteFile(name+".mod", mod, 0o600), os.WriteFile(name+".sum", sum, 0o600))
+	return []string{"-mod=mod", "-modfile=" + name + ".mod"}, err
 }
 
 const theirPath, ourPath = "sigs.k8s.io/controller-runtime", "github.com/wherry-dev/wherry"
@@ -78,12 +86,14 @@ var ourImports = strings.NewReplacer(
 	theirPath, ourPath,
 )
 
-// replaceImports writes the files of a program with Wherry's import paths, and returns the flags to build with them.
+// replaceImports copies the files of a program into dir, with Wherry's import paths. It returns
+// the flags that make go build use the copies.
 func replaceImports(dir, name string) ([]string, error) {
 	files, err := filepath.Glob(filepath.Join("programs", name, "*.go"))
 	if err != nil {
 		return nil, err
 	}
+
 	copies := map[string]string{}
 	for _, file := range files {
 		text, err := os.ReadFile(file)
@@ -95,7 +105,11 @@ func replaceImports(dir, name string) ([]string, error) {
 			return nil, err
 		}
 	}
+
 	overlay := filepath.Join(dir, "overlay.json")
 	text, err := json.Marshal(struct{ Replace map[string]string }{copies})
-	return []string{"-overlay=" + overlay}, errors.Join(err, os.WriteFile(overlay, text, 0o600))
+	if err != nil {
+		return nil, err
+	}
+	return []string{"-overlay=" + overlay}, os.WriteFile(overlay, text, 0o600)
 }

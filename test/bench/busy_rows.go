@@ -9,7 +9,25 @@ import (
 	"github.com/wherry-dev/wherry/test/bench/internal/probe"
 )
 
-// measureBusy measures reads that recur and bursts of events: the cases in which packed objects cost most.
+// busyCases are the lines of the table "Busy cache".
+var busyCases = []struct {
+	flag         string // the value of -case for programs/busy
+	title        string
+	packAllKinds bool // Wherry runs with DefaultPacked
+}{
+	{flag: "shared pods", title: "List of 5,000 pods without a copy"},
+	{flag: "shared nodes", title: "List of 500 Nodes without a copy"},
+	{flag: "large", title: "Get of a ConfigMap of 200 kB"},
+	{flag: "app", title: "Get of a packed custom resource", packAllKinds: true},
+	{flag: "nodes", title: "List of 500 Nodes"},
+	{flag: "in", title: "List of 20 in 5,000 pods by a label with in"},
+	{flag: "owns", title: "pod event, with Owns"},
+	{flag: "watches", title: "pod event, with predicate, map function and index"},
+	{flag: "start", title: "start with predicate, map function and index, per pod"},
+}
+
+// measureBusy measures repeated reads and bursts of events. In these cases, it costs most that
+// Wherry packs cached objects, which means that it stores them as encoded bytes.
 func measureBusy(b *bench) (results []result, err error) {
 	c, err := b.cluster(b.resources)
 	if err != nil {
@@ -21,32 +39,16 @@ func measureBusy(b *bench) (results []result, err error) {
 	}
 	server := httptest.NewServer(objects)
 	defer server.Close()
-	for _, row := range []struct{ name, arg string }{
-		{"List of 5,000 pods without a copy", "shared pods"},
-		{"List of 500 Nodes without a copy", "shared nodes"},
-		{"Get of a ConfigMap of 200 kB", "large"},
-		{"Get of a packed custom resource", "app"},
-		{"List of 500 Nodes", "nodes"},
-		{"List of 20 in 5,000 pods by a label with in", "in"},
-		{"pod event, with Owns", "owns"},
-		{"pod event, with predicate, map function and index", "watches"},
-		{"start with predicate, map function and index, per pod", "start"},
-	} {
-		more, err := inTurns(row.name, min(b.rounds, 3), compat, upstream, func(lib library) (figures probe.Figures, err error) {
-			path, err := b.build("busy", lib)
-			if err != nil {
-				return nil, err
-			}
-			args := []string{"-server", server.URL, "-case", row.arg}
-			if lib == compat && row.arg == "app" {
+
+	for _, busy := range busyCases {
+		measure := func(lib library) (probe.Figures, error) {
+			args := []string{"-server", server.URL, "-case", busy.flag}
+			if lib == compat && busy.packAllKinds {
 				args = append(args, `-options={"DefaultPacked": true}`)
 			}
-			err = c.run(path, args, func(p process) (err error) {
-				figures, err = p.report()
-				return err
-			})
-			return figures, err
-		})
+			return b.measureProgram(c, "busy", lib, args...)
+		}
+		more, err := inTurns(busy.title, min(b.rounds, 3), compat, upstream, measure)
 		if err != nil {
 			return nil, err
 		}

@@ -17,7 +17,8 @@ import (
 	"github.com/wherry-dev/wherry/test/bench/internal/workload"
 )
 
-// change makes one change that concerns App i. Of five, one is a new image, one the status of a Deployment, and three that of a pod.
+// change makes the change that App i gets during churn. Of five Apps, one gets a new image, one
+// a new status of its Deployment, and three a new status of a pod.
 func (c *cluster) change(ctx context.Context, i int) error {
 	switch i % 5 {
 	case 0:
@@ -28,6 +29,7 @@ func (c *cluster) change(ctx context.Context, i int) error {
 	return c.flipReadiness(ctx, i)
 }
 
+// changeImage gives App i another image tag, as a user would.
 func (c *cluster) changeImage(ctx context.Context, i int) error {
 	app := &workload.App{}
 	if err := c.Get(ctx, client.ObjectKeyFromObject(workload.NewApp(i)), app); err != nil {
@@ -42,24 +44,40 @@ func (c *cluster) reportRollouts() error { return c.forEach(c.apps, c.reportRoll
 
 // reportRollout writes a new status to the Deployment of App i.
 func (c *cluster) reportRollout(ctx context.Context, i int) error {
-	d := &appsv1.Deployment{}
-	if err := c.Get(ctx, client.ObjectKeyFromObject(workload.NewApp(i)), d); err != nil {
+	deployment := &appsv1.Deployment{}
+	if err := c.Get(ctx, client.ObjectKeyFromObject(workload.NewApp(i)), deployment); err != nil {
 		return err
 	}
-	n, now := *d.Spec.Replicas, metav1.Now()
-	d.Status = appsv1.DeploymentStatus{ObservedGeneration: d.Generation, Replicas: n, UpdatedReplicas: n, ReadyReplicas: n, AvailableReplicas: n}
-	for _, t := range []appsv1.DeploymentConditionType{appsv1.DeploymentAvailable, appsv1.DeploymentProgressing} {
-		d.Status.Conditions = append(d.Status.Conditions, appsv1.DeploymentCondition{Type: t, Status: corev1.ConditionTrue,
-			LastUpdateTime: now, LastTransitionTime: now, Reason: "RolledOut", Message: "Version " + d.ResourceVersion + " is available."})
+
+	replicas, now := *deployment.Spec.Replicas, metav1.Now()
+	deployment.Status = appsv1.DeploymentStatus{
+		ObservedGeneration: deployment.Generation,
+		Replicas:           replicas,
+		UpdatedReplicas:    replicas,
+		ReadyReplicas:      replicas,
+		AvailableReplicas:  replicas,
 	}
-	return c.Status().Update(ctx, d, controllers)
+	conditionTypes := []appsv1.DeploymentConditionType{appsv1.DeploymentAvailable, appsv1.DeploymentProgressing}
+	for _, conditionType := range conditionTypes {
+		deployment.Status.Conditions = append(deployment.Status.Conditions, appsv1.DeploymentCondition{
+			Type:               conditionType,
+			Status:             corev1.ConditionTrue,
+			LastUpdateTime:     now,
+			LastTransitionTime: now,
+			Reason:             "RolledOut",
+			Message:            "Version " + deployment.ResourceVersion + " is available.", // differs in each write
+		})
+	}
+	return c.Status().Update(ctx, deployment, controllers)
 }
 
+// flipReadiness inverts the Ready condition of the first pod of App i, as a kubelet would.
 func (c *cluster) flipReadiness(ctx context.Context, i int) error {
 	pod := &corev1.Pod{}
 	if err := c.Get(ctx, client.ObjectKeyFromObject(workload.NewPods(i)[0]), pod); err != nil {
 		return err
 	}
+
 	status := corev1.ConditionTrue
 	if workload.Ready(pod) {
 		status = corev1.ConditionFalse
@@ -74,7 +92,7 @@ func (c *cluster) flipReadiness(ctx context.Context, i int) error {
 
 // verify fails if the operator has left work undone, which would make it look cheap.
 func (c *cluster) verify() error {
-	ctx, cancel := c.limit()
+	ctx, cancel := c.stepContext()
 	defer cancel()
 	var s state
 	labelled := client.HasLabels{workload.Instance}
@@ -86,7 +104,8 @@ func (c *cluster) verify() error {
 	return s.check()
 }
 
-// state has the objects of all Apps, sorted by the server.
+// state holds the objects of all Apps. The server sorts lists by namespace and name, so an App
+// and its children have the same index.
 type state struct {
 	apps        workload.AppList
 	deployments appsv1.DeploymentList
@@ -95,18 +114,22 @@ type state struct {
 	pods        corev1.PodList
 }
 
+// check returns an error if a child or a status does not match its App.
 func (s *state) check() error {
-	if n := len(s.apps.Items); len(s.deployments.Items) != n || len(s.services.Items) != n || len(s.configs.Items) != n {
+	n := len(s.apps.Items)
+	if len(s.deployments.Items) != n || len(s.services.Items) != n || len(s.configs.Items) != n {
 		return errors.New("not every App has a Deployment, a Service and a ConfigMap")
 	}
-	ready := map[string]int32{}
+
+	readyPodsByApp := map[string]int32{}
 	for _, pod := range s.pods.Items {
 		if workload.Ready(&pod) {
-			ready[pod.Labels[workload.Instance]]++
+			readyPodsByApp[pod.Labels[workload.Instance]]++
 		}
 	}
+
 	for i, app := range s.apps.Items {
-		if app.Status.ObservedGeneration != app.Generation || app.Status.ReadyPods != ready[app.Name] {
+		if app.Status.ObservedGeneration != app.Generation || app.Status.ReadyPods != readyPodsByApp[app.Name] {
 			return fmt.Errorf("the status of %s is out of date", app.Name)
 		}
 		image := s.deployments.Items[i].Spec.Template.Spec.Containers[0].Image

@@ -24,7 +24,8 @@ import (
 	"github.com/wherry-dev/wherry/test/envtest"
 )
 
-// cluster is an embedded API server with the workload. The benchmark plays its users, kubelets and controllers.
+// cluster is an embedded API server with the workload. The benchmark plays its users, kubelets
+// and controllers.
 type cluster struct {
 	client.Client
 	apps       int
@@ -41,7 +42,8 @@ const (
 	controllers = client.FieldOwner("kube-controller-manager")
 )
 
-// cluster returns the cluster with so many Apps. It runs until the benchmark ends, or needs one of another size.
+// cluster returns the cluster with the given number of Apps. It runs until the benchmark ends, or
+// needs one of another size.
 func (b *bench) cluster(apps int) (*cluster, error) {
 	if b.running != nil && b.running.apps == apps {
 		return b.running, nil
@@ -49,30 +51,51 @@ func (b *bench) cluster(apps int) (*cluster, error) {
 	if err := b.stopCluster(); err != nil {
 		return nil, err
 	}
+
 	fmt.Printf("... creating a cluster with %d resources\n", apps)
-	c := &cluster{apps: apps, kubeconfig: filepath.Join(b.dir, fmt.Sprint("kubeconfig-", apps)), env: &envtest.Environment{
-		CRDDirectoryPaths: []string{"internal/workload/crd.yaml"}, ErrorIfCRDPathMissing: true, UseExistingCluster: new(false),
-		WithoutControllers: []string{"all"}, // their CPU time would count as the server's
-	}}
+	c := &cluster{
+		apps:       apps,
+		kubeconfig: filepath.Join(b.dir, fmt.Sprint("kubeconfig-", apps)),
+		env: &envtest.Environment{
+			CRDDirectoryPaths:     []string{"internal/workload/crd.yaml"},
+			ErrorIfCRDPathMissing: true,
+			UseExistingCluster:    new(false),
+			WithoutControllers:    []string{"all"}, // their CPU time would count as the server's
+		},
+	}
+	// Each App's Service needs an address.
 	c.env.ControlPlane.GetAPIServer().Configure().Set("service-cluster-ip-range", "10.0.0.0/14")
 	config, err := c.env.Start()
 	if err != nil {
 		return nil, err
 	}
-	b.running, config.QPS = c, -1
-	if c.http, err = rest.HTTPClientFor(config); err != nil {
+	b.running = c
+
+	if err := c.connect(config); err != nil {
 		return nil, err
 	}
-	if c.Client, err = client.New(config, client.Options{Scheme: workload.Scheme(), HTTPClient: c.http}); err != nil {
+	if err := c.forEach(apps, c.create); err != nil {
 		return nil, err
 	}
-	if err := errors.Join(os.WriteFile(c.kubeconfig, c.env.KubeConfig, 0o600), c.forEach(apps, c.create)); err != nil {
-		return nil, err
-	}
-	ctx, cancel := c.limit()
+
+	ctx, cancel := c.stepContext()
 	defer cancel()
 	c.untouched, err = c.env.Snapshot(ctx)
 	return c, err
+}
+
+// connect creates the benchmark's own clients, and the kubeconfig for the measured programs.
+func (c *cluster) connect(config *rest.Config) (err error) {
+	config.QPS = -1 // no rate limit
+	c.http, err = rest.HTTPClientFor(config)
+	if err != nil {
+		return err
+	}
+	c.Client, err = client.New(config, client.Options{Scheme: workload.Scheme(), HTTPClient: c.http})
+	if err != nil {
+		return err
+	}
+	return os.WriteFile(c.kubeconfig, c.env.KubeConfig, 0o600)
 }
 
 func (b *bench) stopCluster() error {
@@ -84,21 +107,22 @@ func (b *bench) stopCluster() error {
 	return c.env.Stop()
 }
 
-// limit returns the context for one step, with about ten times the time that the longest takes.
-func (c *cluster) limit() (context.Context, context.CancelFunc) {
-	return context.WithTimeout(context.Background(), time.Minute+time.Duration(c.apps)*200*time.Millisecond)
+// stepContext returns a context whose timeout is about ten times what the longest step needs.
+func (c *cluster) stepContext() (context.Context, context.CancelFunc) {
+	timeout := time.Minute + time.Duration(c.apps)*200*time.Millisecond
+	return context.WithTimeout(context.Background(), timeout)
 }
 
 // reset undoes all that operators and churn have done.
 func (c *cluster) reset() error {
-	ctx, cancel := c.limit()
+	ctx, cancel := c.stepContext()
 	defer cancel()
 	return c.env.Restore(ctx, c.untouched)
 }
 
 // forEach calls do for the first n Apps, a few at a time.
 func (c *cluster) forEach(n int, do func(ctx context.Context, i int) error) error {
-	ctx, cancel := c.limit()
+	ctx, cancel := c.stepContext()
 	defer cancel()
 	group, ctx := errgroup.WithContext(ctx)
 	group.SetLimit(4)
@@ -111,13 +135,14 @@ func (c *cluster) forEach(n int, do func(ctx context.Context, i int) error) erro
 // create creates App i with its Secrets and pods.
 func (c *cluster) create(ctx context.Context, i int) error {
 	app := workload.NewApp(i)
-	err := client.IgnoreAlreadyExists(c.Create(ctx, &corev1.Namespace{ObjectMeta: metav1.ObjectMeta{Name: app.Namespace}}))
+	namespace := &corev1.Namespace{ObjectMeta: metav1.ObjectMeta{Name: app.Namespace}}
+	err := client.IgnoreAlreadyExists(c.Create(ctx, namespace))
 	err = errors.Join(err, c.Create(ctx, app, user))
 	for _, secret := range workload.NewSecrets(i) {
 		err = errors.Join(err, c.Create(ctx, secret, user))
 	}
 	for _, pod := range workload.NewPods(i) {
-		status := pod.Status.DeepCopy()
+		status := pod.Status.DeepCopy() // Create resets it
 		err = errors.Join(err, c.Create(ctx, pod, controllers))
 		pod.Status = *status
 		err = errors.Join(err, c.Status().Update(ctx, pod, kubelet))
@@ -127,13 +152,15 @@ func (c *cluster) create(ctx context.Context, i int) error {
 
 // serverCPU returns the seconds of CPU time that the API server has used so far.
 func (c *cluster) serverCPU() (seconds float64, err error) {
-	ctx, cancel := c.limit()
+	ctx, cancel := c.stepContext()
 	defer cancel()
-	req, err := http.NewRequestWithContext(ctx, http.MethodGet, strings.TrimSuffix(c.env.Config.Host, "/")+"/metrics", nil)
+	url := strings.TrimSuffix(c.env.Config.Host, "/") + "/metrics"
+	req, err := http.NewRequestWithContext(ctx, http.MethodGet, url, nil)
 	if err != nil {
 		return 0, err
 	}
-	req.Header.Set("Accept-Encoding", "identity") // compressing would count
+	req.Header.Set("Accept-Encoding", "identity") // compressing would cost the server CPU time
+
 	answer, err := c.http.Do(req)
 	if err != nil {
 		return 0, err
@@ -142,6 +169,7 @@ func (c *cluster) serverCPU() (seconds float64, err error) {
 	if err := errors.Join(err, answer.Body.Close()); err != nil {
 		return 0, err
 	}
+
 	_, value, _ := strings.Cut(string(text), "\nprocess_cpu_seconds_total ")
 	if _, err := fmt.Sscan(value, &seconds); err != nil {
 		return 0, fmt.Errorf("the server's metrics (%s) have no CPU time: %w", answer.Status, err)

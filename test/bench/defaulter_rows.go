@@ -29,7 +29,8 @@ func (appDefaults) Default(_ context.Context, app *workload.App) error {
 	return nil
 }
 
-// appReview returns an admission review for the creation of an App. Its keys are sorted, as the server sends a custom resource.
+// appReview returns an admission review for the creation of an App. Its keys are sorted, as the
+// server sends a custom resource.
 func appReview() ([]byte, error) {
 	app := workload.NewApp(0)
 	app.SetGroupVersionKind(workload.GroupVersion.WithKind("App"))
@@ -41,11 +42,16 @@ func appReview() ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
+
 	return json.Marshal(admissionv1.AdmissionReview{
 		TypeMeta: metav1.TypeMeta{APIVersion: "admission.k8s.io/v1", Kind: "AdmissionReview"},
 		Request: &admissionv1.AdmissionRequest{
-			UID: "0f8e7d6c", Operation: admissionv1.Create, Namespace: app.Namespace, Name: app.Name,
-			Kind: metav1.GroupVersionKind(app.GroupVersionKind()), Object: runtime.RawExtension{Raw: object},
+			UID:       "0f8e7d6c",
+			Operation: admissionv1.Create,
+			Namespace: app.Namespace,
+			Name:      app.Name,
+			Kind:      metav1.GroupVersionKind(app.GroupVersionKind()),
+			Object:    runtime.RawExtension{Raw: object},
 		},
 	})
 }
@@ -56,18 +62,28 @@ func measureDefaulter(b *bench) ([]result, error) {
 	if err != nil {
 		return nil, err
 	}
+
+	const reviewsPerRound = 500
+	measure := func(handler http.Handler) (probe.Figures, error) {
+		return probe.Cost(reviewsPerRound, func(int) error { return serveReview(handler, review) })
+	}
 	scheme := workload.Scheme()
-	var our, their http.Handler = ours.WithDefaulter(scheme, appDefaults{}), theirs.WithDefaulter(scheme, appDefaults{})
-	return inTurns("default a custom resource", b.rounds, our, their, func(h http.Handler) (probe.Figures, error) {
-		return probe.Cost(500, func(int) error {
-			request := httptest.NewRequestWithContext(context.Background(), http.MethodPost, "/", bytes.NewReader(review))
-			request.Header.Set("Content-Type", runtime.ContentTypeJSON)
-			answer := httptest.NewRecorder()
-			h.ServeHTTP(answer, request)
-			if !bytes.Contains(answer.Body.Bytes(), []byte(`"patch":`)) {
-				return fmt.Errorf("the answer has no patch: %s", answer.Body)
-			}
-			return nil
-		})
-	})
+	var ourHandler http.Handler = ours.WithDefaulter(scheme, appDefaults{})
+	var theirHandler http.Handler = theirs.WithDefaulter(scheme, appDefaults{})
+	return inTurns("default a custom resource", b.rounds, ourHandler, theirHandler, measure)
+}
+
+// serveReview passes a review to a handler, and checks that the response has a patch.
+func serveReview(handler http.Handler, review []byte) error {
+	body := bytes.NewReader(review)
+	request := httptest.NewRequestWithContext(context.Background(), http.MethodPost, "/", body)
+	request.Header.Set("Content-Type", runtime.ContentTypeJSON)
+	response := httptest.NewRecorder()
+
+	handler.ServeHTTP(response, request)
+
+	if !bytes.Contains(response.Body.Bytes(), []byte(`"patch":`)) {
+		return fmt.Errorf("the answer has no patch: %s", response.Body)
+	}
+	return nil
 }

@@ -8,20 +8,27 @@ import (
 	"fmt"
 )
 
-// measureGrowth compares Wherry with itself. It takes the style that uses all of the machinery.
+// measureGrowth compares Wherry with itself at ten times the resources. It uses Apply with
+// SkipUnchangedWrites, which involves the most parts of the library.
 func measureGrowth(b *bench) (_ []result, err error) {
-	small, large := &operator{lib: compat, skipping: true}, &operator{lib: compat, skipping: true}
-	larger := *b
-	larger.running = nil
-	defer func() { err = errors.Join(err, larger.stopCluster()) }()
-	if err := apply.prepare(&larger, 10*b.resources, large); err != nil {
+	largeSize := 10 * b.resources
+	small := &operator{lib: compat, skipsUnchanged: true}
+	large := &operator{lib: compat, skipsUnchanged: true}
+
+	// A bench runs one cluster at a time, so the large cluster needs a copy of b.
+	largeBench := *b
+	largeBench.running = nil
+	defer func() { err = errors.Join(err, largeBench.stopCluster()) }()
+	if err := apply.prepare(&largeBench, largeSize, large); err != nil {
 		return nil, err
 	}
 	if err := apply.prepare(b, b.resources, small); err != nil {
 		return nil, err
 	}
-	// For each address that it gives to a Service, kube-apiserver counts all others. That quadratic work slows whatever shares
-	// its cores, and lasts for minutes, in which the speed of a machine changes. So both sizes must run at the same time.
+
+	// For each address that it gives to a Service, kube-apiserver counts all others. That quadratic
+	// work slows whatever shares its cores, and lasts for minutes, in which the speed of a machine
+	// changes. So both sizes must run at the same time.
 	if err := repeatDuring(large.createObjects, small.createObjects); err != nil {
 		return nil, err
 	}
@@ -31,10 +38,13 @@ func measureGrowth(b *bench) (_ []result, err error) {
 	if err := restartInTurns(min(b.rounds, 3), small, large); err != nil {
 		return nil, err
 	}
-	return large.compare(fmt.Sprintf("Wherry, %d against %d resources", 10*b.resources, b.resources), small), nil
+
+	name := fmt.Sprintf("Wherry, %d against %d resources", largeSize, b.resources)
+	return large.compare(name, small), nil
 }
 
-// repeatDuring calls long once, and meanwhile short again and again, at least once and until it fails. It waits for both.
+// repeatDuring calls long once, and repeats short until long has returned or short fails. It
+// calls short at least once, and waits for both.
 func repeatDuring(long, short func() error) error {
 	ended := make(chan error)
 	go func() { ended <- long() }()

@@ -10,39 +10,50 @@ import (
 	"github.com/wherry-dev/wherry/test/bench/internal/probe"
 )
 
+// The README's table and its chart lead with the same figure: a ratio with two decimals for
+// sizes, a ratio with one decimal for CPU time, and both counts for requests.
 func TestTableAndChartShowEachUnitAlike(t *testing.T) {
 	spread := pairs{Count: 5, Lowest: 0.89, Highest: 1.74}
 
-	for name, test := range map[string]struct {
-		result    result
-		cell, bar string
+	tests := map[string]struct {
+		result       result
+		wantCell     string // in the table
+		wantBarLabel string // in the chart
 	}{
 		"size": {
-			result{Unit: probe.Size, Ours: 26.4, Theirs: 54.3, Ratio: 0.486},
-			"**0.49** (26.4/54.3 MB)", "0.49",
+			result:       result{Unit: probe.Size, Ours: 26.4, Theirs: 54.3, Ratio: 0.486},
+			wantCell:     "**0.49** (26.4/54.3 MB)",
+			wantBarLabel: "0.49",
 		},
 		"CPU time": {
-			result{Unit: probe.CPU, Ours: 5.24, Theirs: 3.57, Ratio: 1.47, Pairs: spread},
-			"**1.5** (5.2/3.6 s), range 0.9–1.7", "1.5",
+			result:       result{Unit: probe.CPU, Ours: 5.24, Theirs: 3.57, Ratio: 1.47, Pairs: spread},
+			wantCell:     "**1.5** (5.2/3.6 s), range 0.9–1.7",
+			wantBarLabel: "1.5",
 		},
 		"CPU time without a range": {
-			result{Unit: probe.CPU, Ours: 5.24, Theirs: 3.57, Ratio: 1.47},
-			"**1.5** (5.2/3.6 s)", "1.5",
+			result:       result{Unit: probe.CPU, Ours: 5.24, Theirs: 3.57, Ratio: 1.47},
+			wantCell:     "**1.5** (5.2/3.6 s)",
+			wantBarLabel: "1.5",
 		},
 		"equal requests": {
-			result{Unit: probe.Requests, Ours: 8, Theirs: 8, Ratio: 1},
-			"8/8", "8/8",
+			result:       result{Unit: probe.Requests, Ours: 8, Theirs: 8, Ratio: 1},
+			wantCell:     "8/8",
+			wantBarLabel: "8/8",
 		},
 		"many more requests": {
-			result{Unit: probe.Requests, Ours: 1508, Theirs: 8, Ratio: 188.5},
-			"1508/8", "1508/8 (the bar is cut off)",
+			result:       result{Unit: probe.Requests, Ours: 1508, Theirs: 8, Ratio: 188.5},
+			wantCell:     "1508/8",
+			wantBarLabel: "1508/8 (the bar is cut off)",
 		},
-	} {
-		if got := summaryCell(test.result); got != test.cell {
-			t.Errorf("%s: the cell is %q, want %q", name, got, test.cell)
+	}
+	for name, test := range tests {
+		if got := summaryCell(test.result); got != test.wantCell {
+			t.Errorf("%s: the cell is %q, want %q", name, got, test.wantCell)
 		}
-		if svg := chart([]result{test.result}); !strings.Contains(svg, ">"+test.bar+"<") {
-			t.Errorf("%s: the chart has no text %q:\n%s", name, test.bar, svg)
+
+		svg := chart([]result{test.result})
+		if !strings.Contains(svg, ">"+test.wantBarLabel+"<") {
+			t.Errorf("%s: the chart has no text %q:\n%s", name, test.wantBarLabel, svg)
 		}
 	}
 }

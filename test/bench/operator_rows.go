@@ -20,54 +20,81 @@ type style struct {
 	wasteful bool
 }
 
-// wastefulShare divides the resources for wasteful styles, which would keep the server busy for minutes.
+// wastefulShare divides the resources for wasteful styles, which would keep the server busy for
+// minutes.
 const wastefulShare = 3
 
 var (
-	comparesFirst  = style{"compares first", false}
-	createOrUpdate = style{"CreateOrUpdate", true}
-	apply          = style{"Apply", true}
+	comparesFirst  = style{name: "compares first"}
+	createOrUpdate = style{name: "CreateOrUpdate", wasteful: true}
+	apply          = style{name: "Apply", wasteful: true}
 )
 
-// operator is one build and configuration of the operator, and what it has cost in each phase.
+// operator is one build and configuration of programs/operator, with its measurements.
 type operator struct {
-	lib                    library
-	skipping               bool
-	cachesSecrets          bool   // overrides the default of a new project
-	tags                   string // for the build, each after a comma
-	cluster                *cluster
-	path                   string
-	args                   []string
-	profiles               string // how the paths of its profiles begin, if any are wanted
-	create, restart, churn samples
+	lib            library
+	tags           string // build tags, each after a comma
+	skipsUnchanged bool   // it runs with SkipUnchangedWrites
+	cachesSecrets  bool   // overrides the default of a new project
+
+	// prepare sets these.
+	cluster  *cluster
+	path     string // of the binary
+	args     []string
+	profiles string // the prefix of the profiles' paths, or empty for no profiles
+
+	// The cost of each phase.
+	create  samples // the first start, which creates all children
+	restart samples // a start with nothing to change
+	churn   samples // changes to some Apps after a restart
 }
 
+// compare returns the results of all three phases.
 func (o *operator) compare(name string, other *operator) []result {
-	results := compare(name+": create", o.create, other.create)
-	results = append(results, compare(name+": restart", o.restart, other.restart)...)
-	return append(results, compare(name+": churn", o.churn, other.churn)...)
+	return slices.Concat(
+		compare(name+": create", o.create, other.create),
+		compare(name+": restart", o.restart, other.restart),
+		compare(name+": churn", o.churn, other.churn),
+	)
 }
 
+// measure compares the libraries with an operator that writes in this style.
 func (s style) measure(b *bench) ([]result, error) {
-	theirs, ours, skipping := &operator{lib: upstream}, &operator{lib: compat}, &operator{lib: compat, skipping: true}
-	if !s.wasteful {
-		if err := s.run(b, b.resources, min(b.rounds, leastPairs), theirs, ours); err != nil {
-			return nil, err
-		}
-		packing := &operator{lib: compat}
-		if err := s.restartOnly(b, b.resources, min(b.rounds, 3), []string{"-cache", `{"DefaultPacked": true}`}, packing); err != nil {
-			return nil, err
-		}
-		packed := compare("hand-written with DefaultPacked: restart", packing.restart, theirs.restart)
-		return append(ours.compare("hand-written", theirs), packed...), nil
+	if s.wasteful {
+		return s.measureWasteful(b)
 	}
+
+	theirs, ours := &operator{lib: upstream}, &operator{lib: compat}
+	if err := s.run(b, b.resources, min(b.rounds, leastPairs), theirs, ours); err != nil {
+		return nil, err
+	}
+
+	packed := &operator{lib: compat}
+	packAllKinds := []string{"-cache", `{"DefaultPacked": true}`}
+	if err := s.restartOnly(b, b.resources, min(b.rounds, 3), packAllKinds, packed); err != nil {
+		return nil, err
+	}
+	return slices.Concat(
+		ours.compare("hand-written", theirs),
+		compare("hand-written with DefaultPacked: restart", packed.restart, theirs.restart),
+	), nil
+}
+
+// measureWasteful runs a single round with fewer resources, with and without SkipUnchangedWrites.
+func (s style) measureWasteful(b *bench) ([]result, error) {
+	theirs, ours := &operator{lib: upstream}, &operator{lib: compat}
+	skipping := &operator{lib: compat, skipsUnchanged: true}
 	if err := s.run(b, b.resources/wastefulShare, 1, ours, theirs, skipping); err != nil {
 		return nil, err
 	}
-	return append(ours.compare(s.name, theirs), skipping.compare(s.name+" with SkipUnchangedWrites", theirs)...), nil
+	return slices.Concat(
+		ours.compare(s.name, theirs),
+		skipping.compare(s.name+" with SkipUnchangedWrites", theirs),
+	), nil
 }
 
-// run measures all phases of the operators in one cluster. The objects of the last one stay for the restarts.
+// run measures all phases of the operators in one cluster. The objects of the last one stay for
+// the restarts.
 func (s style) run(b *bench, apps, rounds int, operators ...*operator) error {
 	for _, o := range operators {
 		if err := s.prepare(b, apps, o); err != nil {
@@ -101,15 +128,17 @@ func (s style) restartOnly(b *bench, apps, rounds int, args []string, operators 
 	return nil
 }
 
-// prepare builds an operator, and gives it a cluster with so many Apps.
+// prepare builds an operator, and gives it a cluster with the given number of Apps.
 func (s style) prepare(b *bench, apps int, o *operator) (err error) {
 	if o.cluster, err = b.cluster(apps); err != nil {
 		return err
 	}
+
 	o.args = []string{"-style", s.name}
 	name := fmt.Sprintf("%s-%d-%s", strings.ReplaceAll(s.name, " ", "-"), apps, o.lib)
-	if o.skipping {
-		o.args, name = append(o.args, "-options", `{"SkipUnchangedWrites": true}`), name+"-skipping"
+	if o.skipsUnchanged {
+		o.args = append(o.args, "-options", `{"SkipUnchangedWrites": true}`)
+		name += "-skipping"
 	}
 	if o.cachesSecrets {
 		o.args = append(o.args, "-options", withoutDisableFor)
@@ -118,6 +147,7 @@ func (s style) prepare(b *bench, apps int, o *operator) (err error) {
 	if b.profiles != "" {
 		o.profiles = filepath.Join(b.profiles, name)
 	}
+
 	o.path, err = b.build("operator"+o.tags, o.lib)
 	return err
 }
@@ -156,38 +186,48 @@ func restartInTurns(rounds int, operators ...*operator) error {
 // churnShare says that one in so many Apps changes in churn.
 const churnShare = 5
 
-// start runs the operator until it has reconciled all Apps, and adds the cost to first. With churn, changes follow.
-func (o *operator) start(name string, first *samples, churn bool) error {
+// start runs the operator until it has reconciled all Apps, and appends the cost to startCost.
+// With churn, it then changes some Apps, and appends that cost to o.churn.
+func (o *operator) start(name string, startCost *samples, churn bool) error {
 	c, args := o.cluster, o.args
 	fmt.Printf("... %s: the operator on %s, with %d resources\n", name, o.lib, c.apps)
 	if o.profiles != "" {
-		args = slices.Concat(args, []string{"-profiles", o.profiles + "-" + name}) // those of the last round remain
+		// Each round overwrites the profiles of the previous one.
+		args = slices.Concat(args, []string{"-profiles", o.profiles + "-" + name})
 	}
-	before, err := c.serverCPU()
+
+	serverCPUBefore, err := c.serverCPU()
 	if err != nil {
 		return err
 	}
-	phase := func(p process, apps int, into *samples) error {
+
+	// measurePhase tells the operator how many Apps to expect, and waits for its report.
+	measurePhase := func(p process, apps int, into *samples) error {
 		if _, err := fmt.Fprintln(p.input, apps); err != nil {
 			return err
 		}
 		figures, reportErr := p.report()
-		after, err := c.serverCPU()
+		serverCPUAfter, err := c.serverCPU()
 		if err := errors.Join(reportErr, err); err != nil {
 			return err
 		}
-		figures[probe.ServerCPU], before = after-before, after
+		figures[probe.ServerCPU] = serverCPUAfter - serverCPUBefore
+		serverCPUBefore = serverCPUAfter
 		*into = append(*into, figures)
 		return nil
 	}
+
 	err = c.run(o.path, args, func(p process) error {
-		if err := phase(p, c.apps, first); err != nil || !churn {
+		if err := measurePhase(p, c.apps, startCost); err != nil {
 			return err
+		}
+		if !churn {
+			return nil
 		}
 		if err := c.forEach(c.apps/churnShare, c.change); err != nil {
 			return err
 		}
-		return phase(p, c.apps/churnShare, &o.churn)
+		return measurePhase(p, c.apps/churnShare, &o.churn)
 	})
 	if err != nil {
 		return err

@@ -88,7 +88,9 @@ func (p projects) runRound(churn bool) error {
 // measureSmallCluster compares the peak memory of the projects at a restart with few resources.
 func measureSmallCluster(b *bench) ([]result, error) {
 	p, rounds := newProjects(), min(b.rounds, 3)
-	err := comparesFirst.restartOnly(b, fewResources, 1, nil, &operator{lib: compat}) // it creates whatever is missing
+
+	// This run is not reported. It creates the children for the restarts that follow.
+	err := comparesFirst.restartOnly(b, fewResources, 1, nil, &operator{lib: compat})
 	if err != nil {
 		return nil, err
 	}
@@ -96,10 +98,13 @@ func measureSmallCluster(b *bench) ([]result, error) {
 	if err != nil {
 		return nil, err
 	}
+
+	// The new project needs children of its own.
 	err = comparesFirst.run(b, fewResources, rounds, p.fresh)
 	if err != nil {
 		return nil, err
 	}
+
 	peak := func(o *operator) samples { return samples{{probe.Peak: o.restart.median(probe.Peak)}} }
 	return slices.Concat(
 		compare("new project with 50 resources", peak(p.fresh), peak(p.theirs)),

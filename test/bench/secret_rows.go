@@ -20,37 +20,30 @@ const (
 	secretBytes    = 20_000
 )
 
-// measureSecrets measures what a cache of large Secrets keeps, and its peak while it lists them without a stream.
+// measureSecrets measures the heap of a cache of large Secrets, and its peak memory while it
+// loads them with an ordinary list request.
 func measureSecrets(b *bench) (results []result, err error) {
 	c, err := b.cluster(0)
 	if err != nil {
 		return nil, err
 	}
 	defer func() { err = errors.Join(err, b.stopCluster()) }() // no other row wants these Secrets
-	for batch := range appliedSecrets / 500 {                  // each has a time limit of its own
-		err = c.forEach(500, func(ctx context.Context, i int) error { return c.Create(ctx, appliedSecret(batch*500+i), user) })
-		if err != nil {
-			return nil, err
-		}
+	if err := c.createAppliedSecrets(); err != nil {
+		return nil, err
 	}
-	for _, way := range []struct {
+
+	variants := []struct {
 		name string
 		args []string
 	}{
-		{"5,000 applied Secrets of 20 kB", nil},
-		{"only their metadata, without annotations", []string{"-metadata"}},
-	} {
-		more, err := inTurns(way.name, min(b.rounds, 3), compat, upstream, func(lib library) (figures probe.Figures, err error) {
-			path, err := b.build("secrets", lib)
-			if err != nil {
-				return nil, err
-			}
-			err = c.run(path, way.args, func(p process) (err error) {
-				figures, err = p.report()
-				return err
-			})
-			return figures, err
-		})
+		{name: "5,000 applied Secrets of 20 kB"},
+		{name: "only their metadata, without annotations", args: []string{"-metadata"}},
+	}
+	for _, variant := range variants {
+		measure := func(lib library) (probe.Figures, error) {
+			return b.measureProgram(c, "secrets", lib, variant.args...)
+		}
+		more, err := inTurns(variant.name, min(b.rounds, 3), compat, upstream, measure)
 		if err != nil {
 			return nil, err
 		}
@@ -59,12 +52,27 @@ func measureSecrets(b *bench) (results []result, err error) {
 	return results, nil
 }
 
+// createAppliedSecrets works in batches, because each call of forEach has a time limit.
+func (c *cluster) createAppliedSecrets() error {
+	const batchSize = 500
+	for first := 0; first < appliedSecrets; first += batchSize {
+		err := c.forEach(batchSize, func(ctx context.Context, i int) error {
+			return c.Create(ctx, appliedSecret(first+i), user)
+		})
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
 // appliedSecret returns a Secret with a copy of its data in the annotation of kubectl apply.
 func appliedSecret(i int) *corev1.Secret {
 	text := strings.Repeat("x", secretBytes)
 	return &corev1.Secret{
 		ObjectMeta: metav1.ObjectMeta{
-			Namespace: metav1.NamespaceDefault, Name: fmt.Sprint("applied-", i),
+			Namespace:   metav1.NamespaceDefault,
+			Name:        fmt.Sprint("applied-", i),
 			Annotations: map[string]string{corev1.LastAppliedConfigAnnotation: text},
 		},
 		StringData: map[string]string{"value": text},

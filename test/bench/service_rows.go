@@ -5,12 +5,14 @@ package main
 
 import "github.com/wherry-dev/wherry/test/bench/internal/probe"
 
-// measureService compares a program that has a cached client and no manager, with Wherry's import paths and on compat.
+// measureService compares a program that has a cached client and no manager, with Wherry's import
+// paths and on compat.
 func measureService(b *bench) ([]result, error) {
 	c, err := b.cluster(b.resources)
 	if err != nil {
 		return nil, err
 	}
+
 	measured := map[library]samples{}
 	for _, lib := range []library{native, compat, upstream} {
 		measured[lib], err = b.serviceOn(c, lib)
@@ -24,20 +26,16 @@ func measureService(b *bench) ([]result, error) {
 	), nil
 }
 
-// serviceOn returns the size and the heap of the service. One run is enough, because neither depends on timing.
+// serviceOn returns the size and the heap of the service. One run is enough, because neither
+// depends on timing.
 func (b *bench) serviceOn(c *cluster, lib library) (samples, error) {
-	figures, err := b.size("service", lib)
+	size, err := b.size("service", lib)
 	if err != nil {
 		return nil, err
 	}
-	path, err := b.build("service", lib)
+	reported, err := b.measureProgram(c, "service", lib)
 	if err != nil {
 		return nil, err
 	}
-	err = c.run(path, nil, func(p process) error {
-		reported, err := p.report()
-		figures[0][probe.Heap] = reported[probe.Heap]
-		return err
-	})
-	return figures, err
+	return samples{{probe.Size: size.median(probe.Size), probe.Heap: reported[probe.Heap]}}, nil
 }

@@ -21,6 +21,7 @@ func currentSetup() string {
 	return describeSetup(runtime.Version(), runtime.GOMAXPROCS(0), string(cpuinfo))
 }
 
+// describeSetup returns a text such as "Go 1.27.1 on 2 cores (Some CPU)".
 func describeSetup(goVersion string, cores int, cpuinfo string) string {
 	text := fmt.Sprintf("Go %s on %d cores", strings.TrimPrefix(goVersion, "go"), cores)
 	if name := processorName.FindStringSubmatch(cpuinfo); name != nil {

@@ -57,25 +57,23 @@ func run(apiServer, etcd string) (err error) {
 	if err != nil {
 		return err
 	}
-	// envtest would use the embedded server if this variable were set, or if a binary were named without its path.
-	_, missing := os.Stat(apiServer)
-	err = errors.Join(missing, os.Unsetenv("WHERRY_APISERVER"))
+
+	// envtest would use the embedded server if this variable were set, or if a binary were named
+	// without its path.
+	_, statErr := os.Stat(apiServer)
+	err = errors.Join(statErr, os.Unsetenv("WHERRY_APISERVER"))
 	if err != nil {
 		return err
 	}
-	env := &envtest.Environment{
-		CRDDirectoryPaths: []string{"internal/workload/crd.yaml"}, ErrorIfCRDPathMissing: true, UseExistingCluster: new(false),
-		ControlPlane: envtest.ControlPlane{APIServer: &envtest.APIServer{Path: apiServer}, Etcd: &envtest.Etcd{Path: etcd}},
-	}
-	// Everything stays on loopback, as in make test-stock.
-	env.ControlPlane.APIServer.Configure().
-		Set("advertise-address", "127.0.0.1").Set("endpoint-reconciler-type", "none").Set("service-cluster-ip-range", "127.1.0.0/24")
+
+	env := stockEnvironment(apiServer, etcd)
 	config, err := env.Start()
 	if err != nil {
 		return err
 	}
 	defer func() { err = errors.Join(err, env.Stop()) }()
-	config.QPS = -1
+	config.QPS = -1 // no rate limit
+
 	fmt.Printf("\n| %d owners with a Secret child | creation | restart |\n|---|--:|--:|\n", owners)
 	for i, o := range operators {
 		err := printRow(ctx, config, fmt.Sprint("row-", i), o)
@@ -86,16 +84,38 @@ func run(apiServer, etcd string) (err error) {
 	return nil
 }
 
-// checkVersion prints the version of a binary. It rejects an old one, with which a list may not wait at all.
-func checkVersion(ctx context.Context, binary, least string) error {
+// stockEnvironment returns an environment that runs the two binaries.
+func stockEnvironment(apiServer, etcd string) *envtest.Environment {
+	env := &envtest.Environment{
+		CRDDirectoryPaths:     []string{"internal/workload/crd.yaml"},
+		ErrorIfCRDPathMissing: true,
+		UseExistingCluster:    new(false),
+		ControlPlane: envtest.ControlPlane{
+			APIServer: &envtest.APIServer{Path: apiServer},
+			Etcd:      &envtest.Etcd{Path: etcd},
+		},
+	}
+	// Everything stays on loopback, as in make test-stock.
+	env.ControlPlane.APIServer.Configure().
+		Set("advertise-address", "127.0.0.1").
+		Set("endpoint-reconciler-type", "none").
+		Set("service-cluster-ip-range", "127.1.0.0/24")
+	return env
+}
+
+// checkVersion prints the version of a binary. It rejects an old one, with which a list may not
+// wait at all.
+func checkVersion(ctx context.Context, binary, minimum string) error {
 	out, err := exec.CommandContext(ctx, binary, "--version").Output()
 	if err != nil {
 		return fmt.Errorf("%s --version: %w", binary, err)
 	}
+
 	line, _, _ := strings.Cut(string(out), "\n")
-	found, err := version.ParseGeneric(line[strings.LastIndex(line, " ")+1:])
-	if err != nil || found.LessThan(version.MustParseGeneric(least)) {
-		return fmt.Errorf("%s is %q: use version %s or later", binary, line, least)
+	lastWord := line[strings.LastIndex(line, " ")+1:]
+	found, err := version.ParseGeneric(lastWord)
+	if err != nil || found.LessThan(version.MustParseGeneric(minimum)) {
+		return fmt.Errorf("%s is %q: use version %s or later", binary, line, minimum)
 	}
 	fmt.Println(line)
 	return nil
@@ -107,25 +127,53 @@ func printRow(ctx context.Context, config *rest.Config, namespace string, o oper
 	if err != nil {
 		return err
 	}
-	err = c.Create(ctx, &corev1.Namespace{ObjectMeta: metav1.ObjectMeta{Name: namespace}})
-	for i := 0; i < owners && err == nil; i++ {
-		err = c.Create(ctx, &workload.App{ObjectMeta: metav1.ObjectMeta{Namespace: namespace, Name: fmt.Sprint("app-", i)}})
+	if err := createOwners(ctx, c, namespace); err != nil {
+		return err
 	}
+
+	measureStart := func() (time.Duration, error) {
+		took, err := o.measure(ctx, config, namespace)
+		if err != nil {
+			return 0, err
+		}
+		return took, checkSecrets(ctx, c, namespace)
+	}
+	creation, err := measureStart()
 	if err != nil {
 		return err
 	}
-	var took [2]time.Duration
-	for i := range took {
-		took[i], err = o.measure(ctx, config, namespace)
-		if err != nil {
+	restart, err := measureStart()
+	if err != nil {
+		return err
+	}
+
+	fmt.Printf("| %s | %.2f s | %.2f s |\n", o.name, creation.Seconds(), restart.Seconds())
+	return nil
+}
+
+// createOwners creates the namespace and its Apps.
+func createOwners(ctx context.Context, c client.Client, namespace string) error {
+	err := c.Create(ctx, &corev1.Namespace{ObjectMeta: metav1.ObjectMeta{Name: namespace}})
+	if err != nil {
+		return err
+	}
+	for i := range owners {
+		metadata := metav1.ObjectMeta{Namespace: namespace, Name: fmt.Sprint("app-", i)}
+		if err := c.Create(ctx, &workload.App{ObjectMeta: metadata}); err != nil {
 			return err
 		}
-		var secrets corev1.SecretList
-		err = c.List(ctx, &secrets, client.InNamespace(namespace))
-		if err != nil || len(secrets.Items) != owners {
-			return errors.Join(err, fmt.Errorf("found %d of %d Secrets", len(secrets.Items), owners))
-		}
 	}
-	fmt.Printf("| %s | %.2f s | %.2f s |\n", o.name, took[0].Seconds(), took[1].Seconds())
+	return nil
+}
+
+// checkSecrets fails unless the operator has created a Secret for each owner.
+func checkSecrets(ctx context.Context, c client.Client, namespace string) error {
+	var secrets corev1.SecretList
+	if err := c.List(ctx, &secrets, client.InNamespace(namespace)); err != nil {
+		return err
+	}
+	if len(secrets.Items) != owners {
+		return fmt.Errorf("found %d of %d Secrets", len(secrets.Items), owners)
+	}
 	return nil
 }

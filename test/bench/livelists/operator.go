@@ -24,7 +24,8 @@ import (
 	"github.com/wherry-dev/wherry/test/bench/internal/workload"
 )
 
-// operator is a row of the table. In all else, it is set up as wherry new does it.
+// operator is one of the compared configurations. Apart from these fields, it is set up like a
+// project from wherry new.
 type operator struct {
 	name          string
 	workers       int
@@ -32,32 +33,26 @@ type operator struct {
 	sync          func(context.Context, client.Client, *workload.App) error
 }
 
-// measure returns the time from the creation of a manager until it has reconciled each owner. The first error ends the run.
+// measure returns the time from the creation of a manager until it has reconciled each owner. The
+// first error ends the run.
 func (o operator) measure(ctx context.Context, config *rest.Config, namespace string) (took time.Duration, err error) {
-	options := ctrl.Options{Scheme: workload.Scheme(), Cache: cache.Options{DefaultNamespaces: map[string]cache.Config{namespace: {}}}}
-	options.Metrics.BindAddress = "0"
-	if !o.cachesSecrets {
-		options.Client.Cache = &client.CacheOptions{DisableFor: []client.Object{&corev1.Secret{}}}
-	}
+	options := o.managerOptions(namespace)
 	began := time.Now()
 	mgr, err := ctrl.NewManager(config, options)
 	if err != nil {
 		return 0, err
 	}
+
 	ctx, stop := context.WithCancelCause(ctx)
 	defer stop(nil)
 	var mu sync.Mutex
 	done := map[ctrl.Request]bool{}
 	r := reconcile.Func(func(ctx context.Context, req ctrl.Request) (ctrl.Result, error) {
-		var app workload.App
-		err := mgr.GetClient().Get(ctx, req.NamespacedName, &app)
-		if err == nil {
-			err = o.sync(ctx, mgr.GetClient(), &app)
-		}
-		if err != nil {
+		if err := o.reconcile(ctx, mgr.GetClient(), req); err != nil {
 			stop(err)
 			return ctrl.Result{}, err
 		}
+
 		mu.Lock()
 		defer mu.Unlock()
 		done[req] = true
@@ -67,18 +62,44 @@ func (o operator) measure(ctx context.Context, config *rest.Config, namespace st
 		}
 		return ctrl.Result{}, nil
 	})
-	err = ctrl.NewControllerManagedBy(mgr).For(&workload.App{}, builder.IgnoreOwnStatus).TrackReads().
-		WithOptions(controller.Options{MaxConcurrentReconciles: o.workers}).Complete(r)
+
+	err = ctrl.NewControllerManagedBy(mgr).
+		For(&workload.App{}, builder.IgnoreOwnStatus).
+		TrackReads().
+		WithOptions(controller.Options{MaxConcurrentReconciles: o.workers}).
+		Complete(r)
 	if err != nil {
 		return 0, err
 	}
+
 	err = mgr.Start(ctx)
-	if took == 0 {
+	if took == 0 { // the manager stopped before all owners were done
 		err = errors.Join(err, context.Cause(ctx))
 	}
 	return took, err
 }
 
+func (o operator) managerOptions(namespace string) ctrl.Options {
+	options := ctrl.Options{
+		Scheme: workload.Scheme(),
+		Cache:  cache.Options{DefaultNamespaces: map[string]cache.Config{namespace: {}}},
+	}
+	options.Metrics.BindAddress = "0"
+	if !o.cachesSecrets {
+		options.Client.Cache = &client.CacheOptions{DisableFor: []client.Object{&corev1.Secret{}}}
+	}
+	return options
+}
+
+func (o operator) reconcile(ctx context.Context, c client.Client, req ctrl.Request) error {
+	var app workload.App
+	if err := c.Get(ctx, req.NamespacedName, &app); err != nil {
+		return err
+	}
+	return o.sync(ctx, c, &app)
+}
+
+// secretOf returns the desired child of an App.
 func secretOf(app *workload.App) *corev1.Secret {
 	return &corev1.Secret{
 		ObjectMeta: metav1.ObjectMeta{Namespace: app.Namespace, Name: app.Name},
@@ -86,6 +107,7 @@ func secretOf(app *workload.App) *corev1.Secret {
 	}
 }
 
+// withKeep writes the Secret and the status as a new project does.
 func withKeep(ctx context.Context, c client.Client, app *workload.App) error {
 	children := keep.Children{FieldOwner: "app-operator", Kinds: []client.ObjectList{&corev1.SecretList{}}}
 	_, err := keep.Status(ctx, c, app, func(ctx context.Context, app *workload.App) (ctrl.Result, error) {
@@ -94,16 +116,25 @@ func withKeep(ctx context.Context, c client.Client, app *workload.App) error {
 	return err
 }
 
+// byHand does the same work with CreateOrUpdate, which needs no list of Secrets.
 func byHand(ctx context.Context, c client.Client, app *workload.App) error {
 	secret := secretOf(app)
 	_, err := ctrl.CreateOrUpdate(ctx, c, secret, func() error {
 		secret.Data = secretOf(app).Data
 		return ctrl.SetControllerReference(app, secret, c.Scheme())
 	})
-	if err != nil || app.Status.ObservedGeneration == app.Generation {
+	if err != nil {
 		return err
 	}
+
+	if app.Status.ObservedGeneration == app.Generation {
+		return nil
+	}
 	app.Status.ObservedGeneration = app.Generation
-	meta.SetStatusCondition(&app.Status.Conditions, metav1.Condition{Type: "Ready", Status: metav1.ConditionTrue, Reason: "Reconciled"})
+	meta.SetStatusCondition(&app.Status.Conditions, metav1.Condition{
+		Type:   "Ready",
+		Status: metav1.ConditionTrue,
+		Reason: "Reconciled",
+	})
 	return c.Status().Update(ctx, app)
 }

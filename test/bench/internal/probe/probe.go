@@ -40,12 +40,15 @@ const (
 )
 
 // Units has all units, in the order of columns.
-var Units = []Unit{Heap, Peak, AllAllocated, CPU, ServerCPU, Requests, Reconciles, PerObject, Fill, Get, List, ByLabel, Size, Start, Call, Allocated}
+var Units = []Unit{
+	Heap, Peak, AllAllocated, CPU, ServerCPU, Requests, Reconciles,
+	PerObject, Fill, Get, List, ByLabel, Size, Start, Call, Allocated,
+}
 
 // Figures is the result of one measurement.
 type Figures map[Unit]float64
 
-// Report sends the figures to the benchmark.
+// Report writes the figures to standard output, where the benchmark reads them.
 func (f Figures) Report() error { return json.NewEncoder(os.Stdout).Encode(f) }
 
 // CPUTime returns the CPU time that this process has used so far.
@@ -69,13 +72,14 @@ func Each(n int, do func(i int) error) (float64, error) {
 	return float64((CPUTime() - start).Microseconds()) / float64(n), nil
 }
 
-// Cost is Each, but returns the bytes that one call allocates too.
+// Cost calls do n times, and returns the CPU time and the allocated memory of one call.
 func Cost(n int, do func(i int) error) (Figures, error) {
 	var before, after runtime.MemStats
 	runtime.ReadMemStats(&before)
 	cpu, err := Each(n, do)
 	runtime.ReadMemStats(&after)
-	return Figures{Call: cpu, Allocated: float64(after.TotalAlloc-before.TotalAlloc) / float64(n) / 1e3}, err
+	bytesPerCall := float64(after.TotalAlloc-before.TotalAlloc) / float64(n)
+	return Figures{Call: cpu, Allocated: bytesPerCall / 1e3}, err
 }
 
 // LiveHeap collects the garbage, and returns the bytes that remain.
@@ -87,7 +91,8 @@ func LiveHeap() float64 {
 	return float64(m.HeapAlloc)
 }
 
-// PeakMemory returns the most bytes that were resident. The value of getrusage(2) would include the parent's memory before the exec.
+// PeakMemory returns the most bytes that were resident. The value of getrusage(2) would include
+// the parent's memory before the exec.
 func PeakMemory() (float64, error) {
 	status, err := os.ReadFile("/proc/self/status")
 	if err != nil {
@@ -99,7 +104,8 @@ func PeakMemory() (float64, error) {
 	return kB * 1024, err
 }
 
-// Setter returns a function for flag.Func that sets options from JSON. So one source can use options that only one library has.
+// Setter returns a function for flag.Func that sets options from JSON. So one source can use
+// options that only one library has.
 func Setter[T any](options *T) func(string) error {
 	return func(text string) error {
 		d := json.NewDecoder(strings.NewReader(text))

@@ -15,13 +15,13 @@ import (
 	utilruntime "k8s.io/apimachinery/pkg/util/runtime"
 )
 
-// GroupVersion is that of App.
+// GroupVersion is the API group and version of App.
 var GroupVersion = schema.GroupVersion{Group: "bench.example.com", Version: "v1"}
 
 // Instance is the label with the name of the App that an object belongs to.
 const Instance = "app.kubernetes.io/instance"
 
-// Template is the label with the name of its template.
+// Template is the label with the name of the template from which an App was generated.
 const Template = "app.kubernetes.io/name"
 
 // Scheme returns a scheme with all kinds of the workload.

@@ -3,7 +3,7 @@
 
 package workload
 
-// What the rows of a busy cache have in common with the server that replays their objects.
+// These constants are shared by programs/busy and the server that replays objects to it.
 const (
 	// Burst is the number of pod events that a request to BurstPath releases.
 	Burst     = 6000

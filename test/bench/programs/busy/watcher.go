@@ -19,45 +19,59 @@ import (
 	"github.com/wherry-dev/wherry/test/bench/internal/workload"
 )
 
-// watcher is a reconciler that only tells that it has run.
+// quietPeriod is how long no reconcile must run before the controller counts as idle.
+const quietPeriod = 300 * time.Millisecond
+
+// watcher is a reconciler that does no work, and only signals that it was called.
 type watcher struct {
-	ran, last chan struct{}
+	lastOwnerReconciled chan struct{} // for the owner of the last pod in the burst
+	otherReconciled     chan struct{}
 }
 
-func newWatcher() *watcher { return &watcher{make(chan struct{}, 1), make(chan struct{}, 1)} }
+func newWatcher() *watcher {
+	return &watcher{
+		lastOwnerReconciled: make(chan struct{}, 1),
+		otherReconciled:     make(chan struct{}, 1),
+	}
+}
 
 func (w *watcher) Reconcile(_ context.Context, req ctrl.Request) (ctrl.Result, error) {
-	to := w.ran
+	signal := w.otherReconciled
 	if req.Name == workload.LastOwner {
-		to = w.last
+		signal = w.lastOwnerReconciled
 	}
 	select {
-	case to <- struct{}{}:
-	default:
+	case signal <- struct{}{}:
+	default: // a signal is already pending
 	}
 	return ctrl.Result{}, nil
 }
 
-// awaitRest returns when the first reconciles are over. The benchmark limits the time.
-func (w *watcher) awaitRest() {
-	for <-w.ran; ; {
+// awaitIdle waits for the first reconcile, and then until none has run for quietPeriod. It needs
+// no timeout, because the benchmark has one.
+func (w *watcher) awaitIdle() {
+	<-w.otherReconciled
+	for {
 		select {
-		case <-w.ran:
-		case <-time.After(300 * time.Millisecond):
+		case <-w.otherReconciled:
+		case <-time.After(quietPeriod):
 			return
 		}
 	}
 }
 
-// watchPods adds an index, a predicate and a map function, which all need the whole pod.
+// watchPods adds a predicate, a map function and an index, which all need the whole pod.
 func (*watcher) watchPods(ctx context.Context, mgr ctrl.Manager, b *builder.Builder) error {
-	changed := predicate.Funcs{UpdateFunc: func(e event.UpdateEvent) bool {
+	messageChanged := predicate.Funcs{UpdateFunc: func(e event.UpdateEvent) bool {
 		return e.ObjectOld.(*corev1.Pod).Status.Message != e.ObjectNew.(*corev1.Pod).Status.Message
 	}}
-	b.Watches(&corev1.Pod{}, handler.EnqueueRequestsFromMapFunc(func(_ context.Context, pod client.Object) []ctrl.Request {
-		return []ctrl.Request{{NamespacedName: client.ObjectKey{Namespace: pod.GetNamespace(), Name: metav1.GetControllerOf(pod).Name}}}
-	}), builder.WithPredicates(changed))
-	return mgr.GetFieldIndexer().IndexField(ctx, &corev1.Pod{}, "node", func(pod client.Object) []string {
-		return []string{pod.(*corev1.Pod).Spec.NodeName}
-	})
+	ownerOf := func(_ context.Context, pod client.Object) []ctrl.Request {
+		owner := client.ObjectKey{Namespace: pod.GetNamespace(), Name: metav1.GetControllerOf(pod).Name}
+		return []ctrl.Request{{NamespacedName: owner}}
+	}
+	b.Watches(&corev1.Pod{}, handler.EnqueueRequestsFromMapFunc(ownerOf),
+		builder.WithPredicates(messageChanged))
+
+	nodeOf := func(pod client.Object) []string { return []string{pod.(*corev1.Pod).Spec.NodeName} }
+	return mgr.GetFieldIndexer().IndexField(ctx, &corev1.Pod{}, "node", nodeOf)
 }

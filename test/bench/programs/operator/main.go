@@ -1,8 +1,9 @@
 // SPDX-FileCopyrightText: The Wherry Authors
 // SPDX-License-Identifier: Apache-2.0
 
-// Command operator is an ordinary operator for the Apps of the workload. For each number on its standard input, it waits until it has
-// reconciled so many Apps and has nothing left to do, and reports the cost.
+// Command operator is an ordinary operator for the Apps of the workload. For each number on its
+// standard input, it waits until it has reconciled that many Apps and has nothing left to do, and
+// reports the cost.
 package main
 
 import (
@@ -30,12 +31,13 @@ const (
 	fieldOwner = "app-operator"
 )
 
-// Files with build tags set these. The tag project adds what generated projects have, and slim makes it one from wherry new.
+// Files with build tags set these. The tag project adds what generated projects have, and slim
+// makes it one from wherry new.
 var (
-	setUp     = setUpByHand
-	configure = func(*ctrl.Options) {}
-	moreKinds runtime.SchemeBuilder
-	uncached  []client.Object
+	setUp     = setUpByHand            // registers the controller
+	configure = func(*ctrl.Options) {} // changes the manager's options
+	moreKinds runtime.SchemeBuilder    // is added to the scheme
+	uncached  []client.Object          // kinds that are read from the server
 )
 
 func main() {
@@ -45,14 +47,23 @@ func main() {
 }
 
 func run() error {
-	r, cached := &reconciler{}, &client.CacheOptions{DisableFor: uncached}
+	r := &reconciler{}
 	m := newMeter(r)
-	flag.StringVar(&r.style, "style", comparesFirst, fmt.Sprintf("%q, %q or %q", comparesFirst, createOrUpdate, apply))
-	flag.StringVar(&m.profiles, "profiles", "", "write profiles up to the first report to `NAME`.cpu and NAME.heap")
-	flag.Func("options", "client.CacheOptions as JSON", probe.Setter(cached))
-	options := ctrl.Options{Scheme: workload.Scheme(), Client: client.Options{Cache: cached}, Metrics: metricsserver.Options{BindAddress: "0"}}
+	clientCache := &client.CacheOptions{DisableFor: uncached}
+	options := ctrl.Options{
+		Scheme:  workload.Scheme(),
+		Client:  client.Options{Cache: clientCache},
+		Metrics: metricsserver.Options{BindAddress: "0"},
+	}
+
+	flag.StringVar(&r.style, "style", comparesFirst,
+		fmt.Sprintf("%q, %q or %q", comparesFirst, createOrUpdate, apply))
+	flag.StringVar(&m.profiles, "profiles", "",
+		"write profiles up to the first report to `NAME`.cpu and NAME.heap")
+	flag.Func("options", "client.CacheOptions as JSON", probe.Setter(clientCache))
 	flag.Func("cache", "cache.Options as JSON", probe.Setter(&options.Cache))
 	flag.Parse()
+
 	configure(&options)
 	if err := moreKinds.AddToScheme(options.Scheme); err != nil {
 		return err
@@ -60,10 +71,11 @@ func run() error {
 	if err := m.startProfiles(); err != nil {
 		return err
 	}
+
 	ctrl.SetLogger(zap.New())
 	config := ctrl.GetConfigOrDie()
 	config.UserAgent = fieldOwner
-	config.Wrap(m.count)
+	config.Wrap(m.countRequests)
 	mgr, err := ctrl.NewManager(config, options)
 	if err != nil {
 		return err
@@ -72,19 +84,26 @@ func run() error {
 	if err := setUp(mgr, r, m); err != nil {
 		return err
 	}
+
 	ended := make(chan error, 2) // the first one ends the process
 	go func() { ended <- mgr.Start(ctrl.SetupSignalHandler()) }()
 	go func() { ended <- m.serve() }()
 	return <-ended
 }
 
+// setUpByHand registers a controller with explicit watches. The meter wraps its reconciler.
 func setUpByHand(mgr ctrl.Manager, _ *reconciler, m *meter) error {
-	return ctrl.NewControllerManagedBy(mgr).For(&workload.App{}).
-		Owns(&appsv1.Deployment{}).Owns(&corev1.Service{}).Owns(&corev1.ConfigMap{}).
+	return ctrl.NewControllerManagedBy(mgr).
+		For(&workload.App{}).
+		Owns(&appsv1.Deployment{}).
+		Owns(&corev1.Service{}).
+		Owns(&corev1.ConfigMap{}).
 		Watches(&corev1.Pod{}, handler.EnqueueRequestsFromMapFunc(appOf)).
-		WithOptions(controller.Options{MaxConcurrentReconciles: workers}).Complete(m)
+		WithOptions(controller.Options{MaxConcurrentReconciles: workers}).
+		Complete(m)
 }
 
+// appOf maps a pod to the App in its label.
 func appOf(_ context.Context, pod client.Object) []ctrl.Request {
 	name, ok := pod.GetLabels()[workload.Instance]
 	if !ok {

@@ -22,37 +22,42 @@ import (
 	"github.com/wherry-dev/wherry/test/bench/internal/probe"
 )
 
-// quiet is the time without a reconcile after which no event is expected.
-const quiet = 300 * time.Millisecond
+// quietPeriod is how long no reconcile must run before the operator counts as idle.
+const quietPeriod = 300 * time.Millisecond
 
-// meter measures the operator.
+// meter wraps a reconciler, and measures the cost of the process in each phase. A phase ends
+// when a given number of Apps are reconciled and the operator is idle.
 type meter struct {
 	reconciler reconcile.Reconciler
 	requests   atomic.Int64
 	reconciles atomic.Int64
-	profiles   string
+	profiles   string // the prefix of the profiles' paths, or empty
 	cpuProfile *os.File
-	// check fires when a phase may have ended. Polling would add CPU time for every second that a slow server takes.
+	// check fires when a phase may have ended. Polling would add CPU time for every second that a
+	// slow server takes.
 	check *time.Timer
 
 	mu     sync.Mutex
-	wanted int // Apps to reconcile in this phase
-	active int
-	last   time.Time
+	wanted int                   // Apps to reconcile in this phase
+	active int                   // running reconciles
+	last   time.Time             // when the last reconcile ended
 	done   map[ctrl.Request]bool // Apps whose last reconcile in this phase succeeded
 }
 
 func newMeter(r reconcile.Reconciler) *meter {
-	return &meter{reconciler: r, check: time.NewTimer(quiet), done: map[ctrl.Request]bool{}}
+	return &meter{reconciler: r, check: time.NewTimer(quietPeriod), done: map[ctrl.Request]bool{}}
 }
 
+// Reconcile calls the wrapped reconciler, and tracks the progress of the phase.
 func (m *meter) Reconcile(ctx context.Context, req ctrl.Request) (ctrl.Result, error) {
 	m.reconciles.Add(1)
 	m.mu.Lock()
 	m.active++
 	delete(m.done, req)
 	m.mu.Unlock()
+
 	result, err := m.reconciler.Reconcile(ctx, req)
+
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	m.active--
@@ -61,7 +66,7 @@ func (m *meter) Reconcile(ctx context.Context, req ctrl.Request) (ctrl.Result, e
 		m.done[req] = true
 	}
 	if len(m.done) >= m.wanted {
-		m.check.Reset(quiet)
+		m.check.Reset(quietPeriod)
 	}
 	return result, err
 }
@@ -70,37 +75,43 @@ type roundTripper func(*http.Request) (*http.Response, error)
 
 func (f roundTripper) RoundTrip(req *http.Request) (*http.Response, error) { return f(req) }
 
-func (m *meter) count(next http.RoundTripper) http.RoundTripper {
+// countRequests wraps the transport to the API server.
+func (m *meter) countRequests(next http.RoundTripper) http.RoundTripper {
 	return roundTripper(func(req *http.Request) (*http.Response, error) {
 		m.requests.Add(1)
 		return next.RoundTrip(req)
 	})
 }
 
-// awaitPhase returns when so many Apps are done and the operator is idle. Then the next phase begins.
+// awaitPhase returns when the given number of Apps are done and the operator is idle. Then the
+// next phase begins.
 func (m *meter) awaitPhase(apps int) {
 	m.mu.Lock()
 	m.wanted = apps
-	m.check.Reset(quiet) // the work may be done already
+	m.check.Reset(quietPeriod) // the work may be done already
 	m.mu.Unlock()
-	for !m.endPhase() {
+
+	for !m.tryEndPhase() {
 		<-m.check.C
 	}
 }
 
-func (m *meter) endPhase() bool {
+// tryEndPhase ends the phase if its work is done, and reports whether it did.
+func (m *meter) tryEndPhase() bool {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	if len(m.done) < m.wanted || m.active > 0 || time.Since(m.last) < quiet {
+	idle := m.active == 0 && time.Since(m.last) >= quietPeriod
+	if len(m.done) < m.wanted || !idle {
 		return false
 	}
 	m.done = map[ctrl.Request]bool{}
 	return true
 }
 
-// serve answers the benchmark, which also limits the time.
+// serve reads the number of Apps for each phase from standard input, and reports the cost of
+// that phase. It needs no timeout, because the benchmark has one.
 func (m *meter) serve() error {
-	var before time.Duration
+	var cpuBefore time.Duration
 	var allocatedBefore uint64
 	lines := bufio.NewScanner(os.Stdin)
 	for lines.Scan() {
@@ -109,18 +120,25 @@ func (m *meter) serve() error {
 			return err
 		}
 		m.awaitPhase(apps)
-		spent := probe.CPUTime() - before
+
+		spent := probe.CPUTime() - cpuBefore
 		allocated := allocatedBytes() - allocatedBefore
 		pprof.StopCPUProfile()
 		peak, err := probe.PeakMemory()
 		figures := probe.Figures{
-			probe.CPU: spent.Seconds(), probe.Peak: peak / 1e6, probe.Heap: probe.LiveHeap() / 1e6, probe.Requests: float64(m.requests.Swap(0)),
-			probe.AllAllocated: float64(allocated) / 1e6, probe.Reconciles: float64(m.reconciles.Swap(0)),
+			probe.CPU:          spent.Seconds(),
+			probe.Peak:         peak / 1e6,
+			probe.Heap:         probe.LiveHeap() / 1e6,
+			probe.Requests:     float64(m.requests.Swap(0)),
+			probe.AllAllocated: float64(allocated) / 1e6,
+			probe.Reconciles:   float64(m.reconciles.Swap(0)),
 		}
 		if err := errors.Join(err, m.writeProfiles()); err != nil {
 			return err
 		}
-		before = probe.CPUTime()
+
+		// The cost of measuring does not count towards the next phase.
+		cpuBefore = probe.CPUTime()
 		allocatedBefore = allocatedBytes()
 		if err := figures.Report(); err != nil {
 			return err
@@ -135,6 +153,7 @@ func allocatedBytes() uint64 {
 	return stats.TotalAlloc
 }
 
+// startProfiles starts profiling, if profiles are wanted.
 func (m *meter) startProfiles() (err error) {
 	if m.profiles == "" {
 		return nil
@@ -146,6 +165,7 @@ func (m *meter) startProfiles() (err error) {
 	return pprof.StartCPUProfile(m.cpuProfile)
 }
 
+// writeProfiles writes the profiles of the first phase. Later calls do nothing.
 func (m *meter) writeProfiles() error {
 	if m.profiles == "" {
 		return nil

@@ -5,8 +5,7 @@ package main
 
 import (
 	"context"
-	"io"
-	"strings"
+	"errors"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -15,41 +14,64 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/reconcile"
 )
 
+// A measured phase ends once each App's last reconcile has succeeded, and no reconcile has run for
+// quietPeriod. Here there are two Apps, and each reconcile takes a second.
 func TestPhaseEndsWhenTheOperatorIsIdle(t *testing.T) {
-	// Each word is a reconcile of a second, for the App of that name. One with "!" fails.
-	for name, c := range map[string]struct {
-		reconciles  string
-		asked, want time.Duration
+	const apps = 2
+	type call struct {
+		app string
+		err error
+	}
+	tests := map[string]struct {
+		reconciles []call
+		awaitAfter time.Duration // when awaitPhase is called
+		wantEnd    time.Duration
 	}{
-		"each once":            {"a b", 0, 2*time.Second + quiet},
-		"one twice":            {"a a b", 0, 3*time.Second + quiet},
-		"more after the last":  {"a b a", 0, 3*time.Second + quiet},
-		"a failure":            {"a b a! a", 0, 4*time.Second + quiet},
-		"asked after the work": {"a b", time.Minute, time.Minute},
-	} {
-		// The sleeps stand for work. They pass on the fake clock of synctest, so the times are exact.
+		"each App once": {
+			reconciles: []call{{app: "a"}, {app: "b"}},
+			wantEnd:    2*time.Second + quietPeriod,
+		},
+		"a repeated App counts once": {
+			reconciles: []call{{app: "a"}, {app: "a"}, {app: "b"}},
+			wantEnd:    3*time.Second + quietPeriod,
+		},
+		"more work after the last App": {
+			reconciles: []call{{app: "a"}, {app: "b"}, {app: "a"}},
+			wantEnd:    3*time.Second + quietPeriod,
+		},
+		"a failure and its retry": {
+			reconciles: []call{{app: "a"}, {app: "b"}, {app: "a", err: errors.New("failed")}, {app: "a"}},
+			wantEnd:    4*time.Second + quietPeriod,
+		},
+		"the work is already done": {
+			reconciles: []call{{app: "a"}, {app: "b"}},
+			awaitAfter: time.Minute,
+			wantEnd:    time.Minute,
+		},
+	}
+	for name, test := range tests {
+		// The sleeps pass on the fake clock of synctest, so the times are exact.
 		synctest.Test(t, func(t *testing.T) {
-			var err error
+			var reconcileErr error
 			m := newMeter(reconcile.Func(func(context.Context, ctrl.Request) (ctrl.Result, error) {
 				time.Sleep(time.Second)
-				return ctrl.Result{}, err
+				return ctrl.Result{}, reconcileErr
 			}))
 			go func() {
-				for word := range strings.FieldsSeq(c.reconciles) {
+				for _, call := range test.reconciles {
 					var req ctrl.Request
-					var fails bool
-					req.Name, fails = strings.CutSuffix(word, "!")
-					if err = nil; fails {
-						err = io.EOF
-					}
-					_, _ = m.Reconcile(t.Context(), req)
+					req.Name = call.app
+					reconcileErr = call.err
+					_, _ = m.Reconcile(t.Context(), req) // returns reconcileErr
 				}
 			}()
-			began := time.Now()
-			time.Sleep(c.asked)
-			m.awaitPhase(2)
-			if took := time.Since(began); took != c.want {
-				t.Errorf("%s: the phase ended after %s, want %s", name, took, c.want)
+			start := time.Now()
+
+			time.Sleep(test.awaitAfter)
+			m.awaitPhase(apps)
+
+			if took := time.Since(start); took != test.wantEnd {
+				t.Errorf("%s: the phase ended after %s, want %s", name, took, test.wantEnd)
 			}
 		})
 	}

@@ -27,8 +27,9 @@ import (
 	"github.com/wherry-dev/wherry/webhook/local"
 )
 
-// This build does the same work in the form of a project from wherry new, whatever the flag -style says. Only its
-// number of workers is that of the other builds, so that they can be compared.
+// This build does the same work in the form of a project from wherry new, whatever the flag
+// -style says. Only its number of workers is that of the other builds, so that they can be
+// compared.
 func init() {
 	uncached = []client.Object{&corev1.Secret{}}
 	setUp = func(mgr ctrl.Manager, r *reconciler, m *meter) error {
@@ -36,14 +37,19 @@ func init() {
 			return linkWebhooks(mgr)
 		}
 		m.reconciler = reconcile.Func(r.reconcileWithKeep)
-		return ctrl.NewControllerManagedBy(mgr).For(&workload.App{}, builder.IgnoreOwnStatus).TrackReads().
-			WithOptions(controller.Options{MaxConcurrentReconciles: workers}).Complete(m)
+		return ctrl.NewControllerManagedBy(mgr).
+			For(&workload.App{}, builder.IgnoreOwnStatus).
+			TrackReads().
+			WithOptions(controller.Options{MaxConcurrentReconciles: workers}).
+			Complete(m)
 	}
 }
 
-var webhooks = flag.String("webhook-manifests", "", "never set: the flag only keeps the code for webhooks in the binary")
+var webhooks = flag.String("webhook-manifests", "",
+	"never set: the flag only keeps the code for webhooks in the binary")
 
-// linkWebhooks uses the packages that a new project has for its webhooks, so that they count towards the size of the binary.
+// linkWebhooks uses the packages that a new project has for its webhooks, so that they count
+// towards the size of the binary.
 func linkWebhooks(mgr ctrl.Manager) error {
 	server, err := certs.NewServer(mgr.GetConfig(), webhook.Options{}, certs.Options{})
 	if err != nil {
@@ -53,7 +59,11 @@ func linkWebhooks(mgr ctrl.Manager) error {
 	if err != nil {
 		return err
 	}
-	return errors.Join(mgr.Add(server), mgr.Add(development), ctrl.NewWebhookManagedBy(mgr, &workload.App{}).Complete())
+	return errors.Join(
+		mgr.Add(server),
+		mgr.Add(development),
+		ctrl.NewWebhookManagedBy(mgr, &workload.App{}).Complete(),
+	)
 }
 
 var children = keep.Children{
@@ -61,6 +71,7 @@ var children = keep.Children{
 	Kinds:      []client.ObjectList{&corev1.ConfigMapList{}, &corev1.ServiceList{}, &appsv1.DeploymentList{}},
 }
 
+// reconcileWithKeep replaces Reconcile in this build. keep.Status writes the status.
 func (r *reconciler) reconcileWithKeep(ctx context.Context, req ctrl.Request) (ctrl.Result, error) {
 	var app workload.App
 	err := r.Get(ctx, req.NamespacedName, &app)
@@ -70,16 +81,19 @@ func (r *reconciler) reconcileWithKeep(ctx context.Context, req ctrl.Request) (c
 	return keep.Status(ctx, r.Client, &app, r.sync)
 }
 
+// sync applies the children of an App, and counts its ready pods.
 func (r *reconciler) sync(ctx context.Context, app *workload.App) (ctrl.Result, error) {
 	var secret corev1.Secret
 	err := r.Get(ctx, client.ObjectKeyFromObject(app), &secret)
 	if err != nil {
 		return ctrl.Result{}, err
 	}
+
 	err = children.Apply(ctx, r.Client, app, desiredChildren(app, annotationsFor(&secret))...)
 	if err != nil {
 		return ctrl.Result{}, err
 	}
+
 	app.Status.ReadyPods, err = r.readyPods(ctx, app)
 	if err == nil && app.Status.ReadyPods < app.Spec.Replicas {
 		err = keep.Waiting("PodsNotReady", "%d of %d pods are ready", app.Status.ReadyPods, app.Spec.Replicas)
@@ -87,16 +101,28 @@ func (r *reconciler) sync(ctx context.Context, app *workload.App) (ctrl.Result, 
 	return ctrl.Result{}, err
 }
 
+// desiredChildren returns the same objects that the hand-written reconciler creates.
 func desiredChildren(app *workload.App, annotations map[string]string) []client.Object {
-	named := metav1.ObjectMeta{Namespace: app.Namespace, Name: app.Name, Labels: app.Labels}
-	port := corev1.ServicePort{Name: "http", Port: 80, Protocol: corev1.ProtocolTCP, TargetPort: intstr.FromString("http")}
+	metadata := metav1.ObjectMeta{Namespace: app.Namespace, Name: app.Name, Labels: app.Labels}
+	port := corev1.ServicePort{
+		Name:       "http",
+		Port:       80,
+		Protocol:   corev1.ProtocolTCP,
+		TargetPort: intstr.FromString("http"),
+	}
 	return []client.Object{
-		&corev1.ConfigMap{ObjectMeta: named, Data: app.Spec.Config},
-		&corev1.Service{ObjectMeta: named, Spec: corev1.ServiceSpec{Selector: app.Selector(), Ports: []corev1.ServicePort{port}}},
-		&appsv1.Deployment{ObjectMeta: named, Spec: appsv1.DeploymentSpec{
+		&corev1.ConfigMap{ObjectMeta: metadata, Data: app.Spec.Config},
+		&corev1.Service{ObjectMeta: metadata, Spec: corev1.ServiceSpec{
+			Selector: app.Selector(),
+			Ports:    []corev1.ServicePort{port},
+		}},
+		&appsv1.Deployment{ObjectMeta: metadata, Spec: appsv1.DeploymentSpec{
 			Replicas: new(app.Spec.Replicas),
 			Selector: &metav1.LabelSelector{MatchLabels: app.Selector()},
-			Template: corev1.PodTemplateSpec{ObjectMeta: metav1.ObjectMeta{Labels: app.Labels, Annotations: annotations}, Spec: app.Spec.Pod},
+			Template: corev1.PodTemplateSpec{
+				ObjectMeta: metav1.ObjectMeta{Labels: app.Labels, Annotations: annotations},
+				Spec:       app.Spec.Pod,
+			},
 		}},
 	}
 }

@@ -13,10 +13,16 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/webhook"
 )
 
-// This build has what a generated project has around its reconciler.
+// The build tag project adds what a generated project has besides its reconciler: authentication
+// plugins, protected metrics, health probes and a webhook server.
 func init() {
 	configure = func(o *ctrl.Options) {
-		o.Metrics = metricsserver.Options{BindAddress: "127.0.0.1:0", SecureServing: true, FilterProvider: filters.WithAuthenticationAndAuthorization}
-		o.HealthProbeBindAddress, o.WebhookServer = "127.0.0.1:0", webhook.NewServer(webhook.Options{})
+		o.Metrics = metricsserver.Options{
+			BindAddress:    "127.0.0.1:0",
+			SecureServing:  true,
+			FilterProvider: filters.WithAuthenticationAndAuthorization,
+		}
+		o.HealthProbeBindAddress = "127.0.0.1:0"
+		o.WebhookServer = webhook.NewServer(webhook.Options{})
 	}
 }

@@ -28,11 +28,13 @@ const (
 	apply          = "Apply"          // always applies all three objects, and patches the status if it differs
 )
 
+// reconciler is hand-written code that uses only controller-runtime's API.
 type reconciler struct {
 	client.Client
 	style string
 }
 
+// Reconcile writes the ConfigMap, the Service, the Deployment and the status of an App.
 func (r *reconciler) Reconcile(ctx context.Context, req ctrl.Request) (ctrl.Result, error) {
 	app, secret := &workload.App{}, &corev1.Secret{}
 	if err := r.Get(ctx, req.NamespacedName, app); err != nil {
@@ -41,6 +43,7 @@ func (r *reconciler) Reconcile(ctx context.Context, req ctrl.Request) (ctrl.Resu
 	if err := r.Get(ctx, req.NamespacedName, secret); err != nil {
 		return ctrl.Result{}, err
 	}
+
 	write := r.update
 	if r.style == apply {
 		write = r.apply
@@ -51,32 +54,45 @@ func (r *reconciler) Reconcile(ctx context.Context, req ctrl.Request) (ctrl.Resu
 	return ctrl.Result{}, r.writeStatus(ctx, app)
 }
 
+// annotationsFor returns pod annotations with a hash of the Secret, so that a new password
+// causes a rollout.
 func annotationsFor(secret *corev1.Secret) map[string]string {
 	return map[string]string{"bench.example.com/secret": fmt.Sprintf("%x", sha256.Sum256(secret.Data["PASSWORD"]))}
 }
 
+// update writes the three children with CreateOrUpdate.
 func (r *reconciler) update(ctx context.Context, app *workload.App, annotations map[string]string) error {
-	own := func(obj client.Object, change func()) error {
+	writeChild := func(obj client.Object, mutate func()) error {
 		obj.SetNamespace(app.Namespace)
 		obj.SetName(app.Name)
 		_, err := ctrl.CreateOrUpdate(ctx, r.Client, obj, func() error {
 			obj.SetLabels(app.Labels)
-			change()
+			mutate()
 			return ctrl.SetControllerReference(app, obj, r.Scheme())
 		})
 		return err
 	}
+
 	config, service, deployment := &corev1.ConfigMap{}, &corev1.Service{}, &appsv1.Deployment{}
 	return errors.Join(
-		own(config, func() { config.Data = app.Spec.Config }),
-		own(service, func() {
+		writeChild(config, func() { config.Data = app.Spec.Config }),
+		writeChild(service, func() {
 			service.Spec.Selector = app.Selector()
-			service.Spec.Ports = []corev1.ServicePort{{Name: "http", Port: 80, Protocol: corev1.ProtocolTCP, TargetPort: intstr.FromString("http")}}
+			service.Spec.Ports = []corev1.ServicePort{{
+				Name:       "http",
+				Port:       80,
+				Protocol:   corev1.ProtocolTCP,
+				TargetPort: intstr.FromString("http"),
+			}}
 		}),
-		own(deployment, func() {
+		writeChild(deployment, func() {
 			deployment.Spec.Replicas = new(app.Spec.Replicas)
 			deployment.Spec.Selector = &metav1.LabelSelector{MatchLabels: app.Selector()}
-			want := corev1.PodTemplateSpec{ObjectMeta: metav1.ObjectMeta{Labels: app.Labels, Annotations: annotations}, Spec: app.Spec.Pod}
+			want := corev1.PodTemplateSpec{
+				ObjectMeta: metav1.ObjectMeta{Labels: app.Labels, Annotations: annotations},
+				Spec:       app.Spec.Pod,
+			}
+			// Assigning the template drops the server's defaults, and so always causes an update.
 			if r.style == createOrUpdate || !equality.Semantic.DeepDerivative(want, deployment.Spec.Template) {
 				deployment.Spec.Template = *want.DeepCopy()
 			}
@@ -84,6 +100,7 @@ func (r *reconciler) update(ctx context.Context, app *workload.App, annotations 
 	)
 }
 
+// readyPods counts the ready pods of an App.
 func (r *reconciler) readyPods(ctx context.Context, app *workload.App) (ready int32, err error) {
 	var pods corev1.PodList
 	err = r.List(ctx, &pods, client.InNamespace(app.Namespace), client.MatchingLabels(app.Selector()))
@@ -95,19 +112,28 @@ func (r *reconciler) readyPods(ctx context.Context, app *workload.App) (ready in
 	return ready, err
 }
 
+// writeStatus patches the number of ready pods and the Ready condition.
 func (r *reconciler) writeStatus(ctx context.Context, app *workload.App) error {
 	readyPods, err := r.readyPods(ctx, app)
 	if err != nil {
 		return err
 	}
+
 	before := app.DeepCopy()
-	app.Status.ObservedGeneration, app.Status.ReadyPods = app.Generation, readyPods
-	ready := metav1.Condition{Type: "Ready", Status: metav1.ConditionTrue, Reason: "PodsReady", ObservedGeneration: app.Generation,
-		Message: fmt.Sprintf("%d of %d pods are ready", app.Status.ReadyPods, app.Spec.Replicas)}
+	app.Status.ObservedGeneration = app.Generation
+	app.Status.ReadyPods = readyPods
+	ready := metav1.Condition{
+		Type:               "Ready",
+		Status:             metav1.ConditionTrue,
+		Reason:             "PodsReady",
+		ObservedGeneration: app.Generation,
+		Message:            fmt.Sprintf("%d of %d pods are ready", app.Status.ReadyPods, app.Spec.Replicas),
+	}
 	if app.Status.ReadyPods < app.Spec.Replicas {
 		ready.Status, ready.Reason = metav1.ConditionFalse, "PodsNotReady"
 	}
 	meta.SetStatusCondition(&app.Status.Conditions, ready)
+
 	if r.style != createOrUpdate && equality.Semantic.DeepEqual(before.Status, app.Status) {
 		return nil
 	}

@@ -23,7 +23,8 @@ import (
 	"github.com/wherry-dev/wherry/test/bench/internal/workload"
 )
 
-// passes is how often each object is read: often enough that the reads pay for collecting their garbage.
+// passes is how often each object is read. It is high enough for the measured time to include
+// garbage collection.
 const passes = 3
 
 func main() {
@@ -33,7 +34,10 @@ func main() {
 }
 
 func run(ctx context.Context) error {
-	options := ctrl.Options{Scheme: workload.Scheme(), Metrics: metricsserver.Options{BindAddress: "0"}}
+	options := ctrl.Options{
+		Scheme:  workload.Scheme(),
+		Metrics: metricsserver.Options{BindAddress: "0"},
+	}
 	apps := flag.Bool("apps", false, "read Apps instead of pods")
 	strip := flag.Bool("strip", false, "drop managedFields")
 	flag.Func("options", "cache.Options as JSON", probe.Setter(&options.Cache))
@@ -41,6 +45,7 @@ func run(ctx context.Context) error {
 	if *strip {
 		options.Cache.DefaultTransform = cache.TransformStripManagedFields()
 	}
+
 	ctrl.SetLogger(zap.New())
 	mgr, err := ctrl.NewManager(ctrl.GetConfigOrDie(), options)
 	if err != nil {
@@ -48,7 +53,8 @@ func run(ctx context.Context) error {
 	}
 	go func() { log.Fatal(mgr.Start(ctx)) }() // runs until the process ends
 	<-mgr.Elected()
-	// Another kind pays for the connection and for discovery.
+
+	// Cache another kind first, so that connecting and discovery are not measured.
 	if _, err := mgr.GetCache().GetInformer(ctx, &corev1.Namespace{}); err != nil {
 		return err
 	}
@@ -58,16 +64,22 @@ func run(ctx context.Context) error {
 	return measure(ctx, mgr, &corev1.Pod{}, func() client.ObjectList { return &corev1.PodList{} })
 }
 
+// measure fills the cache with the kind of obj, and reads all objects with Get, with List, and
+// with Lists by label. It reports each cost divided by the number of objects.
 func measure(ctx context.Context, mgr ctrl.Manager, obj client.Object, newList func() client.ObjectList) error {
-	c, empty := mgr.GetClient(), probe.LiveHeap()
-	fill, err := probe.Each(1, func(int) error {
+	c := mgr.GetClient()
+	heapBefore := probe.LiveHeap()
+	fillTime, err := probe.Each(1, func(int) error {
 		_, err := mgr.GetCache().GetInformer(ctx, obj)
 		return err
 	})
 	if err != nil {
 		return err
 	}
-	heap, all := probe.LiveHeap()-empty, newList()
+	heap := probe.LiveHeap() - heapBefore
+
+	// Collect the keys and the label values with which the reads reach every object.
+	all := newList()
 	if err := c.List(ctx, all); err != nil {
 		return err
 	}
@@ -75,12 +87,16 @@ func measure(ctx context.Context, mgr ctrl.Manager, obj client.Object, newList f
 	templates := map[string]bool{}
 	err = meta.EachListItem(all, func(item runtime.Object) error {
 		o := item.(client.Object)
-		keys, templates[o.GetLabels()[workload.Template]] = append(keys, client.ObjectKeyFromObject(o)), true
+		keys = append(keys, client.ObjectKeyFromObject(o))
+		templates[o.GetLabels()[workload.Template]] = true
 		return nil
 	})
-	get, getErr := probe.Each(passes*len(keys), func(i int) error { return c.Get(ctx, keys[i%len(keys)], obj) })
-	list, listErr := probe.Each(passes, func(int) error { return c.List(ctx, newList()) })
-	byLabel, labelErr := probe.Each(passes, func(int) (err error) {
+
+	getTime, getErr := probe.Each(passes*len(keys), func(i int) error {
+		return c.Get(ctx, keys[i%len(keys)], obj)
+	})
+	listTime, listErr := probe.Each(passes, func(int) error { return c.List(ctx, newList()) })
+	byLabelTime, labelErr := probe.Each(passes, func(int) (err error) {
 		for name := range templates {
 			err = errors.Join(err, c.List(ctx, newList(), client.MatchingLabels{workload.Template: name}))
 		}
@@ -89,6 +105,13 @@ func measure(ctx context.Context, mgr ctrl.Manager, obj client.Object, newList f
 	if err := errors.Join(err, getErr, listErr, labelErr); err != nil {
 		return err
 	}
-	n := float64(len(keys))
-	return probe.Figures{probe.PerObject: heap / n / 1e3, probe.Fill: fill / n, probe.Get: get, probe.List: list / n, probe.ByLabel: byLabel / n}.Report()
+
+	objects := float64(len(keys))
+	return probe.Figures{
+		probe.PerObject: heap / objects / 1e3,
+		probe.Fill:      fillTime / objects,
+		probe.Get:       getTime,
+		probe.List:      listTime / objects,
+		probe.ByLabel:   byLabelTime / objects,
+	}.Report()
 }

@@ -35,12 +35,17 @@ func run(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	options := ctrl.Options{Scheme: workload.Scheme(), Metrics: metricsserver.Options{BindAddress: "0"}}
+
+	options := ctrl.Options{
+		Scheme:  workload.Scheme(),
+		Metrics: metricsserver.Options{BindAddress: "0"},
+	}
 	var kind client.Object = &corev1.Secret{}
 	if *onlyMetadata {
 		kind = &metav1.PartialObjectMetadata{TypeMeta: metav1.TypeMeta{APIVersion: "v1", Kind: "Secret"}}
 		options.Cache.DefaultTransform = dropAnnotations
 	}
+
 	ctrl.SetLogger(zap.New())
 	mgr, err := ctrl.NewManager(ctrl.GetConfigOrDie(), options)
 	if err != nil {
@@ -48,7 +53,8 @@ func run(ctx context.Context) error {
 	}
 	go func() { log.Fatal(mgr.Start(ctx)) }() // runs until the process ends
 	<-mgr.Elected()
-	_, err = mgr.GetCache().GetInformer(ctx, kind)
+
+	_, err = mgr.GetCache().GetInformer(ctx, kind) // waits until the cache is filled
 	if err != nil {
 		return err
 	}
@@ -59,6 +65,8 @@ func run(ctx context.Context) error {
 	return probe.Figures{probe.Heap: probe.LiveHeap() / 1e6, probe.Peak: peak / 1e6}.Report()
 }
 
+// dropAnnotations is a cache transform. kubectl apply keeps a copy of a Secret's data in an
+// annotation.
 func dropAnnotations(in any) (any, error) {
 	if obj, ok := in.(metav1.Object); ok {
 		obj.SetAnnotations(nil)

@@ -1,8 +1,8 @@
 // SPDX-FileCopyrightText: The Wherry Authors
 // SPDX-License-Identifier: Apache-2.0
 
-// Command service is examples/service without its controller: it answers HTTP requests from a cache of all pods. It reports its
-// memory after one request.
+// Command service is examples/service without its controller: it answers HTTP requests from a
+// cache of all pods. It reports its memory after one request.
 package main
 
 import (
@@ -38,6 +38,7 @@ func run(ctx context.Context) error {
 	}
 	go func() { log.Fatal(c.Start(ctx)) }() // runs until the process ends, like the server
 	c.GetCache().WaitForCacheSync(ctx)
+
 	listener, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		return err
@@ -47,6 +48,7 @@ func run(ctx context.Context) error {
 	mux.Handle("GET /metrics", promhttp.HandlerFor(metrics.Registry, promhttp.HandlerOpts{}))
 	go func() { log.Fatal(http.Serve(listener, mux)) }()
 
+	// Ask the service about any pod. That first request fills the cache.
 	var first corev1.PodList
 	err = c.GetAPIReader().List(ctx, &first, client.Limit(1))
 	if err != nil {
@@ -55,27 +57,32 @@ func run(ctx context.Context) error {
 	if len(first.Items) == 0 {
 		return errors.New("the cluster has no pods")
 	}
-	err = askFor(&first.Items[0], listener.Addr())
+	err = checkServiceKnows(&first.Items[0], listener.Addr())
 	if err != nil {
 		return err
 	}
 	return probe.Figures{probe.Heap: probe.LiveHeap() / 1e6}.Report()
 }
 
-// askFor checks that the service at address knows the pod.
-func askFor(pod *corev1.Pod, address net.Addr) error {
+// checkServiceKnows checks that the service at address knows the pod.
+func checkServiceKnows(pod *corev1.Pod, address net.Addr) error {
 	resp, err := http.Get(fmt.Sprintf("http://%s/pods/%s", address, pod.Namespace))
 	if err != nil {
 		return err
 	}
+
 	var phases map[string]corev1.PodPhase
 	err = errors.Join(json.NewDecoder(resp.Body).Decode(&phases), resp.Body.Close())
-	if err != nil || phases[pod.Name] != pod.Status.Phase {
-		return errors.Join(fmt.Errorf("the answer (%s) lacks the phase of pod %s", resp.Status, pod.Name), err)
+	if err != nil {
+		return fmt.Errorf("reading the answer (%s): %w", resp.Status, err)
+	}
+	if phases[pod.Name] != pod.Status.Phase {
+		return fmt.Errorf("the answer (%s) lacks the phase of pod %s", resp.Status, pod.Name)
 	}
 	return nil
 }
 
+// podPhases serves the phase of each pod in a namespace, as JSON.
 type podPhases struct{ reader client.Reader }
 
 func (p podPhases) ServeHTTP(w http.ResponseWriter, r *http.Request) {
@@ -84,9 +91,10 @@ func (p podPhases) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	if err != nil {
 		log.Fatal(err)
 	}
+
 	phases := map[string]corev1.PodPhase{}
 	for _, pod := range pods.Items {
 		phases[pod.Name] = pod.Status.Phase
 	}
-	_ = json.NewEncoder(w).Encode(phases) // askFor notices a failure
+	_ = json.NewEncoder(w).Encode(phases) // checkServiceKnows notices a failure
 }
