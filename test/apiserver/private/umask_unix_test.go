@@ -15,37 +15,45 @@ import (
 	"github.com/wherry-dev/wherry/test/apiserver/private"
 )
 
+// Dir removes the group's write permission, which some umasks grant by default. It rejects, and
+// leaves unchanged, a directory that everyone can write to or that has another user's file.
 func TestDirThatOthersCanWriteTo(t *testing.T) {
-	for name, c := range map[string]struct {
-		mode, want        fs.FileMode
-		foreign, rejected bool
+	tests := map[string]struct {
+		mode       fs.FileMode
+		otherOwner bool // another user owns a file in the directory
+		wantMode   fs.FileMode
+		wantErr    bool
 	}{
-		"umask 022":            {mode: 0o755, want: 0o755},
-		"umask 002":            {mode: 0o775, want: 0o755},
-		"umask 007":            {mode: 0o770, want: 0o750},
-		"open to all":          {mode: 0o777, want: 0o777, rejected: true},
-		"file of another user": {mode: 0o775, want: 0o775, foreign: true, rejected: true},
-	} {
+		"umask 022":            {mode: 0o755, wantMode: 0o755},
+		"umask 002":            {mode: 0o775, wantMode: 0o755},
+		"umask 007":            {mode: 0o770, wantMode: 0o750},
+		"open to all":          {mode: 0o777, wantMode: 0o777, wantErr: true},
+		"file of another user": {mode: 0o775, otherOwner: true, wantMode: 0o775, wantErr: true},
+	}
+	for name, tc := range tests {
 		t.Run(name, func(t *testing.T) {
 			dir := t.TempDir()
 			file := filepath.Join(dir, "notes")
-			if err := errors.Join(os.WriteFile(file, nil, 0o600), os.Chmod(dir, c.mode)); err != nil {
+			if err := errors.Join(os.WriteFile(file, nil, 0o600), os.Chmod(dir, tc.mode)); err != nil {
 				t.Fatal(err)
 			}
-			if c.foreign {
+			if tc.otherOwner {
 				if err := os.Chown(file, os.Geteuid()+1, -1); err != nil {
-					t.Skipf("only root can give a file away: %v", err)
+					t.Skipf("only root can change the owner of a file: %v", err)
 				}
 			}
-			if err := private.Dir(dir); (err != nil) != c.rejected {
-				t.Errorf("got %v, want rejected=%t", err, c.rejected)
+
+			err := private.Dir(dir)
+
+			if (err != nil) != tc.wantErr {
+				t.Errorf("Dir() = %v, want an error: %t", err, tc.wantErr)
 			}
 			info, err := os.Stat(dir)
 			if err != nil {
 				t.Fatal(err)
 			}
-			if got := info.Mode().Perm(); got != c.want {
-				t.Errorf("the mode is %04o, want %04o", got, c.want)
+			if got := info.Mode().Perm(); got != tc.wantMode {
+				t.Errorf("mode = %04o, want %04o", got, tc.wantMode)
 			}
 		})
 	}

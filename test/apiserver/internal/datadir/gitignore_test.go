@@ -12,45 +12,53 @@ import (
 	"testing"
 )
 
+// HideFromGit keeps the server's data and credentials out of commits. It must not hide the user's
+// files in the same directory, even if their names are similar.
 func TestGitSeesOnlyTheUsersFiles(t *testing.T) {
 	const number = "0123456789abcdef"
-	servers := []string{
+	serverFiles := []string{
 		"LOCK", "identity.pem", "identity.pem." + number, "kubeconfig", "kubeconfig." + number,
 		"log-" + number, "log-" + number + ".tmp", "snap-" + number, "snap-" + number + ".tmp",
 	}
-	users := []string{"kubeconfig.md", "log-of-yesterday.txt", "main.go", "mine/kubeconfig", "snap-1"}
+	userFiles := []string{"kubeconfig.md", "log-of-yesterday.txt", "main.go", "mine/kubeconfig", "snap-1"}
 
-	for name, c := range map[string]struct {
-		own, visible string
-		notes        int
+	tests := map[string]struct {
+		userGitignore string
+		wantUntracked []string
+		wantNotes     int
 	}{
-		"no .gitignore":                  {visible: "a.out"},
-		"own .gitignore without newline": {own: "*.out", visible: ".gitignore", notes: 1},
-	} {
+		"no .gitignore": {wantUntracked: append([]string{"a.out"}, userFiles...)},
+		"own .gitignore without newline": {
+			userGitignore: "*.out", // must still hide a.out after lines are appended
+			wantUntracked: append([]string{".gitignore"}, userFiles...),
+			wantNotes:     1,
+		},
+	}
+	for name, tc := range tests {
 		t.Run(name, func(t *testing.T) {
 			dir := t.TempDir()
 			must(t, os.Mkdir(filepath.Join(dir, "mine"), 0o700))
-			for _, file := range slices.Concat(servers, users, []string{"a.out"}) {
+			for _, file := range slices.Concat(serverFiles, userFiles, []string{"a.out"}) {
 				must(t, os.WriteFile(filepath.Join(dir, file), nil, 0o600))
 			}
-			if c.own != "" {
-				must(t, os.WriteFile(filepath.Join(dir, ".gitignore"), []byte(c.own), 0o600))
+			if tc.userGitignore != "" {
+				must(t, os.WriteFile(filepath.Join(dir, ".gitignore"), []byte(tc.userGitignore), 0o600))
 			}
 
-			if notes := append(HideFromGit(dir), HideFromGit(dir)...); len(notes) != c.notes {
-				t.Errorf("two starts gave the notes %q, want %d", notes, c.notes)
-			}
+			notes := HideFromGit(dir)
+			notes = append(notes, HideFromGit(dir)...) // a second start must not repeat the note
 
-			must(t, exec.CommandContext(t.Context(), "git", "init", dir).Run())
-			out, err := exec.CommandContext(t.Context(), "git", "-C", dir, "ls-files", "--others", "--exclude-per-directory=.gitignore").Output()
-			must(t, err)
-			if got, want := strings.Fields(string(out)), append([]string{c.visible}, users...); !slices.Equal(got, want) {
-				t.Errorf("git sees %q, want %q", got, want)
+			if len(notes) != tc.wantNotes {
+				t.Errorf("notes = %q, want %d of them", notes, tc.wantNotes)
+			}
+			if got := untrackedFiles(t, dir); !slices.Equal(got, tc.wantUntracked) {
+				t.Errorf("untracked files = %q, want %q", got, tc.wantUntracked)
 			}
 		})
 	}
 }
 
+// A .gitignore that is a symbolic link may be shared, so HideFromGit warns instead of editing it.
 func TestLinkedGitignoreIsLeftAlone(t *testing.T) {
 	dir, target := t.TempDir(), filepath.Join(t.TempDir(), "shared")
 	must(t, os.WriteFile(target, []byte("mine"), 0o600))
@@ -62,6 +70,16 @@ func TestLinkedGitignoreIsLeftAlone(t *testing.T) {
 	if text, err := os.ReadFile(target); string(text) != "mine" {
 		t.Errorf("the target has %q, %v; want mine", text, err)
 	}
+}
+
+// untrackedFiles makes dir a git repository, and returns the files that git does not ignore.
+func untrackedFiles(t *testing.T, dir string) []string {
+	t.Helper()
+	must(t, exec.CommandContext(t.Context(), "git", "init", dir).Run())
+	out, err := exec.CommandContext(t.Context(),
+		"git", "-C", dir, "ls-files", "--others", "--exclude-per-directory=.gitignore").Output()
+	must(t, err)
+	return strings.Fields(string(out))
 }
 
 func must(t *testing.T, err error) {

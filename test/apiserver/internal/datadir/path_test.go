@@ -12,7 +12,7 @@ import (
 	"testing"
 )
 
-func shell(t *testing.T, dir, script string) {
+func runShell(t *testing.T, dir, script string) {
 	t.Helper()
 	cmd := exec.Command("sh", "-ec", script)
 	cmd.Dir = dir
@@ -21,7 +21,8 @@ func shell(t *testing.T, dir, script string) {
 	}
 }
 
-func pathOf(t testing.TB, path string) *Path {
+// trackPath returns a Path that remembers which directory path leads to now.
+func trackPath(t testing.TB, path string) *Path {
 	t.Helper()
 	dir, err := os.Stat(path)
 	if err != nil {
@@ -30,55 +31,65 @@ func pathOf(t testing.TB, path string) *Path {
 	return PathOf(path, dir)
 }
 
-// The data is in a/d, and link leads there.
+// Check fails only if the path has come to lead to a different directory. A path that leads to the
+// same directory, or to none, is fine.
 func TestPathNoticesAnotherDirectory(t *testing.T) {
-	for name, c := range map[string]struct {
-		path, change string
-		replaced     bool
+	// The data directory is a/d, and "link" points to it.
+	const setup = "mkdir -p a/d backup/d elsewhere/a/d elsewhere/link; ln -s a/d link"
+	tests := map[string]struct {
+		path    string
+		change  string // a shell script
+		wantErr bool
 	}{
-		"nothing changes":              {"a/d", "touch a/d/file; chmod 700 a/d", false},
-		"renamed":                      {"a/d", "mv a/d a/old", false},
-		"renamed, and back":            {"a/d", "mv a/d a/old; mv a/old a/d", false},
-		"parent renamed":               {"a/d", "mv a old", false},
-		"moved, and linked":            {"a/d", "mv a/d moved; ln -s ../moved a/d", false},
-		"renamed, and a file is there": {"a/d", "mv a/d a/old; touch a/d", false},
-		"link removed":                 {"link", "rm link", false},
-		"link made again":              {"link", "rm link; ln -s a/d link", false},
-		"dots after a link":            {"link/../d", "mkdir d", false},
+		"nothing changes":    {path: "a/d", change: "touch a/d/file; chmod 700 a/d"},
+		"renamed":            {path: "a/d", change: "mv a/d a/old"},
+		"renamed, and back":  {path: "a/d", change: "mv a/d a/old; mv a/old a/d"},
+		"parent renamed":     {path: "a/d", change: "mv a old"},
+		"moved, and linked":  {path: "a/d", change: "mv a/d moved; ln -s ../moved a/d"},
+		"replaced by a file": {path: "a/d", change: "mv a/d a/old; touch a/d"},
+		"link removed":       {path: "link", change: "rm link"},
+		"link made again":    {path: "link", change: "rm link; ln -s a/d link"},
+		"dots after a link":  {path: "link/../d", change: "mkdir d"}, // the path means a/d, not d
 
-		"a backup is there":         {"a/d", "mv a/d a/old; mv backup/d a/d", true},
-		"an empty one is there":     {"a/d/", "mv a/d a/old; mkdir a/d", true},
-		"a link to another is here": {"a/d", "mv a/d a/old; ln -s ../backup/d a/d", true},
-		"parent replaced":           {"a/d", "mv a old; mv backup a", true},
-		"link changed":              {"link", "rm link; ln -s backup/d link", true},
-		"target of the link":        {"link", "mv a/d a/old; mv backup/d a/d", true},
-	} {
+		"replaced by a backup": {path: "a/d", change: "mv a/d a/old; mv backup/d a/d", wantErr: true},
+		"made again, empty":    {path: "a/d/", change: "mv a/d a/old; mkdir a/d", wantErr: true},
+		"replaced by a link":   {path: "a/d", change: "mv a/d a/old; ln -s ../backup/d a/d", wantErr: true},
+		"parent replaced":      {path: "a/d", change: "mv a old; mv backup a", wantErr: true},
+		"link changed":         {path: "link", change: "rm link; ln -s backup/d link", wantErr: true},
+		"link target replaced": {path: "link", change: "mv a/d a/old; mv backup/d a/d", wantErr: true},
+	}
+	for name, tc := range tests {
 		t.Run(name, func(t *testing.T) {
 			root := t.TempDir()
-			shell(t, root, "mkdir -p a/d backup/d elsewhere/a/d elsewhere/link; ln -s a/d link")
+			runShell(t, root, setup)
 			t.Chdir(root)
-			paths := map[string]*Path{"relative": pathOf(t, c.path), "absolute": pathOf(t, root+"/"+c.path)}
+			paths := map[string]*Path{
+				"relative": trackPath(t, tc.path),
+				"absolute": trackPath(t, root+"/"+tc.path),
+			}
+			// A relative path keeps its meaning, although the same names exist here too.
 			t.Chdir(filepath.Join(root, "elsewhere"))
 
-			shell(t, root, c.change)
+			runShell(t, root, tc.change)
 
 			for form, path := range paths {
-				if err := path.Check(); (err != nil) != c.replaced {
-					t.Errorf("%s path: got %v, want an error: %t", form, err, c.replaced)
+				if err := path.Check(); (err != nil) != tc.wantErr {
+					t.Errorf("Check() of the %s path = %v, want an error: %t", form, err, tc.wantErr)
 				}
 			}
 		})
 	}
 }
 
-// Writes were rejected meanwhile, and the server is about to stop.
+// Check keeps failing after the original directory is put back, because the server has already
+// rejected writes and is about to stop.
 func TestPathStaysReplaced(t *testing.T) {
 	root := t.TempDir()
-	shell(t, root, "mkdir d")
-	path := pathOf(t, filepath.Join(root, "d"))
+	runShell(t, root, "mkdir d")
+	path := trackPath(t, filepath.Join(root, "d"))
 
 	for _, change := range []string{"mv d old; mkdir d", "rmdir d; mv old d"} {
-		shell(t, root, change)
+		runShell(t, root, change)
 		if path.Check() == nil {
 			t.Errorf("after %s: got no error, want one", change)
 		}

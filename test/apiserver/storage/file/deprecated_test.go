@@ -5,148 +5,177 @@ package file
 
 import (
 	"errors"
-	"maps"
+	"fmt"
 	"os"
 	"path/filepath"
-	"strings"
 	"testing"
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apiserver/pkg/apis/example"
-	"k8s.io/apiserver/pkg/storage"
 )
 
-// wantUntouched checks at the end of the test that no file in dir was created, changed or removed.
-func wantUntouched(t *testing.T, dir string) {
-	read := func() map[string]string {
-		names, err := OS().Names(dir)
-		noError(t, err)
-		all := map[string]string{}
-		for _, name := range names {
-			data, err := os.ReadFile(filepath.Join(dir, name))
-			noError(t, err)
-			all[name] = string(data)
-		}
-		return all
-	}
-	before := read()
-	t.Cleanup(func() {
-		if !maps.Equal(read(), before) {
-			t.Error("the folder was changed")
-		}
-	})
-}
+// These tests cover the deprecated API that must keep working: Check, Repair, Verify and the
+// options ReadOnly and NoSharing.
 
+// sampleRelease wrote the data that TestFormat1 lists: 6 keys with 17 bytes of values at revision
+// 11, in two log segments and a snapshot of revision 6. Three of the keys are under /log/.
+const sampleRelease = "bcd7b1e"
+
+// A read-only store serves reads, rejects writes, and changes no file.
 func TestReadOnly(t *testing.T) {
-	dir := releasedFolder(t, "bcd7b1e")
+	dir := copyDataOfRelease(t, sampleRelease)
+	// A writable store would rewrite the lock file, and remove the unfinished snapshot.
 	for _, name := range []string{lockName, snapshotName(9) + ".tmp"} {
 		noError(t, os.WriteFile(filepath.Join(dir, name), []byte("1\n"), 0o600))
 	}
-	wantUntouched(t, dir)
-	s := openTest(t, Options{Dir: dir, Mode: Relaxed, ReadOnly: true})
-	if keys, bytes := s.Size(); keys != 6 || bytes != 17 || s.Mode() != Relaxed {
-		t.Errorf("%d keys, %d bytes, mode %s", keys, bytes, s.Mode())
+	wantUnchangedAtCleanup(t, dir)
+
+	store := openTest(t, Options{Dir: dir, Mode: Relaxed, ReadOnly: true})
+
+	keys, size := store.Size()
+	wantEqual(t, "keys", keys, 6)
+	wantEqual(t, "bytes", size, 17)
+	wantEqual(t, "Mode()", store.Mode(), Relaxed)
+	for limit, wantKeys := range map[int]int{0: 3, 2: 2, 4: 3} {
+		kvs, total, revision := store.Range("/log/", limit)
+		what := fmt.Sprintf("Range with limit %d", limit)
+		wantLen(t, what, kvs, wantKeys)
+		wantEqual(t, what+": first key", kvs[0].Key, "/log/binary")
+		wantEqual(t, what+": total", total, 3)
+		wantEqual(t, what+": revision", revision, 11)
 	}
-	for limit, want := range map[int]int{0: 3, 2: 2, 4: 3} {
-		if kvs, count, rev := s.Range("/log/", limit); len(kvs) != want || kvs[0].Key != "/log/binary" || count != 3 || rev != 11 {
-			t.Errorf("limit %d: %d of %d keys at %d", limit, len(kvs), count, rev)
-		}
+
+	_, err := store.Put(t.Context(), "/new", nil, 0)
+	wantErrorIs(t, "Put", err, ErrReadOnly)
+	_, err = store.Restore(t.Context(), store.Snapshot(), nil)
+	wantErrorIs(t, "Restore", err, ErrReadOnly)
+	wantErrorIs(t, "Compact", store.Compact(9), ErrReadOnly)
+	wantErrorIs(t, "Persist", store.Persist(), ErrReadOnly)
+
+	// It still locks the directory.
+	var inUseErr *InUseError
+	if _, err := Check(dir); !errors.As(err, &inUseErr) {
+		t.Errorf("Check() = %v, want an InUseError", err)
 	}
-	_, putErr := s.Put(t.Context(), "/new", nil, 0)
-	_, restoreErr := s.Restore(t.Context(), s.Snapshot(), nil)
-	for i, err := range []error{putErr, restoreErr, s.Compact(9), s.Persist()} {
-		if !errors.Is(err, ErrReadOnly) {
-			t.Errorf("write %d: %v", i, err)
-		}
-	}
-	var inUse *InUseError
-	if _, err := Check(dir); !errors.As(err, &inUse) {
-		t.Errorf("a folder in use: %v", err)
-	}
-	for _, o := range []Options{{Mode: Memory}, {Dir: t.TempDir(), Repair: true}, {Dir: filepath.Join(dir, "missing")}} {
-		o.ReadOnly = true
-		if _, err := Open(o); err == nil {
-			t.Errorf("%+v was accepted", o)
+
+	for _, invalid := range []Options{
+		{ReadOnly: true, Mode: Memory},
+		{ReadOnly: true, Dir: t.TempDir(), Repair: true},
+		{ReadOnly: true, Dir: filepath.Join(dir, "missing")},
+	} {
+		if _, err := Open(invalid); err == nil {
+			t.Errorf("Open(%+v) succeeded, want an error", invalid)
 		}
 	}
 }
 
+// Check notices a missing last byte in any file. Damage that needs no action is only a note.
 func TestCheckReadsEveryFile(t *testing.T) {
-	for name, want := range map[string]struct{ problems, notes int }{
-		segmentName(1):  {1, 0}, // Open does not need it
-		snapshotName(6): {1, 1},
-		segmentName(2):  {0, 1}, // an incomplete write
-	} {
-		dir := releasedFolder(t, "bcd7b1e")
-		info, err := os.Stat(filepath.Join(dir, name))
-		noError(t, err)
-		noError(t, os.Truncate(filepath.Join(dir, name), info.Size()-1))
-		wantUntouched(t, dir)
-		r, err := Check(dir)
-		if err != nil || len(r.Problems) != want.problems || len(r.Notes) != want.notes || r.Keys != 6 || r.Segments != 2 || r.Snapshots != 1 {
-			t.Errorf("%s is too short: %+v, %v", name, r, err)
-		}
+	tests := map[string]struct {
+		file                    string
+		wantProblems, wantNotes int
+	}{
+		"segment that Open skips": {file: segmentName(1), wantProblems: 1},
+		"snapshot":                {file: snapshotName(6), wantProblems: 1, wantNotes: 1},
+		"incomplete last write":   {file: segmentName(2), wantNotes: 1},
+	}
+	for name, tc := range tests {
+		t.Run(name, func(t *testing.T) {
+			dir := copyDataOfRelease(t, sampleRelease)
+			path := filepath.Join(dir, tc.file)
+			info, err := os.Stat(path)
+			noError(t, err)
+			noError(t, os.Truncate(path, info.Size()-1))
+			wantUnchangedAtCleanup(t, dir)
+
+			report, err := Check(dir)
+
+			noError(t, err)
+			wantLen(t, "Problems", report.Problems, tc.wantProblems)
+			wantLen(t, "Notes", report.Notes, tc.wantNotes)
+			wantEqual(t, "Keys", report.Keys, 6)
+			wantEqual(t, "Segments", report.Segments, 2)
+			wantEqual(t, "Snapshots", report.Snapshots, 1)
+		})
 	}
 }
 
 func TestCheckAfterRepairInPlace(t *testing.T) {
 	dir, _, _ := damaged(t)
-	noError(t, openTest(t, Options{Dir: dir, Repair: true}).Close())
-	if r, err := Check(dir); err != nil || len(r.Problems) > 0 {
-		t.Errorf("%+v, %v", r, err)
-	}
+	repaired := openTest(t, Options{Dir: dir, Repair: true})
+	noError(t, repaired.Close())
+
+	report, err := Check(dir)
+
+	noError(t, err)
+	wantLen(t, "Problems", report.Problems, 0)
 }
 
+// Repair copies everything before the damage into a new, writable store.
 func TestRepairToAnotherFolder(t *testing.T) {
-	dir, before, rev := damaged(t)
-	wantUntouched(t, dir)
-	if r, err := Check(dir); err != nil || len(r.Problems) != 1 {
-		t.Errorf("Check: %+v, %v", r, err)
-	}
-	out := filepath.Join(t.TempDir(), "repaired")
-	r, err := Repair(dir, out)
-	if err != nil || r.Dir != out || r.DroppedWrites != 19 || r.Keys != len(before) {
-		t.Fatalf("Repair: %+v, %v", r, err)
-	}
-	for _, used := range []string{out, dir} {
-		if _, err := Repair(dir, used); err == nil {
-			t.Errorf("the store in %s was overwritten", used)
+	source, intactKeys, lastRevision := damaged(t) // 19 writes follow the damaged one
+	wantUnchangedAtCleanup(t, source)
+	report, err := Check(source)
+	noError(t, err)
+	wantLen(t, "Problems before the repair", report.Problems, 1)
+	destination := filepath.Join(t.TempDir(), "repaired")
+
+	report, err = Repair(source, destination)
+
+	noError(t, err)
+	wantEqual(t, "Dir", report.Dir, destination)
+	wantEqual(t, "DroppedWrites", report.DroppedWrites, 19)
+	wantEqual(t, "Keys", report.Keys, len(intactKeys))
+	for _, occupied := range []string{destination, source} {
+		if _, err := Repair(source, occupied); err == nil {
+			t.Errorf("Repair overwrote the store in %s, want an error", occupied)
 		}
 	}
-	s := openTest(t, Options{Dir: out})
-	if got := contents(s); !maps.Equal(got, before) || s.CompactRevision() <= rev {
-		t.Errorf("%d keys from revision %d, want %d above %d", len(got), s.CompactRevision(), len(before), rev)
+
+	store := openTest(t, Options{Dir: destination})
+	wantSameMap(t, "repaired store", contents(store), intactKeys)
+	// Clients may have seen the dropped revisions, so those must not be used again.
+	if got := store.CompactRevision(); got <= lastRevision {
+		t.Errorf("CompactRevision() = %d, want more than %d", got, lastRevision)
 	}
-	put(t, s, "/new", "value", 0)
+	put(t, store, "/new", "value", 0)
 }
 
+// Readers share listed objects, so Verify and Close report a reader that modifies one. Without
+// sharing, the modification affects nobody else.
 func TestReaderChangesAListedObject(t *testing.T) {
-	for _, c := range []struct{ noSharing, noNewFunc, found bool }{{found: true}, {noSharing: true}, {noNewFunc: true}} {
-		s, err := Open(Options{Mode: Memory, Check: true, NoSharing: c.noSharing})
-		noError(t, err)
-		o := newTestStorageOn(t, s).opts
-		if c.noNewFunc {
-			o.NewFunc = nil
-		}
-		st, err := NewStorage(s, o)
-		noError(t, err)
-		pod := &example.Pod{ObjectMeta: metav1.ObjectMeta{Name: "p", Labels: map[string]string{"k": "stored"}}}
-		noError(t, st.Create(t.Context(), "/pods/a/p", pod, nil, 0))
-		labels := func() map[string]string {
-			var list example.PodList
-			noError(t, st.GetList(t.Context(), "/pods/", storage.ListOptions{Recursive: true, Predicate: storage.Everything}, &list))
-			return list.Items[0].Labels
-		}
-		first := labels()
-		noError(t, s.Verify())
-		first["k"] = "changed"
-		if got := labels()["k"]; !c.found && got != "stored" {
-			t.Errorf("%+v: the next reader sees %q", c, got)
-		}
-		for _, err := range []error{s.Verify(), s.Close()} {
-			if (err != nil) != c.found || c.found && !strings.Contains(err.Error(), "/pods/a/p") {
-				t.Errorf("%+v: %v", c, err)
+	const key = "/pods/a/p"
+	tests := map[string]struct{ noSharing, noNewFunc, wantReported bool }{
+		"shared by default":          {wantReported: true},
+		"not shared with NoSharing":  {noSharing: true},
+		"not shared without NewFunc": {noNewFunc: true},
+	}
+	for name, tc := range tests {
+		t.Run(name, func(t *testing.T) {
+			store, err := Open(Options{Mode: Memory, Check: true, NoSharing: tc.noSharing})
+			noError(t, err)
+			options := newTestStorageOn(t, store).opts
+			if tc.noNewFunc {
+				options.NewFunc = nil
 			}
-		}
+			pods, err := NewStorage(store, options)
+			noError(t, err)
+			pod := &example.Pod{ObjectMeta: metav1.ObjectMeta{Name: "p", Labels: map[string]string{"k": "stored"}}}
+			noError(t, pods.Create(t.Context(), key, pod, nil, 0))
+			listed := listPodsUnder(t, pods, "/pods/")[0]
+			noError(t, store.Verify())
+
+			listed.Labels["k"] = "changed"
+
+			listedAgain := listPodsUnder(t, pods, "/pods/")[0]
+			if tc.wantReported {
+				wantErrorContains(t, "Verify", store.Verify(), key)
+				wantErrorContains(t, "Close", store.Close(), key)
+			} else {
+				wantEqual(t, "label for the next reader", listedAgain.Labels["k"], "stored")
+				noError(t, store.Verify())
+				noError(t, store.Close())
+			}
+		})
 	}
 }

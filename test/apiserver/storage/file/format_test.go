@@ -11,56 +11,59 @@ import (
 	"time"
 )
 
-// releasedFolder returns a copy of a data folder that a release has written. Those are never written again.
-func releasedFolder(t *testing.T, release string) string {
+// copyDataOfRelease returns a copy of the data directory that the release with this commit wrote.
+// The originals in testdata must never be regenerated.
+func copyDataOfRelease(t *testing.T, release string) string {
 	t.Helper()
 	dir := t.TempDir()
 	noError(t, os.CopyFS(dir, os.DirFS(filepath.Join("testdata", "format1", release))))
 	return dir
 }
 
-func noError(t *testing.T, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
-}
-
-// TestFormat1 opens folders with a snapshot at revision 6, and a log with every kind of frame and write.
+// Data that a release wrote stays readable and writable. Each directory has a snapshot at revision
+// 6, and a log with every kind of frame and write. The keys say which of the two holds them.
 func TestFormat1(t *testing.T) {
-	never, expires := time.Time{}, time.Date(2200, 1, 1, 0, 0, 0, 0, time.UTC).Local()
+	expires := time.Date(2200, 1, 1, 0, 0, 0, 0, time.UTC).Local()
 	want := []KV{
-		{"/both", []byte("new"), 5, 7, never},
-		{"/log/binary", []byte("\x00\xff\n"), 9, 9, never},
-		{"/log/empty", []byte{}, 10, 10, never},
-		{"/log/expires", []byte("soon"), 11, 11, expires},
-		{"/snapshot/changed", []byte("two"), 2, 3, never},
-		{"/snapshot/expires", []byte("soon"), 4, 4, expires},
+		{Key: "/both", Value: []byte("new"), CreateRevision: 5, ModRevision: 7},
+		{Key: "/log/binary", Value: []byte("\x00\xff\n"), CreateRevision: 9, ModRevision: 9},
+		{Key: "/log/empty", Value: []byte{}, CreateRevision: 10, ModRevision: 10},
+		{Key: "/log/expires", Value: []byte("soon"), CreateRevision: 11, ModRevision: 11, Expires: expires},
+		{Key: "/snapshot/changed", Value: []byte("two"), CreateRevision: 2, ModRevision: 3},
+		{Key: "/snapshot/expires", Value: []byte("soon"), CreateRevision: 4, ModRevision: 4, Expires: expires},
 	}
 	for _, release := range []string{"b45d54b", "bcd7b1e"} {
 		t.Run(release, func(t *testing.T) {
-			dir := releasedFolder(t, release)
-			s := openTest(t, Options{Dir: dir})
+			dir := copyDataOfRelease(t, release)
+
+			store := openTest(t, Options{Dir: dir})
+
 			var got []KV
-			s.index.ascend("", "", func(v *version) bool {
+			store.index.ascend("", "", func(v *version) bool {
 				got = append(got, *kvOf(v))
 				return true
 			})
 			if !reflect.DeepEqual(got, want) {
-				t.Errorf("got  %v\nwant %v", got, want)
+				t.Errorf("stored keys:\ngot  %v\nwant %v", got, want)
 			}
+			wantEqual(t, "Revision()", store.Revision(), 11)
+			wantEqual(t, "CompactRevision()", store.CompactRevision(), 7)
 			// A note would mean that the snapshot or the end of the log was skipped.
-			if s.Revision() != 11 || s.CompactRevision() != 7 || len(s.Notes()) > 0 {
-				t.Errorf("revisions %d to %d, want 7 to 11; notes %q", s.CompactRevision(), s.Revision(), s.Notes())
+			wantLen(t, "Notes()", store.Notes(), 0)
+
+			// The history still has the key that revision 8 deleted.
+			past, err := store.viewAt(7, "")
+			noError(t, err)
+			if past.get("/deleted") == nil {
+				t.Error("/deleted is missing at revision 7")
 			}
-			if v, err := s.viewAt(7, ""); err != nil || v.get("/deleted") == nil {
-				t.Errorf("history lacks the deleted key: %v", err)
-			}
-			put(t, s, "/both", "newer", 7)
-			noError(t, s.Close())
-			if got := contents(openTest(t, Options{Dir: dir})); len(got) != len(want) || got["/both"] != "newer" {
-				t.Errorf("after a write and a restart: %q", got)
-			}
+
+			// An update, conditional on the key's ModRevision, survives a restart.
+			put(t, store, "/both", "newer", 7)
+			noError(t, store.Close())
+			reopened := contents(openTest(t, Options{Dir: dir}))
+			wantEqual(t, "keys after a restart", len(reopened), len(want))
+			wantEqual(t, "/both after a restart", reopened["/both"], "newer")
 		})
 	}
 }

@@ -8,28 +8,14 @@ package file
 import (
 	"errors"
 	"fmt"
-	"maps"
 	"os"
 	"path/filepath"
-	"strings"
 	"testing"
 )
 
-const lostText = "was deleted or replaced"
+// These tests delete, replace or move the files of an open store, as a user might.
 
-// filesIn returns the content of each file in a directory, by its name.
-func filesIn(t *testing.T, dir string) map[string]string {
-	t.Helper()
-	entries, err := os.ReadDir(dir)
-	noError(t, err)
-	all := map[string]string{}
-	for _, entry := range entries {
-		data, err := os.ReadFile(filepath.Join(dir, entry.Name()))
-		noError(t, err)
-		all[entry.Name()] = string(data)
-	}
-	return all
-}
+const lostMessage = "was deleted or replaced"
 
 func removeMatches(dir, pattern string) error {
 	names, err := filepath.Glob(filepath.Join(dir, pattern))
@@ -39,66 +25,69 @@ func removeMatches(dir, pattern string) error {
 	return err
 }
 
-// writeWithSnapshots writes so that a store creates, renames and removes files.
-func writeWithSnapshots(t *testing.T, s *Store, key string) {
+// writeWithSnapshots sets key to "0", "1" and "2". It takes a snapshot after each write, so that
+// the store creates, renames and removes files.
+func writeWithSnapshots(t *testing.T, store *Store, key string) {
 	t.Helper()
 	for i := range 3 {
-		noError(t, s.Compact(put(t, s, key, fmt.Sprint(i), AnyRevision)))
-		noError(t, s.Persist())
+		revision := put(t, store, key, fmt.Sprint(i), AnyRevision)
+		noError(t, store.Compact(revision))
+		noError(t, store.Persist())
 	}
 }
 
-// wantStored opens a directory, and compares its objects.
+// wantStored checks that the store in dir opens without any sign of damage, and has these keys.
 func wantStored(t *testing.T, dir string, want map[string]string) {
 	t.Helper()
-	s := openTest(t, Options{Dir: dir})
-	if got := contents(s); !maps.Equal(got, want) || len(s.Notes()) > 0 {
-		t.Errorf("%s has %v with the notes %q, want %v without notes", dir, got, s.Notes(), want)
-	}
+	store := openTest(t, Options{Dir: dir})
+	wantSameMap(t, "keys in "+dir, contents(store), want)
+	wantLen(t, "notes about "+dir, store.Notes(), 0)
 }
 
+// Once a store has lost its lock file, a second store can open the same path. The first must then
+// fail every write, and leave the files of its successor alone.
 func TestLostFolder(t *testing.T) {
-	for name, lose := range map[string]func(dir string) error{
+	for name, loseDir := range map[string]func(dir string) error{
 		"deleted":           os.RemoveAll,
 		"parent deleted":    func(dir string) error { return os.RemoveAll(filepath.Dir(dir)) },
 		"emptied":           func(dir string) error { return removeMatches(dir, "*") },
 		"lock file deleted": func(dir string) error { return removeMatches(dir, lockName) },
 		"replaced by a copy": func(dir string) error {
-			return errors.Join(os.CopyFS(dir+".copy", os.DirFS(dir)), os.RemoveAll(dir), os.Rename(dir+".copy", dir))
+			backup := dir + ".copy"
+			return errors.Join(os.CopyFS(backup, os.DirFS(dir)), os.RemoveAll(dir), os.Rename(backup, dir))
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
 			dir := filepath.Join(t.TempDir(), "project", "data")
 			old := openTest(t, Options{Dir: dir})
 			writeWithSnapshots(t, old, "/r/old")
-			noError(t, lose(dir))
+
+			noError(t, loseDir(dir))
 			successor := openTest(t, Options{Dir: dir})
 			put(t, successor, "/r/new", "kept", 0)
-			want, before := contents(successor), filesIn(t, dir)
+			successorKeys, successorFiles := contents(successor), filesIn(t, dir)
 
-			// A snapshot that was begun before the loss goes on without asking the store.
+			// A snapshot that began before the loss runs on its own, so it needs its own check.
 			job := snapshotJob{store: old, view: view{index: old.index, rev: old.rev}}
-			failures := map[string]error{"a running snapshot": job.save(), "the removal of old files": job.removeOld()}
-			_, failures["Put"] = old.Put(t.Context(), "/r/late", []byte("lost"), 0)
-			failures["Persist"], failures["Failure"] = old.Persist(), old.Failure()
-			for what, err := range failures {
-				if text := fmt.Sprint(err); !strings.Contains(text, lostText) || !strings.Contains(text, dir) {
-					t.Errorf("%s: got %v, want an error that %s %s", what, err, dir, lostText)
-				}
-			}
+			wantErrorContains(t, "saving a snapshot", job.save(), dir, lostMessage)
+			wantErrorContains(t, "removing old files", job.removeOld(), dir, lostMessage)
+
+			_, err := old.Put(t.Context(), "/r/late", []byte("lost"), 0)
+			wantErrorContains(t, "Put", err, dir, lostMessage)
+			wantErrorContains(t, "Persist", old.Persist(), dir, lostMessage)
+			wantErrorContains(t, "Failure", old.Failure(), dir, lostMessage)
 			noError(t, old.Close())
 
-			if !maps.Equal(filesIn(t, dir), before) {
-				t.Error("the old store has changed the files of the new one")
-			}
+			wantSameMap(t, "files of the successor", filesIn(t, dir), successorFiles)
 			noError(t, successor.Close())
-			wantStored(t, dir, want)
+			wantStored(t, dir, successorKeys)
 		})
 	}
 }
 
+// The operating system accepts writes to a deleted file. The store must not confirm them.
 func TestLostLog(t *testing.T) {
-	for name, lose := range map[string]func(log string) error{
+	for name, loseLog := range map[string]func(log string) error{
 		"deleted": os.Remove,
 		"replaced by a copy": func(log string) error {
 			data, err := os.ReadFile(log)
@@ -107,44 +96,62 @@ func TestLostLog(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			dir := t.TempDir()
-			s := openTest(t, Options{Dir: dir})
-			noError(t, lose(filepath.Join(dir, segmentName(1))))
+			store := openTest(t, Options{Dir: dir})
+			noError(t, loseLog(filepath.Join(dir, segmentName(1))))
 
-			_, err := s.Put(t.Context(), "/r/late", []byte("lost"), 0)
-			if !strings.Contains(fmt.Sprint(err), lostText) || !errors.Is(s.Failure(), ErrFailed) {
-				t.Errorf("Put returns %v and Failure %v, want errors that the log %s", err, s.Failure(), lostText)
-			}
+			_, err := store.Put(t.Context(), "/r/late", []byte("lost"), 0)
+
+			wantErrorContains(t, "Put", err, lostMessage)
+			wantErrorIs(t, "Failure", store.Failure(), ErrFailed)
 		})
 	}
 }
 
-// TestMovedFolder changes where a store's path leads. The store keeps its directory, a/data at first.
+// A store keeps writing to the directory that it opened, even if its path now leads to another
+// store. That directory starts as a/data, and "link" points to it.
 func TestMovedFolder(t *testing.T) {
-	for name, c := range map[string]struct {
-		path, moved string
-		move        func() error
+	tests := map[string]struct {
+		openedAs string
+		move     func() error
+		movedTo  string
 	}{
-		"renamed":        {"a/data", "a/old", func() error { return os.Rename("a/data", "a/old") }},
-		"parent renamed": {"a/data/", "b/data", func() error { return os.Rename("a", "b") }},
-		"link removed":   {"link", "a/data", func() error { return os.Remove("link") }},
-		"another working directory": {"./a/data", "../a/data", func() error {
-			return errors.Join(os.Mkdir("b", 0o700), os.Chdir("b"))
-		}},
-	} {
+		"renamed": {
+			openedAs: "a/data",
+			move:     func() error { return os.Rename("a/data", "a/old") },
+			movedTo:  "a/old",
+		},
+		"parent renamed": {
+			openedAs: "a/data/",
+			move:     func() error { return os.Rename("a", "b") },
+			movedTo:  "b/data",
+		},
+		"link removed": {
+			openedAs: "link",
+			move:     func() error { return os.Remove("link") },
+			movedTo:  "a/data",
+		},
+		"another working directory": {
+			openedAs: "./a/data",
+			move:     func() error { return errors.Join(os.Mkdir("b", 0o700), os.Chdir("b")) },
+			movedTo:  "../a/data",
+		},
+	}
+	for name, tc := range tests {
 		t.Run(name, func(t *testing.T) {
 			t.Chdir(t.TempDir())
-			noError(t, errors.Join(os.MkdirAll("a/data", 0o700), os.Symlink("a/data", "link")))
-			old := openTest(t, Options{Dir: c.path})
+			noError(t, os.MkdirAll("a/data", 0o700))
+			noError(t, os.Symlink("a/data", "link"))
+			old := openTest(t, Options{Dir: tc.openedAs})
 			put(t, old, "/r/early", "kept", 0)
-			noError(t, c.move())
-			successor := openTest(t, Options{Dir: c.path})
-			put(t, successor, "/r/new", "kept", 0)
 
+			noError(t, tc.move())
+			successor := openTest(t, Options{Dir: tc.openedAs})
+			put(t, successor, "/r/new", "kept", 0)
 			writeWithSnapshots(t, old, "/r/late")
 			noError(t, errors.Join(old.Close(), successor.Close()))
 
-			wantStored(t, c.path, map[string]string{"/r/new": "kept"})
-			wantStored(t, c.moved, map[string]string{"/r/early": "kept", "/r/late": "2"})
+			wantStored(t, tc.openedAs, map[string]string{"/r/new": "kept"})
+			wantStored(t, tc.movedTo, map[string]string{"/r/early": "kept", "/r/late": "2"})
 		})
 	}
 }
@@ -153,9 +160,10 @@ func TestLinkedLogIsNotFollowed(t *testing.T) {
 	dir := t.TempDir()
 	noError(t, openTest(t, Options{Dir: dir}).Close())
 	log := filepath.Join(dir, segmentName(1))
-	noError(t, errors.Join(os.Rename(log, filepath.Join(dir, "other")), os.Symlink("other", log)))
+	noError(t, os.Rename(log, filepath.Join(dir, "other")))
+	noError(t, os.Symlink("other", log))
 
-	if _, err := Open(Options{Dir: dir}); !strings.Contains(fmt.Sprint(err), "symbolic link") {
-		t.Errorf("got %v, want an error about the symbolic link", err)
-	}
+	_, err := Open(Options{Dir: dir})
+
+	wantErrorContains(t, "Open", err, "symbolic link")
 }

@@ -8,7 +8,6 @@ package file
 import (
 	"errors"
 	"fmt"
-	"maps"
 	"os"
 	"path/filepath"
 	"strings"
@@ -16,98 +15,126 @@ import (
 	"testing"
 )
 
-// diskWith returns a simulated disk that has the files of a directory in /d.
-func diskWith(t *testing.T, dir string) *memFS {
+// fakeDir is the data directory on the in-memory file system.
+const fakeDir = "/d"
+
+// Whichever file system call finds the disk full, Open explains the problem and loses no data.
+func TestOpenOnAFullDisk(t *testing.T) {
+	damagedDir, intactKeys, _ := damaged(t)
+	healthyDir := t.TempDir()
+	store := openTest(t, Options{Dir: healthyDir})
+	put(t, store, "/a", "1", 0)
+	noError(t, store.Close())
+
+	tests := map[string]struct {
+		dir      string
+		wantKeys map[string]string
+	}{
+		"new store":     {dir: t.TempDir()},
+		"healthy store": {dir: healthyDir, wantKeys: map[string]string{"/a": "1"}},
+		"damaged store": {dir: damagedDir, wantKeys: intactKeys},
+	}
+	for name, tc := range tests {
+		t.Run(name, func(t *testing.T) {
+			// Fail the first call, then the second, and so on, until Open makes no more calls.
+			for call := 1; ; call++ {
+				disk := copyToFakeDisk(t, tc.dir)
+
+				failedCall, err := openWithFullDiskAt(t, disk, call)
+
+				if err != nil {
+					wantRecoverableFailure(t, disk, failedCall, err, tc.wantKeys)
+				} else if call == 1 {
+					t.Error("Open succeeded although its first call should have failed")
+				}
+				if failedCall == "" {
+					break
+				}
+			}
+		})
+	}
+}
+
+// A failed repair removes its own files from the destination, and no others.
+func TestFailedRepairCanBeRepeated(t *testing.T) {
+	source, intactKeys, _ := damaged(t)
+	wantUnchangedAtCleanup(t, source)
+	destination := t.TempDir()
+	obstacle := segmentName(1) + ".tmp" // Repair needs this name after it has written its snapshot
+	userFiles := map[string]string{"notes": "theirs", obstacle: "theirs"}
+	for name, data := range userFiles {
+		noError(t, os.WriteFile(filepath.Join(destination, name), []byte(data), 0o600))
+	}
+
+	if _, err := Repair(source, destination); !errors.Is(err, os.ErrExist) {
+		t.Fatalf("Repair() = %v, want an error because %s exists", err, obstacle)
+	}
+	wantSameMap(t, "files after the failure", filesIn(t, destination), userFiles)
+
+	noError(t, os.Remove(filepath.Join(destination, obstacle)))
+	_, err := Repair(source, destination)
+	noError(t, err)
+	wantStored(t, destination, intactKeys)
+}
+
+// A rejected repair must not clean up an existing store, whose files have the names it would use.
+func TestRejectedRepairLeavesAnotherStore(t *testing.T) {
+	source, _, _ := damaged(t)
+	destination := t.TempDir()
+	_, err := Repair(source, destination)
+	noError(t, err)
+	wantUnchangedAtCleanup(t, destination)
+
+	_, err = Repair(source, destination)
+
+	wantErrorContains(t, "second Repair", err, "already contains a store")
+}
+
+// copyToFakeDisk returns an in-memory file system that has the files of dir in fakeDir.
+func copyToFakeDisk(t *testing.T, dir string) *memFS {
 	disk := newMemFS()
 	for name, data := range filesIn(t, dir) {
-		f, err := disk.Create(filepath.Join("/d", name))
+		file, err := disk.Create(filepath.Join(fakeDir, name))
 		noError(t, err)
-		_, err = f.WriteAt([]byte(data), 0)
-		noError(t, errors.Join(err, f.Sync(), disk.SyncDir("/d")))
+		_, err = file.WriteAt([]byte(data), 0)
+		noError(t, errors.Join(err, file.Sync(), disk.SyncDir(fakeDir)))
 	}
-	return disk.killed()
+	return disk.killed() // as a new process finds it
 }
 
-// TestOpenOnAFullDisk lets each call in turn find the disk full.
-func TestOpenOnAFullDisk(t *testing.T) {
-	corrupt, before, _ := damaged(t)
-	sound := t.TempDir()
-	s := openTest(t, Options{Dir: sound})
-	put(t, s, "/a", "1", 0)
-	noError(t, s.Close())
+// openWithFullDiskAt calls Open, and fails its nth file system call with ENOSPC. It returns a
+// description of that call, or "" if Open made fewer calls, and Open's error.
+func openWithFullDiskAt(t *testing.T, disk *memFS, n int) (failedCall string, err error) {
+	disk.fail = func(call int, operation, file string) (err error, shortWrite bool) {
+		if call != n {
+			return nil, false
+		}
+		failedCall = fmt.Sprintf("call %d (%s %s)", call, operation, file)
+		return syscall.ENOSPC, false
+	}
+	store, err := Open(Options{Dir: fakeDir, FS: disk, Repair: true})
+	disk.fail = nil
 
-	for name, c := range map[string]struct {
-		dir  string
-		want map[string]string
-	}{"new": {t.TempDir(), nil}, "sound": {sound, map[string]string{"/a": "1"}}, "repair": {corrupt, before}} {
-		for call, reached := 1, true; reached; call++ {
-			disk, failed := diskWith(t, c.dir), ""
-			disk.fail = func(n int, what, file string) (error, bool) {
-				if n != call {
-					return nil, false
-				}
-				failed = what + " " + file
-				return syscall.ENOSPC, false
-			}
-			s, err := Open(Options{Dir: "/d", FS: disk, Repair: true})
-			reached, disk.fail = failed != "", nil
-			about := fmt.Sprintf("%s, call %d (%s)", name, call, failed)
-			if err == nil {
-				if call == 1 {
-					t.Errorf("%s: Open succeeds, so the case shows nothing", about)
-				}
-				noError(t, s.Close())
-				continue
-			}
+	if err == nil {
+		noError(t, store.Close())
+	}
+	return failedCall, err
+}
 
-			if text := err.Error(); !errors.Is(err, syscall.ENOSPC) || !strings.Contains(text, "contains /d is full") ||
-				!strings.Contains(text, "free some space") {
-				t.Errorf("%s: got %v, want the directory and the remedy", about, err)
-			}
-			if segment := disk.names[filepath.Join("/d", segmentName(2))]; strings.Contains(failed, snapshotPrefix) &&
-				segment != nil && len(segment.data) > fileHeaderSize {
-				t.Errorf("%s: the failed repair keeps a segment of %d bytes, want only its header", about, len(segment.data))
-			}
-			s = openTest(t, Options{Dir: "/d", FS: disk, Repair: true})
-			if got := contents(s); !maps.Equal(got, c.want) {
-				t.Errorf("%s: the next try has %v, want %v", about, got, c.want)
-			}
-			noError(t, s.Close())
+// wantRecoverableFailure checks that openErr gives the remedy, and that a retry finds wantKeys.
+func wantRecoverableFailure(t *testing.T, disk *memFS, failedCall string, openErr error, wantKeys map[string]string) {
+	wantErrorIs(t, failedCall, openErr, syscall.ENOSPC)
+	wantErrorContains(t, failedCall, openErr, "contains "+fakeDir+" is full", "free some space")
+
+	// A repair that cannot write its snapshot must free the space of its new log segment.
+	if strings.Contains(failedCall, snapshotPrefix) {
+		segment := disk.names[filepath.Join(fakeDir, segmentName(2))]
+		if segment != nil && len(segment.data) > fileHeaderSize {
+			t.Errorf("%s: the new segment has %d bytes, want only its header", failedCall, len(segment.data))
 		}
 	}
-}
 
-func TestFailedRepairCanBeRepeated(t *testing.T) {
-	dir, before, _ := damaged(t)
-	wantUntouched(t, dir)
-	out := t.TempDir()
-	obstacle := segmentName(1) + ".tmp" // the repair meets it after it has written its snapshot
-	theirs := map[string]string{"notes": "theirs", obstacle: "theirs"}
-	for name, data := range theirs {
-		noError(t, os.WriteFile(filepath.Join(out, name), []byte(data), 0o600))
-	}
-
-	if _, err := Repair(dir, out); !errors.Is(err, os.ErrExist) {
-		t.Fatalf("got %v, want an error because %s exists", err, obstacle)
-	}
-	if got := filesIn(t, out); !maps.Equal(got, theirs) {
-		t.Errorf("the failed repair has left %d files, want only %v", len(got), theirs)
-	}
-
-	noError(t, os.Remove(filepath.Join(out, obstacle)))
-	_, err := Repair(dir, out)
-	noError(t, err)
-	wantStored(t, out, before)
-}
-
-func TestRejectedRepairLeavesAnotherStore(t *testing.T) {
-	dir, _, _ := damaged(t)
-	out := t.TempDir()
-	_, err := Repair(dir, out) // its files have the names that the next repair would use
-	noError(t, err)
-	wantUntouched(t, out)
-
-	if _, err := Repair(dir, out); !strings.Contains(fmt.Sprint(err), "already contains a store") {
-		t.Errorf("got %v, want an error that the folder holds a store", err)
-	}
+	store := openTest(t, Options{Dir: fakeDir, FS: disk, Repair: true})
+	wantSameMap(t, failedCall+": keys after a retry", contents(store), wantKeys)
+	noError(t, store.Close())
 }

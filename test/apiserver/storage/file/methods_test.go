@@ -20,55 +20,86 @@ import (
 	"k8s.io/apiserver/pkg/storage/storagebackend"
 )
 
-// TestSpecifiedMethods calls each method that the storage must have, whether or not Kubernetes calls it.
+// TestSpecifiedMethods takes a Pod from creation to deletion, to call each method that Storage
+// must have, including those that Kubernetes itself does not call.
 func TestSpecifiedMethods(t *testing.T) {
+	const key = "/pods/a/p"
 	ctx, cancel := context.WithTimeout(t.Context(), 30*time.Second)
 	defer cancel()
-	pods := schema.GroupResource{Resource: "pods"}
-	config := storagebackend.NewDefaultConfig("/registry", apitesting.TestCodec(codecs, examplev1.SchemeGroupVersion))
-	store := openTest(t, Options{Dir: t.TempDir(), ProgressPeriod: time.Hour})
-	o, err := NewRESTOptionsGetter(generic.RESTOptions{StorageConfig: config.ForResource(pods)}, store).GetRESTOptions(pods, nil)
-	noError(t, err)
-	decorated, destroy, err := o.Decorator(o.StorageConfig, "/pods", nil, func() runtime.Object { return &example.Pod{} }, nil, nil, nil, nil)
-	noError(t, err)
-	defer destroy()
-	st := decorated.(*Storage)
+	store := openTest(t, Options{Dir: t.TempDir(), ProgressPeriod: time.Hour}) // no periodic bookmarks
+	pods := podStorageFromRESTOptions(t, store)
 
 	var pod example.Pod
-	for _, key := range []string{"/pods/ab/p", "/pods/a/p"} {
-		noError(t, st.Create(ctx, key, &example.Pod{ObjectMeta: metav1.ObjectMeta{Name: "p"}}, &pod, 0))
+	meta := metav1.ObjectMeta{Name: "p"}
+	noError(t, pods.Create(ctx, "/pods/ab/p", &example.Pod{ObjectMeta: meta}, &pod, 0))
+	noError(t, pods.Create(ctx, key, &example.Pod{ObjectMeta: meta}, &pod, 0))
+
+	// GetList and Count match whole path segments: the namespace "a" does not include "ab".
+	for prefix, want := range map[string]int{"/pods": 2, "/pods/a": 1, "/pods/a/": 1, "/pods/b": 0} {
+		wantLen(t, "GetList of "+prefix, listPodsUnder(t, pods, prefix), want)
+		count, err := pods.Count(prefix)
+		noError(t, err)
+		wantEqual(t, "Count of "+prefix, count, int64(want))
 	}
-	for key, want := range map[string]int64{"/pods": 2, "/pods/a": 1, "/pods/a/": 1, "/pods/b": 0} {
-		var list example.PodList
-		noError(t, st.GetList(ctx, key, storage.ListOptions{Recursive: true, Predicate: storage.Everything}, &list))
-		if n, err := st.Count(key); err != nil || n != want || int64(len(list.Items)) != want {
-			t.Errorf("%s: %d listed, %d counted, %v; want %d", key, len(list.Items), n, err, want)
-		}
-	}
-	if _, err := st.Count("/pods/../secrets"); err == nil {
-		t.Error("Count accepts a key of another resource")
+	if _, err := pods.Count("/pods/../secrets"); err == nil {
+		t.Error("Count accepted a key of another resource, want an error")
 	}
 
-	w, err := st.Watch(ctx, "/pods/a/p", storage.ListOptions{ResourceVersion: pod.ResourceVersion, Predicate: storage.Everything, ProgressNotify: true})
+	// Each of the remaining steps sends one event, at the store's latest revision.
+	watcher, err := pods.Watch(ctx, key, storage.ListOptions{
+		ResourceVersion: pod.ResourceVersion,
+		Predicate:       storage.Everything,
+		ProgressNotify:  true,
+	})
 	noError(t, err)
-	defer w.Stop()
+	defer watcher.Stop()
 	wantEvent := func(want watch.EventType) {
 		t.Helper()
-		e := <-w.ResultChan()
-		if rev, err := st.Versioner().ObjectResourceVersion(e.Object); err != nil || e.Type != want || int64(rev) != store.Revision() {
-			t.Fatalf("%s at %d, %v; want %s at %d", e.Type, rev, err, want, store.Revision())
+		event := <-watcher.ResultChan()
+		revision, err := pods.Versioner().ObjectResourceVersion(event.Object)
+		noError(t, err)
+		if event.Type != want || int64(revision) != store.Revision() {
+			t.Fatalf("got %s at revision %d, want %s at %d", event.Type, revision, want, store.Revision())
 		}
 	}
-	noError(t, st.GuaranteedUpdate(ctx, "/pods/a/p", &example.Pod{}, false, nil, storage.SimpleUpdate(func(o runtime.Object) (runtime.Object, error) {
-		o.(*example.Pod).Spec.NodeName = "node"
-		return o, nil
-	}), nil))
+
+	setNodeName := storage.SimpleUpdate(func(obj runtime.Object) (runtime.Object, error) {
+		obj.(*example.Pod).Spec.NodeName = "node"
+		return obj, nil
+	})
+	noError(t, pods.GuaranteedUpdate(ctx, key, &example.Pod{}, false, nil, setNodeName, nil))
 	wantEvent(watch.Modified)
-	if err := st.Get(ctx, "/pods/a/p", storage.GetOptions{}, &pod); err != nil || pod.Spec.NodeName != "node" {
-		t.Errorf("after the update: %+v, %v", pod, err)
-	}
-	noError(t, st.Delete(ctx, "/pods/a/p", &pod, nil, storage.ValidateAllObjectFunc, nil, storage.DeleteOptions{}))
+	noError(t, pods.Get(ctx, key, storage.GetOptions{}, &pod))
+	wantEqual(t, "NodeName after the update", pod.Spec.NodeName, "node")
+
+	noError(t, pods.Delete(ctx, key, &pod, nil, storage.ValidateAllObjectFunc, nil, storage.DeleteOptions{}))
 	wantEvent(watch.Deleted)
-	noError(t, st.RequestWatchProgress(ctx))
+
+	noError(t, pods.RequestWatchProgress(ctx))
 	wantEvent(watch.Bookmark)
+}
+
+// podStorageFromRESTOptions obtains the Storage for Pods in the way that an API server does.
+func podStorageFromRESTOptions(t *testing.T, store *Store) *Storage {
+	t.Helper()
+	resource := schema.GroupResource{Resource: "pods"}
+	codec := apitesting.TestCodec(codecs, examplev1.SchemeGroupVersion)
+	config := storagebackend.NewDefaultConfig("/registry", codec).ForResource(resource)
+	getter := NewRESTOptionsGetter(generic.RESTOptions{StorageConfig: config}, store)
+	options, err := getter.GetRESTOptions(resource, nil)
+	noError(t, err)
+
+	newPod := func() runtime.Object { return &example.Pod{} }
+	pods, destroy, err := options.Decorator(options.StorageConfig, "/pods", nil, newPod, nil, nil, nil, nil)
+	noError(t, err)
+	t.Cleanup(destroy)
+	return pods.(*Storage)
+}
+
+func listPodsUnder(t *testing.T, pods *Storage, prefix string) []example.Pod {
+	t.Helper()
+	var list example.PodList
+	options := storage.ListOptions{Recursive: true, Predicate: storage.Everything}
+	noError(t, pods.GetList(t.Context(), prefix, options, &list))
+	return list.Items
 }

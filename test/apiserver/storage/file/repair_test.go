@@ -12,115 +12,149 @@ import (
 	"testing"
 )
 
-// threeSegments returns a folder with ten keys in each of three segments, and none in its snapshot.
-func threeSegments(t *testing.T) string {
-	dir := t.TempDir()
-	s := openTest(t, Options{Dir: dir, Mode: Relaxed})
-	for i := range 30 {
-		if i == 10 || i == 20 {
-			noError(t, s.Persist())
-		}
-		put(t, s, fmt.Sprintf("/k/%02d", i), "value", 0)
-	}
-	noError(t, s.Close())
-	return dir
-}
+const segmentCount, keysPerSegment = 3, 10
 
-func flipByte(at int) func(name string) error {
-	return func(name string) error {
-		data, err := os.ReadFile(name)
-		if err != nil {
-			return err
-		}
-		data[at] ^= 1
-		return os.WriteFile(name, data, 0o600)
-	}
-}
-
+// If the header of a log segment is unusable, a repair keeps the keys of all earlier segments, and
+// reports how many readable writes it has dropped.
 func TestSegmentsBeforeTheDamageAreKept(t *testing.T) {
-	for kind, c := range map[string]struct {
-		damage   func(name string) error
-		readable int // writes that remain in the file
+	tests := map[string]struct {
+		damage         func(path string) error
+		readableWrites int // in the damaged segment
 	}{
-		"magic":    {flipByte(0), 10},
-		"checksum": {flipByte(40), 10},
-		"empty":    {func(name string) error { return os.Truncate(name, 0) }, 0},
-		"short":    {func(name string) error { return os.Truncate(name, 30) }, 0},
-		"missing":  {os.Remove, 0},
-	} {
-		for i := range 3 {
-			if kind == "missing" && i == 2 {
-				continue // no file says that there was a later one
+		"wrong magic":    {damage: flipBitAt(0), readableWrites: keysPerSegment},
+		"wrong checksum": {damage: flipBitAt(40), readableWrites: keysPerSegment},
+		"empty":          {damage: func(path string) error { return os.Truncate(path, 0) }},
+		"partial header": {damage: func(path string) error { return os.Truncate(path, 30) }},
+		"missing":        {damage: os.Remove},
+	}
+	for name, tc := range tests {
+		for segment := 1; segment <= segmentCount; segment++ {
+			if name == "missing" && segment == segmentCount {
+				continue // undetectable: no file records that the last segment existed
 			}
-			t.Run(fmt.Sprint(kind, i+1), func(t *testing.T) {
-				name := filepath.Join(threeSegments(t), segmentName(uint64(i+1)))
-				noError(t, c.damage(name))
-				wantSaved(t, name, 10*i, 10*(2-i)+c.readable)
+			t.Run(fmt.Sprintf("segment %d %s", segment, name), func(t *testing.T) {
+				path := filepath.Join(newSegmentedDir(t), segmentName(uint64(segment)))
+
+				noError(t, tc.damage(path))
+
+				wantRepairable(t, path, repairOutcome{
+					keptKeys:      (segment - 1) * keysPerSegment,
+					droppedWrites: tc.readableWrites + (segmentCount-segment)*keysPerSegment,
+				})
 			})
 		}
 	}
 }
 
-// wantSaved reads the folder of a damaged file in every way.
-func wantSaved(t *testing.T, name string, keys, dropped int) {
-	dir := filepath.Dir(name)
-	_, err := Open(Options{Dir: dir})
-	if corrupt, ok := errors.AsType[*CorruptError](err); !ok || corrupt.File != name {
-		t.Fatalf("Open: %v", err)
-	}
-	r, err := Check(dir)
-	if err != nil || r.Keys != keys || len(r.Problems) != 1 || !strings.HasPrefix(r.Problems[0], name) ||
-		strings.Contains(r.Problems[0], "apiserver repair") {
-		t.Errorf("Check: %+v, %v; want %d keys and only the damage", r, err, keys)
-	}
-	r, err = Repair(dir, t.TempDir())
-	if err != nil || r.Keys != keys || r.DroppedWrites != dropped || !strings.Contains(fmt.Sprint(r.Notes), "unknown") {
-		t.Errorf("Repair: %+v, %v; want %d keys, %d dropped writes and an unknown loss", r, err, keys, dropped)
-	}
-	for _, o := range []Options{{Dir: dir, ReadOnly: true}, {Dir: dir, Repair: true}, {Dir: dir}} {
-		s := openTest(t, o)
-		if got := len(contents(s)); got != keys {
-			t.Errorf("ReadOnly %t, Repair %t: %d keys, want %d", o.ReadOnly, o.Repair, got, keys)
-		}
-		if !o.ReadOnly {
-			noError(t, s.Persist())
-		}
-		noError(t, s.Close())
-	}
-	if r, err := Check(dir); err != nil || len(r.Problems) > 0 {
-		t.Errorf("Check after the repair: %+v, %v", r, err)
-	}
-}
-
+// A store is repairable even if it has no intact header at all.
 func TestOnlyHeaderIsDamaged(t *testing.T) {
 	dir := t.TempDir()
-	s := openTest(t, Options{Dir: dir})
-	put(t, s, "/a", "value", 0)
-	noError(t, s.Close())
-	name := filepath.Join(dir, segmentName(1))
-	noError(t, flipByte(0)(name))
-	wantSaved(t, name, 0, 1)
+	store := openTest(t, Options{Dir: dir})
+	put(t, store, "/a", "value", 0)
+	noError(t, store.Close())
+	onlySegment := filepath.Join(dir, segmentName(1))
+
+	noError(t, flipBitAt(0)(onlySegment))
+
+	wantRepairable(t, onlySegment, repairOutcome{keptKeys: 0, droppedWrites: 1})
 }
 
+// Repair refuses a destination inside the source, also by way of a link or a relative path.
 func TestRepairStaysOutOfItsSource(t *testing.T) {
-	dir, link := threeSegments(t), filepath.Join(t.TempDir(), "link")
-	sub := filepath.Join(dir, "sub")
-	noError(t, errors.Join(os.Mkdir(sub, 0o700), os.Symlink(sub, link)))
+	source := newSegmentedDir(t)
+	subdir := filepath.Join(source, "sub")
+	link := filepath.Join(t.TempDir(), "link")
+	noError(t, os.Mkdir(subdir, 0o700))
+	noError(t, os.Symlink(subdir, link))
 	t.Chdir(link)
-	for _, out := range []string{filepath.Join(sub, "a", "b"), filepath.Join(link, "c"), "d", link} {
-		if _, err := Repair(dir, out); err == nil || !strings.Contains(err.Error(), "outside") {
-			t.Errorf("to %s: %v", out, err)
-		}
+
+	for _, destination := range []string{filepath.Join(subdir, "a", "b"), filepath.Join(link, "c"), "d", link} {
+		_, err := Repair(source, destination)
+		wantErrorContains(t, "Repair to "+destination, err, "outside")
 	}
-	noError(t, os.Remove(sub)) // it is still empty
-	_, err := Repair(dir, dir+"-saved")
+	noError(t, os.Remove(subdir)) // fails unless it is still empty
+
+	// A sibling whose name merely begins with that of the source is accepted.
+	_, err := Repair(source, source+"-saved")
 	noError(t, err)
 }
 
 func TestFailedRepairLeavesNoFolder(t *testing.T) {
 	parent := t.TempDir()
-	if _, err := Repair(threeSegments(t), filepath.Join(parent, "new", strings.Repeat("x", 300))); err == nil {
-		t.Error("a name that is too long was accepted")
+	tooLongName := strings.Repeat("x", 300)
+
+	_, err := Repair(newSegmentedDir(t), filepath.Join(parent, "new", tooLongName))
+
+	if err == nil {
+		t.Error("Repair accepted a name that is too long, want an error")
 	}
-	noError(t, os.Remove(parent)) // it is still empty
+	noError(t, os.Remove(parent)) // fails unless it is still empty
+}
+
+// newSegmentedDir returns a data directory whose keys are spread over segmentCount log segments.
+// None of them is in a snapshot.
+func newSegmentedDir(t *testing.T) string {
+	dir := t.TempDir()
+	store := openTest(t, Options{Dir: dir, Mode: Relaxed})
+	for i := range segmentCount * keysPerSegment {
+		if i > 0 && i%keysPerSegment == 0 {
+			noError(t, store.Persist()) // starts a new segment
+		}
+		put(t, store, fmt.Sprintf("/k/%02d", i), "value", 0)
+	}
+	noError(t, store.Close())
+	return dir
+}
+
+func flipBitAt(offset int) func(path string) error {
+	return func(path string) error {
+		data, err := os.ReadFile(path)
+		if err != nil {
+			return err
+		}
+		data[offset] ^= 1
+		return os.WriteFile(path, data, 0o600)
+	}
+}
+
+type repairOutcome struct{ keptKeys, droppedWrites int }
+
+// wantRepairable checks that Open and Check name the damaged file, and that every way to recover
+// its directory has the same outcome.
+func wantRepairable(t *testing.T, damagedFile string, want repairOutcome) {
+	dir := filepath.Dir(damagedFile)
+	_, err := Open(Options{Dir: dir})
+	if corruptErr, ok := errors.AsType[*CorruptError](err); !ok || corruptErr.File != damagedFile {
+		t.Fatalf("Open() = %v, want a CorruptError for %s", err, damagedFile)
+	}
+
+	report, err := Check(dir)
+	noError(t, err)
+	wantEqual(t, "Check: Keys", report.Keys, want.keptKeys)
+	wantLen(t, "Check: Problems", report.Problems, 1)
+	problem := report.Problems[0]
+	if !strings.HasPrefix(problem, damagedFile) || strings.Contains(problem, "apiserver repair") {
+		t.Errorf("Check reports %q, want it to name %s and to give no advice", problem, damagedFile)
+	}
+
+	report, err = Repair(dir, t.TempDir())
+	noError(t, err)
+	wantEqual(t, "Repair: Keys", report.Keys, want.keptKeys)
+	wantEqual(t, "Repair: DroppedWrites", report.DroppedWrites, want.droppedWrites)
+	if !strings.Contains(fmt.Sprint(report.Notes), "unknown") {
+		t.Errorf("Repair: Notes = %q, want one that the loss is unknown", report.Notes)
+	}
+
+	// Read the damaged directory, repair it in place, and then open it normally.
+	for _, options := range []Options{{Dir: dir, ReadOnly: true}, {Dir: dir, Repair: true}, {Dir: dir}} {
+		store := openTest(t, options)
+		wantEqual(t, fmt.Sprintf("keys with %+v", options), len(contents(store)), want.keptKeys)
+		if !options.ReadOnly {
+			noError(t, store.Persist())
+		}
+		noError(t, store.Close())
+	}
+	report, err = Check(dir)
+	noError(t, err)
+	wantLen(t, "Problems after the repair", report.Problems, 0)
 }
