@@ -10,51 +10,38 @@ import (
 	"testing"
 
 	"github.com/go-logr/logr/funcr"
-	authenticationv1 "k8s.io/api/authentication/v1"
-	corev1 "k8s.io/api/core/v1"
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/client-go/rest"
 
+	"github.com/wherry-dev/wherry/internal/expect"
 	"github.com/wherry-dev/wherry/manager/metrics/filters"
 )
 
+// When the metrics filter rejects a token, the reason belongs in the log, but not in the response.
+// The token itself must not be logged at any verbosity.
 func TestMetricsFilterLogsWhyATokenWasRejected(t *testing.T) {
-	account := &corev1.ServiceAccount{ObjectMeta: metav1.ObjectMeta{Namespace: "default", Name: unique("scraper")}}
-	if err := live.Create(t.Context(), account); err != nil {
-		t.Fatal(err)
-	}
-	request := &authenticationv1.TokenRequest{Spec: authenticationv1.TokenRequestSpec{Audiences: []string{"another-service"}}}
-	if err := live.SubResource("token").Create(t.Context(), account, request); err != nil {
-		t.Fatal(err)
-	}
+	const wrongAudience = "another-service"
+	token := createServiceAccountToken(t, uniqueName("scraper"), wrongAudience)
 
 	httpClient, err := rest.HTTPClientFor(config)
-	if err != nil {
-		t.Fatal(err)
-	}
+	must(t, err)
 	filter, err := filters.WithAuthenticationAndAuthorization(config, httpClient)
-	if err != nil {
-		t.Fatal(err)
-	}
+	must(t, err)
 	var logged strings.Builder
 	logger := funcr.New(func(_, line string) { logged.WriteString(line) }, funcr.Options{Verbosity: 100})
 	handler, err := filter(logger, http.NotFoundHandler())
-	if err != nil {
-		t.Fatal(err)
-	}
+	must(t, err)
 
 	scrape := httptest.NewRequestWithContext(t.Context(), http.MethodGet, "/metrics", nil)
-	scrape.Header.Set("Authorization", "Bearer "+request.Status.Token)
+	scrape.Header.Set("Authorization", "Bearer "+token)
 	response := httptest.NewRecorder()
 	handler.ServeHTTP(response, scrape)
 
-	if response.Code != http.StatusUnauthorized || strings.Contains(response.Body.String(), "audience") {
-		t.Errorf("got the response %d %q, want 401 without the reason", response.Code, response.Body)
+	expect.Equal(t, "status code", response.Code, http.StatusUnauthorized)
+	if strings.Contains(response.Body.String(), "audience") {
+		t.Errorf("got the response %q, want one without the reason", response.Body)
 	}
-	if want := `token audiences [\"another-service\"] is invalid`; !strings.Contains(logged.String(), want) {
-		t.Errorf("got the log %s, want one with %s", &logged, want)
-	}
-	for part := range strings.SplitSeq(request.Status.Token, ".") {
+	expect.Contains(t, "the log", logged.String(), `token audiences [\"another-service\"] is invalid`)
+	for part := range strings.SplitSeq(token, ".") { // the header, payload and signature of the JWT
 		if strings.Contains(logged.String(), part) {
 			t.Errorf("got the log %s, want none of the token in it", &logged)
 		}
