@@ -1,9 +1,13 @@
 // SPDX-FileCopyrightText: The Wherry Authors
 // SPDX-License-Identifier: Apache-2.0
 
-// Package situations_test runs every reconciler that people copy through the same situations, on
-// the simulated cluster. situations_test.go has the columns of this table. The rows are in
-// guides_test.go, patterns_test.go and examples_test.go. To run one cell:
+// Package situations_test runs every reconciler of the guides and examples through the same
+// situations, such as a restore from a backup, on the simulated cluster.
+//
+// One case is one reconciler in one situation. situations_test.go has the usual test of each
+// situation. Each reconciler has a row in guides_test.go, patterns_test.go or examples_test.go,
+// with its input and the expected children. To add a reconciler, add a row; table_test.go explains
+// the fields. To run one case:
 //
 //	make test-long PKG=./test/integration/situations RUN=TestSituations/rotation/restore
 package situations_test
@@ -30,15 +34,20 @@ import (
 	"github.com/wherry-dev/wherry/test/internal/harness"
 )
 
+// root is the path of the repository.
 const root = "../../../"
 
 var (
 	sharedEnv = &envtest.Environment{Cluster: true, ErrorIfCRDPathMissing: true, CRDDirectoryPaths: []string{
-		root + "examples/patterns/api/crds.yaml", root + "examples/hosted/api/crd.yaml", root + "examples/database/crd.yaml",
-		root + "examples/operator/config/crd/bases", root + "test/internal/guides/v1alpha1/sites.yaml", "testdata/tutorial/crd.yaml",
+		root + "examples/patterns/api/crds.yaml",
+		root + "examples/hosted/api/crd.yaml",
+		root + "examples/database/crd.yaml",
+		root + "examples/operator/config/crd/bases",
+		root + "test/internal/guides/v1alpha1/sites.yaml",
+		"testdata/tutorial/crd.yaml",
 	}}
 	scheme    *runtime.Scheme
-	globalLog transcript // what is logged without a manager's logger
+	globalLog syncBuffer // what is logged without a manager's logger
 )
 
 func TestMain(m *testing.M) {
@@ -48,24 +57,33 @@ func TestMain(m *testing.M) {
 			return err
 		}
 		return errors.Join(
-			clientgoscheme.AddToScheme(scheme), api.AddToScheme(scheme), hostedapi.AddToScheme(scheme), v1alpha1.AddToScheme(scheme),
+			clientgoscheme.AddToScheme(scheme),
+			api.AddToScheme(scheme),
+			hostedapi.AddToScheme(scheme),
+			v1alpha1.AddToScheme(scheme),
 		)
 	}))
 }
 
+// A new example or guide must not be left out of TestSituations.
 func TestEachReconcilerHasARow(t *testing.T) {
 	var covered []string
 	for _, r := range rows() {
 		covered = append(covered, r.sources...)
 	}
-	check := func(path string, _ fs.DirEntry, err error) error {
-		isCode := err == nil && strings.HasSuffix(path, ".go") && !strings.HasSuffix(path, "_test.go")
-		if isCode && strings.Contains(readFile(t, path), ") Reconcile(") && !slices.Contains(covered, path) {
+
+	checkFile := func(path string, _ fs.DirEntry, err error) error {
+		if err != nil || !strings.HasSuffix(path, ".go") || strings.HasSuffix(path, "_test.go") {
+			return err
+		}
+		hasReconciler := strings.Contains(readFile(t, path), ") Reconcile(")
+		if hasReconciler && !slices.Contains(covered, path) {
 			t.Errorf("%s has a reconciler, but is in the sources of no row", path)
 		}
-		return err
+		return nil
 	}
-	harness.Must(t, fs.WalkDir(os.DirFS(root), "examples", check), fs.WalkDir(os.DirFS(root), "test/internal/guides", check))
+	harness.Must(t, fs.WalkDir(os.DirFS(root), "examples", checkFile))
+	harness.Must(t, fs.WalkDir(os.DirFS(root), "test/internal/guides", checkFile))
 }
 
 // readFile returns a file of the repository.
@@ -76,7 +94,7 @@ func readFile(t *testing.T, path string) string {
 	return string(text)
 }
 
-// codeBlock returns the first block of a page that has this text after its backticks.
+// codeBlock returns the first fenced block of a Markdown page with an info string, such as "yaml".
 func codeBlock(t *testing.T, page, info string) string {
 	t.Helper()
 	_, after, found := strings.Cut(readFile(t, page), "```"+info+"\n")

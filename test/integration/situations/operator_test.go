@@ -24,45 +24,50 @@ import (
 	"github.com/wherry-dev/wherry/test/internal/harness"
 )
 
-// start runs the operator until c.stop is called or the cell ends.
-func (c *cell) start() {
-	c.Helper()
-	c.published.Clear()
-	if c.binary != "" {
-		c.startProgram(c.TempDir())
+// This file builds and runs the operator under test. An importable reconciler runs in this process.
+// One that is in a main package is built and runs as a program.
+
+// startOperator runs the operator until stopOperator is called or the test ends.
+func (f *fixture) startOperator() {
+	f.Helper()
+	f.published.Clear()
+	if f.binary != "" {
+		f.startProgram(f.TempDir())
 	} else {
-		c.startManager()
+		f.startManager()
 	}
 }
 
 // startManager uses the options of a new project: eight workers, and no cache for Secrets.
-func (c *cell) startManager() {
-	options := ctrl.Options{Scheme: scheme, Logger: c.log.logger()}
+func (f *fixture) startManager() {
+	options := ctrl.Options{Scheme: scheme, Logger: f.log.logger()}
 	options.Controller.MaxConcurrentReconciles = 8
 	options.Client.Cache = &client.CacheOptions{DisableFor: []client.Object{&corev1.Secret{}}}
-	options.Cache.DefaultNamespaces = map[string]cache.Config{c.namespace: {}}
+	options.Cache.DefaultNamespaces = map[string]cache.Config{f.namespace: {}}
 	options.Metrics.BindAddress = "0"
-	if c.row.options != nil {
-		c.row.options(c, &options)
+	if f.row.options != nil {
+		f.row.options(f, &options)
 	}
-	config, delay := rest.CopyConfig(c.env.Config), c.writeDelay
+
+	config, delay := rest.CopyConfig(f.env.Config), f.writeDelay
 	config.Wrap(func(next http.RoundTripper) http.RoundTripper { return slowWrites{next, delay} })
 	mgr, err := ctrl.NewManager(config, options)
-	c.must(err)
-	c.must(c.row.setUp(c, mgr))
+	f.must(err)
+	f.must(f.row.setUp(f, mgr))
 
-	ctx, cancel := context.WithCancel(c.Context())
+	ctx, cancel := context.WithCancel(f.Context())
 	done := make(chan error, 1)
 	go func() { done <- mgr.Start(ctx) }()
-	c.stop = sync.OnceFunc(func() {
+	f.stopOperator = sync.OnceFunc(func() {
 		cancel()
 		if err := <-done; err != nil {
-			c.Error(err)
+			f.Error(err)
 		}
 	})
-	c.Cleanup(c.stop)
+	f.Cleanup(f.stopOperator)
 }
 
+// slowWrites is a transport that delays all requests but GET.
 type slowWrites struct {
 	next  http.RoundTripper
 	delay time.Duration
@@ -76,32 +81,36 @@ func (s slowWrites) RoundTrip(req *http.Request) (*http.Response, error) {
 }
 
 // startProgram runs the binary in dir, which gets the cluster's kubeconfig as the file "home".
-func (c *cell) startProgram(dir string) {
-	cmd := exec.Command(c.binary)
-	for _, arg := range c.row.args {
-		cmd.Args = append(cmd.Args, c.expand(arg))
+func (f *fixture) startProgram(dir string) {
+	cmd := exec.Command(f.binary)
+	for _, arg := range f.row.args {
+		cmd.Args = append(cmd.Args, f.expand(arg))
 	}
-	cmd.Dir, cmd.Stdout, cmd.Stderr = dir, &c.log, &c.log
-	cmd.Env = append(os.Environ(), "KUBECONFIG="+writeFile(c.T, dir, "home", string(c.env.KubeConfig)))
-	c.must(cmd.Start())
-	c.stop = sync.OnceFunc(func() {
+	cmd.Dir, cmd.Stdout, cmd.Stderr = dir, &f.log, &f.log
+	cmd.Env = append(os.Environ(), "KUBECONFIG="+writeFile(f.T, dir, "home", string(f.env.KubeConfig)))
+	f.must(cmd.Start())
+
+	f.stopOperator = sync.OnceFunc(func() {
 		_ = cmd.Process.Kill() // it may have ended
 		if err := cmd.Wait(); cmd.ProcessState.Exited() {
-			c.Errorf("the program has ended by itself: %v", err)
+			f.Errorf("the program has ended by itself: %v", err)
 		}
 	})
-	c.Cleanup(c.stop)
+	f.Cleanup(f.stopOperator)
 }
 
 // building keeps two builds from compiling the same packages.
 var building sync.Mutex
 
+// goBuild runs go build in a folder of the repository, and returns the path of the program.
 func goBuild(t *testing.T, dir string, args ...string) (binary string) {
 	t.Helper()
 	building.Lock()
 	defer building.Unlock()
+
 	binary = filepath.Join(t.TempDir(), "operator")
-	cmd := exec.CommandContext(t.Context(), "go", append([]string{"build", "-ldflags=-s -w", "-o", binary}, args...)...)
+	cmd := exec.CommandContext(t.Context(), "go",
+		append([]string{"build", "-ldflags=-s -w", "-o", binary}, args...)...)
 	cmd.Dir = filepath.Join(root, dir)
 	if output, err := cmd.CombinedOutput(); err != nil {
 		t.Fatalf("build in %s: %v\n%s", dir, err, output)
@@ -109,30 +118,43 @@ func goBuild(t *testing.T, dir string, args ...string) (binary string) {
 	return binary
 }
 
-func program(dir string) func(*testing.T) string {
+// buildProgram returns a value for row.build that builds the main package in dir unchanged.
+func buildProgram(dir string) func(*testing.T) string {
 	return func(t *testing.T) string { return goBuild(t, dir) }
 }
 
-// programWithOptions builds a program that has no flags for its options. It gets eight workers, and
-// does not serve metrics, because their default port may be in use.
-func programWithOptions(dir string) func(*testing.T) string {
-	const options = `func() (o ctrl.Options) { o.Metrics.BindAddress, o.Controller.MaxConcurrentReconciles = "0", 8; return o }()`
+// buildWithTestOptions builds a program that has no flags for its options. It gets eight workers,
+// and does not serve metrics, because their default port may be in use.
+func buildWithTestOptions(dir string) func(*testing.T) string {
+	const options = `func() (o ctrl.Options) {
+		o.Metrics.BindAddress = "0"
+		o.Controller.MaxConcurrentReconciles = 8
+		return o
+	}()`
 	return func(t *testing.T) string {
 		before, after, found := strings.Cut(readFile(t, dir+"/main.go"), "ctrl.Options{}")
 		if !found {
 			t.Fatalf("%s/main.go no longer has ctrl.Options{}", dir)
 		}
+
+		// An overlay makes the compiler read the edited copy, so the repository stays unchanged.
 		temp := t.TempDir()
-		overlay, err := json.Marshal(map[string]map[string]string{"Replace": {"main.go": writeFile(t, temp, "main.go", before+options+after)}})
+		editedMain := writeFile(t, temp, "main.go", before+options+after)
+		overlay, err := json.Marshal(map[string]map[string]string{"Replace": {"main.go": editedMain}})
 		harness.Must(t, err)
 		return goBuild(t, dir, "-overlay", writeFile(t, temp, "overlay.json", string(overlay)))
 	}
 }
 
-// buildTutorial builds the reconciler of the page. testdata has what a project would generate.
+// buildTutorial builds the reconciler from the code blocks of docs/tutorial.md. testdata has the
+// files that a project would generate.
 func buildTutorial(t *testing.T) string {
 	const testdata = "test/integration/situations/testdata/tutorial"
-	relocate := strings.NewReplacer("package controller", "package main", "example.com/workers/api", "github.com/wherry-dev/wherry/"+testdata)
+	relocate := strings.NewReplacer(
+		"package controller", "package main",
+		"example.com/workers/api", "github.com/wherry-dev/wherry/"+testdata,
+	)
+
 	temp := t.TempDir()
 	files := []string{writeFile(t, temp, "main.go", readFile(t, testdata+"/main.go"))}
 	for _, name := range []string{"workerpool_children.go", "workerpool_controller.go"} {

@@ -16,80 +16,97 @@ import (
 	"github.com/wherry-dev/wherry/client"
 )
 
-// marker is in each Secret that the test creates.
-const marker = "MarkedValueOfASecret0123"
+// This file collects what an operator shows to users (statuses, events and its log), and checks
+// that no value of a Secret is in it.
 
-// transcript is text that several goroutines write.
-type transcript struct {
+// secretMarker is in each Secret that the test creates.
+const secretMarker = "MarkedValueOfASecret0123"
+
+// syncBuffer is text that several goroutines write.
+type syncBuffer struct {
 	mu   sync.Mutex
 	text strings.Builder
 }
 
-func (t *transcript) Write(p []byte) (int, error) {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	return t.text.Write(p)
+func (b *syncBuffer) Write(p []byte) (int, error) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	return b.text.Write(p)
 }
 
-func (t *transcript) String() string {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	return t.text.String()
+func (b *syncBuffer) String() string {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	return b.text.String()
 }
 
 // logger includes debug messages, but not the levels at which client-go logs requests.
-func (t *transcript) logger() logr.Logger {
-	return funcr.New(func(prefix, args string) { _, _ = fmt.Fprintln(t, prefix, args) }, funcr.Options{Verbosity: 5})
+func (b *syncBuffer) logger() logr.Logger {
+	return funcr.New(func(prefix, args string) { _, _ = fmt.Fprintln(b, prefix, args) },
+		funcr.Options{Verbosity: 5})
 }
 
 // observe notes the status of an object, and the tokens and passwords that a reconciler generates.
-func (c *cell) observe(obj *object) {
-	_, _ = fmt.Fprintln(&c.statuses, describe(obj), obj.Object["status"])
+func (f *fixture) observe(obj *object) {
+	_, _ = fmt.Fprintln(&f.statuses, describe(obj), obj.Object["status"])
 	for _, key := range []string{"token", "password"} {
 		// A short value, as an edit leaves it, could be in a log by chance.
-		if value := secretValue(obj, key); obj.GetKind() == "Secret" && len(value) >= len(marker) {
-			c.secrets[value] = true
+		if value := secretValue(obj, key); obj.GetKind() == "Secret" && len(value) >= len(secretMarker) {
+			f.secrets[value] = true
 		}
 	}
 }
 
+// secretValue returns the decoded value of a key, or "" if there is none.
 func secretValue(secret *object, key string) string {
-	value, _ := base64.StdEncoding.DecodeString(text(secret, "data", key)) // the server has encoded it
+	value, _ := base64.StdEncoding.DecodeString(fieldText(secret, "data", key)) // the server has encoded it
 	return string(value)
 }
 
-// checkOutput fails if a status, an event or the log has the value of a Secret, or reports a panic.
-func (c *cell) checkOutput() {
-	c.Helper()
-	for _, obj := range c.created {
-		_, err := c.read(obj)
-		c.must(client.IgnoreNotFound(err))
+// expectNoLeakOrPanic fails if a status, an event or the log has the value of a Secret, or reports
+// a panic.
+func (f *fixture) expectNoLeakOrPanic() {
+	f.Helper()
+
+	// Reading an object records its latest status.
+	for _, obj := range f.created {
+		_, err := f.read(obj)
+		f.must(client.IgnoreNotFound(err))
 	}
 	var events []string
-	for _, event := range c.list("Event") {
-		events = append(events, text(event, "message"))
+	for _, event := range f.list("Event") {
+		events = append(events, fieldText(event, "message"))
 	}
+
+	// A value can leak as text, in base64, or as a printed byte slice.
 	forbidden := []string{"panic"}
-	for value := range c.secrets {
+	for value := range f.secrets {
 		asNumbers := strings.Trim(fmt.Sprintf("%v", []byte(value)), "[]")
 		forbidden = append(forbidden, value, base64.StdEncoding.EncodeToString([]byte(value)), asNumbers)
 	}
-	for place, output := range map[string]string{
-		"a status": c.statuses.String(), "an event": strings.Join(events, "\n"), "the log": c.log.String() + globalLog.String(),
-	} {
-		for _, line := range slices.Compact(slices.Sorted(strings.Lines(output))) {
+
+	outputs := map[string]string{
+		"a status": f.statuses.String(),
+		"an event": strings.Join(events, "\n"),
+		"the log":  f.log.String() + globalLog.String(),
+	}
+	for place, output := range outputs {
+		distinctLines := slices.Compact(slices.Sorted(strings.Lines(output)))
+		for _, line := range distinctLines {
 			for _, value := range forbidden {
 				if strings.Contains(line, value) {
-					c.Errorf("%s has %q: %s", place, value, line)
+					f.Errorf("%s has %q: %s", place, value, line)
 				}
 			}
 		}
 	}
 }
 
-func (c *cell) hasLogged(parts ...string) error {
-	for line := range strings.Lines(c.log.String()) {
-		if !slices.ContainsFunc(parts, func(part string) bool { return !strings.Contains(line, part) }) {
+// checkLogged returns nil if one line of the operator's log contains all parts.
+func (f *fixture) checkLogged(parts ...string) error {
+	for line := range strings.Lines(f.log.String()) {
+		isMissing := func(part string) bool { return !strings.Contains(line, part) }
+		if !slices.ContainsFunc(parts, isMissing) {
 			return nil
 		}
 	}

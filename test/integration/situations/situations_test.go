@@ -16,6 +16,9 @@ import (
 	"github.com/wherry-dev/wherry/client"
 )
 
+// situation is something that happens to operators in real clusters. TestSituations puts each
+// reconciler into each situation. Most tests begin with deploy, which starts the operator and waits
+// until an object named "one" works.
 type situation string
 
 const (
@@ -28,11 +31,11 @@ const (
 	malformed         situation = "malformed"
 )
 
-// columns has the usual test of each situation. Leaked Secrets need no column, because every cell
-// ends with checkOutput.
+// columns has the usual test of each situation. Leaked Secrets need no test of their own, because
+// every test ends with expectNoLeakOrPanic.
 var columns = []struct {
 	situation situation
-	test      func(*cell)
+	test      func(*fixture)
 }{
 	{workers, twoObjectsAtOnce},
 	{restore, restoreFromBackup},
@@ -43,52 +46,61 @@ var columns = []struct {
 	{malformed, addMalformedObjects},
 }
 
-// overlap delays each write, so that all workers have read before the first one writes.
-const overlap = 200 * time.Millisecond
+// overlappingWriteDelay delays each write, so that all workers have read before the first one
+// writes.
+const overlappingWriteDelay = 200 * time.Millisecond
 
-// The two objects differ only in their names, so they use the same Secret, pods or ConfigMap.
-func twoObjectsAtOnce(c *cell) {
-	c.createNeeds()
-	c.add("one", "two")
-	c.writeDelay = overlap
-	c.start()
+// Two objects that are reconciled concurrently must both work. They differ only in their names, so
+// they use the same Secret, pods or ConfigMap.
+func twoObjectsAtOnce(f *fixture) {
+	f.createPrerequisites()
+	f.createValid("one", "two")
+	f.writeDelay = overlappingWriteDelay
+	f.startOperator()
 
-	c.awaitWorking("one", "two")
+	f.awaitWorking("one", "two")
 }
 
-func restoreFromBackup(c *cell) {
-	c.deploy()
-	c.stop()
-	backup := c.childrenOf("one")
-	for _, obj := range c.created {
-		if obj.GetNamespace() == c.namespace {
-			backup = append(backup, c.current(obj))
+// After a restore, objects have new UIDs and no owners. The reconciler must adopt its children
+// again, without replacing them or changing their data.
+func restoreFromBackup(f *fixture) {
+	f.deploy()
+	f.stopOperator()
+
+	// Back up the namespace.
+	backup := f.childrenOf("one")
+	for _, obj := range f.created {
+		if obj.GetNamespace() == f.namespace {
+			backup = append(backup, f.mustRead(obj))
 		}
 	}
-	for _, obj := range backup {
-		c.patch(obj.DeepCopy(), `{"metadata":{"finalizers":null}}`) // a disaster runs no clean-up
-	}
-	c.deleteAndWait(c.namespaceObject())
 
-	c.must(c.live.Create(c.Context(), c.namespaceObject()))
+	// Lose it.
+	for _, obj := range backup {
+		f.patch(obj.DeepCopy(), `{"metadata":{"finalizers":null}}`) // a disaster runs no clean-up
+	}
+	f.deleteAndWait(f.namespaceObject())
+
+	// Restore it.
+	f.must(f.live.Create(f.Context(), f.namespaceObject()))
 	var restored []*object
 	for _, saved := range backup {
 		obj := asRestored(saved)
-		c.must(c.live.Create(c.Context(), obj))
+		f.must(f.live.Create(f.Context(), obj))
 		restored = append(restored, obj)
 	}
-	c.start()
+	f.startOperator()
 
-	c.awaitWorking("one")
+	f.awaitWorking("one")
 	for i, saved := range backup {
-		c.eventually(describe(saved)+" is taken back as it was", func() error {
-			now := c.current(saved)
-			wantsOwner := metav1.GetControllerOf(saved) != nil && !c.ruleFor("one", saved).staysUnowned
-			if err := equal("has an owner", metav1.GetControllerOf(now) != nil, wantsOwner); err != nil {
+		f.eventually(describe(saved)+" is taken back as it was", func() error {
+			now := f.mustRead(saved)
+			wantsOwner := metav1.GetControllerOf(saved) != nil && !f.ruleFor("one", saved).staysUnowned
+			if err := checkEqual("has an owner", metav1.GetControllerOf(now) != nil, wantsOwner); err != nil {
 				return err
 			}
-			c.must(equal("the UID of "+describe(saved), now.GetUID(), restored[i].GetUID()))
-			return equal("the data", now.Object["data"], saved.Object["data"])
+			f.must(checkEqual("the UID of "+describe(saved), now.GetUID(), restored[i].GetUID()))
+			return checkEqual("the data", now.Object["data"], saved.Object["data"])
 		})
 	}
 }
@@ -96,16 +108,26 @@ func restoreFromBackup(c *cell) {
 // asRestored returns what a backup tool creates: no UID, owner, status or allocated value.
 func asRestored(saved *object) *object {
 	obj := saved.DeepCopy()
+
+	// The parts of a path are separated by spaces, because keys can contain dots.
 	dropped := []string{
-		"status", "metadata uid", "metadata resourceVersion", "metadata ownerReferences", "metadata managedFields",
-		"spec clusterIP", "spec clusterIPs", "spec volumeName", "metadata annotations pv.kubernetes.io/bind-completed",
+		"status",
+		"metadata uid",
+		"metadata resourceVersion",
+		"metadata ownerReferences",
+		"metadata managedFields",
+		"spec clusterIP",
+		"spec clusterIPs",
+		"spec volumeName",
+		"metadata annotations pv.kubernetes.io/bind-completed",
 	}
-	if text(obj, "spec", "clusterIP") == "None" {
+	if fieldText(obj, "spec", "clusterIP") == "None" { // a headless Service stays headless
 		dropped = slices.DeleteFunc(dropped, func(path string) bool { return path == "spec clusterIP" })
 	}
 	if obj.GetKind() == "Job" {
 		const labels = "spec template metadata labels "
-		dropped = append(dropped, "spec selector", labels+"controller-uid", labels+"batch.kubernetes.io/controller-uid")
+		dropped = append(dropped, "spec selector", labels+"controller-uid",
+			labels+"batch.kubernetes.io/controller-uid")
 	}
 	for _, path := range dropped {
 		unstructured.RemoveNestedField(obj.Object, strings.Fields(path)...)
@@ -113,32 +135,40 @@ func asRestored(saved *object) *object {
 	return obj
 }
 
-func editChildren(c *cell) {
-	c.deploy()
-	edited := slices.DeleteFunc(c.childrenOf("one"), func(obj *object) bool { return c.ruleFor("one", obj).keepsEdits })
+// The reconciler must undo manual edits of its children.
+func editChildren(f *fixture) {
+	f.deploy()
+	edited := slices.DeleteFunc(f.childrenOf("one"), func(obj *object) bool {
+		return f.ruleFor("one", obj).keepsEdits
+	})
 	if len(edited) == 0 {
-		c.Fatal("there is no child to edit: give the row its own test for this situation")
+		f.Fatal("there is no child to edit: give the row its own test for this situation")
 	}
+
 	content := func(obj *object) []any { return []any{obj.Object["spec"], obj.Object["data"]} }
 	for _, before := range edited {
 		for _, patch := range editsOf(before) {
 			obj := before.DeepCopy()
-			c.patch(obj, patch)
+			f.patch(obj, patch)
 			if reflect.DeepEqual(content(obj), content(before)) {
-				c.Fatalf("%s does not change %s", patch, describe(obj))
+				f.Fatalf("%s does not change %s", patch, describe(obj))
 			}
 
-			c.eventually(patch+" is undone", func() error { return equal(describe(obj), content(c.current(obj)), content(before)) })
+			f.eventually(patch+" is undone", func() error {
+				return checkEqual(describe(obj), content(f.mustRead(obj)), content(before))
+			})
 		}
 	}
-	c.awaitWorking("one")
+	f.awaitWorking("one")
 }
 
 // editsOf returns patches that change or empty an object.
 func editsOf(obj *object) []string {
 	switch obj.GetKind() {
 	case "Deployment", "StatefulSet":
-		return []string{`[{"op":"replace","path":"/spec/template/spec/containers/0/image","value":"example.com/edited"}]`}
+		return []string{
+			`[{"op":"replace","path":"/spec/template/spec/containers/0/image","value":"example.com/edited"}]`,
+		}
 	case "Service":
 		return []string{`{"spec":{"selector":{"edited":"true"}}}`, `{"spec":{"selector":null}}`}
 	}
@@ -150,81 +180,98 @@ func editsOf(obj *object) []string {
 	return patches
 }
 
-// undoes is the situation edit for a reconciler that writes into an object that is not its child.
-func undoes(kind, name string, patches ...string) func(*cell) {
-	return func(c *cell) {
-		c.deploy()
+// expectEditsUndone returns a test that sends each patch to an object, and waits until "one" works
+// again. It replaces editChildren where the reconciler writes to objects other than its children.
+func expectEditsUndone(kind, name string, patches ...string) func(*fixture) {
+	return func(f *fixture) {
+		f.deploy()
 		for _, patch := range patches {
-			c.patch(c.named(kind, name), patch)
-			c.awaitWorking("one")
+			f.patch(f.objectNamed(kind, name), patch)
+			f.awaitWorking("one")
 		}
 	}
 }
 
-func deleteInForeground(c *cell) {
-	c.deploy()
-	children := c.childrenOf("one")
+// A foreground deletion must finish, and delete all children but the retained ones.
+func deleteInForeground(f *fixture) {
+	f.deploy()
+	children := f.childrenOf("one")
 
-	c.deleteAndWait(c.good("one"), client.PropagationPolicy(metav1.DeletePropagationForeground))
+	f.deleteAndWait(f.validObject("one"), client.PropagationPolicy(metav1.DeletePropagationForeground))
 
 	for _, obj := range children {
-		if c.ruleFor("one", obj).isRetained {
-			c.must(equal("the deletionTimestamp of "+describe(obj), c.current(obj).GetDeletionTimestamp(), nil))
+		if f.ruleFor("one", obj).isRetained {
+			f.must(checkEqual("the deletionTimestamp of "+describe(obj),
+				f.mustRead(obj).GetDeletionTimestamp(), nil))
 		} else {
-			c.awaitGone(obj)
+			f.awaitGone(obj)
 		}
 	}
-	c.awaitCleanUp("one")
+	f.awaitCleanUp("one")
 }
 
-func deleteWithNamespace(c *cell) {
-	c.deploy()
+// No finalizer may block the deletion of the namespace, and the clean-up must still happen.
+func deleteWithNamespace(f *fixture) {
+	f.deploy()
 
-	c.deleteAndWait(c.namespaceObject())
+	f.deleteAndWait(f.namespaceObject())
 
-	c.awaitCleanUp("one")
+	f.awaitCleanUp("one")
 }
 
-func restrictNamespace(c *cell) {
-	c.patch(c.namespaceObject(), `{"metadata":{"labels":{"pod-security.kubernetes.io/enforce":"restricted"}}}`)
-	c.create(`{kind: ResourceQuota, metadata: {name: usual},
+// The reconciler's pods must be accepted under the restricted Pod Security level and a quota.
+func restrictNamespace(f *fixture) {
+	f.patch(f.namespaceObject(), `{"metadata":{"labels":{"pod-security.kubernetes.io/enforce":"restricted"}}}`)
+	f.create(`{kind: ResourceQuota, metadata: {name: usual},
 		spec: {hard: {requests.cpu: 20, requests.memory: 20Gi, limits.cpu: 20, limits.memory: 20Gi}}}`)
-	c.eventually("the quota is counted", func() error { return c.has("ResourceQuota", "usual", "0", "status", "used", "limits.cpu") })
-	for only, rejection := range map[string]string{resources: "violates PodSecurity", securityContext: "failed quota"} {
-		c.eventually("the namespace rejects a pod with "+rejection, func() error {
-			pod := c.parse(`{kind: Pod, metadata: {name: probe}, spec: {containers: [{name: main, image: main, ` + only + `}]}}`)
-			if err := c.live.Create(c.Context(), pod, client.DryRunAll); !strings.Contains(fmt.Sprint(err), rejection) {
+	f.eventually("the quota is counted", func() error {
+		return f.checkField("ResourceQuota", "usual", "0", "status", "used", "limits.cpu")
+	})
+
+	// Wait until both are enforced: a pod that satisfies only one is rejected by the other.
+	rejections := map[string]string{resources: "violates PodSecurity", securityContext: "failed quota"}
+	for only, rejection := range rejections {
+		f.eventually("the namespace rejects a pod with "+rejection, func() error {
+			pod := f.parse(`{kind: Pod, metadata: {name: probe},
+				spec: {containers: [{name: main, image: main, ` + only + `}]}}`)
+			err := f.live.Create(f.Context(), pod, client.DryRunAll)
+			if !strings.Contains(fmt.Sprint(err), rejection) {
 				return fmt.Errorf("the error is %v", err)
 			}
 			return nil
 		})
 	}
 
-	c.deploy()
+	f.deploy()
 }
 
-// One good object is there when the operator starts, and one comes after the failures.
-func addMalformedObjects(c *cell) {
-	if len(c.row.malformed) == 0 {
-		c.Fatal("the row has no malformed object")
+// Malformed objects must not hold up valid ones, and must be deletable. Those whose names begin
+// with "bad" must also report Ready=False.
+func addMalformedObjects(f *fixture) {
+	if len(f.row.malformed) == 0 {
+		f.Fatal("the row has no malformed object")
 	}
-	c.createNeeds()
-	all := c.create(c.row.malformed...)
-	c.add("one")
-	c.start()
+	f.createPrerequisites()
+	all := f.create(f.row.malformed...)
+	f.createValid("one")
+	f.startOperator()
 
-	c.awaitWorking("one")
+	f.awaitWorking("one")
 	for _, obj := range all {
 		if strings.HasPrefix(obj.GetName(), "bad") {
-			c.eventually(describe(obj)+" reports its problem", func() error { return c.ready(obj, "status", "False") })
+			f.eventually(describe(obj)+" reports its problem", func() error {
+				return f.checkReady(obj, "status", "False")
+			})
 		}
 	}
-	c.add("two")
-	c.awaitWorking("one", "two")
-	c.checkOutput()
+
+	// An object that is created after the failures works too.
+	f.createValid("two")
+	f.awaitWorking("one", "two")
+	f.expectNoLeakOrPanic()
 
 	// Each object goes before the Secret that it uses, whose absence would skip the clean-up.
 	for _, obj := range slices.Backward(all) {
-		c.deleteAndWait(obj)
+		f.deleteAndWait(obj)
 	}
 }

@@ -14,39 +14,40 @@ import (
 	"github.com/wherry-dev/wherry/test/internal/harness"
 )
 
-// row describes a reconciler. Manifests and names can have the variables of cell.expand.
+// row describes a reconciler: how to run it, its input, and the expected result. Manifests and
+// names can contain the variables of fixture.expand, such as $namespace.
 type row struct {
 	name    string
 	sources []string // the files with the reconciler
 
 	// A reconciler runs in this process with setUp, or as a program if it cannot be imported.
-	setUp   func(*cell, ctrl.Manager) error
-	options func(*cell, *ctrl.Options) // what its guide says to change in a new project
+	setUp   func(*fixture, ctrl.Manager) error
+	options func(*fixture, *ctrl.Options) // what its guide says to change in a new project
 	build   func(*testing.T) (binary string)
-	args    []string
+	args    []string // of the program
 
-	ownCluster bool
-	without    []string // the controllers of Kubernetes that its own cluster does not run
+	ownCluster         bool     // it would disturb other rows on the shared cluster
+	withoutControllers []string // the controllers of Kubernetes that its own cluster does not run
 
-	needs    []string // manifests that all objects of a cell share
-	object   string   // the manifest of a good object; empty if the namespace is the object
-	sample   string   // instead of object: a page whose first YAML block is the manifest
-	children []child
+	prerequisites  []string // manifests that all objects of a test share
+	object         string   // the manifest of a valid object; empty if the namespace is the object
+	objectFromPage string   // instead of object: a page whose first YAML block is the manifest
+	children       []child
 	// malformed has manifests that the API server accepts, but that cannot work. An object whose
 	// name begins with "bad" must report that with Ready=False.
 	malformed []string
 
-	hasNoReady bool                             // the kind has no condition Ready
-	works      func(c *cell, name string) error // what to expect besides Ready and the children
-	cleanedUp  func(c *cell, name string) error // what to expect after a deletion
+	noReadyCondition bool                                // the kind has no condition Ready
+	checkWorks       func(f *fixture, name string) error // what to expect besides Ready and the children
+	checkCleanedUp   func(f *fixture, name string) error // what to expect after a deletion
 
-	instead cells // replaces the usual test of a situation
-	also    cells // runs after the usual test, in its namespace
+	insteadOfUsual testsBySituation // replaces the usual test of a situation
+	afterUsual     testsBySituation // runs after the usual test, in its namespace
 }
 
-type cells map[situation]func(*cell)
+type testsBySituation map[situation]func(*fixture)
 
-// child describes objects that a reconciler creates for each good object.
+// child describes objects that a reconciler creates for each valid object.
 type child struct {
 	kind   string
 	prefix string // of the name
@@ -61,10 +62,13 @@ func rows() []row { return slices.Concat(exampleRows, patternRows, guideRows) }
 // rowsAtOnce exceeds the limit of t.Parallel on a small machine, because a row mostly waits.
 const rowsAtOnce = 8
 
+// Every reconciler that users may copy must cope with each situation in situations_test.go. The
+// subtests are named RECONCILER/SITUATION.
 func TestSituations(t *testing.T) {
 	if testing.Short() {
 		t.Skip("the table takes over a minute: make test-long runs it")
 	}
+
 	var running sync.WaitGroup
 	slots := make(chan struct{}, rowsAtOnce)
 	for _, r := range rows() {
@@ -81,43 +85,44 @@ func TestSituations(t *testing.T) {
 func (r row) run(t *testing.T) {
 	env, binary := sharedEnv, ""
 	if r.ownCluster {
-		env = &envtest.Environment{Cluster: true, WithoutControllers: r.without}
+		env = &envtest.Environment{Cluster: true, WithoutControllers: r.withoutControllers}
 		harness.Start(t, env)
 	}
 	if r.build != nil {
 		binary = r.build(t)
 	}
-	if r.sample != "" {
-		r.object = codeBlock(t, r.sample, "yaml")
+	if r.objectFromPage != "" {
+		r.object = codeBlock(t, r.objectFromPage, "yaml")
 	}
+
 	for _, column := range columns {
 		t.Run(string(column.situation), func(t *testing.T) {
-			c := newCell(t, r, env, binary)
-			if test := r.instead[column.situation]; test != nil {
-				test(c)
+			f := newFixture(t, r, env, binary)
+			if test := r.insteadOfUsual[column.situation]; test != nil {
+				test(f)
 			} else {
-				column.test(c)
+				column.test(f)
 			}
-			if test := r.also[column.situation]; test != nil {
-				test(c)
+			if test := r.afterUsual[column.situation]; test != nil {
+				test(f)
 			}
-			c.checkOutput()
+			f.expectNoLeakOrPanic()
 		})
 	}
 }
 
-// see is a cell that an existing test covers, or a limit that a guide states. It fails if the file
-// no longer has the text.
-func see(file, text string) func(*cell) {
-	return func(c *cell) {
-		if !strings.Contains(readFile(c.T, file), text) {
-			c.Errorf("%s no longer has %q", file, text)
+// coveredIn returns a stand-in for a test: another test covers the situation, or a guide states it
+// as a limit. It fails if that file no longer contains the text.
+func coveredIn(file, text string) func(*fixture) {
+	return func(f *fixture) {
+		if !strings.Contains(readFile(f.T, file), text) {
+			f.Errorf("%s no longer has %q", file, text)
 		}
-		c.Logf("see %s: %s", file, text)
+		f.Logf("see %s: %s", file, text)
 	}
 }
 
-// cannotOccur is a cell for a situation that a reconciler cannot get into.
-func cannotOccur(reason string) func(*cell) {
-	return func(c *cell) { c.Skip(reason) }
+// cannotOccur returns a test that skips a situation which the reconciler cannot get into.
+func cannotOccur(reason string) func(*fixture) {
+	return func(f *fixture) { f.Skip(reason) }
 }
