@@ -21,6 +21,7 @@ import (
 	ctrl "github.com/wherry-dev/wherry"
 	"github.com/wherry-dev/wherry/cache"
 	"github.com/wherry-dev/wherry/client"
+	"github.com/wherry-dev/wherry/test/internal/harness"
 )
 
 // timeout is the time limit for everything.
@@ -32,7 +33,7 @@ type fixture struct {
 	ns   string
 	site *Site
 
-	writes, secretGets atomic.Int32 // of managers
+	writes, secretGets atomic.Int32 // the requests of the managers of startOperator
 }
 
 func newFixture(t *testing.T) *fixture {
@@ -40,34 +41,34 @@ func newFixture(t *testing.T) *fixture {
 	ns := &corev1.Namespace{ObjectMeta: metav1.ObjectMeta{GenerateName: "tracking-"}}
 	f.must(live.Create(t.Context(), ns))
 	f.ns = ns.Name
-	f.site = &Site{ObjectMeta: f.named("a"), Spec: SiteSpec{Secret: "login"}}
+	f.site = &Site{ObjectMeta: f.objectMeta("a"), Spec: SiteSpec{Secret: "login"}}
 	f.must(live.Create(t.Context(), f.site))
 	return f
 }
 
 func (f *fixture) must(err error) {
 	f.Helper()
-	if err != nil {
-		f.Fatal(err)
-	}
+	harness.Must(f.T, err)
 }
 
-func (f *fixture) named(name string) metav1.ObjectMeta {
+func (f *fixture) objectMeta(name string) metav1.ObjectMeta {
 	return metav1.ObjectMeta{Namespace: f.ns, Name: name}
 }
 
+// patch sends a merge patch as somebody other than the operator.
 func (f *fixture) patch(obj client.Object, body string) {
 	f.Helper()
 	f.must(live.Patch(f.Context(), obj, client.RawPatch(types.MergePatchType, []byte(body))))
 }
 
 func (f *fixture) createSecret(name, user string) *corev1.Secret {
-	secret := &corev1.Secret{ObjectMeta: f.named(name), StringData: map[string]string{"user": user}}
+	secret := &corev1.Secret{ObjectMeta: f.objectMeta(name), StringData: map[string]string{"user": user}}
 	f.must(live.Create(f.Context(), secret))
 	return secret
 }
 
-func (f *fixture) eventually(get func() string, want string) {
+// awaitValue polls get until it returns want.
+func (f *fixture) awaitValue(get func() string, want string) {
 	f.Helper()
 	deadline := time.Now().Add(timeout)
 	for got := get(); got != want; got = get() {
@@ -78,34 +79,45 @@ func (f *fixture) eventually(get func() string, want string) {
 	}
 }
 
+// child returns an empty ConfigMap with the key of the one that the operator keeps for the Site.
 func (f *fixture) child() *corev1.ConfigMap {
-	return &corev1.ConfigMap{ObjectMeta: f.named("a-config")}
+	return &corev1.ConfigMap{ObjectMeta: f.objectMeta("a-config")}
 }
 
-// wantConfig waits until the child has a user and pages.
-func (f *fixture) wantConfig(user, pages string) {
+// siteConfig is the data of the child.
+type siteConfig struct {
+	user  string // from the Site's Secret
+	pages string // the names of the Site's pages, each after a slash
+}
+
+// awaitConfig waits until the child exists and has exactly the wanted data.
+func (f *fixture) awaitConfig(want siteConfig) {
 	f.Helper()
-	f.eventually(func() string {
+	storedData := func() string {
 		child := f.child()
 		f.must(client.IgnoreNotFound(live.Get(f.Context(), client.ObjectKeyFromObject(child), child)))
 		return fmt.Sprint(child.Data)
-	}, fmt.Sprint(map[string]string{"user": user, "pages": pages}))
+	}
+	f.awaitValue(storedData, fmt.Sprint(map[string]string{"user": want.user, "pages": want.pages}))
 }
 
-type transport func(*http.Request) (*http.Response, error)
+type roundTripperFunc func(*http.Request) (*http.Response, error)
 
-func (t transport) RoundTrip(r *http.Request) (*http.Response, error) { return t(r) }
+func (t roundTripperFunc) RoundTrip(r *http.Request) (*http.Response, error) { return t(r) }
 
-func complete(options ctrl.Options) ctrl.Options {
-	options.Scheme, options.Metrics.BindAddress, options.Controller.SkipNameValidation = scheme, "0", new(true)
+// withTestDefaults adds the scheme, and what lets several managers run in one process.
+func withTestDefaults(options ctrl.Options) ctrl.Options {
+	options.Scheme = scheme
+	options.Metrics.BindAddress = "0"
+	options.Controller.SkipNameValidation = new(true)
 	return options
 }
 
-// operate runs a manager for the namespace, and counts its requests.
-func (f *fixture) operate(options ctrl.Options, setUp func(ctrl.Manager) error) (stop func()) {
+// startOperator runs a manager for the namespace, and counts its requests.
+func (f *fixture) startOperator(options ctrl.Options, setUp func(ctrl.Manager) error) (stop func()) {
 	config := rest.CopyConfig(cfg)
 	config.Wrap(func(next http.RoundTripper) http.RoundTripper {
-		return transport(func(r *http.Request) (*http.Response, error) {
+		return roundTripperFunc(func(r *http.Request) (*http.Response, error) {
 			if r.Method != http.MethodGet {
 				f.writes.Add(1)
 			} else if strings.Contains(r.URL.Path, "/secrets/") {
@@ -114,15 +126,16 @@ func (f *fixture) operate(options ctrl.Options, setUp func(ctrl.Manager) error) 
 			return next.RoundTrip(r)
 		})
 	})
+
 	options.Cache.DefaultNamespaces = map[string]cache.Config{f.ns: {}}
-	mgr, err := ctrl.NewManager(config, complete(options))
+	mgr, err := ctrl.NewManager(config, withTestDefaults(options))
 	f.must(err)
 	f.must(setUp(mgr))
-	return f.start(mgr)
+	return f.runManager(mgr)
 }
 
-// start runs a manager until stop is called or the test ends.
-func (f *fixture) start(mgr ctrl.Manager) (stop func()) {
+// runManager runs a manager until stop is called or the test ends.
+func (f *fixture) runManager(mgr ctrl.Manager) (stop func()) {
 	ctx, cancel := context.WithCancel(context.Background())
 	ended := make(chan error, 1)
 	go func() { ended <- mgr.Start(ctx) }()

@@ -1,7 +1,9 @@
 // SPDX-FileCopyrightText: The Wherry Authors
 // SPDX-License-Identifier: Apache-2.0
 
-// Package tracking_test runs controllers with TrackReads on a real API server.
+// Package tracking_test runs controllers with TrackReads on a real API server. Such a controller
+// needs no Watches or Owns: it reconciles an object again when something changes that the last
+// reconcile has read.
 package tracking_test
 
 import (
@@ -38,6 +40,7 @@ func TestMain(m *testing.M) {
 	}
 }
 
+// run starts the API server with the CRD of Site, and runs the tests.
 func run(m *testing.M) (err error) {
 	version := schema.GroupVersion{Group: "example.com", Version: "v1"}
 	scheme.AddKnownTypes(version, &Site{}, &SiteList{})
@@ -45,15 +48,20 @@ func run(m *testing.M) (err error) {
 	if err := errors.Join(corev1.AddToScheme(scheme), rbacv1.AddToScheme(scheme)); err != nil {
 		return err
 	}
-	env := &envtest.Environment{ControlPlaneStartTimeout: 2 * time.Minute, CRDDirectoryPaths: []string{"testdata"}}
+
+	env := &envtest.Environment{
+		ControlPlaneStartTimeout: 2 * time.Minute,
+		CRDDirectoryPaths:        []string{"testdata"},
+	}
 	env.CRDInstallOptions.MaxTime = timeout
 	if cfg, err = env.Start(); err != nil {
 		return err
 	}
 	defer func() { err = errors.Join(err, env.Stop()) }()
+
 	if live, err = client.New(cfg, client.Options{Scheme: scheme, FieldOwner: "somebody"}); err != nil {
 		return err
 	}
-	m.Run()
+	m.Run() // the test binary exits with its result when TestMain returns
 	return nil
 }

@@ -8,6 +8,7 @@ import (
 	"k8s.io/apimachinery/pkg/runtime"
 )
 
+// Site is the custom resource that the tests reconcile. Its CRD is testdata/sites.yaml.
 type Site struct {
 	metav1.TypeMeta   `json:",inline"`
 	metav1.ObjectMeta `json:"metadata,omitempty"`
@@ -15,7 +16,7 @@ type Site struct {
 }
 
 type SiteSpec struct {
-	Secret string `json:"secret"`
+	Secret string `json:"secret"` // the name of a Secret in the same namespace
 }
 
 type SiteList struct {
@@ -26,7 +27,7 @@ type SiteList struct {
 
 func (s *Site) DeepCopyObject() runtime.Object {
 	out := *s
-	out.ObjectMeta = *s.DeepCopy()
+	out.ObjectMeta = *s.DeepCopy() // the method of the embedded ObjectMeta
 	return &out
 }
 

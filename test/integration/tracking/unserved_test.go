@@ -5,7 +5,6 @@ package tracking_test
 
 import (
 	"context"
-	"fmt"
 	"sync/atomic"
 	"testing"
 
@@ -19,51 +18,62 @@ import (
 	"github.com/wherry-dev/wherry/controller/event"
 	"github.com/wherry-dev/wherry/controller/predicate"
 	"github.com/wherry-dev/wherry/controller/reconcile"
+	"github.com/wherry-dev/wherry/internal/expect"
+	"github.com/wherry-dev/wherry/test/internal/harness"
 )
 
-// withoutV1 is a patch after which monitorCRD serves only v2.
+// withoutV1 is a patch after which the CRD of Monitor serves only v2.
 const withoutV1 = `{"spec": {"versions": [
-	{"name": "v1", "served": false, "storage": true, "schema": {"openAPIV3Schema": {"type": "object"}}},
-	{"name": "v2", "served": true, "storage": false, "schema": {"openAPIV3Schema": {"type": "object"}}}]}}`
+	{"name": "v1", "served": false, "storage": true,
+		"schema": {"openAPIV3Schema": {"type": "object"}}},
+	{"name": "v2", "served": true, "storage": false,
+		"schema": {"openAPIV3Schema": {"type": "object"}}}]}}`
 
-// One controller reads Monitors with TrackReads, and another one reconciles them. They still exist when their version is not served.
+// Objects still exist when their API version is no longer served. If one controller reads them with
+// TrackReads, another one that watches them must get no delete event, and the cache must keep them.
 func TestUnservedVersionDeletesNothing(t *testing.T) {
 	t.Parallel()
 	for name, cached := range map[string]bool{"cached": true, "live": false} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			f := newFixture(t)
-			group := f.ns + ".example.com"
-			crd := f.parse(monitorCRD, group)
+			crd, monitor := f.newMonitorCRD(), f.newMonitor()
 			f.must(live.Create(t.Context(), crd))
-			monitor := f.parse(`{apiVersion: %s/v1, kind: Monitor, metadata: {name: a}}`, group)
-			monitor.SetNamespace(f.ns)
-			f.eventually(func() string { return fmt.Sprint(live.Create(t.Context(), monitor.DeepCopy())) }, "<nil>")
+			harness.EventuallyWithin(t, timeout, "the Monitor is created", func() error {
+				return live.Create(t.Context(), monitor.DeepCopy())
+			})
 
 			w := &monitorWatchers{monitor: monitor}
-			f.operate(ctrl.Options{
+			f.startOperator(ctrl.Options{
 				Client: client.Options{Cache: &client.CacheOptions{Unstructured: cached}},
 				Cache:  cache.Options{DefaultWatchErrorHandler: w.watchFailed},
 			}, w.setUp)
-			f.eventually(func() string { return fmt.Sprint(w.read.Load(), w.created.Load()) }, "true true")
+			harness.Within(t, timeout, "both controllers have seen the Monitor", func() bool {
+				return w.read.Load() && w.created.Load()
+			})
 
 			f.patch(crd, withoutV1)
-			f.eventually(func() string { return fmt.Sprint(w.reported.Load() || w.deleted.Load()) }, "true")
+			harness.Within(t, timeout, "the cache has noticed that v1 is gone", func() bool {
+				return w.reported.Load() || w.deleted.Load()
+			})
+
 			if w.deleted.Load() {
 				t.Fatal("the plain watch got a delete event")
 			}
-			if err := w.cache.Get(t.Context(), client.ObjectKeyFromObject(monitor), monitor.DeepCopy()); err != nil {
-				t.Errorf("the cache has lost the object: %v", err)
-			}
+			err := w.cache.Get(t.Context(), client.ObjectKeyFromObject(monitor), monitor.DeepCopy())
+			expect.ErrorIs(t, "Get from the cache", err, nil)
 		})
 	}
 }
 
 // monitorWatchers notes what the two controllers see.
 type monitorWatchers struct {
-	monitor                          *unstructured.Unstructured
-	cache                            client.Reader
-	read, created, deleted, reported atomic.Bool
+	monitor *unstructured.Unstructured
+	cache   client.Reader
+
+	read             atomic.Bool // the controller with TrackReads has read the Monitor
+	created, deleted atomic.Bool // the plain watch got such an event
+	reported         atomic.Bool // a watch has failed with NotFound
 }
 
 func (w *monitorWatchers) watchFailed(_ context.Context, _ *toolscache.Reflector, err error) {
@@ -84,8 +94,14 @@ func (w *monitorWatchers) setUp(mgr ctrl.Manager) error {
 	if err != nil {
 		return err
 	}
-	return ctrl.NewControllerManagedBy(mgr).For(w.monitor.DeepCopy()).WithEventFilter(predicate.Funcs{
+
+	recordEvents := predicate.Funcs{
 		CreateFunc: func(event.CreateEvent) bool { w.created.Store(true); return false },
 		DeleteFunc: func(event.DeleteEvent) bool { w.deleted.Store(true); return false },
-	}).Complete(reconcile.Func(func(context.Context, ctrl.Request) (ctrl.Result, error) { return ctrl.Result{}, nil }))
+	}
+	doNothing := func(context.Context, ctrl.Request) (ctrl.Result, error) { return ctrl.Result{}, nil }
+	return ctrl.NewControllerManagedBy(mgr).
+		For(w.monitor.DeepCopy()).
+		WithEventFilter(recordEvents).
+		Complete(reconcile.Func(doNothing))
 }
