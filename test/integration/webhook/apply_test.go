@@ -6,7 +6,6 @@ package webhook_test
 import (
 	"context"
 	"encoding/pem"
-	"fmt"
 	"net/http/httptest"
 	"testing"
 
@@ -19,12 +18,13 @@ import (
 
 	"github.com/wherry-dev/wherry/client"
 	hubs "github.com/wherry-dev/wherry/client/conversion"
+	"github.com/wherry-dev/wherry/internal/expect"
 	"github.com/wherry-dev/wherry/test/envtest"
-	"github.com/wherry-dev/wherry/test/internal/harness"
 	"github.com/wherry-dev/wherry/webhook/conversion"
 )
 
-// gizmo has the tags that Wherry and kubebuilder write. With omitzero, empty metadata is left out of the JSON.
+// gizmo is the content of a kind with three identical versions. It has the JSON tags that Wherry
+// and kubebuilder generate: with omitzero, empty metadata is left out.
 type gizmo struct {
 	metav1.TypeMeta   `json:",inline"`
 	metav1.ObjectMeta `json:"metadata,omitzero"`
@@ -81,28 +81,37 @@ func copyGizmo[Src, Dst client.Object](ctx context.Context, src Src, dst Dst) er
 
 var gizmoVersions = []string{"v1", "v2", "v3"}
 
-// TestApplyInAnotherVersion changes the apiVersion of a labelled manifest that is applied server-side. To find the fields that the manifest
-// no longer has, the API server then converts a fragment of the object that lacks the metadata.
+// A server-side apply may use another apiVersion than the previous one. To find the fields to
+// remove, the API server then converts a fragment of the object that has no metadata. Each way of
+// writing a converter must cope with that.
 func TestApplyInAnotherVersion(t *testing.T) {
 	typed := []runtime.Object{&gizmoV1{}, &gizmoV2{}, &gizmoV3{}}
-	untyped := []runtime.Object{&unstructured.Unstructured{}, &unstructured.Unstructured{}, &unstructured.Unstructured{}}
+	untyped := []runtime.Object{
+		&unstructured.Unstructured{},
+		&unstructured.Unstructured{},
+		&unstructured.Unstructured{},
+	}
 	copier := func(*runtime.Scheme) (conversion.Converter, error) { return fieldCopier{}, nil }
 	functions := conversion.NewHubSpokeConverter(&gizmoV1{},
 		conversion.NewSpokeConverter(&gizmoV2{}, copyGizmo[*gizmoV1, *gizmoV2], copyGizmo[*gizmoV2, *gizmoV1]),
 		conversion.NewSpokeConverter(&gizmoV3{}, copyGizmo[*gizmoV1, *gizmoV3], copyGizmo[*gizmoV3, *gizmoV1]))
-	for name, way := range map[string]wayToConvert{
-		"methods":      {typed, nil},
-		"functions":    {typed, functions},
-		"converter":    {typed, copier},
-		"unstructured": {untyped, copier},
-	} {
+	ways := map[string]wayToConvert{
+		"methods":      {objects: typed},
+		"functions":    {objects: typed, newConverter: functions},
+		"converter":    {objects: typed, newConverter: copier},
+		"unstructured": {objects: untyped, newConverter: copier},
+	}
+
+	for name, way := range ways {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			kind := schema.GroupKind{Group: name + ".example.com", Kind: "Gizmo"}
 			c := way.install(t, kind)
 			for _, from := range gizmoVersions {
 				for _, to := range gizmoVersions {
-					t.Run(from+" to "+to, func(t *testing.T) { changeVersion(t, c, kind.WithVersion(from), kind.WithVersion(to)) })
+					t.Run(from+" to "+to, func(t *testing.T) {
+						changeVersion(t, c, kind.WithVersion(from), kind.WithVersion(to))
+					})
 				}
 			}
 		})
@@ -123,51 +132,60 @@ func (w wayToConvert) install(t *testing.T, kind schema.GroupKind) client.Client
 	}
 	if w.newConverter != nil {
 		converter, err := w.newConverter(scheme)
-		harness.Must(t, err)
-		harness.Must(t, registry.RegisterConverter(kind, converter))
+		must(t, err)
+		must(t, registry.RegisterConverter(kind, converter))
 	}
 	server := httptest.NewTLSServer(conversion.NewWebhookHandler(scheme, registry))
 	t.Cleanup(server.Close)
 
-	crd := widgetCRD(server.URL, pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: server.Certificate().Raw}))
+	ca := pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: server.Certificate().Raw})
+	crd := widgetCRD(server.URL, ca)
 	crd.Name, crd.Spec.Group = "gizmos."+kind.Group, kind.Group
 	crd.Spec.Names = apiextensionsv1.CustomResourceDefinitionNames{Plural: "gizmos", Kind: kind.Kind}
 	third := crd.Spec.Versions[1]
 	third.Name = "v3"
 	crd.Spec.Versions = append(crd.Spec.Versions, third)
+
 	options := envtest.CRDInstallOptions{CRDs: []*apiextensionsv1.CustomResourceDefinition{crd}}
 	_, err := envtest.InstallCRDs(config, options)
-	harness.Must(t, err)
-	t.Cleanup(func() { harness.Must(t, envtest.UninstallCRDs(config, options)) })
+	must(t, err)
+	t.Cleanup(func() { must(t, envtest.UninstallCRDs(config, options)) })
 
-	c, err := client.New(config, client.Options{})
-	harness.Must(t, err)
-	return c
+	return newClient(t)
 }
 
-// changeVersion applies a manifest in one version, and then a shorter one in another. Only what the second one lacks may be removed.
+// changeVersion applies a manifest in one version, and then a shorter one in another. Only what the
+// second one lacks may be removed.
 func changeVersion(t *testing.T, c client.Client, from, to schema.GroupVersionKind) {
-	apply := func(kind schema.GroupVersionKind, labels map[string]string, spec map[string]any) *unstructured.Unstructured {
-		obj := widget(kind.Version, from.Version+"-"+to.Version, spec)
+	apply := func(kind schema.GroupVersionKind, labels map[string]string, spec fields) *unstructured.Unstructured {
+		obj := newWidget(kind.Version, from.Version+"-"+to.Version, spec)
 		obj.SetGroupVersionKind(kind)
 		obj.SetLabels(labels)
-		harness.Must(t, c.Apply(t.Context(), client.ApplyConfigurationFromUnstructured(obj), client.FieldOwner("gitops")))
+		must(t, c.Apply(t.Context(), client.ApplyConfigurationFromUnstructured(obj),
+			client.FieldOwner("gitops")))
 		return obj
 	}
-	obj := apply(from, map[string]string{"app": "a", "old": "b"}, map[string]any{"size": int64(1), "colour": "red"})
-	t.Cleanup(func() { harness.Must(t, c.Delete(context.WithoutCancel(t.Context()), obj)) })
-	// Others write in the new version. Metadata that they own in the old one would be part of the fragment.
-	obj.SetGroupVersionKind(to)
-	byOthers := client.RawPatch(types.MergePatchType, []byte(`{"metadata":{"labels":{"team":"c"},"annotations":{"note":"d"}}}`))
-	harness.Must(t, c.Patch(t.Context(), obj, byOthers))
-	harness.Must(t, c.Status().Patch(t.Context(), obj, client.RawPatch(types.MergePatchType, []byte(`{"status":{"ready":true}}`))))
 
-	const want = "map[app:a team:c] map[note:d] map[size:2] map[ready:true]"
+	obj := apply(from, map[string]string{"app": "a", "old": "b"}, fields{"size": int64(1), "colour": "red"})
+	t.Cleanup(func() { must(t, c.Delete(context.WithoutCancel(t.Context()), obj)) })
+
+	// Other clients add a label, an annotation and a status, in the new version. Metadata that they
+	// own in the old one would be part of the fragment.
+	obj.SetGroupVersionKind(to)
+	byOthers := client.RawPatch(types.MergePatchType,
+		[]byte(`{"metadata":{"labels":{"team":"c"},"annotations":{"note":"d"}}}`))
+	must(t, c.Patch(t.Context(), obj, byOthers))
+	setReady := client.RawPatch(types.MergePatchType, []byte(`{"status":{"ready":true}}`))
+	must(t, c.Status().Patch(t.Context(), obj, setReady))
+
+	// The new manifest drops the label "old" and the colour. A second apply changes nothing more.
 	for range 2 {
-		after := apply(to, map[string]string{"app": "a"}, map[string]any{"size": int64(2)})
-		got := fmt.Sprint(after.GetLabels(), after.GetAnnotations(), after.Object["spec"], after.Object["status"])
-		if got != want || after.GetUID() != obj.GetUID() {
-			t.Errorf("got %s with the UID %s, want %s with %s", got, after.GetUID(), want, obj.GetUID())
-		}
+		after := apply(to, map[string]string{"app": "a"}, fields{"size": int64(2)})
+
+		expect.Equal(t, "labels", after.GetLabels(), map[string]string{"app": "a", "team": "c"})
+		expect.Equal(t, "annotations", after.GetAnnotations(), map[string]string{"note": "d"})
+		expect.Equal[any](t, "spec", after.Object["spec"], fields{"size": int64(2)})
+		expect.Equal[any](t, "status", after.Object["status"], fields{"ready": true})
+		expect.Equal(t, "UID", after.GetUID(), obj.GetUID())
 	}
 }

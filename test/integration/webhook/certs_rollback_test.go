@@ -13,62 +13,65 @@ import (
 	"k8s.io/apimachinery/pkg/runtime"
 
 	"github.com/wherry-dev/wherry/client"
+	"github.com/wherry-dev/wherry/internal/expect"
 	"github.com/wherry-dev/wherry/webhook/certs"
 )
 
-// Helm 4 and make deploy go back to an earlier release with a server-side apply.
+// Helm 4 and make deploy roll back with a server-side apply. That can only remove the conversion
+// webhook of a CRD if nobody else owns a part of it, so package certs must not own the CA bundle.
 func TestCRDCanLoseItsConversionWebhook(t *testing.T) {
 	t.Parallel()
-	check := func(err error) {
-		t.Helper()
-		if err != nil {
-			t.Fatal(err)
-		}
-	}
-	c, err := client.New(config, client.Options{})
-	check(err)
-	crd := widgetCRD(at("/convert"), nil)
+	c := newClient(t)
+	crd := widgetCRD(webhookURL("/convert"), nil)
 	crd.TypeMeta = metav1.TypeMeta{APIVersion: "apiextensions.k8s.io/v1", Kind: "CustomResourceDefinition"}
 	crd.Name, crd.Spec.Group = "widgets.rollback.example.com", "rollback.example.com"
-	live := &unstructured.Unstructured{}
-	apply := func() {
+	stored := &unstructured.Unstructured{} // the server's last response
+	applyCRD := func() {
 		t.Helper()
-		live.Object, err = runtime.DefaultUnstructuredConverter.ToUnstructured(crd)
-		check(err)
-		delete(live.Object, "status")
-		check(c.Apply(t.Context(), client.ApplyConfigurationFromUnstructured(live), client.FieldOwner("installer")))
+		content, err := runtime.DefaultUnstructuredConverter.ToUnstructured(crd)
+		must(t, err)
+		stored.Object = content
+		delete(stored.Object, "status")
+		must(t, c.Apply(t.Context(), client.ApplyConfigurationFromUnstructured(stored),
+			client.FieldOwner("installer")))
 	}
-	conversion := func(path ...string) string {
-		text, _, _ := unstructured.NestedString(live.Object, append([]string{"spec", "conversion"}, path...)...)
+	conversionField := func(path ...string) string {
+		text, _, _ := unstructured.NestedString(stored.Object,
+			append([]string{"spec", "conversion"}, path...)...)
 		return text
 	}
-	apply()
-	t.Cleanup(func() { check(c.Delete(context.Background(), live)) })
+
+	// Install a release with a conversion webhook, and let package certs add the CA.
+	applyCRD()
+	t.Cleanup(func() { must(t, c.Delete(context.Background(), stored)) })
 	startReplica(t, freePort(t), certs.Options{
-		Namespace: "default", Secret: "rollback", Hosts: []string{"127.0.0.1"}, CustomResourceDefinitions: []string{crd.Name},
+		Namespace:                 "default",
+		Secret:                    "rollback",
+		Hosts:                     []string{"127.0.0.1"},
+		CustomResourceDefinitions: []string{crd.Name},
 	})
 	eventually(t, "the CRD has a CA without a manager", func() error {
-		check(c.Get(t.Context(), client.ObjectKeyFromObject(live), live))
-		for _, entry := range live.GetManagedFields() {
+		must(t, c.Get(t.Context(), client.ObjectKeyFromObject(stored), stored))
+		for _, entry := range stored.GetManagedFields() {
 			if entry.Manager != "installer" && entry.Subresource == "" {
 				return errors.New("one manager is " + entry.Manager)
 			}
 		}
-		if conversion("webhook", "clientConfig", "caBundle") == "" {
+		if conversionField("webhook", "clientConfig", "caBundle") == "" {
 			return errors.New("there is no CA")
 		}
 		return nil
 	})
 
+	// An upgrade keeps the CA.
 	crd.Spec.Names.ShortNames = []string{"back"}
-	apply()
-	if conversion("webhook", "clientConfig", "caBundle") == "" {
+	applyCRD()
+	if conversionField("webhook", "clientConfig", "caBundle") == "" {
 		t.Error("the next release has removed the CA")
 	}
 
+	// A rollback to a release with one version removes the webhook.
 	crd.Spec.Versions, crd.Spec.Conversion = crd.Spec.Versions[:1], nil
-	apply()
-	if got := conversion("strategy"); got != "None" {
-		t.Errorf("the earlier release has the strategy %q, want None", got)
-	}
+	applyCRD()
+	expect.Equal(t, "strategy after the rollback", conversionField("strategy"), "None")
 }

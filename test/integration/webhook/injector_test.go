@@ -21,6 +21,7 @@ import (
 	"github.com/wherry-dev/wherry/webhook/admission"
 )
 
+// injectProxy adds a sidecar to each pod that has none. docs/webhooks.md links to it as an example.
 func injectProxy(_ context.Context, req admission.Request) admission.Response {
 	if req.Operation == admissionv1.Delete {
 		return admission.Allowed("")
@@ -39,6 +40,7 @@ func injectProxy(_ context.Context, req admission.Request) admission.Response {
 	return admission.PatchResponseFromRaw(req.Object.Raw, changed)
 }
 
+// proxyContainer returns a container that the restricted Pod Security level accepts.
 func proxyContainer() corev1.Container {
 	size := corev1.ResourceList{
 		"cpu":    resource.MustParse("50m"),
@@ -61,54 +63,77 @@ func proxyContainer() corev1.Container {
 	}
 }
 
+// serveInjector makes the API server call injectProxy for objects whose hookLabel is "injector".
+func serveInjector(t *testing.T) client.Client {
+	handlers := map[string]admission.Handler{"injector": admission.HandlerFunc(injectProxy)}
+	return serveLabelled(t, labelledHooks{mutating: handlers})
+}
+
+// The injected container must not make a restricted namespace reject the pod.
 func TestInjectorInRestrictedNamespace(t *testing.T) {
-	c := serveLabelled(t, labelledHooks{mutating: map[string]admission.Handler{"injector": admission.HandlerFunc(injectProxy)}})
+	c := serveInjector(t)
 	namespace := &corev1.Namespace{}
-	namespace.GenerateName, namespace.Labels = "restricted-", map[string]string{"pod-security.kubernetes.io/enforce": "restricted"}
-	create(t, c, namespace)
-	app := proxyContainer()
+	namespace.GenerateName = "restricted-"
+	namespace.Labels = map[string]string{"pod-security.kubernetes.io/enforce": "restricted"}
+	createForTest(t, c, namespace)
+	app := proxyContainer() // for its security context
 	app.Name = "app"
 	pod := &corev1.Pod{
-		ObjectMeta: metav1.ObjectMeta{Namespace: namespace.Name, Name: "injected", Labels: map[string]string{hookLabel: "injector"}},
-		Spec:       corev1.PodSpec{Containers: []corev1.Container{app}},
+		ObjectMeta: metav1.ObjectMeta{
+			Namespace: namespace.Name,
+			Name:      "injected",
+			Labels:    map[string]string{hookLabel: "injector"},
+		},
+		Spec: corev1.PodSpec{Containers: []corev1.Container{app}},
 	}
-	eventually(t, "the pod can be created", func() error { return c.Create(t.Context(), pod, client.DryRunAll) })
+
+	eventually(t, "the pod can be created", func() error {
+		return c.Create(t.Context(), pod, client.DryRunAll)
+	})
+
 	if len(pod.Spec.Containers) != 2 {
 		t.Errorf("got the containers %v, want app and proxy", pod.Spec.Containers)
 	}
 }
 
-// TestInjector creates, updates and deletes a pod through a webhook that adds a container.
+// Through its whole life, a pod has the sidecar exactly once, and the webhook changes nothing else.
 func TestInjector(t *testing.T) {
-	c := serveLabelled(t, labelledHooks{mutating: map[string]admission.Handler{"injector": admission.HandlerFunc(injectProxy)}})
+	c := serveInjector(t)
 	ctx := t.Context()
 	newPod := func(hook string, containers ...corev1.Container) *corev1.Pod {
 		return &corev1.Pod{
-			ObjectMeta: metav1.ObjectMeta{Namespace: "default", Name: "injected", Labels: map[string]string{hookLabel: hook}},
-			Spec:       corev1.PodSpec{Containers: containers, AutomountServiceAccountToken: new(false)},
+			ObjectMeta: metav1.ObjectMeta{
+				Namespace: "default",
+				Name:      "injected",
+				Labels:    map[string]string{hookLabel: hook},
+			},
+			Spec: corev1.PodSpec{Containers: containers, AutomountServiceAccountToken: new(false)},
 		}
 	}
 	app, proxy := corev1.Container{Name: "app", Image: "app:1"}, proxyContainer()
-	// The server's own defaults for a pod that has both containers. It may first have to create the service account.
+
+	// The expected spec is what the server makes of a pod with both containers, without the
+	// webhook. The server may first have to create the service account.
 	want := newPod("none", app, proxy)
 	eventually(t, "a pod can be created", func() error { return c.Create(ctx, want, client.DryRunAll) })
-	check := func(what string, pod *corev1.Pod, err error) {
+	expectWantedSpec := func(what string, pod *corev1.Pod, err error) {
 		t.Helper()
 		if err != nil || !equality.Semantic.DeepEqual(pod.Spec, want.Spec) {
 			t.Fatalf("%s: %v\ngot  %v\nwant %v", what, err, &pod.Spec, &want.Spec)
 		}
 	}
-	complete, pod := newPod("injector", app, proxy), newPod("injector", app)
-	check("create with the proxy", complete, c.Create(ctx, complete, client.DryRunAll))
-	check("create", pod, c.Create(ctx, pod))
+
+	withProxy, pod := newPod("injector", app, proxy), newPod("injector", app)
+	expectWantedSpec("create with the proxy", withProxy, c.Create(ctx, withProxy, client.DryRunAll))
+	expectWantedSpec("create", pod, c.Create(ctx, pod))
+
 	pod.Spec.Containers[0].Image, want.Spec.Containers[0].Image = "app:2", "app:2"
-	check("update", pod, c.Update(ctx, pod))
-	check("update again", pod, c.Update(ctx, pod))
-	check("update the status", pod, c.Status().Update(ctx, pod))
-	if err := c.Delete(ctx, pod); err != nil {
-		t.Fatal(err)
-	}
+	expectWantedSpec("update", pod, c.Update(ctx, pod))
+	expectWantedSpec("update again", pod, c.Update(ctx, pod))
+	expectWantedSpec("update the status", pod, c.Status().Update(ctx, pod))
+
+	must(t, c.Delete(ctx, pod))
 	if err := c.Get(ctx, client.ObjectKeyFromObject(pod), pod); !apierrors.IsNotFound(err) {
-		t.Errorf("after the deletion: %v", err)
+		t.Errorf("after the deletion: got %v, want NotFound", err)
 	}
 }

@@ -20,37 +20,52 @@ import (
 	"github.com/wherry-dev/wherry/webhook/admission"
 )
 
-// TestUnreadableReviewsDoNotBypass checks that a webhook with failurePolicy Ignore denies objects whose review it cannot decode.
+// A webhook must deny an object whose review is too large or too deep to decode. If it failed
+// instead, the failurePolicy Ignore would let the object pass unchecked.
 func TestUnreadableReviewsDoNotBypass(t *testing.T) {
 	deny := admission.HandlerFunc(denyAll)
 	c := serveLabelled(t, labelledHooks{
-		mutating: map[string]admission.Handler{"deny-m": deny}, validating: map[string]admission.Handler{"deny-v": deny}, ignoreFailures: true,
+		mutating:       map[string]admission.Handler{"deny-m": deny},
+		validating:     map[string]admission.Handler{"deny-v": deny},
+		ignoreFailures: true,
 	})
-	denied := func(what string, err error, says string) {
+	expectDenied := func(what string, err error, wantReason string) {
 		t.Helper()
-		if err == nil || !strings.Contains(err.Error(), "denied the request") || !strings.Contains(err.Error(), says) {
-			t.Errorf("%s: got %.300v, want a denial with %q", what, err, says)
+		isDenial := err != nil && strings.Contains(err.Error(), "denied the request")
+		if !isDenial || !strings.Contains(err.Error(), wantReason) {
+			t.Errorf("%s: got %.300v, want a denial with %q", what, err, wantReason)
 		}
 	}
-	// In JSON each "<" takes six bytes, and the review of an update has the object twice.
-	page := &corev1.ConfigMap{ObjectMeta: metav1.ObjectMeta{Namespace: "default", Name: "page"}, Data: map[string]string{"a": strings.Repeat("<", 1<<20)}}
-	create(t, c, page)
-	for _, hook := range []string{"deny-m", "deny-v"} {
-		labels := map[string]string{hookLabel: hook}
-		large := page.DeepCopy()
-		large.Labels = labels
-		denied(hook+", large", c.Update(t.Context(), large, client.DryRunAll), "larger than 7340032 bytes")
 
-		denied(hook+", just decodable", c.Create(t.Context(), deepWidget(hook, maxJSONDepth), client.DryRunAll), "more than 256 levels")
+	// In JSON each "<" takes six bytes, and the review of an update has the object twice.
+	page := &corev1.ConfigMap{
+		ObjectMeta: metav1.ObjectMeta{Namespace: "default", Name: "page"},
+		Data:       map[string]string{"a": strings.Repeat("<", 1<<20)},
+	}
+	createForTest(t, c, page)
+
+	for _, hook := range []string{"deny-m", "deny-v"} {
+		large := page.DeepCopy()
+		large.Labels = map[string]string{hookLabel: hook}
+		err := c.Update(t.Context(), large, client.DryRunAll)
+		expectDenied(hook+", large", err, "larger than 7340032 bytes") // 7 MiB
+
+		// Go can decode this one, but it exceeds the webhook's own limit.
+		err = c.Create(t.Context(), deepWidget(hook, maxJSONDepth), client.DryRunAll)
+		expectDenied(hook+", just decodable", err, "more than 256 levels")
+
 		if sendsTooDeepReviews(t) {
-			denied(hook+", deep", c.Create(t.Context(), deepWidget(hook, maxJSONDepth+1), client.DryRunAll), "max depth")
+			err = c.Create(t.Context(), deepWidget(hook, maxJSONDepth+1), client.DryRunAll)
+			expectDenied(hook+", deep", err, "max depth")
 		}
 	}
 }
 
 // The policy Fail protects also where the API server cannot send the review.
 func TestTooDeepReviewIsRejectedUnderPolicyFail(t *testing.T) {
-	c := serveLabelled(t, labelledHooks{validating: map[string]admission.Handler{"deep": admission.HandlerFunc(denyAll)}})
+	c := serveLabelled(t, labelledHooks{
+		validating: map[string]admission.Handler{"deep": admission.HandlerFunc(denyAll)},
+	})
 	want := "failed calling webhook"
 	if sendsTooDeepReviews(t) {
 		want = "denied the request"
@@ -72,7 +87,7 @@ func deepWidget(hook string, levels int) *unstructured.Unstructured {
 	for range levels - 4 { // the review, its request, the object and its spec
 		value = []any{value}
 	}
-	deep := widget("v1", "deep", fields{"value": value})
+	deep := newWidget("v1", "deep", fields{"value": value})
 	deep.SetLabels(map[string]string{hookLabel: hook})
 	return deep
 }
@@ -82,9 +97,7 @@ func deepWidget(hook string, levels int) *unstructured.Unstructured {
 func sendsTooDeepReviews(t *testing.T) bool {
 	t.Helper()
 	server, err := discovery.NewDiscoveryClientForConfigOrDie(config).ServerVersion()
-	if err != nil {
-		t.Fatal(err)
-	}
+	must(t, err)
 	if version.Compare(server.GoVersion, "go1.27") < 0 {
 		return true
 	}
@@ -94,26 +107,35 @@ func sendsTooDeepReviews(t *testing.T) bool {
 
 // TestLargeObjects checks that the limits let ordinary large objects and lists through.
 func TestLargeObjects(t *testing.T) {
-	c := serveLabelled(t, labelledHooks{mutating: map[string]admission.Handler{"large": admission.WithDefaulter(newScheme(), validator{})}})
+	defaulter := admission.WithDefaulter(newScheme(), widgetWebhook{})
+	c := serveLabelled(t, labelledHooks{mutating: map[string]admission.Handler{"large": defaulter}})
+
+	// An object with many small values gets its default.
 	points := slices.Repeat([]any{fields{"x": int64(1)}}, 60_000)
-	w := widget("v1", "points", fields{"points": points})
+	w := newWidget("v1", "points", fields{"points": points})
 	w.SetLabels(map[string]string{hookLabel: "large"})
-	if err := c.Create(t.Context(), w, client.DryRunAll); err != nil || !reflect.DeepEqual(w.Object["spec"], fields{"points": points, "colour": "grey"}) {
-		t.Errorf("the widget with many points is refused or wrong: %v", err)
+	must(t, c.Create(t.Context(), w, client.DryRunAll))
+	if !reflect.DeepEqual(w.Object["spec"], fields{"points": points, "colour": "grey"}) {
+		t.Error("the spec is not the same points plus the default colour") // too large to print
 	}
 
-	// Together these are larger than a review may be.
+	// A list of 8 MiB is converted, although an admission review may only have 7.
 	const count = 8
 	colour := strings.Repeat("x", 1<<20)
 	for i := range count {
-		w := widget("v1", fmt.Sprint("large-", i), fields{"colour": colour})
+		w := newWidget("v1", fmt.Sprint("large-", i), fields{"colour": colour})
 		w.SetLabels(map[string]string{"size": "large"})
-		create(t, c, w)
+		createForTest(t, c, w)
 	}
 	list := &unstructured.UnstructuredList{}
 	list.SetGroupVersionKind(widgetKind.WithVersion("v2").GroupVersion().WithKind("WidgetList"))
-	eventually(t, "the list is converted", func() error { return c.List(t.Context(), list, client.MatchingLabels{"size": "large"}) })
-	if len(list.Items) != count || !reflect.DeepEqual(list.Items[count-1].Object["spec"], fields{"colour": colour}) {
-		t.Errorf("got %d widgets, or wrong ones", len(list.Items))
+	eventually(t, "the list is converted", func() error {
+		return c.List(t.Context(), list, client.MatchingLabels{"size": "large"})
+	})
+	if len(list.Items) != count {
+		t.Fatalf("got %d Widgets, want %d", len(list.Items), count)
+	}
+	if !reflect.DeepEqual(list.Items[count-1].Object["spec"], fields{"colour": colour}) {
+		t.Error("the conversion has changed the spec of the last Widget")
 	}
 }

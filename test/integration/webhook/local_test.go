@@ -4,9 +4,6 @@
 package webhook_test
 
 import (
-	"context"
-	"crypto/tls"
-	"errors"
 	"fmt"
 	"strings"
 	"testing"
@@ -18,53 +15,63 @@ import (
 
 	"github.com/wherry-dev/wherry/client"
 	"github.com/wherry-dev/wherry/controller/builder"
+	"github.com/wherry-dev/wherry/internal/expect"
 	"github.com/wherry-dev/wherry/manager"
-	metricsserver "github.com/wherry-dev/wherry/manager/metrics/server"
 	"github.com/wherry-dev/wherry/test/envtest"
-	"github.com/wherry-dev/wherry/webhook"
 	"github.com/wherry-dev/wherry/webhook/local"
 )
 
+// local.Webhooks redirects only admission webhooks to a process outside the cluster. If that
+// process also has a converter, it must warn that the API server may not call it, and say why.
 func TestLocalWebhooksWarnAboutConversions(t *testing.T) {
 	// This is the CRD as a project's make install applies it.
 	withoutWebhook := widgetCRD("", nil)
-	withoutWebhook.Spec.Conversion = &apiextensionsv1.CustomResourceConversion{Strategy: apiextensionsv1.NoneConverter}
+	withoutWebhook.Spec.Conversion = &apiextensionsv1.CustomResourceConversion{
+		Strategy: apiextensionsv1.NoneConverter,
+	}
 	restricted := rest.CopyConfig(config)
 	restricted.Impersonate.UserName = "without-permissions"
 
-	for name, c := range map[string]struct {
-		crd    *apiextensionsv1.CustomResourceDefinition
-		config *rest.Config
-		want   string
+	for name, test := range map[string]struct {
+		crd        *apiextensionsv1.CustomResourceDefinition
+		config     *rest.Config
+		wantReason string
 	}{
-		"no webhook":      {withoutWebhook, config, "has no conversion webhook"},
-		"another webhook": {widgetCRD(at("/convert"), certificate.CABundle), config, "another process"},
-		"no permission":   {withoutWebhook, restricted, `cannot get resource \"customresourcedefinitions\"`},
+		"no webhook": {crd: withoutWebhook, config: config, wantReason: "has no conversion webhook"},
+		"another webhook": {
+			crd:        widgetCRD(webhookURL("/convert"), certificate.CABundle),
+			config:     config,
+			wantReason: "another process",
+		},
+		"no permission": {
+			crd:        withoutWebhook,
+			config:     restricted,
+			wantReason: `cannot get resource \"customresourcedefinitions\"`,
+		},
 	} {
 		t.Run(name, func(t *testing.T) {
-			installWidgets(t, c.crd)
-			t.Cleanup(func() { installWidgets(t, widgetCRD(at("/convert"), certificate.CABundle)) })
+			installWidgets(t, test.crd)
+			t.Cleanup(func() { installWidgets(t, widgetCRD(webhookURL("/convert"), certificate.CABundle)) })
 
-			warning := conversionWarning(t, c.config)
+			warning := conversionWarning(t, test.config)
 
-			for _, part := range []string{c.want, "Widget.example.com", "make run"} {
-				if !strings.Contains(warning, part) {
-					t.Errorf("got the warning %s, want one with %s", warning, part)
-				}
-			}
+			expect.Contains(t, "the warning", warning, test.wantReason)
+			expect.Contains(t, "the warning", warning, "Widget.example.com")
+			expect.Contains(t, "the warning", warning, "make run")
 		})
 	}
 }
 
+// installWidgets replaces the CRD that all tests share.
 func installWidgets(t *testing.T, crd *apiextensionsv1.CustomResourceDefinition) {
 	t.Helper()
 	options := envtest.CRDInstallOptions{CRDs: []*apiextensionsv1.CustomResourceDefinition{crd.DeepCopy()}}
-	if _, err := envtest.InstallCRDs(config, options); err != nil {
-		t.Fatal(err)
-	}
+	_, err := envtest.InstallCRDs(config, options)
+	must(t, err)
 }
 
-// conversionWarning runs a manager with local.Webhooks and a converter until it warns about lost fields.
+// conversionWarning runs a manager with local.Webhooks and a converter until it warns about lost
+// fields.
 func conversionWarning(t *testing.T, cfg *rest.Config) string {
 	t.Helper()
 	warnings := make(chan string, 10)
@@ -75,34 +82,22 @@ func conversionWarning(t *testing.T, cfg *rest.Config) string {
 	}, funcr.Options{})
 
 	port := freePort(t)
-	m, err := manager.New(cfg, manager.Options{
-		Scheme:  newScheme(),
-		Logger:  logger,
-		Metrics: metricsserver.Options{BindAddress: "0"},
-		// A cached read of the CRD would need the verbs list and watch.
-		Client:        client.Options{Cache: &client.CacheOptions{Unstructured: true}},
-		WebhookServer: webhook.NewServer(webhook.Options{Host: "127.0.0.1", Port: port, TLSOpts: []func(*tls.Config){certificate.TLS}}),
-	})
-	if err != nil {
-		t.Fatal(err)
-	}
-	err = errors.Join(
-		builder.WebhookManagedBy(m, &WidgetV1{}).WithConverter(widgetConverter()).Complete(),
-		m.Add(&local.Webhooks{Client: m.GetClient(), Server: m.GetWebhookServer(), Address: fmt.Sprint("127.0.0.1:", port)}),
-	)
-	if err != nil {
-		t.Fatal(err)
-	}
+	options := managerOptions(port)
+	options.Logger = logger
+	// The CRD must still be read from the server. A cached read would need the verbs list and
+	// watch.
+	options.Client.Cache = &client.CacheOptions{Unstructured: true}
+	m, err := manager.New(cfg, options)
+	must(t, err)
+	must(t, builder.WebhookManagedBy(m, &WidgetV1{}).WithConverter(widgetConverter()).Complete())
+	must(t, m.Add(&local.Webhooks{
+		Client:  m.GetClient(),
+		Server:  m.GetWebhookServer(),
+		Address: fmt.Sprint("127.0.0.1:", port),
+	}))
 
-	ctx, cancel := context.WithCancel(t.Context())
-	ended := make(chan error, 1)
-	go func() { ended <- m.Start(ctx) }()
-	defer func() {
-		cancel()
-		if err := <-ended; err != nil {
-			t.Errorf("the manager returned %v, want nil", err)
-		}
-	}()
+	stop := runInBackground(t, m)
+	defer stop()
 
 	select {
 	case warning := <-warnings:

@@ -28,77 +28,100 @@ import (
 // fields is a spec or a status.
 type fields = map[string]any
 
-// greyFromRaw is a raw handler that does what validator.Default does.
+// greyFromRaw is a raw handler that sets the default colour, as widgetWebhook.Default does.
 func greyFromRaw(_ context.Context, req admission.Request) admission.Response {
-	var changed []byte
-	if req.Operation != admissionv1.Delete {
-		w := &unstructured.Unstructured{}
-		err := json.Unmarshal(req.Object.Raw, w)
-		if _, found, _ := unstructured.NestedString(w.Object, "spec", "colour"); err == nil && !found {
-			err = unstructured.SetNestedField(w.Object, "grey", "spec", "colour")
-		}
-		if err == nil {
-			changed, err = json.Marshal(w)
-		}
-		if err != nil {
-			return admission.Errored(http.StatusBadRequest, err)
-		}
+	if req.Operation == admissionv1.Delete {
+		return admission.PatchResponseFromRaw(req.Object.Raw, nil) // there is no object
+	}
+	changed, err := withDefaultColour(req.Object.Raw)
+	if err != nil {
+		return admission.Errored(http.StatusBadRequest, err)
 	}
 	return admission.PatchResponseFromRaw(req.Object.Raw, changed)
 }
 
-// untyped is validator for the deprecated functions.
-type untyped struct{ typed validator }
+func withDefaultColour(raw []byte) ([]byte, error) {
+	w := &unstructured.Unstructured{}
+	if err := json.Unmarshal(raw, w); err != nil {
+		return nil, err
+	}
+	if _, found, _ := unstructured.NestedString(w.Object, "spec", "colour"); !found {
+		if err := unstructured.SetNestedField(w.Object, "grey", "spec", "colour"); err != nil {
+			return nil, err
+		}
+	}
+	return json.Marshal(w)
+}
 
-func (u untyped) Default(ctx context.Context, obj runtime.Object) error {
+// untypedWebhook adapts widgetWebhook to the deprecated interfaces, which take a runtime.Object.
+type untypedWebhook struct{ typed widgetWebhook }
+
+func (u untypedWebhook) Default(ctx context.Context, obj runtime.Object) error {
 	return u.typed.Default(ctx, obj.(*WidgetV1))
 }
 
-func (u untyped) ValidateCreate(ctx context.Context, obj runtime.Object) (admission.Warnings, error) {
+func (u untypedWebhook) ValidateCreate(ctx context.Context, obj runtime.Object) (admission.Warnings, error) {
 	return u.typed.ValidateCreate(ctx, obj.(*WidgetV1))
 }
 
-func (u untyped) ValidateUpdate(ctx context.Context, old, obj runtime.Object) (admission.Warnings, error) {
+func (u untypedWebhook) ValidateUpdate(
+	ctx context.Context, old, obj runtime.Object,
+) (admission.Warnings, error) {
 	return u.typed.ValidateUpdate(ctx, old.(*WidgetV1), obj.(*WidgetV1))
 }
 
-func (u untyped) ValidateDelete(ctx context.Context, obj runtime.Object) (admission.Warnings, error) {
+func (u untypedWebhook) ValidateDelete(ctx context.Context, obj runtime.Object) (admission.Warnings, error) {
 	return u.typed.ValidateDelete(ctx, obj.(*WidgetV1))
 }
 
-// TestPlainCases sends the everyday writes through each kind of webhook.
+// Everyday writes must pass through each kind of webhook, and nothing but the default may change.
 func TestPlainCases(t *testing.T) {
 	scheme := newScheme()
-	raw, defaulter, checker := admission.HandlerFunc(greyFromRaw), admission.WithDefaulter(scheme, validator{}), admission.WithValidator(scheme, validator{})
+	raw := admission.HandlerFunc(greyFromRaw)
+	defaulter := admission.WithDefaulter(scheme, widgetWebhook{})
+	validator := admission.WithValidator(scheme, widgetWebhook{})
 	mutating := map[string]admission.Handler{
-		"raw":                  raw,
-		"defaulter":            defaulter,
-		"strict-defaulter":     admission.WithDefaulter(scheme, validator{}, admission.DefaulterRemoveUnknownOrOmitableFields),
-		"deprecated-defaulter": admission.WithCustomDefaulter(scheme, &WidgetV1{}, untyped{}), //nolint:staticcheck // still supported
+		"raw":       raw,
+		"defaulter": defaulter,
+		"strict-defaulter": admission.WithDefaulter(scheme, widgetWebhook{},
+			admission.DefaulterRemoveUnknownOrOmitableFields),
+		//nolint:staticcheck // still supported
+		"deprecated-defaulter": admission.WithCustomDefaulter(scheme, &WidgetV1{}, untypedWebhook{}),
 		"multi-mutating":       admission.MultiMutatingHandler(raw, defaulter, raw),
 	}
 	validating := map[string]admission.Handler{
-		"validator":            checker,
-		"deprecated-validator": admission.WithCustomValidator(scheme, &WidgetV1{}, untyped{}), //nolint:staticcheck // still supported
-		"multi-validating":     admission.MultiValidatingHandler(checker, checker),
+		"validator": validator,
+		//nolint:staticcheck // still supported
+		"deprecated-validator": admission.WithCustomValidator(scheme, &WidgetV1{}, untypedWebhook{}),
+		"multi-validating":     admission.MultiValidatingHandler(validator, validator),
 	}
 	c := serveLabelled(t, labelledHooks{mutating: mutating, validating: validating})
+
 	for _, hook := range slices.Sorted(maps.Keys(mutating)) {
 		t.Run(hook, func(t *testing.T) {
-			plainWrites{T: t, client: c, hook: hook, path: "/" + hook, version: "v1", unit: "size", colour: "grey"}.run()
+			wc := webhookCase{
+				T:             t,
+				client:        c,
+				hook:          hook,
+				path:          "/" + hook,
+				version:       "v1",
+				sizeField:     "size",
+				defaultColour: "grey",
+			}
+			wc.checkLifeCycle()
 		})
 	}
 	for _, hook := range slices.Sorted(maps.Keys(validating)) {
 		t.Run(hook, func(t *testing.T) {
-			p := plainWrites{T: t, client: c, hook: hook, path: "/" + hook, version: "v1", unit: "size"}
-			p.run()
-			p.denials()
+			wc := webhookCase{T: t, client: c, hook: hook, path: "/" + hook, version: "v1", sizeField: "size"}
+			wc.checkLifeCycle()
+			wc.checkDenials()
 		})
 	}
 	t.Run("conversion", func(t *testing.T) {
-		p := plainWrites{T: t, client: c, hook: "none", path: "/convert", version: "v2", unit: "millis"}
-		p.cachedReads = getsFromWatchCache(t)
-		p.run()
+		wc := webhookCase{T: t, client: c, hook: "none", path: "/convert", version: "v2", sizeField: "millis"}
+		wc.cachedReads = getsFromWatchCache(t)
+		wc.checkLifeCycle()
 	})
 }
 
@@ -107,144 +130,158 @@ func TestPlainCases(t *testing.T) {
 func getsFromWatchCache(t *testing.T) bool {
 	t.Helper()
 	server, err := discovery.NewDiscoveryClientForConfigOrDie(config).ServerVersion()
-	if err != nil {
-		t.Fatal(err)
-	}
+	must(t, err)
 	return version.MustParseGeneric(server.GitVersion).AtLeast(version.MajorMinor(1, 38))
 }
 
-// plainWrites writes widgets that one webhook is called for.
-type plainWrites struct {
+// webhookCase writes widgets that one webhook is called for.
+type webhookCase struct {
 	*testing.T
-	client     client.Client
-	hook, path string
-	version    string
-	unit       string // the field for the size in this version
-	colour     string // the default that the webhook sets, if any
+	client        client.Client
+	hook          string // the value of hookLabel that selects the webhook
+	path          string // where the webhook is served
+	version       string
+	sizeField     string // the field for the size in this version
+	defaultColour string // the default that the webhook sets, if any
 
 	cachedReads bool // whether a request that only reads an object may do without the webhook
 }
 
-func (p plainWrites) widget(name string, spec fields) *unstructured.Unstructured {
-	w := widget(p.version, name, maps.Clone(spec))
+func (wc webhookCase) widget(name string, spec fields) *unstructured.Unstructured {
+	w := newWidget(wc.version, name, maps.Clone(spec))
 	if spec == nil {
 		delete(w.Object, "spec")
 	}
-	w.SetLabels(map[string]string{hookLabel: p.hook})
+	w.SetLabels(map[string]string{hookLabel: wc.hook})
 	return w
 }
 
 // defaulted returns the widget that the server must make of this spec.
-func (p plainWrites) defaulted(name string, spec fields) *unstructured.Unstructured {
-	if p.colour != "" {
-		with := fields{"colour": p.colour}
+func (wc webhookCase) defaulted(name string, spec fields) *unstructured.Unstructured {
+	if wc.defaultColour != "" {
+		with := fields{"colour": wc.defaultColour}
 		maps.Copy(with, spec)
 		spec = with
-	} else if spec == nil && p.version == "v2" {
+	} else if spec == nil && wc.version == "v2" {
 		spec = fields{} // the Go types always have a spec
 	}
-	return p.widget(name, spec)
+	return wc.widget(name, spec)
 }
 
-// write checks that a write calls the webhook, and succeeds with the whole of want as its result.
-func (p plainWrites) write(what string, got, want *unstructured.Unstructured, do func() error) {
-	p.Helper()
-	before := requests(p.T, p.path)
+// checkWrite calls do, which sends a request and leaves the response in got. The request must reach
+// the webhook, and got must then equal want, except for the metadata that the server sets.
+func (wc webhookCase) checkWrite(what string, got, want *unstructured.Unstructured, do func() error) {
+	wc.Helper()
+	before := requestCount(wc.T, wc.path)
 	if err := do(); err != nil {
-		p.Fatalf("%s: %v", what, err)
+		wc.Fatalf("%s: %v", what, err)
 	}
-	eventually(p.T, what+" calls the webhook", func() error { // a request is counted after its response
-		if requests(p.T, p.path) == before {
+	eventually(wc.T, what+" calls the webhook", func() error { // a request is counted after its response
+		if requestCount(wc.T, wc.path) == before {
 			return errors.New("it was not called")
 		}
 		return nil
 	})
-	p.compare(what, got, want)
+	wc.compare(what, got, want)
 }
 
-// read is write for a request that only reads the stored object.
-func (p plainWrites) read(what string, got, want *unstructured.Unstructured, do func() error) {
-	p.Helper()
-	if !p.cachedReads {
-		p.write(what, got, want, do)
+// checkRead is checkWrite for a request that only reads the stored object.
+func (wc webhookCase) checkRead(what string, got, want *unstructured.Unstructured, do func() error) {
+	wc.Helper()
+	if !wc.cachedReads {
+		wc.checkWrite(what, got, want, do)
 		return
 	}
 	if err := do(); err != nil {
-		p.Fatalf("%s: %v", what, err)
+		wc.Fatalf("%s: %v", what, err)
 	}
-	p.compare(what, got, want)
+	wc.compare(what, got, want)
 }
 
-func (p plainWrites) compare(what string, got, want *unstructured.Unstructured) {
-	p.Helper()
+func (wc webhookCase) compare(what string, got, want *unstructured.Unstructured) {
+	wc.Helper()
 	if got := withoutServerFields(got); !reflect.DeepEqual(got, want.Object) {
-		p.Errorf("%s:\ngot  %v\nwant %v", what, got, want.Object)
+		wc.Errorf("%s:\ngot  %v\nwant %v", what, got, want.Object)
 	}
 }
 
 func withoutServerFields(obj *unstructured.Unstructured) fields {
 	content := obj.DeepCopy().Object
-	for _, name := range []string{"uid", "resourceVersion", "generation", "creationTimestamp", "managedFields"} {
+	for _, name := range []string{
+		"uid",
+		"resourceVersion",
+		"generation",
+		"creationTimestamp",
+		"managedFields",
+	} {
 		unstructured.RemoveNestedField(content, "metadata", name)
 	}
 	return content
 }
 
-func (p plainWrites) run() {
-	ctx, c := p.Context(), p.client
+// checkLifeCycle creates, updates and deletes a Widget that needs the default, one that does not,
+// and one without a spec.
+func (wc webhookCase) checkLifeCycle() {
+	ctx, c := wc.Context(), wc.client
 	for name, spec := range map[string]fields{
-		"changed":   {p.unit: int64(1000)},
-		"unchanged": {p.unit: int64(1000), "colour": "red"},
+		"changed":   {wc.sizeField: int64(1000)},
+		"unchanged": {wc.sizeField: int64(1000), "colour": "red"},
 		"empty":     nil,
 	} {
-		name = p.hook + "-" + name
-		w, want := p.widget(name, spec), p.defaulted(name, spec)
-		p.write(name+": dry run", w, want, func() error { return c.Create(ctx, w, client.DryRunAll) })
-		w = p.widget(name, spec)
-		p.write(name+": create", w, want, func() error { return c.Create(ctx, w) })
+		name = wc.hook + "-" + name
+		w, want := wc.widget(name, spec), wc.defaulted(name, spec)
+		wc.checkWrite(name+": dry run", w, want, func() error { return c.Create(ctx, w, client.DryRunAll) })
+		w = wc.widget(name, spec)
+		wc.checkWrite(name+": create", w, want, func() error { return c.Create(ctx, w) })
 
 		created := w.GetGeneration()
-		p.write(name+": the same again", w, want, func() error { return c.Update(ctx, w) })
+		wc.checkWrite(name+": the same again", w, want, func() error { return c.Update(ctx, w) })
 		if w.GetGeneration() != created {
-			p.Errorf("%s: an update without a change made generation %d", name, w.GetGeneration())
+			wc.Errorf("%s: an update without a change made generation %d", name, w.GetGeneration())
 		}
-		w.Object["spec"], want = fields{p.unit: int64(2000)}, p.defaulted(name, fields{p.unit: int64(2000)})
-		p.write(name+": update", w, want, func() error { return c.Update(ctx, w) })
-		w.Object["status"], want.Object["status"] = fields{"ready": true}, fields{"ready": true}
-		p.write(name+": status", w, want, func() error { return c.Status().Update(ctx, w) })
 
-		p.read(name+": delete as a dry run", w, want, func() error {
-			return errors.Join(c.Delete(ctx, w.DeepCopy(), client.DryRunAll), c.Get(ctx, client.ObjectKeyFromObject(w), w))
+		w.Object["spec"] = fields{wc.sizeField: int64(2000)}
+		want = wc.defaulted(name, fields{wc.sizeField: int64(2000)})
+		wc.checkWrite(name+": update", w, want, func() error { return c.Update(ctx, w) })
+
+		w.Object["status"], want.Object["status"] = fields{"ready": true}, fields{"ready": true}
+		wc.checkWrite(name+": status", w, want, func() error { return c.Status().Update(ctx, w) })
+
+		wc.checkRead(name+": delete as a dry run", w, want, func() error {
+			return errors.Join(c.Delete(ctx, w.DeepCopy(), client.DryRunAll),
+				c.Get(ctx, client.ObjectKeyFromObject(w), w))
 		})
-		p.write(name+": delete", w, want, func() error { return c.Delete(ctx, w.DeepCopy()) })
+		wc.checkWrite(name+": delete", w, want, func() error { return c.Delete(ctx, w.DeepCopy()) })
 		if err := c.Get(ctx, client.ObjectKeyFromObject(w), w); !apierrors.IsNotFound(err) {
-			p.Errorf("%s: after the deletion: %v", name, err)
+			wc.Errorf("%s: after the deletion: got %v, want NotFound", name, err)
 		}
 	}
 }
 
-// denials checks that validator can deny each verb.
-func (p plainWrites) denials() {
-	ctx, c := p.Context(), p.client
-	denied := func(err error, text string) {
-		p.Helper()
+// checkDenials checks that widgetWebhook can deny each verb.
+func (wc webhookCase) checkDenials() {
+	ctx, c := wc.Context(), wc.client
+	expectDenied := func(err error, text string) {
+		wc.Helper()
 		if !apierrors.IsForbidden(err) || !strings.HasSuffix(err.Error(), "denied the request: "+text) {
-			p.Errorf("got %v, want a denial with %q", err, text)
+			wc.Errorf("got %v, want a denial with %q", err, text)
 		}
 	}
-	denied(c.Create(ctx, p.widget("plain", nil)), "not allowed")
-	denied(c.Create(ctx, p.widget("plain", nil), client.DryRunAll), "not allowed")
-	w := p.widget("kept", nil)
-	w.SetLabels(map[string]string{hookLabel: p.hook, "keep": "yes"})
-	if err := c.Create(ctx, w); err != nil {
-		p.Fatal(err)
-	}
+
+	// It denies the name "plain".
+	expectDenied(c.Create(ctx, wc.widget("plain", nil)), "not allowed")
+	expectDenied(c.Create(ctx, wc.widget("plain", nil), client.DryRunAll), "not allowed")
+
+	// It denies a negative size, and the deletion of a Widget with the label "keep".
+	w := wc.widget("kept", nil)
+	w.SetLabels(map[string]string{hookLabel: wc.hook, "keep": "yes"})
+	must(wc.T, c.Create(ctx, w))
 	negative := w.DeepCopy()
 	negative.Object["spec"] = fields{"size": int64(-1)}
-	denied(c.Update(ctx, negative), "negative")
-	denied(c.Delete(ctx, w), "must not be deleted")
+	expectDenied(c.Update(ctx, negative), "negative")
+	expectDenied(c.Delete(ctx, w), "must not be deleted")
+
 	w.SetLabels(nil)
-	if err := errors.Join(c.Update(ctx, w), c.Delete(ctx, w)); err != nil {
-		p.Error(err)
-	}
+	must(wc.T, c.Update(ctx, w))
+	must(wc.T, c.Delete(ctx, w))
 }

@@ -5,7 +5,6 @@ package webhook_test
 
 import (
 	"context"
-	"crypto/tls"
 	"encoding/base64"
 	"fmt"
 	"os"
@@ -28,36 +27,41 @@ import (
 	"github.com/wherry-dev/wherry/controller/builder"
 	"github.com/wherry-dev/wherry/controller/reconcile"
 	"github.com/wherry-dev/wherry/manager"
-	metricsserver "github.com/wherry-dev/wherry/manager/metrics/server"
-	"github.com/wherry-dev/wherry/test/internal/harness"
-	"github.com/wherry-dev/wherry/webhook"
 	"github.com/wherry-dev/wherry/webhook/admission"
 )
 
-// TestCorrectAStoredObject follows the steps of docs/debugging.md.
+// After a field has changed its type, the webhooks cannot decode stored objects, and deny even the
+// update that would correct them. The commands of docs/debugging.md must repair the Widget "shop",
+// even if it is being deleted, without turning off validation for others.
 func TestCorrectAStoredObject(t *testing.T) {
 	for _, state := range []string{"live", "deleted"} {
 		t.Run(state, func(t *testing.T) {
-			r := newRetyping(t)
+			f := newRetypeFixture(t)
 			if state == "deleted" {
-				harness.Must(t, r.Delete(t.Context(), r.widget("shop")))
+				must(t, f.Delete(t.Context(), f.widget("shop")))
 			}
-			const correction, blame = `{"spec":{"size":3}}`, "the stored object cannot be decoded into the operator's Go type"
-			r.awaitDenial("other", correction, `"vwidget-v1.kb.io" denied the request: `+blame)
-			r.awaitDenial("shop", `{"metadata":{"finalizers":null}}`, `"mwidget-v1.kb.io" denied the request: `+blame)
+
+			const (
+				correction  = `{"spec":{"size":3}}`
+				undecodable = "the stored object cannot be decoded into the operator's Go type"
+			)
+			f.awaitDenial("other", correction, `"vwidget-v1.kb.io" denied the request: `+undecodable)
+			f.awaitDenial("shop", `{"metadata":{"finalizers":null}}`,
+				`"mwidget-v1.kb.io" denied the request: `+undecodable)
 
 			for _, command := range repairCommands(t) {
-				eventually(t, command, func() error { return r.kubectlPatch(command) })
-				r.awaitDenial("other", correction, blame)
+				eventually(t, command, func() error { return f.kubectlPatch(command) })
+				f.awaitDenial("other", correction, undecodable)
 			}
 
+			// The repaired Widget is validated and reconciled again.
 			if state == "live" {
-				r.awaitDenial("shop", `{"spec":{"size":-1}}`, "negative")
-				harness.Must(t, r.Delete(t.Context(), r.widget("shop")))
+				f.awaitDenial("shop", `{"spec":{"size":-1}}`, "negative")
+				must(t, f.Delete(t.Context(), f.widget("shop")))
 			}
 			eventually(t, "the reconciler has removed the finalizer", func() error {
-				shop := r.widget("shop")
-				if err := r.Get(t.Context(), client.ObjectKeyFromObject(shop), shop); !apierrors.IsNotFound(err) {
+				shop := f.widget("shop")
+				if err := f.Get(t.Context(), client.ObjectKeyFromObject(shop), shop); !apierrors.IsNotFound(err) {
 					return fmt.Errorf("got %v and %v, want NotFound", shop, err)
 				}
 				return nil
@@ -66,15 +70,17 @@ func TestCorrectAStoredObject(t *testing.T) {
 	}
 }
 
+// repairCommands returns the kubectl patch commands of docs/debugging.md.
 func repairCommands(t *testing.T) []string {
 	page, err := os.ReadFile("../../../docs/debugging.md")
-	harness.Must(t, err)
+	must(t, err)
 	return regexp.MustCompile(`(?m)^kubectl patch .*`).FindAllString(string(page), -1)
 }
 
-// A retyping is a kind whose field size has changed from a string to a number, with its operator.
-// The Widget shop has the old type in its spec and its status, and the Widget other in its spec.
-type retyping struct {
+// A retypeFixture is a kind whose field size has changed from a string to a number, with its
+// operator. The Widget shop has the old type in its spec and its status, and the Widget other in
+// its spec.
+type retypeFixture struct {
 	client.Client
 	t    *testing.T
 	kind schema.GroupVersionKind
@@ -83,9 +89,9 @@ type retyping struct {
 const retypedCRD = `
 apiVersion: apiextensions.k8s.io/v1
 kind: CustomResourceDefinition
-metadata: {name: widgets.%[1]s}
+metadata: {name: widgets.$group}
 spec:
-  group: %[1]s
+  group: $group
   scope: Namespaced
   names: {kind: Widget, plural: widgets}
   versions:
@@ -97,60 +103,80 @@ spec:
       openAPIV3Schema:
         type: object
         properties:
-          spec: {type: object, required: [size], properties: {size: {type: %[2]s}}}
-          status: {type: object, properties: {size: {type: %[2]s}}}`
+          spec: {type: object, required: [size], properties: {size: {type: $sizeType}}}
+          status: {type: object, properties: {size: {type: $sizeType}}}`
 
 const retypedWebhook = `
 apiVersion: admissionregistration.k8s.io/v1
-kind: %sWebhookConfiguration
-metadata: {name: widgets-%s}
+kind: ${type}WebhookConfiguration
+metadata: {name: $configuration}
 webhooks:
-- name: %s
+- name: $webhook
   admissionReviewVersions: [v1]
   sideEffects: None
-  rules: [{apiGroups: [%s], apiVersions: [v1], resources: [widgets], operations: [CREATE, UPDATE]}]
-  clientConfig: {url: %q, caBundle: %s}`
+  rules: [{apiGroups: [$group], apiVersions: [v1], resources: [widgets], operations: [CREATE, UPDATE]}]
+  clientConfig: {url: "$url", caBundle: $ca}`
 
-func newRetyping(t *testing.T) *retyping {
-	c, err := client.New(config, client.Options{})
-	harness.Must(t, err)
-	r := &retyping{c, t, schema.GroupVersionKind{Group: rand.String(8) + ".example.com", Version: "v1", Kind: "Widget"}}
+func newRetypeFixture(t *testing.T) *retypeFixture {
+	group := rand.String(8) + ".example.com"
+	f := &retypeFixture{
+		Client: newClient(t),
+		t:      t,
+		kind:   schema.GroupVersionKind{Group: group, Version: "v1", Kind: "Widget"},
+	}
 
-	r.apply(fmt.Sprintf(retypedCRD, r.kind.Group, "string"))
+	// The old release stores strings.
+	f.apply(retypedCRD, map[string]string{"group": group, "sizeType": "string"})
 	for _, name := range []string{"shop", "other"} {
-		eventually(t, "the Widget is created", func() error { return c.Create(t.Context(), r.widget(name)) })
+		eventually(t, "the Widget is created", func() error { return f.Create(t.Context(), f.widget(name)) })
 	}
-	harness.Must(t, r.kubectlPatch(`kubectl patch widget shop --subresource=status --type=merge -p '{"status":{"size":"3"}}'`))
+	setSize := client.RawPatch(types.MergePatchType, []byte(`{"status":{"size":"3"}}`))
+	must(t, f.Status().Patch(t.Context(), f.widget("shop"), setSize))
 
-	r.apply(fmt.Sprintf(retypedCRD, r.kind.Group, "integer"))
-	r.runOperator()
-	ca := base64.StdEncoding.EncodeToString(certificate.CABundle)
-	for _, configuration := range []client.Object{
-		r.apply(fmt.Sprintf(retypedWebhook, "Mutating", "defaulting", "mwidget-v1.kb.io", r.kind.Group, at("/default"), ca)),
-		r.apply(fmt.Sprintf(retypedWebhook, "Validating", "validation", "vwidget-v1.kb.io", r.kind.Group, at("/validate"), ca)),
+	// The new release expects numbers. The names of its webhooks are those in the guide.
+	f.apply(retypedCRD, map[string]string{"group": group, "sizeType": "integer"})
+	f.runOperator()
+	for _, variables := range []map[string]string{
+		{
+			"type":          "Mutating",
+			"configuration": "widgets-defaulting",
+			"webhook":       "mwidget-v1.kb.io",
+			"url":           webhookURL("/default"),
+		},
+		{
+			"type":          "Validating",
+			"configuration": "widgets-validation",
+			"webhook":       "vwidget-v1.kb.io",
+			"url":           webhookURL("/validate"),
+		},
 	} {
-		t.Cleanup(func() { harness.Must(t, c.Delete(context.WithoutCancel(t.Context()), configuration)) })
+		variables["group"] = group
+		variables["ca"] = base64.StdEncoding.EncodeToString(certificate.CABundle)
+		configuration := f.apply(retypedWebhook, variables)
+		t.Cleanup(func() { must(t, f.Delete(context.WithoutCancel(t.Context()), configuration)) })
 	}
-	return r
+	return f
 }
 
-func (r *retyping) apply(manifest string) client.Object {
+// apply fills in the variables of a manifest, and applies it.
+func (f *retypeFixture) apply(manifest string, variables map[string]string) client.Object {
+	manifest = os.Expand(manifest, func(name string) string { return variables[name] })
 	obj := &unstructured.Unstructured{}
-	harness.Must(r.t, yaml.Unmarshal([]byte(manifest), obj))
-	harness.Must(r.t, r.Apply(r.t.Context(), client.ApplyConfigurationFromUnstructured(obj), client.FieldOwner("test")))
+	must(f.t, yaml.Unmarshal([]byte(manifest), obj))
+	must(f.t, f.Apply(f.t.Context(), client.ApplyConfigurationFromUnstructured(obj), client.FieldOwner("test")))
 	return obj
 }
 
-// widget returns one with the old type.
-func (r *retyping) widget(name string) *unstructured.Unstructured {
-	obj := widget("v1", name, map[string]any{"size": "3"})
-	obj.SetGroupVersionKind(r.kind)
+// widget returns a Widget with a finalizer, whose size is still a string.
+func (f *retypeFixture) widget(name string) *unstructured.Unstructured {
+	obj := newWidget("v1", name, map[string]any{"size": "3"})
+	obj.SetGroupVersionKind(f.kind)
 	obj.SetFinalizers([]string{"example.com/cleanup"})
 	return obj
 }
 
 // kubectlPatch sends the request that kubectl sends for a command.
-func (r *retyping) kubectlPatch(command string) error {
+func (f *retypeFixture) kubectlPatch(command string) error {
 	flags, body, _ := strings.Cut(command, " -p ")
 	patchType := types.StrategicMergePatchType
 	if strings.Contains(flags, "--type=merge") {
@@ -158,21 +184,26 @@ func (r *retyping) kubectlPatch(command string) error {
 	}
 	patch := client.RawPatch(patchType, []byte(strings.Trim(body, "'")))
 
-	words := strings.Fields(flags)
+	words := strings.Fields(flags) // kubectl patch RESOURCE NAME ...
 	switch resource, name := words[2], words[3]; {
 	case resource == "validatingwebhookconfiguration":
-		return r.Patch(r.t.Context(), &admissionregistrationv1.ValidatingWebhookConfiguration{ObjectMeta: metav1.ObjectMeta{Name: name}}, patch)
+		return f.Patch(f.t.Context(), &admissionregistrationv1.ValidatingWebhookConfiguration{
+			ObjectMeta: metav1.ObjectMeta{Name: name},
+		},
+			patch)
 	case strings.Contains(flags, "--subresource=status"):
-		return r.Status().Patch(r.t.Context(), r.widget(name), patch)
+		return f.Status().Patch(f.t.Context(), f.widget(name), patch)
 	default:
-		return r.Patch(r.t.Context(), r.widget(name), patch)
+		return f.Patch(f.t.Context(), f.widget(name), patch)
 	}
 }
 
-func (r *retyping) awaitDenial(name, patch, want string) {
-	r.t.Helper()
-	eventually(r.t, patch+" is denied for "+name, func() error {
-		err := r.Patch(r.t.Context(), r.widget(name), client.RawPatch(types.MergePatchType, []byte(patch)), client.DryRunAll)
+// awaitDenial waits until a dry run of a merge patch fails with an error that contains want.
+func (f *retypeFixture) awaitDenial(name, patch, want string) {
+	f.t.Helper()
+	eventually(f.t, patch+" is denied for "+name, func() error {
+		err := f.Patch(f.t.Context(), f.widget(name),
+			client.RawPatch(types.MergePatchType, []byte(patch)), client.DryRunAll)
 		if !strings.Contains(fmt.Sprint(err), want) {
 			return fmt.Errorf("got %v, want %s", err, want)
 		}
@@ -180,27 +211,24 @@ func (r *retyping) awaitDenial(name, patch, want string) {
 	})
 }
 
-func (r *retyping) runOperator() {
+// runOperator runs the new release until the test ends.
+func (f *retypeFixture) runOperator() {
 	scheme := runtime.NewScheme()
-	scheme.AddKnownTypeWithName(r.kind, &retyped{})
-	scheme.AddKnownTypeWithName(r.kind.GroupVersion().WithKind("WidgetList"), &retypedList{})
-	metav1.AddToGroupVersion(scheme, r.kind.GroupVersion())
-	m, err := manager.New(config, manager.Options{
-		Scheme:        scheme,
-		Metrics:       metricsserver.Options{BindAddress: "0"},
-		WebhookServer: webhook.NewServer(webhook.Options{Host: "127.0.0.1", Port: port, TLSOpts: []func(*tls.Config){certificate.TLS}}),
-	})
-	harness.Must(r.t, err)
+	scheme.AddKnownTypeWithName(f.kind, &retyped{})
+	scheme.AddKnownTypeWithName(f.kind.GroupVersion().WithKind("WidgetList"), &retypedList{})
+	metav1.AddToGroupVersion(scheme, f.kind.GroupVersion())
+	mgrOptions := managerOptions(port)
+	mgrOptions.Scheme = scheme
+	m, err := manager.New(config, mgrOptions)
+	must(f.t, err)
 
 	operator := retypedOperator{m.GetClient()}
 	m.GetWebhookServer().Register("/default", admission.WithDefaulter[*retyped](scheme, operator))
 	m.GetWebhookServer().Register("/validate", admission.WithValidator[*retyped](scheme, operator))
 	options := controller.Options{SkipNameValidation: new(true)}
-	harness.Must(r.t, builder.ControllerManagedBy(m).For(&retyped{}).WithOptions(options).Complete(operator))
+	must(f.t, builder.ControllerManagedBy(m).For(&retyped{}).WithOptions(options).Complete(operator))
 
-	ended := make(chan error, 1)
-	go func() { ended <- m.Start(r.t.Context()) }()
-	r.t.Cleanup(func() { harness.Must(r.t, <-ended) })
+	runInBackground(f.t, m)
 }
 
 // retypedOperator has a defaulter, a validator, and a reconciler that removes the finalizer.
@@ -239,6 +267,7 @@ type numericSize struct {
 	Size int `json:"size"`
 }
 
+// retyped is the Go type of a Widget in the new release.
 type retyped struct {
 	metav1.TypeMeta   `json:",inline"`
 	metav1.ObjectMeta `json:"metadata"`
