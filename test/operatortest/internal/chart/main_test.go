@@ -16,6 +16,9 @@ import (
 	"time"
 
 	"k8s.io/apimachinery/pkg/util/yaml"
+
+	"github.com/wherry-dev/wherry/internal/expect"
+	"github.com/wherry-dev/wherry/test/internal/harness"
 )
 
 func TestMain(m *testing.M) {
@@ -27,19 +30,24 @@ func TestMain(m *testing.M) {
 	m.Run()
 }
 
-// provideHelm installs a missing helm into the user's cache, where the test of the tutorial has it too.
-// Without micromamba, Go compiles Helm, as it does for a user.
+func isInstalled(program string) bool {
+	_, err := exec.LookPath(program)
+	return err == nil
+}
+
+// provideHelm installs a missing helm into the user's cache directory, and adds it to PATH. Without
+// micromamba it does nothing, and the code under test compiles Helm as it does for a user.
 func provideHelm() error {
-	has := func(program string) bool { _, err := exec.LookPath(program); return err == nil }
-	if testing.Short() || has("helm") || !has("micromamba") {
+	if testing.Short() || isInstalled("helm") || !isInstalled("micromamba") {
 		return nil
 	}
+
 	cache, err := os.UserCacheDir()
 	if err != nil {
 		return err
 	}
 	prefix := filepath.Join(cache, "wherry-tools", "helm")
-	if !has(filepath.Join(prefix, "bin", "helm")) {
+	if !isInstalled(filepath.Join(prefix, "bin", "helm")) {
 		ctx, cancel := context.WithTimeout(context.Background(), 10*time.Minute)
 		defer cancel()
 		out, err := exec.CommandContext(ctx, "micromamba", "create", "--yes", "--quiet", "--prefix", prefix,
@@ -48,17 +56,19 @@ func provideHelm() error {
 			return fmt.Errorf("put helm into PATH; micromamba could not get it from conda-forge: %w\n%s", err, out)
 		}
 	}
+
 	return os.Setenv("PATH", os.Getenv("PATH")+string(os.PathListSeparator)+filepath.Join(prefix, "bin"))
 }
 
-func must(t *testing.T, err error) {
+func isHelm3(t *testing.T) bool {
 	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
+	version, err := helm(t.Context(), io.Discard, "version", "--short")
+	harness.Must(t, err)
+	return strings.HasPrefix(string(version), "v3.")
 }
 
-func wantError(t *testing.T, err error, parts ...string) {
+// wantErrorWith checks that err contains each of parts.
+func wantErrorWith(t *testing.T, err error, parts ...string) {
 	t.Helper()
 	for _, part := range parts {
 		if err == nil || !strings.Contains(err.Error(), part) {
@@ -67,92 +77,189 @@ func wantError(t *testing.T, err error, parts ...string) {
 	}
 }
 
-// manifests returns a file of testdata, changed by pairs of old and new text.
-func manifests(t *testing.T, name string, changes ...string) string {
-	t.Helper()
-	text, err := os.ReadFile(filepath.Join("testdata", name+".yaml"))
-	must(t, err)
-	return strings.NewReplacer(changes...).Replace(string(text))
+// An edit replaces text in a file of testdata.
+type edit struct{ from, to string }
+
+// originalArgs is the line of operator.yaml with the manager's arguments.
+const originalArgs = `args: [--leader-elect, "--metrics-bind-address=:8443"]`
+
+// The following edits each replace one part of operator.yaml.
+var withTwoReplicas = edit{from: "replicas: 1", to: "replicas: 2"}
+
+func withFlag(flag string) edit    { return edit{from: "--leader-elect", to: flag} }
+func withImage(image string) edit  { return edit{from: "backup:v1", to: image} }
+func withCRDSpec(spec string) edit { return edit{from: "scope: Namespaced", to: spec} }
+
+func withPodField(field string) edit {
+	return edit{from: "securityContext: {runAsNonRoot: true}", to: field}
 }
 
-// project is the folder of a project named backup.
-type project string
-
-// newProject returns a project with a chart of the manifests.
-func newProject(t *testing.T, manifests ...string) project {
+// readTestdata returns a file of testdata with the edits applied. Each edit must match.
+func readTestdata(t *testing.T, name string, edits ...edit) string {
 	t.Helper()
-	p := project(t.TempDir())
-	must(t, folder{"cmd/main.go": []byte(`flags.Func("watch-namespaces"`)}.write(string(p)))
-	must(t, p.make(t, manifests...))
-	return p
+	text, err := os.ReadFile(filepath.Join("testdata", name))
+	harness.Must(t, err)
+
+	var pairs []string
+	for _, e := range edits {
+		expect.Contains(t, name, string(text), e.from)
+		pairs = append(pairs, e.from, e.to)
+	}
+	return strings.NewReplacer(pairs...).Replace(string(text))
 }
 
-func (p project) make(t *testing.T, manifests ...string) error {
+// operatorYAML returns the manifests of an operator without webhooks, in namespace backup-system.
+func operatorYAML(t *testing.T, edits ...edit) string {
+	t.Helper()
+	return readTestdata(t, "operator.yaml", edits...)
+}
+
+// webhooksYAML returns manifests that add admission and conversion webhooks to operatorYAML.
+func webhooksYAML(t *testing.T, edits ...edit) string {
+	t.Helper()
+	return readTestdata(t, "webhooks.yaml", edits...)
+}
+
+// A testChart is the Helm chart of a temporary project named backup.
+type testChart struct{ projectDir string }
+
+// newChart generates a chart from the manifests, for an operator that has --watch-namespaces.
+func newChart(t *testing.T, manifests ...string) testChart {
+	t.Helper()
+	source := folder{"cmd/main.go": []byte(`flags.Func("watch-namespaces"`)}
+	return newChartWithSource(t, source, manifests...)
+}
+
+// newChartWithSource is like newChart, for a project with the given Go files.
+func newChartWithSource(t *testing.T, source folder, manifests ...string) testChart {
+	t.Helper()
+	chart := testChart{projectDir: t.TempDir()}
+	harness.Must(t, source.write(chart.projectDir))
+	harness.Must(t, chart.generate(t, manifests...))
+	return chart
+}
+
+// generate writes the manifests as the project's installer, and calls Make.
+func (chart testChart) generate(t *testing.T, manifests ...string) error {
 	t.Helper()
 	if testing.Short() {
 		t.Skip("needs helm: make test-long runs it")
 	}
-	must(t, folder{"PROJECT": []byte("projectName: backup"), "dist/install.yaml": []byte(strings.Join(manifests, "\n---\n"))}.write(string(p)))
-	return Make(t.Context(), io.Discard, string(p))
+	files := folder{
+		"PROJECT":           []byte("projectName: backup"),
+		"dist/install.yaml": []byte(strings.Join(manifests, "\n---\n")),
+	}
+	harness.Must(t, files.write(chart.projectDir))
+	return Make(t.Context(), io.Discard, chart.projectDir)
 }
 
-func (p project) chart() string { return filepath.Join(string(p), "dist", "chart") }
+func (chart testChart) dir() string { return filepath.Join(chart.projectDir, "dist", "chart") }
 
-// try renders the chart for the namespace "no", which YAML takes for a Boolean unless it is quoted. values is the text of a file.
-func (p project) try(t *testing.T, values string, flags ...string) ([]byte, error) {
+func (chart testChart) readFile(t *testing.T, name string) string {
+	t.Helper()
+	text, err := os.ReadFile(filepath.Join(chart.dir(), name))
+	harness.Must(t, err)
+	return string(text)
+}
+
+// wantREADMEDefault checks the default in the README's table row "| `path` | `default` |".
+func (chart testChart) wantREADMEDefault(t *testing.T, path, want string) {
+	t.Helper()
+	_, row, _ := strings.Cut(chart.readFile(t, "README.md"), "\n| `"+path+"` | `")
+	got, _, _ := strings.Cut(row, "`")
+	expect.Equal(t, "default of "+path+" in the README", got, want)
+}
+
+// noValues is the content of an empty values file.
+const noValues = ""
+
+// writeValues writes a temporary values file, and returns its path.
+func writeValues(t *testing.T, values string) string {
 	t.Helper()
 	file := filepath.Join(t.TempDir(), "values.yaml")
-	must(t, os.WriteFile(file, []byte(values), 0o600))
-	return helm(t.Context(), io.Discard, append([]string{"template", "any", p.chart(), "--namespace=no", "--values", file}, flags...)...)
+	harness.Must(t, os.WriteFile(file, []byte(values), 0o600))
+	return file
 }
 
-// release has the rendered objects by their descriptions.
-type release map[string]*object
-
-func (p project) render(t *testing.T, values string, flags ...string) release {
+// tryRender runs helm template for a release called "any". The namespace is called "no" to reveal
+// missing quotes: without them, YAML reads it as a boolean.
+func (chart testChart) tryRender(t *testing.T, values string, flags ...string) ([]byte, error) {
 	t.Helper()
-	text, err := p.try(t, values, flags...)
-	must(t, err)
-	objects, err := parse(text)
-	must(t, err)
-	r := release{}
-	for _, o := range objects {
-		if r[describe(o)] != nil {
-			t.Errorf("%s is rendered twice", describe(o))
-		}
-		r[describe(o)] = o
-	}
-	return r
+	args := []string{"template", "any", chart.dir(), "--namespace=no", "--values", writeValues(t, values)}
+	return helm(t.Context(), io.Discard, append(args, flags...)...)
 }
 
+// render is like tryRender, but requires success and parses the output.
+func (chart testChart) render(t *testing.T, values string, flags ...string) renderedObjects {
+	t.Helper()
+	text, err := chart.tryRender(t, values, flags...)
+	harness.Must(t, err)
+	objects, err := parse(text)
+	harness.Must(t, err)
+
+	release := renderedObjects{}
+	for _, obj := range objects {
+		if release[describe(obj)] != nil {
+			t.Errorf("%s is rendered twice", describe(obj))
+		}
+		release[describe(obj)] = obj
+	}
+	return release
+}
+
+// wantAccepted checks that the chart can be rendered with the values.
+func (chart testChart) wantAccepted(t *testing.T, values string) {
+	t.Helper()
+	chart.render(t, values)
+}
+
+// renderedObjects holds the objects of a release, keyed by "Kind namespace/name" or "Kind name".
+type renderedObjects map[string]*object
+
+// Keys of renderedObjects.
 const (
-	deployment = "Deployment no/backup-controller-manager"
-	pod        = "spec.template.spec"
-	containers = pod + ".containers"
+	deployment     = "Deployment no/backup-controller-manager"
+	monitor        = "ServiceMonitor no/backup-controller-manager-metrics-monitor"
+	managerBinding = "ClusterRoleBinding backup-manager-rolebinding"
+	webhookConfig  = "ValidatingWebhookConfiguration backup-validation"
 )
 
-// want checks fields of the last map at a path of an object. They are given as YAML, with null for a missing one.
-func (r release) want(t *testing.T, name, path, text string) {
+// Paths for wantFields.
+const (
+	topLevel         = ""
+	podSpec          = "spec.template.spec"
+	managerContainer = podSpec + ".containers" // The manager is the last container.
+)
+
+// manager returns the operator's container, which follows a sidecar.
+func (release renderedObjects) manager() fields {
+	return find(release[deployment].Object, podSpec+".containers")[1]
+}
+
+// wantFields checks the fields listed in wantYAML, at a path of the named object. null stands for
+// an absent field. If the path leads through a list, the last item is checked.
+func (release renderedObjects) wantFields(t *testing.T, name, path, wantYAML string) {
 	t.Helper()
-	if r[name] == nil {
+	if release[name] == nil {
 		t.Fatalf("%s is not rendered", name)
 	}
-	found := find(r[name].Object, path)
+	found := find(release[name].Object, path)
 	if len(found) == 0 {
 		t.Fatalf("%s has no %s", name, path)
 	}
+
 	var want fields
-	must(t, yaml.Unmarshal([]byte(text), &want))
+	harness.Must(t, yaml.Unmarshal([]byte(wantYAML), &want))
+	got := found[len(found)-1]
 	for key, value := range want {
-		if got := found[len(found)-1][key]; show(got) != show(value) {
-			t.Errorf("%s: %s.%s is %s, want %s", name, path, key, show(got), show(value))
-		}
+		expect.Equal(t, name+": "+path+"."+key, show(got[key]), show(value))
 	}
 }
 
-func (r release) wantNone(t *testing.T, prefixes ...string) {
+// wantNoObjects checks that no object's key begins with one of the prefixes.
+func (release renderedObjects) wantNoObjects(t *testing.T, prefixes ...string) {
 	t.Helper()
-	for name := range r {
+	for name := range release {
 		for _, prefix := range prefixes {
 			if strings.HasPrefix(name, prefix) {
 				t.Errorf("%s is rendered", name)

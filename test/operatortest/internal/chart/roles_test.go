@@ -3,88 +3,145 @@
 
 package chart
 
-import "testing"
+import (
+	"testing"
 
+	"github.com/wherry-dev/wherry/internal/expect"
+)
+
+// These tests generate a chart from the manifests in testdata, and render it with Helm into a
+// namespace called "no". Rendered objects are identified as "Kind namespace/name".
+
+// watchNamespaces restricts the operator, its roles and its webhooks to the given namespaces. It
+// also turns the metrics off, because protecting them needs cluster-wide permissions.
 func TestWatchNamespaces(t *testing.T) {
-	p := newProject(t, manifests(t, "operator"), manifests(t, "webhooks"))
-	for _, r := range []release{
-		p.render(t, "", "--set", "watchNamespaces={a,20260101,no,a}"),
-		p.render(t, `watchNamespaces: [a, 20260101, "no", "20260101"]`),
-	} {
-		r.wantNone(t, "ClusterRole")
-		r.want(t, deployment, containers, `args: [--leader-elect, --metrics-bind-address=0, "--watch-namespaces=a,20260101,no"]`)
+	chart := newChart(t, operatorYAML(t), webhooksYAML(t))
+
+	// Both lists have a duplicate, and names that look like a number and a boolean.
+	fromFlag := chart.render(t, noValues, "--set", "watchNamespaces={a,20260101,no,a}")
+	fromFile := chart.render(t, `watchNamespaces: [a, 20260101, "no", "20260101"]`)
+
+	for _, release := range []renderedObjects{fromFlag, fromFile} {
+		release.wantFields(t, deployment, managerContainer,
+			`args: [--leader-elect, --metrics-bind-address=0, "--watch-namespaces=a,20260101,no"]`)
+
+		release.wantNoObjects(t, "ClusterRole")
 		for _, namespace := range []string{"a", "20260101", "no"} {
-			r.want(t, "Role "+namespace+"/backup-manager-role", "", "rules: [{apiGroups: [acme.io], resources: [backups], verbs: [get, list, watch]}]")
-			r.want(t, "RoleBinding "+namespace+"/backup-manager-rolebinding", "", `
+			release.wantFields(t, "Role "+namespace+"/backup-manager-role", topLevel,
+				"rules: [{apiGroups: [acme.io], resources: [backups], verbs: [get, list, watch]}]")
+			release.wantFields(t, "RoleBinding "+namespace+"/backup-manager-rolebinding", topLevel, `
 roleRef: {kind: Role, name: backup-manager-role}
 subjects: [{kind: ServiceAccount, name: backup-controller-manager, namespace: "no"}]`)
 		}
-		const hooks, watched = "ValidatingWebhookConfiguration backup-validation", `{key: kubernetes.io/metadata.name, operator: In, values: [a, "20260101", "no"]}`
-		r.want(t, hooks, "webhooks.namespaceSelector",
-			`matchExpressions: [{key: kubernetes.io/metadata.name, operator: NotIn, values: [kube-system, "no"]}, `+watched+"]")
-		if got := find(r[hooks].Object, "webhooks.namespaceSelector"); len(got) != 2 {
-			t.Errorf("the selectors are %v, want one for each webhook", got)
-		}
+
+		release.wantFields(t, webhookConfig, "webhooks.namespaceSelector", `matchExpressions:
+- {key: kubernetes.io/metadata.name, operator: NotIn, values: [kube-system, "no"]}
+- {key: kubernetes.io/metadata.name, operator: In, values: [a, "20260101", "no"]}`)
+		selectors := find(release[webhookConfig].Object, "webhooks.namespaceSelector")
+		expect.Equal(t, "webhooks with a selector", len(selectors), 2)
 	}
-	r := p.render(t, "{watchNamespaces: [a], prometheus: {enabled: true}, manager: {args: ['--metrics-bind-address=:8443']}}")
-	r.want(t, deployment, containers, `args: [--leader-elect, --metrics-bind-address=0, --watch-namespaces=a, "--metrics-bind-address=:8443"]`)
-	r.wantNone(t, "Role no/")
+
+	// A flag can turn the metrics on again. The release's namespace gets no Role unless it is listed.
+	release := chart.render(t, `
+watchNamespaces: [a]
+prometheus: {enabled: true}
+manager: {args: ['--metrics-bind-address=:8443']}`)
+	release.wantFields(t, deployment, managerContainer,
+		`args: [--leader-elect, --metrics-bind-address=0, --watch-namespaces=a, "--metrics-bind-address=:8443"]`)
+	release.wantNoObjects(t, "Role no/")
 }
 
 func TestWatchNamespacesKeepsOtherRoles(t *testing.T) {
-	const others = `
-{apiVersion: rbac.authorization.k8s.io/v1, kind: Role, metadata: {name: backup-manager-role, namespace: backup-system}, rules: [{verbs: [own]}]}
----
-{apiVersion: rbac.authorization.k8s.io/v1, kind: RoleBinding, metadata: {name: fixed, namespace: b}, roleRef: {kind: ClusterRole, name: backup-manager-role}}
----
-{apiVersion: rbac.authorization.k8s.io/v1, kind: ClusterRoleBinding, metadata: {name: viewer}, roleRef: {kind: ClusterRole, name: view}}`
-	r := newProject(t, manifests(t, "operator"), others).render(t, `watchNamespaces: [a, "no"]`)
-	r.want(t, "Role no/backup-manager-role", "rules", "verbs: [own]")
-	r.want(t, "Role no/backup-manager-role-watched", "rules", "resources: [backups]")
-	r.want(t, "RoleBinding no/backup-manager-rolebinding", "roleRef", "{kind: Role, name: backup-manager-role-watched}")
-	r.want(t, "RoleBinding b/fixed", "roleRef", "{kind: Role, name: backup-manager-role-watched}")
-	r.want(t, "Role b/backup-manager-role-watched", "rules", "resources: [backups]")
-	r.want(t, "RoleBinding a/viewer", "roleRef", "{kind: ClusterRole, name: view}")
+	const (
+		roleWithSameName = `{apiVersion: rbac.authorization.k8s.io/v1, kind: Role,
+  metadata: {name: backup-manager-role, namespace: backup-system}, rules: [{verbs: [own]}]}`
+		bindingElsewhere = `{apiVersion: rbac.authorization.k8s.io/v1, kind: RoleBinding,
+  metadata: {name: fixed, namespace: b}, roleRef: {kind: ClusterRole, name: backup-manager-role}}`
+		bindingOfBuiltInRole = `{apiVersion: rbac.authorization.k8s.io/v1, kind: ClusterRoleBinding,
+  metadata: {name: viewer}, roleRef: {kind: ClusterRole, name: view}}`
+	)
+	chart := newChart(t, operatorYAML(t), roleWithSameName, bindingElsewhere, bindingOfBuiltInRole)
+
+	release := chart.render(t, `watchNamespaces: [a, "no"]`)
+
+	// The existing Role keeps its name, so the former ClusterRole gets a suffix.
+	release.wantFields(t, "Role no/backup-manager-role", "rules", "verbs: [own]")
+	release.wantFields(t, "Role no/backup-manager-role-watched", "rules", "resources: [backups]")
+	release.wantFields(t, "RoleBinding no/backup-manager-rolebinding", "roleRef",
+		"{kind: Role, name: backup-manager-role-watched}")
+
+	// Namespace b is not watched, but its binding needs a copy of the Role.
+	release.wantFields(t, "RoleBinding b/fixed", "roleRef", "{kind: Role, name: backup-manager-role-watched}")
+	release.wantFields(t, "Role b/backup-manager-role-watched", "rules", "resources: [backups]")
+
+	// A ClusterRole that is not part of the chart is bound in the watched namespaces.
+	release.wantFields(t, "RoleBinding a/viewer", "roleRef", "{kind: ClusterRole, name: view}")
 }
 
 func TestWatchNamespacesRefusesBadNames(t *testing.T) {
-	p := newProject(t, manifests(t, "operator"))
-	for value, want := range map[string]string{
-		"[no]":    "in quotes",
+	chart := newChart(t, operatorYAML(t))
+	errorByValue := map[string]string{
+		"[no]":    "in quotes", // YAML reads this as [false].
 		"a":       "must be a list",
 		"''":      "must be a list",
 		"['']":    `"" is not a valid namespace name`,
 		"['a,b']": `"a,b" is not a valid namespace name`,
-	} {
-		_, err := p.try(t, "watchNamespaces: "+value)
-		wantError(t, err, want)
+	}
+	for value, want := range errorByValue {
+		_, err := chart.tryRender(t, "watchNamespaces: "+value)
+		wantErrorWith(t, err, want)
 	}
 }
 
+// If the operator cannot be restricted to namespaces, the chart says why.
 func TestWatchNamespacesRefusesProjects(t *testing.T) {
-	const injected = "\n  annotations: {cert-manager.io/inject-ca-from: backup-system/backup-cert}"
-	operator := manifests(t, "operator")
-	for want, installer := range map[string][]string{
-		"backup-validation. Use a chart from make chart CONFIG=config/cert-manager": {operator, manifests(t, "webhooks", injected, "")},
-		"restores.acme.io. Use a chart from make chart CONFIG=config/cert-manager":  {operator, manifests(t, "webhooks", ".io"+injected, ".io")},
-		"backups.acme.io is cluster-scoped":                                         {manifests(t, "operator", "Namespaced", "Cluster")},
-		"is aggregated":                                                             {manifests(t, "operator", "rules:", "aggregationRule: {}\nrules:")},
-		"already set --watch-namespaces":                                            {manifests(t, "operator", "--leader-elect", "--watch-namespaces=b")},
-	} {
-		_, err := newProject(t, installer...).try(t, "watchNamespaces: [a]")
-		wantError(t, err, "watchNamespaces cannot be used", want)
+	const injectCA = "\n  annotations: {cert-manager.io/inject-ca-from: backup-system/backup-cert}"
+	withoutCertManager := edit{from: injectCA, to: ""}
+	withoutCertManagerForCRD := edit{from: "restores.acme.io" + injectCA, to: "restores.acme.io"}
+	withAggregatedRole := edit{from: "rules:", to: "aggregationRule: {}\nrules:"}
+	tests := []struct {
+		manifests  []string
+		wantReason string
+	}{{
+		manifests:  []string{operatorYAML(t), webhooksYAML(t, withoutCertManager)},
+		wantReason: "backup-validation. Use a chart from make chart CONFIG=config/cert-manager",
+	}, {
+		manifests:  []string{operatorYAML(t), webhooksYAML(t, withoutCertManagerForCRD)},
+		wantReason: "restores.acme.io. Use a chart from make chart CONFIG=config/cert-manager",
+	}, {
+		manifests:  []string{operatorYAML(t, withCRDSpec("scope: Cluster"))},
+		wantReason: "backups.acme.io is cluster-scoped",
+	}, {
+		manifests:  []string{operatorYAML(t, withAggregatedRole)},
+		wantReason: "is aggregated",
+	}, {
+		manifests:  []string{operatorYAML(t, withFlag("--watch-namespaces=b"))},
+		wantReason: "already set --watch-namespaces",
+	}}
+	for _, tc := range tests {
+		_, err := newChart(t, tc.manifests...).tryRender(t, "watchNamespaces: [a]")
+		wantErrorWith(t, err, "watchNamespaces cannot be used", tc.wantReason)
 	}
 }
 
 func TestWatchNamespacesRefusesAnOperatorWithoutTheFlag(t *testing.T) {
-	p := project(t.TempDir())
-	must(t, folder{"cmd/main.go": []byte("package main"), "vendor/a/a.go": []byte(`"watch-namespaces"`)}.write(string(p)))
-	must(t, p.make(t, manifests(t, "operator")))
-	_, err := p.try(t, "watchNamespaces: [a]")
-	wantError(t, err, "no --watch-namespaces flag", "wherry add namespaces")
+	source := folder{
+		"cmd/main.go":   []byte("package main"),
+		"vendor/a/a.go": []byte(`"watch-namespaces"`), // Vendored code does not count.
+	}
+	chart := newChartWithSource(t, source, operatorYAML(t))
+
+	_, err := chart.tryRender(t, "watchNamespaces: [a]")
+
+	wantErrorWith(t, err, "no --watch-namespaces flag", "wherry add namespaces")
 }
 
+// An operator that watches its own namespace, backup-system, watches that of the release instead.
 func TestInstallerForSomeNamespaces(t *testing.T) {
-	r := newProject(t, manifests(t, "operator", "--leader-elect", `"--watch-namespaces=a,backup-system"`)).render(t, "")
-	r.want(t, deployment, containers, `args: ["--watch-namespaces=a,no", "--metrics-bind-address=:8443"]`)
+	chart := newChart(t, operatorYAML(t, withFlag(`"--watch-namespaces=a,backup-system"`)))
+
+	release := chart.render(t, noValues)
+
+	release.wantFields(t, deployment, managerContainer,
+		`args: ["--watch-namespaces=a,no", "--metrics-bind-address=:8443"]`)
 }

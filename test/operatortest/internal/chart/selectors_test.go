@@ -21,135 +21,178 @@ import (
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 
 	"github.com/wherry-dev/wherry/client"
+	"github.com/wherry-dev/wherry/internal/expect"
 	"github.com/wherry-dev/wherry/test/envtest"
 	"github.com/wherry-dev/wherry/test/internal/harness"
 	"github.com/wherry-dev/wherry/webhook/admission"
 )
 
+// webhook.exemptNamespaces adds a NotIn expression to the namespace selector of each webhook.
 func TestExemptNamespaces(t *testing.T) {
 	t.Parallel()
-	const hooks = "ValidatingWebhookConfiguration backup-validation"
-	p := newProject(t, manifests(t, "operator"), manifests(t, "webhooks"))
-	r := p.render(t, "{watchNamespaces: [a], webhook: {exemptNamespaces: [b, 20260101, b]}}")
-	r.want(t, hooks, "webhooks.namespaceSelector", `matchExpressions:
+	chart := newChart(t, operatorYAML(t), webhooksYAML(t))
+
+	// The first expression is from the manifests, and "no" is the namespace of the release.
+	release := chart.render(t, "{watchNamespaces: [a], webhook: {exemptNamespaces: [b, 20260101, b]}}")
+	release.wantFields(t, webhookConfig, "webhooks.namespaceSelector", `matchExpressions:
 - {key: kubernetes.io/metadata.name, operator: NotIn, values: [kube-system, "no"]}
 - {key: kubernetes.io/metadata.name, operator: In, values: [a]}
 - {key: kubernetes.io/metadata.name, operator: NotIn, values: [b, "20260101"]}`)
-	for values, want := range map[string]int{"null": 1, "{exemptNamespaces: null}": 1, "{exemptNamespaces: [b]}": 3} {
-		if got := find(p.render(t, "webhook: "+values)[hooks].Object, "webhooks.namespaceSelector.matchExpressions"); len(got) != want {
-			t.Errorf("%s: got the expressions %v, want %d", values, got, want)
-		}
+
+	expressionsByValues := map[string]int{
+		"webhook: null":                     1,
+		"webhook: {exemptNamespaces: null}": 1,
+		"webhook: {exemptNamespaces: [b]}":  3, // Each of the two webhooks gets one more.
 	}
-	for value, want := range map[string]string{"a": "must be a list", "{kube-*}": "not a valid", "{}": "=null", "{true}": "boolean"} {
-		_, err := p.try(t, "", "--set", "webhook.exemptNamespaces="+value)
-		wantError(t, err, "webhook.exemptNamespaces", want)
+	for values, want := range expressionsByValues {
+		config := chart.render(t, values)[webhookConfig]
+		expressions := find(config.Object, "webhooks.namespaceSelector.matchExpressions")
+		expect.Equal(t, "expressions with "+values, len(expressions), want)
+	}
+
+	errorByValue := map[string]string{
+		"a":        "must be a list",
+		"{kube-*}": "not a valid",
+		"{}":       "=null", // The error says how to clear the list.
+		"{true}":   "boolean",
+	}
+	for value, want := range errorByValue {
+		_, err := chart.tryRender(t, noValues, "--set", "webhook.exemptNamespaces="+value)
+		wantErrorWith(t, err, "webhook.exemptNamespaces", want)
 	}
 }
 
-// TestAKS runs Helm against a real server, and edits the selectors after each command as AKS does.
+// The "admissions enforcer" of Azure Kubernetes Service (AKS) edits the selectors of webhooks,
+// which conflicts with Helm's server-side apply. Upgrades must work if the chart opts out of that.
 func TestAKS(t *testing.T) {
 	t.Parallel()
-	current := podWebhooksProject(t, func(*object) {})
-	version, err := helm(t.Context(), io.Discard, "version", "--short")
-	must(t, err)
-	if strings.HasPrefix(string(version), "v3.") {
+	current := newPodWebhooksChart(t, func(*object) {})
+	if isHelm3(t) {
 		t.Skip("needs Helm 4: the helm in PATH does not use server-side apply")
 	}
-	cluster := startAKS(t)
+	cluster := startSimulatedAKS(t)
 	const exempt = "--set=webhook.exemptNamespaces={network}"
 
 	t.Run("a new project", func(t *testing.T) {
 		cluster.install(t, current)
-		must(t, cluster.helm(t, "upgrade", current.chart()))
-		cluster.wantChecked(t, "default", "network")
-		must(t, cluster.helm(t, "upgrade", current.chart(), exempt))
-		cluster.wantChecked(t, "default")
-		must(t, cluster.helm(t, "rollback", "1"))
-		cluster.wantChecked(t, "default", "network")
+		harness.Must(t, cluster.helm(t, "upgrade", current.dir()))
+		cluster.wantWebhooksCalledIn(t, "default", "network")
+
+		harness.Must(t, cluster.helm(t, "upgrade", current.dir(), exempt))
+		cluster.wantWebhooksCalledIn(t, "default")
+
+		harness.Must(t, cluster.helm(t, "rollback", "1"))
+		cluster.wantWebhooksCalledIn(t, "default", "network")
 	})
 
 	t.Run("selectors that AKS has edited", func(t *testing.T) {
-		older := podWebhooksProject(t, func(o *object) {
+		// An older project has neither the annotation that opts out nor the expressions for AKS.
+		older := newPodWebhooksChart(t, func(o *object) {
 			o.SetAnnotations(nil)
 			for _, selector := range find(o.Object, "webhooks.namespaceSelector") {
 				selector["matchExpressions"] = selector["matchExpressions"].([]any)[:1]
 			}
 		})
 		cluster.install(t, older)
-		wantError(t, cluster.helm(t, "upgrade", older.chart()), "conflict", "admissionsenforcer")
-		must(t, cluster.helm(t, "upgrade", current.chart(), "--force-conflicts"))
-		must(t, cluster.helm(t, "upgrade", current.chart(), exempt))
-		cluster.wantChecked(t, "default")
+		wantErrorWith(t, cluster.helm(t, "upgrade", older.dir()), "conflict", "admissionsenforcer")
+
+		// After one forced upgrade to the current chart, ordinary upgrades work.
+		harness.Must(t, cluster.helm(t, "upgrade", current.dir(), "--force-conflicts"))
+		harness.Must(t, cluster.helm(t, "upgrade", current.dir(), exempt))
+		cluster.wantWebhooksCalledIn(t, "default")
 	})
 
 	t.Run("selectors only from values", func(t *testing.T) {
-		plain := podWebhooksProject(t, func(o *object) {
+		plain := newPodWebhooksChart(t, func(o *object) {
 			o.SetAnnotations(nil)
 			delete(find(o.Object, "webhooks")[0], "namespaceSelector")
 		})
 		cluster.install(t, plain)
-		must(t, cluster.helm(t, "upgrade", plain.chart()))
+		harness.Must(t, cluster.helm(t, "upgrade", plain.dir()))
+
+		// Values add the first selector, and opt out with a label.
 		const label = `--set=commonLabels.admissions\.enforcer/disabled=true`
-		must(t, cluster.helm(t, "upgrade", plain.chart(), exempt, label, "--force-conflicts"))
-		must(t, cluster.helm(t, "upgrade", plain.chart(), exempt, label))
+		harness.Must(t, cluster.helm(t, "upgrade", plain.dir(), exempt, label, "--force-conflicts"))
+
+		harness.Must(t, cluster.helm(t, "upgrade", plain.dir(), exempt, label))
 	})
 }
 
-// podWebhooksProject returns a project with the configurations of wherry add webhook Pod, after an
-// edit. Their webhooks deny everything. The command's tests check that the file is up to date.
-func podWebhooksProject(t *testing.T, edit func(*object)) project {
+// managerYAML returns a minimal Deployment that a real API server accepts. containerFields is
+// added to its container.
+func managerYAML(containerFields string) string {
+	return `
+apiVersion: apps/v1
+kind: Deployment
+metadata: {name: manager, namespace: mesh-system}
+spec:
+  selector: {matchLabels: {a: b}}
+  template:
+    metadata: {labels: {a: b}}
+    spec: {containers: [{name: manager, ` + containerFields + `}]}`
+}
+
+// newPodWebhooksChart returns a chart with the webhook configurations that "wherry add webhook Pod"
+// generates, each changed by editConfig. The webhooks deny every request. The command's tests check
+// that pod-webhooks.yaml is up to date.
+func newPodWebhooksChart(t *testing.T, editConfig func(*object)) testChart {
 	t.Helper()
-	deny := func(context.Context, admission.Request) admission.Response { return admission.Denied("checked") }
+	deny := func(context.Context, admission.Request) admission.Response {
+		return admission.Denied("checked")
+	}
 	server := httptest.NewTLSServer(&admission.Webhook{Handler: admission.HandlerFunc(deny)})
 	t.Cleanup(server.Close)
 	ca := pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: server.Certificate().Raw})
-	objects, err := parse([]byte(manifests(t, "pod-webhooks")))
-	must(t, err)
-	all := []string{`{apiVersion: apps/v1, kind: Deployment, metadata: {name: manager, namespace: mesh-system}, spec: {
-  selector: {matchLabels: {a: b}}, template: {metadata: {labels: {a: b}}, spec: {containers: [{name: manager, image: "mesh:v1"}]}}}}`}
+
+	objects, err := parse([]byte(readTestdata(t, "pod-webhooks.yaml")))
+	harness.Must(t, err)
+
+	all := []string{managerYAML(`image: "mesh:v1"`)}
 	for _, o := range objects {
 		if hooks := find(o.Object, "webhooks"); hooks != nil {
 			hooks[0]["clientConfig"] = fields{"url": server.URL, "caBundle": base64.StdEncoding.EncodeToString(ca)}
-			edit(o)
+			editConfig(o)
 			all = append(all, show(o.Object))
 		}
 	}
-	return newProject(t, all...)
+	return newChart(t, all...)
 }
 
-// aksNamespaces has the labels of the namespaces in an aks.
+// aksNamespaces maps the namespaces of a simulatedAKS to their labels.
 var aksNamespaces = map[string]map[string]string{
 	"default": nil, "kube-system": nil, "network": nil, "operator": nil,
 	"add-on": {"kubernetes.azure.com/managedby": "aks"}, "internal": {"control-plane": "true"},
 }
 
-// aks is a real API server, for which the test plays the admissions enforcer.
-type aks struct {
+// simulatedAKS is a real API server, for which the test acts as the admissions enforcer.
+type simulatedAKS struct {
 	client     client.Client
 	kubeconfig string
 }
 
-func startAKS(t *testing.T) aks {
+func startSimulatedAKS(t *testing.T) simulatedAKS {
 	env := &envtest.Environment{UseExistingCluster: new(false)}
 	c, err := client.New(harness.Start(t, env), client.Options{})
-	must(t, err)
+	harness.Must(t, err)
 	for name, labels := range aksNamespaces {
-		must(t, client.IgnoreAlreadyExists(c.Create(t.Context(), &corev1.Namespace{ObjectMeta: metav1.ObjectMeta{Name: name, Labels: labels}})))
+		namespace := &corev1.Namespace{ObjectMeta: metav1.ObjectMeta{Name: name, Labels: labels}}
+		harness.Must(t, client.IgnoreAlreadyExists(c.Create(t.Context(), namespace)))
 	}
+
 	kubeconfig := filepath.Join(t.TempDir(), "kubeconfig")
-	must(t, os.WriteFile(kubeconfig, env.KubeConfig, 0o600))
-	return aks{c, kubeconfig}
+	harness.Must(t, os.WriteFile(kubeconfig, env.KubeConfig, 0o600))
+	return simulatedAKS{client: c, kubeconfig: kubeconfig}
 }
 
 // install replaces the release with a new one.
-func (a aks) install(t *testing.T, p project) {
+func (a simulatedAKS) install(t *testing.T, chart testChart) {
 	t.Helper()
-	must(t, a.helm(t, "uninstall", "--ignore-not-found"))
-	must(t, a.helm(t, "install", p.chart()))
+	harness.Must(t, a.helm(t, "uninstall", "--ignore-not-found"))
+	harness.Must(t, a.helm(t, "install", chart.dir()))
 }
 
 // helm runs a command for the release, and then the enforcer.
-func (a aks) helm(t *testing.T, command string, args ...string) error {
+func (a simulatedAKS) helm(t *testing.T, command string, args ...string) error {
 	t.Helper()
 	defer a.enforce(t)
 	args = append([]string{command, "mesh", "--namespace=operator", "--kubeconfig", a.kubeconfig}, args...)
@@ -157,44 +200,60 @@ func (a aks) helm(t *testing.T, command string, args ...string) error {
 	return err
 }
 
-// enforce appends the expressions of AKS to each selector, unless its configuration opts out. AKS
-// does not promise an order, so this uses another one than the markers have.
-func (a aks) enforce(t *testing.T) {
+// enforce edits each webhook's selector as AKS does, unless its configuration opts out.
+func (a simulatedAKS) enforce(t *testing.T) {
 	const optOut = "admissions.enforcer/disabled"
 	for _, kind := range []string{"MutatingWebhookConfigurationList", "ValidatingWebhookConfigurationList"} {
-		list := &unstructured.UnstructuredList{Object: fields{"apiVersion": "admissionregistration.k8s.io/v1", "kind": kind}}
-		must(t, a.client.List(t.Context(), list))
+		list := &unstructured.UnstructuredList{}
+		list.SetAPIVersion("admissionregistration.k8s.io/v1")
+		list.SetKind(kind)
+		harness.Must(t, a.client.List(t.Context(), list))
 		for _, o := range list.Items {
 			if o.GetAnnotations()[optOut] == "true" || o.GetLabels()[optOut] == "true" {
 				continue
 			}
 			for _, selector := range find(o.Object, "webhooks.namespaceSelector") {
-				expressions, _ := selector["matchExpressions"].([]any)
-				for _, label := range [][2]string{{"kubernetes.azure.com/managedby", "aks"}, {"control-plane", "true"}} {
-					added := fields{"key": label[0], "operator": "NotIn", "values": []any{label[1]}}
-					expressions = append(slices.DeleteFunc(expressions, func(e any) bool { return show(e) == show(added) }), added)
-				}
-				selector["matchExpressions"] = expressions
+				// AKS promises no order, so this is the reverse of that in pod-webhooks.yaml.
+				appendNotIn(selector, "kubernetes.azure.com/managedby", "aks")
+				appendNotIn(selector, "control-plane", "true")
 			}
-			must(t, a.client.Update(t.Context(), &o, client.FieldOwner("admissionsenforcer")))
+			harness.Must(t, a.client.Update(t.Context(), &o, client.FieldOwner("admissionsenforcer")))
 		}
 	}
 }
 
-// wantChecked waits until the server calls the webhooks for pods in exactly these namespaces.
-func (a aks) wantChecked(t *testing.T, want ...string) {
+// appendNotIn adds a NotIn expression at the end of a selector, or moves it there.
+func appendNotIn(selector fields, key, value string) {
+	notIn := fields{"key": key, "operator": "NotIn", "values": []any{value}}
+	expressions, _ := selector["matchExpressions"].([]any)
+	others := slices.DeleteFunc(expressions, func(e any) bool { return show(e) == show(notIn) })
+	selector["matchExpressions"] = append(others, notIn)
+}
+
+// deniesPod creates a pod in a dry run, and reports whether the webhooks denied it.
+func (a simulatedAKS) deniesPod(ctx context.Context, meta metav1.ObjectMeta) (bool, error) {
+	pod := &corev1.Pod{
+		ObjectMeta: *meta.DeepCopy(),
+		Spec:       corev1.PodSpec{Containers: []corev1.Container{{Name: "app", Image: "app"}}},
+	}
+	err := a.client.Create(ctx, pod, client.DryRunAll)
+	if err != nil && strings.Contains(err.Error(), "denied the request: checked") {
+		return true, nil
+	}
+	return false, err
+}
+
+// wantWebhooksCalledIn waits until the webhooks see pods in exactly these namespaces.
+func (a simulatedAKS) wantWebhooksCalledIn(t *testing.T, want ...string) {
 	t.Helper()
 	harness.Eventually(t, "the selectors are in force", func() error {
 		for namespace := range aksNamespaces {
-			err := a.client.Create(t.Context(), &corev1.Pod{
-				ObjectMeta: metav1.ObjectMeta{Namespace: namespace, Name: "app"},
-				Spec:       corev1.PodSpec{Containers: []corev1.Container{{Name: "app", Image: "app"}}},
-			}, client.DryRunAll)
-			if err != nil && !strings.Contains(err.Error(), "denied the request: checked") {
+			denied, err := a.deniesPod(t.Context(), metav1.ObjectMeta{Namespace: namespace, Name: "app"})
+			if err != nil {
 				return err
 			}
-			if (err != nil) != slices.Contains(want, namespace) {
-				return fmt.Errorf("a pod in %s got %v, want denials in exactly %v", namespace, err, want)
+			if denied != slices.Contains(want, namespace) {
+				return fmt.Errorf("pod in %s denied: %t, want denials in exactly %v", namespace, denied, want)
 			}
 		}
 		return nil

@@ -8,23 +8,45 @@ import (
 	"math/rand/v2"
 	"strings"
 	"testing"
+
+	"github.com/wherry-dev/wherry/test/internal/harness"
 )
 
+// A large CRD can exceed two limits, and each has a warning. kubectl apply copies the object into
+// an annotation of at most 256 KiB. Helm stores it twice, compressed, in a Secret of at most 1 MiB.
 func TestSizeWarnings(t *testing.T) {
 	t.Parallel()
-	for size, want := range map[int][2]bool{255 << 10: {false, false}, 257 << 10: {true, false}, 700 << 10: {true, true}} {
-		noise := make([]byte, size/2)
-		_, _ = rand.NewChaCha8([32]byte{}).Read(noise) // never fails
-		p := newProject(t, manifests(t, "operator", "scope: Namespaced", fmt.Sprintf("scope: Namespaced, description: x%x", noise)))
-		var installer, chart strings.Builder
-		must(t, CheckInstaller(&installer, string(p)))
-		must(t, Make(t.Context(), &chart, string(p)))
-		got := [2]bool{
-			strings.Contains(installer.String(), "backups.acme.io") && strings.Contains(installer.String(), "--server-side"),
-			strings.Contains(chart.String(), "maxDescLen=0"),
-		}
-		if got != want {
-			t.Errorf("with %d KiB, got the warnings %v, want %v:\n%s%s", size>>10, got, want, &installer, &chart)
-		}
+	tests := []struct {
+		crdKiB                            int
+		wantApplyWarning, wantHelmWarning bool
+	}{
+		{crdKiB: 255},
+		{crdKiB: 257, wantApplyWarning: true},
+		{crdKiB: 700, wantApplyWarning: true, wantHelmWarning: true},
+	}
+	for _, tc := range tests {
+		t.Run(fmt.Sprintf("%d KiB", tc.crdKiB), func(t *testing.T) {
+			// Random bytes compress badly. Each becomes two hex digits.
+			noise := make([]byte, tc.crdKiB*1024/2)
+			_, _ = rand.NewChaCha8([32]byte{}).Read(noise) // never fails
+			largeSpec := fmt.Sprintf("scope: Namespaced, description: x%x", noise)
+			chart := newChart(t, operatorYAML(t, withCRDSpec(largeSpec)))
+
+			var checkOutput, makeOutput strings.Builder
+			harness.Must(t, CheckInstaller(&checkOutput, chart.projectDir))
+			harness.Must(t, Make(t.Context(), &makeOutput, chart.projectDir))
+
+			wantMention(t, checkOutput.String(), "backups.acme.io", tc.wantApplyWarning)
+			wantMention(t, checkOutput.String(), "--server-side", tc.wantApplyWarning)
+			wantMention(t, makeOutput.String(), "maxDescLen=0", tc.wantHelmWarning)
+		})
+	}
+}
+
+// wantMention checks that output contains text if want is true, and otherwise that it does not.
+func wantMention(t *testing.T, output, text string, want bool) {
+	t.Helper()
+	if got := strings.Contains(output, text); got != want {
+		t.Errorf("the output mentions %q: %t, want %t:\n%s", text, got, want, output)
 	}
 }

@@ -4,29 +4,49 @@
 package chart
 
 import (
-	"os"
-	"path/filepath"
 	"strings"
 	"testing"
 )
 
-const limit = "{name: LIMIT, valueFrom: {resourceFieldRef: {resource: limits.memory}}}"
+// These tests generate a chart from the manifests in testdata, and render it with Helm into a
+// namespace called "no". Rendered objects are identified as "Kind namespace/name".
 
+// manager.args and manager.env add to what the manifests have: two flags, and the variables LIMIT
+// and GOMEMLIMIT.
 func TestArgumentsAndVariablesAreAdded(t *testing.T) {
-	p := newProject(t, manifests(t, "operator"))
-	r := p.render(t, "manager: {env: [{name: A, value: '{{ .b }}'}, {name: B, value: 20000000}]}", "--set", "manager.args={--zap-log-level=debug}")
-	r.want(t, deployment, containers, `args: [--leader-elect, "--metrics-bind-address=:8443", --zap-log-level=debug]`)
-	r.want(t, deployment, containers, "env: ["+limit+", {name: GOMEMLIMIT, value: $(LIMIT)}, {name: A, value: '{{ .b }}'}, {name: B, value: '20000000'}]")
+	chart := newChart(t, operatorYAML(t))
 
-	r = p.render(t, "manager: {env: [{name: A, value: 1GiB}, {name: GOMEMLIMIT, value: $(A)}]}", "--set", "manager.args={}")
-	r.want(t, deployment, containers, "env: ["+limit+", {name: A, value: 1GiB}, {name: GOMEMLIMIT, value: $(A)}]")
-	r.want(t, deployment, containers, `args: [--leader-elect, "--metrics-bind-address=:8443"]`)
+	// New entries come last. Templates are not evaluated, and numbers become strings.
+	release := chart.render(t, "manager: {env: [{name: A, value: '{{ .b }}'}, {name: B, value: 20000000}]}",
+		"--set", "manager.args={--zap-log-level=debug}")
+	release.wantFields(t, deployment, managerContainer, `
+args: [--leader-elect, "--metrics-bind-address=:8443", --zap-log-level=debug]
+env:
+- {name: LIMIT, valueFrom: {resourceFieldRef: {resource: limits.memory}}}
+- {name: GOMEMLIMIT, value: $(LIMIT)}
+- {name: A, value: '{{ .b }}'}
+- {name: B, value: '20000000'}`)
 
-	r = p.render(t, "manager: {env: [{name: LIMIT, value: '1'}]}", "--set", "manager.envOverrides.LIMIT=2")
-	r.want(t, deployment, containers, "env: [{name: LIMIT, value: '2'}, {name: GOMEMLIMIT, value: $(LIMIT)}]")
+	// A replaced variable follows the one that it refers to. An empty list adds no argument.
+	release = chart.render(t, "manager: {env: [{name: A, value: 1GiB}, {name: GOMEMLIMIT, value: $(A)}]}",
+		"--set", "manager.args={}")
+	release.wantFields(t, deployment, managerContainer, `
+args: [--leader-elect, "--metrics-bind-address=:8443"]
+env:
+- {name: LIMIT, valueFrom: {resourceFieldRef: {resource: limits.memory}}}
+- {name: A, value: 1GiB}
+- {name: GOMEMLIMIT, value: $(A)}`)
+
+	// envOverrides takes precedence over env.
+	release = chart.render(t, "manager: {env: [{name: LIMIT, value: '1'}]}",
+		"--set", "manager.envOverrides.LIMIT=2")
+	release.wantFields(t, deployment, managerContainer,
+		"env: [{name: LIMIT, value: '2'}, {name: GOMEMLIMIT, value: $(LIMIT)}]")
 }
 
+// Each value under manager reaches its place in the Deployment.
 func TestManagerValues(t *testing.T) {
+	// These fields are the same in the values and in the pod spec.
 	const scheduling = `
   affinity: {nodeAffinity: {}}
   tolerations: [{operator: Exists}]
@@ -34,7 +54,9 @@ func TestManagerValues(t *testing.T) {
   priorityClassName: high
   imagePullSecrets: [{name: pull}]
   terminationGracePeriodSeconds: 0`
-	r := newProject(t, manifests(t, "operator")).render(t, `manager:`+scheduling+`
+	chart := newChart(t, operatorYAML(t))
+
+	release := chart.render(t, `manager:`+scheduling+`
   replicas: 0
   strategy: {type: Recreate}
   image: {repository: mirror/backup, tag: 20260101, pullPolicy: Always}
@@ -48,14 +70,16 @@ func TestManagerValues(t *testing.T) {
   labels: {a: 1}
   annotations: {b: c}
   pod: {labels: {app: other, d: e}, annotations: {f: true}}`)
-	r.want(t, deployment, "metadata", "annotations: {b: c}")
-	r.want(t, deployment, "metadata.labels", "a: '1'")
-	r.want(t, deployment, "spec", "{replicas: 0, strategy: {type: Recreate}}")
-	r.want(t, deployment, "spec.template.metadata", "annotations: {f: 'true'}")
-	r.want(t, deployment, "spec.template.metadata.labels", "{app: backup, d: e}")
-	r.want(t, deployment, pod, scheduling)
-	r.want(t, deployment, pod, "{securityContext: null, nodeSelector: {fast: 'true'}, volumes: [{name: v}]}")
-	r.want(t, deployment, containers, `
+
+	release.wantFields(t, deployment, "metadata", "annotations: {b: c}")
+	release.wantFields(t, deployment, "metadata.labels", "a: '1'")
+	release.wantFields(t, deployment, "spec", "{replicas: 0, strategy: {type: Recreate}}")
+	release.wantFields(t, deployment, "spec.template.metadata", "annotations: {f: 'true'}")
+	// The label app cannot be overridden, because the selector uses it.
+	release.wantFields(t, deployment, "spec.template.metadata.labels", "{app: backup, d: e}")
+	release.wantFields(t, deployment, podSpec, scheduling)
+	release.wantFields(t, deployment, podSpec, "{securityContext: null, nodeSelector: {fast: 'true'}, volumes: [{name: v}]}")
+	release.wantFields(t, deployment, managerContainer, `
 image: mirror/backup:20260101
 imagePullPolicy: Always
 resources: {limits: {memory: 1Gi}, requests: {cpu: 10m}}
@@ -65,54 +89,81 @@ ports: [{name: https, containerPort: 8443}, {name: health, containerPort: 81}]
 args: [--leader-elect, "--metrics-bind-address=:8443", "--health-probe-bind-address=:81"]`)
 }
 
+// Changing the repository keeps the image's tag and digest.
 func TestImages(t *testing.T) {
 	digest := "@sha256:" + strings.Repeat("a", 64)
 	for _, tag := range []string{"", ":latest", ":1.10", digest, ":v1" + digest} {
-		p := newProject(t, manifests(t, "operator", "backup:v1", "backup"+tag))
-		p.render(t, "manager: {image: {repository: mirror}}").want(t, deployment, containers, "image: mirror"+tag)
+		chart := newChart(t, operatorYAML(t, withImage("backup"+tag)))
+
+		release := chart.render(t, "manager: {image: {repository: mirror}}")
+
+		release.wantFields(t, deployment, managerContainer, "image: mirror"+tag)
 	}
 }
 
-// helm upgrade --reuse-values gives a chart the values of the one before.
+// helm upgrade --reuse-values passes in the previous chart's values, which must not pin its tag.
 func TestOldValuesDoNotKeepTheOldImage(t *testing.T) {
-	old, err := os.ReadFile(filepath.Join(newProject(t, manifests(t, "operator")).chart(), "values.yaml"))
-	if err != nil {
-		t.Fatal(err)
-	}
-	p := newProject(t, manifests(t, "operator", "backup:v1", "backup:v2"))
-	p.render(t, string(old), "--set", "manager.image.repository=backup").want(t, deployment, containers, "image: backup:v2")
+	v1Values := newChart(t, operatorYAML(t)).readFile(t, "values.yaml")
+	v2Chart := newChart(t, operatorYAML(t, withImage("backup:v2")))
+
+	release := v2Chart.render(t, v1Values, "--set", "manager.image.repository=backup")
+
+	release.wantFields(t, deployment, managerContainer, "image: backup:v2")
 }
 
+// Values add, configure and remove the objects around the Deployment.
 func TestOptionalObjects(t *testing.T) {
-	const crd, monitor = "CustomResourceDefinition backups.acme.io", "ServiceMonitor no/backup-controller-manager-metrics-monitor"
-	p := newProject(t, manifests(t, "operator"))
-	r := p.render(t, "{prometheus: {enabled: true, labels: {a: b}}, networkPolicy: {enabled: true}, serviceAccount: {annotations: {c: d}}}")
-	r.want(t, crd, "metadata", "annotations: {helm.sh/resource-policy: keep}")
-	r.want(t, monitor, "metadata.labels", "{app: backup, a: b}")
-	r.want(t, monitor, "spec", "selector: {matchLabels: {app: backup}}")
-	r.want(t, monitor, "spec.endpoints", "{port: https, scheme: https}")
-	r.want(t, "NetworkPolicy no/backup-controller-manager", "spec", "podSelector: {matchLabels: {app: backup}}")
-	r.want(t, "ServiceAccount no/backup-controller-manager", "metadata", "annotations: {c: d}")
+	const crd = "CustomResourceDefinition backups.acme.io"
+	chart := newChart(t, operatorYAML(t))
 
-	r = p.render(t, "{crd: {keep: false}, prometheus: {enabled: true}, metrics: {secure: false, port: 80}, serviceAccount: {enabled: false, name: mine}}")
-	r.want(t, crd, "metadata", "annotations: null")
-	r.want(t, monitor, "spec.endpoints", "{port: https, scheme: null, bearerTokenFile: null}")
-	r.want(t, deployment, containers, `args: [--leader-elect, "--metrics-bind-address=:80", --metrics-secure=false]`)
-	r.want(t, deployment, pod, "serviceAccountName: mine")
-	r.want(t, "ClusterRoleBinding backup-manager-rolebinding", "subjects", "name: mine")
-	r.wantNone(t, "ServiceAccount ")
+	// Add a ServiceMonitor and a NetworkPolicy.
+	release := chart.render(t, `
+prometheus: {enabled: true, labels: {a: b}}
+networkPolicy: {enabled: true}
+serviceAccount: {annotations: {c: d}}`)
+	release.wantFields(t, crd, "metadata", "annotations: {helm.sh/resource-policy: keep}")
+	release.wantFields(t, monitor, "metadata.labels", "{app: backup, a: b}")
+	release.wantFields(t, monitor, "spec", "selector: {matchLabels: {app: backup}}")
+	release.wantFields(t, monitor, "spec.endpoints", "{port: https, scheme: https}")
+	release.wantFields(t, "NetworkPolicy no/backup-controller-manager", "spec", "podSelector: {matchLabels: {app: backup}}")
+	release.wantFields(t, "ServiceAccount no/backup-controller-manager", "metadata", "annotations: {c: d}")
 
-	p.render(t, "{crd: {enabled: false}, metrics: {enabled: false}, manager: {enabled: false}}").wantNone(t, crd, "Service ", deployment)
+	// Let Helm delete the CRD, serve metrics over HTTP, and use an existing ServiceAccount.
+	release = chart.render(t, `
+crd: {keep: false}
+prometheus: {enabled: true}
+metrics: {secure: false, port: 80}
+serviceAccount: {enabled: false, name: mine}`)
+	release.wantFields(t, crd, "metadata", "annotations: null")
+	release.wantFields(t, monitor, "spec.endpoints", "{port: https, scheme: null, bearerTokenFile: null}")
+	release.wantFields(t, deployment, managerContainer,
+		`args: [--leader-elect, "--metrics-bind-address=:80", --metrics-secure=false]`)
+	release.wantFields(t, deployment, podSpec, "serviceAccountName: mine")
+	release.wantFields(t, "ClusterRoleBinding backup-manager-rolebinding", "subjects", "name: mine")
+	release.wantNoObjects(t, "ServiceAccount ")
 
-	p = newProject(t, manifests(t, "operator"), "{apiVersion: monitoring.coreos.com/v1, kind: ServiceMonitor, metadata: {name: own, namespace: backup-system}}")
-	p.render(t, "prometheus: {enabled: false}").wantNone(t, "ServiceMonitor ")
+	// Remove objects.
+	release = chart.render(t, "{crd: {enabled: false}, metrics: {enabled: false}, manager: {enabled: false}}")
+	release.wantNoObjects(t, crd, "Service ", deployment)
+
+	// A ServiceMonitor from the manifests can be removed too.
+	const ownMonitor = `{apiVersion: monitoring.coreos.com/v1, kind: ServiceMonitor,
+  metadata: {name: own, namespace: backup-system}}`
+	release = newChart(t, operatorYAML(t), ownMonitor).render(t, "prometheus: {enabled: false}")
+	release.wantNoObjects(t, "ServiceMonitor ")
 }
 
+// A value that the chart cannot obey is rejected, with the reason or an alternative.
 func TestValuesThatCannotWork(t *testing.T) {
-	p := newProject(t, manifests(t, "operator"), manifests(t, "webhooks"))
+	chart := newChart(t, operatorYAML(t), webhooksYAML(t))
 	// The defaults of kubebuilder's chart are accepted.
-	p.render(t, "{fullnameOverride: backup, rbac: {namespaced: false}, certManager: {enabled: true}, webhook: {enabled: true}}")
-	for value, want := range map[string]string{
+	chart.wantAccepted(t, `
+fullnameOverride: backup
+rbac: {namespaced: false}
+certManager: {enabled: true}
+webhook: {enabled: true}`)
+
+	errorByValue := map[string]string{
 		"fullnameOverride=other":                      "Remove the value fullnameOverride",
 		"rbac.namespaced=true":                        "watchNamespaces={no}",
 		"certManager.enabled=false":                   "CONFIG=config/cert-manager",
@@ -129,8 +180,9 @@ func TestValuesThatCannotWork(t *testing.T) {
 		"global.imageRegistry.host=a.test":            "must be a host",
 		"manager.args=--a":                            "manager.args must be a list",
 		"prometheus.enabled=true,watchNamespaces={a}": "needs the metrics",
-	} {
-		_, err := p.try(t, "", "--set", value)
-		wantError(t, err, want)
+	}
+	for value, want := range errorByValue {
+		_, err := chart.tryRender(t, noValues, "--set", value)
+		wantErrorWith(t, err, want)
 	}
 }

@@ -6,34 +6,42 @@ package chart
 import (
 	"fmt"
 	"io"
-	"os"
-	"path/filepath"
 	"strings"
 	"testing"
 
-	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
-	"github.com/wherry-dev/wherry/client"
+	"github.com/wherry-dev/wherry/internal/expect"
 	"github.com/wherry-dev/wherry/test/internal/harness"
 )
 
+// These tests generate a chart from the manifests in testdata, and render it with Helm into a
+// namespace called "no". Rendered objects are identified as "Kind namespace/name".
+
+// Values replace the timeout and failure policy of admission webhooks. They can only narrow the
+// selectors: their labels and expressions are appended to those of the manifests.
 func TestWebhookValues(t *testing.T) {
 	t.Parallel()
-	const hooks, converted = "ValidatingWebhookConfiguration backup-validation", crdKind + " restores.acme.io"
-	p := newProject(t, manifests(t, "operator"), manifests(t, "webhooks",
-		"  namespaceSelector:", "  timeoutSeconds: 10\n  objectSelector: {matchLabels: {tier: web}}\n  namespaceSelector:"))
-	plain := p.render(t, "")
+	withTimeoutAndSelector := edit{
+		from: "  namespaceSelector:",
+		to:   "  timeoutSeconds: 10\n  objectSelector: {matchLabels: {tier: web}}\n  namespaceSelector:",
+	}
+	chart := newChart(t, operatorYAML(t), webhooksYAML(t, withTimeoutAndSelector))
+	defaults := chart.render(t, noValues)
 
-	r := p.render(t, `
+	release := chart.render(t, `
 watchNamespaces: [a]
 webhook:
   exemptNamespaces: [b]
   timeoutSeconds: 30
   failurePolicy: Ignore
-  namespaceSelector: {matchExpressions: [{key: c, operator: NotIn, values: [20260101, true, ""]}, {key: d, operator: Exists, values: []}]}
+  namespaceSelector:
+    matchExpressions:
+    - {key: c, operator: NotIn, values: [20260101, true, ""]}
+    - {key: d, operator: Exists, values: []}
   objectSelector: {matchLabels: {tier: db, count: 0, safe: false, empty: "", removed: null}}`)
-	r.want(t, hooks, "webhooks", `
+
+	release.wantFields(t, webhookConfig, "webhooks", `
 timeoutSeconds: 30
 failurePolicy: Ignore
 namespaceSelector:
@@ -50,23 +58,36 @@ objectSelector:
   - {key: empty, operator: In, values: [""]}
   - {key: safe, operator: In, values: ["false"]}
   - {key: tier, operator: In, values: [db]}`)
-	r.want(t, converted, "", "spec: "+show(plain[converted].Object["spec"]))
-	p.render(t, "", "--set-string=webhook.timeoutSeconds=1").want(t, hooks, "webhooks", "timeoutSeconds: 1")
 
+	// The conversion webhook is not affected.
+	const convertedCRD = "CustomResourceDefinition restores.acme.io"
+	release.wantFields(t, convertedCRD, topLevel, "spec: "+show(defaults[convertedCRD].Object["spec"]))
+
+	// A timeout that is given as a string becomes a number.
+	release = chart.render(t, noValues, "--set-string=webhook.timeoutSeconds=1")
+	release.wantFields(t, webhookConfig, "webhooks", "timeoutSeconds: 1")
+
+	// Empty values change nothing.
+	defaultWebhooks := show(defaults[webhookConfig].Object["webhooks"])
 	for _, values := range []string{
 		"null",
 		"{timeoutSeconds: null, failurePolicy: '', namespaceSelector: {}, objectSelector: null}",
-		"{namespaceSelector: {matchLabels: {}, matchExpressions: []}, objectSelector: {matchLabels: {tier: null}, matchExpressions: null}}",
+		"{namespaceSelector: {matchLabels: {}, matchExpressions: []}, " +
+			"objectSelector: {matchLabels: {tier: null}, matchExpressions: null}}",
 	} {
-		p.render(t, "webhook: "+values).want(t, hooks, "", "webhooks: "+show(plain[hooks].Object["webhooks"]))
+		release = chart.render(t, "webhook: "+values)
+		release.wantFields(t, webhookConfig, topLevel, "webhooks: "+defaultWebhooks)
 	}
 }
 
+// The schema rejects invalid values, and the error names the field.
 func TestBadWebhookAndPrometheusValues(t *testing.T) {
 	t.Parallel()
-	p := newProject(t, manifests(t, "operator"), manifests(t, "webhooks"))
+	chart := newChart(t, operatorYAML(t), webhooksYAML(t))
 	for _, value := range []string{
-		"timeoutSeconds: 0", "timeoutSeconds: 31", "timeoutSeconds: '31'", "timeoutSeconds: 1.5", "timeoutSeconds: 5s",
+		// The timeout is a whole number from 1 to 30.
+		"timeoutSeconds: 0", "timeoutSeconds: 31", "timeoutSeconds: '31'",
+		"timeoutSeconds: 1.5", "timeoutSeconds: 5s",
 		"failurePolicy: ignore", "failurePolicy: false",
 		"namespaceSelector: a=b", "namespaceSelector: {team: a}", "objectSelector: {matchLabel: {a: b}}",
 		"objectSelector: {matchLabels: [a]}", "objectSelector: {matchLabels: {a: {b: c}}}",
@@ -78,139 +99,163 @@ func TestBadWebhookAndPrometheusValues(t *testing.T) {
 		"objectSelector: {matchExpressions: [{key: a, operator: NotIn, values: []}]}",
 		"objectSelector: {matchExpressions: [{key: a, operator: Exists, values: [b]}]}",
 	} {
-		_, err := p.try(t, "webhook: {"+value+"}")
+		_, err := chart.tryRender(t, "webhook: {"+value+"}")
 		name, _, _ := strings.Cut(value, ":")
-		wantError(t, err, "schema", name)
+		wantErrorWith(t, err, "schema", name)
 	}
 
-	_, err := p.try(t, "webhook: {objectSelector: {matchLabels: {a b: c}}}")
-	wantError(t, err, "schema", "a b")
+	_, err := chart.tryRender(t, "webhook: {objectSelector: {matchLabels: {a b: c}}}")
+	wantErrorWith(t, err, "schema", "a b")
 
 	for _, value := range []string{"Token", "other/token", "{name: token}"} {
-		_, err := p.try(t, "prometheus: {tokenSecret: "+value+"}")
-		wantError(t, err, "schema", "tokenSecret")
+		_, err := chart.tryRender(t, "prometheus: {tokenSecret: "+value+"}")
+		wantErrorWith(t, err, "schema", "tokenSecret")
 	}
 }
 
+// Without admission webhooks, their values are neither documented nor accepted.
 func TestChartWithoutAdmissionWebhooks(t *testing.T) {
 	t.Parallel()
-	_, conversionOnly, _ := strings.Cut(manifests(t, "webhooks"), "\n---\n")
-	p := newProject(t, manifests(t, "operator"), conversionOnly)
+	// Drop the first document, which is the ValidatingWebhookConfiguration.
+	_, conversionOnly, _ := strings.Cut(webhooksYAML(t), "\n---\n")
+	chart := newChart(t, operatorYAML(t), conversionOnly)
 	for name, value := range map[string]string{
 		"timeoutSeconds":    "5",
 		"failurePolicy":     "Fail",
 		"namespaceSelector": "{matchLabels: {a: b}}",
 		"objectSelector":    "{matchLabels: {a: b}}",
 	} {
-		if strings.Contains(p.file(t, "values.yaml"), name) || strings.Contains(p.file(t, "README.md"), "webhook."+name) {
-			t.Errorf("webhook.%s is documented", name)
-		}
-		_, err := p.try(t, fmt.Sprintf("webhook: {%s: %s}", name, value))
-		wantError(t, err, "webhook."+name, "no admission webhooks")
+		wantMention(t, chart.readFile(t, "values.yaml"), name, false)
+		wantMention(t, chart.readFile(t, "README.md"), "webhook."+name, false)
+
+		_, err := chart.tryRender(t, fmt.Sprintf("webhook: {%s: %s}", name, value))
+		wantErrorWith(t, err, "webhook."+name, "no admission webhooks")
 	}
 
 	// --reuse-values carries over the defaults of a release that had such webhooks.
-	p.render(t, newProject(t, manifests(t, "operator"), manifests(t, "webhooks")).file(t, "values.yaml"))
+	previous := newChart(t, operatorYAML(t), webhooksYAML(t))
+	chart.wantAccepted(t, previous.readFile(t, "values.yaml"))
 }
 
+// prometheus.tokenSecret makes the ServiceMonitor read its token from a Secret instead of a file.
 func TestTokenSecret(t *testing.T) {
 	t.Parallel()
 	const (
 		values     = "prometheus: {enabled: true, tokenSecret: 123}"
 		fromSecret = "{bearerTokenFile: null, authorization: {type: Bearer, credentials: {name: '123', key: token}}}"
-		own        = `{apiVersion: monitoring.coreos.com/v1, kind: ServiceMonitor, metadata: {name: own, namespace: backup-system},
-  spec: {endpoints: [{port: https, %s}]}}`
+		fromFile   = "{bearerTokenFile: /var/run/secrets/kubernetes.io/serviceaccount/token, authorization: null}"
+		noToken    = "{bearerTokenFile: null, authorization: null}"
 	)
-	operator := manifests(t, "operator")
-	p := newProject(t, operator)
-	p.render(t, values).want(t, monitor, "spec.endpoints", fromSecret)
-	p.render(t, values, "--set=metrics.secure=false").want(t, monitor, "spec.endpoints", "{bearerTokenFile: null, authorization: null}")
-	p.render(t, values, "--set=prometheus.enabled=false").wantNone(t, "ServiceMonitor")
-	p.render(t, "prometheus: {enabled: true}").want(t, monitor, "spec.endpoints",
-		"{bearerTokenFile: /var/run/secrets/kubernetes.io/serviceaccount/token, authorization: null}")
+	chart := newChart(t, operatorYAML(t))
 
-	p = newProject(t, operator, fmt.Sprintf(own, "bearerTokenFile: /token"))
-	p.render(t, values).want(t, "ServiceMonitor no/own", "spec.endpoints", fromSecret)
+	chart.render(t, values).wantFields(t, monitor, "spec.endpoints", fromSecret)
+	chart.render(t, values, "--set=metrics.secure=false").wantFields(t, monitor, "spec.endpoints", noToken)
+	chart.render(t, values, "--set=prometheus.enabled=false").wantNoObjects(t, "ServiceMonitor")
+	chart.render(t, "prometheus: {enabled: true}").wantFields(t, monitor, "spec.endpoints", fromFile)
 
-	_, err := newProject(t, operator, fmt.Sprintf(own, "basicAuth: {}")).try(t, values)
-	wantError(t, err, "Remove the value prometheus.tokenSecret")
+	// The value also applies to a monitor from the manifests, unless that uses other credentials.
+	monitorWith := func(credentials string) string {
+		return `{apiVersion: monitoring.coreos.com/v1, kind: ServiceMonitor,
+  metadata: {name: own, namespace: backup-system}, spec: {endpoints: [{port: https, ` + credentials + `}]}}`
+	}
+	chart = newChart(t, operatorYAML(t), monitorWith("bearerTokenFile: /token"))
+	chart.render(t, values).wantFields(t, "ServiceMonitor no/own", "spec.endpoints", fromSecret)
+
+	chart = newChart(t, operatorYAML(t), monitorWith("basicAuth: {}"))
+	_, err := chart.tryRender(t, values)
+	wantErrorWith(t, err, "Remove the value prometheus.tokenSecret")
 }
 
 // TestOnAServer installs charts on a real API server, with Helm 3 or 4.
 func TestOnAServer(t *testing.T) {
 	t.Parallel()
-	// The manifests select pods with the label tier=web, outside kube-system and the operator's namespace.
-	p := podWebhooksProject(t, func(o *object) {
+	// The manifests select pods with the label tier=web, outside kube-system and the operator's
+	// namespace.
+	chart := newPodWebhooksChart(t, func(o *object) {
 		find(o.Object, "webhooks")[0]["objectSelector"] = fields{"matchLabels": fields{"tier": "web"}}
 	})
-	cluster := startAKS(t)
+	cluster := startSimulatedAKS(t)
 
-	t.Run("selectors", func(t *testing.T) {
-		cluster.install(t, p)
-		const name = "kubernetes.io/metadata.name"
-		for _, c := range []struct{ values, want string }{
-			{"", "default/db default/web network/db network/web"},
-			{"namespaceSelector: {matchLabels: {" + name + ": network}}", "network/db network/web"},
-			{"objectSelector: {matchLabels: {safe: true}}", "default/db network/db"},
-			{"namespaceSelector: {matchLabels: {" + name + ": operator}}", ""},
-			{"objectSelector: {matchExpressions: [{key: safe, operator: DoesNotExist}]}", "default/web network/web"},
-			{"objectSelector: {matchLabels: {tier: other}}", ""},
-			{"exemptNamespaces: [network], namespaceSelector: {matchExpressions: [{key: " + name +
-				", operator: In, values: [default, network, operator, kube-system]}]}", "default/db default/web"},
-		} {
-			file := filepath.Join(t.TempDir(), "values.yaml")
-			must(t, os.WriteFile(file, []byte("webhook: {timeoutSeconds: 30, failurePolicy: Fail, "+c.values+"}"), 0o600))
-			must(t, cluster.helm(t, "upgrade", p.chart(), "--values", file))
-			cluster.wantDenied(t, c.values, c.want)
-		}
-	})
+	t.Run("selectors", func(t *testing.T) { testSelectorsOnServer(t, cluster, chart) })
 
+	// A default that is carried over from the previous chart causes a warning if it contradicts the
+	// new manifests. Set explicitly, the same value is an error.
 	t.Run("reused defaults", func(t *testing.T) {
-		// Like each chart of 0.13.0, this one has the default metrics.secure=true.
-		cluster.install(t, p)
-		insecure := operatorWithFlag(t, "--metrics-secure=false")
-		for _, c := range []struct {
-			flag string
-			warn bool
-		}{{"--reuse-values", true}, {"--reuse-values", true}, {"--reset-then-reuse-values", false}} {
-			out, err := helm(t.Context(), io.Discard,
-				"upgrade", "mesh", insecure.chart(), "--namespace=operator", "--kubeconfig", cluster.kubeconfig, c.flag)
-			must(t, err)
-			if got := strings.Contains(string(out), "WARNING: metrics.secure is true, but that is ignored"); got != c.warn {
-				t.Errorf("with %s, the notes warn: %t, want %t:\n%s", c.flag, got, c.warn, out)
-			}
-		}
+		const warning = "WARNING: metrics.secure is true, but that is ignored"
+		cluster.install(t, chart) // Its default is metrics.secure=true.
+		insecure := newChart(t, managerYAML(`image: "mesh:v2", args: [--metrics-secure=false]`))
 
-		wantError(t, cluster.helm(t, "upgrade", insecure.chart(), "--reuse-values", "--set=metrics.secure=true"), "cannot be true")
-		must(t, cluster.helm(t, "upgrade", p.chart(), "--reuse-values"))
+		for range 2 { // The old default survives more than one upgrade.
+			expect.Contains(t, "notes", cluster.upgrade(t, insecure, "--reuse-values"), warning)
+		}
+		wantMention(t, cluster.upgrade(t, insecure, "--reset-then-reuse-values"), warning, false)
+
+		err := cluster.helm(t, "upgrade", insecure.dir(), "--reuse-values", "--set=metrics.secure=true")
+		wantErrorWith(t, err, "cannot be true")
+		harness.Must(t, cluster.helm(t, "upgrade", chart.dir(), "--reuse-values"))
 	})
 
 	t.Run("metrics that stay off", func(t *testing.T) {
-		cluster.install(t, p)
-		off := operatorWithFlag(t, "--metrics-bind-address=0")
+		cluster.install(t, chart)
+		metricsOff := newChart(t, managerYAML(`image: "mesh:v2", args: [--metrics-bind-address=0]`))
 		for _, value := range []string{"true", "false", "null"} {
-			out, err := helm(t.Context(), io.Discard,
-				"upgrade", "mesh", off.chart(), "--namespace=operator", "--kubeconfig", cluster.kubeconfig, "--set=metrics.enabled="+value)
-			must(t, err)
-			for _, part := range []string{"WARNING: metrics.enabled is true, but that is ignored", "If you have set the value, remove it"} {
-				if got, want := strings.Contains(string(out), part), value == "true"; got != want {
-					t.Errorf("with metrics.enabled=%s, the notes have %q: %t, want %t:\n%s", value, part, got, want, out)
-				}
-			}
+			t.Run(value, func(t *testing.T) {
+				notes := cluster.upgrade(t, metricsOff, "--set=metrics.enabled="+value)
+
+				wantWarning := value == "true"
+				wantMention(t, notes, "WARNING: metrics.enabled is true, but that is ignored", wantWarning)
+				wantMention(t, notes, "If you have set the value, remove it", wantWarning)
+			})
 		}
 	})
 }
 
-// operatorWithFlag returns a project with only a Deployment, which a real API server accepts.
-func operatorWithFlag(t *testing.T, flag string) project {
-	t.Helper()
-	return newProject(t, `{apiVersion: apps/v1, kind: Deployment, metadata: {name: manager, namespace: mesh-system}, spec: {
-  selector: {matchLabels: {a: b}},
-  template: {metadata: {labels: {a: b}}, spec: {containers: [{name: manager, image: "mesh:v2", args: [`+flag+`]}]}}}}`)
+// The webhooks deny every pod that they see, which shows what the selectors match. wantDenied
+// defines the pods.
+func testSelectorsOnServer(t *testing.T, cluster simulatedAKS, chart testChart) {
+	cluster.install(t, chart)
+	upgrades := []struct{ values, wantDenied string }{{
+		wantDenied: "default/db default/web network/db network/web",
+	}, {
+		values:     "namespaceSelector: {matchLabels: {kubernetes.io/metadata.name: network}}",
+		wantDenied: "network/db network/web",
+	}, {
+		values:     "objectSelector: {matchLabels: {safe: true}}",
+		wantDenied: "default/db network/db",
+	}, {
+		values:     "namespaceSelector: {matchLabels: {kubernetes.io/metadata.name: operator}}",
+		wantDenied: "", // The manifests exclude this namespace.
+	}, {
+		values:     "objectSelector: {matchExpressions: [{key: safe, operator: DoesNotExist}]}",
+		wantDenied: "default/web network/web",
+	}, {
+		values:     "objectSelector: {matchLabels: {tier: other}}",
+		wantDenied: "", // The manifests require tier=web.
+	}, {
+		values: `exemptNamespaces: [network], namespaceSelector: {matchExpressions: [
+  {key: kubernetes.io/metadata.name, operator: In, values: [default, network, operator, kube-system]}]}`,
+		wantDenied: "default/db default/web",
+	}}
+	for _, upgrade := range upgrades {
+		file := writeValues(t, "webhook: {timeoutSeconds: 30, failurePolicy: Fail, "+upgrade.values+"}")
+
+		harness.Must(t, cluster.helm(t, "upgrade", chart.dir(), "--values", file))
+
+		cluster.wantDenied(t, upgrade.values, upgrade.wantDenied)
+	}
 }
 
-// wantDenied waits until the webhooks deny exactly the listed ones of three pods in four namespaces.
-func (a aks) wantDenied(t *testing.T, values, want string) {
+// upgrade runs helm upgrade, which must succeed, and returns its output.
+func (a simulatedAKS) upgrade(t *testing.T, chart testChart, flag string) string {
+	t.Helper()
+	out, err := helm(t.Context(), io.Discard,
+		"upgrade", "mesh", chart.dir(), "--namespace=operator", "--kubeconfig", a.kubeconfig, flag)
+	harness.Must(t, err)
+	return string(out)
+}
+
+// wantDenied submits three pods in four namespaces, until exactly those in want are denied.
+func (a simulatedAKS) wantDenied(t *testing.T, values, want string) {
 	t.Helper()
 	pods := []metav1.ObjectMeta{
 		{Name: "db", Labels: map[string]string{"tier": "web", "safe": "true"}},
@@ -222,12 +267,11 @@ func (a aks) wantDenied(t *testing.T, values, want string) {
 		for _, namespace := range []string{"default", "kube-system", "network", "operator"} {
 			for _, meta := range pods {
 				meta.Namespace = namespace
-				spec := corev1.PodSpec{Containers: []corev1.Container{{Name: "app", Image: "app"}}}
-				err := a.client.Create(t.Context(), &corev1.Pod{ObjectMeta: *meta.DeepCopy(), Spec: spec}, client.DryRunAll)
-				if err != nil && !strings.Contains(err.Error(), "denied the request: checked") {
+				isDenied, err := a.deniesPod(t.Context(), meta)
+				if err != nil {
 					return err
 				}
-				if err != nil {
+				if isDenied {
 					denied = append(denied, namespace+"/"+meta.Name)
 				}
 			}
