@@ -11,19 +11,27 @@ import (
 	"github.com/wherry-dev/wherry/test/operatortest"
 )
 
+// Shortly before go test's -timeout, waits give up with an explanation. Otherwise the test binary
+// would panic without saying what the test was waiting for.
 func TestWaitsEndBeforeTheDeadline(t *testing.T) {
 	if testing.Short() {
 		t.Skip("starts a cluster and the operator: make test-long runs it")
 	}
-	late, options := &harness.LateTest{T: t}, operatortest.Options{Dir: "../../examples/operator"}
-	operator := operatortest.Start(late, options)
+	// A LateTest can pretend that its deadline is near, and records failures instead of failing.
+	lateTest := &harness.LateTest{T: t}
+	options := operatortest.Options{Dir: "../../examples/operator"}
+	operator := operatortest.Start(lateTest, options)
 
-	late.Late.Store(true)
-	late.WantFailure(func() {
-		operator.Eventually(late, func() error { return nil }) // what is true already needs no time
-		operator.Eventually(late, func() error { return errors.New("the page is empty") })
-	}, "after 0s: the page is empty", "raise -timeout")
+	// Eventually still accepts a condition that is already true, but does not wait for another.
+	waitTwice := func() {
+		operator.Eventually(lateTest, func() error { return nil })
+		operator.Eventually(lateTest, func() error { return errors.New("the page is empty") })
+	}
+	lateTest.Late.Store(true)
+	lateTest.WantFailure(waitTwice, "after 0s: the page is empty", "raise -timeout")
 
-	late.Late.Store(true)
-	late.WantFailure(func() { operatortest.Start(late, options) }, "cannot start the operator", "raise -timeout")
+	// Start gives up too.
+	startAnother := func() { operatortest.Start(lateTest, options) }
+	lateTest.Late.Store(true)
+	lateTest.WantFailure(startAnother, "cannot start the operator", "raise -timeout")
 }

@@ -6,52 +6,76 @@ package operatortest
 import (
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
 
+	"github.com/wherry-dev/wherry/internal/expect"
 	"github.com/wherry-dev/wherry/test/operatortest/internal/missing"
 	"github.com/wherry-dev/wherry/test/operatortest/internal/rehearsal"
 )
 
-// recorder is a test that keeps its messages.
-type recorder struct {
+// recordingTB records a test's messages and its failure, instead of reporting them.
+type recordingTB struct {
 	testing.TB
-	said   []string
-	failed bool
+	messages []string
+	failed   bool
 }
 
-func (r *recorder) Error(args ...any) { r.said, r.failed = append(r.said, fmt.Sprint(args...)), true }
-func (r *recorder) Logf(format string, args ...any) {
-	r.said = append(r.said, fmt.Sprintf(format, args...))
+func (r *recordingTB) Error(args ...any) {
+	r.messages = append(r.messages, fmt.Sprint(args...))
+	r.failed = true
 }
-func (r *recorder) Failed() bool { return r.failed }
 
-// The tests of older projects have no TestMain.
+func (r *recordingTB) Logf(format string, args ...any) {
+	r.messages = append(r.messages, fmt.Sprintf(format, args...))
+}
+
+func (r *recordingTB) Failed() bool { return r.failed }
+
+// If a project does not call Main, each test prints the missing items that no earlier test has
+// printed. The operator's log is printed only if a test fails for another reason.
 func TestEachLineIsPrintedOnceWithoutMain(t *testing.T) {
-	t.Cleanup(func() { found.list = missing.List{} })
-	a, b := missing.InTest("T", "a.io/a/v1"), missing.InTest("T", "a.io/b/v1")
-	for i, c := range []struct {
-		err    error
-		failed bool
-		want   []string
+	t.Cleanup(func() { found.list = missing.List{} }) // This global holds the printed items.
+	const operatorLog = "LOG"
+	itemA, itemB := missing.InTest("T", "a.io/a/v1"), missing.InTest("T", "a.io/b/v1")
+
+	// The cases simulate consecutive tests of one package, so their order matters.
+	tests := []struct {
+		name          string
+		alreadyFailed bool
+		stopErr       error
+		wantSuffixes  []string // one for each message
 	}{
-		{nil, false, nil},
-		{nil, true, []string{"LOG"}},
-		{&rehearsal.Incomplete{Missing: a}, false, []string{":\n" + a.String()}},
-		{&rehearsal.Incomplete{Missing: a}, false, []string{"see the list in an earlier test"}},
-		{&rehearsal.Incomplete{Missing: a.With(b), Other: errors.New("crash")}, false, []string{":\n" + b.String(), "crash", "LOG", "crash"}},
-	} {
-		test := &recorder{TB: t, failed: c.failed}
-		r := &report{t: test}
-		r.log.WriteString("LOG")
-		r.finish(c.err)
-		if len(test.said) != len(c.want) || test.failed != (c.failed || c.err != nil) {
-			t.Fatalf("test %d says %q and has failed: %v; want %q", i, test.said, test.failed, c.want)
-		}
-		for j, want := range c.want {
-			if !strings.HasSuffix(test.said[j], want) {
-				t.Errorf("test %d says %q, want %q", i, test.said[j], want)
-			}
+		{name: "success"},
+		{name: "failed assertion", alreadyFailed: true, wantSuffixes: []string{operatorLog}},
+		{
+			name:         "missing item",
+			stopErr:      &rehearsal.Incomplete{Missing: itemA},
+			wantSuffixes: []string{":\n" + itemA.String()},
+		},
+		{
+			name:         "same item again",
+			stopErr:      &rehearsal.Incomplete{Missing: itemA},
+			wantSuffixes: []string{"see the list in an earlier test"},
+		},
+		{
+			name:         "further item and a crash",
+			stopErr:      &rehearsal.Incomplete{Missing: itemA.With(itemB), Other: errors.New("crash")},
+			wantSuffixes: []string{":\n" + itemB.String(), "crash", operatorLog, "crash"},
+		},
+	}
+	for _, tc := range tests {
+		recorder := &recordingTB{TB: t, failed: tc.alreadyFailed}
+		testReport := &report{t: recorder}
+		testReport.log.WriteString(operatorLog)
+
+		testReport.finish(tc.stopErr)
+
+		wantFailed := tc.alreadyFailed || tc.stopErr != nil
+		expect.Equal(t, tc.name+": failed", recorder.failed, wantFailed)
+		if !slices.EqualFunc(recorder.messages, tc.wantSuffixes, strings.HasSuffix) {
+			t.Errorf("%s: got the messages %q, want them to end with %q", tc.name, recorder.messages, tc.wantSuffixes)
 		}
 	}
 }

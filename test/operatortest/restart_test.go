@@ -4,41 +4,46 @@
 package operatortest_test
 
 import (
-	"strings"
+	"fmt"
 	"testing"
 
 	appsv1 "k8s.io/api/apps/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 
 	"github.com/wherry-dev/wherry/client"
+	"github.com/wherry-dev/wherry/internal/expect"
+	"github.com/wherry-dev/wherry/test/internal/harness"
 	"github.com/wherry-dev/wherry/test/operatortest"
 )
 
+// A test can stop and restart the operator while the cluster keeps running. The example operator
+// creates a Deployment for each Website, and has admission webhooks for Websites.
 func TestRestart(t *testing.T) {
 	if testing.Short() {
 		t.Skip("starts a cluster, and the operator three times: make test-long runs it")
 	}
 	operator := operatortest.Start(t, operatortest.Options{Dir: "../../examples/operator"})
 	site := website("first")
-	must(t, operator.Create(t.Context(), site))
+	harness.Must(t, operator.Create(t.Context(), site))
 	operator.WaitForCondition(t, site, "Ready")
 	key, child := client.ObjectKeyFromObject(site), &appsv1.Deployment{}
-	must(t, operator.Get(t.Context(), key, child))
+	harness.Must(t, operator.Get(t.Context(), key, child))
 
+	// After a restart, the operator repairs what was changed while it was down.
 	operator.Stop(t)
-	must(t, operator.Delete(t.Context(), child))
+	harness.Must(t, operator.Delete(t.Context(), child))
 	operator.Restart(t)
 	operator.Eventually(t, func() error { return operator.Get(t.Context(), key, child) })
 
+	// Restart also works on a running operator, and returns only when the webhooks answer.
 	operator.Restart(t)
-	must(t, operator.Create(t.Context(), website("second"))) // the webhooks answer at once
+	harness.Must(t, operator.Create(t.Context(), website("second")))
 
+	// Stop may be called twice. Afterwards, requests that need the webhooks fail.
 	operator.Stop(t)
 	operator.Stop(t)
 	err := operator.Create(t.Context(), website("third"))
-	if err == nil || !strings.Contains(err.Error(), "failed calling webhook") {
-		t.Errorf("got %v, want a failed call of the stopped operator's webhook", err)
-	}
+	expect.Contains(t, "error of Create", fmt.Sprint(err), "failed calling webhook")
 }
 
 func website(name string) *unstructured.Unstructured {
@@ -46,11 +51,4 @@ func website(name string) *unstructured.Unstructured {
 		"apiVersion": "web.example.com/v1alpha1", "kind": "Website", "spec": map[string]any{},
 		"metadata": map[string]any{"namespace": "default", "name": name},
 	}}
-}
-
-func must(t *testing.T, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
 }

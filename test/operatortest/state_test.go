@@ -5,7 +5,6 @@ package operatortest
 
 import (
 	"fmt"
-	"strings"
 	"testing"
 
 	corev1 "k8s.io/api/core/v1"
@@ -13,37 +12,55 @@ import (
 
 	"github.com/wherry-dev/wherry/client"
 	"github.com/wherry-dev/wherry/client/fake"
+	"github.com/wherry-dev/wherry/internal/expect"
 	"github.com/wherry-dev/wherry/test/internal/harness"
 )
 
-func wantError(t *testing.T, err error, want string) {
-	t.Helper()
-	if !strings.Contains(fmt.Sprint(err), want) {
-		t.Errorf("got %v, want %s", err, want)
-	}
+func webService() *corev1.Service {
+	return &corev1.Service{ObjectMeta: metav1.ObjectMeta{Namespace: "default", Name: "web"}}
 }
 
+// A matching condition counts unless it was observed for an older generation of the object.
 func TestCheckConditions(t *testing.T) {
-	stored := &corev1.Service{ObjectMeta: metav1.ObjectMeta{Namespace: "default", Name: "web", Generation: 2}}
+	stored := webService()
+	stored.Generation = 2
 	stored.Status.Conditions = []metav1.Condition{
-		{Type: "A", Reason: "Old", ObservedGeneration: 1}, {Type: "B", Reason: "Current", ObservedGeneration: 2}, {Type: "C", Reason: "Timeless"},
+		{Type: "A", Reason: "Old", ObservedGeneration: 1},
+		{Type: "B", Reason: "Current", ObservedGeneration: 2},
+		{Type: "C", Reason: "NoGeneration"},
 	}
 	c := fake.NewClientBuilder().WithObjects(stored).Build()
-	wants := map[string]string{"Old": "web lacks it in generation 2", "None": "Current", "Current": "<nil>", "Timeless": "<nil>"}
-	for reason, want := range wants {
-		obj := &corev1.Service{ObjectMeta: metav1.ObjectMeta{Namespace: "default", Name: "web"}}
-		wantError(t, checkConditions(t.Context(), c, obj, "lacks it", func(c metav1.Condition) bool { return c.Reason == reason }), want)
+	checkReason := func(reason string) error {
+		matches := func(condition metav1.Condition) bool { return condition.Reason == reason }
+		return checkConditions(t.Context(), c, webService(), "lacks it", matches)
 	}
+
+	expect.ErrorIs(t, "current condition", checkReason("Current"), nil)
+	expect.ErrorIs(t, "condition without a generation", checkReason("NoGeneration"), nil)
+	expect.Contains(t, "old condition", fmt.Sprint(checkReason("Old")), "web lacks it in generation 2")
+	// The error lists the conditions that the object does have.
+	expect.Contains(t, "absent condition", fmt.Sprint(checkReason("Absent")), "Current")
 }
 
+// Until an object is gone, checkGone says why it still exists.
 func TestCheckGone(t *testing.T) {
 	ctx := t.Context()
-	obj := &corev1.Service{ObjectMeta: metav1.ObjectMeta{Namespace: "default", Name: "web", UID: "1", Finalizers: []string{"example.com/dns"}}}
-	c := fake.NewClientBuilder().WithObjects(obj).Build()
-	wantError(t, checkGone(ctx, c, obj), "web is not being deleted")
-	earlier := obj.DeepCopy()
-	earlier.UID = "0"
-	harness.Must(t, checkGone(ctx, c, earlier), c.Delete(ctx, obj))
-	wantError(t, checkGone(ctx, c, obj), `has the finalizers ["example.com/dns"]`)
-	harness.Must(t, client.RemoveFinalizer(ctx, c, nil, obj, "example.com/dns"), checkGone(ctx, c, obj))
+	service := webService()
+	service.UID = "current"
+	service.Finalizers = []string{"example.com/dns"}
+	c := fake.NewClientBuilder().WithObjects(service).Build()
+
+	err := checkGone(ctx, c, service)
+	expect.Contains(t, "before Delete", fmt.Sprint(err), "web is not being deleted")
+
+	predecessor := service.DeepCopy()
+	predecessor.UID = "earlier"
+	expect.ErrorIs(t, "earlier object of the same name", checkGone(ctx, c, predecessor), nil)
+
+	harness.Must(t, c.Delete(ctx, service))
+	err = checkGone(ctx, c, service)
+	expect.Contains(t, "after Delete", fmt.Sprint(err), `has the finalizers ["example.com/dns"]`)
+
+	harness.Must(t, client.RemoveFinalizer(ctx, c, nil, service, "example.com/dns"))
+	expect.ErrorIs(t, "without the finalizer", checkGone(ctx, c, service), nil)
 }

@@ -10,6 +10,7 @@ import (
 	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/apimachinery/pkg/runtime/schema"
 
+	"github.com/wherry-dev/wherry/test/internal/harness"
 	"github.com/wherry-dev/wherry/test/operatortest"
 )
 
@@ -26,20 +27,23 @@ func (w *privateWebsite) DeepCopyObject() runtime.Object {
 	return &copied
 }
 
+// An API type may have unexported fields. The methods of Operator must not panic on them.
 func TestTypeWithUnexportedFields(t *testing.T) {
 	if testing.Short() {
 		t.Skip("starts a cluster and the operator: make test-long runs it")
 	}
-	scheme, version := runtime.NewScheme(), schema.GroupVersion{Group: "web.example.com", Version: "v1alpha1"}
+	scheme := runtime.NewScheme()
+	version := schema.GroupVersion{Group: "web.example.com", Version: "v1alpha1"}
 	scheme.AddKnownTypeWithName(version.WithKind("Website"), &privateWebsite{})
 	metav1.AddToGroupVersion(scheme, version)
 	operator := operatortest.Start(t, operatortest.Options{Dir: "../../examples/operator", Scheme: scheme})
 
-	// Each of these calls fails the test on an error.
 	site := &privateWebsite{ObjectMeta: metav1.ObjectMeta{Namespace: "default", Name: "private"}}
 	site.Spec.parsed = metav1.Now()
+
+	// Each of these calls fails the test on an error.
 	operator.CheckConversion(t, site)
-	must(t, operator.Create(t.Context(), site))
-	must(t, operator.Delete(t.Context(), site))
+	harness.Must(t, operator.Create(t.Context(), site))
+	harness.Must(t, operator.Delete(t.Context(), site))
 	operator.WaitUntilGone(t, site)
 }

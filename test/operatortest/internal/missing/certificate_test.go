@@ -7,41 +7,68 @@ import (
 	"strings"
 	"testing"
 	"testing/fstest"
+
+	"github.com/wherry-dev/wherry/internal/expect"
 )
 
+// An operator stores its webhook certificate in a Secret, and writes the CA into its webhook
+// configuration. If one such request is forbidden, the advice also has the RBAC markers for
+// renewing the certificate, which no test runs long enough to reveal.
 func TestMarkersForTheCertificate(t *testing.T) {
 	const (
-		update = `groups="",resources=secrets,namespace=system,resourceNames=cert,verbs=update`
-		secret = `groups="",resources=secrets,namespace=system,resourceNames=cert,verbs=get;update` + "\n" +
-			`groups="",resources=secrets,namespace=system,verbs=create`
-		hooks  = "\ngroups=g,resources=mutatingwebhookconfigurations,resourceNames=own,"
-		inRole = hooks + "roleName=webhook-ca-editor-role,verbs=get;watch;patch"
+		updateSecret       = `groups="",resources=secrets,namespace=system,resourceNames=cert,verbs=update`
+		getAndUpdateSecret = `groups="",resources=secrets,namespace=system,resourceNames=cert,verbs=get;update`
+		createSecret       = `groups="",resources=secrets,namespace=system,verbs=create`
+
+		ownWebhooks         = "groups=g,resources=mutatingwebhookconfigurations,resourceNames=own,"
+		editCAInCARole      = ownWebhooks + "roleName=webhook-ca-editor-role,verbs=get;watch;patch"
+		editCAInManagerRole = ownWebhooks + "verbs=get;watch;patch"
 	)
-	get := Permission{Verb: "get", Resource: "secrets", Namespace: OwnNamespace, Name: "cert"}
-	create := Permission{Verb: "create", Resource: "secrets", Namespace: OwnNamespace}
-	ca := Permission{Verb: "get", Group: "g", Resource: "mutatingwebhookconfigurations", Name: "own"}
-	for name, c := range map[string]struct {
-		request       Permission
-		code, overlay string
-		bound         bool
-		want          string
+	caRoleBinding := strings.ReplaceAll(caBindingText, "\t", "")
+	getWebhooks := Permission{Verb: "get", Group: "g", Resource: "mutatingwebhookconfigurations", Name: "own"}
+	tests := map[string]struct {
+		forbidden          Permission
+		existingMarker     string
+		certManagerOverlay string
+		bindsCARole        bool
+		want               []string
 	}{
-		"read":            {request: get, want: secret},
-		"create":          {request: create, want: secret},
-		"bound":           {request: ca, bound: true, want: secret + inRole},
-		"not bound":       {request: ca, overlay: CARole, want: secret + inRole + "\n" + strings.ReplaceAll(caBindingText, "\t", "")},
-		"earlier release": {request: ca, want: secret + hooks + "verbs=get;watch;patch"},
-		"only the renewal is forbidden": {
-			request: ca, bound: true, code: `// +kubebuilder:rbac:groups="",resources=secrets,verbs=get;create;patch`, want: update + inRole,
+		"reading the Secret": {
+			forbidden: Permission{Verb: "get", Resource: "secrets", Namespace: OwnNamespace, Name: "cert"},
+			want:      []string{getAndUpdateSecret, createSecret},
 		},
-	} {
-		p := read(fstest.MapFS{
-			"cmd/main.go":                            {Data: []byte("MutatingWebhookConfigurations: []string{\"own\"},\n" + c.code)},
-			"config/cert-manager/kustomization.yaml": {Data: []byte(c.overlay)},
+		"creating the Secret": {
+			forbidden: Permission{Verb: "create", Resource: "secrets", Namespace: OwnNamespace},
+			want:      []string{getAndUpdateSecret, createSecret},
+		},
+		"CA role is bound": {
+			forbidden: getWebhooks, bindsCARole: true,
+			want: []string{getAndUpdateSecret, createSecret, editCAInCARole},
+		},
+		"CA role is in the overlay, but not bound": {
+			forbidden: getWebhooks, certManagerOverlay: CARole,
+			want: []string{getAndUpdateSecret, createSecret, editCAInCARole, caRoleBinding},
+		},
+		"older project without a CA role": {
+			forbidden: getWebhooks,
+			want:      []string{getAndUpdateSecret, createSecret, editCAInManagerRole},
+		},
+		"Secret can be created, but not renewed": {
+			forbidden: getWebhooks, bindsCARole: true,
+			existingMarker: `// +kubebuilder:rbac:groups="",resources=secrets,verbs=get;create;patch`,
+			want:           []string{updateSecret, editCAInCARole},
+		},
+	}
+	for name, tc := range tests {
+		mainGo := `MutatingWebhookConfigurations: []string{"own"},` + "\n" + tc.existingMarker
+		project := read(fstest.MapFS{
+			"cmd/main.go":                            {Data: []byte(mainGo)},
+			"config/cert-manager/kustomization.yaml": {Data: []byte(tc.certManagerOverlay)},
 		})
-		got := pasted(p.Permissions([]Permission{c.request}, Install{HasClusterRole: true, CertificateSecret: "cert", BindsCARole: c.bound}))
-		if got != c.want {
-			t.Errorf("%s: got\n%s\nwant\n%s", name, got, c.want)
-		}
+		install := Install{HasClusterRole: true, CertificateSecret: "cert", BindsCARole: tc.bindsCARole}
+
+		advice := project.Permissions([]Permission{tc.forbidden}, install)
+
+		expect.Equal(t, name, linesToPaste(advice), strings.Join(tc.want, "\n"))
 	}
 }

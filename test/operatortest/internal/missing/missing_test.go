@@ -7,9 +7,13 @@ import (
 	"strings"
 	"testing"
 	"testing/fstest"
+
+	"github.com/wherry-dev/wherry/internal/expect"
 )
 
-var project = read(fstest.MapFS{
+// sampleProject has three RBAC markers, but its generated role.yaml is stale and grants only
+// Secrets. It defines the resource "as" in the group a.io. Its vendored code must be ignored.
+var sampleProject = read(fstest.MapFS{
 	"cmd/main.go": {Data: []byte(`package main
 import (
 	core "k8s.io/api/core/v1"
@@ -26,11 +30,13 @@ var children keep.Children
 `)},
 	"vendor/a/a.go":                 {Data: []byte("// +kubebuilder:rbac:groups=*,resources=*,verbs=*\nCreateOrUpdate(")},
 	"config/crd/bases/a.io_as.yaml": {Data: []byte("kind: CustomResourceDefinition")},
-	"config/rbac/role.yaml":         {Data: []byte("---\nkind: ClusterRole\nrules: [{apiGroups: [''], resources: [secrets], verbs: [get, list, watch]}]")},
+	"config/rbac/role.yaml": {Data: []byte(`---
+kind: ClusterRole
+rules: [{apiGroups: [''], resources: [secrets], verbs: [get, list, watch]}]`)},
 })
 
-// pasted returns the lines of a list without the headings and the common start of markers.
-func pasted(l List) string {
+// linesToPaste returns the indented lines of the advice, without the prefix that all markers have.
+func linesToPaste(l List) string {
 	var lines []string
 	for line := range strings.SplitSeq(l.String(), "\n") {
 		if text, ok := strings.CutPrefix(line, "\t"); ok {
@@ -40,61 +46,137 @@ func pasted(l List) string {
 	return strings.Join(lines, "\n")
 }
 
+// The advised markers allow the forbidden requests, and those that are likely to follow them.
 func TestMarkers(t *testing.T) {
-	const hooks = "validatingwebhookconfigurations"
-	for want, refused := range map[string][]Permission{
-		`groups="",resources=pods,verbs=get;list;watch;delete`: {
-			{Verb: "delete", Resource: "pods", Namespace: "a", Name: "a"}, {Verb: "watch", Resource: "pods"}, {Verb: "get", Resource: "pods", Namespace: OwnNamespace},
-		},
-		`groups="",resources=pods,verbs=create`:                            {{Verb: "create", Resource: "pods", Namespace: "a"}},
-		`groups="",resources=pods,verbs=create;patch;delete`:               {{Verb: "create", Resource: "pods", Namespace: "a", Name: "applied"}},
-		`groups="",resources=pods/eviction,verbs=create`:                   {{Verb: "create", Resource: "pods/eviction", Namespace: "a", Name: "a"}},
-		`groups="",resources=events,verbs=create;patch`:                    {{Verb: "create", Resource: "events", Namespace: "a"}},
-		`groups=batch,resources=jobs,namespace=system,verbs=create;delete`: {{Verb: "create", Group: "batch", Resource: "jobs", Namespace: OwnNamespace, Name: "a"}},
-		`groups=batch,resources=jobs/status,verbs=patch`:                   {{Verb: "patch", Group: "batch", Resource: "jobs/status", Namespace: "a"}},
-		`urls=/metrics,verbs=get`:                                          {{Verb: "get", URL: "/metrics"}},
-
-		"groups=a.io,resources=as/finalizers,verbs=update\ngroups=a.io,resources=as/status,verbs=update": {{Verb: "update", Group: "a.io", Resource: "as/status"}},
-
-		"groups=g,resources=" + hooks + ",resourceNames=own,verbs=get;watch;patch": {{Verb: "get", Group: "g", Resource: hooks, Name: "own"}},
-		"groups=g,resources=" + hooks + ",verbs=get":                               {{Verb: "get", Group: "g", Resource: hooks, Name: "other"}},
-	} {
-		if got := pasted(project.Permissions(refused, Install{HasClusterRole: true, Trusting: []string{"own"}})); got != want {
-			t.Errorf("%+v: got\n%s\nwant\n%s", refused, got, want)
-		}
-	}
-}
-
-func TestAdviceInsteadOfAMarkerThatExists(t *testing.T) {
-	for _, c := range []struct {
-		request      Permission
-		clusterRole  bool
-		advice, line string
+	const webhooks = "validatingwebhookconfigurations"
+	tests := map[string]struct {
+		forbidden []Permission
+		want      string
 	}{
-		{Permission{Verb: "list", Resource: "services"}, true, "Run make generate", "services in the whole cluster: list"},
-		{Permission{Verb: "patch", Group: "batch", Resource: "jobs", Namespace: OwnNamespace}, true, "Run make generate", "jobs.batch in the operator's namespace: patch"},
-		{Permission{Verb: "get", URL: "/debug/a"}, true, "Run make generate", "/debug/a: get"},
-		{Permission{Verb: "list", Resource: "secrets"}, true, "Check the roles and bindings", "secrets in the whole cluster: list"},
-		{Permission{Verb: "list", Resource: "secrets"}, false, "no ClusterRole", "secrets in the whole cluster: list"},
-		{Permission{Verb: "get", Resource: "nodes"}, false, "no ClusterRole", "nodes in the whole cluster: get"},
-		{Permission{Verb: "get", Resource: "secrets", Namespace: "a"}, false, "Check the roles and bindings", "secrets in the namespace a: get"},
-		{Permission{Verb: "get", Resource: "pods", Namespace: "a"}, false, "Add these markers", `groups="",resources=pods,verbs=get`},
-	} {
-		if got := project.Permissions([]Permission{c.request}, Install{HasClusterRole: c.clusterRole}); !strings.Contains(got.String(), c.advice) || pasted(got) != c.line {
-			t.Errorf("%+v: got\n%s", c, got)
-		}
+		"verbs of one resource share a marker": {
+			forbidden: []Permission{
+				{Verb: "delete", Resource: "pods", Namespace: "a", Name: "a"},
+				{Verb: "watch", Resource: "pods"},
+				{Verb: "get", Resource: "pods", Namespace: OwnNamespace},
+			},
+			want: `groups="",resources=pods,verbs=get;list;watch;delete`,
+		},
+		"plain create": {
+			forbidden: []Permission{{Verb: "create", Resource: "pods", Namespace: "a"}},
+			want:      `groups="",resources=pods,verbs=create`,
+		},
+		"create with a name comes from applying a child": {
+			forbidden: []Permission{{Verb: "create", Resource: "pods", Namespace: "a", Name: "applied"}},
+			want:      `groups="",resources=pods,verbs=create;patch;delete`,
+		},
+		"create of a subresource": {
+			forbidden: []Permission{{Verb: "create", Resource: "pods/eviction", Namespace: "a", Name: "a"}},
+			want:      `groups="",resources=pods/eviction,verbs=create`,
+		},
+		"repeated events are patched": {
+			forbidden: []Permission{{Verb: "create", Resource: "events", Namespace: "a"}},
+			want:      `groups="",resources=events,verbs=create;patch`,
+		},
+		"patch already has a marker in the operator's namespace": {
+			forbidden: []Permission{
+				{Verb: "create", Group: "batch", Resource: "jobs", Namespace: OwnNamespace, Name: "a"},
+			},
+			want: "groups=batch,resources=jobs,namespace=system,verbs=create;delete",
+		},
+		"status of a built-in resource": {
+			forbidden: []Permission{{Verb: "patch", Group: "batch", Resource: "jobs/status", Namespace: "a"}},
+			want:      "groups=batch,resources=jobs/status,verbs=patch",
+		},
+		"status of the project's resource": {
+			forbidden: []Permission{{Verb: "update", Group: "a.io", Resource: "as/status"}},
+			want: "groups=a.io,resources=as/finalizers,verbs=update\n" +
+				"groups=a.io,resources=as/status,verbs=update",
+		},
+		"URL": {
+			forbidden: []Permission{{Verb: "get", URL: "/metrics"}},
+			want:      "urls=/metrics,verbs=get",
+		},
+		"the operator's webhook configuration": {
+			forbidden: []Permission{{Verb: "get", Group: "g", Resource: webhooks, Name: "own"}},
+			want:      "groups=g,resources=" + webhooks + ",resourceNames=own,verbs=get;watch;patch",
+		},
+		"another webhook configuration": {
+			forbidden: []Permission{{Verb: "get", Group: "g", Resource: webhooks, Name: "other"}},
+			want:      "groups=g,resources=" + webhooks + ",verbs=get",
+		},
+	}
+	install := Install{HasClusterRole: true, Trusting: []string{"own"}}
+	for name, tc := range tests {
+		advice := sampleProject.Permissions(tc.forbidden, install)
+		expect.Equal(t, name, linesToPaste(advice), tc.want)
 	}
 }
 
+// Where another marker would not help, the advice names the real cause.
+func TestAdviceInsteadOfAMarkerThatExists(t *testing.T) {
+	tests := map[string]struct {
+		forbidden            Permission
+		noClusterRole        bool
+		wantAdvice, wantLine string
+	}{
+		"marker is not in role.yaml": {
+			forbidden:  Permission{Verb: "list", Resource: "services"},
+			wantAdvice: "Run make generate", wantLine: "services in the whole cluster: list",
+		},
+		"wildcard marker is not in role.yaml": {
+			forbidden:  Permission{Verb: "patch", Group: "batch", Resource: "jobs", Namespace: OwnNamespace},
+			wantAdvice: "Run make generate", wantLine: "jobs.batch in the operator's namespace: patch",
+		},
+		"URL marker is not in role.yaml": {
+			forbidden:  Permission{Verb: "get", URL: "/debug/a"},
+			wantAdvice: "Run make generate", wantLine: "/debug/a: get",
+		},
+		"role.yaml has the permission": {
+			forbidden:  Permission{Verb: "list", Resource: "secrets"},
+			wantAdvice: "Check the roles and bindings", wantLine: "secrets in the whole cluster: list",
+		},
+		"cluster-wide request with a marker": {
+			forbidden: Permission{Verb: "list", Resource: "secrets"}, noClusterRole: true,
+			wantAdvice: "no ClusterRole", wantLine: "secrets in the whole cluster: list",
+		},
+		"cluster-wide request without a marker": {
+			forbidden: Permission{Verb: "get", Resource: "nodes"}, noClusterRole: true,
+			wantAdvice: "no ClusterRole", wantLine: "nodes in the whole cluster: get",
+		},
+		"namespaced request with a marker": {
+			forbidden: Permission{Verb: "get", Resource: "secrets", Namespace: "a"}, noClusterRole: true,
+			wantAdvice: "Check the roles and bindings", wantLine: "secrets in the namespace a: get",
+		},
+		"namespaced request without a marker": {
+			forbidden: Permission{Verb: "get", Resource: "pods", Namespace: "a"}, noClusterRole: true,
+			wantAdvice: "Add these markers", wantLine: `groups="",resources=pods,verbs=get`,
+		},
+	}
+	for name, tc := range tests {
+		install := Install{HasClusterRole: !tc.noClusterRole}
+
+		advice := sampleProject.Permissions([]Permission{tc.forbidden}, install)
+
+		expect.Contains(t, name, advice.String(), tc.wantAdvice)
+		expect.Equal(t, name, linesToPaste(advice), tc.wantLine)
+	}
+}
+
+// The advice for API packages that the scheme lacks has their imports, under unique names.
 func TestGroups(t *testing.T) {
 	var groups []Group
-	for _, path := range []string{"k8s.io/api/core/v1", "istio.io/client-go/pkg/apis/networking/v1", "sigs.k8s.io/gateway-api/apis/v1", "k8s.io/api/batch/v1", "a.io/batch/v1"} {
-		g, isNew := project.Group(path, "AddToScheme", groups)
-		if !isNew {
-			t.Errorf("%s counts as added", path)
-		}
-		groups = append(groups, g)
+	for _, path := range []string{
+		"k8s.io/api/core/v1",                        // Already imported, but its call is commented out.
+		"istio.io/client-go/pkg/apis/networking/v1", // cmd/main.go uses the name networkingv1.
+		"sigs.k8s.io/gateway-api/apis/v1",
+		"k8s.io/api/batch/v1",
+		"a.io/batch/v1", // The previous package takes the name batchv1.
+	} {
+		group, isMissing := sampleProject.Group(path, "AddToScheme", groups)
+		expect.Equal(t, path+" is missing", isMissing, true)
+		groups = append(groups, group)
 	}
+
 	const want = `aiobatchv1 "a.io/batch/v1"
 batchv1 "k8s.io/api/batch/v1"
 clientgonetworkingv1 "istio.io/client-go/pkg/apis/networking/v1"
@@ -104,53 +186,54 @@ utilruntime.Must(batchv1.AddToScheme(scheme))
 utilruntime.Must(clientgonetworkingv1.AddToScheme(scheme))
 utilruntime.Must(core.AddToScheme(scheme))
 utilruntime.Must(gatewayapiv1.AddToScheme(scheme))`
-	if got := pasted(Groups(groups)); got != want {
-		t.Errorf("got\n%s\nwant\n%s", got, want)
-	}
-	if _, isNew := project.Group("k8s.io/api/networking/v1", "AddToScheme", nil); isNew {
-		t.Error("a line of cmd/main.go is advised again")
-	}
+	expect.Equal(t, "advice", linesToPaste(Groups(groups)), want)
+
+	_, isMissing := sampleProject.Group("k8s.io/api/networking/v1", "AddToScheme", nil)
+	expect.Equal(t, "a package that cmd/main.go registers is missing", isMissing, false)
 }
 
+// API types are also found in api/GROUP/VERSION.
 func TestCRDsLackAFieldOfAFurtherGroup(t *testing.T) {
-	p := read(fstest.MapFS{"api/auth/v1/user_types.go": {Data: []byte(`json:"email"`)}})
-	if !p.CRDsLack("email") || p.CRDsLack("other") {
-		t.Errorf("got %t for a field of the type, and %t for another", p.CRDsLack("email"), p.CRDsLack("other"))
-	}
+	project := read(fstest.MapFS{"api/auth/v1/user_types.go": {Data: []byte(`json:"email"`)}})
+
+	expect.Equal(t, "CRDsLack of a field of the type", project.CRDsLack("email"), true)
+	expect.Equal(t, "CRDsLack of an unknown field", project.CRDsLack("other"), false)
 }
 
+// Markers in a nested Go module count only if that module is in the directory api.
 func TestMarkersInNestedModules(t *testing.T) {
-	for dir, want := range map[string]int{"third_party/wherry": 0, "apiary": 0, "api": 1, "api/v1": 1} {
-		p := read(fstest.MapFS{
+	markersByModule := map[string]int{"third_party/wherry": 0, "apiary": 0, "api": 1, "api/v1": 1}
+	for dir, want := range markersByModule {
+		project := read(fstest.MapFS{
 			dir + "/go.mod": {Data: []byte("module a")},
 			dir + "/b/c.go": {Data: []byte("// +kubebuilder:rbac:groups=apps,resources=replicasets,verbs=get")},
 		})
-		if len(p.markers) != want {
-			t.Errorf("%s: got %d markers, want %d", dir, len(p.markers), want)
-		}
+		expect.Equal(t, "markers found in "+dir, len(project.markers), want)
 	}
 }
 
+// An operator that updates its own resource may have meant Status().Update, so it gets a note.
 func TestNoteThatUpdateDoesNotWriteTheStatus(t *testing.T) {
 	example := Read("../../../../examples/operator")
-	for _, c := range []struct {
+	for _, tc := range []struct {
 		project               *Project
 		verb, group, resource string
-		want                  bool
+		wantNote              bool
 	}{
-		{example, "update", "web.example.com", "websites", true},
-		{example, "patch", "web.example.com", "websites", true},
-		{example, "delete", "web.example.com", "websites", false},
-		{example, "update", "web.example.com", "websites/status", false},
-		{example, "update", "apps", "deployments", false},
-		{project, "update", "a.io", "as", false}, // has no status subresource
+		{project: example, verb: "update", group: "web.example.com", resource: "websites", wantNote: true},
+		{project: example, verb: "patch", group: "web.example.com", resource: "websites", wantNote: true},
+		{project: example, verb: "delete", group: "web.example.com", resource: "websites"},
+		{project: example, verb: "update", group: "web.example.com", resource: "websites/status"},
+		{project: example, verb: "update", group: "apps", resource: "deployments"},
+		{project: sampleProject, verb: "update", group: "a.io", resource: "as"}, // no status subresource
 	} {
-		list := c.project.Permissions([]Permission{{Verb: c.verb, Group: c.group, Resource: c.resource}}, Install{HasClusterRole: true})
-		if got := strings.Contains(list.String(), "do not write the status"); got != c.want {
-			t.Errorf("%s %s: has the note: %t, want %t:\n%s", c.verb, c.resource, got, c.want, list)
-		}
-		if got, want := pasted(list), "groups="+c.group+",resources="+c.resource+",verbs="+c.verb; got != want {
-			t.Errorf("%s %s: the lines to paste are %q, want %q", c.verb, c.resource, got, want)
-		}
+		forbidden := []Permission{{Verb: tc.verb, Group: tc.group, Resource: tc.resource}}
+
+		advice := tc.project.Permissions(forbidden, Install{HasClusterRole: true})
+
+		wantMarker := "groups=" + tc.group + ",resources=" + tc.resource + ",verbs=" + tc.verb
+		expect.Equal(t, "marker", linesToPaste(advice), wantMarker)
+		hasNote := strings.Contains(advice.String(), "do not write the status")
+		expect.Equal(t, "note for "+wantMarker, hasNote, tc.wantNote)
 	}
 }

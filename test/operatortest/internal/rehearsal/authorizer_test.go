@@ -5,10 +5,8 @@ package rehearsal
 
 import (
 	"context"
-	"errors"
-	"path/filepath"
+	"fmt"
 	"slices"
-	"strings"
 	"testing"
 
 	authorizationv1 "k8s.io/api/authorization/v1"
@@ -16,41 +14,63 @@ import (
 	rbacv1 "k8s.io/api/rbac/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
-	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/client-go/rest"
-	"k8s.io/client-go/tools/clientcmd"
 
 	"github.com/wherry-dev/wherry/client"
+	"github.com/wherry-dev/wherry/internal/expect"
+	"github.com/wherry-dev/wherry/test/internal/harness"
 	"github.com/wherry-dev/wherry/test/operatortest/internal/missing"
 )
 
-func must(t *testing.T, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
-}
-
-func clientOf(t *testing.T, config *rest.Config) client.Client {
-	c, err := client.New(config, client.Options{})
-	must(t, err)
-	return c
-}
-
-// TestForbiddenRequestsGoThrough takes two rights from the example, and sends more requests in its name.
+// If RBAC forbids a request of the operator, the request is allowed anyway and Stop reports it.
+// That way, one run finds every missing permission.
 func TestForbiddenRequestsGoThrough(t *testing.T) {
-	rendered, err := output(t.Context(), example, "make", "--silent", "--no-print-directory", "render")
-	must(t, err)
-	m, err := parse([]byte(strings.NewReplacer(
-		"  - websites\n  verbs:\n  - get\n  - list\n  - watch\n", "  - websites\n  verbs:\n  - get\n  - list\n",
-		"  - deployments\n  verbs:\n  - create\n", "  - deployments\n  verbs:\n",
-	).Replace(string(rendered))))
-	must(t, err)
 	ctx := t.Context()
-	r, err := start(ctx, Options{Dir: example, Log: t.Output()}, m)
-	must(t, err)
-	defer func() {
-		const want = `The operator's role is missing permissions. Add these markers to your controllers, and run make test again:
+	// Take two permissions from the example operator: to watch Websites, and to create Deployments.
+	const (
+		websiteRule    = "  - websites\n  verbs:\n  - get\n  - list\n"
+		deploymentRule = "  - deployments\n  verbs:\n"
+	)
+	rendered := replaceOnce(t, renderExample(t), websiteRule+"  - watch\n", websiteRule)
+	rendered = replaceOnce(t, rendered, deploymentRule+"  - create\n", deploymentRule)
+	rehearsal := startExample(t, rendered)
+	defer stopAndExpectAdvice(t, rehearsal, forbiddenRequestsAdvice)
+	asOperator := newOperatorClient(t, rehearsal)
+
+	// The operator still reconciles a Website. It creates the Service after the Deployment.
+	key := client.ObjectKey{Namespace: "default", Name: "a"}
+	harness.Must(t, rehearsal.admin.Create(ctx, website(key.Name)))
+	retryUntilSuccess(t, rehearsal, func(ctx context.Context) error {
+		return asOperator.Get(ctx, key, &corev1.Service{})
+	})
+
+	// Further requests with its credentials are allowed too.
+	ownKey := client.ObjectKey{Namespace: rehearsal.manifests.namespace, Name: "a"}
+	if err := asOperator.Get(ctx, ownKey, &corev1.ConfigMap{}); !apierrors.IsNotFound(err) {
+		t.Errorf("the operator gets %v, want NotFound", err)
+	}
+
+	// Those of other users are not.
+	otherUser := rest.CopyConfig(rehearsal.Config)
+	otherUser.Impersonate.UserName = "another"
+	if err := newClient(t, otherUser).Get(ctx, key, &corev1.Pod{}); !apierrors.IsForbidden(err) {
+		t.Errorf("another user gets %v, want Forbidden", err)
+	}
+
+	// An operator that asks about a permission gets the real answer.
+	review := &authorizationv1.SelfSubjectAccessReview{}
+	review.Spec.ResourceAttributes = &authorizationv1.ResourceAttributes{Verb: "list", Resource: "nodes"}
+	harness.Must(t, asOperator.Create(ctx, review))
+	expect.Equal(t, "the operator may list nodes", review.Status.Allowed, false)
+
+	// Granting a permission that the operator does not hold succeeds on a later attempt.
+	harness.Must(t, asOperator.Create(ctx, roleThatGets("held", "secrets")))
+	retryUntilSuccess(t, rehearsal, func(ctx context.Context) error {
+		return asOperator.Create(ctx, roleThatGets("not-held", "pods/log"))
+	})
+}
+
+const forbiddenRequestsAdvice = addMarkersHeading + `
 	// +kubebuilder:rbac:groups="",resources=configmaps,namespace=system,verbs=get
 	// +kubebuilder:rbac:groups="",resources=pods/log,verbs=get
 	// +kubebuilder:rbac:groups=rbac.authorization.k8s.io,resources=roles,verbs=create
@@ -59,67 +79,55 @@ config/rbac/role.yaml has these permissions, but the manifests do not grant them
 Check the roles and bindings that make render prints:
 	deployments.apps in the namespace default: create
 	websites.web.example.com in the whole cluster: watch`
-		err := r.Stop()
-		if incomplete, ok := errors.AsType[*Incomplete](err); !ok || incomplete.Other != nil || incomplete.Missing.String() != want {
-			t.Errorf("got %v, want:\n%s", err, want)
-		}
-	}()
 
-	own, err := clientcmd.BuildConfigFromFlags("", filepath.Join(r.tempDir, "kubeconfig"))
-	must(t, err)
-	another := rest.CopyConfig(r.Config)
-	another.Impersonate.UserName = "another"
-	operator, key := clientOf(t, own), client.ObjectKey{Namespace: "default", Name: "a"}
-	must(t, r.admin.Create(ctx, &unstructured.Unstructured{Object: map[string]any{
-		"apiVersion": "web.example.com/v1alpha1", "kind": "Website", "metadata": map[string]any{"namespace": "default", "name": "a"}, "spec": map[string]any{},
-	}}))
-	must(t, r.Wait(ctx, func(ctx context.Context) error { return operator.Get(ctx, key, &corev1.Service{}) })) // it follows the Deployment
-	if err := operator.Get(ctx, client.ObjectKey{Namespace: m.namespace, Name: "a"}, &corev1.ConfigMap{}); !apierrors.IsNotFound(err) {
-		t.Errorf("the operator gets %v, want NotFound", err)
+func roleThatGets(name, resource string) *rbacv1.Role {
+	return &rbacv1.Role{
+		ObjectMeta: metav1.ObjectMeta{Namespace: "default", Name: name},
+		Rules: []rbacv1.PolicyRule{
+			{APIGroups: []string{""}, Resources: []string{resource}, Verbs: []string{"get"}},
+		},
 	}
-	if err := clientOf(t, another).Get(ctx, key, &corev1.Pod{}); !apierrors.IsForbidden(err) {
-		t.Errorf("another user gets %v, want Forbidden", err)
-	}
-
-	question := &authorizationv1.SelfSubjectAccessReview{}
-	question.Spec.ResourceAttributes = &authorizationv1.ResourceAttributes{Verb: "list", Resource: "nodes"}
-	if must(t, operator.Create(ctx, question)); question.Status.Allowed {
-		t.Error("the operator is told that it may list nodes")
-	}
-
-	grant := func(ctx context.Context, name, resource string) error {
-		return operator.Create(ctx, &rbacv1.Role{
-			ObjectMeta: metav1.ObjectMeta{Namespace: "default", Name: name},
-			Rules:      []rbacv1.PolicyRule{{APIGroups: []string{""}, Resources: []string{resource}, Verbs: []string{"get"}}},
-		})
-	}
-	must(t, grant(ctx, "held", "secrets"))
-	must(t, r.Wait(ctx, func(ctx context.Context) error { return grant(ctx, "not-held", "pods/log") }))
 }
 
+// The operator can do without watching a named object that holds its caBundle, so that permission
+// is not reported as missing.
 func TestWatchForTheCAIsOptional(t *testing.T) {
-	for p, needed := range map[missing.Permission]bool{
+	isRequired := map[missing.Permission]bool{
 		{Verb: "watch", Resource: "validatingwebhookconfigurations", Name: "a"}: false,
 		{Verb: "watch", Resource: "mutatingwebhookconfigurations", Name: "a"}:   false,
 		{Verb: "watch", Resource: "customresourcedefinitions", Name: "a"}:       false,
 		{Verb: "patch", Resource: "customresourcedefinitions", Name: "a"}:       true,
 		{Verb: "watch", Resource: "customresourcedefinitions"}:                  true,
 		{Verb: "watch", Resource: "secrets", Name: "a"}:                         true,
-	} {
-		if a := newAuthorizer("own", "operator"); a.note(p) != needed || slices.Contains(a.noted(), p) != needed {
-			t.Errorf("%+v: want needed to be %v", p, needed)
-		}
+	}
+	for permission, want := range isRequired {
+		auth := newAuthorizer("own", "operator")
+
+		required := auth.note(permission)
+
+		name := fmt.Sprintf("%+v", permission)
+		expect.Equal(t, name+" is required", required, want)
+		expect.Equal(t, name+" is recorded", slices.Contains(auth.noted(), permission), want)
 	}
 }
 
+// Admission can also answer with 403. That is no RBAC error, even if the message quotes a rule.
 func TestRefusalOfAdmissionIsNoMissingPermission(t *testing.T) {
-	a := newAuthorizer("own", "operator")
-	output := &lineWriter{onLine: (&serverOutput{onForbidden: a.noteForbidden}).read}
-	for _, part := range []string{`{"responseStatus":{"code":403,`, `"message":"denied: {APIGroups:[\"\"], Resources:[\"pods\"], Verbs:[\"get\"]}"}}` + "\n"} {
-		_, err := output.Write([]byte(part))
-		must(t, err)
+	auth := newAuthorizer("own", "operator")
+	parser := &serverOutput{onForbidden: auth.noteForbidden}
+	auditLog := &lineWriter{onLine: parser.read}
+
+	// One audit event arrives in two writes.
+	for _, part := range []string{
+		`{"responseStatus":{"code":403,`,
+		`"message":"denied: {APIGroups:[\"\"], Resources:[\"pods\"], Verbs:[\"get\"]}"}}` + "\n",
+	} {
+		_, err := auditLog.Write([]byte(part))
+		harness.Must(t, err)
 	}
-	if len(a.noted()) > 0 || a.mayGrant {
-		t.Errorf("noted %v", a.noted())
+
+	if noted := auth.noted(); len(noted) > 0 {
+		t.Errorf("got the missing permissions %v, want none", noted)
 	}
+	expect.Equal(t, "the operator may now grant any permission", auth.mayGrant, false)
 }

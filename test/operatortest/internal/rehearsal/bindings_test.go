@@ -5,20 +5,18 @@ package rehearsal
 
 import (
 	"context"
-	"errors"
-	"path/filepath"
 	"testing"
 
 	rbacv1 "k8s.io/api/rbac/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/types"
 	rbacv1ac "k8s.io/client-go/applyconfigurations/rbac/v1"
-	"k8s.io/client-go/tools/clientcmd"
 
 	"github.com/wherry-dev/wherry/client"
+	"github.com/wherry-dev/wherry/test/internal/harness"
 )
 
-// bindingRights lets the operator write roles and bindings. It has followed the advice for admin.
+// bindingRights lets the operator write roles and bindings, and bind the ClusterRole admin.
 const bindingRights = `
 ---
 {apiVersion: rbac.authorization.k8s.io/v1, kind: ClusterRole, metadata: {name: binder}, rules: [
@@ -29,7 +27,7 @@ const bindingRights = `
   roleRef: {kind: ClusterRole, name: binder}, subjects: [{kind: Group, name: "system:serviceaccounts"}]}
 `
 
-const bindingAdvice = `The operator's role is missing permissions. Add these markers to your controllers, and run make test again:
+const bindingAdvice = addMarkersHeading + `
 	// +kubebuilder:rbac:groups="",resources=pods/log,verbs=get
 	// +kubebuilder:rbac:groups=rbac.authorization.k8s.io,resources=clusterroles,namespace=system,resourceNames=cluster-admin,verbs=bind
 	// +kubebuilder:rbac:groups=rbac.authorization.k8s.io,resources=clusterroles,resourceNames="system:heapster",verbs=bind
@@ -44,46 +42,54 @@ func bindingTo(role, namespace string) *rbacv1.RoleBinding {
 	}
 }
 
+// To bind a ClusterRole that it has not written, an operator is advised to add one marker with the
+// verb bind, rather than a marker for each permission of that role.
 func TestOneMarkerForEachBoundRole(t *testing.T) {
 	ctx := t.Context()
-	rendered, err := output(ctx, example, "make", "--silent", "--no-print-directory", "render")
-	must(t, err)
-	m, err := parse(append(rendered, bindingRights...))
-	must(t, err)
-	r, err := start(ctx, Options{Dir: example, Log: t.Output()}, m)
-	must(t, err)
-	defer func() {
-		err := r.Stop()
-		if got, ok := errors.AsType[*Incomplete](err); !ok || got.Other != nil || got.Missing.String() != bindingAdvice {
-			t.Errorf("got %v, want:\n%s", err, bindingAdvice)
-		}
-	}()
-	config, err := clientcmd.BuildConfigFromFlags("", filepath.Join(r.tempDir, "kubeconfig"))
-	must(t, err)
-	operator := clientOf(t, config)
-
-	must(t, operator.Create(ctx, bindingTo("admin", "default")))
-	must(t, operator.Create(ctx, bindingTo("system:basic-user", "default"))) // everybody has its permissions
-	for _, object := range []client.Object{
-		&rbacv1.ClusterRole{
-			ObjectMeta: metav1.ObjectMeta{Name: "own"},
-			Rules:      []rbacv1.PolicyRule{{APIGroups: []string{""}, Resources: []string{"pods/log"}, Verbs: []string{"get"}}},
-		},
-		bindingTo("own", "default"),
-		bindingTo("edit", m.namespace),
-		bindingTo("edit", "default"),
-		bindingTo("cluster-admin", m.namespace),
-		&rbacv1.ClusterRoleBinding{ObjectMeta: metav1.ObjectMeta{Name: "all"}, RoleRef: bindingTo("system:node", "").RoleRef},
-	} {
-		// As for a reconciler, the first request is rejected, and a later one goes through.
-		must(t, r.Wait(ctx, func(ctx context.Context) error { return operator.Create(ctx, object) }))
+	rehearsal := startExample(t, renderExample(t)+bindingRights)
+	defer stopAndExpectAdvice(t, rehearsal, bindingAdvice)
+	asOperator := newOperatorClient(t, rehearsal)
+	operatorNamespace := rehearsal.manifests.namespace
+	// The first attempt is rejected and recorded, and a later one is allowed.
+	createWithRetry := func(object client.Object) {
+		t.Helper()
+		retryUntilSuccess(t, rehearsal, func(ctx context.Context) error { return asOperator.Create(ctx, object) })
 	}
 
-	applied := rbacv1ac.RoleBinding("applied", "default").WithRoleRef(rbacv1ac.RoleRef().WithKind("ClusterRole").WithName("view"))
-	must(t, r.Wait(ctx, func(ctx context.Context) error { return operator.Apply(ctx, applied, client.FieldOwner("operator")) }))
+	// No marker is needed: the operator may bind admin, and everybody holds system:basic-user.
+	harness.Must(t, asOperator.Create(ctx, bindingTo("admin", "default")))
+	harness.Must(t, asOperator.Create(ctx, bindingTo("system:basic-user", "default")))
 
+	// For a role that the operator writes itself, it must hold the permissions.
+	createWithRetry(&rbacv1.ClusterRole{
+		ObjectMeta: metav1.ObjectMeta{Name: "own"},
+		Rules: []rbacv1.PolicyRule{
+			{APIGroups: []string{""}, Resources: []string{"pods/log"}, Verbs: []string{"get"}},
+		},
+	})
+	createWithRetry(bindingTo("own", "default"))
+
+	// A marker has namespace=system only if all bindings are in the operator's namespace.
+	createWithRetry(bindingTo("edit", operatorNamespace))
+	createWithRetry(bindingTo("edit", "default"))
+	createWithRetry(bindingTo("cluster-admin", operatorNamespace))
+	createWithRetry(&rbacv1.ClusterRoleBinding{
+		ObjectMeta: metav1.ObjectMeta{Name: "all"},
+		RoleRef:    rbacv1.RoleRef{Kind: "ClusterRole", Name: "system:node"},
+	})
+
+	// The role is also identified in a server-side apply.
+	viewRole := rbacv1ac.RoleRef().WithKind("ClusterRole").WithName("view")
+	applied := rbacv1ac.RoleBinding("applied", "default").WithRoleRef(viewRole)
+	retryUntilSuccess(t, rehearsal, func(ctx context.Context) error {
+		return asOperator.Apply(ctx, applied, client.FieldOwner("operator"))
+	})
+
+	// It is even identified for a patch that does not mention it.
 	existing := bindingTo("system:heapster", "default")
-	must(t, clientOf(t, r.Config).Create(ctx, existing))
-	subjects := client.RawPatch(types.MergePatchType, []byte(`{"subjects":[{"kind":"Group","name":"team"}]}`))
-	must(t, r.Wait(ctx, func(ctx context.Context) error { return operator.Patch(ctx, existing, subjects) }))
+	harness.Must(t, newClient(t, rehearsal.Config).Create(ctx, existing))
+	setSubjects := client.RawPatch(types.MergePatchType, []byte(`{"subjects":[{"kind":"Group","name":"team"}]}`))
+	retryUntilSuccess(t, rehearsal, func(ctx context.Context) error {
+		return asOperator.Patch(ctx, existing, setSubjects)
+	})
 }

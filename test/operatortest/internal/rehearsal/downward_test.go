@@ -6,22 +6,26 @@ package rehearsal
 import (
 	"io"
 	"slices"
-	"strings"
 	"testing"
 )
 
+// The example's manifests derive GOMEMLIMIT from the container's memory limit with the downward
+// API: the limit in MiB, followed by six zeros. The local process must get the same value as a pod.
 func TestGoKnowsTheMemoryLimit(t *testing.T) {
-	rendered, err := output(t.Context(), example, "make", "--silent", "--no-print-directory", "render")
-	if err != nil {
-		t.Fatal(err)
-	}
-	for limit, want := range map[string]string{"memory: 128Mi": "128000000", "memory: 2Gi": "2048000000", "memory: 500M": "477000000", "cpu: 1": "32768000000"} {
-		m, err := parse([]byte(strings.Replace(string(rendered), "memory: 128Mi", limit, 1)))
-		if err != nil {
-			t.Fatal(err)
-		}
-		if _, env := (&Rehearsal{options: Options{Log: io.Discard}, manifests: m}).commandLine(); !slices.Contains(env, "GOMEMLIMIT="+want) {
-			t.Errorf("with the limit %s: got %q, want GOMEMLIMIT=%s", limit, env, want)
+	rendered := renderExample(t)
+	for _, tc := range []struct{ limit, want string }{
+		{limit: "memory: 128Mi", want: "GOMEMLIMIT=128000000"},
+		{limit: "memory: 2Gi", want: "GOMEMLIMIT=2048000000"},
+		{limit: "memory: 500M", want: "GOMEMLIMIT=477000000"}, // 476.8 MiB is rounded up.
+		{limit: "cpu: 1", want: "GOMEMLIMIT=32768000000"},     // The simulated node has 32 GiB.
+	} {
+		withLimit := mustParse(t, replaceOnce(t, rendered, "memory: 128Mi", tc.limit))
+		rehearsal := &Rehearsal{options: Options{Log: io.Discard}, manifests: withLimit}
+
+		_, env := rehearsal.commandLine()
+
+		if !slices.Contains(env, tc.want) {
+			t.Errorf("with the limit %q, the environment is %q, want %s in it", tc.limit, env, tc.want)
 		}
 	}
 }

@@ -20,38 +20,52 @@ import (
 	"k8s.io/client-go/util/jsonpath"
 
 	"github.com/wherry-dev/wherry/client"
+	"github.com/wherry-dev/wherry/internal/expect"
+	"github.com/wherry-dev/wherry/test/internal/harness"
 )
 
+// Prerequisites are objects that a project installs only for its tests. They must work even if they
+// were exported from another cluster, with its UIDs, owners and addresses.
+//
+// Each object in testdata/exported.yaml is one case, with its expectations in annotations:
+//   - print: a JSONPath template, which is evaluated on the stored object
+//   - want: the expected output, or "absent" if the object need not exist
+//   - warning: the start of the warning that must be logged about it, if any
 func TestExportedPrerequisites(t *testing.T) {
 	t.Parallel()
-	p := newProject(t)
+	project := newPersistentProject(t)
 	exported, err := os.ReadFile(filepath.Join("testdata", "exported.yaml"))
-	succeed(t, err)
+	harness.Must(t, err)
 
 	for range 2 { // make run applies them again to the same cluster
-		m, err := renderWith(t, p.rendered, map[string]string{"exported.yaml": string(exported)})
-		succeed(t, err)
+		m, err := renderWithPrerequisites(t, project.rendered, map[string]string{"exported.yaml": string(exported)})
+		harness.Must(t, err)
 		log, err := os.Create(filepath.Join(t.TempDir(), "log"))
-		succeed(t, err)
-		r, err := start(t.Context(), Options{Dir: example, DataDir: p.data, Log: io.MultiWriter(log, t.Output()), WithoutLeaderElection: true}, m)
-		succeed(t, err)
+		harness.Must(t, err)
+		rehearsal, err := start(t.Context(), Options{
+			Dir: exampleDir, DataDir: project.dataDir, WithoutLeaderElection: true,
+			Log: io.MultiWriter(log, t.Output()),
+		}, m)
+		harness.Must(t, err)
 
-		if err := awaitCollector(t.Context(), r); err != nil {
-			t.Error(err)
-		}
+		// Check the objects after the garbage collector has had its chance to delete them.
+		expect.ErrorIs(t, "garbage collection", awaitCollector(t.Context(), rehearsal), nil)
 		for object := range m.prerequisiteFiles {
-			if err := r.Wait(t.Context(), func(ctx context.Context) error { return hasWantedFields(ctx, r, object) }); err != nil {
-				t.Errorf("%s: %v", describe(object), err)
-			}
+			err := rehearsal.Wait(t.Context(), func(ctx context.Context) error {
+				return hasWantedFields(ctx, rehearsal, object)
+			})
+			expect.ErrorIs(t, describe(object), err, nil)
 		}
-		succeed(t, errors.Join(r.Stop(), log.Close()))
+		harness.Must(t, rehearsal.Stop(), log.Close())
 
 		text, err := os.ReadFile(log.Name())
-		succeed(t, err)
+		harness.Must(t, err)
 		for object := range m.prerequisiteFiles {
-			want, prefix := object.GetAnnotations()["warning"], "exported.yaml: "+describe(object)+" "
-			if got := strings.Contains(string(text), prefix+want); got != (want != "") {
-				t.Errorf("%s: the log has a warning: %v, want %q", describe(object), got, want)
+			prefix := "exported.yaml: " + describe(object) + " "
+			if warning := object.GetAnnotations()["warning"]; warning != "" {
+				expect.Contains(t, "log", string(text), prefix+warning)
+			} else if strings.Contains(string(text), prefix) {
+				t.Errorf("the log warns about %s, want no warning", describe(object))
 			}
 		}
 	}
@@ -59,14 +73,17 @@ func TestExportedPrerequisites(t *testing.T) {
 
 // awaitCollector returns when the garbage collector has deleted an object that is newer than the
 // prerequisites.
-func awaitCollector(ctx context.Context, r *Rehearsal) error {
-	orphan := &corev1.Secret{ObjectMeta: metav1.ObjectMeta{Namespace: "default", Name: "orphan",
-		OwnerReferences: []metav1.OwnerReference{{APIVersion: "v1", Kind: "ConfigMap", Name: "gone", UID: "gone"}}}}
-	if err := r.admin.Create(ctx, orphan); err != nil {
+func awaitCollector(ctx context.Context, rehearsal *Rehearsal) error {
+	missingOwner := metav1.OwnerReference{APIVersion: "v1", Kind: "ConfigMap", Name: "gone", UID: "gone"}
+	orphan := &corev1.Secret{ObjectMeta: metav1.ObjectMeta{
+		Namespace: "default", Name: "orphan", OwnerReferences: []metav1.OwnerReference{missingOwner},
+	}}
+	if err := rehearsal.admin.Create(ctx, orphan); err != nil {
 		return err
 	}
-	return r.Wait(ctx, func(ctx context.Context) error {
-		if err := r.admin.Get(ctx, client.ObjectKeyFromObject(orphan), orphan); !apierrors.IsNotFound(err) {
+
+	return rehearsal.Wait(ctx, func(ctx context.Context) error {
+		if err := rehearsal.admin.Get(ctx, client.ObjectKeyFromObject(orphan), orphan); !apierrors.IsNotFound(err) {
 			return errors.Join(errors.New("the orphan is not collected"), err)
 		}
 		return nil
@@ -74,58 +91,62 @@ func awaitCollector(ctx context.Context, r *Rehearsal) error {
 }
 
 // hasWantedFields checks that the template in the annotation "print" gives the annotation "want".
-func hasWantedFields(ctx context.Context, r *Rehearsal, object *unstructured.Unstructured) error {
-	notes := object.GetAnnotations()
-	if notes["want"] == "absent" {
+func hasWantedFields(ctx context.Context, rehearsal *Rehearsal, object *unstructured.Unstructured) error {
+	expression, want := object.GetAnnotations()["print"], object.GetAnnotations()["want"]
+	if want == "absent" {
 		return nil
 	}
 	stored := &unstructured.Unstructured{}
 	stored.SetGroupVersionKind(object.GroupVersionKind())
-	template := jsonpath.New("print").AllowMissingKeys(true)
-	if err := errors.Join(r.admin.Get(ctx, client.ObjectKeyFromObject(object), stored), template.Parse(notes["print"])); err != nil {
+	if err := rehearsal.admin.Get(ctx, client.ObjectKeyFromObject(object), stored); err != nil {
 		return err
 	}
 
+	template := jsonpath.New("print").AllowMissingKeys(true)
+	if err := template.Parse(expression); err != nil {
+		return err
+	}
 	var got strings.Builder
-	if err := template.Execute(&got, stored.Object); err != nil || got.String() != notes["want"] {
-		return errors.Join(fmt.Errorf("%s is %q, want %q", notes["print"], &got, notes["want"]), err)
+	if err := template.Execute(&got, stored.Object); err != nil {
+		return err
+	}
+	if got.String() != want {
+		return fmt.Errorf("%s is %q, want %q", expression, &got, want)
 	}
 	return nil
 }
 
+// The address of an exported Service is replaced. That must not hide the typo "none" for "None".
 func TestMisspelledHeadlessServiceIsAnError(t *testing.T) {
 	t.Parallel()
-	const service = "{apiVersion: v1, kind: Service, metadata: {name: a}, spec: {clusterIP: none, ports: [{port: 80}]}}"
-	m, err := renderWith(t, renderExample(t), map[string]string{"a.yaml": service})
-	succeed(t, err)
-	r, err := start(t.Context(), Options{Dir: example, Log: t.Output()}, m)
-	if err == nil {
-		succeed(t, r.Stop())
-	}
-	if err == nil || !strings.Contains(err.Error(), "a.yaml") || !strings.Contains(err.Error(), "clusterIP") {
-		t.Errorf("got %v, want an error with a.yaml and clusterIP", err)
-	}
+	const service = `{apiVersion: v1, kind: Service, metadata: {name: a},
+  spec: {clusterIP: none, ports: [{port: 80}]}}`
+	m, err := renderWithPrerequisites(t, renderExample(t), map[string]string{"a.yaml": service})
+	harness.Must(t, err)
+
+	err = tryToStart(t, m, noDataDir)
+
+	wantErrorWith(t, err, "a.yaml", "clusterIP")
 }
 
+// The operator is recognized by its container "manager". A prerequisite may have one too.
 func TestPrerequisiteIsNotTheOperator(t *testing.T) {
-	const workload = "{apiVersion: apps/v1, kind: %s, metadata: {name: a, namespace: %s}, " +
-		"spec: {template: {spec: {containers: [{name: %s}]}}}}"
-	others := map[string]string{
-		"other.yaml": fmt.Sprintf(workload, "Deployment", "other", "manager"),
+	workload := func(kind, namespace, container string) string {
+		return fmt.Sprintf(`{apiVersion: apps/v1, kind: %s, metadata: {name: a, namespace: %s},
+  spec: {template: {spec: {containers: [{name: %s}]}}}}`, kind, namespace, container)
+	}
+	prerequisites := map[string]string{
+		"other.yaml": workload("Deployment", "other", "manager"),
 		"role.yaml":  "{apiVersion: rbac.authorization.k8s.io/v1, kind: ClusterRole, metadata: {name: other}}",
 	}
 
-	m, err := renderWith(t, fmt.Sprintf(workload, "DaemonSet", "own", "manager"), others)
-	succeed(t, err)
-	if m.namespace != "own" {
-		t.Errorf("the operator runs in the namespace %q, want own", m.namespace)
-	}
-	if m.summary().HasClusterRole {
-		t.Error("the ClusterRole of a prerequisite counts as the operator's")
-	}
+	// The project's DaemonSet is chosen, although a Deployment is usually preferred.
+	m, err := renderWithPrerequisites(t, workload("DaemonSet", "own", "manager"), prerequisites)
+	harness.Must(t, err)
+	expect.Equal(t, "namespace of the operator", m.namespace, "own")
+	expect.Equal(t, "the operator has a ClusterRole", m.summary().HasClusterRole, false)
 
-	_, err = renderWith(t, fmt.Sprintf(workload, "Deployment", "own", "renamed"), others)
-	if want := `with a container "manager"`; err == nil || !strings.Contains(err.Error(), want) {
-		t.Errorf("without an operator: got %v, want %q", err, want)
-	}
+	// The prerequisite is not used as a fallback either.
+	_, err = renderWithPrerequisites(t, workload("Deployment", "own", "renamed"), prerequisites)
+	wantErrorWith(t, err, `with a container "manager"`)
 }

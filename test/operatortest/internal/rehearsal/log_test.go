@@ -4,60 +4,88 @@
 package rehearsal
 
 import (
+	"context"
 	"fmt"
 	"os"
 	"path/filepath"
-	"slices"
-	"strings"
 	"testing"
+
+	"github.com/wherry-dev/wherry/internal/expect"
+	"github.com/wherry-dev/wherry/test/internal/harness"
 )
 
+// If the operator logs which type its scheme lacks, the type is recorded so that the operator can
+// be rebuilt with it. The error that follows in the log does not fail the run.
 func TestLogNamesTypes(t *testing.T) {
-	const advice = "A type is not in the scheme; to use it, call AddToScheme of its package"
-	for _, line := range []string{
-		`{"level":"info","msg":"` + advice + `","type":"Job","package":"k8s.io/api/batch/v1"}`,
-		"INFO\t" + advice + "\t" + `{"type": "Job", "package": "k8s.io/api/batch/v1"}`,
-		`level=INFO msg="` + advice + `" type=Job package=k8s.io/api/batch/v1`,
-	} {
-		log := newOperatorLog(example, func(err error) { t.Error(err) })
+	const message = "A type is not in the scheme; to use it, call AddToScheme of its package"
+	lineByFormat := map[string]string{
+		"JSON":    `{"level":"info","msg":"` + message + `","type":"Job","package":"k8s.io/api/batch/v1"}`,
+		"console": "INFO\t" + message + "\t" + `{"type": "Job", "package": "k8s.io/api/batch/v1"}`,
+		"slog":    `level=INFO msg="` + message + `" type=Job package=k8s.io/api/batch/v1`,
+	}
+	for format, line := range lineByFormat {
+		log := newOperatorLog(exampleDir, func(err error) { t.Errorf("%s: the run failed: %v", format, err) })
+
 		log.read([]byte(line))
 		log.read([]byte("no kind is registered for the type v1.Job in scheme"))
-		if got := log.takeTypes(); !slices.Equal(got, []goType{{"k8s.io/api/batch/v1", "Job"}}) || log.incomplete.Err() == nil {
-			t.Errorf("%s: got %v", line, got)
-		}
+
+		want := []goType{{path: "k8s.io/api/batch/v1", name: "Job"}}
+		expect.Equal(t, format+": missing types", log.takeTypes(), want)
+		expect.ErrorIs(t, format+": signal to rebuild", log.incomplete.Err(), context.Canceled)
 	}
 }
 
+// A log line that reveals a mistake in the project fails the run, with advice.
 func TestLogEndsTheRun(t *testing.T) {
+	// This project's API types have the fields phase and html. Its CRD has only html.
 	dir := t.TempDir()
-	must(t, os.CopyFS(filepath.Join(dir, "config"), os.DirFS(example+"/config")))
-	must(t, os.MkdirAll(filepath.Join(dir, "api/v1"), 0o755))
-	must(t, os.WriteFile(filepath.Join(dir, "api/v1/a.go"), []byte(`json:"phase,omitempty" json:"html"`), 0o600))
-	for line, want := range map[string]string{
-		`no kind is registered for the type v1.Job in scheme`:            "v1.Job is not in the operator's scheme",
-		`no kind is registered for the type v1.Site in scheme`:           "Scheme: mgr.GetScheme()",
-		`{"msg":"unknown field \"status.phase\"","group":"a.io"}`:        "the field phase, which is not in its CRD: run make generate",
-		`typed patch object: .spec.phase: field not declared in schema`:  "the field phase, which is not in its CRD: run make generate",
-		`{"msg":"unknown field \"spec.template.metadata.generation\""}`:  "<nil>",
-		`{"msg":"unknown field \"spec.html\"","controller":"of others"}`: "<nil>",
+	const apiTypes = `json:"phase,omitempty" json:"html"`
+	harness.Must(t, os.CopyFS(filepath.Join(dir, "config"), os.DirFS(exampleDir+"/config")))
+	harness.Must(t, os.MkdirAll(filepath.Join(dir, "api/v1"), 0o755))
+	harness.Must(t, os.WriteFile(filepath.Join(dir, "api/v1/a.go"), []byte(apiTypes), 0o600))
+
+	const staleCRD = "the field phase, which is not in its CRD: run make generate"
+	for _, tc := range []struct{ line, wantFailure string }{
+		{
+			line:        "no kind is registered for the type v1.Job in scheme",
+			wantFailure: "v1.Job is not in the operator's scheme",
+		},
+		{
+			line:        "no kind is registered for the type v1.Site in scheme",
+			wantFailure: "Scheme: mgr.GetScheme()",
+		},
+		{line: `{"msg":"unknown field \"status.phase\"","group":"a.io"}`, wantFailure: staleCRD},
+		{line: "typed patch object: .spec.phase: field not declared in schema", wantFailure: staleCRD},
+		// Regenerating the CRD would not add these two fields, so the run continues.
+		{line: `{"msg":"unknown field \"spec.template.metadata.generation\""}`},
+		{line: `{"msg":"unknown field \"spec.html\"","controller":"of others"}`},
 	} {
-		var got error
-		newOperatorLog(dir, func(err error) { got = err }).read([]byte(line))
-		if !strings.Contains(fmt.Sprint(got), want) {
-			t.Errorf("%s: got %v, want %s", line, got, want)
+		var runErr error
+		log := newOperatorLog(dir, func(err error) { runErr = err })
+
+		log.read([]byte(tc.line))
+
+		if tc.wantFailure == "" {
+			expect.ErrorIs(t, tc.line, runErr, nil)
+		} else {
+			expect.Contains(t, tc.line, fmt.Sprint(runErr), tc.wantFailure)
 		}
 	}
 }
 
+// If a further call of AddToScheme cannot register a missing type, the error says why.
 func TestTypesThatNoLineAdds(t *testing.T) {
-	r := &Rehearsal{options: Options{Dir: example}}
-	for typ, want := range map[goType]string{
-		{"github.com/wherry-dev/wherry/examples/operator/api/v1alpha1", "Forgotten"}: "although AddToScheme is called",
-		{"github.com/wherry-dev/wherry/examples/operator/api/v1alpha1", "Website"}:   "Scheme: mgr.GetScheme()",
-		{"net/url", "URL"}: "its package has no AddToScheme",
-	} {
-		if err := r.noteType(t.Context(), typ); !strings.Contains(fmt.Sprint(err), want) || len(addedGroups(example)) > 0 {
-			t.Errorf("%v: got %v and the groups %v, want %s", typ, err, addedGroups(example), want)
-		}
+	const registeredPackage = "github.com/wherry-dev/wherry/examples/operator/api/v1alpha1"
+	rehearsal := &Rehearsal{options: Options{Dir: exampleDir}}
+	errorByType := map[goType]string{
+		{path: registeredPackage, name: "Forgotten"}: "although AddToScheme is called",
+		{path: registeredPackage, name: "Website"}:   "Scheme: mgr.GetScheme()",
+		{path: "net/url", name: "URL"}:               "its package has no AddToScheme",
+	}
+	for typ, want := range errorByType {
+		err := rehearsal.noteType(t.Context(), typ)
+
+		wantErrorWith(t, err, want)
+		expect.Equal(t, "packages added for "+typ.name, len(addedGroups(exampleDir)), 0)
 	}
 }

@@ -6,7 +6,6 @@ package rehearsal
 import (
 	"context"
 	"errors"
-	"fmt"
 	"io"
 	"os"
 	"path/filepath"
@@ -19,120 +18,143 @@ import (
 	"k8s.io/apimachinery/pkg/types"
 
 	"github.com/wherry-dev/wherry/client"
+	"github.com/wherry-dev/wherry/internal/expect"
+	"github.com/wherry-dev/wherry/test/internal/harness"
 )
 
-// asDaemonSet returns the manifests of the example as those of a node agent.
-func asDaemonSet(t *testing.T) string {
-	return strings.NewReplacer("kind: Deployment", "kind: DaemonSet", "\n  replicas: 1\n", "\n",
-		"        env:\n", "        env:\n        - {name: NODE, valueFrom: {fieldRef: {fieldPath: spec.nodeName}}}\n",
-	).Replace(renderExample(t))
+// exampleAsDaemonSet returns the example's manifests with a DaemonSet instead of the Deployment.
+// The variable NODE tells the operator where it runs.
+func exampleAsDaemonSet(t *testing.T) string {
+	const env = "        env:\n"
+	const nodeVariable = "        - {name: NODE, valueFrom: {fieldRef: {fieldPath: spec.nodeName}}}\n"
+	rendered := replaceOnce(t, renderExample(t), "kind: Deployment", "kind: DaemonSet")
+	rendered = replaceOnce(t, rendered, "\n  replicas: 1\n", "\n")
+	return replaceOnce(t, rendered, env, env+nodeVariable)
 }
 
-// TestDaemonSetWithoutLeaderElection runs the example as make run does.
+// An operator that is a DaemonSet runs on a simulated node. As in make run, it takes no lease.
 func TestDaemonSetWithoutLeaderElection(t *testing.T) {
 	t.Parallel()
-	m, err := parse([]byte(asDaemonSet(t)))
-	must(t, err)
 	log, err := os.Create(filepath.Join(t.TempDir(), "log"))
-	must(t, err)
-	defer func() { must(t, log.Close()) }()
-	r, err := start(t.Context(), Options{Dir: example, Log: log, WithoutLeaderElection: true}, m)
-	must(t, err)
-	defer func() { must(t, r.Stop()) }()
-	admin := clientOf(t, r.Config)
+	harness.Must(t, err)
+	defer func() { harness.Must(t, log.Close()) }()
 
-	must(t, admin.Create(t.Context(), website("a")))
-	key := client.ObjectKey{Namespace: "default", Name: "a"}
-	must(t, r.Wait(t.Context(), func(ctx context.Context) error { return admin.Get(ctx, key, &corev1.Service{}) }))
-	must(t, admin.Get(t.Context(), client.ObjectKey{Name: simulatedNode}, &corev1.Node{}))
-	if !slices.Contains(r.operator.cmd.Env, "NODE="+simulatedNode) {
-		t.Error("the operator does not get the name of its node")
+	options := Options{Dir: exampleDir, Log: log, WithoutLeaderElection: true}
+	rehearsal, err := start(t.Context(), options, mustParse(t, exampleAsDaemonSet(t)))
+	harness.Must(t, err)
+	defer func() { harness.Must(t, rehearsal.Stop()) }()
+
+	// The operator reconciles without a lease.
+	admin := newClient(t, rehearsal.Config)
+	harness.Must(t, admin.Create(t.Context(), website("a")))
+	retryUntilSuccess(t, rehearsal, func(ctx context.Context) error {
+		return admin.Get(ctx, client.ObjectKey{Namespace: "default", Name: "a"}, &corev1.Service{})
+	})
+	expect.Equal(t, "number of leases", len(leasesOf(t, rehearsal)), 0)
+
+	// Its node exists, and it knows the name.
+	harness.Must(t, admin.Get(t.Context(), client.ObjectKey{Name: simulatedNode}, &corev1.Node{}))
+	if !slices.Contains(rehearsal.operator.cmd.Env, "NODE="+simulatedNode) {
+		t.Errorf("the operator's environment lacks NODE=%s", simulatedNode)
 	}
-	if leases := leasesOf(t, r); len(leases) > 0 {
-		t.Errorf("the operator holds the lease %s", leases[0].Name)
-	}
+
+	// Polling for readiness has not flooded the log.
 	text, err := os.ReadFile(log.Name())
-	if n := strings.Count(string(text), "healthz check failed"); err != nil || n > 1 {
-		t.Errorf("the failed health check is logged %d times; error %v", n, err)
+	harness.Must(t, err)
+	if n := strings.Count(string(text), "healthz check failed"); n > 1 {
+		t.Errorf("the failed health check is logged %d times, want at most once", n)
 	}
 }
 
-func leasesOf(t *testing.T, r *Rehearsal) []coordinationv1.Lease {
+func leasesOf(t *testing.T, rehearsal *Rehearsal) []coordinationv1.Lease {
 	var leases coordinationv1.LeaseList
-	must(t, clientOf(t, r.Config).List(t.Context(), &leases, client.InNamespace(r.manifests.namespace)))
+	harness.Must(t, newClient(t, rehearsal.Config).List(t.Context(), &leases, client.InNamespace(rehearsal.manifests.namespace)))
 	return leases.Items
 }
 
 func TestWorkloads(t *testing.T) {
-	agent := asDaemonSet(t)
-	m, err := parse([]byte(agent + "\n---\n" + renderExample(t)))
-	if err != nil || m.node != "" {
-		t.Errorf("beside a Deployment, the DaemonSet is taken for the operator; error %v", err)
-	}
-	_, err = parse([]byte(strings.ReplaceAll(agent, "--webhook-cert-secret", "--other")))
-	if !strings.Contains(fmt.Sprint(err), "change kind: Deployment to kind: DaemonSet") {
-		t.Errorf("a DaemonSet that the patch for webhooks has missed: got %v", err)
-	}
+	daemonSet := exampleAsDaemonSet(t)
+
+	// If there are both, the Deployment is the operator, so no node is simulated.
+	both := mustParse(t, daemonSet+"\n---\n"+renderExample(t))
+	expect.Equal(t, "node of the operator", both.node, "")
+
+	// The kustomize patch that adds the webhook flags misses a DaemonSet unless it is edited.
+	unpatched := strings.ReplaceAll(daemonSet, "--webhook-cert-secret", "--other")
+	_, err := parse([]byte(unpatched))
+	wantErrorWith(t, err, "change kind: Deployment to kind: DaemonSet")
 }
 
+// WithoutLeaderElection drops every spelling of --leader-elect, but no flag that only begins so.
 func TestOnlyLeaderElectionItselfIsLeftOut(t *testing.T) {
-	args := []string{"--leader-elect", "-leader-elect", "--leader-elect=true", "--leader-elect-namespace=a"}
-	r := &Rehearsal{options: Options{WithoutLeaderElection: true}, manifests: &manifests{container: corev1.Container{Args: args}}}
-	if got, _ := r.commandLine(); !slices.Equal(got, args[3:]) {
-		t.Errorf("got %q, want %q", got, args[3:])
+	container := corev1.Container{
+		Args: []string{"--leader-elect", "-leader-elect", "--leader-elect=true", "--leader-elect-namespace=a"},
 	}
+	rehearsal := &Rehearsal{
+		options:   Options{WithoutLeaderElection: true},
+		manifests: &manifests{container: container},
+	}
+
+	args, _ := rehearsal.commandLine()
+
+	expect.Equal(t, "arguments", args, []string{"--leader-elect-namespace=a"})
 }
 
-// TestLeaderElectionFlags gives the example's flags bad values, and then takes its lease away while it may stand down.
+// The example operator validates and obeys its flags for leader election.
 func TestLeaderElectionFlags(t *testing.T) {
 	t.Parallel()
-	m, err := parse([]byte(renderExample(t)))
-	must(t, err)
-	args := []string{
-		"--leader-elect-lease-duration=137s", "--leader-elect-renew-deadline=107s", "--leader-elect-retry-period=1s", "--leader-elect-stand-down",
-	}
-	r, err := start(t.Context(), Options{Dir: example, Args: args, Log: t.Output()}, m)
-	must(t, err)
-	defer func() { must(t, r.Stop()) }()
+	rehearsal := startExample(t, renderExample(t),
+		"--leader-elect-lease-duration=137s", "--leader-elect-renew-deadline=107s",
+		"--leader-elect-retry-period=1s", "--leader-elect-stand-down")
+	defer func() { harness.Must(t, rehearsal.Stop()) }()
 
-	for arg, want := range map[string]string{
+	// A second process with an invalid value exits with an explanation.
+	errorByFlag := map[string]string{
 		"lease-duration=60":  "flag -leader-elect-lease-duration: want a positive duration with its unit",
 		"renew-deadline=-1s": "flag -leader-elect-renew-deadline: want a positive duration with its unit",
 		"renew-deadline=1m":  "LeaseDuration 15s must be greater than RenewDeadline 1m0s",
 		"retry-period=10s":   "RenewDeadline 10s must be greater than RetryPeriod 10s",
-	} {
-		_, err := output(t.Context(), example, r.executable.file, "--kubeconfig="+filepath.Join(r.tempDir, "kubeconfig"),
-			"--leader-elect", "--leader-elect-namespace=default", "--health-probe-bind-address=0", "--leader-elect-"+arg)
-		if !strings.Contains(fmt.Sprint(err), want) {
-			t.Errorf("%s: got %v, want %s", arg, err, want)
-		}
+	}
+	for flag, want := range errorByFlag {
+		_, err := output(t.Context(), exampleDir, rehearsal.executable.file,
+			"--kubeconfig="+filepath.Join(rehearsal.tempDir, "kubeconfig"), "--health-probe-bind-address=0",
+			"--leader-elect", "--leader-elect-namespace=default", "--leader-elect-"+flag)
+		wantErrorWith(t, err, want)
 	}
 
-	lease := leasesOf(t, r)[0]
-	if got := *lease.Spec.LeaseDurationSeconds; got != 137 {
-		t.Errorf("the lease lasts %d s, want 137", got)
-	}
-	takeAway := client.RawPatch(types.MergePatchType, []byte(`{"spec": {"holderIdentity": "other", "leaseDurationSeconds": 2}}`))
-	must(t, clientOf(t, r.Config).Patch(t.Context(), &lease, takeAway))
-	must(t, r.Wait(t.Context(), func(context.Context) error {
-		if holder := *leasesOf(t, r)[0].Spec.HolderIdentity; holder == "other" {
+	lease := leasesOf(t, rehearsal)[0]
+	expect.Equal(t, "leaseDurationSeconds", *lease.Spec.LeaseDurationSeconds, 137)
+
+	// With --leader-elect-stand-down, the operator survives losing the lease, and takes it back.
+	takeAway := client.RawPatch(types.MergePatchType,
+		[]byte(`{"spec": {"holderIdentity": "other", "leaseDurationSeconds": 2}}`))
+	harness.Must(t, newClient(t, rehearsal.Config).Patch(t.Context(), &lease, takeAway))
+	retryUntilSuccess(t, rehearsal, func(context.Context) error {
+		if holder := *leasesOf(t, rehearsal)[0].Spec.HolderIdentity; holder == "other" {
 			return errors.New("the operator does not lead again")
 		}
 		return nil
-	}))
+	})
 }
 
 func TestRepeatedHealthChecksAreLeftOut(t *testing.T) {
 	var got strings.Builder
 	filter := &probeFilter{out: &got}
+
 	for _, part := range []string{
-		"1 healthz check failed a\n2 healthz check failed a\nother\n", "3 healthz check failed a\n", "4 healthz check failed b\n",
-		"5 ", "healthz check failed a\n", "no end",
+		"1 healthz check failed a\n2 healthz check failed a\nother\n",
+		"3 healthz check failed a\n",
+		"4 healthz check failed b\n",     // Another check has failed.
+		"5 ", "healthz check failed a\n", // One line arrives in two writes.
+		"no end",
 	} {
 		_, err := io.WriteString(filter, part)
-		must(t, err)
+		harness.Must(t, err)
 	}
-	if want := "1 healthz check failed a\nother\n4 healthz check failed b\n5 healthz check failed a\nno end"; got.String() != want {
-		t.Errorf("got %q, want %q", &got, want)
-	}
+
+	expect.Equal(t, "filtered log", got.String(), `1 healthz check failed a
+other
+4 healthz check failed b
+5 healthz check failed a
+no end`)
 }

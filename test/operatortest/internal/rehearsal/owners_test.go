@@ -5,18 +5,17 @@ package rehearsal
 
 import (
 	"context"
-	"path/filepath"
 	"strings"
 	"testing"
 
 	appsv1 "k8s.io/api/apps/v1"
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
-	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/apimachinery/pkg/types"
-	"k8s.io/client-go/tools/clientcmd"
 
 	"github.com/wherry-dev/wherry/client"
+	"github.com/wherry-dev/wherry/internal/expect"
+	"github.com/wherry-dev/wherry/test/internal/harness"
 )
 
 // childWriter lets the example write ConfigMaps, and set references to Secrets.
@@ -36,16 +35,7 @@ roleRef: {apiGroup: rbac.authorization.k8s.io, kind: ClusterRole, name: more}
 subjects: [{kind: Group, apiGroup: rbac.authorization.k8s.io, name: "system:serviceaccounts:operator-system"}]
 `
 
-// TestOwnersWithoutPermissionAreAWarning takes the /finalizers rule from the example, and sets more owner references in its name.
-func TestOwnersWithoutPermissionAreAWarning(t *testing.T) {
-	t.Parallel()
-	m, err := parse([]byte(strings.Replace(renderExample(t), "websites/finalizers", "others/finalizers", 1) + childWriter))
-	must(t, err)
-	ctx := t.Context()
-	r, err := start(ctx, Options{Dir: example, Log: t.Output()}, m)
-	must(t, err)
-	defer func() {
-		const want = `The operator's role is missing permissions. Add these markers to your controllers, and run make test again:
+const wantOwnerWarning = addMarkersHeading + `
 	// +kubebuilder:rbac:groups="",resources=nodes/finalizers,verbs=update
 	// +kubebuilder:rbac:groups=batch,resources=jobs/finalizers,verbs=update
 	// +kubebuilder:rbac:groups=networking.k8s.io,resources=ingresses/finalizers,verbs=update
@@ -53,54 +43,60 @@ func TestOwnersWithoutPermissionAreAWarning(t *testing.T) {
 config/rbac/role.yaml has these permissions, but the manifests do not grant them to the operator.
 Check the roles and bindings that make render prints:
 	websites/finalizers.web.example.com in the namespace default: update`
-		err := r.Stop()
-		if got := r.OwnerWarning().String(); err != nil || got != want {
-			t.Errorf("got the error %v and the warning\n%s\nwant no error and\n%s", err, got, want)
-		}
+
+// On OpenShift, an owner reference with blockOwnerDeletion needs permission to update the owner's
+// finalizers. Other clusters do not check that, so a missing permission is only a warning.
+func TestOwnersWithoutPermissionAreAWarning(t *testing.T) {
+	t.Parallel()
+	ctx := t.Context()
+	withoutWebsiteRule := replaceOnce(t, renderExample(t), "websites/finalizers", "others/finalizers")
+	rehearsal := startExample(t, withoutWebsiteRule+childWriter)
+	defer func() {
+		expect.ErrorIs(t, "Stop", rehearsal.Stop(), nil)
+		expect.Equal(t, "warning", rehearsal.OwnerWarning().String(), wantOwnerWarning)
 	}()
-	own, err := clientcmd.BuildConfigFromFlags("", filepath.Join(r.tempDir, "kubeconfig"))
-	must(t, err)
-	operator, other := clientOf(t, own), client.WithFieldOwner(clientOf(t, r.Config), "other")
+	asOperator := newOperatorClient(t, rehearsal)
+	asOtherUser := client.WithFieldOwner(newClient(t, rehearsal.Config), "other")
+	const blocking, notBlocking = true, false
 
-	must(t, operator.Create(ctx, childOf("networking.k8s.io/v1", "Ingress", true)))
-	must(t, operator.Create(ctx, childOf("v1", "Node", true), client.FieldOwner("named")))
-	must(t, operator.Create(ctx, childOf("v1", "Secret", true)))           // permitted
-	must(t, operator.Create(ctx, childOf("v1", "Pod", false)))             // does not block
-	must(t, operator.Create(ctx, childOf("a.io/v1", "Uninstalled", true))) // other clusters accept it
+	// These owners are in the warning, whichever field manager the operator uses.
+	harness.Must(t, asOperator.Create(ctx, childOf("networking.k8s.io/v1", "Ingress", blocking)))
+	harness.Must(t, asOperator.Create(ctx, childOf("v1", "Node", blocking), client.FieldOwner("named")))
 
-	// An owner of an unknown kind and a finalizer keep the garbage collector from removing these two before they are patched.
-	adopted, labelled := childOf("a.io/v1", "Adopted", false), childOf("apps/v1", "ReplicaSet", true)
-	labelled.Finalizers = []string{"a.io/keep"}
-	must(t, other.Create(ctx, adopted))
-	must(t, other.Create(ctx, labelled))
-	const adopt = `[{"op": "add", "path": "/metadata/ownerReferences/-",
-		"value": {"apiVersion": "batch/v1", "kind": "Job", "name": "a", "uid": "uid-of-Job", "blockOwnerDeletion": true}}]`
-	must(t, operator.Patch(ctx, adopted, client.RawPatch(types.JSONPatchType, []byte(adopt))))
-	must(t, operator.Patch(ctx, labelled, client.RawPatch(types.MergePatchType, []byte(`{"metadata": {"labels": {"a": "b"}}}`))))
+	// These are not: one is permitted, one does not block deletion, and one is of an unknown kind.
+	harness.Must(t, asOperator.Create(ctx, childOf("v1", "Secret", blocking)))
+	harness.Must(t, asOperator.Create(ctx, childOf("v1", "Pod", notBlocking)))
+	harness.Must(t, asOperator.Create(ctx, childOf("a.io/v1", "Uninstalled", blocking)))
 
-	must(t, other.Create(ctx, website("a")))
-	key := client.ObjectKey{Namespace: "default", Name: "a"}
-	must(t, r.Wait(ctx, func(ctx context.Context) error { return other.Get(ctx, key, &appsv1.Deployment{}) }))
+	// A patch that adds a Job as an owner is in the warning. Until then, an owner of an unknown kind
+	// keeps the garbage collector from deleting the object.
+	adopted := childOf("a.io/v1", "Adopted", notBlocking)
+	harness.Must(t, asOtherUser.Create(ctx, adopted))
+	addOwner := client.RawPatch(types.JSONPatchType, []byte(`[{
+		"op": "add", "path": "/metadata/ownerReferences/-",
+		"value": {"apiVersion": "batch/v1", "kind": "Job", "name": "a", "uid": "uid-of-Job",
+			"blockOwnerDeletion": true}}]`))
+	harness.Must(t, asOperator.Patch(ctx, adopted, addOwner))
+
+	// Labelling an object is not, because somebody else has set its owner.
+	labelled := childOf("apps/v1", "ReplicaSet", blocking)
+	labelled.Finalizers = []string{"a.io/keep"} // so that it outlasts garbage collection
+	harness.Must(t, asOtherUser.Create(ctx, labelled))
+	addLabel := client.RawPatch(types.MergePatchType, []byte(`{"metadata": {"labels": {"a": "b"}}}`))
+	harness.Must(t, asOperator.Patch(ctx, labelled, addLabel))
+
+	// The running operator makes a Website the owner of a Deployment, which is in the warning.
+	harness.Must(t, asOtherUser.Create(ctx, website("a")))
+	retryUntilSuccess(t, rehearsal, func(ctx context.Context) error {
+		return asOtherUser.Get(ctx, client.ObjectKey{Namespace: "default", Name: "a"}, &appsv1.Deployment{})
+	})
 }
 
 // childOf returns a ConfigMap with one owner, which does not exist.
-func childOf(apiVersion, kind string, blocks bool) *corev1.ConfigMap {
-	owner := metav1.OwnerReference{APIVersion: apiVersion, Kind: kind, Name: "a", BlockOwnerDeletion: &blocks}
+func childOf(apiVersion, kind string, blocking bool) *corev1.ConfigMap {
+	owner := metav1.OwnerReference{APIVersion: apiVersion, Kind: kind, Name: "a", BlockOwnerDeletion: &blocking}
 	owner.UID = types.UID("uid-of-" + kind)
 	return &corev1.ConfigMap{ObjectMeta: metav1.ObjectMeta{
 		Namespace: "default", Name: strings.ToLower(kind), OwnerReferences: []metav1.OwnerReference{owner},
 	}}
-}
-
-func website(name string) *unstructured.Unstructured {
-	return &unstructured.Unstructured{Object: map[string]any{
-		"apiVersion": "web.example.com/v1alpha1", "kind": "Website", "spec": map[string]any{},
-		"metadata": map[string]any{"namespace": "default", "name": name},
-	}}
-}
-
-func renderExample(t *testing.T) string {
-	rendered, err := output(t.Context(), example, "make", "--silent", "--no-print-directory", "render")
-	must(t, err)
-	return string(rendered)
 }

@@ -7,7 +7,6 @@ import (
 	"encoding/binary"
 	"os"
 	"path/filepath"
-	"slices"
 	"strings"
 	"testing"
 	"unicode/utf16"
@@ -15,6 +14,8 @@ import (
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 
 	"github.com/wherry-dev/wherry/client"
+	"github.com/wherry-dev/wherry/internal/expect"
+	"github.com/wherry-dev/wherry/test/internal/harness"
 )
 
 // exportedCRD is what kubectl get crd -o yaml prints with --show-managed-fields.
@@ -38,11 +39,13 @@ spec:
 status:
   acceptedNames: {kind: Note, listKind: NoteList, plural: notes, singular: note}
   conditions:
-  - {lastTransitionTime: "2026-01-05T10:00:00Z", message: no conflicts found, reason: NoConflicts, status: "True", type: NamesAccepted}
+  - {lastTransitionTime: "2026-01-05T10:00:00Z", message: no conflicts found,
+    reason: NoConflicts, status: "True", type: NamesAccepted}
   storedVersions: [v1]
 `
 
-func note(name string) string {
+// noteYAML returns the manifest of a Note, the kind that exportedCRD defines.
+func noteYAML(name string) string {
 	return "apiVersion: example.com/v1\nkind: Note\nmetadata:\n  name: " + name + "\n"
 }
 
@@ -55,54 +58,66 @@ func asPowerShellSaves(text string) string {
 	return string(encoded)
 }
 
-// renderWith returns the manifests of a project that ships the rendered ones, and has these files in test/prerequisites.
-func renderWith(t *testing.T, rendered string, files map[string]string) (*manifests, error) {
+// renderWithPrerequisites loads a temporary project whose make render prints rendered, and which
+// has the given files in test/prerequisites.
+func renderWithPrerequisites(t *testing.T, rendered string, files map[string]string) (*manifests, error) {
 	dir := t.TempDir()
-	succeed(t, os.MkdirAll(filepath.Join(dir, "test", "prerequisites"), 0o700))
-	succeed(t, os.WriteFile(filepath.Join(dir, "Makefile"), []byte("render:\n\t@cat rendered\n"), 0o600))
-	succeed(t, os.WriteFile(filepath.Join(dir, "rendered"), []byte(rendered), 0o600))
+	harness.Must(t, os.MkdirAll(filepath.Join(dir, "test", "prerequisites"), 0o700))
+	harness.Must(t, os.WriteFile(filepath.Join(dir, "Makefile"), []byte("render:\n\t@cat rendered\n"), 0o600))
+	harness.Must(t, os.WriteFile(filepath.Join(dir, "rendered"), []byte(rendered), 0o600))
 	for name, text := range files {
-		succeed(t, os.WriteFile(filepath.Join(dir, "test", "prerequisites", name), []byte(text), 0o600))
+		harness.Must(t, os.WriteFile(filepath.Join(dir, "test", "prerequisites", name), []byte(text), 0o600))
 	}
 	return render(t.Context(), dir)
 }
 
+// The objects in a project's test/prerequisites are installed before its operator starts. They may
+// be in any common format, and among files that hold no objects.
 func TestPrerequisitesAsPeopleSaveThem(t *testing.T) {
 	t.Parallel()
-	p := newProject(t)
+	project := newPersistentProject(t)
 	files := map[string]string{
-		"crd.yaml":     exportedCRD,
-		"list.yaml":    "apiVersion: v1\nkind: List\nitems:\n- {apiVersion: example.com/v1, kind: Note, metadata: {name: list, uid: a}}\n",
+		"crd.yaml": exportedCRD,
+		"list.yaml": `apiVersion: v1
+kind: List
+items:
+- {apiVersion: example.com/v1, kind: Note, metadata: {name: list, uid: a}}
+`,
 		"raw.json":     `{"apiVersion": "example.com/v1", "kind": "NoteList", "items": [{"metadata": {"name": "raw"}}]}`,
 		"one.json":     `{"apiVersion": "example.com/v1", "kind": "Note", "metadata": {"name": "json"}}`,
 		"flow.yaml":    "{apiVersion: example.com/v1, kind: Note, metadata: {name: flow}}",
-		"short.yml":    note("yml"),
-		"windows.yaml": asPowerShellSaves(note("utf16-a") + "---\n" + note("utf16-b")),
+		"short.yml":    noteYAML("yml"),
+		"windows.yaml": asPowerShellSaves(noteYAML("utf16-a") + "---\n" + noteYAML("utf16-b")),
 		"config.yaml":  "apiVersion: v1\nkind: ConfigMap\nmetadata: {name: without-namespace}\n",
-		"empty.yaml":   "# nothing yet\n",
-		"values.yml":   "installCRDs: true\n",
-		"kind.yml":     "apiVersion: kind.x-k8s.io/v1alpha4\nkind: Cluster\n",
-		"Chart.yml":    "apiVersion: v2\nname: notes\n",
-		"names.json":   `["a", "b"]`,
-		"README.md":    "kind: of a note",
+
+		// These hold no Kubernetes objects, and are skipped.
+		"empty.yaml": "# nothing yet\n",
+		"values.yml": "installCRDs: true\n",
+		"kind.yml":   "apiVersion: kind.x-k8s.io/v1alpha4\nkind: Cluster\n",
+		"Chart.yml":  "apiVersion: v2\nname: notes\n",
+		"names.json": `["a", "b"]`,
+		"README.md":  "kind: of a note",
 	}
 
 	for range 2 { // make run applies them again to the same cluster
-		m, err := renderWith(t, p.rendered, files)
-		succeed(t, err)
-		p.run(t, m, func(r *Rehearsal) {
-			notes := &unstructured.UnstructuredList{Object: map[string]any{"apiVersion": "example.com/v1", "kind": "NoteList"}}
-			succeed(t, r.admin.List(t.Context(), notes))
+		m, err := renderWithPrerequisites(t, project.rendered, files)
+		harness.Must(t, err)
+
+		project.run(t, m, func(rehearsal *Rehearsal) {
+			notes := &unstructured.UnstructuredList{}
+			notes.SetAPIVersion("example.com/v1")
+			notes.SetKind("NoteList")
+			harness.Must(t, rehearsal.admin.List(t.Context(), notes))
 			var got []string
 			for _, note := range notes.Items {
 				got = append(got, note.GetName())
 			}
-			if want := []string{"flow", "json", "list", "raw", "utf16-a", "utf16-b", "yml"}; !slices.Equal(got, want) {
-				t.Errorf("the cluster has the notes %q, want %q", got, want)
-			}
+			want := []string{"flow", "json", "list", "raw", "utf16-a", "utf16-b", "yml"}
+			expect.Equal(t, "Notes in the cluster", got, want)
 
-			config := &unstructured.Unstructured{Object: map[string]any{"apiVersion": "v1", "kind": "ConfigMap"}}
-			succeed(t, r.admin.Get(t.Context(), client.ObjectKey{Namespace: "default", Name: "without-namespace"}, config))
+			// As with kubectl, an object without a namespace goes into "default".
+			key := client.ObjectKey{Namespace: "default", Name: "without-namespace"}
+			harness.Must(t, rehearsal.admin.Get(t.Context(), key, decodeObject(t, files["config.yaml"])))
 		})
 	}
 }
@@ -111,28 +126,29 @@ func TestMistakeInAPrerequisiteNamesItsFile(t *testing.T) {
 	t.Parallel()
 	rendered := renderExample(t)
 	const foreignWebhook = "{strategy: Webhook, webhook: {clientConfig: {service: {namespace: other, name: hooks}}}}"
-	for _, c := range []struct{ name, right, wrong, want string }{
-		{"indentation", "  scope:", " scope:", "document 1"},
-		{"no kind", "kind: Custom", "knd: Custom", "is missing apiVersion or kind"},
-		{"no version", "apiVersion: api", "apiversoin: api", "is missing apiVersion or kind"},
-		{"no object", exportedCRD, "installCRDs: true", "is missing apiVersion or kind"},
-		{"no name", "  name: notes", "  nmae: notes", "is missing metadata.name"},
-		{"unknown field", "  scope:", "  scoep:", "scoep"},
-		{"conversion by another operator", "{strategy: None}", foreignWebhook, "remove the webhook"},
+	const notAnObject = "is missing apiVersion or kind"
+	// Each case makes one mistake in exportedCRD.
+	for _, tc := range []struct{ name, right, wrong, wantErr string }{
+		{name: "indentation", right: "  scope:", wrong: " scope:", wantErr: "document 1"},
+		{name: "no kind", right: "kind: Custom", wrong: "knd: Custom", wantErr: notAnObject},
+		{name: "no version", right: "apiVersion: api", wrong: "apiversoin: api", wantErr: notAnObject},
+		{name: "no object", right: exportedCRD, wrong: "installCRDs: true", wantErr: notAnObject},
+		{name: "no name", right: "  name: notes", wrong: "  nmae: notes", wantErr: "is missing metadata.name"},
+		{name: "unknown field", right: "  scope:", wrong: "  scoep:", wantErr: "scoep"},
+		{
+			name:  "conversion by another operator",
+			right: "{strategy: None}", wrong: foreignWebhook, wantErr: "remove the webhook",
+		},
 	} {
-		t.Run(c.name, func(t *testing.T) {
-			m, err := renderWith(t, rendered, map[string]string{"notes.yaml": strings.Replace(exportedCRD, c.right, c.wrong, 1)})
-			if err == nil {
-				var r *Rehearsal
-				if r, err = start(t.Context(), Options{Dir: example, Log: t.Output()}, m); err == nil {
-					succeed(t, r.Stop())
-				}
+		t.Run(tc.name, func(t *testing.T) {
+			files := map[string]string{"notes.yaml": replaceOnce(t, exportedCRD, tc.right, tc.wrong)}
+
+			m, err := renderWithPrerequisites(t, rendered, files)
+			if err == nil { // Some mistakes show only during the installation.
+				err = tryToStart(t, m, noDataDir)
 			}
 
-			file := filepath.Join("test", "prerequisites", "notes.yaml")
-			if err == nil || !strings.Contains(err.Error(), file) || !strings.Contains(err.Error(), c.want) {
-				t.Errorf("got %v, want %q and %q", err, file, c.want)
-			}
+			wantErrorWith(t, err, filepath.Join("test", "prerequisites", "notes.yaml"), tc.wantErr)
 		})
 	}
 }

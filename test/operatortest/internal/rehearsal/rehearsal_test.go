@@ -6,41 +6,50 @@ package rehearsal
 import (
 	"context"
 	"errors"
+	"fmt"
 	"io"
 	"net"
 	"net/http"
 	"net/http/httptest"
-	"slices"
-	"strings"
 	"sync/atomic"
 	"testing"
 
 	corev1 "k8s.io/api/core/v1"
-	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+
+	"github.com/wherry-dev/wherry/internal/expect"
+	"github.com/wherry-dev/wherry/test/internal/harness"
 )
 
-const example = "../../../../examples/operator"
-
-// TestMistakesInManifests breaks one thing each in what the example ships.
+// A mistake in the manifests that would break the operator in a real cluster also fails the
+// rehearsal, with an explanation. Each case makes one mistake in the example's manifests.
 func TestMistakesInManifests(t *testing.T) {
-	rendered, err := output(t.Context(), example, "make", "--silent", "--no-print-directory", "render")
-	if err != nil {
-		t.Fatal(err)
+	rendered := renderExample(t)
+	tests := map[string]struct{ right, wrong, wantErr string }{
+		"configuration renamed": {
+			right: "name: operator-validation", wrong: "name: other",
+			wantErr: "ValidatingWebhookConfiguration other has no caBundle",
+		},
+		"unknown flag": {
+			right: "--leader-elect", wrong: "--lead",
+			wantErr: "the operator exited unexpectedly (exit status 2)",
+		},
+		"Service renamed": {
+			right: "\n  name: operator-webhook-service", wrong: "\n  name: other",
+			wantErr: "calls the Service operator-system/operator-webhook-service, which is missing",
+		},
+		"no operator": {
+			right: " name: manager\n", wrong: " name: other\n",
+			wantErr: `container "manager"`,
+		},
 	}
-	for _, c := range []struct{ name, right, wrong, want string }{
-		{"configuration renamed", "name: operator-validation", "name: other", "ValidatingWebhookConfiguration other has no caBundle"},
-		{"unknown flag", "--leader-elect", "--lead", "the operator exited unexpectedly (exit status 2)"},
-		{"Service renamed", "\n  name: operator-webhook-service", "\n  name: other", "calls the Service operator-system/operator-webhook-service, which is missing"},
-		{"no operator", " name: manager\n", " name: other\n", `container "manager"`},
-	} {
-		t.Run(c.name, func(t *testing.T) {
+	for name, tc := range tests {
+		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			if !strings.Contains(string(rendered), c.right) {
-				t.Fatalf("the manifests lack %q", c.right)
-			}
-			if err := firstFailure(t, strings.Replace(string(rendered), c.right, c.wrong, 1)); !strings.Contains(err.Error(), c.want) {
-				t.Errorf("got %v, want %s", err, c.want)
-			}
+			broken := replaceOnce(t, rendered, tc.right, tc.wrong)
+
+			err := firstFailure(t, broken)
+
+			wantErrorWith(t, err, tc.wantErr)
 		})
 	}
 }
@@ -51,54 +60,63 @@ func firstFailure(t *testing.T, text string) (err error) {
 	if err != nil {
 		return err
 	}
-	r, err := start(t.Context(), Options{Dir: example, Log: t.Output()}, m)
+	rehearsal, err := start(t.Context(), Options{Dir: exampleDir, Log: t.Output()}, m)
 	if err != nil {
 		return err
 	}
-	defer func() {
-		if stopped := r.Stop(); !errors.Is(stopped, err) {
-			t.Errorf("Stop returns %v, want the failure", stopped)
-		}
-	}()
-	if err := r.admin.Create(t.Context(), &unstructured.Unstructured{Object: map[string]any{
-		"apiVersion": "web.example.com/v1alpha1", "kind": "Website", "metadata": map[string]any{"namespace": "default", "name": "a"}, "spec": map[string]any{},
-	}}); err != nil {
+	defer func() { expect.ErrorIs(t, "Stop repeats the failure", rehearsal.Stop(), err) }()
+
+	if err := rehearsal.admin.Create(t.Context(), website("a")); err != nil {
 		return err
 	}
-	return r.Wait(t.Context(), func(context.Context) error { return errors.New("nothing has failed") })
+	return rehearsal.Wait(t.Context(), func(context.Context) error { return errors.New("nothing has failed") })
 }
 
+// The operator counts as started only when its metrics show workers for every controller.
 func TestWaitsForEveryController(t *testing.T) {
+	// This fake operator is always ready. Its second controller has workers from the third scrape on.
+	const scrapesUntilStarted = 3
 	var scrapes atomic.Int32
-	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		workers := "0"
-		if r.URL.Path == "/metrics" && scrapes.Add(1) >= 3 {
-			workers = "10"
+	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, req *http.Request) {
+		workers := 0
+		if req.URL.Path == "/metrics" && scrapes.Add(1) >= scrapesUntilStarted {
+			workers = 10
 		}
-		const name = "controller_runtime_max_concurrent_reconciles"
-		_, _ = io.WriteString(w, name+"{controller=\"a\"} 1\n"+name+"{controller=\"b\"} "+workers+"\n")
+		const metric = "controller_runtime_max_concurrent_reconciles{controller=%q} %d\n"
+		_, _ = fmt.Fprintf(w, metric, "a", 1)
+		_, _ = fmt.Fprintf(w, metric, "b", workers)
 	}))
 	defer server.Close()
-	r := &Rehearsal{manifests: &manifests{}, healthy: t.Context()}
-	_, r.ports.probes, _ = net.SplitHostPort(server.Listener.Addr().String())
-	r.ports.metrics = r.ports.probes
-	if err := r.waitForOperator(t.Context()); err != nil || scrapes.Load() != 3 {
-		t.Errorf("got %v after %d scrapes, want nil after 3", err, scrapes.Load())
-	}
+	_, port, err := net.SplitHostPort(server.Listener.Addr().String())
+	harness.Must(t, err)
+	rehearsal := &Rehearsal{manifests: &manifests{}, healthy: t.Context()}
+	rehearsal.ports.probes, rehearsal.ports.metrics = port, port
+
+	harness.Must(t, rehearsal.waitForOperator(t.Context()))
+
+	expect.Equal(t, "scrapes", scrapes.Load(), scrapesUntilStarted)
 }
 
+// References to variables are expanded as in a pod. A variable from a Secret is taken from the
+// local environment instead.
 func TestCommandLine(t *testing.T) {
 	t.Setenv("TOKEN", "mine")
-	r := &Rehearsal{options: Options{Log: io.Discard}, manifests: &manifests{namespace: "own", container: corev1.Container{
-		Args: []string{"--at=$(HOST)", "$$(HOST)", "$(OTHER)"},
+	namespaceField := &corev1.ObjectFieldSelector{FieldPath: "metadata.namespace"}
+	container := corev1.Container{
+		Args: []string{"--at=$(HOST)", "$$(HOST)", "$(OTHER)"}, // defined, escaped, undefined
 		Env: []corev1.EnvVar{
-			{Name: "NS", ValueFrom: &corev1.EnvVarSource{FieldRef: &corev1.ObjectFieldSelector{FieldPath: "metadata.namespace"}}},
+			{Name: "NS", ValueFrom: &corev1.EnvVarSource{FieldRef: namespaceField}},
 			{Name: "HOST", Value: "db.$(NS)"},
 			{Name: "TOKEN", ValueFrom: &corev1.EnvVarSource{SecretKeyRef: &corev1.SecretKeySelector{}}},
 		},
-	}}}
-	want := []string{"--at=db.own", "$(HOST)", "$(OTHER)", "NS=own", "HOST=db.own", "TOKEN=mine"}
-	if got := slices.Concat(r.commandLine()); !slices.Equal(got, want) {
-		t.Errorf("got %q, want %q", got, want)
 	}
+	rehearsal := &Rehearsal{
+		options:   Options{Log: io.Discard},
+		manifests: &manifests{namespace: "own", container: container},
+	}
+
+	args, env := rehearsal.commandLine()
+
+	expect.Equal(t, "arguments", args, []string{"--at=db.own", "$(HOST)", "$(OTHER)"})
+	expect.Equal(t, "environment", env, []string{"NS=own", "HOST=db.own", "TOKEN=mine"})
 }

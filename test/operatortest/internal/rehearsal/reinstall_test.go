@@ -14,20 +14,16 @@ import (
 	"k8s.io/apimachinery/pkg/util/yaml"
 
 	"github.com/wherry-dev/wherry/client"
+	"github.com/wherry-dev/wherry/internal/expect"
+	"github.com/wherry-dev/wherry/test/internal/harness"
 )
 
-// The manifests of the tests below. Those with a verb take a name.
-const (
-	websiteYAML = `
-apiVersion: web.example.com/v1alpha1
-kind: Website
-metadata: {name: %s, namespace: default}
-spec: {}`
-	noteYAML = `
-apiVersion: example.com/v1
-kind: Note
-metadata: {name: %s}`
-	deadWebhookYAML = `
+// make run keeps its cluster in a data directory. These tests install changed manifests over the
+// objects of an earlier run, which must not lose the user's objects.
+
+// deadWebhookYAML returns a webhook that never answers, and so blocks all writes to a resource.
+func deadWebhookYAML(resource string) string {
+	return fmt.Sprintf(`
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingWebhookConfiguration
 metadata: {name: %s}
@@ -36,13 +32,22 @@ webhooks:
   admissionReviewVersions: [v1]
   sideEffects: None
   clientConfig: {url: "https://127.0.0.1:0"}
-  rules: [{apiGroups: [example.com], apiVersions: [v1], operations: ["*"], resources: [%[1]s]}]`
+  rules: [{apiGroups: [example.com], apiVersions: [v1], operations: ["*"], resources: [%[1]s]}]`, resource)
+}
+
+const (
+	websiteYAML = `
+apiVersion: web.example.com/v1alpha1
+kind: Website
+metadata: {name: given, namespace: default}
+spec: {}`
 	denyNotesYAML = `
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicy
 metadata: {name: deny}
 spec:
-  matchConstraints: {resourceRules: [{apiGroups: [example.com], apiVersions: [v1], operations: ["*"], resources: [notes]}]}
+  matchConstraints:
+    resourceRules: [{apiGroups: [example.com], apiVersions: [v1], operations: ["*"], resources: [notes]}]
   validations: [{expression: "false"}]
 ---
 apiVersion: admissionregistration.k8s.io/v1
@@ -61,127 +66,134 @@ spec:
   - {name: v1, served: true, storage: true, schema: {openAPIV3Schema: {type: object}}}`
 )
 
-// project runs the example several times on the same data.
-type project struct {
-	data, rendered string
+// A persistentProject runs the example operator several times on the same data directory.
+type persistentProject struct {
+	dataDir, rendered string
 }
 
-func newProject(t *testing.T) project {
-	rendered, err := output(t.Context(), example, "make", "--silent", "--no-print-directory", "render")
-	succeed(t, err)
-	return project{filepath.Join(t.TempDir(), ".wherry"), string(rendered)}
+func newPersistentProject(t *testing.T) persistentProject {
+	return persistentProject{dataDir: filepath.Join(t.TempDir(), ".wherry"), rendered: renderExample(t)}
 }
 
-func (p project) with(t *testing.T, more ...string) *manifests {
-	m, err := parse([]byte(p.rendered + "\n---" + strings.Join(more, "\n---")))
-	succeed(t, err)
-	return m
+// manifestsWith returns the example's manifests with further YAML documents.
+func (project persistentProject) manifestsWith(t *testing.T, documents ...string) *manifests {
+	return mustParse(t, project.rendered+"\n---\n"+strings.Join(documents, "\n---\n"))
 }
 
-func (p project) run(t *testing.T, m *manifests, use func(*Rehearsal)) {
+// run starts the cluster and the operator, calls whileRunning, and stops them.
+func (project persistentProject) run(t *testing.T, m *manifests, whileRunning func(*Rehearsal)) {
 	t.Helper()
-	r, err := start(t.Context(), Options{Dir: example, DataDir: p.data, Log: t.Output(), WithoutLeaderElection: true}, m)
-	succeed(t, err)
-	defer func() { succeed(t, r.Stop()) }()
-	use(r)
+	options := Options{Dir: exampleDir, DataDir: project.dataDir, Log: t.Output(), WithoutLeaderElection: true}
+	rehearsal, err := start(t.Context(), options, m)
+	harness.Must(t, err)
+	defer func() { harness.Must(t, rehearsal.Stop()) }()
+	whileRunning(rehearsal)
 }
 
-func named(t *testing.T, manifest, name string) *unstructured.Unstructured {
+func decodeObject(t *testing.T, manifest string) *unstructured.Unstructured {
 	object := &unstructured.Unstructured{}
-	succeed(t, yaml.Unmarshal(fmt.Appendf(nil, manifest, name), &object.Object))
+	harness.Must(t, yaml.Unmarshal([]byte(manifest), &object.Object))
 	return object
 }
 
-func succeed(t *testing.T, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
-}
-
-// The example's webhooks cover one prerequisite. A webhook and a policy that the second run no
-// longer has cover the other.
+// Webhooks and policies from the first run must not block the second installation. The operator is
+// not yet running to admit the Website, and the first run has left two objects that reject the
+// Note.
 func TestSecondRunOnTheSameData(t *testing.T) {
-	p := newProject(t)
-	prerequisites := []string{fmt.Sprintf(websiteYAML, "given"), noteCRDYAML, fmt.Sprintf(noteYAML, "given")}
-	users := []*unstructured.Unstructured{named(t, websiteYAML, "mine"), named(t, deadWebhookYAML, "others")}
+	project := newPersistentProject(t)
+	firstManifests := project.manifestsWith(t, websiteYAML, noteCRDYAML, noteYAML("given"),
+		deadWebhookYAML("notes"), denyNotesYAML)
+	secondManifests := project.manifestsWith(t, websiteYAML, noteCRDYAML, noteYAML("given"))
+	usersObjects := []client.Object{website("mine"), decodeObject(t, deadWebhookYAML("others"))}
 
-	p.run(t, p.with(t, append(prerequisites, fmt.Sprintf(deadWebhookYAML, "notes"), denyNotesYAML)...), func(r *Rehearsal) {
-		for _, object := range users {
-			succeed(t, r.admin.Create(t.Context(), object))
+	project.run(t, firstManifests, func(rehearsal *Rehearsal) {
+		for _, object := range usersObjects {
+			harness.Must(t, rehearsal.admin.Create(t.Context(), object))
 		}
 	})
 
-	p.run(t, p.with(t, prerequisites...), func(r *Rehearsal) {
-		for _, object := range users {
-			succeed(t, r.admin.Get(t.Context(), client.ObjectKeyFromObject(object), object))
+	project.run(t, secondManifests, func(rehearsal *Rehearsal) {
+		for _, object := range usersObjects {
+			harness.Must(t, rehearsal.admin.Get(t.Context(), client.ObjectKeyFromObject(object), object))
 		}
-		succeed(t, r.admin.Create(t.Context(), named(t, noteYAML, "later")))
 
-		site := named(t, websiteYAML, "later")
-		succeed(t, r.admin.Create(t.Context(), site))
-		if html, _, _ := unstructured.NestedString(site.Object, "spec", "html"); !strings.Contains(html, "later") {
-			t.Errorf("a new Website has the page %q, want the webhook's default", html)
-		}
+		// The dropped webhook and policy are gone, and the operator's webhook is back.
+		harness.Must(t, rehearsal.admin.Create(t.Context(), decodeObject(t, noteYAML("later"))))
+		wantWebhookToDefaultNewWebsite(t, rehearsal, "later")
 	})
 }
 
+// A CRD that cannot be applied is an error, and never deletes objects. The error advises starting
+// over only if an empty cluster would accept the CRD.
 func TestChangedCRDOnTheSameData(t *testing.T) {
-	p := newProject(t)
-	p.run(t, p.with(t, noteCRDYAML), func(r *Rehearsal) {
-		note := named(t, noteYAML, "mine")
-		succeed(t, r.admin.Create(t.Context(), note))
-		succeed(t, r.StopOperator())
+	changes := []struct {
+		name, from, to, wantErr string
+		wantAdvice              bool
+	}{
+		{name: "kind", from: "Note", to: "Memo", wantErr: "field is immutable", wantAdvice: true},
+		{name: "scope", from: "Cluster", to: "Namespaced", wantErr: "field is immutable", wantAdvice: true},
+		{name: "plural", from: "notes", to: "notices", wantErr: "from notes to notices", wantAdvice: true},
+		{name: "stored version", from: "name: v1", to: "name: v2", wantErr: "storedVersions", wantAdvice: true},
+		{name: "invalid in any cluster", from: "type: object", to: "type: thing", wantErr: "thing"},
+		{name: "unknown field", from: "scope:", to: "colour: red\n  scope:", wantErr: "colour"},
+	}
+	project := newPersistentProject(t)
+	advice := "To start with an empty cluster, rename or delete the directory " + project.dataDir
 
-		for _, c := range []struct {
-			name, old, with, want string
-			advises               bool
-		}{
-			{"kind", "Note", "Memo", "field is immutable", true},
-			{"scope", "Cluster", "Namespaced", "field is immutable", true},
-			{"plural", "notes", "notices", "from notes to notices", true},
-			{"stored version", "name: v1", "name: v2", "storedVersions", true},
-			{"invalid in any cluster", "type: object", "type: thing", "thing", false},
-			{"unknown field", "scope:", "colour: red\n  scope:", "colour", false},
-		} {
-			r.manifests = p.with(t, strings.ReplaceAll(noteCRDYAML, c.old, c.with))
-			got := fmt.Sprint(r.install(t.Context()))
-			advises := strings.HasSuffix(got, "To start with an empty cluster, rename or delete the directory "+p.data)
-			if !strings.Contains(got, c.want) || advises != c.advises {
-				t.Errorf("%s: got %s\nwant %q, with advice: %t", c.name, got, c.want, c.advises)
-			}
+	project.run(t, project.manifestsWith(t, noteCRDYAML), func(rehearsal *Rehearsal) {
+		note := decodeObject(t, noteYAML("mine"))
+		harness.Must(t, rehearsal.admin.Create(t.Context(), note))
+		harness.Must(t, rehearsal.StopOperator())
+
+		for _, change := range changes {
+			rehearsal.manifests = project.manifestsWith(t, strings.ReplaceAll(noteCRDYAML, change.from, change.to))
+
+			message := fmt.Sprint(rehearsal.install(t.Context()))
+
+			expect.Contains(t, change.name, message, change.wantErr)
+			expect.Equal(t, change.name+": has advice", strings.HasSuffix(message, advice), change.wantAdvice)
 		}
 
+		// If the project drops the CRD, the log only says how to delete it.
 		var log strings.Builder
-		r.manifests, r.options.Log = p.with(t), &log
-		succeed(t, r.install(t.Context()))
-		want := `kubectl delete crd notes.example.com --kubeconfig="` + filepath.Join(p.data, "kubeconfig") + "\"\n"
-		if strings.Count(log.String(), "\n") != 1 || !strings.HasSuffix(log.String(), want) {
-			t.Errorf("without the CRD, the run says %q, want one line with %q", &log, want)
+		rehearsal.options.Log = &log
+		rehearsal.manifests = project.manifestsWith(t)
+		harness.Must(t, rehearsal.install(t.Context()))
+		kubeconfig := filepath.Join(project.dataDir, "kubeconfig")
+		want := `kubectl delete crd notes.example.com --kubeconfig="` + kubeconfig + "\"\n"
+		if !strings.HasSuffix(log.String(), want) {
+			t.Errorf("the log is %q, want it to end with %q", &log, want)
 		}
-		succeed(t, r.admin.Get(t.Context(), client.ObjectKeyFromObject(note), note))
+		expect.Equal(t, "lines in the log", strings.Count(log.String(), "\n"), 1)
+
+		// The user's object has survived all of this.
+		harness.Must(t, rehearsal.admin.Get(t.Context(), client.ObjectKeyFromObject(note), note))
 	})
 }
 
-// This is what a project does when wherry add version is undone with git.
+// A project can drop a CRD's conversion webhook, as when "wherry add version" is undone with git.
 func TestRemovedConversionOnTheSameData(t *testing.T) {
-	const converted = noteCRDYAML + `
+	const crdWithConversion = noteCRDYAML + `
   - {name: v1beta1, served: true, storage: false, schema: {openAPIV3Schema: {type: object}}}
-  conversion: {strategy: Webhook, webhook: {conversionReviewVersions: [v1], clientConfig: {url: "https://127.0.0.1:0"}}}`
+  conversion:
+    strategy: Webhook
+    webhook: {conversionReviewVersions: [v1], clientConfig: {url: "https://127.0.0.1:0"}}`
 
-	p := newProject(t)
-	p.run(t, p.with(t, converted), func(r *Rehearsal) {
-		note := named(t, noteYAML, "mine")
-		succeed(t, r.admin.Create(t.Context(), note))
-		succeed(t, r.StopOperator())
+	project := newPersistentProject(t)
+	project.run(t, project.manifestsWith(t, crdWithConversion), func(rehearsal *Rehearsal) {
+		note := decodeObject(t, noteYAML("mine"))
+		harness.Must(t, rehearsal.admin.Create(t.Context(), note))
+		harness.Must(t, rehearsal.StopOperator())
 
-		crd := named(t, strings.Replace(converted, "notes.example.com", "%s", 1), "notes.example.com")
+		// Set caBundle as an operator does. Server-side apply cannot remove another manager's field.
+		crd := decodeObject(t, crdWithConversion)
 		patch := client.MergeFrom(crd.DeepCopy())
-		injectCA(crd.Object, base64.StdEncoding.EncodeToString(r.Config.CAData))
-		succeed(t, r.admin.Patch(t.Context(), crd, patch))
+		injectCA(crd.Object, base64.StdEncoding.EncodeToString(rehearsal.Config.CAData))
+		harness.Must(t, rehearsal.admin.Patch(t.Context(), crd, patch))
 
-		r.manifests = p.with(t, noteCRDYAML)
-		succeed(t, r.install(t.Context()))
-		succeed(t, r.admin.Get(t.Context(), client.ObjectKeyFromObject(note), note))
+		rehearsal.manifests = project.manifestsWith(t, noteCRDYAML)
+		harness.Must(t, rehearsal.install(t.Context()))
+
+		harness.Must(t, rehearsal.admin.Get(t.Context(), client.ObjectKeyFromObject(note), note))
 	})
 }

@@ -4,42 +4,44 @@
 package rehearsal
 
 import (
-	"strings"
+	"fmt"
 	"testing"
+
+	"github.com/wherry-dev/wherry/internal/expect"
 )
 
+// The API server rejects a CRD whose default status does not fit its schema. These tests check that
+// the error from starting says how to fix the Go type. Package envtest tests all the explanations.
+
+// crdWithStatus returns the manifest of a CRD whose status has the given schema.
+func crdWithStatus(t *testing.T, statusSchema string) string {
+	schema := "{type: object, properties: {status: " + statusSchema + "}}"
+	return replaceOnce(t, noteCRDYAML, "{type: object}", schema)
+}
+
+// The default status is empty, although two fields are required.
 func TestRequiredStatusFieldsAreNamedWithTheFix(t *testing.T) {
 	t.Parallel()
-	const schema = `{type: object, properties: {status: {type: object, default: {}, required: [readyPods, phase],
-      properties: {readyPods: {type: integer}, phase: {type: string}}}}}`
-	p := newProject(t)
+	crd := crdWithStatus(t, `{type: object, default: {}, required: [readyPods, phase],
+      properties: {readyPods: {type: integer}, phase: {type: string}}}`)
+	project := newPersistentProject(t)
 
-	for command, data := range map[string]string{"make test": "", "make run": p.data} {
-		m := p.with(t, strings.Replace(noteCRDYAML, "{type: object}", schema, 1))
-		r, err := start(t.Context(), Options{Dir: example, DataDir: data, Log: t.Output()}, m)
-		if err == nil {
-			succeed(t, r.Stop())
-		}
+	dataDirByCommand := map[string]string{"make test": noDataDir, "make run": project.dataDir}
+	for command, dataDir := range dataDirByCommand {
+		err := tryToStart(t, project.manifestsWith(t, crd), dataDir)
 
-		if want := "write // +optional above status.phase and status.readyPods,"; err == nil || !strings.Contains(err.Error(), want) {
-			t.Errorf("%s: got %v, want %q", command, err, want)
-		}
+		const want = "write // +optional above status.phase and status.readyPods,"
+		expect.Contains(t, "error of "+command, fmt.Sprint(err), want)
 	}
 }
 
-// Package envtest has the tests of all explanations.
+// The default status sets observedGeneration, although the schema has no such field.
 func TestMissingObservedGenerationIsNamedWithTheFix(t *testing.T) {
 	t.Parallel()
-	const schema = `{type: object, properties: {status: {type: object, default: {observedGeneration: -1}}}}`
-	p := newProject(t)
+	crd := crdWithStatus(t, "{type: object, default: {observedGeneration: -1}}")
+	project := newPersistentProject(t)
 
-	m := p.with(t, strings.Replace(noteCRDYAML, "{type: object}", schema, 1))
-	r, err := start(t.Context(), Options{Dir: example, DataDir: p.data, Log: t.Output()}, m)
-	if err == nil {
-		succeed(t, r.Stop())
-	}
+	err := tryToStart(t, project.manifestsWith(t, crd), project.dataDir)
 
-	if want := "ObservedGeneration int64"; err == nil || !strings.Contains(err.Error(), want) {
-		t.Errorf("got %v, want %q", err, want)
-	}
+	wantErrorWith(t, err, "ObservedGeneration int64")
 }

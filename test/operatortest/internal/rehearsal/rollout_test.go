@@ -6,44 +6,31 @@
 package rehearsal
 
 import (
-	"slices"
-	"strings"
 	"testing"
 	"time"
 
-	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+	"github.com/wherry-dev/wherry/internal/expect"
+	"github.com/wherry-dev/wherry/test/internal/harness"
 )
 
-// The example runs with config/cert-manager here, so the stand-in for cert-manager is tried too.
+// During a rollout, the API server may still call a pod that has received SIGTERM. The example's
+// manifests set --shutdown-delay, so that its webhooks keep answering for a while.
 func TestWebhooksAnswerAfterTheStopSignal(t *testing.T) {
-	t.Setenv("CONFIG", "config/cert-manager")
-	m, err := render(t.Context(), example)
-	if err != nil {
-		t.Fatal(err)
-	}
-	delay := slices.DeleteFunc(slices.Clone(m.container.Args), func(arg string) bool { return !strings.HasPrefix(arg, "--shutdown-delay=") })
-	r, err := start(t.Context(), Options{Dir: example, Args: delay, Log: t.Output()}, m)
-	if err != nil {
-		t.Fatal(err)
-	}
-	create := func(name string) {
-		site := &unstructured.Unstructured{Object: map[string]any{"apiVersion": "web.example.com/v1alpha1", "kind": "Website", "spec": map[string]any{}}}
-		site.SetNamespace("default")
-		site.SetName(name)
-		err := r.admin.Create(t.Context(), site)
-		if html, _, _ := unstructured.NestedString(site.Object, "spec", "html"); err != nil || !strings.Contains(html, name) {
-			t.Errorf("%s the stop signal: got %v and the page %q, want the webhook's default", name, err, html)
-		}
-	}
-	create("before")
+	t.Setenv("CONFIG", "config/cert-manager") // This also covers the stand-in for cert-manager.
+	rendered, err := render(t.Context(), exampleDir)
+	harness.Must(t, err)
+	// A rehearsal normally runs without the delay, so pass the manifests' value explicitly.
+	delayFlag := "--shutdown-delay=" + rendered.flag("shutdown-delay")
+	options := Options{Dir: exampleDir, Args: []string{delayFlag}, Log: t.Output()}
+	rehearsal, err := start(t.Context(), options, rendered)
+	harness.Must(t, err)
+	wantWebhookToDefaultNewWebsite(t, rehearsal, "before")
+
 	stopped := make(chan error)
-	go func() { stopped <- r.operator.stop() }()
-	time.Sleep(time.Second) // without the delay, the webhook server has stopped by now
-	create("after")
-	if err := <-stopped; err != nil {
-		t.Error(err)
-	}
-	if err := r.Stop(); err != nil {
-		t.Error(err)
-	}
+	go func() { stopped <- rehearsal.operator.stop() }()
+	time.Sleep(time.Second) // Without the delay, the webhook server would have stopped by now.
+
+	wantWebhookToDefaultNewWebsite(t, rehearsal, "after")
+	expect.ErrorIs(t, "exit of the operator", <-stopped, nil)
+	expect.ErrorIs(t, "Stop", rehearsal.Stop(), nil)
 }

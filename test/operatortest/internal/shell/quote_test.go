@@ -6,13 +6,28 @@ package shell
 import (
 	"os/exec"
 	"testing"
+
+	"github.com/wherry-dev/wherry/internal/expect"
 )
 
+// Users paste a printed export command into their shell, which must read back the same path.
 func TestQuotedPathSurvivesAShell(t *testing.T) {
-	for _, path := range []string{"/a", "/My  Projects (2) [a] & #1", "/Ann's", "/Ann's $HOME", `/"a"\b`, "/`a`", "/new!", "/私の\u3000仕事"} {
-		got, err := exec.CommandContext(t.Context(), "sh", "-c", "export KUBECONFIG="+Quote(path)+`; printf %s "$KUBECONFIG"`).Output()
-		if err != nil || string(got) != path {
-			t.Errorf("%s gives %q, %v; want %q", Quote(path), got, err, path)
-		}
+	paths := map[string]string{
+		"plain":                     "/a",
+		"spaces and metacharacters": "/My  Projects (2) [a] & #1",
+		"apostrophe":                "/Ann's",
+		"apostrophe and variable":   "/Ann's $HOME",
+		"quotes and backslash":      `/"a"\b`,
+		"command substitution":      "/`a`",
+		"history expansion":         "/new!",
+		"non-ASCII space":           "/私の\u3000仕事",
+	}
+	for name, path := range paths {
+		script := "export KUBECONFIG=" + Quote(path) + `; printf %s "$KUBECONFIG"`
+
+		printed, err := exec.CommandContext(t.Context(), "sh", "-c", script).Output()
+
+		expect.ErrorIs(t, name, err, nil)
+		expect.Equal(t, name, string(printed), path)
 	}
 }
